@@ -13,14 +13,14 @@ import (
 
 var errGroupAssigns = errors.New("consumer: the group assigns the partitions of this consumer: change its topics with Subscribe")
 
-// byHand returns an error unless the application assigns the partitions itself.
-func (c *Consumer) byHand() error {
+// checkManualAssignment returns an error unless the application assigns the partitions itself.
+func (c *Consumer) checkManualAssignment() error {
 	switch {
 	case c.queue != nil:
 		return ErrSharing
 	case c.topics != nil:
 		return errWholeTopics
-	case c.group != nil && c.group.alone == nil:
+	case c.group != nil && c.group.standalone == nil:
 		return errGroupAssigns
 	}
 	return nil
@@ -29,7 +29,7 @@ func (c *Consumer) byHand() error {
 // Add starts reading more partitions. Each starts at its Start, else at the offset that Group has committed, else at
 // From. A partition that is already being read is not changed. Add does not block.
 func (c *Consumer) Add(list ...Assignment) error {
-	if err := c.byHand(); err != nil {
+	if err := c.checkManualAssignment(); err != nil {
 		return err
 	}
 	for _, a := range list {
@@ -48,14 +48,14 @@ func (c *Consumer) Add(list ...Assignment) error {
 // first, for up to DrainTimeout, and are committed. The contexts of handlers that take longer end with a cause that matches
 // ErrRevoked.
 func (c *Consumer) Remove(list ...TopicPartition) error {
-	if err := c.byHand(); err != nil {
+	if err := c.checkManualAssignment(); err != nil {
 		return err
 	}
 	if c.closing.Load() {
 		return ErrClosed
 	}
 	if c.group != nil {
-		c.group.alone.remove(list)
+		c.group.standalone.remove(list)
 		return nil
 	}
 	for _, tp := range list {
@@ -66,7 +66,7 @@ func (c *Consumer) Remove(list ...TopicPartition) error {
 
 // Assign replaces the set of partitions that the consumer reads. Partitions that stay in the set keep their positions.
 func (c *Consumer) Assign(list ...Assignment) error {
-	if err := c.byHand(); err != nil {
+	if err := c.checkManualAssignment(); err != nil {
 		return err
 	}
 	for _, a := range list {
@@ -74,7 +74,7 @@ func (c *Consumer) Assign(list ...Assignment) error {
 			return fmt.Errorf("consumer: %w", &client.FieldError{Key: "Assigned", Value: a.String(), Reason: err.Error()})
 		}
 	}
-	gone := slices.DeleteFunc(c.orAll(nil), func(tp TopicPartition) bool {
+	gone := slices.DeleteFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool {
 		return slices.ContainsFunc(list, func(a Assignment) bool { return a.TopicPartition == tp })
 	})
 	if err := c.Remove(gone...); err != nil {
@@ -130,8 +130,8 @@ func (p PartitionState) Lag() int64 {
 func (c *Consumer) lag() (out []seam.Lag) {
 	now := time.Now()
 	for _, p := range c.Partitions() {
-		if behind := p.Lag(); behind >= 0 {
-			out = append(out, seam.Lag{Topic: p.Topic, Partition: p.Partition, Lag: behind, Group: c.cfg.Group.ID, Age: c.progress.age(p, now)})
+		if lag := p.Lag(); lag >= 0 {
+			out = append(out, seam.Lag{Topic: p.Topic, Partition: p.Partition, Lag: lag, Group: c.cfg.Group.ID, Age: c.progress.age(p, now)})
 		}
 	}
 	return out
@@ -143,7 +143,7 @@ func (c *Consumer) Partitions() []PartitionState {
 	out := make([]PartitionState, len(list))
 	for i, p := range list {
 		out[i] = PartitionState{TopicPartition: p.TopicPartition, Position: p.Position.Offset, LogStart: p.Start, End: p.End,
-			Leader: p.Leader, Paused: p.Paused, Halted: public(p.Halted), BufferedBytes: p.Buffered,
+			Leader: p.Leader, Paused: p.Paused, Halted: publicError(p.Halted), BufferedBytes: p.Buffered,
 			HighWatermark: p.HighWatermark, HighWatermarkAt: p.HighWatermarkAt}
 		if c.group != nil {
 			if done, engaged := c.group.position(p.TopicPartition); engaged {

@@ -37,7 +37,7 @@ type batchState struct {
 	interceptor []Interceptor
 	err         error
 	next        int64 // offset after the last record that could be decoded
-	claim       *life
+	claim       *incarnation
 }
 
 // Records yields the records of the batch. You may call it more than once. It ends early if the batch is damaged; see Err.
@@ -114,7 +114,7 @@ func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 				LastOffset: h.LastOffset(), Count: int(h.Count), ProducerID: h.ProducerID, ProducerEpoch: h.ProducerEpoch, Transactional: h.Transactional(), Codec: h.Codec(),
 				HighWatermark: g.Chunk.HighWatermark, TimestampType: timestampType(h), MaxTimestamp: timestamp(h.MaxTimestamp, timestampType(h)),
 				state: &batchState{it: g.It, from: g.From, interceptor: c.cfg.Interceptors}}
-			b.state.claim = c.hold(g, fetch.HoldLast)
+			b.state.claim = c.trackDelivery(g, fetch.HoldLast)
 			if !g.TakeAll() {
 				continue
 			}

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// askEndsAgain is how often CaughtUp looks up the end offsets again: a log may be truncated, or its topic replaced.
-const askEndsAgain = 10 * time.Second
+// recheckEndsEvery is how often CaughtUp looks up the end offsets again: a log may be truncated, or its topic replaced.
+const recheckEndsEvery = 10 * time.Second
 
 // CaughtUp waits until all records that were written before the call are done, while another goroutine reads with a
 // loop, Poll, Run or Serve. Reading goes on afterwards. Use it to report that a service is ready, or to read your own
@@ -25,14 +25,14 @@ func (c *Consumer) CaughtUp(ctx context.Context) error {
 		return ErrSharing
 	}
 	found, err := c.findEnds(ctx, ReadUncommitted)
-	w := &catchingUp{c: c, ends: found, askedAt: time.Now(), asks: -1}
+	w := &catchingUp{c: c, ends: found, checkedAt: time.Now(), polls: -1}
 	// Polling here keeps all cost out of the reading loops.
 	for wait := time.Millisecond; err == nil; wait = min(2*wait, 100*time.Millisecond) {
 		if err = w.halted(); err != nil || w.done() {
 			break
 		}
-		if err = pause(ctx, wait); err != nil {
-			return fmt.Errorf("consumer: not caught up, %s: %w", w.behind(), err)
+		if err = sleep(ctx, wait); err != nil {
+			return fmt.Errorf("consumer: not caught up, %s: %w", w.describeLag(), err)
 		}
 		err = w.checkEnds(ctx)
 	}
@@ -41,11 +41,11 @@ func (c *Consumer) CaughtUp(ctx context.Context) error {
 
 // catchingUp is the state of one call of CaughtUp.
 type catchingUp struct {
-	c       *Consumer
-	ends    ends
-	askedAt time.Time
-	empty   time.Time // since when the member has had no partitions; see group.doneUpTo
-	asks    int64     // Consumer.polls when all records had been delivered; -1 until then
+	c         *Consumer
+	ends      ends
+	checkedAt time.Time
+	empty     time.Time // since when the member has had no partitions; see group.doneUpTo
+	polls     int64     // Consumer.polls when all records had been delivered; -1 until then
 }
 
 func (w *catchingUp) end(cell *fetch.Cell) int64 { return w.ends[cell.TopicPartition].In(cell) }
@@ -56,7 +56,7 @@ func (w *catchingUp) halted() error {
 	}
 	for tp := range w.ends {
 		if err := w.c.driver.Halted(tp); err != nil {
-			return fmt.Errorf("consumer: cannot catch up, %s is halted until Seek: %w", tp, public(err))
+			return fmt.Errorf("consumer: cannot catch up, %s is halted until Seek: %w", tp, publicError(err))
 		}
 	}
 	return nil
@@ -67,21 +67,21 @@ func (w *catchingUp) done() bool {
 	if c.group != nil {
 		return c.group.doneUpTo(w.end, &w.empty)
 	}
-	if w.asks < 0 {
+	if w.polls < 0 {
 		for tp := range w.ends {
 			if cell := c.driver.Cell(tp); cell == nil || cell.Position().Offset < w.end(cell) {
 				return false
 			}
 		}
-		w.asks = c.asks.Load()
+		w.polls = c.polls.Load()
 	}
 	// A position moves before its record is delivered. The record is done only when the application requests more.
-	return w.asks == 0 || c.reader.Waiting() || c.asks.Load() > w.asks
+	return w.polls == 0 || c.reader.Waiting() || c.polls.Load() > w.polls
 }
 
 // checkEnds updates the end offsets for truncated logs, and for topics that were replaced or are no longer read.
 func (w *catchingUp) checkEnds(ctx context.Context) error {
-	if time.Since(w.askedAt) < askEndsAgain {
+	if time.Since(w.checkedAt) < recheckEndsEvery {
 		return nil
 	}
 	now, err := w.c.findEnds(ctx, ReadUncommitted)
@@ -93,12 +93,12 @@ func (w *catchingUp) checkEnds(ctx context.Context) error {
 			now[tp] = before
 		}
 	}
-	w.ends, w.askedAt = now, time.Now()
+	w.ends, w.checkedAt = now, time.Now()
 	return nil
 }
 
 // behind describes what CaughtUp is still waiting for, for its error.
-func (w *catchingUp) behind() string {
+func (w *catchingUp) describeLag() string {
 	parts := w.c.Partitions()
 	for _, p := range parts {
 		switch end := w.ends[p.TopicPartition].Offset; {
@@ -110,7 +110,7 @@ func (w *catchingUp) behind() string {
 		}
 	}
 	if len(parts) == 0 && len(w.ends) > 0 {
-		return "it reads none of " + named(slices.SortedFunc(maps.Keys(w.ends), compare)) + " yet"
+		return "it reads none of " + formatPartitions(slices.SortedFunc(maps.Keys(w.ends), compare)) + " yet"
 	}
 	return "the last records are not done"
 }

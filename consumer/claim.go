@@ -14,67 +14,67 @@ import (
 // of machine.Claim. The fields from state on are protected by group.mu.
 type claim struct {
 	TopicPartition
-	g    *group
-	over context.Context // ends, with the cause, when the claim ends or its drain times out
-	end  context.CancelCauseFunc
+	g        *group
+	lifetime context.Context // ends, with the cause, when the claim ends or its drain times out
+	end      context.CancelCauseFunc
 
-	held      context.Context // from the member: ends when the partition is revoked or lost
-	state     machine.Claim
-	cell      *fetch.Cell // nil until fetching starts
-	start     where       // target of a Seek that came before fetching started
-	startErr  error       // error of the last attempt to find the start offset
-	committed position    // the group's offset, as far as known; Offset is -1 if none
-	repeatAt  time.Time   // when to send that commit again (see repeatAfter); zero: never
-	tried     position    // offset that the open transaction has sent; Offset is -1 if none
-	seen      int64       // position at the last call of intake.Portion; -1 if none
-	sought    *span       // the open transaction's records at the time of the last Seek
-	final     *position   // last offset to commit, once processing has ended in a revocation
-	first     int64       // first offset that was delivered; -1 if none
-	top       int64       // offset after the last record that may have been delivered, or -1
-	overdue   bool        // the drain timed out with records in progress
-	missed    bool        // noteMissed has run
+	ownership     context.Context // from the member: ends when the partition is revoked or lost
+	state         machine.Claim
+	cell          *fetch.Cell // nil until fetching starts
+	start         where       // target of a Seek that came before fetching started
+	startErr      error       // error of the last attempt to find the start offset
+	committed     position    // the group's offset, as far as known; Offset is -1 if none
+	repeatAt      time.Time   // when to send that commit again (see repeatAfter); zero: never
+	txnOffset     position    // offset that the open transaction has sent; Offset is -1 if none
+	portionOffset int64       // position at the last call of intake.Portion; -1 if none
+	beforeSeek    *span       // the open transaction's records at the time of the last Seek
+	final         *position   // last offset to commit, once processing has ended in a revocation
+	first         int64       // first offset that was delivered; -1 if none
+	deliveredEnd  int64       // offset after the last record that may have been delivered, or -1
+	overdue       bool        // the drain timed out with records in progress
+	missed        bool        // noteMissed has run
 
-	paused  bool  // by the application
-	life    *life // never nil
-	ending  context.Context
-	endSoon context.CancelCauseFunc // cancels ending when the revocation begins
-	more    chan struct{}           // capacity 1: wakes the handler of Serve
-	engaged
+	paused      bool         // by the application
+	incarnation *incarnation // never nil
+	ending      context.Context
+	beginEnding context.CancelCauseFunc // cancels ending when the revocation begins
+	more        chan struct{}           // capacity 1: wakes the handler of Serve
+	engineState
 }
 
-// engaged is the state that one call of Run or Serve keeps for a claim. It is zero outside such a call.
-type engaged struct {
-	work        *machine.Work[Record]
-	handling    context.Context // passed to handlers; ends with the claim, or with Run or Serve
-	unhandle    context.CancelCauseFunc
-	buffer      int // see engine.bufferLimits
-	bufferBytes int
-	charged     int                  // bytes of work that are charged to the memory budget
-	calls       int                  // records that are inside a handler of Run right now
-	head        head                 // see warnHeldBack
-	queued      bool                 // the claim is in engine.runQueue
-	throttled   bool                 // paused because its buffer is full; see updateThrottle
-	serving     bool                 // the handler of Serve is running
-	served      bool                 // the handler of Serve has returned
-	inHand      *machine.Job[Record] // the record that the handler of Serve is processing
-	inHandAt    time.Time
-	goroutine   string  // id of the goroutine that runs the handler of Serve
-	errs        []error // partition errors that the handler of Serve has yet to get
+// engineState is the state that one call of Run or Serve keeps for a claim. It is zero outside such a call.
+type engineState struct {
+	work           *machine.Work[Record]
+	handling       context.Context // passed to handlers; ends with the claim, or with Run or Serve
+	cancelHandling context.CancelCauseFunc
+	buffer         int // see engine.bufferLimits
+	bufferBytes    int
+	charged        int                  // bytes of work that are charged to the memory budget
+	calls          int                  // records that are inside a handler of Run right now
+	head           head                 // see warnHeldBack
+	queued         bool                 // the claim is in engine.runQueue
+	throttled      bool                 // paused because its buffer is full; see updateThrottle
+	serving        bool                 // the handler of Serve is running
+	served         bool                 // the handler of Serve has returned
+	current        *machine.Job[Record] // the record that the handler of Serve is processing
+	currentSince   time.Time
+	goroutine      string  // id of the goroutine that runs the handler of Serve
+	errs           []error // partition errors that the handler of Serve has yet to get
 }
 
-func newClaim(g *group, tp TopicPartition, held context.Context) *claim {
-	c := &claim{TopicPartition: tp, g: g, held: held, committed: nowhere, tried: nowhere, seen: -1, first: -1, top: -1, more: make(chan struct{}, 1)}
-	c.life = &life{claim: c}
-	c.over, c.end = context.WithCancelCause(context.Background())
-	c.ending, c.endSoon = context.WithCancelCause(context.Background())
+func newClaim(g *group, tp TopicPartition, ownership context.Context) *claim {
+	c := &claim{TopicPartition: tp, g: g, ownership: ownership, committed: nowhere, txnOffset: nowhere, portionOffset: -1, first: -1, deliveredEnd: -1, more: make(chan struct{}, 1)}
+	c.incarnation = &incarnation{claim: c}
+	c.lifetime, c.end = context.WithCancelCause(context.Background())
+	c.ending, c.beginEnding = context.WithCancelCause(context.Background())
 	return c
 }
 
 // reading reports whether records of the partition may be delivered. g.mu is held.
 func (c *claim) reading() bool { return c.state.State() == machine.ClaimReading }
 
-// givenUp reports whether the partition is being revoked, or the claim has ended. g.mu is held.
-func (c *claim) givenUp() bool { return c.state.State() > machine.ClaimReading }
+// revoked reports whether the partition is being revoked, or the claim has ended. g.mu is held.
+func (c *claim) revoked() bool { return c.state.State() > machine.ClaimReading }
 
 // alive reports whether offsets of the partition may still be committed. It also checks the member's context, which
 // ends before the rebalance listener hears of a loss. g.mu is held.
@@ -82,10 +82,10 @@ func (c *claim) alive() bool { return c.state.State() != machine.ClaimEnded && !
 
 // lost reports whether the member has lost the partition without an orderly revocation.
 func (c *claim) lost() bool {
-	if c.held.Err() == nil {
+	if c.ownership.Err() == nil {
 		return false
 	}
-	cause := context.Cause(c.held)
+	cause := context.Cause(c.ownership)
 	return !errors.Is(cause, ErrRevoked) && !errors.Is(cause, groupmember.ErrClosed)
 }
 
@@ -102,7 +102,7 @@ func (c *claim) done() position {
 		return c.cell.Done()
 	}
 	if c.reading() {
-		c.pass()
+		c.advanceFrontier()
 	}
 	return c.work.Frontier()
 }
@@ -110,7 +110,7 @@ func (c *claim) done() position {
 // pass moves the committable position up to the reader's position when no record is outstanding. That skips transaction
 // markers and compacted records. It is safe because fetched records are offered to the handlers under g.mu. Do not call
 // it after a drain has dropped offered records. g.mu is held.
-func (c *claim) pass() {
+func (c *claim) advanceFrontier() {
 	if c.work.Len() == 0 {
 		c.work.Pass(c.cell.Position())
 	}
@@ -135,37 +135,37 @@ func (c *claim) inUse() bool {
 
 // stop stops fetching the partition and delivering its records. g.mu is held.
 func (c *claim) stop(cause error) {
-	c.endSoon(cause)
+	c.beginEnding(cause)
 	c.rememberTopic()
 	c.g.c.driver.Step(machine.Removed{TopicPartition: c.TopicPartition})
 	if c.work != nil {
 		c.followTopic()
-		c.pass()
+		c.advanceFrontier()
 		c.g.engine.drain(c)
-		c.weigh()
+		c.updateThrottle()
 	}
 	c.signal()
 }
 
 // forget drops the records that wait for handlers, after the position has moved. g.mu is held.
-func (c *claim) forget() {
+func (c *claim) dropWork() {
 	if c.work != nil {
 		c.work.Restart()
 		c.errs = nil
-		c.weigh()
+		c.updateThrottle()
 		c.signal()
 	}
 }
 
 // weigh applies backpressure after each change of c.work. It pauses the partition when its buffer is full, and resumes
 // it when half of the buffer is free. g.mu is held.
-func (c *claim) weigh() {
+func (c *claim) updateThrottle() {
 	c.charge(c.work.Bytes())
 	records, bytes := c.buffer, c.bufferBytes
 	full := c.work.Len() >= records || c.work.Bytes() >= bytes
 	if now := full || c.throttled && (c.work.Len() > records/2 || c.work.Bytes() > bytes/2); now != c.throttled {
 		c.throttled = now
-		c.steer()
+		c.syncPause()
 	}
 }
 
@@ -177,7 +177,7 @@ func (c *claim) charge(bytes int) {
 }
 
 // steer pauses the partition if the application or backpressure requires it, and resumes it otherwise. g.mu is held.
-func (c *claim) steer() {
+func (c *claim) syncPause() {
 	switch {
 	case !c.reading():
 	case c.paused || c.throttled || c.served:

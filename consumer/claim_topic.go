@@ -6,10 +6,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// life is the part of a claim's lifetime that belongs to one topic id. A topic that is deleted and created again starts
+// incarnation is the part of a claim's lifetime that belongs to one topic id. A topic that is deleted and created again starts
 // a new one. All offsets of the claim, and the records that point here, belong to that id. topic is set at most once,
 // under group.mu, before any record points here.
-type life struct {
+type incarnation struct {
 	*claim
 	topic wire.UUID // zero if not known yet, or if the broker has no topic ids
 }
@@ -27,37 +27,37 @@ func init() {
 // that wait for a handler are dropped. g.mu is held, and c.cell is not nil.
 func (c *claim) followTopic() {
 	switch id := c.cell.TopicID(); {
-	case id == c.life.topic || c.final != nil:
-	case c.life.topic.IsZero():
-		c.life.topic = id
+	case id == c.incarnation.topic || c.final != nil:
+	case c.incarnation.topic.IsZero():
+		c.incarnation.topic = id
 	default:
-		c.life = &life{c, id}
-		c.committed, c.tried, c.sought = nowhere, nowhere, nil
-		c.seen, c.first, c.top = -1, -1, -1
-		c.forget()
+		c.incarnation = &incarnation{c, id}
+		c.committed, c.txnOffset, c.beforeSeek = nowhere, nowhere, nil
+		c.portionOffset, c.first, c.deliveredEnd = -1, -1, -1
+		c.dropWork()
 	}
 }
 
 // offset converts a position to an Offset with this topic's id, so that it is never committed for a newer topic of the
 // same name.
-func (l *life) offset(p position) Offset { return offsetOf(p).WithTopicID(l.topic) }
+func (l *incarnation) offset(p position) Offset { return offsetOf(p).WithTopicID(l.topic) }
 
 // rewind seeks back, so that the records from the given position on are delivered again. g.mu is held.
 func (c *claim) rewind(to position) {
-	c.g.c.driver.Step(machine.Sought{TopicPartition: c.TopicPartition, To: machine.AtPosition(to), TopicID: c.life.topic})
+	c.g.c.driver.Step(machine.Sought{TopicPartition: c.TopicPartition, To: machine.AtPosition(to), TopicID: c.incarnation.topic})
 }
 
 // outdated reports whether the claim's topic was deleted and created again, according to the client's metadata. g.mu is
 // held.
 func (c *claim) outdated() bool {
 	now := c.g.c.cl.Topology().Topic(c.Topic)
-	return now != nil && !now.ID.IsZero() && !c.life.topic.IsZero() && now.ID != c.life.topic
+	return now != nil && !now.ID.IsZero() && !c.incarnation.topic.IsZero() && now.ID != c.incarnation.topic
 }
 
 // rememberTopic saves the id of the topic that the claim has read, before it stops. A group revokes the partitions of a
 // deleted topic, so it is the next claim that has to notice the replacement. g.mu is held.
 func (c *claim) rememberTopic() {
-	if id := c.g.c.driver.Of(c.TopicPartition).TopicID; c.g.alone == nil && !id.IsZero() {
+	if id := c.g.c.driver.Of(c.TopicPartition).TopicID; c.g.standalone == nil && !id.IsZero() {
 		c.g.lastRead[c.TopicPartition] = id
 	}
 }

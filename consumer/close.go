@@ -63,15 +63,15 @@ func (c *Consumer) abandon() {
 // for, and returns the first error.
 func (c *Consumer) close(ctx context.Context, leave bool) error {
 	select {
-	case c.turn <- struct{}{}:
+	case c.closeLock <- struct{}{}:
 	default:
 		select {
-		case c.turn <- struct{}{}:
+		case c.closeLock <- struct{}{}:
 		case <-ctx.Done():
 			return fmt.Errorf("consumer: another call is still closing it: %w", context.Cause(ctx))
 		}
 	}
-	defer func() { <-c.turn }()
+	defer func() { <-c.closeLock }()
 	both, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(c.killed, func() { cancel(errAbandoned) })()
@@ -98,13 +98,13 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	}
 	left = errors.Join(left, c.driver.Close(ctx))
 	c.reader.Abandon()
-	if c.group != nil && !c.group.until(ctx, func() bool { return c.group.engine == nil }) { // the contexts of handlers have ended
+	if c.group != nil && !c.group.waitUntil(ctx, func() bool { return c.group.engine == nil }) { // the contexts of handlers have ended
 		left = errors.Join(left, context.Cause(ctx))
 	}
 	lost = errors.Join(lost, retriesClosed())
-	c.unlag()
+	c.stopReports()
 	c.end()
-	c.looks.Wait() // returns at once: c.end has stopped them
+	c.watchers.Wait() // returns at once: c.end has stopped them
 	c.detach()
 	if lost == nil && left != nil && waits {
 		return fmt.Errorf("consumer: a handler or callback has not returned: %w", left)
@@ -114,15 +114,15 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 
 // attach registers the consumer with the client, which then reports its lag and health, and closes it first.
 func (c *Consumer) attach() {
-	c.looks.Go(c.watch) // ends with c.life
+	c.watchers.Go(c.watch) // ends with c.life
 	meter := seam.MeterOf(c.cl)
 	unlag, unreport := meter.LagFrom(c.lag), meter.ProblemsFrom(func() []string { return c.Health().Problems })
-	c.unlag = func() { unlag(); unreport() }
-	c.turn = make(chan struct{}, 1)
+	c.stopReports = func() { unlag(); unreport() }
+	c.closeLock = make(chan struct{}, 1)
 	c.killed, c.kill = context.WithCancelCause(context.Background())
-	c.turn <- struct{}{} // a concurrent Close of the client must wait until detach is set
+	c.closeLock <- struct{}{} // a concurrent Close of the client must wait until detach is set
 	c.detach = seam.Attach(c.cl, seam.Consumer, c.Shutdown)
-	<-c.turn
+	<-c.closeLock
 }
 
 // close ends the membership in order: stop fetching, drain, commit, leave. lost reports a failed commit or a failure to
@@ -133,12 +133,12 @@ func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 	if g.c.reader.Enter() { // no loop is running, so no more records will be requested
 		g.idle = true
 		defer g.c.reader.Leave()
-	} else if g.reading == goroutineID() {
+	} else if g.readerID == goroutineID() {
 		g.idle = true // called from inside the loop, which cannot request more before this returns
 	}
-	g.poke()
+	g.broadcast()
 	g.mu.Unlock()
-	defer g.hurryAfter(ctx)()
+	defer g.limitDrains(ctx)()
 	if m != nil {
 		if leave {
 			lost = m.Leave(ctx)
@@ -151,9 +151,9 @@ func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 	for _, c := range g.claims {
 		c.end(ErrClosed)
 	}
-	g.poke()
+	g.broadcast()
 	lost = errors.Join(lost, g.failure)
-	g.failure, g.over = nil, true
+	g.failure, g.closed = nil, true
 	g.mu.Unlock()
 	done := make(chan struct{})
 	go func() { g.work.Wait(); close(done) }() // g.cancel has told those goroutines to end
@@ -168,12 +168,12 @@ func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 // closeDrain bounds how long Close waits for records that are being processed; Kafka's consumer has the same.
 const closeDrain = 30 * time.Second
 
-// hurryAfter ends all drains after nine tenths of the time that ctx has. The rest is for the last commit and for
+// limitDrains ends all drains after nine tenths of the time that ctx has. The rest is for the last commit and for
 // leaving the group.
-func (g *group) hurryAfter(ctx context.Context) (stop func() bool) {
+func (g *group) limitDrains(ctx context.Context) (stop func() bool) {
 	limit := closeDrain
 	if end, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(end)/10*9)
 	}
-	return time.AfterFunc(limit, g.hurry).Stop
+	return time.AfterFunc(limit, g.endDrains).Stop
 }

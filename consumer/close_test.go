@@ -132,7 +132,7 @@ func TestNextMemberGoesOnAtOnce(t *testing.T) {
 
 // TestCloseWithoutABroker closes consumers that have never reached one, while they read and before.
 func TestCloseWithoutABroker(t *testing.T) {
-	nobody := client.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
+	none := client.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
 		<-ctx.Done() // a host that does not answer
 		return nil, ctx.Err()
 	})
@@ -142,7 +142,7 @@ func TestCloseWithoutABroker(t *testing.T) {
 			for _, reads := range []bool{false, true} {
 				t.Run(end+", "+name, func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
-						cl, err := client.New(client.Seeds("10.0.0.1:9092"), nobody, client.Logger(nil))
+						cl, err := client.New(client.Seeds("10.0.0.1:9092"), none, client.Logger(nil))
 						require.NoError(t, err)
 						c, err := consumer.New(cl, opts...)
 						require.NoError(t, err)

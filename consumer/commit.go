@@ -28,8 +28,8 @@ func offsetOf(p position) Offset { return groupmember.Offset{At: p.Offset}.WithE
 // If a partition was lost before its records were committed, the error matches ErrLost, ErrFenced, ErrRevoked or ErrClosed.
 // Another member reads these records again. The other partitions are committed, and the loop can go on.
 func (c *Consumer) Commit(ctx context.Context) error {
-	if err := c.before(ctx, "commit"); err != nil {
-		if c.group != nil && !c.group.keep.Load() {
+	if err := c.checkContext(ctx, "commit"); err != nil {
+		if c.group != nil && !c.group.inTxn.Load() {
 			c.group.doneOffsets(true)
 		}
 		return err
@@ -38,7 +38,7 @@ func (c *Consumer) Commit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if g.keep.Load() {
+	if g.inTxn.Load() {
 		return g.groupError("commit", ErrInTransaction)
 	}
 	offsets := g.doneOffsets(true)
@@ -48,7 +48,7 @@ func (c *Consumer) Commit(ctx context.Context) error {
 	if err := m.Commit(ctx, offsets); err != nil {
 		return errors.Join(g.groupError("commit", err), g.takeMissed())
 	}
-	g.stored(offsets)
+	g.noteCommitted(offsets)
 	return g.takeMissed()
 }
 
@@ -56,7 +56,7 @@ func (c *Consumer) Commit(ctx context.Context) error {
 // before CommitAsync returns, if there is nothing to commit or no group.
 func (c *Consumer) CommitAsync(done func(error)) {
 	g, m, err := c.joined()
-	if err == nil && g.keep.Load() {
+	if err == nil && g.inTxn.Load() {
 		err = g.groupError("commit", ErrInTransaction)
 	}
 	if err != nil {
@@ -76,19 +76,19 @@ func (c *Consumer) CommitAsync(done func(error)) {
 // CommitOffsets commits the offsets that you give, with optional metadata (Offset.Metadata). It waits like Commit. A
 // member can commit only for its own partitions. Otherwise the error matches ErrNotOwned, and nothing is committed.
 func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Offset) error {
-	if err := c.before(ctx, "commit"); err != nil {
+	if err := c.checkContext(ctx, "commit"); err != nil {
 		return err
 	}
 	g, m, err := c.joined()
 	if err != nil {
 		return err
 	}
-	if g.keep.Load() {
+	if g.inTxn.Load() {
 		return g.groupError("commit", ErrInTransaction)
 	}
 	g.mu.Lock()
 	for tp, o := range offsets {
-		if err == nil && g.claims[tp] == nil && g.alone == nil {
+		if err == nil && g.claims[tp] == nil && g.standalone == nil {
 			err = fmt.Errorf("consumer: committing offset %d of %s for group %q: %w", o.At, tp, g.cfg.ID, ErrNotOwned)
 		}
 	}
@@ -99,7 +99,7 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 	if err := m.Commit(ctx, offsets); err != nil {
 		return g.groupError("commit", err)
 	}
-	g.stored(offsets)
+	g.noteCommitted(offsets)
 	return nil
 }
 
@@ -107,7 +107,7 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 // record, the error matches ErrLost or ErrRevoked, and nothing is committed. For a record of a deleted topic it matches
 // ErrTopicReplaced.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
-	if err := c.before(ctx, "commit"); err != nil {
+	if err := c.checkContext(ctx, "commit"); err != nil {
 		return err
 	}
 	g, _, err := c.joined()
@@ -121,7 +121,7 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 		if r.claim == nil || r.claim.g != g {
 			return fmt.Errorf("consumer: committing %s offset %d: %w", tp, r.Offset, ErrNotOwned)
 		}
-		if err := cmp.Or(r.claim.gone(), r.claim.replaced()); err != nil {
+		if err := cmp.Or(r.claim.goneErr(), r.claim.replaced()); err != nil {
 			return fmt.Errorf("consumer: committing %s offset %d for group %q: %w", tp, r.Offset, g.cfg.ID, err)
 		}
 		if o, ok := offsets[tp]; !ok || r.Offset >= o.At {
@@ -132,26 +132,26 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 }
 
 // gone returns why the claim can no longer commit, or nil if it can.
-func (c *claim) gone() error {
+func (c *claim) goneErr() error {
 	c.g.mu.Lock()
 	defer c.g.mu.Unlock()
 	switch {
 	case c.alive():
 		return nil
 	case c.lost():
-		return context.Cause(c.held)
+		return context.Cause(c.ownership)
 	}
-	return context.Cause(c.over)
+	return context.Cause(c.lifetime)
 }
 
 // replaced returns ErrTopicReplaced if the claim has moved on to a newer topic of the same name.
-func (l *life) replaced() error {
+func (l *incarnation) replaced() error {
 	l.g.mu.Lock()
 	defer l.g.mu.Unlock()
 	if l.cell != nil {
 		l.followTopic()
 	}
-	if l.life != l {
+	if l.incarnation != l {
 		return ErrTopicReplaced
 	}
 	return nil
@@ -161,7 +161,7 @@ func (l *life) replaced() error {
 // partitions without one. It retries, and waits for open transactions that may change an offset, until ctx ends or
 // default.api.timeout.ms has passed.
 func (c *Consumer) Committed(ctx context.Context, list ...TopicPartition) (map[TopicPartition]Offset, error) {
-	if err := c.before(ctx, "committed offsets"); err != nil {
+	if err := c.checkContext(ctx, "committed offsets"); err != nil {
 		return nil, err
 	}
 	g, m, err := c.joined()
@@ -198,23 +198,23 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 		if all && c.cell != nil && c.work == nil && c.final == nil {
 			c.cell.Unhold()
 		}
-		if p, news := c.news(); news {
-			offsets[tp] = c.life.offset(p)
+		if p, uncommitted := c.uncommitted(); uncommitted {
+			offsets[tp] = c.incarnation.offset(p)
 		}
 	}
 	if all {
-		g.poke()
+		g.broadcast()
 	}
 	return offsets
 }
 
 // news returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a manual
 // commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.mu is held.
-func (c *claim) news() (p position, news bool) {
+func (c *claim) uncommitted() (p position, uncommitted bool) {
 	p = c.done()
 	if p.Offset < 0 || p.Offset == c.committed.Offset {
-		mine := c.g.alone == nil || c.g.c.reader.Entered() // without membership, another consumer may have committed since
-		return p, mine && p.Offset >= 0 && c.repeats()
+		mine := c.g.standalone == nil || c.g.c.reader.Entered() // without membership, another consumer may have committed since
+		return p, mine && p.Offset >= 0 && c.repeatDue()
 	}
 	return p, p.Offset > c.committed.Offset || c.cell.Position().Offset < c.committed.Offset
 }
@@ -225,10 +225,10 @@ func (c *claim) news() (p position, news bool) {
 const repeatAfter = 90 * time.Second
 
 // repeats reports whether the last commit is due to be repeated; see repeatAfter. g.mu is held.
-func (c *claim) repeats() bool { return !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt) }
+func (c *claim) repeatDue() bool { return !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt) }
 
 // stored records that the offsets were committed.
-func (g *group) stored(offsets map[TopicPartition]Offset) {
+func (g *group) noteCommitted(offsets map[TopicPartition]Offset) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for tp, o := range offsets {
@@ -246,8 +246,8 @@ func (g *group) stored(offsets map[TopicPartition]Offset) {
 
 // commitAsync makes one automatic commit, unless the previous one is still in flight.
 func (g *group) commitAsync() {
-	g.timed.Lock()
-	defer g.timed.Unlock()
+	g.autoCommitMu.Lock()
+	defer g.autoCommitMu.Unlock()
 	g.mu.Lock()
 	busy, m := g.committing || g.transacted, g.member
 	g.mu.Unlock()
@@ -281,10 +281,10 @@ func (g *group) send(m membership, offsets map[TopicPartition]Offset, done func(
 			g.commitFailed(offsets, err)
 			err = g.groupError("commit", err)
 		} else {
-			g.stored(offsets)
+			g.noteCommitted(offsets)
 		}
 		if done != nil {
-			aside(func() { done(err) })
+			callIsolated(func() { done(err) })
 		}
 	})
 }

@@ -18,35 +18,35 @@ import (
 // Consumer reads records. One goroutine at a time reads, with Records, Batches, Poll, Run or Serve. All other methods are safe
 // for concurrent use, also inside a loop.
 type Consumer struct {
-	cfg    Config
-	cl     *client.Client
-	made   time.Time
-	driver *fetch.Driver
-	reader *fetch.Reader
+	cfg       Config
+	cl        *client.Client
+	createdAt time.Time
+	driver    *fetch.Driver
+	reader    *fetch.Reader
 
-	group    *group // nil without a group.id
-	queue    *queue // set in a share group, which does not fetch through driver and reader
-	progress progress
-	unlag    func()        // stops reporting lag and health to the client
-	topics   *follower     // set when whole topics are read without a group
-	goal     goal          // state of UntilEnd
-	held     []*fetch.Cell // with a group: partitions of the last delivered records; under group.mu
-	asks     atomic.Int64  // without a group: how often the application has requested records
-	closing  atomic.Bool
+	group       *group // nil without a group.id
+	queue       *queue // set in a share group, which does not fetch through driver and reader
+	progress    progress
+	stopReports func()        // stops reporting lag and health to the client
+	topics      *follower     // set when whole topics are read without a group
+	untilEnd    untilEndState // state of UntilEnd
+	delivered   []*fetch.Cell // with a group: partitions of the last delivered records; under group.mu
+	polls       atomic.Int64  // without a group: how often the application has requested records
+	closing     atomic.Bool
 
-	turn     chan struct{} // capacity 1: held by the call that is closing
-	closeErr error         // first error of Close; protected by closeLock
-	killed   context.Context
-	kill     context.CancelCauseFunc // called by Abandon
-	detach   func()                  // unregisters the consumer from the client
+	closeLock chan struct{} // capacity 1: held by the call that is closing
+	closeErr  error         // first error of Close; protected by closeLock
+	killed    context.Context
+	kill      context.CancelCauseFunc // called by Abandon
+	detach    func()                  // unregisters the consumer from the client
 
 	subscribed atomic.Pointer[subscription] // nil when partitions are assigned
 	dead       deadLetters
 	retries    atomic.Pointer[Consumer] // the consumer of the retry topics, while Run is running
 
-	life  context.Context // ends with Close
-	end   context.CancelFunc
-	looks sync.WaitGroup // goroutines that watch progress, and look for topics that do not exist
+	life     context.Context // ends with Close
+	end      context.CancelFunc
+	watchers sync.WaitGroup // goroutines that watch progress, and look for topics that do not exist
 }
 
 // New makes a consumer on a client. It does not wait for a broker. The consumer joins its group with the first call that reads.
@@ -80,7 +80,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	for _, line := range cfg.Lint() {
 		cl.Logger().Warn("kafka consumer: " + line)
 	}
-	c := &Consumer{cfg: cfg, cl: cl, made: time.Now()}
+	c := &Consumer{cfg: cfg, cl: cl, createdAt: time.Now()}
 	c.life, c.end = context.WithCancel(context.Background())
 	c.driver = fetch.New(fetch.Options{
 		Client: cl, Machine: cfg.machine(of), MinBytes: int32(cfg.MinBytes), ReadCommitted: cfg.Isolation == ReadCommitted,
@@ -136,7 +136,7 @@ func (c *Config) machine(of client.Config) machine.Config {
 // add starts reading partitions.
 func (c *Consumer) add(list []Assignment) {
 	if c.group != nil && len(list) > 0 {
-		c.group.alone.add(list)
+		c.group.standalone.add(list)
 		return
 	}
 	for _, a := range list {

@@ -75,7 +75,7 @@ func TestContextThatHasEndedStartsNothing(t *testing.T) {
 				onBroker(t, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 					opts := []consumer.Option{consumer.Group("g"), consumer.Topics("orders")}
 					if role == "alone" {
-						opts = []consumer.Option{later}
+						opts = []consumer.Option{afterDelay}
 					}
 					c, err := consumer.New(cl, opts...)
 					require.NoError(t, err)

@@ -34,9 +34,9 @@ type engine struct {
 	workers  map[*worker]struct{} // running workers of Run
 	running  int                  // number of worker goroutines
 	fresh    int                  // workers that have not taken a record yet
-	turns    []*claim             // claims with runnable records, served round robin
+	runQueue []*claim             // claims with runnable records, served round robin
 
-	again       []*unit               // ready for their next attempt
+	retryQueue  []*unit               // ready for their next attempt
 	waiting     map[*unit]*time.Timer // in backoff before their next attempt
 	parked      []*unit               // waiting for the end of the outage
 	outage      retry.Outage
@@ -49,13 +49,13 @@ type engine struct {
 // errStopped ends the pump after a handler's failure.
 var errStopped = errors.New("stopped by a handler's failure")
 
-// pumped is how many records the pump decodes before it offers them.
-const pumped = 128
+// pumpRecords is how many records the pump decodes before it offers them.
+const pumpRecords = 128
 
 // drive runs an engine until ctx ends, the consumer is closed, or a handler fails permanently. It then waits for the
 // handlers and commits what they have finished. It rewinds each partition to that offset, so that the next reader
 // misses nothing.
-func (c *Consumer) drive(ctx context.Context, e *engine) error {
+func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 	g, _, err := c.joined()
 	if err != nil {
 		return err
@@ -99,14 +99,14 @@ func (c *Consumer) drive(ctx context.Context, e *engine) error {
 	for _, cl := range g.claims {
 		cl.signal()
 	}
-	g.poke()
+	g.broadcast()
 	g.mu.Unlock()
 	e.stopOther(err)
 	e.wait(errors.Is(err, ErrStalled))
 	g.mu.Lock()
 	err = cmp.Or(err, e.failure) // with UntilEnd, a handler of Serve may fail after the end was reached
 	if ctx.Err() == nil {
-		g.gaveUp = err
+		g.runErr = err
 	}
 	g.mu.Unlock()
 	if g.cfg.AutoCommit {
@@ -146,7 +146,7 @@ func (e *engine) commit(ctx context.Context) error {
 		e.g.commitFailed(offsets, err)
 		return e.g.groupError("commit", err)
 	}
-	e.g.stored(offsets)
+	e.g.noteCommitted(offsets)
 	return nil
 }
 
@@ -155,9 +155,9 @@ func (e *engine) attach(cl *claim) {
 	if cl.work != nil || e.stopping {
 		return
 	}
-	cl.engaged = engaged{work: machine.NewWork[Record](cl.done(), e.serve != nil)}
-	cl.buffer, cl.bufferBytes = e.room()
-	cl.handling, cl.unhandle = context.WithCancelCause(e.ctx)
+	cl.engineState = engineState{work: machine.NewWork[Record](cl.done(), e.serve != nil)}
+	cl.buffer, cl.bufferBytes = e.bufferLimits()
+	cl.handling, cl.cancelHandling = context.WithCancelCause(e.ctx)
 	if e.serve != nil {
 		cl.serving = true
 		e.handlers.Go(func() { e.serveClaim(cl) }) // ends with the handler, which cl.handling and cl.ending signal
@@ -166,7 +166,7 @@ func (e *engine) attach(cl *claim) {
 
 // room returns how many unfinished records and bytes one claim may buffer. RunBatches needs space for all running
 // batches and one more.
-func (e *engine) room() (records, bytes int) {
+func (e *engine) bufferLimits() (records, bytes int) {
 	bytes = e.g.c.cfg.MaxPartitionBytes
 	switch o := e.run; {
 	case o == nil:
@@ -190,8 +190,8 @@ func (e *engine) detach() {
 			continue
 		}
 		done := cl.done()
-		if cl.unhandle != nil {
-			cl.unhandle(context.Canceled)
+		if cl.cancelHandling != nil {
+			cl.cancelHandling(context.Canceled)
 		}
 		if !cl.reading() {
 			cl.final = &done // the partition is being revoked
@@ -199,12 +199,12 @@ func (e *engine) detach() {
 			cl.rewind(done)
 		}
 		cl.charge(0)
-		cl.engaged = engaged{}
-		cl.steer()
+		cl.engineState = engineState{}
+		cl.syncPause()
 	}
 	g.engine = nil
 	g.c.driver.SetBusy(false)
-	g.poke()
+	g.broadcast()
 }
 
 // fail ends the engine with an error. g.mu is held.
@@ -220,24 +220,24 @@ func (e *engine) fail(err error) {
 func (e *engine) pump(ctx context.Context) error {
 	c := e.g.c
 	for {
-		g, failed, err := c.reader.Next(ctx, true)
+		g, handlePartitionError, err := c.reader.Next(ctx, true)
 		if err != nil {
 			return err
 		}
-		if failed != nil {
-			if err := e.failed(failed); err != nil {
+		if handlePartitionError != nil {
+			if err := e.handlePartitionError(handlePartitionError); err != nil {
 				return err
 			}
 			continue
 		}
-		e.g.asked.Add(1)
+		e.g.ticks.Add(1)
 		e.offer(g)
 	}
 }
 
 // failed handles a fetch error of one partition. Serve passes it to that partition's handler. Run logs it, and ends if
 // the partition is halted, the member has stalled, or FailFast is set.
-func (e *engine) failed(f *fetch.Failed) error {
+func (e *engine) handlePartitionError(f *fetch.Failed) error {
 	err := e.g.c.partitionError(f)
 	if e.run != nil || f.Topic == "" {
 		if f.Halted || e.g.c.cfg.FailFast || errors.Is(err, ErrStalled) {
@@ -258,12 +258,12 @@ func (e *engine) failed(f *fetch.Failed) error {
 // offer decodes the next records of the open batch and adds them to the work of their claim.
 func (e *engine) offer(g *fetch.Reading) {
 	c := e.g.c
-	var list [pumped]Record
+	var list [pumpRecords]Record
 	n := 0
 	g.Keep() // handlers may keep the records, so their memory must not be reused
-	shared := blank(g, nil)
-	most, _ := e.room()
-	for n < min(pumped, most) && g.It.Advance() {
+	shared := templateOf(g, nil)
+	most, _ := e.bufferLimits()
+	for n < min(pumpRecords, most) && g.It.Advance() {
 		if g.It.Offset() < g.From {
 			continue
 		}
@@ -296,13 +296,13 @@ func (e *engine) offer(g *fetch.Reading) {
 	}
 	for i := range list[:n] {
 		r, at := &list[i], now
-		if r.claim = cl.life; e.delayed {
+		if r.claim = cl.incarnation; e.delayed {
 			at = e.wakeTime(r, now)
 		}
 		cl.work.OfferAt(at, r.Key, *r, len(r.Key)+len(r.Value), position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch})
 	}
-	cl.handedOut(list[0].Offset, list[n-1].Offset)
+	cl.noteDelivered(list[0].Offset, list[n-1].Offset)
 	g.Took(list[n-1].Offset)
-	cl.weigh()
-	e.turn(cl)
+	cl.updateThrottle()
+	e.schedule(cl)
 }

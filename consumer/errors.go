@@ -97,8 +97,8 @@ func (e *ReplacedError) Error() string { return e.text }
 // Is makes errors.Is(err, ErrTopicReplaced) true.
 func (e *ReplacedError) Is(target error) bool { return target == ErrTopicReplaced }
 
-// public converts an error of package machine to the corresponding type of this package.
-func public(err error) error {
+// publicError converts an error of package machine to the corresponding type of this package.
+func publicError(err error) error {
 	switch e := err.(type) {
 	case *machine.TruncatedError:
 		return &TruncatedError{e.TopicPartition, Position(e.From), Position(e.To), e.Error()}
@@ -135,7 +135,7 @@ func (c *Consumer) partitionError(f *fetch.Failed) error {
 	if f.Topic == "" {
 		return f.Err // about the whole consumer, and already wrapped
 	}
-	e := &client.OpError{Op: "Fetch", Topic: f.Topic, Partition: f.Partition, Attempts: f.Attempts, Elapsed: f.Elapsed, Err: public(f.Err)}
+	e := &client.OpError{Op: "Fetch", Topic: f.Topic, Partition: f.Partition, Attempts: f.Attempts, Elapsed: f.Elapsed, Err: publicError(f.Err)}
 	if f.Broker >= 0 {
 		e.Broker = c.cl.BrokerName(f.Broker)
 	}

@@ -94,7 +94,7 @@ func (c *Consumer) notice(n machine.Notice) {
 		return
 	}
 	e := Event{Kind: EventKind(n.Kind), TopicPartition: n.TopicPartition, Broker: n.Broker, Old: Position(n.Old), New: Position(n.New), Where: Where{n.Where},
-		Reason: n.Reason, Err: public(n.Err)}
+		Reason: n.Reason, Err: publicError(n.Err)}
 	if n.Open != nil {
 		open := OpenTransaction(*n.Open)
 		e.Open = &open
@@ -114,7 +114,7 @@ func (c *Consumer) notice(n machine.Notice) {
 		c.cl.Logger().Info("kafka consumer: the other system is back", "text", text)
 	}
 	if c.cfg.OnEvent != nil {
-		aside(func() { c.cfg.OnEvent(e) })
+		callIsolated(func() { c.cfg.OnEvent(e) })
 	}
 }
 
@@ -142,28 +142,28 @@ func (e *Event) text() string {
 	return strings.TrimPrefix(s, ": ")
 }
 
-// deadLetterLines is the interval between warnings about dead letters. The first is logged at once; later ones have a
+// deadLetterWarnEvery is the interval between warnings about dead letters. The first is logged at once; later ones have a
 // count.
-const deadLetterLines = time.Minute
+const deadLetterWarnEvery = time.Minute
 
 // deadLetters limits the rate of warnings about dead letters. Only the goroutine that calls notice uses it.
 type deadLetters struct {
-	told time.Time
-	more int // dead letters since the last warning
+	warnedAt time.Time
+	more     int // dead letters since the last warning
 }
 
 func (c *Consumer) warnDeadLetter(e *Event) {
 	d := &c.dead
-	if d.more++; time.Since(d.told) < deadLetterLines {
+	if d.more++; time.Since(d.warnedAt) < deadLetterWarnEvery {
 		return
 	}
 	c.cl.Logger().Warn("kafka consumer: a record could not be processed and is in the dead-letter topic", "topic", e.Topic, "partition", e.Partition,
 		"text", e.text(), "records", d.more)
-	d.told, d.more = time.Now(), 0
+	d.warnedAt, d.more = time.Now(), 0
 }
 
-// named formats up to ten partitions for the log.
-func named(parts []TopicPartition) string {
+// formatPartitions formats up to ten partitions for the log.
+func formatPartitions(parts []TopicPartition) string {
 	const most = 10
 	var names []string
 	for _, tp := range parts[:min(len(parts), most)] {

@@ -129,14 +129,14 @@ func TestTruncationIsReportedWithItsOffsets(t *testing.T) {
 		k.Append(t, "orders", 0, 5, compress.None)
 		_, err := c.Poll(within(t, time.Minute), 1)
 		require.ErrorIs(t, err, consumer.ErrTruncated)
-		var cut *consumer.TruncatedError
-		require.ErrorAs(t, err, &cut)
-		require.Equal(t, consumer.Position{Offset: 40, Epoch: 1}, cut.From)
-		require.Equal(t, consumer.Position{Offset: 20, Epoch: 1}, cut.To)
+		var truncated *consumer.TruncatedError
+		require.ErrorAs(t, err, &truncated)
+		require.Equal(t, consumer.Position{Offset: 40, Epoch: 1}, truncated.From)
+		require.Equal(t, consumer.Position{Offset: 20, Epoch: 1}, truncated.To)
 		require.Len(t, ev.find(consumer.EventTruncated), 1)
 		require.ErrorIs(t, c.Partitions()[0].Halted, consumer.ErrTruncated)
 		nothing(t, c, time.Minute)
-		require.NoError(t, c.Seek(tp("orders", 0), consumer.AtPosition(cut.To)))
+		require.NoError(t, c.Seek(tp("orders", 0), consumer.AtPosition(truncated.To)))
 		requireRuns(t, take(t, c, 5), map[int32]int64{0: 20})
 		require.NoError(t, c.Partitions()[0].Halted)
 	})
@@ -156,10 +156,10 @@ func TestTruncationWithAResetPolicyGoesOnWhereTheLogsPart(t *testing.T) {
 		k.Announce("orders")
 		k.Append(t, "orders", 0, 5, compress.None)
 		requireRuns(t, take(t, c, 5), map[int32]int64{0: 20})
-		cut := ev.find(consumer.EventTruncated)
-		require.Len(t, cut, 1)
-		require.EqualValues(t, 40, cut[0].Old.Offset)
-		require.EqualValues(t, 20, cut[0].New.Offset)
+		truncated := ev.find(consumer.EventTruncated)
+		require.Len(t, truncated, 1)
+		require.EqualValues(t, 40, truncated[0].Old.Offset)
+		require.EqualValues(t, 20, truncated[0].New.Offset)
 	})
 }
 
@@ -297,7 +297,7 @@ func TestDamageOnTheWayIsCuredByTheSecondTry(t *testing.T) {
 		k.Append(t, "orders", 0, 5, compress.None)
 		var done atomic.Bool
 		k.Hook(func(r *wiretest.Request) message.Response {
-			resp := k.Answer(r)
+			resp := k.Respond(r)
 			if f, ok := resp.(*message.FetchResponse); ok && len(f.Responses) > 0 && len(f.Responses[0].Partitions[0].Records) > 0 && done.CompareAndSwap(false, true) {
 				b := f.Responses[0].Partitions[0].Records
 				b[len(b)-3] ^= 1

@@ -26,39 +26,39 @@ import (
 // one for each set of partitions that is being started or revoked; and, with manual assignment, one for commits. Close
 // ends them all.
 type group struct {
-	c      *Consumer
-	cfg    *GroupConfig
-	ctx    context.Context // ends after the last commit of Close
-	cancel context.CancelCauseFunc
-	soon   context.Context // ends when Close can no longer wait for records in progress
-	hurry  context.CancelFunc
-	work   sync.WaitGroup
+	c         *Consumer
+	cfg       *GroupConfig
+	ctx       context.Context // ends after the last commit of Close
+	cancel    context.CancelCauseFunc
+	drainCtx  context.Context // ends when Close can no longer wait for records in progress
+	endDrains context.CancelFunc
+	work      sync.WaitGroup
 
 	draining  atomic.Int32 // partitions being drained; while positive, readers call broadcast
 	left      atomic.Bool  // the member left after a stall; the next read rejoins
-	asked     atomic.Int64 // counts reads and finished records, for stall detection
+	ticks     atomic.Int64 // counts reads and finished records, for stall detection
 	anyMissed atomic.Bool  // missed is not empty
-	keep      atomic.Bool  // intake is set: delivered records stay unfinished until their transaction ends
+	inTxn     atomic.Bool  // intake is set: delivered records stay unfinished until their transaction ends
 
-	timed      sync.Mutex  // held from reading the offsets of an automatic commit until it is queued
-	mu         sync.Mutex  // never held while waiting, nor while calling the member
-	member     membership  // nil until the consumer joins
-	alone      *standalone // set once, for manually assigned partitions; member is then the same
-	claims     map[TopicPartition]*claim
-	engine     *engine                      // the running call of Run or Serve, or nil
-	lastRead   map[TopicPartition]wire.UUID // see rememberTopic
-	gaveUp     error                        // the error of the last Run or Serve, until the next call that reads
-	refusal    error                        // the error that ended the member; see rejoin
-	origins    origins                      // which partitions are younger than the group
-	intake     *intake                      // set while transactions commit the offsets
-	transacted bool                         // the last read was for a transaction, so automatic commits are off
-	changed    chan struct{}                // closed and replaced by broadcast
-	reading    string                       // goroutineID of the reading loop
-	idle       bool                         // Close was called, and no loop will request more records
-	committing bool                         // an automatic commit is in flight
-	failure    error                        // errors of the final commits, for Close to return
-	missed     map[TopicPartition]missed
-	over       bool // Close is waiting for the goroutines, so no more may start
+	autoCommitMu sync.Mutex  // held from reading the offsets of an automatic commit until it is queued
+	mu           sync.Mutex  // never held while waiting, nor while calling the member
+	member       membership  // nil until the consumer joins
+	standalone   *standalone // set once, for manually assigned partitions; member is then the same
+	claims       map[TopicPartition]*claim
+	engine       *engine                      // the running call of Run or Serve, or nil
+	lastRead     map[TopicPartition]wire.UUID // see rememberTopic
+	runErr       error                        // the error of the last Run or Serve, until the next call that reads
+	memberErr    error                        // the error that ended the member; see rejoin
+	origins      origins                      // which partitions are younger than the group
+	intake       *intake                      // set while transactions commit the offsets
+	transacted   bool                         // the last read was for a transaction, so automatic commits are off
+	changed      chan struct{}                // closed and replaced by broadcast
+	readerID     string                       // goroutineID of the reading loop
+	idle         bool                         // Close was called, and no loop will request more records
+	committing   bool                         // an automatic commit is in flight
+	failure      error                        // errors of the final commits, for Close to return
+	missed       map[TopicPartition]missed
+	closed       bool // Close is waiting for the goroutines, so no more may start
 }
 
 func newGroup(c *Consumer) *group {
@@ -66,11 +66,11 @@ func newGroup(c *Consumer) *group {
 		lastRead: map[TopicPartition]wire.UUID{}}
 	g.origins.g = g
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
-	g.soon, g.hurry = context.WithCancel(g.ctx)
+	g.drainCtx, g.endDrains = context.WithCancel(g.ctx)
 	if !c.cfg.joins() {
-		g.alone = &standalone{g: g, next: map[TopicPartition]*claim{}}
-		g.member = g.c.observed(g.alone)
-		g.work.Go(g.lookAfter) // ends with g.ctx
+		g.standalone = &standalone{g: g, next: map[TopicPartition]*claim{}}
+		g.member = g.c.observed(g.standalone)
+		g.work.Go(g.runTimers) // ends with g.ctx
 	}
 	return g
 }
@@ -83,14 +83,14 @@ func (g *group) join() error {
 		return nil
 	}
 	if g.c.cfg.Pattern != "" {
-		g.origins.look(nil)
+		g.origins.snapshot(nil)
 	} else {
-		g.origins.look(g.c.cfg.Topics)
+		g.origins.snapshot(g.c.cfg.Topics)
 	}
 	if err := g.start(); err != nil {
 		return err
 	}
-	g.work.Go(g.lookAfter) // ends with g.ctx
+	g.work.Go(g.runTimers) // ends with g.ctx
 	g.c.warnIfMissing(g.c.cfg.Topics)
 	return nil
 }
@@ -101,10 +101,10 @@ func (g *group) join() error {
 func (g *group) rejoin() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.refusal == nil || errors.Is(g.refusal, ErrFenced) || g.closing() || !g.c.driver.Recover() {
+	if g.memberErr == nil || errors.Is(g.memberErr, ErrFenced) || g.closing() || !g.c.driver.Recover() {
 		return nil
 	}
-	g.refusal = nil
+	g.memberErr = nil
 	g.left.Store(false)
 	return g.start()
 }
@@ -116,7 +116,7 @@ func (g *group) start() error {
 		cfg.Topics, cfg.Pattern = s.topics, s.re2
 	}
 	cfg.Listener = listener{g}
-	cfg.OnEnd = g.ended
+	cfg.OnEnd = g.onMemberEnd
 	seam.Owned(&cfg)
 	m, err := groupmember.Start(g.c.cl, func(c *groupmember.Config) { *c = cfg })
 	if err != nil {
@@ -153,7 +153,7 @@ func (c *Consumer) joined() (*group, membership, error) {
 }
 
 // ended is called when the member ends. A non-nil error ends the current or next reading loop.
-func (g *group) ended(err error) {
+func (g *group) onMemberEnd(err error) {
 	if err == nil {
 		return
 	}
@@ -162,7 +162,7 @@ func (g *group) ended(err error) {
 		g.c.cl.Logger().Warn("kafka consumer: the membership has ended", "group", g.cfg.ID, "error", err)
 	}
 	g.mu.Lock()
-	g.refusal = err
+	g.memberErr = err
 	g.mu.Unlock()
 	g.c.driver.Report(err, true)
 }
@@ -181,7 +181,7 @@ func (g *group) groupError(op string, err error) error {
 func (g *group) spawn(f func()) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.over {
+	if g.closed {
 		return false
 	}
 	g.work.Go(f)
@@ -189,14 +189,14 @@ func (g *group) spawn(f func()) bool {
 }
 
 // poke wakes all goroutines in waitUntil. g.mu is held.
-func (g *group) poke() {
+func (g *group) broadcast() {
 	close(g.changed)
 	g.changed = make(chan struct{})
 }
 
 // until waits until holds returns true, and returns false if ctx ends first. It calls holds under g.mu after each
 // broadcast.
-func (g *group) until(ctx context.Context, holds func() bool) bool {
+func (g *group) waitUntil(ctx context.Context, holds func() bool) bool {
 	for {
 		g.mu.Lock()
 		ok, changed := holds(), g.changed
@@ -229,8 +229,8 @@ func (g *group) note(kind machine.NoticeKind, tp TopicPartition, reason string, 
 	g.c.note(kind, tp, reason, err)
 }
 
-// lookAfter runs automatic commits and stall detection until the consumer is closed.
-func (g *group) lookAfter() {
+// runTimers runs automatic commits and stall detection until the consumer is closed.
+func (g *group) runTimers() {
 	every := max(g.cfg.AutoCommitInterval, 10*time.Millisecond)
 	if !g.cfg.AutoCommit {
 		every = time.Hour
@@ -249,7 +249,7 @@ func (g *group) lookAfter() {
 				g.commitAsync()
 			}
 		case now := <-look.C:
-			watch.look(now)
+			watch.check(now)
 		}
 	}
 }

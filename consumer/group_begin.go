@@ -14,14 +14,14 @@ import (
 
 // begin finds the start offsets of new claims and starts fetching. The target of a Seek wins, then the committed
 // offset, then Config.From. It retries until it succeeds or the claims are gone.
-func (g *group) begin(claims []*claim) {
+func (g *group) startClaims(claims []*claim) {
 	pause := client.DefaultConfig().RetryBackoff
-	for attempt := 0; ; attempt++ {
+	for tryResolve := 0; ; tryResolve++ {
 		open := g.starting(claims)
 		if len(open) == 0 {
 			return
 		}
-		err, stopped := g.attempt(open)
+		err, stopped := g.tryResolve(open)
 		if err == nil || stopped {
 			continue
 		}
@@ -34,13 +34,13 @@ func (g *group) begin(claims []*claim) {
 		select {
 		case <-g.ctx.Done():
 			return
-		case <-time.After(min(pause<<min(attempt, 10), time.Second)):
+		case <-time.After(min(pause<<min(tryResolve, 10), time.Second)):
 		}
 	}
 }
 
 // attempt calls resolve, and cancels it once none of the claims is starting any more.
-func (g *group) attempt(claims []*claim) (err error, stopped bool) {
+func (g *group) tryResolve(claims []*claim) (err error, stopped bool) {
 	ctx, cancel := context.WithCancel(g.ctx)
 	defer cancel()
 	for _, c := range claims {
@@ -71,21 +71,21 @@ func (g *group) starting(claims []*claim) (out []*claim) {
 
 // resolve makes one attempt to find the start offsets. Claims whose offset it finds start even if the others fail.
 func (g *group) resolve(ctx context.Context, claims []*claim) error {
-	var ask []TopicPartition
+	var unknown []TopicPartition
 	g.mu.Lock()
 	for _, c := range claims {
 		if !c.start.IsZero() {
 			delete(g.lastRead, c.TopicPartition)
-			g.read(c, c.start, position{Offset: -1, Epoch: -1})
+			g.startReading(c, c.start, position{Offset: -1, Epoch: -1})
 		} else {
-			ask = append(ask, c.TopicPartition)
+			unknown = append(unknown, c.TopicPartition)
 		}
 	}
 	g.mu.Unlock()
-	if len(ask) == 0 {
+	if len(unknown) == 0 {
 		return nil
 	}
-	committed, err := g.current().Committed(ctx, ask...)
+	committed, err := g.current().Committed(ctx, unknown...)
 	if err != nil {
 		return err
 	}
@@ -95,43 +95,43 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 		if o, ok := committed[c.TopicPartition]; ok {
 			delete(g.lastRead, c.TopicPartition) // offsets are deleted with their topic, so this one is of the current topic
 			p := position{Offset: o.At, Epoch: o.Epoch()}
-			g.read(c, machine.AtPosition(p), p)
+			g.startReading(c, machine.AtPosition(p), p)
 		} else if c.state.State() == machine.ClaimStarting {
 			fresh = append(fresh, c)
 		}
 	}
 	g.mu.Unlock()
-	return g.first(ctx, fresh)
+	return g.startWithoutOffset(ctx, fresh)
 }
 
 // first starts claims that have no committed offset. If From depends on the time of the lookup (Latest, or a time), the
 // offset is committed before the first fetch. Otherwise a crash before the first commit would restart at a later
 // offset, and skip the records in between.
-func (g *group) first(ctx context.Context, claims []*claim) error {
+func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
 	where := g.c.cfg.From
-	asked, moves := where.Moves(time.Now())
+	timestamp, moves := where.Moves(time.Now())
 	if !moves || len(claims) == 0 {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		for _, c := range claims {
-			g.read(c, g.c.cfg.start(), position{Offset: -1, Epoch: -1})
+			g.startReading(c, g.c.cfg.start(), position{Offset: -1, Epoch: -1})
 		}
 		return nil
 	}
-	asks := map[TopicPartition]int64{}
+	timestamps := map[TopicPartition]int64{}
 	for _, c := range claims {
-		asks[c.TopicPartition] = asked
+		timestamps[c.TopicPartition] = timestamp
 	}
-	young, err := g.origins.younger(ctx, slices.Collect(maps.Keys(asks)))
+	young, err := g.origins.younger(ctx, slices.Collect(maps.Keys(timestamps)))
 	if err != nil {
 		return err
 	}
 	for tp := range young {
 		if young[tp] {
-			asks[tp] = offsets.Earliest
+			timestamps[tp] = offsets.Earliest
 		}
 	}
-	found, err := g.firstOffsets(ctx, asks)
+	found, err := g.firstOffsets(ctx, timestamps)
 	if err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (g *group) first(ctx context.Context, claims []*claim) error {
 		offsets[tp] = Offset{At: at}
 	}
 	// With manual assignment and manual commits, the application may not want to write to the group at all.
-	commits := g.alone == nil || g.cfg.AutoCommit
+	commits := g.standalone == nil || g.cfg.AutoCommit
 	if commits {
 		if err := g.current().Commit(ctx, offsets); err != nil {
 			return fmt.Errorf("committing the start before the first fetch: %w", err)
@@ -154,9 +154,9 @@ func (g *group) first(ctx context.Context, claims []*claim) error {
 		if commits {
 			committed = p
 		}
-		g.read(c, machine.AtPosition(p), committed)
+		g.startReading(c, machine.AtPosition(p), committed)
 		if young[c.TopicPartition] {
-			g.c.driver.Tell(machine.Notice{Kind: machine.NoticeStarted, TopicPartition: c.TopicPartition, Broker: -1, Old: nowhere, New: p, Where: machine.Earliest,
+			g.c.driver.Notify(machine.Notice{Kind: machine.NoticeStarted, TopicPartition: c.TopicPartition, Broker: -1, Old: nowhere, New: p, Where: machine.Earliest,
 				Reason: "the partition is younger than the group"})
 		}
 	}
@@ -164,19 +164,19 @@ func (g *group) first(ctx context.Context, claims []*claim) error {
 }
 
 // firstOffsets looks up start offsets by timestamp. A time after the last record gives the end offset.
-func (g *group) firstOffsets(ctx context.Context, asks map[TopicPartition]int64) (map[TopicPartition]int64, error) {
+func (g *group) firstOffsets(ctx context.Context, timestamps map[TopicPartition]int64) (map[TopicPartition]int64, error) {
 	out := map[TopicPartition]int64{}
-	for len(asks) > 0 {
-		found, err := g.c.listOffsets(ctx, "finding where to start", asks)
+	for len(timestamps) > 0 {
+		found, err := g.c.listOffsets(ctx, "finding where to start", timestamps)
 		if err != nil {
 			return nil, err
 		}
-		clear(asks)
+		clear(timestamps)
 		for tp, o := range found {
 			if o.Offset >= 0 {
 				out[tp] = o.Offset
 			} else {
-				asks[tp] = offsets.Latest
+				timestamps[tp] = offsets.Latest
 			}
 		}
 	}
@@ -184,7 +184,7 @@ func (g *group) firstOffsets(ctx context.Context, asks map[TopicPartition]int64)
 }
 
 // read starts fetching a claim's partition. g.mu is held.
-func (g *group) read(c *claim, from where, committed position) {
+func (g *group) startReading(c *claim, from where, committed position) {
 	if !c.state.Step(machine.ClaimResolved).Read {
 		return
 	}

@@ -41,8 +41,8 @@ func benchGroup(b *testing.B) *consumer.Consumer {
 
 const benchRecords = 100_000
 
-// again goes back to the start whenever everything was read.
-func again(b *testing.B, c *consumer.Consumer, n int64) {
+// rerun goes back to the start whenever everything was read.
+func rerun(b *testing.B, c *consumer.Consumer, n int64) {
 	if n%benchRecords == 0 {
 		require.NoError(b, c.SeekToBeginning())
 	}
@@ -54,12 +54,12 @@ func BenchmarkGroupRecords100(b *testing.B) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	n := int64(0)
-	again(b, c, n)
+	rerun(b, c, n)
 	for _, err := range c.Records(context.Background()) {
 		if n++; err != nil || n >= int64(b.N) {
 			break
 		}
-		again(b, c, n)
+		rerun(b, c, n)
 	}
 }
 
@@ -76,7 +76,7 @@ func BenchmarkRun100(b *testing.B) {
 		if at >= int64(b.N) {
 			cancel()
 		}
-		again(b, c, at)
+		rerun(b, c, at)
 		return nil
 	})
 }

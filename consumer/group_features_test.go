@@ -26,7 +26,7 @@ func TestFailedRecordIsTriedAgainWhileOthersGoOn(t *testing.T) {
 		a := fl.member()
 		var mu sync.Mutex
 		var at []time.Duration
-		var l ledger
+		var l tally
 		begin := time.Now()
 		ctx, cancel := context.WithCancel(context.Background())
 		err := a.Run(ctx, func(_ context.Context, r consumer.Record) error {
@@ -57,7 +57,7 @@ func TestDeadLettersTakeWhatCannotBeProcessed(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 20)
 		a := fl.member()
-		var l ledger
+		var l tally
 		var tries atomic.Int64
 		ctx, cancel := context.WithCancel(context.Background())
 		err := a.Run(ctx, func(_ context.Context, r consumer.Record) error {

@@ -19,7 +19,7 @@ func (l listener) Assigned(a groupmember.Assignment) {
 	g := l.g
 	switch {
 	case len(a.Added) > 0:
-		g.c.cl.Logger().Info("kafka consumer: got partitions", "group", g.cfg.ID, "partitions", named(a.Added), "all", len(a.All))
+		g.c.cl.Logger().Info("kafka consumer: got partitions", "group", g.cfg.ID, "partitions", formatPartitions(a.Added), "all", len(a.All))
 	case len(a.All) == 0:
 		g.c.cl.Logger().Info("kafka consumer: in the group, without partitions for now", "group", g.cfg.ID)
 		return
@@ -43,9 +43,9 @@ func (l listener) Assigned(a groupmember.Assignment) {
 		g.note(machine.NoticeAssigned, tp, fmt.Sprintf("generation %d", a.Generation.ID), nil)
 	}
 	if f := g.cfg.OnAssigned; f != nil {
-		aside(func() { f(g.ctx, a.Added) })
+		callIsolated(func() { f(g.ctx, a.Added) })
 	}
-	g.spawn(func() { g.begin(claims) }) // ends when they are started, lost or revoked, or with g.ctx
+	g.spawn(func() { g.startClaims(claims) }) // ends when they are started, lost or revoked, or with g.ctx
 }
 
 // Revoked starts the revocation of partitions, and calls done when they are released.
@@ -76,7 +76,7 @@ func (g *group) revoke(parts []TopicPartition, cause error, done func()) {
 	g.draining.Add(int32(len(claims)))
 	g.mu.Unlock()
 	if !g.spawn(func() { // ends after the drain and one commit, both bounded
-		g.giveUp(claims, cause)
+		g.releaseClaims(claims, cause)
 		g.draining.Add(-int32(len(claims)))
 		done()
 	}) {
@@ -94,16 +94,16 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 			lost = append(lost, tp)
 		}
 	}
-	g.poke()
+	g.broadcast()
 	g.mu.Unlock()
 	for _, tp := range lost {
 		g.note(machine.NoticeLost, tp, "what was in hand is not committed", cause)
 	}
 	if len(lost) > 0 {
-		g.c.cl.Logger().Warn("kafka consumer: partitions are lost; records in progress will be processed again", "group", g.cfg.ID, "partitions", named(lost), "cause", cause)
+		g.c.cl.Logger().Warn("kafka consumer: partitions are lost; records in progress will be processed again", "group", g.cfg.ID, "partitions", formatPartitions(lost), "cause", cause)
 	}
 	if f := g.cfg.OnLost; f != nil && len(lost) > 0 {
-		aside(func() { f(g.ctx, lost, cause) })
+		callIsolated(func() { f(g.ctx, lost, cause) })
 	}
 }
 
@@ -118,15 +118,15 @@ func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 		c.stop(cause)
 	}
 	if eff.Abandon {
-		c.endSoon(cause)
+		c.beginEnding(cause)
 		c.end(cause)
-		if c.unhandle != nil {
-			c.unhandle(cause)
+		if c.cancelHandling != nil {
+			c.cancelHandling(cause)
 		}
 	}
 	if c.state.State() == machine.ClaimEnded && c.g.claims[c.TopicPartition] == c {
 		if ev == machine.ClaimLost || c.overdue || cause == ErrClosed {
-			c.miss(cause)
+			c.noteMissed(cause)
 		}
 		delete(c.g.claims, c.TopicPartition)
 		if in := c.g.intake; in != nil && c.cell != nil && c.cell.Held() {
@@ -137,12 +137,12 @@ func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 	return eff
 }
 
-// giveUp waits for records in progress, calls OnRevoked, and commits. Then the partitions are free for their next
+// releaseClaims waits for records in progress, calls OnRevoked, and commits. Then the partitions are free for their next
 // owner.
-func (g *group) giveUp(claims []*claim, cause error) {
+func (g *group) releaseClaims(claims []*claim, cause error) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(g.soon, g.cfg.drain())
-	g.until(ctx, func() bool {
+	ctx, cancel := context.WithTimeout(g.drainCtx, g.cfg.drain())
+	g.waitUntil(ctx, func() bool {
 		for _, c := range claims {
 			if c.alive() && c.inUse() {
 				return false
@@ -175,28 +175,28 @@ func (g *group) giveUp(claims []*claim, cause error) {
 		g.c.cl.Logger().Warn("kafka consumer: partitions are given up with records in hand, which will be processed again",
 			"group", g.cfg.ID, "partitions", late, "waited", time.Since(began).Round(time.Millisecond))
 	}
-	if g.alone == nil {
-		g.released(parts)
+	if g.standalone == nil {
+		g.notifyRevoked(parts)
 	}
-	g.last(claims, cause)
+	g.commitFinal(claims, cause)
 }
 
 // released reports revoked partitions: as events, in the log, and to OnRevoked.
-func (g *group) released(parts []TopicPartition) {
+func (g *group) notifyRevoked(parts []TopicPartition) {
 	for _, tp := range parts {
 		g.note(machine.NoticeRevoked, tp, "", nil)
 	}
 	if len(parts) > 0 {
-		g.c.cl.Logger().Info("kafka consumer: gives partitions up", "group", g.cfg.ID, "partitions", named(parts))
+		g.c.cl.Logger().Info("kafka consumer: gives partitions up", "group", g.cfg.ID, "partitions", formatPartitions(parts))
 	}
 	if f := g.cfg.OnRevoked; f != nil && len(parts) > 0 {
-		aside(func() { f(g.ctx, parts) })
+		callIsolated(func() { f(g.ctx, parts) })
 	}
 }
 
-// aside calls an application's function in its own goroutine and waits for it. If the function calls runtime.Goexit, as
+// callIsolated calls an application's function in its own goroutine and waits for it. If the function calls runtime.Goexit, as
 // t.FailNow does, it does not end a goroutine of the consumer.
-func aside(f func()) {
+func callIsolated(f func()) {
 	done := make(chan struct{})
 	go func() { // ends with f
 		defer close(done)
@@ -206,26 +206,26 @@ func aside(f func()) {
 }
 
 // last makes the final commit for revoked claims, and ends them.
-func (g *group) last(claims []*claim, cause error) {
+func (g *group) commitFinal(claims []*claim, cause error) {
 	offsets := map[TopicPartition]Offset{}
-	g.timed.Lock() // lets an automatic commit with older offsets be queued first
+	g.autoCommitMu.Lock() // lets an automatic commit with older offsets be queued first
 	g.mu.Lock()
 	for _, c := range claims {
 		if !c.step(machine.ClaimReleased, cause).Commit || !g.cfg.AutoCommit || g.intake != nil {
 			continue
 		}
-		if p, news := c.news(); news {
-			offsets[c.TopicPartition] = c.life.offset(p)
+		if p, uncommitted := c.uncommitted(); uncommitted {
+			offsets[c.TopicPartition] = c.incarnation.offset(p)
 		}
 	}
 	g.mu.Unlock()
-	g.timed.Unlock()
+	g.autoCommitMu.Unlock()
 	if len(offsets) > 0 {
 		ctx, cancel := context.WithTimeout(g.ctx, max(g.cfg.MaxPollInterval-g.cfg.drain(), time.Second))
 		err := g.current().Commit(ctx, offsets)
 		cancel()
 		if err == nil {
-			g.stored(offsets)
+			g.noteCommitted(offsets)
 		} else {
 			g.commitFailed(offsets, err)
 			if !errors.Is(err, groupmember.ErrLost) && cause == ErrClosed {
@@ -239,13 +239,13 @@ func (g *group) last(claims []*claim, cause error) {
 	for _, c := range claims {
 		c.step(machine.ClaimCommitted, cause)
 	}
-	g.poke()
+	g.broadcast()
 	g.mu.Unlock()
 }
 
 // fail adds an error for Close to return. g.mu is held.
 func (g *group) fail(err error) {
-	if !g.over { // otherwise Close has timed out and has returned its own error
+	if !g.closed { // otherwise Close has timed out and has returned its own error
 		g.failure = errors.Join(g.failure, err)
 	}
 }

@@ -101,7 +101,7 @@ func TestRandomFleetProcessesEverythingOnce(t *testing.T) {
 	for seed := range uint64(12) {
 		withFleet(t, 5, func(t *testing.T, fl *fleet) {
 			rnd := rand.New(rand.NewPCG(seed, 3))
-			var l ledger
+			var l tally
 			var mu sync.Mutex
 			owner := map[consumer.TopicPartition]int{}
 			assignor := []string{"range", "cooperative-sticky", "sticky", "roundrobin"}[rnd.IntN(4)]

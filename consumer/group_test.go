@@ -82,13 +82,13 @@ func (fl *fleet) committed(parts ...int32) map[int32]int64 {
 	return out
 }
 
-// ledger notes what was processed.
-type ledger struct {
+// tally notes what was processed.
+type tally struct {
 	mu   sync.Mutex
 	seen map[string]int
 }
 
-func (l *ledger) add(r consumer.Record) int {
+func (l *tally) add(r consumer.Record) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.seen == nil {
@@ -98,14 +98,14 @@ func (l *ledger) add(r consumer.Record) int {
 	return len(l.seen)
 }
 
-func (l *ledger) len() int {
+func (l *tally) len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.seen)
 }
 
 // once checks that each of n values was processed exactly once.
-func (l *ledger) once(t testing.TB, n int) {
+func (l *tally) once(t testing.TB, n int) {
 	t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -118,7 +118,7 @@ func (l *ledger) once(t testing.TB, n int) {
 func TestGroupReadsEverythingOnce(t *testing.T) {
 	withFleet(t, 6, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 1000)
-		var l ledger
+		var l tally
 		a := fl.member()
 		for r, err := range a.Records(within(t, time.Minute)) {
 			require.NoError(t, err)
@@ -169,7 +169,7 @@ func TestPolledRecordsAreDoneWithTheNextPoll(t *testing.T) {
 
 func TestMembersShareAndHandOver(t *testing.T) {
 	withFleet(t, 6, func(t *testing.T, fl *fleet) {
-		var l ledger
+		var l tally
 		var group sync.WaitGroup
 		ctx, cancel := context.WithCancel(context.Background())
 		start := func() *consumer.Consumer {
@@ -208,7 +208,7 @@ func TestRunProcessesKeysInOrderAndOthersSideBySide(t *testing.T) {
 	withFleet(t, 3, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 2000)
 		var (
-			l    ledger
+			l    tally
 			mu   sync.Mutex
 			busy = map[string]bool{}
 			last = map[string]int64{}
@@ -275,7 +275,7 @@ func TestEndOfServeIsSeenByEveryHandler(t *testing.T) {
 func TestServeHasOneGoroutineForEachClaim(t *testing.T) {
 	withFleet(t, 4, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 1000)
-		var l ledger
+		var l tally
 		var mu sync.Mutex
 		causes := map[string]error{}
 		c := fl.member()

@@ -47,9 +47,9 @@ func TestHandlerThatEndsItsGoroutineHasFailed(t *testing.T) {
 
 // The panic of a handler ends the process with what it says, and with nothing else.
 func TestPanicOfAHandlerIsWhatTheProcessEndsWith(t *testing.T) {
-	const asked = "OTTLA_PANICKING_HANDLER"
+	const requested = "OTTLA_PANICKING_HANDLER"
 	for _, how := range []string{"run", "serve"} {
-		if os.Getenv(asked) == how {
+		if os.Getenv(requested) == how {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				write(t, fl.cl, "orders", 0, 1)
 				if how == "run" {
@@ -59,12 +59,12 @@ func TestPanicOfAHandlerIsWhatTheProcessEndsWith(t *testing.T) {
 			})
 		}
 	}
-	if os.Getenv(asked) != "" {
+	if os.Getenv(requested) != "" {
 		return
 	}
 	for _, how := range []string{"run", "serve"} {
 		cmd := exec.Command(os.Args[0], "-test.run=^TestPanicOfAHandlerIsWhatTheProcessEndsWith$")
-		cmd.Env = append(os.Environ(), asked+"="+how)
+		cmd.Env = append(os.Environ(), requested+"="+how)
 		out, err := cmd.CombinedOutput()
 		require.Error(t, err)
 		require.Contains(t, string(out), "panic: of the handler", how)
@@ -78,10 +78,10 @@ func TestCallbacksThatEndTheirGoroutineHarmNothing(t *testing.T) {
 		write(t, fl.cl, "orders", 0, 20)
 		var called sync.Map
 		gone := func(what string) { called.Store(what, true); runtime.Goexit() }
-		told := func(what string) func(context.Context, []consumer.TopicPartition) {
+		reported := func(what string) func(context.Context, []consumer.TopicPartition) {
 			return func(context.Context, []consumer.TopicPartition) { gone(what) }
 		}
-		a := fl.member(consumer.OnAssigned(told("assigned")), consumer.OnRevoked(told("revoked")), consumer.OnEvent(func(consumer.Event) { gone("event") }),
+		a := fl.member(consumer.OnAssigned(reported("assigned")), consumer.OnRevoked(reported("revoked")), consumer.OnEvent(func(consumer.Event) { gone("event") }),
 			consumer.OnLost(func(context.Context, []consumer.TopicPartition, error) { gone("lost") }),
 			consumer.OnStall(func(consumer.Stall) { gone("stall") }), consumer.MaxPollInterval(time.Minute), consumer.StallPolicy(consumer.StallWarn))
 		require.Equal(t, []int64{0, 1, 2}, fl.poll(a, 3))

@@ -75,9 +75,9 @@ func (c *Consumer) Health() Health {
 
 func (g *group) health() (joined bool, ended error) {
 	g.mu.Lock()
-	m, refusal, gaveUp := g.member, g.refusal, g.gaveUp
+	m, refusal, gaveUp := g.member, g.memberErr, g.runErr
 	g.mu.Unlock()
-	return g.alone != nil || m != nil && refusal == nil && m.Generation().ID >= 0, cmp.Or(refusal, gaveUp)
+	return g.standalone != nil || m != nil && refusal == nil && m.Generation().ID >= 0, cmp.Or(refusal, gaveUp)
 }
 
 // cannotStart describes the partitions whose committed offset or start offset could not be found.

@@ -14,14 +14,14 @@ const (
 
 // head is the oldest unfinished record of a claim, as of the last check.
 type head struct {
-	seq   uint64
-	since time.Time // when it was first seen; zero if there was none
-	told  time.Time
+	seq      uint64
+	since    time.Time // when it was first seen; zero if there was none
+	warnedAt time.Time
 }
 
-// heldBack warns about records that keep their partition from being committed. Such a record waits for a retry, or is
+// warnHeldBack warns about records that keep their partition from being committed. Such a record waits for a retry, or is
 // slow while the rest of a full buffer is done. It also cancels retries for partitions that are gone. g.mu is held.
-func (e *engine) heldBack(now time.Time) {
+func (e *engine) warnHeldBack(now time.Time) {
 	if e.run == nil || e.stopping {
 		return
 	}
@@ -48,9 +48,9 @@ func (e *engine) heldBack(now time.Time) {
 			h.since = time.Time{}
 		case h.since.IsZero() || h.seq != first.Seq:
 			h.seq, h.since = first.Seq, now
-		case now.Sub(h.since) >= heldBackAfter && (h.told.IsZero() || now.Sub(h.told) >= heldBackAgain):
+		case now.Sub(h.since) >= heldBackAfter && (h.warnedAt.IsZero() || now.Sub(h.warnedAt) >= heldBackAgain):
 			if why, err := cl.whyHeldBack(first.Seq, failed[cl]); why != "" {
-				h.told = now
+				h.warnedAt = now
 				text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing behind it is committed; %s", first.Item.Offset, now.Sub(h.since).Round(time.Second), why)
 				e.owner.note(machine.NoticeHeldBack, cl.TopicPartition, text, err)
 			}

@@ -92,5 +92,5 @@ func nothing(t testing.TB, c *consumer.Consumer, d time.Duration) {
 	require.ErrorIs(t, err, context.DeadlineExceeded, fmt.Sprint(rs))
 }
 
-// later makes a consumer that begins with no partition: Add gives it some.
-func later(c *consumer.Config) { c.Assigned = []consumer.Assignment{} }
+// afterDelay makes a consumer that begins with no partition: Add gives it some.
+func afterDelay(c *consumer.Config) { c.Assigned = []consumer.Assignment{} }

@@ -13,19 +13,19 @@ import (
 
 // ended returns the cause if ctx has ended, for calls that request records. Such a call still marks the records of the
 // previous one as done.
-func (c *Consumer) ended(ctx context.Context) error {
+func (c *Consumer) checkReadContext(ctx context.Context) error {
 	if ctx.Err() == nil {
 		return nil
 	}
 	if c.group != nil && c.reader.Enter() {
-		c.unhold()
+		c.markDone()
 		c.reader.Leave()
 	}
 	return context.Cause(ctx)
 }
 
 // before returns an error that names op if ctx has ended. It marks no records as done.
-func (c *Consumer) before(ctx context.Context, op string) error {
+func (c *Consumer) checkContext(ctx context.Context, op string) error {
 	switch {
 	case ctx.Err() == nil:
 		return nil
@@ -40,21 +40,21 @@ func (c *Consumer) enter(ctx context.Context, poll bool) (leave func(), err erro
 	if leave, err = c.takeReader(ctx); err != nil {
 		return nil, err
 	}
-	if c.cfg.UntilEnd && !(poll && c.goal.polling) {
-		if err := c.aim(ctx); err != nil {
+	if c.cfg.UntilEnd && !(poll && c.untilEnd.polling) {
+		if err := c.stopAtLogEnd(ctx); err != nil {
 			if leave(); c.closing.Load() {
 				err = ErrClosed
 			}
 			return nil, err
 		}
-		c.goal.polling = poll
+		c.untilEnd.polling = poll
 	}
 	return leave, nil
 }
 
 // takeReader acquires the reader for one loop or Poll, and joins the group if necessary.
 func (c *Consumer) takeReader(ctx context.Context) (leave func(), err error) {
-	if err := c.ended(ctx); err != nil {
+	if err := c.checkReadContext(ctx); err != nil {
 		return nil, err
 	}
 	if c.queue != nil {
@@ -73,16 +73,16 @@ func (c *Consumer) takeReader(ctx context.Context) (leave func(), err error) {
 	}
 	stop := c.reader.Watch(ctx)
 	if c.group != nil {
-		c.release()
-		c.group.entered()
+		c.markDoneAndRejoin()
+		c.group.noteReader()
 	} else {
-		c.asks.Add(1)
+		c.polls.Add(1)
 	}
 	return func() {
 		stop()
 		c.reader.Leave()
 		if c.group != nil && c.closing.Load() {
-			c.group.abandoned()
+			c.group.markIdle()
 		}
 	}, nil
 }
@@ -90,96 +90,96 @@ func (c *Consumer) takeReader(ctx context.Context) (leave func(), err error) {
 // next marks the delivered records as done, and returns the next batch for a loop.
 func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
 	if c.group != nil {
-		c.release()
+		c.markDoneAndRejoin()
 	} else {
-		c.asks.Add(1)
+		c.polls.Add(1)
 	}
 	return c.reader.Next(ctx, wait)
 }
 
 // more returns the next batch within one Poll. It marks nothing as done.
-func (c *Consumer) more(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
+func (c *Consumer) nextInPoll(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
 	return c.reader.Next(ctx, wait)
 }
 
 // hold records that a batch is about to be delivered; how says which of its records then count as in progress. While
 // transactions commit the offsets, all of them do, until their transaction ends.
-func (c *Consumer) hold(g *fetch.Reading, how fetch.Holds) *life {
+func (c *Consumer) trackDelivery(g *fetch.Reading, how fetch.Holds) *incarnation {
 	if c.group == nil {
 		return nil
 	}
-	keep := c.group.keep.Load()
+	keep := c.group.inTxn.Load()
 	if g.Holds = how; keep {
 		g.Holds = fetch.HoldAll
 		g.Keep()
 	}
 	c.group.mu.Lock()
 	defer c.group.mu.Unlock()
-	if n := len(c.held); !keep && (n == 0 || c.held[n-1] != g.Cell) {
-		c.held = append(c.held, g.Cell)
+	if n := len(c.delivered); !keep && (n == 0 || c.delivered[n-1] != g.Cell) {
+		c.delivered = append(c.delivered, g.Cell)
 	}
-	c.group.asked.Add(1)
+	c.group.ticks.Add(1)
 	cl := c.group.claims[g.Cell.TopicPartition]
 	if cl == nil {
 		return nil
 	}
 	if cl.cell == g.Cell {
 		cl.followTopic()
-		cl.handedOut(max(g.From, g.Header.BaseOffset), g.Header.LastOffset())
+		cl.noteDelivered(max(g.From, g.Header.BaseOffset), g.Header.LastOffset())
 	}
-	return cl.life
+	return cl.incarnation
 }
 
 // release marks all delivered records as done, and rejoins the group after a stall. The caller has the reader.
-func (c *Consumer) release() {
+func (c *Consumer) markDoneAndRejoin() {
 	if c.group.left.Load() {
-		c.group.back()
+		c.group.rejoinAfterStall()
 	}
-	c.unhold()
+	c.markDone()
 }
 
 // unhold marks all delivered records as done. The caller has the reader.
-func (c *Consumer) unhold() {
+func (c *Consumer) markDone() {
 	g := c.group
-	g.asked.Add(1)
+	g.ticks.Add(1)
 	if g.cfg.AutoCommit && g.anyMissed.Load() {
 		g.mu.Lock()
 		g.forgetMissed() // events have reported them already
 		g.mu.Unlock()
 	}
-	if g.keep.Load() {
+	if g.inTxn.Load() {
 		if g.draining.Load() > 0 {
 			g.mu.Lock()
-			g.poke() // a revocation may have withdrawn a record just before its delivery
+			g.broadcast() // a revocation may have withdrawn a record just before its delivery
 			g.mu.Unlock()
 		}
 		return
 	}
-	if len(c.held) == 0 {
+	if len(c.delivered) == 0 {
 		return
 	}
 	g.mu.Lock() // Generation reads c.delivered
 	defer g.mu.Unlock()
-	for i, cell := range c.held {
+	for i, cell := range c.delivered {
 		cell.Unhold()
-		c.held[i] = nil
+		c.delivered[i] = nil
 	}
-	c.held = c.held[:0]
+	c.delivered = c.delivered[:0]
 	if g.draining.Load() > 0 {
-		g.poke()
+		g.broadcast()
 	}
 }
 
 // entered records that the calling goroutine has started to read.
-func (g *group) entered() {
+func (g *group) noteReader() {
 	id := goroutineID()
 	g.mu.Lock()
-	g.reading, g.gaveUp, g.transacted = id, nil, g.intake != nil
+	g.readerID, g.runErr, g.transacted = id, nil, g.intake != nil
 	g.mu.Unlock()
 }
 
 // back rejoins the group if the member left it because of a stall.
-func (g *group) back() {
+func (g *group) rejoinAfterStall() {
 	if g.left.CompareAndSwap(true, false) {
 		m := g.current()
 		m.Resume()
@@ -188,9 +188,9 @@ func (g *group) back() {
 
 // abandoned records that the last loop has ended during Close. Its last record stays unfinished, and Close need not
 // wait for it.
-func (g *group) abandoned() {
+func (g *group) markIdle() {
 	g.mu.Lock()
 	g.idle = true
-	g.poke()
+	g.broadcast()
 	g.mu.Unlock()
 }

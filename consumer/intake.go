@@ -27,7 +27,7 @@ type intake struct {
 type watch struct{ reading, handling context.CancelCauseFunc }
 
 func init() {
-	hooks.Intake = func(c any) (any, error) { return c.(*Consumer).handOver() }
+	hooks.Intake = func(c any) (any, error) { return c.(*Consumer).beginIntake() }
 	hooks.AwaitCommits = func(ctx context.Context, in any) error {
 		select {
 		case <-in.(*intake).clear:
@@ -38,8 +38,8 @@ func init() {
 	}
 }
 
-// handOver implements seam.IntakeOf.
-func (c *Consumer) handOver() (any, error) {
+// beginIntake implements seam.IntakeOf.
+func (c *Consumer) beginIntake() (any, error) {
 	if c.cfg.UntilEnd {
 		return nil, errors.New("consumer: UntilEnd does not work with transactions: make the consumer without it, and end ctx when there is enough")
 	}
@@ -48,13 +48,13 @@ func (c *Consumer) handOver() (any, error) {
 		return nil, err
 	}
 	in := &intake{g: g, clear: make(chan struct{})}
-	g.timed.Lock() // lets an automatic commit that has begun be queued first
-	defer g.timed.Unlock()
+	g.autoCommitMu.Lock() // lets an automatic commit that has begun be queued first
+	defer g.autoCommitMu.Unlock()
 	g.mu.Lock()
 	busy := g.intake != nil || g.engine != nil
 	if !busy {
 		g.intake, g.transacted = in, true
-		g.keep.Store(true)
+		g.inTxn.Store(true)
 	}
 	g.mu.Unlock()
 	if busy {
@@ -74,8 +74,8 @@ func (c *Consumer) Generation() groupmember.Generation {
 	}
 	c.group.mu.Lock()
 	defer c.group.mu.Unlock()
-	for _, cell := range c.held {
-		if cl := c.group.claims[cell.TopicPartition]; cell.Held() && (cl == nil || cl.cell != cell || !cl.inTime()) {
+	for _, cell := range c.delivered {
+		if cl := c.group.claims[cell.TopicPartition]; cell.Held() && (cl == nil || cl.cell != cell || !cl.committable()) {
 			current.ID = -1
 		}
 	}
@@ -116,21 +116,21 @@ func (in *intake) Portion() (hooks.Portion, error) {
 		if held && c.outdated() {
 			return p, fmt.Errorf("consumer: records of %s are in hand: %w", tp, ErrTopicReplaced)
 		}
-		if !c.inTime() {
+		if !c.committable() {
 			if held {
 				return p, c.whyGone()
 			}
 			continue
 		}
-		at := c.taken().to
-		c.seen = at.Offset
+		at := c.txnSpan().to
+		c.portionOffset = at.Offset
 		// A partition with delivered records always gets an offset, even one that is committed already. The coordinator
 		// checks the member's generation only if the transaction has offsets.
-		if at.Offset < 0 || c.outdated() || !held && (at.Offset == c.committed.Offset && !c.repeats() || at.Offset == 0) {
+		if at.Offset < 0 || c.outdated() || !held && (at.Offset == c.committed.Offset && !c.repeatDue() || at.Offset == 0) {
 			continue
 		}
-		c.tried = at
-		p.Offsets[tp] = c.life.offset(at)
+		c.txnOffset = at
+		p.Offsets[tp] = c.incarnation.offset(at)
 	}
 	return p, nil
 }
@@ -144,7 +144,7 @@ func (in *intake) Err() error {
 		return in.broken
 	}
 	for _, c := range g.claims {
-		if c.cell != nil && c.cell.Held() && !c.inTime() {
+		if c.cell != nil && c.cell.Held() && !c.committable() {
 			return c.whyGone()
 		}
 	}
@@ -156,27 +156,27 @@ type span struct{ from, to position }
 
 // taken returns the range of records that the open transaction has consumed. While the target of a Seek is being looked
 // up there is no position, so it returns the range from before the Seek. g.mu is held.
-func (c *claim) taken() span {
+func (c *claim) txnSpan() span {
 	c.followTopic()
 	s := span{c.cell.Done(), c.cell.Position()}
-	if min(s.from.Offset, s.to.Offset) < 0 && c.sought != nil {
-		return *c.sought
+	if min(s.from.Offset, s.to.Offset) < 0 && c.beforeSeek != nil {
+		return *c.beforeSeek
 	}
 	return s
 }
 
-// inTime reports whether a transaction may still commit the claim's delivered records: the partition is being read, or
+// committable reports whether a transaction may still commit the claim's delivered records: the partition is being read, or
 // its revocation waits for that transaction. g.mu is held.
-func (c *claim) inTime() bool {
+func (c *claim) committable() bool {
 	s := c.state.State()
 	return c.alive() && c.final == nil && (s == machine.ClaimReading || s == machine.ClaimDraining)
 }
 
 // whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.mu is held.
 func (c *claim) whyGone() error {
-	cause := context.Cause(c.over)
+	cause := context.Cause(c.lifetime)
 	if cause == nil {
-		cause = context.Cause(c.held)
+		cause = context.Cause(c.ownership)
 	}
 	if cause == nil {
 		cause = ErrLost
@@ -190,11 +190,11 @@ func (in *intake) Pending() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, c := range g.claims {
-		if c.cell == nil || !c.inTime() {
+		if c.cell == nil || !c.committable() {
 			continue
 		}
 		c.followTopic()
-		if at := c.cell.Position().Offset; c.cell.Held() || at > 0 && (at != c.committed.Offset || c.repeats()) && !c.outdated() {
+		if at := c.cell.Position().Offset; c.cell.Held() || at > 0 && (at != c.committed.Offset || c.repeatDue()) && !c.outdated() {
 			return true
 		}
 	}
@@ -207,8 +207,8 @@ func (in *intake) Settle(p hooks.Portion) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for tp, o := range p.Offsets {
-		if c := g.claims[tp]; c != nil && c.cell != nil && c.tried.Offset == o.At {
-			if c.committed = c.tried; c.repeats() {
+		if c := g.claims[tp]; c != nil && c.cell != nil && c.txnOffset.Offset == o.At {
+			if c.committed = c.txnOffset; c.repeatDue() {
 				c.repeatAt = time.Time{}
 			}
 		}
@@ -216,21 +216,21 @@ func (in *intake) Settle(p hooks.Portion) {
 	for _, c := range g.claims {
 		c.settle()
 	}
-	g.poke()
+	g.broadcast()
 }
 
 // settle marks the records up to the last Portion as done. Records delivered since then stay in progress. g.mu is held.
 func (c *claim) settle() {
 	switch {
-	case c.cell == nil || !c.cell.Held() || c.seen < 0:
-	case c.seen >= c.cell.Position().Offset:
+	case c.cell == nil || !c.cell.Held() || c.portionOffset < 0:
+	case c.portionOffset >= c.cell.Position().Offset:
 		c.cell.Unhold()
-		c.sought = nil
-	case c.seen > c.cell.Done().Offset:
-		c.cell.Hold(c.seen)
-		c.sought = nil
+		c.beforeSeek = nil
+	case c.portionOffset > c.cell.Done().Offset:
+		c.cell.Hold(c.portionOffset)
+		c.beforeSeek = nil
 	}
-	c.tried, c.seen = nowhere, -1
+	c.txnOffset, c.portionOffset = nowhere, -1
 }
 
 // nowhere is the unknown position.
@@ -239,22 +239,22 @@ var nowhere = position{Offset: -1, Epoch: -1}
 // Rewind seeks back to the committed offsets after an aborted transaction.
 func (in *intake) Rewind(ctx context.Context) error {
 	g := in.g
-	if err := g.c.before(ctx, "going back to the committed offsets"); err != nil {
+	if err := g.c.checkContext(ctx, "going back to the committed offsets"); err != nil {
 		return err
 	}
-	var ask []TopicPartition
+	var sent []TopicPartition
 	g.mu.Lock()
 	for tp, c := range g.claims {
-		if c.tried.Offset >= 0 && c.alive() {
-			ask = append(ask, tp)
+		if c.txnOffset.Offset >= 0 && c.alive() {
+			sent = append(sent, tp)
 		}
 	}
 	m := g.member
 	g.mu.Unlock()
 	var have map[TopicPartition]Offset
-	if len(ask) > 0 {
+	if len(sent) > 0 {
 		var err error
-		if have, err = m.Committed(ctx, ask...); err != nil {
+		if have, err = m.Committed(ctx, sent...); err != nil {
 			return g.groupError("finding the committed offsets after an aborted transaction", err)
 		}
 	}
@@ -267,7 +267,7 @@ func (in *intake) Rewind(ctx context.Context) error {
 		c.takeBack(c.rewound(have[tp], have))
 	}
 	in.broken = nil
-	g.poke()
+	g.broadcast()
 	return nil
 }
 
@@ -281,20 +281,20 @@ func (c *claim) takeBack(to position) {
 		c.rewind(to)
 	}
 	c.cell.Unhold()
-	c.tried, c.seen, c.sought = nowhere, -1, nil
+	c.txnOffset, c.portionOffset, c.beforeSeek = nowhere, -1, nil
 }
 
 // rewound returns where a claim continues after an abort: at the transaction's first record, unless the committed
 // offset has changed. It changes when the commit succeeded but its response was lost. g.mu is held.
 func (c *claim) rewound(o Offset, have map[TopicPartition]Offset) position {
-	to := c.taken().from
+	to := c.txnSpan().from
 	if _, ok := have[c.TopicPartition]; !ok {
 		return to
 	}
 	at := position{Offset: o.At, Epoch: o.Epoch()}
 	before := c.committed.Offset
 	c.committed = at
-	if o.At == before || before < 0 && o.At != c.tried.Offset {
+	if o.At == before || before < 0 && o.At != c.txnOffset.Offset {
 		return to // the committed offset is unchanged, and the application may have called Seek since
 	}
 	return at
@@ -320,7 +320,7 @@ func (in *intake) Watch(ctx context.Context) (reading, handling context.Context,
 	return reading, handling, func() {
 		g.mu.Lock()
 		in.watches = slices.DeleteFunc(in.watches, func(x *watch) bool { return x == w })
-		g.poke()
+		g.broadcast()
 		g.mu.Unlock()
 		w.handling(context.Canceled)
 	}
@@ -364,12 +364,12 @@ func (in *intake) Release() {
 		switch {
 		case c.cell == nil:
 		case c.cell.Held():
-			c.takeBack(c.taken().from)
+			c.takeBack(c.txnSpan().from)
 		default:
-			c.tried, c.seen, c.sought = nowhere, -1, nil
+			c.txnOffset, c.portionOffset, c.beforeSeek = nowhere, -1, nil
 		}
 	}
 	g.intake, g.transacted = nil, !g.c.reader.Entered() // a loop may have started while the last transaction's result was unknown
-	g.keep.Store(false)
-	g.poke()
+	g.inTxn.Store(false)
+	g.broadcast()
 }

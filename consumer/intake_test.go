@@ -291,7 +291,7 @@ func TestRewindOfSeveralPartitions(t *testing.T) {
 	withFleet(t, 3, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 300)
 		c, in := fl.intake()
-		var l ledger
+		var l tally
 		for l.len() < 300 {
 			rs, err := c.Poll(within(t, time.Minute), 40)
 			require.NoError(t, err)
@@ -318,7 +318,7 @@ func TestSettleKeepsWhatWasHandedOutMeanwhile(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		c, in := fl.intake()
 		write(t, fl.cl, "orders", 0, 100)
-		var l ledger
+		var l tally
 		for l.len() < 100 {
 			rs, err := c.Poll(within(t, time.Minute), 7)
 			require.NoError(t, err)

@@ -37,7 +37,7 @@ func (fl *fleet) budgeted(bytes int64, opts ...consumer.Option) *consumer.Consum
 func TestHandlersThatSendGetTheirShareOfTheBudget(t *testing.T) {
 	withFleet(t, 24, func(t *testing.T, fl *fleet) {
 		fl.backlog(24, 64, 1000)
-		c, l := fl.budgeted(1<<20, consumer.MaxPartitionBytes(64<<10)), &ledger{}
+		c, l := fl.budgeted(1<<20, consumer.MaxPartitionBytes(64<<10)), &tally{}
 		p, err := producer.New(c.Client())
 		require.NoError(t, err)
 		running(t, c, func(ctx context.Context, r consumer.Record) error {
@@ -75,7 +75,7 @@ func TestFetchingAheadHasOneBoundForAllPartitions(t *testing.T) {
 		t.Run(way, func(t *testing.T) {
 			withFleet(t, partitions, func(t *testing.T, fl *fleet) {
 				fl.backlog(partitions, 16, 1000)
-				c, l := fl.member(consumer.MaxBytes(maxBytes), consumer.MaxPartitionBytes(8<<10)), &ledger{}
+				c, l := fl.member(consumer.MaxBytes(maxBytes), consumer.MaxPartitionBytes(8<<10)), &tally{}
 				wake, done := make(chan struct{}), make(chan error)
 				ctx, cancel := context.WithCancel(within(t, time.Hour))
 				go func() {

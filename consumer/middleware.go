@@ -64,20 +64,20 @@ func unobserved(m membership) membership {
 func (o *observed) Commit(ctx context.Context, offsets map[TopicPartition]Offset) error {
 	began := time.Now()
 	err := o.membership.Commit(ctx, offsets)
-	o.tell(CommitEvent{offsets, began, err})
+	o.notify(CommitEvent{offsets, began, err})
 	return err
 }
 
 func (o *observed) CommitAsync(offsets map[TopicPartition]Offset, done func(error)) {
 	began := time.Now()
 	o.membership.CommitAsync(offsets, func(err error) {
-		o.tell(CommitEvent{offsets, began, err})
+		o.notify(CommitEvent{offsets, began, err})
 		done(err)
 	})
 }
 
-func (o *observed) tell(e CommitEvent) {
+func (o *observed) notify(e CommitEvent) {
 	for _, f := range o.onCommit {
-		aside(func() { f(e) })
+		callIsolated(func() { f(e) })
 	}
 }

@@ -19,30 +19,30 @@ type missed struct {
 }
 
 // miss records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is held.
-func (c *claim) miss(cause error) {
+func (c *claim) noteMissed(cause error) {
 	g := c.g
 	if c.cell == nil || c.missed || g.intake != nil || c.work != nil && g.cfg.AutoCommit {
 		return // nothing was delivered, or the application does not commit manually
 	}
 	c.missed = true
-	behind := c.cell.Position().Offset
+	end := c.cell.Position().Offset
 	if c.work != nil {
-		behind = c.done().Offset
+		end = c.done().Offset
 	}
-	behind = min(behind, c.top) // transaction markers after the last record need no commit
-	if behind <= c.committed.Offset {
+	end = min(end, c.deliveredEnd) // transaction markers after the last record need no commit
+	if end <= c.committed.Offset {
 		return
 	}
-	g.missed[c.TopicPartition] = missed{max(c.committed.Offset, c.first), behind, cause}
+	g.missed[c.TopicPartition] = missed{max(c.committed.Offset, c.first), end, cause}
 	g.anyMissed.Store(true)
 }
 
-// handedOut records the range of offsets that is about to be delivered. g.mu is held.
-func (c *claim) handedOut(from, last int64) {
+// noteDelivered records the range of offsets that is about to be delivered. g.mu is held.
+func (c *claim) noteDelivered(from, last int64) {
 	if c.first < 0 {
 		c.first = from
 	}
-	c.top = last + 1
+	c.deliveredEnd = last + 1
 }
 
 // takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is
@@ -52,7 +52,7 @@ func (g *group) takeMissed() error {
 	defer g.mu.Unlock()
 	for _, c := range g.claims {
 		if c.lost() { // the rebalance listener has not been called yet
-			c.miss(context.Cause(c.held))
+			c.noteMissed(context.Cause(c.ownership))
 		}
 	}
 	list := g.missed

@@ -19,9 +19,9 @@ func (c *Consumer) warnIfMissing(topics []string) {
 	if len(topics) == 0 {
 		return
 	}
-	c.looks.Go(func() { // ends with c.life
-		for wait := missingAfter; pause(c.life, wait) == nil; wait = 10 * time.Second {
-			missing, answered := c.missing(topics)
+	c.watchers.Go(func() { // ends with c.life
+		for wait := missingAfter; sleep(c.life, wait) == nil; wait = 10 * time.Second {
+			missing, checked := c.missing(topics)
 			for _, name := range missing {
 				text := "kafka consumer: topic " + name + " does not exist"
 				if other := seam.SimilarTopic(c.life, c.cl, name); other != "" {
@@ -29,7 +29,7 @@ func (c *Consumer) warnIfMissing(topics []string) {
 				}
 				c.cl.Logger().Warn(text, "topic", name, "group", c.cfg.Group.ID)
 			}
-			if answered {
+			if checked {
 				return
 			}
 		}
@@ -37,19 +37,19 @@ func (c *Consumer) warnIfMissing(topics []string) {
 }
 
 // missing returns the topics that do not exist. checked is false if the metadata request failed.
-func (c *Consumer) missing(topics []string) (missing []string, answered bool) {
-	var ask []string
+func (c *Consumer) missing(topics []string) (missing []string, checked bool) {
+	var unknown []string
 	for _, name := range topics {
 		if t := c.cl.Topology().Topic(name); t == nil || len(t.Partitions) == 0 {
-			ask = append(ask, name)
+			unknown = append(unknown, name)
 		}
 	}
-	if len(ask) == 0 {
+	if len(unknown) == 0 {
 		return nil, true
 	}
 	ctx, cancel := context.WithTimeout(c.life, c.cl.Config().RequestTimeout)
 	defer cancel()
-	all, err := c.listTopics(ctx, ask)
+	all, err := c.listTopics(ctx, unknown)
 	for _, t := range all {
 		if t.Name != nil && errcode.Code(t.ErrorCode) == errcode.UnknownTopicOrPartition {
 			missing = append(missing, *t.Name)

@@ -41,12 +41,12 @@ func (c *Consumer) HighWatermarks(ctx context.Context, list ...TopicPartition) (
 	return c.offsetsOf(ctx, "HighWatermarks", ReadUncommitted, offsets.Latest, list)
 }
 
-func (c *Consumer) offsetsOf(ctx context.Context, op string, level IsolationLevel, ask int64, list []TopicPartition) (map[TopicPartition]int64, error) {
-	asks := make(map[TopicPartition]int64, len(list))
+func (c *Consumer) offsetsOf(ctx context.Context, op string, level IsolationLevel, timestamp int64, list []TopicPartition) (map[TopicPartition]int64, error) {
+	timestamps := make(map[TopicPartition]int64, len(list))
 	for _, tp := range list {
-		asks[tp] = ask
+		timestamps[tp] = timestamp
 	}
-	found, err := c.listOffsetsAt(ctx, op, level, asks)
+	found, err := c.listOffsetsAt(ctx, op, level, timestamps)
 	out := make(map[TopicPartition]int64, len(found))
 	for tp, o := range found {
 		out[tp] = o.Offset
@@ -57,14 +57,14 @@ func (c *Consumer) offsetsOf(ctx context.Context, op string, level IsolationLeve
 // OffsetsForTimes returns the first record of each partition with that timestamp or a later one. The result lacks partitions
 // without such a record. Times before 1970 are an error. It retries like BeginningOffsets.
 func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition]time.Time) (map[TopicPartition]OffsetAndTime, error) {
-	asks := make(map[TopicPartition]int64, len(times))
+	timestamps := make(map[TopicPartition]int64, len(times))
 	for tp, t := range times {
-		if asks[tp] = t.UnixMilli(); asks[tp] < 0 {
+		if timestamps[tp] = t.UnixMilli(); timestamps[tp] < 0 {
 			// Negative timestamps have special meanings in ListOffsets: -1 would return the end offset.
 			return nil, fmt.Errorf("consumer: OffsetsForTimes: %s is before 1970, which Kafka cannot look up", t.UTC().Format(time.RFC3339))
 		}
 	}
-	found, err := c.listOffsets(ctx, "OffsetsForTimes", asks)
+	found, err := c.listOffsets(ctx, "OffsetsForTimes", timestamps)
 	for tp, o := range found {
 		if o.Offset < 0 {
 			delete(found, tp)
@@ -80,7 +80,7 @@ func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
 	if c.queue != nil {
 		return nil, fmt.Errorf("%w; admin.Lag has the lag of the group", ErrSharing)
 	}
-	ends, err := c.EndOffsets(ctx, c.orAll(nil)...)
+	ends, err := c.EndOffsets(ctx, c.orAllPartitions(nil)...)
 	out := make(map[TopicPartition]int64, len(ends))
 	for tp, end := range ends {
 		if p, ok := c.Position(tp); ok {
@@ -92,29 +92,29 @@ func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
 
 // listOffsets sends one ListOffsets request to each leader, and retries partitions with retriable errors. With an
 // error, it still returns the offsets that it found.
-func (c *Consumer) listOffsets(ctx context.Context, op string, asks map[TopicPartition]int64) (map[TopicPartition]OffsetAndTime, error) {
-	return c.listOffsetsAt(ctx, op, c.cfg.Isolation, asks)
+func (c *Consumer) listOffsets(ctx context.Context, op string, timestamps map[TopicPartition]int64) (map[TopicPartition]OffsetAndTime, error) {
+	return c.listOffsetsAt(ctx, op, c.cfg.Isolation, timestamps)
 }
 
-func (c *Consumer) listOffsetsAt(ctx context.Context, op string, level IsolationLevel, asks map[TopicPartition]int64) (map[TopicPartition]OffsetAndTime, error) {
-	if err := c.before(ctx, op); err != nil {
+func (c *Consumer) listOffsetsAt(ctx context.Context, op string, level IsolationLevel, timestamps map[TopicPartition]int64) (map[TopicPartition]OffsetAndTime, error) {
+	if err := c.checkContext(ctx, op); err != nil {
 		return nil, err
 	}
 	if c.driver.Closed() {
 		return nil, ErrClosed
 	}
-	ctx, cancel := c.bounded(ctx)
+	ctx, cancel := c.withAPITimeout(ctx)
 	defer cancel()
-	names := topicsOf(asks)
+	names := topicsOf(timestamps)
 	seam.AddTopics(c.cl, names...) // keeps their metadata fresh during the call
 	defer seam.RemoveTopics(c.cl, names...)
-	found := make(map[TopicPartition]OffsetAndTime, len(asks))
+	found := make(map[TopicPartition]OffsetAndTime, len(timestamps))
 	begin := time.Now()
 	var last error // error of the last round that ctx did not interrupt
-	for attempt := 1; len(found) < len(asks); attempt++ {
-		again, err := c.askLeaders(ctx, level, names, asks, found)
+	for attempt := 1; len(found) < len(timestamps); attempt++ {
+		again, err := c.queryLeaders(ctx, level, names, timestamps, found)
 		if err == nil && len(again) > 0 {
-			err = firstOf(again)
+			err = firstError(again)
 		}
 		if err == nil {
 			continue
@@ -124,7 +124,7 @@ func (c *Consumer) listOffsetsAt(ctx context.Context, op string, level Isolation
 		}
 		if ctx.Err() == nil && client.Retriable(err) {
 			c.cl.RefreshMetadata()
-			if pause(ctx, c.cl.Config().RetryBackoff) == nil {
+			if sleep(ctx, c.cl.Config().RetryBackoff) == nil {
 				continue
 			}
 		}
@@ -134,7 +134,7 @@ func (c *Consumer) listOffsetsAt(ctx context.Context, op string, level Isolation
 }
 
 // bounded adds default.api.timeout.ms to ctx, unless it has a deadline. The result also ends with Close.
-func (c *Consumer) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+func (c *Consumer) withAPITimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(c.driver.Context(), func() { end(ErrClosed) })
 	cancel := func() {}
@@ -145,8 +145,8 @@ func (c *Consumer) bounded(ctx context.Context) (context.Context, context.Cancel
 	return ctx, func() { cancel(); stop(); end(nil) }
 }
 
-// firstOf returns the error of the first failed partition, by name.
-func firstOf(again map[TopicPartition]errcode.Code) error {
+// firstError returns the error of the first failed partition, by name.
+func firstError(again map[TopicPartition]errcode.Code) error {
 	var names []TopicPartition
 	for tp := range again {
 		names = append(names, tp)
@@ -172,7 +172,7 @@ func lookupFailed(ctx context.Context, op string, err error, attempts int, elaps
 	return e
 }
 
-func pause(ctx context.Context, d time.Duration) error {
+func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -183,16 +183,16 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// askLeaders sends one round of ListOffsets requests for the partitions that are not in found yet. again has the
+// queryLeaders sends one round of ListOffsets requests for the partitions that are not in found yet. again has the
 // partitions with retriable errors.
-func (c *Consumer) askLeaders(ctx context.Context, level IsolationLevel, names []string, asks map[TopicPartition]int64, found map[TopicPartition]OffsetAndTime) (again map[TopicPartition]errcode.Code, err error) {
+func (c *Consumer) queryLeaders(ctx context.Context, level IsolationLevel, names []string, timestamps map[TopicPartition]int64, found map[TopicPartition]OffsetAndTime) (again map[TopicPartition]errcode.Code, err error) {
 	topology, err := c.cl.AwaitTopics(ctx, names...)
 	if err != nil {
 		return nil, err
 	}
 	again = map[TopicPartition]errcode.Code{}
 	places := map[int32][]offsets.Place{}
-	for tp, at := range asks {
+	for tp, at := range timestamps {
 		if _, done := found[tp]; done {
 			continue
 		}
@@ -213,7 +213,7 @@ func (c *Consumer) askLeaders(ctx context.Context, level IsolationLevel, names [
 	)
 	for broker, list := range places {
 		group.Go(func() { // ends with the request, which ctx bounds
-			resp, reqErr := c.askLeader(ctx, level, broker, list)
+			resp, reqErr := c.queryLeader(ctx, level, broker, list)
 			mu.Lock()
 			defer mu.Unlock()
 			if reqErr != nil {
@@ -229,9 +229,9 @@ func (c *Consumer) askLeaders(ctx context.Context, level IsolationLevel, names [
 	return again, err
 }
 
-// askLeader sends ListOffsets to one broker, and gives up when the leader changes. Request alone would keep retrying a
+// queryLeader sends ListOffsets to one broker, and gives up when the leader changes. Request alone would keep retrying a
 // broker that is gone.
-func (c *Consumer) askLeader(ctx context.Context, level IsolationLevel, broker int32, list []offsets.Place) (message.Response, error) {
+func (c *Consumer) queryLeader(ctx context.Context, level IsolationLevel, broker int32, list []offsets.Place) (message.Response, error) {
 	leading, end := context.WithCancel(ctx)
 	defer end()
 	first := list[0]
@@ -248,9 +248,9 @@ func (c *Consumer) askLeader(ctx context.Context, level IsolationLevel, broker i
 	return resp, err
 }
 
-func topicsOf(asks map[TopicPartition]int64) []string {
+func topicsOf(timestamps map[TopicPartition]int64) []string {
 	var names []string
-	for tp := range asks {
+	for tp := range timestamps {
 		if !slices.Contains(names, tp.Topic) {
 			names = append(names, tp.Topic)
 		}

@@ -31,36 +31,36 @@ type origins struct {
 	g *group
 
 	// These are protected by group.mu.
-	asked   chan struct{} // closed when the fields below are filled; nil before the first lookup
-	topics  map[string]topicThen
+	ready   chan struct{} // closed when the fields below are filled; nil before the first lookup
+	topics  map[string]topicSnapshot
 	listed  bool                      // topics has every topic that the cluster had
 	offsets map[string]map[int32]bool // partitions for which the group had an offset, by topic
 }
 
-// topicThen is a topic's id and partition count at one time. A topic that did not exist has no partitions.
-type topicThen struct {
+// topicSnapshot is a topic's id and partition count at one time. A topic that did not exist has no partitions.
+type topicSnapshot struct {
 	id         wire.UUID
 	partitions int32
 }
 
 // look records the current metadata of the named topics in the background; nil means all topics. On its first call, a
 // member also fetches the group's offsets. group.mu is held.
-func (o *origins) look(names []string) {
-	if !o.g.c.cfg.From.Relative() || o.g.over {
+func (o *origins) snapshot(names []string) {
+	if !o.g.c.cfg.From.Relative() || o.g.closed {
 		return // the start does not depend on when it is looked up
 	}
-	first, before, done := o.asked == nil, o.asked, make(chan struct{})
-	o.asked = done
+	first, before, done := o.ready == nil, o.ready, make(chan struct{})
+	o.ready = done
 	o.g.work.Go(func() { // ends with g.ctx
 		defer close(done)
 		ctx := o.g.ctx
-		if first && o.g.alone == nil {
-			offsets, _ := persist(ctx, func() (map[string]map[int32]bool, error) { return o.g.offsets(ctx) })
+		if first && o.g.standalone == nil {
+			offsets, _ := retryRequest(ctx, func() (map[string]map[int32]bool, error) { return o.g.offsets(ctx) })
 			o.g.mu.Lock()
 			o.offsets = offsets
 			o.g.mu.Unlock()
 		}
-		topics, err := persist(ctx, func() (map[string]topicThen, error) { return o.g.c.topicsNow(ctx, names) })
+		topics, err := retryRequest(ctx, func() (map[string]topicSnapshot, error) { return o.g.c.topicsNow(ctx, names) })
 		if err != nil {
 			return
 		}
@@ -80,18 +80,18 @@ func (o *origins) look(names []string) {
 func (g *group) subscribing(names []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.origins.look(names)
+	g.origins.snapshot(names)
 }
 
-// persist retries a request with backoff until it succeeds or ctx ends.
-func persist[T any](ctx context.Context, ask func() (T, error)) (T, error) {
+// retryRequest retries a request with backoff until it succeeds or ctx ends.
+func retryRequest[T any](ctx context.Context, request func() (T, error)) (T, error) {
 	for wait := client.DefaultConfig().RetryBackoff; ; wait = min(2*wait, time.Second) {
-		answer, err := ask()
+		result, err := request()
 		if err == nil {
-			return answer, nil
+			return result, nil
 		}
-		if ended := pause(ctx, wait); ended != nil {
-			return answer, ended
+		if ended := sleep(ctx, wait); ended != nil {
+			return result, ended
 		}
 	}
 }
@@ -99,13 +99,13 @@ func persist[T any](ctx context.Context, ask func() (T, error)) (T, error) {
 // younger reports which of the partitions were created after the group subscribed. None of them has a committed offset.
 func (o *origins) younger(ctx context.Context, parts []TopicPartition) (map[TopicPartition]bool, error) {
 	o.g.mu.Lock()
-	asked := o.asked
+	ready := o.ready
 	o.g.mu.Unlock()
-	if asked == nil {
+	if ready == nil {
 		return nil, nil
 	}
 	select {
-	case <-asked:
+	case <-ready:
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -137,7 +137,7 @@ func (o *origins) younger(ctx context.Context, parts []TopicPartition) (map[Topi
 
 // topicsNow requests the metadata of topics; nil means all. It leaves out topics with errors such as a failed
 // authorization.
-func (c *Consumer) topicsNow(ctx context.Context, names []string) (map[string]topicThen, error) {
+func (c *Consumer) topicsNow(ctx context.Context, names []string) (map[string]topicSnapshot, error) {
 	req := message.NewMetadataRequest()
 	req.AllowAutoTopicCreation = false
 	if req.Topics = nil; names != nil {
@@ -150,12 +150,12 @@ func (c *Consumer) topicsNow(ctx context.Context, names []string) (map[string]to
 	if err != nil {
 		return nil, err
 	}
-	out := map[string]topicThen{}
+	out := map[string]topicSnapshot{}
 	for _, t := range resp.(*message.MetadataResponse).Topics {
 		switch code := errcode.Code(t.ErrorCode); {
 		case t.Name == nil:
 		case code == errcode.None, code == errcode.UnknownTopicOrPartition, code == errcode.LeaderNotAvailable:
-			out[*t.Name] = topicThen{t.TopicId, int32(len(t.Partitions))}
+			out[*t.Name] = topicSnapshot{t.TopicId, int32(len(t.Partitions))}
 		}
 	}
 	return out, nil

@@ -75,7 +75,7 @@ func TestAnOutageOfTwoMinutesMakesNoDeadLetter(t *testing.T) {
 				c, err := consumer.New(cl, append(opts, consumer.Topics("orders"))...)
 				require.NoError(t, err)
 				a := downFor(2 * time.Minute)
-				var l ledger
+				var l tally
 				handle := func(ctx context.Context, batch []consumer.Record) error {
 					time.Sleep(time.Millisecond)
 					assert.Equal(t, 1, consumer.Attempt(ctx))
@@ -108,7 +108,7 @@ func TestAnOutageDelaysNeitherARebalanceNorClose(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 500)
 		a, first, second := downFor(30*time.Second), fl.member(), fl.member()
-		var l ledger
+		var l tally
 		handle := func(_ context.Context, r consumer.Record) error {
 			err := a.call()
 			if err == nil {
@@ -209,7 +209,7 @@ func TestARegistryThatIsDownCostsNoRecord(t *testing.T) {
 					}[w.in]...)
 					require.NoError(t, err)
 					a := downFor(d)
-					var l ledger
+					var l tally
 					ctx, cancel := context.WithCancel(within(t, d+20*time.Second))
 					defer cancel()
 					err = typedWays[w.read](ctx, consumer.NewTyped(c, consumer.String, a.decode), func(r consumer.Record) {

@@ -22,17 +22,17 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	defer leave()
 	var out []Record
 	for len(out) < n {
-		g, failed, err := c.more(ctx, len(out) == 0)
+		g, failed, err := c.nextInPoll(ctx, len(out) == 0)
 		switch {
 		case err == fetch.ErrEnd: // only a waiting call returns ErrEnd, so out is empty
-			c.goal.polling = false
+			c.untilEnd.polling = false
 			return nil, io.EOF
 		case err != nil && len(out) == 0:
 			return nil, err
 		case failed != nil && len(out) == 0:
 			return nil, c.partitionError(failed)
 		case failed != nil:
-			c.reader.Later(failed)
+			c.reader.PutBack(failed)
 			return out, nil
 		case err != nil, g == nil:
 			return out, nil
@@ -41,7 +41,7 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 		if out == nil {
 			out = make([]Record, 0, min(n, g.Expect()))
 		}
-		shared := blank(g, c.hold(g, fetch.HoldAll))
+		shared := templateOf(g, c.trackDelivery(g, fetch.HoldAll))
 		for len(out) < n && g.Take() {
 			shared.Key, shared.Value = g.It.KeyValue()
 			shared.Timestamp, shared.Headers = shared.rest(&g.It)

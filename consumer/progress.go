@@ -10,26 +10,26 @@ import (
 
 const (
 	progressEvery = 5 * time.Second // interval of the check of all partitions
-	idleLooks     = 3               // checks between metadata refreshes of a consumer without partitions
-	maxSightings  = 64              // limit of trail.ends
+	idleSamples   = 3               // checks between metadata refreshes of a consumer without partitions
+	maxEndSamples = 64              // limit of trail.ends
 )
 
 // progress samples positions and end offsets, for Health.Stuck and the lag in seconds. Sampling keeps all cost out of
 // the reading loops.
 type progress struct {
 	mu    sync.Mutex
-	parts map[TopicPartition]trail
+	parts map[TopicPartition]sampleHistory
 	still time.Time // since when there is lag and no position has moved; otherwise zero
 }
 
-// trail is the history of one partition's samples.
-type trail struct {
+// sampleHistory is the history of one partition's samples.
+type sampleHistory struct {
 	position int64
-	ends     []sighting // end offsets above position, oldest first
+	ends     []endSample // end offsets above position, oldest first
 }
 
-// sighting is an end offset, and when it was first seen.
-type sighting struct {
+// endSample is an end offset, and when it was first seen.
+type endSample struct {
 	end int64
 	at  time.Time
 }
@@ -37,12 +37,12 @@ type sighting struct {
 // watch samples topics and partitions every progressEvery, until the consumer is closed.
 func (c *Consumer) watch() {
 	var topics map[string]errcode.Code
-	for looks := 1; pause(c.life, progressEvery) == nil; looks++ {
+	for samples := 1; sleep(c.life, progressEvery) == nil; samples++ {
 		before, parts := topics, c.Partitions()
 		topics = c.topicCodes()
 		c.warnIfGone(before, topics)
-		c.progress.look(parts, c.pausedByProgram, time.Now())
-		if looks%idleLooks == 0 && len(topics) > 0 && len(parts) == 0 && !c.fetchesQueue() {
+		c.progress.sample(parts, c.pausedByProgram, time.Now())
+		if samples%idleSamples == 0 && len(topics) > 0 && len(parts) == 0 && !c.fetchesQueue() {
 			c.cl.RefreshMetadata() // without fetches, nothing else would notice a deleted topic
 		}
 	}
@@ -78,11 +78,11 @@ func (c *Consumer) pausedByProgram(p PartitionState) bool {
 	return p.Paused && (cl == nil || cl.paused || cl.served) || cl != nil && cl.asleep()
 }
 
-func (w *progress) look(parts []PartitionState, paused func(PartitionState) bool, now time.Time) {
+func (w *progress) sample(parts []PartitionState, paused func(PartitionState) bool, now time.Time) {
 	waits := slices.ContainsFunc(parts, func(p PartitionState) bool { return p.Lag() > 0 && !paused(p) })
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	moved, next := false, make(map[TopicPartition]trail, len(parts))
+	moved, next := false, make(map[TopicPartition]sampleHistory, len(parts))
 	for _, p := range parts {
 		t, known := w.parts[p.TopicPartition]
 		moved = moved || known && t.position != p.Position
@@ -96,18 +96,18 @@ func (w *progress) look(parts []PartitionState, paused func(PartitionState) bool
 	}
 }
 
-func (t trail) with(p PartitionState, now time.Time) trail {
-	ends := slices.DeleteFunc(t.ends, func(s sighting) bool { return s.end <= p.Position || s.end > p.End })
-	if len(ends) == maxSightings { // drop every second sample: ages become coarser, but never too high
-		for i := range maxSightings / 2 {
+func (t sampleHistory) with(p PartitionState, now time.Time) sampleHistory {
+	ends := slices.DeleteFunc(t.ends, func(s endSample) bool { return s.end <= p.Position || s.end > p.End })
+	if len(ends) == maxEndSamples { // drop every second sample: ages become coarser, but never too high
+		for i := range maxEndSamples / 2 {
 			ends[i] = ends[2*i]
 		}
-		ends = ends[:maxSightings/2]
+		ends = ends[:maxEndSamples/2]
 	}
 	if p.Lag() > 0 && (len(ends) == 0 || ends[len(ends)-1].end < p.End) {
-		ends = append(ends, sighting{p.End, now})
+		ends = append(ends, endSample{p.End, now})
 	}
-	return trail{p.Position, ends}
+	return sampleHistory{p.Position, ends}
 }
 
 // age returns how long the consumer has known of the partition's next record: its lag in time.

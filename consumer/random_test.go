@@ -153,7 +153,7 @@ func disturb(k *logpeer.Cluster, rnd *rand.Rand) func(*wiretest.Request) message
 			resp.ErrorCode = int16(errcode.UnknownServerError)
 			return resp
 		case n == 2 && r.Key == 1: // a damaged answer, once
-			resp, _ := k.Answer(r).(*message.FetchResponse)
+			resp, _ := k.Respond(r).(*message.FetchResponse)
 			if len(resp.Responses) > 0 && len(resp.Responses[0].Partitions[0].Records) > 30 {
 				b := resp.Responses[0].Partitions[0].Records
 				mu.Lock()
@@ -165,7 +165,7 @@ func disturb(k *logpeer.Cluster, rnd *rand.Rand) func(*wiretest.Request) message
 			}
 			return resp
 		case n == 3 && r.Key == 1: // partition errors
-			resp, _ := k.Answer(r).(*message.FetchResponse)
+			resp, _ := k.Respond(r).(*message.FetchResponse)
 			for i := range resp.Responses {
 				resp.Responses[i].Partitions[0].ErrorCode = int16(errcode.KafkaStorageError)
 				resp.Responses[i].Partitions[0].Records = nil

@@ -39,7 +39,7 @@ type Record struct {
 	Key, Value    []byte
 	Headers       Headers
 
-	claim *life // set in a group: the record can be committed only while this claim lasts
+	claim *incarnation // set in a group: the record can be committed only while this claim lasts
 }
 
 // TopicPartition names the partition that the record was read from.
@@ -108,10 +108,10 @@ func timestamp(ms int64, t TimestampType) time.Time {
 type template struct {
 	Record
 	names []record.Header // headers of the previous record, whose keys the next one probably shares
-	room  Headers         // preallocated space for the headers of the next records
+	space Headers         // preallocated space for the headers of the next records
 }
 
-func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, c *life) template {
+func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, c *incarnation) template {
 	return template{Record: Record{Topic: topic, Partition: partition, LeaderEpoch: leaderEpoch, TimestampType: t, claim: c}}
 }
 
@@ -131,12 +131,12 @@ func (t *template) headers(h record.Headers) Headers {
 	if n == 0 {
 		return nil
 	}
-	if cap(t.room)-len(t.room) < n {
-		t.room = make(Headers, 0, max(n, min(2*cap(t.room), 64))) // one allocation serves several records
+	if cap(t.space)-len(t.space) < n {
+		t.space = make(Headers, 0, max(n, min(2*cap(t.space), 64))) // one allocation serves several records
 	}
-	at := len(t.room)
+	at := len(t.space)
 	for _, h := range t.names {
-		t.room = append(t.room, producer.Header(h))
+		t.space = append(t.space, producer.Header(h))
 	}
-	return t.room[at:len(t.room):len(t.room)]
+	return t.space[at:len(t.space):len(t.space)]
 }

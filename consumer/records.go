@@ -52,7 +52,7 @@ func (c *Consumer) RecordsUntil(ctx context.Context, offsets map[TopicPartition]
 			return
 		}
 		defer leave()
-		if err := c.aimAt(ctx, offsets); err != nil {
+		if err := c.stopAtOffsets(ctx, offsets); err != nil {
 			yield(Record{}, err)
 			return
 		}
@@ -85,7 +85,7 @@ func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) b
 // yieldBatch delivers the rest of a batch. It returns false if the application has left the loop. It stops early, with
 // true, after a seek, pause or cancellation.
 func (c *Consumer) yieldBatch(g *fetch.Reading, yield func(Record, error) bool) bool {
-	out := blank(g, c.hold(g, fetch.HoldLast))
+	out := templateOf(g, c.trackDelivery(g, fetch.HoldLast))
 	for crosses := g.CrossesEnd(); !(crosses && c.reader.AtEnd(g)) && g.Take(); {
 		out.Key, out.Value = g.It.KeyValue()
 		out.Timestamp, out.Headers = out.rest(&g.It)
@@ -103,8 +103,8 @@ func (c *Consumer) yieldBatch(g *fetch.Reading, yield func(Record, error) bool) 
 	return true
 }
 
-// blank returns the template for the records of an open batch.
-func blank(g *fetch.Reading, c *life) template {
+// templateOf returns the template for the records of an open batch.
+func templateOf(g *fetch.Reading, c *incarnation) template {
 	return newTemplate(g.Cell.Topic, g.Cell.Partition, g.Header.PartitionLeaderEpoch, timestampType(&g.Header), c)
 }
 

@@ -114,7 +114,7 @@ func (r *redrive) open(ctx context.Context, cl *client.Client, topic string) (er
 	if err != nil {
 		return err
 	}
-	ctx, cancel := r.c.bounded(ctx)
+	ctx, cancel := r.c.withAPITimeout(ctx)
 	defer cancel()
 	topics := []string{topic}
 	if r.to != "" {
@@ -135,8 +135,8 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 	var from []Record
 	var out []producer.Record
 	for _, dead := range list {
-		if back, ok := r.back(dead); ok {
-			from, out = append(from, dead), append(out, back)
+		if recordToSend, ok := r.recordToSend(dead); ok {
+			from, out = append(from, dead), append(out, recordToSend)
 		} else {
 			r.result.Skipped++
 		}
@@ -160,7 +160,7 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 }
 
 // back returns the record to send for a dead letter, or false to skip it.
-func (r *redrive) back(dead Record) (producer.Record, bool) {
+func (r *redrive) recordToSend(dead Record) (producer.Record, bool) {
 	if r.wanted != nil && !r.wanted(dead) {
 		return producer.Record{}, false
 	}
@@ -176,9 +176,9 @@ func (r *redrive) back(dead Record) (producer.Record, bool) {
 	case r.to != "":
 		return producer.Record{Topic: r.to, Key: dead.Key, Value: dead.Value, Headers: append(slices.Clip(dead.Headers), numberHeader(headerRetryAt, 0))}, true
 	}
-	back := producer.Record{Topic: was.Topic, Key: was.Key, Value: was.Value, Headers: was.Headers}
+	recordToSend := producer.Record{Topic: was.Topic, Key: was.Key, Value: was.Value, Headers: was.Headers}
 	if was.Partition >= 0 {
-		back = back.To(was.Partition)
+		recordToSend = recordToSend.To(was.Partition)
 	}
-	return back, true
+	return recordToSend, true
 }

@@ -26,7 +26,7 @@ func (fl *fleet) recreate(after time.Duration, n int) {
 }
 
 // slowly notes the records of the new topic, and takes its time for each record.
-func slowly(fresh *ledger) consumer.Handler {
+func slowly(fresh *tally) consumer.Handler {
 	return func(_ context.Context, r consumer.Record) error {
 		time.Sleep(100 * time.Millisecond)
 		if len(r.Value) > 3 {
@@ -47,7 +47,7 @@ func bothProtocols(t *testing.T, f func(t *testing.T, fl *fleet, opts ...consume
 func TestRunReadsAllOfAnAdoptedTopic(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, fl *fleet, opts ...consumer.Option) {
 		write(t, fl.cl, "orders", 0, 100)
-		c, fresh := fl.member(append(opts, consumer.OnTopicReplaced(consumer.ReplacedAdopt))...), &ledger{}
+		c, fresh := fl.member(append(opts, consumer.OnTopicReplaced(consumer.ReplacedAdopt))...), &tally{}
 		stop := running(t, c, slowly(fresh), consumer.Concurrency(1))
 		_, err := fl.k.AwaitGroup(t.Context(), "g", fakebroker.GroupIs("Stable"))
 		require.NoError(t, err)
@@ -66,7 +66,7 @@ func TestRunDoesNotCarryItsOffsetIntoTheNewTopic(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				write(t, fl.cl, "orders", 0, 100)
-				c, fresh := fl.member(consumer.OnTopicReplaced(policy), consumer.ManualCommit()), &ledger{}
+				c, fresh := fl.member(consumer.OnTopicReplaced(policy), consumer.ManualCommit()), &tally{}
 				stop := running(t, c, slowly(fresh), consumer.Concurrency(1))
 				time.Sleep(time.Second)
 				fl.recreate(0, 200)
@@ -116,7 +116,7 @@ func TestOnePollOfBothTopicsCommitsNothingOfTheNewOne(t *testing.T) {
 func TestMemberHaltsAtATopicThatWasAwayForAWhile(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, fl *fleet, opts ...consumer.Option) {
 		write(t, fl.cl, "orders", 0, 100)
-		c, fresh := fl.member(opts...), &ledger{}
+		c, fresh := fl.member(opts...), &tally{}
 		go func() {
 			time.Sleep(30 * time.Second)
 			fl.recreate(10*time.Second, 200)

@@ -31,7 +31,7 @@ func inRacks(t *testing.T, f func(t *testing.T, fl *fleet, c *consumer.Consumer,
 		}))
 		require.NoError(t, err)
 		defer cl.Close()
-		c, err := consumer.New(cl, later, consumer.From(consumer.Earliest))
+		c, err := consumer.New(cl, afterDelay, consumer.From(consumer.Earliest))
 		require.NoError(t, err)
 		f(t, fl, c, &unreachable)
 	}, fakebroker.Brokers(3), fakebroker.Racks("a", "b", "c"), fakebroker.Config("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"))
@@ -93,7 +93,7 @@ func TestElectionsBeforeTheFirstRecordAreNoTruncation(t *testing.T) {
 		move := func() { require.NoError(t, fl.k.MoveLeader(t.Context(), "orders", 0, fl.k.Leader("orders", 0)%3+1)) }
 		fl.writeTo("orders", 0, 5)
 		move()
-		c, err := consumer.New(fl.cl, later, consumer.From(consumer.Fail))
+		c, err := consumer.New(fl.cl, afterDelay, consumer.From(consumer.Fail))
 		require.NoError(t, err)
 		require.NoError(t, c.Add(consumer.Assignment{TopicPartition: tp("orders", 0), Start: consumer.Latest}))
 		nothing(t, c, 2*time.Second)

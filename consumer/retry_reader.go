@@ -25,13 +25,13 @@ const (
 	retryFetchBytes = 64 << 10
 )
 
-// driveWithRetries runs the handler on two consumers: this one, and a second one for the retry topics. When one fails,
+// runWithRetries runs the handler on two consumers: this one, and a second one for the retry topics. When one fails,
 // the other lets its handlers finish and ends too.
-func (c *Consumer) driveWithRetries(ctx context.Context, p plan) error {
+func (c *Consumer) runWithRetries(ctx context.Context, p plan) error {
 	for _, t := range p.run.retries() {
 		s := c.subscribed.Load()
 		if s != nil && (slices.Contains(s.topics, t.name) || s.pattern != nil && s.pattern.MatchString(t.name)) ||
-			s == nil && slices.ContainsFunc(c.orAll(nil), func(tp TopicPartition) bool { return tp.Topic == t.name }) {
+			s == nil && slices.ContainsFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return tp.Topic == t.name }) {
 			return fmt.Errorf("consumer: Run: the consumer reads the RetryTopic %s itself, so records would not wait: leave it out of Topics, Pattern and Assign", t.name)
 		}
 	}
@@ -40,7 +40,7 @@ func (c *Consumer) driveWithRetries(ctx context.Context, p plan) error {
 	defer p.giveUp(nil)
 	var reader sync.WaitGroup
 	var retryErr, lost error
-	err := c.drive(ctx, &engine{plan: p, begun: func() {
+	err := c.runEngine(ctx, &engine{plan: p, begun: func() {
 		reader.Go(func() { // ends with ctx or p.quit
 			retryErr, lost = c.readRetries(ctx, p)
 			p.stopOther(retryErr)
@@ -79,7 +79,7 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 	if c.closing.Load() || c.killed.Err() != nil { // Close may have run before r was stored
 		return ErrClosed, r.Close()
 	}
-	err = r.drive(ctx, &engine{plan: p, delayed: true})
+	err = r.runEngine(ctx, &engine{plan: p, delayed: true})
 	return err, r.Close()
 }
 

@@ -132,10 +132,10 @@ func (e *engine) unwrap(j *job) {
 	j.rec, _ = original(j.rec)
 }
 
-// passOn handles records of a retry topic that the handler must not get. It skips those of another group, and writes
+// divertRetries handles records of a retry topic that the handler must not get. It skips those of another group, and writes
 // those that are not due yet to a retry topic again. If it finds any, it returns true, and the call's other records are
 // rescheduled at once. No lock is held.
-func (e *engine) passOn(ctx context.Context, call []job, o *outcome) (some bool) {
+func (e *engine) divertRetries(ctx context.Context, call []job, o *outcome) (some bool) {
 	var early []*job
 	var letters []producer.Record
 	for i := range call {
@@ -150,7 +150,7 @@ func (e *engine) passOn(ctx context.Context, call []job, o *outcome) (some bool)
 			early, letters, some = append(early, j), append(letters, e.retryLetter(j, e.run.topicFor(left), j.stage, j.due)), true
 		}
 	}
-	e.move(ctx, early, letters, o)
+	e.writeLetters(ctx, early, letters, o)
 	return some
 }
 

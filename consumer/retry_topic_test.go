@@ -57,7 +57,7 @@ func (x *tries) waited(t *testing.T, want ...time.Duration) {
 func TestARetryAfterTenMinutesHoldsNothingBack(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 5000)
-		var l ledger
+		var l tally
 		var first tries
 		handle := func(ctx context.Context, r consumer.Record) error {
 			if string(r.Value) == "0" && first.add(ctx, r) == 1 {
@@ -176,7 +176,7 @@ func TestALongRetryAfterHoldsNoOtherRetryBack(t *testing.T) {
 func TestRetriesCountTowardsConcurrency(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 100)
-		var l ledger
+		var l tally
 		var under atomic.Int64
 		running(t, fl.member(), func(ctx context.Context, r consumer.Record) error {
 			assert.LessOrEqual(t, under.Add(1), int64(2))
@@ -229,7 +229,7 @@ func TestRunEndsWhenRetriesCannotGoOnAndLosesNothing(t *testing.T) {
 				require.NotContains(t, err.Error(), "\n", "it is said once")
 				require.False(t, c.Health().OK)
 				injected.Remove()
-				var l ledger
+				var l tally
 				running(t, c, func(_ context.Context, r consumer.Record) error { l.add(r); return nil }, retry)
 				time.Sleep(10 * time.Second)
 				require.Equal(t, 1, l.len())
@@ -246,7 +246,7 @@ func TestRetriesOfAnotherGroupAreSkippedWithAWarning(t *testing.T) {
 		defer cl.Close()
 		other, err := consumer.New(cl, consumer.Group("other"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
 		require.NoError(t, err)
-		var l ledger
+		var l tally
 		running(t, other, func(_ context.Context, r consumer.Record) error { l.add(r); return nil }, retry)
 		running(t, fl.member(), func(context.Context, consumer.Record) error { return errWrite }, retry, consumer.DeadLetter("dead"))
 		time.Sleep(20 * time.Second)

@@ -34,7 +34,7 @@ import (
 // it joins again. Only ErrFenced and ErrClosed are final, and a halted partition needs a Seek. Run does not recover a
 // panic of handle.
 func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record) error, opts ...RunOption) (err error) {
-	if err := c.ended(ctx); err != nil {
+	if err := c.checkReadContext(ctx); err != nil {
 		return err
 	}
 	o := DefaultRunOptions()
@@ -80,7 +80,7 @@ func (c *Consumer) run(ctx context.Context, p plan) (err error) {
 		}()
 	}
 	if o.retryTopics != nil {
-		return c.driveWithRetries(ctx, p)
+		return c.runWithRetries(ctx, p)
 	}
-	return c.drive(ctx, &engine{plan: p})
+	return c.runEngine(ctx, &engine{plan: p})
 }

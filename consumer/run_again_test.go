@@ -60,7 +60,7 @@ func loop(ctx context.Context, records func(func(consumer.Record, error) bool), 
 }
 
 // readAll reads until the ledger has n values, and returns why it ended otherwise.
-func readAll(t *testing.T, way string, c *consumer.Consumer, l *ledger, n int) error {
+func readAll(t *testing.T, way string, c *consumer.Consumer, l *tally, n int) error {
 	ctx, cancel := context.WithCancel(within(t, 10*time.Minute))
 	defer cancel()
 	err := waysToRead[way](ctx, c, func(_ context.Context, r consumer.Record) error {
@@ -83,7 +83,7 @@ func TestEachWayToReadGoesOnWhereHandlersEndedUnderABacklog(t *testing.T) {
 				t.Run(first+" "+ending+", then "+second, func(t *testing.T) {
 					withFleet(t, 1, func(t *testing.T, fl *fleet) {
 						write(t, fl.cl, "orders", 0, n)
-						c, l := fl.member(), &ledger{}
+						c, l := fl.member(), &tally{}
 						ctx, cancel := context.WithCancel(within(t, time.Hour))
 						require.Error(t, waysToRead[first](ctx, c, func(_ context.Context, r consumer.Record) error {
 							time.Sleep(100 * time.Millisecond)
@@ -110,7 +110,7 @@ func TestSeekLiftsThePauseOfSlowHandlers(t *testing.T) {
 			const partitions = 24
 			withFleet(t, partitions, func(t *testing.T, fl *fleet) {
 				write(t, fl.cl, "orders", 0, 6000)
-				c, after := fl.member(consumer.MaxPartitionBytes(1000)), &ledger{}
+				c, after := fl.member(consumer.MaxPartitionBytes(1000)), &tally{}
 				var sought atomic.Bool
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan error)
@@ -156,7 +156,7 @@ func TestTheCallAfterARefusalAsksTheClusterAgain(t *testing.T) {
 					require.NoError(t, err)
 					defer c.Close()
 					require.NoError(t, c.Subscribe("orders"), "the next member must have this")
-					l := &ledger{}
+					l := &tally{}
 					var world sync.WaitGroup
 					defer world.Wait()
 					world.Go(func() {
@@ -189,7 +189,7 @@ func TestRunWorksAgainWhenTheProgramHasLearnedTheNewPassword(t *testing.T) {
 		c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
 		require.NoError(t, err)
 		stale.Store(true)
-		l := &ledger{}
+		l := &tally{}
 		require.ErrorIs(t, readAll(t, "Run", c, l, 200), client.ErrAuth)
 		stale.Store(false)
 		time.Sleep(time.Minute)

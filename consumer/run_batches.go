@@ -35,7 +35,7 @@ import (
 // is lost. Middleware is for single records, and does not wrap it. RunBatches needs Group; it does not work with
 // ShareGroup.
 func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, []Record) error, opts ...RunOption) error {
-	if err := c.ended(ctx); err != nil {
+	if err := c.checkReadContext(ctx); err != nil {
 		return err
 	}
 	o := DefaultRunOptions()
@@ -57,10 +57,10 @@ func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, 
 
 // ripe reports whether a batch should start now: it is full, has waited for BatchWait, or a partition is being revoked.
 // Otherwise it sets the alarm. g.mu is held.
-func (e *engine) ripe() bool {
+func (e *engine) batchDue() bool {
 	records, bytes := 0, 0
 	var oldest time.Time
-	for _, cl := range e.turns {
+	for _, cl := range e.runQueue {
 		if !cl.startable() || !cl.work.Ready() {
 			continue
 		}
@@ -75,14 +75,14 @@ func (e *engine) ripe() bool {
 			oldest = b.At
 		}
 	}
-	return !oldest.IsZero() && e.reached(oldest.Add(e.run.BatchWait))
+	return !oldest.IsZero() && e.dueOrSetAlarm(oldest.Add(e.run.BatchWait))
 }
 
 // gather fills a batch from the queued partitions, round robin. g.mu is held.
 func (e *engine) gather(u *unit) {
 	now, bytes, full := time.Now(), 0, false
-	for n := len(e.turns); n > 0 && !full; n-- {
-		cl := e.nextTurn()
+	for n := len(e.runQueue); n > 0 && !full; n-- {
+		cl := e.dequeue()
 		if !cl.startable() {
 			continue
 		}

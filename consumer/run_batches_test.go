@@ -26,7 +26,7 @@ var errWrite = errors.New("the write failed")
 
 // sink is a database that writes a whole batch or nothing.
 type sink struct {
-	ledger
+	tally
 	fails func(call int, batch []consumer.Record) error // may be nil
 
 	calls atomic.Int64
@@ -302,7 +302,7 @@ func TestAKeyIsNeverInTwoBatchesAtOnce(t *testing.T) {
 		write(t, fl.cl, "orders", 0, 2000)
 		var mu sync.Mutex
 		owner, last, under, most := map[string]int{}, map[string]int{}, 0, 0
-		var l ledger
+		var l tally
 		calls := 0
 		err := fl.member(consumer.UntilEnd()).RunBatches(within(t, time.Hour), func(_ context.Context, batch []consumer.Record) error {
 			mu.Lock()

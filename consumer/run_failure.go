@@ -19,19 +19,19 @@ import (
 
 // outcome says what to do with the unfinished records of one handler call.
 type outcome struct {
-	answered bool          // the result shows whether the other system is up
-	wait     time.Duration // backoff before the next call
-	down     error         // set if the handler reported Unavailable
-	delay    time.Duration // the delay of RetryAfter
-	end      error         // if set, Run ends with this error
+	conclusive bool          // the result shows whether the other system is up
+	wait       time.Duration // backoff before the next call
+	down       error         // set if the handler reported Unavailable
+	delay      time.Duration // the delay of RetryAfter
+	end        error         // if set, Run ends with this error
 }
 
 // errUntried marks records in a BatchErrors that the application's handler did not get. They are rescheduled at once.
 var errUntried = errors.New("not tried")
 
 // judge decides what happens to the records of a handler call that returned err.
-func (e *engine) judge(ctx context.Context, call []job, err error, o *outcome) {
-	o.answered = true
+func (e *engine) handleFailure(ctx context.Context, call []job, err error, o *outcome) {
+	o.conclusive = true
 	var each []retry.Failure
 	if e.batch != nil {
 		var wrong error
@@ -41,19 +41,19 @@ func (e *engine) judge(ctx context.Context, call []job, err error, o *outcome) {
 		}
 	}
 	if each != nil {
-		e.sortOut(ctx, call, each, true, o)
+		e.routeRecords(ctx, call, each, true, o)
 		return
 	}
 	f := retry.Classify(err)
-	if len(call) > 1 && !f.Down && f.Delay == 0 && slices.ContainsFunc(call, func(j job) bool { return !e.stays(&j, f) }) {
-		call[(len(call)-1)/2].cut = true // split the batch: one bad record must not send the others to the DLQ
+	if len(call) > 1 && !f.Down && f.Delay == 0 && slices.ContainsFunc(call, func(j job) bool { return !e.retriesInPlace(&j, f) }) {
+		call[(len(call)-1)/2].splitAfter = true // split the batch: one bad record must not send the others to the DLQ
 		return
 	}
-	e.sortOut(ctx, call, slices.Repeat([]retry.Failure{f}, len(call)), false, o)
+	e.routeRecords(ctx, call, slices.Repeat([]retry.Failure{f}, len(call)), false, o)
 }
 
 // stays reports whether a failed record is retried in memory, instead of going to a retry or dead-letter topic.
-func (e *engine) stays(j *job, f retry.Failure) bool {
+func (e *engine) retriesInPlace(j *job, f retry.Failure) bool {
 	distant := f.Delay > e.run.RetryBackoffMax && e.run.retryTopics != nil
 	return !f.Permanent && !e.delayed && !distant && j.attempts+1 < e.run.Attempts
 }
@@ -64,9 +64,9 @@ type claimKey struct {
 	key string
 }
 
-// sortOut routes each record of a call: done, another attempt, a retry topic, the dead-letter topic, or the end of Run.
+// routeRecords routes each record of a call: done, another attempt, a retry topic, the dead-letter topic, or the end of Run.
 // named is true if the handler returned BatchErrors, with a result for each record.
-func (e *engine) sortOut(ctx context.Context, call []job, each []retry.Failure, named bool, o *outcome) {
+func (e *engine) routeRecords(ctx context.Context, call []job, each []retry.Failure, named bool, o *outcome) {
 	var leaving []*job
 	var letters []producer.Record
 	var retried []*job
@@ -76,15 +76,15 @@ func (e *engine) sortOut(ctx context.Context, call []job, each []retry.Failure, 
 		key := claimKey{j.cl, string(j.rec.Key)}
 		switch {
 		case f.Err == errUntried:
-			o.answered = false
+			o.conclusive = false
 			continue
-		case open[key] && (named || !e.stays(j, f)): // to keep the key's order, it runs again after the failed record
+		case open[key] && (named || !e.retriesInPlace(j, f)): // to keep the key's order, it runs again after the failed record
 		case f.Err == nil:
 			j.done = true
 			continue
 		case f.Down:
 			o.down, o.delay = cmp.Or(o.down, f.Err), max(o.delay, f.Delay)
-		case e.stays(j, f):
+		case e.retriesInPlace(j, f):
 			j.attempts, j.err = j.attempts+1, f.Err
 			o.wait, o.delay = max(o.wait, cmp.Or(f.Delay, e.run.backoff(j.attempts))), max(o.delay, f.Delay)
 			retried = append(retried, j)
@@ -103,7 +103,7 @@ func (e *engine) sortOut(ctx context.Context, call []job, each []retry.Failure, 
 	if len(retried) > 0 {
 		e.noteFailed(retried[0], len(retried), fmt.Sprintf("of %d", e.run.Attempts))
 	}
-	e.move(ctx, leaving, letters, o)
+	e.writeLetters(ctx, leaving, letters, o)
 	for i, j := range leaving {
 		switch topic := letters[i].Topic; {
 		case !j.done:
@@ -138,7 +138,7 @@ func (e *engine) letterFor(j *job, f retry.Failure) (l producer.Record, ok bool)
 
 // move produces the retry records or dead letters of jobs, and marks the acknowledged ones as done. A failed write ends
 // Run.
-func (e *engine) move(ctx context.Context, jobs []*job, letters []producer.Record, o *outcome) {
+func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []producer.Record, o *outcome) {
 	for i, lost := range e.letters.write(ctx, letters) {
 		j := jobs[i]
 		if j.done = lost == nil; !j.done && ctx.Err() == nil {

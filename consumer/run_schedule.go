@@ -28,17 +28,17 @@ type unit struct {
 
 // job is one record of a unit.
 type job struct {
-	cl       *claim
-	seq      uint64
-	offset   int64  // in the claim's partition
-	rec      Record // as the handler gets it
-	attempts int    // failed attempts so far
-	err      error  // error of the last attempt
-	stage    int    // how many retry topics it has been written to
-	due      time.Time
-	foreign  bool // another group wrote it to the retry topic
-	cut      bool // the batch is split after this record
-	done     bool // finished in the last handler call
+	cl         *claim
+	seq        uint64
+	offset     int64  // in the claim's partition
+	rec        Record // as the handler gets it
+	attempts   int    // failed attempts so far
+	err        error  // error of the last attempt
+	stage      int    // how many retry topics it has been written to
+	due        time.Time
+	foreign    bool // another group wrote it to the retry topic
+	splitAfter bool // the batch is split after this record
+	done       bool // finished in the last handler call
 }
 
 // add appends a record that was taken from a claim's work to u.
@@ -54,7 +54,7 @@ func (e *engine) add(u *unit, cl *claim, taken *machine.Job[Record]) {
 // next returns the records for the next handler call: those up to the first split.
 func (u *unit) next() []job {
 	for i := range u.jobs {
-		if u.jobs[i].cut {
+		if u.jobs[i].splitAfter {
 			return u.jobs[:i+1]
 		}
 	}
@@ -81,7 +81,7 @@ func (c *claim) startable() bool {
 }
 
 // turn queues a claim that has runnable records, and starts workers for it. With Serve it wakes the claim's handler.
-func (e *engine) turn(cl *claim) {
+func (e *engine) schedule(cl *claim) {
 	if e.serve != nil {
 		cl.signal()
 		return
@@ -92,32 +92,32 @@ func (e *engine) turn(cl *claim) {
 
 // enqueue appends a claim to runQueue if it has a runnable record.
 func (e *engine) enqueue(cl *claim) {
-	if cl.work.Ready() && !cl.queued && (!e.delayed || e.reached(cl.work.Backlog().At)) {
+	if cl.work.Ready() && !cl.queued && (!e.delayed || e.dueOrSetAlarm(cl.work.Backlog().At)) {
 		cl.queued = true
-		e.turns = append(e.turns, cl)
+		e.runQueue = append(e.runQueue, cl)
 	}
 }
 
-func (e *engine) nextTurn() *claim {
-	cl := e.turns[0]
-	if len(e.turns) <= 16 { // copying a few is cheaper than the allocation that the next append would need
-		e.turns = e.turns[:copy(e.turns, e.turns[1:])]
+func (e *engine) dequeue() *claim {
+	cl := e.runQueue[0]
+	if len(e.runQueue) <= 16 { // copying a few is cheaper than the allocation that the next append would need
+		e.runQueue = e.runQueue[:copy(e.runQueue, e.runQueue[1:])]
 	} else {
-		e.turns = e.turns[1:]
+		e.runQueue = e.runQueue[1:]
 	}
 	cl.queued = false
 	return cl
 }
 
 // reached reports whether at has passed. If not, it sets the alarm for that time.
-func (e *engine) reached(at time.Time) bool {
+func (e *engine) dueOrSetAlarm(at time.Time) bool {
 	wait := time.Until(at)
 	if wait <= 0 {
 		return true
 	}
 	if !e.stopping && (e.alarmAt.IsZero() || at.Before(e.alarmAt)) {
 		if e.alarmAt = at; e.alarm == nil {
-			e.alarm = time.AfterFunc(wait, e.ring)
+			e.alarm = time.AfterFunc(wait, e.onAlarm)
 		} else {
 			e.alarm.Reset(wait)
 		}
@@ -126,7 +126,7 @@ func (e *engine) reached(at time.Time) bool {
 }
 
 // ring is the alarm's callback. It schedules the records that have become due.
-func (e *engine) ring() {
+func (e *engine) onAlarm() {
 	e.g.mu.Lock()
 	defer e.g.mu.Unlock()
 	if e.alarmAt = (time.Time{}); e.stopping {
@@ -153,13 +153,13 @@ func (e *engine) stopTimers() {
 
 // pending returns a lower bound of the handler calls that could start now.
 func (e *engine) pending() int {
-	if e.stopping || e.live.Err() != nil || e.outage.On() && (e.probing || !e.reached(e.outage.Next())) {
+	if e.stopping || e.live.Err() != nil || e.outage.On() && (e.probing || !e.dueOrSetAlarm(e.outage.Next())) {
 		return 0
 	}
-	n := len(e.parked) + len(e.again)
+	n := len(e.parked) + len(e.retryQueue)
 	if e.batch == nil {
-		n += len(e.turns)
-	} else if e.ripe() {
+		n += len(e.runQueue)
+	} else if e.batchDue() {
 		n++
 	}
 	if e.outage.On() {
@@ -185,8 +185,8 @@ func (e *engine) take(u *unit) bool {
 		switch {
 		case len(e.parked) > 0: // only a record that failed in the outage can show that it is over
 			u.resume(&e.parked)
-		case len(e.again) > 0:
-			u.resume(&e.again)
+		case len(e.retryQueue) > 0:
+			u.resume(&e.retryQueue)
 		case e.batch != nil:
 			e.gather(u)
 		default:
@@ -202,8 +202,8 @@ func (e *engine) take(u *unit) bool {
 
 // takeOne takes one record from the next partition in runQueue.
 func (e *engine) takeOne(u *unit) {
-	cl := e.nextTurn()
-	if !cl.startable() || e.delayed && !e.reached(cl.work.Backlog().At) {
+	cl := e.dequeue()
+	if !cl.startable() || e.delayed && !e.dueOrSetAlarm(cl.work.Backlog().At) {
 		return
 	}
 	if j, ok := cl.work.Take(); ok {
@@ -213,19 +213,19 @@ func (e *engine) takeOne(u *unit) {
 }
 
 // keep schedules the next attempt of unfinished records: at once, after a backoff, or after the outage.
-func (e *engine) keep(u *unit, o *outcome) {
+func (e *engine) requeue(u *unit, o *outcome) {
 	switch {
 	case o.down != nil:
 		e.parked = append(e.parked, u)
 	case o.wait == 0:
-		e.again = append(e.again, u)
+		e.retryQueue = append(e.retryQueue, u)
 	default:
 		u.long = o.wait > min(e.run.RetryBackoffMax, e.g.cfg.drain())
 		e.waiting[u] = time.AfterFunc(o.wait, func() {
 			e.g.mu.Lock()
 			defer e.g.mu.Unlock()
 			if delete(e.waiting, u); !e.stopping {
-				e.again = append(e.again, u)
+				e.retryQueue = append(e.retryQueue, u)
 				e.spawn()
 			}
 		})
@@ -242,9 +242,9 @@ func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
 		if now := time.Now(); e.outage.Failed(now, probe, o.delay) {
 			e.owner.noteOutage(tp, e.outage.Age(now), o.down)
 		}
-	case probe && o.answered:
+	case probe && o.conclusive:
 		e.owner.noteOutageEnded(tp, e.outage.Age(time.Now()))
-		e.outage, e.again, e.parked = retry.Outage{}, append(e.again, e.parked...), nil
+		e.outage, e.retryQueue, e.parked = retry.Outage{}, append(e.retryQueue, e.parked...), nil
 	}
 }
 

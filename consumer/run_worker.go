@@ -9,15 +9,15 @@ import (
 
 // worker is what stall detection knows of one goroutine of Run.
 type worker struct {
-	id     string // of the goroutine
-	claim  *claim
-	offset int64 // of its record, or the first of its batch
-	since  time.Time
-	told   bool
+	id       string // of the goroutine
+	claim    *claim
+	offset   int64 // of its record, or the first of its batch
+	since    time.Time
+	reported bool
 }
 
 // before reports whether w started its record before other did. Partition and offset break ties.
-func (w *worker) before(other *worker) bool {
+func (w *worker) startedBefore(other *worker) bool {
 	if c := w.since.Compare(other.since); c != 0 {
 		return c < 0
 	}
@@ -45,7 +45,7 @@ func (e *engine) process() {
 		}
 		var o outcome
 		if e.slots == nil || e.awaitSlot(ctx) {
-			w.claim, w.offset, w.since, w.told = call[0].cl, call[0].offset, time.Now(), false
+			w.claim, w.offset, w.since, w.reported = call[0].cl, call[0].offset, time.Now(), false
 			g.mu.Unlock()
 			o = e.handle(ctx, w, u, call)
 			g.mu.Lock()
@@ -100,7 +100,7 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 		e.leave(w)
 		e.finished(u, call, &o) // starts another worker in place of this one
 	}()
-	if e.delayed && e.passOn(ctx, call, &o) {
+	if e.delayed && e.divertRetries(ctx, call, &o) {
 		returned = true
 		return o
 	}
@@ -110,9 +110,9 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 		for i := range call {
 			call[i].done = true
 		}
-		o.answered = true
+		o.conclusive = true
 	case ctx.Err() == nil:
-		e.judge(ctx, call, err, &o)
+		e.handleFailure(ctx, call, err, &o)
 	}
 	returned = true
 	return o
@@ -136,7 +136,7 @@ func (e *engine) invoke(ctx context.Context, call []job) error {
 
 // finished applies the outcome of a handler call, and leaves u empty. g.mu is held.
 func (e *engine) finished(u *unit, call []job, o *outcome) {
-	e.g.asked.Add(1)
+	e.g.ticks.Add(1)
 	if e.g.engine != e { // Run has returned without waiting for this stalled handler
 		u.jobs = nil
 		return
@@ -150,7 +150,7 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 			last = i
 		case cl.work != nil && cl.alive() && cl.final == nil: // otherwise the partition is lost, or its drain has timed out
 			cl.work.Finish(j.seq)
-			cl.weigh()
+			cl.updateThrottle()
 			e.enqueue(cl)
 		}
 	}
@@ -160,16 +160,16 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 	e.followOutage(call[0].cl.TopicPartition, u.probe, o)
 	if (last >= 0 || len(call) < len(u.jobs)) && !e.stopping {
 		if last >= 0 {
-			call[last].cut = true
+			call[last].splitAfter = true
 		}
-		e.keep(&unit{jobs: slices.DeleteFunc(u.jobs, func(j job) bool { return j.done })}, o)
+		e.requeue(&unit{jobs: slices.DeleteFunc(u.jobs, func(j job) bool { return j.done })}, o)
 		u.jobs = nil
 	}
 	u.jobs = u.jobs[:0]
 	if e.spawn(); e.g.draining.Load() > 0 || e.stopping {
-		e.g.poke()
+		e.g.broadcast()
 	}
 	if e.g.c.cfg.UntilEnd {
-		e.g.c.driver.Look()
+		e.g.c.driver.WakeReader()
 	}
 }

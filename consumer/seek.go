@@ -19,7 +19,7 @@ func (c *Consumer) Seek(tp TopicPartition, to Where) error {
 	if err := to.ValidStart(); err != nil {
 		return fmt.Errorf("consumer: seek %s: %w", tp, err)
 	}
-	return c.each([]TopicPartition{tp}, seekTo(to))
+	return c.applyToEach([]TopicPartition{tp}, seekTo(to))
 }
 
 func seekTo(to Where) func(TopicPartition) machine.Event {
@@ -28,12 +28,12 @@ func seekTo(to Where) func(TopicPartition) machine.Event {
 
 // SeekToBeginning seeks to Earliest, in all partitions if you name none.
 func (c *Consumer) SeekToBeginning(list ...TopicPartition) error {
-	return c.each(c.orAll(list), seekTo(Earliest))
+	return c.applyToEach(c.orAllPartitions(list), seekTo(Earliest))
 }
 
 // SeekToEnd seeks to Latest, in all partitions if you name none.
 func (c *Consumer) SeekToEnd(list ...TopicPartition) error {
-	return c.each(c.orAll(list), seekTo(Latest))
+	return c.applyToEach(c.orAllPartitions(list), seekTo(Latest))
 }
 
 // Pause stops reading partitions. Positions stay. Inside a loop Pause works at once; from another goroutine, one more
@@ -41,12 +41,12 @@ func (c *Consumer) SeekToEnd(list ...TopicPartition) error {
 // read one of the partitions, the error matches ErrNotAssigned, and nothing changes. A partition that the group takes
 // away and gives back is not paused any more.
 func (c *Consumer) Pause(list ...TopicPartition) error {
-	return c.each(list, func(tp TopicPartition) machine.Event { return machine.Paused{TopicPartition: tp} })
+	return c.applyToEach(list, func(tp TopicPartition) machine.Event { return machine.Paused{TopicPartition: tp} })
 }
 
 // Resume undoes Pause.
 func (c *Consumer) Resume(list ...TopicPartition) error {
-	return c.each(list, func(tp TopicPartition) machine.Event { return machine.Resumed{TopicPartition: tp} })
+	return c.applyToEach(list, func(tp TopicPartition) machine.Event { return machine.Resumed{TopicPartition: tp} })
 }
 
 // Position returns the offset of the next record of a partition. Inside a loop over Records, that is the one after the
@@ -78,7 +78,7 @@ func (g *group) assigned() (list []TopicPartition) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, c := range g.sorted() {
-		if g.steered(c.TopicPartition) != nil {
+		if g.seekTarget(c.TopicPartition) != nil {
 			list = append(list, c.TopicPartition)
 		}
 	}
@@ -86,46 +86,46 @@ func (g *group) assigned() (list []TopicPartition) {
 }
 
 // steered returns the claim that a Seek, Pause or Resume of tp applies to, or nil. g.mu is held.
-func (g *group) steered(tp TopicPartition) *claim {
+func (g *group) seekTarget(tp TopicPartition) *claim {
 	c := g.claims[tp]
-	if g.alone != nil && c != nil && c.givenUp() {
-		return g.alone.next[tp]
+	if g.standalone != nil && c != nil && c.revoked() {
+		return g.standalone.next[tp]
 	}
 	return c
 }
 
 // each applies a seek, pause or resume to the listed claims. A claim that has not started yet keeps it until it does.
-func (g *group) each(list []TopicPartition, event func(TopicPartition) machine.Event) error {
+func (g *group) applyToEach(list []TopicPartition, event func(TopicPartition) machine.Event) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, tp := range list {
-		if g.steered(tp) == nil {
+		if g.seekTarget(tp) == nil {
 			return fmt.Errorf("consumer: %s: %w", tp, ErrNotAssigned)
 		}
 	}
 	for _, tp := range list {
-		c, ev := g.steered(tp), event(tp)
+		c, ev := g.seekTarget(tp), event(tp)
 		switch ev := ev.(type) {
 		case machine.Sought:
 			c.start = ev.To
 			if g.intake != nil && c.cell != nil && c.cell.Held() {
-				before := c.taken()
-				c.sought = &before
+				before := c.txnSpan()
+				c.beforeSeek = &before
 			}
 			if c.reading() {
 				g.c.driver.Step(ev)
 			}
-			c.forget()
+			c.dropWork()
 		default:
 			_, c.paused = ev.(machine.Paused)
-			c.steer()
+			c.syncPause()
 		}
 	}
 	return nil
 }
 
 // each applies a seek, pause or resume to the listed partitions. If one of them is not assigned, it changes nothing.
-func (c *Consumer) each(list []TopicPartition, event func(TopicPartition) machine.Event) error {
+func (c *Consumer) applyToEach(list []TopicPartition, event func(TopicPartition) machine.Event) error {
 	if c.driver.Closed() {
 		return ErrClosed
 	}
@@ -133,7 +133,7 @@ func (c *Consumer) each(list []TopicPartition, event func(TopicPartition) machin
 		return ErrSharing
 	}
 	if c.group != nil {
-		return c.group.each(list, event)
+		return c.group.applyToEach(list, event)
 	}
 	for _, tp := range list {
 		if _, ok := c.driver.Position(tp); !ok {
@@ -146,7 +146,7 @@ func (c *Consumer) each(list []TopicPartition, event func(TopicPartition) machin
 	return nil
 }
 
-func (c *Consumer) orAll(list []TopicPartition) []TopicPartition {
+func (c *Consumer) orAllPartitions(list []TopicPartition) []TopicPartition {
 	if len(list) > 0 {
 		return list
 	}

@@ -57,7 +57,7 @@ func (cl *Claim) next(ctx context.Context) (Record, error, bool) {
 			return noRecord(c.TopicPartition), err, true
 		}
 		if job, ok := c.work.Take(); ok {
-			c.inHand, c.inHandAt = &job, time.Now()
+			c.current, c.currentSince = &job, time.Now()
 			g.mu.Unlock()
 			return job.Item, nil, true
 		}
@@ -72,17 +72,17 @@ func (cl *Claim) next(ctx context.Context) (Record, error, bool) {
 // done marks the handler's current record as done. g.mu is held.
 func (cl *Claim) done() {
 	c := cl.c
-	if c.inHand == nil || c.work == nil {
+	if c.current == nil || c.work == nil {
 		return
 	}
-	cl.e.g.asked.Add(1)
+	cl.e.g.ticks.Add(1)
 	if c.alive() && c.final == nil && cl.e.g.engine == cl.e {
-		c.work.Finish(c.inHand.Seq)
-		c.weigh()
+		c.work.Finish(c.current.Seq)
+		c.updateThrottle()
 	}
-	c.inHand = nil
+	c.current = nil
 	if cl.e.g.c.cfg.UntilEnd {
-		cl.e.g.c.driver.Look()
+		cl.e.g.c.driver.WakeReader()
 	}
 }
 
@@ -93,10 +93,10 @@ func (cl *Claim) Commit(ctx context.Context) error {
 	g.mu.Lock()
 	cl.done()
 	p, alive := cl.c.done(), cl.c.alive()
-	offset := cl.c.life.offset(p)
+	offset := cl.c.incarnation.offset(p)
 	g.mu.Unlock()
 	if !alive {
-		return cl.c.gone()
+		return cl.c.goneErr()
 	}
 	if p.Offset < 0 {
 		return nil
@@ -120,13 +120,13 @@ func (cl *Claim) Commit(ctx context.Context) error {
 // If handle returns an error while it has the partition, Serve ends. If it returns nil, the member reads no more of the partition.
 // Serve returns for the same reasons as Run.
 func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Claim) error) error {
-	if err := c.ended(ctx); err != nil {
+	if err := c.checkReadContext(ctx); err != nil {
 		return err
 	}
 	if handle == nil {
 		return errors.New("consumer: Serve: the handler is nil")
 	}
-	return c.drive(ctx, &engine{serve: handle})
+	return c.runEngine(ctx, &engine{serve: handle})
 }
 
 // serveClaim is the goroutine that runs the handler of Serve for one partition.
@@ -153,7 +153,7 @@ func (e *engine) ended(cl *Claim, ctx context.Context, err error) {
 	if err != nil && c.reading() && ctx.Err() == nil {
 		e.fail(err)
 	} else if !e.stopping {
-		c.steer()
+		c.syncPause()
 	}
-	e.g.poke()
+	e.g.broadcast()
 }

@@ -36,31 +36,31 @@ type Delivery struct {
 	// deliveries (share.delivery.count.limit).
 	Count int
 
-	loan *loan
+	acquisition *acquisition
 }
 
 // Accept acknowledges the record as processed.
-func (d Delivery) Accept() { d.answer(machine.Accept) }
+func (d Delivery) Accept() { d.acknowledge(machine.Accept) }
 
 // Release gives the record back: some member gets it again.
-func (d Delivery) Release() { d.answer(machine.Release) }
+func (d Delivery) Release() { d.acknowledge(machine.Release) }
 
 // Reject marks the record as unprocessable, so that it is never delivered again. It goes to the group's dead-letter
 // topic, if there is one (errors.deadletterqueue.topic.name).
-func (d Delivery) Reject() { d.answer(machine.Reject) }
+func (d Delivery) Reject() { d.acknowledge(machine.Reject) }
 
 // Renew restarts the record's acquisition lock. Call it before half of the lock's time has passed. Run and Records do
 // so by themselves.
-func (d Delivery) Renew() { d.answer(machine.Renew) }
+func (d Delivery) Renew() { d.acknowledge(machine.Renew) }
 
-func (d Delivery) answer(kind machine.AnswerKind) {
-	if d.loan == nil {
+func (d Delivery) acknowledge(kind machine.AnswerKind) {
+	if d.acquisition == nil {
 		return // a zero Delivery: it came with an error, or from a test
 	}
-	q := d.loan.Item.part.s.q
+	q := d.acquisition.Item.part.s.q
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.answer(time.Now(), d.loan, kind)
+	q.acknowledge(time.Now(), d.acquisition, kind)
 }
 
 // Deliveries yields the records of a share group until ctx ends or the consumer is closed. Then it yields the cause
@@ -73,7 +73,7 @@ func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 	return func(yield func(Delivery, error) bool) {
 		err := errNoShareGroup
 		if c.queue != nil {
-			err = c.queue.read(ctx, &shareReader{answers: c.cfg.Group.AcknowledgementMode == "implicit"}, func(l *loan, r *Record) (machine.AnswerKind, bool) {
+			err = c.queue.read(ctx, &shareReader{autoAck: c.cfg.Group.AcknowledgementMode == "implicit"}, func(l *acquisition, r *Record) (machine.AnswerKind, bool) {
 				return acceptIf(yield(Delivery{*r, int(l.Item.count), l}, nil))
 			})
 		}
@@ -87,7 +87,7 @@ func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 func (c *Consumer) sharedRecords(ctx context.Context, yield func(Record, error) bool) {
 	err := errExplicit
 	if c.cfg.Group.AcknowledgementMode != "explicit" {
-		err = c.queue.read(ctx, &shareReader{answers: true}, func(_ *loan, r *Record) (machine.AnswerKind, bool) { return acceptIf(yield(*r, nil)) })
+		err = c.queue.read(ctx, &shareReader{autoAck: true}, func(_ *acquisition, r *Record) (machine.AnswerKind, bool) { return acceptIf(yield(*r, nil)) })
 	}
 	if err != nil {
 		yield(Record{}, err)
@@ -105,7 +105,7 @@ func acceptIf(more bool) (machine.AnswerKind, bool) {
 // Confirm waits until the brokers have responded to all acknowledgements that were made before the call. The error has
 // an *AnswerError for each acknowledgement that has failed since the last Confirm, up to 1,000.
 func (c *Consumer) Confirm(ctx context.Context) error {
-	if err := c.ended(ctx); err != nil {
+	if err := c.checkReadContext(ctx); err != nil {
 		return err
 	}
 	if c.queue == nil {

@@ -54,10 +54,10 @@ func (q *queue) timedOut() error {
 const maxRefused = 1000
 
 // answer queues the acknowledgement of a record for its share session to send. q.mu is held.
-func (q *queue) answer(now time.Time, l *loan, kind machine.AnswerKind) {
+func (q *queue) acknowledge(now time.Time, l *acquisition, kind machine.AnswerKind) {
 	p := l.Item.part
 	if p.Answer(now, l, kind) {
-		p.s.owe(now, kind)
+		p.s.scheduleAck(now, kind)
 		return
 	}
 	e := &AnswerError{TopicPartition: p.TopicPartition, First: l.Offset, Last: l.Offset, Answer: kind.String(), Err: ErrAnswered}
@@ -68,8 +68,8 @@ func (q *queue) answer(now time.Time, l *loan, kind machine.AnswerKind) {
 }
 
 // unconfirmed reports acknowledgements that the broker has rejected or may not have received. q.mu is held.
-func (q *queue) unconfirmed(p *sharedPart, answers []machine.Answer, err error) {
-	for _, a := range answers {
+func (q *queue) unconfirmed(p *sharedPart, acks []machine.Answer, err error) {
+	for _, a := range acks {
 		if a.Kind != machine.Gap {
 			q.refuse(&AnswerError{TopicPartition: p.TopicPartition, First: a.First, Last: a.Last, Answer: a.Kind.String(), Err: err})
 		}
@@ -93,7 +93,7 @@ func (q *queue) confirm(ctx context.Context) error {
 	for i, s := range sessions {
 		if given[i] = s.given; !s.due.IsZero() {
 			s.due = time.Now()
-			s.poke()
+			s.wakeUp()
 		}
 	}
 	for i, s := range sessions {
@@ -110,5 +110,5 @@ func (q *queue) confirm(ctx context.Context) error {
 
 // note reports an event, in order with all others. It does not block.
 func (c *Consumer) note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
-	c.driver.Tell(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere, Reason: reason, Err: err})
+	c.driver.Notify(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere, Reason: reason, Err: err})
 }

@@ -39,9 +39,9 @@ func (q *queue) keepLocks() {
 	}
 }
 
-func (q *queue) keepLock(now time.Time, l *loan) {
+func (q *queue) keepLock(now time.Time, l *acquisition) {
 	r, left, limit := q.readerOf(l), l.Until.Sub(now), q.c.cfg.Group.MaxPollInterval
-	stalled := r != nil && r.answers && now.Sub(r.since) >= limit
+	stalled := r != nil && r.autoAck && now.Sub(r.since) >= limit
 	switch {
 	case left <= 0 && stalled:
 		cause := lockLost{fmt.Errorf("offset %d takes longer than max.poll.interval.ms (%s), so its lock was not renewed", l.Offset, limit)}
@@ -53,18 +53,18 @@ func (q *queue) keepLock(now time.Time, l *loan) {
 		q.watchLocks(l.Until.Add(-q.lock / 2))
 	default:
 		// Buffered records are renewed too. Otherwise they would reach the delivery limit without ever being processed.
-		if l.State == machine.Held && (r != nil && r.answers && !stalled || !l.Item.taken && len(q.readers) > 0 && now.Sub(q.taken) < limit) {
-			q.answer(now, l, machine.Renew)
+		if l.State == machine.Held && (r != nil && r.autoAck && !stalled || !l.Item.taken && len(q.readers) > 0 && now.Sub(q.taken) < limit) {
+			q.acknowledge(now, l, machine.Renew)
 		}
 		q.watchLocks(now.Add(min(left, q.lock/10)))
 	}
 }
 
 // readerOf returns the reader that is processing a record, or nil. q.mu is held.
-func (q *queue) readerOf(l *loan) *shareReader {
+func (q *queue) readerOf(l *acquisition) *shareReader {
 	if l.Item.taken {
 		for _, r := range q.readers {
-			if r.loan == l {
+			if r.acquisition == l {
 				return r
 			}
 		}
@@ -73,7 +73,7 @@ func (q *queue) readerOf(l *loan) *shareReader {
 }
 
 // lose drops an acquired record whose lock is gone, and cancels the context of its handler. q.mu is held.
-func (q *queue) lose(l *loan, cause error) {
+func (q *queue) lose(l *acquisition, cause error) {
 	l.Item.part.End(time.Now(), l)
 	if r := q.readerOf(l); r != nil && r.cancel != nil {
 		r.cancel(cause)
@@ -82,17 +82,17 @@ func (q *queue) lose(l *loan, cause error) {
 
 // notRenewed finds out why a broker has rejected a renewal. The error code is the same whether the group forbids
 // renewals or the locks are gone.
-func (q *queue) notRenewed(loans []*loan, refusal error) {
+func (q *queue) notRenewed(acquisitions []*acquisition, refusal error) {
 	allowed := q.groupConfig("share.renew.acknowledge.enable")
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	loans = slices.DeleteFunc(loans, func(l *loan) bool { return !l.Open() })
-	if len(loans) == 0 {
+	acquisitions = slices.DeleteFunc(acquisitions, func(l *acquisition) bool { return !l.Open() })
+	if len(acquisitions) == 0 {
 		return
 	}
-	first := loans[0]
+	first := acquisitions[0]
 	if allowed == "true" {
-		for _, l := range loans {
+		for _, l := range acquisitions {
 			q.lose(l, lockLost{fmt.Errorf("the broker has taken the record back: %w", refusal)})
 		}
 	} else {
@@ -122,13 +122,13 @@ func (q *queue) groupConfig(key string) string {
 	return ""
 }
 
-// silentFor is how long a new member may go without records before warnIfAtEnd logs a hint.
-const silentFor = 10 * time.Second
+// noRecordsWarnAfter is how long a new member may go without records before warnIfAtEnd logs a hint.
+const noRecordsWarnAfter = 10 * time.Second
 
 // warnIfAtEnd warns once if no record arrives and share.auto.offset.reset is latest.
 func (q *queue) warnIfAtEnd() {
 	for reading := false; !reading; {
-		if pause(q.ctx, silentFor) != nil {
+		if sleep(q.ctx, noRecordsWarnAfter) != nil {
 			return
 		}
 		q.mu.Lock()

@@ -65,8 +65,8 @@ func TestSlowHandlersLoseNoRecord(t *testing.T) {
 
 func TestAHandlerLearnsWhyItsLockIsLost(t *testing.T) {
 	for _, c := range []struct {
-		trouble, cause, told string
-		after                time.Duration
+		trouble, cause, reported string
+		after                    time.Duration
 	}{
 		{"expired", "the broker has taken the record back", "renew of orders-0 offset 0", 15 * time.Second},
 		{"no renewal", "locks last 30s", "^15s .*here for 15s, and its lock ends after 30s .*share.renew.acknowledge.enable", 30 * time.Second},
@@ -76,8 +76,8 @@ func TestAHandlerLearnsWhyItsLockIsLost(t *testing.T) {
 		share(t, 1, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 			configure(t, cl, "share.renew.acknowledge.enable", fmt.Sprint(c.trouble != "no renewal"))
 			var began atomic.Pointer[time.Time]
-			told := make(chan string, 100)
-			member := sharer(t, cl, consumer.MaxPollInterval(55*time.Second), consumer.OnEvent(func(e consumer.Event) { told <- fmt.Sprint(time.Since(*began.Load()).Round(time.Second), e.Err) }))
+			reported := make(chan string, 100)
+			member := sharer(t, cl, consumer.MaxPollInterval(55*time.Second), consumer.OnEvent(func(e consumer.Event) { reported <- fmt.Sprint(time.Since(*began.Load()).Round(time.Second), e.Err) }))
 			empty(t, k, member, func(ctx context.Context, _ consumer.Record) error {
 				if began.Load() != nil {
 					return ctx.Err() // the second delivery
@@ -94,8 +94,8 @@ func TestAHandlerLearnsWhyItsLockIsLost(t *testing.T) {
 				assert.Equal(t, c.after, time.Since(*began.Load()).Round(time.Second), c.trouble)
 				return ctx.Err()
 			}, consumer.Concurrency(1))
-			require.NotEmpty(t, told)
-			require.Regexp(t, c.told, <-told)
+			require.NotEmpty(t, reported)
+			require.Regexp(t, c.reported, <-reported)
 		})
 	}
 }

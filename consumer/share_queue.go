@@ -34,31 +34,31 @@ type queue struct {
 	runs   atomic.Int32 // running calls of Run
 
 	// Set by join.
-	member *groupmember.ShareMember
-	lane   seam.Purpose // dedicated connections: a broker releases records when their connection closes
-	free   func()
-	untold func() // stops the callbacks for metadata changes
+	member  *groupmember.ShareMember
+	lane    seam.Purpose // dedicated connections: a broker releases records when their connection closes
+	free    func()
+	unwatch func() // stops the callbacks for metadata changes
 
-	mu       sync.Mutex    // also protects the sessions, acquired records and readers
-	changed  chan struct{} // closed and replaced by broadcast
-	closing  bool          // no more records are delivered
-	ending   bool          // the sessions send their last acknowledgements
-	err      error         // why nothing can be read any more; see recover
-	told     bool          // a reader has returned err to the application
-	sessions []*shareSession
-	ready    []lot // acquired records that wait for a reader
-	spares   [][]Record
-	resting  int // sessions without a request in flight
-	waiting  int // number of records in ready
-	readers  []*shareReader
-	idle     int       // readers that wait for records
-	taken    time.Time // when a reader last took a record
-	pace     machine.Pace
-	lock     time.Duration // duration of the acquisition lock
-	watch    *time.Timer   // calls keepLocks
-	watchAt  time.Time     // when watch fires; zero if it is not set
-	refused  []error       // failed acknowledgements, for Confirm or Close
-	warned   time.Time     // time of the last warning about a failed handler
+	mu          sync.Mutex    // also protects the sessions, acquired records and readers
+	changed     chan struct{} // closed and replaced by broadcast
+	closing     bool          // no more records are delivered
+	ending      bool          // the sessions send their last acknowledgements
+	err         error         // why nothing can be read any more; see recover
+	errReturned bool          // a reader has returned err to the application
+	sessions    []*shareSession
+	ready       []fetchedSet // acquired records that wait for a reader
+	spares      [][]Record
+	resting     int // sessions without a request in flight
+	waiting     int // number of records in ready
+	readers     []*shareReader
+	idle        int       // readers that wait for records
+	taken       time.Time // when a reader last took a record
+	pace        machine.Pace
+	lock        time.Duration // duration of the acquisition lock
+	watch       *time.Timer   // calls keepLocks
+	watchAt     time.Time     // when watch fires; zero if it is not set
+	refused     []error       // failed acknowledgements, for Confirm or Close
+	warned      time.Time     // time of the last warning about a failed handler
 }
 
 func newQueue(c *Consumer) *queue {
@@ -99,7 +99,7 @@ func (q *queue) join() error {
 		return err
 	}
 	q.lane, q.free = seam.Lane(q.c.cl, seam.Fetch)
-	q.untold = seam.OnTopology(q.c.cl, func(*client.Topology) { q.spread() })
+	q.unwatch = seam.OnTopology(q.c.cl, func(*client.Topology) { q.assignSessions() })
 	q.work.Go(q.warnIfAtEnd) // ends with q.ctx
 	return nil
 }
@@ -119,7 +119,7 @@ func (q *queue) start() error {
 				q.c.cl.RefreshMetadata() // the topic may have been deleted, and no fetch will report that now
 			}
 			had = len(parts)
-			q.spread()
+			q.assignSessions()
 			q.mu.Lock()
 			if err != nil && q.member == m {
 				q.fail(err)
@@ -133,10 +133,10 @@ func (q *queue) start() error {
 // recover clears the error that ended all readers, so that a new call can try again. A corrupt batch stays final,
 // because each fetch would raise its delivery count. q.mu is held.
 func (q *queue) recover() error {
-	if !q.told || len(q.readers) > 0 || errors.As(q.err, new(*CorruptError)) {
+	if !q.errReturned || len(q.readers) > 0 || errors.As(q.err, new(*CorruptError)) {
 		return nil
 	}
-	q.err, q.told = nil, false
+	q.err, q.errReturned = nil, false
 	if q.member.Context().Err() != nil {
 		return q.start() // the new member has a new id, so the share sessions restart
 	}
@@ -174,7 +174,7 @@ func (q *queue) fail(err error) {
 }
 
 // spread moves each assigned partition to the share session of its leader.
-func (q *queue) spread() {
+func (q *queue) assignSessions() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closing {
@@ -191,7 +191,7 @@ func (q *queue) spread() {
 			q.session(leader).part(top.Topic(tp.Topic).ID, tp).wanted = true
 		}
 	}
-	q.pokeAll()
+	q.wakeSessions()
 }
 
 func (q *queue) session(broker int32) *shareSession {
@@ -206,9 +206,9 @@ func (q *queue) session(broker int32) *shareSession {
 	return s
 }
 
-func (q *queue) pokeAll() {
+func (q *queue) wakeSessions() {
 	for _, s := range q.sessions {
-		s.poke()
+		s.wakeUp()
 	}
 }
 
@@ -225,12 +225,12 @@ func (q *queue) close(ctx context.Context) error {
 	}
 	busy := q.drain(ctx)
 	q.ending = true
-	q.pokeAll()
+	q.wakeSessions()
 	q.awaitSessions(ctx)
 	q.mu.Unlock()
 	q.cancel(ErrClosed)
 	q.work.Wait()
-	q.untold()
+	q.unwatch()
 	q.free()
 	unleft := q.member.Shutdown(ctx)
 	q.mu.Lock()
@@ -241,15 +241,15 @@ func (q *queue) close(ctx context.Context) error {
 	return errors.Join(busy, errors.Join(q.refused...), unleft)
 }
 
-// lastAnswers limits the wait for the last acknowledgements when Close has a deadline.
-const lastAnswers = 10 * time.Second
+// finalAckTimeout limits the wait for the last acknowledgements when Close has a deadline.
+const finalAckTimeout = 10 * time.Second
 
 // awaitSessions waits until the sessions have sent their last acknowledgements. It uses at most half of the remaining
 // time, so that a frozen broker cannot keep the member from leaving. q.mu is held.
 func (q *queue) awaitSessions(ctx context.Context) {
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, min(time.Until(end)/2, lastAnswers))
+		ctx, cancel = context.WithTimeout(ctx, min(time.Until(end)/2, finalAckTimeout))
 		defer cancel()
 	}
 	for slices.ContainsFunc(q.sessions, func(s *shareSession) bool { return !s.over }) && q.wait(ctx) == nil {
@@ -266,7 +266,7 @@ func (q *queue) drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	self := goroutineID() // a loop may call Close
-	for slices.ContainsFunc(q.readers, func(r *shareReader) bool { return r.id != self && r.loan != nil }) {
+	for slices.ContainsFunc(q.readers, func(r *shareReader) bool { return r.id != self && r.acquisition != nil }) {
 		if err := q.wait(ctx); err != nil {
 			return fmt.Errorf("consumer: a handler or loop has not returned, so its record is released: %w", err)
 		}

@@ -11,9 +11,9 @@ import (
 
 // An acquisition is a record that this member has acquired from a share group. queue.mu protects all but its offset and
 // delivery count.
-type loan = machine.Loan[borrowed]
+type acquisition = machine.Loan[acquisitionInfo]
 
-type borrowed struct {
+type acquisitionInfo struct {
 	part  *sharedPart
 	count int16
 	taken bool // a reader has taken the record
@@ -21,10 +21,10 @@ type borrowed struct {
 
 // A fetchedSet has the records that one ShareFetch acquired from one partition. Readers get copies, so a later fetch
 // can reuse the slice of records.
-type lot struct {
-	loans   []loan
-	records []Record // parallel to acquisitions
-	popped  int
+type fetchedSet struct {
+	acquisitions []acquisition
+	records      []Record // parallel to acquisitions
+	popped       int
 }
 
 // maxSpares limits the slices of records that are kept for reuse.
@@ -32,22 +32,22 @@ const maxSpares = 8
 
 // A shareReader is one loop, or one worker of Run, in a share group. queue.mu protects it.
 type shareReader struct {
-	answers bool // it acknowledges records and renews their locks for the application
+	autoAck bool // it acknowledges records and renews their locks for the application
 	most    int  // records to fetch at a time; zero for max.poll.records
 
 	// These are only set for Run. A worker uses one context for all its records, until a lock is lost.
 	parent, ctx context.Context
 	cancel      context.CancelCauseFunc
 
-	id     string // of the goroutine
-	loan   *loan  // the record that the application is processing
-	record Record // its content
-	since  time.Time
+	id          string       // of the goroutine
+	acquisition *acquisition // the record that the application is processing
+	record      Record       // its content
+	since       time.Time
 }
 
 // read calls use for each record, and returns nil when use asks to stop. Otherwise the error says why it ended.
-func (q *queue) read(ctx context.Context, r *shareReader, use func(*loan, *Record) (kind machine.AnswerKind, more bool)) error {
-	if err := q.c.ended(ctx); err != nil {
+func (q *queue) read(ctx context.Context, r *shareReader, use func(*acquisition, *Record) (kind machine.AnswerKind, more bool)) error {
+	if err := q.c.checkReadContext(ctx); err != nil {
 		return err
 	}
 	r.id = goroutineID()
@@ -61,7 +61,7 @@ func (q *queue) read(ctx context.Context, r *shareReader, use func(*loan, *Recor
 	defer q.leave(r)
 	for kind, more := machine.Release, true; more && err == nil; {
 		if err = q.take(ctx, r, kind); err == nil {
-			kind, more = use(r.loan, &r.record)
+			kind, more = use(r.acquisition, &r.record)
 		}
 	}
 	return err
@@ -81,14 +81,14 @@ func (q *queue) leave(r *shareReader) {
 
 // finish acknowledges the reader's current record, unless the application does that itself. q.mu is held.
 func (q *queue) finish(now time.Time, r *shareReader, kind machine.AnswerKind) {
-	l := r.loan
+	l := r.acquisition
 	if l == nil {
 		return
 	}
-	if r.answers && (l.Open() || l.State == machine.Lapsed && kind != machine.Release) {
-		q.answer(now, l, kind)
+	if r.autoAck && (l.Open() || l.State == machine.Lapsed && kind != machine.Release) {
+		q.acknowledge(now, l, kind)
 	}
-	r.loan = nil
+	r.acquisition = nil
 	q.pace.Finished(now)
 }
 
@@ -105,35 +105,35 @@ func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKin
 		case q.closing:
 			return ErrClosed
 		case q.err != nil:
-			q.told = true
+			q.errReturned = true
 			return q.err
 		}
-		if r.loan = q.pop(now, &r.record); r.loan != nil {
+		if r.acquisition = q.pop(now, &r.record); r.acquisition != nil {
 			break
 		}
 		q.idle++
-		q.pokeAll()
+		q.wakeSessions()
 		_ = q.wait(ctx) // the switch above checks ctx
 		q.idle--
 		now = time.Now()
 	}
-	r.loan.Item.taken, r.since, q.taken = true, now, now
+	r.acquisition.Item.taken, r.since, q.taken = true, now, now
 	if r.parent != nil && (r.ctx == nil || r.ctx.Err() != nil) {
 		r.ctx, r.cancel = context.WithCancelCause(r.parent)
 	}
-	if q.resting > 0 && q.room() > 0 {
-		q.pokeAll()
+	if q.resting > 0 && q.fetchCount() > 0 {
+		q.wakeSessions()
 	}
 	return nil
 }
 
 // pop returns the next buffered record whose lock has not expired, or nil. q.mu is held.
-func (q *queue) pop(now time.Time, r *Record) *loan {
+func (q *queue) pop(now time.Time, r *Record) *acquisition {
 	for len(q.ready) > 0 {
 		first := &q.ready[0]
-		l := &first.loans[first.popped]
+		l := &first.acquisitions[first.popped]
 		*r = first.records[first.popped]
-		if first.popped++; first.popped == len(first.loans) {
+		if first.popped++; first.popped == len(first.acquisitions) {
 			if clear(first.records); len(q.spares) < maxSpares {
 				q.spares = append(q.spares, first.records[:0])
 			}
@@ -146,11 +146,11 @@ func (q *queue) pop(now time.Time, r *Record) *loan {
 	return nil
 }
 
-// suspect is the delivery count from which brokers deliver a batch in smaller pieces, to isolate a poison pill.
-const suspect = 3
+// suspectDeliveries is the delivery count from which brokers deliver a batch in smaller pieces, to isolate a poison pill.
+const suspectDeliveries = 3
 
 // room returns how many records to fetch now. q.mu is held.
-func (q *queue) room() int {
+func (q *queue) fetchCount() int {
 	if q.closing || q.err != nil || len(q.readers) == 0 {
 		return 0
 	}
@@ -158,15 +158,17 @@ func (q *queue) room() int {
 	if q.grows {
 		most = max(most, q.pace.Burst())
 	}
-	room := q.pace.Room(q.idle, q.waiting, min(most, cmp.Or(q.readers[0].most, most)))
-	if room > 0 && q.idle <= q.waiting && q.suspects() {
+	fetchCount := q.pace.Room(q.idle, q.waiting, min(most, cmp.Or(q.readers[0].most, most)))
+	if fetchCount > 0 && q.idle <= q.waiting && q.suspects() {
 		return 0 // if a poison pill crashes this member, prefetched records would lose a delivery too
 	}
-	return room
+	return fetchCount
 }
 
 // suspects reports whether the member has a record that has failed several times.
 func (q *queue) suspects() bool {
-	return slices.ContainsFunc(q.ready, func(l lot) bool { return l.loans[l.popped].Item.count >= suspect }) ||
-		slices.ContainsFunc(q.readers, func(r *shareReader) bool { return r.loan != nil && r.loan.Item.count >= suspect })
+	return slices.ContainsFunc(q.ready, func(l fetchedSet) bool { return l.acquisitions[l.popped].Item.count >= suspectDeliveries }) ||
+		slices.ContainsFunc(q.readers, func(r *shareReader) bool {
+			return r.acquisition != nil && r.acquisition.Item.count >= suspectDeliveries
+		})
 }

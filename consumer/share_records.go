@@ -20,12 +20,12 @@ func (s *shareSession) unpack(id wire.UUID, p *message.ShareFetchResponsePartiti
 	if i, ok := s.find(id, p.PartitionIndex); ok {
 		w.part = s.parts[i]
 	}
-	if n := len(s.q.spares); n > 0 && !w.over() {
+	if n := len(s.q.spares); n > 0 && !w.finished() {
 		w.records = s.q.spares[n-1]
 		s.q.spares = slices.Delete(s.q.spares, n-1, n)
 	}
 	s.q.mu.Unlock()
-	if w.part == nil || w.over() {
+	if w.part == nil || w.finished() {
 		return w
 	}
 	const plausible = 1 << 14 // do not size an allocation by the broker's numbers alone
@@ -33,9 +33,9 @@ func (s *shareSession) unpack(id wire.UUID, p *message.ShareFetchResponsePartiti
 	for _, a := range w.acquired {
 		n += a.LastOffset - a.FirstOffset + 1
 	}
-	w.loans = make([]loan, 0, max(min(n, plausible), 0))
-	w.records = slices.Grow(w.records, cap(w.loans))
-	for rest := p.Records; len(rest) > 0 && !w.over() && w.unread == nil; {
+	w.acquisitions = make([]acquisition, 0, max(min(n, plausible), 0))
+	w.records = slices.Grow(w.records, cap(w.acquisitions))
+	for rest := p.Records; len(rest) > 0 && !w.finished() && w.unread == nil; {
 		var batch []byte
 		if batch, rest, w.unread = record.Next(rest); w.unread == nil {
 			w.unread = w.read(batch)
@@ -56,8 +56,8 @@ type walk struct {
 	acquired []message.AcquiredRecords // the ranges that are left
 	next     int64                     // all lower offsets are visited
 
-	lot
-	said   []machine.Answer
+	fetchedSet
+	acks   []machine.Answer
 	unread error // why some offsets are released
 }
 
@@ -73,14 +73,14 @@ func (w *walk) read(batch []byte) error {
 		return err
 	}
 	shared := newTemplate(w.part.Topic, w.part.Partition, h.PartitionLeaderEpoch, timestampType(&h), nil)
-	for !h.Control() && !w.over() && it.Advance() {
+	for !h.Control() && !w.finished() && it.Advance() {
 		count, ours := w.reach(it.Offset())
 		if !ours {
 			continue
 		}
 		shared.Key, shared.Value = it.KeyValue()
 		shared.Timestamp, shared.Headers = shared.rest(&it)
-		w.loans = append(w.loans, loan{Item: borrowed{part: w.part, count: count}, Offset: shared.Offset, Until: w.until})
+		w.acquisitions = append(w.acquisitions, acquisition{Item: acquisitionInfo{part: w.part, count: count}, Offset: shared.Offset, Until: w.until})
 		if w.records = append(w.records, shared.Record); len(c.cfg.Interceptors) > 0 {
 			w.records[len(w.records)-1] = c.intercept(shared.Record)
 		}
@@ -91,15 +91,15 @@ func (w *walk) read(batch []byte) error {
 	return it.Err()
 }
 
-func (w *walk) over() bool { return len(w.acquired) == 0 }
+func (w *walk) finished() bool { return len(w.acquired) == 0 }
 
 // pass acknowledges all remaining acquired offsets below to, with the given type.
 func (w *walk) pass(to int64, kind machine.AnswerKind) {
-	for ; !w.over(); w.acquired = w.acquired[1:] {
+	for ; !w.finished(); w.acquired = w.acquired[1:] {
 		r := &w.acquired[0]
 		first, last := max(w.next, r.FirstOffset), min(r.LastOffset, to-1)
 		if first <= last {
-			w.said = append(w.said, machine.Answer{First: first, Last: last, Kind: kind})
+			w.acks = append(w.acks, machine.Answer{First: first, Last: last, Kind: kind})
 		}
 		if r.LastOffset >= to {
 			break
@@ -115,7 +115,7 @@ func (w *walk) reach(offset int64) (count int16, ours bool) {
 		return 0, false
 	}
 	w.pass(offset, machine.Gap)
-	if w.over() || offset < w.acquired[0].FirstOffset {
+	if w.finished() || offset < w.acquired[0].FirstOffset {
 		return 0, false
 	}
 	w.next = offset + 1

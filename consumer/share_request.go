@@ -22,12 +22,12 @@ func (s *shareSession) acknowledge(epoch int32, renew bool) message.Request {
 		}
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, message.AcknowledgePartition{PartitionIndex: p.Partition,
-			AcknowledgementBatches: answerBatches[message.ShareAcknowledgeRequestAcknowledgementBatch](p.sent)})
+			AcknowledgementBatches: ackBatches[message.ShareAcknowledgeRequestAcknowledgementBatch](p.sent)})
 	}
 	return req
 }
 
-func answerBatches[T message.ShareAcknowledgeRequestAcknowledgementBatch | message.ShareFetchRequestAcknowledgementBatch](list []machine.Answer) []T {
+func ackBatches[T message.ShareAcknowledgeRequestAcknowledgementBatch | message.ShareFetchRequestAcknowledgementBatch](list []machine.Answer) []T {
 	out := make([]T, len(list))
 	for i, a := range list {
 		out[i] = T{FirstOffset: a.First, LastOffset: a.Last, AcknowledgeTypes: []int8{int8(a.Kind)}}
@@ -35,12 +35,12 @@ func answerBatches[T message.ShareAcknowledgeRequestAcknowledgementBatch | messa
 	return out
 }
 
-func (s *shareSession) fetch(room int, fast, answers bool) message.Request {
+func (s *shareSession) fetch(maxRecords int, fast, hasAcks bool) message.Request {
 	c := &s.q.c.cfg
 	req := message.NewShareFetchRequest()
 	req.GroupId, req.MemberId, req.ShareSessionEpoch = &s.q.group, new(s.q.member.ID()), s.epoch
-	req.MaxWaitMs, req.MinBytes, req.MaxBytes = int32(s.patience(answers).Milliseconds()), int32(c.MinBytes), c.machine(s.q.c.cl.Config()).MaxBytes
-	req.MaxRecords, req.BatchSize = int32(room), int32(room)
+	req.MaxWaitMs, req.MinBytes, req.MaxBytes = int32(s.maxWait(hasAcks).Milliseconds()), int32(c.MinBytes), c.machine(s.q.c.cl.Config()).MaxBytes
+	req.MaxRecords, req.BatchSize = int32(maxRecords), int32(maxRecords)
 	if mode := c.Group.AcquireMode; mode == "record_limit" || mode == "auto" && !fast {
 		req.ShareAcquireMode = 1
 	}
@@ -51,7 +51,7 @@ func (s *shareSession) fetch(room int, fast, answers bool) message.Request {
 			}
 			t := &req.Topics[len(req.Topics)-1]
 			t.Partitions = append(t.Partitions, message.ShareFetchRequestFetchPartition{PartitionIndex: p.Partition,
-				AcknowledgementBatches: answerBatches[message.ShareFetchRequestAcknowledgementBatch](p.sent)})
+				AcknowledgementBatches: ackBatches[message.ShareFetchRequestAcknowledgementBatch](p.sent)})
 			p.known = true
 		}
 		if p.known && !p.wanted {
@@ -65,9 +65,9 @@ func (s *shareSession) fetch(room int, fast, answers bool) message.Request {
 // patience returns the MaxWaitMs of the next ShareFetch. Acknowledgements and renewals cannot be sent while a fetch
 // waits. Yet the broker may need them before it can deliver more, because a partition has a limited number of locks. So
 // while the member has records, the wait starts at 1 ms and doubles.
-func (s *shareSession) patience(answers bool) time.Duration {
+func (s *shareSession) maxWait(hasAcks bool) time.Duration {
 	most := min(s.q.c.cfg.MaxWait, s.q.lock/10)
-	if answers || slices.ContainsFunc(s.parts, func(p *sharedPart) bool { return p.Len() > 0 }) {
+	if hasAcks || slices.ContainsFunc(s.parts, func(p *sharedPart) bool { return p.Len() > 0 }) {
 		return min(most, time.Millisecond<<min(s.empty, 20))
 	}
 	return most

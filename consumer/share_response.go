@@ -50,7 +50,7 @@ func (s *shareSession) exchange(req message.Request) {
 	for _, r := range results {
 		if i, ok := s.find(r.id, r.index); ok {
 			s.settle(s.parts[i], sent, r.refused)
-			s.borrow(s.parts[i], r)
+			s.addAcquired(s.parts[i], r)
 		}
 	}
 	for _, p := range s.parts {
@@ -97,29 +97,29 @@ func brokerError(number int16, text *string) error {
 
 // settle applies the result of the acknowledgements or renewals that were sent for a partition.
 func (s *shareSession) settle(p *sharedPart, sent time.Time, refused error) {
-	q, answers := s.q, p.sent
+	q, acks := s.q, p.sent
 	p.sent = nil
 	switch taken := errors.Is(refused, errcode.InvalidRecordState); {
-	case len(answers) == 0:
-	case answers[0].Kind == machine.Renew && refused == nil:
+	case len(acks) == 0:
+	case acks[0].Kind == machine.Renew && refused == nil:
 		p.Renewed(sent.Add(q.lock))
-	case answers[0].Kind == machine.Renew && taken:
-		loans := p.Renewed(time.Time{})
-		q.work.Go(func() { q.notRenewed(loans, refused) }) // ends with one request
+	case acks[0].Kind == machine.Renew && taken:
+		acquisitions := p.Renewed(time.Time{})
+		q.work.Go(func() { q.notRenewed(acquisitions, refused) }) // ends with one request
 	case refused == nil:
 		seam.MeterOf(q.c.cl).Commits.Add(1)
 	case taken:
-		q.unconfirmed(p, answers, fmt.Errorf("%w: %w", q.timedOut(), refused))
+		q.unconfirmed(p, acks, fmt.Errorf("%w: %w", q.timedOut(), refused))
 	default:
 		for _, l := range p.Renewed(time.Time{}) {
 			q.lose(l, lockLost{refused})
 		}
-		q.unconfirmed(p, answers, refused)
+		q.unconfirmed(p, acks, refused)
 	}
 }
 
 // borrow queues the records that a response has acquired from a partition, and handles its fetch error.
-func (s *shareSession) borrow(p *sharedPart, r shareResult) {
+func (s *shareSession) addAcquired(p *sharedPart, r shareResult) {
 	q := s.q
 	if errors.Is(r.failed, errcode.NotLeaderOrFollower) { // acquisition locks do not survive a leader change
 		for l := range p.All {
@@ -129,22 +129,22 @@ func (s *shareSession) borrow(p *sharedPart, r shareResult) {
 	if r.failed != nil {
 		s.backOff(p.TopicPartition, r.failed)
 	}
-	for _, a := range r.said {
+	for _, a := range r.acks {
 		p.Say(a)
-		s.owe(time.Now(), a.Kind)
+		s.scheduleAck(time.Now(), a.Kind)
 		if a.Kind == machine.Release { // each further fetch would raise the batch's delivery count, up to the limit
 			q.fail(fmt.Errorf("share group %s: %w; they are released for other members", q.group, &CorruptError{p.TopicPartition, a.First, a.Last + 1, r.unread}))
 		}
 	}
-	if len(r.loans) == 0 {
+	if len(r.acquisitions) == 0 {
 		return
 	}
-	for _, stale := range p.Add(r.loans) {
+	for _, stale := range p.Add(r.acquisitions) {
 		q.lose(stale, lockLost{errors.New("the broker has delivered the record again")})
 	}
-	seam.MeterOf(q.c.cl).FetchedRecords.Add(int64(len(r.loans)))
-	s.empty, q.ready, q.waiting = 0, append(q.ready, r.lot), q.waiting+len(r.loans)
-	q.watchLocks(r.loans[0].Until.Add(-q.lock / 2))
+	seam.MeterOf(q.c.cl).FetchedRecords.Add(int64(len(r.acquisitions)))
+	s.empty, q.ready, q.waiting = 0, append(q.ready, r.fetchedSet), q.waiting+len(r.acquisitions)
+	q.watchLocks(r.acquisitions[0].Until.Add(-q.lock / 2))
 	q.broadcast()
 }
 

@@ -40,14 +40,14 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 		workers.Go(func() { // ends with inner
 			err := fmt.Errorf("consumer: Run: %w", errNoReturn)
 			defer func() { stop(err) }()
-			r := &shareReader{answers: true, most: o.Buffer, parent: ctx}
-			err = c.queue.read(inner, r, func(l *loan, rec *Record) (machine.AnswerKind, bool) {
+			r := &shareReader{autoAck: true, most: o.Buffer, parent: ctx}
+			err = c.queue.read(inner, r, func(l *acquisition, rec *Record) (machine.AnswerKind, bool) {
 				ctx := withAttempt(r.ctx, int(l.Item.count))
 				err := handle(ctx, *rec)
 				if err == nil {
 					return machine.Accept, true
 				}
-				f := c.queue.outlast(ctx, &outage, rec.TopicPartition(), retry.Classify(err), func() error { return handle(ctx, *rec) })
+				f := c.queue.waitOutOutage(ctx, &outage, rec.TopicPartition(), retry.Classify(err), func() error { return handle(ctx, *rec) })
 				if f.Err != nil {
 					return c.queue.failed(ctx, o, l, f), true
 				}
@@ -61,7 +61,7 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 
 // failed chooses the acknowledgement for a record whose handler returned an error. It backs off before a release.
 // Otherwise a short outage of a database would drive all records to the delivery limit.
-func (q *queue) failed(ctx context.Context, o *RunOptions, l *loan, f retry.Failure) machine.AnswerKind {
+func (q *queue) failed(ctx context.Context, o *RunOptions, l *acquisition, f retry.Failure) machine.AnswerKind {
 	err := f.Err
 	kind, fate := machine.Release, "released; the group gives it up at share.delivery.count.limit"
 	if f.Permanent {
@@ -72,7 +72,7 @@ func (q *queue) failed(ctx context.Context, o *RunOptions, l *loan, f retry.Fail
 	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", l.Offset, l.Item.count, fate)
 	q.c.note(machine.NoticeFailed, l.Item.part.TopicPartition, text, err)
 	q.mu.Lock()
-	warn := time.Since(q.warned) >= deadLetterLines
+	warn := time.Since(q.warned) >= deadLetterWarnEvery
 	if warn {
 		q.warned = time.Now()
 	}
@@ -106,7 +106,7 @@ type sharedOutage struct {
 // outlast keeps a record and retries call until the outage ends, because a release would raise the delivery count. It
 // returns the first result that is not an outage. If the lock is lost or the consumer closes first, it returns the last
 // result.
-func (q *queue) outlast(ctx context.Context, o *sharedOutage, tp TopicPartition, f retry.Failure, call func() error) retry.Failure {
+func (q *queue) waitOutOutage(ctx context.Context, o *sharedOutage, tp TopicPartition, f retry.Failure, call func() error) retry.Failure {
 	for probe := false; f.Down; {
 		q.mu.Lock()
 		if now := time.Now(); o.Failed(now, probe, f.Delay) {

@@ -34,7 +34,7 @@ type shareSession struct {
 
 // A sharedPart is a partition in a session.
 type sharedPart struct {
-	machine.Loans[borrowed]
+	machine.Loans[acquisitionInfo]
 	TopicPartition
 	id     wire.UUID
 	s      *shareSession
@@ -43,8 +43,8 @@ type sharedPart struct {
 	sent   []machine.Answer // acknowledgements in the request in flight
 }
 
-// answerLinger is how long acknowledgements wait for more of them, or for a fetch that can carry them.
-const answerLinger = 5 * time.Millisecond
+// ackLinger is how long acknowledgements wait for more of them, or for a fetch that can carry them.
+const ackLinger = 5 * time.Millisecond
 
 func (s *shareSession) find(id wire.UUID, index int32) (int, bool) {
 	return slices.BinarySearchFunc(s.parts, index, func(p *sharedPart, index int32) int { return cmp.Or(p.id.Compare(id), cmp.Compare(p.Partition, index)) })
@@ -59,7 +59,7 @@ func (s *shareSession) part(id wire.UUID, tp TopicPartition) *sharedPart {
 	return s.parts[i]
 }
 
-func (s *shareSession) poke() {
+func (s *shareSession) wakeUp() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -67,10 +67,10 @@ func (s *shareSession) poke() {
 }
 
 // owe counts a new acknowledgement, and makes sure that it is sent within ackLinger.
-func (s *shareSession) owe(now time.Time, kind machine.AnswerKind) {
+func (s *shareSession) scheduleAck(now time.Time, kind machine.AnswerKind) {
 	if s.given++; s.due.IsZero() || kind == machine.Renew {
-		s.due = now.Add(answerLinger)
-		s.poke()
+		s.due = now.Add(ackLinger)
+		s.wakeUp()
 	}
 }
 
@@ -127,22 +127,22 @@ func (s *shareSession) next(now time.Time) (message.Request, time.Duration) {
 	if s.gather((*sharedPart).Renewals) {
 		return s.acknowledge(s.epoch, true), 0
 	}
-	fast, room, wait := q.pace.Fast(now), q.room(), time.Hour
+	fast, maxRecords, wait := q.pace.Fast(now), q.fetchCount(), time.Hour
 	if !slices.ContainsFunc(s.parts, func(p *sharedPart) bool { return p.wanted }) {
-		room = 0
+		maxRecords = 0
 	} else if now.Before(s.rest) {
-		room, wait = 0, s.rest.Sub(now)
+		maxRecords, wait = 0, s.rest.Sub(now)
 	}
-	if room == 0 && now.Before(s.due) {
+	if maxRecords == 0 && now.Before(s.due) {
 		return nil, min(wait, s.due.Sub(now))
 	}
 	s.due = time.Time{}
-	answers := s.gather((*sharedPart).Answers)
+	hasAcks := s.gather((*sharedPart).Answers)
 	s.parts = slices.DeleteFunc(s.parts, func(p *sharedPart) bool { return !p.wanted && !p.known && p.Len()+len(p.sent) == 0 })
 	switch {
-	case room > 0:
-		return s.fetch(room, fast, answers), 0
-	case answers:
+	case maxRecords > 0:
+		return s.fetch(maxRecords, fast, hasAcks), 0
+	case hasAcks:
 		return s.acknowledge(s.epoch, false), 0
 	}
 	return nil, wait

@@ -184,8 +184,8 @@ func TestWhatOneMemberCannotReadAnotherGets(t *testing.T) {
 // TestLateAnswerIsTold: the lock has ended, and somebody else has the record.
 func TestLateAnswerIsTold(t *testing.T) {
 	share(t, 1, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
-		var told []consumer.Event
-		c := sharer(t, cl, consumer.OnEvent(func(e consumer.Event) { told = append(told, e) }))
+		var reported []consumer.Event
+		c := sharer(t, cl, consumer.OnEvent(func(e consumer.Event) { reported = append(reported, e) }))
 		for d, err := range c.Deliveries(t.Context()) {
 			require.NoError(t, err)
 			time.Sleep(31 * time.Second)
@@ -193,10 +193,10 @@ func TestLateAnswerIsTold(t *testing.T) {
 			break
 		}
 		require.NoError(t, c.Close())
-		require.NotEmpty(t, told)
-		require.Equal(t, consumer.EventCommitFailed, told[0].Kind)
-		require.ErrorIs(t, told[0].Err, consumer.ErrLost)
-		require.Regexp(t, "accept of orders-0 offset 0 came 1s too late.*30s .share.record.lock.duration.ms", told[0].Err)
+		require.NotEmpty(t, reported)
+		require.Equal(t, consumer.EventCommitFailed, reported[0].Kind)
+		require.ErrorIs(t, reported[0].Err, consumer.ErrLost)
+		require.Regexp(t, "accept of orders-0 offset 0 came 1s too late.*30s .share.record.lock.duration.ms", reported[0].Err)
 	})
 }
 
@@ -279,7 +279,7 @@ func TestAQueueOfManyReplicatedPartitionsStarts(t *testing.T) {
 			c, err := consumer.New(fl.cl, consumer.ShareGroup(group), consumer.Topics("orders"))
 			require.NoError(t, err)
 			began := time.Now()
-			require.NoError(t, readAll(t, "Records", c, &ledger{}, 200))
+			require.NoError(t, readAll(t, "Records", c, &tally{}, 200))
 			require.Less(t, time.Since(began), 20*time.Second)
 		}, fakebroker.Brokers(2), fakebroker.GroupConfig(group, "share.auto.offset.reset", "earliest"))
 	}

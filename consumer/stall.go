@@ -54,12 +54,12 @@ func (e *StallError) Unwrap() error { return ErrStalled }
 
 // stallWatch checks periodically whether the application exceeds max.poll.interval.ms.
 type stallWatch struct {
-	g     *group
-	limit time.Duration
-	every time.Duration
-	seen  activity  // the loop's activity at the last check
-	since time.Time // when seen last changed; zero while the loop waits for data
-	told  bool
+	g        *group
+	limit    time.Duration
+	every    time.Duration
+	seen     activity  // the loop's activity at the last check
+	since    time.Time // when seen last changed; zero while the loop waits for data
+	reported bool
 }
 
 func init() {
@@ -68,13 +68,13 @@ func init() {
 		if c.closing.Load() {
 			return ErrClosed
 		}
-		c.group.asked.Add(1)
+		c.group.ticks.Add(1)
 		return nil
 	}
 }
 
 // activity is a fingerprint that changes whenever the reading loop makes progress.
-type activity struct{ asked, held int64 }
+type activity struct{ ticks, held int64 }
 
 func newStallWatch(g *group) *stallWatch {
 	limit := g.cfg.MaxPollInterval
@@ -82,7 +82,7 @@ func newStallWatch(g *group) *stallWatch {
 }
 
 // look checks for a record that has been in progress for too long, and applies the StallPolicy.
-func (w *stallWatch) look(now time.Time) {
+func (w *stallWatch) check(now time.Time) {
 	g := w.g
 	g.mu.Lock()
 	e := g.engine
@@ -94,7 +94,7 @@ func (w *stallWatch) look(now time.Time) {
 	case e != nil:
 		w.since = time.Time{}
 		s, id = e.stalled(now, w.limit)
-		e.heldBack(now)
+		e.warnHeldBack(now)
 	default:
 		s, id = w.loop(now)
 	}
@@ -104,14 +104,14 @@ func (w *stallWatch) look(now time.Time) {
 	g.mu.Unlock()
 	if s != nil {
 		s.Stack = stackOf(id)
-		w.tell(*s)
+		w.report(*s)
 	}
 }
 
 // loop checks Records, Batches and Poll for a stall. It also returns the id of the stalled goroutine. g.mu is held.
 func (w *stallWatch) loop(now time.Time) (*Stall, string) {
 	g := w.g
-	at := activity{asked: g.asked.Load()}
+	at := activity{ticks: g.ticks.Load()}
 	var held *claim
 	for _, c := range g.sorted() {
 		if c.cell != nil && c.cell.Held() {
@@ -126,17 +126,17 @@ func (w *stallWatch) loop(now time.Time) (*Stall, string) {
 		w.since = time.Time{}
 		return nil, ""
 	case at != w.seen || w.since.IsZero():
-		w.seen, w.since, w.told = at, now, false
+		w.seen, w.since, w.reported = at, now, false
 		return nil, ""
-	case w.told || now.Sub(w.since) < w.limit:
+	case w.reported || now.Sub(w.since) < w.limit:
 		return nil, ""
 	}
-	w.told = true
+	w.reported = true
 	s := &Stall{Offset: -1, For: now.Sub(w.since)}
 	if held != nil {
 		s.TopicPartition, s.Offset = held.TopicPartition, held.cell.Done().Offset
 	}
-	return s, g.reading
+	return s, g.readerID
 }
 
 // stalled checks the handlers of Run and Serve for a stall. It also returns the id of the stalled goroutine. g.mu is
@@ -144,18 +144,18 @@ func (w *stallWatch) loop(now time.Time) (*Stall, string) {
 func (e *engine) stalled(now time.Time, limit time.Duration) (*Stall, string) {
 	var slowest *worker
 	for w := range e.workers {
-		if w.claim != nil && !w.told && now.Sub(w.since) >= limit && (slowest == nil || w.before(slowest)) {
+		if w.claim != nil && !w.reported && now.Sub(w.since) >= limit && (slowest == nil || w.startedBefore(slowest)) {
 			slowest = w
 		}
 	}
 	if w := slowest; w != nil {
-		w.told = true
+		w.reported = true
 		return &Stall{TopicPartition: w.claim.TopicPartition, Offset: w.offset, For: now.Sub(w.since)}, w.id
 	}
 	for _, c := range e.g.sorted() {
-		if c.inHand != nil && now.Sub(c.inHandAt) >= limit {
-			s := &Stall{TopicPartition: c.TopicPartition, Offset: c.inHand.Item.Offset, For: now.Sub(c.inHandAt)}
-			c.inHandAt = now // report it again only after another limit
+		if c.current != nil && now.Sub(c.currentSince) >= limit {
+			s := &Stall{TopicPartition: c.TopicPartition, Offset: c.current.Item.Offset, For: now.Sub(c.currentSince)}
+			c.currentSince = now // report it again only after another limit
 			return s, c.goroutine
 		}
 	}
@@ -163,17 +163,17 @@ func (e *engine) stalled(now time.Time, limit time.Duration) (*Stall, string) {
 }
 
 // tell reports a stall and applies the StallPolicy.
-func (w *stallWatch) tell(s Stall) {
+func (w *stallWatch) report(s Stall) {
 	g := w.g
 	g.note(machine.NoticeStalled, s.TopicPartition, s.String(), nil)
 	if g.cfg.OnStall != nil {
-		aside(func() { g.cfg.OnStall(s) })
+		callIsolated(func() { g.cfg.OnStall(s) })
 	}
 	switch g.cfg.StallPolicy {
 	case StallPanic:
 		panic("consumer: stalled: " + s.String() + "\n\n" + s.Stack)
 	case StallLeave:
-		if g.alone != nil {
+		if g.standalone != nil {
 			return // with manual assignment there is no group to leave
 		}
 		m := g.current()

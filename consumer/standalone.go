@@ -37,12 +37,12 @@ type standalone struct {
 	closed bool                      // no more claims may start
 
 	mu    sync.Mutex
-	queue []handed // commits that are not sent yet
-	busy  bool     // a goroutine is sending them
+	queue []queuedCommit // commits that are not sent yet
+	busy  bool           // a goroutine is sending them
 }
 
-// handed is one queued call of CommitAsync.
-type handed struct {
+// queuedCommit is one queued call of CommitAsync.
+type queuedCommit struct {
 	offsets map[TopicPartition]Offset
 	done    func(error)
 }
@@ -65,7 +65,7 @@ func (s *standalone) add(list []Assignment) {
 	g.mu.Lock()
 	for _, a := range list {
 		old := g.claims[a.TopicPartition]
-		if s.closed || s.next[a.TopicPartition] != nil || old != nil && !old.givenUp() {
+		if s.closed || s.next[a.TopicPartition] != nil || old != nil && !old.revoked() {
 			continue
 		}
 		c := newClaim(g, a.TopicPartition, context.Background())
@@ -81,11 +81,11 @@ func (s *standalone) add(list []Assignment) {
 		begun = append(begun, c)
 	}
 	if len(names) > 0 {
-		g.origins.look(names)
+		g.origins.snapshot(names)
 	}
 	g.mu.Unlock()
 	if len(begun) > 0 {
-		g.spawn(func() { g.begin(begun) }) // ends when they are read or removed, or with g.ctx
+		g.spawn(func() { g.startClaims(begun) }) // ends when they are read or removed, or with g.ctx
 	}
 }
 
@@ -96,7 +96,7 @@ func (s *standalone) remove(list []TopicPartition) {
 	g.mu.Lock()
 	for _, tp := range list {
 		delete(s.next, tp)
-		if c := g.claims[tp]; c != nil && !c.givenUp() {
+		if c := g.claims[tp]; c != nil && !c.revoked() {
 			parts = append(parts, tp)
 		}
 	}
@@ -120,7 +120,7 @@ func (s *standalone) follow(parts []TopicPartition) {
 	}
 	g.mu.Unlock()
 	if len(begun) > 0 {
-		g.spawn(func() { g.begin(begun) }) // ends when they are started or removed, or with g.ctx
+		g.spawn(func() { g.startClaims(begun) }) // ends when they are started or removed, or with g.ctx
 	}
 }
 
@@ -132,7 +132,7 @@ func (s *standalone) Shutdown(ctx context.Context) error {
 	s.closed = true
 	clear(s.next)
 	for tp, c := range g.claims {
-		if !c.givenUp() {
+		if !c.revoked() {
 			parts = append(parts, tp)
 		}
 	}
@@ -140,7 +140,7 @@ func (s *standalone) Shutdown(ctx context.Context) error {
 	if len(parts) > 0 && ctx.Err() == nil {
 		g.revoke(parts, ErrClosed, func() {})
 	}
-	if g.until(ctx, func() bool { return len(g.claims) == 0 }) {
+	if g.waitUntil(ctx, func() bool { return len(g.claims) == 0 }) {
 		return nil
 	}
 	g.mu.Lock()
@@ -193,7 +193,7 @@ func (s *standalone) Commit(ctx context.Context, offsets map[TopicPartition]Offs
 // CommitAsync queues a commit. done runs in a goroutine of the consumer, or in the caller's if the consumer is closed.
 func (s *standalone) CommitAsync(offsets map[TopicPartition]Offset, done func(error)) {
 	s.mu.Lock()
-	s.queue = append(s.queue, handed{maps.Clone(offsets), done})
+	s.queue = append(s.queue, queuedCommit{maps.Clone(offsets), done})
 	start := !s.busy
 	s.busy = true
 	s.mu.Unlock()
@@ -204,7 +204,7 @@ func (s *standalone) CommitAsync(offsets map[TopicPartition]Offset, done func(er
 	}
 }
 
-func (s *standalone) take() (c handed, ok bool) {
+func (s *standalone) take() (c queuedCommit, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.busy = len(s.queue) > 0; !s.busy {

@@ -155,7 +155,7 @@ func TestAssignedPartitionThatIsAddedAgainObeysAtOnce(t *testing.T) {
 func TestAssignedConsumerRunsHandlers(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 200)
-		var l ledger
+		var l tally
 		a := fl.alone([]int32{0, 1}, consumer.MaxPollInterval(time.Minute))
 		ctx, cancel := context.WithCancel(context.Background())
 		require.ErrorIs(t, a.Run(ctx, func(_ context.Context, r consumer.Record) error {

@@ -28,7 +28,7 @@ func (c *Consumer) findHolder(e machine.Notice) {
 			}
 			e.Reason += "; if its application is gone, abort the transaction (admin, or kafka-transactions.sh abort)"
 		}
-		c.driver.Tell(e) // dropped when the consumer is closed
+		c.driver.Notify(e) // dropped when the consumer is closed
 	}})
 }
 

@@ -83,7 +83,7 @@ func TestAssignmentChangesWhileReading(t *testing.T) {
 			k.Append(t, "orders", p, 10, compress.None)
 		}
 		k.Append(t, "bills", 0, 10, compress.None)
-		c := consume(t, k, later, consumer.From(consumer.Earliest))
+		c := consume(t, k, afterDelay, consumer.From(consumer.Earliest))
 		nothing(t, c, time.Second)
 		require.NoError(t, c.Add(consumer.Assignment{TopicPartition: tp("orders", 0)}))
 		requireRuns(t, take(t, c, 10), nil)
@@ -136,7 +136,7 @@ func TestOffsetsAreAskedFromTheLeaders(t *testing.T) {
 			k.Append(t, "orders", p, 10*int(p+1), compress.None)
 		}
 		k.Change("orders", 1, func(p *logpeer.Partition) { p.LogStart = 4 })
-		c := consume(t, k, later)
+		c := consume(t, k, afterDelay)
 		all := []consumer.TopicPartition{tp("orders", 0), tp("orders", 1), tp("orders", 2)}
 		begin, err := c.BeginningOffsets(within(t, time.Minute), all...)
 		require.NoError(t, err)

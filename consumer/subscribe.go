@@ -118,8 +118,8 @@ func (c *Consumer) Membership() Membership {
 		if cl.work != nil {
 			info.Waiting = cl.work.Len()
 		}
-		if cl.inHand != nil {
-			info.InHand = cl.inHandAt
+		if cl.current != nil {
+			info.InHand = cl.currentSince
 		}
 		out.Claims = append(out.Claims, info)
 	}

@@ -103,7 +103,7 @@ func (t *Table[K, V]) load(ctx context.Context) (*tableReader[K, V], error) {
 			return r, nil
 		}
 		outdated := errors.Is(context.Cause(r.life), errOutdated)
-		if r.close(); !outdated || pause(ctx, time.Second) != nil {
+		if r.close(); !outdated || sleep(ctx, time.Second) != nil {
 			return nil, err
 		}
 	}
@@ -131,7 +131,7 @@ func (t *Table[K, V]) follow() {
 			if r, why = t.load(t.life); why == nil {
 				t.current.Store(r)
 			} else {
-				_ = pause(t.life, reloadTableAfter)
+				_ = sleep(t.life, reloadTableAfter)
 			}
 		}
 	}
@@ -169,7 +169,7 @@ func (t *Table[K, V]) CaughtUp(ctx context.Context) error {
 			return ErrClosed
 		case r.life.Err() == nil:
 			return err
-		case pause(ctx, 100*time.Millisecond) != nil: // wait for the reload
+		case sleep(ctx, 100*time.Millisecond) != nil: // wait for the reload
 			return fmt.Errorf("%w: %w", context.Cause(ctx), t.Err())
 		}
 	}

@@ -86,7 +86,7 @@ func (r *tableReader[K, V]) apply(record Record) {
 		defer r.waits.Store(nil)
 	}
 	for wait := 100 * time.Millisecond; IsUnavailable(change.err); wait = min(2*wait, 5*time.Second) {
-		if r.waits.Store(new(change.err)); pause(r.life, wait) != nil {
+		if r.waits.Store(new(change.err)); sleep(r.life, wait) != nil {
 			return
 		}
 		change = r.decode(record)
@@ -109,15 +109,15 @@ func (r *tableReader[K, V]) decode(record Record) rowChange[K, V] {
 	return c
 }
 
-// loadingLines is the interval of the log lines about a table that is still loading.
-const loadingLines = 10 * time.Second
+// loadingLogEvery is the interval of the log lines about a table that is still loading.
+const loadingLogEvery = 10 * time.Second
 
 // load waits until the rows have all records that are committed at the call.
 func (r *tableReader[K, V]) load(ctx context.Context) error {
 	loading, loaded := context.WithCancel(ctx)
 	var progress sync.WaitGroup
 	progress.Go(func() { // ends before this function
-		for pause(loading, loadingLines) == nil {
+		for sleep(loading, loadingLogEvery) == nil {
 			var left int64
 			for _, p := range r.c.Partitions() {
 				left += max(p.HighWatermark-max(p.Position, 0), 0)

@@ -43,7 +43,7 @@ type followed struct {
 	id         wire.UUID
 	before     wire.UUID // id of the deleted topic of the same name; zero if none
 	partitions int32     // how many of them are read
-	answered   bool      // metadata has said whether it exists
+	known      bool      // metadata has said whether it exists
 	late       bool      // it was created after the subscription, so it is read from its start
 }
 
@@ -57,7 +57,7 @@ func follow(c *Consumer) *follower {
 		f.pattern = regexp.MustCompile("^(?:" + c.cfg.Pattern + ")$")
 	}
 	f.work.Go(f.discover) // ends with f.ctx
-	f.stop = seam.OnTopology(c.cl, f.see)
+	f.stop = seam.OnTopology(c.cl, f.onMetadata)
 	return f
 }
 
@@ -96,12 +96,12 @@ func (f *follower) set(names []string, late bool) {
 		f.c.driver.Step(machine.Removed{TopicPartition: tp})
 	}
 	if len(add) > 0 {
-		f.see(f.c.cl.Topology())
+		f.onMetadata(f.c.cl.Topology())
 	}
 }
 
 // see starts reading the partitions that are new in a metadata snapshot.
-func (f *follower) see(top *client.Topology) {
+func (f *follower) onMetadata(top *client.Topology) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for name, t := range f.topics {
@@ -111,7 +111,7 @@ func (f *follower) see(top *client.Topology) {
 		}
 		if len(now.Partitions) == 0 {
 			t.late = t.late || now.Err == errcode.UnknownTopicOrPartition || now.Err == errcode.LeaderNotAvailable
-			t.answered = true
+			t.known = true
 			continue
 		}
 		if n := int32(len(now.Partitions)); n < t.partitions && now.ID != t.id && f.c.cfg.OnTopicReplaced == ReplacedAdopt {
@@ -127,7 +127,7 @@ func (f *follower) see(top *client.Topology) {
 		for ; t.partitions < int32(len(now.Partitions)); t.partitions++ {
 			f.c.driver.Step(machine.Added{TopicPartition: TopicPartition{Topic: name, Partition: t.partitions}, Start: from, TopicID: t.before})
 		}
-		t.id, t.before, t.answered = now.ID, wire.UUID{}, true
+		t.id, t.before, t.known = now.ID, wire.UUID{}, true
 	}
 }
 
@@ -169,11 +169,11 @@ func (f *follower) subscribe(names []string, pattern *regexp.Regexp) {
 		f.set(names, false)
 		return
 	}
-	f.lookNow()
+	f.discoverNow()
 }
 
-// lookNow triggers topic discovery without waiting for DiscoverEvery.
-func (f *follower) lookNow() {
+// discoverNow triggers topic discovery without waiting for DiscoverEvery.
+func (f *follower) discoverNow() {
 	select {
 	case f.look <- struct{}{}:
 	default:
@@ -187,12 +187,12 @@ type subscription struct {
 	re2     string         // pattern as it was given
 }
 
-// newTopic is how long a topic may be unknown to brokers when it has just been created.
-const newTopic = 3 * time.Second
+// newTopicGrace is how long a topic may be unknown to brokers when it has just been created.
+const newTopicGrace = 3 * time.Second
 
-// describe returns the id and partition count of each subscribed topic. It waits up to newTopic for topics that do not
+// describe returns the id and partition count of each subscribed topic. It waits up to newTopicGrace for topics that do not
 // exist.
-func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]topicThen, error) {
+func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]topicSnapshot, error) {
 	if len(s.topics) == 0 && s.pattern == nil {
 		return nil, nil
 	}
@@ -201,12 +201,12 @@ func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]to
 		if err != nil {
 			return nil, fmt.Errorf("consumer: finding the partitions to read: %w", err)
 		}
-		found, missing := map[string]topicThen{}, ""
+		found, missing := map[string]topicSnapshot{}, ""
 		for _, t := range all {
 			switch code := errcode.Code(t.ErrorCode); {
 			case t.Name == nil || s.pattern != nil && (code != errcode.None || t.IsInternal && c.cfg.ExcludeInternal || !s.pattern.MatchString(*t.Name)):
 			case code == errcode.None:
-				found[*t.Name] = topicThen{t.TopicId, int32(len(t.Partitions))}
+				found[*t.Name] = topicSnapshot{t.TopicId, int32(len(t.Partitions))}
 			case code == errcode.UnknownTopicOrPartition || code == errcode.LeaderNotAvailable:
 				missing = *t.Name
 			default:
@@ -216,10 +216,10 @@ func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]to
 		if missing == "" {
 			return found, nil
 		}
-		if time.Since(began) >= newTopic {
+		if time.Since(began) >= newTopicGrace {
 			return nil, &client.OpError{Op: "Metadata", Topic: missing, Partition: -1, Err: client.ErrUnknownTopic}
 		}
-		if err := pause(ctx, c.cl.Config().RetryBackoff); err != nil {
+		if err := sleep(ctx, c.cl.Config().RetryBackoff); err != nil {
 			return nil, err
 		}
 	}

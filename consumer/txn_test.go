@@ -22,9 +22,9 @@ func stamp(producer int64) record.Stamp {
 	return record.Stamp{ProducerID: producer, BaseSequence: 0, Transactional: true}
 }
 
-// story writes a partition in which transactions of two producers overlap, and returns the offsets that a
+// writeTransactions writes a partition in which transactions of two producers overlap, and returns the offsets that a
 // read_committed reader sees.
-func story(t *testing.T, k *logpeer.Cluster) []int64 {
+func writeTransactions(t *testing.T, k *logpeer.Cluster) []int64 {
 	k.Append(t, "orders", 0, 2, compress.None)                    // 0-1 outside
 	k.AppendStamped(t, "orders", 0, 3, compress.None, stamp(7))   // 2-4 aborted
 	k.AppendStamped(t, "orders", 0, 2, compress.Lz4, stamp(8))    // 5-6 committed
@@ -50,7 +50,7 @@ func offsets(rs []consumer.Record) (out []int64) {
 func TestReadCommittedLeavesOutWhatWasAborted(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 		k.Topic("orders", 1)
-		want := story(t, k)
+		want := writeTransactions(t, k)
 		c := consume(t, k, consumer.Assign("orders", 0), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
 		require.Equal(t, want, offsets(take(t, c, len(want))))
 		nothing(t, c, 5*time.Second)
@@ -70,7 +70,7 @@ func TestReadCommittedFromTheMiddleOfATransaction(t *testing.T) {
 		bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 			k.Topic("orders", 1)
 			var want []int64
-			for _, o := range story(t, k) {
+			for _, o := range writeTransactions(t, k) {
 				if o >= from {
 					want = append(want, o)
 				}
@@ -88,7 +88,7 @@ func TestReadCommittedFromTheMiddleOfATransaction(t *testing.T) {
 func TestReadUncommittedSeesAllButMarkers(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 		k.Topic("orders", 1)
-		story(t, k)
+		writeTransactions(t, k)
 		c := consume(t, k, consumer.Assign("orders", 0), consumer.From(consumer.Earliest))
 		require.Equal(t, []int64{0, 1, 2, 3, 4, 5, 6, 7, 9, 10, 12, 13, 16, 17}, offsets(take(t, c, 14)))
 		k.EndTxn("orders", 0, 9, true)
@@ -166,35 +166,35 @@ func TestStandstillNamesTheProducer(t *testing.T) {
 			k.Append(t, "orders", 0, 2, compress.None)
 			k.AppendStamped(t, "orders", 0, 1, compress.None, stamp(9))
 			k.AppendStamped(t, "orders", 0, 1, compress.None, stamp(7))
-			var told []consumer.Event
+			var reported []consumer.Event
 			var mu sync.Mutex
 			c := consume(t, k, consumer.Assign("orders", 0), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted),
 				consumer.OnEvent(func(e consumer.Event) {
 					mu.Lock()
 					defer mu.Unlock()
 					if e.Kind == consumer.EventStandstill {
-						told = append(told, e)
+						reported = append(reported, e)
 					}
 				}))
 			take(t, c, 2)
 			nothing(t, c, 59*time.Second)
 			mu.Lock()
-			require.Empty(t, told)
+			require.Empty(t, reported)
 			mu.Unlock()
 			nothing(t, c, 10*time.Minute)
 			mu.Lock()
 			defer mu.Unlock()
-			require.Len(t, told, 1)
-			require.Equal(t, tp("orders", 0), told[0].TopicPartition)
-			require.EqualValues(t, 2, told[0].Old.Offset)
-			require.EqualValues(t, 4, told[0].New.Offset)
+			require.Len(t, reported, 1)
+			require.Equal(t, tp("orders", 0), reported[0].TopicPartition)
+			require.EqualValues(t, 2, reported[0].Old.Offset)
+			require.EqualValues(t, 4, reported[0].New.Offset)
 			if !answers {
-				require.EqualValues(t, -1, told[0].Open.ProducerID)
-				require.ErrorIs(t, told[0].Err, errcode.TopicAuthorizationFailed)
+				require.EqualValues(t, -1, reported[0].Open.ProducerID)
+				require.ErrorIs(t, reported[0].Err, errcode.TopicAuthorizationFailed)
 				return
 			}
-			require.Equal(t, consumer.OpenTransaction{ProducerID: 9, ProducerEpoch: 4, FirstOffset: 2, LastWrite: time.UnixMilli(2000)}, *told[0].Open)
-			require.Contains(t, told[0].Reason, "producer id 9 epoch 4")
+			require.Equal(t, consumer.OpenTransaction{ProducerID: 9, ProducerEpoch: 4, FirstOffset: 2, LastWrite: time.UnixMilli(2000)}, *reported[0].Open)
+			require.Contains(t, reported[0].Reason, "producer id 9 epoch 4")
 		})
 	}
 }

@@ -142,7 +142,7 @@ func (t *Typed[K, V]) decodeWaiting(ctx context.Context, r Record, anyCaller boo
 		return out, err
 	}
 	out = TypedRecord[K, V]{Raw: r}
-	err = t.down.outlast(ctx, t.Consumer, r, err, func() (err error) {
+	err = t.down.waitOutOutage(ctx, t.Consumer, r, err, func() (err error) {
 		out, err = t.decode(r)
 		return err
 	})

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// decodePatience is how long a loop retries a record while its decoder reports an outage. Then it rewinds the
+	// decodeTimeout is how long a loop retries a record while its decoder reports an outage. Then it rewinds the
 	// partition, so that the record blocks no rebalance.
-	decodePatience = 10 * time.Second
+	decodeTimeout = 10 * time.Second
 	// decodePause limits one backoff. It is short because Decode has no ctx, and a Poll may have records of many
 	// partitions.
 	decodePause = 2 * time.Second
@@ -25,24 +25,24 @@ const (
 type decodeOutage struct {
 	on atomic.Bool // there is an outage, or rewound is not empty
 
-	mu     sync.Mutex
-	outage retry.Outage
-	back   map[TopicPartition]*DecodeError // for each rewound partition, the error of its first record
+	mu      sync.Mutex
+	outage  retry.Outage
+	rewound map[TopicPartition]*DecodeError // for each rewound partition, the error of its first record
 }
 
 // outlast retries decode until the outage ends, or rewinds the partition to the record after decodeTimeout. err is the
 // result of a first call, or nil if there was none.
-func (d *decodeOutage) outlast(ctx context.Context, c *Consumer, r Record, err error, decode func() error) error {
+func (d *decodeOutage) waitOutOutage(ctx context.Context, c *Consumer, r Record, err error, decode func() error) error {
 	if err == nil {
-		if behind := d.behind(c, r); behind != nil {
-			return behind
+		if errAfterRewind := d.errAfterRewind(c, r); errAfterRewind != nil {
+			return errAfterRewind
 		}
 		err = decode()
 	}
 	for IsUnavailable(err) {
 		wait, last := d.failed(c, r, err)
 		if !c.waitWith(ctx, r, wait) || last {
-			d.giveBack(c, r, err)
+			d.rewindTo(c, r, err)
 			return err
 		}
 		err = decode()
@@ -53,11 +53,11 @@ func (d *decodeOutage) outlast(ctx context.Context, c *Consumer, r Record, err e
 
 // behind returns an error if the partition was rewound to an earlier record. r will then be delivered again, and must
 // not be processed now.
-func (d *decodeOutage) behind(c *Consumer, r Record) error {
+func (d *decodeOutage) errAfterRewind(c *Consumer, r Record) error {
 	d.mu.Lock()
-	first := d.back[r.TopicPartition()]
+	first := d.rewound[r.TopicPartition()]
 	d.mu.Unlock()
-	if first == nil || r.claim != first.Record.claim || r.Offset <= first.Record.Offset || c.isOut(r) {
+	if first == nil || r.claim != first.Record.claim || r.Offset <= first.Record.Offset || c.isDelivered(r) {
 		return nil
 	}
 	return &DecodeError{r, first.Part, first.Err}
@@ -72,17 +72,17 @@ func (d *decodeOutage) failed(c *Consumer, r Record, err error) (wait time.Durat
 	if d.outage.Failed(now, true, 0) {
 		c.noteOutage(r.TopicPartition(), d.outage.Age(now), err)
 	}
-	return min(d.outage.Next().Sub(now), decodePause), d.outage.Age(now) >= decodePatience
+	return min(d.outage.Next().Sub(now), decodePause), d.outage.Age(now) >= decodeTimeout
 }
 
-func (d *decodeOutage) giveBack(c *Consumer, r Record, err error) {
-	if first, ok := errors.AsType[*DecodeError](err); ok && c.giveBack(r) {
+func (d *decodeOutage) rewindTo(c *Consumer, r Record, err error) {
+	if first, ok := errors.AsType[*DecodeError](err); ok && c.rewindTo(r) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		if d.back == nil {
-			d.back = map[TopicPartition]*DecodeError{}
+		if d.rewound == nil {
+			d.rewound = map[TopicPartition]*DecodeError{}
 		}
-		d.back[r.TopicPartition()] = first
+		d.rewound[r.TopicPartition()] = first
 		d.on.Store(true)
 	}
 }
@@ -92,16 +92,16 @@ func (d *decodeOutage) giveBack(c *Consumer, r Record, err error) {
 func (d *decodeOutage) decoded(c *Consumer, r Record) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	first := d.back[r.TopicPartition()]
+	first := d.rewound[r.TopicPartition()]
 	again := first != nil && r.Offset >= first.Record.Offset
-	maps.DeleteFunc(d.back, func(_ TopicPartition, e *DecodeError) bool {
-		return again && e == first || e.Record.claim != nil && e.Record.claim.over.Err() != nil
+	maps.DeleteFunc(d.rewound, func(_ TopicPartition, e *DecodeError) bool {
+		return again && e == first || e.Record.claim != nil && e.Record.claim.lifetime.Err() != nil
 	})
-	if d.outage.On() && (again || len(d.back) == 0) {
+	if d.outage.On() && (again || len(d.rewound) == 0) {
 		c.noteOutageEnded(r.TopicPartition(), d.outage.Age(time.Now()))
 		d.outage = retry.Outage{}
 	}
-	d.on.Store(d.outage.On() || len(d.back) > 0)
+	d.on.Store(d.outage.On() || len(d.rewound) > 0)
 }
 
 // handlerRetries reports whether records go to a handler whose errors are retried: that of Run or of txn.Session.Pipe.
@@ -136,17 +136,17 @@ func (c *Consumer) waitWith(ctx context.Context, r Record, d time.Duration) bool
 	return false
 }
 
-// isOut reports whether the partition's position is past r, so that r will not be delivered again.
-func (c *Consumer) isOut(r Record) bool {
+// isDelivered reports whether the partition's position is past r, so that r will not be delivered again.
+func (c *Consumer) isDelivered(r Record) bool {
 	at, ok := c.driver.Position(r.TopicPartition())
 	return ok && at.Offset > r.Offset
 }
 
-// giveBack rewinds the partition, so that this member or the next owner reads r again. It reports whether it could.
-func (c *Consumer) giveBack(r Record) bool {
+// rewindTo rewinds the partition, so that this member or the next owner reads r again. It reports whether it could.
+func (c *Consumer) rewindTo(r Record) bool {
 	to := position{Offset: r.Offset, Epoch: -1}
 	if c.group == nil {
-		out := c.queue == nil && c.isOut(r)
+		out := c.queue == nil && c.isDelivered(r)
 		if out {
 			c.driver.Step(machine.Sought{TopicPartition: r.TopicPartition(), To: machine.AtPosition(to)})
 		}
@@ -155,7 +155,7 @@ func (c *Consumer) giveBack(r Record) bool {
 	g := c.group
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if r.claim == nil || r.claim.g != g || r.claim.life != r.claim {
+	if r.claim == nil || r.claim.g != g || r.claim.incarnation != r.claim {
 		return false
 	}
 	switch cl := r.claim.claim; {
@@ -165,16 +165,16 @@ func (c *Consumer) giveBack(r Record) bool {
 				done = to
 			}
 			cl.final = &done
-			g.poke()
+			g.broadcast()
 		}
-	case !c.isOut(r):
+	case !c.isDelivered(r):
 		return false
 	default:
 		if g.intake != nil {
-			cl.sought = &span{cl.taken().from, to}
+			cl.beforeSeek = &span{cl.txnSpan().from, to}
 		}
 		cl.rewind(to)
-		cl.forget()
+		cl.dropWork()
 	}
 	return true
 }

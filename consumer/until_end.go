@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// goal is the state of UntilEnd between calls. Only the goroutine that has the reader uses it.
-type goal struct {
+// untilEndState is the state of UntilEnd between calls. Only the goroutine that has the reader uses it.
+type untilEndState struct {
 	polling bool      // the last Poll did not reach the end, so the next one keeps the end offsets
 	rested  time.Time // when the last loop began, if it had nothing to read
 }
@@ -24,9 +24,9 @@ type ends = map[TopicPartition]fetch.End
 const idleLoop = 500 * time.Millisecond
 
 // aim looks up the current end offsets, and makes the starting loop stop there.
-func (c *Consumer) aim(ctx context.Context) error {
-	last, began := c.goal.rested, time.Now()
-	c.goal = goal{}
+func (c *Consumer) stopAtLogEnd(ctx context.Context) error {
+	last, began := c.untilEnd.rested, time.Now()
+	c.untilEnd = untilEndState{}
 	found, err := c.findEnds(ctx, c.cfg.Isolation)
 	if err != nil {
 		return err
@@ -37,14 +37,14 @@ func (c *Consumer) aim(ctx context.Context) error {
 			wait = min(wait, time.Until(deadline)/2) // leave time for the loop to end without an error
 		}
 		c.reader.Rest(ctx, wait)
-		c.goal.rested = began.Add(max(wait, 0))
+		c.untilEnd.rested = began.Add(max(wait, 0))
 	}
 	return nil
 }
 
-// aimAt makes the starting loop stop at the given offsets.
-func (c *Consumer) aimAt(ctx context.Context, offsets map[TopicPartition]int64) error {
-	all, err := c.wanted(ctx)
+// stopAtOffsets makes the starting loop stop at the given offsets.
+func (c *Consumer) stopAtOffsets(ctx context.Context, offsets map[TopicPartition]int64) error {
+	all, err := c.readablePartitions(ctx)
 	if err != nil {
 		return err
 	}
@@ -57,14 +57,14 @@ func (c *Consumer) aimAt(ctx context.Context, offsets map[TopicPartition]int64) 
 		end.Offset = at
 		found[tp] = end
 	}
-	c.goal = goal{}
+	c.untilEnd = untilEndState{}
 	c.readUntil(found)
 	return nil
 }
 
 // readUntil passes the end offsets to the reader, and returns a function that reports whether they are reached.
 func (c *Consumer) readUntil(found ends) (reached func() bool) {
-	reached = c.driver.Read
+	reached = c.driver.ReachedEnds
 	if c.group != nil {
 		var empty time.Time
 		reached = func() bool { return c.group.doneUpTo((*fetch.Cell).Until, &empty) }
@@ -75,15 +75,15 @@ func (c *Consumer) readUntil(found ends) (reached func() bool) {
 
 // findEnds looks up the end offsets of all partitions that the consumer reads, or that its group may assign to it.
 func (c *Consumer) findEnds(ctx context.Context, level IsolationLevel) (ends, error) {
-	found, err := c.wanted(ctx)
+	found, err := c.readablePartitions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	asks := make(map[TopicPartition]int64, len(found))
+	timestamps := make(map[TopicPartition]int64, len(found))
 	for tp := range found {
-		asks[tp] = offsets.Latest
+		timestamps[tp] = offsets.Latest
 	}
-	listed, err := c.listOffsetsAt(ctx, "EndOffsets", level, asks)
+	listed, err := c.listOffsetsAt(ctx, "EndOffsets", level, timestamps)
 	for tp, o := range listed {
 		found[tp] = fetch.End{Offset: o.Offset, TopicID: found[tp].TopicID}
 	}
@@ -92,34 +92,34 @@ func (c *Consumer) findEnds(ctx context.Context, level IsolationLevel) (ends, er
 
 // wanted returns the partitions that the consumer reads, or that its group may assign to it, with topic ids and no
 // offsets. It waits until the client's metadata has the same topic ids.
-func (c *Consumer) wanted(ctx context.Context) (ends, error) {
-	ctx, cancel := c.bounded(ctx)
+func (c *Consumer) readablePartitions(ctx context.Context) (ends, error) {
+	ctx, cancel := c.withAPITimeout(ctx)
 	defer cancel()
 	for {
-		list, topics, err := c.wantedNow(ctx)
+		list, topics, err := c.listReadable(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if !c.knowsOthers(topics) {
+		if !c.topicIDsDiffer(topics) {
 			found := make(ends, len(list))
 			for _, tp := range list {
 				found[tp] = fetch.End{TopicID: topics[tp.Topic].id}
 			}
 			if c.topics != nil && slices.ContainsFunc(list, func(tp TopicPartition) bool { return c.driver.Cell(tp) == nil }) {
 				c.cl.RefreshMetadata()
-				c.topics.lookNow()
+				c.topics.discoverNow()
 			}
 			return found, nil
 		}
 		c.cl.RefreshMetadata()
-		if err := pause(ctx, c.cl.Config().RetryBackoff); err != nil {
+		if err := sleep(ctx, c.cl.Config().RetryBackoff); err != nil {
 			return nil, fmt.Errorf("consumer: finding the partitions to read: the brokers disagree about the id of a topic: %w", err)
 		}
 	}
 }
 
-// wantedNow lists the readable partitions and their topics once, without comparing topic ids.
-func (c *Consumer) wantedNow(ctx context.Context) (list []TopicPartition, topics map[string]topicThen, err error) {
+// listReadable lists the readable partitions and their topics once, without comparing topic ids.
+func (c *Consumer) listReadable(ctx context.Context) (list []TopicPartition, topics map[string]topicSnapshot, err error) {
 	s := c.subscribed.Load()
 	if s != nil {
 		topics, err = c.describe(ctx, s)
@@ -131,20 +131,20 @@ func (c *Consumer) wantedNow(ctx context.Context) (list []TopicPartition, topics
 		return list, topics, err
 	}
 	var names []string
-	list = c.orAll(nil)
+	list = c.orAllPartitions(nil)
 	for _, tp := range list {
 		names = append(names, tp.Topic)
 	}
 	slices.Sort(names)
-	names, topics = slices.Compact(names), map[string]topicThen{}
+	names, topics = slices.Compact(names), map[string]topicSnapshot{}
 	for _, name := range names {
 		if t := c.cl.Topology().Topic(name); t != nil && len(t.Partitions) > 0 {
-			topics[name] = topicThen{id: t.ID}
+			topics[name] = topicSnapshot{id: t.ID}
 		}
 	}
 	// A new consumer can use the cached ids, because its first fetch reveals a replaced topic. So it does not depend on
 	// a broker that leads none of its partitions.
-	if len(names) == 0 || len(topics) == len(names) && time.Since(c.made) < c.cl.Config().RetryBackoff {
+	if len(names) == 0 || len(topics) == len(names) && time.Since(c.createdAt) < c.cl.Config().RetryBackoff {
 		return list, topics, nil
 	}
 	if topics, err = c.topicsNow(ctx, names); err != nil {
@@ -153,8 +153,8 @@ func (c *Consumer) wantedNow(ctx context.Context) (list []TopicPartition, topics
 	return list, topics, err
 }
 
-// knowsOthers reports whether the client's metadata has a different id for one of the topics.
-func (c *Consumer) knowsOthers(topics map[string]topicThen) bool {
+// topicIDsDiffer reports whether the client's metadata has a different id for one of the topics.
+func (c *Consumer) topicIDsDiffer(topics map[string]topicSnapshot) bool {
 	for name, now := range topics {
 		if t := c.cl.Topology().Topic(name); t != nil && !t.ID.IsZero() && !now.id.IsZero() && t.ID != now.id {
 			return true
@@ -176,7 +176,7 @@ func (g *group) doneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	}
 	g.mu.Unlock()
 	switch {
-	case g.alone != nil:
+	case g.standalone != nil:
 		return true
 	case m == nil || m.State() != groupmember.StateStable || n > 0:
 		*empty = time.Time{}
@@ -184,12 +184,12 @@ func (g *group) doneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	case empty.IsZero():
 		*empty = time.Now()
 	}
-	return time.Since(*empty) >= g.emptyHanded()
+	return time.Since(*empty) >= g.assignmentWait()
 }
 
-// emptyHanded returns how long a member waits for partitions before it assumes that others have them all. With KIP-848,
+// assignmentWait returns how long a member waits for partitions before it assumes that others have them all. With KIP-848,
 // a new member may get its partitions only with its next heartbeat, by default after 5 s.
-func (g *group) emptyHanded() time.Duration {
+func (g *group) assignmentWait() time.Duration {
 	if g.cfg.Protocol != "classic" {
 		return 7 * time.Second
 	}

@@ -23,7 +23,7 @@ import (
 func TestUsers10RevokeDrainsBeforeItCommitsAndGivesUp(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 100)
-		var l ledger
+		var l tally
 		var mu sync.Mutex
 		var timeline []string
 		say := func(f string, a ...any) {
@@ -90,7 +90,7 @@ func TestUsers11EndOfCtxLosesNoRecord(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 300)
 		a := fl.member()
-		var l ledger
+		var l tally
 		for i := 0; l.len() < 300; i++ {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Duration(i%7)*time.Millisecond)
 			rs, err := a.Poll(ctx, 1+i%5)
@@ -175,7 +175,7 @@ func TestUsers18EveryResetIsAnEvent(t *testing.T) {
 
 func TestUsers20GroupSurvivesABrokerThatIsAwayForAMinute(t *testing.T) {
 	withFleet(t, 4, func(t *testing.T, fl *fleet) {
-		var l ledger
+		var l tally
 		handle := func(ctx context.Context, r consumer.Record) error { l.add(r); return ctx.Err() }
 		a, b := fl.member(), fl.member()
 		stopA, stopB := running(t, a, handle), running(t, b, handle)

@@ -116,7 +116,7 @@ func TestUsers02AfterOnRevokedNothingOfTheClaimIsHandedOut(t *testing.T) {
 						}
 					}
 				}
-				var l ledger
+				var l tally
 				see := func(r consumer.Record) {
 					mu.Lock()
 					require.True(t, owned[r.Partition], "%s was revoked", r.TopicPartition())
@@ -340,7 +340,7 @@ func TestUsers07EveryProtocolIsChosenByWhatTheBrokerSpeaks(t *testing.T) {
 		withFleet(t, 4, func(t *testing.T, fl *fleet) {
 			write(t, fl.cl, "orders", 0, 100)
 			a := fl.member(opt)
-			var l ledger
+			var l tally
 			for r, err := range a.Records(within(t, time.Minute)) {
 				require.NoError(t, err)
 				if l.add(r) == 100 {

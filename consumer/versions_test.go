@@ -56,7 +56,7 @@ func TestPositionsAreNotValidatedWhereBrokersCannotDoThat(t *testing.T) {
 		k.SetVersions(wire.KeyOffsetForLeaderEpoch, 2, 2)
 		k.Topic("orders", 1)
 		k.Append(t, "orders", 0, 10, compress.None)
-		c := consume(t, k, later)
+		c := consume(t, k, afterDelay)
 		require.NoError(t, c.Add(consumer.Assignment{TopicPartition: tp("orders", 0), Start: consumer.AtPosition(consumer.Position{Offset: 5, Epoch: 1})}))
 		requireRuns(t, take(t, c, 5), map[int32]int64{0: 5})
 		require.Empty(t, k.Requests(wire.KeyOffsetForLeaderEpoch))

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// story steps events and tells states and effects in their order.
-func story(events ...ClaimEvent) (out []string) {
+// runClaimScript steps events and tells states and effects in their order.
+func runClaimScript(events ...ClaimEvent) (out []string) {
 	var c Claim
 	for _, ev := range events {
 		eff := c.Step(ev)
@@ -33,7 +33,7 @@ func TestClaimIsGivenUpInOrder(t *testing.T) {
 		"drained -> releasing:",
 		"released -> committing: commit",
 		"committed -> ended: abandon",
-	}, story(ClaimResolved, ClaimRevoking, ClaimDrained, ClaimReleased, ClaimCommitted))
+	}, runClaimScript(ClaimResolved, ClaimRevoking, ClaimDrained, ClaimReleased, ClaimCommitted))
 }
 
 func TestOverdueDrainAbandonsWhatIsInHandAndCommitsTheRest(t *testing.T) {
@@ -43,7 +43,7 @@ func TestOverdueDrainAbandonsWhatIsInHandAndCommitsTheRest(t *testing.T) {
 		"overdue -> releasing: abandon",
 		"drained -> releasing:",
 		"released -> committing: commit",
-	}, story(ClaimResolved, ClaimRevoking, ClaimOverdue, ClaimDrained, ClaimReleased))
+	}, runClaimScript(ClaimResolved, ClaimRevoking, ClaimOverdue, ClaimDrained, ClaimReleased))
 }
 
 func TestClaimWithoutAStartIsGivenUpWithoutReading(t *testing.T) {
@@ -51,13 +51,13 @@ func TestClaimWithoutAStartIsGivenUpWithoutReading(t *testing.T) {
 		"revoking -> releasing:",
 		"resolved -> releasing:",
 		"released -> committing: commit",
-	}, story(ClaimRevoking, ClaimResolved, ClaimReleased))
+	}, runClaimScript(ClaimRevoking, ClaimResolved, ClaimReleased))
 }
 
 func TestLostClaimCommitsNothing(t *testing.T) {
 	for _, before := range [][]ClaimEvent{{}, {ClaimResolved}, {ClaimResolved, ClaimRevoking}, {ClaimResolved, ClaimRevoking, ClaimDrained},
 		{ClaimResolved, ClaimRevoking, ClaimDrained, ClaimReleased}} {
-		lines := story(append(before, ClaimLost, ClaimReleased, ClaimCommitted, ClaimLost)...)
+		lines := runClaimScript(append(before, ClaimLost, ClaimReleased, ClaimCommitted, ClaimLost)...)
 		require.Contains(t, lines[len(before)], "lost -> ended:")
 		require.Contains(t, lines[len(before)], "abandon report")
 		for _, line := range lines[len(before)+1:] {

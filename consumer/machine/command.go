@@ -21,7 +21,7 @@ func (f *Fetcher) add(now time.Time, ev Added, eff *Effects) {
 	}
 	f.start(p, ev.Start, "no position yet", eff)
 	if f.view != nil {
-		f.place(p, eff)
+		f.applyMetadata(p, eff)
 	} else {
 		p.failing, p.lastErr = now, errNoMetadata
 	}
@@ -73,7 +73,7 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 		return
 	}
 	if p.void(eff); f.view != nil {
-		p.fine()
+		p.clearFailures()
 	}
 	p.brokenAt = -1
 	wasHalted := p.state == halted && f.view != nil
@@ -88,7 +88,7 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 	p.started = false // report the new position as a start, not as an offset reset
 	f.start(p, ev.To, "seek", eff)
 	if wasHalted {
-		f.place(p, eff)
+		f.applyMetadata(p, eff)
 	}
 	eff.Wake = true
 }

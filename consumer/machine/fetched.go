@@ -52,31 +52,31 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 		f.fetchRefused(now, b, ev.Code, eff)
 		return
 	}
-	f.reached(now, b.id, nil)
+	f.updateBackoff(now, b.id, nil)
 	f.served++
-	b.answered = b.sentAt
+	b.respondedAt = b.sentAt
 	quiet := f.failingAt(b)
 	for i := range ev.Parts {
 		part := &ev.Parts[i]
-		asked, ok := b.session.part(part.Topic, part.TopicID, part.Partition)
+		requested, ok := b.session.part(part.Topic, part.TopicID, part.Partition)
 		if !ok {
 			continue // not requested, or its topic id is not in the session
 		}
-		p := f.byName[asked.TopicPartition]
-		if p == nil || p.topicID != asked.TopicID {
+		p := f.byName[requested.TopicPartition]
+		if p == nil || p.topicID != requested.TopicID {
 			continue // removed or replaced meanwhile
 		}
 		if delete(quiet, p); part.Code == errcode.None {
-			p.bounds(now, b, part) // in a fetch session, the broker sends these offsets only when they change
+			p.updateBounds(now, b, part) // in a fetch session, the broker sends these offsets only when they change
 		} else {
-			p.askedAt = zeroTime
+			p.fetchedAt = zeroTime
 		}
-		if p.generation == asked.generation && p.state == fetching && p.next.Offset == asked.Offset { // no seek or reset since
+		if p.generation == requested.generation && p.state == fetching && p.next.Offset == requested.Offset { // no seek or reset since
 			f.fetchedPart(p, now, b, part, eff)
 		}
 	}
 	for p := range quiet { // an incremental response leaves out unchanged partitions, so these have recovered
-		p.fine()
+		p.clearFailures()
 	}
 	b.session.received(ev.SessionID)
 }
@@ -87,7 +87,7 @@ func (f *Fetcher) failingAt(b *broker) (set map[*partition]bool) {
 		if p.failing.IsZero() || p.state != fetching || p.lastFetch != b.id {
 			continue
 		}
-		if asked, ok := b.session.parts[p.TopicPartition]; ok && asked.generation == p.generation && asked.Offset == p.next.Offset {
+		if requested, ok := b.session.parts[p.TopicPartition]; ok && requested.generation == p.generation && requested.Offset == p.next.Offset {
 			if set == nil {
 				set = map[*partition]bool{}
 			}
@@ -121,13 +121,13 @@ func (f *Fetcher) fetchFailed(now time.Time, ev FetchFailed, eff *Effects) {
 	b := f.broker(ev.Broker)
 	b.inFlight = false
 	b.session.lost()
-	f.reached(now, b.id, ev.Err)
+	f.updateBackoff(now, b.id, ev.Err)
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeRetrying, Broker: b.id, Old: Position{-1, -1}, New: Position{-1, -1},
 		Reason: "no answer to a fetch", Err: ev.Err})
 	f.failing(now, b, ev.Err)
 	for _, p := range f.parts {
 		if p.preferred == b.id {
-			f.shun(p, now, eff)
+			f.avoidReplica(p, now, eff)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func (f *Fetcher) fetchedPart(p *partition, now time.Time, b *broker, part *Fetc
 	}
 	redirect := part.Diverging == nil && part.Preferred >= 0 && part.Preferred != b.id
 	if !redirect || len(part.Records) > 0 {
-		p.fine()
+		p.clearFailures()
 	}
 	switch {
 	case part.Diverging != nil:
@@ -165,7 +165,7 @@ func (f *Fetcher) fetchedPart(p *partition, now time.Time, b *broker, part *Fetc
 	case redirect:
 		f.redirected(p, now, part.Preferred, eff)
 	case p.preferred == b.id && len(part.Records) > 0:
-		p.shunned = 0
+		p.replicaFailures = 0
 	}
 	if len(part.Records) > 0 && part.Next.Offset > p.next.Offset {
 		f.deliver(p, part, eff)
@@ -177,8 +177,8 @@ func (f *Fetcher) fetchedPart(p *partition, now time.Time, b *broker, part *Fetc
 
 // bounds records the log start and end offsets of a response. A follower may lag, so its end offsets count only if they
 // are higher.
-func (p *partition) bounds(now time.Time, from *broker, part *FetchedPart) {
-	p.stands(now, part.HighWatermark, part.LastStable)
+func (p *partition) updateBounds(now time.Time, from *broker, part *FetchedPart) {
+	p.trackStandstill(now, part.HighWatermark, part.LastStable)
 	p.highWatermark, p.lastStable = part.HighWatermark, part.LastStable
 	if from.id == p.leader || p.readable() > p.end {
 		p.end = p.readable()
@@ -200,18 +200,18 @@ func (p *partition) readable() int64 {
 }
 
 // stands tracks since when the last stable offset has been stuck below the high watermark.
-func (p *partition) stands(now time.Time, highWatermark, lastStable int64) {
+func (p *partition) trackStandstill(now time.Time, highWatermark, lastStable int64) {
 	switch {
 	case lastStable < 0 || lastStable >= highWatermark:
-		p.standing, p.standingTold = time.Time{}, false
+		p.standing, p.standingReported = time.Time{}, false
 	case lastStable != p.lastStable || p.standing.IsZero():
-		p.standing, p.standingTold = now, false
+		p.standing, p.standingReported = now, false
 	}
 }
 
 // standstillAt returns when to report that an open transaction blocks the partition, or zero for never.
 func (f *Fetcher) standstillAt(p *partition) time.Time {
-	if f.cfg.Standstill <= 0 || p.standing.IsZero() || p.standingTold || p.state != fetching || p.paused || p.next.Offset < p.lastStable {
+	if f.cfg.Standstill <= 0 || p.standing.IsZero() || p.standingReported || p.state != fetching || p.paused || p.next.Offset < p.lastStable {
 		return time.Time{}
 	}
 	return p.standing.Add(f.cfg.Standstill)
@@ -219,7 +219,7 @@ func (f *Fetcher) standstillAt(p *partition) time.Time {
 
 // standstill reports a blocking transaction, once until the last stable offset moves.
 func (p *partition) standstill(now time.Time, eff *Effects) {
-	p.standingTold = true
+	p.standingReported = true
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeStandstill, TopicPartition: p.TopicPartition, Broker: p.leader,
 		Old: Position{p.lastStable, -1}, New: Position{p.highWatermark, -1},
 		Reason: fmt.Sprintf("an open transaction has kept the last stable offset at %d for %s; %d offsets behind it cannot be read", p.lastStable,
@@ -252,7 +252,7 @@ func (f *Fetcher) damaged(p *partition, now time.Time, err error, after int64, e
 func (f *Fetcher) fetchError(p *partition, now time.Time, b *broker, code errcode.Code, eff *Effects) {
 	fromReplica := p.preferred == b.id
 	if fromReplica && code != errcode.OffsetNotAvailable {
-		f.shun(p, now, eff)
+		f.avoidReplica(p, now, eff)
 	} else if !fromReplica {
 		p.dropPreferred(eff)
 	}
@@ -261,7 +261,7 @@ func (f *Fetcher) fetchError(p *partition, now time.Time, b *broker, code errcod
 		if fromReplica {
 			return // the follower lags, or has a higher log start offset: try the leader
 		}
-		if p.next.Offset > p.highWatermark && f.doubts(p, now, doubtRange, code, eff) { // the offset is above every high watermark seen so far
+		if p.next.Offset > p.highWatermark && f.awaitNewerLeader(p, now, waitOutOfRange, code, eff) { // the offset is above every high watermark seen so far
 			return
 		}
 		f.reset(p, "the offset is out of range", &RangeError{p.TopicPartition, p.next.Offset, p.logStart, p.highWatermark}, eff)

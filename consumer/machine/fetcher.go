@@ -204,13 +204,13 @@ type Fetcher struct {
 
 // broker is what the fetcher knows of one broker.
 type broker struct {
-	id       int32
-	session  *session
-	inFlight bool
-	sentAt   time.Time // when the last fetch was sent
-	answered time.Time // send time of the last fetch that got a response
-	retryAt  time.Time // no request before this time, after a failure
-	failures int       // consecutive failures
+	id          int32
+	session     *session
+	inFlight    bool
+	sentAt      time.Time // when the last fetch was sent
+	respondedAt time.Time // send time of the last fetch that got a response
+	retryAt     time.Time // no request before this time, after a failure
+	failures    int       // consecutive failures
 }
 
 // New makes a fetcher that reads nothing yet.

@@ -26,28 +26,28 @@ func (f *Fetcher) endDue(p *partition) time.Time {
 // confirmedAt returns the send time of the last fetch whose response confirmed the high watermark. In a fetch session,
 // a response that leaves the partition out confirms that it has not changed.
 func (p *partition) confirmedAt() time.Time {
-	if p.watermark >= 0 && !p.askedAt.IsZero() && p.askedAt.Equal(p.fetchedBy.answered) {
-		return p.askedAt
+	if p.watermark >= 0 && !p.fetchedAt.IsZero() && p.fetchedAt.Equal(p.fetchedBy.respondedAt) {
+		return p.fetchedAt
 	}
 	return p.watermarkAt
 }
 
 // planEnds requests the end offsets that no fetch has refreshed for endAge.
 func (f *Fetcher) planEnds(now time.Time, eff *Effects) {
-	var asks []*Lookup
+	var lookups []*Lookup
 	for _, p := range f.parts {
 		due := f.endDue(p)
 		if due.IsZero() || now.Before(due) {
 			continue
 		}
-		i := slices.IndexFunc(asks, func(l *Lookup) bool { return l.Broker == p.leader })
+		i := slices.IndexFunc(lookups, func(l *Lookup) bool { return l.Broker == p.leader })
 		if i < 0 {
-			i, asks = len(asks), append(asks, &Lookup{Broker: p.leader, Ends: true, at: now})
+			i, lookups = len(lookups), append(lookups, &Lookup{Broker: p.leader, Ends: true, at: now})
 		}
-		asks[i].Parts = append(asks[i].Parts, LookupPart{TopicPartition: p.TopicPartition, LeaderEpoch: p.leaderEpoch, Timestamp: timestampLatest, topicID: p.topicID})
+		lookups[i].Parts = append(lookups[i].Parts, LookupPart{TopicPartition: p.TopicPartition, LeaderEpoch: p.leaderEpoch, Timestamp: timestampLatest, topicID: p.topicID})
 		p.endInFlight, p.endAt = true, now
 	}
-	eff.Lookups = append(eff.Lookups, asks...)
+	eff.Lookups = append(eff.Lookups, lookups...)
 }
 
 // ends handles the response to a lookup of end offsets. A failed lookup is repeated when the next one is due.
@@ -59,8 +59,8 @@ func (f *Fetcher) ends(now time.Time, ev OffsetsReceived, eff *Effects) {
 			if ev.Err != nil || ev.Found[i].Code != errcode.None {
 				eff.Refresh = true // the leader may have moved, and no fetch would notice
 			} else if p.endAt.Equal(ev.Lookup.at) { // otherwise a later fetch has a newer value
-				if p.leftBehind() {
-					f.shun(p, now, eff)
+				if p.replicaLags() {
+					f.avoidReplica(p, now, eff)
 				}
 				p.end = ev.Found[i].Offset
 			}

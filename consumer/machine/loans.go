@@ -61,20 +61,20 @@ func (l *Loan[T]) Open() bool { return l.State < Answered }
 // A broker applies all acknowledgements of a partition in a request, or none. So Loans keeps out those that could make
 // the rest fail: late ones, overlapping ranges, and renewals, which a group may forbid.
 type Loans[T any] struct {
-	lots    [][]Loan[T] // one slice for each fetch, sorted by offset
+	fetches [][]Loan[T] // one slice for each fetch, sorted by offset
 	open    int
-	answers []Answer
+	acks    []Answer
 	renew   bool
 }
 
 // Add stores the records of a fetch. It returns earlier acquisitions of the same offsets, which the broker has
 // forgotten.
 func (p *Loans[T]) Add(lot []Loan[T]) (stale []*Loan[T]) {
-	for i, old := range p.lots {
+	for i, old := range p.fetches {
 		for len(old) > 0 && !old[0].Open() {
 			old = old[1:]
 		}
-		if p.lots[i] = old; len(old) == 0 || len(lot) == 0 || old[len(old)-1].Offset < lot[0].Offset {
+		if p.fetches[i] = old; len(old) == 0 || len(lot) == 0 || old[len(old)-1].Offset < lot[0].Offset {
 			continue
 		}
 		for j := range old {
@@ -84,7 +84,7 @@ func (p *Loans[T]) Add(lot []Loan[T]) (stale []*Loan[T]) {
 			}
 		}
 	}
-	p.lots = slices.DeleteFunc(append(p.lots, lot), func(l []Loan[T]) bool { return len(l) == 0 })
+	p.fetches = slices.DeleteFunc(append(p.fetches, lot), func(l []Loan[T]) bool { return len(l) == 0 })
 	p.open += len(lot)
 	return stale
 }
@@ -94,7 +94,7 @@ func (p *Loans[T]) Len() int { return p.open }
 
 // All yields the records that may still be acknowledged.
 func (p *Loans[T]) All(yield func(*Loan[T]) bool) {
-	for _, lot := range p.lots {
+	for _, lot := range p.fetches {
 		for i := range lot {
 			if lot[i].Open() && !yield(&lot[i]) {
 				return
@@ -127,14 +127,14 @@ func (p *Loans[T]) End(now time.Time, l *Loan[T]) {
 func (p *Loans[T]) close(l *Loan[T], s LoanState) {
 	l.State = s
 	if p.open--; p.open == 0 {
-		p.lots, p.renew = nil, false
+		p.fetches, p.renew = nil, false
 	}
 }
 
 // Say queues an acknowledgement for offsets that are not tracked as a Loan, such as gaps.
-func (p *Loans[T]) Say(a Answer) { p.answers = appendAnswer(p.answers, a) }
+func (p *Loans[T]) Say(a Answer) { p.acks = appendAck(p.acks, a) }
 
-func appendAnswer(list []Answer, a Answer) []Answer {
+func appendAck(list []Answer, a Answer) []Answer {
 	if n := len(list); n > 0 && list[n-1].Last+1 == a.First && list[n-1].Kind == a.Kind {
 		list[n-1].Last = a.Last
 		return list
@@ -144,8 +144,8 @@ func appendAnswer(list []Answer, a Answer) []Answer {
 
 // Answers removes and returns the queued acknowledgements, ready for a request.
 func (p *Loans[T]) Answers() []Answer {
-	list := p.answers
-	p.answers = nil
+	list := p.acks
+	p.acks = nil
 	return inOrder(list)
 }
 
@@ -158,7 +158,7 @@ func inOrder(list []Answer) []Answer {
 			a.First = max(a.First, out[len(out)-1].Last+1)
 		}
 		if a.First <= a.Last {
-			out = appendAnswer(out, a)
+			out = appendAck(out, a)
 		}
 	}
 	return out
@@ -172,7 +172,7 @@ func (p *Loans[T]) Renewals() (list []Answer) {
 	p.renew = false
 	for l := range p.All {
 		if l.State == RenewalDue {
-			l.State, list = Renewing, appendAnswer(list, Answer{l.Offset, l.Offset, Renew})
+			l.State, list = Renewing, appendAck(list, Answer{l.Offset, l.Offset, Renew})
 		}
 	}
 	return inOrder(list)

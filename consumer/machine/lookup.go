@@ -58,7 +58,7 @@ func (l *Lookup) with(f *Fetcher, p *partition, now time.Time) *Lookup {
 }
 
 // asked returns the partition that waits for this part of a lookup, or nil if the lookup is obsolete.
-func (f *Fetcher) asked(part LookupPart, s state) *partition {
+func (f *Fetcher) awaiting(part LookupPart, s state) *partition {
 	p := f.byName[part.TopicPartition]
 	if p == nil || p.generation != part.generation || p.replacedSince(part) || p.state != s || !p.busy {
 		return nil
@@ -80,9 +80,9 @@ func (f *Fetcher) offsets(now time.Time, ev OffsetsReceived, eff *Effects) {
 		return
 	}
 	eff.Wake = true
-	f.reached(now, ev.Lookup.Broker, ev.Err)
+	f.updateBackoff(now, ev.Lookup.Broker, ev.Err)
 	for i, part := range ev.Lookup.Parts {
-		p := f.asked(part, resolving)
+		p := f.awaiting(part, resolving)
 		switch {
 		case p == nil:
 		case ev.Err != nil:
@@ -98,7 +98,7 @@ func (f *Fetcher) offsets(now time.Time, ev OffsetsReceived, eff *Effects) {
 
 // resolved moves a partition to the offset that was found, or goes on to look up the end of the log.
 func (f *Fetcher) resolved(p *partition, found FoundOffset, eff *Effects) {
-	p.fine()
+	p.clearFailures()
 	switch {
 	case p.nearest && p.where != Latest && p.nearFrom >= found.Offset:
 		p.where = Latest // the position is not below the log start, so it may be above the end
@@ -127,23 +127,23 @@ func (f *Fetcher) epochEnds(now time.Time, ev EpochEndsReceived, eff *Effects) {
 	eff.Wake = true
 	unsupported := errors.Is(ev.Err, client.ErrUnsupportedVersion)
 	if !unsupported {
-		f.reached(now, ev.Lookup.Broker, ev.Err)
+		f.updateBackoff(now, ev.Lookup.Broker, ev.Err)
 	}
 	for i, part := range ev.Lookup.Parts {
-		p := f.asked(part, validating)
+		p := f.awaiting(part, validating)
 		switch {
 		case p == nil:
 		case unsupported: // like the Java client, trust the position then
-			p.fine()
+			p.clearFailures()
 			p.state = fetching
 		case ev.Err != nil:
 			f.retry(p, now, ev.Lookup.Broker, ev.Err, false, eff)
 			eff.Refresh = true
 		case ev.Ends[i].Code != errcode.None:
 			f.lookupError(p, now, ev.Lookup.Broker, ev.Ends[i].Code, eff)
-		case ev.Ends[i].Epoch < part.Epoch && part.LeaderEpoch < part.Epoch && f.doubts(p, now, doubtOlderLeader, errOlderLeader, eff):
+		case ev.Ends[i].Epoch < part.Epoch && part.LeaderEpoch < part.Epoch && f.awaitNewerLeader(p, now, waitOlderLeader, errOlderLeader, eff):
 		default:
-			p.fine()
+			p.clearFailures()
 			p.state = fetching
 			f.validate(p, ev.Ends[i], eff)
 		}
@@ -202,7 +202,7 @@ func (f *Fetcher) lookupError(p *partition, now time.Time, broker int32, code er
 }
 
 // reached resets a broker's backoff if err is nil, and extends it otherwise.
-func (f *Fetcher) reached(now time.Time, id int32, err error) {
+func (f *Fetcher) updateBackoff(now time.Time, id int32, err error) {
 	b := f.broker(id)
 	if err == nil {
 		b.failures = 0

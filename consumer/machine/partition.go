@@ -59,13 +59,13 @@ type partition struct {
 	nearFrom int64
 	started  bool // it has had a position, so a new one is reported as a reset
 
-	leader        int32 // -1 unknown
-	leaderEpoch   int32
-	preferred     int32 // the preferred read replica; -1 for the leader
-	preferredTill time.Time
-	shunned       int       // consecutive failures of the preferred replica
-	shunnedTill   time.Time // until then, fetch from the leader and omit the rack
-	noRack        bool      // the last fetch omitted the rack
+	leader          int32 // -1 unknown
+	leaderEpoch     int32
+	preferred       int32 // the preferred read replica; -1 for the leader
+	preferredTill   time.Time
+	replicaFailures int       // consecutive failures of the preferred replica
+	leaderOnlyUntil time.Time // until then, fetch from the leader and omit the rack
+	noRack          bool      // the last fetch omitted the rack
 
 	// These count what was delivered to the driver and is not drained yet.
 	bufferedBytes  int
@@ -79,20 +79,20 @@ type partition struct {
 
 	watermark   int64     // the leader's high watermark, or a follower's if that is higher; -1 if unknown
 	watermarkAt time.Time // see confirmedAt
-	askedAt     time.Time // when it was last fetched from fetchedBy; zero after an error
+	fetchedAt   time.Time // when it was last fetched from fetchedBy; zero after an error
 
 	highWatermark, lastStable, logStart int64     // -1 unknown
 	standing                            time.Time // since when an open transaction has blocked lastStable, or zero
-	standingTold                        bool
+	standingReported                    bool
 
-	retryAt   time.Time
-	attempts  int       // consecutive failures
-	failing   time.Time // time of the first of them; zero if none
-	reported  time.Time // when they were last reported to the application
-	doubted   time.Time // since when the leader lacks the position; see awaitNewerLeader
-	lastErr   error
-	brokenAt  int64 // offset of a batch that was corrupt once; -1 if none
-	lastFetch int32 // the broker that got its last fetch; -1 if none
+	retryAt      time.Time
+	attempts     int       // consecutive failures
+	failing      time.Time // time of the first of them; zero if none
+	reported     time.Time // when they were last reported to the application
+	missingSince time.Time // since when the leader lacks the position; see awaitNewerLeader
+	lastErr      error
+	brokenAt     int64 // offset of a batch that was corrupt once; -1 if none
+	lastFetch    int32 // the broker that got its last fetch; -1 if none
 }
 
 func newPartition(tp TopicPartition) *partition {
@@ -121,8 +121,8 @@ func (p *partition) void(eff *Effects) {
 }
 
 // fine clears the partition's failure state after a success.
-func (p *partition) fine() {
-	p.attempts, p.lastErr, p.doubted = 0, nil, time.Time{}
+func (p *partition) clearFailures() {
+	p.attempts, p.lastErr, p.missingSince = 0, nil, time.Time{}
 	p.retryAt, p.failing, p.reported = time.Time{}, time.Time{}, time.Time{}
 }
 
@@ -144,18 +144,18 @@ func (p *partition) moveTo(pos Position, eff *Effects) {
 
 // How long to look for a newer leader before a position counts as invalid.
 const (
-	doubtOlderLeader = 30 * time.Second // the position has a newer epoch than the leader, or is from another cluster
-	doubtRange       = 2 * time.Second  // the leader seems current, so retention has probably removed the position
+	waitOlderLeader = 30 * time.Second // the position has a newer epoch than the leader, or is from another cluster
+	waitOutOfRange  = 2 * time.Second  // the leader seems current, so retention has probably removed the position
 )
 
 // doubts delays an offset reset while it refreshes metadata, and returns false once limit has passed. A leader behind a
 // network partition may not know that it was replaced, and then lacks the newest offsets. A reset on its word would
 // repeat or skip the whole log.
-func (f *Fetcher) doubts(p *partition, now time.Time, limit time.Duration, err error, eff *Effects) bool {
-	if p.doubted.IsZero() {
-		p.doubted = now
+func (f *Fetcher) awaitNewerLeader(p *partition, now time.Time, limit time.Duration, err error, eff *Effects) bool {
+	if p.missingSince.IsZero() {
+		p.missingSince = now
 	}
-	if !f.view.Leader(p.TopicPartition).Replicated || now.Sub(p.doubted) >= limit {
+	if !f.view.Leader(p.TopicPartition).Replicated || now.Sub(p.missingSince) >= limit {
 		return false
 	}
 	f.retry(p, now, p.leader, err, false, eff)
@@ -189,7 +189,7 @@ func (f *Fetcher) halt(p *partition, err error, eff *Effects) {
 
 // retry records a retriable failure and starts a backoff. With reportNow, the application gets the error at once.
 // Otherwise it does when the failures have lasted for default.api.timeout.ms.
-func (f *Fetcher) retry(p *partition, now time.Time, broker int32, err error, tell bool, eff *Effects) {
+func (f *Fetcher) retry(p *partition, now time.Time, broker int32, err error, reportNow bool, eff *Effects) {
 	p.busy = false
 	if p.failing.IsZero() {
 		p.failing = now
@@ -199,7 +199,7 @@ func (f *Fetcher) retry(p *partition, now time.Time, broker int32, err error, te
 	p.lastErr = err
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeRetrying, TopicPartition: p.TopicPartition, Broker: broker,
 		Old: p.next, New: Position{-1, -1}, Reason: "will be tried again", Err: err})
-	if tell && p.reported.IsZero() {
+	if reportNow && p.reported.IsZero() {
 		f.report(p, now, broker, eff)
 	}
 }

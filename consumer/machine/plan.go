@@ -170,9 +170,9 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 		}
 		if p.lastFetch = b.id; b.id == p.leader { // a follower's end offset may be stale
 			p.watermarkAt = p.confirmedAt()
-			p.fetchedBy, p.endAt, p.askedAt = b, now, now
+			p.fetchedBy, p.endAt, p.fetchedAt = b, now, now
 		}
-		p.noRack = b.id == p.leader && now.Before(p.shunnedTill)
+		p.noRack = b.id == p.leader && now.Before(p.leaderOnlyUntil)
 		noRack = noRack || p.noRack
 	}
 	fetch := &Fetch{Broker: b.id, MaxWait: f.cfg.MaxWait, ByID: usesIDs(parts), NoRack: noRack}

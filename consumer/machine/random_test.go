@@ -144,12 +144,12 @@ func (m *model) random() {
 		i := m.rnd.IntN(len(m.fetches))
 		f := m.fetches[i]
 		m.fetches = slices.Delete(m.fetches, i, i+1)
-		m.answerFetch(f)
+		m.respondToFetch(f)
 	case n < 6 && len(m.lookups) > 0:
 		i := m.rnd.IntN(len(m.lookups))
 		l := m.lookups[i]
 		m.lookups = slices.Delete(m.lookups, i, i+1)
-		m.answerLookup(l)
+		m.respondToLookup(l)
 	case n < 8 && len(m.buffered) > 0:
 		m.read()
 	case n == 8 && m.faults:
@@ -238,8 +238,8 @@ func (m *model) read() {
 	m.step(Drained{d.TopicPartition, d.Generation, len(d.Chunk.Records)})
 }
 
-// answerFetch is a broker.
-func (m *model) answerFetch(f *Fetch) {
+// respondToFetch is a broker.
+func (m *model) respondToFetch(f *Fetch) {
 	if m.faults && m.rnd.IntN(12) == 0 {
 		m.reached["lost"]++
 		if m.rnd.IntN(2) == 0 {
@@ -319,8 +319,8 @@ func (m *model) serverPart(broker int32, p FetchPart) FetchedPart {
 	return out
 }
 
-// answerLookup is a broker, too.
-func (m *model) answerLookup(l *Lookup) {
+// respondToLookup is a broker, too.
+func (m *model) respondToLookup(l *Lookup) {
 	offsets, ends := OffsetsReceived{Lookup: l}, EpochEndsReceived{Lookup: l}
 	if m.faults && m.rnd.IntN(8) == 0 {
 		offsets.Err, ends.Err = errLost, errLost

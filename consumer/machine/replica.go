@@ -9,9 +9,9 @@ import (
 // records. It does not know whether the consumer can use that replica. If the replica fails, fetches omit the rack for
 // a while, so that the leader serves them.
 
-// firstShun is how long a failed preferred replica is avoided. It doubles with each consecutive failure, up to
+// firstReplicaBackoff is how long a failed preferred replica is avoided. It doubles with each consecutive failure, up to
 // Config.ReplicaExpiry.
-const firstShun = time.Second
+const firstReplicaBackoff = time.Second
 
 var errRedirected = errors.New("the leader redirects to a replica that does not deliver")
 
@@ -23,7 +23,7 @@ func (f *Fetcher) redirected(p *partition, now time.Time, to int32, eff *Effects
 	}
 	if !f.view.Broker(to) { // the client's metadata is older than the leader's
 		eff.Refresh = true
-		f.shun(p, now, eff)
+		f.avoidReplica(p, now, eff)
 		return
 	}
 	p.preferred, p.preferredTill = to, now.Add(f.cfg.ReplicaExpiry)
@@ -32,14 +32,14 @@ func (f *Fetcher) redirected(p *partition, now time.Time, to int32, eff *Effects
 }
 
 // shun goes back to the leader, because the preferred replica has failed.
-func (f *Fetcher) shun(p *partition, now time.Time, eff *Effects) {
-	p.shunnedTill = now.Add(min(firstShun<<min(p.shunned, 20), f.cfg.ReplicaExpiry))
-	p.shunned++
+func (f *Fetcher) avoidReplica(p *partition, now time.Time, eff *Effects) {
+	p.leaderOnlyUntil = now.Add(min(firstReplicaBackoff<<min(p.replicaFailures, 20), f.cfg.ReplicaExpiry))
+	p.replicaFailures++
 	p.dropPreferred(eff)
 }
 
-// leftBehind reports whether the consumer has reached the end of its preferred replica, while the leader has more.
-func (p *partition) leftBehind() bool {
+// replicaLags reports whether the consumer has reached the end of its preferred replica, while the leader has more.
+func (p *partition) replicaLags() bool {
 	return p.preferred >= 0 && p.preferred == p.lastFetch && p.state == fetching && p.next.Offset >= p.readable() && p.next.Offset < p.end
 }
 

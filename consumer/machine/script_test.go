@@ -21,7 +21,7 @@ import (
 // it are what the machine wants done. The driver's part is played here: whenever the machine asks to be woken it
 // is. Run with OTTLA_UPDATE=1 after a deliberate change, and read the difference.
 func TestScripts(t *testing.T) {
-	wiretest.Stories(t, func(t *testing.T, story string) string { return newScript(t).run(story) })
+	wiretest.Stories(t, func(t *testing.T, text string) string { return newScript(t).run(text) })
 }
 
 type script struct {
@@ -96,7 +96,7 @@ func (s *script) command(w []string) {
 	case "close":
 		s.step(Closed{})
 	case "offsets", "ends":
-		s.answer(w[0], w[1], w[2:])
+		s.respond(w[0], w[1], w[2:])
 	case "unanswered":
 		s.step(OffsetsReceived{Lookup: s.lookups["offsets "+w[1]], Err: errLost})
 	case "lost":
@@ -173,7 +173,7 @@ func (s *script) where(text string) Where {
 }
 
 // answer takes partition=offset/epoch or partition=ERROR_NAME for each partition of the look-up at that broker.
-func (s *script) answer(kind, broker string, words []string) {
+func (s *script) respond(kind, broker string, words []string) {
 	l := s.lookups[kind+" "+broker]
 	require.NotNil(s.t, l, "no look-up at broker %s", broker)
 	got := map[string]string{}

@@ -13,9 +13,9 @@ func (f *Fetcher) topology(v View, eff *Effects) {
 	f.view = v
 	for _, p := range f.parts {
 		if first {
-			p.fine()
+			p.clearFailures()
 		}
-		f.place(p, eff)
+		f.applyMetadata(p, eff)
 	}
 	for _, b := range f.brokers {
 		if !v.Broker(b.id) && !b.inFlight {
@@ -26,7 +26,7 @@ func (f *Fetcher) topology(v View, eff *Effects) {
 }
 
 // place updates one partition's topic id, leader and preferred replica from the current metadata.
-func (f *Fetcher) place(p *partition, eff *Effects) {
+func (f *Fetcher) applyMetadata(p *partition, eff *Effects) {
 	id, code, known := f.view.Topic(p.Topic)
 	switch {
 	case !known || code != errcode.None || id.IsZero() || id == p.topicID:

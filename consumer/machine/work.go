@@ -280,12 +280,12 @@ func (w *Work[T]) Drain() {
 		w.bytes -= t.size
 		w.backlog.Offered--
 		t.lane.bytes -= t.size
-		if t.lane.seqs.cut(t.lane.seqs.len() - 1); t.lane.taken == 0 {
+		if t.lane.seqs.truncate(t.lane.seqs.len() - 1); t.lane.taken == 0 {
 			w.backlog.Free--
 			w.backlog.FreeBytes -= t.size
 		}
 	}
-	w.tasks.cut(min(keep, w.tasks.len()))
+	w.tasks.truncate(min(keep, w.tasks.len()))
 	w.ready = slices.DeleteFunc(w.ready, func(l *lane) bool { return l.seqs.len() == 0 })
 	maps.DeleteFunc(w.lanes, func(_ uint32, l *lane) bool { return l.seqs.len() == 0 })
 	heap.Init(&w.ready)

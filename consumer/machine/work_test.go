@@ -27,8 +27,8 @@ func workScript(t *testing.T, serial bool, script string) {
 		if line == "" {
 			continue
 		}
-		ask, want, _ := strings.Cut(line, " => ")
-		f := strings.Fields(ask)
+		query, want, _ := strings.Cut(line, " => ")
+		f := strings.Fields(query)
 		var at int64
 		if len(f) > 1 && f[0] != "offer" {
 			_, err := fmt.Sscan(f[1], &at)

@@ -7,10 +7,10 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// ahead limits the bytes that a consumer has fetched and not processed, over all partitions. Above the limit, fetches
+// prefetch limits the bytes that a consumer has fetched and not processed, over all partitions. Above the limit, fetches
 // are parked until the application catches up. Paused partitions and stuck handlers may hold all of those bytes, so an
 // idle application still gets small fetches.
-type ahead struct {
+type prefetch struct {
 	limit  int64
 	bytes  atomic.Int64     // responses, decompressed batches, and records that wait for handlers
 	busy   atomic.Bool      // see Driver.SetBusy
@@ -25,31 +25,31 @@ func (d *Driver) Charge(bytes int64) {
 	} else if bytes < 0 {
 		d.budget.Release(-bytes)
 	}
-	if now := d.ahead.bytes.Add(bytes); now < d.ahead.limit && now-bytes >= d.ahead.limit {
+	if now := d.prefetch.bytes.Add(bytes); now < d.prefetch.limit && now-bytes >= d.prefetch.limit {
 		signal(d.wake)
 	}
 }
 
 // SetBusy says whether records wait for a free handler. Then the application has work although the reader has none.
 func (d *Driver) SetBusy(busy bool) {
-	if a := &d.ahead; a.busy.Load() != busy && a.busy.Swap(busy) && a.bytes.Load() >= a.limit {
+	if a := &d.prefetch; a.busy.Load() != busy && a.busy.Swap(busy) && a.bytes.Load() >= a.limit {
 		signal(d.wake)
 	}
 }
 
 // hungry reports whether the application has run out of records. d.mu is held.
-func (d *Driver) hungry() bool {
-	return !d.ahead.busy.Load() && !slices.ContainsFunc(d.queue, item.due) && !d.allAtEnd()
+func (d *Driver) applicationIdle() bool {
+	return !d.prefetch.busy.Load() && !slices.ContainsFunc(d.queue, item.due) && !d.allAtEnd()
 }
 
 // mayUnpark reports whether a parked fetch may be sent now. d.mu is held.
 func (d *Driver) mayUnpark() bool {
-	return len(d.ahead.parked) > 0 && (d.ahead.bytes.Load() < d.ahead.limit || d.hungry())
+	return len(d.prefetch.parked) > 0 && (d.prefetch.bytes.Load() < d.prefetch.limit || d.applicationIdle())
 }
 
 // admit returns the fetches that may be sent now, and parks the others. d.mu is held.
 func (d *Driver) admit(planned []*machine.Fetch) []*machine.Fetch {
-	a := &d.ahead
+	a := &d.prefetch
 	if a.parked = append(a.parked, planned...); !d.mayUnpark() {
 		return nil
 	}

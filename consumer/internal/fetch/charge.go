@@ -23,7 +23,7 @@ func (d *Driver) settle(reserved, size int64) *charge {
 	case size > reserved:
 		d.budget.Charge(size - reserved)
 	}
-	d.ahead.bytes.Add(size)
+	d.prefetch.bytes.Add(size)
 	c := &charge{d: d, bytes: size}
 	c.users.Store(1)
 	return c

@@ -13,12 +13,12 @@ type cursor struct {
 	filter    machine.AbortedFilter
 	committed bool // read_committed: skip aborted transactions
 	options   record.ReadOptions
-	behind    int64 // offset after the last finished batch; -1 if none
+	finished  int64 // offset after the last finished batch; -1 if none
 	opened    int64 // offset after the open batch; -1 if unknown
 }
 
 func newCursor(chunk *machine.Chunk, o *Options) cursor {
-	c := cursor{rest: chunk.Records, committed: o.ReadCommitted, behind: -1, opened: -1}
+	c := cursor{rest: chunk.Records, committed: o.ReadCommitted, finished: -1, opened: -1}
 	c.options = record.ReadOptions{Decompressor: o.Decompressor, Limit: o.MaxDecompressed, SkipCRC: !o.CheckCRC}
 	if c.committed {
 		c.filter = machine.NewAbortedFilter(chunk.Aborted)
@@ -29,7 +29,7 @@ func newCursor(chunk *machine.Chunk, o *Options) cursor {
 // next resets it to the next batch that has records for the application. ok is false at the end of the chunk. After an
 // error, finished is where the corrupt batch starts, and nextBatchOffset where the following one does.
 func (c *cursor) next(it *record.Iterator, from int64) (ok bool, err error) {
-	c.behind = max(c.behind, c.opened)
+	c.finished = max(c.finished, c.opened)
 	for len(c.rest) > 0 {
 		batch, rest, err := record.Next(c.rest)
 		if err != nil {
@@ -44,7 +44,7 @@ func (c *cursor) next(it *record.Iterator, from int64) (ok bool, err error) {
 				return false, err
 			}
 			if skip {
-				c.behind = c.opened
+				c.finished = c.opened
 				continue
 			}
 		}
@@ -58,8 +58,8 @@ func (c *cursor) next(it *record.Iterator, from int64) (ok bool, err error) {
 
 // after returns the offset at which the batch after the current one begins, or -1. It prefers that batch's own base
 // offset, since the current header may be corrupt.
-func (c *cursor) after() int64 {
-	if next := begins(c.rest); next >= 0 {
+func (c *cursor) nextBatchOffset() int64 {
+	if next := baseOffset(c.rest); next >= 0 {
 		return next
 	}
 	return c.opened

@@ -79,7 +79,7 @@ func since(rows [][]any, from int64) (out []record.Record) {
 func readLog(t *testing.T, l *kafkaLog, committed bool, from int64, limit int, end int64) (out []record.Record) {
 	o := &Options{ReadCommitted: committed, CheckCRC: true, Decompressor: compress.NewDecompressor(), MaxDecompressed: 1 << 20}
 	for from < end {
-		chunk := answer(t, l, committed, from, limit, end)
+		chunk := response(t, l, committed, from, limit, end)
 		c := newCursor(chunk, o)
 		var it record.Iterator
 		for {
@@ -100,9 +100,9 @@ func readLog(t *testing.T, l *kafkaLog, committed bool, from int64, limit int, e
 	return out
 }
 
-// answer is what a broker sends: whole batches from the one with that offset on, and the aborted transactions that
+// response is what a broker sends: whole batches from the one with that offset on, and the aborted transactions that
 // overlap with them.
-func answer(t *testing.T, l *kafkaLog, committed bool, from int64, limit int, end int64) *machine.Chunk {
+func response(t *testing.T, l *kafkaLog, committed bool, from int64, limit int, end int64) *machine.Chunk {
 	rest := l.Log
 	var out []byte
 	for len(rest) > 0 {

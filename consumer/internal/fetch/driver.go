@@ -31,17 +31,17 @@ type Options struct {
 // Driver owns a machine.Fetcher and carries out its effects. Its methods are safe for concurrent use, and only Close
 // blocks.
 type Driver struct {
-	opts   Options
-	cl     *client.Client
-	budget *seam.Budget // the part of the client's memory budget that fetching may use
-	ahead  ahead
-	ctx    context.Context // ends with Close
-	cancel context.CancelFunc
-	stop   func()         // stops the callbacks for metadata changes
-	lane   seam.Purpose   // dedicated connections, so that long-polling fetches delay no other requests
-	free   func()         // releases lane
-	pool   *pool          // recycled response buffers; nil without Options.Reuse
-	group  sync.WaitGroup // the planning goroutine, and one for each fetch that waits for memory
+	opts     Options
+	cl       *client.Client
+	budget   *seam.Budget // the part of the client's memory budget that fetching may use
+	prefetch prefetch
+	ctx      context.Context // ends with Close
+	cancel   context.CancelFunc
+	stop     func()         // stops the callbacks for metadata changes
+	lane     seam.Purpose   // dedicated connections, so that long-polling fetches delay no other requests
+	free     func()         // releases lane
+	pool     *pool          // recycled response buffers; nil without Options.Reuse
+	group    sync.WaitGroup // the planning goroutine, and one for each fetch that waits for memory
 
 	wake  chan struct{} // capacity 1: wakes the planning goroutine
 	ready chan struct{} // capacity 1: wakes the reader
@@ -56,12 +56,12 @@ type Driver struct {
 	closed  bool
 
 	starving int     // fetches that wait for memory
-	resting  []*Cell // partitions evicted at their end offset; see resumeEvicted
+	evicted  []*Cell // partitions evicted at their end offset; see resumeEvicted
 
-	reports  []error     // errors of the whole consumer, for the reader; at most maxReports
-	reported atomic.Bool // reports or final is not empty
-	final    error       // the error that ends all reading, until Recover
-	told     bool        // the reader has returned final
+	reports       []error     // errors of the whole consumer, for the reader; at most maxReports
+	reported      atomic.Bool // reports or final is not empty
+	final         error       // the error that ends all reading, until Recover
+	finalReturned bool        // the reader has returned final
 }
 
 // maxReports limits Driver.reports, in case the application does not read.
@@ -87,7 +87,7 @@ func New(o Options) *Driver {
 		wake: make(chan struct{}, 1), ready: make(chan struct{}, 1),
 		machine: machine.New(o.Machine), cells: map[machine.TopicPartition]*Cell{},
 	}
-	d.ahead.limit = 2 * int64(max(o.Machine.MaxBytes, o.Machine.MaxPartitionBytes))
+	d.prefetch.limit = 2 * int64(max(o.Machine.MaxBytes, o.Machine.MaxPartitionBytes))
 	if o.Reuse {
 		d.pool = &pool{}
 	}
@@ -166,7 +166,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 		}
 		delete(d.cells, gone.TopicPartition)
 	}
-	return d.keep(&eff) || d.mayUnpark(), ready
+	return d.queueEffects(&eff) || d.mayUnpark(), ready
 }
 
 func pausedEvent(ev machine.Event) bool {
@@ -175,7 +175,7 @@ func pausedEvent(ev machine.Event) bool {
 }
 
 // keep queues requests and notices for the driver's goroutine, and reports whether that has work.
-func (d *Driver) keep(eff *machine.Effects) bool {
+func (d *Driver) queueEffects(eff *machine.Effects) bool {
 	t := &d.todo
 	t.Notices = append(t.Notices, eff.Notices...)
 	t.Track = append(t.Track, eff.Track...)
@@ -249,7 +249,7 @@ func (d *Driver) run() {
 			return
 		}
 		d.todo.Wake = false
-		d.rouse()
+		d.resumeEvicted()
 		d.step(machine.Woke{})
 		todo := d.todo
 		d.todo = machine.Effects{Wake: todo.Wake}
@@ -324,7 +324,7 @@ func (d *Driver) Report(err error, final bool) {
 }
 
 // Tell queues a notice for Options.Notice, in order with those of the machine.
-func (d *Driver) Tell(n machine.Notice) {
+func (d *Driver) Notify(n machine.Notice) {
 	d.mu.Lock()
 	if d.closed {
 		d.mu.Unlock()
@@ -344,18 +344,18 @@ func (d *Driver) report() (err error, final bool) {
 		d.reported.Store(len(d.reports) > 0 || d.final != nil)
 		return err, false
 	}
-	d.told = d.final != nil
-	return d.final, d.told
+	d.finalReturned = d.final != nil
+	return d.final, d.finalReturned
 }
 
 // Recover clears the final error if the reader has returned it, and reports whether it did.
 func (d *Driver) Recover() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.told {
+	if !d.finalReturned {
 		return false
 	}
-	d.final, d.told = nil, false
+	d.final, d.finalReturned = nil, false
 	d.reported.Store(len(d.reports) > 0)
 	return true
 }

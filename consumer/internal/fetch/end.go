@@ -17,9 +17,9 @@ var ErrEnd = errors.New("the end of the log")
 // endless is the end of a partition that is read for ever.
 const endless = math.MaxInt64
 
-// look is how often a waiting Next checks whether the end offsets are reached. Nothing else wakes a member that gets no
+// endCheckEvery is how often a waiting Next checks whether the end offsets are reached. Nothing else wakes a member that gets no
 // partitions.
-const look = time.Second
+const endCheckEvery = time.Second
 
 // End is the offset at which a loop stops in one partition. It is exclusive.
 type End struct {
@@ -104,8 +104,8 @@ func (d *Driver) allAtEnd() bool {
 	return true
 }
 
-// behindEnd puts the open batch back, and returns true, if it begins at or after the loop's end offset.
-func (r *Reader) behindEnd() bool { return r.stopAt(r.cur.Header.BaseOffset) }
+// stopIfPastEnd puts the open batch back, and returns true, if it begins at or after the loop's end offset.
+func (r *Reader) stopIfPastEnd() bool { return r.stopAt(r.cur.Header.BaseOffset) }
 
 // CrossesEnd reports whether the open batch may have records at or after the loop's end offset. If so, call AtEnd
 // before each Take.
@@ -159,9 +159,9 @@ func (r *Reader) Rest(ctx context.Context, limit time.Duration) {
 	defer timer.Stop()
 	for {
 		d.mu.Lock()
-		news := slices.ContainsFunc(d.queue, func(it item) bool { return !it.cell.paused() })
+		fetched := slices.ContainsFunc(d.queue, func(it item) bool { return !it.cell.paused() })
 		d.mu.Unlock()
-		if news || d.reported.Load() {
+		if fetched || d.reported.Load() {
 			return
 		}
 		select {
@@ -177,7 +177,7 @@ func (r *Reader) Rest(ctx context.Context, limit time.Duration) {
 
 // Read reports whether the reader has reached all end offsets that were passed to Until. A halted partition counts as
 // finished, since its error was reported.
-func (d *Driver) Read() bool {
+func (d *Driver) ReachedEnds() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for tp, e := range d.ends {
@@ -199,4 +199,4 @@ func (d *Driver) Halted(tp machine.TopicPartition) error {
 }
 
 // Look wakes a waiting Next, so that it checks again whether the end offsets are reached.
-func (d *Driver) Look() { signal(d.ready) }
+func (d *Driver) WakeReader() { signal(d.ready) }

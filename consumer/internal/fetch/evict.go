@@ -25,12 +25,12 @@ func (d *Driver) awaitMemory(f *machine.Fetch, bytes int64) error {
 		case <-tick.C:
 		}
 		d.mu.Lock()
-		hungry := d.hungry()
-		if hungry {
+		applicationIdle := d.applicationIdle()
+		if applicationIdle {
 			d.evict(true)
 		}
 		d.mu.Unlock()
-		if !hungry {
+		if !applicationIdle {
 			fed = time.Now()
 		} else if !warned && time.Since(fed) >= d.opts.Machine.APITimeout {
 			used, limit := d.budget.Used()
@@ -96,16 +96,16 @@ func (d *Driver) evictCell(c *Cell, begun bool) {
 	}
 	if first.Chunk.TopicID == d.machine.Of(c.TopicPartition).TopicID && d.machine.Rewind(c.TopicPartition, first.Generation, from, bytes, chunks) {
 		d.keepItems(func(it item) bool { return !goes(it) })
-		if !c.paused() && !slices.Contains(d.resting, c) { // at its end offset: pause it, or it is fetched and evicted in a loop
-			d.resting = append(d.resting, c)
+		if !c.paused() && !slices.Contains(d.evicted, c) { // at its end offset: pause it, or it is fetched and evicted in a loop
+			d.evicted = append(d.evicted, c)
 			d.machine.Step(time.Now(), machine.Paused{TopicPartition: c.TopicPartition})
 		}
 	}
 }
 
 // rouse resumes partitions that were evicted at their end offset, once that end no longer applies. d.mu is held.
-func (d *Driver) rouse() {
-	d.resting = slices.DeleteFunc(d.resting, func(c *Cell) bool {
+func (d *Driver) resumeEvicted() {
+	d.evicted = slices.DeleteFunc(d.evicted, func(c *Cell) bool {
 		current := d.cells[c.TopicPartition] == c
 		if current && !c.paused() {
 			ev := machine.Event(machine.Resumed{TopicPartition: c.TopicPartition})

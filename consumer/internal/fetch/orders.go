@@ -95,7 +95,7 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 	var block []byte // the response buffer, if it comes from the pool
 	call := &seam.Call{
 		Key: wire.KeyFetch, Append: d.appendFetch(f), Timeout: d.cl.Config().RequestTimeout + f.MaxWait,
-		Done: func(r seam.Reply) { d.answered(f, reserve, r, block) },
+		Done: func(r seam.Reply) { d.onFetchResponse(f, reserve, r, block) },
 		// MaxBytes counts only records. Each partition adds some dozen bytes of other fields.
 		MaxResponse: int(f.MaxBytes) + 4096 + 256*len(f.Parts),
 	}
@@ -113,7 +113,7 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 }
 
 // answered handles the response or error of a fetch. It runs in the connection's goroutine.
-func (d *Driver) answered(f *machine.Fetch, reserve int64, r seam.Reply, block []byte) {
+func (d *Driver) onFetchResponse(f *machine.Fetch, reserve int64, r seam.Reply, block []byte) {
 	charged := d.settle(reserve, int64(len(r.Body)))
 	if block != nil && r.Err == nil {
 		charged.pool, charged.block = d.pool, block

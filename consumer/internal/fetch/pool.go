@@ -20,15 +20,15 @@ const (
 // records. It mainly saves zeroing, page faults and garbage collections, most of which a fast consumer causes with
 // these buffers. It is safe for concurrent use.
 type pool struct {
-	mu    sync.Mutex
-	idle  [][]byte
-	asked time.Time // time of the last call of get
+	mu     sync.Mutex
+	idle   [][]byte
+	usedAt time.Time // time of the last call of get
 }
 
 // get returns a buffer of n bytes, which is not zeroed.
 func (p *pool) get(n int) []byte {
 	p.mu.Lock()
-	p.asked = time.Now()
+	p.usedAt = time.Now()
 	best := -1
 	for i, b := range p.idle {
 		if cap(b) >= n && (best < 0 || cap(b) < cap(p.idle[best])) {
@@ -37,7 +37,7 @@ func (p *pool) get(n int) []byte {
 	}
 	if best < 0 {
 		p.mu.Unlock()
-		return make([]byte, n, roomFor(n))
+		return make([]byte, n, bufferSize(n))
 	}
 	b := p.idle[best]
 	p.remove(best)
@@ -45,8 +45,8 @@ func (p *pool) get(n int) []byte {
 	return b[:n]
 }
 
-// roomFor rounds n up by at most an eighth, so that responses of similar size can share buffers.
-func roomFor(n int) int {
+// bufferSize rounds n up by at most an eighth, so that responses of similar size can share buffers.
+func bufferSize(n int) int {
 	step := 1 << max(bits.Len(uint(n))-4, 0)
 	return (n + step - 1) / step * step
 }
@@ -72,7 +72,7 @@ func (p *pool) put(b []byte) {
 func (p *pool) trim(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.idle) > 0 && now.Sub(p.asked) > idleFor {
+	if len(p.idle) > 0 && now.Sub(p.usedAt) > idleFor {
 		p.idle = nil
 	}
 }

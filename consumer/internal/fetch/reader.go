@@ -120,13 +120,13 @@ func (g *Reading) TakeAll() bool {
 
 // hold marks the offsets in [from, end) as delivered and in progress. If the partition was just revoked, it undoes that
 // and returns false, so that the drain sees no record in progress.
-func (g *Reading) hold(from, behind int64) bool {
+func (g *Reading) hold(from, end int64) bool {
 	if g.Holds == HoldLast || !g.Cell.Held() {
 		g.Cell.Hold(from)
 	}
-	g.Took(behind - 1)
+	g.Took(end - 1)
 	if g.Void() {
-		g.Cell.offset.CompareAndSwap(behind, from)
+		g.Cell.offset.CompareAndSwap(end, from)
 		g.Cell.UnholdAt(from)
 		return false
 	}
@@ -150,7 +150,7 @@ func (g *Reading) Void() bool { return g.Cell.state.Load()>>1 != g.expect>>1 }
 
 // at returns the position from which to fetch again if the rest of the chunk is unreadable.
 func (g *Reading) at() machine.Position {
-	return machine.Position{Offset: max(g.From, g.cursor.behind), Epoch: g.Cell.epoch.Load()}
+	return machine.Position{Offset: max(g.From, g.cursor.finished), Epoch: g.Cell.epoch.Load()}
 }
 
 // Expect estimates how many records are left in the chunk, from the size and count of the open batch.
@@ -202,7 +202,7 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 			if r.ended() {
 				return nil, nil, ErrEnd
 			}
-			again = time.After(look)
+			again = time.After(endCheckEvery)
 		}
 		r.wait.Store(true)
 		select {
@@ -216,7 +216,7 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 }
 
 // Later puts a failure back, to be returned by the next call of Next.
-func (r *Reader) Later(f *Failed) { r.failed = f }
+func (r *Reader) PutBack(f *Failed) { r.failed = f }
 
 // advance opens batches of the current chunk until one has records. It returns false if the chunk is finished or put
 // back.
@@ -252,7 +252,7 @@ func (r *Reader) advance() bool {
 			return false
 		}
 		r.openBatch()
-		if r.behindEnd() {
+		if r.stopIfPastEnd() {
 			return false
 		}
 	}
@@ -323,7 +323,7 @@ func (r *Reader) release() *Reading {
 
 // broken frees the current chunk, and reports to the machine that it is corrupt.
 func (r *Reader) broken(err error) {
-	at, after := r.cur.at(), r.cur.cursor.after()
+	at, after := r.cur.at(), r.cur.cursor.nextBatchOffset()
 	g := r.release()
 	if after <= at.Offset || after > max(g.Chunk.HighWatermark, at.Offset+1) {
 		after = -1 // implausible, so the header that it came from is corrupt too
@@ -385,6 +385,6 @@ func (r *Reader) Broken(g *Reading, from int64, err error) {
 	if g.Cell.state.Load() == g.expect {
 		g.Cell.offset.Store(from)
 	}
-	g.From, g.cursor.behind = from, -1
+	g.From, g.cursor.finished = from, -1
 	r.broken(wrap(err))
 }

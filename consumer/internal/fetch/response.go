@@ -63,7 +63,7 @@ func (d *Driver) part(t *message.FetchableTopicResponse, p *message.FetchRespons
 	}
 	if len(p.Records) > 0 {
 		if out.Records, out.Next, out.Broken = scan(p.Records); out.Broken != nil {
-			out.After = behindFirst(p.Records[len(out.Records):])
+			out.After = secondBaseOffset(p.Records[len(out.Records):])
 		}
 	}
 	return out

@@ -22,22 +22,22 @@ func scan(b []byte) (whole []byte, next machine.Position, err error) {
 		if err != nil {
 			return b[:len(b)-len(rest)], next, err
 		}
-		behind, epoch, err := behind(rest[:size], magic)
-		if err == nil && behind <= next.Offset {
-			err = fmt.Errorf("%w: offset %d behind offset %d", record.ErrCorrupt, behind-1, next.Offset-1)
+		batchEnd, epoch, err := batchEnd(rest[:size], magic)
+		if err == nil && batchEnd <= next.Offset {
+			err = fmt.Errorf("%w: offset %d behind offset %d", record.ErrCorrupt, batchEnd-1, next.Offset-1)
 		}
 		if err != nil {
 			return b[:len(b)-len(rest)], next, err
 		}
-		next = machine.Position{Offset: behind, Epoch: epoch}
+		next = machine.Position{Offset: batchEnd, Epoch: epoch}
 		rest = rest[size:]
 	}
 	return b[:len(b)-len(rest)], next, nil
 }
 
-// behind returns the offset after a batch, and its leader epoch. It uses the batch's last offset, which compaction does
+// batchEnd returns the offset after a batch, and its leader epoch. It uses the batch's last offset, which compaction does
 // not change.
-func behind(batch []byte, magic int8) (int64, int32, error) {
+func batchEnd(batch []byte, magic int8) (int64, int32, error) {
 	if magic < 2 {
 		// The outer message of a compressed set has the offset of the last one inside.
 		offset := int64(binary.BigEndian.Uint64(batch))
@@ -59,17 +59,17 @@ func behind(batch []byte, magic int8) (int64, int32, error) {
 	return h.NextOffset(), h.PartitionLeaderEpoch, nil
 }
 
-// behindFirst returns the base offset of the second batch in b, or -1 if there is none.
-func behindFirst(b []byte) int64 {
+// secondBaseOffset returns the base offset of the second batch in b, or -1 if there is none.
+func secondBaseOffset(b []byte) int64 {
 	size, _, err := record.Peek(b)
 	if err != nil || size > len(b) {
 		return -1
 	}
-	return begins(b[size:])
+	return baseOffset(b[size:])
 }
 
-// begins returns the base offset of the first batch in b, or -1 if there is no whole batch.
-func begins(b []byte) int64 {
+// baseOffset returns the base offset of the first batch in b, or -1 if there is no whole batch.
+func baseOffset(b []byte) int64 {
 	if size, _, err := record.Peek(b); err != nil || size > len(b) {
 		return -1
 	}

@@ -21,14 +21,14 @@ import (
 type Cluster struct {
 	*wiretest.Peer
 
-	mu       sync.Mutex
-	brokers  int
-	topics   map[string]*topic
-	told     map[string]message.MetadataResponseTopic // what Metadata responses say; see Announce
-	sessions map[int32]*session
-	lastID   int32
-	grown    chan struct{} // closed and replaced when data came or leaders moved
-	closed   bool
+	mu        sync.Mutex
+	brokers   int
+	topics    map[string]*topic
+	announced map[string]message.MetadataResponseTopic // what Metadata responses say; see Announce
+	sessions  map[int32]*session
+	lastID    int32
+	grown     chan struct{} // closed and replaced when data came or leaders moved
+	closed    bool
 	// hook, if set, sees each request first. It returns the response, or nil to let the cluster respond.
 	hook func(*wiretest.Request) message.Response
 }
@@ -67,8 +67,8 @@ type epochStart struct {
 
 // New is a cluster of brokers 1 to n. It ends with the test.
 func New(t testing.TB, n int) *Cluster {
-	c := &Cluster{brokers: n, told: map[string]message.MetadataResponseTopic{}, topics: map[string]*topic{}, sessions: map[int32]*session{}, grown: make(chan struct{})}
-	c.Peer = wiretest.NewCluster(n, c.answer)
+	c := &Cluster{brokers: n, announced: map[string]message.MetadataResponseTopic{}, topics: map[string]*topic{}, sessions: map[int32]*session{}, grown: make(chan struct{})}
+	c.Peer = wiretest.NewCluster(n, c.serve)
 	if t != nil {
 		t.Cleanup(c.Close)
 	}
@@ -91,7 +91,7 @@ func (c *Cluster) Hook(f func(*wiretest.Request) message.Response) {
 	c.hook = f
 }
 
-func (c *Cluster) answer(r *wiretest.Request) message.Response {
+func (c *Cluster) serve(r *wiretest.Request) message.Response {
 	c.mu.Lock()
 	hook := c.hook
 	c.mu.Unlock()
@@ -100,11 +100,11 @@ func (c *Cluster) answer(r *wiretest.Request) message.Response {
 			return resp
 		}
 	}
-	return c.Answer(r)
+	return c.Respond(r)
 }
 
 // Answer returns the cluster's own response to a request, without calling the hook.
-func (c *Cluster) Answer(r *wiretest.Request) message.Response {
+func (c *Cluster) Respond(r *wiretest.Request) message.Response {
 	switch req := r.Body.(type) {
 	case *message.FetchRequest:
 		return c.fetch(r, req)
@@ -163,7 +163,7 @@ func (c *Cluster) Announce(name string) {
 		m.Partitions = append(m.Partitions, message.MetadataResponsePartition{PartitionIndex: int32(i), LeaderId: p.Leader,
 			LeaderEpoch: p.Epoch, ReplicaNodes: []int32{p.Leader}, IsrNodes: []int32{p.Leader}})
 	}
-	c.told[name] = m
+	c.announced[name] = m
 }
 
 // metadata responds with the announced topics and all brokers, stopped ones too.
@@ -178,27 +178,27 @@ func (c *Cluster) metadata(req *message.MetadataRequest) message.Response {
 	}
 	for _, t := range req.Topics {
 		if t.Name != nil {
-			resp.Topics = append(resp.Topics, c.tell(*t.Name))
+			resp.Topics = append(resp.Topics, c.topicMetadata(*t.Name))
 			continue
 		}
 		unknown := message.MetadataResponseTopic{TopicId: t.TopicId, ErrorCode: int16(errcode.UnknownTopicId), TopicAuthorizedOperations: math.MinInt32}
-		for name, told := range c.told {
-			if told.TopicId == t.TopicId {
-				unknown = c.tell(name)
+		for name, announced := range c.announced {
+			if announced.TopicId == t.TopicId {
+				unknown = c.topicMetadata(name)
 			}
 		}
 		resp.Topics = append(resp.Topics, unknown)
 	}
 	if req.Topics == nil {
-		for name := range c.told {
-			resp.Topics = append(resp.Topics, c.tell(name))
+		for name := range c.announced {
+			resp.Topics = append(resp.Topics, c.topicMetadata(name))
 		}
 	}
 	return resp
 }
 
-func (c *Cluster) tell(name string) message.MetadataResponseTopic {
-	if m, ok := c.told[name]; ok {
+func (c *Cluster) topicMetadata(name string) message.MetadataResponseTopic {
+	if m, ok := c.announced[name]; ok {
 		return m
 	}
 	return message.MetadataResponseTopic{Name: &name, ErrorCode: int16(errcode.UnknownTopicOrPartition), TopicAuthorizedOperations: math.MinInt32}

@@ -25,7 +25,7 @@ type key struct {
 
 type cached struct {
 	req  message.FetchRequestFetchPartition
-	told bool // hw and log were sent to the client
+	sent bool // hw and log were sent to the client
 	hw   int64
 	log  int64
 	err  int16
@@ -147,7 +147,7 @@ func (c *Cluster) read(r *wiretest.Request, req *message.FetchRequest, s *sessio
 			urgent = true
 		}
 		if full || len(d.Records) > 0 || d.ErrorCode != 0 || d.DivergingEpoch.Epoch >= 0 || d.PreferredReadReplica >= 0 ||
-			!q.told || q.hw != d.HighWatermark || q.log != d.LogStartOffset {
+			!q.sent || q.hw != d.HighWatermark || q.log != d.LogStartOffset {
 			resp.Responses = append(resp.Responses, message.FetchableTopicResponse{Topic: k.topic, TopicId: k.id,
 				Partitions: []message.FetchResponsePartitionData{d}})
 		}
@@ -162,7 +162,7 @@ func (c *Cluster) read(r *wiretest.Request, req *message.FetchRequest, s *sessio
 		for _, t := range resp.Responses {
 			d := &t.Partitions[0]
 			q := s.parts[key{t.Topic, t.TopicId, d.PartitionIndex}]
-			q.told, q.hw, q.log, q.err = true, d.HighWatermark, d.LogStartOffset, d.ErrorCode
+			q.sent, q.hw, q.log, q.err = true, d.HighWatermark, d.LogStartOffset, d.ErrorCode
 		}
 	}
 	return resp, size, urgent
