@@ -37,7 +37,7 @@ type Subscription struct {
 	MemberID   string
 	InstanceID string // group.instance.id, empty for a dynamic member
 	Topics     []string
-	Owned      []TopicPartition // what it held when it joined; only of cooperative members
+	Owned      []TopicPartition // its partitions when it joined; only set by cooperative members
 	Generation int32            // the generation in which it got Owned, -1 when unknown
 	Rack       string           // client.rack, empty for none
 	UserData   []byte           // what its Assignor's UserData returned
@@ -56,7 +56,7 @@ func Sticky() Assignor { return kafkas{assignor.Sticky{}} }
 // CooperativeSticky is Sticky, but members continue to work on the partitions that they keep (KIP-429).
 func CooperativeSticky() Assignor { return kafkas{assignor.CooperativeSticky{}} }
 
-// kafkas is one of Kafka's assignors.
+// kafkas adapts one of Kafka's built-in assignors to Assignor.
 type kafkas struct{ machine.Assignor }
 
 func (a kafkas) Assign(topics []TopicRacks, members []Subscription) (map[string][]TopicPartition, error) {
@@ -70,7 +70,7 @@ func (a kafkas) Assign(topics []TopicRacks, members []Subscription) (map[string]
 	return a.Assignor.Assign(ts, ms)
 }
 
-// users is an assignor of the user's own.
+// users adapts an application's Assignor to machine.Assignor.
 type users struct{ Assignor }
 
 func (a users) Assign(topics []machine.TopicRacks, members []machine.Subscription) (map[string][]TopicPartition, error) {
@@ -84,7 +84,7 @@ func (a users) Assign(topics []machine.TopicRacks, members []machine.Subscriptio
 	return a.Assignor.Assign(ts, ms)
 }
 
-// assignors are those of the configuration as package machine takes them.
+// assignors converts the configured assignors for package machine.
 func assignors(list []Assignor) []machine.Assignor {
 	out := make([]machine.Assignor, len(list))
 	for i, a := range list {

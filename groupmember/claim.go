@@ -6,24 +6,24 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 )
 
-// claim is the time in which this member holds a partition, once.
+// claim is one period in which this member owns a partition.
 type claim struct {
 	TopicPartition
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	holds  int         // functions of Lifetime.Go that run, and commits under way
-	shown  bool        // a Lifetime had it
-	giving *revocation // it is being revoked
+	holds  int         // running functions of Lifetime.Go, and commits in flight
+	shown  bool        // Generations has yielded it
+	giving *revocation // set while it is being revoked
 }
 
-// revocation is what the machine waits for: it is confirmed when the Listener has called done, all functions that work on
-// its partitions have returned, and their commits have ended.
+// revocation counts what must finish before partitions are released: the Listener's done, the functions that work on
+// them, and their commits.
 type revocation struct {
 	serial uint64
 	waits  int
 }
 
-// claimed begins claims. m.mu is held.
+// claimed creates the claims of newly assigned partitions. m.mu is held.
 func (m *Member) claimed(parts []TopicPartition) {
 	for _, tp := range parts {
 		c := &claim{TopicPartition: tp}
@@ -32,7 +32,7 @@ func (m *Member) claimed(parts []TopicPartition) {
 	}
 }
 
-// revoking ends the contexts of claims in good order. m.mu is held.
+// revoking starts a revocation, and ends the contexts of its claims. m.mu is held.
 func (m *Member) revoking(rev *machine.Revocation, cause error) *revocation {
 	r := &revocation{serial: rev.Serial, waits: 1}
 	for _, tp := range rev.Parts {
@@ -45,7 +45,7 @@ func (m *Member) revoking(rev *machine.Revocation, cause error) *revocation {
 	return r
 }
 
-// lost ends claims at once. m.mu is held.
+// lost ends the claims of lost partitions at once. m.mu is held.
 func (m *Member) lost(l machine.Loss) {
 	for _, tp := range l.Parts {
 		if c := m.claims[tp]; c != nil {
@@ -57,7 +57,7 @@ func (m *Member) lost(l machine.Loss) {
 	m.revoked = nil
 }
 
-// hold keeps a claim from being given up until release. m.mu is held.
+// hold delays the revocation of a claim until release is called. m.mu is held.
 func (m *Member) hold(c *claim) {
 	c.holds++
 	if c.giving != nil {
@@ -76,7 +76,7 @@ func (m *Member) release(c *claim) {
 	}
 }
 
-// arrived is one less to wait for.
+// arrived counts one finished part of a revocation. After the last, it confirms the revocation to the machine.
 func (m *Member) arrived(r *revocation) {
 	m.mu.Lock()
 	r.waits--

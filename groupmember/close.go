@@ -20,12 +20,12 @@ func (m *Member) Close() error {
 	return m.Shutdown(ctx)
 }
 
-// Shutdown is Close with a time limit of your own: the end of ctx. When ctx ends first, the member ends without leaving the group,
-// which notices after SessionTimeout. The error says how many partitions nobody works on until then. If ctx has ended already,
-// Shutdown does not wait.
+// Shutdown is Close with a time limit of your own: the end of ctx. When ctx ends first, the member ends without leaving
+// the group, which notices after SessionTimeout. The error says how many partitions stay unprocessed until then. If ctx
+// has ended already, Shutdown does not wait.
 //
-// Close, Shutdown and Leave may be called several times, also at the same time. Then the shortest limit counts, and all calls
-// return the same error.
+// Close, Shutdown and Leave may be called several times, also at the same time. Then the shortest limit counts, and all
+// calls return the same error.
 func (m *Member) Shutdown(ctx context.Context) error { return m.close(ctx, machine.Leave{Stay: true}) }
 
 // Leave is Shutdown, except that a static member leaves the group as well.
@@ -43,7 +43,7 @@ func (m *Member) close(ctx context.Context, how machine.Leave) error {
 	if ctx.Err() == nil {
 		m.step(how)
 		gone := make(chan struct{})
-		go func() { m.group.Wait(); <-m.called; close(gone) }() // ends with them, which the machine's end ends
+		go func() { m.group.Wait(); <-m.called; close(gone) }() // those goroutines end when the machine has ended
 		select {
 		case <-gone:
 			return m.notLeft()
@@ -63,21 +63,21 @@ func (m *Member) close(ctx context.Context, how machine.Leave) error {
 	}
 	select {
 	case <-m.called:
-		return nil // it had ended before
+		return nil // the member had ended already
 	default:
 		return fmt.Errorf("groupmember: group %q: the member has ended, but its RebalanceListener has not returned yet: %w", m.cfg.GroupID, context.Cause(ctx))
 	}
 }
 
-// notLeft is why a call of close gave up before the group was left, nil if none has.
+// notLeft returns the error of a close that timed out before the group was left, or nil.
 func (m *Member) notLeft() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.unleft
 }
 
-// attach lets the client close the member, unless its owner does. The lock makes a client that closes at this moment wait for
-// detach.
+// attach registers the member with the client, which then closes it, unless a consumer owns it. The lock makes a
+// concurrent Close of the client wait until detach is set.
 func (m *Member) attach() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

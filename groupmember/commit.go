@@ -19,7 +19,7 @@ import (
 // commit is one call of Commit or CommitAsync.
 type commit struct {
 	offsets map[TopicPartition]Offset
-	claims  map[TopicPartition]*claim // under which it was called; nil where there was none
+	claims  map[TopicPartition]*claim // the claims at the time of the call; nil for partitions not owned
 	done    func(error)
 }
 
@@ -40,7 +40,7 @@ func (m *Member) Commit(ctx context.Context, offsets map[TopicPartition]Offset) 
 		return err
 	case <-ctx.Done():
 		select {
-		case err := <-outcome: // both at once: who asks wants to know
+		case err := <-outcome: // prefer a result that arrived at the same time
 			return err
 		default:
 		}
@@ -48,8 +48,8 @@ func (m *Member) Commit(ctx context.Context, offsets map[TopicPartition]Offset) 
 	}
 }
 
-// CommitAsync is Commit without waiting. done gets the outcome; it may be nil, and must not block. Commits that wait for each
-// other are sent together. The group gets a partition back after the commits for it.
+// CommitAsync is Commit without waiting. done gets the result; it may be nil, and must not block. Queued commits are
+// merged into one request. A revoked partition is released only after its commits have finished.
 func (m *Member) CommitAsync(offsets map[TopicPartition]Offset, done func(error)) {
 	if done == nil {
 		done = func(error) {}
@@ -71,11 +71,11 @@ func (m *Member) CommitAsync(offsets map[TopicPartition]Offset, done func(error)
 	m.pending = append(m.pending, c)
 	m.mu.Unlock()
 	if !m.commits.add(m.commitPending) {
-		m.commitPending() // ended: nothing is held, so this only words the outcome
+		m.commitPending() // the member has ended, so this only reports the error
 	}
 }
 
-// commitPending carries out all commits that wait.
+// commitPending sends all queued commits, and calls their callbacks.
 func (m *Member) commitPending() {
 	m.mu.Lock()
 	list := m.pending
@@ -110,8 +110,8 @@ func (m *Member) commitPending() {
 	}
 }
 
-// commitTogether stores the newest offset that the list has for each partition, and gives the errors of those that
-// could not be stored.
+// commitTogether commits the newest offset of each partition in list, with retries. It returns the errors of those that
+// failed.
 func (m *Member) commitTogether(list []*commit) map[*claim]error {
 	rest, failed := map[*claim]Offset{}, map[*claim]error{}
 	for _, c := range list {
@@ -122,7 +122,7 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 	limit := m.cl.Config().APITimeout
 	ctx, cancel := context.WithTimeoutCause(m.ctx, limit, fmt.Errorf("%w within default.api.timeout.ms (%s)", client.ErrTimeout, limit))
 	defer cancel()
-	var last error // why what is left is tried again
+	var last error // the last retriable error
 	for attempt := 1; len(rest) > 0; attempt++ {
 		m.mu.Lock()
 		generation, changed := m.machine.Generation(), m.changed
@@ -155,14 +155,14 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 	return failed
 }
 
-// replaced tells that the name belongs to another topic by now. Brokers before 4.1 could not tell: they take commits by
-// name alone.
+// replaced reports whether the topic was deleted and created again since it had this id. Brokers before 4.1 cannot
+// check that, because they take commits by name.
 func (m *Member) replaced(name string, id wire.UUID) bool {
 	known := m.cl.Topology().Topic(name)
 	return known != nil && !id.IsZero() && !known.ID.IsZero() && known.ID != id
 }
 
-// whyNot is the error of what is not held any more. m.mu is held.
+// whyNot returns the commit error for a partition that the member no longer owns. m.mu is held.
 func (m *Member) whyNot(last error) error {
 	err := ErrNotOwned
 	if m.ended {
@@ -174,13 +174,13 @@ func (m *Member) whyNot(last error) error {
 	return err
 }
 
-// inOrder returns claims by their partitions. The map's own order follows memory addresses, and would get into the request.
+// inOrder returns the claims sorted by partition, so that requests do not depend on memory addresses.
 func inOrder(rest map[*claim]Offset) []*claim {
 	return slices.SortedFunc(maps.Keys(rest), func(a, b *claim) int { return machine.ComparePartitions(a.TopicPartition, b.TopicPartition) })
 }
 
-// commitOnce asks the coordinator once. What was stored or can never be is taken out of rest; again says why the others are
-// still in it.
+// commitOnce sends one OffsetCommit. It removes from rest the partitions that succeeded or failed permanently. again is
+// the retriable error of the others.
 func (m *Member) commitOnce(ctx context.Context, g machine.Generation, rest map[*claim]Offset, failed map[*claim]error, attempt int) (again, err error) {
 	list := make(map[TopicPartition]offsets.Offset, len(rest))
 	for _, held := range inOrder(rest) {
@@ -205,12 +205,12 @@ func (m *Member) commitOnce(ctx context.Context, g machine.Generation, rest map[
 	return again, nil
 }
 
-// overtaken tells whether a rebalance was faster, so that the commit may succeed under another generation.
+// overtaken reports whether a commit failed because of a rebalance, so that it may succeed in the next generation.
 func overtaken(err error) bool {
 	return errors.Is(err, errcode.IllegalGeneration) || errors.Is(err, errcode.UnknownMemberId) || errors.Is(err, errcode.StaleMemberEpoch)
 }
 
-// pause waits for something to change, at most for a back-off.
+// pause waits for the retry backoff, or until the membership changes.
 func (m *Member) pause(ctx context.Context, changed <-chan struct{}) {
 	timer := time.NewTimer(m.cl.Config().RetryBackoff)
 	defer timer.Stop()

@@ -24,7 +24,7 @@ type Config struct {
 	// ExcludeInternal keeps internal topics out of Pattern (exclude.internal.topics, true).
 	ExcludeInternal bool
 
-	// Protocol is how member and coordinator talk (group.protocol). The default is ProtocolAuto; Kafka's is classic.
+	// Protocol is the rebalance protocol (group.protocol). The default is ProtocolAuto; Kafka's is classic.
 	Protocol GroupProtocol
 	// Assignors distribute the partitions with ProtocolClassic, the preferred one first (partition.assignment.strategy: Range,
 	// CooperativeSticky). All members of a group need one in common.
@@ -33,8 +33,9 @@ type Config struct {
 	// the choice to the broker.
 	RemoteAssignor string
 
-	// SessionTimeout is after how long without a heartbeat the group drops a member (session.timeout.ms, 45 s). With
-	// ProtocolConsumer the broker has its own, group.consumer.session.timeout.ms (45 s), which should not be shorter.
+	// SessionTimeout is how long a member may send no heartbeat before the group drops it (session.timeout.ms, 45 s).
+	// With ProtocolConsumer the broker has its own, group.consumer.session.timeout.ms (45 s), which should not be
+	// shorter.
 	SessionTimeout time.Duration
 	// HeartbeatInterval is the time between heartbeats (heartbeat.interval.ms, 3 s). With ProtocolConsumer the broker sets it.
 	HeartbeatInterval time.Duration
@@ -50,8 +51,8 @@ type Config struct {
 	OnEnd func(error)
 
 	assignorsSet bool
-	owned        bool    // by a consumer, which closes it; see groupmember/seam
-	problems     []error // what options could not do
+	owned        bool    // a consumer owns the member and closes it; see seam.Owned
+	problems     []error // errors of options, for Validate
 }
 
 // DefaultConfig returns the defaults of Apache Kafka 4.x, except for Protocol and DiscoverEvery.

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 )
 
-// step takes an event to the machine. What ends claims takes effect before it returns; requests and calls of the
-// Listener follow from their goroutines.
+// step passes an event to the machine. Contexts of revoked or lost partitions end before it returns. Other goroutines
+// send the requests and call the Listener.
 func (m *Member) step(ev machine.Event) {
 	m.mu.Lock()
 	if m.ended {
@@ -32,7 +32,7 @@ func (m *Member) step(ev machine.Event) {
 	}
 }
 
-// apply does what has to be done within the step, in the order of Effects. m.mu is held.
+// apply applies the effects that must take place under the lock, in the order of machine.Effects. m.mu is held.
 func (m *Member) apply(eff *machine.Effects) {
 	for _, l := range eff.Lost {
 		m.loss.Store(true)
@@ -73,7 +73,7 @@ func (m *Member) apply(eff *machine.Effects) {
 	}
 }
 
-// introduce lets Await return: the Listener knows of the first assignment.
+// introduce lets Await return. It runs after the Listener has returned from the first assignment.
 func (m *Member) introduce() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -81,13 +81,13 @@ func (m *Member) introduce() {
 	m.broadcast()
 }
 
-// broadcast wakes those who wait for a change. m.mu is held.
+// broadcast wakes all goroutines that wait on m.changed. m.mu is held.
 func (m *Member) broadcast() {
 	close(m.changed)
 	m.changed = make(chan struct{})
 }
 
-// tell has the Listener called.
+// tell queues a call of the Listener, if there is one.
 func (m *Member) tell(f func(RebalanceListener)) {
 	if to := m.cfg.Listener; to != nil {
 		m.told.add(func() { f(to) })
@@ -110,8 +110,8 @@ func (m *Member) finish(err error) {
 	m.commits.close()
 }
 
-// run carries out what the machine decides, in order, and wakes it at its deadlines. It is the only goroutine that
-// calls the client.
+// run is the member's main goroutine. It carries out the machine's effects in order, and wakes the machine at its
+// deadlines.
 func (m *Member) run() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -132,7 +132,7 @@ func (m *Member) run() {
 			return
 		}
 		if len(todo) > 0 {
-			continue // answers may be here already
+			continue // responses may have arrived already
 		}
 		wait := time.Hour
 		if !due.IsZero() {
@@ -151,7 +151,7 @@ func (m *Member) run() {
 	}
 }
 
-// carryOut does what a step wants done outside of it.
+// carryOut executes the effects that need no lock: logging, metadata and requests.
 func (m *Member) carryOut(eff *machine.Effects) {
 	for _, t := range eff.Transitions {
 		m.note(t)
@@ -178,14 +178,14 @@ func (m *Member) carryOut(eff *machine.Effects) {
 	}
 }
 
-// note tells observers of a change of the state.
+// note reports a state transition to observers.
 func (m *Member) note(t machine.Transition) {
 	text := fmt.Sprintf("%s -> %s: %s (group %q, member %q, generation %d, %s)", t.From, t.To, t.Reason, m.cfg.GroupID, t.Generation.MemberID,
 		t.Generation.ID, t.Generation.Protocol)
 	seam.Note(m.cl, client.NoteEvent{Role: "groupmember", Kind: "member-state", Partition: -1, Text: text})
 }
 
-// issue sends one request. Its outcome comes back as an event.
+// issue sends one request. Its response or error comes back to the machine as an event.
 func (m *Member) issue(req *machine.Request) {
 	purpose := seam.Group
 	if req.Held {
@@ -202,7 +202,8 @@ func (m *Member) issue(req *machine.Request) {
 	})
 }
 
-// laneFor is the member's own connection, a new one when a request that was given up is still held on the old one.
+// laneFor returns the member's dedicated connection for JoinGroup and SyncGroup. It opens a new one if an abandoned
+// request still blocks the old one.
 func (m *Member) laneFor() seam.Purpose {
 	if m.freeLane != nil && m.held.Load() > 0 {
 		m.freeLane()
@@ -215,7 +216,7 @@ func (m *Member) laneFor() seam.Purpose {
 	return m.lane
 }
 
-// replied reads an answer. It runs on the connection's goroutine.
+// replied decodes a response and passes it to the machine. It runs on the connection's goroutine.
 func (m *Member) replied(req *machine.Request, r seam.Reply) {
 	if r.Err != nil {
 		m.step(machine.Failed{Request: req, Err: r.Err, Final: seam.Final(r.Err), Unsupported: errors.Is(r.Err, client.ErrUnsupportedVersion)})
@@ -229,7 +230,8 @@ func (m *Member) replied(req *machine.Request, r seam.Reply) {
 	m.step(machine.Answered{Request: req, Response: resp})
 }
 
-// findCoordinator ends with the member.
+// findCoordinator looks up the group coordinator, and passes the result to the machine. It gives up when the member
+// ends.
 func (m *Member) findCoordinator() {
 	broker, err := seam.FindCoordinator(m.ctx, m.cl, client.GroupCoordinator, m.cfg.GroupID)
 	if err != nil {

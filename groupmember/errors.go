@@ -6,7 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 )
 
-// What ends the life of a claim (context.Cause), a member, or a call.
+// The errors of calls, and the causes (context.Cause) with which the contexts of partitions and members end.
 var (
 	// ErrRevoked: a rebalance takes the partition back. The member holds it until the work on it has stopped.
 	ErrRevoked = errors.New("partition revoked by a rebalance")

@@ -23,7 +23,7 @@ func (m *Member) Generations(ctx context.Context) iter.Seq2[*Lifetime, error] {
 	return func(yield func(*Lifetime, error) bool) {
 		seen := 0
 		for {
-			if ctx.Err() != nil { // before a Lifetime is taken that nobody would work on
+			if ctx.Err() != nil { // checked first, so that no Lifetime is taken and then dropped
 				yield(nil, context.Cause(ctx))
 				return
 			}
@@ -53,7 +53,7 @@ func (m *Member) Generations(ctx context.Context) iter.Seq2[*Lifetime, error] {
 	}
 }
 
-// lifetime gathers the claims that no Lifetime had yet. m.mu is held.
+// lifetime returns a Lifetime with the claims that Generations has not yielded yet. m.mu is held.
 func (m *Member) lifetime() *Lifetime {
 	l := &Lifetime{m: m, claims: map[TopicPartition]*claim{}}
 	l.Generation, l.All = m.generationOf(m.machine.Generation()), slices.Clone(m.machine.Owned())
@@ -76,7 +76,7 @@ func (m *Member) lifetime() *Lifetime {
 func (l *Lifetime) Go(f func(ctx context.Context, tp TopicPartition)) {
 	for _, tp := range l.Added {
 		ctx, release := l.Hold(tp)
-		go func() { // ends when f returns, which its context asks for at the end of the claim
+		go func() { // ends with f, whose context ends with the claim
 			defer release()
 			f(ctx, tp)
 		}()

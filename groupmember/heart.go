@@ -14,7 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A heart keeps a member of a share group or a streams group in its group. One goroutine sends heartbeats, one at a time.
+// A heartbeater keeps a member of a share group or a streams group in its group. One goroutine sends the heartbeats,
+// one at a time.
 type heart struct {
 	cfg  Config
 	cl   *client.Client
@@ -24,30 +25,30 @@ type heart struct {
 
 	ctx    context.Context // ends when the member has ended
 	cancel context.CancelCauseFunc
-	wake   chan struct{} // one slot: send a heartbeat now
+	wake   chan struct{} // capacity 1: send a heartbeat now
 	done   chan struct{} // closed when the goroutine has ended
 
 	coordinator int32 // -1 while unknown; owned by the goroutine
-	sent        bool  // the group may know the member; owned by the goroutine
+	sent        bool  // a request was sent, so the group may know the member; owned by the goroutine
 
-	mu      sync.Mutex // guards the body, too
+	mu      sync.Mutex // also protects the state of protocol
 	pulse   machine.Pulse
-	changed chan struct{} // closed when anything changes that somebody may wait for
+	changed chan struct{} // closed and replaced by change
 	leaving int32         // the epoch to leave with; 0 before Close
 	unleft  error
 }
 
-// A body is the part of a member that depends on the kind of its group.
+// A heartbeatProtocol is the part of a member that differs between share groups and streams groups.
 type body interface {
-	// beat sends one heartbeat and takes the answer over. No lock is held.
+	// beat sends one heartbeat and applies its response. No lock is held.
 	beat(ctx context.Context, epoch int32, unsure bool) (beaten, error)
-	// drop ends all work at once. h.mu is held.
+	// drop ends all assigned work at once. h.mu is held.
 	drop(cause error)
-	// drain asks all work to end, and reports whether it has. h.mu is held.
+	// drain cancels all assigned work, and reports whether it has ended. h.mu is held.
 	drain() bool
 }
 
-// beaten is what every answer to a heartbeat says.
+// beaten has the fields that the heartbeat responses of both kinds of group share.
 type beaten struct {
 	epoch, intervalMs int32
 	idle              bool
@@ -69,7 +70,7 @@ func newHeart(cl *client.Client, cfg Config, kind string, b body) *heart {
 	return h
 }
 
-// start begins to beat. cleanUp runs when the member has ended.
+// start starts the heartbeat goroutine. cleanUp runs when the member has ended.
 func (h *heart) start(cleanUp func()) {
 	detach := func() {}
 	if !h.cfg.owned {
@@ -85,7 +86,7 @@ func (h *heart) start(cleanUp func()) {
 	}()
 }
 
-// run returns why the member has ended.
+// run sends heartbeats until the member ends, and returns the cause.
 func (h *heart) run() error {
 	for h.ctx.Err() == nil {
 		h.mu.Lock()
@@ -110,7 +111,7 @@ func (h *heart) run() error {
 	return ErrClosed
 }
 
-// once sends one heartbeat. It returns the pause before the next one, or why there is none.
+// once sends one heartbeat. It returns the wait before the next one, or the error that ends the member.
 func (h *heart) once(pulse machine.Pulse) (pause time.Duration, end error) {
 	sent, verdict := time.Now(), machine.BeatAgain
 	ctx, cancel := context.WithDeadline(h.ctx, pulse.Deadline(sent))
@@ -139,7 +140,7 @@ func (h *heart) once(pulse machine.Pulse) (pause time.Duration, end error) {
 	return pause, nil
 }
 
-// ask sends a request to the coordinator, once: the member has to know when an answer was lost.
+// ask sends a request to the coordinator without retries, because the member must know when a response was lost.
 func (h *heart) ask(ctx context.Context, req message.Request) (message.Response, error) {
 	if h.coordinator < 0 {
 		found, err := seam.FindCoordinator(ctx, h.cl, client.GroupCoordinator, h.cfg.GroupID)
@@ -162,7 +163,7 @@ func (h *heart) ask(ctx context.Context, req message.Request) (message.Response,
 	}
 }
 
-// refusal is the error of an answer, nil if it has none.
+// refusal converts the error code of a response to a *GroupError, or to nil.
 func (h *heart) refusal(req message.Request, code int16, text *string) error {
 	if code == 0 {
 		return nil
@@ -174,7 +175,7 @@ func (h *heart) refusal(req message.Request, code int16, text *string) error {
 	return e
 }
 
-// change runs f under the lock, and wakes all who wait.
+// change runs f under the lock, and wakes all goroutines in await.
 func (h *heart) change(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -183,7 +184,7 @@ func (h *heart) change(f func()) {
 	h.changed = make(chan struct{})
 }
 
-// await waits until is reports true, or ctx or the member ends. is runs under the lock.
+// await waits until the condition is true, or ctx or the member ends. It checks the condition under the lock.
 func (h *heart) await(ctx context.Context, is func() bool) error {
 	for {
 		if err := cmp.Or(context.Cause(ctx), context.Cause(h.ctx)); err != nil {
@@ -203,7 +204,7 @@ func (h *heart) await(ctx context.Context, is func() bool) error {
 	}
 }
 
-// joined waits until the group has taken the member. If that fails, it ends the member.
+// joined waits until the group has accepted the member. If that fails, it ends the member.
 func (h *heart) joined(ctx context.Context) error {
 	err := h.await(ctx, func() bool { return h.pulse.Epoch > 0 })
 	if err != nil {

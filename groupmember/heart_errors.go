@@ -41,7 +41,7 @@ func configure(cl *client.Client, kind string, sources []string, opts []Option) 
 	return c, nil
 }
 
-// explain says why the group refuses the member, and what to do.
+// explain returns the group's rejection of the member as a *GroupError with a hint.
 func (h *heart) explain(ctx context.Context, err error) error {
 	e := &GroupError{Group: h.cfg.GroupID, Op: "join", Err: err}
 	errors.As(err, &e)
@@ -66,7 +66,7 @@ func (h *heart) explain(ctx context.Context, err error) error {
 	return e
 }
 
-// otherKind asks the coordinator what kind of group has the name.
+// otherKind looks up the type of the existing group with this group id, for an error message.
 func (h *heart) otherKind(ctx context.Context) string {
 	if resp, err := h.ask(ctx, message.NewListGroupsRequest()); err == nil {
 		for _, g := range resp.(*message.ListGroupsResponse).Groups {

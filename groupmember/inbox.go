@@ -2,17 +2,17 @@ package groupmember
 
 import "sync"
 
-// inbox hands functions to one goroutine, which calls them in order.
+// inbox is a queue of functions that one goroutine calls in order.
 type inbox struct {
 	mu     sync.Mutex
 	list   []func()
 	closed bool
-	wake   chan struct{} // one slot
+	wake   chan struct{} // capacity 1
 }
 
 func (b *inbox) init() { b.wake = make(chan struct{}, 1) }
 
-// add appends a function; false, and nothing done, after close.
+// add queues a function. After close it does nothing, and returns false.
 func (b *inbox) add(f func()) bool {
 	b.mu.Lock()
 	if b.closed {
@@ -25,7 +25,7 @@ func (b *inbox) add(f func()) bool {
 	return true
 }
 
-// close lets serve return when it has called what is there.
+// close makes serve return once the queue is empty.
 func (b *inbox) close() {
 	b.mu.Lock()
 	b.closed = true
@@ -33,7 +33,7 @@ func (b *inbox) close() {
 	signal(b.wake)
 }
 
-// serve calls what is added, until close.
+// serve calls the queued functions until close.
 func (b *inbox) serve() {
 	for {
 		b.mu.Lock()
@@ -53,7 +53,7 @@ func (b *inbox) serve() {
 	}
 }
 
-// signal fills a one-slot channel.
+// signal sends on a channel of capacity 1 without blocking.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

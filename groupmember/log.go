@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 )
 
-// report writes to the log what a step did to the membership: partitions that came and went in good order at level Info, a member
-// that the group has dropped at level Warn. The owner of a member, a consumer, writes all this itself.
+// report logs what a step did to the membership: assignments and revocations at level Info, losses at level Warn. It
+// logs nothing for a consumer's member, because the consumer does.
 func (m *Member) report(eff *machine.Effects) {
 	if m.cfg.owned {
 		return
@@ -24,7 +24,7 @@ func (m *Member) report(eff *machine.Effects) {
 	for _, l := range eff.Lost {
 		level := slog.LevelWarn
 		if l.Cause == machine.ErrClosed {
-			level = slog.LevelInfo // the program wanted it
+			level = slog.LevelInfo // the application closed the member
 		}
 		log.Log(m.ctx, level, "kafka group member: partitions lost", "partitions", names(l.Parts), "cause", l.Cause)
 	}
@@ -43,10 +43,10 @@ func lostIn(eff *machine.Effects) (parts []TopicPartition) {
 	return parts
 }
 
-// mostNames bounds a line of the log.
+// mostNames limits the partitions that one log line lists.
 const mostNames = 20
 
-// names are partitions in a short form: orders-0,1,2 payments-0.
+// names formats partitions compactly: orders-0,1,2 payments-0.
 func names(parts []TopicPartition) string {
 	parts = slices.SortedFunc(slices.Values(parts), client.TopicPartition.Compare)
 	var b strings.Builder

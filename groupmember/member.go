@@ -23,46 +23,46 @@ type Member struct {
 
 	ctx    context.Context // ends when the member has ended
 	cancel context.CancelCauseFunc
-	group  sync.WaitGroup // the member's goroutines but one
-	told   inbox          // for the goroutine that calls the Listener
-	called chan struct{}  // closed when that one has ended: the Listener may take its time
-	stop   func()         // of the topology subscription
-	wake   chan struct{}  // one slot: the run goroutine has something to do
+	group  sync.WaitGroup // the member's goroutines, except the one that calls the Listener
+	told   inbox          // queued calls of the Listener
+	called chan struct{}  // closed when the Listener's goroutine has ended, which may take long
+	stop   func()         // stops the callbacks for metadata changes
+	wake   chan struct{}  // capacity 1: wakes the run goroutine
 
-	mu         sync.Mutex // held for steps of the machine and short list work, never across anything that waits
+	mu         sync.Mutex // held for steps of the machine and short updates, never while waiting
 	machine    *machine.Member
 	todo       []machine.Effects // for the run goroutine, in order
 	claims     map[TopicPartition]*claim
-	loss       *atomic.Bool // of the Generations given out; set and replaced when partitions are lost
-	revoked    *revocation  // waits for the owner
-	commits    inbox        // for the goroutine that commits
-	pending    []*commit    // for it
+	loss       *atomic.Bool // backs Generation.Lost; set and replaced when partitions are lost
+	revoked    *revocation  // the revocation in progress, or nil
+	commits    inbox        // work for the goroutine that commits
+	pending    []*commit    // commits that are not sent yet
 	changed    chan struct{}
 	rounds     int  // assignments so far
-	introduced bool // the Listener knows of the first
+	introduced bool // the Listener has returned from the first assignment
 	pattern    *regexp.Regexp
-	look       chan struct{} // one slot: look for topics that match now
+	look       chan struct{} // capacity 1: triggers topic discovery
 	looking    bool
 	byID       []string // topics tracked because an assignment named their ids
 	ended      bool
 	err        error  // with ended: the final error
 	leaving    bool   // close was called
-	leavesWith int    // partitions held then
-	unleft     error  // a call of close gave up before the group was left
-	detach     func() // the client does not close the member any more
+	leavesWith int    // number of partitions owned at that time
+	unleft     error  // set if close timed out before the group was left
+	detach     func() // unregisters the member from the client
 
-	held atomic.Int32 // requests on the lane without an answer
+	held atomic.Int32 // requests in flight on lane
 
 	// Owned by the run goroutine.
 	tracked  map[string]bool // topics
-	lane     seam.Purpose    // for requests that the broker holds back
+	lane     seam.Purpose    // the dedicated connection for JoinGroup and SyncGroup
 	freeLane func()
 }
 
 // Join joins a group and waits for the first assignment, which may be empty. It fails if the configuration is wrong, if the
 // group refuses the member, or when ctx ends.
 func Join(ctx context.Context, cl *client.Client, opts ...Option) (*Member, error) {
-	if ctx.Err() != nil { // else a group that answers at once would be faster than the select that looks at ctx
+	if ctx.Err() != nil { // otherwise a fast group could win the race against ctx in Await
 		return nil, fmt.Errorf("groupmember: not joined: %w", context.Cause(ctx))
 	}
 	m, err := Start(cl, opts...)
@@ -112,7 +112,7 @@ func Start(cl *client.Client, opts ...Option) (*Member, error) {
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
 	m.group.Go(m.run) // these three end when the machine has ended
 	m.group.Go(m.commits.serve)
-	go func() { defer close(m.called); m.told.serve() }() // and the Listener has returned, or has ended its goroutine
+	go func() { defer close(m.called); m.told.serve() }() // also waits for the Listener to return
 	m.step(machine.Started{})
 	stop := seam.OnTopology(cl, func(t *client.Topology) { m.step(machine.TopologyChanged{View: view{t}}) })
 	m.mu.Lock()
@@ -131,7 +131,7 @@ func Start(cl *client.Client, opts ...Option) (*Member, error) {
 	return m, nil
 }
 
-// machine is the part of the configuration that decisions depend on.
+// machine returns the configuration of the state machine.
 func (c *Config) machine(of client.Config) machine.Config {
 	mc := machine.Config{
 		GroupID: c.GroupID, InstanceID: c.InstanceID, MemberID: newMemberID(), Topics: slices.Clone(c.Topics), Regex: c.Pattern, Rack: c.Rack,
@@ -153,7 +153,8 @@ func (c *Config) machine(of client.Config) machine.Config {
 	return mc
 }
 
-// newMemberID is what a member of the consumer protocol calls itself: a random UUID in Kafka's text form.
+// newMemberID returns a member id for the KIP-848 protocol, where the client chooses it: a random UUID in Kafka's text
+// form.
 func newMemberID() string {
 	for {
 		var id wire.UUID
@@ -253,7 +254,7 @@ func (m *Member) SubscribePattern(re2 string) error {
 	m.mu.Unlock()
 	if classic {
 		m.discoverSoon()
-		signal(m.wake) // it may not be looking yet
+		signal(m.wake) // starts the discovery goroutine if it is not running
 		return nil
 	}
 	m.step(machine.Subscribed{Regex: re2})

@@ -15,7 +15,7 @@ const StateStable State = "Stable"
 
 func stateOf(s machine.State) State { return State(s.String()) }
 
-// GroupProtocol is how a member and its group's coordinator talk (group.protocol).
+// GroupProtocol is the rebalance protocol of a consumer group (group.protocol).
 type GroupProtocol string
 
 const (
@@ -24,12 +24,12 @@ const (
 	ProtocolAuto GroupProtocol = "auto"
 	// ProtocolClassic lets one member of the group assign the partitions.
 	ProtocolClassic GroupProtocol = "classic"
-	// ProtocolConsumer lets the broker assign the partitions (KIP-848, Apache Kafka 4.0 and later). Rebalances are faster and
-	// interrupt nobody who keeps a partition.
+	// ProtocolConsumer lets the broker assign the partitions (KIP-848, Apache Kafka 4.0 and later). Rebalances are
+	// faster and do not interrupt the partitions that a member keeps.
 	ProtocolConsumer GroupProtocol = "consumer"
 )
 
-// machine is the protocol as package machine has it.
+// machine converts p for package machine.
 func (p GroupProtocol) machine() machine.Protocol {
 	switch p {
 	case ProtocolClassic:
@@ -55,7 +55,7 @@ type Generation struct {
 // must not be committed. The coordinator cannot always tell: with KIP-848 the member comes back under the same id.
 func (g Generation) Lost() bool { return g.lost != nil && g.lost.Load() }
 
-// generationOf is g as users see it. m.mu is held.
+// generationOf converts g to the public type. m.mu is held.
 func (m *Member) generationOf(g machine.Generation) Generation {
 	return Generation{ID: g.ID, MemberID: g.MemberID, InstanceID: g.InstanceID, Protocol: GroupProtocol(g.Protocol.String()), lost: m.loss}
 }
@@ -64,7 +64,7 @@ func (m *Member) generationOf(g machine.Generation) Generation {
 type GroupError struct {
 	Group string
 	Op    string // Kafka's name of the request
-	Text  string // what the broker said beside the code, may be empty
+	Text  string // the broker's error message; may be empty
 	Hint  string // what to do
 	Err   error  // an errcode.Code, or an error of the connection
 }
@@ -75,7 +75,7 @@ func (e *GroupError) Error() string { return (*machine.GroupError)(e).Error() }
 // Unwrap returns the cause.
 func (e *GroupError) Unwrap() error { return e.Err }
 
-// public is an error of package machine as users see it.
+// public converts a *machine.GroupError to a *GroupError, and returns other errors unchanged.
 func public(err error) error {
 	if e, ok := err.(*machine.GroupError); ok {
 		return (*GroupError)(e)

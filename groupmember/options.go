@@ -20,7 +20,7 @@ func Topics(names ...string) Option {
 // Pattern subscribes to all topics whose whole name matches an RE2 expression.
 func Pattern(re2 string) Option { return func(c *Config) { c.Pattern = re2 } }
 
-// Protocol chooses how member and coordinator talk (group.protocol).
+// Protocol chooses the rebalance protocol (group.protocol).
 func Protocol(p GroupProtocol) Option { return func(c *Config) { c.Protocol = p } }
 
 // Assignors sets how partitions are distributed (partition.assignment.strategy), the preferred one first. All members need one
@@ -32,7 +32,7 @@ func Assignors(list ...Assignor) Option {
 // RemoteAssignor names the broker's assignor, for ProtocolConsumer (group.remote.assignor): "uniform" or "range".
 func RemoteAssignor(name string) Option { return func(c *Config) { c.RemoteAssignor = name } }
 
-// SessionTimeout sets after how long without a heartbeat the group drops a member (session.timeout.ms, 45 s).
+// SessionTimeout sets how long a member may send no heartbeat before the group drops it (session.timeout.ms, 45 s).
 func SessionTimeout(d time.Duration) Option { return func(c *Config) { c.SessionTimeout = d } }
 
 // HeartbeatInterval sets the time between heartbeats (heartbeat.interval.ms, 3 s).

@@ -7,9 +7,9 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 )
 
-// Properties takes the keys of Kafka's Java consumer that are about groups, such as "group.id". Keys of the client
-// and of other packages are ignored here, so one map serves them all; client.ReadProperties reads it from a file. New
-// reports wrong values and unknown keys, with the nearest known key. KEYS.md, beside the code, lists all keys.
+// Properties takes the keys of Kafka's Java consumer that are about groups, such as "group.id". Keys of the client and
+// of other packages are ignored here, so one map serves them all; client.ReadProperties reads it from a file. Join and
+// Start report wrong values and unknown keys, with the nearest known key. KEYS.md, beside the code, lists all keys.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) { c.problems = append(c.problems, seam.Apply(keys, c, properties)...) }
 }

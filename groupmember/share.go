@@ -19,8 +19,8 @@ type ShareMember struct {
 	assigned []message.ShareGroupHeartbeatResponseTopicPartitions
 }
 
-// JoinShare joins a share group, and waits until the group has taken the member. It takes the options Group, Topics, Rack and
-// SessionTimeout. To read the records as well, use consumer.ShareGroup.
+// JoinShare joins a share group, and waits until the group has accepted the member. It takes the options Group, Topics,
+// Rack and SessionTimeout. To read the records as well, use consumer.ShareGroup.
 func JoinShare(ctx context.Context, cl *client.Client, opts ...Option) (*ShareMember, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -44,7 +44,7 @@ func StartShare(cl *client.Client, opts ...Option) (*ShareMember, error) {
 	m := &ShareMember{}
 	m.h = newHeart(cl, cfg, "share", m)
 	m.track(cfg.Topics)
-	stop := seam.OnTopology(cl, func(*client.Topology) { m.h.change(func() {}) }) // an id may have a name now
+	stop := seam.OnTopology(cl, func(*client.Topology) { m.h.change(func() {}) }) // new metadata may resolve an assigned topic id
 	m.h.start(func() {
 		stop()
 		m.h.change(func() { m.track(nil) })
@@ -70,7 +70,7 @@ func (m *ShareMember) Assignment() []TopicPartition {
 	return parts
 }
 
-// named returns the assigned partitions that the client knows, and whether those are all. h.mu is held.
+// named returns the assigned partitions that the client's metadata has, and whether those are all. h.mu is held.
 func (m *ShareMember) named() (parts []TopicPartition, all bool) {
 	all = true
 	for _, t := range m.assigned {
@@ -132,7 +132,7 @@ func (m *ShareMember) beat(ctx context.Context, epoch int32, _ bool) (beaten, er
 	req := message.NewShareGroupHeartbeatRequest()
 	req.GroupId, req.MemberId, req.MemberEpoch = h.cfg.GroupID, h.id, epoch
 	h.mu.Lock()
-	req.SubscribedTopicNames = m.topics // with them, each answer repeats the partitions: a lost one does no harm
+	req.SubscribedTopicNames = m.topics // always sent, so that each response repeats the assignment and a lost one does no harm
 	h.mu.Unlock()
 	if h.cfg.Rack != "" {
 		req.RackId = &h.cfg.Rack

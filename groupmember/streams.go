@@ -19,8 +19,8 @@ type StreamsMember struct {
 	topology *message.StreamsGroupHeartbeatRequestTopology
 	reads    map[string][]string // topics by subtopology
 
-	// Guarded by h.mu.
-	assigned  map[TaskID]TaskRole // what the group has said last
+	// Protected by h.mu.
+	assigned  map[TaskID]TaskRole // the latest assignment
 	tasks     []*Task             // begun and not finished, in order
 	status    []Status
 	peers     []Peer
@@ -29,11 +29,13 @@ type StreamsMember struct {
 	stopAll   bool
 }
 
-// JoinStreams joins a streams group, and waits until the group has taken the member. The broker creates the internal topics of the
-// topology, and gives each task to one member. Reading, processing and state are up to you. It needs Apache Kafka 4.2.
+// JoinStreams joins a streams group, and waits until the group has accepted the member. The broker creates the internal
+// topics of the topology, and gives each task to one member. Reading, processing and state are up to you. It needs
+// Apache Kafka 4.2.
 //
-// JoinStreams takes the options Group, InstanceID, Rack, RebalanceTimeout and SessionTimeout. SessionTimeout must not be longer than the
-// group's streams.session.timeout.ms (45 s). The group's config streams.num.standby.replicas asks for standby tasks.
+// JoinStreams takes the options Group, InstanceID, Rack, RebalanceTimeout and SessionTimeout. SessionTimeout must not
+// be longer than the group's streams.session.timeout.ms (45 s). The group's config streams.num.standby.replicas asks
+// for standby tasks.
 func JoinStreams(ctx context.Context, cl *client.Client, app Streams, opts ...Option) (*StreamsMember, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -61,10 +63,10 @@ func JoinStreams(ctx context.Context, cl *client.Client, app Streams, opts ...Op
 	return m, nil
 }
 
-// Status is something that the group tells its members, usually why it assigns no tasks.
+// Status is a condition that the group reports to its members, usually why it assigns no tasks.
 type Status struct {
 	Kind   StatusKind
-	Detail string // the broker's words, with topics and numbers
+	Detail string // the broker's message, with topics and numbers
 }
 
 // StatusKind is the kind of a Status. Newer brokers may have more kinds.
@@ -81,7 +83,7 @@ const (
 	StatusMissingTags                             // the group wants Tags that this member does not have
 )
 
-// Status returns what the group said in its last answer. It is empty when all is well.
+// Status returns the statuses of the last heartbeat response. It is empty when all is well.
 func (m *StreamsMember) Status() []Status {
 	m.h.mu.Lock()
 	defer m.h.mu.Unlock()
@@ -94,8 +96,8 @@ type Peer struct {
 	Active, Standby []TopicPartition
 }
 
-// Peers returns all members that have an Endpoint, this one too. Use it to send a question about a key to the member that has its
-// state. Do not write to the result.
+// Peers returns all members that have an Endpoint, this one too. Use it to send an interactive query for a key to the
+// member that has its state. Do not write to the result.
 func (m *StreamsMember) Peers() []Peer {
 	m.h.mu.Lock()
 	defer m.h.mu.Unlock()

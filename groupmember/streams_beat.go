@@ -50,7 +50,8 @@ func (m *StreamsMember) beat(ctx context.Context, epoch int32, unsure bool) (bea
 	return beaten{resp.MemberEpoch, resp.HeartbeatIntervalMs, len(m.assigned) == 0}, nil
 }
 
-// request says which tasks the member owns. The first one also says who the member is.
+// request builds a heartbeat with the tasks that the member owns. The joining heartbeat also has the topology and the
+// member's settings.
 func (m *StreamsMember) request(epoch int32, unsure bool) *message.StreamsGroupHeartbeatRequest {
 	h := m.h
 	h.mu.Lock()
@@ -59,7 +60,7 @@ func (m *StreamsMember) request(epoch int32, unsure bool) *message.StreamsGroupH
 	req.GroupId, req.MemberId, req.MemberEpoch = h.cfg.GroupID, h.id, epoch
 	req.EndpointInformationEpoch, req.ShutdownApplication = m.peerEpoch, m.stopAll
 	if unsure {
-		req.EndpointInformationEpoch = -1 // another coordinator counts from the start
+		req.EndpointInformationEpoch = -1 // a new coordinator restarts this epoch
 	}
 	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = m.owned(TaskActive), m.owned(TaskStandby), m.owned(TaskWarmup)
 	if h.cfg.InstanceID != "" {
@@ -104,7 +105,8 @@ func (m *StreamsMember) owned(role TaskRole) []message.StreamsGroupHeartbeatRequ
 	return list
 }
 
-// lookUp asks which tasks the member has. The group says so once, and that answer may have been lost.
+// lookUp fetches the member's assignment with StreamsGroupDescribe. Heartbeats carry an assignment only once, and that
+// response may have been lost.
 func (m *StreamsMember) lookUp(ctx context.Context) (map[TaskID]TaskRole, error) {
 	req := message.NewStreamsGroupDescribeRequest()
 	req.GroupIds = []string{m.h.cfg.GroupID}
@@ -147,7 +149,7 @@ func flatten(topics []message.StreamsGroupHeartbeatResponseTopicPartition) (part
 	return parts
 }
 
-// tell passes new statuses on to the log and to OnStatus. Nil means that nothing has changed.
+// tell reports new statuses to the log and to OnStatus. Nil means that nothing has changed.
 func (m *StreamsMember) tell(list []message.Status) {
 	if list == nil {
 		return

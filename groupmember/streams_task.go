@@ -38,7 +38,8 @@ const (
 	TaskWarmup  TaskRole = "warm-up" // restore the state, to become active; Apache Kafka 4.4 assigns none
 )
 
-// Task is the time in which a member has a task in one role. When the role changes, this Task ends and another begins.
+// Task is one period in which a member owns a task in one role. When the role changes, this Task ends and another
+// begins.
 type Task struct {
 	ID   TaskID
 	Role TaskRole
@@ -49,9 +50,9 @@ type Task struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
-	// Guarded by h.mu.
-	holds       int  // functions of Go that run, commits under way, and the body of the loop
-	shown, gone bool // a loop had it; the member does not own it any more
+	// Protected by h.mu.
+	holds       int  // running functions of Go, commits in flight, and the body of the Tasks loop
+	shown, gone bool // Tasks has yielded it; the member no longer owns it
 	reported    bool
 	offset, end int64
 }
@@ -87,7 +88,7 @@ func (m *StreamsMember) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 // another context, and return.
 func (t *Task) Go(f func(ctx context.Context)) {
 	t.hold()
-	go func() { // ends when f returns, which its context asks for at the end of the task
+	go func() { // ends with f, whose context ends with the task
 		defer t.release()
 		f(t.ctx)
 	}()
@@ -127,7 +128,7 @@ func (t *Task) Commit(ctx context.Context, byTopic map[string]Offset) error {
 			return nil
 		}
 		if again {
-			signal(h.wake) // the next answer has the epoch, or ends the task
+			signal(h.wake) // the next heartbeat brings the new epoch, or ends the task
 			select {
 			case <-time.After(of.RetryBackoff):
 				continue
@@ -157,8 +158,8 @@ func (t *Task) commitOnce(ctx context.Context, list map[TopicPartition]offsets.O
 	return again, err
 }
 
-// reconcile ends the tasks that are not assigned any more, and begins those that are. A task begins when the last one with its id has
-// finished. The group hears of each change at once. h.mu is held.
+// reconcile cancels the tasks that are no longer assigned, and starts the new ones. A task starts only when the
+// previous one with its id has finished. Each change triggers a heartbeat. h.mu is held.
 func (m *StreamsMember) reconcile() {
 	running := map[TaskID]bool{}
 	m.tasks = slices.DeleteFunc(m.tasks, func(t *Task) bool {

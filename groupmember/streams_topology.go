@@ -16,7 +16,7 @@ type Streams struct {
 	// Process is the same for members that share their state on one disk. They never get two copies of one task. Empty makes the
 	// member a process of its own.
 	Process string
-	// Endpoint is where this member answers questions about its state (application.server). It may be zero.
+	// Endpoint is where this member serves interactive queries (application.server). It may be zero.
 	Endpoint Endpoint
 	// Tags say where the member runs, such as "zone": "a". The group puts standby tasks elsewhere (client.tag.*).
 	Tags map[string]string
@@ -59,7 +59,7 @@ func (s *Subtopology) reads() []string {
 	return names
 }
 
-// topology checks the topology, and returns it as the protocol has it.
+// topology validates the topology, and converts it for the heartbeat request.
 func (s *Streams) topology() (*message.StreamsGroupHeartbeatRequestTopology, error) {
 	if len(s.Topology) == 0 {
 		return nil, errors.New("the topology is empty: add a Subtopology")

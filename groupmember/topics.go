@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// view is a picture of the cluster as the machine wants it.
+// view adapts the client's metadata to machine.View.
 type view struct{ *client.Topology }
 
 // Topic is what is known of a topic.
@@ -41,7 +41,8 @@ func (v view) Name(id wire.UUID) (string, bool) {
 	return "", false
 }
 
-// track makes the client keep metadata of these topics and, beside those found by id, no others.
+// track makes the client keep the metadata of these topics, in place of the previous set. Topics that were found by id
+// are tracked separately.
 func (m *Member) track(topics []string) {
 	want := make(map[string]bool, len(topics))
 	for _, t := range topics {
@@ -59,7 +60,7 @@ func (m *Member) track(topics []string) {
 	}
 }
 
-// untrack gives all topics back, at the end.
+// untrack stops tracking all topics when the member ends.
 func (m *Member) untrack() {
 	m.track([]string{})
 	m.mu.Lock()
@@ -69,7 +70,7 @@ func (m *Member) untrack() {
 	seam.RemoveTopics(m.cl, names...)
 }
 
-// findNames asks for the names of topic ids and then tracks those topics, so that the next topology has them.
+// findNames resolves topic ids to names in the background, and tracks those topics so that the next metadata has them.
 func (m *Member) findNames(ids []wire.UUID) {
 	req := message.NewMetadataRequest()
 	req.AllowAutoTopicCreation = false
@@ -80,7 +81,7 @@ func (m *Member) findNames(ids []wire.UUID) {
 		resp, err := m.cl.Request(m.ctx, client.AnyBroker().Versions(12, 0), req)
 		if err != nil {
 			m.cl.Logger().Warn("kafka group member: names of assigned topics are not known yet", "group", m.cfg.GroupID, "topics", len(ids), "error", err)
-			return // the machine asks again
+			return // the machine will retry
 		}
 		for _, t := range resp.(*message.MetadataResponse).Topics {
 			if t.Name != nil && t.ErrorCode == 0 {
@@ -90,8 +91,8 @@ func (m *Member) findNames(ids []wire.UUID) {
 	})
 }
 
-// found tracks a topic that was found by its id, and remembers to give it back at the end. It is tracked first: the end
-// may come at any moment, and then gives back what is remembered.
+// found tracks a topic that was found by its id, and remembers it for untrack. It tracks first, because untrack may run
+// at any moment and removes what is remembered.
 func (m *Member) found(name string) {
 	seam.AddTopics(m.cl, name)
 	m.mu.Lock()
@@ -152,5 +153,5 @@ func (m *Member) discoverOnce() {
 	}
 }
 
-// whole makes an expression match names as a whole. It must compile.
+// whole compiles re2 so that it must match a whole name. It panics if re2 is invalid.
 func whole(re2 string) *regexp.Regexp { return regexp.MustCompile("^(?:" + re2 + ")$") }

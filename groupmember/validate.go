@@ -45,7 +45,7 @@ func (c *Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// ownAssignors tells that the assignors are not just the defaults.
+// ownAssignors reports whether the application has chosen the assignors.
 func (c *Config) ownAssignors() bool {
 	if c.assignorsSet {
 		return true

@@ -1,22 +1,20 @@
 package machine
 
-// Assignor distributes the partitions of topics over the members of a group that uses the classic protocol. The
-// member that the coordinator made leader runs it; the others get the result. It is pure: the same input gives the
-// same output, and it may be called from any goroutine. The member does nothing else meanwhile, no heartbeat either, so
-// it has to be quick, and must not call the member.
+// Assignor distributes partitions over the members of a group with the classic protocol. The group's leader runs it,
+// and the others get the result. It must be deterministic and safe for concurrent use. The leader sends no heartbeat
+// meanwhile, so it must be quick, and must not call the member.
 type Assignor interface {
-	// Name is what members agree on, as in partition.assignment.strategy ("range", "cooperative-sticky"). All
-	// members of a group must understand the same thing by it.
+	// Name is the assignor's protocol name, such as "range" or "cooperative-sticky". It must mean the same to all
+	// members of a group.
 	Name() string
-	// Cooperative tells that a partition is taken from one member in one rebalance and given to another in the
-	// next (KIP-429), so that members keep what they keep. Members use the cooperative way when all assignors of
-	// theirs do.
+	// Cooperative reports whether the assignor moves a partition in two rebalances (KIP-429), so that members can keep
+	// working on their other partitions. A member rebalances cooperatively only if all its assignors do.
 	Cooperative() bool
-	// UserData is what this member sends along when it joins, given what it got last and in which generation
-	// (-1 before the first). nil for nothing.
+	// UserData returns the user data for this member's JoinGroup, or nil. It gets the last assignment and its
+	// generation, which is -1 before the first.
 	UserData(last []TopicPartition, generation int32) []byte
-	// Assign distributes. topics has every topic that exists and some member subscribes to, by name; members
-	// come by id. A member that the result leaves out gets nothing. An error is retried after a back-off.
+	// Assign returns the partitions of each member. topics are the existing subscribed topics, sorted by name; members
+	// are sorted by id. A member that the result leaves out gets nothing. An error is retried after a backoff.
 	Assign(topics []TopicRacks, members []Subscription) (map[string][]TopicPartition, error)
 }
 
@@ -27,13 +25,13 @@ type TopicRacks struct {
 	Racks [][]string
 }
 
-// Subscription is what a member told the group when it joined.
+// Subscription is the metadata of a member's JoinGroup request.
 type Subscription struct {
 	MemberID   string
 	InstanceID string // group.instance.id, empty for a dynamic member
 	Topics     []string
-	Owned      []TopicPartition // what it held when it joined (cooperative members tell)
-	Generation int32            // the generation in which it got that, -1 unknown
+	Owned      []TopicPartition // its partitions when it joined; only set by cooperative members
+	Generation int32            // the generation in which it got Owned; -1 if unknown
 	Rack       string           // client.rack, empty for none
-	UserData   []byte           // what its assignor's UserData gave
+	UserData   []byte           // the result of its assignor's UserData
 }

@@ -7,15 +7,15 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// phase is how far a member of the classic protocol is in a rebalance.
+// phase is how far a member of the classic protocol has come in a rebalance.
 //
-//	out      -> joining   JoinGroup sent, after everything that has to be given up is
-//	joining  -> deciding  answered, and this member is the leader
-//	joining  -> syncing   answered, and it is not
-//	deciding -> syncing   SyncGroup sent with what the assignor says
-//	syncing  -> in        answered
-//	in       -> out       a rebalance is wanted, by the coordinator or by us
-//	any      -> out       the membership is void, or the coordinator changed during a rebalance
+//	unjoined  -> joining    JoinGroup sent, after the necessary revocations
+//	joining   -> assigning  JoinGroup response, and this member is the leader
+//	joining   -> syncing    JoinGroup response, and it is not
+//	assigning -> syncing    SyncGroup sent with the assignor's result
+//	syncing   -> stable     SyncGroup response
+//	stable    -> unjoined   the coordinator or this member wants a rebalance
+//	any       -> unjoined   the membership is lost, or the coordinator changed during a rebalance
 type phase uint8
 
 const (
@@ -26,7 +26,7 @@ const (
 	in
 )
 
-// decideWithin bounds how long a leader waits for metadata of topics that other members want.
+// decideWithin limits how long the leader waits for the metadata of other members' topics.
 const decideWithin = 5 * time.Second
 
 // classic is the member's side of JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
@@ -34,7 +34,7 @@ type classic struct {
 	*Member
 	phase       phase
 	cooperative bool
-	wish        string // why a rebalance is wanted, empty for none
+	wish        string // why the member must rejoin; empty if it need not
 
 	last           []TopicPartition // of the last assignment, for Assignor.UserData
 	lastGeneration int32
@@ -63,8 +63,8 @@ func (c *classic) where() State {
 	return Joining
 }
 
-// advance sends what is due. Of what was assigned in this step nothing is taken back in the same one: the owner is told
-// of revocations first.
+// advance sends the requests that are due. It never revokes in the step that assigned, because the driver applies
+// revocations before assignments.
 func (c *classic) advance(now time.Time, eff *Effects) {
 	if eff.Assigned != nil {
 		if c.wish != "" {
@@ -91,7 +91,8 @@ func (c *classic) advance(now time.Time, eff *Effects) {
 	c.beat(now, eff)
 }
 
-// burden is what has to be given up before joining: everything (eager), or what is not subscribed to any more.
+// burden returns the partitions to revoke before joining: all of them (eager), or those of unsubscribed topics
+// (cooperative).
 func (c *classic) burden() []TopicPartition {
 	if !c.cooperative {
 		return c.owned
@@ -105,7 +106,7 @@ func (c *classic) burden() []TopicPartition {
 	return out
 }
 
-// join asks to take part. The answer comes when all members have asked, or when the rebalance timeout is over.
+// join sends JoinGroup. The coordinator responds when all members have joined, or after the rebalance timeout.
 func (c *classic) join(now time.Time, eff *Effects) {
 	req := message.NewJoinGroupRequest()
 	req.GroupId, req.MemberId, req.ProtocolType = c.cfg.GroupID, c.generation.MemberID, protocolType
@@ -128,7 +129,7 @@ func (c *classic) join(now time.Time, eff *Effects) {
 	c.Member.send(now, &Request{kind: kindJoin, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
 }
 
-// sync asks for the assignment, and as leader brings it along.
+// sync sends SyncGroup. The leader passes the assignments of all members.
 func (c *classic) sync(now time.Time, assignments []message.SyncGroupRequestAssignment, eff *Effects) {
 	req := message.NewSyncGroupRequest()
 	protocol, name := protocolType, c.assignor
@@ -139,8 +140,8 @@ func (c *classic) sync(now time.Time, assignments []message.SyncGroupRequestAssi
 	c.Member.send(now, &Request{kind: kindSync, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
 }
 
-// beat sends a heartbeat when one is due. They go on during a rebalance, as the proof that the coordinator still counts
-// us in while we keep partitions.
+// beat sends a heartbeat if one is due. Heartbeats continue during a rebalance: they prove that the member is still in
+// the group while it keeps partitions.
 func (c *classic) beat(now time.Time, eff *Effects) {
 	if !c.beating() || c.inFlight[kindBeat] != nil || now.Before(c.nextBeat) || now.Before(c.retryAt) {
 		return
@@ -152,14 +153,14 @@ func (c *classic) beat(now time.Time, eff *Effects) {
 	c.Member.send(now, &Request{kind: kindBeat, Body: req, Timeout: c.cfg.beatTimeout()}, eff)
 }
 
-// beating tells whether heartbeats are sent in this phase: while there is a generation.
+// beating reports whether the member sends heartbeats, which it does while it has a generation.
 func (c *classic) beating() bool { return c.generation.ID != NoGeneration }
 
-// beatTimeout lets a heartbeat fail early enough for two more within a session.
+// beatTimeout returns the timeout of one heartbeat. It leaves time for two more within the session timeout.
 func (c *Config) beatTimeout() time.Duration { return max(c.Session/3, time.Millisecond) }
 
 func (c *classic) due(earliest func(time.Time)) {
-	later := func(t time.Time) { // not before the back-off
+	later := func(t time.Time) { // not before the backoff ends
 		if t.Before(c.retryAt) {
 			t = c.retryAt
 		}
@@ -180,12 +181,12 @@ func (c *classic) interrupted() {
 	if c.phase != in {
 		c.phase = out
 	}
-	c.nextBeat = time.Time{} // ask the new coordinator at once
+	c.nextBeat = time.Time{} // heartbeat to the new coordinator at once
 }
 
 func (c *classic) reset() {
 	c.phase, c.leader, c.wish = out, nil, ""
-	if c.cooperative { // a claim that others may have got; an eager one is judged by its generation
+	if c.cooperative { // others may own those partitions now; an eager leader sorts that out by generation
 		c.last, c.lastGeneration = nil, NoGeneration
 	}
 	c.inFlight[kindJoin], c.inFlight[kindSync], c.inFlight[kindBeat] = nil, nil, nil
@@ -199,12 +200,12 @@ func (c *classic) rejoin(reason string) {
 	}
 }
 
-// owes: the group waits for this member to join again, or to give something up.
+// owes reports whether the group is waiting for this member to rejoin, or to revoke partitions.
 func (c *classic) owes() bool {
 	return c.revoking != nil || c.phase == out && c.generation.ID != NoGeneration || c.wish != ""
 }
 
-// farewell is LeaveGroup. A static member that stays says nothing.
+// farewell builds the LeaveGroup request. A static member that stays in the group sends none.
 func (c *classic) farewell(stay bool) *Request {
 	if stay || c.generation.MemberID == "" {
 		return nil
@@ -219,7 +220,7 @@ func (c *classic) farewell(stay bool) *Request {
 	return &Request{kind: kindLeave, Body: req}
 }
 
-// optional is nil for an empty text.
+// optional returns nil for an empty string.
 func optional(s string) *string {
 	if s == "" {
 		return nil
@@ -227,5 +228,5 @@ func optional(s string) *string {
 	return &s
 }
 
-// millis is a duration as the protocol has it.
+// millis converts a duration to the protocol's int32 milliseconds.
 func millis(d time.Duration) int32 { return int32(min(d.Milliseconds(), 1<<31-1)) }

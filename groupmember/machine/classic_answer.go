@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// answered takes the answers of the classic protocol.
+// answered dispatches a response of the classic protocol.
 func (c *classic) answered(now time.Time, req *Request, resp any, eff *Effects) {
 	switch resp := resp.(type) {
 	case *message.JoinGroupResponse:
@@ -21,16 +21,16 @@ func (c *classic) answered(now time.Time, req *Request, resp any, eff *Effects) 
 	}
 }
 
-// joined: all members asked to join, or this one may not.
+// joined handles a JoinGroup response.
 func (c *classic) joined(now time.Time, req *Request, resp *message.JoinGroupResponse, eff *Effects) {
 	c.phase = out
 	switch code := errcode.Code(resp.ErrorCode); code {
 	case errcode.None:
-	case errcode.MemberIdRequired: // the second step follows at once, with the id
+	case errcode.MemberIdRequired: // join again at once, with this id
 		c.generation.MemberID, c.Member.reason = resp.MemberId, "member id given"
 		return
 	case errcode.UnknownMemberId:
-		if c.generation.ID == NoGeneration { // it has forgotten an id that it has just given, and may do so again
+		if c.generation.ID == NoGeneration { // it forgot an id that it had just issued; back off in case that repeats
 			c.retry(now)
 		}
 		c.forget(now, "the coordinator does not know the member", eff)
@@ -48,12 +48,12 @@ func (c *classic) joined(now time.Time, req *Request, resp *message.JoinGroupRes
 	c.fine()
 	c.Member.reason = "all members have joined"
 	c.generation.ID, c.generation.MemberID = resp.GenerationId, resp.MemberId
-	c.heard(now) // the coordinator's session starts with its answer
+	c.heard(now) // the coordinator starts the session when it responds
 	c.nextBeat = now.Add(c.cfg.Heartbeat)
 	if c.leaving && resp.Leader != resp.MemberId {
-		return // what follows would only bring partitions
+		return // a leaving follower needs no assignment
 	}
-	// One that leads distributes even so: until then nobody gets on, and the commit that it may wait for is refused.
+	// A leaving leader still assigns. Until it does, the whole group waits, and its own last commit is rejected.
 	c.assignor = ""
 	if resp.ProtocolName != nil {
 		c.assignor = *resp.ProtocolName
@@ -65,7 +65,7 @@ func (c *classic) joined(now time.Time, req *Request, resp *message.JoinGroupRes
 	c.sync(now, nil, eff)
 }
 
-// synced: the assignment is here.
+// synced handles a SyncGroup response, which has the assignment.
 func (c *classic) synced(now time.Time, req *Request, resp *message.SyncGroupResponse, eff *Effects) {
 	c.phase = out
 	switch code := errcode.Code(resp.ErrorCode); code {
@@ -109,10 +109,10 @@ func (c *classic) synced(now time.Time, req *Request, resp *message.SyncGroupRes
 	}
 }
 
-// beaten: a heartbeat was answered.
+// beaten handles a Heartbeat response.
 func (c *classic) beaten(now time.Time, req *Request, code errcode.Code, eff *Effects) {
 	if req.generation != c.generation {
-		return // it asked for something that has changed meanwhile
+		return // sent in an earlier generation
 	}
 	switch code {
 	case errcode.None:
@@ -125,7 +125,7 @@ func (c *classic) beaten(now time.Time, req *Request, code errcode.Code, eff *Ef
 			c.wish = "the group rebalances"
 		}
 	case errcode.IllegalGeneration:
-		if c.phase != joining { // else the answer to our JoinGroup, with the new generation, is on its way
+		if c.phase != joining { // otherwise the JoinGroup response with the new generation is on its way
 			c.lose(ErrLost, "illegal generation", eff)
 		}
 	case errcode.UnknownMemberId:
@@ -135,7 +135,7 @@ func (c *classic) beaten(now time.Time, req *Request, code errcode.Code, eff *Ef
 	}
 }
 
-// forget gives up the member id too.
+// forget drops the partitions, the generation and the member id, and starts a rebalance.
 func (c *classic) forget(now time.Time, reason string, eff *Effects) {
 	c.lose(ErrLost, reason, eff)
 	c.generation.MemberID = ""

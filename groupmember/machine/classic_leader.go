@@ -12,17 +12,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// leadership is what the leader of a generation knows.
+// leadership is the state of the group's leader for one generation.
 type leadership struct {
 	members []Subscription
 	topics  []string // that some member subscribes to, sorted
 	skip    bool     // the coordinator has the assignment already (KIP-814)
 	until   time.Time
-	known   map[string]TopicRacks // what the assignment was based on
-	racks   bool                  // some member tells its rack
+	known   map[string]TopicRacks // the metadata that the assignment was based on
+	racks   bool                  // some member has a rack
 }
 
-// lead begins to decide.
+// lead parses the members' subscriptions, and requests the metadata of their topics.
 func (c *classic) lead(now time.Time, resp *message.JoinGroupResponse, eff *Effects) {
 	l := &leadership{skip: resp.SkipAssignment, until: now.Add(decideWithin)}
 	topics := map[string]bool{}
@@ -52,7 +52,7 @@ func (c *classic) lead(now time.Time, resp *message.JoinGroupResponse, eff *Effe
 	eff.Track = slices.Sorted(maps.Keys(topics))
 }
 
-// decide runs the assignor once metadata of all topics is here.
+// decide runs the assignor once the metadata of all topics is there, or metadataWait has passed.
 func (c *classic) decide(now time.Time, eff *Effects) {
 	l := c.leader
 	if now.Before(c.retryAt) || !now.After(l.until) && now != l.until && !l.complete(c.view) {
@@ -92,11 +92,11 @@ func (c *classic) decide(now time.Time, eff *Effects) {
 	c.sync(now, assignments, eff)
 }
 
-// basisPrefix marks user data that basis has made.
+// basisPrefix marks the user data that fingerprint returns.
 const basisPrefix = "partitions:"
 
-// basis sums up how many partitions each topic has. A static leader keeps it in the user data of its own assignment. When it returns it
-// gets that back, but not the assignments of the others (KIP-814).
+// basis returns a hash of the partition counts of all topics. A static leader stores it in the user data of its own
+// assignment. After a restart it gets that back, but not the other members' assignments (KIP-814).
 func (l *leadership) basis() []byte {
 	sum := fnv.New64a()
 	for _, name := range slices.Sorted(maps.Keys(l.known)) {
@@ -105,12 +105,12 @@ func (l *leadership) basis() []byte {
 	return sum.Sum([]byte(basisPrefix))
 }
 
-// missed tells whether a static leader that has returned finds other partitions than it had assigned.
+// missed reports whether topics or partitions changed while this static leader was restarting.
 func (l *leadership) missed(userData []byte) bool {
 	return l.skip && bytes.HasPrefix(userData, []byte(basisPrefix)) && !bytes.Equal(userData, l.basis())
 }
 
-// complete tells whether metadata has an answer for each topic.
+// complete reports whether the metadata covers all subscribed topics.
 func (l *leadership) complete(v View) bool {
 	for _, name := range l.topics {
 		if v == nil {
@@ -123,7 +123,7 @@ func (l *leadership) complete(v View) bool {
 	return true
 }
 
-// look takes what matters out of a view.
+// look returns the metadata of the subscribed topics that exist.
 func (l *leadership) look(v View) map[string]TopicRacks {
 	known := map[string]TopicRacks{}
 	for _, name := range l.topics {
@@ -137,8 +137,8 @@ func (l *leadership) look(v View) map[string]TopicRacks {
 	return known
 }
 
-// outdated tells whether topics came, went or grew since the assignment, or replicas moved between racks where
-// members tell theirs.
+// outdated reports whether topics were created, deleted or expanded since the assignment. If members have racks,
+// replicas that moved between racks count too.
 func (l *leadership) outdated(v View) bool {
 	if l.known == nil || !l.complete(v) {
 		return false
@@ -152,7 +152,7 @@ func sameRacks(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// topology looks whether a leader has to distribute anew.
+// topology starts a rebalance if new metadata has made the leader's assignment outdated.
 func (c *classic) topology(*Effects) {
 	if c.leader != nil && c.phase == in && c.wish == "" && c.leader.outdated(c.view) {
 		c.wish = "topics or partitions changed"

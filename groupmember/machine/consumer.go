@@ -10,30 +10,30 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// findAgain is how often the name of a topic id is asked for that no broker knows yet.
+// findAgain is the interval between lookups of an assigned topic id whose name is unknown.
 const findAgain = time.Second
 
-// consumer is the member's side of ConsumerGroupHeartbeat (KIP-848). The coordinator gives an assignment; the member
-// gives up what is not in it, takes over what is new, and tells with the next heartbeat. The coordinator gives a
-// partition to its next member only when this one has told.
+// consumer is the member's side of ConsumerGroupHeartbeat (KIP-848). The coordinator sends a target assignment. The
+// member revokes what is not in it, takes what is new, and acknowledges that in its next heartbeat. Only then does the
+// coordinator give a revoked partition to its next owner.
 type consumer struct {
 	*Member
-	target   []idPartition // what the coordinator wants this member to have
+	target   []idPartition // the target assignment
 	waiting  bool          // target is not reached yet
-	fresh    bool          // the owner is to be told of the assignment even if nothing in it is new
-	full     bool          // the next heartbeat has to tell everything
-	changed  bool          // the subscription changed since it was told
-	now      bool          // the next heartbeat is to go at once
+	fresh    bool          // report the assignment to the owner even if it adds nothing
+	full     bool          // the next heartbeat must have all fields
+	changed  bool          // the subscription has changed since it was sent
+	now      bool          // send the next heartbeat at once
 	told     []TopicPartition
 	interval time.Duration
-	findAt   time.Time            // when names may be asked for again
-	ids      map[string]wire.UUID // of what is held or was
-	names    map[wire.UUID]string // the other way round
-	since    time.Time            // first UNRELEASED_INSTANCE_ID in a row
-	former   bool                 // lost without the coordinator's knowing: it may count us in still, with the epoch of before
+	findAt   time.Time            // no lookup of topic names before this time
+	ids      map[string]wire.UUID // ids of the topics that are or were assigned
+	names    map[wire.UUID]string // the inverse of ids
+	since    time.Time            // time of the first of consecutive UNRELEASED_INSTANCE_ID errors
+	former   bool                 // the session expired locally, but the coordinator may still have the old epoch
 }
 
-// idPartition is a partition as assignments name it.
+// idPartition is a partition, named by topic id.
 type idPartition struct {
 	id        wire.UUID
 	partition int32
@@ -63,8 +63,8 @@ func (c *consumer) advance(now time.Time, eff *Effects) {
 	c.beat(now, eff)
 }
 
-// reconcile goes towards the target as far as possible: first the owner gives up what is not in it, then it gets
-// what is new and whose topic has a name.
+// reconcile moves towards the target assignment. It first revokes the partitions that are not in it. Then it assigns
+// the new ones whose topic name is known.
 func (c *consumer) reconcile(now time.Time, eff *Effects) {
 	if !c.waiting || c.revoking != nil || c.generation.ID == NoGeneration {
 		return
@@ -76,10 +76,10 @@ func (c *consumer) reconcile(now time.Time, eff *Effects) {
 	}
 	if gone := without(c.owned, want); len(gone) > 0 {
 		c.revoke(gone, eff)
-		c.fresh = true // it is told of the outcome, also when that brings nothing new
+		c.fresh = true // report the resulting assignment, even if it adds nothing
 		return
 	}
-	if c.fresh && (len(want) > 0 || len(missing) == 0) || len(without(want, c.owned)) > 0 { // nothing but ids without names is no outcome
+	if c.fresh && (len(want) > 0 || len(missing) == 0) || len(without(want, c.owned)) > 0 { // do not report an assignment that has only unresolved topic ids
 		c.fresh = false
 		c.assign(want, eff)
 	}
@@ -90,7 +90,7 @@ func (c *consumer) reconcile(now time.Time, eff *Effects) {
 	c.now = c.now || !slices.Equal(c.owned, c.told)
 }
 
-// resolve gives the target by names, sorted, and the ids without a name.
+// resolve returns the target assignment by topic name, sorted, and the topic ids without a known name.
 func (c *consumer) resolve() (want []TopicPartition, missing []wire.UUID) {
 	for _, p := range c.target {
 		name, known := c.name(p.id)
@@ -105,8 +105,7 @@ func (c *consumer) resolve() (want []TopicPartition, missing []wire.UUID) {
 	return sorted(want), missing
 }
 
-// name finds the name of a topic id. What was known once stays known, so that a metadata answer without a topic takes
-// nothing away from the owner.
+// name returns the name of a topic id. It caches names, so that a metadata response that lacks a topic revokes nothing.
 func (c *consumer) name(id wire.UUID) (string, bool) {
 	if name, known := c.names[id]; known {
 		return name, true
@@ -118,14 +117,14 @@ func (c *consumer) name(id wire.UUID) (string, bool) {
 	if known {
 		if old, replaced := c.ids[name]; replaced {
 			delete(c.names, old)
-			c.told = nil // the same name is now another topic, and has to be told as such
+			c.told = nil // the topic was replaced, so acknowledge the partitions again with the new id
 		}
 		c.ids[name], c.names[id] = id, name
 	}
 	return name, known
 }
 
-// beat sends a heartbeat when one is due or there is something to tell.
+// beat sends a heartbeat if one is due, or if there is a change to report.
 func (c *consumer) beat(now time.Time, eff *Effects) {
 	if c.inFlight[kindBeat] != nil || now.Before(c.retryAt) || !c.now && now.Before(c.nextBeat) {
 		return
@@ -134,9 +133,9 @@ func (c *consumer) beat(now time.Time, eff *Effects) {
 		return
 	}
 	if c.former {
-		// Who joins under an id that the coordinator counts in gets its epoch again. A commit of the former life that is
-		// still on its way would be taken for one of the new life then, after that has asked for the offsets. So the former
-		// life is ended first: the epoch that follows is another one.
+		// Leave before rejoining. If the coordinator still has this member id, it would return the old epoch. An old
+		// commit that is still in flight would then be accepted after the member has fetched its offsets again. Leaving
+		// forces a new epoch.
 		r := c.farewell(false)
 		r.kind, r.parting, r.Timeout = kindBeat, true, c.cfg.beatTimeout()
 		c.now = false
@@ -168,7 +167,7 @@ func (c *consumer) beat(now time.Time, eff *Effects) {
 	c.Member.send(now, r, eff)
 }
 
-// withIDs is a list of partitions as heartbeats have it; never nil.
+// withIDs converts partitions for a heartbeat request. The result is never nil.
 func (c *consumer) withIDs(list []TopicPartition) []message.ConsumerGroupHeartbeatRequestTopicPartitions {
 	out := []message.ConsumerGroupHeartbeatRequestTopicPartitions{}
 	for _, g := range byTopic(list) {
@@ -177,7 +176,7 @@ func (c *consumer) withIDs(list []TopicPartition) []message.ConsumerGroupHeartbe
 	return out
 }
 
-// answered takes the answer to a heartbeat.
+// answered handles a ConsumerGroupHeartbeat response.
 func (c *consumer) answered(now time.Time, req *Request, resp any, eff *Effects) {
 	r := resp.(*message.ConsumerGroupHeartbeatResponse)
 	code := errcode.Code(r.ErrorCode)
@@ -193,9 +192,9 @@ func (c *consumer) answered(now time.Time, req *Request, resp any, eff *Effects)
 		c.accepted(now, req, r)
 		return
 	}
-	c.full = true // it may not know what this one told
+	c.full = true // the coordinator may not have applied this heartbeat
 	if code == errcode.GroupIdNotFound && req.generation.ID != NoGeneration {
-		// Of the group nobody is left but classic members: this one was taken out, and joins again.
+		// Only classic members are left in the group. This member was removed, and joins again.
 		code = errcode.UnknownMemberId
 	}
 	switch code {
@@ -203,7 +202,7 @@ func (c *consumer) answered(now time.Time, req *Request, resp any, eff *Effects)
 		c.lose(ErrLost, code.Name(), eff)
 		c.retry(now)
 	case errcode.UnreleasedInstanceId:
-		// A member that was killed leaves its instance id behind until its session ends. The successor waits so long.
+		// A killed member keeps its instance id until its session expires. Its successor waits that long.
 		if c.since.IsZero() {
 			c.since = now
 		}
@@ -221,7 +220,8 @@ func (c *consumer) answered(now time.Time, req *Request, resp any, eff *Effects)
 	}
 }
 
-// parted takes the answer to the end of a former life. Whatever is final about it, joining will tell.
+// parted handles the response to the leave that precedes a rejoin. It ignores fatal errors, since the join will report
+// them.
 func (c *consumer) parted(now time.Time, req *Request, code errcode.Code, eff *Effects) {
 	if code.Retriable() {
 		c.common(now, req, code, nil, eff)
@@ -231,7 +231,7 @@ func (c *consumer) parted(now time.Time, req *Request, code errcode.Code, eff *E
 	c.former, c.now = false, true
 }
 
-// accepted: the coordinator counts us in.
+// accepted applies a successful heartbeat response.
 func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGroupHeartbeatResponse) {
 	c.fine()
 	c.since = time.Time{}
@@ -281,8 +281,8 @@ func (c *consumer) due(earliest func(time.Time)) {
 	}
 }
 
-// interrupted: nobody knows whether the last heartbeat arrived, so the next one tells everything. A new coordinator gives
-// all members a whole session, also one that has died.
+// interrupted makes the next heartbeat a full one, since the last may not have arrived. It also restarts the wait for
+// an unreleased instance id: a new coordinator gives every member a whole session, even a dead one.
 func (c *consumer) interrupted() { c.full, c.now, c.since = true, true, time.Time{} }
 
 func (c *consumer) reset() {
@@ -296,7 +296,7 @@ func (c *consumer) rejoin(string) { c.now = true }
 
 func (c *consumer) topology(*Effects) { c.findAt = time.Time{} }
 
-// owes: the coordinator waits for this member to give something up.
+// owes reports whether the coordinator is waiting for this member to revoke partitions.
 func (c *consumer) owes() bool {
 	if c.revoking != nil {
 		return true
@@ -305,7 +305,7 @@ func (c *consumer) owes() bool {
 	return c.waiting && len(without(c.owned, want)) > 0
 }
 
-// farewell is a heartbeat with epoch -1, or -2 from a static member that comes back.
+// farewell builds the leaving heartbeat: epoch -1, or -2 for a static member that will return.
 func (c *consumer) farewell(stay bool) *Request {
 	if c.generation.ID == NoGeneration && c.inFlight[kindBeat] == nil && !c.former {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// coordinatorLost gives up what is under way and asks anew who coordinates. The membership stays as it is: the next
-// heartbeat tells whether the new coordinator knows it.
+// coordinatorLost abandons the requests in flight, and looks for the coordinator again. The membership stays; the next
+// heartbeat shows whether the new coordinator knows it.
 func (m *Member) coordinatorLost(now time.Time, reason string) {
 	m.coordinator, m.reason = -1, reason
 	m.inFlight = [kinds]*Request{kindLeave: m.inFlight[kindLeave]}
@@ -16,13 +16,13 @@ func (m *Member) coordinatorLost(now time.Time, reason string) {
 	m.rules.interrupted()
 }
 
-// retry sets the time before which nothing is asked again.
+// retry counts a failure, and starts the backoff before the next request.
 func (m *Member) retry(now time.Time) {
 	m.failures++
 	m.retryAt = now.Add(m.backoff.After(m.failures, &m.rand))
 }
 
-// fine ends a run of failures.
+// fine resets the backoff after a success.
 func (m *Member) fine() { m.failures, m.retryAt = 0, time.Time{} }
 
 func (m *Member) coordinatorFailed(now time.Time, ev CoordinatorFailed, eff *Effects) {
@@ -34,7 +34,7 @@ func (m *Member) coordinatorFailed(now time.Time, ev CoordinatorFailed, eff *Eff
 	m.retry(now)
 }
 
-// failed: a request has no answer.
+// failed handles a request that got no response.
 func (m *Member) failed(now time.Time, ev Failed, eff *Effects) {
 	switch {
 	case ev.Request.kind == kindLeave && ev.Final:
@@ -53,7 +53,8 @@ func (m *Member) failed(now time.Time, ev Failed, eff *Effects) {
 	}
 }
 
-// fallBack goes on with the classic protocol when the other one was only a try and nothing was joined yet.
+// fallBack switches to the classic protocol if group.protocol is auto and the member has not joined yet. It reports
+// whether it did.
 func (m *Member) fallBack() bool {
 	if m.cfg.Protocol != Auto || m.generation.Protocol != Consumer || m.generation.ID != NoGeneration {
 		return false
@@ -64,13 +65,13 @@ func (m *Member) fallBack() bool {
 	return true
 }
 
-// refused words a final error.
+// refused builds the error that ends the member, with a hint.
 func (m *Member) refused(op string, err error, text string) *GroupError {
 	code, _ := err.(errcode.Code)
 	return &GroupError{Group: m.cfg.GroupID, Op: op, Text: text, Hint: hints[code], Err: err}
 }
 
-// common deals with the codes that mean the same in all answers.
+// common handles the error codes that mean the same in all responses.
 func (m *Member) common(now time.Time, req *Request, code errcode.Code, text *string, eff *Effects) {
 	switch {
 	case code == errcode.NotCoordinator || code == errcode.CoordinatorNotAvailable:

@@ -1,23 +1,12 @@
-// Package machine decides what a member of a consumer group does: when it looks for its coordinator, joins, gives up
-// partitions, counts itself out, leaves; and what each answer means.
+// Package machine is the state machine of a group member. It decides when to look for the coordinator, join, revoke
+// partitions, treat the session as expired, and leave. It supports the classic protocol, eager and cooperative
+// (KIP-429), and the consumer protocol (KIP-848). Pulse schedules the heartbeats of share groups and streams groups.
 //
-// A Member is a protocol machine as all of this SDK's: Step(now, event) gives Effects, to be carried out in their
-// order, and Deadline the next time at which it wants Woke. There is no goroutine, lock, channel, context, clock or
-// global random in it; randomness comes in as a seed and a member id. What it does next follows from its state alone,
-// looked at after every event, so an event that comes early, late or twice cannot make a step be left out.
+// Member.Step takes the time and an event, and returns Effects to carry out in order. Member.Deadline says when to step
+// Woke. The package has no goroutines, locks, channels, contexts, clocks or global randomness. After each event the
+// next action is derived from the state alone. So an event that comes early, late or twice cannot make the member skip
+// a step.
 //
-//	state.go             the public states, with the list of transitions; Generation
-//	event.go             events, Effects, Request
-//	member.go            Member: what both protocols have in common
-//	coordinator.go       finding it, losing it, back-off, final errors, falling back to the classic protocol
-//	owner.go leave.go    the owner's side: revoking, losing, stalling, leaving, the end
-//	classic.go           JoinGroup, SyncGroup, Heartbeat: phases of a rebalance, eager and cooperative (KIP-429)
-//	classic_answer.go    what their answers mean
-//	classic_leader.go    the leader: other members' subscriptions, metadata, the assignor
-//	consumer.go          KIP-848: heartbeats with epochs, reconciliation
-//	pulse.go             share groups and streams groups: when the next heartbeat is due, what a failure means
-//	protocol.go          the bytes members exchange through the classic coordinator
-//	assignor.go          what an assignor gets and gives
-//
-// It is public so that simulations can drive it; it carries no compatibility promise. The driver is package groupmember.
+// "The owner" in these comments is the code that processes the member's partitions. Package groupmember drives the
+// machine for it. This package is public for simulations.
 package machine

@@ -15,7 +15,7 @@ var (
 	ErrFenced = errors.New("fenced: another member has the same group.instance.id")
 	// ErrClosed is the cause when the owner ended the member without waiting.
 	ErrClosed = errors.New("group member is closed")
-	// ErrStalled is the cause when the owner stopped to process. It matches ErrLost.
+	// ErrStalled is the cause when the owner has stopped processing. It matches ErrLost.
 	ErrStalled = fmt.Errorf("%w: left the group because nothing was processed within max.poll.interval.ms", ErrLost)
 )
 
@@ -23,9 +23,9 @@ var (
 type GroupError struct {
 	Group string
 	Op    string // Kafka's name of the request
-	Text  string // what the broker said beside the code, may be empty
+	Text  string // the broker's error message; may be empty
 	Hint  string // what to do
-	Err   error  // an errcode.Code or what the connection said
+	Err   error  // an errcode.Code, or an error of the connection
 }
 
 func (e *GroupError) Error() string {

@@ -8,10 +8,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// View is a picture of the cluster. It does not change; a new one arrives with TopologyChanged.
+// View is an immutable snapshot of the cluster's metadata. A new one arrives with TopologyChanged.
 type View interface {
-	// Topic is what is known of a topic: exists is false when the cluster has none of that name, known is false
-	// before any answer named it.
+	// Topic returns a topic's partitions and racks. exists is false if the cluster has no such topic. known is false
+	// until a metadata response has named it.
 	Topic(name string) (topic TopicRacks, exists, known bool)
 	// Name is the name of a topic id.
 	Name(id wire.UUID) (string, bool)
@@ -20,27 +20,27 @@ type View interface {
 // Event is something that happened; see the types that implement it.
 type Event interface{ event() }
 
-// What the owner asks for.
+// Events from the owner of the partitions.
 type (
-	// Started begins. Nothing happens before.
+	// Started starts the member, which does nothing before it.
 	Started struct{}
-	// Subscribed changes what is wanted. Regex is for the consumer protocol alone; with the classic one the owner
-	// finds the topics and gives them by name.
+	// Subscribed changes the subscription. Only the consumer protocol uses Regex; with the classic one, the driver
+	// matches the topics and passes their names.
 	Subscribed struct {
 		Topics []string
 		Regex  string
 	}
-	// Revoked confirms the revocation of that number.
+	// Revoked confirms the Revocation with that Serial.
 	Revoked struct{ Serial uint64 }
 	// Rejoin asks for a rebalance.
 	Rejoin struct{ Reason string }
 	// Suspected asks for a heartbeat now, because a commit was refused.
 	Suspected struct{}
-	// Stall says that the owner does not process; Resume that it does again.
+	// Stall says that the owner has stopped processing, and Resume that it has started again.
 	Stall  struct{}
 	Resume struct{}
-	// Leave ends the member in good order. With Stay a static member stays in the group, unless others wait for
-	// something it has.
+	// Leave revokes all partitions and leaves the group. With Stay, a static member stays in the group, unless a
+	// rebalance is waiting for it.
 	Leave struct{ Stay bool }
 	// Abandon ends the member at once; nothing more is sent.
 	Abandon struct{}
@@ -48,29 +48,29 @@ type (
 	Woke struct{}
 )
 
-// What the cluster says.
+// Events from the cluster.
 type (
-	// CoordinatorFound answers Effects.FindCoordinator.
+	// CoordinatorFound is the result of Effects.FindCoordinator.
 	CoordinatorFound struct{ Broker int32 }
-	// CoordinatorFailed answers it too; Final says that trying again cannot help.
+	// CoordinatorFailed says that Effects.FindCoordinator has failed. Final means that a retry cannot help.
 	CoordinatorFailed struct {
 		Err   error
 		Final bool
 	}
-	// Answered is the answer to a request.
+	// Answered brings the response to a request.
 	Answered struct {
 		Request  *Request
 		Response message.Response
 	}
-	// Failed says that a request has no answer. Final: trying again cannot help. Unsupported: the broker does not
-	// know the request, or not in a version that will do.
+	// Failed says that a request got no response. Final means that a retry cannot help. Unsupported means that the
+	// broker has no usable version of the request.
 	Failed struct {
 		Request     *Request
 		Err         error
 		Final       bool
 		Unsupported bool
 	}
-	// TopologyChanged brings a new picture of the cluster.
+	// TopologyChanged brings new metadata.
 	TopologyChanged struct{ View View }
 )
 
@@ -90,8 +90,8 @@ func (Answered) event()          {}
 func (Failed) event()            {}
 func (TopologyChanged) event()   {}
 
-// Effects is what a step wants done, in this order: what is lost is told before anything is sent or given anew, and
-// a revocation before an assignment.
+// Effects lists what the driver must do after a step, in this order. Losses come before revocations, those before
+// assignments, and all of them before requests.
 type Effects struct {
 	Transitions     []Transition
 	Lost            []Loss
@@ -103,10 +103,10 @@ type Effects struct {
 	FindCoordinator bool
 	Send            []*Request
 	Ended           bool
-	Err             error // with Ended: why, nil when the owner wanted it
+	Err             error // with Ended: the cause, or nil if the owner ended the member
 }
 
-// Loss tells of partitions that are gone.
+// Loss reports partitions that were lost without a revocation.
 type Loss struct {
 	Parts []TopicPartition
 	Cause error
@@ -118,31 +118,31 @@ type Revocation struct {
 	Parts  []TopicPartition
 }
 
-// Assignment tells of new partitions and of the generation.
+// Assignment reports the partitions after a rebalance, with their generation.
 type Assignment struct {
 	Generation Generation
 	Added, All []TopicPartition
 }
 
-// Request is one request to the coordinator. Its answer comes back with it in Answered or Failed.
+// Request is one request to the coordinator. The driver passes it back in Answered or Failed.
 type Request struct {
 	Broker     int32
 	Body       message.Request
 	MinVersion int16
 	Timeout    time.Duration // zero: request.timeout.ms
-	// Held says that the broker may hold back the answer for long (JoinGroup, SyncGroup) and reads nothing behind the
-	// request meanwhile: it needs a connection that nothing else waits for.
+	// Held says that the broker may delay the response for long (JoinGroup, SyncGroup). It reads no later request of
+	// the connection meanwhile, so this one needs a dedicated connection.
 	Held bool
 
 	kind       kind
 	sent       time.Time
 	generation Generation
-	owned      []TopicPartition // what a heartbeat of the consumer protocol told, nil for nothing
-	full       bool             // it told everything
-	parting    bool             // it ends a former life before the next one
+	owned      []TopicPartition // the partitions that a KIP-848 heartbeat acknowledged; nil if it had no list
+	full       bool             // it had all fields
+	parting    bool             // it leaves the group before a rejoin
 }
 
-// kind is what a request is for; at most one of each is in flight.
+// kind is the purpose of a request. At most one of each kind is in flight.
 type kind uint8
 
 const (
@@ -153,7 +153,7 @@ const (
 	kinds
 )
 
-// Append appends the body in a version, in the shape that version has.
+// Append encodes the request in the given version, and adapts it to old versions.
 func (r *Request) Append(dst []byte, version int16) ([]byte, error) {
 	switch body := r.Body.(type) {
 	case *message.JoinGroupRequest:

@@ -6,12 +6,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// farewellWithin bounds how long a member that leaves looks for a coordinator to tell, and waits for its answer. Without being
-// told it notices by the end of the session.
+// farewellWithin limits how long a leaving member tries to reach the coordinator. If it cannot, the coordinator notices
+// when the session expires.
 const farewellWithin = 5 * time.Second
 
-// depart goes the steps of leaving: everything is given up, the coordinator is told, the end. False means that
-// heartbeats have to go on meanwhile.
+// depart advances an orderly leave: revoke all partitions, send the leave request, end. It returns false while
+// heartbeats must continue.
 func (m *Member) depart(now time.Time, eff *Effects) bool {
 	if m.inFlight[kindLeave] != nil {
 		if !now.Before(m.leaveBy) {
@@ -33,14 +33,14 @@ func (m *Member) depart(now time.Time, eff *Effects) bool {
 	case req == nil || m.coordinator < 0 && (m.generation.ID == NoGeneration || !now.Before(m.leaveBy)):
 		m.left(eff)
 	case m.coordinator < 0:
-		return false // it is looked for
+		return false // the coordinator is being looked up
 	default:
 		m.send(now, req, eff)
 	}
 	return true
 }
 
-// goodbye takes the answer to the farewell: a coordinator that has moved is looked for once more while there is time.
+// goodbye handles the response to the leave request. If the coordinator has moved, it tries again while there is time.
 func (m *Member) goodbye(now time.Time, code errcode.Code, eff *Effects) {
 	again := code == errcode.NotCoordinator || code == errcode.CoordinatorNotAvailable || code == errcode.CoordinatorLoadInProgress
 	if again && m.leaving && now.Before(m.leaveBy) {
@@ -50,24 +50,24 @@ func (m *Member) goodbye(now time.Time, code errcode.Code, eff *Effects) {
 	m.left(eff)
 }
 
-// left: the farewell was answered, or cannot be.
+// left ends a leaving member, after its leave request has succeeded or was given up.
 func (m *Member) left(eff *Effects) {
 	if m.leaving {
 		m.end(nil, ErrClosed, eff)
 	}
 }
 
-// stall leaves the group because the owner does not process: what it has is lost to it at once, since nobody is there
-// to give it up.
+// stall leaves the group because the owner has stopped processing. The partitions are lost at once, since the owner
+// could not confirm a revocation.
 func (m *Member) stall(now time.Time, eff *Effects) {
 	if m.stalled || m.leaving || !m.started {
 		return
 	}
-	req := m.rules.farewell(m.cfg.InstanceID != "" && !m.rules.owes()) // the return of a static member starts no rebalance
+	req := m.rules.farewell(m.cfg.InstanceID != "" && !m.rules.owes()) // a static member stays, since its return starts no rebalance
 	if req != nil && m.coordinator >= 0 {
 		m.inFlight = [kinds]*Request{}
 		m.send(now, req, eff)
-		m.inFlight[kindLeave] = nil // nobody waits for the answer
+		m.inFlight[kindLeave] = nil // do not wait for the response
 	}
 	m.inFlight = [kinds]*Request{}
 	m.lose(ErrStalled, "nothing was processed within max.poll.interval.ms", eff)
@@ -77,7 +77,7 @@ func (m *Member) stall(now time.Time, eff *Effects) {
 	}
 }
 
-// end is the end for good.
+// end ends the member permanently. cause is the reason for its lost partitions.
 func (m *Member) end(err, cause error, eff *Effects) {
 	m.lose(cause, "ended", eff)
 	m.inFlight = [kinds]*Request{}

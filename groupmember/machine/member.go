@@ -7,11 +7,11 @@ import (
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
-// Config is what a Member needs to know; package groupmember fills it from its own Config.
+// Config holds the settings of a Member. Package groupmember fills it from its own Config.
 type Config struct {
 	GroupID    string
 	InstanceID string // empty for a dynamic member
-	// MemberID is what the member calls itself with the consumer protocol: a random UUID in Kafka's text form.
+	// MemberID is the member id for the consumer protocol: a random UUID in Kafka's text form.
 	MemberID string
 	Topics   []string
 	Regex    string
@@ -27,32 +27,33 @@ type Config struct {
 
 	RetryBackoff    time.Duration
 	RetryBackoffMax time.Duration
-	Seed            uint64 // of the jitter of back-offs
+	Seed            uint64 // seeds the jitter of backoffs
 }
 
-// rules is what differs between the two protocols. Its methods run inside Member.Step.
+// rules is the part of a Member that differs between the classic and the consumer protocol. Its methods run inside
+// Member.Step.
 type rules interface {
-	// where is the state while the coordinator is known and nothing special is under way.
+	// where returns the state of a running member whose coordinator is known.
 	where() State
-	// advance does what can be done now; it is called after every event.
+	// advance sends and revokes what is due. It is called after every event.
 	advance(now time.Time, eff *Effects)
-	// answered takes the answer to a request that is still wanted.
+	// answered handles the response to a request that is still in flight.
 	answered(now time.Time, req *Request, resp any, eff *Effects)
-	// interrupted: the coordinator is gone, and with it the requests in flight.
+	// interrupted is called when the coordinator is lost, and with it the requests in flight.
 	interrupted()
-	// reset: the membership is void.
+	// reset is called when the membership is lost.
 	reset()
-	// subscribed: what is wanted changed.
+	// subscribed is called when the subscription has changed.
 	subscribed()
-	// rejoin: a rebalance is asked for.
+	// rejoin requests a rebalance.
 	rejoin(reason string)
-	// topology: there is a new view.
+	// topology is called when there is new metadata.
 	topology(eff *Effects)
-	// farewell makes the request that says good-bye, nil if none is needed.
+	// farewell builds the request that leaves the group, or returns nil if none is needed.
 	farewell(stay bool) *Request
-	// owes tells that others wait for what this member has.
+	// owes reports whether a rebalance is waiting for this member.
 	owes() bool
-	// due is the next time at which advance does something, beside what Member.Deadline knows.
+	// due calls earliest with each time at which advance has protocol work to do.
 	due(earliest func(time.Time))
 }
 
@@ -71,8 +72,8 @@ type Member struct {
 	started, leaving, stay, stalled, ended bool
 
 	coordinator int32 // -1 unknown
-	finding     bool  // a look-up is under way
-	failures    int   // in a row
+	finding     bool  // a FindCoordinator is in flight
+	failures    int   // consecutive failures
 	retryAt     time.Time
 	inFlight    [kinds]*Request
 
@@ -81,14 +82,14 @@ type Member struct {
 	resolved bool // topics are known, also with a regex
 
 	generation Generation
-	alive      time.Time // when the coordinator last heard of us for certain; zero when not a member
+	alive      time.Time // the latest time at which the coordinator certainly heard from the member, or zero
 	nextBeat   time.Time
-	owned      []TopicPartition // what the owner has, sorted
-	revoking   *Revocation      // waits for the owner
+	owned      []TopicPartition // the owner's partitions, sorted
+	revoking   *Revocation      // waits for the owner's confirmation
 	serial     uint64
-	began      time.Time // of the rebalance under way, zero if none
-	leaveBy    time.Time // the farewell is sent and answered by then or not at all; zero before it
-	again      time.Time // a step was cut short and is to go on at once; else zero
+	began      time.Time // start of the current rebalance; zero if none
+	leaveBy    time.Time // deadline of the leave request; zero before leaving
+	again      time.Time // set when the next step is due at once
 }
 
 // New makes a member that does nothing before Started.
@@ -107,7 +108,7 @@ func New(cfg Config) *Member {
 
 func (m *Member) useClassic() {
 	m.generation = Generation{ID: NoGeneration, InstanceID: m.cfg.InstanceID, Protocol: Classic}
-	m.resolved = m.regex == "" // else the owner looks for the topics
+	m.resolved = m.regex == "" // otherwise the driver matches the pattern first
 	m.rules = newClassic(m)
 }
 
@@ -117,22 +118,22 @@ func (m *Member) useConsumer() {
 	m.rules = newConsumer(m)
 }
 
-// State is where the member is.
+// State returns the current state.
 func (m *Member) State() State { return m.state }
 
 // Generation identifies the membership.
 func (m *Member) Generation() Generation { return m.generation }
 
-// Owned is what the owner has, sorted; not to be written to.
+// Owned returns the owner's partitions, sorted. Do not modify the result.
 func (m *Member) Owned() []TopicPartition { return m.owned }
 
-// Topics is what is subscribed to by name, sorted after the first change; not to be written to.
+// Topics returns the subscribed topic names. They are sorted after the first Subscribed. Do not modify the result.
 func (m *Member) Topics() []string { return m.topics }
 
 // Coordinator is the broker that coordinates the group, -1 when unknown.
 func (m *Member) Coordinator() int32 { return m.coordinator }
 
-// Step takes one event and says what is to be done about it.
+// Step applies one event and returns its effects.
 func (m *Member) Step(now time.Time, ev Event) Effects {
 	var eff Effects
 	if m.ended {
@@ -195,7 +196,8 @@ func (m *Member) take(now time.Time, ev Event, eff *Effects) {
 	}
 }
 
-// accept takes an answer out of flight; false when nobody waits for it any more.
+// accept marks a request as finished. It returns false if the request was abandoned, so that its result must be
+// ignored.
 func (m *Member) accept(req *Request) bool {
 	if m.inFlight[req.kind] != req {
 		return false
@@ -204,7 +206,7 @@ func (m *Member) accept(req *Request) bool {
 	return true
 }
 
-// subscribe changes what is wanted.
+// subscribe changes the subscription, if it differs.
 func (m *Member) subscribe(ev Subscribed, eff *Effects) {
 	topics := slices.Compact(slices.Sorted(slices.Values(ev.Topics)))
 	if m.resolved && ev.Regex == m.regex && slices.Equal(topics, slices.Compact(slices.Sorted(slices.Values(m.topics)))) {
@@ -215,10 +217,10 @@ func (m *Member) subscribe(ev Subscribed, eff *Effects) {
 	eff.Track = m.wanted()
 }
 
-// wanted is what metadata is needed of because of the subscription.
+// wanted returns the topics whose metadata the subscription needs.
 func (m *Member) wanted() []string { return append([]string{}, m.topics...) }
 
-// where is the state that follows from everything.
+// where derives the public State from the member's fields.
 func (m *Member) where() State {
 	switch {
 	case m.ended:
@@ -235,8 +237,8 @@ func (m *Member) where() State {
 	return m.rules.where()
 }
 
-// advance does what can be done now, whatever the last event was. What decides is the state alone, so an event that
-// came early, late or twice cannot make a step be left out.
+// advance takes the next actions. It looks only at the state, not at the last event, so an event that comes early, late
+// or twice cannot make it skip a step.
 func (m *Member) advance(now time.Time, eff *Effects) {
 	if m.expired(now) {
 		m.lose(ErrLost, "no heartbeat within session.timeout.ms", eff)
@@ -259,14 +261,14 @@ func (m *Member) advance(now time.Time, eff *Effects) {
 	m.rules.advance(now, eff)
 }
 
-// send puts a request into flight.
+// send adds a request to the effects, and records it as in flight.
 func (m *Member) send(now time.Time, req *Request, eff *Effects) {
 	req.Broker, req.sent, req.generation = m.coordinator, now, m.generation
 	m.inFlight[req.kind] = req
 	eff.Send = append(eff.Send, req)
 }
 
-// Deadline is when Woke has to be stepped next; zero when only events can change something.
+// Deadline returns when the driver must step Woke, or zero if no timer is pending.
 func (m *Member) Deadline() time.Time {
 	var out time.Time
 	earliest := func(t time.Time) {

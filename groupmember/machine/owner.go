@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// revoke asks the owner to give up partitions. They stay in owned until it confirms.
+// revoke starts a revocation. The partitions stay in owned until the owner confirms it.
 func (m *Member) revoke(parts []TopicPartition, eff *Effects) {
 	if m.revoking != nil {
 		panic(fmt.Sprintf("machine: revocation of %d partitions while %d are being revoked", len(parts), len(m.revoking.Parts)))
@@ -16,7 +16,7 @@ func (m *Member) revoke(parts []TopicPartition, eff *Effects) {
 	eff.Revoke = m.revoking
 }
 
-// confirmed: the owner has given up what it was asked for. A confirmation that came too late is ignored.
+// confirmed completes a revocation. It ignores the confirmation of an obsolete one.
 func (m *Member) confirmed(ev Revoked) {
 	if m.revoking == nil || m.revoking.Serial != ev.Serial {
 		return
@@ -25,23 +25,23 @@ func (m *Member) confirmed(ev Revoked) {
 	m.revoking, m.reason = nil, "the owner gave up what was revoked"
 }
 
-// assign gives the owner what is in target and not held yet. What is held and not in target stays.
+// assign adds the partitions of target to owned. It removes none.
 func (m *Member) assign(target []TopicPartition, eff *Effects) {
 	added := without(target, m.owned)
 	m.owned = sorted(append(slices.Clone(m.owned), added...))
 	eff.Assigned = &Assignment{Generation: m.generation, Added: added, All: m.owned}
 }
 
-// lose tells the owner that everything is gone, and forgets the membership.
+// lose reports all partitions as lost, and drops the membership.
 func (m *Member) lose(cause error, reason string, eff *Effects) {
 	lost := m.owned
-	if eff.Assigned != nil { // in this very step, by an answer that came too late: the owner never hears of it
+	if eff.Assigned != nil { // assigned in this same step by a late response: the owner never sees it
 		lost = without(lost, eff.Assigned.Added)
 		eff.Assigned = nil
 	}
 	if len(lost) > 0 {
 		eff.Lost = append(eff.Lost, Loss{Parts: lost, Cause: cause})
-		if eff.Revoke != nil { // asked for in this very step: it would come after the loss
+		if eff.Revoke != nil { // revoked in this same step: the loss replaces that
 			eff.Revoke = nil
 		}
 	}
@@ -51,19 +51,19 @@ func (m *Member) lose(cause error, reason string, eff *Effects) {
 	m.rules.reset()
 }
 
-// expired tells that the coordinator may have given our partitions to others: it last heard of us a session ago.
+// expired reports whether the session timeout has passed, so that the coordinator may have reassigned the partitions.
 func (m *Member) expired(now time.Time) bool {
 	return !m.alive.IsZero() && !now.Before(m.alive.Add(m.cfg.Session))
 }
 
-// heard notes that the coordinator got something from us at that time.
+// heard records that the coordinator had heard from the member at that time, which extends the session.
 func (m *Member) heard(at time.Time) {
 	if at.After(m.alive) {
 		m.alive = at
 	}
 }
 
-// begin notes the start of a rebalance, finish its end.
+// begin records the start of a rebalance, for its duration in Effects.Rebalanced.
 func (m *Member) begin(now time.Time) {
 	if m.began.IsZero() {
 		m.began = now

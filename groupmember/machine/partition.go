@@ -15,14 +15,14 @@ func ComparePartitions(a, b TopicPartition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-// sorted is a copy of list in order, without repetitions.
+// sorted returns a sorted copy of list, without duplicates.
 func sorted(list []TopicPartition) []TopicPartition {
 	out := slices.Clone(list)
 	slices.SortFunc(out, ComparePartitions)
 	return slices.Compact(out)
 }
 
-// without is what of a is not in b. Both are sorted.
+// without returns the partitions of a that are not in b. Both are sorted.
 func without(a, b []TopicPartition) []TopicPartition {
 	var out []TopicPartition
 	for _, tp := range a {

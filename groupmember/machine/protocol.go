@@ -9,17 +9,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// protocolType is what consumer groups call themselves in the classic protocol.
+// protocolType is the protocol type of consumer groups in JoinGroup and SyncGroup.
 const protocolType = "consumer"
 
-// NoGeneration is the generation of who is not a member.
+// NoGeneration is the generation of a client that is not a member.
 const NoGeneration int32 = -1
 
 // subscriptionVersion is the newest version of ConsumerProtocolSubscription and of ConsumerProtocolAssignment. Older
 // members read it as far as they know it.
 const subscriptionVersion = 3
 
-// AppendSubscription appends what a member says of itself in JoinGroup: a version, then ConsumerProtocolSubscription.
+// AppendSubscription appends a member's metadata for JoinGroup: a version, then ConsumerProtocolSubscription.
 func AppendSubscription(dst []byte, s Subscription) []byte {
 	m := message.ConsumerProtocolSubscription{Topics: slices.Sorted(slices.Values(s.Topics)), UserData: s.UserData, GenerationId: s.Generation}
 	if s.Rack != "" {
@@ -30,7 +30,7 @@ func AppendSubscription(dst []byte, s Subscription) []byte {
 	}
 	dst, err := m.AppendTo(wire.AppendInt16(dst, subscriptionVersion), subscriptionVersion)
 	if err != nil {
-		panic(fmt.Sprintf("machine: subscription of %d topics: %v", len(s.Topics), err)) // the version is ours
+		panic(fmt.Sprintf("machine: subscription of %d topics: %v", len(s.Topics), err)) // cannot happen for this version
 	}
 	return dst
 }

@@ -7,36 +7,37 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A Pulse decides when a member of a share group or a streams group sends its next heartbeat, and what a failure means.
+// A Pulse schedules the heartbeats of a member of a share group or a streams group, and classifies their failures.
 type Pulse struct {
 	Session                       time.Duration
 	RetryBackoff, RetryBackoffMax time.Duration
 
 	// Epoch is that of the next heartbeat. Zero joins.
 	Epoch int32
-	// Unsure says that an answer may have been lost since the last one that arrived.
+	// Unsure says that a response may have been lost since the last one that arrived.
 	Unsure bool
 
-	heard      time.Time // when the last heartbeat with an answer was sent
+	heard      time.Time // send time of the last successful heartbeat
 	backoff    time.Duration
 	impatience time.Duration
 }
 
-// A Verdict says what follows a heartbeat that failed.
+// A Verdict is the member's next action after a failed heartbeat.
 type Verdict int
 
-// The verdicts.
+// The values of Verdict.
 const (
-	BeatAgain Verdict = iota // the member keeps what it has
-	JoinAgain                // the member has lost what it had
-	GiveUp                   // the group refuses the member
+	BeatAgain Verdict = iota // retry; the member keeps its assignment
+	JoinAgain                // rejoin; the assignment is lost
+	GiveUp                   // the group has rejected the member
 )
 
-// firstImpatience is how soon a member without work asks again. The pause doubles each time. The coordinator needs a moment to make
-// state or topics, and computes an assignment once a second.
+// firstImpatience is the first heartbeat interval of a member without an assignment. It doubles each time. The
+// coordinator needs a moment to create state or topics, and computes an assignment once a second.
 const firstImpatience = 50 * time.Millisecond
 
-// Answered takes the answer to a heartbeat, and returns the pause before the next one. idle says that the member has no work.
+// Answered records a successful heartbeat, and returns the wait before the next one. idle says that the member has no
+// assignment.
 func (p *Pulse) Answered(sent time.Time, epoch int32, interval time.Duration, idle bool) time.Duration {
 	p.Epoch, p.Unsure, p.heard, p.backoff = epoch, false, sent, 0
 	interval = max(min(interval, p.Session/3), firstImpatience)
@@ -48,7 +49,7 @@ func (p *Pulse) Answered(sent time.Time, epoch int32, interval time.Duration, id
 	return p.impatience
 }
 
-// Deadline is how long the member waits for an answer. From then on the group may give its work to others.
+// Deadline returns until when the member waits for a response. After that, the group may reassign its work.
 func (p *Pulse) Deadline(now time.Time) time.Time {
 	if p.Epoch == 0 {
 		return now.Add(p.Session)
@@ -56,7 +57,8 @@ func (p *Pulse) Deadline(now time.Time) time.Time {
 	return p.heard.Add(p.Session)
 }
 
-// Failed takes the failure of a heartbeat. final says that the same request would fail again.
+// Failed records a failed heartbeat, and returns the next action and the wait before it. final says that a retry would
+// fail too.
 func (p *Pulse) Failed(now time.Time, err error, final bool) (Verdict, time.Duration) {
 	p.backoff = min(max(2*p.backoff, p.RetryBackoff), p.RetryBackoffMax)
 	left := p.Deadline(now).Sub(now)

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// State is where a member is. The words are the same for both protocols.
+// State is the state of a member. The names are the same for both protocols.
 //
 // Transitions of the classic protocol (Classic):
 //
 //	Unknown            -> FindingCoordinator   start
 //	FindingCoordinator -> Joining              coordinator found, not in the group or in a rebalance
 //	FindingCoordinator -> Revoking, Stable     coordinator found again: go on where it was
-//	Joining            -> Syncing              JoinGroup answered; a refusal or a member id given leaves it in Joining
+//	Joining            -> Syncing              JoinGroup response; an error or MEMBER_ID_REQUIRED leaves it in Joining
 //	Joining            -> Revoking             a topic that is held was unsubscribed meanwhile (cooperative)
-//	Syncing            -> Stable               SyncGroup answered, nothing to give up
-//	Syncing            -> Revoking             SyncGroup answered, some partitions to give up (cooperative)
+//	Syncing            -> Stable               SyncGroup response, nothing to give up
+//	Syncing            -> Revoking             SyncGroup response, some partitions to give up (cooperative)
 //	Syncing            -> Joining              rebalance began anew
 //	Stable             -> Revoking             a rebalance began and partitions have to be given up first (eager)
 //	Stable             -> Joining              a rebalance began and nothing has to be given up, or everything is lost
@@ -25,35 +25,35 @@ import (
 //
 //	Unknown            -> FindingCoordinator   start
 //	FindingCoordinator -> Joining, Reconciling, Stable
-//	Joining            -> Stable               first heartbeat answered, all of the assignment taken over
+//	Joining            -> Stable               first heartbeat response, all of the assignment taken over
 //	Joining, Stable    -> Reconciling          an assignment has something to give up, or a topic whose name is not known
-//	Reconciling        -> Stable               all given up and taken over; the coordinator is told with the next heartbeat
+//	Reconciling        -> Stable               all given up and taken over; the next heartbeat acknowledges that
 //	Stable, Reconciling-> Joining              fenced: everything lost, join again with epoch 0
 //
 // Both:
 //
 //	any but Leaving, Ended -> FindingCoordinator   coordinator moved or is away
-//	any but Leaving, Ended -> Stalled              the owner stopped to process; the member left the group
+//	any but Leaving, Ended -> Stalled              the owner stopped processing; the member left the group
 //	Stalled                -> FindingCoordinator, Joining   the owner goes on
-//	any but Ended          -> Leaving              asked to end; it stays there until the owner has given everything up
+//	any but Ended          -> Leaving              Leave; it stays there until the owner has given everything up
 //	any                    -> Ended                left, or a final error
 //
-// A transition joins all that one event caused, so what lasts for no time does not show. What is not in the list does
-// not happen: the simulation in the tests holds every run against it.
+// One event causes at most one transition, so intermediate states do not show. The simulation in the tests checks that
+// no other transition occurs.
 type State uint8
 
-// The states.
+// The states of a member.
 const (
 	Unknown            State = iota // not begun
-	FindingCoordinator              // asks which broker coordinates the group
-	Joining                         // wants to be a member, or takes part in a rebalance
+	FindingCoordinator              // looking up the group coordinator
+	Joining                         // joining the group, or rejoining in a rebalance
 	Syncing                         // waits for what the leader assigns (classic)
 	Revoking                        // waits until the owner has given up partitions; heartbeats go on
 	Reconciling                     // gives up and takes over partitions one after the other (KIP-848)
 	Stable                          // member, with an assignment
-	Stalled                         // left the group because the owner stopped to process
-	Leaving                         // gives up everything and says good-bye
-	Ended                           // no member any more, for good
+	Stalled                         // left the group because the owner stopped processing
+	Leaving                         // revoking all partitions and leaving the group
+	Ended                           // ended permanently
 	stateCount
 )
 
@@ -72,11 +72,11 @@ func (s State) String() string {
 type Transition struct {
 	From, To   State
 	Generation Generation
-	Reason     string    // in a few words: "coordinator moved", "SyncGroup answered"
-	At         time.Time // when
+	Reason     string // in a few words, such as "coordinator moved"
+	At         time.Time
 }
 
-// Protocol is how members and coordinator talk.
+// Protocol is the rebalance protocol (group.protocol).
 type Protocol uint8
 
 const (

@@ -1,5 +1,5 @@
-// Package seam holds what other packages of this module need from package groupmember. Programs do not use it. Nothing in it is
-// promised.
+// Package seam is the internal API of package groupmember for other packages of this module. Applications do not use
+// it.
 package seam
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 )
 
-// Owned says that a consumer closes the member. The client closes the consumer then, and not the member as well.
+// Owned marks a member as owned by a consumer. The client then closes only the consumer, which closes the member.
 func Owned(c *groupmember.Config) { hooks.Owned(c) }
 
 // Kafka's assignors, as package machine takes them.

@@ -38,7 +38,7 @@ func byName(topics []topicRacks) []topicRacks {
 	return out
 }
 
-// empty is a result in which each member has a list.
+// empty returns an assignment with an empty list for each member.
 func empty(members []subscription) map[string][]partition {
 	out := make(map[string][]partition, len(members))
 	for _, m := range members {
@@ -47,8 +47,8 @@ func empty(members []subscription) map[string][]partition {
 	return out
 }
 
-// racksMatter tells whether looking at racks can change anything: some member is in a rack that has replicas, and
-// not every partition has replicas in all racks.
+// racksMatter reports whether looking at racks can change anything: some member is in a rack that has replicas, and not
+// every partition has replicas in all racks.
 func racksMatter(members []subscription, topics ...topicRacks) bool {
 	all := map[string]bool{}
 	for _, t := range topics {
@@ -79,7 +79,7 @@ func racksMatter(members []subscription, topics ...topicRacks) bool {
 	return false
 }
 
-// near tells that a member is in the rack of one of the replicas, or in none in particular.
+// near reports whether a member is in the rack of one of the replicas, or has no rack.
 func near(m *subscription, racks []string) bool {
 	return m.Rack == "" || slices.Contains(racks, m.Rack)
 }

@@ -40,13 +40,13 @@ func (Range) Assign(topics []topicRacks, members []subscription) (map[string][]p
 	return out, nil
 }
 
-// rangeState is one topic on its way to being assigned.
+// rangeState is the progress of the range assignment of one topic.
 type rangeState struct {
 	topic     topicRacks
 	members   []*subscription
 	taken     []bool         // by partition
 	count     map[string]int // by member
-	each      int            // what every member gets
+	each      int            // the least number of partitions for each member
 	extra     int            // how many members may still get one more
 	rackAware bool
 }
@@ -67,7 +67,7 @@ func newRangeState(t topicRacks, all []subscription) *rangeState {
 	return s
 }
 
-// room is how many partitions a member may still get.
+// room returns how many more partitions a member may get.
 func (s *rangeState) room(m *subscription) int {
 	n := s.each - s.count[m.MemberID]
 	if s.extra > 0 {
@@ -81,14 +81,15 @@ func (s *rangeState) give(m *subscription, p int, out map[string][]partition) {
 	s.taken[p] = true
 }
 
-// took counts what a member was given in one go; only then is it known whether it is one of those with one more.
+// took records that a member got n partitions, and whether that used up one of the extra ones.
 func (s *rangeState) took(m *subscription, n int) {
 	if s.count[m.MemberID] += n; n > 0 && s.count[m.MemberID] > s.each {
 		s.extra--
 	}
 }
 
-// assign goes through the members in order and gives each its run of what is left, near ones only if asked.
+// assign gives each member, in order, its range of the remaining partitions. With nearOnly, only those with a replica
+// in its rack.
 func (s *rangeState) assign(out map[string][]partition, nearOnly bool) {
 	for _, m := range s.members {
 		room, n := s.room(m), 0
@@ -122,7 +123,7 @@ func alikeTopics(states []*rangeState) [][]*rangeState {
 	return out
 }
 
-// assignAligned gives partition p of all topics to one member that is near all of them.
+// assignAligned gives partition p of all topics to one member whose rack has a replica of each of them.
 func assignAligned(states []*rangeState, out map[string][]partition) {
 	rest := slices.Clone(states[0].members)
 	for p := 0; p < len(states[0].taken) && len(rest) > 0; p++ {

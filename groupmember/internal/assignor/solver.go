@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// solver finds an assignment that is as balanced as the subscriptions allow and keeps what it can.
+// solver finds an assignment that is as balanced as the subscriptions allow, and moves few partitions.
 //
-// Balance is the strongest there is: no chain of moves could make the sorted numbers of partitions more even (an
-// optimal semi-matching). It is reached from what members have by shortest such chains, so that little moves;
-// afterwards exchanges that leave the numbers alone bring home what moved needlessly.
+// The balance is optimal: no chain of moves could make the members' partition counts more even (an optimal
+// semi-matching). The solver starts from the previous assignment and applies the shortest such chains. Then it undoes
+// needless moves with exchanges that keep the counts.
 type solver struct {
 	topics  []topicRacks
 	members []subscription
@@ -19,8 +19,8 @@ type solver struct {
 	takers  [][]int  // by topic: members that subscribe
 	nearby  bool     // racks matter
 
-	homes [][]int // by partition: who had it, several when the claims contradict each other
-	owner []int   // by partition: who gets it, -1 nobody yet
+	homes [][]int // by partition: its previous owners; several if their claims conflict
+	owner []int   // by partition: its new owner, or -1
 	load  []int   // by member
 	held  [][][]int
 }
@@ -94,14 +94,14 @@ func (s *solver) give(p, m int) {
 	s.held[m][t] = append(s.held[m][t], p)
 }
 
-// near tells whether a member is near a partition; always when racks do not matter.
+// near reports whether a member's rack has a replica of a partition. It is true if racks do not matter.
 func (s *solver) near(p, m int) bool {
 	part := &s.parts[p]
 	return !s.nearby || near(&s.members[m], s.topics[part.topic].Racks[part.Partition])
 }
 
-// fill gives what nobody had to the least loaded, partitions with the fewest takers first, near members before
-// others of the same load.
+// fill gives each unowned partition to the least loaded subscriber, and breaks ties by rack. Partitions with the fewest
+// subscribers go first.
 func (s *solver) fill() {
 	var rest []int
 	for p, m := range s.owner {
@@ -119,7 +119,7 @@ func (s *solver) fill() {
 	}
 }
 
-// before orders true in front of false.
+// before compares two bools so that true sorts first.
 func before(a, b bool) int {
 	switch {
 	case a == b:
@@ -130,7 +130,7 @@ func before(a, b bool) int {
 	return 1
 }
 
-// hop says how a member was reached: it could take a partition of topic from the member from.
+// hop is one step of a chain of moves: a member can take a partition of topic from the member from.
 type hop struct{ from, topic, depth int }
 
 // even moves partitions along chains from a member to one with at least two fewer, until there is no such chain.
@@ -152,7 +152,7 @@ func (s *solver) even() {
 			clear(settled)
 			continue
 		}
-		for m, h := range reached { // whoever is reached and has no more than top finds nobody either
+		for m, h := range reached { // members reached from top, with no more load, have no chain either
 			if (h.depth > 0 || m == top) && s.load[m] <= s.load[top] {
 				settled[m] = true
 			}
@@ -160,8 +160,8 @@ func (s *solver) even() {
 	}
 }
 
-// reach looks at members that top could hand something to, directly or through others, nearest first, and gives the
-// least loaded one of the nearest that have at least two fewer than top; -1 if there is none.
+// reach searches breadth first for members to which top can pass a partition, directly or through others. It returns
+// the closest one with at least two partitions fewer than top, the least loaded on a tie; or -1.
 func (s *solver) reach(top int) (reached []hop, target int) {
 	reached = make([]hop, len(s.members))
 	seenTopic := make([]bool, len(s.topics))
@@ -205,8 +205,8 @@ func (s *solver) shift(top, target int, reached []hop) {
 	}
 }
 
-// pick chooses what a member hands over: best what the other had before, then what is not its own from before,
-// then what it is far from and the other near, then the last one.
+// pick chooses the partition to move between two members. It prefers one that the receiver owned before, then one that
+// the giver did not, then a better rack, then the last one.
 func (s *solver) pick(from, to, topic int) int {
 	list := s.held[from][topic]
 	return slices.MinFunc(list, func(a, b int) int {
@@ -215,8 +215,8 @@ func (s *solver) pick(from, to, topic int) int {
 	})
 }
 
-// bringHome undoes moves that balance does not need: what was taken from a member goes back to it where that leaves
-// the numbers as even as they are, possibly with others handing on what they did not have before either.
+// bringHome undoes moves that the balance does not need. A partition returns to its previous owner if the counts stay
+// as even. Other members may pass on newly gained partitions to allow that.
 func (s *solver) bringHome() {
 	for again := true; again; {
 		again = false
@@ -234,7 +234,7 @@ func (s *solver) bringHome() {
 	}
 }
 
-// comeHome brings one partition home if that can be done.
+// comeHome returns partition p to its previous owner if the balance allows it, and reports whether it did.
 func (s *solver) comeHome(p, home int) bool {
 	end, reached := s.makeRoom(home, s.owner[p])
 	if end < 0 {
@@ -249,11 +249,12 @@ func (s *solver) comeHome(p, home int) bool {
 	return true
 }
 
-// home tells whether a member had a partition.
+// home reports whether a member owned a partition in the previous assignment.
 func (s *solver) home(p, m int) bool { return slices.Contains(s.homes[p], m) }
 
-// makeRoom finds a chain of hand-overs, each of something its giver did not have before, that begins at home and ends
-// where one more and one fewer at the member at leave the numbers as they are: at itself, or one with one fewer.
+// makeRoom finds a chain of moves that lets the member home take a partition from the member at without changing the
+// balance. Each step moves a newly gained partition. The chain ends at the member at, or at one with one partition
+// fewer.
 func (s *solver) makeRoom(home, at int) (end int, reached []hop) {
 	fits := func(m int) bool { return m == at || s.load[m] == s.load[at]-1 }
 	if fits(home) {
@@ -293,8 +294,7 @@ func (s *solver) newcomer(m, topic int) int {
 	return -1
 }
 
-// approach exchanges partitions between members so that more of them are near, without moving anything that is
-// where it was.
+// approach swaps newly gained partitions between members, so that more have a replica in their member's rack.
 func (s *solver) approach() {
 	for p, m := range s.owner {
 		if m < 0 || s.near(p, m) || s.home(p, m) {
@@ -314,7 +314,7 @@ func (s *solver) approach() {
 	}
 }
 
-// farther finds a partition that other newly got and that m would be as near to.
+// farther returns a newly gained partition of other that m could take without a worse rack, or -1.
 func (s *solver) farther(other, m int) int {
 	for t, list := range s.held[other] {
 		if !s.may[m][t] {

@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Assign balances as well as subscriptions allow and, among such results, keeps as much as it can where it was. What
-// members had is in their UserData, because they gave it up before they joined.
+// Assign balances as well as the subscriptions allow, and moves as few partitions as it can. The previous assignment
+// comes from UserData, because eager members revoke everything before they join.
 func (Sticky) Assign(topics []topicRacks, members []subscription) (map[string][]partition, error) {
 	members = slices.Clone(members)
 	for i := range members {
@@ -17,8 +17,8 @@ func (Sticky) Assign(topics []topicRacks, members []subscription) (map[string][]
 	return newSolver(topics, members).solve(), nil
 }
 
-// Assign is Sticky's, but a partition that changes hands is given to nobody yet: its owner sees that it is to be
-// given up, and the rebalance that follows gives it to the new one.
+// Assign is like Sticky's, but leaves a partition that changes owners unassigned. Its old owner revokes it, and the
+// next rebalance gives it to the new one.
 func (CooperativeSticky) Assign(topics []topicRacks, members []subscription) (map[string][]partition, error) {
 	out := newSolver(topics, members).solve()
 	claims := map[partition][]string{}
@@ -90,8 +90,8 @@ func parseStickyUserData(b []byte) ([]partition, int32) {
 	return out, generation
 }
 
-// claims finds out who had each partition: who claims it with the newest generation, in order. Claims of something that
-// the member cannot have count for nothing.
+// claims finds the previous owners of each partition: the members that report it with the newest generation. It ignores
+// partitions that no longer exist or are no longer subscribed.
 func (s *solver) claims() {
 	newest := make([]int32, len(s.parts))
 	for m := range s.members {

@@ -1,6 +1,6 @@
-// Package hooks leads from groupmember/seam into package groupmember. It lies below both: groupmember fills the variable when it
-// starts, and seam uses it. So what only package consumer needs is not part of what users read.
+// Package hooks lets groupmember/seam call unexported code of package groupmember, which sets this variable in init.
+// That keeps what only package consumer needs out of the public API. Only those two packages import it.
 package hooks
 
-// Owned is seam.Owned. cfg is a *groupmember.Config.
+// Owned implements seam.Owned. cfg is a *groupmember.Config.
 var Owned func(cfg any)
