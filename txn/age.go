@@ -12,19 +12,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// ageTimeout bounds the question how old a group's coordinator is. Without an answer reading begins all the same: a coordinator
-// that turns out to be too old ends the pipe at its first commit.
+// ageTimeout limits the version check of a group's coordinator. After it, reading starts anyway; a coordinator that is
+// too old then ends the pipe at its first commit.
 const ageTimeout = 3 * time.Second
 
-// checkAge refuses a consumer that is a member of a group whose coordinator does not check who commits (KIP-447), before
-// anything is read. A consumer that is assigned its partitions names no member, and any coordinator will do.
+// checkAge rejects a group member whose coordinator cannot fence commits by generation (KIP-447), before anything is
+// read. A consumer with manually assigned partitions has no generation, so any coordinator will do.
 func (s *Session) checkAge(ctx context.Context, op string, cfg consumer.Config) error {
 	if len(cfg.Topics) == 0 && cfg.Pattern == "" || s.fences.Load() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, ageTimeout)
 	defer cancel()
-	// Later versions of the question name the client's software once more, which the handshake has done.
+	// Later versions of ApiVersions repeat the client's software name, which the handshake has sent already.
 	resp, err := s.cl.Request(ctx, client.Coordinator(client.GroupCoordinator, cfg.Group.ID).Versions(0, 2), message.NewApiVersionsRequest())
 	if err != nil {
 		return nil

@@ -10,11 +10,12 @@ import (
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
-// Close ends the session. It aborts an open transaction, and waits for a commit that has no answer yet. Close also works when all
-// contexts of the program have ended. It takes at most client.CloseTimeout (30 s). Closing the client closes its sessions first.
+// Close ends the session. It aborts an open transaction, and waits for a commit that has no response yet. Close also
+// works when all contexts of the program have ended. It takes at most client.CloseTimeout (30 s). Closing the client
+// closes its sessions first.
 //
 // If the error is of class Abortable, the broker has not confirmed the abort. It aborts the transaction after
-// transaction.timeout.ms. If the error is of class OutcomeUnknown, the last commit still has no answer.
+// transaction.timeout.ms. If the error is of class OutcomeUnknown, the last commit still has no response.
 func (s *Session) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), s.cl.Config().CloseTimeout)
 	defer cancel()
@@ -30,7 +31,7 @@ func (s *Session) Shutdown(ctx context.Context) error {
 	}
 	defer context.AfterFunc(ctx, func() { s.hurry(context.Cause(ctx)) })()
 	if s.closing.Swap(true) {
-		<-s.closed // soon after the first end of a ctx
+		<-s.closed // soon after the ctx of any Shutdown has ended
 		return s.closeErr
 	}
 	s.closeErr = s.shutDown(s.patience)
@@ -42,7 +43,7 @@ func (s *Session) Shutdown(ctx context.Context) error {
 // transaction after transaction.timeout.ms, or when a new session takes the id.
 func (s *Session) Abandon() {
 	first := !s.closing.Swap(true)
-	s.step(machine.Ended{}) // a Shutdown that waits sees it
+	s.step(machine.Ended{}) // releases a Shutdown that is waiting
 	s.end()
 	s.timer.Stop()
 	gone, cancel := context.WithCancel(context.Background())
@@ -54,7 +55,8 @@ func (s *Session) Abandon() {
 	}
 }
 
-// attach lets the client close the session. The lock makes a client that closes at this moment wait for detach.
+// attach registers the session with the client, which then closes it. The lock makes a concurrent Close of the client
+// wait until detach is set.
 func (s *Session) attach() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,7 +64,7 @@ func (s *Session) attach() {
 	seam.MeterOf(s.cl).Describe("transactional_id", s.cfg.ID)
 }
 
-// gone ends all calls of Shutdown, and the client's interest.
+// gone unregisters the session from the client, and releases all waiting calls of Shutdown.
 func (s *Session) gone() {
 	s.hurry(nil)
 	s.mu.Lock()
@@ -97,15 +99,15 @@ func (s *Session) shutDown(ctx context.Context) error {
 	s.end()
 	s.timer.Stop()
 	var lost *producer.LostError
-	if perr := s.p.Close(ctx); perr != nil && !errors.As(perr, &lost) { // what was lost was in an aborted transaction
+	if perr := s.p.Close(ctx); perr != nil && !errors.As(perr, &lost) { // the lost records belonged to an aborted transaction
 		err = errors.Join(err, perr)
 	}
-	s.finds.Wait() // at once: their ctx has ended
+	s.finds.Wait() // returns at once: their ctx has ended
 	return err
 }
 
-// leave tells the consumers what has become of the last transaction, as far as that is known or can be found out, and lets
-// go of those that are parked.
+// leave passes the last transaction's result to the consumers, as far as it can be found out. It then releases the
+// parked consumers.
 func (s *Session) leave(ctx context.Context) (err error) {
 	s.mu.Lock()
 	tx := s.tx

@@ -19,7 +19,7 @@ type Config struct {
 	// MaxBlock (max.block.ms) also limits New.
 	Producer producer.Config
 
-	problems []error // what options could not do
+	problems []error // errors of options, for Validate
 }
 
 // batchSize is the default of batch.size within transactions.

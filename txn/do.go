@@ -28,7 +28,7 @@ func (s *Session) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 	return worst(err, tx.Abort(ctx))
 }
 
-// run calls f and aborts when it does not return.
+// run calls f, and aborts the transaction if f panics or ends its goroutine.
 func (tx *Tx) run(ctx context.Context, f func(ctx context.Context, tx *Tx) error) error {
 	inner, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -36,7 +36,7 @@ func (tx *Tx) run(ctx context.Context, f func(ctx context.Context, tx *Tx) error
 	defer stop()
 	returned := false
 	defer func() {
-		if !returned { // a panic, or runtime.Goexit: it goes on when the transaction is aborted
+		if !returned { // a panic or runtime.Goexit, which continues after the abort
 			_ = tx.abort(ctx, fmt.Errorf("%w: the function given to Do panicked", ErrAborted))
 		}
 	}()
@@ -45,7 +45,7 @@ func (tx *Tx) run(ctx context.Context, f func(ctx context.Context, tx *Tx) error
 	return err
 }
 
-// worst joins two errors, the more serious one first: Class sees that one.
+// worst joins two errors with the more serious class first, because Class looks at the first one.
 func worst(err, other error) error {
 	if Class(other) > Class(err) {
 		return errors.Join(other, err)

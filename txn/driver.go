@@ -14,25 +14,25 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// The session has no goroutine of its own: whoever brings an event (a call, an answer, the producer's hooks, the timer)
-// takes it to the machine, and carries out what comes of it. What the producer has to do is done under the lock, so that
-// it comes in the order of the steps; none of that blocks. Requests go out without the lock.
+// The session has no goroutine of its own. The goroutine that brings an event steps the machine and carries out the
+// effects: a caller, a connection, the producer's hooks, or the timer. Effects on the producer run under the lock, to
+// keep the order of the steps; none of them blocks. Requests are sent without the lock.
 
-// step takes events to the machine.
+// step passes events to the machine, and carries out the effects.
 func (s *Session) step(events ...machine.Event) {
 	s.mu.Lock()
 	s.stepLocked(events...)
 	s.unlock()
 }
 
-// stepLocked is step for those who hold the lock, and end with unlock.
+// stepLocked is step for callers that hold s.mu. They must release it with unlock.
 func (s *Session) stepLocked(events ...machine.Event) {
 	eff := s.m.Step(time.Now(), events...)
 	s.apply(&eff)
 	s.todo = append(s.todo, eff)
 }
 
-// unlock releases the lock and carries out what came of the steps.
+// unlock releases s.mu, and carries out the effects that the steps have queued.
 func (s *Session) unlock() {
 	todo := s.todo
 	s.todo = nil
@@ -42,7 +42,7 @@ func (s *Session) unlock() {
 	}
 }
 
-// apply does what has to be done within the step, in the order of Effects.
+// apply applies the effects that must take place under the lock, in the order of machine.Effects.
 func (s *Session) apply(eff *machine.Effects) {
 	switch {
 	case eff.Seal:
@@ -86,13 +86,13 @@ func (s *Session) apply(eff *machine.Effects) {
 	}
 }
 
-// finished notes what became of the newest transaction.
+// finished records the outcome of the newest transaction.
 func (s *Session) finished(f *machine.Finish) {
 	var err error
 	if f.Err != nil {
 		err = s.wrap("transaction", s.classOf(f), f.Err)
 		var e *Error
-		if f.Outcome == machine.InDoubt && errors.As(err, &e) { // nothing more can become known: the coordinator answers others only
+		if f.Outcome == machine.InDoubt && errors.As(err, &e) { // the session has ended, so it can never learn the outcome
 			e.over = true
 			e.Hint = "the session has ended and cannot find out; look in the output whether the transaction is committed"
 		}
@@ -110,7 +110,7 @@ func (s *Session) classOf(f *machine.Finish) ErrorClass {
 	return Abortable
 }
 
-// carryOut does what needs no lock.
+// carryOut executes the effects that need no lock: logging, coordinator lookups and requests.
 func (s *Session) carryOut(eff *machine.Effects) {
 	for i := range eff.Transitions {
 		s.note(&eff.Transitions[i])
@@ -123,8 +123,8 @@ func (s *Session) carryOut(eff *machine.Effects) {
 	}
 }
 
-// note tells observers of a change of the state. The log hears of a session that ended, and of a transaction that the broker
-// aborted: the program may not ask for either for long.
+// note reports a state transition to observers. It also logs a session that has ended and a transaction that has timed
+// out, because the application may not notice either for a long time.
 func (s *Session) note(t *machine.Transition) {
 	clientseam.Note(s.cl, client.NoteEvent{Role: "txn", Kind: "session-state", Partition: -1,
 		Text: fmt.Sprintf("%s -> %s: %s (transactional id %q, producer id %d, epoch %d)", t.From, t.To, t.Reason, s.cfg.ID, t.ProducerID, t.Epoch)})
@@ -140,21 +140,21 @@ func (s *Session) note(t *machine.Transition) {
 	}
 }
 
-// attempt is a request on its way to the connection, which begins it once it is not revoked.
+// attempt tracks whether a request was written to its connection, so that it can be withdrawn until then.
 type attempt struct{ state atomic.Int32 }
 
 const (
-	issued  = iota // the connection has not looked at it
-	begun          // bytes may have got out
-	revoked        // it will not be written
+	issued  = iota // not written yet
+	begun          // bytes may have been sent
+	revoked        // withdrawn: it will not be written
 )
 
 var errRevoked = errors.New("called back before it was written")
 
-// revoke calls a request back; false when it may have got out.
+// revoke withdraws a request. It returns false if the request may have been sent.
 func (a *attempt) revoke() bool { return a.state.CompareAndSwap(issued, revoked) }
 
-// issue sends one request. Its outcome comes back as an event.
+// issue sends one request. Its response or error comes back to the machine as an event.
 func (s *Session) issue(r *machine.Request) {
 	a := r.Owner.(*attempt)
 	clientseam.Issue(s.cl, r.Broker, clientseam.Transactions, &clientseam.Call{
@@ -173,7 +173,7 @@ func (s *Session) issue(r *machine.Request) {
 	})
 }
 
-// replied reads an answer. It runs on the connection's goroutine.
+// replied decodes a response and passes it to the machine. It runs on the connection's goroutine.
 func (s *Session) replied(r *machine.Request, reply clientseam.Reply) {
 	if err := reply.Err; err != nil {
 		s.step(machine.Failed{Request: r, Err: err, Written: reply.Written, Final: clientseam.Final(err), Unsupported: errors.Is(err, client.ErrUnsupportedVersion)})
@@ -187,7 +187,7 @@ func (s *Session) replied(r *machine.Request, reply clientseam.Reply) {
 	s.step(machine.Answered{Request: r, Response: resp, Version: reply.Version, Broker: s.cl.BrokerName(r.Broker)})
 }
 
-// find asks where a coordinator is.
+// find looks up a coordinator, and passes the result to the machine.
 func (s *Session) find(c machine.Coordinator) {
 	broker, err := clientseam.FindCoordinator(s.life, s.cl, c.Kind, c.Key)
 	if err != nil {
@@ -197,7 +197,7 @@ func (s *Session) find(c machine.Coordinator) {
 	s.step(machine.CoordinatorFound{Coordinator: c, Broker: broker})
 }
 
-// hooks are what the producer calls.
+// hooks returns the callbacks through which the producer reports new partitions and failed batches.
 func (s *Session) hooks() seam.Hooks {
 	return seam.Hooks{
 		Enlist: func(parts []client.TopicPartition) { s.step(machine.PartitionsUsed{Parts: parts}) },

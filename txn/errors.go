@@ -24,8 +24,8 @@ const (
 	// Fenced: the session has ended, and nothing of its open transaction is committed. FencedError says why. Close the session,
 	// and make a new one to go on.
 	Fenced
-	// OutcomeUnknown: the broker's answer to the commit did not arrive. Do not repeat the work yet. Call Tx.Committed, which
-	// waits for the answer.
+	// OutcomeUnknown: the broker's response to the commit did not arrive. Do not repeat the work yet. Call
+	// Tx.Committed, which waits for the response.
 	OutcomeUnknown
 )
 
@@ -43,8 +43,8 @@ func (c ErrorClass) String() string {
 }
 
 var (
-	// ErrFenced matches every error of class Fenced. It also matches an error of class OutcomeUnknown if the session was fenced
-	// before the answer came. Then only the output shows whether the transaction is committed.
+	// ErrFenced matches every error of class Fenced. It also matches an error of class OutcomeUnknown if the session
+	// was fenced before the response came. Then only the output shows whether the transaction is committed.
 	ErrFenced = errors.New("transactional session is over")
 	// ErrOutcomeUnknown matches every error of class OutcomeUnknown.
 	ErrOutcomeUnknown = errors.New("transaction may or may not be committed")
@@ -71,7 +71,7 @@ type Error struct {
 	Hint  string // what to do, where there is more to say than the class does
 	Err   error
 
-	over bool // in doubt for ever: the session is over
+	over bool // the outcome will never be known, because the session has ended
 }
 
 // Error returns one line: transactional id, call, class, cause and hint.
@@ -111,7 +111,7 @@ func Class(err error) ErrorClass {
 	return Abortable
 }
 
-// FencedBy says what ended a session. It is zero when the broker could not be asked, or when its answer is not clear.
+// FencedBy says what ended a session. It is zero if the coordinator could not be reached, or its state is ambiguous.
 type FencedBy uint8
 
 const (
@@ -133,15 +133,15 @@ func (b FencedBy) String() string {
 	return "unknown"
 }
 
-// fencedBy is what package machine found out.
+// fencedBy converts the causes of package machine.
 var fencedBy = map[machine.Cause]FencedBy{machine.Timeout: FencedByTimeout, machine.NewInstance: FencedByInstance, machine.Admin: FencedByAdmin}
 
 // FencedError is the cause of an error of class Fenced when another session, an administrator or a timeout has ended the
 // session. Use errors.As to get it.
 type FencedError struct {
 	By FencedBy
-	// ProducerID and Epoch are the session's own. ByProducerID and ByEpoch are the broker's current ones, or -1 if it could not
-	// be asked.
+	// ProducerID and Epoch are the session's own. ByProducerID and ByEpoch are the broker's current ones, or -1 if it
+	// could not be reached.
 	ProducerID   int64
 	Epoch        int16
 	ByProducerID int64
@@ -172,12 +172,12 @@ func (e *FencedError) Unwrap() []error {
 	return []error{e.Code}
 }
 
-// fail makes an error.
+// fail wraps err in an *Error of that class.
 func (s *Session) fail(op string, class ErrorClass, err error) error {
 	return &Error{Class: class, Op: op, ID: s.cfg.ID, Err: err}
 }
 
-// failed is fail for a cause that may be one of ours: then that one stands.
+// failed is like fail, but returns err unchanged if it is already an *Error of that class.
 func (s *Session) failed(op string, class ErrorClass, err error) error {
 	var e *Error
 	if errors.As(err, &e) && e.Class == class {
@@ -186,7 +186,7 @@ func (s *Session) failed(op string, class ErrorClass, err error) error {
 	return s.fail(op, class, err)
 }
 
-// said is a cause of the machine's as records are told it.
+// said converts an error of package machine for the callbacks of dropped records.
 func (s *Session) said(err error) error {
 	if e := (*machine.Error)(nil); errors.As(err, &e) {
 		return s.wrap("transaction", Abortable, err)
@@ -194,7 +194,7 @@ func (s *Session) said(err error) error {
 	return err
 }
 
-// wrap makes the user's error of one of the machine's.
+// wrap converts an error of package machine to an *Error of that class.
 func (s *Session) wrap(op string, class ErrorClass, err error) error {
 	e, ok := err.(*machine.Error)
 	if !ok {
@@ -211,7 +211,7 @@ func (s *Session) wrap(op string, class ErrorClass, err error) error {
 	return out
 }
 
-// overErr is the error of a session that is over, nil while it is not.
+// overErr returns the error of a session that has ended, or nil.
 func (s *Session) overErr(op string) error {
 	s.mu.Lock()
 	state, err := s.m.State(), s.m.Err()

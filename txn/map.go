@@ -1,19 +1,12 @@
 package txn
 
-// For maintainers.
+// For maintainers. Package machine makes all decisions: states, requests, error codes and fencing. This package carries
+// them out, without a goroutine of its own.
 //
-//	session.go   New, Begin              tx.go       one transaction: Submit, Commit, Abort
-//	do.go        Do                      offsets.go  SendOffsets
-//	close.go     Close, Shutdown, Abandon
-//	driver.go    takes events to the machine and carries out its effects; no goroutine of its own
-//	pipe*.go     Pipe, PipeBatches, PipeTyped, their retries and dead letters; Consume
-//	age.go       whether a group's coordinator is new enough for them
-//	machine/     all decisions: states, requests, error codes, fencing
+// The records go through a transactional producer (producer/seam). It holds them back until their partition is part of
+// the transaction.
 //
-// The records go through a transactional producer (producer/seam). It holds them back until their partition is part of the
-// transaction.
-//
-// Which error code of which request has which class:
+// The class of each error code, by request:
 //
 //	                                   Produce  AddPartitions  AddOffsets  TxnOffsetCommit  EndTxn   InitProducerId
 //	a record or batch refused          A
@@ -31,13 +24,13 @@ package txn
 //	FENCED_INSTANCE_ID                                                     A
 //	TRANSACTIONAL_ID_AUTHORIZATION_…   F        F              F           F                F        F
 //	INVALID_TRANSACTION_TIMEOUT                                                                      F
-//	no answer by the end of ctx        A        A              A           A                U
+//	no response by the end of ctx      A        A              A           A                U
 //
 //	A Abortable, F Fenced, U OutcomeUnknown
 //	¹ Fenced on brokers before 2.5, which cannot give a session another epoch (KIP-360)
-//	² the leader may be behind the coordinator; what Abort says is final
+//	² the leader may lag the coordinator; the result of Abort is final
 //	³ with transaction.version 2 the coordinator has aborted the transaction (ErrTimedOut), and the session goes on
-//	⁴ after the group's member was asked for a newer generation three times
+//	⁴ after three attempts with the member's current generation
 //
-// FencedError.By is read from the coordinator's state (DescribeTransactions) and our own clock. Only the transaction timeout that an
-// administrator registers tells him from a new instance.
+// FencedError.By is read from the coordinator's state (DescribeTransactions) and our own clock. An administrator
+// differs from a new instance only in the transaction timeout that it registers.

@@ -13,17 +13,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// SendOffsets adds offsets of a consumer group to the transaction. They are committed when the transaction is. An offset is
-// that of the next record to read. Session.Pipe and Session.Consume call SendOffsets for you.
+// SendOffsets adds offsets of a consumer group to the transaction. They are committed when the transaction is. An
+// offset is that of the next record to read. Session.Pipe and Session.Consume call SendOffsets for you.
 //
-// g is the membership that has read the records; call consumer.Consumer.Generation before you ask for more. If the member has lost
-// partitions since, the transaction can only be aborted (KIP-447, brokers from 2.5 on). The zero Generation is for
-// consumers that are in no group, and has no such check.
+// g is the membership that has read the records; call consumer.Consumer.Generation before you read more. If the member
+// has lost partitions since, the transaction can only be aborted (KIP-447, brokers from 2.5 on). The zero Generation is
+// for consumers that are in no group, and has no such check.
 //
 // After any error of SendOffsets the transaction can only be aborted.
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {
 	lost := func() error {
-		// Without an ID a broker would take it for a consumer in no group, and check nothing.
+		// Without a generation id, the broker would treat the commit as a non-member's, and check nothing.
 		if len(offsets) > 0 && (g.Lost() || g.ID < 0 && g.Protocol != "") {
 			return fmt.Errorf("a partition of group %q was lost after its records were read; abort, and go back to the committed offsets (Session.Consume does that): %w", group, groupmember.ErrLost)
 		}
@@ -35,7 +35,7 @@ func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Gener
 	if err != nil {
 		return err
 	}
-	// The member may have come back, and fetched the older offsets, while these were on their way.
+	// While the request was in flight, the member may have rejoined and fetched the older offsets.
 	if err = lost(); err != nil {
 		err = tx.s.failed("SendOffsets", Abortable, err)
 		tx.s.step(machine.Spoiled{Err: err})
@@ -43,16 +43,15 @@ func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Gener
 	return err
 }
 
-// staleTries is how often a generation that the group does not know is offered again, in case that the member has not
-// heard yet of a newer one.
+// staleTries is how often offsets are sent with a generation that the group rejects. The member may not have heard of
+// the newer one yet.
 const staleTries = 3
 
-// offsetSource says what to commit, and as which member of the group.
+// offsetSource returns the offsets to commit, with the group and the member's generation.
 type offsetSource = func() (group string, g groupmember.Generation, at map[groupmember.TopicPartition]groupmember.Offset, err error)
 
-// sendOffsets is SendOffsets with offsets that are asked for again when the group has moved on from their generation: with
-// KIP-848 a member's epoch may move while a request is on its way and its partitions are still its own. An error of source
-// dooms the transaction.
+// sendOffsets implements SendOffsets. It calls source again when the group rejects the generation: with KIP-848 the
+// member epoch can change while the partitions stay. After an error of source, the transaction can only be aborted.
 func (tx *Tx) sendOffsets(ctx context.Context, source offsetSource) error {
 	s := tx.s
 	if ctx.Err() != nil {
@@ -98,7 +97,8 @@ func offsetJob(group string, g groupmember.Generation, at map[groupmember.TopicP
 	return job
 }
 
-// runJob waits for a job. When ctx ends first nobody knows whether the offsets are part of the transaction.
+// runJob submits offsets to the machine and waits for the result. If ctx ends first, it is unknown whether they are
+// part of the transaction, so it can only be aborted.
 func (tx *Tx) runJob(ctx context.Context, job *machine.OffsetJob) error {
 	s := tx.s
 	ctx, stop := s.whileTopicsLast(ctx, job.Offsets)
@@ -115,7 +115,7 @@ func (tx *Tx) runJob(ctx context.Context, job *machine.OffsetJob) error {
 	case <-done:
 	case <-ctx.Done():
 		s.step(machine.OffsetsRecalled{Job: job, Err: s.failed("SendOffsets", Abortable, s.interrupted(ctx))})
-		<-done // at once
+		<-done // the step above has closed it
 	}
 	if job.Err == nil {
 		return nil
@@ -139,11 +139,11 @@ func (s *Session) whileTopicsLast(ctx context.Context, offsets []machine.Partiti
 			}
 		}
 	})
-	doubt := time.AfterFunc(time.Second, s.cl.RefreshMetadata) // the coordinator may be saying that it does not know a topic
+	doubt := time.AfterFunc(time.Second, s.cl.RefreshMetadata) // a slow commit may mean that the coordinator no longer knows a topic
 	return ctx, func() { doubt.Stop(); stop(); cancel(nil) }
 }
 
-// pause waits for a back-off.
+// pause waits for the retry backoff.
 func (s *Session) pause(ctx context.Context) error {
 	timer := time.NewTimer(s.cl.Config().RetryBackoff)
 	defer timer.Stop()

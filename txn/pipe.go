@@ -13,44 +13,46 @@ import (
 	intake "github.com/ottla-kafka/ottla/consumer/seam"
 )
 
-// Pipe reads records, passes each to handle, and commits what handle writes together with the offsets of what it has read. So
-// each input record takes effect in the output exactly once, also when a worker or a broker dies.
+// Pipe reads records, passes each to handle, and commits what handle writes together with the offsets of what it has
+// read. So each input record takes effect in the output exactly once, also when a worker or a broker dies.
 //
 //	err := s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 //		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: invoice(r.Value)}, nil)
 //	})
 //
-// Pipe calls handle for one record at a time, in the order of each partition. Use Submit in handle. Send would wait for the
-// broker with each record. The ctx of handle ends with that of Pipe, and when the transaction can only be aborted.
+// Pipe calls handle for one record at a time, in the order of each partition. Use Submit in handle. Send would wait for
+// the broker with each record. The ctx of handle ends with that of Pipe, and when the transaction can only be aborted.
 //
-// After an abort handle gets the same records again. The transaction undoes what handle has written to Kafka, and nothing else:
+// After an abort handle gets the same records again. The transaction undoes what handle has written to Kafka, and
+// nothing else:
 //
-//   - Does handle keep state in memory, such as a sum? Put it back in OnAbort to what it was at the last commit; see the
-//     example of OnAbort. With several workers, also load the state of a partition again after consumer.OnAssigned, as
-//     examples/wordcount does.
+//   - Does handle keep state in memory, such as a sum? Save it in OnCommit, and restore that copy in OnAbort. With
+//     several workers, also reload a partition's state after consumer.OnAssigned. The repository's examples/wordcount
+//     does both.
 //   - Does handle call a database or another system? Make sure that it may do so twice with the same record.
 //
-// With DeadLetter, a record that handle fails on is tried again, and then written to a dead-letter topic in the transaction. If handle
-// returns consumer.Unavailable, Pipe aborts, waits for the other system, and counts no attempt. PipeTyped decodes records.
+// With DeadLetter, a record that handle fails on is tried again, and then written to a dead-letter topic in the
+// transaction. If handle returns consumer.Unavailable, Pipe aborts, waits for the other system, and counts no attempt.
+// PipeTyped decodes records.
 //
-// The consumer needs a group and should read read_committed. Nothing else may read from it meanwhile. Pipe commits after
-// CommitEvery or CommitRecords, and when the group wants a partition back.
+// The consumer needs a group and should read read_committed. Nothing else may read from it meanwhile. Pipe commits
+// after CommitEvery or CommitRecords, and when the group wants a partition back.
 //
 // Pipe retries temporary failures, such as a rebalance or the restart of a broker. It logs a warning for each aborted
 // transaction. It returns
 //
 //   - when ctx ends, with its cause. Pipe first commits the records that handle has finished, within Grace;
-//   - when handle fails for good and there is no DeadLetter, with a *HandlerError. The transaction is aborted;
+//   - when handle fails permanently and there is no DeadLetter, with a *HandlerError. The transaction is aborted;
 //   - when the session has ended, with an error of class Fenced; see FencedError;
-//   - when a retry cannot help, with the error of the broker: a record is too large, an operation is not authorized, a broker
-//     is too old (a consumer that subscribes needs 2.5);
+//   - when a retry cannot help, with the error of the broker: a record is too large, an operation is not authorized, a
+//     broker is too old (a consumer that subscribes needs 2.5);
 //   - when the consumer is closed or fenced, or cannot read a partition any more, with its error.
 //
-// If handle panics, Pipe aborts the transaction, and the panic continues. For more speed run several workers. Each needs a
-// session with an id of its own, and a consumer.
+// If handle panics, Pipe aborts the transaction, and the panic continues. For more speed run several workers. Each
+// needs a session with an id of its own, and a consumer.
 //
-// A worker that dies leaves a transaction open. Readers of its output wait until the worker is back with the same id, or until
-// transaction.timeout.ms (60 s) has passed. TransactionTimeout makes that shorter. Kafka Streams uses 10 s.
+// A worker that dies leaves a transaction open. Readers of its output wait until the worker is back with the same id,
+// or until transaction.timeout.ms (60 s) has passed. TransactionTimeout makes that shorter. Kafka Streams uses 10 s.
 func (s *Session) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ctx context.Context, tx *Tx, r consumer.Record) error, opts ...PipeOption) error {
 	if handle == nil {
 		return s.fail("Pipe", Abortable, errors.New("the handler is nil"))
@@ -98,22 +100,22 @@ type pipe struct {
 	op   string
 	read func(*round) (n int, err error)
 
-	bounded context.Context // ends Grace after the caller's ctx: what may still be tried, is until then
-	rand    machine.Rand    // of the jitter
-	unclear bool            // what became of the last transaction, or where the positions are
+	bounded context.Context // ends Grace after the caller's ctx; limits the last commit or abort
+	rand    machine.Rand    // for the jitter of backoffs
+	unclear bool            // the last transaction's outcome or the consumer's positions are unknown
 	idle    int             // rounds in a row that had nothing to commit
 
 	retries  retries
-	reported error // the last one about the consumer as a whole
+	reported error // the last error that concerned the whole consumer
 }
 
-// wait is how long a round waits for its first record: an idle pipe looks ever less often whether positions have moved over
-// markers and aborted records, down to once in a second, or in CommitEvery when that is more.
+// wait returns how long a round waits for its first record. An idle pipe still commits positions that have moved past
+// markers and aborted records. It checks less and less often, down to once a second or once per CommitEvery.
 func (p *pipe) wait() time.Duration {
 	return max(p.o.commitEvery, min(p.o.commitEvery<<min(p.idle, 10), time.Second))
 }
 
-// run makes one transaction after the other.
+// run runs transactions until ctx ends or an error is final.
 func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -135,7 +137,7 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 		switch {
 		case err == nil:
 			aborts = 0
-		case errors.As(err, new(retried)): // if the abort has failed, the next round finds that out
+		case errors.As(err, new(retried)): // if the abort has failed, the next round will notice
 			p.rest(ctx)
 		case !p.again(ctx, err):
 			return err
@@ -149,7 +151,7 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 	}
 }
 
-// bound sets bounded; the result is called when Pipe returns.
+// bound sets p.bounded. Call the returned function when Pipe returns.
 func (p *pipe) bound(ctx context.Context) func() {
 	bounded, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	p.bounded = bounded
@@ -160,7 +162,7 @@ func (p *pipe) bound(ctx context.Context) func() {
 	return func() { stop(); end(context.Canceled) }
 }
 
-// ended is what Pipe returns when ctx ends: its cause, with what went wrong in the end.
+// ended returns the error of Pipe after ctx has ended: its cause, and the error of the last transaction.
 func (p *pipe) ended(ctx context.Context, err error) error {
 	cause := context.Cause(ctx)
 	if err == nil || err == cause {
@@ -169,7 +171,7 @@ func (p *pipe) ended(ctx context.Context, err error) error {
 	return fmt.Errorf("%w; the last transaction: %w", cause, err)
 }
 
-// pause waits after an abort, longer each time in a row; pipes that one rebalance aborted come back apart.
+// pause backs off after consecutive aborts. Jitter spreads out the pipes that one rebalance has aborted.
 func (p *pipe) pause(ctx context.Context, aborts int) {
 	cfg := p.s.cl.Config()
 	backoff := machine.Backoff{First: cfg.RetryBackoff, Most: cfg.RetryBackoffMax}
@@ -181,7 +183,7 @@ func (p *pipe) pause(ctx context.Context, aborts int) {
 	}
 }
 
-// again tells whether an error means to do the transaction again.
+// again reports whether the pipe should retry the transaction after err.
 func (p *pipe) again(ctx context.Context, err error) bool {
 	var handler *HandlerError
 	switch {
@@ -208,7 +210,7 @@ func (p *pipe) committed(records int) {
 	}
 }
 
-// aborted logs an abort, unless the session has, and calls OnAbort.
+// aborted logs an abort, unless the session has logged it already, and calls OnAbort.
 func (p *pipe) aborted(cause error) {
 	if Class(cause) != Fenced && !errors.Is(cause, ErrTimedOut) {
 		p.s.cl.Logger().Warn("kafka transactions: aborted", "transactional.id", p.s.ID(), "group", p.c.Config().Group.ID, "cause", cause)
@@ -220,7 +222,7 @@ func (p *pipe) aborted(cause error) {
 	}
 }
 
-// halted tells whether an error of the consumer ends reading. Other errors report retries that go on.
+// halted reports whether an error of the consumer ends reading. After other errors the consumer keeps retrying.
 func (p *pipe) halted(err error) bool {
 	var op *client.OpError
 	if !errors.As(err, &op) || op.Topic == "" { // about the consumer as a whole

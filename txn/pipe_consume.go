@@ -14,8 +14,9 @@ import (
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
 
-// Consume makes the offsets of a consumer part of the session's transactions, until stop is called. It is for loops that Pipe
-// does not fit. Each commit of the session then includes the offsets of the records that the consumer has returned:
+// Consume makes the offsets of a consumer part of the session's transactions, until stop is called. It is for loops
+// that Pipe does not fit. Each commit of the session then includes the offsets of the records that the consumer has
+// returned:
 //
 //	stop, err := s.Consume(c)
 //	defer stop()
@@ -29,15 +30,15 @@ import (
 //		...
 //	}
 //
-// After an abort the consumer goes back to the committed offsets and returns the same records again. So after any error of
-// Begin, Do or Commit read again, and do not process the last records once more. Do not read while Commit runs.
+// After an abort the consumer goes back to the committed offsets and returns the same records again. So after any error
+// of Begin, Do or Commit read again, and do not process the last records once more. Do not read while Commit runs.
 //
 // The consumer needs a group. It commits no offsets itself meanwhile, and the group gets a partition back only when the
-// transaction with its records has ended, at most consumer.DrainTimeout later. A session may have several consumers; a consumer
-// has one session.
+// transaction with its records has ended, at most consumer.DrainTimeout later. A session may have several consumers; a
+// consumer has one session.
 //
-// Consume fails while consumer.Run or consumer.Serve works, while another session has the consumer, and for a consumer that
-// subscribes if the brokers are older than 2.5: they do not check who commits (KIP-447).
+// Consume fails while consumer.Run or consumer.Serve is running, while another session has the consumer, and for a
+// consumer that subscribes if the brokers are older than 2.5: they cannot fence commits by generation (KIP-447).
 func (s *Session) Consume(c *consumer.Consumer) (stop func(), err error) {
 	_, stop, err = s.consume(s.life, "Consume", c)
 	return stop, err
@@ -67,8 +68,8 @@ func (s *Session) consume(ctx context.Context, op string, c *consumer.Consumer) 
 	return f.in, sync.OnceFunc(func() { s.letGo(f) }), nil
 }
 
-// letGo gives a consumer back to its owner. While the transaction that its offsets were sent for may still be committed, nobody
-// knows where the consumer is to go on. It stays with the session until then.
+// letGo returns a consumer to the application. If its offsets are in a transaction whose outcome is unknown, its
+// position is unknown too. It then stays parked in the session until the outcome is known.
 func (s *Session) letGo(f *feed) {
 	s.mu.Lock()
 	tx, aborting := s.tx, s.m.State() == machine.Aborting
@@ -90,13 +91,13 @@ func (s *Session) letGo(f *feed) {
 	s.intakes.release(func(o *feed) bool { return o == f })
 }
 
-// letGoAfter gives a parked consumer back when its transaction has an outcome, unless a call has come to that first.
+// letGoAfter releases a parked consumer once its transaction has an outcome, unless another call has done so first.
 func (s *Session) letGoAfter(tx *Tx, f *feed, sent intake.Portion) {
 	known := func() bool { return tx.how() == machine.Committed || tx.how() == machine.Aborted }
 	if s.await(s.life, known) != nil {
 		return
 	}
-	// With both locks held, neither Tx.settle nor Consume can see a consumer that is half given back. Nothing here blocks.
+	// Hold both locks, so that neither Tx.settle nor Consume sees a half-released consumer. Nothing here blocks.
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	x := &s.intakes
@@ -113,8 +114,8 @@ func (s *Session) letGoAfter(tx *Tx, f *feed, sent intake.Portion) {
 	f.in.Release()
 }
 
-// lintConsumer says what is allowed for a consumer whose offsets are committed by transactions and still probably not meant.
-// Consume and Pipe log each line as a warning.
+// lintConsumer reports consumer settings that are valid with transactions, but probably mistakes. Consume and Pipe log
+// each line as a warning.
 func lintConsumer(cfg consumer.Config) []string {
 	var out []string
 	if cfg.Isolation != consumer.ReadCommitted {
@@ -126,22 +127,22 @@ func lintConsumer(cfg consumer.Config) []string {
 	return out
 }
 
-// intakes are the consumers whose offsets the session's transactions commit. The zero value has none. The session calls
-// ready before a transaction begins, or void when none does; send before it ends one with a commit; then settle or rewind when
-// it knows how that came out.
+// intakes is the set of consumers whose offsets the session's transactions commit. The session calls ready before a
+// transaction begins, or void if Begin fails. It calls send before a commit, and settle or rewind once the outcome is
+// known.
 type intakes struct {
-	mu   sync.Mutex // for list alone; a feed belongs to whoever begins or ends the transaction
+	mu   sync.Mutex // protects only list; a feed belongs to the goroutine that begins or ends the transaction
 	list []*feed
-	back atomic.Int64 // counts how often positions went back
+	back atomic.Int64 // counts the rewinds that moved a position
 }
 
-// feed is one consumer.
+// feed is one consumer whose offsets the session commits.
 type feed struct {
 	c      *consumer.Consumer
 	in     intake.Intake
-	sent   intake.Portion // of the transaction under way
-	off    error          // why the positions are not where they should be; nothing may be committed then
-	parked bool           // its owner has let it go, see Session.letGo; belongs to intakes.mu
+	sent   intake.Portion // the offsets of the open transaction
+	off    error          // why the consumer still needs a rewind; nothing may be committed until then
+	parked bool           // the application has called stop; see Session.releaseFeed. Protected by intakes.mu
 }
 
 func (x *intakes) park(f *feed) {
@@ -150,7 +151,7 @@ func (x *intakes) park(f *feed) {
 	x.mu.Unlock()
 }
 
-// unpark takes back a consumer that is parked, nil if it is not.
+// unpark returns the parked feed of a consumer and reactivates it, or returns nil.
 func (x *intakes) unpark(c *consumer.Consumer) *feed {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -163,7 +164,7 @@ func (x *intakes) unpark(c *consumer.Consumer) *feed {
 	return nil
 }
 
-// release lets go of feeds.
+// release removes the selected feeds, and lets their consumers commit by themselves again.
 func (x *intakes) release(which func(*feed) bool) {
 	var gone []*feed
 	x.mu.Lock()
@@ -180,7 +181,7 @@ func (x *intakes) release(which func(*feed) bool) {
 	}
 }
 
-// settledAndParked are those that nobody waits for any more.
+// settledAndParked selects the parked feeds that need no rewind.
 func settledAndParked(f *feed) bool { return f.parked && f.off == nil }
 
 func (x *intakes) feeds() []*feed {
@@ -189,7 +190,7 @@ func (x *intakes) feeds() []*feed {
 	return slices.Clone(x.list)
 }
 
-// send makes the offsets part of the transaction.
+// send adds the consumed offsets of all consumers to the transaction.
 func (x *intakes) send(ctx context.Context, tx *Tx) error {
 	for _, f := range x.feeds() {
 		if f.off != nil {
@@ -213,7 +214,7 @@ func (x *intakes) send(ctx context.Context, tx *Tx) error {
 	return nil
 }
 
-// settle notes that the transaction is committed, with what was sent.
+// settle marks the sent offsets as committed in all consumers.
 func (x *intakes) settle() {
 	for _, f := range x.feeds() {
 		f.in.Settle(f.sent)
@@ -222,9 +223,9 @@ func (x *intakes) settle() {
 	x.release(settledAndParked)
 }
 
-// ready puts everything right before a transaction begins: it learns what became of the one before (settle) and tries again
-// what rewind could not do. When positions went back, what the application has read meanwhile is not what comes next, and the
-// transaction must not have it: that is an error, once.
+// ready prepares the consumers for a new transaction. It settles the previous one, and repeats rewinds that have
+// failed. If a position moves back, the records that the application has already read are stale. ready then returns
+// errReadAgain, once.
 func (x *intakes) ready(ctx context.Context, settle func(context.Context) error) error {
 	before := x.back.Load()
 	errs := []error{settle(ctx)}
@@ -240,11 +241,11 @@ func (x *intakes) ready(ctx context.Context, settle func(context.Context) error)
 	return err
 }
 
-// void notes that no transaction began with what the application has in hand: it must come again, since nothing else would
-// ever bring it back.
+// void marks all consumers for a rewind after Begin has failed. Otherwise the records that the application has read
+// would never be delivered again.
 func (x *intakes) void(err error) {
 	if errors.Is(err, errReadAgain) {
-		return // it has gone back just now
+		return // they were just rewound
 	}
 	for _, f := range x.feeds() {
 		if f.off == nil {
@@ -253,11 +254,10 @@ func (x *intakes) void(err error) {
 	}
 }
 
-// errReadAgain says that records in the application's hand come again.
+// errReadAgain says that the records which the application has read will be delivered again.
 var errReadAgain = errors.New("the consumer went back to the committed offsets after an abort: read again, the same records come once more")
 
-// rewind puts the positions back after an abort. What could not be put back keeps every further transaction from committing
-// until it is.
+// rewind seeks all consumers back after an abort. A failed rewind blocks all commits until it is repeated successfully.
 func (x *intakes) rewind(ctx context.Context) error {
 	var errs []error
 	for _, f := range x.feeds() {

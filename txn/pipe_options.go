@@ -20,7 +20,7 @@ type pipeOptions struct {
 	onCommit      []func(records int)
 	onAbort       []func(cause error)
 	deadLetter    string
-	attempts      *int // nil: see isLast
+	attempts      *int // nil for the default; see isLast
 }
 
 // CommitEvery sets how long after its first record a transaction is committed (100 ms, as in Kafka Streams). Readers see the
@@ -34,12 +34,13 @@ func CommitRecords(n int) PipeOption { return func(o *pipeOptions) { o.commitRec
 // the open transaction after transaction.timeout.ms.
 func Grace(d time.Duration) PipeOption { return func(o *pipeOptions) { o.grace = d } }
 
-// DeadLetter sets the topic for records that the handler keeps failing on, or marks with consumer.Permanent. A dead letter is part of the
-// transaction that commits the offset of its record, so it is written exactly once. It has the headers of consumer.DeadLetter.
+// DeadLetter sets the dead-letter topic (DLQ) for records that the handler keeps failing on, or marks with
+// consumer.Permanent. A dead letter is part of the transaction that commits the offset of its record, so it is written
+// exactly once. It has the headers of consumer.DeadLetter.
 //
-// Each failure aborts the transaction, which takes back what the handler has written. Records before the failed one are then
-// processed again. Without a dead-letter topic, Pipe ends with a *HandlerError. It also ends at a dead letter that is too large, so give
-// the session's producer a MaxRequestSize that fits the largest input.
+// Each failure aborts the transaction, which takes back what the handler has written. Records before the failed one are
+// then processed again. Without a dead-letter topic, Pipe ends with a *HandlerError. It also ends at a dead letter that
+// is too large, so give the session's producer a MaxRequestSize that fits the largest input.
 func DeadLetter(topic string) PipeOption { return func(o *pipeOptions) { o.deadLetter = topic } }
 
 // Attempts sets how often the handler gets a record that it fails on, the first time included. The default is 10 with DeadLetter and
@@ -71,7 +72,7 @@ func newPipeOptions(opts []PipeOption) pipeOptions {
 	return o
 }
 
-// validate says what is wrong, all of it. timeout is transaction.timeout.ms.
+// validate returns all problems of the options. timeout is transaction.timeout.ms.
 func (o *pipeOptions) validate(timeout time.Duration) error {
 	var errs []error
 	if o.commitEvery <= 0 {

@@ -16,16 +16,17 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// A handler that fails may have written a part of its output, and only an abort takes that back. So a pipe notes the failure, aborts,
-// and acts on its note when the record comes again: it calls the handler once more, or writes the dead letter in its place.
+// A failed handler may have written part of its output, and only an abort undoes that. So a pipe remembers the failure
+// and aborts. When the record is delivered again, the pipe calls the handler once more, or writes the dead letter
+// instead.
 
 // retries is what a pipe remembers of failures from one transaction to the next.
 type retries struct {
 	notes  map[recordID]*note
 	outage intake.Outage
-	resume time.Time // no record is read before
+	resume time.Time // backoff: no record is read before this time
 
-	warned  time.Time // of dead letters
+	warned  time.Time // time of the last warning about dead letters
 	unheard int       // dead letters since then
 }
 
@@ -39,12 +40,12 @@ func idOf(r *consumer.Record) recordID {
 	return recordID{r.TopicPartition(), intake.TopicIDOf(*r), r.Offset}
 }
 
-// note is about a record that was in a call that has failed.
+// note is the retry state of a record whose handler call has failed.
 type note struct {
 	attempts int
 	err      error
 	dead     bool // it gets no more attempts
-	down     bool // it has met an outage
+	down     bool // its last failure was Unavailable
 	most     int  // size of the largest batch that it may be in; 0: any
 }
 
@@ -67,7 +68,7 @@ func (x *retries) change(r *consumer.Record) *note {
 	return x.notes[id]
 }
 
-// retried is the cause of an abort after which the pipe goes on.
+// retried wraps a handler's error after which the pipe aborts and continues.
 type retried struct{ *HandlerError }
 
 func (r retried) Unwrap() error { return r.HandlerError }
@@ -75,14 +76,15 @@ func (r retried) Unwrap() error { return r.HandlerError }
 // call gives one or more records to the handler.
 type call func(ctx context.Context, rs []consumer.Record) error
 
-// process has records handled, or writes them to the dead-letter topic. batch says that the handler may return BatchErrors.
+// process passes records to the handler, and writes those without attempts left to the dead-letter topic. batch says
+// that the handler may return BatchErrors.
 func (t *round) process(rs []consumer.Record, batch bool, handle call) error {
 	x := &t.p.retries
 	if len(x.notes) == 0 {
 		return t.attempt(t.handling, rs, batch, handle)
 	}
 	if slices.ContainsFunc(rs, func(r consumer.Record) bool { return x.notes[idOf(&r)] != nil }) {
-		defer t.cut(errDue) // or the next failure would undo this, too
+		defer t.cut(errDue) // commit soon, or the next failure would undo this work too
 	}
 	var part []consumer.Record
 	most, attempts := len(rs), 0
@@ -144,13 +146,14 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 	return retried{failure}
 }
 
-// noteFailure notes what is to happen to the records of a failed call when they come again. It returns false if the pipe has to end.
+// noteFailure records what to do with the records of a failed call when they are delivered again. It returns false if
+// the pipe must end.
 func (p *pipe) noteFailure(rs []consumer.Record, whole intake.Failure, each []intake.Failure) bool {
 	x, now := &p.retries, time.Now()
 	if each == nil {
 		spent := func(r consumer.Record) bool { return p.isLast(x.noteOf(&r).attempts+1, whole) }
 		if len(rs) > 1 && !whole.Down && whole.Delay == 0 && p.o.deadLetter != "" && slices.ContainsFunc(rs, spent) {
-			for i := range rs { // one record may be at fault, and the others must not be given up with it
+			for i := range rs { // halve the batch: one bad record must not send the others to the DLQ
 				x.change(&rs[i]).most = (len(rs) + 1) / 2
 			}
 			return true
@@ -177,17 +180,17 @@ func (p *pipe) noteFailure(rs []consumer.Record, whole intake.Failure, each []in
 		}
 	}
 	if down {
-		x.outage.Failed(now, true, delay) // each abort has its own warning
+		x.outage.Failed(now, true, delay) // no warning here, since each abort logs one
 		wait = max(wait, x.outage.Next().Sub(now))
 	}
 	x.resume = now.Add(wait)
 	return true
 }
 
-// handlerBackoff is the default of consumer.Run.
+// handlerBackoff equals the default backoff of consumer.Run.
 var handlerBackoff = machine.Backoff{First: 100 * time.Millisecond, Most: 10 * time.Second}
 
-// isLast tells whether a record gets no attempt after this one.
+// isLast reports whether a record gets no attempt after this one.
 func (p *pipe) isLast(attempt int, f intake.Failure) bool {
 	limit := 1
 	if p.o.attempts != nil {
@@ -210,7 +213,7 @@ func (t *round) bury(r *consumer.Record, attempts int, cause error) error {
 	return nil
 }
 
-// settled follows a commit: it reports dead letters, and forgets the records that will not come again.
+// settled runs after a commit. It reports dead letters, and drops the retry state of committed records.
 func (t *round) settled() {
 	p, x := t.p, &t.p.retries
 	if t.buried > 0 {
@@ -240,8 +243,8 @@ func (t *round) settled() {
 	}
 }
 
-// rest waits for the next attempt. Nothing is in hand, so the group can take partitions meanwhile. It returns early if the next
-// round will find a reason to end.
+// rest waits for the next attempt. No record is in progress, so a rebalance is not delayed. It returns early if ctx,
+// the session or the consumer ends.
 func (p *pipe) rest(ctx context.Context) {
 	step := min(time.Second, p.c.Config().Group.MaxPollInterval/4+1)
 	for left := time.Until(p.retries.resume); left > 0 && intake.Rest(p.c) == nil; left = time.Until(p.retries.resume) {

@@ -12,16 +12,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// round is one transaction of a pipe: it waits for records, has them handled, and commits or aborts.
+// round is one transaction of a pipe. It reads records, passes them to the handler, and commits or aborts.
 //
 //	read ──due, revoked, ctx ended──▶ commit ──▶ next round
-//	  │                                 │ abortable: abort, positions back, next round after a pause
-//	  │ lost, doomed ───────────────────┤
-//	  └ handler failed ───────────────▶ abort, positions back, return
+//	  │                                 │ abortable: abort, rewind, next round after a backoff
+//	  │ lost, abortable error ──────────┤
+//	  └ handler failed ───────────────▶ abort, rewind, retry or return
 type round struct {
 	p        *pipe
 	ctx      context.Context // the caller's
-	handling context.Context // what handle gets: ends with ctx, and when the transaction can only be aborted
+	handling context.Context // passed to handle; ends with ctx, or when the transaction can only be aborted
 	reading  context.Context // ends with handling, and when it is time to commit
 	cut      context.CancelCauseFunc
 	doom     context.CancelCauseFunc
@@ -31,14 +31,14 @@ type round struct {
 	alone func() bool
 	n     int // records handled
 
-	buried      int // of them, dead letters
+	buried      int // how many of them are dead letters
 	firstBuried *HandlerError
 }
 
-// errDue ends a round's reading in good order.
+// errDue ends a round's reading when it is time to commit.
 var errDue = errors.New("time to commit")
 
-// errReading marks errors of the consumer that end Pipe, after what was handled is committed.
+// errReading marks errors of the consumer that end Pipe. The records handled so far are committed first.
 var errReading = errors.New("reading ended")
 
 // transaction makes one round. A nil error means that it was committed, or that there was nothing to commit.
@@ -54,12 +54,12 @@ func (p *pipe) transaction(ctx context.Context) (err error) {
 	defer t.due.Stop()
 	over := false
 	defer func() {
-		if !over { // handle panics, or ends the goroutine: that goes on when the transaction is aborted
+		if !over { // handle panicked or ended the goroutine; that continues after the abort
 			_ = t.abort(errors.New("the handler panicked"))
 		}
 	}()
 	if p.unclear {
-		err = t.begin() // learns what became of the transaction before, and puts the positions right, before anything is read
+		err = t.begin() // settles the previous transaction and rewinds, before anything is read
 	}
 	if err == nil {
 		t.n, err = p.read(t)
@@ -69,7 +69,7 @@ func (p *pipe) transaction(ctx context.Context) (err error) {
 	return err
 }
 
-// begin opens the transaction when there is something to put into it. When it fails what was read goes back.
+// begin opens the round's transaction. If that fails, it rewinds the consumer.
 func (t *round) begin() error {
 	tx, err := t.p.s.Begin(t.p.bounded)
 	if err != nil {
@@ -83,7 +83,7 @@ func (t *round) begin() error {
 	return nil
 }
 
-// records hands out one record at a time until the round's time is over.
+// records passes one record at a time to the handler, until it is time to commit.
 func (t *round) records(handle func(context.Context, *Tx, consumer.Record) error) (n int, err error) {
 	one := make([]consumer.Record, 1)
 	call := func(ctx context.Context, rs []consumer.Record) error { return handle(ctx, t.tx, rs[0]) }
@@ -92,7 +92,7 @@ func (t *round) records(handle func(context.Context, *Tx, consumer.Record) error
 			if err := t.unread(err); err != nil {
 				return n, err
 			}
-			continue // the other partitions, or the end of the loop
+			continue // read the other partitions, or let the loop end
 		}
 		if t.tx == nil {
 			if err := t.begin(); err != nil {
@@ -110,7 +110,7 @@ func (t *round) records(handle func(context.Context, *Tx, consumer.Record) error
 	return n, nil
 }
 
-// batches hands out what the consumer has at hand until the round's time is over.
+// batches passes the result of each Poll to the handler, until it is time to commit.
 func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) error) (n int, err error) {
 	most := t.p.c.Config().MaxPollRecords
 	call := func(ctx context.Context, rs []consumer.Record) error { return handle(ctx, t.tx, rs) }
@@ -145,7 +145,7 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 	return n, nil
 }
 
-// unread deals with an error in place of records: nil when the round goes on or has come to its time.
+// unread handles an error of the consumer. It returns nil if the round can continue, or is due to commit.
 func (t *round) unread(err error) error {
 	switch {
 	case errors.Is(err, consumer.ErrClosed):
@@ -159,7 +159,8 @@ func (t *round) unread(err error) error {
 	return nil
 }
 
-// failed dresses a handler's error, unless the handler only says that its ctx has ended or that its transaction is doomed.
+// failed wraps a handler's error in a *HandlerError. If the handler only failed because its ctx ended or its
+// transaction became abortable, it returns that cause instead.
 func (t *round) failed(r *consumer.Record, err error) error {
 	if doomed := t.tx.Err(); doomed != nil {
 		return doomed
@@ -170,7 +171,7 @@ func (t *round) failed(r *consumer.Record, err error) error {
 	return &HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: err}
 }
 
-// end commits or aborts.
+// end commits or aborts the round. err is the result of reading and handling.
 func (t *round) end(err error) error {
 	switch {
 	case err != nil && !errors.Is(err, errReading):
@@ -184,7 +185,7 @@ func (t *round) end(err error) error {
 		return err
 	}
 	t.p.idle = 0
-	if t.tx == nil { // positions moved over what is not for the application
+	if t.tx == nil { // no records, but positions moved past markers or aborted records
 		if err := t.begin(); err != nil {
 			return err
 		}
@@ -195,7 +196,7 @@ func (t *round) end(err error) error {
 	return err
 }
 
-// commit commits, and asks again while the outcome is not known.
+// commit commits the transaction, and retries while the outcome is unknown.
 func (t *round) commit() error {
 	p := t.p
 	news := t.n > 0 || p.in.Pending()
@@ -214,33 +215,32 @@ func (t *round) commit() error {
 			return t.abort(err)
 		}
 		p.unclear = true
-		if p.bounded.Err() != nil || errors.Is(err, ErrFenced) { // the session is over, and nobody will ever tell
+		if p.bounded.Err() != nil || errors.Is(err, ErrFenced) { // no time is left, or the session has ended
 			return err
 		}
 		p.pause(p.bounded, attempt)
 	}
 }
 
-// abort ends the transaction without a trace, and the positions are back when it returns. The error is the cause, with what
-// went wrong meanwhile.
+// abort aborts the transaction and rewinds the consumer. It returns cause, joined with any error of that.
 func (t *round) abort(cause error) error {
 	p := t.p
 	if t.tx == nil {
 		return errors.Join(cause, p.s.intakes.rewind(p.bounded))
 	}
 	t.alone()
-	p.unclear = true // so that the next round begins before it reads, which finishes what could not be finished here
+	p.unclear = true // the next round calls Begin before it reads, which finishes an incomplete abort
 	if err := t.tx.Abort(p.bounded); err != nil {
 		if cause = errors.Join(cause, err); Class(err) == Fenced {
-			cause = errors.Join(err, cause) // the first one's class counts
+			cause = errors.Join(err, cause) // Class looks at the first one
 		}
 	}
 	p.aborted(cause)
 	return cause
 }
 
-// lasting tells whether the same records and offsets would bring the same error again: what no broker can be asked, because it
-// is too old or the request cannot be written, and what a broker will refuse again.
+// lasting reports whether a retry of the same records and offsets would fail again. That is so if the broker is too
+// old, the request cannot be encoded, or the broker's error is permanent.
 func lasting(err error) bool {
 	var unwritable *wire.EncodeError
 	if errors.Is(err, client.ErrUnsupportedVersion) || errors.As(err, &unwritable) {

@@ -32,7 +32,7 @@ func PipeTyped[K, V any](ctx context.Context, s *Session, c *consumer.Typed[K, V
 	}, opts...)
 }
 
-// undecoded marks the error of a record that the handler has not seen. There is nothing to undo for it.
+// undecoded marks a decoding error. The handler did not run, so no abort is needed.
 type undecoded struct{ error }
 
 func (u undecoded) Unwrap() error { return u.error }

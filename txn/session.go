@@ -27,27 +27,29 @@ type Session struct {
 
 	mu      sync.Mutex
 	m       *machine.Machine
-	todo    []machine.Effects // of the steps that whoever holds the lock has made
-	tx      *Tx               // the newest
+	todo    []machine.Effects // effects of the steps made under the current lock; see unlock
+	tx      *Tx               // the newest transaction
 	changed chan struct{}     // closed at the next change
-	timer   *time.Timer       // of machine.Woke
+	timer   *time.Timer       // steps machine.Woke
 
-	fences  atomic.Bool // a group's coordinator is known to check generations: age.go
-	intakes intakes     // consumers whose offsets are committed: pipe_consume.go
+	fences  atomic.Bool // a group coordinator is known to fence by generation; see checkAge
+	intakes intakes     // consumers whose offsets the transactions commit
 
 	closing  atomic.Bool             // Shutdown or Abandon was called
-	closed   chan struct{}           // the first of them has returned
-	closeErr error                   // with closed
-	patience context.Context         // ends with the first ctx of a Shutdown
-	hurry    context.CancelCauseFunc // ends patience
-	detach   func()                  // the client does not close the session any more; belongs to mu
+	closed   chan struct{}           // closed when the first of those calls has finished
+	closeErr error                   // valid once closed is closed
+	patience context.Context         // ends when the ctx of any Shutdown ends
+	hurry    context.CancelCauseFunc // cancels closeCtx
+	detach   func()                  // unregisters the session from the client; protected by mu
 }
 
-// New makes a session. id is the transactional.id. Give each running instance an id of its own, and the same id again after a
-// restart: New then ends the transaction that the last session of the id has left open, and fences that session.
+// New makes a session. id is the transactional.id. Give each running instance an id of its own, and the same id again
+// after a restart: New then ends the transaction that the last session of the id has left open, and fences that
+// session.
 //
-// New waits for the broker, as long as ctx and max.block.ms (60 s) allow. After 3 s without an answer it logs the reason. The
-// error lists everything that is wrong with the configuration, or says which broker refused or did not answer.
+// New waits for the broker, as long as ctx and max.block.ms (60 s) allow. After 3 s without a response it logs the
+// reason. The error lists everything that is wrong with the configuration, or says which broker refused or did not
+// respond.
 func New(ctx context.Context, cl *client.Client, id string, opts ...Option) (*Session, error) {
 	cfg := DefaultConfig()
 	base := cl.Config()
@@ -83,7 +85,7 @@ func start(ctx context.Context, cl *client.Client, cfg Config, op string) (*Sess
 	s.m = machine.New(machine.Config{ID: cfg.ID, Timeout: cfg.Timeout, RetryBackoff: base.RetryBackoff, RetryBackoffMax: base.RetryBackoffMax, Seed: seed})
 	s.life, s.end = context.WithCancel(context.Background())
 	s.patience, s.hurry = context.WithCancelCause(context.Background())
-	s.timer = time.AfterFunc(time.Hour, func() { s.step(machine.Woke{}) }) // until Close
+	s.timer = time.AfterFunc(time.Hour, func() { s.step(machine.Woke{}) }) // stopped by Close
 	s.timer.Stop()
 	var err error
 	if s.p, err = seam.NewTransactional(cl, cfg.Producer, cfg.ID, s.hooks()); err != nil {
@@ -104,7 +106,7 @@ func start(ctx context.Context, cl *client.Client, cfg Config, op string) (*Sess
 	return s, nil
 }
 
-// register asks for the producer id and waits for it.
+// register requests the producer id (InitProducerId) and waits for it.
 func (s *Session) register(ctx context.Context) error {
 	limit := s.cfg.Producer.MaxBlock
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within max.block.ms (%s)", client.ErrTimeout, limit))
@@ -114,16 +116,16 @@ func (s *Session) register(ctx context.Context) error {
 	return s.await(ctx, func() bool { return s.m.State() != machine.Initializing })
 }
 
-// The first complaint about a coordinator that does not answer, and the longest time between two.
+// When to log the first warning about a coordinator that does not respond, and the longest interval between two.
 const (
 	firstComplaint = 3 * time.Second
 	rareComplaint  = time.Minute
 )
 
-// complain logs what stands in the way, until stop is called.
+// complain logs periodically why there is no producer id yet, until stop is called.
 func (s *Session) complain() (stop func()) {
 	began, next := time.Now(), firstComplaint
-	var mu sync.Mutex // guards timer, which its function sets again
+	var mu sync.Mutex // protects timer, which its own function resets
 	var timer *time.Timer
 	mu.Lock()
 	defer mu.Unlock()
@@ -147,7 +149,7 @@ func (s *Session) complain() (stop func()) {
 // implicitLevel is the transaction.version from which leaders add their partitions to transactions themselves (KIP-890).
 const implicitLevel = 2
 
-// await waits until ready, which is asked under the lock, or the end of ctx, whose cause it returns.
+// await waits until ready returns true, or returns the cause when ctx ends. It calls ready under the lock.
 func (s *Session) await(ctx context.Context, ready func() bool) error {
 	for {
 		s.mu.Lock()
@@ -164,7 +166,7 @@ func (s *Session) await(ctx context.Context, ready func() bool) error {
 	}
 }
 
-// interrupted is ctx's cause, with what stood in the way.
+// interrupted returns the cause of ctx, with the error of the last attempt.
 func (s *Session) interrupted(ctx context.Context) error {
 	if trouble := s.obstacle(); trouble != nil {
 		return fmt.Errorf("%w; the last attempt said: %w", context.Cause(ctx), trouble)
@@ -172,7 +174,7 @@ func (s *Session) interrupted(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// obstacle is why a coordinator has not answered what it is being asked, nil when nothing has gone wrong.
+// obstacle returns why a request to a coordinator has not succeeded yet, or nil if nothing has failed.
 func (s *Session) obstacle() error {
 	s.mu.Lock()
 	trouble := s.m.Trouble()
@@ -181,18 +183,18 @@ func (s *Session) obstacle() error {
 		return trouble
 	}
 	gone, cancel := context.WithCancel(s.life)
-	cancel() // nobody shall be asked: what the client knows will do
+	cancel() // with an ended ctx, Health sends no request
 	if last := s.cl.Health(gone).LastError; last != "" {
 		return errors.New(last)
 	}
 	return nil
 }
 
-// Begin starts a transaction. If the last transaction is still ending, Begin waits for it. If the commit of the last one had no
-// answer, Begin finds out how it ended; see Tx.Committed. Otherwise Begin does no I/O.
+// Begin starts a transaction. If the last transaction is still ending, Begin waits for it. If the commit of the last
+// one had no response, Begin finds out how it ended; see Tx.Committed. Otherwise Begin does no I/O.
 func (s *Session) Begin(ctx context.Context) (*Tx, error) {
 	if ctx.Err() != nil {
-		if st := s.state(); st != machine.InTransaction && st != machine.Doomed { // what is open is not touched
+		if st := s.state(); st != machine.InTransaction && st != machine.Doomed { // leave an open transaction alone
 			s.intakes.void(context.Cause(ctx))
 		}
 		return nil, s.fail("Begin", Abortable, context.Cause(ctx))
@@ -223,7 +225,7 @@ func (s *Session) Begin(ctx context.Context) (*Tx, error) {
 			return nil, s.failed("Begin", Abortable, fmt.Errorf("%w; Commit or Abort it", ErrOpen))
 		}
 		s.stepLocked(machine.Checked{Implicit: level >= implicitLevel})
-		if s.m.State() != machine.Ready { // it needs another epoch first
+		if s.m.State() != machine.Ready { // the producer epoch must be bumped first
 			s.unlock()
 			continue
 		}
@@ -235,7 +237,7 @@ func (s *Session) Begin(ctx context.Context) (*Tx, error) {
 	}
 }
 
-// settle tells the consumers what became of the newest transaction, once.
+// settle passes the newest transaction's outcome to the consumers, once.
 func (s *Session) settle(ctx context.Context) error {
 	s.mu.Lock()
 	tx := s.tx
@@ -246,7 +248,7 @@ func (s *Session) settle(ctx context.Context) error {
 	return tx.settle(ctx)
 }
 
-// unsettled tells that the consumers do not know yet what became of the newest transaction.
+// unsettled reports whether the consumers have yet to get the newest transaction's outcome.
 func (s *Session) unsettled() bool {
 	s.mu.Lock()
 	tx := s.tx

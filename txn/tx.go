@@ -17,7 +17,7 @@ import (
 type Tx struct {
 	s      *Session
 	serial uint64
-	life   context.Context // ends when the transaction has, or can only be aborted
+	life   context.Context // ends with the transaction, or when it can only be aborted
 	cancel context.CancelCauseFunc
 	late   *lateness // nil outside of Pipe
 
@@ -25,12 +25,12 @@ type Tx struct {
 	doom    error
 	outcome machine.Outcome
 	err     error // why it is not committed
-	settled bool  // the consumers know
+	settled bool  // the consumers have got the outcome
 	asked   bool  // Commit or Abort was called
 }
 
-// lateness lets a handler of Pipe finish the record that it is at when Pipe's ctx ends, within Grace: what was handled before
-// would have to be aborted with it.
+// lateness lets a handler of Pipe finish its current record within Grace after Pipe's ctx has ended. Otherwise the
+// records before it would have to be aborted too.
 type lateness struct{ ctx, bounded context.Context }
 
 func newTx(s *Session, serial uint64) *Tx {
@@ -93,12 +93,12 @@ func (tx *Tx) Flush(ctx context.Context) error {
 	return tx.Err()
 }
 
-// early is the error of a record whose ctx had ended before anything was done with it.
+// early returns the error for a record whose ctx had ended before it was submitted.
 func (tx *Tx) early(op string, ctx context.Context) error {
 	return tx.refused(op, fmt.Errorf("%w: %w", producer.ErrNotWritten, context.Cause(ctx)))
 }
 
-// refused dresses an error of the producer. What the transaction itself has to say goes first.
+// refused wraps an error of the producer. An error of the session or the transaction takes precedence.
 func (tx *Tx) refused(op string, err error) error {
 	if over := tx.s.overErr(op); over != nil {
 		return over
@@ -144,7 +144,8 @@ func (tx *Tx) Commit(ctx context.Context) error {
 	return tx.committed(ctx, err)
 }
 
-// open tells why a transaction cannot be ended any more by the caller, nil if it can, or is in doubt.
+// open returns why op (Commit or Abort) can no longer end the transaction. It returns nil if it can, or if the outcome
+// is unknown.
 func (tx *Tx) open(op string) error {
 	s := tx.s
 	s.mu.Lock()
@@ -165,7 +166,7 @@ func (tx *Tx) open(op string) error {
 	return nil
 }
 
-// recall: the caller of Commit goes. What was not sent yet, will not be.
+// recall withdraws a commit whose caller has stopped waiting, unless its EndTxn may have been sent.
 func (tx *Tx) recall() {
 	s := tx.s
 	s.mu.Lock()
@@ -177,7 +178,7 @@ func (tx *Tx) recall() {
 	s.unlock()
 }
 
-// committed says how a commit came out. cause is why it was not waited for, nil if it was.
+// committed returns the result of Commit. cause is why the wait ended early, or nil.
 func (tx *Tx) committed(ctx context.Context, cause error) error {
 	out, err := tx.result()
 	switch out {
@@ -185,7 +186,7 @@ func (tx *Tx) committed(ctx context.Context, cause error) error {
 		_ = tx.settle(ctx)
 		return nil
 	case machine.Aborted:
-		if err == nil { // somebody else called Abort meanwhile
+		if err == nil { // another goroutine called Abort meanwhile
 			err = tx.s.fail("Commit", Abortable, ErrAborted)
 		}
 		return err
@@ -198,7 +199,8 @@ func (tx *Tx) committed(ctx context.Context, cause error) error {
 	return tx.uncommitted(fmt.Errorf("the brokers do not have all records and offsets yet: %w", cause))
 }
 
-// uncommitted is why an open transaction was not committed: what dooms it, the end of the session, or else cause.
+// uncommitted returns why an open transaction was not committed: its abortable error, the end of the session, or else
+// cause.
 func (tx *Tx) uncommitted(cause error) error {
 	if doom := tx.Err(); doom != nil {
 		return doom
@@ -209,10 +211,11 @@ func (tx *Tx) uncommitted(cause error) error {
 	return tx.s.failed("Commit", Abortable, cause)
 }
 
-// Abort ends the transaction, and read_committed readers see nothing of it. If ctx ends first, the abort continues, and the
-// next Begin waits for it.
+// Abort ends the transaction, and read_committed readers see nothing of it. If ctx ends first, the abort continues, and
+// the next Begin waits for it.
 //
-// A commit without an answer cannot be aborted. Abort then waits for the answer, and fails if the transaction is committed.
+// A commit without a response cannot be aborted. Abort then waits for the response, and fails if the transaction is
+// committed.
 func (tx *Tx) Abort(ctx context.Context) error { return tx.abort(ctx, ErrAborted) }
 
 func (tx *Tx) abort(ctx context.Context, cause error) error {
@@ -249,7 +252,7 @@ func (tx *Tx) abort(ctx context.Context, cause error) error {
 	return nil
 }
 
-// settle tells the consumers what became of the transaction, once.
+// settle passes the transaction's outcome to the consumers, once.
 func (tx *Tx) settle(ctx context.Context) error {
 	tx.mu.Lock()
 	out, first := tx.outcome, !tx.settled
@@ -267,11 +270,11 @@ func (tx *Tx) settle(ctx context.Context) error {
 	return nil
 }
 
-// lookUpLimit bounds lookUp: whoever fenced the session has ended its transaction, so the answer is there as a rule.
+// lookUpLimit limits lookUp. It can be short, because fencing a session also ends its transaction.
 const lookUpLimit = 5 * time.Second
 
-// lookUp puts the consumers, once, where the groups' coordinators say that they are, since the session, which is over, will
-// never know whether the transaction is committed. Otherwise the consumer's next session would do again what is.
+// lookUp rewinds the consumers to their groups' committed offsets, once. It is for a session that has ended and will
+// never learn the transaction's outcome. Otherwise the consumer's next session could repeat committed work.
 func (tx *Tx) lookUp(ctx context.Context) error {
 	tx.mu.Lock()
 	first := !tx.settled
@@ -299,16 +302,16 @@ func (tx *Tx) Err() error {
 // Err, or ErrEnded.
 func (tx *Tx) Context() context.Context { return tx.life }
 
-// Committed reports whether the transaction is committed. Use it after an error of class OutcomeUnknown: it waits for the
-// broker's answer, as long as ctx allows. It also works when other transactions have begun since.
+// Committed reports whether the transaction is committed. Use it after an error of class OutcomeUnknown: it waits for
+// the broker's response, as long as ctx allows. It also works when other transactions have begun since.
 //
 //	if err := tx.Commit(ctx); txn.Class(err) == txn.OutcomeUnknown {
 //		committed, err := tx.Committed(context.Background())
 //		...
 //
-// The error matches ErrOpen if neither Commit nor Abort was called. It is of class OutcomeUnknown if ctx ends first. It matches
-// ErrFenced as well if the session was fenced before the answer came: then only the output shows whether the transaction is
-// committed.
+// The error matches ErrOpen if neither Commit nor Abort was called. It is of class OutcomeUnknown if ctx ends first. It
+// matches ErrFenced as well if the session was fenced before the response came: then only the output shows whether the
+// transaction is committed.
 func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 	s := tx.s
 	waited := s.await(ctx, func() bool {
@@ -336,7 +339,7 @@ func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 	return false, s.fail("Committed", Abortable, fmt.Errorf("%w: neither Commit nor Abort has ended it", ErrOpen))
 }
 
-// how is what became of the transaction, as far as that is known.
+// how returns the transaction's outcome, as far as it is known.
 func (tx *Tx) how() machine.Outcome {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
@@ -349,14 +352,14 @@ func (tx *Tx) ask() {
 	tx.mu.Unlock()
 }
 
-// endedByCaller tells that the transaction has come to its end by Commit or Abort, and not with its session.
+// endedByCaller reports whether Commit or Abort has ended the transaction, rather than the end of its session.
 func (tx *Tx) endedByCaller() bool {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	return tx.asked && tx.outcome != machine.Open
 }
 
-// ending is how far the transaction has come: over says that nothing more will become known of it.
+// ending returns the outcome, and whether the consumers have got it. over means that it will stay unknown.
 func (tx *Tx) ending() (out machine.Outcome, settled, over bool) {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
@@ -369,7 +372,8 @@ func (tx *Tx) result() (machine.Outcome, error) {
 	return tx.outcome, tx.err
 }
 
-// doomed and finished are called under the session's lock.
+// doomed records the error after which the transaction can only be aborted. The session's lock is held, as for
+// finished.
 func (tx *Tx) doomed(err error) {
 	tx.mu.Lock()
 	tx.doom = err
@@ -380,7 +384,7 @@ func (tx *Tx) doomed(err error) {
 func (tx *Tx) finished(out machine.Outcome, err error) {
 	tx.mu.Lock()
 	tx.outcome, tx.err = out, err
-	if tx.doom == nil && out == machine.Aborted { // with the session itself: nobody doomed it before
+	if tx.doom == nil && out == machine.Aborted { // aborted by the end of the session, without an earlier error
 		tx.doom = err
 	}
 	tx.mu.Unlock()

@@ -27,19 +27,19 @@ func (c *Config) Validate() error {
 		bad("enable.idempotence", "false", "transactions need idempotence; leave it out")
 	}
 	p := c.Producer
-	producer.Idempotent(true)(&p) // asked for: what forbids it is an error now
+	producer.Idempotent(true)(&p) // explicit, so that conflicting settings are errors
 	if err := p.Validate(); err != nil {
 		errs = append(errs, err)
 	}
 	if len(errs) == 0 {
-		c.Producer = p // with a default that was raised
+		c.Producer = p // keep the defaults that validation has adjusted
 	}
 	return errors.Join(errs...)
 }
 
-// The broker's own limits, where nobody has changed them.
+// The limits that Lint warns about.
 const (
-	brokersMaxTimeout = 15 * time.Minute // transaction.max.timeout.ms
+	brokersMaxTimeout = 15 * time.Minute // the default of transaction.max.timeout.ms
 	shortTimeout      = 5 * time.Second
 )
 

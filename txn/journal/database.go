@@ -11,46 +11,47 @@ import (
 // Database is a database with the tables of the journal. Postgres and SQLite make one.
 type Database struct{ store }
 
-// member is one of those who share a name. Each process has one, and sends with its transactional id.
+// member is one sender slot of a journal. Each process holds one, and sends with its transactional id.
 type member struct {
 	name       string
 	number     int
 	generation int64 // goes up when another process takes the member
 }
 
-// standing is a member as the others see it.
+// standing is a member's lease, as other processes see it.
 type standing struct {
 	member
 	holder   string
-	released bool // nobody has it
+	released bool // no process holds it
 	expired  bool // its process has not renewed it in time
 }
 
-// waitingRows are those of a member.
+// waitingRows is the backlog of one member.
 type waitingRows struct {
 	rows   int
 	oldest time.Duration
 }
 
-// store is what the journal needs of a database. Methods may be called at the same time. After an error, a change may be made or not.
+// store is what the journal needs of a database. Its methods are safe for concurrent use. After an error, a change may
+// or may not have been made.
 type store interface {
-	// register adds a name with the Kafka cluster that it belongs to. It returns what was registered first. mark is a text
-	// that tables made anew do not share with the old ones. From now on the database may end a transaction of the store
-	// that is idle for that long.
+	// register adds a journal name with its Kafka cluster, and returns the values that were registered first. mark is a
+	// random text that distinguishes these tables from recreated ones. From now on the database may end a transaction
+	// of the store that is idle for that long.
 	register(ctx context.Context, name, cluster, mark string, idle time.Duration) (ofCluster, ofMark string, err error)
 	members(ctx context.Context, name string) ([]standing, error)
-	// take makes m.generation the member's, if the one before is. Generation 1 is a new member. It waits for the end of all
-	// transactions that have inserted rows with the generation before. top is a number above those of their rows.
+	// take raises the member's generation to m.generation, if it is one less; generation 1 creates the member. It waits
+	// for all transactions that inserted rows with the old generation. top is a number above those of their rows.
 	take(ctx context.Context, m member, holder string, lease time.Duration) (top int64, ok bool, err error)
 	// renew prolongs the lease. ok is false if the member has another generation.
 	renew(ctx context.Context, m member, lease time.Duration) (ok bool, err error)
-	// release gives the member back. With handOver others have to send its rows.
+	// release ends the member's lease. With unsent, other processes must send its remaining rows.
 	release(ctx context.Context, m member, handOver bool) error
-	// current tells whether the member still has this generation.
+	// current reports whether the member still has this generation.
 	current(ctx context.Context, m member) (bool, error)
 
 	begin(ctx context.Context) (transaction, error)
-	// landed tells whether the row is there. If its transaction is still open, landed waits for the end.
+	// landed reports whether row n was committed. If its transaction is still open, landed waits for it to end.
 	landed(ctx context.Context, m member, n int64) (bool, error)
 	// rows returns the first rows with from < n <= upTo, at most limit of them.
 	rows(ctx context.Context, m member, from, upTo int64, limit int) ([]row, error)
@@ -64,15 +65,15 @@ type store interface {
 	// clear deletes rows that are in Kafka.
 	clear(ctx context.Context, m member, upTo int64) error
 
-	// owner returns the group that has read a topic first; that is this one if there is none yet. inherited is true if
-	// this call has given it positions that named no group.
+	// owner returns the group that first read a topic, and registers this group if there is none. inherited is true if
+	// this call gave it positions that named no group.
 	owner(ctx context.Context, name, topic, group string) (owner string, inherited bool, err error)
 }
 
 // transaction is a database transaction of Do.
 type transaction interface {
 	// insert adds the row of the transaction. The database chooses its number: higher than any that is committed. The
-	// row names the last committed rows of other members with one of the keys, if the transaction can see them. ok is
+	// result lists other members' last committed rows with one of the keys, if the transaction can see them. ok is
 	// false, and nothing inserted, if the member has another generation. The database may end the transaction if no
 	// commit follows within idle.
 	insert(ctx context.Context, m member, keys []int64, records []byte, idle time.Duration) (r row, ok bool, err error)
@@ -87,15 +88,15 @@ type transaction interface {
 
 // kafka is what the journal needs of Kafka.
 type kafka interface {
-	// take makes this process the only one that can send as the member. It ends a transaction that another one has left open.
+	// take fences all other processes from sending as the member. It ends a transaction that one of them has left open.
 	take(ctx context.Context, m member) (link, error)
-	// trouble is why no broker answers; nil if one does, or if that is not known.
+	// trouble returns why no broker responds. It returns nil if one does, or if that is not known.
 	trouble() error
 }
 
 // link is a transactional session of a member.
 type link interface {
-	// witness returns the number that was last sent together with records of any of these topics, 0 if there is none.
+	// witness returns the highest row number that Kafka has committed with records of any of these topics, or 0.
 	witness(ctx context.Context, topics []string) (int64, error)
 	// send commits the records and the number in one transaction.
 	send(ctx context.Context, records []producer.Record, n int64) error

@@ -7,15 +7,16 @@ import (
 	"time"
 )
 
-// Do commits the changes of f in the database and the records of f in Kafka, both or neither; ErrPending means both, with Kafka to follow.
+// Do commits the changes of f in the database and the records of f in Kafka, both or neither; ErrPending means both,
+// with Kafka to follow.
 //
 //	nil                                         both are committed
 //	errors.Is(err, journal.ErrPending)          the database has committed, and Kafka follows; do not repeat the call
-//	errors.Is(err, journal.ErrOutcomeUnknown)   the database did not answer the commit; it is both or neither
+//	errors.Is(err, journal.ErrOutcomeUnknown)   the database did not respond to the commit; it is both or neither
 //	any other error                             neither
 //
-// Do rolls back if f returns an error or panics. Any number of calls may run at the same time. Records with the same key reach Kafka in
-// the order in which the database has committed them, also across processes.
+// Do rolls back if f returns an error or panics. Any number of calls may run at the same time. Records with the same
+// key reach Kafka in the order in which the database has committed them, also across processes.
 func (j *Journal) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) error, opts ...DoOption) error {
 	var o doOptions
 	for _, f := range opts {
@@ -28,7 +29,7 @@ func (j *Journal) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(j.life, func() { cancel(ErrClosed) })()
-	if _, err := j.sender(ctx); err != nil { // before the transaction: it may take a while
+	if _, err := j.sender(ctx); err != nil { // wait for a sender before the transaction begins: it may take a while
 		return err
 	}
 	t, err := j.db.begin(ctx)
@@ -40,7 +41,7 @@ func (j *Journal) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 	if err := f(ctx, tx); err != nil {
 		return err
 	}
-	if tx.refused != nil { // f has ignored it
+	if tx.refused != nil { // f has ignored the error of Submit
 		return tx.refused
 	}
 	if len(tx.records) == 0 {
@@ -51,7 +52,8 @@ func (j *Journal) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 	return j.commit(ctx, tx, o)
 }
 
-// commitAlone commits a transaction without records. It has no row to look up, so only a refusal by the database proves a rollback.
+// commitAlone commits a transaction without records. It has no row to look up, so only an explicit error of the
+// database proves a rollback.
 func commitAlone(t transaction) error {
 	err := t.Commit()
 	if err == nil || refusesCommit(err) {
@@ -60,7 +62,8 @@ func commitAlone(t transaction) error {
 	return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 }
 
-// commit inserts the row as late as possible, so that whoever has changed the same data before has a lower number.
+// commit inserts the journal row and commits. The insert comes last, so that an earlier transaction on the same data
+// has a lower row number.
 func (j *Journal) commit(ctx context.Context, tx *Tx, o doOptions) error {
 	j.mu.Lock()
 	s := j.own
@@ -92,7 +95,7 @@ func (j *Journal) commit(ctx context.Context, tx *Tx, o doOptions) error {
 	return w.wait(ctx)
 }
 
-// waiting is a row on its way, for the call of Do that waits for it.
+// waiting is a row that a call of Do waits for, until it is in Kafka.
 type waiting struct {
 	s    *sender
 	t    *ticket
@@ -102,11 +105,12 @@ type waiting struct {
 
 func (w *waiting) committed() { w.s.committed(w.t, w.row, func() { close(w.sent) }) }
 
-// find finds out whether a commit came through that has failed with cause. All rows with higher numbers wait for the answer.
+// find finds out whether a database commit that failed with cause was applied after all. All rows with higher numbers
+// wait for the result.
 func (w *waiting) find(ctx context.Context, cause error) error {
 	found := make(chan error, 1)
 	w.s.j.calls.Add(1)
-	go func() { // until the database answers, or the journal ends
+	go func() { // ends when the database responds, or with the journal
 		defer w.s.j.calls.Add(-1)
 		found <- w.lookUp(cause)
 	}()
@@ -137,7 +141,7 @@ func (w *waiting) lookUp(cause error) error {
 		case ours:
 			s.rolledBack(w.t)
 			return cause
-		default: // who has the member now may have sent the row and deleted it
+		default: // the member's new holder may have sent the row and deleted it
 			s.stop(errLost)
 			return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
 		}
@@ -154,7 +158,7 @@ func (w *waiting) wait(ctx context.Context) error {
 		return s.pending(context.Cause(ctx))
 	case <-s.life.Done():
 	}
-	for pause := minPoll; ; pause = min(2*pause, maxPoll) { // another process sends it, and then deletes the row
+	for pause := minPoll; ; pause = min(2*pause, maxPoll) { // the member is lost: poll until its new holder deletes the row
 		first, err := s.j.db.first(ctx, s.name, s.number)
 		if err == nil && (first == 0 || first > w.row.n) {
 			return nil
@@ -167,7 +171,7 @@ func (w *waiting) wait(ctx context.Context) error {
 	}
 }
 
-// pending is ErrPending with what is in the way.
+// pending returns ErrPending, with the reason why sending is blocked.
 func (s *sender) pending(cause error) error {
 	if trouble := s.obstacle(); trouble != nil {
 		return fmt.Errorf("%w: %w; Kafka: %w", ErrPending, cause, trouble)
@@ -175,7 +179,7 @@ func (s *sender) pending(cause error) error {
 	return fmt.Errorf("%w: %w", ErrPending, cause)
 }
 
-// The queue's methods, with the lock.
+// enter and the next three methods call the queue's methods under s.mu.
 
 func (s *sender) enter() *ticket {
 	s.mu.Lock()

@@ -1,4 +1,5 @@
-// Package journal commits a transaction of your database and its Kafka records together: both (nil or [ErrPending]), or neither.
+// Package journal commits a transaction of your database and its Kafka records together: both (nil or [ErrPending]), or
+// neither.
 //
 //	db.Exec(journal.PostgresSchema) // once; or journal.SQLiteSchema
 //	j, err := journal.Open(ctx, cl, journal.Postgres(db), "orders")
@@ -10,87 +11,81 @@
 //		return tx.Submit(producer.Record{Topic: "orders", Key: id, Value: order})
 //	})
 //
-// Do returns nil when both are committed. An error that matches ErrPending means that the database has committed and that Kafka follows:
-// do not repeat the call. After any other error neither has; the one exception is ErrOutcomeUnknown, when the database did not answer.
+// Do returns nil when both are committed. ErrPending means that the database has committed and that Kafka follows: do
+// not repeat the call. After any other error neither is committed, except for ErrOutcomeUnknown, when the database did
+// not respond.
 //
-// Pipe does the same for records that you read from Kafka: each one changes the database once, and its output is in Kafka once.
+// Pipe does the same for records that you read from Kafka: each one changes the database once, and its output is in
+// Kafka once.
 //
-// This is an outbox table that is nearly always empty. There is no relay to run, and no record comes twice: the process that has committed
-// sends the records at once, and the records of many transactions share one in Kafka.
+// This is a transactional outbox without a relay and without duplicates. The process that commits sends the records at
+// once, so the table is nearly always empty. Concurrent calls share one Kafka transaction.
 //
 // # What to know
 //
-//   - Any number of processes may share a name, and any number of goroutines may call Do. If a process dies, the others send what it
-//     has left, within Lease (10 s). If it was the only one, the next Open does.
+//   - Any number of processes may share a name, and any number of goroutines may call Do. If a process dies, the others
+//     send what it has left, within Lease (10 s). If it was the only one, the next Open does.
 //   - Records with the same key keep the order in which the database has committed them, also across processes.
-//   - After a crash, a record whose key has older unsent records of the dead process waits for them, and so do the records that its own
-//     process commits after it. That takes at most Lease, too.
+//   - After a crash, a record waits for the dead process's unsent records with the same key. So do later records of its
+//     own process. That takes at most Lease, too.
 //   - Every isolation level of the database works; see Postgres.
 //   - Readers need isolation.level=read_committed.
-//   - With NoWait, Do returns when the database has committed. It then works while Kafka is away. The rows wait in the database.
-//   - A record that Kafka refuses for ever, for example because its topic does not exist, holds up those behind it. A warning and
-//     Health name its row. Remove the cause, or give the row up: DELETE FROM ottla_journal WHERE n = 17.
-//   - With ACLs a process needs Write on the transactional ids and Read on the groups with the prefix "journal-NAME-", and Read, beside
-//     Write, on its topics.
+//   - With NoWait, Do returns when the database has committed. It then works while Kafka is down; the rows wait in the
+//     database.
+//   - A record that Kafka always rejects, for example because its topic does not exist, blocks those after it. A
+//     warning and Health name its row. Remove the cause, or delete the row: DELETE FROM ottla_journal WHERE n = 17.
+//   - With ACLs a process needs Write on the transactional ids and Read on the groups with the prefix "journal-NAME-".
+//     It needs Read and Write on its topics.
 //
-// # What it cannot do
+// # Limits
 //
-// The promise ends where a server forgets what it has confirmed: an asynchronous replica of the database that takes over without the last
-// commits, a database that is restored from a backup, an unclean leader election in Kafka. If a process dies between Kafka's commit and
-// the removal of the rows, and no process opens the name for offsets.retention.minutes (7 days), those rows are sent again. The same
-// can happen if the next process asks a broker that is split off from its cluster and still takes itself for the coordinator.
+// The guarantee ends where a server forgets what it has confirmed: failover to an asynchronous database replica, a
+// restore from a backup, or an unclean leader election in Kafka.
 //
-// # What it costs
+// If a process dies between Kafka's commit and the deletion of the rows, those rows are sent again in two cases. No
+// process opens the name for offsets.retention.minutes (7 days). Or the next process reaches a former group coordinator
+// behind a network partition.
 //
-// Do adds one round trip to the transaction of the database, and then waits for Kafka. With 32 calls at a time, about 16 of them share a
-// transaction of Kafka. For that, the next one starts up to 10 ms later when several calls were under way. BenchmarkJournal in
-// fakebroker/interop measures it beside a plain insert.
+// # Cost
 //
-// # How it works
+// Do adds one round trip to the database transaction, and then waits for Kafka. After a Kafka transaction with several
+// calls, the next one starts up to 10 ms later, so that it can include more. See client/docs/performance.md in the
+// repository.
+package journal
+
+// For maintainers.
 //
-// Each process has a member of the name: a number with a transactional id of its own. A member has a generation in the database, which goes
-// up when another process takes it. Do inserts the records as a row into the table ottla_journal, in the same transaction as your
-// changes. The database numbers the rows. After the commit the member sends its rows in the order of their numbers, and commits the last number
-// with them, as the offset of a group. That offset is the witness: it is in Kafka if and only if the records are. Then the rows are deleted.
+// Each process holds one member of the journal: a number with its own transactional id. A member has a generation in
+// the database, which rises when another process takes it. Do inserts the records as one row of ottla_journal, in the
+// same transaction as the application's changes. The database numbers the rows. The member sends its committed rows in
+// that order. In the same Kafka transaction it commits the last number as a group's offset. That offset, the witness,
+// is in Kafka if and only if the records are. Then the rows are deleted.
 //
-// Whoever takes a member, for itself or to finish the work of a dead process, does this:
+// A process takes a member, for itself or to finish the work of a dead process, in four steps:
 //
 //  1. It raises the generation. This waits for open transactions, and from then on the old process can insert no rows.
 //  2. It starts a session with the transactional id. From then on the old process can send nothing.
-//  3. It looks at the generation again. If it stood still between 1 and 2, another process has the member now, and it gives up at once.
-//  4. It reads the witness, which nobody else can change now, and sends the rows above it.
+//  3. It reads the generation again. If it was suspended between 1 and 2, another process has the member now, and it
+//     gives up.
+//  4. It reads the witness, which no other process can change now, and sends the rows above it.
 //
-// A running member does steps 2 to 4 again after every error of Kafka, so an answer that got lost needs no care of its own.
+// A running member repeats steps 2 to 4 after every error of Kafka, so a lost response needs no code of its own.
 //
-// Each of these guards is needed. A test removes one after the other, and finds a difference between database and topic:
+// Each of these safeguards is needed. A test removes them one at a time, and finds a difference between database and
+// topic:
 //
-//	the generation              A process that stood still inserts a row that nobody will send.
-//	the witness                 Records whose commit had no answer are sent again.
-//	the wait for open numbers   A row with a lower number commits after a higher one was sent, and counts as sent.
-//	the lock of the look-up     After a COMMIT without an answer, Do asks whether the row is there. It must wait for the end of the
-//	                            transaction, or the row appears later.
-//	its second look             Then Do reads the generation again: if another process has the member, it may have sent the row and
-//	                            deleted it, and a row that is gone proves nothing.
-//	older rows of other members A record overtakes an older one with the same key that another process has not sent yet.
+//	the generation               A suspended process inserts a row that is never sent.
+//	the witness                  Records whose commit had no response are sent again.
+//	the wait for open numbers    A row with a lower number commits after a higher one was sent, and counts as sent.
+//	the lock of the lookup       After a COMMIT without a response, Do looks for its row. It must wait for the end
+//	                             of the transaction, or the row appears later.
+//	its second check             Do then reads the generation again. A new holder of the member may have sent the
+//	                             row and deleted it, so a missing row proves nothing.
+//	older rows of other members  A record overtakes an older one with its key that another process has not sent yet.
 //
-// The last one works like this: with the insert, the database returns the newest rows of other members that have one of the keys. The member
-// sends its row when those are gone. Above READ COMMITTED it looks for them after the commit, once for each transaction
-// of Kafka. A row only waits for rows with lower numbers, so members cannot wait for each other in a circle.
-package journal
-
-// For maintainers. The files, in the order in which to read them:
+// Row numbers come from a sequence, so they are not in the order of commits. A ticket stands for a transaction that may
+// still commit a row, and has a lower bound for its number. Nothing above the lowest bound is sent.
 //
-//	do.go tx.go               Do: a transaction from its begin to Kafka's answer
-//	queue.go                  which rows may go next; pure
-//	sender.go                 sends the rows of one member, and finds out after an error what is missing
-//	journal.go                Open and Close
-//	lease.go                  how a process joins, stays, and adopts what others have left
-//	pipe.go health.go         what is built on them
-//	position.go               how the positions of Pipe are stored
-//	database.go               what is needed of a database and of Kafka, as interfaces
-//	sql*.go postgres.go link.go   the real ones
-//	row.go                    records as bytes
-//	memory_test.go topic_test.go crash_test.go   both in memory, and the test that crashes processes
-//
-// Numbers come from a sequence of the database, so they are not in the order of commits. A ticket (queue.go) is a transaction that may still
-// commit a row, with a number below which that row cannot be. Nothing above the lowest of them is sent.
+// For the order of keys, the insert returns the newest rows of other members that have one of the keys. The member
+// sends its row when those are gone. Above READ COMMITTED it looks for them after the commit, once for each Kafka
+// transaction. A row waits only for lower numbers, so members cannot deadlock.

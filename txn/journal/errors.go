@@ -5,10 +5,11 @@ import "errors"
 var (
 	// ErrPending: the database has committed, and the records are not in Kafka yet. They will be; do not repeat the call.
 	ErrPending = errors.New("journal: committed in the database, and Kafka follows")
-	// ErrOutcomeUnknown: the database did not answer the commit, and cannot be asked now. The call has changed the database and Kafka, or
-	// neither of them.
+	// ErrOutcomeUnknown: the database did not respond to the commit, and cannot be reached now. The call has changed
+	// both the database and Kafka, or neither.
 	ErrOutcomeUnknown = errors.New("journal: the database did not say whether it has committed")
-	// ErrLeaseLost: this process stood still for so long that others took over. Nothing of the call is committed. Call Do again.
+	// ErrLeaseLost: this process was suspended for so long that others took over. Nothing of the call is committed.
+	// Call Do again.
 	ErrLeaseLost = errors.New("journal: this process did not renew its lease in time, and the transaction was rolled back; call Do again")
 	// ErrClosed: the journal was closed.
 	ErrClosed = errors.New("journal: closed")

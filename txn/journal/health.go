@@ -11,19 +11,20 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 )
 
-// Health is what waits in the database, and who sends it. Its String is for people.
+// Health describes the rows that wait in the database, and the processes that send them. Its String is for people.
 type Health struct {
 	Name    string
 	Rows    int           // calls of Do whose records are not in Kafka yet, or not deleted yet; of all processes
 	Oldest  time.Duration // how long the first of them has been waiting
 	Trouble error         // why this process cannot send now; nil if it can
 	Members []Member
-	// What this process has sent since Open: so many calls of Do, in so many transactions of Kafka. The client pushes both to a cluster
-	// that subscribes to ottla.journal. The records themselves count in client.Metrics.
+	// Sent counts the calls of Do that this process has sent since Open, and Transactions the Kafka transactions for
+	// them. The client pushes both to a cluster that subscribes to ottla.journal. The records themselves count in
+	// client.Metrics.
 	Sent, Transactions int64
 }
 
-// Member is one of those who share the name.
+// Member is one sender of a journal. Each process that opens the name holds one.
 type Member struct {
 	Number int
 	Holder string // host and process that have it, or had it last
@@ -33,7 +34,7 @@ type Member struct {
 	Oldest time.Duration
 }
 
-// Health asks the database. An Oldest of more than a few seconds means that records are not sent.
+// Health queries the database. An Oldest of more than a few seconds means that records are not sent.
 func (j *Journal) Health(ctx context.Context) (Health, error) {
 	h := Health{Name: j.name, Sent: j.sentRows.Load(), Transactions: j.sentBatches.Load()}
 	all, err := j.db.members(ctx, j.name)
@@ -101,7 +102,8 @@ func (j *Journal) registerMetrics(cl *client.Client) (unregister func()) {
 	}
 }
 
-// failed tells whether err is one. No caller sees the errors of background work, so they are logged, one each minute.
+// failed reports whether err is not nil. It logs such errors, at most one a minute, because no caller sees those of
+// background work.
 func (j *Journal) failed(work string, err error) bool {
 	if err == nil || j.life.Err() != nil || errors.Is(err, context.Canceled) {
 		return err != nil

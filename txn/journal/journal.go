@@ -23,34 +23,34 @@ type Journal struct {
 	name  string
 	cfg   Config
 	log   *slog.Logger
-	hasty bool // for tests: see queue
+	hasty bool // for tests; see queue.hasty
 
 	maxRecord int // in bytes
 
 	life  context.Context // ends with Close
 	end   context.CancelCauseFunc
-	calls atomic.Int64   // of Do
+	calls atomic.Int64   // running calls of Do
 	work  sync.WaitGroup // goroutines
-	beat  chan struct{}  // the own member is lost
+	beat  chan struct{}  // wakes renewLeases when this process has lost its member
 
 	sentRows, sentBatches atomic.Int64
 
 	mu      sync.Mutex
 	own     *sender
 	changed chan struct{}   // closed when own changes
-	adopts  map[int]*sender // by number; nil while one is being taken
+	adopts  map[int]*sender // senders for dead processes' members, by number; nil while being taken
 	closed  bool
-	warned  time.Time // of the database
+	warned  time.Time // time of the last warning about the database
 
-	over     chan struct{} // closed with closeErr
+	over     chan struct{} // closed when closeErr is set
 	closeErr error
 	detach   func()
 }
 
-// Open joins the processes that share a name, or is the first of them. The name, such as "orders", belongs to one database and one Kafka
-// cluster. Open makes no tables; see PostgresSchema and SQLiteSchema.
+// Open joins the processes that share a name, or is the first of them. The name, such as "orders", belongs to one
+// database and one Kafka cluster. Open makes no tables; see PostgresSchema and SQLiteSchema.
 //
-// What a process has left that died is sent by the others, or after Open, within the time of the option Lease.
+// If a process dies, the others, or the next Open, send its remaining rows within Lease.
 func Open(ctx context.Context, cl *client.Client, db Database, name string, opts ...Option) (*Journal, error) {
 	cfg := DefaultConfig()
 	for _, o := range opts {
@@ -62,7 +62,7 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 	if err := cfg.validate(name); err != nil {
 		return nil, fmt.Errorf("journal %q: %w", name, err)
 	}
-	ctx, cancel := context.WithCancelCause(ctx) // sessions are retried, also on a closed client
+	ctx, cancel := context.WithCancelCause(ctx) // otherwise the session would be retried even after the client has closed
 	defer cancel(nil)
 	defer seam.Attach(cl, seam.Member, func(context.Context) error { cancel(client.ErrClosed); return nil })()
 	cluster, err := admin.New(cl).DescribeCluster(ctx)
@@ -81,7 +81,7 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 	if err != nil {
 		return nil, err
 	}
-	j.mu.Lock() // a client that closes at this moment waits for detach
+	j.mu.Lock() // a concurrent Close of the client must wait until detach is set
 	defer j.mu.Unlock()
 	unregister := j.registerMetrics(cl)
 	detach := seam.Attach(cl, seam.Member, j.Shutdown) // it closes before the sessions that it uses
@@ -99,8 +99,8 @@ func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *
 		j.end(ErrClosed)
 		return nil, err
 	}
-	j.work.Go(j.keep)  // until the end of life
-	j.work.Go(j.adopt) // until the end of life
+	j.work.Go(j.keep)  // ends with j.life
+	j.work.Go(j.adopt) // ends with j.life
 	select {
 	case <-s.begun:
 		return j, nil
@@ -111,7 +111,8 @@ func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *
 	}
 }
 
-// sender returns the one that takes rows. It waits while another process has taken the member of this one, until there is a new one.
+// sender returns this process's sender. If another process has taken its member, it waits until the journal has joined
+// again.
 func (j *Journal) sender(ctx context.Context) (*sender, error) {
 	for {
 		j.mu.Lock()
@@ -190,7 +191,7 @@ func (j *Journal) shutDown(ctx context.Context) error {
 	return nil
 }
 
-// await asks for what nobody tells. It is for Close.
+// await polls ready until it is true or ctx ends. Only shutdown uses it.
 func (j *Journal) await(ctx context.Context, ready func() bool) error {
 	for !ready() {
 		if err := sleep(ctx, minPoll); err != nil {
@@ -206,7 +207,7 @@ func (j *Journal) current() *sender {
 	return j.own
 }
 
-// idle tells that everything is in Kafka, or the concern of another process.
+// idle reports whether all rows are in Kafka, or another process has taken them over.
 func (s *sender) idle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// join takes a member that nobody has, or makes one.
+// join takes a released member, or creates a new one.
 func (j *Journal) join(ctx context.Context) (*sender, error) {
 	for {
 		all, err := j.db.members(ctx, j.name)
@@ -41,13 +41,13 @@ func (j *Journal) join(ctx context.Context) (*sender, error) {
 	}
 }
 
-// holder is a text for people, in Health.
+// holder returns this process's host and pid, for Health.
 func holder() string {
 	host, _ := os.Hostname()
 	return fmt.Sprintf("%s pid %d", host, os.Getpid())
 }
 
-// keep renews the leases of all members that this process has, and joins again when it has lost its own.
+// keep renews the leases of all members that this process holds, and joins again when it has lost its own.
 func (j *Journal) keep() {
 	t := time.NewTicker(j.cfg.step())
 	defer t.Stop()
@@ -105,7 +105,7 @@ func (j *Journal) adopt() {
 			if o.released || !o.expired || o.member == j.current().member {
 				continue
 			}
-			if late[o.member] = true; !before[o.member] { // when the database was away, all are late for a moment
+			if late[o.member] = true; !before[o.member] { // wait for a second check: after a database outage all leases look expired
 				continue
 			}
 			j.mu.Lock()
@@ -115,7 +115,7 @@ func (j *Journal) adopt() {
 			}
 			j.mu.Unlock()
 			if !known {
-				j.work.Go(func() { j.finish(o) }) // all at the same time: their rows may wait for each other
+				j.work.Go(func() { j.finish(o) }) // concurrently, because their rows may wait for each other
 			}
 		}
 		before = late
@@ -127,7 +127,7 @@ func (j *Journal) adopt() {
 	}
 }
 
-// finish sends the rows of a member that its process has left, and gives the member back.
+// finish takes over a dead process's member, sends its rows, and releases it.
 func (j *Journal) finish(o standing) {
 	defer func() {
 		j.mu.Lock()

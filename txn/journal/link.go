@@ -13,12 +13,12 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 )
 
-// sessions makes transactional sessions for members. Their transactional id is also the group whose offsets are the witness: each
-// transaction commits the number of its last row as the offset of partition 0 of each of its topics. So the witness needs no topic of
-// its own, and whoever finds a row knows where to look.
+// sessions creates the transactional sessions of members. A member's transactional id is also a group id. Each
+// transaction commits its last row number as that group's offset, for partition 0 of each of its topics. So this
+// marker, the witness, needs no topic of its own, and a row's topics say where to find it.
 type sessions struct {
 	cl   *client.Client
-	mark string // metadata of the offsets: those of other tables do not count
+	mark string // stored as the offsets' metadata, so that offsets of recreated tables are ignored
 	opts []txn.Option
 }
 
@@ -35,7 +35,7 @@ func (k sessions) take(ctx context.Context, m member) (link, error) {
 
 func (k sessions) trouble() error {
 	gone, cancel := context.WithCancel(context.Background())
-	cancel() // nobody is asked: what the client knows will do
+	cancel() // with an ended ctx, Health sends no request
 	if last := k.cl.Health(gone).LastError; last != "" {
 		return errors.New(last)
 	}
@@ -80,7 +80,7 @@ func (l session) send(ctx context.Context, records []producer.Record, n int64) e
 	})
 }
 
-// close ends an open transaction, if the broker answers soon. Otherwise the next session of the member does.
+// close aborts an open transaction if the broker responds within a second. Otherwise the member's next session does.
 func (l session) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 
 // Config is the configuration of a journal.
 type Config struct {
-	// Lease is how long it may take until others send what a process has left that does not come back (10 s).
+	// Lease is how long it may take until other processes send the rows of a dead one (10 s).
 	Lease time.Duration
 	// Producer are options for the producer that sends the records, such as compression and the size limit.
 	Producer []producer.Option
@@ -23,7 +23,7 @@ type Config struct {
 // Option changes a Config.
 type Option func(*Config)
 
-// Lease sets how long it may take until others send what a process has left that does not come back (10 s).
+// Lease sets how long it may take until other processes send the rows of a dead one (10 s).
 func Lease(d time.Duration) Option { return func(c *Config) { c.Lease = d } }
 
 // Producer sets options of the producer that sends the records. Give all processes of a name the same ones: they send each other's records.
@@ -46,16 +46,17 @@ func (c Config) producer() producer.Config {
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config { return Config{Lease: 10 * time.Second} }
 
-// valid is how long a member is safe from others without a renewal. The rest of Lease is for them to notice, and to send.
+// valid returns how long a lease lasts without a renewal. The rest of Lease is for other processes to notice the expiry
+// and to send.
 func (c Config) valid() time.Duration { return c.Lease / 2 }
 
-// step is the time between two renewals, and between two looks at the others.
+// step returns the interval between lease renewals, and between checks of the other members.
 func (c Config) step() time.Duration { return c.Lease / 6 }
 
-// minLease is what renewals need that take their time.
+// minLease leaves enough time for slow renewals.
 const minLease = 600 * time.Millisecond
 
-// maxName leaves room in transactional ids.
+// maxName keeps transactional ids short enough.
 const maxName = 200
 
 func (c Config) validate(name string) error {

@@ -13,8 +13,9 @@ import (
 // errDone: an earlier transaction has handled the record.
 var errDone = errors.New("journal: the record is done already")
 
-// Pipe reads records, and calls handle for each one in a transaction as that of Do. The position in the input is a row of the same
-// database. So each input record changes the database once, and its output is in Kafka once, also after crashes and rebalances.
+// Pipe reads records, and calls handle for each one in a transaction as that of Do. The position in the input is a row
+// of the same database. So each input record changes the database once, and its output is in Kafka once, also after
+// crashes and rebalances.
 //
 //	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.Isolation(consumer.ReadCommitted))
 //	err = j.Pipe(ctx, c, func(ctx context.Context, tx *journal.Tx, r consumer.Record) error {
@@ -22,9 +23,9 @@ var errDone = errors.New("journal: the record is done already")
 //		return tx.Submit(producer.Record{Topic: "invoices", Key: r.Key, Value: invoice})
 //	})
 //
-// The consumer needs a group, and each group has positions of its own. Its offsets only tell where to begin: records
-// that the database knows as done for the group are skipped. Pipe handles partitions at the same time, and the records
-// of each in order. It does not wait until the output is in Kafka, as Do with NoWait.
+// The consumer needs a group, and each group has positions of its own. Its committed offsets only say where to begin:
+// records that the database knows as done for the group are skipped. Pipe handles partitions at the same time, and the
+// records of each in order. It does not wait until the output is in Kafka, as Do with NoWait.
 //
 // Pipe repeats a record when the database fails to begin or commit, and when handle returns a serialization failure or
 // a deadlock (SQLSTATE 40001, 40P01). It logs a failure of Kafka that the consumer still retries, unless that has
@@ -64,13 +65,13 @@ type input struct {
 	j      *Journal
 	group  string
 	handle func(ctx context.Context, tx *Tx, r consumer.Record) error
-	at     position // after the present record
+	at     position // the position after the current record
 }
 
 // process tries until the record is done, or handle fails.
 func (in *input) process(ctx context.Context, r consumer.Record) error {
 	j := in.j
-	if id := seam.TopicIDOf(r); !id.IsZero() { // the client may know the next topic of this name already
+	if id := seam.TopicIDOf(r); !id.IsZero() { // not from metadata, which may already have a newer topic of this name
 		in.at.incarnation = id.String()
 	}
 	in.at.partition, in.at.next = r.Partition, r.Offset+1

@@ -19,7 +19,7 @@ import (
 // Version 1 has only rows of the second kind, and one insert makes version 2 of it. No column changes, so an upgrade
 // needs no right to alter tables, and old and new processes of one group can run side by side.
 
-// position is where a group is in a partition.
+// position is a group's next offset in one partition, as the database stores it.
 type position struct {
 	key         string // for the column topic; see positionKey
 	partition   int32
@@ -27,7 +27,7 @@ type position struct {
 	next        int64
 }
 
-// groupText is a group as the table has it. A group id may have bytes that a text column refuses.
+// groupText escapes a group id for the table, since it may have bytes that a text column rejects.
 func groupText(group string) string { return url.PathEscape(group) }
 
 // positionKey names the positions of a group in a topic. No topic name has a slash, so keys cannot collide.

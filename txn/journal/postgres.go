@@ -36,7 +36,7 @@ CREATE SEQUENCE IF NOT EXISTS ottla_journal_number;
 func Postgres(db *sql.DB) Database { return Database{sqlStore{db, &postgres{}}} }
 
 type postgres struct {
-	// relax is the start of a transaction for one statement of run. It is nil if the default level is READ COMMITTED.
+	// relax is the SQL that starts a READ COMMITTED transaction for run. It is nil if that is the default level.
 	relax atomic.Pointer[string]
 }
 
@@ -48,7 +48,7 @@ func (p *postgres) prepare(ctx context.Context, db *sql.DB, idle time.Duration) 
 	if err := db.QueryRowContext(ctx, `SELECT `+readCommitted).Scan(&fine); err != nil || fine {
 		return err
 	}
-	// The time limit frees the locks of a process that stands still before its commit.
+	// The timeout frees the locks of a process that is suspended before its commit.
 	relax := fmt.Sprintf(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = %d`,
 		idle.Milliseconds())
 	p.relax.Store(&relax)
@@ -81,7 +81,8 @@ func (*postgres) words() (schema, missing, now string) {
 	return "PostgresSchema", `SELECT to_regclass('ottla_journal_name') IS NULL OR to_regclass('ottla_journal') IS NULL`, postgresNow
 }
 
-// The number comes with the change: so it is on disk when the member is, and is not given out again after a crash.
+// claim draws the number in the statement that changes the member. So both become durable together, and a crash cannot
+// issue the number again.
 func (p *postgres) claim(ctx context.Context, db *sql.DB, statement string, args ...any) (top int64, ok bool, err error) {
 	err = p.run(ctx, db, func(q querier) error {
 		return q.QueryRowContext(ctx, statement+` RETURNING nextval('ottla_journal_number')`, args...).Scan(&top)
@@ -92,9 +93,9 @@ func (p *postgres) claim(ctx context.Context, db *sql.DB, statement string, args
 	return top, err == nil, err
 }
 
-// postgresInsert takes one round trip. The key share lock keeps the generation until the transaction ends. It lets the lease be renewed
-// meanwhile, since only the generation is part of a unique index. The time limit ends transactions of a process that stands still
-// before its commit: others wait for the lock.
+// postgresInsert takes one round trip. The key share lock keeps the generation until the transaction ends. It lets the
+// lease be renewed meanwhile, since only the generation is part of a unique index. The timeout ends the transaction of
+// a process that is suspended before its commit, because others wait for its lock.
 //
 // Above READ COMMITTED it does not look for older rows, and returns NULL for them. The snapshot could miss some, and
 // under SERIALIZABLE the read would conflict with the inserts of others.

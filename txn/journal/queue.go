@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// queue decides what a member may send next. It is pure: its owner has the lock.
+// queue decides which rows a member may send next. It does no I/O, and its sender holds the lock.
 //
-// The database is the real queue. This one has copies of the newest rows, so that they need not be read back, and knows which
-// numbers may still appear in the database.
+// The database is the real queue. This one caches the newest rows, so that they need not be read back, and tracks which
+// numbers may still be committed.
 type queue struct {
 	top   int64              // the highest number that is known to be committed
 	sent  int64              // all rows up to it are in Kafka
@@ -17,14 +17,14 @@ type queue struct {
 	open  map[*ticket]bool   // transactions that may commit a row
 	ready []row              // committed, above gap, in the order of their numbers
 	bytes int                // of the records in ready
-	crowd int                // rows and tickets at the last arrival, with the rows that arrived
-	hasty bool               // tests set it, to show that open numbers must be waited for
+	crowd int                // rows and tickets when Kafka last committed: the expected size of a batch
+	hasty bool               // ignore open tickets; tests set it to show that they are needed
 	waits map[int64][]func() // called when the row of that number is in Kafka
 }
 
 // ticket is a database transaction from the insert of its row to its end.
 type ticket struct {
-	bound int64 // its row has a higher number
+	bound int64 // its row will have a higher number than this
 }
 
 // row is a row of the journal: the records of one call of Do.
@@ -36,7 +36,7 @@ type row struct {
 	olderUnknown bool // older still has to be looked up
 }
 
-// place is the number of a row of some member.
+// place identifies a row of any member.
 type place struct {
 	member int
 	n      int64
@@ -59,7 +59,7 @@ func (q *queue) enter() *ticket {
 // numbered notes the number that the database has chosen.
 func (t *ticket) numbered(n int64) { t.bound = n - 1 }
 
-// committed ends a ticket whose transaction is committed. done is called once the row is in Kafka; nil if nobody waits.
+// committed ends a ticket whose transaction has committed. done, if not nil, is called once the row is in Kafka.
 func (q *queue) committed(t *ticket, r row, done func()) {
 	delete(q.open, t)
 	q.top = max(q.top, r.n)
@@ -83,7 +83,7 @@ func (q *queue) rolledBack(t *ticket) { delete(q.open, t) }
 // forget drops the copies: all rows that are not known to be sent are read from the database.
 func (q *queue) forget() { q.gap, q.ready, q.bytes = q.top, nil, 0 }
 
-// safe is the number up to which no more rows can appear.
+// safe returns the number up to which no open transaction can still commit a row.
 func (q *queue) safe() int64 {
 	least := int64(math.MaxInt64)
 	if !q.hasty {
@@ -136,10 +136,11 @@ func (q *queue) arrived(n int64) {
 	}
 }
 
-// gathered tells that more rows are not worth a wait: as many are ready as there were callers, or enough for a transaction.
+// gathered reports whether to stop waiting for more rows: as many are ready as there were callers, or enough for a
+// transaction.
 func (q *queue) gathered() bool {
 	return len(q.ready) >= q.crowd || q.bytes >= maxBatch || q.sent < q.gap
 }
 
-// idle tells that nothing is open, and that everything committed is in Kafka.
+// idle reports whether no database transaction is open, and all committed rows are in Kafka.
 func (q *queue) idle() bool { return len(q.open) == 0 && q.sent >= q.top }

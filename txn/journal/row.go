@@ -74,7 +74,7 @@ func decode(dst []producer.Record, b []byte) ([]producer.Record, error) {
 	return dst, nil
 }
 
-// decoder reads rest. After a mistake it is bad, and everything it returns is empty.
+// decoder reads from rest. After an error, bad is set and all results are empty.
 type decoder struct {
 	rest []byte
 	bad  bool
@@ -108,8 +108,8 @@ func (d *decoder) bytes() []byte {
 	return d.take(n - 1)
 }
 
-// keyOf is the number by which rows of a journal with the same key of the same topic are found; 0 without a key. That two keys may share a
-// number costs time, and no order.
+// keyOf hashes a record's journal name, topic and key, to find rows with the same key. It returns 0 without a key. A
+// collision only causes a needless wait.
 func keyOf(name string, r *producer.Record) int64 {
 	if r.Key == nil {
 		return 0

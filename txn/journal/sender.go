@@ -15,18 +15,18 @@ import (
 type sender struct {
 	member
 	j       *Journal
-	adopted bool // ends when everything is sent
+	adopted bool // the member is a dead process's; the sender ends when all is sent
 	most    int  // rows in the next transaction, 0 for any number; only run uses it
 
 	life context.Context // ends with the journal, or when the member is lost
 	stop context.CancelCauseFunc
 	work sync.WaitGroup
-	wake chan struct{} // there may be something to send
-	dust chan struct{} // there may be something to delete
+	wake chan struct{} // signals that there may be rows to send
+	dust chan struct{} // signals that there may be rows to delete
 
 	mu      sync.Mutex
 	q       queue
-	began   bool // a link was made
+	began   bool // a transactional session was started once
 	begun   chan struct{}
 	trouble error // why nothing is sent at the moment
 	warned  time.Time
@@ -42,13 +42,13 @@ func (j *Journal) newSender(m member, top int64, adopted bool) *sender {
 	s := &sender{member: m, j: j, adopted: adopted, q: newQueue(top), begun: make(chan struct{}), wake: make(chan struct{}, 1), dust: make(chan struct{}, 1)}
 	s.q.hasty = j.hasty
 	s.life, s.stop = context.WithCancelCause(j.life)
-	s.work.Go(s.run)   // until the end of life
-	s.work.Go(s.sweep) // until the end of life
+	s.work.Go(s.run)   // ends with s.life
+	s.work.Go(s.sweep) // ends with s.life
 	return s
 }
 
-// run sends until the member is lost, or drained if it is adopted. Every error leads back to the start, where the witness says what is
-// missing: so an answer that never came, a fence and a broker that is away need no code of their own.
+// run sends until the member is lost, or an adopted one has no rows left. After any error it starts a new session and
+// reads from Kafka which rows are missing. So lost responses, fencing and outages need no code of their own.
 func (s *sender) run() {
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		began := time.Now()
@@ -74,7 +74,7 @@ const (
 	maxPause = time.Second
 )
 
-// send makes a link and uses it until an error. The order of the steps is that of the package's documentation.
+// send starts a transactional session, and sends rows until an error. It follows steps 2 to 4 in doc.go.
 func (s *sender) send() error {
 	l, err := s.j.kafka.take(s.life, s.member)
 	if err != nil {
@@ -107,8 +107,8 @@ func (s *sender) send() error {
 // maxGather bounds the wait for more rows.
 const maxGather = 10 * time.Millisecond
 
-// gather waits for the next rows of the callers that have just been answered. Without it they miss the next transaction, so each call
-// takes two.
+// gather waits briefly for the next rows of the callers that were just released. Otherwise they would miss the next
+// Kafka transaction, and each call would wait for two.
 func (s *sender) gather(limit time.Duration) {
 	over := time.NewTimer(limit)
 	defer over.Stop()
@@ -195,7 +195,7 @@ func (s *sender) next(l link) ([]row, error) {
 	}
 }
 
-// readBack returns rows of the database that are not in Kafka. The witness tells which are.
+// readBack reads rows from the database, and returns those that Kafka does not have yet.
 func (s *sender) readBack(l link, from, upTo int64) ([]row, error) {
 	rows, err := s.j.db.rows(s.life, s.member, from, upTo, maxPage)
 	if err != nil {
@@ -229,7 +229,7 @@ func (s *sender) unblocked(rows []row) ([]row, error) {
 		}
 	}
 	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
-		left := map[int]int64{} // the lowest numbers of others
+		left := map[int]int64{} // the lowest unsent row number of each other member
 		n, err := s.countFree(rows, left)
 		if err != nil || n > 0 {
 			return rows[:n], err
@@ -240,7 +240,7 @@ func (s *sender) unblocked(rows []row) ([]row, error) {
 	}
 }
 
-// How often a sender asks whether the rows that it waits for are gone.
+// The range of intervals at which a sender polls whether the rows that it waits for are gone.
 const (
 	minPoll = time.Millisecond
 	maxPoll = 50 * time.Millisecond
@@ -278,7 +278,7 @@ func (s *sender) arrived(n int64) {
 	poke(s.dust)
 }
 
-// sweep deletes what is in Kafka.
+// sweep deletes the rows that are in Kafka.
 func (s *sender) sweep() {
 	for {
 		select {
@@ -295,7 +295,7 @@ func (s *sender) sweep() {
 	}
 }
 
-// complain keeps the reason for Health and for errors, and logs one each minute.
+// complain stores a send error for Health and ErrPending, and logs at most one a minute.
 func (s *sender) complain(err error) {
 	s.mu.Lock()
 	s.trouble = err
@@ -309,7 +309,7 @@ func (s *sender) complain(err error) {
 	}
 }
 
-// obstacle is why nothing is sent, nil if nothing is in the way.
+// obstacle returns why sending is blocked, or nil.
 func (s *sender) obstacle() error {
 	s.mu.Lock()
 	trouble := s.trouble

@@ -7,18 +7,19 @@ import (
 	"time"
 )
 
-// sqlStore is a store on package database/sql. Its statements are good for every dialect; those that are not are in dialect.
+// sqlStore implements store with database/sql. Statements that differ between databases are in dialect.
 type sqlStore struct {
 	db *sql.DB
 	dialect
 }
 
-// dialect is what databases have their own words for.
+// dialect is the SQL that differs between databases.
 type dialect interface {
-	// words are the name of the schema's constant, a query that is true if the tables are missing, and an expression for the time in
-	// milliseconds since 1970.
+	// words returns the name of the schema's constant, a query that is true if the tables are missing, and an
+	// expression for the time in milliseconds since 1970.
 	words() (schema, missing, now string)
-	// prepare finds out what run needs to know. The database may end a transaction of run that is idle for that long.
+	// prepare checks the database's default isolation level, for run. The database may end a transaction of run that is
+	// idle for that long.
 	prepare(ctx context.Context, db *sql.DB, idle time.Duration) error
 	// run executes one statement of the journal's own, so that it conflicts with no transaction of Do.
 	run(ctx context.Context, db *sql.DB, statement func(querier) error) error

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// stateOf is the SQLSTATE of an error, empty if the driver tells none.
+// stateOf returns the SQLSTATE of an error, or "" if the driver has none.
 func stateOf(err error) string {
 	var coded interface{ SQLState() string }
 	if errors.As(err, &coded) {
@@ -16,7 +16,7 @@ func stateOf(err error) string {
 	return ""
 }
 
-// isConflict reports whether the database has rolled back because of another transaction, and asks to try again.
+// isConflict reports whether the database has rolled back because of another transaction, so that a retry may succeed.
 func isConflict(err error) bool {
 	state := stateOf(err)
 	return state == "40001" || state == "40P01" // serialization failure, deadlock
@@ -31,7 +31,8 @@ func refusesCommit(err error) bool {
 	if state := stateOf(err); len(state) == 5 && slices.Contains([]string{"22", "23", "P0"}, state[:2]) {
 		return true
 	}
-	// After a failed statement PostgreSQL answers COMMIT with ROLLBACK, without a code. These are the texts of pgx and pq.
+	// After a failed statement PostgreSQL responds to COMMIT with ROLLBACK, without a code. These are the texts of pgx
+	// and pq.
 	text := err.Error()
 	return strings.Contains(text, "commit unexpectedly resulted in rollback") ||
 		strings.Contains(text, "operation in a failed transaction")

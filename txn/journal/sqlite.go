@@ -39,7 +39,7 @@ func (sqlite) words() (schema, missing, now string) {
 	return "SQLiteSchema", `SELECT count(*) < 2 FROM sqlite_master WHERE name IN ('ottla_journal', 'ottla_journal_number')`, sqliteNow
 }
 
-// SQLite has one isolation level, and its writers take turns.
+// prepare has nothing to do: SQLite has one isolation level, and one writer at a time.
 func (sqlite) prepare(context.Context, *sql.DB, time.Duration) error { return nil }
 
 func (sqlite) run(_ context.Context, db *sql.DB, statement func(querier) error) error {
@@ -68,7 +68,7 @@ func (sqlite) claim(ctx context.Context, db *sql.DB, statement string, args ...a
 	return top, err == nil, err
 }
 
-// insert needs no locks of its own: nobody else writes until the transaction ends.
+// insert needs no locks of its own, because SQLite has one writer at a time.
 func (sqlite) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, records []byte, _ time.Duration) (r row, ok bool, err error) {
 	r.records = records
 	err = tx.QueryRowContext(ctx, `UPDATE ottla_journal_number SET n = n + 1

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// sequenceLost has the codes after which a partition cannot go on in the same epoch.
+// sequenceLost has the error codes after which a partition needs a new producer epoch.
 var sequenceLost = map[errcode.Code]bool{
 	errcode.OutOfOrderSequenceNumber: true, errcode.UnknownProducerId: true, errcode.InvalidProducerEpoch: true,
 }
@@ -22,7 +22,7 @@ func codeOf(err error) errcode.Code {
 	return errcode.None
 }
 
-// landed takes a request out of the air; false for one that nobody waits for.
+// landed marks a request as finished, and returns its coordinator's slot. It returns nil for an abandoned request.
 func (m *Machine) landed(r *Request) *slot {
 	for _, s := range []*slot{&m.txn, &m.group} {
 		if s.air == r {
@@ -33,7 +33,7 @@ func (m *Machine) landed(r *Request) *slot {
 	return nil
 }
 
-// answered: a coordinator answered.
+// answered dispatches a coordinator's response.
 func (m *Machine) answered(now time.Time, e *Answered) {
 	s := m.landed(e.Request)
 	if s == nil || m.state == Over {
@@ -57,10 +57,10 @@ func (m *Machine) answered(now time.Time, e *Answered) {
 	}
 }
 
-// current: the job is still wanted.
+// current reports whether job is the offset job in progress.
 func (m *Machine) current(job *OffsetJob) bool { return len(m.jobs) > 0 && m.jobs[0] == job }
 
-// refused does what most verdicts ask for.
+// refused carries out the action for an error code: retry, find the coordinator, abortable error or fatal error.
 func (m *Machine) refused(now time.Time, s *slot, v verdict, code errcode.Code, e *Answered) {
 	name := apiNames[e.Request.api]
 	err := &Error{Request: name, Broker: e.Broker, Hint: hints[code], Err: code}
@@ -106,7 +106,7 @@ func (m *Machine) initAnswered(now time.Time, e *Answered, resp *message.InitPro
 	m.strayInit = false
 }
 
-// addPartitionsAnswered: versions before 4 add all partitions or none.
+// addPartitionsAnswered handles an AddPartitionsToTxn response. Versions before 4 add all partitions or none.
 func (m *Machine) addPartitionsAnswered(now time.Time, e *Answered, resp *message.AddPartitionsToTxnResponse) {
 	worst, code, where := fine, errcode.None, ""
 	for i := range resp.ResultsByTopicV3AndBelow {
@@ -157,12 +157,12 @@ func (m *Machine) addOffsetsAnswered(now time.Time, e *Answered, resp *message.A
 		return
 	}
 	if !m.current(e.Request.job) && v < fenced {
-		return // recalled; the transaction is doomed
+		return // the job was recalled, so the transaction is abortable already
 	}
 	m.refused(now, &m.txn, v, code, e)
 }
 
-// endAnswered: the coordinator said what became of the transaction, or why it does not say yet.
+// endAnswered handles an EndTxn response.
 func (m *Machine) endAnswered(now time.Time, e *Answered, resp *message.EndTxnResponse) {
 	if m.state != Committing && m.state != Aborting {
 		return
@@ -181,12 +181,12 @@ func (m *Machine) endAnswered(now time.Time, e *Answered, resp *message.EndTxnRe
 		if commit {
 			m.finish(Committed)
 		} else {
-			m.stray(m.unproven(e.Request.Broker)) // if it is still open, the next epoch aborts it
+			m.stray(m.unproven(e.Request.Broker)) // if it is still open, the epoch bump aborts it
 			m.finish(Aborted)
 		}
 	case !commit && code == errcode.InvalidTxnState && !m.tx.sure:
 		m.txn.reset()
-		m.needEpoch = m.needEpoch || m.bumps // the request that would have begun it did not get there; it may yet
+		m.needEpoch = m.needEpoch || m.bumps // the request that would have begun it has not arrived, but still may
 		m.finish(Aborted)
 	case !commit && v == bump && m.bumps:
 		m.txn.reset()
@@ -197,9 +197,9 @@ func (m *Machine) endAnswered(now time.Time, e *Answered, resp *message.EndTxnRe
 	case v == bump && commit && m.tx.doubt:
 		m.over(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: code})
 	case commit && code == errcode.InvalidTxnState:
-		m.tx.doubt = false // had an earlier attempt committed it, this one would have been told so
+		m.tx.doubt = false // if an earlier attempt had committed, this one would have succeeded
 		if m.implicit {
-			// The coordinator has aborted it already, and tells the epoch of the next one to whoever asks for the abort.
+			// The coordinator has aborted it already. An explicit abort returns the epoch for the next transaction.
 			m.doom(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: m.overdue(now, code)})
 			return
 		}
@@ -209,7 +209,7 @@ func (m *Machine) endAnswered(now time.Time, e *Answered, resp *message.EndTxnRe
 	}
 }
 
-// overdue adds to a code that the transaction was open for too long, where our own clock says so.
+// overdue adds ErrTimedOut to code if, by the local clock, the transaction was open for too long.
 func (m *Machine) overdue(now time.Time, code errcode.Code) error {
 	if open := now.Sub(m.tx.begun); !m.tx.begun.IsZero() && open >= m.cfg.Timeout {
 		return fmt.Errorf("%w (it was for %s): %w", ErrTimedOut, open.Round(time.Millisecond), code)
@@ -220,7 +220,7 @@ func (m *Machine) overdue(now time.Time, code errcode.Code) error {
 // ErrTimedOut is the cause when the coordinator aborted a transaction that took too long.
 var ErrTimedOut = errors.New("transaction was open for longer than transaction.timeout.ms")
 
-// failed: there is no answer. Whatever it was, the state says that it has to be sent, so it will be.
+// failed handles a request that got no response. The state still calls for the request, so it is sent again.
 func (m *Machine) failed(now time.Time, e *Failed) {
 	r := e.Request
 	s := m.landed(r)
@@ -252,19 +252,20 @@ func (m *Machine) failed(now time.Time, e *Failed) {
 		m.over(&Error{Request: apiNames[r.api], Err: e.Err})
 	default:
 		s.trouble = e.Err
-		s.broker = -1 // it may be the coordinator still, or the reason why the connection ended is that it is not
+		s.broker = -1 // the connection may have ended because the coordinator moved
 		m.later(now, s, again)
 	}
 }
 
-// stray: a request may be carried out late. See the package comment.
+// stray schedules an epoch bump if a request could still be applied late. See the package comment.
 func (m *Machine) stray(could bool) {
 	if could && !m.implicit && m.bumps {
 		m.needEpoch = true
 	}
 }
 
-// unsupported: the broker is too old for a request. Fencing by generation can be done without, if its owner says so.
+// unsupported handles a request that the broker is too old for. For TxnOffsetCommit only the transaction fails, since
+// the application can commit without a generation.
 func (m *Machine) unsupported(r *Request, err error) {
 	out := &Error{Request: apiNames[r.api], Err: err}
 	switch r.api {

@@ -6,11 +6,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Before transaction.version 2 all transactions have the same epoch. A former coordinator that is split off takes EndTxn for a repetition
-// of the last one that it knows, and answers "done" without writing anything.
+// Before transaction.version 2, all transactions of a session have the same epoch. A former coordinator behind a
+// network partition takes EndTxn for a retry of the last one that it knows. It reports success without writing
+// anything.
 //
-// So a commit goes only to a broker that has added something to this transaction. Another one first gets the last such request again, which
-// a former coordinator cannot write. If the transaction is committed already, that opens an empty one, and the commit ends it.
+// So a commit goes only to a broker that has added something to this transaction. Any other broker first gets the last
+// such request again, which a former coordinator cannot write. If the transaction is already committed, that opens an
+// empty one, and the commit ends it.
 
 // unproven reports whether a broker may know nothing of the open transaction. Brokers before 2.5 are left out: there a late abort may have
 // ended it, and the empty transaction would hide that.
@@ -23,7 +25,7 @@ func (m *Machine) confirmRequest() *Request {
 	return &Request{api: last.api, Body: last.Body, MaxVersion: last.MaxVersion, confirms: true}
 }
 
-// confirmed takes the answer to confirmRequest.
+// confirmed handles the response to confirmRequest.
 func (m *Machine) confirmed(now time.Time, e *Answered, v verdict, code errcode.Code) {
 	switch {
 	case v == fine:
@@ -36,8 +38,9 @@ func (m *Machine) confirmed(now time.Time, e *Answered, v verdict, code errcode.
 	}
 }
 
-// mayBeWritten reports whether a coordinator may have put into its log what it refuses. It answers so when the record is not replicated in
-// time, or when it loses the lead; the next coordinator may have the record.
+// mayBeWritten reports whether a coordinator may have written a request to its log despite this error. That happens
+// when the record is not replicated in time, or the coordinator loses leadership. The next coordinator may have the
+// record.
 func mayBeWritten(code errcode.Code) bool {
 	switch code {
 	case errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.RequestTimedOut, errcode.UnknownServerError:

@@ -12,28 +12,29 @@ type Effects struct {
 	Transitions []Transition
 	// Seal: the producer takes no more records of the transaction. Unseal: it does again.
 	Seal, Unseal bool
-	// Drop: the producer gives up what was not sent, and tells the records this.
+	// Drop: the producer fails all unsent records with this error.
 	Drop error
-	// Enlisted: the records of these partitions may go.
+	// Enlisted: these partitions are added to the transaction, so their records may be sent.
 	Enlisted []client.TopicPartition
-	// Flush, unless zero: the producer flushes, and Flushed brings the number when everything has its verdict.
+	// Flush, unless zero: the producer flushes. The driver steps Flushed with this number once all records have a
+	// result.
 	Flush int
 	// Open: the producer takes records of a new transaction, under ProducerID, Epoch and Implicit of the machine.
 	Open bool
-	// Doomed is why the open transaction can only be aborted any more.
+	// Doomed is the abortable error of the open transaction.
 	Doomed error
 	// Done are offset jobs that came to their end; see OffsetJob.Err.
 	Done []*OffsetJob
 	// Finished is the end of a transaction.
 	Finished *Finish
-	// Find: ask anew where coordinators are, bring CoordinatorFound or CoordinatorFailed for each.
+	// Find: look up these coordinators, and step CoordinatorFound or CoordinatorFailed for each.
 	Find []Coordinator
-	// Send: issue each request once, bring Answered or Failed for it exactly once.
+	// Send: send each request once, and step Answered or Failed for it exactly once.
 	Send []*Request
 }
 
-// Finish is the end of a transaction. One that is in doubt has two: InDoubt when the caller of commit has gone or
-// the session is over, and later Committed or Aborted, if that ever becomes known.
+// Finish is the end of a transaction. One with an unknown outcome has up to two: InDoubt when the caller of Commit
+// stops waiting or the session ends, and later Committed or Aborted.
 type Finish struct {
 	Serial  uint64
 	Outcome Outcome
@@ -54,32 +55,32 @@ type Request struct {
 	Coordinator            Coordinator
 	Broker                 int32
 	Timeout                time.Duration // zero: the client's
-	// Owner is for the driver.
+	// Owner is opaque data of the driver.
 	Owner any
 
 	api      api
 	job      *OffsetJob
 	parts    []client.TopicPartition
-	confirms bool // see confirm.go
+	confirms bool // it tests the coordinator before a commit; see unproven
 }
 
-// Commit tells that the request is what decides about a commit.
+// Commit reports whether the request is an EndTxn that commits.
 func (r *Request) Commit() bool {
 	end, ok := r.Body.(*message.EndTxnRequest)
 	return ok && end.Committed
 }
 
-// Error is why a transaction or a session came to its end. The driver makes it the user's error.
+// Error is why a transaction or a session has ended. Package txn converts it to its own Error.
 type Error struct {
 	Request string // Kafka's name of the request that failed, empty where none did
 	Broker  string
 	Hint    string
-	// Fence has the evidence when the session was fenced.
+	// Fence is set if the session was fenced.
 	Fence *Fence
 	Err   error
 }
 
-// Error is the cause.
+// Error returns the request, the broker and the cause.
 func (e *Error) Error() string {
 	s := e.Err.Error()
 	if e.Broker != "" {

@@ -9,33 +9,34 @@ import (
 // Event is something that happened; see the types that implement it.
 type Event interface{ event() }
 
-// What the owner asks for. What the state does not allow is ignored; the owner looks at State before.
+// Events from the application. One that the state does not allow is ignored, so the driver checks State first.
 type (
-	// Started begins: the producer id is asked for.
+	// Started starts the machine, which then requests a producer id.
 	Started struct{}
-	// Checked says, between transactions, whether the leaders add their partitions themselves in the next one: the
-	// cluster's transaction.version is 2 or more. The owner then waits for Ready before Begun.
+	// Checked reports, between transactions, whether the cluster has transaction.version 2 or later. Leaders then add
+	// partitions to a transaction implicitly. The driver waits for Ready before it steps Begun.
 	Checked struct{ Implicit bool }
 	// Begun opens a transaction.
 	Begun struct{}
-	// CommitAsked ends the taking of records and has those that are there flushed; offsets may still come.
+	// CommitAsked starts a commit: no more records are accepted, and the buffered ones are flushed. Offsets may still
+	// be added.
 	CommitAsked struct{}
-	// CommitAllowed lets EndTxn go once everything before it is through.
+	// CommitAllowed permits EndTxn once all records and offsets are acknowledged.
 	CommitAllowed struct{}
-	// CommitRecalled: the caller of commit has gone. If EndTxn may have got out the commit goes on without him, else
-	// the transaction is open again.
+	// CommitRecalled says that the caller of Commit has stopped waiting. If EndTxn may have been sent, the commit
+	// continues. Otherwise the transaction is open again.
 	CommitRecalled struct{}
-	// AbortAsked gives the transaction up. Cause is what the records that were not sent are told.
+	// AbortAsked starts an abort. Unsent records fail with Cause.
 	AbortAsked struct{ Cause error }
-	// OffsetsGiven makes offsets part of the transaction. They are done when the job says so.
+	// OffsetsGiven adds offsets to the transaction. The job appears in Effects.Done when it has finished.
 	OffsetsGiven struct{ Job *OffsetJob }
-	// OffsetsRecalled: the caller has gone, because of Err. The transaction is doomed, since nobody knows about it
-	// whether the offsets are part of it.
+	// OffsetsRecalled says that the job's caller has stopped waiting, because of Err. The transaction can only be
+	// aborted, since it may or may not have the offsets.
 	OffsetsRecalled struct {
 		Job *OffsetJob
 		Err error
 	}
-	// Spoiled dooms the transaction for a reason of the owner's.
+	// Spoiled gives the transaction an abortable error from the driver.
 	Spoiled struct{ Err error }
 	// Ended closes the machine.
 	Ended struct{}
@@ -43,45 +44,45 @@ type (
 	Woke struct{}
 )
 
-// What the producer says.
+// Events from the producer.
 type (
-	// PartitionsUsed: there are records for partitions that are not part of the transaction yet. In an implicit one they
-	// are by now.
+	// PartitionsUsed reports partitions that have their first records in this transaction. With transaction.version 2,
+	// their leaders have added them already.
 	PartitionsUsed struct{ Parts []client.TopicPartition }
-	// BatchFailed: records of the transaction are not in the log, or nobody knows.
+	// BatchFailed reports records of the transaction that were not written, or may not have been.
 	BatchFailed struct {
 		client.TopicPartition
 		InDoubt   bool // they may be in the log
-		Sequenced bool // the sequence of the partition has a hole
+		Sequenced bool // the partition's sequence numbers now have a gap
 		Code      errcode.Code
-		Err       error // what the owner shall be told; has Code in it
+		Err       error // the error for the application; it wraps Code
 	}
-	// Flushed answers Effects.Flush of that number.
+	// Flushed says that the Effects.Flush with this number has finished.
 	Flushed struct{ Number int }
 )
 
-// What the cluster says.
+// Events from the cluster.
 type (
-	// CoordinatorFound answers Effects.Find.
+	// CoordinatorFound is the result of an entry of Effects.Find.
 	CoordinatorFound struct {
 		Coordinator Coordinator
 		Broker      int32
 	}
-	// CoordinatorFailed answers it too; Final says that trying again cannot help.
+	// CoordinatorFailed says that an entry of Effects.Find has failed. Final means that a retry cannot help.
 	CoordinatorFailed struct {
 		Coordinator Coordinator
 		Err         error
 		Final       bool
 	}
-	// Answered is the answer to a request, in the version spoken.
+	// Answered brings the response to a request, and its version.
 	Answered struct {
 		Request  *Request
 		Response message.Response
 		Version  int16
 		Broker   string // for errors: "broker 1 (10.0.0.7:9092)"
 	}
-	// Failed says that a request has no answer. Written: it may have been carried out. Final: trying again cannot help.
-	// Unsupported: the broker does not know the request, or not in a version that will do.
+	// Failed says that a request got no response. Written means that the broker may have applied it. Final means that a
+	// retry cannot help. Unsupported means that the broker has no usable version of the request.
 	Failed struct {
 		Request     *Request
 		Err         error

@@ -10,33 +10,33 @@ import (
 // Cause is who or what fenced a session.
 type Cause uint8
 
-// The causes, as far as the coordinator's state lets them be told apart.
+// The causes of fencing that the coordinator's state can distinguish.
 const (
-	Unknown     Cause = iota // the coordinator could not be asked, or its state allows more than one reading
+	Unknown     Cause = iota // the coordinator could not be reached, or its state is ambiguous
 	Timeout                  // the transaction was open for longer than transaction.timeout.ms
 	NewInstance              // another producer has registered with the same transactional id
 	Admin                    // an administrator fenced the id
 )
 
-// Fence is the evidence.
+// Fence describes how a session was fenced.
 type Fence struct {
 	By           Cause
-	ProducerID   int64 // ours
+	ProducerID   int64 // the session's own
 	Epoch        int16
-	ByProducerID int64 // the coordinator's, -1 when it could not be asked
+	ByProducerID int64 // the coordinator's; -1 if it could not be reached
 	ByEpoch      int16
-	Open         time.Duration // how long the transaction was, zero when none was
+	Open         time.Duration // how long the transaction was open; zero if none was
 	Code         errcode.Code
 }
 
-// fencing is a session that knows that it is fenced and asks by whom.
+// fencing is the state of a fenced session while it finds out the cause.
 type fencing struct {
 	code            errcode.Code
 	request, broker string
 	open            time.Duration
 }
 
-// fenced: our epoch is not the coordinator's any more. Who did it is worth one question.
+// fenced handles a fencing error. Before the session ends, one DescribeTransactions looks for the cause.
 func (m *Machine) fenced(now time.Time, code errcode.Code, request, broker string) {
 	if m.tx.fence != nil || m.state == Over {
 		return
@@ -49,7 +49,7 @@ func (m *Machine) fenced(now time.Time, code errcode.Code, request, broker strin
 	m.txn.reset()
 }
 
-// described: the coordinator told its state.
+// described handles the DescribeTransactions response, and ends the fenced session.
 func (m *Machine) described(resp *message.DescribeTransactionsResponse) {
 	if m.tx.fence == nil {
 		return
@@ -73,12 +73,12 @@ func (m *Machine) fenceError(s *message.DescribeTransactionsResponseTransactionS
 	return &Error{Request: f.request, Broker: f.broker, Hint: fenceHints[fence.By], Fence: fence, Err: f.code}
 }
 
-// blame reads the coordinator's state.
+// blame infers the cause of fencing from the coordinator's state.
 //
-// The coordinator's own abort of a transaction that took too long moves the epoch by one and leaves the transaction
-// aborted. A new instance aborts an open transaction in the same way, but then goes on to an epoch of its own, and the
-// state is Empty, or that of its own first transaction. What tells the two apart in between is our own clock. An
-// administrator does what a new instance does, and gives away only that the timeout it registers is not ours.
+// A transaction timeout bumps the epoch by one and leaves the transaction aborted. A new instance aborts an open
+// transaction in the same way, but then takes its own epoch; the state becomes Empty, or that of its first transaction.
+// In between, only the local clock tells the two apart. An administrator looks like a new instance, except that it
+// registers a different transaction timeout.
 func (m *Machine) blame(s *message.DescribeTransactionsResponseTransactionState, open time.Duration) Cause {
 	late := open >= m.cfg.Timeout
 	if s == nil {
@@ -96,7 +96,7 @@ func (m *Machine) blame(s *message.DescribeTransactionsResponseTransactionState,
 	case s.TransactionState == "Empty" && time.Duration(s.TransactionTimeoutMs)*time.Millisecond != m.cfg.Timeout:
 		return Admin
 	case sameID && moved <= 0:
-		return Unknown // by the coordinator's account we are not fenced
+		return Unknown // the coordinator's state shows no fencing
 	}
 	return NewInstance
 }

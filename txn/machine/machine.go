@@ -10,12 +10,12 @@ import (
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 )
 
-// Config is what the machine has to know; package txn validates it.
+// Config holds the settings of a Machine. Package txn validates it.
 type Config struct {
 	ID                            string        // transactional.id
 	Timeout                       time.Duration // transaction.timeout.ms
 	RetryBackoff, RetryBackoffMax time.Duration // retry.backoff.ms, retry.backoff.max.ms
-	Seed                          uint64        // of the jitter
+	Seed                          uint64        // seeds the jitter of backoffs
 }
 
 // Machine decides for one session. It belongs to one goroutine at a time.
@@ -29,32 +29,32 @@ type Machine struct {
 	producerID int64
 	epoch      int16
 	implicit   bool // transaction.version 2
-	bumps      bool // the coordinator takes InitProducerId with the present epoch (version 3, brokers from 2.5 on)
+	bumps      bool // the coordinator supports epoch bumps (InitProducerId v3, brokers from 2.5 on)
 	needEpoch  bool // the next transaction needs another epoch
-	strayInit  bool // a request for another epoch may come late
-	served     bool // a transaction has been open since the epoch was given
+	strayInit  bool // an epoch bump without a response may still be applied
+	served     bool // the current epoch has had a transaction
 
 	tx     transaction
 	serial uint64
-	jobs   []*OffsetJob // the first is under way
+	jobs   []*OffsetJob // offset jobs; the first is in progress
 	flush  int          // the number of the newest Flush
 
 	txn   slot
-	group slot // of the first job's group
+	group slot // the coordinator of the first job's group
 
 	eff Effects
 }
 
-// transaction is the open one, or the one that is being ended.
+// transaction is the state of the transaction that is open or ending.
 type transaction struct {
 	pending []client.TopicPartition // to be added, or being added
 	groups  map[string]bool         // that were added
-	begun   time.Time               // when the coordinator may have heard of it first; zero: it has not
-	sure    bool                    // it certainly has
-	added   *Request                // the last one that added partitions or a group; see confirm.go
+	begun   time.Time               // when the coordinator may first have heard of it; zero if it has not
+	sure    bool                    // the coordinator certainly knows it
+	added   *Request                // the last request that added partitions or a group; see unproven
 	flushed bool
 	allowed bool // CommitAllowed came
-	doubt   bool // a commit may have been carried out, and nobody told
+	doubt   bool // a commit without a clear response may have been applied
 	doom    error
 	fence   *fencing
 }
@@ -67,16 +67,16 @@ func New(cfg Config) *Machine {
 	return m
 }
 
-// never is a deadline that does not come.
+// never is the deadline that means none.
 var never = time.Unix(math.MaxInt32, 0)
 
-// Never reports whether a deadline is none.
+// Never reports whether t is the Deadline that means none.
 func Never(t time.Time) bool { return !t.Before(never) }
 
-// State is where the session is.
+// State returns the session's state.
 func (m *Machine) State() State { return m.state }
 
-// Err is why it is Over, nil otherwise.
+// Err returns the error that ended the session, or nil.
 func (m *Machine) Err() *Error { return m.err }
 
 // Serial is the number of the newest transaction.
@@ -85,18 +85,19 @@ func (m *Machine) Serial() uint64 { return m.serial }
 // Producer is the producer id and epoch, -1 before the first.
 func (m *Machine) Producer() (id int64, epoch int16) { return m.producerID, m.epoch }
 
-// Implicit tells whether the open transaction, or the next one, is.
+// Implicit reports whether the open or next transaction uses transaction.version 2, where leaders add partitions
+// implicitly.
 func (m *Machine) Implicit() bool { return m.implicit }
 
-// InDoubt tells that the transaction may be committed already.
+// InDoubt reports whether the transaction may be committed already.
 func (m *Machine) InDoubt() bool {
 	return m.state == Committing && (m.tx.doubt || m.txn.air != nil && m.txn.air.api == endTxn)
 }
 
-// Air is the request in the air to the transaction coordinator, nil if there is none.
+// Air returns the request in flight to the transaction coordinator, or nil.
 func (m *Machine) Air() *Request { return m.txn.air }
 
-// Step takes events in order and returns what to do about them. The effects are to be carried out before the next Step.
+// Step applies events in order, and returns their effects. Carry those out before the next Step.
 func (m *Machine) Step(now time.Time, events ...Event) Effects {
 	m.eff = Effects{}
 	from := m.state
@@ -122,7 +123,7 @@ func (m *Machine) Step(now time.Time, events ...Event) Effects {
 // eventName is the name of an event's type.
 func eventName(e Event) string { return fmt.Sprintf("%T", e)[len("machine."):] }
 
-// Deadline is when to bring Woke if nothing else happens before.
+// Deadline returns when the driver must step Woke, unless another event comes first.
 func (m *Machine) Deadline() time.Time {
 	d := never
 	for _, s := range []*slot{&m.txn, &m.group} {
@@ -133,7 +134,7 @@ func (m *Machine) Deadline() time.Time {
 	return d
 }
 
-// handle is the table from event to what it does.
+// handle applies one event.
 func (m *Machine) handle(now time.Time, e Event) {
 	if m.state == Closed {
 		return
@@ -183,8 +184,8 @@ func (m *Machine) handle(now time.Time, e Event) {
 	}
 }
 
-// checked takes over what the cluster says between transactions. When transactions become implicit, the first such one
-// begins in an epoch of its own, as Kafka's producer does it: requests of the old kind may be on their way.
+// checked applies the cluster's transaction.version between transactions. On an upgrade to version 2 it bumps the
+// epoch, as Kafka's producer does, because old-style requests may still be in flight.
 func (m *Machine) checked(implicit bool) {
 	if m.state != Ready {
 		return
@@ -213,7 +214,7 @@ func (m *Machine) askFlush() {
 	m.eff.Flush = m.flush
 }
 
-// recall: nobody waits for the commit any more.
+// recall handles a commit whose caller has stopped waiting.
 func (m *Machine) recall() {
 	switch {
 	case m.state != Committing:
@@ -226,7 +227,7 @@ func (m *Machine) recall() {
 	}
 }
 
-// abort gives up. A commit that may have been carried out cannot be aborted any more.
+// abort starts to abort the transaction. It does nothing if a commit may have been applied already.
 func (m *Machine) abort(cause error) {
 	if m.state != InTransaction && m.state != Doomed && (m.state != Committing || m.InDoubt()) {
 		return
@@ -238,13 +239,13 @@ func (m *Machine) abort(cause error) {
 	m.askFlush()
 }
 
-// doom says that the open transaction can only be aborted.
+// doom records an abortable error: the open transaction can no longer be committed.
 func (m *Machine) doom(err error) {
 	if m.state != InTransaction && m.state != Committing {
 		return // Aborting and Doomed have a reason already
 	}
 	if m.state == Committing && m.tx.doubt {
-		return // it is decided elsewhere
+		return // an earlier EndTxn may have committed it
 	}
 	m.state = Doomed
 	m.tx.doom = err
@@ -252,7 +253,7 @@ func (m *Machine) doom(err error) {
 	m.dropJobs(err)
 }
 
-// over ends the session.
+// over ends the session with a fatal error.
 func (m *Machine) over(err *Error) {
 	if m.state == Over {
 		return
@@ -271,7 +272,7 @@ func (m *Machine) over(err *Error) {
 	m.dropJobs(err)
 }
 
-// ErrEnded is why a session is over that its owner has closed.
+// ErrEnded is the error of a session that the application has closed.
 var ErrEnded = errors.New("the session was closed")
 
 func (m *Machine) close() {
@@ -281,7 +282,7 @@ func (m *Machine) close() {
 	m.state = Closed
 }
 
-// partitionsUsed notes partitions of the transaction.
+// partitionsUsed queues new partitions for AddPartitionsToTxn, unless their leaders add them implicitly.
 func (m *Machine) partitionsUsed(now time.Time, parts []client.TopicPartition) {
 	if m.state == Ready || m.state == Initializing || m.state == Over {
 		return
@@ -295,7 +296,7 @@ func (m *Machine) partitionsUsed(now time.Time, parts []client.TopicPartition) {
 	}
 }
 
-// reached notes that the coordinator knows, or may know, of the transaction.
+// reached records that the coordinator may know of the transaction, or with sure that it does.
 func (m *Machine) reached(now time.Time, sure bool) {
 	if m.tx.begun.IsZero() {
 		m.tx.begun = now
@@ -303,7 +304,8 @@ func (m *Machine) reached(now time.Time, sure bool) {
 	m.tx.sure = m.tx.sure || sure
 }
 
-// batchFailed: the producer lost records. In the same epoch a partition could not go on behind what may be in its log.
+// batchFailed handles a failed batch. If it has left a gap in the sequence numbers, the partition needs a new producer
+// epoch.
 func (m *Machine) batchFailed(now time.Time, e *BatchFailed) {
 	v := judge(produce, e.Code)
 	if v == fatal {
@@ -327,7 +329,7 @@ func (m *Machine) batchFailed(now time.Time, e *BatchFailed) {
 	m.doom(&Error{Request: apiNames[produce], Hint: hints[e.Code], Err: e.Err})
 }
 
-// settle takes the transaction to its end when nothing has to be asked for that.
+// settle finishes a commit or abort without EndTxn, if the coordinator never heard of the transaction.
 func (m *Machine) settle(now time.Time) {
 	if m.tx.fence != nil || m.txn.air != nil {
 		return
@@ -344,7 +346,7 @@ func (m *Machine) settle(now time.Time) {
 	}
 }
 
-// readyToEnd: everything that belongs to the transaction is in it, and its owner has said so.
+// readyToEnd reports whether all records and offsets are acknowledged, and CommitAllowed has come.
 func (m *Machine) readyToEnd() bool {
 	return m.tx.flushed && m.tx.allowed && len(m.tx.pending) == 0 && len(m.jobs) == 0
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// The versions that the kind of the transaction decides about (KIP-890): from these on the broker takes it as implicit,
-// and a broker whose transaction.version is lower must not see them.
+// Request versions with a special meaning. Brokers treat the implicit ones as transaction.version 2 (KIP-890), so a
+// cluster with a lower level must not get them.
 const (
 	implicitEndTxn       = 5
 	implicitOffsetCommit = 5
@@ -23,13 +23,13 @@ const (
 // (KIP-447).
 const FencingOffsetCommit = 3
 
-// TooOldToFence says what can be done with a coordinator that has no such version.
+// TooOldToFence is the hint for a coordinator that lacks version FencingOffsetCommit.
 const TooOldToFence = "offsets of a group's member take brokers from 2.5 on, older ones do not check its generation (KIP-447); without a member (the zero Generation, or a consumer that is assigned its partitions) use one transactional.id for each input partition"
 
-// evidenceTimeout bounds the question who fenced us: an answer to the user must not wait long for it.
+// evidenceTimeout limits the DescribeTransactions request after fencing, which delays the application's error.
 const evidenceTimeout = 5 * time.Second
 
-// nextForTxn is what the transaction coordinator has to be asked next, nil if nothing.
+// nextForTxn returns the next request for the transaction coordinator, or nil.
 func (m *Machine) nextForTxn(now time.Time) *Request {
 	if m.tx.fence != nil {
 		req := &message.DescribeTransactionsRequest{TransactionalIds: []string{m.cfg.ID}}
@@ -59,7 +59,8 @@ func (m *Machine) nextForTxn(now time.Time) *Request {
 	return nil
 }
 
-// issued notes what a request may do from now on.
+// issued records the possible effect of a request that is being sent: an implicit TxnOffsetCommit may begin the
+// transaction.
 func (m *Machine) issued(now time.Time, r *Request) {
 	if r.api == commitOffsets && m.implicit {
 		m.reached(now, false)

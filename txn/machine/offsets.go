@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// OffsetJob is one call for offsets to become part of the transaction. The driver fills it and reads Err when it is in
+// OffsetJob is one request to add offsets to the transaction. The driver fills it, and reads Err once it is in
 // Effects.Done.
 type OffsetJob struct {
 	Group      string
@@ -18,11 +18,11 @@ type OffsetJob struct {
 	InstanceID string
 	Generation int32
 	Offsets    []PartitionOffset
-	// Owner is for the driver.
+	// Owner is opaque data of the driver.
 	Owner any
 
-	// Err is why it came to nothing. Stale says that the group does not know the generation any more: the transaction
-	// is not doomed by that, so the owner may ask his member again and give another job.
+	// Err is why the job has failed. Stale says that the group rejected the generation. The transaction can still be
+	// committed then, if the driver submits another job with the member's new generation.
 	Err   error
 	Stale bool
 }
@@ -33,7 +33,7 @@ type PartitionOffset struct {
 	Offset   int64
 	Epoch    int32
 	Metadata string
-	TopicID  wire.UUID // of the topic that it is of; zero means whichever has the name
+	TopicID  wire.UUID // zero means the current topic of that name
 }
 
 func (m *Machine) offsetsGiven(job *OffsetJob) {
@@ -49,7 +49,7 @@ func (m *Machine) offsetsGiven(job *OffsetJob) {
 	default:
 		m.jobs = append(m.jobs, job)
 		m.nextGroup()
-		if m.state == InTransaction { // a commit has asked already
+		if m.state == InTransaction { // in a commit, the flush has been requested already
 			m.tx.flushed = false
 			m.askFlush()
 		}
@@ -63,7 +63,7 @@ func (m *Machine) done(job *OffsetJob, err error) {
 	m.eff.Done = append(m.eff.Done, job)
 }
 
-// nextGroup turns the group slot to the first job.
+// nextGroup points the group slot at the coordinator of the first job.
 func (m *Machine) nextGroup() {
 	if len(m.jobs) == 0 {
 		return
@@ -90,7 +90,7 @@ func (m *Machine) endJob(job *OffsetJob, err error) {
 	m.nextGroup()
 }
 
-// offsetsRecalled: nobody knows whether the offsets are part of the transaction.
+// offsetsRecalled makes the transaction abortable, because it may or may not have the recalled job's offsets.
 func (m *Machine) offsetsRecalled(now time.Time, job *OffsetJob, err error) {
 	if !slices.Contains(m.jobs, job) {
 		return
@@ -101,9 +101,9 @@ func (m *Machine) offsetsRecalled(now time.Time, job *OffsetJob, err error) {
 	m.doom(err)
 }
 
-// nextForGroup is what the group's coordinator has to be asked next. It waits until the records before are acknowledged: for each
-// new partition, and for the offsets, a broker asks the transaction's coordinator (KIP-890). When it has both to ask about at once,
-// Apache Kafka refuses one of them, and the transaction takes a back-off longer.
+// nextForGroup returns the next TxnOffsetCommit, or nil. It waits until earlier records are acknowledged. For each new
+// partition, and for the offsets, a broker contacts the transaction coordinator (KIP-890). If both happen at once,
+// Apache Kafka rejects one of them, which costs a backoff.
 func (m *Machine) nextForGroup(now time.Time) *Request {
 	if len(m.jobs) == 0 || !m.tx.flushed || m.tx.fence != nil || m.state != InTransaction && m.state != Committing {
 		return nil
@@ -143,8 +143,8 @@ func (m *Machine) nextForGroup(now time.Time) *Request {
 	return r
 }
 
-// offsetsAnswered: the group's coordinator said something about each partition. What it took is done; for the rest the
-// worst verdict counts.
+// offsetsAnswered handles a TxnOffsetCommit response. Accepted partitions are done. For the others, the most severe
+// error decides.
 func (m *Machine) offsetsAnswered(now time.Time, e *Answered, resp *message.TxnOffsetCommitResponse) {
 	job := e.Request.job
 	worst, code := fine, errcode.None
@@ -164,7 +164,7 @@ func (m *Machine) offsetsAnswered(now time.Time, e *Answered, resp *message.TxnO
 		}
 	}
 	if worst == fine && len(job.Offsets) > 0 {
-		m.later(now, &m.group, again) // the answer left some out
+		m.later(now, &m.group, again) // the response lacks some partitions
 		return
 	}
 	switch worst {

@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// slot is one coordinator.
+// slot is the state of one coordinator: its broker, the request in flight, and the backoff.
 //
 //	unknown -> finding    something has to be sent there, and the time for it has come
 //	finding -> known      CoordinatorFound
@@ -21,13 +21,13 @@ type slot struct {
 	air      *Request
 	failures int
 	retryAt  time.Time
-	trouble  error // why the last attempt came to nothing
+	trouble  error // error of the last attempt
 }
 
-// soonFirst is the first wait when a transaction is just ending; Kafka's is 20 ms.
+// soonFirst is the first backoff after CONCURRENT_TRANSACTIONS. Kafka's is 20 ms.
 const soonFirst = 5 * time.Millisecond
 
-// later puts off the next attempt.
+// later counts a failure, and starts the backoff before the next attempt.
 func (m *Machine) later(now time.Time, s *slot, v verdict) {
 	s.failures++
 	b := clientmachine.Backoff{First: m.cfg.RetryBackoff, Most: m.cfg.RetryBackoffMax}
@@ -37,10 +37,10 @@ func (m *Machine) later(now time.Time, s *slot, v verdict) {
 	s.retryAt = now.Add(b.After(s.failures, &m.rand))
 }
 
-// reset begins the count of failures anew.
+// reset clears the backoff after a success.
 func (s *slot) reset() { s.failures, s.retryAt, s.trouble = 0, time.Time{}, nil }
 
-// Trouble is why what is being tried has not come through yet, nil when it has not failed.
+// Trouble returns the last error of a request that is being retried, or nil.
 func (m *Machine) Trouble() error {
 	if m.txn.trouble != nil {
 		return m.txn.trouble
@@ -48,7 +48,7 @@ func (m *Machine) Trouble() error {
 	return m.group.trouble
 }
 
-// send issues what is due.
+// send sends the next request to each coordinator, if one is due.
 func (m *Machine) send(now time.Time) {
 	m.pump(now, &m.txn, m.nextForTxn)
 	m.pump(now, &m.group, m.nextForGroup)
@@ -73,7 +73,7 @@ func (m *Machine) pump(now time.Time, s *slot, next func(now time.Time) *Request
 	m.eff.Send = append(m.eff.Send, r)
 }
 
-// wakeAt is when the slot has something to do.
+// wakeAt returns when the slot's backoff ends, if a request is waiting for that.
 func (m *Machine) wakeAt(s *slot) time.Time {
 	if s.air != nil || s.finding || s.retryAt.IsZero() {
 		return never
@@ -104,7 +104,8 @@ func (m *Machine) found(e *CoordinatorFound) {
 	}
 }
 
-// notFound: a coordinator could not be found. That of a group concerns the transaction, ours concerns the session.
+// notFound handles a failed coordinator lookup. A permanent failure ends the session, or for a group's coordinator may
+// end only the transaction.
 func (m *Machine) notFound(now time.Time, e *CoordinatorFailed) {
 	s := m.slotOf(e.Coordinator)
 	if s == nil {

@@ -5,39 +5,39 @@ import (
 	"time"
 )
 
-// State of a session. These transitions happen and no others (the tests hold every run against the list):
+// State is the state of a session. The tests check that only these transitions occur:
 //
 //	Uninitialized  -> Initializing    Started
-//	Initializing   -> Ready           InitProducerId answered
+//	Initializing   -> Ready           InitProducerId succeeded
 //	Ready          -> InTransaction   Begun
 //	Ready          -> Initializing    Checked: transactions become implicit, or an abort left no usable epoch
 //	InTransaction  -> Committing      CommitAsked
 //	InTransaction  -> Aborting        AbortAsked
 //	InTransaction  -> Doomed          a batch failed, or the coordinator refused partitions or offsets
-//	Committing     -> InTransaction   CommitRecalled, before EndTxn may have got out
+//	Committing     -> InTransaction   CommitRecalled, before EndTxn may have been sent
 //	Committing     -> Doomed          as above, or EndTxn refused with TRANSACTION_ABORTABLE
-//	Committing     -> Ready           EndTxn answered, or there was nothing to end
+//	Committing     -> Ready           EndTxn succeeded, or there was nothing to end
 //	Committing     -> Initializing    the same, and another epoch is needed
 //	Doomed         -> Aborting        AbortAsked
-//	Aborting       -> Ready           EndTxn answered, or there was nothing to end
+//	Aborting       -> Ready           EndTxn succeeded, or there was nothing to end
 //	Aborting       -> Initializing    the same, and another epoch is needed
-//	any but Closed -> Over            fenced, or an error that nothing can be done about
+//	any but Closed -> Over            fenced, or another fatal error
 //	any            -> Closed          Ended
 //
-// A transition joins all that one step caused, so what lasts for no time does not show.
+// One step causes at most one transition, so intermediate states do not show.
 type State uint8
 
-// The states.
+// The states of a session.
 const (
 	Uninitialized State = iota // not begun
-	Initializing               // asks the coordinator for the producer id or another epoch of it
+	Initializing               // requesting the producer id, or an epoch bump
 	Ready                      // no transaction is open
-	InTransaction              // one is, and takes records
-	Committing                 // it takes no more; flushes, then asks the coordinator
-	Aborting                   // gives up what was not sent, waits for the rest, then asks the coordinator
-	Doomed                     // it can only be aborted; Kafka's name is ABORTABLE_ERROR
+	InTransaction              // a transaction is open and accepts records
+	Committing                 // flushing, then sending EndTxn
+	Aborting                   // dropping unsent records, waiting for the rest, then sending EndTxn
+	Doomed                     // the transaction can only be aborted; Kafka's name is ABORTABLE_ERROR
 	Over                       // the session cannot go on; Kafka's name is FATAL_ERROR
-	Closed                     // the owner has closed it
+	Closed                     // the application has closed it
 	stateCount
 )
 
@@ -51,7 +51,7 @@ func (s State) String() string {
 	return fmt.Sprintf("State(%d)", uint8(s))
 }
 
-// transitions is the list above.
+// transitions has the table in the comment of State.
 var transitions = [stateCount][]State{
 	Uninitialized: {Initializing},
 	Initializing:  {Ready},
@@ -62,7 +62,7 @@ var transitions = [stateCount][]State{
 	Aborting:      {Ready, Initializing},
 }
 
-// Allowed reports whether the list has the transition.
+// Allowed reports whether State's table of transitions has this one.
 func Allowed(from, to State) bool {
 	if to == Closed || to == Over && from != Closed {
 		return true
@@ -78,12 +78,12 @@ func Allowed(from, to State) bool {
 // Outcome is what became of a transaction.
 type Outcome uint8
 
-// The outcomes.
+// The outcomes of a transaction.
 const (
 	Open      Outcome = iota // it has not ended
 	Committed                // readers see all of it
 	Aborted                  // readers see nothing of it, or will
-	InDoubt                  // the answer to the commit did not come
+	InDoubt                  // the commit got no response
 )
 
 // String is the outcome in a word or two.

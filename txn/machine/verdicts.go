@@ -12,7 +12,7 @@ const (
 	commitOffsets
 	endTxn
 	describe
-	produce // not ours; what a failed batch means
+	produce // sent by the producer; here only to classify its errors
 	findTxn
 	findGroup
 	apiCount
@@ -21,30 +21,30 @@ const (
 var apiNames = [apiCount]string{"InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn", "DescribeTransactions",
 	"Produce", "FindCoordinator", "FindCoordinator"}
 
-// verdict is what an error code means, the worst one last: an answer about several partitions means the worst of its
-// verdicts.
+// verdict is the reaction to an error code, ordered by severity. For a response with several partitions, the most
+// severe one applies.
 type verdict uint8
 
 const (
 	fine   verdict = iota
-	again          // the same request will do later
-	soon           // the same, and it will not be long: the last transaction is just ending
+	again          // retry the same request after a backoff
+	soon           // retry soon: the previous transaction is just ending
 	moved          // another broker is the coordinator
-	stale          // the group has moved on from the generation given; its owner may have a newer one
+	stale          // the group rejected the generation; the member may have a newer one
 	doom           // the transaction can only be aborted
-	bump           // the same, and it takes another epoch; where that cannot be had the session is over
-	fenced         // somebody else has the transactional id
+	bump           // abortable, and needs an epoch bump; fatal if the broker has none
+	fenced         // the transactional id has a newer epoch
 	fatal          // the session is over
 )
 
 var verdictNames = [...]string{"fine", "again", "soon", "moved", "stale", "doom", "bump", "fenced", "fatal"}
 
-// String is the verdict's name.
+// String returns the action's name.
 func (v verdict) String() string { return verdictNames[v] }
 
-// verdicts says for each request what each code means: what Kafka's own producer (4.4, TransactionManager) makes of it,
-// except where the comment says otherwise. A code that is not here is again if Kafka calls it retriable, and else the
-// default of the request.
+// verdicts maps each request's error codes to actions. It follows Kafka's own producer (4.4, TransactionManager),
+// except where a comment says otherwise. Other codes are retried if Kafka calls them retriable, and else get the
+// request's entry in defaultActions.
 var verdicts = [apiCount]map[errcode.Code]verdict{
 	initProducerID: {
 		errcode.NotCoordinator:                     moved,
@@ -53,7 +53,7 @@ var verdicts = [apiCount]map[errcode.Code]verdict{
 		errcode.InvalidProducerEpoch:               fenced,
 		errcode.ProducerFenced:                     fenced,
 		errcode.TransactionalIdAuthorizationFailed: fatal, // Kafka: initTransactions may be called again; here New may
-		errcode.ClusterAuthorizationFailed:         fatal, // the same
+		errcode.ClusterAuthorizationFailed:         fatal, // as on the line above
 		errcode.TransactionAbortable:               again, // Kafka: abortable, with no transaction there
 	},
 	addPartitions: {
@@ -97,8 +97,8 @@ var verdicts = [apiCount]map[errcode.Code]verdict{
 		errcode.FencedInstanceId:                   doom,
 		errcode.TransactionAbortable:               doom,
 		errcode.GroupIdNotFound:                    doom,
-		// Kafka: abortable at once. Here the group's member is asked for its generation again first, since an epoch that
-		// moved while the request was on its way, with the partitions still held, is no reason to abort.
+		// Kafka: abortable at once. Here the member's current generation is tried first. An epoch that changed in
+		// flight, while the partitions stayed, is no reason to abort.
 		errcode.IllegalGeneration:   stale,
 		errcode.UnknownMemberId:     stale,
 		errcode.RebalanceInProgress: stale,
@@ -122,8 +122,8 @@ var verdicts = [apiCount]map[errcode.Code]verdict{
 		errcode.InvalidProducerIdMapping:           fatal,
 		errcode.UnknownProducerId:                  bump,
 		errcode.TransactionAbortable:               doom,
-		// Kafka: fatal. Some versions of Redpanda send it for failures that pass. The request may have been carried out, and
-		// repeating it is as safe as after a lost response.
+		// Kafka: fatal. Some versions of Redpanda send it for temporary failures. The request may have been carried
+		// out, and repeating it is as safe as after a lost response.
 		errcode.UnknownServerError: again,
 	},
 	describe: {},
@@ -133,8 +133,8 @@ var verdicts = [apiCount]map[errcode.Code]verdict{
 		errcode.ProducerFenced:                     fenced,
 		errcode.InvalidProducerIdMapping:           fatal,
 		errcode.UnsupportedVersion:                 fatal,
-		// INVALID_PRODUCER_EPOCH is not fenced here: the leader may be behind the coordinator, which has the last word
-		// when the transaction is aborted (KIP-588).
+		// INVALID_PRODUCER_EPOCH does not fence here. The leader may lag the coordinator, whose response to the abort
+		// decides (KIP-588).
 		errcode.InvalidProducerEpoch: bump,
 		errcode.TransactionAbortable: doom,
 	},
@@ -148,7 +148,7 @@ var verdicts = [apiCount]map[errcode.Code]verdict{
 	},
 }
 
-// otherwise is what a code means that the table does not have and that is not retriable.
+// otherwise has each request's action for non-retriable codes that actions does not list.
 var otherwise = [apiCount]verdict{
 	initProducerID: fatal,
 	addPartitions:  doom,
