@@ -45,21 +45,21 @@ type Subscription struct {
 
 // Range gives each member neighbouring partitions of each topic. If topics have equal numbers of partitions, one member gets
 // partition 0 of all of them. It prefers partitions with a replica in the member's rack (KIP-881).
-func Range() Assignor { return kafkas{assignor.Range{}} }
+func Range() Assignor { return builtinAssignor{assignor.Range{}} }
 
 // RoundRobin gives the partitions of all topics to the members in turn.
-func RoundRobin() Assignor { return kafkas{assignor.RoundRobin{}} }
+func RoundRobin() Assignor { return builtinAssignor{assignor.RoundRobin{}} }
 
 // Sticky balances the group and moves as few partitions as possible (KIP-54). All members stop their work during a rebalance.
-func Sticky() Assignor { return kafkas{assignor.Sticky{}} }
+func Sticky() Assignor { return builtinAssignor{assignor.Sticky{}} }
 
 // CooperativeSticky is Sticky, but members continue to work on the partitions that they keep (KIP-429).
-func CooperativeSticky() Assignor { return kafkas{assignor.CooperativeSticky{}} }
+func CooperativeSticky() Assignor { return builtinAssignor{assignor.CooperativeSticky{}} }
 
-// kafkas adapts one of Kafka's built-in assignors to Assignor.
-type kafkas struct{ machine.Assignor }
+// builtinAssignor adapts one of Kafka's built-in assignors to Assignor.
+type builtinAssignor struct{ machine.Assignor }
 
-func (a kafkas) Assign(topics []TopicRacks, members []Subscription) (map[string][]TopicPartition, error) {
+func (a builtinAssignor) Assign(topics []TopicRacks, members []Subscription) (map[string][]TopicPartition, error) {
 	ts, ms := make([]machine.TopicRacks, len(topics)), make([]machine.Subscription, len(members))
 	for i, t := range topics {
 		ts[i] = machine.TopicRacks(t)
@@ -70,10 +70,10 @@ func (a kafkas) Assign(topics []TopicRacks, members []Subscription) (map[string]
 	return a.Assignor.Assign(ts, ms)
 }
 
-// users adapts an application's Assignor to machine.Assignor.
-type users struct{ Assignor }
+// customAssignor adapts an application's Assignor to machine.Assignor.
+type customAssignor struct{ Assignor }
 
-func (a users) Assign(topics []machine.TopicRacks, members []machine.Subscription) (map[string][]TopicPartition, error) {
+func (a customAssignor) Assign(topics []machine.TopicRacks, members []machine.Subscription) (map[string][]TopicPartition, error) {
 	ts, ms := make([]TopicRacks, len(topics)), make([]Subscription, len(members))
 	for i, t := range topics {
 		ts[i] = TopicRacks(t)
@@ -88,10 +88,10 @@ func (a users) Assign(topics []machine.TopicRacks, members []machine.Subscriptio
 func assignors(list []Assignor) []machine.Assignor {
 	out := make([]machine.Assignor, len(list))
 	for i, a := range list {
-		if own, ok := a.(kafkas); ok {
+		if own, ok := a.(builtinAssignor); ok {
 			out[i] = own.Assignor
 		} else {
-			out[i] = users{a}
+			out[i] = customAssignor{a}
 		}
 	}
 	return out

@@ -9,11 +9,11 @@ import (
 // claim is one period in which this member owns a partition.
 type claim struct {
 	TopicPartition
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	holds  int         // running functions of Lifetime.Go, and commits in flight
-	shown  bool        // Generations has yielded it
-	giving *revocation // set while it is being revoked
+	ctx        context.Context
+	cancel     context.CancelCauseFunc
+	holds      int         // running functions of Lifetime.Go, and commits in flight
+	yielded    bool        // Generations has yielded it
+	revocation *revocation // set while it is being revoked
 }
 
 // revocation counts what must finish before partitions are released: the Listener's done, the functions that work on
@@ -24,7 +24,7 @@ type revocation struct {
 }
 
 // claimed creates the claims of newly assigned partitions. m.mu is held.
-func (m *Member) claimed(parts []TopicPartition) {
+func (m *Member) addClaims(parts []TopicPartition) {
 	for _, tp := range parts {
 		c := &claim{TopicPartition: tp}
 		c.ctx, c.cancel = context.WithCancelCause(context.Background())
@@ -37,7 +37,7 @@ func (m *Member) revoking(rev *machine.Revocation, cause error) *revocation {
 	r := &revocation{serial: rev.Serial, waits: 1}
 	for _, tp := range rev.Parts {
 		c := m.claims[tp]
-		c.giving = r
+		c.revocation = r
 		r.waits += c.holds
 		c.cancel(cause)
 	}
@@ -50,7 +50,7 @@ func (m *Member) lost(l machine.Loss) {
 	for _, tp := range l.Parts {
 		if c := m.claims[tp]; c != nil {
 			c.cancel(l.Cause)
-			c.giving = nil
+			c.revocation = nil
 			delete(m.claims, tp)
 		}
 	}
@@ -60,8 +60,8 @@ func (m *Member) lost(l machine.Loss) {
 // hold delays the revocation of a claim until release is called. m.mu is held.
 func (m *Member) hold(c *claim) {
 	c.holds++
-	if c.giving != nil {
-		c.giving.waits++
+	if c.revocation != nil {
+		c.revocation.waits++
 	}
 }
 
@@ -69,22 +69,22 @@ func (m *Member) hold(c *claim) {
 func (m *Member) release(c *claim) {
 	m.mu.Lock()
 	c.holds--
-	r := c.giving
+	r := c.revocation
 	m.mu.Unlock()
 	if r != nil {
-		m.arrived(r)
+		m.countDown(r)
 	}
 }
 
 // arrived counts one finished part of a revocation. After the last, it confirms the revocation to the machine.
-func (m *Member) arrived(r *revocation) {
+func (m *Member) countDown(r *revocation) {
 	m.mu.Lock()
 	r.waits--
 	confirmed := r.waits == 0 && m.revoked == r
 	if confirmed {
 		m.revoked = nil
 		for tp, c := range m.claims {
-			if c.giving == r {
+			if c.revocation == r {
 				delete(m.claims, tp)
 			}
 		}

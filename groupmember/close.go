@@ -51,8 +51,8 @@ func (m *Member) close(ctx context.Context, how machine.Leave) error {
 		}
 	}
 	m.mu.Lock()
-	if !m.ended && m.unleft == nil {
-		m.unleft = fmt.Errorf("groupmember: group %q: closed without leaving the group, which keeps %d partitions for this member until session.timeout.ms (%s) has passed: %w",
+	if !m.ended && m.leaveErr == nil {
+		m.leaveErr = fmt.Errorf("groupmember: group %q: closed without leaving the group, which keeps %d partitions for this member until session.timeout.ms (%s) has passed: %w",
 			m.cfg.GroupID, m.leavesWith, m.cfg.SessionTimeout, context.Cause(ctx))
 	}
 	m.mu.Unlock()
@@ -73,7 +73,7 @@ func (m *Member) close(ctx context.Context, how machine.Leave) error {
 func (m *Member) notLeft() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.unleft
+	return m.leaveErr
 }
 
 // attach registers the member with the client, which then closes it, unless a consumer owns it. The lock makes a

@@ -41,7 +41,7 @@ func TestEndOfContextIsObeyedEverywhere(t *testing.T) {
 		s := &scripted{}
 		peer := wiretest.NewCluster(1, func(r *wiretest.Request) message.Response {
 			time.Sleep(5 * time.Millisecond)
-			return s.answer(r)
+			return s.respond(r)
 		})
 		peer.SetTopic("a", 1, 1, 1)
 		stop := errors.New("enough")
@@ -66,7 +66,7 @@ func TestEndOfContextIsObeyedEverywhere(t *testing.T) {
 				require.ErrorIs(t, err, stop)
 			} else {
 				committed := within(func(ctx context.Context) error { return m.Commit(ctx, at(1)) })
-				asked := within(func(ctx context.Context) error {
+				requested := within(func(ctx context.Context) error {
 					got, err := m.Committed(ctx, tp("a", 0))
 					require.True(t, err != nil || len(got) == 1)
 					return err
@@ -80,7 +80,7 @@ func TestEndOfContextIsObeyedEverywhere(t *testing.T) {
 				})
 				require.ErrorIs(t, waited, stop)
 				closed := within([]func(context.Context) error{m.Shutdown, m.Leave}[done%2])
-				if committed == nil && asked == nil && closed == nil {
+				if committed == nil && requested == nil && closed == nil {
 					done++
 				}
 				require.Equal(t, groupmember.State("Ended"), m.State())

@@ -129,7 +129,7 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 		for _, held := range inOrder(rest) {
 			switch {
 			case m.claims[held.TopicPartition] != held:
-				failed[held] = m.commitError(held.TopicPartition, attempt, m.whyNot(last))
+				failed[held] = m.commitError(held.TopicPartition, attempt, m.notOwnedError(last))
 				delete(rest, held)
 			case m.replaced(held.Topic, rest[held].topic):
 				failed[held] = m.commitError(held.TopicPartition, attempt, fmt.Errorf("%w: the topic was deleted and created again since the offset was reached", errcode.UnknownTopicId))
@@ -162,8 +162,8 @@ func (m *Member) replaced(name string, id wire.UUID) bool {
 	return known != nil && !id.IsZero() && !known.ID.IsZero() && known.ID != id
 }
 
-// whyNot returns the commit error for a partition that the member no longer owns. m.mu is held.
-func (m *Member) whyNot(last error) error {
+// notOwnedError returns the commit error for a partition that the member no longer owns. m.mu is held.
+func (m *Member) notOwnedError(last error) error {
 	err := ErrNotOwned
 	if m.ended {
 		err = fmt.Errorf("%w: %w", ErrNotOwned, context.Cause(m.ctx))

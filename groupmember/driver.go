@@ -38,7 +38,7 @@ func (m *Member) apply(eff *machine.Effects) {
 		m.loss.Store(true)
 		m.loss = new(atomic.Bool)
 		m.lost(l)
-		m.tell(func(to RebalanceListener) { to.Lost(l.Parts, l.Cause) })
+		m.notifyListener(func(to RebalanceListener) { to.Lost(l.Parts, l.Cause) })
 	}
 	if rev := eff.Revoke; rev != nil {
 		cause := error(ErrRevoked)
@@ -46,20 +46,20 @@ func (m *Member) apply(eff *machine.Effects) {
 			cause = ErrClosed
 		}
 		r := m.revoking(rev, cause)
-		done := sync.OnceFunc(func() { m.arrived(r) })
+		done := sync.OnceFunc(func() { m.countDown(r) })
 		if m.cfg.Listener == nil {
-			m.told.add(done)
+			m.callbacks.add(done)
 		} else {
-			m.tell(func(to RebalanceListener) { to.Revoked(rev.Parts, done) })
+			m.notifyListener(func(to RebalanceListener) { to.Revoked(rev.Parts, done) })
 		}
 	}
 	if a := eff.Assigned; a != nil {
-		m.claimed(a.Added)
+		m.addClaims(a.Added)
 		m.rounds++
 		given := Assignment{Generation: m.generationOf(a.Generation), Added: a.Added, All: a.All}
-		m.tell(func(to RebalanceListener) { to.Assigned(given) })
+		m.notifyListener(func(to RebalanceListener) { to.Assigned(given) })
 		if m.rounds == 1 {
-			m.told.add(m.introduce)
+			m.callbacks.add(m.introduce)
 		}
 	}
 	if eff.Rebalanced > 0 {
@@ -88,15 +88,15 @@ func (m *Member) broadcast() {
 }
 
 // tell queues a call of the Listener, if there is one.
-func (m *Member) tell(f func(RebalanceListener)) {
+func (m *Member) notifyListener(f func(RebalanceListener)) {
 	if to := m.cfg.Listener; to != nil {
-		m.told.add(func() { f(to) })
+		m.callbacks.add(func() { f(to) })
 	}
 }
 
 // finish ends the member. m.mu is held.
 func (m *Member) finish(err error) {
-	err = public(err)
+	err = publicError(err)
 	m.ended, m.err = true, err
 	cause := err
 	if cause == nil {
@@ -104,9 +104,9 @@ func (m *Member) finish(err error) {
 	}
 	m.cancel(cause)
 	if m.cfg.OnEnd != nil {
-		m.told.add(func() { m.cfg.OnEnd(err) })
+		m.callbacks.add(func() { m.cfg.OnEnd(err) })
 	}
-	m.told.close()
+	m.callbacks.close()
 	m.commits.close()
 }
 
@@ -197,7 +197,7 @@ func (m *Member) issue(req *machine.Request) {
 			if req.Held {
 				m.held.Add(-1)
 			}
-			m.replied(req, r)
+			m.onResponse(req, r)
 		},
 	})
 }
@@ -217,7 +217,7 @@ func (m *Member) laneFor() seam.Purpose {
 }
 
 // replied decodes a response and passes it to the machine. It runs on the connection's goroutine.
-func (m *Member) replied(req *machine.Request, r seam.Reply) {
+func (m *Member) onResponse(req *machine.Request, r seam.Reply) {
 	if r.Err != nil {
 		m.step(machine.Failed{Request: req, Err: r.Err, Final: seam.Final(r.Err), Unsupported: errors.Is(r.Err, client.ErrUnsupportedVersion)})
 		return

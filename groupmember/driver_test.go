@@ -39,7 +39,7 @@ func (s *scripted) set(f func()) {
 	f()
 }
 
-func (s *scripted) answer(r *wiretest.Request) message.Response {
+func (s *scripted) respond(r *wiretest.Request) message.Response {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.more != nil {
@@ -141,7 +141,7 @@ func (l *diary) Lost(parts []groupmember.TopicPartition, cause error) {
 func bubble(t *testing.T, test func(t *testing.T, cl *client.Client, s *scripted, peer *wiretest.Peer)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &scripted{}
-		peer := wiretest.NewCluster(1, s.answer)
+		peer := wiretest.NewCluster(1, s.respond)
 		peer.SetTopic("a", 1, 1, 1)
 		peer.SetVersions(wire.KeyConsumerGroupHeartbeat, 1, 0)
 		cl, err := client.New(client.Cluster(peer), client.Jitter(1), client.Observe(&s.states))

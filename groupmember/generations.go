@@ -58,8 +58,8 @@ func (m *Member) lifetime() *Lifetime {
 	l := &Lifetime{m: m, claims: map[TopicPartition]*claim{}}
 	l.Generation, l.All = m.generationOf(m.machine.Generation()), slices.Clone(m.machine.Owned())
 	for tp, c := range m.claims {
-		if !c.shown && c.giving == nil {
-			c.shown = true
+		if !c.yielded && c.revocation == nil {
+			c.yielded = true
 			l.claims[tp] = c
 			l.Added = append(l.Added, tp)
 		}

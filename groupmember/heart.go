@@ -16,12 +16,12 @@ import (
 
 // A heartbeater keeps a member of a share group or a streams group in its group. One goroutine sends the heartbeats,
 // one at a time.
-type heart struct {
-	cfg  Config
-	cl   *client.Client
-	id   string // of the member
-	kind string // of the group: "share" or "streams"
-	body body
+type heartbeater struct {
+	cfg      Config
+	cl       *client.Client
+	id       string // of the member
+	kind     string // of the group: "share" or "streams"
+	protocol heartbeatProtocol
 
 	ctx    context.Context // ends when the member has ended
 	cancel context.CancelCauseFunc
@@ -31,25 +31,25 @@ type heart struct {
 	coordinator int32 // -1 while unknown; owned by the goroutine
 	sent        bool  // a request was sent, so the group may know the member; owned by the goroutine
 
-	mu      sync.Mutex // also protects the state of protocol
-	pulse   machine.Pulse
-	changed chan struct{} // closed and replaced by change
-	leaving int32         // the epoch to leave with; 0 before Close
-	unleft  error
+	mu       sync.Mutex // also protects the state of protocol
+	schedule machine.Pulse
+	changed  chan struct{} // closed and replaced by change
+	leaving  int32         // the epoch to leave with; 0 before Close
+	leaveErr error
 }
 
 // A heartbeatProtocol is the part of a member that differs between share groups and streams groups.
-type body interface {
-	// beat sends one heartbeat and applies its response. No lock is held.
-	beat(ctx context.Context, epoch int32, unsure bool) (beaten, error)
+type heartbeatProtocol interface {
+	// heartbeat sends one heartbeat and applies its response. No lock is held.
+	heartbeat(ctx context.Context, epoch int32, unsure bool) (heartbeatResult, error)
 	// drop ends all assigned work at once. h.mu is held.
 	drop(cause error)
 	// drain cancels all assigned work, and reports whether it has ended. h.mu is held.
 	drain() bool
 }
 
-// beaten has the fields that the heartbeat responses of both kinds of group share.
-type beaten struct {
+// heartbeatResult has the fields that the heartbeat responses of both kinds of group share.
+type heartbeatResult struct {
 	epoch, intervalMs int32
 	idle              bool
 }
@@ -60,18 +60,18 @@ const (
 	leaveForNow  int32 = -2 // a static member that will be back
 )
 
-func newHeart(cl *client.Client, cfg Config, kind string, b body) *heart {
+func newHeartbeater(cl *client.Client, cfg Config, kind string, b heartbeatProtocol) *heartbeater {
 	of := cl.Config()
 	cfg.Rack = cmp.Or(cfg.Rack, of.Rack)
-	h := &heart{cfg: cfg, cl: cl, id: newMemberID(), kind: kind, body: b, coordinator: -1,
+	h := &heartbeater{cfg: cfg, cl: cl, id: newMemberID(), kind: kind, protocol: b, coordinator: -1,
 		wake: make(chan struct{}, 1), done: make(chan struct{}), changed: make(chan struct{}),
-		pulse: machine.Pulse{Session: cfg.SessionTimeout, RetryBackoff: of.RetryBackoff, RetryBackoffMax: of.RetryBackoffMax}}
+		schedule: machine.Pulse{Session: cfg.SessionTimeout, RetryBackoff: of.RetryBackoff, RetryBackoffMax: of.RetryBackoffMax}}
 	h.ctx, h.cancel = context.WithCancelCause(context.Background())
 	return h
 }
 
 // start starts the heartbeat goroutine. cleanUp runs when the member has ended.
-func (h *heart) start(cleanUp func()) {
+func (h *heartbeater) start(cleanUp func()) {
 	detach := func() {}
 	if !h.cfg.owned {
 		detach = seam.Attach(h.cl, seam.Member, h.shutdown)
@@ -80,25 +80,25 @@ func (h *heart) start(cleanUp func()) {
 	go func() { // ends with h.ctx, or when the group is left
 		defer close(h.done)
 		h.cancel(h.run())
-		h.change(func() { h.body.drop(context.Cause(h.ctx)) })
+		h.change(func() { h.protocol.drop(context.Cause(h.ctx)) })
 		cleanUp()
 		detach()
 	}()
 }
 
 // run sends heartbeats until the member ends, and returns the cause.
-func (h *heart) run() error {
+func (h *heartbeater) run() error {
 	for h.ctx.Err() == nil {
 		h.mu.Lock()
-		pulse := h.pulse
-		if h.leaving != 0 && h.body.drain() {
-			pulse.Epoch = h.leaving
+		schedule := h.schedule
+		if h.leaving != 0 && h.protocol.drain() {
+			schedule.Epoch = h.leaving
 		}
 		h.mu.Unlock()
-		if pulse.Epoch < 0 && !h.sent {
+		if schedule.Epoch < 0 && !h.sent {
 			break
 		}
-		pause, err := h.once(pulse)
+		pause, err := h.sendHeartbeat(schedule)
 		if err != nil {
 			return err
 		}
@@ -112,24 +112,24 @@ func (h *heart) run() error {
 }
 
 // once sends one heartbeat. It returns the wait before the next one, or the error that ends the member.
-func (h *heart) once(pulse machine.Pulse) (pause time.Duration, end error) {
-	sent, verdict := time.Now(), machine.BeatAgain
-	ctx, cancel := context.WithDeadline(h.ctx, pulse.Deadline(sent))
+func (h *heartbeater) sendHeartbeat(schedule machine.Pulse) (pause time.Duration, end error) {
+	sent, action := time.Now(), machine.BeatAgain
+	ctx, cancel := context.WithDeadline(h.ctx, schedule.Deadline(sent))
 	defer cancel()
-	b, err := h.body.beat(ctx, pulse.Epoch, pulse.Unsure)
+	b, err := h.protocol.heartbeat(ctx, schedule.Epoch, schedule.Unsure)
 	h.change(func() {
 		if err == nil {
-			pause = h.pulse.Answered(sent, b.epoch, time.Duration(b.intervalMs)*time.Millisecond, b.idle)
-		} else if verdict, pause = h.pulse.Failed(time.Now(), err, ctx.Err() == nil && seam.Final(err)); verdict == machine.JoinAgain {
-			h.body.drop(fmt.Errorf("%w: %w", ErrLost, err))
+			pause = h.schedule.Answered(sent, b.epoch, time.Duration(b.intervalMs)*time.Millisecond, b.idle)
+		} else if action, pause = h.schedule.Failed(time.Now(), err, ctx.Err() == nil && seam.Final(err)); action == machine.JoinAgain {
+			h.protocol.drop(fmt.Errorf("%w: %w", ErrLost, err))
 		}
 	})
 	switch {
-	case h.ctx.Err() != nil, pulse.Epoch < 0 && (err == nil || verdict != machine.BeatAgain):
+	case h.ctx.Err() != nil, schedule.Epoch < 0 && (err == nil || action != machine.BeatAgain):
 		return 0, ErrClosed
-	case verdict == machine.GiveUp:
+	case action == machine.GiveUp:
 		return 0, h.explain(ctx, err)
-	case verdict == machine.JoinAgain:
+	case action == machine.JoinAgain:
 		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group has dropped this member, which joins again", "group", h.cfg.GroupID, "error", err)
 	case err != nil && ctx.Err() != nil:
 		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group does not answer; still retrying", "group", h.cfg.GroupID, "error", err)
@@ -141,7 +141,7 @@ func (h *heart) once(pulse machine.Pulse) (pause time.Duration, end error) {
 }
 
 // ask sends a request to the coordinator without retries, because the member must know when a response was lost.
-func (h *heart) ask(ctx context.Context, req message.Request) (message.Response, error) {
+func (h *heartbeater) send(ctx context.Context, req message.Request) (message.Response, error) {
 	if h.coordinator < 0 {
 		found, err := seam.FindCoordinator(ctx, h.cl, client.GroupCoordinator, h.cfg.GroupID)
 		if err != nil {
@@ -164,7 +164,7 @@ func (h *heart) ask(ctx context.Context, req message.Request) (message.Response,
 }
 
 // refusal converts the error code of a response to a *GroupError, or to nil.
-func (h *heart) refusal(req message.Request, code int16, text *string) error {
+func (h *heartbeater) responseError(req message.Request, code int16, text *string) error {
 	if code == 0 {
 		return nil
 	}
@@ -176,7 +176,7 @@ func (h *heart) refusal(req message.Request, code int16, text *string) error {
 }
 
 // change runs f under the lock, and wakes all goroutines in await.
-func (h *heart) change(f func()) {
+func (h *heartbeater) change(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	f()
@@ -185,13 +185,13 @@ func (h *heart) change(f func()) {
 }
 
 // await waits until the condition is true, or ctx or the member ends. It checks the condition under the lock.
-func (h *heart) await(ctx context.Context, is func() bool) error {
+func (h *heartbeater) await(ctx context.Context, condition func() bool) error {
 	for {
 		if err := cmp.Or(context.Cause(ctx), context.Cause(h.ctx)); err != nil {
 			return err
 		}
 		h.mu.Lock()
-		so, changed := is(), h.changed
+		so, changed := condition(), h.changed
 		h.mu.Unlock()
 		if so {
 			return nil
@@ -205,8 +205,8 @@ func (h *heart) await(ctx context.Context, is func() bool) error {
 }
 
 // joined waits until the group has accepted the member. If that fails, it ends the member.
-func (h *heart) joined(ctx context.Context) error {
-	err := h.await(ctx, func() bool { return h.pulse.Epoch > 0 })
+func (h *heartbeater) awaitJoin(ctx context.Context) error {
+	err := h.await(ctx, func() bool { return h.schedule.Epoch > 0 })
 	if err != nil {
 		h.abandon()
 		return fmt.Errorf("groupmember: not joined: %w", err)

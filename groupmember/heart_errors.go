@@ -42,7 +42,7 @@ func configure(cl *client.Client, kind string, sources []string, opts []Option) 
 }
 
 // explain returns the group's rejection of the member as a *GroupError with a hint.
-func (h *heart) explain(ctx context.Context, err error) error {
+func (h *heartbeater) explain(ctx context.Context, err error) error {
 	e := &GroupError{Group: h.cfg.GroupID, Op: "join", Err: err}
 	errors.As(err, &e)
 	switch {
@@ -67,8 +67,8 @@ func (h *heart) explain(ctx context.Context, err error) error {
 }
 
 // otherKind looks up the type of the existing group with this group id, for an error message.
-func (h *heart) otherKind(ctx context.Context) string {
-	if resp, err := h.ask(ctx, message.NewListGroupsRequest()); err == nil {
+func (h *heartbeater) otherKind(ctx context.Context) string {
+	if resp, err := h.send(ctx, message.NewListGroupsRequest()); err == nil {
 		for _, g := range resp.(*message.ListGroupsResponse).Groups {
 			if g.GroupId == h.cfg.GroupID && g.GroupType != "" {
 				return "a " + strings.ToLower(g.GroupType) + " group"

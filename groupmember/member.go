@@ -21,13 +21,13 @@ type Member struct {
 	cfg Config
 	cl  *client.Client
 
-	ctx    context.Context // ends when the member has ended
-	cancel context.CancelCauseFunc
-	group  sync.WaitGroup // the member's goroutines, except the one that calls the Listener
-	told   inbox          // queued calls of the Listener
-	called chan struct{}  // closed when the Listener's goroutine has ended, which may take long
-	stop   func()         // stops the callbacks for metadata changes
-	wake   chan struct{}  // capacity 1: wakes the run goroutine
+	ctx       context.Context // ends when the member has ended
+	cancel    context.CancelCauseFunc
+	group     sync.WaitGroup // the member's goroutines, except the one that calls the Listener
+	callbacks inbox          // queued calls of the Listener
+	called    chan struct{}  // closed when the Listener's goroutine has ended, which may take long
+	stop      func()         // stops the callbacks for metadata changes
+	wake      chan struct{}  // capacity 1: wakes the run goroutine
 
 	mu         sync.Mutex // held for steps of the machine and short updates, never while waiting
 	machine    *machine.Member
@@ -48,7 +48,7 @@ type Member struct {
 	err        error  // with ended: the final error
 	leaving    bool   // close was called
 	leavesWith int    // number of partitions owned at that time
-	unleft     error  // set if close timed out before the group was left
+	leaveErr   error  // set if close timed out before the group was left
 	detach     func() // unregisters the member from the client
 
 	held atomic.Int32 // requests in flight on lane
@@ -107,12 +107,12 @@ func Start(cl *client.Client, opts ...Option) (*Member, error) {
 	if cfg.Pattern != "" {
 		m.pattern = whole(cfg.Pattern)
 	}
-	m.told.init()
+	m.callbacks.init()
 	m.commits.init()
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
 	m.group.Go(m.run) // these three end when the machine has ended
 	m.group.Go(m.commits.serve)
-	go func() { defer close(m.called); m.told.serve() }() // also waits for the Listener to return
+	go func() { defer close(m.called); m.callbacks.serve() }() // also waits for the Listener to return
 	m.step(machine.Started{})
 	stop := seam.OnTopology(cl, func(t *client.Topology) { m.step(machine.TopologyChanged{View: view{t}}) })
 	m.mu.Lock()

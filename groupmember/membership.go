@@ -75,8 +75,8 @@ func (e *GroupError) Error() string { return (*machine.GroupError)(e).Error() }
 // Unwrap returns the cause.
 func (e *GroupError) Unwrap() error { return e.Err }
 
-// public converts a *machine.GroupError to a *GroupError, and returns other errors unchanged.
-func public(err error) error {
+// publicError converts a *machine.GroupError to a *GroupError, and returns other errors unchanged.
+func publicError(err error) error {
 	if e, ok := err.(*machine.GroupError); ok {
 		return (*GroupError)(e)
 	}

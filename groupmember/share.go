@@ -14,7 +14,7 @@ import (
 // ShareMember is a member of a share group (KIP-932). It learns which partitions to fetch from. Other members may have the same
 // partitions, so there is nothing to give up and nothing to commit. All methods may be called from any goroutine.
 type ShareMember struct {
-	h        *heart
+	h        *heartbeater
 	topics   []string // nil when the member has ended
 	assigned []message.ShareGroupHeartbeatResponseTopicPartitions
 }
@@ -29,7 +29,7 @@ func JoinShare(ctx context.Context, cl *client.Client, opts ...Option) (*ShareMe
 	if err != nil {
 		return nil, err
 	}
-	if err := m.h.joined(ctx); err != nil {
+	if err := m.h.awaitJoin(ctx); err != nil {
 		return nil, err
 	}
 	return m, nil
@@ -42,7 +42,7 @@ func StartShare(cl *client.Client, opts ...Option) (*ShareMember, error) {
 		return nil, err
 	}
 	m := &ShareMember{}
-	m.h = newHeart(cl, cfg, "share", m)
+	m.h = newHeartbeater(cl, cfg, "share", m)
 	m.track(cfg.Topics)
 	stop := seam.OnTopology(cl, func(*client.Topology) { m.h.change(func() {}) }) // new metadata may resolve an assigned topic id
 	m.h.start(func() {
@@ -127,7 +127,7 @@ func (m *ShareMember) Close() error { return m.h.close() }
 // Shutdown is Close with a time limit of your own: the end of ctx.
 func (m *ShareMember) Shutdown(ctx context.Context) error { return m.h.shutdown(ctx) }
 
-func (m *ShareMember) beat(ctx context.Context, epoch int32, _ bool) (beaten, error) {
+func (m *ShareMember) heartbeat(ctx context.Context, epoch int32, _ bool) (heartbeatResult, error) {
 	h := m.h
 	req := message.NewShareGroupHeartbeatRequest()
 	req.GroupId, req.MemberId, req.MemberEpoch = h.cfg.GroupID, h.id, epoch
@@ -137,13 +137,13 @@ func (m *ShareMember) beat(ctx context.Context, epoch int32, _ bool) (beaten, er
 	if h.cfg.Rack != "" {
 		req.RackId = &h.cfg.Rack
 	}
-	answer, err := h.ask(ctx, req)
+	raw, err := h.send(ctx, req)
 	if err != nil {
-		return beaten{}, err
+		return heartbeatResult{}, err
 	}
-	resp := answer.(*message.ShareGroupHeartbeatResponse)
-	if err := h.refusal(req, resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return beaten{}, err
+	resp := raw.(*message.ShareGroupHeartbeatResponse)
+	if err := h.responseError(req, resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return heartbeatResult{}, err
 	}
 	h.mu.Lock()
 	if resp.Assignment != nil {
@@ -154,7 +154,7 @@ func (m *ShareMember) beat(ctx context.Context, epoch int32, _ bool) (beaten, er
 	if !all {
 		h.cl.RefreshMetadata()
 	}
-	return beaten{resp.MemberEpoch, resp.HeartbeatIntervalMs, len(parts) == 0}, nil
+	return heartbeatResult{resp.MemberEpoch, resp.HeartbeatIntervalMs, len(parts) == 0}, nil
 }
 
 func (m *ShareMember) drop(error) { m.assigned = nil }

@@ -14,7 +14,7 @@ import (
 // StreamsMember is a member of a streams group (KIP-1071). It gets tasks, gives them up when the group wants them back, and commits
 // their offsets. All methods may be called from any goroutine.
 type StreamsMember struct {
-	h        *heart
+	h        *heartbeater
 	app      Streams
 	topology *message.StreamsGroupHeartbeatRequestTopology
 	reads    map[string][]string // topics by subtopology
@@ -55,9 +55,9 @@ func JoinStreams(ctx context.Context, cl *client.Client, app Streams, opts ...Op
 	if err != nil {
 		return nil, err
 	}
-	m.h = newHeart(cl, cfg, "streams", m)
+	m.h = newHeartbeater(cl, cfg, "streams", m)
 	m.h.start(func() {})
-	if err := m.h.joined(ctx); err != nil {
+	if err := m.h.awaitJoin(ctx); err != nil {
 		return nil, err
 	}
 	return m, nil

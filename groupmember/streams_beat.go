@@ -12,26 +12,26 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-func (m *StreamsMember) beat(ctx context.Context, epoch int32, unsure bool) (beaten, error) {
+func (m *StreamsMember) heartbeat(ctx context.Context, epoch int32, unsure bool) (heartbeatResult, error) {
 	h := m.h
 	req := m.request(epoch, unsure)
-	answer, err := h.ask(ctx, req)
+	raw, err := h.send(ctx, req)
 	if err != nil {
-		return beaten{}, err
+		return heartbeatResult{}, err
 	}
-	resp := answer.(*message.StreamsGroupHeartbeatResponse)
-	if err := h.refusal(req, resp.ErrorCode, resp.ErrorMessage); err != nil || epoch < 0 {
-		return beaten{}, err
+	resp := raw.(*message.StreamsGroupHeartbeatResponse)
+	if err := h.responseError(req, resp.ErrorCode, resp.ErrorMessage); err != nil || epoch < 0 {
+		return heartbeatResult{}, err
 	}
 	var assigned map[TaskID]TaskRole
 	if resp.ActiveTasks != nil {
 		assigned = rolesOf(resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks)
 	} else if unsure {
 		if assigned, err = m.lookUp(ctx); err != nil {
-			return beaten{}, err
+			return heartbeatResult{}, err
 		}
 	}
-	m.tell(resp.Status)
+	m.reportStatus(resp.Status)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if assigned != nil {
@@ -47,7 +47,7 @@ func (m *StreamsMember) beat(ctx context.Context, epoch int32, unsure bool) (bea
 			m.peers = append(m.peers, Peer{Endpoint{p.UserEndpoint.Host, p.UserEndpoint.Port}, flatten(p.ActivePartitions), flatten(p.StandbyPartitions)})
 		}
 	}
-	return beaten{resp.MemberEpoch, resp.HeartbeatIntervalMs, len(m.assigned) == 0}, nil
+	return heartbeatResult{resp.MemberEpoch, resp.HeartbeatIntervalMs, len(m.assigned) == 0}, nil
 }
 
 // request builds a heartbeat with the tasks that the member owns. The joining heartbeat also has the topology and the
@@ -110,12 +110,12 @@ func (m *StreamsMember) owned(role TaskRole) []message.StreamsGroupHeartbeatRequ
 func (m *StreamsMember) lookUp(ctx context.Context) (map[TaskID]TaskRole, error) {
 	req := message.NewStreamsGroupDescribeRequest()
 	req.GroupIds = []string{m.h.cfg.GroupID}
-	resp, err := m.h.ask(ctx, req)
+	resp, err := m.h.send(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 	for _, g := range resp.(*message.StreamsGroupDescribeResponse).Groups {
-		if err := m.h.refusal(req, g.ErrorCode, g.ErrorMessage); err != nil {
+		if err := m.h.responseError(req, g.ErrorCode, g.ErrorMessage); err != nil {
 			return nil, err
 		}
 		for _, x := range g.Members {
@@ -150,7 +150,7 @@ func flatten(topics []message.StreamsGroupHeartbeatResponseTopicPartition) (part
 }
 
 // tell reports new statuses to the log and to OnStatus. Nil means that nothing has changed.
-func (m *StreamsMember) tell(list []message.Status) {
+func (m *StreamsMember) reportStatus(list []message.Status) {
 	if list == nil {
 		return
 	}

@@ -51,10 +51,10 @@ type Task struct {
 	cancel context.CancelCauseFunc
 
 	// Protected by h.mu.
-	holds       int  // running functions of Go, commits in flight, and the body of the Tasks loop
-	shown, gone bool // Tasks has yielded it; the member no longer owns it
-	reported    bool
-	offset, end int64
+	holds         int  // running functions of Go, commits in flight, and the body of the Tasks loop
+	yielded, gone bool // Tasks has yielded it; the member no longer owns it
+	reported      bool
+	offset, end   int64
 }
 
 // Tasks yields each task that the member gets, once. Start the work with Task.Go. The loop ends with ctx or with the member, and
@@ -64,9 +64,9 @@ func (m *StreamsMember) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 		for more := true; more; {
 			var t *Task
 			err := m.h.await(ctx, func() bool {
-				if i := slices.IndexFunc(m.tasks, func(t *Task) bool { return !t.shown }); i >= 0 {
+				if i := slices.IndexFunc(m.tasks, func(t *Task) bool { return !t.yielded }); i >= 0 {
 					t = m.tasks[i]
-					t.shown = true
+					t.yielded = true
 					t.holds++
 				}
 				return t != nil
@@ -143,7 +143,7 @@ func (t *Task) Commit(ctx context.Context, byTopic map[string]Offset) error {
 func (t *Task) commitOnce(ctx context.Context, list map[TopicPartition]offsets.Offset) (again bool, err error) {
 	h := t.m.h
 	h.mu.Lock()
-	gone, by := t.gone, offsets.Member{ID: h.id, InstanceID: h.cfg.InstanceID, Generation: h.pulse.Epoch, Epoch: true}
+	gone, by := t.gone, offsets.Member{ID: h.id, InstanceID: h.cfg.InstanceID, Generation: h.schedule.Epoch, Epoch: true}
 	h.mu.Unlock()
 	if gone {
 		return false, fmt.Errorf("%w: %w", ErrNotOwned, context.Cause(t.ctx))

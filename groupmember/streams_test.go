@@ -174,14 +174,14 @@ func TestBadTopologiesAreExplained(t *testing.T) {
 			{"e", groupmember.Subtopology{}, "reads nothing"},
 			{"queue", groupmember.Subtopology{Sources: both}, "it is a share group, and this member needs a streams group"},
 		} {
-			told := ""
+			statuses := ""
 			c.part.ID = "0"
 			m, err := groupmember.JoinStreams(t.Context(), a.cl, groupmember.Streams{Topology: []groupmember.Subtopology{c.part},
-				OnStatus: func(s groupmember.Status) { told += fmt.Sprintf("status %d: %s\n", s.Kind, s.Detail) }}, groupmember.Group(c.group))
+				OnStatus: func(s groupmember.Status) { statuses += fmt.Sprintf("status %d: %s\n", s.Kind, s.Detail) }}, groupmember.Group(c.group))
 			if err == nil {
 				err = m.Close()
 			}
-			require.Regexp(t, c.want, fmt.Sprint(told, err))
+			require.Regexp(t, c.want, fmt.Sprint(statuses, err))
 		}
 	})
 }

@@ -25,7 +25,7 @@ func TestNamesThatArriveLateAreGivenBack(t *testing.T) {
 		cl, err := client.New(client.Cluster(peer))
 		require.NoError(t, err)
 		defer cl.Close()
-		asked := func() (late bool) {
+		requested := func() (late bool) {
 			time.Sleep(time.Minute)
 			before := len(peer.Requests(wire.KeyMetadata))
 			cl.RefreshMetadata()
@@ -54,11 +54,11 @@ func TestNamesThatArriveLateAreGivenBack(t *testing.T) {
 		for range 2000 {
 			race()
 		}
-		require.False(t, asked(), "nobody wants it")
+		require.False(t, requested(), "nobody wants it")
 		seam.AddTopics(cl, "late")
 		for range 2000 {
 			race()
 		}
-		require.True(t, asked(), "somebody wants it")
+		require.True(t, requested(), "somebody wants it")
 	})
 }

@@ -27,14 +27,14 @@ func (s *Session) Close() error {
 // the same error.
 func (s *Session) Shutdown(ctx context.Context) error {
 	if ctx.Err() != nil {
-		s.hurry(context.Cause(ctx))
+		s.cancelClose(context.Cause(ctx))
 	}
-	defer context.AfterFunc(ctx, func() { s.hurry(context.Cause(ctx)) })()
+	defer context.AfterFunc(ctx, func() { s.cancelClose(context.Cause(ctx)) })()
 	if s.closing.Swap(true) {
 		<-s.closed // soon after the ctx of any Shutdown has ended
 		return s.closeErr
 	}
-	s.closeErr = s.shutDown(s.patience)
+	s.closeErr = s.shutDown(s.closeCtx)
 	s.gone()
 	return s.closeErr
 }
@@ -66,7 +66,7 @@ func (s *Session) attach() {
 
 // gone unregisters the session from the client, and releases all waiting calls of Shutdown.
 func (s *Session) gone() {
-	s.hurry(nil)
+	s.cancelClose(nil)
 	s.mu.Lock()
 	detach := s.detach
 	s.mu.Unlock()

@@ -51,7 +51,7 @@ func (s *Session) apply(eff *machine.Effects) {
 		s.p.Unseal(s.m.Serial())
 	}
 	if eff.Drop != nil {
-		s.p.Drop(s.said(eff.Drop))
+		s.p.Drop(s.dropError(eff.Drop))
 	}
 	if len(eff.Enlisted) > 0 {
 		s.p.Enlisted(eff.Enlisted)
@@ -64,7 +64,7 @@ func (s *Session) apply(eff *machine.Effects) {
 		s.p.Begin(s.m.Serial(), id, epoch, s.m.Implicit())
 	}
 	if eff.Doomed != nil {
-		s.tx.doomed(s.wrap("transaction", Abortable, eff.Doomed))
+		s.tx.setAbortable(s.wrap("transaction", Abortable, eff.Doomed))
 	}
 	for _, job := range eff.Done {
 		close(job.Owner.(chan struct{}))
@@ -167,14 +167,14 @@ func (s *Session) issue(r *machine.Request) {
 		},
 		Done: func(reply clientseam.Reply) {
 			if a.state.Load() != revoked {
-				s.replied(r, reply)
+				s.onResponse(r, reply)
 			}
 		},
 	})
 }
 
 // replied decodes a response and passes it to the machine. It runs on the connection's goroutine.
-func (s *Session) replied(r *machine.Request, reply clientseam.Reply) {
+func (s *Session) onResponse(r *machine.Request, reply clientseam.Reply) {
 	if err := reply.Err; err != nil {
 		s.step(machine.Failed{Request: r, Err: err, Written: reply.Written, Final: clientseam.Final(err), Unsupported: errors.Is(err, client.ErrUnsupportedVersion)})
 		return

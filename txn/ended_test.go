@@ -130,7 +130,7 @@ func TestAbortAndCloseIgnoreThatCtxHasEnded(t *testing.T) {
 // Whoever ends a transaction while the function given to Do works, Do says so: nil means committed, unless the function has
 // ended it itself.
 func TestDoNeverTakesTheEndOfItsTransactionForSuccess(t *testing.T) {
-	behind := map[groupmember.TopicPartition]groupmember.Offset{{Topic: "in"}: groupmember.Offset{At: 1}}
+	after := map[groupmember.TopicPartition]groupmember.Offset{{Topic: "in"}: groupmember.Offset{At: 1}}
 	for name, end := range map[string]func(t *testing.T, p *plant, s *txn.Session){
 		"another instance": func(t *testing.T, p *plant, s *txn.Session) { open(t, p.cl, "tx") },
 		"Close":            func(t *testing.T, p *plant, s *txn.Session) { require.NoError(t, s.Shutdown(t.Context())) },
@@ -143,7 +143,7 @@ func TestDoNeverTakesTheEndOfItsTransactionForSuccess(t *testing.T) {
 						_, err := tx.Send(ctx, text("out", "lost"))
 						require.NoError(t, err)
 						end(t, p, s)
-						_ = tx.SendOffsets(ctx, "g", groupmember.Generation{}, behind) // a coordinator's word ends the session
+						_ = tx.SendOffsets(ctx, "g", groupmember.Generation{}, after) // a coordinator's word ends the session
 						require.NotEqual(t, "open", outcome(tx), name)
 						return says
 					})

@@ -89,7 +89,7 @@ func TestWhatPassesNeverSurfaces(t *testing.T) {
 
 // TestWhatMeansAbort: each code that dooms a transaction costs that one, and the next is as good as new.
 func TestWhatMeansAbort(t *testing.T) {
-	doom := map[wire.Key][]errcode.Code{
+	abortErr := map[wire.Key][]errcode.Code{
 		wire.KeyAddPartitionsToTxn: {errcode.TopicAuthorizationFailed, errcode.UnknownProducerId, errcode.TransactionAbortable},
 		wire.KeyAddOffsetsToTxn:    {errcode.GroupAuthorizationFailed, errcode.UnknownProducerId, errcode.TransactionAbortable},
 		wire.KeyTxnOffsetCommit:    {errcode.GroupAuthorizationFailed, errcode.FencedInstanceId, errcode.UnknownMemberId, errcode.IllegalGeneration, errcode.TransactionAbortable},
@@ -97,7 +97,7 @@ func TestWhatMeansAbort(t *testing.T) {
 		wire.KeyEndTxn:             {errcode.TransactionAbortable, errcode.UnknownProducerId},
 	}
 	bothKinds(t, func(t *testing.T, level int16) {
-		for key, codes := range doom {
+		for key, codes := range abortErr {
 			for _, code := range codes {
 				synctest.Test(t, func(t *testing.T) {
 					k, cl := cluster(t, level)

@@ -104,7 +104,7 @@ func (tx *Tx) runJob(ctx context.Context, job *machine.OffsetJob) error {
 	ctx, stop := s.whileTopicsLast(ctx, job.Offsets)
 	defer stop()
 	s.mu.Lock()
-	if out := tx.how(); s.tx != tx || out != machine.Open {
+	if out := tx.knownOutcome(); s.tx != tx || out != machine.Open {
 		s.unlock()
 		return s.fail("SendOffsets", Abortable, fmt.Errorf("%w: it is %s", ErrEnded, out))
 	}

@@ -49,7 +49,7 @@ var releases = map[string]map[wire.Key]int16{
 
 func newOldBroker(t *testing.T, release string) (*oldBroker, *client.Client) {
 	b := &oldBroker{t: t, epoch: -1, seqEpoch: -1}
-	b.Peer = wiretest.NewCluster(1, b.answer)
+	b.Peer = wiretest.NewCluster(1, b.respond)
 	for key, most := range releases[release] {
 		b.SetVersions(key, 0, most)
 	}
@@ -63,7 +63,7 @@ func newOldBroker(t *testing.T, release string) (*oldBroker, *client.Client) {
 	return b, cl
 }
 
-func (b *oldBroker) answer(r *wiretest.Request) message.Response {
+func (b *oldBroker) respond(r *wiretest.Request) message.Response {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch req := r.Body.(type) {

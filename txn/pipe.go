@@ -139,7 +139,7 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 			aborts = 0
 		case errors.As(err, new(retried)): // if the abort has failed, the next round will notice
 			p.rest(ctx)
-		case !p.again(ctx, err):
+		case !p.shouldRetry(ctx, err):
 			return err
 		default:
 			aborts++
@@ -184,7 +184,7 @@ func (p *pipe) pause(ctx context.Context, aborts int) {
 }
 
 // again reports whether the pipe should retry the transaction after err.
-func (p *pipe) again(ctx context.Context, err error) bool {
+func (p *pipe) shouldRetry(ctx context.Context, err error) bool {
 	var handler *HandlerError
 	switch {
 	case errors.As(err, &handler), Class(err) == Fenced, Class(err) == OutcomeUnknown:
@@ -194,7 +194,7 @@ func (p *pipe) again(ctx context.Context, err error) bool {
 	case errors.Is(err, ErrClosed):
 		return false
 	}
-	if lasting(err) {
+	if isPermanent(err) {
 		p.s.cl.Logger().Error("kafka transactions: stopped, because a retry cannot help", "transactional.id", p.s.ID(), "error", err)
 		return false
 	}

@@ -65,12 +65,12 @@ func (s *Session) consume(ctx context.Context, op string, c *consumer.Consumer) 
 	for _, line := range lintConsumer(c.Config()) {
 		s.cl.Logger().Warn("kafka transactions: "+line, "transactional.id", s.ID(), "group", c.Config().Group.ID)
 	}
-	return f.in, sync.OnceFunc(func() { s.letGo(f) }), nil
+	return f.in, sync.OnceFunc(func() { s.releaseFeed(f) }), nil
 }
 
-// letGo returns a consumer to the application. If its offsets are in a transaction whose outcome is unknown, its
+// releaseFeed returns a consumer to the application. If its offsets are in a transaction whose outcome is unknown, its
 // position is unknown too. It then stays parked in the session until the outcome is known.
-func (s *Session) letGo(f *feed) {
+func (s *Session) releaseFeed(f *feed) {
 	s.mu.Lock()
 	tx, aborting := s.tx, s.m.State() == machine.Aborting
 	s.mu.Unlock()
@@ -84,16 +84,16 @@ func (s *Session) letGo(f *feed) {
 				"transactional.id", s.ID(), "group", f.c.Config().Group.ID)
 			sent := f.sent
 			s.intakes.park(f)
-			go s.letGoAfter(tx, f, sent) // ends with the transaction or the session
+			go s.releaseFeedAfter(tx, f, sent) // ends with the transaction or the session
 			return
 		}
 	}
 	s.intakes.release(func(o *feed) bool { return o == f })
 }
 
-// letGoAfter releases a parked consumer once its transaction has an outcome, unless another call has done so first.
-func (s *Session) letGoAfter(tx *Tx, f *feed, sent intake.Portion) {
-	known := func() bool { return tx.how() == machine.Committed || tx.how() == machine.Aborted }
+// releaseFeedAfter releases a parked consumer once its transaction has an outcome, unless another call has done so first.
+func (s *Session) releaseFeedAfter(tx *Tx, f *feed, sent intake.Portion) {
+	known := func() bool { return tx.knownOutcome() == machine.Committed || tx.knownOutcome() == machine.Aborted }
 	if s.await(s.life, known) != nil {
 		return
 	}
@@ -131,18 +131,18 @@ func lintConsumer(cfg consumer.Config) []string {
 // transaction begins, or void if Begin fails. It calls send before a commit, and settle or rewind once the outcome is
 // known.
 type intakes struct {
-	mu   sync.Mutex // protects only list; a feed belongs to the goroutine that begins or ends the transaction
-	list []*feed
-	back atomic.Int64 // counts the rewinds that moved a position
+	mu      sync.Mutex // protects only list; a feed belongs to the goroutine that begins or ends the transaction
+	list    []*feed
+	rewinds atomic.Int64 // counts the rewinds that moved a position
 }
 
 // feed is one consumer whose offsets the session commits.
 type feed struct {
-	c      *consumer.Consumer
-	in     intake.Intake
-	sent   intake.Portion // the offsets of the open transaction
-	off    error          // why the consumer still needs a rewind; nothing may be committed until then
-	parked bool           // the application has called stop; see Session.releaseFeed. Protected by intakes.mu
+	c         *consumer.Consumer
+	in        intake.Intake
+	sent      intake.Portion // the offsets of the open transaction
+	rewindErr error          // why the consumer still needs a rewind; nothing may be committed until then
+	parked    bool           // the application has called stop; see Session.releaseFeed. Protected by intakes.mu
 }
 
 func (x *intakes) park(f *feed) {
@@ -182,7 +182,7 @@ func (x *intakes) release(which func(*feed) bool) {
 }
 
 // settledAndParked selects the parked feeds that need no rewind.
-func settledAndParked(f *feed) bool { return f.parked && f.off == nil }
+func settledAndParked(f *feed) bool { return f.parked && f.rewindErr == nil }
 
 func (x *intakes) feeds() []*feed {
 	x.mu.Lock()
@@ -193,8 +193,8 @@ func (x *intakes) feeds() []*feed {
 // send adds the consumed offsets of all consumers to the transaction.
 func (x *intakes) send(ctx context.Context, tx *Tx) error {
 	for _, f := range x.feeds() {
-		if f.off != nil {
-			return fmt.Errorf("the consumer could not go back to the committed offsets after the last abort: %w", f.off)
+		if f.rewindErr != nil {
+			return fmt.Errorf("the consumer could not go back to the committed offsets after the last abort: %w", f.rewindErr)
 		}
 		if err := intake.AwaitCommits(ctx, f.in); err != nil {
 			return err
@@ -227,15 +227,15 @@ func (x *intakes) settle() {
 // failed. If a position moves back, the records that the application has already read are stale. ready then returns
 // errReadAgain, once.
 func (x *intakes) ready(ctx context.Context, settle func(context.Context) error) error {
-	before := x.back.Load()
+	before := x.rewinds.Load()
 	errs := []error{settle(ctx)}
 	for _, f := range x.feeds() {
-		if f.off != nil {
+		if f.rewindErr != nil {
 			errs = append(errs, x.putBack(ctx, f))
 		}
 	}
 	err := errors.Join(errs...)
-	if err == nil && x.back.Load() != before {
+	if err == nil && x.rewinds.Load() != before {
 		err = errReadAgain
 	}
 	return err
@@ -248,8 +248,8 @@ func (x *intakes) void(err error) {
 		return // they were just rewound
 	}
 	for _, f := range x.feeds() {
-		if f.off == nil {
-			f.off = fmt.Errorf("no transaction began with what was read: %w", err)
+		if f.rewindErr == nil {
+			f.rewindErr = fmt.Errorf("no transaction began with what was read: %w", err)
 		}
 	}
 }
@@ -270,8 +270,8 @@ func (x *intakes) rewind(ctx context.Context) error {
 
 func (x *intakes) putBack(ctx context.Context, f *feed) error {
 	moves := f.in.Pending()
-	if f.off = f.in.Rewind(ctx); f.off == nil && moves {
-		x.back.Add(1)
+	if f.rewindErr = f.in.Rewind(ctx); f.rewindErr == nil && moves {
+		x.rewinds.Add(1)
 	}
-	return f.off
+	return f.rewindErr
 }

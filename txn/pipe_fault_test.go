@@ -275,7 +275,7 @@ func TestACommitInDoubtIsNotDoneAgainByTheNextPipe(t *testing.T) {
 					require.ErrorIs(t, w.err, txn.ErrFenced)
 					require.NoError(t, w.s.Shutdown(t.Context()))
 					p.write(20)
-					w = p.pipe(w.again(), "a", nil)
+					w = p.pipe(w.rerun(), "a", nil)
 					p.once()
 					w.stop(t)
 				})
@@ -309,7 +309,7 @@ func TestAPipeAfterGraceGoesOnWhereTheCommitInDoubtEnded(t *testing.T) {
 						p.write(20)
 						if !same {
 							require.NoError(t, w.s.Shutdown(t.Context()))
-							w = p.pipe(w.again(), "a", nil)
+							w = p.pipe(w.rerun(), "a", nil)
 							p.once()
 							w.stop(t)
 							return

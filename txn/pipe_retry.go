@@ -84,7 +84,7 @@ func (t *round) process(rs []consumer.Record, batch bool, handle call) error {
 		return t.attempt(t.handling, rs, batch, handle)
 	}
 	if slices.ContainsFunc(rs, func(r consumer.Record) bool { return x.notes[idOf(&r)] != nil }) {
-		defer t.cut(errDue) // commit soon, or the next failure would undo this work too
+		defer t.stopReading(errDue) // commit soon, or the next failure would undo this work too
 	}
 	var part []consumer.Record
 	most, attempts := len(rs), 0
@@ -98,7 +98,7 @@ func (t *round) process(rs []consumer.Record, batch bool, handle call) error {
 	for i := range rs {
 		n := x.noteOf(&rs[i])
 		if n.dead {
-			if err := t.bury(&rs[i], n.attempts, n.err); err != nil {
+			if err := t.writeDeadLetter(&rs[i], n.attempts, n.err); err != nil {
 				return err
 			}
 			continue
@@ -138,7 +138,7 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 		return cause
 	}
 	if errors.As(err, new(undecoded)) && !whole.Down && t.p.o.deadLetter != "" {
-		return t.bury(&rs[0], 1, whole.Err)
+		return t.writeDeadLetter(&rs[0], 1, whole.Err)
 	}
 	if !t.p.noteFailure(rs, whole, each) {
 		return failure
@@ -202,13 +202,13 @@ func (p *pipe) isLast(attempt int, f intake.Failure) bool {
 }
 
 // bury writes a dead letter in the transaction.
-func (t *round) bury(r *consumer.Record, attempts int, cause error) error {
+func (t *round) writeDeadLetter(r *consumer.Record, attempts int, cause error) error {
 	p := t.p
 	if err := t.tx.Submit(t.handling, intake.DeadLetter(*r, p.o.deadLetter, p.c.Config().Group.ID, attempts, cause), nil); err != nil {
 		return t.failed(r, fmt.Errorf("%w; writing it to %s: %w", cause, p.o.deadLetter, err))
 	}
-	if t.buried++; t.buried == 1 {
-		t.firstBuried = &HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: cause}
+	if t.deadLetters++; t.deadLetters == 1 {
+		t.firstDeadLetter = &HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: cause}
 	}
 	return nil
 }
@@ -216,11 +216,11 @@ func (t *round) bury(r *consumer.Record, attempts int, cause error) error {
 // settled runs after a commit. It reports dead letters, and drops the retry state of committed records.
 func (t *round) settled() {
 	p, x := t.p, &t.p.retries
-	if t.buried > 0 {
-		seam.MeterOf(p.s.cl).DeadLetters.Add(int64(t.buried))
-		if x.unheard += t.buried; time.Since(x.warned) >= time.Minute {
+	if t.deadLetters > 0 {
+		seam.MeterOf(p.s.cl).DeadLetters.Add(int64(t.deadLetters))
+		if x.unheard += t.deadLetters; time.Since(x.warned) >= time.Minute {
 			p.s.cl.Logger().Warn("kafka transactions: a record could not be processed and is in the dead-letter topic", "transactional.id", p.s.ID(),
-				"topic", t.firstBuried.Topic, "partition", t.firstBuried.Partition, "offset", t.firstBuried.Offset, "error", t.firstBuried.Err, "records", x.unheard)
+				"topic", t.firstDeadLetter.Topic, "partition", t.firstDeadLetter.Partition, "offset", t.firstDeadLetter.Offset, "error", t.firstDeadLetter.Err, "records", x.unheard)
 			x.warned, x.unheard = time.Now(), 0
 		}
 	}

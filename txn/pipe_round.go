@@ -19,20 +19,20 @@ import (
 //	  │ lost, abortable error ──────────┤
 //	  └ handler failed ───────────────▶ abort, rewind, retry or return
 type round struct {
-	p        *pipe
-	ctx      context.Context // the caller's
-	handling context.Context // passed to handle; ends with ctx, or when the transaction can only be aborted
-	reading  context.Context // ends with handling, and when it is time to commit
-	cut      context.CancelCauseFunc
-	doom     context.CancelCauseFunc
-	due      *time.Timer
+	p              *pipe
+	ctx            context.Context // the caller's
+	handling       context.Context // passed to handle; ends with ctx, or when the transaction can only be aborted
+	reading        context.Context // ends with handling, and when it is time to commit
+	stopReading    context.CancelCauseFunc
+	cancelHandling context.CancelCauseFunc
+	due            *time.Timer
 
-	tx    *Tx // nil before the first record
-	alone func() bool
-	n     int // records handled
+	tx        *Tx // nil before the first record
+	unwatchTx func() bool
+	n         int // records handled
 
-	buried      int // how many of them are dead letters
-	firstBuried *HandlerError
+	deadLetters     int // how many of them are dead letters
+	firstDeadLetter *HandlerError
 }
 
 // errDue ends a round's reading when it is time to commit.
@@ -46,11 +46,11 @@ func (p *pipe) transaction(ctx context.Context) (err error) {
 	reading, handling, stop := p.in.Watch(ctx)
 	defer stop()
 	t := &round{p: p, ctx: ctx}
-	t.handling, t.doom = context.WithCancelCause(handling)
-	t.reading, t.cut = context.WithCancelCause(t.handling)
-	defer t.doom(context.Canceled) // ends both
-	defer context.AfterFunc(reading, func() { t.cut(context.Cause(reading)) })()
-	t.due = time.AfterFunc(p.wait(), func() { t.cut(errDue) })
+	t.handling, t.cancelHandling = context.WithCancelCause(handling)
+	t.reading, t.stopReading = context.WithCancelCause(t.handling)
+	defer t.cancelHandling(context.Canceled) // ends both
+	defer context.AfterFunc(reading, func() { t.stopReading(context.Cause(reading)) })()
+	t.due = time.AfterFunc(p.wait(), func() { t.stopReading(errDue) })
 	defer t.due.Stop()
 	over := false
 	defer func() {
@@ -78,7 +78,7 @@ func (t *round) begin() error {
 	}
 	tx.late = &lateness{t.ctx, t.p.bounded}
 	t.tx, t.p.unclear = tx, false
-	t.alone = context.AfterFunc(tx.Context(), func() { t.doom(context.Cause(tx.Context())) })
+	t.unwatchTx = context.AfterFunc(tx.Context(), func() { t.cancelHandling(context.Cause(tx.Context())) })
 	t.due.Reset(t.p.o.commitEvery)
 	return nil
 }
@@ -89,7 +89,7 @@ func (t *round) records(handle func(context.Context, *Tx, consumer.Record) error
 	call := func(ctx context.Context, rs []consumer.Record) error { return handle(ctx, t.tx, rs[0]) }
 	for r, err := range t.p.c.Records(t.reading) {
 		if err != nil {
-			if err := t.unread(err); err != nil {
+			if err := t.handleReadError(err); err != nil {
 				return n, err
 			}
 			continue // read the other partitions, or let the loop end
@@ -121,7 +121,7 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 		}
 		rs, err := t.p.c.Poll(t.reading, take)
 		if err != nil {
-			if err := t.unread(err); err != nil {
+			if err := t.handleReadError(err); err != nil {
 				return n, err
 			}
 			continue
@@ -146,7 +146,7 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 }
 
 // unread handles an error of the consumer. It returns nil if the round can continue, or is due to commit.
-func (t *round) unread(err error) error {
+func (t *round) handleReadError(err error) error {
 	switch {
 	case errors.Is(err, consumer.ErrClosed):
 		return fmt.Errorf("%w: %w", errReading, err)
@@ -162,8 +162,8 @@ func (t *round) unread(err error) error {
 // failed wraps a handler's error in a *HandlerError. If the handler only failed because its ctx ended or its
 // transaction became abortable, it returns that cause instead.
 func (t *round) failed(r *consumer.Record, err error) error {
-	if doomed := t.tx.Err(); doomed != nil {
-		return doomed
+	if abortErr := t.tx.Err(); abortErr != nil {
+		return abortErr
 	}
 	if cause := context.Cause(t.handling); cause != nil && (t.ctx.Err() == nil || errors.Is(err, cause) || errors.Is(err, t.ctx.Err())) {
 		return cause
@@ -199,13 +199,13 @@ func (t *round) end(err error) error {
 // commit commits the transaction, and retries while the outcome is unknown.
 func (t *round) commit() error {
 	p := t.p
-	news := t.n > 0 || p.in.Pending()
-	t.alone()
+	changed := t.n > 0 || p.in.Pending()
+	t.unwatchTx()
 	for attempt := 1; ; attempt++ {
 		err := t.tx.Commit(p.bounded)
 		switch Class(err) {
 		case none:
-			if t.settled(); news {
+			if t.settled(); changed {
 				p.committed(t.n)
 			}
 			return nil
@@ -228,7 +228,7 @@ func (t *round) abort(cause error) error {
 	if t.tx == nil {
 		return errors.Join(cause, p.s.intakes.rewind(p.bounded))
 	}
-	t.alone()
+	t.unwatchTx()
 	p.unclear = true // the next round calls Begin before it reads, which finishes an incomplete abort
 	if err := t.tx.Abort(p.bounded); err != nil {
 		if cause = errors.Join(cause, err); Class(err) == Fenced {
@@ -239,9 +239,9 @@ func (t *round) abort(cause error) error {
 	return cause
 }
 
-// lasting reports whether a retry of the same records and offsets would fail again. That is so if the broker is too
+// isPermanent reports whether a retry of the same records and offsets would fail again. That is so if the broker is too
 // old, the request cannot be encoded, or the broker's error is permanent.
-func lasting(err error) bool {
+func isPermanent(err error) bool {
 	var unwritable *wire.EncodeError
 	if errors.Is(err, client.ErrUnsupportedVersion) || errors.As(err, &unwritable) {
 		return true

@@ -56,7 +56,7 @@ func TestPipeEndsWithTheHandlersError(t *testing.T) {
 		require.NoError(t, w.s.Shutdown(context.Background()))
 
 		first := int64(-1)
-		w = p.pipe(w.again(), "b", func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+		w = p.pipe(w.rerun(), "b", func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 			if first < 0 {
 				first = r.Offset
 			}
@@ -69,7 +69,7 @@ func TestPipeEndsWithTheHandlersError(t *testing.T) {
 }
 
 // again is a worker's consumer for another pipe.
-func (w *worker) again() *worker { return &worker{cl: w.cl, c: w.c, ended: make(chan struct{})} }
+func (w *worker) rerun() *worker { return &worker{cl: w.cl, c: w.c, ended: make(chan struct{})} }
 
 func TestPipePanics(t *testing.T) {
 	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
@@ -87,7 +87,7 @@ func TestPipePanics(t *testing.T) {
 		require.Empty(t, p.outcome())
 		require.Equal(t, "Ready", s.State())
 		require.NoError(t, s.Shutdown(t.Context()))
-		w = p.pipe(w.again(), "a", nil)
+		w = p.pipe(w.rerun(), "a", nil)
 		p.once()
 		w.stop(t)
 	})

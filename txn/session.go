@@ -35,12 +35,12 @@ type Session struct {
 	fences  atomic.Bool // a group coordinator is known to fence by generation; see checkAge
 	intakes intakes     // consumers whose offsets the transactions commit
 
-	closing  atomic.Bool             // Shutdown or Abandon was called
-	closed   chan struct{}           // closed when the first of those calls has finished
-	closeErr error                   // valid once closed is closed
-	patience context.Context         // ends when the ctx of any Shutdown ends
-	hurry    context.CancelCauseFunc // cancels closeCtx
-	detach   func()                  // unregisters the session from the client; protected by mu
+	closing     atomic.Bool             // Shutdown or Abandon was called
+	closed      chan struct{}           // closed when the first of those calls has finished
+	closeErr    error                   // valid once closed is closed
+	closeCtx    context.Context         // ends when the ctx of any Shutdown ends
+	cancelClose context.CancelCauseFunc // cancels closeCtx
+	detach      func()                  // unregisters the session from the client; protected by mu
 }
 
 // New makes a session. id is the transactional.id. Give each running instance an id of its own, and the same id again
@@ -84,7 +84,7 @@ func start(ctx context.Context, cl *client.Client, cfg Config, op string) (*Sess
 	s := &Session{cl: cl, cfg: cfg, changed: make(chan struct{}), closed: make(chan struct{}), detach: func() {}}
 	s.m = machine.New(machine.Config{ID: cfg.ID, Timeout: cfg.Timeout, RetryBackoff: base.RetryBackoff, RetryBackoffMax: base.RetryBackoffMax, Seed: seed})
 	s.life, s.end = context.WithCancel(context.Background())
-	s.patience, s.hurry = context.WithCancelCause(context.Background())
+	s.closeCtx, s.cancelClose = context.WithCancelCause(context.Background())
 	s.timer = time.AfterFunc(time.Hour, func() { s.step(machine.Woke{}) }) // stopped by Close
 	s.timer.Stop()
 	var err error
@@ -111,30 +111,30 @@ func (s *Session) register(ctx context.Context) error {
 	limit := s.cfg.Producer.MaxBlock
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within max.block.ms (%s)", client.ErrTimeout, limit))
 	defer cancel()
-	defer s.complain()()
+	defer s.warnUntilRegistered()()
 	s.step(machine.Started{})
 	return s.await(ctx, func() bool { return s.m.State() != machine.Initializing })
 }
 
 // When to log the first warning about a coordinator that does not respond, and the longest interval between two.
 const (
-	firstComplaint = 3 * time.Second
-	rareComplaint  = time.Minute
+	firstWarning       = 3 * time.Second
+	maxWarningInterval = time.Minute
 )
 
 // complain logs periodically why there is no producer id yet, until stop is called.
-func (s *Session) complain() (stop func()) {
-	began, next := time.Now(), firstComplaint
+func (s *Session) warnUntilRegistered() (stop func()) {
+	began, next := time.Now(), firstWarning
 	var mu sync.Mutex // protects timer, which its own function resets
 	var timer *time.Timer
 	mu.Lock()
 	defer mu.Unlock()
 	timer = time.AfterFunc(next, func() {
 		s.cl.Logger().Warn("kafka transactions: no producer id yet", "transactional.id", s.cfg.ID, "bootstrap.servers", s.cl.Config().Seeds,
-			"after", time.Since(began).Round(time.Second), "error", s.obstacle())
+			"after", time.Since(began).Round(time.Second), "error", s.lastError())
 		mu.Lock()
 		defer mu.Unlock()
-		if next = min(2*next, rareComplaint); timer != nil {
+		if next = min(2*next, maxWarningInterval); timer != nil {
 			timer.Reset(next)
 		}
 	})
@@ -168,14 +168,14 @@ func (s *Session) await(ctx context.Context, ready func() bool) error {
 
 // interrupted returns the cause of ctx, with the error of the last attempt.
 func (s *Session) interrupted(ctx context.Context) error {
-	if trouble := s.obstacle(); trouble != nil {
+	if trouble := s.lastError(); trouble != nil {
 		return fmt.Errorf("%w; the last attempt said: %w", context.Cause(ctx), trouble)
 	}
 	return context.Cause(ctx)
 }
 
 // obstacle returns why a request to a coordinator has not succeeded yet, or nil if nothing has failed.
-func (s *Session) obstacle() error {
+func (s *Session) lastError() error {
 	s.mu.Lock()
 	trouble := s.m.Trouble()
 	s.mu.Unlock()

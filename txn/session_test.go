@@ -190,9 +190,9 @@ func TestARefusedRecordDoomsItsTransaction(t *testing.T) {
 			tx, err := s.Begin(t.Context())
 			require.NoError(t, err)
 			submit(t, tx, "orders", "small")
-			verdict := make(chan error, 1)
-			require.NoError(t, tx.Submit(t.Context(), producer.Record{Topic: "audit", Value: make([]byte, 2<<20)}, func(_ producer.Ack, err error) { verdict <- err }))
-			require.ErrorIs(t, <-verdict, errcode.MessageTooLarge)
+			result := make(chan error, 1)
+			require.NoError(t, tx.Submit(t.Context(), producer.Record{Topic: "audit", Value: make([]byte, 2<<20)}, func(_ producer.Ack, err error) { result <- err }))
+			require.ErrorIs(t, <-result, errcode.MessageTooLarge)
 			<-tx.Context().Done()
 			require.ErrorIs(t, tx.Err(), errcode.MessageTooLarge)
 			err = tx.Submit(t.Context(), text("orders", "more"), nil)
@@ -233,13 +233,13 @@ func TestEveryRecordOfAnAbortedTransactionHasItsVerdict(t *testing.T) {
 			s := open(t, cl, "tx", txn.Producer(producer.Linger(time.Hour), producer.DeliveryTimeout(2*time.Hour)))
 			tx, err := s.Begin(t.Context())
 			require.NoError(t, err)
-			told := make(chan error, 100)
-			for range cap(told) {
-				require.NoError(t, tx.Submit(t.Context(), text("orders", "x"), func(_ producer.Ack, err error) { told <- err }))
+			reported := make(chan error, 100)
+			for range cap(reported) {
+				require.NoError(t, tx.Submit(t.Context(), text("orders", "x"), func(_ producer.Ack, err error) { reported <- err }))
 			}
 			require.NoError(t, tx.Abort(t.Context()))
-			require.Len(t, told, cap(told))
-			err = <-told
+			require.Len(t, reported, cap(reported))
+			err = <-reported
 			require.ErrorIs(t, err, txn.ErrAborted)
 			require.ErrorIs(t, err, producer.ErrNotWritten)
 			have, err := k.Records("orders", 0, 0)

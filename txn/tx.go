@@ -21,12 +21,12 @@ type Tx struct {
 	cancel context.CancelCauseFunc
 	late   *lateness // nil outside of Pipe
 
-	mu      sync.Mutex
-	doom    error
-	outcome machine.Outcome
-	err     error // why it is not committed
-	settled bool  // the consumers have got the outcome
-	asked   bool  // Commit or Abort was called
+	mu           sync.Mutex
+	abortErr     error
+	outcome      machine.Outcome
+	err          error // why it is not committed
+	settled      bool  // the consumers have got the outcome
+	endRequested bool  // Commit or Abort was called
 }
 
 // lateness lets a handler of Pipe finish its current record within Grace after Pipe's ctx has ended. Otherwise the
@@ -46,7 +46,7 @@ func newTx(s *Session, serial uint64) *Tx {
 func (tx *Tx) Submit(ctx context.Context, r producer.Record, done func(producer.Ack, error)) error {
 	if ctx.Err() != nil {
 		if tx.late == nil || tx.late.ctx.Err() == nil {
-			return tx.early("Submit", ctx)
+			return tx.notSubmitted("Submit", ctx)
 		}
 		ctx = tx.late.bounded
 	}
@@ -60,7 +60,7 @@ func (tx *Tx) Submit(ctx context.Context, r producer.Record, done func(producer.
 // transaction, unless the error matches producer.ErrNotWritten.
 func (tx *Tx) Send(ctx context.Context, r producer.Record) (producer.Ack, error) {
 	if ctx.Err() != nil {
-		return producer.Ack{}, tx.early("Send", ctx)
+		return producer.Ack{}, tx.notSubmitted("Send", ctx)
 	}
 	ack, err := tx.s.p.Send(ctx, tx.serial, r)
 	if err != nil {
@@ -73,7 +73,7 @@ func (tx *Tx) Send(ctx context.Context, r producer.Record) (producer.Ack, error)
 // producer.Producer.SendAll.
 func (tx *Tx) SendAll(ctx context.Context, records iter.Seq[producer.Record]) (acked int, err error) {
 	if ctx.Err() != nil {
-		return 0, tx.early("SendAll", ctx)
+		return 0, tx.notSubmitted("SendAll", ctx)
 	}
 	acked, err = tx.s.p.SendAll(ctx, tx.serial, records)
 	if err != nil {
@@ -94,7 +94,7 @@ func (tx *Tx) Flush(ctx context.Context) error {
 }
 
 // early returns the error for a record whose ctx had ended before it was submitted.
-func (tx *Tx) early(op string, ctx context.Context) error {
+func (tx *Tx) notSubmitted(op string, ctx context.Context) error {
 	return tx.refused(op, fmt.Errorf("%w: %w", producer.ErrNotWritten, context.Cause(ctx)))
 }
 
@@ -104,10 +104,10 @@ func (tx *Tx) refused(op string, err error) error {
 		return over
 	}
 	if errors.Is(err, seam.ErrOver) {
-		if doom := tx.Err(); doom != nil {
-			return tx.s.fail(op, Abortable, fmt.Errorf("%w: %w", err, doom))
+		if abortErr := tx.Err(); abortErr != nil {
+			return tx.s.fail(op, Abortable, fmt.Errorf("%w: %w", err, abortErr))
 		}
-		err = fmt.Errorf("%w (%s): %w", ErrEnded, tx.how(), err)
+		err = fmt.Errorf("%w (%s): %w", ErrEnded, tx.knownOutcome(), err)
 	}
 	return tx.s.failed(op, Abortable, err)
 }
@@ -119,11 +119,11 @@ func (tx *Tx) refused(op string, err error) error {
 // ends while records are still on their way, the transaction stays open, and you may also call Commit again.
 func (tx *Tx) Commit(ctx context.Context) error {
 	s := tx.s
-	tx.ask()
+	tx.markEnding()
 	if err := tx.open("Commit"); err != nil {
 		return err
 	}
-	if out := tx.how(); out == machine.Open {
+	if out := tx.knownOutcome(); out == machine.Open {
 		if ctx.Err() != nil {
 			return tx.uncommitted(context.Cause(ctx))
 		}
@@ -135,7 +135,7 @@ func (tx *Tx) Commit(ctx context.Context) error {
 		}
 	}
 	err := s.await(ctx, func() bool {
-		out := tx.how()
+		out := tx.knownOutcome()
 		return out != machine.Open && out != machine.InDoubt || tx.Err() != nil || s.m.State() == machine.Over
 	})
 	if err != nil {
@@ -202,8 +202,8 @@ func (tx *Tx) committed(ctx context.Context, cause error) error {
 // uncommitted returns why an open transaction was not committed: its abortable error, the end of the session, or else
 // cause.
 func (tx *Tx) uncommitted(cause error) error {
-	if doom := tx.Err(); doom != nil {
-		return doom
+	if abortErr := tx.Err(); abortErr != nil {
+		return abortErr
 	}
 	if over := tx.s.overErr("Commit"); over != nil {
 		return over
@@ -220,15 +220,15 @@ func (tx *Tx) Abort(ctx context.Context) error { return tx.abort(ctx, ErrAborted
 
 func (tx *Tx) abort(ctx context.Context, cause error) error {
 	s := tx.s
-	tx.ask()
+	tx.markEnding()
 	if err := tx.open("Abort"); err != nil {
 		return err
 	}
-	if tx.how() == machine.Open {
+	if tx.knownOutcome() == machine.Open {
 		s.step(machine.AbortAsked{Cause: &Error{Class: Abortable, Op: "Abort", ID: s.cfg.ID, Err: cause}})
 	}
 	err := s.await(ctx, func() bool {
-		out := tx.how()
+		out := tx.knownOutcome()
 		return out != machine.Open && out != machine.InDoubt || s.m.State() == machine.Over
 	})
 	out, why := tx.result()
@@ -295,7 +295,7 @@ func (tx *Tx) lookUp(ctx context.Context) error {
 func (tx *Tx) Err() error {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
-	return tx.doom
+	return tx.abortErr
 }
 
 // Context returns a context that ends with the transaction, or as soon as the transaction can only be aborted. Its cause is
@@ -340,15 +340,15 @@ func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 }
 
 // how returns the transaction's outcome, as far as it is known.
-func (tx *Tx) how() machine.Outcome {
+func (tx *Tx) knownOutcome() machine.Outcome {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	return tx.outcome
 }
 
-func (tx *Tx) ask() {
+func (tx *Tx) markEnding() {
 	tx.mu.Lock()
-	tx.asked = true
+	tx.endRequested = true
 	tx.mu.Unlock()
 }
 
@@ -356,7 +356,7 @@ func (tx *Tx) ask() {
 func (tx *Tx) endedByCaller() bool {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
-	return tx.asked && tx.outcome != machine.Open
+	return tx.endRequested && tx.outcome != machine.Open
 }
 
 // ending returns the outcome, and whether the consumers have got it. over means that it will stay unknown.
@@ -374,9 +374,9 @@ func (tx *Tx) result() (machine.Outcome, error) {
 
 // doomed records the error after which the transaction can only be aborted. The session's lock is held, as for
 // finished.
-func (tx *Tx) doomed(err error) {
+func (tx *Tx) setAbortable(err error) {
 	tx.mu.Lock()
-	tx.doom = err
+	tx.abortErr = err
 	tx.mu.Unlock()
 	tx.cancel(err)
 }
@@ -384,8 +384,8 @@ func (tx *Tx) doomed(err error) {
 func (tx *Tx) finished(out machine.Outcome, err error) {
 	tx.mu.Lock()
 	tx.outcome, tx.err = out, err
-	if tx.doom == nil && out == machine.Aborted { // aborted by the end of the session, without an earlier error
-		tx.doom = err
+	if tx.abortErr == nil && out == machine.Aborted { // aborted by the end of the session, without an earlier error
+		tx.abortErr = err
 	}
 	tx.mu.Unlock()
 	if err == nil {

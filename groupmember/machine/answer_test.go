@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// story drives one member by hand.
-type story struct {
+// script drives one member by hand.
+type script struct {
 	*testing.T
 	m    *machine.Member
 	now  time.Time
@@ -22,39 +22,39 @@ type story struct {
 	sent []*machine.Request
 }
 
-func tell(t *testing.T, protocol machine.Protocol, change func(*machine.Config)) *story {
+func step(t *testing.T, protocol machine.Protocol, change func(*machine.Config)) *script {
 	cfg := machine.Config{GroupID: "g", MemberID: "me", Topics: []string{"a"}, Protocol: protocol, Assignors: []machine.Assignor{assignor.Range{}},
 		Session: session, Heartbeat: heartbeat, Rebalance: rebalance, RetryBackoff: 100 * time.Millisecond, RetryBackoffMax: time.Second}
 	if change != nil {
 		change(&cfg)
 	}
-	s := &story{T: t, m: machine.New(cfg), now: start}
+	s := &script{T: t, m: machine.New(cfg), now: start}
 	s.step(machine.TopologyChanged{View: modelView{"a": 2}})
 	s.step(machine.Started{})
 	return s
 }
 
-func (s *story) step(ev machine.Event) machine.Effects {
+func (s *script) step(ev machine.Event) machine.Effects {
 	s.eff = s.m.Step(s.now, ev)
 	s.sent = s.eff.Send
 	return s.eff
 }
 
 // wake lets time pass up to the next deadline.
-func (s *story) wake() {
+func (s *script) wake() {
 	s.now = s.m.Deadline()
 	s.step(machine.Woke{})
 }
 
 // request is the only request that the last step sent.
-func (s *story) request() *machine.Request {
+func (s *script) request() *machine.Request {
 	require.Len(s, s.sent, 1)
 	return s.sent[0]
 }
 
 // stableClassic joins as the follower of another member.
-func stableClassic(t *testing.T, change func(*machine.Config)) *story {
-	s := tell(t, machine.Classic, change)
+func stableClassic(t *testing.T, change func(*machine.Config)) *script {
+	s := step(t, machine.Classic, change)
 	require.True(t, s.eff.FindCoordinator)
 	s.step(machine.CoordinatorFound{Broker: 1})
 	s.step(machine.Answered{Request: s.request(), Response: &message.JoinGroupResponse{ErrorCode: int16(errcode.MemberIdRequired), MemberId: "m-1", GenerationId: -1}})
@@ -70,8 +70,8 @@ func stableClassic(t *testing.T, change func(*machine.Config)) *story {
 	return s
 }
 
-func stableConsumer(t *testing.T, change func(*machine.Config)) *story {
-	s := tell(t, machine.Consumer, change)
+func stableConsumer(t *testing.T, change func(*machine.Config)) *script {
+	s := step(t, machine.Consumer, change)
 	s.step(machine.CoordinatorFound{Broker: 1})
 	first := s.request().Body.(*message.ConsumerGroupHeartbeatRequest)
 	require.Zero(t, first.MemberEpoch)
@@ -84,9 +84,9 @@ func stableConsumer(t *testing.T, change func(*machine.Config)) *story {
 	require.Len(t, s.request().Body.(*message.ConsumerGroupHeartbeatRequest).TopicPartitions, 1, "the coordinator is told at once")
 	s.step(machine.Answered{Request: s.request(), Response: &message.ConsumerGroupHeartbeatResponse{MemberEpoch: 3, HeartbeatIntervalMs: 1000}})
 	s.wake()
-	beat := s.request().Body.(*message.ConsumerGroupHeartbeatRequest)
-	require.Nil(t, beat.TopicPartitions, "what has not changed is not told again")
-	require.Nil(t, beat.SubscribedTopicNames)
+	heartbeat := s.request().Body.(*message.ConsumerGroupHeartbeatRequest)
+	require.Nil(t, heartbeat.TopicPartitions, "what has not changed is not told again")
+	require.Nil(t, heartbeat.SubscribedTopicNames)
 	return s
 }
 
@@ -157,7 +157,7 @@ func TestWhatHeartbeatAnswersMean(t *testing.T) {
 }
 
 func TestSessionEndsWithoutHeartbeats(t *testing.T) {
-	for _, s := range []*story{stableClassic(t, nil), stableConsumer(t, nil)} {
+	for _, s := range []*script{stableClassic(t, nil), stableConsumer(t, nil)} {
 		sent := s.now
 		for len(s.eff.Lost) == 0 {
 			require.Less(t, s.now.Sub(sent), session+time.Second, "what the coordinator may have given away is not kept")
@@ -267,18 +267,18 @@ func TestStaticMemberStaysUnlessTheGroupWaitsForIt(t *testing.T) {
 }
 
 func TestAutoFallsBackToClassic(t *testing.T) {
-	s := tell(t, machine.Auto, nil)
+	s := step(t, machine.Auto, nil)
 	s.step(machine.CoordinatorFound{Broker: 1})
 	s.step(machine.Failed{Request: s.request(), Err: errors.New("no common version"), Unsupported: true, Final: true})
 	require.Equal(t, machine.Classic, s.m.Generation().Protocol)
 	require.IsType(t, &message.JoinGroupRequest{}, s.request().Body)
 
-	s = tell(t, machine.Auto, nil)
+	s = step(t, machine.Auto, nil)
 	s.step(machine.CoordinatorFound{Broker: 1})
 	s.step(machine.Answered{Request: s.request(), Response: &message.ConsumerGroupHeartbeatResponse{ErrorCode: int16(errcode.GroupIdNotFound)}})
 	require.IsType(t, &message.JoinGroupRequest{}, s.request().Body, "the group is a classic one that cannot be converted")
 
-	s = tell(t, machine.Consumer, nil)
+	s = step(t, machine.Consumer, nil)
 	s.step(machine.CoordinatorFound{Broker: 1})
 	s.step(machine.Failed{Request: s.request(), Err: errcode.UnsupportedVersion, Unsupported: true, Final: true})
 	require.True(t, s.eff.Ended)
@@ -305,7 +305,7 @@ func TestPartitionsOfNewTopicsWaitForTheirNames(t *testing.T) {
 
 // Whoever joins and gets partitions does not hear of an empty assignment first.
 func TestTheFirstAssignmentWaitsForItsNames(t *testing.T) {
-	s := tell(t, machine.Consumer, nil)
+	s := step(t, machine.Consumer, nil)
 	s.step(machine.CoordinatorFound{Broker: 1})
 	s.step(machine.Answered{Request: s.request(), Response: &message.ConsumerGroupHeartbeatResponse{MemberEpoch: 1, HeartbeatIntervalMs: 1000,
 		Assignment: &message.ConsumerGroupHeartbeatResponseAssignment{TopicPartitions: []message.ConsumerGroupHeartbeatResponseTopicPartitions{
@@ -317,7 +317,7 @@ func TestTheFirstAssignmentWaitsForItsNames(t *testing.T) {
 }
 
 func TestLeaderDistributesAnewWhenTopicsChange(t *testing.T) {
-	s := tell(t, machine.Classic, nil)
+	s := step(t, machine.Classic, nil)
 	s.step(machine.CoordinatorFound{Broker: 1})
 	name := "range"
 	other := machine.AppendSubscription(nil, machine.Subscription{Topics: []string{"a", "late"}, Generation: -1})
@@ -350,7 +350,7 @@ func TestLateConfirmationIsIgnored(t *testing.T) {
 }
 
 func TestFarewellFollowsTheCoordinator(t *testing.T) {
-	for name, s := range map[string]*story{"classic": stableClassic(t, nil), "consumer": stableConsumer(t, nil)} {
+	for name, s := range map[string]*script{"classic": stableClassic(t, nil), "consumer": stableConsumer(t, nil)} {
 		s.step(machine.Leave{})
 		s.step(machine.Revoked{Serial: s.eff.Revoke.Serial})
 		s.step(machine.Failed{Request: s.request(), Err: errors.New("connection ended")})
@@ -358,9 +358,9 @@ func TestFarewellFollowsTheCoordinator(t *testing.T) {
 		s.wake()
 		require.True(t, s.eff.FindCoordinator, name)
 		s.step(machine.CoordinatorFound{Broker: 2})
-		farewell := s.request()
-		require.EqualValues(t, 2, farewell.Broker, name)
-		s.step(machine.Failed{Request: farewell, Err: errors.New("connection ended")})
+		leaveRequest := s.request()
+		require.EqualValues(t, 2, leaveRequest.Broker, name)
+		s.step(machine.Failed{Request: leaveRequest, Err: errors.New("connection ended")})
 		for began := s.now; !s.eff.Ended; s.wake() {
 			require.LessOrEqual(t, s.now.Sub(began), 5*time.Second, "nobody waits long for a cluster that is gone")
 			if s.eff.FindCoordinator {

@@ -19,22 +19,22 @@ import (
 type phase uint8
 
 const (
-	out phase = iota
+	unjoined phase = iota
 	joining
-	deciding
+	assigning
 	syncing
-	in
+	stable
 )
 
-// decideWithin limits how long the leader waits for the metadata of other members' topics.
-const decideWithin = 5 * time.Second
+// metadataWait limits how long the leader waits for the metadata of other members' topics.
+const metadataWait = 5 * time.Second
 
 // classic is the member's side of JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
 type classic struct {
 	*Member
-	phase       phase
-	cooperative bool
-	wish        string // why the member must rejoin; empty if it need not
+	phase        phase
+	cooperative  bool
+	rejoinReason string // why the member must rejoin; empty if it need not
 
 	last           []TopicPartition // of the last assignment, for Assignor.UserData
 	lastGeneration int32
@@ -55,9 +55,9 @@ func (c *classic) where() State {
 	switch {
 	case c.revoking != nil:
 		return Revoking
-	case c.phase == in:
+	case c.phase == stable:
 		return Stable
-	case c.phase == deciding || c.phase == syncing:
+	case c.phase == assigning || c.phase == syncing:
 		return Syncing
 	}
 	return Joining
@@ -67,33 +67,33 @@ func (c *classic) where() State {
 // revocations before assignments.
 func (c *classic) advance(now time.Time, eff *Effects) {
 	if eff.Assigned != nil {
-		if c.wish != "" {
+		if c.rejoinReason != "" {
 			c.again = now
 		}
-		c.beat(now, eff)
+		c.heartbeat(now, eff)
 		return
 	}
-	if c.phase == in && c.wish != "" && c.revoking == nil && !c.leaving {
-		c.phase, c.Member.reason = out, c.wish
+	if c.phase == stable && c.rejoinReason != "" && c.revoking == nil && !c.leaving {
+		c.phase, c.Member.reason = unjoined, c.rejoinReason
 		c.begin(now)
 	}
-	if c.phase == out && c.revoking == nil && !c.leaving && c.resolved {
+	if c.phase == unjoined && c.revoking == nil && !c.leaving && c.resolved {
 		c.begin(now)
-		if parts := c.burden(); len(parts) > 0 {
+		if parts := c.toRevoke(); len(parts) > 0 {
 			c.revoke(parts, eff)
 		} else if !now.Before(c.retryAt) && c.inFlight[kindJoin] == nil {
 			c.join(now, eff)
 		}
 	}
-	if c.phase == deciding {
+	if c.phase == assigning {
 		c.decide(now, eff)
 	}
-	c.beat(now, eff)
+	c.heartbeat(now, eff)
 }
 
 // burden returns the partitions to revoke before joining: all of them (eager), or those of unsubscribed topics
 // (cooperative).
-func (c *classic) burden() []TopicPartition {
+func (c *classic) toRevoke() []TopicPartition {
 	if !c.cooperative {
 		return c.owned
 	}
@@ -112,7 +112,7 @@ func (c *classic) join(now time.Time, eff *Effects) {
 	req.GroupId, req.MemberId, req.ProtocolType = c.cfg.GroupID, c.generation.MemberID, protocolType
 	req.SessionTimeoutMs, req.RebalanceTimeoutMs = millis(c.cfg.Session), millis(c.cfg.Rebalance)
 	req.GroupInstanceId = optional(c.cfg.InstanceID)
-	reason := c.wish
+	reason := c.rejoinReason
 	if reason == "" {
 		reason = c.Member.reason
 	}
@@ -125,7 +125,7 @@ func (c *classic) join(now time.Time, eff *Effects) {
 		}
 		req.Protocols = append(req.Protocols, message.JoinGroupRequestProtocol{Name: a.Name(), Metadata: AppendSubscription(nil, s)})
 	}
-	c.phase, c.wish, c.leader = joining, "", nil
+	c.phase, c.rejoinReason, c.leader = joining, "", nil
 	c.Member.send(now, &Request{kind: kindJoin, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
 }
 
@@ -142,22 +142,22 @@ func (c *classic) sync(now time.Time, assignments []message.SyncGroupRequestAssi
 
 // beat sends a heartbeat if one is due. Heartbeats continue during a rebalance: they prove that the member is still in
 // the group while it keeps partitions.
-func (c *classic) beat(now time.Time, eff *Effects) {
-	if !c.beating() || c.inFlight[kindBeat] != nil || now.Before(c.nextBeat) || now.Before(c.retryAt) {
+func (c *classic) heartbeat(now time.Time, eff *Effects) {
+	if !c.sendsHeartbeats() || c.inFlight[kindHeartbeat] != nil || now.Before(c.nextHeartbeat) || now.Before(c.retryAt) {
 		return
 	}
 	req := message.NewHeartbeatRequest()
 	req.GroupId, req.MemberId, req.GenerationId = c.cfg.GroupID, c.generation.MemberID, c.generation.ID
 	req.GroupInstanceId = optional(c.cfg.InstanceID)
-	c.nextBeat = now.Add(c.cfg.Heartbeat)
-	c.Member.send(now, &Request{kind: kindBeat, Body: req, Timeout: c.cfg.beatTimeout()}, eff)
+	c.nextHeartbeat = now.Add(c.cfg.Heartbeat)
+	c.Member.send(now, &Request{kind: kindHeartbeat, Body: req, Timeout: c.cfg.heartbeatTimeout()}, eff)
 }
 
 // beating reports whether the member sends heartbeats, which it does while it has a generation.
-func (c *classic) beating() bool { return c.generation.ID != NoGeneration }
+func (c *classic) sendsHeartbeats() bool { return c.generation.ID != NoGeneration }
 
-// beatTimeout returns the timeout of one heartbeat. It leaves time for two more within the session timeout.
-func (c *Config) beatTimeout() time.Duration { return max(c.Session/3, time.Millisecond) }
+// heartbeatTimeout returns the timeout of one heartbeat. It leaves time for two more within the session timeout.
+func (c *Config) heartbeatTimeout() time.Duration { return max(c.Session/3, time.Millisecond) }
 
 func (c *classic) due(earliest func(time.Time)) {
 	later := func(t time.Time) { // not before the backoff ends
@@ -166,47 +166,47 @@ func (c *classic) due(earliest func(time.Time)) {
 		}
 		earliest(t)
 	}
-	if c.beating() && c.inFlight[kindBeat] == nil {
-		later(c.nextBeat)
+	if c.sendsHeartbeats() && c.inFlight[kindHeartbeat] == nil {
+		later(c.nextHeartbeat)
 	}
-	if c.phase == out && c.revoking == nil && !c.leaving && c.resolved && c.inFlight[kindJoin] == nil {
+	if c.phase == unjoined && c.revoking == nil && !c.leaving && c.resolved && c.inFlight[kindJoin] == nil {
 		earliest(c.retryAt)
 	}
-	if c.phase == deciding {
+	if c.phase == assigning {
 		later(c.leader.until)
 	}
 }
 
 func (c *classic) interrupted() {
-	if c.phase != in {
-		c.phase = out
+	if c.phase != stable {
+		c.phase = unjoined
 	}
-	c.nextBeat = time.Time{} // heartbeat to the new coordinator at once
+	c.nextHeartbeat = time.Time{} // heartbeat to the new coordinator at once
 }
 
 func (c *classic) reset() {
-	c.phase, c.leader, c.wish = out, nil, ""
+	c.phase, c.leader, c.rejoinReason = unjoined, nil, ""
 	if c.cooperative { // others may own those partitions now; an eager leader sorts that out by generation
 		c.last, c.lastGeneration = nil, NoGeneration
 	}
-	c.inFlight[kindJoin], c.inFlight[kindSync], c.inFlight[kindBeat] = nil, nil, nil
+	c.inFlight[kindJoin], c.inFlight[kindSync], c.inFlight[kindHeartbeat] = nil, nil, nil
 }
 
 func (c *classic) subscribed() { c.rejoin("subscription changed") }
 
 func (c *classic) rejoin(reason string) {
-	if c.phase != out {
-		c.wish = reason
+	if c.phase != unjoined {
+		c.rejoinReason = reason
 	}
 }
 
 // owes reports whether the group is waiting for this member to rejoin, or to revoke partitions.
-func (c *classic) owes() bool {
-	return c.revoking != nil || c.phase == out && c.generation.ID != NoGeneration || c.wish != ""
+func (c *classic) blocksRebalance() bool {
+	return c.revoking != nil || c.phase == unjoined && c.generation.ID != NoGeneration || c.rejoinReason != ""
 }
 
 // farewell builds the LeaveGroup request. A static member that stays in the group sends none.
-func (c *classic) farewell(stay bool) *Request {
+func (c *classic) leaveRequest(stay bool) *Request {
 	if stay || c.generation.MemberID == "" {
 		return nil
 	}

@@ -8,22 +8,22 @@ import (
 )
 
 // answered dispatches a response of the classic protocol.
-func (c *classic) answered(now time.Time, req *Request, resp any, eff *Effects) {
+func (c *classic) onResponse(now time.Time, req *Request, resp any, eff *Effects) {
 	switch resp := resp.(type) {
 	case *message.JoinGroupResponse:
-		c.joined(now, req, resp, eff)
+		c.onJoinResponse(now, req, resp, eff)
 	case *message.SyncGroupResponse:
-		c.synced(now, req, resp, eff)
+		c.onSyncResponse(now, req, resp, eff)
 	case *message.HeartbeatResponse:
-		c.beaten(now, req, errcode.Code(resp.ErrorCode), eff)
+		c.onHeartbeatResponse(now, req, errcode.Code(resp.ErrorCode), eff)
 	case *message.LeaveGroupResponse:
-		c.goodbye(now, errcode.Code(resp.ErrorCode), eff)
+		c.onLeaveResponse(now, errcode.Code(resp.ErrorCode), eff)
 	}
 }
 
 // joined handles a JoinGroup response.
-func (c *classic) joined(now time.Time, req *Request, resp *message.JoinGroupResponse, eff *Effects) {
-	c.phase = out
+func (c *classic) onJoinResponse(now time.Time, req *Request, resp *message.JoinGroupResponse, eff *Effects) {
+	c.phase = unjoined
 	switch code := errcode.Code(resp.ErrorCode); code {
 	case errcode.None:
 	case errcode.MemberIdRequired: // join again at once, with this id
@@ -42,14 +42,14 @@ func (c *classic) joined(now time.Time, req *Request, resp *message.JoinGroupRes
 		c.retry(now)
 		return
 	default:
-		c.common(now, req, code, nil, eff)
+		c.handleCommonError(now, req, code, nil, eff)
 		return
 	}
-	c.fine()
+	c.resetBackoff()
 	c.Member.reason = "all members have joined"
 	c.generation.ID, c.generation.MemberID = resp.GenerationId, resp.MemberId
 	c.heard(now) // the coordinator starts the session when it responds
-	c.nextBeat = now.Add(c.cfg.Heartbeat)
+	c.nextHeartbeat = now.Add(c.cfg.Heartbeat)
 	if c.leaving && resp.Leader != resp.MemberId {
 		return // a leaving follower needs no assignment
 	}
@@ -66,8 +66,8 @@ func (c *classic) joined(now time.Time, req *Request, resp *message.JoinGroupRes
 }
 
 // synced handles a SyncGroup response, which has the assignment.
-func (c *classic) synced(now time.Time, req *Request, resp *message.SyncGroupResponse, eff *Effects) {
-	c.phase = out
+func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.SyncGroupResponse, eff *Effects) {
+	c.phase = unjoined
 	switch code := errcode.Code(resp.ErrorCode); code {
 	case errcode.None:
 	case errcode.RebalanceInProgress:
@@ -80,7 +80,7 @@ func (c *classic) synced(now time.Time, req *Request, resp *message.SyncGroupRes
 		c.lose(ErrLost, "illegal generation", eff)
 		return
 	default:
-		c.common(now, req, code, nil, eff)
+		c.handleCommonError(now, req, code, nil, eff)
 		return
 	}
 	target, userData, err := parseAssignment(resp.Assignment)
@@ -88,41 +88,41 @@ func (c *classic) synced(now time.Time, req *Request, resp *message.SyncGroupRes
 		c.end(c.refused("SyncGroup", err, ""), ErrLost, eff)
 		return
 	}
-	c.fine()
+	c.resetBackoff()
 	c.heard(req.sent)
 	if c.leaving {
 		return
 	}
-	c.phase, c.Member.reason = in, "assignment received"
+	c.phase, c.Member.reason = stable, "assignment received"
 	c.last, c.lastGeneration = target, c.generation.ID
 	c.finish(now, eff)
 	if gone := without(c.owned, target); len(gone) > 0 {
 		c.revoke(gone, eff)
-		c.wish = "gave up partitions that others get" // the second step of a cooperative rebalance (KIP-429)
+		c.rejoinReason = "gave up partitions that others get" // the second step of a cooperative rebalance (KIP-429)
 	}
 	c.assign(target, eff)
 	if c.leader != nil && c.leader.outdated(c.view) {
-		c.wish = "topics changed during the rebalance"
+		c.rejoinReason = "topics changed during the rebalance"
 	}
 	if c.leader != nil && c.leader.missed(userData) {
-		c.wish = "topics or partitions changed while the leader was away"
+		c.rejoinReason = "topics or partitions changed while the leader was away"
 	}
 }
 
 // beaten handles a Heartbeat response.
-func (c *classic) beaten(now time.Time, req *Request, code errcode.Code, eff *Effects) {
+func (c *classic) onHeartbeatResponse(now time.Time, req *Request, code errcode.Code, eff *Effects) {
 	if req.generation != c.generation {
 		return // sent in an earlier generation
 	}
 	switch code {
 	case errcode.None:
-		c.fine()
+		c.resetBackoff()
 		c.heard(req.sent)
 	case errcode.RebalanceInProgress:
-		c.fine()
+		c.resetBackoff()
 		c.heard(req.sent)
-		if c.phase == in && c.wish == "" {
-			c.wish = "the group rebalances"
+		if c.phase == stable && c.rejoinReason == "" {
+			c.rejoinReason = "the group rebalances"
 		}
 	case errcode.IllegalGeneration:
 		if c.phase != joining { // otherwise the JoinGroup response with the new generation is on its way
@@ -131,7 +131,7 @@ func (c *classic) beaten(now time.Time, req *Request, code errcode.Code, eff *Ef
 	case errcode.UnknownMemberId:
 		c.forget(now, "the coordinator does not know the member", eff)
 	default:
-		c.common(now, req, code, nil, eff)
+		c.handleCommonError(now, req, code, nil, eff)
 	}
 }
 

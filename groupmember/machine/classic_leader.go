@@ -24,7 +24,7 @@ type leadership struct {
 
 // lead parses the members' subscriptions, and requests the metadata of their topics.
 func (c *classic) lead(now time.Time, resp *message.JoinGroupResponse, eff *Effects) {
-	l := &leadership{skip: resp.SkipAssignment, until: now.Add(decideWithin)}
+	l := &leadership{skip: resp.SkipAssignment, until: now.Add(metadataWait)}
 	topics := map[string]bool{}
 	for i := range resp.Members {
 		r := &resp.Members[i]
@@ -45,7 +45,7 @@ func (c *classic) lead(now time.Time, resp *message.JoinGroupResponse, eff *Effe
 	}
 	slices.SortFunc(l.members, func(a, b Subscription) int { return cmp.Compare(a.MemberID, b.MemberID) })
 	l.topics = slices.Sorted(maps.Keys(topics))
-	c.leader, c.phase = l, deciding
+	c.leader, c.phase = l, assigning
 	for _, t := range c.topics {
 		topics[t] = true
 	}
@@ -76,7 +76,7 @@ func (c *classic) decide(now time.Time, eff *Effects) {
 	}
 	result, err := c.cfg.Assignors[i].Assign(topics, l.members)
 	if err != nil {
-		c.phase, c.Member.reason = out, fmt.Sprintf("assignor %q failed: %v", c.assignor, err)
+		c.phase, c.Member.reason = unjoined, fmt.Sprintf("assignor %q failed: %v", c.assignor, err)
 		c.retry(now)
 		return
 	}
@@ -85,29 +85,29 @@ func (c *classic) decide(now time.Time, eff *Effects) {
 		id := l.members[i].MemberID
 		var userData []byte
 		if id == c.generation.MemberID && c.cfg.InstanceID != "" {
-			userData = l.basis()
+			userData = l.fingerprint()
 		}
 		assignments = append(assignments, message.SyncGroupRequestAssignment{MemberId: id, Assignment: AppendAssignment(nil, subscriptionVersion, result[id], userData)})
 	}
 	c.sync(now, assignments, eff)
 }
 
-// basisPrefix marks the user data that fingerprint returns.
-const basisPrefix = "partitions:"
+// fingerprintPrefix marks the user data that fingerprint returns.
+const fingerprintPrefix = "partitions:"
 
 // basis returns a hash of the partition counts of all topics. A static leader stores it in the user data of its own
 // assignment. After a restart it gets that back, but not the other members' assignments (KIP-814).
-func (l *leadership) basis() []byte {
+func (l *leadership) fingerprint() []byte {
 	sum := fnv.New64a()
 	for _, name := range slices.Sorted(maps.Keys(l.known)) {
 		fmt.Fprintf(sum, "%s %d\n", name, len(l.known[name].Racks))
 	}
-	return sum.Sum([]byte(basisPrefix))
+	return sum.Sum([]byte(fingerprintPrefix))
 }
 
 // missed reports whether topics or partitions changed while this static leader was restarting.
 func (l *leadership) missed(userData []byte) bool {
-	return l.skip && bytes.HasPrefix(userData, []byte(basisPrefix)) && !bytes.Equal(userData, l.basis())
+	return l.skip && bytes.HasPrefix(userData, []byte(fingerprintPrefix)) && !bytes.Equal(userData, l.fingerprint())
 }
 
 // complete reports whether the metadata covers all subscribed topics.
@@ -154,7 +154,7 @@ func sameRacks(a, b []string) bool {
 
 // topology starts a rebalance if new metadata has made the leader's assignment outdated.
 func (c *classic) topology(*Effects) {
-	if c.leader != nil && c.phase == in && c.wish == "" && c.leader.outdated(c.view) {
-		c.wish = "topics or partitions changed"
+	if c.leader != nil && c.phase == stable && c.rejoinReason == "" && c.leader.outdated(c.view) {
+		c.rejoinReason = "topics or partitions changed"
 	}
 }

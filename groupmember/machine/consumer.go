@@ -18,19 +18,19 @@ const findAgain = time.Second
 // coordinator give a revoked partition to its next owner.
 type consumer struct {
 	*Member
-	target   []idPartition // the target assignment
-	waiting  bool          // target is not reached yet
-	fresh    bool          // report the assignment to the owner even if it adds nothing
-	full     bool          // the next heartbeat must have all fields
-	changed  bool          // the subscription has changed since it was sent
-	now      bool          // send the next heartbeat at once
-	told     []TopicPartition
-	interval time.Duration
-	findAt   time.Time            // no lookup of topic names before this time
-	ids      map[string]wire.UUID // ids of the topics that are or were assigned
-	names    map[wire.UUID]string // the inverse of ids
-	since    time.Time            // time of the first of consecutive UNRELEASED_INSTANCE_ID errors
-	former   bool                 // the session expired locally, but the coordinator may still have the old epoch
+	target         []idPartition // the target assignment
+	waiting        bool          // target is not reached yet
+	fresh          bool          // report the assignment to the owner even if it adds nothing
+	full           bool          // the next heartbeat must have all fields
+	changed        bool          // the subscription has changed since it was sent
+	now            bool          // send the next heartbeat at once
+	acknowledged   []TopicPartition
+	interval       time.Duration
+	findAt         time.Time            // no lookup of topic names before this time
+	ids            map[string]wire.UUID // ids of the topics that are or were assigned
+	names          map[wire.UUID]string // the inverse of ids
+	since          time.Time            // time of the first of consecutive UNRELEASED_INSTANCE_ID errors
+	mustLeaveFirst bool                 // the session expired locally, but the coordinator may still have the old epoch
 }
 
 // idPartition is a partition, named by topic id.
@@ -60,7 +60,7 @@ func (c *consumer) advance(now time.Time, eff *Effects) {
 	if !c.leaving {
 		c.reconcile(now, eff)
 	}
-	c.beat(now, eff)
+	c.heartbeat(now, eff)
 }
 
 // reconcile moves towards the target assignment. It first revokes the partitions that are not in it. Then it assigns
@@ -87,7 +87,7 @@ func (c *consumer) reconcile(now time.Time, eff *Effects) {
 		c.waiting, c.Member.reason = false, "assignment reached"
 		c.finish(now, eff)
 	}
-	c.now = c.now || !slices.Equal(c.owned, c.told)
+	c.now = c.now || !slices.Equal(c.owned, c.acknowledged)
 }
 
 // resolve returns the target assignment by topic name, sorted, and the topic ids without a known name.
@@ -117,7 +117,7 @@ func (c *consumer) name(id wire.UUID) (string, bool) {
 	if known {
 		if old, replaced := c.ids[name]; replaced {
 			delete(c.names, old)
-			c.told = nil // the topic was replaced, so acknowledge the partitions again with the new id
+			c.acknowledged = nil // the topic was replaced, so acknowledge the partitions again with the new id
 		}
 		c.ids[name], c.names[id] = id, name
 	}
@@ -125,25 +125,25 @@ func (c *consumer) name(id wire.UUID) (string, bool) {
 }
 
 // beat sends a heartbeat if one is due, or if there is a change to report.
-func (c *consumer) beat(now time.Time, eff *Effects) {
-	if c.inFlight[kindBeat] != nil || now.Before(c.retryAt) || !c.now && now.Before(c.nextBeat) {
+func (c *consumer) heartbeat(now time.Time, eff *Effects) {
+	if c.inFlight[kindHeartbeat] != nil || now.Before(c.retryAt) || !c.now && now.Before(c.nextHeartbeat) {
 		return
 	}
 	if c.generation.ID == NoGeneration && (c.leaving || !c.resolved) {
 		return
 	}
-	if c.former {
+	if c.mustLeaveFirst {
 		// Leave before rejoining. If the coordinator still has this member id, it would return the old epoch. An old
 		// commit that is still in flight would then be accepted after the member has fetched its offsets again. Leaving
 		// forces a new epoch.
-		r := c.farewell(false)
-		r.kind, r.parting, r.Timeout = kindBeat, true, c.cfg.beatTimeout()
+		r := c.leaveRequest(false)
+		r.kind, r.beforeRejoin, r.Timeout = kindHeartbeat, true, c.cfg.heartbeatTimeout()
 		c.now = false
-		c.nextBeat = now.Add(c.interval)
+		c.nextHeartbeat = now.Add(c.interval)
 		c.Member.send(now, r, eff)
 		return
 	}
-	r := &Request{kind: kindBeat, MinVersion: 1, Timeout: c.cfg.beatTimeout(), full: c.full}
+	r := &Request{kind: kindHeartbeat, MinVersion: 1, Timeout: c.cfg.heartbeatTimeout(), full: c.full}
 	body := message.NewConsumerGroupHeartbeatRequest()
 	body.GroupId, body.MemberId, body.MemberEpoch = c.cfg.GroupID, c.generation.MemberID, max(c.generation.ID, 0)
 	body.InstanceId = optional(c.cfg.InstanceID)
@@ -157,13 +157,13 @@ func (c *consumer) beat(now time.Time, eff *Effects) {
 		body.RebalanceTimeoutMs = millis(c.cfg.Rebalance)
 		body.RackId, body.ServerAssignor = optional(c.cfg.Rack), optional(c.cfg.RemoteAssignor)
 	}
-	if c.full || !slices.Equal(c.owned, c.told) {
+	if c.full || !slices.Equal(c.owned, c.acknowledged) {
 		r.owned = append([]TopicPartition{}, c.owned...)
 		body.TopicPartitions = c.withIDs(c.owned)
 	}
 	r.Body = body
 	c.full, c.changed, c.now = false, false, false
-	c.nextBeat = now.Add(c.interval)
+	c.nextHeartbeat = now.Add(c.interval)
 	c.Member.send(now, r, eff)
 }
 
@@ -177,15 +177,15 @@ func (c *consumer) withIDs(list []TopicPartition) []message.ConsumerGroupHeartbe
 }
 
 // answered handles a ConsumerGroupHeartbeat response.
-func (c *consumer) answered(now time.Time, req *Request, resp any, eff *Effects) {
+func (c *consumer) onResponse(now time.Time, req *Request, resp any, eff *Effects) {
 	r := resp.(*message.ConsumerGroupHeartbeatResponse)
 	code := errcode.Code(r.ErrorCode)
 	if req.kind == kindLeave {
-		c.goodbye(now, code, eff)
+		c.onLeaveResponse(now, code, eff)
 		return
 	}
-	if req.parting {
-		c.parted(now, req, code, eff)
+	if req.beforeRejoin {
+		c.onLeaveBeforeRejoin(now, req, code, eff)
 		return
 	}
 	if code == errcode.None {
@@ -210,30 +210,30 @@ func (c *consumer) answered(now time.Time, req *Request, resp any, eff *Effects)
 			c.retry(now)
 			return
 		}
-		c.common(now, req, code, r.ErrorMessage, eff)
+		c.handleCommonError(now, req, code, r.ErrorMessage, eff)
 	case errcode.UnsupportedVersion, errcode.GroupIdNotFound, errcode.InconsistentGroupProtocol:
 		if !c.fallBack() {
-			c.common(now, req, code, r.ErrorMessage, eff)
+			c.handleCommonError(now, req, code, r.ErrorMessage, eff)
 		}
 	default:
-		c.common(now, req, code, r.ErrorMessage, eff)
+		c.handleCommonError(now, req, code, r.ErrorMessage, eff)
 	}
 }
 
 // parted handles the response to the leave that precedes a rejoin. It ignores fatal errors, since the join will report
 // them.
-func (c *consumer) parted(now time.Time, req *Request, code errcode.Code, eff *Effects) {
+func (c *consumer) onLeaveBeforeRejoin(now time.Time, req *Request, code errcode.Code, eff *Effects) {
 	if code.Retriable() {
-		c.common(now, req, code, nil, eff)
+		c.handleCommonError(now, req, code, nil, eff)
 		return
 	}
-	c.fine()
-	c.former, c.now = false, true
+	c.resetBackoff()
+	c.mustLeaveFirst, c.now = false, true
 }
 
 // accepted applies a successful heartbeat response.
 func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGroupHeartbeatResponse) {
-	c.fine()
+	c.resetBackoff()
 	c.since = time.Time{}
 	if req.generation.ID == NoGeneration {
 		c.heard(req.sent)
@@ -243,10 +243,10 @@ func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGrou
 	c.generation.ID = r.MemberEpoch
 	if r.HeartbeatIntervalMs > 0 && c.interval != time.Duration(r.HeartbeatIntervalMs)*time.Millisecond {
 		c.interval = time.Duration(r.HeartbeatIntervalMs) * time.Millisecond
-		c.nextBeat = req.sent.Add(c.interval)
+		c.nextHeartbeat = req.sent.Add(c.interval)
 	}
 	if req.owned != nil {
-		c.told = req.owned
+		c.acknowledged = req.owned
 	}
 	if r.Assignment != nil {
 		c.target = c.target[:0:0]
@@ -259,7 +259,7 @@ func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGrou
 		c.waiting, c.Member.reason = true, "assignment received"
 		c.findAt = time.Time{}
 	}
-	c.now = c.now || !slices.Equal(c.owned, c.told) || c.changed
+	c.now = c.now || !slices.Equal(c.owned, c.acknowledged) || c.changed
 }
 
 func (c *consumer) due(earliest func(time.Time)) {
@@ -269,11 +269,11 @@ func (c *consumer) due(earliest func(time.Time)) {
 		}
 		earliest(t)
 	}
-	if c.inFlight[kindBeat] == nil && (c.generation.ID != NoGeneration || !c.leaving && c.resolved) {
+	if c.inFlight[kindHeartbeat] == nil && (c.generation.ID != NoGeneration || !c.leaving && c.resolved) {
 		if c.now {
 			earliest(c.retryAt)
 		} else {
-			later(c.nextBeat)
+			later(c.nextHeartbeat)
 		}
 	}
 	if c.waiting && c.revoking == nil && !c.findAt.IsZero() && !c.leaving {
@@ -286,8 +286,8 @@ func (c *consumer) due(earliest func(time.Time)) {
 func (c *consumer) interrupted() { c.full, c.now, c.since = true, true, time.Time{} }
 
 func (c *consumer) reset() {
-	c.inFlight[kindBeat] = nil
-	c.target, c.waiting, c.fresh, c.full, c.now, c.told = nil, false, true, true, true, nil
+	c.inFlight[kindHeartbeat] = nil
+	c.target, c.waiting, c.fresh, c.full, c.now, c.acknowledged = nil, false, true, true, true, nil
 }
 
 func (c *consumer) subscribed() { c.changed, c.now = true, true }
@@ -297,7 +297,7 @@ func (c *consumer) rejoin(string) { c.now = true }
 func (c *consumer) topology(*Effects) { c.findAt = time.Time{} }
 
 // owes reports whether the coordinator is waiting for this member to revoke partitions.
-func (c *consumer) owes() bool {
+func (c *consumer) blocksRebalance() bool {
 	if c.revoking != nil {
 		return true
 	}
@@ -306,8 +306,8 @@ func (c *consumer) owes() bool {
 }
 
 // farewell builds the leaving heartbeat: epoch -1, or -2 for a static member that will return.
-func (c *consumer) farewell(stay bool) *Request {
-	if c.generation.ID == NoGeneration && c.inFlight[kindBeat] == nil && !c.former {
+func (c *consumer) leaveRequest(stay bool) *Request {
+	if c.generation.ID == NoGeneration && c.inFlight[kindHeartbeat] == nil && !c.mustLeaveFirst {
 		return nil
 	}
 	body := message.NewConsumerGroupHeartbeatRequest()

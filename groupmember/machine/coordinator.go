@@ -23,7 +23,7 @@ func (m *Member) retry(now time.Time) {
 }
 
 // fine resets the backoff after a success.
-func (m *Member) fine() { m.failures, m.retryAt = 0, time.Time{} }
+func (m *Member) resetBackoff() { m.failures, m.retryAt = 0, time.Time{} }
 
 func (m *Member) coordinatorFailed(now time.Time, ev CoordinatorFailed, eff *Effects) {
 	m.finding = false
@@ -40,7 +40,7 @@ func (m *Member) failed(now time.Time, ev Failed, eff *Effects) {
 	case ev.Request.kind == kindLeave && ev.Final:
 		m.left(eff)
 	case ev.Request.kind == kindLeave:
-		m.goodbye(now, errcode.CoordinatorNotAvailable, eff)
+		m.onLeaveResponse(now, errcode.CoordinatorNotAvailable, eff)
 	case ev.Unsupported && m.fallBack():
 	case ev.Final || ev.Unsupported:
 		err := m.refused(ev.Request.Body.Key().String(), ev.Err, "")
@@ -72,7 +72,7 @@ func (m *Member) refused(op string, err error, text string) *GroupError {
 }
 
 // common handles the error codes that mean the same in all responses.
-func (m *Member) common(now time.Time, req *Request, code errcode.Code, text *string, eff *Effects) {
+func (m *Member) handleCommonError(now time.Time, req *Request, code errcode.Code, text *string, eff *Effects) {
 	switch {
 	case code == errcode.NotCoordinator || code == errcode.CoordinatorNotAvailable:
 		m.coordinatorLost(now, "coordinator moved")

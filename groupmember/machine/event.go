@@ -134,12 +134,12 @@ type Request struct {
 	// the connection meanwhile, so this one needs a dedicated connection.
 	Held bool
 
-	kind       kind
-	sent       time.Time
-	generation Generation
-	owned      []TopicPartition // the partitions that a KIP-848 heartbeat acknowledged; nil if it had no list
-	full       bool             // it had all fields
-	parting    bool             // it leaves the group before a rejoin
+	kind         kind
+	sent         time.Time
+	generation   Generation
+	owned        []TopicPartition // the partitions that a KIP-848 heartbeat acknowledged; nil if it had no list
+	full         bool             // it had all fields
+	beforeRejoin bool             // it leaves the group before a rejoin
 }
 
 // kind is the purpose of a request. At most one of each kind is in flight.
@@ -148,7 +148,7 @@ type kind uint8
 const (
 	kindJoin kind = iota
 	kindSync
-	kindBeat
+	kindHeartbeat
 	kindLeave
 	kinds
 )

@@ -6,9 +6,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// farewellWithin limits how long a leaving member tries to reach the coordinator. If it cannot, the coordinator notices
+// leaveTimeout limits how long a leaving member tries to reach the coordinator. If it cannot, the coordinator notices
 // when the session expires.
-const farewellWithin = 5 * time.Second
+const leaveTimeout = 5 * time.Second
 
 // depart advances an orderly leave: revoke all partitions, send the leave request, end. It returns false while
 // heartbeats must continue.
@@ -25,9 +25,9 @@ func (m *Member) depart(now time.Time, eff *Effects) bool {
 	if m.revoking != nil {
 		return false
 	}
-	req := m.rules.farewell(m.stay)
+	req := m.rules.leaveRequest(m.stay)
 	if m.leaveBy.IsZero() {
-		m.leaveBy = now.Add(min(farewellWithin, m.cfg.beatTimeout()))
+		m.leaveBy = now.Add(min(leaveTimeout, m.cfg.heartbeatTimeout()))
 	}
 	switch {
 	case req == nil || m.coordinator < 0 && (m.generation.ID == NoGeneration || !now.Before(m.leaveBy)):
@@ -41,7 +41,7 @@ func (m *Member) depart(now time.Time, eff *Effects) bool {
 }
 
 // goodbye handles the response to the leave request. If the coordinator has moved, it tries again while there is time.
-func (m *Member) goodbye(now time.Time, code errcode.Code, eff *Effects) {
+func (m *Member) onLeaveResponse(now time.Time, code errcode.Code, eff *Effects) {
 	again := code == errcode.NotCoordinator || code == errcode.CoordinatorNotAvailable || code == errcode.CoordinatorLoadInProgress
 	if again && m.leaving && now.Before(m.leaveBy) {
 		m.coordinatorLost(now, "coordinator moved")
@@ -63,7 +63,7 @@ func (m *Member) stall(now time.Time, eff *Effects) {
 	if m.stalled || m.leaving || !m.started {
 		return
 	}
-	req := m.rules.farewell(m.cfg.InstanceID != "" && !m.rules.owes()) // a static member stays, since its return starts no rebalance
+	req := m.rules.leaveRequest(m.cfg.InstanceID != "" && !m.rules.blocksRebalance()) // a static member stays, since its return starts no rebalance
 	if req != nil && m.coordinator >= 0 {
 		m.inFlight = [kinds]*Request{}
 		m.send(now, req, eff)

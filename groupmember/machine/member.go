@@ -37,8 +37,8 @@ type rules interface {
 	where() State
 	// advance sends and revokes what is due. It is called after every event.
 	advance(now time.Time, eff *Effects)
-	// answered handles the response to a request that is still in flight.
-	answered(now time.Time, req *Request, resp any, eff *Effects)
+	// onResponse handles the response to a request that is still in flight.
+	onResponse(now time.Time, req *Request, resp any, eff *Effects)
 	// interrupted is called when the coordinator is lost, and with it the requests in flight.
 	interrupted()
 	// reset is called when the membership is lost.
@@ -49,10 +49,10 @@ type rules interface {
 	rejoin(reason string)
 	// topology is called when there is new metadata.
 	topology(eff *Effects)
-	// farewell builds the request that leaves the group, or returns nil if none is needed.
-	farewell(stay bool) *Request
-	// owes reports whether a rebalance is waiting for this member.
-	owes() bool
+	// leaveRequest builds the request that leaves the group, or returns nil if none is needed.
+	leaveRequest(stay bool) *Request
+	// blocksRebalance reports whether a rebalance is waiting for this member.
+	blocksRebalance() bool
 	// due calls earliest with each time at which advance has protocol work to do.
 	due(earliest func(time.Time))
 }
@@ -81,15 +81,15 @@ type Member struct {
 	regex    string
 	resolved bool // topics are known, also with a regex
 
-	generation Generation
-	alive      time.Time // the latest time at which the coordinator certainly heard from the member, or zero
-	nextBeat   time.Time
-	owned      []TopicPartition // the owner's partitions, sorted
-	revoking   *Revocation      // waits for the owner's confirmation
-	serial     uint64
-	began      time.Time // start of the current rebalance; zero if none
-	leaveBy    time.Time // deadline of the leave request; zero before leaving
-	again      time.Time // set when the next step is due at once
+	generation    Generation
+	alive         time.Time // the latest time at which the coordinator certainly heard from the member, or zero
+	nextHeartbeat time.Time
+	owned         []TopicPartition // the owner's partitions, sorted
+	revoking      *Revocation      // waits for the owner's confirmation
+	serial        uint64
+	began         time.Time // start of the current rebalance; zero if none
+	leaveBy       time.Time // deadline of the leave request; zero before leaving
+	again         time.Time // set when the next step is due at once
 }
 
 // New makes a member that does nothing before Started.
@@ -164,7 +164,7 @@ func (m *Member) take(now time.Time, ev Event, eff *Effects) {
 	case Rejoin:
 		m.rules.rejoin(ev.Reason)
 	case Suspected:
-		m.nextBeat = now
+		m.nextHeartbeat = now
 	case Stall:
 		m.stall(now, eff)
 	case Resume:
@@ -174,7 +174,7 @@ func (m *Member) take(now time.Time, ev Event, eff *Effects) {
 	case Leave:
 		if !m.leaving {
 			m.leaving, m.reason = true, "asked to leave"
-			m.stay = ev.Stay && m.cfg.InstanceID != "" && !m.rules.owes()
+			m.stay = ev.Stay && m.cfg.InstanceID != "" && !m.rules.blocksRebalance()
 		}
 	case Abandon:
 		m.end(nil, ErrClosed, eff)
@@ -184,7 +184,7 @@ func (m *Member) take(now time.Time, ev Event, eff *Effects) {
 		m.coordinatorFailed(now, ev, eff)
 	case Answered:
 		if m.accept(ev.Request) {
-			m.rules.answered(now, ev.Request, ev.Response, eff)
+			m.rules.onResponse(now, ev.Request, ev.Response, eff)
 		}
 	case Failed:
 		if m.accept(ev.Request) {
@@ -243,7 +243,7 @@ func (m *Member) advance(now time.Time, eff *Effects) {
 	if m.expired(now) {
 		m.lose(ErrLost, "no heartbeat within session.timeout.ms", eff)
 		if c, ok := m.rules.(*consumer); ok {
-			c.former = true
+			c.mustLeaveFirst = true
 		}
 	}
 	if m.leaving && m.depart(now, eff) {

@@ -90,7 +90,7 @@ func (g *consumerGroup) heartbeat(req *message.ConsumerGroupHeartbeatRequest) me
 		g.distribute()
 	}
 	if req.TopicPartitions != nil {
-		g.told(m, req.TopicPartitions)
+		g.reported(m, req.TopicPartitions)
 	}
 	changed := g.reconcile(m)
 	resp := &message.ConsumerGroupHeartbeatResponse{MemberId: &req.MemberId, MemberEpoch: m.epoch, HeartbeatIntervalMs: int32(g.interval.Milliseconds())}
@@ -105,7 +105,7 @@ func (g *consumerGroup) heartbeat(req *message.ConsumerGroupHeartbeatRequest) me
 }
 
 // told: a partition that was to be given up and is not among the owned ones any more is free.
-func (g *consumerGroup) told(m *consumerMember, owned []message.ConsumerGroupHeartbeatRequestTopicPartitions) {
+func (g *consumerGroup) reported(m *consumerMember, owned []message.ConsumerGroupHeartbeatRequestTopicPartitions) {
 	has := map[machine.TopicPartition]bool{}
 	for _, t := range owned {
 		name, _ := g.view().Name(t.TopicId)

@@ -17,9 +17,9 @@ type Pulse struct {
 	// Unsure says that a response may have been lost since the last one that arrived.
 	Unsure bool
 
-	heard      time.Time // send time of the last successful heartbeat
-	backoff    time.Duration
-	impatience time.Duration
+	heard        time.Time // send time of the last successful heartbeat
+	backoff      time.Duration
+	idleInterval time.Duration
 }
 
 // A Verdict is the member's next action after a failed heartbeat.
@@ -32,21 +32,21 @@ const (
 	GiveUp                   // the group has rejected the member
 )
 
-// firstImpatience is the first heartbeat interval of a member without an assignment. It doubles each time. The
+// firstIdleInterval is the first heartbeat interval of a member without an assignment. It doubles each time. The
 // coordinator needs a moment to create state or topics, and computes an assignment once a second.
-const firstImpatience = 50 * time.Millisecond
+const firstIdleInterval = 50 * time.Millisecond
 
 // Answered records a successful heartbeat, and returns the wait before the next one. idle says that the member has no
 // assignment.
 func (p *Pulse) Answered(sent time.Time, epoch int32, interval time.Duration, idle bool) time.Duration {
 	p.Epoch, p.Unsure, p.heard, p.backoff = epoch, false, sent, 0
-	interval = max(min(interval, p.Session/3), firstImpatience)
+	interval = max(min(interval, p.Session/3), firstIdleInterval)
 	if !idle {
-		p.impatience = 0
+		p.idleInterval = 0
 		return interval
 	}
-	p.impatience = min(max(2*p.impatience, firstImpatience), interval)
-	return p.impatience
+	p.idleInterval = min(max(2*p.idleInterval, firstIdleInterval), interval)
+	return p.idleInterval
 }
 
 // Deadline returns until when the member waits for a response. After that, the group may reassign its work.
@@ -71,8 +71,8 @@ func (p *Pulse) Failed(now time.Time, err error, final bool) (Verdict, time.Dura
 	case final:
 		return GiveUp, 0
 	}
-	var answered errcode.Code
-	p.Unsure = p.Unsure || p.Epoch > 0 || !errors.As(err, &answered)
+	var code errcode.Code
+	p.Unsure = p.Unsure || p.Epoch > 0 || !errors.As(err, &code)
 	return BeatAgain, min(p.backoff, left)
 }
 

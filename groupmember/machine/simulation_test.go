@@ -105,7 +105,7 @@ func (q events) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
 func (q *events) Push(x any)   { *q = append(*q, x.(event)) }
 func (q *events) Pop() any     { x := (*q)[len(*q)-1]; *q = (*q)[:len(*q)-1]; return x }
 
-func (w *world) after(d time.Duration, do func()) {
+func (w *world) schedule(d time.Duration, do func()) {
 	w.seq++
 	heap.Push(&w.queue, event{w.now.Add(d), w.seq, do})
 }
@@ -174,7 +174,7 @@ func (n *node) step(ev machine.Event) {
 		if w.faulty && w.rand.IntN(10) == 0 {
 			slow = time.Duration(w.rand.IntN(30)) * time.Second
 		}
-		w.after(slow, func() {
+		w.schedule(slow, func() {
 			if n.m.Owned() == nil || n.dead {
 				return
 			}
@@ -194,7 +194,7 @@ func (n *node) step(ev machine.Event) {
 		require.Len(w.t, n.owned, len(a.All))
 	}
 	if eff.FindCoordinator {
-		w.after(w.delay(), func() {
+		w.schedule(w.delay(), func() {
 			if n.cut || w.faulty && w.rand.IntN(20) == 0 {
 				n.step(machine.CoordinatorFailed{Err: errors.New("no answer")})
 				return
@@ -203,7 +203,7 @@ func (n *node) step(ev machine.Event) {
 		})
 	}
 	if len(eff.FindNames) > 0 {
-		w.after(w.delay(), func() { n.step(machine.TopologyChanged{View: w.view}) })
+		w.schedule(w.delay(), func() { n.step(machine.TopologyChanged{View: w.view}) })
 	}
 	for _, req := range eff.Send {
 		n.send(req)
@@ -232,7 +232,7 @@ func (n *node) arm(ev machine.Event) {
 		return
 	}
 	n.wakeAt = at
-	n.w.after(max(at.Sub(n.w.now), 0), func() {
+	n.w.schedule(max(at.Sub(n.w.now), 0), func() {
 		if n.wakeAt.Equal(at) && !n.over {
 			n.wakeAt = time.Time{}
 			n.step(machine.Woke{})
@@ -244,22 +244,22 @@ func (n *node) arm(ev machine.Event) {
 func (n *node) send(req *machine.Request) {
 	w := n.w
 	failed := func() { n.step(machine.Failed{Request: req, Err: errors.New("connection ended")}) }
-	w.after(w.delay(), func() {
+	w.schedule(w.delay(), func() {
 		switch {
 		case n.cut:
-			w.after(3*time.Second, failed)
+			w.schedule(3*time.Second, failed)
 			return
 		case w.faulty && w.rand.IntN(60) == 0:
-			w.after(w.delay(), failed)
+			w.schedule(w.delay(), failed)
 			return
 		case req.Broker != w.broker:
-			w.after(w.delay(), func() { n.step(machine.Answered{Request: req, Response: notCoordinator(req)}) })
+			w.schedule(w.delay(), func() { n.step(machine.Answered{Request: req, Response: notCoordinator(req)}) })
 			return
 		}
-		broker, answered := w.broker, false
+		broker, responded := w.broker, false
 		w.group.handle(req.Body, func(resp message.Response) {
-			answered = true
-			w.after(w.delay(), func() {
+			responded = true
+			w.schedule(w.delay(), func() {
 				if n.cut || broker != w.broker || w.faulty && w.rand.IntN(60) == 0 {
 					failed()
 					return
@@ -267,8 +267,8 @@ func (n *node) send(req *machine.Request) {
 				n.step(machine.Answered{Request: req, Response: resp})
 			})
 		})
-		if !answered { // held back: the connection may end meanwhile
-			w.held = append(w.held, held{n, failed, func() bool { return answered }})
+		if !responded { // held back: the connection may end meanwhile
+			w.held = append(w.held, held{n, failed, func() bool { return responded }})
 		}
 	})
 }
@@ -290,9 +290,9 @@ func notCoordinator(req *machine.Request) message.Response {
 
 // held is a request whose answer the coordinator holds back.
 type held struct {
-	n        *node
-	failed   func()
-	answered func() bool
+	n         *node
+	failed    func()
+	responded func() bool
 }
 
 // drop ends the connections of held requests.
@@ -301,9 +301,9 @@ func (w *world) drop(which func(*node) bool) {
 	w.held = nil
 	for _, h := range list {
 		switch {
-		case h.answered():
+		case h.responded():
 		case which(h.n):
-			w.after(w.delay(), h.failed)
+			w.schedule(w.delay(), h.failed)
 		default:
 			w.held = append(w.held, h)
 		}
@@ -329,7 +329,7 @@ func (w *world) fault() {
 		w.note("cut %s", n.name)
 		n.cut = true
 		w.drop(func(m *node) bool { return m == n })
-		w.after(time.Duration(w.rand.IntN(25))*time.Second, func() { n.cut = false })
+		w.schedule(time.Duration(w.rand.IntN(25))*time.Second, func() { n.cut = false })
 	case k == 5:
 		w.note("coordinator moves")
 		w.group.cut()
@@ -343,7 +343,7 @@ func (w *world) fault() {
 	case k == 7:
 		n := pick()
 		n.step(machine.Stall{})
-		w.after(time.Duration(w.rand.IntN(15))*time.Second, func() { n.step(machine.Resume{}) })
+		w.schedule(time.Duration(w.rand.IntN(15))*time.Second, func() { n.step(machine.Resume{}) })
 	case k == 8:
 		pick().step(machine.Subscribed{Topics: [][]string{{"a"}, {"a", "b"}, {"b", "c"}, {"a", "b", "c"}}[w.rand.IntN(4)]})
 	case k == 9:
@@ -358,7 +358,7 @@ func (w *world) spread() {
 		g.distribute()
 	}
 	for _, n := range w.nodes {
-		w.after(w.delay(), func() { n.step(machine.TopologyChanged{View: view}) })
+		w.schedule(w.delay(), func() { n.step(machine.TopologyChanged{View: view}) })
 	}
 }
 
@@ -457,7 +457,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 func scenario(t *testing.T, seed uint64) (trace uint64, steps int) {
 	w := newWorld(t, seed)
 	var clock func()
-	clock = func() { w.after(250*time.Millisecond, clock) } // the coordinator looks at its deadlines with every event
+	clock = func() { w.schedule(250*time.Millisecond, clock) } // the coordinator looks at its deadlines with every event
 	clock()
 	for range 3 {
 		w.add("")

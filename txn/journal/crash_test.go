@@ -29,15 +29,15 @@ func TestDatabaseAndTopicAreEqualAfterCrashes(t *testing.T) {
 	}
 }
 
-// guards have the first seed of those that need them.
-var guards = map[string]uint64{"generation": 5, "second look": 16, "witness": 0, "lock of the look-up": 7, "wait for open numbers": 0, "older rows of other members": 0}
+// safeguards have the first seed of those that need them.
+var safeguards = map[string]uint64{"generation": 5, "second look": 16, "witness": 0, "lock of the look-up": 7, "wait for open numbers": 0, "older rows of other members": 0}
 
 // Without any one of its guards the journal loses, repeats or reorders records.
 func TestEveryGuardIsNeeded(t *testing.T) {
-	for guard, first := range guards {
-		t.Run(guard, func(t *testing.T) {
+	for safeguard, first := range safeguards {
+		t.Run(safeguard, func(t *testing.T) {
 			for seed := first; seed < first+1000; seed++ {
-				if diff := play(t, seed, guard); diff != "" {
+				if diff := play(t, seed, safeguard); diff != "" {
 					t.Logf("seed %d: %s", seed, diff)
 					return
 				}
@@ -180,8 +180,8 @@ func (w *world) compare() string {
 }
 
 var (
-	errDead     = errors.New("this process is dead")
-	errNoAnswer = errors.New("the connection is gone, and no answer came")
+	errDead       = errors.New("this process is dead")
+	errNoResponse = errors.New("the connection is gone, and no answer came")
 )
 
 // process is one of those who share the name.
@@ -219,7 +219,7 @@ func (p *process) call(ctx context.Context, f func() error) error {
 	time.Sleep(p.upTo(time.Millisecond))
 	err := f()
 	if p.chance(200) == 0 {
-		err = errNoAnswer
+		err = errNoResponse
 	}
 	time.Sleep(p.upTo(time.Millisecond))
 	return errors.Join(err, p.moment(ctx))

@@ -18,8 +18,8 @@ type member struct {
 	generation int64 // goes up when another process takes the member
 }
 
-// standing is a member's lease, as other processes see it.
-type standing struct {
+// memberLease is a member's lease, as other processes see it.
+type memberLease struct {
 	member
 	holder   string
 	released bool // no process holds it
@@ -39,14 +39,14 @@ type store interface {
 	// random text that distinguishes these tables from recreated ones. From now on the database may end a transaction
 	// of the store that is idle for that long.
 	register(ctx context.Context, name, cluster, mark string, idle time.Duration) (ofCluster, ofMark string, err error)
-	members(ctx context.Context, name string) ([]standing, error)
+	members(ctx context.Context, name string) ([]memberLease, error)
 	// take raises the member's generation to m.generation, if it is one less; generation 1 creates the member. It waits
 	// for all transactions that inserted rows with the old generation. top is a number above those of their rows.
 	take(ctx context.Context, m member, holder string, lease time.Duration) (top int64, ok bool, err error)
 	// renew prolongs the lease. ok is false if the member has another generation.
 	renew(ctx context.Context, m member, lease time.Duration) (ok bool, err error)
 	// release ends the member's lease. With unsent, other processes must send its remaining rows.
-	release(ctx context.Context, m member, handOver bool) error
+	release(ctx context.Context, m member, unsent bool) error
 	// current reports whether the member still has this generation.
 	current(ctx context.Context, m member) (bool, error)
 

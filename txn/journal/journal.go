@@ -27,11 +27,11 @@ type Journal struct {
 
 	maxRecord int // in bytes
 
-	life  context.Context // ends with Close
-	end   context.CancelCauseFunc
-	calls atomic.Int64   // running calls of Do
-	work  sync.WaitGroup // goroutines
-	beat  chan struct{}  // wakes renewLeases when this process has lost its member
+	life       context.Context // ends with Close
+	end        context.CancelCauseFunc
+	calls      atomic.Int64   // running calls of Do
+	work       sync.WaitGroup // goroutines
+	memberLost chan struct{}  // wakes renewLeases when this process has lost its member
 
 	sentRows, sentBatches atomic.Int64
 
@@ -90,7 +90,7 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 }
 
 func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *slog.Logger, hasty bool) (*Journal, error) {
-	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, changed: make(chan struct{}), beat: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
+	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, changed: make(chan struct{}), memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
 	p := cfg.producer()
 	j.maxRecord = int(min(int64(p.MaxRequestSize), p.BufferMemory))
 	j.life, j.end = context.WithCancelCause(context.Background())
@@ -99,8 +99,8 @@ func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *
 		j.end(ErrClosed)
 		return nil, err
 	}
-	j.work.Go(j.keep)  // ends with j.life
-	j.work.Go(j.adopt) // ends with j.life
+	j.work.Go(j.renewLeases) // ends with j.life
+	j.work.Go(j.adopt)       // ends with j.life
 	select {
 	case <-s.begun:
 		return j, nil

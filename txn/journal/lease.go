@@ -31,7 +31,7 @@ func (j *Journal) join(ctx context.Context) (*sender, error) {
 			continue
 		}
 		s := j.newSender(m, top, false)
-		context.AfterFunc(s.life, func() { poke(j.beat) })
+		context.AfterFunc(s.life, func() { poke(j.memberLost) })
 		j.mu.Lock()
 		j.own = s
 		close(j.changed)
@@ -48,13 +48,13 @@ func holder() string {
 }
 
 // keep renews the leases of all members that this process holds, and joins again when it has lost its own.
-func (j *Journal) keep() {
+func (j *Journal) renewLeases() {
 	t := time.NewTicker(j.cfg.step())
 	defer t.Stop()
 	for {
 		select {
 		case <-t.C:
-		case <-j.beat:
+		case <-j.memberLost:
 		case <-j.life.Done():
 			return
 		}
@@ -74,7 +74,7 @@ func (j *Journal) keep() {
 		}
 		j.log.Info("kafka journal: this process did not renew its lease in time, and joins again", "name", j.name, "member", lost.number, "lease", j.cfg.Lease)
 		if _, err := j.join(j.life); j.failed("join again", err) && sleep(j.life, maxPause) == nil {
-			poke(j.beat)
+			poke(j.memberLost)
 		}
 	}
 }
@@ -128,7 +128,7 @@ func (j *Journal) adopt() {
 }
 
 // finish takes over a dead process's member, sends its rows, and releases it.
-func (j *Journal) finish(o standing) {
+func (j *Journal) finish(o memberLease) {
 	defer func() {
 		j.mu.Lock()
 		delete(j.adopts, o.number)

@@ -27,7 +27,7 @@ type memory struct {
 }
 
 type seat struct {
-	standing
+	memberLease
 	until time.Time
 }
 
@@ -61,14 +61,14 @@ func (v view) register(context.Context, string, string, string, time.Duration) (
 	return "", "", nil
 }
 
-func (v view) members(ctx context.Context, name string) (all []standing, err error) {
+func (v view) members(ctx context.Context, name string) (all []memberLease, err error) {
 	err = v.p.call(ctx, func() error {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		for n := 1; n <= len(v.memory.members); n++ {
 			s := v.memory.members[n]
 			s.expired = time.Now().After(s.until)
-			all = append(all, s.standing)
+			all = append(all, s.memberLease)
 		}
 		return nil
 	})
@@ -98,7 +98,7 @@ func (v view) take(ctx context.Context, m member, holder string, lease time.Dura
 		if ok = before == m.generation-1; ok {
 			v.top++
 			top = v.top
-			v.memory.members[m.number] = &seat{standing: standing{member: m, holder: holder}, until: time.Now().Add(lease)}
+			v.memory.members[m.number] = &seat{memberLease: memberLease{member: m, holder: holder}, until: time.Now().Add(lease)}
 		}
 		return nil
 	})
@@ -123,8 +123,8 @@ func (v view) renew(ctx context.Context, m member, lease time.Duration) (bool, e
 	return v.change(ctx, m, func(s *seat) { s.until = time.Now().Add(lease) })
 }
 
-func (v view) release(ctx context.Context, m member, handOver bool) error {
-	_, err := v.change(ctx, m, func(s *seat) { s.released, s.until = !handOver, time.Time{} })
+func (v view) release(ctx context.Context, m member, unsent bool) error {
+	_, err := v.change(ctx, m, func(s *seat) { s.released, s.until = !unsent, time.Time{} })
 	return err
 }
 
@@ -336,10 +336,10 @@ func (t *memoryTx) Commit() error {
 			v.p.stand(3 * lease)
 		}
 		time.AfterFunc(v.p.upTo(100*time.Millisecond), finish(true))
-		return errNoAnswer
+		return errNoResponse
 	case 1: // the server notices later that the connection is gone
 		time.AfterFunc(v.p.upTo(100*time.Millisecond), finish(false))
-		return errNoAnswer
+		return errNoResponse
 	}
 	err := v.p.call(t.ctx, func() error { finish(true)(); return nil })
 	if err == nil && !ended {

@@ -80,7 +80,7 @@ func (s sqlState) Error() string    { return string(s) }
 func (s sqlState) SQLState() string { return string(s) }
 
 func TestACommitWithoutRecordsAndWithoutAnAnswerIsUnknown(t *testing.T) {
-	for cause, unknown := range map[error]bool{errNoAnswer: true, sqlState("57P01"): true, sqlState("23505"): false, sqlState("40001"): false} {
+	for cause, unknown := range map[error]bool{errNoResponse: true, sqlState("57P01"): true, sqlState("23505"): false, sqlState("40001"): false} {
 		err := commitAlone(failingCommit{err: cause})
 		require.ErrorIs(t, err, cause)
 		require.Equal(t, unknown, errors.Is(err, ErrOutcomeUnknown), "%v", cause)

@@ -18,11 +18,11 @@ type sender struct {
 	adopted bool // the member is a dead process's; the sender ends when all is sent
 	most    int  // rows in the next transaction, 0 for any number; only run uses it
 
-	life context.Context // ends with the journal, or when the member is lost
-	stop context.CancelCauseFunc
-	work sync.WaitGroup
-	wake chan struct{} // signals that there may be rows to send
-	dust chan struct{} // signals that there may be rows to delete
+	life     context.Context // ends with the journal, or when the member is lost
+	stop     context.CancelCauseFunc
+	work     sync.WaitGroup
+	wake     chan struct{} // signals that there may be rows to send
+	sweepDue chan struct{} // signals that there may be rows to delete
 
 	mu      sync.Mutex
 	q       queue
@@ -39,7 +39,7 @@ var errLost = errors.New("another process has taken over")
 var errDrained = errors.New("everything is sent")
 
 func (j *Journal) newSender(m member, top int64, adopted bool) *sender {
-	s := &sender{member: m, j: j, adopted: adopted, q: newQueue(top), begun: make(chan struct{}), wake: make(chan struct{}, 1), dust: make(chan struct{}, 1)}
+	s := &sender{member: m, j: j, adopted: adopted, q: newQueue(top), begun: make(chan struct{}), wake: make(chan struct{}, 1), sweepDue: make(chan struct{}, 1)}
 	s.q.hasty = j.hasty
 	s.life, s.stop = context.WithCancelCause(j.life)
 	s.work.Go(s.run)   // ends with s.life
@@ -59,7 +59,7 @@ func (s *sender) run() {
 		if s.life.Err() != nil {
 			return
 		}
-		s.complain(err)
+		s.reportError(err)
 		if time.Since(began) > maxPause {
 			pause = minPause
 		}
@@ -275,14 +275,14 @@ func (s *sender) arrived(n int64) {
 	}
 	s.q.arrived(n)
 	s.mu.Unlock()
-	poke(s.dust)
+	poke(s.sweepDue)
 }
 
 // sweep deletes the rows that are in Kafka.
 func (s *sender) sweep() {
 	for {
 		select {
-		case <-s.dust:
+		case <-s.sweepDue:
 		case <-s.life.Done():
 			return
 		}
@@ -290,13 +290,13 @@ func (s *sender) sweep() {
 		n := s.q.sent
 		s.mu.Unlock()
 		if err := s.j.db.clear(s.life, s.member, n); s.j.failed("delete sent rows", err) && sleep(s.life, maxPause) == nil {
-			poke(s.dust)
+			poke(s.sweepDue)
 		}
 	}
 }
 
 // complain stores a send error for Health and ErrPending, and logs at most one a minute.
-func (s *sender) complain(err error) {
+func (s *sender) reportError(err error) {
 	s.mu.Lock()
 	s.trouble = err
 	quiet := time.Since(s.warned) < time.Minute

@@ -92,9 +92,9 @@ func (s sqlStore) register(ctx context.Context, name, cluster, mark string, idle
 	return ofCluster, ofMark, err
 }
 
-func (s sqlStore) members(ctx context.Context, name string) (all []standing, err error) {
+func (s sqlStore) members(ctx context.Context, name string) (all []memberLease, err error) {
 	err = s.query(ctx, func(rows *sql.Rows) error {
-		o := standing{member: member{name: name}}
+		o := memberLease{member: member{name: name}}
 		err := rows.Scan(&o.number, &o.generation, &o.holder, &o.released, &o.expired)
 		all = append(all, o)
 		return err
@@ -116,9 +116,9 @@ func (s sqlStore) renew(ctx context.Context, m member, lease time.Duration) (boo
 	return s.expire(ctx, m, fmt.Sprintf("%s + %d", s.now(), lease.Milliseconds()))
 }
 
-func (s sqlStore) release(ctx context.Context, m member, handOver bool) error {
+func (s sqlStore) release(ctx context.Context, m member, unsent bool) error {
 	at := "0"
-	if handOver {
+	if unsent {
 		at = "1" // long ago
 	}
 	_, err := s.expire(ctx, m, at)

@@ -23,10 +23,10 @@ func codeOf(err error) errcode.Code {
 }
 
 // landed marks a request as finished, and returns its coordinator's slot. It returns nil for an abandoned request.
-func (m *Machine) landed(r *Request) *slot {
+func (m *Machine) finishRequest(r *Request) *slot {
 	for _, s := range []*slot{&m.txn, &m.group} {
-		if s.air == r {
-			s.air = nil
+		if s.inFlight == r {
+			s.inFlight = nil
 			return s
 		}
 	}
@@ -34,24 +34,24 @@ func (m *Machine) landed(r *Request) *slot {
 }
 
 // answered dispatches a coordinator's response.
-func (m *Machine) answered(now time.Time, e *Answered) {
-	s := m.landed(e.Request)
+func (m *Machine) onResponse(now time.Time, e *Answered) {
+	s := m.finishRequest(e.Request)
 	if s == nil || m.state == Over {
 		return
 	}
 	switch resp := e.Response.(type) {
 	case *message.InitProducerIdResponse:
-		m.initAnswered(now, e, resp)
+		m.onInitResponse(now, e, resp)
 	case *message.AddPartitionsToTxnResponse:
-		m.addPartitionsAnswered(now, e, resp)
+		m.onAddPartitionsResponse(now, e, resp)
 	case *message.AddOffsetsToTxnResponse:
-		m.addOffsetsAnswered(now, e, resp)
+		m.onAddOffsetsResponse(now, e, resp)
 	case *message.TxnOffsetCommitResponse:
 		if m.current(e.Request.job) {
-			m.offsetsAnswered(now, e, resp)
+			m.onOffsetsResponse(now, e, resp)
 		}
 	case *message.EndTxnResponse:
-		m.endAnswered(now, e, resp)
+		m.onEndTxnResponse(now, e, resp)
 	case *message.DescribeTransactionsResponse:
 		m.described(resp)
 	}
@@ -61,38 +61,38 @@ func (m *Machine) answered(now time.Time, e *Answered) {
 func (m *Machine) current(job *OffsetJob) bool { return len(m.jobs) > 0 && m.jobs[0] == job }
 
 // refused carries out the action for an error code: retry, find the coordinator, abortable error or fatal error.
-func (m *Machine) refused(now time.Time, s *slot, v verdict, code errcode.Code, e *Answered) {
+func (m *Machine) refused(now time.Time, s *slot, v action, code errcode.Code, e *Answered) {
 	name := apiNames[e.Request.api]
 	err := &Error{Request: name, Broker: e.Broker, Hint: hints[code], Err: code}
 	switch v {
-	case again, soon:
+	case retry, retrySoon:
 		s.trouble = err
-		m.later(now, s, v)
+		m.backOff(now, s, v)
 	case moved:
 		s.broker, s.trouble = -1, err
-		m.later(now, s, v)
-	case doom, stale:
-		m.doom(err)
+		m.backOff(now, s, v)
+	case abortable, stale:
+		m.setAbortable(err)
 	case bump:
 		if !m.bumps && !m.implicit {
-			m.over(err)
+			m.setFatal(err)
 			return
 		}
 		m.needEpoch = true
-		m.doom(err)
+		m.setAbortable(err)
 	case fenced:
 		m.fenced(now, code, name, e.Broker)
 	case fatal:
-		m.over(err)
+		m.setFatal(err)
 	}
 }
 
-func (m *Machine) initAnswered(now time.Time, e *Answered, resp *message.InitProducerIdResponse) {
+func (m *Machine) onInitResponse(now time.Time, e *Answered, resp *message.InitProducerIdResponse) {
 	if m.state != Initializing {
 		return
 	}
 	code := errcode.Code(resp.ErrorCode)
-	if v := judge(initProducerID, code); v != fine {
+	if v := classify(initProducerID, code); v != success {
 		m.refused(now, &m.txn, v, code, e)
 		return
 	}
@@ -106,14 +106,14 @@ func (m *Machine) initAnswered(now time.Time, e *Answered, resp *message.InitPro
 	m.strayInit = false
 }
 
-// addPartitionsAnswered handles an AddPartitionsToTxn response. Versions before 4 add all partitions or none.
-func (m *Machine) addPartitionsAnswered(now time.Time, e *Answered, resp *message.AddPartitionsToTxnResponse) {
-	worst, code, where := fine, errcode.None, ""
+// onAddPartitionsResponse handles an AddPartitionsToTxn response. Versions before 4 add all partitions or none.
+func (m *Machine) onAddPartitionsResponse(now time.Time, e *Answered, resp *message.AddPartitionsToTxnResponse) {
+	worst, code, where := success, errcode.None, ""
 	for i := range resp.ResultsByTopicV3AndBelow {
 		t := &resp.ResultsByTopicV3AndBelow[i]
 		for _, p := range t.ResultsByPartition {
 			c := errcode.Code(p.PartitionErrorCode)
-			v := judge(addPartitions, c)
+			v := classify(addPartitions, c)
 			if v > worst || v == worst && code == errcode.OperationNotAttempted {
 				worst, code, where = v, c, fmt.Sprintf("%s-%d", t.Name, p.PartitionIndex)
 			}
@@ -124,9 +124,9 @@ func (m *Machine) addPartitionsAnswered(now time.Time, e *Answered, resp *messag
 		return
 	}
 	switch worst {
-	case fine:
-	case doom: // the error names the partition
-		m.doom(&Error{Request: apiNames[addPartitions], Broker: e.Broker, Hint: hints[code], Err: fmt.Errorf("%s: %w", where, code)})
+	case success:
+	case abortable: // the error names the partition
+		m.setAbortable(&Error{Request: apiNames[addPartitions], Broker: e.Broker, Hint: hints[code], Err: fmt.Errorf("%s: %w", where, code)})
 		return
 	default:
 		m.refused(now, &m.txn, worst, code, e)
@@ -140,14 +140,14 @@ func (m *Machine) addPartitionsAnswered(now time.Time, e *Answered, resp *messag
 	}
 }
 
-func (m *Machine) addOffsetsAnswered(now time.Time, e *Answered, resp *message.AddOffsetsToTxnResponse) {
+func (m *Machine) onAddOffsetsResponse(now time.Time, e *Answered, resp *message.AddOffsetsToTxnResponse) {
 	code := errcode.Code(resp.ErrorCode)
-	v := judge(addOffsets, code)
+	v := classify(addOffsets, code)
 	if e.Request.confirms {
 		m.confirmed(now, e, v, code)
 		return
 	}
-	if v == fine {
+	if v == success {
 		m.txn.reset()
 		m.reached(now, true)
 		if m.tx.groups == nil {
@@ -162,17 +162,17 @@ func (m *Machine) addOffsetsAnswered(now time.Time, e *Answered, resp *message.A
 	m.refused(now, &m.txn, v, code, e)
 }
 
-// endAnswered handles an EndTxn response.
-func (m *Machine) endAnswered(now time.Time, e *Answered, resp *message.EndTxnResponse) {
+// onEndTxnResponse handles an EndTxn response.
+func (m *Machine) onEndTxnResponse(now time.Time, e *Answered, resp *message.EndTxnResponse) {
 	if m.state != Committing && m.state != Aborting {
 		return
 	}
 	code := errcode.Code(resp.ErrorCode)
 	commit := e.Request.Commit()
-	v := judge(endTxn, code)
+	v := classify(endTxn, code)
 	m.tx.doubt = m.tx.doubt || commit && mayBeWritten(code)
 	switch {
-	case v == fine:
+	case v == success:
 		m.txn.reset()
 		if resp.ProducerId >= 0 && e.Version >= implicitEndTxn {
 			m.producerID, m.epoch = resp.ProducerId, resp.ProducerEpoch
@@ -181,7 +181,7 @@ func (m *Machine) endAnswered(now time.Time, e *Answered, resp *message.EndTxnRe
 		if commit {
 			m.finish(Committed)
 		} else {
-			m.stray(m.unproven(e.Request.Broker)) // if it is still open, the epoch bump aborts it
+			m.noteLateRequest(m.unproven(e.Request.Broker)) // if it is still open, the epoch bump aborts it
 			m.finish(Aborted)
 		}
 	case !commit && code == errcode.InvalidTxnState && !m.tx.sure:
@@ -192,18 +192,18 @@ func (m *Machine) endAnswered(now time.Time, e *Answered, resp *message.EndTxnRe
 		m.txn.reset()
 		m.needEpoch = true
 		m.finish(Aborted) // the coordinator does not know of it any more
-	case v == doom && (!commit || m.tx.doubt):
-		m.later(now, &m.txn, again)
+	case v == abortable && (!commit || m.tx.doubt):
+		m.backOff(now, &m.txn, retry)
 	case v == bump && commit && m.tx.doubt:
-		m.over(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: code})
+		m.setFatal(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: code})
 	case commit && code == errcode.InvalidTxnState:
 		m.tx.doubt = false // if an earlier attempt had committed, this one would have succeeded
 		if m.implicit {
 			// The coordinator has aborted it already. An explicit abort returns the epoch for the next transaction.
-			m.doom(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: m.overdue(now, code)})
+			m.setAbortable(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: m.overdue(now, code)})
 			return
 		}
-		m.over(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: code})
+		m.setFatal(&Error{Request: apiNames[endTxn], Broker: e.Broker, Hint: hints[code], Err: code})
 	default:
 		m.refused(now, &m.txn, v, code, e)
 	}
@@ -223,7 +223,7 @@ var ErrTimedOut = errors.New("transaction was open for longer than transaction.t
 // failed handles a request that got no response. The state still calls for the request, so it is sent again.
 func (m *Machine) failed(now time.Time, e *Failed) {
 	r := e.Request
-	s := m.landed(r)
+	s := m.finishRequest(r)
 	if s == nil {
 		return
 	}
@@ -231,11 +231,11 @@ func (m *Machine) failed(now time.Time, e *Failed) {
 		return
 	}
 	if r.api == describe {
-		m.over(m.fenceError(nil))
+		m.setFatal(m.fenceError(nil))
 		return
 	}
 	if e.Written {
-		m.stray(r.api != initProducerID)
+		m.noteLateRequest(r.api != initProducerID)
 		switch r.api {
 		case initProducerID:
 			m.strayInit = r.MinVersion > 0
@@ -249,16 +249,16 @@ func (m *Machine) failed(now time.Time, e *Failed) {
 	case e.Unsupported:
 		m.unsupported(r, e.Err)
 	case e.Final:
-		m.over(&Error{Request: apiNames[r.api], Err: e.Err})
+		m.setFatal(&Error{Request: apiNames[r.api], Err: e.Err})
 	default:
 		s.trouble = e.Err
 		s.broker = -1 // the connection may have ended because the coordinator moved
-		m.later(now, s, again)
+		m.backOff(now, s, retry)
 	}
 }
 
 // stray schedules an epoch bump if a request could still be applied late. See the package comment.
-func (m *Machine) stray(could bool) {
+func (m *Machine) noteLateRequest(could bool) {
 	if could && !m.implicit && m.bumps {
 		m.needEpoch = true
 	}
@@ -271,12 +271,12 @@ func (m *Machine) unsupported(r *Request, err error) {
 	switch r.api {
 	case commitOffsets:
 		out.Hint = TooOldToFence
-		m.doom(out)
+		m.setAbortable(out)
 		return
 	case initProducerID:
 		out.Hint = "transactions need brokers from 0.11 on, another epoch for the same session those from 2.5 on"
 	case addPartitions, addOffsets, endTxn:
 		out.Hint = "the cluster has no transactions; use a cluster or a service tier that has them"
 	}
-	m.over(out)
+	m.setFatal(out)
 }

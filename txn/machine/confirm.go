@@ -26,12 +26,12 @@ func (m *Machine) confirmRequest() *Request {
 }
 
 // confirmed handles the response to confirmRequest.
-func (m *Machine) confirmed(now time.Time, e *Answered, v verdict, code errcode.Code) {
+func (m *Machine) confirmed(now time.Time, e *Answered, v action, code errcode.Code) {
 	switch {
-	case v == fine:
+	case v == success:
 		m.txn.reset()
 		m.tx.added = e.Request
-	case v == doom || v == bump || code == errcode.UnknownTopicOrPartition: // the topic or the permission is gone, which a commit does not need
+	case v == abortable || v == bump || code == errcode.UnknownTopicOrPartition: // the topic or the permission is gone, which a commit does not need
 		m.tx.added = nil
 	default:
 		m.refused(now, &m.txn, v, code, e)

@@ -145,7 +145,7 @@ func (c *coordinator) decide(commit bool) {
 	if commit {
 		c.state = "Commit"
 		for _, serial := range c.log {
-			c.w.check(c.w.asked[serial], "a record of transaction %d is committed, which was not asked for", serial)
+			c.w.check(c.w.requested[serial], "a record of transaction %d is committed, which was not asked for", serial)
 			c.content[serial]++
 		}
 	}

@@ -56,11 +56,11 @@ func (m *Machine) described(resp *message.DescribeTransactionsResponse) {
 	}
 	for i := range resp.TransactionStates {
 		if s := &resp.TransactionStates[i]; s.TransactionalId == m.cfg.ID && s.ErrorCode == 0 {
-			m.over(m.fenceError(s))
+			m.setFatal(m.fenceError(s))
 			return
 		}
 	}
-	m.over(m.fenceError(nil))
+	m.setFatal(m.fenceError(nil))
 }
 
 func (m *Machine) fenceError(s *message.DescribeTransactionsResponseTransactionState) *Error {

@@ -47,16 +47,16 @@ type Machine struct {
 
 // transaction is the state of the transaction that is open or ending.
 type transaction struct {
-	pending []client.TopicPartition // to be added, or being added
-	groups  map[string]bool         // that were added
-	begun   time.Time               // when the coordinator may first have heard of it; zero if it has not
-	sure    bool                    // the coordinator certainly knows it
-	added   *Request                // the last request that added partitions or a group; see unproven
-	flushed bool
-	allowed bool // CommitAllowed came
-	doubt   bool // a commit without a clear response may have been applied
-	doom    error
-	fence   *fencing
+	pending  []client.TopicPartition // to be added, or being added
+	groups   map[string]bool         // that were added
+	begun    time.Time               // when the coordinator may first have heard of it; zero if it has not
+	sure     bool                    // the coordinator certainly knows it
+	added    *Request                // the last request that added partitions or a group; see unproven
+	flushed  bool
+	allowed  bool // CommitAllowed came
+	doubt    bool // a commit without a clear response may have been applied
+	abortErr error
+	fence    *fencing
 }
 
 // New returns a machine that waits for Started.
@@ -91,11 +91,11 @@ func (m *Machine) Implicit() bool { return m.implicit }
 
 // InDoubt reports whether the transaction may be committed already.
 func (m *Machine) InDoubt() bool {
-	return m.state == Committing && (m.tx.doubt || m.txn.air != nil && m.txn.air.api == endTxn)
+	return m.state == Committing && (m.tx.doubt || m.txn.inFlight != nil && m.txn.inFlight.api == endTxn)
 }
 
 // Air returns the request in flight to the transaction coordinator, or nil.
-func (m *Machine) Air() *Request { return m.txn.air }
+func (m *Machine) Air() *Request { return m.txn.inFlight }
 
 // Step applies events in order, and returns their effects. Carry those out before the next Step.
 func (m *Machine) Step(now time.Time, events ...Event) Effects {
@@ -151,7 +151,7 @@ func (m *Machine) handle(now time.Time, e Event) {
 	case CommitAsked:
 		if m.state == InTransaction {
 			m.state, m.tx.flushed, m.tx.allowed, m.eff.Seal = Committing, false, false, true
-			m.askFlush()
+			m.requestFlush()
 		}
 	case CommitAllowed:
 		m.tx.allowed = m.state == Committing
@@ -164,7 +164,7 @@ func (m *Machine) handle(now time.Time, e Event) {
 	case OffsetsRecalled:
 		m.offsetsRecalled(now, e.Job, e.Err)
 	case Spoiled:
-		m.doom(e.Err)
+		m.setAbortable(e.Err)
 	case PartitionsUsed:
 		m.partitionsUsed(now, e.Parts)
 	case BatchFailed:
@@ -176,7 +176,7 @@ func (m *Machine) handle(now time.Time, e Event) {
 	case CoordinatorFailed:
 		m.notFound(now, &e)
 	case Answered:
-		m.answered(now, &e)
+		m.onResponse(now, &e)
 	case Failed:
 		m.failed(now, &e)
 	case Ended:
@@ -209,7 +209,7 @@ func (m *Machine) begin() {
 	m.eff.Open = true
 }
 
-func (m *Machine) askFlush() {
+func (m *Machine) requestFlush() {
 	m.flush++
 	m.eff.Flush = m.flush
 }
@@ -219,7 +219,7 @@ func (m *Machine) recall() {
 	switch {
 	case m.state != Committing:
 	case m.tx.fence != nil:
-		m.over(m.fenceError(nil))
+		m.setFatal(m.fenceError(nil))
 	case m.InDoubt():
 		m.eff.Finished = &Finish{Serial: m.serial, Outcome: InDoubt}
 	default:
@@ -236,11 +236,11 @@ func (m *Machine) abort(cause error) {
 	m.tx.flushed = false
 	m.eff.Drop = cause
 	m.dropJobs(cause)
-	m.askFlush()
+	m.requestFlush()
 }
 
 // doom records an abortable error: the open transaction can no longer be committed.
-func (m *Machine) doom(err error) {
+func (m *Machine) setAbortable(err error) {
 	if m.state != InTransaction && m.state != Committing {
 		return // Aborting and Doomed have a reason already
 	}
@@ -248,13 +248,13 @@ func (m *Machine) doom(err error) {
 		return // an earlier EndTxn may have committed it
 	}
 	m.state = Doomed
-	m.tx.doom = err
+	m.tx.abortErr = err
 	m.eff.Doomed, m.eff.Drop = err, err
 	m.dropJobs(err)
 }
 
 // over ends the session with a fatal error.
-func (m *Machine) over(err *Error) {
+func (m *Machine) setFatal(err *Error) {
 	if m.state == Over {
 		return
 	}
@@ -277,7 +277,7 @@ var ErrEnded = errors.New("the session was closed")
 
 func (m *Machine) close() {
 	if m.state != Over {
-		m.over(&Error{Err: ErrEnded})
+		m.setFatal(&Error{Err: ErrEnded})
 	}
 	m.state = Closed
 }
@@ -307,9 +307,9 @@ func (m *Machine) reached(now time.Time, sure bool) {
 // batchFailed handles a failed batch. If it has left a gap in the sequence numbers, the partition needs a new producer
 // epoch.
 func (m *Machine) batchFailed(now time.Time, e *BatchFailed) {
-	v := judge(produce, e.Code)
+	v := classify(produce, e.Code)
 	if v == fatal {
-		m.over(&Error{Request: apiNames[produce], Hint: hints[e.Code], Err: e.Err})
+		m.setFatal(&Error{Request: apiNames[produce], Hint: hints[e.Code], Err: e.Err})
 		return
 	}
 	if v == fenced {
@@ -321,17 +321,17 @@ func (m *Machine) batchFailed(now time.Time, e *BatchFailed) {
 		case m.bumps:
 			m.needEpoch = true
 		case e.InDoubt || v == bump && e.Code != 0 && sequenceLost[e.Code]:
-			m.over(&Error{Request: apiNames[produce], Err: e.Err,
+			m.setFatal(&Error{Request: apiNames[produce], Err: e.Err,
 				Hint: "brokers before 2.5 cannot give the session another epoch (KIP-360), so it cannot go on behind records that may be in the log; make a new session"})
 			return
 		}
 	}
-	m.doom(&Error{Request: apiNames[produce], Hint: hints[e.Code], Err: e.Err})
+	m.setAbortable(&Error{Request: apiNames[produce], Hint: hints[e.Code], Err: e.Err})
 }
 
 // settle finishes a commit or abort without EndTxn, if the coordinator never heard of the transaction.
 func (m *Machine) settle(now time.Time) {
-	if m.tx.fence != nil || m.txn.air != nil {
+	if m.tx.fence != nil || m.txn.inFlight != nil {
 		return
 	}
 	switch m.state {
@@ -354,8 +354,8 @@ func (m *Machine) readyToEnd() bool {
 // finish ends the transaction.
 func (m *Machine) finish(out Outcome) {
 	var err error
-	if m.tx.doom != nil && out == Aborted {
-		err = m.tx.doom
+	if m.tx.abortErr != nil && out == Aborted {
+		err = m.tx.abortErr
 	}
 	m.eff.Finished = &Finish{Serial: m.serial, Outcome: out, Err: err}
 	m.state = Ready

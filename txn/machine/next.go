@@ -52,7 +52,7 @@ func (m *Machine) nextForTxn(now time.Time) *Request {
 			return m.endRequest(true)
 		}
 	case Aborting:
-		if m.tx.flushed && (m.implicit || m.group.air == nil) { // offsets must not come after the end of their transaction
+		if m.tx.flushed && (m.implicit || m.group.inFlight == nil) { // offsets must not come after the end of their transaction
 			return m.endRequest(false)
 		}
 	}

@@ -39,7 +39,7 @@ type PartitionOffset struct {
 func (m *Machine) offsetsGiven(job *OffsetJob) {
 	switch {
 	case m.state == Doomed:
-		m.done(job, m.tx.doom)
+		m.done(job, m.tx.abortErr)
 	case m.state == Over:
 		m.done(job, m.err)
 	case m.state != InTransaction && (m.state != Committing || m.tx.allowed):
@@ -51,7 +51,7 @@ func (m *Machine) offsetsGiven(job *OffsetJob) {
 		m.nextGroup()
 		if m.state == InTransaction { // in a commit, the flush has been requested already
 			m.tx.flushed = false
-			m.askFlush()
+			m.requestFlush()
 		}
 	}
 }
@@ -95,10 +95,10 @@ func (m *Machine) offsetsRecalled(now time.Time, job *OffsetJob, err error) {
 	if !slices.Contains(m.jobs, job) {
 		return
 	}
-	if m.group.air != nil && m.group.air.job == job {
-		m.stray(true)
+	if m.group.inFlight != nil && m.group.inFlight.job == job {
+		m.noteLateRequest(true)
 	}
-	m.doom(err)
+	m.setAbortable(err)
 }
 
 // nextForGroup returns the next TxnOffsetCommit, or nil. It waits until earlier records are acknowledged. For each new
@@ -143,17 +143,17 @@ func (m *Machine) nextForGroup(now time.Time) *Request {
 	return r
 }
 
-// offsetsAnswered handles a TxnOffsetCommit response. Accepted partitions are done. For the others, the most severe
+// onOffsetsResponse handles a TxnOffsetCommit response. Accepted partitions are done. For the others, the most severe
 // error decides.
-func (m *Machine) offsetsAnswered(now time.Time, e *Answered, resp *message.TxnOffsetCommitResponse) {
+func (m *Machine) onOffsetsResponse(now time.Time, e *Answered, resp *message.TxnOffsetCommitResponse) {
 	job := e.Request.job
-	worst, code := fine, errcode.None
+	worst, code := success, errcode.None
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		for _, p := range t.Partitions {
 			c := errcode.Code(p.ErrorCode)
-			v := judge(commitOffsets, c)
-			if v == fine {
+			v := classify(commitOffsets, c)
+			if v == success {
 				job.Offsets = slices.DeleteFunc(job.Offsets, func(o PartitionOffset) bool {
 					return o.Partition == p.PartitionIndex && (o.Topic == t.Name || t.Name == "" && o.TopicID == t.TopicId)
 				})
@@ -163,12 +163,12 @@ func (m *Machine) offsetsAnswered(now time.Time, e *Answered, resp *message.TxnO
 			}
 		}
 	}
-	if worst == fine && len(job.Offsets) > 0 {
-		m.later(now, &m.group, again) // the response lacks some partitions
+	if worst == success && len(job.Offsets) > 0 {
+		m.backOff(now, &m.group, retry) // the response lacks some partitions
 		return
 	}
 	switch worst {
-	case fine:
+	case success:
 		m.group.reset()
 		m.reached(now, true)
 		m.endJob(job, nil)

@@ -58,27 +58,27 @@ type world struct {
 	c    coordinator
 	log  []string
 
-	serial   uint64
-	used     map[client.TopicPartition]bool // enlisted or, implicitly, written to
-	wants    []client.TopicPartition        // records that wait
-	records  map[uint64]int                 // of each transaction, as far as they were written
-	asked    map[uint64]bool                // commit was asked for
-	ends     map[uint64]machine.Outcome
-	flush    int
-	finding  []machine.Coordinator
-	air      []*machine.Request
-	delayed  []func()
-	revived  bool // a late request has opened a transaction that the session does not know of
-	gone     bool // the user of the open transaction waits for its end no more
-	job      *machine.OffsetJob
-	implicit bool
+	serial    uint64
+	used      map[client.TopicPartition]bool // enlisted or, implicitly, written to
+	wants     []client.TopicPartition        // records that wait
+	records   map[uint64]int                 // of each transaction, as far as they were written
+	requested map[uint64]bool                // commit was asked for
+	ends      map[uint64]machine.Outcome
+	flush     int
+	finding   []machine.Coordinator
+	air       []*machine.Request
+	delayed   []func()
+	revived   bool // a late request has opened a transaction that the session does not know of
+	gone      bool // the user of the open transaction waits for its end no more
+	job       *machine.OffsetJob
+	implicit  bool
 
 	committed, aborted, doubts, late, fenced int
 }
 
 func newWorld(t *testing.T, seed uint64, implicit bool) *world {
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1000, 0), implicit: implicit,
-		records: map[uint64]int{}, asked: map[uint64]bool{}, ends: map[uint64]machine.Outcome{}, used: map[client.TopicPartition]bool{}}
+		records: map[uint64]int{}, requested: map[uint64]bool{}, ends: map[uint64]machine.Outcome{}, used: map[client.TopicPartition]bool{}}
 	w.m = machine.New(machine.Config{ID: id, Timeout: time.Hour, RetryBackoff: 100 * time.Millisecond, RetryBackoffMax: time.Second, Seed: seed})
 	w.c = coordinator{w: w, epoch: -1, last: -1, open: map[client.TopicPartition]bool{}, content: map[uint64]int{}}
 	w.step(machine.Started{})
@@ -144,7 +144,7 @@ func (w *world) settle() {
 	for len(w.air) > 0 {
 		r := w.air[0]
 		w.air = w.air[1:]
-		w.answer(r, w.c.handle(r))
+		w.respond(r, w.c.handle(r))
 	}
 	w.produce()
 	if w.m.State() == machine.Committing {
@@ -183,7 +183,7 @@ func (w *world) user() {
 				w.step(machine.OffsetsGiven{Job: w.job})
 			}
 		case 4:
-			w.asked[w.serial] = true
+			w.requested[w.serial] = true
 			w.step(machine.CommitAsked{}, machine.CommitAllowed{})
 		case 5:
 			w.step(machine.AbortAsked{Cause: errAborted})
@@ -198,7 +198,7 @@ func (w *world) user() {
 			} else {
 				w.gone = false
 				w.check(w.m.State() != machine.Committing, "a commit that nobody can know of goes on")
-				delete(w.asked, w.serial)
+				delete(w.requested, w.serial)
 			}
 		}
 	case machine.Doomed:
@@ -211,24 +211,24 @@ var errAborted = fmt.Errorf("aborted")
 
 // produce writes records whose partition is in the transaction, asks for the others, and answers a flush.
 func (w *world) produce() {
-	var rest, ask []client.TopicPartition
+	var rest, request []client.TopicPartition
 	for _, tp := range w.wants {
 		switch {
 		case w.implicit && !w.c.busy():
 			w.c.write(tp)
-			ask = append(ask, tp)
+			request = append(request, tp)
 		case !w.implicit && w.used[tp]:
 			w.c.write(tp)
 		default:
 			rest = append(rest, tp)
-			if !w.implicit && !w.asking(tp) {
-				ask = append(ask, tp)
+			if !w.implicit && !w.requesting(tp) {
+				request = append(request, tp)
 			}
 		}
 	}
 	w.wants = rest
-	if len(ask) > 0 {
-		w.step(machine.PartitionsUsed{Parts: ask})
+	if len(request) > 0 {
+		w.step(machine.PartitionsUsed{Parts: request})
 	}
 	if len(w.wants) == 0 && w.flush > 0 {
 		n := w.flush
@@ -237,7 +237,7 @@ func (w *world) produce() {
 	}
 }
 
-func (w *world) asking(tp client.TopicPartition) bool {
+func (w *world) requesting(tp client.TopicPartition) bool {
 	_, ok := w.used[tp]
 	if !ok {
 		w.used[tp] = false
@@ -274,9 +274,9 @@ func (w *world) network() {
 		w.delayed = append(w.delayed, func() { w.c.handle(r) })
 		w.step(machine.Failed{Request: r, Err: errAborted, Written: true})
 	case 4:
-		w.answer(r, w.c.refuse(r, errcode.NotCoordinator))
+		w.respond(r, w.c.refuse(r, errcode.NotCoordinator))
 	default:
-		w.answer(r, w.c.handle(r))
+		w.respond(r, w.c.handle(r))
 	}
 }
 
@@ -288,7 +288,7 @@ func (w *world) found() {
 	}
 }
 
-func (w *world) answer(r *machine.Request, resp message.Response) {
+func (w *world) respond(r *machine.Request, resp message.Response) {
 	w.say("answer: %+v", resp)
 	version := int16(4)
 	if w.implicit {
@@ -336,7 +336,7 @@ func (w *world) finished(f *machine.Finish) {
 	switch f.Outcome {
 	case machine.Committed:
 		w.committed++
-		w.check(w.asked[f.Serial] && has == all, "transaction %d: %d of %d records are committed", f.Serial, has, all)
+		w.check(w.requested[f.Serial] && has == all, "transaction %d: %d of %d records are committed", f.Serial, has, all)
 	case machine.Aborted:
 		w.aborted++
 		w.check(has == 0, "transaction %d: %d records are committed", f.Serial, has)

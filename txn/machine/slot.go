@@ -18,7 +18,7 @@ type slot struct {
 	who      Coordinator
 	broker   int32 // -1 unknown
 	finding  bool
-	air      *Request
+	inFlight *Request
 	failures int
 	retryAt  time.Time
 	trouble  error // error of the last attempt
@@ -28,10 +28,10 @@ type slot struct {
 const soonFirst = 5 * time.Millisecond
 
 // later counts a failure, and starts the backoff before the next attempt.
-func (m *Machine) later(now time.Time, s *slot, v verdict) {
+func (m *Machine) backOff(now time.Time, s *slot, v action) {
 	s.failures++
 	b := clientmachine.Backoff{First: m.cfg.RetryBackoff, Most: m.cfg.RetryBackoffMax}
-	if v == soon {
+	if v == retrySoon {
 		b = clientmachine.Backoff{First: min(soonFirst, m.cfg.RetryBackoff), Most: m.cfg.RetryBackoff}
 	}
 	s.retryAt = now.Add(b.After(s.failures, &m.rand))
@@ -55,7 +55,7 @@ func (m *Machine) send(now time.Time) {
 }
 
 func (m *Machine) pump(now time.Time, s *slot, next func(now time.Time) *Request) {
-	if s.air != nil || s.finding || now.Before(s.retryAt) {
+	if s.inFlight != nil || s.finding || now.Before(s.retryAt) {
 		return
 	}
 	r := next(now)
@@ -68,14 +68,14 @@ func (m *Machine) pump(now time.Time, s *slot, next func(now time.Time) *Request
 		return
 	}
 	r.Coordinator, r.Broker = s.who, s.broker
-	s.air = r
+	s.inFlight = r
 	m.issued(now, r)
 	m.eff.Send = append(m.eff.Send, r)
 }
 
 // wakeAt returns when the slot's backoff ends, if a request is waiting for that.
 func (m *Machine) wakeAt(s *slot) time.Time {
-	if s.air != nil || s.finding || s.retryAt.IsZero() {
+	if s.inFlight != nil || s.finding || s.retryAt.IsZero() {
 		return never
 	}
 	next := m.nextForTxn
@@ -112,9 +112,9 @@ func (m *Machine) notFound(now time.Time, e *CoordinatorFailed) {
 		return
 	}
 	s.finding, s.trouble = false, e.Err
-	m.later(now, s, again)
+	m.backOff(now, s, retry)
 	if m.tx.fence != nil && s == &m.txn {
-		m.over(m.fenceError(nil))
+		m.setFatal(m.fenceError(nil))
 		return
 	}
 	if !e.Final {
@@ -126,9 +126,9 @@ func (m *Machine) notFound(now time.Time, e *CoordinatorFailed) {
 	}
 	code := codeOf(e.Err)
 	err := &Error{Request: apiNames[a], Hint: hints[code], Err: e.Err}
-	if code != errcode.None && judge(a, code) == doom {
-		m.doom(err)
+	if code != errcode.None && classify(a, code) == abortable {
+		m.setAbortable(err)
 		return
 	}
-	m.over(err)
+	m.setFatal(err)
 }

@@ -21,82 +21,82 @@ const (
 var apiNames = [apiCount]string{"InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn", "DescribeTransactions",
 	"Produce", "FindCoordinator", "FindCoordinator"}
 
-// verdict is the reaction to an error code, ordered by severity. For a response with several partitions, the most
+// action is the reaction to an error code, ordered by severity. For a response with several partitions, the most
 // severe one applies.
-type verdict uint8
+type action uint8
 
 const (
-	fine   verdict = iota
-	again          // retry the same request after a backoff
-	soon           // retry soon: the previous transaction is just ending
-	moved          // another broker is the coordinator
-	stale          // the group rejected the generation; the member may have a newer one
-	doom           // the transaction can only be aborted
-	bump           // abortable, and needs an epoch bump; fatal if the broker has none
-	fenced         // the transactional id has a newer epoch
-	fatal          // the session is over
+	success   action = iota
+	retry            // retry the same request after a backoff
+	retrySoon        // retry soon: the previous transaction is just ending
+	moved            // another broker is the coordinator
+	stale            // the group rejected the generation; the member may have a newer one
+	abortable        // the transaction can only be aborted
+	bump             // abortable, and needs an epoch bump; fatal if the broker has none
+	fenced           // the transactional id has a newer epoch
+	fatal            // the session is over
 )
 
-var verdictNames = [...]string{"fine", "again", "soon", "moved", "stale", "doom", "bump", "fenced", "fatal"}
+var actionNames = [...]string{"fine", "again", "soon", "moved", "stale", "doom", "bump", "fenced", "fatal"}
 
 // String returns the action's name.
-func (v verdict) String() string { return verdictNames[v] }
+func (v action) String() string { return actionNames[v] }
 
-// verdicts maps each request's error codes to actions. It follows Kafka's own producer (4.4, TransactionManager),
+// actions maps each request's error codes to actions. It follows Kafka's own producer (4.4, TransactionManager),
 // except where a comment says otherwise. Other codes are retried if Kafka calls them retriable, and else get the
 // request's entry in defaultActions.
-var verdicts = [apiCount]map[errcode.Code]verdict{
+var actions = [apiCount]map[errcode.Code]action{
 	initProducerID: {
 		errcode.NotCoordinator:                     moved,
 		errcode.CoordinatorNotAvailable:            moved,
-		errcode.ConcurrentTransactions:             soon,
+		errcode.ConcurrentTransactions:             retrySoon,
 		errcode.InvalidProducerEpoch:               fenced,
 		errcode.ProducerFenced:                     fenced,
 		errcode.TransactionalIdAuthorizationFailed: fatal, // Kafka: initTransactions may be called again; here New may
 		errcode.ClusterAuthorizationFailed:         fatal, // as on the line above
-		errcode.TransactionAbortable:               again, // Kafka: abortable, with no transaction there
+		errcode.TransactionAbortable:               retry, // Kafka: abortable, with no transaction there
 	},
 	addPartitions: {
 		errcode.NotCoordinator:                     moved,
 		errcode.CoordinatorNotAvailable:            moved,
-		errcode.ConcurrentTransactions:             soon,
+		errcode.ConcurrentTransactions:             retrySoon,
 		errcode.InvalidProducerEpoch:               fenced,
 		errcode.ProducerFenced:                     fenced,
 		errcode.TransactionalIdAuthorizationFailed: fatal,
 		errcode.InvalidTxnState:                    fatal,
 		errcode.InvalidProducerIdMapping:           fatal,
 		errcode.UnknownProducerId:                  bump,
-		errcode.TopicAuthorizationFailed:           doom,
-		errcode.OperationNotAttempted:              doom, // another partition of the request has the reason
-		errcode.TransactionAbortable:               doom,
+		errcode.TopicAuthorizationFailed:           abortable,
+		errcode.OperationNotAttempted:              abortable, // another partition of the request has the reason
+		errcode.TransactionAbortable:               abortable,
 	},
 	addOffsets: {
 		errcode.NotCoordinator:                     moved,
 		errcode.CoordinatorNotAvailable:            moved,
-		errcode.ConcurrentTransactions:             soon,
+		errcode.ConcurrentTransactions:             retrySoon,
 		errcode.InvalidProducerEpoch:               fenced,
 		errcode.ProducerFenced:                     fenced,
 		errcode.TransactionalIdAuthorizationFailed: fatal,
 		errcode.InvalidTxnState:                    fatal,
 		errcode.InvalidProducerIdMapping:           fatal,
 		errcode.UnknownProducerId:                  bump,
-		errcode.GroupAuthorizationFailed:           doom,
-		errcode.TransactionAbortable:               doom,
-		errcode.UnknownServerError:                 again, // see endTxn
+		errcode.GroupAuthorizationFailed:           abortable,
+		errcode.TransactionAbortable:               abortable,
+		errcode.UnknownServerError:                 retry, // see endTxn
 	},
 	commitOffsets: {
 		errcode.NotCoordinator:                     moved,
 		errcode.CoordinatorNotAvailable:            moved,
 		errcode.RequestTimedOut:                    moved,
-		errcode.ConcurrentTransactions:             soon,
+		errcode.ConcurrentTransactions:             retrySoon,
 		errcode.InvalidProducerEpoch:               fenced,
 		errcode.ProducerFenced:                     fenced,
 		errcode.TransactionalIdAuthorizationFailed: fatal,
 		errcode.UnsupportedForMessageFormat:        fatal,
-		errcode.GroupAuthorizationFailed:           doom,
-		errcode.FencedInstanceId:                   doom,
-		errcode.TransactionAbortable:               doom,
-		errcode.GroupIdNotFound:                    doom,
+		errcode.GroupAuthorizationFailed:           abortable,
+		errcode.FencedInstanceId:                   abortable,
+		errcode.TransactionAbortable:               abortable,
+		errcode.GroupIdNotFound:                    abortable,
 		// Kafka: abortable at once. Here the member's current generation is tried first. An epoch that changed in
 		// flight, while the partitions stayed, is no reason to abort.
 		errcode.IllegalGeneration:   stale,
@@ -105,26 +105,26 @@ var verdicts = [apiCount]map[errcode.Code]verdict{
 		errcode.StaleMemberEpoch:    stale,
 		errcode.FencedMemberEpoch:   stale,
 		// Kafka: fatal, though nothing is wrong with the session.
-		errcode.InvalidCommitOffsetSize:  doom,
-		errcode.OffsetMetadataTooLarge:   doom,
-		errcode.TopicAuthorizationFailed: doom,
-		errcode.InvalidGroupId:           doom,
-		errcode.UnknownServerError:       again, // see endTxn
+		errcode.InvalidCommitOffsetSize:  abortable,
+		errcode.OffsetMetadataTooLarge:   abortable,
+		errcode.TopicAuthorizationFailed: abortable,
+		errcode.InvalidGroupId:           abortable,
+		errcode.UnknownServerError:       retry, // see endTxn
 	},
 	endTxn: {
 		errcode.NotCoordinator:                     moved,
 		errcode.CoordinatorNotAvailable:            moved,
-		errcode.ConcurrentTransactions:             soon,
+		errcode.ConcurrentTransactions:             retrySoon,
 		errcode.InvalidProducerEpoch:               fenced,
 		errcode.ProducerFenced:                     fenced,
 		errcode.TransactionalIdAuthorizationFailed: fatal,
 		errcode.InvalidTxnState:                    fatal,
 		errcode.InvalidProducerIdMapping:           fatal,
 		errcode.UnknownProducerId:                  bump,
-		errcode.TransactionAbortable:               doom,
+		errcode.TransactionAbortable:               abortable,
 		// Kafka: fatal. Some versions of Redpanda send it for temporary failures. The request may have been carried
 		// out, and repeating it is as safe as after a lost response.
-		errcode.UnknownServerError: again,
+		errcode.UnknownServerError: retry,
 	},
 	describe: {},
 	produce: {
@@ -136,22 +136,22 @@ var verdicts = [apiCount]map[errcode.Code]verdict{
 		// INVALID_PRODUCER_EPOCH does not fence here. The leader may lag the coordinator, whose response to the abort
 		// decides (KIP-588).
 		errcode.InvalidProducerEpoch: bump,
-		errcode.TransactionAbortable: doom,
+		errcode.TransactionAbortable: abortable,
 	},
 	findTxn: {
 		errcode.TransactionalIdAuthorizationFailed: fatal,
 	},
 	findGroup: {
-		errcode.GroupAuthorizationFailed: doom,
-		errcode.TransactionAbortable:     doom,
-		errcode.InvalidGroupId:           doom,
+		errcode.GroupAuthorizationFailed: abortable,
+		errcode.TransactionAbortable:     abortable,
+		errcode.InvalidGroupId:           abortable,
 	},
 }
 
-// otherwise has each request's action for non-retriable codes that actions does not list.
-var otherwise = [apiCount]verdict{
+// defaultActions has each request's action for non-retriable codes that actions does not list.
+var defaultActions = [apiCount]action{
 	initProducerID: fatal,
-	addPartitions:  doom,
+	addPartitions:  abortable,
 	addOffsets:     fatal,
 	commitOffsets:  fatal,
 	endTxn:         fatal,
@@ -161,17 +161,17 @@ var otherwise = [apiCount]verdict{
 	findGroup:      fatal,
 }
 
-func judge(a api, c errcode.Code) verdict {
+func classify(a api, c errcode.Code) action {
 	if c == errcode.None {
-		return fine
+		return success
 	}
-	if v, ok := verdicts[a][c]; ok {
+	if v, ok := actions[a][c]; ok {
 		return v
 	}
 	if c.Retriable() && a != produce {
-		return again
+		return retry
 	}
-	return otherwise[a]
+	return defaultActions[a]
 }
 
 // hints say what to do about a code, where it is not obvious.

@@ -17,8 +17,8 @@ func TestRetriableCodesNeverSurface(t *testing.T) {
 			if !c.Known() || c == errcode.None || !c.Retriable() || a == produce {
 				continue
 			}
-			v := judge(a, c)
-			require.Contains(t, []verdict{again, soon, moved}, v, "%s %s: %s", apiNames[a], c.Name(), v)
+			v := classify(a, c)
+			require.Contains(t, []action{retry, retrySoon, moved}, v, "%s %s: %s", apiNames[a], c.Name(), v)
 		}
 	}
 }
@@ -28,10 +28,10 @@ func TestRetriableCodesNeverSurface(t *testing.T) {
 func TestFencingCodes(t *testing.T) {
 	for _, a := range []api{initProducerID, addPartitions, addOffsets, commitOffsets, endTxn} {
 		for _, c := range []errcode.Code{errcode.ProducerFenced, errcode.InvalidProducerEpoch} {
-			require.Equal(t, fenced, judge(a, c), "%s %s", apiNames[a], c.Name())
+			require.Equal(t, fenced, classify(a, c), "%s %s", apiNames[a], c.Name())
 		}
 	}
-	require.Equal(t, bump, judge(produce, errcode.InvalidProducerEpoch))
+	require.Equal(t, bump, classify(produce, errcode.InvalidProducerEpoch))
 }
 
 func TestTransitionsAreListedOnce(t *testing.T) {
@@ -52,7 +52,7 @@ func TestHintsAreForCodesThatSurface(t *testing.T) {
 	for c := range hints {
 		surfaces := false
 		for a := range apiCount {
-			surfaces = surfaces || judge(a, c) > moved
+			surfaces = surfaces || classify(a, c) > moved
 		}
 		require.True(t, surfaces, c.Name())
 	}
@@ -62,13 +62,13 @@ func TestBackoffsOfTheTwoKinds(t *testing.T) {
 	m := New(Config{RetryBackoff: 100 * time.Millisecond, RetryBackoffMax: time.Second})
 	now := time.Unix(0, 0)
 	var s slot
-	m.later(now, &s, soon)
+	m.backOff(now, &s, retrySoon)
 	require.Less(t, s.retryAt.Sub(now), 7*time.Millisecond, "the transaction before is just ending")
 	for range 20 {
-		m.later(now, &s, soon)
+		m.backOff(now, &s, retrySoon)
 	}
 	require.LessOrEqual(t, s.retryAt.Sub(now), 120*time.Millisecond)
 	s.reset()
-	m.later(now, &s, again)
+	m.backOff(now, &s, retry)
 	require.Greater(t, s.retryAt.Sub(now), 79*time.Millisecond)
 }

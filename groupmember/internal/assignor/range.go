@@ -68,7 +68,7 @@ func newRangeState(t topicRacks, all []subscription) *rangeState {
 }
 
 // room returns how many more partitions a member may get.
-func (s *rangeState) room(m *subscription) int {
+func (s *rangeState) capacity(m *subscription) int {
 	n := s.each - s.count[m.MemberID]
 	if s.extra > 0 {
 		n++
@@ -92,8 +92,8 @@ func (s *rangeState) took(m *subscription, n int) {
 // in its rack.
 func (s *rangeState) assign(out map[string][]partition, nearOnly bool) {
 	for _, m := range s.members {
-		room, n := s.room(m), 0
-		for p := 0; p < len(s.taken) && n < room; p++ {
+		capacity, n := s.capacity(m), 0
+		for p := 0; p < len(s.taken) && n < capacity; p++ {
 			if !s.taken[p] && (!nearOnly || near(m, s.topic.Racks[p])) {
 				s.give(m, p, out)
 				n++
@@ -129,7 +129,7 @@ func assignAligned(states []*rangeState, out map[string][]partition) {
 	for p := 0; p < len(states[0].taken) && len(rest) > 0; p++ {
 		i := slices.IndexFunc(rest, func(m *subscription) bool {
 			return !slices.ContainsFunc(states, func(s *rangeState) bool {
-				return !near(m, s.topic.Racks[p]) || s.room(m) == 0
+				return !near(m, s.topic.Racks[p]) || s.capacity(m) == 0
 			})
 		})
 		if i < 0 {
@@ -140,7 +140,7 @@ func assignAligned(states []*rangeState, out map[string][]partition) {
 			s.give(m, p, out)
 			s.took(m, 1)
 		}
-		if !slices.ContainsFunc(states, func(s *rangeState) bool { return s.room(m) > 0 }) {
+		if !slices.ContainsFunc(states, func(s *rangeState) bool { return s.capacity(m) > 0 }) {
 			rest = slices.Delete(rest, i, i+1)
 		}
 	}

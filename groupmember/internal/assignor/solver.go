@@ -19,10 +19,10 @@ type solver struct {
 	takers  [][]int  // by topic: members that subscribe
 	nearby  bool     // racks matter
 
-	homes [][]int // by partition: its previous owners; several if their claims conflict
-	owner []int   // by partition: its new owner, or -1
-	load  []int   // by member
-	held  [][][]int
+	previous [][]int // by partition: its previous owners; several if their claims conflict
+	owner    []int   // by partition: its new owner, or -1
+	load     []int   // by member
+	held     [][][]int
 }
 
 // part is a partition by the index of its topic.
@@ -52,7 +52,7 @@ func newSolver(topics []topicRacks, members []subscription) *solver {
 		}
 	}
 	s.nearby = racksMatter(members, topics...)
-	s.homes, s.owner = make([][]int, len(s.parts)), make([]int, len(s.parts))
+	s.previous, s.owner = make([][]int, len(s.parts)), make([]int, len(s.parts))
 	for p := range s.owner {
 		s.owner[p] = -1
 	}
@@ -62,14 +62,14 @@ func newSolver(topics []topicRacks, members []subscription) *solver {
 // solve runs the steps and gives the result.
 func (s *solver) solve() map[string][]partition {
 	s.claims()
-	for p, homes := range s.homes {
-		if len(homes) > 0 {
-			s.give(p, homes[0])
+	for p, previous := range s.previous {
+		if len(previous) > 0 {
+			s.give(p, previous[0])
 		}
 	}
 	s.fill()
 	s.even()
-	s.bringHome()
+	s.undoNeedlessMoves()
 	if s.nearby {
 		s.approach()
 	}
@@ -114,13 +114,13 @@ func (s *solver) fill() {
 	})
 	for _, p := range rest {
 		s.give(p, slices.MinFunc(s.takers[s.parts[p].topic], func(a, b int) int {
-			return cmp.Or(cmp.Compare(s.load[a], s.load[b]), before(s.near(p, a), s.near(p, b)))
+			return cmp.Or(cmp.Compare(s.load[a], s.load[b]), trueFirst(s.near(p, a), s.near(p, b)))
 		}))
 	}
 }
 
-// before compares two bools so that true sorts first.
-func before(a, b bool) int {
+// trueFirst compares two bools so that true sorts first.
+func trueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -210,22 +210,22 @@ func (s *solver) shift(top, target int, reached []hop) {
 func (s *solver) pick(from, to, topic int) int {
 	list := s.held[from][topic]
 	return slices.MinFunc(list, func(a, b int) int {
-		return cmp.Or(before(s.home(a, to), s.home(b, to)), before(!s.home(a, from), !s.home(b, from)),
-			before(!s.near(a, from), !s.near(b, from)), before(s.near(a, to), s.near(b, to)), cmp.Compare(b, a))
+		return cmp.Or(trueFirst(s.home(a, to), s.home(b, to)), trueFirst(!s.home(a, from), !s.home(b, from)),
+			trueFirst(!s.near(a, from), !s.near(b, from)), trueFirst(s.near(a, to), s.near(b, to)), cmp.Compare(b, a))
 	})
 }
 
-// bringHome undoes moves that the balance does not need. A partition returns to its previous owner if the counts stay
+// undoNeedlessMoves undoes moves that the balance does not need. A partition returns to its previous owner if the counts stay
 // as even. Other members may pass on newly gained partitions to allow that.
-func (s *solver) bringHome() {
+func (s *solver) undoNeedlessMoves() {
 	for again := true; again; {
 		again = false
-		for p, homes := range s.homes {
-			if slices.Contains(homes, s.owner[p]) {
+		for p, previous := range s.previous {
+			if slices.Contains(previous, s.owner[p]) {
 				continue
 			}
-			for _, home := range homes {
-				if s.comeHome(p, home) {
+			for _, home := range previous {
+				if s.returnToPrevious(p, home) {
 					again = true
 					break
 				}
@@ -234,9 +234,9 @@ func (s *solver) bringHome() {
 	}
 }
 
-// comeHome returns partition p to its previous owner if the balance allows it, and reports whether it did.
-func (s *solver) comeHome(p, home int) bool {
-	end, reached := s.makeRoom(home, s.owner[p])
+// returnToPrevious returns partition p to its previous owner if the balance allows it, and reports whether it did.
+func (s *solver) returnToPrevious(p, home int) bool {
+	end, reached := s.findReturnChain(home, s.owner[p])
 	if end < 0 {
 		return false
 	}
@@ -250,12 +250,12 @@ func (s *solver) comeHome(p, home int) bool {
 }
 
 // home reports whether a member owned a partition in the previous assignment.
-func (s *solver) home(p, m int) bool { return slices.Contains(s.homes[p], m) }
+func (s *solver) home(p, m int) bool { return slices.Contains(s.previous[p], m) }
 
-// makeRoom finds a chain of moves that lets the member home take a partition from the member at without changing the
+// findReturnChain finds a chain of moves that lets the member home take a partition from the member at without changing the
 // balance. Each step moves a newly gained partition. The chain ends at the member at, or at one with one partition
 // fewer.
-func (s *solver) makeRoom(home, at int) (end int, reached []hop) {
+func (s *solver) findReturnChain(home, at int) (end int, reached []hop) {
 	fits := func(m int) bool { return m == at || s.load[m] == s.load[at]-1 }
 	if fits(home) {
 		return home, nil

@@ -98,14 +98,14 @@ func (s *solver) claims() {
 		for _, tp := range s.members[m].Owned {
 			p, exists := s.index[tp]
 			generation := s.members[m].Generation
-			if !exists || !s.may[m][s.parts[p].topic] || s.home(p, m) || len(s.homes[p]) > 0 && generation < newest[p] {
+			if !exists || !s.may[m][s.parts[p].topic] || s.home(p, m) || len(s.previous[p]) > 0 && generation < newest[p] {
 				continue
 			}
 			if generation > newest[p] {
-				s.homes[p] = s.homes[p][:0]
+				s.previous[p] = s.previous[p][:0]
 			}
 			newest[p] = generation
-			s.homes[p] = append(s.homes[p], m)
+			s.previous[p] = append(s.previous[p], m)
 		}
 	}
 }

@@ -10,17 +10,17 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 )
 
-// judged is what counts of an assignment.
-type judged struct {
+// evaluation is what counts of an assignment.
+type evaluation struct {
 	loads    []int // sorted
 	moves    int   // valid claims that the claimant did not keep
 	near     int
 	assigned int
 }
 
-// judge checks that an assignment is valid and measures it.
-func judge(topics []topicRacks, members []subscription, got map[string][]partition) (judged, error) {
-	racks, seen, j := map[partition][]string{}, map[partition]string{}, judged{}
+// evaluate checks that an assignment is valid and measures it.
+func evaluate(topics []topicRacks, members []subscription, got map[string][]partition) (evaluation, error) {
+	racks, seen, j := map[partition][]string{}, map[partition]string{}, evaluation{}
 	for _, topic := range topics {
 		for p := range topic.Racks {
 			racks[partition{Topic: topic.Name, Partition: int32(p)}] = topic.Racks[p]
@@ -116,9 +116,9 @@ func TestStickyIsAsGoodAsKafka(t *testing.T) {
 						members[i].Owned, members[i].Generation = parseStickyUserData(members[i].UserData)
 					}
 				}
-				ours, err := judge(topics, members, got)
+				ours, err := evaluate(topics, members, got)
 				require.NoError(t, err, l.Case)
-				all, err := judge(topics, members, newSolver(topics, members).solve())
+				all, err := evaluate(topics, members, newSolver(topics, members).solve())
 				require.NoError(t, err, l.Case)
 				if l.Exception != "" {
 					continue
@@ -127,7 +127,7 @@ func TestStickyIsAsGoodAsKafka(t *testing.T) {
 				for id, list := range l.Assignment {
 					kafka[id] = parts(list)
 				}
-				theirs, err := judge(topics, members, kafka)
+				theirs, err := evaluate(topics, members, kafka)
 				if err != nil {
 					invalid++ // Kafka itself gives what does not exist or is not subscribed to
 					continue
