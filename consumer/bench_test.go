@@ -69,6 +69,7 @@ func TestIterationAllocatesNothingPerRecord(t *testing.T) {
 	endless(t, c, n-100, n)
 	runtime.ReadMemStats(&after)
 	perRecord := float64(after.Mallocs-before.Mallocs) / n
-	// About 0.006: answers are allocated, and here those that the peer sends, too. An allocation for each record would make it 1.
+	// About 0.006: responses are allocated, and here those that the peer sends, too. An allocation for each record
+	// would make it 1.
 	require.Less(t, perRecord, 0.5)
 }

@@ -133,7 +133,7 @@ func TestNextMemberGoesOnAtOnce(t *testing.T) {
 // TestCloseWithoutABroker closes consumers that have never reached one, while they read and before.
 func TestCloseWithoutABroker(t *testing.T) {
 	none := client.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
-		<-ctx.Done() // a host that does not answer
+		<-ctx.Done() // a host that does not respond
 		return nil, ctx.Err()
 	})
 	for end, closes := range endings {

@@ -83,7 +83,7 @@ func TestCommitSaysThatTheDrainWasOver(t *testing.T) {
 	})
 }
 
-// awaitPolled polls until one answer has n records.
+// awaitPolled polls until one call returns n records.
 func awaitPolled(t *testing.T, c *consumer.Consumer, n int) {
 	t.Helper()
 	time.Sleep(time.Second)

@@ -90,8 +90,8 @@ func TestContextThatHasEndedStartsNothing(t *testing.T) {
 	}
 }
 
-// What asks for more, or commits, says that what was handed out is done, even if its ctx has ended: a loop that ends in this
-// way repeats nothing.
+// A read or a commit marks the delivered records as done, even if its ctx has ended. So a loop that ends this way
+// repeats nothing.
 func TestContextThatHasEndedLeavesDoneWhatIsDone(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *consumer.Consumer) error{
 		"Poll":   func(ctx context.Context, c *consumer.Consumer) error { _, err := c.Poll(ctx, 1); return err },

@@ -50,7 +50,7 @@ func Example_group() {
 			fmt.Println(err)
 			return
 		}
-		fmt.Println(string(r.Value)) // a record is done when the loop asks for the next one
+		fmt.Println(string(r.Value)) // a record is done when the loop requests the next one
 		if n++; n == 3 {
 			break
 		}
@@ -77,7 +77,7 @@ func ExampleConsumer_Run() {
 		if n.Add(1) == 3 {
 			cancel(enough)
 		}
-		return nil // done; what is done without a gap is committed
+		return nil // done; the offset advances once all earlier records are done too
 	}, consumer.Concurrency(8))
 	fmt.Println(err)
 	for tp, o := range committed(c, 0) {
@@ -91,7 +91,7 @@ func ExampleConsumer_Run() {
 	// orders-0 goes on at 2
 }
 
-// committed asks what the group has of one partition.
+// committed returns the group's offset of one partition.
 func committed(c *consumer.Consumer, partition int32) map[consumer.TopicPartition]consumer.Offset {
 	found, err := c.Committed(context.Background(), consumer.TopicPartition{Topic: "orders", Partition: partition})
 	if err != nil {

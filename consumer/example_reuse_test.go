@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// A loop that is done with a record before it asks for the next one needs half the CPU time with ReuseMemory. What is to
-// live longer is copied: a string made of a value is a copy.
+// A loop that is done with a record before it requests the next one needs half the CPU time with ReuseMemory. Copy what
+// must live longer; converting a value to a string does that.
 func ExampleReuseMemory() {
 	k := start()
 	defer k.Close()

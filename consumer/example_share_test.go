@@ -55,7 +55,7 @@ func ExampleShareGroup() {
 		if job == "burn" && tired {
 			tired = false
 			fmt.Println("later:", job)
-			return errors.New("tired") // somebody gets it again
+			return errors.New("tired") // it is delivered again
 		}
 		fmt.Println("done:", job)
 		if job == "burn" {
@@ -80,7 +80,7 @@ func ExampleConsumer_Confirm() {
 	defer c.Close()
 	for d := range c.Deliveries(ctx) {
 		d.Accept()
-		fmt.Println(c.Confirm(ctx)) // nil: nobody gets the record again
+		fmt.Println(c.Confirm(ctx)) // nil: the record is not delivered again
 		d.Reject()
 		fmt.Println(c.Confirm(ctx))
 		break
@@ -110,9 +110,9 @@ func ExampleConsumer_Deliveries() {
 		case string(d.Value) != "burn":
 			d.Accept()
 		case d.Count < 3:
-			d.Release() // somebody gets it again
+			d.Release() // it is delivered again
 		default:
-			d.Reject() // for good: into the group's dead letter topic, if it has one
+			d.Reject() // never delivered again; it goes to the group's dead-letter topic, if it has one
 			return
 		}
 	}

@@ -273,7 +273,7 @@ func ExampleConsumer_Pause() {
 	// Output: 1 lime <nil>
 }
 
-// A damaged batch halts its partition. This program leaves it out and goes on behind it.
+// A damaged batch halts its partition. This program skips it and continues.
 func ExampleCorruptError() {
 	k := logpeer.New(nil, 1)
 	defer k.Close()

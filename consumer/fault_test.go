@@ -56,7 +56,7 @@ func TestLeaderMoves(t *testing.T) {
 		k.Announce("orders")
 		k.Append(t, "orders", 0, 10, compress.None)
 		all = append(all, take(t, c, 15)...)
-		// Now to a broker whose old leader is gone, so that nobody tells of the new one.
+		// Now the old leader is gone too, so no fetch response names the new one.
 		k.MoveLeader("orders", 0, 3)
 		k.Stop(2)
 		k.Announce("orders")

@@ -61,7 +61,7 @@ func (f *churn) count() int {
 	return f.distinct
 }
 
-// join starts a member that reads in a way of chance until it is told to end. Errors that pass are no reason to stop.
+// join starts a member that reads in a random way until it is stopped. It ignores temporary errors.
 func (f *churn) join() {
 	cl, err := client.New(client.Cluster(f.k))
 	require.NoError(f.t, err)
@@ -126,7 +126,7 @@ func (f *churn) leave(i int, crash bool) {
 	require.NoError(f.t, m.cl.Shutdown(context.Background()))
 }
 
-// check looks whether a committed offset has passed a record that nobody has processed.
+// check fails if a committed offset has passed a record that no member has processed.
 func (f *churn) check() {
 	g, err := f.k.Group(context.Background(), "g")
 	if err != nil {

@@ -64,7 +64,7 @@ func end(t testing.TB, c *consumer.Consumer) {
 	}
 }
 
-// committed asks what the group has.
+// committed returns the group's offsets.
 func (fl *fleet) committed(parts ...int32) map[int32]int64 {
 	fl.t.Helper()
 	c := fl.member()

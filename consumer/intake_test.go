@@ -131,7 +131,7 @@ func first(b consumer.Batch) int64 {
 	return -1
 }
 
-// A commit whose outcome nobody heard: what the coordinator has decides.
+// If the response to a commit was lost, the coordinator's offsets decide where to continue.
 func TestRewindAsksWhenOffsetsWereSent(t *testing.T) {
 	for _, arrived := range []bool{true, false} {
 		withFleet(t, 1, func(t *testing.T, fl *fleet) {
@@ -286,7 +286,7 @@ func TestCloseAndTransactions(t *testing.T) {
 	})
 }
 
-// Several partitions, some with records in hand: what was settled does not come again, all of the rest does.
+// With several partitions, settled records are not delivered again, and all others are.
 func TestRewindOfSeveralPartitions(t *testing.T) {
 	withFleet(t, 3, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 300)

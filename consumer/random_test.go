@@ -20,7 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// TestEveryRecordOnceInOrderUnderFaults reads while leaders move, brokers stop, sessions and answers get lost and
+// TestEveryRecordOnceInOrderUnderFaults reads while leaders move, brokers stop, sessions and responses get lost and
 // brokers are slow. A seed decides the faults; the order of goroutines is the runtime's.
 func TestEveryRecordOnceInOrderUnderFaults(t *testing.T) {
 	seeds := 12
@@ -77,7 +77,7 @@ func readUnderFaults(t *testing.T, k *logpeer.Cluster, seed uint64) {
 	requireRuns(t, all, nil)
 	nothing(t, c, 5*time.Second)
 	require.NoError(t, c.Shutdown(context.Background()))
-	time.Sleep(time.Second) // fetches that were in flight hold theirs until they are answered
+	time.Sleep(time.Second) // fetches in flight hold their memory until their responses arrive
 	used, _ := seam.BudgetOf(c.Client()).Used()
 	require.Zero(t, used, "all memory is given back")
 }
@@ -137,7 +137,7 @@ func harass(ctx context.Context, t *testing.T, k *logpeer.Cluster, rnd *rand.Ran
 	}
 }
 
-// disturb makes answers slow and wrong now and then.
+// disturb delays or corrupts responses at random.
 func disturb(k *logpeer.Cluster, rnd *rand.Rand) func(*wiretest.Request) message.Response {
 	var mu sync.Mutex
 	damaged := map[string]bool{} // no batch twice: that halts its partition
@@ -152,7 +152,7 @@ func disturb(k *logpeer.Cluster, rnd *rand.Rand) func(*wiretest.Request) message
 			resp := message.NewFetchResponse()
 			resp.ErrorCode = int16(errcode.UnknownServerError)
 			return resp
-		case n == 2 && r.Key == 1: // a damaged answer, once
+		case n == 2 && r.Key == 1: // a corrupt response, once
 			resp, _ := k.Respond(r).(*message.FetchResponse)
 			if len(resp.Responses) > 0 && len(resp.Responses[0].Partitions[0].Records) > 30 {
 				b := resp.Responses[0].Partitions[0].Records

@@ -118,7 +118,7 @@ func TestCtxEndsALoopAndConsumesNothing(t *testing.T) {
 			got = append(got, r)
 			if len(got) == 10 {
 				cancel(why)
-				synctest.Wait() // ctx tells others of its end from a goroutine of its own
+				synctest.Wait() // context.AfterFunc runs in a goroutine of its own
 			}
 		}
 		require.ErrorIs(t, last, why)

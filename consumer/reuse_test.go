@@ -17,7 +17,8 @@ import (
 
 const reuseParts = 4
 
-// reusing makes a consumer with ReuseMemory, and a log whose answers are large enough for it: some hundred KiB each.
+// reusing makes a consumer with ReuseMemory, and a log whose fetch responses are large enough for it: some hundred KiB
+// each.
 func reusing(t *testing.T, k *logpeer.Cluster) *consumer.Consumer {
 	k.Topic("orders", 1, 2, 1, 2)
 	options := []consumer.Option{consumer.From(consumer.Earliest), consumer.MaxBytes(400 << 10), consumer.MaxPartitionBytes(150 << 10), consumer.ReuseMemory()}
@@ -34,13 +35,14 @@ func reusing(t *testing.T, k *logpeer.Cluster) *consumer.Consumer {
 	return consume(t, k, options...)
 }
 
-// whole tells whether a record is what was written; that is asked once more when something has had time to overwrite it.
+// whole reports whether a record has the content that was written. Tests check again later, when its memory could have
+// been reused.
 func whole(r *consumer.Record) bool {
 	return string(r.Value) == string(logpeer.Value(r.Topic, r.Partition, r.Offset)) && len(r.Key) == 1 && r.Key[0] == byte(r.Offset)
 }
 
-// TestReusedMemoryLeavesTheRecordInHandAlone seeks, pauses, breaks off and waits at random: whatever happens, a record is
-// whole until the loop comes back.
+// TestReusedMemoryLeavesTheRecordInHandAlone seeks, pauses, breaks off and waits at random. A record must stay intact
+// until the loop requests the next one.
 func TestReusedMemoryLeavesTheRecordInHandAlone(t *testing.T) {
 	for seed := range uint64(2) {
 		bubble(t, 2, func(t *testing.T, k *logpeer.Cluster) {
@@ -76,7 +78,7 @@ func TestReusedMemoryLeavesTheRecordInHandAlone(t *testing.T) {
 						require.NoError(t, c.Seek(p, consumer.AtOffset(0)))
 						next[p.Partition] = 0
 					}
-					time.Sleep(time.Duration(rnd.IntN(2)) * time.Second) // answers come meanwhile
+					time.Sleep(time.Duration(rnd.IntN(2)) * time.Second) // responses arrive meanwhile
 					require.True(t, whole(&r))
 					if last = r; rnd.IntN(3) == 0 {
 						break
@@ -118,7 +120,7 @@ func TestReusedMemoryIsNotThatOfPoll(t *testing.T) {
 			rs, err := c.Poll(within(t, time.Minute), 700)
 			require.NoError(t, err)
 			all = append(all, rs...)
-			for r, err := range c.Records(within(t, time.Minute)) { // out of the same answers
+			for r, err := range c.Records(within(t, time.Minute)) { // from the same responses
 				require.NoError(t, err)
 				require.True(t, whole(&r))
 				r.Key, r.Value = append([]byte(nil), r.Key...), append([]byte(nil), r.Value...)
@@ -148,8 +150,8 @@ func allocated(t *testing.T, opts ...consumer.Option) float64 {
 
 func TestReusedMemoryIsNotAllocated(t *testing.T) {
 	fresh, reused := allocated(t), allocated(t, consumer.ReuseMemory())
-	// The peer allocates its answers in this process too, some KiB for each record and not always as many. So the test asks for a
-	// third of what is saved; BenchmarkRecords1024Reuse measures.
+	// The peer allocates its responses in this process too, some KiB for each record and not always as many. So the
+	// test requires only a third of what is saved; BenchmarkRecords1024Reuse measures.
 	require.Greater(t, fresh-reused, 300.0, "bytes for each record: %.0f without, %.0f with ReuseMemory", fresh, reused)
 }
 
@@ -164,7 +166,7 @@ func TestReusedMemoryEndsWithTheConsumer(t *testing.T) {
 			require.True(t, whole(&r))
 			break
 		}
-		time.Sleep(time.Second) // fetches that were in flight hold theirs until they are answered
+		time.Sleep(time.Second) // fetches in flight hold their memory until their responses arrive
 		used, _ := seam.BudgetOf(c.Client()).Used()
 		require.Zero(t, used)
 	})

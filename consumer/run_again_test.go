@@ -59,7 +59,7 @@ func loop(ctx context.Context, records func(func(consumer.Record, error) bool), 
 	return ctx.Err()
 }
 
-// readAll reads until the ledger has n values, and returns why it ended otherwise.
+// readAll reads until the tally has n values, and returns why it ended otherwise.
 func readAll(t *testing.T, way string, c *consumer.Consumer, l *tally, n int) error {
 	ctx, cancel := context.WithCancel(within(t, 10*time.Minute))
 	defer cancel()

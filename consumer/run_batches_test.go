@@ -30,7 +30,7 @@ type sink struct {
 	fails func(call int, batch []consumer.Record) error // may be nil
 
 	calls atomic.Int64
-	sizes []int // of the batches that were written; with ledger.mu
+	sizes []int // of the batches that were written; protected by tally.mu
 }
 
 func (s *sink) write(_ context.Context, batch []consumer.Record) error {

@@ -100,7 +100,7 @@ func TestAHandlerLearnsWhyItsLockIsLost(t *testing.T) {
 	}
 }
 
-// TestOneBadAnswerSpoilsNoOthers: a broker takes all answers about a partition or none.
+// A broker applies all acknowledgements of a partition or none, so one bad one must not be sent with the others.
 func TestOneBadAnswerSpoilsNoOthers(t *testing.T) {
 	share(t, 4, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 		c := sharer(t, cl)
@@ -140,7 +140,7 @@ func TestCloseTellsOfAnswersThatWereLost(t *testing.T) {
 	})
 }
 
-// TestAQueueDoesNotWaitForItself: the broker hands out no more until it has answers, which must not wait behind a fetch.
+// The broker delivers no more until it has acknowledgements, so they must not wait for a long-polling fetch.
 func TestAQueueDoesNotWaitForItself(t *testing.T) {
 	share(t, 5000, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 		configure(t, cl, "share.partition.max.record.locks", "100")

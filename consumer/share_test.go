@@ -101,7 +101,7 @@ func TestRunEmptiesAQueue(t *testing.T) {
 	})
 }
 
-// TestDeliveriesAreAnsweredOneByOne: what is released or forgotten comes again, with a higher count.
+// A record that is released or not acknowledged is delivered again, with a higher count.
 func TestDeliveriesAreAnsweredOneByOne(t *testing.T) {
 	share(t, 3, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 		c := sharer(t, cl)
@@ -112,7 +112,7 @@ func TestDeliveriesAreAnsweredOneByOne(t *testing.T) {
 			switch {
 			case string(d.Value) == "0":
 				d.Accept()
-				d.Release() // too late: the first answer counts
+				d.Release() // too late: the first acknowledgement counts
 			case string(d.Value) == "1" && d.Count == 1:
 				d.Release()
 			case string(d.Value) == "1":
@@ -181,7 +181,7 @@ func TestWhatOneMemberCannotReadAnotherGets(t *testing.T) {
 	})
 }
 
-// TestLateAnswerIsTold: the lock has ended, and somebody else has the record.
+// An acknowledgement fails if the lock has expired and another member has the record.
 func TestLateAnswerIsTold(t *testing.T) {
 	share(t, 1, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 		var reported []consumer.Event
@@ -224,7 +224,7 @@ func TestShareGroupRefusesWhatItHasNoUseFor(t *testing.T) {
 	require.ErrorContains(t, c.Run(t.Context(), func(context.Context, consumer.Record) error { return nil }, consumer.DeadLetter("dead")), "errors.deadletterqueue.topic.name")
 }
 
-// TestALostHeartbeatDoesNotLoseThePartitions: the group tells its members once what they have to read, unless they ask.
+// The group sends an assignment only once, unless the heartbeat repeats the subscription.
 func TestALostHeartbeatDoesNotLoseThePartitions(t *testing.T) {
 	share(t, 1, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
 		for n := 2; n < 12; n += 2 { // the partitions come with one of them, and the next one is another attempt

@@ -174,7 +174,7 @@ func TestStartPositions(t *testing.T) {
 			consumer.AssignAt("orders", 2, consumer.At(time.UnixMilli(98))), consumer.AssignAt("orders", 3, consumer.At(time.UnixMilli(5000))),
 			consumer.Assign("orders", 4))
 		requireRuns(t, take(t, c, 100+3+2), map[int32]int64{1: 97, 2: 98})
-		nothing(t, c, 5*time.Second) // where 3 and 4 start is asked for beside the fetches, perhaps behind one that waits
+		nothing(t, c, 5*time.Second) // the lookups for 3 and 4 may wait for a long-polling fetch
 		k.Append(t, "orders", 3, 1, compress.None)
 		k.Append(t, "orders", 4, 1, compress.None)
 		requireRuns(t, take(t, c, 2), map[int32]int64{3: 100, 4: 100})

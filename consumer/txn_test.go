@@ -98,8 +98,8 @@ func TestReadUncommittedSeesAllButMarkers(t *testing.T) {
 	})
 }
 
-// Random transactions of three producers in small answers: what is handed out is what was committed, in order, once, and the
-// position reaches the last stable offset whatever stands there.
+// Three producers write random transactions, which are read in small responses. Exactly the committed records are
+// delivered, in order, and the position reaches the last stable offset.
 func TestReadCommittedOfRandomTransactions(t *testing.T) {
 	for seed := range uint64(12) {
 		bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {

@@ -136,7 +136,7 @@ func newLogs(t testing.TB, k *fakebroker.Cluster, cl *client.Client) *logs {
 	transaction("aborted", values(0, 10), abort)
 	transaction("open", values(0, 10), nil)
 	require.NoError(t, s.Close())
-	_, err = k.AwaitTransaction(t.Context(), "t", fakebroker.TransactionCommits(2)) // the markers come after the answer
+	_, err = k.AwaitTransaction(t.Context(), "t", fakebroker.TransactionCommits(2)) // the markers are written after the EndTxn response
 	require.NoError(t, err)
 	l.open, err = txn.New(t.Context(), cl, "open")
 	require.NoError(t, err)

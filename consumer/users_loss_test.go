@@ -79,7 +79,7 @@ func TestUsers11NothingIsCommittedBeforeTheHandlerReturnedNil(t *testing.T) {
 		require.EqualValues(t, 6, a.Membership().Claims[0].Committed, "7 to 9 are done, but not without a gap")
 		require.ErrorIs(t, stop(), context.Canceled)
 		require.Equal(t, map[int32]int64{0: 6}, fl.committed(0), "the end of ctx consumes nothing")
-		// Whoever reads next on the same consumer misses nothing and gets only what is not done.
+		// The next read on the same consumer gets exactly the records that are not done.
 		rs, err := a.Poll(within(t, time.Minute), 100)
 		require.NoError(t, err)
 		require.EqualValues(t, 6, rs[0].Offset)

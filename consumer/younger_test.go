@@ -157,7 +157,7 @@ func TestATopicCreatedAgainIsReadFromItsStart(t *testing.T) {
 	}
 }
 
-// A group that begins with several members skips what was there before it in all partitions, whoever is first to commit.
+// A new group with several members skips the older records of all partitions, whichever member commits first.
 func TestANewGroupSkipsWhatIsOlder(t *testing.T) {
 	for _, protocol := range []string{"classic", "consumer"} {
 		t.Run(protocol, func(t *testing.T) {

@@ -1,6 +1,7 @@
-// Package examples holds runnable programs, one folder each, and the tests that keep them and the README true.
+// Package examples holds runnable programs, one directory each, and the tests that keep them and the README true.
 //
-// Programs to start from. They expect a broker at localhost:9092, such as "go run ./fakebroker/cmd/ottla dev":
+// Programs to start from. They expect a broker at localhost:9092, such as "ottla dev". Run them in a clone of the
+// repository:
 //
 //	produce     send a record
 //	consume     a worker of a consumer group that can be stopped at any time
@@ -12,25 +13,27 @@
 //	table       a compacted topic as a map in memory
 //	since       what was written within the last hour
 //	setup       create and change topics at the start of a service
-//	secured     TLS and a login
-//	msk         the IAM login of Amazon MSK
-//	avro        records in Avro, with a schema registry.
+//	secured     TLS and SASL authentication
+//	msk         IAM authentication for Amazon MSK
+//	avro        records in Avro, with a schema registry
 //
 // Tests to start from:
 //
 //	intests     a test with a broker inside, and a suite whose tests share their data
-//	secure      a broker with TLS, logins and ACLs, and which ACLs the application needs
+//	secure      a broker with TLS, SASL and ACLs, and which ACLs the application needs
 //	synctest    tests in virtual time: a minute without a broker takes no time
-//	replay      mistakes that show once in many runs, one of them in a failover: seeds find them and repeat them
+//	replay      bugs that show once in many runs, one of them in a failover: seeds find them and repeat them
 //
-// Programs that show what the library can take. They start a broker themselves:
+// Demonstrations. They start a broker themselves:
 //
 //	quickstart  files through Kafka and back, compared
 //	eos         a pipeline that is exactly once while workers are killed and a broker crashes
 //	failover    the leader of three brokers is killed: what happens when, and how long a producer waits
-//	queue       ten workers on one partition, and one job that kills its worker
+//	queue       ten workers on one partition, and a poison pill that kills its worker
 //	javaconfig  the configuration files of a Java service, used as they are
-//	otel        one trace from an HTTP request through Kafka to the handler. A module of its own: go run -C examples/otel .
-//	orders      an HTTP service whose orders are in a database and in Kafka, or in neither, while it is killed. It is a module of its own,
-//	            because of its database: go run -C examples/orders .
+//	otel        one trace from an HTTP request through Kafka to the handler.
+//	orders      an HTTP service whose orders are in a database and in Kafka, or in neither, while it is killed.
+//
+//
+// otel and orders are modules of their own: go run -C examples/otel .
 package examples

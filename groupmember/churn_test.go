@@ -63,7 +63,7 @@ func (f *fleet) grow(cl *client.Client) {
 	ctx, cancel := context.WithTimeout(f.Context(), 20*time.Second)
 	defer cancel()
 	if _, err := cl.Request(ctx, client.Controller(), req); err != nil {
-		f.partitions-- // the answer may be lost: what counts is asked for at the end
+		f.partitions-- // the response may be lost, so the real count is read at the end
 	}
 }
 

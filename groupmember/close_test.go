@@ -91,8 +91,8 @@ func TestEndOfContextIsObeyedEverywhere(t *testing.T) {
 	})
 }
 
-// A coordinator that does not answer keeps a member that leaves no longer than one that cannot be found, whatever it falls
-// silent at; and ctx may end that sooner.
+// A coordinator that stops responding, at any request, delays a leaving member no longer than one that cannot be found.
+// ctx may end the wait sooner.
 func TestSilentCoordinatorHoldsNobodyForLong(t *testing.T) {
 	for _, from := range []wire.Key{wire.KeyFindCoordinator, wire.KeyJoinGroup, wire.KeySyncGroup, wire.KeyHeartbeat, wire.KeyLeaveGroup} {
 		for _, limit := range []time.Duration{2 * time.Second, time.Hour} {

@@ -20,7 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// scripted is a coordinator of one classic member whose answers a test changes.
+// scripted is a coordinator of one classic member whose responses a test changes.
 type scripted struct {
 	states     states // belongs to the member
 	mu         sync.Mutex
@@ -30,7 +30,7 @@ type scripted struct {
 	commits    []*message.OffsetCommitRequest
 	joins      int
 	left       int
-	more       func(*wiretest.Request) message.Response // answers first, unless nil
+	more       func(*wiretest.Request) message.Response // if not nil, it may respond first
 }
 
 func (s *scripted) set(f func()) {
@@ -98,7 +98,7 @@ func (s *scripted) respond(r *wiretest.Request) message.Response {
 	return nil
 }
 
-// diary writes down what a Listener is told.
+// diary records the calls of a Listener.
 type diary struct {
 	mu     sync.Mutex
 	lines  []string

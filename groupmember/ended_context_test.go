@@ -58,7 +58,7 @@ func TestEndedContextStartsNothing(t *testing.T) {
 			},
 		}
 		for name, call := range calls {
-			for range 5 { // whoever comes first
+			for range 5 { // the order of goroutines varies
 				require.ErrorIs(t, call(), enough, name)
 			}
 			synctest.Wait()
@@ -78,7 +78,7 @@ func TestEndedContextStartsNothing(t *testing.T) {
 	})
 }
 
-// Close and Leave end the membership all the same. There is no time to do it in good order: the coordinator is told nothing.
+// With an ended ctx, Close and Leave still end the member, but send nothing to the coordinator.
 func TestEndedContextEndsTheMembership(t *testing.T) {
 	enough := errors.New("enough")
 	over, cancel := context.WithCancelCause(context.Background())
@@ -114,7 +114,7 @@ func TestEndedContextEndsTheMembership(t *testing.T) {
 	}
 }
 
-// A Listener that does not return holds nobody beyond the end of a context.
+// A Listener that does not return blocks no call beyond the end of its context.
 func TestListenerHoldsNobodyBeyondTheContext(t *testing.T) {
 	bubble(t, func(t *testing.T, cl *client.Client, s *scripted, _ *wiretest.Peer) {
 		within := func(d time.Duration, f func(ctx context.Context) error) error {

@@ -86,7 +86,7 @@ func TestCloseBeforeTheFirstConnection(t *testing.T) {
 	}
 }
 
-// When no broker answers any more, Close returns all the same, and says who keeps the partitions for how long.
+// When no broker responds, Close still returns, and says how long the group keeps the partitions.
 func TestCloseWithoutABroker(t *testing.T) {
 	for name, closing := range closings {
 		t.Run(name, func(t *testing.T) {

@@ -101,7 +101,7 @@ func (a *application) settles(active, standby int) error {
 func TestTasksAreHandedOver(t *testing.T) {
 	for _, lossy := range []bool{false, true} {
 		withApplication(t, func(t *testing.T, a *application) {
-			for n := 2; lossy && n < 200; n += 2 { // the group names tasks once, in the answers that are lost
+			for n := 2; lossy && n < 200; n += 2 { // the group sends an assignment once, and those responses are lost
 				a.k.Inject(fault.On(wire.KeyStreamsGroupHeartbeat).Nth(n).LoseResponse())
 			}
 			first := a.join(1)

@@ -15,8 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// A topic whose name arrives while the member ends is given back whoever comes first; else the client would ask for it in
-// every refresh from then on, or forget it although another user of the client wants it.
+// A topic whose name arrives while the member ends is untracked exactly once, in either order. Otherwise the client
+// would request it in every refresh, or drop it although another user of the client needs it.
 func TestNamesThatArriveLateAreGivenBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peer := wiretest.NewCluster(1, func(*wiretest.Request) message.Response { return nil })

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// A coordinator that cannot write forgets a new group at once, and with it the member id that it has just given. A member that asks again
-// without a pause never lets time pass here.
+// A coordinator that cannot write forgets a new group at once, and with it the member id that it has just given. A
+// member that retries without a backoff never lets time pass here.
 func TestAMemberPausesWhileItsCoordinatorCannotWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1), fakebroker.Config("min.insync.replicas", "3"))

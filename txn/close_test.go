@@ -69,7 +69,7 @@ func TestCloseEndsTheTransaction(t *testing.T) {
 	}
 }
 
-// When no broker answers any more, Close takes CloseTimeout, and says what happens to the transaction.
+// When no broker responds, Close takes CloseTimeout, and says what happens to the transaction.
 func TestCloseWithoutABroker(t *testing.T) {
 	for name, closing := range closings {
 		t.Run(name, func(t *testing.T) {

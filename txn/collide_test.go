@@ -16,9 +16,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// A broker of Apache Kafka asks the transaction's coordinator about one request of a transactional.id at a time, and refuses another
-// one that comes meanwhile, which costs the transaction a back-off of 100 ms. So offsets are sent when the records before them are
-// acknowledged.
+// A broker of Apache Kafka verifies with the transaction coordinator one request of a transactional.id at a time, and
+// refuses another one that comes meanwhile, which costs the transaction a back-off of 100 ms. So offsets are sent when
+// the records before them are acknowledged.
 func TestOffsetsDoNotMeetRecordsAtTheBroker(t *testing.T) {
 	everyLevel(t, func(t *testing.T, level int16) {
 		synctest.Test(t, func(t *testing.T) {

@@ -78,8 +78,8 @@ func TestValidateSaysWhy(t *testing.T) {
 	}
 }
 
-// Nobody answers: the log says so after a few seconds and then ever more rarely, and New ends after max.block.ms, or earlier
-// with its ctx; its error says what stood in the way.
+// If no broker responds, the log warns after a few seconds and then less often. New ends after max.block.ms, or earlier
+// with its ctx, and its error has the reason.
 func TestNewSaysWhatStandsInTheWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, _ := cluster(t, 2)
@@ -112,7 +112,7 @@ func TestNewSaysWhatStandsInTheWay(t *testing.T) {
 	})
 }
 
-// lines is a log that can be asked.
+// lines is a log that a test can read.
 type lines struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -135,7 +135,7 @@ func (l *lines) with(part string) (out []string) {
 	return out
 }
 
-// idle is a client that talks to nobody.
+// idle returns a client that reaches no broker.
 func idle(t *testing.T) *client.Client {
 	cl, err := client.New(client.Seeds("127.0.0.1:1"))
 	require.NoError(t, err)

@@ -53,8 +53,8 @@ var calls = map[string]func(ctx context.Context, e *early) error{
 	"Partitions": func(ctx context.Context, e *early) error { _, err := e.s.Partitions(ctx, "small"); return err },
 }
 
-// The cause of a ctx that has ended before the call is the call's error, of class Abortable, and no broker is asked anything.
-// An open transaction is as it was, except that one that lacks its offsets can only be aborted.
+// The cause of a ctx that has ended before the call is the call's error, of class Abortable, and no request is sent. An
+// open transaction is as it was, except that one that lacks its offsets can only be aborted.
 func TestACtxThatHasEndedStartsNothing(t *testing.T) {
 	for name, call := range calls {
 		inPlant(t, 2, 1, func(t *testing.T, p *plant) {
@@ -92,7 +92,7 @@ func TestACtxThatHasEndedStartsNothing(t *testing.T) {
 	}
 }
 
-// requests are the numbers of all requests that the broker has answered.
+// requests counts the requests that the broker has served, by API.
 func (p *plant) requests() map[wire.Key]int64 {
 	n := map[wire.Key]int64{}
 	all, _ := p.k.Metrics(context.Background())
@@ -112,7 +112,7 @@ func TestAbortAndCloseIgnoreThatCtxHasEnded(t *testing.T) {
 		require.NoError(t, err)
 		submit(t, tx, "out", "aborted")
 		require.NoError(t, tx.Flush(t.Context()))
-		if err := tx.Abort(gone); err != nil { // the answer may have been faster
+		if err := tx.Abort(gone); err != nil { // the response may have won the race
 			require.ErrorIs(t, err, context.Canceled)
 		}
 		next, err := s.Begin(t.Context())
@@ -127,8 +127,8 @@ func TestAbortAndCloseIgnoreThatCtxHasEnded(t *testing.T) {
 	})
 }
 
-// Whoever ends a transaction while the function given to Do works, Do says so: nil means committed, unless the function has
-// ended it itself.
+// Do reports it if another goroutine ends its transaction. nil means committed, unless the function has ended the
+// transaction itself.
 func TestDoNeverTakesTheEndOfItsTransactionForSuccess(t *testing.T) {
 	after := map[groupmember.TopicPartition]groupmember.Offset{{Topic: "in"}: groupmember.Offset{At: 1}}
 	for name, end := range map[string]func(t *testing.T, p *plant, s *txn.Session){

@@ -188,7 +188,7 @@ func ExampleSession_Consume() {
 	// chair
 }
 
-// What Consume does for you, by hand.
+// The steps that Consume takes for you.
 func Example_intake() {
 	ctx := context.Background()
 	cl, c, end := shop(ctx)

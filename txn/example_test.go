@@ -210,7 +210,7 @@ func ExampleClass() {
 	// nothing is committed, and this session is over
 }
 
-// Two sessions with one id. The error tells the older one who has replaced it.
+// Two sessions have one id. The older one's error says what has fenced it.
 func ExampleFencedError() {
 	s, stop := session()
 	defer stop()

@@ -54,8 +54,8 @@ func rounds(t *testing.T, cl *client.Client, s *txn.Session, n int, tolerate fun
 var apis = []wire.Key{wire.KeyFindCoordinator, wire.KeyInitProducerId, wire.KeyAddPartitionsToTxn, wire.KeyAddOffsetsToTxn, wire.KeyTxnOffsetCommit,
 	wire.KeyProduce, wire.KeyEndTxn}
 
-// TestWhatPassesNeverSurfaces: whatever gets lost on the way, and whatever code a broker answers that Kafka calls retriable,
-// no call fails, nothing is committed twice and nothing is lost.
+// After any lost request or response, and any retriable error code, no call fails, nothing is committed twice and
+// nothing is lost.
 func TestWhatPassesNeverSurfaces(t *testing.T) {
 	bothKinds(t, func(t *testing.T, level int16) {
 		hits := 0
@@ -87,7 +87,7 @@ func TestWhatPassesNeverSurfaces(t *testing.T) {
 	})
 }
 
-// TestWhatMeansAbort: each code that dooms a transaction costs that one, and the next is as good as new.
+// Each abortable error code fails one transaction, and the next one works.
 func TestWhatMeansAbort(t *testing.T) {
 	abortErr := map[wire.Key][]errcode.Code{
 		wire.KeyAddPartitionsToTxn: {errcode.TopicAuthorizationFailed, errcode.UnknownProducerId, errcode.TransactionAbortable},
@@ -104,7 +104,7 @@ func TestWhatMeansAbort(t *testing.T) {
 					s := open(t, cl, "tx")
 					times := 1
 					if code == errcode.UnknownMemberId || code == errcode.IllegalGeneration {
-						times = 3 // the member is asked again, in case that it has not heard yet
+						times = 3 // the offsets are retried, in case the member gets a newer generation
 					}
 					in := k.Inject(fault.On(key).Error(code).Times(times))
 					failures := 0

@@ -46,8 +46,8 @@ func TestOffsetsOfRecordsFromALostPartitionAreRefused(t *testing.T) {
 	}
 }
 
-// A member that was dropped, and has not heard of it, reads up to the very offset that its successor has committed. Its offsets are no news
-// then, but without them nobody would check who commits.
+// A zombie member reads up to the very offset that its successor has committed. Its offsets are unchanged then, but
+// must still be sent: without them the coordinator would not check the generation.
 func TestAZombieThatCatchesUpWithTheCommittedOffsetIsRefused(t *testing.T) {
 	for _, protocol := range []string{"classic", "consumer"} {
 		synctest.Test(t, func(t *testing.T) {

@@ -28,7 +28,7 @@ type oldBroker struct {
 
 	mu       sync.Mutex
 	epoch    int16
-	expected []int16 // the epochs that InitProducerId was asked with
+	expected []int16 // the epochs in the InitProducerId requests
 	added    bool
 	ends     []bool  // outcomes of EndTxn
 	next     int32   // sequence
@@ -186,7 +186,7 @@ func (b *oldBroker) produce(req *message.ProduceRequest) message.Response {
 	case h.ProducerEpoch < b.seqEpoch:
 		code = errcode.InvalidProducerEpoch
 	case len(b.values) > 0 && h.BaseSequence+h.Count == b.next && h.BaseSequence == b.values[len(b.values)-1]:
-		// the same again: the answer was lost
+		// a retry after a lost response
 	case h.BaseSequence != b.next:
 		code = errcode.OutOfOrderSequenceNumber
 	default:
@@ -257,7 +257,7 @@ func TestARefusedBatchOnOldBrokers(t *testing.T) {
 	})
 }
 
-// Records that nobody knows of may come late. Another epoch keeps them out, where the broker gives one.
+// Records without a response may be written late. An epoch bump rejects them, if the broker supports one.
 func TestABatchInDoubtOnOldBrokers(t *testing.T) {
 	onEveryRelease(t, func(t *testing.T, release string, b *oldBroker, s *txn.Session) {
 		require.NoError(t, one(t.Context(), s))

@@ -56,7 +56,7 @@ func TestPipeRidesOutSingleFaults(t *testing.T) {
 	}
 }
 
-// Errors that doom a transaction: it is aborted, done again, and nobody sees it twice.
+// After an abortable error the transaction is aborted and repeated, and readers see its records once.
 func TestPipeAbortsAndGoesOn(t *testing.T) {
 	for _, c := range []struct {
 		key  wire.Key
@@ -158,7 +158,7 @@ func TestPipesDieAndAreReplaced(t *testing.T) {
 	})
 }
 
-// Two processes with one id: the newer one works, the older one is told by whom it was fenced.
+// Two processes have one id. The newer one works, and the older one's error says what has fenced it.
 func TestFencedPipeSaysByWhom(t *testing.T) {
 	everyLevel(t, func(t *testing.T, level int16) {
 		inPlant(t, level, 2, func(t *testing.T, p *plant) {
@@ -233,7 +233,7 @@ func TestLoopWithDoIsExactlyOnce(t *testing.T) {
 	})
 }
 
-// A pipe whose consumer is closed by somebody else commits what it has and ends.
+// A pipe whose consumer is closed by another goroutine commits what it has, and ends.
 func TestPipeEndsWithItsConsumer(t *testing.T) {
 	inPlant(t, 2, 2, func(t *testing.T, p *plant) {
 		p.write(100)
@@ -259,8 +259,8 @@ func TestPipeEndsWithItsConsumer(t *testing.T) {
 	})
 }
 
-// A pipe ends with a commit in doubt, because its session was fenced before it could ask again. Another pipe on the same
-// consumer goes on behind what was committed after all, or at what was not.
+// A pipe ends with an unknown commit outcome, because its session was fenced before it could retry. Another pipe on the
+// same consumer continues at the offsets that were really committed.
 func TestACommitInDoubtIsNotDoneAgainByTheNextPipe(t *testing.T) {
 	for name, way := range map[string]func(fault.Rule) fault.Rule{"it was committed": fault.Rule.LoseResponse, "it was not": fault.Rule.DropConnection} {
 		t.Run(name, func(t *testing.T) {
@@ -284,8 +284,8 @@ func TestACommitInDoubtIsNotDoneAgainByTheNextPipe(t *testing.T) {
 	}
 }
 
-// A pipe ends with a commit in doubt, because its ctx ended and Grace passed. Whoever goes on with the consumer, another pipe
-// of the session or another session when this one is closed, goes on behind what was committed, or at what was not.
+// A pipe ends with an unknown commit outcome, because its ctx ended and Grace passed. The next pipe on the consumer, of
+// this session or another, continues at the offsets that were really committed.
 func TestAPipeAfterGraceGoesOnWhereTheCommitInDoubtEnded(t *testing.T) {
 	for name, way := range map[string]func(fault.Rule) fault.Rule{"it was committed": fault.Rule.LoseResponse, "it was not": fault.Rule.DropConnection} {
 		for _, same := range []bool{true, false} {
@@ -300,7 +300,7 @@ func TestAPipeAfterGraceGoesOnWhereTheCommitInDoubtEnded(t *testing.T) {
 							return passOn(ctx, tx, r)
 						}, txn.Grace(time.Second))
 						<-handled
-						time.Sleep(time.Second) // the commit of it, and of what else came at once, is asked for
+						time.Sleep(time.Second) // the commit of it, and of the records that came with it, has begun
 						w.cancel()
 						<-w.ended
 						require.ErrorIs(t, w.err, txn.ErrOutcomeUnknown)

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// Nobody tells a pipe that positions have moved over markers, so it looks; once in a second when nothing ever comes.
+// A pipe gets no signal when positions move past markers, so it polls; once a second when it is idle.
 func TestAnIdlePipeLooksEverLessOften(t *testing.T) {
 	waits := func(every time.Duration) (ms []int64) {
 		p := &pipe{o: newPipeOptions([]PipeOption{CommitEvery(every), nil})}

@@ -90,7 +90,7 @@ func TestDoCommitsAbortsAndPanics(t *testing.T) {
 	})
 }
 
-// A transaction in which nothing was sent asks nobody for anything.
+// An empty transaction sends no request.
 func TestEmptyTransactionsCostNothing(t *testing.T) {
 	everyLevel(t, func(t *testing.T, level int16) {
 		synctest.Test(t, func(t *testing.T) {
@@ -108,7 +108,7 @@ func TestEmptyTransactionsCostNothing(t *testing.T) {
 			for _, key := range []wire.Key{wire.KeyEndTxn, wire.KeyAddPartitionsToTxn, wire.KeyAddOffsetsToTxn, wire.KeyTxnOffsetCommit} {
 				require.Zero(t, k.Requests(key), key.String())
 			}
-			synctest.Wait() // a request counts when its answer is sent
+			synctest.Wait() // a request is counted when its response is sent
 			require.Equal(t, int64(1), k.Requests(wire.KeyInitProducerId))
 		})
 	})
@@ -181,7 +181,7 @@ func TestRecordsFromOutsideOfATransactionAreRefused(t *testing.T) {
 	})
 }
 
-// A record that a broker refuses dooms its transaction; the next one is as good as new.
+// A record that a broker rejects makes its transaction abortable. The next one works.
 func TestARefusedRecordDoomsItsTransaction(t *testing.T) {
 	everyLevel(t, func(t *testing.T, level int16) {
 		synctest.Test(t, func(t *testing.T) {
@@ -225,7 +225,7 @@ func TestARecordThatSubmitRefusesLeavesTheTransaction(t *testing.T) {
 	})
 }
 
-// Records of an aborted transaction that were not sent yet get their verdict.
+// The callbacks of an aborted transaction's unsent records are called.
 func TestEveryRecordOfAnAbortedTransactionHasItsVerdict(t *testing.T) {
 	everyLevel(t, func(t *testing.T, level int16) {
 		synctest.Test(t, func(t *testing.T) {
@@ -262,7 +262,7 @@ func TestCloseAbortsWhatIsOpen(t *testing.T) {
 			require.NoError(t, s.Shutdown(t.Context()), "again")
 			require.Equal(t, "Closed", s.State())
 			require.Empty(t, committed(t, cl, "orders"))
-			synctest.Wait() // a request counts when its answer is sent
+			synctest.Wait() // a request is counted when its response is sent
 			require.Equal(t, int64(1), k.Requests(wire.KeyEndTxn))
 			_, err = s.Begin(t.Context())
 			require.ErrorIs(t, err, txn.ErrClosed)
@@ -349,7 +349,7 @@ func TestANewInstanceFencesTheOldOne(t *testing.T) {
 	})
 }
 
-// An administrator who fences an id is told from a new instance by the timeout he registers.
+// Fencing by an administrator differs from that by a new instance in the timeout that it registers.
 func TestAnAdministratorFences(t *testing.T) {
 	everyLevel(t, func(t *testing.T, level int16) {
 		synctest.Test(t, func(t *testing.T) {
@@ -421,7 +421,7 @@ func TestATransactionThatTookTooLongSaysSo(t *testing.T) {
 	})
 }
 
-// A commit without an answer: the transaction itself tells later how it came out, also when the next one has begun.
+// After a commit without a response, the Tx reports the outcome later, even when the next transaction has begun.
 func TestACommitInDoubtIsAnsweredByItsTransaction(t *testing.T) {
 	everyLevel(t, func(t *testing.T, level int16) {
 		synctest.Test(t, func(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// log is what a partition holds, one offset a word: 7 a record of producer 7's transaction, n7 one outside of a transaction,
-// c7 and a7 its markers, . a record of nobody.
+// log is what a partition holds, one offset a word: 7 a record of producer 7's transaction, n7 one outside of a
+// transaction, c7 and a7 its markers, . a record without a producer id.
 type log []string
 
 // aborted lists the aborted transactions as a broker has them: producer, first offset, offset of the marker.
@@ -56,7 +56,7 @@ func (l log) visible() string {
 	return string(out)
 }
 
-// read shows the answer with offsets from to end to a filter, as a broker would send it to a reader at offset from.
+// read passes the offsets from to end through a filter, as a broker would send them to a consumer at offset from.
 func (l log) read(from, end int, unsorted bool) string {
 	var list []machine.Aborted
 	for _, a := range l.aborted() {
@@ -106,7 +106,7 @@ func TestAbortedFilter(t *testing.T) {
 	}
 }
 
-// requireReads compares all answers that can be cut out of a log.
+// requireReads checks every range of the log that a response could have.
 func requireReads(t *testing.T, name string, l log) {
 	want := l.visible()
 	for from := range l {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// runClaimScript steps events and tells states and effects in their order.
+// runClaimScript steps events, and returns the states and effects in order.
 func runClaimScript(events ...ClaimEvent) (out []string) {
 	var c Claim
 	for _, ev := range events {

@@ -15,9 +15,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// TestEveryRecordOnceInOrderUnderRandomSchedules drives a Fetcher against model brokers: answers come late, get
-// lost, or carry errors; leaders move with and without metadata telling; sessions are dropped; buffers fill. What is
-// delivered must be each partition's offsets, in order, once. OTTLA_SEED runs one seed and prints its steps.
+// TestEveryRecordOnceInOrderUnderRandomSchedules drives a Fetcher against model brokers: responses come late, get lost,
+// or carry errors; leaders move with or without new metadata; sessions are dropped; buffers fill. What is delivered
+// must be each partition's offsets, in order, once. OTTLA_SEED runs one seed and prints its steps.
 func TestEveryRecordOnceInOrderUnderRandomSchedules(t *testing.T) {
 	seeds := 150
 	if testing.Short() {
@@ -45,7 +45,7 @@ func TestEveryRecordOnceInOrderUnderRandomSchedules(t *testing.T) {
 	}
 }
 
-// TestTheSameSeedGivesTheSameRun guards against order that comes from a map.
+// TestTheSameSeedGivesTheSameRun detects a dependence on the order of a map.
 func TestTheSameSeedGivesTheSameRun(t *testing.T) {
 	for seed := range uint64(20) {
 		a, b := newModel(t, seed, false), newModel(t, seed, false)
@@ -243,7 +243,7 @@ func (m *model) respondToFetch(f *Fetch) {
 	if m.faults && m.rnd.IntN(12) == 0 {
 		m.reached["lost"]++
 		if m.rnd.IntN(2) == 0 {
-			m.serverFetch(f) // the broker had answered, and the answer was lost
+			m.serverFetch(f) // the broker has responded, and the response is lost
 		}
 		m.step(FetchFailed{f.Broker, errLost})
 		return

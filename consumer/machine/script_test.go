@@ -17,9 +17,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// TestScripts runs the stories under testdata. A line that is not indented is an event; the indented lines under
-// it are what the machine wants done. The driver's part is played here: whenever the machine asks to be woken it
-// is. Run with OTTLA_UPDATE=1 after a deliberate change, and read the difference.
+// TestScripts runs the scripts under testdata. A line that is not indented is an event; the indented lines under it are
+// the machine's effects. The test plays the driver, and steps Woke whenever the effects request it. Run with
+// OTTLA_UPDATE=1 after a deliberate change, and read the difference.
 func TestScripts(t *testing.T) {
 	wiretest.Stories(t, func(t *testing.T, text string) string { return newScript(t).run(text) })
 }
@@ -172,7 +172,7 @@ func (s *script) where(text string) Where {
 	return Where{}
 }
 
-// answer takes partition=offset/epoch or partition=ERROR_NAME for each partition of the look-up at that broker.
+// respond takes partition=offset/epoch or partition=ERROR_NAME for each partition of the lookup at that broker.
 func (s *script) respond(kind, broker string, words []string) {
 	l := s.lookups[kind+" "+broker]
 	require.NotNil(s.t, l, "no look-up at broker %s", broker)
@@ -272,7 +272,7 @@ func (s *script) topicID(p TopicPartition) wire.UUID {
 	return wire.UUID{}
 }
 
-// step steps one event, prints the effects, and wakes the machine for as long as it asks for it.
+// step steps one event, prints the effects, and steps Woke for as long as they request it.
 func (s *script) step(ev Event) {
 	if s.f == nil {
 		s.f = New(s.cfg)

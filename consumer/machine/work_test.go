@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// workScript runs a story about one partition. Lines are "verb arguments"; the answer stands behind "=>":
+// workScript runs a script about one partition. Lines are "verb arguments"; the expected result follows "=>":
 //
 //	offer KEY...     the next records, "-" for one without a key; offsets count from 0
 //	take             => the offset of the record that may be processed now, or "none"

@@ -26,10 +26,10 @@ type cluster struct {
 	crashes int
 	run     string
 	topics  [stages + 1]string
-	made    []string // the topics that there are, to be removed again
+	made    []string // the topics that were created, for close to delete
 }
 
-// hello is how long a cluster may take to answer for the first time.
+// hello is how long a cluster may take for its first response.
 const hello = 4 * time.Second
 
 // start finds or starts brokers and makes the topics.
@@ -54,7 +54,7 @@ func start(ctx context.Context, o options) (k *cluster, err error) {
 	return k, nil
 }
 
-// make makes the topics, once a broker has answered.
+// make creates the topics, once a broker has responded.
 func (k *cluster) make(ctx context.Context, unsafe bool) error {
 	if k.broker == nil {
 		soon, cancel := context.WithTimeoutCause(ctx, hello, fmt.Errorf("at %s for %s", strings.Join(k.seeds, ", "), hello))
@@ -73,7 +73,7 @@ func (k *cluster) make(ctx context.Context, unsafe bool) error {
 		k.topics[i] = fmt.Sprintf("%s-%d", k.run, i)
 		topic := admin.NewTopic{Name: k.topics[i], Partitions: partitions}
 		_, err := adm.CreateTopics(ctx, topic)
-		if errors.Is(err, client.ErrUnsupportedVersion) { // brokers before 2.4 want to be told how many replicas
+		if errors.Is(err, client.ErrUnsupportedVersion) { // brokers before 2.4 need an explicit replication factor
 			topic.Replicas = min(3, len(k.cl.Topology().Brokers))
 			_, err = adm.CreateTopics(ctx, topic)
 		}
@@ -85,7 +85,7 @@ func (k *cluster) make(ctx context.Context, unsafe bool) error {
 	return nil
 }
 
-// suits asks each broker whether it checks which member of a group commits offsets in a transaction (KIP-447).
+// suits checks that each broker can fence transactional offset commits by generation (KIP-447).
 func (k *cluster) suits(ctx context.Context) error {
 	adm := admin.New(k.cl)
 	all, err := adm.DescribeCluster(ctx)
@@ -98,7 +98,7 @@ func (k *cluster) suits(ctx context.Context) error {
 		if b.Fenced {
 			continue
 		}
-		rows, _ := adm.APIVersions(soon, b.ID) // a broker that is down just now is not what this is about
+		rows, _ := adm.APIVersions(soon, b.ID) // ignore a broker that is down just now
 		for _, r := range rows {
 			if r.Key == wire.KeyTxnOffsetCommit && r.Max < 3 {
 				return fmt.Errorf("exactly once takes brokers from 2.5 on (KIP-447), %s is older; -unsafe goes with those from 2.3 on", k.cl.BrokerName(b.ID))
@@ -128,12 +128,12 @@ func (k *cluster) group(stage int) string { return fmt.Sprintf("%s-stage-%d", k.
 
 // close removes what this run has made.
 func (k *cluster) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second) // the verdict is out; nothing hangs on it
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second) // the result is printed, so errors here do not matter
 	defer cancel()
 	if k.cl != nil {
 		if k.broker == nil && len(k.made) > 0 {
 			adm := admin.New(k.cl)
-			adm.DeleteTopics(ctx, k.made...) // as far as it goes
+			adm.DeleteTopics(ctx, k.made...) // best effort
 			for stage := 1; stage <= stages; stage++ {
 				adm.DeleteGroups(ctx, k.group(stage))
 			}

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// verdict is what came out, compared with what went in.
+// verdict is the result of comparing the output with the input.
 type verdict struct{ out, duplicates, lost, wrong, aborted int }
 
 func (v verdict) err() error {
@@ -19,8 +19,8 @@ func (v verdict) err() error {
 	return nil
 }
 
-// place names a batch in the log; transaction names whose it is. Since Apache Kafka 4.0 every transaction has an epoch of its
-// own; before that, several in a row that one worker aborted count as one.
+// place identifies a batch in the log, and transaction its producer's epoch. Since Apache Kafka 4.0 every transaction
+// has its own epoch. Before that, consecutive aborts of one worker count as one.
 type (
 	place struct {
 		consumer.TopicPartition
@@ -32,7 +32,7 @@ type (
 	}
 )
 
-// judge reads the output to its end, as read_committed has it, and counts the transactions that left records nobody sees.
+// judge compares the committed output with the input lines, and counts the aborted transactions.
 func judge(ctx context.Context, k *cluster, lines []string) (v verdict, err error) {
 	times := make([]int, len(lines))
 	visible := map[place]bool{}

@@ -10,11 +10,11 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// patience is how long nothing may come out before the rest is taken for lost.
+// patience is how long the output may stall before the remaining lines count as lost.
 const patience = time.Minute
 
-// feed sends the lines, keyed by their number, as evenly as it can. The second half waits until enough has been broken: on a
-// slow machine, too, the lines go through what this program is about.
+// feed sends the lines at an even rate, keyed by their number. The second half waits until minFaults faults were
+// injected, so that a slow machine sees them too.
 func (p *pipeline) feed(ctx context.Context, over time.Duration) error {
 	pr, err := producer.New(p.k.cl)
 	if err != nil {
@@ -41,7 +41,7 @@ func (p *pipeline) feed(ctx context.Context, over time.Duration) error {
 	return errors.Join(err, context.Cause(ctx))
 }
 
-// watch reads what comes out and returns when every line has, or when nothing more comes.
+// watch reads the output until every line has arrived, or until it stalls.
 func (p *pipeline) watch(ctx context.Context) error {
 	c, err := consumer.New(p.k.cl, consumer.Assign(p.k.topics[stages], 0, 1, 2, 3), consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted))
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// input is the first n lines of the named files and folders; without names, of the Go files of the module around the working
-// folder, or of Go itself. Lines are cut at 1,000 bytes.
+// input returns the first n lines of the named files and directories. Without names it reads the Go files of the
+// current module, or of Go itself. Lines are split at 1,000 bytes.
 func input(names []string, n int) (lines []string, err error) {
 	if n < 1 {
 		return nil, fmt.Errorf("-n is %d, must be at least 1", n)
@@ -55,14 +55,14 @@ func appendLines(lines []string, path string, n int) ([]string, error) {
 	for len(lines) < n {
 		line, _, err := r.ReadLine()
 		if err != nil {
-			return lines, nil // its end
+			return lines, nil // end of the file
 		}
 		lines = append(lines, string(line))
 	}
 	return lines, nil
 }
 
-// module is the folder at or above the working folder that holds go.mod, else Go's own source.
+// module returns the nearest directory with a go.mod, or else Go's own source.
 func module() string {
 	dir, err := os.Getwd()
 	for ; err == nil; dir = filepath.Dir(dir) {
@@ -73,6 +73,6 @@ func module() string {
 			break
 		}
 	}
-	root, _ := exec.Command("go", "env", "GOROOT").Output() // without Go there is no such folder, which reading it will say
+	root, _ := exec.Command("go", "env", "GOROOT").Output() // without Go, reading the directory reports the error
 	return filepath.Join(strings.TrimSpace(string(root)), "src")
 }

@@ -1,11 +1,11 @@
-// Command eos runs lines of files through a pipeline of three stages that is exactly once, and does its worst meanwhile: it
-// kills workers (kill -9, in the middle of transactions) and crashes the broker. Then it compares what came out with what went in.
+// Command eos runs lines of files through a pipeline of three stages that is exactly once. Meanwhile it kills workers
+// (kill -9, in the middle of transactions) and crashes the broker. Then it compares what came out with what went in.
 //
 //	go run ./examples/eos                            10,000 lines of Go, through an embedded broker
 //	go run ./examples/eos -brokers 3                 through three of them, which are killed in turn
 //	go run ./examples/eos -unsafe                    the same without transactions: duplicates appear
 //	go run ./examples/eos -bootstrap localhost:9092  on a real cluster of brokers from 2.5 on, which are left alone
-//	go run ./examples/eos -n 50000 FILE...           lines of files and folders of yours
+//	go run ./examples/eos -n 50000 FILE...           lines of your own files and directories
 //
 // It exits with 0 when every line came out exactly once, and with 1 otherwise.
 package main
@@ -57,7 +57,8 @@ func main() {
 	}
 }
 
-// run does all of it and prints the verdict. An error means that something failed, or that not every line came out once.
+// run runs the pipeline and prints the result. An error means that something failed, or that not every line came out
+// once.
 func run(ctx context.Context, out, log io.Writer, o options) error {
 	lines, err := input(o.files, o.n)
 	if err != nil {

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 
 var line = regexp.MustCompile(`^in (\d+) · out (\d+) · duplicates (\d+) · lost (\d+) · aborted transactions (\d+) · [0-9.]+ s\n$`)
 
-// verdictOf runs the pipeline, sees to it that things were broken meanwhile, and reads what it prints.
+// verdictOf runs the pipeline, checks that faults were injected, and parses its output.
 func verdictOf(t *testing.T, o options) (n [5]int, err error) {
 	t.Helper()
 	var out, log strings.Builder
@@ -67,7 +67,7 @@ func TestUnsafeIsAtLeastOnce(t *testing.T) {
 	require.Zero(t, n[4])
 }
 
-// An address where nobody listens is an error within seconds, and says what it is.
+// An address without a listener is a clear error within seconds.
 func TestAWrongAddressIsSaidAtOnce(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// pipeline is a run: workers, what goes in, and what has come out.
+// pipeline is the state of one run: its workers, input and output.
 type pipeline struct {
 	k       *cluster
 	lines   []string
@@ -22,12 +22,12 @@ type pipeline struct {
 	seen    atomic.Int64 // lines that have come out
 
 	broken   int           // times that a worker was killed or the broker crashed
-	battered chan struct{} // closed when that was enough for the second half of the lines to go in
+	battered chan struct{} // closed after minFaults faults, which releases the second half of the lines
 
 	saying sync.Mutex
 }
 
-// enough is how often something is broken at least, among it the broker once where it is ours.
+// enough is the least number of faults in a run. With the embedded broker, one of them is its crash.
 const enough = 3
 
 func (p *pipeline) say(format string, args ...any) {

@@ -17,14 +17,14 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 )
 
-// workerEnv makes this program a worker: it has the job in JSON.
+// workerEnv is the environment variable that makes this program a worker. Its value is a job in JSON.
 const workerEnv = "EOS_WORKER"
 
 // job says what a worker does.
 type job struct {
 	Brokers []string
 	Stage   int
-	Name    string // also after a restart, so that the new one takes over from the old one at once
+	Name    string // the same after a restart, so that the new process takes over at once
 	Group   string
 	In, Out string
 	Unsafe  bool
@@ -66,7 +66,7 @@ func (j job) run(ctx context.Context) error {
 	return errors.Join(err, c.Shutdown(bounded), cl.Shutdown(bounded))
 }
 
-// closing is how long a worker may take to leave in good order.
+// closing is how long a worker may take to commit and leave its group.
 const closing = time.Minute
 
 // exactlyOnce is a stage: what it writes and how far it has read are committed together, or not at all.
@@ -81,7 +81,8 @@ func (j job) exactlyOnce(ctx context.Context, cl *client.Client, c *consumer.Con
 	})
 }
 
-// atLeastOnce is the same without transactions: it writes, then commits. Whoever is killed in between writes again.
+// atLeastOnce is a stage without transactions: it writes, then commits. After a kill in between, its successor writes
+// the same records again.
 func (j job) atLeastOnce(ctx context.Context, cl *client.Client, c *consumer.Consumer) error {
 	p, err := producer.New(cl)
 	if err != nil {
@@ -98,7 +99,7 @@ func (j job) atLeastOnce(ctx context.Context, cl *client.Client, c *consumer.Con
 		}
 		cancel()
 		if err = errors.Join(err, p.Flush(context.WithoutCancel(ctx))); err == nil {
-			c.Commit(context.WithoutCancel(ctx)) // what fails is processed again: that is what at least once means
+			c.Commit(context.WithoutCancel(ctx)) // after a failed commit the records are processed again: at least once
 		} else {
 			return err
 		}

@@ -17,14 +17,14 @@ import (
 // perStage is how many workers share a stage.
 const perStage = 2
 
-// process is a worker: this program once more.
+// process is a worker: a child process that runs this program.
 type process struct {
 	job
 	cmd    *exec.Cmd
 	stdin  io.Closer
 	stderr bytes.Buffer
 	ended  chan struct{}
-	err    error // with ended
+	err    error // valid once ended is closed
 }
 
 func (j job) start() (*process, error) {
@@ -87,8 +87,8 @@ func (p *pipeline) replace(i int) error {
 	return err
 }
 
-// stop ends the workers in good order: they commit what they have and leave. One that had ended by itself just before had no
-// time to be replaced; all lines have come out without it.
+// stop shuts the workers down, so that they commit and leave. It ignores one that has just ended by itself, since all
+// lines came out without it.
 func (p *pipeline) stop() (err error) {
 	var all sync.WaitGroup
 	p.workers = slices.DeleteFunc(p.workers, func(w *process) bool {
@@ -120,7 +120,7 @@ func (p *pipeline) stop() (err error) {
 	return err
 }
 
-// kill ends what is left.
+// kill kills the remaining workers.
 func (p *pipeline) kill() {
 	for _, w := range p.workers {
 		w.cmd.Process.Kill()

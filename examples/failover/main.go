@@ -76,7 +76,7 @@ type timeline struct {
 	k     *fakebroker.Cluster
 	out   io.Writer
 	began time.Time
-	shown int // events
+	shown int // how many events were printed
 }
 
 func (l *timeline) say(format string, args ...any) {

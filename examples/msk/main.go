@@ -1,4 +1,4 @@
-// Command msk lists the topics of a cluster of Amazon MSK that wants an IAM login. It signs the tokens itself:
+// Command msk lists the topics of a cluster of Amazon MSK with IAM authentication. It signs the tokens itself:
 //
 //	KAFKA_SEEDS=b-1.example.kafka.eu-central-1.amazonaws.com:9098 AWS_REGION=eu-central-1 \
 //	AWS_ACCESS_KEY_ID=... AWS_SECRET_ACCESS_KEY=... AWS_SESSION_TOKEN=... go run ./examples/msk

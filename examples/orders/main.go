@@ -114,7 +114,7 @@ func put(url string) {
 				return
 			}
 		}
-		time.Sleep(10 * time.Millisecond) // the service is away
+		time.Sleep(10 * time.Millisecond) // the service is down
 	}
 }
 

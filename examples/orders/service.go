@@ -50,7 +50,7 @@ func service(addr, kafka, file string) error {
 				if err != nil {
 					return err
 				}
-				if n, err := res.RowsAffected(); err != nil || n == 0 { // the client asks again, because it got no answer
+				if n, err := res.RowsAffected(); err != nil || n == 0 { // a retry after a lost response
 					return err
 				}
 				return tx.Submit(producer.Record{Topic: "orders", Key: []byte(id), Value: item})

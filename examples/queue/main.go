@@ -1,5 +1,5 @@
-// Queue shows ten workers that share one partition, and one job that kills each worker that begins it. All other jobs get done. The
-// deadly one ends in the dead letter topic. The program starts a broker itself:
+// Command queue shows ten workers that share one partition, and a poison pill: a job that kills each worker that begins
+// it. All other jobs get done. The poison pill ends in the dead-letter topic. The program starts a broker itself:
 //
 //	go run ./examples/queue
 package main
@@ -87,7 +87,7 @@ func work(ctx context.Context, cl *client.Client, done *sync.Map) error {
 	return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 		time.Sleep(20 * time.Millisecond) // the work
 		if string(r.Value) == deadly {
-			c.Abandon() // as if the process had crashed: no answer, no goodbye
+			c.Abandon() // as if the process had crashed: nothing is acknowledged
 			return ctx.Err()
 		}
 		done.Store(string(r.Value), true) // a job may come twice, so doing it again must do no harm

@@ -15,11 +15,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// inMemory is how much input the embedded broker takes into memory; more than that it keeps on disk, in a folder that goes
-// when it stops.
+// inMemory is the most input that the embedded broker keeps in memory. For more it uses a temporary directory.
 const inMemory = 64 << 20
 
-// cluster is the client's way to its brokers: those named, or one that starts in this process.
+// cluster returns the client option for the bootstrap servers, or for a broker that it starts in this process.
 func cluster(bootstrap string, bytes int64) (brokers client.Option, stop func(), err error) {
 	if bootstrap != "" {
 		return client.Seeds(strings.Split(bootstrap, ",")...), func() {}, nil

@@ -14,7 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// longestLine is where a longer line is cut into several records, so that any file fits Kafka's default limit of 1 MiB.
+// longestLine is the length at which a line is split into several records, so that any file fits Kafka's default limit
+// of 1 MiB.
 const longestLine = 512 << 10
 
 // input is the files to send, and what is known of them when they are sent.
@@ -26,7 +27,7 @@ type input struct {
 	err   error // of reading a file; records ends with it
 }
 
-// newInput takes the named files and folders; without names, every file of the repository around the working folder.
+// newInput lists the named files and directories. Without names it takes every file of the current repository.
 func newInput(names []string) (*input, error) {
 	in := &input{sums: map[string][sha256.Size]byte{}}
 	if len(names) == 0 {
@@ -64,7 +65,7 @@ func newInput(names []string) (*input, error) {
 	return in, nil
 }
 
-// repository is the folder at or above the working folder that holds go.mod.
+// repository returns the nearest directory with a go.mod.
 func repository() (string, error) {
 	dir, err := os.Getwd()
 	for ; err == nil; dir = filepath.Dir(dir) {
@@ -125,7 +126,8 @@ func (in *input) eachLine(name string, yield func(line []byte) bool) error {
 	}
 }
 
-// output rebuilds the files in a folder of its own. Files follow each other in a partition, so one is open for each.
+// output rebuilds the files in a temporary directory. The files of a partition follow each other, so one is open for
+// each partition.
 type output struct {
 	dir   string
 	lines int64

@@ -1,9 +1,9 @@
-// Command quickstart sends the lines of files through Kafka and proves that they came back whole: every line is a record
-// keyed by its file, compressed with zstd and spread over six partitions; the files are rebuilt from what the consumer
-// read and their SHA-256 sums compared.
+// Command quickstart sends the lines of files through Kafka and proves that they came back whole: every line is a
+// record keyed by its file, compressed with zstd and spread over six partitions; the files are rebuilt from what the
+// consumer read and their SHA-256 sums compared.
 //
 //	go run ./examples/quickstart                            the repository's own files, through an embedded broker
-//	go run ./examples/quickstart FILE...                    files of yours, and those in folders of yours
+//	go run ./examples/quickstart FILE...                    your own files and directories
 //	go run ./examples/quickstart -bootstrap localhost:9092  through a real cluster
 package main
 
@@ -38,7 +38,7 @@ func main() {
 	}
 }
 
-// run sends the files, reads them back and prints the verdict. An error means that something failed or differs.
+// run sends the files, reads them back and prints the result. An error means that something failed or differs.
 func run(ctx context.Context, w io.Writer, bootstrap string, names []string) error {
 	in, err := newInput(names)
 	if err != nil {
@@ -84,17 +84,17 @@ func run(ctx context.Context, w io.Writer, bootstrap string, names []string) err
 	return nil
 }
 
-// hello is how long a cluster may take to answer for the first time. Later questions have default.api.timeout.ms.
+// hello is how long a cluster may take for its first response. Later requests have default.api.timeout.ms.
 var hello = 10 * time.Second
 
-// answers waits for the first answer of a cluster: an address may be wrong.
+// answers waits for the cluster's first response, to report a wrong address early.
 func answers(ctx context.Context, cl *client.Client, bootstrap string) error {
 	soon, cancel := context.WithTimeoutCause(ctx, hello, fmt.Errorf("at %s for %s", bootstrap, hello))
 	defer cancel()
 	return cl.Health(soon).Err
 }
 
-// create makes a topic. Brokers before 2.4 want to be told how many replicas it has.
+// create creates a topic. Brokers before 2.4 need an explicit replication factor.
 func create(ctx context.Context, adm *admin.Admin, cl *client.Client, topic admin.NewTopic) error {
 	_, err := adm.CreateTopics(ctx, topic)
 	if errors.Is(err, client.ErrUnsupportedVersion) {

@@ -89,7 +89,7 @@ func TestExitCodeTells(t *testing.T) {
 	}
 }
 
-// An address where nobody listens is an error within seconds, and says what it is.
+// An address without a listener is a clear error within seconds.
 func TestAWrongAddressIsSaidAtOnce(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

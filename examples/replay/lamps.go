@@ -1,10 +1,11 @@
-// Package replay shows how to find a mistake that shows once in hundreds of runs, and how to repeat it. Nobody notices the one in this shop:
-// the race detector is content, and its test passes again and again. Seeds find it:
+// Package replay shows how to find a bug that shows once in hundreds of runs, and how to repeat it. The one in this
+// shop escapes the race detector, and its test nearly always passes. Seeds find it:
 //
 //	ottla test --seeds 1000 ./examples/replay -run Lamp    runs until one fails, and prints its seed, such as 75
 //	ottla test --seed 75 ./examples/replay -run Lamp -v    repeats it, ten times out of ten
 //
-// The till has a mistake that shows only when one of three brokers dies at the wrong moment. A seed repeats the whole failover:
+// The till has a bug that shows only when one of three brokers dies at the wrong moment. A seed repeats the whole
+// failover:
 //
 //	ottla test --seeds 1000 ./examples/replay -run Receipt
 //
@@ -30,10 +31,10 @@ type Shop struct {
 func (s *Shop) Serve(ctx context.Context, orders *consumer.Consumer) error {
 	return orders.Run(ctx, func(ctx context.Context, _ consumer.Record) error {
 		if !s.inStock() {
-			return nil // sorry
+			return nil // sold out
 		}
 		time.Sleep(time.Duration(rand.IntN(100)) * time.Millisecond) // the bank takes a moment
-		s.handOver()                                                 // the mistake: is there still a lamp?
+		s.handOver()                                                 // the bug: another handler may have taken the last lamp
 		return nil
 	})
 }

@@ -1,4 +1,5 @@
-// Package secure shows how to test an application against a broker with TLS, logins and ACLs, and how to find the ACLs that it needs.
+// Package secure shows how to test an application against a broker with TLS, SASL and ACLs, and how to find the ACLs
+// that it needs.
 package secure
 
 import (

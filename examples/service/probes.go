@@ -18,8 +18,8 @@ func ready(c *consumer.Consumer) http.HandlerFunc {
 	}
 }
 
-// live fails for what a restart may cure: records wait, and no handler has finished one for two minutes. It asks no broker, so an
-// outage of Kafka restarts no idle instance.
+// live fails for what a restart may cure: records wait, and no handler has finished one for two minutes. It sends no
+// request, so an outage of Kafka restarts no idle instance.
 func live(c *consumer.Consumer) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if h := c.Health(); h.Stuck > 2*time.Minute {

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// classicGroup is a small model of a coordinator of the classic protocol: as much of it as a member can see. Answers go to
-// the reply functions, some at once, some when the rest of the group has come.
+// classicGroup is a small model of a coordinator of the classic protocol: as much of it as a member can see. Responses
+// go to the reply functions, some at once, some when the rest of the group has come.
 type classicGroup struct {
 	now        func() time.Time
 	generation int32
@@ -273,7 +273,7 @@ func (g *classicGroup) cut() {
 	}
 }
 
-// counted tells whether a member belongs to the present generation.
+// counted reports whether a member belongs to the present generation.
 func (g *classicGroup) counted(gen machine.Generation) bool {
 	return g.members[gen.MemberID] != nil && gen.ID == g.generation && g.state != "empty"
 }

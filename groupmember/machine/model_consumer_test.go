@@ -104,7 +104,7 @@ func (g *consumerGroup) heartbeat(req *message.ConsumerGroupHeartbeatRequest) me
 	return resp
 }
 
-// told: a partition that was to be given up and is not among the owned ones any more is free.
+// reported frees each revoked partition that is no longer among the owned ones.
 func (g *consumerGroup) reported(m *consumerMember, owned []message.ConsumerGroupHeartbeatRequestTopicPartitions) {
 	has := map[machine.TopicPartition]bool{}
 	for _, t := range owned {

@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// script drives one member by hand.
+// script drives one member step by step.
 type script struct {
 	*testing.T
 	m    *machine.Member
@@ -303,7 +303,7 @@ func TestPartitionsOfNewTopicsWaitForTheirNames(t *testing.T) {
 	require.Equal(t, machine.Stable, s.m.State())
 }
 
-// Whoever joins and gets partitions does not hear of an empty assignment first.
+// A member that joins and gets partitions does not report an empty assignment first.
 func TestTheFirstAssignmentWaitsForItsNames(t *testing.T) {
 	s := step(t, machine.Consumer, nil)
 	s.step(machine.CoordinatorFound{Broker: 1})

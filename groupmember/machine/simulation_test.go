@@ -240,7 +240,7 @@ func (n *node) arm(ev machine.Event) {
 	})
 }
 
-// send carries a request to the coordinator and its answer back, or loses one of them.
+// send carries a request to the coordinator and its response back, or loses one of them.
 func (n *node) send(req *machine.Request) {
 	w := n.w
 	failed := func() { n.step(machine.Failed{Request: req, Err: errors.New("connection ended")}) }
@@ -288,7 +288,7 @@ func notCoordinator(req *machine.Request) message.Response {
 	return &message.ConsumerGroupHeartbeatResponse{ErrorCode: code}
 }
 
-// held is a request whose answer the coordinator holds back.
+// held is a request whose response the coordinator delays.
 type held struct {
 	n         *node
 	failed    func()
@@ -351,7 +351,7 @@ func (w *world) fault() {
 	}
 }
 
-// spread tells members of the new view, and the coordinator of the consumer protocol at once.
+// spread passes new metadata to the members, and at once to the coordinator of the consumer protocol.
 func (w *world) spread() {
 	view := w.view
 	if g, ok := w.group.(*consumerGroup); ok {
@@ -401,7 +401,7 @@ func (w *world) run(d time.Duration) {
 	w.group.tick()
 }
 
-// settled tells whether every partition has exactly one owner that wants it, and all members are at rest.
+// settled reports whether every partition has exactly one owner that wants it, and all members are at rest.
 func (w *world) settled() error {
 	want, have := map[machine.TopicPartition]bool{}, map[machine.TopicPartition]int{}
 	for _, n := range w.live() {

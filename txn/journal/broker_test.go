@@ -63,7 +63,7 @@ func (s *shop) order(ctx context.Context, j *Journal, opts ...DoOption) error {
 
 // values are what readers with read_committed see of the topic.
 func (s *shop) values() (values []string) {
-	synctest.Wait() // the markers of a commit follow its answer
+	synctest.Wait() // the markers are written after the EndTxn response
 	c, err := consumer.New(s.cl, consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd(), consumer.Isolation(consumer.ReadCommitted))
 	require.NoError(s.t, err)
 	defer c.Close()
@@ -89,7 +89,7 @@ func (s *shop) rows() int {
 	return len(s.w.db.rows)
 }
 
-// An answer of Kafka that got lost is no trouble: the witness says whether the records are there.
+// A lost response of Kafka does no harm: the committed row number says whether the records are there.
 func TestLostAnswersOfKafkaRepeatNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t)

@@ -19,8 +19,8 @@ import (
 
 var seeds = flag.Int("seeds", 5, "how many random histories to play")
 
-// Processes that share a name die, stand still and lose answers at every step. At the end the orders in the database and those in the
-// topic are the same, in the same order for each key.
+// Processes that share a name die, are suspended and lose responses at every step. At the end the orders in the
+// database and those in the topic are the same, in the same order for each key.
 func TestDatabaseAndTopicAreEqualAfterCrashes(t *testing.T) {
 	for seed := range uint64(*seeds) {
 		if diff := play(t, seed, ""); diff != "" {
@@ -32,7 +32,7 @@ func TestDatabaseAndTopicAreEqualAfterCrashes(t *testing.T) {
 // safeguards have the first seed of those that need them.
 var safeguards = map[string]uint64{"generation": 5, "second look": 16, "witness": 0, "lock of the look-up": 7, "wait for open numbers": 0, "older rows of other members": 0}
 
-// Without any one of its guards the journal loses, repeats or reorders records.
+// Without any one of its safeguards the journal loses, repeats or reorders records.
 func TestEveryGuardIsNeeded(t *testing.T) {
 	for safeguard, first := range safeguards {
 		t.Run(safeguard, func(t *testing.T) {
@@ -211,7 +211,7 @@ func (p *process) chance(n int) int {
 
 func (p *process) upTo(d time.Duration) time.Duration { return time.Duration(p.w.draw(int(d))) }
 
-// call sends a request to a server, where f answers it. Before and after it the process may die or stand still.
+// call sends a request to a server, where f serves it. The process may die or be suspended before and after it.
 func (p *process) call(ctx context.Context, f func() error) error {
 	if err := p.moment(ctx); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 // memory is a database in memory, as the crash test needs it: transactions with locks, statements that see what is committed, and
 // commits that come late. Each process has a view of its own, which fails as the process does.
 type memory struct {
-	without string // a guard that it does not have
+	without string // a safeguard that is switched off
 	idle    time.Duration
 
 	mu      sync.Mutex
@@ -43,7 +43,7 @@ func newMemory(idle time.Duration, without string) *memory {
 		owners: map[string]string{}}
 }
 
-// await waits until ready, which is asked with the lock. It returns with the lock.
+// await waits until ready, which it calls under the lock, is true. It returns with the lock held.
 func (d *memory) await(ready func() bool) {
 	for d.mu.Lock(); !ready(); d.mu.Lock() {
 		d.mu.Unlock()

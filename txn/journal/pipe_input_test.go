@@ -165,7 +165,7 @@ func TestOpenEndsWhenItsClientIsClosed(t *testing.T) {
 	})
 }
 
-// anyCluster is a store that belongs to whichever cluster asks.
+// anyCluster is a store that accepts any cluster id.
 type anyCluster struct{ view }
 
 func (anyCluster) register(_ context.Context, _, cluster, mark string, _ time.Duration) (string, string, error) {

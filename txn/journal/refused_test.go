@@ -28,7 +28,7 @@ func TestARecordThatCanNeverBeSentIsNotCommitted(t *testing.T) {
 			"has no partition -7":              producer.Record{Topic: "orders"}.To(-7),
 		} {
 			require.ErrorContains(t, j.Do(t.Context(), func(_ context.Context, tx *Tx) error {
-				_ = tx.Submit(r) // even if nobody looks
+				_ = tx.Submit(r) // even if the error is ignored
 				return nil
 			}, NoWait()), says)
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// What Kafka calls retriable is tried again: it never comes to the user, whatever request it answers. A failed batch is not
-// a request of ours: the producer has tried it again for as long as it may.
+// Retriable codes are retried for every request, and never reach the application. Failed batches are exempt, because
+// the producer has retried them already.
 func TestRetriableCodesNeverSurface(t *testing.T) {
 	for a := range apiCount {
 		for c := errcode.Code(-1); c < 200; c++ {
@@ -23,8 +23,7 @@ func TestRetriableCodesNeverSurface(t *testing.T) {
 	}
 }
 
-// The codes that say that somebody else has the id end the session at every coordinator, and nowhere else: a leader may be
-// behind.
+// Fencing codes end the session if a coordinator sends them. A partition leader's do not, because it may lag.
 func TestFencingCodes(t *testing.T) {
 	for _, a := range []api{initProducerID, addPartitions, addOffsets, commitOffsets, endTxn} {
 		for _, c := range []errcode.Code{errcode.ProducerFenced, errcode.InvalidProducerEpoch} {

@@ -153,7 +153,7 @@ func (c *coordinator) decide(commit bool) {
 	clear(c.open)
 }
 
-// refuse makes the answer with a code.
+// refuse builds a response with an error code.
 func (c *coordinator) refuse(r *machine.Request, code errcode.Code) message.Response {
 	switch req := r.Body.(type) {
 	case *message.InitProducerIdRequest:

@@ -17,16 +17,16 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// TestScripts plays testdata/*.txt. A line is a command, the lines behind it that begin with a blank are what the machine
-// made of it. `OTTLA_UPDATE=1 go test ./txn/machine` rewrites those. Coordinators are found at once.
+// TestScripts plays testdata/*.txt. A line is a command, the lines after it that begin with a blank are what the
+// machine made of it. `OTTLA_UPDATE=1 go test ./txn/machine` rewrites those. Coordinators are found at once.
 //
 //	start | check [implicit] | begin | commit | allow | recall | abort | woke
 //	used TOPIC-P...                partitions have records
 //	failed CODE [doubt]            a batch was not acknowledged
 //	flushed                        the newest flush has come back
 //	offsets GROUP GENERATION       offsets for the transaction, of orders-0
-//	ok [ID EPOCH [VERSION]] | CODE | lost | unsent     the answer to the oldest request in the air, or its end
-//	fencedby ID EPOCH STATE        the answer to DescribeTransactions
+//	ok [ID EPOCH [VERSION]] | CODE | lost | unsent     the result of the oldest request in flight
+//	fencedby ID EPOCH STATE        the response to DescribeTransactions
 //	move                           the next search finds another coordinator
 //	wait DURATION                  time passes, with a Woke at each deadline
 func TestScripts(t *testing.T) { wiretest.Stories(t, play) }

@@ -14,9 +14,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// TestSimulation runs sessions against a model of a coordinator over a network that loses requests and answers, and
-// delivers requests of dead connections late, long after the session has moved on. Whatever happens: what the session calls
-// committed is committed as a whole, what it calls aborted is not, and no request of one transaction touches another.
+// TestSimulation runs sessions against a model of a coordinator over a network that loses requests and responses, and
+// delivers requests of dead connections late, long after the session has moved on. Whatever happens: what the session
+// calls committed is committed as a whole, what it calls aborted is not, and no request of one transaction touches
+// another.
 func TestSimulation(t *testing.T) {
 	for _, kind := range []struct {
 		name     string
@@ -62,7 +63,7 @@ type world struct {
 	used      map[client.TopicPartition]bool // enlisted or, implicitly, written to
 	wants     []client.TopicPartition        // records that wait
 	records   map[uint64]int                 // of each transaction, as far as they were written
-	requested map[uint64]bool                // commit was asked for
+	requested map[uint64]bool                // Commit was called
 	ends      map[uint64]machine.Outcome
 	flush     int
 	finding   []machine.Coordinator
@@ -209,7 +210,8 @@ func (w *world) user() {
 
 var errAborted = fmt.Errorf("aborted")
 
-// produce writes records whose partition is in the transaction, asks for the others, and answers a flush.
+// produce writes the records whose partition is in the transaction, reports the other partitions, and completes a
+// flush.
 func (w *world) produce() {
 	var rest, request []client.TopicPartition
 	for _, tp := range w.wants {

@@ -43,7 +43,7 @@ func kafkaLogs(t testing.TB) (out []kafkaLog) {
 	return out
 }
 
-// TestReadsAKafkaLogAsKafkasConsumerDid cuts the log into answers of every size and reads them from every offset.
+// TestReadsAKafkaLogAsKafkasConsumerDid splits the log into responses of every size and reads them from every offset.
 func TestReadsAKafkaLogAsKafkasConsumerDid(t *testing.T) {
 	for _, l := range kafkaLogs(t) {
 		_, end, err := scan(l.Log)
@@ -150,7 +150,7 @@ func TestScanCutsWholeBatches(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, whole, len(first))
 	require.EqualValues(t, 6, next.Offset)
-	// What cannot be cut is told, and what came before it is not lost.
+	// Bytes that cannot be split into batches are reported, and the batches before them are kept.
 	for name, damage := range map[string]func([]byte){
 		"magic":             func(b []byte) { b[16] = 9 },
 		"length":            func(b []byte) { b[8] = 0x80 },

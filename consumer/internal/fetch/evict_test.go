@@ -26,7 +26,7 @@ func (oneBroker) Leader(machine.TopicPartition) machine.Leader {
 }
 func (oneBroker) Broker(id int32) bool { return id == 1 }
 
-// rig is a driver without a client: the test says what brokers answer.
+// rig is a driver without a client. The test supplies the responses.
 type rig struct {
 	t *testing.T
 	*Driver
@@ -50,7 +50,7 @@ func newRig(t *testing.T, partitions int32) *rig {
 
 func at(p int32) machine.TopicPartition { return machine.TopicPartition{Topic: "t", Partition: p} }
 
-// answer answers the fetch that is due with one batch of n records for each of those partitions.
+// respond completes the pending fetch with one batch of n records for each of those partitions.
 func (r *rig) response(codec compress.Codec, n int, partitions ...int32) {
 	r.t.Helper()
 	r.todo = machine.Effects{}
@@ -95,7 +95,7 @@ func (r *rig) queued() (out []int32) {
 }
 
 func TestEvictionDropsWhatPausedPartitionsHold(t *testing.T) {
-	// The first one in the queue is evicted first, which moves the queue under whoever goes through it.
+	// The first one in the queue is evicted first, which changes the queue during the iteration.
 	r := newRig(t, 3)
 	r.response(compress.None, 3, 0, 1, 2)
 	r.response(compress.None, 3, 0, 1, 2)

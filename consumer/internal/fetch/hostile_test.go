@@ -15,9 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// FuzzHostile takes an answer apart as the driver and the reader do, whatever bytes it has. Nothing may panic, offsets
-// handed out must rise and lie below what the machine takes for the next position, and what is decompressed stays
-// within its limit.
+// FuzzHostile decodes arbitrary bytes as the driver and the reader decode a response. Nothing may panic. Delivered
+// offsets must rise and stay below the machine's next position, and decompression must keep its limit.
 func FuzzHostile(f *testing.F) {
 	log := kafkaLogs(f)[0]
 	for version := int16(4); version <= 18; version++ {

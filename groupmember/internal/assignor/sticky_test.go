@@ -51,7 +51,7 @@ func evaluate(topics []topicRacks, members []subscription, got map[string][]part
 		}
 		for _, tp := range m.Owned {
 			if newest[tp] > m.Generation {
-				continue // somebody had it later
+				continue // another member had it in a later generation
 			}
 			if _, exists := racks[tp]; exists && slices.Contains(m.Topics, tp.Topic) && !slices.Contains(list, tp) {
 				j.moves++
