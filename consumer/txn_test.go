@@ -143,7 +143,7 @@ func TestReadCommittedOfRandomTransactions(t *testing.T) {
 }
 
 func TestStandstillNamesTheProducer(t *testing.T) {
-	for _, answers := range []bool{true, false} {
+	for _, responses := range []bool{true, false} {
 		bubble(t, 1, func(t *testing.T, k *logpeer.Cluster) {
 			k.Hook(func(r *wiretest.Request) message.Response {
 				req, ok := r.Body.(*message.DescribeProducersRequest)
@@ -151,7 +151,7 @@ func TestStandstillNamesTheProducer(t *testing.T) {
 					return nil
 				}
 				part := message.PartitionResponse{PartitionIndex: req.Topics[0].PartitionIndexes[0]}
-				if !answers {
+				if !responses {
 					part.ErrorCode = int16(errcode.TopicAuthorizationFailed)
 				} else {
 					part.ActiveProducers = []message.ProducerState{
@@ -188,7 +188,7 @@ func TestStandstillNamesTheProducer(t *testing.T) {
 			require.Equal(t, tp("orders", 0), reported[0].TopicPartition)
 			require.EqualValues(t, 2, reported[0].Old.Offset)
 			require.EqualValues(t, 4, reported[0].New.Offset)
-			if !answers {
+			if !responses {
 				require.EqualValues(t, -1, reported[0].Open.ProducerID)
 				require.ErrorIs(t, reported[0].Err, errcode.TopicAuthorizationFailed)
 				return

@@ -29,8 +29,8 @@ type cluster struct {
 	made    []string // the topics that were created, for close to delete
 }
 
-// hello is how long a cluster may take for its first response.
-const hello = 4 * time.Second
+// connectTimeout is how long a cluster may take for its first response.
+const connectTimeout = 4 * time.Second
 
 // start finds or starts brokers and makes the topics.
 func start(ctx context.Context, o options) (k *cluster, err error) {
@@ -57,13 +57,13 @@ func start(ctx context.Context, o options) (k *cluster, err error) {
 // make creates the topics, once a broker has responded.
 func (k *cluster) make(ctx context.Context, unsafe bool) error {
 	if k.broker == nil {
-		soon, cancel := context.WithTimeoutCause(ctx, hello, fmt.Errorf("at %s for %s", strings.Join(k.seeds, ", "), hello))
+		soon, cancel := context.WithTimeoutCause(ctx, connectTimeout, fmt.Errorf("at %s for %s", strings.Join(k.seeds, ", "), connectTimeout))
 		defer cancel()
 		if h := k.cl.Health(soon); h.Err != nil {
 			return h.Err
 		}
 		if !unsafe {
-			if err := k.suits(ctx); err != nil {
+			if err := k.checkVersions(ctx); err != nil {
 				return err
 			}
 		}
@@ -86,13 +86,13 @@ func (k *cluster) make(ctx context.Context, unsafe bool) error {
 }
 
 // suits checks that each broker can fence transactional offset commits by generation (KIP-447).
-func (k *cluster) suits(ctx context.Context) error {
+func (k *cluster) checkVersions(ctx context.Context) error {
 	adm := admin.New(k.cl)
 	all, err := adm.DescribeCluster(ctx)
 	if err != nil {
 		return err
 	}
-	soon, cancel := context.WithTimeout(ctx, hello)
+	soon, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	for _, b := range all.Brokers {
 		if b.Fenced {

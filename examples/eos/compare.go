@@ -9,10 +9,10 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// verdict is the result of comparing the output with the input.
-type verdict struct{ out, duplicates, lost, wrong, aborted int }
+// result is the result of comparing the output with the input.
+type result struct{ out, duplicates, lost, wrong, aborted int }
 
-func (v verdict) err() error {
+func (v result) err() error {
 	if v.duplicates+v.lost+v.wrong > 0 {
 		return fmt.Errorf("not exactly once: %d duplicates, %d lost, %d with another content", v.duplicates, v.lost, v.wrong)
 	}
@@ -32,8 +32,8 @@ type (
 	}
 )
 
-// judge compares the committed output with the input lines, and counts the aborted transactions.
-func judge(ctx context.Context, k *cluster, lines []string) (v verdict, err error) {
+// compare compares the committed output with the input lines, and counts the aborted transactions.
+func compare(ctx context.Context, k *cluster, lines []string) (v result, err error) {
 	times := make([]int, len(lines))
 	visible := map[place]bool{}
 	err = drain(ctx, k, consumer.ReadCommitted, func(b consumer.Batch) {

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// patience is how long the output may stall before the remaining lines count as lost.
-const patience = time.Minute
+// outputTimeout is how long the output may stall before the remaining lines count as lost.
+const outputTimeout = time.Minute
 
 // feed sends the lines at an even rate, keyed by their number. The second half waits until minFaults faults were
 // injected, so that a slow machine sees them too.
@@ -29,7 +29,7 @@ func (p *pipeline) feed(ctx context.Context, over time.Duration) error {
 			}
 			if i > 0 && i == len(p.lines)/2 {
 				select {
-				case <-p.battered:
+				case <-p.faultsDone:
 				case <-ctx.Done():
 				}
 			}
@@ -50,14 +50,14 @@ func (p *pipeline) watch(ctx context.Context) error {
 	defer c.Close()
 	seen := map[string]bool{}
 	for len(seen) < len(p.lines) {
-		wait, cancel := context.WithTimeout(ctx, patience)
+		wait, cancel := context.WithTimeout(ctx, outputTimeout)
 		rs, err := c.Poll(wait, 0)
 		cancel()
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case errors.Is(err, context.DeadlineExceeded):
-			p.say("nothing has come out for %s", patience)
+			p.say("nothing has come out for %s", outputTimeout)
 			return nil
 		case err != nil:
 			p.say("%v", err)

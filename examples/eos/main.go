@@ -73,7 +73,7 @@ func run(ctx context.Context, out, log io.Writer, o options) error {
 	if o.seed == 0 {
 		o.seed = rand.Uint64()
 	}
-	p := &pipeline{k: k, lines: lines, log: log, begin: begin, unsafe: o.unsafe, battered: make(chan struct{})}
+	p := &pipeline{k: k, lines: lines, log: log, begin: begin, unsafe: o.unsafe, faultsDone: make(chan struct{})}
 	if err := p.launch(); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func run(ctx context.Context, out, log io.Writer, o options) error {
 	if err := p.run(ctx, o); err != nil {
 		return err
 	}
-	v, err := judge(ctx, k, lines)
+	v, err := compare(ctx, k, lines)
 	if err != nil {
 		return err
 	}

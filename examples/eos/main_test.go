@@ -28,14 +28,14 @@ func TestMain(m *testing.M) {
 
 var line = regexp.MustCompile(`^in (\d+) · out (\d+) · duplicates (\d+) · lost (\d+) · aborted transactions (\d+) · [0-9.]+ s\n$`)
 
-// verdictOf runs the pipeline, checks that faults were injected, and parses its output.
-func verdictOf(t *testing.T, o options) (n [5]int, err error) {
+// resultOf runs the pipeline, checks that faults were injected, and parses its output.
+func resultOf(t *testing.T, o options) (n [5]int, err error) {
 	t.Helper()
 	var out, log strings.Builder
 	err = run(t.Context(), &out, &log, o)
 	m := line.FindStringSubmatch(out.String())
 	require.NotNil(t, m, "%q, %v\n%s", out.String(), err, log.String())
-	require.GreaterOrEqual(t, strings.Count(log.String(), "kill -9 worker"), enough-1, log.String())
+	require.GreaterOrEqual(t, strings.Count(log.String(), "kill -9 worker"), minFaults-1, log.String())
 	require.GreaterOrEqual(t, strings.Count(log.String(), "crashed the broker"), 1, log.String())
 	for i := range n {
 		n[i], _ = strconv.Atoi(m[i+1])
@@ -46,14 +46,14 @@ func verdictOf(t *testing.T, o options) (n [5]int, err error) {
 // Workers are killed and the broker crashes, and every line comes out once.
 func TestEveryLineComesOutOnce(t *testing.T) {
 	t.Parallel()
-	n, err := verdictOf(t, options{n: 2000, over: time.Second, seed: 1})
+	n, err := resultOf(t, options{n: 2000, over: time.Second, seed: 1})
 	require.NoError(t, err)
 	require.Equal(t, [4]int{2000, 2000, 0, 0}, [4]int(n[:4]))
 }
 
 func TestEveryLineComesOutOnceOfThreeBrokers(t *testing.T) {
 	t.Parallel()
-	n, err := verdictOf(t, options{brokers: 3, n: 1000, over: time.Second, seed: 1})
+	n, err := resultOf(t, options{brokers: 3, n: 1000, over: time.Second, seed: 1})
 	require.NoError(t, err)
 	require.Equal(t, [4]int{1000, 1000, 0, 0}, [4]int(n[:4]))
 }
@@ -61,7 +61,7 @@ func TestEveryLineComesOutOnceOfThreeBrokers(t *testing.T) {
 // Without transactions nothing is lost either. How many duplicates there are is a matter of chance; the exit code says whether.
 func TestUnsafeIsAtLeastOnce(t *testing.T) {
 	t.Parallel()
-	n, err := verdictOf(t, options{n: 1000, over: 500 * time.Millisecond, seed: 1, unsafe: true})
+	n, err := resultOf(t, options{n: 1000, over: 500 * time.Millisecond, seed: 1, unsafe: true})
 	require.Equal(t, n[2] > 0, err != nil)
 	require.Equal(t, [3]int{1000, 1000 + n[2], 0}, [3]int{n[0], n[1], n[3]})
 	require.Zero(t, n[4])
@@ -72,13 +72,13 @@ func TestAWrongAddressIsSaidAtOnce(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	nobody := l.Addr().String()
+	unused := l.Addr().String()
 	l.Close()
 	began := time.Now()
-	err = run(t.Context(), io.Discard, io.Discard, options{n: 1, bootstrap: nobody})
-	require.ErrorContains(t, err, "no broker has responded: at "+nobody)
+	err = run(t.Context(), io.Discard, io.Discard, options{n: 1, bootstrap: unused})
+	require.ErrorContains(t, err, "no broker has responded: at "+unused)
 	require.ErrorContains(t, err, "the broker is not running")
-	require.Less(t, time.Since(began), hello+time.Minute, "only against accidents: nothing is cleaned up where nothing was made")
+	require.Less(t, time.Since(began), connectTimeout+time.Minute, "only against accidents: nothing is cleaned up where nothing was made")
 }
 
 // Brokers before 2.5 have no pipelines that are exactly once: that is said in one line, before anything is made.
@@ -108,8 +108,8 @@ func TestOldBrokersAreToldApart(t *testing.T) {
 }
 
 func TestVerdictNamesWhatIsWrong(t *testing.T) {
-	require.NoError(t, verdict{out: 3, aborted: 2}.err())
-	for _, v := range []verdict{{duplicates: 1}, {lost: 1}, {wrong: 1}} {
+	require.NoError(t, result{out: 3, aborted: 2}.err())
+	for _, v := range []result{{duplicates: 1}, {lost: 1}, {wrong: 1}} {
 		require.ErrorContains(t, v.err(), "not exactly once")
 	}
 }

@@ -21,14 +21,14 @@ type pipeline struct {
 	failed  int          // workers that ended by themselves
 	seen    atomic.Int64 // lines that have come out
 
-	broken   int           // times that a worker was killed or the broker crashed
-	battered chan struct{} // closed after minFaults faults, which releases the second half of the lines
+	broken     int           // times that a worker was killed or the broker crashed
+	faultsDone chan struct{} // closed after minFaults faults, which releases the second half of the lines
 
 	saying sync.Mutex
 }
 
-// enough is the least number of faults in a run. With the embedded broker, one of them is its crash.
-const enough = 3
+// minFaults is the least number of faults in a run. With the embedded broker, one of them is its crash.
+const minFaults = 3
 
 func (p *pipeline) say(format string, args ...any) {
 	p.saying.Lock()
@@ -90,8 +90,8 @@ func (p *pipeline) breakSomething(ctx context.Context, rng *rand.Rand, fed bool)
 	} else {
 		err = p.replace(rng.IntN(len(p.workers)))
 	}
-	if p.broken == enough {
-		close(p.battered)
+	if p.broken == minFaults {
+		close(p.faultsDone)
 	}
 	return err
 }

@@ -50,11 +50,11 @@ func run(ctx context.Context) error {
 	}
 	shop := httptest.NewServer(takeOrders(p))
 	defer shop.Close()
-	answer, err := http.PostForm(shop.URL+"/orders", url.Values{"item": {"book"}})
+	resp, err := http.PostForm(shop.URL+"/orders", url.Values{"item": {"book"}})
 	if err != nil {
 		return err
 	}
-	answer.Body.Close()
+	resp.Body.Close()
 
 	// This could be another program: all that it knows of the trace is in the headers of the record.
 	c, err := consumer.New(cl, otelkafka.Consumer(cl), consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.UntilEnd())

@@ -20,7 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-const jobs, workers, deadly = 200, 10, "job 77"
+const jobs, workers, poisonPill = 200, 10, "job 77"
 
 func main() {
 	if err := run(context.Background(), os.Stdout); err != nil {
@@ -86,7 +86,7 @@ func work(ctx context.Context, cl *client.Client, done *sync.Map) error {
 	defer c.Close()
 	return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
 		time.Sleep(20 * time.Millisecond) // the work
-		if string(r.Value) == deadly {
+		if string(r.Value) == poisonPill {
 			c.Abandon() // as if the process had crashed: nothing is acknowledged
 			return ctx.Err()
 		}

@@ -55,7 +55,7 @@ func run(ctx context.Context, w io.Writer, bootstrap string, names []string) err
 	}
 	defer cl.Close()
 	if bootstrap != "" {
-		if err := answers(ctx, cl, bootstrap); err != nil {
+		if err := awaitCluster(ctx, cl, bootstrap); err != nil {
 			return err
 		}
 	}
@@ -84,12 +84,12 @@ func run(ctx context.Context, w io.Writer, bootstrap string, names []string) err
 	return nil
 }
 
-// hello is how long a cluster may take for its first response. Later requests have default.api.timeout.ms.
-var hello = 10 * time.Second
+// connectTimeout is how long a cluster may take for its first response. Later requests have default.api.timeout.ms.
+var connectTimeout = 10 * time.Second
 
-// answers waits for the cluster's first response, to report a wrong address early.
-func answers(ctx context.Context, cl *client.Client, bootstrap string) error {
-	soon, cancel := context.WithTimeoutCause(ctx, hello, fmt.Errorf("at %s for %s", bootstrap, hello))
+// awaitCluster waits for the cluster's first response, to report a wrong address early.
+func awaitCluster(ctx context.Context, cl *client.Client, bootstrap string) error {
+	soon, cancel := context.WithTimeoutCause(ctx, connectTimeout, fmt.Errorf("at %s for %s", bootstrap, connectTimeout))
 	defer cancel()
 	return cl.Health(soon).Err
 }

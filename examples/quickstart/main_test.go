@@ -19,13 +19,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var verdict = regexp.MustCompile(`^in (\d+) · out (\d+) · files identical (\d+)/(\d+) · [0-9.]+ MB/s\n$`)
+var resultLine = regexp.MustCompile(`^in (\d+) · out (\d+) · files identical (\d+)/(\d+) · [0-9.]+ MB/s\n$`)
 
 func runOn(t *testing.T, files ...string) []string {
 	t.Helper()
 	var out strings.Builder
 	require.NoError(t, run(t.Context(), &out, "", files))
-	m := verdict.FindStringSubmatch(out.String())
+	m := resultLine.FindStringSubmatch(out.String())
 	require.NotNil(t, m, out.String())
 	require.Equal(t, m[1], m[2])
 	require.Equal(t, m[3], m[4])
@@ -93,12 +93,12 @@ func TestExitCodeTells(t *testing.T) {
 func TestAWrongAddressIsSaidAtOnce(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	nobody := l.Addr().String()
+	unused := l.Addr().String()
 	l.Close()
-	defer func(d time.Duration) { hello = d }(hello)
-	hello = 2 * time.Second
-	err = run(t.Context(), &strings.Builder{}, nobody, []string{"main.go"})
-	require.ErrorContains(t, err, "no broker has responded: at "+nobody)
+	defer func(d time.Duration) { connectTimeout = d }(connectTimeout)
+	connectTimeout = 2 * time.Second
+	err = run(t.Context(), &strings.Builder{}, unused, []string{"main.go"})
+	require.ErrorContains(t, err, "no broker has responded: at "+unused)
 	require.ErrorContains(t, err, "the broker is not running")
 }
 

@@ -34,7 +34,7 @@ func (s *Shop) Serve(ctx context.Context, orders *consumer.Consumer) error {
 			return nil // sold out
 		}
 		time.Sleep(time.Duration(rand.IntN(100)) * time.Millisecond) // the bank takes a moment
-		s.handOver()                                                 // the bug: another handler may have taken the last lamp
+		s.sell()                                                     // the bug: another handler may have taken the last lamp
 		return nil
 	})
 }
@@ -45,7 +45,7 @@ func (s *Shop) inStock() bool {
 	return s.Lamps > 0
 }
 
-func (s *Shop) handOver() {
+func (s *Shop) sell() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.Lamps--

@@ -250,7 +250,7 @@ func (g *classicGroup) tick() {
 }
 
 // cut ends all that waits, as when the coordinator dies; the next one knows the members and gives them a session.
-func (g *classicGroup) cut() {
+func (g *classicGroup) disconnect() {
 	for _, id := range g.ordered() {
 		m := g.members[id]
 		m.joining, m.syncing, m.deadline = nil, nil, g.now().Add(m.session)

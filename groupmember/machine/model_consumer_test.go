@@ -189,7 +189,7 @@ func (g *consumerGroup) tick() {
 	}
 }
 
-func (g *consumerGroup) cut() {
+func (g *consumerGroup) disconnect() {
 	for _, m := range g.members {
 		m.deadline = g.now().Add(g.session)
 	}

@@ -46,7 +46,7 @@ func topicID(name string) (id wire.UUID) {
 type coordinator interface {
 	handle(req message.Request, reply func(message.Response))
 	tick()
-	cut()
+	disconnect()
 	counted(machine.Generation) bool
 }
 
@@ -78,15 +78,15 @@ type world struct {
 
 // node is a member with its owner.
 type node struct {
-	w      *world
-	name   string
-	m      *machine.Member
-	owned  map[machine.TopicPartition]bool
-	cut    bool // no network
-	dead   bool
-	wakeAt time.Time
-	ended  error
-	over   bool
+	w            *world
+	name         string
+	m            *machine.Member
+	owned        map[machine.TopicPartition]bool
+	disconnected bool // no network
+	dead         bool
+	wakeAt       time.Time
+	ended        error
+	over         bool
 }
 
 type event struct {
@@ -195,7 +195,7 @@ func (n *node) step(ev machine.Event) {
 	}
 	if eff.FindCoordinator {
 		w.schedule(w.delay(), func() {
-			if n.cut || w.faulty && w.rand.IntN(20) == 0 {
+			if n.disconnected || w.faulty && w.rand.IntN(20) == 0 {
 				n.step(machine.CoordinatorFailed{Err: errors.New("no answer")})
 				return
 			}
@@ -246,7 +246,7 @@ func (n *node) send(req *machine.Request) {
 	failed := func() { n.step(machine.Failed{Request: req, Err: errors.New("connection ended")}) }
 	w.schedule(w.delay(), func() {
 		switch {
-		case n.cut:
+		case n.disconnected:
 			w.schedule(3*time.Second, failed)
 			return
 		case w.faulty && w.rand.IntN(60) == 0:
@@ -260,7 +260,7 @@ func (n *node) send(req *machine.Request) {
 		w.group.handle(req.Body, func(resp message.Response) {
 			responded = true
 			w.schedule(w.delay(), func() {
-				if n.cut || broker != w.broker || w.faulty && w.rand.IntN(60) == 0 {
+				if n.disconnected || broker != w.broker || w.faulty && w.rand.IntN(60) == 0 {
 					failed()
 					return
 				}
@@ -327,12 +327,12 @@ func (w *world) fault() {
 	case k <= 4:
 		n := pick()
 		w.note("cut %s", n.name)
-		n.cut = true
+		n.disconnected = true
 		w.drop(func(m *node) bool { return m == n })
-		w.schedule(time.Duration(w.rand.IntN(25))*time.Second, func() { n.cut = false })
+		w.schedule(time.Duration(w.rand.IntN(25))*time.Second, func() { n.disconnected = false })
 	case k == 5:
 		w.note("coordinator moves")
-		w.group.cut()
+		w.group.disconnect()
 		w.broker = 3 - w.broker
 		w.drop(func(*node) bool { return true })
 	case k == 6:

@@ -51,7 +51,7 @@ func newRig(t *testing.T, partitions int32) *rig {
 func at(p int32) machine.TopicPartition { return machine.TopicPartition{Topic: "t", Partition: p} }
 
 // respond completes the pending fetch with one batch of n records for each of those partitions.
-func (r *rig) response(codec compress.Codec, n int, partitions ...int32) {
+func (r *rig) respond(codec compress.Codec, n int, partitions ...int32) {
 	r.t.Helper()
 	r.todo = machine.Effects{}
 	r.Step(machine.Woke{})
@@ -97,8 +97,8 @@ func (r *rig) queued() (out []int32) {
 func TestEvictionDropsWhatPausedPartitionsHold(t *testing.T) {
 	// The first one in the queue is evicted first, which changes the queue during the iteration.
 	r := newRig(t, 3)
-	r.response(compress.None, 3, 0, 1, 2)
-	r.response(compress.None, 3, 0, 1, 2)
+	r.respond(compress.None, 3, 0, 1, 2)
+	r.respond(compress.None, 3, 0, 1, 2)
 	require.Equal(t, []int32{0, 1, 2, 0, 1, 2}, r.queued())
 	r.Step(machine.Paused{TopicPartition: at(0)})
 	r.Step(machine.Paused{TopicPartition: at(1)})
@@ -112,14 +112,14 @@ func TestEvictionDropsWhatPausedPartitionsHold(t *testing.T) {
 	// What was dropped is fetched again from where it began.
 	r.Step(machine.Resumed{TopicPartition: at(0)})
 	r.Step(machine.Resumed{TopicPartition: at(1)})
-	r.response(compress.None, 3, 0, 1)
+	r.respond(compress.None, 3, 0, 1)
 	require.Equal(t, []int32{2, 2, 0, 1}, r.queued())
 	require.Zero(t, r.queue[2].Chunk.From.Offset)
 }
 
 func TestEvictionKeepsWhatIsHalfReadAndTheOrderOfErrors(t *testing.T) {
 	r := newRig(t, 2)
-	r.response(compress.None, 3, 0, 1)
+	r.respond(compress.None, 3, 0, 1)
 	reader := NewReader(r.Driver)
 	g, _, err := reader.Next(t.Context(), false)
 	require.NoError(t, err)
@@ -142,7 +142,7 @@ func TestEvictionKeepsWhatIsHalfReadAndTheOrderOfErrors(t *testing.T) {
 func TestHalfReadBatchOfADroppedPartitionGivesItsMemoryBack(t *testing.T) {
 	for _, end := range []machine.Event{machine.Removed{TopicPartition: at(0)}, machine.Sought{TopicPartition: at(0), To: machine.AtOffset(1)}} {
 		r := newRig(t, 1)
-		r.response(compress.Gzip, 50, 0)
+		r.respond(compress.Gzip, 50, 0)
 		reader := NewReader(r.Driver)
 		g, _, err := reader.Next(t.Context(), false)
 		require.NoError(t, err)
@@ -192,9 +192,9 @@ func TestWhatIsHeldIsNotDone(t *testing.T) {
 func TestAPartitionCanBePausedFromItsBeginning(t *testing.T) {
 	r := newRig(t, 1)
 	r.Step(machine.Added{TopicPartition: at(1), Start: machine.AtOffset(0), Paused: true})
-	r.response(compress.None, 3, 0, 1)
+	r.respond(compress.None, 3, 0, 1)
 	require.Equal(t, []int32{0}, r.queued())
 	r.Step(machine.Resumed{TopicPartition: at(1)})
-	r.response(compress.None, 3, 1)
+	r.respond(compress.None, 3, 1)
 	require.Equal(t, []int32{0, 1}, r.queued())
 }
