@@ -140,7 +140,7 @@ func TestContextThatHasEndedInsideHandlersAndTransactions(t *testing.T) {
 		c, in := fl.intake()
 		require.Equal(t, []int64{0, 1, 2}, fl.poll(c, 3))
 		require.ErrorIs(t, in.Rewind(over), why)
-		require.True(t, in.Pending(), "all is in hand as before")
+		require.True(t, in.Pending(), "all is in progress as before")
 		reading, handling, stop := in.Watch(over)
 		require.ErrorIs(t, context.Cause(reading), why)
 		require.ErrorIs(t, context.Cause(handling), why)

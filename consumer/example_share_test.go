@@ -87,7 +87,7 @@ func ExampleConsumer_Confirm() {
 	}
 	// Output:
 	// <nil>
-	// reject of jobs-0 offset 0 was not confirmed: the delivery has an answer already, and only the first one counts
+	// reject of jobs-0 offset 0 was not confirmed: the delivery is already acknowledged, and only the first acknowledgement counts
 }
 
 func ExampleConsumer_Deliveries() {

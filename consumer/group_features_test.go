@@ -361,7 +361,7 @@ func TestCloseInsideTheLoopDoesNotWaitForItself(t *testing.T) {
 			}
 		}
 		require.Less(t, time.Since(begin), time.Second)
-		require.Equal(t, map[int32]int64{0: 3}, fl.committed(0), "record 3 was in hand")
+		require.Equal(t, map[int32]int64{0: 3}, fl.committed(0), "record 3 was in progress")
 	})
 }
 

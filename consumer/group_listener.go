@@ -97,7 +97,7 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 	g.broadcast()
 	g.mu.Unlock()
 	for _, tp := range lost {
-		g.note(machine.NoticeLost, tp, "what was in hand is not committed", cause)
+		g.note(machine.NoticeLost, tp, "records in progress are not committed", cause)
 	}
 	if len(lost) > 0 {
 		g.c.cl.Logger().Warn("kafka consumer: partitions are lost; records in progress will be processed again", "group", g.cfg.ID, "partitions", formatPartitions(lost), "cause", cause)
@@ -172,7 +172,7 @@ func (g *group) releaseClaims(claims []*claim, cause error) {
 	}
 	g.mu.Unlock()
 	if late > 0 {
-		g.c.cl.Logger().Warn("kafka consumer: partitions are given up with records in hand, which will be processed again",
+		g.c.cl.Logger().Warn("kafka consumer: partitions are given up with records in progress, which will be processed again",
 			"group", g.cfg.ID, "partitions", late, "waited", time.Since(began).Round(time.Millisecond))
 	}
 	if g.standalone == nil {

@@ -149,7 +149,7 @@ func TestRecordIsDoneWhenTheLoopAsksForTheNext(t *testing.T) {
 			}
 		}
 		require.NoError(t, a.Shutdown(context.Background()))
-		require.Equal(t, map[int32]int64{0: 4}, fl.committed(0), "record 4 was in hand")
+		require.Equal(t, map[int32]int64{0: 4}, fl.committed(0), "record 4 was in progress")
 	})
 }
 

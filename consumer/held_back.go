@@ -51,7 +51,7 @@ func (e *engine) warnHeldBack(now time.Time) {
 		case now.Sub(h.since) >= heldBackAfter && (h.warnedAt.IsZero() || now.Sub(h.warnedAt) >= heldBackAgain):
 			if why, err := cl.whyHeldBack(first.Seq, failed[cl]); why != "" {
 				h.warnedAt = now
-				text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing behind it is committed; %s", first.Item.Offset, now.Sub(h.since).Round(time.Second), why)
+				text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing after it is committed; %s", first.Item.Offset, now.Sub(h.since).Round(time.Second), why)
 				e.owner.note(machine.NoticeHeldBack, cl.TopicPartition, text, err)
 			}
 		}

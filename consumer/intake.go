@@ -114,7 +114,7 @@ func (in *intake) Portion() (hooks.Portion, error) {
 		c.followTopic()
 		held := c.cell.Held()
 		if held && c.outdated() {
-			return p, fmt.Errorf("consumer: records of %s are in hand: %w", tp, ErrTopicReplaced)
+			return p, fmt.Errorf("consumer: records of %s are in progress: %w", tp, ErrTopicReplaced)
 		}
 		if !c.committable() {
 			if held {
@@ -181,7 +181,7 @@ func (c *claim) whyGone() error {
 	if cause == nil {
 		cause = ErrLost
 	}
-	return fmt.Errorf("consumer: %s from offset %d is in hand and cannot be committed for group %q: %w", c.TopicPartition, c.cell.Done().Offset, c.g.cfg.ID, cause)
+	return fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w", c.TopicPartition, c.cell.Done().Offset, c.g.cfg.ID, cause)
 }
 
 // Pending reports whether a Portion would have offsets.

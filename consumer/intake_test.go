@@ -222,7 +222,7 @@ func TestALostPartitionBreaksTheTransaction(t *testing.T) {
 		require.ErrorIs(t, in.Err(), consumer.ErrLost)
 		_, err := in.Portion()
 		require.ErrorIs(t, err, consumer.ErrLost)
-		require.ErrorContains(t, err, "orders-0 from offset 0 is in hand")
+		require.ErrorContains(t, err, "orders-0 from offset 0 is in progress")
 		require.True(t, in.Pending())
 		require.NoError(t, in.Rewind(within(t, time.Minute)))
 		require.NoError(t, in.Err())

@@ -14,7 +14,7 @@ var ErrSharing = errors.New("a member of a share group has no partitions of its 
 
 var (
 	errNoShareGroup = errors.New("consumer: Deliveries and Confirm need a share group: set ShareGroup")
-	errExplicit     = errors.New("consumer: share.acknowledgement.mode is explicit, and Records has no way to answer: use Deliveries or Run")
+	errExplicit     = errors.New("consumer: share.acknowledgement.mode is explicit, and Records has no way to acknowledge: use Deliveries or Run")
 )
 
 // ShareGroup makes the consumer a member of a share group (KIP-932), which turns its topics into a queue: members get

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrAnswered is the cause of an *AnswerError about a Delivery that was already acknowledged.
-var ErrAnswered = errors.New("the delivery has an answer already, and only the first one counts")
+var ErrAnswered = errors.New("the delivery is already acknowledged, and only the first acknowledgement counts")
 
 // AnswerError says that an acknowledgement in a share group has failed, or that the broker's response was lost. The
 // group may deliver these records again.
@@ -99,7 +99,7 @@ func (q *queue) confirm(ctx context.Context) error {
 	for i, s := range sessions {
 		for s.settled < given[i] {
 			if err := q.wait(ctx); err != nil {
-				return fmt.Errorf("consumer: share group %s: answers are not confirmed yet: %w", q.group, err)
+				return fmt.Errorf("consumer: share group %s: acknowledgements are not confirmed yet: %w", q.group, err)
 			}
 		}
 	}

@@ -36,7 +36,7 @@ type Stall struct {
 // String is one line, without the stack.
 func (s Stall) String() string {
 	if s.Offset < 0 {
-		return fmt.Sprintf("the program has not asked for records in %s, with %d partitions assigned", s.For.Round(time.Millisecond), s.Claimed)
+		return fmt.Sprintf("the program has not requested records in %s, with %d partitions assigned", s.For.Round(time.Millisecond), s.Claimed)
 	}
 	return fmt.Sprintf("%s offset %d has been processed for %s", s.TopicPartition, s.Offset, s.For.Round(time.Millisecond))
 }

@@ -105,7 +105,7 @@ func TestAssignedConsumerCommitsByItself(t *testing.T) {
 		a := fl.alone([]int32{0}, consumer.AutoCommit(time.Second))
 		require.Equal(t, []int64{0, 1, 2}, fl.poll(a, 3))
 		time.Sleep(3 * time.Second)
-		require.Equal(t, map[int32]int64{0: 0}, fl.stored(), "they are in hand")
+		require.Equal(t, map[int32]int64{0: 0}, fl.stored(), "they are in progress")
 		require.Equal(t, []int64{3, 4}, fl.poll(a, 2))
 		time.Sleep(3 * time.Second)
 		require.Equal(t, map[int32]int64{0: 3}, fl.stored())
@@ -113,7 +113,7 @@ func TestAssignedConsumerCommitsByItself(t *testing.T) {
 		require.NoError(t, a.Assign(consumer.Assignment{TopicPartition: tp("orders", 1)}))
 		require.ErrorIs(t, a.Pause(tp("orders", 0)), consumer.ErrNotAssigned)
 		time.Sleep(3 * time.Second)
-		require.Equal(t, int64(3), fl.stored()[0], "3 and 4 are in hand")
+		require.Equal(t, int64(3), fl.stored()[0], "3 and 4 are in progress")
 		require.NoError(t, a.Add(consumer.Assignment{TopicPartition: tp("orders", 0)})) // again, while it is still given up
 		require.NoError(t, a.Pause(tp("orders", 1)))
 		require.Equal(t, []int64{5, 6, 7}, fl.poll(a, 3), "where it was, and 3 and 4 were done with this Poll")

@@ -113,7 +113,7 @@ func TestUsers12AutoCommitCommitsWhatIsProcessedNotWhatWasPolled(t *testing.T) {
 		_, err := a.Poll(within(t, time.Minute), 100)
 		require.NoError(t, err)
 		time.Sleep(10 * time.Second)
-		require.EqualValues(t, 0, a.Membership().Claims[0].Committed, "all of it is in hand")
+		require.EqualValues(t, 0, a.Membership().Claims[0].Committed, "all of it is in progress")
 		require.NoError(t, a.Commit(within(t, time.Minute)))
 		require.EqualValues(t, 100, a.Membership().Claims[0].Committed)
 	})

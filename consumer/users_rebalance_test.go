@@ -205,7 +205,7 @@ func TestUsers03ClaimsRecordsEndByThemselves(t *testing.T) {
 			require.ErrorIs(t, a.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
 				for range claim.Records(context.Background()) { // it does not even look at its ctx
 				}
-				if ctx.Err() == nil { // what is in hand may end; at the end of the test it is over
+				if ctx.Err() == nil { // records in progress may finish, except at the end of the test
 					require.ErrorIs(t, context.Cause(claim.Ending()), consumer.ErrRevoked)
 				}
 				ended <- context.Cause(claim.Ending())

@@ -20,7 +20,7 @@ func (c *Config) Validate() error {
 	v.size("max.poll.records", c.MaxPollRecords, 1)
 	v.size("max.decompressed.batch.bytes", c.MaxDecompressed, 1)
 	v.check(c.MaxWait >= 0 && c.MaxWait.Milliseconds() <= math.MaxInt32, "fetch.max.wait.ms", c.MaxWait.String(), "must be from 0 to 2147483647 ms")
-	v.check(c.Standstill >= 0, "Standstill", c.Standstill.String(), "must not be negative; zero tells nothing")
+	v.check(c.Standstill >= 0, "Standstill", c.Standstill.String(), "must not be negative; zero turns the warning off")
 	v.check(c.APITimeout >= 0, "default.api.timeout.ms", c.APITimeout.String(), "must not be negative")
 	v.check(c.Isolation == ReadCommitted || c.Isolation == ReadUncommitted, "isolation.level", strconv.Itoa(int(c.Isolation)), "is read_committed or read_uncommitted")
 	v.err("auto.offset.reset", c.From.String(), c.validFrom())
@@ -88,12 +88,12 @@ func (c *Config) validateShare(v *validator) {
 	refuse := func(set bool, key, why string) { v.check(!set, key, "", "cannot be combined with ShareGroup: "+why) }
 	refuse(len(g.Assignors)+len(g.CustomAssignors) > 0 || g.RemoteAssignor != "", "partition.assignment.strategy", "the broker assigns, and members share partitions")
 	refuse(g.Protocol != d.Group.Protocol, "group.protocol", "share groups have one protocol")
-	refuse(!g.AutoCommit || g.AutoCommitInterval != d.Group.AutoCommitInterval, "enable.auto.commit", "there are no commits; Deliveries answers for each record")
+	refuse(!g.AutoCommit || g.AutoCommitInterval != d.Group.AutoCommitInterval, "enable.auto.commit", "there are no commits; each record is acknowledged")
 	refuse(g.SessionTimeout != d.Group.SessionTimeout, "session.timeout.ms", "set the config share.session.timeout.ms of the group")
 	refuse(g.HeartbeatInterval != d.Group.HeartbeatInterval, "heartbeat.interval.ms", "set the config share.heartbeat.interval.ms of the group")
 	refuse(g.OnAssigned != nil || g.OnRevoked != nil || g.OnLost != nil, "OnAssigned, OnRevoked, OnLost", "its members own no partitions")
 	refuse(g.OnStall != nil || g.StallPolicy != d.Group.StallPolicy, "OnStall, StallPolicy", "a record that takes longer than MaxPollInterval goes to another member; see EventStalled")
-	refuse(c.ReuseMemory, "ReuseMemory", "records are answered for in any order")
+	refuse(c.ReuseMemory, "ReuseMemory", "records are acknowledged in any order")
 	v.check(slices.Contains([]string{"auto", "batch_optimized", "record_limit"}, g.AcquireMode), "share.acquire.mode", g.AcquireMode, "is auto, batch_optimized or record_limit")
 	v.check(slices.Contains([]string{"auto", "implicit", "explicit"}, g.AcknowledgementMode), "share.acknowledgement.mode", g.AcknowledgementMode, "is auto, implicit or explicit")
 }

@@ -31,9 +31,8 @@
 //	failover    the leader of three brokers is killed: what happens when, and how long a producer waits
 //	queue       ten workers on one partition, and a poison pill that kills its worker
 //	javaconfig  the configuration files of a Java service, used as they are
-//	otel        one trace from an HTTP request through Kafka to the handler.
-//	orders      an HTTP service whose orders are in a database and in Kafka, or in neither, while it is killed.
-//
+//	otel        one trace from an HTTP request through Kafka to the handler
+//	orders      an HTTP service whose orders are in a database and in Kafka, or in neither, while it is killed
 //
 // otel and orders are modules of their own: go run -C examples/otel .
 package examples

@@ -17,7 +17,7 @@ func (m *Member) Committed(ctx context.Context, parts ...TopicPartition) (map[To
 
 func committed(ctx context.Context, cl *client.Client, group string, parts []TopicPartition) (map[TopicPartition]Offset, error) {
 	if ctx.Err() != nil {
-		return nil, fmt.Errorf("groupmember: group %q: the offsets of %d partitions were not asked for: %w", group, len(parts), context.Cause(ctx))
+		return nil, fmt.Errorf("groupmember: group %q: the offsets of %d partitions were not requested: %w", group, len(parts), context.Cause(ctx))
 	}
 	found, err := offsets.Committed(ctx, cl, group, parts...)
 	if err != nil {

@@ -132,7 +132,7 @@ func (h *heartbeater) sendHeartbeat(schedule machine.Pulse) (pause time.Duration
 	case action == machine.JoinAgain:
 		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group has dropped this member, which joins again", "group", h.cfg.GroupID, "error", err)
 	case err != nil && ctx.Err() != nil:
-		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group does not answer; still retrying", "group", h.cfg.GroupID, "error", err)
+		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group does not respond; still retrying", "group", h.cfg.GroupID, "error", err)
 	}
 	if err != nil {
 		h.coordinator = -1
@@ -159,7 +159,7 @@ func (h *heartbeater) send(ctx context.Context, req message.Request) (message.Re
 		}
 		return seam.Answer(req, r)
 	case <-ctx.Done():
-		return nil, fmt.Errorf("no answer within session.timeout.ms (%s): %w", h.cfg.SessionTimeout, context.Cause(ctx))
+		return nil, fmt.Errorf("no response within session.timeout.ms (%s): %w", h.cfg.SessionTimeout, context.Cause(ctx))
 	}
 }
 

@@ -87,7 +87,7 @@ func (s *Session) shutDown(ctx context.Context) error {
 		inDoubt := s.m.InDoubt()
 		s.mu.Unlock()
 		if inDoubt {
-			err = s.failed("Close", OutcomeUnknown, fmt.Errorf("the commit has no answer yet: %w", err))
+			err = s.failed("Close", OutcomeUnknown, fmt.Errorf("the commit has no response yet: %w", err))
 		} else {
 			err = s.failed("Close", Abortable, fmt.Errorf("the broker has not confirmed the abort, and aborts after transaction.timeout.ms (%s): %w", s.cfg.Timeout, err))
 		}

@@ -194,7 +194,7 @@ func (tx *Tx) committed(ctx context.Context, cause error) error {
 		if err != nil {
 			return errors.Join(err, tx.lookUp(ctx))
 		}
-		return tx.s.failed("Commit", OutcomeUnknown, fmt.Errorf("no answer to EndTxn: %w", cause))
+		return tx.s.failed("Commit", OutcomeUnknown, fmt.Errorf("no response to EndTxn: %w", cause))
 	}
 	return tx.uncommitted(fmt.Errorf("the brokers do not have all records and offsets yet: %w", cause))
 }
@@ -235,13 +235,13 @@ func (tx *Tx) abort(ctx context.Context, cause error) error {
 	switch {
 	case out == machine.Committed:
 		_ = tx.settle(ctx)
-		return s.failed("Abort", OutcomeUnknown, errors.New("the transaction is committed: the answer to its commit was lost"))
+		return s.failed("Abort", OutcomeUnknown, errors.New("the transaction is committed: the response to its commit was lost"))
 	case out == machine.InDoubt && why != nil:
 		return errors.Join(why, tx.lookUp(ctx))
 	case err != nil && out == machine.InDoubt:
 		return s.failed("Abort", OutcomeUnknown, err)
 	case err != nil && out == machine.Open:
-		return s.failed("Abort", Abortable, fmt.Errorf("the abort has no answer yet; it continues, and the next Begin waits for it: %w", err))
+		return s.failed("Abort", Abortable, fmt.Errorf("the abort has no response yet; it continues, and the next Begin waits for it: %w", err))
 	}
 	if over := s.overErr("Abort"); over != nil {
 		return over
@@ -332,7 +332,7 @@ func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 	case out == machine.InDoubt && err != nil:
 		return false, err
 	case out == machine.InDoubt:
-		return false, s.failed("Committed", OutcomeUnknown, fmt.Errorf("no answer to EndTxn: %w", waited))
+		return false, s.failed("Committed", OutcomeUnknown, fmt.Errorf("no response to EndTxn: %w", waited))
 	case waited != nil:
 		return false, s.failed("Committed", OutcomeUnknown, fmt.Errorf("the transaction is still ending: %w", waited))
 	}

@@ -54,7 +54,7 @@ func (c *Config) Lint() []string {
 		warn("transaction.timeout.ms is %s: the restart of a broker may take longer, and then the session ends", c.Timeout)
 	}
 	if c.Timeout <= c.Producer.RequestTimeout {
-		warn("transaction.timeout.ms (%s) is not above request.timeout.ms (%s): one request without an answer may end the session", c.Timeout, c.Producer.RequestTimeout)
+		warn("transaction.timeout.ms (%s) is not above request.timeout.ms (%s): one request without a response may end the session", c.Timeout, c.Producer.RequestTimeout)
 	}
 	if c.Producer.Linger > c.Timeout/4 {
 		warn("linger.ms (%s) takes more than a quarter of transaction.timeout.ms (%s)", c.Producer.Linger, c.Timeout)

@@ -25,7 +25,7 @@ var (
 	ErrNoLeader = errors.New("the partition has no leader")
 )
 
-var errNoMetadata = fmt.Errorf("%w: no broker has answered yet; the log says why", ErrNoLeader)
+var errNoMetadata = fmt.Errorf("%w: no broker has responded yet; the log says why", ErrNoLeader)
 
 // TruncatedError says where a log was truncated, as far as this consumer can tell.
 type TruncatedError struct {

@@ -49,7 +49,7 @@ func (m *Member) failed(now time.Time, ev Failed, eff *Effects) {
 		}
 		m.end(err, ErrLost, eff)
 	default:
-		m.coordinatorLost(now, "coordinator does not answer")
+		m.coordinatorLost(now, "coordinator does not respond")
 	}
 }
 

@@ -322,7 +322,7 @@ func (m *Machine) batchFailed(now time.Time, e *BatchFailed) {
 			m.needEpoch = true
 		case e.InDoubt || v == bump && e.Code != 0 && sequenceLost[e.Code]:
 			m.setFatal(&Error{Request: apiNames[produce], Err: e.Err,
-				Hint: "brokers before 2.5 cannot give the session another epoch (KIP-360), so it cannot go on behind records that may be in the log; make a new session"})
+				Hint: "brokers before 2.5 cannot give the session another epoch (KIP-360), so it cannot go on after records that may be in the log; make a new session"})
 			return
 		}
 	}

@@ -16,7 +16,7 @@ import (
 func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *charge) (machine.FetchReceived, []client.Node, error) {
 	var resp message.FetchResponse
 	if err := resp.ReadFrom(wire.NewReader(r.Body), r.Version); err != nil {
-		return machine.FetchReceived{}, nil, fmt.Errorf("answer to Fetch v%d of %d bytes: %w", r.Version, len(r.Body), err)
+		return machine.FetchReceived{}, nil, fmt.Errorf("response to Fetch v%d of %d bytes: %w", r.Version, len(r.Body), err)
 	}
 	ev := machine.FetchReceived{Broker: f.Broker, Code: errcode.Code(resp.ErrorCode), SessionID: resp.SessionId}
 	n := 0
@@ -92,7 +92,7 @@ func decodeOffsets(l *machine.Lookup, r seam.Reply) machine.OffsetsReceived {
 	}
 	var resp message.ListOffsetsResponse
 	if err := resp.ReadFrom(wire.NewReader(r.Body), r.Version); err != nil {
-		ev.Err = fmt.Errorf("answer to ListOffsets v%d of %d bytes: %w", r.Version, len(r.Body), err)
+		ev.Err = fmt.Errorf("response to ListOffsets v%d of %d bytes: %w", r.Version, len(r.Body), err)
 		return ev
 	}
 	found := offsets.Listed(&resp)
@@ -114,7 +114,7 @@ func (d *Driver) decodeEpochs(l *machine.Lookup, r seam.Reply) machine.EpochEnds
 	}
 	var resp message.OffsetForLeaderEpochResponse
 	if err := resp.ReadFrom(wire.NewReader(r.Body), r.Version); err != nil {
-		ev.Err = fmt.Errorf("answer to OffsetForLeaderEpoch v%d of %d bytes: %w", r.Version, len(r.Body), err)
+		ev.Err = fmt.Errorf("response to OffsetForLeaderEpoch v%d of %d bytes: %w", r.Version, len(r.Body), err)
 		return ev
 	}
 	ends := map[machine.TopicPartition]machine.EpochEnd{}

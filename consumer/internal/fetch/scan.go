@@ -24,7 +24,7 @@ func scan(b []byte) (whole []byte, next machine.Position, err error) {
 		}
 		batchEnd, epoch, err := batchEnd(rest[:size], magic)
 		if err == nil && batchEnd <= next.Offset {
-			err = fmt.Errorf("%w: offset %d behind offset %d", record.ErrCorrupt, batchEnd-1, next.Offset-1)
+			err = fmt.Errorf("%w: offset %d after offset %d", record.ErrCorrupt, batchEnd-1, next.Offset-1)
 		}
 		if err != nil {
 			return b[:len(b)-len(rest)], next, err
