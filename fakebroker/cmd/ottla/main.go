@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/signal"
 	"reflect"
-	"strconv"
 	"strings"
 	"syscall"
 
@@ -87,7 +86,7 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 	var c commandLine
 	done := -1
 	args = habits(args)
-	parser, err := kong.New(&c,
+	parser, err := kong.New(&c, append(cli.NumberParsers(),
 		kong.Name("ottla"),
 		kong.Description("A complete Kafka broker in one binary, and tools for any Kafka cluster."),
 		kong.Writers(io.Out, io.Err),
@@ -97,14 +96,14 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 		only(args[0]),
 		kong.Vars{"resource": manage.ResourceHelp},
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
-	)
+	)...)
 	if err != nil {
 		fmt.Fprintf(io.Err, "ottla: %v\n", err)
 		return cli.ExitFailed
 	}
 	parser.Model.HelpFlag.Help = "Show this help."
 	parser.Model.Detail = examples
-	parsed, err := parser.Parse(negativeNumbers(args))
+	parsed, err := parser.Parse(attachNegativeValues(args))
 	if done >= 0 { // --help was printed
 		return done
 	}
@@ -134,70 +133,4 @@ func only(command string) kong.Option {
 		return kong.IgnoreFields()
 	}
 	return kong.IgnoreFields(`^commandLine\.(` + strings.Join(others, "|") + `)$`)
-}
-
-// habits are command lines of other tools, and what they are here.
-func habits(args []string) []string {
-	switch {
-	case len(args) == 0:
-		return []string{"--help"}
-	case args[0] == "help":
-		return append(args[1:len(args):len(args)], "--help")
-	case args[0] == "--version" || args[0] == "-v":
-		return []string{"version"}
-	}
-	args = append([]string{plural(strings.TrimSuffix(args[0], ".sh"))}, args[1:]...)
-	if args[0] == "test" {
-		return goFlags(args)
-	}
-	if len(args) > 1 {
-		switch args[1] {
-		case "ls":
-			args[1] = "list"
-		case "find-hanging":
-			args[1] = "hanging"
-		}
-	}
-	return args
-}
-
-// goFlags lets 'ottla test' take -run and others with one dash, as go test does, and keeps what follows -- for go test.
-func goFlags(args []string) (out []string) {
-	for i, arg := range args {
-		switch {
-		case arg == "--":
-			for _, flag := range args[i+1:] {
-				out = append(out, "--go-test="+flag)
-			}
-			return out
-		case len(arg) > 2 && arg[0] == '-' && arg[1] != '-':
-			arg = "-" + arg
-		}
-		out = append(out, arg)
-	}
-	return out
-}
-
-// numeric are the flags that take numbers, by each of their names.
-var numeric = map[string]string{"-o": "--offset", "--offset": "--offset", "--shift-by": "--shift-by", "--to-offset": "--to-offset", "--port": "--port",
-	"-n": "--count", "--count": "--count", "--partitions": "--partitions", "-r": "--replication-factor", "--replication-factor": "--replication-factor",
-	"--max-life-time-period": "--max-life-time-period", "--renew-time-period": "--renew-time-period", "--expiry-time-period": "--expiry-time-period"}
-
-// negativeNumbers lets numbers below zero follow the flags that take them, as in -o -5: kong would see a flag.
-func negativeNumbers(args []string) (out []string) {
-	for i := 0; i < len(args); i++ {
-		if args[i] == "--" {
-			return append(out, args[i:]...)
-		}
-		name, takes := numeric[args[i]]
-		if takes && i+1 < len(args) {
-			if _, err := strconv.ParseInt(args[i+1], 10, 64); err == nil && strings.HasPrefix(args[i+1], "-") {
-				out = append(out, name+"="+args[i+1])
-				i++
-				continue
-			}
-		}
-		out = append(out, args[i])
-	}
-	return out
 }

@@ -29,7 +29,6 @@ var (
 	missingArgument = regexp.MustCompile(`^expected "(<.*)"$`)
 	extraArgument   = regexp.MustCompile(`^unexpected argument (\S+?)(, did you mean (.*))?$`)
 	unknownFlag     = regexp.MustCompile(`^unknown flag (-\S+?)(, did you mean (.*))?$`)
-	wrongNumber     = regexp.MustCompile(`^(.*): expected a valid \d+ bit u?int but got (.*)$`)
 )
 
 // reworded says in plain words what the parser found.
@@ -65,9 +64,6 @@ func reworded(text, command string, node *kong.Node, args []string) string {
 		}
 		return fmt.Sprintf("unknown flag %s: write flags after the command, as in 'ottla topics list -b localhost:9092'", m[1])
 	}
-	if m := wrongNumber.FindStringSubmatch(text); m != nil {
-		return fmt.Sprintf("%s: %s is not a whole number", m[1], m[2])
-	}
 	return text
 }
 
@@ -94,15 +90,4 @@ func meant(word, guesses string) string {
 		return begin[0]
 	}
 	return guesses
-}
-
-// plural returns the name of a command of the first level: people also write topic, group, txn, producer.
-func plural(word string) string {
-	switch word {
-	case "topic", "broker", "group", "txn", "producer", "acl", "user", "quota":
-		return word + "s"
-	case "transaction", "transactions":
-		return "txns"
-	}
-	return word
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
@@ -30,7 +31,7 @@ func ParseTopicPartitions(arg string) (list []admin.TopicPartition, whole string
 		return nil, name, nil
 	}
 	for n := range strings.SplitSeq(numbers, ",") {
-		p, err := strconv.ParseInt(n, 10, 32)
+		p, err := when.Int(n, 32)
 		if err != nil || p < 0 {
 			return nil, "", errors.New("expected NAME or NAME:P,P..., such as orders:0,3")
 		}

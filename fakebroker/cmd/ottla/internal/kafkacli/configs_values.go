@@ -8,10 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -61,7 +61,9 @@ func parseConfigs(text string) (quotas map[string]float64, passwords []scramPass
 				case "password":
 					p.password = value
 				case "iterations":
-					p.iterations, err = strconv.Atoi(value)
+					var n int64
+					n, err = when.Int(value, 32)
+					p.iterations = int(n)
 				}
 			}
 			if err != nil || p.password == "" || p.iterations < 1 {
@@ -70,7 +72,7 @@ func parseConfigs(text string) (quotas map[string]float64, passwords []scramPass
 			passwords = append(passwords, p)
 			continue
 		}
-		if quotas[m[1]], err = strconv.ParseFloat(m[2], 64); err != nil {
+		if quotas[m[1]], err = when.Float(m[2]); err != nil {
 			return nil, nil, fmt.Errorf("--add-config %s: the value is not a number", m[1])
 		}
 	}

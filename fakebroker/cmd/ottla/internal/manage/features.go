@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
 // FeaturesCmd are the commands about the levels of features.
@@ -45,8 +45,8 @@ type featuresSetCmd struct {
 func (c *featuresSetCmd) Run(ctx context.Context, io cli.Streams) error {
 	var changes []admin.FeatureChange
 	for _, arg := range c.Levels {
-		name, text, _ := strings.Cut(arg, "=")
-		level, err := strconv.ParseUint(text, 10, 15)
+		name, number, _ := strings.Cut(arg, "=")
+		level, err := when.Uint(number, 15)
 		if err != nil {
 			return cli.UsageError(fmt.Errorf("features set: %s: expected FEATURE=LEVEL, such as kraft.version=1", arg))
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -40,14 +39,14 @@ func (c *ConsumeCmd) where(now time.Time) (p places, err error) {
 	}
 	general := ""
 	for _, v := range c.Offset {
-		switch v {
+		switch v = strings.TrimSpace(v); v {
 		case "json", "jsonl", "text":
 			c.Output = v
 			continue
 		}
 		if partition, offset, ok := strings.Cut(v, ":"); ok && !strings.HasPrefix(v, "@") {
-			n, err1 := strconv.ParseInt(partition, 10, 32)
-			at, err2 := strconv.ParseInt(offset, 10, 64)
+			n, err1 := when.Int(partition, 32)
+			at, err2 := when.Int(offset, 64)
 			if err1 != nil || err2 != nil || n < 0 || at < 0 {
 				return p, fmt.Errorf("-o %s: expected PARTITION:OFFSET, such as 0:42", v)
 			}
@@ -73,10 +72,10 @@ func (c *ConsumeCmd) where(now time.Time) (p places, err error) {
 
 // parse reads a start that is the same for all partitions.
 func (p *places) parse(v string, now time.Time) (err error) {
-	switch {
-	case v == "start" || v == "beginning" || v == "earliest":
+	switch word := strings.ToLower(v); {
+	case word == "start" || word == "beginning" || word == "earliest" || word == "oldest":
 		p.kind = atStart
-	case v == "end" || v == "latest":
+	case word == "end" || word == "latest" || word == "newest":
 		p.kind = atEnd
 	case strings.HasPrefix(v, "@"):
 		p.kind = atTime
@@ -84,7 +83,7 @@ func (p *places) parse(v string, now time.Time) (err error) {
 			return fmt.Errorf("-o %s: %w", v, err)
 		}
 	default:
-		n, err := strconv.ParseInt(v, 10, 64)
+		n, err := when.Int(v, 64)
 		if err != nil {
 			return fmt.Errorf("-o %s: expected start, end, -N, N, @TIME, P:N, json or jsonl", v)
 		}

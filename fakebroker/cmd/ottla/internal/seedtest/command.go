@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
 // Cmd runs tests of any Go module under seeds.
@@ -85,8 +85,8 @@ func (c *Cmd) seeds() (first, last uint64, err error) {
 	if !isRange {
 		from, to = "1", c.Seeds
 	}
-	first, wrongFirst := strconv.ParseUint(from, 10, 63)
-	last, wrongLast := strconv.ParseUint(to, 10, 63)
+	first, wrongFirst := when.Uint(from, 63)
+	last, wrongLast := when.Uint(to, 63)
 	if wrongFirst != nil || wrongLast != nil || first > last {
 		return 0, 0, fmt.Errorf("--seeds %s: expected a number above 0, or a range such as 1001-2000", c.Seeds)
 	}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -65,7 +65,8 @@ func newTopics(args []string, common admin.NewTopic) (topics []admin.NewTopic, e
 		name, partitions, given := strings.Cut(arg, ":")
 		t.Name = name
 		if given {
-			if t.Partitions, err = strconv.Atoi(partitions); err != nil || t.Partitions < 1 || name == "" {
+			n, err := when.Int(partitions, 32)
+			if t.Partitions = int(n); err != nil || n < 1 || name == "" {
 				return nil, fmt.Errorf("%q: expected NAME or NAME:PARTITIONS, such as orders:6", arg)
 			}
 		}
