@@ -1,7 +1,9 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
+	"io/fs"
 	"strings"
 	"testing"
 
@@ -40,4 +42,56 @@ func TestTimesInFlagsMeanWhatWasTyped(t *testing.T) {
 	}
 	require.Contains(t, fails(t, cli.ExitUsage, append(reset, "--to-datetime", "-3600")...), "add a unit")
 	require.Contains(t, fails(t, cli.ExitUsage, "consume", "orders", "-o", "@3600"), "gives no year")
+}
+
+// terminal is a stream that says it is a terminal.
+type terminal struct {
+	said
+	fs.FileInfo
+}
+
+func (s *terminal) Stat() (fs.FileInfo, error) { return s, nil }
+func (*terminal) Mode() fs.FileMode            { return fs.ModeDevice | fs.ModeCharDevice }
+
+// onTerminal runs a command line and returns all that it shows.
+func onTerminal(t *testing.T, args ...string) string {
+	var screen terminal
+	run(t.Context(), args, cli.Streams{In: strings.NewReader(""), Out: &screen, Err: &screen})
+	return screen.String()
+}
+
+func TestANameCannotControlTheTerminal(t *testing.T) {
+	const group, shown = "bill\x1b[2J\u009b\u202eing", `bill\x1b[2J\u009b\u202eing`
+	k := startBroker(t, fakebroker.Topic("orders", 1))
+	k.send(t, "orders", noon, "\x1b[31mred")
+	k.commit(t, group, "orders", 0)
+	k.join(t, group, "one", "orders", 0)
+	for _, args := range [][]string{
+		{"groups", "list"},
+		{"groups", "describe", group + "s"},
+		{"groups", "delete", group, "--yes"},
+		{"groups", "reset-offsets", group, "--to-earliest", "--execute"},
+		{"kafka-share-groups", "--describe", "--group", group},
+		{"kafka-configs", "--alter", "--user", group, "--add-config", "producer_byte_rate=1"},
+		{"groups", "list", "--" + group},
+	} {
+		screen := onTerminal(t, args...)
+		require.Contains(t, screen, shown, args)
+		require.False(t, strings.ContainsAny(screen, "\x1b\u009b\u202e"), "%q: %q", args, screen)
+	}
+	var listed []struct{ Group string }
+	require.NoError(t, json.Unmarshal([]byte(onTerminal(t, "groups", "list", "-o", "json")), &listed))
+	require.Equal(t, group, listed[0].Group, "JSON loses nothing")
+	require.Equal(t, "\x1b[31mred\n", onTerminal(t, "consume", "orders", "-e"), "record data is not a name")
+}
+
+func TestEscapingKeepsACharacterThatTwoWritesSplit(t *testing.T) {
+	const line = "größe\t€ 😀\n"
+	for i := range len(line) {
+		var out strings.Builder
+		w := cli.Streams{Err: &out}.Escaped().Err
+		fmt.Fprint(w, line[:i])
+		fmt.Fprint(w, line[i:])
+		require.Equal(t, line, out.String())
+	}
 }

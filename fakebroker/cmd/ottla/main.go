@@ -85,7 +85,7 @@ func main() {
 func run(ctx context.Context, args []string, io cli.Streams) int {
 	var c commandLine
 	done := -1
-	args = habits(args)
+	args, io = habits(args), io.Escaped()
 	parser, err := kong.New(&c, append(cli.NumberParsers(),
 		kong.Name("ottla"),
 		kong.Description("A complete Kafka broker in one binary, and tools for any Kafka cluster."),

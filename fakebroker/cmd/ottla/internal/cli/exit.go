@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"io"
 	"slices"
 	"strings"
 )
@@ -15,12 +14,6 @@ const (
 	ExitConnect     = 3
 	ExitInterrupted = 130
 )
-
-// Streams are where a command reads and writes: results go to out, everything else to err.
-type Streams struct {
-	In       io.Reader
-	Out, Err io.Writer
-}
 
 // exitError carries the exit code of a failure that is not plain ExitFailed.
 type exitError struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // unknownName is the error about something that does not exist, with what was probably meant and what to do.
@@ -23,14 +24,14 @@ func NotFound(kind, name string, existing []string, advice string, cause error) 
 }
 
 func (e *unknownName) Error() string {
-	text := fmt.Sprintf("%s '%s' does not exist", e.kind, e.name)
+	message := fmt.Sprintf("%s '%s' does not exist", e.kind, text.Escape(e.name))
 	if e.meant != "" {
-		text += fmt.Sprintf("; did you mean '%s'?", e.meant)
+		message += fmt.Sprintf("; did you mean '%s'?", text.Escape(e.meant))
 	}
 	if e.todo != "" {
-		text += "\nottla: " + e.todo
+		message += "\nottla: " + e.todo
 	}
-	return text
+	return message
 }
 
 func (e *unknownName) Unwrap() error { return e.err }

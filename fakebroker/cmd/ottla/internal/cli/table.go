@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // OutputFlag is the flag of commands that print rows.
@@ -87,7 +88,23 @@ func JSON(v any) []byte {
 	if err := e.Encode(v); err != nil {
 		panic(fmt.Sprintf("ottla: a cell of type %T is no JSON: %v", v, err))
 	}
-	return []byte(strings.TrimSuffix(b.String(), "\n"))
+	return escapeJSON(strings.TrimSuffix(b.String(), "\n"))
+}
+
+// escapeJSON writes the characters that text.Escape would hide as JSON's escapes. The data stays the same.
+func escapeJSON(s string) []byte {
+	if text.Escape(s) == s {
+		return []byte(s)
+	}
+	var out []byte
+	for _, r := range s {
+		if char := string(r); text.Escape(char) == char {
+			out = append(out, char...)
+		} else {
+			out = fmt.Appendf(out, `\u%04x`, r)
+		}
+	}
+	return out
 }
 
 func (t *Table) printTable(w io.Writer) error {
@@ -133,12 +150,7 @@ func CellText(cell any) string {
 		}
 		return strings.Join(words, ",")
 	}
-	return strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f {
-			return '\uFFFD'
-		}
-		return r
-	}, fmt.Sprint(cell))
+	return text.Escape(fmt.Sprint(cell))
 }
 
 // NilIfNegative is a number that may not be: then nothing.

@@ -37,7 +37,8 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 			for _, r := range rows {
 				deleted[r.ID] = r.Err == nil
 				if errors.Is(r.Err, errcode.NonEmptyGroup) {
-					r.Err = fmt.Errorf("%w\nottla: stop its consumers first: 'ottla groups members %s' shows them", r.Err, r.ID)
+					r.Err = fmt.Errorf("%w\nottla: stop its consumers first: 'ottla groups members %s' shows them",
+						r.Err, cli.ShellWord(r.ID))
 				}
 				errs = append(errs, r.Err)
 			}

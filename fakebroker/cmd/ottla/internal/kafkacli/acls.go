@@ -210,11 +210,11 @@ func (c *ACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on
 		if c.Force {
 			continue
 		}
-		what := "Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)\n"
+		what := "delete all ACLs for"
 		if len(r.rules) > 0 {
-			what = "Are you sure you want to remove ACLs: \n " + entries(r.rules) + " from resource filter `%s`? (y/n)\n"
+			what = "remove ACLs: \n " + entries(r.rules) + " from"
 		}
-		fmt.Fprintf(io.Out, what, patternText(r.Resource))
+		fmt.Fprintf(io.Out, "Are you sure you want to %s resource filter `%s`? (y/n)\n", what, patternText(r.Resource))
 		if answer, _ := answers.ReadString('\n'); !strings.EqualFold(strings.TrimSpace(answer), "y") {
 			return nil
 		}

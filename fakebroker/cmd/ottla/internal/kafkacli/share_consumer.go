@@ -86,7 +86,7 @@ func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 		defer timer.Stop()
 		n, err := records.ConsumeShared(ctx, s, cmp.Or(c.Group, s.Consumer.Group.ID, "console-share-consumer"), []string{c.Topic}, c.MaxMessages, ack, func(d consumer.Delivery) error {
 			timer.Reset(quiet)
-			_, err := io.WriteString(std.Out, consoleLine(format, d))
+			_, err := io.WriteString(cli.Unescaped(std.Out), consoleLine(format, d))
 			return err
 		})
 		fmt.Fprintf(std.Err, "Processed a total of %d messages\n", n)

@@ -36,7 +36,7 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	if err := cmp.Or(c.checkShare(), err); err != nil {
 		return cli.UsageError(fmt.Errorf("consume: %w", err))
 	}
-	show, err := newPrinter(c.Output, c.Format, std.Out)
+	show, err := newPrinter(c.Output, c.Format, cli.Unescaped(std.Out))
 	if err != nil {
 		return cli.UsageError(fmt.Errorf("consume: %w", err))
 	}

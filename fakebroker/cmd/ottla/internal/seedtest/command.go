@@ -126,7 +126,7 @@ func (c *Cmd) build(ctx context.Context, io cli.Streams) (tests []seeds.Test, er
 func (c *Cmd) show(ctx context.Context, io cli.Streams, tests []seeds.Test, seed uint64) error {
 	failed := 0
 	for _, t := range tests {
-		r, err := t.Run(ctx, seed, io.Out)
+		r, err := t.Run(ctx, seed, cli.Unescaped(io.Out))
 		if err != nil {
 			return err
 		}

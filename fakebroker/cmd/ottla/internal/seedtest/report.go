@@ -93,7 +93,7 @@ func (s *Report) Add(r seeds.Run) bool {
 
 // progress says how far it is: each half a second on a terminal, otherwise each ten seconds.
 func (s *Report) progress() {
-	now, terminal := time.Now(), isTerminal(s.io.Err)
+	now, terminal := time.Now(), cli.IsTerminal(s.io.Err)
 	if s.told.IsZero() {
 		s.told = s.began
 	}
@@ -106,25 +106,16 @@ func (s *Report) progress() {
 		text += ", " + cli.Count(len(s.failures), "test") + " failed"
 	}
 	if terminal {
-		fmt.Fprintf(s.io.Err, "\r\x1b[K%s", text)
+		fmt.Fprintf(cli.Unescaped(s.io.Err), "\r\x1b[K%s", text)
 	} else {
 		fmt.Fprintf(s.io.Err, "ottla: %s\n", text)
 	}
 }
 
 func (s *Report) clearLine() {
-	if isTerminal(s.io.Err) {
-		fmt.Fprint(s.io.Err, "\r\x1b[K")
+	if cli.IsTerminal(s.io.Err) {
+		fmt.Fprint(cli.Unescaped(s.io.Err), "\r\x1b[K")
 	}
-}
-
-func isTerminal(w any) bool {
-	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
 // describe prints a failure, whether it repeats, and how.
