@@ -1,11 +1,16 @@
 package main
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
 
@@ -94,4 +99,91 @@ func TestEscapingKeepsACharacterThatTwoWritesSplit(t *testing.T) {
 		fmt.Fprint(w, line[i:])
 		require.Equal(t, line, out.String())
 	}
+}
+
+// savedForms returns a text as editors and shells save it.
+func savedForms(clean string) map[string]string {
+	crlf := strings.ReplaceAll(clean, "\n", "\r\n")
+	encode := func(order binary.AppendByteOrder, s string) string {
+		var b []byte
+		for _, unit := range utf16.Encode([]rune(s)) {
+			b = order.AppendUint16(b, unit)
+		}
+		return string(b)
+	}
+	return map[string]string{
+		"clean":                  clean,
+		"CRLF":                   crlf,
+		"CR":                     strings.ReplaceAll(clean, "\n", "\r"),
+		"no last line end":       strings.TrimSuffix(clean, "\n"),
+		"mark":                   "\ufeff" + crlf,
+		"marks of joined files":  "\ufeff" + strings.ReplaceAll(strings.TrimSuffix(clean, "\n"), "\n", "\n\ufeff"),
+		"UTF-16":                 encode(binary.LittleEndian, "\ufeff"+crlf),
+		"UTF-16, big-endian":     encode(binary.BigEndian, "\ufeff"+clean),
+		"UTF-16, without a mark": encode(binary.LittleEndian, clean),
+	}
+}
+
+func fileWith(t *testing.T, content string) string {
+	file := filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
+	return file
+}
+
+func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("orders", 2))
+	k.send(t, "orders", noon, strings.Split("abcdefghijkl", "")...)
+	reset := func(content string) []string {
+		return []string{"kafka-share-groups", "--reset-offsets", "--group", "billing", "--dry-run", "--export",
+			"--from-file", fileWith(t, content)}
+	}
+	forms := savedForms("billing,orders,0,10\nbilling,orders,1,0\n")
+	maps.Copy(forms, map[string]string{
+		"blanks":       " billing , orders , 0 , 10 \n\n\tbilling,orders,1,0\n \n",
+		"comments":     "# from Monday\nbilling,orders,0,010\n#\nbilling,orders,1,0\n",
+		"header":       "GROUP,Topic,Partition,NEW-OFFSET\nbilling,orders,0,10\nbilling,orders,1,0\n",
+		"spreadsheet":  "sep=;\n\"billing\";\"orders\";0;10;;\n;;;\nbilling;orders;1;0;;\n",
+		"tabs":         "billing\torders\t0\t10\nbilling\torders\t1\t0\n",
+		"no group":     "orders,0,10\norders,1,0\n",
+		"repeated row": "orders,0,10\norders,1,0\norders,0,10\n",
+	})
+	for form, content := range forms {
+		code, out, errs := typed(t, "", reset(content)...)
+		require.Equal(t, []any{0, "orders,0,10\norders,1,0\n", ""}, []any{code, out, errs}, form)
+	}
+	_, _, errs := typed(t, "", reset("Billing,orders,1,0\nbilling,orders,0,99\n")...)
+	require.Contains(t, errs, `skipped 1 row of group "Billing"`)
+	require.Contains(t, errs, "it moves to 12, not to 99")
+	for content, want := range map[string]string{
+		"orders,0,1\n\norders,0,2\n":           ":3: orders-0 has the offset 2 here, and 1",
+		"topic,offset,partition\norders,1,0\n": ":1: expected [GROUP,]TOPIC,PARTITION,OFFSET",
+		"orders;0;1.234\n":                     `"1.234" is not a whole number`,
+		"orders,0\n":                           "the row has 2 columns",
+		"z\xfcrich,orders,0,1\n":               "not UTF-8",
+		"":                                     "no offsets of group billing",
+	} {
+		require.Contains(t, fails(t, cli.ExitUsage, reset(content)...), want)
+	}
+}
+
+func TestAPasswordIsReadAsPeopleSaveIt(t *testing.T) {
+	k := startBroker(t, fakebroker.User("admin", "secret"))
+	login := func(user, password string) []string {
+		return []string{"-b", k.Addrs()[0], "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=SCRAM-SHA-256",
+			"-X", fmt.Sprintf(`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required `+
+				`username="%s" password="%s";`, user, password)}
+	}
+	forms := savedForms("open sesame\n")
+	for user, form := range map[string]string{"ann": "mark", "bob": "UTF-16"} {
+		code, _, errs := typed(t, forms[form], append([]string{"users", "set", user}, login("admin", "secret")...)...)
+		require.Zero(t, code, errs)
+		succeeds(t, append([]string{"topics", "list"}, login(user, "open sesame")...)...)
+	}
+}
+
+func TestDoctorTakesAGroupWithAComma(t *testing.T) {
+	startBroker(t)
+	out := succeeds(t, "doctor", "-g", "billing,eu")
+	require.Equal(t, 1, strings.Count(out, "permission"), out)
+	require.Contains(t, out, "billing,eu")
 }

@@ -118,20 +118,27 @@ func (s *Session) configure(cfg *client.Config, properties map[string]string) er
 }
 
 // properties are those of the file with those of the command line over them.
-func (c *Connection) properties() (map[string]string, error) {
-	properties := map[string]string{}
+func (c *Connection) properties() (properties map[string]string, err error) {
+	properties = map[string]string{}
 	if c.CommandConfig != "" {
-		f, err := os.Open(c.CommandConfig)
-		if err != nil {
+		if properties, err = ReadProperties(c.CommandConfig); err != nil {
 			return nil, fmt.Errorf("--command-config: %w", err)
 		}
-		defer f.Close()
-		if properties, err = client.ReadProperties(f); err != nil {
-			return nil, fmt.Errorf("--command-config %s: %w", c.CommandConfig, err)
-		}
 	}
-	for k, v := range c.Property {
-		properties[k] = v
+	maps.Copy(properties, c.Property)
+	return properties, nil
+}
+
+// ReadProperties reads a properties file. Its errors name the file.
+func ReadProperties(file string) (map[string]string, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	properties, err := client.ReadProperties(f)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	return properties, nil
 }

@@ -20,7 +20,7 @@ type Cmd struct {
 	Config string   `placeholder:"FILE" help:"The same as --command-config."`
 	Read   []string `placeholder:"TOPIC" help:"Also check that you may read this topic (may be repeated)."`
 	Write  []string `placeholder:"TOPIC" help:"Also check that you may write to this topic (may be repeated)."`
-	Group  []string `short:"g" placeholder:"ID" help:"Also check that you may join this consumer group (may be repeated)."`
+	Group  []string `short:"g" sep:"none" placeholder:"ID" help:"Also check that you may join this consumer group (may be repeated)."`
 }
 
 // finding is what one step found out. The first one with an error is the last.

@@ -35,6 +35,9 @@ func (v *visit) permissions(ctx context.Context, s *cli.Session) error {
 		}
 	}
 	for _, group := range v.cmd.Group {
+		if strings.Contains(group, ",") {
+			fmt.Fprintf(v.io.Err, "ottla: -g %s is one group: repeat -g to check several\n", group)
+		}
 		if err := v.mayJoin(ctx, group); err != nil {
 			return err
 		}

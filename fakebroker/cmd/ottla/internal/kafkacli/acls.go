@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // ACLsCmd is Apache Kafka's kafka-acls, with its flags and its output. 'ottla acls' does the same with less typing.
@@ -199,7 +200,7 @@ func (c *ACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on [
 // remove deletes the rules that the flags describe, or all of the resource.
 func (c *ACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on []aclsOf) error {
 	var filters []acl.Filter
-	answers := bufio.NewReader(io.In)
+	answers := bufio.NewReader(text.NewReader(io.In))
 	for _, r := range on {
 		for _, rule := range r.rules {
 			filters = append(filters, rule.Exactly())

@@ -1,12 +1,11 @@
 package kafkacli
 
 import (
-	"bytes"
 	"context"
 	"encoding/csv"
 	"fmt"
-	"os"
-	"strings"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -15,26 +14,24 @@ import (
 
 // reset moves the offsets of groups in topics, or without any in all that have an offset.
 func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []string, heads string) error {
-	partitions, err := c.s.ResolvePartitions(ctx, topics)
+	plans, err := c.plan(ctx, groups, topics)
 	if err != nil {
 		return err
 	}
 	var rows [][]any
 	var lines [][]string
-	for _, g := range groups {
-		plan, err := c.plan(ctx, g.ID, partitions)
-		if plan.Share = c.kind == admin.ShareGroup; err == nil && c.Execute {
-			_, err = plan.Execute(ctx, c.s.Admin)
-		}
-		if err != nil {
-			return err
+	for _, plan := range plans {
+		if plan.Share = c.kind == admin.ShareGroup; c.Execute {
+			if _, err := plan.Execute(ctx, c.s.Admin); err != nil {
+				return err
+			}
 		}
 		for _, r := range plan.Rows {
-			line := []string{g.ID, r.Topic, fmt.Sprint(r.Partition), fmt.Sprint(r.Offset)}
+			line := []string{plan.Group, r.Topic, fmt.Sprint(r.Partition), fmt.Sprint(r.Offset)}
 			if len(c.Group) == 1 {
 				line = line[1:]
 			}
-			rows, lines = append(rows, []any{g.ID, r.Topic, r.Partition, r.Offset}), append(lines, line)
+			rows, lines = append(rows, []any{plan.Group, r.Topic, r.Partition, r.Offset}), append(lines, line)
 		}
 	}
 	if c.Export {
@@ -45,48 +42,55 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 	return nil
 }
 
-func (c *kafkaGroups) plan(ctx context.Context, group string, partitions []admin.TopicPartition) (admin.ResetPlan, error) {
-	if c.FromFile == "" {
-		to, err := c.Where(time.Now())
-		if err != nil {
-			return admin.ResetPlan{}, cli.UsageError(err)
-		}
-		return c.s.Admin.PlanReset(ctx, group, to, partitions...)
-	}
-	partitions, offsets, err := readExport(c.FromFile, group)
+// plan returns a plan for each group. All are made before one is executed, so that a mistake changes nothing.
+func (c *kafkaGroups) plan(ctx context.Context, groups []admin.Group, topics []string) ([]admin.ResetPlan, error) {
+	partitions, err := c.s.ResolvePartitions(ctx, topics)
 	if err != nil {
-		return admin.ResetPlan{}, cli.UsageError(fmt.Errorf("--from-file %s: %w", c.FromFile, err))
+		return nil, err
 	}
-	plan, err := c.s.Admin.PlanReset(ctx, group, admin.Latest, partitions...)
-	for i, r := range plan.Rows {
-		plan.Rows[i].Offset = min(max(offsets[r.TopicPartition], r.Start), r.End)
+	if c.FromFile != "" {
+		return c.planFromFile(ctx, groups)
 	}
-	return plan, err
+	to, err := c.Where(time.Now())
+	if err != nil {
+		return nil, cli.UsageError(err)
+	}
+	plans := make([]admin.ResetPlan, len(groups))
+	for i, g := range groups {
+		if plans[i], err = c.s.Admin.PlanReset(ctx, g.ID, to, partitions...); err != nil {
+			return nil, err
+		}
+	}
+	return plans, nil
 }
 
-// readExport reads the lines of a file of --export that are about a group.
-func readExport(file, group string) (partitions []admin.TopicPartition, offsets map[admin.TopicPartition]int64, err error) {
-	text, err := os.ReadFile(file)
+func (c *kafkaGroups) planFromFile(ctx context.Context, groups []admin.Group) (plans []admin.ResetPlan, err error) {
+	file, err := readOffsetsFile(c.FromFile)
 	if err != nil {
-		return nil, nil, err
+		return nil, cli.UsageError(fmt.Errorf("--from-file: %w", err))
 	}
-	lines, err := csv.NewReader(bytes.NewReader(text)).ReadAll()
-	offsets = map[admin.TopicPartition]int64{}
-	for n, line := range lines {
-		if len(line) == 4 && line[0] != group {
-			continue
-		} else if len(line) == 4 {
-			line = line[1:]
+	for _, g := range groups {
+		offsets := file.take(g.ID)
+		if len(offsets) == 0 {
+			return nil, cli.UsageError(fmt.Errorf("--from-file: %s has no offsets of group %s", c.FromFile, g.ID))
 		}
-		var tp admin.TopicPartition
-		var offset int64
-		if _, err := fmt.Sscanf(strings.Join(line, " ")+"\n", "%s %d %d\n", &tp.Topic, &tp.Partition, &offset); err != nil {
-			return nil, nil, fmt.Errorf("line %d: expected [GROUP,]TOPIC,PARTITION,OFFSET", n+1)
+		plan, err := c.s.Admin.PlanReset(ctx, g.ID, admin.Latest, slices.Collect(maps.Keys(offsets))...)
+		if err != nil {
+			return nil, err
 		}
-		partitions, offsets[tp] = append(partitions, tp), offset
+		for i, r := range plan.Rows {
+			wanted := offsets[r.TopicPartition]
+			if plan.Rows[i].Offset = min(max(wanted, r.Start), r.End); plan.Rows[i].Offset != wanted {
+				fmt.Fprintf(c.err, "ottla: %v has offsets %d to %d: it moves to %d, not to %d\n",
+					r.TopicPartition, r.Start, r.End, plan.Rows[i].Offset, wanted)
+			}
+		}
+		plans = append(plans, plan)
 	}
-	if err == nil && len(partitions) == 0 {
-		err = fmt.Errorf("it has no offsets of group %s", group)
+	delete(file, anyGroup)
+	for _, group := range slices.Sorted(maps.Keys(file)) {
+		fmt.Fprintf(c.err, "ottla: --from-file: skipped %s of group %q, which this command does not reset\n",
+			cli.Count(len(file[group]), "row"), group)
 	}
-	return partitions, offsets, err
+	return plans, nil
 }

@@ -1,18 +1,15 @@
 package kafkacli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"maps"
 	"math"
-	"os"
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/records"
@@ -46,9 +43,8 @@ type ShareConsumerCmd struct {
 func (c *ShareConsumerCmd) format() (map[string]string, error) {
 	all := map[string]string{"print.value": "true", "key.separator": "\t", "line.separator": "\n", "headers.separator": ",", "null.literal": "null"}
 	if c.FormatterConfig != "" {
-		text, unread := os.ReadFile(c.FormatterConfig)
-		file, err := client.ReadProperties(bytes.NewReader(text))
-		if err := cmp.Or(unread, err); err != nil {
+		file, err := cli.ReadProperties(c.FormatterConfig)
+		if err != nil {
 			return nil, fmt.Errorf("--formatter-config: %w", err)
 		}
 		maps.Copy(all, file)

@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // UsersCmd are the commands about SCRAM users.
@@ -66,12 +69,26 @@ func (c *usersSetCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		mechanisms = append(mechanisms, known[i])
 	}
-	line, _ := bufio.NewReader(io.In).ReadString('\n') // an end without a line break is an end, too
-	password := strings.TrimRight(line, "\r\n")
+	password, err := readPassword(io.In)
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("users set: stdin: %w", err))
+	}
 	if password == "" {
 		return cli.UsageError(errors.New("users set: there is no password on stdin: write it there, as in 'ottla users set alice < password.txt'"))
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error { return s.Admin.SetPassword(ctx, c.User, password, mechanisms...) })
+}
+
+// readPassword returns the first line of stdin. It does not wait for the end, which a terminal never sends.
+func readPassword(stdin io.Reader) (string, error) {
+	lines := bufio.NewScanner(text.NewReader(stdin))
+	if !lines.Scan() && errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return "", errors.New("the first line is longer than 64 KiB: expected a password")
+	}
+	if !utf8.Valid(lines.Bytes()) {
+		return "", errors.New("the password is not UTF-8: save it as UTF-8")
+	}
+	return strings.TrimRight(lines.Text(), "\r"), lines.Err()
 }
 
 // usersDeleteCmd deletes users, after it has shown them.

@@ -1,0 +1,117 @@
+package kafkacli
+
+import (
+	"cmp"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/wire/text"
+)
+
+// offsetsFile holds the offsets of a CSV file by group, as --export writes it: [GROUP,]TOPIC,PARTITION,OFFSET.
+type offsetsFile map[string]map[admin.TopicPartition]int64
+
+// anyGroup is the key of rows that name no group.
+const anyGroup = ""
+
+// take returns the offsets for a group, and removes the rows that name it.
+func (f offsetsFile) take(group string) map[admin.TopicPartition]int64 {
+	offsets := map[admin.TopicPartition]int64{}
+	maps.Copy(offsets, f[anyGroup])
+	if group = strings.TrimSpace(group); group != anyGroup {
+		maps.Copy(offsets, f[group])
+		delete(f, group)
+	}
+	return offsets
+}
+
+// readOffsetsFile also reads the file as a spreadsheet saves it: with semicolons or tabs, a header, and empty cells
+// or rows. It skips comments, which begin with "# ". A group's name may begin with # alone.
+func readOffsetsFile(name string) (offsetsFile, error) {
+	data, err := text.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	lines := strings.Split(string(data), "\n")
+	for i, line := range lines {
+		if !utf8.ValidString(line) {
+			return nil, fmt.Errorf("%s:%d: the line is not UTF-8: save the file as UTF-8", name, i+1)
+		}
+		if lines[i] = strings.TrimSpace(line); skippedLine.MatchString(lines[i]) {
+			lines[i] = "" // keeps the numbers of the other lines
+		}
+	}
+	content := strings.Join(lines, "\n")
+	rows, file := csv.NewReader(strings.NewReader(content)), offsetsFile{}
+	rows.Comma, rows.FieldsPerRecord, rows.LazyQuotes = delimiter(content), -1, true
+	rows.TrimLeadingSpace = rows.Comma != '\t'
+	for {
+		cells, err := rows.Read()
+		if err == io.EOF {
+			return file, nil
+		} else if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		if err := file.add(cells); err != nil {
+			line, _ := rows.FieldPos(0)
+			return nil, fmt.Errorf("%s:%d: %w", name, line, err)
+		}
+	}
+}
+
+var (
+	skippedLine = regexp.MustCompile(`^(#+(\s|$)|sep=.$)`) // sep=; is Excel's
+	headerRow   = regexp.MustCompile(`(?i)^#?(group[^,]*,)?topic[^,]*,partition[^,]*,[^,]*offset$`)
+	// partitionCell finds the delimiter. A group's name may contain any of them, but a topic's name cannot.
+	partitionCell = regexp.MustCompile(`[\w.-]"? *([,;\t|]) *"?\d+"? *[,;\t|] *"?[-+]?\d`)
+)
+
+func delimiter(content string) rune {
+	if m := partitionCell.FindStringSubmatch(content); m != nil {
+		return rune(m[1][0])
+	}
+	return ','
+}
+
+func (f offsetsFile) add(cells []string) error {
+	for i := range cells {
+		cells[i] = strings.TrimSpace(cells[i])
+	}
+	for len(cells) > 0 && cells[len(cells)-1] == "" {
+		cells = cells[:len(cells)-1]
+	}
+	group := anyGroup
+	switch {
+	case len(cells) == 0 || headerRow.MatchString(strings.Join(cells, ",")):
+		return nil
+	case len(cells) == 4 && cells[0] == "":
+		return errors.New("the group is empty: expected GROUP,TOPIC,PARTITION,OFFSET")
+	case len(cells) == 4:
+		group, cells = cells[0], cells[1:]
+	case len(cells) != 3:
+		return fmt.Errorf("the row has %s: expected [GROUP,]TOPIC,PARTITION,OFFSET", cli.Count(len(cells), "column"))
+	}
+	partition, wrongPartition := when.Uint(cells[1], 31)
+	offset, wrongOffset := when.Int(cells[2], 64)
+	if err := cmp.Or(wrongPartition, wrongOffset); err != nil {
+		return fmt.Errorf("expected [GROUP,]TOPIC,PARTITION,OFFSET: %w", err)
+	}
+	tp := admin.TopicPartition{Topic: cells[0], Partition: int32(partition)}
+	if earlier, ok := f[group][tp]; ok && earlier != offset {
+		return fmt.Errorf("%v has the offset %d here, and %d in an earlier row: remove one of them", tp, offset, earlier)
+	}
+	if f[group] == nil {
+		f[group] = map[admin.TopicPartition]int64{}
+	}
+	f[group][tp] = offset
+	return nil
+}
