@@ -23,14 +23,14 @@ type Report struct {
 	began time.Time
 
 	runs, all uint64
-	told      time.Time // when progress was printed last
-	fixed     []string  // tests without a bubble
+	progress  *cli.Progress
+	fixed     []string // tests without a bubble
 	failures  []*seedFailure
 }
 
 // NewReport returns a report of runs that start now.
 func NewReport(c *Cmd, io cli.Streams) *Report {
-	return &Report{cmd: c, io: io, began: time.Now()}
+	return &Report{cmd: c, io: io, began: time.Now(), progress: cli.NewProgress(io.Err, progressSteps)}
 }
 
 // seedFailure is a test that failed, with the first seed that showed it and how many others did.
@@ -58,7 +58,7 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 	if err == nil && first < last && len(seeded) > 0 && (len(s.failures) == 0 || s.cmd.KeepGoing) {
 		err = seeds.Explore(ctx, seeded, first+1, last, s.cmd.Parallel, s.Add)
 	}
-	s.clearLine()
+	s.progress.Done()
 	for _, f := range s.failures { // also after Ctrl-C
 		s.describe(ctx, f)
 	}
@@ -73,7 +73,7 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 // ended takes in one run. False stops the others.
 func (s *Report) Add(r seeds.Run) bool {
 	s.runs++
-	s.progress()
+	s.showProgress()
 	if !r.Failed {
 		return true
 	}
@@ -91,32 +91,19 @@ func (s *Report) Add(r seeds.Run) bool {
 	return s.cmd.KeepGoing
 }
 
-// progress says how far it is: each half a second on a terminal, otherwise each ten seconds.
-func (s *Report) progress() {
-	now, terminal := time.Now(), cli.IsTerminal(s.io.Err)
-	if s.told.IsZero() {
-		s.told = s.began
-	}
-	if pause := now.Sub(s.told); pause < 500*time.Millisecond || !terminal && pause < 10*time.Second {
-		return
-	}
-	s.told = now
-	text := fmt.Sprintf("%d of %s, %.0f a second", s.runs, cli.Count(int(s.all), "run"), float64(s.runs)/now.Sub(s.began).Seconds())
+// showProgress reports how many runs have ended.
+func (s *Report) showProgress() {
+	rate := float64(s.runs) / time.Since(s.began).Seconds()
+	status := fmt.Sprintf("%d of %s, %.0f a second", s.runs, cli.Count(int(s.all), "run"), rate)
 	if len(s.failures) > 0 {
-		text += ", " + cli.Count(len(s.failures), "test") + " failed"
+		status += ", " + cli.Count(len(s.failures), "test") + " failed"
 	}
-	if terminal {
-		fmt.Fprintf(cli.Unescaped(s.io.Err), "\r\x1b[K%s", text)
-	} else {
-		fmt.Fprintf(s.io.Err, "ottla: %s\n", text)
-	}
+	s.progress.SetOrLog(int64(progressSteps*float64(s.runs)/float64(s.all)), status)
 }
 
-func (s *Report) clearLine() {
-	if cli.IsTerminal(s.io.Err) {
-		fmt.Fprint(cli.Unescaped(s.io.Err), "\r\x1b[K")
-	}
-}
+// progressSteps is the length of the bar. It does not count runs, because their number shrinks with each test that
+// has no bubble.
+const progressSteps = 10_000
 
 // describe prints a failure, whether it repeats, and how.
 func (s *Report) describe(ctx context.Context, f *seedFailure) {

@@ -47,7 +47,7 @@ func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := cli.WorkOrPrintError(t.Print(io.Out, c.Output), err); err != nil || !c.Execute {
 			return err
 		}
-		return c.await(ctx, s, func(r admin.Reassignment) bool { return slices.Contains(chosen, r.TopicPartition) })
+		return c.await(ctx, io, s, func(r admin.Reassignment) bool { return slices.Contains(chosen, r.TopicPartition) })
 	})
 }
 
@@ -73,21 +73,63 @@ func (c *reassignCmd) list(ctx context.Context, io cli.Streams, s *cli.Session) 
 	if err := cli.WorkOrPrintError(t.Print(io.Out, c.Output), err); err != nil {
 		return err
 	}
-	return c.await(ctx, s, func(admin.Reassignment) bool { return true })
+	return c.await(ctx, io, s, func(admin.Reassignment) bool { return true })
 }
 
-// await returns, with --wait, when none of these moves runs any more.
-func (c *reassignCmd) await(ctx context.Context, s *cli.Session, these func(admin.Reassignment) bool) error {
-	for c.Wait {
-		rows, err := s.Admin.ListReassignments(ctx)
-		if err != nil || !slices.ContainsFunc(rows, these) {
+// await waits, with --wait, until none of the chosen reassignments is running.
+func (c *reassignCmd) await(ctx context.Context, io cli.Streams, s *cli.Session, chosen func(admin.Reassignment) bool) error {
+	const steps = 10_000
+	progress, total := cli.NewProgress(io.Err, steps), 0
+	defer progress.Done()
+	var copied map[admin.TopicPartition]float64
+	for poll := 0; c.Wait; poll++ {
+		moving, err := s.Admin.ListReassignments(ctx)
+		moving = slices.DeleteFunc(moving, func(r admin.Reassignment) bool { return !chosen(r) })
+		if err != nil || len(moving) == 0 {
 			return err
 		}
-		select {
-		case <-time.After(250 * time.Millisecond):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if poll%8 == 0 && cli.IsTerminal(io.Err) { // the sizes of all replicas are costly in a large cluster
+			copied = copiedShares(ctx, s, moving)
+		}
+		total = max(total, len(moving))
+		done := float64(total - len(moving))
+		for _, r := range moving {
+			done += copied[r.TopicPartition]
+		}
+		progress.SetOrLog(int64(steps*done/float64(total)), cli.Count(len(moving), "partition")+" still moving")
+		if err := cli.Sleep(ctx, 250*time.Millisecond); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// copiedShares returns the part of each partition that its new replicas have copied, from 0 to 1.
+// It is 0 where the sizes are unknown, for example without the permission to describe log dirs.
+func copiedShares(ctx context.Context, s *cli.Session, moving []admin.Reassignment) map[admin.TopicPartition]float64 {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // a broker that is down must not stop the bar
+	defer cancel()
+	dirs, _ := s.Admin.DescribeLogDirs(ctx) // the rows of the other brokers are enough
+	sizes := map[admin.TopicPartition]map[int32]int64{}
+	for _, r := range moving {
+		sizes[r.TopicPartition] = map[int32]int64{}
+	}
+	for _, dir := range dirs {
+		for _, r := range dir.Replicas {
+			if byBroker := sizes[r.TopicPartition]; byBroker != nil && !r.Future {
+				byBroker[dir.Broker] = r.Bytes
+			}
+		}
+	}
+	shares := map[admin.TopicPartition]float64{}
+	for _, r := range moving {
+		largest := int64(1)
+		for _, size := range sizes[r.TopicPartition] {
+			largest = max(largest, size)
+		}
+		for _, broker := range r.Adding {
+			shares[r.TopicPartition] += float64(sizes[r.TopicPartition][broker]) / float64(largest) / float64(len(r.Adding))
+		}
+	}
+	return shares
 }
