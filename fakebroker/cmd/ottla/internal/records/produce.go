@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -202,60 +201,4 @@ func (c *ProduceCmd) record(line []byte) (rec producer.Record, err error) {
 		rec = rec.To(c.Partition)
 	}
 	return rec, nil
-}
-
-// tally counts verdicts. Its methods are called by the producer's one goroutine for callbacks, and after Close by the
-// command.
-type tally struct {
-	topic  string
-	show   int
-	failed int
-	errs   []error
-	parts  map[int32]*partTally
-}
-
-type partTally struct{ records, first, last int64 }
-
-func (t *tally) verdict(a producer.Ack, err error, at string) {
-	if err != nil {
-		if t.failed++; len(t.errs) < t.show {
-			t.errs = append(t.errs, fmt.Errorf("%s: %w", at, err))
-		}
-		return
-	}
-	if t.parts == nil {
-		t.parts = map[int32]*partTally{}
-	}
-	p := t.parts[a.Partition]
-	if p == nil {
-		p = &partTally{first: a.Offset, last: a.Offset}
-		t.parts[a.Partition] = p
-	}
-	p.records, p.first, p.last = p.records+1, min(p.first, a.Offset), max(p.last, a.Offset)
-}
-
-// table is a row for each partition that got records.
-func (t *tally) table() *cli.Table {
-	out := cli.NewTable("topic", "partition", "records", "first_offset", "last_offset")
-	var partitions []int32
-	for p := range t.parts {
-		partitions = append(partitions, p)
-	}
-	slices.Sort(partitions)
-	for _, p := range partitions {
-		out.Add(t.topic, p, t.parts[p].records, cli.NilIfNegative(t.parts[p].first), cli.NilIfNegative(t.parts[p].last))
-	}
-	return out
-}
-
-// err says what failed, in detail for the first.
-func (t *tally) err() error {
-	if t.failed == 0 {
-		return nil
-	}
-	errs := slices.Clone(t.errs)
-	if t.failed > len(errs) {
-		errs = append(errs, errors.New("... and more"))
-	}
-	return cli.JoinErrors(append(errs, fmt.Errorf("%d records were not written", t.failed)))
 }
