@@ -1,6 +1,7 @@
 package kafkacli
 
 import (
+	"cmp"
 	"context"
 	"encoding/csv"
 	"fmt"
@@ -74,7 +75,10 @@ func (c *kafkaGroups) planFromFile(ctx context.Context, groups []admin.Group) (p
 		if len(offsets) == 0 {
 			return nil, cli.UsageError(fmt.Errorf("--from-file: %s has no offsets of group %s", c.FromFile, g.ID))
 		}
-		plan, err := c.s.Admin.PlanReset(ctx, g.ID, admin.Latest, slices.Collect(maps.Keys(offsets))...)
+		partitions := slices.SortedFunc(maps.Keys(offsets), func(a, b admin.TopicPartition) int {
+			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+		})
+		plan, err := c.s.Admin.PlanReset(ctx, g.ID, admin.Latest, partitions...)
 		if err != nil {
 			return nil, err
 		}

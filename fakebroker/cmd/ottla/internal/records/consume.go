@@ -1,11 +1,13 @@
 package records
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -16,33 +18,83 @@ import (
 // ConsumeCmd prints records.
 type ConsumeCmd struct {
 	cli.Connection
-	Topics    []string `arg:"" name:"topic" help:"Topic names."`
-	Offset    []string `short:"o" sep:"none" placeholder:"WHERE" help:"Where to start: start, end, an offset, -N (the last N records of each partition), @TIME, @-1h (an hour ago), or P:N (only partition P, at offset N; may be repeated). Default: end, or start with -e. -o json and -o jsonl set the output format."`
-	Partition []int32  `short:"p" help:"Read only these partitions."`
-	Group     string   `short:"g" placeholder:"GROUP" help:"Read as a member of this consumer group: start at its committed offsets, and commit the records that were printed. -o then applies only to partitions without a committed offset."`
-	Count     int64    `short:"n" placeholder:"N" help:"Stop after N records."`
-	Exit      bool     `short:"e" help:"Stop at the current end of the topics."`
-	Format    string   `short:"f" placeholder:"FORMAT" help:"Print each record in this format, as kcat does: %t topic, %p partition, %o offset, %T timestamp in ms, %k key, %s value, %h headers, %K key size, %S value size; \\n, \\t and \\xHH."`
-	Output    string   `default:"text" enum:"text,json,jsonl" help:"Print text (values, or the format of -f), jsonl (one object per line) or json (one array)."`
-	Isolation string   `default:"" enum:",read_committed,read_uncommitted" placeholder:"LEVEL" help:"read_committed skips records of open and aborted transactions; read_uncommitted prints them (default: isolation.level of the properties)."`
+	Topics        []string `arg:"" optional:"" name:"topic" help:"Topics to read."`
+	TopicFlag     []string `name:"topic" short:"t" hidden:""` // as kcat and kafka-console-consumer take it
+	FromBeginning bool     `help:"The same as -o start."`
+	Offset        []string `short:"o" sep:"none" placeholder:"WHERE" help:"Where to start: start, end, an offset, -N (the last N records of each partition), @TIME, @-1h (an hour ago), or P:N (only partition P, at offset N; may be repeated). Default: end, or start with -e. -o json and -o jsonl set the output format."`
+	Partition     []int32  `short:"p" aliases:"partitions" help:"Read only these partitions."`
+	Group         string   `short:"g" aliases:"G" placeholder:"GROUP" help:"Read as a member of this consumer group: start at its committed offsets, and commit the records that were printed. -o then applies only to partitions without a committed offset."`
+	Count         int64    `short:"n" aliases:"c,num,max-messages" placeholder:"N" help:"Stop after N records."`
+	Exit          bool     `short:"e" help:"Stop at the current end of the topics."`
+	Format        string   `short:"f" xor:"format" placeholder:"FORMAT" help:"Print each record in this format, as kcat does: %t topic, %p partition, %o offset, %T timestamp in ms, %k key, %s value, %h headers, %K key size, %S value size; \\n, \\t and \\xHH."`
+	KeySeparator  string   `short:"K" xor:"format" placeholder:"SEP" help:"Print the key and SEP before each value."`
+	Output        string   `default:"text" enum:"text,json,jsonl" help:"Print text (values, or the format of -f), jsonl (one object per line) or json (one array)."`
+	Isolation     string   `default:"" enum:",read_committed,read_uncommitted" aliases:"isolation-level" placeholder:"LEVEL" help:"read_committed skips records of open and aborted transactions; read_uncommitted prints them (default: isolation.level of the properties)."`
 
 	ShareGroup string `placeholder:"GROUP" help:"Read the topics as a queue, as a member of this share group."`
 	Ack        string `default:"" enum:",accept,release,reject" placeholder:"ANSWER" help:"With --share-group: accept, release or reject each record that was printed (default: accept)."`
+
+	Decode       decodeFlag `aliases:"use-schema-registry" group:"Schema registry" help:"Print Avro, Protobuf and JSON Schema data as JSON. --decode=value or --decode=key decodes only one side. --registry implies it."`
+	registryFlag `group:"Schema registry"`
 }
 
 // Run prints records until it is interrupted, has printed enough, or is at the end.
 func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
+	if c.Topics = append(c.Topics, c.TopicFlag...); len(c.Topics) == 0 {
+		return cli.UsageError(errors.New("<topic> is missing: ottla consume <topic> ... [flags]"))
+	}
+	if c.FromBeginning {
+		c.Offset = append(c.Offset, "start")
+	}
 	where, err := c.where(time.Now())
 	if err := cmp.Or(c.checkShare(), err); err != nil {
 		return cli.UsageError(fmt.Errorf("consume: %w", err))
 	}
-	show, err := newPrinter(c.Output, c.Format, cli.Unescaped(std.Out))
+	show, err := c.newPrinter(std)
 	if err != nil {
 		return cli.UsageError(fmt.Errorf("consume: %w", err))
 	}
-	if c.ShareGroup != "" {
-		return c.share(ctx, std, show)
+	if show.decoder.sides != (decodeFlag{}) {
+		schemas, connection, err := c.connect(&c.Connection)
+		if err != nil {
+			return err
+		}
+		defer connection.Close()
+		show.decoder.schemas = schemas
 	}
+	if c.ShareGroup != "" {
+		err = c.share(ctx, std, show)
+	} else {
+		err = c.consume(ctx, std, where, show)
+	}
+	return cmp.Or(err, show.decoder.err())
+}
+
+func (c *ConsumeCmd) newPrinter(std cli.Streams) (p *printer, err error) {
+	p = &printer{w: bufio.NewWriterSize(cli.Unescaped(std.Out), 1<<16), form: c.Output}
+	format := cmp.Or(c.Format, `%s\n`)
+	switch {
+	case c.Format != "" && c.Output != "text":
+		return nil, fmt.Errorf("-f works only with text output, not with %s", c.Output)
+	case c.KeySeparator != "" && c.Output != "text":
+		return nil, fmt.Errorf("-K works only with text output, not with %s", c.Output)
+	case c.KeySeparator != "":
+		format = "%k" + strings.ReplaceAll(c.KeySeparator, "%", "%%") + format
+	}
+	if p.pieces, err = parseFormat(format); err != nil {
+		return nil, err
+	}
+	sides := c.Decode
+	if c.Registry != "" && sides == (decodeFlag{}) {
+		sides = decodeFlag{key: true, value: true}
+	}
+	p.decoder = decoder{stderr: std.Err, suggest: sides == decodeFlag{} && p.prints("sv") && cli.IsTerminal(std.Out),
+		sides: decodeFlag{key: sides.key && p.prints("k"), value: sides.value && p.prints("sv")}}
+	return p, nil
+}
+
+// consume reads assigned partitions, or as a member of a consumer group.
+func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where places, show *printer) error {
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
 		cfg := s.Consumer
 		switch c.Isolation {
@@ -88,7 +140,7 @@ func (c *ConsumeCmd) read(ctx context.Context, r *consumer.Consumer, show *print
 		}
 		records, err := r.Poll(ctx, most)
 		for i := range records {
-			if err := show.record(&records[i]); err != nil {
+			if err := show.record(ctx, &records[i]); err != nil {
 				return err
 			}
 			n++

@@ -2,9 +2,11 @@ package records
 
 import (
 	"bufio"
+	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
-	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,10 +15,11 @@ import (
 
 // printer writes records in one of the forms.
 type printer struct {
-	w      *bufio.Writer
-	form   string
-	pieces []piece
-	n      int64
+	w       *bufio.Writer
+	form    string
+	pieces  []piece
+	n       int64
+	decoder decoder
 }
 
 // piece is a part of a format: text, or what a letter stands for.
@@ -25,65 +28,67 @@ type piece struct {
 	letter byte // 0: text
 }
 
-// defaultFormat prints values, a line each.
-const defaultFormat = `%s\n`
-
-func newPrinter(form, format string, w io.Writer) (*printer, error) {
-	p := &printer{w: bufio.NewWriterSize(w, 1<<16), form: form}
-	if format == "" {
-		format = defaultFormat
-	} else if form != "text" {
-		return nil, fmt.Errorf("-f works only with text output, not with %s", form)
+// parseFormat splits the value of -f into text and fields.
+func parseFormat(format string) (pieces []piece, err error) {
+	for format != "" {
+		literal, rest, found := strings.Cut(format, "%")
+		unescaped, err := unescape(literal)
+		if err != nil {
+			return nil, fmt.Errorf("-f: %w", err)
+		}
+		pieces = append(pieces, piece{text: string(unescaped)})
+		switch {
+		case !found:
+			return pieces, nil
+		case strings.HasPrefix(rest, "%"):
+			pieces = append(pieces, piece{text: "%"})
+		case rest != "" && strings.IndexByte("tpoTkshKSv", rest[0]) >= 0:
+			pieces = append(pieces, piece{letter: rest[0]})
+		default:
+			return nil, fmt.Errorf("-f: %q: expected %%t %%p %%o %%T %%k %%s %%h %%K %%S or %%%%", "%"+rest[:min(1, len(rest))])
+		}
+		format = rest[1:]
 	}
-	var err error
-	p.pieces, err = parseFormat(format)
-	return p, err
+	return pieces, nil
 }
 
-// parseFormat takes a format apart.
-func parseFormat(s string) (pieces []piece, err error) {
-	text := []byte{}
+// unescape replaces \n, \t, \r, \0, \xHH and \\. A backslash at the end stays.
+func unescape(s string) (out []byte, err error) {
 	for i := 0; i < len(s); i++ {
-		switch {
-		case s[i] == '%' && i+1 < len(s) && strings.IndexByte("tpoTkshKS", s[i+1]) >= 0:
-			i++
-			pieces, text = append(pieces, piece{text: string(text)}, piece{letter: s[i]}), nil
-		case s[i] == '%' && i+1 < len(s) && s[i+1] == '%':
-			i++
-			text = append(text, '%')
-		case s[i] == '%':
-			return nil, fmt.Errorf("-f: %q at %d: expected %%t %%p %%o %%T %%k %%s %%h %%K %%S or %%%%", s[i:min(i+2, len(s))], i)
-		case s[i] == '\\' && i+1 < len(s):
-			i++
-			switch s[i] {
-			case 'n':
-				text = append(text, '\n')
-			case 't':
-				text = append(text, '\t')
-			case 'r':
-				text = append(text, '\r')
-			case '0':
-				text = append(text, 0)
-			case '\\':
-				text = append(text, '\\')
-			case 'x':
-				b, err := hex.DecodeString(s[min(i+1, len(s)):min(i+3, len(s))])
-				if err != nil || len(b) != 1 {
-					return nil, fmt.Errorf("-f: \\x at %d: expected two hexadecimal digits", i-1)
-				}
-				text, i = append(text, b[0]), i+2
-			default:
-				return nil, fmt.Errorf("-f: \\%c at %d: expected \\n \\t \\r \\0 \\xHH or \\\\", s[i], i-1)
-			}
-		default:
-			text = append(text, s[i])
+		if s[i] != '\\' || i+1 == len(s) {
+			out = append(out, s[i])
+			continue
 		}
+		i++
+		if simple := strings.IndexByte(`ntr0\`, s[i]); simple >= 0 {
+			out = append(out, "\n\t\r\x00\\"[simple])
+			continue
+		}
+		if s[i] != 'x' {
+			return nil, fmt.Errorf(`\%c: expected \n \t \r \0 \xHH or \\`, s[i])
+		}
+		b, err := hex.DecodeString(s[i+1 : min(i+3, len(s))])
+		if err != nil || len(b) != 1 {
+			return nil, errors.New(`\x: expected two hexadecimal digits`)
+		}
+		out, i = append(out, b[0]), i+2
 	}
-	return append(pieces, piece{text: string(text)}), nil
+	return out, nil
+}
+
+// prints reports whether the output has one of the fields that letters name.
+func (p *printer) prints(letters string) bool {
+	return p.form != "text" ||
+		slices.ContainsFunc(p.pieces, func(x piece) bool { return strings.IndexByte(letters, x.letter) >= 0 })
 }
 
 // record writes one record.
-func (p *printer) record(r *consumer.Record) error {
+func (p *printer) record(ctx context.Context, original *consumer.Record) error {
+	decoded, err := p.decoder.decode(ctx, original)
+	if err != nil {
+		return err
+	}
+	r := &decoded
 	p.n++
 	switch p.form {
 	case "jsonl":
@@ -98,8 +103,7 @@ func (p *printer) record(r *consumer.Record) error {
 		_, err := p.w.Write(recordToJSON(r))
 		return err
 	}
-	var err error // of the last write: bufio's errors stay
-	for _, piece := range p.pieces {
+	for _, piece := range p.pieces { // the last write returns any earlier error of the buffer
 		if piece.letter == 0 {
 			_, err = p.w.WriteString(piece.text)
 		} else {
@@ -110,7 +114,7 @@ func (p *printer) record(r *consumer.Record) error {
 }
 
 // field is what a letter of a format stands for.
-func field(r *consumer.Record, letter byte) []byte {
+func field(r *decodedRecord, letter byte) []byte {
 	switch letter {
 	case 't':
 		return []byte(r.Topic)
@@ -119,11 +123,11 @@ func field(r *consumer.Record, letter byte) []byte {
 	case 'o':
 		return strconv.AppendInt(nil, r.Offset, 10)
 	case 'T':
-		return strconv.AppendInt(nil, TimestampMs(r), 10)
+		return strconv.AppendInt(nil, TimestampMs(r.Record), 10)
 	case 'k':
-		return r.Key
-	case 's':
-		return r.Value
+		return r.key.data
+	case 's', 'v': // rpk has %v
+		return r.value.data
 	case 'K':
 		return strconv.AppendInt(nil, size(r.Key), 10)
 	case 'S':

@@ -41,7 +41,7 @@ func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) 
 			return err
 		}
 		_, err := ConsumeShared(ctx, s, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
-			return cmp.Or(show.record(&d.Record), show.flush())
+			return cmp.Or(show.record(ctx, &d.Record), show.flush())
 		})
 		return cmp.Or(err, show.end())
 	})

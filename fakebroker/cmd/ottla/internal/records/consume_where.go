@@ -3,6 +3,7 @@ package records
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -29,6 +30,16 @@ const (
 	atTime
 )
 
+// kcatTime matches the start of kcat's -o s@MS.
+var kcatTime = regexp.MustCompile(`^s@`)
+
+// offsetHints are for values of -o that kcat and rpk have.
+var offsetHints = map[string]string{
+	"stored":    "use -g GROUP to start at the committed offsets",
+	":end":      "use -e to stop at the end",
+	"start:end": "use -e to read from the start to the end",
+}
+
 // where reads the values of -o, and takes those out that are about the output.
 func (c *ConsumeCmd) where(now time.Time) (p places, err error) {
 	if c.Exit {
@@ -44,6 +55,10 @@ func (c *ConsumeCmd) where(now time.Time) (p places, err error) {
 			c.Output = v
 			continue
 		}
+		v = kcatTime.ReplaceAllString(v, "@")
+		if hint := offsetHints[v]; hint != "" {
+			return p, fmt.Errorf("-o %s: %s", v, hint)
+		}
 		if partition, offset, ok := strings.Cut(v, ":"); ok && !strings.HasPrefix(v, "@") {
 			n, err1 := when.Int(partition, 32)
 			at, err2 := when.Int(offset, 64)
@@ -56,7 +71,7 @@ func (c *ConsumeCmd) where(now time.Time) (p places, err error) {
 			p.single[int32(n)] = at
 			continue
 		}
-		if general != "" {
+		if general != "" && general != v {
 			return p, fmt.Errorf("-o %s and -o %s: use only one of them", general, v)
 		}
 		general = v

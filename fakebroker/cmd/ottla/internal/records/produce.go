@@ -1,13 +1,11 @@
 package records
 
 import (
-	"bufio"
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -19,23 +17,36 @@ import (
 type ProduceCmd struct {
 	cli.Connection
 	cli.OutputFlag
-	Topic         string   `arg:"" help:"Name of the topic. It must exist."`
-	Files         []string `arg:"" optional:"" name:"file" help:"Files to write. Default: stdin, also written as -."`
-	KeySeparator  string   `short:"k" placeholder:"SEP" help:"Split each line at the first SEP into key and value. Default: records have no key."`
+	Topic         string   `arg:"" optional:"" help:"Topic to write to. It must exist."`
+	Files         []string `arg:"" optional:"" name:"file" help:"Files to read. Default: stdin, also written as -."`
+	TopicFlag     string   `name:"topic" short:"t" hidden:""` // as kcat and kafka-console-producer take it
+	KeySeparator  string   `short:"k" aliases:"K" xor:"key" placeholder:"SEP" help:"Split each line at the first SEP into key and value. SEP may be an escape such as \\t. Default: records have no key."`
+	Key           *string  `xor:"key" help:"Give every record this key."`
 	Header        []string `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Add a header to every record (may be repeated)."`
 	Partition     int32    `short:"p" default:"-1" help:"Write all records to this partition. Default (-1): the key decides."`
 	Repartition   bool     `help:"Ignore the partitions in JSON records."`
 	Acks          string   `enum:",all,-1,0,1" default:"" placeholder:"all|0|1" help:"How many replicas must have a record before it counts as written (default: acks of the properties, or all)."`
 	Compression   string   `short:"z" name:"compression" aliases:"codec" placeholder:"CODEC" help:"Compress with gzip, snappy, lz4 or zstd, or none."`
 	TxnID         string   `name:"txn-id" placeholder:"ID" help:"Write all records in one transaction with this transactional id. If one fails, none is written (default: transactional.id of the properties)."`
-	Input         string   `default:"lines" enum:"lines,jsonl" help:"lines: each line is a value. jsonl: each line is a record, as 'ottla consume -o jsonl' prints it."`
+	Input         string   `default:"lines" enum:"lines,jsonl,json,raw" help:"lines: each line is a value. jsonl or json: records, as 'ottla consume -o jsonl' or -o json prints them. raw: lines, with every byte but the line feed unchanged."`
 	MaxFailedShow int      `name:"max-errors" default:"5" help:"Describe at most this many failed records."`
+
+	schemaFlags `group:"Schema registry"`
 }
 
-// Run writes everything and waits for the acknowledgements. What was written is printed by partition; a record that could
-// not be is an error, and does not keep the others.
+// Help is the long text of --help.
+func (*ProduceCmd) Help() string {
+	return `Files are checked first: if a line is wrong, nothing is written. From stdin, the lines before it are written.
+
+    echo book | ottla produce orders
+    ottla produce orders -k : orders.txt
+    echo '{"id": 7}' | ottla produce orders --value-schema latest`
+}
+
+// Run writes all input, waits for the acknowledgements, and prints a row for each partition.
+// A record that the broker refuses does not stop the others.
 func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
-	headers, err := c.headers()
+	parser, err := c.newParser()
 	if err != nil {
 		return cli.UsageError(err)
 	}
@@ -45,29 +56,68 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := s.TopicErrors(ctx, topics); err != nil {
 			return err
 		}
-		to, err := c.sink(ctx, s)
+		if parser.key, parser.value, err = c.frames(ctx, &c.Connection, c.Topic); err != nil {
+			return err
+		}
+		parser.maxRecord = s.Producer.MaxRequestSize
+		inputs, err := openInputs(c.Files, io, parser)
 		if err != nil {
 			return err
 		}
-		t := &tally{topic: c.Topic, show: c.MaxFailedShow}
-		failed := c.feed(ctx, io, func(rec producer.Record, at string) error {
-			rec.Topic, rec.Headers = c.Topic, append(rec.Headers, headers...)
-			return to.submit(ctx, rec, func(a producer.Ack, err error) { t.verdict(a, err, at) })
-		})
-		ending, over := lastCall(ctx, io.Err)
-		closed := to.end(ending, failed != nil)
-		over()
-		if closed != nil && to.atomic {
-			t.parts = nil // what was acknowledged is not there, or nobody knows
+		defer inputs.close()
+		if err := inputs.checkFiles(ctx); err != nil {
+			return err
 		}
-		if err := t.table().Print(io.Out, c.Output); failed == nil && closed == nil {
-			closed = err
-		}
-		if ctx.Err() != nil && t.failed > 0 { // else nobody would hear of them
-			fmt.Fprintf(io.Err, "ottla: %v\n", t.err())
-		}
-		return cli.JoinErrors([]error{failed, t.err(), closedError(closed, t)})
+		return c.write(ctx, io, s, inputs)
 	})
+}
+
+func (c *ProduceCmd) write(ctx context.Context, io cli.Streams, s *cli.Session, inputs *inputs) error {
+	to, err := c.sink(ctx, s)
+	if err != nil {
+		return err
+	}
+	t := &tally{topic: c.Topic, show: c.MaxFailedShow}
+	failed := inputs.read(ctx, func(rec producer.Record, at position) error {
+		return to.submit(ctx, rec, func(a producer.Ack, err error) { t.verdict(a, err, at) })
+	})
+	ending, over := lastCall(ctx, io.Err)
+	closed := to.end(ending, failed != nil)
+	over()
+	if closed != nil && to.atomic {
+		t.parts = nil // acknowledged records were aborted, or their fate is unknown
+	}
+	if err := t.table().Print(io.Out, c.Output); failed == nil && closed == nil {
+		closed = err
+	}
+	if ctx.Err() != nil && t.failed > 0 { // main prints no error after an interrupt
+		fmt.Fprintf(io.Err, "ottla: %v\n", t.err())
+	}
+	return cli.JoinErrors([]error{failed, t.err(), closedError(closed, t)})
+}
+
+// newParser checks the flags that describe the input.
+func (c *ProduceCmd) newParser() (p *recordParser, err error) {
+	if c.TopicFlag != "" { // then the first argument is a file
+		if c.Topic != "" {
+			c.Files = append([]string{c.Topic}, c.Files...)
+		}
+		c.Topic = c.TopicFlag
+	}
+	p = &recordParser{cmd: c, json: strings.HasPrefix(c.Input, "json"), separator: []byte(c.KeySeparator)}
+	if unescaped, err := unescape(c.KeySeparator); err == nil { // a lone backslash is a separator, too
+		p.separator = unescaped
+	}
+	switch {
+	case c.Topic == "":
+		return nil, errors.New("<topic> is missing: ottla produce <topic> [<file> ...]")
+	case c.KeySchema+c.KeyMessage != "" || c.KeySchemaID != 0:
+		if !p.json && c.KeySeparator == "" && c.Key == nil {
+			return nil, errors.New("the key has a schema, but lines have no key: add -k SEP, --key or --input jsonl")
+		}
+	}
+	p.headers, err = c.headers()
+	return p, cmp.Or(err, c.schemaFlags.check())
 }
 
 // InterruptGrace is how long produce waits for answers when it is interrupted.
@@ -114,6 +164,10 @@ func closedError(err error, t *tally) error {
 func (c *ProduceCmd) headers() (list []producer.Header, err error) {
 	for _, h := range c.Header {
 		name, value, ok := strings.Cut(h, "=")
+		if !ok { // rpk's form
+			name, value, ok = strings.Cut(h, ":")
+			value = strings.TrimLeft(value, " ")
+		}
 		if !ok {
 			return nil, fmt.Errorf("-H %s: expected NAME=VALUE", h)
 		}
@@ -133,72 +187,6 @@ func (c *ProduceCmd) configure(cfg *producer.Config) {
 		cfg.Acks = producer.AcksLeader
 	}
 	if c.Compression != "" {
-		cfg.Compression = producer.Codec(c.Compression)
+		cfg.Compression = producer.Codec(strings.ToLower(c.Compression))
 	}
-}
-
-// feed reads all inputs and hands out their records, each with the place of its line.
-func (c *ProduceCmd) feed(ctx context.Context, in cli.Streams, submit func(rec producer.Record, at string) error) error {
-	files := c.Files
-	if len(files) == 0 {
-		files = []string{"-"}
-	}
-	for _, name := range files {
-		r, place := in.In, "stdin"
-		if name != "-" {
-			f, err := os.Open(name)
-			if err != nil {
-				return err
-			}
-			defer f.Close()
-			r, place = f, name
-		}
-		lines := bufio.NewReaderSize(r, 1<<16)
-		for n := 1; ; n++ {
-			line, err := lines.ReadBytes('\n')
-			if err != nil && err != io.EOF {
-				return fmt.Errorf("%s: %w", place, err)
-			}
-			if err == io.EOF && len(line) == 0 {
-				break
-			}
-			at := fmt.Sprintf("%s:%d", place, n)
-			rec, parseErr := c.record(bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")))
-			if parseErr != nil {
-				return fmt.Errorf("%s: %w", at, parseErr)
-			}
-			if err := submit(rec, at); err != nil {
-				return fmt.Errorf("%s: %w", at, err)
-			}
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-		}
-	}
-	return nil
-}
-
-// record makes a record of a line.
-func (c *ProduceCmd) record(line []byte) (rec producer.Record, err error) {
-	if c.Input == "jsonl" {
-		if rec, err = recordFromJSON(line); err != nil {
-			return rec, err
-		}
-		if c.Repartition {
-			rec = producer.Record{Key: rec.Key, Value: rec.Value, Headers: rec.Headers, Timestamp: rec.Timestamp}
-		}
-	} else {
-		rec.Value = line
-		if c.KeySeparator != "" {
-			key, value, ok := bytes.Cut(line, []byte(c.KeySeparator))
-			if !ok {
-				return rec, fmt.Errorf("this line has no key separator %q", c.KeySeparator)
-			}
-			rec.Key, rec.Value = key, value
-		}
-	}
-	if c.Partition >= 0 {
-		rec = rec.To(c.Partition)
-	}
-	return rec, nil
 }

@@ -1,17 +1,11 @@
 package records
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"time"
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/producer"
 )
 
 // A record is one line of JSON, the same for consume and produce:
@@ -27,7 +21,9 @@ type recordJSON struct {
 	Timestamp     *int64 `json:"timestamp,omitempty"` // milliseconds since 1970
 	LogAppendTime bool   `json:"log_append_time,omitempty"`
 	bytesJSON
-	Headers []headerJSON `json:"headers,omitempty"`
+	KeySchema   string       `json:"key_schema,omitempty"` // set if the key was decoded: it is then JSON of any type
+	ValueSchema string       `json:"value_schema,omitempty"`
+	Headers     []headerJSON `json:"headers,omitempty"`
 }
 
 type headerJSON struct {
@@ -53,34 +49,21 @@ func textOrBytes(b []byte) (text json.RawMessage, base64 []byte) {
 	return nil, b
 }
 
-// bytesOf takes them out again. What is not there is null.
-func bytesOf(text json.RawMessage, base64 []byte) ([]byte, error) {
-	if base64 != nil || len(text) == 0 {
-		return base64, nil
-	}
-	var s *string
-	if err := json.Unmarshal(text, &s); err != nil || s == nil {
-		return nil, err
-	}
-	return []byte(*s), nil
-}
-
-// pair is both of them.
-func (b *bytesJSON) pair() (key, value []byte, err error) {
-	key, err1 := bytesOf(b.Key, b.KeyBase64)
-	value, err2 := bytesOf(b.Value, b.ValueBase64)
-	return key, value, errors.Join(err1, err2)
-}
-
 // recordToJSON is a record as a line, without its end.
-func recordToJSON(r *consumer.Record) []byte {
+func recordToJSON(r *decodedRecord) []byte {
 	out := recordJSON{Topic: r.Topic, Partition: &r.Partition, Offset: &r.Offset, LogAppendTime: r.TimestampType == consumer.LogAppendTime}
 	if r.TimestampType != consumer.NoTimestamp {
-		ms := TimestampMs(r)
+		ms := TimestampMs(r.Record)
 		out.Timestamp = &ms
 	}
 	out.Key, out.KeyBase64 = textOrBytes(r.Key)
 	out.Value, out.ValueBase64 = textOrBytes(r.Value)
+	if r.key.schema != "" {
+		out.Key, out.KeyBase64, out.KeySchema = r.key.data, nil, r.key.schema
+	}
+	if r.value.schema != "" {
+		out.Value, out.ValueBase64, out.ValueSchema = r.value.data, nil, r.value.schema
+	}
 	for _, header := range r.Headers {
 		var h headerJSON
 		h.Key, h.KeyBase64 = textOrBytes([]byte(header.Key))
@@ -88,34 +71,4 @@ func recordToJSON(r *consumer.Record) []byte {
 		out.Headers = append(out.Headers, h)
 	}
 	return cli.JSON(out)
-}
-
-// recordFromJSON reads a line.
-func recordFromJSON(line []byte) (rec producer.Record, err error) {
-	var in recordJSON
-	d := json.NewDecoder(bytes.NewReader(line))
-	d.DisallowUnknownFields() // a misspelt "value" would become a tombstone
-	if err := d.Decode(&in); err != nil {
-		return rec, fmt.Errorf("this line is not a JSON record: %w", err)
-	}
-	if _, err := d.Token(); err != io.EOF {
-		return rec, errors.New("this line has more than one JSON value: expected one record per line")
-	}
-	if rec.Key, rec.Value, err = in.pair(); err != nil {
-		return rec, fmt.Errorf("key or value: %w", err)
-	}
-	if in.Timestamp != nil {
-		rec.Timestamp = time.UnixMilli(*in.Timestamp)
-	}
-	for _, h := range in.Headers {
-		name, value, err := h.pair()
-		if err != nil {
-			return rec, fmt.Errorf("headers: %w", err)
-		}
-		rec.Headers = append(rec.Headers, producer.Header{Key: string(name), Value: value})
-	}
-	if in.Partition != nil {
-		rec = rec.To(*in.Partition)
-	}
-	return rec, nil
 }

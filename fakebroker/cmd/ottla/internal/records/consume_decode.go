@@ -1,0 +1,123 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/ottla-kafka/ottla/client/serde"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/schemajson"
+	"github.com/ottla-kafka/ottla/fakebroker/registry"
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+)
+
+// decodeFlag is --decode, --decode=key or --decode=value.
+type decodeFlag struct{ key, value bool }
+
+// IsBool implements kong.BoolMapperValue: the flag needs no value.
+func (*decodeFlag) IsBool() bool { return true }
+
+// Decode implements kong.MapperValue.
+func (f *decodeFlag) Decode(ctx *kong.DecodeContext) error {
+	sides := "key,value"
+	if ctx.Scan.Peek().Type == kong.FlagValueToken {
+		sides = ctx.Scan.Pop().String()
+	}
+	for side := range strings.SplitSeq(strings.ToLower(sides), ",") {
+		switch strings.TrimSuffix(side, "s") {
+		case "key":
+			f.key = true
+		case "value":
+			f.value = true
+		default:
+			return fmt.Errorf("expected key or value, not %q", side)
+		}
+	}
+	return nil
+}
+
+// decodedRecord is a record with its key and value as they are printed.
+type decodedRecord struct {
+	*consumer.Record
+	key, value decodedSide
+}
+
+type decodedSide struct {
+	data   []byte
+	schema string // such as "orders-value 3, Avro"; empty if data is the record's own bytes
+}
+
+// maxDecodeWarnings is how many records that cannot be decoded are described.
+const maxDecodeWarnings = 5
+
+// decoder converts keys and values that name a schema to JSON.
+type decoder struct {
+	schemas *seam.Client // nil without --decode
+	sides   decodeFlag
+	stderr  io.Writer
+	suggest bool // say once that --decode exists, when a value seems to need it
+	failed  int
+}
+
+// decode keeps the bytes of a side that does not fit its schema, so that one poison pill does not hide the other
+// records. It returns an error only if the registry is unreachable or refuses the request.
+func (d *decoder) decode(ctx context.Context, r *consumer.Record) (out decodedRecord, err error) {
+	out = decodedRecord{Record: r, key: decodedSide{data: r.Key}, value: decodedSide{data: r.Value}}
+	if d.suggest && len(r.Value) >= 5 && r.Value[0] == 0 && r.Value[1] == 0 && binary.BigEndian.Uint32(r.Value[1:]) > 0 {
+		d.suggest = false
+		fmt.Fprintln(d.stderr, "ottla: this value seems to begin with a schema id: add --decode to print it as JSON")
+	}
+	if d.sides.key {
+		err = d.decodeSide(ctx, r, schemajson.Key, &out.key)
+	}
+	if d.sides.value && err == nil {
+		err = d.decodeSide(ctx, r, schemajson.Value, &out.value)
+	}
+	return out, err
+}
+
+func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schemajson.Side, to *decodedSide) error {
+	data, frame, err := schemajson.Decode(ctx, d.schemas, r.Topic, side, to.data, r.Headers)
+	switch {
+	case err == nil && frame == nil:
+	case err == nil:
+		var line bytes.Buffer
+		if json.Compact(&line, data) != nil { // the payload of a JSON Schema is whatever the producer wrote
+			d.warn(r, side, fmt.Errorf("the bytes are not JSON (%v)", frame))
+			return nil
+		}
+		*to = decodedSide{line.Bytes(), frame.String()}
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case errors.As(err, new(*serde.Error)), errors.Is(err, seam.ErrUnreachable),
+		errors.As(err, new(*registry.Error)) && !isNotFound(err):
+		return explainUnreachable(fmt.Errorf("%s-%d at offset %d: %w", r.Topic, r.Partition, r.Offset, err))
+	default:
+		d.warn(r, side, err)
+	}
+	return nil
+}
+
+func (d *decoder) warn(r *consumer.Record, side schemajson.Side, cause error) {
+	if d.failed++; d.failed <= maxDecodeWarnings {
+		fmt.Fprintf(d.stderr, "ottla: %s-%d at offset %d: the %s is printed as it is: %v\n",
+			r.Topic, r.Partition, r.Offset, side, cause)
+	}
+}
+
+// err reports how many keys and values could not be decoded.
+func (d *decoder) err() error {
+	if d.failed == 0 {
+		return nil
+	}
+	return fmt.Errorf("%d of the keys and values could not be decoded; --decode=value or --decode=key decodes one side",
+		d.failed)
+}

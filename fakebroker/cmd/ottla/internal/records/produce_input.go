@@ -1,0 +1,184 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// position is the line on which a record begins.
+type position struct {
+	input string
+	line  int
+}
+
+func (p position) String() string { return fmt.Sprintf("%s:%d", p.input, p.line) }
+
+// input is a file or stdin.
+type input struct {
+	name   string
+	reader io.Reader
+	file   *os.File // nil for stdin
+	size   int64    // -1 unless it is a regular file
+	noted  bool     // its encoding has been reported
+}
+
+// inputs are the sources of one produce, in the order of the command line.
+type inputs struct {
+	all    []*input
+	parser *recordParser
+	stderr io.Writer
+}
+
+// openInputs opens all files at once, so that a misspelt name is found before anything is written.
+func openInputs(names []string, std cli.Streams, parser *recordParser) (*inputs, error) {
+	if len(names) == 0 {
+		names = []string{"-"}
+	}
+	s := &inputs{parser: parser, stderr: std.Err}
+	for _, name := range names {
+		in := &input{name: "stdin", reader: std.In, size: -1}
+		if name != "-" {
+			file, err := os.Open(name)
+			if err != nil {
+				s.close()
+				return nil, err
+			}
+			in.name, in.reader, in.file = name, file, file
+		}
+		if file, ok := in.reader.(*os.File); ok {
+			if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+				in.size = info.Size()
+			}
+		}
+		s.all = append(s.all, in)
+	}
+	return s, nil
+}
+
+func (s *inputs) close() {
+	for _, in := range s.all {
+		if in.file != nil {
+			_ = in.file.Close() // it was only read
+		}
+	}
+}
+
+// checkFiles parses the regular files without writing, and rewinds them. After a mistake the user can then run the
+// same command again without duplicates. A pipe cannot be read twice.
+func (s *inputs) checkFiles(ctx context.Context) error {
+	files := slices.DeleteFunc(slices.Clone(s.all), func(in *input) bool { return in.file == nil || in.size < 0 })
+	starts := make([]int64, len(files))
+	for i, in := range files {
+		starts[i], _ = in.file.Seek(0, io.SeekCurrent) // not 0 for /dev/stdin; the second Seek reports an error
+	}
+	if err := s.parse(ctx, files, "checking", func(producer.Record, position) error { return nil }); err != nil {
+		return fmt.Errorf("%w\nottla: nothing was written", err)
+	}
+	for i, in := range files {
+		if _, err := in.file.Seek(starts[i], io.SeekStart); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read calls submit for each record, until the first error.
+func (s *inputs) read(ctx context.Context, submit func(producer.Record, position) error) error {
+	return s.parse(ctx, s.all, "writing", submit)
+}
+
+func (s *inputs) parse(ctx context.Context, list []*input, verb string, submit func(producer.Record, position) error) error {
+	progress, done := cli.NewByteProgress(s.stderr, totalSize(list)), int64(0)
+	defer progress.Done()
+	for _, in := range list {
+		source := in.reader
+		if in.size < 0 {
+			source = &interruptibleReader{ctx: ctx, source: source}
+		}
+		source = countingReader{source, func(n int) {
+			done += int64(n)
+			progress.Set(done, verb)
+		}}
+		if !s.parser.raw() {
+			var converted bool
+			if source, converted = decodeText(source); converted && !in.noted {
+				in.noted = true
+				fmt.Fprintf(s.stderr, "ottla: %s is UTF-16: its records are written as UTF-8\n", in.name)
+			}
+		}
+		err := s.parser.parse(in.name, source, func(rec producer.Record, at position) error {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			return submit(rec, at)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// totalSize is -1 if a size is unknown. It is 0, which draws no bar, if the user types the input.
+func totalSize(list []*input) (total int64) {
+	if slices.ContainsFunc(list, func(in *input) bool { return cli.IsTerminal(in.reader) }) {
+		return 0
+	}
+	for _, in := range list {
+		if in.size < 0 {
+			return -1
+		}
+		total += in.size
+	}
+	return total
+}
+
+type countingReader struct {
+	source io.Reader
+	count  func(n int)
+}
+
+func (c countingReader) Read(p []byte) (int, error) {
+	n, err := c.source.Read(p)
+	c.count(n)
+	return n, err
+}
+
+// interruptibleReader lets Ctrl-C end a read from a terminal or a pipe. It also keeps the first error, because a
+// terminal reports its end only once.
+type interruptibleReader struct {
+	ctx    context.Context
+	source io.Reader
+	buf    []byte // an abandoned read may still write to it, so it is never the caller's
+	err    error
+}
+
+func (r *interruptibleReader) Read(p []byte) (int, error) {
+	if r.err != nil {
+		return 0, r.err
+	}
+	type result struct {
+		n   int
+		err error
+	}
+	r.buf = slices.Grow(r.buf[:0], len(p))[:len(p)]
+	done := make(chan result, 1)
+	go func() { // ends with the read, or with the process
+		n, err := r.source.Read(r.buf)
+		done <- result{n, err}
+	}()
+	select {
+	case got := <-done:
+		r.err = got.err
+		return copy(p, r.buf[:got.n]), got.err
+	case <-r.ctx.Done():
+		r.err = context.Cause(r.ctx)
+		return 0, r.err
+	}
+}

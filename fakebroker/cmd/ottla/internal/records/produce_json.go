@@ -1,0 +1,160 @@
+package records
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+const exampleRecord = `{"key":"k","value":"v","headers":[{"key":"a","value":"b"}]}`
+
+var errNoObject = errors.New("this line is not a JSON record: expected an object such as " + exampleRecord)
+
+// recordFromJSON reads an object in the form of recordJSON.
+func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err error) {
+	in, err := parseRecordJSON(object)
+	if err != nil {
+		return rec, err
+	}
+	key := jsonField{"key", in.Key, in.KeyBase64, in.KeySchema}
+	value := jsonField{"value", in.Value, in.ValueBase64, in.ValueSchema}
+	if p.cmd.Key == nil {
+		if rec.Key, err = key.bytes(p.key); err != nil {
+			return rec, err
+		}
+	}
+	if rec.Value, err = value.bytes(p.value); err != nil {
+		return rec, err
+	}
+	for _, h := range in.Headers {
+		name, wrongName := jsonField{name: "key", json: h.Key, base64: h.KeyBase64}.bytes(nil)
+		value, wrongValue := jsonField{name: "value", json: h.Value, base64: h.ValueBase64}.bytes(nil)
+		if err := cmp.Or(wrongName, wrongValue); err != nil {
+			return rec, fmt.Errorf("headers: %w", err)
+		}
+		// An encoded side has its schema id in front. Readers would prefer an old id in a header.
+		if string(name) == "__key_schema_id" && p.key != nil || string(name) == "__value_schema_id" && p.value != nil {
+			continue
+		}
+		rec.Headers = append(rec.Headers, producer.Header{Key: string(name), Value: value})
+	}
+	if in.Timestamp != nil {
+		rec.Timestamp = time.UnixMilli(*in.Timestamp)
+	}
+	if in.Partition != nil && !p.cmd.Repartition {
+		rec = rec.To(*in.Partition)
+	}
+	return rec, nil
+}
+
+func parseRecordJSON(object []byte) (in recordJSON, err error) {
+	if err := checkUnicode(object); err != nil {
+		return in, err
+	}
+	if object[0] != '{' { // null would become a tombstone
+		return in, errNoObject
+	}
+	d := json.NewDecoder(bytes.NewReader(object))
+	d.DisallowUnknownFields() // a misspelt "value" would become a tombstone
+	err = d.Decode(&in)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		name := strings.NewReplacer("bytesJSON.", "").Replace(wrong.Field)
+		return in, fmt.Errorf("%q cannot be this %s: expected %s", name, wrong.Value, expectedType(name))
+	}
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return in, errors.New("this line ends inside a JSON record: expected one record per line")
+	case errors.As(err, new(base64.CorruptInputError)):
+		return in, fmt.Errorf("key_base64 or value_base64: %w", err)
+	case err != nil && strings.Contains(err.Error(), "unknown field"):
+		return in, fmt.Errorf("%s: a record has key, value, headers, timestamp and partition. "+
+			"To write each line as a value, leave out --input", strings.TrimPrefix(err.Error(), "json: "))
+	case err != nil:
+		return in, fmt.Errorf("this line is not a JSON record: %w", err)
+	}
+	if _, err := d.Token(); err != io.EOF {
+		return in, errors.New("this line goes on after its JSON record: expected one record per line")
+	}
+	return in, nil
+}
+
+func expectedType(field string) string {
+	switch field {
+	case "headers":
+		return `a list such as [{"key":"a","value":"b"}]`
+	case "timestamp":
+		return "a whole number of milliseconds since 1970"
+	case "partition", "offset":
+		return "a whole number"
+	case "log_append_time":
+		return "true or false"
+	}
+	return "a string"
+}
+
+// checkUnicode refuses what encoding/json would replace with U+FFFD: bytes that are not UTF-8, and an escape of
+// half a surrogate pair.
+func checkUnicode(data []byte) error {
+	if !utf8.Valid(data) {
+		return errors.New("the line is not UTF-8, as JSON must be: convert the file, " +
+			"for example with 'iconv -f latin1 -t utf-8'. Binary data goes into value_base64")
+	}
+	if !bytes.Contains(data, []byte(`\ud`)) && !bytes.Contains(data, []byte(`\uD`)) {
+		return nil
+	}
+	for _, m := range surrogateEscape.FindAllSubmatch(data, -1) {
+		if m[1] != nil {
+			return fmt.Errorf("%s is half of a character (a lone surrogate), which UTF-8 cannot hold", m[1])
+		}
+	}
+	return nil
+}
+
+// surrogateEscape matches an escaped backslash, a surrogate pair, or a lone surrogate, which it captures.
+var surrogateEscape = regexp.MustCompile(`(?i)\\\\|\\ud[89ab]\w\w\\ud[c-f]\w\w|(\\ud[89a-f]\w\w)`)
+
+// jsonField is the key or the value of a JSON record.
+type jsonField struct {
+	name   string
+	json   json.RawMessage
+	base64 []byte
+	schema string // with which consume has decoded it
+}
+
+// bytes returns the data for the record. A missing field or null is nil. Without a frame, a string is its text, and
+// any other JSON is written as it stands.
+func (f jsonField) bytes(frame *seam.Frame) ([]byte, error) {
+	null := len(f.json) == 0 || string(f.json) == "null"
+	switch {
+	case f.base64 != nil && !null:
+		return nil, fmt.Errorf("%s and %[1]s_base64 are both set: keep one of them", f.name)
+	case f.base64 != nil && frame != nil:
+		return nil, fmt.Errorf("%s_base64 cannot be encoded with a schema: write the %[1]s as JSON", f.name)
+	case f.schema != "" && frame == nil:
+		return nil, fmt.Errorf("the %s was decoded with a schema (%s): add --%[1]s-schema latest to encode it again, "+
+			"or consume without --decode to copy its bytes", f.name, f.schema)
+	case null && f.schema == "":
+		return f.base64, nil
+	}
+	var s string
+	isString := len(f.json) > 0 && f.json[0] == '"' && json.Unmarshal(f.json, &s) == nil
+	if frame == nil && isString {
+		return []byte(s), nil
+	}
+	data, err := encode(frame, f.name, f.json)
+	if err != nil && isString && json.Valid([]byte(s)) { // JSON inside a string, as consume prints a plain value
+		return encode(frame, f.name, []byte(s))
+	}
+	return data, err
+}

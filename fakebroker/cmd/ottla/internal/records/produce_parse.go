@@ -1,0 +1,200 @@
+package records
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+
+	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// recordParser turns the lines of an input into records.
+type recordParser struct {
+	cmd        *ProduceCmd
+	json       bool   // the input has JSON records, not values
+	separator  []byte // between key and value; empty if lines have no key
+	headers    []producer.Header
+	key, value *seam.Frame // nil for a side without a schema
+	maxRecord  int         // max.request.size
+}
+
+// jsonGrowth is how many times longer than its record a line of JSON may be. An escape has six bytes for one, and
+// field names add to that.
+const jsonGrowth = 16
+
+func (p *recordParser) raw() bool { return p.cmd.Input == "raw" }
+
+// maxLine returns the length of the longest line that can still be a record.
+func (p *recordParser) maxLine() int {
+	limit := int64(p.maxRecord) + int64(len(p.cmd.KeySeparator))
+	if p.json || p.key != nil || p.value != nil {
+		limit *= jsonGrowth
+	}
+	return int(min(limit, math.MaxInt32-16))
+}
+
+// parse calls submit for each record of an input. Its errors name the line.
+func (p *recordParser) parse(name string, r io.Reader, submit func(producer.Record, position) error) error {
+	objects := objectSplitter{limit: p.maxLine()}
+	emit := func(data []byte, line int) error {
+		rec, err := p.record(data)
+		if err != nil {
+			return err
+		}
+		return submit(rec, position{name, line})
+	}
+	separator := p.separator
+	defer func() { p.separator = separator }()
+	first := true
+	line, err := forEachLine(r, p.raw(), p.maxLine(), func(line []byte, n int) error {
+		if p.json {
+			return objects.add(line, n, emit)
+		}
+		if p.skips(line) {
+			return nil
+		}
+		if typed := []byte(p.cmd.KeySeparator); first && !bytes.Contains(line, separator) && bytes.Contains(line, typed) {
+			p.separator = typed // the data has the backslash itself
+		}
+		first = false
+		return emit(line, n)
+	})
+	if err == nil {
+		err = objects.end()
+	}
+	if errors.Is(err, errLineTooLong) {
+		err = fmt.Errorf("%w: a record may have %d bytes. Split the line, or raise -X max.request.size=N "+
+			"and the topic's max.message.bytes", err, p.maxRecord)
+	}
+	if err != nil {
+		return fmt.Errorf("%v: %w", position{name, cmp.Or(objects.start, line)}, err)
+	}
+	return nil
+}
+
+// skips reports whether a line is blank and cannot be a record. In plain lines, a blank one is a value.
+func (p *recordParser) skips(line []byte) bool {
+	if len(bytes.TrimSpace(line)) > 0 {
+		return false
+	}
+	if len(p.separator) > 0 {
+		return !bytes.Contains(line, p.separator)
+	}
+	return p.value != nil
+}
+
+func (p *recordParser) record(data []byte) (rec producer.Record, err error) {
+	c := p.cmd
+	if p.json {
+		rec, err = p.recordFromJSON(data)
+	} else {
+		rec, err = p.recordFromLine(data)
+	}
+	if err == nil && c.Key != nil {
+		rec.Key, err = encode(p.key, "key", []byte(*c.Key))
+	}
+	if c.Partition >= 0 {
+		rec = rec.To(c.Partition)
+	}
+	rec.Topic, rec.Headers = c.Topic, append(rec.Headers, p.headers...)
+	return rec, err
+}
+
+func (p *recordParser) recordFromLine(line []byte) (rec producer.Record, err error) {
+	if len(p.separator) > 0 {
+		key, value, ok := bytes.Cut(line, p.separator)
+		if !ok {
+			return rec, fmt.Errorf("this line has no key separator %q (-k is a separator; --key sets the key of all records)",
+				p.separator)
+		}
+		if rec.Key, err = encode(p.key, "key", key); err != nil {
+			return rec, err
+		}
+		line = value
+	}
+	rec.Value, err = encode(p.value, "value", line)
+	return rec, err
+}
+
+// encode converts JSON to the format of a schema. Without a schema it returns data.
+func encode(frame *seam.Frame, side string, data []byte) ([]byte, error) {
+	if frame == nil {
+		return data, nil
+	}
+	if err := checkUnicode(data); err != nil {
+		return nil, err
+	}
+	encoded, err := frame.Encode(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", side, err)
+	}
+	return encoded, nil
+}
+
+// objectSplitter finds the JSON objects in lines. Usually each line is one. It also takes an array of objects, as
+// 'consume -o json' prints it, and objects over several lines, as jq prints them.
+type objectSplitter struct {
+	limit   int
+	inArray bool
+	object  []byte // the lines so far of an object that is not complete
+	start   int    // the line on which it begins; 0 between objects
+	depth   int
+}
+
+func (s *objectSplitter) add(line []byte, n int, emit func(object []byte, line int) error) error {
+	if line = bytes.TrimSpace(line); !s.inArray && s.start == 0 && len(line) > 1 && line[0] != '[' {
+		return emit(line, n)
+	}
+	inString, escaped := false, false
+	for _, b := range line {
+		if s.start == 0 {
+			switch {
+			case b == '{':
+				s.start = n
+			case b == '[' && !s.inArray, b == ']' && s.inArray:
+				s.inArray = !s.inArray
+				continue
+			case b == ',' && s.inArray, b == ' ', b == '\t', b == '\r':
+				continue
+			default:
+				return errNoObject
+			}
+		}
+		s.object = append(s.object, b)
+		switch {
+		case inString:
+			inString, escaped = escaped || b != '"', !escaped && b == '\\'
+		case b == '"':
+			inString = true
+		case b == '{':
+			s.depth++
+		case b == '}':
+			if s.depth--; s.depth == 0 {
+				if err := emit(s.object, s.start); err != nil {
+					return err
+				}
+				s.object, s.start = nil, 0
+			}
+		}
+	}
+	switch {
+	case inString:
+		return fmt.Errorf("a string has no closing quote on line %d", n)
+	case len(s.object) > s.limit:
+		return errLineTooLong
+	case s.start != 0:
+		s.object = append(s.object, '\n')
+	}
+	return nil
+}
+
+func (s *objectSplitter) end() error {
+	if s.inArray || s.start != 0 {
+		return errors.New("the input ends before the closing } or ]: is it complete?")
+	}
+	return nil
+}
