@@ -53,3 +53,28 @@ func TestAPasswordThatEndsLikeAMechanismIsKeptWithAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestBrokersAreDescribedAndConfigured(t *testing.T) {
+	k := startBroker(t, fakebroker.Brokers(2), fakebroker.Topic("orders", 2), fakebroker.Config("num.io.threads", "5"))
+	k.send(t, "orders", noon, "a")
+	require.Regexp(t, `(?m)^1 +\S+ +false +1 +2 +0 +69 .*\n2 +\S+ +false +1 +2 +0 +69 `, succeeds(t, "brokers", "describe"))
+	config := func(args ...string) []string { return append([]string{"brokers", "config"}, args...) }
+	changed := succeeds(t, config("2")...)
+	require.Regexp(t, `2 +num.io.threads +5 +STATIC_BROKER_CONFIG +false`, changed)
+	require.NotContains(t, changed, "message.max.bytes")
+	require.Contains(t, succeeds(t, config("2", "--all")...), "message.max.bytes")
+
+	require.Regexp(t, `all +message.max.bytes +2000 +true`, succeeds(t, config("message.max.bytes=2000")...))
+	succeeds(t, config("2", "message.max.bytes=3000")...)
+	succeeds(t, config("1", "message.max.bytes=4000", "--dry-run")...)
+	soon(t, `1 +\S+ +2000 +DYNAMIC_DEFAULT_BROKER_CONFIG .*\n2 +\S+ +3000 +DYNAMIC_BROKER_CONFIG`, config("message.max.bytes")...)
+	succeeds(t, config("2", "message.max.bytes=")...)
+	soon(t, `2 +\S+ +2000 +DYNAMIC_DEFAULT`, config("2", "message.max.bytes")...)
+
+	require.NotContains(t, succeeds(t, config("1", "plugin.vault.token=sesame", "--dry-run")...), "sesame")
+	require.Contains(t, fails(t, cli.ExitFailed, config("mesage.max.bytes=1")...), "did you mean 'message.max.bytes'?")
+	require.Contains(t, fails(t, cli.ExitFailed, config("mesage.max.bytes")...), "did you mean 'message.max.bytes'?")
+	require.Contains(t, fails(t, cli.ExitFailed, config("1", "log.dirs=/x")...), "log.dirs")
+	require.Contains(t, fails(t, cli.ExitFailed, config("7")...), "broker 7 is not running: the cluster has 1, 2")
+	require.Contains(t, fails(t, cli.ExitUsage, config("1", "2", "a=b")...), "one broker id at most")
+}

@@ -1,6 +1,10 @@
 package main
 
 import (
+	"bufio"
+	"context"
+	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -108,4 +112,30 @@ func TestTimesAndDurationsAreReadInTheirUsualForms(t *testing.T) {
 		_, err := when.Duration(text)
 		require.Error(t, err, text)
 	}
+}
+
+func TestLagIsWatchedUntilCtrlC(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("orders", 1))
+	k.send(t, "orders", noon, "a", "b", "c")
+	k.commit(t, "billing", "orders", 0)
+	ctx, interrupt := context.WithTimeout(t.Context(), time.Minute)
+	defer interrupt()
+	r, w := io.Pipe()
+	ended := make(chan int, 1)
+	go func() { // ends by interrupt
+		ended <- run(ctx, strings.Fields("groups lag billing --watch --interval 10ms -o jsonl"), cli.Streams{Out: w, Err: io.Discard})
+		w.Close()
+	}()
+	updates := bufio.NewScanner(r)
+	require.True(t, updates.Scan())
+	require.Regexp(t, `^{"time":"20.*"lag":3,"change":null,`, updates.Text())
+	k.commit(t, "billing", "orders", 2)
+	for updates.Scan() && strings.Contains(updates.Text(), `"lag":3,"change":0,`) {
+	}
+	require.Contains(t, updates.Text(), `"lag":1,"change":-2,`)
+	interrupt()
+	io.Copy(io.Discard, r)
+	require.Equal(t, cli.ExitInterrupted, <-ended)
+	require.Contains(t, fails(t, cli.ExitFailed, "groups", "lag", "biling", "-w"), "did you mean 'billing'?")
+	require.Contains(t, fails(t, cli.ExitUsage, "groups", "lag", "-w", "--interval", "0"), "at least 10ms")
 }

@@ -37,7 +37,7 @@ type commandLine struct {
 	Txns               manage.TxnsCmd            `cmd:"" help:"Show transactions, find hanging ones, abort them."`
 	Producers          manage.ProducersCmd       `cmd:"" help:"Show who writes to a partition."`
 	LogDirs            manage.LogDirsCmd         `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`
-	Brokers            manage.BrokersCmd         `cmd:"" help:"Show the brokers, and unregister one that is gone for good."`
+	Brokers            manage.BrokersCmd         `cmd:"" help:"Show brokers and their configs, change configs, unregister a broker."`
 	Quorum             manage.QuorumCmd          `cmd:"" help:"Show the controllers, add and remove them."`
 	Features           manage.FeaturesCmd        `cmd:"" help:"Show and set the levels of features, such as metadata.version."`
 	ACLs               manage.ACLsCmd            `cmd:"" name:"acls" help:"Show who may do what, allow it, deny it, and check it."`

@@ -82,3 +82,33 @@ func TestAMisspeltTopicIsAnswered(t *testing.T) {
 	out := fails(t, cli.ExitFailed, "topics", "describe", "ordrs", "users")
 	require.Equal(t, 2, strings.Count(out, "\n"), "one line what failed, one line what to do")
 }
+
+func TestRecordsAreDeletedAfterALook(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("orders", 2), fakebroker.TopicWith(fakebroker.TopicSpec{
+		Name: "prices", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}}))
+	k.send(t, "orders", noon, "a", "b", "c", "d", "e", "f")
+	trim := func(args ...string) []string { return append([]string{"topics", "delete-records"}, args...) }
+	left := func() string { return succeeds(t, "consume", "orders", "-e", "-f", "%s") }
+	_, out, errs := typed(t, "", trim("orders", "--all")...)
+	require.Regexp(t, `orders +0 +0 +6 +6 +6 +false\norders +1 +0 +0 +0 +0 +false`, out)
+	require.Contains(t, errs, "add --yes")
+	require.Contains(t, fails(t, cli.ExitFailed, trim("orders", "--before-offset", "2", "-y")...), "orders-1 ends at offset 0")
+	require.Contains(t, fails(t, cli.ExitUsage, trim("orders", "-y")...), "say which records")
+	require.Contains(t, fails(t, cli.ExitUsage, trim("orders", "--before", "2", "-y")...), "--before-offset")
+	require.Contains(t, fails(t, cli.ExitUsage, trim("orders", "--before-offset", "-1", "-y")...), "--all")
+	require.Contains(t, fails(t, cli.ExitFailed, trim("order", "--all", "-y")...), "did you mean 'orders'?")
+	require.Equal(t, "abcdef", left())
+
+	require.Regexp(t, `orders +0 +0 +2 +6 +2 +true`, succeeds(t, trim("orders:0", "--before-offset", "2", "-y")...))
+	require.Equal(t, "cdef", left())
+	succeeds(t, trim("orders", "orders:0", "--before", "2023-11-14T22:17Z", "-y")...)
+	require.Equal(t, "ef", left())
+	k.send(t, "orders", time.Now(), "g")
+	succeeds(t, trim("orders", "--before", "-7d", "-y")...)
+	require.Equal(t, "g", left())
+	succeeds(t, trim("orders", "--all", "--execute")...)
+	require.Empty(t, left())
+
+	succeeds(t, "produce", "prices", "--key", "k", fileWith(t, "v"))
+	require.Contains(t, fails(t, cli.ExitFailed, trim("prices", "--all", "-y")...), "cleanup.policy=delete")
+}

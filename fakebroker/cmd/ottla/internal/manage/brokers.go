@@ -12,6 +12,8 @@ import (
 // BrokersCmd are the commands about the brokers of a cluster.
 type BrokersCmd struct {
 	List       brokersListCmd       `cmd:"" help:"Show the registered brokers, also those that do not run."`
+	Describe   brokersDescribeCmd   `cmd:"" help:"Show how many leaders, replicas and bytes each broker has."`
+	Config     brokersConfigCmd     `cmd:"" aliases:"configs" help:"Show or change the configs of brokers."`
 	Unregister brokersUnregisterCmd `cmd:"" help:"Remove a stopped broker for good, so that new topics get no replicas there."`
 }
 
@@ -33,6 +35,53 @@ func (c *brokersListCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		return t.Print(io.Out, c.Output)
 	})
+}
+
+type brokersDescribeCmd brokersListCmd
+
+// Run prints the load of each broker. The bytes of a broker are unknown if its log dirs cannot be described.
+func (c *brokersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		cluster, err := s.Admin.DescribeCluster(ctx)
+		if err != nil {
+			return err
+		}
+		topics, err := s.Admin.ListTopics(ctx)
+		if err != nil {
+			return err
+		}
+		leaders, replicas, outOfSync := map[int32]int{}, map[int32]int{}, map[int32]int{}
+		for _, t := range topics {
+			for _, p := range t.Partitions {
+				leaders[p.Leader]++
+				for _, id := range p.Replicas {
+					if replicas[id]++; !slices.Contains(p.ISR, id) {
+						outOfSync[id]++
+					}
+				}
+			}
+		}
+		dirs, err := s.Admin.DescribeLogDirs(ctx)
+		t := cli.NewTable("broker", "address", "fenced", "leaders", "replicas", "out_of_sync", "bytes", "cluster_id")
+		for _, b := range cluster.Brokers {
+			t.Add(b.ID, b.Addr(), b.Fenced, leaders[b.ID], replicas[b.ID], outOfSync[b.ID], bytesOn(b.ID, dirs), cluster.ID)
+		}
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+	})
+}
+
+// bytesOn returns the size of a broker's replicas, or nil if none of its log dirs is described.
+func bytesOn(broker int32, dirs []admin.LogDir) (cell any) {
+	var sum int64
+	for _, d := range dirs {
+		if d.Broker == broker && d.Err == nil {
+			for _, r := range d.Replicas {
+				sum += r.Bytes
+			}
+			cell = sum
+		}
+	}
+	return cell
 }
 
 type brokersUnregisterCmd struct {

@@ -1,0 +1,118 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// deleteRecordsCmd moves the log start offset of partitions forward.
+type deleteRecordsCmd struct {
+	cli.Connection
+	cli.OutputFlag
+	Partitions   []string `arg:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders or orders:0,3."`
+	BeforeOffset *int64   `xor:"before" aliases:"offset" placeholder:"OFFSET" help:"Delete the records before this offset. The record at OFFSET stays."`
+	Before       string   `xor:"before" placeholder:"TIME" help:"Delete the records before the first one at TIME or later, such as 2026-01-31T09:00Z, or -7d for a week ago."`
+	All          bool     `xor:"before" help:"Delete all records. The topic and its configs stay, and offsets go on from where they were."`
+	Yes          bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
+}
+
+// deletion is the plan for one partition: the offsets from start up to newStart go.
+type deletion struct {
+	admin.TopicPartition
+	start, newStart, end int64
+}
+
+// Run prints the plan, and executes it with --yes. Records that arrive after the plan is made are not deleted.
+func (c *deleteRecordsCmd) Run(ctx context.Context, io cli.Streams) error {
+	before, err := c.where(time.Now())
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("topics delete-records: %w", err))
+	}
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		plan, err := c.plan(ctx, s, before)
+		if err != nil {
+			return err
+		}
+		offsets := map[admin.TopicPartition]int64{}
+		for _, d := range plan {
+			if d.newStart > d.start {
+				offsets[d.TopicPartition] = d.newStart
+			}
+		}
+		deleted := map[admin.TopicPartition]bool{}
+		if c.Yes && len(offsets) > 0 {
+			var rows []admin.DeletedRecords
+			rows, err = s.Admin.DeleteRecords(ctx, offsets)
+			for _, r := range rows {
+				deleted[r.TopicPartition] = r.Err == nil
+			}
+		}
+		if errors.Is(err, errcode.PolicyViolation) {
+			err = fmt.Errorf("%w\nottla: records can be deleted only from topics with cleanup.policy=delete or compact,delete", err)
+		}
+		t := cli.NewTable("topic", "partition", "start", "new_start", "end", "offsets", "deleted")
+		for _, d := range plan {
+			t.Add(d.Topic, d.Partition, d.start, d.newStart, d.end, d.newStart-d.start, deleted[d.TopicPartition])
+		}
+		err = cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		if len(offsets) == 0 {
+			fmt.Fprintln(io.Err, "ottla: there are no such records to delete")
+		} else if !c.Yes {
+			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these records")
+		}
+		return err
+	})
+}
+
+// where returns the position that the brokers have to look up.
+func (c *deleteRecordsCmd) where(now time.Time) (admin.Where, error) {
+	switch {
+	case c.Before != "":
+		at, err := when.Time(c.Before, now)
+		if err != nil {
+			return admin.Where{}, fmt.Errorf("--before: %w (for an offset, use --before-offset)", err)
+		}
+		return admin.At(at), nil
+	case c.BeforeOffset != nil && *c.BeforeOffset < 0:
+		return admin.Where{}, fmt.Errorf("--before-offset %d: expected an offset from 0 on; --all deletes all", *c.BeforeOffset)
+	case c.BeforeOffset == nil && !c.All:
+		return admin.Where{}, errors.New("say which records: --before-offset OFFSET, --before TIME or --all")
+	}
+	return admin.Latest, nil
+}
+
+func (c *deleteRecordsCmd) plan(ctx context.Context, s *cli.Session, before admin.Where) (plan []deletion, err error) {
+	chosen, _, err := choosePartitions(ctx, s, c.Partitions)
+	if err != nil {
+		return nil, err
+	}
+	var offsets [3][]admin.Offset
+	// The end is read before the time. Otherwise a record that arrives in between would count as old.
+	for i, where := range []admin.Where{admin.Earliest, admin.Latest, before} {
+		if offsets[i], err = s.Admin.ListOffsets(ctx, where, chosen...); err != nil {
+			return nil, err
+		}
+	}
+	for i, first := range offsets[0] {
+		d := deletion{first.TopicPartition, first.Offset, offsets[2][i].Offset, offsets[1][i].Offset}
+		switch {
+		case c.BeforeOffset != nil && *c.BeforeOffset > d.end:
+			return nil, fmt.Errorf("%v ends at offset %d, before %d: name partitions as %s:P, or use --all. Nothing was deleted",
+				d.TopicPartition, d.end, *c.BeforeOffset, d.Topic)
+		case c.BeforeOffset != nil:
+			d.newStart = *c.BeforeOffset
+		case d.newStart < 0: // every record is older than the time
+			d.newStart = d.end
+		}
+		d.newStart = max(min(d.newStart, d.end), d.start)
+		plan = append(plan, d)
+	}
+	return plan, nil
+}
