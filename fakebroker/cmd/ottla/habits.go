@@ -50,7 +50,7 @@ func goFlags(args []string) (out []string) {
 // plural returns the name of a command of the first level: people also write topic, group, txn, producer.
 func plural(word string) string {
 	switch word {
-	case "topic", "broker", "group", "txn", "producer", "acl", "user", "quota":
+	case "topic", "broker", "group", "txn", "producer", "acl", "user", "quota", "profile", "token", "feature":
 		return word + "s"
 	case "transaction", "transactions":
 		return "txns"

@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/groups"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/kafkacli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/manage"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/profiles"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/seedtest"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
@@ -47,6 +48,7 @@ type commandLine struct {
 	Registry           registryCmd               `cmd:"" help:"Run a schema registry, show its schemas, check new ones."`
 	Console            serve.ConsoleCmd          `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
 	ClientMetrics      manage.ClientMetricsCmd   `cmd:"" help:"Say which metrics clients push to the cluster."`
+	Profiles           profiles.Cmd              `cmd:"" help:"Save the settings of several clusters, and switch between them."`
 	Doctor             doctor.Cmd                `cmd:"" help:"Connect step by step, and say what is wrong and what to change."`
 	Test               seedtest.Cmd              `cmd:"" help:"Run Go tests with seeds: find failures that show once in a thousand runs, and repeat them."`
 	DumpLog            dumpLogCmd                `cmd:"" name:"dump-log" help:"Print the files of a broker: .log .index .timeindex .txnindex .snapshot .checkpoint."`

@@ -38,6 +38,10 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
+	// The developer's own settings must not send a test to a real cluster.
+	os.Setenv("OTTLA_CONFIG_DIR", filepath.Join("testdata", "no-such-directory"))
+	os.Unsetenv("OTTLA_PROFILE")
+	os.Unsetenv("KAFKA_BOOTSTRAP_SERVERS")
 	os.Exit(m.Run())
 }
 

@@ -1,16 +1,20 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
+	"unicode"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
@@ -22,13 +26,25 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Connection are the flags of every command that talks to a cluster.
+// Connection holds the flags of every command that connects to a cluster.
 type Connection struct {
-	Bootstrap     string            `name:"bootstrap-server" short:"b" env:"OTTLA_BOOTSTRAP" placeholder:"HOST:PORT,..." help:"Brokers to connect to (default: bootstrap.servers of the properties, or localhost:9092)."`
-	CommandConfig string            `name:"command-config" placeholder:"FILE" help:"A properties file of a Java client, for TLS and logins, for example."`
-	Property      map[string]string `name:"property" short:"X" placeholder:"KEY=VALUE" mapsep:"none" help:"Set one property by Kafka's name. It wins over the file (may be repeated)."`
+	Bootstrap     string            `name:"bootstrap-server" short:"b" aliases:"brokers,bootstrap-servers,broker-list" env:"OTTLA_BOOTSTRAP" placeholder:"HOST:PORT,..." help:"Brokers to connect to. Default: bootstrap.servers of the properties, KAFKA_BOOTSTRAP_SERVERS, or localhost:9092"`
+	CommandConfig string            `name:"command-config" aliases:"F,consumer.config,producer.config" placeholder:"FILE" help:"Properties file of a Java or librdkafka client, for example with TLS and authentication."`
+	Property      map[string]string `name:"property" short:"X" aliases:"command-property,consumer-property,producer-property" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a client property. It wins over the file (may be repeated)."`
+	Profile       string            `placeholder:"NAME" help:"Use the settings saved with 'ottla profiles set'. Default: OTTLA_PROFILE, or the current profile."`
 
-	Logger *slog.Logger `kong:"-"` // of the client. Nil: commands print what matters themselves
+	Logger *slog.Logger `kong:"-"` // for the client; nil discards its log
+
+	noProfile      bool // use only the fields above, and not OTTLA_PROFILE or the current profile
+	bootstrapTyped bool // -b is on the command line, not only in the environment
+}
+
+// AfterApply is called by kong after parsing.
+func (c *Connection) AfterApply(line *kong.Context) error {
+	c.bootstrapTyped = slices.ContainsFunc(line.Path, func(p *kong.Path) bool {
+		return p.Flag != nil && p.Flag.Name == "bootstrap-server"
+	})
+	return nil
 }
 
 const (
@@ -53,7 +69,7 @@ type Session struct {
 // refused.
 func (c *Connection) open(ctx context.Context, io Streams) (*Session, error) {
 	watch := &dialWatch{}
-	s, properties, err := c.Prepare(watch)
+	s, properties, err := c.Prepare(io, watch)
 	if err != nil {
 		return nil, err
 	}
@@ -68,80 +84,55 @@ func (c *Connection) open(ctx context.Context, io Streams) (*Session, error) {
 	return s, nil
 }
 
-// prepare reads the flags and the properties. It does not connect.
-func (c *Connection) Prepare(watch client.Observer) (*Session, map[string]string, error) {
-	cfg, s := client.DefaultConfig(), &Session{Producer: producer.DefaultConfig(), Txn: txn.DefaultConfig(), Consumer: consumer.DefaultConfig()}
+// Prepare builds a session from the flags and the properties, and prints warnings about them. It does not connect.
+func (c *Connection) Prepare(io Streams, watch client.Observer) (*Session, map[string]string, error) {
+	s := &Session{Producer: producer.DefaultConfig(), Txn: txn.DefaultConfig(), Consumer: consumer.DefaultConfig()}
+	cfg := client.DefaultConfig()
 	cfg.AutoCreateTopics = false // a misspelt name must not become a topic
-	if cfg.Logger = c.Logger; c.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
-	properties, err := c.properties()
-	if err == nil {
-		err = s.configure(&cfg, properties)
-	}
+	cfg.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	profile, err := c.profile()
 	if err != nil {
-		return nil, nil, c.wrong(err)
+		return nil, nil, UsageError(err)
 	}
-	switch {
-	case c.Bootstrap != "":
-		cfg.Seeds = strings.Split(c.Bootstrap, ",")
-	case len(cfg.Seeds) == 0:
-		cfg.Seeds = []string{defaultBootstrap}
+	properties, err := c.properties(profile)
+	if err != nil {
+		return nil, nil, UsageError(err)
+	}
+	if err := s.configure(&cfg, properties); err != nil {
+		return nil, nil, c.propertiesError(err, profile)
+	}
+	if seeds := c.bootstrap(profile, len(cfg.Seeds) > 0); seeds != "" {
+		client.Seeds(strings.FieldsFunc(seeds, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })...)(&cfg)
 	}
 	cfg.Observers = append(cfg.Observers, watch)
 	if s.Client, err = client.New(func(out *client.Config) { *out = cfg }); err != nil {
-		return nil, nil, c.wrong(err)
+		return nil, nil, c.propertiesError(err, profile)
+	}
+	warnings := profile.warnings()
+	if c.Logger == nil { // otherwise the client has logged them
+		warnings = append(warnings, propertyWarnings(&cfg)...)
+	}
+	for _, warning := range warnings {
+		fmt.Fprintf(io.Err, "ottla: warning: %s\n", warning)
 	}
 	s.Admin = admin.New(s.Client)
 	return s, properties, nil
 }
 
-// wrong is the error for wrong properties.
-func (c *Connection) wrong(err error) error {
-	if c.CommandConfig != "" {
-		err = fmt.Errorf("%w\nottla: the properties come from %s and -X", err, c.CommandConfig)
+// bootstrap returns the addresses to use, or "" for those of the properties.
+func (c *Connection) bootstrap(profile *Profile, inProperties bool) string {
+	fromVariable := !c.bootstrapTyped && c.Bootstrap == os.Getenv("OTTLA_BOOTSTRAP")
+	switch {
+	case profile != nil && inProperties && fromVariable: // the profile was named, so it wins
+		return ""
+	case c.Bootstrap != "" || inProperties:
+		return c.Bootstrap
 	}
-	return UsageError(err)
+	return cmp.Or(strings.TrimSpace(os.Getenv("KAFKA_BOOTSTRAP_SERVERS")), defaultBootstrap)
 }
 
-// configure writes properties to every configuration that they are for.
-func (s *Session) configure(cfg *client.Config, properties map[string]string) error {
-	client.Properties(properties)(cfg)
-	consumer.Properties(properties)(&s.Consumer)
-	txn.Properties(properties)(&s.Txn)
-	properties = maps.Clone(properties)
-	for _, key := range []string{"transactional.id", "transaction.timeout.ms"} {
-		delete(properties, key) // s.txn has them
-	}
-	producer.Properties(properties)(&s.Producer)
-	return s.Producer.Validate()
-}
-
-// properties are those of the file with those of the command line over them.
-func (c *Connection) properties() (properties map[string]string, err error) {
-	properties = map[string]string{}
-	if c.CommandConfig != "" {
-		if properties, err = ReadProperties(c.CommandConfig); err != nil {
-			return nil, fmt.Errorf("--command-config: %w", err)
-		}
-	}
-	maps.Copy(properties, c.Property)
-	return properties, nil
-}
-
-// ReadProperties reads a properties file. Its errors name the file.
-func ReadProperties(file string) (map[string]string, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	properties, err := client.ReadProperties(f)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
-	}
-	return properties, nil
-}
+const connectAdvice = "is a broker running there? 'ottla doctor' checks each step. Use -b HOST:PORT or --profile NAME " +
+	"for another cluster, and --command-config FILE or -X key=value for TLS and authentication"
 
 // reach waits until a broker has answered and says after a while why none does.
 func (s *Session) reach(ctx context.Context, io Streams, patience time.Duration, watch *dialWatch) error {
@@ -177,7 +168,7 @@ func (s *Session) reach(ctx context.Context, io Streams, patience time.Duration,
 			if errors.Is(err, client.ErrAuth) { // it says what to do
 				return WithExitCode(ExitConnect, fmt.Errorf("cannot connect to %s: %w", seeds, err))
 			}
-			return WithExitCode(ExitConnect, fmt.Errorf("cannot connect to %s: %w\nottla: is a broker running there? 'ottla doctor' checks each step. Use -b HOST:PORT or OTTLA_BOOTSTRAP for another one, and --command-config FILE or -X key=value for TLS and logins", seeds, err))
+			return WithExitCode(ExitConnect, fmt.Errorf("cannot connect to %s: %w\nottla: %s", seeds, err, connectAdvice))
 		}
 	}
 }

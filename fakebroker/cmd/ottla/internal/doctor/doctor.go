@@ -45,7 +45,7 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.Config != "" {
 		c.CommandConfig = c.Config
 	}
-	s, _, err := c.Prepare(client.NopObserver{})
+	s, _, err := c.Prepare(io, client.NopObserver{})
 	if err != nil {
 		return err
 	}

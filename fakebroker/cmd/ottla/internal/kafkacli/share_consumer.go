@@ -21,6 +21,7 @@ type ShareConsumerCmd struct {
 	BootstrapServer string            `env:"OTTLA_BOOTSTRAP" placeholder:"HOST:PORT,..." help:"Brokers to connect to."`
 	CommandConfig   string            `aliases:"consumer-config" placeholder:"FILE" help:"A properties file of a Java consumer."`
 	CommandProperty map[string]string `aliases:"consumer-property" mapsep:"none" placeholder:"KEY=VALUE" help:"One property of the consumer (may be repeated)."`
+	Profile         string            `placeholder:"NAME" help:"Use the settings saved with 'ottla profiles set'."`
 
 	Topic       string `required:"" help:"The topic to read."`
 	Group       string `help:"The share group (default: group.id of the properties, or console-share-consumer)."`
@@ -74,7 +75,8 @@ func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 	if c.TimeoutMs > 0 {
 		quiet = time.Duration(c.TimeoutMs) * time.Millisecond
 	}
-	to := cli.Connection{Bootstrap: c.BootstrapServer, CommandConfig: c.CommandConfig, Property: c.CommandProperty, Logger: cli.WarningLogger(std.Err)}
+	to := cli.Connection{Bootstrap: c.BootstrapServer, CommandConfig: c.CommandConfig, Property: c.CommandProperty,
+		Profile: c.Profile, Logger: cli.WarningLogger(std.Err)}
 	return to.WithSession(ctx, std, func(s *cli.Session) error {
 		ctx, stop := context.WithCancelCause(ctx)
 		defer stop(nil)

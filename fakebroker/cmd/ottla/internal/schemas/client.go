@@ -15,11 +15,12 @@ type registryAddress struct {
 	Registry      string            `name:"registry" short:"r" env:"SCHEMA_REGISTRY_URL" placeholder:"URL" help:"The registry: Confluent's, or that of 'ottla registry serve' (default: schema.registry.url of the properties, or http://localhost:8081). Credentials may be in the URL: http://USER:PASSWORD@HOST."`
 	CommandConfig string            `name:"command-config" placeholder:"FILE" help:"A properties file of a Java client, with keys such as schema.registry.url and basic.auth.user.info."`
 	Property      map[string]string `name:"property" short:"X" placeholder:"KEY=VALUE" mapsep:"none" help:"Set one property. It wins over the file (may be repeated)."`
+	Profile       string            `placeholder:"NAME" help:"Use the settings saved with 'ottla profiles set'. Default: OTTLA_PROFILE, or the current profile."`
 }
 
 // ask does work with a client of the registry.
 func (a *registryAddress) ask(work func(*seam.Client) error) error {
-	flags := cli.Connection{CommandConfig: a.CommandConfig, Property: a.Property}
+	flags := cli.Connection{CommandConfig: a.CommandConfig, Property: a.Property, Profile: a.Profile}
 	r, err := flags.RegistryClient(a.Registry, defaultRegistry)
 	if err != nil {
 		return err

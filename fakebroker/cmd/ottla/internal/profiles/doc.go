@@ -1,0 +1,2 @@
+// Package profiles implements 'ottla profiles'. Package cli stores the profiles, because every command reads them.
+package profiles

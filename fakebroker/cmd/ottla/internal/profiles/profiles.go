@@ -1,0 +1,201 @@
+package profiles
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// Cmd groups the commands of 'ottla profiles'.
+type Cmd struct {
+	List     listCmd     `cmd:"" help:"List profiles."`
+	Set      setCmd      `cmd:"" aliases:"create,add" help:"Create a profile, or change its settings."`
+	Use      useCmd      `cmd:"" help:"Make a profile the current one."`
+	Describe describeCmd `cmd:"" aliases:"show,print" help:"Show the settings of a profile, without secrets."`
+	Delete   deleteCmd   `cmd:"" help:"Delete a profile. Shows its file first; --yes deletes it."`
+}
+
+// Help is the long text of --help.
+func (*Cmd) Help() string {
+	return `A profile holds the addresses, TLS settings and logins of a cluster and its schema registry.
+
+    ottla profiles set prod --command-config client.properties
+    ottla topics list --profile prod
+    ottla profiles use prod
+
+Commands use the current profile only if nothing else names a cluster: -b, --command-config, OTTLA_BOOTSTRAP or KAFKA_BOOTSTRAP_SERVERS.`
+}
+
+type listCmd struct{ cli.OutputFlag }
+
+// Run prints a row for each profile. A file that cannot be read does not hide the others.
+func (c *listCmd) Run(io cli.Streams) error {
+	names, err := cli.ProfileNames()
+	current, unreadable := cli.CurrentProfile()
+	errs := []error{err, unreadable}
+	t := cli.NewTable("profile", "current", "bootstrap", "security", "registry")
+	for _, name := range names {
+		p, err := cli.LoadProfile(name)
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		cell := func(key string) any { return cli.NilIfEmpty(shownValue(key, p.Properties[key])) }
+		t.Add(name, name == current, cell("bootstrap.servers"), cell("security.protocol"), cell("schema.registry.url"))
+	}
+	return cli.WorkOrPrintError(t.Print(io.Out, c.Output), cli.JoinErrors(errs))
+}
+
+type setCmd struct {
+	Name          string            `arg:"" name:"profile" help:"Name of the profile, such as prod."`
+	Bootstrap     string            `name:"bootstrap-server" short:"b" aliases:"brokers" placeholder:"HOST:PORT,..." help:"Brokers to connect to."`
+	CommandConfig string            `placeholder:"FILE" help:"Copy the properties of this file. It keeps secrets out of the shell's history."`
+	Property      map[string]string `short:"X" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a client property (may be repeated)."`
+	Registry      string            `short:"r" placeholder:"URL" help:"Schema registry."`
+	Unset         []string          `placeholder:"KEY" help:"Remove a property (may be repeated)."`
+}
+
+// Run merges the flags into the profile. It saves only settings that a client accepts.
+func (c *setCmd) Run(io cli.Streams) error {
+	p, err := cli.LoadProfile(c.Name)
+	if errors.Is(err, fs.ErrNotExist) {
+		p, err = cli.NewProfile(c.Name)
+	}
+	if err == nil {
+		err = c.apply(p.Properties)
+	}
+	if err == nil {
+		err = cli.CheckProperties(io, p.Properties)
+	}
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("%w\nottla: the profile was not saved", err))
+	}
+	if err := p.Save(); err != nil {
+		return err
+	}
+	fmt.Fprintf(io.Err, "ottla: saved %s; try it with 'ottla doctor --profile %s'\n", p.File, p.Name)
+	return nil
+}
+
+func (c *setCmd) apply(properties map[string]string) error {
+	for _, key := range c.Unset {
+		if _, ok := properties[key]; !ok {
+			return cli.NotFound("property", key, slices.Sorted(maps.Keys(properties)), "", nil)
+		}
+		delete(properties, key)
+	}
+	if c.CommandConfig != "" {
+		file, err := cli.ReadProperties(c.CommandConfig)
+		if err != nil {
+			return fmt.Errorf("--command-config: %w", err)
+		}
+		maps.Copy(properties, file)
+	}
+	maps.Copy(properties, c.Property)
+	if c.Registry != "" {
+		properties["schema.registry.url"] = c.Registry
+	}
+	brokers := cmp.Or(c.Bootstrap, properties["metadata.broker.list"], properties["bootstrap.servers"])
+	if brokers == "" {
+		return errors.New("a profile needs brokers: add -b HOST:PORT")
+	}
+	delete(properties, "metadata.broker.list") // librdkafka's name
+	properties["bootstrap.servers"] = brokers
+	for key, value := range properties { // the profile is used from any directory
+		if !strings.HasSuffix(key, ".location") && !strings.HasSuffix(key, ".file") && !strings.HasPrefix(key, "java.security.") {
+			continue
+		}
+		if _, err := os.Stat(strings.TrimSpace(value)); err == nil {
+			if properties[key], err = filepath.Abs(strings.TrimSpace(value)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+type useCmd struct {
+	Name string `arg:"" optional:"" name:"profile" help:"Name of the profile."`
+	None bool   `help:"Use no profile by default."`
+}
+
+// Run sets the current profile, and warns of variables that would win over it.
+func (c *useCmd) Run(io cli.Streams) error {
+	if c.None == (c.Name != "") {
+		return cli.UsageError(errors.New("profiles use: name a profile, or use --none"))
+	}
+	if c.None {
+		return cli.SetCurrentProfile("")
+	}
+	if _, err := cli.LoadProfile(c.Name); err != nil {
+		return err
+	}
+	for _, variable := range []string{"OTTLA_PROFILE", "OTTLA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS", "SCHEMA_REGISTRY_URL"} {
+		if os.Getenv(variable) != "" {
+			fmt.Fprintf(io.Err, "ottla: warning: %s is set, and wins over the current profile: unset it\n", variable)
+		}
+	}
+	return cli.SetCurrentProfile(c.Name)
+}
+
+type describeCmd struct {
+	cli.OutputFlag
+	Name string `arg:"" name:"profile" help:"Name of the profile."`
+}
+
+// Run prints the properties by key.
+func (c *describeCmd) Run(io cli.Streams) error {
+	p, err := cli.LoadProfile(c.Name)
+	if err != nil {
+		return err
+	}
+	t := cli.NewTable("property", "value")
+	for _, key := range slices.Sorted(maps.Keys(p.Properties)) {
+		t.Add(key, shownValue(key, p.Properties[key]))
+	}
+	return t.Print(io.Out, c.Output)
+}
+
+// publicKey matches the keys that are known to hold no secret. The values of all others are hidden.
+var publicKey = regexp.MustCompile(`^(bootstrap\.servers|acks|(client|group|transactional)\.id|client\.rack|client\.dns\.lookup)$|` +
+	`\.(protocols?|mechanisms?|type|location|algorithm|source|username|level|reset|ms|bytes|size)$`)
+
+func shownValue(key, value string) string {
+	switch {
+	case value == "" || publicKey.MatchString(key):
+		return value
+	case strings.HasSuffix(key, ".url") && !strings.ContainsAny(value, "@?"): // no login, and no token in a query
+		return value
+	}
+	return "(hidden)"
+}
+
+type deleteCmd struct {
+	Name string `arg:"" name:"profile" help:"Name of the profile."`
+	Yes  bool   `short:"y" aliases:"execute" help:"Delete it. Without it, the command only shows what it would delete."`
+}
+
+// Run also deletes a profile whose file cannot be parsed.
+func (c *deleteCmd) Run(io cli.Streams) error {
+	p, err := cli.NewProfile(c.Name)
+	if err != nil {
+		return cli.UsageError(err)
+	}
+	if c.Yes {
+		return p.Delete()
+	}
+	if _, err := cli.LoadProfile(c.Name); errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	fmt.Fprintf(io.Err, "ottla: nothing was deleted: add --yes to delete %s\n", p.File)
+	return nil
+}
