@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/doctor"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/groups"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/habits"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/kafkacli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/manage"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/profiles"
@@ -87,7 +88,11 @@ func main() {
 func run(ctx context.Context, args []string, io cli.Streams) int {
 	var c commandLine
 	done := -1
-	args, io = habits(args), io.Escaped()
+	args, io = habits.Rewrite(args), io.Escaped()
+	if hint := habits.CommandHint(args); hint != "" {
+		fmt.Fprintf(io.Err, "ottla: %s\n", hint)
+		return cli.ExitUsage
+	}
 	parser, err := kong.New(&c, append(cli.NumberParsers(),
 		kong.Name("ottla"),
 		kong.Description("A complete Kafka broker in one binary, and tools for any Kafka cluster."),
@@ -105,7 +110,7 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 	}
 	parser.Model.HelpFlag.Help = "Show this help."
 	parser.Model.Detail = examples
-	parsed, err := parser.Parse(attachNegativeValues(args))
+	parsed, err := parser.Parse(args)
 	if done >= 0 { // --help was printed
 		return done
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/habits"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/seedtest"
 )
 
@@ -31,7 +32,7 @@ func TestWrongTestCommandLines(t *testing.T) {
 }
 
 func TestFlagsOfGoTestNeedOneDash(t *testing.T) {
-	got := goFlags(strings.Fields("test -run TestShip -v --seed=7 ./orders -- -race -tags x"))
+	got := habits.Rewrite(strings.Fields("test -run TestShip -v --seed=7 ./orders -- -race -tags x"))
 	require.Equal(t, strings.Fields("test --run TestShip -v --seed=7 ./orders --go-test=-race --go-test=-tags --go-test=x"), got)
 }
 

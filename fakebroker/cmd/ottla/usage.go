@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/habits"
 )
 
 // usage returns the text for a command line that cannot be parsed: what is wrong, and which help to read.
@@ -50,10 +52,19 @@ func reworded(text, command string, node *kong.Node, args []string) string {
 		switch {
 		case m[3] != "":
 			return fmt.Sprintf("unknown command '%s', did you mean %s?", m[1], meant(m[1], strings.TrimSuffix(m[3], "?")))
-		case len(args) > 1 && node.Parent == nil && slices.Contains(subcommands(node, plural(args[1])), args[0]):
-			return fmt.Sprintf("unknown command '%s', did you mean 'ottla %s %s'?", m[1], plural(args[1]), args[0])
+		case len(args) > 1 && node.Parent == nil && slices.Contains(subcommands(node, habits.Plural(args[1])), args[0]):
+			return fmt.Sprintf("unknown command '%s', did you mean 'ottla %s %s'?", m[1], habits.Plural(args[1]), args[0])
 		}
 		return fmt.Sprintf("unknown command '%s': use %s", m[1], strings.Join(commands, ", "))
+	}
+	if m := unknownFlag.FindStringSubmatch(text); m != nil && node != nil {
+		var arguments []string
+		for _, a := range node.Positional {
+			arguments = append(arguments, a.Name)
+		}
+		if hint := habits.FlagHint(strings.TrimPrefix(command, "ottla "), m[1], arguments); hint != "" {
+			return fmt.Sprintf("unknown flag %s: %s", m[1], hint)
+		}
 	}
 	if m := unknownFlag.FindStringSubmatch(text); m != nil && m[3] == "" && command == "ottla test" {
 		return fmt.Sprintf("unknown flag %s: write flags of go test behind --, as in 'ottla test ./orders -- -race'", m[1])

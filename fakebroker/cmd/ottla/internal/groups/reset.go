@@ -18,7 +18,7 @@ type resetCmd struct {
 	Group string   `arg:"" help:"Group name. If the group does not exist, it is created."`
 	Topic []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Move only these topics or partitions, such as orders or orders:0,3 (may be repeated). Default: all with a committed offset."`
 	ResetTarget
-	Execute bool `help:"Do it. Without it, the command only shows what it would do."`
+	Execute bool `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
 // ResetTarget are the flags that say where offsets move to.

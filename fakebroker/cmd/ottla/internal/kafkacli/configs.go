@@ -53,7 +53,8 @@ func (c *ConfigsCmd) entities() (all []configEntity, err error) {
 	}
 	for i, kind := range c.EntityType {
 		if configEntities[kind].one == "" {
-			return nil, fmt.Errorf("--entity-type %s: only users, clients and ips are here; for topics, use 'ottla topics alter'", kind)
+			return nil, fmt.Errorf("--entity-type %s: only users, clients and ips are here; "+
+				"use 'ottla topics alter', 'ottla brokers config' or 'ottla groups config' for the others", kind)
 		}
 		e := configEntity{kind: kind}
 		if i < len(names) {

@@ -127,7 +127,7 @@ type aclsDeleteCmd struct {
 	Principal string `arg:"" help:"Delete ACLs of this principal, such as User:alice or alice."`
 	Resource  string `arg:"" optional:"" help:"Delete only ACLs with exactly this resource, such as topic:orders or topic:orders-*."`
 	Operation string `help:"Delete only ACLs with this operation."`
-	Yes       bool   `short:"y" help:"Delete them. Without it, the command only shows what it would delete."`
+	Yes       bool   `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
 }
 
 // Run shows the ACLs and deletes them if told to.

@@ -88,7 +88,7 @@ type brokersUnregisterCmd struct {
 	cli.Connection
 	ID      int32 `arg:"" name:"broker" help:"The id of the broker."`
 	Force   bool  `help:"Also if partitions still have a replica there. They lack it until you reassign them."`
-	Execute bool  `help:"Do it. Without it, the command only shows what it would do."`
+	Execute bool  `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
 // Run refuses a broker that still runs: it would go on without a part in the cluster.

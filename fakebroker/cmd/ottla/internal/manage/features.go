@@ -38,7 +38,7 @@ type featuresSetCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Levels  []string `arg:"" name:"feature=level" help:"Such as kraft.version=1."`
-	Execute bool     `help:"Do it. Without it, the cluster only checks the change."`
+	Execute bool     `short:"y" aliases:"yes" help:"Do it. Without it, the cluster only checks the change."`
 }
 
 // Run changes all levels, or none.

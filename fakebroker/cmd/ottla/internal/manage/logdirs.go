@@ -63,7 +63,7 @@ type logDirsMoveCmd struct {
 	Partitions []string `arg:"" name:"partition" placeholder:"NAME:P[,P...]" help:"Partitions, such as orders:0,3."`
 	To         string   `required:"" placeholder:"PATH" help:"The log dir to move them to, as 'ottla log-dirs describe' names it."`
 	Broker     int32    `name:"broker-id" required:"" placeholder:"ID" help:"The broker."`
-	Execute    bool     `help:"Do it. Without it, the command only shows what it would do."`
+	Execute    bool     `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
 // Run begins the moves and does not wait for them.

@@ -128,7 +128,7 @@ func (c *addVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 type removeVoterCmd struct {
 	cli.Connection
 	ID      int32 `arg:"" name:"node" help:"The id of the controller."`
-	Execute bool  `help:"Do it. Without it, the command only shows what it would do."`
+	Execute bool  `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
 // Run takes the directory id from the voter with this id.

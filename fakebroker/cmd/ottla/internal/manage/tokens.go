@@ -154,7 +154,7 @@ type tokensExpireCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Tokens []string `arg:"" name:"token" help:"Ids of tokens."`
-	Yes    bool     `short:"y" help:"End them. Without it, the command only shows what it would end."`
+	Yes    bool     `short:"y" aliases:"execute" help:"End them. Without it, the command only shows what it would end."`
 }
 
 // Run shows the tokens and ends them if told to.

@@ -23,7 +23,7 @@ type txnsAbortCmd struct {
 	ProducerID       *int64   `name:"producer-id" xor:"what" placeholder:"N" help:"Abort the transaction of this producer in the partition of --topic NAME:P, without any check."`
 	ProducerEpoch    int16    `default:"0" placeholder:"N" help:"Epoch of the producer, for --producer-id."`
 	CoordinatorEpoch int32    `default:"0" placeholder:"N" help:"Epoch of the coordinator, for --producer-id."`
-	Execute          bool     `help:"Do it. Without it, the command only shows what it would do."`
+	Execute          bool     `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
 // Run prints what there is to abort, and does it if told to. Those that fail do not keep the others.

@@ -96,7 +96,7 @@ type usersDeleteCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Users []string `arg:"" name:"user" help:"User names."`
-	Yes   bool     `short:"y" help:"Delete them. Without it, the command only shows what it would delete."`
+	Yes   bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
 }
 
 // Run shows the users and deletes them if told to.

@@ -20,7 +20,7 @@ type RedriveCmd struct {
 	To      string `placeholder:"TOPIC" help:"Send them to this retry topic of the group in which they have failed. Then other groups do not get them again."`
 	Group   string `short:"g" placeholder:"ID" help:"The group that remembers what was sent, so that the next run goes on there (default: TOPIC-redrive)."`
 	Error   string `placeholder:"TEXT" help:"Send only those whose error contains TEXT. The group moves past the others, so name a new one with --group."`
-	Execute bool   `aliases:"yes" help:"Do it. Without it, the command only shows what it would send."`
+	Execute bool   `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would send."`
 }
 
 // Run prints how many records go to each topic, also after an error.

@@ -17,7 +17,7 @@ type electCmd struct {
 	cli.OutputFlag
 	Partitions []string `arg:"" optional:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders:0,3. Default: all."`
 	Unclean    bool     `help:"Give partitions without a leader any running replica. Records that it lacks are lost."`
-	Execute    bool     `help:"Do it. Without it, the command only shows the partitions that need an election."`
+	Execute    bool     `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows the partitions that need an election."`
 }
 
 // Run prints the partitions that get another leader.

@@ -15,7 +15,7 @@ type ensureCmd struct {
 	Topics     []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
 	Partitions int               `short:"p" help:"Have at least this many partitions. Adding partitions moves keys to other partitions. (Default: what an existing topic has, or the broker's num.partitions.)"`
 	Replicas   int               `short:"r" name:"replication-factor" aliases:"replicas" help:"Replicas of each partition of a new topic. An existing topic keeps its own. (Default: the broker's default.replication.factor.)"`
-	Config     map[string]string `placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic configuration by Kafka's name, such as retention.ms=86400000 (may be repeated)."`
+	Config     map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic configuration by Kafka's name, such as retention.ms=86400000 (may be repeated)."`
 	DryRun     bool              `help:"Change nothing. Print what would change."`
 }
 

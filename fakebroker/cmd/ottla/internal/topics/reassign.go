@@ -19,7 +19,7 @@ type reassignCmd struct {
 	To         []int32  `placeholder:"ID" xor:"to" help:"The brokers that get the replicas. The first one is the preferred leader."`
 	Cancel     bool     `xor:"to,wait" help:"Stop moving, and go back to the old replicas."`
 	Wait       bool     `xor:"wait" help:"Wait until the partitions have arrived."`
-	Execute    bool     `help:"Do it. Without it, the command only shows what it would do."`
+	Execute    bool     `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
 // Run begins or cancels moves, or lists them.

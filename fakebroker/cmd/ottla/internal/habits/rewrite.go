@@ -1,33 +1,41 @@
-package main
+package habits
 
 import (
 	"regexp"
 	"strings"
 )
 
-// habits are command lines of other tools, and what they are here.
-func habits(args []string) []string {
+// Rewrite returns a command line in the spelling that the parser takes. The result is never empty.
+func Rewrite(args []string) []string {
 	switch {
 	case len(args) == 0:
 		return []string{"--help"}
 	case args[0] == "help":
-		return append(args[1:len(args):len(args)], "--help")
+		return Rewrite(append(args[1:len(args):len(args)], "--help"))
 	case args[0] == "--version" || args[0] == "-v":
 		return []string{"version"}
 	}
-	args = append([]string{plural(strings.TrimSuffix(args[0], ".sh"))}, args[1:]...)
+	args = append([]string{Plural(strings.TrimSuffix(strings.TrimSuffix(args[0], ".sh"), ".bat"))}, args[1:]...)
 	if args[0] == "test" {
-		return goFlags(args)
+		return attachNegativeValues(goFlags(args))
 	}
 	if len(args) > 1 {
-		switch args[1] {
-		case "ls":
+		if command, ok := sameCommands[args[0]+" "+args[1]]; ok {
+			args = append(strings.Fields(command), args[2:]...)
+		} else if args[1] == "ls" && args[0] != "produce" && args[0] != "consume" { // there it is a topic
 			args[1] = "list"
-		case "find-hanging":
-			args[1] = "hanging"
 		}
 	}
-	return args
+	return attachNegativeValues(args)
+}
+
+// sameCommands are other tools' names for commands that take the same arguments here.
+var sameCommands = map[string]string{
+	"topics produce":    "produce",
+	"topics consume":    "consume",
+	"txns find-hanging": "txns hanging",
+	"cluster info":      "brokers describe",
+	"cluster metadata":  "brokers describe",
 }
 
 // goFlags lets 'ottla test' take -run and others with one dash, as go test does, and keeps what follows -- for go test.
@@ -47,8 +55,8 @@ func goFlags(args []string) (out []string) {
 	return out
 }
 
-// plural returns the name of a command of the first level: people also write topic, group, txn, producer.
-func plural(word string) string {
+// Plural returns the name of a command of the first level: people also write topic, group, txn, producer.
+func Plural(word string) string {
 	switch word {
 	case "topic", "broker", "group", "txn", "producer", "acl", "user", "quota", "profile", "token", "feature":
 		return word + "s"

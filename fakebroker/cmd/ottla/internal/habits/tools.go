@@ -1,0 +1,258 @@
+package habits
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+)
+
+// otherTools are Apache Kafka's tools whose flags are not translated, with the commands that do their jobs.
+var otherTools = map[string]string{
+	"kafka-broker-api-versions": "'ottla brokers list' or 'ottla doctor'",
+	"kafka-cluster":             "'ottla brokers describe' or 'ottla brokers unregister'",
+	"kafka-delete-records":      "'ottla topics delete-records TOPIC:PARTITION --before-offset OFFSET'",
+	"kafka-dump-log":            "'ottla dump-log FILE'",
+	"kafka-features":            "'ottla features list' or 'ottla features set FEATURE=LEVEL'",
+	"kafka-groups":              "'ottla groups list'",
+	"kafka-leader-election":     "'ottla topics elect-leaders'",
+	"kafka-log-dirs":            "'ottla log-dirs describe'",
+	"kafka-metadata-quorum":     "'ottla quorum describe' or 'ottla quorum replication'",
+	"kafka-reassign-partitions": "'ottla topics reassign TOPIC:PARTITION --to BROKER,BROKER'",
+	"kafka-server-start":        "'ottla serve server.properties'",
+	"kafka-storage":             "'ottla serve --data DIR', which formats the directory itself",
+	"kafka-transactions":        "'ottla txns list', 'ottla txns hanging' or 'ottla txns abort'",
+	"kcat":                      "'ottla consume TOPIC' or 'ottla produce TOPIC'",
+}
+
+// toolHint translates a call of one of Apache Kafka's tools. The result is shown and not run, because its output has
+// another format, which a script would misread.
+func toolHint(tool string, args []string) string {
+	if command := otherTools[tool]; command != "" {
+		return fmt.Sprintf("%s is not built in: use %s", tool, command)
+	}
+	call := parseCall(args)
+	var words []string
+	switch m := consoleTool.FindStringSubmatch(tool); {
+	case tool == "kafka-topics":
+		words = call.topics()
+	case tool == "kafka-consumer-groups" && call.has("--delete-offsets"):
+		return "kafka-consumer-groups is not built in, and no command deletes single offsets of a consumer group: " +
+			"'ottla groups delete GROUP' deletes all of them"
+	case tool == "kafka-consumer-groups":
+		words = call.groups()
+	case m != nil && m[2] == "producer":
+		words = call.produce(m[1] != "")
+	case m != nil:
+		words = call.consume(m[1] != "")
+	default:
+		return ""
+	}
+	var lost []string
+	for _, f := range call.flags {
+		if name, ok := commonFlags[f.name]; ok {
+			words = append(words, name, hideSecret(f.value))
+		} else {
+			key, _, _ := strings.Cut(f.value, "=")
+			if !strings.HasSuffix(f.name, "property") {
+				key = ""
+			}
+			lost = append(lost, strings.TrimSpace(f.name+" "+key))
+		}
+	}
+	for i, word := range words {
+		words[i] = cli.ShellWord(word)
+	}
+	hint := fmt.Sprintf("%s is not built in; this does the same, with its own output format:\n\n    ottla %s\n",
+		tool, strings.Join(words, " "))
+	if lost != nil {
+		hint += fmt.Sprintf("\nottla: not translated: %s; see 'ottla %s --help'\n", strings.Join(lost, ", "), words[0])
+	}
+	return strings.TrimSuffix(hint, "\n")
+}
+
+// consoleTool also matches Confluent's tools for records with a schema.
+var consoleTool = regexp.MustCompile(`^kafka-(avro-|protobuf-|json-schema-)?console-(producer|consumer)$`)
+
+// commonFlags are the connection flags of all tools, with their names here.
+var commonFlags = map[string]string{
+	"--bootstrap-server": "-b", "--broker-list": "-b",
+	"--command-config": "--command-config", "--consumer.config": "--command-config", "--producer.config": "--command-config",
+	"--command-property": "-X", "--consumer-property": "-X", "--producer-property": "-X",
+}
+
+var secretProperty = regexp.MustCompile(`(?is)^([^=]*(sasl|ssl|auth|password|secret)[^=]*=).*`)
+
+func hideSecret(value string) string { return secretProperty.ReplaceAllString(value, "${1}...") }
+
+// call holds the flags of a tool's command line that are not translated yet.
+type call struct{ flags []flag }
+
+type flag struct{ name, value string }
+
+func parseCall(args []string) *call {
+	c := &call{}
+	for _, arg := range args {
+		if strings.HasPrefix(arg, "--") {
+			name, value, _ := strings.Cut(arg, "=")
+			c.flags = append(c.flags, flag{name, value})
+		} else if len(c.flags) > 0 {
+			c.flags[len(c.flags)-1].value = arg
+		}
+	}
+	return c
+}
+
+// take removes a flag, and returns its values. The result is nil if the flag is absent.
+func (c *call) take(name string) (values []string) {
+	c.flags = slices.DeleteFunc(c.flags, func(f flag) bool {
+		if f.name == name {
+			values = append(values, f.value)
+		}
+		return f.name == name
+	})
+	return values
+}
+
+func (c *call) has(name string) bool { return c.take(name) != nil }
+
+// names returns the values of a flag that becomes an argument, or a placeholder.
+func (c *call) names(name, placeholder string) []string {
+	if values := c.take(name); values != nil {
+		return values
+	}
+	return []string{placeholder}
+}
+
+// carry translates flags. Each is "--name", or "--theirs:--ours" if its name differs here.
+func (c *call) carry(flags ...string) (words []string) {
+	for _, f := range flags {
+		theirs, ours, _ := strings.Cut(f, ":")
+		for _, value := range c.take(theirs) {
+			if words = append(words, cmp.Or(ours, theirs)); value != "" {
+				words = append(words, value)
+			}
+		}
+	}
+	return words
+}
+
+// property removes a property of a console tool's reader or formatter, and returns its value.
+func (c *call) property(key string) (value string) {
+	c.flags = slices.DeleteFunc(c.flags, func(f flag) bool {
+		v, ok := strings.CutPrefix(f.value, key+"=")
+		if ok = ok && slices.Contains([]string{"--property", "--reader-property", "--formatter-property"}, f.name); ok {
+			value = v
+		}
+		return ok
+	})
+	return value
+}
+
+func (c *call) topics() []string {
+	switch {
+	case c.has("--create"):
+		return slices.Concat([]string{"topics", "create"}, c.names("--topic", "TOPIC"),
+			c.carry("--partitions", "--replication-factor", "--config", "--if-not-exists"))
+	case c.has("--alter"):
+		return slices.Concat([]string{"topics", "alter"}, c.names("--topic", "TOPIC"),
+			c.carry("--partitions", "--config", "--delete-config"))
+	case c.has("--delete"):
+		return slices.Concat([]string{"topics", "delete"}, c.names("--topic", "TOPIC"), []string{"--yes"})
+	case c.has("--describe"):
+		return slices.Concat([]string{"topics", "describe"}, c.take("--topic"),
+			c.carry("--under-replicated-partitions:--under-replicated", "--unavailable-partitions:--unavailable"))
+	}
+	c.take("--list")
+	return append([]string{"topics", "list"}, c.carry("--exclude-internal")...)
+}
+
+func (c *call) groups() []string {
+	switch {
+	case c.has("--reset-offsets"):
+		c.take("--all-topics")
+		c.take("--dry-run")
+		return slices.Concat([]string{"groups", "reset-offsets"}, c.names("--group", "GROUP"), c.carry("--topic",
+			"--to-earliest", "--to-latest", "--to-current", "--to-datetime", "--by-duration", "--shift-by", "--to-offset", "--execute"))
+	case c.has("--delete"):
+		return slices.Concat([]string{"groups", "delete"}, c.names("--group", "GROUP"), []string{"--yes"})
+	case c.has("--describe"):
+		view := "lag"
+		if c.has("--members") {
+			view = "members"
+		} else if c.has("--state") {
+			view = "describe"
+		}
+		c.take("--offsets")
+		c.take("--all-groups")
+		return append([]string{"groups", view}, c.take("--group")...)
+	}
+	c.take("--list")
+	words := []string{"groups", "list"}
+	for _, name := range []string{"--state", "--type"} { // without a value they add a column, which is always there
+		if value := strings.Join(c.take(name), ","); value != "" {
+			words = append(words, name, value)
+		}
+	}
+	return words
+}
+
+func (c *call) produce(withSchema bool) []string {
+	words := append([]string{"produce"}, c.names("--topic", "TOPIC")...)
+	separator, hasKey := cmp.Or(c.property("key.separator"), `\t`), c.property("parse.key") == "true"
+	if hasKey {
+		words = append(words, "-k", separator)
+	}
+	if withSchema {
+		words = append(words, c.schema("value")...)
+		if hasKey && c.property("key.serializer") == "" {
+			words = append(words, c.schema("key")...)
+		}
+		words = append(words, c.registry()...)
+	}
+	for _, codec := range c.take("--compression-codec") {
+		words = append(words, "-z", cmp.Or(codec, "gzip"))
+	}
+	return append(words, c.carry("--request-required-acks:--acks")...)
+}
+
+func (c *call) schema(side string) []string {
+	if id := c.property(side + ".schema.id"); id != "" {
+		return []string{"--" + side + "-schema-id", id}
+	}
+	return []string{"--" + side + "-schema", "latest"}
+}
+
+func (c *call) registry() []string {
+	if url := c.property("schema.registry.url"); strings.Contains(url, "@") {
+		return []string{"-r", "URL"} // it has a password
+	} else if url != "" {
+		return []string{"-r", url}
+	}
+	return nil
+}
+
+func (c *call) consume(withSchema bool) []string {
+	words := slices.Concat([]string{"consume"}, c.names("--topic", "TOPIC"), c.carry("--from-beginning", "--group:-g",
+		"--max-messages:-n", "--partition:-p", "--offset:-o", "--isolation-level:--isolation"))
+	var fields []string
+	for _, f := range [][2]string{{"timestamp", "%T"}, {"partition", "%p"}, {"offset", "%o"}, {"headers", "%h"}, {"key", "%k"}} {
+		if c.property("print."+f[0]) == "true" {
+			fields = append(fields, f[1])
+		}
+	}
+	if c.property("print.value") != "false" {
+		fields = append(fields, "%s")
+	}
+	separator := strings.ReplaceAll(cmp.Or(c.property("key.separator"), `\t`), "%", "%%")
+	if format := strings.Join(fields, separator); format != "%s" {
+		words = append(words, "-f", format+`\n`)
+	}
+	if withSchema {
+		words = slices.Concat(words, []string{"--decode"}, c.registry())
+	}
+	return words
+}
