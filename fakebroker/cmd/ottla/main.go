@@ -8,12 +8,14 @@ import (
 	"os"
 	"os/signal"
 	"reflect"
+	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/complete"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/doctor"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/groups"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/habits"
@@ -60,6 +62,7 @@ type commandLine struct {
 	KafkaShareGroups   kafkacli.ShareGroupsCmd   `cmd:"" name:"kafka-share-groups" hidden:"" help:"Apache Kafka's kafka-share-groups, with the same flags and output. 'ottla groups' is shorter."`
 	KafkaStreamsGroups kafkacli.StreamsGroupsCmd `cmd:"" name:"kafka-streams-groups" hidden:"" help:"Apache Kafka's kafka-streams-groups, with the same flags and output. 'ottla groups' is shorter."`
 	KafkaShareConsumer kafkacli.ShareConsumerCmd `cmd:"" name:"kafka-console-share-consumer" hidden:"" help:"Apache Kafka's kafka-console-share-consumer, with the same flags and output. 'ottla consume --share-group' is shorter."`
+	Completion         complete.Cmd              `cmd:"" help:"Print a script that completes commands, topics and groups in bash, zsh or fish."`
 	Version            versionCmd                `cmd:"" help:"Print the version of ottla and of the Kafka protocol."`
 }
 
@@ -84,48 +87,53 @@ func main() {
 	os.Exit(code)
 }
 
-// run executes one command line and returns the exit code. It is main without the process, for tests.
+// run executes one command line and returns the exit code. Tests call it in place of main.
 func run(ctx context.Context, args []string, io cli.Streams) int {
-	var c commandLine
-	done := -1
+	if len(args) == 3 && args[0] == complete.Command {
+		complete.Print(ctx, io.Out, newParser("").Model.Node, args[1], args[2])
+		return cli.ExitOK
+	}
 	args, io = habits.Rewrite(args), io.Escaped()
 	if hint := habits.CommandHint(args); hint != "" {
 		fmt.Fprintf(io.Err, "ottla: %s\n", hint)
 		return cli.ExitUsage
 	}
-	parser, err := kong.New(&c, append(cli.NumberParsers(),
-		kong.Name("ottla"),
-		kong.Description("A complete Kafka broker in one binary, and tools for any Kafka cluster."),
+	helpCode := -1
+	parsed, err := newParser(args[0],
 		kong.Writers(io.Out, io.Err),
-		kong.Exit(func(code int) { done = code }),
+		kong.Exit(func(code int) { helpCode = code }),
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(io),
-		only(args[0]),
-		kong.Vars{"resource": manage.ResourceHelp},
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
-	)...)
-	if err != nil {
-		fmt.Fprintf(io.Err, "ottla: %v\n", err)
-		return cli.ExitFailed
-	}
-	parser.Model.HelpFlag.Help = "Show this help."
-	parser.Model.Detail = examples
-	parsed, err := parser.Parse(args)
-	if done >= 0 { // --help was printed
-		return done
+	).Parse(args)
+	if helpCode >= 0 { // --help was printed
+		return helpCode
 	}
 	if err != nil {
-		io.Err.Write([]byte(usage(err, args)))
+		fmt.Fprint(io.Err, usage(err, args))
 		return cli.ExitUsage
 	}
 	if err := parsed.Run(); err != nil {
 		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
-			return cli.ExitInterrupted // by the user, who knows
+			return cli.ExitInterrupted // the user needs no message about their own Ctrl-C
 		}
 		fmt.Fprintf(io.Err, "ottla: %v\n", err)
 		return cli.ExitCode(err)
 	}
 	return cli.ExitOK
+}
+
+// newParser returns the parser for a command, or for all if there is no such command. It panics on a wrong struct tag.
+func newParser(command string, opts ...kong.Option) *kong.Kong {
+	parser := kong.Must(&commandLine{}, slices.Concat(opts, cli.NumberParsers(), []kong.Option{
+		kong.Name("ottla"),
+		kong.Description("A complete Kafka broker in one binary, and tools for any Kafka cluster."),
+		only(command),
+		kong.Vars{"resource": manage.ResourceHelp},
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
+	})...)
+	parser.Model.HelpFlag.Help = "Show this help."
+	parser.Model.Detail = examples
+	return parser
 }
 
 // only leaves all other commands out of the parser, if this one is a field of commandLine. Reading their flags takes as long as starting a cluster.

@@ -1,0 +1,181 @@
+package complete
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/habits"
+	"github.com/ottla-kafka/ottla/wire/text"
+)
+
+// lookupTimeout bounds the wait for a cluster. The shell does not react while it lasts.
+const lookupTimeout = 2 * time.Second
+
+// Print writes the candidates for the last word of line, one on each line. It reports no errors, because they would
+// land in the middle of the user's command line.
+func Print(ctx context.Context, w io.Writer, root *kong.Node, shell, line string) {
+	l := split(line)
+	if len(l.words) < 2 {
+		return
+	}
+	typed, c := l.words[len(l.words)-1], cursor{node: root, values: map[string][]string{}}
+	if before := l.words[1 : len(l.words)-1]; len(before) > 0 {
+		for _, word := range habits.Rewrite(before) {
+			c.advance(word)
+		}
+	}
+	for _, candidate := range c.candidates(ctx, typed) {
+		if !strings.HasPrefix(candidate, typed) || text.Escape(candidate) != candidate ||
+			strings.HasPrefix(candidate, "__") && typed == "" { // an internal topic
+			continue
+		}
+		if shell == "bash" {
+			candidate = l.forBash(candidate)
+		}
+		fmt.Fprintln(w, candidate)
+	}
+}
+
+// cursor is the state of the parser before the word that is being typed.
+type cursor struct {
+	node      *kong.Node
+	arguments int                 // positional arguments so far
+	pending   *kong.Flag          // its value comes next
+	values    map[string][]string // of the flags so far, by name
+}
+
+func (c *cursor) advance(word string) {
+	if f := c.pending; f != nil {
+		c.values[f.Name], c.pending = append(c.values[f.Name], word), nil
+		return
+	}
+	if strings.HasPrefix(word, "-") && word != "-" {
+		name, value, attached := strings.Cut(word, "=")
+		if word[1] != '-' {
+			name, value, attached = word[:2], word[2:], len(word) > 2
+		}
+		if c.pending = c.flagWithValue(name); c.pending != nil && attached {
+			c.advance(value)
+		}
+		return
+	}
+	for _, child := range c.node.Children {
+		if child.Name == word || slices.Contains(child.Aliases, word) {
+			c.node = child
+			return
+		}
+	}
+	c.arguments++
+}
+
+// flagWithValue returns the flag that is spelt so, or nil if there is none or it takes no value.
+func (c *cursor) flagWithValue(spelling string) *kong.Flag {
+	name := strings.TrimLeft(spelling, "-")
+	for _, f := range c.node.Flags {
+		if (f.Name == name || f.Short != 0 && string(f.Short) == name || slices.Contains(f.Aliases, name)) &&
+			!f.IsBool() && !f.IsCounter() {
+			return f
+		}
+	}
+	return nil
+}
+
+func (c *cursor) candidates(ctx context.Context, typed string) (all []string) {
+	name, _, attached := strings.Cut(typed, "=")
+	switch arguments := c.node.Positional; {
+	case c.pending != nil:
+		return c.valuesOf(ctx, c.pending.Value)
+	case strings.HasPrefix(typed, "--") && attached:
+		if f := c.flagWithValue(name); f != nil {
+			for _, value := range c.valuesOf(ctx, f.Value) {
+				all = append(all, name+"="+value)
+			}
+		}
+	case strings.HasPrefix(typed, "-"):
+		for _, f := range slices.Concat(c.node.AllFlags(true)...) {
+			all = append(all, "--"+f.Name)
+		}
+	case len(c.node.Children) > 0:
+		for _, child := range c.node.Children {
+			if !child.Hidden && c.arguments == 0 {
+				all = append(all, child.Name)
+			}
+		}
+	case c.arguments < len(arguments):
+		return c.valuesOf(ctx, arguments[c.arguments])
+	case len(arguments) > 0 && arguments[len(arguments)-1].IsCumulative():
+		return c.valuesOf(ctx, arguments[len(arguments)-1])
+	}
+	return all
+}
+
+// valuesOf returns the possible values of a flag or an argument. Its name says what it takes.
+func (c *cursor) valuesOf(ctx context.Context, v *kong.Value) []string {
+	switch {
+	case v.Enum != "":
+		return slices.DeleteFunc(v.EnumSlice(), func(value string) bool { return value == "" })
+	case v.Name == "offset":
+		return []string{"start", "end", "json", "jsonl"}
+	case v.Name == "compression":
+		return []string{"gzip", "snappy", "lz4", "zstd", "none"}
+	case v.Name == "profile" && (v.Flag == nil || c.flagWithValue("command-config") != nil): // not that of serve
+		names, _ := cli.ProfileNames()
+		return names
+	case c.flagWithValue("bootstrap-server") == nil || c.node.Name == "create":
+		return nil
+	case slices.Contains([]string{"topic", "input-topic", "read", "write"}, v.Name), v.Name == "partition" && v.Flag == nil:
+		return c.lookUp(ctx, topicNames)
+	case v.Name == "group" || v.Name == "share-group":
+		return c.lookUp(ctx, groupNames)
+	}
+	return nil
+}
+
+// lookUp gets names from the cluster that the command would connect to.
+func (c *cursor) lookUp(ctx context.Context, list func(context.Context, *admin.Admin) []string) (names []string) {
+	last := func(flag string) string {
+		if values := c.values[flag]; len(values) > 0 {
+			return values[len(values)-1]
+		}
+		return ""
+	}
+	to := cli.Connection{Bootstrap: cmp.Or(last("bootstrap-server"), os.Getenv("OTTLA_BOOTSTRAP")),
+		CommandConfig: last("command-config"), Profile: last("profile"), Property: map[string]string{}}
+	for _, property := range c.values["property"] {
+		key, value, _ := strings.Cut(property, "=")
+		to.Property[key] = value
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	_ = to.WithSession(ctx, cli.Streams{Out: io.Discard, Err: io.Discard}, func(s *cli.Session) error { // see Print
+		names = list(ctx, s.Admin)
+		return nil
+	})
+	return names
+}
+
+func topicNames(ctx context.Context, adm *admin.Admin) (names []string) {
+	rows, _ := adm.ListTopics(ctx) // see Print
+	for _, t := range rows {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+func groupNames(ctx context.Context, adm *admin.Admin) (names []string) {
+	rows, _ := adm.ListGroups(ctx, admin.GroupFilter{}) // see Print
+	for _, g := range rows {
+		names = append(names, g.ID)
+	}
+	return names
+}
