@@ -2,30 +2,70 @@ package keystore
 
 import (
 	"bytes"
+	"cmp"
+	"crypto"
 	"crypto/sha1"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
 )
 
 func (f File) readPKCS12(data []byte, keys bool) (*Store, error) {
+	var trustErr error
 	if !keys {
-		certs, err := pkcs12.DecodeTrustStore(data, f.Password)
-		if err != nil {
-			return nil, f.pkcs12Error(err)
+		var certs []*x509.Certificate
+		if certs, trustErr = pkcs12.DecodeTrustStore(data, f.Password); trustErr == nil {
+			return &Store{Trusted: certs}, nil
 		}
-		return &Store{Trusted: certs}, nil
 	}
-	key, cert, chain, err := pkcs12.DecodeChain(data, f.Password)
+	key, first, others, err := pkcs12.DecodeChain(data, f.Password)
 	if err != nil {
-		return nil, f.pkcs12Error(err)
+		return nil, f.pkcs12Error(cmp.Or(trustErr, err))
 	}
-	s := &Store{Chain: append([]*x509.Certificate{cert}, chain...)}
-	s.Key, err = signer(key)
-	return s, err
+	s := &Store{}
+	if s.Key, err = signer(key); err != nil {
+		return nil, err
+	}
+	if s.Chain, others = splitChain(s.Key, append([]*x509.Certificate{first}, others...)); keys {
+		return s, nil
+	}
+	// The library does not say which certificates are marked as trusted. Java writes those after the chain, and again
+	// if they are in it. If all are in the chain, the marked one is its authority.
+	trusted := []*x509.Certificate{s.Chain[0]}
+	if f.hasTrustedEntries(data) {
+		if len(others) == 0 {
+			others = s.Chain[len(s.Chain)-1:]
+		}
+		trusted = append(trusted, others...)
+	}
+	return &Store{Trusted: trusted}, nil
+}
+
+// hasTrustedEntries reports whether keytool has marked a certificate of a PKCS12 file as trusted.
+func (f File) hasTrustedEntries(data []byte) bool {
+	const trustedKeyUsage = "2.16.840.1.113894.746875.1.1"
+	//lint:ignore SA1019 only this function looks at the attributes of a file with a key, and it names one that it does not know
+	_, err := pkcs12.ToPEM(data, f.Password)
+	return err != nil && strings.Contains(err.Error(), trustedKeyUsage)
+}
+
+// splitChain finds the certificate of a key and follows its issuers, as Java does. A PKCS12 file has them in any order.
+func splitChain(key crypto.Signer, certs []*x509.Certificate) (chain, others []*x509.Certificate) {
+	next := max(0, slices.IndexFunc(certs, func(c *x509.Certificate) bool { return fits(key, c) }))
+	for next >= 0 {
+		cert := certs[next]
+		chain, certs = append(chain, cert), slices.Delete(certs, next, next+1)
+		if bytes.Equal(cert.RawIssuer, cert.RawSubject) {
+			break
+		}
+		next = slices.IndexFunc(certs, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, cert.RawIssuer) })
+	}
+	return chain, certs
 }
 
 func (f File) pkcs12Error(err error) error {
@@ -44,7 +84,7 @@ func (f File) readJKS(data []byte, keys bool) (*Store, error) {
 		if len(data) < sha1.Size {
 			return nil, errors.New("the JKS file is cut off")
 		}
-		body := data[:len(data)-sha1.Size] // the rest proves the password; this is the proof for none
+		body := data[:len(data)-sha1.Size] // the digest at the end covers the password: replace it with that for an empty one
 		sum := sha1.Sum(append([]byte("Mighty Aphrodite"), body...))
 		data = append(bytes.Clone(body), sum[:]...)
 	}
@@ -60,6 +100,14 @@ func (f File) readJKS(data []byte, keys bool) (*Store, error) {
 		switch {
 		case keys && s.Key == nil && store.IsPrivateKeyEntry(alias):
 			if err := f.jksKey(s, store, alias); err != nil {
+				return nil, err
+			}
+		case !keys && store.IsPrivateKeyEntry(alias):
+			chain, err := store.GetPrivateKeyEntryCertificateChain(alias)
+			if err == nil {
+				s.Trusted, err = appendCertificates(s.Trusted, chain[:min(1, len(chain))]...)
+			}
+			if err != nil {
 				return nil, err
 			}
 		case store.IsTrustedCertificateEntry(alias):

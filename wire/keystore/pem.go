@@ -3,7 +3,6 @@ package keystore
 import (
 	"crypto"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 
@@ -11,60 +10,58 @@ import (
 )
 
 func (f File) readPEM(data []byte, keys bool) (*Store, error) {
+	blocks, err := pemBlocks(data)
+	if err != nil {
+		return nil, err
+	}
 	s := &Store{}
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+	for _, block := range blocks {
 		switch {
-		case block.Type == "CERTIFICATE":
-			cert, err := x509.ParseCertificate(block.Bytes)
+		case block.isCertificate():
+			cert, err := x509.ParseCertificate(block.der)
 			if err != nil {
 				return nil, fmt.Errorf("a certificate cannot be read: %w", err)
 			}
 			s.Trusted = append(s.Trusted, cert)
-		case keys && s.Key == nil && isKey(block):
-			key, err := f.privateKey(block)
-			if err != nil {
+		case keys && s.Key == nil:
+			if s.Key, err = f.privateKey(block); err != nil {
 				return nil, err
 			}
-			s.Key = key
 		}
 	}
 	s.Chain = s.Trusted
 	return s, nil
 }
 
-func isKey(block *pem.Block) bool {
-	switch block.Type {
-	case "PRIVATE KEY", "ENCRYPTED PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY":
-		return true
-	}
-	return false
-}
-
 // PrivateKey reads the first private key of a PEM file.
 func (f File) PrivateKey(data []byte) (crypto.Signer, error) {
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
-		if isKey(block) {
+	blocks, err := pemBlocks(data)
+	if err != nil {
+		return nil, err
+	}
+	for _, block := range blocks {
+		if block.isKey() {
 			return f.privateKey(block)
 		}
 	}
 	return nil, errors.New("the file has no private key in PEM")
 }
 
-func (f File) privateKey(block *pem.Block) (crypto.Signer, error) {
-	if block.Headers["DEK-Info"] != "" {
+func (f File) privateKey(block pemBlock) (crypto.Signer, error) {
+	if block.legacyEncrypted {
 		return nil, errors.New("the private key has the old encryption of OpenSSL; convert it with openssl pkcs8 -topk8 -in KEY -out NEW")
 	}
 	var key any
 	var err error
-	switch block.Type {
+	switch block.label {
 	case "RSA PRIVATE KEY":
-		key, err = x509.ParsePKCS1PrivateKey(block.Bytes)
+		key, err = x509.ParsePKCS1PrivateKey(block.der)
 	case "EC PRIVATE KEY":
-		key, err = x509.ParseECPrivateKey(block.Bytes)
+		key, err = x509.ParseECPrivateKey(block.der)
 	case "PRIVATE KEY":
-		key, err = x509.ParsePKCS8PrivateKey(block.Bytes)
+		key, err = x509.ParsePKCS8PrivateKey(block.der)
 	default:
-		return f.decrypt(block.Bytes)
+		return f.decrypt(block.der)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the private key cannot be read: %w", err)

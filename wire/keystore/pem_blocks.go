@@ -1,0 +1,84 @@
+package keystore
+
+import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/wire/text"
+)
+
+const pemBegin, pemEnd, pemDashes = "-----BEGIN", "-----END", "-----"
+
+// pemBlock is a certificate or a private key.
+type pemBlock struct {
+	label           string // such as CERTIFICATE
+	der             []byte
+	legacyEncrypted bool // by OpenSSL's old scheme, with the header DEK-Info
+}
+
+func (b pemBlock) isCertificate() bool {
+	return b.label == "CERTIFICATE" || b.label == "X509 CERTIFICATE"
+}
+
+func (b pemBlock) isKey() bool {
+	switch b.label {
+	case "PRIVATE KEY", "ENCRYPTED PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY":
+		return true
+	}
+	return false
+}
+
+// decodePEMText converts UTF-16. Data that is not all text stays as it is: some tools end a PEM file with a NUL.
+func decodePEMText(data []byte) []byte {
+	if decoded, err := text.Decode(data); err == nil {
+		return decoded
+	}
+	return data
+}
+
+// pemFiller is what may stand between the characters of base64. The escapes come from JSON and from variables.
+var pemFiller = strings.NewReplacer(`\n`, "", `\r`, "", `\`, "", " ", "", "\t", "", "\n", "", "\r", "", "\f", "", "\u00a0", "")
+
+// pemBlocks returns the certificates and private keys of a text. Unlike encoding/pem, it accepts any white space, as
+// Kafka does: a value in a properties file has lost its line ends. A damaged block is an error that quotes nothing.
+func pemBlocks(data []byte) ([]pemBlock, error) {
+	var blocks []pemBlock
+	for rest := withoutComments(decodePEMText(data)); ; {
+		_, after, found := strings.Cut(rest, pemBegin)
+		if !found {
+			return blocks, nil
+		}
+		label, after, _ := strings.Cut(after, pemDashes)
+		block := pemBlock{label: strings.Join(strings.Fields(label), " ")}
+		if rest = after; !block.isCertificate() && !block.isKey() {
+			continue
+		}
+		body, after, ended := strings.Cut(rest, pemEnd)
+		if !ended || strings.Contains(body, pemBegin) {
+			return nil, fmt.Errorf(`block %d (%s) has no END line: the text is cut off. In a properties file, `+
+				`every line of a value but the last must end with \`, len(blocks)+1, block.label)
+		}
+		if block.legacyEncrypted = strings.Contains(body, "DEK-Info:"); !block.legacyEncrypted {
+			var err error
+			encoded := strings.TrimRight(pemFiller.Replace(body), "=")
+			if block.der, err = base64.RawStdEncoding.DecodeString(encoded); err != nil {
+				return nil, fmt.Errorf("block %d (%s) is damaged: it is not base64", len(blocks)+1, block.label)
+			}
+		}
+		blocks, rest = append(blocks, block), after
+	}
+}
+
+// withoutComments drops the lines that begin with #, so a certificate that was commented out is not trusted.
+func withoutComments(data []byte) string {
+	var b strings.Builder
+	b.Grow(len(data))
+	for line := range bytes.Lines(data) {
+		if !bytes.HasPrefix(bytes.TrimLeft(line, " \t"), []byte("#")) {
+			b.Write(line)
+		}
+	}
+	return b.String()
+}
