@@ -1,8 +1,10 @@
-// Package jaas reads values of sasl.jaas.config, in which Java programs keep their logins. The client and the broker both use it.
+// Package jaas reads logins in Java's notation: values of sasl.jaas.config, and JAAS files. The client and the broker both
+// use it.
 package jaas
 
 import (
 	"errors"
+	"slices"
 	"strings"
 )
 
@@ -10,98 +12,105 @@ import (
 //
 //	LoginModuleClass required name="value" name=value ... ;
 //
-// Errors do not repeat the text: it contains the password.
+// It also skips comments with #, and backslashes between words, which remain when a value is copied from a properties
+// file. Errors do not repeat the text: it contains the password.
 func Parse(text string) (module string, options map[string]string, err error) {
-	words, err := split(text)
+	tokens, _, err := tokenize(text)
 	if err != nil {
 		return "", nil, err
 	}
-	if len(words) == 0 || words[len(words)-1] != end {
-		return "", nil, errors.New("must end with a semicolon")
+	module, options, rest, err := parseEntry(tokens)
+	if err == nil && len(rest) > 0 {
+		return "", nil, errors.New("must hold one login module only")
 	}
-	words = words[:len(words)-1]
-	if len(words) < 2 {
-		return "", nil, errors.New("must be: LoginModuleClass required option=\"value\" ...;")
+	return module, options, err
+}
+
+// parseEntry reads the tokens up to the first semicolon, and returns those after it.
+func parseEntry(tokens []token) (module string, options map[string]string, rest []token, err error) {
+	end := slices.IndexFunc(tokens, func(t token) bool { return t.sign == ';' })
+	if end < 0 {
+		return "", nil, nil, errors.New("must end with a semicolon")
 	}
-	switch strings.ToLower(words[1].text) {
+	if tokens, rest = tokens[:end], tokens[end+1:]; len(tokens) < 2 || tokens[0].sign != 0 {
+		return "", nil, nil, errors.New(`must be: LoginModuleClass required option="value" ...;`)
+	}
+	switch strings.ToLower(tokens[1].text) {
 	case "required", "requisite", "sufficient", "optional":
 	default:
-		return "", nil, errors.New("the second word must be required, requisite, sufficient or optional")
+		return "", nil, nil, errors.New("must have required, requisite, sufficient or optional as its second word")
 	}
-	module, words = words[0].text, words[2:]
-	options = make(map[string]string)
-	for len(words) > 0 {
-		if len(words) < 3 || words[1] != equals || words[0].sign || words[2].sign {
-			return "", nil, errors.New("each option must be name=\"value\"")
+	module, options = tokens[0].text, make(map[string]string)
+	for tokens = tokens[2:]; len(tokens) > 0; tokens = tokens[3:] {
+		if len(tokens) < 3 || tokens[0].sign != 0 || tokens[1].sign != '=' || tokens[2].sign != 0 {
+			return "", nil, nil, errors.New(`must have each option as name="value"`)
 		}
-		options[words[0].text] = words[2].text
-		words = words[3:]
+		options[tokens[0].text] = tokens[2].text
 	}
-	return module, options, nil
+	return module, options, rest, nil
 }
 
-// word is a word, or one of the signs "=" and ";".
-type word struct {
-	text string
-	sign bool
+// token is a word, or one of the signs = ; { and }.
+type token struct {
+	text   string
+	sign   byte // 0 for a word
+	offset int  // in the source
 }
 
-var equals, end = word{"=", true}, word{";", true}
-
-// split splits a text as Java's StreamTokenizer does for it. After the first semicolon nothing may follow.
-func split(text string) ([]word, error) {
-	var words []word
-	for text = skip(text); text != ""; text = skip(text) {
-		n := 1
-		switch ch := text[0]; {
-		case ch == '=':
-			words = append(words, equals)
-		case ch == ';':
-			if skip(text[1:]) != "" {
-				return nil, errors.New("must hold one login module only")
+// tokenize splits a source as Java's StreamTokenizer does for JAAS. After an error, offset is where the bad token begins.
+func tokenize(source string) (tokens []token, offset int, err error) {
+	for rest := skipBlanks(source); rest != ""; rest = skipBlanks(rest) {
+		t, n := token{offset: len(source) - len(rest)}, 1
+		switch ch := rest[0]; ch {
+		case '=', ';', '{', '}':
+			t.sign = ch
+		case '"', '\'':
+			if t.text, n, err = quotedWord(rest[1:], ch); err != nil {
+				return nil, t.offset, err
 			}
-			return append(words, end), nil
-		case ch == '"' || ch == '\'':
-			quoted, length, err := quotedWord(text[1:], ch)
-			if err != nil {
-				return nil, err
-			}
-			words, n = append(words, word{text: quoted}), length+1
+			n++
 		default:
-			n = len(text) - len(strings.TrimLeftFunc(text, inWord))
-			if n == 0 || strings.IndexByte("0123456789.-", ch) >= 0 { // Java reads a number there, and refuses it
-				return nil, errors.New("has a value that must be in quotes: name=\"value\"")
+			n = len(rest) - len(strings.TrimLeftFunc(rest, inWord))
+			number := strings.IndexByte("0123456789.-", ch) >= 0 // Java reads a number there, and refuses it
+			if n == 0 || number || strings.HasPrefix(rest[n:], "#") || strings.HasPrefix(rest[n:], `\`) && !endsWord(rest[n+1:]) {
+				return nil, t.offset, errors.New(`has a value that must be in quotes: name="value"`)
 			}
-			words = append(words, word{text: text[:n]})
+			t.text = rest[:n]
 		}
-		text = text[n:]
+		tokens, rest = append(tokens, t), rest[n:]
 	}
-	return words, nil
+	return tokens, 0, nil
 }
 
-// inWord tells whether a character may be in a word without quotes.
+// endsWord reports whether text is empty or begins with white space.
+func endsWord(text string) bool { return text == "" || text[0] <= ' ' }
+
+// inWord reports whether a character may be in a word without quotes.
 func inWord(r rune) bool {
 	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-$", r) || r >= 0xa0
 }
 
-// skip removes leading blanks and comments.
-func skip(text string) string {
+// skipBlanks removes leading blanks, comments and backslashes that continue a line.
+func skipBlanks(text string) string {
 	for {
 		text = strings.TrimLeftFunc(text, func(r rune) bool { return r <= ' ' })
 		end := ""
 		switch {
-		case strings.HasPrefix(text, "//"):
+		case strings.HasPrefix(text, `\`) && endsWord(text[1:]):
+			text = text[1:]
+			continue
+		case strings.HasPrefix(text, "//"), strings.HasPrefix(text, "#"):
 			end = "\n"
 		case strings.HasPrefix(text, "/*"):
 			end = "*/"
 		default:
 			return text
 		}
-		_, text, _ = strings.Cut(text[2:], end)
+		_, text, _ = strings.Cut(text[len(end):], end)
 	}
 }
 
-// quotedWord reads up to the closing quote and tells how many bytes that took.
+// quotedWord reads up to the closing quote and returns how many bytes that took.
 func quotedWord(text string, quote byte) (word string, n int, err error) {
 	var b strings.Builder
 	for i := 0; i < len(text) && text[i] != '\n' && text[i] != '\r'; i++ {
@@ -119,7 +128,7 @@ func quotedWord(text string, quote byte) (word string, n int, err error) {
 	return "", 0, errors.New("has a quote that is not closed")
 }
 
-// escaped is what the characters after a backslash stand for, and how many they are.
+// escaped decodes the escape sequence after a backslash, and returns its length.
 func escaped(text string) (string, int) {
 	if i := strings.IndexByte("abfnrtv", text[0]); i >= 0 {
 		return "\a\b\f\n\r\t\v"[i : i+1], 1
