@@ -43,6 +43,7 @@ type Kerberos struct {
 	KeyTab    string
 	Cache     string // ticket cache; "" with UseCache for the default one
 	UseCache  bool
+	Krb5Conf  string // "" for the default one
 }
 
 // Tokens makes a source of tokens; nil without package client/sasl/oidc.

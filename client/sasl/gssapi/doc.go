@@ -15,16 +15,7 @@
 // Import this package for its effect alone if the configuration comes from Java's properties:
 //
 //	import _ "github.com/ottla-kafka/ottla/client/sasl/gssapi"
-//
-// For maintainers:
-//
-//	gssapi.go      the configuration and the mechanism
-//	tickets.go     tickets: which are kept, and when they are fetched
-//	kdc.go         requests to the realm's servers
-//	context.go     the messages between client and broker
-//	errors.go      what the realm's errors mean
-//	properties.go  Java's keys
-//
-// The messages are those of gokrb5. Its own client has no context and no dial function, and leaves goroutines behind, so this package
-// sends by itself and starts none.
 package gssapi
+
+// This package uses gokrb5's messages, but not its client, which has no context and no dial function and leaves
+// goroutines running. It sends the messages itself, and starts no goroutine.

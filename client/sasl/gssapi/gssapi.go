@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 
@@ -29,7 +30,8 @@ type Config struct {
 	Password sasl.Secret
 	// Cache is a file with tickets, as kinit writes it. It is read again when its tickets are used up.
 	Cache string
-	// Krb5Conf is the configuration of the realm; empty for the file in KRB5_CONFIG, or /etc/krb5.conf.
+	// Krb5Conf is the configuration of the realm; empty for the files in KRB5_CONFIG, or /etc/krb5.conf. Its
+	// directives include and includedir are followed.
 	Krb5Conf string
 	// Dialer opens connections to the realm's servers; nil means net.Dialer.
 	Dialer func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -38,12 +40,16 @@ type Config struct {
 // New reads the files that Config names, and makes the mechanism for client.SASL. It sends nothing.
 func New(c Config) (sasl.Mechanism, error) {
 	c.Service = cmp.Or(c.Service, "kafka")
-	first, _, _ := strings.Cut(os.Getenv("KRB5_CONFIG"), string(os.PathListSeparator))
-	file := cmp.Or(c.Krb5Conf, first, "/etc/krb5.conf")
-	conf, err := config.Load(file)
-	if unsupported := new(config.UnsupportedDirective); err != nil && !errors.As(err, unsupported) && !errors.As(err, &unsupported) {
+	files := []string{c.Krb5Conf}
+	if c.Krb5Conf == "" {
+		files = filepath.SplitList(cmp.Or(os.Getenv("KRB5_CONFIG"), "/etc/krb5.conf"))
+	}
+	p := newProfile()
+	conf, err := p.load(files)
+	if err != nil {
 		return nil, fmt.Errorf("the configuration of Kerberos cannot be read: %w", err)
 	}
+	file := p.describe(files)
 	m := &mechanism{Config: c, conf: conf, confFile: file, dial: c.Dialer, turn: make(chan struct{}, 1), services: map[string]ticket{}}
 	if m.dial == nil {
 		m.dial = new(net.Dialer).DialContext

@@ -24,13 +24,7 @@ const (
 func (m *mechanism) servers(ctx context.Context, realm string) ([]string, error) {
 	for _, r := range m.conf.Realms {
 		if r.Realm == realm && len(r.KDC) > 0 {
-			out := make([]string, len(r.KDC))
-			for i, addr := range r.KDC {
-				if out[i] = addr; !strings.Contains(addr, ":") {
-					out[i] = addr + ":88"
-				}
-			}
-			return out, nil
+			return r.KDC, nil
 		}
 	}
 	if !m.conf.LibDefaults.DNSLookupKDC {
