@@ -73,6 +73,7 @@ func New(opts ...Option) (*Client, error) {
 	if c.log == nil {
 		c.log = slog.New(warnings{slog.Default().Handler()})
 	}
+	c.log = slog.New(escapingHandler{c.log.Handler()})
 	c.outages.log = c.log
 	c.tls = func() *tls.Config { return cfg.TLS }
 	if cfg.Security.UsesTLS() && cfg.TLS == nil {

@@ -104,6 +104,8 @@ type Config struct {
 	problems []error // errors of options, for Validate to report
 	warnings []string
 	java     javaLogin // authentication settings from Properties
+
+	seedSecurity Security // the listener name that stood in front of a seed
 }
 
 // DefaultConfig returns the defaults of Apache Kafka 4.x. KEYS.md lists the few that differ, with the reason.

@@ -64,7 +64,7 @@ func ExampleSSLConfig() {
 	fmt.Println(err)
 	// Output:
 	// true <nil>
-	// the file (PEM) has no certificate of an authority
+	// block 1 (CERTIFICATE) has no END line: the text is cut off. In a properties file, every line of a value but the last must end with \
 }
 
 // A dial function of one's own: a proxy, a tunnel, a socket option, or here a count.

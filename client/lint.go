@@ -17,6 +17,7 @@ func (c *Config) Lint() []string {
 	if c.Security.UsesTLS() && (c.TLS != nil && c.TLS.InsecureSkipVerify && c.TLS.VerifyConnection == nil || c.TLS == nil && c.SSL.SkipHostCheck) {
 		out = append(out, "the broker's certificate is not checked against its host name: anyone with a trusted certificate can pose as the broker")
 	}
+	out = append(out, c.lintUnusedSecurity()...)
 	out = append(out, c.lintCertificates(time.Now())...)
 	if c.MaxIdle > 10*time.Minute {
 		out = append(out, fmt.Sprintf("connections.max.idle.ms is %s, but brokers close idle connections after 10 minutes by default", c.MaxIdle))

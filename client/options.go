@@ -14,8 +14,9 @@ import (
 type Option func(*Config)
 
 // Seeds sets the bootstrap servers, as host:port (bootstrap.servers). The client learns the other brokers from them.
+// The name of a listener in front, as in PLAINTEXT://broker:9092, is ignored.
 func Seeds(addrs ...string) Option {
-	return func(c *Config) { c.Seeds = append([]string(nil), addrs...) }
+	return func(c *Config) { c.setSeeds(addrs) }
 }
 
 // ClusterSource is a cluster with its own way to connect: a broker in the same process, a proxy, a tunnel.

@@ -2,33 +2,39 @@ package client
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/ottla-kafka/ottla/client/internal/property"
 )
 
-// Properties takes the keys of Kafka's Java clients, such as "bootstrap.servers". ReadProperties reads them from a file.
-// Keys of producers, consumers and the schema registry (package serde) are ignored here, so one map serves them all. New
-// reports wrong values and unknown keys, with the nearest known key.
+// Properties takes the keys of Kafka's Java clients, such as "bootstrap.servers", and those of librdkafka for logins and
+// TLS, such as "sasl.username". ReadProperties reads them from a file. Keys of producers, consumers and the schema
+// registry (package serde) are skipped here, so one map serves them all.
 //
-// KEYS.md, beside the code, lists all keys.
+// Keys of other programs are ignored with a warning. New refuses wrong values, unknown security settings, and keys that
+// look mistyped. KEYS.md, beside the code, lists Java's keys, and docs/security.md the others.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
-		for _, p := range keys.Apply(c, properties) {
+		for _, p := range allKeys.Apply(c, properties) {
 			c.problems = append(c.problems, (*FieldError)(&p))
 		}
+		c.warnings = append(c.warnings, property.Ignored(properties)...)
 		c.java.finish(c)
 	}
 }
 
+var allKeys = slices.Concat(keys, librdkafkaKeys(), jvmKeys())
+
 // keys are the keys that producers, consumers and administrators have in common.
-var keys = slices.Concat(networkKeys(), tlsKeys(), saslKeys(), refusedKeys())
+var keys = slices.Concat(networkKeys(), tlsKeys(), saslKeys(), javaOnlyKeys())
 
 func networkKeys() property.Table[Config] {
 	bufferNote := "-1: the system sizes the buffer as the connection needs"
 	return property.Table[Config]{
-		{Key: "bootstrap.servers", Default: "(required)", Doc: "addresses of the first brokers to connect to", Field: func(c *Config) any { return &c.Seeds }},
+		{Key: "bootstrap.servers", Default: "(required)", Doc: "addresses of the first brokers to connect to", Option: "Seeds", Apply: applySeeds},
 		{Key: "client.id", Default: "", Doc: "name of this client in the broker's logs, metrics and quotas", Differs: "ottla: the broker's log then says whose connection it is",
 			Field: func(c *Config) any { return &c.ClientID }},
 		{Key: "client.rack", Default: "", Doc: "rack or zone where this client runs", Field: func(c *Config) any { return &c.Rack }},
@@ -52,6 +58,37 @@ func networkKeys() property.Table[Config] {
 		{Key: "send.buffer.bytes", Default: "131072", Doc: "size of the socket's send buffer", Differs: bufferNote, Field: func(c *Config) any { return &c.SendBuffer }},
 		{Key: "receive.buffer.bytes", Default: "65536", Doc: "size of the socket's receive buffer", Differs: bufferNote, Field: func(c *Config) any { return &c.ReceiveBuffer }},
 	}
+}
+
+func applySeeds(c *Config, value string) error {
+	c.setSeeds(strings.FieldsFunc(value, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }))
+	return nil
+}
+
+// listenerPrefix matches the name in front of an address that was copied from a broker's listeners.
+var listenerPrefix = regexp.MustCompile(`^([A-Z][A-Z0-9_-]*|(?i:plaintext|ssl|sasl_plaintext|sasl_ssl))://`)
+
+// setSeeds drops the names of listeners, as Java does. Such a name does not choose the protocol.
+func (c *Config) setSeeds(addrs []string) {
+	c.Seeds, c.seedSecurity = nil, ""
+	for _, addr := range addrs {
+		if m := listenerPrefix.FindStringSubmatch(addr); m != nil {
+			addr, c.seedSecurity = addr[len(m[0]):], Security(strings.ToUpper(m[1]))
+		}
+		c.Seeds = append(c.Seeds, addr)
+	}
+}
+
+// lintUnusedSecurity reports protection that the settings mention and the connections do not get.
+func (c *Config) lintUnusedSecurity() (out []string) {
+	if s := c.seedSecurity; s.UsesTLS() && !c.Security.UsesTLS() || s.UsesSASL() && !c.Security.UsesSASL() {
+		out = append(out, fmt.Sprintf("bootstrap.servers begins with %s://, but security.protocol is %s, and only that counts: "+
+			"set security.protocol=%[1]s", s, c.Security))
+	}
+	if !c.Security.UsesTLS() && (c.SSL.hasTruststore() || c.SSL.hasKeystore()) {
+		out = append(out, fmt.Sprintf("certificates are set, but security.protocol=%s does not encrypt: use SSL or SASL_SSL", c.Security))
+	}
+	return out
 }
 
 func applyDNS(c *Config, value string) error {
@@ -95,20 +132,20 @@ func tlsKeys() property.Table[Config] {
 		{Key: "ssl.key.password", Default: "(null)", Doc: "password of the private key, if it has one of its own", Field: func(c *Config) any { return &c.SSL.KeyPassword }},
 		{Key: "ssl.keystore.certificate.chain", Default: "(null)", Doc: "the client's certificate chain as text", Field: func(c *Config) any { return &c.SSL.KeystoreChain }},
 		{Key: "ssl.keystore.key", Default: "(null)", Doc: "the client's private key as text", Field: func(c *Config) any { return &c.SSL.KeystoreKey }},
-		{Key: "ssl.enabled.protocols", Default: "TLSv1.2,TLSv1.3", Doc: "versions of TLS", Field: func(c *Config) any { return &c.SSL.Protocols }},
+		{Key: "ssl.enabled.protocols", Default: "TLSv1.2,TLSv1.3", Doc: "versions of TLS; older ones are left out", Field: func(c *Config) any { return &c.SSL.Protocols }},
 		{Key: "ssl.cipher.suites", Default: "", Doc: "cipher suites of TLS 1.2; empty means Go's choice", Field: func(c *Config) any { return &c.SSL.CipherSuites }},
-		{Key: "ssl.endpoint.identification.algorithm", Default: "https", Doc: "https checks the broker's host name, an empty value does not", Option: "Config.SSL.SkipHostCheck", Apply: func(c *Config, value string) error {
+		{Key: "ssl.endpoint.identification.algorithm", Default: "https", Doc: "https checks the broker's host name, an empty value or none does not", Option: "Config.SSL.SkipHostCheck", Apply: func(c *Config, value string) error {
 			switch strings.ToLower(value) {
 			case "https":
 				c.SSL.SkipHostCheck = false
-			case "":
+			case "", "none":
 				c.SSL.SkipHostCheck = true
 			default:
-				return fmt.Errorf("must be https or empty")
+				return fmt.Errorf("must be https, none or empty")
 			}
 			return nil
 		}},
-		{Key: "ssl.protocol", Default: "TLSv1.3", Doc: "named for the Java engine; ssl.enabled.protocols decides here", Accept: []string{"TLSv1.2", "TLS"},
+		{Key: "ssl.protocol", Default: "TLSv1.3", Doc: "named for the Java engine; ssl.enabled.protocols decides here", Accept: []string{"TLSv1.2", "TLS", "SSL"},
 			Refuse: "choose the versions with ssl.enabled.protocols (TLSv1.2, TLSv1.3)"},
 		refuse("ssl.provider", "(null)", "is about the Java security provider; here it is Go's crypto/tls"),
 		refuse("ssl.keymanager.algorithm", "SunX509", "is about Java's key manager", "PKIX"),
@@ -122,9 +159,20 @@ func refuse(key, def, reason string, accept ...string) property.Property[Config]
 	return property.Property[Config]{Key: key, Default: def, Refuse: reason, Accept: accept}
 }
 
+// ignore is for a key whose value cannot matter here. Any value but the default gets a warning.
+func ignore(key, def, reason string) property.Property[Config] {
+	return property.Property[Config]{Key: key, Default: def, Doc: "ignored with a warning: it " + reason, Option: "Properties",
+		Apply: func(c *Config, value string) error {
+			if value != "" && !strings.EqualFold(value, def) {
+				c.warnings = append(c.warnings, key+" is ignored: it "+reason)
+			}
+			return nil
+		}}
+}
+
 func saslKeys() property.Table[Config] {
 	handler := "names a Java class; pass a function that gets the credentials: sasl.Plain, sasl.SCRAM512, sasl.Bearer"
-	forBrokers := "is for brokers, which check tokens; remove it from the client's configuration"
+	forBrokers := "is for brokers, which check tokens"
 	t := property.Table[Config]{
 		{Key: "sasl.mechanism", Default: "GSSAPI", Doc: "how to log in: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI", Differs: "that of sasl.jaas.config: its login module says which", Option: "SASL", Apply: applyMechanism},
 		{Key: "sasl.jaas.config", Default: "(null)", Doc: "login module and credentials", Option: "SASL", Apply: applyJAAS},
@@ -143,32 +191,32 @@ func saslKeys() property.Table[Config] {
 		refuse("sasl.login.class", "(null)", "names a Java class; implement sasl.Mechanism instead", "org.apache.kafka.common.security.authenticator.DefaultLogin",
 			"org.apache.kafka.common.security.kerberos.KerberosLogin", bearerPackage+"internals.OAuthBearerRefreshingLogin"),
 		refuse("sasl.oauthbearer.jwt.validator.class", bearerPackage+"DefaultJwtValidator", "names a Java class; the broker checks tokens", bearerPackage+"ClientJwtValidator"),
-		refuse("sasl.oauthbearer.expected.audience", "", forBrokers),
-		refuse("sasl.oauthbearer.expected.issuer", "(null)", forBrokers),
-		refuse("sasl.oauthbearer.allow.unverified.audience", "false", forBrokers),
-		refuse("sasl.oauthbearer.allow.unverified.issuer", "false", forBrokers),
-		refuse("sasl.oauthbearer.clock.skew.seconds", "30", forBrokers),
-		refuse("sasl.oauthbearer.jwks.endpoint.url", "(null)", forBrokers),
-		refuse("sasl.oauthbearer.jwks.endpoint.refresh.ms", "3600000", forBrokers),
-		refuse("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "100", forBrokers),
-		refuse("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", "10000", forBrokers),
+		ignore("sasl.oauthbearer.expected.audience", "", forBrokers),
+		ignore("sasl.oauthbearer.expected.issuer", "(null)", forBrokers),
+		ignore("sasl.oauthbearer.allow.unverified.audience", "false", forBrokers),
+		ignore("sasl.oauthbearer.allow.unverified.issuer", "false", forBrokers),
+		ignore("sasl.oauthbearer.clock.skew.seconds", "30", forBrokers),
+		ignore("sasl.oauthbearer.jwks.endpoint.url", "(null)", forBrokers),
+		ignore("sasl.oauthbearer.jwks.endpoint.refresh.ms", "3600000", forBrokers),
+		ignore("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "100", forBrokers),
+		ignore("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", "10000", forBrokers),
 		refuse("sasl.kerberos.kinit.cmd", "/usr/bin/kinit", "names a program, and this client starts none; it renews tickets by itself"),
-		refuse("sasl.kerberos.min.time.before.relogin", "60000", renews),
-		refuse("sasl.kerberos.ticket.renew.jitter", "0.05", renews),
-		refuse("sasl.kerberos.ticket.renew.window.factor", "0.8", renews),
+		ignore("sasl.kerberos.min.time.before.relogin", "60000", renews),
+		ignore("sasl.kerberos.ticket.renew.jitter", "0.05", renews),
+		ignore("sasl.kerberos.ticket.renew.window.factor", "0.8", renews),
 	)
 }
 
-const renews = "has no use here: tickets are renewed when five sixths of their time are over; remove it"
+const renews = "has no use here: tickets are renewed when five sixths of their time are over"
 
-// refusedKeys are the keys that name Java classes or Java's own metrics.
-func refusedKeys() property.Table[Config] {
+// javaOnlyKeys are the keys that name Java classes or Java's own metrics.
+func javaOnlyKeys() property.Table[Config] {
 	metrics := "is about Java's metrics; here see client.Metrics and client.Observer"
 	return property.Table[Config]{
-		refuse("metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", metrics, ""),
-		refuse("metrics.num.samples", "2", metrics),
-		refuse("metrics.recording.level", "INFO", metrics),
-		refuse("metrics.sample.window.ms", "30000", metrics),
+		ignore("metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", metrics),
+		ignore("metrics.num.samples", "2", metrics),
+		ignore("metrics.recording.level", "INFO", metrics),
+		ignore("metrics.sample.window.ms", "30000", metrics),
 		refuse("config.providers", "", "names Java classes that fetch values; fetch them before calling; credentials can come from a function (package sasl)"),
 		refuse("security.providers", "(null)", "names Java classes; here it is Go's crypto/tls"),
 		refuse("bootstrap.controllers", "", "connecting to controllers alone is not built yet; use bootstrap.servers"),

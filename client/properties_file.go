@@ -4,10 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/ottla-kafka/ottla/client/internal/property"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // ReadProperties reads a Java properties file, for the option Properties of this package and of producer, consumer, groupmember,
@@ -19,41 +23,87 @@ import (
 //	      two        a backslash at the end joins two lines
 //	\t \n \r \f \uXXXX mean the same as in Java
 //
-// The last value of a key wins. The file may be UTF-8 or ISO-8859-1.
+// The last value of a key wins. The file may be UTF-8, ISO-8859-1 or UTF-16, and up to 16 MiB long.
+//
+// Unlike Java, it refuses lines that cannot be properties, such as the rest of a private key whose lines do not end with
+// a backslash. Errors have line numbers, but no text of the file, which may be a secret.
 func ReadProperties(r io.Reader) (map[string]string, error) {
-	data, err := io.ReadAll(r)
+	data, err := text.Read(r)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("properties: %w", err)
 	}
 	properties := map[string]string{}
-	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(decodeText(data)), "\n")
-	for i := 0; i < len(lines); i++ {
-		line, first := trimBlanks(lines[i]), i+1
-		if line == "" || line[0] == '#' || line[0] == '!' {
-			continue
-		}
-		for continues(line) {
-			line = line[:len(line)-1]
-			if i++; i == len(lines) {
-				break
-			}
-			line += trimBlanks(lines[i])
-		}
-		raw, rest := splitProperty(line)
-		key, keyErr := unescape(raw)
-		value, valueErr := unescape(rest)
+	var stray []string // numbers of lines
+	for number, line := range logicalLines(asUTF8(data)) {
+		rawKey, rawValue, signed := splitProperty(line)
+		key, keyErr := unescape(rawKey)
+		value, valueErr := unescape(rawValue)
 		if err := errors.Join(keyErr, valueErr); err != nil {
-			return nil, fmt.Errorf("properties line %d: %w", first, err) // without its text, which may be a password
+			return nil, fmt.Errorf("properties line %d: %w", number, err)
+		}
+		if strings.HasPrefix(value, "-----BEGIN") && !strings.Contains(value, "-----END") {
+			return nil, fmt.Errorf(`properties line %d: the PEM text stops before its END line: end each of its lines but the last with \`, number)
+		}
+		if isStray(rawKey, signed) {
+			if stray = append(stray, strconv.Itoa(number)); len(stray) > maxStrayLines {
+				return nil, fmt.Errorf("properties lines %s and more: expected KEY=VALUE; is this a properties file?",
+					strings.Join(stray[:maxStrayLines], ", "))
+			}
 		}
 		properties[key] = value
+	}
+	if stray != nil {
+		return nil, fmt.Errorf(`properties line %s: expected KEY=VALUE; if it continues the line before it, end that line with \`,
+			strings.Join(stray, ", "))
 	}
 	return properties, nil
 }
 
-// decodeText is UTF-8 or, failing that, ISO-8859-1, whose bytes are the first 256 characters.
-func decodeText(data []byte) string {
+// maxStrayLines is how many lines an error lists.
+const maxStrayLines = 5
+
+// isStray reports whether a line is no property but a piece of something else: JSON, CSV, base64 or a password.
+func isStray(rawKey string, signed bool) bool {
+	if strings.Contains(rawKey, `\`) { // written with care
+		return false
+	}
+	return strings.ContainsAny(rawKey, `"{}<>,;`) || !signed && !property.LooksLikeKey(rawKey) && !property.Known(rawKey)
+}
+
+// logicalLines joins continued lines, and skips comments and empty lines. It yields the number of each first line.
+func logicalLines(source string) iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		var joined strings.Builder
+		number, first := 0, 0
+		for line := range strings.SplitSeq(source, "\n") {
+			number++
+			line = trimBlanks(line)
+			if joined.Len() == 0 {
+				if line == "" || line[0] == '#' || line[0] == '!' {
+					continue
+				}
+				first = number
+			}
+			if continues(line) {
+				joined.WriteString(line[:len(line)-1])
+				continue
+			}
+			joined.WriteString(line)
+			if !yield(first, joined.String()) {
+				return
+			}
+			joined.Reset()
+		}
+		if joined.Len() > 0 {
+			yield(first, joined.String())
+		}
+	}
+}
+
+// asUTF8 reads data as UTF-8 or, failing that, as ISO-8859-1, whose bytes are the first 256 characters.
+func asUTF8(data []byte) string {
 	if utf8.Valid(data) {
-		return strings.TrimPrefix(string(data), "\ufeff")
+		return string(data)
 	}
 	var b strings.Builder
 	for _, c := range data {
@@ -64,13 +114,13 @@ func decodeText(data []byte) string {
 
 func trimBlanks(line string) string { return strings.TrimLeft(line, " \t\f") }
 
-// continues tells whether a line ends in an odd number of backslashes: the last one is not itself escaped.
+// continues reports whether a line ends in an odd number of backslashes: the last one is not itself escaped.
 func continues(line string) bool {
 	return (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1
 }
 
-// splitProperty parts a line at the first sign or blank that is not escaped.
-func splitProperty(line string) (key, value string) {
+// splitProperty splits a line at the first sign or blank that is not escaped. signed is whether it has = or : there.
+func splitProperty(line string) (key, value string, signed bool) {
 	end := len(line)
 	for i := 0; i < len(line); i++ {
 		if line[i] == '\\' {
@@ -82,9 +132,9 @@ func splitProperty(line string) (key, value string) {
 	}
 	key, value = line[:end], trimBlanks(line[end:])
 	if value != "" && (value[0] == '=' || value[0] == ':') {
-		value = trimBlanks(value[1:])
+		return key, trimBlanks(value[1:]), true
 	}
-	return key, value
+	return key, value, false
 }
 
 // unescape resolves backslashes. Java's \u are UTF-16 units, so two may make one character.
@@ -103,7 +153,7 @@ func unescape(s string) (string, error) {
 		}
 		switch c := s[i]; c {
 		case 't', 'n', 'r', 'f':
-			b.WriteByte(map[byte]byte{'t': '\t', 'n': '\n', 'r': '\r', 'f': '\f'}[c])
+			b.WriteByte("\t\n\r\f"[strings.IndexByte("tnrf", c)])
 		case 'u':
 			unit, err := hexUnit(s[i+1:])
 			if err != nil {
@@ -124,7 +174,7 @@ func unescape(s string) (string, error) {
 	return b.String(), nil
 }
 
-// hexUnit is the four digits of a \u.
+// hexUnit reads the four digits of a \u.
 func hexUnit(s string) (rune, error) {
 	if len(s) >= 4 {
 		if n, err := strconv.ParseUint(s[:4], 16, 16); err == nil {

@@ -3,9 +3,13 @@ package client_test
 import (
 	"errors"
 	"fmt"
+	"io"
+	"math/rand/v2"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/iotest"
+	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
 
@@ -47,12 +51,49 @@ func TestBrokenPropertiesFilesSayWhere(t *testing.T) {
 	require.ErrorIs(t, err, gone)
 }
 
+func TestPropertiesHaveALimitAndAllocateLinearly(t *testing.T) {
+	cost := func(lines int) uint64 {
+		file := "a=" + strings.Repeat("0123456789 \\\n", lines)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		p, err := client.ReadProperties(strings.NewReader(file))
+		runtime.ReadMemStats(&after)
+		require.NoError(t, err)
+		require.Equal(t, 11*lines, len(p["a"]))
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	require.Less(t, cost(100_000), 15*cost(10_000))
+
+	largest := "a=b\n" + strings.Repeat("#", 16<<20-4)
+	p, err := client.ReadProperties(strings.NewReader(largest))
+	require.NoError(t, err)
+	require.Equal(t, map[string]string{"a": "b"}, p)
+	_, err = client.ReadProperties(io.MultiReader(strings.NewReader(largest), rand.NewChaCha8([32]byte{}))) // without end
+	require.ErrorContains(t, err, "larger than the limit of 16 MiB")
+}
+
+// FuzzReadProperties checks that what is read can be written with escapes and read again.
 func FuzzReadProperties(f *testing.F) {
 	f.Add("a=b\\\n c\\u0041:d\r!x")
-	f.Fuzz(func(t *testing.T, text string) {
-		if p, err := client.ReadProperties(strings.NewReader(text)); err == nil && len(p) > len(text) {
-			t.Fatal("more keys than bytes")
+	f.Add("\xff\xfea\x00 \x00b\x00")
+	escape := func(s string) (out string) {
+		for _, unit := range utf16.Encode([]rune(s)) {
+			out += fmt.Sprintf(`\u%04x`, unit)
 		}
+		return out
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		p, err := client.ReadProperties(strings.NewReader(text[:min(len(text), 500)]))
+		if err != nil {
+			return
+		}
+		var file strings.Builder
+		for key, value := range p {
+			fmt.Fprintf(&file, "%s=%s\n", escape(key), escape(value))
+		}
+		again, err := client.ReadProperties(strings.NewReader(file.String()))
+		require.NoError(t, err)
+		require.Equal(t, p, again)
 	})
 }
 

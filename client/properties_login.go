@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/logins"
 	"github.com/ottla-kafka/ottla/client/sasl"
 	"github.com/ottla-kafka/ottla/wire/jaas"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // Login modules: Kafka's three, and Java's own for Kerberos.
@@ -26,7 +28,7 @@ var loginModules = []struct{ mechanism, module string }{
 	{"PLAIN", plainModule}, {"SCRAM-SHA-256", scramModule}, {"SCRAM-SHA-512", scramModule}, {"OAUTHBEARER", bearerModule}, {"GSSAPI", kerberosModule},
 }
 
-// moduleOf is the login module of a mechanism.
+// moduleOf returns the login module of a mechanism.
 func moduleOf(mechanism string) string {
 	for _, m := range loginModules {
 		if m.mechanism == mechanism {
@@ -36,19 +38,38 @@ func moduleOf(mechanism string) string {
 	return ""
 }
 
-// javaLogin is a login by Java's properties. Its keys come in any order, so the mechanism is made when all are read.
+// javaLogin collects the properties of a login. They come in any order, so finish makes the mechanism after all are read.
 type javaLogin struct {
-	mechanism string                   // sasl.mechanism
-	module    string                   // of sasl.jaas.config
-	options   func() map[string]string // of the module; a function, so that nothing prints the password
-	oauth     *logins.OAuth            // a pointer for the same reason; see settings
-	service   string                   // sasl.kerberos.service.name
-	made      bool                     // Config.SASL comes from here, not from the option SASL
-	refused   bool                     // one of the keys was wrong, and an error says so
-	wrong     FieldError               // what is missing between the keys, or does not fit
+	mechanism string // sasl.mechanism
+	service   string // sasl.kerberos.service.name
+	module    string // of sasl.jaas.config
+	jaasFile  string // java.security.auth.login.config
+	krb5Conf  string // java.security.krb5.conf
+
+	// These hold passwords. Package fmt prints neither the result of a function nor the target of a nested pointer.
+	options func() map[string]string // of sasl.jaas.config
+	loose   func() map[string]string // the same from librdkafka's keys, such as sasl.username
+	oauth   *logins.OAuth
+
+	made     bool       // Config.SASL comes from here, not from the option SASL
+	refused  bool       // one of the keys was wrong, and an error says so
+	conflict FieldError // the keys are valid one by one, but incomplete or contradictory
 }
 
-// settings are those of OAUTHBEARER, to be changed. They are a copy: another Config may have the old ones.
+// setLooseOption sets an option of the login module. It copies the map: another Config may share it.
+func (j *javaLogin) setLooseOption(name, value string) {
+	if value == "" {
+		return
+	}
+	options := map[string]string{}
+	if j.loose != nil {
+		maps.Copy(options, j.loose())
+	}
+	options[name] = value
+	j.loose = func() map[string]string { return options }
+}
+
+// settings returns the settings of OAUTHBEARER for a change. It copies them: another Config may share them.
 func (j *javaLogin) settings() *logins.OAuth {
 	o := logins.DefaultOAuth()
 	if j.oauth != nil {
@@ -70,53 +91,99 @@ func applyMechanism(c *Config, value string) error {
 }
 
 // applyJAAS sets module and options from sasl.jaas.config.
-func applyJAAS(c *Config, value string) (err error) {
-	defer func() { c.java.refused = c.java.refused || err != nil }()
-	module, options, err := jaas.Parse(value)
+func applyJAAS(c *Config, value string) error {
+	module, options, err := parseLogin(value)
 	if err != nil {
+		c.java.refused = true
 		return err
-	}
-	switch module {
-	case plainModule, scramModule:
-		if options["username"] == "" || options["password"] == "" {
-			return fmt.Errorf("%s needs username=\"...\" and password=\"...\"", module[strings.LastIndexByte(module, '.')+1:])
-		}
-	case bearerModule, kerberosModule:
-	default:
-		return fmt.Errorf("login module %.100s is not supported; use %s, %s, %s or %s", module, plainModule, scramModule, bearerModule, kerberosModule)
 	}
 	c.java.module, c.java.options = module, func() map[string]string { return options }
 	return nil
 }
 
-// finish makes the mechanism when a map of properties has been read.
-func (j *javaLogin) finish(c *Config) {
-	j.wrong = FieldError{}
-	if j.refused || j.mechanism+j.module == "" {
-		return // a token file alone asks for nothing
+// parseLogin reads an entry of JAAS, and checks that the client can log in with it.
+func parseLogin(entry string) (module string, options map[string]string, err error) {
+	if module, options, err = jaas.Parse(entry); err != nil {
+		return "", nil, err
 	}
-	name, options := j.mechanism, map[string]string{}
+	switch module {
+	case plainModule, scramModule:
+		if options["username"] == "" || options["password"] == "" {
+			return "", nil, fmt.Errorf(`%s needs username="..." and password="..."`, module[strings.LastIndexByte(module, '.')+1:])
+		}
+	case bearerModule, kerberosModule:
+	default:
+		return "", nil, fmt.Errorf("login module %.100s is not supported; use %s, %s, %s or %s", text.Escape(module),
+			plainModule, scramModule, bearerModule, kerberosModule)
+	}
+	return module, options, nil
+}
+
+// entry returns the login module and a copy of its options: from sasl.jaas.config, librdkafka's keys or a JAAS file.
+// The module is empty if none of them is set.
+func (j *javaLogin) entry(c *Config) (module string, options map[string]string, problem FieldError) {
+	if file := j.jaasFileFor(c); file != "" {
+		module, options, err := readClientEntry(file, j.mechanism)
+		if err != nil {
+			problem = FieldError{Key: jaasFileKey, Reason: err.Error()}
+		}
+		return module, options, problem
+	}
 	if j.options != nil {
 		options = maps.Clone(j.options())
 	}
+	if j.loose == nil {
+		return j.module, options, problem
+	}
+	loose := maps.Clone(j.loose())
+	for name, value := range loose {
+		if j.module != "" && options[name] != value {
+			return "", nil, FieldError{Key: "sasl.jaas.config",
+				Reason: "differs from librdkafka's keys for the same login, such as sasl.username; remove one of them"}
+		}
+	}
+	switch module = cmp.Or(j.module, moduleOf(j.mechanism)); {
+	case j.module != "", module == bearerModule: // librdkafka ignores a user name for tokens, too
+		return j.module, options, problem
+	case module == kerberosModule, module == "" && loose["username"]+loose["password"] == "":
+		loose["useKeyTab"], loose["useTicketCache"] = "true", "true" // the cache counts only without a keytab
+		return kerberosModule, loose, problem
+	case loose["username"] == "" || loose["password"] == "":
+		problem = FieldError{Key: "sasl.username", Reason: "and sasl.password are both required"}
+	case module == "":
+		problem = FieldError{Key: "sasl.mechanism", Reason: "is required with sasl.username; set it to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"}
+	}
+	return module, loose, problem
+}
+
+// finish makes the mechanism when a map of properties has been read.
+func (j *javaLogin) finish(c *Config) {
+	if j.conflict = (FieldError{}); j.refused {
+		return
+	}
+	module, options, problem := j.entry(c)
+	if j.conflict = problem; problem.Key != "" || j.mechanism+module == "" {
+		return // the address of a token alone does not ask for a login
+	}
+	name := j.mechanism
 	for _, m := range loginModules {
-		if name == "" && m.module == j.module && m.module != scramModule {
+		if name == "" && m.module == module && m.module != scramModule {
 			name = m.mechanism
 		}
 	}
-	if c.SASL != nil && !j.made && c.SASL.Name() == name && !j.hasCredentials(options) {
+	if c.SASL != nil && !j.made && c.SASL.Name() == name && !j.hasCredentials(module, options) {
 		return // the option SASL has the credentials
 	}
 	c.SASL, j.made = nil, true
 	wrong := func(key, format string, args ...any) {
-		j.wrong = FieldError{Key: key, Reason: fmt.Sprintf(format, args...)}
+		j.conflict = FieldError{Key: key, Reason: fmt.Sprintf(format, args...)}
 	}
 	switch {
 	case name == "":
 		wrong("sasl.mechanism", "is required with ScramLoginModule; set it to SCRAM-SHA-256 or SCRAM-SHA-512")
-	case j.module == "" && (name == "PLAIN" || moduleOf(name) == scramModule):
-		wrong("sasl.jaas.config", "is required with sasl.mechanism=%s; set it to %s required username=\"...\" password=\"...\";", name, moduleOf(name))
-	case j.module != "" && j.module != moduleOf(name):
+	case module == "" && (name == "PLAIN" || moduleOf(name) == scramModule):
+		wrong("sasl.jaas.config", `is required with sasl.mechanism=%s; set it to %s required username="..." password="...";`, name, moduleOf(name))
+	case module != "" && module != moduleOf(name):
 		wrong("sasl.jaas.config", "has the wrong login module for sasl.mechanism=%s; use %s", name, moduleOf(name))
 	case name == "PLAIN":
 		c.SASL = sasl.Plain(sasl.User(options["username"], options["password"]))
@@ -135,18 +202,18 @@ func (j *javaLogin) finish(c *Config) {
 	}
 }
 
-// hasCredentials tells whether the properties say who logs in, not only how.
-func (j *javaLogin) hasCredentials(options map[string]string) bool {
-	if j.module == bearerModule || j.module == "" {
+// hasCredentials reports whether the properties say who logs in, not only how.
+func (j *javaLogin) hasCredentials(module string, options map[string]string) bool {
+	if module == bearerModule || module == "" {
 		return j.oauth != nil && j.oauth.URL != "" || len(options) > 0
 	}
 	return true
 }
 
-// problem is what is missing between the keys, or does not fit; no key when they are fine, or wrong by themselves.
-func (j *javaLogin) problem() (key, reason string) { return j.wrong.Key, j.wrong.Reason }
+// problem returns the conflict between the keys. The key is empty if there is none.
+func (j *javaLogin) problem() (key, reason string) { return j.conflict.Key, j.conflict.Reason }
 
-// missingImport says how to get a login that package client does not bring along.
+// missingImport returns the reason for a mechanism whose package the program has not imported.
 func missingImport(pkg string) string {
 	return fmt.Sprintf("needs a package that this program does not have: import _ \"github.com/ottla-kafka/ottla/client/sasl/%s\"", pkg)
 }
@@ -158,7 +225,8 @@ func (j *javaLogin) kerberos(options map[string]string, wrong func(key, format s
 		return nil
 	}
 	on := func(name string) bool { return strings.EqualFold(options[name], "true") }
-	k := logins.Kerberos{Service: j.service, Principal: options["principal"], UseCache: on("useTicketCache"), Cache: options["ticketCache"]}
+	k := logins.Kerberos{Service: j.service, Principal: options["principal"], UseCache: on("useTicketCache"), Cache: options["ticketCache"],
+		Krb5Conf: cmp.Or(j.krb5Conf, systemProperty(krb5ConfKey))}
 	if k.Service == "" {
 		k.Service = options["serviceName"]
 	}

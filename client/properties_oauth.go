@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -60,7 +61,7 @@ func extended(source func(context.Context) (sasl.Token, error), extensions map[s
 	}
 }
 
-// tokenFile is the file of a URL with the scheme file.
+// tokenFile returns the file of a URL with the scheme file.
 func tokenFile(address string) (name string, isFile bool, err error) {
 	u, err := url.Parse(address)
 	switch {
@@ -74,8 +75,8 @@ func tokenFile(address string) (name string, isFile bool, err error) {
 	return pathOf(u), true, nil
 }
 
-// takeOptions takes the options of OAuthBearerLoginModule. Those of Kafka's older versions have keys now, which come first.
-// claims is for tokens without a signature; nil if no option asks for them.
+// takeOptions reads the options of OAuthBearerLoginModule. Newer versions of Kafka have keys for some of them, and the
+// keys win. claims is for unsigned tokens; it is nil if no option asks for those.
 func takeOptions(o *logins.OAuth, options map[string]string) (claims map[string]any, life time.Duration, err error) {
 	life, principal, scope := time.Hour, "sub", "scope"
 	extensions, transport := map[string]string{}, map[string]string{}
@@ -90,11 +91,11 @@ func takeOptions(o *logins.OAuth, options map[string]string) (claims map[string]
 		kind, name, _ := strings.Cut(option, "_")
 		switch {
 		case option == "clientId":
-			o.ClientID = orElse(o.ClientID, value)
+			o.ClientID = cmp.Or(o.ClientID, value)
 		case option == "clientSecret":
-			o.Secret = orElse(o.Secret, sasl.Secret(value))
+			o.Secret = cmp.Or(o.Secret, sasl.Secret(value))
 		case option == "scope":
-			o.Scope = orElse(o.Scope, value)
+			o.Scope = cmp.Or(o.Scope, value)
 		case kind == "extension" || kind == "unsecuredLoginExtension":
 			extensions[name] = value
 		case kind == "unsecuredLoginStringClaim":
@@ -137,17 +138,10 @@ func takeOptions(o *logins.OAuth, options map[string]string) (claims map[string]
 	return claims, life, nil
 }
 
-func orElse[T ~string](value, other T) T {
-	if value == "" {
-		return other
-	}
-	return value
-}
-
-// transportTLS is for the connection to the identity provider: ssl.* keys among the options of the login module.
+// transportTLS makes the TLS configuration for the identity provider from the ssl.* options of the login module.
 func transportTLS(properties map[string]string) (*tls.Config, error) {
 	var c Config
-	for _, p := range keys.Apply(&c, properties) {
+	for _, p := range tlsKeys().Apply(&c, properties) {
 		return nil, fmt.Errorf("%s: %s", p.Key, p.Reason)
 	}
 	return c.SSL.Build()
@@ -211,11 +205,11 @@ func oauthKeys() property.Table[Config] {
 		seconds(assertion+"claim.exp.seconds", "300", "how long an assertion is valid", 86400, func(o *oauth) *time.Duration { return &o.AssertionLife }),
 		seconds(assertion+"claim.nbf.seconds", "60", "how long before now that begins", 3600, func(o *oauth) *time.Duration { return &o.AssertionEarly }),
 		field("login.connect.timeout.ms", "(null)", "limit of connecting to the identity provider", func(o *oauth) any { return &o.ConnectTimeout }),
-		field("login.read.timeout.ms", "(null)", "limit of its answer", func(o *oauth) any { return &o.ReadTimeout }),
-		field("login.retry.backoff.ms", "100", "first wait before asking it again", func(o *oauth) any { return &o.RetryBackoff }),
-		field("login.retry.backoff.max.ms", "10000", "for how long to ask again", func(o *oauth) any { return &o.RetryBackoffMax }),
+		field("login.read.timeout.ms", "(null)", "limit of its response", func(o *oauth) any { return &o.ReadTimeout }),
+		field("login.retry.backoff.ms", "100", "first wait before a retry", func(o *oauth) any { return &o.RetryBackoff }),
+		field("login.retry.backoff.max.ms", "10000", "for how long to retry", func(o *oauth) any { return &o.RetryBackoffMax }),
 		part("login.refresh.window.factor", "0.8", "part of a token's life after which the next one is fetched", 0.5, 1, func(o *oauth) *float64 { return &o.Refresh.Window }),
-		part("login.refresh.window.jitter", "0.05", "what chance adds to that", 0, 0.25, func(o *oauth) *float64 { return &o.Refresh.Jitter }),
+		part("login.refresh.window.jitter", "0.05", "the most that is added to that part at random", 0, 0.25, func(o *oauth) *float64 { return &o.Refresh.Jitter }),
 		seconds("login.refresh.min.period.seconds", "60", "least time between two tokens", 900, func(o *oauth) *time.Duration { return &o.Refresh.MinPeriod }),
 		seconds("login.refresh.buffer.seconds", "300", "least time that a token has left when the next one is fetched", 3600, func(o *oauth) *time.Duration { return &o.Refresh.Buffer }),
 		key("oauthbearer.sub.claim.name", "sub", "accepted without effect: the broker reads the user from the token", func(*oauth, string) error { return nil }),

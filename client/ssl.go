@@ -4,14 +4,13 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
-	"os"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/wire/keystore"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// SSLConfig has the values of the ssl.* properties. Files may be PEM, PKCS12 or JKS.
+// SSLConfig has the values of the ssl.* properties. Files may be PEM, PKCS12 or JKS, and certificates also DER.
 type SSLConfig struct {
 	TruststoreType         string   // ssl.truststore.type: PEM, PKCS12 or JKS; empty means whatever the file is
 	TruststoreLocation     string   // a file with certificates of authorities
@@ -23,9 +22,13 @@ type SSLConfig struct {
 	KeystoreChain          string   // the chain itself, in PEM
 	KeystoreKey            Secret   // the private key itself, in PEM
 	KeyPassword            Secret   // of the private key, if it has one of its own
-	Protocols              []string // ssl.enabled.protocols: TLSv1.2, TLSv1.3; empty means both
+	Protocols              []string // ssl.enabled.protocols: TLSv1.2, TLSv1.3; empty means both; others are left out
 	CipherSuites           []string // ssl.cipher.suites by their IANA names, for TLS 1.2; empty means Go's choice
 	SkipHostCheck          bool     // ssl.endpoint.identification.algorithm set to the empty text
+
+	// KeyLocation and CertificateLocation are PEM files with the client's private key and its chain, such as tls.key and
+	// tls.crt of Kubernetes (librdkafka's ssl.key.location and ssl.certificate.location). KeystoreLocation wins over them.
+	KeyLocation, CertificateLocation string
 }
 
 // sslError names the key that is at fault.
@@ -36,6 +39,14 @@ type sslError struct {
 
 func (e *sslError) Error() string { return e.err.Error() }
 func (e *sslError) Unwrap() error { return e.err }
+
+// withKey returns err as an *sslError, or nil.
+func withKey(key string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &sslError{key, err}
+}
 
 func sslKey(err error) string {
 	var e *sslError
@@ -48,116 +59,86 @@ func sslKey(err error) string {
 // Build makes the TLS configuration. It reads the files that the locations name. A client reads them again when they change; the
 // result of Build stays as it is.
 func (s *SSLConfig) Build() (*tls.Config, error) {
-	var errs []error
-	bad := func(key, format string, args ...any) {
-		errs = append(errs, &sslError{key, fmt.Errorf(format, args...)})
-	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
-	s.versions(conf, bad)
-	s.ciphers(conf, bad)
-	s.trust(conf, bad)
-	s.identity(conf, bad)
+	_, protocolErr := keystore.SelectProtocols(conf, s.Protocols)
+	_, suiteErr := keystore.SelectCipherSuites(conf, s.CipherSuites)
+	errs := []error{withKey("ssl.enabled.protocols", protocolErr), withKey("ssl.cipher.suites", suiteErr)}
+	if s.hasTruststore() { // otherwise the system's authorities count
+		store, err := s.truststore()
+		if errs = append(errs, err); err == nil {
+			conf.RootCAs = x509.NewCertPool()
+			for _, cert := range store.Trusted {
+				conf.RootCAs.AddCert(cert)
+			}
+		}
+	}
+	if s.hasKeystore() {
+		store, err := s.keystore()
+		if errs = append(errs, err); err == nil {
+			conf.Certificates = []tls.Certificate{store.Certificate()}
+		}
+	}
 	if s.SkipHostCheck {
 		skipHostCheck(conf)
 	}
-	if len(errs) > 0 {
-		return nil, errors.Join(errs...)
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
 	}
 	return conf, nil
 }
 
-func (s *SSLConfig) versions(conf *tls.Config, bad func(key, format string, args ...any)) {
-	conf.MaxVersion = 0
-	var least, most uint16
-	for _, name := range s.Protocols {
-		var v uint16
-		switch strings.TrimSpace(name) {
-		case "TLSv1.2":
-			v = tls.VersionTLS12
-		case "TLSv1.3":
-			v = tls.VersionTLS13
-		default:
-			bad("ssl.enabled.protocols", "%q is not supported; TLSv1.2 and TLSv1.3 are", name)
-			continue
-		}
-		if least == 0 || v < least {
-			least = v
-		}
-		most = max(most, v)
-	}
-	if least != 0 {
-		conf.MinVersion, conf.MaxVersion = least, most
-	}
+func (s *SSLConfig) hasTruststore() bool { return s.TruststoreLocation+s.TruststoreCertificates != "" }
+
+func (s *SSLConfig) hasKeystore() bool {
+	return s.KeystoreLocation+s.KeystoreChain+string(s.KeystoreKey)+s.KeyLocation+s.CertificateLocation != ""
 }
 
-func (s *SSLConfig) ciphers(conf *tls.Config, bad func(key, format string, args ...any)) {
-	for _, name := range s.CipherSuites {
-		found := false
-		for _, suite := range tls.CipherSuites() {
-			if suite.Name == strings.TrimSpace(name) {
-				conf.CipherSuites = append(conf.CipherSuites, suite.ID)
-				found = true
-			}
-		}
-		if !found {
-			bad("ssl.cipher.suites", "%q is not a cipher suite that Go's crypto/tls offers", name)
-		}
-	}
-}
-
-func (s *SSLConfig) trust(conf *tls.Config, bad func(key, format string, args ...any)) {
-	text, key := []byte(s.TruststoreCertificates), "ssl.truststore.certificates"
+// truststore reads the authorities. Errors are of type *sslError.
+func (s *SSLConfig) truststore() (*keystore.Store, error) {
 	file := keystore.File{Names: keystore.Names{Type: "ssl.truststore.type", Password: "ssl.truststore.password"}}
-	if s.TruststoreLocation != "" {
-		key = "ssl.truststore.location"
-		file.Type, file.Password = s.TruststoreType, string(s.TruststorePassword)
-		var err error
-		if text, err = os.ReadFile(s.TruststoreLocation); err != nil {
-			bad(key, "%w", err)
-			return
-		}
-	} else if len(text) == 0 {
-		return // the system's authorities
+	if s.TruststoreLocation == "" {
+		store, err := file.Read([]byte(s.TruststoreCertificates), false)
+		return store, withKey("ssl.truststore.certificates", err)
 	}
-	store, err := file.Read(text, false)
-	if err != nil {
-		bad(key, "%s%w", prefixed(s.TruststoreLocation), err)
-		return
-	}
-	conf.RootCAs = x509.NewCertPool()
-	for _, cert := range store.Trusted {
-		conf.RootCAs.AddCert(cert)
-	}
+	file.Type, file.Password = s.TruststoreType, string(s.TruststorePassword)
+	store, err := file.ReadFile(s.TruststoreLocation, false)
+	return store, withKey("ssl.truststore.location", err)
 }
 
-func (s *SSLConfig) identity(conf *tls.Config, bad func(key, format string, args ...any)) {
-	text, key := []byte(string(s.KeystoreKey)+"\n"+s.KeystoreChain), "ssl.keystore.key"
+// keystore reads the client's key and its certificates. Errors are of type *sslError.
+func (s *SSLConfig) keystore() (*keystore.Store, error) {
 	file := keystore.File{KeyPassword: string(s.KeyPassword),
 		Names: keystore.Names{Type: "ssl.keystore.type", Password: "ssl.keystore.password", KeyPassword: "ssl.key.password"}}
 	if s.KeystoreLocation != "" {
-		key = "ssl.keystore.location"
 		file.Type, file.Password = s.KeystoreType, string(s.KeystorePassword)
-		var err error
-		if text, err = os.ReadFile(s.KeystoreLocation); err != nil {
-			bad(key, "%w", err)
-			return
-		}
-	} else if len(text) == 1 {
-		return
+		store, err := file.ReadFile(s.KeystoreLocation, true)
+		return store, withKey("ssl.keystore.location", err)
 	}
-	store, err := file.Read(text, true)
+	key, err := fileOrText(s.KeyLocation, string(s.KeystoreKey))
 	if err != nil {
-		bad(key, "%s%w", prefixed(s.KeystoreLocation), err)
-		return
+		return nil, withKey("ssl.key.location", err)
 	}
-	conf.Certificates = []tls.Certificate{store.Certificate()}
+	chain, err := fileOrText(s.CertificateLocation, s.KeystoreChain)
+	if err != nil {
+		return nil, withKey("ssl.certificate.location", err)
+	}
+	store, err := file.Read([]byte(key+"\n"+chain), true)
+	if s.KeyLocation+s.CertificateLocation != "" {
+		return store, withKey("ssl.key.location", err)
+	}
+	return store, withKey("ssl.keystore.key", err)
 }
 
-func prefixed(file string) string {
-	if file == "" {
-		return ""
+// fileOrText returns the contents of the file if it is named, and otherwise the inline text.
+func fileOrText(name, inline string) (string, error) {
+	switch {
+	case name == "":
+		return inline, nil
+	case strings.Contains(name, "-----BEGIN"): // the error of ReadFile would print the key
+		return "", errors.New("the value is PEM text, but it must be the name of a file")
 	}
-	return file + ": "
+	data, err := text.ReadFile(name)
+	return string(data), err
 }
 
 // skipHostCheck checks the chain but not the name, as Kafka does for an empty endpoint identification algorithm.

@@ -1,11 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"log/slog"
-	"os"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/keystore"
@@ -19,11 +20,11 @@ type tlsFiles struct {
 }
 
 func watchTLS(ssl *SSLConfig, log *slog.Logger) (*tlsFiles, error) {
-	w, err := keystore.Watch(ssl.Build, ssl.TruststoreLocation, ssl.KeystoreLocation)
+	w, err := keystore.Watch(ssl.Build, ssl.TruststoreLocation, ssl.KeystoreLocation, ssl.KeyLocation, ssl.CertificateLocation)
 	return &tlsFiles{w, log}, err
 }
 
-// config is for the next connection.
+// config returns the configuration for the next connection.
 func (f *tlsFiles) config() *tls.Config {
 	conf, again, err := f.Current()
 	switch {
@@ -35,34 +36,41 @@ func (f *tlsFiles) config() *tls.Config {
 	return conf
 }
 
-// expiryNotice is how long before its end a certificate is warned about.
+// expiryNotice is how long before a certificate expires the warnings begin.
 const expiryNotice = 14 * 24 * time.Hour
 
-// lintCertificates reports certificates of this side that end soon.
+// lintCertificates reports the client's certificates and authorities that expire soon.
 func (c *Config) lintCertificates(now time.Time) (out []string) {
 	if !c.Security.UsesTLS() {
 		return nil
 	}
 	conf, from := c.TLS, "tls.Config.Certificates"
 	if conf == nil {
-		from = "ssl.keystore.key"
-		if c.SSL.KeystoreLocation != "" {
-			from = c.SSL.KeystoreLocation
-		}
+		from, out = cmp.Or(c.SSL.KeystoreLocation, c.SSL.CertificateLocation, "ssl.keystore.key"), c.SSL.lintUnsupported()
 		var err error
 		if conf, err = c.SSL.Build(); err != nil {
-			return nil // Validate says it
+			return nil // Validate reports the error
 		}
 	}
 	for _, cert := range conf.Certificates {
 		if leaf := leafOf(cert); leaf != nil && leaf.NotAfter.Before(now.Add(expiryNotice)) {
-			out = append(out, fmt.Sprintf("the client's certificate %s (%s) %s", leaf.Subject, from, ending(leaf.NotAfter, now)))
+			out = append(out, fmt.Sprintf("the client's certificate %s (%s) %s", leaf.Subject, from, describeExpiry(leaf.NotAfter, now)))
 		}
 	}
 	if last := c.SSL.lastAuthority(); last != nil && c.TLS == nil && last.NotAfter.Before(now.Add(expiryNotice)) {
-		out = append(out, fmt.Sprintf("all authorities in %s end soon; the last one, %s, %s", c.SSL.TruststoreLocation, last.Subject, ending(last.NotAfter, now)))
+		out = append(out, fmt.Sprintf("all authorities in %s end soon; the last one, %s, %s", c.SSL.TruststoreLocation, last.Subject, describeExpiry(last.NotAfter, now)))
 	}
 	return out
+}
+
+// lintUnsupported reports the TLS versions and cipher suites that Build leaves out.
+func (s *SSLConfig) lintUnsupported() []string {
+	protocols, _ := keystore.SelectProtocols(new(tls.Config), s.Protocols)
+	suites, _ := keystore.SelectCipherSuites(new(tls.Config), s.CipherSuites)
+	if all := append(protocols, suites...); all != nil {
+		return []string{"these TLS versions or cipher suites are not supported, and are left out: " + strings.Join(all, ", ")}
+	}
+	return nil
 }
 
 func leafOf(cert tls.Certificate) *x509.Certificate {
@@ -72,8 +80,8 @@ func leafOf(cert tls.Certificate) *x509.Certificate {
 	return cert.Leaf
 }
 
-// ending tells when a certificate ends, or has ended.
-func ending(end, now time.Time) string {
+// describeExpiry says when a certificate expires, or has expired.
+func describeExpiry(end, now time.Time) string {
 	if end.After(now) {
 		return fmt.Sprintf("ends on %s, in %s", day(end), days(end.Sub(now)))
 	}
@@ -82,7 +90,7 @@ func ending(end, now time.Time) string {
 
 func day(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }
 
-// days rounds a time for people.
+// days formats a duration in days, or in minutes if it is short.
 func days(d time.Duration) string {
 	if n := int(d / (24 * time.Hour)); n > 1 {
 		return fmt.Sprintf("%d days", n)
@@ -90,16 +98,12 @@ func days(d time.Duration) string {
 	return d.Round(time.Minute).String()
 }
 
-// lastAuthority is the certificate of the trust store that ends last; nil without a trust store.
+// lastAuthority returns the certificate of the trust store that expires last; nil without a trust store file.
 func (s *SSLConfig) lastAuthority() (last *x509.Certificate) {
 	if s.TruststoreLocation == "" {
 		return nil
 	}
-	data, err := os.ReadFile(s.TruststoreLocation)
-	if err != nil {
-		return nil
-	}
-	store, err := keystore.File{Password: string(s.TruststorePassword)}.Read(data, false)
+	store, err := s.truststore()
 	if err != nil {
 		return nil
 	}

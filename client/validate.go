@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/property"
 )
 
 // FieldError says which configuration key is wrong, with its value and what to write instead.
@@ -29,7 +31,7 @@ func (e *FieldError) Error() string {
 func (c *Config) Validate() error {
 	errs := append([]error(nil), c.problems...)
 	bad := func(key, value, format string, args ...any) {
-		errs = append(errs, &FieldError{Key: key, Value: value, Reason: fmt.Sprintf(format, args...)})
+		errs = append(errs, &FieldError{Key: key, Value: property.Shown(key, value), Reason: fmt.Sprintf(format, args...)})
 	}
 	if len(c.Seeds) == 0 {
 		bad("bootstrap.servers", "", "is required: give at least one host:port, as in client.Seeds(\"127.0.0.1:9092\")")
@@ -127,6 +129,9 @@ func (c *Config) validateSecurity(bad func(key, value, format string, args ...an
 
 // badAddr says what is wrong with a host:port, empty when nothing is.
 func badAddr(addr string) string {
+	if strings.ContainsAny(addr, "@=") { // the rest may be a password, so it is not repeated
+		return "must be host:port; a user and a password go into sasl.jaas.config or client.SASL"
+	}
 	if _, rest, ok := strings.Cut(addr, "://"); ok {
 		return fmt.Sprintf("must be host:port without a scheme; write %s and choose security.protocol for TLS or SASL", rest)
 	}

@@ -82,6 +82,7 @@ type Config struct {
 
 	unassigned []string // topics that Assign named without a partition, for Validate
 	problems   []error  // errors of options, for Validate
+	warnings   []string // about properties that are ignored
 
 	// Group is for consumers that are members of a group, or keep offsets in one.
 	Group GroupConfig

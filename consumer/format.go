@@ -31,7 +31,10 @@ func (f format) decoder() Decoder[any] {
 	if f == "" {
 		f = "bytes"
 	}
-	return formats[f]
+	if decode, ok := formats[f]; ok {
+		return decode
+	}
+	return func(string, Headers, []byte) (any, error) { return nil, f.unsupported() }
 }
 
 func boxed[T any](decode Decoder[T]) Decoder[any] {
@@ -109,4 +112,9 @@ func hexDigit(c byte) (byte, bool) {
 		return c - 'A' + 10, true
 	}
 	return 0, false
+}
+
+// unsupported is the error for a format that is the class of a schema registry's deserializer.
+func (f format) unsupported() error {
+	return fmt.Errorf("%.100s is a Java class: use package serde with NewTyped instead", string(f))
 }

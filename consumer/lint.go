@@ -4,7 +4,7 @@ import "fmt"
 
 // Lint reports settings that are valid but probably mistakes. New logs each line as a warning.
 func (c *Config) Lint() []string {
-	var out []string
+	out := append([]string(nil), c.warnings...)
 	if c.MaxPartitionBytes > c.MaxBytes {
 		out = append(out, fmt.Sprintf("max.partition.fetch.bytes (%d) is more than fetch.max.bytes (%d), which then bounds both", c.MaxPartitionBytes, c.MaxBytes))
 	}

@@ -12,7 +12,10 @@ import (
 // packages, so one map serves them all. client.ReadProperties reads the map from a file. New reports wrong values and unknown
 // keys. KEYS.md, beside the code, lists all keys.
 func Properties(properties map[string]string) Option {
-	return func(c *Config) { c.problems = append(c.problems, seam.Apply(keys, c, properties)...) }
+	return func(c *Config) {
+		c.problems = append(c.problems, seam.Apply(keys, c, properties)...)
+		c.warnings = append(c.warnings, seam.Ignored(properties)...)
+	}
 }
 
 var keys = slices.Concat(fetchKeys(), groupKeys(), seam.Table[Config]{
@@ -101,11 +104,11 @@ func applyIsolation(c *Config, value string) error {
 
 func applyReset(c *Config, value string) error {
 	switch lower := strings.ToLower(value); {
-	case lower == "earliest":
+	case lower == "earliest", lower == "smallest", lower == "beginning": // the further names are librdkafka's
 		c.From = Earliest
-	case lower == "latest":
+	case lower == "latest", lower == "largest", lower == "end":
 		c.From = Latest
-	case lower == "none":
+	case lower == "none", lower == "error":
 		c.From = Fail
 	case lower == "nearest":
 		c.From = Nearest
@@ -141,6 +144,11 @@ func applyFormat(field func(*Config) *format) func(*Config, string) error {
 		}
 		if formats[format(value)] != nil {
 			*field(c) = format(value)
+			return nil
+		}
+		if seam.RegistryClass(name) {
+			*field(c) = format(name)
+			c.warnings = append(c.warnings, "records have the bytes as they are, because "+format(name).unsupported().Error())
 			return nil
 		}
 		if name == "ListDeserializer" {

@@ -95,7 +95,7 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 func TestBadPropertiesAreAllReported(t *testing.T) {
 	_, err := load(map[string]string{
 		"auto.offset.rest": "latest", "auto.offset.reset": "sometimes", "interceptor.classes": "com.example.Mine",
-		"value.deserializer": "io.confluent.kafka.serializers.KafkaAvroDeserializer", "isolation.level": "serializable",
+		"value.deserializer": "com.example.MyDeserializer", "isolation.level": "serializable",
 		"partition.assignment.strategy": "com.example.Mine", "fetch.min.bytes": "many",
 	})
 	require.ErrorContains(t, err, "did you mean auto.offset.reset?")
@@ -157,4 +157,15 @@ func TestLintSaysWhatIsProbablyNotMeant(t *testing.T) {
 	Topics("orders")(&c)
 	c.Group.HeartbeatInterval = 40 * time.Second
 	require.Len(t, c.Lint(), 6)
+}
+
+func TestKeysOfOtherProgramsAreReadOrReported(t *testing.T) {
+	c, err := load(map[string]string{"fetch.wait.max.ms": "20", "auto.offset.reset": "smallest", "enable.partition.eof": "true",
+		"value.deserializer": "io.confluent.kafka.serializers.KafkaAvroDeserializer"})
+	require.NoError(t, err)
+	require.Equal(t, []any{20 * time.Millisecond, Earliest}, []any{c.MaxWait, c.From})
+	require.Contains(t, c.Lint()[0], "KafkaAvroDeserializer is a Java class")
+	require.Contains(t, c.Lint()[1], "are ignored: enable.partition.eof")
+	_, err = c.valueFormat.decoder()("t", nil, []byte("Avro"))
+	require.ErrorContains(t, err, "use package serde")
 }

@@ -51,8 +51,9 @@ type Config struct {
 	OnEnd func(error)
 
 	assignorsSet bool
-	owned        bool    // a consumer owns the member and closes it; see seam.Owned
-	problems     []error // errors of options, for Validate
+	owned        bool     // a consumer owns the member and closes it; see seam.Owned
+	problems     []error  // errors of options, for Validate
+	warnings     []string // about properties that are ignored
 }
 
 // DefaultConfig returns the defaults of Apache Kafka 4.x, except for Protocol and DiscoverEvery.

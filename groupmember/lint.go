@@ -7,7 +7,7 @@ import (
 
 // Lint reports settings that are valid but probably mistakes. Join and Start log each line as a warning.
 func (c *Config) Lint() []string {
-	var out []string
+	out := append([]string(nil), c.warnings...)
 	if c.HeartbeatInterval > c.SessionTimeout/3 {
 		out = append(out, fmt.Sprintf("heartbeat.interval.ms (%s) is more than a third of session.timeout.ms (%s): one or two lost heartbeats cost the membership",
 			c.HeartbeatInterval, c.SessionTimeout))

@@ -11,7 +11,10 @@ import (
 // of other packages are ignored here, so one map serves them all; client.ReadProperties reads it from a file. Join and
 // Start report wrong values and unknown keys, with the nearest known key. KEYS.md, beside the code, lists all keys.
 func Properties(properties map[string]string) Option {
-	return func(c *Config) { c.problems = append(c.problems, seam.Apply(keys, c, properties)...) }
+	return func(c *Config) {
+		c.problems = append(c.problems, seam.Apply(keys, c, properties)...)
+		c.warnings = append(c.warnings, seam.Ignored(properties)...)
+	}
 }
 
 var keys = seam.Table[Config]{

@@ -96,6 +96,7 @@ type Config struct {
 	idempotenceExplicit    bool
 	levels                 map[Codec]int // from Properties, which has a key for each codec
 	problems               []error       // errors of options, for Validate to report
+	warnings               []string      // about properties that are ignored
 }
 
 // DefaultConfig returns the settings that New starts with.

@@ -105,7 +105,7 @@ func TestRemovedPartitionersSayWhatToWrite(t *testing.T) {
 func TestBadPropertiesAreAllReported(t *testing.T) {
 	_, err := load(map[string]string{
 		"linger": "5", "acks": "2", "interceptor.classes": "com.example.Mine", "transactional.id": "tx",
-		"value.serializer": "io.confluent.kafka.serializers.KafkaAvroSerializer", "compression.type": "brotli", "batch.size": "many",
+		"value.serializer": "com.example.MySerializer", "compression.type": "brotli", "batch.size": "many",
 		"compression.gzip.level": "0",
 	})
 	for _, part := range []string{"did you mean linger.ms?", "acks=2", "producer.Intercept", "txn.Properties",
@@ -173,4 +173,18 @@ func TestLintAndPrint(t *testing.T) {
 	}
 	c.Acks = AcksLeader
 	require.Contains(t, strings.Join(c.Lint(), "\n"), "retries may write records twice")
+}
+
+func TestKeysOfOtherProgramsAreReadOrReported(t *testing.T) {
+	c, err := load(map[string]string{"queue.buffering.max.ms": "20", "compression.codec": "lz4", "partitioner": "murmur2_random",
+		"batch.num.messages": "100", "value.serializer": "io.confluent.kafka.serializers.KafkaAvroSerializer"})
+	require.NoError(t, err)
+	require.Equal(t, []any{20 * time.Millisecond, LZ4}, []any{c.Linger, c.Compression})
+	require.Len(t, c.Lint(), 2)
+	require.Contains(t, c.Lint()[0], "KafkaAvroSerializer is a Java class")
+	require.Contains(t, c.Lint()[1], "are ignored: batch.num.messages")
+	_, _, err = c.valueFormat.encoder()(nil, []byte("not Avro"))
+	require.ErrorContains(t, err, "use package serde")
+	_, err = load(map[string]string{"partitioner": "consistent_random"})
+	require.ErrorContains(t, err, "use producer.Partitioner")
 }

@@ -52,7 +52,10 @@ func (f format) encoder() Encoder[any] {
 	if f == "" {
 		f = "bytes"
 	}
-	return formats[f]
+	if encode, ok := formats[f]; ok {
+		return encode
+	}
+	return func(dst []byte, _ any) ([]byte, bool, error) { return dst, false, f.unsupported() }
 }
 
 // dynamic wraps an encoder for T so that it accepts any value and checks its type.
@@ -74,4 +77,9 @@ func dynamic[T any](encode Encoder[T]) Encoder[any] {
 		var want T
 		return dst, false, fmt.Errorf("the value is of type %T, and the configured serializer takes %T", v, want)
 	}
+}
+
+// unsupported is the error for a format that is the class of a schema registry's serializer.
+func (f format) unsupported() error {
+	return fmt.Errorf("%.100s is a Java class: use package serde with NewTyped instead", string(f))
 }

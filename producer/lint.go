@@ -9,7 +9,7 @@ import (
 
 // Lint returns warnings about settings that are valid but probably mistakes. New logs them.
 func (c *Config) Lint() []string {
-	var out []string
+	out := append([]string(nil), c.warnings...)
 	warn := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if !c.Idempotence && c.Retries > 0 && c.Acks != AcksNone {
 		warn("retries may write records twice, because idempotence is off (acks=%s, max.in.flight.requests.per.connection=%d)", c.Acks, c.MaxInFlight)

@@ -15,12 +15,17 @@ import (
 // beside the code, lists all keys.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
-		c.problems = append(c.problems, seam.Apply(keys, c, properties)...)
+		c.problems = append(c.problems, seam.Apply(allKeys, c, properties)...)
+		c.warnings = append(c.warnings, seam.Ignored(properties)...)
 		c.chooseLevel()
 	}
 }
 
 var keys = slices.Concat(deliveryKeys(), batchKeys(), partitionKeys())
+
+// allKeys adds librdkafka's key "partitioner". Ignoring it would send keys to other partitions than the file asks for.
+var allKeys = slices.Concat(keys, seam.Table[Config]{{Key: "partitioner", Default: "murmur2_random", Accept: []string{"murmur2"},
+	Refuse: "is librdkafka's key, and only murmur2_random is the default here: use producer.Partitioner"}})
 
 func deliveryKeys() seam.Table[Config] {
 	return seam.Table[Config]{
@@ -176,6 +181,11 @@ func applyFormat(field func(*Config) *format) func(*Config, string) error {
 		}
 		if formats[format(v)] != nil {
 			*field(c) = format(v)
+			return nil
+		}
+		if seam.RegistryClass(name) {
+			*field(c) = format(name)
+			c.warnings = append(c.warnings, "Send and Submit write bytes as they are, because "+format(name).unsupported().Error())
 			return nil
 		}
 		if name == "ListSerializer" {

@@ -5,17 +5,18 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"maps"
-	"os"
 	"strings"
 	"time"
+
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // TokenFile reads the token for Bearer from a file, as Kubernetes writes it for a service account. A new token in the file is used
 // from the next login on.
 func TokenFile(name string) func(context.Context) (Token, error) {
 	return func(context.Context) (Token, error) {
-		text, err := os.ReadFile(name)
-		return Token{Value: Secret(strings.TrimSpace(string(text))), cheap: true}, err
+		data, err := text.ReadFile(name)
+		return Token{Value: Secret(strings.TrimSpace(string(data))), cheap: true}, err
 	}
 }
 

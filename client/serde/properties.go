@@ -19,7 +19,8 @@ import (
 const javaPrefix = "schema.registry."
 
 // Properties takes the keys of Confluent's Java serializers, such as "schema.registry.url" and "basic.auth.user.info".
-// client.ReadProperties reads them from a file. Keys of the Kafka client are ignored here, so one map serves both. Keys
+// client.ReadProperties reads them from a file. Keys of the Kafka client and of other programs are ignored here, so one
+// map serves them all. Keys
 // such as "auto.register.schemas" become the defaults of every Serde with this Registry.
 //
 // As in Java, each key may also have the prefix "schema.registry.". The keys for TLS need it, as in
@@ -28,6 +29,7 @@ func Properties(properties map[string]string) RegistryOption {
 	return func(c *config) {
 		j := &java{config: c}
 		own, ssl := map[string]string{}, map[string]string{}
+		var unknown []string
 		for _, key := range slices.Sorted(maps.Keys(properties)) {
 			short, prefixed := strings.CutPrefix(key, javaPrefix)
 			_, whole := keys.Lookup(key)
@@ -41,11 +43,11 @@ func Properties(properties map[string]string) RegistryOption {
 				own[short] = properties[key]
 			case prefixed && strings.HasPrefix(short, "ssl."):
 				ssl[short] = properties[key]
-			case property.ForRegistry(key) || !property.Known(key):
-				j.wrong(key, property.Unknown(key))
+			case property.ForRegistry(key) || !property.Known(key) && !property.Ignorable(key, properties):
+				unknown = append(unknown, key)
 			}
 		}
-		for _, p := range keys.Apply(j, own) {
+		for _, p := range append(property.UnknownKeys(unknown, properties), keys.Apply(j, own)...) {
 			c.problems = append(c.problems, (*client.FieldError)(&p))
 		}
 		j.applyBasic()

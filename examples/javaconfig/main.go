@@ -33,7 +33,7 @@ func run(ctx context.Context, topic, producerFile, consumerFile string, opts ...
 	}
 	cl, err := client.New(append([]client.Option{client.Properties(properties)}, opts...)...)
 	if err != nil {
-		return err // every key that is unknown, refused or wrong, with what to write instead
+		return err // lists every key that is mistyped, refused or wrong, with what to write instead
 	}
 	defer cl.Close()
 	c, err := consumer.New(cl, consumer.Properties(properties), consumer.Assign(topic, 0))

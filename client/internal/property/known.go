@@ -5,13 +5,14 @@ import (
 	"strings"
 )
 
-// Known tells whether a package of this module knows the key.
+// Known reports whether a package of this module knows the key.
 func Known(key string) bool {
 	// ssl.client.auth is for brokers, but Apache Kafka's documentation has it in the files of clients.
-	return slices.Contains(known, key) || ForRegistry(key) || key == "ssl.client.auth"
+	return slices.Contains(known, key) || ForRegistry(key) || key == "ssl.client.auth" ||
+		aliases[key] != "" || slices.Contains(adopted, key)
 }
 
-// ForRegistry tells whether a key is for a schema registry or its serializers. Only package serde checks such keys.
+// ForRegistry reports whether a key is for a schema registry or its serializers. Only package serde checks such keys.
 func ForRegistry(key string) bool {
 	return slices.Contains(registry, key) ||
 		slices.ContainsFunc([]string{"schema.registry.", "basic.auth.", "bearer.auth."}, func(p string) bool { return strings.HasPrefix(key, p) })
@@ -48,7 +49,7 @@ var known = []string{
 	"metrics.recording.level", "metrics.sample.window.ms", "partition.assignment.strategy",
 	"partitioner.adaptive.partitioning.enable", "partitioner.availability.timeout.ms", "partitioner.class",
 	"partitioner.ignore.keys", "partitioner.rack.aware", "receive.buffer.bytes", "reconnect.backoff.max.ms",
-	"reconnect.backoff.ms", "request.timeout.ms", "retries", "retry.backoff.max.ms", "retry.backoff.ms", "sasl.",
+	"reconnect.backoff.ms", "request.timeout.ms", "retries", "retry.backoff.max.ms", "retry.backoff.ms",
 	"sasl.client.callback.handler.class", "sasl.jaas.config", "sasl.kerberos.kinit.cmd",
 	"sasl.kerberos.min.time.before.relogin", "sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.jitter",
 	"sasl.kerberos.ticket.renew.window.factor", "sasl.login.callback.handler.class", "sasl.login.class",

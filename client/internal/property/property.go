@@ -3,6 +3,7 @@
 package property
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -56,22 +57,29 @@ type Problem struct {
 	Reason string
 }
 
-// Apply writes properties to c. It ignores keys that other packages know, and returns all problems, ordered by key.
+// Apply writes properties to c, and returns all problems. It skips the keys that other packages know, and those that
+// [Ignored] reports. It takes librdkafka's name for a key as Java's.
 func (t Table[C]) Apply(c *C, properties map[string]string) []Problem {
 	var out []Problem
+	var unknown []string
 	for _, key := range slices.Sorted(maps.Keys(properties)) {
-		value := strings.TrimSpace(properties[key])
-		p, ok := t.Lookup(key)
-		if !ok {
-			if !Known(key) {
-				out = append(out, Problem{Key: key, Reason: Unknown(key)})
+		value, name := strings.TrimSpace(properties[key]), cmp.Or(aliases[key], key)
+		p, ok := t.Lookup(name)
+		switch other, both := properties[name]; {
+		case !ok && !Known(key) && !Ignorable(key, properties):
+			unknown = append(unknown, key)
+		case !ok:
+		case both && strings.TrimSpace(other) != value:
+			out = append(out, Problem{Key: key, Reason: "is another name for " + name + ", which has another value; remove one of them"})
+		case both && name != key:
+		default:
+			if err := p.set(c, value); err != nil {
+				out = append(out, Problem{Key: key, Value: Shown(key, value), Reason: err.Error()})
 			}
-			continue
-		}
-		if err := p.set(c, value); err != nil {
-			out = append(out, Problem{Key: key, Value: shown(key, value), Reason: err.Error()})
 		}
 	}
+	out = append(out, UnknownKeys(unknown, properties)...)
+	slices.SortStableFunc(out, func(a, b Problem) int { return cmp.Compare(a.Key, b.Key) })
 	return out
 }
 
@@ -135,32 +143,13 @@ func Set(field any, value string) error {
 	return nil
 }
 
-// shown is a value as an error may print it: possible secrets are hidden.
-func shown(key, value string) string {
-	for _, word := range []string{"password", "secret", "jaas", "keystore.key", "keystore.certificate", "passphrase"} {
-		if strings.Contains(key, word) {
-			return "[redacted]"
-		}
-	}
-	if len(value) > 100 {
-		return value[:100] + "..."
-	}
-	return value
-}
-
-// Unknown says that no package knows the key, and names the nearest one.
-func Unknown(key string) string {
-	best := Nearest(key, slices.Concat(known, registry))
-	if best == "" {
-		return "is not a configuration key of this client"
-	}
-	return fmt.Sprintf("is not a configuration key of this client; did you mean %s?", best)
-}
-
 // Nearest returns the word that is most like name. It is empty if none is near.
 func Nearest(name string, words []string) string {
 	best, distance := "", len(name)/3+2
 	for _, candidate := range words {
+		if gap := len(name) - len(candidate); max(gap, -gap) >= distance {
+			continue
+		}
 		if d := editDistance(name, candidate); d < distance {
 			best, distance = candidate, d
 		}
@@ -168,13 +157,14 @@ func Nearest(name string, words []string) string {
 	return best
 }
 
+var toDots = strings.NewReplacer("_", ".", "-", ".")
+
 // editDistance is Levenshtein's. Dots, dashes and underscores count as the same.
 func editDistance(a, b string) int {
-	same := strings.NewReplacer("_", ".", "-", ".")
-	a, b = same.Replace(strings.ToLower(a)), same.Replace(strings.ToLower(b))
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
+	a, b = toDots.Replace(strings.ToLower(a)), toDots.Replace(strings.ToLower(b))
+	row := make([]int, 0, 64)
+	for j := range len(b) + 1 {
+		row = append(row, j)
 	}
 	for i := 1; i <= len(a); i++ {
 		diagonal := row[0]

@@ -13,12 +13,12 @@ import (
 	"fmt"
 	"maps"
 	"math/big"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/sasl"
 	"github.com/ottla-kafka/ottla/wire/keystore"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // Assertion is a JWT that the program signs to prove who it is. Its files are read for each token, so they may change. Each comment
@@ -59,10 +59,13 @@ func (a *Assertion) validate() error {
 // make reads or signs an assertion.
 func (a *Assertion) make(now time.Time, withID bool) (string, error) {
 	if a.File != "" {
-		text, err := os.ReadFile(a.File)
-		return strings.TrimSpace(string(text)), err
+		data, err := text.ReadFile(a.File)
+		return strings.TrimSpace(string(data)), err
 	}
-	data, err := os.ReadFile(a.KeyFile)
+	if strings.Contains(a.KeyFile, "-----BEGIN") { // the error of ReadFile would print the key
+		return "", errors.New("the assertion's key file is PEM text, but it must be the name of a file")
+	}
+	data, err := text.ReadFile(a.KeyFile)
 	if err != nil {
 		return "", err
 	}
@@ -99,12 +102,12 @@ func (a *Assertion) parts(algorithm string, now time.Time, withID bool) (header,
 	if a.TemplateFile == "" {
 		return header, claims, nil
 	}
-	text, err := os.ReadFile(a.TemplateFile)
+	data, err := text.ReadFile(a.TemplateFile)
 	if err != nil {
 		return nil, nil, err
 	}
 	var template struct{ Header, Payload map[string]any }
-	if err := json.Unmarshal(text, &template); err != nil {
+	if err := json.Unmarshal(data, &template); err != nil {
 		return nil, nil, fmt.Errorf("%s must be JSON, as in {\"header\": {}, \"payload\": {}}: %w", a.TemplateFile, err)
 	}
 	maps.Copy(header, template.Header)

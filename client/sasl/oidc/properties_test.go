@@ -74,7 +74,6 @@ func TestWrongPropertiesAreReportedByNew(t *testing.T) {
 		{"sasl.oauthbearer.assertion.algorithm", "HS256", "sasl.oauthbearer.assertion.algorithm=HS256: must be RS256 or ES256"},
 		{"sasl.login.refresh.window.factor", "0.1", "sasl.login.refresh.window.factor=0.1: must be a number from 0.5 to 1"},
 		{"sasl.login.refresh.buffer.seconds", "x", "sasl.login.refresh.buffer.seconds=x: must be a number of seconds from 0 to 3600"},
-		{"sasl.oauthbearer.jwks.endpoint.url", "x", "sasl.oauthbearer.jwks.endpoint.url=x: is for brokers"},
 		{"sasl.jaas.config", oauth + `OAuthBearerLoginModule required ssl.truststore.location="/missing.pem";`, "sasl.jaas.config: open /missing.pem"},
 	} {
 		properties := map[string]string{"bootstrap.servers": "b:9092", "security.protocol": "SASL_SSL", "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": "https://login.example.com/token"}
