@@ -59,7 +59,7 @@ func (s *Snapshot) write(w io.Writer) error {
 	return errors.Join(err, archive.Close(), z.Close())
 }
 
-// runningFile is in the folder of a broker that ran among others. It exists only in archives.
+// runningFile marks the data of a broker that was running in a cluster of several. It exists only in archives.
 const runningFile = ".running"
 
 func (d *brokerData) write(archive *tar.Writer, folder string) error {
@@ -81,48 +81,74 @@ func (d *brokerData) write(archive *tar.Writer, folder string) error {
 	})
 }
 
-// LoadSnapshot reads a file that Save has written. It also reads a .tar.gz of the data folder of an Apache Kafka node.
+// LoadSnapshot reads a file that Save has written. It also reads a .tar.gz of the data directory of an Apache Kafka node.
+//
+// The data is unpacked into memory. It may take a third of the memory that the process may use; see MemoryLimit.
 func LoadSnapshot(file string) (*Snapshot, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, fmt.Errorf("fakebroker: load a snapshot: %w", err)
 	}
 	defer f.Close()
-	s, err := readSnapshot(bufio.NewReader(f), math.MaxInt64)
-	if err != nil {
+	limit := vfs.ProcessQuota.Limit()
+	s, err := readSnapshot(bufio.NewReader(f), limit)
+	switch {
+	case errors.Is(err, errSnapshotTooLarge):
+		return nil, fmt.Errorf("fakebroker: the snapshot in %s unpacks to more than %d MiB, a third of the memory that the process may use: "+
+			"unpack it with tar, and use Dir", file, limit>>20)
+	case err != nil:
 		return nil, fmt.Errorf("fakebroker: the snapshot in %s is damaged, save it again: %w", file, err)
 	}
 	return s, nil
 }
 
-// readSnapshot reads what write has written. The files may have so many bytes together.
-func readSnapshot(r io.Reader, most int64) (*Snapshot, error) {
+var errSnapshotTooLarge = errors.New("the snapshot is too large")
+
+// readSnapshot reads what write has written. limit bounds the unpacked archive, with its headers.
+func readSnapshot(r io.Reader, limit int64) (*Snapshot, error) {
 	z, err := gzip.NewReader(r)
 	if err != nil {
 		return nil, err
 	}
+	unpacked := &io.LimitedReader{R: z, N: min(limit, math.MaxInt64-1) + 1}
 	files := vfs.NewMem()
-	archive := tar.NewReader(z)
-	content := &io.LimitedReader{R: archive, N: most}
-	for {
-		h, err := archive.Next()
-		if err == io.EOF {
-			break
-		}
-		if err == nil && h.Typeflag != tar.TypeDir {
-			err = unpack(files, h, content)
-		}
-		if err != nil {
-			return nil, err
-		}
+	err = unpackAll(files, unpacked)
+	if err == nil {
+		_, err = io.Copy(io.Discard, unpacked) // the checksum is at the end
 	}
-	if _, err := io.Copy(io.Discard, z); err != nil { // the checksum is at the end
+	switch {
+	case unpacked.N == 0:
+		return nil, errSnapshotTooLarge
+	case err != nil:
 		return nil, err
 	}
 	return snapshotOf(files)
 }
 
-// snapshotOf gives each broker its files of an archive.
+func unpackAll(files vfs.FS, unpacked *io.LimitedReader) error {
+	archive := tar.NewReader(unpacked)
+	buffer := make([]byte, 64<<10)
+	for {
+		h, err := archive.Next()
+		switch {
+		case err == io.EOF:
+			return nil
+		case err != nil:
+			return err
+		case h.Typeflag == tar.TypeDir:
+			continue
+		case h.Size >= unpacked.N: // refuse it before any of it is unpacked
+			return errSnapshotTooLarge
+		}
+		before := unpacked.N
+		if err := unpackFile(files, h, archive, buffer); err != nil {
+			return err
+		}
+		unpacked.N = min(unpacked.N, before-h.Size) // the holes of a sparse file take memory, too
+	}
+}
+
+// snapshotOf splits the files of an archive by broker.
 func snapshotOf(files *vfs.MemFS) (*Snapshot, error) {
 	of, missing := storage.ReadMetaProperties(files, memoryDir)
 	if missing == nil {
@@ -148,21 +174,28 @@ func snapshotOf(files *vfs.MemFS) (*Snapshot, error) {
 	return s, nil
 }
 
-func unpack(files vfs.FS, h *tar.Header, r io.Reader) error {
+// unpackFile copies one file of an archive through buffer, so a large file is in memory only once.
+func unpackFile(files vfs.FS, h *tar.Header, r io.Reader, buffer []byte) error {
 	name := path.Clean(h.Name)
 	if h.Typeflag != tar.TypeReg || !filepath.IsLocal(name) || strings.Count(name, "/") > 2 {
 		return fmt.Errorf("%q is no file of a data folder", h.Name)
 	}
-	content, err := io.ReadAll(r)
-	if err == nil && int64(len(content)) != h.Size {
-		err = fmt.Errorf("%d bytes are too many", h.Size)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	name = filepath.Join(memoryDir, name)
-	if err := files.MkdirAll(filepath.Dir(name)); err != nil {
+	target := filepath.Join(memoryDir, name)
+	if err := files.MkdirAll(filepath.Dir(target)); err != nil {
 		return err
 	}
-	return vfs.WriteFile(files, name, content)
+	f, err := files.Open(target, vfs.Create|vfs.Truncated)
+	if err != nil {
+		return err
+	}
+	for left := h.Size; left > 0 && err == nil; left -= int64(len(buffer)) {
+		part := buffer[:min(left, int64(len(buffer)))]
+		if _, err = io.ReadFull(r, part); err == nil {
+			_, err = f.Append(part)
+		}
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		return fmt.Errorf("%q: %w", name, err)
+	}
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -102,4 +103,30 @@ func tree(t *testing.T, disk vfs.FS) map[string]string {
 		return err
 	}))
 	return files
+}
+
+func TestSnapshotsHaveALimitAndTakeTheirSizeInMemory(t *testing.T) {
+	const size = 16 << 20
+	s := &Snapshot{brokers: []*brokerData{{disk: vfs.NewMem()}}}
+	require.NoError(t, s.brokers[0].disk.MkdirAll(memoryDir))
+	for name, content := range map[string][]byte{"meta.properties": []byte("version=1\nnode.id=1\ncluster.id=x\n"), "log": make([]byte, size)} {
+		require.NoError(t, vfs.WriteFile(s.brokers[0].disk, filepath.Join(memoryDir, name), content))
+	}
+	var file bytes.Buffer
+	require.NoError(t, s.write(&file))
+	read := func(limit int64) (allocated uint64, err error) {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err = readSnapshot(bytes.NewReader(file.Bytes()), limit)
+		runtime.ReadMemStats(&after)
+		return after.TotalAlloc - before.TotalAlloc, err
+	}
+	allocated, err := read(size + 4096)
+	require.NoError(t, err)
+	require.Less(t, allocated, uint64(size+size/2))
+	allocated, err = read(size / 100)
+	require.ErrorIs(t, err, errSnapshotTooLarge)
+	require.Less(t, allocated, uint64(size/4))
+	_, err = read(size + 1024)
+	require.ErrorIs(t, err, errSnapshotTooLarge, "the headers count")
 }
