@@ -12,6 +12,8 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // Root is the name of the logger whose level the others inherit.
@@ -78,6 +80,13 @@ func (h handler) Enabled(ctx context.Context, l slog.Level) bool {
 		}
 	}
 	return h.Handler.Enabled(ctx, l)
+}
+
+// Handle implements slog.Handler. It escapes the message, which may contain a name that a client chose. The handlers of
+// log/slog quote attributes, but that of slog.Default prints a message as it is.
+func (h handler) Handle(ctx context.Context, r slog.Record) error {
+	r.Message = text.Escape(r.Message)
+	return h.Handler.Handle(ctx, r)
 }
 
 // WithAttrs implements slog.Handler.

@@ -42,3 +42,20 @@ func TestEachNameHasItsLevel(t *testing.T) {
 	require.False(t, Valid("LOUD"))
 	require.Equal(t, "OFF", Of(slog.New(slog.DiscardHandler)).Level(Root))
 }
+
+func TestNamesThatClientsChoseAreEscaped(t *testing.T) {
+	const name = "g\x1b[2J\u009b\u202e\n"
+	var out bytes.Buffer
+	Named(New(Text(&out, Notice)), Groups).Warn("group "+name, "client.id", name)
+	require.Contains(t, out.String(), `client.id="g\x1b[2J\u009b\u202e\n"`)
+
+	var message string
+	log := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == slog.MessageKey {
+			message = a.Value.String()
+		}
+		return a
+	}}))
+	Named(New(log), Groups).With("broker", 1).Warn("group " + name)
+	require.Equal(t, `group g\x1b[2J\u009b\u202e\n`, message, "also for a handler that quotes nothing")
+}
