@@ -234,7 +234,7 @@ func TestSettingsAreChecked(t *testing.T) {
 		{[]string{"no certificate"}, []fakebroker.Option{fakebroker.TLS(&tls.Config{})}},
 		{[]string{`listener "A": the TLS config has no certificate`}, []fakebroker.Option{listener(fakebroker.Listener{Name: "A", TLS: &tls.Config{}})}},
 		{[]string{"a user has an empty name"}, []fakebroker.Option{fakebroker.User("", "x")}},
-		{[]string{`cluster id "x": want 22 characters`}, []fakebroker.Option{fakebroker.ClusterID("x")}},
+		{[]string{`cluster id "x\n": want at most 255 bytes`}, []fakebroker.Option{fakebroker.ClusterID("x\n")}},
 		{[]string{"node.id", "at least 0"}, []fakebroker.Option{fakebroker.NodeID(-1)}},
 		{[]string{file}, []fakebroker.Option{fakebroker.Dir(file)}},
 		{[]string{broken, "garbage"}, []fakebroker.Option{fakebroker.Dir(broken)}},

@@ -17,13 +17,13 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // Settings holds the settings of a cluster. Options change it. The zero value of each field is its default.
 type Settings struct {
-	// Properties holds Apache Kafka's server properties by name. New returns an error for unknown names and wrong values.
+	// Properties holds Apache Kafka's server properties by name. New returns an error for mistyped names and wrong values.
 	// With "listeners" or "log.dirs" among them, New sets Listeners or Dir from them.
 	Properties map[string]string
 	// Brokers is the number of brokers. 0: one.
@@ -59,7 +59,7 @@ type Settings struct {
 	Quotas []QuotaSpec
 	// GroupConfigs are configs of groups. They are set at the start.
 	GroupConfigs []GroupSetting
-	// ClusterID is the id of a new cluster: 22 characters of base64. Empty: a random id.
+	// ClusterID is the id of a new cluster: any short text. Empty: a random id.
 	ClusterID string
 	// Logger is the logger of the broker. Nil: the broker logs nothing.
 	Logger *slog.Logger
@@ -169,8 +169,8 @@ func User(name, secret string) Option {
 	return func(s *Settings) { s.Users[name] = secret }
 }
 
-// ClusterID sets the id of a new cluster: 22 characters of base64. A Dir keeps its id, and New fails if you give another
-// one.
+// ClusterID sets the id of a new cluster: any text of up to 255 bytes. Apache Kafka's tools make 22 characters of base64.
+// A Dir keeps its id, and New fails if you give another one.
 func ClusterID(id string) Option {
 	return func(s *Settings) { s.ClusterID = id }
 }
@@ -238,10 +238,9 @@ func (s *Settings) validate() error {
 		}
 		named[t.Name] = true
 	}
-	if s.ClusterID != "" {
-		if _, err := wire.ParseUUID(s.ClusterID); err != nil {
-			errs = append(errs, fmt.Errorf("cluster id %q: want 22 characters of base64, such as MkU3OEVBNTcwNTJENDM2Qg: %w", s.ClusterID, err))
-		}
+	// meta.properties holds the id without escapes.
+	if id := s.ClusterID; len(id) > 255 || strings.TrimSpace(text.Escape(id)) != id || strings.Contains(id, `\`) {
+		errs = append(errs, fmt.Errorf("cluster id %.40q: want at most 255 bytes, without backslashes, control characters and outer blanks", id))
 	}
 	if s.from != nil {
 		errs = append(errs, s.from.conflicts(s)...)

@@ -49,6 +49,9 @@ var errNoBroker = errors.New("fakebroker: this node is only a controller: ask a 
 
 // adoptMember moves the properties for the node's role and quorum into s.member.
 func (s *Settings) adoptMember() error {
+	if err := s.normalizeProperties(); err != nil {
+		return err
+	}
 	all := map[string]string{"node.id": "1", "process.roles": "broker,controller", "controller.listener.names": "CONTROLLER"}
 	if s.Brokers > 0 {
 		maps.Copy(all, s.replication())

@@ -1,6 +1,7 @@
 package fakebroker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -23,6 +24,9 @@ import (
 //		"listener.name.outside.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";`,
 //	})
 //
+// Values are trimmed. Keys of older releases, plug-ins and clients are ignored with a warning, which goes to slog.Default
+// if there is no Logger. The key "java.security.auth.login.config" names a JAAS file.
+//
 // Config does the same for one property. Package client reads files of this form: client.ReadProperties.
 func Properties(all map[string]string) Option {
 	return func(s *Settings) { maps.Copy(s.Properties, all) }
@@ -31,9 +35,41 @@ func Properties(all map[string]string) Option {
 // listenerKeys are the properties that become Settings.Listeners.
 var listenerKeys = []string{"listeners", "advertised.listeners", "listener.security.protocol.map", "controller.listener.names"}
 
+// normalizeProperties trims the properties, drops those of other programs, and reads the JAAS file. It runs before
+// anything else reads them.
+func (s *Settings) normalizeProperties() error {
+	log := cmp.Or(s.Logger, slog.Default()) // otherwise nothing would show that a setting has no effect
+	var errs []error
+	normalize := func(properties map[string]string) map[string]string {
+		properties = maps.Clone(properties)
+		file := strings.TrimSpace(properties[security.JAASFileKey])
+		delete(properties, security.JAASFileKey)
+		errs = append(errs, config.CheckUntrimmedLogDirs(properties))
+		clean, warnings := config.Normalize(properties)
+		for _, w := range warnings {
+			log.Warn("server properties: " + w)
+		}
+		if file == "" {
+			return clean
+		}
+		if err := security.AddJAASFile(clean, file); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", security.JAASFileKey, err))
+		}
+		return clean
+	}
+	s.Properties, s.BrokerProperties = normalize(s.Properties), maps.Clone(s.BrokerProperties)
+	for _, id := range slices.Sorted(maps.Keys(s.BrokerProperties)) {
+		s.BrokerProperties[id] = normalize(s.BrokerProperties[id])
+	}
+	return errors.Join(errs...)
+}
+
 // adopt moves listeners and log dirs from the properties into the settings. validate rejects reserved properties that
 // remain.
 func (s *Settings) adopt() error {
+	if err := s.normalizeProperties(); err != nil {
+		return err
+	}
 	if roles, ok := s.Properties["process.roles"]; ok {
 		all := config.SplitList(roles)
 		if slices.Sort(all); !slices.Equal(all, []string{"broker", "controller"}) {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // Layers is everything one broker knows about its own configs: the server properties it was started with, and the
@@ -24,27 +26,33 @@ type Layers struct {
 // everything that is wrong: unknown names with a suggestion, values that do not parse or are out of range.
 func NewLayers(properties map[string]string) (*Layers, error) {
 	var errs []error
+	var unknown []string
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
-		k, ok := BrokerKeys().Lookup(BaseName(name))
-		if mechanism, _, _ := strings.Cut(name, "."); !ok && slices.Contains(mechanisms, mechanism) {
-			k, ok = BrokerKeys().Lookup(withoutMechanism(name))
-		}
+		k, ok := lookUpProperty(name)
 		if !ok {
-			k, ok = authorizerKeys[name]
-		}
-		if !ok {
-			errs = append(errs, &UnknownKeyError{Kind: "broker", Key: name, Suggest: BrokerKeys().Suggest(name)})
+			unknown = append(unknown, name)
 			continue
 		}
-		text := properties[name]
-		if _, err := k.Parse(&text); err != nil {
-			errs = append(errs, err)
+		value := properties[name]
+		if _, err := k.Parse(&value); err != nil {
+			errs = append(errs, withoutSecrets(err))
 		}
 	}
-	if len(errs) > 0 {
-		return nil, fmt.Errorf("config: server properties: %w", errors.Join(errs...))
+	if err := errors.Join(append(errs, unknownProperties(unknown, properties))...); err != nil {
+		return nil, fmt.Errorf("config: server properties: %w", err)
 	}
 	return newLayers(withNodeID(properties), nil, nil), nil
+}
+
+// withoutSecrets shortens the value in an error. A stray backslash joins the next line to a value, password and all.
+func withoutSecrets(err error) error {
+	if e, ok := errors.AsType[*InvalidValueError](err); ok {
+		if before, _, joined := strings.Cut(e.Value, "="); joined {
+			e.Value = before + "=[hidden]"
+		}
+		e.Value = text.Escape(e.Value)
+	}
+	return err
 }
 
 // withNodeID sets node.id and its old name broker.id to the same value when only one of them is given.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // Value is a parsed config value: which field counts depends on the key's type. A null value has Null set.
@@ -42,7 +44,7 @@ type UnknownKeyError struct {
 
 // Error names the key, and the one that was probably meant.
 func (e *UnknownKeyError) Error() string {
-	msg := fmt.Sprintf("Unknown %s config name: %s", e.Kind, e.Key)
+	msg := fmt.Sprintf("Unknown %s config name: %s", e.Kind, text.Escape(e.Key))
 	if why := absent(e.Key); why != "" && e.Kind == "broker" {
 		return msg + " (" + why + ")"
 	}

@@ -112,6 +112,7 @@ func protocolMap(c *config.Layers) (map[string]image.SecurityProtocol, error) {
 	all := make(map[string]image.SecurityProtocol)
 	var errs []error
 	for _, pair := range config.SplitList(c.String(key)) {
+		pair = cutJoinedLine(pair)
 		name, protocol, ok := strings.Cut(pair, ":")
 		name = strings.ToUpper(strings.TrimSpace(name))
 		p, known := protocols[strings.ToUpper(strings.TrimSpace(protocol))]
@@ -129,11 +130,21 @@ func protocolMap(c *config.Layers) (map[string]image.SecurityProtocol, error) {
 	return all, errors.Join(errs...)
 }
 
+// cutJoinedLine hides what follows an = in an item that must have none, before an error quotes it. A stray backslash
+// joins the next line of the file to a value, and that line may have a password.
+func cutJoinedLine(item string) string {
+	if before, _, joined := strings.Cut(item, "="); joined {
+		return before + "=[hidden]"
+	}
+	return item
+}
+
 // ParseEndpoints reads a list of NAME://HOST:PORT. Names and, unless it is 0, ports may occur once.
 func ParseEndpoints(key string, list []string) (all []Endpoint, err error) {
 	var errs []error
 	names, ports := make(map[string]bool), make(map[string]string)
 	for _, text := range list {
+		text = cutJoinedLine(text)
 		m := endpointForm.FindStringSubmatch(text)
 		if m == nil {
 			errs = append(errs, fmt.Errorf("%s: %q is not NAME://HOST:PORT, such as PLAINTEXT://localhost:9092", key, text))
@@ -157,4 +168,19 @@ func ParseEndpoints(key string, list []string) (all []Endpoint, err error) {
 		names[name], ports[addr] = true, name
 	}
 	return all, errors.Join(errs...)
+}
+
+// ListenersUse reports whether any listener of these server properties has TLS, and whether any has SASL. It skips the
+// mistakes in them, which Endpoints reports.
+func ListenersUse(properties map[string]string) (usesTLS, usesSASL bool) {
+	secured := maps.Clone(protocols)
+	for _, pair := range config.SplitList(strings.ToUpper(properties["listener.security.protocol.map"])) {
+		name, protocol, _ := strings.Cut(pair, ":")
+		secured[strings.TrimSpace(name)] = protocols[strings.TrimSpace(protocol)]
+	}
+	for _, listener := range config.SplitList(strings.ToUpper(properties["listeners"] + "," + properties["advertised.listeners"])) {
+		name, _, _ := strings.Cut(listener, "://")
+		usesTLS, usesSASL = usesTLS || secured[name].TLS(), usesSASL || secured[name].SASL()
+	}
+	return usesTLS, usesSASL
 }

@@ -61,3 +61,8 @@ func TestListenersThatMakeNoSenseAreRefused(t *testing.T) {
 		require.ErrorContains(t, err, c.says)
 	}
 }
+
+func TestAJoinedLineIsNotQuoted(t *testing.T) {
+	_, err := ParseEndpoints("listeners", []string{"SSL://:9093ssl.key.password=canary"})
+	require.ErrorContains(t, err, `"SSL://:9093ssl.key.password=[hidden]" is not NAME://HOST:PORT`)
+}

@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // FetchURL reads a web address. Package fakebroker/oidc sets it, so that programs without it carry no HTTP client.
@@ -49,11 +50,11 @@ func (k *keyring) load(now time.Time) error {
 func (k *keyring) fetch() ([]Key, error) {
 	ctx, cancel := context.WithTimeout(k.life, fetchTimeout)
 	defer cancel()
-	text, err := readAddress(ctx, k.address)
+	data, err := readAddress(ctx, k.address)
 	if err != nil {
 		return nil, err
 	}
-	return ParseKeys(text)
+	return ParseKeys(data)
 }
 
 // readAddress reads file:///path, http://host/path or https://host/path.
@@ -61,11 +62,11 @@ func readAddress(ctx context.Context, address string) ([]byte, error) {
 	u, err := url.Parse(address)
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, errors.New("the address is no URL") // the error of Parse quotes it, and it may have a password
 	case u.Scheme == "file" && (u.Host == "" || u.Host == "localhost"):
-		return os.ReadFile(pathOf(u))
+		return text.ReadFile(pathOf(u))
 	case u.Scheme != "http" && u.Scheme != "https":
-		return nil, fmt.Errorf("%q is neither file:///PATH nor https://HOST/PATH", address)
+		return nil, fmt.Errorf("%q is neither file:///PATH nor https://HOST/PATH", u.Redacted())
 	case FetchURL == nil:
 		return nil, errors.New(`this program cannot read web addresses: import _ "github.com/ottla-kafka/ottla/fakebroker/oidc", or use file:///PATH`)
 	}
@@ -92,13 +93,21 @@ func (k *keyring) find(id string, now time.Time) []Key {
 func (k *keyring) again(now time.Time) {
 	keys, err := k.fetch()
 	if err != nil && k.life.Err() == nil {
-		k.log.Warn("the keys of the identity provider cannot be read; those from before stay in use", "address", k.address, "error", strings.ReplaceAll(err.Error(), "\n", "; "))
+		k.log.Warn("the keys of the identity provider cannot be read; those from before stay in use", "address", redacted(k.address), "error", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.busy = false; err == nil {
 		k.keys, k.fetched = keys, now
 	}
+}
+
+// redacted returns a URL without its password.
+func redacted(address string) string {
+	if u, err := url.Parse(address); err == nil {
+		return u.Redacted()
+	}
+	return "[hidden]"
 }
 
 // pathOf returns the file of a file URL. On Windows file:///C:/keys is C:/keys.

@@ -126,7 +126,8 @@ func (s stores) outward() (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	own, err := s.read("keystore", true, "ssl.keystore.key", "ssl.keystore.certificate.chain")
 	trusted, err2 := s.read("truststore", false, "ssl.truststore.certificates")
-	if err := errors.Join(s.versions(conf), s.ciphers(conf), err, err2); err != nil {
+	_, err3 := s.algorithms(conf)
+	if err := errors.Join(err, err2, err3); err != nil {
 		return nil, err
 	}
 	if own != nil {

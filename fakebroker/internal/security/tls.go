@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
@@ -21,9 +20,8 @@ type stores struct {
 // build reads the files and makes the configuration for new connections.
 func (s stores) build() (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
-	var errs []error
-	errs = append(errs, s.versions(conf), s.ciphers(conf), s.identity(conf), s.clients(conf))
-	return conf, errors.Join(errs...)
+	_, err := s.algorithms(conf)
+	return conf, errors.Join(err, s.identity(conf), s.clients(conf))
 }
 
 func (s stores) failed(name string, err error) error {
@@ -31,38 +29,17 @@ func (s stores) failed(name string, err error) error {
 	return fmt.Errorf("%s: %w", key, err)
 }
 
-func (s stores) versions(conf *tls.Config) error {
-	known := map[string]uint16{"TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13}
-	var least, most uint16
-	for _, name := range s.config.List("ssl.enabled.protocols") {
-		v, ok := known[name]
-		if !ok {
-			return s.failed("ssl.enabled.protocols", fmt.Errorf("%q is not supported; TLSv1.2 and TLSv1.3 are", name))
-		}
-		if least == 0 || v < least {
-			least = v
-		}
-		most = max(most, v)
+// algorithms sets the TLS versions and cipher suites. It returns the names that it leaves out because Go lacks them.
+func (s stores) algorithms(conf *tls.Config) (unsupported []string, err error) {
+	protocols, err := keystore.SelectProtocols(conf, s.config.List("ssl.enabled.protocols"))
+	if err != nil {
+		return nil, s.failed("ssl.enabled.protocols", err)
 	}
-	if least > 0 {
-		conf.MinVersion, conf.MaxVersion = least, most
+	suites, err := keystore.SelectCipherSuites(conf, s.config.List("ssl.cipher.suites"))
+	if err != nil {
+		return nil, s.failed("ssl.cipher.suites", err)
 	}
-	return nil
-}
-
-func (s stores) ciphers(conf *tls.Config) error {
-	byName := make(map[string]uint16)
-	for _, suite := range tls.CipherSuites() {
-		byName[suite.Name] = suite.ID
-	}
-	for _, name := range s.config.List("ssl.cipher.suites") {
-		id, ok := byName[name]
-		if !ok {
-			return s.failed("ssl.cipher.suites", fmt.Errorf("%q is not a cipher suite that Go's crypto/tls offers", name))
-		}
-		conf.CipherSuites = append(conf.CipherSuites, id)
-	}
-	return nil
+	return append(protocols, suites...), nil
 }
 
 // read reads a store of keys or of authorities: a file, or text in PEM. It returns nil if there is none.
@@ -71,26 +48,26 @@ func (s stores) read(kind string, keys bool, inline ...string) (*keystore.Store,
 	typeKey, passwordKey := "ssl."+kind+".type", "ssl."+kind+".password"
 	file := keystore.File{KeyPassword: s.config.String("ssl.key.password"),
 		Names: keystore.Names{Type: name(typeKey), Password: name(passwordKey), KeyPassword: name("ssl.key.password")}}
-	at, text := "ssl."+kind+".location", []byte(nil)
+	var store *keystore.Store
+	var err error
+	at := "ssl." + kind + ".location"
 	if path := s.config.String(at); path != "" {
 		if _, set := s.config.Key(typeKey); set {
 			file.Type = s.config.String(typeKey)
 		}
 		file.Password = s.config.String(passwordKey)
-		var err error
-		if text, err = os.ReadFile(path); err != nil {
-			return nil, s.failed(at, err)
-		}
+		store, err = file.ReadFile(path, keys)
 	} else {
-		at = inline[0]
+		var text []byte
 		for _, n := range inline {
 			text = append(append(text, s.config.String(n)...), '\n')
 		}
 		if strings.TrimSpace(string(text)) == "" {
 			return nil, nil
 		}
+		at = inline[0]
+		store, err = file.Read(text, keys)
 	}
-	store, err := file.Read(text, keys)
 	if err != nil {
 		return nil, s.failed(at, err)
 	}
