@@ -96,7 +96,7 @@ func TestDevNamesTheVariableThatIsWrong(t *testing.T) {
 		"KAFKA_CREATE_TOPICS=orders":                        `KAFKA_CREATE_TOPICS: "orders" is not NAME:PARTITIONS:REPLICAS`,
 		"KAFKA_CREATE_TOPICS=orders:1:2":                    "KAFKA_CREATE_TOPICS: ",
 		"KAFKA_PROCESS_ROLES=broker":                        "KAFKA_PROCESS_ROLES needs other nodes",
-		"CLUSTER_ID=mine":                                   `CLUSTER_ID: "mine" is no id of a cluster`,
+		`CLUSTER_ID=my\own`:                                 "want at most 255 bytes, without backslashes",
 		"SCHEMA_REGISTRY_LISTENERS=https://localhost:1":     "SCHEMA_REGISTRY_LISTENERS: ",
 		"SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL=upward": `_LEVEL: "upward" is no level`,
 	} {

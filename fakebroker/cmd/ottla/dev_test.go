@@ -117,6 +117,8 @@ Data in memory, gone at the end keep it: --data DIR
 		require.Contains(t, metrics, `kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"} 1`)
 		require.Contains(t, metrics, "kafka_schema_registry_subjects 1")
 	}
+	requireHostGuard(t, d.at["Registry"]+"/metrics")
+	requireHostGuard(t, d.at["Console"]+"/metrics")
 	d.interrupt(t)
 	require.Equal(t, []string{
 		"ottla: KAFKA_LOG_RETENTION_HUORS is ignored: Kafka has no setting log.retention.huors; did you mean KAFKA_LOG_RETENTION_HOURS?",

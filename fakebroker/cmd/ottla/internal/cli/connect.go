@@ -73,6 +73,7 @@ func (c *Connection) open(ctx context.Context, io Streams) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
+	warnOfUnusedSettings(io.Err, s.Client.Config())
 	s.Timeout = connectTimeout
 	if _, set := properties["default.api.timeout.ms"]; set {
 		s.Timeout = s.Client.Config().APITimeout

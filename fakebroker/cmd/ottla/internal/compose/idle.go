@@ -19,6 +19,9 @@ func (p patterns) have(name string) bool {
 var foreign = patterns{"KAFKA_CLUSTERS_*", "KAFKA_BROKERS", "KAFKA_BROKERCONNECT", "KAFKA_SCHEMAREGISTRY_*", "KAFKA_BOOTSTRAP_SERVER*",
 	"KAFKA_SEEDS", "KAFKA_USER", "KAFKA_PASSWORD", "KAFKA_REST_*", "KAFKA_CONNECT_*", "KAFKA_SERVICE_*", "KAFKA_PORT_*", "KAFKA_HOME", "SCHEMA_REGISTRY_URL"}
 
+// jvmOptions are the variables that hold options for the JVM of a broker. The last one in the alphabet wins.
+var jvmOptions = patterns{"EXTRA_ARGS", "JAVA_TOOL_OPTIONS", "KAFKA_OPTS"}
+
 // idle are variables of a broker or a registry that have no effect here.
 var idle = []struct {
 	why   string
@@ -27,7 +30,8 @@ var idle = []struct {
 	{"there is no JVM", patterns{"KAFKA_OPTS", "KAFKA_*_OPTS", "KAFKA_JMX_*", "KAFKA_LOG4J_*", "KAFKA_TOOLS_LOG4J_*", "KAFKA_METRIC_REPORTERS", "JMX_PORT",
 		"SCHEMA_REGISTRY_*OPTS", "SCHEMA_REGISTRY_JMX_*", "SCHEMA_REGISTRY_LOG4J_*"}},
 	{"there is no ZooKeeper", patterns{"KAFKA_ZOOKEEPER_*", "KAFKA_ENABLE_KRAFT"}},
-	{"this is not a Docker image", patterns{"KAFKA_VERSION", "ALLOW_PLAINTEXT_LISTENER", "KAFKA_RESTART_*", "KAFKA_CONFLUENT_*"}},
+	{"this is not a Docker image", patterns{"KAFKA_VERSION", "ALLOW_PLAINTEXT_LISTENER", "KAFKA_RESTART_*", "KAFKA_CLIENT_LISTENER_NAME",
+		"KAFKA_INITIAL_CONTROLLERS", "KAFKA_CONFLUENT_*"}},
 	{"the registry is built in", patterns{"SCHEMA_REGISTRY_*"}},
 }
 

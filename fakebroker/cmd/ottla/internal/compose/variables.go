@@ -12,17 +12,24 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
-	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
+	"github.com/ottla-kafka/ottla/wire/jaas"
 )
 
-// Setup is what the variables ask for.
+// Setup holds the settings that the variables describe.
 type Setup struct {
 	Properties map[string]string
 	From       map[string]string // the variable that has set a property
 	ClusterID  string
 	Topics     []admin.NewTopic
 	Registry   Registry
-	Warnings   []string // one line each
+	Users      map[string]string // passwords by name, for all listeners with SASL
+	JAASFile   string            // the file that KAFKA_OPTS names
+	Warnings   []string          // one line each
+
+	image   map[string]string // the imageVariables that are set and not used yet
+	bitnami bool              // the variables are for Bitnami's image
+	secrets string            // the directory of --secrets
 
 	idle map[string][]string // variables without effect, by the reason
 	// Before Kafka had listeners, these three said where a broker is.
@@ -35,15 +42,20 @@ type Registry struct {
 	Topic, Compatibility string
 }
 
-// Read reads variables of the form NAME=VALUE. An unknown name is a warning, a bad value is an error. An empty value counts as not set.
+// Read reads variables of the form NAME=VALUE. An unknown name is a warning, a bad value is an error. Values are
+// trimmed, and an empty value counts as not set.
 func Read(environ []string) (*Setup, error) {
-	s := &Setup{Properties: map[string]string{}, From: map[string]string{}, idle: map[string][]string{}}
+	s := &Setup{Properties: map[string]string{}, From: map[string]string{}, idle: map[string][]string{},
+		Users: map[string]string{}, image: map[string]string{}}
 	var errs []error
 	for _, line := range slices.Sorted(slices.Values(environ)) {
-		if name, value, _ := strings.Cut(line, "="); value != "" {
-			if err := s.read(name, value); err != nil {
-				errs = append(errs, fmt.Errorf("%s: %w", name, err))
-			}
+		name, raw, _ := strings.Cut(line, "=")
+		value := strings.TrimSpace(joinLines.Replace(raw))
+		if value == "" && (raw == "" || !strings.HasSuffix(name, "_IDENTIFICATION_ALGORITHM")) { // there a blank means "none"
+			continue
+		}
+		if err := s.read(name, value); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", name, err))
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(s.idle)) {
@@ -57,17 +69,22 @@ func Read(environ []string) (*Setup, error) {
 	return s, errors.Join(errs...)
 }
 
+// joinLines removes the backslashes that continue a line. The images write values into a properties file, which drops
+// them. YAML may have folded the line end into a blank.
+var joinLines = strings.NewReplacer("\\\r\n", "", "\\\n", "", `,\ `, ",", `, \ `, ",")
+
+// JAASFile returns the file that the options of a JVM name, such as those in KAFKA_OPTS.
+func JAASFile(options string) string { return jaas.SystemProperty(options, security.JAASFileKey) }
+
 func (s *Setup) warn(format string, args ...any) {
 	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
 }
 
 func (s *Setup) read(name, value string) (err error) {
 	plain := strings.Replace(name, "KAFKA_CFG_", "KAFKA_", 1) // Bitnami's names
+	s.bitnami = s.bitnami || plain != name
 	switch plain {
 	case "CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID":
-		if _, err := wire.ParseUUID(value); err != nil {
-			return fmt.Errorf("%q is no id of a cluster: expected 22 characters of base64, such as MkU3OEVBNTcwNTJENDM2Qg", value)
-		}
 		s.ClusterID = value
 	case "KAFKA_CREATE_TOPICS":
 		s.Topics, err = topics(value)
@@ -91,6 +108,10 @@ func (s *Setup) read(name, value string) (err error) {
 	default:
 		switch why := whyIdle(plain); {
 		case foreign.have(plain):
+		case imageVariables.have(name):
+			s.image[name], s.bitnami = value, s.bitnami || !strings.HasPrefix(name, "KAFKA_SSL_")
+		case jvmOptions.have(name) && JAASFile(value) != "":
+			s.JAASFile = JAASFile(value)
 		case why != "":
 			s.idle[why] = append(s.idle[why], name)
 		case strings.HasPrefix(plain, "KAFKA_"):
@@ -103,11 +124,20 @@ func (s *Setup) read(name, value string) (err error) {
 var (
 	toKey      = strings.NewReplacer("___", "-", "__", "_", "_", ".")
 	toVariable = strings.NewReplacer("-", "___", "_", "__", ".", "_")
+	// restoreNames is for the names of listeners and mechanisms, which Bitnami's image takes with single underscores.
+	restoreNames = strings.NewReplacer("name.sasl.ssl.", "name.sasl_ssl.", "name.sasl.plaintext.", "name.sasl_plaintext.",
+		"scram.sha.", "scram-sha-")
 )
 
 // property reads a server property. rest is the name of the variable without its prefix.
 func (s *Setup) property(name, rest, value string) error {
 	key := toKey.Replace(strings.ToLower(rest))
+	if strings.HasPrefix(key, "listener.name.") {
+		key = restoreNames.Replace(key)
+	}
+	if strings.HasSuffix(key, "sasl.jaas.config") {
+		value = withPlainQuotes(value)
+	}
 	_, err := config.NewLayers(map[string]string{key: value})
 	if unknown, ok := errors.AsType[*config.UnknownKeyError](err); ok {
 		meant := ""
@@ -132,9 +162,20 @@ func (s *Setup) property(name, rest, value string) error {
 	return nil
 }
 
+// withPlainQuotes is for a login whose quotes have backslashes, which the properties file of an image would drop.
+func withPlainQuotes(login string) string {
+	if _, _, err := jaas.Parse(login); err != nil {
+		return strings.ReplaceAll(login, `\"`, `"`)
+	}
+	return login
+}
+
 // topics reads a list of NAME:PARTITIONS:REPLICAS[:CLEANUP.POLICY].
 func topics(list string) (all []admin.NewTopic, err error) {
 	for _, text := range config.SplitList(list) {
+		if text == "" { // after a comma at the end
+			continue
+		}
 		parts := append(strings.SplitN(text, ":", 4), "", "", "")
 		partitions, _ := strconv.Atoi(parts[1])
 		replicas, _ := strconv.Atoi(parts[2])

@@ -25,6 +25,7 @@ type DevCmd struct {
 	NoConsole    bool   `help:"Run no console."`
 	ConsolePort  uint16 `default:"8080" help:"TCP port of the console. 0 takes a free one, and so does --port 0."`
 	Token        string `env:"OTTLA_CONSOLE_TOKEN" help:"Secret that opens the console. Default: none on loopback, otherwise a random one"`
+	Secrets      string `placeholder:"DIR" help:"The directory with the key stores, password files and JAAS file that your compose file mounts into the container."`
 	Cmd
 	redpandaFlags
 
@@ -40,6 +41,9 @@ func (*DevCmd) Help() string {
     KAFKA_NUM_PARTITIONS=3       any setting of a broker; _ is ".", __ is "_", ___ is "-"
     KAFKA_CFG_NUM_PARTITIONS=3   the same, as Bitnami writes it
     KAFKA_CREATE_TOPICS=a:3:1    topics with partitions and replicas
+    KAFKA_OPTS                   a JAAS file, with -Djava.security.auth.login.config=FILE
+    KAFKA_SSL_KEYSTORE_FILENAME  a file in --secrets DIR; likewise the trust store and *_CREDENTIALS
+    KAFKA_CLIENT_USERS           Bitnami's users, with KAFKA_CLIENT_PASSWORDS
     CLUSTER_ID, SCHEMA_REGISTRY_LISTENERS, SCHEMA_REGISTRY_SCHEMA_COMPATIBILITY_LEVEL
 
 So do Redpanda's flags --kafka-addr, --advertise-kafka-addr and --schema-registry-addr. Settings with a node id or with listeners describe one broker, so one starts. Hosts that exist only between containers are replaced, with a warning.

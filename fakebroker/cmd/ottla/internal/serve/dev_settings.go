@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,11 +48,19 @@ func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (er
 	if idle != nil {
 		s.Warnings = append(s.Warnings, "without effect, because they are Redpanda's own: "+strings.Join(idle, ", "))
 	}
-	if s.Properties, err = c.read(); err != nil {
+	properties, warnings, err := c.read()
+	if err != nil {
 		return err
 	}
+	s.Properties, s.Warnings = properties, append(s.Warnings, warnings...)
 	for key := range c.Config {
 		delete(s.From, key)
+	}
+	if info, err := os.Stat(c.Secrets); c.Secrets != "" && (err != nil || !info.IsDir()) {
+		return fmt.Errorf("--secrets %s: expected the directory that the compose file mounts", c.Secrets)
+	}
+	if err := s.Secure(c.Secrets); err != nil {
+		return err
 	}
 	c.Properties, c.Config, c.ClusterID = "", s.Properties, cmp.Or(c.ClusterID, s.ClusterID)
 	if c.keptIn = cmp.Or(c.Config["log.dirs"], c.Config["log.dir"]); c.Data != nil {

@@ -138,8 +138,7 @@ func (c *Cmd) advice(err error) string {
 
 // options turns flags into broker options; its errors are usage errors.
 func (c *Cmd) options(io cli.Streams) ([]fakebroker.Option, error) {
-	var err error
-	if c.properties, err = c.read(); err != nil {
+	if err := c.loadProperties(io.Err); err != nil {
 		return nil, err
 	}
 	listen, err := c.listen()

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 )
 
 // ChildEnv tells a node that --procs has started it. It then stops when its stdin ends, so none is left when the parent is killed.
@@ -149,10 +150,13 @@ func (s *children) pids() string {
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
-// commandLine is the command of the node, for a shell.
+// commandLine returns the command of the node, for a shell. The passwords among its configs are left out.
 func (c *child) commandLine() string {
 	var words []string
 	for _, word := range c.cmd.Args {
+		if key, _, isConfig := strings.Cut(word, "="); isConfig && config.IsPassword(key) {
+			word = key + "=..."
+		}
 		words = append(words, quoteWord(word))
 	}
 	return strings.Join(words, " ")

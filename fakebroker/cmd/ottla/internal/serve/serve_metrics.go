@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hostguard"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 )
 
@@ -64,9 +65,10 @@ func (m *metricsPage) close() {
 	}
 }
 
-// metricsHandler answers with the text of write. While all brokers are stopped the answer is 503.
-func metricsHandler(write func(context.Context, io.Writer) error) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+// metricsHandler responds with the text of write, or with status 503 while all brokers are stopped. The metrics name
+// topics and groups and need no token, so a browser on this machine must not use a foreign host name.
+func metricsHandler(write func(context.Context, io.Writer) error) http.Handler {
+	return hostguard.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
 		defer cancel()
 		var page bytes.Buffer
@@ -75,6 +77,6 @@ func metricsHandler(write func(context.Context, io.Writer) error) http.HandlerFu
 			return
 		}
 		w.Header().Set("Content-Type", prometheus.ContentType)
-		_, _ = w.Write(page.Bytes()) // who has gone needs no answer
-	}
+		_, _ = w.Write(page.Bytes()) // it fails only if the client has gone
+	}))
 }

@@ -35,12 +35,11 @@ func (c *Cmd) secureNode() error {
 		}
 	}
 	if c.TLS != "" {
-		key, err := os.ReadFile(filepath.Join(c.TLS, "tls.key"))
-		chain, bad := os.ReadFile(filepath.Join(c.TLS, "tls.crt"))
-		if err := errors.Join(err, bad); err != nil {
+		key, chain, err := c.readKeyPair()
+		if err != nil {
 			return fmt.Errorf("--tls %s: %w", c.TLS, err)
 		}
-		more["ssl.keystore.type"], more["ssl.keystore.key"], more["ssl.keystore.certificate.chain"] = "PEM", string(key), string(chain)
+		more["ssl.keystore.type"], more["ssl.keystore.key"], more["ssl.keystore.certificate.chain"] = "PEM", key, chain
 	}
 	for key, value := range more {
 		if _, set := c.properties[key]; !set {

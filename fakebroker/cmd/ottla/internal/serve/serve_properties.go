@@ -3,6 +3,8 @@ package serve
 import (
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"maps"
 	"net"
 	"os"
@@ -10,23 +12,27 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
 	_ "github.com/ottla-kafka/ottla/fakebroker/gssapi" // Kerberos, for listeners that want it
-	_ "github.com/ottla-kafka/ottla/fakebroker/oidc"   // identity providers by https, likewise
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
+	_ "github.com/ottla-kafka/ottla/fakebroker/oidc" // identity providers by https, likewise
 )
 
 const defaultPort = 9092
 
 // read returns the properties of the file, of the variables of 'ottla dev', and of --config. The later ones win.
-func (c *Cmd) read() (map[string]string, error) {
-	all := make(map[string]string)
+// The values are trimmed, and the warnings name the keys that are left out.
+func (c *Cmd) read() (all map[string]string, warnings []string, err error) {
+	all = make(map[string]string)
 	if c.Properties != "" {
 		f, err := os.Open(c.Properties)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		defer f.Close()
 		if all, err = client.ReadProperties(f); err != nil {
-			return nil, fmt.Errorf("%s: %w", c.Properties, err)
+			return nil, nil, fmt.Errorf("%s: %w", c.Properties, err)
 		}
 	}
 	if c.dev != nil {
@@ -37,7 +43,43 @@ func (c *Cmd) read() (map[string]string, error) {
 		delete(all, "log.dirs")
 	}
 	maps.Copy(all, c.Config)
-	return all, nil
+	if err := config.CheckUntrimmedLogDirs(all); err != nil {
+		return nil, nil, err
+	}
+	all, warnings = config.Normalize(all)
+	return all, warnings, nil
+}
+
+// loadProperties sets c.properties, with the logins of a JAAS file. It prints the warnings.
+func (c *Cmd) loadProperties(stderr io.Writer) (err error) {
+	var warnings []string
+	if c.properties, warnings, err = c.read(); err != nil {
+		return err
+	}
+	file, named := c.properties[security.JAASFileKey]
+	delete(c.properties, security.JAASFileKey)
+	if _, usesSASL := security.ListenersUse(c.properties); !named && usesSASL {
+		if file = compose.JAASFile(os.Getenv("KAFKA_OPTS")); c.dev != nil {
+			file = c.dev.Setup.JAASFile
+		}
+	}
+	if file != "" {
+		err = security.AddJAASFile(c.properties, file)
+	}
+	// The variable may be meant for ZooKeeper or for Kafka's tools. If a listener then has no users, the start fails.
+	if !named && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, security.ErrNoServerSection)) {
+		hint := ""
+		if c.dev != nil && errors.Is(err, fs.ErrNotExist) {
+			hint = "; name the directory that the compose file mounts with --secrets DIR"
+		}
+		warnings, err = append(warnings, fmt.Sprintf("the JAAS file of KAFKA_OPTS is not used: %v%s", err, hint)), nil
+	}
+	if os.Getenv(ChildEnv) == "" { // otherwise the parent has printed them
+		for _, w := range warnings {
+			fmt.Fprintf(stderr, "ottla: %s\n", w)
+		}
+	}
+	return err
 }
 
 // listen is where the broker listens: --port, unless the properties have listeners.

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"encoding/pem"
 	"errors"
@@ -10,12 +11,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
+	"github.com/ottla-kafka/ottla/wire/keystore"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // Security are the flags of 'ottla serve' about who may come in, and what for.
@@ -38,6 +42,11 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	if err != nil {
 		return err
 	}
+	if c.dev != nil {
+		for name, password := range c.dev.Setup.Users {
+			*opts = append(*opts, fakebroker.User(name, password))
+		}
+	}
 	for _, u := range users {
 		*opts = append(*opts, fakebroker.User(u.name, u.Password))
 	}
@@ -45,7 +54,7 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 		return errors.New("--sasl or --tls is empty: give it a value, or leave out the flag for a broker without this protection")
 	}
 	if _, set := c.properties["sasl.enabled.mechanisms"]; set {
-		s.mechanisms = strings.Split(c.properties["sasl.enabled.mechanisms"], ",")
+		s.mechanisms = config.SplitList(c.properties["sasl.enabled.mechanisms"])
 	} else if len(users) > 0 {
 		*opts = append(*opts, fakebroker.Config("sasl.enabled.mechanisms", strings.Join(s.mechanisms, ",")))
 	}
@@ -70,76 +79,10 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	if c.listensByFlags {
 		return c.secureNode()
 	}
-	if listeners := c.properties["listeners"]; len(users) > 0 && listeners != "" && !strings.Contains(strings.ToUpper(listeners+c.properties["listener.security.protocol.map"]), "SASL_") {
+	if _, usesSASL := security.ListenersUse(c.properties); len(users) > 0 && c.properties["listeners"] != "" && !usesSASL {
 		return errors.New("--sasl: none of the listeners asks for a login: make one SASL_PLAINTEXT, or remove the settings for listeners")
 	}
 	return nil
-}
-
-// likeMechanism matches what a mistyped mechanism looks like: a word in capitals, or one with a part of a mechanism's name.
-var likeMechanism = regexp.MustCompile(`^[A-Z]{4,}[A-Z0-9_-]*$|(?i:^(scram|sha|plain|gssapi|oauth)[\w -]*$)`)
-
-// WarnOfMechanisms warns of passwords that seem to end with a mechanism. They may be real ones, so they count as they are, and are not shown.
-func (s *Security) WarnOfMechanisms(w io.Writer) {
-	for _, u := range s.accounts {
-		i := strings.LastIndexByte(u.Password, ':')
-		if i < 0 || !strings.HasSuffix(u.line, u.Password) { // a mechanism follows
-			continue
-		}
-		if tail := u.Password[i+1:]; likeMechanism.MatchString(tail) || cli.Nearest(strings.ToUpper(tail), saslMechanisms) != "" {
-			fmt.Fprintf(w, "ottla: --sasl: the password of %s includes its last colon and what follows, for that is no mechanism: there are %s\n",
-				u.name, strings.Join(saslMechanisms, ", "))
-		}
-	}
-}
-
-// userFlag is a user, and the line of --sasl that names it.
-type userFlag struct{ name, Password, line string }
-
-// first is the first user. It has no name if there is none.
-func (s *Security) first() userFlag {
-	if len(s.accounts) == 0 {
-		return userFlag{}
-	}
-	return s.accounts[0]
-}
-
-// users reads the values of --sasl, and collects the mechanisms.
-func (s *Security) Users() (all []userFlag, err error) {
-	named := map[string]bool{}
-	for _, value := range s.Sasl {
-		from := "--sasl"
-		if file, ok := strings.CutPrefix(value, "@"); ok {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				return nil, fmt.Errorf("--sasl @%s: %w", file, err)
-			}
-			value, from = string(text), "--sasl @"+file
-			if strings.TrimSpace(value) == "" { // else the broker would be open to everybody
-				return nil, fmt.Errorf("%s: the file is empty: write a line USER:PASSWORD for each user", from)
-			}
-		}
-		for line := range strings.Lines(strings.TrimSpace(value)) {
-			line = strings.TrimRight(line, "\r\n")
-			name, password, ok := strings.Cut(line, ":")
-			if !ok || name == "" {
-				return nil, fmt.Errorf("%s: expected USER:PASSWORD, such as ann:secret", from)
-			}
-			if i := strings.LastIndexByte(password, ':'); i >= 0 && slices.Contains(saslMechanisms, strings.ToUpper(password[i+1:])) {
-				named[strings.ToUpper(password[i+1:])], password = true, password[:i]
-			} else {
-				named["any"] = true
-			}
-			all = append(all, userFlag{name, password, line})
-		}
-	}
-	for _, m := range saslMechanisms {
-		if named[m] || named["any"] {
-			s.mechanisms = append(s.mechanisms, m)
-		}
-	}
-	s.accounts = all
-	return all, nil
 }
 
 // certificate reads the files of --tls. It makes them if the folder has nothing at all.
@@ -151,11 +94,25 @@ func (s *Security) certificate(hosts ...string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	cert, err := tls.LoadX509KeyPair(filepath.Join(s.TLS, "tls.crt"), filepath.Join(s.TLS, "tls.key"))
+	key, chain, err := s.readKeyPair()
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w; name an empty folder to get certificates for tests", err)
+		return nil, fmt.Errorf("%w; name an empty folder to get certificates for tests", err)
+	} else if err != nil {
+		return nil, err
 	}
-	return &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12}, err
+	file := keystore.File{Names: keystore.Names{KeyPassword: "ssl.key.password, with ssl.keystore.location instead of --tls"}}
+	store, err := file.Read([]byte(key+"\n"+chain), true)
+	if err != nil {
+		return nil, fmt.Errorf("tls.key and tls.crt: %w", err)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{store.Certificate()}, MinVersion: tls.VersionTLS12}, nil
+}
+
+// readKeyPair returns the PEM text of the two files in the directory of --tls.
+func (s *Security) readKeyPair() (key, chain string, err error) {
+	keyData, keyErr := text.ReadFile(filepath.Join(s.TLS, "tls.key"))
+	chainData, chainErr := text.ReadFile(filepath.Join(s.TLS, "tls.crt"))
+	return string(keyData), string(chainData), cmp.Or(chainErr, keyErr)
 }
 
 // makeCertificates writes the files for a broker on this machine. Nobody keeps the key of the authority.
@@ -170,8 +127,8 @@ func makeCertificates(dir string, hosts []string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	for name, text := range map[string][]byte{"ca.pem": ca.PEM(), "tls.crt": cert, "tls.key": bytes.TrimSuffix(both, cert)} {
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
+	for name, data := range map[string][]byte{"ca.pem": ca.PEM(), "tls.crt": cert, "tls.key": bytes.TrimSuffix(both, cert)} {
+		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
 			return err
 		}
 	}
