@@ -1,6 +1,9 @@
 package client
 
 import (
+	"reflect"
+
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -16,175 +19,70 @@ func responseCode(resp message.Response) errcode.Code {
 	return misrouted(resp)
 }
 
+// ignoredTopCodes are the APIs whose top-level code is left to the caller: Fetch, SASL, and the APIs between nodes.
+var ignoredTopCodes = [wire.Keys]bool{
+	wire.KeyFetch: true, wire.KeySaslHandshake: true, wire.KeySaslAuthenticate: true,
+
+	wire.KeyVote: true, wire.KeyBeginQuorumEpoch: true, wire.KeyEndQuorumEpoch: true, wire.KeyFetchSnapshot: true,
+	wire.KeyUpdateRaftVoter: true, wire.KeyEnvelope: true, wire.KeyAlterPartition: true,
+	wire.KeyBrokerRegistration: true, wire.KeyBrokerHeartbeat: true, wire.KeyControllerRegistration: true,
+	wire.KeyAllocateProducerIds: true, wire.KeyAssignReplicasToDirs: true,
+}
+
+// topCode returns the ErrorCode field of a response, if its schema has one.
 func topCode(resp message.Response) errcode.Code {
-	switch r := resp.(type) {
-	case *message.MetadataResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.OffsetFetchResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.FindCoordinatorResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.JoinGroupResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.HeartbeatResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.LeaveGroupResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.SyncGroupResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ListGroupsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ApiVersionsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.InitProducerIdResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.AddPartitionsToTxnResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.AddOffsetsToTxnResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.EndTxnResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.DescribeAclsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.DescribeLogDirsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.CreateDelegationTokenResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.RenewDelegationTokenResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ExpireDelegationTokenResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.DescribeDelegationTokenResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ElectLeadersResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.AlterPartitionReassignmentsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ListPartitionReassignmentsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.OffsetDeleteResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.DescribeClientQuotasResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.DescribeUserScramCredentialsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.DescribeQuorumResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.UpdateFeaturesResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.DescribeClusterResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.UnregisterBrokerResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ListTransactionsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ConsumerGroupHeartbeatResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.GetTelemetrySubscriptionsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.PushTelemetryResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ListConfigResourcesResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ShareGroupHeartbeatResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ShareFetchResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.ShareAcknowledgeResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.AddRaftVoterResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.RemoveRaftVoterResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.StreamsGroupHeartbeatResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.AlterShareGroupOffsetsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.DeleteShareGroupOffsetsResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.StreamsGroupTopologyDescriptionUpdateResponse:
-		return errcode.Code(r.ErrorCode)
-	case *message.UnregisterControllerResponse:
-		return errcode.Code(r.ErrorCode)
+	code := reflect.ValueOf(resp).Elem().FieldByName("ErrorCode")
+	if !code.IsValid() || ignoredTopCodes[resp.Key()] {
+		return errcode.None
 	}
-	return errcode.None
+	return errcode.Code(code.Int())
+}
+
+// routedItems are the APIs that report a wrong controller or coordinator at their items. An entry names the lists that
+// lead from the response to those items.
+var routedItems = map[wire.Key][]string{
+	wire.KeyCreateTopics:              {"Topics"},
+	wire.KeyDeleteTopics:              {"Responses"},
+	wire.KeyCreatePartitions:          {"Results"},
+	wire.KeyAlterConfigs:              {"Responses"},
+	wire.KeyIncrementalAlterConfigs:   {"Responses"},
+	wire.KeyAlterClientQuotas:         {"Entries"},
+	wire.KeyAlterUserScramCredentials: {"Results"},
+	wire.KeyCreateAcls:                {"Results"},
+	wire.KeyDeleteAcls:                {"FilterResults"},
+	wire.KeyDescribeGroups:            {"Groups"},
+	wire.KeyDeleteGroups:              {"Results"},
+	wire.KeyConsumerGroupDescribe:     {"Groups"},
+	wire.KeyOffsetFetch:               {"Groups"},
+	wire.KeyOffsetCommit:              {"Topics", "Partitions"},
+	wire.KeyTxnOffsetCommit:           {"Topics", "Partitions"},
 }
 
 // misrouted returns an item's code if it says that the broker is not, or not yet, the controller or coordinator. Such a
 // broker rejects all items, so the whole request can be retried.
 func misrouted(resp message.Response) errcode.Code {
-	var found errcode.Code
-	look := func(code int16) {
-		switch c := errcode.Code(code); c {
-		case errcode.NotController, errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress:
-			found = c
+	lists, ok := routedItems[resp.Key()]
+	if !ok {
+		return errcode.None
+	}
+	return routingCode(reflect.ValueOf(resp).Elem(), lists)
+}
+
+// routingCode returns the last routing error among the items that lists lead to from v.
+func routingCode(v reflect.Value, lists []string) errcode.Code {
+	if len(lists) == 0 {
+		switch code := errcode.Code(v.FieldByName("ErrorCode").Int()); code {
+		case errcode.NotController, errcode.NotCoordinator, errcode.CoordinatorNotAvailable,
+			errcode.CoordinatorLoadInProgress:
+			return code
+		}
+		return errcode.None
+	}
+	items := v.FieldByName(lists[0])
+	for i := items.Len() - 1; i >= 0; i-- {
+		if code := routingCode(items.Index(i), lists[1:]); code != errcode.None {
+			return code
 		}
 	}
-	switch r := resp.(type) {
-	case *message.CreateTopicsResponse:
-		for i := range r.Topics {
-			look(r.Topics[i].ErrorCode)
-		}
-	case *message.DeleteTopicsResponse:
-		for i := range r.Responses {
-			look(r.Responses[i].ErrorCode)
-		}
-	case *message.CreatePartitionsResponse:
-		for i := range r.Results {
-			look(r.Results[i].ErrorCode)
-		}
-	case *message.AlterConfigsResponse:
-		for i := range r.Responses {
-			look(r.Responses[i].ErrorCode)
-		}
-	case *message.IncrementalAlterConfigsResponse:
-		for i := range r.Responses {
-			look(r.Responses[i].ErrorCode)
-		}
-	case *message.AlterClientQuotasResponse:
-		for i := range r.Entries {
-			look(r.Entries[i].ErrorCode)
-		}
-	case *message.AlterUserScramCredentialsResponse:
-		for i := range r.Results {
-			look(r.Results[i].ErrorCode)
-		}
-	case *message.CreateAclsResponse:
-		for i := range r.Results {
-			look(r.Results[i].ErrorCode)
-		}
-	case *message.DeleteAclsResponse:
-		for i := range r.FilterResults {
-			look(r.FilterResults[i].ErrorCode)
-		}
-	case *message.DescribeGroupsResponse:
-		for i := range r.Groups {
-			look(r.Groups[i].ErrorCode)
-		}
-	case *message.DeleteGroupsResponse:
-		for i := range r.Results {
-			look(r.Results[i].ErrorCode)
-		}
-	case *message.ConsumerGroupDescribeResponse:
-		for i := range r.Groups {
-			look(r.Groups[i].ErrorCode)
-		}
-	case *message.OffsetFetchResponse:
-		for i := range r.Groups {
-			look(r.Groups[i].ErrorCode)
-		}
-	case *message.OffsetCommitResponse:
-		for i := range r.Topics {
-			for j := range r.Topics[i].Partitions {
-				look(r.Topics[i].Partitions[j].ErrorCode)
-			}
-		}
-	case *message.TxnOffsetCommitResponse:
-		for i := range r.Topics {
-			for j := range r.Topics[i].Partitions {
-				look(r.Topics[i].Partitions[j].ErrorCode)
-			}
-		}
-	}
-	return found
+	return errcode.None
 }
