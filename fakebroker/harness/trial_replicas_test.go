@@ -66,14 +66,21 @@ func (k *keeper) differs(leader, follower *storage.Log) string {
 	start := follower.LogStartOffset()
 	_, stable, high, end := leader.Offsets()
 	stable = max(stable, start) // a last stable offset is never below the log start
+	bound := storage.BoundStable
+	if k.budget == anyPowerCut && (hangsBelow(leader, start) || hangsBelow(follower, start)) {
+		// The coordinator has lost a transaction, so no marker ends it. A replica that started over after the
+		// transaction's first record cannot know of it. Apache Kafka has the same limit.
+		_, stable, _, _ = follower.Offsets()
+		bound = storage.BoundHighWatermark
+	}
 	if x, y := fmt.Sprint(stable, high, end), endsOf(follower); x != y || start < leader.LogStartOffset() {
 		return fmt.Sprintf("offsets %d %s and %d %s", leader.LogStartOffset(), x, start, y)
 	}
-	x, err := k.lastValues(leader, start)
+	x, err := k.lastValues(leader, start, bound)
 	if err != nil {
 		return err.Error()
 	}
-	y, err := k.lastValues(follower, start)
+	y, err := k.lastValues(follower, start, bound)
 	if err != nil {
 		return err.Error()
 	}
@@ -90,11 +97,18 @@ func (k *keeper) differs(leader, follower *storage.Log) string {
 	return ""
 }
 
-// lastValues reads a log with read_committed.
-func (k *keeper) lastValues(log *storage.Log, from int64) (map[string]string, error) {
+// hangsBelow reports whether a log has an open transaction that began below offset.
+func hangsBelow(log *storage.Log, offset int64) bool {
+	return slices.ContainsFunc(log.ActiveProducers(), func(p storage.ActiveProducer) bool {
+		return p.TxnStartOffset >= 0 && p.TxnStartOffset < offset
+	})
+}
+
+// lastValues reads a log up to bound. With BoundStable it skips aborted records.
+func (k *keeper) lastValues(log *storage.Log, from int64, bound storage.Bound) (map[string]string, error) {
 	values := map[string]string{}
 	for {
-		data, err := log.Read(from, 1<<20, storage.BoundStable, true)
+		data, err := log.Read(from, 1<<20, bound, true)
 		if err != nil || data.Records.Len == 0 {
 			return values, err
 		}
