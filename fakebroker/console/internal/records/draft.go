@@ -30,7 +30,7 @@ type Field struct {
 // Draft is a record in a form.
 type Draft struct {
 	Key, Value Field
-	Headers    string // a line for each: name=value. Both may be quoted as in Go. A name alone has the value null.
+	Headers    string // see parseHeaders
 }
 
 // Draft returns a record as a form shows it.
@@ -38,7 +38,7 @@ func (s Source) Draft(ctx context.Context, raw consumer.Record) Draft {
 	r := s.Decode(ctx, raw)
 	var headers strings.Builder
 	for _, h := range raw.Headers {
-		if headers.WriteString(quote(h.Key, h.Key == "" || strings.Contains(h.Key, "="))); h.Value != nil {
+		if headers.WriteString(quote(h.Key, h.Key == "" || strings.ContainsAny(h.Key, "=: {"))); h.Value != nil {
 			headers.WriteString("=" + quote(string(h.Value), false))
 		}
 		headers.WriteByte('\n')
@@ -115,20 +115,21 @@ func (s Source) bytes(ctx context.Context, subject string, f, before Field, orig
 	return before.Frame.Encode([]byte(text))
 }
 
+// parseHeaders parses a line for each header: name=value, or name: value. Both parts may be quoted as in Go. A name
+// alone has the value null.
 func parseHeaders(text string) (all producer.Headers, err error) {
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" {
 			continue
 		}
-		quoted, _ := strconv.QuotedPrefix(line)
-		if line[0] != '"' {
-			quoted = ""
-		}
-		rest, value, hasValue := strings.Cut(line[len(quoted):], "=")
-		name, err1 := unquote(quoted + rest)
-		value, err2 := unquote(value)
-		if err1 != nil || err2 != nil {
+		rawName, rawValue, hasValue := cutHeader(line)
+		name, err1 := unquote(rawName)
+		value, err2 := unquote(rawValue)
+		switch bare := line[0] != '"'; {
+		case err1 != nil || err2 != nil:
 			return nil, fmt.Errorf(`headers, line %d: the quotes do not match: write name=value or name="value"`, i+1)
+		case bare && (line[0] == '{' || !hasValue && strings.ContainsAny(name, " \t")):
+			return nil, fmt.Errorf("headers, line %d: write name=value, or put a name without a value in quotes", i+1)
 		}
 		h := producer.Header{Key: name}
 		if hasValue {
@@ -137,6 +138,26 @@ func parseHeaders(text string) (all producer.Headers, err error) {
 		all = append(all, h)
 	}
 	return all, nil
+}
+
+// cutHeader splits a line at the first "=" or ": " after the name. A colon without a blank counts only if there is
+// neither, because names such as urn:id have one.
+func cutHeader(line string) (name, value string, found bool) {
+	quoted, _ := strconv.QuotedPrefix(line)
+	if line[0] != '"' {
+		quoted = ""
+	}
+	rest := line[len(quoted):]
+	at := strings.IndexByte(rest, '=')
+	if colon := strings.IndexByte(rest, ':'); at < 0 || colon == 0 && quoted != "" {
+		at = colon
+	} else if colon := strings.Index(rest[:at], ": "); colon >= 0 {
+		at = colon
+	}
+	if at < 0 {
+		return line, "", false
+	}
+	return quoted + rest[:at], rest[at+1:], true
 }
 
 func unquote(s string) (string, error) {

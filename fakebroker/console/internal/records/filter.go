@@ -2,12 +2,17 @@ package records
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/big"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
 // Filter is a list of conditions that all have to hold. The empty filter matches every record.
@@ -19,40 +24,84 @@ import (
 //	lines.item = "nib 0.8"      a field in a field; any element of a list counts
 type Filter []func(*Record) bool
 
-const word = `"(?:[^"\\]|\\.)*"(?:\s|$)|\S*`
+// maxFilter is the most bytes in a filter. Each condition looks at each record.
+const maxFilter = 2000
+
+// word is text in quotes, also in single or typographic ones, or text without blanks.
+const word = `(?:"(?:[^"\\]|\\.)*"|'[^']*'|“[^”]*”)(?:\s|$)|\S*`
 
 // The forms of a condition. The last group of each is its argument.
 const (
-	placed   = `^(key|header):\s*(` + word + `)`
+	placed   = `^((?i:key|header)):\s*(` + word + `)`
 	compared = `^([\pL_$@][\pL\d_.$@-]*)\s*(==|!=|<=|>=|=|<|>)\s*(` + word + `)`
 	anywhere = `^(` + word + `)`
 )
 
-// ParseFilter reads a filter.
+var (
+	conditionForms = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(placed + "|" + compared + "|" + anywhere) })
+	// almostNumber matches amounts such as $5, 10k and 50%, which would be compared as text.
+	almostNumber = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^-?(\p{Sc}[\d.,]+|[\d.,]+[\p{Sc}kKM%])$`) })
+)
+
+// ParseFilter parses a filter. It refuses a condition that would silently mean something else.
 func ParseFilter(text string) (f Filter, err error) {
-	if text == "" {
-		return nil, nil
+	if len(text) > maxFilter {
+		return nil, fmt.Errorf("the filter has %d bytes, and the limit is %d", len(text), maxFilter)
 	}
-	forms := regexp.MustCompile(placed + "|" + compared + "|" + anywhere)
+	afterComparison := false
 	for text = strings.TrimSpace(text); text != ""; {
-		m := forms.FindStringSubmatch(text)
-		place, path, operator, argument := m[1], m[3], m[4], strings.TrimSpace(m[2]+m[5]+m[6])
-		if argument == "" {
+		m := conditionForms().FindStringSubmatch(text)
+		place, path, operator, typed := strings.ToLower(m[1]), m[3], m[4], strings.TrimSpace(m[2]+m[5]+m[6])
+		if typed == "" {
 			return nil, fmt.Errorf("the filter ends after %q: add a value, as in total > 100 or key:4711, or put the text in quotes", m[0])
 		}
-		if text = strings.TrimSpace(text[len(m[0]):]); strings.EqualFold(m[6], "and") && len(f) > 0 && text != "" {
-			continue
-		}
-		if inner, err := strconv.Unquote(argument); err == nil {
-			argument = inner
-		}
-		if operator != "" {
+		text = strings.TrimSpace(text[len(m[0]):])
+		switch argument, quoted := unquoteWord(typed); {
+		case operator != "":
+			if err := checkComparison(operator, argument, text); err != nil && !quoted {
+				return nil, fmt.Errorf("%s %s %s: %w; for text, use quotes", path, operator, typed, err)
+			}
 			f = append(f, field(strings.Split(path, "."), operator, argument))
-		} else {
+		case place == "" && len(f) > 0 && text != "" && (strings.EqualFold(typed, "and") || typed == "&&"):
+		case place == "" && afterComparison && (strings.EqualFold(typed, "or") || typed == "||"):
+			return nil, fmt.Errorf("a filter has no %s: all its conditions have to hold; for text, use quotes", typed)
+		default:
 			f = append(f, contains(place, strings.ToLower(argument)))
 		}
+		afterComparison = operator != ""
 	}
 	return f, nil
+}
+
+func unquoteWord(s string) (inner string, quoted bool) {
+	if inner, err := strconv.Unquote(s); err == nil {
+		return inner, true
+	}
+	for _, pair := range [][2]string{{`"`, `"`}, {"'", "'"}, {"“", "”"}} {
+		if rest, ok := strings.CutPrefix(s, pair[0]); ok && strings.HasSuffix(rest, pair[1]) {
+			return strings.TrimSuffix(rest, pair[1]), true
+		}
+	}
+	return s, false
+}
+
+// checkComparison finds typing errors in a comparison. rest is the filter after it.
+func checkComparison(operator, argument, rest string) error {
+	if argument != "" && strings.Trim(argument[:1], "<>=") == "" {
+		return errors.New("the operators are = != < <= > >=")
+	}
+	if !strings.ContainsAny(operator, "<>") {
+		return nil
+	}
+	_, err := when.Decimal(argument)
+	next, _, _ := strings.Cut(rest, " ")
+	switch {
+	case errors.Is(err, when.ErrComma):
+		return when.ErrComma
+	case almostNumber().MatchString(argument), err == nil && len(next) == 3 && strings.Trim(next, "0123456789") == "":
+		return errors.New("write the number without a unit and without blanks")
+	}
+	return nil
 }
 
 // Matches reports whether all conditions hold.
@@ -69,15 +118,27 @@ func contains(place, part string) func(*Record) bool {
 }
 
 func field(path []string, operator, wanted string) func(*Record) bool {
-	limit := number(wanted)
-	holds := func(have string) bool {
+	var limit *big.Float
+	if plain, err := when.Decimal(wanted); err == nil {
+		limit = number(plain)
+	}
+	limitTime, isTime := dateOf(wanted)
+	holds := func(have string, isNumber bool) bool {
 		order := strings.Compare(have, wanted)
-		if limit != nil {
-			n := number(have) // also of a string: Protobuf writes 64 bits so
+		switch {
+		case order == 0:
+		case limit != nil:
+			n := number(have) // also of a string: Protobuf's JSON has 64-bit numbers in quotes
 			if n == nil {
 				return operator == "!="
 			}
 			order = n.Cmp(limit)
+		case isNumber: // a number and a text have no order
+			return operator == "!="
+		case isTime:
+			if t, ok := dateOf(have); ok {
+				order = t.Compare(limitTime)
+			}
 		}
 		if operator == "!=" {
 			return order != 0
@@ -105,8 +166,17 @@ func number(s string) *big.Float {
 	return n
 }
 
+// dateOf parses a text that starts with a date. As texts, times in different zones would have the wrong order.
+func dateOf(s string) (time.Time, bool) {
+	if len(s) < len(time.DateOnly) || len(s) > 50 || s[4] != '-' || s[7] != '-' {
+		return time.Time{}, false
+	}
+	t, err := when.Time(s, time.Time{})
+	return t, err == nil
+}
+
 // anyAt reports whether a value at the path passes.
-func anyAt(value any, path []string, holds func(string) bool) bool {
+func anyAt(value any, path []string, holds func(have string, isNumber bool) bool) bool {
 	switch v := value.(type) {
 	case []any:
 		return slices.ContainsFunc(v, func(element any) bool { return anyAt(element, path, holds) })
@@ -116,9 +186,10 @@ func anyAt(value any, path []string, holds func(string) bool) bool {
 				return anyAt(inner, path[n+1:], holds)
 			}
 		}
-		return len(path) == 0 && holds("{}")
+		return len(path) == 0 && holds("{}", false)
 	case nil:
 		value = "null"
 	}
-	return len(path) == 0 && holds(fmt.Sprint(value))
+	_, isNumber := value.(json.Number)
+	return len(path) == 0 && holds(fmt.Sprint(value), isNumber)
 }

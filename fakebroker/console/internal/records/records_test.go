@@ -2,6 +2,7 @@ package records
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -47,5 +48,61 @@ func FuzzDraft(f *testing.F) {
 		if parsed, err := ParseFilter(filter); err == nil {
 			parsed.Matches(&r)
 		}
+	})
+}
+
+func TestAFilterMeansWhatWasTypedOrIsRefused(t *testing.T) {
+	r := Source{}.Decode(t.Context(), consumer.Record{Key: []byte("k1"),
+		Value: []byte(`{"total":999,"code":"1,000","list":"1,5","to":"New York","at":"2026-01-31T09:00:00.5Z"}`)})
+	for text, want := range map[string]bool{"total > 1,000": false, "total < 1,000": true, "total < 1,000.5": true, "total > 010": true,
+		"code = 1,000": true, "list = 1,5": true, `list >= "1,5"`: true, "total > 1x": false, "total != x": true, "KEY:k1": true,
+		"to = 'New York'": true, "to = “New York”": true, "total > 1 && york": true, "new or york": true,
+		"at > 2026-01-31T09:00:00Z": true, "at > 2026-01-31T10:00+0200": true, "at < 2026-01-31": false} {
+		f, err := ParseFilter(text)
+		require.NoError(t, err, text)
+		require.Equal(t, want, f.Matches(&r), text)
+	}
+	for text, want := range map[string]string{"total > 1,5": "between thousands", "total > 1.000,5": "between thousands",
+		"total > 1 000": "without blanks", "total > 1k": "without a unit", "total < $5": "without a unit", "total => 5": "operators",
+		"total <> 5": "operators", "total = 1 or total = 2": "has no or", strings.Repeat("a ", 100_000): "limit is 2000"} {
+		_, err := ParseFilter(text)
+		require.ErrorContains(t, err, want, text)
+	}
+	longest, err := ParseFilter(strings.Repeat("k ", maxFilter/2))
+	require.NoError(t, err)
+	require.True(t, longest.Matches(&r))
+}
+
+func TestHeadersAreTypedInTheUsualForms(t *testing.T) {
+	for line, want := range map[string][2]string{"source: web": {"source", "web"}, "source:web": {"source", "web"},
+		" source = web \r": {"source", "web"}, `"source":"a=b"`: {"source", "a=b"}, "url: /x?a=b": {"url", "/x?a=b"},
+		"urn:id=7": {"urn:id", "7"}, "at=09: 30": {"at", "09: 30"}, `"a: b"=c`: {"a: b", "c"}, "empty:": {"empty", ""}} {
+		all, err := parseHeaders(line)
+		require.NoError(t, err, line)
+		require.Equal(t, consumer.Headers{{Key: want[0], Value: []byte(want[1])}}, all, line)
+	}
+	for _, line := range []string{"source web", `{"source": "web"}`, `"source": "web",`} {
+		_, err := parseHeaders("a=b\n" + line)
+		require.ErrorContains(t, err, "line 2", line)
+	}
+}
+
+// FuzzFilter checks that a filter is the "and" of its parts, and that whole numbers are compared by their value.
+func FuzzFilter(f *testing.F) {
+	f.Add(`total > 1,000 and key:"a b"`, `{"total":1e3,"a":[{"b":"2026-01-31"}]}`, int64(5), int64(-7))
+	f.Add(`a.b <= '2026-01-31T09:00+02' “x`, `[1e999]`, int64(1<<53), int64(1<<53+1))
+	f.Fuzz(func(t *testing.T, text, value string, have, limit int64) {
+		r := Source{}.Decode(t.Context(), consumer.Record{Value: []byte(value)})
+		if parsed, err := ParseFilter(text); err == nil {
+			if both, err := ParseFilter("key:none " + text); err == nil {
+				require.False(t, both.Matches(&r))
+			}
+			require.Equal(t, len(parsed) == 0, strings.TrimSpace(text) == "")
+			parsed.Matches(&r)
+		}
+		r = Source{}.Decode(t.Context(), consumer.Record{Value: fmt.Appendf(nil, `{"n":%d}`, have)})
+		above, err := ParseFilter(fmt.Sprint("n > ", limit))
+		require.NoError(t, err)
+		require.Equal(t, have > limit, above.Matches(&r))
 	})
 }
