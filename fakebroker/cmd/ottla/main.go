@@ -48,7 +48,7 @@ type commandLine struct {
 	Users              manage.UsersCmd           `cmd:"" help:"List SCRAM users, set their passwords, delete them."`
 	Tokens             manage.TokensCmd          `cmd:"" help:"List, create, renew and end delegation tokens, with which others can log in for a while."`
 	Quotas             manage.QuotasCmd          `cmd:"" help:"List, set and delete the quotas of users, clients and addresses."`
-	Registry           registryCmd               `cmd:"" help:"Run a schema registry, show its schemas, check new ones."`
+	Registry           registryCmd               `cmd:"" help:"Run a schema registry. List, check, register and delete schemas."`
 	Console            serve.ConsoleCmd          `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
 	ClientMetrics      manage.ClientMetricsCmd   `cmd:"" help:"Say which metrics clients push to the cluster."`
 	Profiles           profiles.Cmd              `cmd:"" help:"Save the settings of several clusters, and switch between them."`

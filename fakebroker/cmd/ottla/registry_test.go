@@ -90,3 +90,49 @@ func TestRegistryCommandsReadTheProperties(t *testing.T) {
 	require.NotContains(t, refused, "barley")
 	require.Contains(t, fails(t, cli.ExitUsage, "registry", "subjects", "-r", "nowhere"), `--registry "nowhere" is no URL`)
 }
+
+func TestSchemasAreRegisteredAndDeleted(t *testing.T) {
+	startBroker(t)
+	startRegistry(t)
+	t.Chdir(t.TempDir())
+	save := func(name, content string) string {
+		require.NoError(t, os.WriteFile(name, []byte(content), 0o644))
+		return name
+	}
+	const sale = "// Für die Kasse\r\n" + `{"type":"record","name":"Sale","doc":"ü","fields":[]}` + "\r\n"
+	utf16 := "\xff\xfe"
+	for _, r := range sale {
+		utf16 += string([]byte{byte(r), 0})
+	}
+	for name, content := range map[string]string{"sales.avsc": sale, "sales.AVSC": "\ufeff" + sale, "sales.avro": utf16,
+		"sales.json": sale[strings.Index(sale, "{"):]} {
+		require.Contains(t, succeeds(t, "registry", "register", save(name, content), "-o", "jsonl"), `"subject":"sales","version":1,"id":1,"type":"AVRO"`)
+	}
+	require.Contains(t, succeeds(t, "registry", "schema", "sales"), `"ü"`)
+	for content, want := range map[string]string{strings.ReplaceAll(sale, "ü", "\xfc"): "line 1 is not UTF-8", " \n": "is empty",
+		"Obj\x01\x04\x16avro.schema\x00": "Avro data file", `"int"`: "TYPE_MISMATCH"} {
+		require.Contains(t, fails(t, cli.ExitFailed, "registry", "register", save("sales.avro", content)), want)
+	}
+
+	succeeds(t, "registry", "register", save("orders-value.json", `{"type":"integer"}`))
+	code, out, _ := typed(t, "", "registry", "check", save("orders-value.schema.json", `{"type":"string"}`))
+	require.Equal(t, cli.ExitFailed, code)
+	require.Contains(t, out, "REFUSED orders-value.schema.json: orders-value\n")
+	require.Contains(t, succeeds(t, "registry", "check", save("order-value.json", `{"type":"string"}`)), "nothing was compared")
+	code, _, _ = typed(t, "", "registry", "check", "--existing", "order-value.json")
+	require.Equal(t, cli.ExitFailed, code)
+	code, out, _ = typed(t, `{"type":"number"}`, "registry", "register", "-", "-s", "orders-value", "--type", "JSON", "-o", "jsonl")
+	require.Equal(t, cli.ExitOK, code)
+	require.Contains(t, out, `"version":2`)
+
+	_, out, hint := typed(t, "", "registry", "delete", "orders-value")
+	require.Equal(t, 3, strings.Count(out, "\n"))
+	require.Contains(t, hint, "add --yes")
+	fails(t, cli.ExitUsage, "registry", "delete", "orders-value", "", "--yes")
+	require.Contains(t, fails(t, cli.ExitFailed, "registry", "delete", "orders-value", "3", "--yes"), "it has [1 2]")
+	require.Contains(t, succeeds(t, "registry", "delete", "orders-value", "latest", "--yes", "-o", "jsonl"), `"version":2,`)
+	require.Contains(t, succeeds(t, "registry", "schema", "orders-value"), "integer")
+	require.Contains(t, succeeds(t, "registry", "delete", "orders-value", "2", "--permanent", "--yes", "-o", "jsonl"), `"version":2,`)
+	succeeds(t, "registry", "delete", "orders-value", "--permanent", "--yes")
+	require.Contains(t, fails(t, cli.ExitFailed, "registry", "delete", "orders-value", "--permanent"), "not found")
+}

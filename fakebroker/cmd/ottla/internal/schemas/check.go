@@ -2,72 +2,69 @@ package schemas
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
+	"io"
 
+	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// registryCheckCmd asks about files.
-type registryCheckCmd struct {
+// checkCmd checks whether the registry would accept schemas.
+type checkCmd struct {
 	registryAddress
-	File      []string          `arg:"" help:"Files with schemas: .avsc, .json or .proto. A file is for the subject with its name, such as orders-value.avsc."`
-	Subject   string            `short:"s" help:"The subject, if there is one file with another name."`
-	Reference map[string]string `placeholder:"NAME=SUBJECT:VERSION" mapsep:"none" help:"A schema that the file refers to (may be repeated)."`
+	schemaFiles
+	Existing bool `help:"Also fail if a subject does not exist. In a CI job, this finds a file whose name is misspelt."`
 }
 
-var schemaTypes = map[string]string{".avsc": "AVRO", ".json": "JSON", ".proto": "PROTOBUF"}
-
 // Run prints a line for each file. It fails if the registry would refuse one.
-func (c *registryCheckCmd) Run(ctx context.Context, io cli.Streams) error {
-	if c.Subject != "" && len(c.File) > 1 {
-		return cli.UsageError(errors.New("--subject is for one file"))
+func (c *checkCmd) Run(ctx context.Context, io cli.Streams) error {
+	files, err := c.read(io)
+	if err != nil {
+		return err
 	}
-	var references []seam.Reference
-	for name, to := range c.Reference {
-		i := strings.LastIndexByte(to, ':')
-		version, err := strconv.Atoi(to[i+1:])
-		if i < 1 || err != nil {
-			return cli.UsageError(fmt.Errorf("--reference %s=%s: expected NAME=SUBJECT:VERSION", name, to))
+	return c.withRegistry(func(r *serde.Registry) error {
+		refused := 0
+		for _, f := range files {
+			accepted, err := c.check(ctx, r, f, io.Out)
+			if err != nil {
+				return fmt.Errorf("%s: %w", f.name, err)
+			}
+			if !accepted {
+				refused++
+			}
 		}
-		references = append(references, seam.Reference{Name: name, Subject: to[:i], Version: version})
+		if refused > 0 {
+			return fmt.Errorf("%d of %d schemas are refused", refused, len(files))
+		}
+		return nil
+	})
+}
+
+func (c *checkCmd) check(ctx context.Context, r *serde.Registry, f schemaFile, out io.Writer) (accepted bool, err error) {
+	_, err = r.Versions(ctx, f.Subject)
+	isNew := hasCode(err, subjectNotFound)
+	if err != nil && !isNew {
+		return false, err
 	}
-	refused := 0
-	for _, file := range c.File {
-		kind := schemaTypes[filepath.Ext(file)]
-		if kind == "" {
-			return cli.UsageError(fmt.Errorf("%s: the name of a schema ends with .avsc, .json or .proto", file))
-		}
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		subject := c.Subject
-		if subject == "" {
-			subject = strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))
-		}
-		var problems []string
-		err = c.ask(func(r *seam.Client) (err error) {
-			problems, err = r.Check(ctx, subject, seam.Version{Type: kind, Schema: string(text), References: references})
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("%s: %w", file, err)
-		}
-		if len(problems) == 0 {
-			fmt.Fprintf(io.Out, "ok      %s: %s accepts it\n", file, subject)
-			continue
-		}
-		refused++
-		fmt.Fprintf(io.Out, "REFUSED %s: %s\n        %s\n", file, subject, strings.Join(problems, "\n        "))
+	problems, err := r.Check(ctx, f.Subject, f.Schema)
+	if err != nil && !(isNew && hasCode(err, subjectNotFound)) { // some registries cannot check for a new subject
+		return false, err
 	}
-	if refused > 0 {
-		return fmt.Errorf("the registry would refuse %d of %d schemas", refused, len(c.File))
+	if isNew && c.Existing {
+		problems = append(problems, "the subject does not exist")
 	}
-	return nil
+	name, subject := text.Escape(f.name), text.Escape(f.Subject)
+	switch {
+	case len(problems) > 0:
+		fmt.Fprintf(out, "REFUSED %s: %s\n", name, subject)
+		for _, p := range problems {
+			fmt.Fprintf(out, "        %s\n", text.Escape(p))
+		}
+	case isNew:
+		fmt.Fprintf(out, "new     %s: the subject %s does not exist yet, so nothing was compared\n", name, subject)
+	default:
+		fmt.Fprintf(out, "ok      %s: %s accepts it\n", name, subject)
+	}
+	return len(problems) == 0, nil
 }

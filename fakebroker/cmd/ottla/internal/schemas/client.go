@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
@@ -18,23 +19,39 @@ type registryAddress struct {
 	Profile       string            `placeholder:"NAME" help:"Use the settings saved with 'ottla profiles set'. Default: OTTLA_PROFILE, or the current profile."`
 }
 
-// ask does work with a client of the registry.
-func (a *registryAddress) ask(work func(*seam.Client) error) error {
+// Error codes of the registry.
+const (
+	subjectNotFound    = 40401
+	subjectSoftDeleted = 40404
+	versionSoftDeleted = 40406
+)
+
+func hasCode(err error, code int) bool {
+	e, ok := errors.AsType[*serde.Error](err)
+	return ok && e.Code == code
+}
+
+// withRegistry calls work with a client of the registry. It adds a hint if the registry cannot be reached.
+func (a *registryAddress) withRegistry(work func(*serde.Registry) error) error {
 	flags := cli.Connection{CommandConfig: a.CommandConfig, Property: a.Property, Profile: a.Profile}
 	r, err := flags.RegistryClient(a.Registry, defaultRegistry)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	if err = work(seam.Wrap(r)); errors.Is(err, seam.ErrUnreachable) {
-		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("%w\nottla: is it running? 'ottla registry serve' starts one. Use -r URL or SCHEMA_REGISTRY_URL for another one", err))
+	err = work(r)
+	if e, ok := errors.AsType[*serde.Error](err); ok && e.Status == 0 || errors.Is(err, seam.ErrUnreachable) {
+		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("%w\nottla: is it running? 'ottla registry serve' starts one. "+
+			"Use -r URL or SCHEMA_REGISTRY_URL for another one", err))
 	}
 	return err
 }
 
 // Commands are the commands that send requests to a registry.
 type Commands struct {
-	Subjects registrySubjectsCmd `cmd:"" help:"List subjects with their newest versions."`
-	Schema   registrySchemaCmd   `cmd:"" help:"Print the schema of a subject."`
-	Check    registryCheckCmd    `cmd:"" help:"Ask whether the registry would accept schemas, without registering them."`
+	Subjects subjectsCmd `cmd:"" help:"List subjects with their latest versions."`
+	Schema   schemaCmd   `cmd:"" help:"Print the schema of a subject."`
+	Check    checkCmd    `cmd:"" help:"Check whether schemas are valid and compatible, without registering them."`
+	Register registerCmd `cmd:"" help:"Register schemas from files."`
+	Delete   deleteCmd   `cmd:"" help:"Delete a subject or one of its versions."`
 }

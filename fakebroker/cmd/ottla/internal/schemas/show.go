@@ -4,20 +4,21 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
-// registrySubjectsCmd prints a row for each subject.
-type registrySubjectsCmd struct {
+// subjectsCmd prints a row for each subject.
+type subjectsCmd struct {
 	registryAddress
 	cli.OutputFlag
 }
 
 // Run lists subjects by name.
-func (c *registrySubjectsCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *subjectsCmd) Run(ctx context.Context, io cli.Streams) error {
 	var all []seam.Version
-	if err := c.ask(func(r *seam.Client) (err error) { all, err = r.Subjects(ctx); return err }); err != nil {
+	if err := c.withRegistry(func(r *serde.Registry) (err error) { all, err = seam.Wrap(r).Subjects(ctx); return err }); err != nil {
 		return err
 	}
 	t := cli.NewTable("subject", "version", "id", "type")
@@ -27,18 +28,21 @@ func (c *registrySubjectsCmd) Run(ctx context.Context, io cli.Streams) error {
 	return t.Print(io.Out, c.Output)
 }
 
-// registrySchemaCmd prints one schema.
-type registrySchemaCmd struct {
+// schemaCmd prints one schema.
+type schemaCmd struct {
 	registryAddress
 	Subject string `arg:"" help:"Subject, such as orders-value."`
 	Version string `arg:"" optional:"" default:"latest" help:"Version, or latest."`
 	Output  string `short:"o" default:"text" enum:"text,json" help:"Print the schema as text, or json with its id, version and type."`
 }
 
-// Run prints the schema, as it can be written to a file.
-func (c *registrySchemaCmd) Run(ctx context.Context, io cli.Streams) error {
+// Run prints the schema in a form that can be saved as a file.
+func (c *schemaCmd) Run(ctx context.Context, io cli.Streams) error {
 	var v seam.Version
-	if err := c.ask(func(r *seam.Client) (err error) { v, err = r.Version(ctx, c.Subject, c.Version); return err }); err != nil {
+	if err := c.withRegistry(func(r *serde.Registry) (err error) {
+		v, err = seam.Wrap(r).Version(ctx, c.Subject, c.Version)
+		return err
+	}); err != nil {
 		return err
 	}
 	if c.Output == "json" {

@@ -22,10 +22,16 @@ import (
 type ConsoleCmd struct {
 	cli.Connection
 	Registry string `short:"r" env:"SCHEMA_REGISTRY_URL" placeholder:"URL" help:"A schema registry, to show its schemas and to decode records (default: schema.registry.url of the properties). A login goes into the URL: http://USER:PASSWORD@HOST."`
-	ReadOnly bool   `help:"Refuse all changes: no records are sent, no offsets reset, no topics created or changed."`
+	ReadOnly bool   `help:"Refuse all changes: nothing is sent, reset, registered, created or deleted."`
 	Listen   string `default:"127.0.0.1" placeholder:"HOST" help:"Listen on this address instead of 127.0.0.1. With 0.0.0.0 other machines can connect, and need the token."`
 	Port     uint16 `default:"8080" help:"TCP port. 0 takes a free one."`
 	Token    string `env:"OTTLA_CONSOLE_TOKEN" placeholder:"SECRET" help:"Secret that opens the console. Default: none on loopback, otherwise a random one."`
+}
+
+// Help adds the limits to --help.
+func (c *ConsoleCmd) Help() string {
+	return "Limits: 64 open pages, 8 MiB in a form, and 15 s for a request. A page shows the first 64 KiB of a key or value, " +
+		"and edits up to 1 MiB. fakebroker/docs/console.md has the others."
 }
 
 // Run serves until ctx ends. Each change is logged to stderr.

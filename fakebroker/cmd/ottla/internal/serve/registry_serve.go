@@ -19,14 +19,21 @@ import (
 // RegistryCmd runs a registry.
 type RegistryCmd struct {
 	cli.Connection
-	Host          string `default:"127.0.0.1" help:"Address to listen on. Others than this machine's own need 0.0.0.0; the registry has no login."`
+	Host          string `default:"127.0.0.1" help:"Address to listen on. Use 0.0.0.0 for clients on other machines. The registry has no authentication."`
 	Port          int    `default:"8081" help:"TCP port. 0 takes a free one."`
-	SchemasTopic  string `default:"_schemas" placeholder:"NAME" help:"Topic with the schemas. It is made if it is missing."`
-	Compatibility string `default:"BACKWARD" placeholder:"LEVEL" help:"Level of subjects without one: NONE, BACKWARD, FORWARD, FULL, or one of the last three with _TRANSITIVE."`
+	SchemasTopic  string `default:"_schemas" placeholder:"NAME" help:"Topic that stores the schemas. It is created if it is missing."`
+	Compatibility string `default:"BACKWARD" placeholder:"LEVEL" help:"Default compatibility level: NONE, BACKWARD, FORWARD, FULL, or one of the last three with _TRANSITIVE."`
 	LogLevel      string `default:"warn" enum:"debug,info,warn,error" help:"Log to stderr from this level on: debug, info, warn or error."`
 }
 
-// Run serves until ctx ends, then answers what it has begun to answer.
+// Help adds the limits to --help.
+func (c *RegistryCmd) Help() string {
+	return "Limits: a request has at most 8 MiB and a schema 2 MiB. A schema must also fit into one record of the topic, " +
+		"which is 1 MiB unless max.message.bytes is raised. It may refer to 1,000 other schemas of 4 MiB together, 100 levels deep. " +
+		"fakebroker/docs/registry.md has the limits of each format."
+}
+
+// Run serves until ctx ends, and then finishes the requests in progress.
 func (c *RegistryCmd) Run(ctx context.Context, io cli.Streams) error {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
