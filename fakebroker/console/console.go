@@ -14,6 +14,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
@@ -21,15 +22,16 @@ import (
 
 // Console is a web console. It is an http.Handler for the path "/". Pages hold a stream open, so its server must have no ReadTimeout.
 type Console struct {
-	cfg     Config
-	source  records.Source
-	admin   *admin.Admin
-	watcher *watch.Watcher
-	mux     *http.ServeMux
-	secret  string        // each form has it, and no other site can read it
-	run     string        // tells this console from the one before it at the same address
-	streams chan struct{} // a slot for each
-	clicks  clicks
+	cfg      Config
+	source   records.Source
+	admin    *admin.Admin
+	registry *serde.Registry // nil if there is none; source.Registry uses it
+	watcher  *watch.Watcher
+	mux      *http.ServeMux
+	secret   string        // each form has it, and no other site can read it
+	run      string        // tells this console from the one before it at the same address
+	streams  chan struct{} // a slot for each
+	clicks   clicks
 
 	mu       sync.Mutex // no request begins while Close ends life
 	life     context.Context
@@ -48,13 +50,18 @@ func New(cl *client.Client, opts ...Option) (*Console, error) {
 		opt(&c.cfg)
 	}
 	c.cfg.Bootstrap, c.cfg.Logger = cmp.Or(c.cfg.Bootstrap, cl.Config().Seeds[0]), cmp.Or(c.cfg.Logger, slog.Default())
-	if c.cfg.RegistryClient != nil {
-		c.source.Registry = seam.Wrap(c.cfg.RegistryClient)
-	} else if c.cfg.Registry != "" {
+	if c.registry = c.cfg.RegistryClient; c.registry == nil && c.cfg.Registry != "" {
 		var err error
-		if c.source.Registry, err = seam.New(c.cfg.Registry); err != nil {
+		c.registry, err = seam.Connect(serde.URL(c.cfg.Registry))
+		if field, ok := errors.AsType[*client.FieldError](err); ok {
+			err = errors.New(field.Reason) // without the name of the property
+		}
+		if err != nil {
 			return nil, fmt.Errorf("console: the registry %w", err)
 		}
+	}
+	if c.registry != nil {
+		c.source.Registry = seam.Wrap(c.registry)
 	}
 	settings := cl.Config()
 	fence := &watch.Fence{Dial: settings.Dialer}

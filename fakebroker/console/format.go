@@ -13,6 +13,8 @@ import (
 var formats = template.FuncMap{
 	"number": number, "count": count, "rate": rate, "seconds": seconds, "behind": behind, "size": size, "late": late, "clock": clock, "joined": joined,
 	"capital": capital, "lower": strings.ToLower, "link": link, "recordLink": recordLink, "line": line, "lines": lines,
+	"below": below, "bytes": byteSize,
+	"plain":  func(constant string) string { return strings.ToLower(strings.ReplaceAll(constant, "_", " ")) },
 	"has":    slices.Contains[[]int32],
 	"sorted": func(ids []int32) []int32 { return slices.Sorted(slices.Values(ids)) },
 	"minus":  func(a, b int64) int64 { return a - b },
@@ -82,9 +84,14 @@ func behind(s float64) string {
 // late reports whether a lag is worth a colour: twice the usual time between commits.
 func late(seconds float64) bool { return seconds > 10 }
 
-func size(n int) string {
-	for i, unit := range slices.Backward([]string{"KiB", "MiB", "GiB"}) {
-		if one := 1 << (10 * (i + 1)); n >= one {
+func size(n int) string { return byteSize(int64(n)) }
+
+func byteSize(n int64) string {
+	if n < 0 {
+		return unknown
+	}
+	for i, unit := range slices.Backward([]string{"KiB", "MiB", "GiB", "TiB"}) {
+		if one := int64(1) << (10 * (i + 1)); n >= one {
 			return rounded(float64(n)/float64(one)) + " " + unit
 		}
 	}

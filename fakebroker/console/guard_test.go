@@ -8,7 +8,8 @@ import (
 )
 
 var changes = []string{"/create", "/cluster", "/groups/billing", "/topics/orders/send", "/topics/orders/settings",
-	"/topics/orders/records/0/0/send", "/topics/orders/records/0/0/revive"}
+	"/topics/orders/records/0/0/send", "/topics/orders/records/0/0/revive",
+	"/topics/orders/delete", "/topics/orders/empty", "/groups/billing/delete", "/register"}
 
 func TestStrangersAreRefused(t *testing.T) {
 	bubble(t, func(s *site) {
@@ -67,9 +68,13 @@ func TestReadOnlyOffersAndMakesNoChange(t *testing.T) {
 			require.Contains(s, readOnly.post(403, path), "is read-only")
 		}
 		for path, button := range map[string]string{"/": "Create", "/topics/orders/records/0/0": "send again", "/topics/orders/settings": "Save",
-			"/cluster": "Stop", "/groups/billing?to=start": "Reset 1"} {
+			"/cluster": "Stop", "/groups/billing?to=start": "Reset 1", "/groups/billing": "Delete the",
+			"/topics/orders/settings?": "the topic…"} {
 			s.shows(path, button)
 			require.NotContains(s, readOnly.get(path), button)
+		}
+		for _, confirmation := range changes[len(changes)-4:] {
+			readOnly.do(request("GET", confirmation, ""), 403)
 		}
 		require.NotContains(s, s.with().get("/cluster"), "Stop")
 		s.with().post(404, "/cluster", "do", "Stop 1")

@@ -22,6 +22,7 @@ func TestEachPageIsHTMLAndJSONAndAStream(t *testing.T) {
 			"/topics": "orders 3 1 30", "/topics/orders": "3 partitions, 1 replica, kept 7 days", "/topics/orders/partitions": "1 of 1 0 0 10 10",
 			"/topics/orders/settings": "retention.ms Save 7 days default", "/groups": "billing Classic Empty 0 idle 6", "/groups/billing": "orders 0 4 10 6",
 			"/schemas": "No schema registry", "/cluster": "Broker 1 controller", "/find?q=BILL": "billing group",
+			"/cluster/acls": "has no authorizer", "/cluster/disks": "orders 3", "/cluster/brokers/1": "log.retention.hours 168",
 		} {
 			s.shows(path, text)
 			require.True(s, json.Valid([]byte(s.get("/api"+path))), path)
@@ -46,7 +47,7 @@ func TestWrongAddressesSayWhatIsWrong(t *testing.T) {
 			"/nothing": "no page", "/topics/ordrs": "does not exist", "/groups/x": "does not exist", "/schemas/x": "--registry URL",
 			"/topics/orders/records/0/1": "no such record", "/topics/orders/records/0/99": "no such record",
 		}, 400: {
-			"/topics/orders?partition=3": "the most is 2", "/topics/orders?from=offset&at=x": "no whole number", "/topics/orders?from=time&at=noon": "not a time",
+			"/topics/orders?partition=3": "the most is 2", "/topics/orders?from=offset&at=x": "not a whole number", "/topics/orders?from=time&at=noon": "not a time",
 			"/topics/orders?filter=total>": "add a value", "/topics/orders?cursor=1.2.3.4": "3 partitions", "/topics/orders?from=end": "use start",
 			"/groups/billing?to=time&at=-1": "add a unit", "/groups/billing?to=start&partition=7": "no offset for partition 7",
 		}} {
@@ -68,6 +69,12 @@ func TestATopicIsCreatedAndChanged(t *testing.T) {
 		s.shows("/topics/orders", "kept 1 h")
 		s.post(303, "/topics/orders/settings", "setting", "retention.ms", "default", "1")
 		s.shows("/topics/orders", "kept 7 days")
+		for typed, kept := range map[string]string{"3d": "kept 3 days", "60,000": "kept 60 s"} {
+			s.post(303, "/topics/orders/settings", "setting", "retention.ms", "value", typed)
+			s.shows("/topics/orders", kept)
+		}
+		require.Contains(s, s.post(400, "/create", "topic", "many", "partitions", "1,5"), "only between thousands")
+		require.Contains(s, s.post(400, "/create", "topic", "many", "partitions", "20,000"), "at most 10,000")
 	})
 }
 

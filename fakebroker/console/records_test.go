@@ -46,6 +46,7 @@ func TestPagesGiveEachRecordOnceAndInOrder(t *testing.T) {
 			"": {899, -1, 900}, "from=start": {0, 1, 900}, "partition=1": {898, -3, 300},
 			"from=offset&at=250": {750, 1, 150}, "from=offset&at=5,000": {},
 			"from=time&at=00:10": {600, 1, 300}, "from=time&at=2030-01-01": {},
+			"from=time&at=0:10": {600, 1, 300}, "from=time&at=946685400": {600, 1, 300},
 			"filter=" + url.QueryEscape("total < 500"): {499, -1, 500}, "filter=total=7": {7, 0, 1}, "from=start&filter=total>=450": {450, 1, 450},
 		} {
 			var expected []string

@@ -54,6 +54,13 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 		return nil, err
 	}
 	topic, partition := v.Query.Get("topic"), strings.TrimSpace(v.Query.Get("partition"))
+	if partition != "" {
+		n, err := whole("partition", partition, 0, math.MaxInt32)
+		if err != nil {
+			return nil, err
+		}
+		partition = fmt.Sprint(n)
+	}
 	var chosen []admin.TopicPartition
 	for _, p := range g.Positions {
 		if (topic == "" || topic == p.Topic) && (partition == "" || partition == fmt.Sprint(p.Partition)) {

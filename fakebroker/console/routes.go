@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 const (
@@ -27,21 +28,24 @@ type page struct {
 }
 
 var (
-	topicsPage  = page{"/topics", "topics", func(v *view) (any, error) { return v.topics(), nil }}
-	recordsPage = page{"/topics/{name}", "records", (*view).records}
-	subjectPage = page{"/schemas/{name}", "subject", (*view).subject}
+	topicsPage   = page{"/topics", "topics", func(v *view) (any, error) { return v.topics(), nil }}
+	recordsPage  = page{"/topics/{name}", "records", (*view).records}
+	subjectPage  = page{"/schemas/{name}", "subject", (*view).subject}
+	schemasPage  = page{"/schemas", "schemas", func(v *view) (any, error) { return v.subjects(), nil }}
+	settingsPage = page{"/topics/{name}/settings", "settings", (*view).settings}
+	groupPage    = page{"/groups/{name}", "group", (*view).group}
 )
 
 func (c *Console) routes() *http.ServeMux {
 	mux := http.NewServeMux()
 	for _, p := range []page{
-		topicsPage, recordsPage, subjectPage,
+		topicsPage, recordsPage, subjectPage, schemasPage, settingsPage, groupPage,
 		{"/topics/{name}/partitions", "partitions", func(v *view) (any, error) { return v.needTopic() }},
-		{"/topics/{name}/settings", "settings", (*view).settings},
 		{"/groups", "groups", func(v *view) (any, error) { return v.groups(), nil }},
-		{"/groups/{name}", "group", (*view).group},
-		{"/schemas", "schemas", func(v *view) (any, error) { return v.subjects(), nil }},
 		{"/cluster", "cluster", (*view).cluster},
+		{"/cluster/brokers/{name}", "broker", (*view).brokerConfigs},
+		{"/cluster/disks", "disks", (*view).disks},
+		{"/cluster/acls", "acls", (*view).acls},
 		{"/find", "find", (*view).find},
 	} {
 		mux.Handle("GET "+p.path, c.handle(p.html))
@@ -64,6 +68,14 @@ func (c *Console) routes() *http.ServeMux {
 		"POST " + record.path + "/send":   action((*view).send),
 		"POST " + record.path + "/revive": action((*view).revive),
 		"POST /groups/{name}":             action((*view).reset),
+		"GET /topics/{name}/delete":       page{template: "delete-topic", load: (*view).confirmDeleteTopic}.beside(settingsPage),
+		"POST /topics/{name}/delete":      action((*view).deleteTopic),
+		"GET /topics/{name}/empty":        page{template: "empty-topic", load: (*view).confirmEmptyTopic}.beside(settingsPage),
+		"POST /topics/{name}/empty":       action((*view).emptyTopic),
+		"GET /groups/{name}/delete":       page{template: "delete-group", load: (*view).confirmDeleteGroup}.beside(groupPage),
+		"POST /groups/{name}/delete":      action((*view).deleteGroup),
+		"GET /register":                   page{template: "register", load: (*view).registerForm}.beside(schemasPage),
+		"POST /register":                  action((*view).register),
 		"POST /cluster":                   action((*view).disturb),
 		"GET /static/{name}":              static,
 		"/":                               func(_ http.ResponseWriter, v *view) error { return missing("there is no page %s", v.q.URL.Path) },
@@ -141,13 +153,13 @@ type done struct {
 func action(do func(*view) (done, error)) handler {
 	return func(w http.ResponseWriter, v *view) error {
 		if !v.Writable() {
-			return &failure{http.StatusForbidden, "this console is read-only"}
+			return errReadOnly
 		}
 		result, err := do(v)
 		if err != nil {
 			return err
 		}
-		v.c.cfg.Logger.Info("console: "+result.Message, "from", v.q.RemoteAddr)
+		v.c.cfg.Logger.Info("console: "+text.Escape(result.Message), "from", v.q.RemoteAddr)
 		if v.refresh(glance); v.scripted() {
 			return writeJSON(w, http.StatusOK, result)
 		}
@@ -177,6 +189,8 @@ type failure struct {
 }
 
 func (f *failure) Error() string { return f.text }
+
+var errReadOnly = &failure{http.StatusForbidden, "this console is read-only"}
 
 func wrong(format string, args ...any) error {
 	return &failure{http.StatusBadRequest, fmt.Sprintf(format, args...)}

@@ -27,7 +27,7 @@ func (d subjectData) Lines() []diffRow { return diff(tidy(d.Left), tidy(d.Right)
 func (v *view) subject() (_ any, err error) {
 	r := v.c.source.Registry
 	if r == nil {
-		return nil, missing("the console has no schema registry: start it with --registry URL")
+		return nil, errNoRegistry
 	}
 	d := subjectData{Level: v.level()}
 	if err := r.Get(v.ctx(), &d.Versions, "", "subjects", v.Name, "versions"); err != nil {

@@ -106,3 +106,23 @@ func TestDiffKeepsTheCommonLines(t *testing.T) {
 	}
 	require.Equal(t, "a=a b>x >y c=c d> e=e >z f=f", strings.Join(got, " "))
 }
+
+func TestASchemaIsRegisteredAndUsed(t *testing.T) {
+	s, _ := withRegistry(t)
+	const price = `{"type":"record","name":"Price","fields":[
+		{"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}}]} // in euros`
+	s.shows("/register", "Register a schema", "No schemas yet")
+	s.post(303, "/register", "subject", "price", "type", "AVRO", "schema", price)
+	s.post(303, "/register", "subject", " orders-value ", "type", "AVRO", "schema", `["null","Price"]`, "references", "\nPrice = price:1\n")
+	s.post(303, "/topics/orders/send", "value-format", "schema", "value", `{"amount":"5.00"}`, "partition", "0")
+	require.Equal(t, "\x00\x00\x00\x00\x02\x02\x04\x01\xf4", string(s.stored(0, 0).Value))
+	require.Equal(t, []string{`{"amount":5.00}`}, s.values("filter=amount<10"))
+
+	require.Contains(t, s.post(200, "/schemas/price", "schema", price), "Register it")
+	require.NotContains(t, s.with(Registry(s.c.cfg.Registry), ReadOnly()).get("/schemas"), "/register")
+	require.Contains(t, s.post(409, "/register", "subject", "price", "schema", `"int"`), "TYPE_MISMATCH")
+	require.Contains(t, s.post(422, "/register", "subject", "x", "type", "PROTOBUF", "schema", price), "line 1")
+	require.Contains(t, s.post(400, "/register", "subject", "x", "schema", price, "references", "price"), "NAME=SUBJECT:VERSION")
+	require.Contains(t, s.post(400, "/register", "schema", price), "subject is missing")
+	s.with().post(404, "/register", "subject", "x", "schema", price)
+}

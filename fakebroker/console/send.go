@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
@@ -56,7 +57,7 @@ func (v *view) send() (done, error) {
 	if err != nil {
 		return done{}, wrong("%v", err)
 	}
-	switch text := v.form("partition"); {
+	switch text := strings.TrimSpace(v.form("partition")); {
 	case text != "":
 		p, err := partitionOf(v.Topic(v.Name), text)
 		if err != nil {

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Kept says how long the topic keeps records. It is empty if the cluster does not tell at once.
@@ -41,16 +44,17 @@ func meaning(name, value string) string {
 	case strings.HasSuffix(name, ".ms"):
 		return seconds(float64(n) / 1000)
 	case strings.HasSuffix(name, ".bytes"):
-		return size(int(n))
+		return byteSize(n)
 	}
 	return ""
 }
 
-// setting is a configuration of a topic.
+// setting is a config of a topic or a broker.
 type setting struct {
 	Name    string `json:"name"`
 	Value   string `json:"value"`
-	Source  string `json:"source"` // topic, broker or default
+	Source  string `json:"source"`           // where the value is set; "default" if nowhere
+	Hidden  bool   `json:"hidden,omitempty"` // it is a secret, and Value is empty
 	Meaning string `json:"-"`
 }
 
@@ -58,7 +62,13 @@ func (v *view) settings() (any, error) {
 	if _, err := v.needTopic(); err != nil {
 		return nil, err
 	}
-	rows, err := v.c.admin.DescribeConfigs(v.ctx(), admin.TopicConfigs(v.Name))
+	return v.describeConfigs(admin.TopicConfigs(v.Name), map[admin.ConfigSource]string{admin.SourceTopic: "topic"})
+}
+
+// describeConfigs returns the configs of a resource, those with their default last. sources names the places where a
+// value can be set. Any other place is called "broker".
+func (v *view) describeConfigs(of admin.Resource, sources map[admin.ConfigSource]string) ([]setting, error) {
+	rows, err := v.c.admin.DescribeConfigs(v.ctx(), of)
 	if err != nil {
 		return nil, err
 	}
@@ -66,16 +76,40 @@ func (v *view) settings() (any, error) {
 	slices.SortFunc(entries, func(a, b admin.ConfigEntry) int {
 		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Name, b.Name))
 	})
-	sources := map[admin.ConfigSource]string{admin.SourceTopic: "topic", admin.SourceDefault: "default"}
+	sources[admin.SourceDefault] = "default"
 	for _, e := range entries {
-		value := *cmp.Or(e.Value, new(string))
-		all = append(all, setting{e.Name, value, cmp.Or(sources[e.Source], "broker"), meaning(e.Name, value)})
+		s := setting{Name: e.Name, Source: cmp.Or(sources[e.Source], "broker"), Hidden: isSecret(e)}
+		if !s.Hidden && e.Value != nil {
+			s.Value, s.Meaning = *e.Value, meaning(e.Name, *e.Value)
+		}
+		all = append(all, s)
 	}
 	return all, nil
 }
 
+// isSecret trusts the broker's flag, but not its absence: a plug-in or another implementation may not set it.
+func isSecret(e admin.ConfigEntry) bool {
+	name := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(e.Name))
+	return e.Sensitive || slices.ContainsFunc([]string{"password", "secret", ".key", "jaas.config", "credentials", "user.info"},
+		func(end string) bool { return strings.HasSuffix(name, end) })
+}
+
+// configValue also takes a number with commas for a config in bytes or milliseconds, and a duration such as 7d for
+// the latter. The broker validates everything else.
+func configValue(name, typed string) string {
+	inMillis := strings.HasSuffix(name, ".ms")
+	if n, err := when.Int(typed, 64); err == nil && (inMillis || strings.HasSuffix(name, ".bytes")) {
+		return strconv.FormatInt(n, 10)
+	}
+	if d, err := when.Duration(typed); err == nil && inMillis && d%time.Millisecond == 0 {
+		return strconv.FormatInt(d.Milliseconds(), 10)
+	}
+	return strings.TrimSpace(typed)
+}
+
 func (v *view) configure() (done, error) {
-	change := admin.ConfigChange{Resource: admin.TopicConfigs(v.Name), Name: v.form("setting"), Value: strings.TrimSpace(v.form("value"))}
+	name := v.form("setting")
+	change := admin.ConfigChange{Resource: admin.TopicConfigs(v.Name), Name: name, Value: configValue(name, v.form("value"))}
 	message := fmt.Sprintf("%s of %s is %s", change.Name, v.Name, change.Value)
 	if v.form("default") != "" {
 		change.Op, message = admin.DeleteConfig, fmt.Sprintf("%s of %s has its default", change.Name, v.Name)
@@ -85,8 +119,8 @@ func (v *view) configure() (done, error) {
 }
 
 func (v *view) create() (done, error) {
-	partitions, err1 := whole("partitions", cmp.Or(v.form("partitions"), "0"), 0, math.MaxInt32)
-	replicas, err2 := whole("replicas", cmp.Or(v.form("replicas"), "0"), 0, math.MaxInt16)
+	partitions, err1 := whole("partitions", cmp.Or(strings.TrimSpace(v.form("partitions")), "0"), 0, math.MaxInt32)
+	replicas, err2 := whole("replicas", cmp.Or(strings.TrimSpace(v.form("replicas")), "0"), 0, math.MaxInt16)
 	if err := cmp.Or(err1, err2); err != nil {
 		return done{}, err
 	}
@@ -94,7 +128,10 @@ func (v *view) create() (done, error) {
 	if v.form("compact") != "" {
 		t.Configs = map[string]string{"cleanup.policy": "compact"}
 	}
-	if _, err := v.c.admin.CreateTopics(v.ctx(), t); err != nil {
+	const kafkaLimit = 10_000
+	if _, err := v.c.admin.CreateTopics(v.ctx(), t); errors.Is(err, errcode.PolicyViolation) && partitions > kafkaLimit {
+		return done{}, wrong("%s partitions are too many: Kafka creates at most %s at a time", number(partitions), number(kafkaLimit))
+	} else if err != nil {
 		return done{}, err
 	}
 	return done{"Created the topic " + t.Name, link("topics", t.Name)}, v.c.admin.AwaitTopic(v.ctx(), t.Name)

@@ -78,12 +78,12 @@ func (v *view) recordQuery(cursor string) (q records.Query, err error) {
 // moment reads a time. Besides the forms of the command line it takes those that pages show.
 func moment(text string) (time.Time, error) {
 	now := time.Now().UTC()
-	if len(text) > 2 && text[2] == ':' {
+	if colon := strings.IndexByte(text, ':'); colon == 1 || colon == 2 { // a time of today
 		text = now.Format("2006-01-02 ") + text
 	}
-	t, err := when.Time(strings.TrimSuffix(text, " UTC"), now)
+	t, err := when.Time(text, now)
 	if err == nil && t.UnixMilli() < 0 {
-		err = fmt.Errorf("%q is before 1970: for a time before now add a unit, as in -15m", text)
+		err = fmt.Errorf("%q is before 1970, where Kafka's timestamps begin", text)
 	}
 	if err != nil {
 		return t, wrong("%v", err)

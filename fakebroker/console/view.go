@@ -9,12 +9,12 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
 //go:embed pages static
@@ -97,12 +97,18 @@ func link(section, name string) string {
 	return "/" + section + "/" + url.PathEscape(name)
 }
 
+// below returns the address of a page below a topic, group or subject.
+func below(section, name, page string) string {
+	path, query, _ := strings.Cut(link(section, name), "?")
+	return strings.TrimSuffix(path+"/"+page+"?"+query, "?")
+}
+
 // whole reads a whole number that a person has typed or copied from a page.
 func whole(what, text string, least, most int64) (int64, error) {
-	n, err := strconv.ParseInt(strings.ReplaceAll(strings.TrimSpace(text), ",", ""), 10, 64)
+	n, err := when.Int(text, 64)
 	switch {
 	case err != nil:
-		return 0, wrong("%s: %q is no whole number", what, text)
+		return 0, wrong("%s: %v", what, err)
 	case n < least:
 		return 0, wrong("%s: %d is too small: the least is %d", what, n, least)
 	case n > most:

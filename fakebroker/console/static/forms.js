@@ -3,7 +3,7 @@
 //   data-instant      the form is sent while it is edited
 //   data-stay         the page stays after a change, and its stream shows the effect
 import { $, $$, ask, complain, parse, toast } from './dom.js';
-import { begin } from './live.js';
+import { begin, connect, disconnect } from './live.js';
 
 let typing;
 
@@ -19,8 +19,13 @@ async function swap(form, fields) {
 }
 
 async function change(form, fields) {
-  const done = JSON.parse(await ask(form.action, { method: 'POST', body: fields }));
-  if ('stay' in form.dataset) return toast(done.message);
+  const stays = 'stay' in form.dataset;
+  if (!stays) disconnect(); // after a deletion the stream would reload a page that no longer exists
+  const done = JSON.parse(await ask(form.action, { method: 'POST', body: fields }).catch(error => {
+    if (!stays) connect();
+    throw error;
+  }));
+  if (stays) return toast(done.message);
   sessionStorage.toast = done.message;
   location.assign(done.location);
 }

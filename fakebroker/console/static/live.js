@@ -21,7 +21,7 @@ export function begin() {
 }
 
 // A browser has six connections for all tabs of a site, so a hidden tab gives up its stream. The cursor makes up for it.
-function connect() {
+export function connect() {
   disconnect();
   const address = $('main').dataset.live;
   if (!address || document.hidden) return;
@@ -37,7 +37,7 @@ function connect() {
   };
 }
 
-function disconnect() {
+export function disconnect() {
   source?.close();
   parts = undefined;
   clearTimeout(retry);

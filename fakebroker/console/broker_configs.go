@@ -1,0 +1,30 @@
+package console
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+)
+
+// brokerConfigs lists the configs of the broker whose id is the page's name.
+func (v *view) brokerConfigs() (any, error) {
+	id, err := whole("broker", v.Name, 0, math.MaxInt32)
+	if err != nil {
+		return nil, err
+	}
+	brokers := v.BrokerTable()
+	i := slices.IndexFunc(brokers, func(b broker) bool { return b.ID == int32(id) })
+	if i < 0 {
+		return nil, missing("the cluster has no broker %d", id)
+	}
+	if state := brokers[i].State; state != watch.Running && state != watch.Silent {
+		return nil, fmt.Errorf("broker %d is %s, and only the broker itself knows its configs", id, state)
+	}
+	all, err := v.describeConfigs(admin.BrokerConfigs(int32(id)), map[admin.ConfigSource]string{
+		admin.SourceDynamicBroker: "this broker", admin.SourceDynamicBrokerDefault: "all brokers",
+		admin.SourceStaticBroker: "properties"})
+	return matching(v, all, func(s setting) string { return s.Name }, nil), err
+}

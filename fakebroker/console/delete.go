@@ -1,0 +1,133 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+)
+
+// Each deletion has two requests. GET shows a confirmation with what would be lost. POST needs the field "confirm".
+
+// protectedTopics hold the state of the cluster or of the registry. The console neither deletes nor empties them.
+var protectedTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state", "_schemas"}
+
+// Protected reports whether the page's topic is one of protectedTopics.
+func (v *view) Protected() bool { return slices.Contains(protectedTopics, v.Name) }
+
+// topicLoss is the confirmation for deleting or emptying a topic.
+type topicLoss struct {
+	*watch.Topic
+	Readers part[reader]
+	Before  records.Cursor // for emptying: the end offsets that the confirmation has counted
+	Count   int64
+	Blocked string // why it cannot be done
+}
+
+// deletableTopic returns the page's topic, if the console may delete it or its records.
+func (v *view) deletableTopic() (*watch.Topic, error) {
+	if !v.Writable() {
+		return nil, errReadOnly
+	}
+	if v.Protected() {
+		return nil, &failure{http.StatusForbidden, v.Name + " holds the state of the cluster or of the registry, " +
+			"so the console does not delete it or its records"}
+	}
+	v.refresh(thorough)
+	return v.needTopic()
+}
+
+func (v *view) confirmDeleteTopic() (any, error) {
+	t, err := v.deletableTopic()
+	if err != nil {
+		return nil, err
+	}
+	return topicLoss{Topic: t, Readers: v.readers(t.Name), Count: t.Records}, nil
+}
+
+func (v *view) confirmEmptyTopic() (any, error) {
+	t, err := v.deletableTopic()
+	if err != nil {
+		return nil, err
+	}
+	loss := topicLoss{Topic: t, Readers: v.readers(t.Name), Count: t.Records}
+	for _, p := range t.Partitions {
+		loss.Before = append(loss.Before, p.End)
+	}
+	if t.Offline > 0 {
+		loss.Blocked = "Records cannot be deleted now: the topic has " + count(t.Offline, "partition") + " without a leader."
+	}
+	if rows, err := v.c.admin.DescribeConfigs(v.ctx(), admin.TopicConfigs(t.Name)); err == nil { // or the broker refuses later
+		if policy, _ := rows[0].Get("cleanup.policy"); !strings.Contains(policy, "delete") {
+			loss.Blocked = "Kafka does not delete records of a topic with cleanup.policy=" + policy +
+				". Add delete to the policy first, or delete the topic."
+		}
+	}
+	return loss, nil
+}
+
+// confirmedTopic returns the topic if the form has its name, and it is still the topic that the confirmation showed.
+func (v *view) confirmedTopic() (*watch.Topic, error) {
+	t, err := v.deletableTopic()
+	switch id := v.form("id"); {
+	case err != nil:
+		return nil, err
+	case strings.TrimSpace(v.form("confirm")) != t.Name:
+		return nil, wrong("nothing was deleted: type the name of the topic, %s, to confirm", t.Name)
+	case id != "" && id != t.ID:
+		return nil, &failure{http.StatusConflict, "nothing was deleted, because the topic was created again: reload the page"}
+	}
+	return t, nil
+}
+
+func (v *view) deleteTopic() (done, error) {
+	t, err := v.confirmedTopic()
+	if err != nil {
+		return done{}, err
+	}
+	_, err = v.c.admin.DeleteTopics(v.ctx(), t.Name)
+	return done{"Deleted the topic " + t.Name, "/topics"}, err
+}
+
+// emptyTopic deletes the records that the confirmation has counted. Newer ones stay.
+func (v *view) emptyTopic() (done, error) {
+	t, err := v.confirmedTopic()
+	if err != nil {
+		return done{}, err
+	}
+	ends, err := records.ParseCursor(v.form("before"), len(t.Partitions))
+	if err != nil || ends == nil {
+		return done{}, wrong("nothing was deleted, because the form lacks the offsets to delete up to: reload the page")
+	}
+	before := map[admin.TopicPartition]int64{}
+	for p, end := range ends {
+		if end > t.Partitions[p].Start {
+			before[admin.TopicPartition{Topic: t.Name, Partition: int32(p)}] = end
+		}
+	}
+	rows, err := v.c.admin.DeleteRecords(v.ctx(), before)
+	if emptied := slices.DeleteFunc(rows, func(r admin.DeletedRecords) bool { return r.Err != nil }); err != nil {
+		return done{}, fmt.Errorf("%d of %s were emptied: %w", len(emptied), count(len(before), "partition"), err)
+	}
+	return done{"Emptied the topic " + t.Name, link("topics", t.Name)}, nil
+}
+
+func (v *view) confirmDeleteGroup() (any, error) {
+	if !v.Writable() {
+		return nil, errReadOnly
+	}
+	v.refresh(glance)
+	return need(v, "group", (*watch.State).Group)
+}
+
+func (v *view) deleteGroup() (done, error) {
+	if v.form("confirm") != "yes" { // not the name: that of a group may have characters that nobody can type
+		return done{}, wrong("nothing was deleted: the form lacks confirm=yes")
+	}
+	_, err := v.c.admin.DeleteGroups(v.ctx(), v.Name)
+	return done{"Deleted the group " + v.Name, "/groups"}, err
+}

@@ -1,0 +1,60 @@
+package console
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/client/serde"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+)
+
+var errNoRegistry = missing("the console has no schema registry: start it with --registry URL")
+
+func (v *view) registerForm() (any, error) {
+	switch {
+	case !v.Writable():
+		return nil, errReadOnly
+	case !v.HasRegistry():
+		return nil, errNoRegistry
+	}
+	return nil, nil
+}
+
+// register adds a schema to a subject, which may be new.
+func (v *view) register() (done, error) {
+	subject := strings.TrimSpace(v.form("subject"))
+	references, err := parseReferences(v.form("references"))
+	switch {
+	case !v.HasRegistry():
+		return done{}, errNoRegistry
+	case subject == "":
+		return done{}, wrong("the subject is missing: for the values of a topic it is TOPIC-value")
+	case err != nil:
+		return done{}, err
+	}
+	s, err := v.c.registry.Register(v.ctx(), subject,
+		serde.Schema{Type: serde.Type(v.form("type")), Text: v.form("schema"), References: references})
+	if e, ok := errors.AsType[*serde.Error](err); ok && (e.Status == http.StatusConflict || e.Status == http.StatusUnprocessableEntity) && e.Code != 0 {
+		return done{}, &failure{e.Status, e.Message}
+	}
+	return done{fmt.Sprintf("Registered as version %d of %s, id %d", s.Version, subject, s.ID), link("schemas", subject)}, err
+}
+
+// parseReferences parses lines of the form NAME=SUBJECT:VERSION.
+func parseReferences(lines string) (all []serde.Reference, err error) {
+	for i, line := range strings.Split(lines, "\n") {
+		if strings.TrimSpace(line) == "" {
+			continue
+		}
+		name, target, _ := strings.Cut(line, "=")
+		colon := strings.LastIndexByte(target, ':')
+		version, err := when.Int(target[colon+1:], 32)
+		if colon < 1 || err != nil {
+			return nil, wrong("references, line %d: write NAME=SUBJECT:VERSION, such as shop.Money=money:1", i+1)
+		}
+		all = append(all, serde.Reference{Name: strings.TrimSpace(name), Subject: strings.TrimSpace(target[:colon]), Version: int(version)})
+	}
+	return all, nil
+}
