@@ -65,7 +65,7 @@ func (s *changes) reassign(topic string, r message.ReassignablePartition, otherF
 // cancel goes back to the replicas before the reassignment.
 func (s *changes) cancel(t *image.Topic, p *image.Partition) apiError {
 	if len(p.AddingReplicas)+len(p.RemovingReplicas) == 0 {
-		return apiError{code: errcode.NoReassignmentInProgress} // without a text, as Apache Kafka answers
+		return apiError{code: errcode.NoReassignmentInProgress} // without a message, as in Apache Kafka
 	}
 	change := s.of(t, p)
 	change.allowUnclean()

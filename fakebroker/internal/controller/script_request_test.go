@@ -82,15 +82,15 @@ func (s *script) alterPartition(args []string) message.Request {
 	topic, partition, _ := strings.Cut(args[0], ":")
 	t := s.img.Topic(topic)
 	p := t.Partition(number(partition))
-	asked := message.AlterPartitionRequestPartitionData{PartitionIndex: p.ID, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch}
+	requested := message.AlterPartitionRequestPartitionData{PartitionIndex: p.ID, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch}
 	if len(args) > 2 {
-		asked.LeaderRecoveryState = recovering
+		requested.LeaderRecoveryState = recovering
 	}
 	for _, id := range lists(args[1])[0] {
-		asked.NewIsrWithEpochs = append(asked.NewIsrWithEpochs, message.BrokerState{BrokerId: id, BrokerEpoch: s.img.Broker(id).Epoch})
+		requested.NewIsrWithEpochs = append(requested.NewIsrWithEpochs, message.BrokerState{BrokerId: id, BrokerEpoch: s.img.Broker(id).Epoch})
 	}
 	return &message.AlterPartitionRequest{BrokerId: p.Leader, BrokerEpoch: s.img.Broker(p.Leader).Epoch,
-		Topics: []message.AlterPartitionRequestTopicData{{TopicId: t.ID, Partitions: []message.AlterPartitionRequestPartitionData{asked}}}}
+		Topics: []message.AlterPartitionRequestTopicData{{TopicId: t.ID, Partitions: []message.AlterPartitionRequestPartitionData{requested}}}}
 }
 
 func elect(args []string) message.Request {

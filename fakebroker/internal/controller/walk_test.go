@@ -116,10 +116,10 @@ func (w *walk) alterISR() message.Request {
 }
 
 func (w *walk) propose(t *image.Topic, p *image.Partition, isr []int32) message.Request {
-	asked := message.AlterPartitionRequestPartitionData{PartitionIndex: p.ID, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, NewIsr: isr}
+	requested := message.AlterPartitionRequestPartitionData{PartitionIndex: p.ID, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, NewIsr: isr}
 	w.inSync = isr
 	return &message.AlterPartitionRequest{BrokerId: p.Leader, BrokerEpoch: w.img.Broker(p.Leader).Epoch,
-		Topics: []message.AlterPartitionRequestTopicData{{TopicId: t.ID, Partitions: []message.AlterPartitionRequestPartitionData{asked}}}}
+		Topics: []message.AlterPartitionRequestTopicData{{TopicId: t.ID, Partitions: []message.AlterPartitionRequestPartitionData{requested}}}}
 }
 
 func (w *walk) reassignment() message.Request {

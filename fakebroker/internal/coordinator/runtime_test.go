@@ -266,12 +266,12 @@ func TestARepliesWaitHasAnEnd(t *testing.T) {
 		r.o.Timeout = 5 * time.Second
 		r.Elect(0, 1)
 		codes := make(map[string]errcode.Code)
-		tell := func(name string) func(any, errcode.Code) {
+		report := func(name string) func(any, errcode.Code) {
 			return func(_ any, code errcode.Code) { codes[name] = code }
 		}
-		r.Submit(0, Request{Body: effect("e")}, tell("first"))
+		r.Submit(0, Request{Body: effect("e")}, report("first"))
 		time.Sleep(3 * time.Second)
-		r.Submit(0, Request{Body: "b"}, tell("second"))
+		r.Submit(0, Request{Body: "b"}, report("second"))
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
 		require.Equal(t, map[string]errcode.Code{"first": errcode.CoordinatorNotAvailable}, codes)
@@ -384,9 +384,9 @@ func TestTheHighWatermarkMayMoveWhileALogIsLoaded(t *testing.T) {
 		synctest.Wait()
 		close(w.slow)
 		synctest.Wait()
-		answer := submit(r, 0, 0)
-		require.NotNil(t, answer, "it rests on what has been committed")
-		require.Equal(t, 1, answer.Response)
+		result := submit(r, 0, 0)
+		require.NotNil(t, result, "it rests on what has been committed")
+		require.Equal(t, 1, result.Response)
 	})
 }
 

@@ -185,14 +185,14 @@ func TestNamesThatDifferInDotAndUnderscoreOnlyAreSimilar(t *testing.T) {
 	require.Equal(t, []string{"a_b"}, img.Similar("a.b"))
 }
 
-func TestPublishersAreToldInOrderOfTheirStages(t *testing.T) {
+func TestPublishersAreNotifiedInOrderOfTheirStages(t *testing.T) {
 	var p Publishers
-	var told []Stage
+	var notified []Stage
 	for _, s := range []Stage{StageCache, StageReplicas, StageConfigs, StageCoordinators} {
-		p.Add(s, PublisherFunc(func(*Delta, *Image) { told = append(told, s) }))
+		p.Add(s, PublisherFunc(func(*Delta, *Image) { notified = append(notified, s) }))
 	}
 	p.Publish(NewDelta(Empty()), Empty())
-	require.Equal(t, []Stage{StageConfigs, StageReplicas, StageCoordinators, StageCache}, told)
+	require.Equal(t, []Stage{StageConfigs, StageReplicas, StageCoordinators, StageCache}, notified)
 }
 
 func ExampleDelta() {

@@ -13,7 +13,7 @@
 // `ottla test` has an overlay of its own, and the go command takes only one. Run it in a mutated copy of the module:
 //
 //	cd "$(go run ./fakebroker/internal/mutants/overlay -copy)"
-//	go run ./fakebroker/cmd/ottla test --seed 17 ./fakebroker/harness -run TestTrials -v -- -mutant "marker twice"
+//	go run ./fakebroker/cmd/ottla test --seed 1 ./fakebroker/harness -run TestTrials -v -- -mutant "marker twice"
 //
 // Tests that look for mutants have "Mutants" in their names and call SkipWithoutOverlay. The stage mutants of .ci/run
 // finds them by these two marks, and runs each mutant from a seed that is known to find it. The stage bank searches 500

@@ -396,7 +396,7 @@ func ExampleOpen() {
 }
 
 // A single-node quorum would fork the metadata of the cluster that the directory belongs to.
-func TestAFolderOfAnotherQuorumIsNotTakenOver(t *testing.T) {
+func TestADirectoryOfAnotherQuorumIsNotTakenOver(t *testing.T) {
 	for name, c := range map[string]struct {
 		state  QuorumState
 		voters []Voter // in a checkpoint

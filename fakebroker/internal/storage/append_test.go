@@ -140,7 +140,7 @@ func TestRecordErrorsReadAsKafkas(t *testing.T) {
 		"The timestamp should be within [-9223370336854775807, 1700003600000]"}}, e.Records)
 }
 
-func TestProduceRequestIsJudgedBeforeTheLog(t *testing.T) {
+func TestProduceRequestIsValidatedBeforeTheLog(t *testing.T) {
 	zstd := produced{values: []string{"a"}, codec: compress.Zstd}.bytes()
 	old := batchOf("a")
 	old[16] = 1

@@ -155,7 +155,7 @@ func TestCompactionStopsWhereTheLogMayChange(t *testing.T) {
 }
 
 // Wherever the disk gets full, compaction stops and leaves no files, and the log stays usable.
-func TestCompactionWithoutRoomTriesAgain(t *testing.T) {
+func TestCompactionWithoutFreeSpaceTriesAgain(t *testing.T) {
 	for free := 0; ; free++ {
 		disk, left := vfs.NewMem(), 1<<30
 		fs := vfs.NewFault(disk)

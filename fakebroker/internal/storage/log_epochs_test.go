@@ -58,7 +58,7 @@ func TestFirstLeaderEpochIsFiledBeforeTheSecondSegment(t *testing.T) {
 }
 
 // If the disk is too full for a new epoch, its batch is rejected too, and the log has neither.
-func TestLeaderEpochWithoutRoom(t *testing.T) {
+func TestLeaderEpochWithoutFreeSpace(t *testing.T) {
 	faulty := vfs.NewFault(vfs.NewMem())
 	l := openTest(t, faulty, DefaultLogConfig())
 	fill(t, l, 3)

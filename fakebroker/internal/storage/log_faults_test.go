@@ -51,7 +51,7 @@ func TestReadErrorOfTheDiskEndsTheLog(t *testing.T) {
 	}
 }
 
-func TestDamagedBatchIsToldAndTheRestCanBeRead(t *testing.T) {
+func TestDamagedBatchIsReportedAndTheRestCanBeRead(t *testing.T) {
 	fs := vfs.NewMem()
 	cfg := DefaultLogConfig()
 	cfg.SegmentBytes = 100
@@ -175,7 +175,7 @@ func checkConcurrent(t *testing.T, d *FetchData, err error) bool {
 
 // A follower starts over if its leader has deleted the records that it lacks. It may be killed, or lose its disk, at
 // any step of that truncation.
-func TestALogStartsOverWhenThereIsRoom(t *testing.T) {
+func TestALogStartsOverWhenThereIsFreeSpace(t *testing.T) {
 	fs := vfs.NewFault(vfs.NewMem())
 	l := openTest(t, fs, DefaultLogConfig())
 	appendOK(t, l, batchOf("a"))

@@ -305,7 +305,7 @@ func TestConfigTakesEffectOnTheNextAppend(t *testing.T) {
 	require.ErrorIs(t, err, errcode.MessageTooLarge)
 }
 
-func TestFlushMessagesSyncsBeforeTheAnswer(t *testing.T) {
+func TestFlushMessagesSyncsBeforeTheResponse(t *testing.T) {
 	fs := vfs.NewCount(vfs.NewMem())
 	cfg := DefaultLogConfig()
 	cfg.FlushMessages = 3

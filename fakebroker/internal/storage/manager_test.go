@@ -72,7 +72,7 @@ func TestANewLogGetsItsTopicIDWithoutARecord(t *testing.T) {
 	require.NoError(t, m.Close(1, t0))
 }
 
-func TestFolderAfterACleanStopLooksAsKafkas(t *testing.T) {
+func TestDirectoryAfterACleanStopLooksAsKafkas(t *testing.T) {
 	fileSystems(t, func(t *testing.T, fs vfs.FS) {
 		m := testManager(t, fs)
 		require.NoError(t, create(t, m, "empty", 0).AssignEpochStart(0))
@@ -202,7 +202,7 @@ func TestDeletedLogIsGoneAtOnceAndItsFilesLater(t *testing.T) {
 	require.Zero(t, dirs())
 }
 
-func TestFoldersOfDeletedLogsAreRemovedAfterARestart(t *testing.T) {
+func TestDirectoriesOfDeletedLogsAreRemovedAfterARestart(t *testing.T) {
 	fs := vfs.NewMem()
 	m := testManager(t, fs)
 	create(t, m, "orders", 0)
@@ -225,7 +225,7 @@ func TestLongTopicNamesFitWhenDeleted(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestPartitionFoldersAreTold(t *testing.T) {
+func TestPartitionDirectoryNamesAreParsed(t *testing.T) {
 	for name, want := range map[string]TopicPartition{
 		"orders-0": {"orders", 0}, "a-b-17": {"a-b", 17}, "__consumer_offsets-49": {"__consumer_offsets", 49},
 	} {

@@ -178,7 +178,7 @@ func consumedOf(tb testing.TB, l *Log, batch []byte, h *record.BatchHeader, from
 
 func ptr[T any](v T) *T { return &v }
 
-func TestKafkaFolderIsReadAsKafkaReadsIt(t *testing.T) {
+func TestKafkaDirectoryIsReadAsKafkaReadsIt(t *testing.T) {
 	want := oracleConsumed(t)
 	fs := vfs.NewMem()
 	untar(t, fs, "data.tar.gz")
@@ -210,7 +210,7 @@ type oracleOffsets struct {
 	MaxTimestamp       int64            `json:"maxTimestamp"`
 }
 
-func TestKafkaFolderAnswersListOffsetsAsKafkaDid(t *testing.T) {
+func TestKafkaDirectoryAnswersListOffsetsAsKafkaDid(t *testing.T) {
 	fs := vfs.NewMem()
 	untar(t, fs, "data.tar.gz")
 	m := oracleManager(t, fs)
@@ -254,7 +254,7 @@ func TestKafkaFolderAnswersListOffsetsAsKafkaDid(t *testing.T) {
 	require.GreaterOrEqual(t, n, 30)
 }
 
-func TestRecoveryOfKafkaFolderRebuildsItsIndexes(t *testing.T) {
+func TestRecoveryOfKafkaDirectoryRebuildsItsIndexes(t *testing.T) {
 	fs := vfs.NewMem()
 	untar(t, fs, "data.tar.gz")
 	before := tree(t, fs, "data")

@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-func TestPreallocatedFileIsCutWhenItsSegmentIsFinishedOrClosed(t *testing.T) {
+func TestPreallocatedFileIsTruncatedWhenItsSegmentIsFinishedOrClosed(t *testing.T) {
 	fileSystems(t, func(t *testing.T, fs vfs.FS) {
 		cfg := DefaultLogConfig()
 		cfg.Preallocate = true
@@ -80,7 +80,7 @@ func TestEndOfAFinishedFileIsDurableAlthoughTheProcessWasKilledBefore(t *testing
 }
 
 // A power cut can bring back the zeros behind a finished segment, also when all its batches were flushed before.
-func TestZerosBehindAFinishedSegmentAreCutAtTheStart(t *testing.T) {
+func TestZerosAfterAFinishedSegmentAreTruncatedAtTheStart(t *testing.T) {
 	for _, flushed := range []int64{0, 1} {
 		fs := vfs.NewMem()
 		cfg := DefaultLogConfig()

@@ -140,7 +140,7 @@ func TestNothingAcknowledgedIsLostOnADiskThatIsFullNowAndThen(t *testing.T) {
 }
 
 // After a failed fsync the data may be gone, even if the cause was a full disk.
-func TestFsyncThatFailsForLackOfRoomEndsTheLog(t *testing.T) {
+func TestFsyncThatFailsForLackOfSpaceEndsTheLog(t *testing.T) {
 	for _, kind := range []vfs.OpKind{vfs.OpSync, vfs.OpSyncDir} {
 		fs := vfs.NewFault(vfs.NewMem())
 		l := openTest(t, fs, DefaultLogConfig())

@@ -25,7 +25,7 @@ type drivers struct {
 
 func newDrivers(t *testing.T, properties map[string]string) *drivers {
 	c := &drivers{trio: &trio{t: t}}
-	c.book = invariants.New(func(p invariants.Invariant, text string) { t.Errorf("%s: %s", p, text) })
+	c.checker = invariants.New(func(p invariants.Invariant, text string) { t.Errorf("%s: %s", p, text) })
 	for i := range c.drivers {
 		c.disks[i] = vfs.NewMem()
 	}
@@ -39,7 +39,7 @@ func (c *drivers) open(i int, properties map[string]string) {
 	o := options(c.t, c.disks[i], properties)
 	o.NodeID, o.DirectoryID, o.ClusterID = int32(i+1), c.voter(i).DirectoryID, "trio"
 	o.Controller = &Endpoint{Name: "CONTROLLER", Host: "node", Port: uint16(i)}
-	o.Quorum = &Quorum{Transport: pipes{c.trio, i}, Voters: raft.Voters{c.voter(0), c.voter(1), c.voter(2)}, Observer: c.book}
+	o.Quorum = &Quorum{Transport: pipes{c.trio, i}, Voters: raft.Voters{c.voter(0), c.voter(1), c.voter(2)}, Observer: c.checker}
 	d, err := Open(o)
 	require.NoError(c.t, err)
 	c.mu.Lock()

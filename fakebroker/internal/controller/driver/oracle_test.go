@@ -96,7 +96,7 @@ func replayTo(t *testing.T, log raft.Log, end int64) *image.Image {
 }
 
 // A node that starts on Apache Kafka's directory has its topics, configs and ids, and leads a new epoch.
-func TestABrokerGoesOnFromApacheKafkasFolder(t *testing.T) {
+func TestABrokerGoesOnFromApacheKafkasDirectory(t *testing.T) {
 	o := options(t, kafkaDir(t), nil)
 	var err error
 	o.DirectoryID, err = wire.ParseUUID("K8DxqwoeSvewdsbHSHa1MA") // of its meta.properties

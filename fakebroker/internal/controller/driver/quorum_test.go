@@ -26,10 +26,10 @@ import (
 // trio is three replicas of the metadata log in one process, each with a disk and a log of package storage, that speak
 // Kafka's protocol over in-memory pipes.
 type trio struct {
-	t     *testing.T
-	nodes [3]*raft.Node
-	disks [3]*vfs.MemFS
-	book  *invariants.Checker
+	t       *testing.T
+	nodes   [3]*raft.Node
+	disks   [3]*vfs.MemFS
+	checker *invariants.Checker
 
 	mu  sync.Mutex
 	cut [3]bool // nothing reaches the node, and nothing leaves it
@@ -37,7 +37,7 @@ type trio struct {
 
 func newTrio(t *testing.T) *trio {
 	c := &trio{t: t}
-	c.book = invariants.New(func(p invariants.Invariant, text string) { t.Errorf("%s: %s", p, text) })
+	c.checker = invariants.New(func(p invariants.Invariant, text string) { t.Errorf("%s: %s", p, text) })
 	for i := range c.nodes {
 		c.disks[i] = vfs.NewCrash()
 		require.NoError(t, c.disks[i].MkdirAll("/data/__cluster_metadata-0"))
@@ -57,7 +57,7 @@ func (c *trio) voter(i int) raft.Voter {
 
 func (c *trio) options(i int) raft.Options {
 	return raft.Options{FS: c.disks[i], Dir: "/data/__cluster_metadata-0", ClusterID: "trio", Self: c.voter(i), Dynamic: true,
-		Voters: raft.Voters{c.voter(0), c.voter(1), c.voter(2)}, Retention: raft.Retention{Bytes: 1, Age: -1}, Transport: pipes{c, i}, CampaignAtOnce: i == 0, Observer: c.book}
+		Voters: raft.Voters{c.voter(0), c.voter(1), c.voter(2)}, Retention: raft.Retention{Bytes: 1, Age: -1}, Transport: pipes{c, i}, CampaignAtOnce: i == 0, Observer: c.checker}
 }
 
 func (c *trio) start(i int) {

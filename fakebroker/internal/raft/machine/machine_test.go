@@ -58,12 +58,12 @@ func TestAFullDiskTakesNothingBackButTheRecords(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotLeader)
 }
 
-func TestFetchSnapshotAnswers(t *testing.T) {
+func TestFetchSnapshotResponses(t *testing.T) {
 	id := CheckpointID{9, 1}
 	m, _ := alone(History{Start: 9, End: 9, Checkpoints: []Checkpoint{{id, 500}}})
 	m.Step(at, Written{})
 	epoch := m.Election().Epoch
-	ask := func(change func(r *message.FetchSnapshotRequest, p *message.FetchSnapshotRequestPartitionSnapshot)) (errcode.Code, *Read) {
+	fetchSnapshot := func(change func(r *message.FetchSnapshotRequest, p *message.FetchSnapshotRequestPartitionSnapshot)) (errcode.Code, *Read) {
 		r := message.NewFetchSnapshotRequest()
 		r.ReplicaId, r.MaxBytes = 2, 100
 		r.Topics = []message.FetchSnapshotRequestTopicSnapshot{{Name: topic, Partitions: []message.FetchSnapshotRequestPartitionSnapshot{{CurrentLeaderEpoch: epoch,
@@ -96,7 +96,7 @@ func TestFetchSnapshotAnswers(t *testing.T) {
 		{"another topic", func(r *request, _ *part) { r.Topics[0].Name = "orders" }, errcode.UnknownTopicOrPartition, nil},
 		{"another cluster", func(r *request, _ *part) { r.ClusterId = new("d") }, errcode.InconsistentClusterId, nil},
 	} {
-		code, read := ask(c.change)
+		code, read := fetchSnapshot(c.change)
 		require.Equal(t, c.code, code, c.name)
 		require.Equal(t, c.read, read, c.name)
 	}

@@ -59,7 +59,7 @@ func TestPurgesWaitOnlyForFollowersThatCopy(t *testing.T) {
 	require.True(t, startsOver(p, fetch(3, 10)))
 }
 
-func TestAFollowerStartsOverInsteadOfCuttingWhatItHasCompacted(t *testing.T) {
+func TestAFollowerStartsOverInsteadOfTruncatingWhatItHasCompacted(t *testing.T) {
 	for reached, want := range map[int64]Write{60: {Truncation: TruncateTo, Offset: 60}, 61: {Truncation: TruncateAll, Offset: 7}} {
 		f, k := NewFetcher(options(), 2), Key{wire.UUID{1}, 0}
 		e := f.Add(at, Copy{k, "t", 4, &fixed{end: 100, epochs: []checkpoint.EpochEntry{{Epoch: 3}}, compaction: storage.Compaction{Reached: reached}}})

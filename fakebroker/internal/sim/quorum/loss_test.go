@@ -28,7 +28,7 @@ func TestAnEmptyVoterElectsNoShorterLog(t *testing.T) {
 // disaster loses disks, if a voter has everything.
 func (w *world) disaster() {
 	l := w.leader()
-	if l == nil || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.m != nil && n.m.Election().Epoch > l.m.Election().Epoch }) || !w.book.Complete(l.key()) {
+	if l == nil || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.m != nil && n.m.Election().Epoch > l.m.Election().Epoch }) || !w.checker.Complete(l.key()) {
 		return
 	}
 	voters := l.m.Voters()
@@ -36,7 +36,7 @@ func (w *world) disaster() {
 		return // the voters may be others
 	}
 	keeper := w.nodes[w.fault.IntN(len(w.nodes))]
-	if !voters.Has(keeper.key()) || !w.book.Complete(keeper.key()) {
+	if !voters.Has(keeper.key()) || !w.checker.Complete(keeper.key()) {
 		keeper = l
 	}
 	w.Note("-- disaster, node %d keeps its disk", keeper.id)
@@ -53,7 +53,7 @@ func (w *world) disaster() {
 			if voters.Has(n.key()) {
 				lost++
 			}
-			w.book.Lost(n.key())
+			w.checker.Lost(n.key())
 			n.replaceDisk()
 		}
 	}

@@ -94,7 +94,7 @@ func (n *node) start() {
 	log := n.disk.history()
 	log.CatchingUp = !n.disk.caughtUp && len(n.static) > 1 && n.static.Has(n.key())
 	n.life++
-	w.book.Started(n.key(), n.disk.election, &log, func(from int64) []byte { return n.disk.read(from, 1<<30) })
+	w.checker.Started(n.key(), n.disk.election, &log, func(from int64) []byte { return n.disk.read(from, 1<<30) })
 	n.state = state{}
 	if c := len(log.Checkpoints); c > 0 {
 		n.restore(log.Checkpoints[c-1].ID)
@@ -113,7 +113,7 @@ func (n *node) restore(id machine.CheckpointID) {
 		panic(err)
 	}
 	n.state = state{id.Offset, id.Epoch, sum}
-	n.w.book.Applied(n.key(), id.Offset, sum)
+	n.w.checker.Applied(n.key(), id.Offset, sum)
 }
 
 func (n *node) step(ev machine.Event) {
@@ -137,7 +137,7 @@ func (n *node) carryOut(ev machine.Event, e machine.Effects) {
 		}
 	}
 	if w.late {
-		w.book.Left(n.key(), n.m, ev, &e)
+		w.checker.Left(n.key(), n.m, ev, &e)
 		n.send(&e)
 	}
 	if e.Election != nil && w.faulty && w.menu.crash && clockwork.Chance(w.disk, 10) {
@@ -161,7 +161,7 @@ func (n *node) carryOut(ev machine.Event, e machine.Effects) {
 	if err != nil {
 		w.fail("node %d: %v", n.id, err)
 	}
-	w.book.Stepped(n.key(), n.m, ev, &e, next)
+	w.checker.Stepped(n.key(), n.m, ev, &e, next)
 	rest := func() {
 		if !w.late {
 			n.send(&e)
@@ -256,7 +256,7 @@ func (n *node) read(high int64) {
 			w.fail("node %d: %v", n.id, err)
 		}
 		n.state.next, n.state.epoch, read = b.end, b.Epoch, true
-		w.book.Applied(n.key(), b.end, n.state.sum)
+		w.checker.Applied(n.key(), b.end, n.state.sum)
 	}
 	if read && w.menu.checkpoints > 0 && clockwork.Chance(w.disk, w.menu.checkpoints) {
 		n.checkpoint(clockwork.Chance(w.disk, 2))
@@ -269,7 +269,7 @@ func (n *node) checkpoint(clean bool) {
 	if n.w.hasty {
 		id = machine.CheckpointID{Offset: n.disk.end(), Epoch: n.m.Election().Epoch}
 	}
-	n.w.book.Checkpointed(n.key(), id)
+	n.w.checker.Checkpointed(n.key(), id)
 	n.disk.keep(id, n.m.Log().VotersBelow(id.Offset), n.state, clean)
 	n.m.Kept(n.disk.start, n.disk.list())
 	n.w.Sometimes("checkpoint written")

@@ -121,7 +121,7 @@ func runSeeds(t *testing.T, sample uint64, prepare func(*world), wanted []string
 		}
 		if out.broken != nil {
 			failed++
-			t.Errorf("seed %d: %s: %s\nreplay: go test -tags explore ./fakebroker/internal/sim/quorum -run %s$ -seed %d -v", seed, name(out.broken.promise), out.broken.text, t.Name(), seed)
+			t.Errorf("seed %d: %s: %s\nreplay: go test -tags explore ./fakebroker/internal/sim/quorum -run %s$ -seed %d -v", seed, name(out.broken.invariant), out.broken.text, t.Name(), seed)
 			continue
 		}
 		if seed%20 == 0 {

@@ -23,13 +23,13 @@ type world struct {
 	// Streams of chance, one for each purpose, so that a new draw of one does not shift the others.
 	net, disk, work, fault, roles *rand.Rand
 
-	menu   menu
-	faulty bool
-	calm   bool // in scripts: every packet takes a millisecond, and timeouts are not random
-	nodes  []*node
-	cuts   map[[2]int32]bool // from, to: nothing arrives
-	book   *invariants.Checker
-	blind  invariants.Invariant // is not checked
+	menu    menu
+	faulty  bool
+	calm    bool // in scripts: every packet takes a millisecond, and timeouts are not random
+	nodes   []*node
+	cuts    map[[2]int32]bool // from, to: nothing arrives
+	checker *invariants.Checker
+	blind   invariants.Invariant // is not checked
 	// Planted bugs of the driver:
 	late     bool // messages leave before the disk has what they promise
 	eager    bool // the state machine reads what is not committed
@@ -45,7 +45,7 @@ func newWorld(seed uint64, log func(string, ...any)) *world {
 	stream := func(name string) *rand.Rand { return clockwork.Stream(seed, name) }
 	w := &world{Clock: clockwork.New(log), net: stream("net"), disk: stream("disk"), work: stream("work"), fault: stream("fault"),
 		roles: stream("roles"), cuts: map[[2]int32]bool{}, requests: map[uint64]func(response){}}
-	w.book = invariants.New(func(p invariants.Invariant, text string) {
+	w.checker = invariants.New(func(p invariants.Invariant, text string) {
 		if p != w.blind {
 			panic(broken{p, fmt.Sprintf("at %.3f s: %s", w.Now.Sub(clockwork.Epoch).Seconds(), text)})
 		}
@@ -53,10 +53,10 @@ func newWorld(seed uint64, log func(string, ...any)) *world {
 	return w
 }
 
-// broken ends a run: a promise was.
+// broken is a violated invariant. It ends the run.
 type broken struct {
-	promise invariants.Invariant
-	text    string
+	invariant invariants.Invariant
+	text      string
 }
 
 // live is the one invariant that the checker does not have: when the faults end, the quorum works.

@@ -77,7 +77,7 @@ func (c *controller) register(id int32, life int, clean bool) int64 {
 	b.life, b.heard = life, c.w.Now
 	c.broker(id, func(b *machine.Broker) { *b = machine.Broker{Epoch: epoch, Known: true, Fenced: true, Rack: rack(id)} })
 	c.lost(id, clean)
-	c.w.book.Registered(id)
+	c.w.checker.Registered(id)
 	return epoch
 }
 
@@ -192,7 +192,7 @@ func (c *controller) decide(p *assigned, basis int32, next machine.Registration)
 	p.Registration = next
 	i := slices.Index(c.parts, p)
 	c.w.Note("controller: partition %d epoch %d: leader %d epoch %d, in sync %v, eligible %v, replicas %v", i, next.PartitionEpoch, next.Leader, next.LeaderEpoch, next.ISR, p.elr, next.Replicas)
-	c.w.book.Decided(p.key, basis, next)
+	c.w.checker.Decided(p.key, basis, next)
 	c.write(entry{id: -1, part: i, reg: next})
 }
 

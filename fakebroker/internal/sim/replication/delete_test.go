@@ -30,7 +30,7 @@ func (r *replica) completeDeletion() {
 func (r *replica) checkDeleted() {
 	w := r.n.w
 	current := r.m.Registration().LeaderEpoch == w.ctl.parts[r.part].LeaderEpoch
-	if deleted := w.deleted[r.part]; current && !w.book.Unsafe && r.log.start < deleted {
+	if deleted := w.deleted[r.part]; current && !w.checker.Unsafe && r.log.start < deleted {
 		w.fail("partition %d: the log of leader %d starts at %d, records were deleted up to %d", r.part, r.n.id, r.log.start, deleted)
 	}
 }

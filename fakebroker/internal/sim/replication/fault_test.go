@@ -220,7 +220,7 @@ func (n *node) crash(powered bool) {
 		if r.log.end < end {
 			w.Sometimes("a crash lost records")
 		}
-		w.book.Restarted(r.key, n.id, r.log.end)
+		w.checker.Restarted(r.key, n.id, r.log.end)
 	}
 }
 
@@ -231,7 +231,7 @@ func (n *node) stop() {
 	w.Sometimes("stopped in order")
 	for _, r := range n.replicas {
 		r.log.flush()
-		w.book.Synced(r.key, n.id, r.log.synced)
+		w.checker.Synced(r.key, n.id, r.log.synced)
 	}
 	dirty := n.dirty
 	n.crash(true)

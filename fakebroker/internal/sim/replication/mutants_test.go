@@ -17,10 +17,10 @@ var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first
 
 // plantedBug is a bug, the invariant that it violates, and a seed that shows it.
 type plantedBug struct {
-	name    string
-	make    func(w *world)
-	promise invariants.Invariant
-	seed    uint64
+	name      string
+	make      func(w *world)
+	invariant invariants.Invariant
+	seed      uint64
 }
 
 // planted is a mutant of the product. The other entries of the table are bugs of the simulated environment.
@@ -74,13 +74,13 @@ func TestMutantsAreFound(t *testing.T) {
 			if !*bank {
 				out := m.run(t, m.seed, 0)
 				require.NotNil(t, out.broken, "seed %d does not find it any more: -bank looks for others", m.seed)
-				require.Equal(t, name(m.promise), name(out.broken.promise), out.broken.text)
+				require.Equal(t, name(m.invariant), name(out.broken.invariant), out.broken.text)
 				return
 			}
 			found := 0
 			for seed := range uint64(500) {
 				if out := m.run(t, seed, 0); out.broken != nil {
-					t.Logf("seed %3d: %s: %s", seed, name(out.broken.promise), out.broken.text)
+					t.Logf("seed %3d: %s: %s", seed, name(out.broken.invariant), out.broken.text)
 					if found++; found == 4 {
 						return
 					}
@@ -106,7 +106,7 @@ func TestScriptsFindMutants(t *testing.T) {
 			defer func() {
 				b, ok := recover().(broken)
 				require.True(t, ok, "the story ends as without the mistake")
-				require.Equal(t, invariants.Invariant(3), b.promise, b.text)
+				require.Equal(t, invariants.Invariant(3), b.invariant, b.text)
 			}()
 			play(t, string(script), func(*world) {})
 		})
@@ -120,9 +120,9 @@ func TestMutantsNeedEveryCheck(t *testing.T) {
 	for p := invariants.Invariant(1); p <= 10; p++ {
 		noticed := false
 		for _, m := range plantedBugs {
-			if m.promise == p {
+			if m.invariant == p {
 				out := m.run(t, m.seed, p)
-				noticed = noticed || out.broken == nil || out.broken.promise != p
+				noticed = noticed || out.broken == nil || out.broken.invariant != p
 			}
 		}
 		require.True(t, noticed, "no mistake depends on the check of %s", p)

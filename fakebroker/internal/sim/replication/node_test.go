@@ -158,16 +158,16 @@ func (n *node) tick() {
 		}
 		if clockwork.Chance(n.w.disk, 6) {
 			r.log.flush()
-			n.w.book.Synced(r.key, n.id, r.log.synced)
+			n.w.checker.Synced(r.key, n.id, r.log.synced)
 		}
 	}
 }
 
 // catchUp reads the metadata log, and publishes what is new: of several changes of a partition only the last.
 func (n *node) catchUp() {
-	news := n.w.ctl.log[n.seen:]
-	n.seen += len(news)
-	for _, e := range news {
+	unseen := n.w.ctl.log[n.seen:]
+	n.seen += len(unseen)
+	for _, e := range unseen {
 		if e.id >= 0 {
 			n.brokers[e.id] = e.broker
 		} else {
@@ -198,7 +198,7 @@ func (r *replica) publish(reg machine.Registration) {
 		}
 		n.copyFrom(machine.NoBroker, r, 0)
 		r.m, r.log = nil, &memlog{}
-		n.w.book.Truncated(r.key, n.id, 0)
+		n.w.checker.Truncated(r.key, n.id, 0)
 		return
 	}
 	if r.m == nil {
@@ -227,7 +227,7 @@ func (r *replica) carryOut(e machine.Effects) {
 	}
 	if e.EpochBegan {
 		r.log.assign(r.m.Registration().LeaderEpoch, r.log.end)
-		w.book.Leads(r.key, n.id, n.life, r.m.Registration().LeaderEpoch, r.log.high)
+		w.checker.Leads(r.key, n.id, n.life, r.m.Registration().LeaderEpoch, r.log.high)
 		r.checkDeleted()
 	}
 	if e.Watermark != 0 {
@@ -235,7 +235,7 @@ func (r *replica) carryOut(e machine.Effects) {
 		if high > r.log.high || mutants.Enabled("replica: lowers the watermark") {
 			w.Mix([]byte{byte(high)})
 			r.log.high = high
-			w.book.Moved(r.key, n.id, r.m, high, w.minISR)
+			w.checker.Moved(r.key, n.id, r.m, high, w.minISR)
 		}
 	}
 	if e.Watermark != 0 || e.Recheck {
@@ -266,11 +266,11 @@ func (r *replica) send(a *machine.Alteration) {
 		return
 	}
 	w.packet(n.id, 0, func() {
-		answer := w.ctl.alter(n.id, epoch, r.part, a)
+		result := w.ctl.alter(n.id, epoch, r.part, a)
 		w.packet(0, n.id, func() {
 			if n.life == life && r.m != nil && r.altering == a.ID {
 				r.altering = 0
-				r.carryOut(r.m.Altered(n.clock(), a.ID, answer))
+				r.carryOut(r.m.Altered(n.clock(), a.ID, result))
 			}
 		})
 	})
@@ -286,7 +286,7 @@ func (r *replica) produce(records int) bool {
 	}
 	epoch := r.m.Registration().LeaderEpoch
 	batch := w.batchOf(records, r.log.end, epoch)
-	w.book.Appended(r.key, n.id, batch)
+	w.checker.Appended(r.key, n.id, batch)
 	r.log.append(batch)
 	w.written++
 	r.acks = append(r.acks, ack{epoch, r.log.end})
@@ -307,7 +307,7 @@ func (r *replica) completeProduces() {
 		}
 		if done && code == errcode.None {
 			w.acknowledged++
-			w.book.Acknowledged(r.key, r.n.id, a.end)
+			w.checker.Acknowledged(r.key, r.n.id, a.end)
 		}
 		return done
 	})
@@ -409,17 +409,17 @@ func (n *node) write(q *machine.Write, leader int32) {
 			w.Sometimes("truncated below the own high watermark")
 		}
 		if r.log.truncate(q.Offset); r.log.end > r.log.start {
-			w.book.Truncated(r.key, n.id, q.Offset)
+			w.checker.Truncated(r.key, n.id, q.Offset)
 		} else {
-			w.book.StartedOver(r.key, n.id, leader, q.Offset)
+			w.checker.StartedOver(r.key, n.id, leader, q.Offset)
 		}
 	case machine.TruncateAll:
 		w.Sometimes("log started over")
 		r.log.restartAt(q.Offset)
-		w.book.StartedOver(r.key, n.id, leader, q.Offset)
+		w.checker.StartedOver(r.key, n.id, leader, q.Offset)
 	}
 	// Records that the leader has deleted may have differed here, but no consumer can read them any more.
-	forget := func() { w.book.StartedOver(r.key, n.id, leader, r.log.end) }
+	forget := func() { w.checker.StartedOver(r.key, n.id, leader, r.log.end) }
 	if max(q.LogStart, r.log.start) >= r.log.end && q.Truncation == machine.NoTruncation {
 		forget()
 	}
@@ -432,7 +432,7 @@ func (n *node) write(q *machine.Write, leader int32) {
 			q.Err = errors.New("the log ends behind that")
 			return
 		}
-		w.book.Appended(r.key, n.id, one)
+		w.checker.Appended(r.key, n.id, one)
 		r.log.append(one)
 		rest = after
 	}

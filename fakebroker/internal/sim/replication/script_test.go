@@ -102,7 +102,7 @@ func (w *world) command(t *testing.T, out *strings.Builder, words []string) {
 		}
 	case "read":
 		r := at(1)
-		w.book.Read(r.key, r.n.id, r.log.high)
+		w.checker.Read(r.key, r.n.id, r.log.high)
 		fmt.Fprintf(out, "  %d offsets\n", r.log.high)
 	case "kill":
 		at(1).n.crash(true)

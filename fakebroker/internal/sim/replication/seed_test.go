@@ -56,7 +56,7 @@ func scenario(seed uint64, prepare func(w *world), log func(string, ...any)) (ou
 	case power:
 		w.elr, w.minISR, replicas = true, 2+w.fault.IntN(2), 3+w.fault.IntN(2)
 	case anything:
-		w.unclean, w.book.Unsafe = clockwork.Chance(w.fault, 2), true
+		w.unclean, w.checker.Unsafe = clockwork.Chance(w.fault, 2), true
 	}
 	w.Note("%s; min.insync.replicas %d, %d replicas, eligible leader replicas %t", budgetNames[w.menu.budget], w.minISR, replicas, w.elr)
 	w.begin(max(replicas, 2+w.fault.IntN(4)), 1+w.fault.IntN(3), replicas)
@@ -111,7 +111,7 @@ func TestReplication(t *testing.T) {
 		}
 		if out.broken != nil {
 			failed++
-			t.Errorf("seed %d: %s: %s\nreplay: go test -tags explore ./fakebroker/internal/sim/replication -run TestReplication$ -seed %d -v", seed, name(out.broken.promise), out.broken.text, seed)
+			t.Errorf("seed %d: %s: %s\nreplay: go test -tags explore ./fakebroker/internal/sim/replication -run TestReplication$ -seed %d -v", seed, name(out.broken.invariant), out.broken.text, seed)
 			continue
 		}
 		if seed%50 == 0 {

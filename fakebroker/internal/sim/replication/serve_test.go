@@ -54,7 +54,7 @@ func (n *node) serveFetch(req *message.FetchRequest, reply func(message.Response
 		return
 	}
 	full := req.SessionEpoch == 0
-	if read, news := n.readAll(s, req); news {
+	if read, changed := n.readAll(s, req); changed {
 		reply(s.response(read, full))
 		return
 	}
@@ -123,14 +123,14 @@ func (n *node) session(req *message.FetchRequest) (*fetchSession, errcode.Code) 
 }
 
 // readAll reads the partitions of a session. req is nil for a fetch that has waited: the followers' progress is noted once.
-func (n *node) readAll(s *fetchSession, req *message.FetchRequest) (read []message.FetchResponsePartitionData, news bool) {
+func (n *node) readAll(s *fetchSession, req *message.FetchRequest) (read []message.FetchResponsePartitionData, changed bool) {
 	left := int(n.o.FetchResponseMaxBytes)
 	for _, p := range s.parts {
 		d, worth := n.readPart(p, req, left, left == int(n.o.FetchResponseMaxBytes))
 		left = max(left-len(d.Records), 0)
-		read, news = append(read, d), news || worth
+		read, changed = append(read, d), changed || worth
 	}
-	return read, news
+	return read, changed
 }
 
 // response builds a response from what was read for each partition. An incremental one omits what the follower knows.

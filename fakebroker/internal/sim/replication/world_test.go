@@ -32,8 +32,8 @@ type world struct {
 	unclean bool // unclean.leader.election.enable
 	quick   bool // a broker may register while the session of its last life is not over
 
-	book  *invariants.Checker
-	blind invariants.Invariant // is not checked
+	checker *invariants.Checker
+	blind   invariants.Invariant // is not checked
 	// Planted bugs of the environment:
 	deposes   bool // the controller takes a leader out of the ISR and leaves it the leader
 	gullible  bool // it applies a change that is based on an old state
@@ -50,7 +50,7 @@ type world struct {
 func newWorld(seed uint64, log func(string, ...any)) *world {
 	stream := func(name string) *rand.Rand { return clockwork.Stream(seed, name) }
 	w := &world{Clock: clockwork.New(log), net: stream("net"), disk: stream("disk"), work: stream("work"), fault: stream("fault"), cuts: map[[2]int32]bool{}, late: map[[2]int32]time.Duration{}, deleted: map[int]int64{}}
-	w.book = invariants.New(func(p invariants.Invariant, text string) {
+	w.checker = invariants.New(func(p invariants.Invariant, text string) {
 		if p != w.blind {
 			panic(broken{p, fmt.Sprintf("at %.3f s: %s", w.Now.Sub(clockwork.Epoch).Seconds(), text)})
 		}
@@ -58,10 +58,10 @@ func newWorld(seed uint64, log func(string, ...any)) *world {
 	return w
 }
 
-// broken ends a run: a promise was.
+// broken is a violated invariant. It ends the run.
 type broken struct {
-	promise invariants.Invariant
-	text    string
+	invariant invariants.Invariant
+	text      string
 }
 
 // live is the one invariant that the checker does not have: when the faults end, everything is replicated.
@@ -177,7 +177,7 @@ func (w *world) consume(part int) {
 			w.Sometimes("read from a follower")
 		}
 		w.read++
-		w.book.Read(r.key, n.id, end)
+		w.checker.Read(r.key, n.id, end)
 	}
 }
 

@@ -62,8 +62,8 @@ type actor struct {
 	over      bool // all done
 	dead      bool // fenced, or in a state that it cannot go on from
 	waiting   bool // for the response to a record that is verified and not yet appended
-	asked     [4]wish
-	told      [4]wish
+	requested [4]wish
+	reported  [4]wish
 	acked     [4]int8 // records of each transaction that are acknowledged
 }
 
@@ -85,10 +85,10 @@ func (a *actor) next(i int8, version int16) (r request, undecided bool) {
 		part, add = a.at/2, a.at%2 == 0
 	}
 	switch {
-	case a.mustAbort || part >= 2 || a.asked[a.txn] != nothing:
+	case a.mustAbort || part >= 2 || a.requested[a.txn] != nothing:
 		r.kind = endTransaction
-		r.commit = a.asked[a.txn] == commits
-		return r, a.asked[a.txn] == nothing && !a.mustAbort
+		r.commit = a.requested[a.txn] == commits
+		return r, a.requested[a.txn] == nothing && !a.mustAbort
 	case add:
 		r.kind, r.part = addPartitions, part
 	default:
@@ -127,9 +127,9 @@ func (a *actor) handleResponse(r *request, code errcode.Code, now transaction.Pr
 		a.seq[r.part]++
 		a.acked[a.txn]++
 	case endTransaction:
-		a.told[a.txn] = aborts
+		a.reported[a.txn] = aborts
 		if r.commit {
-			a.told[a.txn] = commits
+			a.reported[a.txn] = commits
 		}
 		a.bump = version < 2 && a.mustAbort
 		if now != a.by {
@@ -151,8 +151,8 @@ func (a *actor) key(b []byte) []byte {
 		}
 	}
 	b = append(b, flags, byte(a.txn), byte(a.at), byte(a.seq[0]), byte(a.seq[1]))
-	for i := range a.asked {
-		b = append(b, byte(a.asked[i])<<4|byte(a.told[i])<<2|byte(a.acked[i]))
+	for i := range a.requested {
+		b = append(b, byte(a.requested[i])<<4|byte(a.reported[i])<<2|byte(a.acked[i]))
 	}
 	b = binary.BigEndian.AppendUint16(b, uint16(a.by.ID))
 	return binary.BigEndian.AppendUint16(b, uint16(a.by.Epoch))

@@ -108,9 +108,9 @@ func (st *state) check(before *state) error {
 			continue
 		case ends[of] != nothing && ends[of] != f.end:
 			return fmt.Errorf("E3: transaction %d of actor %d is committed in one partition and aborted in the other", l.txn, l.actor)
-		case f.end == commits && a.asked[l.txn] != commits:
+		case f.end == commits && a.requested[l.txn] != commits:
 			return fmt.Errorf("E6: transaction %d of actor %d is committed, which its client has not asked for (it is at transaction %d)", l.txn, l.actor, a.txn)
-		case f.end == aborts && a.told[l.txn] == commits:
+		case f.end == aborts && a.reported[l.txn] == commits:
 			return fmt.Errorf("E6: transaction %d of actor %d is aborted, and its client was told that it is committed", l.txn, l.actor)
 		}
 		ends[of] = f.end
@@ -161,12 +161,12 @@ func (st *state) settle() error {
 	}
 	for i := range end.actors {
 		a := &end.actors[i]
-		for n := range a.told {
+		for n := range a.reported {
 			got := visible[[2]int8{int8(i), int8(n)}]
 			switch {
-			case a.told[n] == commits && got != 2:
+			case a.reported[n] == commits && got != 2:
 				return fmt.Errorf("E3: actor %d was told that transaction %d is committed, and %d of its 2 records are read", i, n, got)
-			case a.told[n] == aborts && got != 0:
+			case a.reported[n] == aborts && got != 0:
 				return fmt.Errorf("E3: actor %d was told that transaction %d is aborted, and %d of its records are read", i, n, got)
 			case got != 0 && got != 2:
 				return fmt.Errorf("E3: %d of 2 records of transaction %d of actor %d are read", got, n, i)

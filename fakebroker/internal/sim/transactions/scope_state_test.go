@@ -155,8 +155,8 @@ func (st *state) sent(all []*state, r request) []*state {
 	decide := func(next *state) *actor {
 		a := &next.actors[r.actor]
 		if r.kind == endTransaction {
-			if a.asked[a.txn] = aborts; r.commit {
-				a.asked[a.txn] = commits
+			if a.requested[a.txn] = aborts; r.commit {
+				a.requested[a.txn] = commits
 			}
 		}
 		return a

@@ -30,11 +30,11 @@ type checker struct {
 
 // carried is one transaction of a session.
 type carried struct {
-	asked   bool // EndTxn(commit) was sent
-	told    machine.Outcome
-	records []label
-	acked   map[label]bool
-	end     wish
+	requested bool // EndTxn(commit) was sent
+	reported  machine.Outcome
+	records   []label
+	acked     map[label]bool
+	end       wish
 }
 
 func (l *checker) init(w *world) {
@@ -64,7 +64,7 @@ func (l *checker) submitted(of label) {
 	t.records = append(t.records, of)
 }
 
-func (l *checker) asked(n *node) { l.current(n).asked = true }
+func (l *checker) requested(n *node) { l.current(n).requested = true }
 
 // appended: a record is in a log, not as a duplicate.
 func (l *checker) appended(part int32, by transaction.Producer, seq int32, of label) {
@@ -111,11 +111,11 @@ func (l *checker) marked(part int32, m *transaction.Markers) {
 		switch {
 		case t.end != nothing && t.end != end:
 			w.Fail("E3: transaction %d of n%d is committed in one partition and aborted in another", of.txn, of.actor)
-		case end == commits && !t.asked:
+		case end == commits && !t.requested:
 			w.Fail("E6: transaction %d of n%d is committed, which nobody has asked for", of.txn, of.actor)
-		case end == commits && t.told == machine.Aborted:
+		case end == commits && t.reported == machine.Aborted:
 			w.Fail("E6: transaction %d of n%d is committed, and its session was told that it is aborted", of.txn, of.actor)
-		case end == aborts && t.told == machine.Committed:
+		case end == aborts && t.reported == machine.Committed:
 			w.Fail("E6: transaction %d of n%d is aborted, and its session was told that it is committed", of.txn, of.actor)
 		}
 		t.end = end
@@ -148,10 +148,10 @@ func (l *checker) offsetsDone(n *node, job *machine.OffsetJob) {
 // finished: a session says what became of a transaction.
 func (l *checker) finished(n *node, f *machine.Finish) {
 	t := l.of(label{n.index, int8(f.Serial), 0})
-	if t.told == machine.Committed || t.told == machine.Aborted {
-		l.w.Fail("%s says %s of transaction %d, and said %s before", n.name, f.Outcome, f.Serial, t.told)
+	if t.reported == machine.Committed || t.reported == machine.Aborted {
+		l.w.Fail("%s says %s of transaction %d, and said %s before", n.name, f.Outcome, f.Serial, t.reported)
 	}
-	t.told = f.Outcome
+	t.reported = f.Outcome
 	switch f.Outcome {
 	case machine.Committed:
 		l.w.Sometimes("told: committed")
@@ -237,7 +237,7 @@ func (w *world) complete() {
 					seen++
 				}
 			}
-			switch t.told {
+			switch t.reported {
 			case machine.Committed:
 				l.count.committed++
 			case machine.Aborted:
@@ -248,9 +248,9 @@ func (w *world) complete() {
 				l.count.open++
 			}
 			switch {
-			case t.told == machine.Committed && seen != len(t.records):
+			case t.reported == machine.Committed && seen != len(t.records):
 				w.Fail("E3: %s was told that transaction %d is committed, and %d of %d records are there", n.name, serial, seen, len(t.records))
-			case t.told == machine.Aborted && seen != 0:
+			case t.reported == machine.Aborted && seen != 0:
 				w.Fail("E3: %s was told that transaction %d is aborted, and %d of %d records are there", n.name, serial, seen, len(t.records))
 			case seen != 0 && seen != len(t.records):
 				w.Fail("E3: %d of %d records of transaction %d of %s are there", seen, len(t.records), serial, n.name)

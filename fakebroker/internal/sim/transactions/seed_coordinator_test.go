@@ -151,12 +151,12 @@ func (c *coordinating) submit(body any, done func(any, errcode.Code)) {
 		return
 	}
 	c.ticket++
-	c.waiting[c.ticket] = func(answer any, code errcode.Code) {
-		if n, ok := answer.(transaction.NeedsProducerID); ok {
+	c.waiting[c.ticket] = func(result any, code errcode.Code) {
+		if n, ok := result.(transaction.NeedsProducerID); ok {
 			c.withID(n, done)
 			return
 		}
-		done(answer, code)
+		done(result, code)
 	}
 	var out coordinator.Result
 	c.shard.Handle(c.w.Now, coordinator.Request{Ticket: c.ticket, Body: body}, &out)

@@ -99,9 +99,9 @@ func (p *leader) produce(batch []byte, version int16, reply func(errcode.Code, i
 
 // verify makes the coordinator verify or add a partition, for a leader.
 func (w *world) verify(tp transaction.TopicPartition, by transaction.Producer, add bool, done func(errcode.Code)) {
-	ask := func(answer func(errcode.Code)) {
+	verify := func(respond func(errcode.Code)) {
 		if !w.up[w.coord.leader] {
-			answer(errcode.CoordinatorNotAvailable)
+			respond(errcode.CoordinatorNotAvailable)
 			return
 		}
 		var body any = transaction.VerifyPartitions{ID: seedID, Producer: by, Partitions: []transaction.TopicPartition{tp}}
@@ -112,7 +112,7 @@ func (w *world) verify(tp transaction.TopicPartition, by transaction.Producer, a
 			if codes, ok := r.([]errcode.Code); ok && code == errcode.None {
 				code = codes[0]
 			}
-			answer(code)
+			respond(code)
 		})
 	}
 	over := false
@@ -126,7 +126,7 @@ func (w *world) verify(tp transaction.TopicPartition, by transaction.Producer, a
 		return
 	}
 	w.After(w.delay(), func() {
-		ask(func(code errcode.Code) {
+		verify(func(code errcode.Code) {
 			if w.lost() {
 				return
 			}
@@ -263,12 +263,12 @@ func (w *world) handleProduce(to int32, req *message.ProduceRequest, version int
 func (w *world) handleCoordinator(to int32, req message.Request, version int16, reply func(message.Response)) {
 	c := w.coord
 	var body any
-	var answer func(r any, code errcode.Code) message.Response
+	var respond func(r any, code errcode.Code) message.Response
 	switch req := req.(type) {
 	case *message.InitProducerIdRequest:
 		body = transaction.InitProducerID{ID: *req.TransactionalId, TimeoutMs: req.TransactionTimeoutMs,
 			Expected: transaction.Producer{ID: req.ProducerId, Epoch: req.ProducerEpoch}, NewProducerID: -1}
-		answer = func(r any, code errcode.Code) message.Response {
+		respond = func(r any, code errcode.Code) message.Response {
 			resp := message.NewInitProducerIdResponse()
 			resp.ErrorCode, resp.ProducerId, resp.ProducerEpoch = int16(code), -1, -1
 			if p, ok := r.(transaction.Producer); ok && code == errcode.None {
@@ -284,7 +284,7 @@ func (w *world) handleCoordinator(to int32, req message.Request, version int16, 
 			}
 		}
 		body = transaction.AddPartitions{ID: req.V3AndBelowTransactionalId, Producer: transaction.Producer{ID: req.V3AndBelowProducerId, Epoch: req.V3AndBelowProducerEpoch}, Partitions: parts}
-		answer = func(_ any, code errcode.Code) message.Response {
+		respond = func(_ any, code errcode.Code) message.Response {
 			resp := message.NewAddPartitionsToTxnResponse()
 			for i := range req.V3AndBelowTopics {
 				t := message.AddPartitionsToTxnTopicResult{Name: req.V3AndBelowTopics[i].Name}
@@ -298,7 +298,7 @@ func (w *world) handleCoordinator(to int32, req message.Request, version int16, 
 	case *message.AddOffsetsToTxnRequest:
 		body = transaction.AddPartitions{ID: req.TransactionalId, Producer: transaction.Producer{ID: req.ProducerId, Epoch: req.ProducerEpoch},
 			Partitions: []transaction.TopicPartition{{Topic: "__consumer_offsets", Partition: 0}}}
-		answer = func(_ any, code errcode.Code) message.Response {
+		respond = func(_ any, code errcode.Code) message.Response {
 			return &message.AddOffsetsToTxnResponse{ErrorCode: int16(code)}
 		}
 	case *message.EndTxnRequest:
@@ -307,7 +307,7 @@ func (w *world) handleCoordinator(to int32, req message.Request, version int16, 
 			end.Version = 2
 		}
 		body = end
-		answer = func(r any, code errcode.Code) message.Response {
+		respond = func(r any, code errcode.Code) message.Response {
 			resp := message.NewEndTxnResponse()
 			resp.ErrorCode = int16(code)
 			if p, ok := r.(transaction.Producer); ok && code == errcode.None {
@@ -317,7 +317,7 @@ func (w *world) handleCoordinator(to int32, req message.Request, version int16, 
 		}
 	case *message.DescribeTransactionsRequest:
 		body = transaction.Describe{ID: req.TransactionalIds[0]}
-		answer = func(r any, code errcode.Code) message.Response {
+		respond = func(r any, code errcode.Code) message.Response {
 			resp := message.NewDescribeTransactionsResponse()
 			d, ok := r.(message.DescribeTransactionsResponseTransactionState)
 			if !ok {
@@ -331,8 +331,8 @@ func (w *world) handleCoordinator(to int32, req message.Request, version int16, 
 	}
 	if to != c.leader {
 		w.Sometimes("asked a broker that does not coordinate")
-		reply(answer(nil, errcode.NotCoordinator))
+		reply(respond(nil, errcode.NotCoordinator))
 		return
 	}
-	c.submit(body, func(r any, code errcode.Code) { reply(answer(r, code)) })
+	c.submit(body, func(r any, code errcode.Code) { reply(respond(r, code)) })
 }

@@ -27,8 +27,8 @@ func (l *lane) enter(f func()) {
 	l.next(false)
 }
 
-func (l *lane) next(answered bool) {
-	if answered {
+func (l *lane) next(replied bool) {
+	if replied {
 		l.busy = false
 	}
 	if l.busy || len(l.inbox) == 0 {
@@ -134,11 +134,11 @@ func (n *node) arrive(c *call, body []byte) {
 		w.Fail("%s: %s version %d does not decode: %v", n.name, c.key, c.version, err)
 	}
 	w.handle(c.to, req, c.version, func(resp message.Response) {
-		answer, err := resp.AppendTo(nil, c.version)
+		frame, err := resp.AppendTo(nil, c.version)
 		if err != nil {
 			w.Fail("answer to %s version %d does not encode: %v", c.key, c.version, err)
 		}
-		w.Mix(answer)
+		w.Mix(frame)
 		defer c.lane.next(true)
 		if c.lane.deaf = c.lane.deaf || n.deaf || w.lost(); c.lane.deaf {
 			return
@@ -148,7 +148,7 @@ func (n *node) arrive(c *call, body []byte) {
 				return
 			}
 			got := req.NewResponse()
-			if err := got.ReadFrom(wire.NewReader(answer), c.version); err != nil {
+			if err := got.ReadFrom(wire.NewReader(frame), c.version); err != nil {
 				w.Fail("answer to %s version %d does not decode: %v", c.key, c.version, err)
 			}
 			c.end(got, nil)

@@ -130,9 +130,9 @@ func (o *offsets) replay(batch []byte) error {
 // committed fetches the group's offset.
 func (o *offsets) committed() int64 {
 	var out coordinator.Result
-	ask := group.FetchOffsets{Group: message.OffsetFetchRequestGroup{GroupId: seedGroup, MemberEpoch: -1,
+	request := group.FetchOffsets{Group: message.OffsetFetchRequestGroup{GroupId: seedGroup, MemberEpoch: -1,
 		Topics: []message.OffsetFetchRequestTopics{{Name: "in", PartitionIndexes: []int32{0}}}}}
-	o.m.Handle(o.w.Now, coordinator.Request{Ticket: 1, Body: ask, Version: 8}, &out)
+	o.m.Handle(o.w.Now, coordinator.Request{Ticket: 1, Body: request, Version: 8}, &out)
 	got := out.Replies[0].Response.(message.OffsetFetchResponseGroup)
 	return got.Topics[0].Partitions[0].CommittedOffset
 }

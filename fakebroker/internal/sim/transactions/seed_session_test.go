@@ -342,7 +342,7 @@ func result(resp *message.ProduceResponse, part int32) producing.Result {
 // request sends a request of the session.
 func (n *node) request(r *machine.Request) {
 	if r.Commit() {
-		n.w.checker.asked(n)
+		n.w.checker.requested(n)
 	}
 	_, version, _ := wire.Versions(r.Body.Key())
 	if r.MaxVersion > 0 {
