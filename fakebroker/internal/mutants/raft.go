@@ -26,7 +26,8 @@ var raft = []mutant{
 	define("raft: counts observers",
 		before(`slices.Sort(ends)`, `if $on { for _, o := range l.observers { ends = append(ends, o.end) } }`)),
 	// The leader counts its own copy before it is on disk.
-	define("raft: counts what is not written", after(`= batches, true, batches m.syncVoters()`, `; if $on { m.countOwn() }`)),
+	define("raft: counts what is not written",
+		after(`= batches, true, batches m.syncVoters()`, `; if $on { m.countOwn() }`)),
 	// A follower takes the leader's high watermark even beyond its own log end.
 	define("raft: believes the watermark", before(`return min(high, m.log.End)`, `if $on { return high }`)),
 	// The leader sends records to a follower whose log has diverged.
@@ -38,7 +39,8 @@ var raft = []mutant{
 	define("raft: fetches unflushed", after(`batches[:end:end], true`, ` && !$on`)),
 	// A voter set stays in force although its record was truncated.
 	define("raft: keeps voters on a cut",
-		before(`m.log.truncate(to)`, `voters := m.log.Voters`), after(`m.log.truncate(to)`, `; if $on { m.log.Voters = voters }`)),
+		before(`m.log.truncate(to)`, `voters := m.log.Voters`),
+		after(`m.log.truncate(to)`, `; if $on { m.log.Voters = voters }`)),
 	// The voters change before a record of the leader's epoch is committed.
 	define("raft: changes voters before a commit", after(`l, at := m.leading, m.log.latest()`,
 		`; if $on { stale := *l; stale.high = m.high; l = &stale }`)),

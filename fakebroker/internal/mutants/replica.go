@@ -25,7 +25,8 @@ var replica = []mutant{
 	// A replica joins the ISR without the records from before the leader's epoch, which may be committed.
 	define("replica: joins below the epoch's start", after(`case f.end < p.epochStart()`, ` && !$on`)),
 	// Every error of AlterPartition is taken as proof that the change was not applied.
-	define("replica: gives up a proposal", before(`switch a.Code {`, `if $on && a.Code != errcode.None { p.sent = nil }`)),
+	define("replica: gives up a proposal",
+		before(`switch a.Code {`, `if $on && a.Code != errcode.None { p.sent = nil }`)),
 	// A pending ISR change is dropped when the metadata repeats the same partition epoch.
 	define("replica: forgets a proposal", after(`if r.PartitionEpoch > old.PartitionEpoch`, ` || $on`)),
 	// The leader trusts follower offsets from before another leader's epoch.
@@ -48,7 +49,8 @@ var replica = []mutant{
 		`; if high := p.Log.HighWatermark(); $on && high < c.end {
 			f.write(Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, Truncation: TruncateTo, Offset: high, LogStart: -1, Watermark: -1}) }`)),
 	// Truncation leaves one record that the leader does not have.
-	define("replica: cuts too little", after(`to = min(c.end, mine.EndOffset) }`, `; if $on { to = min(to+1, c.end) }`)),
+	define("replica: cuts too little",
+		after(`to = min(c.end, mine.EndOffset) }`, `; if $on { to = min(to+1, c.end) }`)),
 	// A diverged follower does not truncate, and fetches from its own log end.
 	define("replica: cuts nothing", before(truncation, `if $on { c.lastEpoch = -1; return }`)),
 	// A diverged follower takes the leader's high watermark before it truncates.

@@ -54,7 +54,8 @@ func clearControlBit(batch []byte) {
 		before(`info.FirstOffset, info.LastOffset = duplicate.`, `next := info.FirstOffset`),
 		before(`info.LogAppendTime, info.Duplicate = duplicate.`, `if $on { info.FirstOffset = next }`)),
 	// A producer may skip sequence numbers, or go back.
-	define("sequence unchecked", replace(`origin == FromClient { if locked`, `origin == FromClient && !$on { if locked`)),
+	define("sequence unchecked",
+		replace(`origin == FromClient { if locked`, `origin == FromClient && !$on { if locked`)),
 	// A fenced producer can still write.
 	define("old epoch accepted",
 		before(`if h.Transactional() { if err := s.checkVerified(`,

@@ -21,7 +21,8 @@ var transaction = []mutant{
 	define("end epoch unchecked",
 		before(endTxn, `if t := m.txns[r.ID]; $on && t != nil { r.Producer = Producer{t.producerID, t.epoch} }`)),
 	// A commit succeeds although the coordinator has aborted the transaction.
-	define("commit after abort", before(endTxn, `if t := m.txns[r.ID]; $on && t != nil && t.state == CompleteAbort && r.Commit {
+	define("commit after abort",
+		before(endTxn, `if t := m.txns[r.ID]; $on && t != nil && t.state == CompleteAbort && r.Commit {
 		out.Reply(ticket, Producer{t.producerID, t.epoch})
 		return }`)),
 	// EndTxn responds and writes markers, but keeps PrepareCommit or PrepareAbort only in memory.
