@@ -11,14 +11,14 @@ import (
 
 // brokerConfigs lists the configs of the broker whose id is the page's name.
 func (v *view) brokerConfigs() (any, error) {
-	id, err := whole("broker", v.Name, 0, math.MaxInt32)
+	id, err := parseInt("broker", v.Name, 0, math.MaxInt32)
 	if err != nil {
 		return nil, err
 	}
 	brokers := v.BrokerTable()
 	i := slices.IndexFunc(brokers, func(b broker) bool { return b.ID == int32(id) })
 	if i < 0 {
-		return nil, missing("the cluster has no broker %d", id)
+		return nil, notFound("the cluster has no broker %d", id)
 	}
 	if state := brokers[i].State; state != watch.Running && state != watch.Silent {
 		return nil, fmt.Errorf("broker %d is %s, and only the broker itself knows its configs", id, state)

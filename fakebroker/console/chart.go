@@ -34,7 +34,7 @@ func (v *view) Charts(g *watch.Group, events []watch.Event) []chart {
 	inRecords := draw(g.History, events, recordAxis)
 	inRecords.ID, inRecords.Title, inRecords.Now = "lag-records", "Lag in records", number(g.Records)
 	inTime := draw(g.History, events, timeAxis)
-	inTime.ID, inTime.Title, inTime.Now = "lag-seconds", "Lag in time", behind(g.Seconds)
+	inTime.ID, inTime.Title, inTime.Now = "lag-seconds", "Lag in time", lagTime(g.Seconds)
 	return []chart{inRecords, inTime}
 }
 

@@ -75,7 +75,7 @@ func New(cl *client.Client, opts ...Option) (*Console, error) {
 	}
 	c.source.Client, c.admin = own, admin.New(own)
 	c.life, c.end = context.WithCancel(context.Background())
-	c.watcher, c.mux = watch.New(c.source, fence, c.informed), c.routes()
+	c.watcher, c.mux = watch.New(c.source, fence, c.preferredBroker), c.routes()
 	return c, nil
 }
 
@@ -100,7 +100,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 			<-interrupted
 		}
 	}()
-	if q = q.WithContext(ctx); c.admit(w, q) {
+	if q = q.WithContext(ctx); c.authorize(w, q) {
 		c.mux.ServeHTTP(w, q)
 	}
 }

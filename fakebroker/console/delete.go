@@ -37,7 +37,7 @@ func (v *view) deletableTopic() (*watch.Topic, error) {
 		return nil, &failure{http.StatusForbidden, v.Name + " holds the state of the cluster or of the registry, " +
 			"so the console does not delete it or its records"}
 	}
-	v.refresh(thorough)
+	v.refresh(apiWait)
 	return v.needTopic()
 }
 
@@ -77,31 +77,31 @@ func (v *view) confirmedTopic() (*watch.Topic, error) {
 	case err != nil:
 		return nil, err
 	case strings.TrimSpace(v.form("confirm")) != t.Name:
-		return nil, wrong("nothing was deleted: type the name of the topic, %s, to confirm", t.Name)
+		return nil, badRequest("nothing was deleted: type the name of the topic, %s, to confirm", t.Name)
 	case id != "" && id != t.ID:
 		return nil, &failure{http.StatusConflict, "nothing was deleted, because the topic was created again: reload the page"}
 	}
 	return t, nil
 }
 
-func (v *view) deleteTopic() (done, error) {
+func (v *view) deleteTopic() (actionResult, error) {
 	t, err := v.confirmedTopic()
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	_, err = v.c.admin.DeleteTopics(v.ctx(), t.Name)
-	return done{"Deleted the topic " + t.Name, "/topics"}, err
+	return actionResult{"Deleted the topic " + t.Name, "/topics"}, err
 }
 
 // emptyTopic deletes the records that the confirmation has counted. Newer ones stay.
-func (v *view) emptyTopic() (done, error) {
+func (v *view) emptyTopic() (actionResult, error) {
 	t, err := v.confirmedTopic()
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	ends, err := records.ParseCursor(v.form("before"), len(t.Partitions))
 	if err != nil || ends == nil {
-		return done{}, wrong("nothing was deleted, because the form lacks the offsets to delete up to: reload the page")
+		return actionResult{}, badRequest("nothing was deleted, because the form lacks the offsets to delete up to: reload the page")
 	}
 	before := map[admin.TopicPartition]int64{}
 	for p, end := range ends {
@@ -111,23 +111,23 @@ func (v *view) emptyTopic() (done, error) {
 	}
 	rows, err := v.c.admin.DeleteRecords(v.ctx(), before)
 	if emptied := slices.DeleteFunc(rows, func(r admin.DeletedRecords) bool { return r.Err != nil }); err != nil {
-		return done{}, fmt.Errorf("%d of %s were emptied: %w", len(emptied), count(len(before), "partition"), err)
+		return actionResult{}, fmt.Errorf("%d of %s were emptied: %w", len(emptied), count(len(before), "partition"), err)
 	}
-	return done{"Emptied the topic " + t.Name, link("topics", t.Name)}, nil
+	return actionResult{"Emptied the topic " + t.Name, link("topics", t.Name)}, nil
 }
 
 func (v *view) confirmDeleteGroup() (any, error) {
 	if !v.Writable() {
 		return nil, errReadOnly
 	}
-	v.refresh(glance)
+	v.refresh(pageWait)
 	return need(v, "group", (*watch.State).Group)
 }
 
-func (v *view) deleteGroup() (done, error) {
+func (v *view) deleteGroup() (actionResult, error) {
 	if v.form("confirm") != "yes" { // not the name: that of a group may have characters that nobody can type
-		return done{}, wrong("nothing was deleted: the form lacks confirm=yes")
+		return actionResult{}, badRequest("nothing was deleted: the form lacks confirm=yes")
 	}
 	_, err := v.c.admin.DeleteGroups(v.ctx(), v.Name)
-	return done{"Deleted the group " + v.Name, "/groups"}, err
+	return actionResult{"Deleted the group " + v.Name, "/groups"}, err
 }

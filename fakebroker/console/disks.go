@@ -37,7 +37,7 @@ type topicSize struct {
 func (v *view) disks() (any, error) {
 	ctx, cancel := context.WithCancelCause(v.ctx())
 	defer cancel(nil)
-	defer time.AfterFunc(thorough, func() { cancel(fmt.Errorf("no response within %v", thorough)) }).Stop()
+	defer time.AfterFunc(apiWait, func() { cancel(fmt.Errorf("no response within %v", apiWait)) }).Stop()
 	dirs, err := v.c.admin.DescribeLogDirs(ctx)
 	if err != nil && len(dirs) == 0 {
 		return nil, err

@@ -36,7 +36,7 @@ func (v *view) NetFaults() []*fakebroker.NetFault {
 }
 
 // informed returns the broker with the newest metadata, or 0. A broker on the small side of a split would tell old news.
-func (c *Console) informed() int32 {
+func (c *Console) preferredBroker() int32 {
 	if k := c.cfg.Faults; k != nil {
 		if id := k.Controller(); !slices.Contains(k.Paused(), id) {
 			return id
@@ -46,15 +46,15 @@ func (c *Console) informed() int32 {
 }
 
 // disturb does what a switch says: "Stop 2", "Split" with the brokers of one side, "Heal", or "Forget" for the clicks.
-func (v *view) disturb() (done, error) {
+func (v *view) applySwitch() (actionResult, error) {
 	k := v.c.cfg.Faults
 	if k == nil {
-		return done{}, missing("this console has no switches, because the brokers run in another process")
+		return actionResult{}, notFound("this console has no switches, because the brokers run in another process")
 	}
 	verb, id, _ := strings.Cut(v.form("do"), " ")
 	ids, err := v.brokerIDs(append(strings.Fields(id), v.q.PostForm["side"]...))
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	var text, code string
 	at := time.Now()
@@ -62,11 +62,11 @@ func (v *view) disturb() (done, error) {
 	case ok && len(ids) == 1:
 		text, code = fmt.Sprintf("broker %d %s", ids[0], s.past), fmt.Sprintf("must(k.%s(ctx, %d))", s.method, ids[0])
 		if err := s.do(k, v.ctx(), ids[0]); err != nil {
-			return done{}, err
+			return actionResult{}, err
 		}
 	case verb == "Split":
 		if len(ids) == 0 || len(ids) == len(v.BrokerTable()) {
-			return done{}, wrong("choose the brokers of one side: at least one, and not all")
+			return actionResult{}, badRequest("choose the brokers of one side: at least one, and not all")
 		}
 		text, code = "network split: "+joined(ids)+" cut off", k.Net().Split(ids...).String()
 	case verb == "Heal":
@@ -74,23 +74,23 @@ func (v *view) disturb() (done, error) {
 		text, code = "network healed", "k.Net().Heal()"
 	case verb == "Forget":
 		v.c.clicks.change(func([]click) []click { return nil })
-		return done{"The test is empty again", "/cluster"}, nil
+		return actionResult{"The test is empty again", "/cluster"}, nil
 	default:
-		return done{}, wrong(`%q is no switch: use Stop, Kill, Pause, Resume or Start with a broker, as in "Stop 2", or Split or Heal`, v.form("do"))
+		return actionResult{}, badRequest(`%q is no switch: use Stop, Kill, Pause, Resume or Start with a broker, as in "Stop 2", or Split or Heal`, v.form("do"))
 	}
 	v.c.clicks.change(func(all []click) []click { return append(all[max(0, len(all)+1-maxClicks):], click{at, code}) })
 	v.c.watcher.Note(watch.Event{At: at, Text: text, Detail: "by a switch", Mark: true})
-	return done{capital(text), "/cluster"}, nil
+	return actionResult{capital(text), "/cluster"}, nil
 }
 
 func (v *view) brokerIDs(texts []string) (ids []int32, err error) {
 	if v.At.IsZero() {
-		v.refresh(thorough)
+		v.refresh(apiWait)
 	}
 	for _, text := range texts {
 		id, err := strconv.ParseInt(text, 10, 32)
 		if err != nil || !slices.ContainsFunc(v.BrokerTable(), func(b broker) bool { return b.ID == int32(id) }) {
-			return nil, wrong("the cluster has no broker %q", text)
+			return nil, badRequest("the cluster has no broker %q", text)
 		}
 		ids = append(ids, int32(id))
 	}

@@ -11,7 +11,7 @@ import (
 
 // formats are the functions of templates.
 var formats = template.FuncMap{
-	"number": number, "count": count, "rate": rate, "seconds": seconds, "behind": behind, "size": size, "late": late, "clock": clock, "joined": joined,
+	"number": number, "count": count, "rate": rate, "seconds": seconds, "behind": lagTime, "size": size, "late": late, "clock": clock, "joined": joined,
 	"capital": capital, "lower": strings.ToLower, "link": link, "recordLink": recordLink, "line": line, "lines": lines,
 	"below": below, "bytes": byteSize,
 	"plain":  func(constant string) string { return strings.ToLower(strings.ReplaceAll(constant, "_", " ")) },
@@ -73,8 +73,8 @@ func seconds(s float64) string {
 	return rounded(s/(24*3600)) + " days"
 }
 
-// behind returns a lag. The watcher looks once a second, so it knows no fractions.
-func behind(s float64) string {
+// lagTime returns a lag. The watcher looks once a second, so it knows no fractions.
+func lagTime(s float64) string {
 	if s > 0 && s < 1 {
 		return "<1 s"
 	}

@@ -48,7 +48,7 @@ func (v *view) Rebalances(g *watch.Group) []watch.Event {
 	if v.c.cfg.Faults == nil {
 		return newestFirst(g.Events)
 	}
-	ctx, cancel := context.WithTimeout(v.ctx(), glance)
+	ctx, cancel := context.WithTimeout(v.ctx(), pageWait)
 	defer cancel()
 	inside, err := v.c.cfg.Faults.Group(ctx, g.ID)
 	if err != nil || len(inside.History) == 0 {

@@ -15,7 +15,7 @@ import (
 const maxForm = 8 << 20
 
 // admit reports whether a request may go on. Otherwise it has answered.
-func (c *Console) admit(w http.ResponseWriter, q *http.Request) bool {
+func (c *Console) authorize(w http.ResponseWriter, q *http.Request) bool {
 	h := w.Header()
 	h.Set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; object-src 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -27,7 +27,7 @@ func (c *Console) admit(w http.ResponseWriter, q *http.Request) bool {
 		http.Redirect(w, q, address("/"+strings.TrimLeft(q.URL.EscapedPath(), "/"), query), http.StatusSeeOther)
 		return false
 	}
-	if why := c.stranger(q); why != "" {
+	if why := c.refusal(q); why != "" {
 		http.Error(w, why, http.StatusForbidden)
 		return false
 	}
@@ -47,7 +47,7 @@ func (c *Console) admit(w http.ResponseWriter, q *http.Request) bool {
 }
 
 // stranger says why a request is refused, or nothing.
-func (c *Console) stranger(q *http.Request) string {
+func (c *Console) refusal(q *http.Request) string {
 	if origin := q.Header.Get("Origin"); origin != "" && origin != "http://"+q.Host && origin != "https://"+q.Host {
 		return fmt.Sprintf("The request comes from a page of %q. The console only answers its own pages, at %q.", origin, q.Host)
 	}

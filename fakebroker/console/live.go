@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	maxStreams = 64
-	beat       = 100 * time.Millisecond // records are collected for so long
-	redraw     = 500 * time.Millisecond // the other parts of a page are looked at so often
-	writeTime  = 10 * time.Second       // a browser that takes no event for so long loses its stream
-	keepAlive  = 15 * time.Second
+	maxStreams   = 64
+	rowsInterval = 100 * time.Millisecond // records are collected for so long
+	redraw       = 500 * time.Millisecond // the other parts of a page are looked at so often
+	writeTimeout = 10 * time.Second       // a browser that takes no event for so long loses its stream
+	keepAlive    = 15 * time.Second
 )
 
 // stream keeps a page up to date with server-sent events. It has no queue: it reads the next records when the last ones are written.
@@ -97,11 +97,11 @@ func (s *stream) follow() error {
 	if s.tail == nil {
 		return s.wait(redraw)
 	}
-	news, problem := s.tail.Next(s.ctx(), beat)
-	if news.Count > 0 {
-		html, err := s.Render("rows", news.Records)
+	update, problem := s.tail.Next(s.ctx(), rowsInterval)
+	if update.Count > 0 {
+		html, err := s.Render("rows", update.Records)
 		if err == nil {
-			err = s.event("rows", map[string]any{"html": html, "count": news.Count, "cursor": news.Cursor})
+			err = s.event("rows", map[string]any{"html": html, "count": update.Count, "cursor": update.Cursor})
 		}
 		if err != nil {
 			return err
@@ -127,8 +127,8 @@ func (s *stream) wait(d time.Duration) error {
 func (s *stream) event(name string, data any) error {
 	conn := http.NewResponseController(s.w)
 	s.sent = time.Now()
-	_ = conn.SetWriteDeadline(s.sent.Add(writeTime)) // a writer without deadlines still works
-	if err := s.ctx().Err(); err != nil {            // after that, because Close sets a shorter one
+	_ = conn.SetWriteDeadline(s.sent.Add(writeTimeout)) // a writer without deadlines still works
+	if err := s.ctx().Err(); err != nil {               // after that, because Close sets a shorter one
 		return err
 	}
 	var line bytes.Buffer

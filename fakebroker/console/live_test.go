@@ -35,11 +35,11 @@ func TestABrowserThatStopsReadingLosesOnlyItsOwnStream(t *testing.T) {
 		connect := s.listen("/topics/orders")
 		stalled, reading := connect(), connect()
 		stalled.next("parts", new(string))
-		for range 2 + writeTime/time.Second {
+		for range 2 + writeTimeout/time.Second {
 			start := time.Now()
 			s.write(orders(3)...)
 			reading.count(3)
-			require.Less(s, time.Since(start), 4*beat)
+			require.Less(s, time.Since(start), 4*rowsInterval)
 			time.Sleep(time.Second)
 		}
 		require.Len(s, s.c.streams, 1)

@@ -43,7 +43,7 @@ func (v *view) raw() (r consumer.Record, b consumer.Batch, err error) {
 		return consumer.Record{Topic: v.Name}, b, err
 	}
 	partition, err1 := partitionOf(t, v.q.PathValue("partition"))
-	offset, err2 := whole("offset", v.q.PathValue("offset"), 0, math.MaxInt64-1)
+	offset, err2 := parseInt("offset", v.q.PathValue("offset"), 0, math.MaxInt64-1)
 	if err := cmp.Or(err1, err2); err != nil {
 		return r, b, err
 	}
@@ -56,7 +56,7 @@ func (v *view) record() (any, error) {
 		return nil, err
 	}
 	d := detail{Record: v.c.source.Decode(v.ctx(), r).Within(records.InPanel), Command: records.Command(r, v.Bootstrap()), Committed: map[string]bool{}, Batch: batch}
-	if back, offset := records.Revive(r); back.Topic != "" {
+	if back, offset := records.Redrive(r); back.Topic != "" {
 		d.Source, d.SourceLink = back.Topic, link("topics", back.Topic)
 		if p, ok := back.Partition(); ok && offset >= 0 {
 			d.SourceLink = recordLink(back.Topic, p, offset)
@@ -79,9 +79,9 @@ func download(w http.ResponseWriter, v *view) error {
 	side := v.q.PathValue("side")
 	b := map[string][]byte{"key": r.Key, "value": r.Value}[side]
 	if b == nil {
-		return missing("the record has no %s", side)
+		return notFound("the record has no %s", side)
 	}
 	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s-%d-%d.%s"`, r.Topic, r.Partition, r.Offset, side))
-	answer(w, http.StatusOK, "application/octet-stream", b)
+	respond(w, http.StatusOK, "application/octet-stream", b)
 	return nil
 }

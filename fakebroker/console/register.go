@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
-var errNoRegistry = missing("the console has no schema registry: start it with --registry URL")
+var errNoRegistry = notFound("the console has no schema registry: start it with --registry URL")
 
 func (v *view) registerForm() (any, error) {
 	switch {
@@ -23,23 +23,23 @@ func (v *view) registerForm() (any, error) {
 }
 
 // register adds a schema to a subject, which may be new.
-func (v *view) register() (done, error) {
+func (v *view) register() (actionResult, error) {
 	subject := strings.TrimSpace(v.form("subject"))
 	references, err := parseReferences(v.form("references"))
 	switch {
 	case !v.HasRegistry():
-		return done{}, errNoRegistry
+		return actionResult{}, errNoRegistry
 	case subject == "":
-		return done{}, wrong("the subject is missing: for the values of a topic it is TOPIC-value")
+		return actionResult{}, badRequest("the subject is missing: for the values of a topic it is TOPIC-value")
 	case err != nil:
-		return done{}, err
+		return actionResult{}, err
 	}
 	s, err := v.c.registry.Register(v.ctx(), subject,
 		serde.Schema{Type: serde.Type(v.form("type")), Text: v.form("schema"), References: references})
 	if e, ok := errors.AsType[*serde.Error](err); ok && (e.Status == http.StatusConflict || e.Status == http.StatusUnprocessableEntity) && e.Code != 0 {
-		return done{}, &failure{e.Status, e.Message}
+		return actionResult{}, &failure{e.Status, e.Message}
 	}
-	return done{fmt.Sprintf("Registered as version %d of %s, id %d", s.Version, subject, s.ID), link("schemas", subject)}, err
+	return actionResult{fmt.Sprintf("Registered as version %d of %s, id %d", s.Version, subject, s.ID), link("schemas", subject)}, err
 }
 
 // parseReferences parses lines of the form NAME=SUBJECT:VERSION.
@@ -52,7 +52,7 @@ func parseReferences(lines string) (all []serde.Reference, err error) {
 		colon := strings.LastIndexByte(target, ':')
 		version, err := when.Int(target[colon+1:], 32)
 		if colon < 1 || err != nil {
-			return nil, wrong("references, line %d: write NAME=SUBJECT:VERSION, such as shop.Money=money:1", i+1)
+			return nil, badRequest("references, line %d: write NAME=SUBJECT:VERSION, such as shop.Money=money:1", i+1)
 		}
 		all = append(all, serde.Reference{Name: strings.TrimSpace(name), Subject: strings.TrimSpace(target[:colon]), Version: int(version)})
 	}

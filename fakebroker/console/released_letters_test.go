@@ -37,7 +37,7 @@ func TestReleasedDeadLettersGoBack(t *testing.T) {
 					want.Headers = append(want.Headers, header)
 				}
 			}
-			back, offset := records.Revive(letter)
+			back, offset := records.Redrive(letter)
 			require.Equal(t, want.To(1), back, file)
 			require.EqualValues(t, 2, offset, file)
 		}

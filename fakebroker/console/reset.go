@@ -36,16 +36,16 @@ func destination(to, at string) (admin.Where, error) {
 	case "end":
 		return admin.Latest, nil
 	case "offset":
-		n, err := whole("offset", at, 0, math.MaxInt64)
+		n, err := parseInt("offset", at, 0, math.MaxInt64)
 		return admin.AtOffset(n), err
 	case "shift":
-		n, err := whole("records", at, math.MinInt64/2, math.MaxInt64/2)
+		n, err := parseInt("records", at, math.MinInt64/2, math.MaxInt64/2)
 		return admin.ShiftBy(n), err
 	case "time":
-		t, err := moment(strings.TrimSpace(at))
+		t, err := parseTime(strings.TrimSpace(at))
 		return admin.At(t), err
 	}
-	return admin.Where{}, wrong("to=%s: use start, end, offset, time or shift", to)
+	return admin.Where{}, badRequest("to=%s: use start, end, offset, time or shift", to)
 }
 
 func (v *view) plan(g *watch.Group) (*plan, error) {
@@ -55,7 +55,7 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 	}
 	topic, partition := v.Query.Get("topic"), strings.TrimSpace(v.Query.Get("partition"))
 	if partition != "" {
-		n, err := whole("partition", partition, 0, math.MaxInt32)
+		n, err := parseInt("partition", partition, 0, math.MaxInt32)
 		if err != nil {
 			return nil, err
 		}
@@ -68,7 +68,7 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 		}
 	}
 	if chosen == nil && topic+partition != "" {
-		return nil, wrong("the group has no offset for partition %s of %s", cmp.Or(partition, "0"), cmp.Or(topic, "any topic"))
+		return nil, badRequest("the group has no offset for partition %s of %s", cmp.Or(partition, "0"), cmp.Or(topic, "any topic"))
 	}
 	planned, err := v.c.admin.PlanReset(v.ctx(), g.ID, to, chosen...)
 	p := &plan{}
@@ -89,30 +89,30 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 }
 
 // reset carries out a plan, unless the group has moved since.
-func (v *view) reset() (done, error) {
+func (v *view) reset() (actionResult, error) {
 	var partitions []admin.TopicPartition
 	from, to := map[admin.TopicPartition]int64{}, map[admin.TopicPartition]int64{}
 	for _, row := range v.q.PostForm["move"] {
 		var m move
 		if _, err := fmt.Sscan(row, &m.Topic, &m.Partition, &m.From, &m.To); err != nil || m.To < 0 {
-			return done{}, wrong("%q is no row of a plan: expected TOPIC PARTITION FROM TO", row)
+			return actionResult{}, badRequest("%q is no row of a plan: expected TOPIC PARTITION FROM TO", row)
 		}
 		tp := admin.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 		partitions, from[tp], to[tp] = append(partitions, tp), m.From, m.To
 	}
 	if len(to) == 0 {
-		return done{}, wrong("the form has no plan: make one first")
+		return actionResult{}, badRequest("the form has no plan: make one first")
 	}
 	now, err := v.c.admin.PlanReset(v.ctx(), v.Name, admin.Latest, partitions...) // fails if the group has members
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	for i, r := range now.Rows {
 		now.Rows[i].Offset = to[r.TopicPartition]
 		if was := from[r.TopicPartition]; r.Committed != was {
-			return done{}, &failure{http.StatusConflict, fmt.Sprintf("nothing was changed, because the group has moved from %d to %d in %v: make the plan again", was, r.Committed, r.TopicPartition)}
+			return actionResult{}, &failure{http.StatusConflict, fmt.Sprintf("nothing was changed, because the group has moved from %d to %d in %v: make the plan again", was, r.Committed, r.TopicPartition)}
 		}
 	}
 	_, err = now.Execute(v.ctx(), v.c.admin)
-	return done{"Moved " + v.Name + " in " + count(len(to), "partition"), link("groups", v.Name)}, err
+	return actionResult{"Moved " + v.Name + " in " + count(len(to), "partition"), link("groups", v.Name)}, err
 }

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	requestTime = 15 * time.Second       // for all that one request asks the cluster
-	glance      = 250 * time.Millisecond // a page waits so long for fresh figures; its stream brings the rest
-	thorough    = 5 * time.Second        // JSON waits so long, and a page about something unknown
+	requestTimeout = 15 * time.Second       // for all that one request asks the cluster
+	pageWait       = 250 * time.Millisecond // a page waits so long for fresh figures; its stream brings the rest
+	apiWait        = 5 * time.Second        // JSON waits so long, and a page about something unknown
 )
 
 // page is an address that shows something.
@@ -55,10 +55,10 @@ func (c *Console) routes() *http.ServeMux {
 	record := page{"/topics/{name}/records/{partition}/{offset}", "record", (*view).record}
 	for pattern, h := range map[string]handler{
 		"GET /{$}":                        topicsPage.html,
-		"GET /create":                     page{template: "create", load: func(*view) (any, error) { return nil, nil }}.beside(topicsPage),
-		"GET /topics/{name}/send":         page{template: "send", load: (*view).draft}.beside(recordsPage),
-		"GET " + record.path + "/send":    page{template: "send", load: (*view).draft}.beside(recordsPage),
-		"GET " + record.path:              record.beside(recordsPage),
+		"GET /create":                     page{template: "create", load: func(*view) (any, error) { return nil, nil }}.inPanelOf(topicsPage),
+		"GET /topics/{name}/send":         page{template: "send", load: (*view).draft}.inPanelOf(recordsPage),
+		"GET " + record.path + "/send":    page{template: "send", load: (*view).draft}.inPanelOf(recordsPage),
+		"GET " + record.path:              record.inPanelOf(recordsPage),
 		"GET /api" + record.path:          record.json,
 		"GET " + record.path + "/{side}":  download,
 		"POST /schemas/{name}":            subjectPage.html, // only asks
@@ -66,19 +66,19 @@ func (c *Console) routes() *http.ServeMux {
 		"POST /topics/{name}/settings":    action((*view).configure),
 		"POST /topics/{name}/send":        action((*view).send),
 		"POST " + record.path + "/send":   action((*view).send),
-		"POST " + record.path + "/revive": action((*view).revive),
+		"POST " + record.path + "/revive": action((*view).redrive),
 		"POST /groups/{name}":             action((*view).reset),
-		"GET /topics/{name}/delete":       page{template: "delete-topic", load: (*view).confirmDeleteTopic}.beside(settingsPage),
+		"GET /topics/{name}/delete":       page{template: "delete-topic", load: (*view).confirmDeleteTopic}.inPanelOf(settingsPage),
 		"POST /topics/{name}/delete":      action((*view).deleteTopic),
-		"GET /topics/{name}/empty":        page{template: "empty-topic", load: (*view).confirmEmptyTopic}.beside(settingsPage),
+		"GET /topics/{name}/empty":        page{template: "empty-topic", load: (*view).confirmEmptyTopic}.inPanelOf(settingsPage),
 		"POST /topics/{name}/empty":       action((*view).emptyTopic),
-		"GET /groups/{name}/delete":       page{template: "delete-group", load: (*view).confirmDeleteGroup}.beside(groupPage),
+		"GET /groups/{name}/delete":       page{template: "delete-group", load: (*view).confirmDeleteGroup}.inPanelOf(groupPage),
 		"POST /groups/{name}/delete":      action((*view).deleteGroup),
-		"GET /register":                   page{template: "register", load: (*view).registerForm}.beside(schemasPage),
+		"GET /register":                   page{template: "register", load: (*view).registerForm}.inPanelOf(schemasPage),
 		"POST /register":                  action((*view).register),
-		"POST /cluster":                   action((*view).disturb),
+		"POST /cluster":                   action((*view).applySwitch),
 		"GET /static/{name}":              static,
-		"/":                               func(_ http.ResponseWriter, v *view) error { return missing("there is no page %s", v.q.URL.Path) },
+		"/":                               func(_ http.ResponseWriter, v *view) error { return notFound("there is no page %s", v.q.URL.Path) },
 	} {
 		mux.Handle(pattern, c.handle(h))
 	}
@@ -90,7 +90,7 @@ type handler func(http.ResponseWriter, *view) error
 
 func (c *Console) handle(h handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, q *http.Request) {
-		ctx, cancel := context.WithTimeoutCause(q.Context(), requestTime, fmt.Errorf("no answer within %v", requestTime))
+		ctx, cancel := context.WithTimeoutCause(q.Context(), requestTimeout, fmt.Errorf("no answer within %v", requestTimeout))
 		defer cancel()
 		v := c.view(q.WithContext(ctx))
 		err := h(w, v)
@@ -108,7 +108,7 @@ func (c *Console) handle(h handler) http.HandlerFunc {
 
 func (p page) html(w http.ResponseWriter, v *view) (err error) {
 	v.show(p)
-	v.refresh(glance)
+	v.refresh(pageWait)
 	if v.Data, err = p.load(v); err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (p page) html(w http.ResponseWriter, v *view) (err error) {
 
 func (p page) json(w http.ResponseWriter, v *view) error {
 	v.show(p)
-	v.refresh(thorough)
+	v.refresh(apiWait)
 	if why := v.Trouble(); why != "" {
 		return errors.New(why) // a script would not notice old figures
 	}
@@ -129,7 +129,7 @@ func (p page) json(w http.ResponseWriter, v *view) error {
 }
 
 // beside shows p in the panel of another page. The page's script gets the panel alone.
-func (p page) beside(main page) handler {
+func (p page) inPanelOf(main page) handler {
 	return func(w http.ResponseWriter, v *view) (err error) {
 		v.show(main)
 		v.Panel = p.template
@@ -143,14 +143,14 @@ func (p page) beside(main page) handler {
 	}
 }
 
-// done is the result of an action: a sentence, and the page that shows the effect.
-type done struct {
+// actionResult is the result of an action: a sentence, and the page that shows the effect.
+type actionResult struct {
 	Message  string `json:"message"`
 	Location string `json:"location"`
 }
 
 // action is the only way to a change of the cluster.
-func action(do func(*view) (done, error)) handler {
+func action(do func(*view) (actionResult, error)) handler {
 	return func(w http.ResponseWriter, v *view) error {
 		if !v.Writable() {
 			return errReadOnly
@@ -160,7 +160,7 @@ func action(do func(*view) (done, error)) handler {
 			return err
 		}
 		v.c.cfg.Logger.Info("console: "+text.Escape(result.Message), "from", v.q.RemoteAddr)
-		if v.refresh(glance); v.scripted() {
+		if v.refresh(pageWait); v.scripted() {
 			return writeJSON(w, http.StatusOK, result)
 		}
 		http.Redirect(w, v.q, result.Location, http.StatusSeeOther)
@@ -171,12 +171,12 @@ func action(do func(*view) (done, error)) handler {
 func writeJSON(w http.ResponseWriter, status int, data any) error {
 	b, err := json.Marshal(data)
 	if err == nil {
-		answer(w, status, "application/json", append(b, '\n'))
+		respond(w, status, "application/json", append(b, '\n'))
 	}
 	return err
 }
 
-func answer(w http.ResponseWriter, status int, kind string, body []byte) {
+func respond(w http.ResponseWriter, status int, kind string, body []byte) {
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // fails if the browser has left
@@ -192,11 +192,11 @@ func (f *failure) Error() string { return f.text }
 
 var errReadOnly = &failure{http.StatusForbidden, "this console is read-only"}
 
-func wrong(format string, args ...any) error {
+func badRequest(format string, args ...any) error {
 	return &failure{http.StatusBadRequest, fmt.Sprintf(format, args...)}
 }
 
-func missing(format string, args ...any) error {
+func notFound(format string, args ...any) error {
 	return &failure{http.StatusNotFound, fmt.Sprintf(format, args...)}
 }
 

@@ -45,23 +45,23 @@ func (v *view) draft() (any, error) {
 	return form, nil
 }
 
-func (v *view) send() (done, error) {
+func (v *view) send() (actionResult, error) {
 	original, _, err := v.raw()
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	field := func(name string) records.Field {
 		return records.Field{Format: v.form(name + "-format"), Text: v.form(name)}
 	}
 	r, err := v.c.source.Build(v.ctx(), records.Draft{Key: field("key"), Value: field("value"), Headers: v.form("headers")}, original)
 	if err != nil {
-		return done{}, wrong("%v", err)
+		return actionResult{}, badRequest("%v", err)
 	}
 	switch text := strings.TrimSpace(v.form("partition")); {
 	case text != "":
 		p, err := partitionOf(v.Topic(v.Name), text)
 		if err != nil {
-			return done{}, err
+			return actionResult{}, err
 		}
 		r = r.To(p)
 	case r.Key != nil && original.Key != nil && slices.Equal(r.Key, original.Key): // its producer may have another partitioner
@@ -71,29 +71,29 @@ func (v *view) send() (done, error) {
 }
 
 // revive sends a dead letter back to its source.
-func (v *view) revive() (done, error) {
+func (v *view) redrive() (actionResult, error) {
 	letter, _, err := v.raw()
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
-	r, _ := records.Revive(letter)
+	r, _ := records.Redrive(letter)
 	if r.Topic == "" {
-		return done{}, wrong("the record is no dead letter: no header names its source")
+		return actionResult{}, badRequest("the record is no dead letter: no header names its source")
 	}
 	v.Name = r.Topic
 	t, err := v.needTopic()
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	p, chosen := r.Partition()
 	if chosen && t.Partition(p) == nil {
-		return done{}, missing("the dead letter is from partition %d, and %s has only %s", p, t.Name, count(len(t.Partitions), "partition"))
+		return actionResult{}, notFound("the dead letter is from partition %d, and %s has only %s", p, t.Name, count(len(t.Partitions), "partition"))
 	}
 	// A share group's dead letter may have only headers. Sent back as it is, it would be an empty record.
-	if _, offset := records.Revive(letter); r.Key == nil && r.Value == nil && chosen && offset >= 0 {
+	if _, offset := records.Redrive(letter); r.Key == nil && r.Value == nil && chosen && offset >= 0 {
 		original, _, err := v.c.source.First(v.ctx(), client.TopicPartition{Topic: t.Name, Partition: p}, offset, offset+1)
 		if err != nil {
-			return done{}, err
+			return actionResult{}, err
 		}
 		r.Key, r.Value, r.Headers = original.Key, original.Value, original.Headers
 	}
@@ -103,18 +103,18 @@ func (v *view) revive() (done, error) {
 // maxRecord is more than brokers usually take, so that the topic decides.
 const maxRecord = 30 << 20
 
-func (v *view) produce(r producer.Record) (done, error) {
+func (v *view) produce(r producer.Record) (actionResult, error) {
 	p, err := producer.New(v.c.source.Client, producer.Linger(0), producer.MaxRequestSize(maxRecord))
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	defer p.Shutdown(v.ctx()) // Send has told what became of the record
 	ack, err := p.Send(v.ctx(), r)
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	if ack.Offset < 0 {
-		return done{"Sent to " + r.Topic, link("topics", r.Topic)}, nil
+		return actionResult{"Sent to " + r.Topic, link("topics", r.Topic)}, nil
 	}
-	return done{fmt.Sprintf("Sent to %s, partition %d, offset %s", r.Topic, ack.Partition, number(ack.Offset)), recordLink(r.Topic, ack.Partition, ack.Offset)}, nil
+	return actionResult{fmt.Sprintf("Sent to %s, partition %d, offset %s", r.Topic, ack.Partition, number(ack.Offset)), recordLink(r.Topic, ack.Partition, ack.Offset)}, nil
 }

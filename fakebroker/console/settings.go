@@ -20,7 +20,7 @@ import (
 func (v *view) Kept() string {
 	ctx, cancel := context.WithCancel(v.ctx())
 	defer cancel()
-	defer time.AfterFunc(glance, cancel).Stop() // a deadline would close the connection to a cluster that is far away
+	defer time.AfterFunc(pageWait, cancel).Stop() // a deadline would close the connection to a cluster that is far away
 	rows, err := v.c.admin.DescribeConfigs(ctx, admin.TopicConfigs(v.Name))
 	if err != nil {
 		return ""
@@ -107,7 +107,7 @@ func configValue(name, typed string) string {
 	return strings.TrimSpace(typed)
 }
 
-func (v *view) configure() (done, error) {
+func (v *view) configure() (actionResult, error) {
 	name := v.form("setting")
 	change := admin.ConfigChange{Resource: admin.TopicConfigs(v.Name), Name: name, Value: configValue(name, v.form("value"))}
 	message := fmt.Sprintf("%s of %s is %s", change.Name, v.Name, change.Value)
@@ -115,14 +115,14 @@ func (v *view) configure() (done, error) {
 		change.Op, message = admin.DeleteConfig, fmt.Sprintf("%s of %s has its default", change.Name, v.Name)
 	}
 	_, err := v.c.admin.AlterConfigs(v.ctx(), change)
-	return done{message, link("topics", v.Name) + "/settings"}, err
+	return actionResult{message, link("topics", v.Name) + "/settings"}, err
 }
 
-func (v *view) create() (done, error) {
-	partitions, err1 := whole("partitions", cmp.Or(strings.TrimSpace(v.form("partitions")), "0"), 0, math.MaxInt32)
-	replicas, err2 := whole("replicas", cmp.Or(strings.TrimSpace(v.form("replicas")), "0"), 0, math.MaxInt16)
+func (v *view) create() (actionResult, error) {
+	partitions, err1 := parseInt("partitions", cmp.Or(strings.TrimSpace(v.form("partitions")), "0"), 0, math.MaxInt32)
+	replicas, err2 := parseInt("replicas", cmp.Or(strings.TrimSpace(v.form("replicas")), "0"), 0, math.MaxInt16)
 	if err := cmp.Or(err1, err2); err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	t := admin.NewTopic{Name: strings.TrimSpace(v.form("topic")), Partitions: int(partitions), Replicas: int(replicas)}
 	if v.form("compact") != "" {
@@ -130,9 +130,9 @@ func (v *view) create() (done, error) {
 	}
 	const kafkaLimit = 10_000
 	if _, err := v.c.admin.CreateTopics(v.ctx(), t); errors.Is(err, errcode.PolicyViolation) && partitions > kafkaLimit {
-		return done{}, wrong("%s partitions are too many: Kafka creates at most %s at a time", number(partitions), number(kafkaLimit))
+		return actionResult{}, badRequest("%s partitions are too many: Kafka creates at most %s at a time", number(partitions), number(kafkaLimit))
 	} else if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
-	return done{"Created the topic " + t.Name, link("topics", t.Name)}, v.c.admin.AwaitTopic(v.ctx(), t.Name)
+	return actionResult{"Created the topic " + t.Name, link("topics", t.Name)}, v.c.admin.AwaitTopic(v.ctx(), t.Name)
 }

@@ -18,7 +18,7 @@ import (
 // need returns the topic or group of the page. It may be younger than the state, so need asks again before it gives up.
 func need[T any](v *view, kind string, find func(*watch.State, string) *T) (*T, error) {
 	if find(v.State, v.Name) == nil {
-		v.refresh(thorough)
+		v.refresh(apiWait)
 	}
 	if found := find(v.State, v.Name); found != nil {
 		return found, nil
@@ -26,7 +26,7 @@ func need[T any](v *view, kind string, find func(*watch.State, string) *T) (*T, 
 	if why := v.Trouble(); why != "" {
 		return nil, errors.New(why)
 	}
-	return nil, missing("the %s %q does not exist", kind, v.Name)
+	return nil, notFound("the %s %q does not exist", kind, v.Name)
 }
 
 func (v *view) needTopic() (*watch.Topic, error) { return need(v, "topic", (*watch.State).Topic) }
@@ -36,7 +36,7 @@ func (v *view) PartitionTable() part[watch.Partition] {
 }
 
 func partitionOf(t *watch.Topic, text string) (int32, error) {
-	p, err := whole("partition", text, 0, int64(len(t.Partitions)-1))
+	p, err := parseInt("partition", text, 0, int64(len(t.Partitions)-1))
 	return int32(p), err
 }
 
@@ -63,20 +63,20 @@ func (v *view) recordQuery(cursor string) (q records.Query, err error) {
 	switch from, at := v.Query.Get("from"), strings.TrimSpace(v.Query.Get("at")); from {
 	case "", "start":
 	case "offset":
-		q.Offset, errs[3] = whole("offset", at, 0, math.MaxInt64)
+		q.Offset, errs[3] = parseInt("offset", at, 0, math.MaxInt64)
 	case "time":
-		q.Time, errs[3] = moment(at)
+		q.Time, errs[3] = parseTime(at)
 	default:
 		errs[3] = fmt.Errorf("from=%s: use start, offset or time", from)
 	}
 	if err := cmp.Or(errs[:]...); err != nil {
-		return q, wrong("%v", err)
+		return q, badRequest("%v", err)
 	}
 	return q, nil
 }
 
-// moment reads a time. Besides the forms of the command line it takes those that pages show.
-func moment(text string) (time.Time, error) {
+// parseTime reads a time. Besides the forms of the command line it takes those that pages show.
+func parseTime(text string) (time.Time, error) {
 	now := time.Now().UTC()
 	if colon := strings.IndexByte(text, ':'); colon == 1 || colon == 2 { // a time of today
 		text = now.Format("2006-01-02 ") + text
@@ -86,7 +86,7 @@ func moment(text string) (time.Time, error) {
 		err = fmt.Errorf("%q is before 1970, where Kafka's timestamps begin", text)
 	}
 	if err != nil {
-		return t, wrong("%v", err)
+		return t, badRequest("%v", err)
 	}
 	return t, nil
 }

@@ -49,9 +49,9 @@ func (v *view) show(p page) {
 	v.Path = strings.Replace(p.path, "{name}", url.PathEscape(v.q.PathValue("name")), 1)
 }
 
-func (v *view) ctx() context.Context           { return v.q.Context() }
-func (v *view) refresh(patience time.Duration) { v.State = v.c.watcher.Fresh(v.ctx(), patience) }
-func (v *view) form(name string) string        { return v.q.PostForm.Get(name) }
+func (v *view) ctx() context.Context          { return v.q.Context() }
+func (v *view) refresh(timeout time.Duration) { v.State = v.c.watcher.Fresh(v.ctx(), timeout) }
+func (v *view) form(name string) string       { return v.q.PostForm.Get(name) }
 
 // scripted reports whether the page's script has sent the request.
 func (v *view) scripted() bool { return v.q.Header.Get("X-Requested-With") != "" }
@@ -103,16 +103,16 @@ func below(section, name, page string) string {
 	return strings.TrimSuffix(path+"/"+page+"?"+query, "?")
 }
 
-// whole reads a whole number that a person has typed or copied from a page.
-func whole(what, text string, least, most int64) (int64, error) {
+// parseInt reads a whole number that a person has typed or copied from a page.
+func parseInt(what, text string, least, most int64) (int64, error) {
 	n, err := when.Int(text, 64)
 	switch {
 	case err != nil:
-		return 0, wrong("%s: %v", what, err)
+		return 0, badRequest("%s: %v", what, err)
 	case n < least:
-		return 0, wrong("%s: %d is too small: the least is %d", what, n, least)
+		return 0, badRequest("%s: %d is too small: the least is %d", what, n, least)
 	case n > most:
-		return 0, wrong("%s: %d is too large: the most is %d", what, n, most)
+		return 0, badRequest("%s: %d is too large: the most is %d", what, n, most)
 	}
 	return n, nil
 }
@@ -130,7 +130,7 @@ func (v *view) Render(name string, data any) (template.HTML, error) {
 func (v *view) write(w http.ResponseWriter, status int, name string) error {
 	html, err := v.Render(name, v)
 	if err == nil {
-		answer(w, status, "text/html; charset=utf-8", []byte(html))
+		respond(w, status, "text/html; charset=utf-8", []byte(html))
 	}
 	return err
 }
@@ -139,8 +139,8 @@ func (v *view) write(w http.ResponseWriter, status int, name string) error {
 func static(w http.ResponseWriter, v *view) error {
 	b, err := files.ReadFile("static/" + v.Name)
 	if err != nil {
-		return missing("there is no file %s", v.Name)
+		return notFound("there is no file %s", v.Name)
 	}
-	answer(w, http.StatusOK, map[string]string{".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}[path.Ext(v.Name)], b)
+	respond(w, http.StatusOK, map[string]string{".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}[path.Ext(v.Name)], b)
 	return nil
 }

@@ -31,7 +31,7 @@ func (r *Registry) compare(e *catalog.Entry, parsed schema.Schema, versions []*c
 		if old.Deleted || cfg.Group != "" && property(old, cfg.Group) != property(e, cfg.Group) {
 			continue
 		}
-		problems = append(problems, r.against(e, parsed, old, level)...)
+		problems = append(problems, r.compareWithVersion(e, parsed, old, level)...)
 		if !transitive || len(problems) >= maxProblems {
 			break
 		}
@@ -57,7 +57,7 @@ func property(e *catalog.Entry, name string) string {
 }
 
 // against compares a new schema with one old version.
-func (r *Registry) against(e *catalog.Entry, parsed schema.Schema, old *catalog.Entry, level string) (problems []string) {
+func (r *Registry) compareWithVersion(e *catalog.Entry, parsed schema.Schema, old *catalog.Entry, level string) (problems []string) {
 	name := fmt.Sprintf("version %d", old.Version)
 	if old.Type != e.Type {
 		return []string{fmt.Sprintf("TYPE_CHANGED: %s has schema type %s; accepted: a schema of that type, or a new subject", name, old.Type)}
@@ -79,8 +79,8 @@ func (r *Registry) against(e *catalog.Entry, parsed schema.Schema, old *catalog.
 	return problems
 }
 
-// verdict is the answer to "would this be accepted?".
-type verdict struct {
+// compatibilityResult is the answer to "would this be accepted?".
+type compatibilityResult struct {
 	Compatible bool     `json:"is_compatible"`
 	Messages   []string `json:"messages,omitempty"`
 }
@@ -113,12 +113,12 @@ func (r *Registry) checkCompatibility(q *query) (any, error) {
 	}
 	if err != nil {
 		if own := (*Error)(nil); verbose && errors.As(err, &own) {
-			return verdict{Messages: []string{own.Message}}, nil
+			return compatibilityResult{Messages: []string{own.Message}}, nil
 		}
 		return nil, err
 	}
 	problems := r.compare(e, parsed, versions, cfg)
-	out := verdict{Compatible: len(problems) == 0}
+	out := compatibilityResult{Compatible: len(problems) == 0}
 	if verbose {
 		out.Messages = problems
 	}

@@ -13,12 +13,12 @@ import (
 const versionProperty = "confluent:version"
 
 // complete adds to a new schema what the one before it and the configuration say. next is its version; asked that which was asked for.
-func complete(e *catalog.Entry, cfg catalog.Config, before *catalog.Entry, asked, next int) {
+func complete(e *catalog.Entry, cfg catalog.Config, before *catalog.Entry, requested, next int) {
 	if before != nil && e.Schema == "" {
 		e.Schema, e.Type, e.References = before.Schema, before.Type, before.References
 	}
 	inheritContract(e, cfg, before)
-	if next > 0 && (asked != 0 || e.Metadata != nil && e.Metadata.Properties[versionProperty] != "") {
+	if next > 0 && (requested != 0 || e.Metadata != nil && e.Metadata.Properties[versionProperty] != "") {
 		m := catalog.Metadata{}
 		if e.Metadata != nil {
 			m = *e.Metadata

@@ -15,7 +15,7 @@ func (r *Registry) writable(subject string) error {
 }
 
 // referenced fails if a schema refers to a version, other than those of a subject that is deleted with it.
-func (r *Registry) referenced(e *catalog.Entry, permanent bool, with string) error {
+func (r *Registry) checkNotReferenced(e *catalog.Entry, permanent bool, with string) error {
 	for _, by := range r.catalog.ReferencedBy(e.Subject, e.Version, permanent) {
 		if by.Subject != with {
 			return fail(isReferenced, "One or more references exist to the schema {subject=%s,version=%d}: delete subject %s version %d first", e.Subject, e.Version, by.Subject, by.Version)
@@ -67,7 +67,7 @@ func (r *Registry) deleteVersion(q *query) (any, error) {
 		if err := r.writable(subject); err != nil {
 			return nil, err
 		}
-		if err := r.referenced(e, permanent, ""); err != nil {
+		if err := r.checkNotReferenced(e, permanent, ""); err != nil {
 			return nil, err
 		}
 		out = e.Version
@@ -103,7 +103,7 @@ func (r *Registry) deleteSubject(q *query) (any, error) {
 		}
 		out = nil
 		for _, e := range gone {
-			if err := r.referenced(e, permanent, subject); err != nil {
+			if err := r.checkNotReferenced(e, permanent, subject); err != nil {
 				return nil, err
 			}
 			out = append(out, e.Version)

@@ -21,13 +21,13 @@ const (
 	maxRest = 256 << 20
 )
 
-// taken are the content types that a body may have. Forms and plain text are those that a foreign web page could send.
-var taken = []string{"", mediaType, "application/vnd.schemaregistry+json", "application/json", "application/octet-stream"}
+// contentTypes are the content types that a body may have. Forms and plain text are those that a foreign web page could send.
+var contentTypes = []string{"", mediaType, "application/vnd.schemaregistry+json", "application/json", "application/octet-stream"}
 
 // mux has all calls.
 func (r *Registry) mux() http.Handler {
 	m := http.NewServeMux()
-	for pattern, answer := range map[string]func(*query) (any, error){
+	for pattern, handle := range map[string]func(*query) (any, error){
 		"GET /{$}":              func(*query) (any, error) { return struct{}{}, nil },
 		"GET /subjects":         r.listSubjects,
 		"POST /subjects/{name}": r.lookUp, "DELETE /subjects/{name}": r.deleteSubject,
@@ -64,7 +64,7 @@ func (r *Registry) mux() http.Handler {
 		"GET /associations/resources/{cluster}/{resource}/{rest...}": noAssociations,
 	} {
 		serve := func(w http.ResponseWriter, q *http.Request) {
-			out, err := answer(&query{Request: q, w: w})
+			out, err := handle(&query{Request: q, w: w})
 			r.write(w, out, err)
 			if q.ContentLength != 0 {
 				io.Copy(io.Discard, io.LimitReader(q.Body, maxRest))
@@ -101,7 +101,7 @@ func (r *Registry) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		return
 	}
 	mime, _, _ := strings.Cut(q.Header.Get("Content-Type"), ";")
-	if (q.Method == http.MethodPost || q.Method == http.MethodPut) && !slices.Contains(taken, strings.ToLower(strings.TrimSpace(mime))) {
+	if (q.Method == http.MethodPost || q.Method == http.MethodPut) && !slices.Contains(contentTypes, strings.ToLower(strings.TrimSpace(mime))) {
 		r.write(w, nil, fail(unsupportedMedia, "HTTP 415 Unsupported Media Type: send Content-Type: %s", mediaType))
 		return
 	}
@@ -139,7 +139,7 @@ func (r *Registry) write(w http.ResponseWriter, out any, err error) {
 	if _, empty := out.(nothing); empty {
 		status = http.StatusNoContent
 	}
-	r.answers[status].Add(1)
+	r.responseCounts[status].Add(1)
 	w.Header().Set("Content-Type", mediaType)
 	switch out := out.(type) {
 	case nothing:

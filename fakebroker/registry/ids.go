@@ -9,7 +9,7 @@ import (
 )
 
 // identified are the entries with the id that a request names. The subject in the request says in which context, and which entry.
-func (r *Registry) identified(q *query) ([]*catalog.Entry, error) {
+func (r *Registry) entriesByID(q *query) ([]*catalog.Entry, error) {
 	id, err := strconv.Atoi(q.PathValue("id"))
 	if err != nil {
 		return nil, fail(notFound, "HTTP 404 Not Found: '%s' is no schema id", q.PathValue("id"))
@@ -48,7 +48,7 @@ type schemaString struct {
 }
 
 func (r *Registry) byID(q *query) (any, error) {
-	found, err := r.identified(q)
+	found, err := r.entriesByID(q)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (r *Registry) byID(q *query) (any, error) {
 }
 
 func (r *Registry) schemaByID(q *query) (any, error) {
-	found, err := r.identified(q)
+	found, err := r.entriesByID(q)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (r *Registry) schemaByID(q *query) (any, error) {
 }
 
 func (r *Registry) subjectsByID(q *query) (any, error) {
-	found, err := r.identified(q)
+	found, err := r.entriesByID(q)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +97,7 @@ func (r *Registry) subjectsByID(q *query) (any, error) {
 }
 
 func (r *Registry) versionsByID(q *query) (any, error) {
-	found, err := r.identified(q)
+	found, err := r.entriesByID(q)
 	if err != nil {
 		return nil, err
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 )
 
-// answers counts the answers by their HTTP status.
-type answers [600]atomic.Int64
+// responseCounts counts the answers by their HTTP status.
+type responseCounts [600]atomic.Int64
 
 // WriteMetrics writes the figures of the registry as text for Prometheus: subjects, versions by format, and requests by the status of
 // their answer. Status 409 counts schemas that were refused as incompatible. GET /metrics has the same text.
@@ -35,8 +35,8 @@ func (r *Registry) WriteMetrics(w io.Writer) error {
 	for _, format := range []string{"AVRO", "JSON", "PROTOBUF"} {
 		p.Gauge(name+"versions", "Versions that are not deleted.", float64(versions[format]), "schema_type", format)
 	}
-	for status := range r.answers {
-		if n := r.answers[status].Load(); n > 0 || status == 200 || status == 409 {
+	for status := range r.responseCounts {
+		if n := r.responseCounts[status].Load(); n > 0 || status == 200 || status == 409 {
 			p.Counter(name+"requests_total", "Requests, by the HTTP status of the answer.", float64(n), "code", strconv.Itoa(status))
 		}
 	}

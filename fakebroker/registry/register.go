@@ -103,7 +103,7 @@ func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []c
 			return nil, nil, fail(incompatible, "Schema being registered is incompatible with an earlier schema for subject \"%s\", details: [%s]", subject, strings.Join(problems, "; "))
 		}
 	}
-	e, records, err := r.admit(e, q, versions, next, importing)
+	e, records, err := r.assignID(e, q, versions, next, importing)
 	if err == nil {
 		err = r.readBack(e, parsed)
 	}
@@ -134,7 +134,7 @@ func (r *Registry) canonical(e *catalog.Entry, normalize, strict bool) (schema.S
 }
 
 // admit gives an entry its version and its id.
-func (r *Registry) admit(e *catalog.Entry, q registration, versions []*catalog.Entry, next int, importing bool) (*catalog.Entry, []catalog.Record, error) {
+func (r *Registry) assignID(e *catalog.Entry, q registration, versions []*catalog.Entry, next int, importing bool) (*catalog.Entry, []catalog.Record, error) {
 	if e.Version = q.Version; e.Version <= 0 {
 		e.Version = next
 	} else if e.Version != next && !importing {

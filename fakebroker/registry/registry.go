@@ -13,13 +13,13 @@ import (
 
 // Registry is a schema registry. It is an http.Handler: serve it with net/http, at any path that http.StripPrefix removes.
 type Registry struct {
-	cfg     Config
-	catalog *catalog.Catalog
-	log     *topic.Log
-	parsed  parsedSchemas
-	routes  http.Handler
-	answers answers
-	rules   sync.Once // the warning about rules
+	cfg            Config
+	catalog        *catalog.Catalog
+	log            *topic.Log
+	parsed         parsedSchemas
+	routes         http.Handler
+	responseCounts responseCounts
+	rules          sync.Once // the warning about rules
 }
 
 // New starts a registry in front of a Kafka cluster. It makes the topic if it is missing, and returns when everything in it is read.

@@ -107,8 +107,8 @@ func (r *Registry) deleteConfig(q *query) (any, error) {
 	return old, nil
 }
 
-// modeAnswer is a mode, as it is sent and received.
-type modeAnswer struct {
+// modeBody is a mode, as it is sent and received.
+type modeBody struct {
 	Mode catalog.Mode `json:"mode"`
 }
 
@@ -117,14 +117,14 @@ func (r *Registry) getMode(q *query) (any, error) {
 	if r.catalog.Mode(subject) == "" && subject != "" && subject != catalog.GlobalContext && !q.flag("defaultToGlobal") {
 		return nil, fail(noOwnMode, "Subject '%s' does not have subject-level mode configured", subject)
 	}
-	return modeAnswer{r.catalog.ModeFor(subject)}, nil
+	return modeBody{r.catalog.ModeFor(subject)}, nil
 }
 
 var modes = []catalog.Mode{catalog.ReadWrite, catalog.ReadOnly, catalog.ReadOnlyOverride, catalog.Import, catalog.Forward}
 
 func (r *Registry) putMode(q *query) (any, error) {
 	subject := q.subject()
-	var in modeAnswer
+	var in modeBody
 	if err := q.body(&in); err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func (r *Registry) putMode(q *query) (any, error) {
 	}
 	err := r.update(q.Context(), func() (records []catalog.Record, err error) {
 		if in.Mode == catalog.Import && r.catalog.ModeFor(subject) != catalog.Import && !q.flag("force") {
-			if records, err = r.empty(subject); err != nil {
+			if records, err = r.purgeForImport(subject); err != nil {
 				return nil, err
 			}
 		}
@@ -151,14 +151,14 @@ func (r *Registry) putMode(q *query) (any, error) {
 
 // empty are the records that delete for good what is deleted already: schemas that are imported bring their own ids. It fails if
 // there is more.
-func (r *Registry) empty(subject string) (records []catalog.Record, err error) {
+func (r *Registry) purgeForImport(subject string) (records []catalog.Record, err error) {
 	for _, s := range r.catalog.Below(subject) {
 		versions := r.catalog.Versions(s)
 		if has(versions, false) {
 			return nil, fail(notPermitted, "Cannot import since found existing subjects, such as '%s': delete them, or set force=true", s)
 		}
 		for _, e := range versions {
-			if err := r.referenced(e, true, ""); err != nil {
+			if err := r.checkNotReferenced(e, true, ""); err != nil {
 				return nil, err
 			}
 		}
@@ -169,7 +169,7 @@ func (r *Registry) empty(subject string) (records []catalog.Record, err error) {
 
 func (r *Registry) deleteMode(q *query) (any, error) {
 	subject := q.subject()
-	var old modeAnswer
+	var old modeBody
 	err := r.update(q.Context(), func() (records []catalog.Record, err error) {
 		names := []string{subject}
 		if q.flag("recursive") {

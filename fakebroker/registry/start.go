@@ -27,8 +27,8 @@ type Server struct {
 	URL string
 }
 
-// starting is how long Start waits for the cluster.
-const starting = time.Minute
+// startTimeout is how long Start waits for the cluster.
+const startTimeout = time.Minute
 
 // Start starts a registry for a test, on a free port of this machine. If that fails, the test fails. The registry closes when the
 // test ends. Its schemas are in the cluster. Inside testing/synctest Start fails: see Registry.RoundTrip.
@@ -41,7 +41,7 @@ func Start(tb TB, k client.ClusterSource, opts ...Option) *Server {
 	if err != nil {
 		tb.Fatalf("registry.Start: %v", err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), starting)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	r, err := New(ctx, cl, append([]Option{Logger(quiet)}, opts...)...)
 	if err != nil {

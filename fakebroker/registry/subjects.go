@@ -55,7 +55,7 @@ func (r *Registry) listVersions(q *query) (any, error) {
 }
 
 // anywhere are the versions of a subject, or of the first context that has a subject of this name.
-func (r *Registry) anywhere(subject string, fits func(versions []*catalog.Entry) *catalog.Entry) *catalog.Entry {
+func (r *Registry) findInAnyContext(subject string, fits func(versions []*catalog.Entry) *catalog.Entry) *catalog.Entry {
 	if e := fits(r.catalog.Versions(subject)); e != nil {
 		return e
 	}
@@ -76,7 +76,7 @@ func (r *Registry) get(q *query, deleted bool) (*catalog.Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := r.anywhere(subject, func(versions []*catalog.Entry) *catalog.Entry { return pick(versions, version, deleted) })
+	e := r.findInAnyContext(subject, func(versions []*catalog.Entry) *catalog.Entry { return pick(versions, version, deleted) })
 	switch {
 	case e != nil:
 		return e, nil
@@ -165,7 +165,7 @@ func (r *Registry) lookUp(q *query) (any, error) {
 	if _, err := r.canonical(first, in.normalize || cfg.Normalize != nil && *cfg.Normalize, false); err != nil {
 		return nil, err
 	}
-	found := r.anywhere(subject, func(versions []*catalog.Entry) *catalog.Entry {
+	found := r.findInAnyContext(subject, func(versions []*catalog.Entry) *catalog.Entry {
 		e := *first
 		parsed, err := r.canonical(&e, false, false)
 		if err != nil {

@@ -64,9 +64,9 @@ var deadLetters = []struct{ all, origin string }{
 	{"kafka_dlt-", "kafka_dlt-original-"},      // Spring, which writes the partition as four bytes
 }
 
-// Revive returns a dead letter as a record for the partition that it came from, without the headers about its failure. The Topic is
+// Redrive returns a dead letter as a record for the partition that it came from, without the headers about its failure. The Topic is
 // empty if r is no dead letter. offset is where the original is, or -1.
-func Revive(r consumer.Record) (back producer.Record, offset int64) {
+func Redrive(r consumer.Record) (back producer.Record, offset int64) {
 	for _, kind := range deadLetters {
 		topic := r.Headers.Get(kind.origin + "topic")
 		if !wire.ValidTopicName(string(topic)) {

@@ -42,8 +42,8 @@ type Page struct {
 	Problem  string   `json:"problem,omitempty"`
 }
 
-// lane is the work of a page in one partition.
-type lane struct {
+// partitionScan is the work of a page in one partition.
+type partitionScan struct {
 	unread span
 	found  []Record // in the order of the page
 	full   bool     // it has enough records
@@ -52,24 +52,24 @@ type lane struct {
 // Page reads a page.
 func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
 	page := &Page{Ends: slices.Clone(q.Ends)}
-	lanes, err := s.lanes(ctx, q, page.Ends)
+	scans, err := s.scans(ctx, q, page.Ends)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.search(ctx, q, lanes, page); err != nil {
+	if err := s.search(ctx, q, scans, page); err != nil {
 		page.Problem = err.Error()
 	}
 	lists := make([][]Record, len(q.Ends))
-	for p, l := range lanes {
+	for p, l := range scans {
 		lists[p] = l.found
 	}
-	page.Records = merge(lists, pageSize, q.Forward, func(p int) bool { l := lanes[int32(p)]; return l.full && l.unread.from < l.unread.to })
+	page.Records = merge(lists, pageSize, q.Forward, func(p int) bool { l := scans[int32(p)]; return l.full && l.unread.from < l.unread.to })
 	next := slices.Clone(page.Ends)
 	if q.Forward {
 		clear(next)
 	}
 	copy(next, q.Cursor) // for partitions that are left out this time
-	for p, l := range lanes {
+	for p, l := range scans {
 		switch rest := lists[p]; {
 		case len(rest) > 0 && q.Forward:
 			next[p] = rest[0].Offset
@@ -88,7 +88,7 @@ func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
 }
 
 // lanes finds the offsets that a query covers, and updates ends.
-func (s Source) lanes(ctx context.Context, q Query, ends Cursor) (map[int32]*lane, error) {
+func (s Source) scans(ctx context.Context, q Query, ends Cursor) (map[int32]*partitionScan, error) {
 	var list []client.TopicPartition
 	for _, p := range q.Partitions {
 		list = append(list, client.TopicPartition{Topic: q.Topic, Partition: p})
@@ -105,7 +105,7 @@ func (s Source) lanes(ctx context.Context, q Query, ends Cursor) (map[int32]*lan
 	if err := cmp.Or(err1, err2); err != nil {
 		return nil, err
 	}
-	lanes := map[int32]*lane{}
+	scans := map[int32]*partitionScan{}
 	for i, p := range q.Partitions {
 		all := span{max(from[i].Offset, q.Offset), to[i].Offset}
 		switch {
@@ -116,20 +116,20 @@ func (s Source) lanes(ctx context.Context, q Query, ends Cursor) (map[int32]*lan
 		case q.Cursor != nil:
 			all.to = min(all.to, q.Cursor[p])
 		}
-		ends[p], lanes[p] = to[i].Offset, &lane{unread: all}
+		ends[p], scans[p] = to[i].Offset, &partitionScan{unread: all}
 	}
-	return lanes, nil
+	return scans, nil
 }
 
 // search reads until each lane is full or has no more records. A log can only be read forwards, so a search for the newest records goes
 // back in growing steps.
-func (s Source) search(ctx context.Context, q Query, lanes map[int32]*lane, page *Page) error {
+func (s Source) search(ctx context.Context, q Query, scans map[int32]*partitionScan, page *Page) error {
 	limited, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
-	enough := min(pageSize, max(5, maxHeld/max(1, len(lanes))))
+	enough := min(pageSize, max(5, maxHeld/max(1, len(scans))))
 	for step := int64(enough); ; step = min(8*step, maxStep) {
 		spans, found := map[int32]*span{}, map[int32][]Record{}
-		for p, l := range lanes {
+		for p, l := range scans {
 			switch {
 			case l.full || l.unread.from >= l.unread.to:
 			case q.Forward:
@@ -149,11 +149,11 @@ func (s Source) search(ctx context.Context, q Query, lanes map[int32]*lane, page
 			return !q.Forward || len(found[raw.Partition]) < enough
 		}, consumer.Isolation(q.Isolation))
 		for p, left := range spans {
-			l := lanes[p]
+			l := scans[p]
 			if q.Forward {
 				l.found = found[p]
 			} else if left.from >= left.to { // half a step lacks its newest records
-				l.back(step, found[p], enough)
+				l.addOlder(step, found[p], enough)
 			}
 			l.full = len(l.found) >= enough
 		}
@@ -166,7 +166,7 @@ func (s Source) search(ctx context.Context, q Query, lanes map[int32]*lane, page
 }
 
 // back adds the records of a step backwards.
-func (l *lane) back(step int64, found []Record, enough int) {
+func (l *partitionScan) addOlder(step int64, found []Record, enough int) {
 	if l.unread.to = max(l.unread.from, l.unread.to-step); len(found) == enough { // older ones may have been dropped
 		l.unread.to = found[0].Offset
 	}

@@ -21,8 +21,8 @@ type Tail struct {
 	at       Cursor
 }
 
-// News is the result of Tail.Next.
-type News struct {
+// Update is the result of Tail.Next.
+type Update struct {
 	Count   int      // all records that match
 	Records []Record // the last of them, newest first
 	Cursor  Cursor   // where another Tail would go on
@@ -46,7 +46,7 @@ func (s Source) Tail(q Query) (*Tail, error) {
 }
 
 // Next returns the records that arrive within d. After an error about one partition the next call goes on with the others.
-func (t *Tail) Next(ctx context.Context, d time.Duration) (news News, err error) {
+func (t *Tail) Next(ctx context.Context, d time.Duration) (update Update, err error) {
 	limited, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	var last []Record
@@ -55,9 +55,9 @@ func (t *Tail) Next(ctx context.Context, d time.Duration) (news News, err error)
 		polled, err = t.consumer.Poll(limited, 5000)
 		for i, raw := range polled {
 			if t.at[raw.Partition] = raw.Offset + 1; len(t.filter) == 0 && i < len(polled)-TailRows {
-				news.Count++
+				update.Count++
 			} else if r := t.source.Decode(ctx, raw); t.filter.Matches(&r) {
-				news.Count, last = news.Count+1, newest(append(last, r.Within(InList)), TailRows)
+				update.Count, last = update.Count+1, newest(append(last, r.Within(InList)), TailRows)
 			}
 		}
 	}
@@ -68,8 +68,8 @@ func (t *Tail) Next(ctx context.Context, d time.Duration) (news News, err error)
 	for _, r := range slices.Backward(last) {
 		lists[r.Partition] = append(lists[r.Partition], r)
 	}
-	news.Records, news.Cursor = merge(lists, TailRows, false, func(int) bool { return false }), slices.Clone(t.at)
-	return news, err
+	update.Records, update.Cursor = merge(lists, TailRows, false, func(int) bool { return false }), slices.Clone(t.at)
+	return update, err
 }
 
 // Stop closes the connections. A tail has nothing to save, so it waits for no broker.

@@ -26,8 +26,8 @@ func (s *State) pause() time.Duration {
 	return pace(partitions, 3000)
 }
 
-func request[R message.Response](ctx context.Context, w *Watcher, to client.Target, patience time.Duration, req message.Request) (R, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func request[R message.Response](ctx context.Context, w *Watcher, to client.Target, timeout time.Duration, req message.Request) (R, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	resp, err := w.source.Client.Request(ctx, to, req)
 	typed, _ := resp.(R)
@@ -36,7 +36,7 @@ func request[R message.Response](ctx context.Context, w *Watcher, to client.Targ
 
 // informed returns the broker to ask. It stays the same while it answers: two brokers may differ for a moment, and leaders would seem to
 // move back and forth.
-func (w *Watcher) informed(s *State) (_ client.Target, chosen bool) {
+func (w *Watcher) metadataTarget(s *State) (_ client.Target, chosen bool) {
 	if id := w.prefer(); id > 0 {
 		return client.Broker(id), true
 	} else if s.source != nil {
@@ -48,19 +48,19 @@ func (w *Watcher) informed(s *State) (_ client.Target, chosen bool) {
 func (w *Watcher) metadata(ctx context.Context, s *State) (*message.MetadataResponse, error) {
 	req := message.NewMetadataRequest()
 	req.Topics, req.AllowAutoTopicCreation = nil, false
-	if to, chosen := w.informed(s); chosen {
+	if to, chosen := w.metadataTarget(s); chosen {
 		if resp, err := request[*message.MetadataResponse](ctx, w, to, 2*s.pause(), req); err == nil {
 			return resp, nil
 		}
 	}
-	patience := 4 * s.pause()
+	timeout := 4 * s.pause()
 	if s.Problem != "" {
-		patience = 20 * time.Second // it may be far away, or very large
+		timeout = 20 * time.Second // it may be far away, or very large
 	}
-	return request[*message.MetadataResponse](ctx, w, client.AnyBroker(), patience, req)
+	return request[*message.MetadataResponse](ctx, w, client.AnyBroker(), timeout, req)
 }
 
-func (w *Watcher) askCluster(ctx context.Context) time.Duration {
+func (w *Watcher) pollCluster(ctx context.Context) time.Duration {
 	old := w.known()
 	meta, err := w.metadata(ctx, old)
 	if err != nil {
@@ -79,7 +79,7 @@ func (w *Watcher) askCluster(ctx context.Context) time.Duration {
 	if next.Since != old.Since {
 		publish(layout(old, meta, next.At)) // the first page need not wait for offsets
 	}
-	w.askBounds(ctx, next)
+	w.listOffsets(ctx, next)
 	events := clusterEvents(old, next)
 	if len(events) > 0 {
 		w.source.Client.RefreshMetadata() // so that the next page goes to the new leaders at once
@@ -107,8 +107,8 @@ func layout(old *State, meta *message.MetadataResponse, now time.Time) *State {
 	for _, b := range meta.Brokers {
 		*broker(b.NodeId) = Broker{ID: b.NodeId, Addr: admin.Broker{Host: b.Host, Port: b.Port}.Addr(), Rack: text(b.Rack), State: Running}
 	}
-	for _, answer := range meta.Topics {
-		t := topicOf(text(answer.Name), answer, old.Topic(text(answer.Name)))
+	for _, entry := range meta.Topics {
+		t := topicOf(text(entry.Name), entry, old.Topic(text(entry.Name)))
 		for _, p := range t.Partitions {
 			for _, id := range p.Replicas {
 				broker(id).Replicas++
@@ -127,9 +127,9 @@ func layout(old *State, meta *message.MetadataResponse, now time.Time) *State {
 	return s
 }
 
-func topicOf(name string, answer message.MetadataResponseTopic, old *Topic) *Topic {
-	t := &Topic{Name: name, ID: answer.TopicId.String(), Partitions: make([]Partition, len(answer.Partitions)), Records: -1}
-	for _, a := range answer.Partitions {
+func topicOf(name string, entry message.MetadataResponseTopic, old *Topic) *Topic {
+	t := &Topic{Name: name, ID: entry.TopicId.String(), Partitions: make([]Partition, len(entry.Partitions)), Records: -1}
+	for _, a := range entry.Partitions {
 		p := t.Partition(a.PartitionIndex)
 		if p == nil {
 			continue
@@ -147,8 +147,8 @@ func topicOf(name string, answer message.MetadataResponseTopic, old *Topic) *Top
 	return t
 }
 
-// askBounds asks each broker where its partitions start and end.
-func (w *Watcher) askBounds(ctx context.Context, s *State) {
+// listOffsets asks each broker where its partitions start and end.
+func (w *Watcher) listOffsets(ctx context.Context, s *State) {
 	led := map[int32][]offsets.Place{}
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
@@ -156,11 +156,11 @@ func (w *Watcher) askBounds(ctx context.Context, s *State) {
 		}
 	}
 	var wg sync.WaitGroup
-	patience := 2 * s.pause()
+	timeout := 2 * s.pause()
 	for i := range s.Brokers {
 		if b := &s.Brokers[i]; b.State == Running {
 			wg.Go(func() { // ends with its requests
-				if w.askLeader(ctx, s, b.ID, led[b.ID], patience) != nil {
+				if w.listLeaderOffsets(ctx, s, b.ID, led[b.ID], timeout) != nil {
 					b.State = Silent
 				}
 			})
@@ -180,22 +180,22 @@ func (w *Watcher) askBounds(ctx context.Context, s *State) {
 	}
 }
 
-func (w *Watcher) askLeader(ctx context.Context, s *State, broker int32, places []offsets.Place, patience time.Duration) error {
+func (w *Watcher) listLeaderOffsets(ctx context.Context, s *State, broker int32, places []offsets.Place, timeout time.Duration) error {
 	for _, where := range []int64{offsets.Latest, offsets.Earliest} {
 		for i := range places {
 			places[i].Timestamp = where
 		}
-		resp, err := request[*message.ListOffsetsResponse](ctx, w, client.Broker(broker), patience, offsets.ListRequest(false, places...))
+		resp, err := request[*message.ListOffsetsResponse](ctx, w, client.Broker(broker), timeout, offsets.ListRequest(false, places...))
 		if resp == nil {
 			return err
 		}
-		for tp, answer := range offsets.Listed(resp) {
+		for tp, entry := range offsets.Listed(resp) {
 			switch p := s.Topic(tp.Topic).Partition(tp.Partition); {
-			case p == nil || p.Leader != broker || answer.ErrorCode != 0: // it has moved; the next round finds it
+			case p == nil || p.Leader != broker || entry.ErrorCode != 0: // it has moved; the next round finds it
 			case where == offsets.Latest:
-				p.End, p.Flow = answer.Offset, p.Flow.at(s.At, answer.Offset)
+				p.End, p.Flow = entry.Offset, p.Flow.at(s.At, entry.Offset)
 			default:
-				p.Start = answer.Offset
+				p.Start = entry.Offset
 			}
 		}
 	}

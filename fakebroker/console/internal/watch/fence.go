@@ -14,9 +14,9 @@ type Fence struct {
 	// Dial opens the connections that the fence allows.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	mu     sync.Mutex
-	barred map[string]bool
-	open   sync.Map // from *fenced to its address
+	mu      sync.Mutex
+	blocked map[string]bool
+	open    sync.Map // from *fenced to its address
 }
 
 type fenced struct {
@@ -32,9 +32,9 @@ func (c *fenced) Close() error {
 // DialContext is for client.Dialer.
 func (f *Fence) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	f.mu.Lock()
-	barred := f.barred[addr]
+	blocked := f.blocked[addr]
 	f.mu.Unlock()
-	if barred {
+	if blocked {
 		return nil, fmt.Errorf("the broker at %s has left the cluster: %w", addr, syscall.ECONNREFUSED)
 	}
 	conn, err := f.Dial(ctx, network, addr)
@@ -48,17 +48,17 @@ func (f *Fence) DialContext(ctx context.Context, network, addr string) (net.Conn
 
 // follow bars the absent ones of these brokers, and no others.
 func (f *Fence) follow(brokers []Broker) {
-	barred := map[string]bool{}
+	blocked := map[string]bool{}
 	for _, b := range brokers {
-		if others, shared := barred[b.Addr]; others || !shared { // a new broker may have the address of an old one
-			barred[b.Addr] = b.State == Absent
+		if others, shared := blocked[b.Addr]; others || !shared { // a new broker may have the address of an old one
+			blocked[b.Addr] = b.State == Absent
 		}
 	}
 	f.mu.Lock()
-	f.barred = barred
+	f.blocked = blocked
 	f.mu.Unlock()
 	for c, addr := range f.open.Range {
-		if barred[addr.(string)] {
+		if blocked[addr.(string)] {
 			c.(*fenced).Close()
 		}
 	}

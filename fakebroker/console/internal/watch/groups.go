@@ -20,27 +20,27 @@ const (
 	maxLookups = 32
 )
 
-func (w *Watcher) askGroups(ctx context.Context) time.Duration {
+func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 	adm, old := admin.New(w.source.Client), w.known()
 	listing, cancel := context.WithTimeout(ctx, 3*pace(len(old.Groups), 200))
 	defer cancel()
 	listed, err := adm.ListGroups(listing, admin.GroupFilter{})
-	groups := named(old, listed, err != nil)
+	groups := mergeListed(old, listed, err != nil)
 	w.update(func(s *State) { s.Groups, s.GroupsProblem = groups, problem(err) }) // names first: the lag of many groups takes a while
 
 	pause := pace(len(groups), 200)
-	asking, cancel := context.WithTimeout(ctx, 3*pause)
+	lagCtx, cancel := context.WithTimeout(ctx, 3*pause)
 	defer cancel()
-	rows := lags(asking, adm, groups)
+	rows := lags(lagCtx, adm, groups)
 	cluster, now := w.known(), time.Now()
 	next := make([]*Group, len(groups))
 	for i, g := range groups {
-		next[i] = g.after(rows[g.ID], cluster, now)
+		next[i] = g.updated(rows[g.ID], cluster, now)
 	}
 	if i := slices.IndexFunc(next, func(g *Group) bool { return w.focus.Load() == g.ID }); i >= 0 {
-		w.date(ctx, next[i:i+1])
+		w.readTimestamps(ctx, next[i:i+1])
 	}
-	w.date(ctx, next)
+	w.readTimestamps(ctx, next)
 	for _, g := range next {
 		g.sum(now)
 	}
@@ -48,8 +48,8 @@ func (w *Watcher) askGroups(ctx context.Context) time.Duration {
 	return pause
 }
 
-// named returns the listed groups as they were known before. If the list is partial, no group is forgotten.
-func named(old *State, listed []admin.ListedGroup, partial bool) (groups []*Group) {
+// mergeListed returns the listed groups as they were known before. If the list is partial, no group is forgotten.
+func mergeListed(old *State, listed []admin.ListedGroup, partial bool) (groups []*Group) {
 	for _, l := range listed {
 		groups = append(groups, cmp.Or(old.Group(l.ID), &Group{ID: l.ID, Type: string(l.Type), State: string(l.State), Coordinator: l.Coordinator, Lag: Unknown}))
 	}
@@ -75,22 +75,22 @@ func lags(ctx context.Context, adm *admin.Admin, groups []*Group) map[string]adm
 }
 
 // after returns the group after another answer. If that has failed, the group stays where it was, and the partitions go on.
-func (old *Group) after(row admin.GroupLag, cluster *State, now time.Time) *Group {
+func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Group {
 	g := *old
 	g.Positions = slices.Clone(old.Positions)
 	if g.Problem = problem(row.Err); row.Err == nil {
 		d := row.Group
 		g.Type, g.State, g.Assignor, g.Coordinator, g.epoch = string(d.Type), string(d.State), d.Assignor, d.Coordinator.ID, d.Epoch
 		g.Members, g.Positions = members(d), []Position{}
-		for _, answer := range row.Partitions {
-			p := *cmp.Or(old.Position(answer.Topic, answer.Partition), &Position{Topic: answer.Topic, Partition: answer.Partition})
-			if answer.Committed < p.Committed || p.Records == 0 || p.hollow && answer.End > p.read {
-				p.written, p.exact, p.hollow = time.Time{}, false, false
+		for _, entry := range row.Partitions {
+			p := *cmp.Or(old.Position(entry.Topic, entry.Partition), &Position{Topic: entry.Topic, Partition: entry.Partition})
+			if entry.Committed < p.Committed || p.Records == 0 || p.noRecords && entry.End > p.read {
+				p.written, p.exact, p.noRecords = time.Time{}, false, false
 			}
-			p.exact = p.exact && answer.Committed == p.Committed
-			p.Committed, p.End, p.flow = answer.Committed, answer.End, p.flow.at(now, answer.Committed)
-			p.Records = answer.Lag
-			p.Member = cmp.Or(answer.Member, &admin.GroupMember{}).ID
+			p.exact = p.exact && entry.Committed == p.Committed
+			p.Committed, p.End, p.flow = entry.Committed, entry.End, p.flow.at(now, entry.Committed)
+			p.Records = entry.Lag
+			p.Member = cmp.Or(entry.Member, &admin.GroupMember{}).ID
 			g.Positions = append(g.Positions, p)
 		}
 		g.Events = remember(g.Events, groupEvents(old, &g, now)...)
@@ -131,7 +131,7 @@ func (p *Position) measure(in *Partition, share bool, now time.Time) {
 }
 
 // date reads the timestamps of records that groups wait at, and that nobody saw arrive. The order of the map gives each its turn.
-func (w *Watcher) date(ctx context.Context, groups []*Group) {
+func (w *Watcher) readTimestamps(ctx context.Context, groups []*Group) {
 	type record struct {
 		client.TopicPartition
 		offset int64
@@ -158,7 +158,7 @@ func (w *Watcher) date(ctx context.Context, groups []*Group) {
 			return
 		}
 		for _, p := range positions { // after another error the time stays unknown
-			if p.read, p.hollow = p.End, errors.Is(err, records.ErrGone); !p.exact {
+			if p.read, p.noRecords = p.End, errors.Is(err, records.ErrGone); !p.exact {
 				p.written, p.exact = r.Timestamp, true
 			}
 		}
@@ -173,7 +173,7 @@ func (g *Group) sum(now time.Time) {
 	g.Lag, g.Rate = Unknown, 0
 	for i := range g.Positions {
 		p := &g.Positions[i]
-		if p.Records == 0 || p.hollow {
+		if p.Records == 0 || p.noRecords {
 			p.Seconds = 0
 		} else if p.Records > 0 && !p.written.IsZero() {
 			p.Seconds = max(0, now.Sub(p.written).Round(time.Millisecond).Seconds())

@@ -12,10 +12,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-func (w *Watcher) askQuorum(ctx context.Context) time.Duration {
+func (w *Watcher) pollQuorum(ctx context.Context) time.Duration {
 	req := message.NewDescribeQuorumRequest()
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata", Partitions: make([]message.DescribeQuorumRequestPartitionData, 1)}}
-	to, _ := w.informed(w.known())
+	to, _ := w.metadataTarget(w.known())
 	resp, err := request[*message.DescribeQuorumResponse](ctx, w, to.Within(2*time.Second), 3*time.Second, req)
 	var q Quorum
 	if err == nil {
@@ -29,7 +29,7 @@ func (w *Watcher) askQuorum(ctx context.Context) time.Duration {
 		s.Events, s.Quorum = remember(s.Events, quorumEvents(s.Quorum, q, time.Now())...), q
 	})
 	if errors.Is(err, client.ErrUnsupportedVersion) || errors.Is(err, errcode.ClusterAuthorizationFailed) {
-		return linger
+		return idleTimeout
 	}
 	return time.Second
 }

@@ -133,12 +133,12 @@ type Position struct {
 	Committed int64  `json:"committed"` // -1: nothing
 	End       int64  `json:"end"`
 	Lag
-	Member  string    `json:"member,omitempty"`
-	flow    Flow      // of Committed
-	written time.Time // the record at Committed; zero if unknown
-	exact   bool      // written is of that record, and not of an earlier one
-	read    int64     // End, when the record was last read
-	hollow  bool      // there was no record up to read: only markers or gaps
+	Member    string    `json:"member,omitempty"`
+	flow      Flow      // of Committed
+	written   time.Time // the record at Committed; zero if unknown
+	exact     bool      // written is of that record, and not of an earlier one
+	read      int64     // End, when the record was last read
+	noRecords bool      // there was no record up to read: only markers or gaps
 }
 
 func (p *Position) place() client.TopicPartition {

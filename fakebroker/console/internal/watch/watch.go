@@ -23,8 +23,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
-// linger is how long the loops go on after the last look.
-const linger = 10 * time.Minute
+// idleTimeout is how long the loops go on after the last look.
+const idleTimeout = 10 * time.Minute
 
 // Watcher holds the State of a cluster. Any goroutine may use it.
 type Watcher struct {
@@ -44,7 +44,7 @@ type Watcher struct {
 
 // loop asks one kind of question. Each kind has its own, so that a slow coordinator or registry does not hide a change of leaders.
 type loop struct {
-	ask         func(context.Context) (pause time.Duration)
+	poll        func(context.Context) (pause time.Duration)
 	wake        chan struct{}
 	begun, done int           // rounds
 	took        time.Duration // the last round
@@ -56,8 +56,8 @@ type loop struct {
 func New(source records.Source, fence *Fence, prefer func() int32) *Watcher {
 	ctx, stop := context.WithCancel(context.Background())
 	w := &Watcher{source: source, fence: fence, prefer: prefer, stop: stop, state: &State{}, changed: make(chan struct{})}
-	for _, ask := range []func(context.Context) time.Duration{w.askCluster, w.askQuorum, w.askGroups, w.askRegistry} {
-		l := &loop{ask: ask, wake: make(chan struct{}, 1), asleep: true}
+	for _, poll := range []func(context.Context) time.Duration{w.pollCluster, w.pollQuorum, w.pollGroups, w.pollRegistry} {
+		l := &loop{poll: poll, wake: make(chan struct{}, 1), asleep: true}
 		w.loops = append(w.loops, l)
 		w.ended.Go(func() { w.run(ctx, l) }) // Stop ends it
 	}
@@ -83,17 +83,17 @@ func (w *Watcher) run(ctx context.Context, l *loop) {
 		l.begun, l.asleep = l.begun+1, false
 		w.mu.Unlock()
 		start := time.Now()
-		pause := l.ask(ctx)
+		pause := l.poll(ctx)
 		again = time.After(pause)
 		w.update(func(*State) {
-			if l.done, l.took, l.large = l.begun, time.Since(start), pause > 3*time.Second; time.Since(w.looked) > linger {
+			if l.done, l.took, l.large = l.begun, time.Since(start), pause > 3*time.Second; time.Since(w.looked) > idleTimeout {
 				l.asleep, l.took, l.large, again = true, 0, false, nil
 			}
 		})
 	}
 }
 
-func (l *loop) hurry() {
+func (l *loop) wakeUp() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -124,7 +124,7 @@ func (w *Watcher) Look() *State {
 	w.looked = time.Now()
 	for _, l := range w.loops {
 		if l.asleep {
-			l.hurry()
+			l.wakeUp()
 		}
 	}
 	return w.state
@@ -132,18 +132,18 @@ func (w *Watcher) Look() *State {
 
 // Fresh asks the cluster now, and waits for the answers at most for patience. It leaves out questions that took longer the last time.
 // With less than a second it also leaves out large ones. Only the very first list of topics is awaited as long as ctx allows.
-func (w *Watcher) Fresh(ctx context.Context, patience time.Duration) *State {
+func (w *Watcher) Fresh(ctx context.Context, timeout time.Duration) *State {
 	wanted := map[*loop]int{}
 	w.mu.Lock()
 	w.looked = time.Now()
 	for _, l := range w.loops {
-		if l.took <= patience && (!l.large || patience >= time.Second) {
+		if l.took <= timeout && (!l.large || timeout >= time.Second) {
 			wanted[l] = l.begun + 1
-			l.hurry()
+			l.wakeUp()
 		}
 	}
 	w.mu.Unlock()
-	for over := time.After(patience); ; {
+	for over := time.After(timeout); ; {
 		w.mu.Lock()
 		s, changed := w.state, w.changed
 		waiting := slices.ContainsFunc(w.loops, func(l *loop) bool { return l.done < wanted[l] })
@@ -167,9 +167,9 @@ func (w *Watcher) Focus(group string) { w.focus.Store(group) }
 // Note adds an event that the cluster cannot tell, such as a click.
 func (w *Watcher) Note(e Event) { w.update(func(s *State) { s.Events = remember(s.Events, e) }) }
 
-func (w *Watcher) askRegistry(ctx context.Context) time.Duration {
+func (w *Watcher) pollRegistry(ctx context.Context) time.Duration {
 	if w.source.Registry == nil {
-		return linger
+		return idleTimeout
 	}
 	all, err := w.source.Registry.Subjects(ctx)
 	for i := range all {

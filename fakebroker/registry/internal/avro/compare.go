@@ -153,7 +153,7 @@ func (c *comparison) same(r, w *node, at place) (found []schema.Problem) {
 // symbols: what the writer may write, the reader knows or has a default for.
 func symbols(r, w *node, at place) []schema.Problem {
 	missing := slices.DeleteFunc(slices.Clone(w.symbols), func(s string) bool { return r.hasSymbol[s] })
-	if len(missing) == 0 || r.fallback != nil && r.hasSymbol[r.fallback.Text] {
+	if len(missing) == 0 || r.defaultValue != nil && r.hasSymbol[r.defaultValue.Text] {
 		return nil
 	}
 	names := "'" + strings.Join(missing, "', '") + "'"
@@ -187,7 +187,7 @@ func (c *comparison) field(f field, r, w *node, at place) []schema.Problem {
 		return []schema.Problem{{Rule: "AMBIGUOUS_FIELD", Path: at.String(), Name: at.field,
 			Text:   fmt.Sprintf("the field '%s' with its aliases in {reader} is '%s' and '%s' in {writer}", f.name, match[0].name, match[1].name),
 			Reader: fmt.Sprintf("remove an alias of '%s'", f.name), Writer: fmt.Sprintf("remove '%s'", match[1].name)}}
-	case f.fallback != nil:
+	case f.defaultValue != nil:
 		return nil
 	}
 	return []schema.Problem{{Rule: "READER_FIELD_MISSING_DEFAULT_VALUE", Path: at.String(), Name: at.field,

@@ -112,7 +112,7 @@ func (c *converter) objectFromJSON(n *node, v *ordered.Value) (any, error) {
 		}
 	}
 	for _, f := range n.fields {
-		if _, given := out[f.name]; !given && f.fallback == nil {
+		if _, given := out[f.name]; !given && f.defaultValue == nil {
 			return nil, fmt.Errorf("the field %q of %v is missing, and has no default", f.name, n)
 		}
 	}

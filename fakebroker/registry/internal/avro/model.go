@@ -10,18 +10,18 @@ import (
 
 // node is one type. Names lead to the node that they mean, so the graph of a recursive type has circles.
 type node struct {
-	kind     string // null boolean int long float double bytes string record error enum fixed array map union; or a name that nothing defines
-	name     string // of record, enum and fixed, without the namespace
-	space    string
-	aliases  []string // full names
-	doc      *ordered.Value
-	fields   []field
-	symbols  []string
-	fallback *ordered.Value // the default of an enum
-	size     string
-	items    *node // of an array or a map
-	branches []*node
-	props    []ordered.Member
+	kind         string // null boolean int long float double bytes string record error enum fixed array map union; or a name that nothing defines
+	name         string // of record, enum and fixed, without the namespace
+	space        string
+	aliases      []string // full names
+	doc          *ordered.Value
+	fields       []field
+	symbols      []string
+	defaultValue *ordered.Value // the default of an enum
+	size         string
+	items        *node // of an array or a map
+	branches     []*node
+	props        []ordered.Member
 
 	fieldIndex       map[string]int  // by field name
 	hasSymbol        map[string]bool // the set of symbols
@@ -30,12 +30,12 @@ type node struct {
 }
 
 type field struct {
-	name          string
-	kind          *node
-	doc, fallback *ordered.Value
-	order         string
-	aliases       []string
-	props         []ordered.Member
+	name              string
+	kind              *node
+	doc, defaultValue *ordered.Value
+	order             string
+	aliases           []string
+	props             []ordered.Member
 }
 
 func (n *node) full() string { return join(n.space, n.name) }
@@ -158,7 +158,7 @@ func (b *builder) parts(n *node, v *ordered.Value, space string) {
 			}
 		}
 	case "enum":
-		n.symbols, n.fallback = v.Get("symbols").Strings(), v.Get("default")
+		n.symbols, n.defaultValue = v.Get("symbols").Strings(), v.Get("default")
 		n.hasSymbol = make(map[string]bool, len(n.symbols))
 		for _, s := range n.symbols {
 			n.hasSymbol[s] = true
@@ -172,7 +172,7 @@ func (b *builder) parts(n *node, v *ordered.Value, space string) {
 }
 
 func (b *builder) field(v *ordered.Value, space string) field {
-	f := field{name: v.Get("name").Str(), kind: &node{kind: "null"}, doc: v.Get("doc"), fallback: v.Get("default"),
+	f := field{name: v.Get("name").Str(), kind: &node{kind: "null"}, doc: v.Get("doc"), defaultValue: v.Get("default"),
 		order: strings.ToLower(v.Get("order").Str()), aliases: v.Get("aliases").Strings(),
 		props: rest(v, "default", "doc", "name", "order", "type", "aliases")}
 	if t := v.Get("type"); t != nil {

@@ -83,7 +83,7 @@ func (p *printer) named(n *node, space string) {
 	case "enum":
 		p.pair("symbols")
 		p.strings(n.symbols)
-		p.member("default", n.fallback)
+		p.member("default", n.defaultValue)
 	case "fixed":
 		p.pair("size")
 		p.text(n.size)
@@ -115,7 +115,7 @@ func (p *printer) field(f field, space string) {
 	p.pair("type")
 	p.node(f.kind, space)
 	p.member("doc", f.doc)
-	p.member("default", f.fallback)
+	p.member("default", f.defaultValue)
 	if f.order != "" && f.order != "ascending" && !p.encodingOnly {
 		p.pair("order")
 		p.b = ordered.AppendString(p.b, f.order)

@@ -74,8 +74,8 @@ func (c *Catalog) Mode(subject string) Mode {
 	return c.modes[subject]
 }
 
-// heirs are the names whose settings are for a subject, the nearest first.
-func heirs(subject string) []string {
+// settingScopes are the names whose settings are for a subject, the nearest first.
+func settingScopes(subject string) []string {
 	context, _ := Split(subject)
 	return []string{subject, Join(context, ""), GlobalContext}
 }
@@ -84,7 +84,7 @@ func heirs(subject string) []string {
 func (c *Catalog) ConfigFor(subject string) Config {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	for _, name := range heirs(subject) {
+	for _, name := range settingScopes(subject) {
 		if found := c.configs[name]; found != nil {
 			out := *found
 			if all := c.configs[""]; all != nil && name == subject { // a subject that sets one thing inherits the others
@@ -127,7 +127,7 @@ func (c *Catalog) ModeFor(subject string) Mode {
 	if c.modes[GlobalContext] == ReadOnlyOverride || c.modes[""] == ReadOnlyOverride {
 		return ReadOnlyOverride
 	}
-	for _, name := range heirs(subject) {
+	for _, name := range settingScopes(subject) {
 		if m := c.modes[name]; m != "" {
 			return m
 		}

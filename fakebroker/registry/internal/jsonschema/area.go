@@ -47,7 +47,7 @@ func kindsOf(s *js.Schema) kinds {
 }
 
 // reach are the kinds that a schema allows with all its parts: perhaps more, never fewer.
-func (j *judge) reach(s *js.Schema) kinds {
+func (j *comparison) possibleKinds(s *js.Schema) kinds {
 	if k, ok := j.kinds[s]; ok {
 		return k
 	}
@@ -58,13 +58,13 @@ func (j *judge) reach(s *js.Schema) kinds {
 	}
 	for _, more := range slices.Concat([]*js.Schema{s.Ref}, s.AllOf) {
 		if more != nil {
-			k &= j.reach(more)
+			k &= j.possibleKinds(more)
 		}
 	}
 	for _, choices := range [][]*js.Schema{s.AnyOf, s.OneOf} {
 		var some kinds
 		for _, c := range choices {
-			some |= j.reach(c)
+			some |= j.possibleKinds(c)
 		}
 		if len(choices) > 0 {
 			k &= some
@@ -76,14 +76,14 @@ func (j *judge) reach(s *js.Schema) kinds {
 
 // area is a set of values: those of some kinds that fit all schemas and none of others.
 type area struct {
-	j     *judge
+	j     *comparison
 	all   []*js.Schema
 	none  []*js.Schema
 	kinds kinds
 }
 
 // anything is the area of all values.
-func (j *judge) anything() area { return area{j: j, kinds: every} }
+func (j *comparison) anything() area { return area{j: j, kinds: every} }
 
 // and returns the part of the area that fits more schemas. What these refer to, and the parts of their allOf, are added as well.
 func (a area) and(more ...*js.Schema) area {
@@ -95,7 +95,7 @@ func (a area) and(more ...*js.Schema) area {
 			continue
 		}
 		a.all = append(a.all, s)
-		a.kinds &= a.j.reach(s)
+		a.kinds &= a.j.possibleKinds(s)
 		more = append(append(more, s.Ref, s.RecursiveRef), s.AllOf...)
 		if s.DynamicRef != nil {
 			more = append(more, s.DynamicRef.Ref)

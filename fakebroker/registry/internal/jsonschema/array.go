@@ -49,7 +49,7 @@ func (a area) item(i int) area {
 	return out
 }
 
-func (j *judge) arrays(s *js.Schema, a area, at place) (found []schema.Problem) {
+func (j *comparison) arrays(s *js.Schema, a area, at place) (found []schema.Problem) {
 	first, rest := items(s)
 	longest := len(first)
 	for _, o := range a.all {
@@ -79,7 +79,7 @@ func (j *judge) arrays(s *js.Schema, a area, at place) (found []schema.Problem) 
 }
 
 // contains: as many items as necessary fit, and not more than allowed.
-func (j *judge) contains(s *js.Schema, a area, at place) bool {
+func (j *comparison) contains(s *js.Schema, a area, at place) bool {
 	number := func(n *int, otherwise int) int {
 		if n == nil {
 			return otherwise

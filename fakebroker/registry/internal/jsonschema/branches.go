@@ -20,7 +20,7 @@ type branchList struct {
 
 // undivided returns an anyOf or oneOf by which the area has not been divided yet, or nil. It prefers the one that has
 // most in common with choices.
-func (j *judge) undivided(a area, choices []*js.Schema) (best *branchList) {
+func (j *comparison) undivided(a area, choices []*js.Schema) (best *branchList) {
 	most := -1
 	for _, s := range a.all {
 		for _, list := range []branchList{{s.AnyOf, false}, {s.OneOf, true}} {
@@ -37,7 +37,7 @@ func (j *judge) undivided(a area, choices []*js.Schema) (best *branchList) {
 }
 
 // pairEqual returns for each old branch an equal new one or nil, and the new branches that are left over.
-func (j *judge) pairEqual(old, new []*js.Schema) (twins, added []*js.Schema) {
+func (j *comparison) pairEqual(old, new []*js.Schema) (twins, added []*js.Schema) {
 	free := map[int][]int{} // indexes into new, by class
 	for i, c := range new {
 		free[j.classes[c]] = append(free[j.classes[c]], i)
@@ -53,7 +53,7 @@ func (j *judge) pairEqual(old, new []*js.Schema) (twins, added []*js.Schema) {
 }
 
 // branchByBranch checks that the values of each old branch fit one of the choices, and with exclusive no other.
-func (j *judge) branchByBranch(old *branchList, choices []*js.Schema, exclusive bool, a area, at place) []schema.Problem {
+func (j *comparison) branchByBranch(old *branchList, choices []*js.Schema, exclusive bool, a area, at place) []schema.Problem {
 	twins, rivals := j.pairEqual(old.branches, choices)
 	// A value of an old oneOf fits no other old branch, so it fits none of their twins. For an anyOf that is not so.
 	if exclusive && !old.exclusive {
@@ -70,7 +70,7 @@ func (j *judge) branchByBranch(old *branchList, choices []*js.Schema, exclusive 
 		if old.exclusive {
 			part.none = slices.Concat(part.none, old.branches[:i], old.branches[i+1:])
 		}
-		if found := j.one(choices, exclusive, part, at); len(found) > 0 {
+		if found := j.coversWithOne(choices, exclusive, part, at); len(found) > 0 {
 			return found
 		}
 	}
@@ -79,7 +79,7 @@ func (j *judge) branchByBranch(old *branchList, choices []*js.Schema, exclusive 
 
 // fitsOne reports whether twin or a candidate covers the area, and with exclusive whether the other candidates are
 // disjoint from it. False only means that this quick check has found no proof.
-func (j *judge) fitsOne(twin *js.Schema, candidates []*js.Schema, exclusive bool, a area, at place) bool {
+func (j *comparison) fitsOne(twin *js.Schema, candidates []*js.Schema, exclusive bool, a area, at place) bool {
 	if twin == nil {
 		i := slices.IndexFunc(candidates, func(c *js.Schema) bool { return len(j.covers(c, a, at)) == 0 })
 		if i < 0 {
@@ -87,7 +87,7 @@ func (j *judge) fitsOne(twin *js.Schema, candidates []*js.Schema, exclusive bool
 		}
 		twin = candidates[i]
 	}
-	return !exclusive || !slices.ContainsFunc(candidates, func(c *js.Schema) bool { return c != twin && !j.apart(c, a, at) })
+	return !exclusive || !slices.ContainsFunc(candidates, func(c *js.Schema) bool { return c != twin && !j.disjoint(c, a, at) })
 }
 
 // branchIndex groups branches by their discriminator: a property with one fixed value in each of them.
@@ -97,7 +97,7 @@ type branchIndex struct {
 	byValue  map[string][]*js.Schema // by valueKey; under "" are the branches without a fixed value
 }
 
-func (j *judge) indexBranches(branches []*js.Schema) branchIndex {
+func (j *comparison) indexBranches(branches []*js.Schema) branchIndex {
 	distinct := map[string]map[string]bool{} // the fixed values of each property
 	for _, c := range branches {
 		a := j.anything().and(c)

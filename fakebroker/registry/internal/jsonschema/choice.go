@@ -9,14 +9,14 @@ import (
 )
 
 // choices asks anyOf, oneOf, not and if.
-func (j *judge) choices(s *js.Schema, a area, at place) (found []schema.Problem) {
+func (j *comparison) choices(s *js.Schema, a area, at place) (found []schema.Problem) {
 	if len(s.AnyOf) > 0 {
-		found = append(found, j.one(s.AnyOf, false, a, at)...)
+		found = append(found, j.coversWithOne(s.AnyOf, false, a, at)...)
 	}
 	if len(s.OneOf) > 0 {
-		found = append(found, j.one(s.OneOf, true, a, at)...)
+		found = append(found, j.coversWithOne(s.OneOf, true, a, at)...)
 	}
-	if s.Not != nil && !j.apart(s.Not, a, at) {
+	if s.Not != nil && !j.disjoint(s.Not, a, at) {
 		found = append(found, at.problem("NOT_TYPE_EXTENDED", "%s has a 'not' in {reader} that forbids what {writer} allows", "keep the old 'not', or remove it", "add the same 'not'"))
 	}
 	if s.If != nil {
@@ -27,13 +27,13 @@ func (j *judge) choices(s *js.Schema, a area, at place) (found []schema.Problem)
 }
 
 // conditions adds the then or else of schemas whose if is known to be true or false in the area.
-func (j *judge) conditions(a area, at place) area {
+func (j *comparison) conditions(a area, at place) area {
 	for _, o := range a.all {
 		switch {
 		case o.If == nil:
 		case slices.Contains(a.all, o.If) || len(j.covers(o.If, a, at)) == 0:
 			a = a.and(o.Then)
-		case slices.Contains(a.none, o.If) || j.apart(o.If, a, at):
+		case slices.Contains(a.none, o.If) || j.disjoint(o.If, a, at):
 			a = a.and(o.Else)
 		}
 	}
@@ -42,7 +42,7 @@ func (j *judge) conditions(a area, at place) area {
 
 // one: each value of the area fits a choice, and with exclusive no other. If no choice covers the whole area, others may cover its
 // parts.
-func (j *judge) one(choices []*js.Schema, exclusive bool, a area, at place) (nearest []schema.Problem) {
+func (j *comparison) coversWithOne(choices []*js.Schema, exclusive bool, a area, at place) (nearest []schema.Problem) {
 	if a.kinds == 0 {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (j *judge) one(choices []*js.Schema, exclusive bool, a area, at place) (nea
 		found := j.covers(c, a, at)
 		if len(found) == 0 && exclusive {
 			for k, other := range choices {
-				if k != i && !j.apart(other, a, at) {
+				if k != i && !j.disjoint(other, a, at) {
 					found = []schema.Problem{at.problem("ONE_OF_OVERLAPS", "%s can fit two schemas of a oneOf in {reader}, which allows only one", "use anyOf, or choices without common values", "leave out what both choices allow")}
 					break
 				}
@@ -74,7 +74,7 @@ func (j *judge) one(choices []*js.Schema, exclusive bool, a area, at place) (nea
 		nearest = nil
 		j.depth++
 		for _, part := range parts {
-			if nearest = j.one(choices, exclusive, part, at); len(nearest) > 0 {
+			if nearest = j.coversWithOne(choices, exclusive, part, at); len(nearest) > 0 {
 				break
 			}
 		}
@@ -88,7 +88,7 @@ func (j *judge) one(choices []*js.Schema, exclusive bool, a area, at place) (nea
 }
 
 // apart reports whether a schema and an area have no value in common. If that is not clear, they are not apart.
-func (j *judge) apart(s *js.Schema, a area, at place) bool {
+func (j *comparison) disjoint(s *js.Schema, a area, at place) bool {
 	if !j.spend(1 + len(a.none)/16) {
 		return false
 	}

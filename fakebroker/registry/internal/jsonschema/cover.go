@@ -17,8 +17,8 @@ const (
 	maxDepth = 400
 )
 
-// judge finds out what schemas cover.
-type judge struct {
+// comparison finds out what schemas cover.
+type comparison struct {
 	numbers         map[*js.Schema]int // for keys
 	classes         map[*js.Schema]int // see classify
 	kinds           map[*js.Schema]kinds
@@ -35,7 +35,7 @@ type judge struct {
 var tooComplex = []schema.Problem{{Rule: "TOO_COMPLEX"}}
 
 // spend counts steps, and reports whether the comparison may go on. A step is a few microseconds of work.
-func (j *judge) spend(steps int) bool {
+func (j *comparison) spend(steps int) bool {
 	if j.steps += steps; j.depth > maxDepth {
 		j.steps = j.maxSteps + 1
 	}
@@ -44,7 +44,7 @@ func (j *judge) spend(steps int) bool {
 
 // compare returns what new forbids and old allows, and the steps that it took.
 func compare(old, new *js.Schema, maxSteps int) ([]schema.Problem, int) {
-	j := judge{maxSteps: maxSteps, numbers: map[*js.Schema]int{}, classes: classify(old, new), kinds: map[*js.Schema]kinds{},
+	j := comparison{maxSteps: maxSteps, numbers: map[*js.Schema]int{}, classes: classify(old, new), kinds: map[*js.Schema]kinds{},
 		required: map[*js.Schema]map[string]bool{}, refuted: map[string][]schema.Problem{}}
 	for {
 		j.known, j.open, j.assumed = map[string][]schema.Problem{}, map[string]bool{}, map[string]bool{}
@@ -66,7 +66,7 @@ func compare(old, new *js.Schema, maxSteps int) ([]schema.Problem, int) {
 	}
 }
 
-func (j *judge) number(s *js.Schema) int {
+func (j *comparison) number(s *js.Schema) int {
 	if j.numbers[s] == 0 {
 		j.numbers[s] = len(j.numbers) + 1
 	}
@@ -74,7 +74,7 @@ func (j *judge) number(s *js.Schema) int {
 }
 
 // key names a question.
-func (j *judge) key(s *js.Schema, a area) string {
+func (j *comparison) key(s *js.Schema, a area) string {
 	b := binary.AppendUvarint([]byte{byte(a.kinds)}, uint64(j.number(s)))
 	var numbers []int
 	for _, list := range [][]*js.Schema{a.all, a.none} {
@@ -93,7 +93,7 @@ func (j *judge) key(s *js.Schema, a area) string {
 
 // covers returns what a schema forbids of the values of an area: nothing if it covers the area. The area is of the schema that was
 // written with.
-func (j *judge) covers(s *js.Schema, a area, at place) []schema.Problem {
+func (j *comparison) covers(s *js.Schema, a area, at place) []schema.Problem {
 	if a.kinds == 0 || s == nil || s.Bool != nil && *s.Bool || has(a, func(o *js.Schema) bool { return j.equal(o, s) }) {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (j *judge) covers(s *js.Schema, a area, at place) []schema.Problem {
 }
 
 // keywords asks each keyword.
-func (j *judge) keywords(s *js.Schema, a area, at place) (found []schema.Problem) {
+func (j *comparison) keywords(s *js.Schema, a area, at place) (found []schema.Problem) {
 	if list, small := a.values(); small {
 		return values(s, list, at)
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // equal reports whether two schemas have the same keywords at every depth, apart from annotations.
-func (j *judge) equal(a, b *js.Schema) bool {
+func (j *comparison) equal(a, b *js.Schema) bool {
 	return a == b || j.classes[a] != 0 && j.classes[a] == j.classes[b]
 }
 

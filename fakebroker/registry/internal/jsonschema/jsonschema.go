@@ -85,7 +85,7 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 	if err != nil {
 		return nil, locate(text, tree, err)
 	}
-	if s := circle(root); s != nil {
+	if s := findCycle(root); s != nil {
 		return nil, ordered.At(text, tree.Offset, fmt.Sprintf("'%s' refers to itself in a circle, so no value can be judged", strings.TrimPrefix(s.Location, home+"schema.json")))
 	}
 	for _, s := range reachable(root) {

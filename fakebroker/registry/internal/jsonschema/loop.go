@@ -23,8 +23,8 @@ func inPlace(s *js.Schema) []*js.Schema {
 	return out
 }
 
-// below are the parts of a schema that judge properties and items.
-func below(s *js.Schema) []*js.Schema {
+// valueSubschemas are the parts of a schema that judge properties and items.
+func valueSubschemas(s *js.Schema) []*js.Schema {
 	first, rest := items(s)
 	out := slices.Concat([]*js.Schema{s.PropertyNames, others(s), s.UnevaluatedProperties, s.UnevaluatedItems, s.Contains, rest}, first,
 		slices.Collect(maps.Values(s.Properties)), slices.Collect(maps.Values(s.PatternProperties)))
@@ -56,8 +56,8 @@ func (l *loops) find(s *js.Schema) *js.Schema {
 	return nil
 }
 
-// circle returns a schema at or below root that is in a cycle, or nil.
-func circle(root *js.Schema) *js.Schema {
+// findCycle returns a schema at or below root that is in a cycle, or nil.
+func findCycle(root *js.Schema) *js.Schema {
 	l := loops{map[*js.Schema]bool{}}
 	for _, s := range reachable(root) {
 		if found := l.find(s); found != nil {
@@ -74,7 +74,7 @@ func reachable(root *js.Schema) (all []*js.Schema) {
 		s := todo[len(todo)-1]
 		if todo = todo[:len(todo)-1]; s != nil && s != &never && !seen[s] {
 			seen[s], all = true, append(all, s)
-			todo = append(append(todo, inPlace(s)...), below(s)...)
+			todo = append(append(todo, inPlace(s)...), valueSubschemas(s)...)
 		}
 	}
 	return all

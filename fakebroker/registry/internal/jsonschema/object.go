@@ -96,7 +96,7 @@ func (a area) names() []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-func (j *judge) objects(s *js.Schema, a area, at place) (found []schema.Problem) {
+func (j *comparison) objects(s *js.Schema, a area, at place) (found []schema.Problem) {
 	for _, name := range s.Required {
 		if !a.requires(name) {
 			found = append(found, at.below(name).problem("REQUIRED_ATTRIBUTE_ADDED", "%s is required in {reader} and not in {writer}", "leave it optional", "make it required"))
@@ -128,7 +128,7 @@ func (j *judge) objects(s *js.Schema, a area, at place) (found []schema.Problem)
 }
 
 // patterns: what has a name that fits a pattern.
-func (j *judge) patterns(s *js.Schema, a area, at place) (found []schema.Problem) {
+func (j *comparison) patterns(s *js.Schema, a area, at place) (found []schema.Problem) {
 	for re, p := range s.PatternProperties {
 		if !j.spend(1) {
 			return tooComplex
@@ -166,7 +166,7 @@ func (a area) pattern(re string) (out []*js.Schema) {
 }
 
 // additional: what the schema has no name for.
-func (j *judge) additional(s *js.Schema, a area, at place) (found []schema.Problem) {
+func (j *comparison) additional(s *js.Schema, a area, at place) (found []schema.Problem) {
 	rest := others(s)
 	if rest == nil && s.UnevaluatedProperties != nil && s.AdditionalProperties == nil {
 		return []schema.Problem{at.problem("UNEVALUATED_PROPERTIES_NARROWED",
@@ -201,7 +201,7 @@ func (j *judge) additional(s *js.Schema, a area, at place) (found []schema.Probl
 }
 
 // dependencies: what has to be there because of another property.
-func (j *judge) dependencies(s *js.Schema, a area, at place) (found []schema.Problem) {
+func (j *comparison) dependencies(s *js.Schema, a area, at place) (found []schema.Problem) {
 	lists, schemas := dependencies(s)
 	for _, name := range slices.Sorted(maps.Keys(lists)) {
 		for _, needed := range lists[name] {

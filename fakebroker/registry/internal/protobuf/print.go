@@ -208,7 +208,7 @@ func (p *printer) field(f *descriptorpb.FieldDescriptorProto, nested map[string]
 		return p.message(fmt.Sprintf("%sgroup %s = %d%s", label, n.GetName(), f.GetNumber(), bracketed(all)), n, scope)
 	}
 	if f.DefaultValue != nil {
-		all = append(all, "default = "+fallback(f))
+		all = append(all, "default = "+defaultValue(f))
 	}
 	if f.JsonName != nil && f.GetJsonName() != camel(f.GetName()) && f.Extendee == nil {
 		all = append(all, "json_name = "+quote(f.GetJsonName()))
@@ -243,7 +243,7 @@ func (p *printer) findGroups(fields []*descriptorpb.FieldDescriptorProto, messag
 	}
 }
 
-func fallback(f *descriptorpb.FieldDescriptorProto) string {
+func defaultValue(f *descriptorpb.FieldDescriptorProto) string {
 	switch f.GetType() {
 	case descriptorpb.FieldDescriptorProto_TYPE_STRING:
 		return quote(f.GetDefaultValue())

@@ -140,8 +140,8 @@ func (l *Log) Err() error {
 	return l.broken
 }
 
-// closing is how long Close waits for a write.
-const closing = 10 * time.Second
+// closeTimeout is how long Close waits for a write.
+const closeTimeout = 10 * time.Second
 
 // Close stops reading and writing. The client stays open.
 func (l *Log) Close() error {
@@ -153,8 +153,8 @@ func (l *Log) Close() error {
 		if l.session != nil {
 			errs = append(errs, l.session.Close())
 		}
-	case <-time.After(closing):
-		errs = append(errs, fmt.Errorf("a write to the topic %s did not end within %v", l.name, closing))
+	case <-time.After(closeTimeout):
+		errs = append(errs, fmt.Errorf("a write to the topic %s did not end within %v", l.name, closeTimeout))
 	}
 	return errors.Join(append(errs, l.writer.Close(), l.reader.Close())...)
 }

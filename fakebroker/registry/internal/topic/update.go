@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// patience is how long a write may take, with everything that it waits for.
-	patience = 30 * time.Second
-	// abandoned is when Kafka ends the transaction of a registry that has died, unless another registry writes before. It has to be
+	// writeTimeout is how long a write may take, with everything that it waits for.
+	writeTimeout = 30 * time.Second
+	// transactionTimeout is when Kafka ends the transaction of a registry that has died, unless another registry writes before. It has to be
 	// above request.timeout.ms.
-	abandoned = 40 * time.Second
+	transactionTimeout = 40 * time.Second
 	// maxPause bounds how long a registry leaves the transactional id to another one.
 	maxPause = 2 * time.Second
 )
@@ -45,7 +45,7 @@ func (l *Log) Update(ctx context.Context, decide func() ([]catalog.Record, error
 	}
 	defer func() { l.turn <- struct{}{} }()
 	// Who asked may hang up. What was begun ends all the same.
-	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), patience, fmt.Errorf("writing to the topic %s took longer than %v", l.name, patience))
+	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), writeTimeout, fmt.Errorf("writing to the topic %s took longer than %v", l.name, writeTimeout))
 	defer cancel()
 	defer context.AfterFunc(l.open, cancel)() // nothing is read after Close, so a write would wait in vain
 	for fresh := false; ; fresh = true {
@@ -91,7 +91,7 @@ func (l *Log) take(ctx context.Context) error {
 			}
 		}
 		start := time.Now()
-		s, err := txn.New(ctx, l.writer, "registry-"+l.name, txn.TransactionTimeout(abandoned), txn.Producer(producer.LowLatency()))
+		s, err := txn.New(ctx, l.writer, "registry-"+l.name, txn.TransactionTimeout(transactionTimeout), txn.Producer(producer.LowLatency()))
 		if err != nil {
 			return fmt.Errorf("write to the topic %s: %w", l.name, err)
 		}
