@@ -10,14 +10,14 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 )
 
-// chart is a figure of a group over time. It is 600 units wide and 100 high.
+// chart is an SVG chart of a group's lag over time. It is 600 units wide and 100 high.
 type chart struct {
 	ID, Title, Now, Top, Span string
-	Line, Area                string // paths
+	Line, Area                string // SVG paths
 	Marks                     []mark
 }
 
-// axis is what a chart shows upwards. It ends at a round number of one of its units.
+// axis is the vertical axis of a chart. It ends at a round number in one of its units.
 type axis struct {
 	figure func(watch.Lag) float64
 	label  func(float64) string
@@ -47,7 +47,7 @@ func (v *view) Trend(g *watch.Group) chart {
 	return draw(points, nil, recordAxis)
 }
 
-// draw shows as many whole minutes as the points need.
+// draw builds a chart whose time axis has as many whole minutes as the points need.
 func draw(points []watch.Point, events []watch.Event, a axis) chart {
 	if len(points) == 0 {
 		return chart{Span: seconds(60)}

@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 )
 
-// broker is a row of the cluster's page. With Faults its State may also be stopped or paused.
+// broker is a row of the cluster page. With the option Faults, its State may also be stopped or paused.
 type broker struct {
 	watch.Broker
 	Controller bool `json:"controller"`
@@ -18,7 +18,7 @@ const (
 	paused  = "paused"
 )
 
-// Switches returns what can be done to the broker, the most common first.
+// Switches returns the labels of the broker's fault buttons, the most common first.
 func (b broker) Switches() []string {
 	switch b.State {
 	case stopped:
@@ -45,7 +45,7 @@ func (v *view) BrokerTable() []broker {
 		delete(states, b.ID)
 		all = append(all, broker{b, v.Quorum.Nodes != nil && v.Quorum.Problem == "" && v.Quorum.Leader == b.ID && b.State == watch.Running})
 	}
-	for id, state := range states { // the watcher has never seen them
+	for id, state := range states { // brokers that were already down when the watcher started
 		all = append(all, broker{Broker: watch.Broker{ID: id, State: state}})
 	}
 	slices.SortFunc(all, func(a, b broker) int { return cmp.Compare(a.ID, b.ID) })
@@ -57,7 +57,7 @@ func (v *view) BrokerTable() []broker {
 	return all
 }
 
-// totals are the figures of the whole cluster.
+// totals are the rates and partition counts of the whole cluster.
 type totals struct {
 	In         float64 `json:"records_in_per_second"`
 	Out        float64 `json:"records_committed_per_second"`
@@ -78,13 +78,13 @@ func (v *view) Totals() (sum totals) {
 	return sum
 }
 
-// leaders is a row of the map of leaders.
+// leaders is one topic in the section "Leaders and ISR" of the cluster page.
 type leaders struct {
 	Topic      string
 	Partitions part[watch.Partition]
 }
 
-// LeaderMap returns the first partitions of the first topics. The table of topics can be sorted by health.
+// LeaderMap returns the first partitions of the first topics. For the others, users sort the topic list by health.
 func (v *view) LeaderMap() part[leaders] {
 	own, _ := v.byOwner()
 	rows := part[leaders]{Total: len(own)}

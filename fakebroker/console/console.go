@@ -28,19 +28,19 @@ type Console struct {
 	registry *serde.Registry // nil if there is none; source.Registry uses it
 	watcher  *watch.Watcher
 	mux      *http.ServeMux
-	secret   string        // each form has it, and no other site can read it
-	run      string        // tells this console from the one before it at the same address
-	streams  chan struct{} // a slot for each
+	secret   string        // the CSRF token: each form has it, and no other site can read it
+	run      string        // random; lets a page notice that the console was restarted
+	streams  chan struct{} // a semaphore that limits the open streams
 	clicks   clicks
 
-	mu       sync.Mutex // no request begins while Close ends life
+	mu       sync.Mutex // keeps a request from beginning while Close cancels life
 	life     context.Context
 	end      context.CancelFunc
 	requests sync.WaitGroup
 }
 
-// New returns a console for the cluster of a client. The console takes the client's settings and login, and has connections of its own.
-// It opens none before the first page is opened.
+// New returns a console for the cluster of a client. The console copies the client's settings and credentials, and
+// opens its own connections. It opens none before the first page is requested.
 func New(cl *client.Client, opts ...Option) (*Console, error) {
 	if cl == nil {
 		return nil, errors.New("console: the client is nil: make one with client.New")
@@ -115,7 +115,8 @@ func (c *Console) begin() bool {
 	return true
 }
 
-// Close ends all requests and streams, and stops asking the cluster. Call it before http.Server.Shutdown, which would wait for the streams.
+// Close ends all requests and streams, and stops polling the cluster. Call it before http.Server.Shutdown, which would
+// wait for the streams.
 func (c *Console) Close() error {
 	c.mu.Lock()
 	c.end()

@@ -61,7 +61,7 @@ func (v *view) confirmEmptyTopic() (any, error) {
 	if t.Offline > 0 {
 		loss.Blocked = "Records cannot be deleted now: the topic has " + count(t.Offline, "partition") + " without a leader."
 	}
-	if rows, err := v.c.admin.DescribeConfigs(v.ctx(), admin.TopicConfigs(t.Name)); err == nil { // or the broker refuses later
+	if rows, err := v.c.admin.DescribeConfigs(v.ctx(), admin.TopicConfigs(t.Name)); err == nil { // on an error, the broker decides later
 		if policy, _ := rows[0].Get("cleanup.policy"); !strings.Contains(policy, "delete") {
 			loss.Blocked = "Kafka does not delete records of a topic with cleanup.policy=" + policy +
 				". Add delete to the policy first, or delete the topic."

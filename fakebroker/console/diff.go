@@ -13,7 +13,8 @@ type diffLine struct {
 	Text   string
 }
 
-// maxDiff bounds the table of a comparison. Beyond it, all lines between the common start and the common end count as changed.
+// maxDiff limits the cells of the table that finds common lines. Above it, all lines between the common start and the
+// common end count as changed.
 const maxDiff = 4 << 20
 
 // diff sets two texts side by side, along their longest common subsequence of lines. A comma at the end of a line is no difference.
@@ -38,7 +39,7 @@ func diff(left, right string) (rows []diffRow) {
 	return rows
 }
 
-// common returns the indexes of the lines that stay.
+// common returns the index pairs of the lines that both texts have.
 func common(a, b []string) (pairs [][2]int) {
 	equal := func(i, j int) bool { return strings.TrimSuffix(a[i], ",") == strings.TrimSuffix(b[j], ",") }
 	start, n, m := 0, len(a), len(b)
@@ -50,7 +51,7 @@ func common(a, b []string) (pairs [][2]int) {
 	}
 	if width := m - start + 1; n-start < maxDiff/width {
 		table := make([]uint16, (n-start+1)*width)
-		longest := func(i, j int) *uint16 { return &table[(i-start)*width+j-start] } // of a[i:n] and b[j:m]
+		longest := func(i, j int) *uint16 { return &table[(i-start)*width+j-start] } // length for a[i:n] and b[j:m]
 		for i := n - 1; i >= start; i-- {
 			for j := m - 1; j >= start; j-- {
 				if *longest(i, j) = max(*longest(i+1, j), *longest(i, j+1)); equal(i, j) {

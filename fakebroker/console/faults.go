@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 )
 
-// switches are the buttons of a broker.
+// switches are the fault buttons of a broker, by label.
 var switches = map[string]struct {
 	do           func(*fakebroker.Cluster, context.Context, ...int32) error
 	method, past string
@@ -25,7 +25,7 @@ var switches = map[string]struct {
 	"Start":  {(*fakebroker.Cluster).Restart, "Restart", "started"},
 }
 
-// Switchable reports whether the page has switches.
+// Switchable reports whether the page has fault buttons.
 func (v *view) Switchable() bool { return v.c.cfg.Faults != nil && v.Writable() }
 
 func (v *view) NetFaults() []*fakebroker.NetFault {
@@ -35,7 +35,8 @@ func (v *view) NetFaults() []*fakebroker.NetFault {
 	return v.c.cfg.Faults.Net().Faults()
 }
 
-// informed returns the broker with the newest metadata, or 0. A broker on the small side of a split would tell old news.
+// preferredBroker returns the broker with the newest metadata, or 0. A broker on the minority side of a network split
+// has stale metadata.
 func (c *Console) preferredBroker() int32 {
 	if k := c.cfg.Faults; k != nil {
 		if id := k.Controller(); !slices.Contains(k.Paused(), id) {
@@ -45,7 +46,8 @@ func (c *Console) preferredBroker() int32 {
 	return 0
 }
 
-// disturb does what a switch says: "Stop 2", "Split" with the brokers of one side, "Heal", or "Forget" for the clicks.
+// applySwitch runs the fault button in the form field "do": "Stop 2", "Split" with the brokers of one side, or "Heal".
+// "Forget" clears the recorded clicks.
 func (v *view) applySwitch() (actionResult, error) {
 	k := v.c.cfg.Faults
 	if k == nil {
@@ -100,7 +102,7 @@ func (v *view) brokerIDs(texts []string) (ids []int32, err error) {
 
 const maxClicks = 200
 
-// clicks are the switches that were used, as Go code.
+// clicks records the fault buttons that were used, as Go code.
 type clicks struct {
 	mu  sync.Mutex
 	all []click // only appended to

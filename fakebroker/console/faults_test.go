@@ -17,7 +17,7 @@ type clusterData struct {
 	Test    string
 }
 
-// Each fault hits the controller, which is also the broker that the console asks.
+// Each fault hits the controller, which is also the broker that the console polls.
 func TestPagesFollowEachFault(t *testing.T) {
 	for fault, cure := range map[string]string{"Stop": "Start", "Kill": "Start", "Pause": "Resume", "Split": "Heal"} {
 		t.Run(fault, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// formats are the functions of templates.
+// formats are the functions that templates can call.
 var formats = template.FuncMap{
 	"number": number, "count": count, "rate": rate, "seconds": seconds, "behind": lagTime, "size": size, "late": late, "clock": clock, "joined": joined,
 	"capital": capital, "lower": strings.ToLower, "link": link, "recordLink": recordLink, "line": line, "lines": lines,
@@ -20,10 +20,10 @@ var formats = template.FuncMap{
 	"minus":  func(a, b int64) int64 { return a - b },
 }
 
-// unknown stands for negative figures.
+// unknown is shown in place of a negative number, which means that the value is not known.
 const unknown = "–"
 
-// number returns an integer with commas.
+// number formats an integer with commas between thousands.
 func number(n any) string {
 	s := fmt.Sprint(n)
 	if s[0] == '-' {
@@ -42,7 +42,7 @@ func count(n any, noun string) string {
 	return number(n) + " " + noun
 }
 
-// rounded returns a decimal only below 10.
+// rounded formats a number with one decimal place below 10, and with none above.
 func rounded(n float64) string {
 	if n < 10 {
 		return strings.TrimSuffix(fmt.Sprintf("%.1f", n), ".0")
@@ -73,7 +73,7 @@ func seconds(s float64) string {
 	return rounded(s/(24*3600)) + " days"
 }
 
-// lagTime returns a lag. The watcher looks once a second, so it knows no fractions.
+// lagTime formats a lag in seconds. It shows no fractions, because the cluster is polled once a second.
 func lagTime(s float64) string {
 	if s > 0 && s < 1 {
 		return "<1 s"
@@ -81,7 +81,7 @@ func lagTime(s float64) string {
 	return seconds(math.Round(s))
 }
 
-// late reports whether a lag is worth a colour: twice the usual time between commits.
+// late reports whether a lag is highlighted. The threshold is twice the default auto-commit interval.
 func late(seconds float64) bool { return seconds > 10 }
 
 func size(n int) string { return byteSize(int64(n)) }
@@ -98,7 +98,7 @@ func byteSize(n int64) string {
 	return count(n, "byte")
 }
 
-// clock returns a time in UTC, in 12 characters.
+// clock formats a time in UTC, in at most 12 characters.
 func clock(t time.Time) string {
 	t, now := t.UTC(), time.Now().UTC()
 	switch {

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 )
 
-// groupData is a group with its past.
+// groupData is a group with its lag history and its rebalances.
 type groupData struct {
 	*watch.Group
 	History    []watch.Point `json:"history"`
@@ -42,8 +42,8 @@ func (d groupData) Topics() (names []string) {
 func (v *view) PositionTable(g *watch.Group) part[watch.Position] { return paged(v, g.Positions) }
 func (v *view) MemberTable(g *watch.Group) part[watch.Member]     { return first(g.Members, tableRows) }
 
-// Rebalances returns the last events of a group, newest first. A coordinator in this process knows their causes. For others the
-// watcher compares the members.
+// Rebalances returns the last events of a group, newest first. A coordinator in this process knows their causes. For
+// other clusters, the events come from comparing the member lists of two polls.
 func (v *view) Rebalances(g *watch.Group) []watch.Event {
 	if v.c.cfg.Faults == nil {
 		return newestFirst(g.Events)
@@ -54,7 +54,7 @@ func (v *view) Rebalances(g *watch.Group) []watch.Event {
 	if err != nil || len(inside.History) == 0 {
 		return newestFirst(g.Events)
 	}
-	// A coordinator knows nothing of the time before it took over.
+	// The coordinator's history starts when it took over, so the watcher's older events are kept.
 	all := slices.DeleteFunc(slices.Clone(g.Events), func(e watch.Event) bool { return !e.At.Before(inside.History[0].At) })
 	for _, e := range inside.History {
 		detail := strings.Trim(cmp.Or(e.Instance, e.Member)+": "+e.Reason, ": ")

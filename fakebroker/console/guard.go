@@ -11,10 +11,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/hostguard"
 )
 
-// maxForm is the size of the largest form.
+// maxForm is the most bytes in the body of a form.
 const maxForm = 8 << 20
 
-// admit reports whether a request may go on. Otherwise it has answered.
+// authorize reports whether a request may be served. If not, it has written the response.
 func (c *Console) authorize(w http.ResponseWriter, q *http.Request) bool {
 	h := w.Header()
 	h.Set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; object-src 'none'")
@@ -23,7 +23,7 @@ func (c *Console) authorize(w http.ResponseWriter, q *http.Request) bool {
 	h.Set("Cache-Control", "no-store")
 	if query := q.URL.Query(); q.Method == "GET" && same(query.Get("token"), string(c.cfg.Token)) {
 		http.SetCookie(w, c.cookie(q))
-		query.Del("token") // out of the address bar
+		query.Del("token") // so that the token does not stay in the address bar
 		http.Redirect(w, q, address("/"+strings.TrimLeft(q.URL.EscapedPath(), "/"), query), http.StatusSeeOther)
 		return false
 	}
@@ -46,7 +46,7 @@ func (c *Console) authorize(w http.ResponseWriter, q *http.Request) bool {
 	return true
 }
 
-// stranger says why a request is refused, or nothing.
+// refusal returns the reason why a request is refused, or "".
 func (c *Console) refusal(q *http.Request) string {
 	if origin := q.Header.Get("Origin"); origin != "" && origin != "http://"+q.Host && origin != "https://"+q.Host {
 		return fmt.Sprintf("The request comes from a page of %q. The console only answers its own pages, at %q.", origin, q.Host)
@@ -61,7 +61,7 @@ func (c *Console) refusal(q *http.Request) string {
 		}
 		return "This console needs its token. Open the address that it has printed, which ends with /?token=..."
 	}
-	// Any site can point its own name at 127.0.0.1, so the name counts as well as the peer.
+	// Any site can point its own name at 127.0.0.1 (DNS rebinding), so the Host header must be local, too.
 	for _, place := range []string{q.Host, q.RemoteAddr} {
 		if !hostguard.IsLocal(place) {
 			return fmt.Sprintf("Without a token the console only answers on localhost, and %q is not that. Start it with --token.", place)
@@ -70,7 +70,7 @@ func (c *Console) refusal(q *http.Request) string {
 	return ""
 }
 
-// cookie proves that a browser has known the token. Cookies ignore ports, so the name has the port.
+// cookie returns the cookie that a browser gets for the token. Cookies ignore ports, so its name has the port.
 func (c *Console) cookie(q *http.Request) *http.Cookie {
 	return &http.Cookie{Name: "ottla" + (&url.URL{Host: q.Host}).Port(), Value: fmt.Sprintf("%x", sha256.Sum256([]byte(c.cfg.Token))),
 		Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: q.TLS != nil}

@@ -10,24 +10,24 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
-// No page grows with the cluster. These are the rows of a list in each place.
+// The most rows in a table, in the sidebar and in search results. So no page grows with the cluster.
 const (
 	tableRows = 100
 	railRows  = 7
 	foundRows = 8
 )
 
-// part is some rows of a list.
+// part is the section of a list that a page shows.
 type part[T any] struct {
 	Rows            []T
 	From, To, Total int    // From counts from 1
-	Before, After   string // addresses of other parts; may be empty
+	Before, After   string // URLs of the previous and the next part; may be empty
 }
 
 // More returns the number of rows that are left out.
 func (p part[T]) More() int { return p.Total - len(p.Rows) }
 
-// paged returns the rows that the parameter page asks for.
+// paged returns the rows that the query parameter "page" selects.
 func paged[T any](v *view, all []T) part[T] {
 	n, _ := strconv.Atoi(v.Query.Get("page"))
 	n = max(1, min(n, (len(all)+tableRows-1)/tableRows))
@@ -45,7 +45,7 @@ func first[T any](all []T, n int) part[T] {
 	return part[T]{Rows: all[:min(n, len(all))], Total: len(all)}
 }
 
-// rail returns the first rows of a list, and the one that the page is about.
+// rail returns the rows of a list in the sidebar: the first ones, and the one that the page is about.
 func rail[T any](v *view, section string, all []T, name func(T) string) part[T] {
 	p := first(all, railRows)
 	if i := slices.IndexFunc(all, func(row T) bool { return v.Is(section, name(row)) }); i >= railRows {
@@ -57,7 +57,8 @@ func rail[T any](v *view, section string, all []T, name func(T) string) part[T] 
 // Is reports whether the page is about this topic, group or subject.
 func (v *view) Is(section, name string) bool { return v.Section == section && v.Name == name }
 
-// matching returns the rows whose name has the parameter q in it. The parameter sort may choose a figure, and the largest is first.
+// matching returns the rows whose name contains the query parameter "q". The parameter "sort" may name one of figures;
+// the rows are then sorted by it, the largest first.
 func matching[T any](v *view, all []T, name func(T) string, figures map[string]func(T) float64) []T {
 	rows, wanted := []T{}, strings.ToLower(strings.TrimSpace(v.Query.Get("q")))
 	for _, row := range all {

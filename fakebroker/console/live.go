@@ -13,18 +13,19 @@ import (
 
 const (
 	maxStreams   = 64
-	rowsInterval = 100 * time.Millisecond // records are collected for so long
-	redraw       = 500 * time.Millisecond // the other parts of a page are looked at so often
-	writeTimeout = 10 * time.Second       // a browser that takes no event for so long loses its stream
+	rowsInterval = 100 * time.Millisecond // how long records are collected for one event
+	redraw       = 500 * time.Millisecond // how often the rest of a page is rendered again
+	writeTimeout = 10 * time.Second       // a browser that reads nothing for so long loses its stream
 	keepAlive    = 15 * time.Second
 )
 
-// stream keeps a page up to date with server-sent events. It has no queue: it reads the next records when the last ones are written.
+// stream keeps a page up to date with server-sent events. It has no queue: it reads the next records after it has
+// written the last ones. The events are:
 //
 //	parts     HTML; each element replaces the one with its id
-//	rows      {html, count, cursor}: new records. A stream that starts with tail=CURSOR goes on behind them.
+//	rows      {html, count, cursor}: new records. A stream opened with tail=CURSOR continues after them.
 //	problem   text: why records cannot be read
-//	reload    the page is of another console, or its topic has changed
+//	reload    the console was restarted, or the page's topic has changed
 type stream struct {
 	*view
 	w           http.ResponseWriter
@@ -58,8 +59,8 @@ func (c *Console) stream(w http.ResponseWriter, q *http.Request, p page) {
 		defer s.tail.Stop()
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("X-Accel-Buffering", "no") // for proxies
-	w.Header().Set("Connection", "close")     // its deadline must not hit a later request
+	w.Header().Set("X-Accel-Buffering", "no") // keeps nginx from buffering the events
+	w.Header().Set("Connection", "close")     // so that no later request inherits the write deadline
 	for ; shape == s.Shape(); s.State = c.watcher.Look() {
 		if s.draw() != nil || s.follow() != nil {
 			return
@@ -68,7 +69,7 @@ func (c *Console) stream(w http.ResponseWriter, q *http.Request, p page) {
 	_ = s.event("reload", "") // the stream ends either way
 }
 
-// Shape names all that a page cannot follow without being loaded again.
+// Shape returns a text that changes when the page has to be reloaded, because a stream cannot update it.
 func (v *view) Shape() string {
 	if t := v.Topic(v.Name); t != nil && v.Section == "topics" {
 		return fmt.Sprint(v.c.run, ".", t.ID, ".", len(t.Partitions))
@@ -92,7 +93,7 @@ func (s *stream) draw() error {
 	return s.event("parts", parts)
 }
 
-// follow waits a moment, and sends the records that came in it.
+// follow waits briefly, and sends the records that have arrived.
 func (s *stream) follow() error {
 	if s.tail == nil {
 		return s.wait(redraw)
@@ -128,7 +129,7 @@ func (s *stream) event(name string, data any) error {
 	conn := http.NewResponseController(s.w)
 	s.sent = time.Now()
 	_ = conn.SetWriteDeadline(s.sent.Add(writeTimeout)) // a writer without deadlines still works
-	if err := s.ctx().Err(); err != nil {               // after that, because Close sets a shorter one
+	if err := s.ctx().Err(); err != nil {               // checked last: Close sets a shorter deadline, which must stay
 		return err
 	}
 	var line bytes.Buffer

@@ -7,17 +7,18 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 )
 
-// This file is the only place where the content of a record becomes HTML without a template. All of it passes through span.
+// This file is the only place where the content of a record becomes HTML without a template. All of it is escaped by
+// painter.span.
 
 const (
 	lineBytes = 240 // more than a row of the table shows
-	maxIndent = 20  // levels; so deep nesting cannot make a small record a large page
+	maxIndent = 20  // levels; deep nesting must not turn a small record into a large page
 )
 
-// line returns the start of a key or a value, for a row.
+// line returns the start of a key or a value as HTML, for a table row.
 func line(d records.Data) template.HTML { return paint(d.Within(lineBytes), false) }
 
-// lines returns a key or a value with a line for each field.
+// lines returns a key or a value as HTML, with a line for each field.
 func lines(d records.Data) template.HTML { return paint(d, true) }
 
 type painter struct{ strings.Builder }
@@ -47,7 +48,8 @@ func paint(d records.Data, wide bool) template.HTML {
 	return template.HTML(p.String())
 }
 
-// json colours tokens as they stand, so numbers keep all digits and fields their order. The text may be cut anywhere.
+// json highlights the tokens without parsing the text, so numbers keep all digits and fields keep their order. The text
+// may be truncated anywhere.
 func (p *painter) json(text string, wide bool) {
 	depth := 0
 	gap := func(narrow string) string {

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 )
 
-// detail is a record in the panel.
+// detail is a record as the side panel shows it.
 type detail struct {
 	records.Record
 	Command    string          `json:"command,omitempty"`
@@ -64,13 +64,13 @@ func (v *view) record() (any, error) {
 	}
 	for _, g := range v.Groups {
 		if p := g.Position(r.Topic, r.Partition); p != nil && len(d.Committed) < tableRows {
-			d.Committed[g.ID] = p.Committed > r.Offset || p.Records == 0 && p.End > r.Offset // the start of a share group may be behind
+			d.Committed[g.ID] = p.Committed > r.Offset || p.Records == 0 && p.End > r.Offset // a share group's start offset may trail finished records
 		}
 	}
 	return d, nil
 }
 
-// download answers with the bytes of a key or a value, as a file that no browser shows.
+// download responds with the bytes of a key or a value, as an attachment, so that no browser renders them.
 func download(w http.ResponseWriter, v *view) error {
 	r, _, err := v.raw()
 	if err != nil {

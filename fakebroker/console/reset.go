@@ -12,12 +12,13 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 )
 
-// plan is what a reset would do. The form that carries it out has the same rows, so it does exactly what was shown.
+// plan is what a reset of offsets would do. The form that executes it has the same rows, so it does exactly what was
+// shown.
 type plan struct {
 	Rows    []move `json:"rows"`
 	Again   int64  `json:"read_again"`
 	Skipped int64  `json:"skipped"`
-	Blocked string `json:"blocked,omitempty"` // why it cannot be carried out now
+	Blocked string `json:"blocked,omitempty"` // why it cannot be executed now
 }
 
 type move struct {
@@ -88,7 +89,7 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 	return p, nil
 }
 
-// reset carries out a plan, unless the group has moved since.
+// reset executes a plan, unless the group has committed other offsets since it was shown.
 func (v *view) reset() (actionResult, error) {
 	var partitions []admin.TopicPartition
 	from, to := map[admin.TopicPartition]int64{}, map[admin.TopicPartition]int64{}

@@ -15,16 +15,16 @@ import (
 )
 
 const (
-	requestTimeout = 15 * time.Second       // for all that one request asks the cluster
-	pageWait       = 250 * time.Millisecond // a page waits so long for fresh figures; its stream brings the rest
-	apiWait        = 5 * time.Second        // JSON waits so long, and a page about something unknown
+	requestTimeout = 15 * time.Second       // for all calls to the cluster that one HTTP request makes
+	pageWait       = 250 * time.Millisecond // how long a page waits for a fresh poll; its stream updates it later
+	apiWait        = 5 * time.Second        // how long JSON waits for one, and a page about an unknown name
 )
 
-// page is an address that shows something.
+// page is a URL that can be served as HTML, as JSON and as a stream.
 type page struct {
 	path     string
-	template string                   // with "-live" at its end: the parts that change, which use only the watcher's state
-	load     func(*view) (any, error) // the Data of the template, and the JSON twin
+	template string                   // the template NAME-live has the parts that change; it uses only the watcher's state
+	load     func(*view) (any, error) // returns the template's Data, which is also the JSON response
 }
 
 var (
@@ -61,7 +61,7 @@ func (c *Console) routes() *http.ServeMux {
 		"GET " + record.path:              record.inPanelOf(recordsPage),
 		"GET /api" + record.path:          record.json,
 		"GET " + record.path + "/{side}":  download,
-		"POST /schemas/{name}":            subjectPage.html, // only asks
+		"POST /schemas/{name}":            subjectPage.html, // checks a schema, and changes nothing
 		"POST /create":                    action((*view).create),
 		"POST /topics/{name}/settings":    action((*view).configure),
 		"POST /topics/{name}/send":        action((*view).send),
@@ -85,7 +85,7 @@ func (c *Console) routes() *http.ServeMux {
 	return mux
 }
 
-// handler answers a request, unless it returns an error.
+// handler writes a response, unless it returns an error.
 type handler func(http.ResponseWriter, *view) error
 
 func (c *Console) handle(h handler) http.HandlerFunc {
@@ -97,7 +97,7 @@ func (c *Console) handle(h handler) http.HandlerFunc {
 		switch {
 		case err == nil:
 		case v.scripted() || strings.HasPrefix(q.URL.Path, "/api/"):
-			_ = writeJSON(w, statusOf(err), map[string]string{"error": err.Error()}) // text can always be written
+			_ = writeJSON(w, statusOf(err), map[string]string{"error": err.Error()}) // a map of strings always encodes
 		default:
 			if v.Page, v.Panel, v.Data = "error", "", err.Error(); v.write(w, statusOf(err), "frame") != nil {
 				http.Error(w, err.Error(), statusOf(err))
@@ -119,7 +119,7 @@ func (p page) json(w http.ResponseWriter, v *view) error {
 	v.show(p)
 	v.refresh(apiWait)
 	if why := v.Trouble(); why != "" {
-		return errors.New(why) // a script would not notice old figures
+		return errors.New(why) // a script would not notice stale data
 	}
 	data, err := p.load(v)
 	if err != nil {
@@ -128,7 +128,7 @@ func (p page) json(w http.ResponseWriter, v *view) error {
 	return writeJSON(w, http.StatusOK, data)
 }
 
-// beside shows p in the panel of another page. The page's script gets the panel alone.
+// inPanelOf shows p in the side panel of another page. A request of the page's script gets the panel alone.
 func (p page) inPanelOf(main page) handler {
 	return func(w http.ResponseWriter, v *view) (err error) {
 		v.show(main)
@@ -143,13 +143,13 @@ func (p page) inPanelOf(main page) handler {
 	}
 }
 
-// actionResult is the result of an action: a sentence, and the page that shows the effect.
+// actionResult is a message for the user, and the page that shows the effect of an action.
 type actionResult struct {
 	Message  string `json:"message"`
 	Location string `json:"location"`
 }
 
-// action is the only way to a change of the cluster.
+// action wraps every handler that changes something. It refuses in read-only mode, and logs each change.
 func action(do func(*view) (actionResult, error)) handler {
 	return func(w http.ResponseWriter, v *view) error {
 		if !v.Writable() {
@@ -182,7 +182,7 @@ func respond(w http.ResponseWriter, status int, kind string, body []byte) {
 	_, _ = w.Write(body) // fails if the browser has left
 }
 
-// failure is an error of the request. All other errors are those of the cluster or the registry.
+// failure is an error with its own HTTP status. All other errors come from the cluster or the registry.
 type failure struct {
 	status int
 	text   string

@@ -9,14 +9,14 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
-// subjectData is two versions of a subject, and the verdict about a schema that somebody has typed.
+// subjectData is the page of a subject: two versions side by side, and the result of checking a typed schema.
 type subjectData struct {
 	Versions []int        `json:"versions"`
 	Level    string       `json:"compatibility"`
 	Left     seam.Version `json:"left"`
 	Right    seam.Version `json:"right"`
 
-	Topic    string   `json:"-"` // that the subject is named after, if it exists
+	Topic    string   `json:"-"` // the topic that the subject is named after, if it exists
 	Draft    string   `json:"-"`
 	Checked  bool     `json:"-"`
 	Problems []string `json:"-"`
@@ -53,7 +53,7 @@ func (v *view) subject() (_ any, err error) {
 	return d, err
 }
 
-// level returns the compatibility level of the subject. It is empty if the registry does not tell it.
+// level returns the compatibility level of the subject, or "" if the registry does not report it.
 func (v *view) level() string {
 	var config struct{ CompatibilityLevel string }
 	if r := v.c.source.Registry; r.Get(v.ctx(), &config, "?defaultToGlobal=true", "config", v.Name) != nil {
@@ -62,7 +62,7 @@ func (v *view) level() string {
 	return config.CompatibilityLevel
 }
 
-// tidy returns the text of a schema with each short object or list of its JSON on one line. So a field is a line, as people write it.
+// tidy formats a schema with each short JSON object or list on one line. A field then has one line, as people write it.
 func tidy(schema seam.Version) string {
 	const width = 72
 	if schema.Kind() == "PROTOBUF" {

@@ -15,7 +15,7 @@ import (
 type sendForm struct {
 	Fields    []sendField
 	Headers   string
-	Partition string // of the original; empty for a new record
+	Partition string // of the record that is sent again; empty for a new one
 }
 
 type sendField struct {
@@ -34,7 +34,7 @@ func (v *view) draft() (any, error) {
 		f := &form.Fields[i]
 		subject := v.Name + "-" + f.Name
 		if f.Frame == nil && slices.ContainsFunc(v.Subjects, func(s seam.Version) bool { return s.Subject == subject }) {
-			f.Frame, _ = v.c.source.Registry.Newest(v.ctx(), subject) // without it, the form does not offer the schema
+			f.Frame, _ = v.c.source.Registry.Newest(v.ctx(), subject) // on an error, the form does not offer the schema
 		}
 		if blank := form.Partition == "" || f.Name == "key" && f.Format == records.Null; blank && f.Frame != nil {
 			f.Format = records.Schema
@@ -64,13 +64,13 @@ func (v *view) send() (actionResult, error) {
 			return actionResult{}, err
 		}
 		r = r.To(p)
-	case r.Key != nil && original.Key != nil && slices.Equal(r.Key, original.Key): // its producer may have another partitioner
+	case r.Key != nil && original.Key != nil && slices.Equal(r.Key, original.Key): // the original producer may use another partitioner
 		r = r.To(original.Partition)
 	}
 	return v.produce(r)
 }
 
-// revive sends a dead letter back to its source.
+// redrive sends a dead letter back to its source topic.
 func (v *view) redrive() (actionResult, error) {
 	letter, _, err := v.raw()
 	if err != nil {
@@ -89,7 +89,7 @@ func (v *view) redrive() (actionResult, error) {
 	if chosen && t.Partition(p) == nil {
 		return actionResult{}, notFound("the dead letter is from partition %d, and %s has only %s", p, t.Name, count(len(t.Partitions), "partition"))
 	}
-	// A share group's dead letter may have only headers. Sent back as it is, it would be an empty record.
+	// A share group's dead letter may have only headers. Key and value then come from the original record.
 	if _, offset := records.Redrive(letter); r.Key == nil && r.Value == nil && chosen && offset >= 0 {
 		original, _, err := v.c.source.First(v.ctx(), client.TopicPartition{Topic: t.Name, Partition: p}, offset, offset+1)
 		if err != nil {
@@ -100,7 +100,7 @@ func (v *view) redrive() (actionResult, error) {
 	return v.produce(r)
 }
 
-// maxRecord is more than brokers usually take, so that the topic decides.
+// maxRecord is larger than brokers usually accept, so that the topic's max.message.bytes is the limit.
 const maxRecord = 30 << 20
 
 func (v *view) produce(r producer.Record) (actionResult, error) {
@@ -108,7 +108,7 @@ func (v *view) produce(r producer.Record) (actionResult, error) {
 	if err != nil {
 		return actionResult{}, err
 	}
-	defer p.Shutdown(v.ctx()) // Send has told what became of the record
+	defer p.Shutdown(v.ctx()) // Send has already returned the record's result
 	ack, err := p.Send(v.ctx(), r)
 	if err != nil {
 		return actionResult{}, err

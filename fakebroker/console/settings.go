@@ -16,11 +16,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Kept says how long the topic keeps records. It is empty if the cluster does not tell at once.
+// Kept describes the topic's retention in words. It is empty if the cluster does not respond within pageWait.
 func (v *view) Kept() string {
 	ctx, cancel := context.WithCancel(v.ctx())
 	defer cancel()
-	defer time.AfterFunc(pageWait, cancel).Stop() // a deadline would close the connection to a cluster that is far away
+	defer time.AfterFunc(pageWait, cancel).Stop() // not a deadline, which would close the connection to a slow cluster
 	rows, err := v.c.admin.DescribeConfigs(ctx, admin.TopicConfigs(v.Name))
 	if err != nil {
 		return ""
@@ -37,7 +37,7 @@ func (v *view) Kept() string {
 	return strings.Join(words, ", ")
 }
 
-// meaning returns a value in other units, or nothing.
+// meaning returns a config in milliseconds or bytes in a readable unit, or "".
 func meaning(name, value string) string {
 	switch n, err := strconv.ParseInt(value, 10, 64); {
 	case err != nil || n < 0 || n == math.MaxInt64:

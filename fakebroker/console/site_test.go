@@ -80,7 +80,7 @@ func (s *site) get(path string) string {
 	return s.do(request("GET", path, ""), 200).Body.String()
 }
 
-// post sends a form of names and values, as a browser without JavaScript does. It returns the words of the answer.
+// post sends a form of names and values, as a browser without JavaScript does. It returns the text of the response.
 func (s *site) post(status int, path string, pairs ...string) string {
 	s.Helper()
 	form := url.Values{"token": {s.c.secret}}
@@ -145,7 +145,7 @@ func (s *site) commit(group string, offset int64) {
 	require.NoError(s, err)
 }
 
-// pipeWriter is an answer without a buffer: a write waits until the test reads, or until its deadline.
+// pipeWriter is a ResponseWriter without a buffer: a write waits until the test reads, or until its deadline.
 type pipeWriter struct{ net.Conn }
 
 func (pipeWriter) Header() http.Header { return http.Header{} }

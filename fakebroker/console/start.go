@@ -12,17 +12,18 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 )
 
-// Server is a console with an address.
+// Server is a console that listens on a port.
 type Server struct {
 	*Console
 	// URL is the address for a browser, such as http://127.0.0.1:41231.
 	URL string
 }
 
-// Start starts a console for a test, on a free port of this machine, and logs its address. If that fails, the test fails. The console
-// closes when the test ends. The cluster may be in memory; a *fakebroker.Cluster gets the switches of Faults.
+// Start starts a console for a test, on a free port of this machine, and logs its address. If that fails, the test
+// fails. The console closes when the test ends. The cluster may be in memory. A *fakebroker.Cluster gets the buttons of
+// Faults.
 //
-// A browser lives in real time, so Start fails inside synctest.Test.
+// Start fails inside synctest.Test, because a browser runs in real time.
 func Start(tb fakebroker.TB, k client.ClusterSource, opts ...Option) *Server {
 	tb.Helper()
 	own := func(close func() error, err error) {

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 )
 
-// A tape shows the last minute of a topic. Each partition is a strip with a bar for each second. Below the bars each group has a line that
-// ends where the group has committed. A strip is 600 units wide.
+// A tape is the chart of a topic's last minute. Each partition is a strip, 600 units wide, with a bar for each second.
+// Below the bars, each group has a line that ends at the time of its committed offset.
 const (
 	tapeBars    = int(watch.Window / time.Second)
 	tapeStrips  = 32
@@ -33,15 +33,15 @@ type reader struct {
 
 type strip struct {
 	watch.Partition
-	Bars, Unread string   // paths; the second has the bars that the slowest reader is late for
-	Slowest      int      // the index of that reader
-	Lines        []string // a path for each reader
+	Bars, Unread string   // SVG paths; Unread has the bars that the slowest group has not read
+	Slowest      int      // that group's index in tape.Readers
+	Lines        []string // an SVG path for each group
 }
 
-// mark is an event on an axis of time.
+// mark is an event on the time axis of a chart.
 type mark struct {
-	X      float64 // in percent
-	Text   string  // empty if there is no room
+	X      float64 // percent of the chart's width
+	Text   string  // empty if it would overlap the next mark
 	Anchor string
 }
 
@@ -89,7 +89,7 @@ func (v *view) readers(topic string) part[reader] {
 	}
 	slices.SortStableFunc(all, func(a, b reader) int { return min(1, len(b.group.Members)) - min(1, len(a.group.Members)) })
 	p := first(all, tapeReaders)
-	slices.SortFunc(p.Rows, func(a, b reader) int { return cmp.Compare(a.ID, b.ID) }) // so that colours stay
+	slices.SortFunc(p.Rows, func(a, b reader) int { return cmp.Compare(a.ID, b.ID) }) // so that a group keeps its colour
 	return p
 }
 
@@ -102,7 +102,7 @@ func (v *view) perSecond(partitions []watch.Partition) []float64 {
 	return counts
 }
 
-// Spark returns the bars of a whole topic.
+// Spark returns the SVG path of a topic's sparkline.
 func (v *view) Spark(t *watch.Topic) string {
 	counts := v.perSecond(t.Partitions)
 	return bars(counts, 0, max(1, slices.Max(counts)))
@@ -118,10 +118,11 @@ func bars(counts []float64, from int, top float64) string {
 	return path.String()
 }
 
-// Watched returns where on a strip the console has begun to watch.
+// Watched returns the x position on a strip at which the console started to poll.
 func (v *view) Watched() int { return max(0, 600-10*int(v.At.Sub(v.Since)/time.Second)) }
 
-// marks places events, which are given newest first. Of those at nearly the same time it keeps the first, which is the cause.
+// marks positions events, which are given newest first. Of events at nearly the same time it keeps the earliest, which
+// is the cause.
 func marks(events []watch.Event, now time.Time, window time.Duration) (all []mark) {
 	for _, e := range slices.Backward(events) {
 		x := min(100, 100-100*now.Sub(e.At).Seconds()/window.Seconds())

@@ -15,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
-// need returns the topic or group of the page. It may be younger than the state, so need asks again before it gives up.
+// need returns the page's topic or group. If the last poll lacks it, need polls again, because it may be new.
 func need[T any](v *view, kind string, find func(*watch.State, string) *T) (*T, error) {
 	if find(v.State, v.Name) == nil {
 		v.refresh(apiWait)
@@ -40,7 +40,7 @@ func partitionOf(t *watch.Topic, text string) (int32, error) {
 	return int32(p), err
 }
 
-// recordQuery reads the parameters of a topic's page.
+// recordQuery parses the query parameters of a topic's page.
 func (v *view) recordQuery(cursor string) (q records.Query, err error) {
 	t, err := v.needTopic()
 	if err != nil {
@@ -75,7 +75,7 @@ func (v *view) recordQuery(cursor string) (q records.Query, err error) {
 	return q, nil
 }
 
-// parseTime reads a time. Besides the forms of the command line it takes those that pages show.
+// parseTime parses a time as the command line does. It also takes a time of today, as pages show it.
 func parseTime(text string) (time.Time, error) {
 	now := time.Now().UTC()
 	if colon := strings.IndexByte(text, ':'); colon == 1 || colon == 2 { // a time of today
@@ -104,7 +104,7 @@ func (v *view) records() (any, error) {
 	q.Partitions = slices.DeleteFunc(q.Partitions, func(p int32) bool {
 		leader := v.Topic(v.Name).Partitions[p].Leader
 		up := v.Problem == "" && slices.ContainsFunc(brokers, func(b broker) bool {
-			return b.ID == leader && (b.State == watch.Running || b.State == watch.Silent && v.c.cfg.Faults != nil) // then it is only busy
+			return b.ID == leader && (b.State == watch.Running || b.State == watch.Silent && v.c.cfg.Faults != nil) // a fake broker that is not stopped or paused is only slow
 		})
 		if !up {
 			away = append(away, fmt.Sprint(p))

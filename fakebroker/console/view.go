@@ -20,12 +20,12 @@ import (
 //go:embed pages static
 var files embed.FS
 
-// templates are parsed for the first page, so a console that nobody opens costs no time.
+// templates are parsed when the first page is requested, so an unused console costs no time.
 var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(formats).ParseFS(files, "pages/*.html"))
 })
 
-// view is one request, and all that its templates see.
+// view is one HTTP request, with all data that its templates can use.
 type view struct {
 	*watch.State
 	c *Console
@@ -35,7 +35,7 @@ type view struct {
 	Section         string // the first part of the path
 	Path            string // of the page, without the panel
 	Query           url.Values
-	Page, Panel     string // templates
+	Page, Panel     string // names of templates
 	Data, PanelData any
 }
 
@@ -62,7 +62,7 @@ func (v *view) Bootstrap() string { return v.c.cfg.Bootstrap }
 func (v *view) Secret() string    { return v.c.secret }
 func (v *view) Self() string      { return v.q.URL.EscapedPath() }
 
-// Trouble says why the page may be out of date, or nothing.
+// Trouble returns why the page may be out of date, or "".
 func (v *view) Trouble() string {
 	switch {
 	case v.Section == "schemas":
@@ -89,7 +89,8 @@ func address(path string, query url.Values) string {
 	return strings.TrimSuffix(path+"?"+query.Encode(), "?")
 }
 
-// link returns the address of a topic, group or subject. Some names cannot be a part of a path, however they are escaped.
+// link returns the URL of a topic, group or subject. A name such as ".." cannot be a path segment, so it goes into the
+// query.
 func link(section, name string) string {
 	if strings.Trim(name, "./") == "" {
 		return "/" + section + "/-?name=" + url.QueryEscape(name)
@@ -103,7 +104,7 @@ func below(section, name, page string) string {
 	return strings.TrimSuffix(path+"/"+page+"?"+query, "?")
 }
 
-// parseInt reads a whole number that a person has typed or copied from a page.
+// parseInt parses a whole number from a form, and checks its range.
 func parseInt(what, text string, least, most int64) (int64, error) {
 	n, err := when.Int(text, 64)
 	switch {
@@ -117,7 +118,7 @@ func parseInt(what, text string, least, most int64) (int64, error) {
 	return n, nil
 }
 
-// Render returns what a template makes of data. Templates use it where the name of another one is not fixed.
+// Render executes a template. Templates call it to include another one whose name is not a constant.
 func (v *view) Render(name string, data any) (template.HTML, error) {
 	var b strings.Builder
 	if err := templates().ExecuteTemplate(&b, name, data); err != nil {
@@ -135,7 +136,8 @@ func (v *view) write(w http.ResponseWriter, status int, name string) error {
 	return err
 }
 
-// static serves style and scripts. It names their types itself, because the tables of some systems are wrong.
+// static serves styles and scripts. It sets their content types itself, because the MIME tables of some systems are
+// wrong.
 func static(w http.ResponseWriter, v *view) error {
 	b, err := files.ReadFile("static/" + v.Name)
 	if err != nil {

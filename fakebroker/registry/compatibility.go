@@ -11,17 +11,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// config is the configuration that a subject has, with a level.
+// config returns the effective configuration of a subject. Its level is never empty.
 func (r *Registry) config(subject string) catalog.Config {
 	cfg := r.catalog.ConfigFor(subject)
 	cfg.Level = cmp.Or(cfg.Level, r.cfg.Compatibility)
 	return cfg
 }
 
-// maxProblems is how many reasons an answer has.
+// maxProblems is the most reasons for an incompatibility in one response.
 const maxProblems = 20
 
-// compare says why a new schema may not follow the versions of a subject.
+// compare returns the reasons why a new schema is incompatible with the versions of a subject.
 func (r *Registry) compare(e *catalog.Entry, parsed schema.Schema, versions []*catalog.Entry, cfg catalog.Config) (problems []string) {
 	level, transitive := strings.CutSuffix(cfg.Level, "_TRANSITIVE")
 	if level == "NONE" {
@@ -56,7 +56,7 @@ func property(e *catalog.Entry, name string) string {
 	return e.Metadata.Properties[name]
 }
 
-// against compares a new schema with one old version.
+// compareWithVersion compares a new schema with one old version, in the directions that the level requires.
 func (r *Registry) compareWithVersion(e *catalog.Entry, parsed schema.Schema, old *catalog.Entry, level string) (problems []string) {
 	name := fmt.Sprintf("version %d", old.Version)
 	if old.Type != e.Type {
@@ -79,13 +79,14 @@ func (r *Registry) compareWithVersion(e *catalog.Entry, parsed schema.Schema, ol
 	return problems
 }
 
-// compatibilityResult is the answer to "would this be accepted?".
+// compatibilityResult is the response to a compatibility check.
 type compatibilityResult struct {
 	Compatible bool     `json:"is_compatible"`
 	Messages   []string `json:"messages,omitempty"`
 }
 
-// checkCompatibility: version 0 means those that the level asks for.
+// checkCompatibility compares a schema with the version in the path. Without one, it uses the versions that the level
+// requires.
 func (r *Registry) checkCompatibility(q *query) (any, error) {
 	subject, verbose := r.subject(q), q.flag("verbose")
 	in, err := q.registration()

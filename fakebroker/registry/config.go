@@ -11,21 +11,21 @@ import (
 
 // Config holds the settings of a registry. Options change it.
 type Config struct {
-	// Topic is where the schemas are. Two registries with the same topic are one.
+	// Topic stores the schemas. Registries with the same topic serve the same schemas.
 	Topic string
-	// Compatibility is the level of subjects for which nobody has set one.
+	// Compatibility is the default compatibility level.
 	Compatibility string
-	// Logger gets warnings, such as records of the topic that are no schemas. Nil: slog.Default.
+	// Logger gets warnings, such as for records of the topic that cannot be parsed. Nil: slog.Default.
 	Logger *slog.Logger
 }
 
 // Option changes the settings of a registry.
 type Option func(*Config)
 
-// Topic keeps the schemas in another topic than _schemas.
+// Topic sets the topic that stores the schemas. The default is _schemas.
 func Topic(name string) Option { return func(c *Config) { c.Topic = name } }
 
-// Compatibility sets the level of subjects for which nobody has set one: NONE, BACKWARD, FORWARD or FULL, each but NONE also with
+// Compatibility sets the default compatibility level: NONE, BACKWARD, FORWARD or FULL. The last three may end with
 // _TRANSITIVE. The default is BACKWARD.
 func Compatibility(level string) Option { return func(c *Config) { c.Compatibility = level } }
 

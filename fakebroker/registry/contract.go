@@ -12,7 +12,8 @@ import (
 // versionProperty is a property of the metadata that the registry keeps equal to the version.
 const versionProperty = "confluent:version"
 
-// complete adds to a new schema what the one before it and the configuration say. next is its version; asked that which was asked for.
+// complete fills in what a new schema inherits from the previous version and from the configuration. next is its
+// version, and requested is the version in the request, or 0.
 func complete(e *catalog.Entry, cfg catalog.Config, before *catalog.Entry, requested, next int) {
 	if before != nil && e.Schema == "" {
 		e.Schema, e.Type, e.References = before.Schema, before.Type, before.References
@@ -28,7 +29,8 @@ func complete(e *catalog.Entry, cfg catalog.Config, before *catalog.Entry, reque
 	}
 }
 
-// inheritContract: a schema without metadata or rules of its own has those of the version before it.
+// inheritContract gives a schema without metadata or rules those of the previous version. It then applies the defaults
+// and overrides of the configuration.
 func inheritContract(e *catalog.Entry, cfg catalog.Config, before *catalog.Entry) {
 	if before != nil && e.Metadata == nil {
 		e.Metadata = before.Metadata
@@ -75,7 +77,7 @@ func mergeRules(old, over *catalog.RuleSet) *catalog.RuleSet {
 	return &out
 }
 
-// mergeList keeps the old rules whose names no new one has.
+// mergeList joins two lists of rules. A rule in over replaces an old one with the same name.
 func mergeList(old, over []catalog.Rule) []catalog.Rule {
 	out := slices.DeleteFunc(slices.Clone(old), func(r catalog.Rule) bool {
 		return slices.ContainsFunc(over, func(o catalog.Rule) bool { return o.Name == r.Name })
@@ -83,7 +85,7 @@ func mergeList(old, over []catalog.Rule) []catalog.Rule {
 	return append(out, over...)
 }
 
-// sameContract reports whether two schemas have the same metadata and rules, but for the version in them.
+// sameContract reports whether two schemas have the same metadata and rules, apart from versionProperty.
 func sameContract(a, b *catalog.Entry) bool {
 	return reflect.DeepEqual(plain(a.Metadata), plain(b.Metadata)) && reflect.DeepEqual(a.Rules, b.Rules)
 }
@@ -100,7 +102,7 @@ func plain(m *catalog.Metadata) catalog.Metadata {
 	return out
 }
 
-// checkRules says what is wrong with the rules of a request.
+// checkRules validates the rules of a request.
 func checkRules(s *catalog.RuleSet) error {
 	if s == nil {
 		return nil

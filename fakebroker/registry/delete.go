@@ -6,7 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
 )
 
-// writable fails for a subject that may not change.
+// writable returns an error if the subject is in a read-only mode.
 func (r *Registry) writable(subject string) error {
 	if m := r.catalog.ModeFor(subject); m == catalog.ReadOnly || m == catalog.ReadOnlyOverride {
 		return fail(notPermitted, "Subject %s is in read-only mode", subject)
@@ -14,7 +14,8 @@ func (r *Registry) writable(subject string) error {
 	return nil
 }
 
-// referenced fails if a schema refers to a version, other than those of a subject that is deleted with it.
+// checkNotReferenced returns an error if a schema refers to e. It ignores schemas of the subject with, which is being
+// deleted, too.
 func (r *Registry) checkNotReferenced(e *catalog.Entry, permanent bool, with string) error {
 	for _, by := range r.catalog.ReferencedBy(e.Subject, e.Version, permanent) {
 		if by.Subject != with {
@@ -24,13 +25,13 @@ func (r *Registry) checkNotReferenced(e *catalog.Entry, permanent bool, with str
 	return nil
 }
 
-// removal are the records that delete versions for good, with the settings of a subject that has no others. versions are all that
-// it has.
+// removal returns the records that hard delete the versions in gone. versions are all versions of the subject. If none
+// is left, the subject's mode and configuration are deleted, too.
 func (r *Registry) removal(subject string, gone, versions []*catalog.Entry) (records []catalog.Record) {
 	context, _ := catalog.Split(subject)
 	for _, e := range slices.Backward(gone) {
 		if records = append(records, catalog.Remove(subject, e.Version)); e.ID == r.catalog.LastID(context) {
-			records = append(records, catalog.PutContext(context, e.ID)) // or a restart would give the id away again
+			records = append(records, catalog.PutContext(context, e.ID)) // otherwise a restart would assign the id again
 		}
 	}
 	if len(gone) == len(versions) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Error is an answer of the registry that is no success. Code is Confluent's number, which clients look at.
+// Error is an error response of the registry. Code is Confluent's error_code, which clients check.
 type Error struct {
 	Code    int    `json:"error_code"`
 	Message string `json:"message"`
@@ -14,7 +14,7 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%s (error_code %d)", e.Message, e.Code) }
 
-// status is the HTTP status of a code: its first three digits.
+// status returns the HTTP status of the error: the first three digits of its code.
 func (e *Error) status() int {
 	for code := e.Code; ; code /= 10 {
 		if code < 1000 {
@@ -23,7 +23,7 @@ func (e *Error) status() int {
 	}
 }
 
-// The codes, by what they say.
+// Confluent's error codes.
 const (
 	subjectNotFound         = 40401
 	versionNotFound         = 40402
@@ -52,7 +52,7 @@ const (
 	unprocessable           = http.StatusUnprocessableEntity
 	unsupportedMedia        = http.StatusUnsupportedMediaType
 	badRequest              = http.StatusBadRequest
-	maxMessage          int = 20_000 // characters of a message
+	maxMessage          int = 20_000 // the most bytes in a message
 )
 
 func fail(code int, format string, args ...any) *Error {

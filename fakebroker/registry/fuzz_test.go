@@ -15,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 
-// No request makes the registry fail: every answer is JSON, and errors are the client's.
+// No request causes a server error, and every error response is JSON.
 func FuzzRequests(f *testing.F) {
 	files, err := filepath.Glob("testdata/*.txt")
 	require.NoError(f, err)

@@ -22,7 +22,7 @@ func body(t testing.TB, kind, schema string) string {
 	return string(b)
 }
 
-// What would use up a registry is refused, and the registry goes on answering.
+// Schemas that would exhaust time or memory are refused, and the registry keeps working.
 func TestHostileSchemas(t *testing.T) {
 	r := registry.Start(t, fakebroker.Start(t))
 	deep := func(open, core, shut string) string {
@@ -55,7 +55,7 @@ func TestHostileSchemas(t *testing.T) {
 	require.Equal(t, http.StatusOK, status)
 }
 
-// A request that is too large gets its answer over a real connection, too, and is not kept.
+// A request that is too large gets its response over a real connection, too, and is not kept in memory.
 func TestTooLarge(t *testing.T) {
 	r := registry.Start(t, fakebroker.Start(t))
 	var before, after runtime.MemStats

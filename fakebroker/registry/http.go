@@ -15,16 +15,17 @@ import (
 
 const (
 	mediaType = "application/vnd.schemaregistry.v1+json"
-	// maxBody is how much of a request is read. A schema is one record, and Kafka takes 1 MiB of that unless told otherwise.
+	// maxBody is the most bytes in a request. A schema is one record, and Kafka's default limit for that is 1 MiB.
 	maxBody = 8 << 20
-	// maxRest is how much more is read and thrown away, so that the client gets the answer.
+	// maxRest is how much of a larger request is read and discarded, so that the client still gets the response.
 	maxRest = 256 << 20
 )
 
-// contentTypes are the content types that a body may have. Forms and plain text are those that a foreign web page could send.
+// contentTypes are the accepted content types of a body. Forms and plain text are not among them, because a page of
+// another site could send those.
 var contentTypes = []string{"", mediaType, "application/vnd.schemaregistry+json", "application/json", "application/octet-stream"}
 
-// mux has all calls.
+// mux returns the handler of all routes. Most are also served below /contexts/NAME.
 func (r *Registry) mux() http.Handler {
 	m := http.NewServeMux()
 	for pattern, handle := range map[string]func(*query) (any, error){
@@ -85,7 +86,7 @@ func (r *Registry) mux() http.Handler {
 	return http.NewCrossOriginProtection().Handler(m)
 }
 
-// noAssociations: serialisers ask for them first, and name subjects by topics when there are none.
+// noAssociations responds that a topic has no association. Serializers then name subjects after topics.
 func noAssociations(q *query) (any, error) {
 	return nil, fail(associationNotFound, "Association for '%s' not found.", q.PathValue("resource"))
 }
@@ -124,7 +125,7 @@ func trimSlashes(q *http.Request) *http.Request {
 // rawText is a response that is sent as it is, not as JSON: a schema alone.
 type rawText string
 
-// nothing is an answer without a body.
+// nothing is a response without a body.
 type nothing struct{}
 
 func (r *Registry) write(w http.ResponseWriter, out any, err error) {
@@ -152,5 +153,5 @@ func (r *Registry) write(w http.ResponseWriter, out any, err error) {
 	w.WriteHeader(status)
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
-	e.Encode(out) // who does not read it has gone
+	e.Encode(out) // fails only if the client has gone
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
 )
 
-// identified are the entries with the id that a request names. The subject in the request says in which context, and which entry.
+// entriesByID returns the entries with the id in the path, deleted ones last. The parameter "subject" selects the
+// context.
 func (r *Registry) entriesByID(q *query) ([]*catalog.Entry, error) {
 	id, err := strconv.Atoi(q.PathValue("id"))
 	if err != nil {
@@ -41,7 +42,7 @@ func hasSubject(list []*catalog.Entry, subject string) bool {
 	return slices.ContainsFunc(list, func(e *catalog.Entry) bool { return e.Subject == subject })
 }
 
-// schemaString is a schema that was asked for by its id.
+// schemaString is the response for a schema id.
 type schemaString struct {
 	catalog.Entry
 	MaxID int `json:"maxId,omitempty"`
@@ -112,7 +113,7 @@ func (r *Registry) versionsByID(q *query) (any, error) {
 	return page(q, out), nil
 }
 
-// contextID is an id and the context that it is for.
+// contextID is a schema id with its context.
 type contextID struct {
 	Context string `json:"context"`
 	ID      int    `json:"id"`

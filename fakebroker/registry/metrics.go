@@ -9,11 +9,11 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 )
 
-// responseCounts counts the answers by their HTTP status.
+// responseCounts counts responses by their HTTP status.
 type responseCounts [600]atomic.Int64
 
-// WriteMetrics writes the figures of the registry as text for Prometheus: subjects, versions by format, and requests by the status of
-// their answer. Status 409 counts schemas that were refused as incompatible. GET /metrics has the same text.
+// WriteMetrics writes the registry's metrics in Prometheus's text format: subjects, versions by schema type, and
+// requests by HTTP status. Status 409 counts schemas that were refused as incompatible. GET /metrics has the same text.
 func (r *Registry) WriteMetrics(w io.Writer) error {
 	subjects, deleted, versions := 0, 0, map[string]int{}
 	for _, name := range r.catalog.Subjects(allContexts) {

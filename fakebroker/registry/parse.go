@@ -14,7 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// format reads the schemas of one kind. strict refuses what is not valid; schemas that are in the topic are read without it.
+// format parses the schemas of one type. strict is set for new schemas. Stored ones are parsed without it, because
+// another registry may have accepted more.
 type format func(text string, imports []schema.Import, strict bool) (schema.Schema, error)
 
 var formats = map[string]format{
@@ -50,7 +51,7 @@ func versionKey(subject string, version int) string {
 	return fmt.Sprintf("%s version %d", subject, version)
 }
 
-// parse reads the schema of an entry, and those that it refers to.
+// parse parses the schema of an entry, with the schemas that it refers to.
 func (r *Registry) parse(e *catalog.Entry, strict bool) (schema.Schema, error) {
 	read := formats[e.Type]
 	if read == nil {
@@ -104,14 +105,14 @@ func (r *Registry) pinned(e *catalog.Entry) []catalog.Reference {
 	return references
 }
 
-// collector gathers the schemas that one refers to: each after those that it needs itself.
+// collector gathers the schemas that an entry refers to, directly or not. Each comes after its own references.
 type collector struct {
 	catalog *catalog.Catalog
 	kind    string
 	imports []schema.Import
 	size    int
 	seen    map[string]bool
-	path    []string // from the schema to the one that is read
+	path    []string // the chain of references that is being followed
 }
 
 func (c *collector) collect(e *catalog.Entry, depth int) error {

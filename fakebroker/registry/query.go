@@ -17,13 +17,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// query is a request, and what its parts mean.
+// query is an HTTP request, with methods that parse its path, parameters and body.
 type query struct {
 	*http.Request
 	w http.ResponseWriter
 }
 
-// latest is the newest version that is not deleted.
+// latest stands for the newest version that is not deleted.
 const latest = -1
 
 // allContexts is the subject prefix that matches every context.
@@ -78,7 +78,7 @@ func validSubject(s string) (string, error) {
 	return s, nil
 }
 
-// version is the version in the path.
+// version parses the version in the path.
 func (q *query) version() (int, error) {
 	text := q.PathValue("version")
 	if text == "latest" {
@@ -98,7 +98,7 @@ func versionName(version int) string {
 	return strconv.Itoa(version)
 }
 
-// flag reports whether one of some parameters is true. Python writes True.
+// flag reports whether any of the named parameters is true. It ignores case, because Python's client sends True.
 func (q *query) flag(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(q.URL.Query().Get(name), "true") })
 }
@@ -110,7 +110,7 @@ func (q *query) number(name string, otherwise int) int {
 	return otherwise
 }
 
-// page is the part of a list that a request asks for. limit=-1 is everything.
+// page returns the part of a list that the parameters offset and limit select. limit=-1 means all.
 func page[T any](q *query, list []T) []T {
 	list = list[min(max(q.number("offset", 0), 0), len(list)):]
 	if n := q.number("limit", -1); n > 0 && n < len(list) {
@@ -122,7 +122,7 @@ func page[T any](q *query, list []T) []T {
 	return list
 }
 
-// body decodes the body. A member that nothing knows is an error, because it may be a misspelt one.
+// body decodes the JSON body. An unknown field is an error, because it may be a misspelt one.
 func (q *query) body(into any) error {
 	if q.ContentLength > maxBody {
 		return fail(tooLarge, "The request has %d bytes, and the registry takes %d", q.ContentLength, maxBody)

@@ -14,7 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// registration is the body of requests that bring a schema.
+// registration is the body of a request that registers, looks up or checks a schema.
 type registration struct {
 	Version    int                 `json:"version"`
 	ID         *int                `json:"id"`
@@ -27,12 +27,12 @@ type registration struct {
 	normalize, force bool
 }
 
-// entry is the schema before it has an id and a version.
+// entry returns the schema as a catalog entry without an id and a version.
 func (q *registration) entry(subject string) *catalog.Entry {
 	return &catalog.Entry{Subject: subject, Type: cmp.Or(strings.ToUpper(q.Type), "AVRO"), References: q.References, Metadata: q.Metadata, Rules: q.Rules, Schema: q.Schema}
 }
 
-// update writes what decide returns.
+// update writes the records that decide returns, and turns a failure into an error response.
 func (r *Registry) update(ctx context.Context, decide func() ([]catalog.Record, error)) error {
 	err := r.log.Update(ctx, decide)
 	switch own := (*Error)(nil); {
@@ -48,7 +48,7 @@ func (r *Registry) update(ctx context.Context, decide func() ([]catalog.Record, 
 	return fail(storeFailed, "%v", err)
 }
 
-// register adds a schema to a subject, or finds it there.
+// register adds a schema to a subject, or returns the version that has it already.
 func (r *Registry) register(ctx context.Context, subject string, q registration) (out *catalog.Entry, err error) {
 	err = r.update(ctx, func() (records []catalog.Record, err error) {
 		out, records, err = r.proposal(subject, q)
@@ -65,7 +65,7 @@ func (r *Registry) register(ctx context.Context, subject string, q registration)
 	return out, nil
 }
 
-// proposal is the entry that a registration leads to, and the records that make it. There are none if it exists.
+// proposal returns the entry for a registration, and the records to write for it. There are no records if it exists.
 func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []catalog.Record, error) {
 	mode := r.catalog.ModeFor(subject)
 	importing := mode == catalog.Import || mode == catalog.Forward
@@ -113,7 +113,8 @@ func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []c
 	return e, records, nil
 }
 
-// canonical reads the schema of an entry, writes it in the way that is stored, and gives it its GUID.
+// canonical parses the schema of an entry. It replaces the entry's text and references by their stored form, and sets
+// its GUID.
 func (r *Registry) canonical(e *catalog.Entry, normalize, strict bool) (schema.Schema, error) {
 	if len(e.Schema) > maxText {
 		return nil, fail(tooLarge, "The schema has %d bytes, and the registry reads at most %d: split it, and use references", len(e.Schema), maxText)
@@ -133,7 +134,7 @@ func (r *Registry) canonical(e *catalog.Entry, normalize, strict bool) (schema.S
 	return parsed, nil
 }
 
-// admit gives an entry its version and its id.
+// assignID sets the version and the id of an entry, and returns the records to write.
 func (r *Registry) assignID(e *catalog.Entry, q registration, versions []*catalog.Entry, next int, importing bool) (*catalog.Entry, []catalog.Record, error) {
 	if e.Version = q.Version; e.Version <= 0 {
 		e.Version = next
@@ -158,7 +159,7 @@ func (r *Registry) assignID(e *catalog.Entry, q registration, versions []*catalo
 	if context != "." && !slices.Contains(r.catalog.Contexts(), context) {
 		records = append(records, catalog.PutContext(context, 0))
 	}
-	for _, old := range versions { // a schema that comes back leaves its deleted version
+	for _, old := range versions { // registering a soft deleted schema again removes its old version
 		if old.Deleted && old.ID == e.ID && old.Version < e.Version && len(r.catalog.ReferencedBy(old.Subject, old.Version, true)) == 0 {
 			records = append(records, catalog.Remove(old.Subject, old.Version))
 		}
@@ -180,7 +181,7 @@ func (r *Registry) find(e *catalog.Entry, parsed schema.Schema, versions []*cata
 		if old.GUID == e.GUID || old.Schema == e.Schema && sameContract(old, e) && slices.Equal(r.pinned(old), e.References) {
 			return old
 		}
-		if len(e.References) == 0 && len(old.References) > 0 && sameContract(old, e) { // sent with everything that it refers to inside
+		if len(e.References) == 0 && len(old.References) > 0 && sameContract(old, e) { // the client may have inlined the references
 			if s, err := r.stored(old); err == nil && s.Format("resolved") == parsed.Format("resolved") {
 				return old
 			}

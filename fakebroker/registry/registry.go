@@ -19,11 +19,11 @@ type Registry struct {
 	parsed         parsedSchemas
 	routes         http.Handler
 	responseCounts responseCounts
-	rules          sync.Once // the warning about rules
+	rules          sync.Once // logs once that rules are not executed
 }
 
-// New starts a registry in front of a Kafka cluster. It makes the topic if it is missing, and returns when everything in it is read.
-// The client stays open when the registry closes.
+// New starts a registry that stores its schemas in a Kafka cluster. It creates the topic if it is missing, and returns
+// when it has read all of it. The client stays open when the registry closes.
 func New(ctx context.Context, cl *client.Client, opts ...Option) (*Registry, error) {
 	cfg, err := newConfig(opts)
 	if err != nil {

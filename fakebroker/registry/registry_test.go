@@ -31,8 +31,8 @@ func call(h http.Handler, method, path, body string) (int, string) {
 
 var clock = regexp.MustCompile(`,"ts":\d+`)
 
-// TestConversations plays testdata/*.txt. A request is a line with method, path and body; the lines after it that begin with a tab are
-// the schema in the body. The line after that has the answer.
+// TestConversations plays testdata/*.txt. A request is a line with method, path and body. The following lines that
+// begin with a tab are the schema in the body. The line after them has the response.
 func TestConversations(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	require.NoError(t, err)
@@ -66,7 +66,7 @@ func TestConversations(t *testing.T) {
 				status, answer := call(r, words[0], words[1], body)
 				fmt.Fprintf(&out, "%d %s\n", status, clock.ReplaceAllString(answer, ""))
 				if i < len(lines) && (lines[i] == "" || lines[i][0] < '0' || lines[i][0] > '9') {
-					i-- // no answer yet
+					i-- // the file has no response yet
 				}
 			}
 			if *update {

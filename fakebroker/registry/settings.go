@@ -17,7 +17,7 @@ func (r *Registry) getConfig(q *query) (any, error) {
 	return r.config(subject), nil
 }
 
-// putConfig changes what the body names. null takes a setting back.
+// putConfig changes the settings that the body names. null removes a setting.
 func (r *Registry) putConfig(q *query) (any, error) {
 	subject, changes := q.subject(), map[string]json.RawMessage{}
 	if err := q.body(&changes); err != nil {
@@ -46,7 +46,7 @@ func (r *Registry) putConfig(q *query) (any, error) {
 	return changes, nil
 }
 
-// changed is a configuration with some members replaced.
+// changed returns a configuration with the sent fields replaced, and validates it.
 func changed(old *catalog.Config, sent map[string]json.RawMessage, q *query) (*catalog.Config, error) {
 	members := map[string]json.RawMessage{}
 	if old != nil {
@@ -107,7 +107,7 @@ func (r *Registry) deleteConfig(q *query) (any, error) {
 	return old, nil
 }
 
-// modeBody is a mode, as it is sent and received.
+// modeBody is the body of requests and responses about a mode.
 type modeBody struct {
 	Mode catalog.Mode `json:"mode"`
 }
@@ -149,8 +149,8 @@ func (r *Registry) putMode(q *query) (any, error) {
 	return in, nil
 }
 
-// empty are the records that delete for good what is deleted already: schemas that are imported bring their own ids. It fails if
-// there is more.
+// purgeForImport returns the records that hard delete all soft deleted versions, because imported schemas bring their
+// own ids. It fails if a version is not deleted.
 func (r *Registry) purgeForImport(subject string) (records []catalog.Record, err error) {
 	for _, s := range r.catalog.Below(subject) {
 		versions := r.catalog.Versions(s)
@@ -196,7 +196,7 @@ func (r *Registry) listContexts(q *query) (any, error) {
 	return page(q, slices.DeleteFunc(r.catalog.Contexts(), func(c string) bool { return !strings.HasPrefix(c, prefix) })), nil
 }
 
-// deleteContext forgets a context without subjects.
+// deleteContext deletes a context that has no subjects.
 func (r *Registry) deleteContext(q *query) (any, error) {
 	context := strings.Trim(q.PathValue("context"), ":")
 	err := r.update(q.Context(), func() ([]catalog.Record, error) {

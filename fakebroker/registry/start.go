@@ -20,10 +20,10 @@ type TB interface {
 	Logf(format string, args ...any)
 }
 
-// Server is a registry with an address.
+// Server is a registry that listens on a port.
 type Server struct {
 	*Registry
-	// URL is what clients are given, such as http://127.0.0.1:41231.
+	// URL is the value for schema.registry.url, such as http://127.0.0.1:41231.
 	URL string
 }
 

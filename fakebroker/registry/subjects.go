@@ -6,7 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
 )
 
-// pick is one version of a list, nil if it is not there. latest is never a deleted one.
+// pick returns one version of a list, or nil. deleted allows a soft deleted version, but never as the latest.
 func pick(versions []*catalog.Entry, version int, deleted bool) *catalog.Entry {
 	for _, e := range slices.Backward(versions) {
 		if (version == latest && !e.Deleted) || e.Version == version && (deleted || !e.Deleted) {
@@ -16,12 +16,12 @@ func pick(versions []*catalog.Entry, version int, deleted bool) *catalog.Entry {
 	return nil
 }
 
-// has reports whether a subject has a version.
+// has reports whether a subject has a version. deleted says whether soft deleted ones count.
 func has(versions []*catalog.Entry, deleted bool) bool {
 	return slices.ContainsFunc(versions, func(e *catalog.Entry) bool { return deleted || !e.Deleted })
 }
 
-// shown are the entries that a request asks for with deleted and deletedOnly.
+// shown filters versions by the request's parameters deleted and deletedOnly.
 func (q *query) shown(versions []*catalog.Entry) []*catalog.Entry {
 	only, too := q.flag("deletedOnly", "deleted_only"), q.flag("deleted")
 	return slices.DeleteFunc(slices.Clone(versions), func(e *catalog.Entry) bool { return only && !e.Deleted || !only && !too && e.Deleted })
@@ -54,7 +54,8 @@ func (r *Registry) listVersions(q *query) (any, error) {
 	return page(q, out), nil
 }
 
-// anywhere are the versions of a subject, or of the first context that has a subject of this name.
+// findInAnyContext returns the entry that fits selects among a subject's versions. For a subject of the default
+// context, it then tries the same name in each other context.
 func (r *Registry) findInAnyContext(subject string, fits func(versions []*catalog.Entry) *catalog.Entry) *catalog.Entry {
 	if e := fits(r.catalog.Versions(subject)); e != nil {
 		return e
@@ -69,7 +70,7 @@ func (r *Registry) findInAnyContext(subject string, fits func(versions []*catalo
 	return nil
 }
 
-// get is the version that a request names.
+// get returns the version that the path names.
 func (r *Registry) get(q *query, deleted bool) (*catalog.Entry, error) {
 	subject := r.subject(q)
 	version, err := q.version()
@@ -105,7 +106,7 @@ func (r *Registry) versionSchema(q *query) (any, error) {
 	return rawText(e.Schema), nil
 }
 
-// formatted is an entry with its schema in the form that a request asks for.
+// formatted returns the entry with its schema in the form that the parameter "format" names.
 func (r *Registry) formatted(q *query, e *catalog.Entry) (*catalog.Entry, error) {
 	form := q.URL.Query().Get("format")
 	if form == "" {

@@ -46,7 +46,7 @@ func TestRegistriesShareATopic(t *testing.T) {
 	require.Len(t, ids, 4*each)
 	require.Len(t, versions, 4*each)
 	for _, r := range []*registry.Server{one, two, registry.Start(t, k)} {
-		// A registry knows everything that was written before its own answer to a write.
+		// When a registry responds to a write, it has applied all earlier writes.
 		status, _ := call(r, "PUT", "/config/other", `{"compatibility":"NONE"}`)
 		require.Equal(t, 200, status)
 		_, body := call(r, "GET", "/subjects/s/versions", "")

@@ -16,7 +16,7 @@ import (
 
 var full = flag.Bool("full", false, "large sizes, and limits of time")
 
-// patience is only against accidents.
+// patience is the timeout of every wait. It only keeps a broken test from hanging.
 const patience = time.Minute
 
 var browser context.Context

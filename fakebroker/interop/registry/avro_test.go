@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 
-// post sends a schema and decodes the answer.
+// post sends a schema and decodes the response.
 func post(t *testing.T, url, schema string, answer any) {
 	t.Helper()
 	body, err := json.Marshal(map[string]string{"schema": schema})

@@ -1,9 +1,5 @@
-// Package seam shows schemas and records to people, for the command line and the console. Its requests go through package
-// client/serde, which is the client for programs.
-//
-//	client.go   requests; versions of subjects; "would this be accepted?"
-//	schemas.go  schemas by their ids, with those that they refer to
-//	frame.go    keys and values of records, to JSON and back
+// Package seam is the internal API through which the command and the console show schemas and records. Programs use
+// package client/serde, which also sends this package's requests.
 package seam
 
 import (
@@ -23,16 +19,16 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
 )
 
-// ErrUnreachable means that the registry has not answered.
+// ErrUnreachable means that the registry has not responded.
 var ErrUnreachable = errors.New("cannot reach the registry")
 
-// Client reads a registry that speaks Confluent's API. Any goroutine may use it.
+// Client reads from a registry with Confluent's API. It is safe for concurrent use.
 type Client struct {
 	registry *serde.Registry
 	cache    cache
 }
 
-// New returns a client. Credentials are a part of the address.
+// New returns a client for a URL. Credentials go into the URL.
 func New(address string) (*Client, error) {
 	r, err := Connect(serde.URL(address))
 	if wrong, ok := errors.AsType[*client.FieldError](err); ok {
@@ -43,7 +39,7 @@ func New(address string) (*Client, error) {
 	return Wrap(r), nil
 }
 
-// Connect is serde.NewRegistry with defaults for a person who waits: no retries, and time for long lists.
+// Connect is serde.NewRegistry with defaults for interactive use: no retries, and a timeout of 30 s for long lists.
 func Connect(opts ...serde.RegistryOption) (*serde.Registry, error) {
 	return serde.NewRegistry(append([]serde.RegistryOption{serde.Retries(0), serde.Timeout(30 * time.Second)}, opts...)...)
 }
@@ -51,10 +47,10 @@ func Connect(opts ...serde.RegistryOption) (*serde.Registry, error) {
 // Wrap returns a client that sends its requests through r.
 func Wrap(r *serde.Registry) *Client { return &Client{registry: r} }
 
-// Disconnect closes the connections that no request uses.
+// Disconnect closes the idle connections.
 func (c *Client) Disconnect() { _ = c.registry.Close() }
 
-// Get asks for a path and decodes the answer. An answer that is no success is a *registry.Error.
+// Get requests a path and decodes the response. An error response is a *registry.Error.
 func (c *Client) Get(ctx context.Context, answer any, query string, path ...string) error {
 	escaped := make([]string, len(path))
 	for i, part := range path {
@@ -71,7 +67,7 @@ func translate(err error) error {
 		return fmt.Errorf("%w at %s: %w", ErrUnreachable, e.URL, e.Err)
 	case ok && e.Code != 0:
 		refusal := &registry.Error{Code: e.Code, Message: e.Message}
-		if prefix, ok := strings.CutSuffix(err.Error(), e.Error()); ok && prefix != "" { // such as the name of a reference
+		if prefix, ok := strings.CutSuffix(err.Error(), e.Error()); ok && prefix != "" { // context, such as the name of a reference
 			return fmt.Errorf("%s%w", prefix, refusal)
 		}
 		return refusal
@@ -92,15 +88,15 @@ type Version struct {
 	References []Reference `json:"references,omitempty"`
 }
 
-// Kind returns AVRO, JSON or PROTOBUF. Older registries leave out the first.
+// Kind returns AVRO, JSON or PROTOBUF. Older registries send no type for Avro.
 func (v Version) Kind() string { return cmp.Or(v.Type, "AVRO") }
 
-// Language returns the kind as people write it.
+// Language returns the schema type for display, such as "JSON Schema".
 func (v Version) Language() string {
 	return cmp.Or(map[string]string{"AVRO": "Avro", "JSON": "JSON Schema", "PROTOBUF": "Protobuf"}[v.Kind()], v.Type)
 }
 
-// Readable returns the schema for people: JSON has a line for each member.
+// Readable returns the schema for display. JSON is indented.
 func (v Version) Readable() string {
 	var b bytes.Buffer
 	if v.Kind() == "PROTOBUF" || json.Indent(&b, []byte(v.Schema), "", "  ") != nil {

@@ -11,19 +11,20 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// Frame is the schema of a key or a value, and the way in which a record names it:
+// Frame is the schema of a key or a value, with the wire format in which a record names it:
 //
 //	00 id(4) [indexes] payload    in the key or value itself
-//	01 guid(16) [indexes]         in the header __key_schema_id or __value_schema_id; the payload is bare
+//	01 guid(16) [indexes]         in the header __key_schema_id or __value_schema_id; the payload has no prefix
 //
-// Only Protobuf has indexes. They choose a message of the file.
+// Only Protobuf has indexes. They select a message of the file.
 type Frame struct {
 	Version
 	prefix []byte
 	values schema.Values
 }
 
-// named returns the schema that bytes start with, and the length of its name. The length is 0 if they name none.
+// named parses the magic byte and the schema id or GUID at the start of b. It returns their length, or 0 if there are
+// none.
 func named(b []byte, inHeader bool) (address, int) {
 	switch {
 	case len(b) >= 5 && b[0] == 0 && int32(binary.BigEndian.Uint32(b[1:])) > 0:
@@ -34,8 +35,8 @@ func named(b []byte, inHeader bool) (address, int) {
 	return address{}, 0
 }
 
-// Frame returns the frame of a key or a value, or nil if neither the data nor the header names a schema. subject is the usual one,
-// such as orders-value.
+// Frame returns the frame of a key or a value, or nil if neither the data nor the header names a schema. subject is the
+// topic's subject, such as orders-value.
 func (c *Client) Frame(ctx context.Context, subject string, data, header []byte) (*Frame, error) {
 	name := data
 	if header != nil {
@@ -82,7 +83,7 @@ func (f *Frame) String() string {
 	return fmt.Sprintf("%s %d, %s", f.Subject, f.Version.Version, f.Language())
 }
 
-// Decode returns the data for which the frame was made as JSON.
+// Decode returns as JSON the data that was passed to Client.Frame.
 func (f *Frame) Decode(data []byte) ([]byte, error) {
 	text, err := f.values.JSON(data[len(f.prefix):])
 	if err != nil {
@@ -91,7 +92,7 @@ func (f *Frame) Decode(data []byte) ([]byte, error) {
 	return text, nil
 }
 
-// Encode returns a key or a value in this frame.
+// Encode turns JSON into a key or a value with this frame's prefix.
 func (f *Frame) Encode(json []byte) ([]byte, error) {
 	if !utf8.Valid(json) { // a JSON parser would write U+FFFD
 		return nil, errors.New("the text is not UTF-8")

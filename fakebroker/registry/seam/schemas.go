@@ -17,15 +17,15 @@ import (
 
 const (
 	maxCached   = 500              // schemas
-	keepSchema  = time.Minute      // a registry in memory gives the same ids to other schemas after a restart
+	keepSchema  = time.Minute      // after a restart, a registry in memory assigns the same ids to other schemas
 	keepFailure = 10 * time.Second // so that not every record causes a request
 	findTimeout = 5 * time.Second
 )
 
-// address says where a registry has a schema.
+// address identifies a schema in a registry, by id or by GUID.
 type address struct{ by, id, subject string } // by is "ids" or "guids"
 
-// found is a schema that can read records, or the reason why there is none.
+// found is a parsed schema, or the reason why it could not be loaded.
 type found struct {
 	version Version
 	values  schema.Values    // Avro and JSON Schema
@@ -34,7 +34,8 @@ type found struct {
 	until   time.Time
 }
 
-// cache holds the schemas that records have named. The entry with the zero address says that the registry does not answer.
+// cache holds the schemas that records have named. An entry under the zero address means that the registry is
+// unreachable.
 type cache struct {
 	mu  sync.Mutex
 	all map[address]*found
@@ -70,7 +71,7 @@ func (c *Client) find(ctx context.Context, a address) *found {
 	switch f.err = c.load(limited, a, f); {
 	case f.err == nil:
 		c.cache.put(a, f, keepSchema)
-	case ctx.Err() != nil: // says nothing about the registry
+	case ctx.Err() != nil: // the caller gave up, so nothing is cached
 	case errors.Is(f.err, ErrUnreachable):
 		c.cache.put(address{}, f, keepFailure)
 	default:
@@ -102,7 +103,7 @@ func (c *Client) load(ctx context.Context, a address, f *found) error {
 	return err
 }
 
-// name fills in id, subject and version, as far as the registry tells them. Records can be read without them.
+// name fills in id, subject and version, if the registry reports them. Records can be decoded without them.
 func (c *Client) name(ctx context.Context, a address, v *Version) {
 	var list []Version
 	if a.by == "ids" {
@@ -116,7 +117,7 @@ func (c *Client) name(ctx context.Context, a address, v *Version) {
 	}
 }
 
-// imports returns the schemas that v refers to, each after those that it needs itself.
+// imports returns the schemas that v refers to, each after its own references.
 func (c *Client) imports(ctx context.Context, v Version) (all []schema.Import, err error) {
 	found, err := c.registry.Imports(ctx, v.schema())
 	for _, i := range found {

@@ -48,7 +48,7 @@ func pair(key, value []byte) map[string]any {
 	return out
 }
 
-// shell returns text as one word of a shell.
+// shell quotes text as one word for a POSIX shell.
 func shell(s string) string {
 	if s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789._-:,") == "" {
 		return s
@@ -56,7 +56,8 @@ func shell(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// deadLetters are the headers with which programs mark a dead letter: the prefix of all, and that of "topic" and "partition".
+// deadLetters lists the header prefixes with which programs mark a dead letter. all matches every such header. origin
+// comes before "topic", "partition" and "offset".
 var deadLetters = []struct{ all, origin string }{
 	{"__dlq.errors.", "__dlq.errors."},         // package consumer, and share groups
 	{"__connect.errors.", "__connect.errors."}, // Kafka Connect
@@ -64,8 +65,8 @@ var deadLetters = []struct{ all, origin string }{
 	{"kafka_dlt-", "kafka_dlt-original-"},      // Spring, which writes the partition as four bytes
 }
 
-// Redrive returns a dead letter as a record for the partition that it came from, without the headers about its failure. The Topic is
-// empty if r is no dead letter. offset is where the original is, or -1.
+// Redrive returns a dead letter as a record for the partition that it came from, without the headers about its failure.
+// The Topic is empty if r is not a dead letter. offset is that of the original record, or -1.
 func Redrive(r consumer.Record) (back producer.Record, offset int64) {
 	for _, kind := range deadLetters {
 		topic := r.Headers.Get(kind.origin + "topic")

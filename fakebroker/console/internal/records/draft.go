@@ -17,8 +17,8 @@ import (
 
 // The formats of a Field, besides Null, Text and Hex.
 const (
-	Schema = "schema" // JSON that is encoded with the schema of the original, or else with the newest one of the topic
-	Same   = "same"   // the bytes of the original, which are too many for a form
+	Schema = "schema" // JSON, encoded with the original's schema or else the topic's latest
+	Same   = "same"   // the original's bytes, if they are too large for a form
 )
 
 // Field is a key or a value in a form.
@@ -68,8 +68,8 @@ func quote(s string, always bool) string {
 	return s
 }
 
-// Build makes the record of a form. original is the record that the form began with; it has only a Topic if there was none. A key or
-// value that was not edited keeps its bytes.
+// Build turns a submitted form into a record. original is the record that filled the form; it has only a Topic if the
+// form was empty. A key or value that was not edited keeps its bytes.
 func (s Source) Build(ctx context.Context, d Draft, original consumer.Record) (r producer.Record, err error) {
 	before := s.Draft(ctx, original)
 	if d.Key.Text == "" && d.Key.Format != Same && original.Key == nil {

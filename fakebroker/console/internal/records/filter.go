@@ -148,7 +148,7 @@ func field(path []string, operator, wanted string) func(*Record) bool {
 	asText := contains("", strings.ToLower(strings.Join(path, ".")+operator+wanted))
 	return func(r *Record) bool {
 		if r.Value.Format != JSON {
-			return asText(r) // as in level=error
+			return asText(r) // for a value that is not JSON, such as level=error
 		}
 		var value any
 		d := json.NewDecoder(strings.NewReader(r.Value.Text))
@@ -157,7 +157,7 @@ func field(path []string, operator, wanted string) func(*Record) bool {
 	}
 }
 
-// number returns nil for other text. Its precision tells all 64-bit ids apart.
+// number parses a number, and returns nil for other text. Its precision is enough to compare 64-bit ids exactly.
 func number(s string) *big.Float {
 	if _, err := strconv.ParseFloat(s, 64); err != nil || len(s) > 100 {
 		return nil
@@ -175,7 +175,7 @@ func dateOf(s string) (time.Time, bool) {
 	return t, err == nil
 }
 
-// anyAt reports whether a value at the path passes.
+// anyAt reports whether holds is true for any value at the path.
 func anyAt(value any, path []string, holds func(have string, isNumber bool) bool) bool {
 	switch v := value.(type) {
 	case []any:

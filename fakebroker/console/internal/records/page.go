@@ -13,9 +13,9 @@ import (
 
 const (
 	pageSize   = 100
-	maxHeld    = 4000            // records of all partitions together, from which a page is chosen
-	maxStep    = 50_000          // offsets of one partition that a search reads before it goes further back
-	searchTime = 5 * time.Second // then a page has the records found so far, and the next one goes on
+	maxHeld    = 4000            // the most records, over all partitions, that are kept to choose a page from
+	maxStep    = 50_000          // the most offsets of a partition in one backward step of a search
+	searchTime = 5 * time.Second // after it, a page returns what was found; the next page continues
 )
 
 // Query says which records are wanted.
@@ -29,20 +29,20 @@ type Query struct {
 	Forward bool      // oldest first, from Offset or Time; otherwise newest first, from the end
 	Offset  int64     // in each partition
 	Time    time.Time // zero: none
-	Cursor  Cursor    // Next of the page before; it replaces the three above as the start
+	Cursor  Cursor    // Next of the previous page; if set, the page starts there
 }
 
-// Page is some records of a topic. Following Next gives each record once.
+// Page is one page of a topic's records. Following Next returns each record once.
 type Page struct {
 	Records  []Record `json:"records"`
 	Next     Cursor   `json:"next,omitempty"` // nil on the last page
-	Ends     Cursor   `json:"ends"`           // where a Tail goes on
+	Ends     Cursor   `json:"ends"`           // where a Tail starts
 	Searched int      `json:"searched"`       // records that were read
-	Early    bool     `json:"early"`          // the time was over before the page was full
+	Early    bool     `json:"early"`          // the search timed out before the page was full
 	Problem  string   `json:"problem,omitempty"`
 }
 
-// partitionScan is the work of a page in one partition.
+// partitionScan is the progress of a page's search in one partition.
 type partitionScan struct {
 	unread span
 	found  []Record // in the order of the page
@@ -87,7 +87,7 @@ func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
 	return page, nil
 }
 
-// lanes finds the offsets that a query covers, and updates ends.
+// scans finds the offset range of a query in each partition, and updates ends.
 func (s Source) scans(ctx context.Context, q Query, ends Cursor) (map[int32]*partitionScan, error) {
 	var list []client.TopicPartition
 	for _, p := range q.Partitions {
@@ -109,7 +109,7 @@ func (s Source) scans(ctx context.Context, q Query, ends Cursor) (map[int32]*par
 	for i, p := range q.Partitions {
 		all := span{max(from[i].Offset, q.Offset), to[i].Offset}
 		switch {
-		case from[i].Offset < 0: // no record is that young
+		case from[i].Offset < 0: // no record is at or after the time
 			all.from = all.to
 		case q.Cursor != nil && q.Forward:
 			all.from = max(all.from, q.Cursor[p])
@@ -121,8 +121,8 @@ func (s Source) scans(ctx context.Context, q Query, ends Cursor) (map[int32]*par
 	return scans, nil
 }
 
-// search reads until each lane is full or has no more records. A log can only be read forwards, so a search for the newest records goes
-// back in growing steps.
+// search reads until each partition has enough records or no more. A log can only be read forwards, so a search for the
+// newest records goes back in growing steps.
 func (s Source) search(ctx context.Context, q Query, scans map[int32]*partitionScan, page *Page) error {
 	limited, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
@@ -152,7 +152,7 @@ func (s Source) search(ctx context.Context, q Query, scans map[int32]*partitionS
 			l := scans[p]
 			if q.Forward {
 				l.found = found[p]
-			} else if left.from >= left.to { // half a step lacks its newest records
+			} else if left.from >= left.to { // an unfinished step lacks its newest records
 				l.addOlder(step, found[p], enough)
 			}
 			l.full = len(l.found) >= enough
@@ -165,9 +165,9 @@ func (s Source) search(ctx context.Context, q Query, scans map[int32]*partitionS
 	}
 }
 
-// back adds the records of a step backwards.
+// addOlder adds the records of one backward step.
 func (l *partitionScan) addOlder(step int64, found []Record, enough int) {
-	if l.unread.to = max(l.unread.from, l.unread.to-step); len(found) == enough { // older ones may have been dropped
+	if l.unread.to = max(l.unread.from, l.unread.to-step); len(found) == enough { // the step had more; read those again
 		l.unread.to = found[0].Offset
 	}
 	slices.Reverse(found)
@@ -176,8 +176,8 @@ func (l *partitionScan) addOlder(step int64, found []Record, enough int) {
 
 func newest[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
 
-// merge takes up to n records from the fronts of lists, by time. Each list keeps its order. It ends early with a list that goes on
-// elsewhere, because the next record might be there.
+// merge takes up to n records from the fronts of lists, ordered by time. Each list keeps its order. It stops when it
+// has used up a list whose partition has more records (goesOn), because the next record might be there.
 func merge(lists [][]Record, n int, oldestFirst bool, goesOn func(list int) bool) []Record {
 	out, wins := []Record{}, time.Time.After
 	if oldestFirst {

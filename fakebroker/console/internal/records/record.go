@@ -1,12 +1,7 @@
-// Package records reads the records of a topic for people, and makes records from what they type.
+// Package records reads, decodes and filters a topic's records for the console, and builds records from its forms.
 //
-//	record.go   keys and values as text, JSON or hex
-//	filter.go   which records somebody looks for
-//	scan.go     reading ranges of offsets; one record
-//	page.go     a page of records from all partitions, forwards or backwards
-//	tail.go     new records as they come
-//	draft.go    a record in a form, and back
-//	again.go    a record as a command; a dead letter on its way back
+// Nothing in it runs in the background. Each call works on the caller's goroutine, and limits the records that it
+// keeps.
 package records
 
 import (
@@ -38,13 +33,13 @@ const (
 	Hex  = "hex"
 )
 
-// Data is a key, a value or the value of a header, for people.
+// Data is a key, a value or a header's value, as the console shows it.
 type Data struct {
 	Format  string      `json:"format"`
 	Text    string      `json:"text"`
 	Size    int         `json:"size"`              // of the bytes in the record
-	Cut     bool        `json:"cut,omitempty"`     // Text is only the start
-	Schema  string      `json:"schema,omitempty"`  // that Text was decoded with
+	Cut     bool        `json:"cut,omitempty"`     // Text is truncated
+	Schema  string      `json:"schema,omitempty"`  // the schema that Text was decoded with
 	Problem string      `json:"problem,omitempty"` // why it was not decoded
 	Frame   *seam.Frame `json:"-"`
 }
@@ -55,7 +50,7 @@ type Header struct {
 	Value Data   `json:"value"`
 }
 
-// Record is a record for people. It holds no memory of the answer that it came in.
+// Record is a record as the console shows it. It does not keep the memory of its fetch response alive.
 type Record struct {
 	Topic       string    `json:"topic"`
 	Partition   int32     `json:"partition"`
@@ -64,7 +59,7 @@ type Record struct {
 	Key         Data      `json:"key"`
 	Value       Data      `json:"value"`
 	Headers     []Header  `json:"headers"`
-	MoreHeaders int       `json:"more_headers,omitempty"` // that were cut off
+	MoreHeaders int       `json:"more_headers,omitempty"` // how many headers were left out
 }
 
 // Limits for the text of a key or a value, in bytes.
@@ -74,11 +69,11 @@ const (
 	inForm  = 1 << 20
 )
 
-// Decode returns a record for people.
+// Decode converts a record for display, with its schemas if it has any.
 func (s Source) Decode(ctx context.Context, r consumer.Record) Record {
 	out := Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Headers: []Header{},
 		Key: s.data(ctx, r, schemajson.Key, r.Key), Value: s.data(ctx, r, schemajson.Value, r.Value)}
-	if year := r.Timestamp.UTC().Year(); year >= 0 && year <= 9999 { // JSON has no others; some producers write nanoseconds
+	if year := r.Timestamp.UTC().Year(); year >= 0 && year <= 9999 { // JSON needs such a year; some producers write nanoseconds
 		out.Time = r.Timestamp.UTC()
 	}
 	for _, h := range r.Headers {
@@ -102,7 +97,7 @@ func (s Source) data(ctx context.Context, r consumer.Record, side schemajson.Sid
 	return d
 }
 
-// plain returns bytes without a schema.
+// plain converts bytes that have no schema: to JSON, text or hex.
 func plain(b []byte) Data {
 	control := func(r rune) bool { return r < ' ' && r != '\n' && r != '\r' && r != '\t' }
 	switch {
@@ -127,7 +122,7 @@ func (r Record) Within(n int) Record {
 		}
 		h.Key, _ = start(h.Key, n)
 		h.Value = h.Value.Within(n)
-		kept, n = append(kept, h), n-len(h.Key)-len(h.Value.Text)-100 // empty headers take room, too
+		kept, n = append(kept, h), n-len(h.Key)-len(h.Value.Text)-100 // an empty header also takes space on a page
 	}
 	r.Headers = kept
 	return r

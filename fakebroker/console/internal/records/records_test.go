@@ -29,7 +29,7 @@ func TestFilters(t *testing.T) {
 	}
 }
 
-// A form that nobody edits gives the same record, and no record or filter causes a panic.
+// An unedited form gives the same record, and no record or filter causes a panic.
 func FuzzDraft(f *testing.F) {
 	f.Add("", "\na\r\nb\r", "a=b", " \xff\"\n", "a>1", int64(1<<62))
 	f.Add("\x00", `{"a":[1e999,"NaN"]}`, "", "", `a<Inf "`, int64(0))

@@ -15,7 +15,8 @@ import (
 // Cursor is an offset for each partition of a topic. As text the offsets have dots between them.
 type Cursor []int64
 
-// ParseCursor reads the text of a cursor for a topic with n partitions. Partitions that it lacks are at 0. No text is no cursor.
+// ParseCursor parses a cursor for a topic with n partitions. Partitions that the text lacks are at 0. Empty text gives
+// nil.
 func ParseCursor(text string, n int) (Cursor, error) {
 	if text == "" {
 		return nil, nil
@@ -38,11 +39,11 @@ func (c Cursor) String() string {
 // MarshalText returns the text, for JSON.
 func (c Cursor) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
 
-// span is the offsets from one up to, but without, another.
+// span is a range of offsets. from is included, and to is not.
 type span struct{ from, to int64 }
 
-// scan shows the records in a span of each partition to visit, which returns false when it has enough of that partition. The spans shrink
-// as they are read, so after an error they are what is left.
+// scan calls visit for the records in a span of each partition. visit returns false when it has enough of that
+// partition. The spans shrink as they are read, so after an error they hold the unread offsets.
 func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span, visit func(consumer.Batch, consumer.Record) bool, opts ...consumer.Option) error {
 	open := map[int32]*span{}
 	for p, left := range spans {
@@ -75,7 +76,7 @@ func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span, v
 			return err
 		}
 	}
-	for _, left := range open { // they end with markers or gaps
+	for _, left := range open { // their rest has only transaction markers or gaps
 		left.from = left.to
 	}
 	return nil
@@ -98,7 +99,7 @@ func (s *span) read(b consumer.Batch, visit func(consumer.Batch, consumer.Record
 // ErrGone means that a partition has no record at an offset.
 var ErrGone = errors.New("no such record: it is not written yet, or retention or compaction has removed it")
 
-// First returns the first record of a partition from one offset up to, but without, another, and its batch.
+// First returns the first record of a partition with from <= offset < to, and its batch.
 func (s Source) First(ctx context.Context, tp client.TopicPartition, from, to int64) (r consumer.Record, b consumer.Batch, err error) {
 	err = s.scan(ctx, tp.Topic, map[int32]*span{tp.Partition: {from, to}}, func(batch consumer.Batch, record consumer.Record) bool {
 		r, b = record, batch

@@ -10,10 +10,10 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// TailRows is the most records in News. The page keeps as many, so its rows never have a gap.
+// TailRows is the most records in an Update. The page keeps the same number, so its rows never have a gap.
 const TailRows = 200
 
-// Tail reads new records. It has connections and memory of its own, so a tail that nobody reads delays nobody else.
+// Tail reads new records as they arrive. It has its own client, so a stalled browser delays no other page.
 type Tail struct {
 	source   Source
 	consumer *consumer.Consumer
@@ -23,9 +23,9 @@ type Tail struct {
 
 // Update is the result of Tail.Next.
 type Update struct {
-	Count   int      // all records that match
+	Count   int      // how many records matched
 	Records []Record // the last of them, newest first
-	Cursor  Cursor   // where another Tail would go on
+	Cursor  Cursor   // where another Tail would continue
 }
 
 // Tail starts to read at the cursor of a query.
@@ -45,7 +45,8 @@ func (s Source) Tail(q Query) (*Tail, error) {
 	return &Tail{s, c, q.Filter, slices.Clone(q.Cursor)}, nil
 }
 
-// Next returns the records that arrive within d. After an error about one partition the next call goes on with the others.
+// Next returns the records that arrive within d. After an error in one partition, the next call continues with the
+// others.
 func (t *Tail) Next(ctx context.Context, d time.Duration) (update Update, err error) {
 	limited, cancel := context.WithTimeout(ctx, d)
 	defer cancel()

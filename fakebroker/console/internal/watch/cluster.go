@@ -14,10 +14,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// The requests here go to chosen brokers, and are given up soon. Package admin would wait for each partition's leader, and the page would
-// stand still just when a broker fails.
+// The requests in this file go to specific brokers and have short timeouts. Package admin would wait for each
+// partition's leader, so pages would freeze just when a broker fails.
 
-// pause is the time between two rounds.
+// pause returns the time between two polls of the cluster.
 func (s *State) pause() time.Duration {
 	partitions := 0
 	for _, b := range s.Brokers {
@@ -34,8 +34,8 @@ func request[R message.Response](ctx context.Context, w *Watcher, to client.Targ
 	return typed, err
 }
 
-// informed returns the broker to ask. It stays the same while it answers: two brokers may differ for a moment, and leaders would seem to
-// move back and forth.
+// metadataTarget returns the broker to request metadata from. It stays the same while it responds. Two brokers may
+// disagree for a moment, and leaders would then seem to move back and forth.
 func (w *Watcher) metadataTarget(s *State) (_ client.Target, chosen bool) {
 	if id := w.prefer(); id > 0 {
 		return client.Broker(id), true
@@ -55,7 +55,7 @@ func (w *Watcher) metadata(ctx context.Context, s *State) (*message.MetadataResp
 	}
 	timeout := 4 * s.pause()
 	if s.Problem != "" {
-		timeout = 20 * time.Second // it may be far away, or very large
+		timeout = 20 * time.Second // the cluster may be far away, or very large
 	}
 	return request[*message.MetadataResponse](ctx, w, client.AnyBroker(), timeout, req)
 }
@@ -64,7 +64,7 @@ func (w *Watcher) pollCluster(ctx context.Context) time.Duration {
 	old := w.known()
 	meta, err := w.metadata(ctx, old)
 	if err != nil {
-		w.fence.follow(nil) // those that have left may be the only ones now
+		w.fence.follow(nil) // a broker that had left may be the only one running now
 		w.update(func(s *State) { s.Problem, s.source = problem(err), nil })
 		return time.Second
 	}
@@ -88,7 +88,7 @@ func (w *Watcher) pollCluster(ctx context.Context) time.Duration {
 	return next.pause()
 }
 
-// layout returns the brokers and topics of an answer, with the offsets that were known before.
+// layout builds the brokers and topics from a Metadata response, with the offsets of the previous poll.
 func layout(old *State, meta *message.MetadataResponse, now time.Time) *State {
 	text := func(s *string) string { return *cmp.Or(s, new(string)) }
 	s := &State{Since: old.Since, At: now, ClusterID: text(meta.ClusterId), source: old.source}
@@ -147,7 +147,7 @@ func topicOf(name string, entry message.MetadataResponseTopic, old *Topic) *Topi
 	return t
 }
 
-// listOffsets asks each broker where its partitions start and end.
+// listOffsets requests the start and end offsets of all partitions from their leaders.
 func (w *Watcher) listOffsets(ctx context.Context, s *State) {
 	led := map[int32][]offsets.Place{}
 	for _, t := range s.Topics {
@@ -191,7 +191,7 @@ func (w *Watcher) listLeaderOffsets(ctx context.Context, s *State, broker int32,
 		}
 		for tp, entry := range offsets.Listed(resp) {
 			switch p := s.Topic(tp.Topic).Partition(tp.Partition); {
-			case p == nil || p.Leader != broker || entry.ErrorCode != 0: // it has moved; the next round finds it
+			case p == nil || p.Leader != broker || entry.ErrorCode != 0: // the leader has changed; the next poll finds the new one
 			case where == offsets.Latest:
 				p.End, p.Flow = entry.Offset, p.Flow.at(s.At, entry.Offset)
 			default:

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// maxEvents is how many events the cluster keeps, and each group.
+// maxEvents is how many events are kept for the cluster, and for each group.
 const maxEvents = 100
 
-// Event is a change, in words.
+// Event is a change in the cluster or a group, described for people.
 type Event struct {
 	At     time.Time `json:"time"`
 	Text   string    `json:"text"`
@@ -24,8 +24,8 @@ func remember(list []Event, more ...Event) []Event {
 	return list[max(0, len(list)-maxEvents):]
 }
 
-// changes collects the names of things with the same change, so that a failed broker makes a few events and not thousands. A key is a
-// noun, a bar, and the rest of a sentence.
+// changes groups names by the change that happened to them, so a failed broker causes a few events and not thousands. A
+// key has the form "topic|deleted": a noun, a bar, and the rest of the sentence.
 type changes map[string][]string
 
 func (c changes) add(name, sentence string, args ...any) {
@@ -52,7 +52,7 @@ func (c changes) events(now time.Time) (all []Event) {
 
 func clusterEvents(old, next *State) (all []Event) {
 	if old.Since != next.Since {
-		return nil // nobody knows when it happened
+		return nil // polling was interrupted, so the time of a change is unknown
 	}
 	words := map[string]string{Running: "is in the cluster", Silent: "does not answer", Absent: "left the cluster"}
 	for _, b := range next.Brokers {
@@ -110,7 +110,8 @@ func quorumEvents(old, next Quorum, now time.Time) []Event {
 	return []Event{{At: now, Text: fmt.Sprintf("node %d was elected as controller", next.Leader), Detail: fmt.Sprint("epoch ", next.Epoch)}}
 }
 
-// groupEvents returns the causes of rebalances as far as a client can see them. Kafka does not tell why a member is gone.
+// groupEvents returns the causes of rebalances, as far as a client can see them. Kafka does not report why a member is
+// gone.
 func groupEvents(old, next *Group, now time.Time) (all []Event) {
 	if old.Members == nil {
 		return nil

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// Fence keeps the console's clients away from brokers that the cluster has dropped. Behind a split such a broker still answers, with old
-// leaders and old records. If it is paused, it holds each request until its timeout.
+// Fence keeps the console's clients from using brokers that the cluster has fenced. After a network split such a broker
+// still responds, with stale leaders and records. A paused one holds each request until its timeout.
 type Fence struct {
 	// Dial opens the connections that the fence allows.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -29,7 +29,7 @@ func (c *fenced) Close() error {
 	return c.Conn.Close()
 }
 
-// DialContext is for client.Dialer.
+// DialContext dials unless the address is blocked. Pass it to client.Dialer.
 func (f *Fence) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	f.mu.Lock()
 	blocked := f.blocked[addr]
@@ -46,7 +46,7 @@ func (f *Fence) DialContext(ctx context.Context, network, addr string) (net.Conn
 	return c, nil
 }
 
-// follow bars the absent ones of these brokers, and no others.
+// follow blocks the addresses of the absent brokers, closes their connections, and unblocks all others.
 func (f *Fence) follow(brokers []Broker) {
 	blocked := map[string]bool{}
 	for _, b := range brokers {

@@ -2,10 +2,11 @@ package watch
 
 import "time"
 
-// Window is how far back a Flow knows.
+// Window is how much history a Flow keeps.
 const Window = time.Minute
 
-// Flow says when an offset has grown. Between two looks it is taken to grow evenly. An offset that stands still needs no memory.
+// Flow records how an offset has grown over time. It assumes even growth between two polls. An offset that does not
+// change takes no memory.
 type Flow struct {
 	seen   time.Time
 	offset int64
@@ -17,7 +18,7 @@ type step struct {
 	first, end int64
 }
 
-// at returns the flow after another look.
+// at returns the flow with the offset of another poll added.
 func (f Flow) at(now time.Time, offset int64) Flow {
 	switch {
 	case offset < f.offset || f.offset < 0 || now.Sub(f.seen) > Window:
@@ -50,7 +51,7 @@ func (f Flow) rate(now, since time.Time, d time.Duration) (n float64) {
 	return n / d.Seconds()
 }
 
-// passed returns when the record at an offset was written, if that was seen.
+// passed returns when the record at an offset was written, if that was within the recorded history.
 func (f Flow) passed(offset int64) (time.Time, bool) {
 	for _, s := range f.steps {
 		if s.first <= offset && offset < s.end {

@@ -16,7 +16,7 @@ import (
 const (
 	// History is how long the lag of a group is remembered.
 	History = 5 * time.Minute
-	// maxLookups is how many records one round reads for their timestamps.
+	// maxLookups is how many records one poll reads to learn their timestamps.
 	maxLookups = 32
 )
 
@@ -26,7 +26,7 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 	defer cancel()
 	listed, err := adm.ListGroups(listing, admin.GroupFilter{})
 	groups := mergeListed(old, listed, err != nil)
-	w.update(func(s *State) { s.Groups, s.GroupsProblem = groups, problem(err) }) // names first: the lag of many groups takes a while
+	w.update(func(s *State) { s.Groups, s.GroupsProblem = groups, problem(err) }) // publish the names first: the lag of many groups takes a while
 
 	pause := pace(len(groups), 200)
 	lagCtx, cancel := context.WithTimeout(ctx, 3*pause)
@@ -48,7 +48,8 @@ func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
 	return pause
 }
 
-// mergeListed returns the listed groups as they were known before. If the list is partial, no group is forgotten.
+// mergeListed returns the listed groups, each with its data from the previous poll. If the list is partial, it keeps
+// the unlisted groups, too.
 func mergeListed(old *State, listed []admin.ListedGroup, partial bool) (groups []*Group) {
 	for _, l := range listed {
 		groups = append(groups, cmp.Or(old.Group(l.ID), &Group{ID: l.ID, Type: string(l.Type), State: string(l.State), Coordinator: l.Coordinator, Lag: Unknown}))
@@ -74,7 +75,8 @@ func lags(ctx context.Context, adm *admin.Admin, groups []*Group) map[string]adm
 	return all
 }
 
-// after returns the group after another answer. If that has failed, the group stays where it was, and the partitions go on.
+// updated returns the group with the result of another poll. If that poll has failed, the committed offsets stay as
+// they were, and only the end offsets advance.
 func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Group {
 	g := *old
 	g.Positions = slices.Clone(old.Positions)
@@ -115,7 +117,8 @@ func members(d admin.Group) []Member {
 	return all
 }
 
-// measure sets the lag in records. If the first of them was seen to arrive, it also sets its time. The partition may be nil.
+// measure sets the lag in records. If the watcher saw the oldest uncommitted record arrive, it also sets that time. The
+// partition may be nil.
 func (p *Position) measure(in *Partition, share bool, now time.Time) {
 	if in != nil && !in.Flow.seen.IsZero() {
 		p.End = max(p.End, in.End)
@@ -130,7 +133,8 @@ func (p *Position) measure(in *Partition, share bool, now time.Time) {
 	}
 }
 
-// date reads the timestamps of records that groups wait at, and that nobody saw arrive. The order of the map gives each its turn.
+// readTimestamps reads the records at committed offsets whose arrival the watcher did not see. The random order of the
+// map gives each its turn over several polls.
 func (w *Watcher) readTimestamps(ctx context.Context, groups []*Group) {
 	type record struct {
 		client.TopicPartition
@@ -139,7 +143,8 @@ func (w *Watcher) readTimestamps(ctx context.Context, groups []*Group) {
 	waiting := map[record][]*Position{}
 	for _, g := range groups {
 		for i := range g.Positions {
-			// A lag of 1 may be the marker of a transaction, which some consumers never commit. Only reading tells.
+			// A lag of 1 may be only a transaction marker, which some consumers never commit. The offset must be read
+			// to know.
 			if p := &g.Positions[i]; p.Records > 0 && (!p.exact || p.Records == 1 && p.read != p.End) {
 				at := record{p.place(), p.Committed}
 				waiting[at] = append(waiting[at], p)
@@ -165,7 +170,7 @@ func (w *Watcher) readTimestamps(ctx context.Context, groups []*Group) {
 	}
 }
 
-// sum sets the lag in seconds, the figures of the whole group, and its history.
+// sum sets each partition's lag in seconds, and the group's totals and history.
 func (g *Group) sum(now time.Time) {
 	for len(g.History) > 0 && now.Sub(g.History[0].At) > History {
 		g.History = g.History[1:]

@@ -43,7 +43,7 @@ func quorumOf(resp *message.DescribeQuorumResponse) (Quorum, error) {
 		return Quorum{}, errcode.Code(p.ErrorCode)
 	}
 	q := Quorum{Leader: p.LeaderId, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark}
-	now := int64(0) // on the leader's clock, which reports it as its own last fetch
+	now := int64(0) // the leader's clock: it reports the current time as its own last fetch
 	for _, r := range p.CurrentVoters {
 		now = max(now, r.LastFetchTimestamp)
 	}

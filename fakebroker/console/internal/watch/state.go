@@ -9,9 +9,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
-// State is what is known about a cluster. It never changes, nor does anything in it. Lists are sorted by name or id.
+// State is a snapshot of a cluster. It is immutable, with everything in it. Lists are sorted by name or id.
 type State struct {
-	Since, At time.Time // the first and the last answer about topics, without a long break between them
+	Since, At time.Time // the first and the last successful poll of topics since the last long gap
 	ClusterID string
 	Brokers   []Broker
 	Topics    []*Topic
@@ -20,10 +20,10 @@ type State struct {
 	Quorum    Quorum
 	Events    []Event // the oldest first
 
-	// Why the last question has failed. The answer before it is kept.
+	// Why the last poll of each kind has failed. The result of the poll before it is kept.
 	Problem, GroupsProblem, RegistryProblem string
 
-	source *int32 // the broker to ask for metadata
+	source *int32 // the broker to request metadata from
 }
 
 // Broker is a broker that is or was in the cluster.
@@ -40,7 +40,7 @@ type Broker struct {
 // The states of a Broker.
 const (
 	Running = "running"
-	Silent  = "silent" // it is in the cluster, and has not answered
+	Silent  = "silent" // the cluster lists it, but it has not responded
 	Absent  = "absent" // the cluster does not list it
 )
 
@@ -50,13 +50,13 @@ type Topic struct {
 	ID         string      `json:"id"`
 	Partitions []Partition `json:"partitions"` // by id
 	Replicas   int         `json:"replicas"`
-	Records    int64       `json:"records"` // offsets between start and end: markers and compacted records count, too
+	Records    int64       `json:"records"` // end minus start offsets, so markers and compacted records count, too
 	Rate       float64     `json:"records_per_second"`
 	Offline    int         `json:"offline"`          // partitions without a leader
 	Lacking    int         `json:"under_replicated"` // partitions with replicas out of sync
 }
 
-// Internal reports whether the topic belongs to Kafka or to a tool, by the custom for names.
+// Internal reports whether the topic belongs to Kafka or to a tool. By convention such names start with "_".
 func (t *Topic) Internal() bool { return strings.HasPrefix(t.Name, "_") }
 
 // Partition is a partition of a Topic.
@@ -80,21 +80,21 @@ type Group struct {
 	Coordinator int32      `json:"coordinator"`
 	Members     []Member   `json:"members"`
 	Positions   []Position `json:"partitions"`
-	Lag                    // the sum of the records, and the longest time
-	Rate        float64    `json:"records_per_second"` // that it commits
+	Lag                    // the sum of the records, and the longest time, of all partitions
+	Rate        float64    `json:"records_per_second"` // committed records
 	Problem     string     `json:"problem,omitempty"`
 	History     []Point    `json:"-"`
 	Events      []Event    `json:"-"`
 	epoch       int32
 }
 
-// Lag says how far a group is behind.
+// Lag is the consumer lag of a group, in one partition or in several.
 type Lag struct {
 	Records int64   `json:"lag"`         // -1 if unknown
 	Seconds float64 `json:"lag_seconds"` // the age of the oldest record that is not committed; -1 if unknown
 }
 
-// Plus returns the lag in two places together.
+// Plus returns the combined lag of two partitions, or sets of them.
 func (l Lag) Plus(other Lag) Lag {
 	switch {
 	case other.Records < 0:
@@ -126,7 +126,7 @@ type Member struct {
 	topics   []string
 }
 
-// Position is where a Group is in a partition.
+// Position is the committed offset and lag of a Group in one partition.
 type Position struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -134,18 +134,18 @@ type Position struct {
 	End       int64  `json:"end"`
 	Lag
 	Member    string    `json:"member,omitempty"`
-	flow      Flow      // of Committed
-	written   time.Time // the record at Committed; zero if unknown
-	exact     bool      // written is of that record, and not of an earlier one
-	read      int64     // End, when the record was last read
-	noRecords bool      // there was no record up to read: only markers or gaps
+	flow      Flow      // how Committed has grown
+	written   time.Time // when the record at Committed was written; zero if unknown
+	exact     bool      // false if written is still the time of an earlier record
+	read      int64     // the value of End when the record was last read
+	noRecords bool      // up to read, the log had only transaction markers or gaps
 }
 
 func (p *Position) place() client.TopicPartition {
 	return client.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 }
 
-// Quorum is the controllers and those who follow their log.
+// Quorum is the KRaft quorum: the controllers, and the observers of their log.
 type Quorum struct {
 	Leader        int32   `json:"leader"`
 	Epoch         int32   `json:"epoch"`

@@ -1,14 +1,8 @@
-// Package watch asks a cluster again and again, and remembers how it changes. All pages show the same State, so the load on the cluster
+// Package watch polls a cluster and records how it changes. All pages show the same State, so the load on the cluster
 // does not grow with the number of browsers.
 //
-//	watch.go    the loops that ask, while somebody looks
-//	state.go    what is known
-//	cluster.go  asking for brokers, topics and offsets
-//	quorum.go   asking for the controllers
-//	groups.go   asking for groups and their lag
-//	fence.go    no requests to brokers that the cluster has dropped
-//	flow.go     when offsets have moved: rates, and lag as a time
-//	events.go   the difference between two answers, in words
+// Four goroutines poll: topics and offsets, the KRaft quorum, groups, and the schema registry. They run only while
+// pages use the state. Each publishes a new, immutable State under the Watcher's mutex.
 package watch
 
 import (
@@ -23,10 +17,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
-// idleTimeout is how long the loops go on after the last look.
+// idleTimeout is how long polling continues after the last call of Look or Fresh.
 const idleTimeout = 10 * time.Minute
 
-// Watcher holds the State of a cluster. Any goroutine may use it.
+// Watcher polls a cluster and holds its State. It is safe for concurrent use.
 type Watcher struct {
 	source records.Source
 	fence  *Fence       // of the source's client
@@ -34,25 +28,26 @@ type Watcher struct {
 	loops  []*loop
 	stop   context.CancelFunc
 	ended  sync.WaitGroup
-	focus  atomic.Value // the id of a group
+	focus  atomic.Value // the group id from Focus
 
-	mu      sync.Mutex // also for the fields of loops
+	mu      sync.Mutex // also guards the fields of each loop
 	state   *State
 	changed chan struct{} // closed at each change
 	looked  time.Time
 }
 
-// loop asks one kind of question. Each kind has its own, so that a slow coordinator or registry does not hide a change of leaders.
+// loop is the goroutine for one kind of poll. Each kind has its own, so a slow coordinator or registry does not delay a
+// change of leaders.
 type loop struct {
 	poll        func(context.Context) (pause time.Duration)
 	wake        chan struct{}
-	begun, done int           // rounds
-	took        time.Duration // the last round
+	begun, done int           // counts of polls
+	took        time.Duration // duration of the last poll
 	asleep      bool
-	large       bool // its answers are so large that it pauses for some seconds
+	large       bool // the cluster is so large that the loop pauses for over 3 s
 }
 
-// New returns a watcher. It sends no request before the first look.
+// New returns a watcher. It sends no request before the first call of Look or Fresh.
 func New(source records.Source, fence *Fence, prefer func() int32) *Watcher {
 	ctx, stop := context.WithCancel(context.Background())
 	w := &Watcher{source: source, fence: fence, prefer: prefer, stop: stop, state: &State{}, changed: make(chan struct{})}
@@ -110,14 +105,14 @@ func (w *Watcher) update(change func(*State)) {
 	w.state, w.changed = &next, make(chan struct{})
 }
 
-// known returns the state, and does not count as a look.
+// known returns the state. Unlike Look, it does not keep the loops running.
 func (w *Watcher) known() *State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.state
 }
 
-// Look returns the state as it is, and keeps the loops running.
+// Look returns the current state, and keeps the loops running.
 func (w *Watcher) Look() *State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -130,8 +125,9 @@ func (w *Watcher) Look() *State {
 	return w.state
 }
 
-// Fresh asks the cluster now, and waits for the answers at most for patience. It leaves out questions that took longer the last time.
-// With less than a second it also leaves out large ones. Only the very first list of topics is awaited as long as ctx allows.
+// Fresh polls now, and waits for the results up to timeout. It skips loops whose last poll took longer than that. With
+// a timeout below a second it also skips large ones. Only the very first list of topics is awaited as long as ctx
+// allows.
 func (w *Watcher) Fresh(ctx context.Context, timeout time.Duration) *State {
 	wanted := map[*loop]int{}
 	w.mu.Lock()
@@ -161,10 +157,10 @@ func (w *Watcher) Fresh(ctx context.Context, timeout time.Duration) *State {
 	}
 }
 
-// Focus names the group whose lag in seconds is found first. With many groups the others take some rounds.
+// Focus names the group whose lag in seconds is computed first. With many groups, the others take several polls.
 func (w *Watcher) Focus(group string) { w.focus.Store(group) }
 
-// Note adds an event that the cluster cannot tell, such as a click.
+// Note adds an event that polling cannot see, such as the use of a fault button.
 func (w *Watcher) Note(e Event) { w.update(func(s *State) { s.Events = remember(s.Events, e) }) }
 
 func (w *Watcher) pollRegistry(ctx context.Context) time.Duration {
@@ -184,7 +180,8 @@ func (w *Watcher) pollRegistry(ctx context.Context) time.Duration {
 	return 3 * pace(len(all), 100)
 }
 
-// pace is a second, and another one for each so many things: a large cluster is asked less often.
+// pace returns the pause between polls: a second, plus one for each perSecond things. So a large cluster is polled less
+// often.
 func pace(things, perSecond int) time.Duration {
 	return time.Duration(1+things/perSecond) * time.Second
 }

@@ -1,10 +1,8 @@
-// Package avro reads Avro schemas, writes them as Apache Avro for Java does, and compares them by its rules.
+// Package avro parses Avro schemas, prints them as Apache Avro for Java does, and checks compatibility by its rules. It
+// also converts records to JSON and back.
 //
-//	avro.go     Parse: package twmb/avro says whether a schema is valid
-//	model.go    the schema as a graph
-//	print.go    the graph as text
-//	compare.go  can one read what the other has written?
-//	values.go   records as JSON
+// The library twmb/avro validates schemas and handles the binary encoding. Everything else works on this package's own
+// graph of types.
 package avro
 
 import (
@@ -25,7 +23,8 @@ type Schema struct {
 	canonical string
 }
 
-// Parse reads a schema. imports are those that it refers to, and those that these refer to, each after the ones it needs itself.
+// Parse parses and validates a schema. imports are the schemas that it refers to, directly or not, each after its own
+// references.
 func Parse(text string, imports []schema.Import) (*Schema, error) {
 	v, err := parseJSON(text)
 	if err != nil {
@@ -47,7 +46,7 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 	return Stored(text, imports)
 }
 
-// ImportError is a schema that another one refers to, and that is not valid.
+// ImportError reports that a referenced schema is invalid.
 type ImportError struct {
 	Name string
 	Err  error
@@ -56,7 +55,7 @@ type ImportError struct {
 func (e *ImportError) Error() string { return "the referenced schema " + e.Name + ": " + e.Err.Error() }
 func (e *ImportError) Unwrap() error { return e.Err }
 
-// Stored reads a schema without checking it: other registries accept more than Parse does.
+// Stored parses a schema without validating it, because other registries accept more than Parse does.
 func Stored(text string, imports []schema.Import) (*Schema, error) {
 	b := builder{names: map[string]*node{}}
 	for _, i := range imports {
@@ -82,10 +81,10 @@ func Stored(text string, imports []schema.Import) (*Schema, error) {
 // Canonical implements schema.Schema: the text that Schema.toString of Apache Avro returns.
 func (s *Schema) Canonical() string { return s.canonical }
 
-// Normal implements schema.Schema: the same with properties and aliases in order.
+// Normal implements schema.Schema: the canonical text with properties and aliases sorted.
 func (s *Schema) Normal() string { return s.print(true) }
 
-// Format implements schema.Schema: "resolved" has the types of other schemas in it.
+// Format implements schema.Schema. The format "resolved" inlines the types of referenced schemas.
 func (s *Schema) Format(name string) string {
 	if name != "resolved" {
 		return s.canonical
@@ -95,10 +94,10 @@ func (s *Schema) Format(name string) string {
 
 var quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 
-// locate adds the place to an error of the parser, which names what it is about.
+// locate adds a line and column to an error of the library. It searches the schema for the name that the error quotes.
 func locate(text string, v *ordered.Value, err error) error {
 	problem := err.Error()
-	for _, outer := range []string{"invalid record field: ", "invalid union: "} { // one for each type around it
+	for _, outer := range []string{"invalid record field: ", "invalid union: "} { // the library adds a prefix for each enclosing type
 		if i := strings.LastIndex(problem, outer); i >= 0 {
 			problem = problem[i+len(outer):]
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// promotions are the kinds that a reader's kind takes besides itself.
+// promotions lists, for a reader's type, the other writer's types that it can read.
 var promotions = map[string][]string{
 	"long":   {"int"},
 	"float":  {"int", "long"},
@@ -23,14 +23,15 @@ const maxPairs = 100_000
 
 type pair struct{ reader, writer *node }
 
-// comparison goes through two schemas side by side. Its rules are those of SchemaCompatibility of Apache Avro for Java.
+// comparison walks a reader's and a writer's schema together. Its rules are those of SchemaCompatibility in Apache Avro
+// for Java.
 type comparison struct {
-	seen   map[pair][]schema.Problem // nil while a pair is compared: then it is taken for compatible
+	seen   map[pair][]schema.Problem // a pair in progress is nil, so recursion counts as compatible
 	unions map[*node]map[string]*node
 	pairs  int
 }
 
-// branch is the type of a union that has the kind and the name of another type.
+// branch returns the branch of a union with the same kind and name as like, or nil.
 func (c *comparison) branch(union, like *node) *node {
 	names := c.unions[union]
 	if names == nil {
@@ -91,7 +92,7 @@ func (c *comparison) kinds(r, w *node, at place) (found []schema.Problem) {
 		Reader: fmt.Sprintf("keep %s, or use a union of both", w), Writer: keepWritten(r)}}
 }
 
-// keepWritten says what a writer may use for a reader's type.
+// keepWritten returns the advice for a writer: the types that r can read.
 func keepWritten(r *node) string {
 	out := "keep " + r.String()
 	if others := promotions[r.kind]; len(others) > 0 {
@@ -100,7 +101,7 @@ func keepWritten(r *node) string {
 	return out
 }
 
-// union: one branch that can read is enough.
+// union compares a reader's union with a writer's type. It is enough that one branch can read it.
 func (c *comparison) union(r, w *node, at place) []schema.Problem {
 	if same := c.branch(r, w); same != nil && len(c.compare(same, w, at)) == 0 {
 		return nil
@@ -112,7 +113,7 @@ func (c *comparison) union(r, w *node, at place) []schema.Problem {
 			return nil
 		}
 		if branch.kind == w.kind && near == nil && w.kind != "fixed" {
-			near = found // the branch that was meant says more than "no branch"
+			near = found // problems of a branch of the same kind say more than "no branch"
 		}
 	}
 	if near != nil {
@@ -150,7 +151,7 @@ func (c *comparison) same(r, w *node, at place) (found []schema.Problem) {
 	return found
 }
 
-// symbols: what the writer may write, the reader knows or has a default for.
+// symbols checks that the reader's enum has each of the writer's symbols, or a default.
 func symbols(r, w *node, at place) []schema.Problem {
 	missing := slices.DeleteFunc(slices.Clone(w.symbols), func(s string) bool { return r.hasSymbol[s] })
 	if len(missing) == 0 || r.defaultValue != nil && r.hasSymbol[r.defaultValue.Text] {
@@ -170,7 +171,7 @@ func (c *comparison) field(f field, r, w *node, at place) []schema.Problem {
 		indexes = append(indexes, own)
 	}
 	for _, alias := range f.aliases {
-		_, taken := r.fieldIndex[alias] // by another field, so a schema with such an alias can read itself
+		_, taken := r.fieldIndex[alias] // ignoring it lets a schema with such an alias read itself
 		if i, found := w.fieldIndex[alias]; found && !(hasOwn && taken) {
 			indexes = append(indexes, i)
 		}
@@ -195,7 +196,7 @@ func (c *comparison) field(f field, r, w *node, at place) []schema.Problem {
 		Reader: fmt.Sprintf("add a default to '%s'", at.field), Writer: fmt.Sprintf("keep the field '%s'", at.field)}}
 }
 
-// String is the type in a few words, for errors.
+// String describes the type in a few words, for errors.
 func (n *node) String() string {
 	if n.named() {
 		return n.kind + " '" + n.full() + "'"
@@ -203,7 +204,7 @@ func (n *node) String() string {
 	return n.kind
 }
 
-// place is where the comparison is: a JSON pointer, as Apache Avro's, and the field by the names of all fields above it.
+// place is a position in the schema: a JSON pointer as Apache Avro reports it, and the dotted path of field names.
 type place struct {
 	path  []string
 	field string

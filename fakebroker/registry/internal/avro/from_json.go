@@ -146,7 +146,7 @@ func (c *converter) chooseBranch(union *node, v *ordered.Value) (chosen choice) 
 		errs = append(errs, err)
 	}
 	if i := slices.IndexFunc(errs, func(err error) bool { _, ok := err.(*fieldError); return ok }); i >= 0 {
-		return choice{err: errs[i]} // that branch fits at least at its top
+		return choice{err: errs[i]} // the value has that branch's shape, so its error says most
 	}
 	if len(errs) == 1 || namedBranch(union, v) != nil {
 		return choice{err: errs[0]}

@@ -145,7 +145,7 @@ func (t timeType) parse(text string) (time.Time, bool) {
 		return at, err == nil
 	case timeOfDay:
 		text = "1970-01-01T" + text + "Z"
-	case localTime: // with a zone of its own, the text has two and is refused
+	case localTime: // adding Z makes a text that has its own zone invalid
 		if len(text) == len(time.DateOnly) {
 			text += "T00:00"
 		}

@@ -8,9 +8,9 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/ordered"
 )
 
-// node is one type. Names lead to the node that they mean, so the graph of a recursive type has circles.
+// node is one Avro type. A reference by name points to the type's node, so a recursive type is a graph with a cycle.
 type node struct {
-	kind         string // null boolean int long float double bytes string record error enum fixed array map union; or a name that nothing defines
+	kind         string // Avro's name of the type, "union", or an undefined name
 	name         string // of record, enum and fixed, without the namespace
 	space        string
 	aliases      []string // full names
@@ -54,7 +54,7 @@ func (n *node) fixedSize() int {
 	return size
 }
 
-// named types have a name and are defined once.
+// named reports whether the type has a name. Such a type is defined once, and then referred to.
 func (n *node) named() bool {
 	return n.kind == "record" || n.kind == "error" || n.kind == "enum" || n.kind == "fixed"
 }
@@ -68,10 +68,10 @@ func join(space, name string) string {
 
 var primitives = []string{"null", "boolean", "int", "long", "float", "double", "bytes", "string"}
 
-// builder reads valid schemas. From others it makes something, and never fails.
+// builder builds the graph of a schema. It never fails: for an invalid schema it builds as much as it can.
 type builder struct{ names map[string]*node }
 
-// node reads a type below the namespace space.
+// node builds a type whose enclosing namespace is space.
 func (b *builder) node(v *ordered.Value, space string) *node {
 	switch v.Kind {
 	case ordered.String:
@@ -146,7 +146,7 @@ func (b *builder) object(v *ordered.Value, space string) *node {
 	return n
 }
 
-// parts are what only one kind of named types has.
+// parts reads the fields of a record, the symbols of an enum, or the size of a fixed.
 func (b *builder) parts(n *node, v *ordered.Value, space string) {
 	switch n.kind {
 	case "record", "error":
@@ -181,7 +181,7 @@ func (b *builder) field(v *ordered.Value, space string) field {
 	return f
 }
 
-// names are the name and the namespace of a named type.
+// names returns the name and the namespace of a named type.
 func names(v *ordered.Value, space string) (string, string) {
 	name := v.Get("name").Str()
 	if i := strings.LastIndexByte(name, '.'); i >= 0 {
@@ -193,7 +193,7 @@ func names(v *ordered.Value, space string) (string, string) {
 	return name, space
 }
 
-// rest are the members that Avro gives no meaning to.
+// rest returns the members of v that are not in known: its custom properties.
 func rest(v *ordered.Value, known ...string) (out []ordered.Member) {
 	for _, m := range v.Members {
 		if !slices.Contains(known, m.Name) {

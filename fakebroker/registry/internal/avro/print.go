@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/ordered"
 )
 
-// printer writes a schema: a type in full where it is first, then by its name.
+// printer prints a schema. A named type is printed in full the first time, and by its name after that.
 type printer struct {
 	b      []byte
 	known  map[string]bool
@@ -24,7 +24,7 @@ func (s *Schema) print(sorted bool) string {
 		p.known = map[string]bool{}
 	}
 	if s.root.named() {
-		delete(p.known, s.root.full()) // the schema itself is never only a name
+		delete(p.known, s.root.full()) // always define the root, even if a reference has its name
 	}
 	p.node(s.root, "")
 	return string(p.b)
@@ -32,7 +32,7 @@ func (s *Schema) print(sorted bool) string {
 
 func (p *printer) text(s string) { p.b = append(p.b, s...) }
 
-// pair begins a member of an object that has others already.
+// pair prints a comma and the name of the next member of an object.
 func (p *printer) pair(name string) { p.b = append(ordered.AppendString(append(p.b, ','), name), ':') }
 
 func (p *printer) node(n *node, space string) {
@@ -171,7 +171,7 @@ func (p *printer) strings(list []string) {
 	p.text("]")
 }
 
-// short is a full name as it is written inside a namespace.
+// short returns a full name as it is written inside a namespace.
 func short(full, space string) string {
 	i := strings.LastIndexByte(full, '.')
 	if i < 0 || full[:i] != space || slices.Contains(primitives, full[i+1:]) {

@@ -16,16 +16,16 @@ type contextID struct {
 
 type contextGUID struct{ context, guid string }
 
-// Catalog is the state. All methods may be called from any goroutine.
+// Catalog is the registry's state in memory. It is safe for concurrent use.
 type Catalog struct {
 	mu       sync.RWMutex
-	subjects map[string][]*Entry // by version
+	subjects map[string][]*Entry // sorted by version
 	ids      map[contextID][]*Entry
 	guids    map[contextGUID]int
 	configs  map[string]*Config
 	modes    map[string]Mode
-	contexts map[string]bool // besides "."
-	last     map[string]int  // the highest id that was given away, by context
+	contexts map[string]bool // without the default context "."
+	last     map[string]int  // the highest id ever assigned, by context
 }
 
 // New returns a catalog without schemas.
@@ -34,7 +34,8 @@ func New() *Catalog {
 		modes: map[string]Mode{}, contexts: map[string]bool{}, last: map[string]int{}}
 }
 
-// Apply carries out a record. An error means that the record changes nothing. time is that of the record, in milliseconds.
+// Apply applies a record of the topic. An error means that the record is invalid. time is its timestamp in
+// milliseconds.
 func (c *Catalog) Apply(r Record, time int64) error {
 	var k key
 	if err := json.Unmarshal(r.Key, &k); err != nil {
@@ -84,7 +85,7 @@ func (c *Catalog) Apply(r Record, time int64) error {
 	return nil
 }
 
-// with decodes a value and hands it over, if there is one.
+// with decodes a record's value and calls do with it. It does nothing for a tombstone.
 func with[T any](value []byte, do func(T)) error {
 	if len(value) == 0 || string(value) == "null" {
 		return nil
@@ -159,7 +160,7 @@ func (c *Catalog) remove(subject string, version int) {
 	}
 }
 
-// below are the subjects with a name, or those in a context, or all of them with an empty name.
+// below is Below without locking.
 func (c *Catalog) below(name string) (out []string) {
 	context, rest := Split(name)
 	for s := range c.subjects {
@@ -171,14 +172,16 @@ func (c *Catalog) below(name string) (out []string) {
 	return out
 }
 
-// Below are the subjects with a name, or all of a context when the name is one: ":.blue:", or "" for the context without a name.
+// Below returns the subject with this name, if it exists. For a context it returns all its subjects. A context is
+// written as ":.blue:", and the default one as "".
 func (c *Catalog) Below(name string) []string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.below(name)
 }
 
-// Subjects are all subjects that begin with a prefix, of every context for the prefix ":*:".
+// Subjects returns the sorted subjects that begin with a prefix. A prefix that starts with ":*:" matches in every
+// context.
 func (c *Catalog) Subjects(prefix string) []string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -195,42 +198,42 @@ func (c *Catalog) Subjects(prefix string) []string {
 	})
 }
 
-// Versions are the entries of a subject in the order of their versions, with the deleted ones. Do not change the slice.
+// Versions returns the entries of a subject by version, including soft deleted ones. Do not change the slice.
 func (c *Catalog) Versions(subject string) []*Entry {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return slices.Clip(c.subjects[subject])
 }
 
-// ByID are the entries with an id in a context. Do not change the slice.
+// ByID returns the entries with an id in a context. Do not change the slice.
 func (c *Catalog) ByID(context string, id int) []*Entry {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return slices.Clip(c.ids[contextID{context, id}])
 }
 
-// ByGUID is the id of a GUID in a context, 0 if there is none.
+// ByGUID returns the id of a GUID in a context, or 0.
 func (c *Catalog) ByGUID(context, guid string) int {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.guids[contextGUID{context, guid}]
 }
 
-// Contexts are all contexts, with "." first.
+// Contexts returns all contexts, with the default context "." first.
 func (c *Catalog) Contexts() []string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return append([]string{"."}, slices.Sorted(maps.Keys(c.contexts))...)
 }
 
-// LastID is the highest id that was ever given away in a context.
+// LastID returns the highest id that was ever assigned in a context.
 func (c *Catalog) LastID(context string) int {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.last[context]
 }
 
-// ReferencedBy are the entries that refer to a version of a subject.
+// ReferencedBy returns the entries that refer to a version of a subject.
 func (c *Catalog) ReferencedBy(subject string, version int, deleted bool) (out []*Entry) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -247,7 +250,8 @@ func (c *Catalog) ReferencedBy(subject string, version int, deleted bool) (out [
 	return out
 }
 
-// Qualify is the subject that a reference of another subject means: one without a context is in that of the other.
+// Qualify returns the subject that to means in a reference or alias of from. Without its own context, it is in that of
+// from.
 func Qualify(from, to string) string {
 	if strings.HasPrefix(to, ":.") {
 		return Normalize(to)
@@ -256,7 +260,7 @@ func Qualify(from, to string) string {
 	return Join(context, to)
 }
 
-// Normalize writes a subject in the one way that is stored: without the context ".".
+// Normalize returns a subject as it is stored: without the prefix of the default context.
 func Normalize(subject string) string {
 	context, name := Split(subject)
 	return Join(context, name)

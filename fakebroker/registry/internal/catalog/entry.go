@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// Entry is one version of a subject. It does not change: a deleted version is a new entry.
+// Entry is one version of a subject. It is immutable: a soft delete replaces it by a new entry.
 type Entry struct {
 	Subject    string      `json:"subject,omitempty"`
 	Version    int         `json:"version,omitempty"`
@@ -61,8 +61,8 @@ type Rule struct {
 	Disabled  bool              `json:"disabled"`
 }
 
-// Fingerprint is the GUID of the entry: the MD5 sum of what Confluent's registry sums up, in its order. So a record with a GUID in
-// its header can be read with either registry.
+// Fingerprint returns the entry's GUID: the MD5 of the same fields, in the same order, as in Confluent's registry. So a
+// record with a GUID in its header can be read with either registry.
 func (e *Entry) Fingerprint() string {
 	h := digest{md5.New()}
 	h.text(e.Schema)

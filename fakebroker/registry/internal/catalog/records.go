@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// Record is a record of the topic. Without a value it deletes the key.
+// Record is a record of the topic. Without a value it is a tombstone.
 type Record struct{ Key, Value []byte }
 
 type key struct {
@@ -18,7 +18,7 @@ type key struct {
 	Magic   int    `json:"magic"`
 }
 
-// schemaValue is the value of a schema.
+// schemaValue is the value of a SCHEMA record.
 type schemaValue struct {
 	Subject    string      `json:"subject"`
 	Version    int         `json:"version"`
@@ -58,23 +58,24 @@ func encode(v any) []byte {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
-// Put writes a version of a subject.
+// Put returns the record that stores a version of a subject.
 func Put(e *Entry) Record {
 	return Record{encode(key{Type: "SCHEMA", Subject: e.Subject, Version: e.Version, Magic: 1}),
 		encode(schemaValue{e.Subject, e.Version, e.ID, nil, e.Type, e.References, e.Metadata, e.Rules, e.Schema, e.Deleted})}
 }
 
-// Remove deletes a version of a subject for good.
+// Remove returns the record that hard deletes a version of a subject.
 func Remove(subject string, version int) Record {
 	return Record{Key: encode(key{Type: "SCHEMA", Subject: subject, Version: version, Magic: 1})}
 }
 
-// DeleteSubject deletes all versions of a subject up to one. They can still be read.
+// DeleteSubject returns the record that soft deletes a subject up to a version. The schemas can still be read by id.
 func DeleteSubject(subject string, version int) Record {
 	return Record{encode(key{Type: "DELETE_SUBJECT", Subject: subject}), encode(deleteValue{subject, version})}
 }
 
-// PutConfig writes the settings of a subject or context, or of all with an empty name. None removes them.
+// PutConfig returns the record that sets the configuration of a subject or context. An empty name sets the global one,
+// and nil removes it.
 func PutConfig(subject string, c *Config) Record {
 	r := Record{Key: encode(key{Type: "CONFIG", Subject: subject})}
 	if c != nil {
@@ -83,7 +84,8 @@ func PutConfig(subject string, c *Config) Record {
 	return r
 }
 
-// PutMode writes the mode of a subject or context, or of all with an empty name. An empty mode removes it.
+// PutMode returns the record that sets the mode of a subject or context. An empty name sets the global one, and an
+// empty mode removes it.
 func PutMode(subject string, m Mode) Record {
 	r := Record{Key: encode(key{Type: "MODE", Subject: subject})}
 	if m != "" {
@@ -92,15 +94,15 @@ func PutMode(subject string, m Mode) Record {
 	return r
 }
 
-// PutContext keeps that a context exists, and the last id that was given away in it.
+// PutContext returns the record that stores a context, with the highest id that was assigned in it.
 func PutContext(context string, maxID int) Record {
 	return Record{encode(key{Type: "CONTEXT", Tenant: "default", Context: context}), encode(contextValue{"default", context, maxID})}
 }
 
-// RemoveContext forgets a context.
+// RemoveContext returns the record that deletes a context.
 func RemoveContext(context string) Record {
 	return Record{Key: encode(key{Type: "CONTEXT", Tenant: "default", Context: context})}
 }
 
-// Noop changes nothing. Who has read it has read everything before it.
+// Noop returns a record that changes nothing. A registry that has read it has read all earlier records.
 func Noop() Record { return Record{Key: encode(key{Type: "NOOP"})} }

@@ -2,7 +2,7 @@ package catalog
 
 import "strings"
 
-// Mode says what a subject allows.
+// Mode says which changes a subject allows.
 type Mode string
 
 // The modes.
@@ -11,10 +11,10 @@ const (
 	ReadOnly         Mode = "READONLY"
 	ReadOnlyOverride Mode = "READONLY_OVERRIDE"
 	Import           Mode = "IMPORT"  // schemas come with their ids
-	Forward          Mode = "FORWARD" // likewise
+	Forward          Mode = "FORWARD" // as Import, but only as the global mode
 )
 
-// Config is the configuration of a subject, a context, or all.
+// Config is the configuration of a subject or a context, or the global one.
 type Config struct {
 	Alias              string    `json:"alias,omitempty"`
 	AliasForDeks       string    `json:"aliasForDeks,omitempty"`
@@ -39,10 +39,10 @@ type configValue struct {
 // Levels are the compatibility levels.
 var Levels = []string{"NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"}
 
-// GlobalContext is the context whose settings are for all contexts.
+// GlobalContext is the context whose settings apply to all contexts.
 const GlobalContext = ":.__GLOBAL:"
 
-// Split returns the context and the name of a subject: ":.blue:orders" is orders in .blue. The context without a name is ".".
+// Split returns the context and the name of a subject: ":.blue:orders" is orders in .blue. The default context is ".".
 func Split(subject string) (context, name string) {
 	rest, qualified := strings.CutPrefix(subject, ":")
 	if !qualified || !strings.HasPrefix(rest, ".") {
@@ -52,7 +52,7 @@ func Split(subject string) (context, name string) {
 	return context, name
 }
 
-// Join is the subject with a name in a context.
+// Join is the reverse of Split.
 func Join(context, name string) string {
 	if context == "." || context == "" {
 		return name
@@ -60,27 +60,27 @@ func Join(context, name string) string {
 	return ":" + context + ":" + name
 }
 
-// Config is the configuration of a subject, with an empty name that of all, nil if it has none of its own.
+// Config returns the configuration that was set for a subject itself, or nil. The empty name has the global one.
 func (c *Catalog) Config(subject string) *Config {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.configs[subject]
 }
 
-// Mode is the mode of a subject, with an empty name that of all, empty if it has none of its own.
+// Mode returns the mode that was set for a subject itself, or "". The empty name has the global one.
 func (c *Catalog) Mode(subject string) Mode {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.modes[subject]
 }
 
-// settingScopes are the names whose settings are for a subject, the nearest first.
+// settingScopes returns the names whose settings apply to a subject, the most specific first.
 func settingScopes(subject string) []string {
 	context, _ := Split(subject)
 	return []string{subject, Join(context, ""), GlobalContext}
 }
 
-// ConfigFor is the configuration that a subject has, its own or an inherited one. It has no level when nobody has set one.
+// ConfigFor returns a subject's own or inherited configuration. Its level is empty if none was set.
 func (c *Catalog) ConfigFor(subject string) Config {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -120,7 +120,7 @@ func (c *Config) inherit(all *Config) {
 	}
 }
 
-// ModeFor is the mode that a subject has, its own or an inherited one. READONLY_OVERRIDE of all wins over any other.
+// ModeFor returns a subject's own or inherited mode. A global READONLY_OVERRIDE wins over any other.
 func (c *Catalog) ModeFor(subject string) Mode {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

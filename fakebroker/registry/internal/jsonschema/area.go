@@ -7,7 +7,7 @@ import (
 	js "github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// kinds are kinds of JSON values. A number is an integer or has a fraction.
+// kinds is a set of JSON types. Numbers are split into integers and those with a fraction.
 type kinds uint8
 
 const (
@@ -34,7 +34,7 @@ func (k kinds) String() string {
 	return strings.Join(out, " or ")
 }
 
-// kindsOf are the kinds that the keyword type of a schema allows.
+// kindsOf returns the types that a schema's keyword "type" allows.
 func kindsOf(s *js.Schema) kinds {
 	if s.Types == nil {
 		return every
@@ -46,12 +46,12 @@ func kindsOf(s *js.Schema) kinds {
 	return k
 }
 
-// reach are the kinds that a schema allows with all its parts: perhaps more, never fewer.
+// possibleKinds returns the types that a schema allows, with its subschemas. It may return too many, but never too few.
 func (j *comparison) possibleKinds(s *js.Schema) kinds {
 	if k, ok := j.kinds[s]; ok {
 		return k
 	}
-	j.kinds[s] = every // for circles
+	j.kinds[s] = every // in case the schema refers to itself
 	k := kindsOf(s)
 	if s.Bool != nil && !*s.Bool {
 		k = 0
@@ -74,7 +74,8 @@ func (j *comparison) possibleKinds(s *js.Schema) kinds {
 	return k
 }
 
-// area is a set of values: those of some kinds that fit all schemas and none of others.
+// area is a set of JSON values: those that have one of its kinds, are valid for each schema in all, and for no schema
+// in none.
 type area struct {
 	j     *comparison
 	all   []*js.Schema
@@ -82,10 +83,10 @@ type area struct {
 	kinds kinds
 }
 
-// anything is the area of all values.
+// anything returns the area of all values.
 func (j *comparison) anything() area { return area{j: j, kinds: every} }
 
-// and returns the part of the area that fits more schemas. What these refer to, and the parts of their allOf, are added as well.
+// and narrows the area to the values that are also valid for more schemas. It adds their $ref and allOf, too.
 func (a area) and(more ...*js.Schema) area {
 	a.all = slices.Clone(a.all)
 	for len(more) > 0 {
@@ -107,13 +108,13 @@ func (a area) and(more ...*js.Schema) area {
 	return a
 }
 
-// without returns the part of the area that does not fit a schema.
+// without narrows the area to the values that are invalid for a schema.
 func (a area) without(s *js.Schema) area {
 	a.none = append(slices.Clone(a.none), s)
 	return a
 }
 
-// values lists the values of a small area.
+// values lists the area's values, if it is limited by a const or an enum, or to null and booleans.
 func (a area) values() (list []any, small bool) {
 	if a.kinds == 0 {
 		return nil, true

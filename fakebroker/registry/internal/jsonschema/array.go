@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// items are the schemas of the first items, and that of all others, nil for any.
+// items returns the schemas for an array's first items, and the schema for all others. nil allows any item.
 func items(s *js.Schema) (first []*js.Schema, rest *js.Schema) {
 	first, rest = s.PrefixItems, s.Items2020
 	switch i := s.Items.(type) {
@@ -32,7 +32,7 @@ func items(s *js.Schema) (first []*js.Schema, rest *js.Schema) {
 	return first, rest
 }
 
-// item is the area of the values at an index of the arrays of an area.
+// item returns the area of the values at an index, for the arrays of an area.
 func (a area) item(i int) area {
 	out := a.j.anything()
 	for _, s := range a.all {
@@ -78,7 +78,7 @@ func (j *comparison) arrays(s *js.Schema, a area, at place) (found []schema.Prob
 	return found
 }
 
-// contains: as many items as necessary fit, and not more than allowed.
+// contains reports whether every array of the area satisfies contains, minContains and maxContains of s.
 func (j *comparison) contains(s *js.Schema, a area, at place) bool {
 	number := func(n *int, otherwise int) int {
 		if n == nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// choices asks anyOf, oneOf, not and if.
+// choices checks the keywords anyOf, oneOf, not and if of s against the area.
 func (j *comparison) choices(s *js.Schema, a area, at place) (found []schema.Problem) {
 	if len(s.AnyOf) > 0 {
 		found = append(found, j.coversWithOne(s.AnyOf, false, a, at)...)
@@ -26,7 +26,7 @@ func (j *comparison) choices(s *js.Schema, a area, at place) (found []schema.Pro
 	return found
 }
 
-// conditions adds the then or else of schemas whose if is known to be true or false in the area.
+// conditions narrows the area by the "then" or "else" of its schemas, where their "if" is the same for all its values.
 func (j *comparison) conditions(a area, at place) area {
 	for _, o := range a.all {
 		switch {
@@ -40,8 +40,8 @@ func (j *comparison) conditions(a area, at place) area {
 	return a
 }
 
-// one: each value of the area fits a choice, and with exclusive no other. If no choice covers the whole area, others may cover its
-// parts.
+// coversWithOne checks that each value of the area is valid for one of the choices, and with exclusive for no other.
+// Different parts of the area may use different choices.
 func (j *comparison) coversWithOne(choices []*js.Schema, exclusive bool, a area, at place) (nearest []schema.Problem) {
 	if a.kinds == 0 {
 		return nil
@@ -87,7 +87,7 @@ func (j *comparison) coversWithOne(choices []*js.Schema, exclusive bool, a area,
 	return nearest
 }
 
-// apart reports whether a schema and an area have no value in common. If that is not clear, they are not apart.
+// disjoint reports whether a schema and an area have no value in common. If it cannot prove that, it returns false.
 func (j *comparison) disjoint(s *js.Schema, a area, at place) bool {
 	if !j.spend(1 + len(a.none)/16) {
 		return false
@@ -102,7 +102,7 @@ func (j *comparison) disjoint(s *js.Schema, a area, at place) bool {
 	if slices.ContainsFunc(a.none, func(other *js.Schema) bool { return j.equal(other, s) }) {
 		return true
 	}
-	for _, other := range a.none { // whatever fits s fits something that no value of the area fits
+	for _, other := range a.none { // each value of s is valid for a schema that the area excludes
 		if len(j.covers(other, j.anything().and(s), at)) == 0 {
 			return true
 		}
@@ -112,7 +112,7 @@ func (j *comparison) disjoint(s *js.Schema, a area, at place) bool {
 	}
 	j.depth++
 	defer func() { j.depth-- }()
-	for _, name := range both.names() { // a property that all objects have, and that has no value that fits both
+	for _, name := range both.names() { // look for a required property that has no value valid for both
 		if both.requires(name) {
 			value := both.property(name)
 			if list, small := value.values(); value.kinds == 0 || small && len(list) == 0 {

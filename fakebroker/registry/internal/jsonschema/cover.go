@@ -11,27 +11,27 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// Limits of the work for two schemas. What needs more is refused.
+// Limits of one comparison. Above them, the schemas count as incompatible, with the rule TOO_COMPLEX.
 const (
 	maxSteps = 200_000
 	maxDepth = 400
 )
 
-// comparison finds out what schemas cover.
+// comparison is the state of comparing two schemas. It caches the results of covers, by key.
 type comparison struct {
-	numbers         map[*js.Schema]int // for keys
+	numbers         map[*js.Schema]int // a number for each schema, for keys
 	classes         map[*js.Schema]int // see classify
 	kinds           map[*js.Schema]kinds
 	required        map[*js.Schema]map[string]bool
 	known           map[string][]schema.Problem
-	open            map[string]bool             // questions that are being answered: the answer is taken for yes
-	assumed         map[string]bool             // and those for which that was necessary
-	refuted         map[string][]schema.Problem // of these the answer is no, as an earlier pass found out
+	open            map[string]bool             // calls in progress; a recursive call assumes that they succeed
+	assumed         map[string]bool             // the calls for which that assumption was used
+	refuted         map[string][]schema.Problem // assumptions that an earlier pass has found to be wrong
 	steps, maxSteps int
 	depth           int
 }
 
-// tooComplex is the result of every question after the steps are used up. compare replaces it by a full message.
+// tooComplex is the result of every check after the steps are used up. compare replaces it by a full message.
 var tooComplex = []schema.Problem{{Rule: "TOO_COMPLEX"}}
 
 // spend counts steps, and reports whether the comparison may go on. A step is a few microseconds of work.
@@ -73,7 +73,7 @@ func (j *comparison) number(s *js.Schema) int {
 	return j.numbers[s]
 }
 
-// key names a question.
+// key identifies a call of covers, for the cache.
 func (j *comparison) key(s *js.Schema, a area) string {
 	b := binary.AppendUvarint([]byte{byte(a.kinds)}, uint64(j.number(s)))
 	var numbers []int
@@ -91,8 +91,8 @@ func (j *comparison) key(s *js.Schema, a area) string {
 	return string(b)
 }
 
-// covers returns what a schema forbids of the values of an area: nothing if it covers the area. The area is of the schema that was
-// written with.
+// covers returns the reasons why a reader's schema refuses values of a writer's area. There are none if it allows them
+// all.
 func (j *comparison) covers(s *js.Schema, a area, at place) []schema.Problem {
 	if a.kinds == 0 || s == nil || s.Bool != nil && *s.Bool || has(a, func(o *js.Schema) bool { return j.equal(o, s) }) {
 		return nil
@@ -120,7 +120,7 @@ func (j *comparison) covers(s *js.Schema, a area, at place) []schema.Problem {
 	return found
 }
 
-// keywords asks each keyword.
+// keywords checks each keyword of s against the area.
 func (j *comparison) keywords(s *js.Schema, a area, at place) (found []schema.Problem) {
 	if list, small := a.values(); small {
 		return values(s, list, at)
@@ -158,7 +158,7 @@ func (j *comparison) keywords(s *js.Schema, a area, at place) (found []schema.Pr
 	return found
 }
 
-// place is where a schema is, as people name it: a path of properties.
+// place is a position in a value: a path of property names.
 type place struct{ path []string }
 
 func (p place) below(name string) place {
@@ -172,7 +172,7 @@ func (p place) subject() string {
 	return "'" + strings.Join(p.path, ".") + "'"
 }
 
-// problem makes one. The first %s of text is what the place is.
+// problem returns a problem at this place. The first %s in text is replaced by the place's name.
 func (p place) problem(rule, text, reader, writer string) schema.Problem {
 	return schema.Problem{Rule: rule, Path: "#/" + strings.Join(p.path, "/"), Name: strings.Join(p.path, "."),
 		Text: strings.Replace(text, "%s", p.subject(), 1), Reader: reader, Writer: writer}

@@ -1,16 +1,10 @@
-// Package jsonschema reads JSON Schemas and finds out whether one allows everything that another one allows.
+// Package jsonschema parses JSON Schemas, and checks whether one allows every value that another one allows.
 //
-// The question is not which keywords have changed, but which values there are. An area is a set of values: those that fit all of some
-// schemas. A schema covers an area if each of its keywords lets all values of the area pass. Where a keyword is too hard to judge, the
-// answer is no.
+// It compares sets of values, not changed keywords. An area is such a set: the values that are valid for some schemas.
+// A schema covers an area if each of its keywords allows all values of the area. If that cannot be proved, the schemas
+// count as incompatible.
 //
-//	jsonschema.go  Parse: package santhosh-tekuri/jsonschema says whether a schema is valid, and resolves references
-//	area.go        sets of values
-//	loop.go        schemas that only refer to each other
-//	cover.go       does a schema cover an area? circles and limits
-//	scalar.go      types, numbers, strings, fixed values
-//	object.go array.go choice.go   properties; items; anyOf, oneOf, not, if
-//	values.go      does a record fit?
+// The library santhosh-tekuri/jsonschema validates schemas and values, and resolves references.
 package jsonschema
 
 import (
@@ -33,7 +27,7 @@ type Schema struct {
 	root *js.Schema
 }
 
-// home is the address of the schema itself. References are relative to it, unless the schema has an $id.
+// home is the base URL of a schema. References are relative to it, unless the schema has an $id.
 const home = "registry:///"
 
 // MaxObjects is the most JSON objects in a new schema. The library's compiler takes time that is quadratic in the number
@@ -61,7 +55,7 @@ func countObjects(v *ordered.Value) (n int) {
 	return n
 }
 
-// Parse reads a schema. imports are the schemas that references to other documents mean, by the name in the reference.
+// Parse parses a schema. imports are the other documents that its references may name.
 func Parse(text string, imports []schema.Import) (*Schema, error) {
 	tree, err := ordered.Parse(text)
 	if err != nil {
@@ -97,19 +91,19 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 // Canonical implements schema.Schema: the text without blanks.
 func (s *Schema) Canonical() string { return s.tree.String() }
 
-// Normal implements schema.Schema: the same with members in the order of their names.
+// Normal implements schema.Schema: the canonical text with members sorted by name.
 func (s *Schema) Normal() string { return s.tree.Sorted().String() }
 
 // Format implements schema.Schema.
 func (s *Schema) Format(string) string { return s.Canonical() }
 
-// CanRead implements schema.Schema: whatever the written schema allows, this one has to allow.
+// CanRead implements schema.Schema: s must allow every value that the written schema allows.
 func (s *Schema) CanRead(written schema.Schema) []schema.Problem {
 	found, _ := compare(written.(*Schema).root, s.root, maxSteps)
 	return found
 }
 
-// loader finds schemas of other documents among the imports. It never reads files or asks the network.
+// loader finds referenced documents among the imports. It never reads a file or uses the network.
 type loader []schema.Import
 
 func (l loader) Load(url string) (any, error) {
@@ -125,7 +119,8 @@ func (l loader) Load(url string) (any, error) {
 	return nil, fmt.Errorf("no reference is called '%s': name the subject that has it in \"references\"", strings.TrimPrefix(url, home))
 }
 
-// opaque is a pattern that Go cannot match, such as one that looks ahead. It is equal to itself and otherwise fits everything.
+// opaque is a pattern that Go's regexp cannot compile, such as a lookahead. It matches every string, and is compared by
+// its text.
 type opaque string
 
 func (o opaque) MatchString(string) bool { return true }
@@ -141,7 +136,7 @@ func pattern(text string) (js.Regexp, error) {
 	return opaque(text), nil
 }
 
-// locate adds the place to an error of the compiler.
+// locate adds a line and column to an error of the compiler.
 func locate(text string, tree *ordered.Value, err error) error {
 	invalid := (*js.SchemaValidationError)(nil)
 	if !errors.As(err, &invalid) {

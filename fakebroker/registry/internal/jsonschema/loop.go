@@ -7,12 +7,13 @@ import (
 	js "github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// loops finds schemas that need themselves to judge a value, such as {"$ref":"#"}. Validators do not come back from them.
+// loops finds schemas that apply themselves to the same value, such as {"$ref":"#"}. Validating with one would never
+// end.
 type loops struct {
-	inside map[*js.Schema]bool // true: the way from the value to here goes through it; false: it is done
+	inside map[*js.Schema]bool // true while the search is inside a schema, false after it
 }
 
-// inPlace are the parts of a schema that judge the same value.
+// inPlace returns the subschemas that apply to the same value as s.
 func inPlace(s *js.Schema) []*js.Schema {
 	out := slices.Concat([]*js.Schema{s.Ref, s.RecursiveRef, s.Not, s.If, s.Then, s.Else}, s.AllOf, s.AnyOf, s.OneOf, slices.Collect(maps.Values(s.DependentSchemas)))
 	for _, d := range s.Dependencies {
@@ -23,19 +24,18 @@ func inPlace(s *js.Schema) []*js.Schema {
 	return out
 }
 
-// valueSubschemas are the parts of a schema that judge properties and items.
+// valueSubschemas returns the subschemas that apply to the properties and items of a value.
 func valueSubschemas(s *js.Schema) []*js.Schema {
 	first, rest := items(s)
 	out := slices.Concat([]*js.Schema{s.PropertyNames, others(s), s.UnevaluatedProperties, s.UnevaluatedItems, s.Contains, rest}, first,
 		slices.Collect(maps.Values(s.Properties)), slices.Collect(maps.Values(s.PatternProperties)))
-	if s.DynamicRef != nil { // what it means depends on the way to it
+	if s.DynamicRef != nil { // its target depends on the path to it, so it is not checked for cycles
 		out = append(out, s.DynamicRef.Ref)
 	}
 	return out
 }
 
-// find returns a schema that is in a circle, nil if there is none. The depth is bounded by that of the text for schemas without
-// references; those with references are visited once.
+// find returns a schema in a cycle of inPlace, or nil. It visits each schema once.
 func (l *loops) find(s *js.Schema) *js.Schema {
 	if s == nil {
 		return nil

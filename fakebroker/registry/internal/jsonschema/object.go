@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// others is what a schema says about properties that it does not name: nil for nothing.
+// others returns the schema for the properties that s does not name, or nil if it allows any.
 func others(s *js.Schema) *js.Schema {
 	switch a := s.AdditionalProperties.(type) {
 	case bool:
@@ -31,12 +31,13 @@ var (
 	never = js.Schema{Bool: &no}
 )
 
-// plainObject: no other part of the schema evaluates properties, so unevaluatedProperties is additionalProperties.
+// plainObject reports whether s has no subschema that evaluates properties. Its unevaluatedProperties then equals
+// additionalProperties.
 func plainObject(s *js.Schema) bool {
 	return s.Ref == nil && s.DynamicRef == nil && s.RecursiveRef == nil && len(s.AllOf)+len(s.AnyOf)+len(s.OneOf)+len(s.DependentSchemas) == 0 && s.If == nil && s.Not == nil
 }
 
-// named are the schemas that one schema has for a property by its name or by a pattern.
+// named returns the schemas that s has for a property, by its name or by a pattern.
 func named(s *js.Schema, name string) (out []*js.Schema) {
 	if p := s.Properties[name]; p != nil {
 		out = append(out, p)
@@ -49,7 +50,7 @@ func named(s *js.Schema, name string) (out []*js.Schema) {
 	return out
 }
 
-// property is the area of the values that a property has in the objects of an area.
+// property returns the area of a property's values, for the objects of an area.
 func (a area) property(name string) area {
 	out := a.j.anything()
 	for _, s := range a.all {
@@ -62,7 +63,7 @@ func (a area) property(name string) area {
 	return out
 }
 
-// unnamed is the area of the values of properties that no schema names.
+// unnamed returns the area of the values of properties that no schema names.
 func (a area) unnamed() area {
 	out := a.j.anything()
 	for _, s := range a.all {
@@ -84,7 +85,7 @@ func (a area) requires(name string) bool {
 	})
 }
 
-// names are all properties that schemas of the area name.
+// names returns all properties that the area's schemas name, sorted.
 func (a area) names() []string {
 	all := map[string]bool{}
 	for _, s := range a.all {
@@ -127,7 +128,7 @@ func (j *comparison) objects(s *js.Schema, a area, at place) (found []schema.Pro
 	return append(found, j.dependencies(s, a, at)...)
 }
 
-// patterns: what has a name that fits a pattern.
+// patterns checks the patternProperties of s against the area.
 func (j *comparison) patterns(s *js.Schema, a area, at place) (found []schema.Problem) {
 	for re, p := range s.PatternProperties {
 		if !j.spend(1) {
@@ -153,7 +154,7 @@ func (j *comparison) patterns(s *js.Schema, a area, at place) (found []schema.Pr
 	return found
 }
 
-// pattern are the schemas that the area has for a pattern.
+// pattern returns the schemas that the area has for a key of patternProperties.
 func (a area) pattern(re string) (out []*js.Schema) {
 	for _, o := range a.all {
 		for other, p := range o.PatternProperties {
@@ -165,7 +166,7 @@ func (a area) pattern(re string) (out []*js.Schema) {
 	return out
 }
 
-// additional: what the schema has no name for.
+// additional checks additionalProperties and unevaluatedProperties of s against the area.
 func (j *comparison) additional(s *js.Schema, a area, at place) (found []schema.Problem) {
 	rest := others(s)
 	if rest == nil && s.UnevaluatedProperties != nil && s.AdditionalProperties == nil {
@@ -200,7 +201,7 @@ func (j *comparison) additional(s *js.Schema, a area, at place) (found []schema.
 	return found
 }
 
-// dependencies: what has to be there because of another property.
+// dependencies checks dependencies, dependentRequired and dependentSchemas of s against the area.
 func (j *comparison) dependencies(s *js.Schema, a area, at place) (found []schema.Problem) {
 	lists, schemas := dependencies(s)
 	for _, name := range slices.Sorted(maps.Keys(lists)) {

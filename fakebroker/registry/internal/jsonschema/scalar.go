@@ -10,18 +10,18 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// values: a schema that has to allow a few values is simply asked.
+// values validates each value of a list with s, and returns a problem for each invalid one.
 func values(s *js.Schema, list []any, at place) (found []schema.Problem) {
 	for _, v := range list {
 		if len(found) < schema.MaxProblems && s.Validate(v) != nil {
-			b, _ := json.Marshal(v) // it was JSON
+			b, _ := json.Marshal(v) // cannot fail: v came from JSON
 			found = append(found, at.problem("ENUM_ARRAY_NARROWED", "%s can be "+string(b)+" in {writer}, and {reader} forbids it", "allow "+string(b), "leave out "+string(b)))
 		}
 	}
 	return found
 }
 
-// bound is a limit of numbers; nil: there is none.
+// bound is a minimum or a maximum. If at is nil, there is none.
 type bound struct {
 	at        *big.Rat
 	exclusive bool
@@ -36,7 +36,7 @@ func (b bound) tighter(other bound, sign int) bool {
 	return c < 0 || c == 0 && (b.exclusive || !other.exclusive)
 }
 
-// bounds are the limits of a schema in one direction.
+// bounds returns the inclusive and the exclusive limit of a schema. sign is 1 for maxima and -1 for minima.
 func bounds(s *js.Schema, sign int) []bound {
 	if sign > 0 {
 		return []bound{{s.Maximum, false}, {s.ExclusiveMaximum, true}}
@@ -77,7 +77,7 @@ func texts(s *js.Schema, a area, at place) (found []schema.Problem) {
 	return found
 }
 
-// has reports whether a schema of the area is as strict as it has to be.
+// has reports whether strict is true for any schema of the area.
 func has(a area, strict func(*js.Schema) bool) bool {
 	for _, o := range a.all {
 		if strict(o) {
@@ -87,7 +87,7 @@ func has(a area, strict func(*js.Schema) bool) bool {
 	return false
 }
 
-// most is for keywords that name a highest number, least for those that name a lowest.
+// most checks an upper limit, such as maxLength, against the area. least checks a lower one.
 func most(limit *int, a area, of func(*js.Schema) *int, at place, rule string) []schema.Problem {
 	if limit == nil || has(a, func(o *js.Schema) bool { n := of(o); return n != nil && *n <= *limit }) {
 		return nil
@@ -102,12 +102,12 @@ func least(limit *int, a area, of func(*js.Schema) *int, at place, rule string) 
 	return []schema.Problem{narrowed(at, rule, fmt.Sprint(*limit))}
 }
 
-// keywords are the names of rules in a schema.
+// keywords maps the names of rules to JSON Schema's keywords.
 var keywords = map[string]string{"MAXIMUM": "maximum", "MINIMUM": "minimum", "MULTIPLE_OF": "multipleOf", "MAX_LENGTH": "maxLength", "MIN_LENGTH": "minLength",
 	"PATTERN": "pattern", "FORMAT": "format", "MAX_ITEMS": "maxItems", "MIN_ITEMS": "minItems", "UNIQUE_ITEMS": "uniqueItems", "CONTAINS": "contains",
 	"MAX_PROPERTIES": "maxProperties", "MIN_PROPERTIES": "minProperties"}
 
-// narrowed is the problem of a keyword that allows less than before.
+// narrowed returns the problem for a keyword that allows less than before.
 func narrowed(at place, rule, value string) schema.Problem {
 	keyword := keywords[rule]
 	return at.problem(rule+"_NARROWED", "%s has "+keyword+" "+value+" in {reader}, and {writer} allows more", "keep the old "+keyword+", or remove it", "use "+keyword+" "+value+" as well")

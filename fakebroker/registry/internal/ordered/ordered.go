@@ -1,5 +1,5 @@
-// Package ordered reads JSON and keeps the order of members and the text of numbers, as schemas need it: two schemas are the same
-// when their texts are. Each value knows its place, for errors.
+// Package ordered parses JSON, and keeps the order of members and the text of numbers. The registry needs both, because
+// it identifies a schema by its text. Each value has its offset, for errors.
 package ordered
 
 import (
@@ -37,7 +37,7 @@ type Value struct {
 	Text    string // a string without its quotes; a number, true, false and null as written
 	Items   []*Value
 	Members []Member
-	Offset  int // bytes before it, or before its end for a string or number
+	Offset  int // in the text: the start of an array or object, the end of any other value
 }
 
 // Member is a name and its value in an object.
@@ -46,7 +46,7 @@ type Member struct {
 	Value *Value
 }
 
-// SyntaxError is a text that is no JSON, or too much of it.
+// SyntaxError reports invalid JSON, or JSON above a limit.
 type SyntaxError struct {
 	Line, Column int
 	Problem      string
@@ -56,7 +56,7 @@ func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("line %d, column %d: %s", e.Line, e.Column, e.Problem)
 }
 
-// At is an error about the value at an offset of a text.
+// At returns an error with the line and column of an offset in a text.
 func At(text string, offset int, problem string) error {
 	before := text[:min(max(offset, 0), len(text))]
 	line := strings.Count(before, "\n") + 1
@@ -96,7 +96,7 @@ func parse(text string, l limits) (*Value, error) {
 		offset = int(e.Offset) - 1
 	}
 	problem := err.Error()
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || problem == "unexpected end of JSON input" { // the last since Go 1.27
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || problem == "unexpected end of JSON input" { // Go 1.27 reports the end with this text
 		offset, problem = len(text), "the JSON ends too early"
 	}
 	return nil, At(text, offset, problem)
@@ -155,7 +155,7 @@ func (p *parser) array(v *Value, depth int) error {
 	return err
 }
 
-// object reads members. Of those with the same name the last one counts.
+// object reads the members of an object. If a name occurs twice, the last value counts.
 func (p *parser) object(v *Value, depth int) error {
 	v.Kind = Object
 	at := map[string]int{}
@@ -180,7 +180,7 @@ func (p *parser) object(v *Value, depth int) error {
 	return err
 }
 
-// Get is a member of an object, nil if there is none.
+// Get returns a member of an object, or nil.
 func (v *Value) Get(name string) *Value {
 	if v == nil {
 		return nil
@@ -193,7 +193,7 @@ func (v *Value) Get(name string) *Value {
 	return nil
 }
 
-// Str is the text of a string; anything else is none.
+// Str returns the text of a string, and "" for any other value.
 func (v *Value) Str() string {
 	if v == nil || v.Kind != String {
 		return ""
@@ -201,7 +201,7 @@ func (v *Value) Str() string {
 	return v.Text
 }
 
-// Strings are the strings of an array.
+// Strings returns the strings in an array, and skips its other items.
 func (v *Value) Strings() (out []string) {
 	if v != nil {
 		for _, i := range v.Items {
@@ -242,7 +242,7 @@ func (v *Value) Append(b []byte) []byte {
 
 func (v *Value) String() string { return string(v.Append(nil)) }
 
-// Sorted is the value with the members of all objects in the order of their names.
+// Sorted returns a copy in which the members of all objects are sorted by name.
 func (v *Value) Sorted() *Value {
 	out := *v
 	out.Items = make([]*Value, len(v.Items))
@@ -261,7 +261,7 @@ func (v *Value) Sorted() *Value {
 func AppendString(b []byte, s string) []byte {
 	const hex = "0123456789ABCDEF"
 	b = append(b, '"')
-	for _, r := range s { // what is no UTF-8 was replaced when it was read
+	for _, r := range s { // the parser has already replaced invalid UTF-8
 		switch {
 		case r == '"' || r == '\\':
 			b = append(b, '\\', byte(r))

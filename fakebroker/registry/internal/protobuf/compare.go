@@ -9,13 +9,13 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
-// comparison goes through the messages of two files.
+// comparison walks the messages of a reader's and a writer's file together.
 type comparison struct {
 	seen  map[[2]protoreflect.FullName]bool
 	found []schema.Problem
 }
 
-// CanRead implements schema.Schema. Fields are known by their numbers.
+// CanRead implements schema.Schema. Fields are matched by their numbers.
 func (s *Schema) CanRead(written schema.Schema) []schema.Problem {
 	old := written.(*Schema).file
 	c := comparison{seen: map[[2]protoreflect.FullName]bool{}}
@@ -31,7 +31,7 @@ func (c *comparison) add(rule, name, text, reader, writer string) {
 	c.found = append(c.found, schema.Problem{Rule: rule, Path: "#/" + strings.ReplaceAll(name, ".", "/"), Name: name, Text: text, Reader: reader, Writer: writer})
 }
 
-// local is a name without the package.
+// local returns a full name without its package.
 func local(d protoreflect.Descriptor) string {
 	return strings.TrimPrefix(strings.TrimPrefix(string(d.FullName()), string(d.ParentFile().Package())), ".")
 }
@@ -75,7 +75,7 @@ func (c *comparison) message(reader, writer protoreflect.MessageDescriptor) {
 	c.messages(reader.Messages(), writer.Messages())
 }
 
-// oneof is the oneof that people have written around a field.
+// oneof returns the oneof around a field, or nil. It ignores the synthetic oneof of a proto3 optional.
 func oneof(f protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
 	if o := f.ContainingOneof(); o != nil && !o.IsSynthetic() {
 		return o
@@ -83,7 +83,7 @@ func oneof(f protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
 	return nil
 }
 
-// removed: a field that the reader does not know any more.
+// removed checks a field that the writer has and the reader lacks.
 func (c *comparison) removed(reader protoreflect.MessageDescriptor, old protoreflect.FieldDescriptor) {
 	name := local(old)
 	if old.Cardinality() == protoreflect.Required {
@@ -98,12 +98,12 @@ func (c *comparison) removed(reader protoreflect.MessageDescriptor, old protoref
 	for i := range o.Fields().Len() {
 		left = left || reader.Fields().ByNumber(o.Fields().Get(i).Number()) != nil
 	}
-	if left { // a oneof that is gone with all its fields is no loss
+	if left { // removing a whole oneof with all its fields is compatible
 		c.add("ONEOF_FIELD_REMOVED", name, fmt.Sprintf("the field '%s' (%d) of the oneof '%s' is in {writer} and not in {reader}", name, old.Number(), o.Name()), "keep the field", "leave it out")
 	}
 }
 
-// choices: fields that could be set together must not exclude each other.
+// choices checks that no oneof of the reader has two fields that the writer can set together.
 func (c *comparison) choices(reader, writer protoreflect.MessageDescriptor) {
 	for i := range reader.Oneofs().Len() {
 		o := reader.Oneofs().Get(i)
@@ -134,7 +134,7 @@ func (c *comparison) choices(reader, writer protoreflect.MessageDescriptor) {
 	}
 }
 
-// group is the set of types whose bytes can be read as each other.
+// group names the set of types that have the same wire encoding as f.
 func group(f protoreflect.FieldDescriptor) string {
 	switch f.Kind() {
 	case protoreflect.Int32Kind, protoreflect.Int64Kind, protoreflect.Uint32Kind, protoreflect.Uint64Kind, protoreflect.BoolKind, protoreflect.EnumKind:

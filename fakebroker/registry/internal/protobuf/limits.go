@@ -8,22 +8,22 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/ordered"
 )
 
-// Limits of one file. The compiler needs some hundred bytes for each word. A field has five or six.
+// Limits of one file. The compiler needs a few hundred bytes for each token, and a field has five or six tokens.
 const (
 	maxDepth  = 100 // of brackets
 	maxWords  = 60_000
 	maxBase64 = 256 << 10
 )
 
-// mayBeBase64 reports whether a schema lacks the characters that every text has.
+// mayBeBase64 reports whether a schema lacks the characters that every .proto text has.
 func mayBeBase64(text string) bool { return text != "" && !strings.ContainsAny(text, " ;\n\"") }
 
-// withinLimits refuses what would take the compiler too much time or memory.
+// withinLimits refuses a file that would take the compiler too much time or memory.
 func withinLimits(text string) error {
 	if mayBeBase64(text) && len(text) > maxBase64 {
 		return fmt.Errorf("a descriptor of more than %d KiB in base64: split the file, and use references", maxBase64>>10)
 	}
-	var s scanner.Scanner // Go's comments and strings are those of Protobuf
+	var s scanner.Scanner // Go's syntax of comments and strings is the same as Protobuf's
 	s.Init(strings.NewReader(text))
 	s.Mode = scanner.ScanIdents | scanner.ScanFloats | scanner.ScanChars | scanner.ScanStrings | scanner.ScanComments
 	s.Error = func(*scanner.Scanner, string) {} // the compiler reports them

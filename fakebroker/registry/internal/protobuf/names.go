@@ -64,7 +64,7 @@ func parent(name string) string {
 	return name[:max(strings.LastIndexByte(name, '.'), 0)]
 }
 
-// short is the shortest name that means a type inside a scope.
+// short returns the shortest name that refers to a type from inside a scope.
 func (n names) short(full, scope, package_ string) string {
 	full = strings.TrimPrefix(full, ".")
 	if rest, ours := strings.CutPrefix(full, package_+"."); ours || package_ == "" {
@@ -83,7 +83,8 @@ func (n names) short(full, scope, package_ string) string {
 	return "." + full
 }
 
-// means reports whether a name is that of a type inside a scope: the innermost scope that has the first part of the name decides.
+// means reports whether name resolves to the type full inside a scope. The innermost scope that has the name's first
+// part decides.
 func (n names) means(name, scope, full string) bool {
 	first, rest, compound := strings.Cut(name, ".")
 	for {

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// options are the options of an element, each as name = value.
+// options returns the options of an element, each as "name = value".
 func (p *printer) options(m proto.Message, scope string) (out []string) {
 	r := m.ProtoReflect()
 	if !r.IsValid() {
@@ -35,7 +35,7 @@ func (p *printer) options(m proto.Message, scope string) (out []string) {
 	return out
 }
 
-// set are the fields of a message that have a value, by number.
+// set returns the fields of a message that have a value, sorted by number.
 func set(m protoreflect.Message) (out []protoreflect.FieldDescriptor) {
 	m.Range(func(f protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
 		out = append(out, f)
@@ -45,7 +45,7 @@ func set(m protoreflect.Message) (out []protoreflect.FieldDescriptor) {
 	return out
 }
 
-// value is one value in the text format.
+// value prints one value in Protobuf's text format.
 func value(f protoreflect.FieldDescriptor, v protoreflect.Value) string {
 	switch f.Kind() {
 	case protoreflect.StringKind:
@@ -67,7 +67,7 @@ func value(f protoreflect.FieldDescriptor, v protoreflect.Value) string {
 	return v.String()
 }
 
-// message is a message in braces, a line for each field.
+// message prints a message in braces, with a line for each field.
 func message(m protoreflect.Message) string {
 	var lines []string
 	for _, f := range set(m) {
@@ -123,7 +123,7 @@ func quote(s string) string {
 	return b.String()
 }
 
-// indent moves lines to the right.
+// indent indents each line by two blanks.
 func indent(s string) string {
 	var b strings.Builder
 	for line := range strings.Lines(s) {
@@ -135,7 +135,7 @@ func indent(s string) string {
 	return b.String()
 }
 
-// bracketed are options behind a field.
+// bracketed prints the options that follow a field, in square brackets.
 func bracketed(list []string) string {
 	switch len(list) {
 	case 0:

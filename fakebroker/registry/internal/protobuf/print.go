@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
-// printer writes a file as text. Its layout is that of Confluent's registry: a blank line between kinds of things, messages before
-// enums, and the members of a oneof after other fields.
+// printer prints a file in the layout of Confluent's registry. A blank line separates sections, messages come before
+// enums, and oneofs come after the other fields.
 type printer struct {
 	file   *descriptorpb.FileDescriptorProto
 	names  names
@@ -46,7 +46,7 @@ func (s *Schema) print(normal bool) string {
 		p.extensions(f.GetExtension(), f.GetMessageType(), f.GetPackage()), strings.Join(services, ""))
 }
 
-// body puts a blank line before each section that has something.
+// body joins the sections that are not empty, each after the text before.
 func body(before string, sections ...string) string {
 	var out string
 	for _, s := range sections {
@@ -57,7 +57,7 @@ func body(before string, sections ...string) string {
 	return out
 }
 
-// block is an element with a body.
+// block prints a declaration with its body in braces.
 func block(head string, sections ...string) string {
 	return head + " {" + indent(body("\n", sections...)) + "}\n"
 }
@@ -87,7 +87,7 @@ func (p *printer) imports() (out string) {
 	return strings.Join(plain, "") + strings.Join(public, "")
 }
 
-// types are messages and enums, without the messages that fields make for themselves.
+// types prints messages and enums. It skips the messages that map and group fields define.
 func (p *printer) types(messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto, scope string) string {
 	var out strings.Builder
 	for _, m := range messages {
@@ -164,7 +164,7 @@ func (p *printer) reserved(m *descriptorpb.DescriptorProto) string {
 	return list("reserved ", numbers) + list("reserved ", words)
 }
 
-// reservedName: editions write names without quotes.
+// reservedName prints a reserved name. Editions have no quotes around it.
 func (p *printer) reservedName(name string) string {
 	if p.file.GetSyntax() == "editions" {
 		return name
@@ -248,12 +248,12 @@ func defaultValue(f *descriptorpb.FieldDescriptorProto) string {
 	case descriptorpb.FieldDescriptorProto_TYPE_STRING:
 		return quote(f.GetDefaultValue())
 	case descriptorpb.FieldDescriptorProto_TYPE_BYTES:
-		return `"` + f.GetDefaultValue() + `"` // has its escapes already
+		return `"` + f.GetDefaultValue() + `"` // the descriptor has it escaped already
 	}
 	return f.GetDefaultValue()
 }
 
-// camel is the name of a field in JSON, unless another is set.
+// camel returns the default JSON name of a field.
 func camel(name string) string {
 	var b strings.Builder
 	up := false
@@ -289,7 +289,7 @@ func (p *printer) enum(e *descriptorpb.EnumDescriptorProto, scope string) string
 			return cmp.Or(cmp.Compare(a.GetNumber(), b.GetNumber()), strings.Compare(a.GetName(), b.GetName()))
 		})
 		if i := slices.IndexFunc(values, func(v *descriptorpb.EnumValueDescriptorProto) bool { return v.GetNumber() == 0 }); i > 0 && !p.proto2() {
-			values = slices.Insert(slices.Delete(slices.Clone(values), i, i+1), 0, values[i]) // the first one is 0 there
+			values = slices.Insert(slices.Delete(slices.Clone(values), i, i+1), 0, values[i]) // proto3 and editions need the value 0 first
 		}
 	}
 	var constants strings.Builder

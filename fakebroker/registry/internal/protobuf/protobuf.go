@@ -1,11 +1,7 @@
-// Package protobuf reads Protobuf schemas, as text or as a serialized descriptor, writes both, and compares them.
+// Package protobuf parses and prints Protobuf schemas, as text or as a serialized descriptor, and checks their
+// compatibility. It also converts records to JSON and back.
 //
-//	protobuf.go  Parse: package protocompile says whether a schema is valid
-//	include.go   files that every schema may import without naming a subject
-//	print.go     descriptor to text, in the layout of Confluent's registry
-//	names.go options.go   names of types, and options, in that text
-//	compare.go   can one read what was written with the other?
-//	values.go    records as JSON
+// The library protocompile validates and links schemas. The printed text must compile to the same types again.
 package protobuf
 
 import (
@@ -35,7 +31,7 @@ type Schema struct {
 	canonical string
 }
 
-// self is the name of the file itself, which nobody imports.
+// self is the file name under which the schema itself is compiled.
 const self = "default"
 
 // Parse reads a schema: text, or a FileDescriptorProto in base64. imports are the files that it imports.
@@ -57,7 +53,7 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 	if !ok {
 		return nil, errors.New("the compiler returned no descriptor")
 	}
-	// Options of imported files are bytes until they are read with those files.
+	// Custom options stay unknown bytes until the descriptor is parsed again with the imported extensions.
 	d, types := &descriptorpb.FileDescriptorProto{}, linker.Files(dependencies(linked[0], nil)).AsResolver()
 	b, err := proto.Marshal(result.FileDescriptorProto())
 	if err == nil {
@@ -72,7 +68,7 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 	return s, nil
 }
 
-// dependencies are a file and all that it imports, directly or not.
+// dependencies appends a file and all its direct and indirect imports to seen.
 func dependencies(f linker.File, seen []linker.File) []linker.File {
 	for _, s := range seen {
 		if s.Path() == f.Path() {
@@ -88,7 +84,7 @@ func dependencies(f linker.File, seen []linker.File) []linker.File {
 	return seen
 }
 
-// serialized reads a descriptor in base64.
+// serialized parses a descriptor in base64, and reports whether text is one.
 func serialized(text string) (*descriptorpb.FileDescriptorProto, bool) {
 	if !mayBeBase64(text) {
 		return nil, false
@@ -102,7 +98,7 @@ func serialized(text string) (*descriptorpb.FileDescriptorProto, bool) {
 	return d, true
 }
 
-// nameFields gives fields their names in JSON, which clients leave out, and which the compiler compares.
+// nameFields sets the default JSON names of fields. Clients leave them out, and the compiler checks them for conflicts.
 func nameFields(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
 	for _, f := range fields {
 		if f.JsonName == nil {
@@ -114,7 +110,7 @@ func nameFields(fields []*descriptorpb.FieldDescriptorProto, messages []*descrip
 	}
 }
 
-// explain gives an error of the compiler the form that errors of other schemas have.
+// explain rewrites a compiler error into the form "line N, column N: ...", as for the other schema types.
 func explain(err error) error {
 	if at := reporter.ErrorWithPos(nil); errors.As(err, &at) {
 		where := ""
@@ -133,7 +129,7 @@ func explain(err error) error {
 type resolver struct {
 	imports    []schema.Import
 	main       string
-	descriptor *descriptorpb.FileDescriptorProto // instead of main
+	descriptor *descriptorpb.FileDescriptorProto // used instead of main, if it is set
 }
 
 // FindFileByPath implements protocompile.Resolver.
@@ -172,7 +168,7 @@ func (nothing) FindFileByPath(string) (protocompile.SearchResult, error) {
 // Canonical implements schema.Schema: the text in one layout, without comments.
 func (s *Schema) Canonical() string { return s.canonical }
 
-// Normal implements schema.Schema: the same with fields in the order of their numbers, and imports in that of their names.
+// Normal implements schema.Schema: the canonical text with fields sorted by number, and imports by name.
 func (s *Schema) Normal() string { return s.print(true) }
 
 // Format implements schema.Schema: "serialized" is a FileDescriptorProto in base64.

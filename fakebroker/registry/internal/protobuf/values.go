@@ -19,10 +19,10 @@ type values struct {
 	types   linker.Resolver
 }
 
-// Values returns the reader and writer of one message of the file. b starts with the way to it: a count and as many indexes, all zigzag
-// varints. A count of 0 means the first message. n is the number of bytes of that way.
+// Values returns the decoder and encoder for one message of the file. b starts with the message indexes: a count and as
+// many indexes, all zigzag varints. A count of 0 means the first message. n is the size of the indexes in bytes.
 //
-// kafkajs writes no indexes. So bytes that lead to no message mean the first one, and n is 0.
+// kafkajs writes no indexes. So if the bytes select no message, Values returns the first one, and n is 0.
 func (s *Schema) Values(b []byte) (v schema.Values, n int, err error) {
 	list := s.file.Messages()
 	if list.Len() == 0 {

@@ -1,35 +1,36 @@
-// Package schema is what the three kinds of schemas have in common.
+// Package schema has the interfaces and types that Avro, Protobuf and JSON Schema share.
 package schema
 
 import "strings"
 
-// Import is the text of a schema that another one refers to, by the name that it has there.
+// Import is the text of a referenced schema, with the name that the reference gives it.
 type Import struct{ Name, Text string }
 
-// Schema is a schema that can be read. It does not change, and any goroutine may use it.
+// Schema is a parsed schema. It is immutable, and safe for concurrent use.
 type Schema interface {
-	// Canonical is the text that is stored: equal for texts that differ in blanks alone.
+	// Canonical returns the text that is stored. It is the same for schemas that differ only in white space.
 	Canonical() string
-	// Normal is equal also for texts whose parts have another order, where the order means nothing.
+	// Normal returns the normalized text. It also ignores the order of parts where the order has no meaning.
 	Normal() string
-	// Format is the schema in another form, such as serialized. An unknown form is the canonical one.
+	// Format returns the schema in a named format, such as serialized. An unknown name gives the canonical text.
 	Format(name string) string
-	// CanRead says why a reader with this schema cannot read everything that was written with another one of the same kind.
+	// CanRead returns the reasons why this schema cannot read all data written with another one of the same type.
 	CanRead(written Schema) []Problem
 }
 
-// Problem is one reason why a reader cannot read what was written.
+// Problem is one reason why a reader's schema is incompatible with a writer's.
 type Problem struct {
 	Rule string // a name for scripts: Confluent's, where it has one
 	Path string // where in the schema
 	Name string // the field, type or symbol
 	// Text is the whole sentence, with {reader} and {writer} for the two schemas.
 	Text string
-	// What would be accepted: a change of the reader's schema, or of the writer's.
+	// Reader and Writer say which change to that schema would make them compatible.
 	Reader, Writer string
 }
 
-// Explain is the problem in words. newReads: the new schema is the reader's, and old is what the other one is called.
+// Explain returns the problem as a message. newReads says whether the new schema is the reader's. old is the name of
+// the other one, such as "version 1".
 func (p Problem) Explain(newReads bool, old string) string {
 	reader, writer, change := "the new schema", old, p.Reader
 	if !newReads {

@@ -11,10 +11,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// replicas is how many copies of the topic there are if there are as many brokers.
+// replicas is the topic's replication factor, if the cluster has that many brokers.
 const replicas = 3
 
-// ensure makes the topic, and reports whether it is new.
+// ensure creates the topic if it is missing, and reports whether it did.
 func ensure(ctx context.Context, cl *client.Client, name string) (made bool, err error) {
 	adm := admin.New(cl)
 	if err := check(ctx, adm, name); !errors.Is(err, errcode.UnknownTopicOrPartition) {
@@ -34,7 +34,7 @@ func ensure(ctx context.Context, cl *client.Client, name string) (made bool, err
 	return false, check(ctx, adm, name)
 }
 
-// check returns an error unless the topic keeps what is written to it, in one order.
+// check returns an error unless the topic has one partition and never deletes records by retention.
 func check(ctx context.Context, adm *admin.Admin, name string) error {
 	found, err := adm.DescribeTopics(ctx, name)
 	if err != nil {

@@ -1,19 +1,17 @@
 // Package topic reads and writes the log of a registry: a compacted topic with one partition.
 //
-// Any number of registries may write. They share one transactional id, which Kafka gives to one of them at a time. So a registry
-// decides and writes like this:
+// Any number of registries may write. They share one transactional id, so Kafka lets only one of them write at a time.
+// A registry decides and writes in these steps:
 //
-//	take the transactional id     the transactions of others end, and their next one fails
-//	write a NOOP, read up to it   now this registry knows everything that was ever written
-//	decide                        such as: the next id is 7
-//	write in a transaction        it fails if another registry has taken the id since: take it back, and decide again
+//	take the transactional id     this fences the others: their transactions abort, and their next one fails
+//	write a NOOP, read up to it   now this registry has applied every record ever written
+//	decide                        for example, that the next schema id is 7
+//	write in a transaction        if another registry has fenced this one since, start again
 //
-// The id stays with a registry until another one takes it, so one that writes alone does the last two steps only. Who has lost the id
-// waits a while before it takes it back, so that the other one gets something done.
+// A registry keeps the id until it is fenced, so a single writer needs only the last two steps. A fenced registry backs
+// off before it takes the id again, so that the other one can finish.
 //
-//	topic.go   Open, Close, reading
-//	create.go  the topic itself
-//	update.go  writing
+// One goroutine reads the topic and applies its records. Writes run on the caller's goroutine, one at a time.
 package topic
 
 import (
@@ -30,7 +28,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 )
 
-// Log is the topic.
+// Log reads and writes the registry's topic.
 type Log struct {
 	name   string
 	apply  func(r catalog.Record, time int64) error
@@ -40,21 +38,21 @@ type Log struct {
 	stop   context.CancelFunc
 	done   chan struct{} // closed when read has returned
 
-	turn    chan struct{} // holds one token: who has it writes, and owns what follows
+	turn    chan struct{} // a lock with one token; it guards the four fields below
 	writer  *client.Client
 	session *txn.Session  // nil when another registry may have the transactional id
-	losses  int           // how often it was lost since the last write
-	took    time.Duration // how long it took to take the id
+	losses  int           // how often this registry was fenced since its last write
+	took    time.Duration // how long it last took to get the transactional id
 
 	mu      sync.Mutex
 	next    int64         // all records before this offset are applied
-	applied int           // how many there were
+	applied int           // how many records are applied
 	changed chan struct{} // closed when next or broken changes
-	broken  error         // reading has ended
+	broken  error         // why reading has ended, if it has
 }
 
-// Open makes the topic if it is missing, reads it, and goes on reading until Close. apply gets each record in order, from one
-// goroutine.
+// Open creates the topic if it is missing, reads it, and keeps reading until Close. apply gets each record in order,
+// from one goroutine.
 func Open(ctx context.Context, cl *client.Client, name string, apply func(r catalog.Record, time int64) error, logger *slog.Logger) (*Log, error) {
 	made, err := ensure(ctx, cl, name)
 	if err != nil {
@@ -64,7 +62,7 @@ func Open(ctx context.Context, cl *client.Client, name string, apply func(r cata
 	if err != nil {
 		return nil, err
 	}
-	// Losing the transactional id is usual here. Its own client says so to nobody; what goes wrong is returned.
+	// Being fenced is normal here, so the writer has its own client that logs nothing. Failures are returned as errors.
 	writer, err := client.New(func(c *client.Config) { *c = cl.Config(); c.Logger = slog.New(slog.DiscardHandler) })
 	if err != nil {
 		return nil, errors.Join(err, reader.Close())
@@ -126,14 +124,14 @@ func (l *Log) await(ctx context.Context, next int64) error {
 	}
 }
 
-// count is how many records are applied.
+// count returns how many records are applied.
 func (l *Log) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.applied
 }
 
-// Err is why the topic is not read any more, nil if it is.
+// Err returns why reading the topic has ended, or nil while it continues.
 func (l *Log) Err() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,7 +147,7 @@ func (l *Log) Close() error {
 	<-l.done
 	var errs []error
 	select {
-	case <-l.turn: // never given back: nobody writes after Close
+	case <-l.turn: // never released, so no write starts after Close
 		if l.session != nil {
 			errs = append(errs, l.session.Close())
 		}

@@ -18,18 +18,17 @@ import (
 const (
 	// writeTimeout is how long a write may take, with everything that it waits for.
 	writeTimeout = 30 * time.Second
-	// transactionTimeout is when Kafka ends the transaction of a registry that has died, unless another registry writes before. It has to be
-	// above request.timeout.ms.
+	// transactionTimeout is when Kafka aborts the transaction of a crashed registry, unless another registry writes
+	// first. It must be above request.timeout.ms.
 	transactionTimeout = 40 * time.Second
-	// maxPause bounds how long a registry leaves the transactional id to another one.
+	// maxPause limits the backoff of a fenced registry.
 	maxPause = 2 * time.Second
 )
 
 // ErrTooLarge means that a record is larger than the topic takes.
 var ErrTooLarge = producer.ErrRecordTooLarge
 
-// superseded are what brokers answer whose transactional id another registry has taken, if that registry came in the middle of a
-// transaction.
+// superseded are the error codes for a registry that another one has fenced in the middle of a transaction.
 var superseded = []errcode.Code{errcode.InvalidProducerEpoch, errcode.InvalidTxnState, errcode.ProducerFenced, errcode.ConcurrentTransactions}
 
 // errTaken means that another registry has taken the transactional id.
@@ -44,7 +43,7 @@ func (l *Log) Update(ctx context.Context, decide func() ([]catalog.Record, error
 		return context.Cause(ctx)
 	}
 	defer func() { l.turn <- struct{}{} }()
-	// Who asked may hang up. What was begun ends all the same.
+	// The client may disconnect. A write that has begun is finished anyway.
 	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), writeTimeout, fmt.Errorf("writing to the topic %s took longer than %v", l.name, writeTimeout))
 	defer cancel()
 	defer context.AfterFunc(l.open, cancel)() // nothing is read after Close, so a write would wait in vain
@@ -54,7 +53,7 @@ func (l *Log) Update(ctx context.Context, decide func() ([]catalog.Record, error
 		if refusal == nil && len(records) == 0 || refusal != nil && fresh {
 			return refusal
 		}
-		if refusal != nil { // perhaps not if it knew what others have written a moment ago
+		if refusal != nil { // the state may be stale: catch up with other registries before refusing
 			records = []catalog.Record{catalog.Noop()}
 		}
 		err := l.write(ctx, records)
@@ -65,7 +64,7 @@ func (l *Log) Update(ctx context.Context, decide func() ([]catalog.Record, error
 		switch {
 		case err != nil:
 			return err
-		case refusal != nil && l.count() == before+1: // the NOOP alone
+		case refusal != nil && l.count() == before+1: // only our NOOP was new, so the refusal stands
 			return refusal
 		case refusal == nil && !taken:
 			l.losses = 0
@@ -79,7 +78,7 @@ func (l *Log) Sync(ctx context.Context) error {
 	return l.Update(ctx, func() ([]catalog.Record, error) { return []catalog.Record{catalog.Noop()}, nil })
 }
 
-// take takes the transactional id, and reads what others have written until then.
+// take takes the transactional id, and reads everything that other registries wrote before that.
 func (l *Log) take(ctx context.Context) error {
 	for {
 		if l.losses > 0 {
