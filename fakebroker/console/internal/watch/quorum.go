@@ -50,7 +50,7 @@ func quorumOf(resp *message.DescribeQuorumResponse) (Quorum, error) {
 	for i, r := range slices.Concat(p.CurrentVoters, p.Observers) {
 		v := Voter{r.ReplicaId, "follower", r.LogEndOffset, max(0, p.HighWatermark-r.LogEndOffset), -1}
 		if r.LastFetchTimestamp > 0 {
-			v.Silence = float64(max(0, now-r.LastFetchTimestamp) / 1000)
+			v.SinceFetch = float64(max(0, now-r.LastFetchTimestamp) / 1000)
 		}
 		if i >= len(p.CurrentVoters) {
 			v.Role = "observer"

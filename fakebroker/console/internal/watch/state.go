@@ -156,11 +156,11 @@ type Quorum struct {
 
 // Voter is a node of the Quorum.
 type Voter struct {
-	ID      int32   `json:"id"`
-	Role    string  `json:"role"` // leader, follower or observer
-	End     int64   `json:"end"`  // -1 if the leader has not heard of it
-	Lag     int64   `json:"lag"`
-	Silence float64 `json:"seconds_since_fetch"` // -1 if unknown
+	ID         int32   `json:"id"`
+	Role       string  `json:"role"` // leader, follower or observer
+	End        int64   `json:"end"`  // -1 if the leader has not heard of it
+	Lag        int64   `json:"lag"`
+	SinceFetch float64 `json:"seconds_since_fetch"` // -1 if unknown
 }
 
 // Topic returns a topic, or nil.
