@@ -46,17 +46,23 @@ func (n *node) readLogicalType(v *ordered.Value) {
 	valid := timeTypes[name].kind == n.kind || name == "big-decimal" && n.kind == "bytes" ||
 		name == "uuid" && n.fixedSize() == 16 || name == "duration" && n.fixedSize() == 12
 	if name == "decimal" && (n.kind == "bytes" || n.kind == "fixed") {
-		if precision := v.Get("precision"); precision != nil {
-			n.precision, _ = strconv.Atoi(precision.Text)
-		}
-		if scale := v.Get("scale"); scale != nil {
-			n.scale, _ = strconv.Atoi(scale.Text)
-		}
+		n.precision, n.scale = intProperty(v.Get("precision")), intProperty(v.Get("scale"))
 		valid = n.precision > 0 && n.scale >= 0 && n.scale <= min(n.precision, maxDecimalDigits)
 	}
 	if valid {
 		n.logical = name
 	}
+}
+
+// intProperty returns a whole number, also if it is written as 2.0 or "2". It returns 0 for nil, and -1 for other values.
+func intProperty(v *ordered.Value) int {
+	if v == nil {
+		return 0
+	}
+	if n, ok := scaleNumber(v.Text, 0); ok && n.BitLen() < 31 {
+		return int(n.Int64())
+	}
+	return -1
 }
 
 // showLogical returns a value of a logical type as people write it. It returns nil for other types, and for a time

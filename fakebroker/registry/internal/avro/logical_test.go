@@ -46,6 +46,7 @@ func TestValuesAreShownAndTypedAsPeopleWriteThem(t *testing.T) {
 		{fixed(3, `"logicalType":"decimal","precision":6`), "\xff\xff\xfe", []string{`-2`}},
 		{`["null",` + price + `]`, "\x02\x02d", []string{`1.00`, `"1.00"`, `{"bytes":1}`, `{"bytes.decimal":1}`}},
 		{`["double",` + price + `]`, "\x02\x02d", []string{`{"bytes":1.00}`, `"1"`}},
+		{strings.Replace(price, ":2}", ":2.0}", 1), "\x02d", []string{`1.00`}},
 		{logical("bytes", "big-decimal"), "\x06\x02\x0f\x02", []string{`1.5`}},
 		{logical("bytes", "decimal"), "\x02d", []string{`"d"`}}, // invalid without a precision
 		{logical("int", "date"), "\x02", []string{`"1970-01-02"`, `1`}},
