@@ -1,4 +1,4 @@
-package arrows
+package archtest
 
 // rooms are the top-level folders of Go code and the rooms that each may import besides itself. Arrows point down:
 // wire <- client <- producer, groupmember, admin <- consumer <- txn. The broker sees wire alone, so that a mistake in the
