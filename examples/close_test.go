@@ -146,8 +146,8 @@ func TestCloseAlwaysWorks(t *testing.T) {
 
 // Everything with a Close is in the table above.
 func TestEverythingWithACloseIsTested(t *testing.T) {
-	for _, room := range []string{"client", "producer", "consumer", "groupmember", "txn", "admin", "fakebroker"} {
-		files, err := filepath.Glob("../" + room + "/*.go")
+	for _, pkg := range []string{"client", "producer", "consumer", "groupmember", "txn", "admin", "fakebroker"} {
+		files, err := filepath.Glob("../" + pkg + "/*.go")
 		require.NoError(t, err)
 		for _, f := range files {
 			if strings.HasSuffix(f, "_test.go") {
@@ -165,7 +165,7 @@ func TestEverythingWithACloseIsTested(t *testing.T) {
 					continue
 				}
 				if id, ok := of.X.(*ast.Ident); ok && id.IsExported() {
-					require.Contains(t, closable, room+"."+id.Name)
+					require.Contains(t, closable, pkg+"."+id.Name)
 				}
 			}
 		}

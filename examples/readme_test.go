@@ -59,7 +59,7 @@ func flat(code string) string {
 	return lines.String()
 }
 
-// The page lists the versions that package wire knows, and those that a started broker answers.
+// The page lists the versions that package wire knows, and those that a started broker serves.
 func TestRequestsPage(t *testing.T) {
 	cl, err := client.New(client.Cluster(fakebroker.Start(t)))
 	require.NoError(t, err)
@@ -69,16 +69,16 @@ func TestRequestsPage(t *testing.T) {
 	require.NoError(t, err)
 	rows, err := adm.APIVersions(t.Context(), cluster.Brokers[0].ID)
 	require.NoError(t, err)
-	answered := map[wire.Key]string{}
+	served := map[wire.Key]string{}
 	for _, r := range rows {
-		answered[r.Key] = fmt.Sprintf("%d–%d", r.Min, r.Max)
+		served[r.Key] = fmt.Sprintf("%d–%d", r.Min, r.Max)
 	}
 	page := strings.Builder{}
-	fmt.Fprintf(&page, "# Requests\n\nThe broker answers %d kinds of requests:\n\n| request | versions |\n|---|---|\n", len(answered))
+	fmt.Fprintf(&page, "# Requests\n\nThe broker answers %d kinds of requests:\n\n| request | versions |\n|---|---|\n", len(served))
 	var rest strings.Builder
 	for k := wire.Key(0); k < wire.Keys; k++ {
-		if answered[k] != "" {
-			fmt.Fprintf(&page, "| %s | %s |\n", k, answered[k])
+		if served[k] != "" {
+			fmt.Fprintf(&page, "| %s | %s |\n", k, served[k])
 		} else if first, last, ok := wire.Versions(k); ok {
 			fmt.Fprintf(&rest, "| %s | %d–%d |\n", k, first, last)
 		}
@@ -97,14 +97,14 @@ func TestRequestsPage(t *testing.T) {
 // leads somewhere.
 func TestReadmeNamesExist(t *testing.T) {
 	text := regexp.MustCompile("(?s)```.*?```").ReplaceAllString(readme(t), "")
-	names, rooms := map[string]bool{}, map[string]bool{}
-	for _, room := range []string{"admin", "client", "client/sasl", "consumer", "fakebroker", "fakebroker/fault", "fakebroker/harness", "groupmember", "producer", "txn"} {
-		rooms[filepath.Base(room)] = true
-		files, err := filepath.Glob("../" + room + "/*.go")
+	names, packages := map[string]bool{}, map[string]bool{}
+	for _, pkg := range []string{"admin", "client", "client/sasl", "consumer", "fakebroker", "fakebroker/fault", "fakebroker/harness", "groupmember", "producer", "txn"} {
+		packages[filepath.Base(pkg)] = true
+		files, err := filepath.Glob("../" + pkg + "/*.go")
 		require.NoError(t, err)
 		for _, f := range files {
 			if !strings.HasSuffix(f, "_test.go") {
-				exported(t, f, filepath.Base(room), names)
+				exported(t, f, filepath.Base(pkg), names)
 			}
 		}
 	}
@@ -119,8 +119,8 @@ func TestReadmeNamesExist(t *testing.T) {
 	}
 	for _, code := range regexp.MustCompile("`([^`\n]+)`").FindAllStringSubmatch(text, -1) {
 		for _, name := range regexp.MustCompile(`\b[a-z]+\.[A-Z]\w*`).FindAllString(code[1], -1) {
-			room, _, _ := strings.Cut(name, ".")
-			require.True(t, names[name] || !rooms[room], "README: there is no %s", name)
+			pkg, _, _ := strings.Cut(name, ".")
+			require.True(t, names[name] || !packages[pkg], "README: there is no %s", name)
 		}
 		if key := code[1]; regexp.MustCompile(`^[a-z]+(\.[a-z]+)+$`).MatchString(key) {
 			require.Contains(t, keys.String(), "`"+key+"`", "README: there is no such key")
@@ -134,24 +134,24 @@ func TestReadmeNamesExist(t *testing.T) {
 	}
 }
 
-// exported adds the exported names that a file declares at its top, as room.Name.
-func exported(t *testing.T, file, room string, names map[string]bool) {
+// exported adds the exported names that a file declares at its top, as pkg.Name.
+func exported(t *testing.T, file, pkg string, names map[string]bool) {
 	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
 	require.NoError(t, err)
 	for _, d := range parsed.Decls {
 		switch d := d.(type) {
 		case *ast.FuncDecl:
 			if d.Recv == nil {
-				names[room+"."+d.Name.Name] = true
+				names[pkg+"."+d.Name.Name] = true
 			}
 		case *ast.GenDecl:
 			for _, spec := range d.Specs {
 				switch spec := spec.(type) {
 				case *ast.TypeSpec:
-					names[room+"."+spec.Name.Name] = true
+					names[pkg+"."+spec.Name.Name] = true
 				case *ast.ValueSpec:
 					for _, n := range spec.Names {
-						names[room+"."+n.Name] = true
+						names[pkg+"."+n.Name] = true
 					}
 				}
 			}

@@ -48,8 +48,8 @@ func (l *lines) with(part string) (n int) {
 	return n
 }
 
-// mistakes are programs in which something goes wrong, and what their users have to read. None of them sets a logger.
-var mistakes = map[string]struct {
+// failures are programs in which something goes wrong, and what their users have to read. None of them sets a logger.
+var failures = map[string]struct {
 	says string
 	make func(t *testing.T, ctx context.Context)
 }{
@@ -112,9 +112,9 @@ func consume(t *testing.T, ctx context.Context, cl *client.Client, topic string)
 	c.Run(ctx, func(context.Context, consumer.Record) error { return nil })
 }
 
-// Nothing goes wrong in silence: each mistake is on stderr within 5 s, once, and no more than three times in a minute.
-func TestMistakesAreOnStderr(t *testing.T) {
-	for name, m := range mistakes {
+// Nothing goes wrong in silence: each failure is on stderr within 5 s, once, and no more than three times in a minute.
+func TestFailuresAreOnStderr(t *testing.T) {
+	for name, m := range failures {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var out lines

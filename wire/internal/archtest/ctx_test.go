@@ -7,20 +7,20 @@ import (
 	"testing"
 )
 
-// rolesOfUsers are the rooms whose API a program waits in.
-var rolesOfUsers = []string{"client", "producer", "consumer", "groupmember", "admin", "txn", "fakebroker"}
+// publicAPI are the packages whose calls a program may wait in.
+var publicAPI = []string{"client", "producer", "consumer", "groupmember", "admin", "txn", "fakebroker"}
 
 // waits are methods that wait without a ctx of their own.
 var waits = []string{"Wait", "Sleep"}
 
-// Whatever may wait takes a ctx, first, and nothing of the API is a channel: a channel that its reader forgets stops who
-// writes to it.
+// A call that may wait takes a ctx as its first parameter. The API has no channels, because a channel that is not read
+// blocks its writer.
 func TestExportedCallsThatWaitTakeCtx(t *testing.T) {
-	walk(t, func(folder, name string) {
-		if !slices.Contains(rolesOfUsers, folder) || strings.HasSuffix(name, "_test.go") {
+	walk(t, func(dir, name string) {
+		if !slices.Contains(publicAPI, dir) || strings.HasSuffix(name, "_test.go") {
 			return
 		}
-		f, set := parseFile(t, folder, name, 0)
+		f, set := parseFile(t, dir, name, 0)
 		for _, d := range f.Decls {
 			fn, ok := d.(*ast.FuncDecl)
 			if !ok || !fn.Name.IsExported() || fn.Recv != nil && !exportedReceiver(fn) {
@@ -62,8 +62,8 @@ func ctxAt(fn *ast.FuncType) int {
 	})
 }
 
-// mayWait looks for what waits in the function itself: a receive, a select without default, a Wait. What it starts in a
-// goroutine or hands over as a function waits elsewhere.
+// mayWait reports whether the function itself blocks: in a receive, a select without default, or a Wait. Goroutines and
+// function literals do not count.
 func mayWait(body *ast.BlockStmt) bool {
 	found := false
 	ast.Inspect(body, func(n ast.Node) bool {

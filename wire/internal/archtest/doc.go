@@ -1,4 +1,4 @@
-// Package arrows holds the shape of the house: which room may import which, what the top level is, which modules are
-// required, and that machines are pure. It is nothing but tests over import clauses; a new arrow between rooms is a change
-// of the table in rules_test.go, in the commit that needs it, with why.
+// Package archtest tests the architecture: which package may import which, what the top level holds, which modules are
+// required, that machines are pure, and how large packages and types may be. It has only tests. A commit that needs a
+// new import changes the tables in rules_test.go, and says why.
 package archtest

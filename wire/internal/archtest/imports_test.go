@@ -11,63 +11,63 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestRoomsImportDownwards(t *testing.T) {
+func TestTopPackagesImportDownwards(t *testing.T) {
 	for _, s := range sources(t) {
-		if s.test || within(s.folder, free) {
-			continue // tests of a room may use the broker and what else they need
+		if s.test || within(s.dir, unrestricted) {
+			continue // tests may import any package
 		}
-		from := room(s.folder)
-		allowed, known := rooms[from]
+		from := topPackage(s.dir)
+		allowed, known := topImports[from]
 		if !known {
-			t.Errorf("%s: no room %q in the house", &s, from)
+			t.Errorf("%s: %q is not in topImports", &s, from)
 			continue
 		}
 		for _, i := range s.imports {
-			if folder, ok := ours(i); ok && room(folder) != from && !slices.Contains(allowed, room(folder)) {
-				t.Errorf("%s: %s may not import %s", &s, from, folder)
+			if dir, ok := ours(i); ok && topPackage(dir) != from && !slices.Contains(allowed, topPackage(dir)) {
+				t.Errorf("%s: %s may not import %s", &s, from, dir)
 			}
 		}
 	}
 }
 
-func TestBrokerPackagesImportLowerFloors(t *testing.T) {
+func TestBrokerPackagesImportLowerLayers(t *testing.T) {
 	const internal = "fakebroker/internal/"
 	height := map[string]int{}
-	for i, floor := range floors {
-		for _, p := range floor {
+	for i, layer := range brokerLayers {
+		for _, p := range layer {
 			height[p] = i
 		}
 	}
 	for _, s := range sources(t) {
-		if within(s.folder, vocabulary) && !s.test {
+		if within(s.dir, brokerShared) && !s.test {
 			for _, i := range s.imports {
-				if folder, _ := ours(i); room(folder) == "fakebroker" && folder != s.folder {
-					t.Errorf("%s: %s may not import %s", &s, s.folder, folder)
+				if dir, _ := ours(i); topPackage(dir) == "fakebroker" && dir != s.dir {
+					t.Errorf("%s: %s may not import %s", &s, s.dir, dir)
 				}
 			}
 		}
-		rest, ok := strings.CutPrefix(s.folder, internal)
-		if !ok || within(s.folder, free) { // not a part of the broker, which cannot import it: it has no floor
+		rest, ok := strings.CutPrefix(s.dir, internal)
+		if !ok || within(s.dir, unrestricted) { // not a part of the broker, so it has no layer
 			continue
 		}
-		from := room(rest)
+		from := topPackage(rest)
 		if _, known := height[from]; !known {
-			t.Errorf("%s: package %s has no floor", &s, from)
+			t.Errorf("%s: package %s is not in brokerLayers", &s, from)
 			continue
 		}
 		if s.test {
 			continue
 		}
 		for _, i := range s.imports {
-			folder, _ := ours(i)
-			rest, ok := strings.CutPrefix(folder, internal)
+			dir, _ := ours(i)
+			rest, ok := strings.CutPrefix(dir, internal)
 			if !ok {
-				if folder != "" && room(folder) == "fakebroker" && !within(folder, vocabulary) {
-					t.Errorf("%s: %s may not import %s, which is above it", &s, from, folder)
+				if dir != "" && topPackage(dir) == "fakebroker" && !within(dir, brokerShared) {
+					t.Errorf("%s: %s may not import %s, which is above it", &s, from, dir)
 				}
 				continue
 			}
-			if to := room(rest); within(folder, free) || to != from && (height[to] >= height[from] || slices.Contains(never[from], to)) {
+			if to := topPackage(rest); within(dir, unrestricted) || to != from && (height[to] >= height[from] || slices.Contains(forbiddenImports[from], to)) {
 				t.Errorf("%s: %s may not import %s", &s, from, to)
 			}
 		}
@@ -84,20 +84,19 @@ func TestTopLevelIsClosed(t *testing.T) {
 	}
 }
 
-// testHelp are the folders below an internal one that test files alone import: help for tests, which may use what tests
-// use.
+// testHelp returns the internal packages that only tests import. They may use the modules that tests use.
 func testHelp(all []source) []string {
 	byProgram, help := map[string]bool{}, []string{}
 	for _, s := range all {
 		for _, i := range s.imports {
-			if folder, ok := ours(i); ok && !s.test {
-				byProgram[folder] = true
+			if dir, ok := ours(i); ok && !s.test {
+				byProgram[dir] = true
 			}
 		}
 	}
 	for _, s := range all {
-		if strings.Contains(s.folder, "/internal/") && !byProgram[s.folder] {
-			help = append(help, s.folder)
+		if strings.Contains(s.dir, "/internal/") && !byProgram[s.dir] {
+			help = append(help, s.dir)
 		}
 	}
 	return help
@@ -113,24 +112,24 @@ func TestModulesAreTheListedOnes(t *testing.T) {
 	}
 	for _, s := range all {
 		for _, i := range s.imports {
-			if _, ok := ours(i); ok || !strings.Contains(room(i), ".") {
+			if _, ok := ours(i); ok || !strings.Contains(topPackage(i), ".") {
 				continue // our own or the standard library
 			}
 			module := moduleOf(i)
-			folders, known := modules[module]
+			dirs, known := modules[module]
 			if !known {
 				t.Errorf("%s: imports %s, of a module that is not listed", &s, i)
 				continue
 			}
-			if folders == nil || within(s.folder, folders) || slices.Contains(folders, testFiles) && (s.test || slices.Contains(help, s.folder)) {
+			if dirs == nil || within(s.dir, dirs) || slices.Contains(dirs, testFiles) && (s.test || slices.Contains(help, s.dir)) {
 				continue
 			}
-			t.Errorf("%s: only %v may import %s", &s, folders, i)
+			t.Errorf("%s: only %v may import %s", &s, dirs, i)
 		}
 	}
 }
 
-// moduleOf is the listed module that a package is of, or the package.
+// moduleOf returns the listed module of a package, or the package if none is listed.
 func moduleOf(importPath string) string {
 	for m := range modules {
 		if importPath == m || strings.HasPrefix(importPath, m+"/") {
@@ -164,17 +163,17 @@ func directRequirements(t *testing.T) []string {
 	return direct
 }
 
-// Transitive imports are the go command's business: build constraints and other modules count.
+// The go command lists the transitive imports, because build constraints and other modules count.
 func TestClientPullsInNeitherBrokerNorHTTPNorKerberos(t *testing.T) {
 	goTool, err := exec.LookPath("go")
 	require.NoError(t, err, "the go command is needed to list what client pulls in")
 	for _, pkg := range list(t, goTool, "./client/...") {
-		folder, _ := ours(pkg)
-		if within(folder, clientApart) {
+		dir, _ := ours(pkg)
+		if within(dir, clientOptional) {
 			continue
 		}
 		for _, dep := range list(t, goTool, "-deps", pkg) {
-			if within(dep, clientNever) {
+			if within(dep, forbiddenInClient) {
 				t.Errorf("%s pulls in %s", pkg, dep)
 			}
 		}
@@ -185,10 +184,10 @@ func TestClientPullsInNeitherBrokerNorHTTPNorKerberos(t *testing.T) {
 func TestEachSerdePullsInOnlyItsFormat(t *testing.T) {
 	goTool, err := exec.LookPath("go")
 	require.NoError(t, err)
-	for _, folder := range []string{serdes, serdes + "/avroserde", serdes + "/protoserde", serdes + "/jsonserde"} {
-		for _, dep := range list(t, goTool, "-deps", "./"+folder) {
-			if within(dep, []string{modulePath + "/fakebroker"}) || within(dep, schemas) && !slices.Contains(modules[moduleOf(dep)], folder) {
-				t.Errorf("%s pulls in %s", folder, dep)
+	for _, dir := range []string{serdes, serdes + "/avroserde", serdes + "/protoserde", serdes + "/jsonserde"} {
+		for _, dep := range list(t, goTool, "-deps", "./"+dir) {
+			if within(dep, []string{modulePath + "/fakebroker"}) || within(dep, schemas) && !slices.Contains(modules[moduleOf(dep)], dir) {
+				t.Errorf("%s pulls in %s", dir, dep)
 			}
 		}
 	}
@@ -199,18 +198,18 @@ func TestBrokerPullsInNeitherClientNorHTTPNorKerberos(t *testing.T) {
 	goTool, err := exec.LookPath("go")
 	require.NoError(t, err, "the go command is needed to list what fakebroker pulls in")
 	for _, dep := range list(t, goTool, "-deps", "./fakebroker") {
-		if within(dep, brokerNever) {
+		if within(dep, forbiddenInBroker) {
 			t.Errorf("fakebroker pulls in %s", dep)
 		}
 	}
 }
 
-// A program that imports client keeps its versions of modules that only the schema registry needs. Those of x/text are what Kerberos's
-// x/crypto and x/net ask for.
+// A program that imports client keeps its versions of the modules that only the schema registry needs. The version of
+// x/text is the one that x/crypto and x/net require for Kerberos.
 func TestImportersKeepTheirVersions(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root(t), "go.mod"))
 	require.NoError(t, err)
-	for module, version := range highest {
+	for module, version := range maxVersions {
 		require.Contains(t, string(text), "\t"+module+" "+version+"\n", "hold %s at %s", module, version)
 	}
 	goTool, err := exec.LookPath("go")
@@ -221,11 +220,11 @@ func TestImportersKeepTheirVersions(t *testing.T) {
 	require.NoError(t, err)
 	const module = "golang.org/x/text"
 	selected := module + "@" + wordAfter(string(text), module)
-	asked := slices.ContainsFunc(strings.Split(string(out), "\n"), func(edge string) bool {
+	required := slices.ContainsFunc(strings.Split(string(out), "\n"), func(edge string) bool {
 		from, to, _ := strings.Cut(edge, " ")
 		return to == selected && (strings.HasPrefix(from, "golang.org/x/crypto@") || strings.HasPrefix(from, "golang.org/x/net@"))
 	})
-	require.True(t, asked, "neither x/crypto nor x/net asks for %s: go get the version that they do", selected)
+	require.True(t, required, "neither x/crypto nor x/net asks for %s: go get the version that they do", selected)
 }
 
 // wordAfter is the word that follows another one.

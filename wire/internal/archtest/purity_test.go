@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// pure packages decide but do not act: every folder named machine.
-func pure(folder string) bool { return path.Base(folder) == "machine" }
+// pure reports whether a package may only decide, and do no I/O.
+func pure(dir string) bool { return path.Base(dir) == "machine" }
 
-// impure are packages whose import alone is an act: locks, contexts, I/O, goroutine helpers.
+// impure are the packages that a pure one may not import: locks, contexts and I/O.
 var impure = []string{"sync", "sync/atomic", "context", "os", "os/exec", "syscall", "io/ioutil", "log", "log/slog"}
 
 // clock are the parts of package time that read the clock or wait; its types are fine.
@@ -27,17 +27,17 @@ var netText = []string{"JoinHostPort", "SplitHostPort", "ParseIP", "IP"}
 var randomTypes = []string{"New", "Rand", "Source", "NewPCG", "PCG", "NewChaCha8", "ChaCha8", "NewZipf", "Zipf"}
 
 func TestMachinesArePure(t *testing.T) {
-	walk(t, func(folder, name string) {
-		if !pure(folder) || strings.HasSuffix(name, "_test.go") {
+	walk(t, func(dir, name string) {
+		if !pure(dir) || strings.HasSuffix(name, "_test.go") {
 			return
 		}
-		f, set := parseFile(t, folder, name, 0)
+		f, set := parseFile(t, dir, name, 0)
 		local := map[string]string{} // name in the file -> import path
 		for _, i := range f.Imports {
 			p, err := strconv.Unquote(i.Path.Value)
 			require.NoError(t, err)
 			if slices.Contains(impure, p) {
-				t.Errorf("%s/%s: a machine imports %s", folder, name, p)
+				t.Errorf("%s/%s: a machine imports %s", dir, name, p)
 			}
 			as := path.Base(p)
 			if p == "math/rand/v2" {

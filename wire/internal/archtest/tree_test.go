@@ -19,15 +19,15 @@ const modulePath = "github.com/ottla-kafka/ottla"
 
 // source is one Go file of the module.
 type source struct {
-	folder  string // below the root, with slashes
+	dir     string // below the root, with slashes
 	name    string
 	test    bool
 	imports []string
 }
 
-func (s *source) String() string { return path.Join(s.folder, s.name) }
+func (s *source) String() string { return path.Join(s.dir, s.name) }
 
-// root is the folder of the root go.mod.
+// root returns the directory of the root go.mod.
 func root(t *testing.T) string {
 	dir, err := filepath.Abs(filepath.Join("..", "..", ".."))
 	require.NoError(t, err)
@@ -35,43 +35,43 @@ func root(t *testing.T) string {
 	return dir
 }
 
-// walk calls fn with every Go file of the root module: folders with a go.mod of their own are other modules.
-func walk(t *testing.T, fn func(folder, name string)) {
-	dir := root(t)
-	require.NoError(t, filepath.WalkDir(dir, func(p string, d fs.DirEntry, err error) error {
+// walk calls fn with every Go file of the root module. It skips nested modules.
+func walk(t *testing.T, fn func(dir, name string)) {
+	top := root(t)
+	require.NoError(t, filepath.WalkDir(top, func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		if d.IsDir() {
 			_, nested := os.Stat(filepath.Join(p, "go.mod"))
-			if p != dir && (nested == nil || d.Name() == "testdata" || strings.HasPrefix(d.Name(), ".") || strings.HasPrefix(d.Name(), "_")) {
+			if p != top && (nested == nil || d.Name() == "testdata" || strings.HasPrefix(d.Name(), ".") || strings.HasPrefix(d.Name(), "_")) {
 				return filepath.SkipDir
 			}
 			return nil
 		}
 		if strings.HasSuffix(p, ".go") {
-			folder, err := filepath.Rel(dir, filepath.Dir(p))
+			dir, err := filepath.Rel(top, filepath.Dir(p))
 			if err != nil {
 				return err
 			}
-			fn(filepath.ToSlash(folder), d.Name())
+			fn(filepath.ToSlash(dir), d.Name())
 		}
 		return nil
 	}))
 }
 
-func parseFile(t *testing.T, folder, name string, mode parser.Mode) (*ast.File, *token.FileSet) {
+func parseFile(t *testing.T, dir, name string, mode parser.Mode) (*ast.File, *token.FileSet) {
 	set := token.NewFileSet()
-	f, err := parser.ParseFile(set, filepath.Join(root(t), filepath.FromSlash(folder), name), nil, mode)
+	f, err := parser.ParseFile(set, filepath.Join(root(t), filepath.FromSlash(dir), name), nil, mode)
 	require.NoError(t, err)
 	return f, set
 }
 
 func sources(t *testing.T) []source {
 	var all []source
-	walk(t, func(folder, name string) {
-		f, _ := parseFile(t, folder, name, parser.ImportsOnly)
-		s := source{folder: folder, name: name, test: strings.HasSuffix(name, "_test.go")}
+	walk(t, func(dir, name string) {
+		f, _ := parseFile(t, dir, name, parser.ImportsOnly)
+		s := source{dir: dir, name: name, test: strings.HasSuffix(name, "_test.go")}
 		for _, i := range f.Imports {
 			p, err := strconv.Unquote(i.Path.Value)
 			require.NoError(t, err)
@@ -83,17 +83,17 @@ func sources(t *testing.T) []source {
 	return all
 }
 
-// within reports whether a folder is one of some, or below one.
-func within(folder string, some []string) bool {
+// within reports whether dir is one of some, or below one.
+func within(dir string, some []string) bool {
 	for _, s := range some {
-		if folder == s || strings.HasPrefix(folder, s+"/") {
+		if dir == s || strings.HasPrefix(dir, s+"/") {
 			return true
 		}
 	}
 	return false
 }
 
-// ours is the folder of an import of this module.
+// ours returns the directory of an import of this module.
 func ours(importPath string) (string, bool) {
 	if importPath == modulePath {
 		return ".", true
@@ -101,10 +101,10 @@ func ours(importPath string) (string, bool) {
 	return strings.CutPrefix(importPath, modulePath+"/")
 }
 
-func room(folder string) string {
-	if within(folder, []string{serdes}) {
+func topPackage(dir string) string {
+	if within(dir, []string{serdes}) {
 		return serdes
 	}
-	first, _, _ := strings.Cut(folder, "/")
+	first, _, _ := strings.Cut(dir, "/")
 	return first
 }
