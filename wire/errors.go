@@ -5,18 +5,18 @@ import (
 	"fmt"
 )
 
-// What errors.Is finds in the errors of this package and of the generated ones.
+// The kinds of errors of this package and of the generated ones. Test for them with errors.Is.
 var (
-	// ErrMalformed: the bytes are not what the version of the message says. The sender is at fault or the stream is
-	// out of step; a connection that sees it is closed.
+	// ErrMalformed means that the bytes do not match the message's version. The sender is at fault or the stream is out
+	// of sync, so the connection must be closed.
 	ErrMalformed = errors.New("malformed bytes")
 	// ErrTruncated: the bytes end inside the message. It is an ErrMalformed too.
 	ErrTruncated = errors.New("bytes end early")
 	// ErrUnsupportedVersion: the message has no such version, or the version cannot carry a field that is set.
 	ErrUnsupportedVersion = errors.New("unsupported version")
-	// ErrTooLong: a string, bytes field or array is longer than its length field can say.
+	// ErrTooLong means that a string, bytes field or array is too long for its length field.
 	ErrTooLong = errors.New("too long to be written")
-	// ErrNull: a field is null that may not be in this version.
+	// ErrNull means that a field is null, and this version does not allow that.
 	ErrNull = errors.New("null is not allowed")
 	// ErrTagOrder: unknown tagged fields to be written are not in ascending order or repeat a known tag.
 	ErrTagOrder = errors.New("tagged fields out of order")
@@ -26,7 +26,7 @@ var (
 type DecodeError struct {
 	Message string // name of the message; "" when a primitive was read on its own
 	Version int16
-	Offset  int    // of the first byte that could not be used, from the start of the reader's input
+	Offset  int    // of the first invalid byte, from the start of the reader's input
 	Size    int    // of the reader's input
 	What    string // what was wrong, with its numbers
 	Err     error  // ErrMalformed or ErrTruncated

@@ -1,8 +1,8 @@
 package wire
 
-// AppendRequestHeader appends the header of a request: API key, API version, correlation id and client id. In flexible versions
-// an empty list of tagged fields follows. The client id has an int16 length in every version, so that a broker can read it in
-// versions that it does not know. A client id longer than MaxString is cut.
+// AppendRequestHeader appends the header of a request: API key, API version, correlation id and client id. In flexible
+// versions an empty list of tagged fields follows. The client id has an int16 length in every version, so that a broker
+// can read it in versions that it does not know. A client id longer than MaxString is truncated.
 func AppendRequestHeader(dst []byte, k Key, version int16, correlationID int32, clientID *string) []byte {
 	dst = AppendInt16(dst, int16(k))
 	dst = AppendInt16(dst, version)

@@ -11,8 +11,8 @@ type api struct {
 	min, max     int16 // versions that the messages have; max < min: Kafka 4 has removed the API
 	stable       int16 // latest version that is not marked unstable
 	flexibleFrom int16 // -1: no flexible version
-	broker       bool  // answered on broker listeners
-	controller   bool  // answered on controller listeners
+	broker       bool  // served on broker listeners
+	controller   bool  // served on controller listeners
 }
 
 func (k Key) api() *api {

@@ -4,12 +4,12 @@ package wire
 // goroutine.
 type Message interface {
 	// AppendTo appends the body in the given version, without header and size, and returns the longer slice. It fails
-	// when the version is not one of the message's, when a field is set that the version cannot carry, or when a
-	// string is too long; dst's first len(dst) bytes are intact then, what follows them is not.
+	// if the message has no such version, if a field is set that the version cannot carry, or if a string is too long.
+	// After an error only the first len(dst) bytes are valid.
 	AppendTo(dst []byte, version int16) ([]byte, error)
-	// ReadFrom reads the body in the given version and sets every field, those that the version lacks to their
-	// defaults. Slices that the message holds are reused where their capacity allows. Strings are copied; bytes and
-	// records point into the reader's input and stay valid as long as that does. Bytes behind the body stay unread.
+	// ReadFrom reads the body in the given version. It sets every field; those that the version lacks get their
+	// defaults. It reuses the message's slices where their capacity allows. Strings are copied, but bytes and records
+	// point into the reader's input. Bytes after the body stay unread.
 	ReadFrom(r *Reader, version int16) error
 	// SetDefaults sets every field to its default value of Kafka's definition.
 	SetDefaults()
@@ -25,8 +25,8 @@ type Tag struct {
 // again among the known ones, so that passing a message on loses nothing.
 type Tags []Tag
 
-// Add appends an element with defaults to an array of a message and returns a pointer to it, good until the array grows
-// again:
+// Add appends an element with defaults to an array of a message and returns a pointer to it. The pointer is valid until
+// the array grows again:
 //
 //	topic := wire.Add(&req.Topics)
 //	topic.Name = "orders"

@@ -6,8 +6,8 @@ import (
 	"math"
 )
 
-// Limits of what one input may make a Reader allocate: elements in memory are larger than on the wire (an empty
-// compact string is one byte there and sixteen here), so the count alone does not bound it.
+// A Reader allocates at most budgetFactor times its input plus budgetBase. Checking counts against the input is not
+// enough, because elements grow in memory: an empty compact string goes from 1 byte to 16.
 const (
 	budgetFactor = 16
 	budgetBase   = 1 << 20
@@ -17,7 +17,7 @@ const (
 // end. A Reader belongs to one goroutine.
 //
 // Any input is safe. Before it allocates anything, the Reader compares the count with the bytes that are left. All memory
-// together is at most 16 times the input and 1 MiB.
+// together is at most 16 times the input plus 1 MiB.
 type Reader struct {
 	buf    []byte
 	pos    int
@@ -69,10 +69,10 @@ func (r *Reader) fail(err error, format string, args ...any) {
 	if r.err == nil {
 		r.err = &DecodeError{Offset: r.pos, Size: len(r.buf), What: fmt.Sprintf(format, args...), Err: err}
 	}
-	r.pos = len(r.buf) // nothing more is read: every later read finds too few bytes
+	r.pos = len(r.buf) // makes every later read fail
 }
 
-// short keeps the making of an error out of the readers of numbers, which are called for every field.
+// short records that fewer than n bytes are left. It is not inlined, to keep the hot integer readers small.
 //
 //go:noinline
 func (r *Reader) short(n int) {
@@ -163,8 +163,8 @@ func (r *Reader) Null8() bool { return r.Int8() >= 0 && r.err == nil }
 // NullUvarint is Null8 for a struct in a tagged field.
 func (r *Reader) NullUvarint() bool { return r.Uvarint() != 0 }
 
-// Charge counts n bytes of memory for the limit of the Reader. Call it before you allocate them. It returns false if they are too
-// many.
+// Charge counts n bytes against the Reader's memory limit. Call it before you allocate them. It returns false if the
+// limit is exceeded.
 func (r *Reader) Charge(n int) bool {
 	if r.err != nil || n > r.budget {
 		r.fail(ErrMalformed, "decoding would take more than the %d bytes of memory that %d bytes of input may",

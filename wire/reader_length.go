@@ -2,8 +2,8 @@ package wire
 
 import "unsafe"
 
-// length reads the length of a string, bytes field or array: -1 is null, and only a nullable one may be. What is below
-// -1 is an error in both forms. The result is at most math.MaxInt32.
+// length reads the length of a string, bytes field or array. -1 means null, which is an error unless nullable. Lower
+// values are always errors. The result is at most math.MaxInt32.
 func (r *Reader) length(flexible, nullable bool) int {
 	var n int
 	if flexible {
@@ -43,7 +43,7 @@ func (r *Reader) StringIn(flexible bool) string {
 	return r.text(r.stringLength(flexible, false))
 }
 
-// text copies n bytes, and charges for the eight bytes that the allocator gives at least.
+// text copies n bytes into a string. It charges a multiple of 8 bytes, the allocator's smallest size.
 func (r *Reader) text(n int) string {
 	b := r.Raw(n)
 	if n > 0 && !r.Charge((n+7)&^7) {
@@ -110,7 +110,7 @@ func (r *Reader) ArrayLen(flexible, nullable bool, minElem, elemSize int) int {
 		return 0
 	}
 	if elemSize > 0 && n > r.budget/elemSize {
-		elemSize, n = 1, r.budget+1 // let Charge say so
+		elemSize, n = 1, r.budget+1 // make Charge fail, without overflowing the product
 	}
 	if !r.Charge(n * elemSize) {
 		return 0

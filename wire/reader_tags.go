@@ -21,21 +21,21 @@ type TagReader struct {
 	r     *Reader
 	left  uint32
 	first bool
-	end   int // of the reader's input outside the field
+	end   int // length of the reader's input, restored after the field
 	in    bool
 }
 
 // Tags reads the number of tagged fields.
 func (r *Reader) Tags() TagReader {
 	n := r.Uvarint()
-	if int64(n) > int64(r.Remaining()/2) { // a tag and a size of one byte each, at least
+	if int64(n) > int64(r.Remaining()/2) { // each field has at least one byte for its tag and one for its size
 		r.fail(ErrTruncated, "%d tagged fields, %d bytes are left", n, r.Remaining())
 		n = 0
 	}
 	return TagReader{r: r, left: n, first: true}
 }
 
-// Next goes to the next tagged field and reports whether there is one. Tags must rise.
+// Next goes to the next tagged field and reports whether there is one. Tags must be in ascending order.
 func (t *TagReader) Next() bool {
 	r := t.r
 	if t.in {
@@ -77,7 +77,7 @@ func (t *TagReader) Keep(tags Tags) Tags {
 	return append(tags, Tag{ID: t.ID, Data: t.r.Raw(t.r.Remaining())})
 }
 
-// UnknownTags reads the tagged fields of a struct that defines none, into tags from its start.
+// UnknownTags reads the tagged fields of a struct that defines none. It reuses the memory of tags.
 func (r *Reader) UnknownTags(tags Tags) Tags {
 	tags = tags[:0]
 	if r.pos < len(r.buf) && r.buf[r.pos] == 0 { // no tagged fields: nearly always

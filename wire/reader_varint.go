@@ -1,9 +1,9 @@
 package wire
 
-// Uvarint reads an unsigned varint of 32 bits: at most 5 bytes, of whose last the bits beyond 32 are ignored, as Kafka
-// does.
+// Uvarint reads an unsigned varint of 32 bits, which has at most 5 bytes. Like Kafka, it ignores the excess bits of the
+// fifth byte.
 func (r *Reader) Uvarint() uint32 {
-	if r.pos < len(r.buf) && r.buf[r.pos] < 0x80 { // nearly every one: lengths, counts and tags below 128
+	if r.pos < len(r.buf) && r.buf[r.pos] < 0x80 { // fast path: most lengths, counts and tags are below 128
 		v := r.buf[r.pos]
 		r.pos++
 		return uint32(v)

@@ -2,7 +2,8 @@ package wire
 
 import "strings"
 
-// MaxTopicName is the longest name of a topic, in bytes. It leaves room for the partition and a suffix in the name of a folder.
+// MaxTopicName is the longest name of a topic, in bytes. It leaves space for the partition and a suffix in a directory
+// name.
 const MaxTopicName = 249
 
 // ValidTopicName reports whether brokers accept a name: 1 to MaxTopicName ASCII letters, digits, '.', '_' or '-', but not "." or "..".

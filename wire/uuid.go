@@ -14,11 +14,11 @@ type UUID [16]byte
 // MetadataTopicID is the id of the topic __cluster_metadata (KIP-516). The zero UUID means none.
 var MetadataTopicID = UUID{15: 1}
 
-// IsReserved reports whether u is one of the two ids that are no topic of a user: the zero id and MetadataTopicID.
+// IsReserved reports whether u is one of the two ids that no user topic has: the zero id and MetadataTopicID.
 func (u UUID) IsReserved() bool { return u == UUID{} || u == MetadataTopicID }
 
-// RandomUUID makes an id of random bytes from r, crypto/rand.Reader or a seeded source: a version 4 UUID whose text does
-// not start with a dash, which command lines would take for an option.
+// RandomUUID returns a version 4 UUID from the random bytes of r, such as crypto/rand.Reader. Its text never starts
+// with a dash, which command lines would take for an option.
 func RandomUUID(r io.Reader) (UUID, error) {
 	for {
 		var u UUID

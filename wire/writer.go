@@ -5,15 +5,15 @@ import (
 	"math"
 )
 
-// Writer appends to a buffer and remembers the first error, so that generated code is a straight line of fields. It
-// lives on the stack of AppendTo; nothing else needs it. The methods that take flexible write the compact form (length
-// + 1 as an unsigned varint) when it is true and the fixed size length otherwise.
+// Writer appends to a buffer and remembers the first error, so that generated code needs no check after each field.
+// Only the generated AppendTo methods use it. Methods with a flexible parameter write the compact form if it is true:
+// length + 1 as an unsigned varint.
 type Writer struct {
 	buf []byte
 	err *EncodeError
 }
 
-// NewWriter starts behind the bytes of dst.
+// NewWriter returns a Writer that appends to dst.
 func NewWriter(dst []byte) Writer { return Writer{buf: dst} }
 
 // Result is the buffer, and the first error with the message's name and version in it. Generated code ends with it.

@@ -8,8 +8,8 @@ func (w *Writer) BeginTag(id uint32) int {
 	return len(w.buf)
 }
 
-// EndTag puts the size in front of what was written since BeginTag. The size is known only now and takes 1 to 5 bytes,
-// so the content moves up by that much; tagged fields are few and short, and this needs no second buffer.
+// EndTag inserts the size before what was written since BeginTag. The size takes 1 to 5 bytes, so the content moves up.
+// That is cheap for the few short tagged fields, and needs no second buffer.
 func (w *Writer) EndTag(start int) {
 	size := len(w.buf) - start
 	n := UvarintSize(uint32(size))
@@ -19,7 +19,7 @@ func (w *Writer) EndTag(start int) {
 	AppendUvarint(w.buf[:start], uint32(size))
 }
 
-// TagCount writes how many tagged fields follow: known of the definition, and the unknown ones.
+// TagCount writes the number of tagged fields that follow: known ones from the schema, plus the unknown ones.
 func (w *Writer) TagCount(known int, unknown Tags) { w.Uvarint(uint32(known + len(unknown))) }
 
 // TagsBefore writes the unknown tags below id, the known tag that comes next, and returns those left over. Kafka

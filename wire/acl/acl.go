@@ -9,7 +9,7 @@ import (
 // ClusterName is the name of the one resource of type CLUSTER.
 const ClusterName = "kafka-cluster"
 
-// Everybody is the principal that stands for every principal, and Everywhere the host that stands for every host.
+// Everybody is the wildcard principal, and Everywhere is the wildcard host.
 const (
 	Everybody  = "User:*"
 	Everywhere = "*"
@@ -49,7 +49,7 @@ func (r Resource) String() string {
 	return r.Type.String() + " " + name
 }
 
-// Applies reports whether a rule for r is about the resource of a type and name.
+// Applies reports whether a rule for r covers the resource with this type and name.
 func (r Resource) Applies(t ResourceType, name string) bool {
 	if r.Type != t {
 		return false
@@ -63,7 +63,7 @@ func (r Resource) Applies(t ResourceType, name string) bool {
 // ACL is one rule.
 type ACL struct {
 	Permission Permission
-	Principal  string // such as User:alice; User:* is everybody
+	Principal  string // such as User:alice; User:* is every principal
 	Host       string // the client's address; * is every address
 	Operation  Operation
 	Resource
@@ -112,7 +112,8 @@ func Compare(a, b ACL) int {
 	)
 }
 
-// Check reports why a broker would refuse to store the rule: something is missing, or is for filters only.
+// Check returns why a broker would refuse to store the rule: a field is missing, or has a value that only filters may
+// have.
 func (a ACL) Check() error {
 	kind, name, _ := strings.Cut(a.Principal, ":")
 	switch {

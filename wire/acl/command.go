@@ -69,7 +69,7 @@ func word(name string) string {
 	return b.String()
 }
 
-// quoted protects what a shell would change.
+// quoted quotes s for a shell, if necessary.
 func quoted(s string) string {
 	safe := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_.:/,=@+", r)

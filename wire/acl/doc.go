@@ -1,12 +1,12 @@
-// Package acl has the words of Kafka's access control: who may do what with which resource.
+// Package acl has the types of Kafka's access control lists (ACLs), for authorization.
 //
 //	acl.Allow("User:alice", acl.Topic("orders"), acl.Read)                  // one topic
-//	acl.Allow("User:alice", acl.Topic("orders-").Prefixed(), acl.Write)     // all topics whose names begin so
-//	acl.Deny("User:*", acl.Group("*"), acl.Delete)                          // everybody, each group
+//	acl.Allow("User:alice", acl.Topic("orders-").Prefixed(), acl.Write)     // all topics with this prefix
+//	acl.Deny("User:*", acl.Group("*"), acl.Delete)                          // every user, every group
 //
 // An [ACL] is one rule. Brokers with an authorizer decide by these rules:
 //
-//   - A rule that denies wins against every rule that allows. What no rule allows is refused.
+//   - A rule that denies wins against every rule that allows. Without a matching rule, access is denied.
 //   - Read, Write, Delete and Alter include Describe. AlterConfigs includes DescribeConfigs. That holds for rules that allow, not
 //     for rules that deny.
 //

@@ -2,7 +2,7 @@ package acl
 
 import "strings"
 
-// Filter selects rules. What is zero, or AnyType and so on, lets every rule pass.
+// Filter selects rules. A field that is zero, or AnyType and so on, matches every rule.
 type Filter struct {
 	Type       ResourceType
 	Name       string // of the resource
@@ -13,13 +13,13 @@ type Filter struct {
 	Permission Permission
 }
 
-// Exactly is the filter that only lets a pass.
+// Exactly returns the filter that matches only this rule.
 func (a ACL) Exactly() Filter {
 	return Filter{a.Type, a.Name, a.Pattern, a.Principal, a.Host, a.Operation, a.Permission}
 }
 
-// Matches reports whether the filter lets a rule pass. With the pattern Match it lets those pass that apply to the resource of the
-// name.
+// Matches reports whether a rule matches the filter. With the pattern Match, all rules that apply to the name match,
+// including prefixed and wildcard ones.
 func (f Filter) Matches(a ACL) bool {
 	switch {
 	case f.Type > AnyType && f.Type != a.Type,

@@ -18,7 +18,7 @@ const (
 	Delete          Operation = 6
 	Alter           Operation = 7
 	Describe        Operation = 8
-	ClusterAction   Operation = 9 // what brokers do among each other
+	ClusterAction   Operation = 9 // requests between brokers
 	DescribeConfigs Operation = 10
 	AlterConfigs    Operation = 11
 	IdempotentWrite Operation = 12
@@ -41,7 +41,7 @@ const (
 	UserType            ResourceType = 7
 )
 
-// Pattern says how the name of a rule's resource is compared with the name of the resource at hand.
+// Pattern says how the name in a rule is compared with the name of a resource.
 type Pattern int8
 
 // The patterns. AnyPattern and Match are for filters only.
@@ -49,7 +49,7 @@ const (
 	AnyPattern Pattern = 1
 	Match      Pattern = 2 // all rules that apply to the name, whatever their pattern
 	Literal    Pattern = 3 // the same name; "*" is every name
-	Prefixed   Pattern = 4 // names that begin so
+	Prefixed   Pattern = 4 // names with this prefix
 )
 
 // Permission says whether a rule allows or denies.
@@ -62,7 +62,7 @@ const (
 	Allowed       Permission = 3
 )
 
-// The names are Apache Kafka's, by code. Index 0 is what a newer peer may say.
+// Apache Kafka's names, indexed by code. Code 0 stands for a value that a peer does not know.
 var (
 	operationNames = []string{"UNKNOWN", "ANY", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION",
 		"DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE", "CREATE_TOKENS", "DESCRIBE_TOKENS", "TWO_PHASE_COMMIT"}
@@ -114,8 +114,8 @@ func parse(what string, names []string, name string) (int, error) {
 	return 0, fmt.Errorf("%q is no %s of Kafka; there are %s", name, what, strings.ToLower(strings.Join(names[2:], ", ")))
 }
 
-// Operations returns the operations that exist for a type of resource, besides All: those that Apache Kafka's brokers ask about,
-// in the order of their codes.
+// Operations returns the operations that Apache Kafka checks for a type of resource, besides All, in the order of their
+// codes.
 func (t ResourceType) Operations() []Operation {
 	switch t {
 	case TopicType:

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Codec is a compression type as the attributes of a batch number it.
+// Codec is a compression type, numbered as in the attributes of a batch.
 type Codec int8
 
 // The codecs of Kafka. Zstd exists from magic 2 on (KIP-110).

@@ -10,15 +10,15 @@ type Decompressor struct {
 	scratch sync.Pool // *Buffer
 
 	zstdStreams sync.Pool     // *zstdStream
-	large       chan struct{} // one slot, see Stream
+	large       chan struct{} // semaphore of capacity 1 for large blocks; see Stream
 }
 
 // NewDecompressor returns a Decompressor.
 func NewDecompressor() *Decompressor { return &Decompressor{large: make(chan struct{}, 1)} }
 
-// Append decompresses src and appends the result to dst. A result of more than limit bytes (0 means ClientLimit), or one that is
-// too large for so small a src (MaxRatio), is the error ErrTooLarge, and the memory is not allocated. Damaged input is
-// ErrCorrupt. With an error, Append returns dst as it was.
+// Append decompresses src and appends the result to dst. The error is ErrTooLarge if the result would exceed limit
+// bytes (0 means ClientLimit) or MaxRatio; that memory is not allocated. It is ErrCorrupt for damaged input. After an
+// error, Append returns dst unchanged.
 func (d *Decompressor) Append(dst []byte, codec Codec, src []byte, limit int) ([]byte, error) {
 	return d.append(dst, codec, src, limit, false)
 }

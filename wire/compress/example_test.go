@@ -41,7 +41,7 @@ func ExampleNewCompressor() {
 	// Output: compression.gzip.level 11 is outside -1..9
 }
 
-// A Stream is for whoever looks at a batch once, however large it becomes.
+// A Stream reads a batch once in pieces, however large it is when decompressed.
 func ExampleDecompressor_Stream() {
 	c, err := compress.NewCompressor(compress.Gzip, compress.DefaultLevel)
 	if err != nil {

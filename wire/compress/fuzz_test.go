@@ -16,8 +16,8 @@ import (
 
 const fuzzCap = 1 << 20
 
-// fuzzDecompress feeds bytes to a codec. Whatever comes out must be within the cap, the same with and without room behind
-// dst, and the same as what a second implementation makes of it.
+// fuzzDecompress feeds bytes to a codec. The output must be within the limit, must not depend on the spare capacity of
+// dst, and must equal that of a second implementation.
 func fuzzDecompress(f *testing.F, c compress.Codec, second func([]byte) ([]byte, error)) {
 	e := compressor(f, c, compress.DefaultLevel)
 	for _, src := range [][]byte{nil, []byte("a"), bytes.Repeat([]byte("ottla "), 100), text(2000), noise(300), make([]byte, 70_000)} {

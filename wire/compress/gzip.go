@@ -8,7 +8,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// gzipEncoder keeps one gzip writer; its output goes straight behind dst.
+// gzipEncoder is a reusable gzip writer that appends directly to dst.
 type gzipEncoder struct {
 	w   *gzip.Writer
 	out appendWriter
@@ -25,7 +25,7 @@ func newGzipEncoder(level int) encoder {
 	e := new(gzipEncoder)
 	w, err := gzip.NewWriterLevel(&e.out, level)
 	if err != nil {
-		panic(err) // checkLevel let only 1..9 and -1 through
+		panic(err) // checkLevel allows only 1..9 and -1
 	}
 	e.w = w
 	return e
@@ -46,8 +46,8 @@ type gzipDecoder struct {
 	src bytes.Reader
 }
 
-// openGzip reads the header of the first gzip member. What follows that member is ignored: Kafka writes one, and a chain of
-// them is a way to hide a bomb.
+// openGzip reads the header of the first gzip member. Later members are ignored: Kafka writes only one, and a chain of
+// them can hide a compression bomb.
 func (d *Decompressor) openGzip(src []byte) (*gzipDecoder, error) {
 	g, ok := d.gzip.Get().(*gzipDecoder)
 	if !ok {
@@ -78,7 +78,7 @@ func (d *Decompressor) appendGzip(dst, src []byte, b bound) ([]byte, error) {
 		}
 		return out, nil
 	}
-	// The size is not known. Scratch memory finds out, and the caller gets just enough.
+	// The size is unknown, so decompress into scratch memory and copy the result to a slice of the right size.
 	scratch := d.Borrow()
 	defer d.Return(scratch)
 	if scratch.B, err = g.append(scratch.B, b); err != nil {
@@ -91,7 +91,7 @@ func (g *gzipDecoder) append(dst []byte, b bound) ([]byte, error) {
 	start := len(dst)
 	for {
 		if len(dst) == cap(dst) {
-			// Grow only as data arrives, never by what a length field promises.
+			// Grow with the data, and never trust a length field.
 			dst = append(dst, 0)[:len(dst)]
 		}
 		n, err := g.r.Read(dst[len(dst):min(cap(dst), start+b.room+1)])

@@ -10,10 +10,11 @@ const (
 	ClientLimit = 64 << 20
 	// BrokerLimit is the same for a broker, max.decompressed.batch.bytes.
 	BrokerLimit = 128 << 20
-	// FreeSize is up to which size nobody asks how well the records compressed: one record of a few MiB of equal bytes
-	// is odd but honest.
+	// FreeSize is the decompressed size up to which MaxRatio does not apply. A record of a few MiB of equal bytes is
+	// unusual but legitimate.
 	FreeSize = 8 << 20
-	// MaxRatio is how many bytes, beyond FreeSize, one compressed byte may become. Only zstd could do more (32,000).
+	// MaxRatio is the highest compression ratio that is accepted above FreeSize. Only zstd can exceed it (up to
+	// 32,000).
 	MaxRatio = 1100
 )
 
@@ -45,14 +46,14 @@ func (e *TooLargeError) Error() string {
 // Is makes errors.Is(err, ErrTooLarge) true.
 func (e *TooLargeError) Is(target error) bool { return target == ErrTooLarge }
 
-// bound is how many bytes one batch may become, and what to say if it would become more. It is a value so that a batch
-// within its bound costs no allocation.
+// bound is the size limit for decompressing one batch, with the error for exceeding it. The error is stored by value,
+// so a batch within the limit costs no allocation.
 type bound struct {
 	room int
 	by   TooLargeError
 }
 
-// newBound returns limit, or less if src is too small for that much.
+// newBound returns the lower of limit and what MaxRatio allows for src.
 func newBound(c Codec, src []byte, limit int) bound {
 	if limit <= 0 {
 		limit = ClientLimit

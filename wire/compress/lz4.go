@@ -11,10 +11,11 @@ import (
 //	uint32 magic · FLG · BD · [uint64 content size] · header checksum (1 byte)
 //	{ uint32 size, high bit: stored as it is · block · [uint32 checksum] }*  ·  uint32 0  ·  [uint32 content checksum]
 //
-// FLG: bits 6-7 version 1, 5 blocks are independent, 4 block checksums, 3 content size, 2 content checksum, 0 dictionary.
-// BD: bits 4-6 the largest block: 4 64 KiB, 5 256 KiB, 6 1 MiB, 7 4 MiB.
-// Kafka writes version 1, independent blocks of 64 KiB, nothing else. The frame is drawn here rather than left to the
-// library's Writer because batches are in memory as a whole: no copy into block buffers, no goroutine, no checksums.
+// FLG: bits 6-7 version 1, 5 blocks are independent, 4 block checksums, 3 content size, 2 content checksum, 0
+// dictionary. BD: bits 4-6 the largest block: 4 64 KiB, 5 256 KiB, 6 1 MiB, 7 4 MiB.
+//
+// Kafka writes version 1 with independent blocks of 64 KiB and no options. This file builds the frame itself instead of
+// using the library's Writer. A batch is in memory as a whole, so it needs no block buffers, goroutine or checksums.
 const (
 	lz4Magic       = 0x184d2204
 	lz4Version     = 0x40
@@ -28,7 +29,7 @@ const (
 	lz4HeaderLen   = 7
 	lz4PackCode    = 6 // blocks of packWhole bytes
 	lz4Window      = 64 << 10
-	// lz4Ratio is more than a block can expand by: each further byte of a match length stands for 255.
+	// lz4Ratio is an upper bound of a block's compression ratio: each extra byte of a match length stands for 255.
 	lz4Ratio = 256
 )
 
@@ -38,16 +39,16 @@ func lz4BlockSize(code byte) int { return 1 << (8 + 2*code) }
 // lz4Bound is how large a block of n bytes can become.
 func lz4Bound(n int) int { return lz4.CompressBlockBound(n) }
 
-// lz4Block compresses one block into dst, which has lz4Bound(len(src)) bytes, and returns its size. Both of the library's
-// compressors do; each keeps its table between blocks.
+// lz4Block compresses one block into dst, which has lz4Bound(len(src)) bytes, and returns its size. Both of the
+// library's compressors implement it, and reuse their hash tables.
 type lz4Block interface {
 	CompressBlock(src, dst []byte) (int, error)
 }
 
 type lz4Encoder struct{ block lz4Block }
 
-// newLz4Encoder maps Kafka's levels as Kafka does: its default, 9, is the fast compressor, all others are the thorough
-// one, which here has nine steps (levels above 9 are its last).
+// newLz4Encoder maps levels as Kafka does. The default, 9, is the fast compressor, and all others are the
+// high-compression one. That has nine levels here, so higher ones use the ninth.
 func newLz4Encoder(level int) encoder {
 	if level == 9 {
 		return lz4Encoder{new(lz4.Compressor)}
@@ -57,8 +58,8 @@ func newLz4Encoder(level int) encoder {
 	return lz4Encoder{&lz4.CompressorHC{Level: steps[min(level, len(steps))-1]}}
 }
 
-// append writes one frame. A batch that is larger than 64 KiB gets larger blocks, so that matches are found across all
-// of it; every reader of the format sizes its buffers by BD.
+// append writes one frame. A batch above 64 KiB gets larger blocks, so that matches are found across all of it. Readers
+// size their buffers from the BD byte.
 func (e lz4Encoder) append(dst, src []byte) []byte {
 	code := byte(4)
 	for code < 7 && lz4BlockSize(code) < len(src) {
@@ -91,7 +92,7 @@ func (e lz4Encoder) appendBlock(dst, block []byte) []byte {
 	return dst[:at+4+n]
 }
 
-// lz4Header is what a frame says about itself.
+// lz4Header is the parsed header of a frame.
 type lz4Header struct {
 	flags    byte
 	maxBlock int
@@ -125,9 +126,9 @@ func parseLz4Header(src []byte, legacy bool) (lz4Header, error) {
 	return lz4Header{flags: flags, maxBlock: lz4BlockSize(bd >> 4), size: end + 1}, nil
 }
 
-// appendLz4 reads one frame and ignores what follows it, as Kafka does. Block checksums are verified; the content
-// checksum, which Kafka ignores too, is not: the batch's CRC-32C already covers the compressed bytes, and it would cost
-// more than the decompression.
+// appendLz4 reads one frame and ignores what follows it, as Kafka does. It verifies block checksums. Like Kafka it
+// skips the content checksum: the batch's CRC-32C already covers the compressed bytes, and the check would cost more
+// than the decompression.
 func (d *Decompressor) appendLz4(dst, src []byte, b bound, legacy bool) ([]byte, error) {
 	if cap(dst) > 0 {
 		out, err := appendLz4Frame(dst, src, b, legacy)
@@ -136,7 +137,7 @@ func (d *Decompressor) appendLz4(dst, src []byte, b bound, legacy bool) ([]byte,
 		}
 		return out, nil
 	}
-	// A frame does not say how large its content is. Scratch memory finds out, and the caller gets just enough.
+	// The size is unknown, so decompress into scratch memory and copy the result to a slice of the right size.
 	scratch := d.Borrow()
 	defer d.Return(scratch)
 	out, err := appendLz4Frame(scratch.B, src, b, legacy)
@@ -161,8 +162,8 @@ func appendLz4Frame(dst, src []byte, b bound, legacy bool) ([]byte, error) {
 	return out, nil
 }
 
-// nextLz4 decodes the first block of src behind dst and returns what is left of src, nil behind the end mark. start is where the
-// frame's content begins in dst, for blocks that refer to earlier ones.
+// nextLz4 decodes the first block of src and appends it to dst. rest is the remainder of src, or nil after the end
+// mark. start is where the frame's content begins in dst, for blocks that refer to earlier ones.
 func nextLz4(dst []byte, start int, src []byte, h lz4Header, b bound) (out, rest []byte, err error) {
 	if len(src) < 4 {
 		return dst, nil, corruptf(Lz4, "frame of %d bytes ends without an end mark", b.by.Compressed)

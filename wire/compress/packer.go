@@ -4,11 +4,11 @@ import (
 	"encoding/binary"
 )
 
-// packWhole is up to which size a Packer collects a batch and compresses it at once.
+// packWhole is the size up to which a Packer buffers a batch and compresses it in one piece.
 const packWhole = 1 << 20
 
-// Packer compresses a batch that comes in pieces, so that not all of it has to be in memory. Up to 1 MiB it writes what Append
-// would; a larger batch it compresses on the way. It belongs to one goroutine.
+// Packer compresses a batch that is written in pieces, so that not all of it has to be in memory. Up to 1 MiB its
+// output equals that of Append. A larger batch is compressed incrementally. A Packer belongs to one goroutine.
 type Packer struct {
 	c    *Compressor
 	dst  []byte
@@ -23,7 +23,7 @@ type packing interface {
 	end(dst []byte) []byte
 }
 
-// Pack begins a batch, whose compressed form goes behind dst. Finish must be called.
+// Pack starts a batch whose compressed form is appended to dst. The caller must call Finish.
 func (c *Compressor) Pack(dst []byte) *Packer {
 	p, _ := c.packers.Get().(*Packer)
 	if p == nil {
@@ -54,7 +54,7 @@ func (p *Packer) Write(piece []byte) (int, error) {
 	return n, nil
 }
 
-// Finish returns dst with the whole batch behind it. The Packer is not to be used any more.
+// Finish returns dst with the compressed batch appended. Do not use the Packer afterwards.
 func (p *Packer) Finish() []byte {
 	dst := p.dst
 	if p.e == nil {

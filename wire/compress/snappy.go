@@ -17,10 +17,10 @@ const (
 	xerialMagic     = "\x82SNAPPY\x00"
 	xerialHeaderLen = 16
 	xerialVersion   = 1
-	// snappyBlock is how much goes into one block. Kafka's 32 KiB is the size of its output buffer; readers take blocks of
-	// any size, and a larger one finds matches across all of its 64 KiB windows.
+	// snappyBlock is the most input in one block. Kafka writes 32 KiB, but readers accept any size, and larger blocks
+	// compress better.
 	snappyBlock = 1 << 20
-	// snappyRatio is more than any snappy block can expand by: a 3 byte copy yields 64 bytes at most.
+	// snappyRatio is an upper bound of a block's compression ratio: a copy of 3 bytes yields at most 64.
 	snappyRatio = 22
 )
 
@@ -46,7 +46,7 @@ func appendSnappyEncoded(dst, block []byte) []byte {
 	return dst[:at+4+n]
 }
 
-// reserve makes sure that n more bytes fit behind dst, without changing its length.
+// reserve grows the capacity of dst for n more bytes, without changing its length.
 func reserve(dst []byte, n int) []byte {
 	if cap(dst)-len(dst) >= n {
 		return dst
@@ -56,7 +56,7 @@ func reserve(dst []byte, n int) []byte {
 	return bigger
 }
 
-// snappyBlocks walks over the blocks of a batch, in either form.
+// snappyBlocks iterates over the blocks of an xerial stream, or yields a single bare block.
 type snappyBlocks struct {
 	src  []byte
 	pos  int
@@ -67,7 +67,7 @@ func openSnappy(src []byte) (snappyBlocks, error) {
 	if len(src) < xerialHeaderLen || string(src[:len(xerialMagic)]) != xerialMagic {
 		return snappyBlocks{src: src, bare: true}, nil
 	}
-	// As in Java: what the writer says about compatible readers is not looked at.
+	// Like Java, ignore the "lowest compatible version" field.
 	if v := int32(binary.BigEndian.Uint32(src[8:])); v < xerialVersion {
 		return snappyBlocks{}, corruptf(Snappy, "version %d of the stream format, %d is the lowest there is", v, xerialVersion)
 	}

@@ -17,22 +17,21 @@ const (
 	zstdStreamWindow = 8 << 20
 )
 
-// Stream decompresses a batch in pieces, for readers that need not have all of it in memory at the same time. It belongs to one
-// goroutine.
+// Stream decompresses a batch in pieces, so that not all of it is in memory at once. It belongs to one goroutine.
 //
-// A piece is as small as the codec allows: 64 KiB for gzip and zstd, a block for snappy and lz4. A snappy block can be as large
-// as the batch, and so can the window of a zstd frame. Of those beyond a few MiB, one Decompressor holds one at a time, and
+// A piece is as small as the codec allows: 64 KiB for gzip and zstd, a block for snappy and lz4. A snappy block or a
+// zstd window can be as large as the batch. Only one Stream of a Decompressor at a time may hold more than a few MiB;
 // others wait.
 type Stream struct {
 	d     *Decompressor
 	codec Codec
 	b     bound
-	given int // bytes, so far
+	given int // bytes returned so far
 	buf   *Buffer
 	large bool // d.large is held
 	err   error
 
-	src    []byte // what is left, unless one of these has it
+	src    []byte // remaining input, unless one of the decoders below holds it
 	snappy snappyBlocks
 	lz4    lz4Header
 	gzip   *gzipDecoder
@@ -66,8 +65,8 @@ func (d *Decompressor) Stream(codec Codec, src []byte, limit int) *Stream {
 	return s
 }
 
-// Next returns the next piece, which is never empty and good until the next call. At the end the error is io.EOF, else it is one
-// of those of Append.
+// Next returns the next piece, which is never empty and is valid until the next call. The error is io.EOF at the end,
+// or one of those of Append.
 func (s *Stream) Next() ([]byte, error) {
 	for s.err == nil {
 		var piece []byte
@@ -82,7 +81,7 @@ func (s *Stream) Next() ([]byte, error) {
 	return nil, s.err
 }
 
-// next may return nothing without an error.
+// next decodes one step. It may return an empty piece and no error.
 func (s *Stream) next() (piece []byte, err error) {
 	switch {
 	case s.gzip != nil:
@@ -129,7 +128,7 @@ func (s *Stream) snappyBlock() (piece []byte, err error) {
 	return s.buf.B, err
 }
 
-// lz4Block decodes one block behind the window that it may refer to.
+// lz4Block decodes one block. It keeps the previous 64 KiB of output in front, because the block may refer to them.
 func (s *Stream) lz4Block() (piece []byte, err error) {
 	history := s.buf.B
 	if s.lz4.flags&lz4Independent != 0 {
@@ -176,14 +175,14 @@ func (s *Stream) takeLarge() {
 	}
 }
 
-// Close gives the memory back. The pieces are not to be used any more.
+// Close releases the Stream's memory. Its pieces are invalid afterwards.
 func (s *Stream) Close() {
 	if s.gzip != nil {
 		s.gzip.src.Reset(nil)
 		s.d.gzip.Put(s.gzip)
 	}
 	if s.zstd != nil {
-		_ = s.zstd.r.Reset(nil) // lets go of the source
+		_ = s.zstd.r.Reset(nil) // drops the reference to the source
 		s.zstd.src.Reset(nil)
 		s.d.zstdStreams.Put(s.zstd)
 	}
@@ -194,7 +193,8 @@ func (s *Stream) Close() {
 	*s = Stream{err: io.ErrClosedPipe}
 }
 
-// Estimate returns about how many bytes src becomes, by what it says about itself. Damaged or hostile bytes may say anything.
+// Estimate returns the approximate decompressed size of src, from its headers. The result is not reliable for damaged
+// or hostile input.
 func Estimate(codec Codec, src []byte) int {
 	n := 0
 	switch codec {

@@ -3,15 +3,15 @@ package compress
 import "github.com/klauspost/compress/zstd"
 
 const (
-	// zstdNear and zstdFar are how far back the encoder looks at ordinary levels (up to 5) and at thorough ones. The
-	// library's blocks are no longer than the window, and shorter ones fit their contents better: measured on log lines,
-	// 64 KiB costs 3 % less CPU than 1 MiB and compresses 0 to 2 % better, unless a batch repeats itself further back.
+	// zstdNear and zstdFar are the encoder's windows for levels up to 5 and for higher ones. The library's blocks are
+	// no longer than the window, and shorter blocks adapt better to their contents. On log lines, 64 KiB took 3 % less
+	// CPU than 1 MiB and compressed 0 to 2 % better. It loses only if a batch repeats itself further back.
 	zstdNear = 64 << 10
 	zstdFar  = 2 << 20
 	// zstdDecodeWindow is the largest window that a frame may ask for: what zstd-jni allows, and what it writes at level
 	// 20 and above. It costs nothing here, since a batch is decoded in one piece and serves as its own window.
 	zstdDecodeWindow = 128 << 20
-	// zstdSlack is how much room behind the result lets the decoder copy without care for the end.
+	// zstdSlack is spare capacity after the result, which lets the decoder use fast copies that may overshoot.
 	zstdSlack = 64
 )
 
@@ -45,7 +45,7 @@ func newZstdDecoder() *zstd.Decoder {
 		zstd.WithDecoderConcurrency(1), // no goroutines
 		zstd.WithDecoderLowmem(true),
 		zstd.WithDecoderMaxWindow(zstdDecodeWindow),
-		zstd.WithDecoderMaxMemory(1<<31), // the window may not be larger than this; the real limit is the next line
+		zstd.WithDecoderMaxMemory(1<<31), // only caps the window; the next option limits the output
 		zstd.WithDecodeAllCapLimit(true), // never beyond the capacity that it is given
 	)
 	if err != nil {
@@ -54,8 +54,8 @@ func newZstdDecoder() *zstd.Decoder {
 	return d
 }
 
-// appendZstd measures first, which gives a bound on the result, and decodes into memory of that size: the result's own if
-// the frame says how large it is, else scratch memory.
+// appendZstd first computes an upper bound of the result's size from the block headers. If the frame states its size,
+// it decodes directly into dst. Otherwise it uses scratch memory, unless dst is large enough.
 func (d *Decompressor) appendZstd(dst, src []byte, b bound) ([]byte, error) {
 	x, err := zstdMeasure(src)
 	if err != nil {
@@ -92,8 +92,8 @@ func (d *Decompressor) appendZstd(dst, src []byte, b bound) ([]byte, error) {
 	return append(dst, got...), nil
 }
 
-// zstdError tells a batch that is too large from one that is damaged. A decoder that ran out of room has no error of its
-// own for that, so the measure decides: where the blocks could hold more than there was room for, that is the reason.
+// zstdError tells a batch that is too large from one that is damaged. The decoder has no distinct error for a full
+// buffer. So a failure counts as too large if the blocks could hold more than the limit.
 func zstdError(err error, x zstdExtent, b bound) error {
 	if err == nil || x.content < 0 && x.most > b.room {
 		return b.exceeded()

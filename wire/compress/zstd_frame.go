@@ -15,15 +15,15 @@ const (
 	zstdMaxBlock  = 128 << 10
 )
 
-// zstdExtent is what the frames of a compressed batch may become.
+// zstdExtent describes the decompressed size of a batch's frames.
 type zstdExtent struct {
-	most    int // no more than this, by the number and kind of blocks
-	content int // exactly this, if all frames say so, else -1
-	window  int // the largest that a frame asks for
+	most    int // upper bound, from the number and kind of blocks
+	content int // exact size if all frames state it, else -1
+	window  int // the largest window of any frame
 }
 
-// zstdMeasure walks over the frames in src, block by block, without decoding. Only what blocks can hold is believed, not
-// what the frame's header claims, so that memory for the result can be had before it is there.
+// zstdMeasure reads the frame and block headers of src without decoding. It checks a frame's stated size against what
+// its blocks can hold, so that the caller can safely allocate the result in advance.
 func zstdMeasure(src []byte) (zstdExtent, error) {
 	if len(src) == 0 {
 		return zstdExtent{}, corruptf(Zstd, "no frame in 0 bytes")
@@ -54,7 +54,7 @@ func zstdMeasure(src []byte) (zstdExtent, error) {
 	return x, nil
 }
 
-// frame adds the frame at the front of b and returns its size; at is where b lies, for errors.
+// frame adds the first frame of b to x and returns its length. at is the offset of b, for errors.
 func (x *zstdExtent) frame(b []byte, at int) (int, error) {
 	desc := b[4]
 	single := desc>>5&1 == 1

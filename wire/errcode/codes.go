@@ -60,14 +60,14 @@ const (
 	SecurityDisabled                       Code = 54  // security is not switched on in the cluster
 	OperationNotAttempted                  Code = 55  // the operation was not tried, because something else in the request failed
 	KafkaStorageError                      Code = 56  // the disk of the broker failed under this log
-	LogDirNotFound                         Code = 57  // the broker does not have this log folder
+	LogDirNotFound                         Code = 57  // the broker does not have this log directory
 	SaslAuthenticationFailed               Code = 58  // the credentials were not accepted
 	UnknownProducerId                      Code = 59  // the broker holds nothing about the producer id: its records have been deleted, or it never wrote here
 	ReassignmentInProgress                 Code = 60  // a reassignment of the partition is going on
 	DelegationTokenAuthDisabled            Code = 61  // delegation tokens are not switched on
 	DelegationTokenNotFound                Code = 62  // the broker does not have this delegation token
 	DelegationTokenOwnerMismatch           Code = 63  // the principal is not an owner or renewer of the delegation token
-	DelegationTokenRequestNotAllowed       Code = 64  // delegation tokens cannot be asked for over this connection
+	DelegationTokenRequestNotAllowed       Code = 64  // delegation token requests are not allowed on this connection
 	DelegationTokenAuthorizationFailed     Code = 65  // the principal may not do this with delegation tokens
 	DelegationTokenExpired                 Code = 66  // the delegation token has expired
 	InvalidPrincipalType                   Code = 67  // the principal is of a type that is not supported

@@ -60,8 +60,8 @@ func (c Code) Retriable() bool {
 	return e != nil && e.retriable
 }
 
-// InvalidMetadata reports whether the client has an old picture of the leaders. It should refresh its metadata and then retry.
-// All such codes are Retriable, too.
+// InvalidMetadata reports whether the code means that the client's metadata is stale. The client should refresh it and
+// then retry. All such codes are Retriable, too.
 func (c Code) InvalidMetadata() bool {
 	e := c.entry()
 	return e != nil && e.metadata

@@ -3,7 +3,7 @@ package errcode
 // entry is what is known of a code besides its number.
 type entry struct {
 	name      string
-	text      string // what it means, a clause without an end
+	text      string // what it means, without a final period
 	retriable bool
 	metadata  bool // a metadata refresh may help
 }

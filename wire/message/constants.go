@@ -9,7 +9,7 @@ const (
 	IsolationLevelReadCommitted   = 1
 )
 
-// What ListOffsets requests take instead of a timestamp, and as replica id.
+// Special timestamps and replica ids of ListOffsets requests.
 const (
 	ListOffsetsEarliestPendingUploadTimestamp = -6
 	ListOffsetsLatestTieredTimestamp          = -5
@@ -31,7 +31,7 @@ const (
 	FetchRequestDefaultResponseMaxBytes = 2147483647
 )
 
-// What Fetch responses say where they know no offset or replica.
+// Values of Fetch responses for an unknown offset or replica.
 const (
 	FetchResponseInvalidHighWatermark      = -1
 	FetchResponseInvalidLastStableOffset   = -1
@@ -46,7 +46,7 @@ const (
 	FetchSessionInvalidSessionId = 0
 )
 
-// What OffsetForLeaderEpoch responses say where there is no such epoch.
+// Values of OffsetForLeaderEpoch responses for an unknown epoch.
 const (
 	OffsetForLeaderEpochUndefinedEpoch       = -1
 	OffsetForLeaderEpochUndefinedEpochOffset = -1
@@ -72,7 +72,7 @@ const (
 	AddPartitionsToTxnEarliestBrokerVersion = 4
 )
 
-// What CreateTopics requests take for the defaults of the broker.
+// Values of CreateTopics requests that select the broker's defaults.
 const (
 	CreateTopicsNoNumPartitions     = -1
 	CreateTopicsNoReplicationFactor = -1
@@ -156,7 +156,7 @@ const (
 	RecordStateArchived     = 4
 )
 
-// Types of what has configs.
+// Types of config resources.
 const (
 	ConfigResourceUnknown       = 0
 	ConfigResourceTopic         = 2
@@ -201,7 +201,7 @@ const (
 	ConfigTypePassword = 9
 )
 
-// Types of what ACLs protect.
+// Resource types of ACLs.
 const (
 	ResourceTypeUnknown         = 0
 	ResourceTypeAny             = 1

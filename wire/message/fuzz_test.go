@@ -87,8 +87,7 @@ func FuzzConsumerProtocol(f *testing.F) {
 	})
 }
 
-// Every message in every version, on bytes that ask for as much as they can: no panic, and no more memory than the
-// budget of the reader.
+// No message in any version panics or exceeds the reader's memory budget on input with the largest possible counts.
 func TestHostileBytesTakeBoundedMemory(t *testing.T) {
 	const size = 32 << 10
 	random := rand.New(rand.NewPCG(1, 2))

@@ -5,7 +5,7 @@ import "github.com/ottla-kafka/ottla/wire"
 // Message is any message of this package.
 type Message = wire.Message
 
-// Request is the body of a request. It knows its API and the response that answers it.
+// Request is the body of a request. It knows its API and the type of its response.
 type Request interface {
 	Message
 	Key() wire.Key

@@ -33,9 +33,9 @@ func (s Stamp) attributes() (a int16) {
 	return a
 }
 
-// Builder writes one magic 2 batch. Each record is encoded straight behind the one before it, in one buffer, and nothing
-// else is kept: no allocation per record as long as the buffer has room. The zero value is ready after Reset. A Builder
-// belongs to one goroutine at a time.
+// Builder writes one magic 2 batch. It encodes each record directly after the previous one, in one buffer, so it does
+// not allocate while the buffer has capacity. The zero value is ready after Reset. A Builder belongs to one goroutine
+// at a time.
 //
 //	b.Reset(buf) ; b.TryAppend(...)* ; batch := b.Seal(stamp)          // or SealCompressed
 type Builder struct {
@@ -129,8 +129,8 @@ func (b *Builder) TryAppend(limit int, timestamp int64, key, value []byte, heade
 	return b.append(timestamp, b.next, 0, key, value, headers, limit)
 }
 
-// AppendAt is Append with a given offset delta, not below the last one's successor: a log that was compacted has gaps.
-// attributes are the record's own, which are unused so far and 0.
+// AppendAt is Append with a given offset delta, which must be above the previous one. A compacted log has such gaps.
+// attributes is the record's attributes byte, which Kafka does not use yet.
 func (b *Builder) AppendAt(offsetDelta int32, attributes int8, timestamp int64, key, value []byte, headers []Header) {
 	if int64(offsetDelta) < b.next {
 		panic(fmt.Sprintf("record: offset delta %d after %d", offsetDelta, b.next-1))
@@ -180,7 +180,7 @@ func (b *Builder) append(timestamp, offsetDelta int64, attrs int8, key, value []
 	return true
 }
 
-// bodySize is the value of a record's length field: everything behind it.
+// bodySize returns the value of a record's length field: the size of everything after it.
 func bodySize(timeDelta, offsetDelta int64, key, value []byte, headers []Header) int {
 	n := 1 + varintLen(timeDelta) + varintLen(offsetDelta) + bytesSize(key) + bytesSize(value)
 	if len(headers) == 0 {
@@ -222,7 +222,7 @@ func putHeaders(dst []byte, i int, headers []Header) {
 	}
 }
 
-// grow returns buf with room for n more bytes, at least doubled so that appending stays cheap.
+// grow returns buf with capacity for n more bytes. It at least doubles, so that appending stays cheap.
 func grow(buf []byte, n int) []byte {
 	bigger := make([]byte, len(buf), max(2*cap(buf), len(buf)+n, 1024))
 	copy(bigger, buf)

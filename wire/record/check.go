@@ -11,7 +11,7 @@ type Checks struct {
 	MinTimestamp, MaxTimestamp int64
 }
 
-// maxRecordErrors bounds Found.Errors: a batch can hold a hundred thousand bad records, and nobody reads more.
+// maxRecordErrors bounds Found.Errors, because a batch can hold a hundred thousand bad records.
 const maxRecordErrors = 100
 
 // Found is what CheckRecords found in a batch.
@@ -24,16 +24,16 @@ type Found struct {
 	LastOffset      int64
 	LastOffsetDelta int32
 	Consecutive     bool // offset deltas are 0, 1, 2 ... (gaps are no error unless Checks says so)
-	// Errors are the records that failed Checks (the first hundred): ErrInvalid or ErrTimestamp. Kafka answers a batch
-	// with such records as a whole with the error and lists them in record_errors.
+	// Errors are the first hundred records that failed Checks, with ErrInvalid or ErrTimestamp. Kafka rejects the whole
+	// batch then, and lists these records in record_errors.
 	Errors []*RecordError
 
 	base int64 // offset of the batch
 }
 
-// CheckRecords walks over all records of a magic 2 batch as a broker does before it appends: sizes, counts, varints and
-// headers as Open and Next check them (the error), and c (Found.Errors). Keys and values are skipped, not copied. The records of a
-// compressed batch are read as Outlines does it, so o.Buffer is not used. It does not allocate otherwise.
+// CheckRecords validates all records of a magic 2 batch, as a broker does before it appends. Format errors, those of
+// Open and Next, are returned as the error. Violations of c are in Found.Errors. Keys and values are skipped, not
+// copied. A compressed batch is read as in Outlines, so o.Buffer is not used. It does not allocate otherwise.
 func CheckRecords(batch []byte, o ReadOptions, c Checks) (Found, error) {
 	f := Found{MaxTimestamp: NoTimestamp, MaxTimestampAt: -1, FirstOffset: -1, LastOffset: -1}
 	if len(batch) > offMagic && batch[offMagic] < 2 {
@@ -68,7 +68,7 @@ func (f *Found) walk(it *Iterator, err error, c *Checks) error {
 	return it.err
 }
 
-// take looks at one record.
+// take adds one record to f and applies the checks to it.
 func (f *Found) take(offset, timestamp int64, nullKey bool, c *Checks) {
 	consecutive := offset == f.base+int64(f.Count)
 	if !consecutive {
@@ -98,8 +98,8 @@ func (f *Found) add(err error) {
 	}
 }
 
-// CheckProduced checks the header of a batch that a client produced, by itself: what Kafka refuses with INVALID_RECORD
-// before it looks at the records. The checksum and the size limit are the caller's.
+// CheckProduced validates the header of a produced batch. It covers the cases that Kafka rejects with INVALID_RECORD
+// before it reads the records. The caller checks the checksum and the size limit.
 func (h *BatchHeader) CheckProduced() error {
 	switch {
 	case h.Count <= 0:

@@ -138,8 +138,8 @@ func AppendEndTxn(dst []byte, m EndTxn, baseOffset int64, leaderEpoch int32, tim
 	}.AppendTo(dst)
 }
 
-// ReadControls returns the records of a control batch, in order. The batch is checked as Open does. There are none when
-// compaction left an empty batch: no marker any more, not an error. Values alias the batch.
+// ReadControls returns the records of a control batch, in order. It checks the batch as Open does. A batch that
+// compaction has emptied has no records, which is not an error. Values alias the batch.
 func ReadControls(batch []byte) (BatchHeader, []ControlRecord, error) {
 	it, err := Open(batch, ReadOptions{})
 	h := it.Header()
@@ -160,8 +160,8 @@ func ReadControls(batch []byte) (BatchHeader, []ControlRecord, error) {
 	return h, records, it.Err()
 }
 
-// ReadControl is ReadControls for the only or first record, without allocating: what a consumer asks about a marker. An
-// empty batch gives ControlUnknown.
+// ReadControl is ReadControls for the first record only, and does not allocate. Consumers use it for transaction
+// markers. An empty batch gives ControlUnknown.
 func ReadControl(batch []byte) (h BatchHeader, t ControlType, value []byte, err error) {
 	it, err := Open(batch, ReadOptions{})
 	h = it.Header()

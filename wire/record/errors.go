@@ -8,19 +8,20 @@ import (
 // The kinds of failure that the functions of this package report. Test with errors.Is; the error itself says what was
 // wrong, where, and with which numbers. None of them ever carries bytes of a key, a value or a header.
 var (
-	// ErrPartial says that the bytes end inside a batch. At the end of a fetch response or of a file that is being
-	// written this is normal: the rest has not come (or was cut off by the broker's size limit), nothing is damaged.
+	// ErrPartial means that the bytes end inside a batch. That is normal at the end of a Fetch response, which the
+	// broker truncates at its size limit, and of a file that is being written.
 	ErrPartial = errors.New("record: incomplete batch")
-	// ErrCorrupt says that a batch as a whole is damaged: impossible size or magic, or a checksum that does not match.
-	// Kafka answers it with CORRUPT_MESSAGE (code 2).
+	// ErrCorrupt means that a batch as a whole is damaged: its size or magic is impossible, or its checksum does not
+	// match. Kafka's error code for it is CORRUPT_MESSAGE.
 	ErrCorrupt = errors.New("record: corrupt batch")
-	// ErrInvalid says that the checksum is right but the content breaks the format's rules (bad length, wrong count,
-	// bytes left over). Kafka answers it with INVALID_RECORD (code 87).
+	// ErrInvalid means that the checksum is right but the content breaks the format: a bad length, a wrong count, or
+	// bytes left over. Kafka's error code for it is INVALID_RECORD.
 	ErrInvalid = errors.New("record: invalid record")
-	// ErrTimestamp says that a record's timestamp is outside the bounds that the caller of CheckRecords gave. Kafka
-	// answers it with INVALID_TIMESTAMP (code 32).
+	// ErrTimestamp means that a record's timestamp is outside the bounds given to CheckRecords. Kafka's error code for
+	// it is INVALID_TIMESTAMP.
 	ErrTimestamp = errors.New("record: timestamp out of range")
-	// ErrUnsupported says that the batch is sound but may not exist in this format: zstd in magic 0 or 1, unknown codec.
+	// ErrUnsupported means that the batch is intact but uses something that its format does not allow, such as zstd in
+	// magic 0 or 1, or an unknown codec.
 	ErrUnsupported = errors.New("record: not supported by the format")
 )
 

@@ -99,7 +99,7 @@ func ExampleAppendEndTxn() {
 	// Output: 78 true COMMIT <nil>
 }
 
-// Peek tells from the first 17 bytes of a batch how much has to be read for all of it.
+// Peek returns the size of a batch from its first 17 bytes.
 func ExamplePeek() {
 	b := record.NewBuilder(nil)
 	b.Append(1, nil, []byte("v"), nil)

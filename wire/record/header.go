@@ -56,7 +56,7 @@ const (
 	AttrDeleteHorizon = 0x40
 )
 
-// What the fields of a batch hold when there is nothing to say.
+// The values of batch fields that are not set.
 const (
 	NoTimestamp     int64 = -1
 	NoProducerID    int64 = -1
@@ -65,7 +65,8 @@ const (
 	NoLeaderEpoch   int32 = -1
 )
 
-// BatchHeader is the fixed part of a magic 2 batch. For magic 0 and 1 ParseEntry fills in what those formats know.
+// BatchHeader is the fixed part of a magic 2 batch. For magic 0 and 1, ParseAny fills in the fields that those formats
+// have.
 type BatchHeader struct {
 	BaseOffset           int64
 	Length               int32 // bytes after the length field; the whole batch has LogOverhead more
@@ -164,10 +165,10 @@ func (h *BatchHeader) DeleteHorizon() (ms int64, ok bool) {
 	return h.BaseTimestamp, true
 }
 
-// LastOffset returns the offset of the last record that the batch ever had. The next batch starts behind it.
+// LastOffset returns the offset of the batch's last record, even if compaction has removed that record.
 func (h *BatchHeader) LastOffset() int64 { return h.BaseOffset + int64(h.LastOffsetDelta) }
 
-// NextOffset returns the offset behind the batch, which is where to fetch on.
+// NextOffset returns the offset after the batch, which is the next one to fetch.
 func (h *BatchHeader) NextOffset() int64 { return h.LastOffset() + 1 }
 
 // LastSequence returns the sequence number of the last record, NoSequence if there is none. Numbers wrap from

@@ -74,7 +74,7 @@ func (h Headers) AppendLike(dst, like []Header) []Header {
 	return dst
 }
 
-// nextHeader decodes the header at raw[i:] and returns the index behind it, -1 if it is malformed.
+// nextHeader decodes the header at raw[i:]. next is the index after it, or -1 if it is malformed.
 func nextHeader(raw []byte, i int) (key, value []byte, next int) {
 	n, i := readVarint(raw, i)
 	if i < 0 || n < 0 || int(n) > len(raw)-i {

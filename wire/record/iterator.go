@@ -22,8 +22,8 @@ type ReadOptions struct {
 	Decompressor *compress.Decompressor
 	// Limit is how large the decompressed records may be, in bytes; 0 means compress.ClientLimit.
 	Limit int
-	// Buffer receives the decompressed records, behind the bytes that it holds. The records alias it, so it may be used
-	// again only when they are no longer needed. nil: memory of their own, just large enough.
+	// Buffer, if not nil, gets the decompressed records appended. The records alias it, so reuse it only when they are
+	// no longer needed. With nil, memory of the right size is allocated.
 	Buffer []byte
 	// SkipCRC leaves out the checksum (check.crcs=false, or Validate was called before).
 	SkipCRC bool
@@ -32,7 +32,7 @@ type ReadOptions struct {
 // Iterator reads the records of a batch of any magic. It does not allocate. Open and Reset make one. It belongs to one goroutine.
 type Iterator struct {
 	data   []byte // the records, decompressed
-	pos    int    // behind the last record that was read
+	pos    int    // index after the last record that was read
 	left   int32
 	count  int32
 	header BatchHeader
@@ -45,8 +45,8 @@ type Iterator struct {
 	at     place // of the last record that was read
 }
 
-// place says where the parts of a record are in Iterator.data. It has no pointers, so it can be written while the garbage
-// collector runs without telling it. That is a sixth of what reading a small record costs.
+// place locates the parts of a record in Iterator.data. It has no pointers, so writing it needs no GC write barrier.
+// That saves a sixth of the cost of reading a small record.
 type place struct {
 	offset, timestamp int64
 	key, value        span
@@ -55,7 +55,7 @@ type place struct {
 	attributes        int8
 }
 
-// span is a part of Iterator.data. Null begins at -1.
+// span is a range of Iterator.data. from is -1 for null.
 type span struct{ from, to int }
 
 func (s span) of(data []byte) []byte {
@@ -65,9 +65,9 @@ func (s span) of(data []byte) []byte {
 	return data[s.from:s.to:s.to]
 }
 
-// Open starts to read a batch. batch must be exactly one batch, as Next cuts it off. Open checks the checksum, decompresses the
-// records and compares their count with the bytes. The error matches ErrCorrupt, ErrInvalid, ErrUnsupported, compress.ErrCorrupt
-// or compress.ErrTooLarge.
+// Open starts to read a batch. batch must be exactly one batch, as Next returns it. Open verifies the checksum,
+// decompresses the records and checks their count against the bytes. The error matches ErrCorrupt, ErrInvalid,
+// ErrUnsupported, compress.ErrCorrupt or compress.ErrTooLarge.
 func Open(batch []byte, o ReadOptions) (Iterator, error) {
 	var it Iterator
 	err := it.Reset(batch, o)
@@ -104,7 +104,7 @@ func (it *Iterator) open(batch []byte, o ReadOptions) error {
 		return it.fail(-1, "record count %d", it.count)
 	}
 	if it.count == 0 {
-		return nil // what compaction leaves of a batch that only keeps its sequence numbers; Kafka looks no further
+		return nil // compaction keeps empty batches for their sequence numbers; Kafka ignores the rest
 	}
 	it.data = batch[HeaderSize:]
 	if codec := it.header.Codec(); codec != compress.None {
@@ -172,15 +172,15 @@ func (it *Iterator) All() iter.Seq[Record] {
 // Offset returns the offset of the record that Advance went to.
 func (it *Iterator) Offset() int64 { return it.at.offset }
 
-// Timestamp returns its timestamp in ms; NoTimestamp in magic 0.
+// Timestamp returns the current record's timestamp in ms, or NoTimestamp in magic 0.
 func (it *Iterator) Timestamp() int64 { return it.at.timestamp }
 
-// KeyValue returns its key and value. nil is null.
+// KeyValue returns the current record's key and value. nil is null.
 func (it *Iterator) KeyValue() (key, value []byte) {
 	return it.at.key.of(it.data), it.at.value.of(it.data)
 }
 
-// Headers returns its headers.
+// Headers returns the current record's headers.
 func (it *Iterator) Headers() Headers {
 	if it.at.headerCount == 0 {
 		return Headers{}
@@ -203,8 +203,7 @@ func (it *Iterator) Advance() bool {
 		return it.advanceLegacy()
 	}
 	d, i := it.data, it.pos
-	// Nearly every number here fits one byte; each is tried in place before the call. The first index check of d[i]
-	// cannot fail for a sound batch: there are records left.
+	// Most varints here have one byte, so each has an inline fast path before the call of readVarint.
 	var length, n int32
 	if i < len(d) && d[i] < 0x80 {
 		length = int32(d[i]>>1) ^ -int32(d[i]&1)
@@ -282,7 +281,7 @@ func (it *Iterator) fields(d []byte, i int) bool {
 	} else {
 		it.at.value.from = -1
 	}
-	// No headers and nothing behind them is by far the most frequent end of a record.
+	// Fast path: the record ends with a header count of zero.
 	if i == len(d)-1 && d[i] == 0 {
 		it.at.headerCount = 0
 		return true

@@ -22,9 +22,9 @@ const (
 	legacyMinSize    = LogOverhead + minLegacySize
 )
 
-// ParseAny reads the header of a whole batch of any magic. Of a message of magic 0 or 1 it knows less: the fields about
-// producers are -1, the timestamps are the message's, BaseOffset is its offset (of the last record if it is compressed),
-// Count is 1. The checksum is not checked.
+// ParseAny reads the header of a whole batch of any magic, without verifying the checksum. For a message of magic 0 or
+// 1, the producer fields are -1, Count is 1, and the timestamps are the message's. BaseOffset is its offset, which for
+// a compressed message is that of the last record inside.
 func ParseAny(batch []byte) (BatchHeader, error) {
 	size, magic, err := Peek(batch)
 	if err != nil {
@@ -149,7 +149,7 @@ func (it *Iterator) advanceLegacy() bool {
 	msg, from := it.data, it.pos
 	if it.inner {
 		var err error
-		if msg, _, err = Next(it.data[from:]); err != nil { // cannot happen: walkInner went through
+		if msg, _, err = Next(it.data[from:]); err != nil { // cannot happen: walkInner has validated the set
 			return it.bad("%v", err)
 		}
 	}
@@ -190,7 +190,7 @@ func legacyFields(msg []byte, magic int8) (key, value span, err error) {
 	return key, value, nil
 }
 
-// legacyBytes finds a length and so many bytes at msg[i:], and returns the index behind them.
+// legacyBytes reads the length-prefixed field at msg[i:], and returns its span and the index after it.
 func legacyBytes(msg []byte, i int, what string) (span, int, error) {
 	if len(msg)-i < 4 {
 		return span{}, 0, invalidf("%d bytes where the %s length should be", len(msg)-i, what)
@@ -206,7 +206,7 @@ func legacyBytes(msg []byte, i int, what string) (span, int, error) {
 	return span{i, i + int(n)}, i + int(n), nil
 }
 
-// behind is the span when n bytes are in front of the message.
+// shift returns the span moved by n bytes. Null stays null.
 func (s span) behind(n int) span {
 	if s.from < 0 {
 		return s

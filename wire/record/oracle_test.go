@@ -270,8 +270,8 @@ type badCase struct {
 	BatchesSeen, RecordsSeen      int
 }
 
-// stricter tells that a damaged batch, which Kafka reads without noticing, may be refused here: a flipped bit can make a literal
-// stream of zstd longer than its block. The Go decoder notices that, the C one does not. It depends on the bytes.
+// stricter reports whether this package may reject a damaged batch that Kafka accepts. A flipped bit can make a literal
+// stream of zstd longer than its block. The Go decoder notices that, and the C one does not.
 func stricter(batch []byte, err error) bool {
 	h, headerErr := record.ParseHeader(batch)
 	return headerErr == nil && h.Codec() == compress.Zstd && errors.Is(err, compress.ErrCorrupt)

@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// Outline is what a broker looks at of a record: everything but the bytes of its key, value and headers.
+// Outline has the parts of a record that a broker validates: everything but the bytes of its key, value and headers.
 type Outline struct {
 	Index     int32 // in the batch, from 0
 	Offset    int64
@@ -16,7 +16,8 @@ type Outline struct {
 	Size      int // bytes, without the length field itself
 }
 
-// wholeSize is up to which decompressed size Outlines has all records in memory: less work for the batches that there are.
+// wholeSize is the decompressed size up to which Outlines decodes a batch in one piece. That is faster, and covers most
+// batches.
 const wholeSize = 4 << 20
 
 // Outlines yields the records of a magic 2 batch in order until yield returns false. It checks the format as an Iterator does.
@@ -35,7 +36,7 @@ func Outlines(batch []byte, o ReadOptions, yield func(*Outline) bool) error {
 	return it.outlines(err, yield)
 }
 
-// reading is a batch whose records are in scratch memory, or pass by in a stream.
+// reading is the state of reading one batch, either from scratch memory or from a stream.
 type reading struct {
 	walker
 	it      Iterator
@@ -129,7 +130,7 @@ func (w *walker) walk(yield func(*Outline) bool) error {
 	return nil
 }
 
-// failure is why a record could not be read: the stream's error, or the record is malformed.
+// failure returns why a record could not be read: the stream's error, or that the record is malformed.
 func (w *walker) failure(index int32) error {
 	if w.err == nil || errors.Is(w.err, io.EOF) {
 		return w.fail(index, invalidf("malformed, or cut off after %d bytes", w.read()))
@@ -176,7 +177,7 @@ func (w *walker) varint(most int) (int64, bool) {
 	return 0, false
 }
 
-// field reads the length of a field and passes over the field, which must end before end. null says that the length is -1.
+// field skips a length-prefixed field, which must not extend past end. null reports a negative length.
 func (w *walker) field(end int) (null, ok bool) {
 	n, ok := w.varint32()
 	if !ok || n > end-w.read() {

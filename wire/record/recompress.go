@@ -6,9 +6,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// Recompress returns a new batch with the same records in the codec of c, and with offset deltas 0, 1, 2 ... The records must have
-// passed CheckRecords; o is that of Outlines. At most a few MiB of the records are in memory, however large they are, but the whole
-// result is: before you uncompress a batch, look at Found.Bytes.
+// Recompress returns a new batch with the same records in the codec of c, and with offset deltas 0, 1, 2 ... The
+// records must have passed CheckRecords; o is as for Outlines. The input is streamed, but the whole result is in
+// memory. So check Found.Bytes before you convert a batch to no compression.
 func Recompress(batch []byte, o ReadOptions, s Stamp, c *compress.Compressor) ([]byte, error) {
 	w := walker{header: readHeader(batch)}
 	limit := o.Limit

@@ -15,8 +15,8 @@ const (
 )
 
 // Peek returns the size of the batch that starts at b[0], header included, and its magic (0, 1 or 2). It needs the
-// first PeekSize bytes (ErrPartial if there are fewer) and checks no more than that size and magic are possible
-// (ErrCorrupt), which is what Kafka checks when it cuts a log into batches.
+// first PeekSize bytes, or returns ErrPartial. It returns ErrCorrupt if size or magic is impossible. Kafka checks no
+// more when it splits a log into batches.
 func Peek(b []byte) (size int, magic int8, err error) {
 	if len(b) < LogOverhead {
 		return 0, 0, ErrPartial
@@ -37,9 +37,9 @@ func Peek(b []byte) (size int, magic int8, err error) {
 	return LogOverhead + int(length), magic, nil
 }
 
-// Next cuts the first whole batch, of whatever magic, off the front of b. Both results alias b. When b is empty or ends
-// inside the batch the error is ErrPartial and rest is b; when b cannot be cut it wraps ErrCorrupt. The batch is not
-// validated. It does not allocate unless it fails with ErrCorrupt.
+// Next splits the first whole batch, of any magic, from b. Both results alias b. If b is empty or ends inside the
+// batch, the error is ErrPartial and rest is b. If the batch's size or magic is impossible, the error wraps ErrCorrupt.
+// Next does not validate the batch, and allocates only for ErrCorrupt.
 func Next(b []byte) (batch, rest []byte, err error) {
 	size, _, err := Peek(b)
 	if err != nil {

@@ -2,8 +2,8 @@ package record
 
 import "math/bits"
 
-// Zig-zag varints as the record format uses them (those of protocol buffers). wire has the same for messages; these here
-// are written for the per-record loops.
+// The record format uses the zig-zag varints of Protocol Buffers. Package wire has them too; these versions are tuned
+// for per-record loops.
 
 func zigzag(v int64) uint64 { return uint64(v<<1) ^ uint64(v>>63) }
 
@@ -14,7 +14,7 @@ func uvarintLen(u uint64) int { return (9*bits.Len64(u|1) + 64) / 64 }
 
 func varintLen(v int64) int { return uvarintLen(zigzag(v)) }
 
-// putUvarint writes u at b[i:], where there must be room, and returns the index behind it.
+// putUvarint writes u at b[i:], which must be long enough, and returns the index after it.
 func putUvarint(b []byte, i int, u uint64) int {
 	for u >= 0x80 {
 		b[i] = byte(u) | 0x80
@@ -25,8 +25,8 @@ func putUvarint(b []byte, i int, u uint64) int {
 	return i + 1
 }
 
-// readVarint reads a varint of at most 5 bytes at b[i:] and returns the index behind it, or -1 if b ends first or the
-// fifth byte says that there are more. Spare bits of the fifth byte are ignored, as Kafka does.
+// readVarint reads a varint of at most 5 bytes at b[i:]. It returns the index after it, or -1 if the varint is
+// truncated or too long. Like Kafka, it ignores the excess bits of the fifth byte.
 func readVarint(b []byte, i int) (int32, int) {
 	var u uint32
 	for shift := uint(0); shift < 35; shift += 7 {

@@ -13,17 +13,17 @@ import (
 	"sync"
 )
 
-// TokenClient logs in with one delegation token. It keeps the keys that it has derived, so only the first login is slow.
-// Its methods are safe for concurrent use.
+// TokenClient authenticates with one delegation token. It caches the keys that it derives, so only the first
+// authentication is slow. Its methods are safe for concurrent use.
 type TokenClient struct {
 	hash     func() hash.Hash
 	id, hmac string
 
-	mu   sync.Mutex // held while keys are derived, so that logins at the same time derive them once
+	mu   sync.Mutex // held while keys are derived, so that concurrent callers derive them once
 	keys map[factors]keys
 }
 
-// factors are what a broker adds to the password.
+// factors are the broker's parameters for deriving keys from the password.
 type factors struct {
 	salt       string
 	iterations int
@@ -138,8 +138,8 @@ func parseFirst(message string) (nonce string, f factors, err error) {
 	return fields[0][2:], factors{string(salt), n}, nil
 }
 
-// The iterations that a client accepts. Fewer make it too easy to guess the password from what is sent; Kafka has no fewer
-// either. More would be a broker that wants to keep this machine busy: a million take about half a second.
+// The range of iteration counts that a client accepts. Fewer make it too easy to guess the password from the exchange,
+// and Kafka allows no fewer. More would let a broker waste the client's CPU: a million take about half a second.
 const (
 	LeastIterations = 4096
 	MostIterations  = 1_000_000

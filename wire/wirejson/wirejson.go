@@ -108,7 +108,7 @@ func appendString(dst []byte, s string) ([]byte, error) {
 	return append(dst, b...), err
 }
 
-// appendFloat writes what JSON has no number for as the text that Jackson writes.
+// appendFloat writes a float. NaN and the infinities become strings, as in Java's Jackson.
 func appendFloat(dst []byte, f float64) ([]byte, error) {
 	switch {
 	case math.IsNaN(f):

@@ -1,11 +1,11 @@
 // Package wiretest helps to test code that speaks Kafka's protocol, as httptest does for HTTP.
 //
-//	Peer       one or several brokers in memory; a function of yours answers the requests
+//	Peer       one or several brokers in memory; a function of yours handles the requests
 //	Golden     frames as readable files beside the tests
-//	Stories    scripts for a state machine, with the expected output
+//	Stories    test scripts for a state machine, with the expected output
 //	Tap        a dial function that records the traffic
-//	Replay     answers from such a record
+//	Replay     responses from such a recording
 //
-// A Peer opens no socket and reads no clock, so it works in testing/synctest. It answers ApiVersions and Metadata itself, unless
-// your function does.
+// A Peer opens no socket and reads no clock, so it works in testing/synctest. It handles ApiVersions and Metadata
+// itself, unless your function does.
 package wiretest

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// askFor sends one request of version 4 and gives the error code of the heartbeat's answer.
+// sendHeartbeat sends one request of version 4 and returns the error code of the Heartbeat response.
 func askFor(nc net.Conn, group string) string {
 	id := "example"
 	frame := wire.AppendRequestHeader(make([]byte, 4), wire.KeyHeartbeat, 4, 1, &id)
@@ -37,7 +37,7 @@ func ExampleNew() {
 		if beat, ok := req.(*message.HeartbeatRequest); ok && beat.GroupId == "billing" {
 			return &message.HeartbeatResponse{ErrorCode: 27} // REBALANCE_IN_PROGRESS
 		}
-		return nil // ApiVersions and Metadata are answered by the peer itself
+		return nil // the peer handles ApiVersions and Metadata itself
 	})
 	defer peer.Close()
 	nc, err := peer.DialContext(context.Background(), "tcp", peer.Addrs()[0])
@@ -48,7 +48,7 @@ func ExampleNew() {
 	// example
 }
 
-// Brokers stop, move and start again; a script sees which of them was asked.
+// Brokers stop, move and start again. A script sees which of them got a request.
 func ExampleNewCluster() {
 	peer := wiretest.NewCluster(2, func(r *wiretest.Request) message.Response {
 		if r.Broker == 2 {
@@ -76,11 +76,11 @@ func ExampleNewCluster() {
 	// <nil>
 }
 
-// Metadata tells of the topics and versions that a test sets.
+// Responses reflect the topics and versions that a test sets.
 func ExamplePeer_SetTopic() {
 	peer := wiretest.NewCluster(2, nil)
 	defer peer.Close()
-	peer.SetTopic("orders", 3, 1, -1) // partition 0 is led by broker 1 in epoch 3, partition 1 by nobody
+	peer.SetTopic("orders", 3, 1, -1) // partition 0 is led by broker 1 in epoch 3, and partition 1 has no leader
 	peer.SetVersions(wire.KeyMetadata, 0, 7)
 	req := message.NewMetadataRequest()
 	req.Topics = nil // all
@@ -92,7 +92,7 @@ func ExamplePeer_SetTopic() {
 	// 1 -1 3 5
 }
 
-// What passed through a tap is answered again without the broker it came from.
+// Replay plays back the responses that a Tap recorded, without the original broker.
 func ExampleReplay() {
 	original := wiretest.New(func(req message.Request, version int16) message.Response {
 		return &message.HeartbeatResponse{ErrorCode: 25}

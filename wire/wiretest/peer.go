@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Request is what a script gets to see of a request.
+// Request is a request as a Script receives it.
 type Request struct {
 	Broker        int32 // which of the peer's brokers got it
 	Conn          int   // number of the connection, over all brokers, from 1
@@ -25,12 +25,12 @@ type Request struct {
 	Raw           []byte // the whole frame without its length
 }
 
-// Script answers requests. It is called for one request of a connection at a time, as a broker does, but for
-// several connections at once. nil leaves the answer to the peer, which answers ApiVersions and Metadata and
-// nothing else; see also NoAnswer, HangUp and Bytes. It may block to be slow.
+// Script returns the response to a request. It is called for one request of a connection at a time, but concurrently
+// for several connections. It may block, to simulate a slow broker. If it returns nil, the peer responds to ApiVersions
+// and Metadata, and ignores other requests. See also NoAnswer, HangUp and Bytes.
 type Script func(*Request) message.Response
 
-// Peer stands for a cluster whose answers a script gives. Its methods may be called from any goroutine.
+// Peer is a mock cluster whose responses come from a Script. It is safe for concurrent use.
 type Peer struct {
 	script Script
 
@@ -76,7 +76,7 @@ func NewCluster(n int, script Script) *Peer {
 	}
 	for k := wire.Key(0); k < wire.Keys; k++ {
 		if k == wire.KeyGetTelemetrySubscriptions || k == wire.KeyPushTelemetry {
-			continue // Apache Kafka lists them only with a plug-in for the metrics of clients; SetVersions does
+			continue // Apache Kafka lists these only with a metrics plug-in; use SetVersions to add them
 		}
 		if least, most, ok := wire.BrokerVersions(k); ok {
 			p.versions = append(p.versions, message.ApiVersion{ApiKey: int16(k), MinVersion: least, MaxVersion: most})
@@ -122,7 +122,7 @@ func (p *Peer) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	return nil, &net.OpError{Op: "dial", Net: network, Addr: nameAddr(addr), Err: syscall.ECONNREFUSED}
 }
 
-// Serve answers requests on a connection from elsewhere, such as a real listener or a TLS server. It returns at once.
+// Serve handles requests on a connection from elsewhere, such as a real listener or a TLS server. It returns at once.
 func (p *Peer) Serve(broker int32, nc net.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -136,7 +136,7 @@ func (p *Peer) serve(broker int32, nc net.Conn) {
 	requests := make(chan *Request, 128)
 	p.done.Add(2)
 	go p.read(c, requests)   // ends with the connection
-	go p.answer(c, requests) // ends when the reader has
+	go p.answer(c, requests) // ends after the reader
 }
 
 type nameAddr string
@@ -183,7 +183,7 @@ func (p *Peer) SetTopic(name string, epoch int32, leaders ...int32) {
 	p.topics = append(slices.Clone(p.topics), t)
 }
 
-// metadataTopic begins with the defaults: versions before 8 have no authorized operations and cannot say any other.
+// metadataTopic returns a topic with default fields. Versions before 8 cannot encode other authorized operations.
 func metadataTopic(name string) (t message.MetadataResponseTopic) {
 	t.SetDefaults()
 	t.Name = &name

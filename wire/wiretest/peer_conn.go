@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// verdict is an answer that is none of Kafka's.
+// specialResponse is a Script's result that is not a Kafka message: nothing, raw bytes, or closing the connection.
 type verdict struct {
 	message.Response
 	hangUp bool
@@ -18,13 +18,13 @@ type verdict struct {
 }
 
 var (
-	// NoAnswer leaves the request without an answer; the connection stays, and goes on to the next request.
+	// NoAnswer sends no response. The connection stays open and goes on to the next request.
 	NoAnswer message.Response = &verdict{}
-	// HangUp closes the connection instead of an answer.
+	// HangUp closes the connection instead of responding.
 	HangUp message.Response = &verdict{hangUp: true}
 )
 
-// Bytes is an answer of raw bytes. They are written as they are, without a length.
+// Bytes is a response of raw bytes. They are written as they are, without a length prefix.
 func Bytes(b []byte) message.Response { return &verdict{bytes: b} }
 
 // maxRequest is the largest request a peer takes.
@@ -41,7 +41,7 @@ func (p *Peer) read(c *peerConn, requests chan<- *Request) {
 		}
 		r, err := parseRequest(frame)
 		if err != nil {
-			return // as a broker does with what it cannot read
+			return // a broker also closes the connection after a malformed request
 		}
 		r.Broker, r.Conn = c.broker, c.n
 		requests <- r
@@ -111,7 +111,7 @@ func (p *Peer) gone(c *peerConn) {
 	delete(p.conns, c.server)
 }
 
-// send writes an answer; false ends the connection.
+// send writes a response. It returns false if the connection must close.
 func (p *Peer) send(c *peerConn, r *Request, resp message.Response) bool {
 	if v, ok := resp.(*verdict); ok {
 		if len(v.bytes) > 0 {
@@ -129,7 +129,7 @@ func (p *Peer) send(c *peerConn, r *Request, resp message.Response) bool {
 	return err == nil
 }
 
-// AppendResponse appends the whole frame of an answer to a request.
+// AppendResponse appends the whole frame of the response to a request.
 func AppendResponse(dst []byte, r *Request, resp message.Response) ([]byte, error) {
 	start := len(dst)
 	version := r.Version
@@ -146,7 +146,7 @@ func AppendResponse(dst []byte, r *Request, resp message.Response) ([]byte, erro
 	return dst, nil
 }
 
-// byDefault answers what a client needs before anything else; nil for everything else.
+// byDefault responds to ApiVersions and Metadata. It returns nil for other requests.
 func (p *Peer) byDefault(r *Request) message.Response {
 	switch req := r.Body.(type) {
 	case *message.ApiVersionsRequest:
@@ -162,7 +162,7 @@ func (p *Peer) byDefault(r *Request) message.Response {
 	return nil
 }
 
-// Metadata returns the answer of a peer without a script. A script can change it and return it.
+// Metadata returns the peer's default response to req. A script can change it and return it.
 func (p *Peer) Metadata(req *message.MetadataRequest) *message.MetadataResponse {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,9 +7,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Replay returns a script that gives the answers that a Tap recorded. A request gets the answer that the same bytes got then; the
-// correlation id may differ. If a request was recorded several times, its answers come in order, and the last one repeats. The
-// peer itself answers requests that were not recorded.
+// Replay returns a script that plays back the responses that a Tap recorded. It matches requests by their bytes, except
+// for the correlation id. If a request was recorded several times, its responses come in order, and the last one
+// repeats. Requests that were not recorded are left to the peer.
 func Replay(frames []TapFrame) Script {
 	answers := exchanges(frames)
 	var mu sync.Mutex
@@ -31,7 +31,7 @@ func Replay(frames []TapFrame) Script {
 	}
 }
 
-// exchanges pairs requests and answers of each connection: a broker answers in order.
+// exchanges maps each recorded request to its responses. It relies on brokers responding in order.
 func exchanges(frames []TapFrame) map[string][][]byte {
 	out := make(map[string][][]byte)
 	waiting := make(map[int][]TapFrame)
@@ -42,7 +42,7 @@ func exchanges(frames []TapFrame) map[string][][]byte {
 			waiting[f.Conn] = append(waiting[f.Conn], f)
 		default:
 			queue := waiting[f.Conn]
-			for len(queue) > 0 { // a request without an answer (acks=0) is passed over
+			for len(queue) > 0 { // skip requests without a response (acks=0)
 				request := queue[0].Frame
 				queue = queue[1:]
 				if string(request[4:8]) == string(f.Frame[:4]) {

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// Stories runs each testdata/*.txt as a test of its own. A story is a script with the expected output after each command. play
-// gets the story, ignores the old output, and returns the story with the new output. If the two differ, the test fails. With the
-// environment variable OTTLA_UPDATE, Stories writes the new story to the file instead.
+// Stories runs each testdata/*.txt as a subtest. Such a file is a test script, with the expected output after each
+// command. play gets the script, ignores the old output, and returns the script with the new output. If the two differ,
+// the test fails. With the environment variable OTTLA_UPDATE, Stories rewrites the file instead.
 func Stories(t *testing.T, play func(t *testing.T, story string) string) {
 	files, err := filepath.Glob(filepath.Join("testdata", "*.txt"))
 	if err != nil || len(files) == 0 {

@@ -13,7 +13,7 @@ import (
 // Dial opens a connection, as net.Dialer.DialContext does.
 type Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// Tap records the frames on connections, without the passwords and tokens of logins: "[redacted]" is in their place.
+// Tap records the frames on connections. It replaces SASL passwords and tokens with "[redacted]".
 type Tap struct {
 	mu     sync.Mutex
 	frames []TapFrame
@@ -41,14 +41,15 @@ func (t *Tap) Through(dial Dial) Dial {
 	}
 }
 
-// Frames returns the frames so far. Requests come in the order in which they were written, each followed by its answer.
+// Frames returns the frames so far. Requests are in the order in which they were written, and each precedes its
+// response.
 func (t *Tap) Frames() []TapFrame {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return append([]TapFrame(nil), t.frames...)
 }
 
-// tapped is a connection that is written down. Reading and writing go on at once, so each way has its own state.
+// tapped is a connection that is being recorded. Reads and writes are concurrent, so each direction has its own buffer.
 type tapped struct {
 	net.Conn
 	tap     *Tap
@@ -62,13 +63,13 @@ func (c *tapped) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write notes the request first: the answer may be read before the write returns.
+// Write records the request first, because the response may be read before the write returns.
 func (c *tapped) Write(b []byte) (int, error) {
 	c.out = c.tap.note(c.n, true, append(c.out, b...))
 	return c.Conn.Write(b)
 }
 
-// note takes complete frames off the front and gives what is left.
+// note records the complete frames at the start of b, and returns the rest.
 func (t *Tap) note(conn int, request bool, b []byte) []byte {
 	for len(b) >= 4 {
 		n := int64(binary.BigEndian.Uint32(b))
@@ -83,14 +84,14 @@ func (t *Tap) note(conn int, request bool, b []byte) []byte {
 	return b
 }
 
-// withoutSecret takes the token out of a SaslAuthenticate request.
+// withoutSecret redacts the token of a SaslAuthenticate request.
 func withoutSecret(request bool, frame []byte) []byte {
 	if !request || len(frame) < 2 || wire.Key(binary.BigEndian.Uint16(frame)) != wire.KeySaslAuthenticate {
 		return frame
 	}
 	r, err := parseRequest(frame)
 	if err != nil {
-		return frame[:min(len(frame), 8)] // it has something that may be one
+		return frame[:min(len(frame), 8)] // malformed, but it may still contain a secret
 	}
 	r.Body.(*message.SaslAuthenticateRequest).AuthBytes = []byte("[redacted]")
 	out, err := r.Body.AppendTo(wire.AppendRequestHeader(nil, r.Key, r.Version, r.CorrelationID, &r.ClientID), r.Version)

@@ -18,7 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// ask writes a request and reads the answer's body.
+// roundTrip writes a request and reads the body of the response.
 func ask(t testing.TB, nc net.Conn, version int16, req message.Request) message.Response {
 	t.Helper()
 	_, err := nc.Write(wiretest.RequestFrame(t, version, 7, "test", req))
@@ -136,7 +136,7 @@ func TestReplayGivesTheRecordedAnswers(t *testing.T) {
 	require.EqualValues(t, 22, beat(again.DialContext, "a"), "the last one stays")
 }
 
-// late is a connection whose writes return only when the answer has been read, as they may on a busy machine.
+// late is a connection whose writes return only after the response was read, as they may on a busy machine.
 type late struct {
 	net.Conn
 	answered chan struct{}
@@ -148,7 +148,7 @@ func (l late) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// A request comes before its answer, whoever runs first.
+// A request is recorded before its response, whichever goroutine runs first.
 func TestTapKeepsRequestsBeforeTheirAnswers(t *testing.T) {
 	peer := wiretest.New(nil)
 	defer peer.Close()
@@ -201,7 +201,7 @@ func TestGoldenFramesAreReadableFiles(t *testing.T) {
 	wiretest.Golden(t, "heartbeat_v4_response.hex", wiretest.ResponseFrame(t, 4, 7, &message.HeartbeatResponse{ErrorCode: 22}))
 }
 
-// A tap writes down what passes; here one request and its answer.
+// A Tap records the traffic, here one request and its response.
 func ExampleTap() {
 	peer := wiretest.New(nil)
 	defer peer.Close()

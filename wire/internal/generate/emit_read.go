@@ -1,12 +1,12 @@
 package main
 
-// read is the method that reads a struct and sets every field of it.
+// read prints the method that decodes a struct. It sets every field.
 func (p *printer) read(s *structure) {
 	m := s.message
 	p.line("\nfunc (m *%s) read(r *wire.Reader, version int16) {", s.goName)
 	flexible := p.flexibleVariable(m)
 	for _, f := range s.fields {
-		if f.tagged { // a tagged field that does not come has its default
+		if f.tagged { // an absent tagged field keeps its default
 			p.resetField(m, f)
 			continue
 		}
@@ -42,7 +42,7 @@ func (p *printer) readTags(s *structure, flexible string) {
 	}, nil)
 }
 
-// readField reads a field in a version that has it.
+// readField prints the code that decodes a field, for versions that have it.
 func (p *printer) readField(m *message, f *field) {
 	x, flexible, nullable := "m."+f.goName, f.flexibleIn(m), f.nullableIn(m)
 	switch {
@@ -69,7 +69,7 @@ func (p *printer) readField(m *message, f *field) {
 	}
 }
 
-// resetField sets a field to its default; an array keeps its capacity for the next version that has it.
+// resetField prints the code that sets a field to its default. An array keeps its capacity for reuse.
 func (p *printer) resetField(m *message, f *field) {
 	x := "m." + f.goName
 	switch {

@@ -15,7 +15,7 @@ func (p *printer) head(pkg string, imports bool) {
 	}
 }
 
-// byKind are the messages of a kind that have versions, by key and then name.
+// byKind returns the messages of a kind that have versions, sorted by key and name.
 func byKind(messages []*message, kind, source string) []*message {
 	var some []*message
 	for _, m := range messages {
@@ -40,7 +40,7 @@ func (p *printer) newSwitch(on string, messages []*message, label func(*message)
 	p.line("}\nreturn nil")
 }
 
-// byName is New and Names, over all messages of a package.
+// byName prints the functions New and Names for all messages of a package.
 func (p *printer) byName(messages []*message) {
 	var some []*message
 	for _, m := range messages {
@@ -95,7 +95,7 @@ func emitRecordRegistry(messages []*message) ([]byte, error) {
 	return p.formatted()
 }
 
-// requestsByKey are all requests by key, removed APIs with them.
+// requestsByKey returns all requests sorted by key, including those of removed APIs.
 func requestsByKey(messages []*message) []*message {
 	var some []*message
 	for _, m := range messages {

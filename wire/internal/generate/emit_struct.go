@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// structType is the declaration of the Go struct. The struct tags tell package wirejson what the Go types do not.
+// structType prints the declaration of a Go struct. Its struct tags give package wirejson the versions and flags of
+// each field.
 func (p *printer) structType(s *structure) {
 	m := s.message
 	p.line("")
@@ -49,7 +50,7 @@ func messageDoc(m *message) []string {
 	return []string{fmt.Sprintf("%s is %s, versions %s, %s.%s", m.name, what, m.valid, flexible, unstable)}
 }
 
-// structTag is "versions", then what applies of: nullable, tag, name=JSON name.
+// structTag returns a field's versions, followed by nullable, tag and name=X where they apply.
 func (f *field) structTag(m *message) string {
 	words := []string{f.in.String()}
 	if f.canBeNull(m) {
@@ -64,7 +65,7 @@ func (f *field) structTag(m *message) string {
 	return strings.Join(words, ",")
 }
 
-// comment says what the field holds, as far as the schema does.
+// comment returns the field's doc comment, derived from the schema.
 func (f *field) comment() string {
 	var words []string
 	if f.entity != "" {
@@ -114,7 +115,7 @@ func zeroOf(typ string) string {
 	return "0"
 }
 
-// scalarDefault is the default of a bool, number, string or uuid as Go.
+// scalarDefault returns the default of a bool, number, string or uuid as a Go expression.
 func (f *field) scalarDefault() string {
 	if !f.hasDefault || f.def == "null" {
 		return zeroOf(f.typ)
@@ -144,7 +145,7 @@ func (f *field) defaultValue(m *message) string {
 	}
 }
 
-// setDefaults is the method of that name.
+// setDefaults prints the method SetDefaults.
 func (p *printer) setDefaults(s *structure) {
 	m := s.message
 	p.line("\n// SetDefaults sets every field to its default.")
@@ -164,7 +165,7 @@ func (p *printer) setDefaults(s *structure) {
 	p.line("}")
 }
 
-// differs is Go for "the field does not have its default".
+// differs returns a Go expression that is true if the field differs from its default.
 func (f *field) differs(m *message) string {
 	x := "m." + f.goName
 	switch {
@@ -192,7 +193,7 @@ func (f *field) differs(m *message) string {
 	}
 }
 
-// isDefault is a method of structs that are compared with their defaults.
+// isDefault prints the method that compares a struct with its defaults.
 func (p *printer) isDefault(s *structure) {
 	p.line("\nfunc (m *%s) isDefault() bool {", s.goName)
 	var same []string

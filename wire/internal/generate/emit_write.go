@@ -2,7 +2,7 @@ package main
 
 import "fmt"
 
-// flexibleVariable declares flexible where the versions of a message are of both kinds.
+// flexibleVariable declares the variable flexible, if a message has both flexible and other versions.
 func (p *printer) flexibleVariable(m *message) string {
 	c := condition(m.flexible, m.valid)
 	if c == "true" || c == "false" {
@@ -12,7 +12,7 @@ func (p *printer) flexibleVariable(m *message) string {
 	return "flexible"
 }
 
-// write is the method that appends a struct: its fields in the schema's order, then the tagged ones.
+// write prints the method that encodes a struct: its fields in the schema's order, then the tagged ones.
 func (p *printer) write(s *structure) {
 	m := s.message
 	p.line("\nfunc (m *%s) write(w *wire.Writer, version int16) {", s.goName)
@@ -74,11 +74,11 @@ func and(a, b string) string {
 	}
 }
 
-// writeField appends a field in a version that has it.
+// writeField prints the code that encodes a field, for versions that have it.
 func (p *printer) writeField(s *structure, f *field) {
 	m := s.message
 	x, flexible, nullable := "m."+f.goName, f.flexibleIn(m), f.nullableIn(m)
-	if f.canBeNull(m) && nullable != "true" { // null is a value of the Go type, but not of every version
+	if f.canBeNull(m) && nullable != "true" { // the Go value can be nil, but not every version allows null
 		p.line("if %s == nil && %s {\nw.Null(%q)\nreturn\n}", x, paren(not(nullable)), s.goName+"."+f.goName)
 	}
 	switch {
@@ -102,7 +102,7 @@ func (p *printer) writeField(s *structure, f *field) {
 	}
 }
 
-// nullMarker is the method for the byte before a nullable struct; Kafka has another one in tagged fields.
+// nullMarker returns the method for the byte before a nullable struct. Kafka encodes it differently in tagged fields.
 func (f *field) nullMarker() string {
 	if f.tagged {
 		return "NullUvarint"

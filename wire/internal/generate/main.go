@@ -1,10 +1,11 @@
-// Command generate turns the schema files of wire/message and of the broker's own records into Go code. It writes one Go file
-// for each schema file, the registries of both packages and the API table of package wire.
+// Command generate turns the schema files of wire/message and of the broker's own records into Go code. It writes one
+// Go file for each schema file, the registries of both packages and the API table of package wire.
 //
 //	go generate ./wire/...                           writes the code
 //	go run ./wire/internal/generate -readme          prints the table of supported APIs for the README
 //
-// The flag -wire names the folder wire; folders says where the two packages are from there. parse.go explains the notation.
+// The flag -wire names the directory wire, and packageDirs locates the two packages from there. parse.go explains the
+// notation.
 package main
 
 import (
@@ -48,7 +49,7 @@ func run(dir string, readme bool) error {
 	return removeStale(dir, files)
 }
 
-// folders are where the packages are, seen from the folder wire.
+// packageDirs has the directory of each generated package, relative to wire.
 var folders = map[string]string{"message": "message", "logrecord": "../fakebroker/internal/logrecord"}
 
 // schemas are all definitions, by package.
@@ -91,7 +92,7 @@ func loadPackage(dir string) ([]*message, error) {
 	return all, nil
 }
 
-// generate makes every file in memory; the names are relative to the folder wire, with slashes.
+// generate builds every file in memory. The names are relative to the directory wire, with slashes.
 func generate(set schemas) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for _, pkg := range []struct {

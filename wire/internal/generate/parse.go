@@ -26,7 +26,7 @@ type parser struct {
 	file     string
 	line     int
 	messages []*message
-	stack    []*structure // the structs that the indentation is in; stack[i] takes lines of i+1 tabs
+	stack    []*structure // the enclosing structs; stack[i] takes lines that are indented by i+1 tabs
 	last     *field
 }
 
@@ -92,7 +92,7 @@ func (p *parser) message(words []string) error {
 	return nil
 }
 
-// member is a field or common struct line.
+// member parses a line that declares a field or a common struct.
 func (p *parser) member(depth int, words []string) error {
 	if len(p.messages) == 0 {
 		return fmt.Errorf("no message line before it")

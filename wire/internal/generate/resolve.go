@@ -89,8 +89,8 @@ func depth(s *structure) int {
 	return deepest + 1
 }
 
-// markDefaultChecks finds the structs whose values are compared with their defaults: tagged fields and fields that a
-// version lacks, and what those hold.
+// markDefaultChecks marks the structs that need an isDefault method: those in tagged fields or in fields that some
+// version lacks, and the structs nested in them.
 func markDefaultChecks(s *structure) {
 	for _, f := range s.fields {
 		if f.structure == nil || f.array {

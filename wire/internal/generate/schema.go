@@ -75,7 +75,7 @@ type message struct {
 	unstable  bool // the latest version may still change
 	root      *structure
 	structs   []*structure // common structs first, then those of fields, in the order of the schema
-	file      string       // of the schema, without folder and ending: "produce"
+	file      string       // name of the schema file without directory and extension, such as "produce"
 }
 
 // structure is the body of a message, or of a field's elements.

@@ -1,13 +1,13 @@
-// Package oracle hands Apache Kafka's own expected values to the tests of wire.
+// Package oracle provides expected values from Apache Kafka to the tests of wire.
 //
-// The data lies in testdata, in the folders wire, batches, hashing and tables: bytes, results and facts that Apache
-// Kafka 4.4.0's classes produced. It is the project's own copy, so that go test needs nothing else. With the
-// environment variable OTTLA_ORACLE=DIR the same tests read DIR instead, any folder of the same form:
+// The data is in testdata, in the directories wire, batches, hashing and tables. Apache Kafka 4.4.0's classes produced
+// it. It is checked in, so that go test needs nothing else. With the environment variable OTTLA_ORACLE=DIR the same
+// tests read another directory of the same form:
 //
 //	OTTLA_ORACLE=DIR go test -run Oracle ./wire/...
 //
-// A relative DIR is looked for in the folder of the test and then in those above it: go test runs each package in its own
-// folder, and the folder that the command was given in is one of them.
+// A relative DIR is searched in the test's directory and then in its parents, because go test runs each package in its
+// own directory.
 //
 // Only test files import this package: it embeds three megabytes.
 package oracle
@@ -32,19 +32,20 @@ var embedded embed.FS
 // maxLine bounds one line of a data file; the longest of the project's copy is about 2 MiB.
 const maxLine = 64 << 20
 
-// FS returns the folder that holds wire, batches, hashing and tables: OTTLA_ORACLE, or the embedded copy.
+// FS returns the directory with the data: OTTLA_ORACLE, or the embedded copy.
 func FS() fs.FS {
 	if dir := os.Getenv("OTTLA_ORACLE"); dir != "" {
 		return os.DirFS(locate(dir))
 	}
 	sub, err := fs.Sub(embedded, "testdata")
 	if err != nil {
-		panic(err) // the embedded folder is part of this package
+		panic(err) // the embedded directory is part of this package
 	}
 	return sub
 }
 
-// locate makes a relative folder absolute; one that is nowhere stays as it is, and opening a file in it says so.
+// locate finds a relative directory in the working directory or its parents. If there is none it returns dir, so that
+// opening a file reports the error.
 func locate(dir string) string {
 	if filepath.IsAbs(dir) {
 		return dir
@@ -62,9 +63,8 @@ func locate(dir string) string {
 	return dir
 }
 
-// Open opens one file by its name below the oracle folder, such as "batches/good.jsonl.gz", and takes off gzip where
-// the name ends in .gz. The test fails when the file is missing: no vector is skipped. The file is closed when the
-// test ends.
+// Open opens a file of the oracle, such as "batches/good.jsonl.gz", and decompresses it if the name ends in .gz. A
+// missing file fails the test, so no vector is skipped. The file is closed when the test ends.
 func Open(tb testing.TB, name string) io.Reader {
 	tb.Helper()
 	f, err := FS().Open(filepath.ToSlash(name))
