@@ -8,8 +8,8 @@ func AppendRequestHeader(dst []byte, k Key, version int16, correlationID int32, 
 	dst = AppendInt16(dst, version)
 	dst = AppendInt32(dst, correlationID)
 	if clientID != nil && len(*clientID) > MaxString {
-		cut := (*clientID)[:MaxString]
-		clientID = &cut
+		truncated := (*clientID)[:MaxString]
+		clientID = &truncated
 	}
 	dst = AppendNullableString(dst, clientID)
 	if request, _ := HeaderVersions(k, version); request >= 2 {

@@ -13,8 +13,8 @@ func (w *Writer) BeginTag(id uint32) int {
 func (w *Writer) EndTag(start int) {
 	size := len(w.buf) - start
 	n := UvarintSize(uint32(size))
-	var room [5]byte
-	w.buf = append(w.buf, room[:n]...)
+	var gap [5]byte
+	w.buf = append(w.buf, gap[:n]...)
 	copy(w.buf[start+n:], w.buf[start:start+size])
 	AppendUvarint(w.buf[:start], uint32(size))
 }

@@ -313,9 +313,9 @@ func TestRoomForTheBoundIsEnough(t *testing.T) {
 	for _, c := range codecs {
 		e := compressor(t, c, compress.DefaultLevel)
 		for _, src := range [][]byte{text(100), noise(100), noise(70_000), text(1<<20 + 5), noise(1<<20 + 5)} {
-			room := make([]byte, 0, e.Bound(len(src)))
-			out := e.Append(room, src)
-			require.Same(t, &room[:1][0], &out[0], "%s %d", c, len(src))
+			capacity := make([]byte, 0, e.Bound(len(src)))
+			out := e.Append(capacity, src)
+			require.Same(t, &capacity[:1][0], &out[0], "%s %d", c, len(src))
 		}
 	}
 }

@@ -33,7 +33,7 @@ func (d *Decompressor) append(dst []byte, codec Codec, src []byte, limit int, le
 	b := newBound(codec, src, limit)
 	switch codec {
 	case None:
-		if len(src) > b.room {
+		if len(src) > b.maxBytes {
 			return dst, b.exceeded()
 		}
 		return append(dst, src...), nil

@@ -94,9 +94,9 @@ func (g *gzipDecoder) append(dst []byte, b bound) ([]byte, error) {
 			// Grow with the data, and never trust a length field.
 			dst = append(dst, 0)[:len(dst)]
 		}
-		n, err := g.r.Read(dst[len(dst):min(cap(dst), start+b.room+1)])
+		n, err := g.r.Read(dst[len(dst):min(cap(dst), start+b.maxBytes+1)])
 		dst = dst[:len(dst)+n]
-		if len(dst)-start > b.room {
+		if len(dst)-start > b.maxBytes {
 			return dst[:start], b.exceeded()
 		}
 		if errors.Is(err, io.EOF) {

@@ -49,8 +49,8 @@ func (e *TooLargeError) Is(target error) bool { return target == ErrTooLarge }
 // bound is the size limit for decompressing one batch, with the error for exceeding it. The error is stored by value,
 // so a batch within the limit costs no allocation.
 type bound struct {
-	room int
-	by   TooLargeError
+	maxBytes int
+	by       TooLargeError
 }
 
 // newBound returns the lower of limit and what MaxRatio allows for src.
@@ -59,8 +59,8 @@ func newBound(c Codec, src []byte, limit int) bound {
 		limit = ClientLimit
 	}
 	byRatio := max(FreeSize, MaxRatio*len(src))
-	room := min(limit, byRatio)
-	return bound{room, TooLargeError{Codec: c, Compressed: len(src), Limit: room, Ratio: byRatio < limit}}
+	maxBytes := min(limit, byRatio)
+	return bound{maxBytes, TooLargeError{Codec: c, Compressed: len(src), Limit: maxBytes, Ratio: byRatio < limit}}
 }
 
 func (b bound) exceeded() error {

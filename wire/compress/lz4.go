@@ -189,7 +189,7 @@ func nextLz4(dst []byte, start int, src []byte, h lz4Header, b bound) (out, rest
 		rest = rest[4:]
 	}
 	if head&lz4Stored != 0 {
-		if n > b.room-(len(dst)-start) {
+		if n > b.maxBytes-(len(dst)-start) {
 			return dst, nil, b.exceeded()
 		}
 		return append(dst, block...), rest, nil
@@ -197,7 +197,7 @@ func nextLz4(dst []byte, start int, src []byte, h lz4Header, b bound) (out, rest
 	if out, err = appendLz4Block(dst, start, block, h); err != nil {
 		return dst, nil, err
 	}
-	if len(out)-start > b.room {
+	if len(out)-start > b.maxBytes {
 		return dst, nil, b.exceeded()
 	}
 	return out, rest, nil

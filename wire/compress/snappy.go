@@ -129,7 +129,7 @@ func appendSnappyBlock(dst []byte, start int, block []byte, b bound) ([]byte, er
 		return dst, corruptf(Snappy, "block of %d bytes claims to hold %d", len(block), n)
 	}
 	at := len(dst)
-	if n > b.room-(at-start) {
+	if n > b.maxBytes-(at-start) {
 		return dst, b.exceeded()
 	}
 	dst = reserve(dst, n)

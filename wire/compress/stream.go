@@ -71,7 +71,7 @@ func (s *Stream) Next() ([]byte, error) {
 	for s.err == nil {
 		var piece []byte
 		if piece, s.err = s.next(); len(piece) > 0 {
-			if s.given += len(piece); s.given > s.b.room {
+			if s.given += len(piece); s.given > s.b.maxBytes {
 				s.err = s.b.exceeded()
 				break
 			}
@@ -123,7 +123,7 @@ func (s *Stream) snappyBlock() (piece []byte, err error) {
 		s.takeLarge()
 	}
 	b := s.b
-	b.room -= s.given
+	b.maxBytes -= s.given
 	s.buf.B, err = appendSnappyBlock(s.buf.B[:0], 0, block, b)
 	return s.buf.B, err
 }
@@ -137,7 +137,7 @@ func (s *Stream) lz4Block() (piece []byte, err error) {
 		history = history[:copy(history, history[n-lz4Window:])]
 	}
 	b := s.b
-	b.room += len(history) - s.given
+	b.maxBytes += len(history) - s.given
 	s.buf.B, s.src, err = nextLz4(history, 0, s.src, s.lz4, b)
 	return s.buf.B[len(history):], err
 }

@@ -61,9 +61,9 @@ func (d *Decompressor) appendZstd(dst, src []byte, b bound) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	need := min(x.most, b.room)
+	need := min(x.most, b.maxBytes)
 	if x.content >= 0 {
-		if x.content > b.room {
+		if x.content > b.maxBytes {
 			return dst, b.exceeded()
 		}
 		need = x.content
@@ -77,7 +77,7 @@ func (d *Decompressor) appendZstd(dst, src []byte, b bound) ([]byte, error) {
 	if x.content >= 0 || cap(dst)-len(dst) >= need+zstdSlack {
 		out := reserve(dst, need+zstdSlack)
 		got, err := z.DecodeAll(src, out[len(dst):len(dst):len(dst)+need+zstdSlack])
-		if err != nil || len(got) > b.room {
+		if err != nil || len(got) > b.maxBytes {
 			return dst, zstdError(err, x, b)
 		}
 		return out[:len(dst)+len(got)], nil
@@ -86,7 +86,7 @@ func (d *Decompressor) appendZstd(dst, src []byte, b bound) ([]byte, error) {
 	defer d.Return(scratch)
 	scratch.B = reserve(scratch.B, need+zstdSlack)
 	got, err := z.DecodeAll(src, scratch.B[:0:need+zstdSlack])
-	if err != nil || len(got) > b.room {
+	if err != nil || len(got) > b.maxBytes {
 		return dst, zstdError(err, x, b)
 	}
 	return append(dst, got...), nil
@@ -95,7 +95,7 @@ func (d *Decompressor) appendZstd(dst, src []byte, b bound) ([]byte, error) {
 // zstdError tells a batch that is too large from one that is damaged. The decoder has no distinct error for a full
 // buffer. So a failure counts as too large if the blocks could hold more than the limit.
 func zstdError(err error, x zstdExtent, b bound) error {
-	if err == nil || x.content < 0 && x.most > b.room {
+	if err == nil || x.content < 0 && x.most > b.maxBytes {
 		return b.exceeded()
 	}
 	return corruptf(Zstd, "%v", err)

@@ -157,7 +157,7 @@ func (it *Iterator) advanceLegacy() bool {
 	if err != nil {
 		return it.bad("%v", err)
 	}
-	it.at = place{offset: it.base + int64(binary.BigEndian.Uint64(msg)), timestamp: NoTimestamp, key: key.behind(from), value: value.behind(from)}
+	it.at = place{offset: it.base + int64(binary.BigEndian.Uint64(msg)), timestamp: NoTimestamp, key: key.shift(from), value: value.shift(from)}
 	switch {
 	case it.stamp:
 		it.at.timestamp = it.header.MaxTimestamp
@@ -207,7 +207,7 @@ func legacyBytes(msg []byte, i int, what string) (span, int, error) {
 }
 
 // shift returns the span moved by n bytes. Null stays null.
-func (s span) behind(n int) span {
+func (s span) shift(n int) span {
 	if s.from < 0 {
 		return s
 	}

@@ -112,12 +112,12 @@ func (c *TokenConversation) prove(first string) (string, error) {
 		return "", err
 	}
 	final := "c=biws,r=" + nonce // biws is the header "n,," in base64
-	said := c.bare + "," + first + "," + final
-	proof := c.client.mac(k.stored, said)
+	authMessage := c.bare + "," + first + "," + final
+	proof := c.client.mac(k.stored, authMessage)
 	for i, b := range k.client {
 		proof[i] ^= b
 	}
-	c.server = c.client.mac(k.server, said)
+	c.server = c.client.mac(k.server, authMessage)
 	return final + ",p=" + base64.StdEncoding.EncodeToString(proof), nil
 }
 

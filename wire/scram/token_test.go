@@ -49,15 +49,15 @@ func (r recording) start() *scram.TokenConversation {
 
 func TestTokensLogInAsKafkaTookThem(t *testing.T) {
 	for _, r := range recordings(t) {
-		c, answer := r.start(), ""
+		c, response := r.start(), ""
 		for _, step := range r.Steps {
-			token, err := c.Step(answer)
+			token, err := c.Step(response)
 			require.NoError(t, err, r.Case)
 			require.Equal(t, step.Token, token, r.Case)
-			answer = step.Answer
+			response = step.Answer
 		}
 		if r.Steps[len(r.Steps)-1].Error == 0 {
-			_, err := c.Step(answer)
+			_, err := c.Step(response)
 			require.NoError(t, err)
 		}
 		_, err := c.Step("")
@@ -69,8 +69,8 @@ func TestForgedSignaturesAreRefused(t *testing.T) {
 	r := recordings(t)[0]
 	for _, last := range []string{"", "v=", "v=AAAA", "e=other-error", strings.Replace(r.Steps[1].Answer, "v=", "v=A", 1)} {
 		c := r.start()
-		for _, answer := range []string{"", r.Steps[0].Answer} {
-			_, err := c.Step(answer)
+		for _, response := range []string{"", r.Steps[0].Answer} {
+			_, err := c.Step(response)
 			require.NoError(t, err)
 		}
 		_, err := c.Step(last)

@@ -12,17 +12,17 @@ import (
 )
 
 // sendHeartbeat sends one request of version 4 and returns the error code of the Heartbeat response.
-func askFor(nc net.Conn, group string) string {
+func sendHeartbeat(nc net.Conn, group string) string {
 	id := "example"
 	frame := wire.AppendRequestHeader(make([]byte, 4), wire.KeyHeartbeat, 4, 1, &id)
 	frame, _ = (&message.HeartbeatRequest{GroupId: group}).AppendTo(frame, 4)
 	frame[3] = byte(len(frame) - 4)
 	nc.Write(frame)
-	answer, err := wiretest.ReadFrame(nc)
+	response, err := wiretest.ReadFrame(nc)
 	if err != nil {
 		return "no answer: " + err.Error()
 	}
-	r := wire.NewReader(answer)
+	r := wire.NewReader(response)
 	wire.ReadResponseHeader(r, wire.KeyHeartbeat, 4)
 	var resp message.HeartbeatResponse
 	if err := resp.ReadFrom(r, 4); err != nil {
@@ -34,14 +34,14 @@ func askFor(nc net.Conn, group string) string {
 // A function stands for the broker.
 func ExampleNew() {
 	peer := wiretest.New(func(req message.Request, version int16) message.Response {
-		if beat, ok := req.(*message.HeartbeatRequest); ok && beat.GroupId == "billing" {
+		if heartbeat, ok := req.(*message.HeartbeatRequest); ok && heartbeat.GroupId == "billing" {
 			return &message.HeartbeatResponse{ErrorCode: 27} // REBALANCE_IN_PROGRESS
 		}
 		return nil // the peer handles ApiVersions and Metadata itself
 	})
 	defer peer.Close()
 	nc, err := peer.DialContext(context.Background(), "tcp", peer.Addrs()[0])
-	fmt.Println(askFor(nc, "billing"), err)
+	fmt.Println(sendHeartbeat(nc, "billing"), err)
 	fmt.Println(peer.Requests(wire.KeyHeartbeat)[0].ClientID)
 	// Output:
 	// error code 27 <nil>
@@ -60,7 +60,7 @@ func ExampleNewCluster() {
 	ctx := context.Background()
 	for _, addr := range peer.Addrs() {
 		nc, _ := peer.DialContext(ctx, "tcp", addr)
-		fmt.Println(addr, askFor(nc, "g"))
+		fmt.Println(addr, sendHeartbeat(nc, "g"))
 	}
 	peer.Stop(1)
 	_, err := peer.DialContext(ctx, "tcp", "broker-1:9092")
@@ -99,13 +99,13 @@ func ExampleReplay() {
 	})
 	var tap wiretest.Tap
 	nc, _ := tap.Through(original.DialContext)(context.Background(), "tcp", "broker-1:9092")
-	askFor(nc, "billing")
+	sendHeartbeat(nc, "billing")
 	original.Close()
 
 	again := wiretest.NewCluster(1, wiretest.Replay(tap.Frames()))
 	defer again.Close()
 	nc, _ = again.DialContext(context.Background(), "tcp", "broker-1:9092")
-	fmt.Println(askFor(nc, "billing"))
+	fmt.Println(sendHeartbeat(nc, "billing"))
 	// Output: error code 25
 }
 
@@ -116,7 +116,7 @@ func ExampleBytes() {
 	})
 	defer peer.Close()
 	nc, _ := peer.DialContext(context.Background(), "tcp", "broker-1:9092")
-	fmt.Println(askFor(nc, "g"))
+	fmt.Println(sendHeartbeat(nc, "g"))
 	// Output: no answer: unexpected EOF
 }
 

@@ -135,8 +135,8 @@ func (p *Peer) serve(broker int32, nc net.Conn) {
 	p.conns[nc] = c
 	requests := make(chan *Request, 128)
 	p.done.Add(2)
-	go p.read(c, requests)   // ends with the connection
-	go p.answer(c, requests) // ends after the reader
+	go p.read(c, requests)    // ends with the connection
+	go p.respond(c, requests) // ends after the reader
 }
 
 type nameAddr string

@@ -11,7 +11,7 @@ import (
 )
 
 // specialResponse is a Script's result that is not a Kafka message: nothing, raw bytes, or closing the connection.
-type verdict struct {
+type specialResponse struct {
 	message.Response
 	hangUp bool
 	bytes  []byte
@@ -19,13 +19,13 @@ type verdict struct {
 
 var (
 	// NoAnswer sends no response. The connection stays open and goes on to the next request.
-	NoAnswer message.Response = &verdict{}
+	NoAnswer message.Response = &specialResponse{}
 	// HangUp closes the connection instead of responding.
-	HangUp message.Response = &verdict{hangUp: true}
+	HangUp message.Response = &specialResponse{hangUp: true}
 )
 
 // Bytes is a response of raw bytes. They are written as they are, without a length prefix.
-func Bytes(b []byte) message.Response { return &verdict{bytes: b} }
+func Bytes(b []byte) message.Response { return &specialResponse{bytes: b} }
 
 // maxRequest is the largest request a peer takes.
 const maxRequest = 128 << 20
@@ -79,7 +79,7 @@ func parseRequest(frame []byte) (*Request, error) {
 	return r, r.Body.ReadFrom(rd, r.Version)
 }
 
-func (p *Peer) answer(c *peerConn, requests <-chan *Request) {
+func (p *Peer) respond(c *peerConn, requests <-chan *Request) {
 	defer p.done.Done()
 	defer p.gone(c)
 	for r := range requests {
@@ -113,7 +113,7 @@ func (p *Peer) gone(c *peerConn) {
 
 // send writes a response. It returns false if the connection must close.
 func (p *Peer) send(c *peerConn, r *Request, resp message.Response) bool {
-	if v, ok := resp.(*verdict); ok {
+	if v, ok := resp.(*specialResponse); ok {
 		if len(v.bytes) > 0 {
 			if _, err := c.server.Write(v.bytes); err != nil {
 				return false

@@ -11,18 +11,18 @@ import (
 // for the correlation id. If a request was recorded several times, its responses come in order, and the last one
 // repeats. Requests that were not recorded are left to the peer.
 func Replay(frames []TapFrame) Script {
-	answers := exchanges(frames)
+	responses := exchanges(frames)
 	var mu sync.Mutex
 	return func(r *Request) message.Response {
 		mu.Lock()
 		defer mu.Unlock()
 		key := withoutCorrelation(withoutSecret(true, r.Raw))
-		recorded := answers[key]
+		recorded := responses[key]
 		if len(recorded) == 0 {
 			return nil
 		}
 		if len(recorded) > 1 {
-			answers[key] = recorded[1:]
+			responses[key] = recorded[1:]
 		}
 		frame := binary.BigEndian.AppendUint32(nil, uint32(len(recorded[0])))
 		frame = append(frame, recorded[0]...)

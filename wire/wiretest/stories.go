@@ -10,7 +10,7 @@ import (
 // Stories runs each testdata/*.txt as a subtest. Such a file is a test script, with the expected output after each
 // command. play gets the script, ignores the old output, and returns the script with the new output. If the two differ,
 // the test fails. With the environment variable OTTLA_UPDATE, Stories rewrites the file instead.
-func Stories(t *testing.T, play func(t *testing.T, story string) string) {
+func Stories(t *testing.T, play func(t *testing.T, script string) string) {
 	files, err := filepath.Glob(filepath.Join("testdata", "*.txt"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no stories in testdata/*.txt (%v)", err)

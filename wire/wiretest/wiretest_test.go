@@ -19,7 +19,7 @@ import (
 )
 
 // roundTrip writes a request and reads the body of the response.
-func ask(t testing.TB, nc net.Conn, version int16, req message.Request) message.Response {
+func roundTrip(t testing.TB, nc net.Conn, version int16, req message.Request) message.Response {
 	t.Helper()
 	_, err := nc.Write(wiretest.RequestFrame(t, version, 7, "test", req))
 	require.NoError(t, err)
@@ -40,11 +40,11 @@ func TestPeerAnswersVersionsAndMetadataByItself(t *testing.T) {
 	p.SetTopic("orders", 3, 1, -1)
 	nc, err := p.DialContext(t.Context(), "tcp", "broker-2:9092")
 	require.NoError(t, err)
-	versions := ask(t, nc, 3, message.NewApiVersionsRequest()).(*message.ApiVersionsResponse)
+	versions := roundTrip(t, nc, 3, message.NewApiVersionsRequest()).(*message.ApiVersionsResponse)
 	require.Greater(t, len(versions.ApiKeys), 30)
 	everything := message.NewMetadataRequest()
 	everything.Topics = nil
-	meta := ask(t, nc, 12, everything).(*message.MetadataResponse)
+	meta := roundTrip(t, nc, 12, everything).(*message.MetadataResponse)
 	require.Len(t, meta.Brokers, 2)
 	require.Len(t, meta.Topics[0].Partitions, 2)
 	require.Equal(t, wiretest.TopicID("orders"), meta.Topics[0].TopicId)
@@ -72,7 +72,7 @@ func TestPeerAnswersInEveryVersion(t *testing.T) {
 		least, most, ok := wire.BrokerVersions(req.Key())
 		require.True(t, ok)
 		for v := least; v <= most; v++ {
-			resp := ask(t, nc, v, req)
+			resp := roundTrip(t, nc, v, req)
 			if meta, ok := resp.(*message.MetadataResponse); ok {
 				require.Len(t, meta.Topics, 2, "version %d", v)
 				require.Len(t, meta.Topics[0].Partitions, 2, "version %d", v)
@@ -91,10 +91,10 @@ func metadataOf(topics ...string) message.Request {
 }
 
 func TestScriptDecides(t *testing.T) {
-	answers := []message.Response{wiretest.NoAnswer, &message.HeartbeatResponse{ErrorCode: 22}, wiretest.HangUp}
+	responses := []message.Response{wiretest.NoAnswer, &message.HeartbeatResponse{ErrorCode: 22}, wiretest.HangUp}
 	p := wiretest.New(func(req message.Request, version int16) message.Response {
-		a := answers[0]
-		answers = answers[1:]
+		a := responses[0]
+		responses = responses[1:]
 		return a
 	})
 	defer p.Close()
@@ -102,7 +102,7 @@ func TestScriptDecides(t *testing.T) {
 	require.NoError(t, err)
 	_, err = nc.Write(wiretest.RequestFrame(t, 4, 6, "test", message.NewHeartbeatRequest()))
 	require.NoError(t, err)
-	require.EqualValues(t, 22, ask(t, nc, 4, message.NewHeartbeatRequest()).(*message.HeartbeatResponse).ErrorCode)
+	require.EqualValues(t, 22, roundTrip(t, nc, 4, message.NewHeartbeatRequest()).(*message.HeartbeatResponse).ErrorCode)
 	nc.Write(wiretest.RequestFrame(t, 4, 8, "test", message.NewHeartbeatRequest()))
 	_, err = wiretest.ReadFrame(nc)
 	require.Error(t, err)
@@ -119,32 +119,32 @@ func TestReplayGivesTheRecordedAnswers(t *testing.T) {
 	})
 	defer original.Close()
 	var tap wiretest.Tap
-	beat := func(dial wiretest.Dial, group string) int16 {
+	heartbeat := func(dial wiretest.Dial, group string) int16 {
 		nc, err := dial(t.Context(), "tcp", "broker-1:9092")
 		require.NoError(t, err)
 		defer nc.Close()
-		return ask(t, nc, 4, &message.HeartbeatRequest{GroupId: group}).(*message.HeartbeatResponse).ErrorCode
+		return roundTrip(t, nc, 4, &message.HeartbeatRequest{GroupId: group}).(*message.HeartbeatResponse).ErrorCode
 	}
 	for _, group := range []string{"a", "a", "b"} {
-		beat(tap.Through(original.DialContext), group)
+		heartbeat(tap.Through(original.DialContext), group)
 	}
 	again := wiretest.NewCluster(1, wiretest.Replay(tap.Frames()))
 	defer again.Close()
-	require.EqualValues(t, 23, beat(again.DialContext, "b"))
-	require.EqualValues(t, 21, beat(again.DialContext, "a"))
-	require.EqualValues(t, 22, beat(again.DialContext, "a"))
-	require.EqualValues(t, 22, beat(again.DialContext, "a"), "the last one stays")
+	require.EqualValues(t, 23, heartbeat(again.DialContext, "b"))
+	require.EqualValues(t, 21, heartbeat(again.DialContext, "a"))
+	require.EqualValues(t, 22, heartbeat(again.DialContext, "a"))
+	require.EqualValues(t, 22, heartbeat(again.DialContext, "a"), "the last one stays")
 }
 
 // late is a connection whose writes return only after the response was read, as they may on a busy machine.
 type late struct {
 	net.Conn
-	answered chan struct{}
+	responded chan struct{}
 }
 
 func (l late) Write(b []byte) (int, error) {
 	n, err := l.Conn.Write(b)
-	<-l.answered
+	<-l.responded
 	return n, err
 }
 
@@ -152,11 +152,11 @@ func (l late) Write(b []byte) (int, error) {
 func TestTapKeepsRequestsBeforeTheirAnswers(t *testing.T) {
 	peer := wiretest.New(nil)
 	defer peer.Close()
-	answered := make(chan struct{})
+	responded := make(chan struct{})
 	var tap wiretest.Tap
 	nc, err := tap.Through(func(ctx context.Context, network, addr string) (net.Conn, error) {
 		nc, err := peer.DialContext(ctx, network, addr)
-		return late{nc, answered}, err
+		return late{nc, responded}, err
 	})(t.Context(), "tcp", "broker-1:9092")
 	require.NoError(t, err)
 	defer nc.Close()
@@ -167,7 +167,7 @@ func TestTapKeepsRequestsBeforeTheirAnswers(t *testing.T) {
 	}()
 	_, err = wiretest.ReadFrame(nc)
 	require.NoError(t, err)
-	close(answered)
+	close(responded)
 	require.NoError(t, <-written)
 	frames := tap.Frames()
 	require.Len(t, frames, 2)
@@ -185,7 +185,7 @@ func TestTapLeavesOutPasswords(t *testing.T) {
 		nc, err := dial(t.Context(), "tcp", "broker-1:9092")
 		require.NoError(t, err)
 		defer nc.Close()
-		return ask(t, nc, 2, &message.SaslAuthenticateRequest{AuthBytes: []byte("\x00ann\x00canary")}).(*message.SaslAuthenticateResponse).SessionLifetimeMs
+		return roundTrip(t, nc, 2, &message.SaslAuthenticateRequest{AuthBytes: []byte("\x00ann\x00canary")}).(*message.SaslAuthenticateResponse).SessionLifetimeMs
 	}
 	var tap wiretest.Tap
 	logIn(tap.Through(peer.DialContext))

@@ -22,13 +22,13 @@ func TestGeneratedCodeIsUpToDate(t *testing.T) {
 			t.Errorf("%s is not what the schemas say: run go generate ./wire/...", name)
 		}
 	}
-	for _, folder := range folders {
-		names, err := filepath.Glob(filepath.Join(dir, folder, "*.go"))
+	for _, pkgDir := range packageDirs {
+		names, err := filepath.Glob(filepath.Join(dir, pkgDir, "*.go"))
 		require.NoError(t, err)
 		for _, name := range names {
 			text, err := os.ReadFile(name)
 			require.NoError(t, err)
-			if strings.HasPrefix(string(text), generatedMark) && files[folder+"/"+filepath.Base(name)] == nil {
+			if strings.HasPrefix(string(text), generatedMark) && files[pkgDir+"/"+filepath.Base(name)] == nil {
 				t.Errorf("%s is generated from a schema that is gone: run go generate ./wire/...", name)
 			}
 		}

@@ -50,7 +50,7 @@ func run(dir string, readme bool) error {
 }
 
 // packageDirs has the directory of each generated package, relative to wire.
-var folders = map[string]string{"message": "message", "logrecord": "../fakebroker/internal/logrecord"}
+var packageDirs = map[string]string{"message": "message", "logrecord": "../fakebroker/internal/logrecord"}
 
 // schemas are all definitions, by package.
 type schemas struct{ message, logrecord []*message }
@@ -59,10 +59,10 @@ type schemas struct{ message, logrecord []*message }
 func load(dir string) (schemas, error) {
 	var set schemas
 	var err error
-	if set.message, err = loadPackage(filepath.Join(dir, folders["message"], "schema")); err != nil {
+	if set.message, err = loadPackage(filepath.Join(dir, packageDirs["message"], "schema")); err != nil {
 		return set, err
 	}
-	if set.logrecord, err = loadPackage(filepath.Join(dir, folders["logrecord"], "schema")); err != nil {
+	if set.logrecord, err = loadPackage(filepath.Join(dir, packageDirs["logrecord"], "schema")); err != nil {
 		return set, err
 	}
 	return set, resolve(append(append([]*message(nil), set.message...), set.logrecord...))
@@ -110,13 +110,13 @@ func generate(set schemas) (map[string][]byte, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s/%s: %w", pkg.name, file, err)
 			}
-			files[folders[pkg.name]+"/"+file+".go"] = content
+			files[packageDirs[pkg.name]+"/"+file+".go"] = content
 		}
 	}
 	for name, emit := range map[string]func() ([]byte, error){
-		folders["message"] + "/registry.go":   func() ([]byte, error) { return emitMessageRegistry(set.message) },
-		folders["logrecord"] + "/registry.go": func() ([]byte, error) { return emitRecordRegistry(set.logrecord) },
-		"apis.go":                             func() ([]byte, error) { return emitAPIs(set.message) },
+		packageDirs["message"] + "/registry.go":   func() ([]byte, error) { return emitMessageRegistry(set.message) },
+		packageDirs["logrecord"] + "/registry.go": func() ([]byte, error) { return emitRecordRegistry(set.logrecord) },
+		"apis.go": func() ([]byte, error) { return emitAPIs(set.message) },
 	} {
 		content, err := emit()
 		if err != nil {
@@ -129,8 +129,8 @@ func generate(set schemas) (map[string][]byte, error) {
 
 // removeStale deletes generated files whose schema is gone.
 func removeStale(dir string, files map[string][]byte) error {
-	for _, folder := range folders {
-		names, err := filepath.Glob(filepath.Join(dir, folder, "*.go"))
+	for _, pkgDir := range packageDirs {
+		names, err := filepath.Glob(filepath.Join(dir, pkgDir, "*.go"))
 		if err != nil {
 			return err
 		}
@@ -139,7 +139,7 @@ func removeStale(dir string, files map[string][]byte) error {
 			if err != nil {
 				return err
 			}
-			if strings.HasPrefix(string(content), generatedMark) && files[folder+"/"+filepath.Base(name)] == nil {
+			if strings.HasPrefix(string(content), generatedMark) && files[pkgDir+"/"+filepath.Base(name)] == nil {
 				if err := os.Remove(name); err != nil {
 					return err
 				}
