@@ -57,7 +57,7 @@ func (t *TagReader) Next() bool {
 	case r.err != nil:
 		return false
 	case !t.first && id <= t.ID:
-		r.fail(ErrMalformed, "tagged field %d behind tagged field %d", id, t.ID)
+		r.fail(ErrMalformed, "tagged field %d after tagged field %d", id, t.ID)
 		return false
 	case int64(size) > int64(r.Remaining()):
 		r.fail(ErrTruncated, "tagged field %d of %d bytes, %d are left", id, size, r.Remaining())

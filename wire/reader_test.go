@@ -118,8 +118,8 @@ func TestTaggedFieldsAreChecked(t *testing.T) {
 		want  error
 		text  string
 	}{
-		"tags fall":      {"\x02\x05\x00\x04\x00", ErrMalformed, "tagged field 4 behind tagged field 5"},
-		"tag twice":      {"\x02\x05\x00\x05\x00", ErrMalformed, "tagged field 5 behind tagged field 5"},
+		"tags fall":      {"\x02\x05\x00\x04\x00", ErrMalformed, "tagged field 4 after tagged field 5"},
+		"tag twice":      {"\x02\x05\x00\x05\x00", ErrMalformed, "tagged field 5 after tagged field 5"},
 		"size too large": {"\x01\x05\x02a", ErrTruncated, "tagged field 5 of 2 bytes, 1 are left"},
 		"count too large": {"\xff\xff\xff\xff\x0f", ErrTruncated,
 			"4294967295 tagged fields, 0 bytes are left"},

@@ -47,7 +47,7 @@ func (w *Writer) Tags(unknown Tags) {
 func (w *Writer) tag(unknown Tags, i int) {
 	t := &unknown[i]
 	if i > 0 && unknown[i-1].ID >= t.ID {
-		w.fail("UnknownTags", ErrTagOrder, fmt.Sprintf("tag %d behind tag %d", t.ID, unknown[i-1].ID))
+		w.fail("UnknownTags", ErrTagOrder, fmt.Sprintf("tag %d after tag %d", t.ID, unknown[i-1].ID))
 	}
 	w.buf = AppendUvarint(w.buf, t.ID)
 	w.buf = AppendUvarint(w.buf, uint32(len(t.Data)))

@@ -243,7 +243,7 @@ func (it *Iterator) Advance() bool {
 	it.pos = len(d)
 	it.left--
 	if it.left == 0 && len(d) != len(it.data) {
-		return it.bad("%d bytes behind the last record", len(it.data)-len(d))
+		return it.bad("%d bytes after the last record", len(it.data)-len(d))
 	}
 	return true
 }
@@ -307,7 +307,7 @@ func (it *Iterator) findHeaders(d []byte, i int) bool {
 		}
 	}
 	if end != len(raw) {
-		return it.bad("%d bytes behind the last field", len(raw)-end)
+		return it.bad("%d bytes after the last field", len(raw)-end)
 	}
 	it.at.headers, it.at.headerCount = span{i, len(d)}, count
 	return true

@@ -185,7 +185,7 @@ func legacyFields(msg []byte, magic int8) (key, value span, err error) {
 		return key, value, err
 	}
 	if i < len(msg) {
-		return key, value, invalidf("%d bytes behind the value of a message", len(msg)-i)
+		return key, value, invalidf("%d bytes after the value of a message", len(msg)-i)
 	}
 	return key, value, nil
 }

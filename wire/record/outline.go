@@ -122,7 +122,7 @@ func (w *walker) walk(yield func(*Outline) bool) error {
 		}
 	}
 	if _, more := w.next(); more {
-		return w.fail(w.header.Count-1, invalidf("bytes behind the last record"))
+		return w.fail(w.header.Count-1, invalidf("bytes after the last record"))
 	}
 	if !errors.Is(w.err, io.EOF) {
 		return w.failure(-1)

@@ -30,7 +30,7 @@ func ResponseFrame(tb testing.TB, version int16, correlationID int32, resp messa
 	tb.Helper()
 	frame, err := AppendResponse(nil, &Request{Key: resp.Key(), Version: version, CorrelationID: correlationID}, resp)
 	if err != nil {
-		tb.Fatalf("encode answer to %v version %d: %v", resp.Key(), version, err)
+		tb.Fatalf("encode response to %v version %d: %v", resp.Key(), version, err)
 	}
 	return frame
 }

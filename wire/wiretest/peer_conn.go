@@ -123,7 +123,7 @@ func (p *Peer) send(c *peerConn, r *Request, resp message.Response) bool {
 	}
 	frame, err := AppendResponse(nil, r, resp)
 	if err != nil {
-		panic("wiretest: the script's answer cannot be encoded: " + err.Error())
+		panic("wiretest: the script's response cannot be encoded: " + err.Error())
 	}
 	_, err = c.server.Write(frame)
 	return err == nil

@@ -18,7 +18,7 @@ import (
 )
 
 func main() {
-	dir := flag.String("wire", "wire", "folder of package wire")
+	dir := flag.String("wire", "wire", "directory of package wire")
 	readme := flag.Bool("readme", false, "print the table of APIs for the README instead")
 	flag.Parse()
 	if err := run(*dir, *readme); err != nil {
