@@ -12,6 +12,7 @@
 //	wire/acl        access control lists (ACLs)
 //	wire/keystore   keys and certificates in Java's key stores
 //	wire/jaas       the syntax of sasl.jaas.config
+//	wire/text       text files as people save them
 //	wire/hash       murmur2, Java's string hash, CRC-32C
 //	wire/wirejson   messages as JSON, for tools and tests
 //	wire/wiretest   a scripted broker for tests

@@ -244,3 +244,22 @@ func list(t *testing.T, goTool string, args ...string) []string {
 	require.NoError(t, err)
 	return strings.Fields(string(out))
 }
+
+// A hooks package opens private code of its parent. Only the parent, its seam and the command may use that.
+func TestHooksStayWithTheirOwner(t *testing.T) {
+	seen := 0
+	for _, s := range sources(t) {
+		for _, i := range s.imports {
+			dir, _ := ours(i)
+			owner, isHooks := strings.CutSuffix(dir, "/internal/hooks")
+			if !isHooks || s.test {
+				continue
+			}
+			seen++
+			if s.dir != owner && !within(s.dir, []string{owner + "/seam", owner + "/cmd"}) {
+				t.Errorf("%s may not import %s", &s, dir)
+			}
+		}
+	}
+	require.NotZero(t, seen)
+}

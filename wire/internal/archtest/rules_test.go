@@ -93,3 +93,23 @@ var schemas = []string{"github.com/twmb/avro", "github.com/bufbuild/protocompile
 // maxVersions are versions that go.mod may not exceed, because every importer of this module gets at least these.
 // protocompile needs this protobuf, and no newer one.
 var maxVersions = map[string]string{"google.golang.org/protobuf": "v1.34.2"}
+
+// The limits for the product files of a package, and for the unexported methods of a type.
+const maxFiles, maxMethods = 30, 60
+
+// filePerAPI are the packages that have a file for each Kafka API or record type, and so no limit.
+var filePerAPI = []string{"wire/message", "fakebroker/internal/logrecord", "fakebroker/internal/server/api"}
+
+// largePackages are the exceptions to maxFiles. Add none, and raise none.
+var largePackages = map[string]int{
+	// Splitting a public package needs aliases, which spoil its reference page.
+	"admin": 45, "client": 58, "consumer": 73, "fakebroker": 48,
+	// Subpackages would have to export the state and the locking that these hide.
+	"fakebroker/internal/group": 61, "fakebroker/internal/raft/machine": 31, "fakebroker/internal/storage": 66,
+	"fakebroker/internal/vfs": 38,
+}
+
+// largeTypes are the exceptions to maxMethods. Add none, and raise none.
+var largeTypes = map[string]int{
+	"consumer.Consumer": 71, "fakebroker/internal/raft/machine.Machine": 117, "fakebroker/internal/storage.Log": 136,
+}
