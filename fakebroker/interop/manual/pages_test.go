@@ -1,0 +1,124 @@
+package manual
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	root       = "../../.."
+	modulePath = "github.com/ottla-kafka/ottla"
+	maxLines   = 170 // of a page. Aim at 150.
+)
+
+type page struct {
+	name   string // below the root, with slashes
+	lines  int
+	prose  string // the text outside blocks and hidden lines
+	blocks []block
+	hidden []string
+}
+
+type block struct {
+	language string
+	line     int // of its first line of code
+	code     string
+	declared string // by the hidden "go:" lines before it
+}
+
+func readPage(t *testing.T, name string) page {
+	text, err := os.ReadFile(filepath.Join(root, name))
+	require.NoError(t, err)
+	p := page{name: name}
+	var open *block
+	var prose, declared strings.Builder
+	for line := range strings.Lines(string(text)) {
+		p.lines++
+		trimmed := strings.TrimSpace(line)
+		language, fence := strings.CutPrefix(trimmed, "```")
+		hidden, isHidden := strings.CutPrefix(trimmed, "<!--")
+		switch {
+		case open != nil && fence:
+			p.blocks, open = append(p.blocks, *open), nil
+		case open != nil:
+			open.code += line
+		case fence:
+			open = &block{language: language, line: p.lines + 1, declared: declared.String()}
+			declared.Reset()
+		case isHidden:
+			hidden = strings.TrimSpace(strings.TrimSuffix(hidden, "-->"))
+			if code, ok := strings.CutPrefix(hidden, "go:"); ok {
+				declared.WriteString(code + "\n")
+			}
+			p.hidden = append(p.hidden, hidden)
+		default:
+			prose.WriteString(line)
+		}
+	}
+	require.Nil(t, open, "%s: a block is not closed", name)
+	p.prose = prose.String()
+	return p
+}
+
+func glob(t *testing.T, patterns ...string) (pages []page) {
+	for _, pattern := range patterns {
+		files, err := filepath.Glob(filepath.Join(root, pattern))
+		require.NoError(t, err)
+		require.NotEmpty(t, files, pattern)
+		for _, file := range files {
+			name, err := filepath.Rel(root, file)
+			require.NoError(t, err)
+			pages = append(pages, readPage(t, filepath.ToSlash(name)))
+		}
+	}
+	return pages
+}
+
+func manual(t *testing.T) []page { return glob(t, "client/docs/*.md", "fakebroker/docs/*.md") }
+
+func TestPagesAreShortAndTheReadmeListsThem(t *testing.T) {
+	readme := readPage(t, "README.md")
+	for _, p := range manual(t) {
+		assert.LessOrEqual(t, p.lines, maxLines, "%s is too long: split it by topic", p.name)
+		assert.True(t, strings.Contains(readme.prose, "]("+p.name+")"), "the README has no link to %s", p.name)
+	}
+}
+
+func TestLinksLeadSomewhere(t *testing.T) {
+	links := regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	checked := 0
+	for _, p := range append(manual(t), glob(t, "*.md", "*/*.md")...) {
+		for _, link := range links.FindAllStringSubmatch(spans.ReplaceAllString(p.prose, ""), -1) {
+			if strings.Contains(link[1], "://") {
+				continue
+			}
+			checked++
+			file, anchor, _ := strings.Cut(link[1], "#")
+			target := p.name
+			if file != "" {
+				target = path.Join(path.Dir(p.name), file)
+			}
+			_, err := os.Stat(filepath.Join(root, target))
+			if assert.NoError(t, err, "%s: link %s", p.name, link[1]) && anchor != "" {
+				assert.Contains(t, anchors(readPage(t, target)), anchor, "%s: link %s", p.name, link[1])
+			}
+		}
+	}
+	require.NotZero(t, checked)
+}
+
+// anchors returns the ids that GitHub gives to the headings of a page.
+func anchors(p page) (ids []string) {
+	for _, heading := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(p.prose, -1) {
+		id := regexp.MustCompile(`[^\w\- ]`).ReplaceAllString(strings.ToLower(heading[1]), "")
+		ids = append(ids, strings.ReplaceAll(id, " ", "-"))
+	}
+	return ids
+}
