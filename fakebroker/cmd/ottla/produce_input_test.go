@@ -153,6 +153,10 @@ func TestOnlyATerminalGetsAProgressBar(t *testing.T) {
 	require.NotContains(t, onTerminal(t, "produce", "orders", file), "\r", "quick work")
 	cli.ProgressDelay = 0
 	require.Regexp(t, `(?s)writing +\d+% .*200 kB.*\r +\rTOPIC`, onTerminal(t, "produce", "orders", file))
+	var screen terminal
+	pipe := strings.NewReader(strings.Repeat(strings.Repeat("x", 999)+"\n", 200))
+	require.Zero(t, run(t.Context(), []string{"produce", "orders"}, cli.Streams{In: pipe, Out: io.Discard, Err: &screen}))
+	require.Contains(t, screen.String(), "writing (200 kB", "a pipe has no total")
 	_, _, errs := typed(t, "", "produce", "orders", file)
 	require.Empty(t, errs)
 }

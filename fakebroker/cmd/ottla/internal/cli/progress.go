@@ -22,6 +22,7 @@ type Progress struct {
 	stderr io.Writer
 	bar    *progressbar.ProgressBar // nil without a terminal
 	screen delayedWriter
+	done   int64
 	logged time.Time
 }
 
@@ -56,7 +57,9 @@ func (p *Progress) Set(done int64, status string) {
 	if total := p.bar.GetMax64(); total > 0 {
 		done = min(done, total-1) // a full bar would be removed before Done
 	}
-	_ = p.bar.Set64(done) // a bar that cannot be drawn must not stop the work
+	// Set64 counts wrongly if the total is unknown. A bar that cannot be drawn must not stop the work.
+	_ = p.bar.Add64(done - p.done)
+	p.done = done
 	p.bar.Describe(status)
 }
 
