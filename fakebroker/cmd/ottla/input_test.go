@@ -144,6 +144,7 @@ func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
 		"header":       "GROUP,Topic,Partition,NEW-OFFSET\nbilling,orders,0,10\nbilling,orders,1,0\n",
 		"spreadsheet":  "sep=;\n\"billing\";\"orders\";0;10;;\n;;;\nbilling;orders;1;0;;\n",
 		"tabs":         "billing\torders\t0\t10\nbilling\torders\t1\t0\n",
+		"floats":       "orders,0.0,10.0\norders,1.0,0.0\n",
 		"no group":     "orders,0,10\norders,1,0\n",
 		"repeated row": "orders,0,10\norders,1,0\norders,0,10\n",
 	})

@@ -55,6 +55,7 @@ func TestProduceReadsTextAsPeopleSaveIt(t *testing.T) {
 	const first, second = `{"key":"k1","value":"from Zürich 😀"}`, `{"KEY":"k1","Value":" two "}`
 	forms := savedForms(first + "\n" + second + "\n")
 	forms["blank lines"] = "\n " + first + " \n\n\t\n" + second + "\n\n"
+	forms["numbers"] = `{"partition":0.0,"timestamp":"1700000000000",` + first[1:] + "\n" + second
 	forms["array"] = "[\n  " + first + ",\n  " + second + "\n]\n[]\n"
 	forms["array on one line"] = "[" + first + "," + second + "]"
 	forms["indented"] = "{\n  \"key\": \"k1\",\n  \"value\": \"from Z\\u00fcrich \\ud83d\\ude00\"\n}\n" + second
@@ -90,6 +91,7 @@ func TestAFileWithAMistakeWritesNothing(t *testing.T) {
 		`{"value":"a","headers":{"a":"b"}}`:   `:2: "headers" cannot be this object: expected a list`,
 		`{"timestamp":"today"}`:               "milliseconds since 1970",
 		`{"value":"a","value_base64":"YQ=="}`: "both set",
+		`{"partition":4294967296}`:            "there is no partition 4294967296",
 		`{"value_base64":"a!"}`:               "value_base64: illegal base64",
 		`{"value":"a"`:                        ":2: this line ends inside a JSON record",
 		"[\n{\"value\":\"a\"},\n{\n":          ":4: the input ends before the closing",

@@ -100,8 +100,8 @@ func (f offsetsFile) add(cells []string) error {
 	case len(cells) != 3:
 		return fmt.Errorf("the row has %s: expected [GROUP,]TOPIC,PARTITION,OFFSET", cli.Count(len(cells), "column"))
 	}
-	partition, wrongPartition := when.Uint(cells[1], 31)
-	offset, wrongOffset := when.Int(cells[2], 64)
+	partition, wrongPartition := when.Uint(strings.TrimSuffix(cells[1], ".0"), 31)
+	offset, wrongOffset := when.Int(strings.TrimSuffix(cells[2], ".0"), 64)
 	if err := cmp.Or(wrongPartition, wrongOffset); err != nil {
 		return fmt.Errorf("expected [GROUP,]TOPIC,PARTITION,OFFSET: %w", err)
 	}

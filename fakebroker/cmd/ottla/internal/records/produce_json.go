@@ -50,10 +50,13 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 		rec.Headers = append(rec.Headers, producer.Header{Key: string(name), Value: value})
 	}
 	if in.Timestamp != nil {
-		rec.Timestamp = time.UnixMilli(*in.Timestamp)
+		rec.Timestamp = time.UnixMilli(int64(*in.Timestamp))
 	}
 	if in.Partition != nil && !p.cmd.Repartition {
-		rec = rec.To(*in.Partition)
+		if *in.Partition != wholeNumber(int32(*in.Partition)) {
+			return rec, fmt.Errorf("there is no partition %d", *in.Partition)
+		}
+		rec = rec.To(int32(*in.Partition))
 	}
 	return rec, nil
 }

@@ -2,10 +2,13 @@ package records
 
 import (
 	"encoding/json"
+	"reflect"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
 // A record is one line of JSON, the same for consume and produce:
@@ -15,15 +18,28 @@ import (
 // Nothing is lost on the way: null is null, and bytes that are not UTF-8 stand in base64 under a key that says so
 // (key_base64, value_base64). topic and offset say where the record was; produce goes by the topic of its command line.
 type recordJSON struct {
-	Topic         string `json:"topic,omitempty"`
-	Partition     *int32 `json:"partition,omitempty"`
-	Offset        *int64 `json:"offset,omitempty"`
-	Timestamp     *int64 `json:"timestamp,omitempty"` // milliseconds since 1970
-	LogAppendTime bool   `json:"log_append_time,omitempty"`
+	Topic         string       `json:"topic,omitempty"`
+	Partition     *wholeNumber `json:"partition,omitempty"`
+	Offset        *wholeNumber `json:"offset,omitempty"`
+	Timestamp     *wholeNumber `json:"timestamp,omitempty"` // milliseconds since 1970
+	LogAppendTime bool         `json:"log_append_time,omitempty"`
 	bytesJSON
 	KeySchema   string       `json:"key_schema,omitempty"` // set if the key was decoded: it is then JSON of any type
 	ValueSchema string       `json:"value_schema,omitempty"`
 	Headers     []headerJSON `json:"headers,omitempty"`
+}
+
+// wholeNumber may also be in quotes, or end with ".0", as programs that know only floats write it.
+type wholeNumber int64
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (w *wholeNumber) UnmarshalJSON(data []byte) error {
+	n, err := when.Int(strings.TrimSuffix(strings.Trim(string(data), `"`), ".0"), 64)
+	if err != nil {
+		return &json.UnmarshalTypeError{Value: "value", Type: reflect.TypeFor[int64]()}
+	}
+	*w = wholeNumber(n)
+	return nil
 }
 
 type headerJSON struct {
@@ -51,10 +67,10 @@ func textOrBytes(b []byte) (text json.RawMessage, base64 []byte) {
 
 // recordToJSON is a record as a line, without its end.
 func recordToJSON(r *decodedRecord) []byte {
-	out := recordJSON{Topic: r.Topic, Partition: &r.Partition, Offset: &r.Offset, LogAppendTime: r.TimestampType == consumer.LogAppendTime}
+	out := recordJSON{Topic: r.Topic, Partition: new(wholeNumber(r.Partition)), Offset: new(wholeNumber(r.Offset)),
+		LogAppendTime: r.TimestampType == consumer.LogAppendTime}
 	if r.TimestampType != consumer.NoTimestamp {
-		ms := TimestampMs(r.Record)
-		out.Timestamp = &ms
+		out.Timestamp = new(wholeNumber(TimestampMs(r.Record)))
 	}
 	out.Key, out.KeyBase64 = textOrBytes(r.Key)
 	out.Value, out.ValueBase64 = textOrBytes(r.Value)
