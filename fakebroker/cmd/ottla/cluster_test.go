@@ -142,7 +142,7 @@ func TestNoBrokerEndsWithThreeAndSaysWhatToDo(t *testing.T) {
 	held, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(t, err)
 	defer held.Close()
-	addr := held.LocalAddr().String() // nobody listens there, and nobody else can while the connection has it
+	addr := held.LocalAddr().String() // no listener can take this port while the connection holds it
 	for _, args := range [][]string{{"topics", "list"}, {"groups", "lag", "g"}, {"consume", "orders"}, {"produce", "orders"}} {
 		errs := fails(t, cli.ExitConnect, append(args, "-b", addr, "-X", "default.api.timeout.ms=250", "-X", "reconnect.backoff.ms=5")...)
 		require.Contains(t, errs, "cannot connect to "+addr)

@@ -66,7 +66,7 @@ func (d *platform) interrupt(t testing.TB) {
 	require.Empty(t, files)
 }
 
-// fetched returns the answer to a GET, or with a body to a POST.
+// fetched returns the response to a GET, or to a POST if there is a body.
 func fetched(t *testing.T, url, body string) string {
 	q, err := http.NewRequest(map[bool]string{true: "GET", false: "POST"}[body == ""], url, strings.NewReader(body))
 	require.NoError(t, err)

@@ -164,7 +164,7 @@ func TestDoctorSeesWhatIsNoBroker(t *testing.T) {
 	out, err := net.Dial("tcp", held.Addr().String())
 	require.NoError(t, err)
 	defer out.Close()
-	found, advice = sick(t, cli.ExitConnect, out.LocalAddr().String(), nil) // nobody listens there, and nobody else can while the connection has it
+	found, advice = sick(t, cli.ExitConnect, out.LocalAddr().String(), nil) // no listener can take this port while the connection holds it
 	require.Contains(t, found, "port")
 	require.Contains(t, advice, "nothing listens on that port: the broker is not running, or the address is wrong; check bootstrap.servers")
 

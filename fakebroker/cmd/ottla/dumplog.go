@@ -13,15 +13,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// dumpLogCmd prints files of a data folder in the words of Apache Kafka's DumpLogSegments. The broker may be running.
+// dumpLogCmd prints the files of a data directory in the format of Kafka's DumpLogSegments. The broker may be running.
 type dumpLogCmd struct {
 	Files   []string `arg:"" name:"file" help:"Files or folders from a broker's data folder."`
 	Records bool     `name:"print-data-log" aliases:"records" short:"r" help:"Print every record, not only the batches. Records of internal topics are decoded."`
 	Verify  bool     `name:"verify-index-only" aliases:"verify" help:"Check .index and .timeindex files against their log instead of printing them."`
 }
 
-// Run prints all files in the order of the command line. One that cannot be read does not keep the others from being
-// printed: the errors are told at the end, together.
+// Run prints the files in the order of the command line. It goes on after an unreadable file, and returns all errors at
+// the end.
 func (c *dumpLogCmd) Run(io cli.Streams) error {
 	files, err := expandFolders(c.Files)
 	if err != nil {
@@ -37,8 +37,7 @@ func (c *dumpLogCmd) Run(io cli.Streams) error {
 	return errors.Join(failed...)
 }
 
-// expandFolders replaces folders by the files in and below them. Locks and the like are left out there, but not when they
-// are named.
+// expandFolders replaces each directory by the printable files below it. A file that is named itself is always kept.
 func expandFolders(names []string) (files []string, err error) {
 	for _, name := range names {
 		err := filepath.WalkDir(name, func(path string, entry iofs.DirEntry, err error) error {
@@ -60,7 +59,7 @@ func expandFolders(names []string) (files []string, err error) {
 	return files, nil
 }
 
-// printable tells whether a file of a data folder holds something to print.
+// printable reports whether dump-log knows the format of a file. Lock files, for example, are not printable.
 func printable(path string) bool {
 	switch filepath.Ext(path) {
 	case ".log", ".checkpoint", ".index", ".timeindex", ".txnindex", ".snapshot":

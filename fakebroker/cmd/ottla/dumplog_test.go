@@ -14,7 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// unpack puts Apache Kafka's own data folder on the disk and returns where.
+// unpack extracts a data directory that Apache Kafka wrote, and returns its path.
 func unpack(t *testing.T) string {
 	t.Helper()
 	f, err := os.Open(filepath.Join("..", "..", "internal", "storage", "testdata", "segments", "data.tar.gz"))

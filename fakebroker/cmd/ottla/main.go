@@ -29,7 +29,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
 )
 
-// commandLine is the command line; kong derives parsing and help from it.
+// commandLine declares all commands. Kong derives the parser and the help from it.
 type commandLine struct {
 	Dev                serve.DevCmd              `cmd:"" set:"brokers=3" help:"Run three brokers, a schema registry and a web console on this machine. Ctrl-C stops them."`
 	Serve              serve.Cmd                 `cmd:"" help:"Run a Kafka broker on this machine. Ctrl-C stops it."`
@@ -66,7 +66,7 @@ type commandLine struct {
 	Version            versionCmd                `cmd:"" help:"Print the version of ottla and of the Kafka protocol."`
 }
 
-// examples are a part of the first help.
+// examples are shown by 'ottla --help'.
 const examples = `Start a cluster, write a record and read it:
 
     ottla dev --topic orders:3
@@ -136,7 +136,8 @@ func newParser(command string, opts ...kong.Option) *kong.Kong {
 	return parser
 }
 
-// only leaves all other commands out of the parser, if this one is a field of commandLine. Reading their flags takes as long as starting a cluster.
+// only removes all other commands from the parser, if command exists. Building them takes as long as starting a
+// cluster.
 func only(command string) kong.Option {
 	var others []string
 	for f := range reflect.TypeFor[commandLine]().Fields() {

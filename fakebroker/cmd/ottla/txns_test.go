@@ -15,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 )
 
-// bank is a broker with a transaction that is committed, one that is open, and an id that has done nothing yet.
+// bank starts a broker with a committed transaction, an open one, and an unused transactional id.
 func bank(t *testing.T) (broker, *txn.Tx) {
 	k := startBroker(t, fakebroker.Topic("orders", 3), fakebroker.Topic("payments", 1))
 	begin := func(id string, records ...producer.Record) *txn.Tx {
@@ -121,7 +121,7 @@ func TestTransactionsAreAbortedAfterALook(t *testing.T) {
 	require.Contains(t, errs, "no transaction is open since offset 9 of orders-0; see 'ottla producers describe orders:0'")
 }
 
-// What hangs is found, and aborted when told to; what is alive beside it goes on.
+// A hanging transaction is found, and aborted with --execute. A live one in the same partition is not touched.
 func TestHangingTransactionsAreAbortedAfterALook(t *testing.T) {
 	k, open := bank(t)
 	since := time.Date(2026, 1, 31, 9, 0, 0, 0, time.UTC)

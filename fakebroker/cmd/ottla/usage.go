@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/habits"
 )
 
-// usage returns the text for a command line that cannot be parsed: what is wrong, and which help to read.
+// usage returns the message for a command line that cannot be parsed: the mistake, and which help to read.
 func usage(err error, args []string) string {
 	words, node := []string{"ottla"}, (*kong.Node)(nil)
 	if e := (*kong.ParseError)(nil); errors.As(err, &e) {
@@ -33,7 +33,7 @@ var (
 	unknownFlag     = regexp.MustCompile(`^unknown flag (-\S+?)(, did you mean (.*))?$`)
 )
 
-// reworded says in plain words what the parser found.
+// reworded rewrites an error of kong in plain words, and adds a hint where there is one.
 func reworded(text, command string, node *kong.Node, args []string) string {
 	text = strings.Replace(text, `must be one of "",`, "must be one of ", 1) // "" stands for "not given"
 	var commands []string
@@ -78,7 +78,7 @@ func reworded(text, command string, node *kong.Node, args []string) string {
 	return text
 }
 
-// subcommands returns the commands below a command of the first level.
+// subcommands returns the names of the subcommands of a top-level command.
 func subcommands(root *kong.Node, name string) (names []string) {
 	for _, c := range root.Children {
 		if c.Name == name {
@@ -90,7 +90,7 @@ func subcommands(root *kong.Node, name string) (names []string) {
 	return names
 }
 
-// meant leaves of the parser's guesses, as in 'one of "serve", "users"', those that begin like the word.
+// meant narrows kong's suggestions, such as 'one of "serve", "users"', if exactly one begins with the typed word.
 func meant(word, guesses string) string {
 	list, several := strings.CutPrefix(guesses, "one of ")
 	if !several {

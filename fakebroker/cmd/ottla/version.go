@@ -8,13 +8,13 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// kafkaVersion is the release whose protocol definitions, defaults and answers this build follows.
+// kafkaVersion is the Apache Kafka release whose protocol, defaults and responses this build follows.
 const kafkaVersion = "4.4.0"
 
-// versionCmd prints what this binary is.
+// versionCmd is 'ottla version'.
 type versionCmd struct{}
 
-// Run prints one line: own version, Kafka's, Go's.
+// Run prints the versions of ottla, of the Kafka protocol and of Go on one line.
 func (versionCmd) Run(io cli.Streams) error {
 	own := "devel"
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {

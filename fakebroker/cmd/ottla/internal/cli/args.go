@@ -24,7 +24,8 @@ func ParseOperations(names string) (all []acl.Operation, err error) {
 	return all, nil
 }
 
-// ParseTopicPartitions reads NAME, which is a whole topic, or NAME:P,P...
+// ParseTopicPartitions parses NAME or NAME:P,P... It returns the name as whole for the first form, and list for the
+// second.
 func ParseTopicPartitions(arg string) (list []admin.TopicPartition, whole string, err error) {
 	name, numbers, some := strings.Cut(arg, ":")
 	if !some {
@@ -40,7 +41,8 @@ func ParseTopicPartitions(arg string) (list []admin.TopicPartition, whole string
 	return list, "", nil
 }
 
-// ResolvePartitions returns the partitions of --topic: all of a topic unless it names some.
+// ResolvePartitions returns the partitions that the values of --topic name. A bare name means all partitions of the
+// topic.
 func (s *Session) ResolvePartitions(ctx context.Context, args []string) (list []admin.TopicPartition, err error) {
 	for _, arg := range args {
 		some, name, err := ParseTopicPartitions(arg)
@@ -50,7 +52,7 @@ func (s *Session) ResolvePartitions(ctx context.Context, args []string) (list []
 		if list = append(list, some...); name == "" {
 			continue
 		}
-		topics, _ := s.Admin.DescribeTopics(ctx, name) // errors are in the rows
+		topics, _ := s.Admin.DescribeTopics(ctx, name) // each row has its own error
 		if err := s.TopicErrors(ctx, topics); err != nil {
 			return nil, err
 		}
@@ -61,7 +63,7 @@ func (s *Session) ResolvePartitions(ctx context.Context, args []string) (list []
 	return list, nil
 }
 
-// OneOf is the word as it is in the list, whatever its case.
+// OneOf looks up word in list, ignoring case, and returns the list's spelling. flag is for the error.
 func OneOf(flag, word string, list []string) (string, error) {
 	for _, known := range list {
 		if strings.EqualFold(word, known) {
@@ -71,7 +73,7 @@ func OneOf(flag, word string, list []string) (string, error) {
 	return "", fmt.Errorf("%s %s: expected one of %s", flag, word, strings.Join(list, ", "))
 }
 
-// SplitPort reads HOST:PORT. The port is 0 if addr is something else.
+// SplitPort splits HOST:PORT. The port is 0 if addr has another form.
 func SplitPort(addr string) (host string, port int) {
 	host, text, _ := net.SplitHostPort(addr)
 	port, _ = strconv.Atoi(text)

@@ -18,7 +18,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
-	_ "github.com/ottla-kafka/ottla/client/sasl/gssapi" // logins for --command-config
+	_ "github.com/ottla-kafka/ottla/client/sasl/gssapi" // SASL mechanisms that properties may choose
 	_ "github.com/ottla-kafka/ottla/client/sasl/oidc"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
@@ -51,7 +51,7 @@ const (
 	defaultBootstrap = "localhost:9092"
 	// connectTimeout is how long a command tries to reach a broker, unless default.api.timeout.ms is set.
 	connectTimeout = 10 * time.Second
-	// NoticeDelay is how long it does so without a word.
+	// NoticeDelay is how long a command waits for a cluster before it says why it is waiting.
 	NoticeDelay = 3 * time.Second
 )
 
@@ -60,13 +60,13 @@ type Session struct {
 	Client   *client.Client
 	Admin    *admin.Admin
 	Producer producer.Config
-	Txn      txn.Config // without the producer
+	Txn      txn.Config // its Producer field is not filled in
 	Consumer consumer.Config
-	Timeout  time.Duration // with a cluster that does not respond
+	Timeout  time.Duration // how long to wait for a cluster that does not respond
 }
 
-// open connects. It fails with ExitUsage for wrong properties, with ExitConnect when no broker answers or the login is
-// refused.
+// open connects. It fails with ExitUsage for wrong properties, and with ExitConnect if no broker responds or
+// authentication fails.
 func (c *Connection) open(ctx context.Context, io Streams) (*Session, error) {
 	watch := &dialWatch{}
 	s, properties, err := c.Prepare(io, watch)
@@ -135,14 +135,14 @@ func (c *Connection) bootstrap(profile *Profile, inProperties bool) string {
 const connectAdvice = "is a broker running there? 'ottla doctor' checks each step. Use -b HOST:PORT or --profile NAME " +
 	"for another cluster, and --command-config FILE or -X key=value for TLS and authentication"
 
-// reach waits until a broker has answered and says after a while why none does.
+// reach waits until a broker responds. Meanwhile it prints why the last attempt to connect failed.
 func (s *Session) reach(ctx context.Context, io Streams, patience time.Duration, watch *dialWatch) error {
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { // ends with its request, which ends with bounded
 		req := message.NewMetadataRequest()
-		req.Topics = []message.MetadataRequestTopic{} // none
+		req.Topics = []message.MetadataRequestTopic{} // empty means no topics; nil would mean all
 		_, err := s.Client.Request(bounded, client.AnyBroker().Versions(1, 0), req)
 		done <- err
 	}()
@@ -164,9 +164,9 @@ func (s *Session) reach(ctx context.Context, io Streams, patience time.Duration,
 			}
 			seeds := strings.Join(s.Client.Config().Seeds, ",")
 			if _, cause := watch.last(); cause != nil && errors.Is(err, context.DeadlineExceeded) {
-				err = cause // what a connection failed of says more than that time is over
+				err = cause // more useful than "deadline exceeded"
 			}
-			if errors.Is(err, client.ErrAuth) { // it says what to do
+			if errors.Is(err, client.ErrAuth) { // the error has its own hint
 				return WithExitCode(ExitConnect, fmt.Errorf("cannot connect to %s: %w", seeds, err))
 			}
 			return WithExitCode(ExitConnect, fmt.Errorf("cannot connect to %s: %w\nottla: %s", seeds, err, connectAdvice))
@@ -174,14 +174,14 @@ func (s *Session) reach(ctx context.Context, io Streams, patience time.Duration,
 	}
 }
 
-// close ends the session, whatever ended the command.
+// Close shuts the client down within a second, also if ctx has ended.
 func (s *Session) Close(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	s.Client.Shutdown(ctx)
 }
 
-// dialWatch keeps why the last attempt to connect failed.
+// dialWatch is a client.Observer that records the result of the last attempt to connect.
 type dialWatch struct {
 	client.NopObserver
 	mu   sync.Mutex
@@ -202,7 +202,7 @@ func (w *dialWatch) last() (addr string, err error) {
 	return w.addr, w.err
 }
 
-// on runs a command's work on a connection.
+// WithSession connects, calls work, and disconnects. An authentication error gets the exit code ExitConnect.
 func (c *Connection) WithSession(ctx context.Context, io Streams, work func(s *Session) error) error {
 	s, err := c.open(ctx, io)
 	if err != nil {
@@ -216,7 +216,7 @@ func (c *Connection) WithSession(ctx context.Context, io Streams, work func(s *S
 	return err
 }
 
-// WarningLogger is a logger for commands that wait for records, and have to say why none come.
+// WarningLogger returns a logger for commands that wait for records and must show why none arrive.
 func WarningLogger(w io.Writer) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }

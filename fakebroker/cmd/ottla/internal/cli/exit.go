@@ -15,7 +15,7 @@ const (
 	ExitInterrupted = 130
 )
 
-// exitError carries the exit code of a failure that is not plain ExitFailed.
+// exitError is an error with an exit code.
 type exitError struct {
 	code int
 	err  error
@@ -25,7 +25,7 @@ func (e *exitError) Error() string { return e.err.Error() }
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// JoinErrors is errors.Join with this command's name at the head of each line.
+// JoinErrors is like errors.Join, but begins each further line with "ottla: ".
 func JoinErrors(errs []error) error {
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 	if len(errs) < 2 {
@@ -46,7 +46,7 @@ func (l *lines) Error() string {
 
 func (l *lines) Unwrap() []error { return l.errs }
 
-// WorkOrPrintError is the error of a command whose rows are out: that of the work, or else that of the printing.
+// WorkOrPrintError returns the error of a command's work if there is one, and otherwise that of printing its result.
 func WorkOrPrintError(print, work error) error {
 	if work != nil {
 		return work
@@ -54,7 +54,7 @@ func WorkOrPrintError(print, work error) error {
 	return print
 }
 
-// UniqueErrors drops errors that are there already: rows of one request share its error.
+// UniqueErrors removes duplicates. All result rows of a failed request carry the same error.
 func UniqueErrors(errs []error) (out []error) {
 	for _, err := range errs {
 		seen := false

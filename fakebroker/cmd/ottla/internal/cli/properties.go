@@ -15,14 +15,14 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 )
 
-// configure writes properties to every configuration that they are for.
+// configure applies the properties to the configs of client, consumer, transactions and producer.
 func (s *Session) configure(cfg *client.Config, properties map[string]string) error {
 	client.Properties(properties)(cfg)
 	consumer.Properties(properties)(&s.Consumer)
 	txn.Properties(properties)(&s.Txn)
 	properties = maps.Clone(properties)
 	for _, key := range []string{"transactional.id", "transaction.timeout.ms"} {
-		delete(properties, key) // s.txn has them
+		delete(properties, key) // they are for s.Txn, not for a plain producer
 	}
 	producer.Properties(properties)(&s.Producer)
 	return s.Producer.Validate()

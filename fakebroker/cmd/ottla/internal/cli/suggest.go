@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// unknownName is the error about something that does not exist, with what was probably meant and what to do.
+// unknownName is the error for a name that does not exist. It may suggest a similar name and a next step.
 type unknownName struct {
 	kind, name, meant, todo string
 	err                     error
@@ -36,7 +36,7 @@ func (e *unknownName) Error() string {
 
 func (e *unknownName) Unwrap() error { return e.err }
 
-// TopicError is the error of a row about a topic, in better words if the topic does not exist.
+// TopicError replaces UNKNOWN_TOPIC_OR_PARTITION by an error that suggests a similar topic. Other errors stay.
 func (s *Session) TopicError(ctx context.Context, topic string, err error) error {
 	if !errors.Is(err, errcode.UnknownTopicOrPartition) {
 		return err
@@ -45,14 +45,14 @@ func (s *Session) TopicError(ctx context.Context, topic string, err error) error
 	var names []string
 	for _, t := range rows {
 		if t.Name == topic {
-			return err // it is the partition that is missing
+			return err // the topic exists, so the partition is missing
 		}
 		names = append(names, t.Name)
 	}
 	return NotFound("topic", topic, names, fmt.Sprintf("create it with 'ottla topics create %s', or see 'ottla topics list'", topic), err)
 }
 
-// TopicErrors does so for all rows.
+// TopicErrors applies TopicError to the rows that have an error, and joins the results.
 func (s *Session) TopicErrors(ctx context.Context, rows []admin.Topic) error {
 	var errs []error
 	for _, t := range rows {
@@ -63,7 +63,7 @@ func (s *Session) TopicErrors(ctx context.Context, rows []admin.Topic) error {
 	return JoinErrors(errs)
 }
 
-// GroupError is the error of a row about a group.
+// GroupError replaces GROUP_ID_NOT_FOUND by an error that suggests a similar group. Other errors stay.
 func (s *Session) GroupError(ctx context.Context, group string, err error) error {
 	if !errors.Is(err, errcode.GroupIdNotFound) {
 		return err
@@ -76,7 +76,7 @@ func (s *Session) GroupError(ctx context.Context, group string, err error) error
 	return NotFound("group", group, names, "see 'ottla groups list'", err)
 }
 
-// Nearest is the name that needs the fewest changes to become the given one, if a third of the letters are enough.
+// Nearest returns the name with the smallest edit distance, or "" if more than about a third of the letters differ.
 func Nearest(name string, names []string) string {
 	best, distance := "", len(name)/3+2
 	for _, n := range names {
@@ -87,7 +87,7 @@ func Nearest(name string, names []string) string {
 	return best
 }
 
-// BrokerError tells that a broker does not exist.
+// BrokerError returns an error if the cluster has no broker with the id of --broker-id.
 func (s *Session) BrokerError(ctx context.Context, id int32) error {
 	cluster, err := s.Admin.DescribeCluster(ctx)
 	if err != nil {

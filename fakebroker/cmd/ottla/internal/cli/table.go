@@ -13,13 +13,13 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// OutputFlag is the flag of commands that print rows.
+// OutputFlag is the flag -o of commands that print a Table.
 type OutputFlag struct {
 	Output string `short:"o" default:"table" enum:"table,json,jsonl" help:"Print a table, json (one array) or jsonl (one object per line)."`
 }
 
-// Table is rows under names. The names are JSON keys, and in capitals the heads of the columns, so that all forms of output
-// say the same. A cell is a string, number, bool, list or nil.
+// Table is a command's result. The column names are the JSON keys, and in capitals the headings, so all output formats
+// have the same names. A cell is a string, number, bool, list or nil.
 type Table struct {
 	Columns []string
 	Rows    [][]any
@@ -29,7 +29,7 @@ func NewTable(columns ...string) *Table { return &Table{Columns: columns} }
 
 func (t *Table) Add(cells ...any) { t.Rows = append(t.Rows, cells) }
 
-// print writes the table in the form asked for.
+// Print writes the table in a format of OutputFlag: table, json or jsonl.
 func (t *Table) Print(w io.Writer, form string) error {
 	switch form {
 	case "json":
@@ -63,7 +63,7 @@ func (t *Table) printArray(w io.Writer) error {
 	return err
 }
 
-// object is a row with its keys in the order of the columns, which maps would not keep.
+// Object returns a row as a JSON object. Its keys keep the order of the columns, which a map would lose.
 func (t *Table) Object(row []any) []byte {
 	b := []byte("{")
 	for i, cell := range row {
@@ -75,12 +75,12 @@ func (t *Table) Object(row []any) []byte {
 	return append(b, '}')
 }
 
-// JSON is JSON without the escapes that only HTML needs.
+// JSON encodes v without HTML escapes. A nil slice becomes []. It panics if v cannot be encoded.
 func JSON(v any) []byte {
 	if _, own := v.(json.Marshaler); own {
-		// it says itself what nothing is
+		// The type decides how its nil value is written.
 	} else if v := reflect.ValueOf(v); v.Kind() == reflect.Slice && v.IsNil() {
-		return []byte("[]") // an empty list, however it came about
+		return []byte("[]") // not null, so that scripts can iterate
 	}
 	var b strings.Builder
 	e := json.NewEncoder(&b)
@@ -123,7 +123,7 @@ func (t *Table) printTable(w io.Writer) error {
 		fmt.Fprintln(tab, strings.Join(cells, "\t"))
 	}
 	tab.Flush()
-	for line := range strings.Lines(b.String()) { // no blanks behind a short last cell
+	for line := range strings.Lines(b.String()) { // tabwriter may leave blanks at the end of a line
 		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " \n")); err != nil {
 			return err
 		}
@@ -131,7 +131,8 @@ func (t *Table) printTable(w io.Writer) error {
 	return nil
 }
 
-// CellText is a cell for people: a dash for nothing, lists with commas, and no character that would break the table.
+// CellText formats a cell for a text table. An empty cell is a dash, a list has commas, and control characters are
+// escaped.
 func CellText(cell any) string {
 	v := reflect.ValueOf(cell)
 	if a, ok := cell.(Assignment); ok {
@@ -153,7 +154,7 @@ func CellText(cell any) string {
 	return text.Escape(fmt.Sprint(cell))
 }
 
-// NilIfNegative is a number that may not be: then nothing.
+// NilIfNegative returns a cell for a number. Kafka uses -1 for "unknown", which becomes an empty cell.
 func NilIfNegative[T int | int32 | int64](n T) any {
 	if n < 0 {
 		return nil
@@ -161,7 +162,7 @@ func NilIfNegative[T int | int32 | int64](n T) any {
 	return n
 }
 
-// NilIfEmpty is a text that may not be: then nothing.
+// NilIfEmpty returns a cell for a string. An empty string becomes null in JSON.
 func NilIfEmpty[T ~string](s T) any {
 	if s == "" {
 		return nil
@@ -169,7 +170,7 @@ func NilIfEmpty[T ~string](s T) any {
 	return string(s)
 }
 
-// Assignment is a list of partitions by topic and number: for people orders:0-3,7, in JSON {"orders":[0,1,2,3,7]}.
+// Assignment is a cell with sorted partitions. A table shows orders:0-3,7, and JSON {"orders":[0,1,2,3,7]}.
 type Assignment []admin.TopicPartition
 
 // MarshalJSON implements json.Marshaler.
@@ -181,7 +182,7 @@ func (a Assignment) MarshalJSON() ([]byte, error) {
 	return json.Marshal(topics)
 }
 
-// String puts partitions that follow each other together.
+// String writes consecutive partitions as a range.
 func (a Assignment) String() string {
 	var out []string
 	for i := 0; i < len(a); {
@@ -204,7 +205,7 @@ func (a Assignment) String() string {
 	return strings.Join(out, " ")
 }
 
-// Count is a number with its noun.
+// Count returns a number with its noun, such as "1 topic" or "3 topics".
 func Count(n int, noun string) string {
 	if n != 1 {
 		noun += "s"

@@ -23,24 +23,24 @@ type Cmd struct {
 	Group  []string `short:"g" sep:"none" placeholder:"ID" help:"Also check that you may join this consumer group (may be repeated)."`
 }
 
-// finding is what one step found out. The first one with an error is the last.
+// finding is the result of one check. The first finding with an error ends the command.
 type finding struct {
 	step, found string
 	err         error
 	advice      string
-	code        int // for the end of the command; ExitConnect if zero
+	code        int // exit code; ExitConnect if zero
 }
 
-// visit is one run of the doctor.
+// visit holds the state of one run of 'ottla doctor'.
 type visit struct {
 	cmd       *Cmd
 	io        cli.Streams
 	cl        *client.Client
-	principal string // who the client is for the brokers
+	principal string // the client's name in ACLs, or a description if it is unknown
 	rows      *cli.Table
 }
 
-// Run checks each address of the command line, then the brokers that they name, then permissions.
+// Run checks each bootstrap address, then each broker's advertised address, then the permissions.
 func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.Config != "" {
 		c.CommandConfig = c.Config
@@ -76,7 +76,7 @@ func (v *visit) examine(ctx context.Context, s *cli.Session) error {
 	return v.permissions(ctx, s)
 }
 
-// say prints a finding, and returns the error that ends the command if it is a bad one.
+// say prints a finding. If the check failed, it returns the error that ends the command.
 func (v *visit) say(f finding) error {
 	sick := f.err != nil
 	if sick {
@@ -103,7 +103,7 @@ func (v *visit) ok(step, format string, args ...any) error {
 	return v.say(finding{step: step, found: fmt.Sprintf(format, args...)})
 }
 
-// failed puts what the client says about an error into words. The client has the advice, too.
+// failed reports an error of the client, with the client's hint as the advice.
 func (v *visit) failed(step string, err error) error {
 	f := finding{step: step, err: err}
 	if op := (*client.OpError)(nil); errors.As(err, &op) {
@@ -115,10 +115,10 @@ func (v *visit) failed(step string, err error) error {
 	return v.say(f)
 }
 
-// diagnose is Client.Diagnose, not in silence.
+// diagnose calls Client.Diagnose, and prints a notice if that takes long.
 func (v *visit) diagnose(ctx context.Context, broker int32) (d client.Diagnosis, err error) {
 	done := make(chan struct{})
-	go func() { // ends with the diagnosis, which has a limit
+	go func() { // Diagnose has its own timeout
 		defer close(done)
 		d, err = v.cl.Diagnose(ctx, broker)
 	}()
@@ -132,12 +132,12 @@ func (v *visit) diagnose(ctx context.Context, broker int32) (d client.Diagnosis,
 	return d, err
 }
 
-// seed checks an address of the command line.
+// seed checks one bootstrap address. The client numbers them -1, -2 and so on.
 func (v *visit) seed(ctx context.Context, broker int32) error {
 	addr := v.cl.Config().Seeds[-1-broker]
 	host, _, _ := net.SplitHostPort(addr)
 	if net.ParseIP(host) == nil {
-		if ips, err := net.DefaultResolver.LookupHost(ctx, host); err == nil { // else the diagnosis says it
+		if ips, err := net.DefaultResolver.LookupHost(ctx, host); err == nil { // Diagnose reports a failure
 			v.ok("name", "%s is %s", host, strings.Join(ips, " and "))
 		}
 	}
@@ -173,7 +173,7 @@ func (v *visit) seed(ctx context.Context, broker int32) error {
 	return v.ok("metadata", "cluster %s with %s (%s)", d.ClusterID, cli.Count(len(d.Brokers), "broker"), short(d.Metadata))
 }
 
-// advertised checks the address that a broker tells clients to use.
+// advertised checks a broker's advertised address (advertised.listeners).
 func (v *visit) advertised(ctx context.Context, n client.Node) error {
 	step := fmt.Sprintf("broker %d", n.ID)
 	d, err := v.diagnose(ctx, n.ID)

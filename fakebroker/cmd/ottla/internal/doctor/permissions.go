@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// permissions checks what the flags ask for.
+// permissions checks the permissions that --read, --write and --group name.
 func (v *visit) permissions(ctx context.Context, s *cli.Session) error {
 	topics, err := s.Admin.ListTopics(ctx)
 	if err != nil {
@@ -45,7 +45,7 @@ func (v *visit) permissions(ctx context.Context, s *cli.Session) error {
 	return nil
 }
 
-// mayTopic asks the broker what this client may do with a topic. Nothing is read or written.
+// mayTopic checks an operation against the topic's authorized operations in Metadata. It reads and writes no records.
 func (v *visit) mayTopic(ctx context.Context, s *cli.Session, o acl.Operation, topic string) error {
 	req := message.NewMetadataRequest()
 	req.Topics = []message.MetadataRequestTopic{{Name: &topic}}
@@ -72,7 +72,7 @@ func (v *visit) mayTopic(ctx context.Context, s *cli.Session, o acl.Operation, t
 	return v.ok("permission", "%s may %s %s", v.principal, o, acl.Topic(topic))
 }
 
-// mayJoin sends the heartbeat of a member that does not exist. A broker looks at the permission first.
+// mayJoin sends a heartbeat for an unknown member. The broker authorizes it before it looks for the member.
 func (v *visit) mayJoin(ctx context.Context, group string) error {
 	req := message.NewHeartbeatRequest()
 	req.GroupId, req.MemberId, req.GenerationId = group, "ottla-doctor", -1
@@ -86,7 +86,7 @@ func (v *visit) mayJoin(ctx context.Context, group string) error {
 	return v.failed("permission", err)
 }
 
-// denied says which permission is missing, and how to allow what was asked for.
+// denied reports a missing permission, with the command that grants it.
 func (v *visit) denied(missing, wanted acl.Operation, r acl.Resource) error {
 	who, what := v.principal, strings.ToLower(r.Type.String())+":"+r.Name
 	if !strings.HasPrefix(who, "User:") {

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 )
 
-// short rounds a time for people.
+// short formats a duration with few digits.
 func short(d time.Duration) string {
 	switch {
 	case d < time.Millisecond:
@@ -21,7 +21,7 @@ func short(d time.Duration) string {
 	return d.Round(100 * time.Millisecond).String()
 }
 
-// tlsText says what the broker has shown of itself.
+// tlsText describes the TLS version and the broker's certificate.
 func tlsText(s *tls.ConnectionState, now time.Time) string {
 	cert := s.PeerCertificates[0]
 	return fmt.Sprintf("%s; the broker's certificate %s is for %s, ends %s, and is signed by %s", tls.VersionName(s.Version), cert.Subject, hostsOf(cert),
@@ -50,8 +50,8 @@ func hostsOf(cert *x509.Certificate) string {
 	return strings.Join(hosts, ", ")
 }
 
-// principalOf is the name that ACLs have for this client. Brokers make it of the login, of the client's certificate by rules that clients
-// cannot see, or of nothing.
+// principalOf returns the client's principal, or a description if the client cannot know it. Brokers derive the
+// principal of a token or a certificate by rules that clients cannot see.
 func principalOf(d client.Diagnosis, cfg client.Config) string {
 	switch {
 	case d.User != "":

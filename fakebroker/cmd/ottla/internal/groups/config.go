@@ -17,7 +17,7 @@ type configCmd struct {
 	Set   []string `arg:"" optional:"" name:"key=value" help:"Configs to set, such as share.auto.offset.reset=earliest. KEY= goes back to the default."`
 }
 
-// Run prints all configs, or those that it has changed.
+// Run changes configs and prints the changes. Without changes it prints all configs of the group.
 func (c *configCmd) Run(ctx context.Context, io cli.Streams) error {
 	var changes []admin.ConfigChange
 	t := cli.NewTable("group", "config", "value")
@@ -33,7 +33,7 @@ func (c *configCmd) Run(ctx context.Context, io cli.Streams) error {
 		changes = append(changes, change)
 		t.Add(c.Group, key, cli.NilIfEmpty(value))
 	}
-	c.Logger = cli.WarningLogger(io.Err) // of a dead letter topic that cannot be used
+	c.Logger = cli.WarningLogger(io.Err) // admin warns of a dead letter topic that cannot be used
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		if len(changes) > 0 {
 			if _, err := s.Admin.AlterConfigs(ctx, changes...); err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// deleteCmd deletes groups, after it has shown what goes with them.
+// deleteCmd deletes groups, after it has shown their members and offsets.
 type deleteCmd struct {
 	cli.Connection
 	cli.OutputFlag
@@ -18,7 +18,7 @@ type deleteCmd struct {
 	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
 }
 
-// Run prints state and offsets of the groups, and deletes them if told to. Those that fail do not keep the others.
+// Run prints the groups, and deletes them with --yes. A failure does not stop the others.
 func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		groups, failed := describeGroups(ctx, s, c.Groups)
@@ -33,7 +33,7 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		deleted := map[string]bool{}
 		if c.Yes && len(names) > 0 {
-			rows, _ := s.Admin.DeleteGroups(ctx, names...) // errors are in the rows
+			rows, _ := s.Admin.DeleteGroups(ctx, names...) // each row has its own error
 			for _, r := range rows {
 				deleted[r.ID] = r.Err == nil
 				if errors.Is(r.Err, errcode.NonEmptyGroup) {

@@ -13,7 +13,7 @@ type describeCmd struct {
 	groupNames
 }
 
-// Run prints what a group as a whole is like.
+// Run prints the state and the total lag of each group.
 func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		groups, err := describeLag(ctx, s, c.Groups)

@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// Cmd are the commands about groups; each has a file.
+// Cmd groups the commands of 'ottla groups'.
 type Cmd struct {
 	List         listCmd     `cmd:"" help:"List groups."`
 	Describe     describeCmd `cmd:"" help:"Show the state, assignor, coordinator and lag of groups."`
@@ -18,12 +18,12 @@ type Cmd struct {
 	Delete       deleteCmd   `cmd:"" help:"Delete groups with their committed offsets. Shows the groups first; --yes deletes them."`
 }
 
-// groupNames are groups on a command line.
+// groupNames is the argument of commands that take any number of groups.
 type groupNames struct {
 	Groups []string `arg:"" optional:"" name:"group" help:"Group names. Default: all groups."`
 }
 
-// namedOrAllGroups are the groups named, or all.
+// namedOrAllGroups returns names, or the names of all groups if it is empty.
 func namedOrAllGroups(ctx context.Context, s *cli.Session, names []string) ([]string, error) {
 	if len(names) > 0 {
 		return names, nil
@@ -35,10 +35,10 @@ func namedOrAllGroups(ctx context.Context, s *cli.Session, names []string) ([]st
 	return names, err
 }
 
-// describeGroups describes the groups asked for; those that failed are in the error, the others in the rows.
+// describeGroups returns the groups that could be described, and the joined errors of the others.
 func describeGroups(ctx context.Context, s *cli.Session, names []string) ([]admin.Group, error) {
 	asked, err := namedOrAllGroups(ctx, s, names)
-	rows, _ := s.Admin.DescribeGroups(ctx, asked...) // errors are in the rows
+	rows, _ := s.Admin.DescribeGroups(ctx, asked...) // each row has its own error
 	errs, good := []error{err}, rows[:0]
 	for _, g := range rows {
 		if g.Err != nil {
@@ -50,11 +50,11 @@ func describeGroups(ctx context.Context, s *cli.Session, names []string) ([]admi
 	return good, cli.JoinErrors(errs)
 }
 
-// describeLag is describe with lags. A group whose offsets cannot be read is left out, a partition of which something is not known
-// is not.
+// describeLag is describeGroups with the lag of each partition. It leaves out a group whose offsets cannot be read. It
+// keeps a partition whose lag is unknown, and reports its error.
 func describeLag(ctx context.Context, s *cli.Session, names []string) ([]admin.GroupLag, error) {
 	asked, err := namedOrAllGroups(ctx, s, names)
-	rows, _ := s.Admin.Lag(ctx, asked...) // errors are in the rows
+	rows, _ := s.Admin.Lag(ctx, asked...) // each row has its own error
 	errs, good := []error{err}, rows[:0]
 	for _, g := range rows {
 		for _, p := range g.Partitions {

@@ -17,8 +17,8 @@ type listCmd struct {
 	Protocol []string `placeholder:"NAME" help:"Show only groups of these protocol types, such as consumer or connect."`
 }
 
-// What Apache Kafka calls states and types of groups. Brokers leave out what they do not know, so a misspelt one would find
-// nothing.
+// Kafka's names of group states and types. The flags are checked against them, because for a misspelt one brokers
+// return no groups and no error.
 var (
 	States     = []string{"PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty", "Assigning", "Reconciling", "NotReady"}
 	groupTypes = []string{"Classic", "Consumer", "Share", "Streams"}

@@ -24,7 +24,7 @@ func (c *membersCmd) Run(ctx context.Context, io cli.Streams) error {
 				if m.Pattern != "" {
 					topics = append(topics[:len(topics):len(topics)], "/"+m.Pattern+"/")
 				}
-				var target any // only a consumer group has one that may differ
+				var target any // the target assignment of KIP-848; classic groups have none
 				if m.Target != nil {
 					target = cli.Assignment(m.Target)
 				}

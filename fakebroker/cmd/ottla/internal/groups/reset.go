@@ -21,7 +21,7 @@ type resetCmd struct {
 	Execute bool `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
-// ResetTarget are the flags that say where offsets move to.
+// ResetTarget holds the flags that say where offsets move to.
 type ResetTarget struct {
 	ToEarliest bool   `xor:"to" help:"Move to the first record."`
 	ToLatest   bool   `xor:"to" help:"Move to the end."`
@@ -32,7 +32,7 @@ type ResetTarget struct {
 	ToOffset   *int64 `xor:"to" placeholder:"OFFSET" help:"Move to OFFSET. If it does not exist, move to the nearest one."`
 }
 
-// Run prints the plan and executes it if told to. It exits with 1 when the plan cannot be executed, also without --execute.
+// Run prints the plan, and commits it with --execute. It fails if the plan cannot be executed, even without --execute.
 func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 	to, err := c.Where(time.Now())
 	if err != nil {
@@ -66,7 +66,7 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// place is the one that the flags name.
+// Where returns the position that the flags name.
 func (c *ResetTarget) Where(now time.Time) (admin.Where, error) {
 	switch {
 	case c.ToEarliest:

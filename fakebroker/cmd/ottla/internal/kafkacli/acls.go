@@ -41,7 +41,7 @@ type ACLsCmd struct {
 	Force      bool `help:"Remove without a question."`
 }
 
-// aclsOf are the rules for a resource, as the flags ask for them.
+// aclsOf is a resource with the ACLs that the flags describe for it.
 type aclsOf struct {
 	acl.Resource
 	rules acl.Rules
@@ -107,7 +107,7 @@ func (c *ACLsCmd) check(on []aclsOf) error {
 	return nil
 }
 
-// resources reads the flags that name something, with the rules for each.
+// resources returns the resources that the flags name, each with its ACLs.
 func (c *ACLsCmd) resources() (on []aclsOf, err error) {
 	pattern := slices.Index([]string{"any", "match", "literal", "prefixed"}, strings.ToLower(c.PatternType)) + 1
 	if pattern == 0 || c.Add && acl.Pattern(pattern) < acl.Literal {
@@ -147,7 +147,7 @@ func (c *ACLsCmd) resources() (on []aclsOf, err error) {
 	return on, nil
 }
 
-// rules combines principals, hosts and operations.
+// rules returns an ACL for each combination of principal, host and operation.
 func (c *ACLsCmd) rules(r acl.Resource, operations []acl.Operation) (all acl.Rules) {
 	combine := func(p acl.Permission, principals, hosts []string) {
 		if len(hosts) == 0 {
@@ -197,7 +197,7 @@ func (c *ACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on [
 	return nil
 }
 
-// remove deletes the rules that the flags describe, or all of the resource.
+// remove deletes the ACLs that the flags describe. Without a principal it deletes all ACLs of the resource.
 func (c *ACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on []aclsOf) error {
 	var filters []acl.Filter
 	answers := bufio.NewReader(text.NewReader(io.In))
@@ -237,7 +237,7 @@ func printACLs(io cli.Streams, all acl.Rules) {
 	}
 }
 
-// patternText and entries are Apache Kafka's forms.
+// patternText formats a resource as kafka-acls prints it.
 func patternText(r acl.Resource) string {
 	return fmt.Sprintf("ResourcePattern(resourceType=%s, name=%s, patternType=%s)", r.Type, r.Name, r.Pattern)
 }

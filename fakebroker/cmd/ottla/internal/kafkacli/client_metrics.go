@@ -52,7 +52,7 @@ func (c *ClientMetricsCmd) check() error {
 	return nil
 }
 
-// Run does one of the four.
+// Run alters, deletes, describes or lists subscriptions.
 func (c *ClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 	if err := c.check(); err != nil {
 		return cli.UsageError(fmt.Errorf("kafka-client-metrics: %w", err))

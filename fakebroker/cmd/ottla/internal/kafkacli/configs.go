@@ -37,15 +37,15 @@ type ConfigsCmd struct {
 	DeleteConfig []string `placeholder:"KEY,..." help:"Remove these."`
 }
 
-// configEntity is one part of whom a configuration is for. No name and no default stands for all names.
+// configEntity is one component of a quota entity, such as a user. An empty name matches all names.
 type configEntity struct{ kind, name string }
 
-// configEntities are the types with their words in Apache Kafka's output.
+// configEntities maps each --entity-type to its names in the output of kafka-configs.
 var configEntities = map[string]struct{ one, described string }{
 	"users": {"user", "user-principal"}, "clients": {"client", "client-id"}, "ips": {"ip", "ip"},
 }
 
-// entities reads the flags that say for whom.
+// entities returns the components of the entity that the flags name.
 func (c *ConfigsCmd) entities() (all []configEntity, err error) {
 	names := slices.Clone(c.EntityName)
 	for range c.EntityDefault {
@@ -65,7 +65,7 @@ func (c *ConfigsCmd) entities() (all []configEntity, err error) {
 	for _, f := range []struct {
 		kind, name string
 		all        bool
-	}{{"clients", c.Client, c.ClientDefault}, {"users", c.User, c.UserDefaults}, {"ips", c.IP, c.IPDefaults}} { // the first one is in the answer
+	}{{"clients", c.Client, c.ClientDefault}, {"users", c.User, c.UserDefaults}, {"ips", c.IP, c.IPDefaults}} { // the output names the first
 		if f.all {
 			f.name = admin.DefaultQuota
 		}
@@ -90,7 +90,7 @@ func (c *ConfigsCmd) entities() (all []configEntity, err error) {
 	return all, nil
 }
 
-// Run changes or describes.
+// Run alters or describes quotas and SCRAM credentials.
 func (c *ConfigsCmd) Run(ctx context.Context, io cli.Streams) error {
 	on, err := c.entities()
 	var set map[string]float64
@@ -198,7 +198,7 @@ func describeConfigs(ctx context.Context, out io.Writer, s *cli.Session, on []co
 			}
 		}
 		if whom == nil {
-			continue // it has other types, too
+			continue // the entity has other components than the requested ones
 		}
 		var quotas []string
 		for _, key := range slices.Sorted(maps.Keys(row.Values)) {

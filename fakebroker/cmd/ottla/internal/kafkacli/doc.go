@@ -1,3 +1,3 @@
-// Package kafkacli implements tools of Apache Kafka, such as kafka-acls, with their flags and their output. Scripts that
-// were written for those tools run unchanged.
+// Package kafkacli implements some tools of Apache Kafka, such as kafka-acls, with their flags and their output. It is
+// for scripts that were written for those tools.
 package kafkacli

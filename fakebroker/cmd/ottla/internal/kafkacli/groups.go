@@ -18,7 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// kafkaGroups is what Apache Kafka's kafka-share-groups and kafka-streams-groups have in common.
+// kafkaGroups holds the flags and the state that kafka-share-groups and kafka-streams-groups share.
 type kafkaGroups struct {
 	cli.Connection
 	List          bool `xor:"action" required:"" help:"List the groups."`
@@ -60,7 +60,7 @@ func (o *optionalWord) Decode(ctx *kong.DecodeContext) error {
 	return nil
 }
 
-// run lists groups, or calls act with the groups of the command line. topics says whether that names any.
+// run handles --list, or calls act with the groups of the command line. topics is whether the flags name any topic.
 func (c *kafkaGroups) run(ctx context.Context, std cli.Streams, kind admin.GroupType, topics bool, act func(context.Context, []admin.Group) error) error {
 	switch {
 	case !c.List && len(c.Group) == 0 && !c.AllGroups:
@@ -121,7 +121,7 @@ func (c *kafkaGroups) groups(ctx context.Context) ([]admin.Group, error) {
 			names = append(names, g.ID)
 		}
 	}
-	groups, _ := c.s.Admin.DescribeGroups(ctx, names...) // errors are in the rows
+	groups, _ := c.s.Admin.DescribeGroups(ctx, names...) // each row has its own error
 	for _, g := range groups {
 		switch {
 		case errors.Is(g.Err, errcode.GroupIdNotFound) && c.ResetOffsets && c.kind == admin.ShareGroup:
@@ -148,8 +148,8 @@ func (c *kafkaGroups) delete(ctx context.Context, groups []admin.Group) (string,
 	return list, nil
 }
 
-// table prints rows under heads of the form NAME:WIDTH|NAME:WIDTH. A column grows with its cells. One whose name begins with + is
-// for --verbose only.
+// table prints rows under heads of the form NAME:WIDTH|NAME:WIDTH. A column widens to fit its cells. A column whose
+// name begins with + appears only with --verbose.
 func (c *kafkaGroups) table(heads string, rows [][]any) {
 	lines := make([]string, len(rows)+1)
 	for i, head := range strings.Split(heads, "|") {
@@ -173,7 +173,7 @@ func (c *kafkaGroups) table(heads string, rows [][]any) {
 	}
 }
 
-// statusText is the column STATUS.
+// statusText returns a cell of the column STATUS.
 func statusText(err error) string {
 	if err != nil {
 		return "Error: " + err.Error()

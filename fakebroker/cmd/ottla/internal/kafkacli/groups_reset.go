@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// reset moves the offsets of groups in topics, or without any in all that have an offset.
+// reset moves the offsets of groups in topics. Without topics it moves all committed offsets.
 func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []string, heads string) error {
 	plans, err := c.plan(ctx, groups, topics)
 	if err != nil {

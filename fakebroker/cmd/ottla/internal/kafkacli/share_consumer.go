@@ -15,8 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/records"
 )
 
-// ShareConsumerCmd is Apache Kafka's kafka-console-share-consumer, with its flags and its output. There --property is for the
-// formatter, so it has connection flags of its own.
+// ShareConsumerCmd is Apache Kafka's kafka-console-share-consumer, with its flags and its output. It cannot embed
+// cli.Connection, because that tool's --property configures the formatter.
 type ShareConsumerCmd struct {
 	BootstrapServer string            `env:"OTTLA_BOOTSTRAP" placeholder:"HOST:PORT,..." help:"Brokers to connect to."`
 	CommandConfig   string            `aliases:"consumer-config" placeholder:"FILE" help:"A properties file of a Java consumer."`
@@ -36,7 +36,7 @@ type ShareConsumerCmd struct {
 	Formatter            string `hidden:""`
 	KeyDeserializer      string `hidden:""`
 	ValueDeserializer    string `hidden:""`
-	RejectMessageOnError bool   `hidden:""` // bytes can always be printed
+	RejectMessageOnError bool   `hidden:""` // no effect: printing bytes cannot fail
 	EnableSystestEvents  bool   `hidden:""`
 }
 
@@ -59,7 +59,7 @@ func (c *ShareConsumerCmd) format() (map[string]string, error) {
 	return all, nil
 }
 
-// Run prints records until it has enough, none come, or it is interrupted.
+// Run prints records until --max-messages, --timeout-ms or Ctrl-C ends it.
 func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 	format, err := c.format()
 	if err != nil {
@@ -98,7 +98,7 @@ func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 	})
 }
 
-// consoleLine is a record as Apache Kafka's console consumers print it. Its share consumer never has an epoch.
+// consoleLine formats a record as Kafka's console share consumer does. That tool never prints a leader epoch.
 func consoleLine(format map[string]string, d consumer.Delivery) string {
 	text := func(b []byte) string {
 		if b == nil {

@@ -17,7 +17,7 @@ type ShareGroupsCmd struct {
 	AllTopics bool     `xor:"topics" help:"Move the offsets of all topics of the group."`
 }
 
-// Run does one of the five actions.
+// Run lists, describes or deletes share groups, or resets or deletes their offsets.
 func (c *ShareGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 	return c.run(ctx, std, admin.ShareGroup, len(c.Topic) > 0 || c.AllTopics && c.ResetOffsets, func(ctx context.Context, groups []admin.Group) (err error) {
 		switch {

@@ -57,7 +57,7 @@ func tasksText(role string, tasks []admin.Task) (text string) {
 	return text
 }
 
-// offsets prints the lag. Without a committed offset that is the whole partition.
+// offsets prints the lag. Without a committed offset, all records of the partition count as lag.
 func (c *StreamsGroupsCmd) offsets(ctx context.Context, group string) error {
 	lags, err := c.s.Admin.Lag(ctx, group)
 	var rows [][]any
@@ -77,7 +77,7 @@ func (c *StreamsGroupsCmd) offsets(ctx context.Context, group string) error {
 
 type topologyNode = message.StreamsGroupDescribeResponseTopologyDescriptionNode
 
-// topology prints the description that a member has left with the broker (KIP-1331).
+// topology prints the topology description that a member has sent to the broker (KIP-1331).
 func (c *StreamsGroupsCmd) topology(ctx context.Context, group string) error {
 	resp, err := c.s.Client.Request(ctx, client.Coordinator(client.GroupCoordinator, group), &message.StreamsGroupDescribeRequest{GroupIds: []string{group}, IncludeTopologyDescription: true})
 	if err != nil {

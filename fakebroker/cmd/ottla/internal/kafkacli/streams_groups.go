@@ -22,7 +22,7 @@ type StreamsGroupsCmd struct {
 	DeleteAllInternalTopics bool     `xor:"internal" help:"With --delete, or --reset-offsets --execute: delete all internal topics."`
 }
 
-// Run does one of the five actions.
+// Run lists, describes or deletes streams groups, or resets or deletes their offsets.
 func (c *StreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 	return c.run(ctx, std, admin.StreamsGroup, len(c.InputTopic) > 0 || c.AllInputTopics, func(ctx context.Context, groups []admin.Group) error {
 		doomed, err := c.internalTopics(groups)
@@ -53,8 +53,8 @@ func (c *StreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 // internalName matches the ends of the names that Kafka Streams gives to internal topics.
 var internalName = regexp.MustCompile(`-(changelog|repartition|(?i:subscription-(registration|response))(-\d+)?-topic)$`)
 
-// internalTopics returns the internal topics that the flags ask to delete. A topology may use a topic of the user as a changelog. So
-// only topics count that are named after the group.
+// internalTopics returns the internal topics that the flags select for deletion. It takes only topics that are named
+// after the group, because a topology may use an application's own topic as a changelog.
 func (c *StreamsGroupsCmd) internalTopics(groups []admin.Group) (all []string, err error) {
 	for _, g := range groups {
 		for _, part := range g.Topology {

@@ -14,8 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// TokensCmd is Apache Kafka's kafka-delegation-tokens, with its flags and its output. Only the HMAC that was given is not printed again:
-// it is a password.
+// TokensCmd is Apache Kafka's kafka-delegation-tokens, with its flags and its output. Unlike that tool it does not echo
+// --hmac, which is a password.
 type TokensCmd struct {
 	cli.Connection
 	Create   bool `help:"Create a token for the user of this login."`
@@ -31,7 +31,7 @@ type TokensCmd struct {
 	ExpiryTime  int64    `name:"expiry-time-period" default:"-1" help:"After what time the token ends, in ms. -1 is at once."`
 }
 
-// Run sends one request about tokens.
+// Run creates, renews, expires or describes delegation tokens.
 func (c *TokensCmd) Run(ctx context.Context, io cli.Streams) error {
 	actions := 0
 	for _, set := range []bool{c.Create, c.Renew, c.Expire, c.Describe} {
@@ -88,7 +88,7 @@ func (c *TokensCmd) create(ctx context.Context, out io.Writer, s *cli.Session) e
 	if len(c.Owner) > 0 {
 		kind, name, _ := strings.Cut(c.Owner[0], ":")
 		req.OwnerPrincipalType, req.OwnerPrincipalName = &kind, &name
-		to = to.Versions(3, 0) // older brokers would make it for this login
+		to = to.Versions(3, 0) // older versions would create the token for the caller
 	}
 	fmt.Fprintf(out, "Calling create token operation with renewers :%s , max-life-time-period :%d\n", javaList(c.Renewer), c.MaxLifeTime)
 	answer, err := s.Client.Request(ctx, to, req)
@@ -104,7 +104,7 @@ func (c *TokensCmd) create(ctx context.Context, out io.Writer, s *cli.Session) e
 
 func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session) error {
 	req := message.NewDescribeDelegationTokenRequest()
-	req.Owners = nil // all that this login may see
+	req.Owners = nil // nil means all tokens that the caller may see
 	text := "Calling describe token operation for current user."
 	for _, p := range c.Owner {
 		kind, name, _ := strings.Cut(p, ":")
@@ -116,7 +116,7 @@ func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session)
 		return err
 	}
 	tokens := answer.(*message.DescribeDelegationTokenResponse).Tokens
-	fmt.Fprintf(out, "%s\nTotal number of tokens : %d", text, len(tokens)) // the table begins a line
+	fmt.Fprintf(out, "%s\nTotal number of tokens : %d", text, len(tokens)) // tokenTable ends this line
 	var rows [][]string
 	for _, t := range tokens {
 		var renewers []string
@@ -130,7 +130,7 @@ func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session)
 	return nil
 }
 
-// tokenTable has Apache Kafka's columns, and its empty line before each row.
+// tokenTable prints tokens as Kafka's tool does, with an empty line before each row.
 func tokenTable(out io.Writer, rows ...[]string) {
 	for _, row := range append([][]string{{"TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE"}}, rows...) {
 		fmt.Fprintln(out)

@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
-// ACLsCmd are the commands about ACLs.
+// ACLsCmd groups the commands of 'ottla acls'.
 type ACLsCmd struct {
 	List   aclsListCmd   `cmd:"" aliases:"describe" help:"List ACLs: all, those of a principal, or those that apply to a resource."`
 	Set    aclsSetCmd    `cmd:"" aliases:"create,add" help:"Allow something to a principal, or deny it."`
@@ -130,7 +130,7 @@ type aclsDeleteCmd struct {
 	Yes       bool   `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
 }
 
-// Run shows the ACLs and deletes them if told to.
+// Run prints the matching ACLs, and deletes them with --yes.
 func (c *aclsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	filter := acl.Filter{Principal: cli.ParsePrincipal(c.Principal)}
 	var errs []error
@@ -161,7 +161,7 @@ func (c *aclsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// aclsCheckCmd answers a question to the ACLs.
+// aclsCheckCmd evaluates the ACLs for one principal, operation and resource.
 type aclsCheckCmd struct {
 	cli.Connection
 	cli.OutputFlag
@@ -171,11 +171,11 @@ type aclsCheckCmd struct {
 	Host      string `default:"127.0.0.1" help:"The address of the client."`
 }
 
-// errNo ends a check whose answer is no.
+// errNo is wrapped by the error for an operation that is not allowed.
 var errNo = errors.New("no")
 
-// Run asks for the ACLs of the resource and decides as a broker does. super.users and allow.everyone.if.no.acl.found are settings of
-// brokers that nobody can ask for.
+// Run fetches the ACLs of the resource and evaluates them as a broker does. It cannot see the brokers' super.users and
+// allow.everyone.if.no.acl.found.
 func (c *aclsCheckCmd) Run(ctx context.Context, io cli.Streams) error {
 	r, err := parseResource(c.Resource)
 	o, err2 := acl.ParseOperation(c.Operation)

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// BrokersCmd are the commands about the brokers of a cluster.
+// BrokersCmd groups the commands of 'ottla brokers'.
 type BrokersCmd struct {
 	List       brokersListCmd       `cmd:"" help:"Show the registered brokers, also those that do not run."`
 	Describe   brokersDescribeCmd   `cmd:"" help:"Show how many leaders, replicas and bytes each broker has."`
@@ -91,7 +91,7 @@ type brokersUnregisterCmd struct {
 	Execute bool  `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
-// Run refuses a broker that still runs: it would go on without a part in the cluster.
+// Run refuses to unregister a running broker, which would keep running outside the cluster.
 func (c *brokersUnregisterCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		cluster, err := s.Admin.DescribeCluster(ctx)

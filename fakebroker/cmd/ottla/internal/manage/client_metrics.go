@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// ClientMetricsCmd are the commands about metrics that clients push to the cluster (KIP-714).
+// ClientMetricsCmd groups the commands for subscriptions to metrics that clients push to the cluster (KIP-714).
 type ClientMetricsCmd struct {
 	List   clientMetricsListCmd   `cmd:"" aliases:"describe" help:"List the subscriptions: which metrics which clients push."`
 	Set    clientMetricsSetCmd    `cmd:"" aliases:"alter,create,add" help:"Subscribe to metrics of clients, or replace a subscription."`
@@ -84,7 +84,7 @@ func (c *clientMetricsDeleteCmd) Run(ctx context.Context, io cli.Streams) error 
 	})
 }
 
-// checkSubscriptionsExist returns an error if a subscription does not exist: brokers delete it without a word.
+// checkSubscriptionsExist returns an error for an unknown subscription. Brokers report success when deleting one.
 func checkSubscriptionsExist(ctx context.Context, s *cli.Session, names []string) error {
 	all, err := s.Admin.ListConfigResources(ctx, admin.ClientMetricsResource)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
-// FeaturesCmd are the commands about the levels of features.
+// FeaturesCmd groups the commands of 'ottla features' (KIP-584).
 type FeaturesCmd struct {
 	List featuresListCmd `cmd:"" help:"Show the level of each feature, and the levels that it can have."`
 	Set  featuresSetCmd  `cmd:"" help:"Raise or lower levels. Some cannot be lowered again."`

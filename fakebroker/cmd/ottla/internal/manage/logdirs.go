@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// LogDirsCmd are the commands about the disks of brokers.
+// LogDirsCmd groups the commands of 'ottla log-dirs'.
 type LogDirsCmd struct {
 	Describe logDirsDescribeCmd `cmd:"" help:"Show the disks of the brokers and the size of each partition."`
 	Move     logDirsMoveCmd     `cmd:"" help:"Move partitions of a broker to another of its disks."`

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// ProducersCmd are the commands about producers.
+// ProducersCmd groups the commands of 'ottla producers'.
 type ProducersCmd struct {
 	Describe producersDescribeCmd `cmd:"" help:"Show the idempotent and transactional producers of partitions."`
 }
@@ -47,7 +47,7 @@ func (c *producersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// partitions are those of the command line.
+// partitions resolves the arguments. An unknown topic is an error, and the other topics are still returned.
 func (c *producersDescribeCmd) partitions(ctx context.Context, s *cli.Session) (list []admin.TopicPartition, err error) {
 	var errs []error
 	for _, arg := range c.Topics {
@@ -55,7 +55,7 @@ func (c *producersDescribeCmd) partitions(ctx context.Context, s *cli.Session) (
 		if list = append(list, some...); whole == "" {
 			continue
 		}
-		topics, _ := s.Admin.DescribeTopics(ctx, whole) // errors are in the rows
+		topics, _ := s.Admin.DescribeTopics(ctx, whole) // each row has its own error
 		errs = append(errs, s.TopicErrors(ctx, topics))
 		for _, p := range topics[0].Partitions {
 			list = append(list, admin.TopicPartition{Topic: whole, Partition: p.ID})
@@ -64,11 +64,11 @@ func (c *producersDescribeCmd) partitions(ctx context.Context, s *cli.Session) (
 	return list, cli.JoinErrors(errs)
 }
 
-// describeProducers asks; partitions that failed are in the error, the others in the rows.
+// describeProducers returns the producers of partitions, and the joined errors of the partitions that failed.
 func describeProducers(ctx context.Context, s *cli.Session, broker *int32, partitions []admin.TopicPartition) ([]admin.PartitionProducers, error) {
 	var rows []admin.PartitionProducers
 	if broker != nil {
-		rows, _ = s.Admin.DescribeProducersOn(ctx, *broker, partitions...) // errors are in the rows
+		rows, _ = s.Admin.DescribeProducersOn(ctx, *broker, partitions...) // each row has its own error
 	} else {
 		rows, _ = s.Admin.DescribeProducers(ctx, partitions...)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// QuorumCmd are the commands about the controllers.
+// QuorumCmd groups the commands for the KRaft controller quorum.
 type QuorumCmd struct {
 	Describe    quorumDescribeCmd    `cmd:"" help:"Show the active controller, the voters and the observers."`
 	Replication quorumReplicationCmd `cmd:"" help:"Show how far each node has copied the metadata."`
@@ -19,7 +19,7 @@ type QuorumCmd struct {
 	RemoveVoter removeVoterCmd       `cmd:"" help:"Take the vote from a controller."`
 }
 
-// withQuorum calls work with the quorum as it is now.
+// withQuorum connects, describes the quorum, and calls work.
 func withQuorum(ctx context.Context, c *cli.Connection, io cli.Streams, work func(*cli.Session, admin.Quorum) error) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		q, err := describeQuorum(ctx, s, io)
@@ -30,7 +30,7 @@ func withQuorum(ctx context.Context, c *cli.Connection, io cli.Streams, work fun
 	})
 }
 
-// describeQuorum says so if that takes long, and gives up as soon as a command that cannot connect.
+// describeQuorum waits for an active controller as long as a command waits for a broker. It prints a notice meanwhile.
 func describeQuorum(ctx context.Context, s *cli.Session, io cli.Streams) (admin.Quorum, error) {
 	asking, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
@@ -55,7 +55,7 @@ type quorumDescribeCmd struct {
 	cli.OutputFlag
 }
 
-// Run prints one row.
+// Run prints the state of the quorum as one row.
 func (c *quorumDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 	return withQuorum(ctx, &c.Connection, io, func(_ *cli.Session, q admin.Quorum) error {
 		t := cli.NewTable("leader", "epoch", "high_watermark", "voters", "observers")
@@ -73,7 +73,7 @@ func nodeIDs(all []admin.QuorumReplica) (ids []int32) {
 
 type quorumReplicationCmd quorumDescribeCmd
 
-// Run prints the voters, then the observers. The lag is the committed records that a node lacks.
+// Run prints the voters, then the observers. The lag is the number of committed records that a node lacks.
 func (c *quorumReplicationCmd) Run(ctx context.Context, io cli.Streams) error {
 	return withQuorum(ctx, &c.Connection, io, func(_ *cli.Session, q admin.Quorum) error {
 		t := cli.NewTable("node", "role", "address", "directory_id", "log_end_offset", "lag", "last_fetch")
@@ -102,7 +102,7 @@ type addVoterCmd struct {
 	Address string `arg:"" help:"HOST:PORT of its controller listener."`
 }
 
-// Run takes the directory id from the observer with this id.
+// Run promotes the observer with this node id. The quorum's description supplies its directory id.
 func (c *addVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 	if host, port := cli.SplitPort(c.Address); host == "" || port <= 0 {
 		return cli.UsageError(fmt.Errorf("quorum add-voter: %s: expected HOST:PORT, such as 127.0.0.1:9192", c.Address))
@@ -131,7 +131,7 @@ type removeVoterCmd struct {
 	Execute bool  `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
-// Run takes the directory id from the voter with this id.
+// Run removes the voter with this node id. The quorum's description supplies its directory id.
 func (c *removeVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 	return withQuorum(ctx, &c.Connection, io, func(s *cli.Session, q admin.Quorum) error {
 		r, found := replicaOf(q.Voters, c.ID)
@@ -154,7 +154,7 @@ func (c *removeVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// replicaOf finds a node. After a change of its disk it is listed twice: the one that has fetched last counts.
+// replicaOf finds a node by id. A node with a new disk is listed twice, so the entry with the latest fetch wins.
 func replicaOf(all []admin.QuorumReplica, id int32) (last admin.QuorumReplica, found bool) {
 	for _, r := range all {
 		if r.ID == id && !r.LastFetch.Before(last.LastFetch) {

@@ -11,14 +11,14 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// QuotasCmd are the commands about client quotas.
+// QuotasCmd groups the commands of 'ottla quotas'.
 type QuotasCmd struct {
 	List   quotasListCmd   `cmd:"" aliases:"describe" help:"List quotas: all, or those with a user, a client id or an address."`
 	Set    quotasSetCmd    `cmd:"" aliases:"create" help:"Set quotas of a user, a client id, both, or an address."`
 	Delete quotasDeleteCmd `cmd:"" help:"Delete quotas."`
 }
 
-// entity are the flags that say whom a quota is for.
+// entity holds the flags that name a quota entity.
 type entity struct {
 	User   string `placeholder:"NAME" help:"User name. <default> stands for all users without a quota of their own."`
 	Client string `placeholder:"ID" help:"Client id, or <default>."`

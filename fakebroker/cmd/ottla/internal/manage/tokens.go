@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
-// TokensCmd are the commands about delegation tokens.
+// TokensCmd groups the commands for delegation tokens.
 type TokensCmd struct {
 	List   tokensListCmd   `cmd:"" aliases:"describe" help:"List the tokens that this login may see."`
 	Create tokensCreateCmd `cmd:"" help:"Create a token, and print its password, the HMAC."`
@@ -128,7 +128,7 @@ func (c *tokensRenewCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// findTokens finds tokens by their ids: brokers know them by their passwords only.
+// findTokens looks up tokens by id. Requests to renew or expire a token need its HMAC.
 func findTokens(ctx context.Context, s *cli.Session, ids []string) ([]admin.Token, error) {
 	all, err := s.Admin.DescribeTokens(ctx)
 	if err != nil {
@@ -149,7 +149,7 @@ func findTokens(ctx context.Context, s *cli.Session, ids []string) ([]admin.Toke
 	return found, nil
 }
 
-// tokensExpireCmd ends tokens, after it has shown them.
+// tokensExpireCmd expires tokens, after it has shown them.
 type tokensExpireCmd struct {
 	cli.Connection
 	cli.OutputFlag
@@ -157,7 +157,7 @@ type tokensExpireCmd struct {
 	Yes    bool     `short:"y" aliases:"execute" help:"End them. Without it, the command only shows what it would end."`
 }
 
-// Run shows the tokens and ends them if told to.
+// Run prints the tokens, and expires them with --yes.
 func (c *tokensExpireCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		tokens, err := findTokens(ctx, s, c.Tokens)

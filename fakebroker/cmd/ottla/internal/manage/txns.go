@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// TxnsCmd are the commands about transactions; each has a file.
+// TxnsCmd groups the commands of 'ottla txns'.
 type TxnsCmd struct {
 	List     txnsListCmd     `cmd:"" help:"List transactional ids."`
 	Describe txnsDescribeCmd `cmd:"" help:"Show the producers and open transactions of transactional ids."`
@@ -28,7 +28,7 @@ type searchFlags struct {
 	MaxTimeout string   `name:"max-transaction-timeout" aliases:"max-timeout" default:"15m" placeholder:"DURATION" help:"Ignore younger transactions. Use transaction.max.timeout.ms of the brokers (default: 15m)."`
 }
 
-// search is where the flags say; its errors are usage errors.
+// search converts the flags. Its errors are usage errors.
 func (f *searchFlags) search() (admin.HangingSearch, error) {
 	most, err := when.Duration(f.MaxTimeout)
 	if err != nil {
@@ -48,9 +48,9 @@ func (f *searchFlags) search() (admin.HangingSearch, error) {
 	return out, nil
 }
 
-// findHanging searches; topics that do not exist are told in the words of the other commands.
+// findHanging returns the hanging transactions. The error for an unknown topic suggests a similar one.
 func findHanging(ctx context.Context, s *cli.Session, search admin.HangingSearch) ([]admin.HangingTransaction, error) {
-	if b := search.Broker; b != nil { // no partition would have a replica there, so nothing would hang
+	if b := search.Broker; b != nil { // a search on an unknown broker would wrongly find nothing
 		if err := s.BrokerError(ctx, *b); err != nil {
 			return nil, err
 		}
@@ -61,7 +61,7 @@ func findHanging(ctx context.Context, s *cli.Session, search admin.HangingSearch
 		for _, p := range search.Partitions {
 			names = append(names, p.Topic)
 		}
-		topics, _ := s.Admin.DescribeTopics(ctx, names...) // errors are in the rows
+		topics, _ := s.Admin.DescribeTopics(ctx, names...) // each row has its own error
 		if missing := s.TopicErrors(ctx, topics); missing != nil {
 			err = missing
 		}
@@ -69,7 +69,7 @@ func findHanging(ctx context.Context, s *cli.Session, search admin.HangingSearch
 	return rows, err
 }
 
-// txnError is the error of a row about a transactional id.
+// txnError replaces TRANSACTIONAL_ID_NOT_FOUND by an error that suggests a similar id. Other errors stay.
 func txnError(ctx context.Context, s *cli.Session, id string, err error) error {
 	if !errors.Is(err, errcode.TransactionalIdNotFound) {
 		return err
@@ -82,9 +82,9 @@ func txnError(ctx context.Context, s *cli.Session, id string, err error) error {
 	return cli.NotFound("transactional id", id, names, "see 'ottla txns list'", err)
 }
 
-// describeTxns describes transactional ids; those that failed are in the error, the others in the rows.
+// describeTxns returns the transactional ids that could be described, and the joined errors of the others.
 func describeTxns(ctx context.Context, s *cli.Session, ids []string) ([]admin.Transaction, error) {
-	rows, _ := s.Admin.DescribeTransactions(ctx, ids...) // errors are in the rows
+	rows, _ := s.Admin.DescribeTransactions(ctx, ids...) // each row has its own error
 	var errs []error
 	good := rows[:0]
 	for _, t := range rows {
@@ -97,7 +97,7 @@ func describeTxns(ctx context.Context, s *cli.Session, ids []string) ([]admin.Tr
 	return good, cli.JoinErrors(cli.UniqueErrors(errs))
 }
 
-// instant is a time in UTC to the millisecond, nothing for none.
+// instant returns a cell with a time in UTC, to the millisecond. The zero time gives an empty cell.
 func instant(t time.Time) any {
 	if t.IsZero() {
 		return nil

@@ -12,7 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// txnsAbortCmd ends transactions: through their coordinators by transactional id, or on one partition past any coordinator.
+// txnsAbortCmd aborts transactions. With a transactional id the coordinator does it. Otherwise the command writes an
+// abort marker directly to a partition.
 type txnsAbortCmd struct {
 	cli.Connection
 	cli.OutputFlag
@@ -26,7 +27,7 @@ type txnsAbortCmd struct {
 	Execute          bool     `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
-// Run prints what there is to abort, and does it if told to. Those that fail do not keep the others.
+// Run prints the transactions, and aborts them with --execute. A failure does not stop the others.
 func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
 	search, err := c.search()
 	if err == nil {
@@ -56,7 +57,7 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// check tells what the flags lack.
+// check returns an error if the flags do not select exactly one way to abort.
 func (c *txnsAbortCmd) check(search admin.HangingSearch) error {
 	onOne := c.StartOffset != nil || c.ProducerID != nil
 	switch {
@@ -70,8 +71,8 @@ func (c *txnsAbortCmd) check(search admin.HangingSearch) error {
 	return nil
 }
 
-// byID has coordinators abort what is open under ids. An id without an open transaction stays as it is, and so does one whose
-// transaction is at its end.
+// byID has the coordinators abort the ongoing transactions of the ids. An id in another state is reported and not
+// changed.
 func (c *txnsAbortCmd) byID(ctx context.Context, s *cli.Session) (*cli.Table, error) {
 	rows, err := describeTxns(ctx, s, c.IDs)
 	t, errs := cli.NewTable("transactional_id", "state", "producer_id", "epoch", "partitions", "aborted"), []error{err}
@@ -90,11 +91,11 @@ func (c *txnsAbortCmd) byID(ctx context.Context, s *cli.Session) (*cli.Table, er
 	return t, cli.JoinErrors(errs)
 }
 
-// onPartitions writes markers for what hangs. What a coordinator knows is left to it: a marker past it would tear the
-// transaction, whose other partitions may be committed.
+// onPartitions writes abort markers for hanging transactions only. Bypassing the coordinator for a live transaction
+// would break its atomicity, because its other partitions may still commit.
 func (c *txnsAbortCmd) onPartitions(ctx context.Context, s *cli.Session, search admin.HangingSearch) (*cli.Table, error) {
 	if c.StartOffset != nil {
-		search.MaxTimeout = time.Nanosecond // it is named, so it need not be old
+		search.MaxTimeout = time.Nanosecond // a transaction that is named may have any age
 	}
 	rows, err := findHanging(ctx, s, search)
 	if c.StartOffset != nil && err == nil {
@@ -115,7 +116,8 @@ func (c *txnsAbortCmd) onPartitions(ctx context.Context, s *cli.Session, search 
 	return t, cli.JoinErrors(errs)
 }
 
-// explainNotHanging says why what is open since an offset, if anything is, is not to be aborted past its coordinator.
+// explainNotHanging returns why nothing was aborted at an offset: no transaction starts there, or its coordinator knows
+// it.
 func explainNotHanging(ctx context.Context, s *cli.Session, p admin.TopicPartition, start int64) error {
 	spec, err := s.Admin.FindOpenTransaction(ctx, p, start)
 	if err != nil {
@@ -131,7 +133,7 @@ func explainNotHanging(ctx context.Context, s *cli.Session, p admin.TopicPartiti
 	return fmt.Errorf("the transaction from offset %d of %v does not hang: its coordinator will end it\nottla: to abort it now, use 'ottla txns abort %s'", start, p, id)
 }
 
-// blindly writes a marker for what is named, unseen.
+// blindly writes an abort marker for the producer id and epochs of the flags, without any check.
 func (c *txnsAbortCmd) blindly(ctx context.Context, s *cli.Session, p admin.TopicPartition) (*cli.Table, error) {
 	spec := admin.AbortSpec{TopicPartition: p, ProducerID: *c.ProducerID, ProducerEpoch: c.ProducerEpoch, CoordinatorEpoch: c.CoordinatorEpoch}
 	var err error

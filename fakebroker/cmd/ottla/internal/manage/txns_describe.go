@@ -15,7 +15,7 @@ type txnsDescribeCmd struct {
 	IDs []string `arg:"" optional:"" name:"transactional-id" help:"Transactional ids. Default: all."`
 }
 
-// Run prints what the coordinators know of the ids.
+// Run prints the state of each transactional id, as its coordinator reports it.
 func (c *txnsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		ids, failed := c.IDs, error(nil)

@@ -15,7 +15,7 @@ type txnsHangingCmd struct {
 	searchFlags
 }
 
-// Run searches. That nothing hangs is no failure.
+// Run prints the hanging transactions. It succeeds whether or not it finds any.
 func (c *txnsHangingCmd) Run(ctx context.Context, io cli.Streams) error {
 	search, err := c.search()
 	if err != nil {

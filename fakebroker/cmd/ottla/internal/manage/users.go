@@ -15,7 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// UsersCmd are the commands about SCRAM users.
+// UsersCmd groups the commands for SCRAM users.
 type UsersCmd struct {
 	List   usersListCmd   `cmd:"" aliases:"describe" help:"List the users that the cluster keeps."`
 	Set    usersSetCmd    `cmd:"" aliases:"create,add" help:"Create a user, or give it a new password. Reads the password from stdin."`
@@ -58,7 +58,7 @@ type usersSetCmd struct {
 	Mechanism []string `placeholder:"NAME" help:"Only for this mechanism, SCRAM-SHA-256 or SCRAM-SHA-512 (may be repeated). Default: both."`
 }
 
-// Run reads a line, the password: on a command line everybody could see it.
+// Run reads the password from stdin, because other users of the machine can see a command line.
 func (c *usersSetCmd) Run(ctx context.Context, io cli.Streams) error {
 	var mechanisms []admin.ScramMechanism
 	known := []admin.ScramMechanism{admin.ScramSHA256, admin.ScramSHA512}
@@ -99,7 +99,7 @@ type usersDeleteCmd struct {
 	Yes   bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
 }
 
-// Run shows the users and deletes them if told to.
+// Run prints the users, and deletes them with --yes.
 func (c *usersDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		users, err := s.Admin.DescribeUsers(ctx, c.Users...)

@@ -38,7 +38,7 @@ type ConsumeCmd struct {
 	registryFlag `group:"Schema registry"`
 }
 
-// Run prints records until it is interrupted, has printed enough, or is at the end.
+// Run prints records until Ctrl-C, the count of -n, or with -e the end of the topics.
 func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	if c.Topics = append(c.Topics, c.TopicFlag...); len(c.Topics) == 0 {
 		return cli.UsageError(errors.New("<topic> is missing: ottla consume <topic> ... [flags]"))
@@ -119,11 +119,11 @@ func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where places,
 		if ended := show.end(); err == nil {
 			err = ended
 		}
-		return cli.WorkOrPrintError(c.leave(ctx, r, err), err) // a member commits what is printed, so it leaves last
+		return cli.WorkOrPrintError(c.leave(ctx, r, err), err) // commits, so it comes after the last write
 	})
 }
 
-// assign makes the consumer read partitions on its own.
+// assign configures the consumer to read partitions without a group.
 func (c *ConsumeCmd) assign(ctx context.Context, s *cli.Session, cfg *consumer.Config, where places) error {
 	cfg.Group = consumer.DefaultConfig().Group // group.id of the properties is for -g
 	starts, err := startOffsets(ctx, s, c.Topics, c.Partition, where, cfg.Isolation)
@@ -131,7 +131,7 @@ func (c *ConsumeCmd) assign(ctx context.Context, s *cli.Session, cfg *consumer.C
 	return err
 }
 
-// read prints until one of the ends. Records of one poll are flushed together, so that a pipe gets them when they come.
+// read prints records until -n or -e is satisfied. It flushes after each poll, so that a pipe gets them without delay.
 func (c *ConsumeCmd) read(ctx context.Context, r *consumer.Consumer, show *printer) error {
 	for n := int64(0); c.Count == 0 || n < c.Count; {
 		most := 0
@@ -158,9 +158,9 @@ func (c *ConsumeCmd) read(ctx context.Context, r *consumer.Consumer, show *print
 	return nil
 }
 
-// startOffsets finds the partitions to read and where they start.
+// startOffsets returns the partitions to read, each with its first offset.
 func startOffsets(ctx context.Context, s *cli.Session, names []string, only []int32, from places, isolation consumer.IsolationLevel) ([]consumer.Assignment, error) {
-	topics, _ := s.Admin.DescribeTopics(ctx, names...) // errors are in the rows
+	topics, _ := s.Admin.DescribeTopics(ctx, names...) // each row has its own error
 	if err := s.TopicErrors(ctx, topics); err != nil {
 		return nil, err
 	}

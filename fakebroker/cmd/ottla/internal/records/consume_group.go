@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// subscribe makes the consumer a member of the group. The places apply to partitions without a committed offset.
+// subscribe configures the consumer to join the group of -g. -o applies only to partitions without a committed offset.
 func (c *ConsumeCmd) subscribe(ctx context.Context, s *cli.Session, cfg *consumer.Config, where places) error {
 	cfg.Group.ID, cfg.Topics = c.Group, c.Topics
 	switch {
@@ -25,11 +25,12 @@ func (c *ConsumeCmd) subscribe(ctx context.Context, s *cli.Session, cfg *consume
 	default:
 		cfg.From = consumer.Latest
 	}
-	topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+	topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // each row has its own error
 	return s.TopicErrors(ctx, topics)
 }
 
-// leave commits what a member has printed, unless that is switched off or the printing failed, and closes the consumer.
+// leave commits the printed records and closes the consumer. It does not commit after an error, or with
+// enable.auto.commit=false.
 func (c *ConsumeCmd) leave(ctx context.Context, r *consumer.Consumer, failed error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
@@ -43,5 +44,5 @@ func (c *ConsumeCmd) leave(ctx context.Context, r *consumer.Consumer, failed err
 	return err
 }
 
-// leaveTimeout bounds the end of a command that reads.
+// leaveTimeout limits the time for the last commit and for leaving the group.
 const leaveTimeout = 10 * time.Second

@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// printer writes records in one of the forms.
+// printer writes records as text, json or jsonl.
 type printer struct {
 	w       *bufio.Writer
 	form    string
@@ -22,10 +22,10 @@ type printer struct {
 	decoder decoder
 }
 
-// piece is a part of a format: text, or what a letter stands for.
+// piece is a part of the format of -f: literal text, or a field such as %k.
 type piece struct {
 	text   string
-	letter byte // 0: text
+	letter byte // of the field; 0 for literal text
 }
 
 // parseFormat splits the value of -f into text and fields.
@@ -113,7 +113,7 @@ func (p *printer) record(ctx context.Context, original *consumer.Record) error {
 	return err
 }
 
-// field is what a letter of a format stands for.
+// field returns the part of a record that a letter of -f selects.
 func field(r *decodedRecord, letter byte) []byte {
 	switch letter {
 	case 't':
@@ -143,7 +143,7 @@ func field(r *decodedRecord, letter byte) []byte {
 	return b
 }
 
-// TimestampMs is in milliseconds, -1 if the record has none.
+// TimestampMs returns a record's timestamp in milliseconds since 1970, or -1 if it has none.
 func TimestampMs(r *consumer.Record) int64 {
 	if r.Timestamp.IsZero() {
 		return -1
@@ -151,7 +151,7 @@ func TimestampMs(r *consumer.Record) int64 {
 	return r.Timestamp.UnixMilli()
 }
 
-// size is -1 for null, as kcat prints it.
+// size returns the length of a key or a value. Null is -1, as in kcat.
 func size(b []byte) int64 {
 	if b == nil {
 		return -1
@@ -159,10 +159,10 @@ func size(b []byte) int64 {
 	return int64(len(b))
 }
 
-// flush hands on what is written so far.
+// flush writes the buffered output.
 func (p *printer) flush() error { return p.w.Flush() }
 
-// end closes the array.
+// end closes the JSON array, if there is one, and flushes.
 func (p *printer) end() error {
 	if p.form == "json" {
 		if p.n == 0 {

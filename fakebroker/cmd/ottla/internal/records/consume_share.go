@@ -11,10 +11,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// answers are the values of --ack.
+// answers maps each value of --ack to the method that acknowledges a record.
 var answers = map[string]func(consumer.Delivery){"accept": consumer.Delivery.Accept, "release": consumer.Delivery.Release, "reject": consumer.Delivery.Reject}
 
-// checkShare refuses flags that do not fit a queue.
+// checkShare refuses flags that a share group does not support.
 func (c *ConsumeCmd) checkShare() error {
 	places := slices.ContainsFunc(c.Offset, func(o string) bool { return o != "json" && o != "jsonl" })
 	switch {
@@ -32,11 +32,11 @@ func (c *ConsumeCmd) checkShare() error {
 	return nil
 }
 
-// share prints the records of a queue.
+// share prints records as a member of a share group.
 func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) error {
 	c.Logger = cli.WarningLogger(std.Err)
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
-		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // each row has its own error
 		if err := s.TopicErrors(ctx, topics); err != nil {
 			return err
 		}
@@ -47,11 +47,12 @@ func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) 
 	})
 }
 
-// ConsumeShared prints records, and answers for each when it is printed. It ends after count records, unless that is zero.
+// ConsumeShared reads as a member of a share group. It calls show for each record, and then acknowledges it as ack
+// says. It stops after count records, unless count is 0.
 func ConsumeShared(ctx context.Context, s *cli.Session, group string, topics []string, count int64, ack string, show func(consumer.Delivery) error) (n int64, err error) {
 	cfg := s.Consumer
 	cfg.Group.ID, cfg.ShareGroup, cfg.Topics = "", group, topics
-	if count > 0 { // a record that is fetched and not printed loses one of its deliveries
+	if count > 0 { // fetch no extra record: that would raise its delivery count
 		cfg.Group.AcquireMode, cfg.MaxPollRecords = "record_limit", 1
 	}
 	r, err := consumer.New(s.Client, func(c *consumer.Config) { *c = cfg })

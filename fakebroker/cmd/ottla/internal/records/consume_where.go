@@ -12,12 +12,12 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
-// places are what -o says.
+// places holds the start positions of -o.
 type places struct {
 	kind   placeKind
 	n      int64
 	at     time.Time
-	single map[int32]int64 // P:N
+	single map[int32]int64 // offsets by partition, from -o P:N
 }
 
 type placeKind uint8
@@ -26,7 +26,7 @@ const (
 	atEnd placeKind = iota
 	atStart
 	atOffset
-	atLast // the last n
+	atLast // n records before the end
 	atTime
 )
 
@@ -40,10 +40,10 @@ var offsetHints = map[string]string{
 	"start:end": "use -e to read from the start to the end",
 }
 
-// where reads the values of -o, and takes those out that are about the output.
+// where parses the values of -o. A value that names an output format sets c.Output.
 func (c *ConsumeCmd) where(now time.Time) (p places, err error) {
 	if c.Exit {
-		p.kind = atStart // the end would be nothing at all
+		p.kind = atStart // from the end, -e would print nothing
 	}
 	if c.Count < 0 {
 		return p, fmt.Errorf("-n %d: expected a number of records", c.Count)
@@ -85,7 +85,7 @@ func (c *ConsumeCmd) where(now time.Time) (p places, err error) {
 	return p, nil
 }
 
-// parse reads a start that is the same for all partitions.
+// parse reads a start position that applies to all partitions.
 func (p *places) parse(v string, now time.Time) (err error) {
 	switch word := strings.ToLower(v); {
 	case word == "start" || word == "beginning" || word == "earliest" || word == "oldest":
@@ -109,7 +109,7 @@ func (p *places) parse(v string, now time.Time) (err error) {
 	return nil
 }
 
-// partitions are those of a topic that are to be read: those that the command line names, or all.
+// partitions returns the partitions of t that -p and -o P:N name, or all if they name none.
 func (p *places) partitions(t admin.Topic, only []int32) (list []admin.TopicPartition, err error) {
 	wanted := slices.Concat(only, slices.Collect(maps.Keys(p.single)))
 	slices.Sort(wanted)
@@ -127,7 +127,8 @@ func (p *places) partitions(t admin.Topic, only []int32) (list []admin.TopicPart
 	return list, nil
 }
 
-// start is the offset to start at, of what the partition has.
+// start returns the first offset to read. first and end bound the partition's log, and byTime is the offset for -o
+// @TIME.
 func (p *places) start(tp admin.TopicPartition, first, end, byTime int64) (int64, error) {
 	n, single := p.single[tp.Partition]
 	switch {

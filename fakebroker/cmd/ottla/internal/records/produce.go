@@ -52,7 +52,7 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		c.configure(&s.Producer)
-		topics, _ := s.Admin.DescribeTopics(ctx, c.Topic) // errors are in the rows
+		topics, _ := s.Admin.DescribeTopics(ctx, c.Topic) // each row has its own error
 		if err := s.TopicErrors(ctx, topics); err != nil {
 			return err
 		}
@@ -120,10 +120,11 @@ func (c *ProduceCmd) newParser() (p *recordParser, err error) {
 	return p, cmp.Or(err, c.schemaFlags.check())
 }
 
-// InterruptGrace is how long produce waits for answers when it is interrupted.
+// InterruptGrace is how long produce waits for acknowledgements after Ctrl-C. Tests shorten it.
 var InterruptGrace = 5 * time.Second
 
-// lastCall returns a context for the end of produce. It outlives ctx a little: records that were sent may still be acknowledged.
+// lastCall returns a context that ends InterruptGrace after ctx, so that records in flight can still be acknowledged.
+// The caller must call over.
 func lastCall(ctx context.Context, stderr io.Writer) (ending context.Context, over func()) {
 	ending, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	ended := make(chan struct{})
@@ -152,7 +153,7 @@ func lastCall(ctx context.Context, stderr io.Writer) (ending context.Context, ov
 	}
 }
 
-// closedError leaves out what the tally says in other words.
+// closedError drops the error of closing the producer if it only repeats the errors of records.
 func closedError(err error, t *tally) error {
 	if t.failed > 0 && !errors.Is(err, errAborted) {
 		return nil
@@ -160,7 +161,7 @@ func closedError(err error, t *tally) error {
 	return err
 }
 
-// headers are those of the command line.
+// headers parses the values of -H.
 func (c *ProduceCmd) headers() (list []producer.Header, err error) {
 	for _, h := range c.Header {
 		name, value, ok := strings.Cut(h, "=")
@@ -176,7 +177,7 @@ func (c *ProduceCmd) headers() (list []producer.Header, err error) {
 	return list, nil
 }
 
-// configure puts the flags over the properties.
+// configure applies the flags, which win over the properties.
 func (c *ProduceCmd) configure(cfg *producer.Config) {
 	switch c.Acks {
 	case "all", "-1":

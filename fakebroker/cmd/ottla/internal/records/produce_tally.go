@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// tally counts verdicts. Its methods are called by the producer's one goroutine for callbacks, and after Close by the
-// command.
+// tally counts the results of records. It needs no lock: the producer calls its callbacks on one goroutine, and the
+// command reads the tally after the producer is closed.
 type tally struct {
 	topic  string
 	show   int
@@ -39,7 +39,7 @@ func (t *tally) verdict(a producer.Ack, err error, at position) {
 	p.records, p.first, p.last = p.records+1, min(p.first, a.Offset), max(p.last, a.Offset)
 }
 
-// table is a row for each partition that got records.
+// table returns a row for each partition that got records.
 func (t *tally) table() *cli.Table {
 	out := cli.NewTable("topic", "partition", "records", "first_offset", "last_offset")
 	var partitions []int32
@@ -53,7 +53,7 @@ func (t *tally) table() *cli.Table {
 	return out
 }
 
-// err says what failed, in detail for the first.
+// err describes the first records that failed, and says how many failed in all.
 func (t *tally) err() error {
 	if t.failed == 0 {
 		return nil

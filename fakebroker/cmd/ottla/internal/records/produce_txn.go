@@ -11,16 +11,16 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 )
 
-// sink is where produce writes to. Both functions are called by the command's one goroutine.
+// sink is a plain producer or a transaction. One goroutine calls both functions.
 type sink struct {
 	submit func(ctx context.Context, rec producer.Record, done func(producer.Ack, error)) error
-	// end gives every record its verdict, also after an interruption: what is in the buffer was taken over. spoilt tells that
-	// not everything could be read.
+	// end waits for the results of all submitted records, also after Ctrl-C. spoilt means that the input ended with an
+	// error, so a transaction must abort.
 	end    func(ctx context.Context, spoilt bool) error
-	atomic bool // when end fails nothing is written
+	atomic bool // a transaction: its records count only if end succeeds
 }
 
-// sink is a plain producer, or with --txn-id or transactional.id one transaction.
+// sink returns a plain producer, or one transaction if --txn-id or transactional.id is set.
 func (c *ProduceCmd) sink(ctx context.Context, s *cli.Session) (*sink, error) {
 	if id := cmp.Or(c.TxnID, s.Txn.ID); id != "" {
 		return transactionSink(ctx, s, id)
@@ -32,10 +32,10 @@ func (c *ProduceCmd) sink(ctx context.Context, s *cli.Session) (*sink, error) {
 	return &sink{submit: p.Submit, end: func(ctx context.Context, _ bool) error { return p.Shutdown(ctx) }}, nil
 }
 
-// errAborted says that readers with isolation.level=read_committed see nothing of what was written.
+// errAborted means that consumers with isolation.level=read_committed see none of the records.
 var errAborted = errors.New("the transaction was aborted: nothing was written")
 
-// transactionSink is a sink that commits when all was read and written, and else aborts.
+// transactionSink returns a sink that commits if all input was read and written, and aborts otherwise.
 func transactionSink(ctx context.Context, s *cli.Session, id string) (*sink, error) {
 	cfg := s.Txn
 	cfg.ID, cfg.Producer = id, s.Producer

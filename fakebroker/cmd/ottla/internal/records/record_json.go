@@ -11,12 +11,12 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
-// A record is one line of JSON, the same for consume and produce:
+// recordJSON is a record as consume prints it and produce reads it:
 //
-//	{"topic":"orders","partition":0,"offset":7,"timestamp":1700000000000,"key":"k","value":"v","headers":[{"key":"a","value":"b"}]}
+//	{"topic":"t","partition":0,"offset":7,"timestamp":1700000000000,"key":"k","value":"v","headers":[...]}
 //
-// Nothing is lost on the way: null is null, and bytes that are not UTF-8 stand in base64 under a key that says so
-// (key_base64, value_base64). topic and offset say where the record was; produce goes by the topic of its command line.
+// The form loses nothing: null stays null, and bytes that are not UTF-8 go into key_base64 or value_base64. produce
+// ignores topic and offset.
 type recordJSON struct {
 	Topic         string       `json:"topic,omitempty"`
 	Partition     *wholeNumber `json:"partition,omitempty"`
@@ -46,15 +46,15 @@ type headerJSON struct {
 	bytesJSON
 }
 
-// bytesJSON are a key and a value, each under one of two names.
+// bytesJSON holds a key and a value, each either as JSON or in base64.
 type bytesJSON struct {
-	Key         json.RawMessage `json:"key,omitempty"` // a string or null
+	Key         json.RawMessage `json:"key,omitempty"` // consume prints a string or null, unless it decodes
 	KeyBase64   []byte          `json:"key_base64,omitempty"`
 	Value       json.RawMessage `json:"value,omitempty"`
 	ValueBase64 []byte          `json:"value_base64,omitempty"`
 }
 
-// textOrBytes puts bytes under one of the names.
+// textOrBytes returns b as a JSON string if it is UTF-8, and otherwise as the bytes for a base64 field.
 func textOrBytes(b []byte) (text json.RawMessage, base64 []byte) {
 	switch {
 	case b == nil:
@@ -65,7 +65,7 @@ func textOrBytes(b []byte) (text json.RawMessage, base64 []byte) {
 	return nil, b
 }
 
-// recordToJSON is a record as a line, without its end.
+// recordToJSON encodes a record on one line, without a line feed.
 func recordToJSON(r *decodedRecord) []byte {
 	out := recordJSON{Topic: r.Topic, Partition: new(wholeNumber(r.Partition)), Offset: new(wholeNumber(r.Offset)),
 		LogAppendTime: r.TimestampType == consumer.LogAppendTime}

@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// RedriveCmd sends dead letters back.
+// RedriveCmd sends the records of a dead letter queue (DLQ) back to their topics.
 type RedriveCmd struct {
 	cli.Connection
 	cli.OutputFlag

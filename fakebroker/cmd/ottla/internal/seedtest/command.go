@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
-// Cmd runs tests of any Go module under seeds.
+// Cmd runs the tests of any Go module with random seeds that decide the goroutine schedule.
 type Cmd struct {
 	Packages  []string      `arg:"" optional:"" name:"package" help:"Packages to test, as for go test. Default: the one in this folder. Other flags of go test follow behind --."`
 	Seeds     string        `default:"100" placeholder:"N" help:"Run each test N times, with the seeds 1 to N. For others, name a range, as in 1001-2000 (default: 100)."`
@@ -29,7 +29,7 @@ type Cmd struct {
 	Timeout   time.Duration `default:"1m" help:"Stop a test that takes longer than this with one seed, in real time."`
 }
 
-// Help is the rest of the help.
+// Help is the long text of --help.
 func (Cmd) Help() string {
 	return `A test inside testing/synctest takes its time from the test. With 'ottla test' it also takes from a seed what is left to chance: which
 goroutine runs next, which case of a select, the order of maps, math/rand and crypto/rand. The same seed gives the same run. The code
@@ -73,7 +73,7 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	return NewReport(c, io).Run(ctx, tests, first, last)
 }
 
-// seeds are the first and the last seed to run.
+// seeds returns the first and the last seed to run.
 func (c *Cmd) seeds() (first, last uint64, err error) {
 	if c.Seed != nil {
 		return *c.Seed, *c.Seed, nil
@@ -122,7 +122,7 @@ func (c *Cmd) build(ctx context.Context, io cli.Streams) (tests []seeds.Test, er
 	return tests, err
 }
 
-// show runs tests once and lets them print.
+// show runs the tests with one seed, and passes their output through.
 func (c *Cmd) show(ctx context.Context, io cli.Streams, tests []seeds.Test, seed uint64) error {
 	failed := 0
 	for _, t := range tests {

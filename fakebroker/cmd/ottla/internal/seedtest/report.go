@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
 )
 
-// Report tells people what seeds found.
+// Report runs tests with many seeds, and prints the failures and a summary.
 type Report struct {
 	cmd   *Cmd
 	io    cli.Streams
@@ -24,7 +24,7 @@ type Report struct {
 
 	runs, all uint64
 	progress  *cli.Progress
-	fixed     []string // tests without a bubble
+	fixed     []string // tests that do not use testing/synctest, so that seeds change nothing
 	failures  []*seedFailure
 }
 
@@ -33,16 +33,16 @@ func NewReport(c *Cmd, io cli.Streams) *Report {
 	return &Report{cmd: c, io: io, began: time.Now(), progress: cli.NewProgress(io.Err, progressSteps)}
 }
 
-// seedFailure is a test that failed, with the first seed that showed it and how many others did.
+// seedFailure is a failed test, with the first seed that failed and the number of further ones.
 type seedFailure struct {
 	seeds.Run
 	more   int
-	others []string // the first of these
+	others []string // the first maxOtherSeeds of the further seeds
 }
 
 const maxOtherSeeds = 50
 
-// run runs all seeds. Tests without a bubble run once.
+// Run runs each test with the seeds first to last. A test that does not use testing/synctest runs once.
 func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64) error {
 	s.all = uint64(len(tests)) * (last - first + 1)
 	var seeded []seeds.Test
@@ -70,7 +70,7 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 	return s.sum(len(seeded))
 }
 
-// ended takes in one run. False stops the others.
+// Add records the result of one run. It returns false if the remaining runs should be skipped.
 func (s *Report) Add(r seeds.Run) bool {
 	s.runs++
 	s.showProgress()
@@ -105,7 +105,7 @@ func (s *Report) showProgress() {
 // has no bubble.
 const progressSteps = 10_000
 
-// describe prints a failure, whether it repeats, and how.
+// describe prints a failure, runs its seed again to see whether it repeats, and prints the command for that.
 func (s *Report) describe(ctx context.Context, f *seedFailure) {
 	fmt.Fprintf(s.io.Out, "--- FAIL: %s with seed %d\n%s", f.Test.Name, f.Seed, Excerpt(f.Output))
 	if f.more > 0 {
@@ -134,7 +134,7 @@ func (s *Report) describe(ctx context.Context, f *seedFailure) {
 	fmt.Fprintf(s.io.Out, "\n    %s\n\n", command)
 }
 
-// folder is a package as people write it.
+// folder returns a package's directory as an argument for go test, such as ./orders.
 func (s *Report) folder(dir string) string {
 	if here, err := os.Getwd(); err == nil {
 		if rel, err := filepath.Rel(here, dir); err == nil && !strings.HasPrefix(rel, "..") {
@@ -144,7 +144,7 @@ func (s *Report) folder(dir string) string {
 	return dir
 }
 
-// sum prints the last lines.
+// sum prints the summary, and returns an error if a test failed.
 func (s *Report) sum(seeded int) error {
 	if len(s.fixed) > 0 {
 		slices.Sort(s.fixed)
@@ -171,7 +171,7 @@ const (
 
 var goroutine = regexp.MustCompile(`(?m)^goroutine \d+ .*:$`)
 
-// Excerpt is what helps to understand a failure at first sight: the end of the output, without the stacks of all other goroutines.
+// Excerpt shortens a failed test's output to its start and its end. It keeps the stacks of two goroutines at most.
 func Excerpt(output []byte) string {
 	left := ""
 	if stacks := goroutine.FindAllIndex(output, -1); len(stacks) > 2 {

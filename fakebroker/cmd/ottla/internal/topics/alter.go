@@ -22,7 +22,7 @@ type alterCmd struct {
 	DryRun       bool              `help:"Change nothing. Only check whether it would succeed."`
 }
 
-// Run changes configurations first, since those can be taken back.
+// Run changes the configs before it adds partitions, because only configs can be changed back.
 func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.Partitions == 0 && len(c.Config) == 0 && len(c.DeleteConfig) == 0 {
 		return cli.UsageError(errors.New("topics alter: nothing to change: use --partitions, --config or --delete-config"))
@@ -57,7 +57,7 @@ func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// known tells of configurations to be taken back that the topic cannot have: brokers think nothing of that.
+// known returns an error if --delete-config names an unknown config. Brokers would ignore it.
 func (c *alterCmd) known(ctx context.Context, s *cli.Session) error {
 	if len(c.DeleteConfig) == 0 {
 		return nil

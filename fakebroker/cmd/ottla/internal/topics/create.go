@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// createCmd creates topics that are all alike.
+// createCmd creates topics with the same settings.
 type createCmd struct {
 	cli.Connection
 	cli.OutputFlag
@@ -24,7 +24,7 @@ type createCmd struct {
 	DryRun      bool              `help:"Change nothing. Only check whether it would succeed."`
 }
 
-// Run creates the topics and prints what became of them; those that failed are told on stderr.
+// Run prints a row for each new topic, and returns the errors of the others.
 func (c *createCmd) Run(ctx context.Context, io cli.Streams) error {
 	topics, err := newTopics(c.Topics, admin.NewTopic{Partitions: c.Partitions, Replicas: c.Replicas, Configs: c.Config})
 	if err != nil {
@@ -35,7 +35,7 @@ func (c *createCmd) Run(ctx context.Context, io cli.Streams) error {
 		if c.DryRun {
 			create = s.Admin.ValidateTopics
 		}
-		rows, _ := create(ctx, topics...) // errors are in the rows
+		rows, _ := create(ctx, topics...) // each row has its own error
 		t := cli.NewTable("name", "id", "partitions", "replicas")
 		var errs []error
 		for _, r := range rows {

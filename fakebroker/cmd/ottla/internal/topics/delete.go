@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// deleteCmd deletes topics, after it has shown what goes with them.
+// deleteCmd deletes topics, after it has shown how much they hold.
 type deleteCmd struct {
 	cli.Connection
 	cli.OutputFlag
@@ -16,11 +16,11 @@ type deleteCmd struct {
 	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
 }
 
-// Run prints partitions and offsets of the topics, and deletes them if told to. Missing topics are errors, and do not keep
-// the others.
+// Run prints the size of the topics, and deletes them with --yes. An unknown topic is an error, but the others are
+// still deleted.
 func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // each row has its own error
 		failed := []error{s.TopicErrors(ctx, topics)}
 		var partitions []admin.TopicPartition
 		var names []string
@@ -43,7 +43,7 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		t := cli.NewTable("name", "partitions", "offsets", "deleted")
 		deleted := map[string]bool{}
 		if c.Yes && len(names) > 0 {
-			rows, _ := s.Admin.DeleteTopics(ctx, names...) // errors are in the rows
+			rows, _ := s.Admin.DeleteTopics(ctx, names...) // each row has its own error
 			for _, r := range rows {
 				deleted[r.Name] = r.Err == nil
 				failed = append(failed, r.Err)

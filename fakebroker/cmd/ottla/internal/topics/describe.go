@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// describeCmd shows topics in full.
+// describeCmd shows the partitions and configs of topics.
 type describeCmd struct {
 	cli.Connection
 	cli.OutputFlag
@@ -18,12 +18,12 @@ type describeCmd struct {
 	Unavailable     bool     `help:"Show only partitions without a leader."`
 }
 
-// Run prints, for people, a line for each topic and a table of its partitions; otherwise an object for each topic.
+// Run prints a heading and a table of partitions for each topic. In JSON, each topic is one object.
 func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		topics, err := s.Admin.ListTopics(ctx)
 		if len(c.Topics) > 0 {
-			topics, _ = s.Admin.DescribeTopics(ctx, c.Topics...) // errors are in the rows
+			topics, _ = s.Admin.DescribeTopics(ctx, c.Topics...) // each row has its own error
 			err = s.TopicErrors(ctx, topics)
 		}
 		var resources []admin.Resource
@@ -47,7 +47,7 @@ func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 			partitions := c.partitions(t)
 			if len(partitions.Rows) == 0 && len(t.Partitions) > 0 {
-				continue // nothing wrong with it
+				continue // no partition matches --under-replicated or --unavailable
 			}
 			if c.Output == "table" {
 				printTopic(io, t, changed[t.Name])
@@ -69,13 +69,13 @@ func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// rawJSON is JSON that is there already.
+// rawJSON is a value that is already encoded.
 type rawJSON []byte
 
 // MarshalJSON implements json.Marshaler.
 func (r rawJSON) MarshalJSON() ([]byte, error) { return r, nil }
 
-// partitions is the table of a topic's partitions.
+// partitions returns a table of the topic's partitions that match the flags.
 func (c *describeCmd) partitions(topic admin.Topic) *cli.Table {
 	t := cli.NewTable("partition", "leader", "leader_epoch", "replicas", "isr", "offline")
 	for _, p := range topic.Partitions {
@@ -87,7 +87,7 @@ func (c *describeCmd) partitions(topic admin.Topic) *cli.Table {
 	return t
 }
 
-// printTopic is a topic's head line.
+// printTopic prints the heading of a topic.
 func printTopic(io cli.Streams, t admin.Topic, configs map[string]string) {
 	var words []string
 	for _, k := range sortedKeys(configs) {
@@ -96,7 +96,7 @@ func printTopic(io cli.Streams, t admin.Topic, configs map[string]string) {
 	fmt.Fprintf(io.Out, "topic %s  id %s  partitions %d  replicas %d  configs %s\n", t.Name, t.ID, len(t.Partitions), t.Replicas(), cli.CellText(strings.Join(words, " ")))
 }
 
-// setOnTopic are the configurations that somebody set on a topic itself.
+// setOnTopic returns the configs that are set on the topic itself, without those inherited from the broker.
 func setOnTopic(r admin.ResourceConfigs) map[string]string {
 	set := map[string]string{}
 	for _, e := range r.Entries {

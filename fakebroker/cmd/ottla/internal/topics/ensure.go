@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// ensureCmd creates and changes topics so that they are all alike.
+// ensureCmd creates or changes topics until they have the given settings.
 type ensureCmd struct {
 	cli.Connection
 	cli.OutputFlag
@@ -39,7 +39,7 @@ func (c *ensureCmd) Run(ctx context.Context, io cli.Streams) error {
 		if c.DryRun {
 			opts = append(opts, admin.DryRun())
 		}
-		rows, _ := s.Admin.EnsureTopics(ctx, topics, opts...) // errors are in the rows
+		rows, _ := s.Admin.EnsureTopics(ctx, topics, opts...) // each row has its own error
 		t := cli.NewTable("name", "action", "changed", "left_alone")
 		var errs []error
 		for _, r := range rows {
@@ -66,12 +66,12 @@ func (c *ensureCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// setting is a property of a topic with the value before and the value that was asked for.
+// setting is a difference between a topic's current value and the requested one.
 type setting struct {
 	Name  string  `json:"name"`
 	Found *string `json:"found"` // null: the topic had none
-	Asked *string `json:"asked"` // null: not asked for
-	link  string  // between both values in a table
+	Asked *string `json:"asked"` // null: not requested
+	link  string  // printed between the two values in a table
 }
 
 func settings(differences []admin.TopicDifference, link string) []setting {
@@ -88,7 +88,7 @@ func settings(differences []admin.TopicDifference, link string) []setting {
 	return out
 }
 
-// String is the setting in a table, such as partitions=3->6.
+// String formats the setting for a table, such as partitions=3->6.
 func (s setting) String() string {
 	switch {
 	case s.Found == nil && s.Asked == nil:

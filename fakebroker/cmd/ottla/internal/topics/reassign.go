@@ -22,7 +22,7 @@ type reassignCmd struct {
 	Execute    bool     `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
 }
 
-// Run begins or cancels moves, or lists them.
+// Run starts or cancels reassignments. Without partitions it lists the running ones.
 func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 	if (len(c.Partitions) > 0) != (len(c.To) > 0 || c.Cancel) {
 		return cli.UsageError(errors.New("topics reassign: name partitions together with --to or --cancel, such as orders:0 --to 2,3"))

@@ -1,6 +1,6 @@
 package topics
 
-// Cmd are the commands about topics; each has a file.
+// Cmd groups the commands of 'ottla topics'.
 type Cmd struct {
 	List          listCmd          `cmd:"" help:"List topics."`
 	Create        createCmd        `cmd:"" help:"Create topics."`
