@@ -23,7 +23,7 @@ type dumpLogCmd struct {
 // Run prints the files in the order of the command line. It goes on after an unreadable file, and returns all errors at
 // the end.
 func (c *dumpLogCmd) Run(io cli.Streams) error {
-	files, err := expandFolders(c.Files)
+	files, err := expandDirs(c.Files)
 	if err != nil {
 		return fmt.Errorf("dump-log: %w", err)
 	}
@@ -37,8 +37,8 @@ func (c *dumpLogCmd) Run(io cli.Streams) error {
 	return errors.Join(failed...)
 }
 
-// expandFolders replaces each directory by the printable files below it. A file that is named itself is always kept.
-func expandFolders(names []string) (files []string, err error) {
+// expandDirs replaces each directory by the printable files below it. A file that is named itself is always kept.
+func expandDirs(names []string) (files []string, err error) {
 	for _, name := range names {
 		err := filepath.WalkDir(name, func(path string, entry iofs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() {

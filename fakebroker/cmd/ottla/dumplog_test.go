@@ -42,7 +42,7 @@ func unpack(t *testing.T) string {
 
 func TestDumpLogReadsAWholeFolderOfApacheKafka(t *testing.T) {
 	dir := unpack(t)
-	files, err := expandFolders([]string{dir})
+	files, err := expandDirs([]string{dir})
 	require.NoError(t, err)
 	for _, args := range [][]string{{"dump-log", dir}, {"dump-log", "--print-data-log", dir}} {
 		code, out, errs := command(t, args...)

@@ -127,7 +127,7 @@ func newParser(command string, opts ...kong.Option) *kong.Kong {
 	parser := kong.Must(&commandLine{}, slices.Concat(opts, cli.NumberParsers(), []kong.Option{
 		kong.Name("ottla"),
 		kong.Description("A complete Kafka broker in one binary, and tools for any Kafka cluster."),
-		only(command),
+		onlyCommand(command),
 		kong.Vars{"resource": manage.ResourceHelp},
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 	})...)
@@ -136,9 +136,9 @@ func newParser(command string, opts ...kong.Option) *kong.Kong {
 	return parser
 }
 
-// only removes all other commands from the parser, if command exists. Building them takes as long as starting a
+// onlyCommand removes all other commands from the parser, if command exists. Building them takes as long as starting a
 // cluster.
-func only(command string) kong.Option {
+func onlyCommand(command string) kong.Option {
 	var others []string
 	for f := range reflect.TypeFor[commandLine]().Fields() {
 		if cmp.Or(f.Tag.Get("name"), strings.ToLower(f.Name)) != command {

@@ -15,8 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 )
 
-// bank starts a broker with a committed transaction, an open one, and an unused transactional id.
-func bank(t *testing.T) (broker, *txn.Tx) {
+// startWithTransactions starts a broker with a committed transaction, an open one, and an unused transactional id.
+func startWithTransactions(t *testing.T) (broker, *txn.Tx) {
 	k := startBroker(t, fakebroker.Topic("orders", 3), fakebroker.Topic("payments", 1))
 	begin := func(id string, records ...producer.Record) *txn.Tx {
 		s, err := txn.New(t.Context(), k.cl, id)
@@ -49,7 +49,7 @@ func timeless(out string) string {
 }
 
 func TestTransactionsArePrintedInEveryForm(t *testing.T) {
-	bank(t)
+	startWithTransactions(t)
 	for _, form := range []string{"table", "json", "jsonl"} {
 		golden(t, "txns_list."+form, succeeds(t, "txns", "list", "-o", form))
 		golden(t, "producers."+form, timeless(succeeds(t, "producers", "describe", "orders", "payments:0", "-o", form)))
@@ -82,7 +82,7 @@ func TestTransactionsArePrintedInEveryForm(t *testing.T) {
 }
 
 func TestTransactionsAreAbortedAfterALook(t *testing.T) {
-	k, open := bank(t)
+	k, open := startWithTransactions(t)
 	code, out, errs := typed(t, "", "txns", "abort", "packing")
 	require.Zero(t, code, errs)
 	require.Contains(t, errs, "nothing was aborted: add --execute")
@@ -123,7 +123,7 @@ func TestTransactionsAreAbortedAfterALook(t *testing.T) {
 
 // A hanging transaction is found, and aborted with --execute. A live one in the same partition is not touched.
 func TestHangingTransactionsAreAbortedAfterALook(t *testing.T) {
-	k, open := bank(t)
+	k, open := startWithTransactions(t)
 	since := time.Date(2026, 1, 31, 9, 0, 0, 0, time.UTC)
 	_, err := k.HangTransaction(t.Context(), "orders", 0, since)
 	require.NoError(t, err)

@@ -24,7 +24,7 @@ func usage(err error, args []string) string {
 		}
 	}
 	command := strings.Join(words, " ")
-	return fmt.Sprintf("ottla: %s\nottla: see '%s --help'\n", reworded(err.Error(), command, node, args), command)
+	return fmt.Sprintf("ottla: %s\nottla: see '%s --help'\n", rewordParseError(err.Error(), command, node, args), command)
 }
 
 var (
@@ -33,8 +33,8 @@ var (
 	unknownFlag     = regexp.MustCompile(`^unknown flag (-\S+?)(, did you mean (.*))?$`)
 )
 
-// reworded rewrites an error of kong in plain words, and adds a hint where there is one.
-func reworded(text, command string, node *kong.Node, args []string) string {
+// rewordParseError rewrites an error of kong in plain words, and adds a hint where there is one.
+func rewordParseError(text, command string, node *kong.Node, args []string) string {
 	text = strings.Replace(text, `must be one of "",`, "must be one of ", 1) // "" stands for "not given"
 	var commands []string
 	if node != nil {
@@ -51,7 +51,7 @@ func reworded(text, command string, node *kong.Node, args []string) string {
 	if m := extraArgument.FindStringSubmatch(text); m != nil && len(commands) > 0 {
 		switch {
 		case m[3] != "":
-			return fmt.Sprintf("unknown command '%s', did you mean %s?", m[1], meant(m[1], strings.TrimSuffix(m[3], "?")))
+			return fmt.Sprintf("unknown command '%s', did you mean %s?", m[1], narrowSuggestions(m[1], strings.TrimSuffix(m[3], "?")))
 		case len(args) > 1 && node.Parent == nil && slices.Contains(subcommands(node, habits.Plural(args[1])), args[0]):
 			return fmt.Sprintf("unknown command '%s', did you mean 'ottla %s %s'?", m[1], habits.Plural(args[1]), args[0])
 		}
@@ -90,8 +90,8 @@ func subcommands(root *kong.Node, name string) (names []string) {
 	return names
 }
 
-// meant narrows kong's suggestions, such as 'one of "serve", "users"', if exactly one begins with the typed word.
-func meant(word, guesses string) string {
+// narrowSuggestions narrows kong's suggestions, such as 'one of "serve", "users"', if exactly one begins with the typed word.
+func narrowSuggestions(word, guesses string) string {
 	list, several := strings.CutPrefix(guesses, "one of ")
 	if !several {
 		return guesses

@@ -78,7 +78,7 @@ func (c *Connection) open(ctx context.Context, io Streams) (*Session, error) {
 	if _, set := properties["default.api.timeout.ms"]; set {
 		s.Timeout = s.Client.Config().APITimeout
 	}
-	if err := s.reach(ctx, io, s.Timeout, watch); err != nil {
+	if err := s.awaitBroker(ctx, io, s.Timeout, watch); err != nil {
 		s.Close(ctx)
 		return nil, err
 	}
@@ -135,9 +135,9 @@ func (c *Connection) bootstrap(profile *Profile, inProperties bool) string {
 const connectAdvice = "is a broker running there? 'ottla doctor' checks each step. Use -b HOST:PORT or --profile NAME " +
 	"for another cluster, and --command-config FILE or -X key=value for TLS and authentication"
 
-// reach waits until a broker responds. Meanwhile it prints why the last attempt to connect failed.
-func (s *Session) reach(ctx context.Context, io Streams, patience time.Duration, watch *dialWatch) error {
-	bounded, cancel := context.WithTimeout(ctx, patience)
+// awaitBroker waits until a broker responds. Meanwhile it prints why the last attempt to connect failed.
+func (s *Session) awaitBroker(ctx context.Context, io Streams, timeout time.Duration, watch *dialWatch) error {
+	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { // ends with its request, which ends with bounded

@@ -31,12 +31,12 @@ func JoinErrors(errs []error) error {
 	if len(errs) < 2 {
 		return errors.Join(errs...)
 	}
-	return &lines{errs}
+	return &joinedError{errs}
 }
 
-type lines struct{ errs []error }
+type joinedError struct{ errs []error }
 
-func (l *lines) Error() string {
+func (l *joinedError) Error() string {
 	texts := make([]string, len(l.errs))
 	for i, err := range l.errs {
 		texts[i] = err.Error()
@@ -44,7 +44,7 @@ func (l *lines) Error() string {
 	return strings.Join(texts, "\nottla: ")
 }
 
-func (l *lines) Unwrap() []error { return l.errs }
+func (l *joinedError) Unwrap() []error { return l.errs }
 
 // WorkOrPrintError returns the error of a command's work if there is one, and otherwise that of printing its result.
 func WorkOrPrintError(print, work error) error {

@@ -14,8 +14,8 @@ import (
 
 // unknownName is the error for a name that does not exist. It may suggest a similar name and a next step.
 type unknownName struct {
-	kind, name, meant, todo string
-	err                     error
+	kind, name, suggestion, advice string
+	err                            error
 }
 
 // NotFound reports that there is no such name. It suggests the closest of the existing ones, and adds advice.
@@ -25,11 +25,11 @@ func NotFound(kind, name string, existing []string, advice string, cause error) 
 
 func (e *unknownName) Error() string {
 	message := fmt.Sprintf("%s '%s' does not exist", e.kind, text.Escape(e.name))
-	if e.meant != "" {
-		message += fmt.Sprintf("; did you mean '%s'?", text.Escape(e.meant))
+	if e.suggestion != "" {
+		message += fmt.Sprintf("; did you mean '%s'?", text.Escape(e.suggestion))
 	}
-	if e.todo != "" {
-		message += "\nottla: " + e.todo
+	if e.advice != "" {
+		message += "\nottla: " + e.advice
 	}
 	return message
 }

@@ -31,8 +31,8 @@ type finding struct {
 	code        int // exit code; ExitConnect if zero
 }
 
-// visit holds the state of one run of 'ottla doctor'.
-type visit struct {
+// checker holds the state of one run of 'ottla doctor'.
+type checker struct {
 	cmd       *Cmd
 	io        cli.Streams
 	cl        *client.Client
@@ -50,17 +50,17 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 		return err
 	}
 	defer s.Close(ctx)
-	v := &visit{cmd: c, io: io, cl: s.Client, rows: cli.NewTable("step", "ok", "found", "advice")}
-	err = v.examine(ctx, s)
+	v := &checker{cmd: c, io: io, cl: s.Client, rows: cli.NewTable("step", "ok", "found", "advice")}
+	err = v.checkAll(ctx, s)
 	if c.Output != "table" {
 		err = errors.Join(v.rows.Print(io.Out, c.Output), err)
 	}
 	return err
 }
 
-func (v *visit) examine(ctx context.Context, s *cli.Session) error {
+func (v *checker) checkAll(ctx context.Context, s *cli.Session) error {
 	for i := range v.cl.Config().Seeds {
-		if err := v.seed(ctx, int32(-1-i)); err != nil {
+		if err := v.checkBootstrap(ctx, int32(-1-i)); err != nil {
 			return err
 		}
 	}
@@ -69,28 +69,28 @@ func (v *visit) examine(ctx context.Context, s *cli.Session) error {
 		return v.failed("metadata", err)
 	}
 	for _, n := range top.Nodes() {
-		if err := v.advertised(ctx, n); err != nil {
+		if err := v.checkAdvertised(ctx, n); err != nil {
 			return err
 		}
 	}
-	return v.permissions(ctx, s)
+	return v.checkPermissions(ctx, s)
 }
 
-// say prints a finding. If the check failed, it returns the error that ends the command.
-func (v *visit) say(f finding) error {
-	sick := f.err != nil
-	if sick {
+// report prints a finding. If the check failed, it returns the error that ends the command.
+func (v *checker) report(f finding) error {
+	failed := f.err != nil
+	if failed {
 		f.found = strings.ReplaceAll(f.err.Error(), "; hint: "+f.advice, "")
 	}
-	v.rows.Add(f.step, !sick, f.found, cli.NilIfEmpty(f.advice))
+	v.rows.Add(f.step, !failed, f.found, cli.NilIfEmpty(f.advice))
 	if v.cmd.Output == "table" {
 		word := "ok"
-		if sick {
+		if failed {
 			word = "WRONG"
 		}
 		fmt.Fprintf(v.io.Out, "%-6s %-12s %s\n", word, f.step, cli.CellText(f.found))
 	}
-	if !sick {
+	if !failed {
 		return nil
 	}
 	if f.advice == "" {
@@ -99,12 +99,12 @@ func (v *visit) say(f finding) error {
 	return cli.WithExitCode(cmp.Or(f.code, cli.ExitConnect), errors.New(f.advice))
 }
 
-func (v *visit) ok(step, format string, args ...any) error {
-	return v.say(finding{step: step, found: fmt.Sprintf(format, args...)})
+func (v *checker) ok(step, format string, args ...any) error {
+	return v.report(finding{step: step, found: fmt.Sprintf(format, args...)})
 }
 
 // failed reports an error of the client, with the client's hint as the advice.
-func (v *visit) failed(step string, err error) error {
+func (v *checker) failed(step string, err error) error {
 	f := finding{step: step, err: err}
 	if op := (*client.OpError)(nil); errors.As(err, &op) {
 		f.advice = op.Hint
@@ -112,11 +112,11 @@ func (v *visit) failed(step string, err error) error {
 			f.err = op.Err
 		}
 	}
-	return v.say(f)
+	return v.report(f)
 }
 
 // diagnose calls Client.Diagnose, and prints a notice if that takes long.
-func (v *visit) diagnose(ctx context.Context, broker int32) (d client.Diagnosis, err error) {
+func (v *checker) diagnose(ctx context.Context, broker int32) (d client.Diagnosis, err error) {
 	done := make(chan struct{})
 	go func() { // Diagnose has its own timeout
 		defer close(done)
@@ -132,8 +132,8 @@ func (v *visit) diagnose(ctx context.Context, broker int32) (d client.Diagnosis,
 	return d, err
 }
 
-// seed checks one bootstrap address. The client numbers them -1, -2 and so on.
-func (v *visit) seed(ctx context.Context, broker int32) error {
+// checkBootstrap checks one bootstrap address. The client numbers them -1, -2 and so on.
+func (v *checker) checkBootstrap(ctx context.Context, broker int32) error {
 	addr := v.cl.Config().Seeds[-1-broker]
 	host, _, _ := net.SplitHostPort(addr)
 	if net.ParseIP(host) == nil {
@@ -148,13 +148,13 @@ func (v *visit) seed(ctx context.Context, broker int32) error {
 		}
 		return v.failed("port", err)
 	}
-	v.ok("port", "%s takes connections (%s)", addr, short(d.Connect))
+	v.ok("port", "%s takes connections (%s)", addr, formatDuration(d.Connect))
 	security := v.cl.Config().Security
 	if security.UsesTLS() {
 		if d.TLS == nil {
 			return v.failed("TLS", err)
 		}
-		v.ok("TLS", "%s (%s)", tlsText(d.TLS, time.Now()), short(d.Encrypt))
+		v.ok("TLS", "%s (%s)", tlsText(d.TLS, time.Now()), formatDuration(d.Encrypt))
 	}
 	if d.Login == 0 {
 		if errors.Is(err, client.ErrAuth) {
@@ -168,17 +168,17 @@ func (v *visit) seed(ctx context.Context, broker int32) error {
 	}
 	v.principal = principalOf(d, v.cl.Config())
 	if security.UsesSASL() {
-		v.ok("login", "%s by %s (%s); this port takes %s", v.principal, v.cl.Config().SASL.Name(), short(d.Login), strings.Join(d.Mechanisms, ", "))
+		v.ok("login", "%s by %s (%s); this port takes %s", v.principal, v.cl.Config().SASL.Name(), formatDuration(d.Login), strings.Join(d.Mechanisms, ", "))
 	}
-	return v.ok("metadata", "cluster %s with %s (%s)", d.ClusterID, cli.Count(len(d.Brokers), "broker"), short(d.Metadata))
+	return v.ok("metadata", "cluster %s with %s (%s)", d.ClusterID, cli.Count(len(d.Brokers), "broker"), formatDuration(d.Metadata))
 }
 
-// advertised checks a broker's advertised address (advertised.listeners).
-func (v *visit) advertised(ctx context.Context, n client.Node) error {
+// checkAdvertised checks a broker's advertised address (advertised.listeners).
+func (v *checker) checkAdvertised(ctx context.Context, n client.Node) error {
 	step := fmt.Sprintf("broker %d", n.ID)
 	d, err := v.diagnose(ctx, n.ID)
 	if err != nil {
 		return v.failed(step, err)
 	}
-	return v.ok(step, "clients are sent to %s, which answers (%s)", n.Addr(), short(d.Connect+d.Encrypt+d.Login+d.Metadata))
+	return v.ok(step, "clients are sent to %s, which answers (%s)", n.Addr(), formatDuration(d.Connect+d.Encrypt+d.Login+d.Metadata))
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// permissions checks the permissions that --read, --write and --group name.
-func (v *visit) permissions(ctx context.Context, s *cli.Session) error {
+// checkPermissions checks the permissions that --read, --write and --group name.
+func (v *checker) checkPermissions(ctx context.Context, s *cli.Session) error {
 	topics, err := s.Admin.ListTopics(ctx)
 	if err != nil {
 		return v.failed("topics", err)
@@ -25,12 +25,12 @@ func (v *visit) permissions(ctx context.Context, s *cli.Session) error {
 		v.ok("topics", "%s sees %s", v.principal, cli.Count(len(topics), "topic"))
 	}
 	for _, topic := range v.cmd.Read {
-		if err := v.mayTopic(ctx, s, acl.Read, topic); err != nil {
+		if err := v.checkTopic(ctx, s, acl.Read, topic); err != nil {
 			return err
 		}
 	}
 	for _, topic := range v.cmd.Write {
-		if err := v.mayTopic(ctx, s, acl.Write, topic); err != nil {
+		if err := v.checkTopic(ctx, s, acl.Write, topic); err != nil {
 			return err
 		}
 	}
@@ -38,15 +38,15 @@ func (v *visit) permissions(ctx context.Context, s *cli.Session) error {
 		if strings.Contains(group, ",") {
 			fmt.Fprintf(v.io.Err, "ottla: -g %s is one group: repeat -g to check several\n", group)
 		}
-		if err := v.mayJoin(ctx, group); err != nil {
+		if err := v.checkGroup(ctx, group); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// mayTopic checks an operation against the topic's authorized operations in Metadata. It reads and writes no records.
-func (v *visit) mayTopic(ctx context.Context, s *cli.Session, o acl.Operation, topic string) error {
+// checkTopic checks an operation against the topic's authorized operations in Metadata. It reads and writes no records.
+func (v *checker) checkTopic(ctx context.Context, s *cli.Session, o acl.Operation, topic string) error {
 	req := message.NewMetadataRequest()
 	req.Topics = []message.MetadataRequestTopic{{Name: &topic}}
 	req.AllowAutoTopicCreation, req.IncludeTopicAuthorizedOperations = false, true
@@ -64,7 +64,7 @@ func (v *visit) mayTopic(ctx context.Context, s *cli.Session, o acl.Operation, t
 		case code != errcode.None:
 			err := s.TopicError(ctx, topic, code)
 			what, advice, _ := strings.Cut(err.Error(), "\nottla: ")
-			return v.say(finding{step: "permission", err: errors.New(what), advice: advice, code: cli.ExitFailed})
+			return v.report(finding{step: "permission", err: errors.New(what), advice: advice, code: cli.ExitFailed})
 		case t.TopicAuthorizedOperations&(1<<o) == 0:
 			return v.denied(o, o, acl.Topic(topic))
 		}
@@ -72,8 +72,8 @@ func (v *visit) mayTopic(ctx context.Context, s *cli.Session, o acl.Operation, t
 	return v.ok("permission", "%s may %s %s", v.principal, o, acl.Topic(topic))
 }
 
-// mayJoin sends a heartbeat for an unknown member. The broker authorizes it before it looks for the member.
-func (v *visit) mayJoin(ctx context.Context, group string) error {
+// checkGroup sends a heartbeat for an unknown member. The broker authorizes it before it looks for the member.
+func (v *checker) checkGroup(ctx context.Context, group string) error {
 	req := message.NewHeartbeatRequest()
 	req.GroupId, req.MemberId, req.GenerationId = group, "ottla-doctor", -1
 	_, err := v.cl.Request(ctx, client.Coordinator(client.GroupCoordinator, group), req)
@@ -87,11 +87,11 @@ func (v *visit) mayJoin(ctx context.Context, group string) error {
 }
 
 // denied reports a missing permission, with the command that grants it.
-func (v *visit) denied(missing, wanted acl.Operation, r acl.Resource) error {
+func (v *checker) denied(missing, wanted acl.Operation, r acl.Resource) error {
 	who, what := v.principal, strings.ToLower(r.Type.String())+":"+r.Name
 	if !strings.HasPrefix(who, "User:") {
 		who = "User:NAME"
 	}
-	return v.say(finding{step: "permission", err: fmt.Errorf("%s may not %s %s", v.principal, missing, r), code: cli.ExitFailed,
+	return v.report(finding{step: "permission", err: fmt.Errorf("%s may not %s %s", v.principal, missing, r), code: cli.ExitFailed,
 		advice: fmt.Sprintf("an administrator can allow it: ottla acls set %s %s %s", who, strings.ToLower(wanted.String()), what)})
 }

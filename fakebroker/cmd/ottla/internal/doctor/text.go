@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 )
 
-// short formats a duration with few digits.
-func short(d time.Duration) string {
+// formatDuration formats a duration with few digits.
+func formatDuration(d time.Duration) string {
 	switch {
 	case d < time.Millisecond:
 		return d.Round(10 * time.Microsecond).String()

@@ -37,8 +37,8 @@ func namedOrAllGroups(ctx context.Context, s *cli.Session, names []string) ([]st
 
 // describeGroups returns the groups that could be described, and the joined errors of the others.
 func describeGroups(ctx context.Context, s *cli.Session, names []string) ([]admin.Group, error) {
-	asked, err := namedOrAllGroups(ctx, s, names)
-	rows, _ := s.Admin.DescribeGroups(ctx, asked...) // each row has its own error
+	selected, err := namedOrAllGroups(ctx, s, names)
+	rows, _ := s.Admin.DescribeGroups(ctx, selected...) // each row has its own error
 	errs, good := []error{err}, rows[:0]
 	for _, g := range rows {
 		if g.Err != nil {
@@ -53,8 +53,8 @@ func describeGroups(ctx context.Context, s *cli.Session, names []string) ([]admi
 // describeLag is describeGroups with the lag of each partition. It leaves out a group whose offsets cannot be read. It
 // keeps a partition whose lag is unknown, and reports its error.
 func describeLag(ctx context.Context, s *cli.Session, names []string) ([]admin.GroupLag, error) {
-	asked, err := namedOrAllGroups(ctx, s, names)
-	rows, _ := s.Admin.Lag(ctx, asked...) // each row has its own error
+	selected, err := namedOrAllGroups(ctx, s, names)
+	rows, _ := s.Admin.Lag(ctx, selected...) // each row has its own error
 	errs, good := []error{err}, rows[:0]
 	for _, g := range rows {
 		for _, p := range g.Partitions {

@@ -41,8 +41,8 @@ type ACLsCmd struct {
 	Force      bool `help:"Remove without a question."`
 }
 
-// aclsOf is a resource with the ACLs that the flags describe for it.
-type aclsOf struct {
+// resourceACLs is a resource with the ACLs that the flags describe for it.
+type resourceACLs struct {
 	acl.Resource
 	rules acl.Rules
 }
@@ -65,7 +65,7 @@ func (c *ACLsCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		var all acl.Rules
 		for _, r := range on {
-			fmt.Fprintf(io.Out, "Adding ACLs for resource `%s`: \n %s\n", patternText(r.Resource), entries(r.rules))
+			fmt.Fprintf(io.Out, "Adding ACLs for resource `%s`: \n %s\n", patternText(r.Resource), formatEntries(r.rules))
 			all = append(all, r.rules...)
 		}
 		_, err := s.Admin.CreateACLs(ctx, all...)
@@ -73,7 +73,7 @@ func (c *ACLsCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-func (c *ACLsCmd) check(on []aclsOf) error {
+func (c *ACLsCmd) check(on []resourceACLs) error {
 	actions := 0
 	for _, set := range []bool{c.Add, c.Remove, c.List} {
 		if set {
@@ -108,7 +108,7 @@ func (c *ACLsCmd) check(on []aclsOf) error {
 }
 
 // resources returns the resources that the flags name, each with its ACLs.
-func (c *ACLsCmd) resources() (on []aclsOf, err error) {
+func (c *ACLsCmd) resources() (on []resourceACLs, err error) {
 	pattern := slices.Index([]string{"any", "match", "literal", "prefixed"}, strings.ToLower(c.PatternType)) + 1
 	if pattern == 0 || c.Add && acl.Pattern(pattern) < acl.Literal {
 		return nil, fmt.Errorf("--resource-pattern-type %s: expected literal or prefixed; to list and remove also match and any", c.PatternType)
@@ -133,7 +133,7 @@ func (c *ACLsCmd) resources() (on []aclsOf, err error) {
 			if kind == acl.ClusterType {
 				r.Pattern = acl.Literal
 			}
-			on = append(on, aclsOf{r, c.rules(r, needs)})
+			on = append(on, resourceACLs{r, c.rules(r, needs)})
 		}
 	}
 	add(acl.TopicType, c.Topic, []acl.Operation{acl.Create, acl.Write, acl.Describe}, []acl.Operation{acl.Read, acl.Describe})
@@ -167,11 +167,11 @@ func (c *ACLsCmd) rules(r acl.Resource, operations []acl.Operation) (all acl.Rul
 	return slices.Compact(all)
 }
 
-func (r aclsOf) filter() acl.Filter {
+func (r resourceACLs) filter() acl.Filter {
 	return acl.Filter{Type: r.Type, Name: r.Name, Pattern: r.Pattern}
 }
 
-func (c *ACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on []aclsOf) error {
+func (c *ACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on []resourceACLs) error {
 	filters := []acl.Filter{{}}
 	if len(on) > 0 {
 		filters = nil
@@ -198,9 +198,9 @@ func (c *ACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on [
 }
 
 // remove deletes the ACLs that the flags describe. Without a principal it deletes all ACLs of the resource.
-func (c *ACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on []aclsOf) error {
+func (c *ACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on []resourceACLs) error {
 	var filters []acl.Filter
-	answers := bufio.NewReader(text.NewReader(io.In))
+	replies := bufio.NewReader(text.NewReader(io.In))
 	for _, r := range on {
 		for _, rule := range r.rules {
 			filters = append(filters, rule.Exactly())
@@ -213,10 +213,10 @@ func (c *ACLsCmd) remove(ctx context.Context, io cli.Streams, s *cli.Session, on
 		}
 		what := "delete all ACLs for"
 		if len(r.rules) > 0 {
-			what = "remove ACLs: \n " + entries(r.rules) + " from"
+			what = "remove ACLs: \n " + formatEntries(r.rules) + " from"
 		}
 		fmt.Fprintf(io.Out, "Are you sure you want to %s resource filter `%s`? (y/n)\n", what, patternText(r.Resource))
-		if answer, _ := answers.ReadString('\n'); !strings.EqualFold(strings.TrimSpace(answer), "y") {
+		if reply, _ := replies.ReadString('\n'); !strings.EqualFold(strings.TrimSpace(reply), "y") {
 			return nil
 		}
 	}
@@ -232,7 +232,7 @@ func printACLs(io cli.Streams, all acl.Rules) {
 		for n < len(all) && all[n].Resource == all[0].Resource {
 			n++
 		}
-		fmt.Fprintf(io.Out, "Current ACLs for resource `%s`:\n%s\n", patternText(all[0].Resource), entries(all[:n]))
+		fmt.Fprintf(io.Out, "Current ACLs for resource `%s`:\n%s\n", patternText(all[0].Resource), formatEntries(all[:n]))
 		all = all[n:]
 	}
 }
@@ -242,7 +242,7 @@ func patternText(r acl.Resource) string {
 	return fmt.Sprintf("ResourcePattern(resourceType=%s, name=%s, patternType=%s)", r.Type, r.Name, r.Pattern)
 }
 
-func entries(rules acl.Rules) string {
+func formatEntries(rules acl.Rules) string {
 	var b strings.Builder
 	for _, r := range rules {
 		fmt.Fprintf(&b, "\t(principal=%s, host=%s, operation=%s, permissionType=%s)\n", r.Principal, r.Host, r.Operation, r.Permission)

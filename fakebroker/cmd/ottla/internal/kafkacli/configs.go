@@ -185,19 +185,19 @@ func describeConfigs(ctx context.Context, out io.Writer, s *cli.Session, on []co
 	for _, row := range rows {
 		values := map[string]string{"users": row.Entity.User, "clients": row.Entity.ClientID, "ips": row.Entity.IP}
 		maps.DeleteFunc(values, func(_, name string) bool { return name == "" })
-		var whom []string
+		var components []string
 		for _, kind := range []string{"users", "clients", "ips"} {
-			asked := slices.ContainsFunc(on, func(e configEntity) bool { return e.kind == kind })
-			if name := values[kind]; asked != (name != "") {
-				whom = nil
+			requested := slices.ContainsFunc(on, func(e configEntity) bool { return e.kind == kind })
+			if name := values[kind]; requested != (name != "") {
+				components = nil
 				break
 			} else if name == admin.DefaultQuota {
-				whom = append(whom, "the default "+configEntities[kind].described)
+				components = append(components, "the default "+configEntities[kind].described)
 			} else if name != "" {
-				whom = append(whom, fmt.Sprintf("%s '%s'", configEntities[kind].described, name))
+				components = append(components, fmt.Sprintf("%s '%s'", configEntities[kind].described, name))
 			}
 		}
-		if whom == nil {
+		if components == nil {
 			continue // the entity has other components than the requested ones
 		}
 		var quotas []string
@@ -208,7 +208,7 @@ func describeConfigs(ctx context.Context, out io.Writer, s *cli.Session, on []co
 			}
 			quotas = append(quotas, key+"="+text)
 		}
-		fmt.Fprintf(out, "Quota configs for %s are %s\n", strings.Join(whom, ", "), strings.Join(quotas, ", "))
+		fmt.Fprintf(out, "Quota configs for %s are %s\n", strings.Join(components, ", "), strings.Join(quotas, ", "))
 	}
 	if len(on) > 1 || on[0].kind != "users" || on[0].name == admin.DefaultQuota {
 		return nil

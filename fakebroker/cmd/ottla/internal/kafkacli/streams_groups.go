@@ -25,19 +25,19 @@ type StreamsGroupsCmd struct {
 // Run lists, describes or deletes streams groups, or resets or deletes their offsets.
 func (c *StreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 	return c.run(ctx, std, admin.StreamsGroup, len(c.InputTopic) > 0 || c.AllInputTopics, func(ctx context.Context, groups []admin.Group) error {
-		doomed, err := c.internalTopics(groups)
+		toDelete, err := c.internalTopics(groups)
 		switch {
 		case err != nil:
 		case c.Delete:
 			var names string
-			if names, err = c.delete(ctx, groups); err == nil && len(doomed) > 0 {
-				if _, err = c.s.Admin.DeleteTopics(ctx, doomed...); err == nil {
+			if names, err = c.delete(ctx, groups); err == nil && len(toDelete) > 0 {
+				if _, err = c.s.Admin.DeleteTopics(ctx, toDelete...); err == nil {
 					fmt.Fprintf(c.out, "Deletion of associated internal topics of the streams groups (%s) was successful.\n", names)
 				}
 			}
 		case c.ResetOffsets:
-			if err = c.reset(ctx, groups, c.InputTopic, "GROUP:30|TOPIC:30|PARTITION:10|NEW-OFFSET"); err == nil && c.Execute && len(doomed) > 0 {
-				_, err = c.s.Admin.DeleteTopics(ctx, doomed...)
+			if err = c.reset(ctx, groups, c.InputTopic, "GROUP:30|TOPIC:30|PARTITION:10|NEW-OFFSET"); err == nil && c.Execute && len(toDelete) > 0 {
+				_, err = c.s.Admin.DeleteTopics(ctx, toDelete...)
 			}
 		case c.DeleteOffsets:
 			err = c.deleteOffsets(ctx, c.Group[0])

@@ -65,13 +65,13 @@ func (c *TokensCmd) Run(ctx context.Context, io cli.Streams) error {
 		case c.Renew:
 			resp, err := s.Client.Request(ctx, client.Controller(), &message.RenewDelegationTokenRequest{Hmac: hmac, RenewPeriodMs: c.RenewTime})
 			if err == nil {
-				fmt.Fprintf(io.Out, "Completed renew operation. New expiry date : %s\n", minute(resp.(*message.RenewDelegationTokenResponse).ExpiryTimestampMs))
+				fmt.Fprintf(io.Out, "Completed renew operation. New expiry date : %s\n", formatMinute(resp.(*message.RenewDelegationTokenResponse).ExpiryTimestampMs))
 			}
 			return err
 		}
 		resp, err := s.Client.Request(ctx, client.Controller(), &message.ExpireDelegationTokenRequest{Hmac: hmac, ExpiryTimePeriodMs: c.ExpiryTime})
 		if err == nil {
-			fmt.Fprintf(io.Out, "Completed expire operation. New expiry date : %s\n", minute(resp.(*message.ExpireDelegationTokenResponse).ExpiryTimestampMs))
+			fmt.Fprintf(io.Out, "Completed expire operation. New expiry date : %s\n", formatMinute(resp.(*message.ExpireDelegationTokenResponse).ExpiryTimestampMs))
 		}
 		return err
 	})
@@ -91,14 +91,14 @@ func (c *TokensCmd) create(ctx context.Context, out io.Writer, s *cli.Session) e
 		to = to.Versions(3, 0) // older versions would create the token for the caller
 	}
 	fmt.Fprintf(out, "Calling create token operation with renewers :%s , max-life-time-period :%d\n", javaList(c.Renewer), c.MaxLifeTime)
-	answer, err := s.Client.Request(ctx, to, req)
+	resp, err := s.Client.Request(ctx, to, req)
 	if err != nil {
 		return err
 	}
-	r := answer.(*message.CreateDelegationTokenResponse)
+	r := resp.(*message.CreateDelegationTokenResponse)
 	fmt.Fprintf(out, "Created delegation token with tokenId : %s\n", r.TokenId)
 	tokenTable(out, []string{r.TokenId, base64.StdEncoding.EncodeToString(r.Hmac), r.PrincipalType + ":" + r.PrincipalName,
-		r.TokenRequesterPrincipalType + ":" + r.TokenRequesterPrincipalName, javaList(c.Renewer), minute(r.IssueTimestampMs), minute(r.ExpiryTimestampMs), minute(r.MaxTimestampMs)})
+		r.TokenRequesterPrincipalType + ":" + r.TokenRequesterPrincipalName, javaList(c.Renewer), formatMinute(r.IssueTimestampMs), formatMinute(r.ExpiryTimestampMs), formatMinute(r.MaxTimestampMs)})
 	return nil
 }
 
@@ -111,11 +111,11 @@ func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session)
 		req.Owners = append(req.Owners, message.DescribeDelegationTokenOwner{PrincipalType: kind, PrincipalName: name})
 		text = "Calling describe token operation for owners: " + javaList(c.Owner)
 	}
-	answer, err := s.Client.Request(ctx, client.AnyBroker(), req)
+	resp, err := s.Client.Request(ctx, client.AnyBroker(), req)
 	if err != nil {
 		return err
 	}
-	tokens := answer.(*message.DescribeDelegationTokenResponse).Tokens
+	tokens := resp.(*message.DescribeDelegationTokenResponse).Tokens
 	fmt.Fprintf(out, "%s\nTotal number of tokens : %d", text, len(tokens)) // tokenTable ends this line
 	var rows [][]string
 	for _, t := range tokens {
@@ -124,7 +124,7 @@ func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session)
 			renewers = append(renewers, r.PrincipalType+":"+r.PrincipalName)
 		}
 		rows = append(rows, []string{t.TokenId, base64.StdEncoding.EncodeToString(t.Hmac), t.PrincipalType + ":" + t.PrincipalName,
-			t.TokenRequesterPrincipalType + ":" + t.TokenRequesterPrincipalName, javaList(renewers), minute(t.IssueTimestamp), minute(t.ExpiryTimestamp), minute(t.MaxTimestamp)})
+			t.TokenRequesterPrincipalType + ":" + t.TokenRequesterPrincipalName, javaList(renewers), formatMinute(t.IssueTimestamp), formatMinute(t.ExpiryTimestamp), formatMinute(t.MaxTimestamp)})
 	}
 	tokenTable(out, rows...)
 	return nil
@@ -144,6 +144,6 @@ func tokenTable(out io.Writer, rows ...[]string) {
 	}
 }
 
-func minute(ms int64) string { return time.UnixMilli(ms).Format("2006-01-02T15:04") }
+func formatMinute(ms int64) string { return time.UnixMilli(ms).Format("2006-01-02T15:04") }
 
 func javaList(items []string) string { return "[" + strings.Join(items, ", ") + "]" }

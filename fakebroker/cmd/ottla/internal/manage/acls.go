@@ -171,8 +171,8 @@ type aclsCheckCmd struct {
 	Host      string `default:"127.0.0.1" help:"The address of the client."`
 }
 
-// errNo is wrapped by the error for an operation that is not allowed.
-var errNo = errors.New("no")
+// errNotAllowed is wrapped by the error for an operation that is not allowed.
+var errNotAllowed = errors.New("no")
 
 // Run fetches the ACLs of the resource and evaluates them as a broker does. It cannot see the brokers' super.users and
 // allow.everyone.if.no.acl.found.
@@ -201,6 +201,6 @@ func (c *aclsCheckCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := t.Print(io.Out, c.Output); err != nil || d.Allowed {
 			return err
 		}
-		return fmt.Errorf("%w: %s may not %s %s, unless super.users has it", errNo, q.Principal, o, r)
+		return fmt.Errorf("%w: %s may not %s %s, unless super.users has it", errNotAllowed, q.Principal, o, r)
 	})
 }

@@ -32,18 +32,18 @@ func withQuorum(ctx context.Context, c *cli.Connection, io cli.Streams, work fun
 
 // describeQuorum waits for an active controller as long as a command waits for a broker. It prints a notice meanwhile.
 func describeQuorum(ctx context.Context, s *cli.Session, io cli.Streams) (admin.Quorum, error) {
-	asking, cancel := context.WithTimeout(ctx, s.Timeout)
+	bounded, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	said := make(chan struct{})
+	printed := make(chan struct{})
 	slow := time.AfterFunc(cli.NoticeDelay, func() {
-		defer close(said)
+		defer close(printed)
 		fmt.Fprintln(io.Err, "ottla: still waiting for an active controller")
 	})
-	q, err := s.Admin.DescribeQuorum(asking)
+	q, err := s.Admin.DescribeQuorum(bounded)
 	if !slow.Stop() {
-		<-said
+		<-printed
 	}
-	if err != nil && ctx.Err() == nil && (asking.Err() != nil || errors.Is(err, client.ErrTimeout)) {
+	if err != nil && ctx.Err() == nil && (bounded.Err() != nil || errors.Is(err, client.ErrTimeout)) {
 		err = fmt.Errorf("no broker has reached an active controller within %s (default.api.timeout.ms): most of the voters have to run and reach each other; "+
 			"the logs of the nodes say which are unreachable", s.Timeout)
 	}
@@ -78,19 +78,19 @@ func (c *quorumReplicationCmd) Run(ctx context.Context, io cli.Streams) error {
 	return withQuorum(ctx, &c.Connection, io, func(_ *cli.Session, q admin.Quorum) error {
 		t := cli.NewTable("node", "role", "address", "directory_id", "log_end_offset", "lag", "last_fetch")
 		for i, r := range append(q.Voters, q.Observers...) {
-			var role, folder, lag, fetched any = "follower", nil, nil, nil
+			var role, directory, lag, fetched any = "follower", nil, nil, nil
 			if i >= len(q.Voters) {
 				role = "observer"
 			} else if r.ID == q.Leader {
 				role = "leader"
 			}
 			if !r.DirectoryID.IsZero() {
-				folder = r.DirectoryID.String()
+				directory = r.DirectoryID.String()
 			}
 			if !r.LastFetch.IsZero() {
 				lag, fetched = max(0, q.HighWatermark-r.LogEndOffset), r.LastFetch.UTC().Format(time.RFC3339)
 			}
-			t.Add(r.ID, role, cli.NilIfEmpty(r.Addr), folder, cli.NilIfNegative(r.LogEndOffset), lag, fetched)
+			t.Add(r.ID, role, cli.NilIfEmpty(r.Addr), directory, cli.NilIfNegative(r.LogEndOffset), lag, fetched)
 		}
 		return t.Print(io.Out, c.Output)
 	})
@@ -120,7 +120,7 @@ func (c *addVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := s.Admin.AddVoter(ctx, r.Voter); err != nil {
 			return err
 		}
-		fmt.Fprintf(io.Out, "node %d is a voter: %s\n", c.ID, survives(len(q.Voters)+1))
+		fmt.Fprintf(io.Out, "node %d is a voter: %s\n", c.ID, describeTolerance(len(q.Voters)+1))
 		return nil
 	})
 }
@@ -143,13 +143,13 @@ func (c *removeVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 		case r.DirectoryID.IsZero():
 			return fmt.Errorf("the voters %v are static: run 'ottla features set kraft.version=1' first", nodeIDs(q.Voters))
 		case !c.Execute:
-			fmt.Fprintf(io.Err, "ottla: nothing was changed: add --execute to remove voter %d; %s\n", c.ID, survives(len(q.Voters)-1))
+			fmt.Fprintf(io.Err, "ottla: nothing was changed: add --execute to remove voter %d; %s\n", c.ID, describeTolerance(len(q.Voters)-1))
 			return nil
 		}
 		if err := s.Admin.RemoveVoter(ctx, r.Voter); err != nil {
 			return err
 		}
-		fmt.Fprintf(io.Out, "node %d is no voter any more: %s\n", c.ID, survives(len(q.Voters)-1))
+		fmt.Fprintf(io.Out, "node %d is no voter any more: %s\n", c.ID, describeTolerance(len(q.Voters)-1))
 		return nil
 	})
 }
@@ -164,6 +164,6 @@ func replicaOf(all []admin.QuorumReplica, id int32) (last admin.QuorumReplica, f
 	return last, found
 }
 
-func survives(voters int) string {
+func describeTolerance(voters int) string {
 	return fmt.Sprintf("a quorum of %d survives the failure of %d", voters, (voters-1)/2)
 }

@@ -24,12 +24,12 @@ type TokensCmd struct {
 func tokenRows(tokens []admin.Token) *cli.Table {
 	t := cli.NewTable("token", "owner", "renewers", "issued", "expires", "last")
 	for _, k := range tokens {
-		t.Add(k.ID, k.Owner, k.Renewers, second(k.Issued), second(k.Expires), second(k.Last))
+		t.Add(k.ID, k.Owner, k.Renewers, formatSecond(k.Issued), formatSecond(k.Expires), formatSecond(k.Last))
 	}
 	return t
 }
 
-func second(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+func formatSecond(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // tokensListCmd prints a row for each token, without its password.
 type tokensListCmd struct {
@@ -64,7 +64,7 @@ type tokensCreateCmd struct {
 
 // Run creates the token and prints how to log in with it.
 func (c *tokensCreateCmd) Run(ctx context.Context, io cli.Streams) error {
-	life, err := lifeOf("tokens create: --life", c.Life)
+	life, err := parseLifetime("tokens create: --life", c.Life)
 	if err != nil {
 		return err
 	}
@@ -79,12 +79,12 @@ func (c *tokensCreateCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		fmt.Fprintln(io.Err, "ottla: to log in with it, use SCRAM with the token as the user and the HMAC as the password, and tokenauth=\"true\" in sasl.jaas.config")
 		rows := cli.NewTable("token", "hmac", "owner", "expires", "last")
-		rows.Add(made.ID, string(made.HMAC), made.Owner, second(made.Expires), second(made.Last))
+		rows.Add(made.ID, string(made.HMAC), made.Owner, formatSecond(made.Expires), formatSecond(made.Last))
 		return rows.Print(io.Out, c.Output)
 	})
 }
 
-func lifeOf(flag, text string) (time.Duration, error) {
+func parseLifetime(flag, text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
@@ -108,7 +108,7 @@ type tokensRenewCmd struct {
 
 // Run renews tokens and prints when they expire.
 func (c *tokensRenewCmd) Run(ctx context.Context, io cli.Streams) error {
-	life, err := lifeOf("tokens renew: --for", c.For)
+	life, err := parseLifetime("tokens renew: --for", c.For)
 	if err != nil {
 		return err
 	}

@@ -97,8 +97,8 @@ func describeTxns(ctx context.Context, s *cli.Session, ids []string) ([]admin.Tr
 	return good, cli.JoinErrors(cli.UniqueErrors(errs))
 }
 
-// instant returns a cell with a time in UTC, to the millisecond. The zero time gives an empty cell.
-func instant(t time.Time) any {
+// timeCell returns a cell with a time in UTC, to the millisecond. The zero time gives an empty cell.
+func timeCell(t time.Time) any {
 	if t.IsZero() {
 		return nil
 	}

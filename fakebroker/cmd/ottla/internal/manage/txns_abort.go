@@ -40,11 +40,11 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
 		t, failed := (*cli.Table)(nil), error(nil)
 		switch {
 		case len(c.IDs) > 0:
-			t, failed = c.byID(ctx, s)
+			t, failed = c.abortByID(ctx, s)
 		case c.ProducerID != nil:
-			t, failed = c.blindly(ctx, s, search.Partitions[0])
+			t, failed = c.abortUnchecked(ctx, s, search.Partitions[0])
 		default:
-			t, failed = c.onPartitions(ctx, s, search)
+			t, failed = c.abortHanging(ctx, s, search)
 		}
 		err := t.Print(io.Out, c.Output)
 		switch {
@@ -71,9 +71,9 @@ func (c *txnsAbortCmd) check(search admin.HangingSearch) error {
 	return nil
 }
 
-// byID has the coordinators abort the ongoing transactions of the ids. An id in another state is reported and not
+// abortByID has the coordinators abort the ongoing transactions of the ids. An id in another state is reported and not
 // changed.
-func (c *txnsAbortCmd) byID(ctx context.Context, s *cli.Session) (*cli.Table, error) {
+func (c *txnsAbortCmd) abortByID(ctx context.Context, s *cli.Session) (*cli.Table, error) {
 	rows, err := describeTxns(ctx, s, c.IDs)
 	t, errs := cli.NewTable("transactional_id", "state", "producer_id", "epoch", "partitions", "aborted"), []error{err}
 	for _, r := range rows {
@@ -91,9 +91,9 @@ func (c *txnsAbortCmd) byID(ctx context.Context, s *cli.Session) (*cli.Table, er
 	return t, cli.JoinErrors(errs)
 }
 
-// onPartitions writes abort markers for hanging transactions only. Bypassing the coordinator for a live transaction
+// abortHanging writes abort markers for hanging transactions only. Bypassing the coordinator for a live transaction
 // would break its atomicity, because its other partitions may still commit.
-func (c *txnsAbortCmd) onPartitions(ctx context.Context, s *cli.Session, search admin.HangingSearch) (*cli.Table, error) {
+func (c *txnsAbortCmd) abortHanging(ctx context.Context, s *cli.Session, search admin.HangingSearch) (*cli.Table, error) {
 	if c.StartOffset != nil {
 		search.MaxTimeout = time.Nanosecond // a transaction that is named may have any age
 	}
@@ -133,8 +133,8 @@ func explainNotHanging(ctx context.Context, s *cli.Session, p admin.TopicPartiti
 	return fmt.Errorf("the transaction from offset %d of %v does not hang: its coordinator will end it\nottla: to abort it now, use 'ottla txns abort %s'", start, p, id)
 }
 
-// blindly writes an abort marker for the producer id and epochs of the flags, without any check.
-func (c *txnsAbortCmd) blindly(ctx context.Context, s *cli.Session, p admin.TopicPartition) (*cli.Table, error) {
+// abortUnchecked writes an abort marker for the producer id and epochs of the flags, without any check.
+func (c *txnsAbortCmd) abortUnchecked(ctx context.Context, s *cli.Session, p admin.TopicPartition) (*cli.Table, error) {
 	spec := admin.AbortSpec{TopicPartition: p, ProducerID: *c.ProducerID, ProducerEpoch: c.ProducerEpoch, CoordinatorEpoch: c.CoordinatorEpoch}
 	var err error
 	if c.Execute {

@@ -40,5 +40,5 @@ func hangingTable(more ...string) *cli.Table {
 
 func hangingCells(h admin.HangingTransaction, more ...any) []any {
 	p := h.Producer
-	return append([]any{h.Topic, h.Partition, p.TxnStart, p.ID, int32(p.Epoch), cli.NilIfNegative(p.CoordinatorEpoch), cli.NilIfEmpty(h.TransactionalID), instant(p.LastTimestamp), h.Idle.Milliseconds()}, more...)
+	return append([]any{h.Topic, h.Partition, p.TxnStart, p.ID, int32(p.Epoch), cli.NilIfNegative(p.CoordinatorEpoch), cli.NilIfEmpty(h.TransactionalID), timeCell(p.LastTimestamp), h.Idle.Milliseconds()}, more...)
 }

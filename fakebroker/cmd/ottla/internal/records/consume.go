@@ -94,7 +94,7 @@ func (c *ConsumeCmd) newPrinter(std cli.Streams) (p *printer, err error) {
 }
 
 // consume reads assigned partitions, or as a member of a consumer group.
-func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where places, show *printer) error {
+func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where startPositions, show *printer) error {
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
 		cfg := s.Consumer
 		switch c.Isolation {
@@ -124,7 +124,7 @@ func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where places,
 }
 
 // assign configures the consumer to read partitions without a group.
-func (c *ConsumeCmd) assign(ctx context.Context, s *cli.Session, cfg *consumer.Config, where places) error {
+func (c *ConsumeCmd) assign(ctx context.Context, s *cli.Session, cfg *consumer.Config, where startPositions) error {
 	cfg.Group = consumer.DefaultConfig().Group // group.id of the properties is for -g
 	starts, err := startOffsets(ctx, s, c.Topics, c.Partition, where, cfg.Isolation)
 	cfg.Assigned = starts
@@ -159,7 +159,7 @@ func (c *ConsumeCmd) read(ctx context.Context, r *consumer.Consumer, show *print
 }
 
 // startOffsets returns the partitions to read, each with its first offset.
-func startOffsets(ctx context.Context, s *cli.Session, names []string, only []int32, from places, isolation consumer.IsolationLevel) ([]consumer.Assignment, error) {
+func startOffsets(ctx context.Context, s *cli.Session, names []string, only []int32, from startPositions, isolation consumer.IsolationLevel) ([]consumer.Assignment, error) {
 	topics, _ := s.Admin.DescribeTopics(ctx, names...) // each row has its own error
 	if err := s.TopicErrors(ctx, topics); err != nil {
 		return nil, err

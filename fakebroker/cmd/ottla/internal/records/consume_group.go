@@ -11,7 +11,7 @@ import (
 )
 
 // subscribe configures the consumer to join the group of -g. -o applies only to partitions without a committed offset.
-func (c *ConsumeCmd) subscribe(ctx context.Context, s *cli.Session, cfg *consumer.Config, where places) error {
+func (c *ConsumeCmd) subscribe(ctx context.Context, s *cli.Session, cfg *consumer.Config, where startPositions) error {
 	cfg.Group.ID, cfg.Topics = c.Group, c.Topics
 	switch {
 	case len(c.Partition) > 0:

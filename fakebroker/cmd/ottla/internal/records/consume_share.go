@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// answers maps each value of --ack to the method that acknowledges a record.
-var answers = map[string]func(consumer.Delivery){"accept": consumer.Delivery.Accept, "release": consumer.Delivery.Release, "reject": consumer.Delivery.Reject}
+// acknowledgements maps each value of --ack to the method that acknowledges a record.
+var acknowledgements = map[string]func(consumer.Delivery){"accept": consumer.Delivery.Accept, "release": consumer.Delivery.Release, "reject": consumer.Delivery.Reject}
 
 // checkShare refuses flags that a share group does not support.
 func (c *ConsumeCmd) checkShare() error {
@@ -67,7 +67,7 @@ func ConsumeShared(ctx context.Context, s *cli.Session, group string, topics []s
 		if err != nil {
 			return n, err
 		}
-		answers[ack](d)
+		acknowledgements[ack](d)
 		if n++; n == count {
 			break
 		}

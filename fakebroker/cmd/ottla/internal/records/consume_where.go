@@ -12,18 +12,18 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
-// places holds the start positions of -o.
-type places struct {
-	kind   placeKind
+// startPositions holds the start positions of -o.
+type startPositions struct {
+	kind   startKind
 	n      int64
 	at     time.Time
 	single map[int32]int64 // offsets by partition, from -o P:N
 }
 
-type placeKind uint8
+type startKind uint8
 
 const (
-	atEnd placeKind = iota
+	atEnd startKind = iota
 	atStart
 	atOffset
 	atLast // n records before the end
@@ -41,7 +41,7 @@ var offsetHints = map[string]string{
 }
 
 // where parses the values of -o. A value that names an output format sets c.Output.
-func (c *ConsumeCmd) where(now time.Time) (p places, err error) {
+func (c *ConsumeCmd) where(now time.Time) (p startPositions, err error) {
 	if c.Exit {
 		p.kind = atStart // from the end, -e would print nothing
 	}
@@ -86,7 +86,7 @@ func (c *ConsumeCmd) where(now time.Time) (p places, err error) {
 }
 
 // parse reads a start position that applies to all partitions.
-func (p *places) parse(v string, now time.Time) (err error) {
+func (p *startPositions) parse(v string, now time.Time) (err error) {
 	switch word := strings.ToLower(v); {
 	case word == "start" || word == "beginning" || word == "earliest" || word == "oldest":
 		p.kind = atStart
@@ -110,7 +110,7 @@ func (p *places) parse(v string, now time.Time) (err error) {
 }
 
 // partitions returns the partitions of t that -p and -o P:N name, or all if they name none.
-func (p *places) partitions(t admin.Topic, only []int32) (list []admin.TopicPartition, err error) {
+func (p *startPositions) partitions(t admin.Topic, only []int32) (list []admin.TopicPartition, err error) {
 	wanted := slices.Concat(only, slices.Collect(maps.Keys(p.single)))
 	slices.Sort(wanted)
 	for _, n := range slices.Compact(wanted) {
@@ -129,7 +129,7 @@ func (p *places) partitions(t admin.Topic, only []int32) (list []admin.TopicPart
 
 // start returns the first offset to read. first and end bound the partition's log, and byTime is the offset for -o
 // @TIME.
-func (p *places) start(tp admin.TopicPartition, first, end, byTime int64) (int64, error) {
+func (p *startPositions) start(tp admin.TopicPartition, first, end, byTime int64) (int64, error) {
 	n, single := p.single[tp.Partition]
 	switch {
 	case single:

@@ -79,11 +79,11 @@ func (c *ProduceCmd) write(ctx context.Context, io cli.Streams, s *cli.Session, 
 	}
 	t := &tally{topic: c.Topic, show: c.MaxFailedShow}
 	failed := inputs.read(ctx, func(rec producer.Record, at position) error {
-		return to.submit(ctx, rec, func(a producer.Ack, err error) { t.verdict(a, err, at) })
+		return to.submit(ctx, rec, func(a producer.Ack, err error) { t.addResult(a, err, at) })
 	})
-	ending, over := lastCall(ctx, io.Err)
+	ending, release := withGracePeriod(ctx, io.Err)
 	closed := to.end(ending, failed != nil)
-	over()
+	release()
 	if closed != nil && to.atomic {
 		t.parts = nil // acknowledged records were aborted, or their fate is unknown
 	}
@@ -123,12 +123,12 @@ func (c *ProduceCmd) newParser() (p *recordParser, err error) {
 // InterruptGrace is how long produce waits for acknowledgements after Ctrl-C. Tests shorten it.
 var InterruptGrace = 5 * time.Second
 
-// lastCall returns a context that ends InterruptGrace after ctx, so that records in flight can still be acknowledged.
-// The caller must call over.
-func lastCall(ctx context.Context, stderr io.Writer) (ending context.Context, over func()) {
+// withGracePeriod returns a context that ends InterruptGrace after ctx, so that records in flight can still be acknowledged.
+// The caller must call release.
+func withGracePeriod(ctx context.Context, stderr io.Writer) (ending context.Context, release func()) {
 	ending, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	ended := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() { // ends with over, which waits for it
+	stop := context.AfterFunc(ctx, func() { // ends with release, which waits for it
 		defer close(ended)
 		late := time.NewTimer(InterruptGrace / 5)
 		defer late.Stop()

@@ -21,7 +21,7 @@ type tally struct {
 
 type partTally struct{ records, first, last int64 }
 
-func (t *tally) verdict(a producer.Ack, err error, at position) {
+func (t *tally) addResult(a producer.Ack, err error, at position) {
 	if err != nil {
 		if t.failed++; len(t.errs) < t.show {
 			t.errs = append(t.errs, fmt.Errorf("%s: %w", at, err))

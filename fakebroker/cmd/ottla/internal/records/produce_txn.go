@@ -14,9 +14,9 @@ import (
 // sink is a plain producer or a transaction. One goroutine calls both functions.
 type sink struct {
 	submit func(ctx context.Context, rec producer.Record, done func(producer.Ack, error)) error
-	// end waits for the results of all submitted records, also after Ctrl-C. spoilt means that the input ended with an
+	// end waits for the results of all submitted records, also after Ctrl-C. inputFailed means that the input ended with an
 	// error, so a transaction must abort.
-	end    func(ctx context.Context, spoilt bool) error
+	end    func(ctx context.Context, inputFailed bool) error
 	atomic bool // a transaction: its records count only if end succeeds
 }
 
@@ -50,8 +50,8 @@ func transactionSink(ctx context.Context, s *cli.Session, id string) (*sink, err
 	if err != nil {
 		return nil, errors.Join(err, session.Shutdown(ctx))
 	}
-	end := func(ctx context.Context, spoilt bool) error {
-		if spoilt || tx.Err() != nil {
+	end := func(ctx context.Context, inputFailed bool) error {
+		if inputFailed || tx.Err() != nil {
 			if err := tx.Abort(ctx); err != nil {
 				return err
 			}
@@ -66,8 +66,8 @@ func transactionSink(ctx context.Context, s *cli.Session, id string) (*sink, err
 		}
 		return cli.JoinErrors([]error{err, errAborted})
 	}
-	return &sink{submit: tx.Submit, atomic: true, end: func(ctx context.Context, spoilt bool) error {
-		err := end(ctx, spoilt)
+	return &sink{submit: tx.Submit, atomic: true, end: func(ctx context.Context, inputFailed bool) error {
+		err := end(ctx, inputFailed)
 		if closed := session.Shutdown(ctx); err == nil {
 			err = closed
 		}

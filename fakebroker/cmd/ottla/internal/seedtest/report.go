@@ -24,7 +24,7 @@ type Report struct {
 
 	runs, all uint64
 	progress  *cli.Progress
-	fixed     []string // tests that do not use testing/synctest, so that seeds change nothing
+	unseeded  []string // tests that do not use testing/synctest, so that seeds change nothing
 	failures  []*seedFailure
 }
 
@@ -50,7 +50,7 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 		if r.Bubble {
 			seeded = append(seeded, r.Test)
 		} else {
-			s.fixed = append(s.fixed, r.Test.Name)
+			s.unseeded = append(s.unseeded, r.Test.Name)
 			s.all -= last - first
 		}
 		return s.Add(r)
@@ -67,7 +67,7 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 	} else if err != nil {
 		return cli.UsageError(err)
 	}
-	return s.sum(len(seeded))
+	return s.printSummary(len(seeded))
 }
 
 // Add records the result of one run. It returns false if the remaining runs should be skipped.
@@ -111,7 +111,7 @@ func (s *Report) describe(ctx context.Context, f *seedFailure) {
 	if f.more > 0 {
 		fmt.Fprintf(s.io.Out, "%s more failed, first: %s\n", cli.Count(f.more, "seed"), strings.Join(f.others, " "))
 	}
-	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, s.folder(f.Test.Package.Dir), f.Test.Name)
+	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, s.packageArg(f.Test.Package.Dir), f.Test.Name)
 	if len(s.cmd.GoTest) > 0 {
 		command += " -- " + strings.Join(s.cmd.GoTest, " ")
 	}
@@ -134,8 +134,8 @@ func (s *Report) describe(ctx context.Context, f *seedFailure) {
 	fmt.Fprintf(s.io.Out, "\n    %s\n\n", command)
 }
 
-// folder returns a package's directory as an argument for go test, such as ./orders.
-func (s *Report) folder(dir string) string {
+// packageArg returns a package's directory as an argument for go test, such as ./orders.
+func (s *Report) packageArg(dir string) string {
 	if here, err := os.Getwd(); err == nil {
 		if rel, err := filepath.Rel(here, dir); err == nil && !strings.HasPrefix(rel, "..") {
 			return "." + strings.TrimPrefix("/"+filepath.ToSlash(rel), "/.")
@@ -144,18 +144,18 @@ func (s *Report) folder(dir string) string {
 	return dir
 }
 
-// sum prints the summary, and returns an error if a test failed.
-func (s *Report) sum(seeded int) error {
-	if len(s.fixed) > 0 {
-		slices.Sort(s.fixed)
-		names := strings.Join(s.fixed[:min(len(s.fixed), 5)], ", ")
-		if more := len(s.fixed) - 5; more > 0 {
+// printSummary prints the summary, and returns an error if a test failed.
+func (s *Report) printSummary(seeded int) error {
+	if len(s.unseeded) > 0 {
+		slices.Sort(s.unseeded)
+		names := strings.Join(s.unseeded[:min(len(s.unseeded), 5)], ", ")
+		if more := len(s.unseeded) - 5; more > 0 {
 			names += fmt.Sprintf(" and %d more", more)
 		}
-		fmt.Fprintf(s.io.Out, "%s without a testing/synctest bubble ran once, because seeds change nothing there: %s\n", cli.Count(len(s.fixed), "test"), names)
+		fmt.Fprintf(s.io.Out, "%s without a testing/synctest bubble ran once, because seeds change nothing there: %s\n", cli.Count(len(s.unseeded), "test"), names)
 	}
 	took := time.Since(s.began)
-	fmt.Fprintf(s.io.Out, "%s of %s in %s, %.0f a second: ", cli.Count(int(s.runs), "run"), cli.Count(seeded+len(s.fixed), "test"), took.Round(100*time.Millisecond), float64(s.runs)/took.Seconds())
+	fmt.Fprintf(s.io.Out, "%s of %s in %s, %.0f a second: ", cli.Count(int(s.runs), "run"), cli.Count(seeded+len(s.unseeded), "test"), took.Round(100*time.Millisecond), float64(s.runs)/took.Seconds())
 	if len(s.failures) == 0 {
 		fmt.Fprintln(s.io.Out, "all passed")
 		return nil
@@ -181,9 +181,9 @@ func Excerpt(output []byte) string {
 	lines := bytes.SplitAfter(bytes.TrimRight(output, "\n"), []byte("\n"))
 	var out strings.Builder
 	for i, line := range lines {
-		if cut := len(lines) - ExcerptHead - ExcerptTail; cut > 0 && i >= ExcerptHead && i < ExcerptHead+cut {
+		if omitted := len(lines) - ExcerptHead - ExcerptTail; omitted > 0 && i >= ExcerptHead && i < ExcerptHead+omitted {
 			if i == ExcerptHead {
-				fmt.Fprintf(&out, "    ... %d lines\n", cut)
+				fmt.Fprintf(&out, "    ... %d lines\n", omitted)
 			}
 			continue
 		}

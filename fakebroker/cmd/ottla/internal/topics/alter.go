@@ -35,7 +35,7 @@ func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 		changes = append(changes, admin.ConfigChange{Resource: admin.TopicConfigs(c.Topic), Op: admin.DeleteConfig, Name: k})
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		if err := c.known(ctx, s); err != nil {
+		if err := c.checkConfigsExist(ctx, s); err != nil {
 			return err
 		}
 		alter, grow, done := s.Admin.AlterConfigs, s.Admin.CreatePartitions, "altered"
@@ -57,8 +57,8 @@ func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// known returns an error if --delete-config names an unknown config. Brokers would ignore it.
-func (c *alterCmd) known(ctx context.Context, s *cli.Session) error {
+// checkConfigsExist returns an error if --delete-config names an unknown config. Brokers would ignore it.
+func (c *alterCmd) checkConfigsExist(ctx context.Context, s *cli.Session) error {
 	if len(c.DeleteConfig) == 0 {
 		return nil
 	}

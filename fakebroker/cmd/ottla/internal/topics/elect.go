@@ -34,7 +34,7 @@ func (c *electCmd) Run(ctx context.Context, io cli.Streams) error {
 		if c.Execute {
 			var rows []admin.ChangedPartition
 			rows, err = s.Admin.ElectLeaders(ctx, kind, chosen...)
-			chosen = changed(rows)
+			chosen = changedPartitions(rows)
 		} else {
 			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to elect leaders for these partitions")
 			chosen = slices.DeleteFunc(chosen, func(tp admin.TopicPartition) bool {
@@ -49,7 +49,7 @@ func (c *electCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-func changed(rows []admin.ChangedPartition) (all []admin.TopicPartition) {
+func changedPartitions(rows []admin.ChangedPartition) (all []admin.TopicPartition) {
 	for _, r := range rows {
 		if r.Err == nil && !r.Unchanged {
 			all = append(all, r.TopicPartition)

@@ -68,10 +68,10 @@ func (c *ensureCmd) Run(ctx context.Context, io cli.Streams) error {
 
 // setting is a difference between a topic's current value and the requested one.
 type setting struct {
-	Name  string  `json:"name"`
-	Found *string `json:"found"` // null: the topic had none
-	Asked *string `json:"asked"` // null: not requested
-	link  string  // printed between the two values in a table
+	Name      string  `json:"name"`
+	Found     *string `json:"found"` // null: the topic had none
+	Requested *string `json:"asked"` // null: not requested
+	link      string  // printed between the two values in a table
 }
 
 func settings(differences []admin.TopicDifference, link string) []setting {
@@ -82,7 +82,7 @@ func settings(differences []admin.TopicDifference, link string) []setting {
 			out[i].Found = &d.Found
 		}
 		if d.Asked != "" {
-			out[i].Asked = &d.Asked
+			out[i].Requested = &d.Asked
 		}
 	}
 	return out
@@ -91,12 +91,12 @@ func settings(differences []admin.TopicDifference, link string) []setting {
 // String formats the setting for a table, such as partitions=3->6.
 func (s setting) String() string {
 	switch {
-	case s.Found == nil && s.Asked == nil:
+	case s.Found == nil && s.Requested == nil:
 		return s.Name + "="
 	case s.Found == nil:
-		return fmt.Sprintf("%s=%s", s.Name, *s.Asked)
-	case s.Asked == nil:
+		return fmt.Sprintf("%s=%s", s.Name, *s.Requested)
+	case s.Requested == nil:
 		return fmt.Sprintf("%s=%s", s.Name, *s.Found)
 	}
-	return fmt.Sprintf("%s=%s%s%s", s.Name, *s.Found, s.link, *s.Asked)
+	return fmt.Sprintf("%s=%s%s%s", s.Name, *s.Found, s.link, *s.Requested)
 }

@@ -54,14 +54,14 @@ func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 func (c *reassignCmd) change(ctx context.Context, s *cli.Session, chosen []admin.TopicPartition) ([]admin.TopicPartition, error) {
 	if c.Cancel {
 		rows, err := s.Admin.CancelReassignments(ctx, chosen...)
-		return changed(rows), err
+		return changedPartitions(rows), err
 	}
 	replicas := map[admin.TopicPartition][]int32{}
 	for _, tp := range chosen {
 		replicas[tp] = c.To
 	}
 	rows, err := s.Admin.Reassign(ctx, replicas)
-	return changed(rows), err
+	return changedPartitions(rows), err
 }
 
 func (c *reassignCmd) list(ctx context.Context, io cli.Streams, s *cli.Session) error {
