@@ -188,3 +188,13 @@ func TestDoctorTakesAGroupWithAComma(t *testing.T) {
 	require.Equal(t, 1, strings.Count(out, "permission"), out)
 	require.Contains(t, out, "billing,eu")
 }
+
+func TestEachCommandWarnsOnceOfIgnoredProperties(t *testing.T) {
+	startBroker(t, fakebroker.Topic("orders", 1))
+	file := fileWith(t, "spring.application.name=shop\n")
+	for _, command := range []string{"topics list", "doctor", "consume orders -e", "groups config g"} {
+		code, _, errs := typed(t, "", append(strings.Fields(command), "--command-config", file)...)
+		require.Zero(t, code, errs)
+		require.Equal(t, 1, strings.Count(errs, "spring.application.name"), "%s: %s", command, errs)
+	}
+}

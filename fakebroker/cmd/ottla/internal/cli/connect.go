@@ -73,7 +73,6 @@ func (c *Connection) open(ctx context.Context, io Streams) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	warnOfUnusedSettings(io.Err, s.Client.Config())
 	s.Timeout = connectTimeout
 	if _, set := properties["default.api.timeout.ms"]; set {
 		s.Timeout = s.Client.Config().APITimeout
@@ -109,12 +108,9 @@ func (c *Connection) Prepare(io Streams, watch client.Observer) (*Session, map[s
 	if s.Client, err = client.New(func(out *client.Config) { *out = cfg }); err != nil {
 		return nil, nil, c.propertiesError(err, profile)
 	}
-	warnings := profile.warnings()
+	profile.warnIfPublic(io.Err)
 	if c.Logger == nil { // otherwise the client has logged them
-		warnings = append(warnings, propertyWarnings(&cfg)...)
-	}
-	for _, warning := range warnings {
-		fmt.Fprintf(io.Err, "ottla: warning: %s\n", warning)
+		warnOfUnusedSettings(io.Err, s.Client.Config())
 	}
 	s.Admin = admin.New(s.Client)
 	return s, properties, nil

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -139,15 +140,15 @@ func (p *Profile) Delete() error {
 	return p.explainMissing(os.Remove(p.File))
 }
 
-// warnings reports a file that other users can read. Windows has no such mode bits. p may be nil.
-func (p *Profile) warnings() []string {
+// warnIfPublic warns if other users can read the file. Windows has no such mode bits. p may be nil.
+func (p *Profile) warnIfPublic(w io.Writer) {
 	if p == nil || runtime.GOOS == "windows" {
-		return nil
+		return
 	}
-	if info, err := os.Stat(p.File); err != nil || info.Mode().Perm()&0o077 == 0 {
-		return nil
+	if info, err := os.Stat(p.File); err == nil && info.Mode().Perm()&0o077 != 0 {
+		fmt.Fprintf(w, "ottla: profile %s is not private, and may hold secrets: run chmod 600 %s\n",
+			p.Name, ShellWord(p.File))
 	}
-	return []string{fmt.Sprintf("profile %s is not private, and may hold secrets: run chmod 600 %s", p.Name, ShellWord(p.File))}
 }
 
 // writePrivate replaces a file in one step. The new file has the mode 0600 from the start.

@@ -142,16 +142,3 @@ func CheckProperties(io Streams, properties map[string]string) error {
 	}
 	return err
 }
-
-// propertyWarnings returns the client's warnings about properties that have no effect. Its other warnings are advice
-// for long-running programs, which would be repeated at every command.
-func propertyWarnings(cfg *client.Config) []string {
-	rest := client.DefaultConfig()
-	rest.Seeds, rest.Security, rest.SASL, rest.SSL, rest.TLS = cfg.Seeds, cfg.Security, cfg.SASL, cfg.SSL, cfg.TLS
-	rest.MaxIdle, rest.MetadataMaxAge, rest.Rebootstrap = cfg.MaxIdle, cfg.MetadataMaxAge, cfg.Rebootstrap
-	rest.APITimeout, rest.RequestTimeout = cfg.APITimeout, cfg.RequestTimeout
-	advice := rest.Lint()
-	return slices.DeleteFunc(cfg.Lint(), func(warning string) bool {
-		return slices.Contains(advice, warning) && !strings.Contains(warning, "but security.protocol")
-	})
-}

@@ -141,7 +141,7 @@ func (c *useCmd) Run(io cli.Streams) error {
 	}
 	for _, variable := range []string{"OTTLA_PROFILE", "OTTLA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS", "SCHEMA_REGISTRY_URL"} {
 		if os.Getenv(variable) != "" {
-			fmt.Fprintf(io.Err, "ottla: warning: %s is set, and wins over the current profile: unset it\n", variable)
+			fmt.Fprintf(io.Err, "ottla: %s is set, and wins over the current profile: unset it\n", variable)
 		}
 	}
 	return cli.SetCurrentProfile(c.Name)
