@@ -15,7 +15,7 @@ import (
 
 // dumpLogCmd prints the files of a data directory in the format of Kafka's DumpLogSegments. The broker may be running.
 type dumpLogCmd struct {
-	Files   []string `arg:"" name:"file" help:"Files or folders from a broker's data folder."`
+	Files   []string `arg:"" name:"file" help:"Files or directories from a broker's data directory."`
 	Records bool     `name:"print-data-log" aliases:"records" short:"r" help:"Print every record, not only the batches. Records of internal topics are decoded."`
 	Verify  bool     `name:"verify-index-only" aliases:"verify" help:"Check .index and .timeindex files against their log instead of printing them."`
 }

@@ -33,28 +33,28 @@ import (
 type commandLine struct {
 	Dev                serve.DevCmd              `cmd:"" set:"brokers=3" help:"Run three brokers, a schema registry and a web console on this machine. Ctrl-C stops them."`
 	Serve              serve.Cmd                 `cmd:"" help:"Run a Kafka broker on this machine. Ctrl-C stops it."`
-	Topics             topics.Cmd                `cmd:"" help:"List, create, change and delete topics."`
+	Topics             topics.Cmd                `cmd:"" help:"List, create, change and delete topics, and delete records."`
 	Produce            records.ProduceCmd        `cmd:"" help:"Write lines or JSON records to a topic."`
 	Consume            records.ConsumeCmd        `cmd:"" help:"Print the records of topics."`
-	Groups             groups.Cmd                `cmd:"" help:"Show groups of every kind and their lag, reset their offsets, delete them."`
-	Redrive            records.RedriveCmd        `cmd:"" help:"Send dead letters back to the topics that they came from."`
+	Groups             groups.Cmd                `cmd:"" help:"Show consumer groups and their lag, reset offsets, delete groups."`
+	Redrive            records.RedriveCmd        `cmd:"" help:"Send the records of a dead letter queue (DLQ) back to their topics."`
 	Txns               manage.TxnsCmd            `cmd:"" help:"Show transactions, find hanging ones, abort them."`
-	Producers          manage.ProducersCmd       `cmd:"" help:"Show who writes to a partition."`
-	LogDirs            manage.LogDirsCmd         `cmd:"" name:"log-dirs" help:"Show the disks of brokers, and move partitions between them."`
+	Producers          manage.ProducersCmd       `cmd:"" help:"Show the active producers of partitions."`
+	LogDirs            manage.LogDirsCmd         `cmd:"" name:"log-dirs" help:"Show the log dirs (disks) of brokers, and move replicas between them."`
 	Brokers            manage.BrokersCmd         `cmd:"" help:"Show brokers and their configs, change configs, unregister a broker."`
-	Quorum             manage.QuorumCmd          `cmd:"" help:"Show the controllers, add and remove them."`
+	Quorum             manage.QuorumCmd          `cmd:"" help:"Show the KRaft quorum, add and remove controllers."`
 	Features           manage.FeaturesCmd        `cmd:"" help:"Show and set the levels of features, such as metadata.version."`
-	ACLs               manage.ACLsCmd            `cmd:"" name:"acls" help:"Show who may do what, allow it, deny it, and check it."`
-	Users              manage.UsersCmd           `cmd:"" help:"List SCRAM users, set their passwords, delete them."`
-	Tokens             manage.TokensCmd          `cmd:"" help:"List, create, renew and end delegation tokens, with which others can log in for a while."`
+	ACLs               manage.ACLsCmd            `cmd:"" name:"acls" help:"List, create, delete and check ACLs (authorization)."`
+	Users              manage.UsersCmd           `cmd:"" help:"List SCRAM users, set their passwords, delete them (authentication)."`
+	Tokens             manage.TokensCmd          `cmd:"" help:"List, create, renew and expire delegation tokens."`
 	Quotas             manage.QuotasCmd          `cmd:"" help:"List, set and delete the quotas of users, clients and addresses."`
 	Registry           registryCmd               `cmd:"" help:"Run a schema registry. List, check, register and delete schemas."`
 	Console            serve.ConsoleCmd          `cmd:"" help:"Show any Kafka cluster in a browser: records, lag, schemas, brokers."`
-	ClientMetrics      manage.ClientMetricsCmd   `cmd:"" help:"Say which metrics clients push to the cluster."`
+	ClientMetrics      manage.ClientMetricsCmd   `cmd:"" help:"Choose which metrics clients push to the cluster (KIP-714)."`
 	Profiles           profiles.Cmd              `cmd:"" help:"Save the settings of several clusters, and switch between them."`
-	Doctor             doctor.Cmd                `cmd:"" help:"Connect step by step, and say what is wrong and what to change."`
-	Test               seedtest.Cmd              `cmd:"" help:"Run Go tests with seeds: find failures that show once in a thousand runs, and repeat them."`
-	DumpLog            dumpLogCmd                `cmd:"" name:"dump-log" help:"Print the files of a broker: .log .index .timeindex .txnindex .snapshot .checkpoint."`
+	Doctor             doctor.Cmd                `cmd:"" help:"Find out why a connection fails: DNS, port, TLS, authentication, ACLs."`
+	Test               seedtest.Cmd              `cmd:"" help:"Run Go tests with many random seeds, to find and repeat rare failures."`
+	DumpLog            dumpLogCmd                `cmd:"" name:"dump-log" help:"Print the data files of a broker: .log .index .timeindex .txnindex .snapshot .checkpoint."`
 	KafkaACLs          kafkacli.ACLsCmd          `cmd:"" name:"kafka-acls" hidden:"" help:"Apache Kafka's kafka-acls, with the same flags and output. 'ottla acls' is shorter."`
 	KafkaConfigs       kafkacli.ConfigsCmd       `cmd:"" name:"kafka-configs" hidden:"" help:"Apache Kafka's kafka-configs for users, clients and addresses, with the same flags and output. 'ottla quotas' and 'ottla users' are shorter."`
 	KafkaTokens        kafkacli.TokensCmd        `cmd:"" name:"kafka-delegation-tokens" hidden:"" help:"Apache Kafka's kafka-delegation-tokens, with the same flags and output. 'ottla tokens' is shorter."`

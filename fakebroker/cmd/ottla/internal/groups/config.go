@@ -14,7 +14,7 @@ type configCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Group string   `arg:"" help:"Group name. The group need not exist yet."`
-	Set   []string `arg:"" optional:"" name:"key=value" help:"Configs to set, such as share.auto.offset.reset=earliest. KEY= goes back to the default."`
+	Set   []string `arg:"" optional:"" name:"key=value" help:"Configs to set, such as share.auto.offset.reset=earliest. KEY= resets one to its default."`
 }
 
 // Run changes configs and prints the changes. Without changes it prints all configs of the group.

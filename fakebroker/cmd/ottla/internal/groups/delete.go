@@ -15,7 +15,7 @@ type deleteCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Groups []string `arg:"" name:"group" help:"Group names."`
-	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
+	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without this flag, the command only shows them."`
 }
 
 // Run prints the groups, and deletes them with --yes. A failure does not stop the others.

@@ -18,7 +18,7 @@ type resetCmd struct {
 	Group string   `arg:"" help:"Group name. If the group does not exist, it is created."`
 	Topic []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Move only these topics or partitions, such as orders or orders:0,3 (may be repeated). Default: all with a committed offset."`
 	ResetTarget
-	Execute bool `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
+	Execute bool `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
 // ResetTarget holds the flags that say where offsets move to.
@@ -26,8 +26,8 @@ type ResetTarget struct {
 	ToEarliest bool   `xor:"to" help:"Move to the first record."`
 	ToLatest   bool   `xor:"to" help:"Move to the end."`
 	ToCurrent  bool   `xor:"to" help:"Stay at the committed offset. Partitions without one move to the end."`
-	ToDatetime string `xor:"to" placeholder:"TIME" help:"Move to the first record at TIME or later, such as 2026-01-31T09:00:00 (UTC, unless you add a zone)."`
-	ByDuration string `xor:"to" placeholder:"DURATION" help:"Move back in time by DURATION from now, such as 90m, 36h or P1DT2H."`
+	ToDatetime string `xor:"to" placeholder:"TIME" help:"Move to the first record at TIME or later, such as 2026-01-31T09:00 (UTC, unless you add a zone), or seconds since 1970."`
+	ByDuration string `xor:"to" placeholder:"DURATION" help:"Move to the time DURATION ago, such as 90m, 7d or P1DT2H."`
 	ShiftBy    *int64 `xor:"to" placeholder:"N" help:"Move N records forward, or back if N is negative."`
 	ToOffset   *int64 `xor:"to" placeholder:"OFFSET" help:"Move to OFFSET. If it does not exist, move to the nearest one."`
 }

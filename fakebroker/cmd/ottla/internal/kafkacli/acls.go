@@ -28,17 +28,17 @@ type ACLsCmd struct {
 	Cluster         bool     `help:"The cluster."`
 	PatternType     string   `name:"resource-pattern-type" default:"literal" help:"literal or prefixed; to list and remove also match and any."`
 
-	AllowPrincipal []string `sep:"none" placeholder:"TYPE:NAME" help:"Allow it to this principal, such as User:alice."`
-	DenyPrincipal  []string `sep:"none" placeholder:"TYPE:NAME" help:"Deny it to this principal."`
-	AllowHost      []string `sep:"none" placeholder:"ADDRESS" help:"Only from this address (default: from everywhere)."`
-	DenyHost       []string `sep:"none" placeholder:"ADDRESS" help:"Deny it only from this address (default: from everywhere)."`
-	Operation      []string `sep:"none" default:"All" help:"Read, Write and others."`
+	AllowPrincipal []string `sep:"none" placeholder:"TYPE:NAME" help:"Allow the operations to this principal, such as User:alice."`
+	DenyPrincipal  []string `sep:"none" placeholder:"TYPE:NAME" help:"Deny the operations to this principal."`
+	AllowHost      []string `sep:"none" placeholder:"ADDRESS" help:"Allow only from this address (default: all addresses)."`
+	DenyHost       []string `sep:"none" placeholder:"ADDRESS" help:"Deny only from this address (default: all addresses)."`
+	Operation      []string `sep:"none" default:"All" help:"Operation, such as Read or Write (may be repeated)."`
 	Principal      []string `sep:"none" placeholder:"TYPE:NAME" help:"With --list: only ACLs of this principal."`
 
 	Producer   bool `help:"What a producer needs: WRITE, DESCRIBE and CREATE on the topic, WRITE and DESCRIBE on the transactional id."`
 	Consumer   bool `help:"What a consumer needs: READ and DESCRIBE on the topic, READ on the group."`
 	Idempotent bool `help:"With --producer: IDEMPOTENT_WRITE on the cluster, for brokers before 2.8."`
-	Force      bool `help:"Remove without a question."`
+	Force      bool `help:"Remove without asking for confirmation."`
 }
 
 // resourceACLs is a resource with the ACLs that the flags describe for it.

@@ -21,10 +21,10 @@ type ClientMetricsCmd struct {
 	List     bool `help:"List the names of subscriptions."`
 
 	Name         string  `placeholder:"NAME" help:"Name of the subscription."`
-	GenerateName bool    `help:"Make up a name."`
+	GenerateName bool    `help:"Generate a random name."`
 	Interval     *string `placeholder:"MS" help:"Time from one push to the next, in ms. An empty value is the default."`
-	Metrics      *string `placeholder:"M1,M2" help:"Beginnings of names of metrics."`
-	Match        *string `placeholder:"K1=V1,K2=V2" help:"Which clients are meant: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port."`
+	Metrics      *string `placeholder:"M1,M2" help:"Prefixes of metric names."`
+	Match        *string `placeholder:"K1=V1,K2=V2" help:"Select clients by client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port."`
 }
 
 func (c *ClientMetricsCmd) check() error {

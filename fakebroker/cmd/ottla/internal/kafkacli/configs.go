@@ -21,20 +21,20 @@ import (
 type ConfigsCmd struct {
 	cli.Connection
 	Alter    bool `help:"Change quotas or passwords."`
-	Describe bool `help:"Show them."`
+	Describe bool `help:"Show quotas and SCRAM credentials."`
 
 	EntityType    []string `sep:"none" placeholder:"TYPE" help:"users, clients or ips; users and clients together."`
 	EntityName    []string `sep:"none" placeholder:"NAME" help:"Name for each --entity-type, in the same order."`
-	EntityDefault int      `type:"counter" help:"All names without a quota of their own, instead of an --entity-name."`
+	EntityDefault int      `type:"counter" help:"Use the default entity in place of an --entity-name."`
 	User          string   `placeholder:"NAME" help:"The same as --entity-type users --entity-name NAME."`
-	Client        string   `placeholder:"ID" help:"Likewise for clients."`
-	IP            string   `name:"ip" placeholder:"ADDRESS" help:"Likewise for ips."`
+	Client        string   `placeholder:"ID" help:"The same as --entity-type clients --entity-name ID."`
+	IP            string   `name:"ip" placeholder:"ADDRESS" help:"The same as --entity-type ips --entity-name ADDRESS."`
 	UserDefaults  bool     `help:"The same as --entity-type users --entity-default."`
-	ClientDefault bool     `name:"client-defaults" help:"Likewise for clients."`
-	IPDefaults    bool     `name:"ip-defaults" help:"Likewise for ips."`
+	ClientDefault bool     `name:"client-defaults" help:"The same as --entity-type clients --entity-default."`
+	IPDefaults    bool     `name:"ip-defaults" help:"The same as --entity-type ips --entity-default."`
 
-	AddConfig    []string `sep:"none" placeholder:"KEY=VALUE,..." help:"Set these: producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate; connection_creation_rate of addresses; SCRAM-SHA-256=[password=...] of users, and SCRAM-SHA-512."`
-	DeleteConfig []string `placeholder:"KEY,..." help:"Remove these."`
+	AddConfig    []string `sep:"none" placeholder:"KEY=VALUE,..." help:"Configs to set: producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate; connection_creation_rate of addresses; SCRAM-SHA-256=[password=...] of users, and SCRAM-SHA-512."`
+	DeleteConfig []string `placeholder:"KEY,..." help:"Configs to remove."`
 }
 
 // configEntity is one component of a quota entity, such as a user. An empty name matches all names.

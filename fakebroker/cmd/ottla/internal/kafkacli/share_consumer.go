@@ -26,12 +26,12 @@ type ShareConsumerCmd struct {
 	Topic       string `required:"" help:"The topic to read."`
 	Group       string `help:"The share group (default: group.id of the properties, or console-share-consumer)."`
 	MaxMessages int64  `placeholder:"N" help:"Stop after N records."`
-	TimeoutMs   int64  `placeholder:"MS" help:"Stop when no record comes for so long."`
+	TimeoutMs   int64  `placeholder:"MS" help:"Stop if no record arrives within this time."`
 	Reject      bool   `xor:"ack" help:"Reject the records."`
 	Release     bool   `xor:"ack" help:"Release the records."`
 
 	FormatterProperty map[string]string `aliases:"property" mapsep:"none" placeholder:"KEY=VALUE" help:"print.timestamp, print.partition, print.offset, print.delivery, print.epoch, print.headers, print.key, print.value, key.separator, line.separator, headers.separator, null.literal."`
-	FormatterConfig   string            `placeholder:"FILE" help:"A file with such properties."`
+	FormatterConfig   string            `placeholder:"FILE" help:"A file with formatter properties."`
 
 	Formatter            string `hidden:""`
 	KeyDeserializer      string `hidden:""`

@@ -18,17 +18,17 @@ import (
 // --hmac, which is a password.
 type TokensCmd struct {
 	cli.Connection
-	Create   bool `help:"Create a token for the user of this login."`
+	Create   bool `help:"Create a token for the authenticated user."`
 	Renew    bool `help:"Renew a token."`
-	Expire   bool `help:"Let a token end."`
+	Expire   bool `help:"Expire a token."`
 	Describe bool `help:"List tokens."`
 
-	MaxLifeTime int64    `name:"max-life-time-period" default:"-1" help:"Longest life of the token in ms. -1 is the broker's limit."`
-	Renewer     []string `name:"renewer-principal" sep:"none" placeholder:"TYPE:NAME" help:"Who may renew the token, besides its owner."`
-	Owner       []string `name:"owner-principal" sep:"none" placeholder:"TYPE:NAME" help:"Whose tokens to list, or for whom to create one."`
-	HMAC        string   `name:"hmac" placeholder:"BASE64" help:"HMAC of the token to renew or to let end."`
-	RenewTime   int64    `name:"renew-time-period" default:"-1" help:"For how long to renew, in ms. -1 is the broker's default."`
-	ExpiryTime  int64    `name:"expiry-time-period" default:"-1" help:"After what time the token ends, in ms. -1 is at once."`
+	MaxLifeTime int64    `name:"max-life-time-period" default:"-1" help:"Maximum lifetime of the token in ms. -1 is the broker's limit."`
+	Renewer     []string `name:"renewer-principal" sep:"none" placeholder:"TYPE:NAME" help:"A user who may renew the token, besides its owner."`
+	Owner       []string `name:"owner-principal" sep:"none" placeholder:"TYPE:NAME" help:"Owner of the tokens to list, or of the new token."`
+	HMAC        string   `name:"hmac" placeholder:"BASE64" help:"HMAC of the token to renew or expire."`
+	RenewTime   int64    `name:"renew-time-period" default:"-1" help:"New expiry time in ms from now. -1 is the broker's default."`
+	ExpiryTime  int64    `name:"expiry-time-period" default:"-1" help:"Expiry time in ms from now. -1 expires the token at once."`
 }
 
 // Run creates, renews, expires or describes delegation tokens.

@@ -15,12 +15,12 @@ import (
 // ACLsCmd groups the commands of 'ottla acls'.
 type ACLsCmd struct {
 	List   aclsListCmd   `cmd:"" aliases:"describe" help:"List ACLs: all, those of a principal, or those that apply to a resource."`
-	Set    aclsSetCmd    `cmd:"" aliases:"create,add" help:"Allow something to a principal, or deny it."`
+	Set    aclsSetCmd    `cmd:"" aliases:"create,add" help:"Allow or deny operations to a principal."`
 	Delete aclsDeleteCmd `cmd:"" help:"Delete ACLs. Shows them first; --yes deletes them."`
-	Check  aclsCheckCmd  `cmd:"" help:"Say whether a principal may do something, and which ACL decides. The exit code is 1 for no."`
+	Check  aclsCheckCmd  `cmd:"" help:"Check whether a principal may do an operation, and show the ACL that decides. The exit code is 1 if not."`
 }
 
-const ResourceHelp = "topic:NAME, group:ID, transactional-id:ID or cluster. A * at the end stands for all names that begin so, a * alone for all."
+const ResourceHelp = "topic:NAME, group:ID, transactional-id:ID or cluster. A name that ends with * is a prefix, and * alone matches all names."
 
 // parseResource reads topic:orders, topic:orders-*, topic:* and cluster.
 func parseResource(text string) (r acl.Resource, err error) {
@@ -87,10 +87,10 @@ func (c *aclsListCmd) Run(ctx context.Context, io cli.Streams) error {
 type aclsSetCmd struct {
 	cli.Connection
 	cli.OutputFlag
-	Principal  string `arg:"" help:"Whom, such as User:alice or alice. User:* is everybody."`
-	Operations string `arg:"" help:"What, such as read or read,write. all is everything."`
+	Principal  string `arg:"" help:"Principal, such as User:alice or alice. User:* is every user."`
+	Operations string `arg:"" help:"Operations, such as read or read,write. all is every operation."`
 	Resource   string `arg:"" help:"${resource}"`
-	Deny       bool   `help:"Deny it. That wins against everything that is allowed."`
+	Deny       bool   `help:"Deny the operations. A deny ACL wins over every allow ACL."`
 	Host       string `default:"*" help:"Only for clients at this address, or in this range, such as 10.0.0.0/8."`
 }
 
@@ -127,7 +127,7 @@ type aclsDeleteCmd struct {
 	Principal string `arg:"" help:"Delete ACLs of this principal, such as User:alice or alice."`
 	Resource  string `arg:"" optional:"" help:"Delete only ACLs with exactly this resource, such as topic:orders or topic:orders-*."`
 	Operation string `help:"Delete only ACLs with this operation."`
-	Yes       bool   `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
+	Yes       bool   `short:"y" aliases:"execute" help:"Delete them. Without this flag, the command only shows them."`
 }
 
 // Run prints the matching ACLs, and deletes them with --yes.
@@ -165,8 +165,8 @@ func (c *aclsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 type aclsCheckCmd struct {
 	cli.Connection
 	cli.OutputFlag
-	Principal string `arg:"" help:"Who, such as User:alice or alice."`
-	Operation string `arg:"" help:"What, such as read."`
+	Principal string `arg:"" help:"Principal, such as User:alice or alice."`
+	Operation string `arg:"" help:"Operation, such as read."`
 	Resource  string `arg:"" help:"topic:NAME, group:ID, transactional-id:ID or cluster."`
 	Host      string `default:"127.0.0.1" help:"The address of the client."`
 }

@@ -11,10 +11,10 @@ import (
 
 // BrokersCmd groups the commands of 'ottla brokers'.
 type BrokersCmd struct {
-	List       brokersListCmd       `cmd:"" help:"Show the registered brokers, also those that do not run."`
+	List       brokersListCmd       `cmd:"" help:"List the registered brokers, including stopped ones."`
 	Describe   brokersDescribeCmd   `cmd:"" help:"Show how many leaders, replicas and bytes each broker has."`
 	Config     brokersConfigCmd     `cmd:"" aliases:"configs" help:"Show or change the configs of brokers."`
-	Unregister brokersUnregisterCmd `cmd:"" help:"Remove a stopped broker for good, so that new topics get no replicas there."`
+	Unregister brokersUnregisterCmd `cmd:"" help:"Remove a stopped broker permanently, so that new topics get no replicas on it."`
 }
 
 type brokersListCmd struct {
@@ -87,8 +87,8 @@ func bytesOn(broker int32, dirs []admin.LogDir) (cell any) {
 type brokersUnregisterCmd struct {
 	cli.Connection
 	ID      int32 `arg:"" name:"broker" help:"The id of the broker."`
-	Force   bool  `help:"Also if partitions still have a replica there. They lack it until you reassign them."`
-	Execute bool  `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
+	Force   bool  `help:"Unregister it even if it has replicas. Their partitions lack a replica until you reassign them."`
+	Execute bool  `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
 // Run refuses to unregister a running broker, which would keep running outside the cluster.

@@ -50,7 +50,7 @@ type clientMetricsSetCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Name     string            `arg:"" help:"Name of the subscription."`
-	Metrics  []string          `required:"" placeholder:"PREFIX,..." help:"Beginnings of names, such as org.apache.kafka.producer. or '*' for all."`
+	Metrics  []string          `required:"" placeholder:"PREFIX,..." help:"Prefixes of metric names, such as org.apache.kafka.producer. or '*' for all."`
 	Interval time.Duration     `default:"5m" help:"Time from one push to the next, from 100ms to 1h."`
 	Match    map[string]string `placeholder:"KEY=REGEX" mapsep:"," help:"Only clients that match: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port (may be repeated)."`
 }

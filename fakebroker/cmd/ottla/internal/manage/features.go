@@ -13,7 +13,7 @@ import (
 
 // FeaturesCmd groups the commands of 'ottla features' (KIP-584).
 type FeaturesCmd struct {
-	List featuresListCmd `cmd:"" help:"Show the level of each feature, and the levels that it can have."`
+	List featuresListCmd `cmd:"" help:"Show the current and the supported levels of each feature."`
 	Set  featuresSetCmd  `cmd:"" help:"Raise or lower levels. Some cannot be lowered again."`
 }
 
@@ -38,7 +38,7 @@ type featuresSetCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Levels  []string `arg:"" name:"feature=level" help:"Such as kraft.version=1."`
-	Execute bool     `short:"y" aliases:"yes" help:"Do it. Without it, the cluster only checks the change."`
+	Execute bool     `short:"y" aliases:"yes" help:"Make the change. Without this flag, the cluster only checks it."`
 }
 
 // Run changes all levels, or none.

@@ -12,8 +12,8 @@ import (
 
 // LogDirsCmd groups the commands of 'ottla log-dirs'.
 type LogDirsCmd struct {
-	Describe logDirsDescribeCmd `cmd:"" help:"Show the disks of the brokers and the size of each partition."`
-	Move     logDirsMoveCmd     `cmd:"" help:"Move partitions of a broker to another of its disks."`
+	Describe logDirsDescribeCmd `cmd:"" help:"Show the log dirs of the brokers, their free space, and the size of each replica."`
+	Move     logDirsMoveCmd     `cmd:"" help:"Move replicas to another log dir of the same broker."`
 }
 
 // logDirsDescribeCmd prints a row for each replica in a log dir, and one for a log dir without any.
@@ -63,7 +63,7 @@ type logDirsMoveCmd struct {
 	Partitions []string `arg:"" name:"partition" placeholder:"NAME:P[,P...]" help:"Partitions, such as orders:0,3."`
 	To         string   `required:"" placeholder:"PATH" help:"The log dir to move them to, as 'ottla log-dirs describe' names it."`
 	Broker     int32    `name:"broker-id" required:"" placeholder:"ID" help:"The broker."`
-	Execute    bool     `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
+	Execute    bool     `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
 // Run begins the moves and does not wait for them.

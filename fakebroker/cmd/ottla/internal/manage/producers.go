@@ -20,7 +20,7 @@ type producersDescribeCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Topics []string `arg:"" name:"topic" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders or orders:0,3."`
-	Broker *int32   `name:"broker-id" placeholder:"ID" help:"Ask this broker instead of the leaders."`
+	Broker *int32   `name:"broker-id" placeholder:"ID" help:"Query this broker instead of the leaders."`
 	Open   bool     `help:"Show only producers with an open transaction."`
 }
 

@@ -14,9 +14,9 @@ import (
 // QuorumCmd groups the commands for the KRaft controller quorum.
 type QuorumCmd struct {
 	Describe    quorumDescribeCmd    `cmd:"" help:"Show the active controller, the voters and the observers."`
-	Replication quorumReplicationCmd `cmd:"" help:"Show how far each node has copied the metadata."`
-	AddVoter    addVoterCmd          `cmd:"" help:"Give a running controller a vote. The quorum must be dynamic (kraft.version 1)."`
-	RemoveVoter removeVoterCmd       `cmd:"" help:"Take the vote from a controller."`
+	Replication quorumReplicationCmd `cmd:"" help:"Show how far each node has replicated the metadata log."`
+	AddVoter    addVoterCmd          `cmd:"" help:"Make a running controller a voter. The quorum must be dynamic (kraft.version 1)."`
+	RemoveVoter removeVoterCmd       `cmd:"" help:"Remove a controller from the voters."`
 }
 
 // withQuorum connects, describes the quorum, and calls work.
@@ -128,7 +128,7 @@ func (c *addVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 type removeVoterCmd struct {
 	cli.Connection
 	ID      int32 `arg:"" name:"node" help:"The id of the controller."`
-	Execute bool  `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
+	Execute bool  `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
 // Run removes the voter with this node id. The quorum's description supplies its directory id.

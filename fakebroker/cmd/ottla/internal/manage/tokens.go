@@ -15,10 +15,10 @@ import (
 
 // TokensCmd groups the commands for delegation tokens.
 type TokensCmd struct {
-	List   tokensListCmd   `cmd:"" aliases:"describe" help:"List the tokens that this login may see."`
+	List   tokensListCmd   `cmd:"" aliases:"describe" help:"List the tokens that you may see."`
 	Create tokensCreateCmd `cmd:"" help:"Create a token, and print its password, the HMAC."`
-	Renew  tokensRenewCmd  `cmd:"" help:"Let tokens expire later."`
-	Expire tokensExpireCmd `cmd:"" aliases:"delete" help:"End tokens. Shows them first; --yes ends them."`
+	Renew  tokensRenewCmd  `cmd:"" help:"Extend the expiry time of tokens."`
+	Expire tokensExpireCmd `cmd:"" aliases:"delete" help:"Expire tokens now. Shows them first; --yes expires them."`
 }
 
 func tokenRows(tokens []admin.Token) *cli.Table {
@@ -57,9 +57,9 @@ func principals(names []string) (all []string) {
 type tokensCreateCmd struct {
 	cli.Connection
 	cli.OutputFlag
-	Owner   string   `placeholder:"USER" help:"For whom. Default: the user of this login."`
-	Renewer []string `sep:"none" placeholder:"USER" help:"Who may renew the token, besides its owner (may be repeated)."`
-	Life    string   `placeholder:"DURATION" help:"Longest life with all renewals, such as 36h or P7D. Default: the broker's limit."`
+	Owner   string   `placeholder:"USER" help:"Owner of the token. Default: the authenticated user."`
+	Renewer []string `sep:"none" placeholder:"USER" help:"A user who may renew the token, besides its owner (may be repeated)."`
+	Life    string   `placeholder:"DURATION" help:"Maximum lifetime including renewals, such as 36h or 7d. Default: the broker's limit."`
 }
 
 // Run creates the token and prints how to log in with it.
@@ -103,7 +103,7 @@ type tokensRenewCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Tokens []string `arg:"" name:"token" help:"Ids of tokens."`
-	For    string   `placeholder:"DURATION" help:"For how long from now, such as 24h. Default: the broker's delegation.token.expiry.time.ms."`
+	For    string   `placeholder:"DURATION" help:"New expiry time, counted from now, such as 24h. Default: the broker's delegation.token.expiry.time.ms."`
 }
 
 // Run renews tokens and prints when they expire.
@@ -154,7 +154,7 @@ type tokensExpireCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Tokens []string `arg:"" name:"token" help:"Ids of tokens."`
-	Yes    bool     `short:"y" aliases:"execute" help:"End them. Without it, the command only shows what it would end."`
+	Yes    bool     `short:"y" aliases:"execute" help:"Expire them. Without this flag, the command only shows them."`
 }
 
 // Run prints the tokens, and expires them with --yes.

@@ -17,7 +17,7 @@ import (
 type TxnsCmd struct {
 	List     txnsListCmd     `cmd:"" help:"List transactional ids."`
 	Describe txnsDescribeCmd `cmd:"" help:"Show the producers and open transactions of transactional ids."`
-	Hanging  txnsHangingCmd  `cmd:"" help:"Find transactions that never end, because no coordinator knows them."`
+	Hanging  txnsHangingCmd  `cmd:"" help:"Find hanging transactions: open ones that no coordinator knows. They block read_committed consumers."`
 	Abort    txnsAbortCmd    `cmd:"" help:"Abort open transactions. Shows them first; --execute aborts them."`
 }
 

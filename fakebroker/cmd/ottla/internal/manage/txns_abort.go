@@ -18,13 +18,13 @@ type txnsAbortCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	searchFlags
-	IDs              []string `arg:"" optional:"" name:"transactional-id" help:"Abort the open transactions of these ids, and stop their producers."`
+	IDs              []string `arg:"" optional:"" name:"transactional-id" help:"Abort the open transactions of these ids, and fence their producers."`
 	Hanging          bool     `xor:"what" help:"Abort all transactions that 'ottla txns hanging' finds with the same flags."`
 	StartOffset      *int64   `xor:"what" placeholder:"OFFSET" help:"Abort the transaction that starts at OFFSET in the partition of --topic NAME:P."`
 	ProducerID       *int64   `name:"producer-id" xor:"what" placeholder:"N" help:"Abort the transaction of this producer in the partition of --topic NAME:P, without any check."`
 	ProducerEpoch    int16    `default:"0" placeholder:"N" help:"Epoch of the producer, for --producer-id."`
 	CoordinatorEpoch int32    `default:"0" placeholder:"N" help:"Epoch of the coordinator, for --producer-id."`
-	Execute          bool     `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
+	Execute          bool     `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
 // Run prints the transactions, and aborts them with --execute. A failure does not stop the others.

@@ -17,7 +17,7 @@ import (
 
 // UsersCmd groups the commands for SCRAM users.
 type UsersCmd struct {
-	List   usersListCmd   `cmd:"" aliases:"describe" help:"List the users that the cluster keeps."`
+	List   usersListCmd   `cmd:"" aliases:"describe" help:"List the SCRAM users."`
 	Set    usersSetCmd    `cmd:"" aliases:"create,add" help:"Create a user, or give it a new password. Reads the password from stdin."`
 	Delete usersDeleteCmd `cmd:"" help:"Delete users. Shows them first; --yes deletes them."`
 }
@@ -96,7 +96,7 @@ type usersDeleteCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Users []string `arg:"" name:"user" help:"User names."`
-	Yes   bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
+	Yes   bool     `short:"y" aliases:"execute" help:"Delete them. Without this flag, the command only shows them."`
 }
 
 // Run prints the users, and deletes them with --yes.

@@ -181,7 +181,7 @@ func shownValue(key, value string) string {
 
 type deleteCmd struct {
 	Name string `arg:"" name:"profile" help:"Name of the profile."`
-	Yes  bool   `short:"y" aliases:"execute" help:"Delete it. Without it, the command only shows what it would delete."`
+	Yes  bool   `short:"y" aliases:"execute" help:"Delete it. Without this flag, the command only shows its file."`
 }
 
 // Run also deletes a profile whose file cannot be parsed.

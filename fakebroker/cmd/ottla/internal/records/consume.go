@@ -32,7 +32,7 @@ type ConsumeCmd struct {
 	Isolation     string   `default:"" enum:",read_committed,read_uncommitted" aliases:"isolation-level" placeholder:"LEVEL" help:"read_committed skips records of open and aborted transactions; read_uncommitted prints them (default: isolation.level of the properties)."`
 
 	ShareGroup string `placeholder:"GROUP" help:"Read the topics as a queue, as a member of this share group."`
-	Ack        string `default:"" enum:",accept,release,reject" placeholder:"ANSWER" help:"With --share-group: accept, release or reject each record that was printed (default: accept)."`
+	Ack        string `default:"" enum:",accept,release,reject" placeholder:"TYPE" help:"With --share-group: acknowledge each printed record with accept, release or reject (default: accept)."`
 
 	Decode       decodeFlag `aliases:"use-schema-registry" group:"Schema registry" help:"Print Avro, Protobuf and JSON Schema data as JSON. --decode=value or --decode=key decodes only one side. --registry implies it."`
 	registryFlag `group:"Schema registry"`

@@ -25,8 +25,8 @@ type ProduceCmd struct {
 	Header        []string `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Add a header to every record (may be repeated)."`
 	Partition     int32    `short:"p" default:"-1" help:"Write all records to this partition. Default (-1): the key decides."`
 	Repartition   bool     `help:"Ignore the partitions in JSON records."`
-	Acks          string   `enum:",all,-1,0,1" default:"" placeholder:"all|0|1" help:"How many replicas must have a record before it counts as written (default: acks of the properties, or all)."`
-	Compression   string   `short:"z" name:"compression" aliases:"codec" placeholder:"CODEC" help:"Compress with gzip, snappy, lz4 or zstd, or none."`
+	Acks          string   `enum:",all,-1,0,1" default:"" placeholder:"all|0|1" help:"Wait for all in-sync replicas, for the leader (1), or not at all (0). Default: acks of the properties, or all."`
+	Compression   string   `short:"z" name:"compression" aliases:"codec" placeholder:"CODEC" help:"Compression codec: gzip, snappy, lz4, zstd or none."`
 	TxnID         string   `name:"txn-id" placeholder:"ID" help:"Write all records in one transaction with this transactional id. If one fails, none is written (default: transactional.id of the properties)."`
 	Input         string   `default:"lines" enum:"lines,jsonl,json,raw" help:"lines: each line is a value. jsonl or json: records, as 'ottla consume -o jsonl' or -o json prints them. raw: lines, with every byte but the line feed unchanged."`
 	MaxFailedShow int      `name:"max-errors" default:"5" help:"Describe at most this many failed records."`

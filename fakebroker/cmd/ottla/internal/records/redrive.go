@@ -17,10 +17,10 @@ type RedriveCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Topic   string `arg:"" help:"The dead-letter topic. Nothing is deleted from it."`
-	To      string `placeholder:"TOPIC" help:"Send them to this retry topic of the group in which they have failed. Then other groups do not get them again."`
-	Group   string `short:"g" placeholder:"ID" help:"The group that remembers what was sent, so that the next run goes on there (default: TOPIC-redrive)."`
-	Error   string `placeholder:"TEXT" help:"Send only those whose error contains TEXT. The group moves past the others, so name a new one with --group."`
-	Execute bool   `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would send."`
+	To      string `placeholder:"TOPIC" help:"Send the records to this retry topic of the group that failed on them. Other groups then do not get them twice."`
+	Group   string `short:"g" placeholder:"ID" help:"Consumer group that stores the progress, so that the next run continues there (default: TOPIC-redrive)."`
+	Error   string `placeholder:"TEXT" help:"Send only records whose error contains TEXT. The group skips the others for good, so name a new one with --group."`
+	Execute bool   `short:"y" aliases:"yes" help:"Send the records. Without this flag, the command only counts them."`
 }
 
 // Run prints how many records go to each topic, also after an error.

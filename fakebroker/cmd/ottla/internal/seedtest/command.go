@@ -18,35 +18,36 @@ import (
 
 // Cmd runs the tests of any Go module with random seeds that decide the goroutine schedule.
 type Cmd struct {
-	Packages  []string      `arg:"" optional:"" name:"package" help:"Packages to test, as for go test. Default: the one in this folder. Other flags of go test follow behind --."`
+	Packages  []string      `arg:"" optional:"" name:"package" help:"Packages to test, as for go test. Default: the one in this directory. Write other flags of go test after --."`
 	Seeds     string        `default:"100" placeholder:"N" help:"Run each test N times, with the seeds 1 to N. For others, name a range, as in 1001-2000 (default: 100)."`
 	Seed      *uint64       `placeholder:"N" help:"Run each test once, with this seed."`
 	Pattern   string        `name:"run" placeholder:"REGEXP" help:"Run only tests whose names match, as in go test."`
-	Verbose   bool          `short:"v" help:"Print all that the tests print. Needs --seed."`
-	KeepGoing bool          `help:"Go on after a failure, and count the seeds that fail."`
+	Verbose   bool          `short:"v" help:"Show the whole output of the tests. Needs --seed."`
+	KeepGoing bool          `help:"Continue after a failure, and count the seeds that fail."`
 	Parallel  int           `placeholder:"N" help:"Run N tests at the same time (default: the number of processors)."`
-	GoTest    []string      `hidden:"" sep:"none" help:"Flags for go test, which people write behind --."`
+	GoTest    []string      `hidden:"" sep:"none" help:"Flags for go test. Users write them after --."`
 	Timeout   time.Duration `default:"1m" help:"Stop a test that takes longer than this with one seed, in real time."`
 }
 
 // Help is the long text of --help.
 func (Cmd) Help() string {
-	return `A test inside testing/synctest takes its time from the test. With 'ottla test' it also takes from a seed what is left to chance: which
-goroutine runs next, which case of a select, the order of maps, math/rand and crypto/rand. The same seed gives the same run. The code
-under test needs no change.
+	return `A test inside testing/synctest already has a virtual clock. 'ottla test' also takes its random choices from a seed:
+the next goroutine to run, the case of a select, the order of maps, math/rand and crypto/rand. The same seed gives
+the same run. The code under test needs no change.
 
     ottla test --seeds 1000 ./orders                   look for a seed that fails
     ottla test --seed 217 ./orders -run TestShip -v    run it again, and show everything
     ottla test ./orders -- -race -tags integration     flags of go test
 
-A test can see its seed in the environment variable OTTLA_SEED.
+A test can read its seed from the environment variable OTTLA_SEED.
 
-What the seed cannot decide: real networks and files, other processes, goroutines outside the bubble, C code; and a run that allocates
-more than 256 MB meets the garbage collector, after which it may differ. It repeats on the same machine, with the same Go and the same
-code. This is proven on Linux. Everywhere, each failure runs a second time, and the report says whether it repeats.
+The seed does not control real networks and files, other processes, goroutines outside the synctest bubble, or C code.
+A run that allocates more than 256 MB starts the garbage collector, and may differ from then on. A seed repeats on
+the same machine, with the same Go version and the same code. This is verified on Linux. On every system each failure
+runs a second time, and the report says whether it repeats.
 
-The first run compiles the standard library, about a minute. The exit code is 0 if all passed, 1 if a test failed, 2 if the tests could
-not run.`
+The first run compiles the standard library, which takes about a minute. The exit code is 0 if all tests passed,
+1 if a test failed, and 2 if the tests could not run.`
 }
 
 // Run builds the tests, runs them, and reports.

@@ -17,8 +17,8 @@ type alterCmd struct {
 	cli.Connection
 	Topic        string            `arg:"" help:"Topic name."`
 	Partitions   int               `short:"p" help:"New total number of partitions. Adding partitions moves keys to other partitions."`
-	Config       map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a configuration, such as retention.ms=86400000 (may be repeated)."`
-	DeleteConfig []string          `placeholder:"KEY" help:"Reset a configuration to its default (may be repeated)."`
+	Config       map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic config, such as retention.ms=86400000 (may be repeated)."`
+	DeleteConfig []string          `placeholder:"KEY" help:"Reset a topic config to its default (may be repeated)."`
 	DryRun       bool              `help:"Change nothing. Only check whether it would succeed."`
 }
 

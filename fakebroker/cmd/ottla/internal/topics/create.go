@@ -19,7 +19,7 @@ type createCmd struct {
 	Topics      []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
 	Partitions  int               `short:"p" help:"Number of partitions (default: the broker's num.partitions)."`
 	Replicas    int               `short:"r" name:"replication-factor" aliases:"replicas" help:"Replicas of each partition (default: the broker's default.replication.factor)."`
-	Config      map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a configuration, such as retention.ms=86400000 (may be repeated)."`
+	Config      map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic config, such as retention.ms=86400000 (may be repeated)."`
 	IfNotExists bool              `help:"Ignore topics that exist. To change them, use 'ottla topics ensure'."`
 	DryRun      bool              `help:"Change nothing. Only check whether it would succeed."`
 }

@@ -13,7 +13,7 @@ type deleteCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Topics []string `arg:"" name:"topic" help:"Topic names."`
-	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
+	Yes    bool     `short:"y" aliases:"execute" help:"Delete them. Without this flag, the command only shows them."`
 }
 
 // Run prints the size of the topics, and deletes them with --yes. An unknown topic is an error, but the others are

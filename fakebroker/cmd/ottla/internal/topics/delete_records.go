@@ -20,7 +20,7 @@ type deleteRecordsCmd struct {
 	BeforeOffset *int64   `xor:"before" aliases:"offset" placeholder:"OFFSET" help:"Delete the records before this offset. The record at OFFSET stays."`
 	Before       string   `xor:"before" placeholder:"TIME" help:"Delete the records before the first one at TIME or later, such as 2026-01-31T09:00Z, or -7d for a week ago."`
 	All          bool     `xor:"before" help:"Delete all records. The topic and its configs stay, and offsets go on from where they were."`
-	Yes          bool     `short:"y" aliases:"execute" help:"Delete them. Without it, the command only shows what it would delete."`
+	Yes          bool     `short:"y" aliases:"execute" help:"Delete them. Without this flag, the command only shows them."`
 }
 
 // deletion is the plan for one partition: the offsets from start up to newStart go.

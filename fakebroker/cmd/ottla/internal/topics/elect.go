@@ -16,8 +16,8 @@ type electCmd struct {
 	cli.Connection
 	cli.OutputFlag
 	Partitions []string `arg:"" optional:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders:0,3. Default: all."`
-	Unclean    bool     `help:"Give partitions without a leader any running replica. Records that it lacks are lost."`
-	Execute    bool     `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows the partitions that need an election."`
+	Unclean    bool     `help:"Elect an out-of-sync replica for partitions without a leader. Records that it lacks are lost."`
+	Execute    bool     `short:"y" aliases:"yes" help:"Run the election. Without this flag, the command only shows the partitions that need one."`
 }
 
 // Run prints the partitions that get another leader.

@@ -15,15 +15,15 @@ type ensureCmd struct {
 	Topics     []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
 	Partitions int               `short:"p" help:"Have at least this many partitions. Adding partitions moves keys to other partitions. (Default: what an existing topic has, or the broker's num.partitions.)"`
 	Replicas   int               `short:"r" name:"replication-factor" aliases:"replicas" help:"Replicas of each partition of a new topic. An existing topic keeps its own. (Default: the broker's default.replication.factor.)"`
-	Config     map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic configuration by Kafka's name, such as retention.ms=86400000 (may be repeated)."`
+	Config     map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic config, such as retention.ms=86400000 (may be repeated)."`
 	DryRun     bool              `help:"Change nothing. Print what would change."`
 }
 
 // Help is the text below the usage line.
 func (*ensureCmd) Help() string {
-	return `Ensure creates missing topics, adds missing partitions and sets the configurations that you name. You can run it again at any time: if nothing differs, it changes nothing.
+	return `Ensure creates missing topics, adds missing partitions and sets the configs that you name. You can run it again at any time: if nothing differs, it changes nothing.
 
-It never removes partitions, never moves replicas and never resets a configuration that you do not name. It prints these differences under LEFT-ALONE.
+It never removes partitions, never moves replicas and never resets a config that you do not name. It prints these differences under LEFT-ALONE.
 
 Example: ottla topics ensure orders:6 payments:3 --config retention.ms=86400000 --dry-run`
 }

@@ -10,7 +10,7 @@ import (
 type listCmd struct {
 	cli.Connection
 	cli.OutputFlag
-	ExcludeInternal bool `help:"Skip topics that Kafka made for itself, such as __consumer_offsets."`
+	ExcludeInternal bool `help:"Skip internal topics, such as __consumer_offsets."`
 }
 
 // Run lists topics by name.

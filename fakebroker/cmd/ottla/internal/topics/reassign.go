@@ -17,9 +17,9 @@ type reassignCmd struct {
 	cli.OutputFlag
 	Partitions []string `arg:"" optional:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders:0,3."`
 	To         []int32  `placeholder:"ID" xor:"to" help:"The brokers that get the replicas. The first one is the preferred leader."`
-	Cancel     bool     `xor:"to,wait" help:"Stop moving, and go back to the old replicas."`
-	Wait       bool     `xor:"wait" help:"Wait until the partitions have arrived."`
-	Execute    bool     `short:"y" aliases:"yes" help:"Do it. Without it, the command only shows what it would do."`
+	Cancel     bool     `xor:"to,wait" help:"Cancel the reassignments, and keep the old replicas."`
+	Wait       bool     `xor:"wait" help:"Wait until the reassignments are complete, and show the progress."`
+	Execute    bool     `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
 // Run starts or cancels reassignments. Without partitions it lists the running ones.
