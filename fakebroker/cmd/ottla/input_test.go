@@ -23,7 +23,8 @@ func TestNumbersInFlagsAreDecimal(t *testing.T) {
 	k.send(t, "orders", noon, strings.Split("abcdefghijkl", "")...)
 	reset := []string{"groups", "reset-offsets", "billing", "--topic", "orders", "-o", "jsonl"}
 	for typed, want := range map[string]int{"010": 10, "08": 8, "00000000000000000011": 11, " 7 ": 7, "0xb": 11} {
-		require.Contains(t, succeeds(t, append(reset, "--to-offset", typed)...), fmt.Sprintf(`"new_offset":%d,`, want), typed)
+		require.Contains(t, succeeds(t, append(reset, "--to-offset", typed)...),
+			fmt.Sprintf(`"new_offset":%d,`, want), typed)
 	}
 	require.Equal(t, "abcdefghij", succeeds(t, "consume", "orders", "-o", "Earliest", "-n", "010", "-f", "%s"))
 	require.Contains(t, succeeds(t, "topics", "create", "ten", "-p", "010", "-o", "jsonl"), `"partitions":10,`)

@@ -75,7 +75,8 @@ func TestProducePassesBinaryDataUnchanged(t *testing.T) {
 	produce := producing(t)
 	for _, line := range []string{"Z\xfcrich", "\x00\x00\x00\x00\x07\x02a", "\xff\xfe\x01", "\xfe\xff\x00\x01\x00A",
 		"\xff\xfe\x00\xd8\x00\x00", "\x00\x00\xfe\xff\x00", "a\x00\x01\x00", "a\rb", "\xff\xd8\xff\xe0"} {
-		require.Equal(t, []string{"<nil>=" + line, "<nil>=\xef\xbb\xbf\xff"}, produce(line+"\n\xef\xbb\xbf\xff\n"), "%q", line)
+		require.Equal(t, []string{"<nil>=" + line, "<nil>=\xef\xbb\xbf\xff"},
+			produce(line+"\n\xef\xbb\xbf\xff\n"), "%q", line)
 	}
 	require.Equal(t, []string{"<nil>=\xff\xfea\x00", "<nil>=\x00\ufeffb\r"},
 		produce("\xff\xfea\x00\n\x00\ufeffb\r\n", "--input", "raw"))
@@ -102,7 +103,8 @@ func TestAFileWithAMistakeWritesNothing(t *testing.T) {
 		require.Contains(t, errs, "nothing was written")
 	}
 	fails(t, cli.ExitFailed, "produce", "orders", fileWith(t, "a\n"), "no-such-file")
-	require.Contains(t, fails(t, cli.ExitFailed, "produce", "orders", fileWith(t, "\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00")),
+	require.Contains(t, fails(t, cli.ExitFailed, "produce", "orders",
+		fileWith(t, "\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00")),
 		"UTF-32")
 	require.Empty(t, k.stored(t, "orders", 0))
 }
@@ -121,7 +123,8 @@ func TestProduceStopsReadingAtMaxRequestSize(t *testing.T) {
 	for input, most := range map[string]int{"lines": 2 << 20, "jsonl": 17 << 20} {
 		var in endless
 		var errs strings.Builder
-		code := run(t.Context(), []string{"produce", "orders", "--input", input}, cli.Streams{In: &in, Out: io.Discard, Err: &errs})
+		code := run(t.Context(), []string{"produce", "orders", "--input", input},
+			cli.Streams{In: &in, Out: io.Discard, Err: &errs})
 		require.Equal(t, cli.ExitFailed, code)
 		require.Contains(t, errs.String(), "stdin:1: the line is too long: a record may have 1048576 bytes")
 		require.Less(t, in.read, most)

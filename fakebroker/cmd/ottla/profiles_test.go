@@ -48,7 +48,8 @@ func TestProfilesChooseTheCluster(t *testing.T) {
 	t.Setenv("OTTLA_PROFILE", "")
 
 	require.Regexp(t, `dev +false +`+dev+` +- +-\nprod +true +`+prod+` +SASL_PLAINTEXT`, succeeds(t, "profiles", "list"))
-	require.Regexp(t, `sasl.jaas.config +\(hidden\)\nsasl.mechanism +SCRAM-SHA-256`, succeeds(t, "profiles", "describe", "prod"))
+	require.Regexp(t, `sasl.jaas.config +\(hidden\)\nsasl.mechanism +SCRAM-SHA-256`,
+		succeeds(t, "profiles", "describe", "prod"))
 	require.Contains(t, fails(t, cli.ExitUsage, "topics", "list", "--profile", "prd"), "did you mean 'prod'?")
 	require.Contains(t, fails(t, cli.ExitUsage, "profiles", "set", "../x", "-b", dev), "cannot name a profile")
 	require.Contains(t, fails(t, cli.ExitUsage, "profiles", "set", "empty"), "needs brokers")
@@ -75,7 +76,8 @@ func TestAProfileIsPrivateAndKeepsItsValues(t *testing.T) {
 	p, err := cli.LoadProfile("p")
 	require.NoError(t, err)
 	ca, _ := filepath.Abs("ca.pem")
-	require.Equal(t, map[string]string{"bootstrap.servers": k.Addrs()[0], "ssl.key.password": odd, "ssl.truststore.location": ca},
+	require.Equal(t, map[string]string{"bootstrap.servers": k.Addrs()[0], "ssl.key.password": odd,
+		"ssl.truststore.location": ca},
 		p.Properties)
 	if runtime.GOOS == "windows" {
 		return

@@ -29,9 +29,11 @@ func TestRecordsGoThroughARegistry(t *testing.T) {
 	url := startRegistry(t)
 	const order = `{"id":7,"item":"book"}`
 	for i, c := range []struct{ topic, kind, schema, payload string }{
-		{"avro", "AVRO", `{"type":"record","name":"Order","fields":[{"name":"id","type":"int"},{"name":"item","type":"string"}]}`,
+		{"avro", "AVRO",
+			`{"type":"record","name":"Order","fields":[{"name":"id","type":"int"},{"name":"item","type":"string"}]}`,
 			"\x0e\x08book"},
-		{"proto", "PROTOBUF", `syntax = "proto3"; message Order { int32 id = 1; string item = 2; } message Note { string text = 1; }`,
+		{"proto", "PROTOBUF",
+			`syntax = "proto3"; message Order { int32 id = 1; string item = 2; } message Note { string text = 1; }`,
 			"\x00\x08\x07\x12\x04book"},
 		{"json", "JSON", `{"type":"object","properties":{"id":{"type":"integer"}}}`, order},
 	} {
@@ -41,7 +43,8 @@ func TestRecordsGoThroughARegistry(t *testing.T) {
 		want := []string{"<nil>=\x00\x00\x00\x00" + string(rune(i+1)) + c.payload}
 		require.Equal(t, want, k.stored(t, c.topic, 0))
 		require.Equal(t, order+"\n", succeeds(t, "consume", c.topic, "-e", "--decode"))
-		require.Equal(t, want[0][len("<nil>="):]+"\n", succeeds(t, "consume", c.topic, "-e"), "the variable alone decodes nothing")
+		require.Equal(t, want[0][len("<nil>="):]+"\n", succeeds(t, "consume", c.topic, "-e"),
+			"the variable alone decodes nothing")
 
 		decoded := succeeds(t, "consume", c.topic, "-e", "-r", url, "-o", "json")
 		require.Contains(t, decoded, `"value":`+order+`,"value_schema":"`+c.topic+"-value 1, ")
@@ -58,8 +61,10 @@ func TestRecordsGoThroughARegistry(t *testing.T) {
 		fileWith(t, `{"key":"k","value":{"text":"hi"}}`+"\n"+`{"key":"k","value":null}`))
 	const key = "\x00\x00\x00\x00\x04\x02k="
 	require.Equal(t, []string{key + "\x00\x00\x00\x00\x02\x02\x02\x0a\x02hi", key + "<nil>"}, k.stored(t, "proto", 1))
-	require.Equal(t, `"k"={"text":"hi"}`+"\n"+`"k"=`+"\n", succeeds(t, "consume", "proto", "-e", "-o", "1", "--decode", "-K="))
-	require.Equal(t, key+`{"text":"hi"}`+"\n", succeeds(t, "consume", "proto", "-n", "1", "-o", "1", "--decode=value", "-K="))
+	require.Equal(t, `"k"={"text":"hi"}`+"\n"+`"k"=`+"\n",
+		succeeds(t, "consume", "proto", "-e", "-o", "1", "--decode", "-K="))
+	require.Equal(t, key+`{"text":"hi"}`+"\n",
+		succeeds(t, "consume", "proto", "-n", "1", "-o", "1", "--decode=value", "-K="))
 	require.Contains(t, onTerminal(t, "consume", "avro", "-e"), "add --decode")
 
 	k.send(t, "avro", noon, "\x00\x00\x00\x00\x63?", "\x00\x00\x00\x00\x01\xff", "plain")
@@ -85,7 +90,8 @@ func TestAGroupCommitsNothingThatTheRegistryKeptFromBeingPrinted(t *testing.T) {
 	}))
 	defer site.Close()
 	t.Setenv("SCHEMA_REGISTRY_URL", "")
-	file := fileWith(t, "schema.registry.url="+site.URL+"\nbasic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=ann:sesame\n")
+	file := fileWith(t, "schema.registry.url="+site.URL+
+		"\nbasic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=ann:sesame\n")
 	consume := []string{"consume", "orders", "-e", "-g", "billing", "--decode", "--command-config", file}
 	require.Contains(t, fails(t, cli.ExitFailed, append(consume, "-X", "basic.auth.user.info=ann:barley")...), "401")
 	require.Equal(t, "7\n", succeeds(t, consume...))

@@ -16,7 +16,8 @@ type Cmd struct {
 
 // Help is the long text of --help.
 func (*Cmd) Help() string {
-	return `Tab then completes commands, flags, and the names of topics, groups and profiles. Add one line to the file that your shell reads at start:
+	return `Tab then completes commands, flags, and the names of topics, groups and profiles.
+Add one line to the file that your shell reads at start:
 
     eval "$(ottla completion bash)"    in ~/.bashrc
     eval "$(ottla completion zsh)"     in ~/.zshrc, after compinit

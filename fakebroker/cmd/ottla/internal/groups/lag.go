@@ -91,7 +91,8 @@ func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) erro
 			return failed
 		}
 		const afterLag = 6
-		t := cli.NewTable(slices.Concat([]string{"time"}, lagColumns[:afterLag], []string{"change"}, lagColumns[afterLag:])...)
+		columns := slices.Concat([]string{"time"}, lagColumns[:afterLag], []string{"change"}, lagColumns[afterLag:])
+		t := cli.NewTable(columns...)
 		now, current := time.Now().UTC().Format(time.RFC3339), map[key]int64{}
 		for group, p := range c.partitions(groups) {
 			k, cells, change := key{group, p.TopicPartition}, lagCells(group, p), any(nil)

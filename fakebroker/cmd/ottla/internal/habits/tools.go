@@ -80,7 +80,8 @@ var consoleTool = regexp.MustCompile(`^kafka-(avro-|protobuf-|json-schema-)?cons
 // commonFlags are the connection flags of all tools, with their names here.
 var commonFlags = map[string]string{
 	"--bootstrap-server": "-b", "--broker-list": "-b",
-	"--command-config": "--command-config", "--consumer.config": "--command-config", "--producer.config": "--command-config",
+	"--command-config": "--command-config", "--consumer.config": "--command-config",
+	"--producer.config":  "--command-config",
 	"--command-property": "-X", "--consumer-property": "-X", "--producer-property": "-X",
 }
 
@@ -176,7 +177,8 @@ func (c *call) groups() []string {
 		c.take("--all-topics")
 		c.take("--dry-run")
 		return slices.Concat([]string{"groups", "reset-offsets"}, c.names("--group", "GROUP"), c.carry("--topic",
-			"--to-earliest", "--to-latest", "--to-current", "--to-datetime", "--by-duration", "--shift-by", "--to-offset", "--execute"))
+			"--to-earliest", "--to-latest", "--to-current", "--to-datetime", "--by-duration",
+			"--shift-by", "--to-offset", "--execute"))
 	case c.has("--delete"):
 		return slices.Concat([]string{"groups", "delete"}, c.names("--group", "GROUP"), []string{"--yes"})
 	case c.has("--describe"):
@@ -239,7 +241,9 @@ func (c *call) consume(withSchema bool) []string {
 	words := slices.Concat([]string{"consume"}, c.names("--topic", "TOPIC"), c.carry("--from-beginning", "--group:-g",
 		"--max-messages:-n", "--partition:-p", "--offset:-o", "--isolation-level:--isolation"))
 	var fields []string
-	for _, f := range [][2]string{{"timestamp", "%T"}, {"partition", "%p"}, {"offset", "%o"}, {"headers", "%h"}, {"key", "%k"}} {
+	for _, f := range [][2]string{
+		{"timestamp", "%T"}, {"partition", "%p"}, {"offset", "%o"}, {"headers", "%h"}, {"key", "%k"},
+	} {
 		if c.property("print."+f[0]) == "true" {
 			fields = append(fields, f[1])
 		}

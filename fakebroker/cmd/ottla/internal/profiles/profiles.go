@@ -32,7 +32,8 @@ func (*Cmd) Help() string {
     ottla topics list --profile prod
     ottla profiles use prod
 
-Commands use the current profile only if nothing else names a cluster: -b, --command-config, OTTLA_BOOTSTRAP or KAFKA_BOOTSTRAP_SERVERS.`
+Commands use the current profile only if nothing else names a cluster:
+-b, --command-config, OTTLA_BOOTSTRAP or KAFKA_BOOTSTRAP_SERVERS.`
 }
 
 type listCmd struct{ cli.OutputFlag }
@@ -111,7 +112,8 @@ func (c *setCmd) apply(properties map[string]string) error {
 	delete(properties, "metadata.broker.list") // librdkafka's name
 	properties["bootstrap.servers"] = brokers
 	for key, value := range properties { // the profile is used from any directory
-		if !strings.HasSuffix(key, ".location") && !strings.HasSuffix(key, ".file") && !strings.HasPrefix(key, "java.security.") {
+		if !strings.HasSuffix(key, ".location") && !strings.HasSuffix(key, ".file") &&
+			!strings.HasPrefix(key, "java.security.") {
 			continue
 		}
 		if _, err := os.Stat(strings.TrimSpace(value)); err == nil {
@@ -139,7 +141,8 @@ func (c *useCmd) Run(io cli.Streams) error {
 	if _, err := cli.LoadProfile(c.Name); err != nil {
 		return err
 	}
-	for _, variable := range []string{"OTTLA_PROFILE", "OTTLA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS", "SCHEMA_REGISTRY_URL"} {
+	variables := []string{"OTTLA_PROFILE", "OTTLA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS", "SCHEMA_REGISTRY_URL"}
+	for _, variable := range variables {
 		if os.Getenv(variable) != "" {
 			fmt.Fprintf(io.Err, "ottla: %s is set, and wins over the current profile: unset it\n", variable)
 		}
@@ -166,7 +169,8 @@ func (c *describeCmd) Run(io cli.Streams) error {
 }
 
 // publicKey matches the keys that are known to hold no secret. The values of all others are hidden.
-var publicKey = regexp.MustCompile(`^(bootstrap\.servers|acks|(client|group|transactional)\.id|client\.rack|client\.dns\.lookup)$|` +
+var publicKey = regexp.MustCompile(`^(bootstrap\.servers|acks|(client|group|transactional)\.id|` +
+	`client\.rack|client\.dns\.lookup)$|` +
 	`\.(protocols?|mechanisms?|type|location|algorithm|source|username|level|reset|ms|bytes|size)$`)
 
 func shownValue(key, value string) string {

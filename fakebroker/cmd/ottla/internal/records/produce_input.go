@@ -93,7 +93,8 @@ func (s *inputs) read(ctx context.Context, submit func(producer.Record, position
 	return s.parse(ctx, s.all, "writing", submit)
 }
 
-func (s *inputs) parse(ctx context.Context, list []*input, verb string, submit func(producer.Record, position) error) error {
+func (s *inputs) parse(ctx context.Context, list []*input, verb string,
+	submit func(producer.Record, position) error) error {
 	progress, done := cli.NewByteProgress(s.stderr, totalSize(list)), int64(0)
 	defer progress.Done()
 	for _, in := range list {

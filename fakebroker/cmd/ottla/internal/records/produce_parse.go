@@ -108,8 +108,8 @@ func (p *recordParser) recordFromLine(line []byte) (rec producer.Record, err err
 	if len(p.separator) > 0 {
 		key, value, ok := bytes.Cut(line, p.separator)
 		if !ok {
-			return rec, fmt.Errorf("this line has no key separator %q (-k is a separator; --key sets the key of all records)",
-				p.separator)
+			return rec, fmt.Errorf("this line has no key separator %q "+
+				"(-k is a separator; --key sets the key of all records)", p.separator)
 		}
 		if rec.Key, err = encode(p.key, "key", key); err != nil {
 			return rec, err

@@ -55,7 +55,8 @@ func (c *deleteRecordsCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 		}
 		if errors.Is(err, errcode.PolicyViolation) {
-			err = fmt.Errorf("%w\nottla: records can be deleted only from topics with cleanup.policy=delete or compact,delete", err)
+			err = fmt.Errorf("%w\nottla: records can be deleted only from topics "+
+				"with cleanup.policy=delete or compact,delete", err)
 		}
 		t := cli.NewTable("topic", "partition", "start", "new_start", "end", "offsets", "deleted")
 		for _, d := range plan {
@@ -81,7 +82,8 @@ func (c *deleteRecordsCmd) where(now time.Time) (admin.Where, error) {
 		}
 		return admin.At(at), nil
 	case c.BeforeOffset != nil && *c.BeforeOffset < 0:
-		return admin.Where{}, fmt.Errorf("--before-offset %d: expected an offset from 0 on; --all deletes all", *c.BeforeOffset)
+		return admin.Where{}, fmt.Errorf("--before-offset %d: expected an offset from 0 on; --all deletes all",
+			*c.BeforeOffset)
 	case c.BeforeOffset == nil && !c.All:
 		return admin.Where{}, errors.New("say which records: --before-offset OFFSET, --before TIME or --all")
 	}
@@ -104,7 +106,8 @@ func (c *deleteRecordsCmd) plan(ctx context.Context, s *cli.Session, before admi
 		d := deletion{first.TopicPartition, first.Offset, offsets[2][i].Offset, offsets[1][i].Offset}
 		switch {
 		case c.BeforeOffset != nil && *c.BeforeOffset > d.end:
-			return nil, fmt.Errorf("%v ends at offset %d, before %d: name partitions as %s:P, or use --all. Nothing was deleted",
+			return nil, fmt.Errorf("%v ends at offset %d, before %d: name partitions as %s:P, or use --all. "+
+				"Nothing was deleted",
 				d.TopicPartition, d.end, *c.BeforeOffset, d.Topic)
 		case c.BeforeOffset != nil:
 			d.newStart = *c.BeforeOffset

@@ -77,7 +77,8 @@ func (c *reassignCmd) list(ctx context.Context, io cli.Streams, s *cli.Session) 
 }
 
 // await waits, with --wait, until none of the chosen reassignments is running.
-func (c *reassignCmd) await(ctx context.Context, io cli.Streams, s *cli.Session, chosen func(admin.Reassignment) bool) error {
+func (c *reassignCmd) await(ctx context.Context, io cli.Streams, s *cli.Session,
+	chosen func(admin.Reassignment) bool) error {
 	const steps = 10_000
 	progress, total := cli.NewProgress(io.Err, steps), 0
 	defer progress.Done()
