@@ -1,17 +1,17 @@
 // Command ottla is a Kafka broker and a set of tools for any Kafka cluster, in one binary.
 //
 //	ottla dev [--no-registry] [--no-console] [--listen HOST] [FLAGS OF SERVE]
-//	ottla serve [server.properties] [--brokers 3] [--port 9092] [--data DIR[,DIR...]] [--topic NAME:PARTITIONS] [--config k=v] [--tls DIR] [--sasl USER:PASSWORD] [--acl --superuser USER] [--metrics HOST:PORT]
-//	ottla topics list | create | ensure | describe | alter | reassign | elect-leaders | delete
-//	ottla produce TOPIC [FILE...] [-k SEP] [-H NAME=VALUE] [-p N] [-z CODEC] [--input jsonl] [--txn-id ID]
-//	ottla consume TOPIC... [-g GROUP] [-o start|end|-N|@TIME|P:N] [-n N] [-e] [-f FORMAT] [-o jsonl] [--isolation read_committed]
+//	ottla serve [server.properties] [--brokers 3] [--port 9092] [--data DIR] [--topic NAME:PARTITIONS]
+//	ottla topics list | create | ensure | describe | alter | reassign | elect-leaders | delete-records | delete
+//	ottla produce TOPIC [FILE...] [-k SEP] [--input jsonl] [--value-schema latest] [--txn-id ID]
+//	ottla consume TOPIC... [-g GROUP] [-o start|end|-N|@TIME|P:N] [-n N] [-e] [-f FORMAT] [-o jsonl] [--decode]
 //	ottla consume TOPIC... --share-group GROUP [--ack accept|release|reject] [-n N]
 //	ottla groups list | describe | members | lag | reset-offsets | config | delete
 //	ottla redrive DEAD-LETTER-TOPIC [--to RETRY-TOPIC] [--error TEXT -g GROUP] [--execute]
 //	ottla txns list | describe | hanging | abort
 //	ottla producers describe TOPIC[:P,P...]
 //	ottla log-dirs describe | move
-//	ottla brokers list | unregister
+//	ottla brokers list | describe | config | unregister
 //	ottla quorum describe | replication | add-voter | remove-voter
 //	ottla features list | set
 //	ottla acls list | set | delete | check PRINCIPAL OPERATION RESOURCE
@@ -19,14 +19,19 @@
 //	ottla client-metrics list | set | delete
 //	ottla tokens list | create | renew | expire
 //	ottla quotas list | set | delete
-//	ottla registry serve | subjects | schema SUBJECT [VERSION] | check FILE...
+//	ottla registry serve | subjects | schema | check | register | delete
 //	ottla console [--registry URL] [--read-only] [--listen HOST] [--port 8080]
+//	ottla profiles list | set | use | describe | delete
 //	ottla doctor [--config FILE] [--read TOPIC] [--write TOPIC] [-g ID]
 //	ottla test [--seeds N | --seed N [-v]] [PACKAGE...] [-run REGEXP] [-- FLAGS OF GO TEST]
 //	ottla dump-log FILE...
+//	ottla completion bash | zsh | fish
 //	ottla version
 //
-// Each command has --help.
+// Each command has --help. The manual is in fakebroker/docs:
+//
+//   - cli.md: connecting, authentication, profiles, daily jobs, output, exit codes, and the habits of other tools
+//   - running.md and configuration.md: brokers on one machine or several, TLS, SASL and ACLs
 //
 // # Everything for development
 //
@@ -41,21 +46,6 @@
 // The command reads the environment variables of the usual Kafka images; 'ottla dev --help' lists them. Containers and other machines can
 // connect with --listen 0.0.0.0. Each client is told the address that it connected to, so advertised.listeners is not needed. Only
 // behind a port mapping or a tunnel, set KAFKA_ADVERTISED_LISTENERS to the address that clients see.
-//
-// # Connect
-//
-// Name a broker with -b HOST:PORT or in OTTLA_BOOTSTRAP. The default is localhost:9092. For TLS and logins, use the properties file of
-// a Java client (--command-config FILE) or single properties (-X key=value).
-//
-// If that fails, ask the doctor. It takes the same flags, connects step by step, and stops at the first thing that is wrong:
-//
-//	$ ottla doctor -b localhost:9092
-//	ok     name         localhost is 127.0.0.1
-//	ok     port         localhost:9092 takes connections (310µs)
-//	ok     protocol     PLAINTEXT; the broker is like Apache Kafka 4.4
-//	WRONG  login        first request to localhost:9092: the other side closed the connection
-//	ottla: the broker hung up at the first request after ApiVersions, as it does without a login; this port speaks plaintext and wants
-//	a SASL login (SCRAM-SHA-512): set security.protocol=SASL_PLAINTEXT (in Go: client.SASL without client.TLS)
 //
 // # A secured broker
 //
@@ -138,25 +128,4 @@
 //  3. Upgrade it to Apache Kafka 4.4. Then nodes of Ottla can join it, or replace its nodes.
 //
 // Clients and the other commands need none of this. They work with brokers from 2.1 on.
-//
-// # Apache Kafka's names
-//
-// With Apache Kafka's flags and output, for scripts that have them:
-//
-//	ottla kafka-acls --bootstrap-server localhost:9092 --add --allow-principal User:alice --operation Read --topic orders
-//	ottla kafka-configs --bootstrap-server localhost:9092 --describe --entity-type users        also clients and ips
-//	ottla kafka-client-metrics --bootstrap-server localhost:9092 --describe
-//	ottla kafka-share-groups --bootstrap-server localhost:9092 --describe --group billing       also kafka-streams-groups
-//	ottla kafka-console-share-consumer --bootstrap-server localhost:9092 --topic orders
-//	ottla kafka-delegation-tokens --bootstrap-server localhost:9092 --describe
-//
-// # Output
-//
-// Results go to stdout, everything else to stderr. Most commands print a table; -o json and -o jsonl print JSON with the same names.
-// 'ottla produce --input jsonl' reads what 'ottla consume -o jsonl' prints, without any loss.
-//
-// Commands that delete or move something only show it first. Add --yes or --execute to do it.
-//
-// The exit code is 0 for success, 1 if the operation failed, also in part, 2 for a wrong command line or tests that cannot run, 3 if ottla cannot connect, log in
-// or listen, and 130 after Ctrl-C.
 package main
