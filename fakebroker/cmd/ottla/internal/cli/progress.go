@@ -22,7 +22,7 @@ type Progress struct {
 	stderr io.Writer
 	bar    *progressbar.ProgressBar // nil without a terminal
 	screen delayedWriter
-	done   int64
+	total  int64 // -1 if unknown; the bar then reports its width as its maximum
 	logged time.Time
 }
 
@@ -37,7 +37,8 @@ func NewByteProgress(stderr io.Writer, total int64) *Progress {
 
 func newProgress(stderr io.Writer, total int64, opts ...progressbar.Option) *Progress {
 	now := time.Now()
-	p := &Progress{stderr: stderr, logged: now, screen: delayedWriter{to: Unescaped(stderr), from: now.Add(ProgressDelay)}}
+	p := &Progress{stderr: stderr, total: total, logged: now,
+		screen: delayedWriter{to: Unescaped(stderr), from: now.Add(ProgressDelay)}}
 	if IsTerminal(stderr) && os.Getenv("TERM") != "dumb" && total != 0 {
 		p.bar = progressbar.NewOptions64(total, append(opts,
 			progressbar.OptionSetWriter(&p.screen),
@@ -54,12 +55,10 @@ func (p *Progress) Set(done int64, status string) {
 	if p.bar == nil {
 		return
 	}
-	if total := p.bar.GetMax64(); total > 0 {
-		done = min(done, total-1) // a full bar would be removed before Done
+	if p.total > 0 {
+		done = min(done, p.total-1) // a full bar would be removed before Done
 	}
-	// Set64 counts wrongly if the total is unknown. A bar that cannot be drawn must not stop the work.
-	_ = p.bar.Add64(done - p.done)
-	p.done = done
+	_ = p.bar.Set64(done) // a bar that cannot be drawn must not stop the work
 	p.bar.Describe(status)
 }
 
