@@ -71,6 +71,9 @@ func TestBrokersAreDescribedAndConfigured(t *testing.T) {
 	succeeds(t, config("2", "message.max.bytes=")...)
 	soon(t, `2 +\S+ +2000 +DYNAMIC_DEFAULT`, config("2", "message.max.bytes")...)
 
+	_, out, errs := typed(t, "", config("1", "leader.replication.throttled.rate=3000000")...)
+	require.Contains(t, out, " 3000000 ")
+	require.Empty(t, errs)
 	require.NotContains(t, succeeds(t, config("1", "plugin.vault.token=sesame", "--dry-run")...), "sesame")
 	require.Contains(t, fails(t, cli.ExitFailed, config("mesage.max.bytes=1")...), "did you mean 'message.max.bytes'?")
 	require.Contains(t, fails(t, cli.ExitFailed, config("mesage.max.bytes")...), "did you mean 'message.max.bytes'?")

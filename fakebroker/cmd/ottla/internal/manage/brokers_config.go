@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
@@ -32,6 +33,15 @@ func (*brokersConfigCmd) Help() string {
 }
 
 const hiddenValue = "(hidden)"
+
+// maxTypos is the largest edit distance at which an unknown key counts as a misspelt one.
+const maxTypos = 2
+
+// dynamicOnly are the configs that brokers describe only while they are set.
+var dynamicOnly = []string{
+	"leader.replication.throttled.rate", "follower.replication.throttled.rate",
+	"replica.alter.log.dirs.io.max.bytes.per.second",
+}
 
 // Run shows configs, or changes them and prints the changes.
 func (c *brokersConfigCmd) Run(ctx context.Context, io cli.Streams) error {
@@ -128,11 +138,13 @@ func (c *brokersConfigCmd) change(ctx context.Context, io cli.Streams, s *cli.Se
 		key, value, _ := strings.Cut(arg, "=")
 		key = strings.TrimSpace(key)
 		entry, isKnown := known.Entry(key)
+		isKnown = isKnown || slices.Contains(dynamicOnly, key)
 		if !isKnown && value != "" && !strings.HasPrefix(key, "listener.name.") {
-			if cli.Nearest(key, configNames(known)) != "" {
-				return cli.NotFound("broker config", key, configNames(known), "nothing was changed", nil)
+			names := append(configNames(known), dynamicOnly...)
+			if config.Distance(key, cli.Nearest(key, names), maxTypos+1) <= maxTypos {
+				return cli.NotFound("broker config", key, names, "nothing was changed", nil)
 			}
-			fmt.Fprintf(io.Err, "ottla: the brokers do not know %s: it has an effect only on a plug-in\n", key)
+			fmt.Fprintf(io.Err, "ottla: the brokers do not list %s: check its spelling, unless it is a plug-in's\n", key)
 		}
 		change := admin.ConfigChange{Resource: resource, Name: key, Value: value}
 		if value == "" {
