@@ -35,6 +35,7 @@ func TestStrangersAreRefused(t *testing.T) {
 			s.do(request("POST", path, "token=guess"), 403)
 		}
 		require.Contains(s, s.do(request("POST", "/create", strings.Repeat("x", maxForm+1)), 400).Body.String(), "8 MiB")
+		require.Contains(s, s.post(400, "/create", "partitions", "x", "padding", strings.Repeat("x", maxForm-100)), "not a whole number")
 		s.shows("/topics/orders", "0 shown")
 	})
 }

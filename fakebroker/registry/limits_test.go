@@ -1,6 +1,7 @@
 package registry_test
 
 import (
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"os"
@@ -9,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
@@ -84,6 +87,11 @@ func TestLimits(t *testing.T) {
 		{"AVRO", 99_990, true, func(n int) string { return `{"type":"int","x":[` + repeat(n, "0", ",") + `]}` }, "100000 values"},
 		{"JSON", 19_998, true, func(n int) string { return `{"properties":{` + repeat(n, `"#":{}`, ",") + `}}` }, "limit is 20000"},
 		{"PROTOBUF", 11_990, true, func(n int) string { return `syntax="proto3";message M{` + repeat(n, "bool f#=#;", "") + `}` }, "60000 words"},
+		{"PROTOBUF", 190_000, true, func(n int) string {
+			b, err := proto.Marshal(&descriptorpb.FileDescriptorProto{Options: &descriptorpb.FileOptions{GoPackage: new(strings.Repeat("x", n))}})
+			require.NoError(t, err)
+			return base64.StdEncoding.EncodeToString(b)
+		}, "256 KiB"},
 	} {
 		if c.slow && effort(0, 1) == 0 {
 			continue
@@ -106,5 +114,19 @@ func TestAChainOfReferencesEndsAtOneHundred(t *testing.T) {
 			fmt.Sprintf(`{"schemaType":"JSON","schema":"true","references":[{"name":"r","subject":"s%d","version":1}]}`, i-1))
 		require.Equal(t, i <= 100, status == http.StatusOK, response)
 		require.Equal(t, i > 100, strings.Contains(response, "more than 100 levels"))
+	}
+}
+
+func TestReferencesAreLimitedInNumberAndSize(t *testing.T) {
+	r := registry.Start(t, fakebroker.Start(t))
+	register(t, r, "small", "JSON", `true`)
+	register(t, r, "large", "JSON", `{"title":"`+strings.Repeat("x", 100<<10)+`"}`)
+	for subject, below := range map[string]int{"small": 1000, "large": 40} {
+		for _, n := range []int{below, 10 * below} {
+			status, response := call(r, "POST", "/subjects/to-"+subject+"/versions", `{"schemaType":"JSON","schema":"true","references":[`+
+				repeat(n, `{"name":"r#","subject":"`+subject+`","version":1}`, ",")+`]}`)
+			require.Equal(t, n == below, status == http.StatusOK, "%d of %s", n, subject)
+			require.Equal(t, n > below, strings.Contains(response, "more than 1000 schemas or 4 MiB"))
+		}
 	}
 }

@@ -2,6 +2,7 @@ package avro
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -144,4 +145,27 @@ func TestAnotherRegistrysInvalidDefaultDoesNotHideRecords(t *testing.T) {
 	shown, err := v.JSON([]byte{2})
 	require.NoError(t, err)
 	require.Equal(t, `{"v":1}`, string(shown))
+}
+
+func TestLimitsOfARecord(t *testing.T) {
+	wide := valuesOf(t, `{"type":"bytes","logicalType":"decimal","precision":1000}`)
+	nines := strings.Repeat("9", maxDecimalDigits)
+	b, err := wide.Payload([]byte(nines))
+	require.NoError(t, err)
+	shown, err := wide.JSON(b)
+	require.NoError(t, err)
+	require.Equal(t, nines, string(shown))
+	_, err = wide.JSON([]byte(strings.Repeat("9", 1<<20)))
+	require.ErrorContains(t, err, "more than 1000 digits")
+	_, err = wide.Payload([]byte(`"` + strings.Repeat(nines, 100) + `"`))
+	require.ErrorContains(t, err, "at most 1000 digits")
+
+	if os.Getenv("OTTLA_EFFORT") != "full" {
+		return
+	}
+	list := valuesOf(t, `{"type":"array","items":"boolean"}`)
+	_, err = list.Payload([]byte("[" + strings.Repeat("true,", 1_999_990) + "true]"))
+	require.NoError(t, err)
+	_, err = list.Payload([]byte("[" + strings.Repeat("true,", 8_000_000) + "true]"))
+	require.ErrorContains(t, err, "more than 2000000 values")
 }
