@@ -38,33 +38,33 @@ func (b bearer) Start(ctx context.Context, _ Peer) (Session, error) {
 func (s *bearerSession) User() string { return readClaims(s.token.Value).Subject }
 
 type bearerSession struct {
-	tokens *tokens
-	token  Token
-	sent   bool
-	answer string // the broker's refusal
+	tokens   *tokens
+	token    Token
+	sent     bool
+	response string // the broker's refusal
 }
 
-func (s *bearerSession) Next(answer []byte) (token []byte, done bool, err error) {
+func (s *bearerSession) Next(response []byte) (token []byte, done bool, err error) {
 	switch {
 	case !s.sent:
 		s.sent = true
 		return s.token.message(), false, nil
-	case s.answer != "":
+	case s.response != "":
 		reason, _ := s.Refused("")
 		return nil, false, errors.New(reason)
-	case len(answer) == 0:
+	case len(response) == 0:
 		return nil, true, nil
 	}
 	// The broker says no, and fails the login when it has this byte. Only then does its log tell why.
-	s.answer = string(answer)
+	s.response = string(response)
 	return []byte{1}, false, nil
 }
 
 // Refused puts into words what a broker said that failed the login, and says what to do. The client calls it.
 func (s *bearerSession) Refused(text string) (reason, hint string) {
 	s.tokens.forget(s.token)
-	if s.answer != "" {
-		text = s.answer
+	if s.response != "" {
+		text = s.response
 	}
 	return s.token.refusal(text, time.Now())
 }

@@ -15,7 +15,7 @@ type claims jwt.Claims
 func readClaims(token Secret) claims { return claims(jwt.Read(string(token))) }
 
 // doubts says what a broker may have against a token: that it is too old or too new. It is empty if the times are good.
-func (c claims) doubts(now time.Time) string {
+func (c claims) timeProblem(now time.Time) string {
 	switch {
 	case !c.Expires.IsZero() && !c.Expires.After(now):
 		return fmt.Sprintf("the token expired %s ago", ago(now, c.Expires))

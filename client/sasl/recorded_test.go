@@ -74,17 +74,17 @@ func TestLoginsAreThoseThatKafkaTook(t *testing.T) {
 		t.Run(r.Case, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { // where the recorded tokens have not expired
 				s := r.session(t)
-				var answer []byte
+				var response []byte
 				for _, step := range r.Steps {
-					token, done, err := s.Next(answer)
+					token, done, err := s.Next(response)
 					require.NoError(t, err)
 					require.False(t, done)
 					require.Equal(t, step.Token, string(token))
-					answer = []byte(step.Answer)
+					response = []byte(step.Answer)
 				}
 				last := r.Steps[len(r.Steps)-1]
 				if last.Error == 0 {
-					_, done, err := s.Next(answer)
+					_, done, err := s.Next(response)
 					require.NoError(t, err)
 					require.True(t, done)
 				} else if b, ok := s.(*bearerSession); ok {
@@ -116,7 +116,7 @@ func FuzzServerMessages(f *testing.F) {
 		r := all[uint(i)%uint(len(all))]
 		s := r.session(t)
 		_, _, err := s.Next(nil)
-		for _, answer := range [][]byte{first, second, nil} {
+		for _, response := range [][]byte{first, second, nil} {
 			if err != nil {
 				require.NotContains(t, err.Error(), "alice-pw")
 				require.NotContains(t, err.Error(), "eyJ")
@@ -125,7 +125,7 @@ func FuzzServerMessages(f *testing.F) {
 			}
 			var done bool
 			var token []byte
-			token, done, err = s.Next(answer)
+			token, done, err = s.Next(response)
 			require.False(t, done && err == nil && r.Mechanism != "OAUTHBEARER", "the broker has not proved anything")
 			require.False(t, done && len(token) > 0)
 			if done {
@@ -139,7 +139,7 @@ func FuzzServerMessages(f *testing.F) {
 func FuzzTokens(f *testing.F) {
 	f.Add("eyJhbGciOiJub25lIn0.eyJzdWIiOiJhbGljZSIsImV4cCI6MTc5NzUxMzQ4Mn0.", `{"status":"invalid_token","scope":"kafka"}`, "traceId", "7")
 	f.Add("eyJhbGciOiJub25lIn0.eyJleHAiOjFlMzA4fQ.", `invalid: eyJhbGciOiJub25lIn0.eyJleHAiOjFlMzA4fQ.`, "", "")
-	f.Fuzz(func(t *testing.T, value, answer, name, extension string) {
+	f.Fuzz(func(t *testing.T, value, response, name, extension string) {
 		token := Token{Value: Secret(value), Expires: readClaims(Secret(value)).Expires, Extensions: map[string]string{name: extension}}
 		now := time.Now()
 		if err := token.validate(now); err != nil {
@@ -147,7 +147,7 @@ func FuzzTokens(f *testing.F) {
 			return
 		}
 		require.Equal(t, 4, strings.Count(string(token.message()), "\x01"), "what is sent has the parts it must have")
-		reason, hint := token.refusal(answer, now)
+		reason, hint := token.refusal(response, now)
 		require.False(t, len(value) > 20 && strings.Contains(reason+hint, value))
 		require.NotContains(t, reason, "\n")
 	})

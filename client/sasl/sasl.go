@@ -34,5 +34,5 @@ type Session interface {
 	// Next returns the token to send. Its argument is the broker's answer to the last token, nil at first.
 	// done means that the broker's answer completes the login; nothing is sent then.
 	// An error ends the login: the client does not try again with the same request.
-	Next(answer []byte) (token []byte, done bool, err error)
+	Next(response []byte) (token []byte, done bool, err error)
 }

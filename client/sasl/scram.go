@@ -27,10 +27,10 @@ func SCRAM512(credentials func(context.Context) (Credentials, error)) Mechanism 
 }
 
 const (
-	// mostKeys is how many keys are kept. All brokers of a cluster ask for the same one.
-	mostKeys = 16
-	// mostFirst bounds the broker's first message; Kafka's has some 120 bytes.
-	mostFirst = 4096
+	// maxCachedKeys is how many keys are kept. All brokers of a cluster ask for the same one.
+	maxCachedKeys = 16
+	// maxServerFirstBytes bounds the broker's first message; Kafka's has some 120 bytes.
+	maxServerFirstBytes = 4096
 )
 
 type scramMechanism struct {
@@ -49,7 +49,7 @@ func (m scramMechanism) Start(ctx context.Context, _ Peer) (Session, error) {
 	if err := c.validate(); err != nil {
 		return failedSession{err}, nil
 	}
-	user := m.keys.of(c)
+	user := m.keys.userFor(c)
 	return &scramSession{user: user, conversation: user.start()}, nil
 }
 
@@ -81,10 +81,10 @@ type scramUser struct {
 }
 
 // of gives the user of some credentials, and a new one when they have changed or brokers have asked for too many keys.
-func (k *scramKeys) of(c Credentials) *scramUser {
+func (k *scramKeys) userFor(c Credentials) *scramUser {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.user == nil || k.user.credentials != c || k.user.keys() >= mostKeys {
+	if k.user == nil || k.user.credentials != c || k.user.keys() >= maxCachedKeys {
 		k.user = &scramUser{credentials: c, factors: map[scram.KeyFactors]bool{}}
 		if c.DelegationToken {
 			client := wirescram.NewTokenClient(k.hash, c.Username, string(c.Password))
@@ -113,17 +113,17 @@ type scramSession struct {
 // User names the user, for errors.
 func (s *scramSession) User() string { return s.user.credentials.Username }
 
-func (s *scramSession) Next(answer []byte) (token []byte, done bool, err error) {
+func (s *scramSession) Next(response []byte) (token []byte, done bool, err error) {
 	s.step++
 	switch s.step {
 	case 1:
 		first, err := s.conversation.Step("")
 		return []byte(first), false, err
 	case 2:
-		proof, err := s.prove(string(answer))
+		proof, err := s.prove(string(response))
 		return []byte(proof), false, err
 	case 3:
-		return nil, true, s.verify(string(answer))
+		return nil, true, s.verify(string(response))
 	}
 	return nil, false, errors.New("the login is over")
 }
@@ -158,7 +158,7 @@ func (s *scramSession) verify(last string) error {
 func parseFirst(message string) (scram.KeyFactors, error) {
 	var none scram.KeyFactors
 	fields := strings.Split(message, ",")
-	if len(message) > mostFirst || len(fields) < 3 || !strings.HasPrefix(fields[0], "r=") ||
+	if len(message) > maxServerFirstBytes || len(fields) < 3 || !strings.HasPrefix(fields[0], "r=") ||
 		!strings.HasPrefix(fields[1], "s=") || !strings.HasPrefix(fields[2], "i=") {
 		return none, errors.New("the broker's answer is not a SCRAM message")
 	}

@@ -106,9 +106,9 @@ func TestKeysAreDerivedOnce(t *testing.T) {
 	password = "two"
 	require.Greater(t, cost("salt"), int64(4000), "another password")
 	require.Less(t, cost("salt"), int64(100))
-	for i := range mostKeys + 3 {
+	for i := range maxCachedKeys + 3 {
 		cost(fmt.Sprint("salt-", i))
-		require.LessOrEqual(t, m.keys.user.keys(), mostKeys)
+		require.LessOrEqual(t, m.keys.user.keys(), maxCachedKeys)
 	}
 }
 

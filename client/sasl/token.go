@@ -56,10 +56,10 @@ func (t Token) message() []byte {
 }
 
 // refusal puts the broker's answer to a token into words: {"status":"invalid_token"} and what else RFC 7628 has.
-func (t Token) refusal(answer string, now time.Time) (reason, hint string) {
+func (t Token) refusal(response string, now time.Time) (reason, hint string) {
 	var said struct{ Status, Scope string }
-	if json.Unmarshal([]byte(answer), &said) != nil || said.Status == "" {
-		said.Status = answer
+	if json.Unmarshal([]byte(response), &said) != nil || said.Status == "" {
+		said.Status = response
 	}
 	text := "the broker refused the token"
 	if said.Status != "" {
@@ -69,8 +69,8 @@ func (t Token) refusal(answer string, now time.Time) (reason, hint string) {
 		text += "; it needs the scope " + said.Scope
 	}
 	hint = "check the audience, issuer and scope of the token; the broker's log says more"
-	if c := readClaims(t.Value); c.doubts(now) != "" {
-		text += "; " + c.doubts(now)
+	if c := readClaims(t.Value); c.timeProblem(now) != "" {
+		text += "; " + c.timeProblem(now)
 		hint = "the token source must return a new token; if this one is new, check the clocks"
 	} else if !c.Expires.IsZero() {
 		text += "; the token has " + c.String()

@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// tokenRest is how much of a token's life a login needs.
-	tokenRest = time.Second
-	// tokenPatience is how long a login waits for the next token when it could use the old one.
-	tokenPatience = 5 * time.Second
-	// tokenGrace is how long a source has for its last words when its ctx has ended.
-	tokenGrace = 100 * time.Millisecond
-	// tokenPause is how long a failed source is left alone while the old token is good.
-	tokenPause = 10 * time.Second
+	// minTokenLife is how much of a token's life a login needs.
+	minTokenLife = time.Second
+	// refreshWait is how long a login waits for the next token when it could use the old one.
+	refreshWait = 5 * time.Second
+	// cancelWait is how long a source has for its last words when its ctx has ended.
+	cancelWait = 100 * time.Millisecond
+	// refreshBackoff is how long a failed source is left alone while the old token is good.
+	refreshBackoff = 10 * time.Second
 )
 
 // tokens keeps a token until the next one is due.
@@ -32,14 +32,14 @@ type tokens struct {
 	source  func(context.Context) (Token, error)
 	refresh Refresh
 
-	mu    sync.Mutex
-	token Token
-	due   time.Time // when to ask for the next one
-	asked *asking   // nil when nobody asks
+	mu      sync.Mutex
+	token   Token
+	due     time.Time   // when to ask for the next one
+	running *sourceCall // nil when nobody asks
 }
 
-// asking is one call of the source, for all logins that wait for it.
-type asking struct {
+// sourceCall is one call of the source, for all logins that wait for it.
+type sourceCall struct {
 	done    chan struct{} // closed when token and err are set
 	token   Token
 	err     error
@@ -47,7 +47,7 @@ type asking struct {
 	cancel  context.CancelFunc
 }
 
-func (t Token) good(now time.Time) bool { return t.Value != "" && t.Expires.Sub(now) > tokenRest }
+func (t Token) good(now time.Time) bool { return t.Value != "" && t.Expires.Sub(now) > minTokenLife }
 
 func (s *tokens) get(ctx context.Context) (Token, error) {
 	now := time.Now()
@@ -57,29 +57,29 @@ func (s *tokens) get(ctx context.Context) (Token, error) {
 		s.mu.Unlock()
 		return old, nil
 	}
-	a := s.ask(ctx)
+	a := s.startCall(ctx)
 	a.waiting++
 	s.mu.Unlock()
 	defer s.leave(a)
 
-	patience := make(<-chan time.Time) // never
+	fallback := make(<-chan time.Time) // never
 	if old.good(now) {
-		wait := tokenPatience
+		wait := refreshWait
 		if end, ok := ctx.Deadline(); ok {
 			wait = min(wait, end.Sub(now)/2) // the other half is for the login
 		}
 		timer := time.NewTimer(wait)
 		defer timer.Stop()
-		patience = timer.C
+		fallback = timer.C
 	}
 	err := error(nil)
 	select {
 	case <-a.done:
 		err = a.err
-	case <-patience:
+	case <-fallback:
 		return old, nil
 	case <-ctx.Done():
-		return Token{}, s.late(a, context.Cause(ctx))
+		return Token{}, s.timeoutError(a, context.Cause(ctx))
 	}
 	if now := time.Now(); (err != nil || a.token.validate(now) != nil) && old.good(now) {
 		return old, nil
@@ -88,7 +88,7 @@ func (s *tokens) get(ctx context.Context) (Token, error) {
 }
 
 // late is the error of a login that waited in vain. If no other login waits, the source ends now, and may say what it was doing.
-func (s *tokens) late(a *asking, cause error) error {
+func (s *tokens) timeoutError(a *sourceCall, cause error) error {
 	s.mu.Lock()
 	alone := a.waiting == 1
 	s.mu.Unlock()
@@ -96,7 +96,7 @@ func (s *tokens) late(a *asking, cause error) error {
 		return cause
 	}
 	a.cancel()
-	timer := time.NewTimer(tokenGrace)
+	timer := time.NewTimer(cancelWait)
 	defer timer.Stop()
 	select {
 	case <-a.done:
@@ -111,22 +111,22 @@ func (s *tokens) late(a *asking, cause error) error {
 }
 
 // ask calls the source, unless somebody does already. s.mu is held.
-func (s *tokens) ask(ctx context.Context) *asking {
-	if s.asked != nil {
-		return s.asked
+func (s *tokens) startCall(ctx context.Context) *sourceCall {
+	if s.running != nil {
+		return s.running
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // it is for others, too
-	a := &asking{done: make(chan struct{}), cancel: cancel}
-	s.asked = a
+	a := &sourceCall{done: make(chan struct{}), cancel: cancel}
+	s.running = a
 	go func() { // ends with the source, whose ctx ends when nobody waits any more
 		defer cancel()
 		t, err := s.source(ctx)
-		s.answered(a, t, err)
+		s.finishCall(a, t, err)
 	}()
 	return a
 }
 
-func (s *tokens) answered(a *asking, t Token, err error) {
+func (s *tokens) finishCall(a *sourceCall, t Token, err error) {
 	now := time.Now()
 	said := readClaims(t.Value)
 	if t.Expires.IsZero() {
@@ -140,21 +140,21 @@ func (s *tokens) answered(a *asking, t Token, err error) {
 			s.due = s.refresh.due(now, said.Issued, t.Expires, rand.Float64())
 		}
 	} else {
-		s.due = now.Add(tokenPause)
+		s.due = now.Add(refreshBackoff)
 	}
-	if s.asked == a {
-		s.asked = nil
+	if s.running == a {
+		s.running = nil
 	}
 	close(a.done)
 }
 
 // leave ends a source's ctx when the last login that waited for it has gone. The next login asks anew.
-func (s *tokens) leave(a *asking) {
+func (s *tokens) leave(a *sourceCall) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if a.waiting--; a.waiting == 0 && s.asked == a {
+	if a.waiting--; a.waiting == 0 && s.running == a {
 		a.cancel()
-		s.asked = nil
+		s.running = nil
 	}
 }
 

@@ -85,7 +85,7 @@ func TestCostlyPasswordsAreRefused(t *testing.T) {
 	cost := marshal(struct {
 		Salt       []byte
 		Iterations int
-	}{[]byte("salt"), mostIterations + 1})
+	}{[]byte("salt"), maxIterations + 1})
 	algorithm := func(oid asn1.ObjectIdentifier, parameters []byte) pkix.AlgorithmIdentifier {
 		return pkix.AlgorithmIdentifier{Algorithm: oid, Parameters: asn1.RawValue{FullBytes: parameters}}
 	}

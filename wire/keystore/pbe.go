@@ -12,9 +12,9 @@ import (
 	"unicode/utf16"
 )
 
-// mostIterations bounds the work for a password; OpenSSL and Java take 2048 to 10,000. For scrypt it bounds the memory, in units of
+// maxIterations bounds the work for a password; OpenSSL and Java take 2048 to 10,000. For scrypt it bounds the memory, in units of
 // 128 bytes.
-const mostIterations = 2_000_000
+const maxIterations = 2_000_000
 
 var (
 	oidPBE   = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 12, 1, 3} // pbeWithSHAAnd3-KeyTripleDES-CBC
@@ -50,7 +50,7 @@ func decryptPBE(der []byte, password string) ([]byte, error) {
 	if _, err := asn1.Unmarshal(info.Algorithm.Parameters.FullBytes, &params); err != nil || len(params.Salt) == 0 || params.Iterations < 1 {
 		return nil, errDamaged
 	}
-	if params.Iterations > mostIterations {
+	if params.Iterations > maxIterations {
 		return nil, errTooMuch
 	}
 	var text []byte // big endian UTF-16 with a zero at the end
@@ -101,8 +101,8 @@ func deriveKey(id byte, password, salt []byte, iterations, size int) []byte {
 	}
 }
 
-// cheap refuses what github.com/youmark/pkcs8 would take for ever to open.
-func cheap(der []byte) error {
+// checkCost refuses what github.com/youmark/pkcs8 would take for ever to open.
+func checkCost(der []byte) error {
 	var info encryptedKey
 	if _, err := asn1.Unmarshal(der, &info); err != nil {
 		return errDamaged
@@ -122,7 +122,7 @@ func cheap(der []byte) error {
 	if _, err := asn1.Unmarshal(params.KDF.Parameters.FullBytes, &kdf); err != nil {
 		return errDamaged
 	}
-	if kdf.Cost > mostIterations || kdf.Block > 0 && params.KDF.Algorithm.Equal(oidScrypt) && kdf.Cost > mostIterations/kdf.Block {
+	if kdf.Cost > maxIterations || kdf.Block > 0 && params.KDF.Algorithm.Equal(oidScrypt) && kdf.Cost > maxIterations/kdf.Block {
 		return errTooMuch
 	}
 	return nil

@@ -87,7 +87,7 @@ func (f File) decrypt(der []byte) (crypto.Signer, error) {
 	case err == nil:
 		key, err = x509.ParsePKCS8PrivateKey(plain)
 	case errors.Is(err, errNotPBE):
-		if err = cheap(der); err != nil {
+		if err = checkCost(der); err != nil {
 			return nil, err
 		}
 		key, err = pkcs8.ParsePKCS8PrivateKey(der, []byte(f.KeyPassword))

@@ -19,7 +19,7 @@ type Watched struct {
 // Watch calls build, which reads the files. Empty names are no files.
 func Watch(build func() (*tls.Config, error), files ...string) (*Watched, error) {
 	w := &Watched{build: build, files: files}
-	w.stamp = w.look()
+	w.stamp = w.statFiles()
 	var err error
 	w.conf, err = build()
 	return w, err
@@ -28,7 +28,7 @@ func Watch(build func() (*tls.Config, error), files ...string) (*Watched, error)
 // Current returns the configuration for the next connection, and whether the files have just been read again. If they cannot be used, it
 // returns the old configuration with the error, once for each change.
 func (w *Watched) Current() (conf *tls.Config, again bool, err error) {
-	now := w.look()
+	now := w.statFiles()
 	w.mu.Lock()
 	conf = w.conf
 	for i := range now {
@@ -50,7 +50,7 @@ func (w *Watched) Current() (conf *tls.Config, again bool, err error) {
 }
 
 // look is done before the files are read, so that a later change is seen.
-func (w *Watched) look() []os.FileInfo {
+func (w *Watched) statFiles() []os.FileInfo {
 	stamp := make([]os.FileInfo, len(w.files))
 	for i, name := range w.files {
 		if name != "" {

@@ -58,17 +58,17 @@ func (s *session) Refused(text string) (reason, hint string) {
 	return text, fmt.Sprintf("the broker did not take the ticket of %s for %s: its keytab may have an old key of %s, or its clock is wrong", s.user, service, service)
 }
 
-func (s *session) Next(answer []byte) (token []byte, done bool, err error) {
+func (s *session) Next(response []byte) (token []byte, done bool, err error) {
 	s.step++
 	switch s.step {
 	case 1:
 		token, err = s.request()
 	case 2:
-		if err = s.reply(answer); err == nil {
+		if err = s.reply(response); err == nil {
 			token = []byte{}
 		}
 	case 3:
-		token, err = s.chooseLayer(answer)
+		token, err = s.chooseLayer(response)
 	default:
 		return nil, true, nil
 	}

@@ -31,13 +31,13 @@ func (m *mechanism) explain(err error, realm, service string) error {
 	case errorcode.KDC_ERR_CLIENT_REVOKED:
 		return &sasl.FinalError{Err: fmt.Errorf("the principal %s is locked", user)}
 	case errorcode.KRB_AP_ERR_SKEW:
-		return clocks(refusal.STime, realm)
+		return clockSkewError(refusal.STime, realm)
 	}
 	return fmt.Errorf("the realm %s refuses a ticket for %s: %s", realm, user, errorcode.Lookup(refusal.ErrorCode))
 }
 
-// clocks says how far this machine's clock is from the realm's.
-func clocks(there time.Time, realm string) error {
+// clockSkewError says how far this machine's clock is from the realm's.
+func clockSkewError(there time.Time, realm string) error {
 	off, how := time.Since(there).Round(time.Second), "ahead of"
 	if off < 0 {
 		off, how = -off, "behind"

@@ -50,7 +50,7 @@ func New(c Config) (sasl.Mechanism, error) {
 		return nil, fmt.Errorf("the configuration of Kerberos cannot be read: %w", err)
 	}
 	file := p.describe(files)
-	m := &mechanism{Config: c, conf: conf, confFile: file, dial: c.Dialer, turn: make(chan struct{}, 1), services: map[string]ticket{}}
+	m := &mechanism{Config: c, conf: conf, confFile: file, dial: c.Dialer, fetchLock: make(chan struct{}, 1), services: map[string]ticket{}}
 	if m.dial == nil {
 		m.dial = new(net.Dialer).DialContext
 	}
@@ -114,10 +114,10 @@ func recovered(err *error, file string) {
 // mechanism is a login at a realm. Its fields up to turn do not change.
 type mechanism struct {
 	Config
-	conf     *config.Config
-	confFile string
-	dial     func(ctx context.Context, network, addr string) (net.Conn, error)
-	turn     chan struct{} // holds one token while tickets are fetched: logins at the same time fetch them once
+	conf      *config.Config
+	confFile  string
+	dial      func(ctx context.Context, network, addr string) (net.Conn, error)
+	fetchLock chan struct{} // holds one token while tickets are fetched: logins at the same time fetch them once
 
 	mu       sync.Mutex
 	creds    *credentials.Credentials

@@ -24,13 +24,13 @@ func login(t *testing.T, m sasl.Mechanism, host string, a *acceptor) error {
 	if err != nil {
 		return err
 	}
-	var answer []byte
+	var response []byte
 	for {
-		token, done, err := s.Next(answer)
+		token, done, err := s.Next(response)
 		if done || err != nil {
 			return err
 		}
-		if answer, err = a.next(token); err != nil {
+		if response, err = a.next(token); err != nil {
 			return fmt.Errorf("broker: %w", err)
 		}
 	}
@@ -87,13 +87,13 @@ func TestBrokersThatProveNothingAreRefused(t *testing.T) {
 		m, err := New(k.config(t))
 		require.NoError(t, err)
 		require.ErrorContains(t, login(t, m, "broker", &acceptor{keys: k.keys, wrong: true}), "the broker did not prove that it is kafka/broker")
-		for _, answer := range []string{"", "x", string(frame(isReply, []byte("x"))), string(frame(isError, nil))} {
+		for _, response := range []string{"", "x", string(frame(isReply, []byte("x"))), string(frame(isError, nil))} {
 			s, err := m.Start(t.Context(), sasl.Peer{Host: "broker"})
 			require.NoError(t, err)
 			_, _, err = s.Next(nil)
 			require.NoError(t, err)
-			_, _, err = s.Next([]byte(answer))
-			require.Error(t, err, "%q", answer)
+			_, _, err = s.Next([]byte(response))
+			require.Error(t, err, "%q", response)
 		}
 	})
 }
@@ -111,7 +111,7 @@ func TestSilentRealm(t *testing.T) {
 			began := time.Now()
 			_, err = m.Start(ctx, sasl.Peer{Host: "broker"})
 			require.ErrorContains(t, err, "no server of the realm OTTLA.TEST answers: kdc.test:88")
-			require.Equal(t, min(limit, oneServer), time.Since(began))
+			require.Equal(t, min(limit, kdcTimeout), time.Since(began))
 		}
 	})
 }

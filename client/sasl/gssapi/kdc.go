@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// oneServer bounds the attempt at one of several servers.
-	oneServer = 5 * time.Second
-	// mostAnswer is more than any ticket has, in bytes.
-	mostAnswer = 1 << 20
+	// kdcTimeout bounds the attempt at one of several servers.
+	kdcTimeout = 5 * time.Second
+	// maxResponseBytes is more than any ticket has, in bytes.
+	maxResponseBytes = 1 << 20
 )
 
 // servers are those of a realm, from krb5.conf or else from DNS.
@@ -42,14 +42,14 @@ func (m *mechanism) servers(ctx context.Context, realm string) ([]string, error)
 }
 
 // ask sends a request to the first server of a realm that answers, by TCP. A refusal is a messages.KRBError.
-func (m *mechanism) ask(ctx context.Context, realm string, request []byte) ([]byte, error) {
+func (m *mechanism) send(ctx context.Context, realm string, request []byte) ([]byte, error) {
 	addrs, err := m.servers(ctx, realm)
 	if err != nil {
 		return nil, err
 	}
 	var errs []error
 	for _, addr := range addrs {
-		answer, err := m.askOne(ctx, addr, request)
+		response, err := m.sendToKDC(ctx, addr, request)
 		if err != nil {
 			errs = append(errs, err)
 			if ctx.Err() != nil {
@@ -58,19 +58,19 @@ func (m *mechanism) ask(ctx context.Context, realm string, request []byte) ([]by
 			continue
 		}
 		var refusal messages.KRBError
-		if len(answer) > 0 && answer[0] == 0x7e { // APPLICATION 30
-			if err := refusal.Unmarshal(answer); err != nil {
+		if len(response) > 0 && response[0] == 0x7e { // APPLICATION 30
+			if err := refusal.Unmarshal(response); err != nil {
 				return nil, fmt.Errorf("an error of the realm %s cannot be read: %w", realm, err)
 			}
 			return nil, refusal
 		}
-		return answer, nil
+		return response, nil
 	}
 	return nil, fmt.Errorf("no server of the realm %s answers: %w", realm, errors.Join(errs...))
 }
 
-func (m *mechanism) askOne(ctx context.Context, addr string, request []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, oneServer)
+func (m *mechanism) sendToKDC(ctx context.Context, addr string, request []byte) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, kdcTimeout)
 	defer cancel()
 	nc, err := m.dial(ctx, "tcp", addr)
 	if err != nil {
@@ -86,12 +86,12 @@ func (m *mechanism) askOne(ctx context.Context, addr string, request []byte) ([]
 		return nil, fmt.Errorf("%s: %w", addr, err)
 	}
 	n := binary.BigEndian.Uint32(head[:])
-	if n > mostAnswer {
+	if n > maxResponseBytes {
 		return nil, fmt.Errorf("%s: an answer of %d bytes is not Kerberos", addr, n)
 	}
-	answer := make([]byte, n)
-	if _, err := io.ReadFull(nc, answer); err != nil {
+	response := make([]byte, n)
+	if _, err := io.ReadFull(nc, response); err != nil {
 		return nil, fmt.Errorf("%s: %w", addr, err)
 	}
-	return answer, nil
+	return response, nil
 }

@@ -81,15 +81,15 @@ func (k *testKDC) serve(nc net.Conn) {
 		io.Copy(io.Discard, nc)
 		return
 	}
-	answer, err := k.answer(request)
+	response, err := k.response(request)
 	var refusal messages.KRBError
 	if errors.As(err, &refusal) {
-		answer, err = refusal.Marshal()
+		response, err = refusal.Marshal()
 	}
 	if err != nil {
 		panic(err)
 	}
-	nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(answer))), answer...))
+	nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(response))), response...))
 }
 
 func (k *testKDC) key(name types.PrincipalName) (types.EncryptionKey, error) {
@@ -97,7 +97,7 @@ func (k *testKDC) key(name types.PrincipalName) (types.EncryptionKey, error) {
 	return key, err
 }
 
-func (k *testKDC) answer(request []byte) ([]byte, error) {
+func (k *testKDC) response(request []byte) ([]byte, error) {
 	refuse := func(code int32) error {
 		return messages.NewKRBError(types.PrincipalName{NameString: []string{"krbtgt", testRealm}}, testRealm, code, "")
 	}

@@ -31,21 +31,21 @@ type ticket struct {
 // good tells whether less than five sixths of the ticket's time are over.
 func (t ticket) good(now time.Time) bool { return now.Before(t.end.Add(-t.end.Sub(t.start) / 6)) }
 
-// mostHops bounds the realms on the way to a broker's.
-const mostHops = 5
+// maxReferrals bounds the realms on the way to a broker's.
+const maxReferrals = 5
 
 // ticketFor returns the ticket for a broker. One login fetches it, and the others wait.
 func (m *mechanism) ticketFor(ctx context.Context, service string) (ticket, error) {
-	if t, ok := m.kept(service); ok {
+	if t, ok := m.cachedTicket(service); ok {
 		return t, nil
 	}
 	select {
-	case m.turn <- struct{}{}:
-		defer func() { <-m.turn }()
+	case m.fetchLock <- struct{}{}:
+		defer func() { <-m.fetchLock }()
 	case <-ctx.Done():
 		return ticket{}, context.Cause(ctx)
 	}
-	if t, ok := m.kept(service); ok {
+	if t, ok := m.cachedTicket(service); ok {
 		return t, nil
 	}
 	login, err := m.logIn(ctx)
@@ -68,7 +68,7 @@ func (m *mechanism) ticketFor(ctx context.Context, service string) (ticket, erro
 	return t, nil
 }
 
-func (m *mechanism) kept(service string) (ticket, bool) {
+func (m *mechanism) cachedTicket(service string) (ticket, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t, ok := m.services[service]
@@ -139,10 +139,10 @@ func (m *mechanism) firstTicket(ctx context.Context, creds *credentials.Credenti
 		if err != nil {
 			return ticket{}, err
 		}
-		b, err = m.ask(ctx, realm, b)
+		b, err = m.send(ctx, realm, b)
 		var refusal messages.KRBError
 		if errors.As(err, &refusal) && refusal.ErrorCode == errorcode.KDC_ERR_PREAUTH_REQUIRED && !proved {
-			if req.PAData, err = proof(creds, refusal); err != nil {
+			if req.PAData, err = preauthenticate(creds, refusal); err != nil {
 				return ticket{}, &sasl.FinalError{Err: fmt.Errorf("no key of %s is of the kind that the realm wants: %w", m.Principal, err)}
 			}
 			continue
@@ -156,7 +156,7 @@ func (m *mechanism) firstTicket(ctx context.Context, creds *credentials.Credenti
 		}
 		if ok, err := rep.Verify(m.conf, creds, req); !ok {
 			if at := rep.DecryptedEncPart.AuthTime; !at.IsZero() && time.Since(at).Abs() > m.conf.LibDefaults.Clockskew {
-				return ticket{}, clocks(at, realm)
+				return ticket{}, clockSkewError(at, realm)
 			}
 			return ticket{}, &sasl.FinalError{Err: fmt.Errorf("the password or key of %s@%s is wrong, or the keytab has an old one: %w", creds.UserName(), realm, err)}
 		}
@@ -165,8 +165,8 @@ func (m *mechanism) firstTicket(ctx context.Context, creds *credentials.Credenti
 	}
 }
 
-// proof is the time, encrypted with a key of the kind that the realm's server names.
-func proof(creds *credentials.Credentials, refusal messages.KRBError) (types.PADataSequence, error) {
+// preauthenticate is the time, encrypted with a key of the kind that the realm's server names.
+func preauthenticate(creds *credentials.Credentials, refusal messages.KRBError) (types.PADataSequence, error) {
 	var offered types.PADataSequence
 	if err := offered.Unmarshal(refusal.EData); err != nil {
 		return nil, err
@@ -216,7 +216,7 @@ func (m *mechanism) serviceTicket(ctx context.Context, login ticket, service str
 		}
 		login, realm = t, home
 	}
-	for range mostHops {
+	for range maxReferrals {
 		t, err := m.exchange(ctx, creds, realm, login, wanted)
 		if err != nil {
 			return ticket{}, m.explain(err, realm, service)
@@ -227,7 +227,7 @@ func (m *mechanism) serviceTicket(ctx context.Context, login ticket, service str
 		}
 		login, realm = t, name[1] // the broker is in another realm
 	}
-	return ticket{}, fmt.Errorf("more than %d realms on the way to %s", mostHops, service)
+	return ticket{}, fmt.Errorf("more than %d realms on the way to %s", maxReferrals, service)
 }
 
 func (m *mechanism) exchange(ctx context.Context, creds *credentials.Credentials, realm string, login ticket, wanted types.PrincipalName) (t ticket, err error) {
@@ -239,7 +239,7 @@ func (m *mechanism) exchange(ctx context.Context, creds *credentials.Credentials
 	if err != nil {
 		return t, err
 	}
-	if b, err = m.ask(ctx, realm, b); err != nil {
+	if b, err = m.send(ctx, realm, b); err != nil {
 		return t, err
 	}
 	var rep messages.TGSRep

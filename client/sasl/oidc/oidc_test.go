@@ -33,8 +33,8 @@ import (
 )
 
 // provider is an identity provider on loopback that answers by a function.
-func provider(t *testing.T, answer http.HandlerFunc) string {
-	s := httptest.NewServer(answer)
+func provider(t *testing.T, response http.HandlerFunc) string {
+	s := httptest.NewServer(response)
 	t.Cleanup(s.Close)
 	return s.URL + "/token"
 }
@@ -76,9 +76,9 @@ func TestClientCredentials(t *testing.T) {
 func TestProvidersThatGiveNoToken(t *testing.T) {
 	elsewhere := provider(t, func(w http.ResponseWriter, r *http.Request) { t.Error("secrets went to another host") })
 	for _, c := range []struct {
-		answer http.HandlerFunc
-		final  bool
-		says   []string
+		response http.HandlerFunc
+		final    bool
+		says     []string
 	}{
 		{func(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -101,7 +101,7 @@ func TestProvidersThatGiveNoToken(t *testing.T) {
 			<-r.Context().Done()
 		}, false, []string{" attempt", "timeout"}},
 	} {
-		conf := config(provider(t, c.answer) + "?tenant=canary")
+		conf := config(provider(t, c.response) + "?tenant=canary")
 		conf.RetryBackoffMax, conf.ReadTimeout = 20*time.Millisecond, 10*time.Millisecond
 		if c.final {
 			conf.ReadTimeout = time.Minute
@@ -123,9 +123,9 @@ func TestProvidersThatGiveNoToken(t *testing.T) {
 }
 
 func TestShortFailuresAreTriedAgain(t *testing.T) {
-	var asked atomic.Int64
+	var requests atomic.Int64
 	token, err := get(t, oidc.ClientCredentials(config(provider(t, func(w http.ResponseWriter, r *http.Request) {
-		if asked.Add(1) < 4 {
+		if requests.Add(1) < 4 {
 			w.WriteHeader(http.StatusBadGateway)
 			return
 		}

@@ -18,8 +18,8 @@ import (
 	"github.com/ottla-kafka/ottla/client/sasl"
 )
 
-// mostAnswer bounds what a provider may answer, in bytes.
-const mostAnswer = 1 << 20
+// maxResponseBytes bounds what a provider may answer, in bytes.
+const maxResponseBytes = 1 << 20
 
 // token asks until there is an answer, or the time is over.
 func (p *provider) token(ctx context.Context) (sasl.Token, error) {
@@ -30,14 +30,14 @@ func (p *provider) token(ctx context.Context) (sasl.Token, error) {
 	// One connection for each token: nothing is left open between them.
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connect}).DialContext,
 		TLSClientConfig: p.TLS.Clone(), TLSHandshakeTimeout: connect, ResponseHeaderTimeout: read, DisableKeepAlives: true, ForceAttemptHTTP2: true}
-	client := &http.Client{Transport: transport, Timeout: connect + read, CheckRedirect: stay}
+	client := &http.Client{Transport: transport, Timeout: connect + read, CheckRedirect: checkRedirect}
 	began := time.Now()
 	for attempts := 0; ; wait *= 2 {
 		_, err := p.pause.left(time.Now())
 		if err == nil {
 			attempts++
 			var t sasl.Token
-			if t, err = p.ask(ctx, client); err == nil {
+			if t, err = p.requestToken(ctx, client); err == nil {
 				t.Extensions = p.Extensions
 				return t, nil
 			}
@@ -86,8 +86,8 @@ func (p *provider) failure(err error, attempts int, took time.Duration) error {
 	return failed
 }
 
-// stay follows redirects within a host only: the request has secrets.
-func stay(next *http.Request, before []*http.Request) error {
+// checkRedirect follows redirects within a host only: the request has secrets.
+func checkRedirect(next *http.Request, before []*http.Request) error {
 	first := before[0].URL
 	if next.URL.Host != first.Host || next.URL.Scheme != first.Scheme {
 		return &refusal{fmt.Errorf("it redirects to %s, which is not followed", plainURL(next.URL))}
@@ -99,7 +99,7 @@ func stay(next *http.Request, before []*http.Request) error {
 }
 
 // ask makes one request.
-func (p *provider) ask(ctx context.Context, client *http.Client) (sasl.Token, error) {
+func (p *provider) requestToken(ctx context.Context, client *http.Client) (sasl.Token, error) {
 	form, err := p.form(time.Now())
 	if err != nil {
 		return sasl.Token{}, &refusal{err}
@@ -123,14 +123,14 @@ func (p *provider) ask(ctx context.Context, client *http.Client) (sasl.Token, er
 		return sasl.Token{}, err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, mostAnswer+1))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
 	switch {
 	case err != nil:
 		return sasl.Token{}, err
-	case len(body) > mostAnswer:
-		return sasl.Token{}, &refusal{fmt.Errorf("its answer has more than %d bytes", mostAnswer)}
+	case len(body) > maxResponseBytes:
+		return sasl.Token{}, &refusal{fmt.Errorf("its answer has more than %d bytes", maxResponseBytes)}
 	}
-	t, err := readAnswer(resp.StatusCode, resp.Header.Get("Content-Type"), body, sent, string(p.ClientSecret), form.Get("assertion"), form.Get("client_assertion"))
+	t, err := parseResponse(resp.StatusCode, resp.Header.Get("Content-Type"), body, sent, string(p.ClientSecret), form.Get("assertion"), form.Get("client_assertion"))
 	if final := new(refusal); err != nil && !errors.As(err, &final) {
 		p.pause.note(time.Now(), resp.Header.Get("Retry-After"), err)
 	}
@@ -167,9 +167,9 @@ func (p *provider) form(now time.Time) (url.Values, error) {
 	return form, nil
 }
 
-// readAnswer takes the token out of an answer (RFC 6749, 5). Errors do not have the secrets, even if the provider repeats them.
-func readAnswer(status int, kind string, body []byte, sent time.Time, secrets ...string) (sasl.Token, error) {
-	var answer struct {
+// parseResponse takes the token out of an answer (RFC 6749, 5). Errors do not have the secrets, even if the provider repeats them.
+func parseResponse(status int, kind string, body []byte, sent time.Time, secrets ...string) (sasl.Token, error) {
+	var response struct {
 		Token       string      `json:"access_token"`
 		IDToken     string      `json:"id_token"`
 		Life        json.Number `json:"expires_in"`
@@ -178,10 +178,10 @@ func readAnswer(status int, kind string, body []byte, sent time.Time, secrets ..
 		Code        string      `json:"errorCode"` // these two are of some providers
 		Summary     string      `json:"errorSummary"`
 	}
-	notJSON := json.Unmarshal(body, &answer)
+	notJSON := json.Unmarshal(body, &response)
 	if ok := status == http.StatusOK || status == http.StatusCreated; !ok {
 		text := fmt.Sprintf("%d %s", status, http.StatusText(status))
-		for _, more := range []string{answer.Error + answer.Code, answer.Description + answer.Summary} {
+		for _, more := range []string{response.Error + response.Code, response.Description + response.Summary} {
 			if more = visible(more, secrets); more != "" {
 				text += ": " + more
 			}
@@ -195,14 +195,14 @@ func readAnswer(status int, kind string, body []byte, sent time.Time, secrets ..
 		media, _, _ := mime.ParseMediaType(kind)
 		return sasl.Token{}, &refusal{fmt.Errorf("its answer is no JSON, but %q: is this the address of the token endpoint?", visible(media, nil))}
 	}
-	if answer.Token == "" {
-		answer.Token = answer.IDToken
+	if response.Token == "" {
+		response.Token = response.IDToken
 	}
-	if answer.Token == "" {
+	if response.Token == "" {
 		return sasl.Token{}, &refusal{errors.New("its answer has no access_token")}
 	}
-	t := sasl.Token{Value: sasl.Secret(answer.Token)}
-	if seconds, err := answer.Life.Float64(); err == nil && seconds > 0 && seconds < 1<<32 && jwt.Read(answer.Token).Expires.IsZero() {
+	t := sasl.Token{Value: sasl.Secret(response.Token)}
+	if seconds, err := response.Life.Float64(); err == nil && seconds > 0 && seconds < 1<<32 && jwt.Read(response.Token).Expires.IsZero() {
 		t.Expires = sent.Add(time.Duration(seconds * float64(time.Second))) // a JWT with exp says it itself
 	}
 	return t, nil

@@ -29,7 +29,7 @@ var MetricsSelectors = []string{"client_instance_id", "client_id", "client_softw
 func CheckClientMetrics(overrides map[string]string) (bad bool, err error) {
 	for _, name := range slices.Sorted(maps.Keys(overrides)) {
 		if _, ok := ClientMetricsKeys().Lookup(name); !ok {
-			return true, refusef("Unknown client metrics configuration: %s (%s)", name, meant(name, []string{"interval.ms", "match", "metrics"}))
+			return true, refusef("Unknown client metrics configuration: %s (%s)", name, suggestName(name, []string{"interval.ms", "match", "metrics"}))
 		}
 	}
 	if err := checkAll(ClientMetricsKeys(), overrides); err != nil {
@@ -69,7 +69,7 @@ func parseSelectors(list string) (map[string]*regexp.Regexp, error) {
 			return nil, illegal("a pattern is NAME=EXPRESSION, with one =")
 		}
 		if !slices.Contains(MetricsSelectors, name) {
-			return nil, illegal(meant(name, MetricsSelectors))
+			return nil, illegal(suggestName(name, MetricsSelectors))
 		}
 		if _, err := CompileJava(expr); err != nil {
 			return nil, illegal(err.Error())
@@ -83,8 +83,8 @@ func parseSelectors(list string) (map[string]*regexp.Regexp, error) {
 	return all, nil
 }
 
-// meant says which of the names was probably meant, and if none is near, which there are.
-func meant(name string, names []string) string {
+// suggestName says which of the names was probably meant, and if none is near, which there are.
+func suggestName(name string, names []string) string {
 	best, cost := "", len(name)/2+1
 	for _, n := range names {
 		if c := Distance(strings.ToLower(name), n, cost); c < cost {

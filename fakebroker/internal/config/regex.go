@@ -11,7 +11,7 @@ import (
 // CompileJava compiles a regular expression of a Java program. The broker uses Go's, which need no backtracking and so cannot be
 // made slow. It refuses what Go lacks, and what Go would read in another way. Errors name the position.
 func CompileJava(expr string) (*regexp.Regexp, error) {
-	if at, what := foreign(expr); what != "" {
+	if at, what := findJavaOnly(expr); what != "" {
 		return nil, fmt.Errorf("%s at character %d of %q is not supported here", what, at+1, expr)
 	}
 	re, err := regexp.Compile(expr)
@@ -23,8 +23,8 @@ func CompileJava(expr string) (*regexp.Regexp, error) {
 	return re, err
 }
 
-// foreign finds what Java has and Go has not, or has with another meaning.
-func foreign(expr string) (at int, what string) {
+// findJavaOnly finds what Java has and Go has not, or has with another meaning.
+func findJavaOnly(expr string) (at int, what string) {
 	inClass, quoted := false, false
 	for i := 0; i < len(expr); i++ {
 		rest := expr[i:]

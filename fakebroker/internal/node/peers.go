@@ -62,7 +62,7 @@ func endpoint(c *config.Layers, addr string) (raft.Endpoint, error) {
 		return raft.Endpoint{}, err
 	}
 	n, err := strconv.ParseUint(port, 10, 16)
-	p, _ := security.ControllerPassage(c) // Node.secure reports this error
+	p, _ := security.ControllerListener(c) // Node.secure reports this error
 	return raft.Endpoint{Name: p.Listener, Host: host, Port: uint16(n)}, err
 }
 

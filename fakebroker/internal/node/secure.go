@@ -22,7 +22,7 @@ func (n *Node) secure() (atBrokers channel.Login, err error) {
 		return atBrokers, nil
 	}
 	c, log := n.o.Config, n.o.Logger
-	p, err := security.ControllerPassage(c)
+	p, err := security.ControllerListener(c)
 	if err != nil {
 		return atBrokers, err
 	}
@@ -43,7 +43,7 @@ func (n *Node) secure() (atBrokers channel.Login, err error) {
 	if err := n.checkSuperUser(); err != nil || !n.hasInterBrokerListener() {
 		return atBrokers, err
 	}
-	if p, err = security.BrokerPassage(c); err == nil {
+	if p, err = security.InterBrokerListener(c); err == nil {
 		atBrokers, err = p.Login(c, log)
 	}
 	return atBrokers, err

@@ -163,7 +163,7 @@ func TestAControllerThatOthersWouldRefuseDoesNotStart(t *testing.T) {
 
 // inside is a broker's listener for other brokers.
 func (c *cluster) inside(layers *config.Layers, node int) server.Listener {
-	p, err := security.BrokerPassage(layers)
+	p, err := security.InterBrokerListener(layers)
 	require.NoError(c.t, err)
 	l := c.listen(p.Listener, 9094, node)
 	if l.SASL = p.Protocol.SASL(); p.Protocol.TLS() {

@@ -88,7 +88,7 @@ func Endpoints(c *config.Layers) ([]Endpoint, error) {
 
 // ControllerEndpoint returns the listener of a controller: the first of controller.listener.names.
 func ControllerEndpoint(c *config.Layers) (Endpoint, error) {
-	p, unmapped := ControllerPassage(c)
+	p, unmapped := ControllerListener(c)
 	bound, err := ParseEndpoints("listeners", c.List("listeners"))
 	advertised, bad := ParseEndpoints("advertised.listeners", c.List("advertised.listeners"))
 	if err := errors.Join(unmapped, err, bad); err != nil {

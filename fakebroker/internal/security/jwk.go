@@ -21,8 +21,8 @@ type Key struct {
 	public    crypto.PublicKey
 }
 
-// leastRSA is the size of RSA keys below which signatures can be forged.
-const leastRSA = 2048
+// minRSABits is the size of RSA keys below which signatures can be forged.
+const minRSABits = 2048
 
 // ParseKeys reads a JSON web key set (RFC 7517). It passes over keys that are for something else, or of an unknown kind.
 func ParseKeys(text []byte) ([]Key, error) {
@@ -51,7 +51,7 @@ func ParseKeys(text []byte) ([]Key, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("the JSON web key set has %d keys, but no RSA key of at least %d bits and no EC key for signatures", len(set.Keys), leastRSA)
+		return nil, fmt.Errorf("the JSON web key set has %d keys, but no RSA key of at least %d bits and no EC key for signatures", len(set.Keys), minRSABits)
 	}
 	return all, nil
 }
@@ -67,7 +67,7 @@ func number(text string) *big.Int {
 func rsaKey(n, e string) crypto.PublicKey {
 	exponent := number(e)
 	k := &rsa.PublicKey{N: number(n), E: int(exponent.Int64())}
-	if k.N.BitLen() < leastRSA || !exponent.IsInt64() || k.E < 3 || exponent.BitLen() > 31 {
+	if k.N.BitLen() < minRSABits || !exponent.IsInt64() || k.E < 3 || exponent.BitLen() > 31 {
 		return nil
 	}
 	return k

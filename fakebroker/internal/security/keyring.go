@@ -20,8 +20,8 @@ var FetchURL func(ctx context.Context, address string) ([]byte, error)
 
 const (
 	fetchTimeout = 10 * time.Second
-	// leastPause is between two fetches that unknown key ids cause: anybody can send those.
-	leastPause = time.Second
+	// minRefreshInterval is between two fetches that unknown key ids cause: anybody can send those.
+	minRefreshInterval = time.Second
 )
 
 // keyring has the keys of an identity provider. It fetches them again from time to time, and when a token has a key id that it does
@@ -82,15 +82,15 @@ func (k *keyring) find(id string, now time.Time) []Key {
 		found = slices.DeleteFunc(slices.Clone(k.keys), func(key Key) bool { return key.ID != id })
 	}
 	due := now.Sub(k.fetched) >= k.refresh || len(found) == 0
-	if due && !k.busy && now.Sub(k.tried) >= leastPause && k.life.Err() == nil {
+	if due && !k.busy && now.Sub(k.tried) >= minRefreshInterval && k.life.Err() == nil {
 		k.busy, k.tried = true, now
-		k.running.Go(func() { k.again(now) }) // ends with the fetch, which has a time limit
+		k.running.Go(func() { k.refreshKeys(now) }) // ends with the fetch, which has a time limit
 	}
 	return found
 }
 
 // again fetches the keys while the old ones stay in use.
-func (k *keyring) again(now time.Time) {
+func (k *keyring) refreshKeys(now time.Time) {
 	keys, err := k.fetch()
 	if err != nil && k.life.Err() == nil {
 		k.log.Warn("the keys of the identity provider cannot be read; those from before stay in use", "address", redacted(k.address), "error", strings.ReplaceAll(err.Error(), "\n", "; "))

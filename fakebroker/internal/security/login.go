@@ -19,7 +19,7 @@ var Mechanisms = []string{GSSAPI, OAuthBearer, Plain, ScramSHA256, ScramSHA512}
 // A Login is what one connection has to say to become somebody. One goroutine uses it.
 type Login interface {
 	// Step answers one token of the client. The login is over with an error, which is a Refusal, or when who is not nil.
-	Step(token []byte, now time.Time) (answer []byte, who *Identity, err error)
+	Step(token []byte, now time.Time) (response []byte, who *Identity, err error)
 }
 
 // An Identity is who a connection belongs to.

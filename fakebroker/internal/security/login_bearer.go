@@ -10,9 +10,9 @@ import (
 
 // bearerLogin is OAUTHBEARER (RFC 7628). A bad token is answered with a text in JSON; the client's next message ends the login.
 type bearerLogin struct {
-	check func(token string, now time.Time) (*Claims, error)
-	said  string // what was answered to a bad token
-	why   error  // what is wrong with it, for the broker's log
+	check     func(token string, now time.Time) (*Claims, error)
+	errorSent string // what was answered to a bad token
+	why       error  // what is wrong with it, for the broker's log
 }
 
 const separator = "\x01"
@@ -24,8 +24,8 @@ var (
 
 // Step implements Login.
 func (l *bearerLogin) Step(token []byte, now time.Time) ([]byte, *Identity, error) {
-	if l.said != "" {
-		return nil, nil, Refusal{l.said, l.why}
+	if l.errorSent != "" {
+		return nil, nil, Refusal{l.errorSent, l.why}
 	}
 	authzID, bearer, err := parseBearer(string(token))
 	if err != nil {
@@ -33,12 +33,12 @@ func (l *bearerLogin) Step(token []byte, now time.Time) ([]byte, *Identity, erro
 	}
 	claims, err := l.check(bearer, now)
 	if err != nil {
-		l.said, l.why = `{"status":"invalid_token"}`, err
+		l.errorSent, l.why = `{"status":"invalid_token"}`, err
 		var scope missingScope
 		if errors.As(err, &scope) {
-			l.said = fmt.Sprintf(`{"status":"insufficient_scope", "scope":"[%s]"}`, strings.Join(scope, ", "))
+			l.errorSent = fmt.Sprintf(`{"status":"insufficient_scope", "scope":"[%s]"}`, strings.Join(scope, ", "))
 		}
-		return []byte(l.said), nil, nil
+		return []byte(l.errorSent), nil, nil
 	}
 	if authzID != "" && authzID != claims.Subject {
 		return nil, nil, Refusal{Text: fmt.Sprintf("Authentication failed: Client requested an authorization id (%s) that is different from the token's principal name (%s)", authzID, claims.Subject)}

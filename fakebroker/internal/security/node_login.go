@@ -16,7 +16,7 @@ import (
 )
 
 // A Passage is the listener at which the nodes of a cluster ask each other. Both sides read the same configs of it.
-type Passage struct {
+type NodeListener struct {
 	Listener string // such as CONTROLLER
 	Protocol image.SecurityProtocol
 
@@ -26,18 +26,18 @@ type Passage struct {
 // nodeMechanisms are those by which nodes log in at each other.
 var nodeMechanisms = []string{Plain, ScramSHA256, ScramSHA512}
 
-// ControllerPassage is where controllers are asked: the first of controller.listener.names.
-func ControllerPassage(c *config.Layers) (Passage, error) {
-	p := Passage{Listener: "CONTROLLER", mechanismKey: "sasl.mechanism.controller.protocol"}
+// ControllerListener is where controllers are asked: the first of controller.listener.names.
+func ControllerListener(c *config.Layers) (NodeListener, error) {
+	p := NodeListener{Listener: "CONTROLLER", mechanismKey: "sasl.mechanism.controller.protocol"}
 	if names := c.List("controller.listener.names"); len(names) > 0 {
 		p.Listener = strings.ToUpper(names[0])
 	}
 	return p.secured(c, image.Plaintext)
 }
 
-// BrokerPassage is where brokers ask each other: inter.broker.listener.name, or the listener that security.inter.broker.protocol names.
-func BrokerPassage(c *config.Layers) (Passage, error) {
-	p := Passage{Listener: strings.ToUpper(c.String("inter.broker.listener.name")), mechanismKey: "sasl.mechanism.inter.broker.protocol"}
+// InterBrokerListener is where brokers ask each other: inter.broker.listener.name, or the listener that security.inter.broker.protocol names.
+func InterBrokerListener(c *config.Layers) (NodeListener, error) {
+	p := NodeListener{Listener: strings.ToUpper(c.String("inter.broker.listener.name")), mechanismKey: "sasl.mechanism.inter.broker.protocol"}
 	protocol := protocols[c.String("security.inter.broker.protocol")]
 	if _, both := c.Static()["security.inter.broker.protocol"]; both && p.Listener != "" {
 		return p, errors.New("inter.broker.listener.name and security.inter.broker.protocol are both set: keep the first one")
@@ -51,7 +51,7 @@ func BrokerPassage(c *config.Layers) (Passage, error) {
 }
 
 // secured looks the protocol up in listener.security.protocol.map.
-func (p Passage) secured(c *config.Layers, otherwise image.SecurityProtocol) (Passage, error) {
+func (p NodeListener) secured(c *config.Layers, otherwise image.SecurityProtocol) (NodeListener, error) {
 	p.protocolKey = "listener.security.protocol.map"
 	all, err := protocolMap(c)
 	if protocol, mapped := all[p.Listener]; mapped {
@@ -63,7 +63,7 @@ func (p Passage) secured(c *config.Layers, otherwise image.SecurityProtocol) (Pa
 }
 
 // Login returns how this node shows the others who it is. Errors name the config to change.
-func (p Passage) Login(c *config.Layers, log *slog.Logger) (channel.Login, error) {
+func (p NodeListener) Login(c *config.Layers, log *slog.Logger) (channel.Login, error) {
 	l, err := p.login(c, log)
 	if err == nil {
 		l.Principal, err = p.principal(c, &l)
@@ -71,11 +71,11 @@ func (p Passage) Login(c *config.Layers, log *slog.Logger) (channel.Login, error
 	return l, err
 }
 
-func (p Passage) login(c *config.Layers, log *slog.Logger) (l channel.Login, err error) {
+func (p NodeListener) login(c *config.Layers, log *slog.Logger) (l channel.Login, err error) {
 	scope := c.Listener(p.Listener)
 	l.Protocol, l.ProtocolKey, l.MechanismKey = p.Protocol.String(), p.protocolKey, p.mechanismKey
 	if p.Protocol.TLS() {
-		if l.TLS, err = outward(scope, log); err != nil {
+		if l.TLS, err = dialerTLS(scope, log); err != nil {
 			return l, fmt.Errorf("listener %s: %w", p.Listener, err)
 		}
 	}
@@ -96,7 +96,7 @@ func (p Passage) login(c *config.Layers, log *slog.Logger) (l channel.Login, err
 }
 
 // principal is who this node is to the others: by its login or its certificate.
-func (p Passage) principal(c *config.Layers, l *channel.Login) (string, error) {
+func (p NodeListener) principal(c *config.Layers, l *channel.Login) (string, error) {
 	switch {
 	case l.Mechanism != "":
 		return user(l.User), nil
@@ -115,14 +115,14 @@ func (p Passage) principal(c *config.Layers, l *channel.Login) (string, error) {
 	return a.Certified(&tls.ConnectionState{PeerCertificates: []*x509.Certificate{l.TLS().Certificates[0].Leaf}})
 }
 
-// outward returns the TLS configuration for connections to other nodes: the listener's own, as a client uses it.
-func outward(c config.Scope, log *slog.Logger) (func() *tls.Config, error) {
+// dialerTLS returns the TLS configuration for connections to other nodes: the listener's own, as a client uses it.
+func dialerTLS(c config.Scope, log *slog.Logger) (func() *tls.Config, error) {
 	s := stores{config: c}
-	files, err := keystore.Watch(s.outward, c.String("ssl.keystore.location"), c.String("ssl.truststore.location"))
+	files, err := keystore.Watch(s.dialerTLS, c.String("ssl.keystore.location"), c.String("ssl.truststore.location"))
 	return func() *tls.Config { return current(files, log) }, err
 }
 
-func (s stores) outward() (*tls.Config, error) {
+func (s stores) dialerTLS() (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	own, err := s.read("keystore", true, "ssl.keystore.key", "ssl.keystore.certificate.chain")
 	trusted, err2 := s.read("truststore", false, "ssl.truststore.certificates")

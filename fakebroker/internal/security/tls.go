@@ -21,7 +21,7 @@ type stores struct {
 func (s stores) build() (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	_, err := s.algorithms(conf)
-	return conf, errors.Join(err, s.identity(conf), s.clients(conf))
+	return conf, errors.Join(err, s.identity(conf), s.clientAuth(conf))
 }
 
 func (s stores) failed(name string, err error) error {
@@ -88,7 +88,7 @@ func (s stores) identity(conf *tls.Config) error {
 
 // clients says what is asked of clients' certificates. With SASL the login says who the client is, and Apache Kafka asks for a
 // certificate only if the listener's own config says so.
-func (s stores) clients(conf *tls.Config) error {
+func (s stores) clientAuth(conf *tls.Config) error {
 	auth := s.config.String("ssl.client.auth")
 	if auth == "none" || s.sasl && !s.config.Own("ssl.client.auth") {
 		return nil

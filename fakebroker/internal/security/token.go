@@ -88,7 +88,7 @@ func (r *TokenRules) Check(text string, now time.Time) (*Claims, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.period(t, now, issued, ends, hasIssued); err != nil {
+	if err := r.checkStart(t, now, issued, ends, hasIssued); err != nil {
 		return nil, err
 	}
 	subject, _ := t.claims[r.SubjectClaim].(string)
@@ -111,7 +111,7 @@ func (r *TokenRules) Check(text string, now time.Time) (*Claims, error) {
 }
 
 // period checks the times other than the end. What is checked differs: that is how Apache Kafka does it.
-func (r *TokenRules) period(t *token, now, issued, ends time.Time, hasIssued bool) error {
+func (r *TokenRules) checkStart(t *token, now, issued, ends time.Time, hasIssued bool) error {
 	if r.Keys == nil { // of unsigned tokens nbf does not count, and iat may be missing
 		switch {
 		case hasIssued && issued.After(now.Add(r.Skew)):

@@ -62,7 +62,7 @@ func TestNewKeysOfAProviderAreFound(t *testing.T) {
 		require.NoError(t, check(oldSign(claims)))
 		require.NoError(t, os.WriteFile(file, []byte(newSet), 0o600))
 		require.ErrorContains(t, check(newSign(claims)), `key id "new"`, "strangers cannot make the broker read all the time")
-		time.Sleep(leastPause)
+		time.Sleep(minRefreshInterval)
 		require.Error(t, check(newSign(claims)))
 		require.NoError(t, check(newSign(claims)))
 		require.Error(t, check(oldSign(claims)), "the key is gone")
@@ -85,12 +85,12 @@ func TestTokensWithoutSignatureNeedTheirScope(t *testing.T) {
 	_, who, err := l.Step([]byte("n,,\x01auth=Bearer "+token(`["read","write","x"]`)+"\x01\x01"), now)
 	require.NoError(t, err)
 	require.Equal(t, &Identity{Principal: "User:alice", Ends: time.Unix(2000, 0)}, who)
-	answer, who, err := l.Step([]byte("n,,\x01auth=Bearer "+token(`"read"`)+"\x01\x01"), now)
+	response, who, err := l.Step([]byte("n,,\x01auth=Bearer "+token(`"read"`)+"\x01\x01"), now)
 	require.NoError(t, err)
 	require.Nil(t, who)
-	require.Equal(t, `{"status":"insufficient_scope", "scope":"[read, write]"}`, string(answer))
+	require.Equal(t, `{"status":"insufficient_scope", "scope":"[read, write]"}`, string(response))
 	_, _, err = l.Step([]byte{1}, now)
-	require.EqualError(t, err, string(answer)+": the token has not all of the scopes read, write", "the client gets only the first part")
+	require.EqualError(t, err, string(response)+": the token has not all of the scopes read, write", "the client gets only the first part")
 }
 
 func TestKeySetsHaveOnlyKeysForSignatures(t *testing.T) {

@@ -114,21 +114,21 @@ type login struct {
 }
 
 // Step implements security.Login.
-func (l *login) Step(token []byte, now time.Time) (answer []byte, who *security.Identity, err error) {
+func (l *login) Step(token []byte, now time.Time) (response []byte, who *security.Identity, err error) {
 	defer func() {
 		if r := recover(); r != nil { // gokrb5 indexes into what clients send
-			answer, who, err = nil, nil, invalid(fmt.Errorf("a token that cannot be read: %v", r))
+			response, who, err = nil, nil, invalid(fmt.Errorf("a token that cannot be read: %v", r))
 		}
 	}()
 	switch l.step++; l.step {
 	case 1:
-		answer, err = l.accept(token, now)
+		response, err = l.accept(token, now)
 	case 2:
 		if len(token) > 0 {
 			err = errors.New("the client did not wait for the security layers")
 			break
 		}
-		answer, err = l.offer()
+		response, err = l.offer()
 	case 3:
 		if err = l.choice(token); err == nil {
 			who, err = l.identity()
@@ -139,7 +139,7 @@ func (l *login) Step(token []byte, now time.Time) (answer []byte, who *security.
 	if err != nil {
 		return nil, nil, invalid(err)
 	}
-	return answer, who, nil
+	return response, who, nil
 }
 
 func invalid(cause error) error {

@@ -102,11 +102,11 @@ func TestTicketsBecomePrincipals(t *testing.T) {
 			flags = append(flags, gssapi.ContextFlagMutual)
 		}
 		token, key := s.request(t, c.user, "kafka/localhost", time.Hour, flags...)
-		answer, who, err := l.Step(token, time.Now())
+		response, who, err := l.Step(token, time.Now())
 		require.NoError(t, err)
 		require.Nil(t, who)
 		if c.mutual {
-			_, b, found := bytes.Cut(answer, slices.Concat(mechanism, isReply))
+			_, b, found := bytes.Cut(response, slices.Concat(mechanism, isReply))
 			require.True(t, found)
 			var reply messages.APRep
 			require.NoError(t, reply.Unmarshal(b))
@@ -115,19 +115,19 @@ func TestTicketsBecomePrincipals(t *testing.T) {
 			var part messages.EncAPRepPart
 			require.NoError(t, part.Unmarshal(plain))
 			require.WithinDuration(t, time.Now(), part.CTime, time.Minute)
-			answer, who, err = l.Step(nil, time.Now())
+			response, who, err = l.Step(nil, time.Now())
 			require.NoError(t, err)
 			require.Nil(t, who)
-			require.EqualValues(t, part.SequenceNumber, binary.BigEndian.Uint64(answer[8:]))
+			require.EqualValues(t, part.SequenceNumber, binary.BigEndian.Uint64(response[8:]))
 		}
 		var offer gssapi.WrapToken
-		require.NoError(t, offer.Unmarshal(answer, true))
+		require.NoError(t, offer.Unmarshal(response, true))
 		require.Equal(t, []byte{1, 0, 0, 0}, offer.Payload)
 		ok, err := offer.Verify(key, keyusage.GSSAPI_ACCEPTOR_SEAL)
 		require.True(t, ok, err)
-		answer, who, err = l.Step(choose(t, key, c.choice), time.Now())
+		response, who, err = l.Step(choose(t, key, c.choice), time.Now())
 		require.NoError(t, err)
-		require.Empty(t, answer)
+		require.Empty(t, response)
 		require.Equal(t, &security.Identity{Principal: c.want}, who)
 	}
 }
@@ -201,12 +201,12 @@ func TestChangedKeyTabsAreRead(t *testing.T) {
 func TestReplaysAreBounded(t *testing.T) {
 	var r replays
 	now := time.Unix(0, 0)
-	for i := range 3*mostRequests + 1 {
+	for i := range 3*maxRequests + 1 {
 		require.True(t, r.first(binary.BigEndian.AppendUint32(nil, uint32(i)), now))
 	}
-	require.LessOrEqual(t, len(r.newer)+len(r.older), 2*mostRequests)
-	require.False(t, r.first(binary.BigEndian.AppendUint32(nil, 3*mostRequests), now))
-	require.False(t, r.first(binary.BigEndian.AppendUint32(nil, 3*mostRequests), now.Add(2*skew+1)), "still within the clocks' difference")
+	require.LessOrEqual(t, len(r.newer)+len(r.older), 2*maxRequests)
+	require.False(t, r.first(binary.BigEndian.AppendUint32(nil, 3*maxRequests), now))
+	require.False(t, r.first(binary.BigEndian.AppendUint32(nil, 3*maxRequests), now.Add(2*skew+1)), "still within the clocks' difference")
 }
 
 // FuzzRequest lets strangers say anything: nobody gets in without a ticket, and nothing breaks.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// mostRequests bounds each half of replays: 50,000 need about 3 MB.
-const mostRequests = 50_000
+// maxRequests bounds each half of replays: 50,000 need about 3 MB.
+const maxRequests = 50_000
 
 // replays remembers the requests of the last minutes, so that a copy of one is refused. It has two halves: when the newer one is old or
 // full, it becomes the older one, and what that had is forgotten. A copy that comes then still fails: its sender cannot sign the last
@@ -23,7 +23,7 @@ func (r *replays) first(request []byte, now time.Time) bool {
 	sum := sha256.Sum256(request)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.newer == nil || now.Sub(r.since) > 2*skew || len(r.newer) >= mostRequests {
+	if r.newer == nil || now.Sub(r.since) > 2*skew || len(r.newer) >= maxRequests {
 		r.newer, r.older, r.since = make(map[[sha256.Size]byte]struct{}), r.newer, now
 	}
 	_, inNewer := r.newer[sum]

@@ -25,8 +25,8 @@ type Machine struct {
 	Locate func(host string) Where
 }
 
-// listener is where a broker listens, and what it tells its clients. Without toldHost it tells the host that they connected to.
-type listener struct{ name, host, port, toldHost, toldPort string }
+// listener is where a broker listens, and what it tells its clients. Without advertisedHost it tells the host that they connected to.
+type listener struct{ name, host, port, advertisedHost, advertisedPort string }
 
 // Place rewrites listeners and advertised.listeners, so that they work on this machine. Names and ports stay. The listener for clients
 // on this machine becomes the first one.
@@ -35,30 +35,30 @@ func (s *Setup) Place(m Machine) error {
 	if err != nil || len(all) == 0 {
 		return err
 	}
-	slices.SortStableFunc(all, func(a, b listener) int { return cmp.Compare(m.Locate(b.toldHost), m.Locate(a.toldHost)) })
-	var bound, told []string
+	slices.SortStableFunc(all, func(a, b listener) int { return cmp.Compare(m.Locate(b.advertisedHost), m.Locate(a.advertisedHost)) })
+	var bound, public []string
 	for i, l := range all {
 		l.host = s.Host(m, "listener "+l.name, l.host)
 		problem := ""
-		switch where := m.Locate(l.toldHost); {
+		switch where := m.Locate(l.advertisedHost); {
 		case where == Unknown:
 			problem = "does not resolve on this machine"
-		case net.ParseIP(l.toldHost).IsUnspecified():
+		case net.ParseIP(l.advertisedHost).IsUnspecified():
 			problem = "is no address to connect to"
-		case l.toldHost != "" && where != Loopback && m.Locate(l.host) == Loopback && l.toldPort == l.port: // another port may be a tunnel
+		case l.advertisedHost != "" && where != Loopback && m.Locate(l.host) == Loopback && l.advertisedPort == l.port: // another port may be a tunnel
 			problem = "does not lead to " + l.host
 		}
 		if problem != "" {
-			s.warn("listener %s: the advertised host %s %s; each client is told the address that it connected to", l.name, l.toldHost, problem)
-			l.toldHost, l.toldPort = "", l.port
+			s.warn("listener %s: the advertised host %s %s; each client is told the address that it connected to", l.name, l.advertisedHost, problem)
+			l.advertisedHost, l.advertisedPort = "", l.port
 		}
 		if m.Port == "0" || m.Port != "" && i == 0 {
-			l.port, l.toldPort = m.Port, m.Port
+			l.port, l.advertisedPort = m.Port, m.Port
 		}
 		bound = append(bound, l.name+"://"+net.JoinHostPort(l.host, l.port))
-		told = append(told, l.name+"://"+net.JoinHostPort(l.toldHost, l.toldPort))
+		public = append(public, l.name+"://"+net.JoinHostPort(l.advertisedHost, l.advertisedPort))
 	}
-	s.Properties[listeners], s.Properties[advertised] = strings.Join(bound, ","), strings.Join(told, ",")
+	s.Properties[listeners], s.Properties[advertised] = strings.Join(bound, ","), strings.Join(public, ",")
 	return nil
 }
 
@@ -74,19 +74,19 @@ func (s *Setup) Host(m Machine, part, host string) string {
 // listeners returns the listeners for clients. If there are only advertised ones, it makes one for each, as Confluent's image does.
 func (s *Setup) listeners(m Machine) (all []listener, err error) {
 	bound, err := s.endpoints(listeners)
-	told, errTold := s.endpoints(advertised)
-	if err := errors.Join(err, errTold); err != nil {
+	public, errAdvertised := s.endpoints(advertised)
+	if err := errors.Join(err, errAdvertised); err != nil {
 		return nil, err
 	}
 	for _, l := range bound {
-		l.toldPort = l.port
+		l.advertisedPort = l.port
 		all = append(all, l)
 	}
-	for _, t := range told {
+	for _, t := range public {
 		i := slices.IndexFunc(all, func(l listener) bool { return l.name == t.name })
 		switch {
 		case i >= 0:
-			all[i].toldHost, all[i].toldPort = t.host, t.port
+			all[i].advertisedHost, all[i].advertisedPort = t.host, t.port
 		case len(bound) > 0:
 			return nil, fmt.Errorf("%s has %s, which is not in %s", s.Source(advertised), t.name, s.Source(listeners))
 		case t.host == "" || m.Locate(t.host) < Here:

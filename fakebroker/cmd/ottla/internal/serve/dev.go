@@ -29,7 +29,7 @@ type DevCmd struct {
 	Cmd
 	redpandaFlags
 
-	keptIn            string         // the data folders that the user has named
+	dataDirs          string         // the data folders that the user has named
 	Setup             *compose.Setup `kong:"-"`
 	registry, console site
 }

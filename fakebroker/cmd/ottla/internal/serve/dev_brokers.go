@@ -23,7 +23,7 @@ type devBrokers struct {
 func (c *DevCmd) brokersOf(k *fakebroker.Cluster) devBrokers {
 	b := devBrokers{addrs: k.Addrs(), connect: c.asFirstUser(k.Addrs()), metrics: k.WriteMetrics,
 		watch: func(ctx context.Context) error { return k.AwaitStopped(ctx) }}
-	if c.amongOthers() {
+	if c.isClusterNode() {
 		return b
 	}
 	b.whole, b.connect = k, []client.Option{client.Seeds(hooks.InsideAddrs(k)...), client.Dialer(k.DialContext)}

@@ -21,7 +21,7 @@ import (
 )
 
 // beside runs registry and console beside a cluster, until ctx ends.
-func (c *DevCmd) beside(ctx context.Context, std cli.Streams, k devBrokers, page *metricsPage) error {
+func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers, page *metricsPage) error {
 	if len(k.addrs) == 0 {
 		return cli.UsageError(errors.New("registry and console need a broker: run a controller alone with 'ottla serve'"))
 	}
@@ -98,8 +98,8 @@ func (c *DevCmd) summary(addrs []string, page *metricsPage) string {
 		row("Metrics", "http://"+localName(page.listener.Addr().String())+"/metrics", "for Prometheus")
 	}
 	switch {
-	case c.keptIn != "":
-		row("Data", c.keptIn, "kept for the next start")
+	case c.dataDirs != "":
+		row("Data", c.dataDirs, "kept for the next start")
 	case c.Procs:
 		row("Data", "on disk, gone at the end", "keep it: --data DIR")
 	default:

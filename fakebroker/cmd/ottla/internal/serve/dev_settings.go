@@ -25,8 +25,8 @@ type redpandaFlags struct {
 	Overprovisioned, Check                                             bool   `hidden:""`
 }
 
-// idleFlags are those of redpandaFlags that have no effect.
-var idleFlags = strings.Fields("smp memory reserve-memory mode default-log-level pandaproxy-addr advertise-pandaproxy-addr rpc-addr advertise-rpc-addr overprovisioned check")
+// ignoredFlags are those of redpandaFlags that have no effect.
+var ignoredFlags = strings.Fields("smp memory reserve-memory mode default-log-level pandaproxy-addr advertise-pandaproxy-addr rpc-addr advertise-rpc-addr overprovisioned check")
 
 // has reports whether a flag stands on the command line.
 func (c *DevCmd) has(flag string) bool { return slices.Contains(c.given, flag) }
@@ -40,7 +40,7 @@ func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (er
 	s := c.Setup
 	s.Redpanda(c.KafkaAddr, c.AdvertiseKafkaAddr)
 	var idle []string
-	for _, flag := range idleFlags {
+	for _, flag := range ignoredFlags {
 		if c.has(flag) {
 			idle = append(idle, "--"+flag)
 		}
@@ -63,8 +63,8 @@ func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (er
 		return err
 	}
 	c.Properties, c.Config, c.ClusterID = "", s.Properties, cmp.Or(c.ClusterID, s.ClusterID)
-	if c.keptIn = cmp.Or(c.Config["log.dirs"], c.Config["log.dir"]); c.Data != nil {
-		c.keptIn = *c.Data
+	if c.dataDirs = cmp.Or(c.Config["log.dirs"], c.Config["log.dir"]); c.Data != nil {
+		c.dataDirs = *c.Data
 	}
 	if locate(c.Listen) < compose.Here {
 		return fmt.Errorf("--listen %s: expected an address of this machine without a port, such as 0.0.0.0", c.Listen)
@@ -144,8 +144,8 @@ func (c *DevCmd) settleSites(m compose.Machine) (err error) {
 		addrs = []string{net.JoinHostPort(c.host(), "")}
 	}
 	for _, addr := range addrs {
-		host, asked, _ := net.SplitHostPort(addr)
-		c.registry.addrs = append(c.registry.addrs, net.JoinHostPort(c.Setup.Host(m, "registry", host), port("registry-port", c.RegistryPort, asked)))
+		host, requested, _ := net.SplitHostPort(addr)
+		c.registry.addrs = append(c.registry.addrs, net.JoinHostPort(c.Setup.Host(m, "registry", host), port("registry-port", c.RegistryPort, requested)))
 	}
 	c.registry.addrs = slices.Compact(c.registry.addrs)
 	return nil

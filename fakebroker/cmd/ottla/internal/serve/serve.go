@@ -81,7 +81,7 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 		c.Security.explain(io.Err)
 	}
 	if c.dev != nil {
-		return errors.Join(c.dev.beside(ctx, io, c.dev.brokersOf(cluster), page), closeCluster(cluster, io))
+		return errors.Join(c.dev.runServices(ctx, io, c.dev.brokersOf(cluster), page), closeCluster(cluster, io))
 	}
 	// The one line that scripts wait for; it is printed when the listeners answer requests.
 	page.serve(metricsHandler(cluster.WriteMetrics))
@@ -145,7 +145,7 @@ func (c *Cmd) options(io cli.Streams) ([]fakebroker.Option, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.place(); err != nil {
+	if err := c.applyNodeFlags(); err != nil {
 		return nil, err
 	}
 	if c.Brokers < 1 {

@@ -51,7 +51,7 @@ func (f *nodeFlags) AfterApply(line *kong.Context) error {
 func (f *nodeFlags) byFlags() bool { return f.Voters != "" || f.Join != "" || f.Controller != "" }
 
 // place turns the flags of a node into server properties, and checks them.
-func (c *Cmd) place() error {
+func (c *Cmd) applyNodeFlags() error {
 	p := c.properties
 	if c.NodeID != nil {
 		p["node.id"] = fmt.Sprint(*c.NodeID)
@@ -63,9 +63,9 @@ func (c *Cmd) place() error {
 		}
 	case c.Roles != "" || c.Host != "":
 		return errors.New("--roles and --host are for a node among others: add --voters, --join or --controller")
-	case c.NewCluster && !c.amongOthers():
+	case c.NewCluster && !c.isClusterNode():
 		return errors.New("--new-cluster is for a node among others: add --voters or --controller")
-	case !c.amongOthers():
+	case !c.isClusterNode():
 		return nil
 	}
 	if c.Data == nil && cmp.Or(p["log.dirs"], p["log.dir"], p["metadata.log.dir"]) == "" {
@@ -116,8 +116,8 @@ func (c *Cmd) placeByFlags() error {
 		return fmt.Errorf("--roles %s: the role controller and --controller HOST:PORT belong together", roles)
 	}
 	c.listensByFlags, c.hosts = p["listeners"] == "", c.namedHosts()
-	const patience = "initial.broker.registration.timeout.ms" // somebody starts the others by hand
-	p["process.roles"], p["listeners"], p[patience] = roles, cmp.Or(p["listeners"], strings.Join(listeners, ",")), cmp.Or(p[patience], fmt.Sprint(math.MaxInt32))
+	const timeoutKey = "initial.broker.registration.timeout.ms" // somebody starts the others by hand
+	p["process.roles"], p["listeners"], p[timeoutKey] = roles, cmp.Or(p["listeners"], strings.Join(listeners, ",")), cmp.Or(p[timeoutKey], fmt.Sprint(math.MaxInt32))
 	return nil
 }
 
@@ -131,9 +131,9 @@ func (f *nodeFlags) namedHosts() []string {
 	return slices.DeleteFunc(all, func(host string) bool { return host == "" })
 }
 
-// amongOthers reports whether this is one node of a cluster of processes. Apache Kafka's server.properties of a single node names a
+// isClusterNode reports whether this is one node of a cluster of processes. Apache Kafka's server.properties of a single node names a
 // controller, too, but only the node itself.
-func (c *Cmd) amongOthers() bool {
+func (c *Cmd) isClusterNode() bool {
 	p := c.properties
 	controllers := config.SplitList(cmp.Or(p["controller.quorum.voters"], p["controller.quorum.bootstrap.servers"]))
 	if c.byFlags() || len(config.SplitList(p["process.roles"])) == 1 || len(controllers) > 1 || p["metadata.log.dir"] != "" {
@@ -155,7 +155,7 @@ func (c *Cmd) amongOthers() bool {
 // start starts the cluster, or this node of it.
 func (c *Cmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.Cluster, error) {
 	opts = append(opts, fakebroker.ClusterID(c.ClusterID))
-	if !c.amongOthers() {
+	if !c.isClusterNode() {
 		return fakebroker.New(append(opts, func(s *fakebroker.Settings) { hooks.Of(s).Inside = c.dev != nil })...)
 	}
 	switch { // the size of the cluster decides the numbers of replicas

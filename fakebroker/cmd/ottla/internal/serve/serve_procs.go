@@ -73,7 +73,7 @@ func (c *Cmd) runProcs(ctx context.Context, io cli.Streams) (err error) {
 	}
 	c.explain(io.Err)
 	if c.dev != nil {
-		return c.dev.beside(ctx, io, c.brokersIn(nodes, addrs), &metricsPage{})
+		return c.dev.runServices(ctx, io, c.brokersIn(nodes, addrs), &metricsPage{})
 	}
 	fmt.Fprintf(io.Out, "ready bootstrap=%s pids=%s%s\n", strings.Join(addrs, ","), nodes.pids(), c.Security.ready())
 	nodes.watch(ctx)
@@ -172,7 +172,7 @@ func (c *Cmd) createTopics(ctx context.Context, addrs []string) error {
 			_, err = adm.CreateTopics(ctx, admin.NewTopic{Name: name, Partitions: partitions, Replicas: cmp.Or(replicas, min(c.Brokers, 3))})
 		}
 		if err == nil {
-			err = errors.Join(adm.AwaitTopic(ctx, name), c.awaitAtAll(ctx, cl, name))
+			err = errors.Join(adm.AwaitTopic(ctx, name), c.awaitOnAllBrokers(ctx, cl, name))
 		}
 		if err != nil && !errors.Is(err, errcode.TopicAlreadyExists) {
 			return err
@@ -181,8 +181,8 @@ func (c *Cmd) createTopics(ctx context.Context, addrs []string) error {
 	return nil
 }
 
-// awaitAtAll waits until each broker knows a new topic: after the ready line, a client may ask any of them.
-func (c *Cmd) awaitAtAll(ctx context.Context, cl *client.Client, topic string) error {
+// awaitOnAllBrokers waits until each broker knows a new topic: after the ready line, a client may ask any of them.
+func (c *Cmd) awaitOnAllBrokers(ctx context.Context, cl *client.Client, topic string) error {
 	ctx, cancel := context.WithTimeout(ctx, cl.Config().APITimeout)
 	defer cancel()
 	req := message.NewMetadataRequest()

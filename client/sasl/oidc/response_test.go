@@ -8,14 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzAnswer reads any answer of a provider. An error is one line and repeats no secret.
-func FuzzAnswer(f *testing.F) {
+// FuzzResponse reads any answer of a provider. An error is one line and repeats no secret.
+func FuzzResponse(f *testing.F) {
 	f.Add(200, "application/json", []byte(`{"access_token":"abc","expires_in":300}`))
 	f.Add(400, "application/json", []byte(`{"error":"invalid_grant","error_description":"canary-secret"}`))
 	f.Add(403, "application/json", []byte(`{"errorCode":"E1","errorSummary":"no"}`))
 	f.Add(200, "text/html", []byte(`<html>`))
 	f.Fuzz(func(t *testing.T, status int, kind string, body []byte) {
-		token, err := readAnswer(status, kind, body, time.Now(), "canary-secret")
+		token, err := parseResponse(status, kind, body, time.Now(), "canary-secret")
 		if err == nil {
 			require.NotEmpty(t, token.Value)
 			return
