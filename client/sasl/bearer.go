@@ -34,14 +34,14 @@ func (b bearer) Start(ctx context.Context, _ Peer) (Session, error) {
 	return &bearerSession{tokens: b.tokens, token: t}, nil
 }
 
-// User is the subject of the token, for errors and to notice that it has changed.
+// User returns the subject of the token. The client names it in errors, and notices when it changes.
 func (s *bearerSession) User() string { return readClaims(s.token.Value).Subject }
 
 type bearerSession struct {
 	tokens   *tokens
 	token    Token
 	sent     bool
-	response string // the broker's refusal
+	response string // the broker's error message, once it has refused the token
 }
 
 func (s *bearerSession) Next(response []byte) (token []byte, done bool, err error) {
@@ -55,12 +55,13 @@ func (s *bearerSession) Next(response []byte) (token []byte, done bool, err erro
 	case len(response) == 0:
 		return nil, true, nil
 	}
-	// The broker says no, and fails the login when it has this byte. Only then does its log tell why.
+	// The broker has refused the token. It fails the login, and logs why, only after it gets this byte (RFC 7628,
+	// 3.2.3).
 	s.response = string(response)
 	return []byte{1}, false, nil
 }
 
-// Refused puts into words what a broker said that failed the login, and says what to do. The client calls it.
+// Refused returns the reason for a failed login and a hint what to do. The client calls it.
 func (s *bearerSession) Refused(text string) (reason, hint string) {
 	s.tokens.forget(s.token)
 	if s.response != "" {

@@ -112,7 +112,7 @@ func TestAllLoginsWaitForOneRequest(t *testing.T) {
 		for range 2 { // the first token, then the next one
 			gone, cancel := context.WithCancel(t.Context())
 			var all sync.WaitGroup
-			all.Go(func() { // asks first, and gives up
+			all.Go(func() { // calls the source first, and gives up
 				_, err := m.Start(gone, sasl.Peer{})
 				require.ErrorIs(t, err, context.Canceled)
 			})

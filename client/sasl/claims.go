@@ -8,13 +8,13 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/jwt"
 )
 
-// claims are what a JWT says about itself.
+// claims are the fields of a JWT. They are not verified, and serve only errors and the time of a refresh.
 type claims jwt.Claims
 
-// readClaims gives nothing for a token that is no JWT.
+// readClaims returns empty claims for a token that is not a JWT.
 func readClaims(token Secret) claims { return claims(jwt.Read(string(token))) }
 
-// doubts says what a broker may have against a token: that it is too old or too new. It is empty if the times are good.
+// timeProblem describes a token that has expired or is not valid yet. It is empty if the token is valid now.
 func (c claims) timeProblem(now time.Time) string {
 	switch {
 	case !c.Expires.IsZero() && !c.Expires.After(now):
@@ -27,7 +27,7 @@ func (c claims) timeProblem(now time.Time) string {
 	return ""
 }
 
-// String tells for whom the token is, and who signed it with which key.
+// String lists the subject, audience, issuer and key id of the token.
 func (c claims) String() string {
 	var parts []string
 	for _, p := range []struct{ name, value string }{{"subject", c.Subject}, {"audience", strings.Join(c.Audience, " ")}, {"issuer", c.Issuer}, {"key id", c.KeyID}} {

@@ -6,7 +6,7 @@ import "time"
 type Refresh struct {
 	// Window is the part of a token's life after which the next one is fetched, from 0.5 to 1.
 	Window float64
-	// Jitter adds up to this much to Window by chance, so that many clients do not come at once; from 0 to 0.25.
+	// Jitter is the most that is added to Window at random, from 0 to 0.25. It keeps clients from refreshing together.
 	Jitter float64
 	// MinPeriod is the least time between two tokens.
 	MinPeriod time.Duration
@@ -19,7 +19,7 @@ func DefaultRefresh() Refresh {
 	return Refresh{Window: 0.8, Jitter: 0.05, MinPeriod: time.Minute, Buffer: 5 * time.Minute}
 }
 
-// due is when to fetch the next token. random is from 0 to 1.
+// due returns when to fetch the next token. random is from 0 to 1.
 func (r Refresh) due(now, issued, expires time.Time, random float64) time.Time {
 	part := r.Window + r.Jitter*random
 	if expires.Sub(now) < r.MinPeriod+r.Buffer {

@@ -2,8 +2,7 @@ package sasl
 
 import "context"
 
-// Mechanism is a way to log in. Plain, SCRAM256, SCRAM512 and Bearer return one. Implement it to log in another way; its
-// example has one.
+// Mechanism is a SASL mechanism. Plain, SCRAM256, SCRAM512 and Bearer return one, and the example implements another.
 // The client uses one Mechanism for all connections, from several goroutines at once.
 type Mechanism interface {
 	// Name is Kafka's name of the mechanism, such as "SCRAM-SHA-512".
@@ -13,11 +12,11 @@ type Mechanism interface {
 	Start(ctx context.Context, peer Peer) (Session, error)
 }
 
-// FinalError is an error of a token source or a function for credentials that does not go away by itself, such as a wrong secret.
-// The login fails at once, and so do the requests that need it.
+// FinalError marks an error of a token source or a function for credentials that a retry cannot fix, such as a wrong
+// secret. The login fails at once, and so do the requests that need it.
 type FinalError struct{ Err error }
 
-// Error is that of Err.
+// Error returns the text of Err.
 func (e *FinalError) Error() string { return e.Err.Error() }
 
 // Unwrap returns Err.
@@ -31,8 +30,8 @@ type Peer struct {
 
 // Session is one login on one connection. One goroutine uses it.
 type Session interface {
-	// Next returns the token to send. Its argument is the broker's answer to the last token, nil at first.
-	// done means that the broker's answer completes the login; nothing is sent then.
-	// An error ends the login: the client does not try again with the same request.
+	// Next returns the token to send. Its argument is the broker's response to the last token, nil at first. If that
+	// response completes the login, done is true and nothing is sent. An error ends the login, and the client does not
+	// retry the request that needed it.
 	Next(response []byte) (token []byte, done bool, err error)
 }

@@ -27,16 +27,17 @@ func SCRAM512(credentials func(context.Context) (Credentials, error)) Mechanism 
 }
 
 const (
-	// maxCachedKeys is how many keys are kept. All brokers of a cluster ask for the same one.
+	// maxCachedKeys bounds the derived keys that are cached. All brokers of a cluster use the same salt, so one is
+	// usual.
 	maxCachedKeys = 16
-	// maxServerFirstBytes bounds the broker's first message; Kafka's has some 120 bytes.
+	// maxServerFirstBytes bounds the broker's first message. Kafka's has about 120 bytes.
 	maxServerFirstBytes = 4096
 )
 
 type scramMechanism struct {
 	name        string
 	credentials func(context.Context) (Credentials, error)
-	keys        *scramKeys // a pointer, also because fmt does not print what is behind it
+	keys        *scramKeys // a pointer, also so that package fmt does not print the password
 }
 
 func (m scramMechanism) Name() string { return m.name }
@@ -53,12 +54,12 @@ func (m scramMechanism) Start(ctx context.Context, _ Peer) (Session, error) {
 	return &scramSession{user: user, conversation: user.start()}, nil
 }
 
-// failedSession is a login that cannot succeed, whatever the broker says.
+// failedSession is a login that fails before anything is sent.
 type failedSession struct{ err error }
 
 func (s failedSession) Next([]byte) ([]byte, bool, error) { return nil, false, s.err }
 
-// scramKeys keeps the keys of the present credentials, so that only the first login derives them.
+// scramKeys caches the keys of the current credentials, so that only the first login derives them.
 type scramKeys struct {
 	hash  scram.HashGeneratorFcn
 	nonce func() string
@@ -74,13 +75,13 @@ type conversation interface {
 // scramUser is one user name and password with the keys derived from it.
 type scramUser struct {
 	credentials Credentials
-	start       func() conversation // of a client that keeps the keys
+	start       func() conversation // begins a login with the cached keys
 
 	mu      sync.Mutex // held while a key is derived: logins at the same time derive it once
 	factors map[scram.KeyFactors]bool
 }
 
-// of gives the user of some credentials, and a new one when they have changed or brokers have asked for too many keys.
+// userFor returns the cache for these credentials. It starts a new one if they have changed or the cache is full.
 func (k *scramKeys) userFor(c Credentials) *scramUser {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -90,7 +91,7 @@ func (k *scramKeys) userFor(c Credentials) *scramUser {
 			client := wirescram.NewTokenClient(k.hash, c.Username, string(c.Password))
 			k.user.start = func() conversation { return client.Start(k.nonce()) }
 		} else {
-			client, _ := k.hash.NewClientUnprepped(c.Username, string(c.Password), "") // Kafka does no SASLprep; no error without it
+			client, _ := k.hash.NewClientUnprepped(c.Username, string(c.Password), "") // Kafka does not apply SASLprep, the only step that can fail
 			client.WithNonceGenerator(k.nonce)
 			k.user.start = func() conversation { return client.NewConversation() }
 		}

@@ -31,5 +31,5 @@ func (s Secret) Format(f fmt.State, verb rune) {
 // LogValue redacts in slog.
 func (s Secret) LogValue() slog.Value { return slog.StringValue(s.String()) }
 
-// MarshalText redacts in JSON, XML and other formats that ask for text.
+// MarshalText redacts in JSON, XML and other formats that use encoding.TextMarshaler.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }

@@ -25,8 +25,9 @@ func FixedToken(value string) func(context.Context) (Token, error) {
 	return func(context.Context) (Token, error) { return Token{Value: Secret(value)}, nil }
 }
 
-// UnsecuredToken makes tokens without a signature. Apache Kafka takes them if it has no settings for tokens, which is for tests
-// only: anybody can be anyone. The claims need "sub", the name of the user; life is how long each token lasts.
+// UnsecuredToken makes tokens without a signature, for tests only: with them a client can claim any name. Apache Kafka
+// accepts them if it has no settings for tokens. The claims need "sub", the name of the user. life is how long each
+// token lasts.
 func UnsecuredToken(claims map[string]any, life time.Duration) func(context.Context) (Token, error) {
 	return func(context.Context) (Token, error) {
 		now := time.Now()

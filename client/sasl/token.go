@@ -13,13 +13,13 @@ import (
 // Token is an OAuth 2 access token, as a source returns it to Bearer.
 type Token struct {
 	Value Secret
-	// Expires may be zero for a JWT: the client reads the time from the token. Another token without it is used for one
-	// login only.
+	// Expires may be zero for a JWT: the client reads the time from the token. Any other token without an expiry is
+	// used for one login only.
 	Expires time.Time
 	// Extensions are sent with the token (KIP-342). Confluent Cloud needs logicalCluster and identityPoolId.
 	Extensions map[string]string
 
-	cheap bool // another one costs nothing: ask for it at every login
+	cheap bool // fetching costs nothing, so every login calls the source
 }
 
 // validate reports a token that must not be sent.
@@ -44,7 +44,7 @@ func (t Token) validate(now time.Time) error {
 	return nil
 }
 
-// message is the client's first message (RFC 7628).
+// message returns the client's first message (RFC 7628).
 func (t Token) message() []byte {
 	var b strings.Builder
 	b.WriteString("n,,\x01auth=Bearer " + string(t.Value))
@@ -55,7 +55,7 @@ func (t Token) message() []byte {
 	return []byte(b.String())
 }
 
-// refusal puts the broker's answer to a token into words: {"status":"invalid_token"} and what else RFC 7628 has.
+// refusal turns the broker's error message (RFC 7628), such as {"status":"invalid_token"}, into a reason and a hint.
 func (t Token) refusal(response string, now time.Time) (reason, hint string) {
 	var said struct{ Status, Scope string }
 	if json.Unmarshal([]byte(response), &said) != nil || said.Status == "" {
@@ -79,7 +79,7 @@ func (t Token) refusal(response string, now time.Time) (reason, hint string) {
 	if t.Value != "" {
 		text = strings.ReplaceAll(text, string(t.Value), redacted)
 	}
-	return strings.Join(strings.Fields(text), " "), hint // one line, whatever the broker says
+	return strings.Join(strings.Fields(text), " "), hint // one line, even if the broker's text has several
 }
 
 func ago(now, then time.Time) time.Duration { return now.Sub(then).Round(time.Second) }

@@ -10,35 +10,35 @@ import (
 )
 
 const (
-	// minTokenLife is how much of a token's life a login needs.
+	// minTokenLife is how long a token must still be valid to be used for a login.
 	minTokenLife = time.Second
 	// refreshWait is how long a login waits for the next token when it could use the old one.
 	refreshWait = 5 * time.Second
-	// cancelWait is how long a source has for its last words when its ctx has ended.
+	// cancelWait is how long a canceled source may take to return its error.
 	cancelWait = 100 * time.Millisecond
-	// refreshBackoff is how long a failed source is left alone while the old token is good.
+	// refreshBackoff is the pause after a failed call of the source, while the old token is still valid.
 	refreshBackoff = 10 * time.Second
 )
 
-// tokens keeps a token until the next one is due.
+// tokens caches a token until the next one is due.
 //
-// Brokers end sessions with their token and clients log in again after 85 % or more of that time, so by default those logins get the
-// next token.
+// A broker ends a session when its token expires, and the client logs in again after 85 % or more of that time. So by
+// default those logins get the next token.
 //
-//	none, or used up   every login waits for the source
-//	good               logins take it
-//	old                one login asks the source; all wait for a short time, then take the old one
+//	no token, or expired   every login waits for the source
+//	valid                  logins use it
+//	valid, but due         one login calls the source; all wait briefly, and then use the old token
 type tokens struct {
 	source  func(context.Context) (Token, error)
 	refresh Refresh
 
 	mu      sync.Mutex
 	token   Token
-	due     time.Time   // when to ask for the next one
-	running *sourceCall // nil when nobody asks
+	due     time.Time   // when to fetch the next token
+	running *sourceCall // nil unless the source is running
 }
 
-// sourceCall is one call of the source, for all logins that wait for it.
+// sourceCall is one call of the source, shared by all logins that wait for it.
 type sourceCall struct {
 	done    chan struct{} // closed when token and err are set
 	token   Token
@@ -62,7 +62,7 @@ func (s *tokens) get(ctx context.Context) (Token, error) {
 	s.mu.Unlock()
 	defer s.leave(a)
 
-	fallback := make(<-chan time.Time) // never
+	fallback := make(<-chan time.Time) // never fires: without a valid token there is no fallback
 	if old.good(now) {
 		wait := refreshWait
 		if end, ok := ctx.Deadline(); ok {
@@ -87,7 +87,8 @@ func (s *tokens) get(ctx context.Context) (Token, error) {
 	return a.token, err
 }
 
-// late is the error of a login that waited in vain. If no other login waits, the source ends now, and may say what it was doing.
+// timeoutError returns the error of a login whose ctx ended while it waited. If no other login waits, it cancels the
+// source and adds the source's error, which says what was slow.
 func (s *tokens) timeoutError(a *sourceCall, cause error) error {
 	s.mu.Lock()
 	alone := a.waiting == 1
@@ -110,15 +111,15 @@ func (s *tokens) timeoutError(a *sourceCall, cause error) error {
 	return fmt.Errorf("%w; %w", cause, a.err)
 }
 
-// ask calls the source, unless somebody does already. s.mu is held.
+// startCall calls the source, or returns the call that is running. s.mu is held.
 func (s *tokens) startCall(ctx context.Context) *sourceCall {
 	if s.running != nil {
 		return s.running
 	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // it is for others, too
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // other logins wait for this call, too
 	a := &sourceCall{done: make(chan struct{}), cancel: cancel}
 	s.running = a
-	go func() { // ends with the source, whose ctx ends when nobody waits any more
+	go func() { // ends with the source, which is canceled when no login waits any more
 		defer cancel()
 		t, err := s.source(ctx)
 		s.finishCall(a, t, err)
@@ -148,7 +149,7 @@ func (s *tokens) finishCall(a *sourceCall, t Token, err error) {
 	close(a.done)
 }
 
-// leave ends a source's ctx when the last login that waited for it has gone. The next login asks anew.
+// leave cancels the source when the last login stops waiting for it. The next login calls it again.
 func (s *tokens) leave(a *sourceCall) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,7 +159,7 @@ func (s *tokens) leave(a *sourceCall) {
 	}
 }
 
-// forget drops a token that a broker refused: the next login asks for another.
+// forget drops a token that a broker refused, so the next login fetches another.
 func (s *tokens) forget(t Token) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -20,8 +20,7 @@ const javaPrefix = "schema.registry."
 
 // Properties takes the keys of Confluent's Java serializers, such as "schema.registry.url" and "basic.auth.user.info".
 // client.ReadProperties reads them from a file. Keys of the Kafka client and of other programs are ignored here, so one
-// map serves them all. Keys
-// such as "auto.register.schemas" become the defaults of every Serde with this Registry.
+// map serves them all. Keys such as "auto.register.schemas" become the defaults of every Serde with this Registry.
 //
 // As in Java, each key may also have the prefix "schema.registry.". The keys for TLS need it, as in
 // "schema.registry.ssl.truststore.location". KEYS.md, beside the code, lists all other keys.

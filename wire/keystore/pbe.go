@@ -12,8 +12,8 @@ import (
 	"unicode/utf16"
 )
 
-// maxIterations bounds the work for a password; OpenSSL and Java take 2048 to 10,000. For scrypt it bounds the memory, in units of
-// 128 bytes.
+// maxIterations bounds the work for a password; OpenSSL and Java take 2048 to 10,000. For scrypt it bounds the memory,
+// in units of 128 bytes.
 const maxIterations = 2_000_000
 
 var (
@@ -101,7 +101,7 @@ func deriveKey(id byte, password, salt []byte, iterations, size int) []byte {
 	}
 }
 
-// checkCost refuses what github.com/youmark/pkcs8 would take for ever to open.
+// checkCost refuses parameters with which github.com/youmark/pkcs8 would need too much time or memory.
 func checkCost(der []byte) error {
 	var info encryptedKey
 	if _, err := asn1.Unmarshal(der, &info); err != nil {

@@ -6,17 +6,17 @@ import (
 	"sync"
 )
 
-// Watched is a TLS configuration that was made from files. When they change, it is made again for the connections that come then.
+// Watched is a TLS configuration that was made from files. When they change, it is made again for new connections.
 type Watched struct {
 	build func() (*tls.Config, error)
 	files []string
 
 	mu    sync.Mutex
 	conf  *tls.Config
-	stamp []os.FileInfo // of the files when they were read, also in vain
+	stamp []os.FileInfo // of the files at the last attempt to read them
 }
 
-// Watch calls build, which reads the files. Empty names are no files.
+// Watch calls build, which reads the files. Empty names are skipped.
 func Watch(build func() (*tls.Config, error), files ...string) (*Watched, error) {
 	w := &Watched{build: build, files: files}
 	w.stamp = w.statFiles()
@@ -49,12 +49,12 @@ func (w *Watched) Current() (conf *tls.Config, again bool, err error) {
 	return fresh, true, nil
 }
 
-// look is done before the files are read, so that a later change is seen.
+// statFiles runs before the files are read, so that a change during the read is noticed later.
 func (w *Watched) statFiles() []os.FileInfo {
 	stamp := make([]os.FileInfo, len(w.files))
 	for i, name := range w.files {
 		if name != "" {
-			stamp[i], _ = os.Stat(name) // nil: reading it will say why
+			stamp[i], _ = os.Stat(name) // nil after an error, which build will report
 			if stamp[i] != nil {
 				os.SameFile(stamp[i], stamp[i]) // Windows reads the file's id at the first comparison, by its name
 			}

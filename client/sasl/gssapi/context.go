@@ -19,7 +19,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// The two bytes that say what a token is (RFC 4121, 4.1).
+// The token ids: two bytes that give the type of a token (RFC 4121, 4.1).
 var (
 	isRequest = []byte{1, 0}
 	isReply   = []byte{2, 0}
@@ -29,8 +29,8 @@ var (
 )
 
 const (
-	acceptorSubkey = 4 // flag of a wrap token: it has the key of the broker's reply
-	noLayer        = 1 // security layer: none, TLS does that
+	acceptorSubkey = 4 // flag of a wrap token: it is signed with the subkey of the broker's reply
+	noLayer        = 1 // no security layer: Kafka uses TLS instead
 )
 
 // session is one login:
@@ -44,15 +44,15 @@ type session struct {
 	name   types.PrincipalName
 	ticket ticket
 	step   int
-	time   time.Time // in the first message
+	time   time.Time // sent in the authenticator; the broker must repeat it
 	micros int
 	key    types.EncryptionKey
 }
 
-// User is the principal, for errors.
+// User returns the principal, for errors.
 func (s *session) User() string { return s.user }
 
-// Refused says what a broker's refusal mostly means.
+// Refused returns the broker's text, and a hint with the usual causes.
 func (s *session) Refused(text string) (reason, hint string) {
 	service := s.ticket.SName.PrincipalNameString()
 	return text, fmt.Sprintf("the broker did not take the ticket of %s for %s: its keytab may have an old key of %s, or its clock is wrong", s.user, service, service)
@@ -75,13 +75,13 @@ func (s *session) Next(response []byte) (token []byte, done bool, err error) {
 	return token, false, err
 }
 
-// request asks the broker to prove itself, too.
+// request returns the AP-REQ with the ticket. It requires mutual authentication.
 func (s *session) request() ([]byte, error) {
 	auth, err := types.NewAuthenticator(s.realm, s.name)
 	if err != nil {
 		return nil, err
 	}
-	sum := make([]byte, 24) // RFC 4121, 4.1.1: 16 bytes for channel bindings, which are none, and flags
+	sum := make([]byte, 24) // RFC 4121, 4.1.1: the length and 16 zero bytes of channel bindings, then the flags
 	binary.LittleEndian.PutUint32(sum, 16)
 	binary.LittleEndian.PutUint32(sum[20:], gssapi.ContextFlagInteg|gssapi.ContextFlagMutual)
 	auth.Cksum = types.Checksum{CksumType: chksumtype.GSSAPI, Checksum: sum}
@@ -98,7 +98,7 @@ func (s *session) request() ([]byte, error) {
 	return frame(isRequest, b), nil
 }
 
-// frame puts a token behind the name of the mechanism (RFC 2743, 3.1).
+// frame puts the OID of Kerberos and a token id in front of a message (RFC 2743, 3.1).
 func frame(kind, b []byte) []byte {
 	return asn1tools.AddASNAppTag(bytes.Join([][]byte{kerberos, kind, b}, nil), 0)
 }
@@ -114,7 +114,7 @@ func unframe(token []byte) (kind, b []byte, err error) {
 	return b[:2], b[2:], nil
 }
 
-// reply checks that the broker could read the request, which takes the key of its principal.
+// reply verifies the broker's AP-REP. Only a broker with the key of the service principal can make one.
 func (s *session) reply(token []byte) error {
 	kind, b, err := unframe(token)
 	if err != nil {
@@ -168,7 +168,7 @@ func (s *session) chooseLayer(token []byte) ([]byte, error) {
 
 // unwrap checks a signed token of the broker (RFC 4121, 4.2.6.2).
 func unwrap(token []byte, key types.EncryptionKey) (*gssapi.WrapToken, error) {
-	if len(token) > gssapi.HdrLen { // its parts may be rotated, which gokrb5 does not undo
+	if len(token) > gssapi.HdrLen { // undo the rotation (RRC, RFC 4121, 4.2.5), which gokrb5 ignores
 		body := token[gssapi.HdrLen:]
 		n := int(binary.BigEndian.Uint16(token[6:])) % len(body)
 		token = bytes.Join([][]byte{token[:gssapi.HdrLen], body[n:], body[:n]}, nil)

@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/sasl"
 )
 
-// explain puts a refusal of a realm into words. service is what a ticket was wanted for; empty for the first ticket.
+// explain turns an error of the KDC into one that says what to do. service is empty for the ticket-granting ticket.
 func (m *mechanism) explain(err error, realm, service string) error {
 	var refusal messages.KRBError
 	if !errors.As(err, &refusal) {
@@ -36,7 +36,7 @@ func (m *mechanism) explain(err error, realm, service string) error {
 	return fmt.Errorf("the realm %s refuses a ticket for %s: %s", realm, user, errorcode.Lookup(refusal.ErrorCode))
 }
 
-// clockSkewError says how far this machine's clock is from the realm's.
+// clockSkewError says how far this machine's clock is from the KDC's.
 func clockSkewError(there time.Time, realm string) error {
 	off, how := time.Since(there).Round(time.Second), "ahead of"
 	if off < 0 {

@@ -26,14 +26,14 @@ type Config struct {
 	Principal string
 	// KeyTab is a file with the keys of Principal.
 	KeyTab string
-	// Password is that of Principal.
+	// Password is the password of Principal.
 	Password sasl.Secret
-	// Cache is a file with tickets, as kinit writes it. It is read again when its tickets are used up.
+	// Cache is a file with tickets, as kinit writes it. It is read again when its tickets are about to expire.
 	Cache string
 	// Krb5Conf is the configuration of the realm; empty for the files in KRB5_CONFIG, or /etc/krb5.conf. Its
 	// directives include and includedir are followed.
 	Krb5Conf string
-	// Dialer opens connections to the realm's servers; nil means net.Dialer.
+	// Dialer opens connections to the KDCs; nil means net.Dialer.
 	Dialer func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
@@ -81,7 +81,7 @@ func New(c Config) (sasl.Mechanism, error) {
 	return m, nil
 }
 
-// loadKeyTab reads a keytab and looks for the principal, because the realm's servers would only say that something is wrong.
+// loadKeyTab reads a keytab and checks that it has the principal. The KDC's error for a missing key would be vague.
 func loadKeyTab(file, name, realm string) (keys *keytab.Keytab, err error) {
 	defer recovered(&err, file)
 	b, err := os.ReadFile(file)
@@ -104,33 +104,33 @@ func loadKeyTab(file, name, realm string) (keys *keytab.Keytab, err error) {
 	return nil, fmt.Errorf("the keytab %s has no key for %s@%s; it has %s", file, name, realm, cmp.Or(strings.Join(has, ", "), "none"))
 }
 
-// recovered makes an error of a panic: gokrb5 does not check the lengths in damaged files.
+// recovered turns a panic into an error: gokrb5 does not check the lengths in damaged files.
 func recovered(err *error, file string) {
 	if r := recover(); r != nil {
 		*err = fmt.Errorf("the file %s is damaged", file)
 	}
 }
 
-// mechanism is a login at a realm. Its fields up to turn do not change.
+// mechanism is the GSSAPI login of one principal, with its cached tickets. The fields above mu never change.
 type mechanism struct {
 	Config
 	conf      *config.Config
 	confFile  string
 	dial      func(ctx context.Context, network, addr string) (net.Conn, error)
-	fetchLock chan struct{} // holds one token while tickets are fetched: logins at the same time fetch them once
+	fetchLock chan struct{} // a lock held while tickets are fetched, so that concurrent logins fetch them once
 
 	mu       sync.Mutex
 	creds    *credentials.Credentials
-	login    ticket            // for the realm's servers
+	login    ticket            // the ticket-granting ticket
 	services map[string]ticket // for brokers, by principal
 }
 
 func (*mechanism) Name() string { return "GSSAPI" }
 
-// String does not print what is inside.
+// String names the principal, and prints no key.
 func (m *mechanism) String() string { return "GSSAPI for " + m.user() }
 
-// GoString does not print what is inside.
+// GoString is String, so that %#v prints no key.
 func (m *mechanism) GoString() string { return m.String() }
 
 func (m *mechanism) user() string {
@@ -141,7 +141,7 @@ func (m *mechanism) user() string {
 
 func (m *mechanism) Start(ctx context.Context, broker sasl.Peer) (sasl.Session, error) {
 	host := broker.Host
-	if net.ParseIP(host) != nil { // principals have names
+	if net.ParseIP(host) != nil { // a service principal has a host name, not an address
 		if names, err := net.DefaultResolver.LookupAddr(ctx, host); err == nil && len(names) > 0 {
 			host = strings.TrimSuffix(names[0], ".")
 		}

@@ -98,7 +98,8 @@ func TestBrokersThatProveNothingAreRefused(t *testing.T) {
 	})
 }
 
-// A realm that does not answer keeps nobody longer than his ctx, and leaves no goroutine behind, or the bubble would not end.
+// A KDC that does not respond blocks a caller only until its ctx ends. A leaked goroutine would keep synctest from
+// ending.
 func TestSilentRealm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newKDC(t)

@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// kdcTimeout bounds the attempt at one of several servers.
+	// kdcTimeout bounds the attempt at one KDC.
 	kdcTimeout = 5 * time.Second
-	// maxResponseBytes is more than any ticket has, in bytes.
+	// maxResponseBytes is far above the size of any ticket.
 	maxResponseBytes = 1 << 20
 )
 
-// servers are those of a realm, from krb5.conf or else from DNS.
+// servers returns the KDCs of a realm, from krb5.conf or else from DNS.
 func (m *mechanism) servers(ctx context.Context, realm string) ([]string, error) {
 	for _, r := range m.conf.Realms {
 		if r.Realm == realm && len(r.KDC) > 0 {
@@ -41,7 +41,7 @@ func (m *mechanism) servers(ctx context.Context, realm string) ([]string, error)
 	return out, nil
 }
 
-// ask sends a request to the first server of a realm that answers, by TCP. A refusal is a messages.KRBError.
+// send tries the KDCs of a realm by TCP until one responds. If that one refuses, the error is a messages.KRBError.
 func (m *mechanism) send(ctx context.Context, realm string, request []byte) ([]byte, error) {
 	addrs, err := m.servers(ctx, realm)
 	if err != nil {
@@ -58,7 +58,7 @@ func (m *mechanism) send(ctx context.Context, realm string, request []byte) ([]b
 			continue
 		}
 		var refusal messages.KRBError
-		if len(response) > 0 && response[0] == 0x7e { // APPLICATION 30
+		if len(response) > 0 && response[0] == 0x7e { // the ASN.1 tag of KRB-ERROR, APPLICATION 30
 			if err := refusal.Unmarshal(response); err != nil {
 				return nil, fmt.Errorf("an error of the realm %s cannot be read: %w", realm, err)
 			}

@@ -9,7 +9,7 @@ import (
 
 func init() { logins.GSSAPI = fromProperties }
 
-// fromProperties is the mechanism by the options of Java's Krb5LoginModule.
+// fromProperties makes the mechanism from the options of Java's Krb5LoginModule.
 func fromProperties(k logins.Kerberos) (sasl.Mechanism, error) {
 	c := Config{Service: k.Service, Principal: k.Principal, KeyTab: k.KeyTab, Krb5Conf: k.Krb5Conf}
 	if k.KeyTab == "" && k.UseCache {

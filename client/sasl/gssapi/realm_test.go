@@ -37,7 +37,7 @@ const (
 // testKDC is the server of a realm with the users alice and bob and the broker kafka/broker. It keeps to RFC 4120 as far as the
 // client goes.
 type testKDC struct {
-	keys   *keytab.Keytab // of everybody
+	keys   *keytab.Keytab // of all principals
 	silent bool
 	refuse int32 // an error code for everything
 
@@ -180,7 +180,7 @@ func (k *testKDC) counted() (logins, tickets int) {
 	return k.logins, k.tickets
 }
 
-// grant makes a ticket and the part of the answer that only the client can read.
+// grant makes a ticket and the part of the response that only the client can read.
 func (k *testKDC) grant(user types.PrincipalName, body messages.KDCReqBody, key types.EncryptionKey, usage uint32, kind int) (f messages.KDCRepFields, err error) {
 	now := time.Now().UTC().Truncate(time.Second)
 	t, session, err := messages.NewTicket(user, testRealm, body.SName, testRealm, types.NewKrbFlags(), k.keys, aes256, 1, now, now, now.Add(life), now.Add(life))
@@ -200,7 +200,7 @@ func (k *testKDC) grant(user types.PrincipalName, body messages.KDCReqBody, key 
 // acceptor is a broker's side, as Apache Kafka's behaves.
 type acceptor struct {
 	keys   *keytab.Keytab
-	subkey bool // answer with a key of its own, as MIT's library may
+	subkey bool // respond with a subkey, as MIT's library may
 	rotate bool
 	wrong  bool // does not know the time of the request
 	step   int

@@ -28,10 +28,10 @@ type ticket struct {
 	start, end time.Time
 }
 
-// good tells whether less than five sixths of the ticket's time are over.
+// good reports whether less than five sixths of the ticket's lifetime have passed.
 func (t ticket) good(now time.Time) bool { return now.Before(t.end.Add(-t.end.Sub(t.start) / 6)) }
 
-// maxReferrals bounds the realms on the way to a broker's.
+// maxReferrals bounds how many realms may lie between the client's and the broker's.
 const maxReferrals = 5
 
 // ticketFor returns the ticket for a broker. One login fetches it, and the others wait.
@@ -59,7 +59,7 @@ func (m *mechanism) ticketFor(ctx context.Context, service string) (ticket, erro
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	for name, old := range m.services { // brokers come and go
+	for name, old := range m.services { // drop expired tickets, so the cache does not grow as brokers are replaced
 		if !now.Before(old.end) {
 			delete(m.services, name)
 		}
@@ -75,7 +75,8 @@ func (m *mechanism) cachedTicket(service string) (ticket, bool) {
 	return t, ok && t.good(time.Now())
 }
 
-// logIn returns the ticket for the realm's servers, a new one when the old one is nearly over. The caller has the turn.
+// logIn returns the ticket-granting ticket. It gets a new one if the old one expires soon. The caller holds
+// m.fetchLock.
 func (m *mechanism) logIn(ctx context.Context) (ticket, error) {
 	m.mu.Lock()
 	t, creds := m.login, m.creds
@@ -96,7 +97,7 @@ func (m *mechanism) logIn(ctx context.Context) (ticket, error) {
 	return t, nil
 }
 
-// readCache takes principal and ticket from the file.
+// readCache takes the principal and the ticket-granting ticket from the ticket cache.
 func (m *mechanism) readCache() (t ticket, err error) {
 	file := strings.TrimPrefix(m.Cache, "FILE:")
 	defer recovered(&err, file)
@@ -122,12 +123,12 @@ func (m *mechanism) readCache() (t ticket, err error) {
 	return t, nil
 }
 
-// defaultCache is where kinit writes.
+// defaultCache returns the file that kinit writes.
 func defaultCache() string {
 	return cmp.Or(os.Getenv("KRB5CCNAME"), fmt.Sprintf("/tmp/krb5cc_%d", os.Getuid()))
 }
 
-// firstTicket proves to the realm who we are (RFC 4120, 3.1).
+// firstTicket gets a ticket-granting ticket with the password or the keytab (AS exchange, RFC 4120, 3.1).
 func (m *mechanism) firstTicket(ctx context.Context, creds *credentials.Credentials) (ticket, error) {
 	realm := creds.Domain()
 	req, err := messages.NewASReqForTGT(realm, m.conf, creds.CName())
@@ -165,7 +166,7 @@ func (m *mechanism) firstTicket(ctx context.Context, creds *credentials.Credenti
 	}
 }
 
-// preauthenticate is the time, encrypted with a key of the kind that the realm's server names.
+// preauthenticate returns the current time, encrypted with a key of the type that the KDC has named.
 func preauthenticate(creds *credentials.Credentials, refusal messages.KRBError) (types.PADataSequence, error) {
 	var offered types.PADataSequence
 	if err := offered.Unmarshal(refusal.EData); err != nil {
@@ -201,7 +202,7 @@ func preauthenticate(creds *credentials.Credentials, refusal messages.KRBError) 
 	return types.PADataSequence{{PADataType: patype.PA_ENC_TIMESTAMP, PADataValue: value}}, err
 }
 
-// serviceTicket fetches a ticket for a broker (RFC 4120, 3.3), and follows the way to other realms.
+// serviceTicket fetches a ticket for a broker (RFC 4120, 3.3). It follows referrals to other realms.
 func (m *mechanism) serviceTicket(ctx context.Context, login ticket, service string) (ticket, error) {
 	m.mu.Lock()
 	creds := m.creds

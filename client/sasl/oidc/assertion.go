@@ -24,12 +24,12 @@ import (
 // Assertion is a JWT that the program signs to prove who it is. Its files are read for each token, so they may change. Each comment
 // names Java's key below sasl.oauthbearer.assertion.
 type Assertion struct {
-	// File has a finished assertion. All other fields are for one that is made (file).
+	// File has an assertion that is signed already (file). The other fields are for one that this package signs.
 	File string
 	// KeyFile has the private key in PEM, and KeyPassword its password, if there is one (private.key.file and .passphrase).
 	KeyFile     string
 	KeyPassword sasl.Secret
-	// Algorithm is RS256 or ES256; empty means what the key is for (algorithm).
+	// Algorithm is RS256 or ES256; empty means the one that fits the key (algorithm).
 	Algorithm string
 	// Issuer, Subject and Audience are claims. Providers mostly want the client id for the first two and their own address for the
 	// last (claim.iss, claim.sub, claim.aud).

@@ -8,14 +8,11 @@
 //	})
 //	cl, err := client.New(client.Seeds("broker.example.com:9093"), client.TLS(nil), client.SASL(sasl.Bearer(source)))
 //
-// An Assertion takes the place of the secret: a token that the program signs with a private key. JWTBearer exchanges such a token for
-// one of the provider.
+// An Assertion can replace the secret. It is a token that the program signs with a private key. JWTBearer exchanges
+// such a token for one of the provider.
 //
-// The program gets net/http with this package; package client does without. Import it for its effect alone if the configuration comes
-// from Java's properties:
+// This package imports net/http, which package client does not. If the configuration comes from Java's properties,
+// import it for its side effect:
 //
 //	import _ "github.com/ottla-kafka/ottla/client/sasl/oidc"
-//
-// For maintainers: oidc.go has the configuration, request.go asks the provider, retry_after.go pauses, assertion.go signs,
-// properties.go has Java's keys.
 package oidc

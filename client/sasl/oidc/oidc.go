@@ -24,12 +24,12 @@ type Config struct {
 	ClientSecret sasl.Secret
 	// Assertion takes the place of ClientSecret. JWTBearer needs it.
 	Assertion *Assertion
-	// Scope is what the token is for, if the provider wants to know (sasl.oauthbearer.scope).
+	// Scope is the scope to request, if the provider needs one (sasl.oauthbearer.scope).
 	Scope string
 	// Parameters are more fields of the request, such as "audience" for Auth0. They cannot replace a field that this package sends.
 	Parameters map[string]string
-	// EncodeHeader encodes ID and secret for the header as RFC 6749 wants it. Many providers do not
-	// (sasl.oauthbearer.header.urlencode).
+	// EncodeHeader URL-encodes ID and secret in the Authorization header, as RFC 6749 requires. Many providers do not
+	// decode them (sasl.oauthbearer.header.urlencode).
 	EncodeHeader bool
 	// Extensions are sent to the broker with the token (KIP-342).
 	Extensions map[string]string
@@ -53,11 +53,11 @@ func JWTBearer(c Config) func(context.Context) (sasl.Token, error) {
 	return (&provider{Config: c, exchange: true}).token
 }
 
-// provider is a Config in use.
+// provider is the token source for one Config.
 type provider struct {
 	Config
 	exchange bool // the assertion is the grant itself
-	omitID   bool // an assertion gets no jti, as Java's properties ask by default
+	omitID   bool // an assertion gets no jti, which is the default with Java's properties
 	pause    pause
 }
 
@@ -81,13 +81,13 @@ func (p *provider) validate() error {
 	return nil
 }
 
-// loopback tells whether what is sent to a host stays on this machine.
+// loopback reports whether a host is this machine.
 func loopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// plainURL is an address as errors show it: without a query.
+// plainURL returns a URL for errors, without its query, which may hold a secret.
 func plainURL(u *url.URL) string { return u.Scheme + "://" + u.Host + u.EscapedPath() }
 
 func (p *provider) times() (connect, read, first, most time.Duration) {

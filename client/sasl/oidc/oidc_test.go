@@ -32,7 +32,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/sasl/oidc"
 )
 
-// provider is an identity provider on loopback that answers by a function.
+// provider starts an identity provider on loopback with this handler.
 func provider(t *testing.T, response http.HandlerFunc) string {
 	s := httptest.NewServer(response)
 	t.Cleanup(s.Close)
@@ -43,7 +43,7 @@ func config(endpoint string) oidc.Config {
 	return oidc.Config{Endpoint: endpoint, ClientID: "app", ClientSecret: "canary&1", RetryBackoff: time.Millisecond}
 }
 
-// get asks a source for one token.
+// get fetches one token from a source.
 func get(t *testing.T, source func(context.Context) (sasl.Token, error)) (string, error) {
 	token, err := source(t.Context())
 	return string(token.Value), err
@@ -116,7 +116,7 @@ func TestProvidersThatGiveNoToken(t *testing.T) {
 			require.ErrorContains(t, err, text)
 		}
 	}
-	conf := config("http://127.0.0.1:1/token") // nobody listens there
+	conf := config("http://127.0.0.1:1/token") // a closed port
 	conf.RetryBackoffMax = 10 * time.Millisecond
 	_, err := get(t, oidc.ClientCredentials(conf))
 	require.Regexp(t, "(?i)connection refused|actively refused", err) // the second is how Windows says it

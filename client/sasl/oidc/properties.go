@@ -9,7 +9,7 @@ import (
 
 func init() { logins.Tokens = fromProperties }
 
-// fromProperties is a source by the settings of Java's keys.
+// fromProperties makes a token source from the sasl.oauthbearer.* and sasl.login.* keys.
 func fromProperties(o logins.OAuth) (func(context.Context) (sasl.Token, error), error) {
 	c := Config{Endpoint: o.URL, ClientID: o.ClientID, ClientSecret: o.Secret, Scope: o.Scope, EncodeHeader: o.EncodeHeader, Extensions: o.Extensions, TLS: o.TLS,
 		ConnectTimeout: o.ConnectTimeout, ReadTimeout: o.ReadTimeout, RetryBackoff: o.RetryBackoff, RetryBackoffMax: o.RetryBackoffMax}

@@ -18,10 +18,10 @@ import (
 	"github.com/ottla-kafka/ottla/client/sasl"
 )
 
-// maxResponseBytes bounds what a provider may answer, in bytes.
+// maxResponseBytes bounds the response of a provider.
 const maxResponseBytes = 1 << 20
 
-// token asks until there is an answer, or the time is over.
+// token requests a token. It retries temporary failures until RetryBackoffMax has passed.
 func (p *provider) token(ctx context.Context) (sasl.Token, error) {
 	if err := p.validate(); err != nil {
 		return sasl.Token{}, &sasl.FinalError{Err: err}
@@ -63,17 +63,17 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// refusal is an answer that will be the same the next time.
+// refusal is an error that a retry cannot fix.
 type refusal struct{ error }
 
-// failure names the endpoint, the attempts and the time, and hides what is secret.
+// failure adds the endpoint, the attempts and the time to the last error.
 func (p *provider) failure(err error, attempts int, took time.Duration) error {
 	address := p.Endpoint
 	if u, bad := url.Parse(p.Endpoint); bad == nil {
 		address = plainURL(u)
 	}
 	if wrapped := new(url.Error); errors.As(err, &wrapped) {
-		err = wrapped.Err // without the address, which is there already
+		err = wrapped.Err // url.Error would repeat the address, with its query
 	}
 	text := "1 attempt"
 	if attempts != 1 {
@@ -86,7 +86,7 @@ func (p *provider) failure(err error, attempts int, took time.Duration) error {
 	return failed
 }
 
-// checkRedirect follows redirects within a host only: the request has secrets.
+// checkRedirect allows redirects within one host only, because the request has secrets.
 func checkRedirect(next *http.Request, before []*http.Request) error {
 	first := before[0].URL
 	if next.URL.Host != first.Host || next.URL.Scheme != first.Scheme {
@@ -98,7 +98,7 @@ func checkRedirect(next *http.Request, before []*http.Request) error {
 	return nil
 }
 
-// ask makes one request.
+// requestToken makes one attempt.
 func (p *provider) requestToken(ctx context.Context, client *http.Client) (sasl.Token, error) {
 	form, err := p.form(time.Now())
 	if err != nil {
@@ -167,7 +167,8 @@ func (p *provider) form(now time.Time) (url.Values, error) {
 	return form, nil
 }
 
-// parseResponse takes the token out of an answer (RFC 6749, 5). Errors do not have the secrets, even if the provider repeats them.
+// parseResponse takes the token out of a response (RFC 6749, 5). Errors do not contain the secrets, even if the
+// provider repeats them.
 func parseResponse(status int, kind string, body []byte, sent time.Time, secrets ...string) (sasl.Token, error) {
 	var response struct {
 		Token       string      `json:"access_token"`
@@ -175,7 +176,7 @@ func parseResponse(status int, kind string, body []byte, sent time.Time, secrets
 		Life        json.Number `json:"expires_in"`
 		Error       string      `json:"error"`
 		Description string      `json:"error_description"`
-		Code        string      `json:"errorCode"` // these two are of some providers
+		Code        string      `json:"errorCode"` // some providers use these two instead
 		Summary     string      `json:"errorSummary"`
 	}
 	notJSON := json.Unmarshal(body, &response)
@@ -203,12 +204,12 @@ func parseResponse(status int, kind string, body []byte, sent time.Time, secrets
 	}
 	t := sasl.Token{Value: sasl.Secret(response.Token)}
 	if seconds, err := response.Life.Float64(); err == nil && seconds > 0 && seconds < 1<<32 && jwt.Read(response.Token).Expires.IsZero() {
-		t.Expires = sent.Add(time.Duration(seconds * float64(time.Second))) // a JWT with exp says it itself
+		t.Expires = sent.Add(time.Duration(seconds * float64(time.Second))) // only for a token without the claim exp
 	}
 	return t, nil
 }
 
-// visible makes a stranger's text fit for a log: one line, not long, without secrets.
+// visible makes the provider's text safe for a log: one short line, without secrets.
 func visible(text string, secrets []string) string {
 	for _, s := range secrets {
 		if s != "" {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzResponse reads any answer of a provider. An error is one line and repeats no secret.
+// FuzzResponse reads any response of a provider. An error is one line and repeats no secret.
 func FuzzResponse(f *testing.F) {
 	f.Add(200, "application/json", []byte(`{"access_token":"abc","expires_in":300}`))
 	f.Add(400, "application/json", []byte(`{"error":"invalid_grant","error_description":"canary-secret"}`))

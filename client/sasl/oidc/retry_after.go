@@ -8,14 +8,15 @@ import (
 	"time"
 )
 
-// longestPause bounds Retry-After, so that a wrong header does not stop all logins for good.
+// longestPause bounds Retry-After, so that a wrong header does not stop all logins forever.
 const longestPause = 10 * time.Minute
 
-// A pause is a provider's request to stay away. It holds for all logins that use the same source.
+// A pause is the time in which the provider wants no requests (Retry-After). It holds for all logins with the same
+// source.
 type pause struct {
 	mu    sync.Mutex
 	until time.Time
-	cause error // of the response that asked for it
+	cause error // of the response that had the header
 }
 
 // note reads the header Retry-After (RFC 9110, 10.2.3) of a response that failed with cause.

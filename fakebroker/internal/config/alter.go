@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Refusal is an error whose text is Apache Kafka's, word for word: clients show it to people, and some look for it.
+// Refusal is an error with exactly Apache Kafka's text. Clients show that text to people, and some programs match it.
 type Refusal string
 
 // Error is the text that goes to the client.
@@ -15,8 +15,8 @@ func (r Refusal) Error() string { return string(r) }
 
 func refusef(format string, args ...any) error { return Refusal(fmt.Sprintf(format, args...)) }
 
-// CheckTopic checks the overrides of a topic as a whole, as Apache Kafka does before it writes them: names, values, and
-// what must fit together. The error's text is Apache Kafka's.
+// CheckTopic checks all overrides of a topic together, as Apache Kafka does before it writes them: names, values, and
+// rules that involve several configs. The error has Apache Kafka's text.
 func (l *Layers) CheckTopic(overrides map[string]string) error {
 	if err := checkAll(TopicKeys(), overrides); err != nil {
 		return err
@@ -90,16 +90,16 @@ func (l *Layers) CheckGroup(overrides map[string]string) error {
 var threadCounts = []string{"num.io.threads", "num.network.threads", "num.replica.fetchers",
 	"num.recovery.threads.per.data.dir", "background.threads"}
 
-// CheckBroker checks dynamic broker configs as a whole, all those that will be set for a broker (perBroker) or for all
-// brokers: what may be updated, where, and to what, seen from the values in effect now. The text is Apache Kafka's; all
-// these errors are INVALID_REQUEST.
+// CheckBroker checks the complete set of dynamic configs for one broker (perBroker) or for all. It checks whether each
+// may be updated at that level, and compares the new values with the current ones. The error has Apache Kafka's text,
+// and means INVALID_REQUEST.
 func (l *Layers) CheckBroker(props map[string]string, perBroker bool) error {
 	var fixed, unprefixed, single []string
 	for _, name := range slices.Sorted(maps.Keys(props)) {
 		k, ok := BrokerKeys().Lookup(BaseName(name))
 		switch {
 		case !ok:
-		case k.UpdateMode == ReadOnly && name == k.Name: // those of one listener are taken, and have no effect while it exists
+		case k.UpdateMode == ReadOnly && name == k.Name: // a config with a listener's prefix is accepted, and has no effect on a running listener
 			fixed = append(fixed, name)
 		case k.UpdateMode == PerBroker && name == k.Name && slices.Contains(Keystores, name):
 			unprefixed = append(unprefixed, name)
@@ -130,7 +130,8 @@ func (l *Layers) CheckBroker(props map[string]string, perBroker bool) error {
 	return l.checkThreads(props)
 }
 
-// dynamicKey looks up a config that a running broker may have. The rates of replication are such configs, and no server properties.
+// dynamicKey looks up a dynamic broker config. That includes the replication throttles, which are not server
+// properties.
 func dynamicKey(name string) (*Key, bool) {
 	switch name {
 	case "leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second":
@@ -139,7 +140,7 @@ func dynamicKey(name string) (*Key, bool) {
 	return BrokerKeys().Lookup(BaseName(name))
 }
 
-// Keystores are the configs of the files and texts with keys and certificates. A running listener follows them when they are altered.
+// Keystores are the configs of key stores and trust stores. A running listener applies changes to them.
 var Keystores = []string{"ssl.keystore.type", "ssl.keystore.location", "ssl.keystore.password", "ssl.key.password", "ssl.keystore.key",
 	"ssl.keystore.certificate.chain", "ssl.truststore.type", "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.certificates"}
 

@@ -2,8 +2,8 @@ package config
 
 import "strings"
 
-// The server properties of the authorizer. Apache Kafka hands them on to the class and has no definition of them, so they have no
-// place in its tables.
+// The server properties of the authorizer. Apache Kafka passes them to the authorizer's class, so they are not in its
+// tables.
 const (
 	SuperUsers             = "super.users"
 	AllowEveryoneIfNoneACL = "allow.everyone.if.no.acl.found"

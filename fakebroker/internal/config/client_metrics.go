@@ -11,21 +11,21 @@ import (
 type Subscription struct {
 	Metrics    []string                  // prefixes of names; "*" is every metric
 	IntervalMs int32                     // from one push to the next
-	Match      map[string]*regexp.Regexp // selector -> what its whole value has to match; without any, all clients match
+	Match      map[string]*regexp.Regexp // by selector, the pattern for its whole value; empty matches all clients
 }
 
-// The interval's limits, and what a client can be matched by.
+// The limits of the push interval, in milliseconds.
 const (
 	minMetricsIntervalMs = 100
 	maxMetricsIntervalMs = 3_600_000
 )
 
-// MetricsSelectors are what a subscription can know a client by.
+// MetricsSelectors are the attributes of a client that a subscription can match.
 var MetricsSelectors = []string{"client_instance_id", "client_id", "client_software_name", "client_software_version",
 	"client_source_address", "client_source_port"}
 
-// CheckClientMetrics checks the overrides of a client metrics subscription. bad reports whether the request as such is
-// at fault (INVALID_REQUEST) rather than a value (INVALID_CONFIG).
+// CheckClientMetrics checks the overrides of a client metrics subscription. If bad is true, the error code is
+// INVALID_REQUEST, and otherwise INVALID_CONFIG.
 func CheckClientMetrics(overrides map[string]string) (bad bool, err error) {
 	for _, name := range slices.Sorted(maps.Keys(overrides)) {
 		if _, ok := ClientMetricsKeys().Lookup(name); !ok {
@@ -45,7 +45,8 @@ func CheckClientMetrics(overrides map[string]string) (bad bool, err error) {
 	return false, err
 }
 
-// ParseSubscription reads configs that CheckClientMetrics has let through; what it cannot read matches no client.
+// ParseSubscription reads configs that CheckClientMetrics has accepted. If it fails anyway, the subscription matches no
+// client.
 func ParseSubscription(overrides map[string]string) (Subscription, error) {
 	s := Subscription{IntervalMs: 300_000, Metrics: SplitList(overrides["metrics"])}
 	if text, ok := overrides["interval.ms"]; ok {
@@ -83,7 +84,7 @@ func parseSelectors(list string) (map[string]*regexp.Regexp, error) {
 	return all, nil
 }
 
-// suggestName says which of the names was probably meant, and if none is near, which there are.
+// suggestName returns a hint with the nearest of names. If none is near, the hint lists them all.
 func suggestName(name string, names []string) string {
 	best, cost := "", len(name)/2+1
 	for _, n := range names {

@@ -12,7 +12,7 @@ func definitions() []*Definition {
 	return []*Definition{TopicKeys(), BrokerKeys(), GroupKeys(), ClientMetricsKeys()}
 }
 
-// Defaults that Apache Kafka itself would refuse as a set value: the quorum lists are empty until somebody sets them.
+// Apache Kafka would refuse some of its defaults as a set value: the quorum's lists are empty by default.
 func TestEveryDefaultParsesAndIsPrintedAsItStandsInTheTable(t *testing.T) {
 	for _, d := range definitions() {
 		for _, k := range d.Keys() {
@@ -48,7 +48,7 @@ func TestEverySynonymIsABrokerConfigWhoseDefaultIsTheTopics(t *testing.T) {
 	}
 }
 
-// The answers are what Apache Kafka 4.4.0 said to the same IncrementalAlterConfigs; "" = accepted.
+// The expected errors are those of Apache Kafka 4.4.0 for the same IncrementalAlterConfigs; "" means accepted.
 func TestValuesAreAcceptedAndRefusedAsApacheKafkaDoes(t *testing.T) {
 	for _, c := range []struct{ key, value, reason string }{
 		{"cleanup.policy", "", ""},

@@ -15,8 +15,8 @@ type Key struct {
 	Name          string
 	Type          Type
 	Default       *string // nil: null, the config is unset
-	Required      bool    // no default: somebody has to set it
-	ValidValues   string  // as Apache Kafka prints them, "" when everything of the type is valid
+	Required      bool    // it has no default, and must be set
+	ValidValues   string  // as Apache Kafka prints them; empty if every value of the type is valid
 	Importance    string  // HIGH, MEDIUM, LOW
 	Internal      bool    // not described to clients
 	UpdateMode    UpdateMode
@@ -77,7 +77,7 @@ func KeysOf(t ResourceType) *Definition {
 	return nil
 }
 
-// mustLoad reads an embedded table; a line it cannot read is a broken build, found by the first test that runs.
+// mustLoad reads an embedded table. It panics on a bad line, which any test would find.
 func mustLoad(kind string) *Definition {
 	d, err := load(kind)
 	if err != nil {

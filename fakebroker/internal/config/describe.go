@@ -17,14 +17,14 @@ type Description struct {
 	Synonyms  []Synonym // in order of precedence: the first one set is in effect
 }
 
-// Synonym is a value of the same config, or of one that stands in for it, in one layer.
+// Synonym is the value in one layer of a config, or of another config that it falls back to.
 type Synonym struct {
 	Name   string
 	Value  *string
 	Source Source
 }
 
-// Type is the type that DescribeConfigs answers, 0 for an unknown config.
+// Type returns the type for a DescribeConfigs response, 0 for an unknown config.
 func (d *Description) Type() Type {
 	if d.Key == nil {
 		return 0
@@ -60,10 +60,10 @@ func (d *Description) Documentation() string {
 	return b.String() + "."
 }
 
-// Only is a filter of config names: nil lets all pass.
+// Only is a filter of config names. nil selects all.
 type Only map[string]bool
 
-// OnlyNames returns the filter that lets these names pass; nil, and an empty list too, let all pass.
+// OnlyNames returns the filter for these names. An empty list selects all.
 func OnlyNames(names []string) Only {
 	if len(names) == 0 {
 		return nil
@@ -77,8 +77,8 @@ func OnlyNames(names []string) Only {
 
 func (o Only) lets(name string) bool { return o == nil || o[name] }
 
-// brokerNames are the configs that a broker config is looked up under: the time settings exist in several units, the
-// finest first. Apache Kafka then hides what stands before the asked name itself.
+// brokerNames returns the synonyms of a broker config. Time settings exist in several units, and the finest comes
+// first. Apache Kafka does not show the synonyms before the requested name.
 func brokerNames(name string) []string {
 	switch name {
 	case "log.roll.ms", "log.roll.hours":
@@ -96,8 +96,8 @@ func brokerNames(name string) []string {
 	return []string{name}
 }
 
-// synonyms lists the layers in which a broker config is set, starting at the asked name: what a coarser unit says is
-// shown only behind a value under the name itself.
+// synonyms lists the layers in which a broker config is set, starting at the requested name. A value in a coarser unit
+// is listed only after a value under that name itself.
 func (l *Layers) synonyms(name string, sensitive bool) []Synonym {
 	var all []Synonym
 	for _, layer := range l.order() {
@@ -143,8 +143,8 @@ func (l *Layers) DescribeTopic(overrides map[string]string, only Only) []Descrip
 	return all
 }
 
-// EffectiveTopic lists what the configs of a new topic with these overrides will be, sorted by name: CreateTopics
-// answers it. Unlike in DescribeTopic a value of any unit counts as set in its layer.
+// EffectiveTopic lists the configs of a new topic with these overrides, sorted by name, for a CreateTopics response.
+// Unlike in DescribeTopic, a broker synonym in any unit determines the source.
 func (l *Layers) EffectiveTopic(overrides map[string]string) []Description {
 	var all []Description
 	for _, k := range TopicKeys().Keys() {
@@ -164,7 +164,7 @@ func (l *Layers) EffectiveTopic(overrides map[string]string) []Description {
 	return all
 }
 
-// topicSource is the strongest layer in which any broker synonym of a topic config is set.
+// topicSource returns the layer of highest precedence in which any broker synonym of a topic config is set.
 func (l *Layers) topicSource(k *Key) Source {
 	for _, layer := range l.order() {
 		for _, s := range topicSynonyms()[k.Name] {
@@ -176,7 +176,7 @@ func (l *Layers) topicSource(k *Key) Source {
 	return DefaultSource
 }
 
-// DescribeBroker lists the configs of this broker, sorted by name: all that are not internal, and whatever else is set.
+// DescribeBroker lists the configs of this broker, sorted by name: all that are not internal, and all that are set.
 func (l *Layers) DescribeBroker(only Only) []Description {
 	names := make(map[string]bool)
 	for _, k := range BrokerKeys().Keys() {
@@ -279,12 +279,13 @@ func (l *Layers) describeOverrides(def *Definition, own Source, overrides map[st
 	return all
 }
 
-// overridable is the value of a group or client metrics config that nobody set: the broker's, else the default.
+// overridable returns the value of a group or client metrics config without an override: the broker's, or else the
+// default.
 func (l *Layers) overridable(k *Key) Value {
 	if b, ok := BrokerKeys().Lookup(k.BrokerSynonym); ok {
 		v := l.Value(b.Name)
 		if b.Type == List && k.Type == String && len(v.List) > 0 {
-			return Value{Text: v.List[0]} // one of several that are there: the first
+			return Value{Text: v.List[0]} // the broker lists several, and the first one is the default
 		}
 		return v
 	}

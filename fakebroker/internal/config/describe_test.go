@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The expected lines are what Apache Kafka 4.4.0 answered with the same dynamic configs.
+// The expected lines are those of Apache Kafka 4.4.0 with the same dynamic configs.
 func TestSynonymsAreInApacheKafkasOrder(t *testing.T) {
 	l, err := NewLayers(map[string]string{"num.partitions": "3"})
 	require.NoError(t, err)

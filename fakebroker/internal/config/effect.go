@@ -1,7 +1,7 @@
 package config
 
-// withoutEffect says why a topic config can be set and changes nothing in this broker. All others do what they do in Apache Kafka: a
-// test in package server shows the effect of each.
+// withoutEffect has the topic configs that can be set but change nothing in this broker, with the reason. A test of
+// package server shows the effect of each of the others.
 var withoutEffect = map[string]string{
 	"errors.deadletterqueue.group.enable": "share groups write no dead letters",
 

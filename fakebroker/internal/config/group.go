@@ -2,7 +2,7 @@ package config
 
 import "slices"
 
-// Limits of a group's configs to one side, and what they have to fit.
+// The group configs that have only one limit, with the broker config that sets it.
 var (
 	groupMaximums = map[string]string{
 		"streams.num.standby.replicas": "group.streams.max.standby.replicas",
@@ -12,7 +12,7 @@ var (
 	groupKinds    = []string{"consumer.", "share.", "streams."}
 )
 
-// fitGroup checks what the limits on both sides do not say: overrides are known and can be read.
+// fitGroup checks the limits that groupLimits does not have. The overrides must have been parsed without an error.
 func (l *Layers) fitGroup(overrides map[string]string) error {
 	value := func(name string) (int64, bool) {
 		text, ok := overrides[name]

@@ -12,14 +12,14 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// Layers is everything one broker knows about its own configs: the server properties it was started with, and the
-// dynamic configs of the metadata image over them. A Layers is immutable and safe for any number of readers.
+// Layers holds the configs of one broker: its server properties, and over them the dynamic configs of the metadata
+// image. It is immutable, and safe for concurrent use.
 type Layers struct {
 	static      map[string]string // server properties
 	perBroker   map[string]string // dynamic, resource BROKER "<id>"
 	clusterWide map[string]string // dynamic, resource BROKER ""
 
-	logDefaults func() *Log // what a topic without overrides has; computed once
+	logDefaults func() *Log // the configs of a topic without overrides; computed once
 }
 
 // NewLayers checks server properties (Java names) and returns the layers without dynamic configs. The error joins
@@ -95,13 +95,13 @@ func (l *Layers) Dynamic(keep func(name string) bool) *Layers {
 // Static returns the server properties. The map must not be changed.
 func (l *Layers) Static() map[string]string { return l.static }
 
-// mechanisms are the SASL mechanisms as they stand in front of configs.
+// mechanisms are the SASL mechanisms in the form that prefixes a config.
 var mechanisms = []string{"gssapi", "oauthbearer", "plain", "scram-sha-256", "scram-sha-512"}
 
 var listenerPrefix = regexp.MustCompile(`^listener\.name\.[^.]*\.(.*)$`)
 
-// BaseName drops what narrows a config to one listener or SASL mechanism:
-// listener.name.sasl_ssl.plain.sasl.jaas.config is a sasl.jaas.config.
+// BaseName drops the prefixes for a listener and a SASL mechanism. For listener.name.sasl_ssl.plain.sasl.jaas.config it
+// returns sasl.jaas.config.
 func BaseName(name string) string {
 	m := listenerPrefix.FindStringSubmatch(name)
 	if m == nil {
@@ -151,8 +151,8 @@ func (l *Layers) Text(name string) (*string, Source) {
 	return nil, DefaultSource
 }
 
-// Value returns the parsed value in effect of a broker config. It panics for a name that is in no table: names are
-// written in code. A dynamic value that does not parse (a record of another version) is passed over.
+// Value returns the parsed value in effect of a broker config. It panics for an unknown name, which is a bug of the
+// caller. It skips a dynamic value that does not parse, which another version may have written.
 func (l *Layers) Value(name string) Value {
 	k, ok := BrokerKeys().Lookup(name)
 	if !ok {

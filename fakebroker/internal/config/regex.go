@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// CompileJava compiles a regular expression of a Java program. The broker uses Go's, which need no backtracking and so cannot be
-// made slow. It refuses what Go lacks, and what Go would read in another way. Errors name the position.
+// CompileJava compiles a regular expression that was written for Java. It uses Go's engine, which does not backtrack,
+// so no input makes it slow. It refuses syntax that Go lacks or reads differently. Errors name the position.
 func CompileJava(expr string) (*regexp.Regexp, error) {
 	if at, what := findJavaOnly(expr); what != "" {
 		return nil, fmt.Errorf("%s at character %d of %q is not supported here", what, at+1, expr)
@@ -23,7 +23,7 @@ func CompileJava(expr string) (*regexp.Regexp, error) {
 	return re, err
 }
 
-// findJavaOnly finds what Java has and Go has not, or has with another meaning.
+// findJavaOnly returns the position and name of the first construct that Go lacks or reads differently.
 func findJavaOnly(expr string) (at int, what string) {
 	inClass, quoted := false, false
 	for i := 0; i < len(expr); i++ {

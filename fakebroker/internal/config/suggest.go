@@ -50,7 +50,7 @@ func Distance(a, b string, limit int) int {
 	return min(row[len(b)], limit)
 }
 
-// absent explains broker configs that people expect and that do not exist; "" for other names.
+// absent explains why a broker config that people expect does not exist. It is empty for other names.
 func absent(name string) string {
 	switch {
 	case name == "controller.quorum.heartbeat.interval.ms":

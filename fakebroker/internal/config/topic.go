@@ -5,14 +5,14 @@ import (
 	"sync"
 )
 
-// synonym is one broker config that stands in for a topic config, and what its unit is worth in the topic's.
+// synonym is a broker config that a topic config falls back to, with the factor between their units.
 type synonym struct {
 	broker string
 	factor int64
 }
 
-// topicSynonyms is data/topic_synonyms.tsv: topic config -> broker configs in the order they are asked. The last column
-// of the table is what the value 2 becomes, so the factor is half of it (log.retention.hours: 7200000 ms).
+// topicSynonyms has the broker synonyms of each topic config in order of precedence, from data/topic_synonyms.tsv. The
+// table's last column shows what the value 2 becomes, so the factor is half of it (log.retention.hours: 7200000 ms).
 var topicSynonyms = sync.OnceValue(func() map[string][]synonym {
 	rows, err := readTable("data/topic_synonyms.tsv")
 	if err != nil {
@@ -59,10 +59,10 @@ func (l *Layers) topicDefault(k *Key) Value {
 	return v
 }
 
-// Log is the typed form of a topic's effective configs: what storage and the produce path go by. Times are in
-// milliseconds, sizes in bytes, -1 is unlimited.
+// Log holds the effective configs of a topic as typed fields, for storage and Produce. Times are in milliseconds, sizes
+// in bytes, and -1 is unlimited.
 type Log struct {
-	SegmentBytes      int // internal.segment.bytes goes before segment.bytes
+	SegmentBytes      int // internal.segment.bytes if it is set, or else segment.bytes
 	SegmentMs         int64
 	SegmentJitterMs   int64
 	SegmentIndexBytes int

@@ -43,7 +43,7 @@ func (b between) check(k *Key, v Value) string {
 	}
 	n := v.Double
 	if k.Type != Double {
-		n = float64(v.Int) // exact where it matters: limits are small or the ends of the type
+		n = float64(v.Int) // precise enough: each limit is small, or the end of the type's range
 	}
 	switch {
 	case b.hasAlt && n == b.alt:
@@ -100,7 +100,7 @@ func (o oneOf) checkList(v Value) string {
 	return ""
 }
 
-// nonEmpty wants something in a string or list.
+// nonEmpty requires a string to be non-empty or, with nullToo, a value to be non-null.
 type nonEmpty struct{ nullToo bool }
 
 func (n nonEmpty) check(k *Key, v Value) string {
@@ -112,7 +112,7 @@ func (n nonEmpty) check(k *Key, v Value) string {
 	case k.Type != List && v.Text == "":
 		return "String must be non-empty"
 	}
-	return "" // "non-empty list" of the quorum configs: an empty default is what they have
+	return "" // a "non-empty list" may be empty: that is the default of the quorum's lists
 }
 
 // resetPolicy is share.auto.offset.reset: latest, earliest or by_duration with an ISO 8601 duration.

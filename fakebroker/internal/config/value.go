@@ -73,7 +73,7 @@ func (k *Key) Parse(text *string) (Value, error) {
 	return v, nil
 }
 
-// refused is how Apache Kafka's checks show a value: as it was read, and of a list what is wrong in it.
+// refused returns a value as Apache Kafka's errors show it: parsed, and of a list only the wrong element.
 func (k *Key) refused(v Value) string {
 	switch valid := k.valid.(type) {
 	case throttledReplicas:
@@ -95,7 +95,7 @@ func (k *Key) invalid(value, reason string) error {
 	return &InvalidValueError{Key: k.Name, Value: value, Reason: reason}
 }
 
-// javaSpace is what String.trim() removes: everything up to U+0020.
+// javaSpace reports whether Java's String.trim removes r: everything up to U+0020.
 func javaSpace(r rune) bool { return r <= ' ' }
 
 func parseAs(t Type, s string) (v Value, reason string) {
@@ -127,7 +127,7 @@ func parseAs(t Type, s string) (v Value, reason string) {
 	return v, ""
 }
 
-// parseInteger is Integer.parseInt and its kin: an optional sign and decimal digits, no underscores.
+// parseInteger parses as Java's Integer.parseInt does: an optional sign and decimal digits, without underscores.
 func parseInteger(t Type, s string, bits int) (v Value, reason string) {
 	digits := strings.TrimPrefix(strings.TrimPrefix(s, "-"), "+")
 	if len(s)-len(digits) <= 1 && digits != "" && strings.Trim(digits, "0123456789") == "" {
@@ -153,7 +153,7 @@ func parseDouble(s string) (float64, bool) {
 	if len(s) > 1 && strings.ContainsRune("dDfF", rune(s[len(s)-1])) && !strings.ContainsAny(s, "xX") {
 		s = s[:len(s)-1]
 	}
-	if strings.ContainsAny(s, "_") || strings.ContainsAny(s, "nN") { // inf and nan are words of Go's alone
+	if strings.ContainsAny(s, "_") || strings.ContainsAny(s, "nN") { // Go accepts inf and nan, and Java does not
 		return 0, false
 	}
 	f, err := strconv.ParseFloat(s, 64)
@@ -181,7 +181,7 @@ func SplitList(s string) []string {
 	return parts
 }
 
-// Format writes v as Apache Kafka prints a parsed value of type t: what DescribeConfigs answers. nil is null.
+// Format writes v as Apache Kafka prints a parsed value of type t in DescribeConfigs. nil is null.
 func (v Value) Format(t Type) *string {
 	if v.Null {
 		return nil

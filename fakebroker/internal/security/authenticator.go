@@ -17,33 +17,35 @@ import (
 	"github.com/ottla-kafka/ottla/wire/jaas"
 )
 
-// Anonymous is the principal of a connection that nobody authenticated.
+// Anonymous is the principal of a connection without authentication.
 const Anonymous = "User:ANONYMOUS"
 
 // Accounts are the users that all listeners know.
 type Accounts struct {
-	// Users maps names to passwords: those that the broker was started with, besides the configs of its listeners.
+	// Users maps names to passwords. These users come from the broker's options, in addition to those in
+	// sasl.jaas.config.
 	Users map[string]string
-	// Scram returns what the cluster keeps of a user's password, or nil.
+	// Scram returns a user's SCRAM credential from the cluster's metadata, or nil.
 	Scram func(m scram.Mechanism, user string) *scram.Credential
 	// Token returns a delegation token of the cluster by its id, or nil.
 	Token func(id string) *Token
-	// Seed makes the salts that are not stored. It is the cluster id, which a client learns only after its login. The id that a static
-	// quorum makes by itself can be guessed from the addresses of its voters; one that is given with --cluster-id cannot.
+	// Seed is the input for the salts of users without a stored credential. It is the cluster id, which a client learns
+	// only after its login. The id that a static quorum makes by itself can be guessed from the addresses of its
+	// voters; one that is given with --cluster-id cannot.
 	Seed func() string
 
 	mu      sync.Mutex
 	derived map[scram.Mechanism]map[string]*scram.Credential // of Users
 }
 
-// A Token is a delegation token: whoever has its password is its owner.
+// A Token is a delegation token. A client with its password acts as its owner.
 type Token struct {
 	Owner    string // a principal, such as User:alice
 	Password string
 	Ends     time.Time
 }
 
-// Authenticators are those of a broker's listeners by name. They share what runs in the background.
+// Authenticators holds the Authenticator of each listener of a broker, and the goroutines that refresh their JWKS.
 type Authenticators struct {
 	accounts  *Accounts
 	log       *slog.Logger
@@ -54,7 +56,7 @@ type Authenticators struct {
 	running sync.WaitGroup
 }
 
-// NewAuthenticators returns Authenticators without listeners. Close ends what they do in the background.
+// NewAuthenticators returns Authenticators without listeners. The caller closes them.
 func NewAuthenticators(a *Accounts, log *slog.Logger) *Authenticators {
 	all := &Authenticators{accounts: a, log: log, listeners: make(map[string]*Authenticator)}
 	all.life, all.end = context.WithCancel(context.Background())
@@ -69,24 +71,24 @@ func (all *Authenticators) Share(listener, with string) {
 	all.listeners[with] = all.listeners[listener]
 }
 
-// Close waits until nothing runs any more.
+// Close stops the refreshes of JWKS, and waits for them.
 func (all *Authenticators) Close() {
 	all.end()
 	all.running.Wait()
 }
 
-// An Authenticator is how the connections of one listener become principals. It is safe for any number of them.
+// An Authenticator finds the principals of the connections at one listener. It is safe for concurrent use.
 type Authenticator struct {
 	// Mechanisms are offered to clients; none without SASL.
 	Mechanisms []string
-	// UnsignedTokens says that OAUTHBEARER has no keys to check tokens with: anybody can log in under any name.
+	// UnsignedTokens is true if OAUTHBEARER has no keys to check tokens with. A client can then log in under any name.
 	UnsignedTokens bool
 
 	mechanisms   map[string]mechanism
 	certificates CertificateRules
 }
 
-// mechanism begins logins at one listener.
+// mechanism is one SASL mechanism as a listener has configured it.
 type mechanism struct {
 	begin       func() Login
 	sessionLife time.Duration // connections.max.reauth.ms; 0: as long as the client's token
@@ -110,7 +112,7 @@ func (all *Authenticators) Add(listener string, c *config.Layers, sasl bool, now
 	}
 	a.Mechanisms = scope.List("sasl.enabled.mechanisms")
 	if _, set := scope.Key("sasl.enabled.mechanisms"); !set && len(all.accounts.Users) > 0 {
-		a.Mechanisms = []string{Plain, ScramSHA256, ScramSHA512} // what these users can do
+		a.Mechanisms = []string{Plain, ScramSHA256, ScramSHA512} // the mechanisms for passwords
 	}
 	if len(a.Mechanisms) == 0 {
 		return fmt.Errorf("%s is empty: clients could not log in", scope.Narrowest("sasl.enabled.mechanisms"))
@@ -136,7 +138,7 @@ func (all *Authenticators) Add(listener string, c *config.Layers, sasl bool, now
 	return errors.Join(errs...)
 }
 
-// mechanism reads the configs of one mechanism at a listener, and returns what begins a login.
+// mechanism reads the configs of one mechanism at a listener, and returns the function that begins a login.
 func (all *Authenticators) mechanism(name string, c config.Scope, now time.Time) (func() Login, error) {
 	if err := checkClasses(c); err != nil {
 		return nil, err
@@ -170,8 +172,8 @@ func (all *Authenticators) mechanism(name string, c config.Scope, now time.Time)
 	return kerberos(c, options)
 }
 
-// jaasOptions are the options of the login module in sasl.jaas.config of one mechanism. The config of all mechanisms does not count, as
-// with Apache Kafka.
+// jaasOptions returns the options of the login module in one mechanism's sasl.jaas.config. As in Apache Kafka, a
+// sasl.jaas.config without a prefix is ignored.
 func jaasOptions(c config.Scope) (map[string]string, error) {
 	key, ok := c.Key("sasl.jaas.config")
 	if !ok || key == "sasl.jaas.config" {
@@ -187,7 +189,8 @@ func jaasOptions(c config.Scope) (map[string]string, error) {
 // Begin starts a login by one of the mechanisms.
 func (a *Authenticator) Begin(mechanism string) Login { return a.mechanisms[mechanism].begin() }
 
-// SessionLife returns how long a login counts, rounded down to milliseconds; limited is false if it counts as long as the connection.
+// SessionLife returns how long a login is valid, rounded down to milliseconds. limited is false if it lasts as long as
+// the connection.
 func (a *Authenticator) SessionLife(mechanism string, who *Identity, now time.Time) (life time.Duration, limited bool) {
 	life = a.mechanisms[mechanism].sessionLife
 	if limited = life > 0; !who.Ends.IsZero() {

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 )
 
-// bearer reads the sasl.oauthbearer.* configs of a listener. Without a place for keys, tokens have no signature: for tests. Their
-// options are in sasl.jaas.config, by Apache Kafka's names.
+// bearer reads the sasl.oauthbearer.* configs of a listener. Without a JWKS endpoint it accepts only unsigned tokens,
+// which are for tests. The options for those are in sasl.jaas.config, under Apache Kafka's names.
 func (all *Authenticators) bearer(c config.Scope, options map[string]string, now time.Time) (func() Login, error) {
 	rules := &TokenRules{SubjectClaim: c.String("sasl.oauthbearer.sub.claim.name"), ScopeClaim: c.String("sasl.oauthbearer.scope.claim.name"),
 		Issuer: c.String("sasl.oauthbearer.expected.issuer"), Audiences: c.List("sasl.oauthbearer.expected.audience")}

@@ -10,7 +10,8 @@ import (
 
 const kafkaSecurity = "org.apache.kafka.common.security."
 
-// classes are the configs that name Java code which decides who comes in. Each has those of Apache Kafka's classes whose work is built in.
+// classes are the configs that name a Java class for authentication. builtIn lists Apache Kafka's classes whose
+// behavior this broker has.
 var classes = []struct {
 	config  string
 	builtIn []string

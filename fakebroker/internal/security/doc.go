@@ -1,24 +1,16 @@
-// Package security is how the clients of a broker say who they are: what each listener demands by its configs, logins, certificates and
-// tokens. Package server asks it, and package authorizer then says what they may do.
+// Package security authenticates the clients of a broker. It reads the configs of each listener, and turns a SASL
+// exchange or a certificate into a principal. Package authorizer then decides what that principal may do.
 //
-//	listeners, listener.security.protocol.map, ...      endpoints.go     Endpoints
-//	ssl.keystore.*, ssl.client.auth, ...                tls.go           what they mean; tls_files.go has Keys, which follow files and configs
-//	sasl.enabled.mechanisms, *.sasl.jaas.config, ...    authenticator.go Authenticator: one for each listener
-//	*.class                                             classes.go       which Java classes are understood
+//   - Endpoints reads the listeners, and Keys their TLS settings, which follow changed files and dynamic configs.
+//   - An Authenticator serves one listener. Begin starts a Login, and Certified names the owner of a certificate.
+//   - NodeListener has the settings with which this node connects to the others.
 //
-//	the client's first words    ──Begin──>  Login       login.go         what all mechanisms have in common
-//	  PLAIN                                             login_plain.go
-//	  SCRAM                                             login_scram.go   over package scram
-//	  OAUTHBEARER                                       login_bearer.go bearer_config.go token.go jwk.go keyring.go
-//	  GSSAPI                                            kerberos_config.go; its acceptor is in package kerberos
-//	the client's certificate    ──Certified──> name     subject.go ssl_rules.go
-//	this node, as a client of others ──Passage──> channel.Login       node_login.go
-//	Kerberos principal          ──────────────> name    kerberos_rules.go
+// A Login reads no clock and does no I/O: now is an argument. The goroutine of its connection drives it. Only the
+// refresh of a JWKS runs in a goroutine of this package.
 //
-// The rules for names are Java's regular expressions: regex.go refuses those that Go reads in another way.
+// A setting that could keep clients out is never ignored. So a Java class that is not built in is an error, and so is a
+// mapping rule that Go's regular expressions would read differently from Java's.
 //
-// Kerberos and HTTP are not for everybody, and bring large packages along. So this package has variables for them, NewAcceptor and
-// FetchURL, which fakebroker/gssapi and fakebroker/oidc set when a program imports them.
-//
-// Logins are pure: now is an argument. What reads files and addresses is keyring.go and tls_files.go.
+// Kerberos and HTTP need large packages. Packages fakebroker/gssapi and fakebroker/oidc add them by setting NewAcceptor
+// and FetchURL, when a program imports them.
 package security

@@ -17,14 +17,14 @@ import (
 // A Key is a public key that signs tokens.
 type Key struct {
 	ID        string
-	algorithm string // the only one that it is for; empty for any that fits
+	algorithm string // the only algorithm that the key is for; empty for any that fits
 	public    crypto.PublicKey
 }
 
 // minRSABits is the size of RSA keys below which signatures can be forged.
 const minRSABits = 2048
 
-// ParseKeys reads a JSON web key set (RFC 7517). It passes over keys that are for something else, or of an unknown kind.
+// ParseKeys reads a JSON web key set (RFC 7517). It skips keys that are not for signatures, or of an unknown type.
 func ParseKeys(text []byte) ([]Key, error) {
 	var set struct {
 		Keys []struct {

@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 )
 
-// Kerberos is what an acceptor of GSSAPI needs.
+// Kerberos holds the settings of GSSAPI at one listener.
 type Kerberos struct {
 	KeyTab    string // path
 	Principal string // of the broker, such as kafka/broker.example@REALM

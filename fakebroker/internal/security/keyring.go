@@ -20,12 +20,13 @@ var FetchURL func(ctx context.Context, address string) ([]byte, error)
 
 const (
 	fetchTimeout = 10 * time.Second
-	// minRefreshInterval is between two fetches that unknown key ids cause: anybody can send those.
+	// minRefreshInterval limits the fetches that unknown key ids cause. Any client can send such ids before it has
+	// logged in.
 	minRefreshInterval = time.Second
 )
 
-// keyring has the keys of an identity provider. It fetches them again from time to time, and when a token has a key id that it does
-// not know. A login does not wait for that: as with Apache Kafka, the client's next one may succeed.
+// keyring caches the JWKS of an identity provider. It refreshes the keys periodically, and when a token has an unknown
+// key id. A login does not wait for that: as with Apache Kafka, the client's next login may succeed.
 type keyring struct {
 	address string
 	refresh time.Duration
@@ -35,7 +36,7 @@ type keyring struct {
 
 	mu      sync.Mutex
 	keys    []Key
-	fetched time.Time // successfully
+	fetched time.Time // the last fetch that succeeded
 	tried   time.Time
 	busy    bool
 }
@@ -89,7 +90,7 @@ func (k *keyring) find(id string, now time.Time) []Key {
 	return found
 }
 
-// again fetches the keys while the old ones stay in use.
+// refreshKeys fetches the keys while the old ones stay in use.
 func (k *keyring) refreshKeys(now time.Time) {
 	keys, err := k.fetch()
 	if err != nil && k.life.Err() == nil {

@@ -33,7 +33,7 @@ func stored(t *testing.T, serial int64, name string, hosts ...string) map[string
 	}
 }
 
-// fakebroker/interop asks Apache Kafka the same.
+// fakebroker/interop runs the same steps against Apache Kafka.
 func TestAListenerFollowsAlteredKeys(t *testing.T) {
 	static, err := config.NewLayers(stored(t, 1, "a", "x"))
 	require.NoError(t, err)

@@ -13,26 +13,27 @@ const (
 	GSSAPI      = "GSSAPI"
 )
 
-// Mechanisms are all of them.
+// Mechanisms lists all SASL mechanisms of this broker.
 var Mechanisms = []string{GSSAPI, OAuthBearer, Plain, ScramSHA256, ScramSHA512}
 
-// A Login is what one connection has to say to become somebody. One goroutine uses it.
+// A Login is the SASL exchange of one connection. One goroutine uses it.
 type Login interface {
-	// Step answers one token of the client. The login is over with an error, which is a Refusal, or when who is not nil.
+	// Step returns the response to one token of the client. The login has succeeded when who is not nil. An error ends
+	// it, and is a Refusal.
 	Step(token []byte, now time.Time) (response []byte, who *Identity, err error)
 }
 
-// An Identity is who a connection belongs to.
+// An Identity is the result of a successful login.
 type Identity struct {
 	Principal string    // such as User:alice
-	Ends      time.Time // when the token that proved it ends; zero if there is none
-	ByToken   bool      // a delegation token proved it
+	Ends      time.Time // when the login's token expires; zero without a token
+	ByToken   bool      // the client used a delegation token
 }
 
 // A Refusal is why a login failed. The client gets the text, which is Apache Kafka's and has no details; the log also has the cause.
 type Refusal struct {
 	Text  string
-	Cause error // nil if the text says it all
+	Cause error // nil if Text has all details
 }
 
 // Error returns the text with the cause.
@@ -46,7 +47,7 @@ func (r Refusal) Error() string {
 // Unwrap returns the cause.
 func (r Refusal) Unwrap() error { return r.Cause }
 
-// invalid is the refusal that tells the client nothing.
+// invalid returns the refusal for wrong credentials. Its text does not reveal the cause to the client.
 func invalid(mechanism string, cause error) Refusal {
 	return Refusal{"Authentication failed during authentication due to invalid credentials with SASL mechanism " + mechanism, cause}
 }

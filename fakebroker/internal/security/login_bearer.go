@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
-// bearerLogin is OAUTHBEARER (RFC 7628). A bad token is answered with a text in JSON; the client's next message ends the login.
+// bearerLogin is OAUTHBEARER (RFC 7628). A bad token gets an error message in JSON, and the client's next message ends
+// the login.
 type bearerLogin struct {
 	check     func(token string, now time.Time) (*Claims, error)
-	errorSent string // what was answered to a bad token
-	why       error  // what is wrong with it, for the broker's log
+	errorSent string // the error message that was sent for a bad token
+	why       error  // what is wrong with that token, for the broker's log
 }
 
 const separator = "\x01"

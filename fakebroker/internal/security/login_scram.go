@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/scram"
 )
 
-// scramLogin is a login with a password or a delegation token that is never sent.
+// scramLogin is a SCRAM login, with a password or a delegation token.
 type scramLogin struct {
 	scram.Conversation
 	accounts *Accounts
@@ -22,12 +22,13 @@ func (a *Accounts) scram(m scram.Mechanism) *scramLogin {
 	return l
 }
 
-// credential finds what is kept of a user's password: in the cluster, else of the users that the broker was started with.
+// credential returns a user's SCRAM credential. One in the cluster's metadata wins over one derived from Users.
 func (a *Accounts) credential(m scram.Mechanism, user string) *scram.Credential {
 	return cmp.Or(a.Scram(m, user), a.derive(m)[user])
 }
 
-// derive returns the credentials of Users. The first login makes all of them, so the time of a login does not tell who exists.
+// derive returns the credentials of Users. The first login derives all of them, so the time of a login does not reveal
+// which users exist.
 func (a *Accounts) derive(m scram.Mechanism) map[string]*scram.Credential {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -15,18 +15,18 @@ import (
 	"github.com/ottla-kafka/ottla/wire/keystore"
 )
 
-// A Passage is the listener at which the nodes of a cluster ask each other. Both sides read the same configs of it.
+// A NodeListener is a listener at which the nodes of a cluster connect to each other. Both sides read the same configs.
 type NodeListener struct {
 	Listener string // such as CONTROLLER
 	Protocol image.SecurityProtocol
 
-	protocolKey, mechanismKey string // what the configs are called that say so
+	protocolKey, mechanismKey string // the configs that choose protocol and mechanism, for errors
 }
 
-// nodeMechanisms are those by which nodes log in at each other.
+// nodeMechanisms are the mechanisms with which a node can log in at another.
 var nodeMechanisms = []string{Plain, ScramSHA256, ScramSHA512}
 
-// ControllerListener is where controllers are asked: the first of controller.listener.names.
+// ControllerListener returns the listener for requests to controllers: the first of controller.listener.names.
 func ControllerListener(c *config.Layers) (NodeListener, error) {
 	p := NodeListener{Listener: "CONTROLLER", mechanismKey: "sasl.mechanism.controller.protocol"}
 	if names := c.List("controller.listener.names"); len(names) > 0 {
@@ -35,7 +35,8 @@ func ControllerListener(c *config.Layers) (NodeListener, error) {
 	return p.secured(c, image.Plaintext)
 }
 
-// InterBrokerListener is where brokers ask each other: inter.broker.listener.name, or the listener that security.inter.broker.protocol names.
+// InterBrokerListener returns the listener for requests between brokers: inter.broker.listener.name, or the one that
+// security.inter.broker.protocol names.
 func InterBrokerListener(c *config.Layers) (NodeListener, error) {
 	p := NodeListener{Listener: strings.ToUpper(c.String("inter.broker.listener.name")), mechanismKey: "sasl.mechanism.inter.broker.protocol"}
 	protocol := protocols[c.String("security.inter.broker.protocol")]
@@ -62,7 +63,7 @@ func (p NodeListener) secured(c *config.Layers, otherwise image.SecurityProtocol
 	return p, err
 }
 
-// Login returns how this node shows the others who it is. Errors name the config to change.
+// Login returns the settings with which this node authenticates at the others. Errors name the config to change.
 func (p NodeListener) Login(c *config.Layers, log *slog.Logger) (channel.Login, error) {
 	l, err := p.login(c, log)
 	if err == nil {
@@ -95,7 +96,7 @@ func (p NodeListener) login(c *config.Layers, log *slog.Logger) (l channel.Login
 	return l, err
 }
 
-// principal is who this node is to the others: by its login or its certificate.
+// principal returns the principal that the other nodes see, from this node's login or its certificate.
 func (p NodeListener) principal(c *config.Layers, l *channel.Login) (string, error) {
 	switch {
 	case l.Mechanism != "":
@@ -115,7 +116,8 @@ func (p NodeListener) principal(c *config.Layers, l *channel.Login) (string, err
 	return a.Certified(&tls.ConnectionState{PeerCertificates: []*x509.Certificate{l.TLS().Certificates[0].Leaf}})
 }
 
-// dialerTLS returns the TLS configuration for connections to other nodes: the listener's own, as a client uses it.
+// dialerTLS returns the TLS configuration for connections to other nodes. It uses the listener's own key store and
+// trust store.
 func dialerTLS(c config.Scope, log *slog.Logger) (func() *tls.Config, error) {
 	s := stores{config: c}
 	files, err := keystore.Watch(s.dialerTLS, c.String("ssl.keystore.location"), c.String("ssl.truststore.location"))
@@ -137,7 +139,7 @@ func (s stores) dialerTLS() (*tls.Config, error) {
 		conf.RootCAs = pool(trusted)
 	}
 	if s.config.String("ssl.endpoint.identification.algorithm") == "" {
-		conf.InsecureSkipVerify = true // VerifyConnection takes over all but the name
+		conf.InsecureSkipVerify = true // VerifyConnection still checks the chain, but not the host name
 		conf.VerifyConnection = func(state tls.ConnectionState) error {
 			o := x509.VerifyOptions{Roots: conf.RootCAs, Intermediates: x509.NewCertPool()}
 			for _, cert := range state.PeerCertificates[1:] {

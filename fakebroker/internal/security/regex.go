@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// A replacement is Java's: $1 or ${name} is a group, and a backslash makes the next character one of the text.
+// A replacement is the replacement text of a Java regular expression: $1 or ${name} is a group, and a backslash escapes
+// the next character.
 type replacement []part
 
 type part struct {
@@ -14,7 +15,7 @@ type part struct {
 	group int // from 0; -1 for text
 }
 
-// parseReplacement reads a replacement for matches of re. With literal, a $ with a group that re has not stands for itself.
+// parseReplacement reads a replacement for matches of re. With literal, $N stays as it is if re has no group N.
 func parseReplacement(text string, re *regexp.Regexp, literal bool) (replacement, error) {
 	var all replacement
 	add := func(s string) {
@@ -57,7 +58,7 @@ func parseReplacement(text string, re *regexp.Regexp, literal bool) (replacement
 	return all, nil
 }
 
-// groupNumber reads as many digits as make the number of a group, and returns how many that are.
+// groupNumber reads the longest run of digits that is the number of a group, and returns its length too.
 func groupNumber(text string, most int) (group, n int) {
 	for n < len(text) && text[n] >= '0' && text[n] <= '9' && group*10+int(text[n]-'0') <= most {
 		group = group*10 + int(text[n]-'0')
@@ -66,7 +67,7 @@ func groupNumber(text string, most int) (group, n int) {
 	return group, n
 }
 
-// replace replaces the first matches in a text, or with all, each.
+// replace replaces the first match in a text, or with all, every match.
 func (r replacement) replace(re *regexp.Regexp, text string, all bool) string {
 	most := 1
 	if all {

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 )
 
-// errNoRule is a name that no rule turns into a principal: a failed login.
+// errNoRule fails a login whose name no mapping rule turns into a principal.
 var errNoRule = errors.New("no rule applies")
 
 // CertificateRules turn the subject of a client's certificate into the name of a principal: ssl.principal.mapping.rules. The first
@@ -23,7 +23,7 @@ type certificateRule struct {
 	whole *regexp.Regexp // matches a whole subject; nil for DEFAULT
 	inner *regexp.Regexp // the expression as it was written, for replacing
 	to    replacement
-	fold  string // L, U or nothing
+	fold  string // L for lower case, U for upper case, or empty
 }
 
 const certificateRuleForm = `(DEFAULT)|RULE:((\\.|[^\\/])*)/((\\.|[^\\/])*)/([LU]?).*?|(.*?)`

@@ -17,7 +17,7 @@ type attribute struct {
 
 type attributesSET []attribute // the name makes package asn1 read a SET
 
-// attributeNames are those that Java writes by name; the others are numbers, and their values hex.
+// attributeNames are the attributes that Java writes by name. It writes the others as an OID with a value in hex.
 var attributeNames = map[string]string{
 	"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.9": "STREET", "2.5.4.10": "O", "2.5.4.11": "OU",
 	"0.9.2342.19200300.100.1.1": "UID", "0.9.2342.19200300.100.1.25": "DC",
@@ -26,8 +26,8 @@ var attributeNames = map[string]string{
 // texts are the types of values that Java writes as text.
 var texts = []int{asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagT61String, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagBMPString}
 
-// SubjectName writes the subject of a certificate as Java does, which ssl.principal.mapping.rules are written for: RFC 2253, the last
-// part first.
+// SubjectName writes the subject of a certificate as Java does: by RFC 2253, the last part first. People write
+// ssl.principal.mapping.rules for that form.
 func SubjectName(der []byte) (string, error) {
 	var subject []attributesSET
 	if rest, err := asn1.Unmarshal(der, &subject); err != nil || len(rest) > 0 {
@@ -71,7 +71,8 @@ func (a *attribute) String() string {
 	return b.String() + strings.Repeat(`\ `, trail)
 }
 
-// alternativeNames are the other names of a certificate's owner, as Java prints them: [2, localhost] is a host, [7, 127.0.0.1] an address.
+// alternativeNames returns the subject alternative names as Java prints them: [2, localhost] is a host, [7, 127.0.0.1]
+// an address.
 func alternativeNames(c *x509.Certificate) (all []string) {
 	for _, name := range c.DNSNames {
 		all = append(all, "[2, "+name+"]")

@@ -86,8 +86,8 @@ func (s stores) identity(conf *tls.Config) error {
 	return nil
 }
 
-// clients says what is asked of clients' certificates. With SASL the login says who the client is, and Apache Kafka asks for a
-// certificate only if the listener's own config says so.
+// clientAuth applies ssl.client.auth. At a listener with SASL, Apache Kafka requests a certificate only if the config
+// has that listener's prefix.
 func (s stores) clientAuth(conf *tls.Config) error {
 	auth := s.config.String("ssl.client.auth")
 	if auth == "none" || s.sasl && !s.config.Own("ssl.client.auth") {
@@ -99,7 +99,7 @@ func (s stores) clientAuth(conf *tls.Config) error {
 	}
 	store, err := s.read("truststore", false, "ssl.truststore.certificates")
 	if err != nil || store == nil {
-		return err // without a store the system's authorities count
+		return err // without a trust store the system's authorities are trusted
 	}
 	conf.ClientCAs = pool(store)
 	return nil

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/keystore"
 )
 
-// Keys are the certificates of one listener, and what it asks of clients. New connections get what the files and the dynamic configs say
-// now. What cannot be used leaves the old configuration in use, and is warned about once.
+// Keys is the TLS configuration of one listener. New connections get the current files and dynamic configs. If those
+// cannot be used, the old configuration stays in use, with one warning.
 type Keys struct {
 	listener string
 	sasl     bool
@@ -21,7 +21,7 @@ type Keys struct {
 
 	mu    sync.Mutex
 	files *keystore.Watched
-	texts []string // of config.Keystores, of which files is made
+	texts []string // the values of config.Keystores from which files was made
 }
 
 // NewKeys makes the Keys of a listener from its ssl.* configs. With sasl, clients log in after the handshake.
@@ -48,7 +48,7 @@ func (k *Keys) textsOf(c *config.Layers) (texts []string) {
 	return texts
 }
 
-// TLS is the configuration for the listener.
+// TLS returns the configuration for the listener.
 func (k *Keys) TLS() *tls.Config {
 	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		k.mu.Lock()
@@ -58,7 +58,7 @@ func (k *Keys) TLS() *tls.Config {
 	}}
 }
 
-// Check reports why the listener could not go on with these configs.
+// Check returns an error if the listener cannot switch to these dynamic configs.
 func (k *Keys) Check(c *config.Layers) error {
 	k.mu.Lock()
 	texts, files := k.texts, k.files
@@ -77,7 +77,7 @@ func (k *Keys) Check(c *config.Layers) error {
 	return compatible(c, old, now)
 }
 
-// Follow takes over configs that were altered.
+// Follow applies dynamic configs that were altered.
 func (k *Keys) Follow(c *config.Layers) {
 	k.mu.Lock()
 	same := slices.Equal(k.texts, k.textsOf(c))
@@ -96,7 +96,8 @@ func (k *Keys) Follow(c *config.Layers) {
 	k.log.Info("new connections use the altered ssl configs", "listener", k.listener)
 }
 
-// compatible reports whether clients that know a broker by its old certificate would know the new one.
+// compatible returns an error if the new certificate changes the subject or drops a name, unless the configs allow
+// that.
 func compatible(c *config.Layers, old, now *tls.Config) error {
 	a, b := old.Certificates[0].Leaf, now.Certificates[0].Leaf
 	was, _ := SubjectName(a.RawSubject)

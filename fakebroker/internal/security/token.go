@@ -16,21 +16,21 @@ import (
 type TokenRules struct {
 	SubjectClaim string
 	ScopeClaim   string
-	Skew         time.Duration // by which the clocks may differ
+	Skew         time.Duration // how far the clocks may differ
 	Issuer       string        // empty: any
 	Audiences    []string      // empty: any
-	Scope        []string      // that a token must have, all of them
+	Scope        []string      // a token must have all of these scopes
 	// Keys finds the keys that may have signed a token; nil: tokens have no signature, which is for tests.
 	Keys func(keyID string, now time.Time) []Key
 }
 
-// Claims are what a token says, when it is right.
+// Claims are the fields of a valid token that the broker uses.
 type Claims struct {
 	Subject string
 	Ends    time.Time
 }
 
-// missingScope are the scopes that a token would need.
+// missingScope is the error for a token that lacks a scope. It lists all required scopes.
 type missingScope []string
 
 func (m missingScope) Error() string {
@@ -44,7 +44,7 @@ type token struct {
 		KeyID     string `json:"kid"`
 	}
 	claims    map[string]any
-	signed    string // what the signature is over
+	signed    string // the header and the claims, which the signature covers
 	signature []byte
 }
 
@@ -68,7 +68,7 @@ func parseToken(text string) (*token, error) {
 	return t, err
 }
 
-// Check reads a token and returns its claims if it is right at this time.
+// Check reads a token and returns its claims if it is valid at now.
 func (r *TokenRules) Check(text string, now time.Time) (*Claims, error) {
 	t, err := parseToken(text)
 	if err != nil {
@@ -81,7 +81,7 @@ func (r *TokenRules) Check(text string, now time.Time) (*Claims, error) {
 	if err != nil || !hasEnd {
 		return nil, cmp.Or(err, errors.New("the token has no exp"))
 	}
-	if !now.Before(ends) { // without the skew: the session ends with the token, and its first request would close the connection
+	if !now.Before(ends) { // no skew here: the session ends with the token, so its first request would close the connection
 		return nil, fmt.Errorf("the token ended %s ago", now.Sub(ends).Round(time.Second))
 	}
 	issued, hasIssued, err := t.time("iat")
@@ -110,9 +110,9 @@ func (r *TokenRules) Check(text string, now time.Time) (*Claims, error) {
 	return &Claims{Subject: subject, Ends: ends}, nil
 }
 
-// period checks the times other than the end. What is checked differs: that is how Apache Kafka does it.
+// checkStart checks the claims iat and nbf. As in Apache Kafka, the rules differ for signed and unsigned tokens.
 func (r *TokenRules) checkStart(t *token, now, issued, ends time.Time, hasIssued bool) error {
-	if r.Keys == nil { // of unsigned tokens nbf does not count, and iat may be missing
+	if r.Keys == nil { // an unsigned token may lack iat, and its nbf is ignored
 		switch {
 		case hasIssued && issued.After(now.Add(r.Skew)):
 			return errors.New("the token was issued in the future")
@@ -163,7 +163,7 @@ func (t *token) time(claim string) (at time.Time, ok bool, err error) {
 	return time.UnixMilli(int64(math.Round(seconds * 1000))), true, nil
 }
 
-// words are the strings of a claim that is a string or a list; a string may be several words.
+// words returns the strings of a claim that is a string or a list. With split, a string is split at blanks.
 func words(claim any, split bool) (all []string) {
 	switch v := claim.(type) {
 	case string:

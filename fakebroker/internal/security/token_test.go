@@ -100,7 +100,7 @@ func TestKeySetsHaveOnlyKeysForSignatures(t *testing.T) {
 	require.ErrorContains(t, err, "no JSON web key set")
 }
 
-// FuzzToken gives any message of OAUTHBEARER to a listener that has keys: nobody gets in without a signature.
+// FuzzToken gives any message of OAUTHBEARER to a listener that has keys. No login succeeds without a signature.
 func FuzzToken(f *testing.F) {
 	// The key and its signature are the same in all of the fuzzer's processes.
 	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), bytes.Repeat([]byte{7}, 32))

@@ -1,8 +1,5 @@
-// Package kerberos is the broker's side of GSSAPI logins (RFC 4121, RFC 4752). The only package of the broker that carries gokrb5.
-//
-//	acceptor.go  Acceptor: keys, and a login in its three steps
-//	request.go   is the client's ticket right; the proof that the broker could read it
-//	replays.go   no ticket counts twice
+// Package kerberos is the broker's side of GSSAPI logins (RFC 4121, RFC 4752). It is the only package of the broker
+// that imports gokrb5. It checks tickets with a keytab, and never contacts a KDC.
 package kerberos
 
 import (
@@ -28,7 +25,7 @@ import (
 // noLayer is the only security layer that Kafka has: none. TLS does that.
 const noLayer = 1
 
-// Acceptor is what all logins at a listener share.
+// Acceptor holds the keytab and the replay cache that all logins at a listener share.
 type Acceptor struct {
 	conf    security.Kerberos
 	service []string // of the principal: kafka, and the host
@@ -40,11 +37,11 @@ type Acceptor struct {
 	stamp os.FileInfo // of the key tab when it was read
 }
 
-// New reads the key tab and returns what begins a login.
+// New reads the keytab and returns the function that begins a login.
 func New(conf security.Kerberos) (func() security.Login, error) {
 	name, realm, _ := strings.Cut(conf.Principal, "@")
 	a := &Acceptor{conf: conf, service: strings.Split(name, "/"), realm: realm}
-	a.stamp, _ = os.Stat(conf.KeyTab) // nil: reading it says why
+	a.stamp, _ = os.Stat(conf.KeyTab) // nil after an error, which readKeys reports
 	keys, err := readKeys(conf.KeyTab)
 	if err != nil {
 		return nil, err
@@ -78,7 +75,7 @@ func readKeys(file string) (keys *keytab.Keytab, err error) {
 	return keys, nil
 }
 
-// current returns the keys. A key tab that has changed is read again; while it cannot be read, the old keys count.
+// current returns the keys. It reads a keytab again that has changed, and keeps the old keys if that fails.
 func (a *Acceptor) current() *keytab.Keytab {
 	now, _ := os.Stat(a.conf.KeyTab)
 	a.mu.Lock()
@@ -116,7 +113,7 @@ type login struct {
 // Step implements security.Login.
 func (l *login) Step(token []byte, now time.Time) (response []byte, who *security.Identity, err error) {
 	defer func() {
-		if r := recover(); r != nil { // gokrb5 indexes into what clients send
+		if r := recover(); r != nil { // gokrb5 panics on some malformed tokens
 			response, who, err = nil, nil, invalid(fmt.Errorf("a token that cannot be read: %v", r))
 		}
 	}()
@@ -151,7 +148,7 @@ func (l *login) identity() (*security.Identity, error) {
 	return &security.Identity{Principal: "User:" + name}, err
 }
 
-// offer names the security layers, signed.
+// offer returns the signed message that lists the security layers.
 func (l *login) offer() ([]byte, error) {
 	kind, err := crypto.GetEtype(l.key.KeyType)
 	if err != nil {
@@ -164,10 +161,10 @@ func (l *login) offer() ([]byte, error) {
 	return w.Marshal()
 }
 
-// choice checks the last message, which only the owner of the ticket can sign. The name in it says whom the client wants to be. As
-// with Apache Kafka it has no effect.
+// choice checks the last message, which only the owner of the ticket can sign. As in Apache Kafka, the authorization id
+// in it is ignored.
 func (l *login) choice(token []byte) error {
-	if len(token) > gssapi.HdrLen { // the parts may be rotated, which gokrb5 does not undo
+	if len(token) > gssapi.HdrLen { // undo the rotation (RRC, RFC 4121, 4.2.5), which gokrb5 ignores
 		body := token[gssapi.HdrLen:]
 		n := int(binary.BigEndian.Uint16(token[6:])) % len(body)
 		token = slices.Concat(token[:gssapi.HdrLen], body[n:], body[:n])

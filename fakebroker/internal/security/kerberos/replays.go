@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// maxRequests bounds each half of replays: 50,000 need about 3 MB.
+// maxRequests bounds each half of the replay cache: 50,000 need about 3 MB.
 const maxRequests = 50_000
 
-// replays remembers the requests of the last minutes, so that a copy of one is refused. It has two halves: when the newer one is old or
-// full, it becomes the older one, and what that had is forgotten. A copy that comes then still fails: its sender cannot sign the last
-// message of the login.
+// replays is the replay cache: it remembers recent requests, so that a copy of one is refused. When its newer half is
+// old or full, that half replaces the older one. A copy of a forgotten request still fails, because its sender cannot
+// sign the last message of the login.
 type replays struct {
 	mu           sync.Mutex
 	newer, older map[[sha256.Size]byte]struct{}
-	since        time.Time // of newer
+	since        time.Time // when newer was started
 }
 
 // first reports whether a request comes for the first time.

@@ -22,10 +22,11 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// skew is by how much the clocks of client and broker may differ.
+// skew is how far the clocks of client and broker may differ.
 const skew = 5 * time.Minute
 
-// mechanism is the name of Kerberos in tokens (RFC 2743, 3.1): 1.2.840.113554.1.2.2 as ASN.1. Two bytes behind it say what the token is.
+// mechanism is the OID of Kerberos in tokens (RFC 2743, 3.1): 1.2.840.113554.1.2.2 as ASN.1. The two bytes after it
+// give the type of the token.
 var (
 	mechanism = []byte{6, 9, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x12, 1, 2, 2}
 	isRequest = []byte{1, 0}
@@ -44,7 +45,7 @@ func unframe(token []byte) ([]byte, error) {
 	return b, nil
 }
 
-// accept checks the ticket and answers it.
+// accept checks the client's AP-REQ, and returns the broker's next message.
 func (l *login) accept(token []byte, now time.Time) ([]byte, error) {
 	b, err := unframe(token)
 	if err != nil {
@@ -64,7 +65,7 @@ func (l *login) accept(token []byte, now time.Time) ([]byte, error) {
 	}
 	if binary.LittleEndian.Uint32(auth.Cksum.Checksum[20:])&gssapi.ContextFlagMutual == 0 {
 		l.step++
-		l.sequence = uint64(auth.SeqNumber) // the broker's numbers go on from the client's
+		l.sequence = uint64(auth.SeqNumber) // without an AP-REP, the broker continues the client's sequence numbers
 		return l.offer()
 	}
 	var r [4]byte
@@ -73,7 +74,7 @@ func (l *login) accept(token []byte, now time.Time) ([]byte, error) {
 	return proof(session, auth, int64(l.sequence))
 }
 
-// verify checks that a request is from the owner of a ticket for this broker, made now, and new.
+// verify checks that a request has a ticket for this broker, comes from its owner, is recent, and is no replay.
 func (a *Acceptor) verify(req *messages.APReq, now time.Time) error {
 	ticket := &req.Ticket
 	if ticket.Realm != a.realm || !slices.Equal(ticket.SName.NameString, a.service) {

@@ -10,7 +10,7 @@ import (
 // Where is the place of a host, seen from this machine.
 type Where int
 
-// The places.
+// The values are ordered from far to near.
 const (
 	Unknown   Where = iota // the name does not resolve
 	Elsewhere              // another machine
@@ -18,7 +18,7 @@ const (
 	Loopback
 )
 
-// lookupLimit is how long a name may take. A machine without a network must not wait for its name server.
+// lookupLimit bounds a DNS lookup. A machine without a network must not wait for its name server.
 const lookupLimit = time.Second
 
 // Locator returns a function that looks each host up once.

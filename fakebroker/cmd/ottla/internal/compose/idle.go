@@ -15,7 +15,8 @@ func (p patterns) have(name string) bool {
 	})
 }
 
-// foreign are variables of consoles, proxies, applications and Kubernetes. They only begin like those of a broker.
+// foreign are variables of consoles, proxies, applications and Kubernetes. They only share the prefix with those of a
+// broker.
 var foreign = patterns{"KAFKA_CLUSTERS_*", "KAFKA_BROKERS", "KAFKA_BROKERCONNECT", "KAFKA_SCHEMAREGISTRY_*", "KAFKA_BOOTSTRAP_SERVER*",
 	"KAFKA_SEEDS", "KAFKA_USER", "KAFKA_PASSWORD", "KAFKA_REST_*", "KAFKA_CONNECT_*", "KAFKA_SERVICE_*", "KAFKA_PORT_*", "KAFKA_HOME", "SCHEMA_REGISTRY_URL"}
 

@@ -18,14 +18,15 @@ const (
 	loopback   = "127.0.0.1"
 )
 
-// Machine is where the listeners are to be.
+// Machine holds the flags that move the listeners, and the lookup of host names.
 type Machine struct {
 	Host   string // for all listeners; empty: as the properties say
 	Port   string // for the first listener, and if it is 0 for all; empty: as the properties say
 	Locate func(host string) Where
 }
 
-// listener is where a broker listens, and what it tells its clients. Without advertisedHost it tells the host that they connected to.
+// listener has the address to bind and the advertised one. Without advertisedHost, each client gets the host that it
+// connected to.
 type listener struct{ name, host, port, advertisedHost, advertisedPort string }
 
 // Place rewrites listeners and advertised.listeners, so that they work on this machine. Names and ports stay. The listener for clients
@@ -62,7 +63,8 @@ func (s *Setup) Place(m Machine) error {
 	return nil
 }
 
-// Host returns the host to listen on, for a part that asks for one.
+// Host returns the address that a listener or the registry binds. A host that is not this machine becomes loopback,
+// with a warning.
 func (s *Setup) Host(m Machine, part, host string) string {
 	if m.Host == "" && m.Locate(host) < Here {
 		s.warn("%s: %s is not this machine; it listens on %s instead", part, host, loopback)

@@ -156,7 +156,7 @@ func (s *Setup) property(name, rest, value string) error {
 	if other, twice := s.From[key]; twice && s.Properties[key] != value {
 		return fmt.Errorf("%s sets %s to another value: remove one of them", other, key)
 	}
-	if key != "node.id" || value != "-1" { // -1 asks for any id
+	if key != "node.id" || value != "-1" { // -1 means a generated id
 		s.Properties[key], s.From[key] = value, name
 	}
 	return nil

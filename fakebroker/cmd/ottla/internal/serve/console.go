@@ -66,7 +66,7 @@ func (c *ConsoleCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// address returns what a browser opens. Beyond loopback it makes a token, if there is none.
+// address returns the URL for a browser. If the console listens beyond loopback and has no token, it makes one.
 func (c *ConsoleCmd) address(at *net.TCPAddr) string {
 	address := "http://" + at.String()
 	if at.IP.IsUnspecified() {

@@ -16,8 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
-// DevCmd is 'ottla serve' with a schema registry and a console. dev_settings.go reads flags and variables, dev_parts.go starts what runs
-// beside the brokers, and dev_site.go serves HTTP.
+// DevCmd is 'ottla serve' with a schema registry and a console. It also reads the variables of compose files.
 type DevCmd struct {
 	Listen       string `placeholder:"HOST" help:"Listen on this address instead of 127.0.0.1. With 0.0.0.0, containers and other machines can connect; the console then needs a token, and the registry has no login."`
 	NoRegistry   bool   `help:"Run no schema registry."`
@@ -29,7 +28,7 @@ type DevCmd struct {
 	Cmd
 	redpandaFlags
 
-	dataDirs          string         // the data folders that the user has named
+	dataDirs          string         // the data directories that the user has named
 	Setup             *compose.Setup `kong:"-"`
 	registry, console site
 }
@@ -51,7 +50,7 @@ So do Redpanda's flags --kafka-addr, --advertise-kafka-addr and --schema-registr
 Registry and console need no Kafka login, and ACLs do not limit them. Both serve /metrics for Prometheus, without a token.`
 }
 
-// Run takes all ports, and then serves until ctx ends.
+// Run binds all ports, and then serves until ctx ends.
 func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
 	err := c.Settle(os.Environ(), compose.Locator(ctx))
 	for _, warning := range c.Setup.Warnings {
@@ -79,7 +78,7 @@ func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
 	return nil
 }
 
-// cannotListen is the error for a port that a part cannot have.
+// cannotListen returns the error for a port that Kafka, the registry or the console cannot bind.
 func cannotListen(err error, part, flags string) error {
 	if op, ok := errors.AsType[*net.OpError](err); ok && errno.Is(err, syscall.EADDRINUSE) {
 		_, port, _ := net.SplitHostPort(op.Addr.String())
@@ -99,7 +98,7 @@ func (c *DevCmd) withSources(err error) error {
 	return err
 }
 
-// host is where all parts listen, unless variables say otherwise. c is nil for 'ottla serve'.
+// host returns the address to listen on, unless variables name another. c is nil for 'ottla serve'.
 func (c *DevCmd) host() string {
 	if c == nil || c.Listen == "" {
 		return "127.0.0.1"

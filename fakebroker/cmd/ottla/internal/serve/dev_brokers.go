@@ -11,11 +11,11 @@ import (
 
 // devBrokers are the brokers of 'ottla dev', as registry and console see them.
 type devBrokers struct {
-	addrs   []string            // for the user
+	addrs   []string            // printed for the user
 	connect []client.Option     // for registry and console
-	whole   *fakebroker.Cluster // nil unless all are in this process; then the console has fault switches
+	whole   *fakebroker.Cluster // nil unless all brokers are in this process; the console injects faults through it
 	metrics func(context.Context, io.Writer) error
-	// watch returns when ctx ends, or with the reason why the brokers have stopped for good.
+	// watch returns when ctx ends, or with the cause when the brokers have stopped permanently.
 	watch func(ctx context.Context) error
 }
 
@@ -27,7 +27,7 @@ func (c *DevCmd) brokersOf(k *fakebroker.Cluster) devBrokers {
 		return b
 	}
 	b.whole, b.connect = k, []client.Option{client.Seeds(hooks.InsideAddrs(k)...), client.Dialer(k.DialContext)}
-	if !c.NoConsole { // it can stop all brokers, and start them again
+	if !c.NoConsole { // the console can stop all brokers and start them again, which must not end the command
 		b.watch = func(ctx context.Context) error { <-ctx.Done(); return nil }
 	}
 	return b

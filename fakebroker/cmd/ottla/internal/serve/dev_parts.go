@@ -20,7 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// beside runs registry and console beside a cluster, until ctx ends.
+// runServices runs the registry and the console for a cluster, until ctx ends.
 func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers, page *metricsPage) error {
 	if len(k.addrs) == 0 {
 		return cli.UsageError(errors.New("registry and console need a broker: run a controller alone with 'ottla serve'"))
@@ -28,7 +28,8 @@ func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers,
 	log := c.logger(std)
 	running, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	// The brokers are near, so short pauses do. Ctrl-C must not wait for brokers that the console has stopped.
+	// The brokers are on this machine, so a short backoff is enough. Ctrl-C must not wait for brokers that the console
+	// has stopped.
 	cl, err := client.New(append(k.connect, client.ClientID("ottla-dev"), client.PushMetrics(false),
 		client.RetryBackoff(2*time.Millisecond, time.Second), client.CloseTimeout(200*time.Millisecond), client.Logger(slog.New(slog.DiscardHandler)))...)
 	if err != nil {
@@ -73,7 +74,8 @@ func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers,
 	return context.Cause(running)
 }
 
-// summary says where the parts are. Scripts can wait for its last line, which begins with Data.
+// summary lists the addresses of Kafka, the registry and the console. Scripts can wait for its last line, which begins
+// with Data.
 func (c *DevCmd) summary(addrs []string, page *metricsPage) string {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 45, 0, 2, ' ', 0)

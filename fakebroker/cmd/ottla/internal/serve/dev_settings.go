@@ -14,7 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
 )
 
-// redpandaFlags are those of 'redpanda start'.
+// redpandaFlags are the flags of 'redpanda start', so that the command line of a compose file works here.
 type redpandaFlags struct {
 	KafkaAddr          string `hidden:""`
 	AdvertiseKafkaAddr string `hidden:""`
@@ -25,13 +25,13 @@ type redpandaFlags struct {
 	Overprovisioned, Check                                             bool   `hidden:""`
 }
 
-// ignoredFlags are those of redpandaFlags that have no effect.
+// ignoredFlags are the redpandaFlags that have no effect.
 var ignoredFlags = strings.Fields("smp memory reserve-memory mode default-log-level pandaproxy-addr advertise-pandaproxy-addr rpc-addr advertise-rpc-addr overprovisioned check")
 
-// has reports whether a flag stands on the command line.
+// has reports whether a flag is on the command line.
 func (c *DevCmd) has(flag string) bool { return slices.Contains(c.given, flag) }
 
-// settle merges flags, variables and the file into the flags of 'ottla serve'. Its errors are about usage.
+// Settle merges flags, variables and the file into the flags of 'ottla serve'. Its errors are usage errors.
 func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (err error) {
 	c.dev = c
 	if c.Setup, err = compose.Read(environ); err != nil {
@@ -96,7 +96,7 @@ func (c *DevCmd) settleBrokers(m compose.Machine) error {
 		return err
 	}
 	if c.Config["listeners"] != "" {
-		c.Port = defaultPort // the listeners have it now
+		c.Port = defaultPort // --port is in the listeners now
 	} else {
 		delete(c.Config, "controller.listener.names")
 		delete(c.Config, "listener.security.protocol.map")

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// site is a part of 'ottla dev' that speaks HTTP. Without addresses it is turned off.
+// site is an HTTP server of 'ottla dev': the registry or the console. Without addresses it is turned off.
 type site struct {
 	addrs     []string
 	listeners []net.Listener
 	server    http.Server
 }
 
-// listen takes the ports. Clients that come early wait until serve.
+// listen binds the ports. Clients that connect early wait until serve is called.
 func (s *site) listen() error {
 	for _, addr := range s.addrs {
 		l, err := net.Listen("tcp", addr)
@@ -26,7 +26,7 @@ func (s *site) listen() error {
 	return nil
 }
 
-// serve answers until close. It calls ended when a listener stops.
+// serve handles requests until close. It calls ended when a listener stops.
 func (s *site) serve(part, metrics http.Handler, log *slog.Logger, ended func(error)) {
 	mux := http.NewServeMux()
 	mux.Handle("/", part)

@@ -48,10 +48,11 @@ type Cmd struct {
 	dev *DevCmd // nil unless this is a part of 'ottla dev'
 }
 
-// closeTimeout is how long a clean stop may show no sign of life; after it the next start recovers the logs as after a crash.
+// closeTimeout is how long a clean stop may go without progress. After it, the next start recovers the logs as after a
+// crash.
 const closeTimeout = 30 * time.Second
 
-// Run serves until ctx ends (SIGINT, SIGTERM), then stops cleanly: data flushed, folder marked as cleanly shut down.
+// Run serves until ctx ends (SIGINT, SIGTERM). It then flushes the data, and marks the shutdown as clean.
 func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	opts, err := c.options(io)
 	if err == nil {
@@ -60,7 +61,7 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	if err != nil {
 		return cli.UsageError(err)
 	}
-	if os.Getenv(ChildEnv) == "" { // else the parent has
+	if os.Getenv(ChildEnv) == "" { // with --procs only the parent warns
 		c.Security.WarnOfMechanisms(io.Err)
 	}
 	if c.Procs {
@@ -77,13 +78,13 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	if err != nil {
 		return cli.WithExitCode(startCode(err), fmt.Errorf("serve: %w%s", err, c.advice(err)))
 	}
-	if os.Getenv(ChildEnv) == "" { // else the parent does
+	if os.Getenv(ChildEnv) == "" { // with --procs only the parent prints this
 		c.Security.explain(io.Err)
 	}
 	if c.dev != nil {
 		return errors.Join(c.dev.runServices(ctx, io, c.dev.brokersOf(cluster), page), closeCluster(cluster, io))
 	}
-	// The one line that scripts wait for; it is printed when the listeners answer requests.
+	// Scripts wait for the ready line, so it is printed only when the listeners accept requests.
 	page.serve(metricsHandler(cluster.WriteMetrics))
 	fmt.Fprintf(io.Out, "ready %s%s%s\n", c.addresses(cluster), c.Security.ready(), page.ready())
 	if why := cluster.AwaitStopped(ctx); ctx.Err() == nil {
@@ -95,8 +96,8 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	return nil
 }
 
-// startCode is the exit code for a broker that did not start: usage for a wrong key or value, connect for an address that
-// cannot be had, failed for the rest, such as a data folder in use.
+// startCode returns the exit code for a broker that did not start: ExitUsage for a wrong key or value, ExitConnect for
+// an address that cannot be bound, and ExitFailed for the rest.
 func startCode(err error) int {
 	var unknown *config.UnknownKeyError
 	var invalid *config.InvalidValueError
@@ -110,7 +111,7 @@ func startCode(err error) int {
 	return cli.ExitFailed
 }
 
-// advice is a line on what to do, where there is something.
+// advice returns a line that says what to do about an error of the start, or nothing.
 func (c *Cmd) advice(err error) string {
 	line := ""
 	switch {
@@ -153,7 +154,7 @@ func (c *Cmd) options(io cli.Streams) ([]fakebroker.Option, error) {
 	}
 	opts := []fakebroker.Option{listen, fakebroker.Brokers(c.Brokers), fakebroker.Properties(c.properties), fakebroker.Logger(c.logger(io))}
 	if c.Data != nil {
-		if *c.Data == "" { // an unset variable of a script, most likely, whose data would be gone at the end
+		if *c.Data == "" { // probably an unset variable in a script; the data would be lost at the end
 			return nil, errors.New("--data is empty: name a folder, or leave out the flag to keep the data in memory")
 		}
 		dirs := strings.Split(*c.Data, ",")

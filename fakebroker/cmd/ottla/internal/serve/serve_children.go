@@ -21,14 +21,15 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 )
 
-// ChildEnv tells a node that --procs has started it. It then stops when its stdin ends, so none is left when the parent is killed.
+// ChildEnv is set for a node that --procs has started. Such a node stops when its stdin ends, so it does not outlive a
+// parent that is killed.
 const ChildEnv = "OTTLA_CHILD"
 
 // withParent returns a context that also ends with the parent, if there is one.
 func withParent(ctx context.Context, stdin io.Reader) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	if os.Getenv(ChildEnv) != "" {
-		signal.Ignore(syscall.SIGPIPE) // a line to a parent that is gone must not end the clean stop
+		signal.Ignore(syscall.SIGPIPE) // writing to a parent that has exited must not abort the clean stop
 		go func() {                    // ends with the parent, or with this process
 			_, _ = io.Copy(io.Discard, stdin)
 			cancel()
@@ -42,22 +43,22 @@ type children struct {
 	log          *log.Logger // keeps lines whole
 	all          []*child
 	running      int
-	ready, ended chan *child // each has room for all
+	ready, ended chan *child // each is buffered for all children
 }
 
 type child struct {
 	id    int
 	cmd   *exec.Cmd
 	stdin io.Closer
-	err   error                      // how it has ended
-	kill  atomic.Pointer[time.Timer] // set at the stop; the node puts it off while it makes progress
+	err   error                      // the result of Wait
+	kill  atomic.Pointer[time.Timer] // kills the node if its stop makes no progress; nil before the stop
 }
 
 func newChildren(n int, stderr io.Writer) *children {
 	return &children{log: log.New(stderr, "", 0), ready: make(chan *child, n), ended: make(chan *child, n)}
 }
 
-// start runs this program again, as a node. Its lines get its id in front.
+// start runs this program again, as a node. The node's output is printed with its id in front.
 func (s *children) start(id int, args []string) error {
 	exe, err := os.Executable()
 	if err != nil {
@@ -97,7 +98,7 @@ func (s *children) start(id int, args []string) error {
 	return nil
 }
 
-// awaitReady waits for the ready lines of all. If one ends first, the error has its exit code.
+// awaitReady waits for the ready line of every node. If a node exits first, the error has its exit code.
 func (s *children) awaitReady(ctx context.Context) error {
 	for range s.all {
 		select {
@@ -125,7 +126,7 @@ func (s *children) watch(ctx context.Context) {
 	}
 }
 
-// stop has all nodes stop cleanly, and waits for them. One that does not is killed: somebody may have paused it.
+// stop shuts all nodes down cleanly, and waits for them. It kills a node that makes no progress, such as a paused one.
 func (s *children) stop() (err error) {
 	for _, c := range s.all {
 		_ = c.stdin.Close() // it is closed already if the node has ended

@@ -31,7 +31,7 @@ func (s *byteSize) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// stillStopping begins the line that a long stop repeats. The parent of --procs waits as long as it comes.
+// stillStopping begins the line that a long stop repeats. The parent of --procs keeps waiting while the line appears.
 const stillStopping = "ottla: still stopping"
 
 // closeCluster stops a cluster cleanly, as long as that makes progress, and says so when it takes long.

@@ -21,7 +21,7 @@ type metricsPage struct {
 	server   http.Server
 }
 
-// listenMetrics takes the address before the broker starts: a port that cannot be had is known at once.
+// listenMetrics binds the address before the broker starts, so a port in use fails at once.
 func listenMetrics(addr string) (*metricsPage, error) {
 	if addr == "" {
 		return &metricsPage{}, nil
@@ -36,7 +36,7 @@ func listenMetrics(addr string) (*metricsPage, error) {
 	return &metricsPage{listener: l}, nil
 }
 
-// ready is what the ready line says of it.
+// ready returns the part of the ready line with the URL of the metrics.
 func (m *metricsPage) ready() string {
 	if m.listener == nil {
 		return ""
@@ -44,7 +44,7 @@ func (m *metricsPage) ready() string {
 	return fmt.Sprintf(" metrics=http://%s/metrics", m.listener.Addr())
 }
 
-// serve answers until close.
+// serve handles requests until close.
 func (m *metricsPage) serve(metrics http.Handler) {
 	if m.listener == nil {
 		return

@@ -33,7 +33,7 @@ type nodeFlags struct {
 	NewCluster bool   `help:"Found a cluster without waiting for all --voters, or for a sign of an earlier cluster. Only for the first start of one node."`
 
 	given          []string // names of the flags on the command line
-	listensByFlags bool     // placeByFlags has made the listeners
+	listensByFlags bool     // the listeners come from flags, not from properties
 	hosts          []string // of all nodes that the flags name, for a new certificate
 }
 
@@ -50,7 +50,7 @@ func (f *nodeFlags) AfterApply(line *kong.Context) error {
 // byFlags reports whether flags say where the controllers are.
 func (f *nodeFlags) byFlags() bool { return f.Voters != "" || f.Join != "" || f.Controller != "" }
 
-// place turns the flags of a node into server properties, and checks them.
+// applyNodeFlags turns the flags of a node into server properties, and checks them.
 func (c *Cmd) applyNodeFlags() error {
 	p := c.properties
 	if c.NodeID != nil {
@@ -116,7 +116,7 @@ func (c *Cmd) placeByFlags() error {
 		return fmt.Errorf("--roles %s: the role controller and --controller HOST:PORT belong together", roles)
 	}
 	c.listensByFlags, c.hosts = p["listeners"] == "", c.namedHosts()
-	const timeoutKey = "initial.broker.registration.timeout.ms" // somebody starts the others by hand
+	const timeoutKey = "initial.broker.registration.timeout.ms" // wait without a limit: a person may start the other nodes much later
 	p["process.roles"], p["listeners"], p[timeoutKey] = roles, cmp.Or(p["listeners"], strings.Join(listeners, ",")), cmp.Or(p[timeoutKey], fmt.Sprint(math.MaxInt32))
 	return nil
 }
@@ -131,8 +131,8 @@ func (f *nodeFlags) namedHosts() []string {
 	return slices.DeleteFunc(all, func(host string) bool { return host == "" })
 }
 
-// isClusterNode reports whether this is one node of a cluster of processes. Apache Kafka's server.properties of a single node names a
-// controller, too, but only the node itself.
+// isClusterNode reports whether this is one node of a cluster of processes. It is false if the properties name only
+// this node as a controller, as Apache Kafka's file for a single node does.
 func (c *Cmd) isClusterNode() bool {
 	p := c.properties
 	controllers := config.SplitList(cmp.Or(p["controller.quorum.voters"], p["controller.quorum.bootstrap.servers"]))
@@ -170,7 +170,7 @@ func (c *Cmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.
 	return fakebroker.Join(ctx, append(opts, func(s *fakebroker.Settings) { hooks.Of(s).NewCluster = c.NewCluster })...)
 }
 
-// addresses is the first part of the ready line. A node that is only a controller has no address for clients.
+// addresses returns the first part of the ready line. A node that is only a controller has no address for clients.
 func (c *Cmd) addresses(k *fakebroker.Cluster) string {
 	var parts []string
 	if addrs := k.Addrs(); len(addrs) > 0 {

@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
-// secureNode gives both listeners of a node the security of the flags. Nodes log in at each other as the first user, and trust ca.pem.
-// Properties that the user has set stay.
+// secureNode applies --sasl and --tls to the client listener and the controller listener. Nodes log in at each other as
+// the first user, and trust ca.pem. It keeps the properties that the user has set.
 func (c *Cmd) secureNode() error {
 	if err := c.checkNodeUser(); err != nil || c.protocol() == "PLAINTEXT" {
 		return err
@@ -84,7 +84,7 @@ func (s *Security) flagsForNodes(dir string) (args []string, err error) {
 	return args, err
 }
 
-// asFirstUser returns how this process connects to its nodes.
+// asFirstUser returns the client options with which this process connects to its nodes.
 func (s *Security) asFirstUser(addrs []string) []client.Option {
 	all := map[string]string{}
 	for _, p := range s.clientProperties(s.first().Password) {

@@ -28,7 +28,8 @@ import (
 var procsFlags = []string{"procs", "brokers", "port", "data", "topic", "config", "feature", "profile", "metrics", "log-level", "cluster-id",
 	"tls", "sasl", "acl", "superuser", "no-registry", "registry-port", "no-console", "console-port", "token"}
 
-// runProcs runs a process for each broker until ctx ends. A node that ends is not started again: that is the user's experiment.
+// runProcs runs a process for each broker until ctx ends. It does not restart a node that exits: users kill nodes on
+// purpose.
 func (c *Cmd) runProcs(ctx context.Context, io cli.Streams) (err error) {
 	if err := c.checkProcs(); err != nil {
 		return cli.UsageError(err)
@@ -103,10 +104,11 @@ func (c *Cmd) checkProcs() error {
 	return nil
 }
 
-// controllers is how many of the brokers are controllers, too. It is the same as in one process, so both can use the same folder.
+// controllers returns how many of the brokers are controllers, too. The number is the same as without --procs, so both
+// can use the same data directory.
 func (c *Cmd) controllers() int { return min(5, c.Brokers-(c.Brokers+1)%2) }
 
-// adoptData takes the cluster id of an old folder.
+// adoptData reads the cluster id from an existing data directory.
 func (c *Cmd) adoptData() error {
 	dir, _, _ := strings.Cut(*c.Data, ",")
 	if _, err := storage.ReadMetaProperties(vfs.OSFS{}, dir); err == nil {
@@ -117,7 +119,7 @@ func (c *Cmd) adoptData() error {
 	return err
 }
 
-// absolute returns a path that works in any folder, if there is one.
+// absolute returns the absolute path, or path itself if that fails.
 func absolute(path string) string {
 	if whole, err := filepath.Abs(path); err == nil {
 		return whole
@@ -125,7 +127,7 @@ func absolute(path string) string {
 	return path
 }
 
-// nodeArgs is the command line of a node. The controllers listen on the ports behind those of the brokers.
+// nodeArgs returns the command line of a node. The controllers listen on the ports after those of the brokers.
 func (c *Cmd) nodeArgs(id int) []string {
 	var voters, dirs []string
 	for i := range c.controllers() {
@@ -156,7 +158,7 @@ func (c *Cmd) nodeArgs(id int) []string {
 	return args
 }
 
-// createTopics creates those of --topic, when all brokers can get replicas.
+// createTopics creates the topics of --topic. It runs when all nodes are ready, so all can get replicas.
 func (c *Cmd) createTopics(ctx context.Context, addrs []string) error {
 	cl, err := client.New(c.asFirstUser(addrs)...)
 	if err != nil {
@@ -181,7 +183,8 @@ func (c *Cmd) createTopics(ctx context.Context, addrs []string) error {
 	return nil
 }
 
-// awaitOnAllBrokers waits until each broker knows a new topic: after the ready line, a client may ask any of them.
+// awaitOnAllBrokers waits until each broker knows a new topic. After the ready line, a client may connect to any of
+// them.
 func (c *Cmd) awaitOnAllBrokers(ctx context.Context, cl *client.Client, topic string) error {
 	ctx, cancel := context.WithTimeout(ctx, cl.Config().APITimeout)
 	defer cancel()

@@ -13,10 +13,10 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
-	_ "github.com/ottla-kafka/ottla/fakebroker/gssapi" // Kerberos, for listeners that want it
+	_ "github.com/ottla-kafka/ottla/fakebroker/gssapi" // for listeners with Kerberos
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
-	_ "github.com/ottla-kafka/ottla/fakebroker/oidc" // identity providers by https, likewise
+	_ "github.com/ottla-kafka/ottla/fakebroker/oidc" // for a JWKS that is fetched by HTTPS
 )
 
 const defaultPort = 9092
@@ -82,7 +82,7 @@ func (c *Cmd) loadProperties(stderr io.Writer) (err error) {
 	return err
 }
 
-// listen is where the broker listens: --port, unless the properties have listeners.
+// listen returns the option for --port. It is nil if the properties or the node's flags define the listeners.
 func (c *Cmd) listen() (fakebroker.Option, error) {
 	_, given := c.properties["listeners"]
 	switch {
@@ -94,7 +94,7 @@ func (c *Cmd) listen() (fakebroker.Option, error) {
 		return nil, nil
 	case c.Port < 0 || c.Port > 65535:
 		return nil, fmt.Errorf("--port %d: expected a TCP port up to 65535, or 0 for a free one", c.Port)
-	case c.byFlags(): // place makes the listeners
+	case c.byFlags(): // applyNodeFlags makes the listeners
 		return nil, nil
 	case c.Port > 0 && c.Port+c.Brokers-1 > 65535:
 		return nil, fmt.Errorf("--port %d with --brokers %d: the last broker would listen on port %d, and there are 65535", c.Port, c.Brokers, c.Port+c.Brokers-1)

@@ -22,7 +22,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-// Security are the flags of 'ottla serve' about who may come in, and what for.
+// Security has the flags of 'ottla serve' for authentication, TLS and ACLs.
 type Security struct {
 	Sasl      []string `env:"OTTLA_SASL" placeholder:"USER:PASSWORD[:MECHANISM]" sep:"none" help:"Add a user. Clients must then log in, by PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512; if you name mechanisms, only by those. Everybody on this machine can read command lines. To hide passwords, use @FILE, with a user on each line, or the environment (may be repeated)"`
 	TLS       string   `name:"tls" placeholder:"DIR" help:"Use TLS with the certificate DIR/tls.crt and the key DIR/tls.key (PEM). If DIR is empty or does not exist, make them there, with an authority that clients can trust: DIR/ca.pem."`
@@ -33,10 +33,10 @@ type Security struct {
 	accounts   []userFlag
 }
 
-// saslMechanisms are those that the broker has for users with passwords. The last one is the best.
+// saslMechanisms are the mechanisms for users with passwords. The last one is the strongest.
 var saslMechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
 
-// options adds what the flags say. Its errors are about usage. No error has a password.
+// options adds the broker options for the flags. Its errors are usage errors, and never contain a password.
 func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	users, err := s.Users()
 	if err != nil {
@@ -50,7 +50,7 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	for _, u := range users {
 		*opts = append(*opts, fakebroker.User(u.name, u.Password))
 	}
-	if len(users) == 0 && slices.Contains(c.given, "sasl") || s.TLS == "" && slices.Contains(c.given, "tls") { // an unset variable of a script
+	if len(users) == 0 && slices.Contains(c.given, "sasl") || s.TLS == "" && slices.Contains(c.given, "tls") { // probably an unset variable in a script
 		return errors.New("--sasl or --tls is empty: give it a value, or leave out the flag for a broker without this protection")
 	}
 	if _, set := c.properties["sasl.enabled.mechanisms"]; set {
@@ -85,7 +85,7 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	return nil
 }
 
-// certificate reads the files of --tls. It makes them if the folder has nothing at all.
+// certificate reads the files of --tls. It makes them if the directory is empty or missing.
 func (s *Security) certificate(hosts ...string) (*tls.Config, error) {
 	files, err := os.ReadDir(s.TLS)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(files) == 0 {
@@ -115,7 +115,8 @@ func (s *Security) readKeyPair() (key, chain string, err error) {
 	return string(keyData), string(chainData), cmp.Or(chainErr, keyErr)
 }
 
-// makeCertificates writes the files for a broker on this machine. Nobody keeps the key of the authority.
+// makeCertificates writes a key, a certificate for hosts and this machine, and their authority. The authority's key is
+// discarded.
 func makeCertificates(dir string, hosts []string) error {
 	hosts = slices.Compact(append(hosts, "127.0.0.1", "::1"))
 	if name, err := os.Hostname(); err == nil && name != "" {
@@ -135,7 +136,7 @@ func makeCertificates(dir string, hosts []string) error {
 	return nil
 }
 
-// protocol is security.protocol for clients.
+// protocol returns the security.protocol that clients need.
 func (s *Security) protocol() string {
 	switch {
 	case s.TLS != "" && len(s.accounts) > 0:
@@ -148,7 +149,7 @@ func (s *Security) protocol() string {
 	return "PLAINTEXT"
 }
 
-// ready is the rest of the ready line. Without security there is none.
+// ready returns the part of the ready line with security.protocol. It is empty for PLAINTEXT.
 func (s *Security) ready() string {
 	if s.protocol() == "PLAINTEXT" {
 		return ""
@@ -171,7 +172,7 @@ func (s *Security) explain(w io.Writer) {
 func (s *Security) clientProperties(password string) [][2]string {
 	all := [][2]string{{"security.protocol", s.protocol()}}
 	ca := filepath.ToSlash(absolute(filepath.Join(s.TLS, "ca.pem"))) // in properties a backslash is an escape
-	if _, err := os.Stat(ca); s.TLS != "" && err == nil {            // else the certificates are the user's own, and so is the authority
+	if _, err := os.Stat(ca); s.TLS != "" && err == nil {            // without ca.pem the user has brought a certificate, and clients trust its authority already
 		all = append(all, [2]string{"ssl.truststore.type", "PEM"}, [2]string{"ssl.truststore.location", ca})
 	}
 	if len(s.accounts) == 0 {
@@ -185,7 +186,7 @@ func (s *Security) clientProperties(password string) [][2]string {
 		fmt.Sprintf(`org.apache.kafka.common.security.%s required username="%s" password="%s";`, module, escape(s.first().name), escape(password))})
 }
 
-// mechanism is the best one that clients can use.
+// mechanism returns the strongest mechanism that clients can use.
 func (s *Security) mechanism() string {
 	for _, m := range slices.Backward(saslMechanisms) {
 		if slices.Contains(s.mechanisms, m) {
