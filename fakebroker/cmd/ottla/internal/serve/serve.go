@@ -28,12 +28,12 @@ import (
 
 // Cmd runs a cluster in this process, on 127.0.0.1 unless its properties say otherwise.
 type Cmd struct {
-	Properties string `arg:"" optional:"" name:"server.properties" help:"A configuration of Apache Kafka: its listeners, each with its own security, and all else."`
+	Properties string `arg:"" optional:"" name:"server.properties" help:"A properties file of Apache Kafka, with listeners, security and all other configs. Keys of older releases and of plug-ins get a warning."`
 
-	Brokers     int               `default:"${brokers=1}" help:"Run so many brokers, which replicate topics. The second one listens on the next port, and so on. For one node among others: how many the cluster has."`
+	Brokers     int               `default:"${brokers=1}" help:"Number of brokers. The second one listens on the next port, and so on. With --voters or --join: the size of the whole cluster."`
 	Port        int               `default:"9092" help:"TCP port on 127.0.0.1. 0 takes a free one."`
-	Data        *string           `placeholder:"DIR" help:"Keep the data in this folder, in Apache Kafka's format. With several disks: DIR,DIR,... Idle files are closed, so ulimit -n does not limit the partitions. Default: in memory, and lost at the end."`
-	MemoryLimit byteSize          `placeholder:"SIZE" help:"Without --data: refuse writes when the brokers hold so much, such as 512MB or 2GiB. Default: a third of the memory that the process may use."`
+	Data        *string           `placeholder:"DIR" help:"Keep the data in this directory, in Apache Kafka's format. With several disks: DIR,DIR,... Idle files are closed, so ulimit -n does not limit the partitions. Default: in memory, and lost at the end."`
+	MemoryLimit byteSize          `placeholder:"SIZE" help:"Without --data: refuse writes when the data in memory reaches this size, such as 512MB or 2GiB. Default: a third of the memory that the process may use."`
 	Topic       []string          `placeholder:"NAME:PARTITIONS" help:"Create this topic if it does not exist (may be repeated)."`
 	Config      map[string]string `placeholder:"KEY=VALUE" help:"Set a broker configuration, as in server.properties (may be repeated)." mapsep:"none"`
 	Feature     map[string]int16  `placeholder:"NAME=LEVEL" help:"Set the level of a feature in a new cluster, such as transaction.version=1 (may be repeated)." mapsep:"none"`

@@ -29,8 +29,8 @@ type nodeFlags struct {
 	Controller string `placeholder:"HOST:PORT" help:"Be a controller of a dynamic quorum at this address. Without --join: the first one of a new cluster."`
 	Roles      string `placeholder:"ROLE,..." help:"broker, controller or both. By default controllers are brokers, too."`
 	Host       string `help:"The host where clients and other brokers reach this node. Default: that of its controller, or 127.0.0.1."`
-	ClusterID  string `placeholder:"ID" help:"The id of a new cluster. Without this flag the nodes draw one, and so can tell their cluster from an earlier one."`
-	NewCluster bool   `help:"Found a cluster without waiting for all --voters, or for a sign of an earlier cluster. Only for the first start of one node."`
+	ClusterID  string `placeholder:"ID" help:"The id of a new cluster. Default: a random one, by which nodes recognize data of an earlier cluster."`
+	NewCluster bool   `help:"Create the cluster at once, without waiting for all --voters or for nodes of an earlier cluster. Only for the first start of one node."`
 
 	given          []string // names of the flags on the command line
 	listensByFlags bool     // the listeners come from flags, not from properties

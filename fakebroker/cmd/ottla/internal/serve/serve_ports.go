@@ -53,6 +53,7 @@ func (r *PortRange) add(addr string) bool {
 	return err == nil && l.Close() == nil
 }
 
+// Release ends the reservation.
 func (r *PortRange) Release() {
 	for _, held := range r.held {
 		_ = held.Close() // nothing was sent

@@ -204,4 +204,5 @@ func (c *Cmd) awaitOnAllBrokers(ctx context.Context, cl *client.Client, topic st
 	return nil
 }
 
+// Loopback returns the address of a port on 127.0.0.1.
 func Loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }

@@ -24,7 +24,7 @@ import (
 
 // Security has the flags of 'ottla serve' for authentication, TLS and ACLs.
 type Security struct {
-	Sasl      []string `env:"OTTLA_SASL" placeholder:"USER:PASSWORD[:MECHANISM]" sep:"none" help:"Add a user. Clients must then log in, by PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512; if you name mechanisms, only by those. Everybody on this machine can read command lines. To hide passwords, use @FILE, with a user on each line, or the environment (may be repeated)"`
+	Sasl      []string `env:"OTTLA_SASL" placeholder:"USER:PASSWORD[:MECHANISM]" sep:"none" help:"Add a user, and require SASL authentication: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, or only the mechanisms that you name. Other users of this machine can read command lines, so prefer the environment or @FILE, with one user on each line and # for comments (may be repeated)"`
 	TLS       string   `name:"tls" placeholder:"DIR" help:"Use TLS with the certificate DIR/tls.crt and the key DIR/tls.key (PEM). If DIR is empty or does not exist, make them there, with an authority that clients can trust: DIR/ca.pem."`
 	ACL       bool     `name:"acl" help:"Refuse what no ACL allows. Add ACLs with 'ottla acls set', as a --superuser."`
 	Superuser []string `placeholder:"USER" sep:"none" help:"With --acl: this user may do everything, such as admin or User:CN=admin,OU=ops (may be repeated)."`
