@@ -59,9 +59,11 @@ func TestEveryWayToWriteALoginGivesTheSameOne(t *testing.T) {
 		"lower case":      strings.NewReplacer("SASL_SSL", "sasl_ssl", "PLAIN", "plain").Replace(java),
 		"with a registry": java + "schema.registry.url=https://r\nbasic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=a:canary\nssl.client.auth=none",
 		"librdkafka":      "security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ann\nsasl.password=canary \nssl.ca.location=probe",
-		"both":            java + "sasl.mechanisms=PLAIN\nsasl.username=ann\nsasl.password=canary",
-		"a JAAS file":     "security.protocol=SASL_SSL\njava.security.auth.login.config=" + jaasFile,
-		"KAFKA_OPTS":      "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN",
+		"empty values": "security.protocol=SASL_SSL\nsasl.jaas.config=\nssl.truststore.location=\nsasl.mechanism=PLAIN\n" +
+			"sasl.username=ann\nsasl.password=canary",
+		"both":        java + "sasl.mechanisms=PLAIN\nsasl.username=ann\nsasl.password=canary",
+		"a JAAS file": "security.protocol=SASL_SSL\njava.security.auth.login.config=" + jaasFile,
+		"KAFKA_OPTS":  "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN",
 	} {
 		t.Setenv("KAFKA_OPTS", "-Djava.security.auth.login.config=/missing")
 		if name == "KAFKA_OPTS" {

@@ -81,6 +81,9 @@ func (j *javaLogin) settings() *logins.OAuth {
 
 // applyMechanism sets sasl.mechanism.
 func applyMechanism(c *Config, value string) error {
+	if value == "" { // left open in a template
+		return nil
+	}
 	name := strings.ToUpper(value)
 	if moduleOf(name) == "" && (c.SASL == nil || c.SASL.Name() != name) {
 		c.java.refused = true
@@ -92,6 +95,9 @@ func applyMechanism(c *Config, value string) error {
 
 // applyJAAS sets module and options from sasl.jaas.config.
 func applyJAAS(c *Config, value string) error {
+	if value == "" { // left open in a template
+		return nil
+	}
 	module, options, err := parseLogin(value)
 	if err != nil {
 		c.java.refused = true

@@ -34,7 +34,8 @@ func TestFilesAreReadInEveryLayout(t *testing.T) {
 		"clean": sample, "a mark": "\ufeff" + sample, "UTF-16": string(wide), "CRLF": strings.ReplaceAll(sample, "\n", "\r\n"),
 		"CR": strings.ReplaceAll(sample, "\n", "\r"), "blanks": strings.ReplaceAll(sample, "\n", " \t\n\n "),
 		"capitals": strings.ReplaceAll(sample, "required", "REQUIRED"), "no semicolon": strings.ReplaceAll(sample, "};\n", "}\n"),
-		"backslashes": strings.ReplaceAll(sample, "required\n", "required \\\n"),
+		"no-break spaces": strings.ReplaceAll(sample, " ", "\u00a0"),
+		"backslashes":     strings.ReplaceAll(sample, "required\n", "required \\\n"),
 	} {
 		file := filepath.Join(t.TempDir(), "jaas.conf")
 		require.NoError(t, os.WriteFile(file, []byte(source), 0o600))

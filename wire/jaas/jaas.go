@@ -85,15 +85,18 @@ func tokenize(source string) (tokens []token, offset int, err error) {
 // endsWord reports whether text is empty or begins with white space.
 func endsWord(text string) bool { return text == "" || text[0] <= ' ' }
 
+// noBreakSpace stands between the words of text that was copied from a web page. Java takes it for a letter.
+const noBreakSpace = '\u00a0'
+
 // inWord reports whether a character may be in a word without quotes.
 func inWord(r rune) bool {
-	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-$", r) || r >= 0xa0
+	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-$", r) || r > noBreakSpace
 }
 
 // skipBlanks removes leading blanks, comments and backslashes that continue a line.
 func skipBlanks(text string) string {
 	for {
-		text = strings.TrimLeftFunc(text, func(r rune) bool { return r <= ' ' })
+		text = strings.TrimLeftFunc(text, func(r rune) bool { return r <= ' ' || r == noBreakSpace })
 		end := ""
 		switch {
 		case strings.HasPrefix(text, `\`) && endsWord(text[1:]):
