@@ -31,7 +31,8 @@ func (c *Client) tlsHint(err error, now time.Time) string {
 		if now.Before(invalid.Cert.NotBefore) {
 			return fmt.Sprintf("the broker's certificate %s is not valid before %s%s", subject(invalid.Cert), day(invalid.Cert.NotBefore), thisClock(now))
 		}
-		return fmt.Sprintf("the broker's certificate %s %s: renew it there%s", subject(invalid.Cert), describeExpiry(invalid.Cert.NotAfter, now), clockHint(invalid.Cert.NotAfter, now))
+		return fmt.Sprintf("the broker's certificate %s %s: renew it there%s", subject(invalid.Cert),
+			describeExpiry(invalid.Cert.NotAfter, now), clockHint(invalid.Cert.NotAfter, now))
 	case errors.As(err, &invalid):
 		return fmt.Sprintf("the broker's certificate %s may not be used for servers, or its chain is wrong", subject(invalid.Cert))
 	}
@@ -63,7 +64,8 @@ func (c *Client) refusedHint(alert string, now time.Time) string {
 	case leaf == nil:
 		return "the broker does not accept the client certificate"
 	case now.After(leaf.NotAfter):
-		return fmt.Sprintf("the client certificate %s (%s) %s: renew it%s", subject(leaf), from, describeExpiry(leaf.NotAfter, now), clockHint(leaf.NotAfter, now))
+		return fmt.Sprintf("the client certificate %s (%s) %s: renew it%s", subject(leaf), from,
+			describeExpiry(leaf.NotAfter, now), clockHint(leaf.NotAfter, now))
 	case now.Before(leaf.NotBefore):
 		return fmt.Sprintf("the client certificate %s (%s) is not valid before %s%s", subject(leaf), from, day(leaf.NotBefore), thisClock(now))
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/property"
 )
 
-// Properties takes the keys of Kafka's Java clients, such as "bootstrap.servers", and those of librdkafka for logins and
-// TLS, such as "sasl.username". ReadProperties reads them from a file. Keys of producers, consumers and the schema
+// Properties takes the keys of Kafka's Java clients, such as "bootstrap.servers", and those of librdkafka for logins
+// and TLS, such as "sasl.username". ReadProperties reads them from a file. Keys of producers, consumers and the schema
 // registry (package serde) are skipped here, so one map serves them all.
 //
 // Keys of other programs are ignored with a warning. New refuses wrong values, unknown security settings, and keys that
@@ -82,11 +82,13 @@ func (c *Config) setSeeds(addrs []string) {
 // lintUnusedSecurity reports protection that the settings mention and the connections do not get.
 func (c *Config) lintUnusedSecurity() (out []string) {
 	if s := c.seedSecurity; s.UsesTLS() && !c.Security.UsesTLS() || s.UsesSASL() && !c.Security.UsesSASL() {
-		out = append(out, fmt.Sprintf("bootstrap.servers begins with %s://, but security.protocol is %s, and only that counts: "+
-			"set security.protocol=%[1]s", s, c.Security))
+		out = append(out,
+			fmt.Sprintf("bootstrap.servers begins with %s://, but security.protocol is %s, and only that counts: "+
+				"set security.protocol=%[1]s", s, c.Security))
 	}
 	if !c.Security.UsesTLS() && (c.SSL.hasTruststore() || c.SSL.hasKeystore()) {
-		out = append(out, fmt.Sprintf("certificates are set, but security.protocol=%s does not encrypt: use SSL or SASL_SSL", c.Security))
+		out = append(out, fmt.Sprintf("certificates are set, but security.protocol=%s does not encrypt: "+
+			"use SSL or SASL_SSL", c.Security))
 	}
 	return out
 }
@@ -161,7 +163,8 @@ func refuse(key, def, reason string, accept ...string) property.Property[Config]
 
 // ignore is for a key whose value cannot matter here. Any value but the default gets a warning.
 func ignore(key, def, reason string) property.Property[Config] {
-	return property.Property[Config]{Key: key, Default: def, Doc: "ignored with a warning: it " + reason, Option: "Properties",
+	return property.Property[Config]{Key: key, Default: def, Doc: "ignored with a warning: it " + reason,
+		Option: "Properties",
 		Apply: func(c *Config, value string) error {
 			if value != "" && !strings.EqualFold(value, def) {
 				c.warnings = append(c.warnings, key+" is ignored: it "+reason)

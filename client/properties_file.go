@@ -25,8 +25,8 @@ import (
 //
 // The last value of a key wins. The file may be UTF-8, ISO-8859-1 or UTF-16, and up to 16 MiB long.
 //
-// Unlike Java, it refuses lines that cannot be properties, such as the rest of a private key whose lines do not end with
-// a backslash. Errors have line numbers, but no text of the file, which may be a secret.
+// Unlike Java, it refuses lines that cannot be properties, such as the rest of a private key whose lines do not end
+// with a backslash. Errors have line numbers, but no text of the file, which may be a secret.
 func ReadProperties(r io.Reader) (map[string]string, error) {
 	data, err := text.Read(r)
 	if err != nil {
@@ -42,7 +42,8 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 			return nil, fmt.Errorf("properties line %d: %w", number, err)
 		}
 		if strings.HasPrefix(value, "-----BEGIN") && !strings.Contains(value, "-----END") {
-			return nil, fmt.Errorf(`properties line %d: the PEM text stops before its END line: end each of its lines but the last with \`, number)
+			return nil, fmt.Errorf(`properties line %d: the PEM text stops before its END line: `+
+				`end each of its lines but the last with \`, number)
 		}
 		if isStray(rawKey, signed) {
 			if stray = append(stray, strconv.Itoa(number)); len(stray) > maxStrayLines {
@@ -53,7 +54,8 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 		properties[key] = value
 	}
 	if stray != nil {
-		return nil, fmt.Errorf(`properties line %s: expected KEY=VALUE; if it continues the line before it, end that line with \`,
+		return nil, fmt.Errorf(`properties line %s: expected KEY=VALUE; if it continues the line before it, `+
+			`end that line with \`,
 			strings.Join(stray, ", "))
 	}
 	return properties, nil
@@ -67,7 +69,8 @@ func isStray(rawKey string, signed bool) bool {
 	if strings.Contains(rawKey, `\`) { // written with care
 		return false
 	}
-	return strings.ContainsAny(rawKey, `"{}<>,;`) || !signed && !property.LooksLikeKey(rawKey) && !property.Known(rawKey)
+	return strings.ContainsAny(rawKey, `"{}<>,;`) || !signed && !property.LooksLikeKey(rawKey) &&
+		!property.Known(rawKey)
 }
 
 // logicalLines joins continued lines, and skips comments and empty lines. It yields the number of each first line.

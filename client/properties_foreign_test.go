@@ -57,8 +57,10 @@ func TestEveryWayToWriteALoginGivesTheSameOne(t *testing.T) {
 		"blanks":          strings.ReplaceAll(java, "\n", " \t\n\n  "),
 		"comments":        "# sasl.mechanism=GSSAPI\n" + java + "! security.protocol=SSL\n",
 		"lower case":      strings.NewReplacer("SASL_SSL", "sasl_ssl", "PLAIN", "plain").Replace(java),
-		"with a registry": java + "schema.registry.url=https://r\nbasic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=a:canary\nssl.client.auth=none",
-		"librdkafka":      "security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ann\nsasl.password=canary \nssl.ca.location=probe",
+		"with a registry": java +
+			"schema.registry.url=https://r\nbasic.auth.credentials.source=USER_INFO\nbasic.auth.user.info=a:canary\nssl.client.auth=none",
+		"librdkafka": "security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=ann\nsasl.password=canary " +
+			"\nssl.ca.location=probe",
 		"empty values": "security.protocol=SASL_SSL\nsasl.jaas.config=\nssl.truststore.location=\nsasl.mechanism=PLAIN\n" +
 			"sasl.username=ann\nsasl.password=canary",
 		"both":        java + "sasl.mechanisms=PLAIN\nsasl.username=ann\nsasl.password=canary",
@@ -90,10 +92,14 @@ func TestEveryWayToWriteCertificatesGivesTheSameOnes(t *testing.T) {
 		return filepath.ToSlash(write(t, filepath.Join(dir, name), data)) + "\n"
 	}
 	for name, properties := range map[string]string{
-		"inline":            "ssl.truststore.certificates=" + inline(ca.pem) + "ssl.keystore.key=" + inline(key) + "ssl.keystore.certificate.chain=" + inline(cert),
-		"librdkafka inline": "ssl.ca.pem=" + inline(ca.pem) + "ssl.key.pem=" + inline(key) + "ssl.certificate.pem=" + inline(cert),
-		"librdkafka":        "ssl.ca.location=" + file("ca.pem", ca.pem) + "ssl.key.location=" + file("tls.key", key) + "ssl.certificate.location=" + file("tls.crt", cert),
-		"DER":               "ssl.truststore.location=" + file("ca.cer", ca.cert.Raw) + "ssl.keystore.location=" + file("me.pem", both),
+		"inline": "ssl.truststore.certificates=" + inline(ca.pem) + "ssl.keystore.key=" + inline(key) +
+			"ssl.keystore.certificate.chain=" + inline(cert),
+		"librdkafka inline": "ssl.ca.pem=" + inline(ca.pem) + "ssl.key.pem=" + inline(key) + "ssl.certificate.pem=" +
+			inline(cert),
+		"librdkafka": "ssl.ca.location=" + file("ca.pem", ca.pem) + "ssl.key.location=" + file("tls.key", key) +
+			"ssl.certificate.location=" + file("tls.crt", cert),
+		"DER": "ssl.truststore.location=" + file("ca.cer", ca.cert.Raw) + "ssl.keystore.location=" +
+			file("me.pem", both),
 	} {
 		cfg, _, err := configFrom(t, "security.protocol=SSL\n"+properties)
 		require.NoError(t, err, name)
@@ -167,8 +173,9 @@ func TestMistakesAreErrorsThatPrintNoSecret(t *testing.T) {
 		"security.protocol=SSL ssl.key.password=canary":                      "must be one of PLAINTEXT",
 		"bootstrap.servers=kafka://ann:canary@b:9092":                        "[redacted]@b:9092: must be host:port",
 		"security.protocol=SSL\nssl.key.location=-----BEGIN canary -----END": "must be the name of a file",
-		strings.Repeat(`{"canary": 1}`+"\n", 2000):                           "lines 1, 2, 3, 4, 5 and more: expected KEY=VALUE; is this a properties file?",
-		"\xfe\xed\xfe\xed\x00\x00\x00\x02canary":                             "this is binary data",
+		strings.Repeat(`{"canary": 1}`+"\n", 2000): "lines 1, 2, 3, 4, 5 and more: " +
+			"expected KEY=VALUE; is this a properties file?",
+		"\xfe\xed\xfe\xed\x00\x00\x00\x02canary": "this is binary data",
 	} {
 		_, _, err := configFrom(t, file)
 		require.ErrorContains(t, err, want)

@@ -24,11 +24,13 @@ func jvmKeys() property.Table[Config] {
 
 // systemProperty returns what the variables of Kafka's scripts and of the JVM set with -Dname=value.
 func systemProperty(name string) string {
-	return cmp.Or(jaas.SystemProperty(os.Getenv("KAFKA_OPTS"), name), jaas.SystemProperty(os.Getenv("JAVA_TOOL_OPTIONS"), name))
+	return cmp.Or(jaas.SystemProperty(os.Getenv("KAFKA_OPTS"), name),
+		jaas.SystemProperty(os.Getenv("JAVA_TOOL_OPTIONS"), name))
 }
 
-// jaasFileFor returns the JAAS file that has the login; it is empty if none is needed. The environment counts only if the
-// properties ask for a login and nothing else gives credentials, so a stray variable cannot change a working client.
+// jaasFileFor returns the JAAS file that has the login; it is empty if none is needed. The environment counts only if
+// the properties ask for a login and nothing else gives credentials, so a stray variable cannot change a working
+// client.
 func (j *javaLogin) jaasFileFor(c *Config) string {
 	switch {
 	case j.module != "" || j.loose != nil:

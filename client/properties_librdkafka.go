@@ -18,7 +18,8 @@ func librdkafkaKeys() property.Table[Config] {
 		}}
 	}
 	const ownTLS = "is not supported, and ignoring it would weaken TLS; remove it, or pass a *tls.Config to client.TLS"
-	const unsecured = "is not supported; use sasl.jaas.config with unsecuredLoginStringClaim_sub, or sasl.UnsecuredToken"
+	const unsecured = "is not supported; use sasl.jaas.config with unsecuredLoginStringClaim_sub, " +
+		"or sasl.UnsecuredToken"
 	return property.Table[Config]{
 		loginOption("sasl.username", "username"),
 		loginOption("sasl.password", "password"),
@@ -44,7 +45,8 @@ func applyCALocation(c *Config, value string) error {
 		return nil
 	}
 	if info, err := os.Stat(value); err == nil && info.IsDir() {
-		return errors.New("is a directory; name one file with all certificates, or leave the key out for the system's authorities")
+		return errors.New("is a directory; name one file with all certificates, " +
+			"or leave the key out for the system's authorities")
 	}
 	c.SSL.TruststoreLocation = value
 	return nil

@@ -38,7 +38,8 @@ func moduleOf(mechanism string) string {
 	return ""
 }
 
-// javaLogin collects the properties of a login. They come in any order, so finish makes the mechanism after all are read.
+// javaLogin collects the properties of a login. They come in any order, so finish makes the mechanism after all are
+// read.
 type javaLogin struct {
 	mechanism string // sasl.mechanism
 	service   string // sasl.kerberos.service.name
@@ -115,7 +116,8 @@ func parseLogin(entry string) (module string, options map[string]string, err err
 	switch module {
 	case plainModule, scramModule:
 		if options["username"] == "" || options["password"] == "" {
-			return "", nil, fmt.Errorf(`%s needs username="..." and password="..."`, module[strings.LastIndexByte(module, '.')+1:])
+			return "", nil, fmt.Errorf(`%s needs username="..." and password="..."`,
+				module[strings.LastIndexByte(module, '.')+1:])
 		}
 	case bearerModule, kerberosModule:
 	default:
@@ -157,7 +159,8 @@ func (j *javaLogin) entry(c *Config) (module string, options map[string]string, 
 	case loose["username"] == "" || loose["password"] == "":
 		problem = FieldError{Key: "sasl.username", Reason: "and sasl.password are both required"}
 	case module == "":
-		problem = FieldError{Key: "sasl.mechanism", Reason: "is required with sasl.username; set it to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"}
+		problem = FieldError{Key: "sasl.mechanism",
+			Reason: "is required with sasl.username; set it to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"}
 	}
 	return module, loose, problem
 }
@@ -188,7 +191,8 @@ func (j *javaLogin) finish(c *Config) {
 	case name == "":
 		wrong("sasl.mechanism", "is required with ScramLoginModule; set it to SCRAM-SHA-256 or SCRAM-SHA-512")
 	case module == "" && (name == "PLAIN" || moduleOf(name) == scramModule):
-		wrong("sasl.jaas.config", `is required with sasl.mechanism=%s; set it to %s required username="..." password="...";`, name, moduleOf(name))
+		wrong("sasl.jaas.config", `is required with sasl.mechanism=%s; `+
+			`set it to %s required username="..." password="...";`, name, moduleOf(name))
 	case module != "" && module != moduleOf(name):
 		wrong("sasl.jaas.config", "has the wrong login module for sasl.mechanism=%s; use %s", name, moduleOf(name))
 	case name == "PLAIN":
@@ -231,7 +235,8 @@ func (j *javaLogin) kerberos(options map[string]string, wrong func(key, format s
 		return nil
 	}
 	on := func(name string) bool { return strings.EqualFold(options[name], "true") }
-	k := logins.Kerberos{Service: j.service, Principal: options["principal"], UseCache: on("useTicketCache"), Cache: options["ticketCache"],
+	k := logins.Kerberos{Service: j.service, Principal: options["principal"], UseCache: on("useTicketCache"),
+		Cache:    options["ticketCache"],
 		Krb5Conf: cmp.Or(j.krb5Conf, systemProperty(krb5ConfKey))}
 	if k.Service == "" {
 		k.Service = options["serviceName"]

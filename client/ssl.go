@@ -26,8 +26,9 @@ type SSLConfig struct {
 	CipherSuites           []string // ssl.cipher.suites by their IANA names, for TLS 1.2; empty means Go's choice
 	SkipHostCheck          bool     // ssl.endpoint.identification.algorithm set to the empty text
 
-	// KeyLocation and CertificateLocation are PEM files with the client's private key and its chain, such as tls.key and
-	// tls.crt of Kubernetes (librdkafka's ssl.key.location and ssl.certificate.location). KeystoreLocation wins over them.
+	// KeyLocation and CertificateLocation are PEM files with the client's private key and its chain, such as tls.key
+	// and tls.crt of Kubernetes (librdkafka's ssl.key.location and ssl.certificate.location). KeystoreLocation wins
+	// over them.
 	KeyLocation, CertificateLocation string
 }
 

@@ -20,7 +20,8 @@ type tlsFiles struct {
 }
 
 func watchTLS(ssl *SSLConfig, log *slog.Logger) (*tlsFiles, error) {
-	w, err := keystore.Watch(ssl.Build, ssl.TruststoreLocation, ssl.KeystoreLocation, ssl.KeyLocation, ssl.CertificateLocation)
+	w, err := keystore.Watch(ssl.Build, ssl.TruststoreLocation, ssl.KeystoreLocation, ssl.KeyLocation,
+		ssl.CertificateLocation)
 	return &tlsFiles{w, log}, err
 }
 
@@ -46,7 +47,8 @@ func (c *Config) lintCertificates(now time.Time) (out []string) {
 	}
 	conf, from := c.TLS, "tls.Config.Certificates"
 	if conf == nil {
-		from, out = cmp.Or(c.SSL.KeystoreLocation, c.SSL.CertificateLocation, "ssl.keystore.key"), c.SSL.lintUnsupported()
+		from, out = cmp.Or(c.SSL.KeystoreLocation, c.SSL.CertificateLocation, "ssl.keystore.key"),
+			c.SSL.lintUnsupported()
 		var err error
 		if conf, err = c.SSL.Build(); err != nil {
 			return nil // Validate reports the error
@@ -54,11 +56,13 @@ func (c *Config) lintCertificates(now time.Time) (out []string) {
 	}
 	for _, cert := range conf.Certificates {
 		if leaf := leafOf(cert); leaf != nil && leaf.NotAfter.Before(now.Add(expiryNotice)) {
-			out = append(out, fmt.Sprintf("the client's certificate %s (%s) %s", leaf.Subject, from, describeExpiry(leaf.NotAfter, now)))
+			out = append(out, fmt.Sprintf("the client's certificate %s (%s) %s", leaf.Subject, from,
+				describeExpiry(leaf.NotAfter, now)))
 		}
 	}
 	if last := c.SSL.lastAuthority(); last != nil && c.TLS == nil && last.NotAfter.Before(now.Add(expiryNotice)) {
-		out = append(out, fmt.Sprintf("all authorities in %s end soon; the last one, %s, %s", c.SSL.TruststoreLocation, last.Subject, describeExpiry(last.NotAfter, now)))
+		out = append(out, fmt.Sprintf("all authorities in %s end soon; the last one, %s, %s", c.SSL.TruststoreLocation,
+			last.Subject, describeExpiry(last.NotAfter, now)))
 	}
 	return out
 }
@@ -68,7 +72,8 @@ func (s *SSLConfig) lintUnsupported() []string {
 	protocols, _ := keystore.SelectProtocols(new(tls.Config), s.Protocols)
 	suites, _ := keystore.SelectCipherSuites(new(tls.Config), s.CipherSuites)
 	if all := append(protocols, suites...); all != nil {
-		return []string{"these TLS versions or cipher suites are not supported, and are left out: " + strings.Join(all, ", ")}
+		return []string{"these TLS versions or cipher suites are not supported, and are left out: " +
+			strings.Join(all, ", ")}
 	}
 	return nil
 }

@@ -31,7 +31,8 @@ func (e *FieldError) Error() string {
 func (c *Config) Validate() error {
 	errs := append([]error(nil), c.problems...)
 	bad := func(key, value, format string, args ...any) {
-		errs = append(errs, &FieldError{Key: key, Value: property.Shown(key, value), Reason: fmt.Sprintf(format, args...)})
+		errs = append(errs,
+			&FieldError{Key: key, Value: property.Shown(key, value), Reason: fmt.Sprintf(format, args...)})
 	}
 	if len(c.Seeds) == 0 {
 		bad("bootstrap.servers", "", "is required: give at least one host:port, as in client.Seeds(\"127.0.0.1:9092\")")

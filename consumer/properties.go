@@ -148,7 +148,8 @@ func applyFormat(field func(*Config) *format) func(*Config, string) error {
 		}
 		if seam.RegistryClass(name) {
 			*field(c) = format(name)
-			c.warnings = append(c.warnings, "records have the bytes as they are, because "+format(name).unsupported().Error())
+			c.warnings = append(c.warnings,
+				"records have the bytes as they are, because "+format(name).unsupported().Error())
 			return nil
 		}
 		if name == "ListDeserializer" {

@@ -23,8 +23,8 @@ import (
 
 // Settings holds the settings of a cluster. Options change it. The zero value of each field is its default.
 type Settings struct {
-	// Properties holds Apache Kafka's server properties by name. New returns an error for mistyped names and wrong values.
-	// With "listeners" or "log.dirs" among them, New sets Listeners or Dir from them.
+	// Properties holds Apache Kafka's server properties by name. New returns an error for mistyped names and wrong
+	// values. With "listeners" or "log.dirs" among them, New sets Listeners or Dir from them.
 	Properties map[string]string
 	// Brokers is the number of brokers. 0: one.
 	Brokers int
@@ -169,8 +169,8 @@ func User(name, secret string) Option {
 	return func(s *Settings) { s.Users[name] = secret }
 }
 
-// ClusterID sets the id of a new cluster: any text of up to 255 bytes. Apache Kafka's tools make 22 characters of base64.
-// A Dir keeps its id, and New fails if you give another one.
+// ClusterID sets the id of a new cluster: any text of up to 255 bytes. Apache Kafka's tools make 22 characters of
+// base64. A Dir keeps its id, and New fails if you give another one.
 func ClusterID(id string) Option {
 	return func(s *Settings) { s.ClusterID = id }
 }
@@ -240,7 +240,8 @@ func (s *Settings) validate() error {
 	}
 	// meta.properties holds the id without escapes.
 	if id := s.ClusterID; len(id) > 255 || strings.TrimSpace(text.Escape(id)) != id || strings.Contains(id, `\`) {
-		errs = append(errs, fmt.Errorf("cluster id %.40q: want at most 255 bytes, without backslashes, control characters and outer blanks", id))
+		errs = append(errs, fmt.Errorf("cluster id %.40q: want at most 255 bytes, without backslashes, "+
+			"control characters and outer blanks", id))
 	}
 	if s.from != nil {
 		errs = append(errs, s.from.conflicts(s)...)

@@ -24,8 +24,8 @@ import (
 //		"listener.name.outside.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";`,
 //	})
 //
-// Values are trimmed. Keys of older releases, plug-ins and clients are ignored with a warning, which goes to slog.Default
-// if there is no Logger. The key "java.security.auth.login.config" names a JAAS file.
+// Values are trimmed. Keys of older releases, plug-ins and clients are ignored with a warning, which goes to
+// slog.Default if there is no Logger. The key "java.security.auth.login.config" names a JAAS file.
 //
 // Config does the same for one property. Package client reads files of this form: client.ReadProperties.
 func Properties(all map[string]string) Option {

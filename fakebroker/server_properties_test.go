@@ -171,21 +171,26 @@ func testRepeatedLogins(t *testing.T) {
 func TestPropertiesAreTrimmedAndMayNameAJAASFile(t *testing.T) {
 	dir := t.TempDir()
 	jaas := filepath.Join(dir, "jaas.conf")
-	require.NoError(t, os.WriteFile(jaas, []byte("KafkaServer { "+plainModule+`user_ann="a"; };`+"own.KafkaServer { "+plainModule+`user_bob="b"; };`), 0o600))
+	require.NoError(t, os.WriteFile(jaas,
+		[]byte("KafkaServer { "+plainModule+`user_ann="a"; };`+"own.KafkaServer { "+plainModule+`user_bob="b"; };`),
+		0o600))
 	pem, err := os.ReadFile(stores + "alice.pem")
 	require.NoError(t, err)
 	var log strings.Builder
 	k := fakebroker.Start(t, fakebroker.ClusterID("my cluster"), fakebroker.Properties(map[string]string{
-		"log.dirs": filepath.Join(dir, "data") + "\n", "process.roles": "broker,controller ", "log.message.format.version": "2.8",
-		"listeners": "ALL://127.0.0.1:0,OWN://127.0.0.1:0 ", "listener.security.protocol.map": "ALL:SASL_SSL,OWN:SASL_SSL",
+		"log.dirs": filepath.Join(dir, "data") + "\n", "process.roles": "broker,controller ",
+		"log.message.format.version": "2.8",
+		"listeners":                  "ALL://127.0.0.1:0,OWN://127.0.0.1:0 ", "listener.security.protocol.map": "ALL:SASL_SSL,OWN:SASL_SSL",
 		"sasl.enabled.mechanisms": "PLAIN", "java.security.auth.login.config": jaas,
 		"ssl.keystore.key": strings.ReplaceAll(string(pem), "\n", " "), "ssl.enabled.protocols": "TLSv1,TLSv1.2",
 	}), fakebroker.Logger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))))
 	require.DirExists(t, filepath.Join(dir, "data"))
 	login := func(listener, user, password string) error {
-		cl, err := client.New(client.Seeds(k.ListenerAddr(listener)), client.Logger(slog.New(slog.DiscardHandler)), client.Properties(map[string]string{
-			"security.protocol": "SASL_SSL", "ssl.ca.location": stores + "trust.pem", "ssl.endpoint.identification.algorithm": "",
-			"sasl.mechanism": "PLAIN", "sasl.username": user, "sasl.password": password}))
+		cl, err := client.New(client.Seeds(k.ListenerAddr(listener)), client.Logger(slog.New(slog.DiscardHandler)),
+			client.Properties(map[string]string{
+				"security.protocol": "SASL_SSL", "ssl.ca.location": stores + "trust.pem",
+				"ssl.endpoint.identification.algorithm": "",
+				"sasl.mechanism":                        "PLAIN", "sasl.username": user, "sasl.password": password}))
 		require.NoError(t, err)
 		defer cl.Close()
 		resp, err := cl.Request(t.Context(), client.AnyBroker(), message.NewDescribeClusterRequest())

@@ -81,7 +81,8 @@ func (d *brokerData) write(archive *tar.Writer, folder string) error {
 	})
 }
 
-// LoadSnapshot reads a file that Save has written. It also reads a .tar.gz of the data directory of an Apache Kafka node.
+// LoadSnapshot reads a file that Save has written. It also reads a .tar.gz of the data directory of an Apache Kafka
+// node.
 //
 // The data is unpacked into memory. It may take a third of the memory that the process may use; see MemoryLimit.
 func LoadSnapshot(file string) (*Snapshot, error) {
@@ -94,7 +95,8 @@ func LoadSnapshot(file string) (*Snapshot, error) {
 	s, err := readSnapshot(bufio.NewReader(f), limit)
 	switch {
 	case errors.Is(err, errSnapshotTooLarge):
-		return nil, fmt.Errorf("fakebroker: the snapshot in %s unpacks to more than %d MiB, a third of the memory that the process may use: "+
+		return nil, fmt.Errorf("fakebroker: the snapshot in %s unpacks to more than %d MiB, "+
+			"a third of the memory that the process may use: "+
 			"unpack it with tar, and use Dir", file, limit>>20)
 	case err != nil:
 		return nil, fmt.Errorf("fakebroker: the snapshot in %s is damaged, save it again: %w", file, err)

@@ -109,7 +109,8 @@ func TestSnapshotsHaveALimitAndTakeTheirSizeInMemory(t *testing.T) {
 	const size = 16 << 20
 	s := &Snapshot{brokers: []*brokerData{{disk: vfs.NewMem()}}}
 	require.NoError(t, s.brokers[0].disk.MkdirAll(memoryDir))
-	for name, content := range map[string][]byte{"meta.properties": []byte("version=1\nnode.id=1\ncluster.id=x\n"), "log": make([]byte, size)} {
+	for name, content := range map[string][]byte{"meta.properties": []byte("version=1\nnode.id=1\ncluster.id=x\n"),
+		"log": make([]byte, size)} {
 		require.NoError(t, vfs.WriteFile(s.brokers[0].disk, filepath.Join(memoryDir, name), content))
 	}
 	var file bytes.Buffer

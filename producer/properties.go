@@ -24,8 +24,9 @@ func Properties(properties map[string]string) Option {
 var keys = slices.Concat(deliveryKeys(), batchKeys(), partitionKeys())
 
 // allKeys adds librdkafka's key "partitioner". Ignoring it would send keys to other partitions than the file asks for.
-var allKeys = slices.Concat(keys, seam.Table[Config]{{Key: "partitioner", Default: "murmur2_random", Accept: []string{"murmur2"},
-	Refuse: "is librdkafka's key, and only murmur2_random is the default here: use producer.Partitioner"}})
+var allKeys = slices.Concat(keys,
+	seam.Table[Config]{{Key: "partitioner", Default: "murmur2_random", Accept: []string{"murmur2"},
+		Refuse: "is librdkafka's key, and only murmur2_random is the default here: use producer.Partitioner"}})
 
 func deliveryKeys() seam.Table[Config] {
 	return seam.Table[Config]{
@@ -185,7 +186,8 @@ func applyFormat(field func(*Config) *format) func(*Config, string) error {
 		}
 		if seam.RegistryClass(name) {
 			*field(c) = format(name)
-			c.warnings = append(c.warnings, "Send and Submit write bytes as they are, because "+format(name).unsupported().Error())
+			c.warnings = append(c.warnings,
+				"Send and Submit write bytes as they are, because "+format(name).unsupported().Error())
 			return nil
 		}
 		if name == "ListSerializer" {

@@ -24,8 +24,8 @@ func Apply[C any](t Table[C], c *C, properties map[string]string) []error {
 	return errs
 }
 
-// Ignored returns a warning about the keys that Apply skips because they belong to other programs, for Lint. It is empty
-// if there are none.
+// Ignored returns a warning about the keys that Apply skips because they belong to other programs, for Lint. It is
+// empty if there are none.
 func Ignored(properties map[string]string) []string { return property.Ignored(properties) }
 
 // RegistryClass reports whether a Java class is a serializer or a deserializer of a schema registry. Package serde does

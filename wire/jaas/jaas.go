@@ -1,5 +1,5 @@
-// Package jaas reads logins in Java's notation: values of sasl.jaas.config, and JAAS files. The client and the broker both
-// use it.
+// Package jaas reads logins in Java's notation: values of sasl.jaas.config, and JAAS files. The client and the broker
+// both use it.
 package jaas
 
 import (
@@ -57,7 +57,8 @@ type token struct {
 	offset int  // in the source
 }
 
-// tokenize splits a source as Java's StreamTokenizer does for JAAS. After an error, offset is where the bad token begins.
+// tokenize splits a source as Java's StreamTokenizer does for JAAS. After an error, offset is where the bad token
+// begins.
 func tokenize(source string) (tokens []token, offset int, err error) {
 	for rest := skipBlanks(source); rest != ""; rest = skipBlanks(rest) {
 		t, n := token{offset: len(source) - len(rest)}, 1
@@ -72,7 +73,8 @@ func tokenize(source string) (tokens []token, offset int, err error) {
 		default:
 			n = len(rest) - len(strings.TrimLeftFunc(rest, inWord))
 			number := strings.IndexByte("0123456789.-", ch) >= 0 // Java reads a number there, and refuses it
-			if n == 0 || number || strings.HasPrefix(rest[n:], "#") || strings.HasPrefix(rest[n:], `\`) && !endsWord(rest[n+1:]) {
+			if n == 0 || number || strings.HasPrefix(rest[n:], "#") || strings.HasPrefix(rest[n:], `\`) &&
+				!endsWord(rest[n+1:]) {
 				return nil, t.offset, errors.New(`has a value that must be in quotes: name="value"`)
 			}
 			t.text = rest[:n]
@@ -90,7 +92,8 @@ const noBreakSpace = '\u00a0'
 
 // inWord reports whether a character may be in a word without quotes.
 func inWord(r rune) bool {
-	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-$", r) || r > noBreakSpace
+	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-$", r) ||
+		r > noBreakSpace
 }
 
 // skipBlanks removes leading blanks, comments and backslashes that continue a line.

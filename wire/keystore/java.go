@@ -63,7 +63,8 @@ func splitChain(key crypto.Signer, certs []*x509.Certificate) (chain, others []*
 		if bytes.Equal(cert.RawIssuer, cert.RawSubject) {
 			break
 		}
-		next = slices.IndexFunc(certs, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, cert.RawIssuer) })
+		next = slices.IndexFunc(certs,
+			func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, cert.RawIssuer) })
 	}
 	return chain, certs
 }
@@ -84,7 +85,8 @@ func (f File) readJKS(data []byte, keys bool) (*Store, error) {
 		if len(data) < sha1.Size {
 			return nil, errors.New("the JKS file is cut off")
 		}
-		body := data[:len(data)-sha1.Size] // the digest at the end covers the password: replace it with that for an empty one
+		// the digest at the end covers the password: replace it with that for an empty one
+		body := data[:len(data)-sha1.Size]
 		sum := sha1.Sum(append([]byte("Mighty Aphrodite"), body...))
 		data = append(bytes.Clone(body), sum[:]...)
 	}

@@ -62,7 +62,8 @@ func format(data []byte) string {
 // maxFileSize is far above any store. A bundle of all public authorities has about 200 KiB.
 const maxFileSize = 16 << 20
 
-// ReadFile reads the file with this name as [File.Read] does. It refuses a file of more than 16 MiB. Errors name the file.
+// ReadFile reads the file with this name as [File.Read] does. It refuses a file of more than 16 MiB. Errors name the
+// file.
 func (f File) ReadFile(name string, keys bool) (*Store, error) {
 	if strings.Contains(name, pemBegin) { // an error of Open would print the key
 		return nil, errors.New("the value is PEM text, but it must be the name of a file")
@@ -77,7 +78,8 @@ func (f File) ReadFile(name string, keys bool) (*Store, error) {
 		return nil, err
 	}
 	if len(data) > maxFileSize {
-		return nil, fmt.Errorf("%s: the file is larger than the limit of %d MiB: is this a key store?", name, maxFileSize>>20)
+		return nil, fmt.Errorf("%s: the file is larger than the limit of %d MiB: is this a key store?", name,
+			maxFileSize>>20)
 	}
 	s, err := f.Read(data, keys)
 	if err != nil {
@@ -90,7 +92,8 @@ func (f File) ReadFile(name string, keys bool) (*Store, error) {
 func readDER(data []byte, _ bool) (*Store, error) {
 	certs, err := x509.ParseCertificates(data)
 	if err != nil {
-		return nil, errors.New("the file is DER, but no certificate: convert it to PEM with openssl pkey or pkcs7, and -inform DER")
+		return nil, errors.New("the file is DER, but no certificate: convert it to PEM with openssl pkey or pkcs7, " +
+			"and -inform DER")
 	}
 	return &Store{Trusted: certs}, nil
 }
@@ -112,7 +115,8 @@ func (f File) Read(data []byte, keys bool) (*Store, error) {
 		return nil, errors.New("the file is neither PEM nor PKCS12 nor JKS")
 	case found == "JCEKS":
 		return nil, errors.New("the file is JCEKS, which is not supported; convert it with keytool -importkeystore -deststoretype PKCS12")
-	case want != "" && want != found && found != "DER" && (want == "PEM" || found == "PEM"): // Java takes PKCS12 for JKS and the other way round
+	// Java takes PKCS12 for JKS and the other way round
+	case want != "" && want != found && found != "DER" && (want == "PEM" || found == "PEM"):
 		return nil, fmt.Errorf("the file is %s, but %s is %s: set %s=%s", found, f.Names.Type, want, f.Names.Type, found)
 	}
 	read := map[string]func([]byte, bool) (*Store, error){"PEM": f.readPEM, "PKCS12": f.readPKCS12, "JKS": f.readJKS,

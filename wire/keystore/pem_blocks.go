@@ -39,7 +39,8 @@ func decodePEMText(data []byte) []byte {
 }
 
 // pemFiller is what may stand between the characters of base64. The escapes come from JSON and from variables.
-var pemFiller = strings.NewReplacer(`\n`, "", `\r`, "", `\`, "", " ", "", "\t", "", "\n", "", "\r", "", "\f", "", "\u00a0", "")
+var pemFiller = strings.NewReplacer(`\n`, "", `\r`, "", `\`, "", " ", "", "\t", "", "\n", "", "\r", "", "\f", "",
+	"\u00a0", "")
 
 // pemBlocks returns the certificates and private keys of a text. Unlike encoding/pem, it accepts any white space, as
 // Kafka does: a value in a properties file has lost its line ends. A damaged block is an error that quotes nothing.

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// SelectProtocols limits conf to the versions in ssl.enabled.protocols. It returns the names that it leaves out, such as
-// TLSv1.1: leaving one out never weakens a connection. It fails if no name is left. An empty list changes nothing.
+// SelectProtocols limits conf to the versions in ssl.enabled.protocols. It returns the names that it leaves out, such
+// as TLSv1.1: leaving one out never weakens a connection. It fails if no name is left. An empty list changes nothing.
 func SelectProtocols(conf *tls.Config, names []string) (unsupported []string, err error) {
 	known := map[string]uint16{"TLSV1.2": tls.VersionTLS12, "TLSV1.3": tls.VersionTLS13}
 	versions, unsupported := lookUp(known, names)

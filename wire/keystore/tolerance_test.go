@@ -32,9 +32,10 @@ func TestPEMIsReadInEveryLayout(t *testing.T) {
 		"CRLF": ends("\r\n"), "CR": ends("\r"), "a property": ends(" "), "no line ends": ends(""), "indented": ends("\n \t"),
 		"empty lines": ends("\n\n"), "escapes": ends(`\n`), "backslashes": ends(" \\\n"), "a mark": "\ufeff" + clean,
 		"UTF-16": inUTF16(ends("\r\n")), "a NUL at the end": clean + "\x00",
-		"joined":        strings.ReplaceAll(clean, "-----\n-----", "----------"),
-		"joined marks":  strings.ReplaceAll(clean, "-----BEGIN", "\ufeff-----BEGIN"),
-		"other text":    "Bag Attributes\n  subject=Jürgen\n-----BEGIN EC PARAMETERS-----\nBggq\n-----END EC PARAMETERS-----\n" + clean,
+		"joined":       strings.ReplaceAll(clean, "-----\n-----", "----------"),
+		"joined marks": strings.ReplaceAll(clean, "-----BEGIN", "\ufeff-----BEGIN"),
+		"other text": "Bag Attributes\n  subject=Jürgen\n-----BEGIN EC PARAMETERS-----\nBggq\n-----END EC " +
+			"PARAMETERS-----\n" + clean,
 		"commented out": clean + "# " + strings.ReplaceAll(string(file(t, "trust.pem")), "\n", "\n# "),
 	} {
 		got, err := File{Type: "pem"}.Read([]byte(layout), true)
@@ -48,8 +49,9 @@ func TestPEMIsReadInEveryLayout(t *testing.T) {
 
 func TestDamagedPEMIsNamedAndNotQuoted(t *testing.T) {
 	for source, want := range map[string]string{
-		"-----BEGIN PRIVATE KEY-----\ncanary":                                              "block 1 (PRIVATE KEY) has no END line",
-		"-----BEGIN CERTIFICATE-----\ncanary\n" + string(file(t, "trust.pem")):             "block 1 (CERTIFICATE) has no END line",
+		"-----BEGIN PRIVATE KEY-----\ncanary": "block 1 (PRIVATE KEY) has no END line",
+		"-----BEGIN CERTIFICATE-----\ncanary\n" +
+			string(file(t, "trust.pem")): "block 1 (CERTIFICATE) has no END line",
 		"-----BEGIN PRIVATE KEY-----\ncanary!\n-----END PRIVATE KEY-----":                  "is not base64",
 		"-----BEGIN RSA PRIVATE KEY-----\nDEK-Info: canary\n-----END RSA PRIVATE KEY-----": "the old encryption of OpenSSL",
 	} {
@@ -125,7 +127,8 @@ func TestVersionsAndSuitesThatGoLacksAreLeftOut(t *testing.T) {
 	_, err = SelectProtocols(&conf, unsupported)
 	require.ErrorContains(t, err, `"TLSv1.1,TLSv1" is not supported`)
 
-	unsupported, err = SelectCipherSuites(&conf, []string{"TLS_DHE_RSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"})
+	unsupported, err = SelectCipherSuites(&conf,
+		[]string{"TLS_DHE_RSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"})
 	require.NoError(t, err)
 	require.Equal(t, []uint16{tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384}, conf.CipherSuites)
 	_, err = SelectCipherSuites(&conf, unsupported)

@@ -35,5 +35,6 @@ func needsEscape(r rune) bool {
 	if r <= unicode.MaxLatin1 {
 		return unicode.IsControl(r)
 	}
-	return r == '\u200b' || r == '\u2060' || r == '\ufeff' || unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+	return r == '\u200b' || r == '\u2060' || r == '\ufeff' ||
+		unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
 }

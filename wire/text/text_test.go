@@ -118,7 +118,8 @@ func TestStreamsAreDecodedHoweverTheyArrive(t *testing.T) {
 }
 
 func TestOtherStreamsPassUnchanged(t *testing.T) {
-	for _, want := range []string{"", "\xef\xbb", "\xff", "\xfc\r\n", "\x00\x00\x00\x00\x01a\n", "a\x00b\n", "a\n\ufeffb"} {
+	for _, want := range []string{"", "\xef\xbb", "\xff", "\xfc\r\n", "\x00\x00\x00\x00\x01a\n", "a\x00b\n",
+		"a\n\ufeffb"} {
 		got, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(want))))
 		require.NoError(t, err)
 		require.Equal(t, want, string(got))

@@ -34,7 +34,8 @@ func marked(data []byte) (order binary.ByteOrder, markSize int, err error) {
 }
 
 // decodeUnmarked converts UTF-16 that has no byte order mark, and returns other data unchanged. In such text every
-// ASCII character has a zero byte on the same side. UTF-8 text has no zero bytes, and binary data has control characters.
+// ASCII character has a zero byte on the same side. UTF-8 text has no zero bytes, and binary data has control
+// characters.
 func decodeUnmarked(data []byte) []byte {
 	if bytes.IndexByte(data, 0) < 0 {
 		return data
@@ -81,7 +82,8 @@ func (u *utf16Reader) Read(p []byte) (int, error) {
 		n, err := u.source.Read(u.raw[len(u.raw):cap(u.raw)])
 		u.raw = u.raw[:len(u.raw)+n]
 		if valid := u.convert(); !valid || err == io.EOF && len(u.raw) > 0 {
-			err = fmt.Errorf("the text begins as UTF-16 and has half a character at byte %d: save it as UTF-8", u.offset)
+			err = fmt.Errorf("the text begins as UTF-16 and has half a character at byte %d: save it as UTF-8",
+				u.offset)
 		}
 		u.err = err
 	}

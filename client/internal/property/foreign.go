@@ -35,7 +35,8 @@ var aliases = map[string]string{
 // adopted are the keys of librdkafka and of the JVM that the SDK reads, or refuses with a reason of their own.
 var adopted = []string{
 	"enable.sasl.oauthbearer.unsecure.jwt", "enable.ssl.certificate.verification", "java.security.auth.login.config",
-	"java.security.krb5.conf", "partitioner", "sasl.kerberos.keytab", "sasl.kerberos.principal", "sasl.oauthbearer.config",
+	"java.security.krb5.conf", "partitioner", "sasl.kerberos.keytab", "sasl.kerberos.principal",
+	"sasl.oauthbearer.config",
 	"sasl.oauthbearer.extensions", "sasl.oauthbearer.method", "sasl.password", "sasl.username", "ssl.ca.location",
 	"ssl.certificate.location", "ssl.crl.location", "ssl.curves.list", "ssl.key.location", "ssl.sigalgs.list",
 }
@@ -140,7 +141,8 @@ func UnknownKeys(keys []string, all map[string]string) []Problem {
 	}
 	if len(keys) > maxNamed {
 		out = append(out, Problem{Key: "properties",
-			Reason: fmt.Sprintf("%d more keys are unknown: is this the properties file of a Kafka client?", len(keys)-maxNamed)})
+			Reason: fmt.Sprintf("%d more keys are unknown: is this the properties file of a Kafka client?",
+				len(keys)-maxNamed)})
 	}
 	return out
 }
@@ -159,7 +161,8 @@ func unknownKey(key, value string) Problem {
 		return Problem{Key: key, Reason: unknown}
 	}
 	return Problem{Key: "properties",
-		Reason: fmt.Sprintf("an unknown key of %d bytes is not shown, because it may be a secret%s", len(key), continuation)}
+		Reason: fmt.Sprintf("an unknown key of %d bytes is not shown, because it may be a secret%s", len(key),
+			continuation)}
 }
 
 var allKeys = slices.Concat(known, registry, adopted)

@@ -70,7 +70,8 @@ func (t Table[C]) Apply(c *C, properties map[string]string) []Problem {
 			unknown = append(unknown, key)
 		case !ok:
 		case both && strings.TrimSpace(other) != value:
-			out = append(out, Problem{Key: key, Reason: "is another name for " + name + ", which has another value; remove one of them"})
+			out = append(out, Problem{Key: key, Reason: "is another name for " + name +
+				", which has another value; remove one of them"})
 		case both && name != key:
 		default:
 			if err := p.set(c, value); err != nil {

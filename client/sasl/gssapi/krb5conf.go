@@ -88,7 +88,8 @@ func kdcAddr(value string) (addr string, ok bool) {
 // applyDefaults sets the keys of [libdefaults] that this package and gokrb5's messages use. It ignores all others.
 func applyDefaults(l *config.LibDefaults, defaults map[string]relation) error {
 	l.DefaultRealm = defaults["default_realm"].value
-	for _, name := range []string{"default_tkt_enctypes", "default_tgs_enctypes"} { // a system's crypto policy sets only this key
+	// A system's crypto policy sets only permitted_enctypes, which is the default of both keys.
+	for _, name := range []string{"default_tkt_enctypes", "default_tgs_enctypes"} {
 		defaults[name] = cmp.Or(defaults[name], defaults["permitted_enctypes"])
 	}
 	for _, key := range []struct {

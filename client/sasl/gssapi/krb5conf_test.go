@@ -65,7 +65,8 @@ func TestKrb5ConfIsReadInEveryLayout(t *testing.T) {
 		"clean": sampleConf, "CRLF and a mark": "\ufeff" + ends("\r\n"), "blanks": ends(" \t\n\n\t"),
 		"UTF-16":   "\xff\xfe" + strings.Join(strings.Split(sampleConf, ""), "\x00") + "\x00",
 		"comments": ends("\n# default_realm = X\n; }\n"), "braces on their own lines": strings.ReplaceAll(sampleConf, " {", "\n{"),
-		"other words": strings.NewReplacer("true", "ON # note", "1d 2h", "26:00", "default_realm = A.TEST", `Default_Realm="A.TEST"`).Replace(sampleConf),
+		"other words": strings.NewReplacer("true", "ON # note", "1d 2h", "26:00", "default_realm = A.TEST",
+			`Default_Realm="A.TEST"`).Replace(sampleConf),
 	} {
 		p := inMemory(map[string]string{"krb5.conf": conf, "later.conf": "[libdefaults]\ndefault_realm = X\nclockskew = 60",
 			"conf.d/b.conf":          "include ../krb5.conf\n[realms]\nB.TEST = {\nkdc = [::1]\n}\n",
@@ -74,9 +75,11 @@ func TestKrb5ConfIsReadInEveryLayout(t *testing.T) {
 		c, err := p.load([]string{"none.conf", "krb5.conf", "later.conf"})
 		require.NoError(t, err, name)
 		d := c.LibDefaults
-		require.Equal(t, []any{"A.TEST", true, 26 * time.Hour, time.Minute}, []any{d.DefaultRealm, d.Forwardable, d.TicketLifetime, d.Clockskew}, name)
+		require.Equal(t, []any{"A.TEST", true, 26 * time.Hour, time.Minute},
+			[]any{d.DefaultRealm, d.Forwardable, d.TicketLifetime, d.Clockskew}, name)
 		require.Equal(t, []int32{18, 20, 19}, d.DefaultTktEnctypeIDs, name)
-		require.Equal(t, "[{B.TEST []  [[::1]:88] [] []} {A.TEST []  [one.test:88 two.test:750] [] []}]", fmt.Sprint(c.Realms), name)
+		require.Equal(t, "[{B.TEST []  [[::1]:88] [] []} {A.TEST []  [one.test:88 two.test:750] [] []}]",
+			fmt.Sprint(c.Realms), name)
 		require.Equal(t, "A.TEST", c.ResolveRealm("broker.a.test"), name)
 		require.Equal(t, "krb5.conf (whose include absent.conf does not exist)", p.describe([]string{"krb5.conf"}))
 	}
@@ -129,7 +132,8 @@ func TestKrb5ConfAllocatesLinearly(t *testing.T) {
 }
 
 func FuzzKrb5Conf(f *testing.F) {
-	f.Add(sampleConf, "[libdefaults]\npermitted_enctypes = aes -rc4\nrenew_lifetime = 7-0:00\nkdc_default_options = 0x10")
+	f.Add(sampleConf,
+		"[libdefaults]\npermitted_enctypes = aes -rc4\nrenew_lifetime = 7-0:00\nkdc_default_options = 0x10")
 	f.Fuzz(func(t *testing.T, conf, included string) {
 		if c, err := inMemory(map[string]string{"f": conf, "conf.d/g": included}).load([]string{"f"}); err == nil {
 			require.NotEmpty(t, c.LibDefaults.DefaultTktEnctypeIDs)

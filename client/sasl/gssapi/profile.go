@@ -136,7 +136,8 @@ func (at *position) parseLine(line string) (r relation, found bool, err error) {
 		if value == "{" {
 			at.open(at.last)
 		} else if value != "" && at.depth <= 1 {
-			return relation{section: at.section, group: at.group, name: strings.ToLower(at.last), value: value}, true, nil
+			r = relation{section: at.section, group: at.group, name: strings.ToLower(at.last), value: value}
+			return r, true, nil
 		}
 	}
 	return r, false, nil

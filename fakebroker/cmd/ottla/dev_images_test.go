@@ -35,7 +35,8 @@ func mountedSecrets(t *testing.T) string {
 		"kafka.keystore.jks": stored("alice.jks"), "kafka.truststore.jks": stored("trust.jks"),
 		"kafka.keystore.key": key, "kafka.keystore.pem": "-----BEGIN CERT" + chain, "kafka.truststore.pem": stored("trust.pem"),
 		"passwords": "canary,b\n",
-		"jaas.conf": "KafkaServer {\n" + plainModule + "user_ann=\"canary\"\n// user_old=\"old\"\nuser_bob=\"b\";\n};\nClient { a.B required; };",
+		"jaas.conf": "KafkaServer {\n" + plainModule +
+			"user_ann=\"canary\"\n// user_old=\"old\"\nuser_bob=\"b\";\n};\nClient { a.B required; };",
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 	}
@@ -52,14 +53,17 @@ func TestDevStartsWithTheSecurityOfEachImage(t *testing.T) {
 			`KAFKA_ADVERTISED_LISTENERS=HOST://localhost:9092,INTERNAL://:19092|KAFKA_INTER_BROKER_LISTENER_NAME=INTERNAL|` +
 			`KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT,HOST:`
 		confluent = "KAFKA_BROKER_ID=1|KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181|KAFKA_CONFLUENT_SUPPORT_METRICS_ENABLE=false|" +
-			"KAFKA_ADVERTISED_LISTENERS=HOST://localhost:9092,\\ INTERNAL://:29092\n|KAFKA_INTER_BROKER_LISTENER_NAME=INTERNAL|" +
+			"KAFKA_ADVERTISED_LISTENERS=HOST://localhost:9092,\\ " +
+			"INTERNAL://:29092\n|KAFKA_INTER_BROKER_LISTENER_NAME=INTERNAL|" +
 			"KAFKA_CREATE_TOPICS=a:1:1,\nb:1:1\n|KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:PLAINTEXT,HOST:"
 		bitnami = `KAFKA_CFG_NODE_ID=0|KAFKA_CFG_PROCESS_ROLES=controller,broker|KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=0@localhost:9093|` +
 			`KAFKA_CFG_LISTENERS=HOST://:9092,CONTROLLER://:9093|KAFKA_CFG_ADVERTISED_LISTENERS=HOST://localhost:9092|` +
 			`KAFKA_CFG_CONTROLLER_LISTENER_NAMES=CONTROLLER|KAFKA_CFG_INTER_BROKER_LISTENER_NAME=HOST|` +
 			`KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:SASL_PLAINTEXT,HOST:`
-		jaasFile     = "|KAFKA_SASL_ENABLED_MECHANISMS=PLAIN|KAFKA_OPTS=-Xmx1g -Djava.security.auth.login.config=/etc/kafka/secrets/jaas.conf"
-		jaasVariable = "|KAFKA_SASL_ENABLED_MECHANISMS=PLAIN|KAFKA_LISTENER_NAME_HOST_PLAIN_SASL_JAAS_CONFIG=" + plainModule
+		jaasFile = "|KAFKA_SASL_ENABLED_MECHANISMS=PLAIN|KAFKA_OPTS=-Xmx1g " +
+			"-Djava.security.auth.login.config=/etc/kafka/secrets/jaas.conf"
+		jaasVariable = "|KAFKA_SASL_ENABLED_MECHANISMS=PLAIN|KAFKA_LISTENER_NAME_HOST_PLAIN_SASL_JAAS_CONFIG=" +
+			plainModule
 		bitnamiUsers = "|KAFKA_CLIENT_USERS=ann,bob|KAFKA_CLIENT_LISTENER_NAME=HOST|KAFKA_CONTROLLER_USER=c|KAFKA_CONTROLLER_PASSWORD=canary|" +
 			"KAFKA_INTER_BROKER_USER=i|KAFKA_INTER_BROKER_PASSWORD=canary|KAFKA_CLIENT_PASSWORDS"
 		standard = "AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -67,35 +71,45 @@ func TestDevStartsWithTheSecurityOfEachImage(t *testing.T) {
 	for _, c := range []struct{ name, variables, protocol, more, mechanism string }{
 		{"apache plain", apache, "PLAINTEXT", "", ""},
 		{"apache SASL", apache, "SASL_PLAINTEXT", jaasFile, "PLAIN"},
-		{"apache TLS", apache, "SSL", "|KAFKA_SSL_KEYSTORE_FILENAME=broker.jks|KAFKA_SSL_KEYSTORE_CREDENTIALS=password|KAFKA_SSL_KEY_CREDENTIALS=password|" +
-			"KAFKA_SSL_TRUSTSTORE_FILENAME=trust.jks|KAFKA_SSL_TRUSTSTORE_CREDENTIALS=password|KAFKA_SSL_CLIENT_AUTH=required|" +
-			"KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=", ""},
+		{"apache TLS", apache, "SSL",
+			"|KAFKA_SSL_KEYSTORE_FILENAME=broker.jks|KAFKA_SSL_KEYSTORE_CREDENTIALS=password|KAFKA_SSL_KEY_CREDENTIALS=password|" +
+				"KAFKA_SSL_TRUSTSTORE_FILENAME=trust.jks|KAFKA_SSL_TRUSTSTORE_CREDENTIALS=password|KAFKA_SSL_CLIENT_AUTH=required|" +
+				"KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=", ""},
 		{"apache ACLs", apache, "SASL_PLAINTEXT", jaasFile + "|KAFKA_SUPER_USERS=User:ann|KAFKA_" + standard, "PLAIN"},
 		{"confluentinc plain", confluent, "PLAINTEXT", "", ""},
-		{"confluentinc SASL", confluent, "SASL_PLAINTEXT", jaasVariable + "\\ user_ann=\"canary\" \\\n user_bob=\"b\";\n", "PLAIN"},
-		{"confluentinc TLS", confluent, "SSL", "|KAFKA_SSL_KEYSTORE_LOCATION=/etc/kafka/secrets/both.p12|KAFKA_SSL_KEYSTORE_PASSWORD=store-pw|" +
-			"KAFKA_SSL_TRUSTSTORE_LOCATION=/etc/kafka/secrets/both.p12|KAFKA_SSL_TRUSTSTORE_PASSWORD=store-pw|KAFKA_SSL_CLIENT_AUTH=required|" +
-			"KAFKA_SSL_ENABLED_PROTOCOLS=TLSv1.2,TLSv1.1,TLSv1", ""},
-		{"confluentinc ACLs", confluent, "SASL_PLAINTEXT", jaasVariable + `user_ann=\"canary\" user_bob=\"b\";|KAFKA_SUPER_USERS=User:ann|` +
+		{"confluentinc SASL", confluent, "SASL_PLAINTEXT", jaasVariable +
+			"\\ user_ann=\"canary\" \\\n user_bob=\"b\";\n", "PLAIN"},
+		{"confluentinc TLS", confluent, "SSL",
+			"|KAFKA_SSL_KEYSTORE_LOCATION=/etc/kafka/secrets/both.p12|KAFKA_SSL_KEYSTORE_PASSWORD=store-pw|" +
+				"KAFKA_SSL_TRUSTSTORE_LOCATION=/etc/kafka/secrets/both.p12|KAFKA_SSL_TRUSTSTORE_PASSWORD=store-pw|KAFKA_SSL_CLIENT_AUTH=required|" +
+				"KAFKA_SSL_ENABLED_PROTOCOLS=TLSv1.2,TLSv1.1,TLSv1", ""},
+		{"confluentinc ACLs", confluent, "SASL_PLAINTEXT", jaasVariable +
+			`user_ann=\"canary\" user_bob=\"b\";|KAFKA_SUPER_USERS=User:ann|` +
 			"KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer", "PLAIN"},
 		{"bitnami plain", bitnami, "PLAINTEXT", "", ""},
 		{"bitnami SASL", bitnami, "SASL_PLAINTEXT", bitnamiUsers + "=canary,b", "SCRAM-SHA-256"},
 		{"bitnami TLS", bitnami, "SSL", "|KAFKA_CERTIFICATE_PASSWORD=store-pw|KAFKA_TLS_TYPE=JKS", ""},
-		{"bitnami ACLs", bitnami, "SASL_SSL", bitnamiUsers + "_FILE=/run/secrets/passwords|KAFKA_TLS_TYPE=PEM|KAFKA_CFG_SUPER_USERS=User:ann|KAFKA_CFG_" + standard, "PLAIN"},
+		{"bitnami ACLs", bitnami, "SASL_SSL", bitnamiUsers +
+			"_FILE=/run/secrets/passwords|KAFKA_TLS_TYPE=PEM|KAFKA_CFG_SUPER_USERS=User:ann|KAFKA_CFG_" + standard,
+			"PLAIN"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			d := dev(t, strings.Split(c.variables+c.protocol+c.more, "|"), "--listen", "127.0.0.1", "--secrets", secrets, "--no-console")
+			d := dev(t, strings.Split(c.variables+c.protocol+c.more, "|"), "--listen", "127.0.0.1", "--secrets",
+				secrets, "--no-console")
 			createTopic := func(user, password, keystore string) error {
 				file := "security.protocol=" + c.protocol + "\n"
 				if c.mechanism != "" {
-					file += fmt.Sprintf("sasl.mechanisms=%s\nsasl.username=%s\nsasl.password=%s\n", c.mechanism, user, password)
+					file += fmt.Sprintf("sasl.mechanisms=%s\nsasl.username=%s\nsasl.password=%s\n", c.mechanism, user,
+						password)
 				}
 				if strings.HasSuffix(c.protocol, "SSL") {
-					file += "ssl.ca.location=" + javaStores + "trust.pem\nssl.endpoint.identification.algorithm=\nssl.keystore.location=" + keystore
+					file += "ssl.ca.location=" + javaStores +
+						"trust.pem\nssl.endpoint.identification.algorithm=\nssl.keystore.location=" + keystore
 				}
 				properties, err := client.ReadProperties(strings.NewReader(file))
 				require.NoError(t, err)
-				cl, err := client.New(client.Seeds(d.at["Kafka"]), client.Properties(properties), client.Logger(slog.New(slog.DiscardHandler)))
+				cl, err := client.New(client.Seeds(d.at["Kafka"]), client.Properties(properties),
+					client.Logger(slog.New(slog.DiscardHandler)))
 				require.NoError(t, err)
 				defer cl.Close()
 				_, err = admin.New(cl).CreateTopics(t.Context(), admin.NewTopic{Name: user, Partitions: 1})
@@ -125,7 +139,8 @@ func TestDevSaysWhereItLooksForTheFilesOfAnImage(t *testing.T) {
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), "canary")
 	}
-	c, err := settled(t, strings.Fields("KAFKA_CLIENT_USERS=a KAFKA_CFG_LISTENER_NAME_SASL_SSL_SCRAM_SHA_256_SASL_JAAS_CONFIG=x"), nil)
+	c, err := settled(t,
+		strings.Fields("KAFKA_CLIENT_USERS=a KAFKA_CFG_LISTENER_NAME_SASL_SSL_SCRAM_SHA_256_SASL_JAAS_CONFIG=x"), nil)
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config": "x"}, c.Config)
 	require.Equal(t, []string{"without effect, because no listener needs them: KAFKA_CLIENT_USERS"}, c.Setup.Warnings)

@@ -120,8 +120,8 @@
 //
 // # Coming from ZooKeeper
 //
-// Ottla has no ZooKeeper, like Apache Kafka 4. It refuses the data folders of such brokers, and zookeeper.connect without
-// process.roles.
+// Ottla has no ZooKeeper, like Apache Kafka 4. It refuses the data folders of such brokers, and zookeeper.connect
+// without process.roles.
 //
 //  1. Upgrade the cluster to Apache Kafka 3.9, the last release with both ZooKeeper and KRaft.
 //  2. Migrate it to KRaft with that release, as its documentation says, and finish the migration.

@@ -75,15 +75,19 @@ func TestServeTakesTheFileOfAnOldNode(t *testing.T) {
 	dir := t.TempDir()
 	data, file := filepath.Join(dir, "data"), filepath.Join(dir, "server.properties")
 	startServe(t, "--data", data, "--topic", "orders").terminate(t)
-	require.NoError(t, os.WriteFile(file, []byte("\ufeffnode.id=1 \r\nprocess.roles=broker,controller \r\nlog.dirs="+filepath.ToSlash(data)+" \r\n"+
-		"listeners=SASL_PLAINTEXT://127.0.0.1:0\t\r\nsasl.enabled.mechanisms=PLAIN \r\n"+
-		"inter.broker.protocol.version=3.6\r\nzookeeper.connect=zk:2181\r\nconfluent.support.metrics.enable=false\r\n"), 0o600))
+	require.NoError(t, os.WriteFile(file,
+		[]byte("\ufeffnode.id=1 \r\nprocess.roles=broker,controller \r\nlog.dirs="+filepath.ToSlash(data)+" \r\n"+
+			"listeners=SASL_PLAINTEXT://127.0.0.1:0\t\r\nsasl.enabled.mechanisms=PLAIN \r\n"+
+			"inter.broker.protocol.version=3.6\r\nzookeeper.connect=zk:2181\r\nconfluent.support.metrics.enable=false\r\n"),
+		0o600))
 	t.Setenv("KAFKA_OPTS", "'-Djava.security.auth.login.config="+filepath.Join(mountedSecrets(t), "jaas.conf")+"'")
 	s := launch(t, "serve", file).ready(t)
-	require.Contains(t, succeeds(t, "topics", "list", "-b", "SASL_PLAINTEXT://"+s.addr, "-X", "security.protocol=SASL_PLAINTEXT",
-		"-X", "sasl.mechanisms=PLAIN", "-X", "sasl.username=ann", "-X", "sasl.password=canary"), "orders")
+	require.Contains(t,
+		succeeds(t, "topics", "list", "-b", "SASL_PLAINTEXT://"+s.addr, "-X", "security.protocol=SASL_PLAINTEXT",
+			"-X", "sasl.mechanisms=PLAIN", "-X", "sasl.username=ann", "-X", "sasl.password=canary"), "orders")
 	s.terminate(t)
-	require.Contains(t, s.errs.String(), "ottla: ignored, because Apache Kafka 4 has dropped them: inter.broker.protocol.version, zookeeper.connect\n")
+	require.Contains(t, s.errs.String(),
+		"ottla: ignored, because Apache Kafka 4 has dropped them: inter.broker.protocol.version, zookeeper.connect\n")
 
 	if runtime.GOOS != "windows" { // where a name cannot end with a blank
 		require.NoDirExists(t, data+" ")

@@ -51,17 +51,20 @@ var foreignKeys = []struct {
 	why   string
 	names []string
 }{
-	{"Apache Kafka 4 has dropped them", strings.Fields(`advertised.host.name advertised.port auto.include.jmx.reporter
-		broker.id.generation.enable control.plane.listener.name controlled.shutdown.max.retries
-		controlled.shutdown.retry.backoff.ms delegation.token.master.key group.consumer.max.session.timeout
-		group.coordinator.new.enable host.name inter.broker.protocol.version log.message.downconversion.enable
-		log.message.format.version log.message.timestamp.difference.max.ms offsets.commit.required.acks password.encoder.
-		port quota.consumer.default quota.producer.default replica.lag.max.messages reserved.broker.max.id zookeeper.`)},
-	{"they are for plug-ins, which this broker does not run", strings.Fields(`config.providers. confluent. cruise.control.
-		kafka.csv.metrics. kafka.rest. ldap. opa. prometheus. ranger. rlmm.config. rsm.config. strimzi.`)},
-	{"they are for clients", strings.Fields(`acks auto.offset.reset batch.size bootstrap.servers client.id group.id linger.ms
-		max.partition.fetch.bytes max.poll.interval.ms max.poll.records max.request.size sasl.mechanism schema.registry.
-		security.protocol session.timeout.ms`)},
+	{"Apache Kafka 4 has dropped them", strings.Fields(`
+		advertised.host.name advertised.port auto.include.jmx.reporter broker.id.generation.enable
+		control.plane.listener.name controlled.shutdown.max.retries controlled.shutdown.retry.backoff.ms
+		delegation.token.master.key group.consumer.max.session.timeout group.coordinator.new.enable host.name
+		inter.broker.protocol.version log.message.downconversion.enable log.message.format.version
+		log.message.timestamp.difference.max.ms offsets.commit.required.acks password.encoder. port
+		quota.consumer.default quota.producer.default replica.lag.max.messages reserved.broker.max.id zookeeper.`)},
+	{"they are for plug-ins, which this broker does not run", strings.Fields(`
+		config.providers. confluent. cruise.control. kafka.csv.metrics. kafka.rest. ldap. opa. prometheus. ranger.
+		rlmm.config. rsm.config. strimzi.`)},
+	{"they are for clients", strings.Fields(`
+		acks auto.offset.reset batch.size bootstrap.servers client.id group.id linger.ms max.partition.fetch.bytes
+		max.poll.interval.ms max.poll.records max.request.size sasl.mechanism schema.registry. security.protocol
+		session.timeout.ms`)},
 }
 
 const (
@@ -87,12 +90,14 @@ func whyIgnored(name string, all map[string]string) string {
 	}
 	for _, group := range foreignKeys {
 		for _, key := range group.names {
-			if name == key || strings.HasSuffix(key, ".") && strings.HasPrefix(name, key) && dottedKey.MatchString(name) {
+			if name == key || strings.HasSuffix(key, ".") && strings.HasPrefix(name, key) &&
+				dottedKey.MatchString(name) {
 				return group.why
 			}
 		}
 	}
-	if dottedKey.MatchString(name) && !securityKey.MatchString(name) && absent(name) == "" && suggestProperty(name) == "" {
+	if dottedKey.MatchString(name) && !securityKey.MatchString(name) && absent(name) == "" &&
+		suggestProperty(name) == "" {
 		return unknownReason
 	}
 	return ""
@@ -130,18 +135,21 @@ func suggestProperty(name string) string {
 	return BrokerKeys().Suggest(name)
 }
 
-// unknownProperties returns the error for unknown keys. It names the first few, and none that may be a piece of a secret.
+// unknownProperties returns the error for unknown keys. It names the first few, and none that may be a piece of a
+// secret.
 func unknownProperties(names []string, all map[string]string) error {
 	var errs []error
 	for _, name := range names[:min(len(names), maxNamed)] {
 		e := &UnknownKeyError{Kind: "broker", Key: name, Suggest: suggestProperty(name)}
 		if e.Suggest == "" && (all[name] == "" || !dottedKey.MatchString(name) || len(name) > maxKeyLength) {
-			e.Key = fmt.Sprintf(`[%d bytes, hidden because they may be a secret; if they continue a value, end the line before with \]`, len(name))
+			e.Key = fmt.Sprintf(`[%d bytes, hidden because they may be a secret; if they continue a value, `+
+				`end the line before with \]`, len(name))
 		}
 		errs = append(errs, e)
 	}
 	if len(names) > maxNamed {
-		errs = append(errs, fmt.Errorf("%d more keys are unknown: are these the properties of a broker?", len(names)-maxNamed))
+		errs = append(errs,
+			fmt.Errorf("%d more keys are unknown: are these the properties of a broker?", len(names)-maxNamed))
 	}
 	return errors.Join(errs...)
 }

@@ -14,7 +14,8 @@ func TestNormalizeTrimsAndLeavesOutForeignKeys(t *testing.T) {
 		"inter.broker.protocol.version": "3.6", "zookeeper.connect": "zk:2181", "confluent.support.metrics.enable": "false",
 		"max.request.size": "1", "acme.audit.target": "canary", "correct.horse.canary": "",
 	})
-	require.Equal(t, map[string]string{"log.dirs": "data", "process.roles": "broker,controller", "authorizer.class.name": StandardAuthorizer}, clean)
+	require.Equal(t, map[string]string{"log.dirs": "data", "process.roles": "broker,controller",
+		"authorizer.class.name": StandardAuthorizer}, clean)
 	require.Equal(t, []string{
 		"ignored, because Apache Kafka 4 has dropped them: inter.broker.protocol.version, zookeeper.connect",
 		"ignored, because Apache Kafka has no such keys: acme.audit.target, a key without a value",

@@ -50,12 +50,13 @@ func TestNamesThatClientsChoseAreEscaped(t *testing.T) {
 	require.Contains(t, out.String(), `client.id="g\x1b[2J\u009b\u202e\n"`)
 
 	var message string
-	log := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
-		if a.Key == slog.MessageKey {
-			message = a.Value.String()
-		}
-		return a
-	}}))
+	log := slog.New(slog.NewTextHandler(&out,
+		&slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+			if a.Key == slog.MessageKey {
+				message = a.Value.String()
+			}
+			return a
+		}}))
 	Named(New(log), Groups).With("broker", 1).Warn("group " + name)
 	require.Equal(t, `group g\x1b[2J\u009b\u202e\n`, message, "also for a handler that quotes nothing")
 }

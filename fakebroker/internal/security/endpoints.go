@@ -178,7 +178,8 @@ func ListenersUse(properties map[string]string) (usesTLS, usesSASL bool) {
 		name, protocol, _ := strings.Cut(pair, ":")
 		secured[strings.TrimSpace(name)] = protocols[strings.TrimSpace(protocol)]
 	}
-	for _, listener := range config.SplitList(strings.ToUpper(properties["listeners"] + "," + properties["advertised.listeners"])) {
+	for _, listener := range config.SplitList(strings.ToUpper(properties["listeners"] + "," +
+		properties["advertised.listeners"])) {
 		name, _, _ := strings.Cut(listener, "://")
 		usesTLS, usesSASL = usesTLS || secured[name].TLS(), usesSASL || secured[name].SASL()
 	}

@@ -25,8 +25,9 @@ var loginModules = map[string]string{
 	"gssapi":        "com.sun.security.auth.module.Krb5LoginModule",
 }
 
-// AddJAASFile sets the sasl.jaas.config of each mechanism from a JAAS file, except where properties has one. The section
-// KafkaServer is for all listeners, and NAME.KafkaServer replaces it for one. After an error properties is unchanged.
+// AddJAASFile sets the sasl.jaas.config of each mechanism from a JAAS file, except where properties has one. The
+// section KafkaServer is for all listeners, and NAME.KafkaServer replaces it for one. After an error properties is
+// unchanged.
 func AddJAASFile(properties map[string]string, file string) error {
 	sections, err := jaas.ReadFile(file)
 	if err != nil {
@@ -46,7 +47,8 @@ func AddJAASFile(properties map[string]string, file string) error {
 		for _, entry := range sections[section] {
 			module, _, _ := jaas.Parse(entry) // ReadFile has parsed it
 			if !slices.Contains(slices.Collect(maps.Values(loginModules)), module) {
-				return fmt.Errorf("%s: the section %q has the login module %.100q, and this broker runs no Java classes", file, section, module)
+				return fmt.Errorf("%s: the section %q has the login module %.100q, "+
+					"and this broker runs no Java classes", file, section, module)
 			}
 			for mechanism := range loginModules {
 				if loginModules[mechanism] == module {

@@ -94,7 +94,8 @@ func (k *keyring) find(id string, now time.Time) []Key {
 func (k *keyring) refreshKeys(now time.Time) {
 	keys, err := k.fetch()
 	if err != nil && k.life.Err() == nil {
-		k.log.Warn("the keys of the identity provider cannot be read; those from before stay in use", "address", redacted(k.address), "error", strings.ReplaceAll(err.Error(), "\n", "; "))
+		k.log.Warn("the keys of the identity provider cannot be read; those from before stay in use", "address",
+			redacted(k.address), "error", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -30,7 +30,8 @@ func NewKeys(c *config.Layers, listener string, sasl bool, log *slog.Logger) (*K
 	var err error
 	k.files, k.texts, err = k.read(c)
 	if unsupported, _ := (stores{config: c.Listener(listener)}).algorithms(new(tls.Config)); unsupported != nil {
-		log.Warn("these TLS versions or cipher suites are not supported, and are left out", "listener", listener, "names", unsupported)
+		log.Warn("these TLS versions or cipher suites are not supported, and are left out", "listener", listener,
+			"names", unsupported)
 	}
 	return k, err
 }

@@ -31,8 +31,9 @@ var idle = []struct {
 	{"there is no JVM", patterns{"KAFKA_OPTS", "KAFKA_*_OPTS", "KAFKA_JMX_*", "KAFKA_LOG4J_*", "KAFKA_TOOLS_LOG4J_*", "KAFKA_METRIC_REPORTERS", "JMX_PORT",
 		"SCHEMA_REGISTRY_*OPTS", "SCHEMA_REGISTRY_JMX_*", "SCHEMA_REGISTRY_LOG4J_*"}},
 	{"there is no ZooKeeper", patterns{"KAFKA_ZOOKEEPER_*", "KAFKA_ENABLE_KRAFT"}},
-	{"this is not a Docker image", patterns{"KAFKA_VERSION", "ALLOW_PLAINTEXT_LISTENER", "KAFKA_RESTART_*", "KAFKA_CLIENT_LISTENER_NAME",
-		"KAFKA_INITIAL_CONTROLLERS", "KAFKA_CONFLUENT_*"}},
+	{"this is not a Docker image",
+		patterns{"KAFKA_VERSION", "ALLOW_PLAINTEXT_LISTENER", "KAFKA_RESTART_*", "KAFKA_CLIENT_LISTENER_NAME",
+			"KAFKA_INITIAL_CONTROLLERS", "KAFKA_CONFLUENT_*"}},
 	{"the registry is built in", patterns{"SCHEMA_REGISTRY_*"}},
 }
 

@@ -31,8 +31,8 @@ var (
 	bitnamiCerts  = []string{"/opt/bitnami/kafka/config/certs", "/bitnami/kafka/config/certs"}
 )
 
-// Secure does what the start scripts of the images do for logins and TLS. Call it when Properties is complete: a property
-// that is set stays. secrets is the directory that the compose file mounts; it may be empty.
+// Secure does what the start scripts of the images do for logins and TLS. Call it when Properties is complete: a
+// property that is set stays. secrets is the directory that the compose file mounts; it may be empty.
 func (s *Setup) Secure(secrets string) error {
 	s.secrets = secrets
 	usesTLS, usesSASL := security.ListenersUse(s.Properties)
@@ -48,7 +48,8 @@ func (s *Setup) Secure(secrets string) error {
 		}
 	}
 	if len(s.image) > 0 && errors.Join(errs...) == nil {
-		s.warn("without effect, because no listener needs them: %s", strings.Join(slices.Sorted(maps.Keys(s.image)), ", "))
+		s.warn("without effect, because no listener needs them: %s",
+			strings.Join(slices.Sorted(maps.Keys(s.image)), ", "))
 	}
 	return errors.Join(errs...)
 }
@@ -100,8 +101,8 @@ func (s *Setup) relocateStores() {
 	}
 }
 
-// find returns a file that an image expects in one of dirs. It also looks in --secrets, or else in the working directory.
-// The error does not quote the name: people also write the password itself into *_CREDENTIALS.
+// find returns a file that an image expects in one of dirs. It also looks in --secrets, or else in the working
+// directory. The error does not quote the name: people also write the password itself into *_CREDENTIALS.
 func (s *Setup) find(name string, dirs []string) (string, error) {
 	dirs = append([]string{cmp.Or(s.secrets, ".")}, dirs...)
 	for _, dir := range dirs {
@@ -109,14 +110,16 @@ func (s *Setup) find(name string, dirs []string) (string, error) {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("is not in %s: name the directory that the compose file mounts with --secrets DIR", strings.Join(dirs, " or "))
+	return "", fmt.Errorf("is not in %s: name the directory that the compose file mounts with --secrets DIR",
+		strings.Join(dirs, " or "))
 }
 
 // apacheTLS reads the variables of the images of Apache and Confluent, which name files in /etc/kafka/secrets.
 func (s *Setup) apacheTLS() error {
 	var errs []error
 	for _, v := range []struct{ variable, key string }{
-		{"KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"}, {"KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"},
+		{"KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"},
+		{"KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"},
 		{"KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"}, {"KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password"},
 		{"KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"},
 	} {
@@ -136,7 +139,8 @@ func (s *Setup) apacheTLS() error {
 		case strings.Contains(v.key, "truststore") && !s.checksClients(): // the image does not open it either
 			s.warn("without effect, because the file is missing and clients need no certificate: %s", v.variable)
 		default:
-			errs = append(errs, fmt.Errorf("the file of %s %w, or set KAFKA_%s", v.variable, err, strings.ToUpper(toVariable.Replace(v.key))))
+			errs = append(errs, fmt.Errorf("the file of %s %w, or set KAFKA_%s", v.variable, err,
+				strings.ToUpper(toVariable.Replace(v.key))))
 		}
 	}
 	return errors.Join(errs...)
@@ -152,7 +156,8 @@ func (s *Setup) checksClients() bool {
 	return false
 }
 
-// bitnamiTLS reads Bitnami's certificates, which have fixed names. As in the image, clients need a certificate by default.
+// bitnamiTLS reads Bitnami's certificates, which have fixed names. As in the image, clients need a certificate by
+// default.
 func (s *Setup) bitnamiTLS() error {
 	for _, name := range slices.Sorted(maps.Keys(s.image)) { // KAFKA_TLS_CLIENT_AUTH, or KAFKA_TLS_LISTENER_CLIENT_AUTH
 		if name == "KAFKA_TLS_CLIENT_AUTH" {
@@ -176,11 +181,13 @@ func (s *Setup) bitnamiTLS() error {
 	for _, key := range []string{"ssl.key.password", "ssl.keystore.password", "ssl.truststore.password"} {
 		s.setDefault(key, password, "KAFKA_CERTIFICATE_PASSWORD")
 	}
-	files := [][2]string{{"ssl.keystore.location", "kafka.keystore.jks"}, {"ssl.truststore.location", "kafka.truststore.jks"}}
+	files := [][2]string{{"ssl.keystore.location", "kafka.keystore.jks"},
+		{"ssl.truststore.location", "kafka.truststore.jks"}}
 	switch strings.ToUpper(s.take("KAFKA_TLS_TYPE")) {
 	case "", "JKS":
 	case "PEM":
-		files = [][2]string{{"ssl.keystore.key", "kafka.keystore.key"}, {"ssl.keystore.certificate.chain", "kafka.keystore.pem"},
+		files = [][2]string{{"ssl.keystore.key", "kafka.keystore.key"},
+			{"ssl.keystore.certificate.chain", "kafka.keystore.pem"},
 			{"ssl.truststore.location", "kafka.truststore.pem"}}
 	default:
 		return errors.New("KAFKA_TLS_TYPE must be JKS or PEM")
@@ -221,7 +228,8 @@ func (s *Setup) bitnamiLogins() error {
 	}
 	names, secrets := split(users), split(passwords)
 	if len(names) != len(secrets) {
-		return fmt.Errorf("KAFKA_CLIENT_USERS has %d names and KAFKA_CLIENT_PASSWORDS has %d passwords: give one for each", len(names), len(secrets))
+		return fmt.Errorf("KAFKA_CLIENT_USERS has %d names and KAFKA_CLIENT_PASSWORDS has %d passwords: "+
+			"give one for each", len(names), len(secrets))
 	}
 	for i, name := range names {
 		s.Users[name] = secrets[i]
@@ -230,11 +238,14 @@ func (s *Setup) bitnamiLogins() error {
 		s.JAASFile, _ = s.find("kafka_jaas.conf", bitnamiConfig) // the file is optional
 	}
 	if s.bitnami && len(names) == 0 && s.JAASFile == "" {
-		s.warn("Bitnami's default user is not created: set KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS if clients need one")
+		s.warn("Bitnami's default user is not created: " +
+			"set KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS if clients need one")
 	}
 	controllers, _, _ := strings.Cut(cmp.Or(s.Properties["controller.listener.names"], "CONTROLLER"), ",")
-	brokers := cmp.Or(s.Properties["inter.broker.listener.name"], s.Properties["security.inter.broker.protocol"], "INTERNAL")
-	return errors.Join(s.bitnamiNodeLogin("KAFKA_INTER_BROKER", brokers), s.bitnamiNodeLogin("KAFKA_CONTROLLER", controllers))
+	brokers := cmp.Or(s.Properties["inter.broker.listener.name"], s.Properties["security.inter.broker.protocol"],
+		"INTERNAL")
+	return errors.Join(s.bitnamiNodeLogin("KAFKA_INTER_BROKER", brokers),
+		s.bitnamiNodeLogin("KAFKA_CONTROLLER", controllers))
 }
 
 // bitnamiNodeLogin reads the user as whom nodes log in at one listener. It can log in only there, by PLAIN.
@@ -244,7 +255,8 @@ func (s *Setup) bitnamiNodeLogin(prefix, listener string) error {
 	if user != "" && password != "" {
 		quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
 		s.setDefault("listener.name."+strings.ToLower(listener)+".plain.sasl.jaas.config", fmt.Sprintf(
-			`org.apache.kafka.common.security.plain.PlainLoginModule required username="%s" password="%s" "user_%[1]s"="%[2]s";`,
+			`org.apache.kafka.common.security.plain.PlainLoginModule required username="%s" password="%s" `+
+				`"user_%[1]s"="%[2]s";`,
 			quote(user), quote(password)), prefix+"_USER")
 	} else if user+password != "" {
 		s.warn("without effect, because one of them is missing: %s_USER, %[1]s_PASSWORD", prefix)

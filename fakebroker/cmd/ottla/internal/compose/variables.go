@@ -51,7 +51,8 @@ func Read(environ []string) (*Setup, error) {
 	for _, line := range slices.Sorted(slices.Values(environ)) {
 		name, raw, _ := strings.Cut(line, "=")
 		value := strings.TrimSpace(joinLines.Replace(raw))
-		if value == "" && (raw == "" || !strings.HasSuffix(name, "_IDENTIFICATION_ALGORITHM")) { // there a blank means "none"
+		// there a blank means "none"
+		if value == "" && (raw == "" || !strings.HasSuffix(name, "_IDENTIFICATION_ALGORITHM")) {
 			continue
 		}
 		if err := s.read(name, value); err != nil {
@@ -125,7 +126,8 @@ var (
 	toKey      = strings.NewReplacer("___", "-", "__", "_", "_", ".")
 	toVariable = strings.NewReplacer("-", "___", "_", "__", ".", "_")
 	// restoreNames is for the names of listeners and mechanisms, which Bitnami's image takes with single underscores.
-	restoreNames = strings.NewReplacer("name.sasl.ssl.", "name.sasl_ssl.", "name.sasl.plaintext.", "name.sasl_plaintext.",
+	restoreNames = strings.NewReplacer("name.sasl.ssl.", "name.sasl_ssl.", "name.sasl.plaintext.",
+		"name.sasl_plaintext.",
 		"scram.sha.", "scram-sha-")
 )
 

@@ -79,7 +79,8 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	if c.listensByFlags {
 		return c.secureNode()
 	}
-	if _, usesSASL := security.ListenersUse(c.properties); len(users) > 0 && c.properties["listeners"] != "" && !usesSASL {
+	if _, usesSASL := security.ListenersUse(c.properties); len(users) > 0 && c.properties["listeners"] != "" &&
+		!usesSASL {
 		return errors.New("--sasl: none of the listeners asks for a login: make one SASL_PLAINTEXT, or remove the settings for listeners")
 	}
 	return nil
@@ -100,7 +101,8 @@ func (s *Security) certificate(hosts ...string) (*tls.Config, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	file := keystore.File{Names: keystore.Names{KeyPassword: "ssl.key.password, with ssl.keystore.location instead of --tls"}}
+	file := keystore.File{Names: keystore.Names{KeyPassword: "ssl.key.password, " +
+		"with ssl.keystore.location instead of --tls"}}
 	store, err := file.Read([]byte(key+"\n"+chain), true)
 	if err != nil {
 		return nil, fmt.Errorf("tls.key and tls.crt: %w", err)

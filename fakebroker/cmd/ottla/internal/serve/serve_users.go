@@ -37,7 +37,8 @@ func (s *Security) Users() (all []userFlag, err error) {
 		}
 		for _, u := range users {
 			if other, twice := passwords[u.name]; twice && other != u.Password {
-				return nil, fmt.Errorf("--sasl: the user %s has two passwords: remove one of the lines", text.Escape(u.name))
+				return nil, fmt.Errorf("--sasl: the user %s has two passwords: remove one of the lines",
+					text.Escape(u.name))
 			}
 			passwords[u.name], mechanisms[u.mechanism] = u.Password, true
 		}
@@ -88,7 +89,8 @@ func readUsers(value string) (users []userFlag, err error) {
 		users = append(users, u)
 	}
 	if users == nil && (inFile || strings.TrimSpace(value) != "") { // otherwise the broker would be open to everybody
-		return nil, fmt.Errorf("%s: the file is empty, or has only comments: write a line USER:PASSWORD for each user", from)
+		return nil, fmt.Errorf("%s: the file is empty, or has only comments: write a line USER:PASSWORD for each user",
+			from)
 	}
 	return users, nil
 }
@@ -102,14 +104,17 @@ func (s *Security) WarnOfMechanisms(w io.Writer) {
 	for _, u := range s.accounts {
 		name := text.Escape(u.name)
 		if strings.TrimSpace(u.Password) != u.Password || strings.Contains(u.Password, " #") {
-			fmt.Fprintf(w, "ottla: --sasl: the password of %s includes an outer blank or a #: all text after the colon counts\n", name)
+			fmt.Fprintf(w, "ottla: --sasl: the password of %s includes an outer blank or a #: "+
+				"all text after the colon counts\n", name)
 		}
 		i := strings.LastIndexByte(u.Password, ':')
 		if i < 0 || u.mechanism != "" {
 			continue
 		}
-		if tail := u.Password[i+1:]; likeMechanism.MatchString(tail) || cli.Nearest(strings.ToUpper(tail), saslMechanisms) != "" {
-			fmt.Fprintf(w, "ottla: --sasl: the password of %s includes its last colon and what follows, for that is no mechanism: there are %s\n",
+		if tail := u.Password[i+1:]; likeMechanism.MatchString(tail) ||
+			cli.Nearest(strings.ToUpper(tail), saslMechanisms) != "" {
+			fmt.Fprintf(w, "ottla: --sasl: the password of %s includes its last colon and what follows, "+
+				"for that is no mechanism: there are %s\n",
 				name, strings.Join(saslMechanisms, ", "))
 		}
 	}
