@@ -1,7 +1,10 @@
 package server
 
 import (
+	"errors"
+	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -192,5 +196,69 @@ func TestAHangingDiskStopsNoOther(t *testing.T) {
 		}
 		require.NoError(t, a.conn.Close())
 		require.NoError(t, b.Close())
+	})
+}
+
+// failStart starts a broker that gives up before it has loaded its logs, as one does that finds no controller.
+func failStart(t *testing.T, fs vfs.FS, atJoin func(), dirs ...string) {
+	opts := optionsOf(t, fs, network.NewMemoryListener("broker:9092"), oneReplica("1"))
+	opts.Dirs = dirs
+	noController := errors.New("no controller")
+	opts.Join = func(*storage.Manager) (Membership, error) {
+		atJoin()
+		return Membership{}, noController
+	}
+	_, err := Open(t.Context(), opts)
+	require.ErrorIs(t, err, noController)
+}
+
+func TestAFailedStartKeepsTheLogStartOffsets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		b, conn := openBroker(t, fs, oneReplica("1"))
+		a := &admin{t: t, broker: b, conn: conn}
+		a.create("orders", 1)
+		for range 3 {
+			require.Zero(t, a.produce("orders", "x").ErrorCode)
+		}
+		send[*message.DeleteRecordsResponse](a, 2, &message.DeleteRecordsRequest{Topics: []message.DeleteRecordsTopic{
+			{Name: "orders", Partitions: []message.DeleteRecordsPartition{{Offset: 2}}}}})
+		require.NoError(t, errors.Join(conn.Close(), b.Close()))
+
+		failStart(t, fs, func() {}, "/data")
+
+		a.broker, a.conn = openBroker(t, fs, oneReplica("1"))
+		start := a.orders(0).Log.LogStartOffset()
+		require.NoError(t, errors.Join(a.conn.Close(), a.broker.Close()))
+		require.EqualValues(t, 2, start, "deleted records are back")
+	})
+}
+
+func TestAFailedStartAfterACrashIsNoCleanShutdown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		b, conn := openBroker(t, fs, oneReplica("1"))
+		require.NoError(t, errors.Join(conn.Close(), b.Close()))
+		clean := vfs.Join("/data", checkpoint.CleanShutdownFile)
+		require.NoError(t, fs.Remove(clean))
+
+		failStart(t, fs, func() {}, "/data")
+
+		_, err := fs.Stat(clean)
+		require.ErrorIs(t, err, os.ErrNotExist, "the next start would skip the recovery")
+	})
+}
+
+func TestALogDirMayFailBeforeTheLogsAreLoaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewFault(vfs.NewMem())
+		failStart(t, fs, func() {
+			fs.Set(func(op vfs.Op) error {
+				if strings.HasPrefix(op.Name, "/b") {
+					return syscall.EIO
+				}
+				return nil
+			})
+		}, "/a", "/b")
 	})
 }

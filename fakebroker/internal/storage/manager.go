@@ -97,6 +97,7 @@ type Manager struct {
 	added       []TopicPartition                 // partitions added since the last sort
 	making      map[TopicPartition]chan struct{} // being created or deleted
 	retirements uint64                           // counts the calls of noteRetired
+	loaded      bool                             // LoadLogs has succeeded
 	closed      bool
 
 	cleaners     cleaners

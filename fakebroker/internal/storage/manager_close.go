@@ -13,9 +13,12 @@ import (
 
 // Close closes all logs, and leaves the log dirs as Apache Kafka does after a clean shutdown. brokerEpoch is -1 if the
 // broker has none. A log dir with an error gets no clean shutdown file, so the next startup recovers it.
+//
+// Unless LoadLogs has succeeded, Close writes neither checkpoints nor that file. The checkpoints would lack the logs
+// that are not loaded, and those logs may still need recovery.
 func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
 	m.mu.Lock()
-	was := m.closed
+	was, loaded := m.closed, m.loaded
 	m.closed = true
 	m.mu.Unlock()
 	if was {
@@ -35,6 +38,10 @@ func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
 		clean[i], all = err == nil, errors.Join(all, err)
 	}
 	m.cleaners.running.Wait() // their logs are closed
+	defer m.unlock()
+	if !loaded {
+		return all
+	}
 	for i, d := range m.dirs {
 		stale := m.checkpoint(d, true, true, true, true)
 		if clean[i] && m.dirFailed(d) == nil {
@@ -44,7 +51,6 @@ func (m *Manager) Close(brokerEpoch int64, now time.Time) error {
 			all = errors.Join(all, stale)
 		}
 	}
-	m.unlock()
 	return all
 }
 

@@ -39,6 +39,9 @@ func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) e
 		}
 	}
 	m.resumeMoves(moves, now)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.loaded = true
 	return nil
 }
 

@@ -32,6 +32,9 @@ func (m *Manager) logDirFailed(dir string, err error) {
 		m.halt(fmt.Errorf("log dir %s has failed: %w", dir, err))
 		return
 	}
+	if m.member == nil { // before LoadLogs there are no partitions, and no registration to correct
+		return
+	}
 	for _, name := range m.table.names() {
 		t := m.table.named(name)
 		if t == nil {
