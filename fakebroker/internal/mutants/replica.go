@@ -17,7 +17,8 @@ var replica = []mutant{
 	define("replica: ignores who joins the ISR", after(countsInSync, `; case $on: return false`)),
 	// The leader does not wait for a replica that the controller may still have in the ISR.
 	define("replica: shrinks the ISR at once",
-		before(countsInSync, `case $on && sent != nil && !sent.has(f.id): return false`)),
+		before(countsInSync,
+			`case $on && sent != nil && !slices.ContainsFunc(sent.ISR, func(m Member) bool { return m.ID == f.id }): return false`)),
 	// The high watermark can move backwards.
 	define("replica: lowers the watermark", after(`if high > p.log.HighWatermark()`, ` || $on && high > 0`)),
 	// A replica that lacks committed records joins the ISR.

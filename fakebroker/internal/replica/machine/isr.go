@@ -30,10 +30,6 @@ type Member struct {
 	BrokerEpoch int64 // from its last fetch; AnyEpoch if it has not fetched yet
 }
 
-func (a *Alteration) has(id int32) bool {
-	return slices.ContainsFunc(a.ISR, func(m Member) bool { return m.ID == id })
-}
-
 // AlterResult is the controller's result for one partition, or for a whole AlterPartition request.
 type AlterResult struct {
 	Code           errcode.Code

@@ -103,7 +103,9 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied
 
 func mergeProduce(req *message.ProduceRequest) {
 	req.TopicData = request.MergeTopics(req.TopicData,
-		func(t *message.TopicProduceData) request.TopicKey { return request.TopicKey{t.Name, t.TopicId} },
+		func(t *message.TopicProduceData) request.TopicKey {
+			return request.TopicKey{Name: t.Name, ID: t.TopicId}
+		},
 		func(into, from *message.TopicProduceData) {
 			into.PartitionData = append(into.PartitionData, from.PartitionData...)
 		})

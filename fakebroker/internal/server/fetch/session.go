@@ -171,7 +171,9 @@ func (s *sessionCache) drop(session *fetchSession) {
 // requested lists the partitions that a request names.
 func requested(req *message.FetchRequest) []partition {
 	req.Topics = request.MergeTopics(req.Topics,
-		func(t *message.FetchRequestFetchTopic) request.TopicKey { return request.TopicKey{t.Topic, t.TopicId} },
+		func(t *message.FetchRequestFetchTopic) request.TopicKey {
+			return request.TopicKey{Name: t.Topic, ID: t.TopicId}
+		},
 		func(into, from *message.FetchRequestFetchTopic) {
 			into.Partitions = append(into.Partitions, from.Partitions...)
 		})
