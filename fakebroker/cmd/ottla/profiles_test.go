@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/alecthomas/kong"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -24,7 +25,8 @@ func TestProfilesChooseTheCluster(t *testing.T) {
 	succeeds(t, "profiles", "set", "prod", "--command-config", fileWith(t, "bootstrap.servers="+prod+
 		"\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config="+
 		`org.apache.kafka.common.security.scram.ScramLoginModule required username="ann" password="sesame";`))
-	succeeds(t, "profiles", "set", "dev", "-b", dev)
+	succeeds(t, "profiles", "set", "dev", "--command-config", fileWith(t, "metadata.broker.list="+prod),
+		"-X", "bootstrap.servers="+dev)
 	reaches := func(want string, flags ...string) {
 		t.Helper()
 		require.Contains(t, succeeds(t, append([]string{"topics", "list"}, flags...)...), want)
@@ -36,6 +38,8 @@ func TestProfilesChooseTheCluster(t *testing.T) {
 	// The broker of dev refuses logins, so these also show that the credentials of prod stay away.
 	reaches("in-dev", "-b", dev)
 	reaches("in-dev", "-X", "bootstrap.servers="+dev)
+	reaches("in-dev", "-X", "bootstrap.servers ="+dev)
+	require.Contains(t, fails(t, cli.ExitUsage, "topics", "list", "--profile", ""), "--profile is empty")
 	reaches("in-dev", "--command-config", fileWith(t, "bootstrap.servers="+dev))
 	for _, variable := range []string{"OTTLA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS"} {
 		t.Setenv(variable, dev)
@@ -104,12 +108,36 @@ func TestAProfilesLoginGoesOnlyToItsRegistry(t *testing.T) {
 	own, other := echoUser("own"), echoUser("other")
 	t.Setenv("OTTLA_CONFIG_DIR", t.TempDir())
 	t.Setenv("SCHEMA_REGISTRY_URL", "")
+	t.Setenv("OTTLA_BOOTSTRAP", "")
 	succeeds(t, "profiles", "set", "prod", "-b", "127.0.0.1:1", "-r", own,
 		"-X", "basic.auth.credentials.source=USER_INFO", "-X", "basic.auth.user.info=ann:sesame")
 	succeeds(t, "profiles", "use", "prod")
 	require.Contains(t, succeeds(t, "registry", "subjects"), "own/ann/")
 	require.Contains(t, succeeds(t, "registry", "subjects", "-r", other), "other//")
+	require.Contains(t, succeeds(t, "registry", "subjects", "-X", "schema.registry.url="+other), "other//")
+	require.Contains(t, fails(t, cli.ExitUsage, "registry", "delete", "s", "--profile", ""), "--profile is empty")
+	for _, variable := range []string{"OTTLA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS"} {
+		t.Setenv(variable, "127.0.0.1:2")
+		r, err := new(cli.Connection).RegistryClient("", "")
+		require.NoError(t, err)
+		require.Nil(t, r, "%s names another cluster than the profile's", variable)
+		t.Setenv(variable, "")
+	}
 	t.Setenv("SCHEMA_REGISTRY_URL", other)
+	require.Contains(t, succeeds(t, "registry", "subjects", "--profile", "prod", "-r", other), "other/ann/")
 	require.Contains(t, succeeds(t, "registry", "subjects"), "other//")
 	require.Contains(t, succeeds(t, "registry", "subjects", "--profile", "prod"), "own/ann/")
+}
+
+func TestAnEmptyBootstrapFlagDoesNotChooseTheCurrentProfile(t *testing.T) {
+	t.Setenv("OTTLA_CONFIG_DIR", t.TempDir())
+	t.Setenv("OTTLA_BOOTSTRAP", "")
+	succeeds(t, "profiles", "set", "prod", "-b", "127.0.0.1:1", "-r", "http://127.0.0.1:2")
+	succeeds(t, "profiles", "use", "prod")
+	var flags cli.Connection
+	_, err := kong.Must(&flags).Parse([]string{"-b", ""})
+	require.NoError(t, err)
+	r, err := flags.RegistryClient("", "") // it does not connect
+	require.NoError(t, err)
+	require.Nil(t, r)
 }

@@ -37,13 +37,18 @@ type Connection struct {
 
 	noProfile      bool // use only the fields above, and not OTTLA_PROFILE or the current profile
 	bootstrapTyped bool // -b is on the command line, not only in the environment
+	registryTyped  bool // the same for -r
 }
 
 // AfterApply is called by kong after parsing.
 func (c *Connection) AfterApply(line *kong.Context) error {
-	c.bootstrapTyped = slices.ContainsFunc(line.Path, func(p *kong.Path) bool {
-		return p.Flag != nil && p.Flag.Name == "bootstrap-server"
-	})
+	typed := func(flag string) bool {
+		return slices.ContainsFunc(line.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == flag })
+	}
+	c.bootstrapTyped, c.registryTyped = typed("bootstrap-server"), typed("registry")
+	if c.Profile == "" && typed("profile") { // an unset variable of a script must not choose the current profile
+		return errors.New("--profile is empty: name a profile, or leave out the flag")
+	}
 	return nil
 }
 

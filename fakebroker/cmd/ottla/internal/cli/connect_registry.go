@@ -22,11 +22,11 @@ func (c *Connection) RegistryClient(flag, fallback string) (*serde.Registry, err
 	if err != nil {
 		return nil, UsageError(err)
 	}
-	switch {
-	case profile == nil || flag == "":
-	case profile.isDefault && flag != profile.Properties[urlKey]:
+	switch chosen := cmp.Or(flag, c.Property[urlKey]); {
+	case profile == nil || chosen == "":
+	case profile.isDefault && chosen != profile.Properties[urlKey]:
 		profile = nil
-	case profile.Properties[urlKey] != "" && flag == os.Getenv("SCHEMA_REGISTRY_URL"):
+	case profile.Properties[urlKey] != "" && !c.registryTyped && flag == os.Getenv("SCHEMA_REGISTRY_URL"):
 		flag = ""
 	}
 	properties, err := c.properties(profile)

@@ -36,8 +36,7 @@ func (c *Connection) profile() (*Profile, error) {
 	}
 	name, isDefault := cmp.Or(c.Profile, os.Getenv("OTTLA_PROFILE")), false
 	if name == "" {
-		if c.Bootstrap+c.CommandConfig+c.Property["bootstrap.servers"]+c.Property["metadata.broker.list"]+
-			os.Getenv("KAFKA_BOOTSTRAP_SERVERS") != "" {
+		if c.namesCluster() {
 			return nil, nil
 		}
 		var err error
@@ -52,6 +51,18 @@ func (c *Connection) profile() (*Profile, error) {
 	}
 	p.isDefault = isDefault
 	return p, nil
+}
+
+// namesCluster reports whether a flag or a variable chooses a cluster. An empty -b counts: it is an unset variable of
+// a script. The variables are read here, because the commands for a registry have no -b.
+func (c *Connection) namesCluster() bool {
+	for key := range c.Property {
+		if key = strings.TrimSpace(key); key == "bootstrap.servers" || key == "metadata.broker.list" {
+			return true
+		}
+	}
+	return c.bootstrapTyped ||
+		c.Bootstrap+c.CommandConfig+os.Getenv("OTTLA_BOOTSTRAP")+os.Getenv("KAFKA_BOOTSTRAP_SERVERS") != ""
 }
 
 // properties merges those of the profile, the file and -X. The later ones win.

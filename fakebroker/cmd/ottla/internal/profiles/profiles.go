@@ -105,7 +105,8 @@ func (c *setCmd) apply(properties map[string]string) error {
 	if c.Registry != "" {
 		properties["schema.registry.url"] = c.Registry
 	}
-	brokers := cmp.Or(c.Bootstrap, properties["metadata.broker.list"], properties["bootstrap.servers"])
+	brokers := cmp.Or(c.Bootstrap, c.Property["bootstrap.servers"], properties["metadata.broker.list"],
+		properties["bootstrap.servers"])
 	if brokers == "" {
 		return errors.New("a profile needs brokers: add -b HOST:PORT")
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
@@ -17,6 +19,14 @@ type registryAddress struct {
 	CommandConfig string            `name:"command-config" placeholder:"FILE" help:"A properties file of a Java client, with keys such as schema.registry.url and basic.auth.user.info."`
 	Property      map[string]string `name:"property" short:"X" placeholder:"KEY=VALUE" mapsep:"none" help:"Set one property. It wins over the file (may be repeated)."`
 	Profile       string            `placeholder:"NAME" help:"Use the settings saved with 'ottla profiles set'. Default: OTTLA_PROFILE, or the current profile."`
+
+	connection cli.Connection
+}
+
+// AfterApply is called by kong after parsing.
+func (a *registryAddress) AfterApply(line *kong.Context) error {
+	a.connection = cli.Connection{CommandConfig: a.CommandConfig, Property: a.Property, Profile: a.Profile}
+	return a.connection.AfterApply(line)
 }
 
 // Error codes of the registry.
@@ -33,8 +43,7 @@ func hasCode(err error, code int) bool {
 
 // withRegistry calls work with a client of the registry. It adds a hint if the registry cannot be reached.
 func (a *registryAddress) withRegistry(work func(*serde.Registry) error) error {
-	flags := cli.Connection{CommandConfig: a.CommandConfig, Property: a.Property, Profile: a.Profile}
-	r, err := flags.RegistryClient(a.Registry, defaultRegistry)
+	r, err := a.connection.RegistryClient(a.Registry, defaultRegistry)
 	if err != nil {
 		return err
 	}
