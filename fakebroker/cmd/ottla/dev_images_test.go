@@ -145,3 +145,27 @@ func TestDevSaysWhereItLooksForTheFilesOfAnImage(t *testing.T) {
 	require.Equal(t, map[string]string{"listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config": "x"}, c.Config)
 	require.Equal(t, []string{"without effect, because no listener needs them: KAFKA_CLIENT_USERS"}, c.Setup.Warnings)
 }
+
+func TestDevDoesNotDropProtectionInSilence(t *testing.T) {
+	const mapped = "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,"
+	for variable, want := range map[string]string{
+		mapped + "PLAINTEXT:SASL_PLAINTEXT":        "add KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:9092",
+		mapped + "PLAINTEXT:SSL":                   "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP asks for TLS or SASL",
+		"KAFKA_SECURITY_INTER_BROKER_PROTOCOL=SSL": "add KAFKA_LISTENERS=SSL://127.0.0.1:9092",
+	} {
+		_, err := settled(t, []string{variable}, nil)
+		require.ErrorContains(t, err, want)
+	}
+	_, err := settled(t, []string{mapped + "PLAINTEXT:SASL_PLAINTEXT"}, []string{"--sasl", "ann:secret"})
+	require.NoError(t, err)
+	_, err = settled(t, []string{mapped + "PLAINTEXT:PLAINTEXT,SSL:SSL"}, nil)
+	require.NoError(t, err)
+	for variables, want := range map[string]string{
+		"KAFKA_OPTS=-Djava.security.auth.login.config=jaas.conf":             "no listener uses SASL",
+		"KAFKA_CFG_LISTENERS=SSL://:1 KAFKA_CFG_SSL_KEYSTORE_LOCATION=a.jks": "clients need no certificate",
+	} {
+		c, err := settled(t, strings.Fields(variables), nil)
+		require.NoError(t, err)
+		require.Contains(t, strings.Join(c.Setup.Warnings, "\n"), want)
+	}
+}

@@ -46,6 +46,8 @@ func (s *Setup) Secure(secrets string) error {
 		if s.JAASFile != "" {
 			s.JAASFile = s.relocate(s.JAASFile)
 		}
+	} else if s.JAASFile != "" {
+		s.warn("without effect, because no listener uses SASL: the JAAS file of KAFKA_OPTS")
 	}
 	if len(s.image) > 0 && errors.Join(errs...) == nil {
 		s.warn("without effect, because no listener needs them: %s",
@@ -170,7 +172,14 @@ func (s *Setup) bitnamiTLS() error {
 	hasKey := func(key string) bool {
 		return strings.HasSuffix(key, "keystore.location") || strings.HasSuffix(key, "keystore.key")
 	}
-	if !s.bitnami || slices.ContainsFunc(slices.Collect(maps.Keys(s.Properties)), hasKey) {
+	if !s.bitnami {
+		return nil
+	}
+	if slices.ContainsFunc(slices.Collect(maps.Keys(s.Properties)), hasKey) {
+		if s.Properties["ssl.client.auth"] == "" && !s.checksClients() {
+			s.warn("clients need no certificate, although Bitnami's default asks for one: " +
+				"set KAFKA_TLS_CLIENT_AUTH to required or none")
+		}
 		return nil
 	}
 	s.setDefault("ssl.client.auth", "required", "the default of KAFKA_TLS_CLIENT_AUTH")

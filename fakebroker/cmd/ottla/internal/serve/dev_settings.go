@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
 )
 
 // redpandaFlags are the flags of 'redpanda start', so that the command line of a compose file works here.
@@ -98,6 +99,9 @@ func (c *DevCmd) settleBrokers(m compose.Machine) error {
 	if c.Config["listeners"] != "" {
 		c.Port = defaultPort // --port is in the listeners now
 	} else {
+		if err := c.checkDefaultListener(); err != nil {
+			return err
+		}
 		delete(c.Config, "controller.listener.names")
 		delete(c.Config, "listener.security.protocol.map")
 	}
@@ -106,6 +110,24 @@ func (c *DevCmd) settleBrokers(m compose.Machine) error {
 	}
 	if c.Brokers > 1 {
 		delete(c.Config, "node.id")
+	}
+	return nil
+}
+
+// checkDefaultListener refuses settings that ask for TLS or SASL without naming a listener. The default listener has
+// only what --tls and --sasl give it, so the broker would let everybody in.
+func (c *DevCmd) checkDefaultListener() error {
+	const protocolMap, interBroker = "listener.security.protocol.map", "security.inter.broker.protocol"
+	for _, asked := range []struct{ key, listener string }{
+		{protocolMap, "PLAINTEXT"}, // the name of Kafka's default listener
+		{interBroker, c.Config[interBroker]},
+	} {
+		needsTLS, needsSASL := security.ListenersUse(
+			map[string]string{"listeners": asked.listener + "://", protocolMap: c.Config[protocolMap]})
+		if needsTLS && c.TLS == "" || needsSASL && strings.Join(c.Sasl, "") == "" {
+			return fmt.Errorf("%s asks for TLS or SASL, but no listener is set: add KAFKA_LISTENERS=%s://%s:%d",
+				c.Setup.Source(asked.key), asked.listener, c.host(), defaultPort)
+		}
 	}
 	return nil
 }
