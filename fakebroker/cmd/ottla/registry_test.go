@@ -93,7 +93,7 @@ func TestRegistryCommandsReadTheProperties(t *testing.T) {
 
 func TestSchemasAreRegisteredAndDeleted(t *testing.T) {
 	startBroker(t)
-	startRegistry(t)
+	url := startRegistry(t)
 	t.Chdir(t.TempDir())
 	save := func(name, content string) string {
 		require.NoError(t, os.WriteFile(name, []byte(content), 0o644))
@@ -124,6 +124,13 @@ func TestSchemasAreRegisteredAndDeleted(t *testing.T) {
 	code, out, _ = typed(t, `{"type":"number"}`, "registry", "register", "-", "-s", "orders-value", "--type", "JSON", "-o", "jsonl")
 	require.Equal(t, cli.ExitOK, code)
 	require.Contains(t, out, `"version":2`)
+
+	r, err := new(cli.Connection).RegistryClient(url, "")
+	require.NoError(t, err)
+	defer r.Close()
+	require.NoError(t, r.Request(t.Context(), "PUT", "/config/short", map[string]string{"alias": "orders-value"}, nil))
+	require.Contains(t, fails(t, cli.ExitFailed, "registry", "delete", "short", "--permanent", "--yes"),
+		`would delete the schemas of "orders-value"`)
 
 	_, out, hint := typed(t, "", "registry", "delete", "orders-value")
 	require.Equal(t, 3, strings.Count(out, "\n"))

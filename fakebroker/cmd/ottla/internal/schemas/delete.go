@@ -30,6 +30,10 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 	}
 	return c.withRegistry(func(r *serde.Registry) error {
+		if target := c.aliasFor(ctx, r); target != "" {
+			return fmt.Errorf("%q is an alias, so the registry would delete the schemas of %q: name that subject "+
+				"to delete them. Nothing was deleted", c.Subject, target)
+		}
 		versions, err := c.versions(ctx, r, wanted)
 		if err != nil {
 			return err
@@ -50,6 +54,16 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 }
 
 func (c *deleteCmd) path() string { return "/subjects/" + url.PathEscape(c.Subject) }
+
+// aliasFor returns the subject for which c.Subject is an alias, or "". Most subjects have no config, and a user may
+// lack the right to read it, so an error counts as no alias.
+func (c *deleteCmd) aliasFor(ctx context.Context, r *serde.Registry) string {
+	var config struct{ Alias string }
+	if r.Request(ctx, "GET", "/config/"+url.PathEscape(c.Subject), nil, &config) != nil || config.Alias == c.Subject {
+		return ""
+	}
+	return config.Alias
+}
 
 // versions returns the versions to delete. A hard delete includes those that are soft deleted.
 func (c *deleteCmd) versions(ctx context.Context, r *serde.Registry, wanted int) (all []int, err error) {
