@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -107,6 +108,22 @@ func TestAFileWithAMistakeWritesNothing(t *testing.T) {
 		fileWith(t, "\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00")),
 		"UTF-32")
 	require.Empty(t, k.stored(t, "orders", 0))
+}
+
+func TestAFileOnStdinIsCheckedFirst(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("orders", 1))
+	redirect := func(content string) int {
+		file, err := os.Open(fileWith(t, "header\n"+content))
+		require.NoError(t, err)
+		defer file.Close()
+		_, err = file.Seek(int64(len("header\n")), io.SeekStart) // as after the shell's read
+		require.NoError(t, err)
+		return run(t.Context(), []string{"produce", "orders", "-k", ":"},
+			cli.Streams{In: file, Out: io.Discard, Err: io.Discard})
+	}
+	require.Equal(t, cli.ExitFailed, redirect("a:1\nb\n"))
+	require.Equal(t, cli.ExitOK, redirect("a:1\nb:2\n"))
+	require.Equal(t, []string{"a=1", "b=2"}, k.stored(t, "orders", 0))
 }
 
 // endless is an input without a line end.

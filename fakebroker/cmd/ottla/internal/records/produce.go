@@ -36,7 +36,8 @@ type ProduceCmd struct {
 
 // Help is the long text of --help.
 func (*ProduceCmd) Help() string {
-	return `Files are checked first: if a line is wrong, nothing is written. From stdin, the lines before it are written.
+	return `Files are checked first: if a line is wrong, nothing is written.
+From a pipe, the lines before it are written.
 
     echo book | ottla produce orders
     ottla produce orders -k : orders.txt

@@ -23,7 +23,7 @@ func (p position) String() string { return fmt.Sprintf("%s:%d", p.input, p.line)
 type input struct {
 	name   string
 	reader io.Reader
-	file   *os.File // nil for stdin
+	file   *os.File // to close; nil for stdin
 	size   int64    // -1 unless it is a regular file
 	noted  bool     // its encoding has been reported
 }
@@ -70,18 +70,18 @@ func (s *inputs) close() {
 }
 
 // checkFiles parses the regular files without writing, and rewinds them. After a mistake the user can then run the
-// same command again without duplicates. A pipe cannot be read twice.
+// same command again without duplicates. Stdin may be such a file. A pipe cannot be read twice.
 func (s *inputs) checkFiles(ctx context.Context) error {
-	files := slices.DeleteFunc(slices.Clone(s.all), func(in *input) bool { return in.file == nil || in.size < 0 })
+	files := slices.DeleteFunc(slices.Clone(s.all), func(in *input) bool { return in.size < 0 })
 	starts := make([]int64, len(files))
 	for i, in := range files {
-		starts[i], _ = in.file.Seek(0, io.SeekCurrent) // not 0 for /dev/stdin; the second Seek reports an error
+		starts[i], _ = in.reader.(io.Seeker).Seek(0, io.SeekCurrent) // stdin may be partly read; errors come below
 	}
 	if err := s.parse(ctx, files, "checking", func(producer.Record, position) error { return nil }); err != nil {
 		return fmt.Errorf("%w\nottla: nothing was written", err)
 	}
 	for i, in := range files {
-		if _, err := in.file.Seek(starts[i], io.SeekStart); err != nil {
+		if _, err := in.reader.(io.Seeker).Seek(starts[i], io.SeekStart); err != nil {
 			return err
 		}
 	}
