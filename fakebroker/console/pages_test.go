@@ -74,7 +74,9 @@ func TestATopicIsCreatedAndChanged(t *testing.T) {
 			s.shows("/topics/orders", kept)
 		}
 		require.Contains(s, s.post(400, "/create", "topic", "many", "partitions", "1,5"), "only between thousands")
-		require.Contains(s, s.post(400, "/create", "topic", "many", "partitions", "20,000"), "at most 10,000")
+		for _, n := range []string{"10,000", "20,000"} {
+			require.Contains(s, s.post(400, "/create", "topic", "many", "partitions", n), "at most 9,999")
+		}
 	})
 }
 

@@ -128,9 +128,11 @@ func (v *view) create() (actionResult, error) {
 	if v.form("compact") != "" {
 		t.Configs = map[string]string{"cleanup.policy": "compact"}
 	}
-	const kafkaLimit = 10_000
-	if _, err := v.c.admin.CreateTopics(v.ctx(), t); errors.Is(err, errcode.PolicyViolation) && partitions > kafkaLimit {
-		return actionResult{}, badRequest("%s partitions are too many: Kafka creates at most %s at a time", number(partitions), number(kafkaLimit))
+	const kafkaLimit = 10_000 // metadata records: one for the topic, and one for each partition and config
+	most := kafkaLimit - 1 - len(t.Configs)
+	if _, err := v.c.admin.CreateTopics(v.ctx(), t); errors.Is(err, errcode.PolicyViolation) && t.Partitions > most {
+		return actionResult{}, badRequest("%s partitions are too many: Kafka creates this topic with at most %s",
+			number(partitions), number(most))
 	} else if err != nil {
 		return actionResult{}, err
 	}

@@ -14,8 +14,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 func TestNumbersInFlagsAreDecimal(t *testing.T) {
@@ -89,6 +91,40 @@ func TestANameCannotControlTheTerminal(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(onTerminal(t, "groups", "list", "-o", "json")), &listed))
 	require.Equal(t, group, listed[0].Group, "JSON loses nothing")
 	require.Equal(t, "\x1b[31mred\n", onTerminal(t, "consume", "orders", "-e"), "record data is not a name")
+}
+
+func TestALineEndInANameDoesNotBreakAnError(t *testing.T) {
+	const name, shown = "bill\nottla: ing", `bill\nottla: ing`
+	k := startBroker(t, fakebroker.Topic("orders", 1))
+	k.commit(t, name, "orders", 0)
+	k.join(t, name, "one", "orders", 0)
+	for _, args := range [][]string{
+		{"groups", "delete", name, "--yes"},
+		{"groups", "reset-offsets", name, "--to-earliest", "--execute"},
+		{"topics", "describe", name},
+		{"users", "delete", name},
+	} {
+		screen := onTerminal(t, args...)
+		require.Contains(t, screen, shown, args)
+		require.NotContains(t, screen, name, args)
+	}
+	// These names come from the cluster, not from the command line.
+	err := cli.JoinErrors([]error{
+		&admin.Error{Op: "delete group", What: name, Code: errcode.NonEmptyGroup, Message: name},
+		fmt.Errorf("member %s: %w\nottla: advice", "m", fmt.Errorf("client %s: %w", name, fs.ErrClosed))})
+	require.Equal(t, "delete group "+shown+": NON_EMPTY_GROUP: "+shown+"\nottla: member m: client "+shown+
+		": file already closed\nottla: advice", cli.ErrorText(err, []string{"-k", "\n"}))
+}
+
+func TestTooManyPartitionsAreRefusedWithTheNumber(t *testing.T) {
+	startBroker(t, fakebroker.Topic("orders", 1))
+	for _, line := range []string{"create big:10000", "create a b:1,000,000", "ensure big:20000",
+		"alter orders -p 10002"} {
+		errs := fails(t, cli.ExitFailed, strings.Fields("topics "+line)...)
+		require.Equal(t, 1, strings.Count(errs, "at most 10,000 partitions"), errs)
+	}
+	succeeds(t, "topics", "create", "big:9999", "--dry-run")
+	succeeds(t, "topics", "alter", "orders", "-p", "10001", "--dry-run")
 }
 
 func TestEscapingKeepsACharacterThatTwoWritesSplit(t *testing.T) {

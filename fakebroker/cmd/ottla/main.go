@@ -116,7 +116,7 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
 			return cli.ExitInterrupted // the user needs no message about their own Ctrl-C
 		}
-		fmt.Fprintf(io.Err, "ottla: %v\n", err)
+		fmt.Fprintf(io.Err, "ottla: %s\n", cli.ErrorText(err, args))
 		return cli.ExitCode(err)
 	}
 	return cli.ExitOK
