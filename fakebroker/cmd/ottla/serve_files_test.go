@@ -96,15 +96,23 @@ func TestServeTakesTheFileOfAnOldNode(t *testing.T) {
 	}
 }
 
+// Commands choose these warnings of the client by their words, so there is a case for each wording.
 func TestCommandsSayWhichPropertiesHaveNoEffect(t *testing.T) {
 	s := startServe(t)
 	for property, want := range map[string]string{
 		"socket.keepalive.enable=true": "are ignored: socket.keepalive.enable", "ssl.ca.location=ca.pem": "does not encrypt",
 		"bootstrap.servers=SSL://" + s.addr: "set security.protocol=SSL",
+		"metrics.num.samples=3":             "metrics.num.samples is ignored",
 	} {
 		args := []string{"topics", "list", "-X", "bootstrap.servers=" + s.addr, "-X", property}
 		code, _, errs := command(t, args...)
 		require.Zero(t, code, errs)
 		require.Contains(t, errs, want)
 	}
+	t.Setenv("OTTLA_CONFIG_DIR", t.TempDir())
+	code, _, errs := typed(t, "", "profiles", "set", "old", "-b", s.addr, "-X", "security.protocol=SSL",
+		"-X", "ssl.enabled.protocols=TLSv1.2,TLSv1", "-X", "metadata.max.age.ms=500")
+	require.Zero(t, code, errs)
+	require.Contains(t, errs, "are left out: TLSv1\n")
+	require.NotContains(t, errs, "metadata.max.age.ms", "advice for services")
 }
