@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -84,7 +85,7 @@ func New(c Config) (sasl.Mechanism, error) {
 // loadKeyTab reads a keytab and checks that it has the principal. The KDC's error for a missing key would be vague.
 func loadKeyTab(file, name, realm string) (keys *keytab.Keytab, err error) {
 	defer recovered(&err, file)
-	b, err := os.ReadFile(file)
+	b, err := readFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("the keytab %s cannot be read: %w", file, err)
 	}
@@ -102,6 +103,23 @@ func loadKeyTab(file, name, realm string) (keys *keytab.Keytab, err error) {
 		}
 	}
 	return nil, fmt.Errorf("the keytab %s has no key for %s@%s; it has %s", file, name, realm, cmp.Or(strings.Join(has, ", "), "none"))
+}
+
+// maxFileSize is far above any keytab or ticket cache. It stops a data file or a device that was named by mistake.
+const maxFileSize = 16 << 20
+
+// readFile is os.ReadFile with a limit.
+func readFile(name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
+	if len(b) > maxFileSize {
+		return nil, fmt.Errorf("it is larger than the limit of %d MiB: is this the right file?", maxFileSize>>20)
+	}
+	return b, err
 }
 
 // recovered turns a panic into an error: gokrb5 does not check the lengths in damaged files.

@@ -150,7 +150,15 @@ func TestConfigurationsThatCannotWork(t *testing.T) {
 	conf := newKDC(t).config(t)
 	damaged := filepath.Join(t.TempDir(), "damaged")
 	require.NoError(t, os.WriteFile(damaged, []byte{5, 2, 0, 0, 0, 90, 0, 1, 0, 100}, 0o600))
+	huge := filepath.Join(t.TempDir(), "huge")
+	require.NoError(t, os.WriteFile(huge, nil, 0o600))
+	require.NoError(t, os.Truncate(huge, maxFileSize))
+	_, err := readFile(huge)
+	require.NoError(t, err)
+	require.NoError(t, os.Truncate(huge, 4*maxFileSize))
 	for says, change := range map[string]func(*Config){
+		"read: it is larger than the limit of 16 MiB":  func(c *Config) { c.KeyTab = huge },
+		"(kinit writes it): it is larger than":         func(c *Config) { c.Cache = huge },
 		"a principal is needed":                        func(c *Config) { c.Principal = "" },
 		"a keytab, a password or a ticket cache":       func(c *Config) { c.Password = "" },
 		"the keytab " + damaged:                        func(c *Config) { c.KeyTab = damaged },

@@ -101,7 +101,11 @@ func (m *mechanism) logIn(ctx context.Context) (ticket, error) {
 func (m *mechanism) readCache() (t ticket, err error) {
 	file := strings.TrimPrefix(m.Cache, "FILE:")
 	defer recovered(&err, file)
-	cache, err := credentials.LoadCCache(file)
+	cache := new(credentials.CCache)
+	b, err := readFile(file)
+	if err == nil {
+		err = cache.Unmarshal(b)
+	}
 	if err != nil {
 		return t, fmt.Errorf("the ticket cache %s cannot be read (kinit writes it): %w", file, err)
 	}

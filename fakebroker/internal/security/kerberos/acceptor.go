@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -65,7 +66,7 @@ func readKeys(file string) (keys *keytab.Keytab, err error) {
 			keys, err = nil, fmt.Errorf("the key tab %s is damaged", file)
 		}
 	}()
-	b, err := os.ReadFile(file)
+	b, err := readFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("the key tab %s cannot be read: %w", file, err)
 	}
@@ -73,6 +74,23 @@ func readKeys(file string) (keys *keytab.Keytab, err error) {
 		return nil, fmt.Errorf("the key tab %s is damaged", file)
 	}
 	return keys, nil
+}
+
+// maxFileSize is far above any keytab. It stops a data file or a device that was named by mistake.
+const maxFileSize = 16 << 20
+
+// readFile is os.ReadFile with a limit.
+func readFile(name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
+	if len(b) > maxFileSize {
+		return nil, fmt.Errorf("it is larger than the limit of %d MiB: is this the right file?", maxFileSize>>20)
+	}
+	return b, err
 }
 
 // current returns the keys. It reads a keytab again that has changed, and keeps the old keys if that fails.

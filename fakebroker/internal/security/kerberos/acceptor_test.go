@@ -178,6 +178,12 @@ func TestKeyTabsThatCannotWork(t *testing.T) {
 	require.NoError(t, os.WriteFile(s.file, []byte{5, 2, 0, 0, 0, 90, 0, 1, 0, 100}, 0o600))
 	_, err = New(s.conf(t))
 	require.ErrorContains(t, err, s.file)
+	require.NoError(t, os.Truncate(s.file, maxFileSize))
+	_, err = readFile(s.file)
+	require.NoError(t, err)
+	require.NoError(t, os.Truncate(s.file, 4*maxFileSize))
+	_, err = New(s.conf(t))
+	require.ErrorContains(t, err, "larger than the limit of 16 MiB")
 }
 
 // A new key of the broker counts as soon as it is in the key tab.
