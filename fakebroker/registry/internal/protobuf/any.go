@@ -13,8 +13,12 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// maxValueDepth limits the nesting of a record. Each level of Any is parsed again, so depth costs quadratic time.
-const maxValueDepth = 1000
+const (
+	// maxValueDepth limits the nesting of a record.
+	maxValueDepth = 1000
+	// maxAnyDepth limits the nesting of Any. Each level holds a copy of the bytes below it.
+	maxAnyDepth = 16
+)
 
 // anyTypes finds the message type in a google.protobuf.Any, for one record.
 //
@@ -46,6 +50,17 @@ func (t *anyTypes) FindMessageByURL(url string) (protoreflect.MessageType, error
 	return new(wrapperspb.BytesValue).ProtoReflect().Type(), nil
 }
 
+// knownTypes resolves the same types as anyTypes, but reports the others as missing.
+type knownTypes struct{ *anyTypes }
+
+// FindMessageByURL implements protoregistry.MessageTypeResolver.
+func (t knownTypes) FindMessageByURL(url string) (protoreflect.MessageType, error) {
+	if found := t.find(url); found != nil {
+		return found, nil
+	}
+	return nil, protoregistry.NotFound
+}
+
 // wrapUnknown puts the bytes of each Any of an unknown type into a BytesValue.
 func (t *anyTypes) wrapUnknown(m protoreflect.Message) error {
 	return t.rewrite(m, func(url string, value []byte) (_ string, _ []byte, err error) {
@@ -73,7 +88,7 @@ func (t *anyTypes) unwrapUnknown(m protoreflect.Message) error {
 
 // rewrite changes each Any in m that is not empty, also those inside another Any.
 func (t *anyTypes) rewrite(m protoreflect.Message, change func(url string, value []byte) (string, []byte, error)) error {
-	return protorange.Options{Resolver: t.Resolver}.Range(m, func(path protopath.Values) error {
+	return protorange.Options{Resolver: knownTypes{t}}.Range(m, func(path protopath.Values) error {
 		if path.Len() > maxValueDepth {
 			return fmt.Errorf("the value is nested more than %d levels deep", maxValueDepth)
 		}
@@ -88,11 +103,24 @@ func (t *anyTypes) rewrite(m protoreflect.Message, change func(url string, value
 		if !packed.Has(urlField) {
 			return nil
 		}
+		if anyDepth(path.Path) >= maxAnyDepth {
+			return fmt.Errorf("the value has more than %d levels of Any", maxAnyDepth)
+		}
 		url, value, err := change(packed.Get(urlField).String(), packed.Get(valueField).Bytes())
 		packed.Set(urlField, protoreflect.ValueOfString(url))
 		packed.Set(valueField, protoreflect.ValueOfBytes(value))
 		return err
 	}, nil)
+}
+
+// anyDepth returns how many values of Any a path has unpacked.
+func anyDepth(path protopath.Path) (n int) {
+	for _, step := range path {
+		if step.Kind() == protopath.AnyExpandStep {
+			n++
+		}
+	}
+	return n
 }
 
 func isSingle(f protoreflect.FieldDescriptor, kind protoreflect.Kind) bool {
