@@ -106,6 +106,36 @@ func TestLimits(t *testing.T) {
 	}
 }
 
+func TestTheLargestSchemaAndRequestAreTaken(t *testing.T) {
+	if effort(0, 1) == 0 {
+		t.Skip("needs OTTLA_EFFORT=full")
+	}
+	r := registry.Start(t, fakebroker.Start(t))
+	// Blanks are not stored, so the limit of the topic's records does not apply.
+	pad := func(text string, size int) string { return text + strings.Repeat(" ", size-len(text)) }
+	for _, c := range []struct {
+		request string
+		status  int
+		says    string
+	}{
+		{body(t, "AVRO", pad(`"int"`, 2<<20)), http.StatusOK, `"id":1`},
+		{body(t, "AVRO", pad(`"int"`, 2<<20+1)), http.StatusUnprocessableEntity, "2097152"},
+		{pad(body(t, "AVRO", `"int"`), 8<<20), http.StatusOK, `"id":1`},
+		{pad(body(t, "AVRO", `"int"`), 8<<20+1), http.StatusUnprocessableEntity, "8388608"},
+		{pad(body(t, "AVRO", `"int"`), 64<<20), http.StatusUnprocessableEntity, "8388608"},
+	} {
+		most := 128 << 20
+		if len(c.request) > 8<<20 {
+			most = 1 << 20 // it is refused unread
+		}
+		require.Less(t, allocatedBytes(func() {
+			status, response := call(r, "POST", "/subjects/s/versions", c.request)
+			require.Equal(t, c.status, status, response)
+			require.Contains(t, response, c.says)
+		}), uint64(most), "%d bytes", len(c.request))
+	}
+}
+
 func TestAChainOfReferencesEndsAtOneHundred(t *testing.T) {
 	r := registry.Start(t, fakebroker.Start(t))
 	register(t, r, "s0", "JSON", `true`)

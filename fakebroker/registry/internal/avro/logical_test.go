@@ -137,6 +137,31 @@ func TestProblemsOfASharedTypeAreLimited(t *testing.T) {
 	require.Len(t, nested("int").CanRead(nested("long")), schema.MaxProblems)
 }
 
+// The reader finds each type only by an alias, so it tries half of its branches on average.
+func TestAComparisonEndsAtItsLimitOfPairs(t *testing.T) {
+	if os.Getenv("OTTLA_EFFORT") != "full" {
+		t.Skip("needs OTTLA_EFFORT=full")
+	}
+	union := func(n int, branch string) *Schema {
+		branches := make([]string, n)
+		for i := range branches {
+			branches[i] = fmt.Sprintf(`{"type":"fixed","size":1,`+branch+`}`, i)
+		}
+		s, err := Parse("["+strings.Join(branches, ",")+"]", nil)
+		require.NoError(t, err)
+		return s
+	}
+	compare := func(n int) []schema.Problem {
+		return union(n, `"name":"New%d","aliases":["Old%[1]d"]`).CanRead(union(n, `"name":"Old%d"`))
+	}
+	require.Empty(t, compare(445), "99,681 pairs")
+	for _, n := range []int{446, 2000} {
+		problems := compare(n)
+		require.Len(t, problems, 1)
+		require.Equal(t, "TOO_LARGE", problems[0].Rule)
+	}
+}
+
 func TestAnotherRegistrysInvalidDefaultDoesNotHideRecords(t *testing.T) {
 	s, err := Stored(`{"type":"record","name":"my-record","fields":[{"name":"v","type":"int","default":null}]}`, nil)
 	require.NoError(t, err)
