@@ -59,6 +59,8 @@ func (r *Registry) mux() http.Handler {
 		"PUT /mode/{name}":                                       r.putMode,
 		"DELETE /mode":                                           r.deleteMode,
 		"DELETE /mode/{name}":                                    r.deleteMode,
+		"GET /v1/metadata/id":                                    r.clusterIDs,
+		"GET /v1/metadata/version":                               serverVersion,
 		"GET /contexts":                                          r.listContexts,
 		"DELETE /contexts/{context}":                             r.deleteContext,
 		"GET /associations/resources/{cluster}/{resource}":       noAssociations,

@@ -14,6 +14,7 @@ import (
 // Registry is a schema registry. It is an http.Handler: serve it with net/http, at any path that http.StripPrefix removes.
 type Registry struct {
 	cfg            Config
+	client         *client.Client
 	catalog        *catalog.Catalog
 	log            *topic.Log
 	parsed         parsedSchemas
@@ -29,7 +30,7 @@ func New(ctx context.Context, cl *client.Client, opts ...Option) (*Registry, err
 	if err != nil {
 		return nil, err
 	}
-	r := &Registry{cfg: cfg, catalog: catalog.New()}
+	r := &Registry{cfg: cfg, client: cl, catalog: catalog.New()}
 	r.routes = r.mux()
 	if r.log, err = topic.Open(ctx, cl, cfg.Topic, r.catalog.Apply, cfg.Logger); err != nil {
 		return nil, fmt.Errorf("registry: %w", err)
