@@ -31,7 +31,8 @@
 // Each command has --help. The manual is in fakebroker/docs:
 //
 //   - cli.md: connecting, authentication, profiles, daily jobs, output, exit codes, and the habits of other tools
-//   - running.md and configuration.md: brokers on one machine or several, TLS, SASL and ACLs
+//   - running.md and configuration.md: brokers on one machine or several, compose files, TLS, SASL and ACLs
+//   - registry.md, console.md and limits.md
 //
 // # Everything for development
 //
@@ -43,18 +44,9 @@
 //
 // All parts answer when these lines appear. If a port is taken, nothing starts and the exit code is 1.
 //
-// The command reads the environment variables of the usual Kafka images; 'ottla dev --help' lists them. Containers and other machines can
-// connect with --listen 0.0.0.0. Each client is told the address that it connected to, so advertised.listeners is not needed. Only
-// behind a port mapping or a tunnel, set KAFKA_ADVERTISED_LISTENERS to the address that clients see.
-//
-// # A secured broker
-//
-// This one has TLS, logins and ACLs. It makes the certificates, and prints the properties that clients need:
-//
-//	ottla serve --tls certificates --sasl @users.txt --acl --superuser admin
-//
-// The file users.txt has a line USER:PASSWORD for each user. So no password is on the command line, where others can read it. The
-// variable OTTLA_SASL can have the same lines.
+// With --listen 0.0.0.0 each client is told the address that it connected to, so advertised.listeners is not needed.
+// Only behind a port mapping or a tunnel, set KAFKA_ADVERTISED_LISTENERS to the address that clients see.
+// 'ottla dev --help' lists the variables.
 //
 // # Tools at a controller
 //
@@ -71,21 +63,16 @@
 // line of each node. Kill a node, watch your clients, and start it again with that line. Ctrl-C stops the nodes that the command has started.
 // As at Apache Kafka, a node that was killed waits up to 9 s for its old session to end (broker.session.timeout.ms).
 //
-// To lose a disk, stop a node and empty its folder. It then copies everything from the others.
-// With --brokers, a start is refused unless most controllers still have their data.
+// To lose a disk, stop a node and empty its folder. With --brokers, a start is refused unless most controllers still
+// have their data.
 //
-// On several machines, start each node yourself. All get the same --voters. A node that is not in the list is only a broker, and
-// --roles controller makes one that is only a controller:
+// # Several machines
 //
-//	ottla serve --node-id 1 --data node-1 --voters 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093
-//	ottla serve --node-id 4 --data node-4 --voters 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093 --host kafka-4
+// Start each node as running.md shows. No folder has to be formatted. A new cluster waits for all its voters, so that
+// two missing mounts cannot found a second one. --roles controller makes a node that is only a controller.
 //
-// No folder has to be formatted. A new cluster starts when all its voters run, so that two missing mounts cannot found a second one.
-// fakebroker/docs/running.md explains founding, new disks, removing a broker, and the lines of the log.
-//
-// --tls, --sasl and --acl also secure what nodes say to each other. They log in as the first user, who must be a --superuser, and trust
-// DIR/ca.pem. So give all nodes the same users, and copy the folder of --tls from the first one: a new certificate has all hosts that its flags
-// name. For anything else, give each node a server.properties as for Apache Kafka.
+// --tls, --sasl and --acl also secure what nodes say to each other. They trust DIR/ca.pem, and a new certificate has
+// all hosts that the flags name. For anything else, give each node a server.properties as for Apache Kafka.
 //
 // Nodes of Ottla and of Apache Kafka 4.4 can be in one cluster. To replace one, stop it, and run 'ottla serve' with its server.properties. Wait
 // until all replicas are in sync before you take the next one. The way back is the same.
@@ -115,8 +102,6 @@
 //	ottla quorum remove-voter 1 --execute
 //
 // With --config controller.quorum.auto.join.enable=true a controller adds itself. Stop such a controller before you remove it.
-//
-// A new cluster can be dynamic from the start: give its first node --controller without --join. Add --join when there are other voters.
 //
 // # Coming from ZooKeeper
 //
