@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// remove deletes a topic, and reports whether it exists an hour later.
+// comesBack deletes a topic, and reports whether it exists an hour later.
 func comesBack(t *testing.T, k *fakebroker.Cluster, topic string, meanwhile func()) bool {
 	other, err := client.New(client.Cluster(k), client.AutoCreateTopics(false))
 	require.NoError(t, err)

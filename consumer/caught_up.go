@@ -97,7 +97,7 @@ func (w *catchingUp) checkEnds(ctx context.Context) error {
 	return nil
 }
 
-// behind describes what CaughtUp is still waiting for, for its error.
+// describeLag describes what CaughtUp is still waiting for, for its error.
 func (w *catchingUp) describeLag() string {
 	parts := w.c.Partitions()
 	for _, p := range parts {

@@ -107,7 +107,7 @@ func (c *claim) done() position {
 	return c.work.Frontier()
 }
 
-// pass moves the committable position up to the reader's position when no record is outstanding. That skips transaction
+// advanceFrontier moves the committable position up to the reader's position when no record is outstanding. That skips transaction
 // markers and compacted records. It is safe because fetched records are offered to the handlers under g.mu. Do not call
 // it after a drain has dropped offered records. g.mu is held.
 func (c *claim) advanceFrontier() {
@@ -147,7 +147,7 @@ func (c *claim) stop(cause error) {
 	c.signal()
 }
 
-// forget drops the records that wait for handlers, after the position has moved. g.mu is held.
+// dropWork drops the records that wait for handlers, after the position has moved. g.mu is held.
 func (c *claim) dropWork() {
 	if c.work != nil {
 		c.work.Restart()
@@ -157,7 +157,7 @@ func (c *claim) dropWork() {
 	}
 }
 
-// weigh applies backpressure after each change of c.work. It pauses the partition when its buffer is full, and resumes
+// updateThrottle applies backpressure after each change of c.work. It pauses the partition when its buffer is full, and resumes
 // it when half of the buffer is free. g.mu is held.
 func (c *claim) updateThrottle() {
 	c.charge(c.work.Bytes())
@@ -176,7 +176,7 @@ func (c *claim) charge(bytes int) {
 	c.charged = bytes
 }
 
-// steer pauses the partition if the application or backpressure requires it, and resumes it otherwise. g.mu is held.
+// syncPause pauses the partition if the application or backpressure requires it, and resumes it otherwise. g.mu is held.
 func (c *claim) syncPause() {
 	switch {
 	case !c.reading():

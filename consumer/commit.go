@@ -131,7 +131,7 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	return c.CommitOffsets(ctx, offsets)
 }
 
-// gone returns why the claim can no longer commit, or nil if it can.
+// goneErr returns why the claim can no longer commit, or nil if it can.
 func (c *claim) goneErr() error {
 	c.g.mu.Lock()
 	defer c.g.mu.Unlock()
@@ -208,7 +208,7 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 	return offsets
 }
 
-// news returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a manual
+// uncommitted returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a manual
 // commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.mu is held.
 func (c *claim) uncommitted() (p position, uncommitted bool) {
 	p = c.done()
@@ -224,10 +224,10 @@ func (c *claim) uncommitted() (p position, uncommitted bool) {
 // would drop the metadata.
 const repeatAfter = 90 * time.Second
 
-// repeats reports whether the last commit is due to be repeated; see repeatAfter. g.mu is held.
+// repeatDue reports whether the last commit is due to be repeated; see repeatAfter. g.mu is held.
 func (c *claim) repeatDue() bool { return !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt) }
 
-// stored records that the offsets were committed.
+// noteCommitted records that the offsets were committed.
 func (g *group) noteCommitted(offsets map[TopicPartition]Offset) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -52,7 +52,7 @@ var errStopped = errors.New("stopped by a handler's failure")
 // pumpRecords is how many records the pump decodes before it offers them.
 const pumpRecords = 128
 
-// drive runs an engine until ctx ends, the consumer is closed, or a handler fails permanently. It then waits for the
+// runEngine runs an engine until ctx ends, the consumer is closed, or a handler fails permanently. It then waits for the
 // handlers and commits what they have finished. It rewinds each partition to that offset, so that the next reader
 // misses nothing.
 func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
@@ -164,7 +164,7 @@ func (e *engine) attach(cl *claim) {
 	}
 }
 
-// room returns how many unfinished records and bytes one claim may buffer. RunBatches needs space for all running
+// bufferLimits returns how many unfinished records and bytes one claim may buffer. RunBatches needs space for all running
 // batches and one more.
 func (e *engine) bufferLimits() (records, bytes int) {
 	bytes = e.g.c.cfg.MaxPartitionBytes
@@ -235,7 +235,7 @@ func (e *engine) pump(ctx context.Context) error {
 	}
 }
 
-// failed handles a fetch error of one partition. Serve passes it to that partition's handler. Run logs it, and ends if
+// handlePartitionError handles a fetch error of one partition. Serve passes it to that partition's handler. Run logs it, and ends if
 // the partition is halted, the member has stalled, or FailFast is set.
 func (e *engine) handlePartitionError(f *fetch.Failed) error {
 	err := e.g.c.partitionError(f)

@@ -152,7 +152,7 @@ func (c *Consumer) joined() (*group, membership, error) {
 	return c.group, c.group.member, nil
 }
 
-// ended is called when the member ends. A non-nil error ends the current or next reading loop.
+// onMemberEnd is called when the member ends. A non-nil error ends the current or next reading loop.
 func (g *group) onMemberEnd(err error) {
 	if err == nil {
 		return
@@ -188,13 +188,13 @@ func (g *group) spawn(f func()) bool {
 	return true
 }
 
-// poke wakes all goroutines in waitUntil. g.mu is held.
+// broadcast wakes all goroutines in waitUntil. g.mu is held.
 func (g *group) broadcast() {
 	close(g.changed)
 	g.changed = make(chan struct{})
 }
 
-// until waits until holds returns true, and returns false if ctx ends first. It calls holds under g.mu after each
+// waitUntil waits until holds returns true, and returns false if ctx ends first. It calls holds under g.mu after each
 // broadcast.
 func (g *group) waitUntil(ctx context.Context, holds func() bool) bool {
 	for {

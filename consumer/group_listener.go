@@ -181,7 +181,7 @@ func (g *group) releaseClaims(claims []*claim, cause error) {
 	g.commitFinal(claims, cause)
 }
 
-// released reports revoked partitions: as events, in the log, and to OnRevoked.
+// notifyRevoked reports revoked partitions: as events, in the log, and to OnRevoked.
 func (g *group) notifyRevoked(parts []TopicPartition) {
 	for _, tp := range parts {
 		g.note(machine.NoticeRevoked, tp, "", nil)
@@ -205,7 +205,7 @@ func callIsolated(f func()) {
 	<-done
 }
 
-// last makes the final commit for revoked claims, and ends them.
+// commitFinal makes the final commit for revoked claims, and ends them.
 func (g *group) commitFinal(claims []*claim, cause error) {
 	offsets := map[TopicPartition]Offset{}
 	g.autoCommitMu.Lock() // lets an automatic commit with older offsets be queued first

@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// begin finds the start offsets of new claims and starts fetching. The target of a Seek wins, then the committed
+// startClaims finds the start offsets of new claims and starts fetching. The target of a Seek wins, then the committed
 // offset, then Config.From. It retries until it succeeds or the claims are gone.
 func (g *group) startClaims(claims []*claim) {
 	pause := client.DefaultConfig().RetryBackoff
@@ -39,7 +39,7 @@ func (g *group) startClaims(claims []*claim) {
 	}
 }
 
-// attempt calls resolve, and cancels it once none of the claims is starting any more.
+// tryResolve calls resolve, and cancels it once none of the claims is starting any more.
 func (g *group) tryResolve(claims []*claim) (err error, stopped bool) {
 	ctx, cancel := context.WithCancel(g.ctx)
 	defer cancel()
@@ -104,7 +104,7 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	return g.startWithoutOffset(ctx, fresh)
 }
 
-// first starts claims that have no committed offset. If From depends on the time of the lookup (Latest, or a time), the
+// startWithoutOffset starts claims that have no committed offset. If From depends on the time of the lookup (Latest, or a time), the
 // offset is committed before the first fetch. Otherwise a crash before the first commit would restart at a later
 // offset, and skip the records in between.
 func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
@@ -183,7 +183,7 @@ func (g *group) firstOffsets(ctx context.Context, timestamps map[TopicPartition]
 	return out, nil
 }
 
-// read starts fetching a claim's partition. g.mu is held.
+// startReading starts fetching a claim's partition. g.mu is held.
 func (g *group) startReading(c *claim, from where, committed position) {
 	if !c.state.Step(machine.ClaimResolved).Read {
 		return

@@ -154,7 +154,7 @@ func (in *intake) Err() error {
 // span is a range of positions in a partition.
 type span struct{ from, to position }
 
-// taken returns the range of records that the open transaction has consumed. While the target of a Seek is being looked
+// txnSpan returns the range of records that the open transaction has consumed. While the target of a Seek is being looked
 // up there is no position, so it returns the range from before the Seek. g.mu is held.
 func (c *claim) txnSpan() span {
 	c.followTopic()

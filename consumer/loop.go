@@ -11,7 +11,7 @@ import (
 // This file has what Records, Batches and Poll share. In a group they track the records in progress. A delivered record
 // is done when the application requests more. A partition is released only when none of its records is in progress.
 
-// ended returns the cause if ctx has ended, for calls that request records. Such a call still marks the records of the
+// checkReadContext returns the cause if ctx has ended, for calls that request records. Such a call still marks the records of the
 // previous one as done.
 func (c *Consumer) checkReadContext(ctx context.Context) error {
 	if ctx.Err() == nil {
@@ -24,7 +24,7 @@ func (c *Consumer) checkReadContext(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// before returns an error that names op if ctx has ended. It marks no records as done.
+// checkContext returns an error that names op if ctx has ended. It marks no records as done.
 func (c *Consumer) checkContext(ctx context.Context, op string) error {
 	switch {
 	case ctx.Err() == nil:
@@ -97,12 +97,12 @@ func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.
 	return c.reader.Next(ctx, wait)
 }
 
-// more returns the next batch within one Poll. It marks nothing as done.
+// nextInPoll returns the next batch within one Poll. It marks nothing as done.
 func (c *Consumer) nextInPoll(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
 	return c.reader.Next(ctx, wait)
 }
 
-// hold records that a batch is about to be delivered; how says which of its records then count as in progress. While
+// trackDelivery records that a batch is about to be delivered; how says which of its records then count as in progress. While
 // transactions commit the offsets, all of them do, until their transaction ends.
 func (c *Consumer) trackDelivery(g *fetch.Reading, how fetch.Holds) *incarnation {
 	if c.group == nil {
@@ -130,7 +130,7 @@ func (c *Consumer) trackDelivery(g *fetch.Reading, how fetch.Holds) *incarnation
 	return cl.incarnation
 }
 
-// release marks all delivered records as done, and rejoins the group after a stall. The caller has the reader.
+// markDoneAndRejoin marks all delivered records as done, and rejoins the group after a stall. The caller has the reader.
 func (c *Consumer) markDoneAndRejoin() {
 	if c.group.left.Load() {
 		c.group.rejoinAfterStall()
@@ -138,7 +138,7 @@ func (c *Consumer) markDoneAndRejoin() {
 	c.markDone()
 }
 
-// unhold marks all delivered records as done. The caller has the reader.
+// markDone marks all delivered records as done. The caller has the reader.
 func (c *Consumer) markDone() {
 	g := c.group
 	g.ticks.Add(1)
@@ -170,7 +170,7 @@ func (c *Consumer) markDone() {
 	}
 }
 
-// entered records that the calling goroutine has started to read.
+// noteReader records that the calling goroutine has started to read.
 func (g *group) noteReader() {
 	id := goroutineID()
 	g.mu.Lock()
@@ -178,7 +178,7 @@ func (g *group) noteReader() {
 	g.mu.Unlock()
 }
 
-// back rejoins the group if the member left it because of a stall.
+// rejoinAfterStall rejoins the group if the member left it because of a stall.
 func (g *group) rejoinAfterStall() {
 	if g.left.CompareAndSwap(true, false) {
 		m := g.current()
@@ -186,7 +186,7 @@ func (g *group) rejoinAfterStall() {
 	}
 }
 
-// abandoned records that the last loop has ended during Close. Its last record stays unfinished, and Close need not
+// markIdle records that the last loop has ended during Close. Its last record stays unfinished, and Close need not
 // wait for it.
 func (g *group) markIdle() {
 	g.mu.Lock()

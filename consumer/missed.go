@@ -18,7 +18,7 @@ type missed struct {
 	cause    error
 }
 
-// miss records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is held.
+// noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is held.
 func (c *claim) noteMissed(cause error) {
 	g := c.g
 	if c.cell == nil || c.missed || g.intake != nil || c.work != nil && g.cfg.AutoCommit {

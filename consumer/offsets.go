@@ -133,7 +133,7 @@ func (c *Consumer) listOffsetsAt(ctx context.Context, op string, level Isolation
 	return found, nil
 }
 
-// bounded adds default.api.timeout.ms to ctx, unless it has a deadline. The result also ends with Close.
+// withAPITimeout adds default.api.timeout.ms to ctx, unless it has a deadline. The result also ends with Close.
 func (c *Consumer) withAPITimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(c.driver.Context(), func() { end(ErrClosed) })

@@ -43,7 +43,7 @@ type topicSnapshot struct {
 	partitions int32
 }
 
-// look records the current metadata of the named topics in the background; nil means all topics. On its first call, a
+// snapshot records the current metadata of the named topics in the background; nil means all topics. On its first call, a
 // member also fetches the group's offsets. group.mu is held.
 func (o *origins) snapshot(names []string) {
 	if !o.g.c.cfg.From.Relative() || o.g.closed {

@@ -159,7 +159,7 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 	return r.c.Commit(ctx)
 }
 
-// back returns the record to send for a dead letter, or false to skip it.
+// recordToSend returns the record to send for a dead letter, or false to skip it.
 func (r *redrive) recordToSend(dead Record) (producer.Record, bool) {
 	if r.wanted != nil && !r.wanted(dead) {
 		return producer.Record{}, false

@@ -55,7 +55,7 @@ func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, 
 	return c.run(ctx, plan{run: &o, batch: handle})
 }
 
-// ripe reports whether a batch should start now: it is full, has waited for BatchWait, or a partition is being revoked.
+// batchDue reports whether a batch should start now: it is full, has waited for BatchWait, or a partition is being revoked.
 // Otherwise it sets the alarm. g.mu is held.
 func (e *engine) batchDue() bool {
 	records, bytes := 0, 0

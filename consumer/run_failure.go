@@ -29,7 +29,7 @@ type outcome struct {
 // errUntried marks records in a BatchErrors that the application's handler did not get. They are rescheduled at once.
 var errUntried = errors.New("not tried")
 
-// judge decides what happens to the records of a handler call that returned err.
+// handleFailure decides what happens to the records of a handler call that returned err.
 func (e *engine) handleFailure(ctx context.Context, call []job, err error, o *outcome) {
 	o.conclusive = true
 	var each []retry.Failure
@@ -52,7 +52,7 @@ func (e *engine) handleFailure(ctx context.Context, call []job, err error, o *ou
 	e.routeRecords(ctx, call, slices.Repeat([]retry.Failure{f}, len(call)), false, o)
 }
 
-// stays reports whether a failed record is retried in memory, instead of going to a retry or dead-letter topic.
+// retriesInPlace reports whether a failed record is retried in memory, instead of going to a retry or dead-letter topic.
 func (e *engine) retriesInPlace(j *job, f retry.Failure) bool {
 	distant := f.Delay > e.run.RetryBackoffMax && e.run.retryTopics != nil
 	return !f.Permanent && !e.delayed && !distant && j.attempts+1 < e.run.Attempts
@@ -136,7 +136,7 @@ func (e *engine) letterFor(j *job, f retry.Failure) (l producer.Record, ok bool)
 	return letter(&j.rec, e.run.DeadLetter, e.owner.cfg.Group.ID, j.attempts, j.err), e.run.DeadLetter != ""
 }
 
-// move produces the retry records or dead letters of jobs, and marks the acknowledged ones as done. A failed write ends
+// writeLetters produces the retry records or dead letters of jobs, and marks the acknowledged ones as done. A failed write ends
 // Run.
 func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []producer.Record, o *outcome) {
 	for i, lost := range e.letters.write(ctx, letters) {

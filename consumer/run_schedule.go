@@ -80,7 +80,7 @@ func (c *claim) startable() bool {
 	return c.work != nil && c.alive() && c.state.State() <= machine.ClaimDraining && c.handling.Err() == nil
 }
 
-// turn queues a claim that has runnable records, and starts workers for it. With Serve it wakes the claim's handler.
+// schedule queues a claim that has runnable records, and starts workers for it. With Serve it wakes the claim's handler.
 func (e *engine) schedule(cl *claim) {
 	if e.serve != nil {
 		cl.signal()
@@ -109,7 +109,7 @@ func (e *engine) dequeue() *claim {
 	return cl
 }
 
-// reached reports whether at has passed. If not, it sets the alarm for that time.
+// dueOrSetAlarm reports whether at has passed. If not, it sets the alarm for that time.
 func (e *engine) dueOrSetAlarm(at time.Time) bool {
 	wait := time.Until(at)
 	if wait <= 0 {
@@ -125,7 +125,7 @@ func (e *engine) dueOrSetAlarm(at time.Time) bool {
 	return false
 }
 
-// ring is the alarm's callback. It schedules the records that have become due.
+// onAlarm is the alarm's callback. It schedules the records that have become due.
 func (e *engine) onAlarm() {
 	e.g.mu.Lock()
 	defer e.g.mu.Unlock()
@@ -212,7 +212,7 @@ func (e *engine) takeOne(u *unit) {
 	}
 }
 
-// keep schedules the next attempt of unfinished records: at once, after a backoff, or after the outage.
+// requeue schedules the next attempt of unfinished records: at once, after a backoff, or after the outage.
 func (e *engine) requeue(u *unit, o *outcome) {
 	switch {
 	case o.down != nil:

@@ -16,7 +16,7 @@ type worker struct {
 	reported bool
 }
 
-// before reports whether w started its record before other did. Partition and offset break ties.
+// startedBefore reports whether w started its record before other did. Partition and offset break ties.
 func (w *worker) startedBefore(other *worker) bool {
 	if c := w.since.Compare(other.since); c != 0 {
 		return c < 0

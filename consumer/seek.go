@@ -85,7 +85,7 @@ func (g *group) assigned() (list []TopicPartition) {
 	return list
 }
 
-// steered returns the claim that a Seek, Pause or Resume of tp applies to, or nil. g.mu is held.
+// seekTarget returns the claim that a Seek, Pause or Resume of tp applies to, or nil. g.mu is held.
 func (g *group) seekTarget(tp TopicPartition) *claim {
 	c := g.claims[tp]
 	if g.standalone != nil && c != nil && c.revoked() {
@@ -94,7 +94,7 @@ func (g *group) seekTarget(tp TopicPartition) *claim {
 	return c
 }
 
-// each applies a seek, pause or resume to the listed claims. A claim that has not started yet keeps it until it does.
+// applyToEach applies a seek, pause or resume to the listed claims. A claim that has not started yet keeps it until it does.
 func (g *group) applyToEach(list []TopicPartition, event func(TopicPartition) machine.Event) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -124,7 +124,7 @@ func (g *group) applyToEach(list []TopicPartition, event func(TopicPartition) ma
 	return nil
 }
 
-// each applies a seek, pause or resume to the listed partitions. If one of them is not assigned, it changes nothing.
+// applyToEach applies a seek, pause or resume to the listed partitions. If one of them is not assigned, it changes nothing.
 func (c *Consumer) applyToEach(list []TopicPartition, event func(TopicPartition) machine.Event) error {
 	if c.driver.Closed() {
 		return ErrClosed

@@ -53,7 +53,7 @@ func (q *queue) timedOut() error {
 // maxRefused bounds the errors that wait for Confirm or Close.
 const maxRefused = 1000
 
-// answer queues the acknowledgement of a record for its share session to send. q.mu is held.
+// acknowledge queues the acknowledgement of a record for its share session to send. q.mu is held.
 func (q *queue) acknowledge(now time.Time, l *acquisition, kind machine.AnswerKind) {
 	p := l.Item.part
 	if p.Answer(now, l, kind) {

@@ -173,7 +173,7 @@ func (q *queue) fail(err error) {
 	q.broadcast()
 }
 
-// spread moves each assigned partition to the share session of its leader.
+// assignSessions moves each assigned partition to the share session of its leader.
 func (q *queue) assignSessions() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

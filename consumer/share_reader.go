@@ -149,7 +149,7 @@ func (q *queue) pop(now time.Time, r *Record) *acquisition {
 // suspectDeliveries is the delivery count from which brokers deliver a batch in smaller pieces, to isolate a poison pill.
 const suspectDeliveries = 3
 
-// room returns how many records to fetch now. q.mu is held.
+// fetchCount returns how many records to fetch now. q.mu is held.
 func (q *queue) fetchCount() int {
 	if q.closing || q.err != nil || len(q.readers) == 0 {
 		return 0

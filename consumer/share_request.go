@@ -62,7 +62,7 @@ func (s *shareSession) fetch(maxRecords int, fast, hasAcks bool) message.Request
 	return req
 }
 
-// patience returns the MaxWaitMs of the next ShareFetch. Acknowledgements and renewals cannot be sent while a fetch
+// maxWait returns the MaxWaitMs of the next ShareFetch. Acknowledgements and renewals cannot be sent while a fetch
 // waits. Yet the broker may need them before it can deliver more, because a partition has a limited number of locks. So
 // while the member has records, the wait starts at 1 ms and doubles.
 func (s *shareSession) maxWait(hasAcks bool) time.Duration {

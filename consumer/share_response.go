@@ -118,7 +118,7 @@ func (s *shareSession) settle(p *sharedPart, sent time.Time, refused error) {
 	}
 }
 
-// borrow queues the records that a response has acquired from a partition, and handles its fetch error.
+// addAcquired queues the records that a response has acquired from a partition, and handles its fetch error.
 func (s *shareSession) addAcquired(p *sharedPart, r shareResult) {
 	q := s.q
 	if errors.Is(r.failed, errcode.NotLeaderOrFollower) { // acquisition locks do not survive a leader change

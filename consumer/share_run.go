@@ -103,7 +103,7 @@ type sharedOutage struct {
 	probing bool // one worker probes; the others wait
 }
 
-// outlast keeps a record and retries call until the outage ends, because a release would raise the delivery count. It
+// waitOutOutage keeps a record and retries call until the outage ends, because a release would raise the delivery count. It
 // returns the first result that is not an outage. If the lock is lost or the consumer closes first, it returns the last
 // result.
 func (q *queue) waitOutOutage(ctx context.Context, o *sharedOutage, tp TopicPartition, f retry.Failure, call func() error) retry.Failure {

@@ -66,7 +66,7 @@ func (s *shareSession) wakeUp() {
 	}
 }
 
-// owe counts a new acknowledgement, and makes sure that it is sent within ackLinger.
+// scheduleAck counts a new acknowledgement, and makes sure that it is sent within ackLinger.
 func (s *shareSession) scheduleAck(now time.Time, kind machine.AnswerKind) {
 	if s.given++; s.due.IsZero() || kind == machine.Renew {
 		s.due = now.Add(ackLinger)

@@ -81,7 +81,7 @@ func newStallWatch(g *group) *stallWatch {
 	return &stallWatch{g: g, limit: limit, every: min(max(limit/20, time.Millisecond), 5*time.Second)}
 }
 
-// look checks for a record that has been in progress for too long, and applies the StallPolicy.
+// check checks for a record that has been in progress for too long, and applies the StallPolicy.
 func (w *stallWatch) check(now time.Time) {
 	g := w.g
 	g.mu.Lock()
@@ -162,7 +162,7 @@ func (e *engine) stalled(now time.Time, limit time.Duration) (*Stall, string) {
 	return nil, ""
 }
 
-// tell reports a stall and applies the StallPolicy.
+// report reports a stall and applies the StallPolicy.
 func (w *stallWatch) report(s Stall) {
 	g := w.g
 	g.note(machine.NoticeStalled, s.TopicPartition, s.String(), nil)

@@ -100,7 +100,7 @@ func (f *follower) set(names []string, late bool) {
 	}
 }
 
-// see starts reading the partitions that are new in a metadata snapshot.
+// onMetadata starts reading the partitions that are new in a metadata snapshot.
 func (f *follower) onMetadata(top *client.Topology) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -30,7 +30,7 @@ type decodeOutage struct {
 	rewound map[TopicPartition]*DecodeError // for each rewound partition, the error of its first record
 }
 
-// outlast retries decode until the outage ends, or rewinds the partition to the record after decodeTimeout. err is the
+// waitOutOutage retries decode until the outage ends, or rewinds the partition to the record after decodeTimeout. err is the
 // result of a first call, or nil if there was none.
 func (d *decodeOutage) waitOutOutage(ctx context.Context, c *Consumer, r Record, err error, decode func() error) error {
 	if err == nil {
@@ -51,7 +51,7 @@ func (d *decodeOutage) waitOutOutage(ctx context.Context, c *Consumer, r Record,
 	return err
 }
 
-// behind returns an error if the partition was rewound to an earlier record. r will then be delivered again, and must
+// errAfterRewind returns an error if the partition was rewound to an earlier record. r will then be delivered again, and must
 // not be processed now.
 func (d *decodeOutage) errAfterRewind(c *Consumer, r Record) error {
 	d.mu.Lock()

@@ -23,7 +23,7 @@ type ends = map[TopicPartition]fetch.End
 // idleLoop is the least time between loops that have nothing to read, so that a loop around them does not flood the brokers.
 const idleLoop = 500 * time.Millisecond
 
-// aim looks up the current end offsets, and makes the starting loop stop there.
+// stopAtLogEnd looks up the current end offsets, and makes the starting loop stop there.
 func (c *Consumer) stopAtLogEnd(ctx context.Context) error {
 	last, began := c.untilEnd.rested, time.Now()
 	c.untilEnd = untilEndState{}
@@ -90,7 +90,7 @@ func (c *Consumer) findEnds(ctx context.Context, level IsolationLevel) (ends, er
 	return found, err
 }
 
-// wanted returns the partitions that the consumer reads, or that its group may assign to it, with topic ids and no
+// readablePartitions returns the partitions that the consumer reads, or that its group may assign to it, with topic ids and no
 // offsets. It waits until the client's metadata has the same topic ids.
 func (c *Consumer) readablePartitions(ctx context.Context) (ends, error) {
 	ctx, cancel := c.withAPITimeout(ctx)

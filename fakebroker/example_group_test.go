@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// exchange sends one request on a new connection. Your tests use a client instead.
+// exchangeOnce sends one request on a new connection. Your tests use a client instead.
 func exchangeOnce(k *fakebroker.Cluster, version int16, req message.Request) (message.Response, error) {
 	conn, err := k.DialContext(context.Background(), "tcp", k.Addrs()[0])
 	if err != nil {

@@ -23,7 +23,7 @@ type revocation struct {
 	waits  int
 }
 
-// claimed creates the claims of newly assigned partitions. m.mu is held.
+// addClaims creates the claims of newly assigned partitions. m.mu is held.
 func (m *Member) addClaims(parts []TopicPartition) {
 	for _, tp := range parts {
 		c := &claim{TopicPartition: tp}
@@ -76,7 +76,7 @@ func (m *Member) release(c *claim) {
 	}
 }
 
-// arrived counts one finished part of a revocation. After the last, it confirms the revocation to the machine.
+// countDown counts one finished part of a revocation. After the last, it confirms the revocation to the machine.
 func (m *Member) countDown(r *revocation) {
 	m.mu.Lock()
 	r.waits--

@@ -87,7 +87,7 @@ func (m *Member) broadcast() {
 	m.changed = make(chan struct{})
 }
 
-// tell queues a call of the Listener, if there is one.
+// notifyListener queues a call of the Listener, if there is one.
 func (m *Member) notifyListener(f func(RebalanceListener)) {
 	if to := m.cfg.Listener; to != nil {
 		m.callbacks.add(func() { f(to) })
@@ -216,7 +216,7 @@ func (m *Member) laneFor() seam.Purpose {
 	return m.lane
 }
 
-// replied decodes a response and passes it to the machine. It runs on the connection's goroutine.
+// onResponse decodes a response and passes it to the machine. It runs on the connection's goroutine.
 func (m *Member) onResponse(req *machine.Request, r seam.Reply) {
 	if r.Err != nil {
 		m.step(machine.Failed{Request: req, Err: r.Err, Final: seam.Final(r.Err), Unsupported: errors.Is(r.Err, client.ErrUnsupportedVersion)})

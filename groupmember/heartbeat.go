@@ -111,7 +111,7 @@ func (h *heartbeater) run() error {
 	return ErrClosed
 }
 
-// once sends one heartbeat. It returns the wait before the next one, or the error that ends the member.
+// sendHeartbeat sends one heartbeat. It returns the wait before the next one, or the error that ends the member.
 func (h *heartbeater) sendHeartbeat(schedule machine.Pulse) (pause time.Duration, end error) {
 	sent, action := time.Now(), machine.BeatAgain
 	ctx, cancel := context.WithDeadline(h.ctx, schedule.Deadline(sent))
@@ -140,7 +140,7 @@ func (h *heartbeater) sendHeartbeat(schedule machine.Pulse) (pause time.Duration
 	return pause, nil
 }
 
-// ask sends a request to the coordinator without retries, because the member must know when a response was lost.
+// send sends a request to the coordinator without retries, because the member must know when a response was lost.
 func (h *heartbeater) send(ctx context.Context, req message.Request) (message.Response, error) {
 	if h.coordinator < 0 {
 		found, err := seam.FindCoordinator(ctx, h.cl, client.GroupCoordinator, h.cfg.GroupID)
@@ -163,7 +163,7 @@ func (h *heartbeater) send(ctx context.Context, req message.Request) (message.Re
 	}
 }
 
-// refusal converts the error code of a response to a *GroupError, or to nil.
+// responseError converts the error code of a response to a *GroupError, or to nil.
 func (h *heartbeater) responseError(req message.Request, code int16, text *string) error {
 	if code == 0 {
 		return nil
@@ -204,7 +204,7 @@ func (h *heartbeater) await(ctx context.Context, condition func() bool) error {
 	}
 }
 
-// joined waits until the group has accepted the member. If that fails, it ends the member.
+// awaitJoin waits until the group has accepted the member. If that fails, it ends the member.
 func (h *heartbeater) awaitJoin(ctx context.Context) error {
 	err := h.await(ctx, func() bool { return h.schedule.Epoch > 0 })
 	if err != nil {

@@ -149,7 +149,7 @@ func flatten(topics []message.StreamsGroupHeartbeatResponseTopicPartition) (part
 	return parts
 }
 
-// tell reports new statuses to the log and to OnStatus. Nil means that nothing has changed.
+// reportStatus reports new statuses to the log and to OnStatus. Nil means that nothing has changed.
 func (m *StreamsMember) reportStatus(list []message.Status) {
 	if list == nil {
 		return

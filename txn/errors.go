@@ -186,7 +186,7 @@ func (s *Session) failed(op string, class ErrorClass, err error) error {
 	return s.fail(op, class, err)
 }
 
-// said converts an error of package machine for the callbacks of dropped records.
+// dropError converts an error of package machine for the callbacks of dropped records.
 func (s *Session) dropError(err error) error {
 	if e := (*machine.Error)(nil); errors.As(err, &e) {
 		return s.wrap("transaction", Abortable, err)

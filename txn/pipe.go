@@ -183,7 +183,7 @@ func (p *pipe) pause(ctx context.Context, aborts int) {
 	}
 }
 
-// again reports whether the pipe should retry the transaction after err.
+// shouldRetry reports whether the pipe should retry the transaction after err.
 func (p *pipe) shouldRetry(ctx context.Context, err error) bool {
 	var handler *HandlerError
 	switch {

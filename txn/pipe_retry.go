@@ -201,7 +201,7 @@ func (p *pipe) isLast(attempt int, f intake.Failure) bool {
 	return f.Permanent || attempt >= limit
 }
 
-// bury writes a dead letter in the transaction.
+// writeDeadLetter writes a dead letter in the transaction.
 func (t *round) writeDeadLetter(r *consumer.Record, attempts int, cause error) error {
 	p := t.p
 	if err := t.tx.Submit(t.handling, intake.DeadLetter(*r, p.o.deadLetter, p.c.Config().Group.ID, attempts, cause), nil); err != nil {

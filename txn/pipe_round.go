@@ -145,7 +145,7 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 	return n, nil
 }
 
-// unread handles an error of the consumer. It returns nil if the round can continue, or is due to commit.
+// handleReadError handles an error of the consumer. It returns nil if the round can continue, or is due to commit.
 func (t *round) handleReadError(err error) error {
 	switch {
 	case errors.Is(err, consumer.ErrClosed):

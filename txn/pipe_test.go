@@ -68,7 +68,7 @@ func TestPipeEndsWithTheHandlersError(t *testing.T) {
 	})
 }
 
-// again is a worker's consumer for another pipe.
+// rerun is a worker's consumer for another pipe.
 func (w *worker) rerun() *worker { return &worker{cl: w.cl, c: w.c, ended: make(chan struct{})} }
 
 func TestPipePanics(t *testing.T) {

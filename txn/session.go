@@ -122,7 +122,7 @@ const (
 	maxWarningInterval = time.Minute
 )
 
-// complain logs periodically why there is no producer id yet, until stop is called.
+// warnUntilRegistered logs periodically why there is no producer id yet, until stop is called.
 func (s *Session) warnUntilRegistered() (stop func()) {
 	began, next := time.Now(), firstWarning
 	var mu sync.Mutex // protects timer, which its own function resets
@@ -174,7 +174,7 @@ func (s *Session) interrupted(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// obstacle returns why a request to a coordinator has not succeeded yet, or nil if nothing has failed.
+// lastError returns why a request to a coordinator has not succeeded yet, or nil if nothing has failed.
 func (s *Session) lastError() error {
 	s.mu.Lock()
 	trouble := s.m.Trouble()

@@ -93,7 +93,7 @@ func (tx *Tx) Flush(ctx context.Context) error {
 	return tx.Err()
 }
 
-// early returns the error for a record whose ctx had ended before it was submitted.
+// notSubmitted returns the error for a record whose ctx had ended before it was submitted.
 func (tx *Tx) notSubmitted(op string, ctx context.Context) error {
 	return tx.refused(op, fmt.Errorf("%w: %w", producer.ErrNotWritten, context.Cause(ctx)))
 }
@@ -339,7 +339,7 @@ func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 	return false, s.fail("Committed", Abortable, fmt.Errorf("%w: neither Commit nor Abort has ended it", ErrOpen))
 }
 
-// how returns the transaction's outcome, as far as it is known.
+// knownOutcome returns the transaction's outcome, as far as it is known.
 func (tx *Tx) knownOutcome() machine.Outcome {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
@@ -372,7 +372,7 @@ func (tx *Tx) result() (machine.Outcome, error) {
 	return tx.outcome, tx.err
 }
 
-// doomed records the error after which the transaction can only be aborted. The session's lock is held, as for
+// setAbortable records the error after which the transaction can only be aborted. The session's lock is held, as for
 // finished.
 func (tx *Tx) setAbortable(err error) {
 	tx.mu.Lock()

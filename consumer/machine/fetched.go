@@ -175,7 +175,7 @@ func (f *Fetcher) fetchedPart(p *partition, now time.Time, b *broker, part *Fetc
 	}
 }
 
-// bounds records the log start and end offsets of a response. A follower may lag, so its end offsets count only if they
+// updateBounds records the log start and end offsets of a response. A follower may lag, so its end offsets count only if they
 // are higher.
 func (p *partition) updateBounds(now time.Time, from *broker, part *FetchedPart) {
 	p.trackStandstill(now, part.HighWatermark, part.LastStable)
@@ -199,7 +199,7 @@ func (p *partition) readable() int64 {
 	return p.highWatermark
 }
 
-// stands tracks since when the last stable offset has been stuck below the high watermark.
+// trackStandstill tracks since when the last stable offset has been stuck below the high watermark.
 func (p *partition) trackStandstill(now time.Time, highWatermark, lastStable int64) {
 	switch {
 	case lastStable < 0 || lastStable >= highWatermark:

@@ -24,7 +24,7 @@ func (q *fifo[T]) drop(n int) {
 	}
 }
 
-// cut keeps only the first n items.
+// truncate keeps only the first n items.
 func (q *fifo[T]) truncate(n int) {
 	clear(q.items[q.head+n:])
 	q.items = q.items[:q.head+n]

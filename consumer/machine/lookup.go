@@ -57,7 +57,7 @@ func (l *Lookup) with(f *Fetcher, p *partition, now time.Time) *Lookup {
 	return l
 }
 
-// asked returns the partition that waits for this part of a lookup, or nil if the lookup is obsolete.
+// awaiting returns the partition that waits for this part of a lookup, or nil if the lookup is obsolete.
 func (f *Fetcher) awaiting(part LookupPart, s state) *partition {
 	p := f.byName[part.TopicPartition]
 	if p == nil || p.generation != part.generation || p.replacedSince(part) || p.state != s || !p.busy {
@@ -201,7 +201,7 @@ func (f *Fetcher) lookupError(p *partition, now time.Time, broker int32, code er
 	}
 }
 
-// reached resets a broker's backoff if err is nil, and extends it otherwise.
+// updateBackoff resets a broker's backoff if err is nil, and extends it otherwise.
 func (f *Fetcher) updateBackoff(now time.Time, id int32, err error) {
 	b := f.broker(id)
 	if err == nil {

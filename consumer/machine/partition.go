@@ -120,7 +120,7 @@ func (p *partition) void(eff *Effects) {
 	eff.Voided = append(eff.Voided, Voided{p.TopicPartition, p.generation})
 }
 
-// fine clears the partition's failure state after a success.
+// clearFailures clears the partition's failure state after a success.
 func (p *partition) clearFailures() {
 	p.attempts, p.lastErr, p.missingSince = 0, nil, time.Time{}
 	p.retryAt, p.failing, p.reported = time.Time{}, time.Time{}, time.Time{}
@@ -148,7 +148,7 @@ const (
 	waitOutOfRange  = 2 * time.Second  // the leader seems current, so retention has probably removed the position
 )
 
-// doubts delays an offset reset while it refreshes metadata, and returns false once limit has passed. A leader behind a
+// awaitNewerLeader delays an offset reset while it refreshes metadata, and returns false once limit has passed. A leader behind a
 // network partition may not know that it was replaced, and then lacks the newest offsets. A reset on its word would
 // repeat or skip the whole log.
 func (f *Fetcher) awaitNewerLeader(p *partition, now time.Time, limit time.Duration, err error, eff *Effects) bool {

@@ -31,7 +31,7 @@ func (f *Fetcher) redirected(p *partition, now time.Time, to int32, eff *Effects
 		Old: p.next, New: p.next, Reason: "the leader prefers this replica"})
 }
 
-// shun goes back to the leader, because the preferred replica has failed.
+// avoidReplica goes back to the leader, because the preferred replica has failed.
 func (f *Fetcher) avoidReplica(p *partition, now time.Time, eff *Effects) {
 	p.leaderOnlyUntil = now.Add(min(firstReplicaBackoff<<min(p.replicaFailures, 20), f.cfg.ReplicaExpiry))
 	p.replicaFailures++

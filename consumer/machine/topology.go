@@ -25,7 +25,7 @@ func (f *Fetcher) topology(v View, eff *Effects) {
 	eff.Wake = true
 }
 
-// place updates one partition's topic id, leader and preferred replica from the current metadata.
+// applyMetadata updates one partition's topic id, leader and preferred replica from the current metadata.
 func (f *Fetcher) applyMetadata(p *partition, eff *Effects) {
 	id, code, known := f.view.Topic(p.Topic)
 	switch {

@@ -85,7 +85,7 @@ func (k *cluster) make(ctx context.Context, unsafe bool) error {
 	return nil
 }
 
-// suits checks that each broker can fence transactional offset commits by generation (KIP-447).
+// checkVersions checks that each broker can fence transactional offset commits by generation (KIP-447).
 func (k *cluster) checkVersions(ctx context.Context) error {
 	adm := admin.New(k.cl)
 	all, err := adm.DescribeCluster(ctx)

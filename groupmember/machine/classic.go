@@ -91,7 +91,7 @@ func (c *classic) advance(now time.Time, eff *Effects) {
 	c.heartbeat(now, eff)
 }
 
-// burden returns the partitions to revoke before joining: all of them (eager), or those of unsubscribed topics
+// toRevoke returns the partitions to revoke before joining: all of them (eager), or those of unsubscribed topics
 // (cooperative).
 func (c *classic) toRevoke() []TopicPartition {
 	if !c.cooperative {
@@ -140,7 +140,7 @@ func (c *classic) sync(now time.Time, assignments []message.SyncGroupRequestAssi
 	c.Member.send(now, &Request{kind: kindSync, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
 }
 
-// beat sends a heartbeat if one is due. Heartbeats continue during a rebalance: they prove that the member is still in
+// heartbeat sends a heartbeat if one is due. Heartbeats continue during a rebalance: they prove that the member is still in
 // the group while it keeps partitions.
 func (c *classic) heartbeat(now time.Time, eff *Effects) {
 	if !c.sendsHeartbeats() || c.inFlight[kindHeartbeat] != nil || now.Before(c.nextHeartbeat) || now.Before(c.retryAt) {
@@ -153,7 +153,7 @@ func (c *classic) heartbeat(now time.Time, eff *Effects) {
 	c.Member.send(now, &Request{kind: kindHeartbeat, Body: req, Timeout: c.cfg.heartbeatTimeout()}, eff)
 }
 
-// beating reports whether the member sends heartbeats, which it does while it has a generation.
+// sendsHeartbeats reports whether the member sends heartbeats, which it does while it has a generation.
 func (c *classic) sendsHeartbeats() bool { return c.generation.ID != NoGeneration }
 
 // heartbeatTimeout returns the timeout of one heartbeat. It leaves time for two more within the session timeout.
@@ -200,12 +200,12 @@ func (c *classic) rejoin(reason string) {
 	}
 }
 
-// owes reports whether the group is waiting for this member to rejoin, or to revoke partitions.
+// blocksRebalance reports whether the group is waiting for this member to rejoin, or to revoke partitions.
 func (c *classic) blocksRebalance() bool {
 	return c.revoking != nil || c.phase == unjoined && c.generation.ID != NoGeneration || c.rejoinReason != ""
 }
 
-// farewell builds the LeaveGroup request. A static member that stays in the group sends none.
+// leaveRequest builds the LeaveGroup request. A static member that stays in the group sends none.
 func (c *classic) leaveRequest(stay bool) *Request {
 	if stay || c.generation.MemberID == "" {
 		return nil

@@ -95,7 +95,7 @@ func (c *classic) decide(now time.Time, eff *Effects) {
 // fingerprintPrefix marks the user data that fingerprint returns.
 const fingerprintPrefix = "partitions:"
 
-// basis returns a hash of the partition counts of all topics. A static leader stores it in the user data of its own
+// fingerprint returns a hash of the partition counts of all topics. A static leader stores it in the user data of its own
 // assignment. After a restart it gets that back, but not the other members' assignments (KIP-814).
 func (l *leadership) fingerprint() []byte {
 	sum := fnv.New64a()

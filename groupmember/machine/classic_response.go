@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// answered dispatches a response of the classic protocol.
+// onResponse dispatches a response of the classic protocol.
 func (c *classic) onResponse(now time.Time, req *Request, resp any, eff *Effects) {
 	switch resp := resp.(type) {
 	case *message.JoinGroupResponse:
@@ -21,7 +21,7 @@ func (c *classic) onResponse(now time.Time, req *Request, resp any, eff *Effects
 	}
 }
 
-// joined handles a JoinGroup response.
+// onJoinResponse handles a JoinGroup response.
 func (c *classic) onJoinResponse(now time.Time, req *Request, resp *message.JoinGroupResponse, eff *Effects) {
 	c.phase = unjoined
 	switch code := errcode.Code(resp.ErrorCode); code {
@@ -65,7 +65,7 @@ func (c *classic) onJoinResponse(now time.Time, req *Request, resp *message.Join
 	c.sync(now, nil, eff)
 }
 
-// synced handles a SyncGroup response, which has the assignment.
+// onSyncResponse handles a SyncGroup response, which has the assignment.
 func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.SyncGroupResponse, eff *Effects) {
 	c.phase = unjoined
 	switch code := errcode.Code(resp.ErrorCode); code {
@@ -109,7 +109,7 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 	}
 }
 
-// beaten handles a Heartbeat response.
+// onHeartbeatResponse handles a Heartbeat response.
 func (c *classic) onHeartbeatResponse(now time.Time, req *Request, code errcode.Code, eff *Effects) {
 	if req.generation != c.generation {
 		return // sent in an earlier generation

@@ -124,7 +124,7 @@ func (c *consumer) name(id wire.UUID) (string, bool) {
 	return name, known
 }
 
-// beat sends a heartbeat if one is due, or if there is a change to report.
+// heartbeat sends a heartbeat if one is due, or if there is a change to report.
 func (c *consumer) heartbeat(now time.Time, eff *Effects) {
 	if c.inFlight[kindHeartbeat] != nil || now.Before(c.retryAt) || !c.now && now.Before(c.nextHeartbeat) {
 		return
@@ -176,7 +176,7 @@ func (c *consumer) withIDs(list []TopicPartition) []message.ConsumerGroupHeartbe
 	return out
 }
 
-// answered handles a ConsumerGroupHeartbeat response.
+// onResponse handles a ConsumerGroupHeartbeat response.
 func (c *consumer) onResponse(now time.Time, req *Request, resp any, eff *Effects) {
 	r := resp.(*message.ConsumerGroupHeartbeatResponse)
 	code := errcode.Code(r.ErrorCode)
@@ -220,7 +220,7 @@ func (c *consumer) onResponse(now time.Time, req *Request, resp any, eff *Effect
 	}
 }
 
-// parted handles the response to the leave that precedes a rejoin. It ignores fatal errors, since the join will report
+// onLeaveBeforeRejoin handles the response to the leave that precedes a rejoin. It ignores fatal errors, since the join will report
 // them.
 func (c *consumer) onLeaveBeforeRejoin(now time.Time, req *Request, code errcode.Code, eff *Effects) {
 	if code.Retriable() {
@@ -296,7 +296,7 @@ func (c *consumer) rejoin(string) { c.now = true }
 
 func (c *consumer) topology(*Effects) { c.findAt = time.Time{} }
 
-// owes reports whether the coordinator is waiting for this member to revoke partitions.
+// blocksRebalance reports whether the coordinator is waiting for this member to revoke partitions.
 func (c *consumer) blocksRebalance() bool {
 	if c.revoking != nil {
 		return true
@@ -305,7 +305,7 @@ func (c *consumer) blocksRebalance() bool {
 	return c.waiting && len(without(c.owned, want)) > 0
 }
 
-// farewell builds the leaving heartbeat: epoch -1, or -2 for a static member that will return.
+// leaveRequest builds the leaving heartbeat: epoch -1, or -2 for a static member that will return.
 func (c *consumer) leaveRequest(stay bool) *Request {
 	if c.generation.ID == NoGeneration && c.inFlight[kindHeartbeat] == nil && !c.mustLeaveFirst {
 		return nil

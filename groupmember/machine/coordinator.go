@@ -22,7 +22,7 @@ func (m *Member) retry(now time.Time) {
 	m.retryAt = now.Add(m.backoff.After(m.failures, &m.rand))
 }
 
-// fine resets the backoff after a success.
+// resetBackoff resets the backoff after a success.
 func (m *Member) resetBackoff() { m.failures, m.retryAt = 0, time.Time{} }
 
 func (m *Member) coordinatorFailed(now time.Time, ev CoordinatorFailed, eff *Effects) {
@@ -71,7 +71,7 @@ func (m *Member) refused(op string, err error, text string) *GroupError {
 	return &GroupError{Group: m.cfg.GroupID, Op: op, Text: text, Hint: hints[code], Err: err}
 }
 
-// common handles the error codes that mean the same in all responses.
+// handleCommonError handles the error codes that mean the same in all responses.
 func (m *Member) handleCommonError(now time.Time, req *Request, code errcode.Code, text *string, eff *Effects) {
 	switch {
 	case code == errcode.NotCoordinator || code == errcode.CoordinatorNotAvailable:

@@ -40,7 +40,7 @@ func (m *Member) depart(now time.Time, eff *Effects) bool {
 	return true
 }
 
-// goodbye handles the response to the leave request. If the coordinator has moved, it tries again while there is time.
+// onLeaveResponse handles the response to the leave request. If the coordinator has moved, it tries again while there is time.
 func (m *Member) onLeaveResponse(now time.Time, code errcode.Code, eff *Effects) {
 	again := code == errcode.NotCoordinator || code == errcode.CoordinatorNotAvailable || code == errcode.CoordinatorLoadInProgress
 	if again && m.leaving && now.Before(m.leaveBy) {

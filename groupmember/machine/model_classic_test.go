@@ -249,7 +249,7 @@ func (g *classicGroup) tick() {
 	}
 }
 
-// cut ends all that waits, as when the coordinator dies; the next one knows the members and gives them a session.
+// disconnect ends all that waits, as when the coordinator dies; the next one knows the members and gives them a session.
 func (g *classicGroup) disconnect() {
 	for _, id := range g.ordered() {
 		m := g.members[id]

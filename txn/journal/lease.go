@@ -47,7 +47,7 @@ func holder() string {
 	return fmt.Sprintf("%s pid %d", host, os.Getpid())
 }
 
-// keep renews the leases of all members that this process holds, and joins again when it has lost its own.
+// renewLeases renews the leases of all members that this process holds, and joins again when it has lost its own.
 func (j *Journal) renewLeases() {
 	t := time.NewTicker(j.cfg.step())
 	defer t.Stop()

@@ -295,7 +295,7 @@ func (s *sender) sweep() {
 	}
 }
 
-// complain stores a send error for Health and ErrPending, and logs at most one a minute.
+// reportError stores a send error for Health and ErrPending, and logs at most one a minute.
 func (s *sender) reportError(err error) {
 	s.mu.Lock()
 	s.trouble = err

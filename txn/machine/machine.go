@@ -239,7 +239,7 @@ func (m *Machine) abort(cause error) {
 	m.requestFlush()
 }
 
-// doom records an abortable error: the open transaction can no longer be committed.
+// setAbortable records an abortable error: the open transaction can no longer be committed.
 func (m *Machine) setAbortable(err error) {
 	if m.state != InTransaction && m.state != Committing {
 		return // Aborting and Doomed have a reason already
@@ -253,7 +253,7 @@ func (m *Machine) setAbortable(err error) {
 	m.dropJobs(err)
 }
 
-// over ends the session with a fatal error.
+// setFatal ends the session with a fatal error.
 func (m *Machine) setFatal(err *Error) {
 	if m.state == Over {
 		return

@@ -22,7 +22,7 @@ func codeOf(err error) errcode.Code {
 	return errcode.None
 }
 
-// landed marks a request as finished, and returns its coordinator's slot. It returns nil for an abandoned request.
+// finishRequest marks a request as finished, and returns its coordinator's slot. It returns nil for an abandoned request.
 func (m *Machine) finishRequest(r *Request) *slot {
 	for _, s := range []*slot{&m.txn, &m.group} {
 		if s.inFlight == r {
@@ -33,7 +33,7 @@ func (m *Machine) finishRequest(r *Request) *slot {
 	return nil
 }
 
-// answered dispatches a coordinator's response.
+// onResponse dispatches a coordinator's response.
 func (m *Machine) onResponse(now time.Time, e *Answered) {
 	s := m.finishRequest(e.Request)
 	if s == nil || m.state == Over {
@@ -257,7 +257,7 @@ func (m *Machine) failed(now time.Time, e *Failed) {
 	}
 }
 
-// stray schedules an epoch bump if a request could still be applied late. See the package comment.
+// noteLateRequest schedules an epoch bump if a request could still be applied late. See the package comment.
 func (m *Machine) noteLateRequest(could bool) {
 	if could && !m.implicit && m.bumps {
 		m.needEpoch = true

@@ -27,7 +27,7 @@ type slot struct {
 // soonFirst is the first backoff after CONCURRENT_TRANSACTIONS. Kafka's is 20 ms.
 const soonFirst = 5 * time.Millisecond
 
-// later counts a failure, and starts the backoff before the next attempt.
+// backOff counts a failure, and starts the backoff before the next attempt.
 func (m *Machine) backOff(now time.Time, s *slot, v action) {
 	s.failures++
 	b := clientmachine.Backoff{First: m.cfg.RetryBackoff, Most: m.cfg.RetryBackoffMax}

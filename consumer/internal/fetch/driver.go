@@ -174,7 +174,7 @@ func pausedEvent(ev machine.Event) bool {
 	return ok
 }
 
-// keep queues requests and notices for the driver's goroutine, and reports whether that has work.
+// queueEffects queues requests and notices for the driver's goroutine, and reports whether that has work.
 func (d *Driver) queueEffects(eff *machine.Effects) bool {
 	t := &d.todo
 	t.Notices = append(t.Notices, eff.Notices...)
@@ -323,7 +323,7 @@ func (d *Driver) Report(err error, final bool) {
 	signal(d.ready)
 }
 
-// Tell queues a notice for Options.Notice, in order with those of the machine.
+// Notify queues a notice for Options.Notice, in order with those of the machine.
 func (d *Driver) Notify(n machine.Notice) {
 	d.mu.Lock()
 	if d.closed {

@@ -112,7 +112,7 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 	seam.Issue(d.cl, f.Broker, d.lane, call)
 }
 
-// answered handles the response or error of a fetch. It runs in the connection's goroutine.
+// onFetchResponse handles the response or error of a fetch. It runs in the connection's goroutine.
 func (d *Driver) onFetchResponse(f *machine.Fetch, reserve int64, r seam.Reply, block []byte) {
 	charged := d.settle(reserve, int64(len(r.Body)))
 	if block != nil && r.Err == nil {

@@ -175,7 +175,7 @@ func (r *Reader) Rest(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// Read reports whether the reader has reached all end offsets that were passed to Until. A halted partition counts as
+// ReachedEnds reports whether the reader has reached all end offsets that were passed to Until. A halted partition counts as
 // finished, since its error was reported.
 func (d *Driver) ReachedEnds() bool {
 	d.mu.Lock()
@@ -198,5 +198,5 @@ func (d *Driver) Halted(tp machine.TopicPartition) error {
 	return nil
 }
 
-// Look wakes a waiting Next, so that it checks again whether the end offsets are reached.
+// WakeReader wakes a waiting Next, so that it checks again whether the end offsets are reached.
 func (d *Driver) WakeReader() { signal(d.ready) }

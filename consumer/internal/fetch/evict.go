@@ -103,7 +103,7 @@ func (d *Driver) evictCell(c *Cell, begun bool) {
 	}
 }
 
-// rouse resumes partitions that were evicted at their end offset, once that end no longer applies. d.mu is held.
+// resumeEvicted resumes partitions that were evicted at their end offset, once that end no longer applies. d.mu is held.
 func (d *Driver) resumeEvicted() {
 	d.evicted = slices.DeleteFunc(d.evicted, func(c *Cell) bool {
 		current := d.cells[c.TopicPartition] == c

@@ -37,7 +37,7 @@ func (d *Driver) SetBusy(busy bool) {
 	}
 }
 
-// hungry reports whether the application has run out of records. d.mu is held.
+// applicationIdle reports whether the application has run out of records. d.mu is held.
 func (d *Driver) applicationIdle() bool {
 	return !d.prefetch.busy.Load() && !slices.ContainsFunc(d.queue, item.due) && !d.allAtEnd()
 }

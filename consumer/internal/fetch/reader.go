@@ -215,7 +215,7 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 	}
 }
 
-// Later puts a failure back, to be returned by the next call of Next.
+// PutBack keeps a failure for the next call of Next.
 func (r *Reader) PutBack(f *Failed) { r.failed = f }
 
 // advance opens batches of the current chunk until one has records. It returns false if the chunk is finished or put

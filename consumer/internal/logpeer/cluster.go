@@ -103,7 +103,7 @@ func (c *Cluster) serve(r *wiretest.Request) message.Response {
 	return c.Respond(r)
 }
 
-// Answer returns the cluster's own response to a request, without calling the hook.
+// Respond returns the cluster's own response to a request, without calling the hook.
 func (c *Cluster) Respond(r *wiretest.Request) message.Response {
 	switch req := r.Body.(type) {
 	case *message.FetchRequest:

@@ -253,7 +253,7 @@ func (c *hosts) inSync() bool {
 	return t != nil && !slices.ContainsFunc(t.Partitions, func(p *image.Partition) bool { return len(p.ISR) < len(p.Replicas) })
 }
 
-// ask sends a request to the broker of a host.
+// send sends a request to the broker of a host.
 func (c *hosts) send(h *host, req message.Request, timeout time.Duration) (resp message.Response, err error) {
 	done := make(chan struct{})
 	c.client.Send(channel.Node{ID: h.id, Addr: h.name + ":9092"}, req, timeout, func(r message.Response, e error) {

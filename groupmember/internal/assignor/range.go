@@ -67,7 +67,7 @@ func newRangeState(t topicRacks, all []subscription) *rangeState {
 	return s
 }
 
-// room returns how many more partitions a member may get.
+// capacity returns how many more partitions a member may get.
 func (s *rangeState) capacity(m *subscription) int {
 	n := s.each - s.count[m.MemberID]
 	if s.extra > 0 {
