@@ -18,11 +18,11 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
-// Save writes the Snapshot to a file, such as testdata/seeded.tar.gz. LoadSnapshot reads it. The file is an archive of a data
-// folder in Apache Kafka's format. With several brokers it has such a folder for each: broker-1, broker-2 and so on.
+// Save writes the Snapshot to a file, such as testdata/seeded.tar.gz. LoadSnapshot reads it. The file is an archive of
+// a data directory in Apache Kafka's format, or of one for each broker: broker-1, broker-2 and so on.
 //
-// Old data is old when it is loaded: after five minutes the broker deletes records and offsets as retention.ms and
-// offsets.retention.minutes say.
+// Records keep their timestamps. Five minutes after a start, the broker deletes the records and offsets that are older
+// than retention.ms and offsets.retention.minutes.
 func (s *Snapshot) Save(file string) error {
 	if len(s.brokers) == 0 {
 		return fmt.Errorf("fakebroker: save a snapshot in %s: it is empty: use Cluster.Snapshot", file)

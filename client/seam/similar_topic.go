@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// SimilarTopic returns the topic whose name is nearest to that of a topic that does not exist, to say "did you mean". It asks a
-// broker. The result is empty if no name is near or no broker answers.
+// SimilarTopic returns the existing topic whose name is nearest to name, for a "did you mean". It sends a Metadata
+// request. The result is empty if no name is near or no broker responds.
 func SimilarTopic(ctx context.Context, cl *client.Client, name string) string {
 	req := message.NewMetadataRequest()
 	req.Topics = nil // all

@@ -1,5 +1,5 @@
-// Package keypage keeps the page KEYS.md of a package: the keys of Kafka's Java clients that it takes and refuses.
-// Tests use it.
+// Package keypage generates a package's KEYS.md, which lists the keys of Kafka's Java clients that the package accepts
+// and refuses. Tests use it.
 package keypage
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/property"
 )
 
-// Test compares the file KEYS.md in the folder of the test with Text. With update it writes the file.
+// Test compares the file KEYS.md in the test's directory with Text. With update it writes the file.
 func Test[C any](t *testing.T, update bool, keys property.Table[C]) {
 	t.Helper()
 	text, err := Text(keys)
@@ -40,7 +40,7 @@ func Test[C any](t *testing.T, update bool, keys property.Table[C]) {
 	}
 }
 
-// Text is the page for a table. It reads the Go files of the current folder, to name options that exist.
+// Text returns the page for a table. It reads the Go files of the current directory to find the options' names.
 func Text[C any](keys property.Table[C]) (string, error) {
 	pkg, options, err := exported()
 	if err != nil {
@@ -149,8 +149,8 @@ func pathTo(in, to reflect.Value) string {
 	return ""
 }
 
-// exported returns the name of the package in the current folder, and the functions that it exports: true for those that
-// return an Option.
+// exported returns the name of the package in the current directory, and its exported functions. Those that return an
+// Option map to true.
 func exported() (pkg string, options map[string]bool, err error) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {

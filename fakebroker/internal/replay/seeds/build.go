@@ -19,15 +19,15 @@ import (
 
 // A Package is the test binary of a package.
 type Package struct {
-	Dir    string   // where its tests run
-	Binary string   // a copy
-	Args   []string // what the go command would call it with
+	Dir    string   // the working directory of its tests
+	Binary string   // a copy that outlasts the go command
+	Args   []string // the arguments that the go command would pass to it
 }
 
-// KeepCommand is the first argument with which the go command calls this program in place of a test binary: see Keep.
+// KeepCommand is the first argument when the go command runs this program in place of a test binary; see Keep.
 const KeepCommand = "keep-test-binary"
 
-// Build builds the tests of packages. args are arguments of `go test`: flags and packages, as users know them. What the go command prints
+// Build builds the test binaries of packages. args are the flags and packages of `go test`. The go command's output
 // goes to out.
 func (t *Toolchain) Build(ctx context.Context, args []string, cache string, out io.Writer) ([]Package, error) {
 	own, err := os.Executable()
@@ -68,10 +68,10 @@ func (t *Toolchain) Build(ctx context.Context, args []string, cache string, out 
 	return packages, nil
 }
 
-// finished is what the go command says about packages that were built.
+// finished matches the go command's line for a package that was built.
 var finished = regexp.MustCompile(`(?m)^(ok  |\?   )\t.*\n`)
 
-// forget removes binaries that nobody has used for a day.
+// forget removes the binaries that have not been used for a day.
 func forget(folder string) {
 	entries, _ := os.ReadDir(folder) // there is none before the first build
 	for _, e := range entries {
@@ -81,8 +81,8 @@ func forget(folder string) {
 	}
 }
 
-// Keep is what runs in place of a test binary. It keeps the binary and notes how it was called. Its arguments are those behind KeepCommand:
-// the folder for binaries, the folder for notes, and the command line.
+// Keep runs in place of a test binary. It copies the binary and records its arguments. args follow KeepCommand: the
+// directory for binaries, the directory for those records, and the test's command line.
 func Keep(args []string) error {
 	if len(args) < 3 {
 		return errors.New("only the go command calls this")
@@ -95,7 +95,7 @@ func Keep(args []string) error {
 	if err != nil {
 		return err
 	}
-	// The name follows from the content: a run that is under way keeps its binary, and a second one finds the same path.
+	// The name is a hash of the content, so a new build never replaces a binary that is running.
 	hash := fmt.Sprintf("%x", sha256.Sum256(binary))[:12]
 	kept := filepath.Join(args[0], hash, filepath.Base(args[2]))
 	if _, err := os.Stat(kept); err != nil {

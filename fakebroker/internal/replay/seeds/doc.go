@@ -1,7 +1,3 @@
-// Package seeds runs the tests of any module under seeds.
-//
-//	toolchain.go  the module's Go, with the standard library of package replay
-//	build.go      test binaries, built by `go test` itself
-//	tests.go      which tests of a binary to run
-//	run.go        one test with one seed, in a process of its own
+// Package seeds runs the tests of any module under seeds, for `ottla test`. It builds them with `go test` and the
+// patched standard library of package replay. Each test and seed then runs in a process of its own.
 package seeds

@@ -5,15 +5,15 @@ import (
 	"sync"
 )
 
-// A Run is a test that ended with a seed.
+// A Run is the result of one test with one seed.
 type Run struct {
 	Test Test
 	Seed uint64
 	Result
 }
 
-// Explore runs all tests with each seed from first to last, some at the same time. It hands every run to ended, one after the other, until
-// that returns false.
+// Explore runs all tests with each seed from first to last, several at a time. It passes each result to ended, one at a
+// time, until that returns false.
 func Explore(ctx context.Context, tests []Test, first, last uint64, parallel int, ended func(Run) bool) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)

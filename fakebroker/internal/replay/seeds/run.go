@@ -25,7 +25,7 @@ type Result struct {
 	Output []byte // as of `go test -v`, at most a few megabytes from its end
 }
 
-// What the runtime prints for us.
+// The patched runtime prints these lines.
 var (
 	bubble = []byte("\x00ottla:bubble\x00")
 	stuck  = []byte("\x00ottla:stuck\x00")
@@ -59,7 +59,8 @@ func (t Test) Run(ctx context.Context, seed uint64, live io.Writer) (Result, err
 	return r, nil
 }
 
-// tempDir makes a folder for a test's temporary files. Its name is the same each time, as a test may print or hash it.
+// tempDir creates a directory for a test's temporary files. Its name is the same in each run, because a test may print
+// or hash it.
 func (t Test) tempDir(seed uint64) (string, error) {
 	parent := filepath.Join(os.TempDir(), fmt.Sprintf("ottla-test-%d", os.Getuid()))
 	if err := os.MkdirAll(parent, 0o700); err != nil {
@@ -67,23 +68,23 @@ func (t Test) tempDir(seed uint64) (string, error) {
 	}
 	id := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", t.Package.Binary, t.run, seed))
 	dir := filepath.Join(parent, fmt.Sprintf("%x", id[:6]))
-	if s, err := os.Stat(dir); err == nil && time.Since(s.ModTime()) > time.Hour { // of a run that was killed
+	if s, err := os.Stat(dir); err == nil && time.Since(s.ModTime()) > time.Hour { // left by a run that was killed
 		_ = os.RemoveAll(dir)
 	}
 	err := os.Mkdir(dir, 0o700)
-	if errors.Is(err, os.ErrExist) { // somebody runs the same at this moment
+	if errors.Is(err, os.ErrExist) { // another process runs the same test and seed
 		return os.MkdirTemp(parent, "")
 	}
 	return dir, err
 }
 
-// output keeps the end of what a test prints, without the runtime's own words.
+// output keeps the end of a test's output, without the lines of the patched runtime.
 type output struct {
 	live   io.Writer
 	bubble bool
 	stuck  bool
 	kept   []byte // whole lines
-	line   []byte // the last one, as far as it is there
+	line   []byte // the incomplete last line
 }
 
 const maxOutput = 4 << 20
@@ -123,7 +124,7 @@ func (o *output) end() []byte {
 
 var realTime = regexp.MustCompile(`\(\d+\.\d+s\)|\d+\.\d+s\n`)
 
-// Same reports whether two results tell the same story. How long a test took in real time does not count.
+// Same reports whether two results have the same outcome and output, apart from real times.
 func (r Result) Same(other Result) bool {
 	return r.Failed == other.Failed && bytes.Equal(realTime.ReplaceAll(r.Output, nil), realTime.ReplaceAll(other.Output, nil))
 }

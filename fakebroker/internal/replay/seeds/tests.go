@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// A Test is a test function. It always runs alone, so that the same seed finds the same process.
+// A Test is a test function. It always runs alone, so that other tests cannot change what a seed does.
 type Test struct {
 	Package Package
 	Name    string
@@ -47,7 +47,7 @@ func (p Package) Tests(ctx context.Context) ([]Test, error) {
 	return tests, nil
 }
 
-// narrow turns a -run pattern into one that selects the same of a single test, or into nothing.
+// narrow limits a -run pattern to the test with this name. The result is empty if the pattern does not select it.
 func narrow(pattern, name string) (string, error) {
 	var out []string
 	exact := "^" + name + "$"
@@ -68,7 +68,7 @@ func narrow(pattern, name string) (string, error) {
 	return strings.Join(out, "|"), nil
 }
 
-// split cuts a regular expression at a character that stands outside brackets, as package testing does.
+// split splits a regular expression at a character outside brackets, as package testing does.
 func split(pattern string, at byte) (parts []string) {
 	square, round, start := 0, 0, 0
 	for i := 0; i < len(pattern); i++ {

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay"
 )
 
-// A Toolchain is the Go of a module, with seeds.
+// A Toolchain is the Go installation of a module, with the patches that make seeds work.
 type Toolchain struct {
 	version string // as in go1.26.8
 	command string
@@ -52,8 +52,8 @@ func Prepare(ctx context.Context, dir, cache string) (*Toolchain, error) {
 // Warning returns a warning if seeds were not tested with this Go; otherwise it is empty.
 func (t *Toolchain) Warning() string { return replay.Warning(t.version) }
 
-// alias returns another path of a Go that the go command has downloaded. The go command refuses to replace files below the path where
-// it keeps downloads.
+// alias returns a second path to a downloaded Go toolchain. The go command refuses overlays below its download
+// directory.
 func alias(root, folder string) (string, error) {
 	other := filepath.Join(folder, filepath.Base(root))
 	if runtime.GOOS == "windows" { // a symbolic link takes a privilege there
@@ -71,7 +71,7 @@ func alias(root, folder string) (string, error) {
 		if now, err := os.Readlink(to); err == nil && now == from {
 			continue
 		}
-		_ = os.Remove(to) // it led to a folder that was moved
+		_ = os.Remove(to) // it pointed to a directory that has moved
 		if err := os.Symlink(from, to); err != nil && !errors.Is(err, os.ErrExist) {
 			return "", err
 		}
@@ -79,7 +79,7 @@ func alias(root, folder string) (string, error) {
 	return other, nil
 }
 
-// copyOnce copies a directory, unless the copy is there. The copy gets its name when it is whole.
+// copyOnce copies a directory unless the copy exists. The copy gets its final name only when it is complete.
 func copyOnce(from, to string) error {
 	if _, err := os.Stat(to); err == nil {
 		return nil
@@ -96,7 +96,7 @@ func copyOnce(from, to string) error {
 	return err
 }
 
-// writeOverlay writes what `go test -overlay` needs. The folder's name follows from everything in it, so it never changes.
+// writeOverlay writes the files for `go test -overlay`. The directory's name is a hash of its contents.
 func (t *Toolchain) writeOverlay(root, cache string) error {
 	sources := map[string]string{}
 	for _, name := range replay.Files(t.version) {
@@ -134,7 +134,7 @@ func (t *Toolchain) writeOverlay(root, cache string) error {
 	return write(t.overlay, overlay, 0o644)
 }
 
-// write puts a file in place as a whole: others may be doing the same.
+// write replaces a file atomically, because other processes may write the same one.
 func write(name string, text []byte, mode os.FileMode) error {
 	if old, err := os.ReadFile(name); err == nil && bytes.Equal(old, text) {
 		return nil
