@@ -222,7 +222,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		Skew:            func() time.Duration { return time.Duration(b.skew.Load()) },
 		ReplicaObserver: watch.Replicas,
 		Profile:         s.profile,
-		Audit:           &server.Audit{Asked: b.k.audit.add, Lenient: s.AuditACLs},
+		Audit:           &server.Audit{Requested: b.k.audit.add, Lenient: s.AuditACLs},
 		FailedAuthDelay: time.Duration(layers.Int("connection.failed.authentication.delay.ms")) * time.Millisecond,
 	}})
 	if err != nil {

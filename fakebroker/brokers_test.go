@@ -213,7 +213,7 @@ func TestABrokerStartsOnANewDisk(t *testing.T) { synctest.Test(t, startOnNewDisk
 func startOnNewDisks(t *testing.T) {
 	dir := t.TempDir()
 	opts := []fakebroker.Option{fakebroker.Dir(dir), fakebroker.Brokers(3), fakebroker.Topic("orders", 3)}
-	folder := func(id int32) string { return filepath.Join(dir, fmt.Sprint("broker-", id)) }
+	dataDir := func(id int32) string { return filepath.Join(dir, fmt.Sprint("broker-", id)) }
 	for id := int32(1); id <= 4; id++ { // each one loses its disk, and then leads
 		k := fakebroker.Start(t, opts...)
 		leader := max(1, id-1)
@@ -224,14 +224,14 @@ func startOnNewDisks(t *testing.T) {
 		}
 		require.NoError(t, k.Close())
 		if id <= 3 {
-			require.NoError(t, os.RemoveAll(folder(id)))
+			require.NoError(t, os.RemoveAll(dataDir(id)))
 			_, err := fakebroker.New(opts...)
-			require.ErrorContains(t, err, "make the empty folder "+folder(id))
-			require.NoError(t, os.Mkdir(folder(id), 0o755))
+			require.ErrorContains(t, err, "make the empty folder "+dataDir(id))
+			require.NoError(t, os.Mkdir(dataDir(id), 0o755))
 		}
 	}
 	for id := range int32(2) {
-		require.NoError(t, errors.Join(os.RemoveAll(folder(id+1)), os.Mkdir(folder(id+1), 0o755)))
+		require.NoError(t, errors.Join(os.RemoveAll(dataDir(id+1)), os.Mkdir(dataDir(id+1), 0o755)))
 	}
 	_, err := fakebroker.New(opts...)
 	require.ErrorContains(t, err, "has the data of 1 of the 3 controllers, and a start could lose all topics")

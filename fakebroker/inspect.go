@@ -34,7 +34,7 @@ type APIMetrics struct {
 // Inter-broker requests do not count, and a stopped broker counts 0.
 func (k *Cluster) Requests(key wire.Key, brokers ...int32) (n int64) {
 	k.mustHave("Requests", brokers...)
-	k.each(brokers, func(b *server.Broker) { n += b.Metrics().Answered(key) })
+	k.each(brokers, func(b *server.Broker) { n += b.Metrics().Responded(key) })
 	return n
 }
 

@@ -90,11 +90,11 @@ func (k *Cluster) copyDataDirs(s *Snapshot, dir string) (err error) {
 			return err
 		}
 	}
-	for _, folder := range append([]string{dir}, siblingDirs(dir, len(own)-1)...) {
-		if err := vacant(folder); err != nil {
+	for _, dataDir := range append([]string{dir}, siblingDirs(dir, len(own)-1)...) {
+		if err := vacant(dataDir); err != nil {
 			return err
 		}
-		s.dirs = append(s.dirs, folder)
+		s.dirs = append(s.dirs, dataDir)
 	}
 	var from, to []string
 	for _, b := range k.brokers {

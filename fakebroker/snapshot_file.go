@@ -50,11 +50,11 @@ func (s *Snapshot) write(w io.Writer) error {
 	archive := tar.NewWriter(z)
 	var err error
 	for i, d := range s.brokers {
-		folder := ""
+		dataDir := ""
 		if len(s.brokers) > 1 {
-			folder = node.DirOf("", int32(i+1))
+			dataDir = node.DirOf("", int32(i+1))
 		}
-		err = errors.Join(err, d.write(archive, folder))
+		err = errors.Join(err, d.write(archive, dataDir))
 	}
 	return errors.Join(err, archive.Close(), z.Close())
 }
@@ -62,9 +62,9 @@ func (s *Snapshot) write(w io.Writer) error {
 // runningFile marks the data of a broker that was running in a cluster of several. It exists only in archives.
 const runningFile = ".running"
 
-func (d *brokerData) write(archive *tar.Writer, folder string) error {
+func (d *brokerData) write(archive *tar.Writer, dataDir string) error {
 	if d.running {
-		if err := archive.WriteHeader(&tar.Header{Name: path.Join(folder, runningFile), Mode: 0o644}); err != nil {
+		if err := archive.WriteHeader(&tar.Header{Name: path.Join(dataDir, runningFile), Mode: 0o644}); err != nil {
 			return err
 		}
 	}
@@ -73,7 +73,7 @@ func (d *brokerData) write(archive *tar.Writer, folder string) error {
 		if err != nil {
 			return err
 		}
-		if err := archive.WriteHeader(&tar.Header{Name: path.Join(folder, name), Size: int64(len(content)), Mode: 0o644, ModTime: i.ModTime}); err != nil {
+		if err := archive.WriteHeader(&tar.Header{Name: path.Join(dataDir, name), Size: int64(len(content)), Mode: 0o644, ModTime: i.ModTime}); err != nil {
 			return err
 		}
 		_, err = archive.Write(content)

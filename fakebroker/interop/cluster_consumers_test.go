@@ -31,7 +31,7 @@ func TestClusterChangesBelowConsumers(t *testing.T) {
 				"adopted": adoptedTopic, "sought": seekIntoANewTopic, "follower": emptyFollower, "elections": electionsAtTheEnd, "old": oldDeadLetter,
 			} {
 				t.Run(name, func(t *testing.T) {
-					ctx, cancel := context.WithTimeout(t.Context(), patience)
+					ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 					defer cancel()
 					scenario(changing{t, ctx, c, name})
 				})

@@ -48,7 +48,7 @@ func (c *trio) hostGuest(by string) {
 	_, err := c.adm.CreateTopics(t.Context(), admin.NewTopic{Name: topic, Assignment: map[int32][]int32{0: {4, 1}, 1: {1, 4}}})
 	require.NoError(t, err)
 	awaitLeaders(t, c.adm, topic, 2)
-	p, err := producer.New(c.adm.Client(), producer.DeliveryTimeout(patience))
+	p, err := producer.New(c.adm.Client(), producer.DeliveryTimeout(testTimeout))
 	require.NoError(t, err)
 	for i := range int32(20) {
 		_, err := p.Send(t.Context(), producer.Record{Topic: topic, Value: fmt.Append(nil, i)}.To(i%2))

@@ -85,7 +85,7 @@ func (c *trio) configure(id int, roles string) {
 	writeFile(c.t, c.dir, filepath.Base(c.file(id)), strings.Join(slices.Concat([]string{
 		"process.roles=" + roles, fmt.Sprint("node.id=", id), "listeners=" + listeners, "controller.listener.names=CONTROLLER", "log.dirs=" + c.data(id),
 		fmt.Sprintf("controller.quorum.voters=1@%s,2@%s,3@%s", c.controller(1), c.controller(2), c.controller(3)),
-		fmt.Sprint("initial.broker.registration.timeout.ms=", patience.Milliseconds()),
+		fmt.Sprint("initial.broker.registration.timeout.ms=", testTimeout.Milliseconds()),
 		"default.replication.factor=3", "min.insync.replicas=2", "offsets.topic.num.partitions=4", "auto.leader.rebalance.enable=false",
 	}, groupSettings, transactionSettings, c.settingsOf(id)), "\n")+"\n")
 }

@@ -21,7 +21,7 @@ func TestClusterReplacesATopicBelowProducers(t *testing.T) {
 	for _, by := range []string{byKafka, byOttla} {
 		t.Run(by, func(t *testing.T) {
 			c := startTrio(t, by, "auto.create.topics.enable=false")
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 			defer cancel()
 			tp := admin.TopicPartition{Topic: "replaced"}
 			create := func(replicas ...int32) {

@@ -25,7 +25,7 @@ import (
 // were acknowledged, and a line that begins with "failed" for each other one.
 var steadyWriters = map[string]func(t testing.TB, f fleet) *member{
 	"ottla": func(t testing.TB, f fleet) *member {
-		p, err := producer.New(newClient(t, f.addr), producer.DeliveryTimeout(patience))
+		p, err := producer.New(newClient(t, f.addr), producer.DeliveryTimeout(testTimeout))
 		require.NoError(t, err)
 		return writeSteadily(t, "ottla", p.Flush, func(value []byte, done func(error)) {
 			_, err := p.Send(t.Context(), producer.Record{Topic: f.topic, Key: value, Value: value})
@@ -33,7 +33,7 @@ var steadyWriters = map[string]func(t testing.TB, f fleet) *member{
 		})
 	},
 	"franz-go": func(t testing.TB, f fleet) *member {
-		cl, err := kgo.NewClient(kgo.SeedBrokers(f.addr), kgo.RecordDeliveryTimeout(patience))
+		cl, err := kgo.NewClient(kgo.SeedBrokers(f.addr), kgo.RecordDeliveryTimeout(testTimeout))
 		require.NoError(t, err)
 		t.Cleanup(cl.Close)
 		return writeSteadily(t, "franz-go", cl.Flush, func(value []byte, done func(error)) {
@@ -45,7 +45,7 @@ var steadyWriters = map[string]func(t testing.TB, f fleet) *member{
 	},
 	"java": func(t testing.TB, f fleet) *member {
 		dir := t.TempDir()
-		writeFile(t, dir, "java.properties", fmt.Sprint("enable.idempotence=true\nretries=2147483647\ndelivery.timeout.ms=", patience.Milliseconds()))
+		writeFile(t, dir, "java.properties", fmt.Sprint("enable.idempotence=true\nretries=2147483647\ndelivery.timeout.ms=", testTimeout.Milliseconds()))
 		cmd := javaCommand(context.Background(), verifiable, "--bootstrap-server", f.addr, "--topic", f.topic, "--throughput", "10", "--acks", "-1",
 			"--repeating-keys", "100", "--command-config", dir+"/java.properties")
 		return joinProcess(t, "java", cmd, func(s *share, line string) {
@@ -147,7 +147,7 @@ func (w *traffic) check() {
 	for _, m := range w.readers {
 		require.NoError(w.t, m.leave(), m.name)
 	}
-	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(w.t.Context(), testTimeout)
 	defer cancel()
 	c, err := consumer.New(w.adm.Client(), consumer.Topics("steady"), consumer.From(consumer.Earliest))
 	require.NoError(w.t, err)

@@ -42,7 +42,7 @@ func (v visitor) open(method, path string, form url.Values) *http.Response {
 	q, err := http.NewRequest(method, v.address+path, strings.NewReader(form.Encode()))
 	require.NoError(v, err)
 	q.Header = http.Header{"Authorization": {"Bearer sesame"}, "Content-Type": {"application/x-www-form-urlencoded"}}
-	res, err := (&http.Client{Timeout: patience, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Do(q)
+	res, err := (&http.Client{Timeout: testTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Do(q)
 	require.NoError(v, err)
 	v.Cleanup(func() { res.Body.Close() })
 	return res

@@ -97,15 +97,15 @@ func atOurController(t *testing.T, security map[string]string) {
 	t.Cleanup(func() { broker.stop() })
 
 	create := message.NewCreateTopicsRequest()
-	create.TimeoutMs = int32(patience.Milliseconds())
+	create.TimeoutMs = int32(testTimeout.Milliseconds())
 	create.Topics = []message.CreatableTopic{{Name: "orders", NumPartitions: 3, ReplicationFactor: 1}}
-	resp, err := ask(addr, create, patience)
+	resp, err := ask(addr, create, testTimeout)
 	require.NoError(t, err)
 	require.Equal(t, errcode.None, errcode.Code(resp.(*message.CreateTopicsResponse).Topics[0].ErrorCode))
 	eventually(t, "a producer id out of a block of the controller's", func() bool {
 		id := message.NewInitProducerIdRequest()
 		id.TransactionalId = nil
-		resp, err := ask(addr, id, patience)
+		resp, err := ask(addr, id, testTimeout)
 		require.NoError(t, err)
 		return resp.(*message.InitProducerIdResponse).ErrorCode == 0
 	})

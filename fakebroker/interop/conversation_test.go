@@ -45,7 +45,7 @@ func newConversation(t testing.TB, addr string) *conversation {
 }
 
 func (c *conversation) dial() {
-	conn, err := net.DialTimeout("tcp", c.addr, patience)
+	conn, err := net.DialTimeout("tcp", c.addr, testTimeout)
 	require.NoError(c.t, err)
 	c.conn = conn
 	c.t.Cleanup(func() { conn.Close() })
@@ -159,13 +159,13 @@ func (c *conversation) exchange(version int16, req message.Request) message.Resp
 func (c *conversation) send(frame []byte) []byte {
 	c.t.Helper()
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
-	c.conn.SetDeadline(time.Now().Add(patience))
+	c.conn.SetDeadline(time.Now().Add(testTimeout))
 	_, err := c.conn.Write(frame)
 	require.NoError(c.t, err)
 	var size [4]byte
 	if _, err := io.ReadFull(c.conn, size[:]); err != nil {
 		var timeout net.Error
-		require.False(c.t, asTimeout(err, &timeout), "no answer and no close within %v", patience)
+		require.False(c.t, asTimeout(err, &timeout), "no answer and no close within %v", testTimeout)
 		c.dial()
 		return nil
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 )
 
-var crownBatches = flag.Int("crown-batches", 10, "how many batches each broker writes to a partition in TestOneFolderForBothBrokers")
+var turnBatches = flag.Int("crown-batches", 10, "how many batches each broker writes to a partition in TestOneFolderForBothBrokers")
 
 // TestOneFolderForBothBrokers lets Apache Kafka and ottla take turns on one data folder. Each finds what the other has left, asks for all
 // of it, and goes on: with the same producers, groups and transactions. Nothing that a broker says may change by the change of brokers,
@@ -32,7 +32,7 @@ func TestOneFolderForBothBrokers(t *testing.T) {
 	for name, turns := range sequences {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCrown(t)
+			c := newSharedDir(t)
 			for _, next := range turns {
 				c.turn(next)
 			}
@@ -53,8 +53,8 @@ func killed(p *process) error {
 	return nil
 }
 
-// crown is a data folder and what has to be in it.
-type crown struct {
+// sharedDir is a data folder and what has to be in it.
+type sharedDir struct {
 	t        *testing.T
 	data     string
 	port     int
@@ -71,8 +71,8 @@ type crown struct {
 	epoch      int32 // of the one member of the group crown-consumer
 }
 
-func newCrown(t *testing.T) *crown {
-	c := &crown{t: t, data: filepath.Join(t.TempDir(), "data"), port: reserve(t, 2), clean: true, left: survey{}}
+func newSharedDir(t *testing.T) *sharedDir {
+	c := &sharedDir{t: t, data: filepath.Join(t.TempDir(), "data"), port: reserve(t, 2), clean: true, left: survey{}}
 	c.settings = slices.Concat(smallSettings(c.data, c.port), []string{
 		"log.cleaner.backoff.ms=100", "log.cleaner.dedupe.buffer.size=20000000", "log.retention.check.interval.ms=200", "log.initial.task.delay.ms=100",
 		"log.flush.start.offset.checkpoint.interval.ms=100",
@@ -86,7 +86,7 @@ func newCrown(t *testing.T) *crown {
 }
 
 // start runs a broker on the folder.
-func (c *crown) start(who string) *process {
+func (c *sharedDir) start(who string) *process {
 	if who == "ottla" {
 		args := []string{"--data", c.data, "--port", fmt.Sprint(c.port), "--log-level", "info"}
 		for _, s := range c.settings {
@@ -121,7 +121,7 @@ rootLogger.appenderRef.out.ref=out
 	return file
 }
 
-func (c *crown) turn(next turn) {
+func (c *sharedDir) turn(next turn) {
 	who := fmt.Sprintf("turn %d of %s", c.turns, next.who)
 	if c.turns > 0 {
 		require.Equal(c.t, c.clean, exists(filepath.Join(c.data, checkpoint.CleanShutdownFile)), "the one before %s ended cleanly", who)
@@ -161,7 +161,7 @@ func (c *crown) turn(next turn) {
 }
 
 // requireSame compares what a broker says with what the one before said at its end.
-func (c *crown) requireSame(who string, found survey) {
+func (c *sharedDir) requireSame(who string, found survey) {
 	for _, subject := range slices.Sorted(maps.Keys(c.left)) {
 		want, got := c.left[subject], found[subject]
 		if got == nil && roomsOfKafka[subject] {
@@ -181,7 +181,7 @@ var aboutFiles = regexp.MustCompile(`^(WARN|ERROR|FATAL) (Log(Loader|Manager|Seg
 var recovered = regexp.MustCompile(`Recovering \d+ logs|marked as RECOVERING|logs were recovered`)
 
 // judge reads a broker's log: it finds nothing wrong with the files, and recovers them only after a kill.
-func (c *crown) judge(who, log string) {
+func (c *sharedDir) judge(who, log string) {
 	if dir := os.Getenv("CROWN_LOGS"); dir != "" {
 		require.NoError(c.t, os.WriteFile(filepath.Join(dir, strings.ReplaceAll(c.t.Name()+" "+who, "/", "_")), []byte(log), 0o644))
 	}

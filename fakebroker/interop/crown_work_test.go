@@ -19,7 +19,7 @@ import (
 )
 
 // begin makes the topics.
-func (c *crown) begin(g *txnTalk) {
+func (c *sharedDir) begin(g *txnTalk) {
 	segments := []string{"segment.ms", "60000", "index.interval.bytes", "1", "file.delete.delay.ms", "100"}
 	g.topic("plain", 2, "segment.bytes", "1048576", "index.interval.bytes", "1")
 	g.topic("stamped", 1, "message.timestamp.type", "LogAppendTime", "segment.ms", "1")
@@ -34,7 +34,7 @@ func (c *crown) begin(g *txnTalk) {
 }
 
 // goOn does what was begun under the last broker.
-func (c *crown) goOn(g *txnTalk) {
+func (c *sharedDir) goOn(g *txnTalk) {
 	for _, p := range []*txnProducer{c.open, c.doomed} {
 		p.g = g
 		require.Equal(c.t, errcode.None, p.writes(11, "paid", 0, 2))
@@ -46,7 +46,7 @@ func (c *crown) goOn(g *txnTalk) {
 }
 
 // commits has members and strangers commit offsets, and takes one of the last turn back.
-func (c *crown) commits(g *txnTalk) {
+func (c *sharedDir) commits(g *txnTalk) {
 	at := int64(c.turns + 1)
 	for _, req := range []*message.OffsetCommitRequest{
 		g.committing(9, "crown-classic", c.member, c.generation, "plain", at, at+1),
@@ -66,7 +66,7 @@ func (c *crown) commits(g *txnTalk) {
 }
 
 // manages changes topics and configs.
-func (c *crown) manages(g *txnTalk, a *admin.Admin) {
+func (c *sharedDir) manages(g *txnTalk, a *admin.Admin) {
 	if c.turns > 0 {
 		g.drop(fmt.Sprint("of-turn-", c.turns-1))
 		g.drop("again")
@@ -89,16 +89,16 @@ func (c *crown) manages(g *txnTalk, a *admin.Admin) {
 }
 
 // work is what each broker does.
-func (c *crown) work(g *txnTalk, p *process) {
+func (c *sharedDir) work(g *txnTalk, p *process) {
 	at := epoch + int64(c.turns)*600_000 // each turn has ten minutes
-	for i := range *crownBatches {
+	for i := range *turnBatches {
 		codec := codecs[i%len(codecs)]
 		for _, topic := range []string{"plain", "stamped", "compacted", "cut"} {
 			partition := int32(0)
 			if topic == "plain" {
 				partition = int32(i % 2)
 			}
-			c.writer.writes(g, topic, partition, codec, crownRecords(topic, c.turns, i, at+int64(i)*25_000))
+			c.writer.writes(g, topic, partition, codec, variedRecords(topic, c.turns, i, at+int64(i)*25_000))
 		}
 	}
 	cl := newClient(c.t, p.addr)
@@ -118,8 +118,8 @@ func (c *crown) work(g *txnTalk, p *process) {
 	c.open, c.doomed = g.open(id("open"), "paid", 0, 2), g.open(id("doomed"), "paid", 0, 2)
 }
 
-// crownRecords are records with everything that a record can have.
-func crownRecords(topic string, turn, i int, at int64) (b *record.Builder) {
+// variedRecords are records with everything that a record can have.
+func variedRecords(topic string, turn, i int, at int64) (b *record.Builder) {
 	b = record.NewBuilder(nil)
 	for j := range 3 {
 		key, value := fmt.Appendf(nil, "key %d", (i+j)%7), fmt.Appendf(nil, "turn %d, batch %d, record %d %s", turn, i, j, strings.Repeat("x", 20*i))
@@ -185,7 +185,7 @@ func (s *sequencer) repeat(g *txnTalk) {
 		require.Equal(g.t, last.offset, offset, "%s: the last batch is written again", at)
 		stamp := s.stamp
 		stamp.BaseSequence = s.next[at] + 1
-		_, code = g.sends(last.topic, last.partition, crownRecords("compacted", 0, 0, epoch).Seal(stamp))
+		_, code = g.sends(last.topic, last.partition, variedRecords("compacted", 0, 0, epoch).Seal(stamp))
 		require.Equal(g.t, errcode.OutOfOrderSequenceNumber, code, at)
 	}
 }

@@ -108,7 +108,7 @@ func TestKillNineLosesNothingAcknowledged(t *testing.T) {
 		require.NoError(t, err)
 		p, err := producer.New(cl)
 		require.NoError(t, err)
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 		enough, left := make(chan struct{}), 100_000*(round+1)
 		go func() { // ends with ctx, at the latest
 			select {

@@ -17,7 +17,7 @@ import (
 func TestOurBrokersRequestsToApacheKafkasController(t *testing.T) {
 	describe := message.NewDescribeQuorumRequest()
 	describe.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata", Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
-	described, err := ask(kafkaAddr, describe, patience)
+	described, err := ask(kafkaAddr, describe, testTimeout)
 	require.NoError(t, err)
 	leader := described.(*message.DescribeQuorumResponse).Nodes[0]
 	active := channel.Node{ID: leader.NodeId, Addr: fmt.Sprintf("%s:%d", leader.Listeners[0].Host, leader.Listeners[0].Port)}
@@ -34,7 +34,7 @@ func TestOurBrokersRequestsToApacheKafkasController(t *testing.T) {
 	low, high, _ := wire.ControllerVersions(wire.KeyCreateTopics)
 	for version := low; version <= high; version++ {
 		create := message.NewCreateTopicsRequest()
-		create.TimeoutMs = int32(patience.Milliseconds())
+		create.TimeoutMs = int32(testTimeout.Milliseconds())
 		create.Topics = []message.CreatableTopic{{Name: fmt.Sprint("passed-on-", version), NumPartitions: 1, ReplicationFactor: 1}}
 		for _, code := range []errcode.Code{errcode.None, errcode.TopicAlreadyExists} {
 			c.Forward(channel.Client{Principal: "User:ANONYMOUS", Address: []byte{127, 0, 0, 1}, ClientID: new("app"), CorrelationID: 7, Version: version}, create, done)

@@ -22,7 +22,7 @@ func TestAssignedConsumersKeepAGroupsOffsets(t *testing.T) {
 	ottla := startGroups(t, "--data", t.TempDir())
 	for broker, addr := range map[string]string{"ottla": ottla.addr, "kafka": kafkaAddr} {
 		t.Run(broker, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 			defer cancel()
 			cl := newClient(t, addr, client.ClientID("assigned"))
 			createTopic(t, cl, admin.NewTopic{Name: "assigned", Partitions: 1, Replicas: 1})

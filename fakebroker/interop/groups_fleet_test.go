@@ -95,7 +95,7 @@ func TestFleets(t *testing.T) {
 const fleetPartitions = 12
 
 func sail(t *testing.T, f fleet, list []recruit, victim string) {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
 	defer cancel()
 	cl := newClient(t, f.addr, client.ClientID("harbour"))
 	createTopic(t, cl, admin.NewTopic{Name: f.topic, Partitions: fleetPartitions, Replicas: 1})

@@ -130,7 +130,7 @@ func joinAs(t testing.TB, name string, f fleet, protocol string) *member {
 	}()
 	leave := sync.OnceValue(func() error {
 		cancel()
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 		defer cancel()
 		return errors.Join(<-over, c.Shutdown(ctx))
 	})
@@ -166,7 +166,7 @@ func joinFranz(t testing.TB, f fleet, protocol string) *member {
 	leave := sync.OnceValue(func() error {
 		cancel()
 		<-over
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 		defer cancel()
 		err := cl.CommitUncommittedOffsets(ctx)
 		cl.Close()

@@ -30,7 +30,7 @@ func TestGroupsResumeAfterRestart(t *testing.T) {
 }
 
 func resume(t *testing.T, end func(*process)) {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
 	defer cancel()
 	data := t.TempDir()
 	args := []string{"--port", fmt.Sprint(reserve(t, 1)), "--data", data, "--topic", fmt.Sprint("resume:", fleetPartitions)}

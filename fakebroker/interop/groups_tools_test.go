@@ -173,7 +173,7 @@ func startTools(t testing.TB) *tools {
 }
 
 func (r *tools) run(class string, args ...string) (result, error) {
-	defer time.AfterFunc(patience, r.process.kill).Stop()
+	defer time.AfterFunc(testTimeout, r.process.kill).Stop()
 	if _, err := fmt.Fprintln(r.in, strings.Join(append([]string{class}, args...), "\t")); err != nil {
 		return result{}, err
 	}

@@ -22,7 +22,7 @@ func TestPartitionsYoungerThanTheirGroupAreReadFromTheirStart(t *testing.T) {
 	for broker, addr := range map[string]string{"ottla": ottla.addr, "kafka": kafkaAddr} {
 		for _, protocol := range []string{"classic", "consumer"} {
 			t.Run(broker+"/"+protocol, func(t *testing.T) {
-				ctx, cancel := context.WithTimeout(t.Context(), patience)
+				ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 				defer cancel()
 				topic := "younger-" + protocol
 				writer := newClient(t, addr)

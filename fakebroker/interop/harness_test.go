@@ -233,7 +233,7 @@ func clusterOf(data string) string {
 // awaitBroker waits until the process answers as the only broker of a cluster (of whatever one, if that is empty) and takes
 // connections at all addresses; it kills one that does not.
 func (p *process) awaitBroker(cluster string, addrs ...string) error {
-	for deadline := time.Now().Add(patience); p.alive() && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(testTimeout); p.alive() && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		if answers(p.addr, cluster) && !slices.ContainsFunc(addrs, func(a string) bool { return !dialable(a) }) {
 			return nil
 		}
@@ -310,7 +310,7 @@ func startOttla(t testing.TB, args ...string) *process {
 		p.addr, _, _ = strings.Cut(addr, " ") // behind it is security.protocol
 	case <-p.over:
 		require.Fail(t, "ottla serve has ended", "%v; stderr: %s", p.err, p.log)
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		require.Fail(t, "ottla serve does not get ready", "stderr: %s", p.log)
 	}
 	if i := slices.Index(args, "--data"); i >= 0 {

@@ -147,7 +147,7 @@ func requireBothOrNeither(t *testing.T, j *journal.Journal, db *sql.DB) {
 		})
 	})
 	require.Error(t, j.Do(t.Context(), func(_ context.Context, tx *journal.Tx) error { return tx.Commit() }))
-	require.Eventually(t, func() bool { return count(t, db, `SELECT count(*) FROM orders`) == 1 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return count(t, db, `SELECT count(*) FROM orders`) == 1 }, testTimeout, time.Millisecond)
 }
 
 // examples/orders is a module of its own, so its test is here.

@@ -64,7 +64,7 @@ func (d isolated) connect(t *testing.T) *client.Client {
 
 // open returns a journal with a client and a member of its own, as in another process.
 func (d isolated) open(t *testing.T) *journal.Journal {
-	j, err := journal.Open(t.Context(), d.connect(t), journal.Postgres(d.db), "orders", journal.Lease(patience))
+	j, err := journal.Open(t.Context(), d.connect(t), journal.Postgres(d.db), "orders", journal.Lease(testTimeout))
 	require.NoError(t, err)
 	t.Cleanup(func() { j.Close() })
 	return j

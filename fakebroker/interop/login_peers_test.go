@@ -55,7 +55,7 @@ func (w loginWay) token(t *testing.T) string {
 }
 
 func franzLogsIn(t *testing.T, addr string, w loginWay, r realm) {
-	opts := []kgo.Opt{kgo.SeedBrokers(addr), kgo.DialTLSConfig(w.tls(t)), kgo.DialTimeout(patience), kgo.RequestTimeoutOverhead(patience)}
+	opts := []kgo.Opt{kgo.SeedBrokers(addr), kgo.DialTLSConfig(w.tls(t)), kgo.DialTimeout(testTimeout), kgo.RequestTimeoutOverhead(testTimeout)}
 	switch w.java["sasl.mechanism"] {
 	case "PLAIN":
 		opts = append(opts, kgo.SASL(plain.Auth{User: w.user, Pass: "anna-pw"}.AsMechanism()))

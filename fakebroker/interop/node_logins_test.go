@@ -41,7 +41,7 @@ func TestOurNodesLogInAtApacheKafka(t *testing.T) {
 		c.User = saslUser
 		ch := channel.New(channel.Options{Dial: new(net.Dialer).DialContext, Login: c.Login})
 		got := make(chan error)
-		ch.Send(channel.Node{ID: 1, Addr: kafkaListeners[c.listener]}, message.NewDescribeClusterRequest(), patience, func(_ message.Response, err error) { got <- err })
+		ch.Send(channel.Node{ID: 1, Addr: kafkaListeners[c.listener]}, message.NewDescribeClusterRequest(), testTimeout, func(_ message.Response, err error) { got <- err })
 		if err := <-got; c.says == "" {
 			require.NoError(t, err, "%s %s", c.listener, c.Mechanism)
 		} else {

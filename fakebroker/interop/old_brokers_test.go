@@ -200,7 +200,7 @@ func oldRecords(t *testing.T, cl *client.Client, _ string) {
 
 // oldGroup has two members share a topic, one of them leave, and a third begin where both have stopped.
 func oldGroup(t *testing.T, cl *client.Client, addr string) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	f := fleet{addr, "old-group", oldTopic(t, cl, "old-group"), "cooperative-sticky", 10 * time.Second}
 	var crew []*member
@@ -233,7 +233,7 @@ func oldGroup(t *testing.T, cl *client.Client, addr string) {
 
 // oldTransactions commits, aborts and fences.
 func oldTransactions(t *testing.T, cl *client.Client, _ string) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	topic := oldTopic(t, cl, "old-txn")
 	s, err := txn.New(ctx, cl, "old-txn")
@@ -278,7 +278,7 @@ func oldTransactions(t *testing.T, cl *client.Client, _ string) {
 // oldPipe copies a topic exactly once, by a worker that is killed and the one after it. Before 2.5 brokers do not check the
 // generation of who commits (KIP-447): the pipe says so, and ends before its first record.
 func oldPipe(t *testing.T, cl *client.Client, addr string) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	in, out := oldTopic(t, cl, "old-in"), oldTopic(t, cl, "old-out")
 	for turn := range 2 {
@@ -288,7 +288,7 @@ func oldPipe(t *testing.T, cl *client.Client, addr string) {
 		require.NoError(t, err)
 		t.Cleanup(worker.kill)
 		if since(oldVersion(t), "2.5") {
-			harness.CheckExactlyOnce(t, harness.Seeds(addr), in, out, harness.Group(j.Group), harness.Within(patience))
+			harness.CheckExactlyOnce(t, harness.Seeds(addr), in, out, harness.Group(j.Group), harness.Within(testTimeout))
 			worker.kill() // the next one takes over
 			continue
 		}

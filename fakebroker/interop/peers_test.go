@@ -57,7 +57,7 @@ func TestPythonClients(t *testing.T) {
 func TestFranzGoProducesAndConsumes(t *testing.T) {
 	t.Parallel()
 	ottla := startOttla(t, "--topic", "franz:4")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	p, err := kgo.NewClient(kgo.SeedBrokers(ottla.addr), kgo.DefaultProduceTopic("franz"), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
 	require.NoError(t, err)

@@ -18,9 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience is how long a single thing may take before it counts as an accident: no test depends on it, and a machine that is
+// testTimeout is how long a single thing may take before it counts as an accident: no test depends on it, and a machine that is
 // busy with much else does not reach it.
-const patience = 4 * time.Minute
+const testTimeout = 4 * time.Minute
 
 // long leaves a test out of go test -short. Such tests start Java many times, or an Apache Kafka of their own.
 func long(t *testing.T) {
@@ -32,8 +32,8 @@ func long(t *testing.T) {
 // eventually asks again and again until something holds.
 func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(20 * time.Millisecond) {
-		require.Less(t, time.Now(), deadline, "it does not come about within %v: %s", patience, what)
+	for deadline := time.Now().Add(testTimeout); !holds(); time.Sleep(20 * time.Millisecond) {
+		require.Less(t, time.Now(), deadline, "it does not come about within %v: %s", testTimeout, what)
 	}
 }
 
@@ -95,9 +95,9 @@ func (p *process) stop() error {
 	select {
 	case <-p.over:
 		return p.err
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		p.kill()
-		return fmt.Errorf("it did not end within %v: %w", patience, p.err)
+		return fmt.Errorf("it did not end within %v: %w", testTimeout, p.err)
 	}
 }
 
@@ -232,10 +232,10 @@ func execute(cmd *exec.Cmd, stdin string) (result, error) {
 	}
 	err := begin(cmd)
 	if err == nil {
-		late := time.AfterFunc(patience, func() { cmd.Process.Kill() })
+		late := time.AfterFunc(testTimeout, func() { cmd.Process.Kill() })
 		err = cmd.Wait()
 		if !late.Stop() {
-			return result{}, fmt.Errorf("%v did not end within %v\nstdout: %s\nstderr: %s", cmd.Args, patience, &out, &errs)
+			return result{}, fmt.Errorf("%v did not end within %v\nstdout: %s\nstderr: %s", cmd.Args, testTimeout, &out, &errs)
 		}
 	}
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {

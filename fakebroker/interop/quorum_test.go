@@ -188,7 +188,7 @@ func ask(addr string, req message.Request, timeout time.Duration) (message.Respo
 func oddities(t *testing.T, addr, cluster string, leader machine.Replica, epoch int32) (answers []string) {
 	other, name := "another", "__cluster_metadata"
 	say := func(what string, req message.Request, show func(message.Response) string) {
-		resp, err := ask(addr, req, patience)
+		resp, err := ask(addr, req, testTimeout)
 		require.NoError(t, err, what)
 		answers = append(answers, what+": "+show(resp))
 	}
@@ -315,7 +315,7 @@ func TestAQuorumWithApacheKafka(t *testing.T) {
 			req.ClusterId, req.TimeoutMs, req.VoterId, req.VoterDirectoryId = &cluster, 10_000, r.self.ID, r.self.DirectoryID
 			e := r.self.Endpoints[0]
 			req.Listeners = []message.AddRaftVoterRequestListener{{Name: e.Name, Host: e.Host, Port: e.Port}}
-			resp, err := ask(controller, req, patience)
+			resp, err := ask(controller, req, testTimeout)
 			require.NoError(t, err)
 			a := resp.(*message.AddRaftVoterResponse)
 			if a.ErrorCode != 0 {
@@ -366,7 +366,7 @@ func TestAQuorumWithApacheKafka(t *testing.T) {
 		}
 		req := &message.DescribeQuorumRequest{Topics: []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata",
 			Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}}
-		resp, err := ask(leader.addr(), req, patience)
+		resp, err := ask(leader.addr(), req, testTimeout)
 		require.NoError(t, err)
 		for _, v := range resp.(*message.DescribeQuorumResponse).Topics[0].Partitions[0].CurrentVoters {
 			if v.ReplicaId == 1 {

@@ -63,7 +63,7 @@ func TestReplicasOfBothMakes(t *testing.T) {
 		began := time.Now()
 		_, err := p.Send(t.Context(), producer.Record{Topic: "orders", Value: fmt.Appendf(nil, "line %d", i)}.To(int32(i%2)))
 		require.NoError(t, err)
-		require.Less(t, time.Since(began), patience)
+		require.Less(t, time.Since(began), testTimeout)
 	}
 	require.NoError(t, p.Close())
 	for partition := range int32(2) {

@@ -56,7 +56,7 @@ func (g *guest) fence(fenced bool) {
 
 func asked[R message.Response](t *testing.T, addr string, req message.Request) R {
 	t.Helper()
-	resp, err := ask(addr, req, patience)
+	resp, err := ask(addr, req, testTimeout)
 	require.NoError(t, err)
 	return resp.(R)
 }
@@ -75,7 +75,7 @@ func TestAFollowerOfApacheKafka(t *testing.T) {
 	g.fence(false)
 
 	create := message.NewCreateTopicsRequest()
-	create.TimeoutMs = int32(patience.Milliseconds())
+	create.TimeoutMs = int32(testTimeout.Milliseconds())
 	create.Topics = []message.CreatableTopic{{Name: "copied", NumPartitions: -1, ReplicationFactor: -1, Assignments: []message.CreatableReplicaAssignment{{BrokerIds: []int32{9, 1}}}}}
 	created := asked[*message.CreateTopicsResponse](t, kafka.addr, create).Topics[0]
 	require.Equal(t, errcode.None, errcode.Code(created.ErrorCode))
@@ -120,7 +120,7 @@ func TestAFollowerOfApacheKafka(t *testing.T) {
 	eventually(t, "Apache Kafka leads", func() bool { return state().LeaderId == 1 })
 	produce := func() int64 {
 		req := message.NewProduceRequest()
-		req.Acks, req.TimeoutMs = -1, int32(patience.Milliseconds())
+		req.Acks, req.TimeoutMs = -1, int32(testTimeout.Milliseconds())
 		req.TopicData = []message.TopicProduceData{{TopicId: created.TopicId, PartitionData: []message.PartitionProduceData{{Records: someBatch(3)}}}}
 		answer := asked[*message.ProduceResponse](t, kafka.addr, req).Responses[0].PartitionResponses[0]
 		require.Equal(t, errcode.None, errcode.Code(answer.ErrorCode))
@@ -147,7 +147,7 @@ func TestAFollowerOfApacheKafka(t *testing.T) {
 
 	// Apache Kafka answers when our log begins there, too.
 	trim := message.NewDeleteRecordsRequest()
-	trim.TimeoutMs = int32(patience.Milliseconds())
+	trim.TimeoutMs = int32(testTimeout.Milliseconds())
 	trim.Topics = []message.DeleteRecordsTopic{{Name: "copied", Partitions: []message.DeleteRecordsPartition{{Offset: 7}}}}
 	deleted := asked[*message.DeleteRecordsResponse](t, kafka.addr, trim).Topics[0].Partitions[0]
 	require.Equal(t, errcode.None, errcode.Code(deleted.ErrorCode))

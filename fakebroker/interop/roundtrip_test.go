@@ -166,7 +166,7 @@ func franzLines(t testing.TB, addr, topic string, count int) string {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumePartitions(start))
 	require.NoError(t, err)
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	var out bytes.Buffer
 	for read := 0; read < count; {
@@ -192,7 +192,7 @@ func saramaLines(t testing.TB, addr, topic string, count int) string {
 		select {
 		case m := <-p.Messages():
 			out.Write(append(m.Value, '\n'))
-		case <-time.After(patience):
+		case <-time.After(testTimeout):
 			require.Fail(t, "sarama waits and waits")
 		}
 	}

@@ -131,7 +131,7 @@ func readAll(t testing.TB, cl *client.Client, topic string, partitions int32) (a
 	for _, end := range ends {
 		total += int(end)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	for len(all) < total {
 		records, err := c.Poll(ctx, math.MaxInt32)

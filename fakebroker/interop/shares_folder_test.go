@@ -19,7 +19,7 @@ import (
 func TestQueuesAndStreamsGoOnWithTheOtherBroker(t *testing.T) {
 	long(t)
 	t.Parallel()
-	c := newCrown(t)
+	c := newSharedDir(t)
 	c.settings = append(c.settings, "group.streams.max.session.timeout.ms=600000", "group.streams.session.timeout.ms=600000")
 	goOn := func() {}
 	for turn, who := range []string{"ottla", "kafka", "ottla"} {
@@ -45,7 +45,7 @@ func joinQueue(t testing.TB, cl *client.Client, topic, group string) *consumer.C
 
 // deliver takes n deliveries and waits until the answers are confirmed. It returns them as VALUE/COUNT.
 func deliver(t testing.TB, c *consumer.Consumer, n int, answer func(consumer.Delivery)) (got []string) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	for d, err := range c.Deliveries(ctx) {
 		require.NoError(t, err, "after %v", got)
@@ -91,7 +91,7 @@ func finishQueue(t *testing.T, cl *client.Client, name string) {
 // leaveStreams makes a member with a task. goOn wants that it still has the task, and hands it over.
 func leaveStreams(t *testing.T, cl *client.Client, topic string) (goOn func()) {
 	join := func() (m *groupmember.StreamsMember, task *groupmember.Task) {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 		defer cancel()
 		m, err := groupmember.JoinStreams(ctx, cl, groupmember.Streams{Topology: []groupmember.Subtopology{{ID: "0", Sources: []string{topic},
 			Changelogs: []groupmember.InternalTopic{{Name: topic + "-changelog"}}}}}, groupmember.Group(topic+"-app"), groupmember.SessionTimeout(10*time.Minute))

@@ -23,7 +23,7 @@ func TestFranzGoSharesAQueue(t *testing.T) {
 	for broker, addr := range map[string]string{"ottla": ottla.addr, "kafka": kafkaAddr} {
 		t.Run(broker, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 			defer cancel()
 			emptyQueue(ctx, t, addr)
 		})
@@ -103,7 +103,7 @@ func TestShareConsumersOfTwoMakesInOneGroup(t *testing.T) {
 	for broker, addr := range map[string]string{"ottla": ottla.addr, "kafka": kafkaAddr} {
 		t.Run(broker, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 			defer cancel()
 			const count = 3000
 			cl, p := fillQueue(ctx, t, addr, "mixed", "everybody", 0)

@@ -45,7 +45,7 @@ func TestApacheKafkaReadsOurMetrics(t *testing.T) {
 	r, err := consumer.New(c, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
 	require.NoError(t, err)
 	sent := 0
-	for deadline := time.Now().Add(patience); !exists(file) || sent < 20; sent++ {
+	for deadline := time.Now().Add(testTimeout); !exists(file) || sent < 20; sent++ {
 		require.True(t, time.Now().Before(deadline), "nothing was pushed")
 		_, err = p.Send(t.Context(), producer.Record{Topic: "orders", Value: []byte("book")})
 		require.NoError(t, err)

@@ -104,7 +104,7 @@ func (p *pipeline) run(t *testing.T, name, addr string, kill func()) {
 	seed := fnv.New64()
 	io.WriteString(seed, name)
 	chance := rand.New(rand.NewPCG(seed.Sum64(), 5))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(p.kills)*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(p.kills)*testTimeout)
 	defer cancel()
 	cl := newClient(t, addr)
 	lively(t, cl, name, 6*time.Second)
@@ -112,7 +112,7 @@ func (p *pipeline) run(t *testing.T, name, addr string, kill func()) {
 	for _, topic := range []string{j.In, j.Out} {
 		createTopic(t, cl, admin.NewTopic{Name: topic, Partitions: pipePartitions})
 	}
-	w, err := producer.New(cl, producer.DeliveryTimeout(patience))
+	w, err := producer.New(cl, producer.DeliveryTimeout(testTimeout))
 	require.NoError(t, err)
 	defer w.Close()
 	written := 0
@@ -203,7 +203,7 @@ func await(ctx context.Context, t *testing.T, c *crew, what string, holds func()
 func (p *pipeline) check(ctx context.Context, t *testing.T, cl *client.Client, j job) {
 	t.Helper()
 	if !p.words {
-		harness.CheckExactlyOnce(t, harness.Seeds(j.Addr), j.In, j.Out, harness.Group(j.Group), harness.Within(patience))
+		harness.CheckExactlyOnce(t, harness.Seeds(j.Addr), j.In, j.Out, harness.Group(j.Group), harness.Within(testTimeout))
 		return
 	}
 	// There is a topic between both, so that the group's offsets in the first say little.

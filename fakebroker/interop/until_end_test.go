@@ -24,7 +24,7 @@ func readToEnd(t testing.TB, cl *client.Client, topic string, opts ...consumer.O
 	c, err := consumer.New(cl, append(opts, consumer.Topics(topic), consumer.From(consumer.Earliest), consumer.UntilEnd())...)
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, c.Close()) }()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	for r, err := range c.Records(ctx) {
 		require.NoError(t, err, "%s: after %d records", topic, len(values))

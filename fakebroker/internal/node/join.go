@@ -147,7 +147,7 @@ func (n *Node) audit() *server.Audit {
 	if n.o.Audit == nil {
 		return nil
 	}
-	return &server.Audit{Asked: func(wire.Key, authorizer.Action, authorizer.Decision, authorizer.Need) {}, Lenient: n.o.Audit.Lenient}
+	return &server.Audit{Requested: func(wire.Key, authorizer.Action, authorizer.Decision, authorizer.Need) {}, Lenient: n.o.Audit.Lenient}
 }
 
 // register registers this controller in the background. It retries until the quorum has a leader.

@@ -154,7 +154,7 @@ func newSpied(t *testing.T) *spied {
 
 // spy returns an Audit that records each authorization check.
 func (s *spied) spy() *Audit {
-	return &Audit{Asked: func(_ wire.Key, q authorizer.Action, d authorizer.Decision, need authorizer.Need) {
+	return &Audit{Requested: func(_ wire.Key, q authorizer.Action, d authorizer.Decision, need authorizer.Need) {
 		what := fmt.Sprint(q.Operation, " ", q.Type, " ", q.Name)
 		if need == authorizer.AnyTopic {
 			what += "(any)"

@@ -72,11 +72,11 @@ func (t *Toolchain) Build(ctx context.Context, args []string, cache string, out 
 var finished = regexp.MustCompile(`(?m)^(ok  |\?   )\t.*\n`)
 
 // forget removes the binaries that have not been used for a day.
-func forget(folder string) {
-	entries, _ := os.ReadDir(folder) // there is none before the first build
+func forget(directory string) {
+	entries, _ := os.ReadDir(directory) // there is none before the first build
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > 24*time.Hour {
-			_ = os.RemoveAll(filepath.Join(folder, e.Name()))
+			_ = os.RemoveAll(filepath.Join(directory, e.Name()))
 		}
 	}
 }

@@ -54,8 +54,8 @@ func (t *Toolchain) Warning() string { return replay.Warning(t.version) }
 
 // alias returns a second path to a downloaded Go toolchain. The go command refuses overlays below its download
 // directory.
-func alias(root, folder string) (string, error) {
-	other := filepath.Join(folder, filepath.Base(root))
+func alias(root, directory string) (string, error) {
+	other := filepath.Join(directory, filepath.Base(root))
 	if runtime.GOOS == "windows" { // a symbolic link takes a privilege there
 		return other, copyOnce(root, other)
 	}

@@ -26,8 +26,8 @@ type Authorizer struct {
 
 // An Audit observes every authorization check. Connections call it concurrently, and it must not block.
 type Audit struct {
-	// Asked is called with each check, its decision, and what depends on it.
-	Asked func(k wire.Key, q authorizer.Action, d authorizer.Decision, need authorizer.Need)
+	// Requested is called with each check, its decision, and what depends on it.
+	Requested func(k wire.Key, q authorizer.Action, d authorizer.Decision, need authorizer.Need)
 	// Lenient reports denials without enforcing them.
 	Lenient bool
 }
@@ -124,7 +124,7 @@ func (r *Request) MayOnAny(o acl.Operation, t acl.ResourceType) bool {
 // audited reports a decision to the Audit and the log, and returns whether the operation goes ahead.
 func (g *Authorizer) audited(k wire.Key, q authorizer.Action, d authorizer.Decision, need authorizer.Need) bool {
 	if g.audit != nil {
-		g.audit.Asked(k, q, d, need)
+		g.audit.Requested(k, q, d, need)
 	}
 	if d.Allowed {
 		return true

@@ -107,9 +107,9 @@ func (m *Metrics) Await(ctx context.Context, k wire.Key, n int64) error {
 	}
 }
 
-// Answered returns the number of responses of an API. Unlike API, it always includes a response that a client has
+// Responded returns the number of responses of an API. Unlike API, it always includes a response that a client has
 // already received.
-func (m *Metrics) Answered(k wire.Key) int64 {
+func (m *Metrics) Responded(k wire.Key) int64 {
 	if k < 0 || int(k) >= len(m.apis) {
 		return 0
 	}
