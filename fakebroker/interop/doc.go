@@ -36,7 +36,7 @@
 //	login_ways_test.go     every mechanism, with and without TLS, by our client, Java's and kcat, at both brokers
 //	files_test.go          the quickstart, DumpLogSegments on every file, kill -9
 //	compaction_test.go     both brokers compact copies of one folder: what is left
-//	crown_*_test.go        both brokers take turns on one data folder: what one leaves, the other finds and goes on with
+//	shared_dir_*_test.go   both brokers take turns on one data directory, and each goes on with what the other wrote
 //	transactions_*_test.go TransactionsCommand and DumpLogSegments, brokers that finish each other's transactions, and pipelines of
 //	                       seven makes whose processes are killed; transactions_workers_test.go has those in Go
 //	groups_*_test.go       fleets of members of many makes, restarts below them, Kafka's tools for groups, consumers that are no members
@@ -48,8 +48,9 @@
 //	cluster_*_test.go      three nodes of either make, with the flag -cluster (.ci/run mixed): tools, conformance, the replacement of one make
 //	                       by the other, clients under failovers, times and CPU
 //	old_brokers_test.go    the SDK with older versions of Apache Kafka, when OTTLA_OLD_KAFKA names them: .ci/run old
-//	old_folders_test.go    ottla on their folders, likewise
+//	old_dirs_test.go       ottla on their data directories, likewise
 //	console_test.go        the console in front of Apache Kafka; console/ has it in a browser
+//	manual/                the pages of the manual, without Apache Kafka
 //	registry/              clients of schema registries, and Apache Avro: tests of their own, without Apache Kafka
 //	hosts/                 three nodes in network namespaces, without Apache Kafka: .ci/run hosts
 //	bench_test.go          our client and broker measured beside others; harness/ plugs them into a bench harness
