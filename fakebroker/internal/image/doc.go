@@ -12,9 +12,8 @@
 // Loader does this for a stream of records, with metadata transactions. Image.Records turns an image back into the
 // records of a snapshot.
 //
-// Large maps are persistent (package timeline), and a topic is copied when it first changes in a delta. So applying one
-// record to an image of a million partitions takes a few microseconds, and creating 1,000 partitions in one batch about
-// a millisecond.
+// Large maps are persistent (package timeline), and a topic is copied when it first changes in a delta. So the cost of
+// a record hardly grows with the size of the image.
 //
 // # Order of publishing
 //
