@@ -128,7 +128,8 @@ func TestReadmeNamesExist(t *testing.T) {
 	}
 	for _, link := range regexp.MustCompile(`\]\(([^)]+)\)`).FindAllStringSubmatch(text, -1) {
 		if !strings.Contains(link[1], "://") {
-			_, err := os.Stat("../" + link[1])
+			file, _, _ := strings.Cut(link[1], "#")
+			_, err := os.Stat("../" + file)
 			require.NoError(t, err, "README: a link leads nowhere")
 		}
 	}
