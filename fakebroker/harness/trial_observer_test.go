@@ -230,6 +230,9 @@ func (o *observer) unequal() string {
 				if a == nil || b == nil {
 					return fmt.Sprintf("%s-%d has no log at broker %d or %d", name, i, p.Leader, id)
 				}
+				if o.replicas.Unsafe && slices.Contains(o.lossy, name) && hangsInOne(a.Log, b.Log) {
+					continue
+				}
 				if x, y := endsOf(a.Log), endsOf(b.Log); x != y || !slices.Contains(o.lossy, name) && !bytes.Equal(batchesOf(a.Log, 0), batchesOf(b.Log, 0)) {
 					return fmt.Sprintf("%s-%d differs at leader %d (offsets %s) and broker %d (%s)", name, i, p.Leader, x, id, y)
 				}

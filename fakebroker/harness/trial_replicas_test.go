@@ -64,23 +64,19 @@ func (k *keeper) unequal() string {
 // may start later than its leader: by its own retention, or by a deletion that it never confirmed while it led.
 func (k *keeper) differs(leader, follower *storage.Log) string {
 	start := follower.LogStartOffset()
+	if k.budget == anyPowerCut && start >= leader.LogStartOffset() && hangsInOne(leader, follower) {
+		return ""
+	}
 	_, stable, high, end := leader.Offsets()
 	stable = max(stable, start) // a last stable offset is never below the log start
-	bound := storage.BoundStable
-	if k.budget == anyPowerCut && (hangsBelow(leader, start) || hangsBelow(follower, start)) {
-		// The coordinator has lost a transaction, so no marker ends it. A replica that started over after the
-		// transaction's first record cannot know of it. Apache Kafka has the same limit.
-		_, stable, _, _ = follower.Offsets()
-		bound = storage.BoundHighWatermark
-	}
 	if x, y := fmt.Sprint(stable, high, end), endsOf(follower); x != y || start < leader.LogStartOffset() {
 		return fmt.Sprintf("offsets %d %s and %d %s", leader.LogStartOffset(), x, start, y)
 	}
-	x, err := k.lastValues(leader, start, bound)
+	x, err := k.lastValues(leader, start)
 	if err != nil {
 		return err.Error()
 	}
-	y, err := k.lastValues(follower, start, bound)
+	y, err := k.lastValues(follower, start)
 	if err != nil {
 		return err.Error()
 	}
@@ -97,18 +93,29 @@ func (k *keeper) differs(leader, follower *storage.Log) string {
 	return ""
 }
 
-// hangsBelow reports whether a log has an open transaction that began below offset.
-func hangsBelow(log *storage.Log, offset int64) bool {
-	return slices.ContainsFunc(log.ActiveProducers(), func(p storage.ActiveProducer) bool {
-		return p.TxnStartOffset >= 0 && p.TxnStartOffset < offset
+// hangsInOne reports whether two replicas end at the same offsets, but a lost transaction hangs in only one of them.
+// That needs a loss of acknowledged records: the transaction's marker, or its coordinator's state. The other replica
+// must have deleted or compacted the transaction's first record, so it cannot know of it. See docs/limits.md.
+func hangsInOne(a, b *storage.Log) bool {
+	_, stableA, highA, endA := a.Offsets()
+	_, stableB, highB, endB := b.Offsets()
+	if stableA == stableB || highA != highB || endA != endB {
+		return false
+	}
+	if stableA > stableB {
+		a, b = b, a
+	}
+	removed := max(b.LogStartOffset(), b.Compaction().Reached)
+	return slices.ContainsFunc(a.ActiveProducers(), func(p storage.ActiveProducer) bool {
+		return p.TxnStartOffset >= 0 && p.TxnStartOffset < removed
 	})
 }
 
-// lastValues reads a log up to bound. With BoundStable it skips aborted records.
-func (k *keeper) lastValues(log *storage.Log, from int64, bound storage.Bound) (map[string]string, error) {
+// lastValues reads a log with read_committed.
+func (k *keeper) lastValues(log *storage.Log, from int64) (map[string]string, error) {
 	values := map[string]string{}
 	for {
-		data, err := log.Read(from, 1<<20, bound, true)
+		data, err := log.Read(from, 1<<20, storage.BoundStable, true)
 		if err != nil || data.Records.Len == 0 {
 			return values, err
 		}
