@@ -24,6 +24,7 @@ type pass struct {
 	header   record.BatchHeader // of the current batch
 	out      []byte             // batches that are kept and not written yet
 	aborts   bool               // there are aborted transactions
+	open     map[int64]bool     // producers whose transaction has records below mapped, and its marker after that
 	before   int64              // total bytes of the old segments
 	after    int64              // total bytes of the new segments
 }
@@ -31,6 +32,7 @@ type pass struct {
 func newPass(ctx context.Context, l *Log, d dirtyRange, c CleanerConfig, t *throttle, now time.Time) *pass {
 	threads := max(c.Threads, 1)
 	return &pass{log: l, ctx: ctx, dirty: d, at: now, throttle: t, buffer: max(c.IOBufferBytes/threads/2, record.HeaderSize),
+		open: map[int64]bool{},
 		batchFilter: batchFilter{
 			keys:  newKeyMap(c.DedupeBufferBytes/int64(threads), c.LoadFactor, d.upTo-d.from),
 			start: l.LogStartOffset(), mapped: d.from, highWatermark: l.HighWatermark(), now: millis(now), retention: l.config.Load().DeleteRetentionMs,
@@ -51,6 +53,11 @@ func (p *pass) run() error {
 	if err := p.mapKeys(v.segments[:stay+1], aborted); err != nil {
 		return err
 	}
+	if len(p.open) > 0 { // those markers decide which records go, so a power cut must not lose them
+		if err := p.log.Flush(p.at); err != nil {
+			return err
+		}
+	}
 	p.txns, p.aborts = newTxnTracker(aborted), len(aborted) > 0
 	weights, err := segmentSizes(v.segments[:stay+1], p.mapped)
 	if err != nil {
@@ -68,6 +75,23 @@ func (p *pass) run() error {
 	return nil
 }
 
+// reached returns the offset below which lie all records and markers that the pass relies on.
+func (p *pass) reached() int64 {
+	if len(p.open) > 0 {
+		return max(p.mapped, p.highWatermark)
+	}
+	return p.mapped
+}
+
+// noteTransaction updates p.open for the next batch of the dirty range.
+func (p *pass) noteTransaction(h *record.BatchHeader) {
+	if h.Control() {
+		delete(p.open, h.ProducerID)
+	} else if h.Transactional() {
+		p.open[h.ProducerID] = true
+	}
+}
+
 // mapKeys adds the keys of the dirty segments to the key map, until it is full. The last of segments is not read: it
 // only marks the end.
 func (p *pass) mapKeys(segments []*segment, aborted []TxnEntry) error {
@@ -79,9 +103,11 @@ func (p *pass) mapKeys(segments []*segment, aborted []TxnEntry) error {
 		}
 		full := false
 		err := p.each(s, func(h *record.BatchHeader, batch []byte) (err error) {
-			switch {
-			case h.LastOffset() < p.dirty.from:
+			if h.LastOffset() < p.dirty.from {
 				return nil
+			}
+			p.noteTransaction(h)
+			switch {
 			case h.Control():
 				_, err = txns.marker(h, batch)
 			case !txns.data(h):

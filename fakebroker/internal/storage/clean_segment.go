@@ -98,7 +98,7 @@ func (p *pass) replace(old []*segment) error {
 		err = c.finish(p.log, old, p.aborts)
 	}
 	if err == nil {
-		err = p.log.recordCompaction(Compaction{Purged: p.purged, Reached: p.mapped})
+		err = p.log.recordCompaction(Compaction{Purged: p.purged, Reached: p.reached()})
 	}
 	if err == nil {
 		err = p.log.swap(old, c.segment)

@@ -31,7 +31,7 @@ const purgeCheckpointFile = "purged-offset-checkpoint"
 // Compaction says how far a log was compacted, on this broker or on the leaders that it fetched from.
 type Compaction struct {
 	Purged  int64 // tombstones and markers may be missing below this offset
-	Reached int64 // below this offset, records may have been superseded by other records below it
+	Reached int64 // below this offset, records may have been removed because of records or markers below it
 }
 
 func (c Compaction) upTo(end int64) Compaction {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
@@ -165,4 +166,25 @@ func TestPowerCutLeavesNoGapInACompactedLog(t *testing.T) {
 	fill(t, l, 1)
 	left := contents(t, openTest(t, disk.Crash(nil), compactConfig()))
 	require.Equal(t, contents(t, l)[:5], left, "only the active segment may lose batches")
+}
+
+// The transaction's record is in a finished segment, and its marker in the active one.
+func TestCompactionKeepsTheMarkerThatItReliesOn(t *testing.T) {
+	for _, commit := range []bool{true, false} {
+		disk := vfs.NewCrash()
+		require.NoError(t, disk.MkdirAll("logs"))
+		disk = disk.Durable()
+		l := openTest(t, disk, compactConfig())
+		appendOK(t, l, batchOf("old"))
+		require.NoError(t, l.Flush(t0))
+		appendOK(t, l, produced{values: []string{"new"}, id: 1, txn: true}.bytes()) // the same key
+		require.NoError(t, l.Roll(t0))
+		_, err := l.AppendEndTxnMarker(EndTxnMarker{ProducerEpoch: 1, Commit: commit, TransactionVersion: 2}, 0, t0)
+		require.NoError(t, err)
+		l.SetHighWatermark(3)
+		require.NoError(t, l.Compact(t.Context(), DefaultCleanerConfig(), t0))
+
+		assert.EqualValues(t, 3, l.Compaction().Reached, "a follower that truncates the marker must start over")
+		assert.EqualValues(t, 3, openTest(t, disk.Crash(nil), compactConfig()).LogEndOffset(), "after a power cut")
+	}
 }
