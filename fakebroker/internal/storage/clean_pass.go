@@ -53,11 +53,6 @@ func (p *pass) run() error {
 	if err := p.mapKeys(v.segments[:stay+1], aborted); err != nil {
 		return err
 	}
-	if len(p.open) > 0 { // those markers decide which records go, so a power cut must not lose them
-		if err := p.log.Flush(p.at); err != nil {
-			return err
-		}
-	}
 	p.txns, p.aborts = newTxnTracker(aborted), len(aborted) > 0
 	weights, err := segmentSizes(v.segments[:stay+1], p.mapped)
 	if err != nil {
