@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -146,20 +147,31 @@ func (e *Event) text() string {
 // count.
 const deadLetterWarnEvery = time.Minute
 
-// deadLetters limits the rate of warnings about dead letters. Only the goroutine that calls notice uses it.
+// deadLetters limits the rate of warnings about dead letters. It needs a lock, because Close delivers the last
+// notices while the fetch driver's goroutine may still deliver earlier ones.
 type deadLetters struct {
+	mu       sync.Mutex
 	warnedAt time.Time
 	more     int // dead letters since the last warning
 }
 
+// add counts a dead letter. It returns the number to warn about, or 0 if no warning is due.
+func (d *deadLetters) add(now time.Time) (records int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.more++; now.Sub(d.warnedAt) >= deadLetterWarnEvery {
+		records, d.warnedAt, d.more = d.more, now, 0
+	}
+	return records
+}
+
 func (c *Consumer) warnDeadLetter(e *Event) {
-	d := &c.dead
-	if d.more++; time.Since(d.warnedAt) < deadLetterWarnEvery {
+	records := c.dead.add(time.Now())
+	if records == 0 {
 		return
 	}
 	c.cl.Logger().Warn("kafka consumer: a record could not be processed and is in the dead-letter topic", "topic", e.Topic, "partition", e.Partition,
-		"text", e.text(), "records", d.more)
-	d.warnedAt, d.more = time.Now(), 0
+		"text", e.text(), "records", records)
 }
 
 // formatPartitions formats up to ten partitions for the log.
