@@ -89,7 +89,8 @@ func Intercept(list ...Interceptor) Option {
 	return func(c *Config) { c.Interceptors = append(c.Interceptors, list...) }
 }
 
-// OnEvent sets a function that gets all events. It must not block or close the consumer.
+// OnEvent sets a function that gets all events. It must not block or close the consumer. During Close, two calls can
+// overlap.
 func OnEvent(f func(Event)) Option { return func(c *Config) { c.OnEvent = f } }
 
 // LowLatency prefers quick fetch responses to large ones. Brokers respond as soon as they have a record, with up to 256

@@ -108,7 +108,7 @@ func TestLimits(t *testing.T) {
 
 func TestTheLargestSchemaAndRequestAreTaken(t *testing.T) {
 	if effort(0, 1) == 0 {
-		t.Skip("needs OTTLA_EFFORT=full")
+		t.Skip("too large for the quick run; the stage explore sets OTTLA_EFFORT=full")
 	}
 	r := registry.Start(t, fakebroker.Start(t))
 	// Blanks are not stored, so the limit of the topic's records does not apply.
