@@ -1,0 +1,19 @@
+// Package clients adapts the Kafka clients in pure Go to package work.
+package clients
+
+import (
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
+)
+
+var all = map[string]work.Client{"ottla": ottla{}, "franz-go": franz{}, "sarama": saramaClient{}, "kafka-go": kafkaGo{}}
+
+// Run does a job with the client that it names.
+func Run(j work.Job, m *work.Meter) error {
+	c, ok := all[j.Client]
+	if !ok {
+		return fmt.Errorf("this build has no client %q", j.Client)
+	}
+	return work.Do(c, j, m)
+}

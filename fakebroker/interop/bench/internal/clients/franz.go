@@ -1,0 +1,104 @@
+package clients
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
+)
+
+type franz struct{}
+
+// options are franz-go's defaults, but for the codec: its default is snappy.
+func (franz) options(j work.Job, more ...kgo.Opt) []kgo.Opt {
+	codec := map[string]kgo.CompressionCodec{
+		"none": kgo.NoCompression(), "lz4": kgo.Lz4Compression(),
+		"zstd": kgo.ZstdCompression(), "snappy": kgo.SnappyCompression(),
+	}[j.Codec]
+	opts := append(more, kgo.SeedBrokers(j.Addr), kgo.DefaultProduceTopic(j.Output), kgo.ProducerBatchCompression(codec))
+	if cfg := j.TLS(); cfg != nil {
+		opts = append(opts, kgo.DialTLSConfig(cfg))
+	}
+	if !j.Defaults {
+		opts = append(opts, kgo.ProducerLinger(j.Linger), kgo.MaxBufferedRecords(work.InFlight))
+	}
+	return opts
+}
+
+type franzProducer struct {
+	cl   *kgo.Client
+	done func(*kgo.Record, error)
+}
+
+func (f franz) Producer(j work.Job, acks *work.Acks) (work.Producer, error) {
+	cl, err := kgo.NewClient(f.options(j)...)
+	return &franzProducer{cl, func(_ *kgo.Record, err error) { acks.Add(1, err) }}, err
+}
+
+func (p *franzProducer) Submit(key, value []byte) error {
+	p.cl.Produce(context.Background(), &kgo.Record{Key: key, Value: value}, p.done)
+	return nil
+}
+
+func (p *franzProducer) Flush() error { return p.cl.Flush(context.Background()) }
+
+func (p *franzProducer) Send(key, value []byte) error {
+	return p.cl.ProduceSync(context.Background(), &kgo.Record{Key: key, Value: value}).FirstErr()
+}
+
+func (f franz) Consume(ctx context.Context, j work.Job, handle work.Handler) error {
+	opts := f.options(j, kgo.ConsumeTopics(j.Input))
+	if j.Group != "" {
+		opts = append(opts, kgo.ConsumerGroup(j.Group))
+	}
+	cl, err := kgo.NewClient(opts...)
+	if err != nil {
+		return err
+	}
+	for {
+		fetches := cl.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		fetches.EachRecord(func(r *kgo.Record) { handle(r.Partition, r.Offset, r.Key, r.Value) })
+	}
+}
+
+func (f franz) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error {
+	s, err := kgo.NewGroupTransactSession(f.options(j, kgo.TransactionalID(j.Group), kgo.ConsumerGroup(j.Group),
+		kgo.ConsumeTopics(j.Input), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
+	if err != nil {
+		return err
+	}
+	var acks work.Acks
+	done := func(_ *kgo.Record, err error) { acks.Add(1, err) }
+	for !p.Done() {
+		if err := s.Begin(); err != nil {
+			return err
+		}
+		n := 0
+		for end := time.Now().Add(work.CommitEvery); time.Now().Before(end); {
+			poll, cancel := context.WithDeadline(ctx, end)
+			fetches := s.PollFetches(poll)
+			cancel()
+			if err := fetches.Err(); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+				return err
+			}
+			fetches.EachRecord(func(r *kgo.Record) {
+				n++
+				s.Produce(ctx, &kgo.Record{Key: r.Key, Value: p.Transform(r.Value)}, done)
+			})
+		}
+		committed, err := s.End(ctx, kgo.TryCommit)
+		if err := errors.Join(err, acks.Await(0)); err != nil {
+			return err
+		}
+		if committed {
+			p.Committed(n)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,125 @@
+package clients
+
+import (
+	"context"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
+)
+
+type ottla struct{}
+
+func (ottla) connect(j work.Job) (*client.Client, error) {
+	if cfg := j.TLS(); cfg != nil {
+		return client.New(client.Seeds(j.Addr), client.TLS(cfg))
+	}
+	return client.New(client.Seeds(j.Addr))
+}
+
+func (ottla) batching(j work.Job) []producer.Option {
+	return []producer.Option{
+		producer.Linger(j.Linger), producer.Compression(producer.Codec(j.Codec)), producer.BatchSize(500_000),
+	}
+}
+
+type ottlaProducer struct {
+	p        *producer.Producer
+	topic    string
+	acks     *work.Acks
+	done     func(producer.Ack, error)
+	sent     int
+	defaults bool
+}
+
+func (o ottla) Producer(j work.Job, acks *work.Acks) (work.Producer, error) {
+	cl, err := o.connect(j)
+	if err != nil {
+		return nil, err
+	}
+	var opts []producer.Option
+	if !j.Defaults { // the buffer has room for 100,000 records of 100 bytes, and for an open batch of each partition
+		opts = append(o.batching(j), producer.BufferMemory(int64(10<<20+j.Partitions*16<<10)))
+	}
+	p, err := producer.New(cl, opts...)
+	done := func(_ producer.Ack, err error) { acks.Add(1, err) }
+	return &ottlaProducer{p: p, topic: j.Output, acks: acks, done: done, defaults: j.Defaults}, err
+}
+
+func (p *ottlaProducer) Submit(key, value []byte) error {
+	if p.sent++; p.sent%256 == 0 && !p.defaults { // the producer limits bytes, and the other clients limit records
+		if err := p.acks.Await(p.sent + 256 - work.InFlight); err != nil {
+			return err
+		}
+	}
+	return p.p.Submit(context.Background(), producer.Record{Topic: p.topic, Key: key, Value: value}, p.done)
+}
+
+func (p *ottlaProducer) Flush() error { return p.p.Flush(context.Background()) }
+
+func (p *ottlaProducer) Send(key, value []byte) error {
+	_, err := p.p.Send(context.Background(), producer.Record{Topic: p.topic, Key: key, Value: value})
+	return err
+}
+
+func (o ottla) Consume(ctx context.Context, j work.Job, handle work.Handler) error {
+	cl, err := o.connect(j)
+	if err != nil {
+		return err
+	}
+	opts := []consumer.Option{consumer.Topics(j.Input), consumer.From(consumer.Earliest)}
+	if j.Group != "" {
+		opts = append(opts, consumer.Group(j.Group))
+	}
+	if j.Kind == work.Latency && !j.Defaults {
+		opts = append(opts, consumer.LowLatency())
+	}
+	c, err := consumer.New(cl, opts...)
+	if err != nil {
+		return err
+	}
+	if j.Workers {
+		return c.Run(ctx, func(_ context.Context, r consumer.Record) error {
+			handle(r.Partition, r.Offset, r.Key, r.Value)
+			return nil
+		})
+	}
+	for r, err := range c.Records(ctx) {
+		if err != nil {
+			return err
+		}
+		handle(r.Partition, r.Offset, r.Key, r.Value)
+	}
+	return ctx.Err()
+}
+
+func (o ottla) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error {
+	cl, err := o.connect(j)
+	if err != nil {
+		return err
+	}
+	c, err := consumer.New(cl, consumer.Group(j.Group), consumer.Topics(j.Input), consumer.From(consumer.Earliest),
+		consumer.Isolation(consumer.ReadCommitted))
+	if err != nil {
+		return err
+	}
+	s, err := txn.New(ctx, cl, j.Group, txn.Producer(o.batching(j)...))
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	err = s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+		return tx.Submit(ctx, producer.Record{Topic: j.Output, Key: r.Key, Value: p.Transform(r.Value)}, nil)
+	}, txn.CommitEvery(work.CommitEvery), txn.OnCommit(func(n int) {
+		if p.Committed(n); p.Done() {
+			stop()
+		}
+	}))
+	if p.Done() {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,185 @@
+package report
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
+)
+
+// The subjects that are no peers.
+const (
+	Ottla    = "ottla"
+	Before   = "before"   // an older build of Ottla
+	Skeleton = "skeleton" // the least that any client must do
+	Codec    = "codec"    // compression alone
+)
+
+// Row says how a row of the benchmark is reported.
+type Row struct {
+	Name      string
+	Title     string
+	Reference string // the peer of the ratios and the goals
+	Goals     []Goal // a line of the table for each
+}
+
+// Goal is the highest ratio to the reference that is good enough. Zero means that there is no goal.
+type Goal struct {
+	Figure *Figure
+	Ratio  float64
+}
+
+// Figure is a number that is taken from each result. Less is better, and zero means that it was not measured.
+type Figure struct {
+	name, unit string
+	of         func(Result) float64
+}
+
+// The figures. Those in seconds are for a million records.
+var (
+	CPU     = &Figure{"CPU", "s", func(r Result) float64 { return r.CPU / float64(r.Records) * 1e6 }}
+	Wall    = &Figure{"wall", "s", func(r Result) float64 { return r.Wall / float64(r.Records) * 1e6 }}
+	Elapsed = &Figure{"wall", "ms", func(r Result) float64 { return r.Wall * 1e3 }}
+	P50     = &Figure{"p50", "ms", func(r Result) float64 { return r.P50 * 1e3 }}
+	P99     = &Figure{"p99", "ms", func(r Result) float64 { return r.P99 * 1e3 }}
+	memory  = &Figure{"memory", "MiB", func(r Result) float64 { return float64(r.PeakMemory) / (1 << 20) }}
+	stored  = &Figure{"stored", "B", func(r Result) float64 { return float64(r.Stored) / float64(r.Records) }}
+	allocs  = &Figure{"allocations", "", func(r Result) float64 { return float64(r.Allocs) / float64(r.Records) }}
+)
+
+// comparison has the results of one case that did not fail.
+type comparison struct {
+	Row
+	Case
+	results []Result
+}
+
+// compare groups results by case, in the order of the rows.
+func compare(rows []Row, results []Result) (all []*comparison) {
+	for _, row := range rows {
+		cases := map[Case]*comparison{}
+		for _, r := range results {
+			if r.Row != row.Name || r.Error != "" {
+				continue
+			}
+			if cases[r.Case] == nil {
+				cases[r.Case] = &comparison{Row: row, Case: r.Case}
+				all = append(all, cases[r.Case])
+			}
+			cases[r.Case].results = append(cases[r.Case].results, r)
+		}
+	}
+	return all
+}
+
+// label names the case. The usual payload and the usual target are left out.
+func (c *comparison) label() string {
+	label := c.Title
+	if c.Payload != work.Text {
+		label += ", " + c.Payload
+	}
+	if c.Target != "" && c.Target != "kafka" {
+		label += " (target " + c.Target + ")"
+	}
+	return label
+}
+
+// rounds returns a subject's figure in each round. If a round has several measurements, their median counts.
+func (c *comparison) rounds(subject string, f *Figure) map[int]float64 {
+	samples := map[int]sample{}
+	for _, r := range c.results {
+		if r.Subject == subject && f.of(r) > 0 {
+			samples[r.Round] = append(samples[r.Round], f.of(r))
+		}
+	}
+	medians := map[int]float64{}
+	for round, s := range samples {
+		medians[round] = s.median()
+	}
+	return medians
+}
+
+func (c *comparison) values(subject string, f *Figure) sample {
+	return slices.Collect(maps.Values(c.rounds(subject, f)))
+}
+
+// ratios divides the figures of two subjects round by round, so that a slow minute of the machine affects both.
+func (c *comparison) ratios(subject, other string, f *Figure) (s sample) {
+	others := c.rounds(other, f)
+	for round, value := range c.rounds(subject, f) {
+		if others[round] > 0 {
+			s = append(s, value/others[round])
+		}
+	}
+	return s
+}
+
+// bestPeer returns the peer against which Ottla has the highest ratio, or "" if none was measured.
+func (c *comparison) bestPeer(f *Figure) (best string) {
+	highest := 0.0
+	for _, peer := range subjects(c.results) {
+		if slices.Contains([]string{Ottla, Before, Skeleton, Codec}, peer) {
+			continue
+		}
+		if ratio := c.ratios(Ottla, peer, f).median(); ratio > highest {
+			best, highest = peer, ratio
+		}
+	}
+	return best
+}
+
+// subjects returns the subjects of results in the order of their first appearance.
+func subjects(results []Result) (all []string) {
+	for _, r := range results {
+		if !slices.Contains(all, r.Subject) {
+			all = append(all, r.Subject)
+		}
+	}
+	return all
+}
+
+// sample has a value for each round. An empty one is printed as nothing.
+type sample []float64
+
+func (s sample) median() float64 {
+	if len(s) == 0 {
+		return 0
+	}
+	sorted := slices.Sorted(slices.Values(s))
+	return (sorted[(len(s)-1)/2] + sorted[len(s)/2]) / 2
+}
+
+// within reports whether the median, as it is printed, is at most limit.
+func (s sample) within(limit float64) bool { return math.Round(s.median()*100)/100 <= limit }
+
+// ratio prints the median.
+func (s sample) ratio() string {
+	if len(s) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.2f", s.median())
+}
+
+// spread prints the median, with the lowest and the highest value.
+func (s sample) spread() string {
+	if len(s) < 2 {
+		return s.ratio()
+	}
+	return fmt.Sprintf("%s (%.2f–%.2f)", s.ratio(), slices.Min(s), slices.Max(s))
+}
+
+// amount prints the median with about three digits and its unit.
+func (s sample) amount(f *Figure) string {
+	if len(s) == 0 {
+		return ""
+	}
+	m := s.median()
+	text := strconv.FormatFloat(m, 'f', min(3, max(0, 2-int(math.Floor(math.Log10(m))))), 64)
+	if f.unit == "" {
+		return text
+	}
+	return text + " " + f.unit
+}

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/brokers"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/report"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
+)
+
+// compareClients measures a row of clients against the target.
+func (s *session) compareClients(ctx context.Context, r row) error {
+	if s.target == "kafka" {
+		if err := s.startKafka(ctx); err != nil {
+			return err
+		}
+		if r.job.Partitions < 1000 { // compareClientsOn writes to such a topic first
+			if err := s.warm(ctx, s.kafka, r, r.few); err != nil {
+				return err
+			}
+		}
+		return s.compareClientsOn(ctx, r, s.kafka)
+	}
+	program, args := s.programs.ottla, serve
+	if s.target == "kfake" {
+		program, args = s.programs.kfake, nil
+		if r.job.Kind == work.Produce || r.job.Kind == work.Send {
+			args = []string{"--discard"}
+		}
+	}
+	if r.tls {
+		args = append(args, "--tls", s.certificate.Dir)
+	}
+	c, err := brokers.Start(ctx, program, args...)
+	if err != nil {
+		return err
+	}
+	defer c.Stop()
+	return s.compareClientsOn(ctx, r, c)
+}
+
+func (s *session) compareClientsOn(ctx context.Context, r row, c *brokers.Cluster) (err error) {
+	st, err := s.newStage(ctx, r, c)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		err = errors.Join(err, st.close(ctx))
+		c.Settle(ctx, 10*time.Second)
+	}()
+	if r.job.Partitions >= 1000 { // such a topic takes seconds to create, and the first write to a partition is slow
+		if st.output, err = st.fill(ctx, "none", s.scaled(r.few)); err != nil {
+			return err
+		}
+	}
+	var contenders []contender
+	for _, name := range s.clients {
+		program := s.programs.self
+		switch {
+		case name == "confluent":
+			program = s.programs.confluent
+		case name == "kafka-go" && r.job.Kind == work.Pipeline: // it has no transactions
+			continue
+		case slices.Contains(floorClients, name):
+			continue
+		}
+		if program != "" {
+			contenders = append(contenders, st.client(name, name, program))
+		}
+	}
+	if s.beforeBench != "" {
+		contenders = append(contenders, st.client(report.Before, report.Ottla, s.beforeBench))
+	}
+	return s.compare(ctx, r, s.target, contenders)
+}
+
+// client returns the contender that runs a client in a program.
+func (st *stage) client(name, client, program string) contender {
+	s, records := st.session, st.row.few
+	if client == report.Ottla || client == st.row.Reference {
+		records = st.row.job.Records
+	}
+	return contender{name, func(ctx context.Context, r *report.Result) (err error) {
+		r.Stored, err = st.play(ctx, client, s.scaled(records), func(j work.Job) (err error) {
+			j.Profile = s.profileOf(r)
+			j.Workers = j.Workers && client == report.Ottla // no peer has them
+			r.Figures, err = work.InChild(ctx, program, j)
+			return err
+		})
+		return err
+	}}
+}
+
+// startKafka starts the target kafka and warms it up, unless it runs already.
+func (s *session) startKafka(ctx context.Context) (err error) {
+	if s.kafka != nil {
+		return nil
+	}
+	s.say("starting Apache Kafka")
+	if s.kafka, err = (brokers.OnDisk{Dir: s.dir, Nodes: 1, Certificate: s.certificate}).StartKafka(ctx); err != nil {
+		return err
+	}
+	return s.warmUp(ctx, s.kafka, 2)
+}
+
+// warmUp runs the code for each request with many small batches, and that for each record with large ones.
+func (s *session) warmUp(ctx context.Context, c *brokers.Cluster, millions int) error {
+	if err := s.warm(ctx, c, everyday(work.Send, 0, 0), 150_000); err != nil {
+		return err
+	}
+	for range millions {
+		if err := s.warm(ctx, c, bulk(work.Produce, 100, "none", 0, 0), 1_000_000); err != nil {
+			return err
+		}
+	}
+	c.Settle(ctx, 10*time.Second)
+	return nil
+}
+
+func (s *session) stopKafka() {
+	if s.kafka != nil {
+		s.kafka.Stop()
+		s.kafka = nil
+	}
+}

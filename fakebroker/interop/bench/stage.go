@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/brokers"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
+)
+
+// stage is a cluster on which the jobs of a row run. It makes their topics, and checks what they have written.
+type stage struct {
+	session *session
+	row     row
+	cluster *brokers.Cluster
+	topics  *brokers.Topics
+	inputs  map[int]string // by the number of records: a consumer reads a whole topic, so that it fetches no more
+	output  string         // if all jobs share one
+	made    []string       // the topics to delete at the end
+}
+
+// newStage waits until the cluster is ready. The caller must call close.
+func (s *session) newStage(ctx context.Context, r row, c *brokers.Cluster) (*stage, error) {
+	if r.job.Addr = c.Addr; r.tls {
+		r.job.Addr, r.job.CA = c.TLSAddr, s.certificate.PEM
+	}
+	topics, err := c.Connect(ctx, r.job.TLS())
+	return &stage{session: s, row: r, cluster: c, topics: topics, inputs: map[int]string{}}, err
+}
+
+func (st *stage) close(ctx context.Context) (err error) {
+	defer st.topics.Close()
+	if len(st.made) > 0 {
+		err = st.topics.Delete(ctx, st.made...)
+	}
+	return err
+}
+
+// fill makes a topic that stays until close, and has franz-go write to it.
+func (st *stage) fill(ctx context.Context, codec string, records int) (string, error) {
+	j := st.row.job
+	j.Kind, j.Client, j.Output, j.Codec, j.Records = work.Produce, "franz-go", st.session.newName(), codec, records
+	if err := st.topics.Create(ctx, j.Output, j.Partitions); err != nil {
+		return "", err
+	}
+	st.made = append(st.made, j.Output)
+	_, err := work.InChild(ctx, st.session.programs.self, j)
+	st.cluster.Settle(ctx, 5*time.Second)
+	return j.Output, err
+}
+
+// job returns the row's job for a client, with its topics ready.
+func (st *stage) job(ctx context.Context, client string, records int) (j work.Job, err error) {
+	j = st.row.job
+	j.Client, j.Records, j.Output = client, records, st.output
+	if j.Group != "" || j.Kind == work.Pipeline {
+		j.Group = st.session.newName()
+	}
+	if st.row.reads() && st.inputs[records] == "" {
+		input, err := st.fill(ctx, st.row.inputCodec, records)
+		if err != nil {
+			return j, fmt.Errorf("writing the input: %w", err)
+		}
+		st.inputs[records] = input
+	}
+	j.Input = st.inputs[records]
+	if j.Kind != work.Consume && j.Output == "" {
+		j.Output = st.session.newName()
+		err = st.topics.Create(ctx, j.Output, j.Partitions)
+	}
+	if j.Kind == work.Latency {
+		j.Input = j.Output
+	}
+	st.cluster.Settle(ctx, 100*time.Millisecond)
+	return j, err
+}
+
+// play calls run with the row's job, and checks that the output has each record once. It returns the bytes of an
+// output that only this job wrote to.
+func (st *stage) play(ctx context.Context, client string, records int, run func(work.Job) error) (n int64, err error) {
+	j, err := st.job(ctx, client, records)
+	if err != nil {
+		return 0, err
+	}
+	if j.Output == "" {
+		return 0, run(j)
+	}
+	before := 0
+	if j.Output != st.output {
+		defer func() { err = errors.Join(err, st.topics.Delete(ctx, j.Output)) }()
+	} else if before, err = st.topics.Records(ctx, j.Output, j.Partitions); err != nil {
+		return 0, err
+	}
+	if err := run(j); err != nil {
+		return 0, err
+	}
+	var after int
+	if j.Kind == work.Pipeline { // offsets also count markers and aborted records
+		after, err = st.topics.Committed(ctx, j.Output, records)
+	} else {
+		after, err = st.topics.Records(ctx, j.Output, j.Partitions)
+	}
+	if err == nil && after-before != records {
+		err = fmt.Errorf("the output has %d new records, expected %d", after-before, records)
+	}
+	if err != nil || j.Output == st.output || j.Kind != work.Produce {
+		return 0, err
+	}
+	return st.topics.Bytes(ctx, j.Output)
+}
+
+// warm has franz-go do the row's job without measuring it, so that the JVM compiles the broker's code.
+func (s *session) warm(ctx context.Context, c *brokers.Cluster, r row, records int) error {
+	st, err := s.newStage(ctx, r, c)
+	if err != nil {
+		return err
+	}
+	_, err = st.play(ctx, "franz-go", min(records, s.scaled(records)), func(j work.Job) error {
+		_, err := work.InChild(ctx, s.programs.self, j)
+		return err
+	})
+	if err := errors.Join(err, st.close(ctx)); err != nil {
+		return fmt.Errorf("warming up: %w", err)
+	}
+	return nil
+}
