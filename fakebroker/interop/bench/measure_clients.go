@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/brokers"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/floor"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/report"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
 )
@@ -65,6 +66,9 @@ func (s *session) compareClientsOn(ctx context.Context, r row, c *brokers.Cluste
 		case name == "kafka-go" && r.job.Kind == work.Pipeline: // it has no transactions
 			continue
 		case slices.Contains(floorClients, name):
+			if floor.Fits(st.row.job) && (name == report.Skeleton || r.compressed()) {
+				contenders = append(contenders, st.floor(name))
+			}
 			continue
 		}
 		if program != "" {
@@ -90,6 +94,25 @@ func (st *stage) client(name, client, program string) contender {
 			r.Figures, err = work.InChild(ctx, program, j)
 			return err
 		})
+		return err
+	}}
+}
+
+// floor returns the contender skeleton or codec.
+func (st *stage) floor(name string) contender {
+	return contender{name, func(ctx context.Context, r *report.Result) error {
+		s, j := st.session, st.row.job
+		j.Client, j.Records, j.Profile = name, s.scaled(j.Records), s.profileOf(r)
+		if st.row.reads() {
+			j.Codec = st.row.inputCodec
+		}
+		l, err := floor.Serve(j)
+		if err != nil {
+			return err
+		}
+		defer l.Close()
+		j.Addr = l.Addr().String()
+		r.Figures, err = work.InChild(ctx, s.programs.self, j)
 		return err
 	}}
 }

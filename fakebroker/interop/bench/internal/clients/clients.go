@@ -4,6 +4,7 @@ package clients
 import (
 	"fmt"
 
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/floor"
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
 )
 
@@ -11,6 +12,12 @@ var all = map[string]work.Client{"ottla": ottla{}, "franz-go": franz{}, "sarama"
 
 // Run does a job with the client that it names.
 func Run(j work.Job, m *work.Meter) error {
+	switch j.Client {
+	case "skeleton":
+		return floor.Skeleton(j, m)
+	case "codec":
+		return floor.Codec(j, m)
+	}
 	c, ok := all[j.Client]
 	if !ok {
 		return fmt.Errorf("this build has no client %q", j.Client)
