@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,39 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/wire/compress"
 )
-
-// BenchmarkBroker measures brokers by the CPU of their process, under franz-go: ours in memory beside kfake.
-func BenchmarkBroker(b *testing.B) {
-	for _, work := range []string{"produce", "consume"} {
-		for _, broker := range []string{"kfake", "ottla"} {
-			b.Run(work+"/"+broker, func(b *testing.B) {
-				var p *process
-				if broker == "ottla" {
-					p = startOttla(b)
-				} else {
-					p = startKfake(b)
-				}
-				if work == "produce" {
-					topic := benchTopic(b, p.addr, 6)
-					var done atomic.Int64
-					values := payloads(100)
-					client := newFranzProducer(b, produceSetup{p.addr, topic, compress.None}, &done)
-					measure(b, p.cmd.Process.Pid, func() {
-						for i := range b.N {
-							client.produce(values[i%len(values)])
-						}
-						require.NoError(b, client.close())
-					})
-				} else {
-					topic := filledTopic(b, p.addr, 100, b.N)
-					measure(b, p.cmd.Process.Pid, func() { consumeAll(b, "franz", p.addr, topic, b.N) })
-				}
-			})
-		}
-	}
-}
 
 // BenchmarkCatchUp measures what brokers need to send what they have stored, under franz-go. A record has 1,000 bytes, so a million
 // of them are a gigabyte: -benchtime 1000000x.
@@ -57,7 +24,7 @@ func BenchmarkCatchUp(b *testing.B) {
 				addr, pid = p.addr, p.cmd.Process.Pid
 			}
 			topic := filledTopic(b, addr, 1000, b.N)
-			measure(b, pid, func() { consumeAll(b, "franz", addr, topic, b.N) })
+			measure(b, pid, func() { consumeAll(b, addr, topic, b.N) })
 		})
 	}
 }
@@ -104,23 +71,6 @@ func BenchmarkPartitions(b *testing.B) {
 				used += cpuTime(b, p.cmd.Process.Pid) - before
 				_, err = a.DeleteTopics(b.Context(), name) // a partition takes a file descriptor
 				require.NoError(b, err)
-			}
-			reportEach(b, used)
-		})
-	}
-}
-
-// BenchmarkStart starts a broker and waits until it answers: -benchtime 20x. kfake is a child of this test binary, whose packages take
-// some of its time.
-func BenchmarkStart(b *testing.B) {
-	for _, broker := range brokersOfOneProcess {
-		b.Run(broker.name, func(b *testing.B) {
-			used := time.Duration(0)
-			for range b.N {
-				p := broker.start(b)
-				p.kill()
-				<-p.over
-				used += p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()
 			}
 			reportEach(b, used)
 		})

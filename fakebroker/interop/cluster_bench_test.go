@@ -13,7 +13,6 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
 // BenchmarkClusterProduce has franz-go write two million records of 100 bytes with acks=all to freshly started brokers. The CPU is that
@@ -46,7 +45,7 @@ func produceMillions(b *testing.B, addr string, start time.Duration, brokers ...
 	b.ReportMetric(start.Seconds(), "start-s")
 	b.ReportMetric(used(), "start-cpu-s")
 	var done atomic.Int64
-	values, p := payloads(100), newFranzProducer(b, produceSetup{addr, benchTopic(b, addr, 6), compress.None}, &done)
+	values, p := payloads(100), newFranzProducer(b, addr, benchTopic(b, addr, 6), &done)
 	began, before := time.Now(), used()
 	for i := range 2_000_000 * b.N {
 		p.produce(values[i%len(values)])

@@ -53,5 +53,6 @@
 //	manual/                the pages of the manual, without Apache Kafka
 //	registry/              clients of schema registries, and Apache Avro: tests of their own, without Apache Kafka
 //	hosts/                 three nodes in network namespaces, without Apache Kafka: .ci/run hosts
-//	bench_test.go          our client and broker measured beside others; harness/ plugs them into a bench harness
+//	bench/                 a command that measures our client and broker beside their peers: .ci/run bench
+//	*bench*_test.go        benchmarks of what that command has no row for, such as queues, the journal and failovers
 package interop
