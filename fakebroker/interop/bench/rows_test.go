@@ -1,0 +1,150 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/brokers"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/clients"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/report"
+	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/work"
+)
+
+func TestMain(m *testing.M) {
+	work.Main(clients.Run)
+	os.Exit(m.Run())
+}
+
+// tinySession returns a session with the fewest records, and a broker in this process.
+func tinySession(t *testing.T, args ...string) (*session, *brokers.Cluster) {
+	o, err := parse(append(args, "-scale", "1e-9", "-target", "ottla", "-out", filepath.Join(t.TempDir(), "results")))
+	require.NoError(t, err)
+	s := &session{options: o, log: io.Discard}
+	require.NoError(t, s.open())
+	t.Cleanup(func() {
+		assert.NoError(t, s.close())
+		assert.NoDirExists(t, s.dir)
+	})
+	s.programs.self, err = os.Executable()
+	require.NoError(t, err)
+	ca := fakebroker.NewAuthority()
+	s.certificate.PEM = string(ca.PEM())
+	k := fakebroker.Start(t, fakebroker.Listen("127.0.0.1:0"), fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
+		fakebroker.AddListener(fakebroker.Listener{Name: "SSL", Addr: "127.0.0.1:0", TLS: ca.Server()}))
+	return s, &brokers.Cluster{Addr: k.Addrs()[0], TLSAddr: k.ListenerAddr("SSL")}
+}
+
+// With -short, the peers other than franz-go run one row of each kind.
+func TestEachRowRuns(t *testing.T) {
+	sample := []string{"handler", "send", "produce-tls", "exactly-once", "consume-1k-lz4"}
+	for _, r := range allRows() {
+		t.Run(r.Name, func(t *testing.T) {
+			t.Parallel()
+			names := "ottla,franz-go,skeleton,codec"
+			if !testing.Short() || slices.Contains(sample, r.Name) {
+				names += ",sarama,kafka-go"
+			}
+			s, c := tinySession(t, "-rounds", "1", "-clients", names)
+			r.job.Payload = work.Events
+			var result report.Result
+			switch r.measures {
+			case aClient:
+				require.NoError(t, s.compareClientsOn(t.Context(), r, c))
+				require.GreaterOrEqual(t, len(s.results), 2)
+			case aStart:
+				require.NoError(t, measureStart(t.Context(), r, c, time.Now(), &result))
+				assert.Positive(t, result.Wall)
+			default:
+				require.NoError(t, s.measureBroker(t.Context(), r, c, &result))
+				assert.Equal(t, 100, result.Records)
+			}
+			for _, result := range s.results {
+				require.Empty(t, result.Error, result.Subject)
+				assert.GreaterOrEqual(t, result.Records, 99, result.Subject)
+				assert.Positive(t, result.CPU, result.Subject)
+				assert.Equal(t, r.job.Kind == work.Latency, result.P50 > 0, result.Subject)
+			}
+		})
+	}
+}
+
+func TestAnotherContenderBeginsEachRoundAndRoundsAreAdded(t *testing.T) {
+	s, _ := tinySession(t, "-rounds", "2")
+	var contenders []contender
+	for _, name := range []string{"a", "b", "c"} {
+		contenders = append(contenders, contender{name, func(context.Context, *report.Result) error { return nil }})
+	}
+	for range 2 {
+		require.NoError(t, s.compare(t.Context(), allRows()[0], "ottla", contenders))
+	}
+	stored, err := report.Read(s.out)
+	require.NoError(t, err)
+	rounds := map[int]string{}
+	for _, r := range stored {
+		rounds[r.Round] += r.Subject
+	}
+	assert.Equal(t, map[int]string{1: "abc", 2: "bca", 3: "cab", 4: "abc"}, rounds)
+}
+
+func TestAProducerThatLosesARecordFails(t *testing.T) {
+	s, c := tinySession(t)
+	st, err := s.newStage(t.Context(), bulk(work.Produce, 100, "none", 0, 0), c)
+	require.NoError(t, err)
+	defer st.close(t.Context())
+	_, err = st.play(t.Context(), "ottla", 100, func(j work.Job) error {
+		j.Records--
+		_, err := work.InChild(t.Context(), s.programs.self, j)
+		return err
+	})
+	assert.EqualError(t, err, "the output has 99 new records, expected 100")
+}
+
+// replay is a consumer that delivers these offsets of one partition, all with one key.
+type replay struct {
+	work.Client
+	offsets []int64
+}
+
+func (r replay) Consume(_ context.Context, j work.Job, handle work.Handler) error {
+	for _, offset := range r.offsets {
+		handle(0, offset, []byte("customer-7"), make([]byte, j.Size))
+	}
+	return errors.New("no more records")
+}
+
+func TestAConsumerThatSkipsOrRepeatsARecordFails(t *testing.T) {
+	consume := func(workers bool, offsets ...int64) error {
+		j := work.Job{Kind: work.Consume, Partitions: 1, Records: 3, Size: 100, Workers: workers}
+		return work.Do(replay{offsets: offsets}, j, &work.Meter{})
+	}
+	assert.NoError(t, consume(false, 0, 1, 2))
+	assert.NoError(t, consume(true, 0, 4, 9), "other keys have the offsets between")
+	assert.ErrorContains(t, consume(false, 0, 2, 3), "got offset 2")
+	assert.ErrorContains(t, consume(false, 0, 1, 1), "got offset 1")
+	assert.ErrorContains(t, consume(true, 0, 9, 4), "got offset 4")
+	assert.ErrorContains(t, consume(false, 0, 1), "no more records")
+}
+
+func TestPayloadsAreJSONOfTheRightSize(t *testing.T) {
+	for _, payload := range []string{work.Text, work.Events} {
+		for _, size := range []int{100, 200, 1024} {
+			for _, value := range work.NewValues(work.Job{Payload: payload, Size: size, Records: 500}) {
+				require.Len(t, value, size)
+				require.True(t, json.Valid(value), "%s", value)
+			}
+		}
+	}
+}
