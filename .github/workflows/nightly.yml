@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [interop-all, race-all, fuzz, windows, newest, seeds, flaky, sdk, bank, cluster, hosts, mixed, logins, journal, old, queues, console, dev]
+        stage: [interop-all, race-all, fuzz, windows, newest, seeds, flaky, sdk, bank, cluster, hosts, mixed, logins, journal, old, queues, console, dev, bench]
     steps:
       - uses: actions/checkout@v4
         with: { persist-credentials: false }
@@ -29,6 +29,9 @@ jobs:
       - uses: actions/upload-artifact@v4
         if: always() && matrix.stage == 'console'
         with: { name: console-pictures, path: fakebroker/interop/console/pictures }
+      - uses: actions/upload-artifact@v4
+        if: always() && matrix.stage == 'bench'
+        with: { name: bench-results, path: fakebroker/interop/bench/results }
 
   govulncheck:
     runs-on: ubuntu-latest
