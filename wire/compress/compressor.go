@@ -66,7 +66,7 @@ func newEncoder(codec Codec, level int) encoder {
 	case Gzip:
 		return newGzipEncoder(level)
 	case Snappy:
-		return snappyEncoder{}
+		return new(snappyEncoder)
 	case Lz4:
 		return newLz4Encoder(level)
 	default:

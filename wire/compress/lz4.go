@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/pierrec/lz4/v4"
+
+	"github.com/ottla-kafka/ottla/wire/internal/lz77"
 )
 
 // An lz4 frame, little endian:
@@ -36,26 +38,27 @@ const (
 // lz4BlockSize returns the block size that a BD code (4..7) stands for.
 func lz4BlockSize(code byte) int { return 1 << (8 + 2*code) }
 
-// lz4Bound is how large a block of n bytes can become.
-func lz4Bound(n int) int { return lz4.CompressBlockBound(n) }
-
-// lz4Block compresses one block into dst, which has lz4Bound(len(src)) bytes, and returns its size. Both of the
-// library's compressors implement it, and reuse their hash tables.
-type lz4Block interface {
-	CompressBlock(src, dst []byte) (int, error)
+type lz4Encoder struct {
+	// block compresses src into dst, which has lz77.LZ4Bound(len(src)) bytes. It returns the size, or 0 if it fails.
+	block func(dst, src []byte) int
 }
 
-type lz4Encoder struct{ block lz4Block }
-
 // newLz4Encoder maps levels as Kafka does. The default, 9, is the fast compressor, and all others are the
-// high-compression one. That has nine levels here, so higher ones use the ninth.
+// library's high-compression one. That has nine levels here, so higher ones use the ninth.
 func newLz4Encoder(level int) encoder {
 	if level == 9 {
-		return lz4Encoder{new(lz4.Compressor)}
+		return lz4Encoder{new(lz77.Encoder).LZ4}
 	}
 	steps := [...]lz4.CompressionLevel{lz4.Level1, lz4.Level2, lz4.Level3, lz4.Level4, lz4.Level5, lz4.Level6,
 		lz4.Level7, lz4.Level8, lz4.Level9}
-	return lz4Encoder{&lz4.CompressorHC{Level: steps[min(level, len(steps))-1]}}
+	high := &lz4.CompressorHC{Level: steps[min(level, len(steps))-1]}
+	return lz4Encoder{func(dst, src []byte) int {
+		n, err := high.CompressBlock(src, dst)
+		if err != nil {
+			return 0
+		}
+		return n
+	}}
 }
 
 // append writes one frame. A batch above 64 KiB gets larger blocks, so that matches are found across all of it. Readers
@@ -80,11 +83,11 @@ func appendLz4Header(dst []byte, code byte) []byte {
 }
 
 func (e lz4Encoder) appendBlock(dst, block []byte) []byte {
-	at := len(dst)
-	dst = reserve(dst, 4+lz4Bound(len(block))+4)
-	n, err := e.block.CompressBlock(block, dst[at+4:at+4+lz4Bound(len(block))])
+	at, most := len(dst), lz77.LZ4Bound(len(block))
+	dst = reserve(dst, 4+most+4)
+	n := e.block(dst[at+4:at+4+most], block)
 	head := uint32(n)
-	if err != nil || n <= 0 || n >= len(block) {
+	if n <= 0 || n >= len(block) {
 		n = copy(dst[at+4:at+4+len(block)], block)
 		head = uint32(n) | lz4Stored
 	}

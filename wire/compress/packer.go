@@ -109,15 +109,15 @@ func (z *zstdEncoder) end(dst []byte) []byte {
 	return dst
 }
 
-func (snappyEncoder) begin(dst []byte) []byte {
+func (*snappyEncoder) begin(dst []byte) []byte {
 	dst = append(dst, xerialMagic...)
 	dst = binary.BigEndian.AppendUint32(dst, xerialVersion)
 	return binary.BigEndian.AppendUint32(dst, xerialVersion)
 }
 
-func (snappyEncoder) pack(dst, block []byte) []byte { return appendSnappyEncoded(dst, block) }
+func (e *snappyEncoder) pack(dst, block []byte) []byte { return e.appendBlock(dst, block) }
 
-func (snappyEncoder) end(dst []byte) []byte { return dst }
+func (*snappyEncoder) end(dst []byte) []byte { return dst }
 
 func (e lz4Encoder) begin(dst []byte) []byte { return appendLz4Header(dst, lz4PackCode) }
 

@@ -5,6 +5,8 @@ import (
 
 	"github.com/golang/snappy"
 	"github.com/klauspost/compress/s2"
+
+	"github.com/ottla-kafka/ottla/wire/internal/lz77"
 )
 
 // Java's snappy library (xerial) wraps snappy blocks in a stream of its own, and that is what Kafka writes:
@@ -22,26 +24,32 @@ const (
 	snappyBlock = 1 << 20
 	// snappyRatio is an upper bound of a block's compression ratio: a copy of 3 bytes yields at most 64.
 	snappyRatio = 22
+	// snappySmall is the size below which the library compresses a block. It is faster there, because it has smaller
+	// tables to clear.
+	snappySmall = 8 << 10
 )
 
-type snappyEncoder struct{}
+type snappyEncoder struct{ large lz77.Encoder }
 
-func (snappyEncoder) append(dst, src []byte) []byte {
-	dst = append(dst, xerialMagic...)
-	dst = binary.BigEndian.AppendUint32(dst, xerialVersion)
-	dst = binary.BigEndian.AppendUint32(dst, xerialVersion)
+func (e *snappyEncoder) append(dst, src []byte) []byte {
+	dst = e.begin(dst)
 	for len(src) > 0 {
 		block := src[:min(len(src), snappyBlock)]
 		src = src[len(block):]
-		dst = appendSnappyEncoded(dst, block)
+		dst = e.appendBlock(dst, block)
 	}
 	return dst
 }
 
-func appendSnappyEncoded(dst, block []byte) []byte {
+func (e *snappyEncoder) appendBlock(dst, block []byte) []byte {
 	at := len(dst)
-	dst = reserve(dst, 4+s2.MaxEncodedLen(len(block)))
-	n := len(s2.EncodeSnappy(dst[at+4:cap(dst)], block))
+	dst = reserve(dst, 4+lz77.SnappyBound(len(block)))
+	var n int
+	if room := dst[at+4 : cap(dst)]; len(block) < snappySmall {
+		n = len(s2.EncodeSnappy(room, block))
+	} else {
+		n = e.large.Snappy(room, block)
+	}
 	binary.BigEndian.PutUint32(dst[at:cap(dst)], uint32(n))
 	return dst[:at+4+n]
 }
