@@ -33,6 +33,8 @@ const (
 	lz4Window      = 64 << 10
 	// lz4Ratio is an upper bound of a block's compression ratio: each extra byte of a match length stands for 255.
 	lz4Ratio = 256
+	// lz4Growth is the compression ratio that the decoder expects at first, and the factor for each further try.
+	lz4Growth = 4
 )
 
 // lz4BlockSize returns the block size that a BD code (4..7) stands for.
@@ -148,7 +150,7 @@ func (d *Decompressor) appendLz4(dst, src []byte, b bound, legacy bool) ([]byte,
 	if err != nil {
 		return dst, err
 	}
-	return append(make([]byte, 0, len(out)), out...), nil
+	return append([]byte{}, out...), nil // unlike make, append does not zero the memory first
 }
 
 func appendLz4Frame(dst, src []byte, b bound, legacy bool) ([]byte, error) {
@@ -208,19 +210,30 @@ func nextLz4(dst []byte, start int, src []byte, h lz4Header, b bound) (out, rest
 
 // appendLz4Block decodes one block; start is where the frame's content begins in dst, for blocks that refer to earlier
 // ones (Kafka refuses those, the lz4 tool writes them).
+//
+// A block does not state its decompressed size, and a frame may allow 4 MiB for a block of a few KiB. So this tries the
+// room that dst has, and only then more. The library reports too little room and damage as the same error.
 func appendLz4Block(dst []byte, start int, block []byte, h lz4Header) ([]byte, error) {
 	at := len(dst)
 	most := min(h.maxBlock, lz4Ratio*len(block))
-	dst = reserve(dst, most)
-	var n int
-	var err error
-	if h.flags&lz4Independent != 0 {
-		n, err = lz4.UncompressBlock(block, dst[at:at+most])
-	} else {
-		n, err = lz4.UncompressBlockWithDict(block, dst[at:at+most], dst[max(start, at-lz4Window):at])
+	for {
+		room := min(most, cap(dst)-at)
+		if room >= len(block) { // true at the latest for most, which nextLz4 has checked
+			var history []byte
+			if h.flags&lz4Independent == 0 {
+				history = dst[max(start, at-lz4Window):]
+			}
+			n, err := lz4.UncompressBlockWithDict(block, dst[at:at+room], history)
+			if err == nil {
+				return dst[:at+n], nil
+			}
+			if room == most {
+				return dst, corruptf(Lz4, "block of %d bytes: %v", len(block), err)
+			}
+		}
+		if at == 0 {
+			dst = nil // reserve would double the capacity, perhaps beyond keepScratch
+		}
+		dst = reserve(dst, min(most, lz4Growth*max(room, len(block))))
 	}
-	if err != nil || n < 0 {
-		return dst, corruptf(Lz4, "block of %d bytes: %v", len(block), err)
-	}
-	return dst[:at+n], nil
 }

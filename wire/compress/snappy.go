@@ -108,12 +108,31 @@ func (s *snappyBlocks) next() (block []byte, ok bool, err error) {
 	return rest[4 : 4+n], true, nil
 }
 
+// size returns the decompressed size of the remaining blocks, so that the result needs one allocation. It returns 0 if
+// a block is damaged or claims the impossible, or if the sum is above limit. Decoding then finds the reason.
+func (s snappyBlocks) size(limit int) int {
+	for sum := 0; ; {
+		block, ok, err := s.next()
+		if err != nil {
+			return 0
+		}
+		if !ok {
+			return sum
+		}
+		n, err := snappy.DecodedLen(block)
+		if err != nil || n > snappyRatio*len(block) || n > limit-sum {
+			return 0
+		}
+		sum += n
+	}
+}
+
 func appendSnappy(dst, src []byte, b bound) ([]byte, error) {
 	blocks, err := openSnappy(src)
 	if err != nil {
 		return dst, err
 	}
-	for out := dst; ; {
+	for out := reserve(dst, blocks.size(b.maxBytes)); ; {
 		block, ok, err := blocks.next()
 		if err != nil {
 			return dst, err
