@@ -21,6 +21,7 @@
 //	tools_test.go          Apache Kafka's command line tools on both brokers: output, errors, exit codes
 //	peers_test.go          kcat, confluent-kafka, kafka-python and franz-go produce and consume
 //	roundtrip_test.go      every client reads our batches and we read theirs, with each codec
+//	codecs_test.go         Java's lz4 and snappy read thousands of edge cases from our encoders; peers/Decompress.java asks them
 //	shapes_test.go         records, topic names and partition counts at their limits
 //	security_test.go       TLS and SASL/PLAIN
 //	doctor_test.go         ottla doctor finds what is wrong with an Apache Kafka

@@ -5,6 +5,9 @@
 // member, an xerial snappy stream, an lz4 frame of independent blocks without checksums, a zstd frame. A Decompressor
 // reads what any client writes.
 //
+// Snappy and the default level of lz4 have encoders of this module, which use package unsafe. The build tag purego
+// replaces them with libraries that do the same more slowly. Libraries do all decoding.
+//
 // Decompression is limited by size and by ratio (ClientLimit, MaxRatio), against compression bombs. The size that a
 // frame claims is never trusted.
 //
