@@ -24,8 +24,12 @@ func newCodecs() *codecs {
 	return &codecs{indexes: new(indexCache), decompressor: compress.NewDecompressor(), compressors: make(map[codecLevel]*compress.Compressor)}
 }
 
-// compressor returns the compressor for a codec and level. It creates it on first use.
+// compressor returns the compressor for a codec and level. It creates it on first use. compress.DefaultLevel stands for
+// Kafka's default here, so that a rewritten batch is as small as on Apache Kafka.
 func (c *codecs) compressor(codec compress.Codec, level int) (*compress.Compressor, error) {
+	if level == compress.DefaultLevel {
+		_, _, level = codec.Levels()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	key := codecLevel{codec, level}
