@@ -71,8 +71,8 @@ type Config struct {
 
 	// Compression is the codec for batches (compression.type, none).
 	Compression Codec
-	// CompressionLevel is the level of that codec. Zero is the codec's default (compression.gzip.level -1,
-	// compression.lz4.level 9, compression.zstd.level 3).
+	// CompressionLevel is the level of that codec. Zero is the default: compression.gzip.level -1,
+	// compression.lz4.level 9 and compression.zstd.level 1. With zero, zstd uses Java's default, 3, below 32 KiB.
 	CompressionLevel int
 
 	// Partitioner chooses the partition of a record (partitioner.class, partition.Default).
@@ -94,9 +94,9 @@ type Config struct {
 
 	keyFormat, valueFormat format // of Any (key.serializer, value.serializer)
 	idempotenceExplicit    bool
-	levels                 map[Codec]int // from Properties, which has a key for each codec
-	problems               []error       // errors of options, for Validate to report
-	warnings               []string      // about properties that are ignored
+	levels                 [5]int   // by the codec's number; from Properties, which has a key for each
+	problems               []error  // errors of options, for Validate to report
+	warnings               []string // about properties that are ignored
 }
 
 // DefaultConfig returns the settings that New starts with.

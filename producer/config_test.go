@@ -57,6 +57,10 @@ func TestKafkasDefaultsAreOurs(t *testing.T) {
 		require.NoError(t, err, key)
 		want := DefaultConfig()
 		want.idempotenceExplicit = key == "enable.idempotence"
+		if name, isLevel := strings.CutSuffix(strings.TrimPrefix(key, "compression."), ".level"); isLevel {
+			codec := Codec(name).wire()
+			_, _, want.levels[codec] = codec.Levels() // kept for a later Compression
+		}
 		require.Equal(t, printed(want), printed(c), key)
 	}
 }
@@ -86,9 +90,32 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 		BufferMemory: 300, MaxBlock: 400 * time.Millisecond, DeliveryTimeout: 50 * time.Second, RequestTimeout: 600 * time.Millisecond,
 		RetryBackoff: 7 * time.Millisecond, RetryBackoffMax: 8 * time.Millisecond, Compression: Zstd, CompressionLevel: 9,
 		IgnoreKeys: true, AvailabilityTimeout: 11 * time.Millisecond, RackAware: true,
-		keyFormat: "string", valueFormat: "json",
+		keyFormat: "string", valueFormat: "json", levels: [5]int{1: 5, 3: 10},
 	}, printed(c))
 	require.NoError(t, c.Validate())
+}
+
+// Kafka's default for zstd is not ours, so it must count as set.
+func TestALevelThatIsSetIsUsed(t *testing.T) {
+	level := func(v string) Option { return Properties(map[string]string{"compression.zstd.level": v}) }
+	for name, tc := range map[string]struct {
+		options []Option
+		want    int
+	}{
+		"not set":          {[]Option{Compression(Zstd)}, 0},
+		"option":           {[]Option{CompressionLevel(3), Compression(Zstd)}, 3},
+		"property":         {[]Option{Compression(Zstd), level("3")}, 3},
+		"property first":   {[]Option{level("3"), Compression(Zstd)}, 3},
+		"zstd's own zero":  {[]Option{Compression(Zstd), level("0")}, 3},
+		"later option":     {[]Option{level("3"), CompressionLevel(7), Compression(Zstd)}, 7},
+		"of another codec": {[]Option{level("3"), Compression(LZ4)}, 0},
+	} {
+		c := DefaultConfig()
+		for _, o := range tc.options {
+			o(&c)
+		}
+		require.Equal(t, tc.want, c.CompressionLevel, name)
+	}
 }
 
 func TestRemovedPartitionersSayWhatToWrite(t *testing.T) {

@@ -54,6 +54,9 @@ func (c Config) String() string {
 	line("retry.backoff.max.ms", c.RetryBackoffMax.Milliseconds())
 	line("compression.type", c.Compression)
 	if lo, hi, def := c.Compression.wire().Levels(); lo <= hi {
+		if c.Compression == Zstd {
+			def = 1 // see compress.DefaultLevel
+		}
 		line("compression."+string(c.Compression)+".level", cmp.Or(c.CompressionLevel, def))
 	}
 	line("partitioner.ignore.keys", c.IgnoreKeys)

@@ -49,10 +49,16 @@ func DeliveryTimeout(d time.Duration) Option { return func(c *Config) { c.Delive
 
 // Compression sets the codec for batches (compression.type). The default is None. A string works too:
 // producer.Compression("zstd").
-func Compression(codec Codec) Option { return func(c *Config) { c.Compression = codec } }
+func Compression(codec Codec) Option {
+	return func(c *Config) {
+		if c.Compression = codec; c.CompressionLevel == 0 {
+			c.chooseLevel() // earlier Properties may have had a level for this codec
+		}
+	}
+}
 
 // CompressionLevel sets the level of the codec that Compression chose (compression.gzip.level, compression.lz4.level,
-// compression.zstd.level). Zero is the codec's default.
+// compression.zstd.level). Zero is the default, see Config.CompressionLevel.
 func CompressionLevel(level int) Option { return func(c *Config) { c.CompressionLevel = level } }
 
 // Partitioner sets how the partition of a record is chosen (partitioner.class). The default is partition.Default.

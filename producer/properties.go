@@ -47,9 +47,13 @@ func deliveryKeys() seam.Table[Config] {
 func batchKeys() seam.Table[Config] {
 	level := func(codec Codec) seam.Property[Config] {
 		_, _, def := codec.wire().Levels()
-		return seam.Property[Config]{
+		p := seam.Property[Config]{
 			Key: "compression." + string(codec) + ".level", Default: fmt.Sprint(def), Doc: "level for " + string(codec), Option: "CompressionLevel", Apply: applyLevel(codec),
 		}
+		if codec == Zstd {
+			p.Differs = "1: it takes less CPU for a few percent more bytes. Unless a level is set, batches below 32 KiB get 3"
+		}
+		return p
 	}
 	return seam.Table[Config]{
 		{Key: "linger.ms", Default: "5", Doc: "how long a batch waits for more records", Field: func(c *Config) any { return &c.Linger }},
@@ -115,20 +119,19 @@ func applyLevel(codec Codec) func(*Config, string) error {
 		if err := codec.checkLevel(n); err != nil {
 			return err
 		}
-		if c.levels == nil {
-			c.levels = make(map[Codec]int)
+		if n == 0 { // zstd's name for its own default; in CompressionLevel it would mean "not set"
+			_, _, n = codec.wire().Levels()
 		}
-		c.levels[codec] = n
+		c.levels[codec.wire()] = n
 		return nil
 	}
 }
 
-// chooseLevel sets CompressionLevel from the property for the codec in use.
+// chooseLevel sets CompressionLevel from the property for the codec in use. The others wait for a later Compression.
 func (c *Config) chooseLevel() {
-	if level, ok := c.levels[c.Compression]; ok {
-		c.CompressionLevel = level
+	if level := &c.levels[c.Compression.wire()]; *level != 0 {
+		c.CompressionLevel, *level = *level, 0
 	}
-	c.levels = nil
 }
 
 func applyIdempotence(c *Config, v string) error {

@@ -45,8 +45,8 @@ func Parse(name string) (Codec, error) {
 }
 
 // Levels returns the range of levels that Kafka allows for a codec (compression.gzip.level, compression.lz4.level,
-// compression.zstd.level; KIP-390) and its default. Codecs without levels have min > max. gzip knows -1 (the default)
-// and 1..9, but not 0.
+// compression.zstd.level; KIP-390) and Kafka's default. Codecs without levels have min > max. gzip knows -1 (the
+// default) and 1..9, but not 0.
 func (c Codec) Levels() (min, max, def int) {
 	switch c {
 	case Gzip:
@@ -60,11 +60,17 @@ func (c Codec) Levels() (min, max, def int) {
 	}
 }
 
-// DefaultLevel asks NewCompressor for the codec's default level. It is outside every codec's range.
+// DefaultLevel lets NewCompressor choose the level. It is outside every codec's range.
+//
+// For gzip and lz4 the choice is Kafka's default. For zstd it is level 1, and Kafka's 3 for less than 32 KiB of input.
+// Level 1 takes less CPU for a few percent more bytes. For Kafka's default at any size, pass the one from Codec.Levels.
 const DefaultLevel = -1 << 31
 
 func checkLevel(c Codec, level int) (int, error) {
 	lo, hi, def := c.Levels()
+	if level == DefaultLevel && c == Zstd {
+		return level, nil // newZstdEncoder chooses
+	}
 	if level == DefaultLevel || lo > hi {
 		return def, nil
 	}

@@ -8,6 +8,12 @@ const (
 	// CPU than 1 MiB and compressed 0 to 2 % better. It loses only if a batch repeats itself further back.
 	zstdNear = 64 << 10
 	zstdFar  = 2 << 20
+	// zstdWhole is the window of DefaultLevel, which covers a whole batch. At level 1 the blocks stay at 64 KiB, and
+	// the larger window costs no CPU.
+	zstdWhole = 1 << 20
+	// zstdSmall is the size below which DefaultLevel is level 3. Level 1 finds few matches in so little text, and the
+	// result is over 5 % larger at 16 KiB, and 16 % at 1 KiB.
+	zstdSmall = 32 << 10
 	// zstdDecodeWindow is the largest window that a frame may ask for: what zstd-jni allows, and what it writes at level
 	// 20 and above. It costs nothing here, since a batch is decoded in one piece and serves as its own window.
 	zstdDecodeWindow = 128 << 20
@@ -16,15 +22,28 @@ const (
 )
 
 type zstdEncoder struct {
-	e   *zstd.Encoder
-	out appendWriter // for a Packer
+	e     *zstd.Encoder
+	small *zstd.Encoder // for batches below zstdSmall; the same as e if a level is set
+	out   appendWriter  // for a Packer
 }
 
+// newZstdEncoder maps a level to one of the library's four. An encoder allocates its tables when it is first used.
 func newZstdEncoder(level int) encoder {
+	switch level {
+	case DefaultLevel:
+		return &zstdEncoder{e: newZstdWriter(1, zstdWhole), small: newZstdWriter(3, zstdNear)}
+	case 0:
+		level = 3 // as in libzstd, and so in Kafka
+	}
 	window := zstdNear
 	if level > 5 {
 		window = zstdFar
 	}
+	e := newZstdWriter(level, window)
+	return &zstdEncoder{e: e, small: e}
+}
+
+func newZstdWriter(level, window int) *zstd.Encoder {
 	e, err := zstd.NewWriter(nil,
 		zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(level)),
 		zstd.WithEncoderConcurrency(1), // no goroutines
@@ -35,10 +54,15 @@ func newZstdEncoder(level int) encoder {
 	if err != nil {
 		panic(err) // options are constants
 	}
-	return &zstdEncoder{e: e}
+	return e
 }
 
-func (z *zstdEncoder) append(dst, src []byte) []byte { return z.e.EncodeAll(src, dst) }
+func (z *zstdEncoder) append(dst, src []byte) []byte {
+	if len(src) < zstdSmall {
+		return z.small.EncodeAll(src, dst)
+	}
+	return z.e.EncodeAll(src, dst)
+}
 
 func newZstdDecoder() *zstd.Decoder {
 	d, err := zstd.NewReader(nil,
