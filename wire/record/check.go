@@ -64,6 +64,7 @@ func (f *Found) walk(it *Iterator, err error, c *Checks) error {
 	f.Bytes, f.Consecutive, f.base = len(it.data), true, it.header.BaseOffset
 	for it.Advance() {
 		f.take(it.at.offset, it.at.timestamp, it.at.key.from < 0, c)
+		f.takeRun(it, c)
 	}
 	return it.err
 }
