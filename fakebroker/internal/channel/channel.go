@@ -67,7 +67,10 @@ type Options struct {
 	// KeepInFlight keeps a connection with a request in flight open when another connection to the same node is found
 	// dead. Use it for requests that should not be sent twice, or that have a short timeout anyway.
 	KeepInFlight bool
-	Logger       *slog.Logger // nil: no logging
+	// ReuseFrames reads large responses into the memory of earlier ones. A response is then valid only until its
+	// callback returns.
+	ReuseFrames bool
+	Logger      *slog.Logger // nil: no logging
 }
 
 func (o *Options) complete() {
@@ -98,6 +101,8 @@ type Channel struct {
 	ctx  context.Context // cancelled by Close, which aborts dials
 	stop context.CancelFunc
 	work sync.WaitGroup // goroutines of connections and callbacks
+
+	buffers *buffers // nil without Options.ReuseFrames
 
 	mu        sync.Mutex // protects the fields below, and all peers, connections and calls
 	closed    bool
@@ -134,6 +139,9 @@ func (c *Channel) recordRejection(p *peer, err error) {
 func New(o Options) *Channel {
 	o.complete()
 	c := &Channel{o: o}
+	if o.ReuseFrames {
+		c.buffers = new(buffers)
+	}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	o.Watch.add(c)
 	return c
@@ -147,6 +155,7 @@ type call struct {
 	done       func(message.Response, error)
 	timer      *time.Timer
 	connection *connection // nil while the call is queued
+	frame      []byte      // of the response, which points into it
 	finished   bool
 
 	end, sent time.Time // its deadline; when a connection took it
@@ -185,7 +194,11 @@ func (c *Channel) finish(k *call, resp message.Response, err error) {
 	if k.timer != nil {
 		k.timer.Stop()
 	}
-	c.work.Go(func() { k.done(resp, err) }) // ends with done
+	frame := k.frame
+	c.work.Go(func() { // ends with done
+		k.done(resp, err)
+		c.buffers.put(frame)
+	})
 }
 
 // peer returns the state of a node, and creates it if needed. It then also removes unused peers. c.mu must be held.

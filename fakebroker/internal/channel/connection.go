@@ -204,10 +204,14 @@ func (cn *connection) requeue(k *call) {
 // sendCall sends one request and delivers its response. An error means that the connection has ended.
 func (cn *connection) sendCall(k *call) error {
 	frame, version, unwritable := cn.encode(k.req)
+	var reply []byte
 	var resp response
 	err := unwritable
 	if err == nil {
-		resp, err = cn.request(frame, k.req, version)
+		reply, err = cn.exchange(cn.c.ctx, frame)
+	}
+	if err == nil {
+		resp, err = decode(reply, k.req, version, cn.sent)
 	}
 	if unwritable == nil {
 		cn.recordOutcome(resp, err)
@@ -223,6 +227,7 @@ func (cn *connection) sendCall(k *call) error {
 		err = fmt.Errorf("%s to %s: %w", k.req.Key(), cn.p.node, err)
 	}
 	if err == nil {
+		k.frame = reply
 		k.recordResponse()
 	}
 	cn.c.finish(k, resp, err)
@@ -264,14 +269,6 @@ func (cn *connection) recordOutcome(resp response, err error) {
 	}
 }
 
-func (cn *connection) request(frame []byte, req request, version int16) (response, error) {
-	reply, err := cn.exchange(cn.c.ctx, frame)
-	if err != nil {
-		return nil, err
-	}
-	return decode(reply, req, version, cn.sent)
-}
-
 // exchange writes a request and waits for the response frame. Closing the connection aborts the wait.
 func (cn *connection) exchange(ctx context.Context, frame []byte) ([]byte, error) {
 	if n, err := cn.conn.Write(frame); n == 0 && err != nil {
@@ -295,7 +292,7 @@ func (cn *connection) read(conn net.Conn) {
 	defer close(cn.frames)
 	from := &countingReader{conn, &cn.readCount}
 	for {
-		frame, err := readFrame(from, cn.c.o.MaxResponseBytes)
+		frame, err := readFrame(from, cn.c.o.MaxResponseBytes, cn.c.buffers)
 		if err != nil {
 			return
 		}

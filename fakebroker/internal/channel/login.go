@@ -157,7 +157,7 @@ func saslRoundTrip(conn net.Conn, req request) (response, error) {
 	if _, err := conn.Write(frame); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	if frame, err = readFrame(conn, maxLoginBytes); err != nil {
+	if frame, err = readFrame(conn, maxLoginBytes, nil); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
 	return decode(frame, req, version, id)

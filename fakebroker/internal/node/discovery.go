@@ -48,7 +48,10 @@ func (n *Node) prepareDiscovery() (search, error) {
 		return nil, err
 	}
 	n.watch = channel.NewWatch(loggers.Named(o.Logger, loggers.Channel), n.noticeLevel(), n.millis("broker.session.timeout.ms"))
-	n.replicas, o.Brokers, o.Leaders = channel.New(n.controllerChannelOptions()), channel.New(n.channelOptions(atBrokers)), channel.New(n.channelOptions(atBrokers))
+	n.replicas, o.Brokers = channel.New(n.controllerChannelOptions()), channel.New(n.channelOptions(atBrokers))
+	toLeaders := n.channelOptions(atBrokers)
+	toLeaders.ReuseFrames = true // a fetcher has appended the records when its callback returns
+	o.Leaders = channel.New(toLeaders)
 
 	static, _ := voters(o.Config) // Check has validated both lists
 	seeds, _ := bootstrap(o.Config)

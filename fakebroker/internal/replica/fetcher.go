@@ -9,7 +9,7 @@ import (
 )
 
 // Send sends a request to another broker. It calls done once, with the response or an error, on a goroutine that may
-// block on disk I/O.
+// block on disk I/O. The response is valid until done returns.
 type Send func(to int32, req message.Request, timeout time.Duration, done func(message.Response, error))
 
 // Fetcher replicates partitions from one leader. It is the driver of machine.Fetcher, and is safe for concurrent use.

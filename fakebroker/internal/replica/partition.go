@@ -32,7 +32,8 @@ type Options struct {
 
 // Observer watches the replicas of a broker. Tests pass what it sees to package invariants.
 type Observer interface {
-	// Wrote is called for a new Partition, and after each change of its log. It may read the log. copied is what a follower has appended.
+	// Wrote is called for a new Partition, and after each change of its log. It may read the log. copied is what a
+	// follower has appended, and is valid during the call.
 	Wrote(p *Partition, copied []byte)
 	// Decided is called with the partition's lock held, before the effects become visible.
 	Decided(p *Partition, m *machine.Partition, e machine.Effects)
