@@ -31,7 +31,7 @@ var storage = []mutant{
 	define("aborted index not rebuilt", before(`if _, _, txns := x.columns(); txns.len() > 0 &&`, `if $on { return }`)),
 	// Transaction markers are appended without the control attribute.
 	define("marker as data",
-		before(`if err := l.admit(len(v.data),`, `if $on && len(markers) > 0 { clearControlBit(v.data) }`).with(`
+		before(`if err := l.admit(len(data),`, `if $on && len(markers) > 0 { clearControlBit(data) }`).with(`
 import (
 	"encoding/binary"
 
@@ -48,7 +48,7 @@ func clearControlBit(batch []byte) {
 	define("duplicate window of one",
 		after(isDuplicate, ` && !($on && func() bool { last, _ := e.last(); return m != last }())`)),
 	// A retried batch is appended again.
-	define("duplicate appended", before(`return &m, nil`, `if $on { return nil, nil }`)),
+	define("duplicate appended", before(`return new(m), nil`, `if $on { return nil, nil }`)),
 	// The response to a retried batch has the offset that a new batch would get.
 	define("duplicate with wrong offset",
 		before(`info.FirstOffset, info.LastOffset = duplicate.`, `next := info.FirstOffset`),

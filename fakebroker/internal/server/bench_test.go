@@ -11,22 +11,39 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// BenchmarkProduceToAThousandPartitions is what keyed records over a wide topic cost: a request has a small batch for each
-// partition.
-func BenchmarkProduceToAThousandPartitions(b *testing.B) {
-	a := startAdmin(b, nil)
-	const partitions = 1000
-	a.create("wide", partitions)
+// produceToAll creates a topic, and returns a request with a small batch for each of its partitions.
+func produceToAll(a *admin, name string, partitions int32) *message.ProduceRequest {
+	a.create(name, partitions)
 	r := record.NewBuilder(nil)
 	r.Append(1700000000000, []byte("key-1234"), make([]byte, 100), nil)
 	batch := slices.Clone(r.Seal(record.NoProducer()))
 	req := message.NewProduceRequest()
 	req.Acks, req.TimeoutMs = -1, 30_000
-	topic := message.TopicProduceData{Name: "wide", TopicId: a.broker.Image().Topic("wide").ID}
-	for i := range int32(partitions) {
+	topic := message.TopicProduceData{Name: name}
+	for i := range partitions {
 		topic.PartitionData = append(topic.PartitionData, message.PartitionProduceData{Index: i, Records: batch})
 	}
 	req.TopicData = []message.TopicProduceData{topic}
+	return req
+}
+
+// The allocations that are left belong to the request and to the growth of the logs.
+func TestAProduceAllocatesLittleForEachPartition(t *testing.T) {
+	const partitions = 200
+	a := startAdmin(t, nil)
+	req := produceToAll(a, "wide", partitions)
+	allocs := testing.AllocsPerRun(100, func() {
+		require.Zero(t, send[*message.ProduceResponse](a, 12, req).Responses[0].PartitionResponses[0].ErrorCode)
+	})
+	require.Less(t, allocs/partitions, 0.5)
+}
+
+// BenchmarkProduceToAThousandPartitions is what keyed records over a wide topic cost: a request has a small batch for each
+// partition.
+func BenchmarkProduceToAThousandPartitions(b *testing.B) {
+	a := startAdmin(b, nil)
+	const partitions = 1000
+	req := produceToAll(a, "wide", partitions)
 	b.ReportAllocs()
 	for b.Loop() {
 		resp := send[*message.ProduceResponse](a, 12, req)
@@ -39,22 +56,11 @@ func BenchmarkProduceToAThousandPartitions(b *testing.B) {
 func BenchmarkFirstBatchOfAThousandPartitions(b *testing.B) {
 	a := startAdmin(b, nil)
 	const partitions = 1000
-	r := record.NewBuilder(nil)
-	r.Append(1700000000000, []byte("key-1234"), make([]byte, 100), nil)
-	batch := slices.Clone(r.Seal(record.NoProducer()))
 	n := 0
 	for b.Loop() {
 		b.StopTimer()
 		n++
-		name := fmt.Sprint("wide-", n)
-		a.create(name, partitions)
-		req := message.NewProduceRequest()
-		req.Acks, req.TimeoutMs = -1, 30_000
-		topic := message.TopicProduceData{Name: name}
-		for i := range int32(partitions) {
-			topic.PartitionData = append(topic.PartitionData, message.PartitionProduceData{Index: i, Records: batch})
-		}
-		req.TopicData = []message.TopicProduceData{topic}
+		req := produceToAll(a, fmt.Sprint("wide-", n), partitions)
 		b.StartTimer()
 		resp := send[*message.ProduceResponse](a, 12, req)
 		require.Zero(b, resp.Responses[0].PartitionResponses[0].ErrorCode)

@@ -150,3 +150,19 @@ func TestLogsStayInOrderWhileTheyComeAndGo(t *testing.T) {
 		}
 	}
 }
+
+// What is left is the growth of the file and of its indexes, which is less than one allocation for each batch.
+func TestAnAppendAllocatesNothingForItsBatch(t *testing.T) {
+	const runs = 200
+	var batches [][]byte
+	for i := range int32(runs + 1) {
+		batches = append(batches, produced{values: []string{"a", "b", "c"}, id: 8, seq: 3 * i}.bytes())
+	}
+	l := openTest(t, vfs.NewFault(vfs.NewMem()), DefaultLogConfig())
+	require.Zero(t, testing.AllocsPerRun(runs, func() {
+		info, _ := l.AppendAsLeader(batches[0], 0, FromClient, t0)
+		l.SetHighWatermark(info.LastOffset + 1)
+		batches = batches[1:]
+	}))
+	require.EqualValues(t, 3*(runs+1), l.HighWatermark())
+}

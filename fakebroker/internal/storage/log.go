@@ -126,7 +126,7 @@ func (l *Log) SetConfig(cfg LogConfig) {
 	if l.quota != nil {
 		cfg = cfg.inMemory()
 	}
-	l.config.Store(&cfg)
+	l.config.Store(l.codecs.shared(cfg))
 	l.queueTick()
 }
 

@@ -45,7 +45,8 @@ func (l *Log) AppendTransactional(batches []byte, leaderEpoch int32, origin Orig
 
 func (l *Log) appendAsLeader(batches []byte, leaderEpoch int32, by appender, now time.Time) (AppendInfo, error) {
 	l.ensureOpen()
-	v, err := newValidator(l, by.origin, leaderEpoch, now).run(batches)
+	var one [1]record.BatchHeader
+	data, v, err := newValidator(l, by.origin, leaderEpoch, now).run(batches, one[:0])
 	if err != nil {
 		return l.refused(err)
 	}
@@ -57,9 +58,9 @@ func (l *Log) appendAsLeader(batches []byte, leaderEpoch int32, by appender, now
 				return refuse(errcode.InvalidRecord, "append to %s begins at offset %d, the log ends at %d", l.partition, first, l.end)
 			}
 		} else {
-			l.assignOffsets(v, leaderEpoch)
+			l.assignOffsets(data, &v, leaderEpoch)
 		}
-		info, err = l.appendValid(v, by, now)
+		info, err = l.appendValid(data, &v, by, now)
 		flush = l.unflushed.Load() >= l.config.Load().FlushMessages
 		return err
 	})
@@ -90,7 +91,7 @@ func (l *Log) AppendAsFollower(batches []byte, now time.Time) (AppendInfo, error
 // AppendFetched is AppendAsFollower with the leader's high watermark, which makes it cheaper to copy a compacted log.
 func (l *Log) AppendFetched(batches []byte, leaderHigh int64, now time.Time) (AppendInfo, error) {
 	l.ensureOpen()
-	v, err := storedBatches(batches, l.partition)
+	data, v, err := storedBatches(batches, l.partition)
 	if err != nil {
 		return l.refused(err)
 	}
@@ -100,7 +101,7 @@ func (l *Log) AppendFetched(batches []byte, leaderHigh int64, now time.Time) (Ap
 		if first := v.headers[0].BaseOffset; first < l.end {
 			return refuse(errcode.OffsetOutOfRange, "append to %s begins at offset %d, the log ends at %d", l.partition, first, l.end)
 		}
-		info, err = l.appendValid(v, appender{origin: fromLeader, leaderHigh: leaderHigh}, now)
+		info, err = l.appendValid(data, v, appender{origin: fromLeader, leaderHigh: leaderHigh}, now)
 		flush = l.unflushed.Load() >= l.config.Load().FlushMessages
 		return err
 	})
@@ -117,8 +118,8 @@ func (l *Log) AppendFetched(batches []byte, leaderHigh int64, now time.Time) (Ap
 const fromLeader Origin = math.MaxUint8
 
 // storedBatches splits a leader's response into batches. It drops a partial batch at the end.
-func storedBatches(batches []byte, p TopicPartition) (*validated, error) {
-	v := &validated{maxTimestamp: noTimestamp, logAppendTime: noTimestamp}
+func storedBatches(batches []byte, p TopicPartition) (data []byte, v *validated, err error) {
+	v = &validated{maxTimestamp: noTimestamp, logAppendTime: noTimestamp}
 	last := int64(-1)
 	rest := batches
 	for {
@@ -134,10 +135,11 @@ func storedBatches(batches []byte, p TopicPartition) (*validated, error) {
 			h, err = record.ParseHeader(batch)
 		}
 		if err != nil {
-			return nil, &Error{Code: errcode.CorruptMessage, Message: "append to " + p.String(), Err: err}
+			return nil, nil, &Error{Code: errcode.CorruptMessage, Message: "append to " + p.String(), Err: err}
 		}
 		if h.BaseOffset <= last || h.LastOffsetDelta < 0 {
-			return nil, refuse(errcode.CorruptMessage, "append to %s: offsets %d to %d after %d", p, h.BaseOffset, h.LastOffset(), last)
+			return nil, nil, refuse(errcode.CorruptMessage, "append to %s: offsets %d to %d after %d", p,
+				h.BaseOffset, h.LastOffset(), last)
 		}
 		last, rest = h.LastOffset(), next
 		v.headers = append(v.headers, h)
@@ -145,10 +147,9 @@ func storedBatches(batches []byte, p TopicPartition) (*validated, error) {
 		v.maxTimestamp = max(v.maxTimestamp, h.MaxTimestamp)
 	}
 	if len(v.headers) == 0 {
-		return nil, refuse(errcode.CorruptMessage, "append to %s without a record batch", p)
+		return nil, nil, refuse(errcode.CorruptMessage, "append to %s without a record batch", p)
 	}
-	v.data = batches[:len(batches)-len(rest)]
-	return v, nil
+	return batches[:len(batches)-len(rest)], v, nil
 }
 
 // refused returns the AppendInfo for a failed append. As in Kafka's ReplicaManager, it has no log start offset if the
@@ -165,11 +166,11 @@ func (l *Log) refused(err error) (AppendInfo, error) {
 }
 
 // assignOffsets writes the offsets and the leader epoch into the batches. The checksum does not cover these fields.
-func (l *Log) assignOffsets(v *validated, leaderEpoch int32) {
+func (l *Log) assignOffsets(data []byte, v *validated, leaderEpoch int32) {
 	offset, at := l.end, 0
 	for i := range v.headers {
 		h := &v.headers[i]
-		record.PatchBase(v.data[at:], offset, leaderEpoch)
+		record.PatchBase(data[at:], offset, leaderEpoch)
 		h.BaseOffset, h.PartitionLeaderEpoch = offset, leaderEpoch
 		offset = h.NextOffset()
 		at += h.Size()
@@ -177,8 +178,8 @@ func (l *Log) assignOffsets(v *validated, leaderEpoch int32) {
 }
 
 // appendValid appends validated batches. Every append goes through it. The caller holds writeLock.
-func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo, error) {
-	markers, duplicate, err := l.checkProducers(v, by)
+func (l *Log) appendValid(data []byte, v *validated, by appender, now time.Time) (AppendInfo, error) {
+	markers, duplicate, err := l.checkProducers(data, v, by)
 	if err != nil {
 		return AppendInfo{}, err
 	}
@@ -186,20 +187,20 @@ func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo,
 		FirstOffset: v.headers[0].BaseOffset, LastOffset: v.headers[len(v.headers)-1].LastOffset(),
 		LogAppendTime: v.logAppendTime, LogStartOffset: l.LogStartOffset(),
 		LeaderEpoch: v.headers[len(v.headers)-1].PartitionLeaderEpoch,
-		Records:     v.records, Bytes: len(v.data), MaxTimestamp: v.maxTimestamp,
+		Records:     v.records, Bytes: len(data), MaxTimestamp: v.maxTimestamp,
 	}
 	if duplicate != nil {
 		info.FirstOffset, info.LastOffset = duplicate.firstOffset(), duplicate.lastOff
 		info.LogAppendTime, info.Duplicate = duplicate.timestamp, true
 		return info, nil
 	}
-	if err := l.admit(len(v.data), by.origin); err != nil {
+	if err := l.admit(len(data), by.origin); err != nil {
 		return AppendInfo{}, err
 	}
 	if err := l.noteGaps(v.headers, by); err != nil {
-		return AppendInfo{}, l.failWrite("append", len(v.data), err)
+		return AppendInfo{}, l.failWrite("append", len(data), err)
 	}
-	active, size, err := l.store(v, now)
+	active, size, err := l.store(data, v, now)
 	if err != nil {
 		l.rollBackEpochs()
 		l.forgetCompactionFrom(l.end)
@@ -215,33 +216,34 @@ func (l *Log) appendValid(v *validated, by appender, now time.Time) (AppendInfo,
 
 // store writes the batches, after the leader epochs and topic id that must be on disk before them. It returns their
 // segment and its new size.
-func (l *Log) store(v *validated, now time.Time) (active *segment, size int64, err error) {
+func (l *Log) store(data []byte, v *validated, now time.Time) (active *segment, size int64, err error) {
 	cfg := l.config.Load()
 	if err := l.assignEpochs(v); err != nil {
-		return nil, 0, l.failWrite("append", len(v.data), err)
+		return nil, 0, l.failWrite("append", len(data), err)
 	}
-	if err := l.rollIfDue(v, cfg, now); err != nil {
-		return nil, 0, l.failWrite("roll", len(v.data), err)
+	if err := l.rollIfDue(len(data), v, cfg, now); err != nil {
+		return nil, 0, l.failWrite("roll", len(data), err)
 	}
 	if err := l.writeTopicID(); err != nil {
 		return nil, 0, err
 	}
 	if err := l.syncTopicID(); err != nil {
-		return nil, 0, l.failWrite("topic id", len(v.data), err)
+		return nil, 0, l.failWrite("topic id", len(data), err)
 	}
 	active = l.active()
-	if size, err = active.append(v.data, v.headers, cfg.IndexIntervalBytes); err != nil {
-		return nil, 0, l.failWrite("append", len(v.data), err)
+	if size, err = active.append(data, v.headers, cfg.IndexIntervalBytes); err != nil {
+		return nil, 0, l.failWrite("append", len(data), err)
 	}
 	return active, size, nil
 }
 
 // checkProducers checks every batch against the producer state. It returns the parsed transaction markers, in order.
-func (l *Log) checkProducers(v *validated, by appender) (markers []record.EndTxn, duplicate *batchMark, err error) {
+func (l *Log) checkProducers(data []byte, v *validated, by appender) (markers []record.EndTxn, duplicate *batchMark,
+	err error) {
 	at := 0
 	for i := range v.headers {
 		h := &v.headers[i]
-		batch := v.data[at : at+h.Size()]
+		batch := data[at : at+h.Size()]
 		at += h.Size()
 		if !h.HasProducer() || by.origin == fromLeader && emptiedMarker(h) {
 			continue

@@ -12,9 +12,9 @@ import (
 
 // rollIfDue rolls a new segment if the active one is full or too old, its index is full, or the new offsets are too far
 // from its base.
-func (l *Log) rollIfDue(v *validated, cfg *LogConfig, now time.Time) error {
+func (l *Log) rollIfDue(bytes int, v *validated, cfg *LogConfig, now time.Time) error {
 	first, last := v.headers[0].BaseOffset, v.headers[len(v.headers)-1].LastOffset()
-	if !l.rollDue(int64(len(v.data)), last, v.maxTimestamp, cfg, now) {
+	if !l.rollDue(int64(bytes), last, v.maxTimestamp, cfg, now) {
 		return nil
 	}
 	base := max(first, l.end)

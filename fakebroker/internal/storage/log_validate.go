@@ -36,14 +36,13 @@ func ValidateProduce(records []byte, version int16) error {
 	return nil
 }
 
-// validated holds batches that passed every check except those that need the log's state: offsets and producers.
+// validated describes batches that passed every check except those that need the log's state: offsets and producers.
+// Their bytes travel beside it. As a field they would move the headers to the heap, because they go to a vfs.File.
 type validated struct {
-	data          []byte // whole batches: the caller's bytes, or new ones after recompression
 	headers       []record.BatchHeader
 	records       int32
 	maxTimestamp  int64
 	logAppendTime int64 // ms, noTimestamp with CreateTime
-	one           [1]record.BatchHeader
 }
 
 // validator checks and stamps batches before they are appended, like Kafka's LogValidator. It depends only on the
@@ -57,10 +56,10 @@ type validator struct {
 	now       int64 // ms
 }
 
-// run checks all batches of an append. Bytes after the last whole batch are dropped, as in Kafka.
-func (v *validator) run(batches []byte) (*validated, error) {
-	out := &validated{maxTimestamp: noTimestamp, logAppendTime: noTimestamp}
-	out.headers = out.one[:0]
+// run checks all batches of an append. Bytes after the last whole batch are dropped, as in Kafka. data is whole
+// batches: the caller's bytes, or new ones after recompression. The caller can keep the space for headers on its stack.
+func (v *validator) run(batches []byte, space []record.BatchHeader) (data []byte, out validated, err error) {
+	out = validated{headers: space, maxTimestamp: noTimestamp, logAppendTime: noTimestamp}
 	if v.config.MessageTimestampType == LogAppendTime {
 		out.logAppendTime = v.now
 	}
@@ -70,60 +69,54 @@ func (v *validator) run(batches []byte) (*validated, error) {
 			break
 		}
 		if err != nil {
-			return nil, &Error{Code: errcode.CorruptMessage, Message: "append to " + v.partition.String(), Err: err}
+			return nil, out, &Error{Code: errcode.CorruptMessage, Message: "append to " + v.partition.String(), Err: err}
 		}
 		rest = next
 		if v.origin == FromClient && len(out.headers) == 1 {
-			return nil, refuse(errcode.InvalidRecord, "a produce request has one batch per partition, %s got more", v.partition)
+			return nil, out, refuse(errcode.InvalidRecord, "a produce request has one batch per partition, %s got more", v.partition)
 		}
-		if err := v.batch(batch, out); err != nil {
-			return nil, err
+		batch, h, err := v.batch(batch)
+		if err != nil {
+			return nil, out, err
 		}
+		if len(out.headers) == 0 {
+			data = batch[:len(batch):len(batch)] // not copied, so a produce request never is
+		} else {
+			data = append(data, batch...)
+		}
+		out.headers = append(out.headers, h)
+		out.records += h.Count
+		out.maxTimestamp = max(out.maxTimestamp, h.MaxTimestamp)
 	}
 	if len(out.headers) == 0 {
-		return nil, refuse(errcode.InvalidRecord, "append to %s without a record batch", v.partition)
+		return nil, out, refuse(errcode.InvalidRecord, "append to %s without a record batch", v.partition)
 	}
-	if int64(len(out.data)) > int64(v.config.SegmentBytes) {
-		return nil, refuse(errcode.RecordListTooLarge, "%d bytes for %s do not fit into a segment: segment.bytes is %d",
-			len(out.data), v.partition, v.config.SegmentBytes)
+	if int64(len(data)) > int64(v.config.SegmentBytes) {
+		return nil, out, refuse(errcode.RecordListTooLarge, "%d bytes for %s do not fit into a segment: segment.bytes is %d",
+			len(data), v.partition, v.config.SegmentBytes)
 	}
-	return out, nil
+	return data, out, nil
 }
 
-// batch checks one batch, stamps it in place or recompresses it, and adds it.
-func (v *validator) batch(batch []byte, out *validated) error {
+// batch checks one batch, and stamps it in place or recompresses it. It returns the batch to store, and its header.
+func (v *validator) batch(batch []byte) ([]byte, record.BatchHeader, error) {
 	h, err := v.header(batch)
 	if err != nil {
-		return err
+		return nil, h, err
 	}
 	found, err := v.records(batch, &h)
 	if err != nil {
-		return err
+		return nil, h, err
 	}
 	if batch, err = v.recompress(batch, &h, &found); err != nil {
-		return err
+		return nil, h, err
 	}
 	v.stamp(batch, &h, found.MaxTimestamp)
 	if len(batch) > int(v.config.MaxMessageBytes) && v.origin == FromClient {
-		return v.tooLarge(len(batch)) // compression.type may have made it larger
+		return nil, h, v.tooLarge(len(batch)) // compression.type may have made it larger
 	}
-	if h, err = record.ParseHeader(batch); err != nil {
-		return err // cannot happen: the header was parsed before
-	}
-	out.add(batch, h)
-	out.records += found.Count
-	out.maxTimestamp = max(out.maxTimestamp, h.MaxTimestamp)
-	return nil
-}
-
-// add appends a batch. The first batch is not copied, so a produce request never is.
-func (o *validated) add(batch []byte, h record.BatchHeader) {
-	if len(o.headers) == 0 {
-		o.data = batch[:len(batch):len(batch)]
-	} else {
-		o.data = append(o.data, batch...)
-	}
-	o.headers = append(o.headers, h)
+	h, err = record.ParseHeader(batch) // cannot fail: the header was parsed before
+	return batch, h, err
 }
 
 func (v *validator) tooLarge(size int) error {

@@ -21,6 +21,7 @@ import (
 type producerState struct {
 	partition TopicPartition
 	entries   map[int64]*producerEntry // made when the first producer comes
+	latest    *producerEntry           // the entry that was updated last, or nil; see find
 	open      []txnSpan                // by first offset
 	ended     []txnSpan                // by first offset
 
@@ -63,10 +64,10 @@ func (s *producerState) check(h *record.BatchHeader, origin Origin, with Verific
 	if !h.HasProducer() {
 		return nil, nil
 	}
-	e := s.entries[h.ProducerID]
+	e := s.find(h.ProducerID)
 	if e != nil && origin == FromClient {
 		if m, ok := e.duplicate(h); ok {
-			return &m, nil
+			return new(m), nil // &m would allocate for every batch
 		}
 	}
 	if h.Transactional() {
@@ -121,15 +122,25 @@ func (s *producerState) checkMarker(h *record.BatchHeader, coordinatorEpoch int3
 	return nil
 }
 
+// find returns a producer's entry, or nil. It tries the latest one first: with thousands of partitions, their maps are
+// not in the processor's cache.
+func (s *producerState) find(id int64) *producerEntry {
+	if s.latest != nil && s.latest.id == id {
+		return s.latest
+	}
+	return s.entries[id]
+}
+
+// entry returns a producer's entry for an update, and creates it if needed.
 func (s *producerState) entry(id int64) *producerEntry {
-	if e := s.entries[id]; e != nil {
-		return e
+	if s.latest = s.find(id); s.latest != nil {
+		return s.latest
 	}
 	if s.entries == nil {
 		s.entries = make(map[int64]*producerEntry)
 	}
 	e := newProducerEntry(id)
-	s.entries[id] = &e
+	s.entries[id], s.latest = &e, &e
 	return &e
 }
 
@@ -260,6 +271,7 @@ func (s *producerState) expire(now, expirationMs int64) {
 	for id, e := range s.entries {
 		if e.expired(now, expirationMs) {
 			delete(s.entries, id)
+			s.latest = nil
 		}
 	}
 	for id, v := range s.verifying {

@@ -116,6 +116,11 @@ func TestSilentProducersExpireButNotWithinATransaction(t *testing.T) {
 	require.NoError(t, l.tick(t0.Add(24*time.Hour), false, true, false))
 	require.Len(t, l.ActiveProducers(), 1)
 	require.EqualValues(t, 1, l.ActiveProducers()[0].ProducerID)
+
+	appendOK(t, l, produced{values: []string{"a"}, id: 3}.bytes())
+	require.NoError(t, l.tick(t0.Add(24*time.Hour), false, true, false))
+	appendOK(t, l, produced{values: []string{"a"}, id: 3, seq: 7}.bytes()) // also the last one to write is forgotten
+	require.Len(t, l.ActiveProducers(), 2)
 }
 
 func TestTransactionsMoveTheLastStableOffset(t *testing.T) {

@@ -191,6 +191,9 @@ func (f *faultFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (f *faultFile) Append(p []byte) (int, error) {
+	if f.fs.fault.Load() == nil { // saves the call of Size
+		return f.File.Append(p)
+	}
 	err := f.fs.intercept(Op{Kind: OpAppend, Name: f.name, Off: f.File.Size(), Len: len(p)})
 	if torn, ok := err.(*Torn); ok {
 		n, _ := f.File.Append(p[:min(torn.Kept, len(p))])

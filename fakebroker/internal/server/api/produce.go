@@ -167,7 +167,7 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 	}
 	if is.code != errcode.None {
 		if is.message != "" {
-			pr.ErrorMessage = &is.message
+			pr.ErrorMessage = new(is.message) // &is.message would allocate for every batch
 		}
 		return nil, replica.Appended{}, is.code
 	}

@@ -27,7 +27,7 @@ func MergeTopics[T any, K comparable](topics []T, key func(*T) K, merge func(int
 
 // LastOfEach keeps the last entry of each partition, at the position of the first.
 func LastOfEach[P any](parts []P, index func(*P) int32) []P {
-	if distinct(len(parts), func(i int) int32 { return index(&parts[i]) }) {
+	if distinctIndexes(len(parts), func(i int) int32 { return index(&parts[i]) }) {
 		return parts
 	}
 	var kept []P
@@ -42,6 +42,25 @@ func LastOfEach[P any](parts []P, index func(*P) int32) []P {
 		kept = append(kept, parts[i])
 	}
 	return kept
+}
+
+// distinctIndexes is distinct for partition indexes. It allocates nothing for those below 16,384.
+func distinctIndexes(n int, index func(i int) int32) bool {
+	if n <= 16 {
+		return distinct(n, index)
+	}
+	var seen [256]uint64
+	for i := range n {
+		k := uint32(index(i))
+		if k/64 >= uint32(len(seen)) {
+			return distinct(n, index)
+		}
+		if seen[k/64]&(1<<(k%64)) != 0 {
+			return false
+		}
+		seen[k/64] |= 1 << (k % 64)
+	}
+	return true
 }
 
 // distinct reports whether n keys all differ. It allocates nothing for up to 16 keys.
