@@ -3,6 +3,7 @@ package config
 import (
 	"embed"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -87,15 +88,15 @@ func mustLoad(kind string) *Definition {
 }
 
 func load(kind string) (*Definition, error) {
-	d := &Definition{Kind: kind, by: make(map[string]*Key)}
 	rows, err := readTable("data/" + kind + ".tsv")
 	if err != nil {
 		return nil, err
 	}
+	d := &Definition{Kind: kind, keys: make([]*Key, 0, len(rows)), by: make(map[string]*Key, len(rows))}
 	for _, row := range rows {
 		k, err := newKey(row)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", row["name"], err)
+			return nil, fmt.Errorf("%s: %w", row.cell("name"), err)
 		}
 		d.keys = append(d.keys, k) // the tables are sorted by name
 		d.by[k.Name] = k
@@ -103,23 +104,23 @@ func load(kind string) (*Definition, error) {
 	return d, nil
 }
 
-func newKey(row map[string]string) (*Key, error) {
-	t, ok := parseType(row["type"])
+func newKey(row row) (*Key, error) {
+	t, ok := parseType(row.cell("type"))
 	if !ok {
-		return nil, fmt.Errorf("unknown type %q", row["type"])
+		return nil, fmt.Errorf("unknown type %q", row.cell("type"))
 	}
 	k := &Key{
-		Name: row["name"], Type: t, ValidValues: row["validValues"], Importance: row["importance"],
-		Internal: row["internal"] == "true", BrokerSynonym: row["brokerSynonym"],
+		Name: row.cell("name"), Type: t, ValidValues: row.cell("validValues"), Importance: row.cell("importance"),
+		Internal: row.cell("internal") == "true", BrokerSynonym: row.cell("brokerSynonym"),
 	}
-	switch def := row["default"]; def {
+	switch def := row.cell("default"); def {
 	case "(required)":
 		k.Required = true
 	case "(null)":
 	default:
 		k.Default = &def
 	}
-	switch row["updateMode"] {
+	switch row.cell("updateMode") {
 	case "per-broker":
 		k.UpdateMode = PerBroker
 	case "cluster-wide":
@@ -130,25 +131,32 @@ func newKey(row map[string]string) (*Key, error) {
 	return k, err
 }
 
-// readTable returns the rows of a tab separated file as column -> cell.
-func readTable(name string) ([]map[string]string, error) {
+// A row is a line of a tab separated file.
+type row struct{ columns, cells []string }
+
+// cell returns the text in a column, or "" if the table has no such column.
+func (r row) cell(column string) string {
+	if i := slices.Index(r.columns, column); i >= 0 {
+		return r.cells[i]
+	}
+	return ""
+}
+
+// readTable returns the rows of a tab separated file.
+func readTable(name string) ([]row, error) {
 	b, err := tables.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
 	lines := strings.Split(strings.TrimRight(string(b), "\n"), "\n")
 	columns := strings.Split(lines[0], "\t")
-	rows := make([]map[string]string, 0, len(lines)-1)
+	rows := make([]row, 0, len(lines)-1)
 	for _, line := range lines[1:] {
 		cells := strings.Split(line, "\t")
 		if len(cells) != len(columns) {
 			return nil, fmt.Errorf("line %q has %d cells, want %d", line, len(cells), len(columns))
 		}
-		row := make(map[string]string, len(cells))
-		for i, c := range cells {
-			row[columns[i]] = c
-		}
-		rows = append(rows, row)
+		rows = append(rows, row{columns, cells})
 	}
 	return rows, nil
 }

@@ -20,11 +20,11 @@ var topicSynonyms = sync.OnceValue(func() map[string][]synonym {
 	}
 	m := make(map[string][]synonym)
 	for _, row := range rows {
-		two, err := strconv.ParseInt(row["conversionOf2"], 10, 64)
+		two, err := strconv.ParseInt(row.cell("conversionOf2"), 10, 64)
 		if err != nil || two%2 != 0 {
-			panic("config: topic_synonyms.tsv: conversion of " + row["brokerConfig"])
+			panic("config: topic_synonyms.tsv: conversion of " + row.cell("brokerConfig"))
 		}
-		m[row["topicConfig"]] = append(m[row["topicConfig"]], synonym{row["brokerConfig"], two / 2})
+		m[row.cell("topicConfig")] = append(m[row.cell("topicConfig")], synonym{row.cell("brokerConfig"), two / 2})
 	}
 	return m
 })
