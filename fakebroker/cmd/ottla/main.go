@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/complete"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/doctor"
+	_ "github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/early" // tunes the heap
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/groups"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/habits"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/kafkacli"

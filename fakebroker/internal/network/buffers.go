@@ -3,6 +3,8 @@ package network
 import (
 	"math/bits"
 	"sync"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/heap"
 )
 
 // A pooled buffer holds a power of two, from 64 KiB up, plus requestOverhead. A request is slightly larger than its
@@ -11,6 +13,9 @@ const (
 	smallestPooled  = 64 << 10
 	requestOverhead = 4 << 10
 )
+
+// prepareFrom is the size from which a new buffer is mapped in one go, and not page by page as its bytes arrive.
+const prepareFrom = 256 << 10
 
 // pooled holds unused large frame buffers, indexed by size class. Reusing them saves garbage collection and zeroing.
 var pooled [32]sync.Pool // of *[]byte
@@ -30,7 +35,11 @@ func takeBuffer(size int) []byte {
 			return *b
 		}
 	}
-	return make([]byte, size)
+	b := make([]byte, size)
+	if size >= prepareFrom {
+		heap.Prepare(b)
+	}
+	return b
 }
 
 // putBuffer returns b to the pool. The caller must not use b afterwards.

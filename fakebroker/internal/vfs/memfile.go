@@ -5,6 +5,8 @@ import (
 	"sort"
 	"sync"
 	"sync/atomic"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/heap"
 )
 
 // Block sizes of in-memory files. The first block fits the first write exactly, because many files are written once.
@@ -15,6 +17,9 @@ const (
 	maxBlock  = 1 << 20
 	smallFile = 64 << 10
 )
+
+// prepareFrom is how much data the process must hold before it maps memory ahead. An idle broker stays small.
+const prepareFrom = 512 << 10
 
 // block is a run of bytes at a fixed place of the file. Bytes within len(data)
 // are never written again (truncation and WriteAt put a new block in its
@@ -141,7 +146,11 @@ func (n *inode) grow(want int) {
 	if n.blocks == nil {
 		n.blocks = n.one[:0]
 	}
-	n.blocks = append(n.blocks, block{off: n.size, data: make([]byte, 0, size)})
+	data := make([]byte, 0, size)
+	if ProcessQuota.Used() >= prepareFrom {
+		heap.Prepare(data)
+	}
+	n.blocks = append(n.blocks, block{off: n.size, data: data})
 }
 
 // writeAt replaces the blocks that it touches, so that readers of the old

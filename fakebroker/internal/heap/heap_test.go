@@ -1,0 +1,62 @@
+package heap
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyABusyProcessGetsSpareHeap(t *testing.T) {
+	const mib = 1 << 20
+	require.Equal(t, 800, percent(1*mib, 1000*mib, time.Second))
+	require.Equal(t, 200, percent(16*mib, 1000*mib, time.Second))
+	require.Equal(t, 100, percent(500*mib, 1000*mib, time.Second), "a large heap doubles, as the memory limit assumes")
+	require.Equal(t, 100, percent(1*mib, 16*mib, time.Second), "a small container")
+	require.Equal(t, 100, percent(1*mib, 1000*mib, time.Minute))
+}
+
+func TestEachPageIsMappedOnce(t *testing.T) {
+	var calls []string
+	p := pager{system: func(from, to uintptr, huge bool) time.Duration {
+		calls = append(calls, fmt.Sprint(from>>10, to>>10, huge))
+		return 0
+	}}
+	for _, block := range [][2]uintptr{{1600, 1700}, {1700, 1792}, {1792, 2100}, {8, 16}, {2100, 4096}, {9000, 9001}} {
+		p.prepare(block[0]<<10, block[1]<<10)
+	}
+	require.Equal(t, []string{"1536 1792 false", "1792 2048 false", "2048 4096 true", "8960 9216 false"}, calls)
+}
+
+func TestSlowHugePagesAreTriedLessOften(t *testing.T) {
+	var tried []uintptr
+	p := pager{system: func(from, _ uintptr, huge bool) time.Duration {
+		if huge {
+			tried = append(tried, from/hugePage)
+		}
+		if from < 12*hugePage {
+			return slowHugePage
+		}
+		return 0
+	}}
+	p.prepare(0, 45*hugePage)
+	require.Equal(t, []uintptr{0, 9, 42, 43, 44}, tried)
+
+	tried, p.small = nil, true
+	p.prepare(45*hugePage, 50*hugePage)
+	require.Empty(t, tried)
+}
+
+func TestPrepareChangesNoByte(t *testing.T) {
+	if system == nil {
+		t.Skip("only Linux maps memory ahead")
+	}
+	process.Store(&pager{system: system})
+	defer process.Store(nil)
+	block := bytes.Repeat([]byte{7}, 2*hugePage)
+	Prepare(block)
+	require.NotZero(t, process.Load().mapped.Load())
+	require.Equal(t, len(block), bytes.Count(block, []byte{7}))
+}
