@@ -8,13 +8,13 @@ import (
 	"maps"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
 	"github.com/ottla-kafka/ottla/wire/acl"
@@ -281,7 +281,7 @@ func (s *Settings) path(name string) string {
 	return filepath.Clean(name)
 }
 
-var listenerName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
+var listenerName = lazy.Regexp(`^[A-Za-z0-9_-]+$`)
 
 func (s *Settings) validateListeners() (errs []error) {
 	if !canServe(s.TLS) {
@@ -292,7 +292,7 @@ func (s *Settings) validateListeners() (errs []error) {
 		upper := strings.ToUpper(l.Name) // Apache Kafka ignores case here
 		switch {
 		case l.Name == "":
-		case !listenerName.MatchString(l.Name):
+		case !listenerName().MatchString(l.Name):
 			errs = append(errs, fmt.Errorf("listener %q: want a name of letters, digits, _ and -", l.Name))
 		case upper == "CONTROLLER":
 			errs = append(errs, fmt.Errorf("listener %q: this name belongs to the controller", l.Name))

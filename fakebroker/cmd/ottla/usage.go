@@ -3,13 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/habits"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // usage returns the message for a command line that cannot be parsed: the mistake, and which help to read.
@@ -28,9 +28,9 @@ func usage(err error, args []string) string {
 }
 
 var (
-	missingArgument = regexp.MustCompile(`^expected "(<.*)"$`)
-	extraArgument   = regexp.MustCompile(`^unexpected argument (\S+?)(, did you mean (.*))?$`)
-	unknownFlag     = regexp.MustCompile(`^unknown flag (-\S+?)(, did you mean (.*))?$`)
+	missingArgument = lazy.Regexp(`^expected "(<.*)"$`)
+	extraArgument   = lazy.Regexp(`^unexpected argument (\S+?)(, did you mean (.*))?$`)
+	unknownFlag     = lazy.Regexp(`^unknown flag (-\S+?)(, did you mean (.*))?$`)
 )
 
 // rewordParseError rewrites an error of kong in plain words, and adds a hint where there is one.
@@ -42,13 +42,13 @@ func rewordParseError(text, command string, node *kong.Node, args []string) stri
 			commands = append(commands, c.Name)
 		}
 	}
-	if m := missingArgument.FindStringSubmatch(text); m != nil {
+	if m := missingArgument().FindStringSubmatch(text); m != nil {
 		return fmt.Sprintf("%s is missing: %s %s", strings.Fields(m[1])[0], command, m[1])
 	}
 	if strings.HasPrefix(text, "expected one of ") && len(commands) > 0 {
 		return fmt.Sprintf("a command is missing after '%s': %s", command, strings.Join(commands, ", "))
 	}
-	if m := extraArgument.FindStringSubmatch(text); m != nil && len(commands) > 0 {
+	if m := extraArgument().FindStringSubmatch(text); m != nil && len(commands) > 0 {
 		switch {
 		case m[3] != "":
 			return fmt.Sprintf("unknown command '%s', did you mean %s?", m[1], narrowSuggestions(m[1], strings.TrimSuffix(m[3], "?")))
@@ -57,7 +57,7 @@ func rewordParseError(text, command string, node *kong.Node, args []string) stri
 		}
 		return fmt.Sprintf("unknown command '%s': use %s", m[1], strings.Join(commands, ", "))
 	}
-	if m := unknownFlag.FindStringSubmatch(text); m != nil && node != nil {
+	if m := unknownFlag().FindStringSubmatch(text); m != nil && node != nil {
 		var arguments []string
 		for _, a := range node.Positional {
 			arguments = append(arguments, a.Name)
@@ -66,10 +66,10 @@ func rewordParseError(text, command string, node *kong.Node, args []string) stri
 			return fmt.Sprintf("unknown flag %s: %s", m[1], hint)
 		}
 	}
-	if m := unknownFlag.FindStringSubmatch(text); m != nil && m[3] == "" && command == "ottla test" {
+	if m := unknownFlag().FindStringSubmatch(text); m != nil && m[3] == "" && command == "ottla test" {
 		return fmt.Sprintf("unknown flag %s: write flags of go test behind --, as in 'ottla test ./orders -- -race'", m[1])
 	}
-	if m := unknownFlag.FindStringSubmatch(text); m != nil && len(commands) > 0 {
+	if m := unknownFlag().FindStringSubmatch(text); m != nil && len(commands) > 0 {
 		if name := strings.TrimLeft(m[1], "-"); slices.Contains(commands, name) {
 			return fmt.Sprintf("unknown flag %s, did you mean '%s %s'?", m[1], command, name)
 		}

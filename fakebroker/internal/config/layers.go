@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
@@ -98,12 +98,12 @@ func (l *Layers) Static() map[string]string { return l.static }
 // mechanisms are the SASL mechanisms in the form that prefixes a config.
 var mechanisms = []string{"gssapi", "oauthbearer", "plain", "scram-sha-256", "scram-sha-512"}
 
-var listenerPrefix = regexp.MustCompile(`^listener\.name\.[^.]*\.(.*)$`)
+var listenerPrefix = lazy.Regexp(`^listener\.name\.[^.]*\.(.*)$`)
 
 // BaseName drops the prefixes for a listener and a SASL mechanism. For listener.name.sasl_ssl.plain.sasl.jaas.config it
 // returns sasl.jaas.config.
 func BaseName(name string) string {
-	m := listenerPrefix.FindStringSubmatch(name)
+	m := listenerPrefix().FindStringSubmatch(name)
 	if m == nil {
 		return name
 	}

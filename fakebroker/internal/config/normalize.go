@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // StandardAuthorizer is the one authorizer.class.name that this broker has.
@@ -75,9 +76,9 @@ const (
 
 var (
 	// dottedKey is the shape of Kafka's keys. A line of base64, a token and most passwords do not have it.
-	dottedKey = regexp.MustCompile(`^[a-z][a-z0-9_-]*(\.[\w-]+)+$`)
+	dottedKey = lazy.Regexp(`^[a-z][a-z0-9_-]*(\.[\w-]+)+$`)
 	// securityKey matches the keys that may ask for protection, which must not be left out.
-	securityKey = regexp.MustCompile(`^(listeners?|advertised|super|allow)\.|(^|\.)(ssl|tls|sasl|security|authorizer|acls?)(\.|$)`)
+	securityKey = lazy.Regexp(`^(listeners?|advertised|super|allow)\.|(^|\.)(ssl|tls|sasl|security|authorizer|acls?)(\.|$)`)
 )
 
 // whyIgnored returns why a key is left out; it is empty for a key that stays.
@@ -91,12 +92,12 @@ func whyIgnored(name string, all map[string]string) string {
 	for _, group := range foreignKeys {
 		for _, key := range group.names {
 			if name == key || strings.HasSuffix(key, ".") && strings.HasPrefix(name, key) &&
-				dottedKey.MatchString(name) {
+				dottedKey().MatchString(name) {
 				return group.why
 			}
 		}
 	}
-	if dottedKey.MatchString(name) && !securityKey.MatchString(name) && absent(name) == "" &&
+	if dottedKey().MatchString(name) && !securityKey().MatchString(name) && absent(name) == "" &&
 		suggestProperty(name) == "" {
 		return unknownReason
 	}
@@ -141,7 +142,7 @@ func unknownProperties(names []string, all map[string]string) error {
 	var errs []error
 	for _, name := range names[:min(len(names), maxNamed)] {
 		e := &UnknownKeyError{Kind: "broker", Key: name, Suggest: suggestProperty(name)}
-		if e.Suggest == "" && (all[name] == "" || !dottedKey.MatchString(name) || len(name) > maxKeyLength) {
+		if e.Suggest == "" && (all[name] == "" || !dottedKey().MatchString(name) || len(name) > maxKeyLength) {
 			e.Key = fmt.Sprintf(`[%d bytes, hidden because they may be a secret; if they continue a value, `+
 				`end the line before with \]`, len(name))
 		}

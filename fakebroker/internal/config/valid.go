@@ -3,10 +3,11 @@ package config
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // validator is the "valid values" column as a check. The notation is what Apache Kafka prints:
@@ -118,14 +119,15 @@ func (n nonEmpty) check(k *Key, v Value) string {
 // resetPolicy is share.auto.offset.reset: latest, earliest or by_duration with an ISO 8601 duration.
 type resetPolicy struct{}
 
-var isoDuration = regexp.MustCompile(`(?i)^P(?:\d+D)?(?:T(?:\d+H)?(?:\d+M)?(?:\d+(?:\.\d+)?S)?)?$`)
+var isoDuration = lazy.Regexp(`(?i)^P(?:\d+D)?(?:T(?:\d+H)?(?:\d+M)?(?:\d+(?:\.\d+)?S)?)?$`)
 
 func (resetPolicy) check(k *Key, v Value) string {
 	d, timed := strings.CutPrefix(v.Text, "by_duration:")
 	switch {
 	case v.Text == "latest", v.Text == "earliest":
 		return ""
-	case timed && isoDuration.MatchString(d) && strings.ContainsAny(d, "0123456789") && !strings.HasSuffix(strings.ToUpper(d), "T"):
+	case timed && isoDuration().MatchString(d) && strings.ContainsAny(d, "0123456789") &&
+		!strings.HasSuffix(strings.ToUpper(d), "T"):
 		return ""
 	}
 	return "Invalid value `" + v.Text + "` for configuration " + k.Name +
@@ -135,21 +137,21 @@ func (resetPolicy) check(k *Key, v Value) string {
 // throttledReplicas is *, nothing, or a list of partition:broker.
 type throttledReplicas struct{}
 
-var throttledPair = regexp.MustCompile(`^[0-9]+:[0-9]+$`)
+var throttledPair = lazy.Regexp(`^[0-9]+:[0-9]+$`)
 
 func (throttledReplicas) check(k *Key, v Value) string {
 	if len(v.List) == 1 && strings.TrimSpace(v.List[0]) == "*" {
 		return ""
 	}
 	for _, pair := range v.List {
-		if !throttledPair.MatchString(strings.TrimSpace(pair)) {
+		if !throttledPair().MatchString(strings.TrimSpace(pair)) {
 			return k.Name + " must be the literal '*' or a list of replicas in the following format: [partitionId]:[brokerId],[partitionId]:[brokerId],..."
 		}
 	}
 	return ""
 }
 
-var rangeText = regexp.MustCompile(`^\[(-?[\d.]+),\.\.\.(?:,(-?[\d.]+))?\](?: or (-?\d+))?$`)
+var rangeText = lazy.Regexp(`^\[(-?[\d.]+),\.\.\.(?:,(-?[\d.]+))?\](?: or (-?\d+))?$`)
 
 // parseValidator reads the notation above; a text it does not know is an error, so that no new rule goes unnoticed.
 func parseValidator(text string) (validator, error) {
@@ -165,7 +167,7 @@ func parseValidator(text string) (validator, error) {
 	case "[partitionId]:[brokerId],[partitionId]:[brokerId],...":
 		return throttledReplicas{}, nil
 	}
-	if m := rangeText.FindStringSubmatch(text); m != nil {
+	if m := rangeText().FindStringSubmatch(text); m != nil {
 		return parseRange(m)
 	}
 	words, folded := strings.CutPrefix(text, "(case insensitive) ")

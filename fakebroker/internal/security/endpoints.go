@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // An Endpoint is a listener as Apache Kafka's server properties describe it.
@@ -28,7 +28,7 @@ var protocols = map[string]image.SecurityProtocol{
 }
 
 // endpointForm is NAME://HOST:PORT. An IPv6 address stands in brackets.
-var endpointForm = regexp.MustCompile(`^(.*)://\[?([0-9a-zA-Z\-%._:]*)\]?:(-?[0-9]+)$`)
+var endpointForm = lazy.Regexp(`^(.*)://\[?([0-9a-zA-Z\-%._:]*)\]?:(-?[0-9]+)$`)
 
 // Endpoints returns the listeners for clients that these server properties name: listeners, advertised.listeners and
 // listener.security.protocol.map. It leaves out those of the controller, and checks inter.broker.listener.name.
@@ -145,7 +145,7 @@ func ParseEndpoints(key string, list []string) (all []Endpoint, err error) {
 	names, ports := make(map[string]bool), make(map[string]string)
 	for _, text := range list {
 		text = cutJoinedLine(text)
-		m := endpointForm.FindStringSubmatch(text)
+		m := endpointForm().FindStringSubmatch(text)
 		if m == nil {
 			errs = append(errs, fmt.Errorf("%s: %q is not NAME://HOST:PORT, such as PLAINTEXT://localhost:9092", key, text))
 			continue

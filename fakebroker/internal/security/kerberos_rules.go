@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // KerberosRules turn a Kerberos principal into the name of Kafka's: sasl.kerberos.principal.to.local.rules. The first rule that
@@ -34,9 +35,9 @@ type kerberosRule struct {
 }
 
 var (
-	kerberosRuleForm = regexp.MustCompile(`^((DEFAULT)|((RULE:\[(\d*):([^\]]*)](\(([^)]*)\))?(s/([^/]*)/([^/]*)/(g)?)?/?(L|U)?)))`)
-	kerberosName     = regexp.MustCompile(`^([^/@]*)(/([^/@]*))?@([^/@]*)$`)
-	kerberosPart     = regexp.MustCompile(`([^$]*)(\$(\d*))?`)
+	kerberosRuleForm = lazy.Regexp(`^((DEFAULT)|((RULE:\[(\d*):([^\]]*)](\(([^)]*)\))?(s/([^/]*)/([^/]*)/(g)?)?/?(L|U)?)))`)
+	kerberosName     = lazy.Regexp(`^([^/@]*)(/([^/@]*))?@([^/@]*)$`)
+	kerberosPart     = lazy.Regexp(`([^$]*)(\$(\d*))?`)
 )
 
 // ParseKerberosRules reads the rules for a broker of a realm.
@@ -46,7 +47,7 @@ func ParseKerberosRules(realm string, list []string) (*KerberosRules, error) {
 		return nil, errors.New("there is no rule: DEFAULT is one")
 	}
 	for _, text := range list {
-		m := kerberosRuleForm.FindStringSubmatch(text)
+		m := kerberosRuleForm().FindStringSubmatch(text)
 		if m == nil || len(m[0]) != len(text) {
 			return nil, fmt.Errorf("rule %q is neither DEFAULT nor RULE:[n:format](expression)s/from/to/g with L or U at its end", text)
 		}
@@ -85,7 +86,7 @@ func newKerberosRule(m []string) (r kerberosRule, err error) {
 
 // Name returns the name for a principal such as alice@REALM or kafka/host@REALM. One without a realm stays as it is.
 func (k *KerberosRules) Name(principal string) (string, error) {
-	m := kerberosName.FindStringSubmatch(principal)
+	m := kerberosName().FindStringSubmatch(principal)
 	switch {
 	case m == nil && strings.Contains(principal, "@"):
 		return "", fmt.Errorf("the Kerberos principal %q has more than two parts", principal)
@@ -135,7 +136,7 @@ func (r *kerberosRule) apply(realm string, parts []string) (name string, ok bool
 // filled puts the parts into the format.
 func (r *kerberosRule) filled(parts []string) (string, error) {
 	var b strings.Builder
-	for _, m := range kerberosPart.FindAllStringSubmatch(r.format, -1) {
+	for _, m := range kerberosPart().FindAllStringSubmatch(r.format, -1) {
 		b.WriteString(m[1])
 		if m[2] == "" {
 			continue

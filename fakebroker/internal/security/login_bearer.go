@@ -3,9 +3,10 @@ package security
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // bearerLogin is OAUTHBEARER (RFC 7628). A bad token gets an error message in JSON, and the client's next message ends
@@ -19,8 +20,8 @@ type bearerLogin struct {
 const separator = "\x01"
 
 var (
-	bearerForm = regexp.MustCompile(`^n,(?:a=((?:[\x01-\x2b\x2d-\x3c\x3e-\x7f]|=2C|=3D)+))?,\x01((?:[A-Za-z]+=[\x21-\x7E \t\r\n]+\x01)*)\x01$`)
-	schemeForm = regexp.MustCompile(`^(\w+) +([-_.a-zA-Z0-9]+)$`)
+	bearerForm = lazy.Regexp(`^n,(?:a=((?:[\x01-\x2b\x2d-\x3c\x3e-\x7f]|=2C|=3D)+))?,\x01((?:[A-Za-z]+=[\x21-\x7E \t\r\n]+\x01)*)\x01$`)
+	schemeForm = lazy.Regexp(`^(\w+) +([-_.a-zA-Z0-9]+)$`)
 )
 
 // Step implements Login.
@@ -49,7 +50,7 @@ func (l *bearerLogin) Step(token []byte, now time.Time) ([]byte, *Identity, erro
 
 // parseBearer reads the first message. Extensions are allowed and have no effect; the last value of a name counts.
 func parseBearer(message string) (authzID, token string, err error) {
-	m := bearerForm.FindStringSubmatch(message)
+	m := bearerForm().FindStringSubmatch(message)
 	if m == nil {
 		return "", "", errors.New("the message has not the form of RFC 7628")
 	}
@@ -59,7 +60,7 @@ func parseBearer(message string) (authzID, token string, err error) {
 			auth = value
 		}
 	}
-	scheme := schemeForm.FindStringSubmatch(auth)
+	scheme := schemeForm().FindStringSubmatch(auth)
 	if scheme == nil || !strings.EqualFold(scheme[1], "bearer") {
 		return "", "", errors.New("the message has no auth=Bearer TOKEN")
 	}

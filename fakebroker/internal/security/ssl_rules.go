@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // errNoRule fails a login whose name no mapping rule turns into a principal.
@@ -29,16 +30,16 @@ type certificateRule struct {
 const certificateRuleForm = `(DEFAULT)|RULE:((\\.|[^\\/])*)/((\\.|[^\\/])*)/([LU]?).*?|(.*?)`
 
 var (
-	certificateRuleSplitter = regexp.MustCompile(`\s*(` + certificateRuleForm + `)\s*(,\s*|$)`)
-	certificateRuleParser   = regexp.MustCompile(`^(?:` + certificateRuleForm + `)`)
+	certificateRuleSplitter = lazy.Regexp(`\s*(` + certificateRuleForm + `)\s*(,\s*|$)`)
+	certificateRuleParser   = lazy.Regexp(`^(?:` + certificateRuleForm + `)`)
 )
 
 // ParseCertificateRules reads ssl.principal.mapping.rules.
 func ParseCertificateRules(text string) (CertificateRules, error) {
 	var all CertificateRules
-	for _, split := range certificateRuleSplitter.FindAllStringSubmatch(strings.TrimSpace(text), -1) {
+	for _, split := range certificateRuleSplitter().FindAllStringSubmatch(strings.TrimSpace(text), -1) {
 		rule := split[1]
-		m := certificateRuleParser.FindStringSubmatch(rule)
+		m := certificateRuleParser().FindStringSubmatch(rule)
 		switch {
 		case len(m[0]) != len(rule):
 			return nil, fmt.Errorf("rule %q is neither DEFAULT nor RULE:expression/replacement/ with L or U at its end", rule)

@@ -11,10 +11,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // A Package is the test binary of a package.
@@ -47,7 +48,7 @@ func (t *Toolchain) Build(ctx context.Context, args []string, cache string, out 
 	cmd.Env, cmd.Stdout, cmd.Stderr = t.env, &said, &said
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
 	if err := cmd.Run(); err != nil {
-		_, _ = out.Write(finished.ReplaceAll(said.Bytes(), nil))
+		_, _ = out.Write(finished().ReplaceAll(said.Bytes(), nil))
 		return nil, fmt.Errorf("the tests cannot be built: go test: %w", err)
 	}
 	names, err := filepath.Glob(filepath.Join(list, "*"))
@@ -69,7 +70,7 @@ func (t *Toolchain) Build(ctx context.Context, args []string, cache string, out 
 }
 
 // finished matches the go command's line for a package that was built.
-var finished = regexp.MustCompile(`(?m)^(ok  |\?   )\t.*\n`)
+var finished = lazy.Regexp(`(?m)^(ok  |\?   )\t.*\n`)
 
 // forget removes the binaries that have not been used for a day.
 func forget(directory string) {

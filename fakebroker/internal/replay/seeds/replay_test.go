@@ -64,7 +64,7 @@ func twice(t *testing.T, dir, test string) {
 			if pass == 0 {
 				assert.False(t, r.Failed, "seed %d of %s fails", r.Seed, test)
 				first[r.Seed] = r.Result
-				stories[string(realTime.ReplaceAll(r.Output, nil))] = r.Seed
+				stories[string(realTime().ReplaceAll(r.Output, nil))] = r.Seed
 			} else if !r.Same(first[r.Seed]) {
 				differ = append(differ, r.Seed)
 			}

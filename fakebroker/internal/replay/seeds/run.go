@@ -10,11 +10,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // A Result is how a test ended with one seed.
@@ -122,9 +123,10 @@ func (o *output) end() []byte {
 	return o.kept
 }
 
-var realTime = regexp.MustCompile(`\(\d+\.\d+s\)|\d+\.\d+s\n`)
+var realTime = lazy.Regexp(`\(\d+\.\d+s\)|\d+\.\d+s\n`)
 
 // Same reports whether two results have the same outcome and output, apart from real times.
 func (r Result) Same(other Result) bool {
-	return r.Failed == other.Failed && bytes.Equal(realTime.ReplaceAll(r.Output, nil), realTime.ReplaceAll(other.Output, nil))
+	return r.Failed == other.Failed &&
+		bytes.Equal(realTime().ReplaceAll(r.Output, nil), realTime().ReplaceAll(other.Output, nil))
 }

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // A Test is a test function. It always runs alone, so that other tests cannot change what a seed does.
@@ -16,7 +18,7 @@ type Test struct {
 	run     string // for -test.run: the name, and which of its subtests
 }
 
-var testName = regexp.MustCompile(`(?m)^(Test|Fuzz)\S*$`)
+var testName = lazy.Regexp(`(?m)^(Test|Fuzz)\S*$`)
 
 // Tests returns the tests of a package that its -run flag selects.
 func (p Package) Tests(ctx context.Context) ([]Test, error) {
@@ -35,7 +37,7 @@ func (p Package) Tests(ctx context.Context) ([]Test, error) {
 		return strings.HasPrefix(arg, "-test.v=") || strings.HasPrefix(arg, "-test.parallel=")
 	})
 	var tests []Test
-	for _, name := range testName.FindAllString(string(out), -1) {
+	for _, name := range testName().FindAllString(string(out), -1) {
 		run, err := narrow(pattern, name)
 		if err != nil {
 			return nil, fmt.Errorf("-run: %w", err)

@@ -2,23 +2,23 @@ package api
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // softwareName matches the client software names and versions that KIP-511 allows.
-var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
+var softwareName = lazy.Regexp(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
 func handleApiVersions(b *Node, r *request.Request) {
 	req := r.Body.(*message.ApiVersionsRequest)
 	resp := message.NewApiVersionsResponse()
-	if r.Version >= 3 && (!softwareName.MatchString(req.ClientSoftwareName) ||
-		!softwareName.MatchString(req.ClientSoftwareVersion)) {
+	if r.Version >= 3 && (!softwareName().MatchString(req.ClientSoftwareName) ||
+		!softwareName().MatchString(req.ClientSoftwareVersion)) {
 		resp.ErrorCode = int16(errcode.InvalidRequest)
 		r.Respond(resp)
 		return

@@ -6,12 +6,12 @@
 package avro
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/avro"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/ordered"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
@@ -92,7 +92,7 @@ func (s *Schema) Format(name string) string {
 	return (&Schema{root: s.root}).print(false)
 }
 
-var quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+var quoted = lazy.Regexp(`"(?:[^"\\]|\\.)*"`)
 
 // locate adds a line and column to an error of the library. It searches the schema for the name that the error quotes.
 func locate(text string, v *ordered.Value, err error) error {
@@ -102,7 +102,7 @@ func locate(text string, v *ordered.Value, err error) error {
 			problem = problem[i+len(outer):]
 		}
 	}
-	name, unquote := strconv.Unquote(quoted.FindString(problem))
+	name, unquote := strconv.Unquote(quoted().FindString(problem))
 	if unquote != nil {
 		return ordered.At(text, v.Offset, problem)
 	}

@@ -1,17 +1,18 @@
 package cli
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // rdnStart matches the start of a part of a distinguished name, such as "OU=" or "1.2.840.113549.1.9.1=".
-var rdnStart = regexp.MustCompile(`^ *[A-Za-z0-9.]+ *=`)
+var rdnStart = lazy.Regexp(`^ *[A-Za-z0-9.]+ *=`)
 
 // ParsePrincipal adds the type User to a name that has none. A colon inside a distinguished name does not end a type.
 func ParsePrincipal(name string) string {
-	if name != "" && (!strings.Contains(name, ":") || rdnStart.MatchString(name)) {
+	if name != "" && (!strings.Contains(name, ":") || rdnStart().MatchString(name)) {
 		return "User:" + name
 	}
 	return name
@@ -26,11 +27,11 @@ func ParsePrincipals(values []string) (all []string) {
 		for _, part := range parts[1:] {
 			inDN, escaped := strings.Contains(name, "="), strings.HasSuffix(name, `\`)
 			switch {
-			case escaped && inDN && !rdnStart.MatchString(part): // RFC 2253 keeps the backslash: O=Acme\, Inc.
+			case escaped && inDN && !rdnStart().MatchString(part): // RFC 2253 keeps the backslash: O=Acme\, Inc.
 				name += "," + part
 			case escaped:
 				name = name[:len(name)-1] + "," + part
-			case inDN && (rdnStart.MatchString(part) || strings.Count(name, `"`)%2 == 1):
+			case inDN && (rdnStart().MatchString(part) || strings.Count(name, `"`)%2 == 1):
 				name += "," + part
 			default:
 				all, name = append(all, name), part

@@ -8,12 +8,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"unicode/utf16"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
@@ -35,7 +35,7 @@ const (
 	currentFile   = "current"
 )
 
-var profileName = regexp.MustCompile(`^\w[\w.-]{0,99}$`)
+var profileName = lazy.Regexp(`^\w[\w.-]{0,99}$`)
 
 func profileDir() (string, error) {
 	if dir := os.Getenv("OTTLA_CONFIG_DIR"); dir != "" {
@@ -50,7 +50,7 @@ func profileDir() (string, error) {
 
 // NewProfile returns a profile without properties. It is not saved yet.
 func NewProfile(name string) (*Profile, error) {
-	if !profileName.MatchString(name) {
+	if !profileName().MatchString(name) {
 		return nil, fmt.Errorf("%q cannot name a profile: use up to 100 letters, digits, '_', '-' and '.'", name)
 	}
 	dir, err := profileDir()
@@ -91,7 +91,7 @@ func ProfileNames() (names []string, err error) {
 		return nil, nil
 	}
 	for _, f := range files {
-		if name, ok := strings.CutSuffix(f.Name(), profileSuffix); ok && profileName.MatchString(name) {
+		if name, ok := strings.CutSuffix(f.Name(), profileSuffix); ok && profileName().MatchString(name) {
 			names = append(names, name)
 		}
 	}

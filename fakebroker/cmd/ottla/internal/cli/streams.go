@@ -3,10 +3,10 @@ package cli
 import (
 	"io"
 	"io/fs"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
@@ -80,11 +80,11 @@ func wholeRunes(p []byte) (start, end int) {
 	return start, len(p)
 }
 
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+var plainWord = lazy.Regexp(`^[\w@%+=:,./-]+$`)
 
 // ShellWord quotes a word for a command line that an error suggests.
 func ShellWord(word string) string {
-	if plainWord.MatchString(word) {
+	if plainWord().MatchString(word) {
 		return word
 	}
 	return "'" + strings.ReplaceAll(text.Escape(word), "'", `'\''`) + "'"

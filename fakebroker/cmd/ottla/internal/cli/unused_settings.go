@@ -3,19 +3,19 @@ package cli
 import (
 	"fmt"
 	"io"
-	"regexp"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // unusedSetting matches the lines of Config.Lint that are about settings without effect.
-var unusedSetting = regexp.MustCompile(`ignored|left out|does not encrypt|only that counts`)
+var unusedSetting = lazy.Regexp(`ignored|left out|does not encrypt|only that counts`)
 
 // warnOfUnusedSettings prints the client's warnings about properties that have no effect. Commands discard the client's
 // log, and its advice for services would be noise at every call.
 func warnOfUnusedSettings(w io.Writer, cfg client.Config) {
 	for _, line := range cfg.Lint() {
-		if unusedSetting.MatchString(line) {
+		if unusedSetting().MatchString(line) {
 			fmt.Fprintf(w, "ottla: %s\n", line)
 		}
 	}

@@ -2,9 +2,10 @@ package complete
 
 import (
 	"os"
-	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // shellLine is a command line up to the cursor, split as a shell does it.
@@ -60,8 +61,8 @@ func expand(word string, quoted bool) string {
 }
 
 var (
-	specialUnquoted     = regexp.MustCompile(`[^\w%+,./:=\-\x{80}-\x{10ffff}]`)
-	specialDoubleQuoted = regexp.MustCompile("[\"$`\\\\]")
+	specialUnquoted     = lazy.Regexp(`[^\w%+,./:=\-\x{80}-\x{10ffff}]`)
+	specialDoubleQuoted = lazy.Regexp("[\"$`\\\\]")
 )
 
 // forBash returns the text that bash inserts for a candidate. Unlike zsh and fish, bash does not quote it.
@@ -71,7 +72,7 @@ func (l shellLine) forBash(candidate string) string {
 	case '\'':
 		return strings.ReplaceAll(rest, "'", `'\''`)
 	case '"':
-		return strings.ReplaceAll(specialDoubleQuoted.ReplaceAllString(rest, `\$0`), "!", `"\!"`)
+		return strings.ReplaceAll(specialDoubleQuoted().ReplaceAllString(rest, `\$0`), "!", `"\!"`)
 	}
-	return specialUnquoted.ReplaceAllString(rest, `\$0`)
+	return specialUnquoted().ReplaceAllString(rest, `\$0`)
 }

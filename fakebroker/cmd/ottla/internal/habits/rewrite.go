@@ -1,8 +1,9 @@
 package habits
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // Rewrite returns a command line in the spelling that the parser takes. The result is never empty.
@@ -67,7 +68,7 @@ func Plural(word string) string {
 }
 
 // negative matches a negative number or duration, such as -5, -1h or -P1D.
-var negative = regexp.MustCompile(`^-(\d|PT?\d+[DWHMS])`)
+var negative = lazy.Regexp(`^-(\d|PT?\d+[DWHMS])`)
 
 // attachNegativeValues joins a negative value to the flag before it, as in -o -5. Kong would take it for a flag.
 func attachNegativeValues(args []string) (out []string) {
@@ -76,7 +77,7 @@ func attachNegativeValues(args []string) (out []string) {
 		if arg == "--" {
 			return append(out, args[i:]...)
 		}
-		if i+1 < len(args) && negative.MatchString(args[i+1]) {
+		if i+1 < len(args) && negative().MatchString(args[i+1]) {
 			switch {
 			case strings.HasPrefix(arg, "--") && !strings.Contains(arg, "="):
 				arg, i = arg+"="+args[i+1], i+1

@@ -3,11 +3,11 @@ package habits
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // otherTools are Apache Kafka's tools whose flags are not translated, with the commands that do their jobs.
@@ -36,7 +36,7 @@ func toolHint(tool string, args []string) string {
 	}
 	call := parseCall(args)
 	var words []string
-	switch m := consoleTool.FindStringSubmatch(tool); {
+	switch m := consoleTool().FindStringSubmatch(tool); {
 	case tool == "kafka-topics":
 		words = call.topics()
 	case tool == "kafka-consumer-groups" && call.has("--delete-offsets"):
@@ -75,7 +75,7 @@ func toolHint(tool string, args []string) string {
 }
 
 // consoleTool also matches Confluent's tools for records with a schema.
-var consoleTool = regexp.MustCompile(`^kafka-(avro-|protobuf-|json-schema-)?console-(producer|consumer)$`)
+var consoleTool = lazy.Regexp(`^kafka-(avro-|protobuf-|json-schema-)?console-(producer|consumer)$`)
 
 // commonFlags are the connection flags of all tools, with their names here.
 var commonFlags = map[string]string{
@@ -85,9 +85,9 @@ var commonFlags = map[string]string{
 	"--command-property": "-X", "--consumer-property": "-X", "--producer-property": "-X",
 }
 
-var secretProperty = regexp.MustCompile(`(?is)^([^=]*(sasl|ssl|auth|password|secret)[^=]*=).*`)
+var secretProperty = lazy.Regexp(`(?is)^([^=]*(sasl|ssl|auth|password|secret)[^=]*=).*`)
 
-func hideSecret(value string) string { return secretProperty.ReplaceAllString(value, "${1}...") }
+func hideSecret(value string) string { return secretProperty().ReplaceAllString(value, "${1}...") }
 
 // call holds the flags of a tool's command line that are not translated yet.
 type call struct{ flags []flag }

@@ -7,10 +7,10 @@ import (
 	"crypto/sha512"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -42,13 +42,13 @@ func (p scramPassword) credential(user string) (message.ScramCredentialUpsertion
 	return up, err
 }
 
-var configValue = regexp.MustCompile(`^([^=,]+)=(\[[^\]]*\]|[^,]*)(,|$)`)
+var configValue = lazy.Regexp(`^([^=,]+)=(\[[^\]]*\]|[^,]*)(,|$)`)
 
 // parseConfigs reads key=value,key=[value,value]. Its errors have no password.
 func parseConfigs(text string) (quotas map[string]float64, passwords []scramPassword, err error) {
 	quotas = map[string]float64{}
 	for text != "" {
-		m := configValue.FindStringSubmatch(text)
+		m := configValue().FindStringSubmatch(text)
 		if m == nil {
 			return nil, nil, errors.New("--add-config: expected KEY=VALUE,KEY=[VALUE,VALUE]")
 		}

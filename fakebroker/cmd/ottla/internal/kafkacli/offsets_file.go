@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
@@ -46,7 +46,7 @@ func readOffsetsFile(name string) (offsetsFile, error) {
 		if !utf8.ValidString(line) {
 			return nil, fmt.Errorf("%s:%d: the line is not UTF-8: save the file as UTF-8", name, i+1)
 		}
-		if lines[i] = strings.TrimSpace(line); skippedLine.MatchString(lines[i]) {
+		if lines[i] = strings.TrimSpace(line); skippedLine().MatchString(lines[i]) {
 			lines[i] = "" // keeps the numbers of the other lines
 		}
 	}
@@ -69,14 +69,14 @@ func readOffsetsFile(name string) (offsetsFile, error) {
 }
 
 var (
-	skippedLine = regexp.MustCompile(`^(#+(\s|$)|sep=.$)`) // sep=; is Excel's
-	headerRow   = regexp.MustCompile(`(?i)^#?(group[^,]*,)?topic[^,]*,partition[^,]*,[^,]*offset$`)
+	skippedLine = lazy.Regexp(`^(#+(\s|$)|sep=.$)`) // sep=; is Excel's
+	headerRow   = lazy.Regexp(`(?i)^#?(group[^,]*,)?topic[^,]*,partition[^,]*,[^,]*offset$`)
 	// partitionCell finds the delimiter. A group's name may contain any of them, but a topic's name cannot.
-	partitionCell = regexp.MustCompile(`[\w.-]"? *([,;\t|]) *"?\d+"? *[,;\t|] *"?[-+]?\d`)
+	partitionCell = lazy.Regexp(`[\w.-]"? *([,;\t|]) *"?\d+"? *[,;\t|] *"?[-+]?\d`)
 )
 
 func delimiter(content string) rune {
-	if m := partitionCell.FindStringSubmatch(content); m != nil {
+	if m := partitionCell().FindStringSubmatch(content); m != nil {
 		return rune(m[1][0])
 	}
 	return ','
@@ -91,7 +91,7 @@ func (f offsetsFile) add(cells []string) error {
 	}
 	group := anyGroup
 	switch {
-	case len(cells) == 0 || headerRow.MatchString(strings.Join(cells, ",")):
+	case len(cells) == 0 || headerRow().MatchString(strings.Join(cells, ",")):
 		return nil
 	case len(cells) == 4 && cells[0] == "":
 		return errors.New("the group is empty: expected GROUP,TOPIC,PARTITION,OFFSET")

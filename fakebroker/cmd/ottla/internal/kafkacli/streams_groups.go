@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // StreamsGroupsCmd is Apache Kafka's kafka-streams-groups, with its flags and its tables.
@@ -51,7 +51,7 @@ func (c *StreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 }
 
 // internalName matches the ends of the names that Kafka Streams gives to internal topics.
-var internalName = regexp.MustCompile(`-(changelog|repartition|(?i:subscription-(registration|response))(-\d+)?-topic)$`)
+var internalName = lazy.Regexp(`-(changelog|repartition|(?i:subscription-(registration|response))(-\d+)?-topic)$`)
 
 // internalTopics returns the internal topics that the flags select for deletion. It takes only topics that are named
 // after the group, because a topology may use an application's own topic as a changelog.
@@ -59,7 +59,7 @@ func (c *StreamsGroupsCmd) internalTopics(groups []admin.Group) (all []string, e
 	for _, g := range groups {
 		for _, part := range g.Topology {
 			for _, name := range slices.Concat(part.Changelogs, part.Sinks) {
-				if strings.HasPrefix(name, g.ID+"-") && internalName.MatchString(name) {
+				if strings.HasPrefix(name, g.ID+"-") && internalName().MatchString(name) {
 					all = append(all, name)
 				} else if c.DeleteAllInternalTopics {
 					fmt.Fprintf(c.err, "ottla: topic %s stays: its name is not that of an internal topic of group %s\n", name, g.ID)

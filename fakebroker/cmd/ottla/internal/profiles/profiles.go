@@ -8,11 +8,11 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // Cmd groups the commands of 'ottla profiles'.
@@ -170,13 +170,13 @@ func (c *describeCmd) Run(io cli.Streams) error {
 }
 
 // publicKey matches the keys that are known to hold no secret. The values of all others are hidden.
-var publicKey = regexp.MustCompile(`^(bootstrap\.servers|acks|(client|group|transactional)\.id|` +
+var publicKey = lazy.Regexp(`^(bootstrap\.servers|acks|(client|group|transactional)\.id|` +
 	`client\.rack|client\.dns\.lookup)$|` +
 	`\.(protocols?|mechanisms?|type|location|algorithm|source|username|level|reset|ms|bytes|size)$`)
 
 func shownValue(key, value string) string {
 	switch {
-	case value == "" || publicKey.MatchString(key):
+	case value == "" || publicKey().MatchString(key):
 		return value
 	case strings.HasSuffix(key, ".url") && !strings.ContainsAny(value, "@?"): // no login, and no token in a query
 		return value

@@ -3,12 +3,12 @@ package records
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
@@ -31,7 +31,7 @@ const (
 )
 
 // kcatTime matches the start of kcat's -o s@MS.
-var kcatTime = regexp.MustCompile(`^s@`)
+var kcatTime = lazy.Regexp(`^s@`)
 
 // offsetHints are for values of -o that kcat and rpk have.
 var offsetHints = map[string]string{
@@ -55,7 +55,7 @@ func (c *ConsumeCmd) where(now time.Time) (p startPositions, err error) {
 			c.Output = v
 			continue
 		}
-		v = kcatTime.ReplaceAllString(v, "@")
+		v = kcatTime().ReplaceAllString(v, "@")
 		if hint := offsetHints[v]; hint != "" {
 			return p, fmt.Errorf("-o %s: %s", v, hint)
 		}

@@ -8,11 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -116,7 +116,7 @@ func checkUnicode(data []byte) error {
 	if !bytes.Contains(data, []byte(`\ud`)) && !bytes.Contains(data, []byte(`\uD`)) {
 		return nil
 	}
-	for _, m := range surrogateEscape.FindAllSubmatch(data, -1) {
+	for _, m := range surrogateEscape().FindAllSubmatch(data, -1) {
 		if m[1] != nil {
 			return fmt.Errorf("%s is half of a character (a lone surrogate), which UTF-8 cannot hold", m[1])
 		}
@@ -125,7 +125,7 @@ func checkUnicode(data []byte) error {
 }
 
 // surrogateEscape matches an escaped backslash, a surrogate pair, or a lone surrogate, which it captures.
-var surrogateEscape = regexp.MustCompile(`(?i)\\\\|\\ud[89ab]\w\w\\ud[c-f]\w\w|(\\ud[89a-f]\w\w)`)
+var surrogateEscape = lazy.Regexp(`(?i)\\\\|\\ud[89ab]\w\w\\ud[c-f]\w\w|(\\ud[89a-f]\w\w)`)
 
 // jsonField is the key or the value of a JSON record.
 type jsonField struct {

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
 )
 
@@ -169,12 +169,12 @@ const (
 	ExcerptTail = 45
 )
 
-var goroutine = regexp.MustCompile(`(?m)^goroutine \d+ .*:$`)
+var goroutine = lazy.Regexp(`(?m)^goroutine \d+ .*:$`)
 
 // Excerpt shortens a failed test's output to its start and its end. It keeps the stacks of two goroutines at most.
 func Excerpt(output []byte) string {
 	left := ""
-	if stacks := goroutine.FindAllIndex(output, -1); len(stacks) > 2 {
+	if stacks := goroutine().FindAllIndex(output, -1); len(stacks) > 2 {
 		left = fmt.Sprintf("    ... and %d other goroutines\n", len(stacks)-2)
 		output = output[:stacks[2][0]]
 	}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"regexp"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // ChildEnv is set for a node that --procs has started. Such a node stops when its stdin ends, so it does not outlive a
@@ -149,7 +149,7 @@ func (s *children) pids() string {
 	return strings.Join(all, ",")
 }
 
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+var plainWord = lazy.Regexp(`^[\w@%+=:,./-]+$`)
 
 // commandLine returns the command of the node, for a shell. The passwords among its configs are left out.
 func (c *child) commandLine() string {
@@ -166,9 +166,9 @@ func (c *child) commandLine() string {
 // quoteWord quotes a word for a POSIX shell, or on Windows for cmd.exe.
 func quoteWord(word string) string {
 	switch {
-	case runtime.GOOS == "windows" && !plainWord.MatchString(strings.NewReplacer(`\`, "/", "~", "/").Replace(word)):
+	case runtime.GOOS == "windows" && !plainWord().MatchString(strings.NewReplacer(`\`, "/", "~", "/").Replace(word)):
 		return `"` + strings.ReplaceAll(word, `"`, `""`) + `"`
-	case runtime.GOOS != "windows" && !plainWord.MatchString(word):
+	case runtime.GOOS != "windows" && !plainWord().MatchString(word):
 		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
 	return word

@@ -3,12 +3,12 @@ package serve
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
@@ -54,7 +54,7 @@ func (s *Security) Users() (all []userFlag, err error) {
 }
 
 // commentLine matches the ways in which people comment out a line. None of them may leave a user that can log in.
-var commentLine = regexp.MustCompile(`^(#|//|;|!)`)
+var commentLine = lazy.Regexp(`^(#|//|;|!)`)
 
 // readUsers reads one value of --sasl: lines of USER:PASSWORD[:MECHANISM], or @FILE with such lines.
 func readUsers(value string) (users []userFlag, err error) {
@@ -70,7 +70,7 @@ func readUsers(value string) (users []userFlag, err error) {
 	number := 0
 	for line := range strings.Lines(value) {
 		number++
-		if line = strings.TrimSpace(line); line == "" || commentLine.MatchString(line) {
+		if line = strings.TrimSpace(line); line == "" || commentLine().MatchString(line) {
 			continue
 		}
 		name, password, _ := strings.Cut(line, ":")
@@ -96,7 +96,7 @@ func readUsers(value string) (users []userFlag, err error) {
 }
 
 // likeMechanism matches a mistyped mechanism: a word in capitals, or one that begins like the name of a mechanism.
-var likeMechanism = regexp.MustCompile(`^[A-Z]{4,}[A-Z0-9_-]*$|(?i:^(scram|sha|plain|gssapi|oauth)[\w -]*$)`)
+var likeMechanism = lazy.Regexp(`^[A-Z]{4,}[A-Z0-9_-]*$|(?i:^(scram|sha|plain|gssapi|oauth)[\w -]*$)`)
 
 // WarnOfMechanisms warns of passwords that seem to include something else: a mistyped mechanism, a blank or a comment.
 // They may be meant so, and are used as they are. It does not print them.
@@ -111,7 +111,7 @@ func (s *Security) WarnOfMechanisms(w io.Writer) {
 		if i < 0 || u.mechanism != "" {
 			continue
 		}
-		if tail := u.Password[i+1:]; likeMechanism.MatchString(tail) ||
+		if tail := u.Password[i+1:]; likeMechanism().MatchString(tail) ||
 			cli.Nearest(strings.ToUpper(tail), saslMechanisms) != "" {
 			fmt.Fprintf(w, "ottla: --sasl: the password of %s includes its last colon and what follows, "+
 				"for that is no mechanism: there are %s\n",
