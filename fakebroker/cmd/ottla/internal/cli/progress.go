@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/schollz/progressbar/v3"
 )
@@ -73,23 +76,24 @@ func (p *Progress) SetOrLog(done int64, status string) {
 
 // Done removes the bar. Call it before printing anything else.
 func (p *Progress) Done() {
-	if p.bar != nil && p.screen.used {
-		_ = p.bar.Clear()
+	if p.bar != nil && p.screen.widest > 0 { // the library's Clear leaves the text on Windows
+		fmt.Fprintf(p.screen.to, "\r%s\r", strings.Repeat(" ", p.screen.widest))
 	}
 	p.bar = nil
 }
 
 // delayedWriter drops what is written before a time, so that quick work draws nothing.
 type delayedWriter struct {
-	to   io.Writer
-	from time.Time
-	used bool
+	to     io.Writer
+	from   time.Time
+	widest int // of the lines that were written
 }
 
 func (d *delayedWriter) Write(p []byte) (int, error) {
-	if d.used = d.used || !time.Now().Before(d.from); !d.used {
+	if time.Now().Before(d.from) {
 		return len(p), nil
 	}
+	d.widest = max(d.widest, utf8.RuneCount(bytes.Trim(p, "\r")))
 	return d.to.Write(p)
 }
 
