@@ -245,7 +245,7 @@ func list(t *testing.T, goTool string, args ...string) []string {
 	return strings.Fields(string(out))
 }
 
-// A hooks package opens private code of its parent. Only the parent, its seam and the command may use that.
+// A hooks package opens private code of its parent. Only the parent, its seam, the command and txn/stream may use that.
 func TestHooksStayWithTheirOwner(t *testing.T) {
 	seen := 0
 	for _, s := range sources(t) {
@@ -256,7 +256,7 @@ func TestHooksStayWithTheirOwner(t *testing.T) {
 				continue
 			}
 			seen++
-			if s.dir != owner && !within(s.dir, []string{owner + "/seam", owner + "/cmd"}) {
+			if s.dir != owner && !within(s.dir, []string{owner + "/seam", owner + "/cmd", owner + "/stream"}) {
 				t.Errorf("%s may not import %s", &s, dir)
 			}
 		}
