@@ -1,0 +1,93 @@
+package machine
+
+import "encoding/binary"
+
+// index orders the rows of a Table by the time at which their operator must look at them again. It is derived from the
+// rows, so it has no changelog. A key is
+//
+//	lane (1) | time (7) | suffix of the row's key | record's key
+//
+// Each lane is a queue of its own.
+type index struct {
+	rows   rows
+	floors [lanes]floor
+	key    []byte
+	found  []*row
+}
+
+const lanes = 3
+
+// floor is a lower bound of the keys of a lane. It saves most scans, and lets the others skip deleted keys.
+type floor struct {
+	key   string
+	time  int64 // never if the lane is empty
+	exact bool  // key is the lane's first
+}
+
+func (x *index) forgetFloors() {
+	for lane := range x.floors {
+		x.floors[lane] = floor{key: string(rune(lane))}
+	}
+}
+
+// update moves a row from the place of its old value to that of the new one. nil has no place.
+func (x *index) update(s *Store, key, old, value []byte) {
+	cut := len(key) - s.Suffix
+	place := func(value []byte) uint64 {
+		if value == nil {
+			return never
+		}
+		lane, time, _ := s.Due(key[cut:], value)
+		return uint64(lane)<<56 | uint64(time)
+	}
+	from, to := place(old), place(value)
+	if from == to {
+		return
+	}
+	x.key = append(append(append(x.key[:0], 0, 0, 0, 0, 0, 0, 0, 0), key[cut:]...), key[:cut]...)
+	if old != nil {
+		binary.BigEndian.PutUint64(x.key, from)
+		if r, f := x.set(nil), &x.floors[from>>56]; r.key == f.key {
+			f.exact = false
+		}
+	}
+	if value != nil {
+		binary.BigEndian.PutUint64(x.key, to)
+		if r, f := x.set(present), &x.floors[to>>56]; r.key <= f.key {
+			*f = floor{r.key, int64(to & MaxTime), true}
+		}
+	}
+}
+
+// present is the value of every key of an index.
+var present = []byte{}
+
+// set adds or deletes x.key. It needs no look at the disk: a key that is deleted exists, and one that is added does not.
+func (x *index) set(value []byte) *row {
+	r := x.rows.find(x.key)
+	if r == nil {
+		if r = x.rows.insert(&row{key: string(x.key)}); value == nil {
+			r.value = present
+		}
+	}
+	x.rows.set(r, value, 0)
+	return r
+}
+
+// first returns the first key of a lane and its time, if that is at most upTo.
+func (x *index) first(lane int, upTo int64) (key string, time int64, ok bool) {
+	f := &x.floors[lane]
+	if f.time <= upTo && !f.exact {
+		end := string(rune(lane + 1))
+		x.found = x.rows.scan(x.found[:0], f.key, end, 1)
+		if *f = (floor{end, never, true}); len(x.found) > 0 {
+			f.key, f.time = x.found[0].key, int64(prefixOf(x.found[0].key)&MaxTime)
+		}
+	}
+	return f.key, f.time, f.time <= upTo && f.time != never
+}
+
+// appendRowKey appends the key of the row that a key of the index stands for.
+func appendRowKey(dst []byte, s *Store, indexKey string) []byte {
+	return append(append(dst, indexKey[8+s.Suffix:]...), indexKey[8:8+s.Suffix]...)
+}

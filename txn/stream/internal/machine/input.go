@@ -1,0 +1,164 @@
+package machine
+
+import (
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+// Reader passes the records of a partition to the operators.
+type Reader interface {
+	// Decode decodes a record, and returns its event time.
+	Decode(r *consumer.Record) (time int64, err error)
+	// Deliver passes the last decoded record on.
+	Deliver()
+}
+
+// Input is a partition that a task reads.
+type Input struct {
+	client.TopicPartition
+	feed    *Feed
+	readers []Reader
+
+	queue          []batch
+	records, bytes int // in queue
+
+	decoded  bool  // the readers have the first record of queue
+	headTime int64 // of that record
+	headErr  error // why it cannot be decoded
+
+	next      consumer.Position // of the first record that is not processed; the offset is -1 if unknown
+	committed int64             // -1 if the group has no offset
+	received  int64             // all records below this offset were queued
+
+	latest   watermark // the newest one
+	target   watermark // the one that next is to reach. Under load, next never reaches the newest
+	readAt   int64     // all records that were written before this time are processed
+	wanted   int64     // the earliest time at which the task needs to be caught up; see Task.Plan
+	lastCame int64     // when the last record was queued
+
+	marks *marks // nil unless the feed has them
+}
+
+// watermark says that all records that were written before a time are below an offset.
+type watermark struct{ offset, at int64 }
+
+// batch is records that were fetched together.
+type batch struct {
+	records []consumer.Record
+	came    int64
+}
+
+// The limits of an input's queue.
+const maxQueuedRecords, maxQueuedBytes = 10_000, 4 << 20
+
+// Add queues records of the partition.
+func (in *Input) Add(records []consumer.Record, now int64) {
+	in.queue, in.records = append(in.queue, batch{records, now}), in.records+len(records)
+	for i := range records {
+		in.bytes += len(records[i].Key) + len(records[i].Value)
+	}
+	in.received, in.lastCame = records[len(records)-1].Offset+1, now
+}
+
+// Full reports whether the partition should be paused.
+func (in *Input) Full() bool { return in.records >= maxQueuedRecords || in.bytes >= maxQueuedBytes }
+
+// Received records the consumer's position. It also passes transaction markers and aborted records.
+func (in *Input) Received(position int64) {
+	if position >= 0 {
+		in.received = position
+		in.advance()
+	}
+}
+
+// Confirm records a high watermark that was requested at a time.
+func (in *Input) Confirm(highWatermark, at int64) {
+	if highWatermark >= 0 && at > in.latest.at {
+		in.latest = watermark{highWatermark, at}
+		in.advance()
+	}
+}
+
+// Lag returns how many offsets are not processed, as far as that is known.
+func (in *Input) Lag() int64 {
+	if in.next.Offset < 0 {
+		return int64(in.records)
+	}
+	return max(in.latest.offset, in.received, in.next.Offset) - in.next.Offset
+}
+
+func (in *Input) advance() {
+	if len(in.queue) == 0 && in.received > in.next.Offset {
+		in.next = consumer.Position{Offset: in.received, Epoch: -1}
+	}
+	if in.next.Offset >= in.target.offset {
+		in.readAt, in.target = max(in.readAt, in.target.at), in.latest
+	}
+	if in.next.Offset >= in.latest.offset {
+		in.readAt, in.target = in.latest.at, in.latest
+	}
+}
+
+func (in *Input) head() *consumer.Record { return &in.queue[0].records[0] }
+
+func (in *Input) pop() {
+	r := in.head()
+	in.next = consumer.Position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch}
+	in.records, in.bytes, in.decoded = in.records-1, in.bytes-len(r.Key)-len(r.Value), false
+	if b := &in.queue[0]; len(b.records) > 1 {
+		b.records = b.records[1:]
+	} else {
+		*b, in.queue = batch{}, in.queue[1:]
+	}
+	in.advance()
+}
+
+// decode gives the first record to the readers. A record that cannot be decoded has the time -1, so it goes first.
+func (in *Input) decode() {
+	in.decoded = true
+	for _, reader := range in.readers {
+		if in.headTime, in.headErr = reader.Decode(in.head()); in.headErr != nil {
+			in.headTime = -1
+			return
+		}
+	}
+}
+
+// caughtUp returns the time before which all records that entered the application have passed this input.
+func (in *Input) caughtUp() int64 {
+	if in.marks != nil {
+		return in.marks.caughtUp
+	}
+	return in.readAt
+}
+
+// inputs are those from which the records of a node come.
+type inputs []*Input
+
+func (list inputs) caughtUp() int64 {
+	at := int64(never)
+	for _, in := range list {
+		at = min(at, in.caughtUp())
+	}
+	return at
+}
+
+// limit returns the event time below which upstream tasks have sent all records.
+func (list inputs) limit() int64 {
+	limit := int64(never)
+	for _, in := range list {
+		if in.marks != nil {
+			limit = min(limit, in.marks.limit)
+		}
+	}
+	return limit
+}
+
+// want notes that something waits until the inputs are caught up at a time.
+func (list inputs) want(at int64) {
+	for _, in := range list {
+		if in.caughtUp() < at {
+			in.wanted = min(in.wanted, at)
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package machine
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Metadata is the text beside a task's offset in the tasks topic. It names the stores, and has their operators' times:
+//
+//	1 counts=table revenue=window/3600000/3600000,1700000044401,1700000044000,-1
+//
+// It begins with the version.
+type Metadata map[string]Saved
+
+// Saved is the entry of one store.
+type Saved struct {
+	Kind    string
+	Numbers []int64
+}
+
+const metadataVersion = "1"
+
+// maxMetadata is the default of offset.metadata.max.bytes.
+const maxMetadata = 4096
+
+// metadataSize returns an upper bound of the length of the text.
+func (p *Plan) metadataSize() int {
+	const mostNumbers, digits = 7, 14
+	size := len(metadataVersion)
+	for _, n := range p.nodes {
+		for _, s := range n.Stores {
+			size += len(s.Name) + len(s.Kind) + 2
+		}
+		if n.Timed {
+			size += mostNumbers * digits
+		}
+	}
+	return size
+}
+
+// ParseMetadata reads the text. An empty one names no stores.
+func ParseMetadata(text string) (Metadata, error) {
+	m, words := Metadata{}, strings.Fields(text)
+	if len(words) == 0 {
+		return m, nil
+	}
+	bad := func() error {
+		return fmt.Errorf("its committed offset has the metadata %q, which is not of format %s: "+
+			"upgrade this program, or give the application another name", text, metadataVersion)
+	}
+	if words[0] != metadataVersion {
+		return nil, bad()
+	}
+	for _, word := range words[1:] {
+		name, rest, ok := strings.Cut(word, "=")
+		if !ok {
+			return nil, bad()
+		}
+		fields := strings.Split(rest, ",")
+		saved := Saved{Kind: fields[0]}
+		for _, f := range fields[1:] {
+			n, err := strconv.ParseInt(f, 10, 64)
+			if err != nil {
+				return nil, bad()
+			}
+			saved.Numbers = append(saved.Numbers, n)
+		}
+		m[name] = saved
+	}
+	return m, nil
+}
+
+func (t *Task) metadata() string {
+	b := []byte(metadataVersion)
+	for _, s := range t.layout.Plan.Stores {
+		b = append(append(append(append(b, ' '), s.Name...), '='), s.Kind...)
+		for _, n := range t.kept[s] {
+			b = strconv.AppendInt(append(b, ','), *n, 10)
+		}
+	}
+	return string(b)
+}
+
+// ChangelogOf returns the topic of a store.
+func ChangelogOf(app, store string) string { return app + "-" + store + "-changelog" }
+
+// CheckStores compares the stores of a plan with those of the last commit. exists reports whether a topic does. unused
+// are the changelogs of stores that were removed.
+func (p *Plan) CheckStores(last Metadata, exists func(topic string) bool) (unused []string, errs []error) {
+	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	var added []string
+	for _, s := range p.Stores {
+		switch saved, known := last[s.Name]; {
+		case !known && !exists(s.Topic):
+			added = append(added, s.Name)
+		case !known:
+		case saved.Kind != s.Kind && exists(s.Topic):
+			fail("the store %q has rows of kind %s, and this program needs %s. To begin with empty state, stop all "+
+				"instances and delete the topic %q", s.Name, saved.Kind, s.Kind, s.Topic)
+		case saved.Kind == s.Kind && !exists(s.Topic):
+			fail("the topic %q was deleted, and the state of %q with it. Reset the application to build the state again. "+
+				"To go on with empty state, give the store another name", s.Topic, s.Name)
+		}
+	}
+	for name := range last {
+		topic := ChangelogOf(p.App, name)
+		if exists(topic) && !slices.ContainsFunc(p.Stores, func(s *Store) bool { return s.Name == name }) {
+			unused = append(unused, topic)
+		}
+	}
+	if slices.Sort(unused); len(unused) > 0 && len(added) > 0 {
+		fail("no store uses the topics %q any more, and the stores %q are new. If a store was renamed, it would lose its "+
+			"state: use the old name. Otherwise stop all instances and delete those topics", unused, added)
+	}
+	return unused, errs
+}

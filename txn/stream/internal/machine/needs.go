@@ -1,0 +1,114 @@
+package machine
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/client"
+)
+
+// Needs is what a task waits for, besides records.
+type Needs struct {
+	// Wake is when to step the task again, at the latest.
+	Wake int64
+	// Confirm are partitions whose high watermark should be requested now.
+	Confirm []client.TopicPartition
+	// Quiet is a time at which the task had nothing left to do. It is zero while the task has.
+	Quiet int64
+}
+
+// positionEvery is how often a task looks whether a consumer has passed a transaction marker. That ends no Poll.
+const positionEvery = 25
+
+// Plan works out until when each input has to be caught up, and returns what the driver must do for that.
+func (t *Task) Plan(now int64) Needs {
+	needs := Needs{Wake: never, Quiet: now}
+	for _, in := range t.Inputs {
+		in.wanted = never
+	}
+	for _, p := range t.Parts {
+		p.want(now)
+	}
+	for _, s := range slices.Backward(t.shuffles) { // the wishes of a reader pass on to the inputs of its writer
+		if s.inputs.want(s.wanted()); s.wanted() > now {
+			needs.Wake = min(needs.Wake, s.wanted())
+		}
+		if needs.Wake = min(needs.Wake, s.nextMark(now)); s.unmarked || s.wanted() <= now {
+			needs.Quiet = 0
+		}
+	}
+	for _, in := range t.Inputs {
+		if needs.Quiet = min(needs.Quiet, in.readAt); in.wanted <= now || len(in.queue) > 0 {
+			needs.Quiet = 0
+		}
+		switch {
+		case in.wanted > now:
+			needs.Wake = min(needs.Wake, in.wanted)
+		case in.marks != nil || len(in.queue) > 0:
+		case in.latest.at < in.wanted:
+			needs.Confirm = append(needs.Confirm, in.TopicPartition)
+		default:
+			needs.Wake = min(needs.Wake, now+positionEvery)
+		}
+	}
+	if t.Changed() {
+		needs.Quiet = 0
+	}
+	return needs
+}
+
+func (p *Part) want(now int64) {
+	if p.blockedOn != nil {
+		for _, in := range p.inputs { // the record may wait for the others next
+			if len(in.queue) == 0 && !in.feed.loop {
+				inputs{in}.want(p.blockedTill)
+			}
+		}
+	}
+	for _, s := range p.schedules {
+		if delay, ok := s.wallDelay(); ok && s.next() != never {
+			s.Clock.inputs.want(s.next() + delay)
+		}
+	}
+	for _, in := range p.inputs {
+		if in.marks != nil {
+			in.wanted = min(in.wanted, in.marks.aim(p.highest, now))
+		}
+	}
+}
+
+// problemAfter is how long a task may wait before Problems reports it.
+const problemAfter = 60_000
+
+// Problem is something that keeps a task from sending results.
+type Problem struct {
+	Kind string // the same for as long as the problem lasts
+	Text string
+	Once bool // it may be intended, so one warning is enough
+}
+
+// Problems returns what the task has been waiting for since a minute or more. Call it after Plan.
+func (t *Task) Problems(now int64) (list []Problem) {
+	for _, in := range t.Inputs {
+		if in.wanted > now-problemAfter || len(in.queue) > 0 || in.lastCame > now-problemAfter && in.marks == nil {
+			continue
+		}
+		why := "its leader does not respond, or a transaction is open in it"
+		if in.marks != nil {
+			why = fmt.Sprintf("the tasks %v have a backlog, are being restored, or have no worker", in.marks.behind(in.wanted))
+		}
+		list = append(list, Problem{Kind: in.TopicPartition.String(),
+			Text: fmt.Sprintf("records, windows or timers wait until %s is caught up: %s", in.TopicPartition, why)})
+	}
+	for _, p := range t.Parts {
+		for _, s := range p.schedules {
+			active := func(in *Input) bool { return in.lastCame > now-problemAfter || in.readAt < now-problemAfter }
+			if _, wall := s.wallDelay(); wall || s.Silent || s.next()+s.Delay > now-problemAfter || slices.ContainsFunc(s.Clock.inputs, active) {
+				continue
+			}
+			list = append(list, Problem{Kind: s.Node.Label, Once: true, Text: fmt.Sprintf("%s keeps results back, because no "+
+				"newer record moves its time past %s. Set Windows.Idle to send them by the clock", s.Node.Label, timeText(s.next()+s.Delay))})
+		}
+	}
+	return list
+}

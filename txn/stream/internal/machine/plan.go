@@ -1,0 +1,313 @@
+package machine
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+// Role says what a Node does with topics.
+type Role uint8
+
+// The roles.
+const (
+	Operator    Role = iota
+	Source           // reads Topic
+	Sink             // writes Topic
+	Repartition      // writes Topic, and reads it in the next stage
+	Rekey            // a Repartition if an operator that needs the key follows, otherwise an Operator
+)
+
+// Node is a step of an application.
+type Node struct {
+	ID      int // the index among the nodes of the application. Parents have lower ones
+	Role    Role
+	Label   string // such as "Count counts"
+	Parents []*Node
+
+	Topic     string
+	KeyFormat string // of Topic; see format.Codec.ID
+	Formats   string // of Topic, for people
+	// Problem is a mistake that matters only if Topic is used.
+	Problem error
+	// Read returns the reader of one partition of Topic.
+	Read func(*Part) Reader
+
+	Stores []*Store
+	Keyed  bool  // it needs all records of a key in one task
+	Timed  bool  // it has a Clock
+	Lookup *Node // the parent whose rows it looks up
+}
+
+// Plan is the graph of an application, cut into stages.
+type Plan struct {
+	App        string
+	DeadLetter string
+	Stages     []*Stage
+	Stores     []*Store
+	Inputs     []*Feed  // of all stages
+	Outputs    []string // topics of sinks, and DeadLetter
+
+	nodes    []*Node
+	children [][]*Node // by Node.ID, as are the next two
+	reads    []*Feed   // nil for a node that reads no topic
+	feeds    [][]*Feed // the inputs of its stage from which the results of a node come
+}
+
+// Stage is the nodes between repartition topics.
+type Stage struct {
+	Inputs []*Feed
+	// Ordered means that the results depend on the order in which the inputs take turns.
+	Ordered bool
+}
+
+// Feed is a topic that a stage reads.
+type Feed struct {
+	Topic   string
+	Writer  *Node // nil unless it is a repartition topic
+	readers []*Node
+	stage   *Stage
+	joined  []*Feed // the feeds that need the same partitioning, this one included
+	marked  bool    // its writer sends marks
+	table   bool    // it leads to rows that other records look up
+	loop    bool    // its records may come from this stage, so waiting for them could last for ever
+}
+
+// NewPlan checks a graph and cuts it into stages. The error lists all mistakes.
+func NewPlan(app, deadLetter string, nodes []*Node) (*Plan, error) {
+	n := len(nodes)
+	p := &Plan{App: app, DeadLetter: deadLetter, nodes: nodes, children: make([][]*Node, n), reads: make([]*Feed, n),
+		feeds: make([][]*Feed, n)}
+	for _, node := range nodes {
+		for _, parent := range node.Parents {
+			p.children[parent.ID] = append(p.children[parent.ID], node)
+		}
+		if p.Stores = append(p.Stores, node.Stores...); node.Role == Sink {
+			p.Outputs = appendNew(p.Outputs, node.Topic)
+		}
+	}
+	if deadLetter != "" {
+		p.Outputs = appendNew(p.Outputs, deadLetter)
+	}
+	p.findFeeds()
+	p.findStages()
+	p.findOrder()
+	return p, p.check()
+}
+
+// TasksTopic returns the topic whose partitions the group assigns.
+func (p *Plan) TasksTopic() string { return p.App + "-tasks" }
+
+func appendNew[T comparable](list []T, more ...T) []T {
+	for _, v := range more {
+		if !slices.Contains(list, v) {
+			list = append(list, v)
+		}
+	}
+	return list
+}
+
+// follows reports whether a node that matches comes after n. The search does not pass nodes for which stop is true.
+func (p *Plan) follows(n *Node, match, stop func(*Node) bool) bool {
+	seen := make([]bool, len(p.nodes))
+	for next := slices.Clone(p.children[n.ID]); len(next) > 0; next = next[1:] {
+		switch c := next[0]; {
+		case seen[c.ID] || stop != nil && stop(c):
+		case match(c):
+			return true
+		default:
+			seen[c.ID], next = true, append(next, p.children[c.ID]...)
+		}
+	}
+	return false
+}
+
+func (p *Plan) findFeeds() {
+	keyed := func(n *Node) bool { return n.Keyed }
+	shuffles := func(n *Node) bool { return n.Role == Repartition || n.Role == Rekey }
+	for _, n := range p.nodes {
+		if n.Role != Source && n.Role != Repartition && (n.Role != Rekey || !p.follows(n, keyed, shuffles)) {
+			p.feeds[n.ID] = p.above(n)
+			continue
+		}
+		i := slices.IndexFunc(p.Inputs, func(f *Feed) bool { return f.Topic == n.Topic && f.Writer == nil })
+		if i < 0 || n.Role != Source {
+			f := &Feed{Topic: n.Topic}
+			if f.joined = []*Feed{f}; n.Role != Source {
+				f.Writer = n
+			}
+			i, p.Inputs = len(p.Inputs), append(p.Inputs, f)
+		}
+		f := p.Inputs[i]
+		f.readers, p.reads[n.ID], p.feeds[n.ID] = append(f.readers, n), f, []*Feed{f}
+	}
+}
+
+// above returns the feeds from which a node gets its records.
+func (p *Plan) above(n *Node) (feeds []*Feed) {
+	for _, parent := range n.Parents {
+		feeds = appendNew(feeds, p.feeds[parent.ID]...)
+	}
+	return feeds
+}
+
+// findStages puts feeds that meet at a node into one stage. Those that meet at state need the same partitioning.
+func (p *Plan) findStages() {
+	for _, f := range p.Inputs {
+		f.stage = &Stage{}
+	}
+	for _, n := range p.nodes {
+		feeds := p.feeds[n.ID]
+		var joined []*Feed
+		for _, f := range feeds {
+			joined = appendNew(joined, f.joined...)
+			old := f.stage
+			for _, other := range p.Inputs {
+				if other.stage == old {
+					other.stage = feeds[0].stage
+				}
+			}
+		}
+		if n.Keyed || len(n.Stores) > 0 {
+			for _, f := range joined {
+				f.joined = joined
+			}
+		}
+	}
+	for _, f := range p.Inputs {
+		f.stage.Inputs, p.Stages = append(f.stage.Inputs, f), appendNew(p.Stages, f.stage)
+	}
+}
+
+// findOrder decides which stages order their inputs, and which repartition topics need marks.
+func (p *Plan) findOrder() {
+	stateful := func(n *Node) bool { return n.Keyed || n.Timed }
+	orders := func(n *Node) bool { return len(p.feeds[n.ID]) > 1 && (stateful(n) || p.follows(n, stateful, nil)) }
+	for _, n := range p.nodes {
+		if orders(n) {
+			p.feeds[n.ID][0].stage.Ordered = true
+		}
+		if n.Lookup != nil {
+			for _, f := range p.feeds[n.Lookup.ID] {
+				f.table = true
+			}
+		}
+	}
+	needsMarks := func(n *Node) bool { return n.Timed || p.feeds[n.ID][0].stage.Ordered }
+	for _, f := range p.Inputs {
+		if f.Writer != nil {
+			f.marked = f.stage.Ordered || p.follows(f.Writer, needsMarks, nil)
+			f.loop = slices.Contains(p.downstream(f.stage), p.writerOf(f))
+		}
+	}
+}
+
+func (p *Plan) writerOf(f *Feed) *Stage { return p.above(f.Writer)[0].stage }
+
+// downstream returns a stage and all that read what it writes, directly or not.
+func (p *Plan) downstream(s *Stage) []*Stage {
+	list := []*Stage{s}
+	for i := 0; i < len(list); i++ {
+		for _, f := range p.Inputs {
+			if f.Writer != nil && p.writerOf(f) == list[i] {
+				list = appendNew(list, f.stage)
+			}
+		}
+	}
+	return list
+}
+
+// Joined returns the sets of inputs in which a key must have the same partition.
+func (p *Plan) Joined() (sets [][]*Feed) {
+	for _, f := range p.Inputs {
+		if len(f.joined) > 1 && f.joined[0] == f {
+			sets = append(sets, f.joined)
+		}
+	}
+	return sets
+}
+
+func (p *Plan) check() error {
+	var errs []error
+	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	owners := map[string]string{}
+	claim := func(topic, owner string) {
+		if first, taken := owners[topic]; taken {
+			fail("%s and %s both use the topic %q: give one of them another name", first, owner, topic)
+		} else if !wire.ValidTopicName(topic) {
+			fail("%s needs the topic %q, which is no valid name: use at most %d letters, digits, '.', '_' and '-'",
+				owner, topic, wire.MaxTopicName)
+		}
+		owners[topic] = owner
+	}
+	claim(p.TasksTopic(), "the application")
+	for _, n := range p.nodes {
+		for _, s := range n.Stores {
+			claim(s.Topic, n.Label)
+		}
+		if f := p.reads[n.ID]; f != nil && f.Writer != nil {
+			claim(n.Topic, n.Label)
+		}
+		if n.Problem != nil && (n.Role != Rekey || p.reads[n.ID] != nil) {
+			fail("%s: %w", n.Label, n.Problem)
+		}
+	}
+	used := slices.Clone(p.Outputs)
+	for _, f := range p.Inputs {
+		if f.Writer == nil {
+			used = appendNew(used, f.Topic)
+		}
+		if f.Topic == p.DeadLetter {
+			fail("the dead-letter topic %q is also an input, so a failed record would come back for ever", f.Topic)
+		}
+	}
+	for _, topic := range used {
+		claim(topic, "From, To or DeadLetter")
+	}
+	for _, set := range p.Joined() {
+		for _, f := range set[1:] {
+			if f.readers[0].KeyFormat != set[0].readers[0].KeyFormat {
+				fail("the topics %q and %q meet at an operator with state, but their keys have different formats, and so "+
+					"different partitions: call Repartition on the stream whose keys have a Codec of their own", set[0].Topic, f.Topic)
+			}
+		}
+	}
+	if len(p.Inputs) == 0 {
+		fail("the application reads no topic: call From")
+	}
+	if size := p.metadataSize(); size > maxMetadata {
+		fail("the names of the %d stores need up to %d bytes beside an offset, and brokers allow %d: use shorter names, "+
+			"or split the application", len(p.Stores), size, maxMetadata)
+	}
+	return errors.Join(errs...)
+}
+
+// String lists the stages with their topics and formats. It leaves out operators without state.
+func (p *Plan) String() string {
+	b := fmt.Appendf(nil, "application %s\n", p.App)
+	for i, s := range p.Stages {
+		b = fmt.Appendf(b, "stage %d\n", i+1)
+		for _, f := range s.Inputs {
+			for _, n := range f.readers {
+				b = fmt.Appendf(b, "  reads  %s (%s)\n", f.Topic, n.Formats)
+			}
+		}
+		for _, n := range p.nodes {
+			if n.Role == Source || p.above(n)[0].stage != s {
+				continue
+			}
+			for _, store := range n.Stores {
+				b = fmt.Appendf(b, "  keeps  %s (%s) as %s\n", store.Topic, store.Formats, store.Kind)
+			}
+			if n.Role == Sink || p.reads[n.ID] != nil {
+				b = fmt.Appendf(b, "  writes %s (%s)\n", n.Topic, n.Formats)
+			}
+		}
+	}
+	if p.DeadLetter != "" {
+		b = fmt.Appendf(b, "dead letters %s\n", p.DeadLetter)
+	}
+	return string(b)
+}

@@ -1,0 +1,185 @@
+package machine
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Disk is stream.Store.
+type Disk interface {
+	Get(key []byte) ([]byte, error)
+	Scan(from, to []byte, yield func(key, value []byte) bool) error
+	Apply(rows map[string][]byte) error
+}
+
+type row struct {
+	key     string
+	value   []byte // nil if the row does not exist
+	time    int64
+	changed bool // in the open transaction
+}
+
+// change is a row as it was before the open transaction.
+type change struct {
+	row      *row
+	time     int64
+	from, to int // of the old value in rows.undo
+	existed  bool
+}
+
+// rows is a map with transactions. Without a disk it holds all rows, and changes them in place. With a disk it holds
+// only the rows that the open transaction has touched.
+type rows struct {
+	state  *State
+	prefix string // of the keys on disk
+
+	byKey  map[string]*row // nil if the rows are scanned
+	sorted tree
+
+	changes []change
+	undo    []byte
+}
+
+func (s *rows) find(key []byte) *row {
+	if s.byKey != nil {
+		return s.byKey[string(key)]
+	}
+	return s.sorted.find(string(key))
+}
+
+func (s *rows) insert(r *row) *row {
+	if s.byKey != nil {
+		s.byKey[r.key] = r
+	} else {
+		s.sorted.insert(r)
+	}
+	return r
+}
+
+func (s *rows) remove(r *row) {
+	if s.byKey != nil {
+		delete(s.byKey, r.key)
+	} else {
+		s.sorted.remove(r.key)
+	}
+}
+
+// get returns the row of a key. If there is none, the result is nil or has a nil value.
+func (s *rows) get(key []byte) *row {
+	r := s.find(key)
+	if r != nil || s.state.disk == nil {
+		return r
+	}
+	stored, err := s.state.disk.Get(append([]byte(s.prefix), key...))
+	s.state.fail(err)
+	return s.insert(s.fromDisk(string(key), stored))
+}
+
+// On disk, a value begins with the row's time.
+func (s *rows) fromDisk(key string, stored []byte) *row {
+	if len(stored) >= 8 {
+		return &row{key: key, value: stored[8:], time: int64(binary.BigEndian.Uint64(stored))}
+	}
+	if stored != nil {
+		s.state.fail(fmt.Errorf("a row has %d bytes, and needs at least 8: delete the copy on disk", len(stored)))
+	}
+	return &row{key: key}
+}
+
+// set changes a row. It copies value.
+func (s *rows) set(r *row, value []byte, time int64) {
+	if !r.changed {
+		from := len(s.undo)
+		if s.state.disk == nil {
+			s.undo = append(s.undo, r.value...)
+		}
+		r.changed, s.changes = true, append(s.changes, change{r, r.time, from, len(s.undo), r.value != nil})
+	}
+	r.time = time
+	switch {
+	case value == nil:
+		r.value = nil
+	case r.value == nil || cap(r.value) > 2*len(value)+64:
+		r.value = append([]byte{}, value...)
+	default:
+		r.value = append(r.value[:0], value...)
+	}
+}
+
+// scan appends up to limit rows, from one key up to but not including the other.
+func (s *rows) scan(found []*row, from, to string, limit int) []*row {
+	start := len(found)
+	s.sorted.ascend(from, func(r *row) bool {
+		if r.key >= to {
+			return false
+		}
+		if r.value != nil {
+			found = append(found, r)
+		}
+		return len(found)-start < limit
+	})
+	if s.state.disk == nil {
+		return found
+	}
+	return append(found[:start], s.withDisk(slices.Clone(found[start:]), from, to, limit)...)
+}
+
+// withDisk adds the rows of a scan that the open transaction has not touched.
+func (s *rows) withDisk(found []*row, from, to string, limit int) []*row {
+	touched := len(found)
+	s.state.fail(s.state.disk.Scan([]byte(s.prefix+from), []byte(s.prefix+to), func(key, value []byte) bool {
+		if key = key[len(s.prefix):]; s.find(key) == nil {
+			found = append(found, s.fromDisk(string(key), slices.Clone(value)))
+		}
+		return len(found)-touched < limit
+	}))
+	slices.SortFunc(found, func(a, b *row) int { return strings.Compare(a.key, b.key) })
+	return found[:min(limit, len(found))]
+}
+
+// commit ends the transaction. With a disk, it adds the changes to batch.
+func (s *rows) commit(batch map[string][]byte) {
+	for _, c := range s.changes {
+		r := c.row
+		r.changed = false
+		switch {
+		case s.state.disk == nil:
+			if r.value == nil {
+				s.remove(r)
+			}
+		case r.value != nil:
+			stored := binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(r.value)), uint64(r.time))
+			batch[s.prefix+r.key] = append(stored, r.value...)
+		case c.existed:
+			batch[s.prefix+r.key] = nil
+		}
+	}
+	s.end()
+}
+
+func (s *rows) rollBack() {
+	for _, c := range s.changes {
+		r := c.row
+		if r.changed, r.time = false, c.time; c.existed {
+			r.value = append([]byte{}, s.undo[c.from:c.to]...)
+		} else {
+			s.remove(r)
+		}
+	}
+	s.end()
+}
+
+func (s *rows) end() {
+	clear(s.changes)
+	s.changes, s.undo = s.changes[:0], s.undo[:0]
+	if s.state.disk != nil {
+		s.empty()
+	}
+}
+
+func (s *rows) empty() {
+	clear(s.byKey)
+	s.sorted = tree{}
+}

@@ -1,0 +1,101 @@
+package machine
+
+import "github.com/ottla-kafka/ottla/consumer"
+
+// Clock is the event time of an operator in one task.
+type Clock struct {
+	// Seen is the highest time of its records. Now is the operator's time: it follows Seen as far as upstream tasks
+	// allow. Both are -1 at first.
+	Seen, Now int64
+
+	part   *Part
+	inputs inputs
+}
+
+// Observe moves the clock for a record.
+func (c *Clock) Observe(time int64) {
+	c.Seen = max(c.Seen, time)
+	c.refresh()
+}
+
+func (c *Clock) refresh() {
+	if c.Now < c.Seen {
+		c.part.highest = max(c.part.highest, c.Seen)
+		c.Now = max(c.Now, min(c.Seen, c.inputs.limit(), c.part.hold))
+	}
+}
+
+// Schedule fires the rows of one lane of a table's index, in order. A row is due when the clock has reached its time
+// plus Delay.
+type Schedule struct {
+	Node  *Node
+	Table *Table
+	Lane  int
+	Clock *Clock
+	Delay int64
+	// Timers are also due by the wall clock, when the inputs are caught up.
+	Timers bool
+	// Idle, if positive, moves the clock to that much before the time at which the inputs are caught up.
+	Idle int64
+	// Silent means that firing only deletes rows, and sends no result.
+	Silent bool
+	// Fire handles a row that is due. It deletes the row or moves it on, unless it fails. key is valid during the call.
+	Fire func(key []byte, time int64)
+	// Letter completes the dead letter of a row whose Fire has failed. r has the record's key and the row's value. It may be nil.
+	Letter func(r *consumer.Record)
+
+	key []byte
+}
+
+// wallDelay returns how long after its time a row is due by the wall clock.
+func (s *Schedule) wallDelay() (delay int64, ok bool) {
+	return s.Delay + s.Idle, s.Timers || s.Idle > 0
+}
+
+// FireDue fires the rows that are due. It returns false if it has stopped early, for a commit or a failure.
+func (s *Schedule) FireDue() bool {
+	c, p := s.Clock, s.Clock.part
+	for c.refresh(); ; {
+		upTo := c.Now - s.Delay
+		if delay, ok := s.wallDelay(); ok {
+			upTo = max(upTo, c.inputs.caughtUp()-delay)
+		}
+		first, time, ok := s.Table.index.first(s.Lane, upTo)
+		if !ok {
+			return true
+		}
+		if p.Failed() || p.task.env.Yield() {
+			p.hold = min(p.hold, time)
+			return false
+		}
+		if s.Idle > 0 && time > c.Now-s.Delay {
+			c.Now = c.inputs.caughtUp() - s.Idle
+		}
+		if s.key == nil {
+			s.key = []byte{} // an empty key is not null
+		}
+		s.key = appendRowKey(s.key[:0], s.Table.store, first)
+		s.FireRow(s.key, time)
+	}
+}
+
+// FireRow fires one row now.
+func (s *Schedule) FireRow(key []byte, time int64) {
+	p := s.Clock.part
+	outer, hold := p.current, p.hold
+	// The rows after this one have results from its time on. Later operators must not be past them by then.
+	p.current, p.hold = item{schedule: s, key: key, time: time}, min(hold, time)
+	if outer.input == nil && outer.schedule == nil {
+		p.effectsBefore = p.task.effects()
+	}
+	if !p.divert() {
+		s.Fire(key, time)
+	}
+	p.current, p.hold = outer, hold
+}
+
+// next returns the time of the first row, or never.
+func (s *Schedule) next() int64 {
+	_, time, _ := s.Table.index.first(s.Lane, never)
+	return time
+}

@@ -1,0 +1,73 @@
+package machine
+
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/hash"
+)
+
+// Shuffle writes the records and marks of one task to a repartition topic.
+type Shuffle struct {
+	part       *Part
+	feed       *Feed
+	partitions int32
+	inputs     inputs
+	reader     *Input // the task's partition of the topic; nil if the topic has fewer partitions than there are tasks
+
+	highest  int64 // time of the records that were written
+	unmarked bool  // a record was written after the last mark
+	markedAt int64
+}
+
+// Write writes a record to the partition of its key.
+func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
+	partition := s.part.task.Number % s.partitions
+	if key != nil {
+		partition = hash.Partition(key, s.partitions)
+	}
+	r := producer.Record{Topic: s.feed.Topic, Key: key, Value: value, Headers: headers, Timestamp: time.UnixMilli(at)}
+	s.part.Write(r.To(partition))
+	s.highest, s.unmarked, s.part.highest = max(s.highest, at), s.feed.marked, max(s.part.highest, at)
+}
+
+// wanted returns the earliest time at which some reader of the topic needs this task to be caught up.
+func (s *Shuffle) wanted() int64 {
+	if s.reader == nil {
+		return never
+	}
+	return min(s.reader.wanted, s.reader.marks.asked())
+}
+
+// deaf reports whether the task may miss requests, because its reader is not at the end. Two tasks could then wait for
+// each other.
+func (s *Shuffle) deaf() bool { return s.reader == nil || len(s.reader.queue) > 0 }
+
+// nextMark returns when the next mark is due, unless something changes.
+func (s *Shuffle) nextMark(now int64) int64 {
+	if !s.unmarked && !s.deaf() && min(s.inputs.caughtUp(), now) < s.wanted() {
+		return never
+	}
+	if s.markedAt > now { // the clock was set back
+		return now
+	}
+	return s.markedAt + markEvery
+}
+
+// mark writes a mark if one is due. The operators of the part must have fired all that is due.
+func (s *Shuffle) mark(now int64) {
+	if s.nextMark(now) > now {
+		return
+	}
+	m := mark{task: s.part.task.Number, time: min(s.highest, s.inputs.limit()), caughtUp: min(s.inputs.caughtUp(), now)}
+	if s.reader != nil {
+		if s.reader.marks.responded(m.caughtUp); s.reader.wanted <= now {
+			m.wanted = s.reader.wanted
+		}
+	}
+	r := m.record(s.feed.Topic)
+	for partition := range s.partitions {
+		s.part.Write(r.To(partition))
+	}
+	s.unmarked, s.markedAt = false, now
+}

@@ -1,0 +1,147 @@
+package machine
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/hash"
+)
+
+// Store describes the rows of one changelog.
+type Store struct {
+	Name  string // such as "counts" or "unpaid-timers"
+	Topic string
+	// Kind says what the rows mean, such as "window/60000/60000". Rows of another kind cannot be continued.
+	Kind    string
+	Formats string // of keys and values, for people
+
+	// Suffix is the number of bytes that follow the record's key in the key of a row.
+	Suffix int
+	// Scanned means that the operator needs Table.Scan.
+	Scanned bool
+	// Due returns the place of a row in the index. It is nil for a store without one. ok is false for a malformed row.
+	Due func(suffix, value []byte) (lane int, time int64, ok bool)
+}
+
+// Table is one partition of a Store. Its keys are those of the changelog.
+type Table struct {
+	client.TopicPartition
+	store  *Store
+	rows   rows
+	index  index
+	extent // as it is now
+	saved  extent
+
+	local []byte // buffer for localKey
+	found []*row // buffer for Scan
+}
+
+// Row is a result of Table.Scan.
+type Row struct {
+	Suffix string
+	Value  []byte
+}
+
+// localKey returns the key under which a row is kept. In a scanned table it begins with the hash and the length of the
+// record's key. That keeps the rows of a key together, and tells most keys apart by their first bytes.
+func (t *Table) localKey(key []byte) []byte {
+	if !t.store.Scanned {
+		return key
+	}
+	t.local = append(appendScanPrefix(t.local[:0], key[:len(key)-t.store.Suffix]), key...)
+	return t.local
+}
+
+const scanPrefix = 8
+
+func appendScanPrefix(dst, key []byte) []byte {
+	return binary.BigEndian.AppendUint64(dst, uint64(hash.CRC32C(key))<<32|uint64(len(key)))
+}
+
+// Get returns the value and time of a row. The value is nil if there is none, and valid until the row changes.
+func (t *Table) Get(key []byte) (value []byte, time int64) {
+	if r := t.rows.get(t.localKey(key)); r != nil && r.value != nil {
+		return r.value, r.time
+	}
+	return nil, 0
+}
+
+// Put sets a row. A nil value deletes it.
+func (t *Table) Put(key, value []byte, time int64) {
+	local := t.localKey(key)
+	r := t.rows.get(local)
+	if value == nil && (r == nil || r.value == nil) {
+		return
+	}
+	if r == nil {
+		r = t.rows.insert(&row{key: string(local)})
+	}
+	if r.value != nil {
+		t.count, t.bytes = t.count-1, t.bytes-int64(len(key)+len(r.value))
+	}
+	if value != nil {
+		t.count, t.bytes, t.newest = t.count+1, t.bytes+int64(len(key)+len(value)), max(t.newest, time)
+	}
+	if t.store.Due != nil {
+		t.index.update(t.store, key, r.value, value)
+	}
+	t.rows.set(r, value, time)
+	t.rows.state.puts++
+}
+
+// Scan appends the rows of a record's key whose suffixes are in [from, to), in their order.
+func (t *Table) Scan(rows []Row, key, from, to []byte) []Row {
+	t.local = append(appendScanPrefix(t.local[:0], key), key...)
+	n := len(t.local)
+	t.local = append(append(append(t.local, from...), t.local[:n]...), to...)
+	bounds := string(t.local)
+	t.found = t.rows.scan(t.found[:0], bounds[:n+len(from)], bounds[n+len(from):], math.MaxInt)
+	for _, r := range t.found {
+		rows = append(rows, Row{r.key[n:], r.value})
+	}
+	return rows
+}
+
+// Newest returns the highest time that a row has had. It is -1 if there was none.
+func (t *Table) Newest() int64 { return t.newest }
+
+// Restore applies a record of the changelog.
+func (t *Table) Restore(offset int64, key, value []byte, time int64) error {
+	ok := key != nil && len(key) >= t.store.Suffix
+	if ok && value != nil && t.store.Due != nil {
+		_, due, valid := t.store.Due(key[len(key)-t.store.Suffix:], value)
+		ok = valid && due >= 0 && due <= MaxTime
+	}
+	if !ok {
+		return fmt.Errorf("the record at offset %d of %s is no row of kind %s: its key has %d bytes, and its value %d. "+
+			"Another program has written to this changelog: give %q another name, or reset the application",
+			offset, t.TopicPartition, t.store.Kind, len(key), len(value), t.store.Name)
+	}
+	t.Put(key, value, max(time, 0))
+	t.position = offset + 1
+	return nil
+}
+
+// Changes yields each row that the open transaction has changed, once. key is valid during the call.
+func (t *Table) Changes(yield func(key, value []byte, time int64, last bool)) {
+	list := t.rows.changes
+	for len(list) > 0 && !list[len(list)-1].matters() {
+		list = list[:len(list)-1]
+	}
+	for i, c := range list {
+		if !c.matters() {
+			continue
+		}
+		key := c.row.key
+		if t.store.Scanned {
+			key = key[scanPrefix:]
+		}
+		t.local = append(t.local[:0], key...)
+		yield(t.local, c.row.value, c.row.time, i == len(list)-1)
+	}
+}
+
+// matters is false for a row that has come and gone within the transaction.
+func (c change) matters() bool { return c.existed || c.row.value != nil }

@@ -1,0 +1,172 @@
+package machine
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// Env is the transaction in which a task works.
+type Env interface {
+	// Write adds a record. It does not keep the record's bytes.
+	Write(producer.Record) error
+	// Yield is called before each record and each row that is due. It reports whether it is time to commit.
+	Yield() bool
+}
+
+// Offsets are committed offsets, or those to commit.
+type Offsets = map[client.TopicPartition]groupmember.Offset
+
+// Task is one partition of all stages of an application.
+type Task struct {
+	Number int32
+	Parts  []*Part
+	Inputs []*Input
+	// Counts are those of the open transaction. Urgent means that it should be committed at once.
+	Counts Counts
+	Urgent bool
+
+	layout *Layout
+	state  *State
+	env    Env
+	poison Poison
+	now    int64
+
+	shuffles []*Shuffle // those that send marks, upstream ones first
+	saved    Metadata
+	kept     map[*Store][]*int64
+
+	written          int64 // records
+	effectsCommitted int64
+}
+
+// Partitions returns the partitions that have an offset of a task. The first is that of the tasks topic.
+func (l *Layout) Partitions(task int32) []client.TopicPartition {
+	list := []client.TopicPartition{{Topic: l.Plan.TasksTopic(), Partition: task}}
+	for _, f := range l.Plan.Inputs {
+		for q := task; q < l.Topics[f.Topic].Partitions; q += l.Tasks {
+			list = append(list, client.TopicPartition{Topic: f.Topic, Partition: q})
+		}
+	}
+	return list
+}
+
+// NewTask builds the operators of a task. state must be that of the committed offsets.
+func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Poison, env Env) (*Task, error) {
+	t := &Task{Number: number, layout: l, state: state, env: env, poison: poison, kept: map[*Store][]*int64{}}
+	t.effectsCommitted = t.effects()
+	partitions := l.Partitions(number)
+	var err error
+	if t.saved, err = ParseMetadata(committed[partitions[0]].Metadata); err != nil {
+		return nil, err
+	}
+	if rows, _ := state.Size(); rows > 0 && len(committed) == 0 {
+		return nil, fmt.Errorf("its changelogs have %d rows, but the group %q has no offsets, so records would count twice. "+
+			"The group was deleted, or was not used for offsets.retention.minutes. Reset the application, or set the "+
+			"group's offsets to where it has stopped", rows, l.Plan.App)
+	}
+	for _, stage := range l.Plan.Stages {
+		p := &Part{task: t, stage: stage, built: map[any]any{}, highest: -1, hold: never}
+		for _, f := range stage.Inputs {
+			for _, tp := range partitions {
+				if tp.Topic == f.Topic {
+					p.inputs = append(p.inputs, newInput(tp, f, committed, l.Tasks))
+				}
+			}
+		}
+		t.Parts, t.Inputs = append(t.Parts, p), append(t.Inputs, p.inputs...)
+	}
+	for _, p := range t.Parts {
+		for _, in := range p.inputs {
+			for _, n := range in.feed.readers {
+				in.readers = append(in.readers, n.Read(p))
+			}
+		}
+		slices.SortStableFunc(p.schedules, func(a, b *Schedule) int { return cmp.Compare(a.Node.ID, b.Node.ID) })
+	}
+	t.connectShuffles()
+	return t, nil
+}
+
+func newInput(tp client.TopicPartition, f *Feed, committed Offsets, tasks int32) *Input {
+	in := &Input{TopicPartition: tp, feed: f, next: consumer.Position{Offset: -1, Epoch: -1}, wanted: never}
+	if o, ok := committed[tp]; ok {
+		in.next = consumer.Position{Offset: o.At, Epoch: o.Epoch()}
+	}
+	if in.committed, in.received = in.next.Offset, in.next.Offset; f.marked {
+		in.marks = newMarks(tasks)
+	}
+	return in
+}
+
+// connectShuffles finds the writers of marks. A task sends marks also if it has no partition of the writing stage.
+func (t *Task) connectShuffles() {
+	plan := t.layout.Plan
+	for _, f := range plan.Inputs {
+		if !f.marked {
+			continue
+		}
+		p := t.Parts[slices.Index(plan.Stages, plan.writerOf(f))]
+		s := p.Shuffle(f.Writer)
+		if i := slices.IndexFunc(t.Inputs, func(in *Input) bool { return in.feed == f }); i >= 0 {
+			s.reader = t.Inputs[i]
+		}
+		p.shuffles, t.shuffles = append(p.shuffles, s), append(t.shuffles, s)
+	}
+}
+
+// Start returns where the consumer begins to read.
+func (in *Input) Start() consumer.Where {
+	if in.next.Offset < 0 {
+		return consumer.Earliest
+	}
+	return consumer.AtPosition(in.next)
+}
+
+func (t *Task) effects() int64 { return t.written + t.state.puts }
+
+// Changed reports whether the task has something to commit.
+func (t *Task) Changed() bool {
+	moved := func(in *Input) bool { return in.next.Offset != in.committed }
+	return t.effects() != t.effectsCommitted || slices.ContainsFunc(t.Inputs, moved)
+}
+
+// Offsets returns the offsets that have moved, or all. That of the tasks topic is always among them: the group fences
+// a former owner only by an offset, and timers can change state without any input.
+func (t *Task) Offsets(all bool) Offsets {
+	offsets := Offsets{{Topic: t.layout.Plan.TasksTopic(), Partition: t.Number}: {Metadata: t.metadata()}}
+	for _, in := range t.Inputs {
+		if in.next.Offset >= 0 && (all || in.next.Offset != in.committed) {
+			o := groupmember.Offset{At: in.next.Offset}
+			offsets[in.TopicPartition] = o.WithEpoch(in.next.Epoch).WithTopicID(t.layout.Topics[in.Topic].ID)
+		}
+	}
+	return offsets
+}
+
+// Committed ends the transaction, and keeps the changes of the state.
+func (t *Task) Committed(now int64) error {
+	for _, in := range t.Inputs {
+		in.committed = in.next.Offset
+	}
+	for _, table := range t.state.Tables {
+		table.Synced(now)
+	}
+	t.Counts, t.Urgent, t.effectsCommitted = Counts{}, false, t.effects()
+	return t.state.Commit()
+}
+
+// Changelogs returns the partitions that have the state of a task.
+func (l *Layout) Changelogs(task int32) (list []client.TopicPartition) {
+	for _, s := range l.Plan.Stores {
+		if task < l.Topics[s.Topic].Partitions {
+			list = append(list, client.TopicPartition{Topic: s.Topic, Partition: task})
+		}
+	}
+	return list
+}
