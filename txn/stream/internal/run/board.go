@@ -1,0 +1,174 @@
+package run
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// Status is stream.Status.
+type Status struct {
+	Task      int32
+	Restoring int64
+	Lag       int64
+	Dropped   int64
+	Rows      int64
+	Bytes     int64
+}
+
+// Board has what the workers of an application publish about their tasks. It is safe for concurrent use.
+type Board struct {
+	mu          sync.Mutex
+	tasks       map[*task]*entry
+	dropped     map[int32]int64 // by task; it outlasts the assignment
+	committedAt int64
+}
+
+type entry struct {
+	Status
+	instance  *instance
+	running   bool
+	quiet     int64                           // see machine.Needs
+	committed map[client.TopicPartition]int64 // of repartition topics
+}
+
+// Tasks returns the status of each task, sorted.
+func (b *Board) Tasks() (list []Status) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, e := range b.tasks {
+		s := e.Status
+		if s.Dropped = b.dropped[s.Task]; !e.running {
+			s.Restoring = max(s.Restoring, 1)
+		}
+		list = append(list, s)
+	}
+	slices.SortFunc(list, func(a, b Status) int { return cmp.Compare(a.Task, b.Task) })
+	return list
+}
+
+// Settled reports whether this process has all tasks, and they have had nothing to do since a time.
+func (b *Board) Settled(since int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, e := range b.tasks {
+		if len(b.tasks) != int(e.instance.layout.Tasks) || e.quiet <= max(since, b.committedAt) {
+			return false
+		}
+	}
+	return len(b.tasks) > 0
+}
+
+func (b *Board) add(t *task, i *instance) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.tasks == nil {
+		b.tasks, b.dropped = map[*task]*entry{}, map[int32]int64{}
+	}
+	b.tasks[t] = &entry{Status: Status{Task: t.number}, instance: i, committed: map[client.TopicPartition]int64{}}
+}
+
+func (b *Board) remove(t *task) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.tasks, t)
+}
+
+func (b *Board) update(t *task, f func(*entry)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.tasks[t]; e != nil {
+		f(e)
+	}
+}
+
+func (b *Board) restoring(t *task, left int64) { b.update(t, func(e *entry) { e.Restoring = left }) }
+
+// repartitionOffsets returns the committed offsets in the repartition topics of one Run.
+func (b *Board) repartitionOffsets(i *instance) map[client.TopicPartition]int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	offsets := map[client.TopicPartition]int64{}
+	for _, e := range b.tasks {
+		for tp, offset := range e.committed {
+			if e.instance == i {
+				offsets[tp] = offset
+			}
+		}
+	}
+	return offsets
+}
+
+// warnings limits how often a task repeats a warning.
+type warnings struct {
+	checkedAt int64
+	warnedAt  map[string]int64
+}
+
+// warnEvery is how often a warning is repeated, and checkEvery how often problems are looked for, in milliseconds.
+const warnEvery, checkEvery = 60_000, 10_000
+
+// allow reports whether a kind of warning may be logged now.
+func (s *warnings) allow(kind string, once bool, now int64) bool {
+	if at, warned := s.warnedAt[kind]; warned && (once || now-at < warnEvery) {
+		return false
+	}
+	if s.warnedAt == nil {
+		s.warnedAt = map[string]int64{}
+	}
+	s.warnedAt[kind] = now
+	return true
+}
+
+// report publishes the status of a running task, and logs what it has long been waiting for.
+func (w *worker) report(t *task, needs machine.Needs, now int64) {
+	lag := int64(0)
+	for _, in := range t.core.Inputs {
+		lag += in.Lag()
+	}
+	rows, bytes := t.state.Size()
+	w.board.update(t, func(e *entry) {
+		e.running, e.quiet, e.Restoring, e.Lag, e.Rows, e.Bytes = true, needs.Quiet, 0, lag, rows, bytes
+	})
+	if now-t.checkedAt < checkEvery {
+		return
+	}
+	t.checkedAt = now
+	for _, p := range t.core.Problems(now) {
+		if t.allow(p.Kind, p.Once, now) {
+			w.log.Warn("kafka streams: "+p.Text, "task", t.number)
+		}
+	}
+}
+
+// count publishes and logs what a task has just committed.
+func (w *worker) count(t *task) {
+	c, now := t.core.Counts, clock()
+	w.board.update(t, func(e *entry) {
+		w.board.dropped[t.number] += c.Late + c.NoKey + c.Failed
+		w.board.committedAt = now
+		for _, f := range w.layout.Plan.Inputs {
+			tp := client.TopicPartition{Topic: f.Topic, Partition: t.number}
+			if o, ok := t.committed[tp]; ok && f.Writer != nil {
+				e.committed[tp] = o.At
+			}
+		}
+	})
+	seam.MeterOf(w.cl).DeadLetters.Add(c.DeadLetters)
+	if c.Late > 0 && t.allow("late", false, now) {
+		w.log.Warn("kafka streams: dropped late records; a longer Windows.Grace would keep them", "task", t.number,
+			"records", c.Late, "dead_letters", c.DeadLetters > 0, "last", c.LastLate)
+	}
+	if c.NoKey > 0 && t.allow("no key", false, now) {
+		w.log.Warn("kafka streams: an operator with state has skipped records without a key; KeyBy gives them one",
+			"task", t.number, "records", c.NoKey)
+	}
+	if c.Failed > 0 && t.allow("failed", false, now) {
+		w.log.Warn("kafka streams: wrote dead letters", "task", t.number, "topic", w.layout.Plan.DeadLetter,
+			"records", c.Failed, "last", c.LastFailure)
+	}
+}

@@ -1,0 +1,114 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/internal/hooks"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// pollRecords is how many records a worker takes from its consumer at once.
+const pollRecords = 2000
+
+// input is a partition that a worker's consumer reads.
+type input struct {
+	*machine.Input
+	paused bool
+}
+
+// byPartition yields the runs of records that are of one partition.
+func byPartition(records []consumer.Record) iter.Seq2[client.TopicPartition, []consumer.Record] {
+	return func(yield func(client.TopicPartition, []consumer.Record) bool) {
+		for len(records) > 0 {
+			first, n := &records[0], 1
+			for n < len(records) && records[n].Partition == first.Partition && records[n].Topic == first.Topic {
+				n++
+			}
+			if !yield(first.TopicPartition(), records[:n]) {
+				return
+			}
+			records = records[n:]
+		}
+	}
+}
+
+// readError returns an error of Poll if no retry can help. Otherwise it logs the error.
+func (i *instance) readError(c *consumer.Consumer, err error) error {
+	op, ok := errors.AsType[*client.OpError](err)
+	if !ok || hooks.IsPermanent(err) || op.Topic == "" && !client.Retriable(err) {
+		return err
+	}
+	for _, p := range c.Partitions() {
+		if p.Halted != nil && p.Topic == op.Topic && p.Partition == op.Partition {
+			return err
+		}
+	}
+	i.log.Warn("kafka streams: still trying to read", "error", err)
+	return nil
+}
+
+// poll waits for records until a time, and queues them.
+func (w *worker) poll(until int64) {
+	for tp, in := range w.inputs {
+		if full := in.Full(); full != in.paused {
+			in.paused = full
+			w.fail(setPaused(w.consumer, tp, full))
+		}
+	}
+	polling, cancel := w.inbox.waiting(w.ctx, time.Duration(max(until-clock(), 1))*time.Millisecond)
+	defer cancel()
+	records, err := w.consumer.Poll(polling, pollRecords)
+	if err != nil && polling.Err() == nil {
+		w.fail(w.readError(w.consumer, err))
+	}
+	now := clock()
+	for tp, run := range byPartition(records) {
+		w.inputs[tp].Add(run, now)
+	}
+	for _, p := range w.consumer.Partitions() {
+		if in := w.inputs[p.TopicPartition]; in != nil && p.Halted == nil {
+			in.Received(p.Position)
+			in.Confirm(p.HighWatermark, p.HighWatermarkAt.UnixMilli())
+		}
+	}
+}
+
+const (
+	// confirmEvery is the least time between two requests for high watermarks, in milliseconds.
+	confirmEvery = 10
+	// confirmLimit keeps a partition without a leader from delaying the others.
+	confirmLimit = time.Second
+)
+
+// confirm requests high watermarks, which is quicker than waiting for a fetch that finds nothing. It returns when to
+// call it again.
+func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again int64) {
+	switch {
+	case len(partitions) == 0 || w.confirming:
+		return now + idleTurn
+	case now < w.confirmAfter && w.confirmAfter-now <= idleTurn:
+		return w.confirmAfter
+	}
+	w.confirming = true
+	w.helpers.Go(func() { // ends after confirmLimit
+		ctx, cancel := context.WithTimeout(w.ctx, confirmLimit)
+		defer cancel()
+		ends, err := w.consumer.HighWatermarks(ctx, partitions...)
+		w.inbox.post(func() {
+			if w.confirming, w.confirmAfter = false, now+confirmEvery; err != nil { // fetches report what is wrong
+				w.confirmAfter = now + idleTurn
+			}
+			for tp, end := range ends {
+				if in := w.inputs[tp]; in != nil {
+					in.Confirm(end, now)
+				}
+			}
+		})
+	})
+	return now + idleTurn
+}

@@ -1,0 +1,165 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// Config has the options of an application.
+type Config struct {
+	CommitEvery time.Duration
+	Workers     int
+	Warm        bool
+	Disk        machine.Disk
+	Group       []groupmember.Option
+	Session     []txn.Option
+}
+
+// instance is what the goroutines of one Run share.
+type instance struct {
+	Config
+	cl       *client.Client
+	adm      *admin.Admin
+	log      *slog.Logger
+	layout   *machine.Layout
+	board    *Board
+	restorer *restorer
+}
+
+// errGrown restarts the workers with a new layout.
+var errGrown = errors.New("an input has more partitions")
+
+// Run works until ctx ends, the client is closed, or something fails that no retry can fix.
+func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config, board *Board) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	ended := make(chan struct{})
+	defer close(ended)
+	defer seam.Attach(cl, seam.Consumer, func(closing context.Context) error {
+		stop(client.ErrClosed)
+		select {
+		case <-ended:
+		case <-closing.Done():
+		}
+		return nil
+	})()
+	for {
+		i := &instance{Config: cfg, cl: cl, adm: admin.New(cl), log: cl.Logger().With("application", plan.App), board: board}
+		var err error
+		if i.layout, err = Prepare(ctx, cl, plan); err == nil {
+			err = i.run(ctx)
+		}
+		if !errors.Is(err, errGrown) {
+			return err
+		}
+		i.log.Info("kafka streams: restarting the workers", "reason", err)
+	}
+}
+
+func (i *instance) run(ctx context.Context) error {
+	sampled, err := i.checkPartitioners(ctx)
+	if err != nil {
+		return err
+	}
+	if i.restorer, err = newRestorer(i); err != nil {
+		return err
+	}
+	running, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	restoring, stopRestorer := context.WithCancel(context.WithoutCancel(ctx)) // it takes the workers' state back
+	var workers, others sync.WaitGroup
+	errs := make([]error, i.Workers)
+	for n := range i.Workers {
+		workers.Go(func() { // ends with running
+			errs[n] = work(running, i, n)
+			stop(errs[n])
+		})
+	}
+	others.Go(func() { stop(i.restorer.run(restoring)) }) // ends after the workers
+	others.Go(func() { stop(i.watch(running, sampled)) }) // ends with running
+	workers.Wait()
+	stopRestorer()
+	others.Wait()
+	err = context.Cause(running)
+	for _, other := range errs {
+		if other != nil && !errors.Is(err, other) && ctx.Err() != nil {
+			err = errors.Join(err, other) // such as a last commit that has failed
+		}
+	}
+	return err
+}
+
+// watchEvery is how often topics are checked, and repartition topics trimmed.
+const watchEvery = 30 * time.Second
+
+// watch returns when the topics no longer fit the layout. sampled says whether the partitioners are known to agree.
+func (i *instance) watch(ctx context.Context, sampled bool) error {
+	deleted := map[client.TopicPartition]int64{}
+	for round := 1; sleep(ctx, watchEvery) == nil; round++ {
+		err := i.checkTopics(ctx)
+		if err == nil && !sampled && round&(round-1) == 0 { // ever more rarely: the inputs may never have many keys
+			sampled, err = i.checkPartitioners(ctx)
+		}
+		if err != nil && ctx.Err() == nil && seam.Final(err) {
+			return err
+		}
+		i.trim(ctx, deleted)
+	}
+	return context.Cause(ctx)
+}
+
+// trim deletes the committed records of repartition topics. deleted has how far that was done.
+func (i *instance) trim(ctx context.Context, deleted map[client.TopicPartition]int64) {
+	before := i.board.repartitionOffsets(i)
+	maps.DeleteFunc(before, func(tp client.TopicPartition, offset int64) bool { return offset <= deleted[tp] })
+	if len(before) == 0 {
+		return
+	}
+	if _, err := i.adm.DeleteRecords(ctx, before); err == nil {
+		maps.Copy(deleted, before)
+	} else if ctx.Err() == nil {
+		i.log.Warn("kafka streams: a repartition topic grows, because its processed records cannot be deleted", "error", err)
+	}
+}
+
+// retry calls f until it succeeds or its error is final. It logs the other errors.
+func (i *instance) retry(ctx context.Context, what string, f func() error) error {
+	for {
+		err := f()
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil || seam.Final(err) {
+			return fmt.Errorf("%s: %w", what, err)
+		}
+		i.log.Warn("kafka streams: still "+what, "error", err)
+		if err := sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func clock() int64 { return time.Now().UnixMilli() }

@@ -1,0 +1,246 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// internalTopics returns the topics of an application with the configs that they need. No retention may delete from
+// them, however old the event times are.
+func internalTopics(plan *machine.Plan) (topics []admin.NewTopic) {
+	add := func(name string, configs map[string]string) {
+		configs["message.timestamp.type"] = "CreateTime"
+		topics = append(topics, admin.NewTopic{Name: name, Configs: configs})
+	}
+	topics = append(topics, admin.NewTopic{Name: plan.TasksTopic()})
+	for _, f := range plan.Inputs {
+		if f.Writer != nil {
+			add(f.Topic, map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"})
+		}
+	}
+	for _, s := range plan.Stores {
+		add(s.Topic, map[string]string{"cleanup.policy": "compact"})
+	}
+	return topics
+}
+
+// laidOut returns the topics of a layout: the inputs and the internal ones.
+func laidOut(plan *machine.Plan) (names []string) {
+	for _, t := range internalTopics(plan) {
+		names = append(names, t.Name)
+	}
+	for _, f := range plan.Inputs {
+		if f.Writer == nil {
+			names = append(names, f.Topic)
+		}
+	}
+	return names
+}
+
+// describe returns those of some topics that exist.
+func describe(ctx context.Context, adm *admin.Admin, names ...string) (map[string]admin.Topic, error) {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	rows, err := adm.DescribeTopics(ctx, names...)
+	if len(rows) != len(names) {
+		return nil, fmt.Errorf("looking up the topics: %w", err)
+	}
+	found := map[string]admin.Topic{}
+	for _, t := range rows {
+		if t.Err == nil {
+			found[t.Name] = t
+		} else if !errors.Is(t.Err, errcode.UnknownTopicOrPartition) {
+			return nil, fmt.Errorf("looking up the topics: %w", t.Err)
+		}
+	}
+	return found, nil
+}
+
+// Exists reports whether a topic exists.
+func Exists(ctx context.Context, cl *client.Client, topic string) (bool, error) {
+	found, err := describe(ctx, admin.New(cl), topic)
+	return len(found) > 0, err
+}
+
+// defaultDeleteRetention is Kafka's default of delete.retention.ms.
+const defaultDeleteRetention = 24 * 60 * 60 * 1000
+
+func layoutOf(plan *machine.Plan, found map[string]admin.Topic) (*machine.Layout, error) {
+	existing := map[string]machine.Topic{}
+	for name, t := range found {
+		existing[name] = machine.Topic{Partitions: int32(len(t.Partitions)), ID: t.ID, DeleteRetention: defaultDeleteRetention}
+	}
+	return machine.NewLayout(plan, existing)
+}
+
+// Prepare checks that an application fits its topics and its last commits. Then it creates the missing internal topics.
+func Prepare(ctx context.Context, cl *client.Client, plan *machine.Plan) (*machine.Layout, error) {
+	adm := admin.New(cl)
+	// The offsets come first. Then a store that they name has its topic, also if another instance is just starting.
+	offsets, err := adm.ListGroupOffsetsNow(ctx, plan.App)
+	if err != nil {
+		return nil, fmt.Errorf("reading the offsets of group %q: %w", plan.App, err)
+	}
+	found, err := describe(ctx, adm, laidOut(plan)...)
+	if err != nil {
+		return nil, err
+	}
+	layout, err := layoutOf(plan, found)
+	if err = errors.Join(err, checkHistory(ctx, cl, plan, offsets), checkOutputs(ctx, cl, plan)); err != nil {
+		return nil, err
+	}
+	if found, err = create(ctx, cl, layout, found); err != nil {
+		return nil, err
+	}
+	if layout, err = layoutOf(plan, found); err != nil {
+		return nil, err
+	}
+	configure(ctx, cl, layout)
+	return layout, nil
+}
+
+// repartitionSegment is small, so that deleted records soon free their disk space. Kafka Streams has the same.
+const repartitionSegment = "52428800"
+
+// create creates the internal topics that are not among found, and returns all topics. They get as many replicas as the
+// input that has the most.
+func create(ctx context.Context, cl *client.Client, l *machine.Layout, found map[string]admin.Topic) (map[string]admin.Topic, error) {
+	replicas := 0
+	for _, t := range found {
+		replicas = max(replicas, t.Replicas())
+	}
+	var missing []admin.NewTopic
+	for _, t := range internalTopics(l.Plan) {
+		if _, ok := found[t.Name]; !ok {
+			if t.Partitions, t.Replicas = int(l.Topics[t.Name].Partitions), replicas; t.Configs["cleanup.policy"] == "delete" {
+				t.Configs["segment.bytes"] = repartitionSegment
+			}
+			missing = append(missing, t)
+		}
+	}
+	if len(missing) == 0 {
+		return found, nil
+	}
+	adm := admin.New(cl)
+	ctx, cancel := context.WithTimeout(ctx, cl.Config().APITimeout)
+	defer cancel()
+	for {
+		rows, err := adm.CreateTopics(ctx, missing...)
+		if len(rows) == len(missing) {
+			err = nil
+		}
+		for _, t := range rows {
+			if !errors.Is(t.Err, errcode.TopicAlreadyExists) {
+				err = errors.Join(err, t.Err)
+			}
+		}
+		if err == nil {
+			break
+		}
+		// A broker that restarts cannot take replicas for a moment.
+		if !errors.Is(err, errcode.InvalidReplicationFactor) && seam.Final(err) || sleep(ctx, time.Second) != nil {
+			return nil, fmt.Errorf("creating the internal topics (App.String lists them, if you must create them yourself): %w", err)
+		}
+	}
+	for names := laidOut(l.Plan); ; { // a broker may not know them yet
+		found, err := describe(ctx, adm, names...)
+		if err == nil && len(found) == len(names) {
+			return found, nil
+		}
+		if waited := sleep(ctx, 50*time.Millisecond); waited != nil {
+			return nil, fmt.Errorf("waiting for the new internal topics: %w", errors.Join(err, waited))
+		}
+	}
+}
+
+// configure sets the configs of internal topics that another program has created, and reads delete.retention.ms. The
+// application may lack the rights for that, so a failure is only a warning.
+func configure(ctx context.Context, cl *client.Client, l *machine.Layout) {
+	topics := internalTopics(l.Plan)[1:]
+	var resources []admin.Resource
+	for _, t := range topics {
+		resources = append(resources, admin.TopicConfigs(t.Name))
+	}
+	if len(resources) == 0 {
+		return
+	}
+	adm := admin.New(cl)
+	rows, err := adm.DescribeConfigs(ctx, resources...)
+	var wrong []admin.NewTopic
+	for i, row := range rows {
+		if text, ok := row.Get("delete.retention.ms"); ok {
+			t := l.Topics[topics[i].Name]
+			t.DeleteRetention, _ = strconv.ParseInt(text, 10, 64)
+			l.Topics[topics[i].Name] = t
+		}
+		differs := func(key string) bool { have, ok := row.Get(key); return ok && have != topics[i].Configs[key] }
+		if slices.ContainsFunc(slices.Collect(maps.Keys(topics[i].Configs)), differs) {
+			wrong = append(wrong, topics[i])
+		}
+	}
+	if len(wrong) > 0 {
+		changed, failed := adm.EnsureTopics(ctx, wrong)
+		cl.Logger().Info("kafka streams: setting the configs of internal topics", "application", l.Plan.App, "topics", changed)
+		err = errors.Join(err, failed)
+	}
+	if err != nil && ctx.Err() == nil && !errors.Is(err, errcode.UnknownTopicOrPartition) {
+		cl.Logger().Warn("kafka streams: cannot check the configs of the internal topics. Changelogs need cleanup.policy=compact, "+
+			"and repartition topics retention.ms=-1", "application", l.Plan.App, "error", err)
+	}
+}
+
+// autoCreateWait is how long a missing output may take to be created by the brokers.
+const autoCreateWait = 5 * time.Second
+
+func checkOutputs(ctx context.Context, cl *client.Client, plan *machine.Plan) error {
+	if len(plan.Outputs) == 0 {
+		return nil
+	}
+	found, err := describe(ctx, admin.New(cl), plan.Outputs...)
+	missing := slices.DeleteFunc(slices.Clone(plan.Outputs), func(name string) bool { _, ok := found[name]; return ok })
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+	seam.AddTopics(cl, missing...)
+	defer seam.RemoveTopics(cl, missing...)
+	seam.NeedTopics(cl, missing...)
+	limited, cancel := context.WithTimeout(ctx, autoCreateWait)
+	defer cancel()
+	if _, err := cl.AwaitTopics(limited, missing...); err != nil {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		return fmt.Errorf("the output topics %q do not exist: create them", missing)
+	}
+	return nil
+}
+
+// checkTopics fails if a topic of the layout was replaced, or has more partitions.
+func (i *instance) checkTopics(ctx context.Context) error {
+	names := laidOut(i.layout.Plan)
+	found, err := describe(ctx, i.adm, names...)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		switch now, exists := found[name]; {
+		case !exists: // a broker that has just started may not know it
+			i.log.Warn("kafka streams: a topic of the application does not exist any more", "topic", name)
+		case now.ID != i.layout.Topics[name].ID:
+			return fmt.Errorf("the topic %q was deleted and created again", name)
+		case int32(len(now.Partitions)) > i.layout.Topics[name].Partitions:
+			return fmt.Errorf("%w: %q has %d", errGrown, name, len(now.Partitions))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,261 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/consumer/seam"
+	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/txn/internal/hooks"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// worker processes the tasks that the group gives its member.
+type worker struct {
+	*instance
+	ctx   context.Context // ends when the worker is to stop
+	life  context.Context // ends stopGrace later; it bounds the last commit
+	id    string          // transactional
+	inbox inbox
+	err   error // ends the worker
+
+	member   *groupmember.Member
+	session  *txn.Session
+	consumer *consumer.Consumer
+	helpers  sync.WaitGroup
+	watchdog watchdog
+
+	tasks  []*task // sorted
+	inputs map[client.TopicPartition]*input
+	first  int // the part that goes first in the next turn
+
+	transaction
+	confirming   bool
+	confirmAfter int64
+}
+
+const (
+	// stopGrace is how long the last commit may take.
+	stopGrace = 10 * time.Second
+	// idleTurn is the longest wait of a worker, in milliseconds.
+	idleTurn = 1000
+	// transactionTimeout is that of Kafka Streams. Readers wait this long for the transaction of a dead worker.
+	transactionTimeout = 10 * time.Second
+)
+
+// work runs worker n. It returns nil if ctx has ended, and all work is committed.
+func work(ctx context.Context, i *instance, n int) error {
+	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	defer end()
+	w := &worker{instance: i, ctx: ctx, life: life, inputs: map[client.TopicPartition]*input{}}
+	defer context.AfterFunc(ctx, func() { // ends with the worker
+		w.due.Store(true)
+		_ = sleep(life, stopGrace)
+		end()
+	})()
+	group := w.groupOptions(n)
+	err := w.newSession()
+	if err != nil {
+		return w.unlessStopped(err)
+	}
+	defer func() { _ = w.session.Shutdown(life) }() // the broker aborts what is open
+	if err := hooks.CheckCoordinator(ctx, w.session, i.layout.Plan.App); err != nil {
+		return err
+	}
+	w.consumer, err = consumer.New(i.cl, noPartitions, consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest))
+	if err != nil {
+		return err
+	}
+	defer w.consumer.Close()
+	if w.member, err = groupmember.Start(i.cl, group...); err != nil {
+		return err
+	}
+	defer w.leave()
+	for ctx.Err() == nil && w.err == nil {
+		w.turn()
+	}
+	w.finish()
+	return w.err
+}
+
+func (w *worker) unlessStopped(err error) error {
+	if w.ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+func (w *worker) fail(err error) {
+	if w.err == nil {
+		w.err = err
+	}
+}
+
+// groupOptions returns the options of the member, and chooses the transactional id.
+func (w *worker) groupOptions(n int) []groupmember.Option {
+	app, cfg := w.layout.Plan.App, groupmember.DefaultConfig()
+	options := slices.DeleteFunc(slices.Clone(w.Group), func(o groupmember.Option) bool { return o == nil })
+	for _, o := range options {
+		o(&cfg)
+	}
+	// A static member has the same id after a restart, which aborts its open transaction at once.
+	if w.id = fmt.Sprintf("%s-%016x", app, rand.Uint64()); cfg.InstanceID != "" {
+		if n > 0 {
+			cfg.InstanceID = fmt.Sprint(cfg.InstanceID, "-", n+1)
+		}
+		w.id, options = app+"-"+cfg.InstanceID, append(options, groupmember.InstanceID(cfg.InstanceID))
+	}
+	if level, _, _ := w.cl.Feature("group.version"); cfg.Protocol == groupmember.ProtocolClassic ||
+		cfg.Protocol == groupmember.ProtocolAuto && level == 0 {
+		options = slices.Insert(options, 0, groupmember.Assignors(groupmember.CooperativeSticky()))
+	}
+	return append(options, groupmember.Group(app), groupmember.Listener(listener{w}), func(c *groupmember.Config) {
+		c.Topics, c.Pattern = []string{w.layout.Plan.TasksTopic()}, ""
+		c.OnEnd = func(err error) { w.inbox.post(func() { w.fail(w.unlessStopped(err)) }) }
+	})
+}
+
+func (w *worker) newSession() error {
+	options := append([]txn.Option{txn.TransactionTimeout(transactionTimeout)}, w.Session...)
+	options = append(options, func(c *txn.Config) { // a lost request can be sent again within the transaction
+		c.Producer.RequestTimeout = min(c.Producer.RequestTimeout, c.Timeout/2)
+	})
+	for {
+		s, err := txn.New(w.ctx, w.cl, w.id, options...)
+		if err == nil {
+			w.session = s
+			return nil
+		}
+		if txn.Class(err) != txn.Abortable || hooks.IsPermanent(err) || errors.Is(err, client.ErrClosed) || sleep(w.ctx, time.Second) != nil {
+			return err
+		}
+		w.log.Warn("kafka streams: still waiting for a producer id", "error", err)
+	}
+}
+
+// turn processes what is queued, commits if it is time, and waits for more.
+func (w *worker) turn() {
+	if w.inbox.drain(); w.err != nil {
+		return
+	}
+	now := clock()
+	w.open()
+	more := w.step(now)
+	if w.isDue() {
+		w.finish()
+	}
+	now = clock()
+	wake := w.plan(now)
+	if more {
+		wake = now
+	}
+	if w.err == nil {
+		w.poll(min(wake, w.deadline(now)))
+	}
+}
+
+// step lets each part work. It reports whether work may be left.
+func (w *worker) step(now int64) (more bool) {
+	stages := len(w.layout.Plan.Stages)
+	parts, first := len(w.tasks)*stages, w.first
+	if now < w.pausedUntil {
+		return false
+	}
+	defer w.rest()
+	for i := range parts {
+		at := (first + i) % parts
+		t := w.tasks[at/stages]
+		if t.core == nil || t.outage.On() && time.Now().Before(t.outage.Next()) {
+			continue
+		}
+		part := t.core.Parts[at%stages]
+		w.watch(part)
+		more, failure := part.Step(now)
+		if failure != nil && !w.failed(t, failure) {
+			return true
+		}
+		if more && failure == nil {
+			w.first = at + 1 // a backlog must not starve the other parts
+			return true
+		}
+	}
+	return false
+}
+
+// failed handles a failure of a task. It reports whether the transaction goes on.
+func (w *worker) failed(t *task, f *machine.Failure) bool {
+	cause := w.doomed()
+	switch {
+	case cause != nil:
+		w.abort(cause)
+		return false
+	case w.ctx.Err() != nil: // a handler may have failed only because its context has ended
+	case f.Diverted:
+	case f.Down:
+		if t.outage.Failed(time.Now(), true, f.Delay) {
+			w.log.Warn("kafka streams: a task waits for another system", "task", t.number, "error", f)
+		}
+		if f.Clean {
+			return true
+		}
+	default:
+		w.fail(fmt.Errorf("task %d: %w", t.number, f))
+	}
+	if f.Clean {
+		w.finish() // the records before it need not be processed again
+	} else {
+		w.undo()
+	}
+	return false
+}
+
+// plan starts what the tasks wait for, publishes their status, and returns when to step them again.
+func (w *worker) plan(now int64) (wake int64) {
+	wake = now + idleTurn
+	var confirm []client.TopicPartition
+	for _, t := range w.tasks {
+		if t.core == nil {
+			continue
+		}
+		needs := t.core.Plan(now)
+		if t.outage.On() && time.Now().Before(t.outage.Next()) {
+			needs = machine.Needs{Wake: t.outage.Next().UnixMilli() + 1}
+		} else if t.outage.On() && time.Since(t.outage.Next()) > w.CommitEvery+time.Second { // it has not failed again
+			w.log.Info("kafka streams: the system that a task has waited for is back", "task", t.number)
+			t.outage = seam.Outage{}
+		}
+		wake, confirm = min(wake, needs.Wake), append(confirm, needs.Confirm...)
+		w.report(t, needs, now)
+	}
+	return max(min(wake, w.confirm(confirm, now)), min(w.pausedUntil, now+idleTurn))
+}
+
+// leave gives all tasks up, and leaves the group.
+func (w *worker) leave() {
+	left, done := context.WithCancel(context.Background())
+	w.helpers.Go(func() { // ends with life at the latest
+		defer done()
+		if err := w.member.Shutdown(w.life); err != nil {
+			w.log.Warn("kafka streams: leaving the group", "error", err)
+		}
+	})
+	for last := false; !last; {
+		waiting, cancel := w.inbox.waiting(left, time.Hour)
+		<-waiting.Done()
+		cancel()
+		last = left.Err() != nil
+		w.inbox.drain()
+	}
+	for len(w.tasks) > 0 {
+		w.drop(w.tasks[0].number)
+	}
+	w.helpers.Wait()
+}
