@@ -1,0 +1,109 @@
+package stream
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// A row of Delay is one record:
+//
+//	key    due time (8) | sequence number (8)
+//	value  the record's key, its value, and the key and value of each header
+//
+// Each field of the value has its length before it, as a varint. -1 is null.
+const delaySuffix = 16
+
+// Delay holds each record back until the time that until returns. It is sent like a timer of Process, and then has that
+// time, or its own if that is later. Records with equal times keep their order.
+func (s *Stream[K, V]) Delay(name string, until func(Record[K, V]) time.Time) *Stream[K, V] {
+	s.app.check(until != nil, "Delay %s: the function is nil", name)
+	out := newStream[K, V](s.app, after("Delay "+name, s.node))
+	store := newStore[K, V](s.app, out.node, name, machine.Store{Kind: "delay", Suffix: delaySuffix, Due: dueAtSuffix})
+	out.node.Keyed = false // any task can hold a record
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		d := &delay[K, V]{rows: store.open(p), clock: p.Clock(out.node), next: out.out.open(p)}
+		p.Keep(store.Store, &d.clock.Seen, &d.clock.Now, &d.sequence)
+		p.Schedule(machine.Schedule{Node: out.node, Table: d.Table, Clock: d.clock, Timers: true, Fire: d.release,
+			Letter: func(r *consumer.Record) { _ = parseDelayed(r, r.Value) }})
+		return func(e event[K, V]) { d.hold(&e, max(indexTime(until(e.record(p))), e.time)) }
+	})
+	return out
+}
+
+// delay is Delay in one task.
+type delay[K comparable, V any] struct {
+	*rows[K, V]
+	clock    *machine.Clock
+	next     func(event[K, V])
+	sequence int64
+	row      []byte
+}
+
+func (d *delay[K, V]) hold(e *event[K, V], due int64) {
+	key, value := d.encode(d.part, e)
+	if d.part.Failed() {
+		return
+	}
+	d.row = appendField(appendField(d.row[:0], key), value)
+	for _, h := range e.headers {
+		d.row = appendField(appendField(d.row, append([]byte{}, h.Key...)), h.Value)
+	}
+	d.clock.Observe(e.time)
+	d.sequence++
+	d.Put(d.withSuffix(nil, due, d.sequence), d.row, e.time)
+}
+
+func (d *delay[K, V]) release(key []byte, due int64) {
+	row, time := d.Get(key)
+	var r consumer.Record
+	if err := parseDelayed(&r, slices.Clone(row)); err != nil {
+		d.part.Fail(consumer.Permanent(fmt.Errorf("a row of %s is no delayed record: %w", d.TopicPartition, err)))
+		return
+	}
+	e := event[K, V]{stamp: stamp{due, r.Headers, r.Key == nil, r.Value == nil}}
+	e.key, _ = d.decodeKey(r.Key)
+	if e.value, _ = d.decodeValue(r.Value); !d.part.Failed() {
+		d.next(e)
+	}
+	if !d.part.Failed() {
+		d.Put(key, nil, time)
+	}
+}
+
+func appendField(dst, field []byte) []byte {
+	if field == nil {
+		return binary.AppendVarint(dst, -1)
+	}
+	return append(binary.AppendVarint(dst, int64(len(field))), field...)
+}
+
+// parseDelayed sets the key, value and headers of r from the value of a row. After an error r is unchanged.
+func parseDelayed(r *consumer.Record, b []byte) error {
+	var fields [][]byte
+	for len(b) > 0 {
+		size, n := binary.Varint(b)
+		if n <= 0 || size < -1 || size > int64(len(b)-n) {
+			return fmt.Errorf("field %d has a wrong length", len(fields))
+		}
+		if b = b[n:]; size < 0 {
+			fields = append(fields, nil)
+		} else {
+			fields, b = append(fields, b[:size:size]), b[size:]
+		}
+	}
+	if len(fields) < 2 || len(fields)%2 != 0 {
+		return errors.New("a field is missing")
+	}
+	r.Key, r.Value = fields[0], fields[1]
+	for header := range slices.Chunk(fields[2:], 2) {
+		r.Headers = append(r.Headers, producer.Header{Key: string(header[0]), Value: header[1]})
+	}
+	return nil
+}

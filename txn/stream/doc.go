@@ -1,0 +1,50 @@
+// Package stream processes topics with state, exactly once: tables, aggregates, windows, joins and timers. It does what
+// Kafka Streams does, as a Go library.
+//
+//	app := stream.New("wordcount")
+//	lines := stream.From[string, string](app, "lines")
+//	words := stream.Map(lines, func(r stream.Record[string, string], emit func(string)) error {
+//		for word := range strings.FieldsSeq(r.Value) {
+//			emit(word)
+//		}
+//		return nil
+//	})
+//	stream.KeyBy(words, "words", strings.ToLower).Count("counts").Changes().To("word-counts")
+//	return app.Run(ctx, cl)
+//
+// Start the program several times to share the work. Package fakebroker/streamtest tests an App in virtual time.
+//
+// # Operators
+//
+//	without state   From, To, Map, Filter, Merge, KeyBy, Repartition
+//	tables          Table, Count, Fold, Regroup; Changes and View read them
+//	windows         Window, Sessions
+//	joins           Join (stream and table), JoinWithin (two streams), JoinTables
+//	timers          Process, Delay
+//
+// # What to know
+//
+//   - Results, state and input offsets are committed in one transaction, every 100 ms. Read the results with
+//     consumer.ReadCommitted. The brokers need version 2.5.
+//   - After an abort your functions get the same records again. So their calls to other systems must be idempotent.
+//     With several Workers they also run concurrently, for different keys.
+//   - The name of an operator names its state, which is in the topic APP-NAME-changelog. Keep the names when the program
+//     changes.
+//   - Formats follow types. string and []byte are raw. Integers and float64 are big endian, as in Java; int has 8 bytes.
+//     All else is JSON. Codec sets another format.
+//   - Time is event time: the highest timestamp that an operator has seen in its partition. After a repartition it also
+//     waits for the slowest task upstream, so a backlog gives the same windows as a live run.
+//   - A null value (a tombstone) deletes a row of a Table. Map and Process see it as Record.Null. Aggregates, windows,
+//     joins of streams and KeyBy skip it. Operators with state skip records with a null key, and count them.
+//
+// # Errors
+//
+// Run checks the description and the topics first, and retries temporary failures of Kafka. A record that cannot be
+// decoded, or whose handler returns consumer.Permanent, goes to the DeadLetter topic. After consumer.Unavailable the task
+// waits and tries again. Any other error of a handler ends Run, and names the record.
+//
+// # Manual
+//
+// In the repository, client/docs/streams.md is the guide, and compares with Kafka Streams. client/docs/streams-operating.md
+// has scaling, upgrades and the formats of the internal topics.
+package stream

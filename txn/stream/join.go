@@ -1,0 +1,65 @@
+package stream
+
+import "github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+
+// Join gives f each value with the row of its key, or nil. If f returns false, there is no result. So one function makes
+// an inner or a left join. It skips null values. A change of the table sends no result.
+//
+// Both sides must be co-partitioned: they need the same number of partitions, and the same partitioner. Run checks that.
+// Their records are taken in the order of their times, so a record sees the row as it was then. For a table that all
+// tasks need, call Get of a consumer.Table in Map.
+func Join[K comparable, V, T, R any](s *Stream[K, V], t *Table[K, T], f func(V, *T) (R, bool)) *Stream[K, R] {
+	s.app.check(f != nil, "Join with %s: the function is nil", t.store.Name)
+	out := newStream[K, R](s.app, after("Join with "+t.store.Name, s.node, t.node))
+	out.node.Keyed, out.node.Lookup = true, t.node
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		table, next := t.store.open(p), out.out.open(p)
+		return func(e event[K, V]) {
+			if e.null {
+				return
+			}
+			if row, _ := table.lookUp(e.key, e.noKey); !p.Failed() {
+				if result, ok := f(e.value, row); ok {
+					next(event[K, R]{e.key, result, e.stamp})
+				}
+			}
+		}
+	})
+	return out
+}
+
+// JoinTables has a row for each key of either table for which f returns true. A missing side is nil. So one function
+// makes an inner, a left or an outer join. The tables must be co-partitioned, as for Join.
+func JoinTables[K comparable, A, B, R any](a *Table[K, A], b *Table[K, B], name string, f func(*A, *B) (R, bool)) *Table[K, R] {
+	a.app.check(f != nil, "JoinTables %s: the function is nil", name)
+	out := newTable[K, R](a.app, after("JoinTables "+name, a.node, b.node), name)
+	joinSide(a, b, out, f)
+	joinSide(b, a, out, func(b *B, a *A) (R, bool) { return f(a, b) })
+	return out
+}
+
+// joinSide updates out when this changes.
+func joinSide[K comparable, A, B, R any](this *Table[K, A], other *Table[K, B], out *Table[K, R], f func(*A, *B) (R, bool)) {
+	this.out.subscribe(func(p *machine.Part) func(change[K, A]) {
+		others, w := other.store.open(p), out.writer(p)
+		return func(c change[K, A]) {
+			var mine *A
+			if !c.null {
+				mine = new(c.value)
+			}
+			theirs, time := others.lookUp(c.key, false)
+			key := w.keyOf(c.key, false)
+			if key == nil || p.Failed() {
+				return
+			}
+			e := event[K, R]{key: c.key, stamp: stamp{time: max(c.time, time), headers: c.headers, null: true}}
+			if mine != nil || theirs != nil {
+				if result, ok := f(mine, theirs); ok {
+					e.value, e.null = result, false
+				}
+			}
+			old, _ := w.Get(key)
+			w.set(key, old, e)
+		}
+	})
+}

@@ -1,0 +1,178 @@
+package stream
+
+import (
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/format"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// A row of JoinWithin is one record of either side:
+//
+//	key    record's key | side (1) | time (8) | sequence number (8)
+//	value  alone (1) | record's value
+//
+// alone is 1 while the record has had no partner, and f has not got it with nil. Those rows are in lane 0 of the index.
+// The others wait to be deleted, in a lane for each side.
+const joinSuffix = 17
+
+func dueInJoin(suffix, value []byte) (lane int, time int64, ok bool) {
+	if len(value) == 0 || value[0] > 1 || suffix[0] > 1 {
+		return 0, 0, false
+	}
+	if value[0] == 0 {
+		lane = 1 + int(suffix[0])
+	}
+	return lane, number(suffix[1:]), true
+}
+
+// JoinWithin pairs the records of two streams that have the same key, and are at most w.Size apart in time. A pair has the
+// later of the two times. If f returns false, there is no result.
+//
+// f gets a record without a partner once, with nil for the other side, when time has passed it by Size and Grace. So one
+// function makes an inner, a left or an outer join. A record that is later than that is not dropped, but may miss partners.
+// JoinWithin skips null values. The streams must be co-partitioned, as for Join.
+func JoinWithin[K comparable, A, B, R any](a *Stream[K, A], b *Stream[K, B], name string, w Windows, f func(*A, *B) (R, bool)) *Stream[K, R] {
+	app, label := a.app, "JoinWithin "+name
+	span := w.span(app, label)
+	app.check(f != nil, "%s: the function is nil", label)
+	app.check(w.Step == 0 && !w.Updates, "%s: Step and Updates are not for joins", label)
+	out := newStream[K, R](app, after(label, a.node, b.node))
+	left := newStore[K, A](app, out.node, name, machine.Store{Kind: "join", Suffix: joinSuffix, Scanned: true, Due: dueInJoin})
+	right := format.For[B](&app.formats, left.Topic)
+	err := right.Check(true)
+	app.check(err == nil, "%s: %w", label, err)
+	left.Formats += " and " + right.Name
+	open := func(p *machine.Part) *streamJoin[K, A, B, R] {
+		return machine.Once(p, out, func() *streamJoin[K, A, B, R] {
+			j := &streamJoin[K, A, B, R]{rows: left.open(p), span: span, right: right, f: f, next: out.out.open(p)}
+			j.schedule(out.node, left.Store)
+			return j
+		})
+	}
+	a.out.subscribe(func(p *machine.Part) func(event[K, A]) {
+		j := open(p)
+		return func(e event[K, A]) {
+			if j.clock.Observe(e.time); !e.null {
+				j.add(0, e.key, e.stamp, pair[A, B]{a: new(e.value)}, j.encodeValue(e.value))
+			}
+		}
+	})
+	b.out.subscribe(func(p *machine.Part) func(event[K, B]) {
+		j := open(p)
+		return func(e event[K, B]) {
+			if j.clock.Observe(e.time); !e.null {
+				j.add(1, e.key, e.stamp, pair[A, B]{b: new(e.value)}, encode(p, &j.right, &j.valueBuf, e.value))
+			}
+		}
+	})
+	return out
+}
+
+type pair[A, B any] struct {
+	a *A
+	b *B
+}
+
+// streamJoin is JoinWithin in one task. Side 0 is a, and side 1 is b.
+type streamJoin[K comparable, A, B, R any] struct {
+	*rows[K, A]
+	span
+	right format.Codec[B]
+	f     func(*A, *B) (R, bool)
+	next  func(event[K, R])
+
+	clock    *machine.Clock
+	sides    [2]*machine.Clock // each side forgets its records by its own time
+	sequence int64
+
+	partners      []machine.Row
+	from, to, row []byte
+}
+
+// keepFor is how long a side keeps a record. That is what Kafka Streams does.
+func (j *streamJoin[K, A, B, R]) keepFor() int64 { return 2*j.size + j.grace }
+
+// waitFor is how long a record waits for its first partner.
+func (j *streamJoin[K, A, B, R]) waitFor() int64 { return j.size + j.grace + 1 }
+
+func (j *streamJoin[K, A, B, R]) schedule(n *machine.Node, s *machine.Store) {
+	p := j.part
+	j.clock, j.sides = p.Clock(n), [2]*machine.Clock{p.Clock(n), p.Clock(n)}
+	p.Keep(s, &j.clock.Seen, &j.clock.Now, &j.sides[0].Seen, &j.sides[0].Now, &j.sides[1].Seen, &j.sides[1].Now, &j.sequence)
+	p.Schedule(machine.Schedule{Node: n, Table: j.Table, Clock: j.clock, Delay: j.waitFor(), Idle: j.idle, Fire: j.staysAlone,
+		Letter: func(r *consumer.Record) { r.Value = r.Value[1:] }})
+	for side, clock := range j.sides {
+		p.Schedule(machine.Schedule{Node: n, Table: j.Table, Lane: 1 + side, Clock: clock, Delay: j.keepFor(), Idle: j.idle, Silent: true,
+			Fire: func(key []byte, time int64) { j.Put(key, nil, time) }})
+	}
+}
+
+// send calls f, and passes its result on.
+func (j *streamJoin[K, A, B, R]) send(key K, s stamp, both pair[A, B]) {
+	if j.part.Failed() {
+		return
+	}
+	if result, ok := j.f(both.a, both.b); ok {
+		j.next(event[K, R]{key, result, s})
+	}
+}
+
+// with returns a pair with one side set to a stored value.
+func (j *streamJoin[K, A, B, R]) with(both pair[A, B], side byte, stored []byte) pair[A, B] {
+	if side == 0 {
+		v, _ := j.decodeValue(stored[1:])
+		both.a = &v
+	} else {
+		v, _ := load(j.part, &j.right, stored[1:])
+		both.b = &v
+	}
+	return both
+}
+
+func (j *streamJoin[K, A, B, R]) put(key []byte, alone bool, value []byte, time int64) {
+	if j.row = append(append(j.row[:0], 0), value...); alone {
+		j.row[0] = 1
+	}
+	if !j.part.Failed() {
+		j.Put(key, j.row, time)
+	}
+}
+
+func (j *streamJoin[K, A, B, R]) add(side byte, k K, s stamp, mine pair[A, B], value []byte) {
+	key := j.encodeKey(k, s.noKey)
+	if key == nil || value == nil { // it can have no partner
+		if value != nil {
+			j.send(k, s, mine)
+		}
+		return
+	}
+	j.sides[side].Observe(s.time)
+	other := 1 - side
+	j.from = appendNumbers(append(j.from[:0], other), max(s.time-j.size, j.sides[other].Now-j.keepFor()+1, 0))
+	j.to = appendNumbers(append(j.to[:0], other), s.time+j.size+1)
+	j.partners = j.partners[:0]
+	if string(j.from) < string(j.to) {
+		j.partners = j.Scan(j.partners, key, j.from, j.to)
+	}
+	for _, row := range j.partners {
+		time := number(row.Suffix[1:])
+		j.send(k, stamp{time: max(s.time, time), headers: s.headers}, j.with(mine, other, row.Value))
+		if row.Value[0] == 1 {
+			j.rowKey = append(j.withSuffix(key), row.Suffix...)
+			j.put(j.rowKey, false, row.Value[1:], time)
+		}
+	}
+	j.sequence++
+	j.rowKey = appendNumbers(append(j.withSuffix(key), side), s.time, j.sequence)
+	j.put(j.rowKey, len(j.partners) == 0, value, s.time)
+}
+
+// staysAlone handles a record whose time for a partner is over.
+func (j *streamJoin[K, A, B, R]) staysAlone(key []byte, time int64) {
+	cut := len(key) - joinSuffix
+	stored, _ := j.Get(key)
+	if k, ok := j.decodeKey(key[:cut]); ok && stored != nil {
+		j.send(k, stamp{time: time}, j.with(pair[A, B]{}, key[cut], stored))
+		j.put(key, false, stored[1:], time)
+	}
+}

@@ -1,0 +1,123 @@
+package stream
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/format"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/run"
+)
+
+// Option changes an App. A later option wins over an earlier one.
+type Option func(*config)
+
+type config struct {
+	run        run.Config
+	formats    format.Set
+	times      []eventTime
+	deadLetter string
+	problems   []error // mistakes in the description, for Run
+}
+
+type eventTime struct {
+	of   reflect.Type
+	f    any // a func(T) time.Time
+	used bool
+}
+
+func (c *config) check(ok bool, format string, args ...any) {
+	if !ok {
+		c.problems = append(c.problems, fmt.Errorf(format, args...))
+	}
+}
+
+// Codec sets the format of keys and values of type T, in place of the default. With topics, it holds only for them;
+// internal topics may be among them. The decoder is not called for null.
+//
+//	stream.Codec(encode, orders.Decode, "orders") // of package avroserde
+func Codec[T any](e producer.Encoder[T], d consumer.Decoder[T], topics ...string) Option {
+	return func(c *config) {
+		if c.check(e != nil && d != nil, "Codec of %v: the encoder or the decoder is nil", reflect.TypeFor[T]()); e != nil && d != nil {
+			format.Add(&c.formats, e, d, topics)
+		}
+	}
+}
+
+// EventTime takes the time of records from their values, for the topics that From reads as T. By default it is the
+// record's timestamp. A time before 1970, or more than an hour ahead of the clock, fails the record: it would close all
+// windows, and brokers refuse it.
+func EventTime[T any](f func(T) time.Time) Option {
+	return func(c *config) {
+		of := reflect.TypeFor[T]()
+		c.check(f != nil, "EventTime of %v: the function is nil", of)
+		c.times = append(slices.DeleteFunc(c.times, func(t eventTime) bool { return t.of == of }), eventTime{of: of, f: f})
+	}
+}
+
+// DeadLetter names the dead-letter topic (DLQ) for records that cannot be decoded, fail with consumer.Permanent, or come
+// too late for their window. Without it, late records are counted and logged, and the others end Run.
+//
+// A dead letter is the record as its stage has read it, from an input or a repartition topic. It is part of the
+// transaction, and has the headers of consumer.DeadLetter. A failed record has no other effect. For a timer or a window
+// that fails, the dead letter has the key and the stored value, and names no topic.
+func DeadLetter(topic string) Option { return func(c *config) { c.deadLetter = topic } }
+
+// CommitEvery sets the length of a transaction (100 ms). Each repartition delays results by as much. Longer transactions
+// write fewer records to the changelogs.
+func CommitEvery(d time.Duration) Option {
+	return func(c *config) {
+		c.check(d > 0, "CommitEvery is %s, and must be positive", d)
+		c.run.CommitEvery = d
+	}
+}
+
+// Workers sets how many goroutines process records (1). Each is a member of the group. Workers beyond the number of
+// tasks are idle.
+func Workers(n int) Option {
+	return func(c *config) {
+		c.check(n > 0, "Workers is %d, and must be at least 1", n)
+		c.run.Workers = n
+	}
+}
+
+// Warm keeps a standby copy of the state of all tasks, so that this process takes any of them over at once.
+func Warm() Option { return func(c *config) { c.run.Warm = true } }
+
+// OnDisk keeps the state in a Store instead of memory. After a restart, only the ends of the changelogs are read. The
+// module txn/stream/pebblestore has a Store. Close it after Run has returned.
+func OnDisk(s Store) Option {
+	return func(c *config) {
+		c.check(s != nil, "OnDisk: the Store is nil")
+		c.run.Disk = s
+	}
+}
+
+// Group gives options to the membership of each worker, such as groupmember.InstanceID. The second worker's id ends with
+// "-2", and so on. The App sets the group, the topics and the listener.
+func Group(opts ...groupmember.Option) Option {
+	return func(c *config) { c.run.Group = append(c.run.Group, opts...) }
+}
+
+// Session gives options to the transactions and their producer, such as txn.Producer(producer.Compression(producer.LZ4)).
+// The default of txn.TransactionTimeout is 10 s here.
+func Session(opts ...txn.Option) Option {
+	return func(c *config) { c.run.Session = append(c.run.Session, opts...) }
+}
+
+// Store is an ordered map of bytes, for OnDisk. It must be safe for concurrent use. Several applications may share one.
+// It gets only committed state, which can be restored from the changelogs, so it need not sync.
+type Store interface {
+	// Get returns a copy of the value, or nil if there is no such key.
+	Get(key []byte) ([]byte, error)
+	// Scan yields the keys from one up to but not including the other, in order, until yield returns false. The slices
+	// need to be valid only during the call of yield.
+	Scan(from, to []byte, yield func(key, value []byte) bool) error
+	// Apply writes all rows or none. A nil value deletes. A crash may lose the last calls, but no earlier ones.
+	Apply(rows map[string][]byte) error
+}

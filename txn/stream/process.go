@@ -1,0 +1,147 @@
+package stream
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// State is what Process keeps for one key. The zero State takes no room.
+type State[S any] struct {
+	Value S
+	// Wake is the key's timer: when to call the function again, without a record. Zero is never. It has a precision of
+	// milliseconds.
+	Wake time.Time
+	// Woke means that this is that call. Wake is zero again, and the Record has only the Key and the timer's Time.
+	Woke bool
+}
+
+// Process is Map with a state and a timer for each key. f changes s as it needs, and must not keep the pointer.
+//
+// A timer fires when event time reaches it, before the record that moves the time. It also fires by the clock, once all
+// inputs are caught up. So a replay sees a payment before its reminder is due. Results of a timer have its time. If a
+// timer sets Wake to its own time or an earlier one, that counts as a millisecond later.
+//
+// Timers are stored in the topic APP-NAME-timers-changelog, and fire exactly once.
+func Process[K comparable, V, S, R any](s *Stream[K, V], name string, f func(r Record[K, V], s *State[S], emit func(R)) error) *Stream[K, R] {
+	a := s.app
+	a.check(f != nil, "Process %s: the function is nil", name)
+	out := newStream[K, R](a, after("Process "+name, s.node))
+	values := newStore[K, S](a, out.node, name, machine.Store{Kind: "process"})
+	timers := &machine.Store{Name: name + "-timers", Topic: machine.ChangelogOf(a.name, name+"-timers"), Kind: "timers",
+		Formats: values.formats.key.Name + ", int64", Due: dueAtValue}
+	out.node.Stores, out.node.Timed = append(out.node.Stores, timers), true
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		o := &process[K, V, S, R]{rows: values.open(p), timers: p.Table(timers), clock: p.Clock(out.node), f: f}
+		o.emitter, o.empty = emitter[K, R]{part: p, next: out.out.open(p)}, o.value.Empty()
+		o.emit = o.emitter.emit
+		p.Keep(timers, &o.clock.Seen, &o.clock.Now)
+		o.schedule = p.Schedule(machine.Schedule{Node: out.node, Table: o.timers, Clock: o.clock, Timers: true, Fire: o.wake,
+			Letter: func(r *consumer.Record) { r.Value, _ = o.Get(r.Key) }})
+		return o.receive
+	})
+	return out
+}
+
+// dueAtValue orders rows by their value, which is a time.
+func dueAtValue(_, value []byte) (lane int, time int64, ok bool) {
+	if len(value) != 8 {
+		return 0, 0, false
+	}
+	return 0, number(value), true
+}
+
+// process is Process in one task.
+type process[K comparable, V, S, R any] struct {
+	*rows[K, S]
+	timers   *machine.Table
+	clock    *machine.Clock
+	schedule *machine.Schedule
+	f        func(Record[K, V], *State[S], func(R)) error
+	emitter  emitter[K, R]
+	emit     func(R)
+	empty    [][]byte // values that need no row
+
+	state State[S]
+	timer []byte
+}
+
+// timerOf returns the timer of a key, or -1.
+func (o *process[K, V, S, R]) timerOf(key []byte) int64 {
+	if value, _ := o.timers.Get(key); value != nil {
+		return number(value)
+	}
+	return -1
+}
+
+func (o *process[K, V, S, R]) receive(e event[K, V]) {
+	key := o.keyOf(e.key, e.noKey)
+	if key == nil {
+		return
+	}
+	o.clock.Observe(e.time)
+	o.schedule.FireDue()
+	// The key's own timer comes first in any case: also if time waits for another task, or other timers for a commit.
+	timer := o.timerOf(key)
+	for ; timer >= 0 && timer <= e.time && !o.part.Failed(); timer = o.timerOf(key) {
+		o.schedule.FireRow(key, timer)
+	}
+	o.call(key, &e, timer, false)
+}
+
+func (o *process[K, V, S, R]) wake(key []byte, timer int64) {
+	if k, ok := o.decodeKey(key); ok {
+		o.call(key, &event[K, V]{key: k, stamp: stamp{time: timer}}, timer, true)
+	}
+}
+
+// call calls the handler, and stores what it has changed.
+func (o *process[K, V, S, R]) call(key []byte, e *event[K, V], timer int64, woke bool) {
+	old, _ := o.Get(key)
+	v, ok := o.decodeValue(old)
+	if !ok {
+		return
+	}
+	if o.state = (State[S]{Value: v, Woke: woke}); timer >= 0 && !woke {
+		o.state.Wake = time.UnixMilli(timer)
+	}
+	o.emitter.key, o.emitter.stamp, o.emitter.active = e.key, e.withValue(), true
+	o.part.Fail(o.f(e.record(o.part), &o.state, o.emit))
+	if o.emitter.active = false; o.part.Failed() {
+		return
+	}
+	value := o.encodeValue(o.state.Value)
+	if o.part.Failed() {
+		return
+	}
+	if slices.ContainsFunc(o.empty, func(empty []byte) bool { return bytes.Equal(empty, value) }) {
+		value = nil
+	}
+	if (value == nil) != (old == nil) || !bytes.Equal(value, old) {
+		o.Put(key, value, e.time)
+	}
+	switch next := indexTime(o.state.Wake); {
+	case o.state.Wake.IsZero():
+		o.timers.Put(key, nil, e.time)
+	case woke:
+		o.setTimer(key, max(next, timer+1), e.time)
+	case next != timer:
+		o.setTimer(key, next, e.time)
+	}
+}
+
+func (o *process[K, V, S, R]) setTimer(key []byte, timer, time int64) {
+	o.timer = appendNumbers(o.timer[:0], timer)
+	o.timers.Put(key, o.timer, time)
+}
+
+// indexTime returns a time in the range of an index.
+func indexTime(t time.Time) int64 {
+	if t.Unix() >= machine.MaxTime/1000 {
+		return machine.MaxTime - 1
+	}
+	return max(t.UnixMilli(), 0)
+}

@@ -1,0 +1,102 @@
+package stream
+
+import (
+	"encoding/binary"
+
+	"github.com/ottla-kafka/ottla/txn/stream/internal/format"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// store is the state of an operator, with the formats of its changelog.
+type store[K comparable, V any] struct {
+	*machine.Store
+	formats formats[K, V]
+}
+
+// newStore gives a node a store. spec has all but the names.
+func newStore[K comparable, V any](a *App, n *machine.Node, name string, spec machine.Store) store[K, V] {
+	a.check(name != "", "%s: the name is empty", n.Label)
+	spec.Name, spec.Topic = name, machine.ChangelogOf(a.name, name)
+	f := formatsOf[K, V](a, spec.Topic)
+	spec.Formats = f.String()
+	err := f.check(true)
+	a.check(err == nil, "%s: %w", n.Label, err)
+	n.Stores, n.Keyed, n.Timed = append(n.Stores, &spec), true, n.Timed || spec.Due != nil
+	return store[K, V]{&spec, f}
+}
+
+// rows is an operator's access to the partition of a store. After an error, the part has failed.
+type rows[K comparable, V any] struct {
+	*machine.Table
+	formats[K, V]
+	part   *machine.Part
+	rowKey []byte
+}
+
+func (s store[K, V]) open(p *machine.Part) *rows[K, V] {
+	return &rows[K, V]{Table: p.Table(s.Store), formats: s.formats, part: p}
+}
+
+// encodeKey returns the bytes of a key, valid until the next call. It returns nil for a null key.
+func (r *rows[K, V]) encodeKey(key K, null bool) []byte {
+	if null {
+		return nil
+	}
+	return encode(r.part, &r.key, &r.keyBuf, key)
+}
+
+// keyOf is encodeKey, and counts a null key.
+func (r *rows[K, V]) keyOf(key K, null bool) []byte {
+	b := r.encodeKey(key, null)
+	if b == nil && !r.part.Failed() {
+		r.part.NoKey()
+	}
+	return b
+}
+
+// withSuffix returns the key of a row: that of the record, and numbers of 8 bytes. It is valid until the next call.
+func (r *rows[K, V]) withSuffix(key []byte, numbers ...int64) []byte {
+	r.rowKey = appendNumbers(append(r.rowKey[:0], key...), numbers...)
+	return r.rowKey
+}
+
+func appendNumbers(b []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		b = binary.BigEndian.AppendUint64(b, uint64(n))
+	}
+	return b
+}
+
+// number reads the first 8 bytes.
+func number[T string | []byte](b T) (n int64) {
+	for i := range 8 {
+		n = n<<8 | int64(b[i])
+	}
+	return n
+}
+
+func (r *rows[K, V]) encodeValue(v V) []byte { return encode(r.part, &r.value, &r.valueBuf, v) }
+
+// load decodes what was stored. nil is the zero T.
+func load[T any](p *machine.Part, c *format.Codec[T], data []byte) (v T, ok bool) {
+	if data == nil {
+		return v, !p.Failed()
+	}
+	v, err := c.Load(data)
+	p.Fail(err)
+	return v, !p.Failed()
+}
+
+func (r *rows[K, V]) decodeValue(data []byte) (V, bool) { return load(r.part, &r.value, data) }
+func (r *rows[K, V]) decodeKey(data []byte) (K, bool)   { return load(r.part, &r.key, data) }
+
+// lookUp returns the row of a key and its time, or nil.
+func (r *rows[K, V]) lookUp(key K, null bool) (*V, int64) {
+	if b := r.encodeKey(key, null); b != nil {
+		if data, time := r.Get(b); data != nil {
+			v, _ := r.decodeValue(data)
+			return &v, time
+		}
+	}
+	return nil, 0
+}

@@ -1,0 +1,96 @@
+package stream
+
+import (
+	"slices"
+
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// sessionSuffix follows the key in the changelog of Sessions: the end (8) and the start (8), as in Kafka Streams.
+const sessionSuffix = 16
+
+// Sessions is Fold for each run of a key's records that are at most w.Size apart. A session lasts from its first to its
+// last record. It closes when the operator's time passes its end plus Size and Grace, and then sends its result, with the
+// time of its end.
+//
+// When a record connects two sessions, merge gets the older one first, and add then gets the record. With Updates, each
+// session that a record extends or merges first gets a null result, whose Value still has its bounds.
+func Sessions[K comparable, V, A any](s *Stream[K, V], name string, w Windows, add func(A, V) A, merge func(A, A) A) *Stream[K, Windowed[A]] {
+	a, label := s.app, "Sessions "+name
+	span := w.span(a, label)
+	a.check(add != nil && merge != nil, "%s: a function is nil", label)
+	a.check(w.Step == 0, "%s: Step is only for Window", label)
+	out := newStream[K, Windowed[A]](a, after(label, s.node))
+	store := newStore[K, A](a, out.node, name, machine.Store{Kind: "sessions", Suffix: sessionSuffix, Scanned: true, Due: dueAtSuffix})
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		r := &sessionRows[K, A]{windowRows: openWindows(p, out, store, span, span.size+span.grace+1, sessionBounds[[]byte]), merge: merge}
+		return func(e event[K, V]) {
+			if !e.null {
+				r.addToSession(e.key, e.stamp, func(sum A) A { return add(sum, e.value) })
+			}
+		}
+	})
+	return out
+}
+
+func sessionBounds[T string | []byte](suffix T) (start, end int64) {
+	return number(suffix[8:]), number(suffix)
+}
+
+type sessionRows[K comparable, A any] struct {
+	*windowRows[K, A]
+	merge func(A, A) A
+	near  []machine.Row
+	from  []byte
+}
+
+// anySuffix is above all suffixes that begin with a time.
+var anySuffix = []byte{0xff}
+
+func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
+	key := r.keyOf(k, s.noKey)
+	if key == nil {
+		return
+	}
+	r.clock.Observe(s.time)
+	oldestOpen := r.clock.Now - r.size - r.grace // of the ends
+	r.from = appendNumbers(r.from[:0], max(s.time-r.size, oldestOpen, 0))
+	r.near = slices.DeleteFunc(r.Scan(r.near[:0], key, r.from, anySuffix), func(row machine.Row) bool {
+		start, _ := sessionBounds(row.Suffix)
+		return start > s.time+r.size
+	})
+	if len(r.near) == 0 && s.time < oldestOpen {
+		r.part.Late(r.node, s.time, r.clock.Now)
+		return
+	}
+	var sum A
+	start, end := s.time, s.time
+	for i, row := range r.near {
+		v, ok := r.decodeValue(row.Value)
+		if !ok {
+			return
+		}
+		if i > 0 {
+			v = r.merge(sum, v)
+		}
+		first, last := sessionBounds(row.Suffix)
+		sum, start, end = v, min(start, first), max(end, last)
+	}
+	sum = add(sum)
+	value := r.encodeValue(sum)
+	for _, row := range r.near {
+		first, last := sessionBounds(row.Suffix)
+		if r.part.Failed() || start == end { // a single instant is simply replaced
+			break
+		}
+		if r.Put(r.withSuffix(key, last, first), nil, last); r.updates {
+			r.next(event[K, Windowed[A]]{k, windowed(first, last, *new(A)), stamp{time: last, headers: s.headers, null: true}})
+		}
+	}
+	if r.part.Failed() {
+		return
+	}
+	if r.Put(r.withSuffix(key, end, start), value, end); r.updates {
+		r.next(event[K, Windowed[A]]{k, windowed(start, end, sum), stamp{time: end, headers: s.headers, null: value == nil}})
+	}
+}

@@ -1,0 +1,153 @@
+package stream
+
+import (
+	"context"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// Record is one record of a Stream. Do not change what its fields point to: other operators may get it, too.
+type Record[K comparable, V any] struct {
+	Key     K // the zero K for a null key
+	Value   V
+	Null    bool // the value is null, which deletes a row
+	Time    time.Time
+	Headers consumer.Headers
+
+	part *machine.Part
+}
+
+// Context returns the context for calls to other systems. It ends with that of Run, and when the transaction can only
+// be aborted. Call Context before the handler returns, from its goroutine.
+func (r Record[K, V]) Context() context.Context {
+	if r.part == nil {
+		return context.Background()
+	}
+	return r.part.Env().(interface{ Context() context.Context }).Context()
+}
+
+// event is a record on its way through the operators of a task.
+type event[K comparable, V any] struct {
+	key   K
+	value V
+	stamp
+}
+
+// stamp is what a result keeps of its record, besides the key.
+type stamp struct {
+	time        int64
+	headers     consumer.Headers
+	noKey, null bool
+}
+
+func (e *event[K, V]) record(p *machine.Part) Record[K, V] {
+	return Record[K, V]{e.key, e.value, e.null, time.UnixMilli(e.time), e.headers, p}
+}
+
+// withValue returns the stamp of a result that is not null.
+func (s stamp) withValue() stamp {
+	s.null = false
+	return s
+}
+
+// outlet is the operators that follow a node. They are built anew for each task.
+type outlet[E any] struct {
+	builders []func(*machine.Part) func(E)
+}
+
+func (o *outlet[E]) subscribe(build func(*machine.Part) func(E)) {
+	o.builders = append(o.builders, build)
+}
+
+// open returns the function that passes an event to all of them.
+func (o *outlet[E]) open(p *machine.Part) func(E) {
+	return machine.Once(p, o, func() func(E) {
+		var next []func(E)
+		for _, build := range o.builders {
+			next = append(next, build(p))
+		}
+		if len(next) == 1 {
+			return next[0]
+		}
+		return func(e E) {
+			for i := 0; i < len(next) && !p.Failed(); i++ {
+				next[i](e)
+			}
+		}
+	})
+}
+
+// Stream is a sequence of records, partitioned by key. Any number of operators may read one stream.
+type Stream[K comparable, V any] struct {
+	app  *App
+	node *machine.Node
+	out  outlet[event[K, V]]
+}
+
+func newStream[K comparable, V any](a *App, n *machine.Node) *Stream[K, V] {
+	return &Stream[K, V]{app: a, node: a.add(n)}
+}
+
+func after(label string, parents ...*machine.Node) *machine.Node {
+	return &machine.Node{Label: label, Parents: parents}
+}
+
+// emitter gives results the key, time and headers of a record.
+type emitter[K comparable, R any] struct {
+	part   *machine.Part
+	next   func(event[K, R])
+	key    K
+	stamp  stamp
+	active bool
+}
+
+func (m *emitter[K, R]) emit(v R) {
+	if !m.active {
+		panic("stream: emit was called after its handler had returned")
+	}
+	if !m.part.Failed() {
+		m.next(event[K, R]{m.key, v, m.stamp})
+	}
+}
+
+// Map calls f for each record, which emits any number of values. They keep the record's key, time and headers. Call emit
+// only before f returns, from its goroutine.
+func Map[K comparable, V, R any](s *Stream[K, V], f func(r Record[K, V], emit func(R)) error) *Stream[K, R] {
+	s.app.check(f != nil, "Map: the function is nil")
+	out := newStream[K, R](s.app, after("Map", s.node))
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		m := &emitter[K, R]{part: p, next: out.out.open(p)}
+		emit := m.emit
+		return func(e event[K, V]) {
+			m.key, m.stamp, m.active = e.key, e.withValue(), true
+			p.Fail(f(e.record(p), emit))
+			m.active = false
+		}
+	})
+	return out
+}
+
+// Filter keeps the records whose value f accepts. It also keeps null values, so that they still delete rows.
+func (s *Stream[K, V]) Filter(f func(V) bool) *Stream[K, V] {
+	s.app.check(f != nil, "Filter: the function is nil")
+	out := newStream[K, V](s.app, after("Filter", s.node))
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		next := out.out.open(p)
+		return func(e event[K, V]) {
+			if e.null || f(e.value) {
+				next(e)
+			}
+		}
+	})
+	return out
+}
+
+// Merge has the records of both streams. If state follows, they must be co-partitioned, as for Join.
+func (s *Stream[K, V]) Merge(other *Stream[K, V]) *Stream[K, V] {
+	out := newStream[K, V](s.app, after("Merge", s.node, other.node))
+	s.out.subscribe(out.out.open)
+	other.out.subscribe(out.out.open)
+	return out
+}

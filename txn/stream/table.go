@@ -1,0 +1,142 @@
+package stream
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/run"
+)
+
+// Table has a row for each key: its newest value, or an aggregate. Each task has the rows of its partition.
+type Table[K comparable, V any] struct {
+	app      *App
+	node     *machine.Node
+	store    store[K, V]
+	out      outlet[change[K, V]]
+	wantsOld bool
+}
+
+// change is a new value of a row. It is null if the row was deleted.
+type change[K comparable, V any] struct {
+	event[K, V]
+	old *V // nil if there was no row, or no operator wants it
+}
+
+func newTable[K comparable, V any](a *App, n *machine.Node, name string) *Table[K, V] {
+	return &Table[K, V]{app: a, node: a.add(n), store: newStore[K, V](a, n, name, machine.Store{Kind: "table"})}
+}
+
+// tableWriter changes the rows of a table in one task.
+type tableWriter[K comparable, V any] struct {
+	*rows[K, V]
+	wantsOld bool
+	next     func(change[K, V])
+}
+
+func (t *Table[K, V]) writer(p *machine.Part) *tableWriter[K, V] {
+	return &tableWriter[K, V]{t.store.open(p), t.wantsOld, t.out.open(p)}
+}
+
+// set replaces the row of key, whose value was old, and passes the change on.
+func (w *tableWriter[K, V]) set(key, old []byte, e event[K, V]) {
+	var value []byte
+	if !e.null {
+		value = w.encodeValue(e.value)
+	}
+	c := change[K, V]{event: e}
+	if c.null = value == nil; c.null && old == nil {
+		return
+	}
+	if w.wantsOld && old != nil {
+		v, _ := w.decodeValue(old)
+		c.old = &v
+	}
+	if !w.part.Failed() {
+		w.Put(key, value, e.time)
+		w.next(c)
+	}
+}
+
+// update replaces a row by what f makes of it. The row's time never goes back.
+func (w *tableWriter[K, V]) update(k K, s stamp, f func(V) V) {
+	key := w.keyOf(k, s.noKey)
+	if key == nil {
+		return
+	}
+	old, time := w.Get(key)
+	if v, ok := w.decodeValue(old); ok {
+		w.set(key, old, event[K, V]{k, f(v), stamp{time: max(s.time, time), headers: s.headers}})
+	}
+}
+
+// Table keeps the newest value of each key: that of the last record, whatever its time. A null value deletes the row.
+func (s *Stream[K, V]) Table(name string) *Table[K, V] {
+	t := newTable[K, V](s.app, after("Table "+name, s.node), name)
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		w := t.writer(p)
+		return func(e event[K, V]) {
+			if key := w.keyOf(e.key, e.noKey); key != nil {
+				old, _ := w.Get(key)
+				w.set(key, old, e)
+			}
+		}
+	})
+	return t
+}
+
+// Fold adds the values of each key up, beginning with the zero A. If add returns null, such as a nil pointer, the row is
+// deleted.
+func Fold[K comparable, V, A any](s *Stream[K, V], name string, add func(A, V) A) *Table[K, A] {
+	s.app.check(add != nil, "Fold %s: the function is nil", name)
+	return fold(s, "Fold", name, add)
+}
+
+// Count counts the records of each key.
+func (s *Stream[K, V]) Count(name string) *Table[K, int64] {
+	return fold(s, "Count", name, func(n int64, _ V) int64 { return n + 1 })
+}
+
+func fold[K comparable, V, A any](s *Stream[K, V], operator, name string, add func(A, V) A) *Table[K, A] {
+	t := newTable[K, A](s.app, after(operator+" "+name, s.node), name)
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		w := t.writer(p)
+		return func(e event[K, V]) {
+			if !e.null {
+				w.update(e.key, e.stamp, func(a A) A { return add(a, e.value) })
+			}
+		}
+	})
+	return t
+}
+
+// Changes has a record for each change of a row. It is null when the row is deleted.
+func (t *Table[K, V]) Changes() *Stream[K, V] {
+	s := newStream[K, V](t.app, after("Changes", t.node))
+	t.out.subscribe(func(p *machine.Part) func(change[K, V]) {
+		next := s.out.open(p)
+		return func(c change[K, V]) { next(c.event) }
+	})
+	return s
+}
+
+// View reads the committed rows of all tasks into memory, and follows them until you close it. It works in any process,
+// also without Run, so each instance can answer queries for any key. It lags by one transaction.
+//
+// If the changelog does not exist yet, View creates the internal topics, as Run does.
+func (t *Table[K, V]) View(ctx context.Context, cl *client.Client) (*consumer.Table[K, V], error) {
+	plan, err := t.app.plan()
+	if err == nil {
+		var exists bool
+		if exists, err = run.Exists(ctx, cl, t.store.Topic); err == nil && !exists {
+			_, err = run.Prepare(ctx, cl, plan)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("stream: application %q: view of %q: %w", t.app.name, t.store.Name, err)
+	}
+	f := t.store.formats
+	return consumer.NewTable(ctx, cl, t.store.Topic, f.key.Decoder(), f.value.Decoder())
+}

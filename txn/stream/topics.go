@@ -1,0 +1,173 @@
+package stream
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/format"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// formats are those of the keys and values of a topic. Each operator of a task has a copy, with buffers of its own.
+type formats[K comparable, V any] struct {
+	key              format.Codec[K]
+	value            format.Codec[V]
+	keyBuf, valueBuf []byte
+}
+
+func formatsOf[K comparable, V any](a *App, topic string) formats[K, V] {
+	return formats[K, V]{key: format.For[K](&a.formats, topic), value: format.For[V](&a.formats, topic)}
+}
+
+func (f *formats[K, V]) String() string { return f.key.Name + ", " + f.value.Name }
+
+// check reports types that the formats cannot hold. whole is for internal topics, which must give back what was written.
+func (f *formats[K, V]) check(whole bool) error {
+	return errors.Join(f.key.Check(whole), f.value.Check(whole))
+}
+
+// describe makes a node use a topic with these formats.
+func (f *formats[K, V]) describe(n *machine.Node, role machine.Role, topic string) *machine.Node {
+	n.Role, n.Topic, n.KeyFormat, n.Formats = role, topic, f.key.ID, f.String()
+	n.Problem = f.check(role != machine.Source && role != machine.Sink)
+	return n
+}
+
+// encode returns the key and value of an event, valid until the next call. After an error, the part has failed.
+func (f *formats[K, V]) encode(p *machine.Part, e *event[K, V]) (key, value []byte) {
+	if !e.noKey {
+		key = encode(p, &f.key, &f.keyBuf, e.key)
+	}
+	if !e.null {
+		value = encode(p, &f.value, &f.valueBuf, e.value)
+	}
+	return key, value
+}
+
+// encode returns nil for null, and if it fails.
+func encode[T any](p *machine.Part, c *format.Codec[T], buf *[]byte, v T) []byte {
+	b, err := c.Encode(buf, v)
+	if err != nil {
+		p.Fail(consumer.Permanent(err))
+	}
+	return b
+}
+
+// reader is a machine.Reader for a stream.
+type reader[K comparable, V any] struct {
+	formats[K, V]
+	part  *machine.Part
+	time  func(V) time.Time // may be nil
+	next  func(event[K, V])
+	event event[K, V]
+}
+
+// maxAhead is how far an event time may be ahead of the clock. It is the default of message.timestamp.after.max.ms.
+const maxAhead = time.Hour
+
+func (r *reader[K, V]) Decode(in *consumer.Record) (int64, error) {
+	e := &r.event
+	*e = event[K, V]{stamp: stamp{in.Timestamp.UnixMilli(), in.Headers, in.Key == nil, in.Value == nil}}
+	var err error
+	if !e.noKey {
+		if e.key, err = r.key.Decode(in.Headers, in.Key); err != nil {
+			return 0, consumer.Permanent(&consumer.DecodeError{Record: *in, Part: "key", Err: err})
+		}
+	}
+	if !e.null {
+		if e.value, err = r.value.Decode(in.Headers, in.Value); err != nil {
+			return 0, consumer.Permanent(&consumer.DecodeError{Record: *in, Part: "value", Err: err})
+		}
+	}
+	if r.time != nil && !e.null {
+		at := r.time(e.value)
+		if e.time = at.UnixMilli(); e.time < 0 || e.time > r.part.Now()+maxAhead.Milliseconds() {
+			return 0, consumer.Permanent(fmt.Errorf("its EventTime is %s, and must be between 1970 and an hour from now, %s",
+				at.UTC().Format(time.RFC3339), time.UnixMilli(r.part.Now()).Add(maxAhead).UTC().Format(time.RFC3339)))
+		}
+	}
+	if e.time < 0 || e.time > machine.MaxTime {
+		return 0, consumer.Permanent(errors.New("it has no valid timestamp: set EventTime"))
+	}
+	return e.time, nil
+}
+
+func (r *reader[K, V]) Deliver() { r.next(r.event) }
+
+// From reads a topic, with committed records only. A new application reads it from the start.
+func From[K comparable, V any](a *App, topic string) *Stream[K, V] {
+	f := formatsOf[K, V](a, topic)
+	s := newStream[K, V](a, f.describe(after("From "+topic), machine.Source, topic))
+	var timeOf func(V) time.Time
+	for i, t := range a.times {
+		if t.of == reflect.TypeFor[V]() {
+			timeOf, a.times[i].used = t.f.(func(V) time.Time), true
+		}
+	}
+	s.node.Read = func(p *machine.Part) machine.Reader {
+		return &reader[K, V]{formats: f, part: p, time: timeOf, next: s.out.open(p)}
+	}
+	return s
+}
+
+// To writes the records to a topic, with their times as timestamps. The topic must exist.
+func (s *Stream[K, V]) To(topic string) {
+	f := formatsOf[K, V](s.app, topic)
+	s.app.add(f.describe(after("To "+topic, s.node), machine.Sink, topic))
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		f := f
+		return func(e event[K, V]) {
+			key, value := f.encode(p, &e)
+			p.Write(producer.Record{Topic: topic, Key: key, Value: value, Headers: e.headers, Timestamp: time.UnixMilli(e.time)})
+		}
+	})
+}
+
+func (a *App) repartitionTopic(name string) string { return a.name + "-" + name + "-repartition" }
+
+// shuffled returns a stream behind the repartition topic of a name, and the builder of what writes to it.
+func shuffled[K comparable, V any](a *App, n *machine.Node, role machine.Role, name string) (*Stream[K, V], func(*machine.Part) func(event[K, V])) {
+	a.check(name != "", "%s: the name is empty", n.Label)
+	topic := a.repartitionTopic(name)
+	f := formatsOf[K, V](a, topic)
+	s := newStream[K, V](a, f.describe(n, role, topic))
+	n.Read = func(p *machine.Part) machine.Reader { return &reader[K, V]{formats: f, part: p, next: s.out.open(p)} }
+	return s, func(p *machine.Part) func(event[K, V]) {
+		f, shuffle := f, p.Shuffle(n)
+		if shuffle == nil {
+			return s.out.open(p)
+		}
+		return func(e event[K, V]) {
+			key, value := f.encode(p, &e)
+			shuffle.Write(key, value, e.headers, e.time)
+		}
+	}
+}
+
+// KeyBy gives each record a new key. If state follows, the records pass through the topic APP-NAME-repartition. It skips
+// null values.
+func KeyBy[K, N comparable, V any](s *Stream[K, V], name string, key func(V) N) *Stream[N, V] {
+	s.app.check(key != nil, "KeyBy %s: the function is nil", name)
+	out, writer := shuffled[N, V](s.app, after("KeyBy "+name, s.node), machine.Rekey, name)
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		write := writer(p)
+		return func(e event[K, V]) {
+			if !e.null {
+				write(event[N, V]{key(e.value), e.value, stamp{time: e.time, headers: e.headers}})
+			}
+		}
+	})
+	return out
+}
+
+// Repartition sends the records through the topic APP-NAME-repartition, which is partitioned like the other side of a
+// join. Use it for an input with another number of partitions, or another partitioner than Java's.
+func (s *Stream[K, V]) Repartition(name string) *Stream[K, V] {
+	out, writer := shuffled[K, V](s.app, after("Repartition "+name, s.node), machine.Repartition, name)
+	s.out.subscribe(writer)
+	return out
+}

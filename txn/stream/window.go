@@ -1,0 +1,162 @@
+package stream
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+// Windows says how time is cut. All durations are whole milliseconds.
+type Windows struct {
+	// Size is the length of a window. For Sessions it is the gap, and for JoinWithin the distance.
+	Size time.Duration
+	// Step is the time between the starts of hopping windows. Zero is Size, which gives tumbling windows. Only Window
+	// takes it.
+	Step time.Duration
+	// Grace is how long a window waits for records after its end, in event time. Later records are dropped.
+	Grace time.Duration
+	// Idle closes windows while no records come. When all inputs are caught up, time is at most this far behind the
+	// clock. Records that come with an older time are then late. Zero never uses the clock.
+	Idle time.Duration
+	// Updates sends a result for each record, in place of one when the window closes. JoinWithin does not take it.
+	Updates bool
+}
+
+// Windowed is the result of one window. A window of Window excludes its End. A session includes it.
+type Windowed[A any] struct {
+	Start time.Time `json:"start"`
+	End   time.Time `json:"end"`
+	Value A         `json:"value"`
+}
+
+func windowed[A any](start, end int64, v A) Windowed[A] {
+	return Windowed[A]{time.UnixMilli(start).UTC(), time.UnixMilli(end).UTC(), v}
+}
+
+// span is Windows in milliseconds.
+type span struct {
+	size, step, grace, idle int64
+	updates                 bool
+}
+
+// maxOverlap is the most windows that one record may be in.
+const maxOverlap = 10_000
+
+func (w Windows) span(a *App, label string) span {
+	a.check(w.Size > 0, "%s: Size is %s, and must be positive", label, w.Size)
+	for _, d := range [...]struct {
+		name  string
+		value time.Duration
+	}{{"Size", max(w.Size, 0)}, {"Step", w.Step}, {"Grace", w.Grace}, {"Idle", w.Idle}} {
+		a.check(d.value >= 0 && d.value%time.Millisecond == 0,
+			"%s: %s is %s, and must be zero or more whole milliseconds, such as time.Minute", label, d.name, d.value)
+	}
+	s := span{w.Size.Milliseconds(), w.Step.Milliseconds(), w.Grace.Milliseconds(), w.Idle.Milliseconds(), w.Updates}
+	if s.step <= 0 {
+		s.step = max(s.size, 1)
+	}
+	return s
+}
+
+// windowRows is what Window and Sessions have in common, in one task.
+type windowRows[K comparable, A any] struct {
+	*rows[K, A]
+	span
+	node  *machine.Node
+	clock *machine.Clock
+	next  func(event[K, Windowed[A]])
+	// sent is the time up to which Kafka Streams has closed windows, before a takeover. It leaves them in the changelog.
+	sent int64
+}
+
+// openWindows schedules the closing of windows, delay after the time of their rows. bounds reads the suffix of a row's key.
+func openWindows[K comparable, A any](p *machine.Part, out *Stream[K, Windowed[A]], s store[K, A], w span, delay int64,
+	bounds func(suffix []byte) (start, end int64)) *windowRows[K, A] {
+	r := &windowRows[K, A]{rows: s.open(p), span: w, node: out.node, clock: p.Clock(out.node), next: out.out.open(p)}
+	if !p.Keep(s.Store, &r.clock.Seen, &r.clock.Now, &r.sent) {
+		r.clock.Seen, r.clock.Now, r.sent = r.Newest(), r.Newest(), r.Newest()
+	}
+	p.Schedule(machine.Schedule{Node: out.node, Table: r.Table, Clock: r.clock, Delay: delay, Idle: w.idle, Silent: w.updates,
+		Fire: func(key []byte, due int64) {
+			data, time := r.Get(key)
+			if !w.updates && due+delay > r.sent {
+				cut := len(key) - s.Suffix
+				k, _ := r.decodeKey(key[:cut])
+				if v, ok := r.decodeValue(data); ok {
+					start, end := bounds(key[cut:])
+					r.next(event[K, Windowed[A]]{k, windowed(start, end, v), stamp{time: time}})
+				}
+			}
+			if !p.Failed() {
+				r.Put(key, nil, time)
+			}
+		}})
+	return r
+}
+
+// windowSuffix follows the key in the changelog of Window: the start (8), and four zero bytes, as in Kafka Streams.
+const windowSuffix = 12
+
+// dueAtSuffix orders rows by the number with which their suffix begins.
+func dueAtSuffix(suffix, _ []byte) (lane int, time int64, ok bool) { return 0, number(suffix), true }
+
+// Window is Fold for each window of time. Windows start at multiples of Step since 1970. A window closes when the
+// operator's time reaches its end plus Grace, and then sends its result, with the time of its newest record. A window
+// without records sends none.
+//
+// A record whose windows are all closed is late; see DeadLetter.
+func Window[K comparable, V, A any](s *Stream[K, V], name string, w Windows, add func(A, V) A) *Stream[K, Windowed[A]] {
+	a, label := s.app, "Window "+name
+	span := w.span(a, label)
+	a.check(add != nil, "%s: the function is nil", label)
+	a.check(w.Step <= w.Size || w.Size <= 0, "%s: Step (%s) is longer than Size (%s), so some records would be in no window", label, w.Step, w.Size)
+	a.check(span.size/span.step <= maxOverlap, "%s: each record would be in %d windows, and the limit is %d: raise Step",
+		label, span.size/span.step, maxOverlap)
+	out := newStream[K, Windowed[A]](a, after(label, s.node))
+	store := newStore[K, A](a, out.node, name,
+		machine.Store{Kind: fmt.Sprintf("window/%d/%d", span.size, span.step), Suffix: windowSuffix, Due: dueAtSuffix})
+	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+		r := openWindows(p, out, store, span, span.size+span.grace, func(suffix []byte) (start, end int64) {
+			return number(suffix), number(suffix) + span.size
+		})
+		return func(e event[K, V]) {
+			if !e.null {
+				r.addToWindows(e.key, e.stamp, func(sum A) A { return add(sum, e.value) })
+			}
+		}
+	})
+	return out
+}
+
+func (r *windowRows[K, A]) addToWindows(k K, s stamp, add func(A) A) {
+	key := r.keyOf(k, s.noKey)
+	if key == nil {
+		return
+	}
+	r.clock.Observe(s.time)
+	late := true
+	for start := max(s.time-r.size+r.step, 0) / r.step * r.step; start <= s.time; start += r.step {
+		if start+r.size+r.grace <= r.clock.Now {
+			continue
+		}
+		late = false
+		r.rowKey = append(r.withSuffix(key, start), 0, 0, 0, 0)
+		old, time := r.Get(r.rowKey)
+		sum, ok := r.decodeValue(old)
+		if !ok {
+			return
+		}
+		sum, time = add(sum), max(time, s.time)
+		value := r.encodeValue(sum)
+		if r.part.Failed() {
+			return
+		}
+		if r.Put(r.rowKey, value, time); r.updates {
+			r.next(event[K, Windowed[A]]{k, windowed(start, start+r.size, sum), stamp{time: time, headers: s.headers, null: value == nil}})
+		}
+	}
+	if late {
+		r.part.Late(r.node, s.time, r.clock.Now)
+	}
+}
