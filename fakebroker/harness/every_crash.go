@@ -23,7 +23,7 @@ import (
 // It tries each fault at each request that the pipeline sends. The package comment has an example.
 //
 // CheckExactlyOnce checks each run; opts are its options. Group is required: a run ends when the group has committed
-// all records of in. For a queue, use ShareGroup.
+// all records of in. For a queue, use ShareGroup. For a stream.App, whose results may come later, add AwaitOutput.
 //
 // run is one worker from its start to its end. It must use the cluster that it gets, return when ctx ends, and leave no
 // goroutine running. If it returns earlier, it is restarted after 100 ms, as by a supervisor.

@@ -79,6 +79,9 @@ func (c *crashTest) work(ctx context.Context, k *fakebroker.Cluster, l *pipeline
 		time.Sleep(time.Millisecond) // the broker is restarting
 		err = await(limited, group, c.in)
 	}
+	if err == nil && c.opts.output {
+		c.awaitOutput(limited, k) // the check names what is missing
+	}
 	if err == nil {
 		time.Sleep(time.Second) // give a faulty worker time to write duplicates
 	}

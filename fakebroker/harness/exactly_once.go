@@ -72,6 +72,7 @@ type settings struct {
 	queue   string // a share group
 	client  []client.Option
 	points  int
+	output  bool // see AwaitOutput
 }
 
 func options(opts []Option) *settings {
