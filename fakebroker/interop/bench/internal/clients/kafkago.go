@@ -21,15 +21,16 @@ type kafkaGoProducer struct {
 }
 
 func (kafkaGo) Producer(j work.Job, acks *work.Acks) (work.Producer, error) {
+	codecs := map[string]kafka.Compression{"lz4": kafka.Lz4, "zstd": kafka.Zstd, "snappy": kafka.Snappy}
 	w := &kafka.Writer{
 		Addr: kafka.TCP(j.Addr), Transport: &kafka.Transport{TLS: j.TLS()}, Topic: j.Output,
 		RequiredAcks: kafka.RequireAll, Async: j.Kind != work.Send,
 		BatchTimeout: max(j.Linger, time.Millisecond), // also with Defaults: its own would make each Send take a second
-		Compression:  map[string]kafka.Compression{"lz4": kafka.Lz4, "zstd": kafka.Zstd, "snappy": kafka.Snappy}[j.Codec],
+		Compression:  codecs[j.Codec],
 		Completion:   func(batch []kafka.Message, err error) { acks.Add(len(batch), err) },
 	}
-	if !j.Defaults {
-		w.BatchSize, w.BatchBytes = 10_000, 1_000_000
+	if !j.Defaults && j.Kind == work.Produce { // a batch allocates room for BatchSize records, however few come
+		w.BatchSize, w.BatchBytes = min(10_000, work.InFlight/j.Partitions, 1_000_000/j.Size), 1_000_000
 	}
 	if j.Keys != "" {
 		w.Balancer = &kafka.Hash{}
