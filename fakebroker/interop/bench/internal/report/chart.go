@@ -1,13 +1,14 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"html"
 	"slices"
 	"strings"
 )
 
-// The layout of the chart, in pixels. Bars longer than chartLimit are cut.
+// The layout of the chart, in pixels. Bars longer than chartLimit are cut, and marked with ».
 const (
 	chartLeft  = 330
 	chartUnit  = 280 // the length of the ratio 1
@@ -31,7 +32,8 @@ func Chart(rows []Row, results []Result) string {
 		fmt.Fprintf(&b, `<text x="%.0f" y="%d" text-anchor="%s">%s</text>`+"\n", x, y, anchor, html.EscapeString(s))
 	}
 	box := func(from, to float64, y, height int, colour string) {
-		fmt.Fprintf(&b, `<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="%s"/>`+"\n", from, y, to-from, height, colour)
+		fmt.Fprintf(&b, `<rect x="%.1f" y="%d" width="%.1f" height="%d" fill="%s"/>`+"\n",
+			from, y, to-from, height, colour)
 	}
 	y, reference := chartTop, ""
 	for _, c := range compare(rows, results) {
@@ -49,7 +51,7 @@ func Chart(rows []Row, results []Result) string {
 		if g.Figure != CPU {
 			label += " (" + g.Figure.name + ")"
 		}
-		if g.Ratio > 0 && !ratios.within(g.Ratio) {
+		if !ratios.within(cmp.Or(g.Ratio, 1)) {
 			colour = orange
 		}
 		text(chartLeft-8, y+13, "end", label)
@@ -59,19 +61,24 @@ func Chart(rows []Row, results []Result) string {
 		if g.Ratio > 0 {
 			box(x(g.Ratio)-1, x(g.Ratio)+1, y+1, 14, grey)
 		}
-		text(x(chartLimit)+40, y+13, "end", ratios.ratio())
+		if !ratios.within(chartLimit) {
+			text(x(chartLimit)+1, y+12, "start", "»")
+		}
+		text(x(chartLimit)+44, y+13, "end", ratios.ratio())
 		y += chartLine
 	}
 	text(8, 18, "start", "Ottla's CPU time divided by the peer's. Shorter is better.")
-	for i, key := range []struct {
-		width         float64
+	for _, key := range []struct {
+		left, width   float64
 		height        int
 		colour, label string
-	}{{20, 10, blue, "median"}, {20, 10, orange, "median, goal missed"}, {2, 14, grey, "goal"}, {20, 2, grey, "spread"}} {
-		left := []float64{8, 108, 288, 358}[i]
-		box(left, left+key.width, 40-key.height/2, key.height, key.colour)
-		text(left+key.width+6, 44, "start", key.label)
+	}{
+		{8, 20, 10, blue, "median"}, {108, 20, 10, orange, "goal missed, or behind"},
+		{308, 2, 14, grey, "goal"}, {378, 20, 2, grey, "spread"},
+	} {
+		box(key.left, key.left+key.width, 40-key.height/2, key.height, key.colour)
+		text(key.left+key.width+6, 44, "start", key.label)
 	}
 	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%.0f" height="%d" viewBox="0 0 %.0[1]f %[2]d" `+
-		`font-family="sans-serif" font-size="13" fill="%s">`+"\n%s</svg>\n", x(chartLimit)+48, y+8, grey, &b)
+		`font-family="sans-serif" font-size="13" fill="%s">`+"\n%s</svg>\n", x(chartLimit)+52, y+8, grey, &b)
 }
