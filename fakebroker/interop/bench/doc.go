@@ -19,37 +19,40 @@
 // part as one more client or broker. The targets ottla and kfake need no Java:
 //
 //	go build -C fakebroker/interop -o /tmp/before ./bench
-//	go run -C fakebroker/interop ./bench -before /tmp/before -target ottla -clients ottla,franz-go -rows run -profile /tmp/p
+//	go run -C fakebroker/interop ./bench -before /tmp/before -target ottla -clients ottla -rows run -profile /tmp/p
 //
 // The clients skeleton and codec add the floor: the least CPU time that the work needs. Start-up costs show in the
-// ratios below -scale 0.3. Goals are meant for the target kafka.
+// ratios below -scale 0.3. Goals are meant for the target kafka. With another target, the row replicas has only Ottla.
 //
 // # Method
 //
 // Each measurement is a process of its own, with Go's default garbage collection. The contenders of a row take turns,
-// and another one begins each round. A ratio is the median of the ratios of the rounds. Compare only figures of one run.
+// and another one begins each round. A ratio is the median of the ratios of the rounds. Compare only figures of one
+// run.
 //
 // CPU is the user and system time of the measured process. A producer's first record is left out, because it pays for
-// the connections. A consumer's CPU time counts from the creation of its client, and its wall time from its first record.
-// Peak memory includes the program and its payloads, up to 16 MiB. Allocations include the benchmark's own: a key in the
-// rows with default settings, and a copy of the value in exactly-once and end to end.
+// the connections. A consumer's CPU time counts from the creation of its client, and its wall time from its first
+// record. That favours the peers with fewer records, since their first fetch is a larger part of the topic. Peak memory
+// includes the program and its payloads, up to 16 MiB. Allocations include the benchmark's own: a key in the rows with
+// default settings, and a copy of the value in exactly-once and end to end.
 //
 // Every record must be acknowledged, and the end offsets must match. A consumer must get a whole topic, in the order of
 // each partition, or of each key with Run. The output of transactions is read back with read_committed.
 //
 // Ottla and franz-go get the same number of records. The slower peers get fewer, and figures are for each record. The
-// payload text is JSON with random words. The payload events is JSON with the fields of an order, and runs where a codec
-// is at work.
+// payload text is JSON with random words. The payload events is JSON with the fields of an order, and runs where a
+// codec is at work.
 //
 // # Clients
 //
 // All producers wait for all replicas in sync, and are idempotent. Only kafka-go cannot be, and it has no transactions.
 //
-//   - The rows run, records, handler, submit and send have default settings, 12 partitions, and records of 200 bytes with
-//     10,000 keys. The exceptions: franz-go does not compress, and kafka-go lingers for 1 ms in place of a second.
+//   - The rows run, records, handler, submit and send have default settings, 12 partitions, and records of 200 bytes
+//     with 10,000 keys. The exceptions: franz-go does not compress, and kafka-go lingers for 1 ms in place of a second.
 //   - The rows produce, consume and exactly-once have 6 partitions and no keys; produce-wide has 1,000 and keys.
 //     Producers linger for 5 ms, fill batches of 0.5 to 1 MB, and keep up to 100,000 records in flight. Transactions
-//     take 100 ms. Consumers have default settings; librdkafka pauses for 10 ms in place of a second if its queue is full.
+//     take 100 ms. Consumers have default settings; librdkafka pauses for 10 ms in place of a second if its queue is
+//     full.
 //   - In the row run, the peers have their plain loop, since none has workers with order per key. In the row handler,
 //     they get a goroutine for each of the 12 partitions, and commit records before these are handled. Run has its
 //     default of 16 workers, and commits only what is handled.
@@ -59,9 +62,9 @@
 // # Brokers
 //
 // franz-go does the work, and the broker's processes are measured. Beside kfake, each measurement has a new broker in
-// memory. The row broker-start runs from the start of the process until the first record of a new topic is acknowledged.
-// Its client retries every 10 ms; broker-start-polled creates the client as soon as the port is open.
+// memory. The row broker-start runs from the start of the process until the first record of a new topic is
+// acknowledged. Its client retries every 10 ms; broker-start-polled creates the client as soon as the port is open.
 //
-// The row replicas has three processes of each make, on disk. Apache Kafka is warmed up with 150,000 records in small
+// The row replicas has three processes of each make, on disk. Apache Kafka is warmed up with 30,000 records in small
 // batches and 20 million in large ones.
 package main

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -86,6 +87,8 @@ func (st *stage) client(name, client, program string) contender {
 	s, records := st.session, st.row.few
 	if client == report.Ottla || client == st.row.Reference {
 		records = st.row.job.Records
+	} else if client == "kafka-go" {
+		records = cmp.Or(st.row.fewest, records)
 	}
 	return contender{name, func(ctx context.Context, r *report.Result) (err error) {
 		r.Stored, err = st.play(ctx, client, s.scaled(records), func(j work.Job) (err error) {
@@ -131,13 +134,16 @@ func (s *session) startKafka(ctx context.Context) (err error) {
 
 // warmUp runs the code for each request with many small batches, and that for each record with large ones.
 func (s *session) warmUp(ctx context.Context, c *brokers.Cluster, millions int) error {
-	if err := s.warm(ctx, c, everyday(work.Send, 0, 0), 150_000); err != nil {
+	if err := s.warm(ctx, c, everyday(work.Send, 0, 0), 90_000/len(c.Nodes)); err != nil {
 		return err
 	}
-	for range millions {
+	for pass := range millions {
+		before, _, _ := c.Usage()
 		if err := s.warm(ctx, c, bulk(work.Produce, 100, "none", 0, 0), 1_000_000); err != nil {
 			return err
 		}
+		after, _, _ := c.Usage()
+		s.say("warming up, pass %d of %d: CPU %.2f s", pass+1, millions, (after - before).Seconds())
 	}
 	c.Settle(ctx, 10*time.Second)
 	return nil

@@ -24,6 +24,7 @@ type row struct {
 	measures   subject
 	job        work.Job // Records is the number for Ottla and the reference
 	few        int      // the records for the other peers, which are slower
+	fewest     int      // the records for kafka-go, if few take too long
 	inputCodec string   // of the topic that the job reads
 	tls        bool
 	repeat     int  // measurements in a round, if one is too short to trust
@@ -78,11 +79,12 @@ func bulk(kind work.Kind, size int, codec string, records, few int) row {
 func wide(records, few int) row {
 	r := bulk(work.Produce, 100, "none", records, few)
 	r.job.Partitions, r.job.Keys = 1000, work.Numbers
+	r.fewest = few / 5 // kafka-go sends a request for each partition
 	return r
 }
 
 func everydayRows(add addRow) {
-	loop := everyday(work.Consume, 2_000_000, 200_000)
+	loop := everyday(work.Consume, 1_500_000, 200_000)
 	loop.job.Group = "group"
 	run := loop
 	run.job.Workers = true
@@ -90,11 +92,11 @@ func everydayRows(add addRow) {
 	add("records", "group, Records", loop, cpu(0.45))
 	run.job.Handler, run.job.Records, run.few = true, 9000, 9000
 	add("handler", "group, Run, JSON and 1 ms of waiting", run, wall(0), cpu(0))
-	add("submit", "Submit, defaults", everyday(work.Produce, 1_000_000, 150_000), cpu(0.4), wall(0.7))
-	add("send", "Send from 100 goroutines", everyday(work.Send, 50_000, 15_000), cpu(0.5), wall(0.7))
+	add("submit", "Submit, defaults", everyday(work.Produce, 800_000, 120_000), cpu(0.4), wall(0.7))
+	add("send", "Send from 100 goroutines", everyday(work.Send, 50_000, 10_000), cpu(0.5), wall(0.7))
 
 	percentiles := []report.Goal{{Figure: report.P50}, {Figure: report.P99}}
-	latency := bulk(work.Latency, 1024, "none", 3000, 1500)
+	latency := bulk(work.Latency, 1024, "none", 3000, 1000)
 	latency.job.Linger = 0
 	add("latency", "end to end, 2,000 a second, no linger", latency, percentiles...)
 	latency.job.Defaults = true
@@ -108,13 +110,13 @@ func produceRows(add addRow) {
 		records, few int
 		goal         float64
 	}{
-		{100, "none", 2_000_000, 200_000, 0.3},
-		{100, "lz4", 1_000_000, 150_000, 0.45},
-		{100, "zstd", 600_000, 120_000, 0.65},
-		{100, "snappy", 1_000_000, 150_000, 0.45},
+		{100, "none", 1_500_000, 150_000, 0.3},
+		{100, "lz4", 700_000, 120_000, 0.45},
+		{100, "zstd", 400_000, 80_000, 0.65},
+		{100, "snappy", 900_000, 120_000, 0.45},
 		{1024, "none", 400_000, 80_000, 0.45},
-		{1024, "lz4", 150_000, 60_000, 0.65},
-		{1024, "zstd", 80_000, 40_000, 0.75},
+		{1024, "lz4", 120_000, 50_000, 0.65},
+		{1024, "zstd", 60_000, 30_000, 0.75},
 		{1024, "snappy", 150_000, 60_000, 0.75},
 	} {
 		name, title := describe("produce", p.size, p.codec)
@@ -123,8 +125,8 @@ func produceRows(add addRow) {
 	secure := bulk(work.Produce, 1024, "none", 200_000, 60_000)
 	secure.tls = true
 	add("produce-tls", "produce 1 KiB, TLS", secure, cpu(0))
-	add("produce-wide", "produce to 1,000 partitions", wide(1_000_000, 100_000), cpu(0.4))
-	add("exactly-once", "exactly once", bulk(work.Pipeline, 1024, "none", 200_000, 50_000), cpu(0.5))
+	add("produce-wide", "produce to 1,000 partitions", wide(700_000, 100_000), cpu(0.4))
+	add("exactly-once", "exactly once", bulk(work.Pipeline, 1024, "none", 150_000, 40_000), cpu(0.5))
 }
 
 func consumeRows(add addRow) {
@@ -174,5 +176,6 @@ func brokerRows(add addRow) {
 		report.Goal{Figure: report.Elapsed, Ratio: 1.5})
 	add("broker-start-polled", "broker: the same, polling its port", of(aStart, 7, row{awaitPort: true}),
 		report.Goal{Figure: report.Elapsed})
-	add("replicas", "three replicas, 100 B", of(threeNodes, 1, bulk(work.Produce, 100, "none", 1_000_000, 0)), cpu(0.25))
+	add("replicas", "three replicas, 100 B",
+		of(threeNodes, 1, bulk(work.Produce, 100, "none", 1_000_000, 0)), cpu(0.25))
 }

@@ -16,7 +16,7 @@ import (
 const jobVariable = "OTTLA_BENCH_JOB"
 
 // timeout ends a measurement that hangs.
-const timeout = 2 * time.Minute
+const timeout = 5 * time.Minute
 
 // InChild runs a job in a new process of a program that calls Main.
 func InChild(ctx context.Context, program string, j Job) (f Figures, err error) {
