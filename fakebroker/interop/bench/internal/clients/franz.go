@@ -18,7 +18,7 @@ func (franz) options(j work.Job, more ...kgo.Opt) []kgo.Opt {
 		"none": kgo.NoCompression(), "lz4": kgo.Lz4Compression(),
 		"zstd": kgo.ZstdCompression(), "snappy": kgo.SnappyCompression(),
 	}[j.Codec]
-	opts := append(more, kgo.SeedBrokers(j.Addr), kgo.DefaultProduceTopic(j.Output), kgo.ProducerBatchCompression(codec))
+	opts := append(more, kgo.SeedBrokers(j.Addr), kgo.ProducerBatchCompression(codec))
 	if cfg := j.TLS(); cfg != nil {
 		opts = append(opts, kgo.DialTLSConfig(cfg))
 	}
@@ -29,24 +29,25 @@ func (franz) options(j work.Job, more ...kgo.Opt) []kgo.Opt {
 }
 
 type franzProducer struct {
-	cl   *kgo.Client
-	done func(*kgo.Record, error)
+	cl    *kgo.Client
+	topic string
+	done  func(*kgo.Record, error)
 }
 
 func (f franz) Producer(j work.Job, acks *work.Acks) (work.Producer, error) {
 	cl, err := kgo.NewClient(f.options(j)...)
-	return &franzProducer{cl, func(_ *kgo.Record, err error) { acks.Add(1, err) }}, err
+	return &franzProducer{cl, j.Output, func(_ *kgo.Record, err error) { acks.Add(1, err) }}, err
 }
 
 func (p *franzProducer) Submit(key, value []byte) error {
-	p.cl.Produce(context.Background(), &kgo.Record{Key: key, Value: value}, p.done)
+	p.cl.Produce(context.Background(), &kgo.Record{Topic: p.topic, Key: key, Value: value}, p.done)
 	return nil
 }
 
 func (p *franzProducer) Flush() error { return p.cl.Flush(context.Background()) }
 
 func (p *franzProducer) Send(key, value []byte) error {
-	return p.cl.ProduceSync(context.Background(), &kgo.Record{Key: key, Value: value}).FirstErr()
+	return p.cl.ProduceSync(context.Background(), &kgo.Record{Topic: p.topic, Key: key, Value: value}).FirstErr()
 }
 
 func (f franz) Consume(ctx context.Context, j work.Job, handle work.Handler) error {
@@ -89,7 +90,7 @@ func (f franz) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error
 			}
 			fetches.EachRecord(func(r *kgo.Record) {
 				n++
-				s.Produce(ctx, &kgo.Record{Key: r.Key, Value: p.Transform(r.Value)}, done)
+				s.Produce(ctx, &kgo.Record{Topic: j.Output, Key: r.Key, Value: p.Transform(r.Value)}, done)
 			})
 		}
 		committed, err := s.End(ctx, kgo.TryCommit)
