@@ -42,8 +42,10 @@ func TestTablesAndChartComeFromTheFileOfResults(t *testing.T) {
 	require.NoError(t, run(t.Context(), []string{"-out", file, "-rounds", "0"}, &out, io.Discard))
 	for _, line := range []string{
 		"| row | figure | Ottla | peer | ratio | goal | best peer | ratio to it | ratio to before | floor |",
-		"| group, Records | CPU | 0.400 s | franz-go | 0.40 (0.30–0.80) | 0.45 met | franz-go | 0.40 | 0.50 (0.50–0.50) |  |",
-		"| produce 1 KiB, lz4 | CPU | 0.900 s | franz-go | 0.90 | 0.65 **missed** | sarama | 1.50 **behind** |  | 0.40 |",
+		"| group, Records | CPU | 0.400 s | franz-go | 0.40 (0.30–0.80) | 0.45 met | franz-go | 0.40 " +
+			"| 0.50 (0.50–0.50) |  |",
+		"| produce 1 KiB, lz4 | CPU | 0.900 s | franz-go | 0.90 | 0.65 **missed** | sarama " +
+			"| 1.50 **behind** |  | 0.40 |",
 		"| produce 1 KiB, lz4 | 1 | 0.90 | 10.0 MiB | 1.00 |  | 1.10 | 1.05 **missed** |",
 		"| produce 1 KiB, lz4 | CPU | 0.900 s | 1.00 s |  | 0.600 s | 0.100 s | 0.300 s |",
 		"* FAILED: records, text, sarama, round 2: lost",

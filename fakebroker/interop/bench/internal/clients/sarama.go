@@ -186,7 +186,8 @@ func (s saramaClient) Pipeline(ctx context.Context, j work.Job, progress *work.P
 func (p *saramaProducer) commit(j work.Job, session sarama.ConsumerGroupSession, next map[int32]int64) error {
 	offsets := map[string][]*sarama.PartitionOffsetMetadata{}
 	for partition, offset := range next {
-		offsets[j.Input] = append(offsets[j.Input], &sarama.PartitionOffsetMetadata{Partition: partition, Offset: offset})
+		position := &sarama.PartitionOffsetMetadata{Partition: partition, Offset: offset}
+		offsets[j.Input] = append(offsets[j.Input], position)
 	}
 	if len(next) > 0 {
 		member := sarama.NewConsumerGroupMetadataFromSession(session, j.Group, nil)

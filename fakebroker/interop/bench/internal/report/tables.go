@@ -13,8 +13,8 @@ const storedGoal = 1.05
 func Tables(rows []Row, results []Result) string {
 	all := compare(rows, results)
 	var b strings.Builder
-	goals(all).write(&b, "Medians of the rounds, with the lowest and highest ratio. Seconds are for a million records. "+
-		"A ratio is Ottla's figure divided by the other's, so less is better.")
+	goals(all).write(&b, "Medians of the rounds, with the lowest and highest ratio. "+
+		"Seconds are for a million records. A ratio is Ottla's figure divided by the other's, so less is better.")
 	costs(all).write(&b, "Other costs, with ratios to the same peer.")
 	everyone(all, subjects(results)).write(&b, "The figure of each client and broker.")
 	for _, r := range results {
@@ -27,7 +27,9 @@ func Tables(rows []Row, results []Result) string {
 }
 
 func goals(all []*comparison) table {
-	t := table{{"row", "figure", "Ottla", "peer", "ratio", "goal", "best peer", "ratio to it", "ratio to before", "floor"}}
+	t := table{{
+		"row", "figure", "Ottla", "peer", "ratio", "goal", "best peer", "ratio to it", "ratio to before", "floor",
+	}}
 	for _, c := range all {
 		for _, g := range c.Goals {
 			f := g.Figure

@@ -40,7 +40,8 @@ func (m *Meter) Stop(records int) {
 	peak, err := proc.PeakMemory(os.Getpid())
 	m.note(err)
 	m.figures = Figures{
-		Records: records, CPU: (cpu - m.cpu).Seconds(), Wall: wall.Seconds(), PeakMemory: peak, Allocs: allocs - m.allocs,
+		Records: records, CPU: (cpu - m.cpu).Seconds(), Wall: wall.Seconds(),
+		PeakMemory: peak, Allocs: allocs - m.allocs,
 	}
 	if m.profile != "" {
 		pprof.StopCPUProfile()
