@@ -98,11 +98,11 @@ func (p *Part) divert() bool {
 	}
 	id := p.current.id()
 	f := p.task.poison[id]
-	if f == nil {
+	if f == nil || p.task.diverted[id] {
 		return false
 	}
+	p.task.diverted[id] = true
 	// Each abort repeats all that is not committed. A commit now keeps many failures from taking quadratic time.
-	delete(p.task.poison, id)
 	p.task.Urgent = p.task.Urgent || !f.Clean
 	p.task.Counts.Failed++
 	p.task.Counts.LastFailure = f.Err

@@ -35,6 +35,7 @@ type Input struct {
 	readAt   int64     // all records that were written before this time are processed
 	wanted   int64     // the earliest time at which the task needs to be caught up; see Task.Plan
 	lastCame int64     // when the last record was queued
+	stuck    standstill
 
 	marks *marks // nil unless the feed has them
 }

@@ -38,6 +38,7 @@ func (t *Task) Plan(now int64) Needs {
 		}
 	}
 	for _, in := range t.Inputs {
+		in.watch(now)
 		if needs.Quiet = min(needs.Quiet, in.readAt); in.wanted <= now || len(in.queue) > 0 {
 			needs.Quiet = 0
 		}
@@ -80,6 +81,19 @@ func (p *Part) want(now int64) {
 // problemAfter is how long a task may wait before Problems reports it.
 const problemAfter = 60_000
 
+// standstill says since when an input has been waited for without any progress.
+type standstill struct{ since, progress int64 }
+
+func (in *Input) watch(now int64) {
+	progress := in.readAt + in.next.Offset // it changes whenever one of them does
+	if in.marks != nil {
+		progress = in.marks.caughtUp + in.marks.limit
+	}
+	if in.wanted > now || len(in.queue) > 0 || in.stuck.since == 0 || progress != in.stuck.progress {
+		in.stuck = standstill{now, progress}
+	}
+}
+
 // Problem is something that keeps a task from sending results.
 type Problem struct {
 	Kind string // the same for as long as the problem lasts
@@ -90,7 +104,7 @@ type Problem struct {
 // Problems returns what the task has been waiting for since a minute or more. Call it after Plan.
 func (t *Task) Problems(now int64) (list []Problem) {
 	for _, in := range t.Inputs {
-		if in.wanted > now-problemAfter || len(in.queue) > 0 || in.lastCame > now-problemAfter && in.marks == nil {
+		if in.stuck.since > now-problemAfter {
 			continue
 		}
 		why := "its leader does not respond, or a transaction is open in it"

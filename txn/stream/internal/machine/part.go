@@ -125,7 +125,7 @@ func (p *Part) Step(now int64) (more bool, failure *Failure) {
 
 func (p *Part) work(now int64) (more bool) {
 	for p.fireDue() {
-		if more = p.task.env.Yield(); more || !p.take(now) {
+		if more = p.task.yield(); more || !p.take(now) {
 			for _, s := range p.shuffles {
 				s.mark(now)
 			}

@@ -64,7 +64,7 @@ func (s *Schedule) FireDue() bool {
 		if !ok {
 			return true
 		}
-		if p.Failed() || p.task.env.Yield() {
+		if p.Failed() || p.task.yield() {
 			p.hold = min(p.hold, time)
 			return false
 		}

@@ -3,6 +3,7 @@ package machine
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -31,11 +32,12 @@ type Task struct {
 	Counts Counts
 	Urgent bool
 
-	layout *Layout
-	state  *State
-	env    Env
-	poison Poison
-	now    int64
+	layout   *Layout
+	state    *State
+	env      Env
+	poison   Poison
+	diverted map[itemID]bool // the poison that the open transaction has sent
+	now      int64
 
 	shuffles []*Shuffle // those that send marks, upstream ones first
 	saved    Metadata
@@ -58,7 +60,8 @@ func (l *Layout) Partitions(task int32) []client.TopicPartition {
 
 // NewTask builds the operators of a task. state must be that of the committed offsets.
 func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Poison, env Env) (*Task, error) {
-	t := &Task{Number: number, layout: l, state: state, env: env, poison: poison, kept: map[*Store][]*int64{}}
+	t := &Task{Number: number, layout: l, state: state, env: env, poison: poison, diverted: map[itemID]bool{},
+		kept: map[*Store][]*int64{}}
 	t.effectsCommitted = t.effects()
 	partitions := l.Partitions(number)
 	var err error
@@ -128,6 +131,8 @@ func (in *Input) Start() consumer.Where {
 	return consumer.AtPosition(in.next)
 }
 
+func (t *Task) yield() bool { return t.Urgent || t.env.Yield() }
+
 func (t *Task) effects() int64 { return t.written + t.state.puts }
 
 // Changed reports whether the task has something to commit.
@@ -157,6 +162,8 @@ func (t *Task) Committed(now int64) error {
 	for _, table := range t.state.Tables {
 		table.Synced(now)
 	}
+	maps.DeleteFunc(t.poison, func(id itemID, _ *Failure) bool { return t.diverted[id] })
+	clear(t.diverted)
 	t.Counts, t.Urgent, t.effectsCommitted = Counts{}, false, t.effects()
 	return t.state.Commit()
 }
