@@ -90,6 +90,11 @@ func (c *cluster) sendAt(topic string, key, value any, at time.Time) {
 	c.submit(producer.Record{Topic: topic, Key: bytesOf(key), Value: bytesOf(value), Timestamp: at})
 }
 
+// withHeader returns a record that has only a header.
+func withHeader(topic, key, value string) producer.Record {
+	return producer.Record{Topic: topic, Headers: producer.Headers{{Key: key, Value: []byte(value)}}}
+}
+
 func (c *cluster) submit(r producer.Record) {
 	require.NoError(c.t, c.p.Submit(c.t.Context(), r, func(_ producer.Ack, err error) {
 		if err != nil {
@@ -324,4 +329,8 @@ func (d *memoryDisk) afterCrash(lost int) *memoryDisk {
 		_ = left.Apply(rows)
 	}
 	return left
+}
+
+func keyed(topic, key, value string) producer.Record {
+	return producer.Record{Topic: topic, Key: []byte(key), Value: []byte(value)}
 }
