@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -44,7 +45,7 @@ type claim struct {
 
 // engineState is the state that one call of Run or Serve keeps for a claim. It is zero outside such a call.
 type engineState struct {
-	work           *machine.Work[Record]
+	work           *streak.Work[Record]
 	handling       context.Context // passed to handlers; ends with the claim, or with Run or Serve
 	cancelHandling context.CancelCauseFunc
 	buffer         int // see engine.bufferLimits
@@ -53,6 +54,7 @@ type engineState struct {
 	calls          int                  // records that are inside a handler of Run right now
 	head           head                 // see warnHeldBack
 	queued         bool                 // the claim is in engine.runQueue
+	watched        bool                 // the claim is in engine.watched
 	throttled      bool                 // paused because its buffer is full; see updateThrottle
 	serving        bool                 // the handler of Serve is running
 	served         bool                 // the handler of Serve has returned

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
-	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
 // engine is the state of one call of Run, RunBatches or Serve. One goroutine, the pump, takes records from the fetch
@@ -44,6 +44,10 @@ type engine struct {
 	warnForeign sync.Once   // see divertRetries
 	alarm       *time.Timer // see dueOrSetAlarm
 	alarmAt     time.Time   // zero if the alarm is not set
+
+	streaks streaks
+	loan    loan
+	decoded [pumpRecords]Record // for offer; belongs to the goroutine that has the reader
 }
 
 // errStopped ends the pump after a handler's failure.
@@ -72,6 +76,8 @@ func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 	}
 	e.g, e.ctx, e.cancel, e.live = g, ctx, cancel, pumpCtx
 	e.workers, e.waiting = map[*worker]struct{}{}, map[*unit]*time.Timer{}
+	e.streaks = streaks{e: e, shared: streak.Shared[Record]{Describe: describeRecord}}
+	e.loan = loan{e: e, returned: make(chan error, 1)}
 	g.mu.Lock()
 	if g.intake != nil {
 		g.mu.Unlock()
@@ -96,6 +102,7 @@ func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 		err = e.failure
 	}
 	e.stopTimers()
+	e.streaks.cutAll()
 	for _, cl := range g.claims {
 		cl.signal()
 	}
@@ -155,7 +162,7 @@ func (e *engine) attach(cl *claim) {
 	if cl.work != nil || e.stopping {
 		return
 	}
-	cl.engineState = engineState{work: machine.NewWork[Record](cl.done(), e.serve != nil)}
+	cl.engineState = engineState{work: streak.NewWork(cl.done(), e.serve != nil, &e.streaks.shared)}
 	cl.buffer, cl.bufferBytes = e.bufferLimits()
 	cl.handling, cl.cancelHandling = context.WithCancelCause(e.ctx)
 	if e.serve != nil {
@@ -214,6 +221,7 @@ func (e *engine) fail(err error) {
 	}
 	e.stopping = true
 	e.cancel(errStopped)
+	e.loan.end()
 }
 
 // pump moves records from the reader to their claims until the reader returns an error.
@@ -231,7 +239,11 @@ func (e *engine) pump(ctx context.Context) error {
 			continue
 		}
 		e.g.ticks.Add(1)
-		e.offer(g)
+		if e.offer(g); e.streaks.possible() && g.Expect() >= streak.Worth {
+			if err := e.loan.lend(); err != nil {
+				return err
+			}
+		}
 	}
 }
 
@@ -255,54 +267,74 @@ func (e *engine) handlePartitionError(f *fetch.Failed) error {
 	return nil
 }
 
-// offer decodes the next records of the open batch and adds them to the work of their claim.
-func (e *engine) offer(g *fetch.Reading) {
+// offer decodes the next records of the open batch and adds them to the work of their claim. It returns their number.
+func (e *engine) offer(g *fetch.Reading) int {
 	c := e.g.c
-	var list [pumpRecords]Record
-	n := 0
 	g.Keep() // handlers may keep the records, so their memory must not be reused
 	shared := templateOf(g, nil)
 	most, _ := e.bufferLimits()
+	n := 0
 	for n < min(pumpRecords, most) && g.It.Advance() {
 		if g.It.Offset() < g.From {
 			continue
 		}
 		shared.Key, shared.Value = g.It.KeyValue()
 		shared.Timestamp, shared.Headers = shared.rest(&g.It)
-		if list[n] = shared.Record; len(c.cfg.Interceptors) > 0 {
-			list[n] = c.intercept(shared.Record)
+		if e.decoded[n] = shared.Record; len(c.cfg.Interceptors) > 0 {
+			e.decoded[n] = c.intercept(shared.Record)
 		}
 		n++
 	}
-	if n == 0 {
-		return
+	if n > 0 {
+		e.accept(g, e.decoded[:n])
+		clear(e.decoded[:n])
 	}
+	return n
+}
+
+// accept adds decoded records to the work of their claim.
+func (e *engine) accept(g *fetch.Reading, list []Record) {
 	e.g.mu.Lock()
 	defer e.g.mu.Unlock()
 	cl := e.g.claims[g.Cell.TopicPartition]
 	if cl == nil || cl.cell != g.Cell || !cl.reading() || g.Void() {
 		return // a revocation or seek has just made these records obsolete
 	}
+	first, last := list[0].Offset, list[len(list)-1].Offset
 	if cl.followTopic(); cl.work == nil { // assigned while the engine was stopping: the next reader gets them
-		cl.rewind(position{Offset: list[0].Offset, Epoch: -1})
+		cl.rewind(position{Offset: first, Epoch: -1})
 		return
 	}
 	if cl.work.Frontier().Offset < 0 {
-		cl.work.Pass(position{Offset: list[0].Offset, Epoch: -1}) // the start offset was unknown until now
+		cl.work.Pass(position{Offset: first, Epoch: -1}) // the start offset was unknown until now
 	}
-	var now time.Time
+	bytes := 0
+	for i := range list {
+		r := &list[i]
+		r.claim = cl.incarnation
+		bytes += len(r.Key) + len(r.Value)
+	}
 	if e.batch != nil || e.delayed {
-		now = time.Now()
+		e.offerTimed(cl, list)
+	} else {
+		cl.work.Add(list, bytes, e.streaks.allowed() && len(list)+g.Expect() >= streak.Worth)
 	}
-	for i := range list[:n] {
-		r, at := &list[i], now
-		if r.claim = cl.incarnation; e.delayed {
-			at = e.wakeTime(r, now)
-		}
-		cl.work.OfferAt(at, r.Key, *r, len(r.Key)+len(r.Value), position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch})
-	}
-	cl.noteDelivered(list[0].Offset, list[n-1].Offset)
-	g.Took(list[n-1].Offset)
+	cl.noteDelivered(first, last)
+	g.Took(last)
 	cl.updateThrottle()
 	e.schedule(cl)
+}
+
+// offerTimed adds records with the time of their arrival, or in a retry topic with the time when they are due. g.mu is
+// held.
+func (e *engine) offerTimed(cl *claim, list []Record) {
+	now := time.Now()
+	for i := range list {
+		r, at := &list[i], now
+		if e.delayed {
+			at = e.wakeTime(r, now)
+		}
+		key, size, next := describeRecord(r)
+		cl.work.OfferAt(at, key, *r, size, next)
+	}
 }

@@ -11,6 +11,9 @@ import (
 // Run calls handle for each record. Several calls run at the same time, but records with the same key are processed in
 // order. Run needs a group.
 //
+// While calls take only a few microseconds, one goroutine makes those of a partition in a row, which costs much less.
+// If one of them then blocks, records with other keys wait about 2 ms before other goroutines take them over.
+//
 // A record is done when handle returns nil. Run commits finished records every auto.commit.interval.ms, before it gives
 // a partition up, and at the end. When handle returns an error, Run retries the record, up to Attempts. Then the record
 // goes through the retry topics, if there are any (RetryTopic), and at last to the dead-letter topic. Without one, Run

@@ -24,6 +24,7 @@ type outcome struct {
 	down       error         // set if the handler reported Unavailable
 	delay      time.Duration // the delay of RetryAfter
 	end        error         // if set, Run ends with this error
+	took       time.Duration // how long the handler ran
 }
 
 // errUntried marks records in a BatchErrors that the application's handler did not get. They are rescheduled at once.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -17,13 +18,15 @@ import (
 //	                        │   └──batch split──────────────────┤
 //	                        └────────── retryQueue ◀────────────┘
 //
-// A record counts as running in its machine.Work all this time, so later records with its key wait.
+// A record counts as running in its machine.Work all this time, so later records with its key wait. Quick handlers take
+// a shortcut; see run_streak.go.
 
 // unit is a set of unfinished records that were taken together: one record with Run, a batch with RunBatches.
 type unit struct {
-	jobs  []job
-	probe bool // its handler call tests whether the outage is over
-	long  bool // its backoff is too long for a rebalance to wait for
+	jobs   []job
+	streak *streak.Streak[Record] // if set, the worker goes on with the records after its only job
+	probe  bool                   // its handler call tests whether the outage is over
+	long   bool                   // its backoff is too long for a rebalance to wait for
 }
 
 // job is one record of a unit.
@@ -90,8 +93,11 @@ func (e *engine) schedule(cl *claim) {
 	e.spawn()
 }
 
-// enqueue appends a claim to runQueue if it has a runnable record.
+// enqueue appends a claim to runQueue if it has a runnable record. Call it after each change of the claim's work.
 func (e *engine) enqueue(cl *claim) {
+	if cl.work.Exposed() {
+		e.streaks.watch(cl)
+	}
 	if cl.work.Ready() && !cl.queued && (!e.delayed || e.dueOrSetAlarm(cl.work.Backlog().At)) {
 		cl.queued = true
 		e.runQueue = append(e.runQueue, cl)
@@ -149,6 +155,9 @@ func (e *engine) stopTimers() {
 	if e.alarm != nil {
 		e.alarm.Stop()
 	}
+	if e.streaks.timer != nil {
+		e.streaks.timer.Stop()
+	}
 }
 
 // pending returns a lower bound of the handler calls that could start now.
@@ -200,16 +209,21 @@ func (e *engine) take(u *unit) bool {
 	return len(u.jobs) > 0
 }
 
-// takeOne takes one record from the next partition in runQueue.
+// takeOne takes one record, or a streak, from the next partition in runQueue.
 func (e *engine) takeOne(u *unit) {
 	cl := e.dequeue()
 	if !cl.startable() || e.delayed && !e.dueOrSetAlarm(cl.work.Backlog().At) {
 		return
 	}
-	if j, ok := cl.work.Take(); ok {
-		e.add(u, cl, &j)
-		e.enqueue(cl)
+	if !e.streaks.allowed() {
+		cl.work.Spread()
 	}
+	if u.streak = cl.work.Begin(); u.streak != nil {
+		e.add(u, cl, &machine.Job[Record]{Item: *u.streak.Item()}) // it gets its sequence when the streak ends
+	} else if j, ok := cl.work.Take(); ok {
+		e.add(u, cl, &j)
+	}
+	e.enqueue(cl)
 }
 
 // requeue schedules the next attempt of unfinished records: at once, after a backoff, or after the outage.
@@ -239,6 +253,7 @@ func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
 	}
 	switch {
 	case o.down != nil:
+		e.streaks.cutAll()
 		if now := time.Now(); e.outage.Failed(now, probe, o.delay) {
 			e.owner.noteOutage(tp, e.outage.Age(now), o.down)
 		}

@@ -5,15 +5,26 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
 // worker is what stall detection knows of one goroutine of Run.
 type worker struct {
 	id       string // of the goroutine
 	claim    *claim
-	offset   int64 // of its record, or the first of its batch
+	offset   int64                  // of its record, or the first of its batch
+	streak   *streak.Streak[Record] // if set, it knows the record in place of offset
 	since    time.Time
 	reported bool
+}
+
+// current returns the offset of the worker's record, or the first of its batch.
+func (w *worker) current() int64 {
+	if w.streak != nil {
+		return w.streak.Started().Offset
+	}
+	return w.offset
 }
 
 // startedBefore reports whether w started its record before other did. Partition and offset break ties.
@@ -24,7 +35,7 @@ func (w *worker) startedBefore(other *worker) bool {
 	if c := compare(w.claim.TopicPartition, other.claim.TopicPartition); c != 0 {
 		return c < 0
 	}
-	return w.offset < other.offset
+	return w.current() < other.current()
 }
 
 // process is a worker's goroutine. It calls the handler until no record is runnable.
@@ -34,7 +45,7 @@ func (e *engine) process() {
 	g.mu.Lock()
 	e.fresh--
 	e.workers[w] = struct{}{}
-	for e.take(u) {
+	for e.take(u) || e.loan.take(u) {
 		call := u.next()
 		for i := range call {
 			call[i].cl.calls++
@@ -45,7 +56,8 @@ func (e *engine) process() {
 		}
 		var o outcome
 		if e.slots == nil || e.awaitSlot(ctx) {
-			w.claim, w.offset, w.since, w.reported = call[0].cl, call[0].offset, time.Now(), false
+			w.claim, w.offset, w.streak = call[0].cl, call[0].offset, u.streak
+			w.since, w.reported = time.Now(), false
 			g.mu.Unlock()
 			o = e.handle(ctx, w, u, call)
 			g.mu.Lock()
@@ -104,7 +116,9 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 		returned = true
 		return o
 	}
-	err := e.invoke(ctx, call)
+	began := time.Since(e.g.c.createdAt) // cheaper than time.Now, which reads two clocks
+	err := e.invoke(ctx, u, call)
+	o.took = time.Since(e.g.c.createdAt) - began
 	switch {
 	case err == nil:
 		for i := range call {
@@ -119,7 +133,10 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 }
 
 // invoke calls the application's handler, with the attempt number in ctx.
-func (e *engine) invoke(ctx context.Context, call []job) error {
+func (e *engine) invoke(ctx context.Context, u *unit, call []job) error {
+	if u.streak != nil {
+		return e.streaks.run(ctx, u.streak, &call[0])
+	}
 	if e.batch == nil {
 		return e.each(withAttempt(ctx, call[0].attempts+1), call[0].rec)
 	}
@@ -138,9 +155,10 @@ func (e *engine) invoke(ctx context.Context, call []job) error {
 func (e *engine) finished(u *unit, call []job, o *outcome) {
 	e.g.ticks.Add(1)
 	if e.g.engine != e { // Run has returned without waiting for this stalled handler
-		u.jobs = nil
+		u.jobs, u.streak = nil, nil
 		return
 	}
+	e.streaks.returned(u, o.took)
 	last := -1 // index of the last unfinished record
 	for i := range call {
 		j := &call[i]

@@ -150,7 +150,7 @@ func (e *engine) stalled(now time.Time, limit time.Duration) (*Stall, string) {
 	}
 	if w := slowest; w != nil {
 		w.reported = true
-		return &Stall{TopicPartition: w.claim.TopicPartition, Offset: w.offset, For: now.Sub(w.since)}, w.id
+		return &Stall{TopicPartition: w.claim.TopicPartition, Offset: w.current(), For: now.Sub(w.since)}, w.id
 	}
 	for _, c := range e.g.sorted() {
 		if c.current != nil && now.Sub(c.currentSince) >= limit {

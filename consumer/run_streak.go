@@ -1,0 +1,203 @@
+package consumer
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
+)
+
+// This file is the fast path of Run for quick handlers; package streak has its decisions. To the rest of the engine a
+// streak is one handler call, and the streak's last record is the record of that call. The caller holds g.mu, unless a
+// comment says otherwise.
+
+// streaks runs an engine's streaks, and watches over them.
+type streaks struct {
+	e        *engine
+	pace     streak.Pace
+	shared   streak.Shared[Record]
+	watched  []*claim    // claims whose work may be Exposed
+	timer    *time.Timer // calls check
+	timerSet bool
+}
+
+func describeRecord(r *Record) (key []byte, size int, next position) {
+	return r.Key, len(r.Key) + len(r.Value), position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch}
+}
+
+// possible reports whether the engine can have streaks at all. Records of retry topics are due one by one. It needs no
+// lock.
+func (s *streaks) possible() bool { return s.e.each != nil && !s.e.delayed }
+
+// allowed reports whether streaks may begin now. In an outage only single records test the other system.
+func (s *streaks) allowed() bool { return s.pace.Quick() && !s.e.outage.On() && !s.e.stopping }
+
+// run calls the handler for the records of a streak, until one fails or no more may start. It leaves the last record in
+// j, also if the handler does not return. No lock is held.
+func (s *streaks) run(ctx context.Context, records *streak.Streak[Record], j *job) error {
+	defer func() { j.rec, j.offset = *records.Item(), records.Item().Offset }()
+	handle, live, ownership := s.e.each, s.e.live, j.cl.ownership
+	for {
+		if err := handle(ctx, *records.Item()); err != nil {
+			return err
+		}
+		// These contexts end without g.mu. Each other reason to stop cuts the streak.
+		if ctx.Err() != nil || live.Err() != nil || ownership.Err() != nil || !records.Next() {
+			return nil
+		}
+	}
+}
+
+// returned ends the streak of u, if it has one, and counts its handler calls for the pace.
+func (s *streaks) returned(u *unit, took time.Duration) {
+	calls := 1
+	if u.streak != nil {
+		u.jobs[0].seq, calls = u.streak.End()
+		u.streak = nil
+		s.e.enqueue(u.jobs[0].cl) // the streak may have ended early
+	}
+	if s.possible() {
+		s.pace.Note(calls, took, max(len(s.e.runQueue), len(s.watched)))
+	}
+}
+
+// watch makes sure that a slow call holds up no records of cl but those of its key.
+func (s *streaks) watch(cl *claim) {
+	if !cl.watched {
+		cl.watched = true
+		s.watched = append(s.watched, cl)
+	}
+	s.setTimer()
+}
+
+func (s *streaks) setTimer() {
+	switch {
+	case s.timerSet || s.e.stopping:
+		return
+	case s.timer == nil:
+		s.timer = time.AfterFunc(streak.CheckEvery, s.check)
+	default:
+		s.timer.Reset(streak.CheckEvery)
+	}
+	s.timerSet = true
+}
+
+// check is the timer's callback, and takes g.mu. It gives the records behind slow calls to other workers, and the
+// reader back to the pump if no worker uses it.
+func (s *streaks) check() {
+	e := s.e
+	e.g.mu.Lock()
+	defer e.g.mu.Unlock()
+	if e.stopping {
+		return
+	}
+	s.watched = slices.DeleteFunc(s.watched, func(cl *claim) bool {
+		cl.work.Check()
+		if cl.watched = cl.work.Exposed(); !cl.watched {
+			e.enqueue(cl)
+		}
+		return !cl.watched
+	})
+	e.loan.endIfUnused()
+	if s.timerSet = false; len(s.watched) > 0 || e.loan.on {
+		s.setTimer()
+	}
+	e.spawn()
+}
+
+// cutAll makes each streak end with its current record.
+func (s *streaks) cutAll() {
+	for _, cl := range s.watched {
+		cl.work.Spread()
+		s.e.enqueue(cl)
+	}
+	s.e.loan.end()
+}
+
+// loan lends the reader to the workers. Handlers may be so quick that waking a worker costs more than they do. Then the
+// pump sleeps, and one goroutine decodes and handles the records in turn.
+type loan struct {
+	e        *engine
+	on       bool       // workers may use the reader
+	reading  bool       // a worker is using it
+	used     bool       // a worker has used it since the last check
+	returned chan error // capacity 1: gives the reader back to the pump, with the error that a worker got from it
+}
+
+// pays reports whether workers should read for themselves. Interceptors stay in the goroutine that called Run.
+func (l *loan) pays() bool {
+	e := l.e
+	return e.running > 0 && e.streaks.pace.Instant() && e.streaks.allowed() && len(e.g.c.cfg.Interceptors) == 0
+}
+
+// lend lends the reader if that pays, and waits until it is back. The pump calls it, without a lock.
+func (l *loan) lend() error {
+	l.e.g.mu.Lock()
+	on := l.pays()
+	if on {
+		l.on, l.used = true, true
+		l.e.streaks.setTimer()
+	}
+	l.e.g.mu.Unlock()
+	if !on {
+		return nil
+	}
+	return <-l.returned
+}
+
+// end gives a lent reader back to the pump, at once or when the worker has finished reading.
+func (l *loan) end() {
+	if l.on && !l.reading {
+		l.returned <- nil
+	}
+	l.on = false
+}
+
+func (l *loan) endIfUnused() {
+	if !l.used {
+		l.end()
+	}
+	l.used = false
+}
+
+// take is engine.take for a worker that has found no records. It reads more while the reader is lent. g.mu is held,
+// except while it reads.
+func (l *loan) take(u *unit) bool {
+	e := l.e
+	for l.on && !l.reading {
+		if !l.pays() {
+			l.end()
+			break
+		}
+		l.reading, l.used = true, true
+		e.fresh++ // so that the records start no other worker
+		e.g.mu.Unlock()
+		more, err := l.read()
+		e.g.mu.Lock()
+		e.fresh--
+		if l.reading, l.on = false, l.on && more; !l.on {
+			l.returned <- err
+		}
+		if e.take(u) {
+			return true
+		}
+	}
+	return false
+}
+
+// read offers about pumpRecords records. more is false if the reader has run dry, or has something else than records
+// for the pump. No lock is held.
+func (l *loan) read() (more bool, err error) {
+	e := l.e
+	most, _ := e.bufferLimits()
+	for n := 0; n < min(pumpRecords, most); {
+		g, failed, err := e.g.c.reader.Next(e.live, false)
+		if g == nil {
+			e.g.c.reader.PutBack(failed)
+			return false, err
+		}
+		n += max(e.offer(g), 1)
+	}
+	return true, nil
+}
