@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"runtime"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -72,4 +73,60 @@ func TestIterationAllocatesNothingPerRecord(t *testing.T) {
 	// About 0.006: responses are allocated, and here those that the peer sends, too. An allocation for each record
 	// would make it 1.
 	require.Less(t, perRecord, 0.5)
+}
+
+// Virtual time keeps the handlers quick however busy the machine is.
+func TestWaysToReadAllocateAlmostNothingPerRecord(t *testing.T) {
+	const warm, n = 4000, 12_000
+	ways := map[string]func(context.Context, *consumer.Consumer, consumer.Handler) error{
+		"RunBatches": runInBatches,
+		"Poll": func(ctx context.Context, c *consumer.Consumer, f consumer.Handler) error {
+			for {
+				list, err := c.Poll(ctx, 0)
+				if err != nil {
+					return err
+				}
+				for _, r := range list {
+					_ = f(ctx, r)
+				}
+			}
+		},
+	}
+	for _, name := range []string{"Run", "Serve", "Records"} {
+		ways[name] = waysToRead[name]
+	}
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, warm+n)
+		for name, way := range ways {
+			ctx, cancel := context.WithCancel(t.Context())
+			var before, after runtime.MemStats
+			var seen atomic.Int64
+			c := fl.member(consumer.Group(name))
+			_ = way(ctx, c, func(context.Context, consumer.Record) error {
+				switch seen.Add(1) {
+				case warm:
+					runtime.ReadMemStats(&before)
+				case warm + n:
+					runtime.ReadMemStats(&after)
+					cancel()
+				}
+				return nil
+			})
+			cancel()
+			require.NoError(t, c.Close())
+			require.NotZero(t, after.Mallocs, name)
+			require.Less(t, float64(after.Mallocs-before.Mallocs)/n, 0.2, name) // 0 to 0.04, with the broker's
+		}
+	})
+}
+
+func runInBatches(ctx context.Context, c *consumer.Consumer, f consumer.Handler) error {
+	return c.RunBatches(ctx, func(ctx context.Context, batch []consumer.Record) error {
+		for _, r := range batch {
+			if err := f(ctx, r); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }

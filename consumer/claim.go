@@ -54,11 +54,12 @@ type engineState struct {
 	calls          int                  // records that are inside a handler of Run right now
 	head           head                 // see warnHeldBack
 	queued         bool                 // the claim is in engine.runQueue
-	watched        bool                 // the claim is in engine.watched
+	watched        bool                 // the claim is in streaks.watched
 	throttled      bool                 // paused because its buffer is full; see updateThrottle
 	serving        bool                 // the handler of Serve is running
 	served         bool                 // the handler of Serve has returned
-	current        *machine.Job[Record] // the record that the handler of Serve is processing
+	current        *machine.Job[Record] // the record that the handler of Serve is processing; nil or &taken
+	taken          machine.Job[Record]
 	currentSince   time.Time
 	goroutine      string  // id of the goroutine that runs the handler of Serve
 	errs           []error // partition errors that the handler of Serve has yet to get
@@ -162,7 +163,9 @@ func (c *claim) dropWork() {
 // updateThrottle applies backpressure after each change of c.work. It pauses the partition when its buffer is full, and resumes
 // it when half of the buffer is free. g.mu is held.
 func (c *claim) updateThrottle() {
-	c.charge(c.work.Bytes())
+	if n := c.work.Bytes(); n > c.charged || n <= c.charged-c.charged/16 { // not for each record: the budget has a lock
+		c.charge(n)
+	}
 	records, bytes := c.buffer, c.bufferBytes
 	full := c.work.Len() >= records || c.work.Bytes() >= bytes
 	if now := full || c.throttled && (c.work.Len() > records/2 || c.work.Bytes() > bytes/2); now != c.throttled {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"iter"
 	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // Claim is a partition that Serve has given to a handler. Only the handler's goroutine may use it, except where a method says
@@ -57,7 +59,7 @@ func (cl *Claim) next(ctx context.Context) (Record, error, bool) {
 			return noRecord(c.TopicPartition), err, true
 		}
 		if job, ok := c.work.Take(); ok {
-			c.current, c.currentSince = &job, time.Now()
+			c.taken, c.current, c.currentSince = job, &c.taken, time.Now()
 			g.mu.Unlock()
 			return job.Item, nil, true
 		}
@@ -80,7 +82,7 @@ func (cl *Claim) done() {
 		c.work.Finish(c.current.Seq)
 		c.updateThrottle()
 	}
-	c.current = nil
+	c.taken, c.current = machine.Job[Record]{}, nil
 	if cl.e.g.c.cfg.UntilEnd {
 		cl.e.g.c.driver.WakeReader()
 	}

@@ -1,9 +1,7 @@
 package machine
 
 import (
-	"container/heap"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/hash"
@@ -28,8 +26,8 @@ type Work[T any] struct {
 	tasks    fifo[task[T]] // in the order of the log; the first one is not finished
 	first    uint64        // sequence number of the first task
 	lanes    map[uint32]*lane
-	spare    []*lane  // empty lanes, for reuse
-	ready    laneHeap // lanes with a runnable record, oldest first, so that the frontier keeps up
+	spare    []*lane // empty lanes, for reuse
+	ready    oldest  // the runnable record of each lane; the oldest goes first, so that the frontier keeps up
 	frontier Position
 	running  int
 	failed   int
@@ -53,33 +51,20 @@ type task[T any] struct {
 	at    time.Time
 	next  Position
 	lane  *lane
+	later uint64 // the next record of the lane, if it has one
 	state taskState
 }
 
 // lane is the queue of unfinished records with one key hash. The first ones may be running.
 type lane struct {
 	key   uint32
-	named bool // it is in Work.lanes; false for a record without a key
-	seqs  fifo[uint64]
-	next  uint64 // while it is in the heap: the first record that is still offered
+	named bool   // it is in Work.lanes; false for a record without a key
+	count int    // of its records
+	last  uint64 // its newest record
+	next  uint64 // its first record that is not taken, if taken < count
 	taken int    // how many of the first records have been taken
 	open  int    // how many taken records are not finished
 	bytes int    // of the records that are not finished
-}
-
-// laneHeap orders lanes by their next record, oldest first.
-type laneHeap []*lane
-
-func (h laneHeap) Len() int           { return len(h) }
-func (h laneHeap) Less(i, j int) bool { return h[i].next < h[j].next }
-func (h laneHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *laneHeap) Push(l any)        { *h = append(*h, l.(*lane)) }
-func (h *laneHeap) Pop() any {
-	last := len(*h) - 1
-	l := (*h)[last]
-	(*h)[last] = nil
-	*h = (*h)[:last]
-	return l
 }
 
 // Job is a record to process.
@@ -108,7 +93,15 @@ func (w *Work[T]) OfferAt(at time.Time, key []byte, item T, size int, next Posit
 	w.bytes += size
 	w.backlog.Offered++
 	l.bytes += size
-	if l.seqs.push(w.first + uint64(n)); l.seqs.len() == 1 {
+	seq := w.first + uint64(n)
+	if l.taken == l.count {
+		l.next = seq
+	}
+	if t := w.task(l.last); l.count > 0 && t != nil {
+		t.later = seq
+	}
+	l.last = seq
+	if l.count++; l.count == 1 {
 		w.admit(l)
 	} else if l.taken == 0 {
 		w.backlog.Free++
@@ -116,12 +109,12 @@ func (w *Work[T]) OfferAt(at time.Time, key []byte, item T, size int, next Posit
 	}
 }
 
-// admit makes a lane's records runnable.
+// admit makes a lane's records runnable, from l.next on.
 func (w *Work[T]) admit(l *lane) {
-	l.taken, l.open, l.next = 0, 0, *l.seqs.at(0)
-	w.backlog.Free += l.seqs.len()
+	l.taken, l.open = 0, 0
+	w.backlog.Free += l.count
 	w.backlog.FreeBytes += l.bytes
-	heap.Push(&w.ready, l)
+	w.ready.push(l.next)
 }
 
 // lane returns the lane for a key. Keys with the same hash share a lane, which costs only concurrency.
@@ -141,8 +134,8 @@ func (w *Work[T]) lane(key []byte) *lane {
 	return l
 }
 
-// maxSpare limits the empty lanes that are kept for reuse.
-const maxSpare = 256
+// maxSpare limits the empty lanes that are kept for reuse. It covers a full buffer of Run with distinct keys.
+const maxSpare = 2048
 
 func (w *Work[T]) newLane(as lane) *lane {
 	n := len(w.spare)
@@ -153,7 +146,7 @@ func (w *Work[T]) newLane(as lane) *lane {
 	}
 	l := w.spare[n-1]
 	w.spare = w.spare[:n-1]
-	l.key, l.named, l.taken = as.key, as.named, 0
+	*l = as
 	return l
 }
 
@@ -169,51 +162,53 @@ func (w *Work[T]) free(l *lane) {
 
 // Take starts a record; ok is false when there is none that may be started now.
 func (w *Work[T]) Take() (job Job[T], ok bool) {
-	if len(w.ready) == 0 {
+	if w.ready.len() == 0 {
 		return job, false
 	}
-	return w.start(heap.Pop(&w.ready).(*lane)), true
+	seq := w.ready.peek()
+	return Job[T]{seq, w.start(seq).item}, true
 }
 
-// start starts the next record of a lane.
-func (w *Work[T]) start(l *lane) Job[T] {
+// start starts the oldest runnable record.
+func (w *Work[T]) start(seq uint64) *task[T] {
+	w.ready.pop()
+	t := w.task(seq)
+	l := t.lane
 	if l.taken == 0 {
-		w.backlog.Free -= l.seqs.len()
+		w.backlog.Free -= l.count
 		w.backlog.FreeBytes -= l.bytes
 	}
-	seq := l.next
-	t := w.task(seq)
 	t.state = running
+	l.next = t.later
 	l.taken++
 	l.open++
 	w.running++
 	w.backlog.Offered--
 	w.started = max(w.started, seq+1)
-	return Job[T]{seq, t.item}
+	return t
 }
 
 // TakeBatch starts records in the order of the log, while accept returns true and their time is not after now. It skips
 // keys that have a running record. Do not call Again for these records.
 func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) bool) {
-	begun := 0 // lanes that are in the heap although some of their records are taken
-	for len(w.ready) > 0 {
-		l := w.ready[0]
-		if t := w.task(l.next); t.at.After(now) || !accept(Job[T]{l.next, t.item}, t.size) {
+	begun := 0 // lanes that are ready although some of their records are taken
+	for w.ready.len() > 0 {
+		seq := w.ready.peek()
+		t := w.task(seq)
+		if t.at.After(now) || !accept(Job[T]{seq, t.item}, t.size) {
 			break
 		}
+		l := t.lane
 		if l.taken > 0 {
 			begun--
 		}
-		heap.Pop(&w.ready)
-		if w.start(l); l.taken < l.seqs.len() {
-			l.next = *l.seqs.at(l.taken)
-			heap.Push(&w.ready, l)
+		if w.start(seq); l.taken < l.count {
+			w.ready.push(l.next)
 			begun++
 		}
 	}
 	if begun > 0 {
-		w.ready = slices.DeleteFunc(w.ready, func(l *lane) bool { return l.taken > 0 })
-		heap.Init(&w.ready)
+		w.ready.deleteFunc(func(seq uint64) bool { return w.task(seq).lane.taken > 0 })
 	}
 }
 
@@ -236,7 +231,7 @@ func (w *Work[T]) Finish(seq uint64) (moved bool) {
 	l := t.lane
 	l.bytes -= t.size
 	if l.open--; l.open == 0 {
-		if l.seqs.drop(l.taken); l.seqs.len() > 0 {
+		if l.count -= l.taken; l.count > 0 {
 			w.admit(l)
 		} else {
 			w.free(l)
@@ -267,6 +262,7 @@ func (w *Work[T]) Again(seq uint64) {
 		t.state = offered
 		w.failed--
 		w.backlog.Offered++
+		t.lane.next = seq
 		w.admit(t.lane)
 	}
 }
@@ -280,15 +276,19 @@ func (w *Work[T]) Drain() {
 		w.bytes -= t.size
 		w.backlog.Offered--
 		t.lane.bytes -= t.size
-		if t.lane.seqs.truncate(t.lane.seqs.len() - 1); t.lane.taken == 0 {
+		if t.lane.count--; t.lane.taken == 0 {
 			w.backlog.Free--
 			w.backlog.FreeBytes -= t.size
 		}
 	}
 	w.tasks.truncate(min(keep, w.tasks.len()))
-	w.ready = slices.DeleteFunc(w.ready, func(l *lane) bool { return l.seqs.len() == 0 })
-	maps.DeleteFunc(w.lanes, func(_ uint32, l *lane) bool { return l.seqs.len() == 0 })
-	heap.Init(&w.ready)
+	for i := range w.tasks.len() {
+		if t := w.tasks.at(i); t.state != finished {
+			t.lane.last = w.first + uint64(i)
+		}
+	}
+	w.ready.deleteFunc(func(seq uint64) bool { return !w.Has(seq) })
+	maps.DeleteFunc(w.lanes, func(_ uint32, l *lane) bool { return l.count == 0 })
 }
 
 // Restart drops all records after a seek. Running records are ignored when they finish. The frontier is unknown (-1)
@@ -318,7 +318,7 @@ func (w *Work[T]) Bytes() int { return w.bytes }
 func (w *Work[T]) Running() int { return w.running }
 
 // Ready reports whether Take would return a record.
-func (w *Work[T]) Ready() bool { return len(w.ready) > 0 }
+func (w *Work[T]) Ready() bool { return w.ready.len() > 0 }
 
 // Has reports whether a record is still tracked: the frontier has not passed it, and it was not dropped.
 func (w *Work[T]) Has(seq uint64) bool { return w.task(seq) != nil }
@@ -341,8 +341,8 @@ type Backlog struct {
 // Backlog returns the counts of the records that are not started.
 func (w *Work[T]) Backlog() Backlog {
 	b := w.backlog
-	if len(w.ready) > 0 {
-		b.At = w.task(w.ready[0].next).at
+	if w.ready.len() > 0 {
+		b.At = w.task(w.ready.peek()).at
 	}
 	return b
 }
