@@ -34,6 +34,7 @@ type engine struct {
 	workers  map[*worker]struct{} // running workers of Run
 	running  int                  // number of worker goroutines
 	fresh    int                  // workers that have not taken a record yet
+	longest  time.Duration        // of the handler calls that have succeeded; see hangs
 	runQueue []*claim             // claims with runnable records, served round robin
 
 	retryQueue  []*unit               // ready for their next attempt

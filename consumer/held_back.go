@@ -19,10 +19,10 @@ type head struct {
 	warnedAt time.Time
 }
 
-// warnHeldBack warns about records that keep their partition from being committed. Such a record waits for a retry, or is
-// slow while the rest of a full buffer is done. It also cancels retries for partitions that are gone. g.mu is held.
+// warnHeldBack warns about records that keep their partition from being committed. Such a record waits for a
+// retry, or its handler does not return. It also cancels retries for partitions that are gone. g.mu is held.
 func (e *engine) warnHeldBack(now time.Time) {
-	if e.run == nil || e.stopping {
+	if e.stopping {
 		return
 	}
 	failed := map[*claim]*job{} // the oldest record in backoff, for each claim
@@ -49,7 +49,7 @@ func (e *engine) warnHeldBack(now time.Time) {
 		case h.since.IsZero() || h.seq != first.Seq:
 			h.seq, h.since = first.Seq, now
 		case now.Sub(h.since) >= heldBackAfter && (h.warnedAt.IsZero() || now.Sub(h.warnedAt) >= heldBackAgain):
-			if why, err := cl.whyHeldBack(first.Seq, failed[cl]); why != "" {
+			if why, err := cl.whyHeldBack(first.Seq, failed[cl], e.hangs(cl, first.Item.Offset, now)); why != "" {
 				h.warnedAt = now
 				text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing after it is committed; %s", first.Item.Offset, now.Sub(h.since).Round(time.Second), why)
 				e.owner.note(machine.NoticeHeldBack, cl.TopicPartition, text, err)
@@ -58,9 +58,24 @@ func (e *engine) warnHeldBack(now time.Time) {
 	}
 }
 
+// hangs reports whether one handler call has had the record at offset for heldBackAfter. Handlers that often take that
+// long are merely slow, so the call must also have lasted twice as long as any that has succeeded. g.mu is held.
+func (e *engine) hangs(cl *claim, offset int64, now time.Time) bool {
+	limit := max(heldBackAfter, 2*e.longest)
+	if cl.current != nil {
+		return cl.current.Item.Offset == offset && now.Sub(cl.currentSince) >= limit
+	}
+	for w := range e.workers {
+		if w.claim != nil && now.Sub(w.since) >= limit && w.has(cl, offset) {
+			return true
+		}
+	}
+	return false
+}
+
 // whyHeldBack describes why the claim's oldest record is unfinished, and what helps. It returns "" if the partition is
 // merely slow.
-func (c *claim) whyHeldBack(first uint64, failed *job) (string, error) {
+func (c *claim) whyHeldBack(first uint64, failed *job, hangs bool) (string, error) {
 	full := ""
 	if c.throttled {
 		full = "the buffer is full, so no more is read; "
@@ -71,6 +86,8 @@ func (c *claim) whyHeldBack(first uint64, failed *job) (string, error) {
 		return fmt.Sprintf("%sit waits for attempt %d; use RetryTopic for long waits, or Unavailable if another system is down", full, failed.attempts+1), failed.err
 	case c.throttled && finished > 0 && !c.work.Ready():
 		return full + "its handler has not returned; give the handler a time limit, or raise Buffer", nil
+	case hangs:
+		return full + "its handler has not returned; give the handler a time limit", nil
 	}
 	return "", nil
 }

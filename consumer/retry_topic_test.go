@@ -317,6 +317,38 @@ func TestOneRecordThatHoldsAPartitionBackIsAWarning(t *testing.T) {
 	}
 }
 
+func TestAHungHandlerOnAQuietPartitionIsAWarning(t *testing.T) {
+	ways := map[string]func(context.Context, *consumer.Consumer, consumer.Handler) error{
+		"Run": waysToRead["Run"], "Serve": waysToRead["Serve"], "RunBatches": runInBatches,
+	}
+	for name, way := range ways {
+		withFleet(t, 2, func(t *testing.T, fl *fleet) {
+			cl, log := logging(t, fl.k, slog.LevelWarn)
+			defer cl.Close()
+			c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest), quiet)
+			require.NoError(t, err)
+			ctx, cancel := context.WithCancel(t.Context())
+			done := make(chan error)
+			go func() {
+				done <- way(ctx, c, func(ctx context.Context, r consumer.Record) error {
+					if r.Partition == 1 || r.Offset > 0 {
+						time.Sleep(50 * time.Second)
+					}
+					return nil
+				})
+			}()
+			fl.writeTo("orders", 0, 2)
+			time.Sleep(time.Minute)
+			require.Len(t, log.lines("one record holds a partition back", "its handler has not returned"), 1, name)
+			fl.writeTo("orders", 1, 1)
+			time.Sleep(time.Minute)
+			require.Len(t, log.lines("WARN"), 1, "%s: this handler is known to be slow", name)
+			cancel()
+			require.ErrorIs(t, <-done, context.Canceled)
+		})
+	}
+}
+
 func TestADistantRetryInPlaceDelaysNoRebalance(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 20)

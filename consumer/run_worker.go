@@ -15,6 +15,7 @@ type worker struct {
 	claim    *claim
 	offset   int64                  // of its record, or the first of its batch
 	streak   *streak.Streak[Record] // if set, it knows the record in place of offset
+	batch    []job                  // after the first record; others than the worker may read only cl and offset
 	since    time.Time
 	reported bool
 }
@@ -25,6 +26,16 @@ func (w *worker) current() int64 {
 		return w.streak.Started().Offset
 	}
 	return w.offset
+}
+
+// has reports whether the worker's handler call has a certain record.
+func (w *worker) has(cl *claim, offset int64) bool {
+	for i := range w.batch {
+		if w.batch[i].cl == cl && w.batch[i].offset == offset {
+			return true
+		}
+	}
+	return w.claim == cl && w.current() == offset
 }
 
 // startedBefore reports whether w started its record before other did. Partition and offset break ties.
@@ -56,12 +67,12 @@ func (e *engine) process() {
 		}
 		var o outcome
 		if e.slots == nil || e.awaitSlot(ctx) {
-			w.claim, w.offset, w.streak = call[0].cl, call[0].offset, u.streak
+			w.claim, w.offset, w.streak, w.batch = call[0].cl, call[0].offset, u.streak, call[1:]
 			w.since, w.reported = time.Now(), false
 			g.mu.Unlock()
 			o = e.handle(ctx, w, u, call)
 			g.mu.Lock()
-			w.claim = nil
+			w.claim, w.batch = nil, nil
 		}
 		release()
 		e.finished(u, call, &o)
@@ -159,6 +170,9 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 		return
 	}
 	e.streaks.returned(u, o.took)
+	if call[0].done {
+		e.longest = max(e.longest, o.took)
+	}
 	last := -1 // index of the last unfinished record
 	for i := range call {
 		j := &call[i]

@@ -78,6 +78,9 @@ func (cl *Claim) done() {
 		return
 	}
 	cl.e.g.ticks.Add(1)
+	if !c.head.since.IsZero() && c.head.seq == c.current.Seq { // only a record that a check has seen can have been slow
+		cl.e.longest = max(cl.e.longest, time.Since(c.currentSince))
+	}
 	if c.alive() && c.final == nil && cl.e.g.engine == cl.e {
 		c.work.Finish(c.current.Seq)
 		c.updateThrottle()
@@ -128,7 +131,7 @@ func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Clai
 	if handle == nil {
 		return errors.New("consumer: Serve: the handler is nil")
 	}
-	return c.runEngine(ctx, &engine{serve: handle})
+	return c.runEngine(ctx, &engine{plan: plan{owner: c}, serve: handle})
 }
 
 // serveClaim is the goroutine that runs the handler of Serve for one partition.
