@@ -114,3 +114,28 @@ func TestPartitionsAtTheirEndAreNotFetchedOverAndOver(t *testing.T) {
 		take(t, c, 40)
 	})
 }
+
+// A fetch for the idle partition must not make the busy one wait, which was left out of it for a moment.
+func TestAnIdlePartitionDoesNotSlowABusyOneDown(t *testing.T) {
+	const n = 2000
+	for way, each := range map[string]time.Duration{"Records": 250 * time.Microsecond, "Run": 4 * time.Millisecond} {
+		withFleet(t, 2, func(t *testing.T, fl *fleet) {
+			fl.backlog(1, n, 200)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			var l tally
+			var began time.Time
+			c := fl.member(consumer.MaxPartitionBytes(16 << 10))
+			_ = waysToRead[way](ctx, c, func(_ context.Context, r consumer.Record) error {
+				if r.Offset == 0 {
+					began = time.Now()
+				}
+				if time.Sleep(each); l.add(r) == n {
+					cancel()
+				}
+				return nil
+			})
+			require.Less(t, time.Since(began), 600*time.Millisecond, "%s: the records alone take 500 ms", way)
+		})
+	}
+}

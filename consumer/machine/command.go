@@ -94,9 +94,11 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 }
 
 // pause excludes a partition from fetches, or includes it again.
-func (f *Fetcher) pause(tp TopicPartition, on bool, eff *Effects) {
+func (f *Fetcher) pause(now time.Time, tp TopicPartition, on bool, eff *Effects) {
 	if p := f.byName[tp]; p != nil && p.paused != on {
-		p.paused = on
+		if p.paused = on; on {
+			p.leftOut = now
+		}
 		eff.Wake = !on
 	}
 }

@@ -244,9 +244,9 @@ func (f *Fetcher) Step(now time.Time, ev Event) Effects {
 	case Sought:
 		f.seek(ev, &eff)
 	case Paused:
-		f.pause(ev.TopicPartition, true, &eff)
+		f.pause(now, ev.TopicPartition, true, &eff)
 	case Resumed:
-		f.pause(ev.TopicPartition, false, &eff)
+		f.pause(now, ev.TopicPartition, false, &eff)
 	case Broken:
 		f.broken(now, ev, &eff)
 	case TopologyChanged:

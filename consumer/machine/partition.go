@@ -70,7 +70,8 @@ type partition struct {
 	// These count what was delivered to the driver and is not drained yet.
 	bufferedBytes  int
 	bufferedChunks int
-	servedAt       uint64 // Fetcher.served when it last returned data
+	servedAt       uint64    // Fetcher.served when it last returned data
+	leftOut        time.Time // when it was last paused, or else when its buffer filled up; zero while it may be fetched
 
 	end         int64     // offset after the last readable record; -1 if unknown
 	endAt       time.Time // when end was last requested from the leader

@@ -12,6 +12,10 @@ const (
 	// heldWait limits MaxWait of a fetch that leaves out a partition of its broker, because of a full buffer or a
 	// lookup. That partition can only join the next fetch, and must not wait fetch.max.wait.ms for it.
 	heldWait = 50 * time.Millisecond
+	// leastWait is the least MaxWait of a fetch that leaves out a partition which was just paused or has just filled its
+	// buffer. A fast application wants that partition again at once. So the wait begins here, and grows with the time
+	// for which the partition has been left out.
+	leastWait = 10 * time.Millisecond
 	// maxChunks limits the buffered chunks of one partition, however small they are.
 	maxChunks = 64
 	// placeWait is how long a partition without a known leader shortens the fetches of all brokers, since any of them
@@ -26,8 +30,15 @@ type round struct {
 	held     int          // partitions left out because their buffers are full
 	pending  int          // partitions left out because of a lookup or a backoff
 	starving bool         // a partition in want has nothing buffered
+	leftOut  time.Time    // the latest partition.leftOut of those that are paused or held
 	offsets  *Lookup
 	epochs   *Lookup
+}
+
+func (r *round) leaveOut(p *partition) {
+	if p.leftOut.After(r.leftOut) {
+		r.leftOut = p.leftOut
+	}
 }
 
 // plan looks at every partition and makes the requests that can be sent now.
@@ -127,9 +138,15 @@ func (f *Fetcher) planPartition(p *partition, now time.Time, at func(int32) *rou
 		r.epochs.Broker = from
 		r.epochs.Epochs = true
 	case p.paused:
+		r.leaveOut(p)
 	case p.bufferedBytes > int(f.cfg.MaxPartitionBytes) || p.bufferedChunks >= maxChunks:
+		if p.leftOut.IsZero() {
+			p.leftOut = now
+		}
+		r.leaveOut(p)
 		r.held++
 	default:
+		p.leftOut = zeroTime
 		r.want = append(r.want, p)
 		r.starving = r.starving || p.bufferedChunks == 0
 	}
@@ -181,6 +198,9 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 	fetch.MaxBytes = int32(min(int64(f.cfg.MaxBytes), share, int64(len(parts))*int64(f.cfg.MaxPartitionBytes)))
 	if r.held+r.pending > 0 {
 		fetch.MaxWait = min(fetch.MaxWait, heldWait)
+	}
+	if !r.leftOut.IsZero() {
+		fetch.MaxWait = min(fetch.MaxWait, max(now.Sub(r.leftOut), leastWait))
 	}
 	fetch.SessionID, fetch.Epoch, fetch.Parts, fetch.Forget = b.session.next(parts)
 	b.inFlight, b.sentAt = true, now
