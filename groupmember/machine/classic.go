@@ -123,10 +123,21 @@ func (c *classic) join(now time.Time, eff *Effects) {
 		if c.cooperative {
 			s.Owned = c.owned
 		}
-		req.Protocols = append(req.Protocols, message.JoinGroupRequestProtocol{Name: a.Name(), Metadata: AppendSubscription(nil, s)})
+		metadata := appendSubscription(nil, c.subscriptionVersion(), s)
+		req.Protocols = append(req.Protocols, message.JoinGroupRequestProtocol{Name: a.Name(), Metadata: metadata})
 	}
 	c.phase, c.rejoinReason, c.leader = joining, "", nil
 	c.Member.send(now, &Request{kind: kindJoin, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
+}
+
+// subscriptionVersion returns version 0 if the member's assignors need no field of a later one. A leader of kafka-go
+// rejects all others.
+func (c *classic) subscriptionVersion() int16 {
+	needsMore := func(a Assignor) bool { return a.Name() != "range" && a.Name() != "roundrobin" }
+	if c.cfg.Rack != "" || c.cooperative || slices.ContainsFunc(c.cfg.Assignors, needsMore) {
+		return subscriptionVersion
+	}
+	return 0
 }
 
 // sync sends SyncGroup. The leader passes the assignments of all members.

@@ -21,6 +21,10 @@ const subscriptionVersion = 3
 
 // AppendSubscription appends a member's metadata for JoinGroup: a version, then ConsumerProtocolSubscription.
 func AppendSubscription(dst []byte, s Subscription) []byte {
+	return appendSubscription(dst, subscriptionVersion, s)
+}
+
+func appendSubscription(dst []byte, version int16, s Subscription) []byte {
 	m := message.ConsumerProtocolSubscription{Topics: slices.Sorted(slices.Values(s.Topics)), UserData: s.UserData, GenerationId: s.Generation}
 	if s.Rack != "" {
 		m.RackId = &s.Rack
@@ -28,15 +32,16 @@ func AppendSubscription(dst []byte, s Subscription) []byte {
 	for _, g := range byTopic(s.Owned) {
 		m.OwnedPartitions = append(m.OwnedPartitions, message.ConsumerProtocolSubscriptionTopicPartition{Topic: g.Topic, Partitions: g.Partitions})
 	}
-	dst, err := m.AppendTo(wire.AppendInt16(dst, subscriptionVersion), subscriptionVersion)
+	dst, err := m.AppendTo(wire.AppendInt16(dst, version), version)
 	if err != nil {
-		panic(fmt.Sprintf("machine: subscription of %d topics: %v", len(s.Topics), err)) // cannot happen for this version
+		panic(fmt.Sprintf("machine: subscription of %d topics: %v", len(s.Topics), err)) // cannot happen for these versions
 	}
 	return dst
 }
 
 // ParseSubscription reads what AppendSubscription or another client wrote. MemberID and InstanceID are not in it. A
-// version that is newer than known is read as the newest known, as Kafka does.
+// version that is newer than known is read as the newest known, as Kafka does. kafka-go sends the fields of
+// version 0 and calls them version 1, so that is read as version 0.
 func ParseSubscription(b []byte) (Subscription, error) {
 	r := wire.NewReader(b)
 	version := r.Int16()
@@ -48,7 +53,9 @@ func ParseSubscription(b []byte) (Subscription, error) {
 		return Subscription{}, fmt.Errorf("subscription has version %d", version)
 	}
 	if err := m.ReadFrom(r, min(version, subscriptionVersion)); err != nil {
-		return Subscription{}, fmt.Errorf("subscription of version %d: %w", version, err)
+		if r = wire.NewReader(b[2:]); version != 1 || m.ReadFrom(r, 0) != nil || r.Remaining() > 0 {
+			return Subscription{}, fmt.Errorf("subscription of version %d: %w", version, err)
+		}
 	}
 	s := Subscription{Topics: m.Topics, UserData: m.UserData, Generation: m.GenerationId}
 	if m.RackId != nil {

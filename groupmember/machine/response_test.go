@@ -370,3 +370,26 @@ func TestFarewellFollowsTheCoordinator(t *testing.T) {
 		require.NoError(t, s.eff.Err, name)
 	}
 }
+
+// kafkaGo is the subscription of kafka-go 0.4 to the topic "a": version 1, but only the fields of version 0.
+var kafkaGo = []byte{0, 1, 0, 0, 0, 1, 0, 1, 'a', 255, 255, 255, 255}
+
+func TestSubscriptionsOfKafkaGoAreRead(t *testing.T) {
+	s, err := machine.ParseSubscription(kafkaGo)
+	require.NoError(t, err)
+	require.Equal(t, machine.Subscription{Topics: []string{"a"}, Generation: machine.NoGeneration}, s)
+	_, err = machine.ParseSubscription(append(kafkaGo[:len(kafkaGo):len(kafkaGo)], 0, 0))
+	require.ErrorContains(t, err, "version 1", "a version 1 that is cut short stays an error")
+}
+
+func TestSubscriptionsAreReadableByKafkaGoIfTheAssignorsAllowIt(t *testing.T) {
+	metadata := func(change func(*machine.Config)) []byte {
+		s := step(t, machine.Classic, change)
+		s.step(machine.CoordinatorFound{Broker: 1})
+		return s.request().Body.(*message.JoinGroupRequest).Protocols[0].Metadata
+	}
+	require.Equal(t, append([]byte{0, 0}, kafkaGo[2:]...), metadata(nil))
+	require.EqualValues(t, 3, metadata(func(c *machine.Config) { c.Rack = "r" })[1])
+	sticky := func(c *machine.Config) { c.Assignors = append(c.Assignors, assignor.Sticky{}) }
+	require.EqualValues(t, 3, metadata(sticky)[1])
+}
