@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/fresh"
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
@@ -111,7 +112,7 @@ func (c *conn) readFrame(n int) ([]byte, error) {
 	if memory != nil {
 		buf = memory(n)
 	} else {
-		buf = make([]byte, machine.NextSize(machine.FirstChunk, n, trusted))
+		buf = fresh.Bytes(machine.NextSize(machine.FirstChunk, n, trusted))
 	}
 	have := 0
 	for {
@@ -124,7 +125,7 @@ func (c *conn) readFrame(n int) ([]byte, error) {
 			c.trusted = max(c.trusted, n)
 			return buf, nil
 		}
-		grown := make([]byte, machine.NextSize(have, n, trusted))
+		grown := fresh.Bytes(machine.NextSize(have, n, trusted))
 		copy(grown, buf)
 		buf = grown
 	}
