@@ -202,6 +202,9 @@ func (it *Iterator) Advance() bool {
 	if it.legacy {
 		return it.advanceLegacy()
 	}
+	if it.advanceShort() {
+		return true
+	}
 	d, i := it.data, it.pos
 	// Most varints here have one byte, so each has an inline fast path before the call of readVarint.
 	var length, n int32
@@ -245,6 +248,49 @@ func (it *Iterator) Advance() bool {
 	if it.left == 0 && len(d) != len(it.data) {
 		return it.bad("%d bytes after the last record", len(it.data)-len(d))
 	}
+	return true
+}
+
+// shortHead is the most that advanceShort reads before the key: the attributes and four varints.
+const shortHead = 1 + 4*3
+
+// advanceShort is Advance for the usual record: it has no headers, each of its varints has at most three bytes, and it
+// is not the last one. For any other record, also a malformed one, it returns false and stays where it is.
+func (it *Iterator) advanceShort() bool {
+	d, start := it.data, it.pos
+	if it.left == 1 || len(d)-start < shortHead {
+		return false
+	}
+	length, i := readShort(d, start)
+	end, attributes := i+length, d[i]
+	delta, i := readShort(d, i+1)
+	offset, i := readShort(d, i)
+	n, i := readShort(d, i)
+	key := span{-1, -1}
+	if n >= 0 {
+		key = span{i, i + n}
+		i += n
+	}
+	if max(length, delta, offset, n) == notShort || end > len(d) || len(d)-i < 3 {
+		return false
+	}
+	n, i = readShort(d, i)
+	value := span{-1, -1}
+	if n >= 0 {
+		value = span{i, i + n}
+		i += n
+	}
+	if n == notShort || i != end-1 || d[i] != 0 {
+		return false
+	}
+	at := &it.at
+	at.offset, at.timestamp = it.header.BaseOffset+int64(offset), it.header.BaseTimestamp+int64(delta)
+	if it.stamp {
+		at.timestamp = it.header.MaxTimestamp
+	}
+	at.key, at.value, at.headerCount, at.attributes = key, value, 0, int8(attributes)
+	it.pos = end
+	it.left--
 	return true
 }
 

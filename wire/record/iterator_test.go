@@ -199,3 +199,43 @@ func TestHeaderPutAndParse(t *testing.T) {
 	require.True(t, ok)
 	require.Equal(t, int64(-5), ms)
 }
+
+// Advance has a fast path for varints of up to three bytes. The last record of a batch never takes it.
+func TestVarintsOfEachLengthAreReadAlikeEverywhereInABatch(t *testing.T) {
+	sizes := []int{-1, 0, 1, 63, 64, 8191, 8192, 1<<20 - 20, 1<<20 - 1, 1 << 20}
+	deltas := []int64{0, -1, 63, -65, 8192, 1<<20 - 1, 1 << 20, -1 << 20, -1<<20 - 1, 1 << 40}
+	zeros := make([]byte, 1<<20)
+	field := func(size int) []byte {
+		if size < 0 {
+			return nil
+		}
+		return zeros[:size]
+	}
+	type shape struct {
+		timestamp  int64
+		key, value int
+	}
+	size := func(b []byte) int {
+		if b == nil {
+			return -1
+		}
+		return len(b)
+	}
+	const base = 1 << 41
+	want := []shape{{base, 0, 0}}
+	for i, n := range sizes {
+		want = append(want, shape{base + deltas[i], 3, 3}, shape{base, n, 3}, shape{base, -1, n})
+	}
+	b := record.NewBuilder(nil)
+	for _, s := range append(want, shape{base, 20, 20}) {
+		b.Append(s.timestamp, field(s.key), field(s.value), nil)
+	}
+	it, err := record.Open(b.Seal(record.NoProducer()), record.ReadOptions{})
+	require.NoError(t, err)
+	for i, s := range want {
+		r, ok := it.Next()
+		require.True(t, ok, "record %d: %v", i, it.Err())
+		require.Equal(t, s, shape{r.Timestamp, size(r.Key), size(r.Value)})
+		require.EqualValues(t, i, r.Offset)
+	}
+}

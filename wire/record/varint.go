@@ -43,6 +43,23 @@ func readVarint(b []byte, i int) (int32, int) {
 	return 0, -1
 }
 
+// notShort is what readShort returns for a longer varint. It is above all its other values.
+const notShort = 1 << 20
+
+// readShort reads a varint of at most 3 bytes at b[i:], which must have 3 bytes. It returns the index after it. The
+// compiler inlines it.
+func readShort(b []byte, i int) (int, int) {
+	u := int(b[i])
+	if u >= 0x80 {
+		i++
+		if u += int(b[i])<<7 - 0x80; u >= 1<<14 {
+			i++
+			u = min(u+int(b[i])<<14-1<<14, 2*notShort)
+		}
+	}
+	return u>>1 ^ -(u & 1), i + 1
+}
+
 // readVarlong is readVarint for 64 bits and at most 10 bytes.
 func readVarlong(b []byte, i int) (int64, int) {
 	var u uint64
