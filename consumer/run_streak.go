@@ -55,10 +55,18 @@ func (s *streaks) returned(u *unit, took time.Duration) {
 	if u.streak != nil {
 		u.jobs[0].seq, calls = u.streak.End()
 		u.streak = nil
-		s.e.enqueue(u.jobs[0].cl) // the streak may have ended early
+		s.afterCut(u.jobs[0].cl)
 	}
 	if s.possible() {
 		s.pace.Note(calls, took, max(len(s.e.runQueue), len(s.watched)))
+	}
+}
+
+// afterCut frees the buffer of the records that a streak has finished, and queues those that it has left.
+func (s *streaks) afterCut(cl *claim) {
+	if cl.alive() && cl.final == nil {
+		cl.updateThrottle()
+		s.e.enqueue(cl)
 	}
 }
 
@@ -95,7 +103,7 @@ func (s *streaks) check() {
 	s.watched = slices.DeleteFunc(s.watched, func(cl *claim) bool {
 		cl.work.Check()
 		if cl.watched = cl.work.Exposed(); !cl.watched {
-			e.enqueue(cl)
+			s.afterCut(cl)
 		}
 		return !cl.watched
 	})
@@ -110,7 +118,7 @@ func (s *streaks) check() {
 func (s *streaks) cutAll() {
 	for _, cl := range s.watched {
 		cl.work.Spread()
-		s.e.enqueue(cl)
+		s.afterCut(cl)
 	}
 	s.e.loan.end()
 }

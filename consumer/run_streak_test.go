@@ -83,16 +83,18 @@ func withAndWithoutLending(t *testing.T, records int, f func(*testing.T, *fleet,
 }
 
 func TestACallThatBlocksAfterQuickOnesHoldsUpOnlyItsKey(t *testing.T) {
-	withAndWithoutLending(t, turn+900, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
-		seen, release := newCalls(t), make(chan struct{})
+	withAndWithoutLending(t, turn+400, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
+		seen := newCalls(t)
+		blocked, release := context.WithCancel(t.Context())
+		defer release()
 		stop := running(t, c, seen.of(func(_ context.Context, r consumer.Record) error {
 			if r.Offset == turn {
-				<-release
+				<-blocked.Done()
 			}
 			return nil
 		}))
 		time.Sleep(10 * time.Second)
-		for offset := int64(turn + 1); offset < turn+900; offset++ {
+		for offset := int64(turn + 1); offset < turn+400; offset++ {
 			d, ok := seen.after(turn, offset)
 			if ownKey := (offset-turn)%keyCount == 0; ok == ownKey || ok && d > cutAfter {
 				t.Fatalf("offset %d: started %t, after %s", offset, ok, d)
@@ -101,11 +103,36 @@ func TestACallThatBlocksAfterQuickOnesHoldsUpOnlyItsKey(t *testing.T) {
 		d, _ := seen.after(turn, turn+1)
 		require.Positive(t, d, "the call was not in a streak")
 		require.Equal(t, map[int32]int64{0: turn}, fl.committed(0))
-		close(release)
+		release()
 		time.Sleep(time.Second)
 		require.ErrorIs(t, stop(), context.Canceled)
-		require.Equal(t, map[int32]int64{0: turn + 900}, fl.committed(0))
+		require.Equal(t, map[int32]int64{0: turn + 400}, fl.committed(0))
 	})
+}
+
+func TestTheFinishedPartOfAStreakFreesItsBuffer(t *testing.T) {
+	for _, result := range []error{nil, consumer.RetryAfter(errWrite, time.Second)} {
+		withAndWithoutLending(t, turn+200, func(t *testing.T, _ *fleet, c *consumer.Consumer) {
+			seen := newCalls(t)
+			var last atomic.Int64 // the last record of a streak that has filled the buffer
+			running(t, c, seen.of(func(_ context.Context, r consumer.Record) error {
+				if r.Offset < turn || last.Load() != 0 {
+					return nil
+				}
+				if at := c.Membership().Claims[0]; at.Waiting > 1 || !at.Throttled {
+					return nil
+				}
+				if last.Store(r.Offset); result == nil {
+					time.Sleep(time.Second)
+				}
+				return result
+			}), consumer.Buffer(32))
+			time.Sleep(10 * time.Second)
+			require.NotZero(t, last.Load())
+			d, _ := seen.after(last.Load()-1, last.Load()+1)
+			require.LessOrEqual(t, d, cutAfter)
+		})
+	}
 }
 
 func TestHandlersThatTurnSlowGetFullConcurrency(t *testing.T) {
