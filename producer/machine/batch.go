@@ -12,6 +12,7 @@ import (
 //	waiting   -> inFlight           Send
 //	inFlight  -> waiting            a retriable error, a lost connection
 //	inFlight  -> splitting          MESSAGE_TOO_LARGE with more than one record
+//	waiting   -> splitting          about as large as a batch that was refused
 //	splitting -> (replaced)         Divided
 //	any       -> resolved           a final response, or delivery.timeout.ms expired
 //	resolved  -> (left the queue)   when it is at the head of the queue
@@ -25,8 +26,8 @@ const (
 	resolved
 )
 
-// Batch is a record batch that is sealed: it takes no more records. The driver sets Owner, Count, Size and Created, and
-// may read all exported fields. Only the machine writes the others.
+// Batch is a record batch that is sealed: it takes no more records. The driver sets Owner, Count, Size, Created and
+// Grown, and may read all exported fields. Only the machine writes the others.
 type Batch struct {
 	// Owner is the driver's own batch.
 	Owner any
@@ -35,6 +36,9 @@ type Batch struct {
 	Size  int
 	// Created is when its first record was added. delivery.timeout.ms counts from then.
 	Created time.Time
+	// Grown is set if the driver has let the batch grow beyond batch.size, so the topic may refuse it. No batch is sent
+	// behind it until the partition has accepted one of that size.
+	Grown bool
 
 	// ProducerID, Epoch and BaseSequence to write into the header; -1 without idempotence.
 	ProducerID   int64
@@ -51,6 +55,9 @@ type Batch struct {
 	// maybeWritten is set when an attempt may have reached the log without an acknowledgement. The batch is then "in
 	// doubt".
 	maybeWritten bool
+	// whole is set in the pieces of a batch that was split while it was in doubt.
+	whole    *splitInDoubt
+	refusals int // attempts that ended with a split; they do not count against Config.Retries
 	// chained is set if the broker acknowledged this producer shortly before the batch was created. The broker then
 	// accepts no later batch unless it has this one.
 	chained bool

@@ -3,8 +3,8 @@ package machine
 import "time"
 
 // A request goes to a broker when it is below max.in.flight.requests.per.connection and one of its partitions is due. A
-// partition is due if it has a sealed batch, if its open batch has waited for linger.ms, or if a caller waits for the
-// open batch and nothing is in flight.
+// partition is due if it has a sealed batch, if its open batch has waited for linger.ms, or if the open batch is
+// urgent and nothing is in flight.
 //
 // The request also takes every other partition that has a sealed batch or has waited for half of linger.ms, up to
 // max.request.size. The Java producer takes every batch, however young. With many partitions that halves the records
@@ -51,6 +51,9 @@ func (m *Machine) scanPartitions(now time.Time, b *broker) (due bool) {
 		}
 		i++
 		m.finishRecovery(p)
+		if p.size.refused > 0 {
+			m.splitAhead(p)
+		}
 		at := m.dueAt(now, b, p)
 		if !now.Before(at) {
 			due = true
@@ -88,9 +91,9 @@ func (m *Machine) skipLinger(b *broker, p *Partition) bool {
 }
 
 // mayAddInFlight reports whether the partition may have one more batch in flight. Without idempotence the limit is one,
-// because the broker would not keep two in order. See also Partition.known.
+// because the broker would not keep two in order. See also Partition.known and sizeLimit.
 func (m *Machine) mayAddInFlight(p *Partition) bool {
-	return (p.inFlight == 0 || m.cfg.Idempotent && p.known) && m.mayProduce(p)
+	return (p.inFlight == 0 || m.cfg.Idempotent && p.known && !p.size.probing) && m.mayProduce(p)
 }
 
 // inFlightToOldLeader reports whether batches are still in flight to a previous leader.
@@ -195,6 +198,7 @@ func (m *Machine) markInFlight(p *Partition, x *Batch, b *broker) {
 	if m.cfg.Transactional {
 		m.joinTransaction(p, x)
 	}
+	p.size.probing = x.Grown && x.Size > p.size.accepted
 	x.state = inFlight
 	x.pipeline, p.pipeline = b, b
 	x.Attempts++

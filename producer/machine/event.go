@@ -10,7 +10,7 @@ const (
 	// Tick: time has passed. The driver sends it at Deadline.
 	Tick Kind = iota
 	// Gathered: Partition has the newly sealed Batches, in order. Opened is when its open batch was created, or zero if
-	// it has none. Urgent is set if a caller waits for the open batch.
+	// it has none. Urgent is set if a caller waits for the open batch, or if that is large enough to be sent.
 	Gathered
 	// Prepared: Batch is compressed, Batch.Size is final.
 	Prepared

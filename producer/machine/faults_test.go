@@ -52,6 +52,7 @@ type world struct {
 	nextID int64
 	open   map[*machine.Batch]bool // not released
 	trace  []string
+	grown  bool // batches of more than two records count as grown
 }
 
 type timed struct {
@@ -136,6 +137,7 @@ func (w *world) batch(sb *simBatch) *machine.Batch {
 	b := &machine.Batch{Owner: sb}
 	b.Reset()
 	b.Count, b.Size, b.Created = int32(len(sb.records)), 100*len(sb.records), w.now
+	b.Grown = w.grown && b.Count > 2
 	w.open[b] = true
 	return b
 }
@@ -416,6 +418,7 @@ func TestRandomFaults(t *testing.T) {
 			}
 			return fine
 		})
+		w.grown = seed%3 == 2
 		for range 30 {
 			w.submit(rnd.IntN(len(w.parts)), 1+rnd.IntN(4))
 			if rnd.IntN(3) == 0 {

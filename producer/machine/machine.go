@@ -230,6 +230,9 @@ func (m *Machine) onLeaderChanged(now time.Time, e *Event) {
 	if e.Leader != p.leader || e.LeaderEpoch > p.leaderEpoch {
 		p.retryAt = time.Time{} // a new leader or leader epoch ends the back-off
 	}
+	if e.Leader != p.leader {
+		p.size.accepted = 0 // message.max.bytes may differ between brokers
+	}
 	if p.broker != nil {
 		p.broker.deactivate(p)
 	}
@@ -246,6 +249,7 @@ func (m *Machine) onLeaderChanged(now time.Time, e *Event) {
 func (m *Machine) onTopicReplaced(now time.Time, e *Event) {
 	p := e.Partition
 	p.leaderEpoch, p.failures, p.retryAt, p.ackedAt = -1, 0, time.Time{}, time.Time{}
+	p.size.accepted, p.size.refused = 0, 0
 	sequenced := false
 	for _, b := range p.queue {
 		b.chained = false

@@ -74,21 +74,24 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 			res.BaseOffset, res.AppendTime = -1, -1
 		}
 		p.failures = 0
+		if res.Code == errcode.None {
+			b.noteAccepted()
+		}
 		if b.ProducerID == p.producerID && b.Epoch == p.epoch {
 			p.known, p.ackedAt = true, now
 			p.advance(addSequence(b.BaseSequence, b.Count))
 		}
 		m.resolve(b, Verdict{Result: *res})
+	case res.Code == errcode.OutOfOrderSequenceNumber && b.wholeInDoubt():
+		m.onPieceNotFound(now, b, res)
 	case res.Code == errcode.OutOfOrderSequenceNumber && b.maybeWritten && p.laterWrittenBatch(b) != nil:
 		m.onBatchNotFound(now, b, res)
 	case t&badSequence != 0 && m.cfg.Transactional:
 		m.onTxnSequenceError(now, b, t, res)
 	case t&badSequence != 0 && m.cfg.Idempotent:
 		m.onSequenceError(now, b, t, res)
-	case t&tooLarge != 0 && b.Count > 1 && !b.maybeWritten:
-		b.state, b.rewriting = splitting, true
-		p.recovering = true
-		m.eff.Split = append(m.eff.Split, b)
+	case t&tooLarge != 0 && b.Count > 1:
+		m.onTooLarge(now, b)
 	case t&retriable != 0:
 		m.retry(now, b, res.Code, nil)
 	default:
@@ -152,7 +155,7 @@ func (p *Partition) markNotWritten(b *Batch) {
 	for _, x := range p.queue {
 		reached = reached || x == b
 		if reached && x.state == waiting && x.sequenced {
-			x.maybeWritten = false
+			x.maybeWritten, x.whole = false, nil
 		}
 	}
 	b.maybeWritten = false
@@ -163,7 +166,7 @@ func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 	p := b.part
 	b.lastCode, b.lastErr = code, err
 	concurrent := code == errcode.ConcurrentTransactions
-	if b.Attempts > m.cfg.Retries && !concurrent || m.retryIsPointless(b) {
+	if b.Attempts-b.refusals > m.cfg.Retries && !concurrent || m.retryIsPointless(b) {
 		m.fail(b, Verdict{Code: code, Err: err, Result: b.lastResult()})
 		return
 	}
@@ -252,9 +255,14 @@ func (m *Machine) onDivided(now time.Time, e *Event) {
 		at++
 	}
 	seq := b.BaseSequence
+	var whole *splitInDoubt
+	if b.maybeWritten {
+		whole = new(splitInDoubt)
+	}
 	for _, x := range e.Batches {
 		x.part, x.state, x.Attempts, x.pinned, x.chained = p, waiting, b.Attempts, b.pinned, b.chained
 		x.sequenced, x.ProducerID, x.Epoch = b.sequenced, b.ProducerID, b.Epoch
+		x.refusals, x.maybeWritten, x.whole = b.refusals, b.maybeWritten, whole
 		if b.sequenced {
 			x.BaseSequence = seq
 			seq = addSequence(seq, x.Count)

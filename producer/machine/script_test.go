@@ -22,7 +22,7 @@ import (
 //	leader P BROKER EPOCH          LeaderChanged
 //	replaced P                     TopicReplaced
 //	open P [urgent]                Gathered with an open batch, opened now
-//	batch P NAME RECORDS [SIZE]    Gathered with a sealed batch
+//	batch P NAME RECORDS [SIZE]    Gathered with a sealed batch; "grown" may follow SIZE
 //	id ID EPOCH | id CODE          ProducerIDReceived
 //	prepared NAME                  Prepared
 //	reply REQ ok OFFSET | CODE | lost | unsent | refused    for every batch, or NAME=... for one
@@ -120,6 +120,7 @@ func (p *player) command(name string, a []string) {
 			size = int(number(a[3]))
 		}
 		b := p.batch(a[1], number(a[2]), size)
+		b.Grown = len(a) > 4
 		p.step(machine.Event{Kind: machine.Gathered, Partition: p.part(a[0]), Batches: []*machine.Batch{b}, Opened: p.opened[a[0]]})
 	case "id":
 		e := machine.Event{Kind: machine.ProducerIDReceived}

@@ -1,0 +1,70 @@
+package machine
+
+import "time"
+
+// sizeLimit is what a partition has learned about the largest batch that its leader takes. A topic limits that with
+// max.message.bytes (MESSAGE_TOO_LARGE) and with segment.bytes (RECORD_LIST_TOO_LARGE).
+//
+// A refused batch is split, and its pieces take over its sequence numbers. The batches in flight behind it get
+// OUT_OF_ORDER_SEQUENCE_NUMBER, which costs each a retry and a back-off. A broker that has expired the producer even
+// accepts them, out of order. So nothing is sent behind a grown batch of a size that the leader has not accepted yet.
+type sizeLimit struct {
+	accepted  int  // size of the largest acknowledged batch
+	probing   bool // the batch that was sent last is grown, and larger than that
+	refused   int  // size of the last refused batch, or zero
+	refusedAt time.Time
+}
+
+// splitInDoubt is shared by the pieces of a batch that was refused after an attempt without a response. The broker has
+// most likely refused that attempt too. But the limit may have changed in between, so the batch may be in the log.
+type splitInDoubt struct {
+	// absent is set once a piece is acknowledged. The broker would refuse its sequence if it had the whole batch.
+	absent bool
+}
+
+// wholeInDoubt reports whether b is a piece of a batch that may be in the log.
+func (b *Batch) wholeInDoubt() bool { return b.whole != nil && !b.whole.absent }
+
+// noteAccepted records that the leader has appended the batch.
+func (b *Batch) noteAccepted() {
+	b.part.size.accepted = max(b.part.size.accepted, b.Size)
+	if b.whole != nil {
+		b.whole.absent = true
+	}
+}
+
+// onTooLarge splits a batch of several records that the broker has refused for its size.
+func (m *Machine) onTooLarge(now time.Time, b *Batch) {
+	p := b.part
+	if p.size.accepted >= b.Size { // the limit was lowered
+		p.size.accepted = 0
+	}
+	p.size.refused, p.size.refusedAt = b.Size, now
+	p.recovering = true
+	b.refusals++
+	m.split(b)
+}
+
+// splitAhead splits the next batch of a partition without sending it, if it is nearly as large as the last refused one.
+// The driver makes smaller batches after a refusal, so this concerns only those that existed by then.
+func (m *Machine) splitAhead(p *Partition) {
+	b := p.next()
+	if b != nil && b.Count > 1 && !b.maybeWritten && b.Size > p.size.refused/4*3 && !b.Created.After(p.size.refusedAt) {
+		m.split(b)
+	}
+}
+
+func (m *Machine) split(b *Batch) {
+	b.state, b.rewriting = splitting, true
+	m.eff.Split = append(m.eff.Split, b)
+}
+
+// onPieceNotFound handles OUT_OF_ORDER_SEQUENCE_NUMBER for a piece of a batch that may be in the log. A broker
+// recognizes a duplicate only by its exact range of sequences, so the error does not prove that the records are absent.
+func (m *Machine) onPieceNotFound(now time.Time, b *Batch, res *Result) {
+	if b.part.first() != b {
+		m.retry(now, b, res.Code, nil) // an earlier batch is being retried
+		return
+	}
+	m.fail(b, Verdict{Code: res.Code, Result: *res})
+}
