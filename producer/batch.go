@@ -20,6 +20,8 @@ import (
 type batch struct {
 	b   record.Builder // holds the bytes to send, unless encoded is set
 	cap int            // capacity of the builder's chunk
+	// full is the size at which the batch takes no more records. part.passMark runs before the size exceeds mark.
+	full, mark int
 	// entries has the callback and timestamp of each record, in order. One slice per batch avoids an allocation per
 	// record.
 	entries []entry
@@ -29,6 +31,8 @@ type batch struct {
 	part   *part
 	m      machine.Batch
 	opened time.Time
+	// counted is how many of its bytes the sticky partitioner knows of. plainSize is its size before compression.
+	counted, plainSize int
 	// encoded replaces the builder's bytes after the batch was compressed, split or rebuilt.
 	encoded     []byte
 	waiters     []*waiter            // calls of Send that wait for this batch
@@ -49,13 +53,13 @@ type entry struct {
 }
 
 // newBatch takes a batch from the pool. The batch takes ownership of chunk.
-func (p *Producer) newBatch(pt *part, chunk []byte) *batch {
+func (p *Producer) newBatch(pt *part, chunk []byte, now time.Time) *batch {
 	b := p.batches.get()
 	b.m.Reset()
 	b.part = pt
 	b.cap = cap(chunk)
 	b.b.Reset(chunk[:0])
-	b.opened = time.Now()
+	b.opened, b.counted = now, 0
 	b.clock = clock{ms: b.opened.UnixMilli()}
 	b.clock.openMs = b.clock.ms
 	b.m.Created = b.opened
@@ -92,6 +96,11 @@ func (b *batch) now(linger time.Duration) int64 {
 		c.ms, c.pace = ms, 0
 	}
 	return ms
+}
+
+// setPlainSize records the size of a batch that takes no more records.
+func (b *batch) setPlainSize(n int) {
+	b.plainSize, b.m.Grown = n, b.b.Count() > 1 && n > b.part.p.cfg.BatchSize
 }
 
 // size returns the batch's current size on the wire.

@@ -68,7 +68,10 @@ func (p *Producer) buildErrors(b *batch, v *machine.Verdict) (single map[int32]e
 		cause = fmt.Errorf("%w (%s): no request could be sent", ErrDeliveryTimeout, p.cfg.DeliveryTimeout)
 	case v.Expired:
 		cause = fmt.Errorf("%w (%s), last attempt: %w", ErrDeliveryTimeout, p.cfg.DeliveryTimeout, cause)
-	case v.Code == errcode.MessageTooLarge || v.Code == errcode.RecordListTooLarge:
+	case v.Code == errcode.RecordListTooLarge:
+		hint = fmt.Sprintf("the batch of %d record(s) has %d bytes; raise segment.bytes of the topic",
+			v.Batch.Count, v.Batch.Size)
+	case v.Code == errcode.MessageTooLarge:
 		hint = fmt.Sprintf("the batch of %d record(s) has %d bytes; raise max.message.bytes of the topic (message.max.bytes of the broker)", v.Batch.Count, v.Batch.Size)
 	case v.Code == errcode.UnsupportedForMessageFormat && p.cfg.Compression != None:
 		hint = fmt.Sprintf("the broker may not accept compression.type=%s; Azure Event Hubs accepts only gzip, and its Standard tier only none", p.cfg.Compression)

@@ -46,7 +46,7 @@ func (p *Producer) intercept(ctx context.Context, r Record, done func(Ack, error
 			return nil, p.notifyRejected(x, notWritten(fmt.Errorf("interceptor %T: %w", in, err)))
 		}
 	}
-	if _, err := p.enqueue(ctx, &x.record, done, w, x, wait, txn); err != nil {
+	if err := p.enqueue(ctx, &x.record, &submission{done: done, w: w, x: x, txn: txn, wait: wait}); err != nil {
 		return nil, p.notifyRejected(x, err)
 	}
 	return x, nil

@@ -273,17 +273,42 @@ func (l *loop) discard(b *batch) {
 	l.p.unref(b)
 }
 
-// notify reports a changed partition to the loop. It wakes the loop if wake is set, or if a new batch is due before the
-// loop's timer.
-func (l *loop) notify(pt *part, wake bool, opened time.Time, fresh bool) {
+// notify reports a changed partition to the loop. With inline, the caller runs the loop. Otherwise notify wakes the
+// producer's goroutine if there is work for it.
+func (l *loop) notify(pt *part, res addResult, opened time.Time, inline bool) {
 	l.mu.Lock()
-	if fresh {
+	if res&notInInbox != 0 {
 		l.changed = append(l.changed, pt)
 	}
-	if !l.running && (wake || opened.Add(l.p.cfg.Linger).Before(l.asleep)) {
+	if !inline && !l.running && l.mustWake(pt, res, opened) {
 		l.signal()
 	}
 	l.mu.Unlock()
+	if inline {
+		l.runInline()
+	}
+}
+
+// mustWake reports whether a change of a partition cannot wait for the loop's timer or the next response. The caller
+// holds l.mu and the loop is not running, so its state may be read.
+func (l *loop) mustWake(pt *part, res addResult, opened time.Time) bool {
+	cfg := &l.p.cfg
+	requests := 0
+	for _, r := range l.inFlight {
+		if r.m.Broker == pt.leader {
+			requests++
+		}
+	}
+	saturated := requests >= cfg.MaxInFlight
+	switch {
+	case res&batchSealed != 0 && (!saturated || cfg.Compression != None), res&batchUrgent != 0 && requests == 0:
+		return true
+	case res&batchOpened == 0:
+		return false
+	case saturated:
+		return l.asleep.Sub(opened) > cfg.DeliveryTimeout
+	}
+	return l.asleep.Sub(opened) > cfg.Linger
 }
 
 // signal wakes the producer's goroutine.

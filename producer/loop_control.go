@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -18,6 +19,7 @@ import (
 func (l *loop) applyTopology() {
 	for _, t := range *l.p.topics.Load() {
 		l.updateTopic(t)
+		t.limit.Expire(time.Now())
 	}
 	l.forgetIdle()
 }

@@ -17,11 +17,13 @@ type part struct {
 	open    *batch // records are appended to it
 	p       *Producer
 	changed bool // the partition is in the loop's inbox
-	urgent  bool // a Send waits for the open batch
+	urgent  bool // a Send waits for the open batch, or that has reached batch.size
 	closed  bool
 	hint    int      // size of the previous batch, as the initial capacity of the next
 	filled  int      // bytes since the sticky partitioner chose this partition
 	sealed  []*batch // sealed, and not yet gathered by the loop
+
+	lastOpened time.Time // of the latest batch
 
 	topic *topic
 	index int32
@@ -51,40 +53,57 @@ func maxSize(r *Record) int {
 	return n
 }
 
-// addResult is the result of part.add.
-type addResult struct {
-	need      int       // bytes of memory that are missing; nothing was added
-	closed    bool      // the producer is closed; nothing was added
-	txnClosed bool      // the record's transaction takes no more records; nothing was added
-	wake      bool      // the loop should run now
-	opened    time.Time // if not zero, a batch was opened, and the loop should run after linger.ms
-	fresh     bool      // the partition must be put into the loop's inbox
+// submission goes with a record on its way into a batch. The record is not a field, or it would escape to the heap.
+type submission struct {
+	done func(Ack, error)
+	w    *waiter            // of Send
+	x    *interceptedRecord // if there are interceptors
+	txn  uint64             // number of the record's transaction
+	wait bool               // the caller may block for metadata and memory
+
+	size   int       // maxSize of the record
+	chunk  []byte    // memory that the caller has waited for; part.add uses or frees it
+	need   int       // bytes of memory that are missing, with needsMemory
+	opened time.Time // with batchOpened
 }
 
-// add appends a record to the open batch. This is the hot path. size is maxSize(r), and txn is the number of the
-// record's transaction. chunk is nil, or memory that the caller has waited for after an earlier call set need. add uses
-// or frees it.
-func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *interceptedRecord, chunk []byte, txn uint64) (res addResult) {
+// addResult is the result of part.add. It is zero if the record has joined the open batch and nothing else is to do.
+type addResult uint8
+
+const (
+	// Why nothing was added.
+	needsMemory addResult = 1 << iota
+	producerClosed
+	txnClosed // the record's transaction takes no more records
+
+	// What the loop must be told.
+	batchOpened
+	batchUrgent // the open batch is due as soon as its broker is idle
+	batchSealed
+	notInInbox // the partition must be put into the loop's inbox
+
+	batchChanged = batchOpened | batchUrgent | batchSealed
+)
+
+// add appends a record to the open batch. This is the hot path.
+func (pt *part) add(r *Record, s *submission) (res addResult) {
 	p := pt.p
 	pt.mu.Lock()
-	if pt.closed || p.openTxn.Load() != txn { // checked under the lock, so that no record can slip in after a flush
-		res.closed, res.txnClosed = pt.closed, !pt.closed
-		pt.mu.Unlock()
-		p.mem.Put(chunk)
-		return res
+	if pt.closed || p.openTxn.Load() != s.txn { // checked under the lock, so that no record can slip in after a flush
+		if res = txnClosed; pt.closed {
+			res = producerClosed
+		}
+		return pt.finishAdd(s, res)
 	}
 	b := pt.open
 	var ts int64
+	var before int
 	for {
 		if b == nil {
-			capacity := pt.initialCapacity(size)
-			if chunk = p.chunk(chunk, capacity); chunk == nil {
-				return pt.needMemory(res, capacity)
+			if b = pt.openBatch(s); b == nil {
+				return pt.finishAdd(s, res|needsMemory)
 			}
-			b = p.newBatch(pt, chunk)
-			chunk = nil
-			pt.open = b
-			res.opened = b.opened
+			res |= batchOpened
 		}
 		if r.Timestamp.IsZero() {
 			ts = b.now(p.cfg.Linger)
@@ -92,82 +111,143 @@ func (pt *part) add(r *Record, size int, done func(Ack, error), w *waiter, x *in
 			ts = r.Timestamp.UnixMilli()
 		}
 		limit := b.cap
-		if len(b.entries) > 0 {
-			limit = min(limit, p.cfg.BatchSize)
+		if b.b.Count() > 0 {
+			limit = min(limit, b.full)
 		}
-		before := b.b.Size()
+		before = b.b.Size()
 		if b.b.TryAppend(limit, ts, r.Key, r.Value, r.Headers.wire()) {
-			// Seal the batch now if another record of this size would not fit. Waiting for that record would only add
-			// latency.
-			if n := b.b.Size(); n+n-before > p.cfg.BatchSize {
-				pt.seal(b)
-				res.wake = true
-			}
 			break
 		}
-		if b.cap < p.cfg.BatchSize && before+size <= p.cfg.BatchSize {
-			bigger := max(min(4*b.cap, p.cfg.BatchSize), before+size)
-			if chunk = p.chunk(chunk, bigger); chunk == nil {
-				return pt.needMemory(res, bigger)
-			}
-			b.move(p.mem, chunk)
-			chunk = nil
-			continue
+		if res |= pt.makeRoom(b, s); res&needsMemory != 0 {
+			return pt.finishAdd(s, res)
 		}
-		pt.seal(b)
-		res.wake = true
-		b = nil
+		b = pt.open
 	}
-	b.entries = append(b.entries, entry{done, ts})
-	if x != nil {
-		b.intercepted = append(b.intercepted, x)
+	b.entries = append(b.entries, entry{s.done, ts})
+	if s.x != nil {
+		b.intercepted = append(b.intercepted, s.x)
 	}
-	if w != nil {
-		w.batch, w.at = b, len(b.entries)-1
-		b.waiters = append(b.waiters, w)
-		pt.urgent = pt.open == b
-		res.wake = true
-	} else if done != nil {
+	if s.w != nil {
+		s.w.batch, s.w.at = b, len(b.entries)-1
+		b.waiters = append(b.waiters, s.w)
+		res |= pt.hurry()
+	} else if s.done != nil {
 		b.async++
 	}
-	pt.announce(&res)
-	pt.mu.Unlock()
-	if chunk != nil {
-		p.mem.Put(chunk)
+	// Act now if another record of this size would pass the mark. Waiting for that record would only add latency.
+	if next := 2*b.b.Size() - before; next > b.mark {
+		res |= pt.passMark(b, next)
 	}
-	return res
+	if res != 0 || s.chunk != nil {
+		return pt.finishAdd(s, res)
+	}
+	pt.mu.Unlock()
+	return 0
 }
 
-// announce marks the partition as changed, and sets res.fresh if it was not. The caller holds the lock.
-func (pt *part) announce(res *addResult) {
-	if res.wake || !res.opened.IsZero() {
-		res.fresh = !pt.changed
+// finishAdd marks the partition as changed if it has, unlocks it, and frees the memory that add has not used.
+func (pt *part) finishAdd(s *submission, res addResult) addResult {
+	if res&batchChanged != 0 && !pt.changed {
 		pt.changed = true
+		res |= notInInbox
 	}
-}
-
-// needMemory unlocks the partition and returns a result that asks for n bytes. add may already have sealed a batch.
-func (pt *part) needMemory(res addResult, n int) addResult {
-	res.need = n
-	pt.announce(&res)
 	pt.mu.Unlock()
+	pt.p.mem.Put(s.chunk)
+	s.chunk = nil
 	return res
 }
 
-// initialCapacity returns the capacity for a new batch: the size of the previous one. So a busy partition avoids
-// copies, and a quiet one holds little memory.
-func (pt *part) initialCapacity(size int) int {
-	return max(min(pt.hint, pt.p.cfg.BatchSize), record.HeaderSize+size)
+// growthPause is the longest time between two batches of a partition that still has a backlog.
+const growthPause = 100 * time.Millisecond
+
+// openBatch opens a batch for the record. It returns nil if memory is missing.
+//
+// The batch gets the capacity of the previous one. So a busy partition avoids copies, and a quiet one holds little
+// memory. After a pause, a batch starts within batch.size again.
+func (pt *part) openBatch(s *submission) *batch {
+	p, now := pt.p, time.Now()
+	full, least := p.sizes.Full(&pt.topic.limit), record.HeaderSize+s.size
+	usual := max(min(pt.hint, full, p.cfg.BatchSize), least)
+	capacity := max(min(pt.hint, full), least)
+	if capacity > usual && now.Sub(pt.lastOpened) > growthPause {
+		capacity = usual
+	}
+	chunk := s.takeChunk(p.mem, capacity)
+	if chunk == nil && capacity > usual && !s.waitsToGrow(p.mem) {
+		chunk = s.takeChunk(p.mem, usual)
+	}
+	if chunk == nil {
+		return nil
+	}
+	b := p.newBatch(pt, chunk, now)
+	b.full, b.mark = full, min(full, p.cfg.BatchSize)
+	pt.open, pt.lastOpened, s.opened = b, now, now
+	p.sizes.CountOpen(1)
+	return b
+}
+
+// makeRoom moves the open batch into a chunk in which the record fits, or seals it.
+func (pt *part) makeRoom(b *batch, s *submission) addResult {
+	p := pt.p
+	if need := b.b.Size() + s.size; b.cap < b.full && need <= b.full {
+		most := b.full
+		if need <= p.cfg.BatchSize {
+			most = min(most, p.cfg.BatchSize)
+		}
+		if chunk := s.takeChunk(p.mem, max(min(4*b.cap, most), need)); chunk != nil {
+			b.move(p.mem, chunk)
+			return 0
+		}
+		if need <= p.cfg.BatchSize || s.waitsToGrow(p.mem) {
+			return needsMemory
+		}
+	}
+	pt.seal(b)
+	return batchSealed
+}
+
+// passMark seals the open batch if it is full. next is its size with one more record. A batch that may grow passes a
+// mark after each batch.size, and is ready to be sent from the first.
+func (pt *part) passMark(b *batch, next int) addResult {
+	if next > b.full {
+		pt.seal(b)
+		return batchSealed
+	}
+	b.mark = min(b.b.Size()+pt.p.cfg.BatchSize, b.full)
+	pt.countFilled(b)
+	return pt.hurry()
+}
+
+// hurry makes the open batch urgent.
+func (pt *part) hurry() addResult {
+	if pt.urgent {
+		return 0
+	}
+	pt.urgent = true
+	return batchUrgent
 }
 
 // seal closes the open batch. The lock is held.
 func (pt *part) seal(b *batch) {
-	n := b.b.Size()
-	pt.hint = n
-	pt.open = nil
-	pt.urgent = false
+	pt.hint = b.b.Size()
+	b.setPlainSize(pt.hint)
+	pt.dropOpen()
 	pt.sealed = append(pt.sealed, b)
-	if pt.filled += n; pt.filled >= pt.p.cfg.BatchSize && pt.topic.sticky.Load() == pt {
+	pt.countFilled(b)
+}
+
+// dropOpen leaves the partition without an open batch. The lock is held.
+func (pt *part) dropOpen() {
+	pt.open, pt.urgent = nil, false
+	pt.p.sizes.CountOpen(-1)
+}
+
+// countFilled counts the new bytes of a batch, and moves the sticky partitioner on after batch.size. So records without
+// a key spread as evenly when batches grow.
+func (pt *part) countFilled(b *batch) {
+	pt.filled += b.b.Size() - b.counted
+	b.counted = b.b.Size()
+	if pt.filled >= pt.p.cfg.BatchSize && pt.topic.sticky.Load() == pt {
 		pt.filled = 0
 		pt.topic.nextSticky(pt.p, pt)
 	}
@@ -204,16 +284,22 @@ func (pt *part) stalled(d time.Duration) bool {
 	return since != 0 && time.Since(time.Unix(0, since)) > d
 }
 
-// chunk returns have if it can hold n bytes, or else a new chunk. It returns nil if buffer.memory is exhausted.
-func (p *Producer) chunk(have []byte, n int) []byte {
-	if have != nil {
-		if cap(have) >= n {
-			return have
-		}
-		p.mem.Put(have)
+// takeChunk returns the caller's chunk if it can hold n bytes, or else a new one. If buffer.memory is exhausted, it
+// returns nil and sets need.
+func (s *submission) takeChunk(mem *buffer.Memory, n int) []byte {
+	have := s.chunk
+	s.chunk, s.need = nil, n
+	if cap(have) >= n {
+		return have
 	}
-	return p.mem.Get(n)
+	mem.Put(have)
+	return mem.Get(n)
 }
+
+// waitsToGrow reports whether the caller should wait for the memory of a grown batch, although a smaller batch might
+// fit. A backlog keeps the buffer full, so batches would stay small otherwise. The producer's own responses free that
+// memory, unless other users of the client's budget hold it.
+func (s *submission) waitsToGrow(mem *buffer.Memory) bool { return s.wait && mem.Shared == nil }
 
 // move puts an open batch into a larger chunk.
 func (b *batch) move(mem *buffer.Memory, chunk []byte) {

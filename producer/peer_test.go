@@ -35,6 +35,7 @@ type logs struct {
 type logPart struct {
 	records  []got
 	batches  int
+	largest  int // size of the largest batch
 	producer map[int64]*lastBatches
 }
 
@@ -202,6 +203,7 @@ func (p *logPart) append(t *testing.T, batch []byte) (int64, errcode.Code) {
 		s.last = s.last[max(0, len(s.last)-5):]
 	}
 	p.batches++
+	p.largest = max(p.largest, len(batch))
 	for {
 		r, ok := it.Next()
 		if !ok {

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
+	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -23,6 +24,7 @@ type Producer struct {
 	cfg          Config
 	meter        *seam.Meter
 	mem          *buffer.Memory
+	sizes        *sizing.Policy
 	batches      batchPool
 	waiters      sync.Pool // of *waiter
 	loop         *loop
@@ -107,8 +109,17 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		missing:      make(map[string]bool),
 		closeDone:    make(chan struct{}),
 	}
+	memory := cfg.BufferMemory
 	if _, limit := seam.BudgetOf(cl).Used(); limit > 0 {
-		p.mem.Shared = seam.BudgetOf(cl)
+		p.mem.Shared, memory = seam.BudgetOf(cl), min(memory, limit)
+	}
+	requestSize := cfg.MaxRequestSize
+	p.sizes = sizing.Fixed(cfg.BatchSize)
+	if cfg.grows() {
+		p.sizes = sizing.Growing(cfg.BatchSize, requestSize, memory)
+		if requestSize <= DefaultConfig().MaxRequestSize {
+			requestSize = min(requestSize, sizing.LargestRequest)
+		}
 	}
 	p.mem.Changed = func(delta int) { p.meter.Buffered.Add(int64(delta)) }
 	p.losses.p = p
@@ -129,7 +140,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	p.loop = newLoop(p, machine.New(machine.Config{
 		Linger: cfg.Linger, DeliveryTimeout: cfg.DeliveryTimeout,
 		RetryBackoff: cfg.RetryBackoff, RetryBackoffMax: cfg.RetryBackoffMax, Retries: cfg.Retries,
-		MaxInFlight: cfg.MaxInFlight, MaxRequestSize: cfg.MaxRequestSize,
+		MaxInFlight: cfg.MaxInFlight, MaxRequestSize: requestSize,
 		Idempotent: cfg.Idempotence, Compressed: cfg.Compression != None, NoAcks: cfg.Acks == AcksNone,
 		Transactional: txnID != nil, Seed: seed,
 	}))

@@ -51,8 +51,7 @@ func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
 	if err != nil {
 		panic("producer: a batch of ours cannot be read back: " + err.Error())
 	}
-	x := p.newBatch(b.part, nil)
-	x.opened, x.clock, x.m.Created = b.opened, b.clock, b.m.Created
+	x := p.newBatch(b.part, nil, b.opened)
 	var headers []record.Header
 	n := 0
 	for i := 0; ; i++ {
@@ -66,6 +65,7 @@ func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
 			n++
 		}
 	}
+	x.setPlainSize(x.b.Size())
 	var encoded []byte
 	if b.encoded != nil {
 		encoded = x.b.SealCompressed(nil, record.NoProducer(), p.compressPool.c)
@@ -109,7 +109,7 @@ func (l *loop) removeIfUnsent(w *waiter) machine.Outcome {
 	empty := len(b.entries) == 0
 	if ours && empty {
 		if pt.open == b {
-			pt.open, pt.urgent = nil, false
+			pt.dropOpen()
 		}
 		pt.sealed = slices.DeleteFunc(pt.sealed, func(x *batch) bool { return x == b })
 	}

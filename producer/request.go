@@ -260,6 +260,9 @@ func (r *request) decode(s *response) {
 				continue // the request did not have this partition
 			}
 			m.Results[at] = resultOf(pr)
+			if b := m.Batches[at].Owner.(*batch); tooLarge(m.Results[at].Code) && b.m.Count > 1 {
+				r.p.sizes.Refused(&t.limit, b.plainSize, time.Now())
+			}
 			if now := pr.CurrentLeader; now.LeaderId >= 0 {
 				s.hints = append(s.hints,
 					seam.LeaderHint{TopicID: *t.id.Load(), Partition: pr.Index, Leader: now.LeaderId, Epoch: now.LeaderEpoch})
@@ -288,6 +291,11 @@ func (r *request) topic(tr *message.TopicProduceResponse) *topic {
 		}
 	}
 	return nil
+}
+
+// tooLarge reports whether a batch exceeds the topic's max.message.bytes or segment.bytes.
+func tooLarge(c errcode.Code) bool {
+	return c == errcode.MessageTooLarge || c == errcode.RecordListTooLarge
 }
 
 func resultOf(pr *message.PartitionProduceResponse) machine.Result {

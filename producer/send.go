@@ -33,8 +33,7 @@ func (p *Producer) submit(ctx context.Context, r Record, done func(Ack, error), 
 		_, err := p.intercept(ctx, r, done, nil, true, txn)
 		return err
 	}
-	_, err := p.enqueue(ctx, &r, done, nil, nil, true, txn)
-	return err
+	return p.enqueue(ctx, &r, &submission{done: done, txn: txn, wait: true})
 }
 
 // TrySubmit is a Submit that never waits. It returns ErrBufferFull if the buffer is full. It returns ErrTopicPending if
@@ -44,8 +43,7 @@ func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 		_, err := p.intercept(context.Background(), r, done, nil, false, 0)
 		return err
 	}
-	_, err := p.enqueue(context.Background(), &r, done, nil, nil, false, 0)
-	return err
+	return p.enqueue(context.Background(), &r, &submission{done: done})
 }
 
 // Send sends a record and waits until it is acknowledged. Like Submit, it may first wait for buffer space and for the
@@ -65,7 +63,7 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 	if len(p.cfg.Interceptors) > 0 {
 		x, err = p.intercept(ctx, r, w.call, w, true, txn)
 	} else {
-		_, err = p.enqueue(ctx, &r, w.call, w, nil, true, txn)
+		err = p.enqueue(ctx, &r, &submission{done: w.call, w: w, txn: txn, wait: true})
 	}
 	if err != nil {
 		p.waiters.Put(w)
@@ -163,45 +161,43 @@ func (w *waiter) complete(a Ack, err error) {
 	w.done <- struct{}{}
 }
 
-// enqueue chooses the record's partition and appends the record there. With wait, it blocks for metadata and memory.
-func (p *Producer) enqueue(ctx context.Context, r *Record, done func(Ack, error), w *waiter, x *interceptedRecord, wait bool, txn uint64) (*part, error) {
-	t, err := p.topic(ctx, r.Topic, wait)
+// enqueue chooses the record's partition and appends the record there.
+func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error {
+	t, err := p.topic(ctx, r.Topic, s.wait)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	size := maxSize(r)
-	if size > p.cfg.MaxRequestSize || int64(size) > p.cfg.BufferMemory {
+	s.size = maxSize(r)
+	if s.size > p.cfg.MaxRequestSize || int64(s.size) > p.cfg.BufferMemory {
 		if err := p.checkSize(r); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	var chunk []byte
 	for {
 		pt, err := p.choosePartition(t, r)
 		if err != nil {
-			p.mem.Put(chunk)
-			return nil, err
+			p.mem.Put(s.chunk)
+			return err
 		}
-		res := pt.add(r, size, done, w, x, chunk, txn)
-		chunk = nil
-		if res.fresh || res.wake {
-			p.loop.notify(pt, res.wake && w == nil, res.opened, res.fresh)
-			if w != nil {
-				p.loop.runInline()
-			}
+		res := pt.add(r, s)
+		if res == 0 {
+			return nil
+		}
+		if res&batchChanged != 0 {
+			p.loop.notify(pt, res, s.opened, s.w != nil)
 		}
 		switch {
-		case res.closed:
-			return nil, notWritten(ErrClosed)
-		case res.txnClosed:
-			return nil, notWritten(hooks.ErrOver)
-		case res.need == 0:
-			return pt, nil
-		case !wait:
-			return nil, p.bufferFullError(res.need)
+		case res&producerClosed != 0:
+			return notWritten(ErrClosed)
+		case res&txnClosed != 0:
+			return notWritten(hooks.ErrOver)
+		case res&needsMemory == 0:
+			return nil
+		case !s.wait:
+			return p.bufferFullError(s.need)
 		}
-		if chunk, err = p.waitForMemory(ctx, res.need); err != nil {
-			return nil, err
+		if s.chunk, err = p.waitForMemory(ctx, s.need); err != nil {
+			return err
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/internal/sticky"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/producer/partition"
@@ -23,6 +24,7 @@ type topic struct {
 	parts  atomic.Pointer[[]*part] // parts[i] is partition i; it only grows
 	view   atomic.Pointer[partition.Topic]
 	sticky atomic.Pointer[part]
+	limit  sizing.Topic
 
 	// For detectReplacement. Only the loop uses them.
 	fewer   int   // consecutive topologies with fewer partitions than view

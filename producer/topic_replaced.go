@@ -10,6 +10,7 @@ import (
 //
 //	id and number of partitions               topic.grow
 //	leaders, and the sticky partition         loop.updateTopic
+//	the limit for batches                     loop.restart
 //	leader epochs, back-offs and sequences    machine.TopicReplaced
 //
 // Buffered records go to the new topic. If it lacks their partition, they fail after delivery.timeout.ms.
@@ -45,6 +46,7 @@ func (l *loop) restart(t *topic) {
 	l.p.cl.Logger().Info("kafka: the topic seems to have been created again, and the producer goes on with the new one",
 		"topic", t.name)
 	t.fewer = 0
+	t.limit.Forget()
 	for _, pt := range *t.parts.Load() {
 		pt.known = false
 		l.event(machine.Event{Kind: machine.TopicReplaced, Partition: pt.m})
