@@ -126,8 +126,50 @@ func (b *Builder) Append(timestamp int64, key, value []byte, headers []Header) {
 // TryAppend is Append with a limit. If the batch would become larger than limit bytes, TryAppend returns false and the batch does
 // not change. It allocates nothing while limit is within the buffer's capacity.
 func (b *Builder) TryAppend(limit int, timestamp int64, key, value []byte, headers []Header) bool {
-	return b.append(timestamp, b.next, 0, key, value, headers, limit)
+	// Most records of a producer have no headers, a short key, and numbers that take one or two bytes each. Everything
+	// before their key then fits into one word.
+	timeDelta := uint64(timestamp - b.baseTime)
+	if len(headers) > 0 || b.count == 0 || len(value) == 0 || len(key) >= 64 ||
+		timeDelta|uint64(b.next)|uint64(len(value)+shortOverhead+64) >= 1<<13 {
+		return b.append(timestamp, b.next, 0, key, value, headers, limit)
+	}
+	keySize := uint64(len(key)) << 1
+	if key == nil {
+		keySize = 1 // zig-zag of -1
+	}
+	valueSize, valueBytes := varintWord(uint64(len(value)))
+	offset, offsetBytes := varintWord(uint64(b.next))
+	time, timeBytes := varintWord(timeDelta)
+	head := 1 + timeBytes + offsetBytes + 1
+	body := head + len(key) + valueBytes + len(value) + 1
+	length, lengthBytes := varintWord(uint64(body))
+	n := len(b.buf)
+	end := n + lengthBytes + body
+	if end-b.start > limit || end > cap(b.buf) {
+		return b.append(timestamp, b.next, 0, key, value, headers, limit)
+	}
+	b.buf = b.buf[:end]
+	b.maxTime = max(b.maxTime, timestamp)
+	b.count++
+	b.next++
+
+	p := b.buf[n:]
+	word := keySize<<(8*offsetBytes&63) | offset
+	word = word<<(8*timeBytes&63) | time
+	word = word<<(8*(lengthBytes+1)&63) | length // the attributes are zero
+	binary.LittleEndian.PutUint64(p, word)       // with a value, a record has at least 8 bytes
+	p = p[lengthBytes+head:]
+	if len(key) > 0 {
+		p = p[copy(p, key):]
+	}
+	binary.LittleEndian.PutUint16(p, uint16(valueSize))
+	p[len(p)-1] = 0 // no headers
+	copy(p[valueBytes:], value)
+	return true
 }
+
+// shortOverhead is the most that the body of such a record has beside key and value.
+const shortOverhead = 1 + 2 + 2 + 1 + 2 + 1
 
 // AppendAt is Append with a given offset delta, which must be above the previous one. A compacted log has such gaps.
 // attributes is the record's attributes byte, which Kafka does not use yet.

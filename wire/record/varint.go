@@ -25,6 +25,14 @@ func putUvarint(b []byte, i int, u uint64) int {
 	return i + 1
 }
 
+// varintWord returns the varint of a number below 8192 as a little-endian word, and its size in bytes.
+func varintWord(v uint64) (word uint64, size int) {
+	if v < 64 {
+		return v << 1, 1
+	}
+	return v<<1&0x7f | 0x80 | v>>6<<8, 2
+}
+
 // readVarint reads a varint of at most 5 bytes at b[i:]. It returns the index after it, or -1 if the varint is
 // truncated or too long. Like Kafka, it ignores the excess bits of the fifth byte.
 func readVarint(b []byte, i int) (int32, int) {
