@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
+	"github.com/ottla-kafka/ottla/producer/internal/runs"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -22,11 +23,8 @@ type batch struct {
 	cap int            // capacity of the builder's chunk
 	// full is the size at which the batch takes no more records. part.passMark runs before the size exceeds mark.
 	full, mark int
-	// entries has the callback and timestamp of each record, in order. One slice per batch avoids an allocation per
-	// record.
-	entries []entry
-	async   int // entries with a callback from Submit
-	clock   clock
+	async      int // records with a callback from Submit
+	entries    runs.List[Ack]
 
 	part   *part
 	m      machine.Batch
@@ -36,7 +34,7 @@ type batch struct {
 	// encoded replaces the builder's bytes after the batch was compressed, split or rebuilt.
 	encoded     []byte
 	waiters     []*waiter            // calls of Send that wait for this batch
-	intercepted []*interceptedRecord // one for each entry, if there are interceptors
+	intercepted []*interceptedRecord // one for each record, if there are interceptors
 	flushes     []*flush             // flushes that wait for this batch's callbacks
 
 	// refs starts at 2, for the buffer and the entries. The batch is recycled when both are released.
@@ -47,11 +45,6 @@ type batch struct {
 	completed, releaseLate bool
 }
 
-type entry struct {
-	done func(Ack, error) // nil if the record has no callback
-	ts   int64            // milliseconds
-}
-
 // newBatch takes a batch from the pool. The batch takes ownership of chunk.
 func (p *Producer) newBatch(pt *part, chunk []byte, now time.Time) *batch {
 	b := p.batches.get()
@@ -60,42 +53,9 @@ func (p *Producer) newBatch(pt *part, chunk []byte, now time.Time) *batch {
 	b.cap = cap(chunk)
 	b.b.Reset(chunk[:0])
 	b.opened, b.counted = now, 0
-	b.clock = clock{ms: b.opened.UnixMilli()}
-	b.clock.openMs = b.clock.ms
 	b.m.Created = b.opened
 	b.refs.Store(2)
 	return b
-}
-
-// clock supplies timestamps for records that have none. Reading the time costs as much as encoding a small record. So
-// while the millisecond does not change, the clock is read less and less often, down to once in 32 records. A timestamp
-// can be stale by up to linger.ms, so readings are skipped only if that is short.
-type clock struct {
-	ms     int64 // of the last reading
-	openMs int64 // when the batch was opened
-	skip   uint8 // records left before the next reading
-	pace   uint8
-}
-
-// coarseClockLinger is the largest linger.ms with which records may share a reading of the clock.
-const coarseClockLinger = 20 * time.Millisecond
-
-// now returns a timestamp in milliseconds. It adds monotonic time to the batch's creation time, which costs half of
-// time.Now.
-func (b *batch) now(linger time.Duration) int64 {
-	c := &b.clock
-	if c.skip > 0 {
-		c.skip--
-		return c.ms
-	}
-	ms := c.openMs + int64(time.Since(b.opened)/time.Millisecond)
-	if ms == c.ms && linger <= coarseClockLinger {
-		c.pace = min(2*c.pace+1, 31)
-		c.skip = c.pace
-	} else {
-		c.ms, c.pace = ms, 0
-	}
-	return ms
 }
 
 // setPlainSize records the size of a batch that takes no more records.
@@ -148,11 +108,11 @@ func (p *Producer) unref(b *batch) {
 	if b.refs.Add(-1) > 0 {
 		return
 	}
-	clear(b.entries)
+	b.entries.Reset()
 	clear(b.waiters)
 	clear(b.intercepted)
 	b.intercepted = b.intercepted[:0]
-	b.entries, b.waiters, b.flushes, b.async = b.entries[:0], b.waiters[:0], nil, 0
+	b.waiters, b.flushes, b.async = b.waiters[:0], nil, 0
 	b.result, b.completed, b.releaseLate = batchResult{}, false, false
 	b.part = nil
 	p.batches.put(b)
@@ -165,11 +125,8 @@ type batchPool struct {
 	free []*batch
 }
 
-// The pool keeps at most maxPooledBatches batches, each with capacity for at most maxPooledEntries records.
-const (
-	maxPooledBatches = 4096
-	maxPooledEntries = 1 << 16
-)
+// maxPooledBatches is the most batches that the pool keeps.
+const maxPooledBatches = 4096
 
 func (s *batchPool) get() *batch {
 	s.mu.Lock()
@@ -180,15 +137,12 @@ func (s *batchPool) get() *batch {
 		return b
 	}
 	s.mu.Unlock()
-	b := &batch{entries: make([]entry, 0, 8)}
+	b := new(batch)
 	b.m.Owner = b
 	return b
 }
 
 func (s *batchPool) put(b *batch) {
-	if cap(b.entries) > maxPooledEntries {
-		b.entries = make([]entry, 0, 8)
-	}
 	s.mu.Lock()
 	if len(s.free) < maxPooledBatches {
 		s.free = append(s.free, b)

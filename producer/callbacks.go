@@ -30,10 +30,10 @@ func (l *loop) completeBatch(v *machine.Verdict) {
 	b.part.queued.Store(int32(b.part.m.Queued()))
 	b.result = batchResult{base: v.Result.BaseOffset, appended: v.Result.AppendTime}
 	if v.Outcome == machine.Acked {
-		p.meter.SentRecords.Add(int64(len(b.entries)))
+		p.meter.SentRecords.Add(int64(b.entries.Len()))
 		p.meter.SentBytes.Add(int64(v.Batch.Size))
 	} else {
-		p.meter.SendErrors.Add(int64(len(b.entries)))
+		p.meter.SendErrors.Add(int64(b.entries.Len()))
 		b.result.recordErrs, b.result.err = p.buildErrors(b, v)
 		b.result.base, b.result.appended = -1, -1
 		p.losses.note(b, v.Outcome)
@@ -142,7 +142,7 @@ func (t *callbackQueue) add(b *batch) {
 		return
 	}
 	t.queue = append(t.queue, completion{b: b})
-	t.pending.Add(int64(len(b.entries)))
+	t.pending.Add(int64(b.entries.Len()))
 	t.mu.Unlock()
 	t.signal()
 }
@@ -175,7 +175,7 @@ func (t *callbackQueue) main() {
 			if x.f != nil {
 				x.f.countDown()
 			} else {
-				n := len(x.b.entries)
+				n := x.b.entries.Len()
 				t.p.runCallbacks(x.b)
 				t.pending.Add(int64(-n))
 			}
@@ -202,28 +202,34 @@ func (t *callbackQueue) stop() {
 func (p *Producer) runCallbacks(b *batch) {
 	c := &b.result
 	ack := Ack{Topic: b.part.topic.name, Partition: b.part.index, Offset: -1}
-	for i := range b.entries {
-		e := &b.entries[i]
-		if e.done == nil && len(b.intercepted) == 0 {
+	plain := len(b.intercepted) == 0 && c.recordErrs == nil
+	for i := range b.entries.Runs() {
+		run := b.entries.Run(i)
+		if run.Done == nil && len(b.intercepted) == 0 {
 			continue
 		}
-		if c.base >= 0 {
-			ack.Offset = c.base + int64(i)
-		}
 		if c.appended >= 0 {
-			ack.Timestamp = time.UnixMilli(c.appended)
-		} else {
-			ack.Timestamp = time.UnixMilli(e.ts)
+			run.Timestamp = c.appended
 		}
-		err := c.err
-		if one, ok := c.recordErrs[int32(i)]; ok {
-			err = one
-		}
-		if len(b.intercepted) > 0 {
-			p.notifyInterceptors(b.intercepted[i], ack, err)
-		}
-		if e.done != nil {
-			e.done(ack, err)
+		ack.Timestamp = time.UnixMilli(run.Timestamp)
+		for at := run.First; at < run.End; at++ {
+			if c.base >= 0 {
+				ack.Offset = c.base + int64(at)
+			}
+			if plain {
+				run.Done(ack, c.err)
+				continue
+			}
+			err := c.err
+			if one, ok := c.recordErrs[int32(at)]; ok {
+				err = one
+			}
+			if len(b.intercepted) > 0 {
+				p.notifyInterceptors(b.intercepted[at], ack, err)
+			}
+			if run.Done != nil {
+				run.Done(ack, err)
+			}
 		}
 	}
 	if b.releaseLate {

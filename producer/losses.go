@@ -94,7 +94,7 @@ func (s *losses) note(b *batch, o machine.Outcome) {
 	unreported := s.p.unreported(b)
 	lost := unreported
 	if s.p.closed.Load() {
-		lost = len(b.entries)
+		lost = b.entries.Len()
 	}
 	if lost == 0 {
 		return
@@ -118,7 +118,7 @@ func (p *Producer) unreported(b *batch) int {
 	if p.txnID != nil {
 		return 0
 	}
-	n := len(b.entries) - b.async
+	n := b.entries.Len() - b.async
 	for _, w := range b.waiters {
 		if !w.withdrawn {
 			n--

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
+	"github.com/ottla-kafka/ottla/producer/internal/clock"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -15,7 +16,7 @@ import (
 type part struct {
 	mu      sync.Mutex
 	open    *batch // records are appended to it
-	p       *Producer
+	clock   clock.Partition
 	changed bool // the partition is in the loop's inbox
 	urgent  bool // a Send waits for the open batch, or that has reached batch.size
 	closed  bool
@@ -25,6 +26,7 @@ type part struct {
 
 	lastOpened time.Time // of the latest batch
 
+	p     *Producer
 	topic *topic
 	index int32
 
@@ -86,8 +88,7 @@ const (
 )
 
 // add appends a record to the open batch. This is the hot path.
-func (pt *part) add(r *Record, s *submission) (res addResult) {
-	p := pt.p
+func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 	pt.mu.Lock()
 	if pt.closed || p.openTxn.Load() != s.txn { // checked under the lock, so that no record can slip in after a flush
 		if res = txnClosed; pt.closed {
@@ -105,10 +106,13 @@ func (pt *part) add(r *Record, s *submission) (res addResult) {
 			}
 			res |= batchOpened
 		}
-		if r.Timestamp.IsZero() {
-			ts = b.now(p.cfg.Linger)
-		} else {
+		var ok bool
+		if !r.Timestamp.IsZero() {
 			ts = r.Timestamp.UnixMilli()
+		} else if res&batchOpened != 0 {
+			ts = pt.clock.Use(&p.clock, b.opened.UnixNano())
+		} else if ts, ok = pt.clock.Recent(&p.clock); !ok {
+			ts = pt.clock.Read(&p.clock, b.opened)
 		}
 		limit := b.cap
 		if b.b.Count() > 0 {
@@ -123,12 +127,14 @@ func (pt *part) add(r *Record, s *submission) (res addResult) {
 		}
 		b = pt.open
 	}
-	b.entries = append(b.entries, entry{s.done, ts})
+	if !b.entries.Extend(s.done, ts) {
+		b.entries.Add(s.done, ts)
+	}
 	if s.x != nil {
 		b.intercepted = append(b.intercepted, s.x)
 	}
 	if s.w != nil {
-		s.w.batch, s.w.at = b, len(b.entries)-1
+		s.w.batch, s.w.at = b, b.entries.Len()-1
 		b.waiters = append(b.waiters, s.w)
 		res |= pt.hurry()
 	} else if s.done != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
+	"github.com/ottla-kafka/ottla/producer/internal/clock"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
 	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
@@ -43,6 +44,8 @@ type Producer struct {
 	openTxn atomic.Uint64
 	txnID   *string
 	hooks   hooks.Hooks
+
+	clock clock.Shared
 
 	rack string // client.rack for the sticky partitioner; empty unless RackAware
 
@@ -123,6 +126,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	}
 	p.mem.Changed = func(delta int) { p.meter.Buffered.Add(int64(delta)) }
 	p.losses.p = p
+	p.clock.Exact = cfg.Linger > clock.MaxLinger
 	p.quit, p.quitNow = context.WithCancel(context.Background())
 	p.refusing, p.refuse = context.WithCancel(p.quit)
 	p.abandoned, p.abandon = context.WithCancelCause(context.Background())

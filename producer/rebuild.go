@@ -17,7 +17,6 @@ func (l *loop) divide(b *batch) machine.Event {
 	e := machine.Event{Kind: machine.Divided, Batch: &b.m}
 	for _, r := range [][2]int{{0, half}, {half, int(b.m.Count)}} {
 		x := l.rewrite(b, func(i int) bool { return i >= r[0] && i < r[1] })
-		x.entries = append(x.entries, b.entries[r[0]:r[1]]...)
 		for _, w := range b.waiters {
 			if w.at >= r[0] && w.at < r[1] {
 				w.batch, w.at = x, w.at-r[0]
@@ -28,9 +27,9 @@ func (l *loop) divide(b *batch) machine.Event {
 			x.intercepted = append(x.intercepted, b.intercepted[r[0]:r[1]]...)
 		}
 		x.async = -len(x.waiters)
-		for _, entry := range x.entries {
-			if entry.done != nil { // records without a callback are counted by losses
-				x.async++
+		for i := range x.entries.Runs() {
+			if run := x.entries.Run(i); run.Done != nil { // records without a callback are counted by losses
+				x.async += run.End - run.First
 			}
 		}
 		e.Batches = append(e.Batches, &x.m)
@@ -43,8 +42,7 @@ func (l *loop) divide(b *batch) machine.Event {
 	return e
 }
 
-// rewrite returns a new batch with the records of b for which keep returns true. The caller sets its entries and
-// waiters.
+// rewrite returns a new batch with the records of b for which keep returns true. The caller sets its waiters.
 func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
 	p := l.p
 	it, err := record.Open(b.plain(), record.ReadOptions{Decompressor: p.decompressor, Limit: 1 << 30})
@@ -52,6 +50,7 @@ func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
 		panic("producer: a batch of ours cannot be read back: " + err.Error())
 	}
 	x := p.newBatch(b.part, nil, b.opened)
+	x.entries = b.entries.Filter(keep)
 	var headers []record.Header
 	n := 0
 	for i := 0; ; i++ {
@@ -106,7 +105,7 @@ func (l *loop) removeIfUnsent(w *waiter) machine.Outcome {
 		return machine.Unknown // in flight, possibly written, or being compressed for sending
 	}
 	l.removeRecord(b, w)
-	empty := len(b.entries) == 0
+	empty := b.entries.Len() == 0
 	if ours && empty {
 		if pt.open == b {
 			pt.dropOpen()
@@ -116,7 +115,7 @@ func (l *loop) removeIfUnsent(w *waiter) machine.Outcome {
 	pt.mu.Unlock()
 	switch {
 	case !ours:
-		b.m.Count, b.m.Size = int32(len(b.entries)), b.size()
+		b.m.Count, b.m.Size = int32(b.entries.Len()), b.size()
 		l.event(machine.Event{Kind: machine.Withdrawn, Batch: &b.m, Partition: pt.m})
 	case empty:
 		l.discard(b)
@@ -131,9 +130,9 @@ func (l *loop) removeRecord(b *batch, w *waiter) {
 	if len(b.intercepted) > 0 {
 		b.intercepted = slices.Delete(b.intercepted, at, at+1)
 	}
-	if len(b.entries) == 1 {
-		clear(b.entries)
-		b.entries, b.waiters = b.entries[:0], b.waiters[:0]
+	if b.entries.Len() == 1 {
+		b.entries.Reset()
+		b.waiters = b.waiters[:0]
 		return
 	}
 	x := l.rewrite(b, func(i int) bool { return i != at })
@@ -144,7 +143,7 @@ func (l *loop) removeRecord(b *batch, w *waiter) {
 	} else {
 		l.refill(b, x)
 	}
-	b.entries = slices.Delete(b.entries, at, at+1)
+	b.entries, x.entries = x.entries, b.entries
 	b.waiters = slices.DeleteFunc(b.waiters, func(o *waiter) bool { return o == w })
 	for _, o := range b.waiters {
 		if o.at > at {

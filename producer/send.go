@@ -22,18 +22,18 @@ import (
 // Callbacks run one after the other, and for each partition in the order of its records. They must be quick. They may call
 // Submit, but not Send, Flush or Close.
 func (p *Producer) Submit(ctx context.Context, r Record, done func(Ack, error)) error {
-	return p.submit(ctx, r, done, 0)
+	return p.submit(ctx, &r, done, 0)
 }
 
-func (p *Producer) submit(ctx context.Context, r Record, done func(Ack, error), txn uint64) error {
-	if err := checkContext(ctx, &r); err != nil {
-		return err
+func (p *Producer) submit(ctx context.Context, r *Record, done func(Ack, error), txn uint64) error {
+	if ctx.Err() != nil {
+		return contextEnded(ctx, r)
 	}
 	if len(p.cfg.Interceptors) > 0 {
-		_, err := p.intercept(ctx, r, done, nil, true, txn)
+		_, err := p.intercept(ctx, *r, done, nil, true, txn)
 		return err
 	}
-	return p.enqueue(ctx, &r, &submission{done: done, txn: txn, wait: true})
+	return p.enqueue(ctx, r, &submission{done: done, txn: txn, wait: true})
 }
 
 // TrySubmit is a Submit that never waits. It returns ErrBufferFull if the buffer is full. It returns ErrTopicPending if
@@ -54,10 +54,10 @@ func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) { return p.send(ctx, r, 0) }
 
 func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) {
-	err := checkContext(ctx, &r)
-	if err != nil {
-		return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
+	if ctx.Err() != nil {
+		return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, contextEnded(ctx, &r)
 	}
+	var err error
 	w := p.newWaiter()
 	var x *interceptedRecord
 	if len(p.cfg.Interceptors) > 0 {
@@ -101,10 +101,11 @@ func (p *Producer) sendAll(ctx context.Context, records iter.Seq[Record], txn ui
 		return 0, notWritten(fmt.Errorf("send all: %w", err))
 	}
 	var c collector
+	done := c.done // bound once, not for each record
 	n := 0
 	var stop error
 	for r := range records {
-		if stop = p.submit(ctx, r, c.done, txn); stop != nil {
+		if stop = p.submit(ctx, &r, done, txn); stop != nil {
 			break
 		}
 		n++
@@ -115,11 +116,8 @@ func (p *Producer) sendAll(ctx context.Context, records iter.Seq[Record], txn ui
 	return c.result(n, stop)
 }
 
-// checkContext returns an error if ctx has ended.
-func checkContext(ctx context.Context, r *Record) error {
-	if ctx.Err() == nil { // cheaper than Cause, which walks the parent contexts
-		return nil
-	}
+// contextEnded returns the error for a record whose ctx has ended before the call.
+func contextEnded(ctx context.Context, r *Record) error {
 	return notWritten(fmt.Errorf("send to %s: %w", r.Topic, context.Cause(ctx)))
 }
 
@@ -163,9 +161,12 @@ func (w *waiter) complete(a Ack, err error) {
 
 // enqueue chooses the record's partition and appends the record there.
 func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error {
-	t, err := p.topic(ctx, r.Topic, s.wait)
-	if err != nil {
-		return err
+	t := p.recentTopic(r.Topic)
+	if t == nil {
+		var err error
+		if t, err = p.topic(ctx, r.Topic, s.wait); err != nil {
+			return err
+		}
 	}
 	s.size = maxSize(r)
 	if s.size > p.cfg.MaxRequestSize || int64(s.size) > p.cfg.BufferMemory {
@@ -179,7 +180,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 			p.mem.Put(s.chunk)
 			return err
 		}
-		res := pt.add(r, s)
+		res := pt.add(p, r, s)
 		if res == 0 {
 			return nil
 		}

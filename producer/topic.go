@@ -35,11 +35,16 @@ type topic struct {
 	forgotten atomic.Bool // dropped as idle, so its metadata may be stale
 }
 
+// recentTopic returns the topic that was used last if it has that name, or else nil.
+func (p *Producer) recentTopic(name string) *topic {
+	if t := p.lastTopic.Load(); t != nil && t.name == name && !t.forgotten.Load() {
+		return t
+	}
+	return nil
+}
+
 // topic finds a topic, and waits for its metadata the first time.
 func (p *Producer) topic(ctx context.Context, name string, wait bool) (*topic, error) {
-	if t := p.lastTopic.Load(); t != nil && t.name == name && !t.forgotten.Load() {
-		return t, nil
-	}
 	t := (*p.topics.Load())[name]
 	if t == nil || wait && t.forgotten.Load() {
 		var err error
@@ -177,14 +182,20 @@ func (p *Producer) choosePartition(t *topic, r *Record) (*part, error) {
 		}
 	}
 	if at < 0 || at >= view.Partitions {
-		p.cl.RefreshMetadata() // the partition may be new
-		who := "the partitioner chose"
-		if r.partition != 0 {
-			who = "Record.To named"
-		}
-		return nil, notWritten(fmt.Errorf("%s partition %d of topic %s, which has partitions 0 to %d", who, at, t.name, view.Partitions-1))
+		return nil, p.noSuchPartition(view, at, r.partition != 0)
 	}
 	return (*t.parts.Load())[at], nil
+}
+
+// noSuchPartition returns the error for a partition that Record.To has named, or that the partitioner has chosen.
+func (p *Producer) noSuchPartition(view *partition.Topic, at int32, named bool) error {
+	p.cl.RefreshMetadata() // the partition may be new
+	who := "the partitioner chose"
+	if named {
+		who = "Record.To named"
+	}
+	return notWritten(fmt.Errorf("%s partition %d of topic %s, which has partitions 0 to %d",
+		who, at, view.Name, view.Partitions-1))
 }
 
 // nextSticky chooses a new sticky partition, unless another goroutine has already replaced old.
@@ -198,7 +209,10 @@ func (t *topic) nextSticky(p *Producer, old *part) {
 		t.sticky.CompareAndSwap(old, parts[0])
 		return
 	}
-	loads := make([]sticky.Load, 0, len(parts))
+	loads := make([]sticky.Load, 0, 32) // on the stack
+	if len(parts) > cap(loads) {
+		loads = make([]sticky.Load, 0, len(parts))
+	}
 	add := func(pt *part) {
 		l := sticky.Load{Partition: pt.index, Queued: int(pt.queued.Load())}
 		if p.cfg.AvailabilityTimeout > 0 {

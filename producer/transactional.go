@@ -77,7 +77,7 @@ func (t *transactional) Flush(then func()) {
 }
 
 func (t *transactional) Submit(ctx context.Context, txn uint64, r Record, done func(Ack, error)) error {
-	return t.p.submit(ctx, r, done, txn)
+	return t.p.submit(ctx, &r, done, txn)
 }
 
 func (t *transactional) Send(ctx context.Context, txn uint64, r Record) (Ack, error) {
