@@ -29,6 +29,9 @@ type loop struct {
 
 	begun atomic.Pointer[machine.Event] // a transaction that has begun, until the machine is told
 
+	returning atomic.Int32 // calls of Send that have their results and have not run since
+	holding   atomic.Bool  // held is not empty
+
 	wake chan struct{} // wakes the producer's goroutine; capacity 1
 	stop chan struct{} // closed by Close
 
@@ -41,6 +44,8 @@ type loop struct {
 	cancelled []*machine.Request // cancelled requests, to be recycled after the step
 	implicit  bool               // leaders add partitions to the open transaction (KIP-890)
 	response  response
+	held      []*part // partitions that the machine wants sealed; see holdSeals
+	holdUntil time.Time
 }
 
 // inbox is the work of one iteration of the loop.
@@ -121,7 +126,9 @@ func (l *loop) run(own bool) {
 		if n > 0 && l.empty() || !own && n == maxInlineTurns {
 			l.running = false
 			again := !l.empty()
-			l.deadline = l.m.Deadline()
+			if l.deadline = l.m.Deadline(); len(l.held) > 0 && l.holdUntil.Before(l.deadline) {
+				l.deadline = l.holdUntil
+			}
 			if !own && (again || l.deadline.Before(l.asleep)) {
 				l.signal()
 			}
@@ -215,9 +222,8 @@ func (l *loop) step() {
 		clear(l.gathered)
 		l.gathered = l.gathered[:0]
 		l.extra = l.extra[:0]
-		for _, mp := range eff.Seal {
-			l.gather(mp.Owner.(*part), true, &l.extra)
-		}
+		l.countReturning(eff.Verdicts, now)
+		l.seal(eff.Seal, now)
 		for _, mb := range eff.Prepare {
 			l.p.compressPool.add(mb.Owner.(*batch))
 		}
@@ -249,8 +255,69 @@ func (l *loop) step() {
 		if len(l.extra) == 0 {
 			return
 		}
-		eff = l.m.Step(time.Now(), l.extra...)
+		now = time.Now()
+		eff = l.m.Step(now, l.extra...)
 	}
+}
+
+// maxHold limits the wait of holdSeals.
+const maxHold = 500 * time.Microsecond
+
+// countReturning counts the calls of Send that a response is about to wake, if there are several.
+func (l *loop) countReturning(verdicts []machine.Verdict, now time.Time) {
+	n := 0
+	for i := range verdicts {
+		b := verdicts[i].Batch.Owner.(*batch)
+		if verdicts[i].Outcome != machine.Acked || b.async > 0 {
+			return
+		}
+		n += len(b.waiters)
+	}
+	if n < 2 {
+		return
+	}
+	for i := range verdicts {
+		for _, w := range verdicts[i].Batch.Owner.(*batch).waiters {
+			if w.withdrawn {
+				n--
+			} else {
+				w.returning = true
+			}
+		}
+	}
+	l.returning.Add(int32(n))
+	if len(l.held) == 0 {
+		l.holdUntil = now.Add(maxHold)
+	}
+}
+
+// holdSeals reports whether open batches should stay open for a moment, because woken calls of Send have not run yet.
+// Their goroutines often send again at once. Without the wait they would miss the next request by microseconds, and
+// each call would take two round trips.
+func (l *loop) holdSeals(now time.Time) bool {
+	if !now.Before(l.holdUntil) || l.p.closed.Load() {
+		return false
+	}
+	l.holding.Store(true) // first, so that the last call either sees this or is seen below
+	return l.returning.Load() > 0
+}
+
+// seal carries out the machine's Seal effects, and those that were held back.
+func (l *loop) seal(parts []*machine.Partition, now time.Time) {
+	for _, mp := range parts {
+		if pt := mp.Owner.(*part); !pt.held {
+			pt.held, l.held = true, append(l.held, pt)
+		}
+	}
+	if len(l.held) == 0 || l.holdSeals(now) {
+		return
+	}
+	l.holding.Store(false)
+	for _, pt := range l.held {
+		pt.held = false
+		l.gather(pt, true, &l.extra)
+	}
+	l.held = l.held[:0]
 }
 
 // release frees a batch's memory, possibly before its callbacks have run. If the callback queue is over its limit, the

@@ -36,6 +36,7 @@ type part struct {
 
 	// Only the loop uses these.
 	m      *machine.Partition
+	held   bool // is in loop.held
 	slot   int  // index in the request whose response is being decoded
 	known  bool // the machine has had a LeaderChanged event for this partition
 	leader int32

@@ -81,13 +81,10 @@ func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
 // withdraw handles a Send whose context has ended. It removes the record if it cannot have reached a broker, and wakes
 // the Send in any case.
 func (l *loop) withdraw(w *waiter) {
-	l.mu.Lock()
-	if w.finished { // the record has already completed
-		l.mu.Unlock()
+	if w.finished.Swap(true) { // the record has already completed
 		return
 	}
-	w.finished, w.withdrawn = true, true
-	l.mu.Unlock()
+	w.withdrawn = true
 	w.outcome = l.removeIfUnsent(w)
 	w.done <- struct{}{}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
@@ -69,16 +70,16 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 		p.waiters.Put(w)
 		return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
 	}
-	select {
-	case <-w.done:
+	if w.await(ctx) {
 		ack, err := w.ack, w.err
+		w.resume()
 		p.waiters.Put(w)
 		return ack, err
-	case <-ctx.Done():
 	}
 	// The waiter does not return to the pool: its batch or the withdraw call may still refer to it after Send returns.
 	p.loop.control(func() { p.loop.withdraw(w) })
 	<-w.done // short: the loop never blocks, and withdraw or the callback always signals
+	w.resume()
 	if !w.withdrawn {
 		return w.ack, w.err
 	}
@@ -131,7 +132,8 @@ type waiter struct {
 	at        int
 	ack       Ack
 	err       error
-	finished  bool // completed or withdrawn
+	finished  atomic.Bool // completed or withdrawn
+	returning bool        // counted in loop.returning
 	withdrawn bool
 	outcome   machine.Outcome
 }
@@ -142,21 +144,40 @@ func (p *Producer) newWaiter() *waiter {
 		w = &waiter{p: p, done: make(chan struct{}, 1)}
 		w.call = w.complete
 	}
-	w.batch, w.finished, w.withdrawn, w.err = nil, false, false, nil
+	w.batch, w.returning, w.withdrawn, w.err = nil, false, false, nil
+	w.finished.Store(false)
 	return w
 }
 
 // complete is the record's callback. It wakes Send.
 func (w *waiter) complete(a Ack, err error) {
-	w.p.loop.mu.Lock()
-	late := w.finished // withdrawn: Send has already returned
-	w.finished = true
-	w.p.loop.mu.Unlock()
-	if late {
-		return
+	if w.finished.Swap(true) {
+		return // withdrawn: Send has already returned
 	}
 	w.ack, w.err = a, err
 	w.done <- struct{}{}
+}
+
+// await waits for the record's result. It returns false if ctx ends first.
+func (w *waiter) await(ctx context.Context) bool {
+	ended := ctx.Done()
+	if ended == nil { // a select costs more
+		<-w.done
+		return true
+	}
+	select {
+	case <-w.done:
+		return true
+	case <-ended:
+		return false
+	}
+}
+
+// resume tells the loop that Send is running again; see loop.holdSeals.
+func (w *waiter) resume() {
+	if l := w.p.loop; w.returning && l.returning.Add(-1) == 0 && l.holding.Load() {
+		l.control(func() {})
+	}
 }
 
 // enqueue chooses the record's partition and appends the record there.
