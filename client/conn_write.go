@@ -26,6 +26,7 @@ type writer struct {
 	noResponse []*core.Call // the calls in batch with NoResponse
 	pieces     [][]byte
 	bufs       net.Buffers
+	joined     []byte // for writeJoined
 	writes     uint64
 	limitAt    time.Time // the write deadline that is set
 	timer      *time.Timer
@@ -311,16 +312,10 @@ func (w *writer) extendDeadline(now time.Time) {
 	}
 }
 
-// write sends the encoded bytes. It uses writev if the socket supports it. Otherwise it copies small writes into one
-// buffer, and sends large ones piece by piece.
+// write sends the encoded bytes. It uses writev if the socket supports it.
 func (w *writer) write() (int64, error) {
 	v := &w.vec
 	if len(v.Refs) == 0 {
-		n, err := w.c.nc.Write(v.B)
-		return int64(n), err
-	}
-	if !w.c.vectored && v.Len() <= keepBuffer {
-		w.flatten()
 		n, err := w.c.nc.Write(v.B)
 		return int64(n), err
 	}
@@ -335,20 +330,39 @@ func (w *writer) write() (int64, error) {
 	if at < len(v.B) {
 		w.pieces = append(w.pieces, v.B[at:])
 	}
+	if !w.c.vectored {
+		return w.writeJoined()
+	}
 	w.bufs = w.pieces
 	n, err := w.bufs.WriteTo(w.c.nc)
 	w.bufs = nil
 	return n, err
 }
 
-// flatten copies the referred parts into B.
-func (w *writer) flatten() {
-	v := &w.vec
-	flat := make([]byte, 0, v.Len())
-	at := 0
-	for _, ref := range v.Refs {
-		flat = append(append(flat, v.B[at:ref.At]...), ref.Part...)
-		at = ref.At
+// largePiece is the size from which a piece gets a write of its own. TLS makes a system call for each 16 KiB anyway.
+const largePiece = 64 << 10
+
+// writeJoined sends the pieces without writev. It copies small ones into one buffer, to save system calls.
+func (w *writer) writeJoined() (written int64, err error) {
+	send := func(b []byte) {
+		if err == nil && len(b) > 0 {
+			var n int
+			n, err = w.c.nc.Write(b)
+			written += int64(n)
+		}
 	}
-	v.B = append(flat, v.B[at:]...)
+	w.joined = w.joined[:0]
+	for _, piece := range w.pieces {
+		if len(piece) >= largePiece || len(w.joined) >= 4*largePiece {
+			send(w.joined)
+			w.joined = w.joined[:0]
+		}
+		if len(piece) >= largePiece {
+			send(piece)
+		} else {
+			w.joined = append(w.joined, piece...)
+		}
+	}
+	send(w.joined)
+	return written, err
 }
