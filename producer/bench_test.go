@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
@@ -11,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// swallow is a peer that acknowledges everything and keeps nothing.
-func swallow(b *testing.B, partitions int) *client.Client {
+// swallow is a peer that acknowledges everything after a delay, and keeps nothing.
+func swallow(b testing.TB, partitions int, delay time.Duration) *client.Client {
 	var offset atomic.Int64
 	peer := wiretest.New(func(req message.Request, _ int16) message.Response {
 		switch r := req.(type) {
@@ -21,6 +22,7 @@ func swallow(b *testing.B, partitions int) *client.Client {
 			resp.ProducerId = 1
 			return resp
 		case *message.ProduceRequest:
+			time.Sleep(delay)
 			resp := message.NewProduceResponse()
 			for _, td := range r.TopicData {
 				tr := message.TopicProduceResponse{Name: td.Name, TopicId: td.TopicId}
@@ -53,7 +55,7 @@ func swallow(b *testing.B, partitions int) *client.Client {
 
 // BenchmarkSubmit is one record of 100 bytes from Submit to its callback; the peer runs in the same process.
 func BenchmarkSubmit(b *testing.B) {
-	cl := swallow(b, 6)
+	cl := swallow(b, 6, 0)
 	p, err := producer.New(cl, producer.BatchSize(256<<10))
 	if err != nil {
 		b.Fatal(err)
@@ -82,7 +84,7 @@ func BenchmarkSubmit(b *testing.B) {
 
 // BenchmarkSend is one waiting Send after the other.
 func BenchmarkSend(b *testing.B) {
-	cl := swallow(b, 6)
+	cl := swallow(b, 6, 0)
 	p, err := producer.New(cl)
 	if err != nil {
 		b.Fatal(err)

@@ -4,6 +4,9 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
@@ -14,7 +17,7 @@ import (
 )
 
 // swallow is a peer that acknowledges everything and keeps nothing; its versions are those before KIP-890.
-func swallow(b *testing.B) *client.Client {
+func swallow(b testing.TB) *client.Client {
 	var offset atomic.Int64
 	peer := wiretest.New(func(req message.Request, version int16) message.Response {
 		switch r := req.(type) {
@@ -66,6 +69,26 @@ func swallow(b *testing.B) *client.Client {
 		peer.Close()
 	})
 	return cl
+}
+
+// The count includes the peer's allocations, and those of Begin and Commit.
+func TestSubmitAllocatesNothingForARecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const records = 20_000
+		cl := swallow(t)
+		s := open(t, cl, "tx")
+		r := producer.Record{Topic: "orders", Value: make([]byte, 100)}
+		allocs := testing.AllocsPerRun(1, func() {
+			require.NoError(t, s.Do(t.Context(), func(ctx context.Context, tx *txn.Tx) (err error) {
+				for i := 0; i < records && err == nil; i++ {
+					err = tx.Submit(ctx, r, nil)
+				}
+				return err
+			}))
+		})
+		require.Equal(t, int64(2*records), cl.Metrics().SentRecords)
+		require.Less(t, allocs/records, 0.1)
+	})
 }
 
 // BenchmarkSubmit is producer's benchmark of the same name, within a transaction: what a record costs more is in the
