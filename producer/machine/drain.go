@@ -52,7 +52,7 @@ func (m *Machine) scanPartitions(now time.Time, b *broker) (due bool) {
 		i++
 		m.finishRecovery(p)
 		if p.size.refused > 0 {
-			m.splitAhead(p)
+			p.splitAhead(&m.eff)
 		}
 		at := m.dueAt(now, b, p)
 		if !now.Before(at) {

@@ -83,7 +83,12 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 		}
 		m.resolve(b, Verdict{Result: *res})
 	case res.Code == errcode.OutOfOrderSequenceNumber && b.wholeInDoubt():
-		m.onPieceNotFound(now, b, res)
+		// A broker recognizes a duplicate only by its exact range of sequences, so the records may be in the log.
+		if p.first() == b {
+			m.fail(b, Verdict{Code: res.Code, Result: *res})
+		} else {
+			m.retry(now, b, res.Code, nil) // an earlier batch is being retried
+		}
 	case res.Code == errcode.OutOfOrderSequenceNumber && b.maybeWritten && p.laterWrittenBatch(b) != nil:
 		m.onBatchNotFound(now, b, res)
 	case t&badSequence != 0 && m.cfg.Transactional:
@@ -91,7 +96,7 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 	case t&badSequence != 0 && m.cfg.Idempotent:
 		m.onSequenceError(now, b, t, res)
 	case t&tooLarge != 0 && b.Count > 1:
-		m.onTooLarge(now, b)
+		p.onTooLarge(now, b, &m.eff)
 	case t&retriable != 0:
 		m.retry(now, b, res.Code, nil)
 	default:

@@ -34,37 +34,30 @@ func (b *Batch) noteAccepted() {
 }
 
 // onTooLarge splits a batch of several records that the broker has refused for its size.
-func (m *Machine) onTooLarge(now time.Time, b *Batch) {
-	p := b.part
+func (p *Partition) onTooLarge(now time.Time, b *Batch, eff *Effects) {
 	if p.size.accepted >= b.Size { // the limit was lowered
 		p.size.accepted = 0
 	}
 	p.size.refused, p.size.refusedAt = b.Size, now
 	p.recovering = true
 	b.refusals++
-	m.split(b)
+	b.split(eff)
 }
+
+// smallBatch is the size up to which it is cheaper to try a batch than to risk splitting it without need.
+const smallBatch = 1 << 10
 
 // splitAhead splits the next batch of a partition without sending it, if it is nearly as large as the last refused one.
 // The driver makes smaller batches after a refusal, so this concerns only those that existed by then.
-func (m *Machine) splitAhead(p *Partition) {
+func (p *Partition) splitAhead(eff *Effects) {
 	b := p.next()
-	if b != nil && b.Count > 1 && !b.maybeWritten && b.Size > p.size.refused/4*3 && !b.Created.After(p.size.refusedAt) {
-		m.split(b)
+	if b != nil && b.Count > 1 && !b.maybeWritten && b.Size > max(p.size.refused/4*3, smallBatch) &&
+		!b.Created.After(p.size.refusedAt) {
+		b.split(eff)
 	}
 }
 
-func (m *Machine) split(b *Batch) {
+func (b *Batch) split(eff *Effects) {
 	b.state, b.rewriting = splitting, true
-	m.eff.Split = append(m.eff.Split, b)
-}
-
-// onPieceNotFound handles OUT_OF_ORDER_SEQUENCE_NUMBER for a piece of a batch that may be in the log. A broker
-// recognizes a duplicate only by its exact range of sequences, so the error does not prove that the records are absent.
-func (m *Machine) onPieceNotFound(now time.Time, b *Batch, res *Result) {
-	if b.part.first() != b {
-		m.retry(now, b, res.Code, nil) // an earlier batch is being retried
-		return
-	}
-	m.fail(b, Verdict{Code: res.Code, Result: *res})
+	eff.Split = append(eff.Split, b)
 }

@@ -19,6 +19,8 @@ const (
 	// bufferShare says which part of the buffer the open batches may grow into: an eighth. Their free room is lost to
 	// other partitions. With the default buffer, batches do not grow while more than 128 are open.
 	bufferShare = 8
+	// smallest is the lowest limit for a topic. Smaller batches would be mostly headers.
+	smallest = 256
 	// refusalTTL is how long a topic's limit is remembered. It may have been raised since.
 	refusalTTL = 10 * time.Minute
 )
@@ -75,7 +77,7 @@ type Topic struct {
 // Refused records that a broker has refused a batch of several records as too large. Each refusal halves the limit, so
 // there are few of them. A grown batch says nothing against batch.size.
 func (p *Policy) Refused(t *Topic, size int, now time.Time) {
-	limit := int64(size / 2)
+	limit := int64(max(size/2, smallest))
 	if size > p.ready {
 		limit = max(limit, int64(p.ready))
 	}
