@@ -38,6 +38,7 @@ package producer
 //
 //	Submit           finds the topic and chooses the partition
 //	part.add         encodes the record into the partition's open batch, under that partition's lock
+//	internal/sizing  says when that batch is full
 //	loop             drives the state machine in package machine, which decides what is sent when
 //	compressPool     compresses sealed batches
 //	request          writes the batches without copying them, and decodes the response

@@ -25,6 +25,11 @@
 // at 0. The bump waits until no queued batch is in doubt. Each partition has its own epoch, because brokers check
 // epochs per partition. The producer id is shared.
 //
+// # Batches that are too large
+//
+// A batch that a broker refuses for its size is split, and the pieces take over its sequence numbers. If the batch was
+// in doubt, so are its pieces. See also Batch.Grown.
+//
 // # Broker restarts
 //
 // After a restart a broker remembers only the last batch of a producer. It returns OUT_OF_ORDER_SEQUENCE_NUMBER for
