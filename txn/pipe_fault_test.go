@@ -63,7 +63,7 @@ func TestPipeAbortsAndGoesOn(t *testing.T) {
 		code errcode.Code
 	}{
 		{wire.KeyTxnOffsetCommit, errcode.IllegalGeneration}, {wire.KeyTxnOffsetCommit, errcode.UnknownMemberId}, {wire.KeyProduce, errcode.OutOfOrderSequenceNumber},
-		{wire.KeyProduce, errcode.UnknownProducerId}, {wire.KeyEndTxn, errcode.InvalidTxnState},
+		{wire.KeyProduce, errcode.UnknownProducerId}, {wire.KeyEndTxn, errcode.InvalidTxnState}, {wire.KeyTxnOffsetCommit, errcode.FencedInstanceId},
 	} {
 		t.Run(fmt.Sprintf("%s %s", c.key, c.code.Name()), func(t *testing.T) {
 			inPlant(t, 2, 2, func(t *testing.T, p *plant) {

@@ -240,7 +240,8 @@ func (t *round) abort(cause error) error {
 }
 
 // isPermanent reports whether a retry of the same records and offsets would fail again. That is so if the broker is too
-// old, the request cannot be encoded, or the broker's error is permanent.
+// old, the request cannot be encoded, or the broker's error is permanent. FENCED_INSTANCE_ID is not: a static member that
+// has joined again gets it for its former member id. If another process has the instance id, the member ends.
 func isPermanent(err error) bool {
 	var unwritable *wire.EncodeError
 	if errors.Is(err, client.ErrUnsupportedVersion) || errors.As(err, &unwritable) {
@@ -254,7 +255,7 @@ func isPermanent(err error) bool {
 	case errcode.MessageTooLarge, errcode.RecordListTooLarge, errcode.InvalidRecord, errcode.InvalidTimestamp, errcode.InvalidTopicException,
 		errcode.TopicAuthorizationFailed, errcode.GroupAuthorizationFailed, errcode.TransactionalIdAuthorizationFailed,
 		errcode.ClusterAuthorizationFailed, errcode.UnsupportedVersion, errcode.UnsupportedForMessageFormat,
-		errcode.UnsupportedCompressionType, errcode.PolicyViolation, errcode.FencedInstanceId, errcode.OffsetMetadataTooLarge,
+		errcode.UnsupportedCompressionType, errcode.PolicyViolation, errcode.OffsetMetadataTooLarge,
 		errcode.InvalidGroupId, errcode.InvalidRequiredAcks:
 		return true
 	}

@@ -69,7 +69,7 @@ func (c *churn) start(i int) {
 	if way%5 == 1 {
 		opts = append(opts, stream.Workers(2))
 	}
-	if way%7 == 1 && c.seed%2 == 1 { // with KIP-848, the id of a killed member stays taken until its session ends
+	if way%7 == 1 {
 		opts = append(opts, stream.Group(groupmember.InstanceID(fmt.Sprint("host", i))))
 	}
 	shop := c.shop
