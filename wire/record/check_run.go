@@ -22,12 +22,10 @@ func shortVarint(w uint32) (u, size int) {
 }
 
 // takeRun takes the next records of it for as long as they are well-formed, consecutive, and pass c. It has the effect
-// of Advance and take, at a third of their cost. It leaves every other record to them, and also the last one, so it
-// reports no errors. f must have taken a record before.
+// of Advance and take, and is faster. It leaves every other record to them, and also the last one, so it reports no
+// errors. f must have taken a record before.
 func (f *Found) takeRun(it *Iterator, c *Checks) {
-	// A record's first five fields are read before its length is compared with them. They end within this many bytes
-	// after the shortest record.
-	const margin = 16
+	const margin = 8 // bytes after a record, so that a word can be loaded at each of its fields
 	if it.stamp {
 		return
 	}
@@ -36,29 +34,29 @@ func (f *Found) takeRun(it *Iterator, c *Checks) {
 		lowest, highest = math.MinInt64, math.MaxInt64
 	}
 	d, pos, count := it.data, it.pos, int(f.Count)
-	for last := count + int(it.left) - 1; count < last && len(d)-pos > margin; count++ {
-		u, size := shortVarint(binary.LittleEndian.Uint32(d[pos:]))
-		i := pos + size
-		if u&1 != 0 || size == 0 || u>>1 < MinRecordSize-1 || u>>1 > len(d)-i-margin {
+	for last := count + int(it.left) - 1; count < last && len(d)-pos >= margin; count++ {
+		w := binary.LittleEndian.Uint64(d[pos : pos+8 : pos+8]) // must hold all fields before the key
+		u, size := shortVarint(uint32(w))                       // length
+		if u&1 != 0 || size == 0 || u>>1 > len(d)-pos-size-margin {
 			break
 		}
-		end := i + u>>1
-		i++ // attributes
+		end := pos + size + u>>1
+		i := size + 1 // after the attributes
 
-		u, size = shortVarint(binary.LittleEndian.Uint32(d[i:]))
+		u, size = shortVarint(uint32(w >> (8 * i & 63)))
 		timestamp := it.header.BaseTimestamp + unzigzag(uint64(u))
 		if i += size; size == 0 || timestamp < lowest || timestamp > highest {
 			break
 		}
-		u, size = shortVarint(binary.LittleEndian.Uint32(d[i:]))
-		if i += size; u != count<<1 {
+		u, size = shortVarint(uint32(w >> (8 * i & 63))) // offset delta
+		if i += size + pos; u != count<<1 || i-pos > 8 || i >= end {
 			break
 		}
-		u, size = shortVarint(binary.LittleEndian.Uint32(d[i:])) // key; 1 stands for null
+		u, size = shortVarint(binary.LittleEndian.Uint32(d[i : i+4 : i+4])) // key; 1 stands for null
 		if i += size + u>>1; i >= end || u&1 != 0 && (u != 1 || c.Keys) {
 			break
 		}
-		u, size = shortVarint(binary.LittleEndian.Uint32(d[i:])) // value
+		u, size = shortVarint(binary.LittleEndian.Uint32(d[i : i+4 : i+4])) // value
 		if i += size + u>>1; i >= end || u&1 != 0 && u != 1 {
 			break
 		}
