@@ -121,23 +121,26 @@ func withoutMechanism(name string) string {
 // layer pairs the texts of one layer with the source that DescribeConfigs names.
 type layer struct {
 	source Source
-	get    func(name string) (string, bool)
+	texts  map[string]string // nil for DefaultSource
+}
+
+func (l layer) get(name string) (string, bool) {
+	if l.source != DefaultSource {
+		text, ok := l.texts[name]
+		return text, ok
+	}
+	if k, ok := BrokerKeys().Lookup(name); ok && k.Default != nil {
+		return *k.Default, true
+	}
+	return "", false
 }
 
 func (l *Layers) order() [4]layer {
-	in := func(m map[string]string) func(string) (string, bool) {
-		return func(name string) (string, bool) { v, ok := m[name]; return v, ok }
-	}
 	return [4]layer{
-		{DynamicBrokerSource, in(l.perBroker)},
-		{DynamicDefaultSource, in(l.clusterWide)},
-		{StaticBrokerSource, in(l.static)},
-		{DefaultSource, func(name string) (string, bool) {
-			if k, ok := BrokerKeys().Lookup(name); ok && k.Default != nil {
-				return *k.Default, true
-			}
-			return "", false
-		}},
+		{DynamicBrokerSource, l.perBroker},
+		{DynamicDefaultSource, l.clusterWide},
+		{StaticBrokerSource, l.static},
+		{DefaultSource, nil},
 	}
 }
 
