@@ -1,6 +1,7 @@
 package network
 
 import (
+	"context"
 	"errors"
 	"net"
 	"sync"
@@ -17,7 +18,9 @@ func Listen(addr string) (net.Listener, error) {
 	if now := time.Now(); now == now.Round(0) {
 		return nil, ErrBubble
 	}
-	return net.Listen("tcp", addr)
+	var config net.ListenConfig
+	config.SetMultipathTCP(false) // as in Apache Kafka; such a socket also takes longer to open
+	return config.Listen(context.Background(), "tcp", addr)
 }
 
 // Linked wraps a TCP listener so that network faults apply to its connections: in for requests, out for responses.
