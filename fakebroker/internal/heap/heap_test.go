@@ -9,13 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyABusyProcessGetsSpareHeap(t *testing.T) {
+func TestOnlyAHeapThatFillsWithDataGetsSpareMemory(t *testing.T) {
 	const mib = 1 << 20
-	require.Equal(t, 800, percent(1*mib, 1000*mib, time.Second))
-	require.Equal(t, 200, percent(16*mib, 1000*mib, time.Second))
-	require.Equal(t, 100, percent(500*mib, 1000*mib, time.Second), "a large heap doubles, as the memory limit assumes")
-	require.Equal(t, 100, percent(1*mib, 16*mib, time.Second), "a small container")
-	require.Equal(t, 100, percent(1*mib, 1000*mib, time.Minute))
+	before := cycle{live: 2 * mib, allocated: 100 * mib}
+	require.Equal(t, 800, percent(before, cycle{3 * mib, 102 * mib}, 1000*mib))
+	require.Equal(t, 200, percent(before, cycle{16 * mib, 120 * mib}, 1000*mib))
+	require.Equal(t, 100, percent(before, cycle{500 * mib, 600 * mib}, 1000*mib), "as the memory limit assumes")
+	require.Equal(t, 100, percent(before, cycle{3 * mib, 102 * mib}, 16*mib), "a small container")
+	require.Equal(t, 100, percent(before, cycle{3 * mib, 108 * mib}, 1000*mib), "mostly garbage")
 }
 
 func TestEachPageIsMappedOnce(t *testing.T) {

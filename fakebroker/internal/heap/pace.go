@@ -4,7 +4,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"time"
 )
 
 const (
@@ -12,30 +11,35 @@ const (
 	leastHeap = 4 << 20
 	// startPercent lets the process initialize its packages and start a broker without a collection.
 	startPercent = 200
-	// mostSpare is how much the heap of a busy process may grow between two collections, if that is more than its size.
+	// mostSpare is how much a small heap may grow between two collections while it fills with data.
 	mostSpare = 32 << 20
-	// A process is busy if two collections are less than busyWithin apart.
-	busyWithin = 10 * time.Second
 )
 
-// percent returns the GOGC for a heap with so many live bytes, whose last two collections were apart by gap.
-func percent(live, limit int64, gap time.Duration) int {
-	if gap >= busyWithin {
+// A cycle is the state of the heap after a collection, in bytes.
+type cycle struct {
+	live      int64
+	allocated int64 // since the process began
+}
+
+// percent returns the GOGC after two cycles. A collection is put off only while a quarter or more of the new objects
+// stay alive. So a broker that makes mostly garbage, like one on disk, needs no more memory than with Go's default.
+func percent(before, now cycle, limit int64) int {
+	if now.live-before.live < (now.allocated-before.allocated)/4 {
 		return 100
 	}
-	return int(max(100, 100*min(mostSpare, limit/4)/max(live, leastHeap)))
+	return int(max(100, 100*min(mostSpare, limit/4)/max(now.live, leastHeap)))
 }
 
 // A pacer sets GOGC after each collection.
 type pacer struct {
 	limit   func() int64
 	percent int
-	last    time.Time
+	last    cycle
 }
 
 func pace(limit func() int64) {
 	debug.SetGCPercent(startPercent)
-	(&pacer{limit: limit, percent: startPercent, last: time.Now()}).awaitCollection()
+	(&pacer{limit: limit, percent: startPercent}).awaitCollection()
 }
 
 func (p *pacer) awaitCollection() {
@@ -43,10 +47,10 @@ func (p *pacer) awaitCollection() {
 }
 
 func (p *pacer) collected() {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	now := time.Now()
-	if next := percent(int64(live[0].Value.Uint64()), p.limit(), now.Sub(p.last)); next != p.percent {
+	read := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(read)
+	now := cycle{live: int64(read[0].Value.Uint64()), allocated: int64(read[1].Value.Uint64())}
+	if next := percent(p.last, now, p.limit()); next != p.percent {
 		debug.SetGCPercent(next)
 		p.percent = next
 	}

@@ -29,7 +29,8 @@ func bufferSize(need int) int {
 }
 
 // takeBuffer returns a buffer of the given size, which must come from bufferSize. Its contents are undefined.
-func takeBuffer(size int) []byte {
+// used is how much of it the caller expects to fill.
+func takeBuffer(size, used int) []byte {
 	if isPooled(size) {
 		if b, ok := pooled[bits.Len(uint(size-requestOverhead))-1].Get().(*[]byte); ok {
 			return *b
@@ -37,7 +38,7 @@ func takeBuffer(size int) []byte {
 	}
 	b := make([]byte, size)
 	if size >= prepareFrom {
-		heap.Prepare(b)
+		heap.Prepare(b[:0:min(size, used)])
 	}
 	return b
 }

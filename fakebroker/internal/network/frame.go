@@ -123,7 +123,7 @@ func (f *frameReader) makeSpace(want int) error {
 	if err := f.memory.grow(&f.claim, charged(size)-charged(cap(f.buf)), f.stop); err != nil {
 		return err
 	}
-	grown := takeBuffer(size)
+	grown := takeBuffer(size, want)
 	copy(grown, f.buf[:f.end])
 	putBuffer(f.buf)
 	f.buf = grown

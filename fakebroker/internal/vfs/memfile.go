@@ -14,7 +14,7 @@ import (
 // do not count for that. Files below smallFile grow by half, so that they do not fragment.
 const (
 	minBlock  = 512
-	maxBlock  = 1 << 20
+	maxBlock  = 256 << 10
 	smallFile = 64 << 10
 )
 
