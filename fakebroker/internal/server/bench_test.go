@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -36,6 +37,31 @@ func TestAProduceAllocatesLittleForEachPartition(t *testing.T) {
 		require.Zero(t, send[*message.ProduceResponse](a, 12, req).Responses[0].PartitionResponses[0].ErrorCode)
 	})
 	require.Less(t, allocs/partitions, 0.5)
+}
+
+func TestAWideProduceGetsItsResultsInTheOrderOfTheRequest(t *testing.T) {
+	a := startAdmin(t, nil)
+	req := produceToAll(a, "wide", 100)
+	all := req.TopicData[0].PartitionData
+	req.TopicData[0].PartitionData = all[:30]
+	send[*message.ProduceResponse](a, 12, req)
+
+	slices.Reverse(all)
+	all[10].Index, all[20].Index = -1, 100
+	req.TopicData[0].PartitionData = all
+	results := send[*message.ProduceResponse](a, 12, req).Responses[0].PartitionResponses
+	require.Len(t, results, len(all))
+	for i, got := range results {
+		code, offset := errcode.None, int64(0)
+		if i == 10 || i == 20 {
+			code, offset = errcode.UnknownTopicOrPartition, -1
+		} else if all[i].Index < 30 {
+			offset = 1
+		}
+		require.Equal(t, all[i].Index, got.Index)
+		require.Equal(t, code, errcode.Code(got.ErrorCode))
+		require.Equal(t, offset, got.BaseOffset)
+	}
 }
 
 // BenchmarkProduceToAThousandPartitions is what keyed records over a wide topic cost: a request has a small batch for each

@@ -52,7 +52,11 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied
 		out.Name, out.TopicId = td.Name, td.TopicId
 		out.PartitionResponses = resized(out.PartitionResponses, len(td.PartitionData))
 		t, unknown := b.produceTopic(r, denied, i, td)
+		order := appendOrder(td.PartitionData)
 		for j := range td.PartitionData {
+			if order != nil {
+				j = int(uint32(order[j]))
+			}
 			pd, pr := &td.PartitionData[j], &out.PartitionResponses[j]
 			pr.SetDefaults()
 			pr.Index, pr.BaseOffset = pd.Index, -1
@@ -99,6 +103,22 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied
 	default:
 		b.Replicas.AwaitReplicated(waits, time.Duration(req.TimeoutMs)*time.Millisecond-time.Since(r.Received), func() { r.Respond(resp) })
 	}
+}
+
+// appendOrder returns the positions of many partitions in the order of their indexes, each in the low half of a number.
+// It returns nil for few. Partitions lie in memory in that order, and some clients send them in a random one. The
+// response keeps the order of the request.
+func appendOrder(parts []message.PartitionProduceData) []uint64 {
+	const many = 64
+	if len(parts) < many {
+		return nil
+	}
+	order := make([]uint64, len(parts))
+	for j := range parts {
+		order[j] = uint64(parts[j].Index)<<32 | uint64(j)
+	}
+	slices.Sort(order)
+	return order
 }
 
 func mergeProduce(req *message.ProduceRequest) {
