@@ -16,6 +16,7 @@ func TestOnlyAHeapThatFillsWithDataGetsSpareMemory(t *testing.T) {
 	require.Equal(t, 200, percent(before, cycle{16 * mib, 120 * mib}, 1000*mib))
 	require.Equal(t, 100, percent(before, cycle{500 * mib, 600 * mib}, 1000*mib), "as the memory limit assumes")
 	require.Equal(t, 100, percent(before, cycle{3 * mib, 102 * mib}, 16*mib), "a small container")
+	require.Equal(t, 100, percent(before, cycle{3 * mib, 102 * mib}, 0), "on disk")
 	require.Equal(t, 100, percent(before, cycle{3 * mib, 108 * mib}, 1000*mib), "mostly garbage")
 }
 

@@ -22,7 +22,7 @@ type cycle struct {
 }
 
 // percent returns the GOGC after two cycles. A collection is put off only while a quarter or more of the new objects
-// stay alive. So a broker that makes mostly garbage, like one on disk, needs no more memory than with Go's default.
+// stay alive. So a broker that makes mostly garbage needs no more memory than with Go's default.
 func percent(before, now cycle, limit int64) int {
 	if now.live-before.live < (now.allocated-before.allocated)/4 {
 		return 100

@@ -18,7 +18,7 @@ const (
 	leastSkipped, mostSkipped = 8, 128
 )
 
-// A mapper backs a range of the heap with memory, and returns how long that took. It changes no byte.
+// A mapper backs a range of the heap with memory. It changes no byte. For a huge page it returns the CPU time.
 type mapper func(from, to uintptr, huge bool) time.Duration
 
 // A pager maps the top of the heap before it is written. Go's heap grows upwards, in steps of two huge pages.
