@@ -82,5 +82,8 @@ func TestCheckRecordsAgreesWithTheIterator(t *testing.T) {
 	batch := build(8, 3)
 	record.PatchTimestamp(batch, true, now+5)
 	requireAsIterated(t, batch, checks[2])
-	require.Zero(t, testing.AllocsPerRun(10, func() { _, _ = record.CheckRecords(batch, record.ReadOptions{}, checks[0]) }))
+	batch = build(8, 3)
+	require.Zero(t, testing.AllocsPerRun(10, func() {
+		_, _ = record.CheckRecords(batch, record.ReadOptions{}, checks[0])
+	}))
 }
