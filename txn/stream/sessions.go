@@ -23,7 +23,8 @@ func Sessions[K comparable, V, A any](s *Stream[K, V], name string, w Windows, a
 	out := newStream[K, Windowed[A]](a, after(label, s.node))
 	store := newStore[K, A](a, out.node, name, machine.Store{Kind: "sessions", Suffix: sessionSuffix, Scanned: true, Due: dueAtSuffix})
 	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		r := &sessionRows[K, A]{windowRows: openWindows(p, out, store, span, span.size+span.grace+1, sessionBounds[[]byte]), merge: merge}
+		wait := span.size + span.grace
+		r := &sessionRows[K, A]{windowRows: openWindows(p, out, store, span, wait+1, wait, sessionBounds[[]byte]), merge: merge}
 		return func(e event[K, V]) {
 			if !e.null {
 				r.addToSession(e.key, e.stamp, func(sum A) A { return add(sum, e.value) })

@@ -66,16 +66,20 @@ type windowRows[K comparable, A any] struct {
 	node  *machine.Node
 	clock *machine.Clock
 	next  func(event[K, Windowed[A]])
-	// sent is the time up to which Kafka Streams has closed windows, before a takeover. It leaves them in the changelog.
+	// sent is the time up to which Kafka Streams has sent windows, before a takeover. It leaves them in the changelog.
 	sent int64
 }
 
-// openWindows schedules the closing of windows, delay after the time of their rows. bounds reads the suffix of a row's key.
-func openWindows[K comparable, A any](p *machine.Part, out *Stream[K, Windowed[A]], s store[K, A], w span, delay int64,
+// openWindows schedules the closing of windows, delay after the time of their rows. The close time of Kafka Streams is
+// javaLag behind the clock. bounds reads the suffix of a row's key.
+func openWindows[K comparable, A any](p *machine.Part, out *Stream[K, Windowed[A]], s store[K, A], w span, delay, javaLag int64,
 	bounds func(suffix []byte) (start, end int64)) *windowRows[K, A] {
 	r := &windowRows[K, A]{rows: s.open(p), span: w, node: out.node, clock: p.Clock(out.node), next: out.out.open(p)}
 	if !p.Keep(s.Store, &r.clock.Seen, &r.clock.Now, &r.sent) {
 		r.clock.Seen, r.clock.Now, r.sent = r.Newest(), r.Newest(), r.Newest()
+		if closeTime, ok := p.SentByJava(s.Store); ok {
+			r.sent = closeTime + javaLag
+		}
 	}
 	p.Schedule(machine.Schedule{Node: out.node, Table: r.Table, Clock: r.clock, Delay: delay, Idle: w.idle, Silent: w.updates,
 		Fire: func(key []byte, due int64) {
@@ -117,7 +121,7 @@ func Window[K comparable, V, A any](s *Stream[K, V], name string, w Windows, add
 	store := newStore[K, A](a, out.node, name,
 		machine.Store{Kind: fmt.Sprintf("window/%d/%d", span.size, span.step), Suffix: windowSuffix, Due: dueAtSuffix})
 	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		r := openWindows(p, out, store, span, span.size+span.grace, func(suffix []byte) (start, end int64) {
+		r := openWindows(p, out, store, span, span.size+span.grace, span.grace, func(suffix []byte) (start, end int64) {
 			return number(suffix), number(suffix) + span.size
 		})
 		return func(e event[K, V]) {

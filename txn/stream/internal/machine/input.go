@@ -28,6 +28,7 @@ type Input struct {
 
 	next      consumer.Position // of the first record that is not processed; the offset is -1 if unknown
 	committed int64             // -1 if the group has no offset
+	metadata  string            // of the offset at which the task has started
 	received  int64             // all records below this offset were queued
 
 	latest   watermark // the newest one

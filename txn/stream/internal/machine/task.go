@@ -99,7 +99,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 func newInput(tp client.TopicPartition, f *Feed, committed Offsets, tasks int32) *Input {
 	in := &Input{TopicPartition: tp, feed: f, next: consumer.Position{Offset: -1, Epoch: -1}, wanted: never}
 	if o, ok := committed[tp]; ok {
-		in.next = consumer.Position{Offset: o.At, Epoch: o.Epoch()}
+		in.next, in.metadata = consumer.Position{Offset: o.At, Epoch: o.Epoch()}, o.Metadata
 	}
 	if in.committed, in.received = in.next.Offset, in.next.Offset; f.marked {
 		in.marks = newMarks(tasks)

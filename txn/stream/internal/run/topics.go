@@ -91,6 +91,9 @@ func Prepare(ctx context.Context, cl *client.Client, plan *machine.Plan) (*machi
 	if err != nil {
 		return nil, fmt.Errorf("reading the offsets of group %q: %w", plan.App, err)
 	}
+	if err := checkTakeover(ctx, cl, plan, offsets); err != nil {
+		return nil, err
+	}
 	found, err := describe(ctx, adm, laidOut(plan)...)
 	if err != nil {
 		return nil, err
