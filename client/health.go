@@ -22,7 +22,7 @@ type Health struct {
 	TotalLag    int64         // over the partitions being consumed
 	RoundTrip   time.Duration // of the request that Health sent
 	Err         error         // of the request that Health sent
-	Problems    []string      // what keeps consumers of this client from processing records; see consumer.Health
+	Problems    []string      // what keeps consumers and stream tasks from processing records; see consumer.Health
 }
 
 // Health sends a request to one broker and returns the state of the client. It returns when ctx ends at the latest. Errors are

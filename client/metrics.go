@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/core"
 )
 
 // Metrics has the metrics of a client and of its producers and consumers. The fields up to ThrottledBy are totals since
@@ -29,7 +31,7 @@ type Metrics struct {
 	FetchErrors    int64        // partition errors in Fetch responses, retriable or not
 	FetchLatency   LatencyStats // of fetch requests, the broker's wait for data included
 	RecordRetries  int64        // records that a handler of consumer.Run failed to process and got again
-	DeadLetters    int64        // records that consumer.Run wrote to a dead-letter topic
+	DeadLetters    int64        // records that consumer.Run or a stream.App wrote to a dead-letter topic
 
 	Rebalances         int64        // finished, of all group members on this client
 	RebalancesLastHour int64        // of them, within the last 60 minutes: the rate
@@ -57,6 +59,18 @@ type Metrics struct {
 	BudgetUsed    int64          // of Config.MemoryBudget
 	BudgetLimit   int64          // zero for none
 	Lag           []PartitionLag // of partitions being consumed, sorted
+	StreamTasks   []StreamTask   // of the applications of package txn/stream that run on this client, sorted
+}
+
+// StreamTask has the metrics of one task of a stream application. They are those of stream.Status.
+type StreamTask struct {
+	Application string
+	Task        int32
+	Restoring   int64 // offsets of changelogs that are still to be read; at least 1 until the task runs
+	Lag         int64 // offsets of inputs and repartition topics that are not processed
+	Dropped     int64 // total of the records that came late, had no key, or failed in this process
+	Rows        int64 // of its state, timers included
+	Bytes       int64 // of the keys and values of those rows
 }
 
 // PartitionLag is how far a consumer is behind the end of a partition, in offsets.
@@ -111,5 +125,23 @@ func (c *Client) Metrics() Metrics {
 	slices.SortFunc(out.Lag, func(a, b PartitionLag) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Group, b.Group))
 	})
+	out.StreamTasks = streamTasks(m.Tasks())
 	return out
+}
+
+// streamTasks lists each task once, with its highest values. Two workers have it while one has yet to notice its loss.
+func streamTasks(all []core.StreamTask) (list []StreamTask) {
+	for _, t := range all {
+		i, found := slices.BinarySearchFunc(list, StreamTask(t), func(a, b StreamTask) int {
+			return cmp.Or(cmp.Compare(a.Application, b.Application), cmp.Compare(a.Task, b.Task))
+		})
+		if !found {
+			list = slices.Insert(list, i, StreamTask(t))
+			continue
+		}
+		s := &list[i]
+		s.Restoring, s.Lag, s.Dropped = max(s.Restoring, t.Restoring), max(s.Lag, t.Lag), max(s.Dropped, t.Dropped)
+		s.Rows, s.Bytes = max(s.Rows, t.Rows), max(s.Bytes, t.Bytes)
+	}
+	return list
 }

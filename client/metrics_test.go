@@ -28,8 +28,12 @@ func TestMetricsCountWhatHappens(t *testing.T) {
 			seam.MeterOf(c).LagFrom(func() []seam.Lag { return []seam.Lag{lag} })
 		}
 		seam.MeterOf(c).LagFrom(func() []seam.Lag { return []seam.Lag{{Topic: "a", Partition: 1, Lag: 1}} })()
+		seam.MeterOf(c).TasksFrom(func() []seam.StreamTask {
+			return []seam.StreamTask{{Application: "b", Lag: 4}, {Application: "a", Task: 1}, {Application: "b", Restoring: 2}}
+		})
 		synctest.Wait()
 		m := c.Metrics()
+		require.Equal(t, []client.StreamTask{{Application: "a", Task: 1}, {Application: "b", Restoring: 2, Lag: 4}}, m.StreamTasks)
 		require.EqualValues(t, 4, m.Requests, "3 and the metadata")
 		require.EqualValues(t, 1, m.Dials)
 		require.EqualValues(t, 1, m.Connections)

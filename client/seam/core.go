@@ -22,6 +22,8 @@ type (
 	Meter = core.Meter
 	// Lag is how far a consumer is behind the end of a partition.
 	Lag = core.Lag
+	// StreamTask has the metrics of one task of a stream application.
+	StreamTask = core.StreamTask
 	// Budget limits memory use. Callers acquire bytes from it and release them.
 	Budget = core.Budget
 	// LeaderHint names the leader of a partition and its epoch, as a produce or fetch response does (KIP-951).

@@ -95,7 +95,8 @@ type Status struct {
 	Bytes     int64 // of the keys and values of those rows
 }
 
-// Status describes the tasks that this process has, in order. It sends no request.
+// Status describes the tasks that this process has, in order. It sends no request. client.Metrics has the same figures,
+// so the adapters for Prometheus and OpenTelemetry export them.
 func (a *App) Status() (list []Status) {
 	for _, s := range a.board.Tasks() {
 		list = append(list, Status(s))

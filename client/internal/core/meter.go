@@ -27,6 +27,7 @@ type Meter struct {
 	rebalances   [60]rebalanceMinute
 
 	lag      sources[Lag]
+	tasks    sources[StreamTask]
 	problems sources[string]
 
 	labelsMu sync.Mutex
@@ -68,6 +69,17 @@ type Lag struct {
 	Age       time.Duration
 }
 
+// StreamTask is client.StreamTask.
+type StreamTask struct {
+	Application string
+	Task        int32
+	Restoring   int64
+	Lag         int64
+	Dropped     int64
+	Rows        int64
+	Bytes       int64
+}
+
 // rebalanceMinute counts the rebalances of one minute of an hour.
 type rebalanceMinute struct{ minute, count int64 } // minute since 1970
 
@@ -102,6 +114,12 @@ func (m *Meter) LagFrom(lag func() []Lag) (stop func()) { return m.lag.add(lag) 
 
 // Lags returns the lag of all consumers, oldest consumer first. It holds no lock while it calls them.
 func (m *Meter) Lags() []Lag { return m.lag.collect() }
+
+// TasksFrom registers a function that lists the tasks of a stream application for client.Metrics, until stop is called.
+func (m *Meter) TasksFrom(tasks func() []StreamTask) (stop func()) { return m.tasks.add(tasks) }
+
+// Tasks returns the results of all functions from TasksFrom.
+func (m *Meter) Tasks() []StreamTask { return m.tasks.collect() }
 
 // ProblemsFrom registers a function that reports problems for client.Health, until stop is called.
 func (m *Meter) ProblemsFrom(problems func() []string) (stop func()) { return m.problems.add(problems) }

@@ -32,6 +32,7 @@ type entry struct {
 	Status
 	instance  *instance
 	running   bool
+	movedAt   int64                           // when the task last committed some work, or had none
 	quiet     int64                           // see machine.Needs
 	committed map[client.TopicPartition]int64 // of repartition topics
 }
@@ -41,14 +42,19 @@ func (b *Board) Tasks() (list []Status) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, e := range b.tasks {
-		s := e.Status
-		if s.Dropped = b.dropped[s.Task]; !e.running {
-			s.Restoring = max(s.Restoring, 1)
-		}
-		list = append(list, s)
+		list = append(list, b.status(e))
 	}
 	slices.SortFunc(list, func(a, b Status) int { return cmp.Compare(a.Task, b.Task) })
 	return list
+}
+
+// status completes the Status of an entry. The caller holds mu.
+func (b *Board) status(e *entry) Status {
+	s := e.Status
+	if s.Dropped = b.dropped[s.Task]; !e.running {
+		s.Restoring = max(s.Restoring, 1)
+	}
+	return s
 }
 
 // Settled reports whether this process has all tasks, and they have had nothing to do since a time.
@@ -132,6 +138,9 @@ func (w *worker) report(t *task, needs machine.Needs, now int64) {
 	}
 	rows, bytes := t.state.Size()
 	w.board.update(t, func(e *entry) {
+		if !e.running || lag == 0 && w.aborts == 0 && !t.outage.On() {
+			e.movedAt = now
+		}
 		e.running, e.quiet, e.Restoring, e.Lag, e.Rows, e.Bytes = true, needs.Quiet, 0, lag, rows, bytes
 	})
 	if now-t.checkedAt < checkEvery {
@@ -151,6 +160,9 @@ func (w *worker) count(t *task) {
 	w.board.update(t, func(e *entry) {
 		w.board.dropped[t.number] += c.Late + c.NoKey + c.Failed
 		w.board.committedAt = now
+		if t.core.Changed() && !t.outage.On() {
+			e.movedAt = now
+		}
 		for _, f := range w.layout.Plan.Inputs {
 			tp := client.TopicPartition{Topic: f.Topic, Partition: t.number}
 			if o, ok := t.committed[tp]; ok && f.Writer != nil {

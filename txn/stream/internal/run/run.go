@@ -76,6 +76,8 @@ func (i *instance) run(ctx context.Context) error {
 	if i.restorer, err = newRestorer(i); err != nil {
 		return err
 	}
+	defer seam.MeterOf(i.cl).TasksFrom(i.metrics)()
+	defer seam.MeterOf(i.cl).ProblemsFrom(i.problems)()
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	restoring, stopRestorer := context.WithCancel(context.WithoutCancel(ctx)) // it takes the workers' state back

@@ -1,0 +1,71 @@
+package stream_test
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream"
+)
+
+func TestTheClientHasTheMetricsOfEachTask(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, "in")
+		app := stream.New("app")
+		stream.From[string, string](app, "in").Count("counts")
+		c.send("in", "ann", "book")
+		c.send("in", nil, "no key")
+		p := c.run(app)
+		time.Sleep(3 * time.Second)
+		require.Equal(t, []client.StreamTask{{Application: "app", Dropped: 1, Rows: 1, Bytes: 3 + 8}}, p.cl.Metrics().StreamTasks)
+		_ = p.stop()
+		require.Empty(t, p.cl.Metrics().StreamTasks)
+	})
+}
+
+func TestHealthReportsStuckTasksAndNoIdleOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, "idle", "down", "hangs")
+		repaired := make(chan struct{})
+		processes := map[string]*process{}
+		for _, name := range []string{"idle", "down", "hangs"} {
+			app := stream.New(name)
+			stream.Map(stream.From[string, string](app, name), func(stream.Record[string, string], func(string)) error {
+				if name == "hangs" {
+					<-repaired
+				}
+				select {
+				case <-repaired:
+					return nil
+				default:
+					return consumer.Unavailable(errors.New("the database is down"))
+				}
+			})
+			processes[name] = c.run(app)
+		}
+		problems := func() (all []string) {
+			for _, name := range []string{"idle", "down", "hangs"} {
+				all = append(all, processes[name].cl.Health(t.Context()).Problems...)
+			}
+			return all
+		}
+		c.send("down", "k", "v")
+		c.send("hangs", "k", "v")
+		time.Sleep(4 * time.Minute)
+		early := problems()
+		time.Sleep(70 * time.Second)
+		late := problems()
+		close(repaired)
+		require.Empty(t, early)
+		require.Len(t, late, 2)
+		require.Contains(t, late[0], `task 0 of the stream application "down" has made no progress for 5m`)
+		require.Contains(t, late[1], `task 0 of the stream application "hangs" has made no progress for 5m`)
+		time.Sleep(30 * time.Second)
+		require.Empty(t, problems())
+	})
+}
