@@ -30,4 +30,13 @@
 //
 // They name the topic, the group, and error.type, which is Kafka's name of an error. They do not name the partition.
 // server.address and server.port are those of the partition's leader. Commits have none, nor have consumers with client.Rack.
+//
+// Streams adds these for package txn/stream, by kafka.stream.application and kafka.stream.task. The conventions have no
+// names for them.
+//
+//	kafka.stream.lag              offsets that are not processed
+//	kafka.stream.restore.lag      offsets of changelogs that are not restored; 0 while the task runs
+//	kafka.stream.dropped.records  records that came late, had no key, or failed
+//	kafka.stream.state.rows       rows of state, timers included
+//	kafka.stream.state.size       bytes of their keys and values
 package otelkafka

@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 
+	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
+	"go.opentelemetry.io/otel/sdk/metric/metricdata"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/otelkafka"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
@@ -33,4 +36,35 @@ func Example() {
 		return nil
 	})
 	// Output: in the trace of the checkout: true
+}
+
+func ExampleStreams() {
+	k, _ := fakebroker.New()
+	defer k.Close()
+	cl, _ := client.New(client.Cluster(k))
+	defer cl.Close()
+	reader := sdkmetric.NewManualReader()
+
+	streams, _ := otelkafka.Streams(cl, otelkafka.MeterProvider(sdkmetric.NewMeterProvider(sdkmetric.WithReader(reader))))
+	defer streams.Unregister()
+
+	seam.MeterOf(cl).TasksFrom(func() []seam.StreamTask { // stands in for app.Run(ctx, cl)
+		return []seam.StreamTask{{Application: "shop", Task: 2, Lag: 40, Dropped: 1, Rows: 300, Bytes: 9000}}
+	})
+	var collected metricdata.ResourceMetrics
+	reader.Collect(context.Background(), &collected)
+	for _, m := range collected.ScopeMetrics[0].Metrics {
+		switch data := m.Data.(type) {
+		case metricdata.Gauge[int64]:
+			fmt.Println(m.Name, data.DataPoints[0].Value)
+		case metricdata.Sum[int64]:
+			fmt.Println(m.Name, data.DataPoints[0].Value, attributes(data.DataPoints[0].Attributes.ToSlice()))
+		}
+	}
+	// Output:
+	// kafka.stream.lag 40
+	// kafka.stream.restore.lag 0
+	// kafka.stream.state.rows 300
+	// kafka.stream.state.size 9000
+	// kafka.stream.dropped.records 1 [kafka.stream.application=shop kafka.stream.task=2]
 }

@@ -35,6 +35,9 @@ func (c *collector) lagAge() *prometheus.Desc {
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	out <- c.lag() // DescribeByCollect would miss the two lag metrics while there is no consumer
 	out <- c.lagAge()
+	for _, m := range taskMetrics {
+		out <- c.task(m)
+	}
 	prometheus.DescribeByCollect(c, out)
 }
 
@@ -80,6 +83,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	gauge("memory_used_bytes", m.BudgetUsed, "Used part of the memory budget.")
 	gauge("memory_limit_bytes", m.BudgetLimit, "The memory budget, 0 for none.")
 	c.collectLag(out, m.Lag)
+	c.collectTasks(out, m.StreamTasks)
 }
 
 func (c *collector) collectLag(out chan<- prometheus.Metric, lags []client.PartitionLag) {

@@ -4,6 +4,7 @@
 //
 // The collector reads client.Metrics at each scrape, so sending and reading cost nothing more. It covers all producers and consumers on
 // the client: records, bytes, errors, retries, lag by group and partition (in offsets and in seconds), rebalances, commits and memory.
+// For package txn/stream it has lag, restore, dropped records and the size of the state, by application and task.
 //
 // Requests adds figures for each broker, with a histogram from which Prometheus computes quantiles:
 //

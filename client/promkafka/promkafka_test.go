@@ -20,6 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/promkafka"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
@@ -64,6 +65,9 @@ func TestMetricsOfClients(t *testing.T) {
 		cl := connect(t, k, client.ClientID("shop"), client.Observe(requests))
 		metrics.MustRegister(requests, promkafka.NewCollector(cl), promkafka.NewCollector(connect(t, k, client.ClientID("idle"))))
 		work(t, cl)
+		seam.MeterOf(cl).TasksFrom(func() []seam.StreamTask {
+			return []seam.StreamTask{{Application: "sums", Task: 7, Restoring: 1, Lag: 2, Dropped: 3, Rows: 4, Bytes: 5}}
+		})
 		require.NoError(t, k.Stop(t.Context()))
 		time.Sleep(time.Second)
 		families, err := metrics.Gather()
@@ -79,6 +83,9 @@ func TestMetricsOfClients(t *testing.T) {
 			`broker_request_duration_seconds_count{node_id="1",request="Produce"} 3`, `broker_request_errors_total{node_id="1",request="Produce"} 0`,
 		} {
 			require.Contains(t, page.String(), "\nkafka_client_"+line+"\n")
+		}
+		for i, name := range []string{"restore_lag", "lag", "dropped_records_total", "state_rows", "state_bytes"} {
+			require.Contains(t, page.String(), fmt.Sprintf(`_stream_%s{application="sums",client_id="shop",task="7"} %d`, name, i+1))
 		}
 		require.Regexp(t, `consumer_lag{client_id="shop",group="odd[^}]+} 1\n`, page.String())
 		require.Regexp(t, `consumer_lag_seconds{client_id="shop",group="billing",partition="0",topic="orders"} [1-9]`, page.String())
