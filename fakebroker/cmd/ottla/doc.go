@@ -8,6 +8,7 @@
 //	ottla consume TOPIC... --share-group GROUP [--ack accept|release|reject] [-n N]
 //	ottla groups list | describe | members | lag | reset-offsets | config | delete
 //	ottla redrive DEAD-LETTER-TOPIC [--to RETRY-TOPIC] [--error TEXT -g GROUP] [--execute]
+//	ottla streams reset APPLICATION [--yes]
 //	ottla txns list | describe | hanging | abort
 //	ottla producers describe TOPIC[:P,P...]
 //	ottla log-dirs describe | move

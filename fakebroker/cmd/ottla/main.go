@@ -26,6 +26,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/seedtest"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/streams"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/topics"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replay/seeds"
 )
@@ -39,6 +40,7 @@ type commandLine struct {
 	Consume            records.ConsumeCmd        `cmd:"" help:"Print the records of topics."`
 	Groups             groups.Cmd                `cmd:"" help:"Show consumer groups and their lag, reset offsets, delete groups."`
 	Redrive            records.RedriveCmd        `cmd:"" help:"Send the records of a dead letter queue (DLQ) back to their topics."`
+	Streams            streams.Cmd               `cmd:"" help:"Reset a stream processing application of package txn/stream."`
 	Txns               manage.TxnsCmd            `cmd:"" help:"Show transactions, find hanging ones, abort them."`
 	Producers          manage.ProducersCmd       `cmd:"" help:"Show the active producers of partitions."`
 	LogDirs            manage.LogDirsCmd         `cmd:"" name:"log-dirs" help:"Show the log dirs (disks) of brokers, and move replicas between them."`

@@ -133,10 +133,13 @@ func (c *cursor) valuesOf(ctx context.Context, v *kong.Value) []string {
 		return names
 	case c.flagWithValue("bootstrap-server") == nil || c.node.Name == "create":
 		return nil
-	case slices.Contains([]string{"topic", "input-topic", "read", "write"}, v.Name), v.Name == "partition" && v.Flag == nil:
+	case slices.Contains([]string{"topic", "input-topic", "delete-topic", "keep-topic", "read", "write"}, v.Name),
+		v.Name == "partition" && v.Flag == nil:
 		return c.lookUp(ctx, topicNames)
 	case v.Name == "group" || v.Name == "share-group":
 		return c.lookUp(ctx, groupNames)
+	case v.Name == "application":
+		return c.lookUp(ctx, applicationNames)
 	}
 	return nil
 }
@@ -168,6 +171,15 @@ func topicNames(ctx context.Context, adm *admin.Admin) (names []string) {
 	rows, _ := adm.ListTopics(ctx) // see Print
 	for _, t := range rows {
 		names = append(names, t.Name)
+	}
+	return names
+}
+
+func applicationNames(ctx context.Context, adm *admin.Admin) (names []string) {
+	for _, topic := range topicNames(ctx, adm) {
+		if name, ok := strings.CutSuffix(topic, "-tasks"); ok {
+			names = append(names, name)
+		}
 	}
 	return names
 }

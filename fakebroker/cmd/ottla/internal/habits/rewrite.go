@@ -59,7 +59,7 @@ func goFlags(args []string) (out []string) {
 // Plural returns the name of a command of the first level: people also write topic, group, txn, producer.
 func Plural(word string) string {
 	switch word {
-	case "topic", "broker", "group", "txn", "producer", "acl", "user", "quota", "profile", "token", "feature":
+	case "topic", "broker", "group", "txn", "producer", "acl", "user", "quota", "profile", "token", "feature", "stream":
 		return word + "s"
 	case "transaction", "transactions":
 		return "txns"

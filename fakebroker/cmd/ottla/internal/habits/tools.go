@@ -26,6 +26,9 @@ var otherTools = map[string]string{
 	"kafka-storage":             "'ottla serve --data DIR', which formats the directory itself",
 	"kafka-transactions":        "'ottla txns list', 'ottla txns hanging' or 'ottla txns abort'",
 	"kcat":                      "'ottla consume TOPIC' or 'ottla produce TOPIC'",
+
+	"kafka-streams-application-reset": "'ottla streams reset APPLICATION' for txn/stream, " +
+		"or 'ottla kafka-streams-groups' for a streams group of Java",
 }
 
 // toolHint translates a call of one of Apache Kafka's tools. The result is shown and not run, because its output has

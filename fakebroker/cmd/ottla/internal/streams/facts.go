@@ -1,0 +1,162 @@
+package streams
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// facts are what a cluster knows about an application.
+type facts struct {
+	app                string
+	hasGroup, hasTasks bool
+	topicIDs           bool // the brokers have them
+	members            int
+	topics             []string        // that are named like its changelogs and repartition topics
+	configured         map[string]bool // the topics that have the configs of a repartition topic
+	own                history
+	rivals             []history // of the other groups that such a topic may be named after
+}
+
+// history is what the committed offsets of a group say about its internal topics.
+type history struct {
+	app         string
+	topics      []string
+	knowsStores bool // topics has all its changelogs
+}
+
+func (h history) claims(topic string) bool { return slices.Contains(h.topics, topic) }
+
+// historyOf reads the metadata of the tasks topic's offsets, whose format is in the manual's page streams-formats.md.
+func historyOf(app string, offsets []admin.GroupOffset) (h history, err error) {
+	h.app = app
+	for _, o := range offsets {
+		switch words := strings.Fields(o.Metadata); {
+		case kindOf(app, o.Topic) == repartition:
+			h.topics = append(h.topics, o.Topic)
+		case o.Topic != app+"-"+tasks || len(words) == 0:
+		case words[0] != "1":
+			err = fmt.Errorf("the offset of group %q in %v has the metadata %q, which is not of format 1: "+
+				"it is no stream application, or needs a newer ottla", app, o.TopicPartition, o.Metadata)
+		default:
+			h.knowsStores = true
+			for _, word := range words[1:] {
+				store, _, _ := strings.Cut(word, "=")
+				h.topics = append(h.topics, app+"-"+store+"-"+changelog)
+			}
+		}
+	}
+	return h, err
+}
+
+// gather fails if there is no such application.
+func gather(ctx context.Context, s *cli.Session, app string) (*facts, error) {
+	f := &facts{app: app, configured: map[string]bool{}, topicIDs: true}
+	if err := f.readGroup(ctx, s); err != nil {
+		return nil, err
+	}
+	topics, err := s.Admin.ListTopics(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var apps []string
+	for _, t := range topics {
+		if name, ok := strings.CutSuffix(t.Name, "-"+tasks); ok && name == app {
+			f.hasTasks, f.topicIDs, err = true, t.ID != wire.UUID{}, checkUnwritten(ctx, s, t)
+		} else if ok {
+			apps = append(apps, name)
+		}
+		if kindOf(app, t.Name) != "" {
+			f.topics = append(f.topics, t.Name)
+		}
+	}
+	if !f.hasTasks && !f.own.knowsStores {
+		err = cli.NotFound("stream application", app, apps,
+			fmt.Sprintf("an application of txn/stream has the topic %s-%s", app, tasks), errcode.UnknownTopicOrPartition)
+	}
+	if err == nil {
+		err = f.readConfigs(ctx, s)
+	}
+	if err == nil {
+		err = f.readRivals(ctx, s)
+	}
+	return f, err
+}
+
+func (f *facts) readGroup(ctx context.Context, s *cli.Session) error {
+	groups, err := s.Admin.DescribeGroups(ctx, f.app)
+	if errors.Is(err, errcode.GroupIdNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	f.hasGroup, f.members = true, len(groups[0].Members)
+	list := s.Admin.ListGroupOffsets // waits for the last transaction of a killed worker
+	if f.members > 0 {
+		list = s.Admin.ListGroupOffsetsNow
+	}
+	offsets, err := list(ctx, f.app)
+	if err == nil {
+		f.own, err = historyOf(f.app, offsets)
+	}
+	return err
+}
+
+// checkUnwritten tells the tasks topic of an application, which never gets a record, from a user's topic of that name.
+func checkUnwritten(ctx context.Context, s *cli.Session, t admin.Topic) error {
+	var partitions []admin.TopicPartition
+	for _, p := range t.Partitions {
+		partitions = append(partitions, admin.TopicPartition{Topic: t.Name, Partition: p.ID})
+	}
+	ends, err := s.Admin.ListOffsets(ctx, admin.Latest, partitions...)
+	if err == nil && slices.ContainsFunc(ends, func(end admin.Offset) bool { return end.Offset > 0 }) {
+		return fmt.Errorf("the topic %q has had records, so it is not the tasks topic of a stream application", t.Name)
+	}
+	return err
+}
+
+// readConfigs tells repartition topics from inputs, in which the group has offsets, too.
+func (f *facts) readConfigs(ctx context.Context, s *cli.Session) error {
+	for _, topic := range f.topics {
+		if kindOf(f.app, topic) != repartition || !f.own.claims(topic) {
+			continue
+		}
+		rows, err := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(topic))
+		if errors.Is(err, errcode.TopicAuthorizationFailed) {
+			continue // the user is asked
+		} else if err != nil {
+			return err
+		}
+		retention, _ := rows[0].Get("retention.ms")
+		segment, _ := rows[0].Get("segment.bytes")
+		f.configured[topic] = retention == "-1" && segment == "52428800"
+	}
+	return nil
+}
+
+func (f *facts) readRivals(ctx context.Context, s *cli.Session) error {
+	groups, err := s.Admin.ListGroups(ctx, admin.GroupFilter{})
+	if err != nil {
+		return err
+	}
+	for _, g := range groups {
+		namedAfter := func(topic string) bool { return kindOf(g.ID, topic) != "" }
+		if g.ID == f.app || g.Type == admin.ShareGroup || !slices.ContainsFunc(f.topics, namedAfter) {
+			continue
+		}
+		offsets, err := s.Admin.ListGroupOffsetsNow(ctx, g.ID)
+		if err != nil {
+			return err
+		}
+		h, _ := historyOf(g.ID, offsets) // any program may write metadata
+		f.rivals = append(f.rivals, h)
+	}
+	return nil
+}

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// count runs an application until it has committed the count of the input's one record. It returns the output so far.
+func (b broker) count(t *testing.T, name, store, in, out string) (counts string, stop func()) {
+	t.Helper()
+	app := stream.New(name, stream.CommitEvery(time.Millisecond))
+	stream.KeyBy(stream.From[string, string](app, in), store, strings.ToLower).Count(store).Changes().To(out)
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- app.Run(ctx, b.cl) }() // ends with stop
+	stop = sync.OnceFunc(func() {
+		cancel()
+		require.ErrorIs(t, <-ended, context.Canceled)
+	})
+	t.Cleanup(stop)
+	require.Eventually(t, func() bool { s := app.Status(); return len(s) == 1 && s[0].Rows == 1 }, time.Minute, time.Millisecond)
+	records, err := b.Records(out, 0, 0)
+	require.NoError(t, err)
+	for _, r := range records {
+		counts += string('0' + r.Value[7])
+	}
+	return counts, stop
+}
+
+func (b broker) topicNames(t *testing.T) (names []string) {
+	t.Helper()
+	topics, err := b.adm.ListTopics(t.Context())
+	require.NoError(t, err)
+	for _, topic := range topics {
+		if !topic.Internal {
+			names = append(names, topic.Name)
+		}
+	}
+	return names
+}
+
+func TestStreamsResetDeletesOnlyWhatIsTheApplications(t *testing.T) {
+	const in, out = "in", "shop-audit-changelog"
+	k := startBroker(t, fakebroker.Topic(in, 1), fakebroker.Topic(out, 1), fakebroker.Topic("out", 1))
+	k.send(t, in, time.Now(), "book")
+	_, stop := k.count(t, "shop-eu", "sum", in, "out")
+	stop()
+	others := k.topicNames(t)
+	_, stop = k.count(t, "shop", "eu-counts", in, out)
+	all := k.topicNames(t)
+	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "shop", "--yes"), `the group "shop" has 1 member: stop all`)
+	stop()
+
+	code, plan, errs := typed(t, "", "streams", "reset", "shop")
+	require.Zero(t, code, errs)
+	golden(t, "streams_reset.table", plan)
+	require.Contains(t, errs, "add --yes")
+	require.Contains(t, errs, "writes all outputs and dead letters again")
+	require.Regexp(t, `shop-eu-counts-changelog +keep +false +the group shop uses it`, succeeds(t, "streams", "reset", "shop-eu"))
+	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "shop", "-y", "--delete-topic", "shop-eu-sum-changelog"),
+		"the group shop-eu uses it")
+	require.Contains(t, fails(t, cli.ExitUsage, "streams", "reset", "shop", "-y", "--delete-topic", in), "not named like")
+	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "shpo"), "shop")
+	_, names, _ := typed(t, "", "__complete", "zsh", "ottla streams reset ")
+	require.Equal(t, "shop-eu\nshop\n", names)
+	require.Equal(t, all, k.topicNames(t))
+
+	k.Inject(fault.On(wire.KeyDeleteTopics).Nth(2).Error(errcode.TopicAuthorizationFailed))
+	k.Inject(fault.On(wire.KeyDeleteGroups).Error(errcode.GroupAuthorizationFailed).Times(1))
+	for _, left := range []int{2, 1} {
+		require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "shop", "--yes"), "repeat the command")
+		require.Len(t, k.topicNames(t), len(others)+left)
+	}
+	succeeds(t, "streams", "reset", "shop", "--yes")
+	require.Equal(t, others, k.topicNames(t))
+	require.NotRegexp(t, `(?m)^shop `, succeeds(t, "groups", "list"))
+
+	counts, stop := k.count(t, "shop", "eu-counts", in, out)
+	require.Equal(t, "11", counts, "it has counted the record again, from zero")
+	stop()
+
+	// Without the group, nothing proves whose the topics are.
+	succeeds(t, "groups", "delete", "shop", "--yes")
+	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "shop", "--yes"),
+		`["shop-audit-changelog" "shop-eu-counts-changelog" "shop-eu-counts-repartition"]`)
+	require.Equal(t, all, k.topicNames(t))
+	succeeds(t, "streams", "reset", "shop", "--yes", "--keep-topic", out,
+		"--delete-topic", "shop-eu-counts-changelog,shop-eu-counts-repartition")
+	require.Equal(t, others, k.topicNames(t))
+}
+
+func TestStreamsResetLeavesUsersTopicsWithSuchNames(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("billing-tasks", 1), fakebroker.Topic("shop-tasks", 1), fakebroker.Topic("shop-in-repartition", 1))
+	k.send(t, "billing-tasks", time.Now(), "invoice")
+	k.commit(t, "billing", "billing-tasks", 1)
+	k.commit(t, "plain", "billing-tasks", 1)
+	k.commit(t, "shop", "shop-in-repartition", 0)
+	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "billing", "--yes"), "has had records")
+	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "plain", "--yes"), "plain-tasks")
+	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "shop", "--yes"), `["shop-in-repartition"]`)
+	_, err := k.adm.AlterGroupOffsets(t.Context(), "shop", map[admin.TopicPartition]admin.NewOffset{{Topic: "shop-tasks"}: {Metadata: "2 x"}})
+	require.NoError(t, err)
+	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "shop", "--yes"), "needs a newer ottla")
+	require.Len(t, k.topicNames(t), 3)
+}
