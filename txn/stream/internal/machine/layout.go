@@ -64,11 +64,12 @@ func NewLayout(p *Plan, existing map[string]Topic) (*Layout, error) {
 			switch have, ok := existing[s.Topic]; {
 			case ok && have.Partitions != want:
 				fail("the topic %q has %d partitions, but the state of %s was built from %d (topic %q), so keys have moved "+
-					"away from their state. Call Repartition before %[3]s, or reset the application",
-					input, want, n.Label, have.Partitions, s.Topic)
+					"away from their state. Call Repartition before %[3]s, or reset the application with %[6]s",
+					input, want, n.Label, have.Partitions, s.Topic, p.ResetCommand())
 			case want > l.Tasks:
 				fail("the topic %q has %d partitions, but the first start has fixed the number of tasks at %d (topic %q). "+
-					"Call Repartition before %s, or reset the application", input, want, l.Tasks, p.TasksTopic(), n.Label)
+					"Call Repartition before %s, or reset the application with %s",
+					input, want, l.Tasks, p.TasksTopic(), n.Label, p.ResetCommand())
 			case !ok:
 				l.Topics[s.Topic] = Topic{Partitions: want}
 			}

@@ -55,7 +55,8 @@ func decodeMark(b []byte, tasks int32) (m mark, err error) {
 	}
 	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
 	if m = (mark{int32(binary.BigEndian.Uint32(b[1:])), number(5), number(13), number(21)}); m.task < 0 || m.task >= tasks {
-		return m, fmt.Errorf("it is a time mark of task %d, but there are %d tasks: reset the application", m.task, tasks)
+		return m, fmt.Errorf("it is a time mark of task %d, but there are %d tasks: "+
+			"reset the application with 'ottla streams reset'", m.task, tasks)
 	}
 	return m, nil
 }

@@ -100,8 +100,8 @@ func (p *Plan) CheckStores(last Metadata, exists func(topic string) bool) (unuse
 			fail("the store %q has rows of kind %s, and this program needs %s. To begin with empty state, stop all "+
 				"instances and delete the topic %q", s.Name, saved.Kind, s.Kind, s.Topic)
 		case saved.Kind == s.Kind && !exists(s.Topic):
-			fail("the topic %q was deleted, and the state of %q with it. Reset the application to build the state again. "+
-				"To go on with empty state, give the store another name", s.Topic, s.Name)
+			fail("the topic %q was deleted, and the state of %q with it. Reset the application with %s to build "+
+				"the state again. To go on with empty state, give the store another name", s.Topic, s.Name, p.ResetCommand())
 		}
 	}
 	for name := range last {

@@ -100,6 +100,9 @@ func NewPlan(app, deadLetter string, nodes []*Node) (*Plan, error) {
 // TasksTopic returns the topic whose partitions the group assigns.
 func (p *Plan) TasksTopic() string { return p.App + "-tasks" }
 
+// ResetCommand returns the command that resets the application, in quotes, for errors.
+func (p *Plan) ResetCommand() string { return "'ottla streams reset " + p.App + "'" }
+
 func appendNew[T comparable](list []T, more ...T) []T {
 	for _, v := range more {
 		if !slices.Contains(list, v) {

@@ -116,7 +116,8 @@ func (t *Table) Restore(offset int64, key, value []byte, time int64) error {
 	}
 	if !ok {
 		return fmt.Errorf("the record at offset %d of %s is no row of kind %s: its key has %d bytes, and its value %d. "+
-			"Another program has written to this changelog: give %q another name, or reset the application",
+			"Another program has written to this changelog: give %q another name, "+
+			"or reset the application with 'ottla streams reset'",
 			offset, t.TopicPartition, t.store.Kind, len(key), len(value), t.store.Name)
 	}
 	t.Put(key, value, max(time, 0))

@@ -70,8 +70,8 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 	}
 	if rows, _ := state.Size(); rows > 0 && len(committed) == 0 {
 		return nil, fmt.Errorf("its changelogs have %d rows, but the group %q has no offsets, so records would count twice. "+
-			"The group was deleted, or was not used for offsets.retention.minutes. Reset the application, or set the "+
-			"group's offsets to where it has stopped", rows, l.Plan.App)
+			"The group was deleted, or was not used for offsets.retention.minutes. Reset the application with %s, "+
+			"or set the group's offsets to where it has stopped", rows, l.Plan.App, l.Plan.ResetCommand())
 	}
 	for _, stage := range l.Plan.Stages {
 		p := &Part{task: t, stage: stage, built: map[any]any{}, highest: -1, hold: never}

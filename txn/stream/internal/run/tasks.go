@@ -74,8 +74,8 @@ func (w *worker) add(number int32, g groupmember.Generation) {
 		return
 	}
 	if number >= w.layout.Tasks {
-		w.fail(fmt.Errorf("the topic %q had %d partitions, and now has more. Its partitions must not change: reset the application",
-			w.layout.Plan.TasksTopic(), w.layout.Tasks))
+		w.fail(fmt.Errorf("the topic %q had %d partitions, and now has more. Its partitions must not change: "+
+			"reset the application with %s", w.layout.Plan.TasksTopic(), w.layout.Tasks, w.layout.Plan.ResetCommand()))
 		return
 	}
 	if _, found := w.find(number); found {
