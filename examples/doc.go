@@ -8,7 +8,9 @@
 //	sink        records into a database, 500 at a time
 //	retries     calls to an API that fails: outages, Retry-After, retry topics and dead letters
 //	pipeline    read, process and write, exactly once
-//	wordcount   the same with a state: counts that survive crashes and rebalances
+//	wordcount   the same with state, in package txn/stream: counts that survive crashes and rebalances
+//	shop        stream processing with a join, hourly windows and a timer, and tests that crash it
+//	inorder     retries that keep the order of a key, and let the other keys go on
 //	service     an HTTP service that produces and consumes, with probes for liveness and readiness
 //	table       a compacted topic as a map in memory
 //	since       what was written within the last hour

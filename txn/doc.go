@@ -26,6 +26,7 @@
 //   - Readers of the output need isolation.level=read_committed. Others also see records of aborted transactions.
 //   - A transaction covers only Kafka. After an abort the handler of Pipe gets the same records again, so its calls to
 //     other systems must be idempotent. Package journal includes a database in the commit.
+//   - For a pipeline with state, such as counts, windows, joins or timers, use package txn/stream.
 //   - A handler that fails ends Pipe, unless you set DeadLetter. PipeTyped decodes the records for the handler.
 //
 // # Errors

@@ -26,9 +26,9 @@ import (
 // After an abort handle gets the same records again. The transaction undoes what handle has written to Kafka, and
 // nothing else:
 //
-//   - Does handle keep state in memory, such as a sum? Save it in OnCommit, and restore that copy in OnAbort. With
-//     several workers, also reload a partition's state after consumer.OnAssigned. The repository's examples/wordcount
-//     does both.
+//   - Does handle keep state, such as a sum? Use package txn/stream, which has tables, windows, joins and timers. To do
+//     it by hand, save the state in OnCommit, and restore that copy in OnAbort. With several workers, also reload a
+//     partition's state after consumer.OnAssigned.
 //   - Does handle call a database or another system? Make sure that it may do so twice with the same record.
 //
 // With DeadLetter, a record that handle fails on is tried again, and then written to a dead-letter topic in the

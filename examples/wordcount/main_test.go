@@ -11,17 +11,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// A second worker comes and goes, so partitions move away from the first and back. Each word is in every partition of
+// A second worker comes and goes, so tasks move away from the first and back. Each word is in every partition of
 // lines.
 func TestTwoWorkersCountEveryWordOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, fakebroker.Topic("lines", 3), fakebroker.Topic("words", 4), fakebroker.Topic("counts", 4))
+		k := fakebroker.Start(t, fakebroker.Topic("lines", 3), fakebroker.Topic("counts", 4))
 		connect := func() *client.Client {
 			cl, err := client.New(client.Cluster(k))
 			require.NoError(t, err)
@@ -58,9 +59,15 @@ func TestTwoWorkersCountEveryWordOnce(t *testing.T) {
 		write()
 		stop := start("wordcount-2")
 		write()
+		members, err := admin.New(cl).DescribeGroups(t.Context(), "wordcount")
+		require.NoError(t, err)
+		require.Len(t, members[0].Members, 2)
+		for _, m := range members[0].Members {
+			require.NotEmpty(t, m.Assigned, "both workers count")
+		}
 		stop()
 		write()
-		time.Sleep(5 * time.Second)
+		time.Sleep(35 * time.Second) // the group waits 45 s for a static member
 
 		c, err := consumer.New(cl, consumer.Topics("counts"), consumer.From(consumer.Earliest),
 			consumer.Isolation(consumer.ReadCommitted), consumer.UntilEnd())

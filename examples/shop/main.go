@@ -1,0 +1,31 @@
+// Command shop joins orders with customers, adds up the revenue of each country by the hour, and sends a reminder for
+// each order that is not paid within 30 minutes. All of that is exactly once. Run as many as you like.
+//
+//	ottla dev --topic orders:3 --topic customers:3 --topic revenue --topic reminders --topic shop-dead
+//	echo 'ann={"Country":"NZ"}' | ottla produce customers -k =
+//	echo 'ann={"ID":"7","Cents":900,"Paid":true}' | ottla produce orders -k =
+//	ottla consume revenue reminders --isolation read_committed -f '%t %k %s\n'
+//
+// An hour's revenue comes two minutes after its end.
+package main
+
+import (
+	"context"
+	"log"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/ottla-kafka/ottla/client"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	cl, err := client.New(client.Seeds("localhost:9092"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer cl.Close()
+	log.Print("stopped: ", shop().Run(ctx, cl))
+}
