@@ -45,6 +45,6 @@
 //
 // # Manual
 //
-// In the repository, client/docs/streams.md is the guide, and compares with Kafka Streams. client/docs/streams-operating.md
-// has scaling, upgrades and the formats of the internal topics.
+// In the repository, client/docs/streams.md is the guide. Beside it, streams-operating.md has scaling, metrics and
+// upgrades, streams-java.md compares with Kafka Streams, and streams-formats.md has the formats of the internal topics.
 package stream

@@ -43,8 +43,8 @@ var others = strings.Fields(`bytes cmp context crypto/tls crypto/x509 database/s
 // ours are the public packages of Ottla that the manual is about.
 var ours = strings.Fields(`admin client client/sasl client/sasl/gssapi client/sasl/oidc client/serde
 	client/serde/avroserde client/serde/jsonserde client/serde/protoserde consumer fakebroker fakebroker/console
-	fakebroker/fault fakebroker/harness fakebroker/history fakebroker/registry groupmember producer producer/partition
-	txn txn/journal wire wire/acl wire/compress wire/errcode wire/message wire/record`)
+	fakebroker/fault fakebroker/harness fakebroker/history fakebroker/registry fakebroker/streamtest groupmember producer
+	producer/partition txn txn/journal txn/stream wire wire/acl wire/compress wire/errcode wire/message wire/record`)
 
 // library has the types of ours and others.
 type library struct {

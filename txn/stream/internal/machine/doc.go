@@ -12,7 +12,7 @@
 //   - A Disk has only committed rows, together with the changelog offsets that they stand for.
 //   - An operator's time never passes a record that an upstream task has yet to write; see marks.go.
 //
-// The manual's page streams-operating.md has the formats of the internal topics.
+// The manual's page streams-formats.md has the formats of the internal topics.
 package machine
 
 // never is a time after all others. It leaves room for additions.
