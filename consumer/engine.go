@@ -160,7 +160,7 @@ func (e *engine) commit(ctx context.Context) error {
 
 // attach routes a claim's records to the engine's handlers. g.mu is held, and the claim is being read.
 func (e *engine) attach(cl *claim) {
-	if cl.work != nil || e.stopping {
+	if cl.work != nil || cl.cell == nil || e.stopping {
 		return
 	}
 	cl.engineState = engineState{work: streak.NewWork(cl.done(), e.serve != nil, &e.streaks.shared)}
