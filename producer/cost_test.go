@@ -95,13 +95,18 @@ func TestSendsInLoopsShareOneRequest(t *testing.T) {
 
 // Records of a burst share readings of the clock. That ends with the burst.
 func TestTimestampsAfterABurst(t *testing.T) {
+	t.Run("in a new batch", func(t *testing.T) { timestampsAfterABurst(t, time.Second) })
+	t.Run("in its batch", func(t *testing.T) { timestampsAfterABurst(t, 3*time.Millisecond) })
+}
+
+func timestampsAfterABurst(t *testing.T, pause time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLogs(t, "orders")
 		p := l.producer()
 		for range 100 {
 			require.NoError(t, p.Submit(t.Context(), text("orders", "burst").To(0), nil))
 		}
-		time.Sleep(time.Second)
+		time.Sleep(pause)
 		var want []int64
 		for range 12 {
 			want = append(want, time.Now().UnixMilli())

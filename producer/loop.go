@@ -213,7 +213,6 @@ func (l *loop) recycle() {
 // step passes l.events to the machine and carries out the effects. It repeats while the effects produce new events.
 func (l *loop) step() {
 	now := time.Now()
-	l.p.clock.Note(now)
 	if !now.Before(l.m.ExpireAt()) {
 		l.revokeExpired(now)
 	}

@@ -126,7 +126,6 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	}
 	p.mem.Changed = func(delta int) { p.meter.Buffered.Add(int64(delta)) }
 	p.losses.p = p
-	p.clock.Exact = cfg.Linger > clock.MaxLinger
 	p.quit, p.quitNow = context.WithCancel(context.Background())
 	p.refusing, p.refuse = context.WithCancel(p.quit)
 	p.abandoned, p.abandon = context.WithCancelCause(context.Background())

@@ -44,7 +44,7 @@ type Record struct {
 	Key, Value []byte
 	// Headers are optional.
 	Headers Headers
-	// Timestamp has a precision of milliseconds. Zero means now.
+	// Timestamp has a precision of milliseconds. Zero means now; in a fast series of records, up to 2 ms before.
 	Timestamp time.Time
 
 	partition int32 // the partition from To, plus one; zero if none was set

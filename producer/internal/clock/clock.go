@@ -2,8 +2,7 @@
 // record. So while records follow each other closely, a partition reads it less and less often, down to once in 31
 // records. The others get the producer's latest reading.
 //
-// If the records stop suddenly, a later one may get a reading that is as old as its batch. So readings are shared only
-// if linger.ms is short.
+// The records may stop suddenly. So a timer ends the sharing after shareFor, and the next record reads the time.
 package clock
 
 import (
@@ -12,8 +11,7 @@ import (
 )
 
 const (
-	// MaxLinger is the largest linger.ms with which records may share a reading.
-	MaxLinger = 20 * time.Millisecond
+	shareFor = 2 * time.Millisecond
 	// dense is the longest time between two readings of a producer that lets a partition skip the next ones.
 	dense   = 100 * time.Microsecond
 	maxSkip = 31
@@ -21,14 +19,9 @@ const (
 
 // Shared is the clock of one producer. It is safe for concurrent use.
 type Shared struct {
-	// Exact makes every record read the time. Set it before the first use.
-	Exact bool
-
-	latest atomic.Int64 // Unix ns
+	latest  atomic.Int64 // Unix ns
+	sharing atomic.Bool  // latest is at most shareFor old
 }
-
-// Note offers a reading that was made for another purpose.
-func (s *Shared) Note(now time.Time) { s.latest.Store(now.UnixNano()) }
 
 // Partition is the state of one partition, whose lock guards it.
 type Partition struct {
@@ -38,7 +31,7 @@ type Partition struct {
 
 // Recent returns a timestamp in ms without reading the time. If it returns false, call Read.
 func (p *Partition) Recent(s *Shared) (ms int64, ok bool) {
-	if p.skip == 0 {
+	if p.skip == 0 || !s.sharing.Load() {
 		return 0, false
 	}
 	p.skip--
@@ -53,13 +46,14 @@ func (p *Partition) Read(s *Shared, earlier time.Time) int64 {
 
 // Use is Read for a caller that has just read the time, in Unix ns.
 func (p *Partition) Use(s *Shared, now int64) int64 {
-	if !s.Exact {
-		if now-s.latest.Swap(now) < int64(dense) {
-			p.pace = min(2*p.pace+1, maxSkip)
-		} else {
-			p.pace = 0
-		}
-		p.last, p.skip = now, p.pace/2*2 // one close pair of readings is not enough
+	if now-s.latest.Swap(now) < int64(dense) {
+		p.pace = min(2*p.pace+1, maxSkip)
+	} else {
+		p.pace = 0
+	}
+	p.last, p.skip = now, p.pace/2*2 // one close pair of readings is not enough
+	if p.skip > 0 && !s.sharing.Load() && s.sharing.CompareAndSwap(false, true) {
+		time.AfterFunc(shareFor, func() { s.sharing.Store(false) })
 	}
 	return now / 1e6
 }
