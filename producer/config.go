@@ -49,7 +49,7 @@ type Config struct {
 	// Linger is how long a batch waits for more records (linger.ms, 5 ms). A single Send does not wait.
 	Linger time.Duration
 	// BatchSize is the size in bytes at which a batch is full, before compression (batch.size, 16384). A larger record gets a
-	// batch of its own. If no option sets it, batches grow up to 256 KiB while their broker is busy; see the option
+	// batch of its own. With the default, batches grow up to 256 KiB while their broker is busy; see the option
 	// BatchSize.
 	BatchSize int
 	// MaxRequestSize is the largest request in bytes, and the largest record before compression (max.request.size, 1 MiB).
@@ -95,7 +95,7 @@ type Config struct {
 
 	keyFormat, valueFormat format // of Any (key.serializer, value.serializer)
 	idempotenceExplicit    bool
-	batchSizeUnset         bool     // set by New if no option has set BatchSize
+	batchSizeSet           bool     // by the option or the property, perhaps to the default
 	levels                 [5]int   // by the codec's number; from Properties, which has a key for each
 	problems               []error  // errors of options, for Validate to report
 	warnings               []string // about properties that are ignored
@@ -133,5 +133,5 @@ const (
 // grows reports whether batches may exceed BatchSize. With acks=0, a batch that is too large for its topic would be lost
 // unnoticed.
 func (c *Config) grows() bool {
-	return c.batchSizeUnset && c.BatchSize == defaultBatchSize && c.Acks != AcksNone
+	return !c.batchSizeSet && c.BatchSize == defaultBatchSize && c.Acks != AcksNone
 }

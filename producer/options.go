@@ -11,20 +11,12 @@ import (
 //	producer.New(cl, func(c *producer.Config) { c.MaxBlock = time.Second })
 type Option func(*Config)
 
-// unsetBatchSize stands in Config.BatchSize while the options run. An option that assigns the default would otherwise go
-// unnoticed. It is close to the default, because an option may also compute with the field.
-const unsetBatchSize = defaultBatchSize - 3
-
-// apply runs the options on a Config with the default batch size, in order and skipping nil ones.
+// apply runs the options in order, and skips nil ones.
 func (c *Config) apply(opts []Option) {
-	c.BatchSize, c.batchSizeUnset = unsetBatchSize, true
 	for _, o := range opts {
 		if o != nil {
 			o(c)
 		}
-	}
-	if c.batchSizeUnset = c.batchSizeUnset && c.BatchSize == unsetBatchSize; c.batchSizeUnset {
-		c.BatchSize = defaultBatchSize
 	}
 }
 
@@ -43,11 +35,10 @@ func Linger(d time.Duration) Option { return func(c *Config) { c.Linger = d } }
 // BatchSize sets the size in bytes at which a batch is full (batch.size).
 //
 // Without a size, a batch is ready at 16384 bytes. It then grows up to 256 KiB while its broker has not answered an
-// earlier request, except with AcksNone. Any size that you set turns that off, also 16384. So does an option of your
-// own that assigns Config.BatchSize or the whole Config. To notice that, New shows such an option 16381 for an unset
-// size.
+// earlier request, except with AcksNone. Any size that you set turns that off, also 16384. So does another value in
+// the field Config.BatchSize.
 func BatchSize(bytes int) Option {
-	return func(c *Config) { c.BatchSize, c.batchSizeUnset = bytes, false }
+	return func(c *Config) { c.BatchSize, c.batchSizeSet = bytes, true }
 }
 
 // BufferMemory sets how many bytes of records may wait for their acknowledgement (buffer.memory). The default is 32
