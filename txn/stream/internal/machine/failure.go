@@ -74,6 +74,8 @@ func (p *Part) Fail(err error) {
 	class, _, _ := seam.Classify(err, 0)
 	f := &Failure{Err: err, Clean: p.task.effects() == p.effectsBefore, Down: class.Down, Delay: class.Delay, cause: err}
 	switch p.failure = f; {
+	case p.current.input != nil && p.current.input.headErr != nil && errors.As(err, new(*consumer.DecodeError)):
+		// It names the record.
 	case p.current.input != nil:
 		r := p.current.input.head()
 		f.Err = fmt.Errorf("the record at offset %d of %s: %w", r.Offset, r.TopicPartition(), err)
