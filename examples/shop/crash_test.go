@@ -26,20 +26,20 @@ var (
 
 type revenue = stream.Windowed[int64]
 
-// withOrders starts a broker with six orders, of which three are paid. The virtual time of each run starts in the year
-// 2000. The orders are from the day before, so their timers and their window are due at once.
+// withOrders starts a broker with six orders, of which three are paid. They are three hours old, so
+// their timers and their window are due at once.
 func withOrders(t *testing.T) *fakebroker.Cluster {
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 2), fakebroker.Topic("customers", 2), fakebroker.Topic("revenue", 1),
-		fakebroker.Topic("reminders", 1), fakebroker.Topic("shop-dead", 1), fakebroker.Config("log.retention.ms", "-1"))
+		fakebroker.Topic("reminders", 1), fakebroker.Topic("shop-dead", 1))
 	cl, err := client.New(client.Cluster(k))
 	require.NoError(t, err)
 	defer cl.Close()
 	p, err := producer.New(cl)
 	require.NoError(t, err)
+	at := time.Now().Add(-3 * time.Hour)
 	send := func(topic, key string, value any) {
 		data, err := json.Marshal(value)
 		require.NoError(t, err)
-		at := time.Date(1999, 12, 31, 12, 0, 0, 0, time.UTC)
 		_, err = p.Send(t.Context(), producer.Record{Topic: topic, Key: []byte(key), Value: data, Timestamp: at})
 		require.NoError(t, err)
 	}

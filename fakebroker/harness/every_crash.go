@@ -30,7 +30,7 @@ import (
 //
 // Each run uses virtual time, as in testing/synctest, so waiting costs nothing. Clients must therefore connect in
 // memory: with client.Cluster(k), or with k.DialContext as the dialer of another client. Do not call EveryCrash inside
-// synctest.Test.
+// synctest.Test. The clock of a run begins at the time of the call.
 //
 // Each crash is a subtest, and some run in parallel. The first failure prints the command that repeats it, and no
 // further subtests start. Points sets how many crashes to try.
