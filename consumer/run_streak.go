@@ -31,7 +31,9 @@ func describeRecord(r *Record) (key []byte, size int, next position) {
 func (s *streaks) possible() bool { return s.e.each != nil && !s.e.delayed }
 
 // allowed reports whether streaks may begin now. In an outage only single records test the other system.
-func (s *streaks) allowed() bool { return s.pace.Quick() && !s.e.outage.On() && !s.e.stopping }
+func (s *streaks) allowed() bool {
+	return s.possible() && s.pace.Quick() && !s.e.outage.On() && !s.e.stopping
+}
 
 // run calls the handler for the records of a streak, until one fails or no more may start. It leaves the last record in
 // j, also if the handler does not return. No lock is held.
