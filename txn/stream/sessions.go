@@ -91,7 +91,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 	if r.part.Failed() {
 		return
 	}
-	if r.Put(r.withSuffix(key, end, start), value, end); r.updates {
+	if r.Put(r.withSuffix(key, end, start), value, s.time); r.updates {
 		r.next(event[K, Windowed[A]]{k, windowed(start, end, sum), stamp{time: end, headers: s.headers, null: value == nil}})
 	}
 }

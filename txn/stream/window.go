@@ -89,7 +89,8 @@ func openWindows[K comparable, A any](p *machine.Part, out *Stream[K, Windowed[A
 				k, _ := r.decodeKey(key[:cut])
 				if v, ok := r.decodeValue(data); ok {
 					start, end := bounds(key[cut:])
-					r.next(event[K, Windowed[A]]{k, windowed(start, end, v), stamp{time: time}})
+					// The row of a session has the time of its last record, which may be before its end.
+					r.next(event[K, Windowed[A]]{k, windowed(start, end, v), stamp{time: max(time, due)}})
 				}
 			}
 			if !p.Failed() {
@@ -109,7 +110,8 @@ func dueAtSuffix(suffix, _ []byte) (lane int, time int64, ok bool) { return 0, n
 // operator's time reaches its end plus Grace, and then sends its result, with the time of its newest record. A window
 // without records sends none.
 //
-// A record whose windows are all closed is late; see DeadLetter.
+// A record whose windows are all closed is late; see DeadLetter. Windows, sessions and JoinWithin send results after
+// their times. So a window that follows one of them needs a Grace for that delay.
 func Window[K comparable, V, A any](s *Stream[K, V], name string, w Windows, add func(A, V) A) *Stream[K, Windowed[A]] {
 	a, label := s.app, "Window "+name
 	span := w.span(a, label)
