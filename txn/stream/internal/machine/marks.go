@@ -17,7 +17,8 @@ import (
 // counts as being at T.
 //
 // An idle application writes no marks. A reader that waits says so in the marks of its own task. Every task reads
-// those, and responds when it is caught up.
+// those, and responds when it is caught up. The exception is a task without a partition of the topic. It reads no
+// requests, so it always writes a mark each second.
 
 // markHeader is the only header of a mark. Its key is null, and its value is
 //

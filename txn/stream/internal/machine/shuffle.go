@@ -40,8 +40,10 @@ func (s *Shuffle) wanted() int64 {
 }
 
 // deaf reports whether the task may miss requests, because its reader is not at the end. Two tasks could then wait for
-// each other.
-func (s *Shuffle) deaf() bool { return s.reader == nil || len(s.reader.queue) > 0 }
+// each other. A mark is taken at once, so it does not count: each mark would cause the next.
+func (s *Shuffle) deaf() bool {
+	return s.reader == nil || len(s.reader.queue) > 0 && !IsMark(s.reader.head())
+}
 
 // nextMark returns when the next mark is due, unless something changes.
 func (s *Shuffle) nextMark(now int64) int64 {
