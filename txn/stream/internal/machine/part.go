@@ -9,11 +9,11 @@ import (
 // Part is one stage of one task. Operators are built for it, and act through it.
 type Part struct {
 	task      *Task
-	stage     *Stage
 	inputs    inputs
 	schedules []*Schedule // upstream ones first
 	shuffles  []*Shuffle  // those that send marks
 	built     map[any]any
+	ordered   bool // an input waits for older records of the others
 
 	highest int64 // the highest event time so far
 	// hold is an event time that no clock may pass, because an operator has yet to send results from then on.
@@ -164,7 +164,7 @@ func (p *Part) take(now int64) bool {
 			oldest = in
 		}
 	}
-	if oldest != nil && p.stage.Ordered && oldest.headErr == nil {
+	if oldest != nil && p.ordered && oldest.headErr == nil {
 		oldest = p.inOrder(oldest, now)
 	}
 	if oldest != nil {

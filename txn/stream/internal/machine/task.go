@@ -74,7 +74,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 			"or set the group's offsets to where it has stopped", rows, l.Plan.App, l.Plan.ResetCommand())
 	}
 	for _, stage := range l.Plan.Stages {
-		p := &Part{task: t, stage: stage, built: map[any]any{}, highest: -1, hold: never}
+		p := &Part{task: t, ordered: stage.Ordered, built: map[any]any{}, highest: -1, hold: never}
 		for _, f := range stage.Inputs {
 			for _, tp := range partitions {
 				if tp.Topic == f.Topic {
@@ -119,6 +119,8 @@ func (t *Task) connectShuffles() {
 		if i := slices.IndexFunc(t.Inputs, func(in *Input) bool { return in.feed == f }); i >= 0 {
 			s.reader = t.Inputs[i]
 		}
+		// A mark has one time for all inputs. Those may be partitions of one topic, if it has more than there are tasks.
+		p.ordered = p.ordered || len(s.inputs) > 1
 		p.shuffles, t.shuffles = append(p.shuffles, s), append(t.shuffles, s)
 	}
 }
