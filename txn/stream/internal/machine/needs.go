@@ -37,8 +37,12 @@ func (t *Task) Plan(now int64) Needs {
 			needs.Quiet = 0
 		}
 	}
+	for _, p := range t.Parts {
+		for _, in := range p.inputs {
+			in.watch(now, p.blockedOn != nil)
+		}
+	}
 	for _, in := range t.Inputs {
-		in.watch(now)
 		if needs.Quiet = min(needs.Quiet, in.readAt); in.wanted <= now || len(in.queue) > 0 {
 			needs.Quiet = 0
 		}
@@ -84,12 +88,15 @@ const problemAfter = 60_000
 // standstill says since when an input has been waited for without any progress.
 type standstill struct{ since, progress int64 }
 
-func (in *Input) watch(now int64) {
+// watch notes progress. blocked means that the part waits for one of its inputs.
+func (in *Input) watch(now int64, blocked bool) {
 	progress := in.readAt + in.next.Offset // it changes whenever one of them does
 	if in.marks != nil {
 		progress = in.marks.caughtUp + in.marks.limit
 	}
-	if in.wanted > now || len(in.queue) > 0 || in.stuck.since == 0 || progress != in.stuck.progress {
+	// While one task holds the time, the records of the others still come.
+	queued := len(in.queue) > 0 && (in.marks == nil || blocked)
+	if in.wanted > now || queued || in.stuck.since == 0 || progress != in.stuck.progress {
 		in.stuck = standstill{now, progress}
 	}
 }
