@@ -39,6 +39,9 @@ func NewLayout(p *Plan, existing map[string]Topic) (*Layout, error) {
 		return nil, errors.Join(errs...)
 	}
 	if l.Tasks == 0 {
+		for _, s := range p.Stores { // Kafka Streams may have left more partitions than the inputs have
+			most = max(most, existing[s.Topic].Partitions)
+		}
 		l.Tasks, l.Topics[p.TasksTopic()] = most, Topic{Partitions: most}
 	}
 	for _, f := range p.Inputs {

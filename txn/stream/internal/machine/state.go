@@ -92,7 +92,7 @@ func (s *State) load(t *Table) (ok bool) {
 // Stale says why a table cannot be continued from its position, or returns "".
 func (s *State) Stale(t *Table, now int64) string {
 	switch topic := s.layout.Topics[t.Topic]; {
-	case t.position == 0:
+	case t.position == 0 && t.count == 0:
 	case t.topicID != topic.ID:
 		return "the changelog was deleted and created again"
 	case now-t.syncedAt > topic.DeleteRetention:
