@@ -25,7 +25,7 @@ func builtin[T any]() Codec[T] {
 	switch {
 	case c.encode != nil:
 	case c.Name == "":
-		c.Name, c.encode, c.decode, c.json = "JSON", producer.JSON[T], consumer.JSON[T], true
+		c.Name, c.encode, c.decode, c.json = "JSON", encodeJSON[T], consumer.JSON[T], true
 	default:
 		c.aliases = c.Name == "bytes"
 		c.encode = func(dst []byte, v T) ([]byte, bool, error) { return appendPlain(dst, reflect.ValueOf(v)) }
@@ -37,6 +37,9 @@ func builtin[T any]() Codec[T] {
 	c.ID = c.Name
 	return c
 }
+
+// encodeJSON passes a pointer. Otherwise encoding/json ignores methods with a pointer receiver, such as those of big.Int.
+func encodeJSON[T any](dst []byte, v T) ([]byte, bool, error) { return producer.JSON(dst, &v) }
 
 // plainName names the format of a type that is not JSON, and is empty for the others.
 func plainName(t reflect.Type) string {

@@ -76,13 +76,19 @@ func (s *Set) EncodeAny(topic string, v any) ([]byte, error) {
 	if v == nil {
 		return nil, nil
 	}
-	c := Codec[any]{encode: producer.JSON[any]}
+	c := Codec[any]{encode: func(dst []byte, v any) ([]byte, bool, error) { return producer.JSON(dst, pointerTo(v)) }}
 	if found := s.find(reflect.TypeOf(v), topic); found != nil {
 		c.encode = found.encode
 	} else if plainName(reflect.TypeOf(v)) != "" {
 		c.encode = func(dst []byte, v any) ([]byte, bool, error) { return appendPlain(dst, reflect.ValueOf(v)) }
 	}
 	return c.Encode(new([]byte), v)
+}
+
+func pointerTo(v any) any {
+	p := reflect.New(reflect.TypeOf(v))
+	p.Elem().Set(reflect.ValueOf(v))
+	return p.Interface()
 }
 
 // Encode encodes v into a buffer, which it reuses. The result is nil for null.
