@@ -29,6 +29,7 @@ type standby struct {
 	state     *machine.State // nil if there is no copy, or a worker has it
 	lent      *machine.State
 	claim     *claim
+	earlier   []*claim // of other workers. One of them, or claim, has lost the task and is about to give up
 	idleSince time.Time
 }
 
@@ -60,20 +61,34 @@ func noPartitions(c *consumer.Config) { c.Assigned = []consumer.Assignment{} }
 // acquire waits until the state of a task has all committed records below ends. Pass the result to release.
 func (r *restorer) acquire(ctx context.Context, task int32, ends map[client.TopicPartition]int64, progress func(int64)) (*machine.State, error) {
 	c := &claim{ends: ends, granted: make(chan *machine.State, 1), progress: progress, began: time.Now(), logged: time.Now()}
-	r.inbox.post(func() { r.copies[task].claim = c }) // an earlier claim is that of a worker that has lost the task
+	r.inbox.post(func() {
+		s := &r.copies[task]
+		if s.claim != nil {
+			s.earlier = append(s.earlier, s.claim)
+		}
+		s.claim = c
+	})
 	select {
 	case state := <-c.granted:
 		return state, nil
 	case <-ctx.Done():
 	}
 	r.inbox.post(func() {
-		if s := &r.copies[task]; s.claim == c {
-			s.claim, s.idleSince = nil, time.Now()
+		s := &r.copies[task]
+		if s.earlier = slices.DeleteFunc(s.earlier, func(other *claim) bool { return other == c }); s.claim == c {
+			s.nextClaim()
+			s.idleSince = time.Now()
 		} else if len(c.granted) > 0 {
 			r.takeBack(task, <-c.granted)
 		}
 	})
 	return nil, context.Cause(ctx)
+}
+
+func (s *standby) nextClaim() {
+	if s.claim = nil; len(s.earlier) > 0 {
+		s.claim, s.earlier = s.earlier[0], s.earlier[1:]
+	}
 }
 
 // release gives a state back. It must have no uncommitted changes.
@@ -151,7 +166,7 @@ func (r *restorer) serve(task int32) *claim {
 		r.discardStale(s.state)
 	}
 	if s.claim != nil && r.grant(task, s) {
-		return nil
+		return s.claim
 	}
 	if s.state != nil {
 		r.follow(s.state)
@@ -185,7 +200,8 @@ func (r *restorer) grant(task int32, s *standby) bool {
 	}
 	r.unfollow(s.state)
 	c.granted <- s.state
-	*s = standby{lent: s.state}
+	*s = standby{lent: s.state, earlier: s.earlier}
+	s.nextClaim()
 	return true
 }
 
