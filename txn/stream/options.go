@@ -105,7 +105,7 @@ func Group(opts ...groupmember.Option) Option {
 }
 
 // Session gives options to the transactions and their producer, such as txn.Producer(producer.Compression(producer.LZ4)).
-// The default of txn.TransactionTimeout is 10 s here.
+// The default of txn.TransactionTimeout is 10 s here, or twice CommitEvery if that is longer.
 func Session(opts ...txn.Option) Option {
 	return func(c *config) { c.run.Session = append(c.run.Session, opts...) }
 }

@@ -68,7 +68,7 @@ func work(ctx context.Context, i *instance, n int) error {
 	}
 	defer func() { _ = w.session.Shutdown(life) }() // the broker aborts what is open
 	if err := hooks.CheckCoordinator(ctx, w.session, i.layout.Plan.App); err != nil {
-		return err
+		return w.unlessStopped(err)
 	}
 	w.consumer, err = consumer.New(i.cl, noPartitions, consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest))
 	if err != nil {
@@ -123,13 +123,23 @@ func (w *worker) groupOptions(n int) []groupmember.Option {
 	})
 }
 
+// timeout returns the default of the transaction timeout. Under load, each transaction lasts as long as CommitEvery.
+func (c Config) timeout() time.Duration { return max(transactionTimeout, 2*c.CommitEvery) }
+
 func (w *worker) newSession() error {
-	options := append([]txn.Option{txn.TransactionTimeout(transactionTimeout)}, w.Session...)
+	options := append([]txn.Option{txn.TransactionTimeout(w.timeout())}, w.Session...)
+	var timeout time.Duration
 	options = append(options, func(c *txn.Config) { // a lost request can be sent again within the transaction
+		timeout = c.Timeout
 		c.Producer.RequestTimeout = min(c.Producer.RequestTimeout, c.Timeout/2)
 	})
 	for {
 		s, err := txn.New(w.ctx, w.cl, w.id, options...)
+		if err == nil && timeout <= w.CommitEvery {
+			s.Abandon()
+			return fmt.Errorf("CommitEvery is %s, so each transaction would exceed its timeout of %s: lower the first, "+
+				"or raise txn.TransactionTimeout", w.CommitEvery, timeout)
+		}
 		if err == nil {
 			w.session = s
 			return nil
