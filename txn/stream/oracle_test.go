@@ -1,0 +1,329 @@
+package stream
+
+import (
+	"cmp"
+	"compress/gzip"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+)
+
+const recordings = "testdata/kafka-streams"
+
+// recordedStep is a line of a recording.
+type recordedStep struct {
+	In            recorded
+	Out, Internal []recorded
+}
+
+type recorded struct {
+	Topic      string
+	Key, Value *string
+	Start, End int64
+	Time       int64
+}
+
+// entry is a record that can be compared. A null key or value is "null".
+type entry struct {
+	key, value string
+	time       int64
+}
+
+func orNull(b []byte) string {
+	if b == nil {
+		return "null"
+	}
+	return string(b)
+}
+
+func plain(text *string) []byte {
+	if text == nil {
+		return nil
+	}
+	return []byte(*text)
+}
+
+func fromHex(text *string) []byte {
+	if text == nil {
+		return nil
+	}
+	b, _ := hex.AppendDecode([]byte{}, []byte(*text))
+	return b
+}
+
+func entriesOf(records []consumer.Record) (list []entry) {
+	for _, r := range records {
+		list = append(list, entry{orNull(r.Key), orNull(r.Value), r.Timestamp.UnixMilli()})
+	}
+	return list
+}
+
+func (s recordedStep) results() (list []entry) {
+	for _, r := range s.Out {
+		e := entry{orNull(plain(r.Key)), orNull(plain(r.Value)), r.Time}
+		if r.End != 0 {
+			e.value = fmt.Sprint(r.Start, " ", r.End, " ", e.value)
+		}
+		list = append(list, e)
+	}
+	return list
+}
+
+func (s recordedStep) writtenTo(topic string) (list []entry) {
+	for _, r := range s.Internal {
+		if r.Topic == topic {
+			list = append(list, entry{orNull(fromHex(r.Key)), orNull(fromHex(r.Value)), r.Time})
+		}
+	}
+	return list
+}
+
+func readRecording(t *testing.T, name string) (steps []recordedStep) {
+	f, err := os.Open(filepath.Join(recordings, name+".jsonl.gz"))
+	require.NoError(t, err)
+	defer f.Close()
+	text, err := gzip.NewReader(f)
+	require.NoError(t, err)
+	for d := json.NewDecoder(text); d.More(); {
+		var s recordedStep
+		require.NoError(t, d.Decode(&s))
+		steps = append(steps, s)
+	}
+	require.Len(t, steps, 200)
+	return steps
+}
+
+func TestAllRecordingsOfKafkaStreamsAreAccountedFor(t *testing.T) {
+	files, err := filepath.Glob(filepath.Join(recordings, "*.jsonl.gz"))
+	require.NoError(t, err)
+	for i := range files {
+		files[i] = strings.TrimSuffix(filepath.Base(files[i]), ".jsonl.gz")
+		require.NotContains(t, notCompared, files[i])
+	}
+	require.ElementsMatch(t, files, slices.Collect(maps.Keys(topologies())))
+	require.Equal(t, 49, len(files)+len(notCompared))
+}
+
+func TestResultsAndInternalTopicsAreThoseOfKafkaStreams(t *testing.T) {
+	runs := []faults{{}, {abort: 6, yield: 4, restore: 20}, {abort: 6, yield: 4, restore: 20, disk: true}}
+	runs = byEffort(runs, append(runs, faults{disk: true}, faults{abort: 3}, faults{yield: 2}, faults{restore: 6}))
+	for name, top := range topologies() {
+		t.Run(name, func(t *testing.T) {
+			steps := readRecording(t, name)
+			for seed, f := range runs {
+				t.Logf("with %+v", f)
+				newReplay(t, top, f, uint64(seed)).compare(steps)
+			}
+			if !top.ownState && top.javaLoses == 0 {
+				t.Log("after a takeover")
+				r := newReplay(t, top, faults{abort: 3}, 0)
+				r.inherit(steps[:len(steps)/2])
+				r.compare(steps[len(steps)/2:])
+			}
+		})
+	}
+}
+
+// replay runs a recording.
+type replay struct {
+	*rig
+	topology
+	seen map[string]int               // how much of each topic was compared
+	rows map[string]map[string]string // those that Java has, by topic
+}
+
+func newReplay(t *testing.T, top topology, f faults, seed uint64) *replay {
+	a := newOracleApp()
+	top.build(a)
+	return &replay{newRig(t, a, nil, f, seed), top, map[string]int{}, map[string]map[string]string{}}
+}
+
+// inherit leaves what Kafka Streams leaves when it stops: changelogs with closed windows, and offsets without metadata.
+func (r *replay) inherit(steps []recordedStep) {
+	for _, s := range steps {
+		r.send(s.In.Topic, plain(s.In.Key), plain(s.In.Value), s.In.Time)
+		tp := client.TopicPartition{Topic: s.In.Topic}
+		r.tasks[0].committed[tp] = groupmember.Offset{At: int64(len(r.logs[tp]))}
+		r.withoutIdleNulls("out", s.results())
+		for _, store := range r.layout.Plan.Stores {
+			for _, row := range s.Internal {
+				if row.Topic == store.Topic {
+					r.send(row.Topic, fromHex(row.Key), fromHex(row.Value), row.Time)
+				}
+			}
+			r.withoutIdleNulls(store.Topic, s.writtenTo(store.Topic))
+			r.news(store.Topic)
+		}
+	}
+}
+
+// news returns what a topic has got since the last call.
+func (r *replay) news(topic string) []entry {
+	from := r.seen[topic]
+	r.seen[topic] = len(r.logs[client.TopicPartition{Topic: topic}])
+	return entriesOf(r.read(topic, from))
+}
+
+// withoutIdleNulls removes Java's tombstones for rows that are not there.
+func (r *replay) withoutIdleNulls(topic string, java []entry) (list []entry) {
+	if r.rows[topic] == nil {
+		r.rows[topic] = map[string]string{}
+	}
+	for _, e := range java {
+		if e.value != "null" || r.rowOf(topic, e.key) != "null" {
+			list = append(list, e)
+		}
+		r.rows[topic][e.key] = e.value
+	}
+	return list
+}
+
+func (r *replay) rowOf(topic, key string) string {
+	if value, ok := r.rows[topic][key]; ok {
+		return value
+	}
+	return "null"
+}
+
+// deletesNothing reports whether a step deletes a row of a table that is not there. We then write nothing. Java passes
+// the tombstone on, so its joins of tables repeat their row.
+func (r *replay) deletesNothing(s recordedStep) bool {
+	rows, isTable := r.rows[machine.ChangelogOf("app", s.In.Topic)]
+	if !isTable || s.In.Value != nil || cmp.Or(rows[orNull(plain(s.In.Key))], "null") != "null" {
+		return false
+	}
+	for _, e := range s.results() {
+		require.Equal(r.t, r.rowOf("out", e.key), e.value)
+	}
+	return true
+}
+
+func (r *replay) same(what string, step int, java, ours []entry) {
+	if !slices.Equal(java, ours) {
+		r.t.Fatalf("%s differ at step %d:\njava %#v\nours %#v", what, step, java, ours)
+	}
+}
+
+func byKey(a, b entry) int { return cmp.Compare(a.key, b.key) }
+
+func (r *replay) compare(steps []recordedStep) {
+	var alone [][]entry
+	lost := 0
+	for i, s := range steps {
+		r.send(s.In.Topic, plain(s.In.Key), plain(s.In.Value), s.In.Time)
+		if r.settle(); r.isTable && r.deletesNothing(s) {
+			s.Out, s.Internal = nil, nil
+		}
+		java, ours := s.results(), r.news("out")
+		switch {
+		case r.isTable:
+			java = r.withoutIdleNulls("out", java)
+		case r.hasTimers && r.yield > 0:
+			slices.SortStableFunc(java, byKey)
+			slices.SortStableFunc(ours, byKey)
+		case r.joinGrace != nil:
+			alone = append(alone, slices.DeleteFunc(slices.Clone(ours), isPair))
+			isAlone := func(e entry) bool { return !isPair(e) }
+			java, ours = slices.DeleteFunc(java, isAlone), slices.DeleteFunc(ours, isAlone)
+		case r.javaLoses > 0:
+			lost += len(ours) - len(java)
+			ours = slices.DeleteFunc(ours, func(e entry) bool { return !slices.Contains(java, e) })
+		}
+		if r.same("the results", i, java, ours); !r.ownState {
+			r.compareInternal(i, s)
+		}
+	}
+	if require.Equal(r.t, r.javaLoses, lost); r.joinGrace != nil {
+		r.compareAlone(steps, alone)
+	}
+}
+
+func (r *replay) compareInternal(i int, s recordedStep) {
+	for _, f := range r.layout.Plan.Inputs {
+		if f.Writer == nil {
+			continue
+		}
+		java, ours := s.writtenTo("app-r-repartition"), r.news(f.Topic)
+		r.same("the records of "+f.Topic, i, java, ours)
+	}
+	for _, store := range r.layout.Plan.Stores {
+		java := lastOfEachKey(r.withoutIdleNulls(store.Topic, s.writtenTo(store.Topic)))
+		ours := lastOfEachKey(r.news(store.Topic))
+		if store.Suffix > 0 { // closed windows get tombstones, which Java leaves to retention
+			ours = slices.DeleteFunc(ours, func(e entry) bool {
+				return e.value == "null" && !slices.ContainsFunc(java, func(j entry) bool { return j.key == e.key })
+			})
+		}
+		r.same("the records of "+store.Topic, i, java, ours)
+	}
+	r.noClosedRows()
+}
+
+// noClosedRows fails if a store of windows grows with time.
+func (r *replay) noClosedRows() {
+	const most = 60
+	if rows, _ := r.tasks[0].state.Size(); rows > most &&
+		slices.ContainsFunc(r.layout.Plan.Stores, func(s *machine.Store) bool { return s.Suffix > 0 }) {
+		r.t.Fatalf("the task has %d rows, so closed windows stay", rows)
+	}
+}
+
+// lastOfEachKey is what a transaction writes to a changelog. The order of its keys has no meaning, nor has the time of a
+// tombstone.
+func lastOfEachKey(list []entry) []entry {
+	for i := range list {
+		if list[i].value == "null" {
+			list[i].time = 0
+		}
+	}
+	slices.Reverse(list)
+	slices.SortStableFunc(list, byKey)
+	return slices.CompactFunc(list, func(a, b entry) bool { return a.key == b.key })
+}
+
+func isPair(e entry) bool { return !strings.Contains(e.value, "-") }
+
+// compareAlone compares the results for records without a partner, by content. Ours come exactly when the grace is
+// over. Java's come some steps later, or at once for a record that is older than the distance, even if a pair follows.
+func (r *replay) compareAlone(steps []recordedStep, ours [][]entry) {
+	wait := 500 + *r.joinGrace
+	java, sent, paired := map[entry]bool{}, map[entry]bool{}, map[string]bool{}
+	id := func(e entry) string { return strings.Trim(e.value, "-|") }
+	var now int64
+	for i, s := range steps {
+		before := now
+		now = max(now, s.In.Time)
+		for _, e := range s.results() {
+			if left, right, _ := strings.Cut(e.value, "|"); isPair(e) {
+				paired[left], paired[right] = true, true
+			} else {
+				java[e] = true
+			}
+		}
+		for _, e := range ours[i] {
+			isNew := s.In.Value != nil && idOf(*s.In.Value) == id(e)
+			onTime := isNew && e.key == "null" || e.time+wait < now && (isNew || e.time+wait >= before)
+			require.True(r.t, onTime && !sent[e] && !paired[id(e)], "step %d: %v", i, e)
+			sent[e] = true
+		}
+	}
+	for e := range java {
+		require.True(r.t, sent[e] || paired[id(e)] || e.time+wait >= now, "only Java has %v", e)
+	}
+	for e := range sent { // Java is yet to send the last ones
+		require.True(r.t, java[e] || e.time+wait >= now-2000, "only we have %v", e)
+	}
+}

@@ -1,0 +1,288 @@
+package stream
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// notCompared are the recordings of operators that this package does not have.
+var notCompared = map[string]string{
+	"foreign_key_inner":     "there are no foreign-key joins",
+	"foreign_key_left":      "there are no foreign-key joins",
+	"global_inner":          "a global table is a consumer.Table, which is no operator",
+	"global_left":           "a global table is a consumer.Table, which is no operator",
+	"punctuate_stream_time": "there is no punctuation over all keys, only a timer for each key",
+	"punctuate_wall_clock":  "there is no punctuation over all keys, only a timer for each key",
+	"sliding_grace":         "there are no sliding windows",
+	"sliding_grace_final":   "there are no sliding windows",
+	"stream_versioned_left": "there are no versioned tables",
+}
+
+// topology is a recorded topology in our operators. Its results go to the topic "out".
+type topology struct {
+	build func(a *App)
+	// ownState means that the changelogs have another format than Java's.
+	ownState bool
+	// isTable means that the results are the changes of a table. We send no null for a row that was not there.
+	isTable bool
+	// hasTimers means that a commit may come between timers, and the order then holds only for each key.
+	hasTimers bool
+	// joinGrace is that of a JoinWithin with results for records without a partner; see compareAlone.
+	joinGrace *int64
+	// javaLoses is how many final windows Java's store has forgotten before they were sent.
+	javaLoses int
+}
+
+// optional is a string that is null when it is empty.
+type optional string
+
+func newOracleApp() *App {
+	return New("app",
+		Codec(func(dst []byte, v optional) ([]byte, bool, error) { return append(dst, v...), v == "", nil },
+			func(_ string, _ consumer.Headers, b []byte) (optional, error) { return optional(b), nil }),
+		Codec(func(dst []byte, v *int64) ([]byte, bool, error) {
+			if v == nil {
+				return dst, true, nil
+			}
+			return producer.Int64(dst, *v)
+		}, func(topic string, h consumer.Headers, b []byte) (*int64, error) {
+			n, err := consumer.Int64(topic, h, b)
+			return &n, err
+		}),
+		Codec(textOf[int64], consumer.Int64, "out"),
+		Codec(textOf[*int64], consumer.JSON[*int64], "out"),
+		Codec(windowText[int64], consumer.JSON[Windowed[int64]], "out"),
+		Codec(windowText[string], consumer.JSON[Windowed[string]], "out"))
+}
+
+// textOf is JSON, which has numbers as text.
+func textOf[T any](dst []byte, v T) ([]byte, bool, error) { return producer.JSON(dst, v) }
+
+func windowText[A any](dst []byte, w Windowed[A]) ([]byte, bool, error) {
+	return fmt.Appendf(dst, "%d %d %v", w.Start.UnixMilli(), w.End.UnixMilli(), w.Value), false, nil
+}
+
+// A value is id:group:amount.
+func idOf(v string) string    { return v[:strings.IndexByte(v, ':')] }
+func groupOf(v string) string { return v[strings.IndexByte(v, ':')+1 : strings.LastIndexByte(v, ':')] }
+func amountOf(v string) int64 {
+	n, _ := strconv.ParseInt(v[strings.LastIndexByte(v, ':')+1:], 10, 64)
+	return n
+}
+
+func addAmount(sum int64, v string) int64 { return sum + amountOf(v) }
+func addID(list, v string) string         { return list + idOf(v) + ";" }
+func increment[V any](n int64, _ V) int64 { return n + 1 }
+func decrement[V any](n int64, _ V) int64 { return n - 1 }
+func hasGroup(v string) bool              { return groupOf(v) != "" }
+func optionalGroup(v string) optional     { return optional(groupOf(v)) }
+
+func texts(a *App, topic string) *Stream[string, string]  { return From[string, string](a, topic) }
+func tableOf(a *App, topic string) *Table[string, string] { return texts(a, topic).Table(topic) }
+
+// values is Map for the values that are not null.
+func values[V, R any](s *Stream[string, V], f func(v V, emit func(R))) *Stream[string, R] {
+	return Map(s, func(r Record[string, V], emit func(R)) error {
+		if !r.Null {
+			f(r.Value, emit)
+		}
+		return nil
+	})
+}
+
+func notNull(s *Stream[string, string]) *Stream[string, string] {
+	return values(s, func(v string, emit func(string)) { emit(v) })
+}
+
+// pairOf returns the function of an inner, left or outer join.
+func pairOf(kind string) func(l, r *string) (string, bool) {
+	id := func(v *string) string {
+		if v == nil {
+			return "-"
+		}
+		return idOf(*v)
+	}
+	return func(l, r *string) (string, bool) {
+		return id(l) + "|" + id(r), kind == "outer" || l != nil && (r != nil || kind == "left")
+	}
+}
+
+const ms = time.Millisecond
+
+func topologies() map[string]topology {
+	all := map[string]topology{
+		"filter_map": {build: func(a *App) {
+			large := texts(a, "a").Filter(func(v string) bool { return amountOf(v) > 5 })
+			values(large, func(v string, emit func(string)) { emit(idOf(v)) }).To("out")
+		}},
+		"key_timeout": {ownState: true, hasTimers: true, build: func(a *App) {
+			Process(notNull(texts(a, "a")), "s", func(r Record[string, string], s *State[string], emit func(string)) error {
+				if s.Woke {
+					emit("silent")
+				} else if wake := r.Time.Add(800 * ms); wake.After(s.Wake) {
+					s.Wake = wake
+				}
+				return nil
+			}).To("out")
+		}},
+		"deduplicate": {build: func(a *App) {
+			Process(notNull(texts(a, "a")), "s", func(r Record[string, string], s *State[int64], emit func(string)) error {
+				if at := r.Time.UnixMilli(); at >= s.Value+600 {
+					s.Value = at
+					emit(r.Value)
+				}
+				return nil
+			}).To("out")
+		}},
+	}
+	addAggregates(all)
+	addTables(all)
+	addWindows(all)
+	addJoins(all)
+	return all
+}
+
+func changesOf[K comparable, V any](build func(a *App) *Table[K, V]) topology {
+	return topology{isTable: true, build: func(a *App) { build(a).Changes().To("out") }}
+}
+
+func addAggregates(all map[string]topology) {
+	type numbers = *Table[string, int64]
+	all["count"] = changesOf(func(a *App) numbers { return texts(a, "a").Count("s") })
+	all["merge_count"] = changesOf(func(a *App) numbers { return texts(a, "a").Merge(texts(a, "b")).Count("s") })
+	all["sum"] = changesOf(func(a *App) numbers { return Fold(texts(a, "a"), "s", addAmount) })
+	all["rekey_sum"] = changesOf(func(a *App) numbers {
+		return Fold(KeyBy(texts(a, "a").Filter(hasGroup), "r", groupOf), "s", addAmount)
+	})
+	all["word_count"] = changesOf(func(a *App) numbers {
+		words := values(texts(a, "a"), func(v string, emit func(string)) {
+			emit(groupOf(v))
+			emit(fmt.Sprint(amountOf(v)))
+		})
+		return KeyBy(words, "r", func(word string) string { return word }).Count("s")
+	})
+	all["cogroup"] = changesOf(func(a *App) numbers {
+		plus := values(texts(a, "a"), func(v string, emit func(int64)) { emit(amountOf(v)) })
+		minus := values(texts(a, "b"), func(v string, emit func(int64)) { emit(-amountOf(v)) })
+		return Fold(plus.Merge(minus), "s", func(sum, n int64) int64 { return sum + n })
+	})
+	all["reduce"] = changesOf(func(a *App) *Table[string, string] {
+		return Fold(texts(a, "a"), "s", func(best, v string) string {
+			if best == "" || amountOf(v) > amountOf(best) {
+				return v
+			}
+			return best
+		})
+	})
+	all["sum_that_deletes"] = changesOf(func(a *App) *Table[string, *int64] {
+		return Fold(texts(a, "a"), "s", func(sum *int64, v string) *int64 {
+			if sum == nil {
+				sum = new(int64)
+			}
+			if *sum += amountOf(v); *sum >= 30 {
+				return nil
+			}
+			return sum
+		})
+	})
+}
+
+func addTables(all map[string]topology) {
+	all["table"] = changesOf(func(a *App) *Table[string, string] { return tableOf(a, "t") })
+	all["table_filter"] = changesOf(func(a *App) *Table[string, optional] {
+		return Map(tableOf(a, "t").Changes(), func(r Record[string, string], emit func(optional)) error {
+			if r.Null || amountOf(r.Value) <= 5 {
+				r.Value = ""
+			}
+			emit(optional(r.Value))
+			return nil
+		}).Table("s")
+	})
+	// Java's topologies name the repartition topic r and the store s. Regroup has one name for both.
+	all["table_group_count"] = changesOf(func(a *App) *Table[optional, int64] {
+		return Regroup(tableOf(a, "t"), "s", optionalGroup, increment, decrement)
+	})
+	all["table_group_sum"] = changesOf(func(a *App) *Table[optional, int64] {
+		return Regroup(tableOf(a, "t"), "s", optionalGroup, addAmount, func(n int64, v string) int64 { return n - amountOf(v) })
+	})
+	all["table_group_list"] = changesOf(func(a *App) *Table[optional, string] {
+		remove := func(list, v string) string { return strings.Replace(list, idOf(v)+";", "", 1) }
+		return Regroup(tableOf(a, "t"), "s", optionalGroup, addID, remove)
+	})
+	all["count_of_counts"] = changesOf(func(a *App) *Table[string, int64] {
+		class := func(n int64) string { return fmt.Sprint("m", n%3) }
+		return Regroup(texts(a, "a").Count("c"), "s", class, increment, decrement)
+	})
+}
+
+func addWindows(all map[string]topology) {
+	second := time.Second
+	for suffix, updates := range map[string]bool{"": true, "_final": false} {
+		for name, w := range map[string]Windows{
+			"tumbling":       {Size: second, Updates: updates},
+			"tumbling_grace": {Size: second, Grace: 500 * ms, Updates: updates},
+			"hopping_grace":  {Size: second, Step: 300 * ms, Grace: 500 * ms, Updates: updates},
+		} {
+			all[name+suffix] = topology{build: func(a *App) { Window(texts(a, "a"), "s", w, addAmount).To("out") }}
+		}
+		for name, grace := range map[string]time.Duration{"session": 0, "session_grace": 700 * ms} {
+			all[name+suffix] = topology{build: func(a *App) {
+				w := Windows{Size: 500 * ms, Grace: grace, Updates: updates}
+				sessions := Sessions(texts(a, "a"), "s", w, addID, func(a, b string) string { return a + b })
+				Map(sessions, func(r Record[string, Windowed[string]], emit func(Windowed[string])) error {
+					if r.Null { // a topic would lose its bounds
+						r.Value.Value = "null"
+					}
+					emit(r.Value)
+					return nil
+				}).To("out")
+			}}
+		}
+	}
+	all["tumbling_grace_suppress"] = all["tumbling_grace_final"]
+	all["tumbling_final_default_retention"] = topology{build: all["tumbling_final"].build, javaLoses: 14}
+	all["revenue"] = topology{build: func(a *App) {
+		sales := Join(texts(a, "a"), tableOf(a, "t"), func(v string, row *string) (string, bool) {
+			if row == nil || !hasGroup(*row) {
+				return "", false
+			}
+			return fmt.Sprintf("%s:%s:%d", idOf(v), groupOf(*row), amountOf(v)), true
+		})
+		Window(KeyBy(sales, "r", groupOf), "s", Windows{Size: second, Grace: 500 * ms}, addAmount).To("out")
+	}}
+}
+
+func addJoins(all map[string]topology) {
+	within := func(kind string, grace int64) topology {
+		return topology{ownState: true, joinGrace: &grace, build: func(a *App) {
+			w := Windows{Size: 500 * ms, Grace: time.Duration(grace) * ms}
+			JoinWithin(texts(a, "a"), texts(a, "b"), "s", w, pairOf(kind)).To("out")
+		}}
+	}
+	for _, kind := range []string{"inner", "left", "outer"} {
+		all["stream_stream_"+kind] = within(kind, 700)
+		all["table_table_"+kind] = changesOf(func(a *App) *Table[string, string] {
+			return JoinTables(tableOf(a, "t"), tableOf(a, "u"), "s", pairOf(kind))
+		})
+	}
+	all["stream_stream_outer_no_grace"] = within("outer", 0)
+	for _, kind := range []string{"inner", "left"} {
+		all["stream_table_"+kind] = topology{build: func(a *App) {
+			pair := pairOf(kind)
+			Join(texts(a, "a"), tableOf(a, "t"), func(v string, row *string) (string, bool) { return pair(&v, row) }).To("out")
+		}}
+	}
+	all["stream_count_join"] = topology{build: func(a *App) {
+		Join(texts(a, "a"), texts(a, "b").Count("s"), func(v string, n *int64) (string, bool) {
+			if n == nil {
+				return "", false
+			}
+			return fmt.Sprint(idOf(v), "|", *n), true
+		}).To("out")
+	}}
+}
