@@ -231,3 +231,28 @@ func TestRepartitionTopicsAreTrimmed(t *testing.T) {
 		require.Greater(t, o.LogStart, int64(100))
 	})
 }
+
+// In virtual time no transaction ends by the clock, as with a very fast disk.
+func TestWithADiskFewRowsAreInMemoryAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rows, rowBytes = 100, 100_000
+		c := newCluster(t, 1, "in")
+		for i := range rows {
+			c.send("in", fmt.Sprint(i), "v")
+		}
+		for _, phase := range []string{"processing", "restore"} {
+			disk := &memoryDisk{}
+			app := stream.New("app", stream.OnDisk(disk))
+			stream.Fold(stream.From[string, string](app, "in"), "rows", func([]byte, string) []byte {
+				return make([]byte, rowBytes)
+			})
+			p := c.run(app)
+			time.Sleep(2 * time.Second)
+			require.EqualValues(t, rows, app.Status()[0].Rows, phase)
+			p.stop()
+			for _, batch := range disk.applied {
+				require.Less(t, len(batch)*rowBytes, 6<<20, phase)
+			}
+		}
+	})
+}

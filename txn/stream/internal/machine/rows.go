@@ -49,7 +49,11 @@ func (s *rows) find(key []byte) *row {
 	return s.sorted.find(string(key))
 }
 
+// rowOverhead is about what a row costs in memory beside its key and value.
+const rowOverhead = 128
+
 func (s *rows) insert(r *row) *row {
+	s.state.held += int64(rowOverhead + len(r.key) + len(r.value))
 	if s.byKey != nil {
 		s.byKey[r.key] = r
 	} else {
@@ -97,7 +101,7 @@ func (s *rows) set(r *row, value []byte, time int64) {
 		}
 		r.changed, s.changes = true, append(s.changes, change{r, r.time, from, len(s.undo), r.value != nil})
 	}
-	r.time = time
+	r.time, s.state.held = time, s.state.held+int64(max(len(value)-len(r.value), 0))
 	switch {
 	case value == nil:
 		r.value = nil

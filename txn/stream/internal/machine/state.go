@@ -21,6 +21,7 @@ type State struct {
 	layout *Layout
 	disk   Disk // nil keeps all rows in memory
 	puts   int64
+	held   int64 // see Held
 	err    error
 }
 
@@ -142,8 +143,17 @@ func (t *Table) Synced(at int64) {
 	}
 }
 
+// Held returns about how many bytes of rows are in memory only until Commit or RollBack. It is 0 without a disk.
+func (s *State) Held() int64 {
+	if s.disk == nil {
+		return 0
+	}
+	return s.held
+}
+
 // Commit keeps the changes of all tables.
 func (s *State) Commit() error {
+	s.held = 0
 	var batch map[string][]byte
 	if s.disk != nil {
 		batch = map[string][]byte{}
@@ -164,6 +174,7 @@ func (s *State) Commit() error {
 
 // RollBack undoes all changes since Commit.
 func (s *State) RollBack() {
+	s.held = 0
 	for _, t := range s.Tables {
 		t.rows.rollBack()
 		t.index.rows.rollBack()

@@ -111,7 +111,8 @@ const (
 	progressEvery = 10 * time.Second
 	// positionEvery is how often a restore looks whether it has passed the last transaction marker, which ends no Poll.
 	positionEvery = 10 * time.Millisecond
-	restoreBatch  = 10_000
+	// restoreBatch is how many records a restore takes at once. They keep their fetch responses in memory.
+	restoreBatch = 2000
 )
 
 // run ends with ctx, or with an error that no retry can fix.
@@ -279,12 +280,15 @@ func setPaused(c *consumer.Consumer, tp client.TopicPartition, paused bool) erro
 	return c.Resume(tp)
 }
 
-// apply puts records into their tables. observe commits them.
+// apply puts records into their tables. observe commits the rest of them.
 func (r *restorer) apply(records []consumer.Record) {
 	for tp, run := range byPartition(records) {
 		read := r.reading[tp]
 		for i := 0; i < len(run) && r.err == nil; i++ {
 			r.fail(read.table.Restore(run[i].Offset, run[i].Key, run[i].Value, run[i].Timestamp.UnixMilli()))
+			if r.err == nil && read.state.Held() > maxHeld {
+				r.fail(read.state.Commit())
+			}
 		}
 		if c := r.copies[tp.Partition].claim; c != nil {
 			c.records += int64(len(run))

@@ -37,6 +37,9 @@ type transaction struct {
 const (
 	// maxSteps bounds the changes of a transaction where time does not, as in a test with virtual time.
 	maxSteps = 250_000
+	// maxHeld bounds the bytes of rows that a transaction or a restore takes from a disk or keeps for it. The commit
+	// copies them several times. Without the bound, memory would grow with the speed of the disk and with CommitEvery.
+	maxHeld = 4 << 20
 	// refreshEvery is how often all offsets are committed, in milliseconds. The group does not subscribe to the inputs,
 	// so their offsets would expire after offsets.retention.minutes.
 	refreshEvery = 60 * 60 * 1000
@@ -46,8 +49,19 @@ const (
 type env struct{ w *worker }
 
 func (e env) Yield() bool {
-	e.w.steps++
+	if e.w.steps++; e.w.Disk != nil && e.w.steps%16 == 0 && e.w.held() > maxHeld {
+		e.w.due.Store(true)
+	}
 	return e.w.due.Load() || e.w.steps > maxSteps
+}
+
+func (w *worker) held() (bytes int64) {
+	for _, t := range w.tasks {
+		if t.core != nil {
+			bytes += t.state.Held()
+		}
+	}
+	return bytes
 }
 
 func (e env) Write(r producer.Record) error {
