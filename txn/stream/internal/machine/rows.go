@@ -19,6 +19,8 @@ type row struct {
 	value   []byte // nil if the row does not exist
 	time    int64
 	changed bool // in the open transaction
+	// small holds a short value, such as a count. It fills the row up to a cache line, and saves a cache miss.
+	small [15]byte
 }
 
 // change is a row as it was before the open transaction.
@@ -46,7 +48,7 @@ func (s *rows) find(key []byte) *row {
 	if s.byKey != nil {
 		return s.byKey[string(key)]
 	}
-	return s.sorted.find(string(key))
+	return findIn(&s.sorted, key)
 }
 
 // rowOverhead is about what a row costs in memory beside its key and value.
@@ -105,6 +107,8 @@ func (s *rows) set(r *row, value []byte, time int64) {
 	switch {
 	case value == nil:
 		r.value = nil
+	case len(value) <= len(r.small):
+		r.value = append(r.small[:0], value...)
 	case r.value == nil || cap(r.value) > 2*len(value)+64:
 		r.value = append([]byte{}, value...)
 	default:
@@ -115,10 +119,7 @@ func (s *rows) set(r *row, value []byte, time int64) {
 // scan appends up to limit rows, from one key up to but not including the other.
 func (s *rows) scan(found []*row, from, to string, limit int) []*row {
 	start := len(found)
-	s.sorted.ascend(from, func(r *row) bool {
-		if r.key >= to {
-			return false
-		}
+	s.sorted.ascend(from, to, func(r *row) bool {
 		if r.value != nil {
 			found = append(found, r)
 		}

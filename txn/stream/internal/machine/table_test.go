@@ -40,7 +40,7 @@ func TestTreeIsASortedSet(t *testing.T) {
 				key = model[random.IntN(min(len(model), 1+step%2*10_000))]
 			}
 			i, found := slices.BinarySearch(model, key)
-			if r := tr.find(key); (r != nil) != found || found && r.key != key {
+			if r := findIn(&tr, []byte(key)); (r != nil) != found || found && r.key != key {
 				t.Fatalf("find(%q) is %v", key, r)
 			}
 			if adds && !found {
@@ -53,9 +53,11 @@ func TestTreeIsASortedSet(t *testing.T) {
 			}
 			if step%50 == 0 {
 				var got []string
-				tr.ascend(key, func(r *row) bool { got = append(got, r.key); return len(got) < 200 })
-				if want := model[i:min(i+200, len(model))]; !slices.Equal(want, got) {
-					t.Fatalf("from %q: want %q, got %q", key, want, got)
+				to := anyKey()
+				end, _ := slices.BinarySearch(model, to)
+				tr.ascend(key, to, func(r *row) bool { got = append(got, r.key); return len(got) < 200 })
+				if want := model[i:max(i, min(i+200, end))]; !slices.Equal(want, got) {
+					t.Fatalf("from %q to %q: want %q, got %q", key, to, want, got)
 				}
 			}
 		}

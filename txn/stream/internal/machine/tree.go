@@ -20,27 +20,33 @@ type entry struct {
 
 const maxEntries = 63
 
-func prefixOf(key string) uint64 {
+// anyKey lets a search take bytes without copying them to a string.
+type anyKey interface{ string | []byte }
+
+func prefixOf[K anyKey](key K) uint64 {
+	if len(key) >= 8 {
+		return binary.BigEndian.Uint64([]byte(key[:8]))
+	}
 	var b [8]byte
 	copy(b[:], key)
 	return binary.BigEndian.Uint64(b[:])
 }
 
 // search returns the index of the first entry that is not below key.
-func search(entries []entry, prefix uint64, key string) (i int, found bool) {
+func search[K anyKey](entries []entry, prefix uint64, key K) (i int, found bool) {
 	for end := len(entries); i < end; {
 		middle := int(uint(i+end) >> 1)
-		if e := entries[middle]; e.prefix < prefix || e.prefix == prefix && e.row.key < key {
+		if e := entries[middle]; e.prefix < prefix || e.prefix == prefix && e.row.key < string(key) {
 			i = middle + 1
 		} else {
 			end = middle
 		}
 	}
-	return i, i < len(entries) && entries[i].prefix == prefix && entries[i].row.key == key
+	return i, i < len(entries) && entries[i].prefix == prefix && entries[i].row.key == string(key)
 }
 
 // child returns the index of the child that may hold key.
-func (t *tree) child(prefix uint64, key string) int {
+func child[K anyKey](t *tree, prefix uint64, key K) int {
 	i, found := search(t.entries[1:], prefix, key)
 	if found {
 		return i + 1
@@ -48,10 +54,10 @@ func (t *tree) child(prefix uint64, key string) int {
 	return i
 }
 
-func (t *tree) find(key string) *row {
+func findIn[K anyKey](t *tree, key K) *row {
 	prefix := prefixOf(key)
 	for t.children != nil {
-		t = t.children[t.child(prefix, key)]
+		t = t.children[child(t, prefix, key)]
 	}
 	if i, found := search(t.entries, prefix, key); found {
 		return t.entries[i].row
@@ -73,7 +79,7 @@ func (t *tree) add(e entry) (right *tree) {
 		i, _ := search(t.entries, e.prefix, e.row.key)
 		t.entries = slices.Insert(t.entries, i, e)
 	} else {
-		i := t.child(e.prefix, e.row.key)
+		i := child(t, e.prefix, e.row.key)
 		if split := t.children[i].add(e); split != nil {
 			t.entries = slices.Insert(t.entries, i+1, split.entries[0])
 			t.children = slices.Insert(t.children, i+1, split)
@@ -100,7 +106,7 @@ func (t *tree) remove(key string) {
 		}
 		return
 	}
-	i := t.child(prefix, key)
+	i := child(t, prefix, key)
 	if t.children[i].remove(key); len(t.children[i].entries) > 0 {
 		return
 	}
@@ -110,20 +116,21 @@ func (t *tree) remove(key string) {
 	}
 }
 
-// ascend yields the rows from a key on, in order. It reports whether yield wants more.
-func (t *tree) ascend(from string, yield func(*row) bool) bool {
+// ascend yields the rows from one key up to but not including the other, in order. It reports whether more may follow.
+func (t *tree) ascend(from, to string, yield func(*row) bool) bool {
 	prefix := prefixOf(from)
 	if t.children == nil {
 		i, _ := search(t.entries, prefix, from)
+		end := prefixOf(to)
 		for _, e := range t.entries[i:] {
-			if !yield(e.row) {
+			if e.prefix > end || e.prefix == end && e.row.key >= to || !yield(e.row) {
 				return false
 			}
 		}
 		return true
 	}
-	for _, c := range t.children[t.child(prefix, from):] {
-		if !c.ascend(from, yield) {
+	for _, c := range t.children[child(t, prefix, from):] {
+		if !c.ascend(from, to, yield) {
 			return false
 		}
 		from = ""
