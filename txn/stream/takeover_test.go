@@ -27,7 +27,8 @@ func commitAsJava(c *cluster, store string, closeTime int64) {
 
 func countBySecond(store string) *stream.App {
 	app := stream.New("app")
-	windows := stream.Window(stream.From[string, string](app, "in"), store, stream.Windows{Size: time.Second, Grace: time.Second},
+	seconds := stream.Windows{Size: time.Second, Grace: time.Second}
+	windows := stream.Window(stream.From[string, string](app, "in"), store, seconds,
 		func(n int64, _ string) int64 { return n + 1 })
 	stream.Map(windows, func(r stream.Record[string, stream.Windowed[int64]], emit func(string)) error {
 		emit(r.Value.Start.Format("05"))
@@ -45,7 +46,8 @@ func TestTakeoverSendsTheClosedWindowsThatJavaHasNotSent(t *testing.T) {
 		}
 		commitAsJava(c, "w", 2000)
 		err := c.run(countBySecond("other")).failure(t)
-		require.ErrorContains(t, err, `no store continues the topics ["app-w-changelog"], and ["app-other-changelog"] do not exist`)
+		require.ErrorContains(t, err,
+			`no store continues the topics ["app-w-changelog"], and ["app-other-changelog"] do not exist`)
 
 		c.run(countBySecond("w"))
 		time.Sleep(5 * time.Second)

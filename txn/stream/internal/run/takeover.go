@@ -34,9 +34,9 @@ func checkMembers(ctx context.Context, cl *client.Client, plan *machine.Plan) er
 	for _, m := range g.Members {
 		switch {
 		case g.Type == admin.StreamsGroup || g.Assignor == "stream":
-			return fmt.Errorf("an instance of Kafka Streams is still in the group %q (client %q at %s). To take over, stop "+
-				"all instances and keep the group, which has the offsets. An instance stays in it until its session "+
-				"times out (45 s), unless it is closed with LEAVE_GROUP", plan.App, m.ClientID, m.Host)
+			return fmt.Errorf("an instance of Kafka Streams is still in the group %q (client %q at %s). To take over, "+
+				"stop all instances and keep the group, which has the offsets. An instance stays in it until its "+
+				"session times out (45 s), unless it is closed with LEAVE_GROUP", plan.App, m.ClientID, m.Host)
 		case len(m.Topics) > 0 && !slices.Contains(m.Topics, plan.TasksTopic()):
 			return fmt.Errorf("another program is in the group %q: client %q at %s subscribes to %q. Stop it, or give "+
 				"the application another name", plan.App, m.ClientID, m.Host, m.Topics)
@@ -69,9 +69,10 @@ func checkJavaStores(ctx context.Context, cl *client.Client, plan *machine.Plan)
 	case len(unused) > 0:
 		return fmt.Errorf("the group has offsets of Kafka Streams, but no store continues the topics %q, and %q do not "+
 			"exist. Give each store the name that its changelog has between %q and \"-changelog\". To begin with empty "+
-			"state at those offsets, create the missing topics", unused, missing, plan.App+"-")
+			"state at those offsets, create the missing topics, or delete the unused ones if they are this application's",
+			unused, missing, plan.App+"-")
 	default:
-		cl.Logger().Warn("kafka streams: Kafka Streams has left no changelog for some stores. They begin empty, at its offsets",
+		cl.Logger().Warn("kafka streams: some stores have no changelog, and begin empty at the offsets of Kafka Streams",
 			"application", plan.App, "topics", missing)
 	}
 	return nil
