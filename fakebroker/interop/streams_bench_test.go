@@ -193,7 +193,8 @@ type streamCost struct {
 // has one worker, and works through the same backlog. The first two thirds warm it up. Run it with -benchtime 1x.
 //
 // Java has its default JIT and collector, and a heap of 1 GiB. rocksdb is its default store. That has a cache, and so
-// sends fewer counts: see results/rec. memory has no cache. A wrong result fails the benchmark, and a missed aim does not.
+// sends fewer counts: see results/rec. memory has no cache. It has no row for the join, where it takes several times as
+// long as rocksdb. A wrong result fails the benchmark, and a missed aim does not.
 func BenchmarkStreams(b *testing.B) {
 	cl := newClient(b, kafkaAddr)
 	costs := map[string]streamCost{}
@@ -212,7 +213,7 @@ func BenchmarkStreams(b *testing.B) {
 		"ottla/count-100000", "rocksdb/count-100000", "memory/count-100000", "ottla/timers-100000")
 	rows(func(b *testing.B) streamInput { return keyedInput(b, cl, 10*streamKeys) },
 		"ottla/count-1000000", "ottla/timers-1000000")
-	rows(func(b *testing.B) streamInput { return pairedInput(b, cl) }, "ottla/join", "rocksdb/join", "memory/join")
+	rows(func(b *testing.B) streamInput { return pairedInput(b, cl) }, "ottla/join", "rocksdb/join")
 
 	aim := func(what string, got, most float64) {
 		verdict := "met"
@@ -226,7 +227,7 @@ func BenchmarkStreams(b *testing.B) {
 		most   float64
 	}{
 		{"ottla/count-100000", "rocksdb/count-100000", 0.35}, {"ottla/count-100000", "memory/count-100000", 0.35},
-		{"ottla/join", "rocksdb/join", 0.35}, {"ottla/join", "memory/join", 0.35},
+		{"ottla/join", "rocksdb/join", 0.35},
 		{"ottla/count-1000000", "ottla/count-100000", 1.5}, {"ottla/timers-1000000", "ottla/timers-100000", 1.5},
 	} {
 		if costs[r.of].cpu > 0 && costs[r.to].cpu > 0 {
