@@ -22,13 +22,15 @@ var checks = []string{
 	"TestReleasedDeadLetterHeadersStay",
 	"TestReleasedDeadLettersGoBack",
 	"TestReleasedSQLiteJournalsOpen",
+	"TestReleasedStreamsContinue",
 }
 
 // postgresCheck needs a PostgreSQL. The stage interop installs one and always runs this test.
 const postgresCheck = "TestReleasedPostgresJournalsOpen"
 
 // writers are the tests that write golden files and samples to the directory in writeEnv.
-var writers = []string{"TestWriteReleasedCommands", "TestWriteReleasedData", "TestWriteReleasedJournals"}
+var writers = []string{"TestWriteReleasedCommands", "TestWriteReleasedData", "TestWriteReleasedJournals",
+	"TestWriteReleasedStreams"}
 
 const writeEnv = "OTTLA_WRITE_RELEASED"
 
