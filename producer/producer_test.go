@@ -45,7 +45,8 @@ func TestSendTellsWhereTheRecordIs(t *testing.T) {
 func TestSubmitLingersAndKeepsOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLogs(t, "orders")
-		p := l.producer(producer.Linger(10 * time.Millisecond))
+		// A batch that grows might take all the last records, and leave none to linger.
+		p := l.producer(producer.Linger(10*time.Millisecond), producer.BatchSize(16384))
 		require.NoError(t, p.Warm(context.Background(), "orders"))
 		began := time.Now()
 		var mu sync.Mutex
