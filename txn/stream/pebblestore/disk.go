@@ -2,6 +2,7 @@ package pebblestore
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -119,7 +120,7 @@ func (logFile) Sync() error     { return nil }
 func (logFile) SyncData() error { return nil }
 
 // Close syncs, so that a power cut cannot keep the next file of the log and lose the end of this one.
-func (f logFile) Close() error { return errors.Join(f.file.SyncData(), f.file.Close()) }
+func (f logFile) Close() error { return cmp.Or(f.file.SyncData(), f.file.Close()) }
 
 // tableFile is a table that is being written. Pebble makes a system call for each block of 4 KiB, which is the largest
 // cost of a compaction. It syncs a table before it closes it, unless it has given the table up.
@@ -129,8 +130,8 @@ type tableFile struct {
 }
 
 func (f tableFile) Write(p []byte) (int, error) { return f.buffer.Write(p) }
-func (f tableFile) Sync() error                 { return errors.Join(f.buffer.Flush(), f.File.Sync()) }
-func (f tableFile) SyncData() error             { return errors.Join(f.buffer.Flush(), f.File.SyncData()) }
+func (f tableFile) Sync() error                 { return cmp.Or(f.buffer.Flush(), f.File.Sync()) }
+func (f tableFile) SyncData() error             { return cmp.Or(f.buffer.Flush(), f.File.SyncData()) }
 
 func (f tableFile) SyncTo(length int64) (full bool, err error) {
 	if err := f.buffer.Flush(); err != nil {
