@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"testing"
 
@@ -30,6 +31,9 @@ func produceToAll(a *admin, name string, partitions int32) *message.ProduceReque
 
 // The allocations that are left belong to the request and to the growth of the logs.
 func TestAProduceAllocatesLittleForEachPartition(t *testing.T) {
+	if info, _ := debug.ReadBuildInfo(); slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		t.Skip("a build with the race detector allocates more")
+	}
 	const partitions = 200
 	a := startAdmin(t, nil)
 	req := produceToAll(a, "wide", partitions)
