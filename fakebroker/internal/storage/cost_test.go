@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
+	"slices"
 	"testing"
 	"time"
 
@@ -153,6 +155,9 @@ func TestLogsStayInOrderWhileTheyComeAndGo(t *testing.T) {
 
 // What is left is the growth of the file and of its indexes, which is less than one allocation for each batch.
 func TestAnAppendAllocatesNothingForItsBatch(t *testing.T) {
+	if info, _ := debug.ReadBuildInfo(); slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		t.Skip("a build with the race detector allocates more; the plain run holds this limit")
+	}
 	const runs = 200
 	var batches [][]byte
 	for i := range int32(runs + 1) {
