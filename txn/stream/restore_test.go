@@ -111,7 +111,7 @@ func TestWarmTakesATaskOverWithinASecond(t *testing.T) {
 				time.Sleep(2 * time.Second)
 			}
 			require.Len(t, second.Status(), 1)
-			c.Inject(fault.Fetch().Delay(300 * time.Millisecond)) // makes a whole restore slow
+			c.Inject(fault.Fetch().Topic("app-counts-changelog").Delay(300 * time.Millisecond)) // makes a whole restore slow
 			p.stop()
 			for p := range int32(2) {
 				c.submit(keyed("in", fmt.Sprint("after", p), "v").To(p))
