@@ -42,6 +42,21 @@ func TestServeSaysHowToConnect(t *testing.T) {
 	again.terminate(t)
 }
 
+// A client in another container has another user, and must read ca.pem.
+func TestServeHidesOnlyItsPrivateKey(t *testing.T) {
+	dir := t.TempDir()
+	startServe(t, "--tls", dir).terminate(t)
+	mode := func(name string) os.FileMode {
+		info, err := os.Stat(filepath.Join(dir, name))
+		require.NoError(t, err)
+		return info.Mode()
+	}
+	for name, want := range map[string]os.FileMode{"ca.pem": 0o644, "tls.crt": 0o644, "tls.key": 0o600} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name+".want"), nil, want)) // the umask applies to both
+		require.Equal(t, mode(name+".want"), mode(name), name)
+	}
+}
+
 func TestServeTakesUsersFromTheEnvironment(t *testing.T) {
 	t.Setenv("OTTLA_SASL", "ann:canary:PLAIN\nbob:b:PLAIN")
 	s := startServe(t)

@@ -130,12 +130,11 @@ func makeCertificates(dir string, hosts []string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	for name, data := range map[string][]byte{"ca.pem": ca.PEM(), "tls.crt": cert, "tls.key": bytes.TrimSuffix(both, cert)} {
-		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
-			return err
-		}
-	}
-	return nil
+	return errors.Join(
+		os.WriteFile(filepath.Join(dir, "tls.key"), bytes.TrimSuffix(both, cert), 0o600),
+		os.WriteFile(filepath.Join(dir, "tls.crt"), cert, 0o644),
+		os.WriteFile(filepath.Join(dir, "ca.pem"), ca.PEM(), 0o644), // clients may run as another user
+	)
 }
 
 // protocol returns the security.protocol that clients need.
