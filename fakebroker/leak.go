@@ -16,6 +16,7 @@ const (
 	leakQuietTime = time.Second // no stack has changed for this long,
 	leakSamples   = 100         // and in this many samples;
 	leakLimit     = time.Minute // or stacks still change after this long
+	leakTick      = 2           // work in no more samples than this is a periodic timer, as an idle broker has
 )
 
 // CheckLeaks fails the test if goroutines are left when the test ends. Use it to find producers, consumers and clients that
@@ -52,13 +53,17 @@ func CheckLeaks(tb TB) {
 type leakDetector struct {
 	began, since time.Time // times of the first sample, and of the last that saw activity
 	all, looks   int       // samples since each of those times
+	working      int       // busy samples in a row
 	last         map[string]string
 }
 
 // leaked takes one sample: the stacks of the remaining goroutines, and whether any goroutine can run. It reports
 // whether they have leaked.
 func (j *leakDetector) leaked(now time.Time, left map[string]string, busy bool) bool {
-	if busy || !maps.Equal(left, j.last) {
+	if j.working++; !busy {
+		j.working = 0
+	}
+	if j.working > leakTick || !busy && !maps.Equal(left, j.last) {
 		j.last, j.since, j.looks = left, now, 0
 	}
 	j.all++
@@ -66,7 +71,7 @@ func (j *leakDetector) leaked(now time.Time, left map[string]string, busy bool) 
 	if now.Sub(j.began) >= leakLimit && j.all >= leakSamples {
 		return true
 	}
-	return now.Sub(j.since) >= leakQuietTime && j.looks >= leakSamples
+	return !busy && now.Sub(j.since) >= leakQuietTime && j.looks >= leakSamples
 }
 
 // activeStates are the states of goroutines that run or wait only for a processor.

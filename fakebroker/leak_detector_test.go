@@ -28,6 +28,8 @@ func TestWhatIsLeftIsForgottenOnceNothingMoves(t *testing.T) {
 		{"the machine was elsewhere: hours are no looks", []look{{time.Hour, 99, "a", false}}, 0},
 		{"it moves now and then", []look{{10 * ms, 90, "a", false}, {10 * ms, 90, "b", false}, {10 * ms, 90, "a", false}, {10 * ms, 200, "ab", false}}, 371},
 		{"what it waits for is at work", []look{{10 * ms, 5000, "a", true}, {10 * ms, 50, "a", false}}, 0},
+		{"a timer wakes it for a moment", []look{{10 * ms, 50, "a", false}, {10 * ms, 2, "b", true}, {10 * ms, 200, "a", false}}, 101},
+		{"it works for longer", []look{{10 * ms, 50, "a", false}, {10 * ms, 3, "a", true}, {10 * ms, 200, "a", false}}, 153},
 		{"it works on and on", []look{{10 * ms, 7000, "a", true}}, 6001},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -42,7 +42,7 @@ func TestCheckLeaksNamesWhatIsLeft(t *testing.T) {
 	leaky.end()
 	require.Contains(t, leaky.failed, "1 goroutine of the test is left")
 	require.Contains(t, leaky.failed, "leaked")
-	require.NotContains(t, leaky.failed, "A broker is among them")
+	require.NotContains(t, leaky.failed, "One belongs to a broker")
 	close(stop)
 
 	early := &recorder{TB: t}
