@@ -136,6 +136,7 @@ func golden(t *testing.T, name, got string) {
 }
 
 func TestNoBrokerEndsWithThreeAndSaysWhatToDo(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()

@@ -150,6 +150,7 @@ func TestDevWithBrokersInOtherProcesses(t *testing.T) {
 }
 
 func TestDevGoesOnWhileItsBrokersAreStopped(t *testing.T) {
+	t.Parallel()
 	d := dev(t, nil, "--brokers", "1", "--topic", "orders", "--token", "secret")
 	console, ok := strings.CutSuffix(d.at["Console"], "/?token=secret")
 	require.True(t, ok, d.summary)

@@ -50,6 +50,7 @@ func sick(t *testing.T, code int, addr string, properties []string, args ...stri
 }
 
 func TestDoctorNamesTheRightProtocol(t *testing.T) {
+	t.Parallel()
 	ca := fakebroker.NewAuthority()
 	trust := filepath.Join(t.TempDir(), "ca.pem")
 	require.NoError(t, os.WriteFile(trust, ca.PEM(), 0o600))
