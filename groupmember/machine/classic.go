@@ -73,6 +73,9 @@ func (c *classic) advance(now time.Time, eff *Effects) {
 		c.heartbeat(now, eff)
 		return
 	}
+	if c.awaitsSecond() && !now.Before(c.leader.secondBy) {
+		c.rejoinReason = "a static member has not rejoined after it was told to revoke partitions"
+	}
 	if c.phase == stable && c.rejoinReason != "" && c.revoking == nil && !c.leaving {
 		c.phase, c.Member.reason = unjoined, c.rejoinReason
 		c.begin(now)
@@ -185,6 +188,9 @@ func (c *classic) due(earliest func(time.Time)) {
 	}
 	if c.phase == assigning {
 		later(c.leader.until)
+	}
+	if c.awaitsSecond() {
+		earliest(c.leader.secondBy)
 	}
 }
 

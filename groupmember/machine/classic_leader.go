@@ -20,6 +20,10 @@ type leadership struct {
 	until   time.Time
 	known   map[string]TopicRacks // the metadata that the assignment was based on
 	racks   bool                  // some member has a rack
+
+	// secondBy is when the leader starts the second rebalance of KIP-429 itself, or zero. A static member that is killed
+	// while it revokes never does: it returns to the stored assignment, and its partitions stay without an owner.
+	secondBy time.Time
 }
 
 // lead parses the members' subscriptions, and requests the metadata of their topics.
@@ -80,6 +84,9 @@ func (c *classic) decide(now time.Time, eff *Effects) {
 		c.retry(now)
 		return
 	}
+	if c.cfg.Assignors[i].Cooperative() && l.takesFromStatic(result) {
+		l.secondBy = now.Add(c.cfg.Session)
+	}
 	var assignments []message.SyncGroupRequestAssignment
 	for i := range l.members {
 		id := l.members[i].MemberID
@@ -92,12 +99,35 @@ func (c *classic) decide(now time.Time, eff *Effects) {
 	c.sync(now, assignments, eff)
 }
 
-// fingerprintPrefix marks the user data that fingerprint returns.
-const fingerprintPrefix = "partitions:"
+// takesFromStatic reports whether a static member has to revoke partitions to reach its assignment.
+func (l *leadership) takesFromStatic(result map[string][]TopicPartition) bool {
+	return slices.ContainsFunc(l.members, func(s Subscription) bool {
+		if s.InstanceID == "" {
+			return false
+		}
+		target := slices.SortedFunc(slices.Values(result[s.MemberID]), ComparePartitions)
+		return len(without(s.Owned, target)) > 0
+	})
+}
+
+// awaitsSecond reports whether this member leads, and the second rebalance of KIP-429 has not begun.
+func (c *classic) awaitsSecond() bool {
+	return c.leader != nil && !c.leader.secondBy.IsZero() && c.phase == stable && c.rejoinReason == ""
+}
+
+const (
+	// fingerprintPrefix marks the user data that fingerprint returns.
+	fingerprintPrefix = "partitions:"
+	// secondDue is the fingerprint while secondBy is set, which a restart of the leader would forget.
+	secondDue = fingerprintPrefix + "second rebalance"
+)
 
 // fingerprint returns a hash of the partition counts of all topics. A static leader stores it in the user data of its own
 // assignment. After a restart it gets that back, but not the other members' assignments (KIP-814).
 func (l *leadership) fingerprint() []byte {
+	if !l.secondBy.IsZero() {
+		return []byte(secondDue)
+	}
 	sum := fnv.New64a()
 	for _, name := range slices.Sorted(maps.Keys(l.known)) {
 		fmt.Fprintf(sum, "%s %d\n", name, len(l.known[name].Racks))

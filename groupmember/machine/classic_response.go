@@ -107,6 +107,9 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 	if c.leader != nil && c.leader.missed(userData) {
 		c.rejoinReason = "topics or partitions changed while the leader was away"
 	}
+	if string(userData) == secondDue && (c.leader == nil || c.leader.skip) { // before 3.2 a leader returns as a follower
+		c.rejoinReason = "the leader restarted between two cooperative rebalances"
+	}
 }
 
 // onHeartbeatResponse handles a Heartbeat response.
