@@ -64,6 +64,7 @@ func TestConversations(t *testing.T) {
 					body = strings.Replace(strings.TrimSuffix("{"+strings.TrimPrefix(body, "{"), "}")+`,"schema":`+string(text)+"}", "{,", "{", 1)
 				}
 				status, answer := call(r, words[0], words[1], body)
+				answer = strings.ReplaceAll(answer, "\ufffd", `\ufffd`) // Go 1.27 does not escape it
 				fmt.Fprintf(&out, "%d %s\n", status, clock.ReplaceAllString(answer, ""))
 				if i < len(lines) && (lines[i] == "" || lines[i][0] < '0' || lines[i][0] > '9') {
 					i-- // the file has no response yet

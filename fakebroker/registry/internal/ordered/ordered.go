@@ -92,8 +92,10 @@ func parse(text string, l limits) (*Value, error) {
 		return v, nil
 	}
 	offset := int(p.d.InputOffset())
-	if e := (*json.SyntaxError)(nil); errors.As(err, &e) {
-		offset = int(e.Offset) - 1
+	// The offset in an error of Token leaves out delimiters before Go 1.27. That of Unmarshal is right.
+	var e *json.SyntaxError
+	if errors.As(err, &e) && errors.As(json.Unmarshal([]byte(text), new(json.RawMessage)), &e) {
+		offset, err = int(e.Offset)-1, e
 	}
 	problem := err.Error()
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || problem == "unexpected end of JSON input" { // Go 1.27 reports the end with this text
