@@ -75,7 +75,9 @@ func parseRecordJSON(object []byte) (in recordJSON, err error) {
 		name := strings.NewReplacer("bytesJSON.", "").Replace(wrong.Field)
 		return in, fmt.Errorf("%q cannot be this %s: expected %s", name, wrong.Value, expectedType(name))
 	}
-	switch {
+	switch name := in.wrongNumber(); {
+	case name != "":
+		return in, fmt.Errorf("%q cannot be this value: expected %s", name, expectedType(name))
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return in, errors.New("this line ends inside a JSON record: expected one record per line")
 	case errors.As(err, new(base64.CorruptInputError)):

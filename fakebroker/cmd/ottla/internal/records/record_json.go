@@ -2,7 +2,7 @@ package records
 
 import (
 	"encoding/json"
-	"reflect"
+	"math"
 	"strings"
 	"unicode/utf8"
 
@@ -32,14 +32,26 @@ type recordJSON struct {
 // wholeNumber may also be in quotes, or end with ".0", as programs that know only floats write it.
 type wholeNumber int64
 
+// notWhole stands for any other JSON. An error of UnmarshalJSON would not get the field's name since Go 1.27.
+const notWhole wholeNumber = math.MinInt64
+
 // UnmarshalJSON implements json.Unmarshaler.
 func (w *wholeNumber) UnmarshalJSON(data []byte) error {
 	n, err := when.Int(strings.TrimSuffix(strings.Trim(string(data), `"`), ".0"), 64)
-	if err != nil {
-		return &json.UnmarshalTypeError{Value: "value", Type: reflect.TypeFor[int64]()}
+	if *w = wholeNumber(n); err != nil {
+		*w = notWhole
 	}
-	*w = wholeNumber(n)
 	return nil
+}
+
+// wrongNumber returns the name of a field that is notWhole, or "".
+func (r *recordJSON) wrongNumber() string {
+	for i, w := range [...]*wholeNumber{r.Partition, r.Offset, r.Timestamp} {
+		if w != nil && *w == notWhole {
+			return [...]string{"partition", "offset", "timestamp"}[i]
+		}
+	}
+	return ""
 }
 
 type headerJSON struct {
