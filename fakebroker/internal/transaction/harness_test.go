@@ -31,6 +31,7 @@ type bench struct {
 	refuse  errcode.Code                // for the next append
 	wait    time.Duration               // Options.ConcurrentWait
 	waits   map[coordinator.Ticket]bool // requests that it keeps
+	again   []any                       // requests that have waited, and then needed a producer id
 	printf  func(format string, args ...any)
 }
 
@@ -162,6 +163,11 @@ func (b *bench) run(f func(out *coordinator.Result)) {
 	if len(more.Records)+len(more.Replies)+len(more.Written)+len(more.Committed) > 0 {
 		b.run(func(out *coordinator.Result) { *out = more })
 	}
+	for len(b.again) > 0 {
+		body := b.again[0]
+		b.again = b.again[1:]
+		b.submit(body)
+	}
 }
 
 func (b *bench) reply(r coordinator.Reply) {
@@ -170,7 +176,11 @@ func (b *bench) reply(r coordinator.Reply) {
 	if b.waits[r.Ticket] {
 		delete(b.waits, r.Ticket)
 		b.printf("%d:", r.Ticket)
-		b.printReply(r)
+		if need, ok := r.Response.(NeedsProducerID); ok {
+			b.again = append(b.again, need.With(b.producerID()))
+		} else {
+			b.printReply(r)
+		}
 		return
 	}
 	b.got[r.Ticket] = r
