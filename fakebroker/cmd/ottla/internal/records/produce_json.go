@@ -71,6 +71,9 @@ func parseRecordJSON(object []byte) (in recordJSON, err error) {
 	d := json.NewDecoder(bytes.NewReader(object))
 	d.DisallowUnknownFields() // a misspelt "value" would become a tombstone
 	err = d.Decode(&in)
+	if corrupt, ok := errors.AsType[base64.CorruptInputError](err); ok { // Go 1.27 wraps it in an UnmarshalTypeError
+		return in, fmt.Errorf("key_base64 or value_base64: %w", corrupt)
+	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		name := strings.NewReplacer("bytesJSON.", "").Replace(wrong.Field)
 		return in, fmt.Errorf("%q cannot be this %s: expected %s", name, wrong.Value, expectedType(name))
@@ -80,8 +83,6 @@ func parseRecordJSON(object []byte) (in recordJSON, err error) {
 		return in, fmt.Errorf("%q cannot be this value: expected %s", name, expectedType(name))
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return in, errors.New("this line ends inside a JSON record: expected one record per line")
-	case errors.As(err, new(base64.CorruptInputError)):
-		return in, fmt.Errorf("key_base64 or value_base64: %w", err)
 	case err != nil && strings.Contains(err.Error(), "unknown field"):
 		return in, fmt.Errorf("%s: a record has key, value, headers, timestamp and partition. "+
 			"To write each line as a value, leave out --input", strings.TrimPrefix(err.Error(), "json: "))
