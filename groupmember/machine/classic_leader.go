@@ -102,11 +102,7 @@ func (c *classic) decide(now time.Time, eff *Effects) {
 // takesFromStatic reports whether a static member has to revoke partitions to reach its assignment.
 func (l *leadership) takesFromStatic(result map[string][]TopicPartition) bool {
 	return slices.ContainsFunc(l.members, func(s Subscription) bool {
-		if s.InstanceID == "" {
-			return false
-		}
-		target := slices.SortedFunc(slices.Values(result[s.MemberID]), ComparePartitions)
-		return len(without(s.Owned, target)) > 0
+		return s.InstanceID != "" && len(without(s.Owned, sorted(result[s.MemberID]))) > 0
 	})
 }
 
