@@ -74,9 +74,11 @@ func (c *Consumer) Assign(list ...Assignment) error {
 			return fmt.Errorf("consumer: %w", &client.FieldError{Key: "Assigned", Value: a.String(), Reason: err.Error()})
 		}
 	}
-	gone := slices.DeleteFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool {
-		return slices.ContainsFunc(list, func(a Assignment) bool { return a.TopicPartition == tp })
-	})
+	stay := make(map[TopicPartition]bool, len(list))
+	for _, a := range list {
+		stay[a.TopicPartition] = true
+	}
+	gone := slices.DeleteFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return stay[tp] })
 	if err := c.Remove(gone...); err != nil {
 		return err
 	}

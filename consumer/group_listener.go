@@ -142,11 +142,13 @@ func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 func (g *group) releaseClaims(claims []*claim, cause error) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(g.drainCtx, g.cfg.drain())
+	next := 0 // each check begins at the claim that was in use last time, and not at those that have drained
 	g.waitUntil(ctx, func() bool {
-		for _, c := range claims {
-			if c.alive() && c.inUse() {
+		for range claims {
+			if c := claims[next]; c.alive() && c.inUse() {
 				return false
 			}
+			next = (next + 1) % len(claims)
 		}
 		return true
 	})

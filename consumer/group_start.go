@@ -43,12 +43,19 @@ func (g *group) startClaims(claims []*claim) {
 func (g *group) tryResolve(claims []*claim) (err error, stopped bool) {
 	ctx, cancel := context.WithCancel(g.ctx)
 	defer cancel()
+	rest := claims // protected by g.mu; a claim never starts again, so each is passed only once
+	cancelIfNoneStarts := func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		for len(rest) > 0 && rest[0].state.State() != machine.ClaimStarting {
+			rest = rest[1:]
+		}
+		if len(rest) == 0 {
+			cancel()
+		}
+	}
 	for _, c := range claims {
-		defer context.AfterFunc(c.ending, func() {
-			if len(g.starting(claims)) == 0 {
-				cancel()
-			}
-		})()
+		defer context.AfterFunc(c.ending, cancelIfNoneStarts)()
 	}
 	err = g.resolve(ctx, claims)
 	return err, ctx.Err() != nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -249,13 +250,11 @@ func (c *Consumer) queryLeader(ctx context.Context, level IsolationLevel, broker
 }
 
 func topicsOf(timestamps map[TopicPartition]int64) []string {
-	var names []string
+	names := map[string]bool{}
 	for tp := range timestamps {
-		if !slices.Contains(names, tp.Topic) {
-			names = append(names, tp.Topic)
-		}
+		names[tp.Topic] = true
 	}
-	return names
+	return slices.Sorted(maps.Keys(names))
 }
 
 // collect sorts the partitions of a response into found and again (retriable). It returns the first non-retriable

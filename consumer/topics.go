@@ -66,8 +66,10 @@ func follow(c *Consumer) *follower {
 func (f *follower) set(names []string, late bool) {
 	var add, remove []string
 	var gone []TopicPartition
+	stay := make(map[string]bool, len(names))
 	f.mu.Lock()
 	for _, name := range names {
+		stay[name] = true
 		if f.topics[name] == nil {
 			f.topics[name] = &followed{late: late, before: f.deleted[name]}
 			delete(f.deleted, name)
@@ -75,7 +77,7 @@ func (f *follower) set(names []string, late bool) {
 		}
 	}
 	for name, t := range f.topics {
-		if !slices.Contains(names, name) {
+		if !stay[name] {
 			if len(f.deleted) >= maxDeleted {
 				clear(f.deleted)
 			}

@@ -14,7 +14,7 @@ func (f *Fetcher) add(now time.Time, ev Added, eff *Effects) {
 	p := newPartition(ev.TopicPartition)
 	p.endAt = now // the first fetch will report the end offset
 	p.paused, p.topicID = ev.Paused, ev.TopicID
-	f.parts = append(f.parts, p)
+	f.parts.add(p)
 	f.byName[ev.TopicPartition] = p
 	if f.topics[ev.Topic]++; f.topics[ev.Topic] == 1 {
 		eff.Track = append(eff.Track, ev.Topic)
@@ -53,12 +53,7 @@ func (f *Fetcher) remove(tp TopicPartition, eff *Effects) {
 	}
 	p.void(eff)
 	delete(f.byName, tp)
-	for i := range f.parts {
-		if f.parts[i] == p {
-			f.parts = append(f.parts[:i:i], f.parts[i+1:]...)
-			break
-		}
-	}
+	f.parts.remove(p)
 	if f.topics[tp.Topic]--; f.topics[tp.Topic] == 0 {
 		delete(f.topics, tp.Topic)
 		eff.Untrack = append(eff.Untrack, tp.Topic)
@@ -140,10 +135,10 @@ func (f *Fetcher) close(eff *Effects) {
 			eff.Fetches = append(eff.Fetches, &Fetch{Broker: b.id, SessionID: b.session.id, Epoch: epochFinal, ByID: true, Final: true})
 		}
 	}
-	for _, p := range f.parts {
+	for p := range f.parts.all {
 		p.void(eff)
 	}
-	for _, p := range f.parts {
+	for p := range f.parts.all {
 		if f.topics[p.Topic] > 0 {
 			delete(f.topics, p.Topic)
 			eff.Untrack = append(eff.Untrack, p.Topic)

@@ -83,7 +83,7 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 
 // failingAt returns the failing partitions that the fetch in flight to b retries, or nil.
 func (f *Fetcher) failingAt(b *broker) (set map[*partition]bool) {
-	for _, p := range f.parts {
+	for p := range f.parts.all {
 		if p.failing.IsZero() || p.state != fetching || p.lastFetch != b.id {
 			continue
 		}
@@ -125,7 +125,7 @@ func (f *Fetcher) fetchFailed(now time.Time, ev FetchFailed, eff *Effects) {
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeRetrying, Broker: b.id, Old: Position{-1, -1}, New: Position{-1, -1},
 		Reason: "no answer to a fetch", Err: ev.Err})
 	f.failing(now, b, ev.Err)
-	for _, p := range f.parts {
+	for p := range f.parts.all {
 		if p.preferred == b.id {
 			f.avoidReplica(p, now, eff)
 		}
@@ -134,7 +134,7 @@ func (f *Fetcher) fetchFailed(now time.Time, ev FetchFailed, eff *Effects) {
 
 // failing records a failed attempt for each partition that was last fetched from b.
 func (f *Fetcher) failing(now time.Time, b *broker, err error) {
-	for _, p := range f.parts {
+	for p := range f.parts.all {
 		if p.lastFetch == b.id && p.state == fetching {
 			if p.failing.IsZero() {
 				p.failing = now

@@ -193,7 +193,7 @@ type Fetcher struct {
 	cfg     Config
 	backoff machine.Backoff
 	rand    machine.Rand
-	parts   []*partition // in order of addition
+	parts   partitionList
 	byName  map[TopicPartition]*partition
 	topics  map[string]int // number of partitions read of each topic
 	brokers []*broker      // by id

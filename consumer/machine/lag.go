@@ -35,7 +35,7 @@ func (p *partition) confirmedAt() time.Time {
 // planEnds requests the end offsets that no fetch has refreshed for endAge.
 func (f *Fetcher) planEnds(now time.Time, eff *Effects) {
 	var lookups []*Lookup
-	for _, p := range f.parts {
+	for p := range f.parts.all {
 		due := f.endDue(p)
 		if due.IsZero() || now.Before(due) {
 			continue

@@ -38,6 +38,7 @@ func (s state) String() string {
 // partition is the fetcher's state of one partition.
 type partition struct {
 	TopicPartition
+	slot    int       // its index in partitionList
 	topicID wire.UUID // zero until metadata has it; a later change is reported
 	state   state
 	paused  bool
@@ -107,6 +108,7 @@ func (p *partition) renew(id wire.UUID) {
 	old := *p
 	*p = *newPartition(p.TopicPartition)
 	p.topicID, p.paused, p.started, p.generation = id, old.paused, old.started, old.generation
+	p.slot = old.slot
 	p.bufferedBytes, p.bufferedChunks, p.endAt = old.bufferedBytes, old.bufferedChunks, old.endAt
 }
 

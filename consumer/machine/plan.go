@@ -43,7 +43,7 @@ func (r *round) leaveOut(p *partition) {
 
 // plan looks at every partition and makes the requests that can be sent now.
 func (f *Fetcher) plan(now time.Time, eff *Effects) {
-	for _, p := range f.parts {
+	for p := range f.parts.all {
 		if due := f.reportAt(p); !due.IsZero() && !now.Before(due) {
 			f.report(p, now, p.lastFetch, eff)
 		}
@@ -67,7 +67,7 @@ func (f *Fetcher) plan(now time.Time, eff *Effects) {
 		return r
 	}
 	placing := false
-	for _, p := range f.parts {
+	for p := range f.parts.all {
 		if !f.planPartition(p, now, at, eff) && now.Sub(p.failing) < placeWait {
 			placing = true
 		}
@@ -218,7 +218,7 @@ func (f *Fetcher) Deadline() time.Time {
 	if f.closed {
 		return first
 	}
-	for _, p := range f.parts {
+	for p := range f.parts.all {
 		if p.state != halted && !p.busy {
 			sooner(p.retryAt)
 		}

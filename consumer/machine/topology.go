@@ -11,7 +11,7 @@ import (
 func (f *Fetcher) topology(v View, eff *Effects) {
 	first := f.view == nil
 	f.view = v
-	for _, p := range f.parts {
+	for p := range f.parts.all {
 		if first {
 			p.clearFailures()
 		}

@@ -20,8 +20,9 @@ type Cell struct {
 	end    atomic.Pointer[End]       // where the current loop stops, or nil; see Reader.Until
 
 	// These are protected by Driver.mu.
-	pending int   // deliveries of this generation that are queued or being read
-	err     error // why it is halted
+	items   []*item // its part of Driver.queue, in order
+	pending int     // deliveries of this generation that are queued or being read
+	err     error   // why it is halted
 }
 
 func newCell(tp machine.TopicPartition) *Cell {

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,20 +44,21 @@ type Driver struct {
 	pool     *pool          // recycled response buffers; nil without Options.Reuse
 	group    sync.WaitGroup // the planning goroutine, and one for each fetch that waits for memory
 
-	wake  chan struct{} // capacity 1: wakes the planning goroutine
-	ready chan struct{} // capacity 1: wakes the reader
+	wake    chan struct{} // capacity 1: wakes the planning goroutine
+	changed chan struct{} // capacity 1: like wake, for changes of single partitions; see restPerPartition
+	ready   chan struct{} // capacity 1: wakes the reader
 
 	mu      sync.Mutex // held for steps of the machine and short updates, never while waiting
 	machine *machine.Fetcher
 	cells   map[machine.TopicPartition]*Cell
 	ends    map[machine.TopicPartition]End  // see Reader.Until; nil: read for ever
 	gone    map[machine.TopicPartition]bool // partitions in ends that were removed since
-	queue   []item                          // for the reader, in order
+	queue   queue
 	todo    machine.Effects
 	closed  bool
 
-	starving int     // fetches that wait for memory
-	evicted  []*Cell // partitions evicted at their end offset; see resumeEvicted
+	starving int            // fetches that wait for memory
+	evicted  map[*Cell]bool // partitions evicted at their end offset; see resumeEvicted
 
 	reports       []error     // errors of the whole consumer, for the reader; at most maxReports
 	reported      atomic.Bool // reports or final is not empty
@@ -67,25 +69,13 @@ type Driver struct {
 // maxReports limits Driver.reports, in case the application does not read.
 const maxReports = 64
 
-// item is an entry of the reader's queue: a new delivery, or a partly read chunk that was put back.
-type item struct {
-	cell *Cell
-	machine.Delivery
-	reading *Reading
-}
-
-// due reports whether the reader may take the item now.
-func (it item) due() bool {
-	return it.Moved != nil || !it.cell.paused() && (it.Chunk == nil || !it.cell.atEnd())
-}
-
 // New starts a driver: one goroutine, which Close ends.
 func New(o Options) *Driver {
 	ctx, cancel := context.WithCancel(context.Background())
 	d := &Driver{
 		opts: o, cl: o.Client, budget: seam.BudgetOf(o.Client).ForFetching(), ctx: ctx, cancel: cancel,
-		wake: make(chan struct{}, 1), ready: make(chan struct{}, 1),
-		machine: machine.New(o.Machine), cells: map[machine.TopicPartition]*Cell{},
+		wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), ready: make(chan struct{}, 1),
+		machine: machine.New(o.Machine), cells: map[machine.TopicPartition]*Cell{}, evicted: map[*Cell]bool{},
 	}
 	d.prefetch.limit = 2 * int64(max(o.Machine.MaxBytes, o.Machine.MaxPartitionBytes))
 	if o.Reuse {
@@ -108,7 +98,7 @@ func (d *Driver) Step(ev machine.Event) {
 	wake, ready := d.step(ev)
 	d.mu.Unlock()
 	if wake {
-		signal(d.wake)
+		signal(d.wakerFor(ev))
 	}
 	if ready {
 		signal(d.ready)
@@ -135,8 +125,9 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 			c.setPaused(true)
 		}
 	case machine.Resumed:
-		if c := d.cells[ev.TopicPartition]; c != nil {
+		if c := d.cells[ev.TopicPartition]; c != nil && c.paused() {
 			c.setPaused(false)
+			d.queue.resumed()
 			ready = true // its buffered records may be delivered again
 		}
 	case machine.TopologyChanged:
@@ -156,8 +147,8 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 	for _, del := range eff.Deliver {
 		ready = d.deliver(del) || ready
 	}
-	if d.starving > 0 && (len(eff.Deliver) > 0 || pausedEvent(ev)) {
-		d.evict(false)
+	if d.starving > 0 {
+		d.evictAfter(ev)
 	}
 	if gone, ok := ev.(machine.Removed); ok && d.cells[gone.TopicPartition] != nil {
 		if d.ends != nil {
@@ -167,11 +158,6 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 		delete(d.cells, gone.TopicPartition)
 	}
 	return d.queueEffects(&eff) || d.mayUnpark(), ready
-}
-
-func pausedEvent(ev machine.Event) bool {
-	_, ok := ev.(machine.Paused)
-	return ok
 }
 
 // queueEffects queues requests and notices for the driver's goroutine, and reports whether that has work.
@@ -193,13 +179,23 @@ func (d *Driver) void(list []machine.Voided) {
 	for _, v := range list {
 		if c := d.cells[v.TopicPartition]; c != nil {
 			c.void(v.Generation)
+			d.dropItems(c, func(it *item) bool { return c.stale(it.Generation) })
 		}
 	}
-	d.keepItems(func(it item) bool { return !it.cell.stale(it.Generation) })
+}
+
+// dropItems drops a partition's queued items for which goes returns true.
+func (d *Driver) dropItems(c *Cell, goes func(*item) bool) {
+	for _, it := range slices.Backward(c.items) { // a removal moves only the later ones
+		if goes(it) {
+			d.queue.remove(it)
+			d.drop(it)
+		}
+	}
 }
 
 // drop releases the memory of a delivery that will not be read.
-func (d *Driver) drop(it item) {
+func (d *Driver) drop(it *item) {
 	if it.reading != nil {
 		d.Charge(-it.reading.plain) // its decompressed open batch
 		it.reading.plain = 0
@@ -233,46 +229,8 @@ func (d *Driver) deliver(del machine.Delivery) (ready bool) {
 		del.Chunk.Owner.(*charge).use()
 	}
 	c.pending++
-	d.queue = append(d.queue, item{cell: c, Delivery: del})
+	d.queue.pushBack(&item{cell: c, Delivery: del})
 	return true
-}
-
-// run is the driver's goroutine. It plans after each change and at each deadline, and carries out the effects,
-// including the calls of Options.Notice.
-func (d *Driver) run() {
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
-	for {
-		d.mu.Lock()
-		if d.closed {
-			d.mu.Unlock()
-			return
-		}
-		d.todo.Wake = false
-		d.resumeEvicted()
-		d.step(machine.Woke{})
-		todo := d.todo
-		d.todo = machine.Effects{Wake: todo.Wake}
-		todo.Fetches = d.admit(todo.Fetches)
-		due := d.machine.Deadline()
-		ready := len(d.queue) > 0
-		d.mu.Unlock()
-		if ready {
-			signal(d.ready)
-		}
-		d.carryOut(&todo)
-		wait := time.Hour
-		if !due.IsZero() {
-			wait = max(time.Until(due), 0)
-		}
-		timer.Reset(wait)
-		select {
-		case <-d.ctx.Done():
-			return
-		case <-d.wake:
-		case <-timer.C:
-		}
-	}
 }
 
 // Close stops the driver. It closes the fetch sessions without waiting, and drops responses that arrive later. It
@@ -284,9 +242,9 @@ func (d *Driver) Close(ctx context.Context) error {
 		d.closed = true
 		todo := d.todo
 		d.todo = machine.Effects{}
-		topics := d.queue
-		d.queue = nil
-		for _, it := range topics {
+		for !d.queue.empty() {
+			it := d.queue.head
+			d.queue.remove(it)
 			d.drop(it)
 		}
 		d.mu.Unlock()
@@ -332,7 +290,7 @@ func (d *Driver) Notify(n machine.Notice) {
 	}
 	d.todo.Notices = append(d.todo.Notices, n)
 	d.mu.Unlock()
-	signal(d.wake)
+	signal(d.changed)
 }
 
 // report pops the next error that Report has queued. The final error comes last.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -149,7 +148,7 @@ func (r *Reader) ended() bool {
 	if d.starving > 0 {
 		d.evict(false)
 	}
-	return reached && !slices.ContainsFunc(d.queue, item.due) // a partition may have just queued its halt error
+	return reached && d.queue.firstDue() == nil // a partition may have just queued its halt error
 }
 
 // Rest waits until something has been fetched, for at most limit. The caller has the reader.
@@ -159,7 +158,7 @@ func (r *Reader) Rest(ctx context.Context, limit time.Duration) {
 	defer timer.Stop()
 	for {
 		d.mu.Lock()
-		fetched := slices.ContainsFunc(d.queue, func(it item) bool { return !it.cell.paused() })
+		fetched := len(d.queue.cells(func(c *Cell) bool { return !c.paused() })) > 0
 		d.mu.Unlock()
 		if fetched || d.reported.Load() {
 			return

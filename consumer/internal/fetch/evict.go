@@ -1,11 +1,11 @@
 package fetch
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 // starvedAfter is how long a fetch waits for memory before partly read chunks are evicted too.
@@ -58,26 +58,31 @@ func (d *Driver) evict(begun bool) {
 	d.evictCells(func(c *Cell) bool { return c.paused() || c.atEnd() }, begun)
 }
 
-func (d *Driver) evictCells(which func(*Cell) bool, begun bool) {
-	var cells []*Cell // collect them first, because evicting changes the queue
-	for _, it := range d.queue {
-		if which(it.cell) && !slices.Contains(cells, it.cell) {
-			cells = append(cells, it.cell)
+// evictAfter evicts what an event has made evictable, while a fetch waits for memory. d.mu is held.
+func (d *Driver) evictAfter(ev machine.Event) {
+	switch ev := ev.(type) {
+	case machine.FetchReceived:
+		d.evict(false)
+	case machine.Paused:
+		if c := d.cells[ev.TopicPartition]; c != nil {
+			d.evictCell(c, false)
 		}
 	}
-	for _, c := range cells {
+}
+
+func (d *Driver) evictCells(which func(*Cell) bool, begun bool) {
+	for _, c := range d.queue.cells(which) {
 		d.evictCell(c, begun)
 	}
 }
 
 func (d *Driver) evictCell(c *Cell, begun bool) {
-	goes := func(it item) bool { return it.cell == c && (begun || it.reading == nil) }
+	goes := func(it *item) bool { return begun || it.reading == nil }
 	var first *item
 	bytes, chunks := 0, 0
-	for i := range d.queue {
-		it := &d.queue[i]
+	for _, it := range c.items {
 		switch {
-		case !goes(*it):
+		case !goes(it):
 			continue
 		case it.Chunk == nil:
 			return // an error or a new position is queued, and must keep its place
@@ -95,9 +100,9 @@ func (d *Driver) evictCell(c *Cell, begun bool) {
 		from = machine.Position{Offset: g.From, Epoch: -1} // the cell may have the epoch of the next batch already
 	}
 	if first.Chunk.TopicID == d.machine.Of(c.TopicPartition).TopicID && d.machine.Rewind(c.TopicPartition, first.Generation, from, bytes, chunks) {
-		d.keepItems(func(it item) bool { return !goes(it) })
-		if !c.paused() && !slices.Contains(d.evicted, c) { // at its end offset: pause it, or it is fetched and evicted in a loop
-			d.evicted = append(d.evicted, c)
+		d.dropItems(c, goes)
+		if !c.paused() && !d.evicted[c] { // at its end offset: pause it, or it is fetched and evicted in a loop
+			d.evicted[c] = true
 			d.machine.Step(time.Now(), machine.Paused{TopicPartition: c.TopicPartition})
 		}
 	}
@@ -105,7 +110,7 @@ func (d *Driver) evictCell(c *Cell, begun bool) {
 
 // resumeEvicted resumes partitions that were evicted at their end offset, once that end no longer applies. d.mu is held.
 func (d *Driver) resumeEvicted() {
-	d.evicted = slices.DeleteFunc(d.evicted, func(c *Cell) bool {
+	maps.DeleteFunc(d.evicted, func(c *Cell, _ bool) bool {
 		current := d.cells[c.TopicPartition] == c
 		if current && !c.paused() {
 			ev := machine.Event(machine.Resumed{TopicPartition: c.TopicPartition})
@@ -118,30 +123,20 @@ func (d *Driver) resumeEvicted() {
 	})
 }
 
-// keepItems drops the queued items for which keep returns false.
-func (d *Driver) keepItems(keep func(item) bool) {
-	kept := d.queue[:0]
-	for _, it := range d.queue {
-		if keep(it) {
-			kept = append(kept, it)
-		} else {
-			d.drop(it)
-		}
-	}
-	clear(d.queue[len(kept):])
-	d.queue = kept
-}
-
-// dropOlderTopics drops a deleted topic's chunks from the first n queued items. A move to the new topic can overtake
+// dropOlderTopics drops a deleted topic's chunks that are queued before a move to the new topic. The move can overtake
 // them while the partition is paused or at its end offset. Their offsets would then count as the new topic's. d.mu is
 // held.
-func (d *Driver) dropOlderTopics(c *Cell, id wire.UUID, n int) {
-	d.keepItems(func(it item) bool {
-		if n--; n < 0 || it.cell != c || it.Chunk == nil || it.Chunk.TopicID == id {
-			return true
+func (d *Driver) dropOlderTopics(move *item) {
+	c := move.cell
+	before := slices.Clone(c.items[:slices.Index(c.items, move)])
+	for _, it := range before {
+		if it.Chunk == nil || it.Chunk.TopicID == move.TopicID {
+			continue
 		}
-		d.machine.Step(time.Now(), machine.Drained{TopicPartition: c.TopicPartition, Generation: it.Generation, Bytes: len(it.Chunk.Records)})
+		drained := machine.Drained{TopicPartition: c.TopicPartition, Generation: it.Generation, Bytes: len(it.Chunk.Records)}
+		d.machine.Step(time.Now(), drained)
 		signal(d.wake)
-		return false
-	})
+		d.queue.remove(it)
+		d.drop(it)
+	}
 }

@@ -88,7 +88,7 @@ func (r *rig) respond(codec compress.Codec, n int, partitions ...int32) {
 
 // queued lists the partitions of what waits for the reader.
 func (r *rig) queued() (out []int32) {
-	for _, it := range r.queue {
+	for it := r.queue.head; it != nil; it = it.next {
 		out = append(out, it.cell.Partition)
 	}
 	return out
@@ -114,7 +114,7 @@ func TestEvictionDropsWhatPausedPartitionsHold(t *testing.T) {
 	r.Step(machine.Resumed{TopicPartition: at(1)})
 	r.respond(compress.None, 3, 0, 1)
 	require.Equal(t, []int32{2, 2, 0, 1}, r.queued())
-	require.Zero(t, r.queue[2].Chunk.From.Offset)
+	require.Zero(t, r.cells[at(0)].items[0].Chunk.From.Offset)
 }
 
 func TestEvictionKeepsWhatIsHalfReadAndTheOrderOfErrors(t *testing.T) {

@@ -1,7 +1,6 @@
 package fetch
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -39,7 +38,7 @@ func (d *Driver) SetBusy(busy bool) {
 
 // applicationIdle reports whether the application has run out of records. d.mu is held.
 func (d *Driver) applicationIdle() bool {
-	return !d.prefetch.busy.Load() && !slices.ContainsFunc(d.queue, item.due) && !d.allAtEnd()
+	return !d.prefetch.busy.Load() && d.queue.firstDue() == nil && !d.allAtEnd()
 }
 
 // mayUnpark reports whether a parked fetch may be sent now. d.mu is held.

@@ -339,12 +339,13 @@ func (r *Reader) giveBack() {
 	d := r.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.closed {
+	back := &item{cell: g.Cell, reading: g, Delivery: machine.Delivery{TopicPartition: g.Cell.TopicPartition,
+		Generation: uint32(g.expect >> 1), Chunk: g.Chunk}}
+	if d.closed || g.Void() {
+		d.drop(back)
 		return
 	}
-	back := item{cell: g.Cell, reading: g, Delivery: machine.Delivery{TopicPartition: g.Cell.TopicPartition,
-		Generation: uint32(g.expect >> 1), Chunk: g.Chunk}}
-	d.queue = append([]item{back}, d.queue...)
+	d.queue.pushFront(back)
 }
 
 // take pops the first item of the queue that is due. It returns false if there is none.
@@ -352,29 +353,25 @@ func (r *Reader) take() bool {
 	d := r.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for i, it := range d.queue {
-		if !it.due() {
-			continue
-		}
-		copy(d.queue[i:], d.queue[i+1:])
-		d.queue[len(d.queue)-1] = item{}
-		d.queue = d.queue[:len(d.queue)-1]
-		switch {
-		case it.reading != nil:
-			r.cur = it.reading
-		case it.Chunk != nil:
-			r.cur = &Reading{Cell: it.cell, Chunk: it.Chunk, From: it.Chunk.From.Offset, expect: live(it.Generation), cursor: newCursor(it.Chunk, &d.opts)}
-		case it.Failure != nil:
-			it.cell.leave(it.Generation)
-			r.failed = &Failed{it.TopicPartition, *it.Failure}
-		case it.Moved != nil:
-			it.cell.leave(it.Generation)
-			d.dropOlderTopics(it.cell, it.TopicID, i)
-			it.cell.move(*it.Moved, it.TopicID)
-		}
-		return true
+	it := d.queue.firstDue()
+	switch {
+	case it == nil:
+		return false
+	case it.reading != nil:
+		r.cur = it.reading
+	case it.Chunk != nil:
+		r.cur = &Reading{Cell: it.cell, Chunk: it.Chunk, From: it.Chunk.From.Offset, expect: live(it.Generation),
+			cursor: newCursor(it.Chunk, &d.opts)}
+	case it.Failure != nil:
+		it.cell.leave(it.Generation)
+		r.failed = &Failed{it.TopicPartition, *it.Failure}
+	case it.Moved != nil:
+		it.cell.leave(it.Generation)
+		d.dropOlderTopics(it)
+		it.cell.move(*it.Moved, it.TopicID)
 	}
-	return false
+	d.queue.remove(it)
+	return true
 }
 
 // Broken reports that a batch from TakeAll has turned out to be corrupt, from the given offset on.

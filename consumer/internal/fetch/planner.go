@@ -1,0 +1,92 @@
+package fetch
+
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// Planning visits all partitions. A plan after each Add, Seek or Resume would make changing them one by one quadratic.
+// So with many partitions, the next plan for such changes waits restPerPartition for each. Responses never wait.
+const (
+	manyPartitions   = 256
+	restPerPartition = time.Microsecond
+)
+
+// run is the driver's goroutine. It plans after each change and at each deadline, and carries out the effects,
+// including the calls of Options.Notice.
+func (d *Driver) run() {
+	timer := time.NewTimer(time.Hour)
+	defer timer.Stop()
+	for {
+		due, partitions := d.plan()
+		rested := time.Now()
+		if partitions >= manyPartitions {
+			rested = rested.Add(time.Duration(partitions) * restPerPartition)
+		}
+		if !d.await(timer, due, rested) {
+			return
+		}
+	}
+}
+
+// plan steps the machine and carries out all queued effects. It returns the next deadline, and the number of partitions.
+func (d *Driver) plan() (due time.Time, partitions int) {
+	d.mu.Lock()
+	if d.closed {
+		d.mu.Unlock()
+		return due, 0
+	}
+	d.todo.Wake = false
+	d.resumeEvicted()
+	d.step(machine.Woke{})
+	todo := d.todo
+	d.todo = machine.Effects{Wake: todo.Wake}
+	todo.Fetches = d.admit(todo.Fetches)
+	due, partitions = d.machine.Deadline(), len(d.cells)
+	ready := !d.queue.empty()
+	d.mu.Unlock()
+	if ready {
+		signal(d.ready)
+	}
+	d.carryOut(&todo)
+	return due, partitions
+}
+
+// await waits for a reason to plan. A signal on d.changed counts from rested on. It returns false after Close.
+func (d *Driver) await(timer *time.Timer, due, rested time.Time) bool {
+	wait := time.Hour
+	if !due.IsZero() {
+		wait = max(time.Until(due), 0)
+	}
+	timer.Reset(wait)
+	changed := d.changed
+	for {
+		select {
+		case <-d.ctx.Done():
+			return false
+		case <-d.wake:
+			return true
+		case <-timer.C:
+			return true
+		case <-changed:
+		}
+		rest := time.Until(rested)
+		if rest <= 0 {
+			return true
+		}
+		changed = nil
+		if due.IsZero() || rested.Before(due) {
+			timer.Reset(rest)
+		}
+	}
+}
+
+// wakerFor returns the channel that wakes the planning goroutine after an event.
+func (d *Driver) wakerFor(ev machine.Event) chan struct{} {
+	switch ev.(type) {
+	case machine.Added, machine.Removed, machine.Sought, machine.Paused, machine.Resumed:
+		return d.changed
+	}
+	return d.wake
+}
