@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -84,6 +85,41 @@ func TestBrokersAreKilledAndComeBack(t *testing.T) {
 		require.Len(t, records, 6)
 		require.NoError(t, k.Restart(t.Context()))
 		require.NoError(t, k.AwaitRecords(t.Context(), "orders", 5, 1))
+	})
+}
+
+// The clients have one link, whichever broker they talk to, and each broker has its own.
+func TestBandwidthBelongsToTheNamedEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Brokers(3))
+		// took writes the first 100 kB of a request to each broker. The send buffer takes the last 64 KiB.
+		took := func() float64 {
+			began := time.Now()
+			var writers sync.WaitGroup
+			for _, addr := range k.Addrs() {
+				c, err := k.DialContext(t.Context(), "tcp", addr)
+				require.NoError(t, err)
+				defer c.Close()
+				writers.Go(func() { _, _ = c.Write(append([]byte{0, 16, 0, 0}, make([]byte, 100_000+64<<10)...)) })
+			}
+			writers.Wait()
+			k.Disconnect()
+			return time.Since(began).Seconds()
+		}
+		clients := k.Net().Bandwidth(100_000, fakebroker.Clients)
+		require.InDelta(t, 3, took(), 0.1)
+		lower := k.Net().Bandwidth(50_000)
+		require.Equal(t, "k.Net().Bandwidth(50000)", lower.String())
+		require.InDelta(t, 6, took(), 0.1)
+		lower.Heal()
+		clients.Heal()
+		k.Net().Bandwidth(100_000, 1, 2, 3)
+		require.InDelta(t, 1, took(), 0.1)
+		k.Net().Heal()
+		require.Zero(t, took())
+		require.PanicsWithValue(t,
+			"fakebroker: Bandwidth: 0 bytes per second: want at least 1; use Split or Drop to stop all traffic",
+			func() { k.Net().Bandwidth(0) })
 	})
 }
 

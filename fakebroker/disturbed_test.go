@@ -148,6 +148,7 @@ func TestABrokerThatDoesNotExistIsAMistake(t *testing.T) {
 		"Drop: there is no broker 4":        func() { k.Net().Drop(fakebroker.Clients, 4) },
 		"OneWay: there is no broker 4":      func() { k.Net().OneWay(4, 1) },
 		"Delay: there is no broker 4":       func() { k.Net().Delay(time.Second, 4) },
+		"Bandwidth: there is no broker 4":   func() { k.Net().Bandwidth(1000, 4) },
 		"Inject: there is no broker 4":      func() { k.Inject(fault.Produce().Broker(4).Hang()) },
 		"InjectDisk: there is no broker 4":  func() { k.InjectDisk(fakebroker.DiskFault{Broker: 4}) },
 		"Disconnect: there is no broker 4":  func() { k.Disconnect(1, 4) },

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 // Three brokers, one of which stops and comes back.
@@ -54,6 +56,37 @@ func ExampleCluster_Net() {
 	// k.Net().OneWay(fakebroker.Clients, 2)
 	// k.Net().Delay(20*time.Millisecond)
 	// k.Net().Split(2, 3, fakebroker.Clients)
+}
+
+// A request of 20 kB needs a fifth of a second on a link of 100 kB/s. Inside testing/synctest that takes no real time.
+func ExampleNet_Bandwidth() {
+	k, err := fakebroker.New(fakebroker.Topic("orders", 1))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer k.Close()
+	thin := k.Net().Bandwidth(100_000, fakebroker.Clients)
+	defer thin.Heal()
+
+	cl, err := client.New(client.Cluster(k))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer cl.Close()
+	p, err := producer.New(cl)
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	began := time.Now()
+	_, err = p.Send(context.Background(), producer.Record{Topic: "orders", Value: make([]byte, 20_000)})
+	fmt.Println(thin)
+	fmt.Println(err, time.Since(began) >= 200*time.Millisecond)
+	// Output:
+	// k.Net().Bandwidth(100000, fakebroker.Clients)
+	// <nil> true
 }
 
 // Broker 3 is away for a moment. Inside testing/synctest, minutes take no time.

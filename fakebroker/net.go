@@ -13,8 +13,8 @@ import (
 // Clients stands for all clients where a method of Net takes a broker id.
 const Clients int32 = -1
 
-// Net injects network faults, such as network partitions and latency, between brokers and between clients and brokers.
-// A fault lasts until its NetFault is healed or Heal is called. Several faults add up.
+// Net injects network faults, such as network partitions, latency and low bandwidth, between brokers and between
+// clients and brokers. A fault lasts until its NetFault is healed or Heal is called. Several faults add up.
 //
 // As with TCP, data is delayed rather than lost. It arrives when the fault ends, unless one side has closed the
 // connection by then.
@@ -90,6 +90,40 @@ func (n *Net) Delay(d time.Duration, of ...int32) *NetFault {
 	}, goDuration(d))
 }
 
+// Bandwidth limits the link of each named broker, or of Clients, to bytesPerSecond in each direction. Without names it
+// limits the link of every broker, and that of the clients. It panics if bytesPerSecond is not positive.
+//
+//	k.Net().Bandwidth(8_000, fakebroker.Clients) // all clients together send 8 kB/s, and receive 8 kB/s
+//
+// All connections that cross a link share it fairly, whichever peer they lead to. Bytes arrive in small pieces, and a
+// writer blocks while its send buffer is full. The limit also applies to open connections, and to bytes that wait. If
+// several limits apply, the lowest decides.
+func (n *Net) Bandwidth(bytesPerSecond int, of ...int32) *NetFault {
+	if bytesPerSecond <= 0 {
+		panic(fmt.Sprintf("fakebroker: Bandwidth: %d bytes per second: want at least 1; use Split or Drop to stop all traffic",
+			bytesPerSecond))
+	}
+	type cable struct {
+		node     int32
+		outgoing bool
+	}
+	of = slices.Clone(of)
+	limits := map[cable]*network.Limit{} // the mesh asks for one condition at a time
+	return n.add("Bandwidth", of, func(from, to int32) (c network.Condition) {
+		for _, end := range []cable{{from, true}, {to, false}} {
+			named := len(of) == 0 || slices.Contains(of, end.node)
+			if !named || from == to {
+				continue
+			}
+			if limits[end] == nil {
+				limits[end] = network.NewLimit(bytesPerSecond)
+			}
+			c.Limits = append(c.Limits, limits[end])
+		}
+		return c
+	}, fmt.Sprint(bytesPerSecond))
+}
+
 // Heal ends all faults of the network.
 func (n *Net) Heal() {
 	n.mu.Lock()
@@ -124,6 +158,7 @@ func (n *Net) set() {
 		for _, f := range faults {
 			one := f.does(from, to)
 			all.Cut, all.Delay = all.Cut || one.Cut, all.Delay+one.Delay
+			all.Limits = append(all.Limits, one.Limits...)
 		}
 		return all
 	})

@@ -95,6 +95,9 @@ func (c *Conn) serve() {
 	if first := c.reason.Load(); first != nil {
 		err = *first
 	}
+	if linked, ok := c.nc.(*linkedConn); ok {
+		linked.finish(c.server.cfg.WriteTimeout)
+	}
 	c.abort(err)
 	_ = c.rw.Close()
 	c.report(err)

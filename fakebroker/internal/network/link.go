@@ -1,6 +1,7 @@
 package network
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -8,8 +9,16 @@ import (
 
 // A Condition describes a network fault in one direction between two nodes. The zero value means no fault.
 type Condition struct {
-	Cut   bool          // a network partition: nothing arrives
-	Delay time.Duration // everything arrives later
+	Cut    bool          // a network partition: nothing arrives
+	Delay  time.Duration // everything arrives later
+	Limits []*Limit      // every byte must pass each of these
+}
+
+// slows reports whether bytes take time to cross the link.
+func (c Condition) slows() bool { return c.Delay > 0 || len(c.Limits) > 0 }
+
+func (c Condition) equal(other Condition) bool {
+	return c.Cut == other.Cut && c.Delay == other.Delay && slices.Equal(c.Limits, other.Limits)
 }
 
 // A Link is one direction between two nodes. Like TCP it keeps bytes in order. Bytes sent during a network partition
@@ -21,30 +30,30 @@ type Link struct {
 	mu      sync.Mutex
 	now     Condition
 	changed chan struct{} // closed and renewed by set
-	held    []*pipe       // pipes whose readers wait for the link to heal
+	pipes   []*pipe       // to notify at the next change
 }
 
 func newLink(c Condition) *Link {
 	l := &Link{now: c, changed: make(chan struct{})}
-	l.disturbed.Store(c != Condition{})
+	l.disturbed.Store(c.Cut || c.slows())
 	return l
 }
 
 func (l *Link) set(c Condition) {
 	l.mu.Lock()
-	if l.now == c {
+	if l.now.equal(c) {
 		l.mu.Unlock()
 		return
 	}
 	l.now = c
-	l.disturbed.Store(c != Condition{})
+	l.disturbed.Store(c.Cut || c.slows())
 	close(l.changed)
 	l.changed = make(chan struct{})
-	held := l.held
-	l.held = nil
+	pipes := l.pipes
+	l.pipes = nil
 	l.mu.Unlock()
-	for _, p := range held {
-		p.wake()
+	for _, p := range pipes {
+		p.linkChanged()
 	}
 }
 
@@ -57,35 +66,49 @@ func (l *Link) condition() Condition {
 	return l.now
 }
 
-// holds reports whether the link is partitioned. If so, p's reader is woken at the next change. p.mu must be held.
-func (l *Link) holds(p *pipe) bool {
+// watch returns the condition. If that is a fault, p is notified of the next change. p.mu must be held.
+func (l *Link) watch(p *pipe) Condition {
 	if l == nil || !l.disturbed.Load() {
-		return false
+		return Condition{}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.now.Cut {
-		l.held = append(l.held, p)
+	if !p.watched {
+		p.watched = true
+		l.pipes = append(l.pipes, p)
 	}
-	return l.now.Cut
+	return l.now
 }
 
-// Pass blocks until data sent now would arrive. It returns false if done is closed first.
+func (l *Link) forget(p *pipe) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.pipes = slices.DeleteFunc(l.pipes, func(other *pipe) bool { return other == p })
+}
+
+// Pass blocks until a packet sent now would arrive, whatever the limits. It returns false if done is closed first.
 func (l *Link) Pass(done <-chan struct{}) bool {
+	now, ok := l.connected(done)
+	return ok && (now.Delay == 0 || sleep(now.Delay, done))
+}
+
+// connected waits until the link is not partitioned, and returns its condition. It returns false if done is closed
+// first.
+func (l *Link) connected(done <-chan struct{}) (Condition, bool) {
 	for l != nil && l.disturbed.Load() {
 		l.mu.Lock()
 		now, changed := l.now, l.changed
 		l.mu.Unlock()
 		if !now.Cut {
-			return now.Delay == 0 || sleep(now.Delay, done)
+			return now, true
 		}
 		select {
 		case <-changed:
 		case <-done:
-			return false
+			return Condition{}, false
 		}
 	}
-	return true
+	return Condition{}, true
 }
 
 func sleep(d time.Duration, done <-chan struct{}) bool {

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 )
 
-// pipeBuffer is the capacity of one direction. A larger write blocks, and the reader copies directly from the writer's
-// slices.
+// pipeBuffer is the send buffer of one direction. A larger write blocks, and the reader copies directly from the
+// writer's slices.
 const pipeBuffer = 64 << 10
 
 // errPeerClosed is the error of a write to a TCP connection that its peer has closed. Clients retry after it.
@@ -31,15 +31,14 @@ type pipe struct {
 	off           int
 	lent          [][]byte // a waiting writer's slices, read after buf
 	lentBusy      bool     // a writer is parked
+	cutShort      bool     // the last write failed before all its bytes were accepted
 	writeEnded    bool     // writer closed: EOF after the unread bytes
 	readEnded     bool     // reader closed: writes fail
 	readDeadline  deadline
 	writeDeadline deadline
 
 	link, back *Link // the link of this direction, and that of the other
-	sent, read int64 // bytes so far
-	delayed    []delay
-	due        time.Time // when the timer for delayed[0] fires
+	transit
 }
 
 func newPipe(link, back *Link) *pipe {
@@ -63,11 +62,20 @@ func (p *pipe) readInto(dst []byte) (int, error) {
 		case len(dst) == 0:
 			return 0, nil
 		}
-		there, all := p.arrived()
+		c := p.advance()
 		switch {
-		case there > 0 && (p.off < len(p.buf) || len(p.lent) > 0):
-			return p.take(dst[:min(len(dst), there)]), nil
-		case all && p.writeEnded:
+		case c.Cut:
+		case len(p.pieces) > 0:
+			n := p.receive(dst)
+			if n > 0 {
+				p.advance() // the window has room again
+				return n, nil
+			}
+		case p.off < len(p.buf) || len(p.lent) > 0:
+			if !c.slows() {
+				return p.take(dst), nil
+			}
+		case p.ended && p.reached(p.endAt):
 			return 0, io.EOF
 		}
 		p.readDeadline.arm()
@@ -91,16 +99,12 @@ func (p *pipe) take(dst []byte) int {
 	if p.lentBusy && len(p.lent) == 0 {
 		p.writable.Broadcast()
 	}
-	p.read += int64(n)
 	return n
 }
 
 // write sends all slices, as one unit. The pipe does not keep them after it returned.
 func (p *pipe) write(src ...[]byte) (int, error) {
-	total := 0
-	for _, b := range src {
-		total += len(b)
-	}
+	total := sizeOf(src)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.lentBusy && p.writeError() == nil {
@@ -110,26 +114,44 @@ func (p *pipe) write(src ...[]byte) (int, error) {
 	if err := p.writeError(); err != nil {
 		return 0, err
 	}
-	p.delay()
-	p.sent += int64(total)
 	if p.readEnded { // a network partition hides the close from the writer
 		return total, nil
 	}
-	if held := len(p.buf) - p.off; held+total <= pipeBuffer {
-		if p.off > 0 && len(p.buf)+total > cap(p.buf) {
-			p.buf = p.buf[:copy(p.buf, p.buf[p.off:])]
-			p.off = 0
-		}
-		for _, b := range src {
-			p.buf = append(p.buf, b...)
-		}
-		p.readable.Signal()
-		return total, nil
+	p.cutShort = false
+	if p.unsent()+total > p.link.condition().sendBuffer() {
+		return p.lend(src, total)
 	}
-	return p.lend(src, total)
+	p.store(src, total)
+	p.advance()
+	p.readable.Signal()
+	return total, nil
 }
 
-// lend parks src until the reader has it all, or the pipe ends.
+// unsent returns the bytes in the send buffer and those of a parked writer.
+func (p *pipe) unsent() int { return len(p.buf) - p.off + sizeOf(p.lent) }
+
+func sizeOf(slices [][]byte) int {
+	total := 0
+	for _, b := range slices {
+		total += len(b)
+	}
+	return total
+}
+
+// store copies src, which has total bytes, to the send buffer.
+func (p *pipe) store(src [][]byte, total int) {
+	held := len(p.buf) - p.off
+	cheapToMove := held <= max(p.off, pipeBuffer)
+	if p.off > 0 && len(p.buf)+total > cap(p.buf) && cheapToMove {
+		p.buf = p.buf[:copy(p.buf, p.buf[p.off:])]
+		p.off = 0
+	}
+	for _, b := range src {
+		p.buf = append(p.buf, b...)
+	}
+}
+
+// lend parks src until it has all been taken, or the pipe ends. On a limited link the send buffer takes the last bytes.
 func (p *pipe) lend(src [][]byte, total int) (int, error) {
 	p.lent = append(p.lent, src...)
 	p.lentBusy = true
@@ -141,6 +163,11 @@ func (p *pipe) lend(src [][]byte, total int) (int, error) {
 		if p.readEnded && p.back.condition().Cut {
 			p.lent = nil // lost in the network partition
 		}
+		c := p.advance()
+		if len(c.Limits) > 0 && !p.writeEnded && p.unsent() <= c.sendBuffer() {
+			p.store(p.lent, sizeOf(p.lent))
+			p.lent = nil
+		}
 		if len(p.lent) == 0 {
 			break
 		}
@@ -150,10 +177,10 @@ func (p *pipe) lend(src [][]byte, total int) (int, error) {
 		p.writeDeadline.arm()
 		p.writable.Wait()
 	}
-	for _, b := range p.lent {
-		total -= len(b)
-	}
+	total -= sizeOf(p.lent)
 	p.lent, p.lentBusy = nil, false
+	p.cutShort = err != nil
+	p.advance()
 	p.writable.Broadcast() // wake all: a small write does not wake the next writer
 	return total, err
 }
@@ -174,18 +201,30 @@ func (p *pipe) writeError() error {
 func (p *pipe) end(writer bool) {
 	p.mu.Lock()
 	if writer {
-		if !p.writeEnded {
-			p.delay()
-		}
 		p.writeEnded = true
 		p.writeDeadline.stop()
+		// Closing in the middle of a write resets the connection, so the rest does not occupy a limited link.
+		if (p.lentBusy || p.cutShort) && len(p.link.condition().Limits) > 0 {
+			p.buf, p.off = nil, 0
+		}
+		if !p.lentBusy {
+			p.advance()
+		}
 	} else {
 		p.readEnded = true
 		p.readDeadline.stop()
+		p.leaveLink()
 	}
 	p.readable.Broadcast()
 	p.writable.Broadcast()
 	p.mu.Unlock()
+}
+
+// reset drops the bytes in the send buffer. No write may be in progress.
+func (p *pipe) reset() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.buf, p.off = nil, 0
 }
 
 func (p *pipe) setDeadline(l *deadline, t time.Time) {

@@ -2,10 +2,12 @@ package network
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"net"
+	"os"
 	"slices"
 	"syscall"
 	"time"
@@ -35,7 +37,7 @@ const writeStep = 1 << 20
 // A sender writes responses to one connection. Only the connection's goroutine uses it.
 type sender struct {
 	conn    net.Conn
-	tcp     *net.TCPConn // set when conn is plain TCP
+	tcp     *net.TCPConn // set while responses go straight to a plain TCP socket
 	memory  *MemoryConn  // set when conn is in memory
 	linked  *linkedConn  // set when network faults apply to tcp
 	timeout time.Duration
@@ -86,8 +88,14 @@ func (s *sender) send(a Response, now time.Time) (int, error) {
 
 // write gathers buf and the spliced bytes into vectored writes; a file region ends one.
 func (s *sender) write(buf []byte, splices []Splice) error {
-	if s.linked != nil && !s.linked.out.Pass(s.linked.closed) {
-		return net.ErrClosed
+	if s.linked != nil {
+		direct, err := s.linked.writesDirectly()
+		if err != nil {
+			return err
+		}
+		if !direct {
+			s.tcp = nil
+		}
 	}
 	at := 0
 	s.vector = s.vector[:0]
@@ -141,7 +149,7 @@ func (s *sender) writeVector(v [][]byte) error {
 	var err error
 	switch {
 	case s.memory != nil:
-		_, err = s.memory.WriteBuffers(v)
+		err = s.writeMemory(v)
 	case s.tcp != nil && len(v) == 1:
 		_, err = s.tcp.Write(v[0])
 	case s.tcp != nil:
@@ -149,10 +157,40 @@ func (s *sender) writeVector(v [][]byte) error {
 		_, err = bufs.WriteTo(s.tcp)
 	default:
 		for i := 0; i < len(v) && err == nil; i++ {
-			_, err = s.conn.Write(v[i])
+			err = s.writeInSteps(v[i])
 		}
 	}
 	return err
+}
+
+// writeMemory writes v, which it may change. It renews the deadline for as long as bytes leave.
+func (s *sender) writeMemory(v [][]byte) error {
+	for {
+		n, err := s.memory.WriteBuffers(v)
+		if n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err
+		}
+		for n >= int64(len(v[0])) {
+			n -= int64(len(v[0]))
+			v = v[1:]
+		}
+		v[0] = v[0][n:]
+		s.now = time.Now()
+		s.extendWriteDeadline()
+	}
+}
+
+// writeInSteps renews the deadline after each few bytes. TLS cannot continue a write whose deadline has passed.
+func (s *sender) writeInSteps(b []byte) error {
+	for step := range slices.Chunk(b, keepOutput) {
+		s.now = time.Now()
+		s.extendWriteDeadline()
+		_, err := s.conn.Write(step)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // extendWriteDeadline renews the write deadline once half of it has passed.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"sync"
 	"time"
 )
 
@@ -24,8 +23,7 @@ func Listen(addr string) (net.Listener, error) {
 }
 
 // Linked wraps a TCP listener so that network faults apply to its connections: in for requests, out for responses.
-// Connecting always succeeds, because the operating system completes the handshake. A delay applies to each read, so a
-// request that arrives in parts is delayed several times.
+// Connecting always succeeds, because the operating system completes the handshake.
 func Linked(l net.Listener, in, out *Link) net.Listener { return &linkedListener{l, in, out} }
 
 type linkedListener struct {
@@ -37,39 +35,9 @@ type linkedListener struct {
 func (l *linkedListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if tcp, ok := c.(*net.TCPConn); ok {
-		return &linkedConn{TCPConn: tcp, in: l.in, out: l.out, closed: make(chan struct{})}, nil
+		return newLinkedConn(tcp, l.in, l.out), nil
 	}
 	return c, err
-}
-
-type linkedConn struct {
-	*net.TCPConn
-	in, out *Link
-	closed  chan struct{}
-	once    sync.Once
-}
-
-// Read implements net.Conn.
-func (c *linkedConn) Read(b []byte) (int, error) {
-	n, err := c.TCPConn.Read(b)
-	if !c.in.Pass(c.closed) {
-		return 0, net.ErrClosed
-	}
-	return n, err
-}
-
-// Write implements net.Conn.
-func (c *linkedConn) Write(b []byte) (int, error) {
-	if !c.out.Pass(c.closed) {
-		return 0, net.ErrClosed
-	}
-	return c.TCPConn.Write(b)
-}
-
-// Close implements net.Conn.
-func (c *linkedConn) Close() error {
-	c.once.Do(func() { close(c.closed) })
-	return c.TCPConn.Close()
 }
 
 // tcpOf returns the TCP connection of c, or nil if c is in memory or uses TLS.
