@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/fresh"
+	"github.com/ottla-kafka/ottla/client/internal/window"
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
@@ -21,11 +23,14 @@ type conn struct {
 	nc       net.Conn
 	vectored bool // the socket supports writev
 	br       *bufio.Reader
+	arrivals *core.Arrivals // br reads from it
 	addr     string
 	versions *machine.Versions
 	nextCorr int32
 	login    *login          // the latest authentication
 	session  machine.Session // when that authentication expires
+
+	roundTrip time.Duration // the quickest exchange of the handshake
 
 	readerGone chan struct{} // closed when the reading goroutine has stopped
 
@@ -44,6 +49,13 @@ type conn struct {
 	// Only for the writer: the number of the write that failed, and how many of its bytes were sent.
 	failedWrite uint64
 	failedAt    int64
+}
+
+func newConn(l *link, nc net.Conn, addr string) *conn {
+	c := &conn{l: l, nc: nc, addr: addr, arrivals: core.NewArrivals(nc), roundTrip: math.MaxInt64}
+	c.br = bufio.NewReaderSize(c.arrivals, readBuffer)
+	_, c.vectored = nc.(*net.TCPConn)
+	return c
 }
 
 // signalProgress wakes the reader if it waits for a write to finish.
@@ -75,6 +87,7 @@ func (c *conn) readResponses() error {
 		if _, err := io.ReadFull(c.br, head[:]); err != nil {
 			return err // io.EOF exactly between two frames
 		}
+		began := c.arrivals.Last()
 		n, err := machine.FrameLength(head[:], c.l.c.cfg.MaxResponseBytes)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrProtocol, err)
@@ -87,7 +100,7 @@ func (c *conn) readResponses() error {
 			return err
 		}
 		c.l.c.traffic.bytesIn.Add(int64(4 + n))
-		if err := c.handleResponse(frame); err != nil {
+		if err := c.handleResponse(frame, began); err != nil {
 			return err
 		}
 	}
@@ -141,8 +154,25 @@ func (c *conn) expected() (most int, memory func(n int) []byte) {
 	return 0, nil
 }
 
-// handleResponse matches a frame with its call, and completes the call.
-func (c *conn) handleResponse(frame []byte) error {
+// measure tells the link's gauge of a response of n bytes, which arrived from began to now. The caller holds link.mu.
+func (l *link) measure(sent machine.Sent[*core.Call], n int, began, now time.Time) window.Window {
+	call := sent.Value
+	l.gauge.Responded(max(began.Sub(sent.At), 0))
+	// The wait for the first byte says nothing about the link: a fetch waits for records.
+	own := window.Sample{Bytes: n, Took: now.Sub(began) + l.gauge.RoundTrip()}
+	all := own
+	if l.purpose.Base() == core.Produce {
+		l.answered += int64(call.State.Size)
+		all = window.Sample{Bytes: int(l.answered - call.State.Answered), Took: now.Sub(sent.At)}
+		own = window.Sample{Bytes: call.State.Size, Took: min(all.Took, now.Sub(l.answeredAt))}
+		l.answeredAt = now
+	}
+	l.gauge.Add(own, all, l.timeoutOf(call))
+	return l.gauge.Window(l.timeoutOf(call))
+}
+
+// handleResponse matches a frame with its call, and completes the call. The frame's first bytes arrived at began.
+func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	l, now := c.l, time.Now()
 	corr := int32(uint32(frame[0])<<24 | uint32(frame[1])<<16 | uint32(frame[2])<<8 | uint32(frame[3]))
 	l.mu.Lock()
@@ -166,6 +196,7 @@ func (c *conn) handleResponse(frame []byte) error {
 	}
 	l.failures = 0
 	call := sent.Value
+	measured := l.measure(sent, len(frame), began, now)
 	// Done returns the request's buffers to the caller, so wait until the socket no longer reads them.
 	var held time.Duration
 	for call.State.Refs && c.written < call.State.Write && !c.stopped {
@@ -181,6 +212,7 @@ func (c *conn) handleResponse(frame []byte) error {
 		l.signal()
 	}
 	r := core.Reply{Version: sent.Version, Written: true, Latency: now.Sub(sent.At), Held: held, Size: call.State.Size}
+	r.Window = measured
 	body, err := stripHeader(frame, sent.Key, sent.Version)
 	if err != nil {
 		r.Err = l.callError(call, fmt.Errorf("%w: %w", ErrProtocol, err), "")

@@ -49,6 +49,7 @@ func (l *link) serve(c *conn) (timedOut *core.Call, cause error) {
 	l.checkAddress() // metadata may have changed since the dial
 	l.inflight = machine.Inflight[*core.Call]{MaxIdle: l.c.cfg.MaxIdle}
 	l.inflight.Started(time.Now(), c.nextCorr)
+	l.gauge.Connected(c.roundTrip)
 	closed := l.closed
 	l.mu.Unlock()
 	l.c.traffic.connections.Add(1)
@@ -80,6 +81,7 @@ func (w *writer) next() (queue []*core.Call, timedOut *core.Call, cause error) {
 		now := time.Now()
 		l.mu.Lock()
 		expired := c.keepLoggedIn(now)
+		w.excuseArriving(now)
 		switch {
 		case l.closed:
 			cause = ErrClosed
@@ -109,6 +111,24 @@ func (w *writer) next() (queue []*core.Call, timedOut *core.Call, cause error) {
 			}
 		}
 		w.park(now, wakeAt)
+	}
+}
+
+// excuseArriving counts the timeout of a late request from the last bytes that have arrived. The link is slow then, not
+// dead, and another attempt would take as long. The caller holds link.mu.
+func (w *writer) excuseArriving(now time.Time) {
+	l := w.c.l
+	for {
+		s, late := l.inflight.Expired(now)
+		if !late {
+			return
+		}
+		last := w.c.arrivals.Last()
+		deadline := last.Add(l.timeoutOf(s.Value))
+		if !last.After(s.At) || !deadline.After(now) {
+			return
+		}
+		l.inflight.Postpone(deadline.Sub(s.Deadline))
 	}
 }
 
@@ -258,8 +278,12 @@ func (w *writer) flush() error {
 	w.writes++
 	l.mu.Lock()
 	extension := l.throttleLeft(now) // a throttle may have begun since the calls left the queue
+	if l.purpose.Base() == core.Produce {
+		extension += l.gauge.Extension(w.vec.Len(), l.timeoutOf(w.batch[0]))
+	}
 	for _, call := range w.batch {
 		call.State.Write = w.writes
+		call.State.Answered = l.answered
 		if call.NoResponse {
 			c.unsolicited.sent(call.State.Correlation)
 			continue

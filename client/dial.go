@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bufio"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -86,8 +85,7 @@ func (l *link) dial(ctx context.Context) (*conn, error) {
 		if err != nil {
 			return nil, stage, err
 		}
-		c = &conn{l: l, nc: nc, addr: addr, br: bufio.NewReaderSize(nc, readBuffer)}
-		_, c.vectored = nc.(*net.TCPConn)
+		c = newConn(l, nc, addr)
 		return c.handshake(ctx, id, version)
 	})
 	if err != nil {
@@ -242,7 +240,9 @@ func (c *conn) handshake(ctx context.Context, broker int32, version int16) (h *m
 	defer stopDetect()
 	c.login = newLogin(cl.cfg.SASL, c.addr, broker)
 	stage, sent, err := c.runHandshake(ctx, h, c.login, func(frame []byte) ([]byte, error) {
+		began := time.Now()
 		response, err := c.exchange(frame)
+		c.roundTrip = min(c.roundTrip, time.Since(began))
 		if stranger := stopDetect(); stranger != nil {
 			err = stranger
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/window"
 	"github.com/ottla-kafka/ottla/client/machine"
 )
 
@@ -45,6 +46,10 @@ type link struct {
 	retryAt  time.Time
 	failures int
 	lastErr  error // of the newest attempt to connect
+
+	gauge      window.Gauge
+	answered   int64 // bytes of the Produce requests that have had a response
+	answeredAt time.Time
 }
 
 func (c *Client) newLink(broker int32, p core.Purpose) *link {
@@ -61,13 +66,16 @@ func (l *link) signal() {
 	}
 }
 
+func (l *link) timeoutOf(call *core.Call) time.Duration {
+	if call.Timeout > 0 {
+		return call.Timeout
+	}
+	return l.c.cfg.RequestTimeout
+}
+
 func (l *link) issue(call *core.Call) {
 	now := time.Now()
-	timeout := call.Timeout
-	if timeout <= 0 {
-		timeout = l.c.cfg.RequestTimeout
-	}
-	call.State = core.CallState{Deadline: now.Add(timeout)}
+	call.State = core.CallState{Deadline: now.Add(l.timeoutOf(call))}
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/window"
 )
 
 // tearDown closes a connection, waits for its reader to stop, and then fails the calls in flight, oldest first. Only
@@ -19,6 +21,13 @@ import (
 // Queued calls fail after them, so that a caller who retries keeps its order. After an orderly close with nothing in
 // flight, the queue is kept for the next connection.
 func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
+	tooSlow := timedOut != nil || errors.Is(cause, os.ErrDeadlineExceeded)
+	l.mu.Lock()
+	retried := !c.unsolicited.possible // requests with acks=0 are not sent again
+	l.mu.Unlock()
+	if tooSlow && retried {
+		discardUnsent(c.nc)
+	}
 	c.nc.Close()
 	l.mu.Lock()
 	c.stopped = true
@@ -42,6 +51,14 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 	for s, ok := l.inflight.Drain(); ok; s, ok = l.inflight.Drain() {
 		calls = append(calls, s.Value)
 	}
+	var measured window.Window
+	if len(calls) > 0 {
+		timeout := l.timeoutOf(calls[0])
+		if tooSlow {
+			l.gauge.TimedOut(timeout)
+		}
+		measured = l.gauge.Window(timeout)
+	}
 	normal := len(calls) == 0 && (isOrderly(cause) || hangUp(cause) && (c.responses > 0 || len(l.queue) == 0))
 	var queued []*core.Call
 	if !normal || l.closed {
@@ -63,7 +80,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 		l.cannotConnect(now, cause, hint)
 	}
 	for _, call := range calls {
-		r := core.Reply{Version: call.State.Version, Written: c.reached(call), Size: call.State.Size}
+		r := core.Reply{Version: call.State.Version, Written: c.reached(call), Size: call.State.Size, Window: measured}
 		r.Err = l.callError(call, endError(cause, call == timedOut), hint)
 		l.finish(call, r)
 	}
@@ -72,6 +89,20 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 	}
 	if !normal && !closed && broker >= 0 {
 		l.c.RefreshMetadata()
+	}
+}
+
+// discardUnsent makes Close drop the bytes that the system has not sent yet. They would compete with their own retry
+// for a thin link.
+func discardUnsent(nc net.Conn) {
+	if secure, ok := nc.(*tls.Conn); ok {
+		nc = secure.NetConn()
+	}
+	if watched, ok := nc.(*watchedConn); ok {
+		nc = watched.Conn
+	}
+	if socket, ok := nc.(interface{ SetLinger(seconds int) error }); ok {
+		socket.SetLinger(0)
 	}
 }
 

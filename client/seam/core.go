@@ -6,6 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/hooks"
+	"github.com/ottla-kafka/ottla/client/internal/window"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -14,6 +15,9 @@ type (
 	Call = core.Call
 	// Reply is the outcome of a Call.
 	Reply = core.Reply
+	// Window says how many bytes should be on their way on a connection at once. Its method Size(usual) returns more
+	// than usual if the round trip is the limit, and less if usual would not arrive well within request.timeout.ms.
+	Window = window.Window
 	// Vec builds a request body without copying its large parts.
 	Vec = core.Vec
 	// Purpose separates connections to one broker.

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/window"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -57,7 +58,8 @@ type Call struct {
 	AppendVec func(v *Vec, version int16) error
 	// Timeout bounds the attempt from Issue to the response, including connecting. Zero means request.timeout.ms. If it
 	// expires after the request was written, the connection is closed, because later responses are stuck after this
-	// one. A throttle time (KIP-219) extends it by up to five minutes.
+	// one. A throttle time (KIP-219) extends it by up to five minutes. It begins again while responses arrive on the
+	// connection, and a request that is too large for a thin link gets up to four times as long.
 	Timeout time.Duration
 	// MaxResponse is the largest response that the request allows, in bytes, or zero if unknown. A response up to that
 	// size gets one allocation. The buffer of a larger one grows as bytes arrive.
@@ -90,6 +92,7 @@ type CallState struct {
 	Size        int    // on the wire
 	Write       uint64 // number of the socket write that contained it
 	Start       int64  // its offset in that write
+	Answered    int64  // bytes of the link's requests that had their responses when it was written
 }
 
 // Reply is the outcome of a Call.
@@ -109,6 +112,9 @@ type Reply struct {
 	Held time.Duration
 	// Size is how many bytes the request had on the wire.
 	Size int
+	// Window is what the connection has measured: towards the broker for the purpose Produce, otherwise from it. It is
+	// set if Written is.
+	Window window.Window
 }
 
 // Vec builds a request body for a vectored write. Small parts are appended to one buffer. Large parts are referred to

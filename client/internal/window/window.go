@@ -1,0 +1,143 @@
+// Package window is the one rule by which batches, requests and fetches take their size from the link to a broker.
+//
+// A Gauge measures one direction of one connection. Its Window has two bounds:
+//
+//	fill   so many bytes on their way hide the round trip, so that the link is busy
+//	fit    so many bytes arrive well within request.timeout.ms
+//
+// The package is pure: times are arguments.
+package window
+
+import (
+	"math"
+	"time"
+)
+
+const (
+	// least is the smallest window: Kafka's default batch.size.
+	least = 16 << 10
+	// margin is how many times slower the link may become before a window no longer arrives within the timeout. That
+	// happens when other connections begin to share it.
+	margin = 4
+	// roundTrips is how long a window that fills the link takes to arrive. With one request at a time, the link then
+	// rests for a ninth of the time.
+	roundTrips = 8
+	// near is the round trip below which larger sizes gain nothing, and only cost memory.
+	near = time.Millisecond
+	// slowShare says which part of the timeout an exchange must take to show the limit of the link. A quicker one only
+	// shows that the link carries at least that much.
+	slowShare = 30
+	// mostExtensions limits Gauge.Extension, in timeouts.
+	mostExtensions = 3
+)
+
+// Window says how many bytes should be on their way on a connection at once. The zero value knows nothing.
+type Window struct{ fill, fit int }
+
+// Size returns usual if nothing is known, or if usual suits the link. It returns more if the round trip limits the
+// throughput, and less if usual would not arrive well within request.timeout.ms.
+func (w Window) Size(usual int) int {
+	if w.fit == 0 {
+		return usual
+	}
+	return min(max(usual, w.fill), w.fit)
+}
+
+// Sample is a number of bytes, and the time in which they have crossed the link. That includes one round trip.
+type Sample struct {
+	Bytes int
+	Took  time.Duration
+}
+
+// Gauge measures a link. Only one goroutine may use it at a time.
+type Gauge struct {
+	roundTrip time.Duration // the least latency on this connection
+	rate      float64       // bytes per second that the link has carried; zero before the first sample
+	fill      float64
+	// slow is the latest sample if that showed the limit of the link, or else zero.
+	slow Sample
+	// delay is how long a slow broker takes for a request of any size. It is zero if the time depends on the size.
+	delay time.Duration
+}
+
+// Connected notes the round trip of a new connection's handshake. The rate is kept, because the link is the same.
+func (g *Gauge) Connected(roundTrip time.Duration) { g.roundTrip = roundTrip }
+
+// Responded notes the time from a request to the first byte of its response.
+func (g *Gauge) Responded(latency time.Duration) { g.roundTrip = min(g.roundTrip, latency) }
+
+// RoundTrip returns the least latency on this connection.
+func (g *Gauge) RoundTrip() time.Duration { return g.roundTrip }
+
+// Add notes a finished exchange. own has its bytes, and its time without the wait for earlier requests. all covers its
+// whole time, and the earlier requests that finished meanwhile.
+func (g *Gauge) Add(own, all Sample, timeout time.Duration) {
+	if own.Took >= timeout/slowShare && own.Took > 0 {
+		g.delay = g.delayOf(own)
+		g.slow = own
+		g.rate = own.rate()
+		g.fill = g.fillFor(own)
+		return
+	}
+	g.delay = 0
+	g.fill = max(g.fill, g.fillFor(all))
+	if all.rate() > g.rate {
+		g.rate = all.rate()
+		g.slow = Sample{}
+	}
+}
+
+// TimedOut notes a request without a response. The link may have become thin, so the measuring starts again.
+func (g *Gauge) TimedOut(timeout time.Duration) {
+	g.slow = Sample{Bytes: least, Took: timeout / margin}
+	g.rate = g.slow.rate()
+	g.fill = 0
+	g.delay = 0
+}
+
+// delayOf tells a slow broker from a thin link: its time does not follow the size. Smaller requests would then lower
+// the throughput, and arrive no sooner.
+func (g *Gauge) delayOf(s Sample) time.Duration {
+	sameTime := (s.Took - g.slow.Took).Abs() <= s.Took/10
+	otherSize := 10*min(s.Bytes, g.slow.Bytes) <= 8*max(s.Bytes, g.slow.Bytes)
+	if sameTime && (otherSize || g.delay > 0) {
+		return s.Took
+	}
+	return 0
+}
+
+// fillFor returns the bytes that keep the link of a sample busy.
+func (g *Gauge) fillFor(s Sample) float64 {
+	if g.roundTrip < near {
+		return 0
+	}
+	// A transfer that is much shorter than the round trip cannot be measured.
+	transfer := Sample{Bytes: s.Bytes, Took: max(s.Took-g.roundTrip, g.roundTrip/16)}
+	return transfer.rate() * roundTrips * g.roundTrip.Seconds()
+}
+
+// Window returns the bounds for requests with this timeout.
+func (g *Gauge) Window(timeout time.Duration) Window {
+	if g.rate == 0 {
+		return Window{}
+	}
+	fixed := min(max(g.roundTrip, g.delay), timeout)
+	allowed := fixed + (timeout-fixed)/margin
+	return Window{fill: bytes(g.fill), fit: max(bytes(g.rate*allowed.Seconds()), least)}
+}
+
+// Extension returns how much longer than the timeout a request may take that is too large for a thin link. Not every
+// request can be made smaller: it may have one large record.
+func (g *Gauge) Extension(size int, timeout time.Duration) time.Duration {
+	if g.slow.Bytes == 0 || size <= 2*g.Window(timeout).fit {
+		return 0
+	}
+	seconds := min(float64(size)/g.rate, mostExtensions*timeout.Seconds())
+	return time.Duration(seconds * float64(time.Second))
+}
+
+func (s Sample) rate() float64 {
+	return float64(s.Bytes) / max(s.Took, time.Microsecond).Seconds()
+}
+
+func bytes(n float64) int { return int(min(n, math.MaxInt32)) }
