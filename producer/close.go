@@ -87,18 +87,8 @@ func (p *Producer) shutDown(ctx context.Context) error {
 	return nil
 }
 
-// refuseRecords fails all later calls of Send and Submit, and those that wait for memory or metadata.
+// refuseRecords fails the calls of Send and Submit that wait for memory or metadata. Later calls see p.closed.
 func (p *Producer) refuseRecords() {
-	p.topicsMu.Lock() // no topic is added from here on
-	topics := *p.topics.Load()
-	p.topicsMu.Unlock()
-	for _, t := range topics {
-		for _, pt := range *t.parts.Load() {
-			pt.mu.Lock()
-			pt.closed = true
-			pt.mu.Unlock()
-		}
-	}
 	p.mem.Close()
 	p.refuse()
 }

@@ -17,7 +17,10 @@ import (
 
 // applyTopology updates all topics from the client's latest metadata.
 func (l *loop) applyTopology() {
-	for _, t := range *l.p.topics.Load() {
+	l.p.topicsMu.Lock() // a topic that newTopic is about to publish may have older metadata
+	topics := *l.p.topics.Load()
+	l.p.topicsMu.Unlock()
+	for _, t := range topics {
 		l.updateTopic(t)
 		t.limit.Expire(time.Now())
 	}

@@ -17,9 +17,8 @@ type part struct {
 	mu      sync.Mutex
 	open    *batch // records are appended to it
 	clock   clock.Partition
-	changed bool // the partition is in the loop's inbox
-	urgent  bool // a Send waits for the open batch, or that has reached batch.size
-	closed  bool
+	changed bool     // the partition is in the loop's inbox
+	urgent  bool     // a Send waits for the open batch, or that has reached batch.size
 	hint    int      // size of the previous batch, as the initial capacity of the next
 	filled  int      // bytes since the sticky partitioner chose this partition
 	sealed  []*batch // sealed, and not yet gathered by the loop
@@ -91,8 +90,8 @@ const (
 // add appends a record to the open batch. This is the hot path.
 func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 	pt.mu.Lock()
-	if pt.closed || p.openTxn.Load() != s.txn { // checked under the lock, so that no record can slip in after a flush
-		if res = txnClosed; pt.closed {
+	if p.closed.Load() || p.openTxn.Load() != s.txn { // under the lock, so that no record can slip in after a flush
+		if res = txnClosed; p.closed.Load() {
 			res = producerClosed
 		}
 		return pt.finishAdd(s, res)

@@ -90,8 +90,7 @@ func (p *Producer) learnTopic(ctx context.Context, name string, wait bool) (*top
 	return p.addTopic(name, top)
 }
 
-// addTopic creates the topic's state, or updates one that was dropped as idle. The loop learns the leaders before it
-// sees a batch of the topic.
+// addTopic creates the topic's state, or updates one that was dropped as idle.
 func (p *Producer) addTopic(name string, top *client.Topology) (*topic, error) {
 	t, err := p.newTopic(name, top)
 	if err == nil && t.forgotten.Load() {
@@ -125,8 +124,8 @@ func (p *Producer) newTopic(name string, top *client.Topology) (*topic, error) {
 		topics[k] = v
 	}
 	topics[name] = t
+	p.loop.control(func() { p.loop.updateTopic(t) }) // first, so that the leaders reach the loop before any record
 	p.topics.Store(&topics)
-	p.loop.control(func() { p.loop.updateTopic(t) })
 	return t, nil
 }
 

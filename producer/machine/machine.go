@@ -144,6 +144,9 @@ func (m *Machine) onTick(time.Time, *Event) {}
 // onGathered queues the batches that the driver has sealed, and records the age of the open batch.
 func (m *Machine) onGathered(now time.Time, e *Event) {
 	p := e.Partition
+	if p.broker == nil { // no LeaderChanged yet
+		p.broker = m.leaderless
+	}
 	p.sealing = false
 	p.opened = e.Opened
 	p.urgent = e.Urgent && !e.Opened.IsZero()

@@ -48,7 +48,7 @@ type Partition struct {
 	restart                   bool   // close the gap by restarting at sequence 0 in the same epoch
 }
 
-// NewPartition returns a partition without a leader. Send LeaderChanged for it before its first Gathered.
+// NewPartition returns a partition without a leader. Its batches wait until LeaderChanged names one.
 func NewPartition(owner any) *Partition {
 	return &Partition{Owner: owner, leader: -1, leaderEpoch: -1, producerID: -1}
 }
