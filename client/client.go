@@ -37,7 +37,7 @@ type Client struct {
 	outages     outages
 	probes      probes
 	apiVersions apiVersionsCache
-	life        lifetime
+	life        core.Goroutines
 	ctx         context.Context // of the client's own goroutines; ends with Close
 	cancel      context.CancelFunc
 
@@ -89,7 +89,6 @@ func New(opts ...Option) (*Client, error) {
 		seed = rand.Uint64()
 	}
 	c.rand = machine.NewRand(seed)
-	c.life.gone = make(chan struct{})
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.meta.init(c)
 	c.telemetry.init(c)
@@ -117,13 +116,13 @@ func (c *Client) Close() error {
 func (c *Client) Shutdown(ctx context.Context) error {
 	lost := c.roles.shutDown(ctx)
 	c.telemetry.pushLast(ctx)
-	if c.life.close() {
+	if c.life.Close() {
 		c.cancel()
 		for _, l := range c.activeLinks() {
 			l.close()
 		}
 	}
-	late := c.life.wait(ctx)
+	late := c.life.Wait(ctx)
 	if errors.Is(lost, late) { // lost already reports the timeout
 		return lost
 	}

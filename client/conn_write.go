@@ -53,7 +53,7 @@ func (l *link) serve(c *conn) (timedOut *core.Call, cause error) {
 	closed := l.closed
 	l.mu.Unlock()
 	l.c.traffic.connections.Add(1)
-	if closed || !l.c.life.start(c.read) {
+	if closed || !l.c.life.Go(c.read) {
 		close(c.readerGone)
 		return nil, ErrClosed
 	}

@@ -153,7 +153,7 @@ func (c *conn) detectHTTP(ctx context.Context, seed bool) (stopDetect func() err
 			c.nc.SetDeadline(time.Unix(1, 0))
 		}
 	}
-	if !c.l.c.life.start(search) {
+	if !c.l.c.life.Go(search) {
 		close(result)
 	}
 	return func() error { cancel(); return <-result }

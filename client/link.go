@@ -91,7 +91,7 @@ func (l *link) issue(call *core.Call) {
 	l.queue = append(l.queue, call)
 	start := !l.running
 	if start {
-		l.running = l.c.life.start(l.run)
+		l.running = l.c.life.Go(l.run)
 		if !l.running { // the client closed in the meantime
 			l.queue = l.queue[:len(l.queue)-1]
 		}

@@ -88,7 +88,7 @@ func (l *link) startDial(ctx context.Context, failures int, result chan<- dialed
 		c, err := l.dial(ctx)
 		result <- dialed{c, err}
 	}
-	if !l.c.life.start(run) {
+	if !l.c.life.Go(run) {
 		result <- dialed{nil, ErrClosed}
 	}
 }

@@ -166,7 +166,7 @@ func (m *metadata) kick() {
 	m.running = true
 	m.mu.Unlock()
 	if start {
-		m.c.life.start(m.run)
+		m.c.life.Go(m.run)
 		return
 	}
 	select {

@@ -47,7 +47,7 @@ func (c *conn) keepLoggedIn(now time.Time) error {
 	case r == nil:
 		ctx, cancel := context.WithCancel(l.c.ctx)
 		r = &relogin{cancel: cancel, turn: make(chan struct{}), frames: make(chan []byte, 1)}
-		if !l.c.life.start(func() { c.logInAgain(ctx, r) }) {
+		if !l.c.life.Go(func() { c.logInAgain(ctx, r) }) {
 			cancel()
 			return ErrClosed
 		}

@@ -44,7 +44,7 @@ func (t *telemetry) init(c *Client) {
 // onConnect starts the goroutine if the new connection supports telemetry.
 func (t *telemetry) onConnect(v *machine.Versions) {
 	if t.c.cfg.PushMetrics && takesMetrics(v) && t.begun.CompareAndSwap(false, true) {
-		t.c.life.start(t.run)
+		t.c.life.Go(t.run)
 	}
 }
 

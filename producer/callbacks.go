@@ -27,6 +27,9 @@ func (l *loop) completeBatch(v *machine.Verdict) {
 	b := v.Batch.Owner.(*batch)
 	p := l.p
 	b.completed = true
+	for _, w := range b.waiters {
+		w.batch = nil // the callback goroutine may recycle b at any time now
+	}
 	b.part.queued.Store(int32(b.part.m.Queued()))
 	b.result = batchResult{base: v.Result.BaseOffset, appended: v.Result.AppendTime}
 	if v.Outcome == machine.Acked {

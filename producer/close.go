@@ -73,9 +73,8 @@ func (p *Producer) shutDown(ctx context.Context) error {
 	p.wantNothing()
 	p.quitNow()
 	close(p.loop.stop)
-	p.compressPool.stop()
 	p.callbacks.stop()
-	p.goroutines.Wait() // short: none of these goroutines blocks
+	_ = p.goroutines.Wait(context.Background()) // short: none of these goroutines blocks
 	stuck := p.awaitCallbacks(ctx)
 	p.detachFromClient()
 	if err := p.losses.end(); err != nil {

@@ -35,16 +35,14 @@ func (k *compressPool) add(b *batch) {
 	more := k.busy < k.maxWorkers
 	if more {
 		k.busy++
-		k.p.goroutines.Add(1)
 	}
 	k.mu.Unlock()
 	if more {
-		go k.work() // ends when the queue is empty
+		k.p.goroutines.Go(k.work) // ends when the queue is empty
 	}
 }
 
 func (k *compressPool) work() {
-	defer k.p.goroutines.Done()
 	var scratch []byte
 	for {
 		k.mu.Lock()
@@ -63,7 +61,9 @@ func (k *compressPool) work() {
 		b := k.queue[0]
 		k.queue = append(k.queue[:0], k.queue[1:]...)
 		k.mu.Unlock()
-		scratch = k.compress(b, scratch[:0])
+		if k.p.quit.Err() == nil { // otherwise b has failed, and the loop only has to free its memory
+			scratch = k.compress(b, scratch[:0])
+		}
 		k.p.loop.prepared(b)
 	}
 }
@@ -77,11 +77,4 @@ func (k *compressPool) compress(b *batch, scratch []byte) []byte {
 	b.dropBuffer(k.p.mem)
 	b.encoded = append(k.p.mem.Force(len(scratch))[:0], scratch...)
 	return scratch
-}
-
-// stop drops the queued batches. They have already failed.
-func (k *compressPool) stop() {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.queue = nil
 }

@@ -11,3 +11,14 @@ func BufferUsed(p *Producer) int {
 	used, _ := p.mem.Used()
 	return used
 }
+
+// HoldLoop stops the loop until release is called, so that all work since then meets in one iteration.
+func HoldLoop(p *Producer) (release func()) {
+	held, released := make(chan struct{}), make(chan struct{})
+	p.loop.control(func() {
+		close(held)
+		<-released
+	})
+	<-held
+	return func() { close(released) }
+}

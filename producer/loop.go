@@ -64,7 +64,6 @@ var farAway = time.Unix(1<<40, 0)
 
 // main is the producer's goroutine; Close ends it.
 func (l *loop) main() {
-	defer l.p.goroutines.Done()
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
@@ -154,6 +153,9 @@ func (l *loop) processInbox() {
 	for i, f := range l.doing.controls {
 		f()
 		l.doing.controls[i] = nil
+		if len(l.events) > 0 { // the next function reads the machine, which must know what this one has done
+			l.stepNow()
+		}
 	}
 	for i, pt := range l.doing.changed {
 		e := l.gather(pt, false, &l.events)

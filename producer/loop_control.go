@@ -85,9 +85,7 @@ func (l *loop) setLeader(pt *part, leader, epoch int32) {
 // requestProducerID sends InitProducerId on a new goroutine, which stops when the producer does.
 func (l *loop) requestProducerID() {
 	p := l.p
-	p.goroutines.Add(1)
-	go func() {
-		defer p.goroutines.Done()
+	p.goroutines.Go(func() {
 		req := message.NewInitProducerIdRequest()
 		req.TransactionalId = nil // idempotence without transactions
 		req.TransactionTimeoutMs = math.MaxInt32
@@ -102,7 +100,7 @@ func (l *loop) requestProducerID() {
 		}
 		e.Fatal = e.Err != nil && !client.Retriable(e.Err)
 		p.loop.control(func() { p.loop.event(e) })
-	}()
+	})
 }
 
 // noteBumps reports the partitions whose producer epoch was bumped. That happens after a batch failed or a topic was

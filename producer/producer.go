@@ -59,7 +59,7 @@ type Producer struct {
 	abandon      context.CancelCauseFunc
 	quit         context.Context // ends with the producer; for InitProducerId
 	quitNow      context.CancelFunc
-	goroutines   sync.WaitGroup // all but the callback goroutine, which user code can block
+	goroutines   seam.Goroutines // all but the callback goroutine, which user code can block
 	losses       losses
 	stopTopology func()
 	detachMu     sync.Mutex
@@ -148,9 +148,8 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		Transactional: txnID != nil, Seed: seed,
 	}))
 	p.callbacks = &callbackQueue{p: p, limit: maxPendingCallbacks, wake: make(chan struct{}, 1), gone: make(chan struct{})}
-	p.goroutines.Add(1)
-	go p.loop.main()      // until Close
-	go p.callbacks.main() // until Close
+	p.goroutines.Go(p.loop.main) // until Close
+	go p.callbacks.main()        // until Close
 	p.stopTopology = seam.OnTopology(cl, func(*client.Topology) { p.loop.control(p.loop.applyTopology) })
 	return p, nil
 }

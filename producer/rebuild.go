@@ -90,11 +90,17 @@ func (l *loop) withdraw(w *waiter) {
 }
 
 func (l *loop) removeIfUnsent(w *waiter) machine.Outcome {
-	b := w.batch
-	pt := b.part
-	if r := l.requestOf(&b.m); r != nil && l.revoke(r) {
-		l.stepNow() // the machine puts the batch back into the queue
+	if w.batch != nil {
+		r := l.requestOf(&w.batch.m)
+		if r != nil && l.revoke(r) {
+			l.stepNow() // the machine puts the batch back into the queue, unless it has expired
+		}
 	}
+	b := w.batch
+	if b == nil {
+		return machine.Unknown // completed, and its result is on the way to the callbacks
+	}
+	pt := b.part
 	pt.mu.Lock()
 	ours := pt.open == b || slices.Contains(pt.sealed, b) // not yet passed to the machine
 	if !ours && !b.m.Withdrawable() {

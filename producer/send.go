@@ -128,7 +128,7 @@ type waiter struct {
 	call func(Ack, error) // w.complete, bound once
 	done chan struct{}    // one signal
 
-	batch     *batch // batch and at locate the record; they change when the batch is rebuilt
+	batch     *batch // batch and at locate the record until it completes; they change when the batch is rebuilt
 	at        int
 	ack       Ack
 	err       error

@@ -30,6 +30,8 @@ type (
 	StreamTask = core.StreamTask
 	// Budget limits memory use. Callers acquire bytes from it and release them.
 	Budget = core.Budget
+	// Goroutines starts the goroutines of a role, and starts none once its Close waits for them.
+	Goroutines = core.Goroutines
 	// LeaderHint names the leader of a partition and its epoch, as a produce or fetch response does (KIP-951).
 	LeaderHint = hooks.LeaderHint
 )

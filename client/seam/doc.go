@@ -18,6 +18,9 @@
 //     until its ctx ends, and reports only what was lost.
 //   - It may use the client: connections close after the last role.
 //
+// A role starts its goroutines through Goroutines, because any method may run beside Close. A sync.WaitGroup is right
+// only if each Go comes before the Wait, or from a goroutine that it counts.
+//
 // # Java's keys
 //
 // Each role has an option Properties that takes the keys of Kafka's Java clients. It writes a table of them:
