@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
@@ -133,24 +134,24 @@ func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ..
 	return nodes, errs, nil
 }
 
-// coordinatorsOnce looks up all keys without retries. Old brokers need one request per key.
+// coordinatorsOnce looks up all keys without retries.
 func (c *Client) coordinatorsOnce(ctx context.Context, kind CoordinatorKind, keys []string) (nodes map[string]Node, errs map[string]error, err error) {
+	broker, err := c.anyBroker(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	results, err := c.findCoordinators(ctx, broker, kind, keys)
+	if err != nil {
+		return nil, nil, err
+	}
 	nodes, errs = make(map[string]Node, len(keys)), make(map[string]error)
-	for rest := keys; len(rest) > 0; {
-		resp, version, err := c.findCoordinators(ctx, kind, rest)
-		if err != nil {
-			return nil, nil, err
-		}
-		if version < 4 { // one key at a time
-			c.found(kind, rest[0], resp.NodeId, resp.Host, resp.Port, resp.ErrorCode, resp.ErrorMessage, nodes, errs)
-			rest = rest[1:]
+	for _, r := range results {
+		if r.ErrorCode != 0 {
+			errs[r.Key] = lookupError(kind, r)
 			continue
 		}
-		for i := range resp.Coordinators {
-			a := &resp.Coordinators[i]
-			c.found(kind, a.Key, a.NodeId, a.Host, a.Port, a.ErrorCode, a.ErrorMessage, nodes, errs)
-		}
-		rest = nil
+		nodes[r.Key] = Node{ID: r.NodeId, Host: r.Host, Port: r.Port}
+		c.coords.put(kind, r.Key, r.NodeId)
 	}
 	for _, key := range keys {
 		if _, ok := nodes[key]; !ok && errs[key] == nil {
@@ -160,30 +161,55 @@ func (c *Client) coordinatorsOnce(ctx context.Context, kind CoordinatorKind, key
 	return nodes, errs, nil
 }
 
-func (c *Client) found(kind CoordinatorKind, key string, id int32, host string, port int32, code int16, text *string, nodes map[string]Node, errs map[string]error) {
-	if code := errcode.Code(code); code != errcode.None {
-		err := error(code)
-		if text != nil && *text != "" {
-			err = fmt.Errorf("%w: %s", code, *text)
-		}
-		failed := &OpError{Op: "FindCoordinator", Partition: -1, Attempts: 1, Err: fmt.Errorf("%s coordinator of %q: %w", kind, key, err)}
-		if code == errcode.GroupAuthorizationFailed {
-			failed.Hint = "the principal needs Read on the group to consume, or Describe to look at it"
-		}
-		errs[key] = failed
-		return
+// lookupError returns the error of a key without a coordinator.
+func lookupError(kind CoordinatorKind, r message.Coordinator) error {
+	code := errcode.Code(r.ErrorCode)
+	err := error(code)
+	if r.ErrorMessage != nil && *r.ErrorMessage != "" {
+		err = fmt.Errorf("%w: %s", code, *r.ErrorMessage)
 	}
-	nodes[key] = Node{ID: id, Host: host, Port: port}
-	c.coords.put(kind, key, id)
+	failed := &OpError{Op: "FindCoordinator", Partition: -1, Attempts: 1,
+		Err: fmt.Errorf("%s coordinator of %q: %w", kind, r.Key, err)}
+	if code == errcode.GroupAuthorizationFailed {
+		failed.Hint = "the principal needs Read on the group to consume, or Describe to look at it"
+	}
+	return failed
 }
 
-// findCoordinators sends one FindCoordinator request to any broker. It cannot use Client.Request, because the fields
-// depend on the version, which is known only when the request is written.
-func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, keys []string) (*message.FindCoordinatorResponse, int16, error) {
-	broker, err := c.anyBroker(ctx)
-	if err != nil {
-		return nil, 0, err
+const (
+	// batchedLookup is the first version of FindCoordinator that takes several keys (KIP-699).
+	batchedLookup = 4
+	// maxLookups is how many FindCoordinator requests of one call are in flight to an older broker.
+	maxLookups = 128
+)
+
+// findCoordinators asks one broker for the coordinators of keys. An old broker takes one key in a request. It gets the
+// requests for the other keys together, once its first response has shown that.
+func (c *Client) findCoordinators(ctx context.Context, broker int32, kind CoordinatorKind, keys []string) ([]message.Coordinator, error) {
+	all, version, err := c.lookUp(ctx, broker, kind, keys)
+	if err != nil || version >= batchedLookup {
+		return all, err
 	}
+	window := min(maxLookups, max(c.cfg.MaxQueued/2, 1))
+	for some := range slices.Chunk(keys[1:], window) {
+		results, errs := make([][]message.Coordinator, len(some)), make([]error, len(some))
+		var wg sync.WaitGroup
+		for i := range some {
+			wg.Go(func() { results[i], _, errs[i] = c.lookUp(ctx, broker, kind, some[i:i+1]) }) // ends with ctx
+		}
+		wg.Wait()
+		err = cmp.Or(errs...)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, slices.Concat(results...)...)
+	}
+	return all, nil
+}
+
+// lookUp sends one FindCoordinator request. Before batchedLookup it has only the first key. It cannot use
+// Client.Request, because the fields depend on the version, which is known only when the request is written.
+func (c *Client) lookUp(ctx context.Context, broker int32, kind CoordinatorKind, keys []string) ([]message.Coordinator, int16, error) {
 	call := &core.Call{Key: wire.KeyFindCoordinator}
 	if kind != GroupCoordinator {
 		call.MinVersion = 1
@@ -191,7 +217,7 @@ func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, key
 	call.Append = func(dst []byte, version int16) ([]byte, error) {
 		req := message.NewFindCoordinatorRequest()
 		req.KeyType = int8(kind)
-		if version >= 4 {
+		if version >= batchedLookup {
 			req.CoordinatorKeys = keys
 		} else {
 			req.CoordinatorKey = keys[0]
@@ -206,5 +232,9 @@ func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, key
 	if err := resp.ReadFrom(wire.NewReader(reply.Body), reply.Version); err != nil {
 		return nil, 0, &OpError{Op: "FindCoordinator", Broker: c.BrokerName(broker), Partition: -1, Attempts: 1, Err: fmt.Errorf("%w: %w", ErrProtocol, err)}
 	}
-	return resp, reply.Version, nil
+	if reply.Version < batchedLookup {
+		resp.Coordinators = []message.Coordinator{{Key: keys[0], NodeId: resp.NodeId, Host: resp.Host, Port: resp.Port,
+			ErrorCode: resp.ErrorCode, ErrorMessage: resp.ErrorMessage}}
+	}
+	return resp.Coordinators, reply.Version, nil
 }
