@@ -74,14 +74,26 @@ func request[R message.Response](ctx context.Context, a *Admin, to client.Target
 // once sends a request to one broker without retries, in version least or later. It uses the metadata connection, where
 // no Fetch can delay it.
 func once[R message.Response](ctx context.Context, a *Admin, broker int32, least int16, req message.Request) (R, error) {
+	return onceBy[R](ctx, a, route{broker: broker, purpose: seam.Metadata, least: least}, req)
+}
+
+// route is the connection for a request, and the bounds of its version. If most is zero, there is no upper bound.
+type route struct {
+	broker      int32
+	purpose     seam.Purpose
+	least, most int16
+}
+
+// onceBy is once on any connection.
+func onceBy[R message.Response](ctx context.Context, a *Admin, by route, req message.Request) (R, error) {
 	var none R
 	done := make(chan seam.Reply, 1)
 	timeout := a.cl.Config().RequestTimeout
 	if end, ok := ctx.Deadline(); ok {
 		timeout = max(min(timeout, time.Until(end)), time.Millisecond)
 	}
-	seam.Issue(a.cl, broker, seam.Metadata, &seam.Call{Key: req.Key(), MinVersion: least, Append: req.AppendTo, Timeout: timeout,
-		Done: func(r seam.Reply) { done <- r }})
+	seam.Issue(a.cl, by.broker, by.purpose, &seam.Call{Key: req.Key(), MinVersion: by.least, MaxVersion: by.most,
+		Append: req.AppendTo, Timeout: timeout, Done: func(r seam.Reply) { done <- r }})
 	var reply seam.Reply
 	select {
 	case reply = <-done:
@@ -93,11 +105,11 @@ func once[R message.Response](ctx context.Context, a *Admin, broker int32, least
 		}
 	}
 	if reply.Err != nil {
-		return none, tooOld(reply.Err, req.Key(), least)
+		return none, tooOld(reply.Err, req.Key(), by.least)
 	}
 	resp := req.NewResponse()
 	if err := resp.ReadFrom(wire.NewReader(reply.Body), reply.Version); err != nil {
-		return none, &client.OpError{Op: req.Key().String(), Broker: a.cl.BrokerName(broker), Partition: -1, Attempts: 1,
+		return none, &client.OpError{Op: req.Key().String(), Broker: a.cl.BrokerName(by.broker), Partition: -1, Attempts: 1,
 			Err: fmt.Errorf("%w: %w", client.ErrProtocol, err)}
 	}
 	return resp.(R), nil

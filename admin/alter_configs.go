@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -46,47 +47,48 @@ func (a *Admin) alterConfigs(ctx context.Context, changes []ConfigChange, valida
 		entries[c.Resource] = append(entries[c.Resource], c.alterable())
 	}
 	errs := a.rounds(ctx, len(resources), throttled, func(ctx context.Context, left []int, errs []error) {
-		targets, groups := byTarget(resources, left)
-		for _, target := range targets {
+		a.atTargets(resources, left, func(target client.Target, some []int) {
 			req := message.NewIncrementalAlterConfigsRequest()
 			req.ValidateOnly = validateOnly
-			for _, i := range groups[target] {
+			for _, i := range some {
 				req.Resources = append(req.Resources, message.IncrementalAlterConfigsRequestAlterConfigsResource{
 					ResourceType: int8(resources[i].Type), ResourceName: resources[i].Name, Configs: entries[resources[i]]})
 			}
 			resp, err := request[*message.IncrementalAlterConfigsResponse](ctx, a, target, req)
 			if err != nil {
-				setAll(errs, groups[target], err)
-				for _, i := range groups[target] {
-					if unsupported(err) && resources[i].Type == TopicResource {
-						errs[i] = a.replaceConfigs(ctx, resources[i], changes, validateOnly, err)
-					}
+				setAll(errs, some, err)
+				if unsupported(err) {
+					a.replaceConfigs(ctx, resources, some, changes, validateOnly, errs)
 				}
-				continue
+				return
 			}
 			results := byName(resp.Responses, func(r message.IncrementalAlterConfigsResponseAlterConfigsResourceResponse) Resource {
 				return Resource{ResourceType(r.ResourceType), r.ResourceName}
 			})
-			for _, i := range groups[target] {
+			for _, i := range some {
 				if r, ok := results[resources[i]]; ok {
 					errs[i] = rowError("alter configs of", resources[i].String(), r.ErrorCode, r.ErrorMessage)
 				} else {
 					errs[i] = leftOut("alter configs of", resources[i].String())
 				}
 			}
-		}
+		})
 	})
 	rows := make([]AlteredConfigs, len(resources))
 	for i, err := range errs {
 		rows[i] = AlteredConfigs{resources[i], err}
 	}
-	for _, c := range changes {
-		if c.Resource.Type == GroupResource && c.Name == deadLetterTopic && c.Op == SetConfig && c.Value != "" && errs[slices.Index(resources, c.Resource)] == nil {
-			if why := a.checkDeadLetterTopic(ctx, c.Value); why != "" {
-				a.cl.Logger().Warn("kafka admin: the share group will lose the records that it gives up: "+why, "group", c.Resource.Name)
-			}
+	queues := slices.DeleteFunc(slices.Clone(changes), func(c ConfigChange) bool {
+		setsTopic := c.Resource.Type == GroupResource && c.Name == deadLetterTopic && c.Op == SetConfig && c.Value != ""
+		return !setsTopic || errs[slices.Index(resources, c.Resource)] != nil
+	})
+	a.sideBySide(len(queues), func(i int) {
+		why := a.checkDeadLetterTopic(ctx, queues[i].Value)
+		if why != "" {
+			a.cl.Logger().Warn("kafka admin: the share group will lose the records that it gives up: "+why,
+				"group", queues[i].Resource.Name)
 		}
-	}
+	})
 	return rows, outcome(ctx, errs)
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -113,22 +114,21 @@ func (a *Admin) DescribeConfigs(ctx context.Context, resources ...Resource) ([]R
 		rows[i].Resource = r
 	}
 	errs := a.rounds(ctx, len(resources), throttled, func(ctx context.Context, left []int, errs []error) {
-		targets, groups := byTarget(resources, left)
-		for _, target := range targets {
+		a.atTargets(resources, left, func(target client.Target, some []int) {
 			req := message.NewDescribeConfigsRequest()
 			req.IncludeSynonyms, req.IncludeDocumentation = true, true
-			for _, i := range groups[target] {
+			for _, i := range some {
 				req.Resources = append(req.Resources, message.DescribeConfigsResource{ResourceType: int8(resources[i].Type), ResourceName: resources[i].Name})
 			}
 			resp, err := request[*message.DescribeConfigsResponse](ctx, a, target, describeConfigs{req})
 			if err != nil {
-				setAll(errs, groups[target], err)
-				continue
+				setAll(errs, some, err)
+				return
 			}
 			results := byName(resp.Results, func(r message.DescribeConfigsResult) Resource {
 				return Resource{ResourceType(r.ResourceType), r.ResourceName}
 			})
-			for _, i := range groups[target] {
+			for _, i := range some {
 				if r, ok := results[resources[i]]; ok {
 					rows[i].Entries = configEntries(r.Configs)
 					errs[i] = rowError("describe configs of", resources[i].String(), r.ErrorCode, r.ErrorMessage)
@@ -136,7 +136,7 @@ func (a *Admin) DescribeConfigs(ctx context.Context, resources ...Resource) ([]R
 					errs[i] = leftOut("describe configs of", resources[i].String())
 				}
 			}
-		}
+		})
 	})
 	for i, err := range errs {
 		rows[i].Err = err

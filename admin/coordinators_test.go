@@ -81,7 +81,7 @@ func TestACoordinatorThatLoadsIsWaitedFor(t *testing.T) {
 	require.Len(t, p.Requests(wire.KeyOffsetCommit), 3)
 }
 
-// KIP-848: a group that is not a consumer group is then described as a classic one.
+// KIP-848: the description as a classic group counts only for a group that is not a consumer group.
 func TestConsumerGroupsAreDescribed(t *testing.T) {
 	assigned := func(topic string, partitions ...int32) message.ConsumerGroupDescribeResponseAssignment {
 		return message.ConsumerGroupDescribeResponseAssignment{TopicPartitions: []message.ConsumerGroupDescribeResponseTopicPartitions{
@@ -105,9 +105,12 @@ func TestConsumerGroupsAreDescribed(t *testing.T) {
 			}
 			return resp
 		case *message.DescribeGroupsRequest:
-			require.Equal(t, []string{"old"}, req.Groups)
-			return &message.DescribeGroupsResponse{Groups: []message.DescribeGroupsResponseDescribedGroup{{GroupId: "old", GroupState: "PreparingRebalance",
-				ProtocolType: "consumer", AuthorizedOperations: math.MinInt32, Members: []message.DescribedGroupMember{{MemberId: "m", ClientId: "c", ClientHost: "/h"}}}}}
+			resp := message.NewDescribeGroupsResponse()
+			for _, id := range req.Groups {
+				resp.Groups = append(resp.Groups, message.DescribeGroupsResponseDescribedGroup{GroupId: id, GroupState: "PreparingRebalance",
+					ProtocolType: "consumer", AuthorizedOperations: math.MinInt32, Members: []message.DescribedGroupMember{{MemberId: "m", ClientId: "c", ClientHost: "/h"}}})
+			}
+			return resp
 		}
 		return nil
 	}, func(string) int32 { return 1 }))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -55,21 +56,9 @@ type GroupMember struct {
 func (a *Admin) DescribeGroups(ctx context.Context, ids ...string) ([]Group, error) {
 	ids = unique(ids)
 	rows := make([]Group, len(ids))
-	errs := a.atCoordinators(ctx, client.GroupCoordinator, ids, func(ctx context.Context, at client.Node, some []int, errs []error) {
-		classic := a.describeConsumerGroups(ctx, at.ID, ids, some, rows, errs)
-		if len(classic) > 0 {
-			a.describeClassicGroups(ctx, at.ID, ids, classic, rows, errs)
-		}
-		others := slices.DeleteFunc(slices.Clone(classic), func(i int) bool { return !errors.Is(errs[i], errcode.GroupIdNotFound) })
-		if len(others) > 0 {
-			a.describeStreamsGroups(ctx, at.ID, ids, others, rows, errs)
-		}
-		others = slices.DeleteFunc(others, func(i int) bool { return !errors.Is(errs[i], errcode.GroupIdNotFound) })
-		if len(others) > 0 {
-			a.describeShareGroups(ctx, at.ID, ids, others, rows, errs)
-		}
-		for _, i := range some {
-			rows[i].Coordinator = Broker{ID: at.ID, Host: at.Host, Port: at.Port, Rack: at.Rack}
+	errs := a.atCoordinators(ctx, client.GroupCoordinator, ids, func(ctx context.Context, coordinator client.Node, some []int, errs []error) {
+		for n, g := range a.describeGroups(ctx, coordinator, at(ids, some)) {
+			rows[some[n]], errs[some[n]] = g, g.Err
 		}
 	})
 	for i, err := range errs {
@@ -78,35 +67,80 @@ func (a *Admin) DescribeGroups(ctx context.Context, ids ...string) ([]Group, err
 	return rows, outcome(ctx, errs)
 }
 
-// describeConsumerGroups describes the consumer groups among some, and returns the indexes of the others.
-func (a *Admin) describeConsumerGroups(ctx context.Context, broker int32, ids []string, some []int, rows []Group, errs []error) (others []int) {
+// A describer sends the request for one type of group. It returns the groups of that type by id, and those for which
+// the request has failed.
+type describer func(ctx context.Context, broker int32, ids []string) map[string]Group
+
+// describeGroups describes the groups of one coordinator. Each type of group has a request of its own. The two common
+// types share a round trip, and the other two are asked only about the groups that are left.
+func (a *Admin) describeGroups(ctx context.Context, coordinator client.Node, ids []string) []Group {
+	found := a.describeAs(ctx, coordinator.ID, ids, a.describeConsumerGroups, a.describeClassicGroups)
+	left := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
+		return !errors.Is(found[id].Err, errcode.GroupIdNotFound)
+	})
+	if len(left) > 0 {
+		maps.Copy(found, a.describeAs(ctx, coordinator.ID, left, a.describeStreamsGroups, a.describeShareGroups))
+	}
+	rows := make([]Group, len(ids))
+	for i, id := range ids {
+		rows[i] = found[id]
+		rows[i].ID = id
+		rows[i].Coordinator = Broker{ID: coordinator.ID, Host: coordinator.Host, Port: coordinator.Port, Rack: coordinator.Rack}
+	}
+	return rows
+}
+
+// describeAs runs two describers side by side. If both return a group, the first one counts.
+func (a *Admin) describeAs(ctx context.Context, broker int32, ids []string, first, second describer) map[string]Group {
+	var preferred, found map[string]Group
+	a.together(
+		func() { preferred = first(ctx, broker, ids) },
+		func() { found = second(ctx, broker, ids) })
+	maps.Copy(found, preferred)
+	return found
+}
+
+// ofOtherType reports whether the request for one type of group does not apply to a group, or to this broker.
+func ofOtherType(err error) bool {
+	return unsupported(err) || errors.Is(err, errcode.GroupIdNotFound) || errors.Is(err, errcode.UnsupportedVersion)
+}
+
+// withoutOtherTypes removes the groups to which a request does not apply.
+func withoutOtherTypes(groups map[string]Group) map[string]Group {
+	maps.DeleteFunc(groups, func(_ string, g Group) bool { return ofOtherType(g.Err) })
+	return groups
+}
+
+// failedGroups gives each group the error of the whole request.
+func failedGroups(ids []string, err error) map[string]Group {
+	groups := make(map[string]Group, len(ids))
+	for _, id := range ids {
+		groups[id] = Group{Err: err}
+	}
+	return groups
+}
+
+// describeConsumerGroups is the describer of consumer groups (KIP-848).
+func (a *Admin) describeConsumerGroups(ctx context.Context, broker int32, ids []string) map[string]Group {
 	req := message.NewConsumerGroupDescribeRequest()
-	for _, i := range some {
-		req.GroupIds = append(req.GroupIds, ids[i])
-	}
+	req.GroupIds = ids
 	resp, err := once[*message.ConsumerGroupDescribeResponse](ctx, a, broker, 0, req)
-	if unsupported(err) {
-		return some
-	}
 	if err != nil {
-		setAll(errs, some, err)
-		return nil
+		return withoutOtherTypes(failedGroups(ids, err))
 	}
 	results := byName(resp.Groups, func(g message.ConsumerGroupDescribeResponseDescribedGroup) string { return g.GroupId })
-	for _, i := range some {
-		g, ok := results[ids[i]]
+	groups := make(map[string]Group, len(ids))
+	for _, id := range ids {
+		g, ok := results[id]
 		if !ok {
-			errs[i] = leftOut("describe group", ids[i])
+			groups[id] = Group{Err: leftOut("describe group", id)}
 			continue
 		}
-		switch errcode.Code(g.ErrorCode) {
-		case errcode.GroupIdNotFound, errcode.UnsupportedVersion:
-			others = append(others, i)
-		default:
-			rows[i], errs[i] = consumerGroup(g), rowError("describe group", ids[i], g.ErrorCode, g.ErrorMessage)
-		}
+		row := consumerGroup(g)
+		row.Err = rowError("describe group", id, g.ErrorCode, g.ErrorMessage)
+		groups[id] = row
 	}
-	return others
+	return withoutOtherTypes(groups)
 }
 
 func consumerGroup(g message.ConsumerGroupDescribeResponseDescribedGroup) Group {
@@ -132,32 +166,35 @@ func partitionsOf(a message.ConsumerGroupDescribeResponseAssignment) []TopicPart
 	return list
 }
 
-// describeClassicGroups describes classic groups.
-func (a *Admin) describeClassicGroups(ctx context.Context, broker int32, ids []string, some []int, rows []Group, errs []error) {
+// describeClassicGroups is the describer of classic groups. It returns all ids: its error stands for a group that no
+// other describer finds.
+func (a *Admin) describeClassicGroups(ctx context.Context, broker int32, ids []string) map[string]Group {
 	req := message.NewDescribeGroupsRequest()
-	for _, i := range some {
-		req.Groups = append(req.Groups, ids[i])
-	}
+	req.Groups = ids
 	resp, err := once[*message.DescribeGroupsResponse](ctx, a, broker, 0, req)
 	if err != nil {
-		setAll(errs, some, err)
-		return
+		return failedGroups(ids, err)
 	}
 	results := byName(resp.Groups, func(g message.DescribeGroupsResponseDescribedGroup) string { return g.GroupId })
-	for _, i := range some {
-		g, ok := results[ids[i]]
+	groups := make(map[string]Group, len(ids))
+	for _, id := range ids {
+		var row Group
+		g, ok := results[id]
 		switch {
 		case !ok:
-			errs[i] = leftOut("describe group", ids[i])
-		case g.ErrorCode == 0 && GroupState(g.GroupState) == GroupDead && len(g.Members) == 0:
+			err = leftOut("describe group", id)
+		case g.ErrorCode != 0:
+			err = rowError("describe group", id, g.ErrorCode, g.ErrorMessage)
+		case GroupState(g.GroupState) == GroupDead && len(g.Members) == 0:
 			// This is how brokers before 4.0 report a group that does not exist.
-			errs[i] = &Error{Op: "describe group", What: ids[i], Code: errcode.GroupIdNotFound}
+			err = &Error{Op: "describe group", What: id, Code: errcode.GroupIdNotFound}
 		default:
-			if errs[i] = rowError("describe group", ids[i], g.ErrorCode, g.ErrorMessage); errs[i] == nil {
-				rows[i], errs[i] = classicGroup(g)
-			}
+			row, err = classicGroup(g)
 		}
+		row.Err = err
+		groups[id] = row
 	}
+	return groups
 }
 
 func classicGroup(g message.DescribeGroupsResponseDescribedGroup) (Group, error) {

@@ -69,3 +69,6 @@ package admin
 //
 // A call with rows is built on rounds, which retries the rows that have a retriable error. atLeaders, atCoordinators and
 // atBrokers add the fan-out to several brokers. A row that a response omits gets an error, never a zero value.
+//
+// The round trips of a call must not grow with its rows: use the batched form of a request, or else sideBySide.
+// round_trips_test.go holds the count of each method.

@@ -109,9 +109,10 @@ func (a *Admin) EnsureTopics(ctx context.Context, topics []NewTopic, opts ...Ens
 			}
 		}
 		missing, existing := e.find(ctx, e.withoutError(left))
-		e.create(ctx, missing)
-		e.grow(ctx, existing)
-		e.configure(ctx, e.withoutError(existing.indexes()))
+		a.together(func() { e.create(ctx, missing) }, func() {
+			e.grow(ctx, existing)
+			e.configure(ctx, existing)
+		})
 	})
 	for i, err := range e.errs {
 		e.rows[i].Err = err
@@ -137,7 +138,12 @@ type ensuring struct {
 }
 
 // found holds the existing topics by index.
-type found map[int]Topic
+type found map[int]foundTopic
+
+type foundTopic struct {
+	Topic
+	configs ResourceConfigs
+}
 
 func (f found) indexes() []int { return slices.Sorted(maps.Keys(f)) }
 
@@ -146,13 +152,17 @@ func (e *ensuring) withoutError(some []int) []int {
 	return slices.DeleteFunc(slices.Clone(some), func(i int) bool { return e.errs[i] != nil })
 }
 
-// find looks up which topics exist.
+// find looks up which topics exist, and their configurations.
 func (e *ensuring) find(ctx context.Context, some []int) (missing []int, existing found) {
-	names := make([]string, len(some))
+	names, resources := make([]string, len(some)), make([]Resource, len(some))
 	for n, i := range some {
-		names[n] = e.topics[i].Name
+		names[n], resources[n] = e.topics[i].Name, TopicConfigs(e.topics[i].Name)
 	}
-	described, _ := e.a.DescribeTopics(ctx, names...) // errors are in the rows
+	var described []Topic
+	var configs []ResourceConfigs
+	e.a.together( // errors are in the rows
+		func() { described, _ = e.a.DescribeTopics(ctx, names...) },
+		func() { configs, _ = e.a.DescribeConfigs(ctx, resources...) })
 	existing = found{}
 	for n, i := range some {
 		switch err := described[n].Err; {
@@ -161,7 +171,7 @@ func (e *ensuring) find(ctx context.Context, some []int) (missing []int, existin
 		case err != nil:
 			e.errs[i] = err
 		default:
-			existing[i] = described[n]
+			existing[i] = foundTopic{described[n], configs[n]}
 		}
 	}
 	return missing, existing
@@ -240,19 +250,12 @@ func (e *ensuring) leave(i int, name, found, wanted string) {
 }
 
 // configure sets configurations that differ. It reports those that Configs does not name in Left.
-func (e *ensuring) configure(ctx context.Context, some []int) {
-	if len(some) == 0 {
-		return
-	}
-	resources := make([]Resource, len(some))
-	for n, i := range some {
-		resources[n] = TopicConfigs(e.topics[i].Name)
-	}
-	described, _ := e.a.DescribeConfigs(ctx, resources...) // errors are in the rows
+func (e *ensuring) configure(ctx context.Context, existing found) {
+	some := e.withoutError(existing.indexes())
 	var changes []ConfigChange
 	differ := map[Resource][]TopicDifference{}
-	for n, i := range some {
-		t, has := e.topics[i], described[n]
+	for _, i := range some {
+		t, has := e.topics[i], existing[i].configs
 		if has.Err != nil {
 			if len(t.Configs) > 0 || !errors.Is(has.Err, errcode.TopicAuthorizationFailed) { // without Configs there is nothing to check
 				e.errs[i] = has.Err
@@ -276,12 +279,13 @@ func (e *ensuring) configure(ctx context.Context, some []int) {
 	}
 	altered, _ := e.a.alterConfigs(ctx, changes, e.dryRun) // errors are in the rows
 	errs := byName(altered, func(r AlteredConfigs) Resource { return r.Resource })
-	for n, i := range some {
-		if differ[resources[n]] == nil {
+	for _, i := range some {
+		topic := existing[i].configs.Resource
+		if differ[topic] == nil {
 			continue
 		}
-		if e.errs[i] = errs[resources[n]].Err; e.errs[i] == nil {
-			e.rows[i].Changed = append(e.rows[i].Changed, differ[resources[n]]...)
+		if e.errs[i] = errs[topic].Err; e.errs[i] == nil {
+			e.rows[i].Changed = append(e.rows[i].Changed, differ[topic]...)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"math"
-	"sync"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -23,11 +22,10 @@ func (a *Admin) FenceProducers(ctx context.Context, ids ...string) ([]FencedProd
 	ids = unique(ids)
 	rows := make([]FencedProducer, len(ids))
 	errs := a.atCoordinators(ctx, client.TransactionCoordinator, ids, func(ctx context.Context, at client.Node, some []int, errs []error) {
-		var wg sync.WaitGroup
-		for _, i := range some {
-			wg.Go(func() { rows[i], errs[i] = a.fence(ctx, at.ID, ids[i]) }) // ends with its request
-		}
-		wg.Wait()
+		a.sideBySide(len(some), func(n int) {
+			i := some[n]
+			rows[i], errs[i] = a.fence(ctx, at.ID, ids[i])
+		})
 	})
 	for i, err := range errs {
 		rows[i].ID, rows[i].Err = ids[i], err

@@ -1,12 +1,15 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -110,6 +113,73 @@ func (a *Admin) fetchOffsets(ctx context.Context, group string, stable bool, par
 		found[tp] = GroupOffset{tp, o.At, o.Epoch, o.Metadata, partitionError("list offsets of group "+group+" for", tp, o.Err, hint)}
 	}
 	return found, nil
+}
+
+// groupOffsets holds all committed offsets of a group, or its error.
+type groupOffsets struct {
+	rows []GroupOffset
+	err  error
+}
+
+// offsetBatch is the most groups in one OffsetFetch request. It bounds the size of the response.
+const offsetBatch = 100
+
+// committedAt fetches all offsets of groups from their coordinator, without waiting for transactions.
+//
+// A group that fails in a batch is requested again alone. Brokers before 3.0 have no batches, and a broker may refuse
+// a whole batch because of one group.
+func (a *Admin) committedAt(ctx context.Context, broker int32, groups []string) map[string]groupOffsets {
+	results := a.fetchBatches(ctx, broker, groups, offsetBatch)
+	if len(groups) == 1 {
+		return results
+	}
+	again := slices.DeleteFunc(slices.Clone(groups), func(group string) bool {
+		err := results[group].err
+		refused := errors.As(err, new(errcode.Code)) && !errors.Is(err, errcode.GroupIdNotFound)
+		return !refused && !unsupported(err)
+	})
+	maps.Copy(results, a.fetchBatches(ctx, broker, again, 1))
+	return results
+}
+
+// fetchBatches sends OffsetFetch requests for size groups each, side by side.
+func (a *Admin) fetchBatches(ctx context.Context, broker int32, groups []string, size int) map[string]groupOffsets {
+	batches := slices.Collect(slices.Chunk(groups, size))
+	responses, errs := make([]*message.OffsetFetchResponse, len(batches)), make([]error, len(batches))
+	by := route{broker: broker, purpose: seam.Group, least: firstOffsetFetchOfAll, most: lastOffsetFetchByName}
+	a.sideBySide(len(batches), func(i int) {
+		responses[i], errs[i] = onceBy[*message.OffsetFetchResponse](ctx, a, by, fetchAllOffsets(batches[i]))
+	})
+	results := make(map[string]groupOffsets, len(groups))
+	for i, batch := range batches {
+		for _, group := range batch {
+			results[group] = groupOffsets{err: cmp.Or(errs[i], leftOut("list offsets of group", group))}
+		}
+		if errs[i] == nil {
+			for _, g := range fetchedGroups(responses[i], batch[0]) {
+				results[g.GroupId] = offsetsOf(g)
+			}
+		}
+	}
+	return results
+}
+
+func offsetsOf(g message.OffsetFetchResponseGroup) groupOffsets {
+	if g.ErrorCode != 0 {
+		cause := fmt.Errorf("group %q: %w", g.GroupId, errcode.FromCode(g.ErrorCode))
+		return groupOffsets{err: &client.OpError{Op: "OffsetFetch", Partition: -1, Attempts: 1, Err: cause}}
+	}
+	var rows []GroupOffset
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			tp := TopicPartition{Topic: t.Name, Partition: p.PartitionIndex}
+			err := rowError("list offsets of group "+g.GroupId+" for", tp.String(), p.ErrorCode, nil)
+			if p.CommittedOffset >= 0 || err != nil {
+				rows = append(rows, GroupOffset{tp, p.CommittedOffset, p.CommittedLeaderEpoch, text(p.Metadata), err})
+			}
+		}
+	}
+	return groupOffsets{rows: rows}
 }
 
 // NewOffset is an offset for AlterGroupOffsets.

@@ -40,7 +40,8 @@ func (h HangingTransaction) String() string {
 func (h HangingTransaction) AbortSpec() AbortSpec { return abortSpec(h.TopicPartition, h.Producer) }
 
 // hangingBatch is the most partitions in one request, as in Kafka's own tool.
-const hangingBatch = 500
+// hangingBatches is how many such requests a broker gets at a time.
+const hangingBatch, hangingBatches = 500, 16
 
 // HangingTransactions finds open transactions that no coordinator knows. They never end by themselves, and block both
 // read_committed consumers and compaction. End them with AbortTransaction.
@@ -52,18 +53,13 @@ func (a *Admin) HangingTransactions(ctx context.Context, search HangingSearch) (
 	if err != nil {
 		return nil, err
 	}
-	var errs []error
-	var open []HangingTransaction
-	for some := range slices.Chunk(partitions, hangingBatch) {
-		found, err := a.openTransactions(ctx, search, some)
-		open, errs = append(open, found...), append(errs, err)
-	}
+	open, incomplete := a.openTransactions(ctx, search, partitions)
 	open, err = a.withoutCoordinator(ctx, open)
 	if err != nil {
-		return nil, joinErrors(append(errs, err)) // only the coordinators can tell which ones hang
+		return nil, joinErrors([]error{incomplete, err}) // only the coordinators can tell which ones hang
 	}
 	open, err = a.stillOpen(ctx, search, open)
-	return open, joinErrors(append(errs, err))
+	return open, joinErrors([]error{incomplete, err})
 }
 
 // searchPartitions returns the partitions that the search covers.
@@ -92,21 +88,35 @@ func (a *Admin) searchPartitions(ctx context.Context, search HangingSearch) ([]T
 	return unique(list), err
 }
 
-// producers describes the producers of partitions at search.Broker, or else at the leaders.
-func (a *Admin) producers(ctx context.Context, search HangingSearch, partitions []TopicPartition) ([]PartitionProducers, error) {
-	if search.Broker != nil {
-		return a.DescribeProducersOn(ctx, *search.Broker, partitions...)
+// openProducers describes partitions at search.Broker, or else at the leaders. The rows have only the producers with
+// an open transaction, so that a search of a large cluster needs little memory.
+func (a *Admin) openProducers(ctx context.Context, search HangingSearch, partitions []TopicPartition) ([]PartitionProducers, error) {
+	batches := slices.Collect(slices.Chunk(partitions, hangingBatch))
+	rows, errs := make([][]PartitionProducers, len(batches)), make([]error, len(batches))
+	for first := 0; first < len(batches); first += hangingBatches {
+		a.sideBySide(min(hangingBatches, len(batches)-first), func(n int) {
+			i := first + n
+			if search.Broker != nil {
+				rows[i], errs[i] = a.DescribeProducersOn(ctx, *search.Broker, batches[i]...)
+			} else {
+				rows[i], errs[i] = a.DescribeProducers(ctx, batches[i]...)
+			}
+			for k, row := range rows[i] {
+				open := slices.DeleteFunc(row.Producers, func(p ProducerState) bool { return !p.Open() })
+				rows[i][k].Producers = append([]ProducerState(nil), open...)
+			}
+		})
 	}
-	return a.DescribeProducers(ctx, partitions...)
+	return slices.Concat(rows...), joinErrors(errs)
 }
 
 // openTransactions returns open transactions without recent writes.
 func (a *Admin) openTransactions(ctx context.Context, search HangingSearch, partitions []TopicPartition) (open []HangingTransaction, err error) {
-	rows, err := a.producers(ctx, search, partitions)
+	rows, err := a.openProducers(ctx, search, partitions)
 	now := time.Now()
 	for _, row := range rows {
 		for _, p := range row.Producers {
-			if idle := now.Sub(p.LastTimestamp); p.Open() && idle > cmp.Or(search.MaxTimeout, 15*time.Minute) {
+			if idle := now.Sub(p.LastTimestamp); idle > cmp.Or(search.MaxTimeout, 15*time.Minute) {
 				open = append(open, HangingTransaction{TopicPartition: row.TopicPartition, Producer: p, Idle: idle})
 			}
 		}
@@ -164,17 +174,14 @@ func (a *Admin) stillOpen(ctx context.Context, search HangingSearch, hanging []H
 		TopicPartition
 		producer, offset int64
 	}
-	now, errs := map[start]bool{}, []error(nil)
-	for some := range slices.Chunk(unique(partitions), hangingBatch) {
-		rows, err := a.producers(ctx, search, some)
-		errs = append(errs, err)
-		for _, row := range rows {
-			for _, p := range row.Producers {
-				now[start{row.TopicPartition, p.ID, p.TxnStart}] = p.Open()
-			}
+	rows, err := a.openProducers(ctx, search, unique(partitions))
+	now := map[start]bool{}
+	for _, row := range rows {
+		for _, p := range row.Producers {
+			now[start{row.TopicPartition, p.ID, p.TxnStart}] = true
 		}
 	}
 	return slices.DeleteFunc(hanging, func(h HangingTransaction) bool {
 		return !now[start{h.TopicPartition, h.Producer.ID, h.Producer.TxnStart}]
-	}), joinErrors(errs)
+	}), err
 }

@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client"
 )
 
 // GroupLag is a row of Lag.
@@ -44,10 +45,6 @@ func (p PartitionLag) String() string {
 	}
 	return fmt.Sprintf("%v@%s of %d, lag %s", p.TopicPartition, numberOrDash(p.Committed), p.End, numberOrDash(p.Lag))
 }
-
-// Lag fetches the offsets of lagGroups groups at a time. A group gives up its slot after lagSlotTime, so that slow
-// groups do not delay the others.
-const lagGroups, lagSlotTime = 8, 100 * time.Millisecond
 
 // Lag returns how many records groups still have to read, by partition, in the order of the arguments. ListGroups
 // returns the names of all groups. In a share group, Committed is the start offset, and no Member owns a partition.
@@ -92,48 +89,74 @@ func lagStep(ctx context.Context, parts int) (context.Context, func()) {
 	return ctx, func() { timer.Stop(); cancel(nil) }
 }
 
-// lag describes the groups, fetches their offsets, and then lists the end offsets. Each of the first two steps gets
-// 1/parts of the time left.
+// lag describes the groups and fetches their offsets, within 1/parts of the time left. Then it lists the end offsets.
 func (a *Admin) lag(ctx context.Context, groups []string, parts int) []GroupLag {
-	describing, done := lagStep(ctx, parts)
+	groups = unique(groups)
+	rows := make([]GroupLag, len(groups))
+	step, done := lagStep(ctx, parts)
 	defer done()
-	described, _ := a.DescribeGroups(describing, groups...) // errors are in the rows
-	listing, done := lagStep(ctx, parts)
-	defer done()
-	rows := make([]GroupLag, len(described))
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, lagGroups)
-	for i, g := range described {
-		rows[i] = GroupLag{Group: g, Err: g.Err}
-		if g.Err != nil {
-			continue
-		}
-		slots <- struct{}{}
-		wg.Go(func() { // ends with its request
-			next := sync.OnceFunc(func() { <-slots })
-			defer next()
-			defer time.AfterFunc(lagSlotTime, next).Stop()
-			if g.Type == ShareGroup {
-				rows[i].fillShare(a.ListShareGroupOffsets(listing, g.ID))
-				return
+	errs := a.atCoordinators(step, client.GroupCoordinator, groups, func(ctx context.Context, coordinator client.Node, some []int, errs []error) {
+		for n, row := range a.groupsWithOffsets(ctx, coordinator, at(groups, some)) {
+			i := some[n]
+			errs[i] = row.Err
+			if row.Group.Err == nil || !rows[i].described() { // a failed retry leaves an earlier description
+				rows[i] = row
 			}
-			rows[i].fillCommitted(a.ListGroupOffsetsNow(listing, g.ID))
-		})
+		}
+	})
+	for i, err := range errs {
+		rows[i].Err = err
+		if !rows[i].described() {
+			rows[i].Group.ID, rows[i].Group.Err = groups[i], err
+		}
 	}
-	wg.Wait()
 	a.fillEnds(ctx, rows)
 	return rows
 }
 
-// fillCommitted fills a row with the committed offsets and the assigned partitions.
-func (g *GroupLag) fillCommitted(offsets []GroupOffset, err error) {
-	all := map[TopicPartition]PartitionLag{}
-	for _, o := range offsets {
-		all[o.TopicPartition] = PartitionLag{TopicPartition: o.TopicPartition, Committed: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, End: -1, Lag: -1, Err: o.Err}
+func (g *GroupLag) described() bool { return g.Group.Type != "" && g.Group.Err == nil }
+
+// groupsWithOffsets returns the rows of one coordinator's groups, without the end offsets. The committed offsets are
+// fetched before the types of the groups are known, so only share groups need another round trip.
+func (a *Admin) groupsWithOffsets(ctx context.Context, coordinator client.Node, ids []string) []GroupLag {
+	var groups []Group
+	var committed map[string]groupOffsets
+	a.together(
+		func() { groups = a.describeGroups(ctx, coordinator, ids) },
+		func() { committed = a.committedAt(ctx, coordinator.ID, ids) })
+	var queues []string
+	for _, g := range groups {
+		if g.Type == ShareGroup && g.Err == nil {
+			queues = append(queues, g.ID)
+		}
 	}
-	if len(offsets) == 0 && err != nil {
-		g.Err = err
+	var progress map[string]shareProgress
+	if len(queues) > 0 {
+		progress = a.shareOffsets(ctx, coordinator.ID, queues, nil)
+	}
+	rows := make([]GroupLag, len(groups))
+	for i, g := range groups {
+		rows[i] = GroupLag{Group: g, Err: g.Err}
+		switch {
+		case g.Err != nil:
+		case g.Type == ShareGroup:
+			rows[i].fillShare(progress[g.ID])
+		default:
+			rows[i].fillCommitted(committed[g.ID])
+		}
+	}
+	return rows
+}
+
+// fillCommitted fills a row with the committed offsets and the assigned partitions.
+func (g *GroupLag) fillCommitted(committed groupOffsets) {
+	if committed.err != nil {
+		g.Err = committed.err
 		return
+	}
+	all := map[TopicPartition]PartitionLag{}
+	for _, o := range committed.rows {
+		all[o.TopicPartition] = PartitionLag{TopicPartition: o.TopicPartition, Committed: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, End: -1, Lag: -1, Err: o.Err}
 	}
 	for i := range g.Group.Members {
 		for _, tp := range g.Group.Members[i].Assigned {
@@ -149,12 +172,13 @@ func (g *GroupLag) fillCommitted(offsets []GroupOffset, err error) {
 }
 
 // fillShare fills the row of a share group, whose lag the brokers compute.
-func (g *GroupLag) fillShare(offsets []ShareGroupOffset, err error) {
-	for _, o := range offsets {
-		g.Partitions = append(g.Partitions, PartitionLag{TopicPartition: o.TopicPartition, Committed: o.Start, LeaderEpoch: o.LeaderEpoch, End: -1, Lag: o.Lag, Err: o.Err})
+func (g *GroupLag) fillShare(progress shareProgress) {
+	for _, tp := range slices.SortedFunc(maps.Keys(progress.found), comparePartitions) {
+		o := progress.found[tp]
+		g.Partitions = append(g.Partitions, PartitionLag{TopicPartition: tp, Committed: o.Start, LeaderEpoch: o.LeaderEpoch, End: -1, Lag: o.Lag, Err: o.Err})
 	}
-	if len(offsets) == 0 {
-		g.Err = err
+	if len(progress.found) == 0 {
+		g.Err = progress.err
 	}
 }
 

@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"testing"
@@ -72,7 +73,7 @@ func TestABrokenAssignmentIsReportedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := kafka21(t, coordinated(func(r *wiretest.Request) message.Response {
 			if _, ok := r.Body.(*message.DescribeGroupsRequest); !ok {
-				return nil
+				return noOffsets(r)
 			}
 			return &message.DescribeGroupsResponse{Groups: []message.DescribeGroupsResponseDescribedGroup{{GroupId: "g", GroupState: "Stable", ProtocolType: "consumer",
 				AuthorizedOperations: math.MinInt32, Members: []message.DescribedGroupMember{{MemberId: "m", MemberAssignment: []byte{0, 3, 1}}}}}}
@@ -83,4 +84,36 @@ func TestABrokenAssignmentIsReportedAtOnce(t *testing.T) {
 		require.ErrorContains(t, err, "member m")
 		require.Zero(t, time.Since(began))
 	})
+}
+
+// noOffsets serves OffsetFetch for a group that has committed nothing.
+func noOffsets(r *wiretest.Request) message.Response {
+	if r.Key == wire.KeyOffsetFetch {
+		return message.NewOffsetFetchResponse()
+	}
+	return nil
+}
+
+// The fault refuses each request that names the group, also a batch with other groups.
+func TestLagKeepsAnErrorWithItsGroup(t *testing.T) {
+	for _, release := range []string{"2.8", "4.4"} {
+		synctest.Test(t, func(t *testing.T) {
+			k := fakebroker.Start(t, fakebroker.Profile(release), fakebroker.Topic("orders", 1))
+			a := adminOf(t, k)
+			produce(t, k, "orders", 0, time.Now(), time.Now())
+			for at, group := range []string{"behind", "ahead", "secret"} {
+				to := map[admin.TopicPartition]admin.NewOffset{tp("orders", 0): {Offset: int64(at)}}
+				_, err := a.AlterGroupOffsets(t.Context(), group, to)
+				require.NoError(t, err)
+			}
+			k.Inject(fault.On(wire.KeyOffsetFetch).Group("secret").Error(errcode.GroupAuthorizationFailed))
+			rows, _ := a.Lag(t.Context(), "behind", "secret", "missing", "ahead")
+			require.NoError(t, errors.Join(rows[0].Err, rows[3].Err), release)
+			require.Equal(t, []int64{2, 1}, []int64{rows[0].Total(), rows[3].Total()}, release)
+			require.ErrorIs(t, rows[1].Err, errcode.GroupAuthorizationFailed, release)
+			require.Equal(t, admin.GroupEmpty, rows[1].Group.State, "the group is still described")
+			require.ErrorIs(t, rows[2].Err, errcode.GroupIdNotFound, release)
+			require.Equal(t, "missing", rows[2].Group.ID)
+		})
+	}
 }

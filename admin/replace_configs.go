@@ -6,31 +6,47 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// replaceConfigs changes the configurations of a topic at a broker without IncrementalAlterConfigs. The older
-// AlterConfigs replaces all of them, so it reads them first. It returns unsupported if that would lose a value.
-func (a *Admin) replaceConfigs(ctx context.Context, topic Resource, changes []ConfigChange, validateOnly bool, unsupported error) error {
-	described, err := a.DescribeConfigs(ctx, topic)
-	if err != nil {
-		return err
-	}
-	configs, ok := changedConfigs(described[0], changes)
-	if !ok {
-		return unsupported
-	}
+// replaceConfigs changes the configurations of the topics among some, at a broker without IncrementalAlterConfigs. The
+// older AlterConfigs replaces all of a topic's, so it reads them first. If that would lose a value, the topic keeps its
+// error in errs, as do other resources.
+func (a *Admin) replaceConfigs(ctx context.Context, resources []Resource, some []int, changes []ConfigChange, validateOnly bool, errs []error) {
+	topics := slices.DeleteFunc(slices.Clone(some), func(i int) bool { return resources[i].Type != TopicResource })
+	described, _ := a.DescribeConfigs(ctx, at(resources, topics)...) // errors are in the rows
 	req := message.NewAlterConfigsRequest()
 	req.ValidateOnly = validateOnly
-	req.Resources = []message.AlterConfigsRequestAlterConfigsResource{{ResourceType: int8(topic.Type), ResourceName: topic.Name, Configs: configs}}
-	resp, err := request[*message.AlterConfigsResponse](ctx, a, topic.target(), req)
-	switch {
-	case err != nil:
-		return err
-	case len(resp.Responses) == 0:
-		return leftOut("alter configs of", topic.String())
+	var sent []int
+	for n, i := range topics {
+		if described[n].Err != nil {
+			errs[i] = described[n].Err
+			continue
+		}
+		configs, ok := changedConfigs(described[n], changes)
+		if ok {
+			sent = append(sent, i)
+			req.Resources = append(req.Resources, message.AlterConfigsRequestAlterConfigsResource{
+				ResourceType: int8(TopicResource), ResourceName: resources[i].Name, Configs: configs})
+		}
 	}
-	return rowError("alter configs of", topic.String(), resp.Responses[0].ErrorCode, resp.Responses[0].ErrorMessage)
+	if len(sent) == 0 {
+		return
+	}
+	resp, err := request[*message.AlterConfigsResponse](ctx, a, client.AnyBroker(), req)
+	if err != nil {
+		setAll(errs, sent, err)
+		return
+	}
+	results := byName(resp.Responses, func(r message.AlterConfigsResponseAlterConfigsResourceResponse) string { return r.ResourceName })
+	for _, i := range sent {
+		r, ok := results[resources[i].Name]
+		errs[i] = rowError("alter configs of", resources[i].String(), r.ErrorCode, r.ErrorMessage)
+		if !ok {
+			errs[i] = leftOut("alter configs of", resources[i].String())
+		}
+	}
 }
 
 // changedConfigs returns the topic's own configurations after the changes to it. ok is false if one has a hidden value, or if an

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -119,11 +120,16 @@ func (a *Admin) findOffsets(ctx context.Context, plan *ResetPlan) {
 	for _, r := range plan.Rows {
 		partitions = append(partitions, r.TopicPartition)
 	}
-	starts, _ := a.ListOffsets(ctx, Earliest, partitions...) // errors are in the rows
-	ends, _ := a.ListOffsets(ctx, Latest, partitions...)
+	places := []Where{Earliest, Latest}
+	if plan.To.kind == inLog {
+		places = unique(append(places, plan.To))
+	}
+	listed := make([][]Offset, len(places))
+	a.sideBySide(len(places), func(i int) { listed[i], _ = a.ListOffsets(ctx, places[i], partitions...) }) // errors are in the rows
+	starts, ends := listed[0], listed[1]
 	wanted := ends
-	if plan.To.kind == inLog && plan.To != Latest {
-		wanted, _ = a.ListOffsets(ctx, plan.To, partitions...)
+	if plan.To.kind == inLog {
+		wanted = listed[slices.Index(places, plan.To)]
 	}
 	for i := range plan.Rows {
 		r := &plan.Rows[i]
@@ -133,7 +139,8 @@ func (a *Admin) findOffsets(ctx context.Context, plan *ResetPlan) {
 			}
 		}
 		if r.Err == nil {
-			r.Start, r.End = starts[i].Offset, ends[i].Offset
+			r.Start = starts[i].Offset
+			r.End = max(ends[i].Offset, r.Start) // the start may have been read later, after a deletion
 			r.chooseOffset(plan.To, wanted[i].Offset)
 		}
 	}

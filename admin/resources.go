@@ -94,15 +94,17 @@ func (a *Admin) ListConfigResources(ctx context.Context, kinds ...ResourceType) 
 	return rows, nil
 }
 
-// byTarget groups the resources with the indexes in left by their target, in order of first appearance.
-func byTarget(resources []Resource, left []int) (targets []client.Target, groups map[client.Target][]int) {
-	groups = map[client.Target][]int{}
+// atTargets calls send side by side for the targets of the resources with the indexes in left. send gets the indexes of
+// its target's resources.
+func (a *Admin) atTargets(resources []Resource, left []int, send func(to client.Target, some []int)) {
+	byTarget := map[client.Target][]int{}
+	var targets []client.Target
 	for _, i := range left {
 		t := resources[i].target()
-		if groups[t] == nil {
+		if byTarget[t] == nil {
 			targets = append(targets, t)
 		}
-		groups[t] = append(groups[t], i)
+		byTarget[t] = append(byTarget[t], i)
 	}
-	return targets, groups
+	a.sideBySide(len(targets), func(n int) { send(targets[n], byTarget[targets[n]]) })
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -56,6 +57,27 @@ func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, rou
 	}
 	return errs
 }
+
+// maxSideBySide is how many requests one call of sideBySide has in flight.
+const maxSideBySide = 128
+
+// sideBySide calls f for 0 to n-1 concurrently, and waits for all calls. Their requests then share round trips, also on
+// one connection. Half of a connection's queue is left to other callers.
+func (a *Admin) sideBySide(n int, f func(i int)) {
+	slots := make(chan struct{}, min(maxSideBySide, max(a.cl.Config().MaxQueued/2, 1)))
+	var wg sync.WaitGroup
+	for i := range n {
+		slots <- struct{}{}
+		wg.Go(func() { // ends with its requests
+			defer func() { <-slots }()
+			f(i)
+		})
+	}
+	wg.Wait()
+}
+
+// together runs steps that do not depend on each other, side by side.
+func (a *Admin) together(steps ...func()) { a.sideBySide(len(steps), func(i int) { steps[i]() }) }
 
 // interrupted sets the errors of the remaining rows to cause, together with the error of their last complete attempt.
 func interrupted(cause error, left []int, errs, before []error) {

@@ -11,21 +11,19 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// describeShareGroups tries ShareGroupDescribe (KIP-932) for groups that the other describe requests did not find.
-func (a *Admin) describeShareGroups(ctx context.Context, broker int32, ids []string, some []int, rows []Group, errs []error) {
-	resp, err := once[*message.ShareGroupDescribeResponse](ctx, a, broker, 1, &message.ShareGroupDescribeRequest{GroupIds: at(ids, some)})
+// describeShareGroups is the describer of share groups (KIP-932).
+func (a *Admin) describeShareGroups(ctx context.Context, broker int32, ids []string) map[string]Group {
+	resp, err := once[*message.ShareGroupDescribeResponse](ctx, a, broker, 1, &message.ShareGroupDescribeRequest{GroupIds: ids})
 	if err != nil {
-		if !unsupported(err) { // a broker without the API has no share groups
-			setAll(errs, some, err)
-		}
-		return
+		return withoutOtherTypes(failedGroups(ids, err))
 	}
+	groups := make(map[string]Group, len(ids))
 	for _, g := range resp.Groups {
-		i, code := slices.Index(ids, g.GroupId), errcode.Code(g.ErrorCode)
-		if slices.Contains(some, i) && code != errcode.GroupIdNotFound && code != errcode.UnsupportedVersion {
-			rows[i], errs[i] = shareGroup(g), rowError("describe group", g.GroupId, g.ErrorCode, g.ErrorMessage)
-		}
+		row := shareGroup(g)
+		row.Err = rowError("describe group", g.GroupId, g.ErrorCode, g.ErrorMessage)
+		groups[g.GroupId] = row
 	}
+	return withoutOtherTypes(groups)
 }
 
 func shareGroup(g message.ShareGroupDescribeResponseDescribedGroup) Group {

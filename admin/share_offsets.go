@@ -36,7 +36,8 @@ func (a *Admin) ListShareGroupOffsets(ctx context.Context, group string, partiti
 	partitions = unique(partitions)
 	var found map[TopicPartition]ShareGroupOffset
 	err := a.atCoordinators(ctx, client.GroupCoordinator, []string{group}, func(ctx context.Context, at client.Node, _ []int, errs []error) {
-		found, errs[0] = a.shareOffsets(ctx, at.ID, group, partitions)
+		result := a.shareOffsets(ctx, at.ID, []string{group}, partitions)[group]
+		found, errs[0] = result.found, result.err
 	})[0]
 	if len(partitions) == 0 {
 		partitions = slices.SortedFunc(maps.Keys(found), comparePartitions)
@@ -52,28 +53,43 @@ func (a *Admin) ListShareGroupOffsets(ctx context.Context, group string, partiti
 	return rows, joinErrors(errs)
 }
 
-// shareOffsets sends one DescribeShareGroupOffsets request.
-func (a *Admin) shareOffsets(ctx context.Context, broker int32, group string, partitions []TopicPartition) (map[TopicPartition]ShareGroupOffset, error) {
+// shareProgress is the result of shareOffsets for one group.
+type shareProgress struct {
+	found map[TopicPartition]ShareGroupOffset
+	err   error
+}
+
+// shareOffsets sends one DescribeShareGroupOffsets request. The result has an entry for each group.
+func (a *Admin) shareOffsets(ctx context.Context, broker int32, groups []string, partitions []TopicPartition) map[string]shareProgress {
 	const op = "list offsets of share group"
-	wanted := message.DescribeShareGroupOffsetsRequestGroup{GroupId: group}
+	var topics []message.DescribeShareGroupOffsetsRequestTopic
 	for _, t := range byTopic(partitions) {
-		wanted.Topics = append(wanted.Topics, message.DescribeShareGroupOffsetsRequestTopic{TopicName: t.name, Partitions: t.partitions})
+		topics = append(topics, message.DescribeShareGroupOffsetsRequestTopic{TopicName: t.name, Partitions: t.partitions})
 	}
-	resp, err := once[*message.DescribeShareGroupOffsetsResponse](ctx, a, broker, 0, &message.DescribeShareGroupOffsetsRequest{Groups: []message.DescribeShareGroupOffsetsRequestGroup{wanted}})
+	req := &message.DescribeShareGroupOffsetsRequest{}
+	for _, group := range groups {
+		req.Groups = append(req.Groups, message.DescribeShareGroupOffsetsRequestGroup{GroupId: group, Topics: topics})
+	}
+	resp, err := once[*message.DescribeShareGroupOffsetsResponse](ctx, a, broker, 0, req)
+	results := make(map[string]shareProgress, len(groups))
+	for _, group := range groups {
+		results[group] = shareProgress{err: cmp.Or(err, leftOut(op, group))}
+	}
 	if err != nil {
-		return nil, err
+		return results
 	}
-	if len(resp.Groups) != 1 {
-		return nil, leftOut(op, group)
-	}
-	g, found := resp.Groups[0], map[TopicPartition]ShareGroupOffset{}
-	for _, t := range g.Topics {
-		for _, p := range t.Partitions {
-			tp := TopicPartition{Topic: t.TopicName, Partition: p.PartitionIndex}
-			found[tp] = ShareGroupOffset{tp, p.StartOffset, p.Lag, p.LeaderEpoch, rowError(op+" "+group+" for", tp.String(), p.ErrorCode, p.ErrorMessage)}
+	for _, g := range resp.Groups {
+		found := map[TopicPartition]ShareGroupOffset{}
+		for _, t := range g.Topics {
+			for _, p := range t.Partitions {
+				tp := TopicPartition{Topic: t.TopicName, Partition: p.PartitionIndex}
+				failed := rowError(op+" "+g.GroupId+" for", tp.String(), p.ErrorCode, p.ErrorMessage)
+				found[tp] = ShareGroupOffset{tp, p.StartOffset, p.Lag, p.LeaderEpoch, failed}
+			}
 		}
+		results[g.GroupId] = shareProgress{found, rowError(op, g.GroupId, g.ErrorCode, g.ErrorMessage)}
 	}
-	return found, rowError(op, group, g.ErrorCode, g.ErrorMessage)
+	return results
 }
 
 // listShareStarts is listGroupOffsets for a share group.

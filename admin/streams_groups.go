@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -37,63 +36,72 @@ type StreamsMember struct {
 	TopologyEpoch                             int32
 }
 
-// describeStreamsGroups tries StreamsGroupDescribe (KIP-1071) for groups that the other describe requests did not find.
-func (a *Admin) describeStreamsGroups(ctx context.Context, broker int32, ids []string, some []int, rows []Group, errs []error) {
+// describeStreamsGroups is the describer of streams groups (KIP-1071).
+func (a *Admin) describeStreamsGroups(ctx context.Context, broker int32, ids []string) map[string]Group {
 	req := message.NewStreamsGroupDescribeRequest()
-	for _, i := range some {
-		req.GroupIds = append(req.GroupIds, ids[i])
-	}
+	req.GroupIds = ids
 	resp, err := once[*message.StreamsGroupDescribeResponse](ctx, a, broker, 0, req)
-	if unsupported(err) {
-		return // a broker without the API has no streams groups
-	}
 	if err != nil {
-		setAll(errs, some, err)
-		return
+		return withoutOtherTypes(failedGroups(ids, err))
 	}
-	results := byName(resp.Groups, func(g message.StreamsGroupDescribeResponseDescribedGroup) string { return g.GroupId })
-	for _, i := range some {
-		g, ok := results[ids[i]]
-		if code := errcode.Code(g.ErrorCode); !ok || code == errcode.GroupIdNotFound || code == errcode.UnsupportedVersion {
-			continue // keep the earlier GROUP_ID_NOT_FOUND
-		}
-		if errs[i] = rowError("describe group", ids[i], g.ErrorCode, g.ErrorMessage); errs[i] == nil {
-			rows[i] = a.streamsGroup(ctx, g)
+	var read []string
+	for _, g := range resp.Groups {
+		if len(g.Members) > 0 {
+			read = append(read, sourcesOf(subtopologies(g))...)
 		}
 	}
+	topics, _ := a.DescribeTopics(ctx, read...) // a missing topic counts as having no partitions
+	counts := map[string]int{}
+	for _, t := range topics {
+		counts[t.Name] = len(t.Partitions)
+	}
+	groups := make(map[string]Group, len(ids))
+	for _, g := range resp.Groups {
+		row := Group{Err: rowError("describe group", g.GroupId, g.ErrorCode, g.ErrorMessage)}
+		if row.Err == nil {
+			row = streamsGroup(g, counts)
+		}
+		groups[g.GroupId] = row
+	}
+	return withoutOtherTypes(groups)
 }
 
-func (a *Admin) streamsGroup(ctx context.Context, g message.StreamsGroupDescribeResponseDescribedGroup) Group {
-	row := Group{Type: StreamsGroup, ProtocolType: "streams", State: GroupState(g.GroupState), Assignor: text(g.AssignorName), Epoch: g.GroupEpoch, TargetEpoch: g.AssignmentEpoch}
-	reads := map[string][]string{}
-	var sources []string
-	if g.Topology != nil {
-		for _, s := range g.Topology.Subtopologies {
-			part := Subtopology{ID: s.SubtopologyId, Sources: slices.Clone(s.SourceTopics), Sinks: s.RepartitionSinkTopics}
-			for _, t := range s.RepartitionSourceTopics {
-				part.Sources = append(part.Sources, t.Name)
-			}
-			for _, t := range s.StateChangelogTopics {
-				part.Changelogs = append(part.Changelogs, t.Name)
-			}
-			row.Topology = append(row.Topology, part)
-			reads[part.ID] = part.Sources
-			sources = append(sources, part.Sources...)
+func subtopologies(g message.StreamsGroupDescribeResponseDescribedGroup) (parts []Subtopology) {
+	if g.Topology == nil {
+		return nil
+	}
+	for _, s := range g.Topology.Subtopologies {
+		part := Subtopology{ID: s.SubtopologyId, Sources: slices.Clone(s.SourceTopics), Sinks: s.RepartitionSinkTopics}
+		for _, t := range s.RepartitionSourceTopics {
+			part.Sources = append(part.Sources, t.Name)
 		}
+		for _, t := range s.StateChangelogTopics {
+			part.Changelogs = append(part.Changelogs, t.Name)
+		}
+		parts = append(parts, part)
+	}
+	return parts
+}
+
+// sourcesOf returns the topics that the parts read, sorted.
+func sourcesOf(parts []Subtopology) (sources []string) {
+	for _, part := range parts {
+		sources = append(sources, part.Sources...)
 	}
 	slices.Sort(sources)
-	sources = slices.Compact(sources)
-	counts := map[string]int{}
-	if len(g.Members) > 0 {
-		topics, _ := a.DescribeTopics(ctx, sources...) // a missing topic counts as having no partitions
-		for _, t := range topics {
-			counts[t.Name] = len(t.Partitions)
-		}
-	}
+	return slices.Compact(sources)
+}
+
+// streamsGroup converts a group. counts has the number of partitions of each topic that it reads.
+func streamsGroup(g message.StreamsGroupDescribeResponseDescribedGroup, counts map[string]int) Group {
+	row := Group{Type: StreamsGroup, ProtocolType: "streams", State: GroupState(g.GroupState), Assignor: text(g.AssignorName), Epoch: g.GroupEpoch, TargetEpoch: g.AssignmentEpoch}
+	row.Topology = subtopologies(g)
+	sources := sourcesOf(row.Topology)
+	parts := byName(row.Topology, func(s Subtopology) string { return s.ID })
 	partitions := func(tasks []Task) []TopicPartition {
 		list := []TopicPartition{}
 		for _, t := range tasks {
-			for _, topic := range reads[t.Subtopology] {
+			for _, topic := range parts[t.Subtopology].Sources {
 				if int(t.Partition) < counts[topic] {
 					list = append(list, TopicPartition{Topic: topic, Partition: t.Partition})
 				}

@@ -139,18 +139,27 @@ func (a *Admin) DeleteUsers(ctx context.Context, names ...string) ([]DeletedUser
 		}
 		return rows, err
 	}
-	rows, errs := make([]DeletedUser, 0, len(users)), []error(nil)
-	for _, u := range users {
-		err := u.Err
-		for _, m := range u.Mechanisms {
-			if err == nil {
-				err = a.alterUser(ctx, "delete user", u.Name, &message.AlterUserScramCredentialsRequest{Deletions: []message.ScramCredentialDeletion{{Name: u.Name, Mechanism: int8(m)}}})
-			}
-			if errors.Is(err, errcode.ResourceNotFound) {
-				err = nil // an earlier attempt succeeded, and its response was lost
-			}
-		}
-		rows, errs = append(rows, DeletedUser{u.Name, err}), append(errs, err)
-	}
+	rows, errs := make([]DeletedUser, len(users)), make([]error, len(users))
+	a.sideBySide(len(users), func(i int) {
+		errs[i] = a.deleteUser(ctx, users[i])
+		rows[i] = DeletedUser{users[i].Name, errs[i]}
+	})
 	return rows, joinErrors(errs)
+}
+
+// deleteUser deletes the credentials of a user, one in each request. A request may name a user only once.
+func (a *Admin) deleteUser(ctx context.Context, u User) error {
+	if u.Err != nil {
+		return u.Err
+	}
+	for _, m := range u.Mechanisms {
+		deletion := message.ScramCredentialDeletion{Name: u.Name, Mechanism: int8(m)}
+		req := &message.AlterUserScramCredentialsRequest{Deletions: []message.ScramCredentialDeletion{deletion}}
+		err := a.alterUser(ctx, "delete user", u.Name, req)
+		// If it is missing, an earlier attempt has succeeded, and its response was lost.
+		if err != nil && !errors.Is(err, errcode.ResourceNotFound) {
+			return err
+		}
+	}
+	return nil
 }

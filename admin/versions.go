@@ -152,3 +152,51 @@ func (r leaveGroup) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	return old.AppendTo(dst, version)
 }
+
+// Versions of OffsetFetch.
+const (
+	firstOffsetFetchOfAll   = 2 // null means all topics
+	firstBatchedOffsetFetch = 8 // takes several groups (KIP-709, brokers from 3.0)
+	lastOffsetFetchByName   = 9 // later ones return topic ids in place of names
+)
+
+// offsetFetch requests all offsets of its groups. An old version takes only one group.
+type offsetFetch struct{ *message.OffsetFetchRequest }
+
+func fetchAllOffsets(groups []string) offsetFetch {
+	req := message.NewOffsetFetchRequest()
+	for _, group := range groups {
+		req.Groups = append(req.Groups, message.OffsetFetchRequestGroup{GroupId: group, MemberEpoch: -1})
+	}
+	return offsetFetch{req}
+}
+
+func (r offsetFetch) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if version >= firstBatchedOffsetFetch {
+		return r.OffsetFetchRequest.AppendTo(dst, version)
+	}
+	if len(r.Groups) > 1 {
+		return dst, fmt.Errorf("%w for several groups, which needs brokers from 3.0 on", client.ErrUnsupportedVersion)
+	}
+	old := message.NewOffsetFetchRequest()
+	old.GroupId, old.Topics = r.Groups[0].GroupId, nil
+	return old.AppendTo(dst, version)
+}
+
+// fetchedGroups returns the groups in a response of any version. first is the first group of the request.
+func fetchedGroups(resp *message.OffsetFetchResponse, first string) []message.OffsetFetchResponseGroup {
+	if len(resp.Groups) > 0 {
+		return resp.Groups
+	}
+	g := message.OffsetFetchResponseGroup{GroupId: first, ErrorCode: resp.ErrorCode}
+	for _, t := range resp.Topics {
+		topic := message.OffsetFetchResponseTopics{Name: t.Name}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, message.OffsetFetchResponsePartitions{
+				PartitionIndex: p.PartitionIndex, CommittedOffset: p.CommittedOffset,
+				CommittedLeaderEpoch: p.CommittedLeaderEpoch, Metadata: p.Metadata, ErrorCode: p.ErrorCode})
+		}
+		g.Topics = append(g.Topics, topic)
+	}
+	return []message.OffsetFetchResponseGroup{g}
+}
