@@ -19,9 +19,9 @@
 // RoundTrips has three built-in brokers and no limit of bandwidth. Time is virtual, so a figure counts waits and round
 // trips, and no CPU. The order of goroutines still varies, and with it the figures.
 //
-// Bandwidth has one broker at a round trip of 20 ms, also in virtual time. The backlog is what the link carries in 60
-// seconds, but at most 400 MB. The share is the bytes of the keys and values, divided by what the link could have
-// carried in the same time.
+// Bandwidth has the same brokers at a round trip of 20 ms, behind one link that all connections share. The backlog is
+// what the link carries in 60 seconds, but at most 400 MB. The share is the bytes of the keys and values, divided by
+// what the link could have carried in the same time.
 //
 // Kafka has one node of Apache Kafka behind a proxy on loopback, which holds all bytes for 10 ms in each direction. Its
 // figures include CPU time, and the proxy does not delay the TCP handshake.
