@@ -41,10 +41,11 @@ type Config struct {
 	MaxWait time.Duration
 	// MaxBytes limits the size of a fetch response (fetch.max.bytes, 50 MiB). A larger batch still comes whole. The
 	// consumer fetches ahead about four times as much at most, over all partitions. It exceeds that only if a loop or
-	// handler would otherwise be idle.
+	// handler would otherwise be idle. Unless you set it, responses are smaller on a thin link; see the option MaxBytes.
 	MaxBytes int
 	// MaxPartitionBytes limits the data of one partition in a fetch response (max.partition.fetch.bytes, 1 MiB). The
-	// consumer fetches more of a partition when less than this waits to be read.
+	// consumer fetches more of a partition when less than this waits to be read. Unless you set it, the limit follows
+	// the link; see the option MaxPartitionBytes.
 	MaxPartitionBytes int
 	// MaxPollRecords is how many records Poll returns at most if n is not positive (max.poll.records, 500).
 	MaxPollRecords int
@@ -79,6 +80,8 @@ type Config struct {
 	OnEvent func(Event)
 
 	keyFormat, valueFormat format // how Any decodes (key.deserializer, value.deserializer)
+
+	maxBytesSet, partitionBytesSet bool // by the option or the property, perhaps to the default
 
 	unassigned []string // topics that Assign named without a partition, for Validate
 	problems   []error  // errors of options, for Validate
@@ -147,6 +150,19 @@ type GroupConfig struct {
 	AcknowledgementMode string
 }
 
+const (
+	defaultMaxBytes       = 50 << 20
+	defaultPartitionBytes = 1 << 20
+)
+
+// fitsMaxBytes reports whether the limit of a fetch response follows the link.
+func (c *Config) fitsMaxBytes() bool { return !c.maxBytesSet && c.MaxBytes == defaultMaxBytes }
+
+// fitsPartitionBytes reports whether the limit of a partition in a fetch response follows the link.
+func (c *Config) fitsPartitionBytes() bool {
+	return !c.partitionBytesSet && c.MaxPartitionBytes == defaultPartitionBytes
+}
+
 // subscribes reports whether the consumer reads whole topics.
 func (c *Config) subscribes() bool { return len(c.Topics) > 0 || c.Pattern != "" }
 
@@ -201,8 +217,8 @@ func DefaultConfig() Config {
 		ExcludeInternal:   true,
 		MinBytes:          1,
 		MaxWait:           500 * time.Millisecond,
-		MaxBytes:          50 << 20,
-		MaxPartitionBytes: 1 << 20,
+		MaxBytes:          defaultMaxBytes,
+		MaxPartitionBytes: defaultPartitionBytes,
 		MaxPollRecords:    500,
 		Standstill:        60 * time.Second,
 		CheckCRC:          true,

@@ -118,6 +118,7 @@ func (c *Config) machine(of client.Config) machine.Config {
 		MaxBytes: int32(c.MaxBytes), MaxPartitionBytes: int32(c.MaxPartitionBytes), MaxWait: c.MaxWait, Reset: c.reset(),
 		Adopt: c.OnTopicReplaced == ReplacedAdopt, ReplicaExpiry: of.MetadataMaxAge, APITimeout: c.APITimeout,
 		RetryBackoff: of.RetryBackoff, RetryBackoffMax: of.RetryBackoffMax, Seed: of.Seed,
+		FitMaxBytes: c.fitsMaxBytes(), FitPartitionBytes: c.fitsPartitionBytes(),
 	}
 	if c.Isolation == ReadCommitted {
 		m.Standstill = c.Standstill

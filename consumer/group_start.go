@@ -92,6 +92,7 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	if len(unknown) == 0 {
 		return nil
 	}
+	g.c.driver.Connect(unknown)
 	committed, err := g.current().Committed(ctx, unknown...)
 	if err != nil {
 		return err

@@ -61,10 +61,19 @@ func MinBytes(n int) Option { return func(c *Config) { c.MinBytes = n } }
 func MaxWait(d time.Duration) Option { return func(c *Config) { c.MaxWait = d } }
 
 // MaxBytes limits the size of one fetch response (fetch.max.bytes).
-func MaxBytes(n int) Option { return func(c *Config) { c.MaxBytes = n } }
+//
+// Without a size, the limit is 50 MiB, or less if that would not arrive well within request.timeout.ms. Any size that you
+// set turns that off, also 50 MiB. So does another value in the field Config.MaxBytes.
+func MaxBytes(n int) Option { return func(c *Config) { c.MaxBytes, c.maxBytesSet = n, true } }
 
 // MaxPartitionBytes limits the data of one partition in one fetch response (max.partition.fetch.bytes).
-func MaxPartitionBytes(n int) Option { return func(c *Config) { c.MaxPartitionBytes = n } }
+//
+// Without a size, the limit is 1 MiB and follows the link. It grows up to MaxBytes while the application waits for a
+// distant broker, and shrinks on a thin link. Any size that you set turns that off, also 1 MiB. So do LowLatency,
+// HighThroughput, and another value in the field Config.MaxPartitionBytes.
+func MaxPartitionBytes(n int) Option {
+	return func(c *Config) { c.MaxPartitionBytes, c.partitionBytesSet = n, true }
+}
 
 // Isolation sets whether the consumer reads records of transactions that are not committed (isolation.level, ReadUncommitted).
 func Isolation(i IsolationLevel) Option { return func(c *Config) { c.Isolation = i } }

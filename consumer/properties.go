@@ -1,8 +1,10 @@
 package consumer
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -27,8 +29,10 @@ func fetchKeys() seam.Table[Config] {
 	return seam.Table[Config]{
 		{Key: "fetch.min.bytes", Default: "1", Doc: "data that a broker waits for before it responds", Field: func(c *Config) any { return &c.MinBytes }},
 		{Key: "fetch.max.wait.ms", Default: "500", Doc: "how long it waits at most", Field: func(c *Config) any { return &c.MaxWait }},
-		{Key: "fetch.max.bytes", Default: "52428800", Doc: "size of one fetch response", Field: func(c *Config) any { return &c.MaxBytes }},
-		{Key: "max.partition.fetch.bytes", Default: "1048576", Doc: "size of one partition in one fetch response", Field: func(c *Config) any { return &c.MaxPartitionBytes }},
+		{Key: "fetch.max.bytes", Default: "52428800", Option: "MaxBytes", Apply: applySize(MaxBytes),
+			Doc: "size of one fetch response; if unset, less on a thin link"},
+		{Key: "max.partition.fetch.bytes", Default: "1048576", Option: "MaxPartitionBytes", Apply: applySize(MaxPartitionBytes),
+			Doc: "size of one partition in one fetch response; if unset, more on a long link and less on a thin one"},
 		{Key: "max.poll.records", Default: "500", Doc: "the most records that Poll returns if n is not positive", Field: func(c *Config) any { return &c.MaxPollRecords }},
 		{Key: "default.api.timeout.ms", Default: "60000", Doc: "limit of calls without a deadline; how long a partition may fail silently", Field: func(c *Config) any { return &c.APITimeout }},
 		{Key: "client.rack", Default: "", Doc: "where the consumer runs, for the nearest replica", Field: func(c *Config) any { return &c.Rack }},
@@ -87,6 +91,18 @@ func applyWord(key string, field func(*Config) *string, words ...string) func(*C
 			}
 		}
 		return fmt.Errorf("%s is one of %s", key, strings.Join(words, ", "))
+	}
+}
+
+// applySize returns a parser for a size that its option must know to be set.
+func applySize(option func(int) Option) func(*Config, string) error {
+	return func(c *Config, value string) error {
+		n, err := strconv.Atoi(value)
+		if err != nil {
+			return errors.New("must be a whole number")
+		}
+		option(n)(c)
+		return nil
 	}
 }
 

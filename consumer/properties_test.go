@@ -59,7 +59,9 @@ func TestKafkasDefaultsAreOurs(t *testing.T) {
 		}
 		c, err := load(map[string]string{key: def})
 		require.NoError(t, err, key)
-		require.Equal(t, DefaultConfig(), c, key)
+		want := DefaultConfig()
+		want.maxBytesSet, want.partitionBytesSet = key == "fetch.max.bytes", key == "max.partition.fetch.bytes"
+		require.Equal(t, want, c, key)
 	}
 }
 
@@ -77,6 +79,7 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 	require.NoError(t, err)
 	want := DefaultConfig()
 	want.Rack, want.MinBytes, want.MaxWait, want.MaxBytes, want.MaxPartitionBytes = "r1", 7, 8*time.Millisecond, 9, 10
+	want.maxBytesSet, want.partitionBytesSet = true, true
 	want.MaxPollRecords, want.CheckCRC, want.Isolation, want.From = 11, false, ReadCommitted, ByDuration(90*time.Minute)
 	want.keyFormat, want.valueFormat, want.APITimeout, want.MaxDecompressed = "string", "int64", 12*time.Millisecond, 13
 	want.Group.ID, want.Group.AutoCommit, want.Group.Protocol, want.Group.Assignors = "g", false, "consumer", []string{"sticky", "range"}

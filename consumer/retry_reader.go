@@ -93,6 +93,7 @@ func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 	of := &c.cfg
 	cfg.From, cfg.OnTopicReplaced, cfg.UntilEnd, cfg.FailFast = Earliest, ReplacedAdopt, of.UntilEnd, of.FailFast
 	cfg.MaxBytes, cfg.MaxPartitionBytes = of.MaxBytes, min(of.MaxPartitionBytes, retryFetchBytes)
+	cfg.maxBytesSet = of.maxBytesSet
 	if budget := c.cl.Config().MemoryBudget; budget > 0 { // waiting retries must not take the main consumer's memory
 		cfg.MaxPartitionBytes = int(min(int64(cfg.MaxPartitionBytes), max(budget/256, 1)))
 	}

@@ -39,7 +39,8 @@ func (s *shareSession) fetch(maxRecords int, fast, hasAcks bool) message.Request
 	c := &s.q.c.cfg
 	req := message.NewShareFetchRequest()
 	req.GroupId, req.MemberId, req.ShareSessionEpoch = &s.q.group, new(s.q.member.ID()), s.epoch
-	req.MaxWaitMs, req.MinBytes, req.MaxBytes = int32(s.maxWait(hasAcks).Milliseconds()), int32(c.MinBytes), c.machine(s.q.c.cl.Config()).MaxBytes
+	req.MaxWaitMs, req.MinBytes = int32(s.maxWait(hasAcks).Milliseconds()), int32(c.MinBytes)
+	req.MaxBytes = s.maxBytes()
 	req.MaxRecords, req.BatchSize = int32(maxRecords), int32(maxRecords)
 	if mode := c.Group.AcquireMode; mode == "record_limit" || mode == "auto" && !fast {
 		req.ShareAcquireMode = 1
@@ -62,6 +63,17 @@ func (s *shareSession) fetch(maxRecords int, fast, hasAcks bool) message.Request
 	return req
 }
 
+// maxBytes returns the MaxBytes of the next ShareFetch. Its records are locked while they travel, so on a thin link it
+// must be small. It never grows, since the number of records is the limit on a fast link.
+func (s *shareSession) maxBytes() int32 {
+	c := &s.q.c.cfg
+	limit := int(c.machine(s.q.c.cl.Config()).MaxBytes)
+	if c.fitsMaxBytes() {
+		limit = min(limit, max(s.window.Size(limit), c.MinBytes))
+	}
+	return int32(limit)
+}
+
 // maxWait returns the MaxWaitMs of the next ShareFetch. Acknowledgements and renewals cannot be sent while a fetch
 // waits. Yet the broker may need them before it can deliver more, because a partition has a limited number of locks. So
 // while the member has records, the wait starts at 1 ms and doubles.
@@ -81,6 +93,9 @@ func (s *shareSession) send(req message.Request) (message.Response, error) {
 		Timeout: c.cfg.MaxWait + c.cl.Config().RequestTimeout, Done: func(r seam.Reply) { got <- r }})
 	select {
 	case r := <-got:
+		if r.Written {
+			s.window = r.Window
+		}
 		if r.Err != nil {
 			return nil, r.Err
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -30,6 +31,8 @@ type shareSession struct {
 	empty          int       // fetches in a row without records
 	failures       int       // requests in a row that failed
 	warned         time.Time
+
+	window seam.Window // of the last response; used only by the session's goroutine
 }
 
 // A sharedPart is a partition in a session.

@@ -14,6 +14,7 @@ func (f *Fetcher) add(now time.Time, ev Added, eff *Effects) {
 	p := newPartition(ev.TopicPartition)
 	p.endAt = now // the first fetch will report the end offset
 	p.paused, p.topicID = ev.Paused, ev.TopicID
+	p.appetite = f.cfg.firstAppetite()
 	f.parts.add(p)
 	f.byName[ev.TopicPartition] = p
 	if f.topics[ev.Topic]++; f.topics[ev.Topic] == 1 {
@@ -71,6 +72,7 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 		p.clearFailures()
 	}
 	p.brokenAt = -1
+	p.appetite = min(p.appetite, f.cfg.firstAppetite()) // the application may want only a few records from there
 	wasHalted := p.state == halted && f.view != nil
 	switch {
 	case !ev.TopicID.IsZero() && ev.TopicID != p.topicID:
@@ -155,6 +157,7 @@ func (f *Fetcher) Rewind(tp TopicPartition, generation uint32, to Position, byte
 		return false
 	}
 	p.next = to
+	p.appetite = 0 // memory is short
 	p.bufferedBytes -= bytes
 	p.bufferedChunks -= chunks
 	return true
@@ -175,9 +178,14 @@ type Known struct {
 
 // Of returns what is known of a partition. For one that is not being read, the numbers are -1.
 func (f *Fetcher) Of(tp TopicPartition) Known {
-	if p := f.byName[tp]; p != nil {
-		return Known{Leader: p.leader, Start: p.logStart, End: p.end, Buffered: p.bufferedBytes, TopicID: p.topicID, Failing: p.failing, Err: p.lastErr,
-			HighWatermark: max(p.watermark, p.end), HighWatermarkAt: p.confirmedAt()}
+	p := f.byName[tp]
+	if p == nil {
+		return Known{Leader: -1, Start: -1, End: -1, HighWatermark: -1}
 	}
-	return Known{Leader: -1, Start: -1, End: -1, HighWatermark: -1}
+	k := Known{Leader: p.leader, Start: p.logStart, End: p.end, Buffered: p.bufferedBytes, TopicID: p.topicID,
+		Failing: p.failing, Err: p.lastErr, HighWatermark: max(p.watermark, p.end), HighWatermarkAt: p.confirmedAt()}
+	if !k.Failing.IsZero() && f.receiving(p) {
+		k.Failing, k.Err = zeroTime, nil
+	}
+	return k
 }

@@ -47,7 +47,7 @@ type Chunk struct {
 func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 	eff.Wake = true
 	b := f.broker(ev.Broker)
-	b.inFlight = false
+	b.fetchEnded()
 	if ev.Code != errcode.None {
 		f.fetchRefused(now, b, ev.Code, eff)
 		return
@@ -73,6 +73,9 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 		}
 		if p.generation == requested.generation && p.state == fetching && p.next.Offset == requested.Offset { // no seek or reset since
 			f.fetchedPart(p, now, b, part, eff)
+		}
+		if len(part.Records) > 0 {
+			b.link.noteBatches(p, part.Records)
 		}
 	}
 	for p := range quiet { // an incremental response leaves out unchanged partitions, so these have recovered
@@ -117,10 +120,15 @@ func (f *Fetcher) fetchRefused(now time.Time, b *broker, code errcode.Code, eff 
 
 // fetchFailed handles a fetch that got no response.
 func (f *Fetcher) fetchFailed(now time.Time, ev FetchFailed, eff *Effects) {
-	eff.Wake, eff.Refresh = true, true
+	eff.Wake = true
 	b := f.broker(ev.Broker)
-	b.inFlight = false
+	abandoned := b.abandoned
+	b.fetchEnded()
 	b.session.lost()
+	if abandoned {
+		return
+	}
+	eff.Refresh = true
 	f.updateBackoff(now, b.id, ev.Err)
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeRetrying, Broker: b.id, Old: Position{-1, -1}, New: Position{-1, -1},
 		Reason: "no answer to a fetch", Err: ev.Err})
@@ -214,6 +222,9 @@ func (f *Fetcher) standstillAt(p *partition) time.Time {
 	if f.cfg.Standstill <= 0 || p.standing.IsZero() || p.standingReported || p.state != fetching || p.paused || p.next.Offset < p.lastStable {
 		return time.Time{}
 	}
+	if f.receiving(p) {
+		return time.Time{}
+	}
 	return p.standing.Add(f.cfg.Standstill)
 }
 
@@ -229,6 +240,7 @@ func (p *partition) standstill(now time.Time, eff *Effects) {
 // deliver queues a chunk for the application, and advances the fetch position past it.
 func (f *Fetcher) deliver(p *partition, part *FetchedPart, eff *Effects) {
 	p.servedAt = f.served
+	p.adjustAppetite(len(part.Records))
 	p.bufferedBytes += len(part.Records)
 	p.bufferedChunks++
 	eff.Deliver = append(eff.Deliver, Delivery{TopicPartition: p.TopicPartition, Generation: p.generation, Chunk: &Chunk{

@@ -23,6 +23,10 @@ type Config struct {
 	RetryBackoff      time.Duration
 	RetryBackoffMax   time.Duration
 	Seed              uint64 // seeds the jitter of backoffs
+
+	// FitMaxBytes lets the limit of a response fall below MaxBytes on a thin link. FitPartitionBytes lets that of a
+	// partition leave MaxPartitionBytes in both directions. See Measured.
+	FitMaxBytes, FitPartitionBytes bool
 }
 
 // View is an immutable snapshot of the cluster's metadata. A new one arrives with TopologyChanged.
@@ -105,6 +109,13 @@ type (
 		Broker int32
 		Err    error
 	}
+	// Measured brings the window of the connection to a broker. It comes before the event of a response or failure.
+	// While a slow fetch response arrives, it also comes with the number of bytes that are still Missing.
+	Measured struct {
+		Broker  int32
+		Window  Window
+		Missing int
+	}
 	// OffsetsReceived is the result of a ListOffsets Lookup. Found has one entry for each of Lookup.Parts. If there was
 	// no response, Err is set and Found is empty.
 	OffsetsReceived struct {
@@ -132,6 +143,7 @@ func (Woke) event()              {}
 func (TopologyChanged) event()   {}
 func (FetchReceived) event()     {}
 func (FetchFailed) event()       {}
+func (Measured) event()          {}
 func (OffsetsReceived) event()   {}
 func (EpochEndsReceived) event() {}
 
@@ -148,6 +160,7 @@ type Effects struct {
 	Lookups []*Lookup
 	Fetches []*Fetch
 	Wake    bool // step Woke soon
+	Abandon bool // after Measured: close the connection of the arriving response, and step FetchFailed
 }
 
 // Voided says that a partition's data from before Generation is obsolete.
@@ -211,6 +224,11 @@ type broker struct {
 	respondedAt time.Time // send time of the last fetch that got a response
 	retryAt     time.Time // no request before this time, after a failure
 	failures    int       // consecutive failures
+
+	link      link
+	expected  int  // the limit of the fetch in flight, or the window at that time if that was smaller
+	arriving  bool // its response is slow, and has begun to arrive
+	abandoned bool // its failure is no fault
 }
 
 // New makes a fetcher that reads nothing yet.
@@ -253,6 +271,8 @@ func (f *Fetcher) Step(now time.Time, ev Event) Effects {
 		f.topology(ev.View, &eff)
 	case FetchFailed:
 		f.fetchFailed(now, ev, &eff)
+	case Measured:
+		f.measured(ev, &eff)
 	case OffsetsReceived:
 		f.offsets(now, ev, &eff)
 	case EpochEndsReceived:
@@ -265,11 +285,21 @@ func (f *Fetcher) Step(now time.Time, ev Event) Effects {
 
 // broker returns the state of a broker, and creates it if necessary.
 func (f *Fetcher) broker(id int32) *broker {
-	i, ok := slices.BinarySearchFunc(f.brokers, id, func(b *broker, id int32) int { return cmp.Compare(b.id, id) })
+	i, ok := f.findBroker(id)
 	if !ok {
 		f.brokers = slices.Insert(f.brokers, i, &broker{id: id, session: newSession()})
 	}
 	return f.brokers[i]
+}
+
+func (f *Fetcher) findBroker(id int32) (index int, found bool) {
+	return slices.BinarySearchFunc(f.brokers, id, func(b *broker, id int32) int { return cmp.Compare(b.id, id) })
+}
+
+// fetchEnded notes that the fetch in flight has a response or has failed.
+func (b *broker) fetchEnded() {
+	b.inFlight = false
+	b.arriving, b.abandoned = false, false
 }
 
 func less(a, b TopicPartition) bool {

@@ -74,6 +74,10 @@ type partition struct {
 	servedAt       uint64    // Fetcher.served when it last returned data
 	leftOut        time.Time // when it was last paused, or else when its buffer filled up; zero while it may be fetched
 
+	limit    int32 // of its last fetch, in bytes
+	appetite int   // what limit may grow to; see appetiteStep
+	batch    int   // size of the largest recent batch; zero if unknown, or on a fast link
+
 	end         int64     // offset after the last readable record; -1 if unknown
 	endAt       time.Time // when end was last requested from the leader
 	endInFlight bool      // a ListOffsets request for end is in flight
@@ -102,13 +106,13 @@ func newPartition(tp TopicPartition) *partition {
 		end: -1, watermark: -1, highWatermark: -1, lastStable: -1, logStart: -1, brokenAt: -1, lastFetch: -1}
 }
 
-// renew resets the partition for a new topic of the same name. It keeps only the pause, the generation and the buffer
-// counts.
+// renew resets the partition for a new topic of the same name. It keeps only its slot, the pause, the generation and
+// what concerns its buffer.
 func (p *partition) renew(id wire.UUID) {
 	old := *p
 	*p = *newPartition(p.TopicPartition)
 	p.topicID, p.paused, p.started, p.generation = id, old.paused, old.started, old.generation
-	p.slot = old.slot
+	p.slot, p.appetite = old.slot, old.appetite
 	p.bufferedBytes, p.bufferedChunks, p.endAt = old.bufferedBytes, old.bufferedChunks, old.endAt
 }
 
@@ -217,7 +221,7 @@ func (f *Fetcher) report(p *partition, now time.Time, broker int32, eff *Effects
 // reportAt returns when to report p's failures to the application, or zero if it is not failing.
 func (f *Fetcher) reportAt(p *partition) time.Time {
 	switch {
-	case p.failing.IsZero() || p.state == halted || p.paused:
+	case p.failing.IsZero() || p.state == halted || p.paused || f.receiving(p):
 		return time.Time{}
 	case p.reported.IsZero():
 		return p.failing.Add(f.cfg.APITimeout)

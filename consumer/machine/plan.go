@@ -139,7 +139,7 @@ func (f *Fetcher) planPartition(p *partition, now time.Time, at func(int32) *rou
 		r.epochs.Epochs = true
 	case p.paused:
 		r.leaveOut(p)
-	case p.bufferedBytes > int(f.cfg.MaxPartitionBytes) || p.bufferedChunks >= maxChunks:
+	case p.bufferedBytes > int(max(f.cfg.MaxPartitionBytes, p.limit)) || p.bufferedChunks >= maxChunks:
 		if p.leftOut.IsZero() {
 			p.leftOut = now
 		}
@@ -179,9 +179,15 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 	// the broker does the same.
 	slices.SortStableFunc(r.want, func(a, b *partition) int { return cmp.Compare(a.servedAt, b.servedAt) })
 	parts, noRack := make([]FetchPart, len(r.want)), false
+	sizes := sizesOf(&f.cfg, &b.link, r.want, brokers)
 	for i, p := range r.want {
 		parts[i] = FetchPart{TopicPartition: p.TopicPartition, TopicID: p.topicID, Offset: p.next.Offset, LeaderEpoch: p.leaderEpoch,
-			FetchedEpoch: p.next.Epoch, MaxBytes: f.cfg.MaxPartitionBytes, generation: p.generation}
+			FetchedEpoch: p.next.Epoch, MaxBytes: p.limit, generation: p.generation}
+		wanted := sizes.partition(p)
+		stays := wanted == p.limit || (sizes.keeps(p.limit, wanted) && b.session.omits(parts[i]))
+		if !stays {
+			p.limit, parts[i].MaxBytes = wanted, wanted
+		}
 		if p.lastFetch < 0 && b.session.has(parts[i]) {
 			b.session.lost() // removed and added again: only a full fetch reports the end of an idle log
 		}
@@ -192,10 +198,7 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 		p.noRack = b.id == p.leader && now.Before(p.leaderOnlyUntil)
 		noRack = noRack || p.noRack
 	}
-	fetch := &Fetch{Broker: b.id, MaxWait: f.cfg.MaxWait, ByID: usesIDs(parts), NoRack: noRack}
-	// All responses in flight total at most twice fetch.max.bytes, however many brokers there are.
-	share := max(2*int64(f.cfg.MaxBytes)/int64(brokers), int64(f.cfg.MaxPartitionBytes))
-	fetch.MaxBytes = int32(min(int64(f.cfg.MaxBytes), share, int64(len(parts))*int64(f.cfg.MaxPartitionBytes)))
+	fetch := &Fetch{Broker: b.id, MaxBytes: sizes.total(parts), MaxWait: f.cfg.MaxWait, ByID: usesIDs(parts), NoRack: noRack}
 	if r.held+r.pending > 0 {
 		fetch.MaxWait = min(fetch.MaxWait, heldWait)
 	}
@@ -204,6 +207,7 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 	}
 	fetch.SessionID, fetch.Epoch, fetch.Parts, fetch.Forget = b.session.next(parts)
 	b.inFlight, b.sentAt = true, now
+	b.expected = min(int(fetch.MaxBytes), b.link.fit())
 	return fetch
 }
 

@@ -94,6 +94,12 @@ func (s *session) has(p FetchPart) bool {
 	return ok && was.TopicID == p.TopicID
 }
 
+// omits reports whether the next request can leave the partition out, because the session has it as it is.
+func (s *session) omits(p FetchPart) bool {
+	was, ok := s.parts[p.TopicPartition]
+	return ok && s.epoch != epochInitial && was.same(p)
+}
+
 // leftovers returns the partitions of m as forgotten ones, sorted.
 func leftovers(m map[TopicPartition]FetchPart) []Forgotten {
 	out := make([]Forgotten, 0, len(m))

@@ -36,6 +36,7 @@ type Driver struct {
 	cl       *client.Client
 	budget   *seam.Budget // the part of the client's memory budget that fetching may use
 	prefetch prefetch
+	maxGrown int             // the most that a window may grow a fetch to
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	stop     func()         // stops the callbacks for metadata changes
@@ -56,6 +57,9 @@ type Driver struct {
 	queue   queue
 	todo    machine.Effects
 	closed  bool
+
+	contacted map[int32]bool // brokers that Connect has seen
+	toConnect []int32        // those of them that the driver's goroutine has yet to connect to
 
 	starving int            // fetches that wait for memory
 	evicted  map[*Cell]bool // partitions evicted at their end offset; see resumeEvicted
@@ -78,6 +82,8 @@ func New(o Options) *Driver {
 		machine: machine.New(o.Machine), cells: map[machine.TopicPartition]*Cell{}, evicted: map[*Cell]bool{},
 	}
 	d.prefetch.limit = 2 * int64(max(o.Machine.MaxBytes, o.Machine.MaxPartitionBytes))
+	d.maxGrown = o.Client.Config().MaxResponseBytes / 2
+	d.contacted = map[int32]bool{}
 	if o.Reuse {
 		d.pool = &pool{}
 	}

@@ -119,6 +119,7 @@ func (d *Driver) onFetchResponse(f *machine.Fetch, reserve int64, r seam.Reply, 
 		charged.pool, charged.block = d.pool, block
 	}
 	defer charged.leave()
+	d.measure(f.Broker, r)
 	if r.Err != nil {
 		d.Step(machine.FetchFailed{Broker: f.Broker, Err: r.Err})
 		return
@@ -152,11 +153,15 @@ func (d *Driver) learn(parts []machine.FetchedPart, nodes []client.Node) {
 // lookUp sends a ListOffsets or OffsetForLeaderEpoch request.
 func (d *Driver) lookUp(l *machine.Lookup) {
 	call := &seam.Call{Key: wire.KeyListOffsets, Append: d.appendOffsets(l)}
-	call.Done = func(r seam.Reply) { d.Step(decodeOffsets(l, r)) }
+	decode := func(r seam.Reply) machine.Event { return decodeOffsets(l, r) }
 	if l.Epochs {
 		call.Key, call.Append = wire.KeyOffsetForLeaderEpoch, appendEpochs(l)
 		call.MinVersion = 3 // older versions need permissions on the cluster
-		call.Done = func(r seam.Reply) { d.Step(d.decodeEpochs(l, r)) }
+		decode = func(r seam.Reply) machine.Event { return d.decodeEpochs(l, r) }
+	}
+	call.Done = func(r seam.Reply) {
+		d.measure(l.Broker, r)
+		d.Step(decode(r))
 	}
 	if wait := d.opts.Machine.MaxWait; wait > 0 {
 		// It may have to wait for a long-polling fetch on the same connection.

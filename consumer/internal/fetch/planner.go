@@ -44,10 +44,15 @@ func (d *Driver) plan() (due time.Time, partitions int) {
 	d.todo = machine.Effects{Wake: todo.Wake}
 	todo.Fetches = d.admit(todo.Fetches)
 	due, partitions = d.machine.Deadline(), len(d.cells)
+	brokers := d.toConnect
+	d.toConnect = nil
 	ready := !d.queue.empty()
 	d.mu.Unlock()
 	if ready {
 		signal(d.ready)
+	}
+	for _, id := range brokers {
+		d.connect(id)
 	}
 	d.carryOut(&todo)
 	return due, partitions

@@ -1,0 +1,64 @@
+package fetch
+
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// window keeps the client's window within the settings that the application has chosen.
+type window struct {
+	measured seam.Window
+	least    int // fetch.min.bytes: a broker would hold a smaller fetch for all of fetch.max.wait.ms
+	most     int // what a fetch may grow to, well below the client's MaxResponseBytes
+}
+
+func (w window) Size(usual int) int {
+	size := min(w.measured.Size(usual), max(usual, w.most))
+	return max(size, min(usual, w.least))
+}
+
+// measured returns the event for what a broker's connection has measured.
+func (d *Driver) measured(broker int32, w seam.Window) machine.Measured {
+	return machine.Measured{Broker: broker, Window: window{w, int(d.opts.MinBytes), d.maxGrown}}
+}
+
+// measure passes the window of a reply to the machine. Call it before the reply's own event, which causes the next plan.
+func (d *Driver) measure(broker int32, r seam.Reply) {
+	if !r.Written {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.machine.Step(time.Now(), d.measured(broker, r.Window))
+}
+
+// Connect opens the connections to the leaders of partitions that are about to be added. The handshakes then overlap
+// with the search for their start offsets. It does not block.
+func (d *Driver) Connect(parts []machine.TopicPartition) {
+	leaders := view{d.cl.Topology()}
+	var fresh []int32
+	d.mu.Lock()
+	for _, tp := range parts {
+		if id := leaders.Leader(tp).Broker; id >= 0 && !d.closed && !d.contacted[id] {
+			d.contacted[id] = true
+			fresh = append(fresh, id)
+		}
+	}
+	d.toConnect = append(d.toConnect, fresh...)
+	d.mu.Unlock()
+	if len(fresh) > 0 {
+		signal(d.wake)
+	}
+}
+
+// connect sends a broker the cheapest request. Later ones do not wait for its response, which measures the link.
+func (d *Driver) connect(broker int32) {
+	seam.Issue(d.cl, broker, d.lane, &seam.Call{
+		Key: wire.KeyApiVersions, MaxVersion: 1, Append: message.NewApiVersionsRequest().AppendTo,
+		Done: func(r seam.Reply) { d.measure(broker, r) },
+	})
+}

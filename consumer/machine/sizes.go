@@ -1,0 +1,194 @@
+package machine
+
+import (
+	"cmp"
+	"math"
+
+	"github.com/ottla-kafka/ottla/wire/record"
+)
+
+// How many bytes suit a link is the client's rule, a Window. This file only divides them among the partitions of a
+// fetch, within fetch.max.bytes and what the application takes.
+
+// Window says how many bytes should be on their way from a broker at once. seam.Window of the client implements it.
+type Window interface {
+	// Size returns usual if that suits the link. It returns more if the round trip is the limit, and less if usual
+	// would take too long.
+	Size(usual int) int
+}
+
+const (
+	// appetiteStep is by how much a partition's limit may grow after the application has waited for its records. So a
+	// slow application does not get the memory that a long link could fill.
+	appetiteStep = 4
+	// plenty is a window that only a fast link has. Below it, bytes that are sent twice cost noticeable time.
+	plenty = 256 << 20
+	// fewBatches is the number of batches below which a partial one after them is a large share of a response.
+	fewBatches = 4
+	// manyBatches is the number of batches from which a partial one after them matters little.
+	manyBatches = 8
+	// entryBytes is about the size of one partition in a fetch request.
+	entryBytes = 40
+)
+
+// link is what the fetcher knows of the way from one broker.
+type link struct {
+	window Window // nil until it is measured
+	batch  int    // size of the largest recent batch; zero on a fast link
+}
+
+func (l *link) size(usual int) int {
+	if l.window == nil {
+		return usual
+	}
+	return l.window.Size(usual)
+}
+
+// fit returns the most bytes that arrive in good time.
+func (l *link) fit() int { return l.size(math.MaxInt32) }
+
+// wholeBatches lowers a limit so that little of a response is wasted. A broker fills the limit with a partial batch,
+// which must be fetched again.
+func (l *link) wholeBatches(limit, batch int) int {
+	switch {
+	case batch <= limit/(2*manyBatches): // the waste is small anyway
+		return limit
+	case batch > limit/fewBatches && batch >= l.size(0): // one batch hides the round trip, and the first comes whole
+		return min(limit, batch/manyBatches+1)
+	case batch > limit:
+		return limit
+	}
+	return limit / batch * batch
+}
+
+// noteBatches updates the batch sizes of a link and a partition from fetched records. They fall slowly, because a small
+// batch is often followed by a large one. On a fast link they do not matter.
+func (l *link) noteBatches(p *partition, records []byte) {
+	if l.fit() >= plenty {
+		l.batch, p.batch = 0, 0
+		return
+	}
+	largest := 0
+	for len(records) > 0 {
+		size, _, err := record.Peek(records)
+		if err != nil || size > len(records) {
+			break
+		}
+		largest = max(largest, size)
+		records = records[size:]
+	}
+	l.batch = max(largest, l.batch-l.batch/8)
+	p.batch = max(largest, p.batch-p.batch/8)
+}
+
+// sizes has the limits of one fetch.
+type sizes struct {
+	cfg    *Config
+	link   *link
+	most   int // of the whole response, whatever the link
+	usual  int // what the partitions with a backlog get without a window
+	window int // what they get on this link
+	behind int // their number, at least 1
+}
+
+// sizesOf returns the limits of a fetch of want, while so many brokers are fetched from.
+func sizesOf(cfg *Config, l *link, want []*partition, brokers int) sizes {
+	s := sizes{cfg: cfg, link: l}
+	for _, p := range want {
+		if p.behind() {
+			s.behind++
+		}
+	}
+	s.behind = max(s.behind, 1)
+	// All responses in flight total at most twice fetch.max.bytes, however many brokers there are.
+	share := max(2*int64(cfg.MaxBytes)/int64(brokers), int64(cfg.MaxPartitionBytes))
+	s.most = int(min(int64(cfg.MaxBytes), share))
+	s.usual = int(min(int64(s.most), int64(s.behind)*int64(cfg.MaxPartitionBytes)))
+	roomy := int(min(int64(s.most), int64(s.behind)*manyBatches*int64(l.batch)))
+	s.window = min(l.size(max(s.usual, roomy)), s.most)
+	return s
+}
+
+// partition returns the limit that suits one partition.
+func (s *sizes) partition(p *partition) int32 {
+	limit := int(s.cfg.MaxPartitionBytes)
+	if !s.cfg.FitPartitionBytes || (!p.behind() && s.cfg.FitMaxBytes) {
+		return int32(limit)
+	}
+	share := s.window / s.behind
+	batch := cmp.Or(p.batch, s.link.batch)
+	switch {
+	case s.window > s.usual && p.behind():
+		limit = max(limit, min(share, p.appetite))
+	case s.window >= s.usual:
+	case !s.cfg.FitMaxBytes: // only these limits keep the response small
+		limit = min(limit, max(share, batch, 1))
+	case batch > 0: // the partitions take short turns, and a turn has a few batches
+		limit = min(limit, max(share, fewBatches*min(batch, limit/fewBatches)))
+	}
+	return int32(s.link.wholeBatches(limit, batch))
+}
+
+// keeps reports whether a limit in the fetch session is near enough to the wanted one. Each change makes the request
+// longer, which matters with thousands of partitions on a thin link.
+func (s *sizes) keeps(has, wanted int32) bool {
+	costly := s.behind*entryBytes > s.window/50
+	return costly && has >= wanted/2 && has/4 <= wanted
+}
+
+// total returns the limit of the whole response.
+func (s *sizes) total(parts []FetchPart) int32 {
+	var sum int64
+	for _, part := range parts {
+		sum += int64(part.MaxBytes)
+	}
+	limit := int(min(sum, int64(s.most)))
+	if fit := s.link.fit(); s.cfg.FitMaxBytes && fit < limit {
+		limit = s.link.wholeBatches(fit, s.link.batch)
+	}
+	return int32(limit)
+}
+
+// behind reports whether the partition may have a backlog.
+func (p *partition) behind() bool { return p.end < 0 || p.next.Offset < p.end }
+
+// adjustAppetite is called before a chunk of n bytes is buffered. The appetite grows if the application has been
+// waiting for it, and falls otherwise.
+func (p *partition) adjustAppetite(n int) {
+	if p.bufferedChunks > 0 {
+		p.appetite /= 2
+		return
+	}
+	p.appetite = max(p.appetite, timesStep(n))
+}
+
+// firstAppetite is the appetite of a partition whose application has not shown its speed yet.
+func (c *Config) firstAppetite() int { return timesStep(int(c.MaxPartitionBytes)) }
+
+func timesStep(n int) int { return appetiteStep * min(n, math.MaxInt32/appetiteStep) }
+
+// measured notes a broker's window. While a response arrives, it abandons that if the link has become much too thin for
+// it. The window at least halves from one abandoned fetch to the next, so a batch that is larger than it still arrives.
+func (f *Fetcher) measured(ev Measured, eff *Effects) {
+	b := f.broker(ev.Broker)
+	b.link.window = ev.Window
+	if ev.Missing == 0 || !b.inFlight {
+		return
+	}
+	b.arriving = true
+	canShrink := f.cfg.FitMaxBytes || f.cfg.FitPartitionBytes
+	fit := b.link.fit()
+	b.abandoned = canShrink && fit < b.expected/2 && fit < ev.Missing/2
+	eff.Abandon = b.abandoned
+}
+
+// receiving reports whether a slow response is arriving from the partition's broker. Until it is there, an earlier
+// failure or an open transaction may well be over.
+func (f *Fetcher) receiving(p *partition) bool {
+	from := p.leader
+	if p.state == fetching {
+		from = p.lastFetch
+	}
+	i, known := f.findBroker(from)
+	return known && f.brokers[i].arriving
+}
