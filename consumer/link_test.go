@@ -63,6 +63,12 @@ func (fl *fleet) link(roundTrip time.Duration, bytesPerSecond int) {
 	}
 }
 
+// createOffsetsTopic makes the broker create its topic of offsets, for which the first group would wait.
+func (fl *fleet) createOffsetsTopic() {
+	_, err := fl.alone(nil).Committed(fl.t.Context(), tp("orders", 0))
+	require.NoError(fl.t, err)
+}
+
 // remote is a client whose fetches and warnings are noted.
 type remote struct {
 	*client.Client
@@ -145,7 +151,7 @@ func TestALongLinkTakesFewRoundTrips(t *testing.T) {
 	const roundTrip, toFirstRecord = 20 * time.Millisecond, 11
 	for _, partitions := range []int{1, 12} {
 		withFleet(t, partitions, func(t *testing.T, fl *fleet) {
-			fl.committed(0) // the first group waits for the broker to create its topic of offsets
+			fl.createOffsetsTopic()
 			n := fl.fill(partitions, 50*mB, batchesOf(250*kB))
 			fl.link(roundTrip, 0)
 			require.LessOrEqual(t, readBy(t, "Records", fl.remote().reader(), 1, nil), toFirstRecord*roundTrip)
@@ -174,7 +180,7 @@ func TestABacklogUsesTheBandwidth(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, c.partitions, func(t *testing.T, fl *fleet) {
-				fl.committed(0)
+				fl.createOffsetsTopic()
 				n := fl.fill(c.partitions, c.bytes, c.batch)
 				for _, roundTrip := range []time.Duration{2 * time.Millisecond, 100 * time.Millisecond} {
 					fl.link(roundTrip, c.rate)
