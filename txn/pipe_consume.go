@@ -62,6 +62,9 @@ func (s *Session) consume(ctx context.Context, op string, c *consumer.Consumer) 
 		s.intakes.list = append(s.intakes.list, f)
 		s.intakes.mu.Unlock()
 	}
+	s.firstGroup.Do(func() {
+		s.finds.Go(func() { s.reachGroup(c.Config().Group.ID) }) // ends with the session
+	})
 	for _, line := range lintConsumer(c.Config()) {
 		s.cl.Logger().Warn("kafka transactions: "+line, "transactional.id", s.ID(), "group", c.Config().Group.ID)
 	}

@@ -32,8 +32,9 @@ type Session struct {
 	changed chan struct{}     // closed at the next change
 	timer   *time.Timer       // steps machine.Woke
 
-	fences  atomic.Bool // a group coordinator is known to fence by generation; see checkAge
-	intakes intakes     // consumers whose offsets the transactions commit
+	fences     atomic.Bool // a group coordinator is known to fence by generation; see checkAge
+	firstGroup sync.Once   // starts reachGroup
+	intakes    intakes     // consumers whose offsets the transactions commit
 
 	closing     atomic.Bool             // Shutdown or Abandon was called
 	closed      chan struct{}           // closed when the first of those calls has finished

@@ -63,7 +63,8 @@ type (
 
 // Events from the cluster.
 type (
-	// CoordinatorFound is the result of an entry of Effects.Find.
+	// CoordinatorFound is the result of an entry of Effects.Find. The driver may also report a group's coordinator
+	// before the first offsets, which then need no lookup.
 	CoordinatorFound struct {
 		Coordinator Coordinator
 		Broker      int32

@@ -99,6 +99,9 @@ func (m *Machine) slotOf(c Coordinator) *slot {
 }
 
 func (m *Machine) found(e *CoordinatorFound) {
+	if m.group.who == (Coordinator{}) && e.Coordinator.Kind == client.GroupCoordinator {
+		m.group.who = e.Coordinator // found ahead of the session's first offsets
+	}
 	if s := m.slotOf(e.Coordinator); s != nil {
 		s.finding, s.broker = false, e.Broker
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -16,16 +17,22 @@ import (
 // too old then ends the pipe at its first commit.
 const ageTimeout = 3 * time.Second
 
+// namelessAPIVersions is the last version of ApiVersions without the client's software name, which the handshake has
+// sent already.
+const namelessAPIVersions = 2
+
 // checkAge rejects a group member whose coordinator cannot fence commits by generation (KIP-447), before anything is
 // read. A consumer with manually assigned partitions has no generation, so any coordinator will do.
 func (s *Session) checkAge(ctx context.Context, op string, cfg consumer.Config) error {
-	if len(cfg.Topics) == 0 && cfg.Pattern == "" || s.fences.Load() {
+	subscribes := len(cfg.Topics) > 0 || cfg.Pattern != ""
+	level, _, _ := s.cl.Feature("transaction.version") // only brokers from 4.0 on have it, and then all of them
+	if !subscribes || level > 0 || s.fences.Load() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, ageTimeout)
 	defer cancel()
-	// Later versions of ApiVersions repeat the client's software name, which the handshake has sent already.
-	resp, err := s.cl.Request(ctx, client.Coordinator(client.GroupCoordinator, cfg.Group.ID).Versions(0, 2), message.NewApiVersionsRequest())
+	coordinator := client.Coordinator(client.GroupCoordinator, cfg.Group.ID).Versions(0, namelessAPIVersions)
+	resp, err := s.cl.Request(ctx, coordinator, message.NewApiVersionsRequest())
 	if err != nil {
 		return nil
 	}
@@ -47,4 +54,19 @@ func (s *Session) checkAge(ctx context.Context, op string, cfg consumer.Config) 
 	}
 	return &Error{Class: Abortable, Op: op, ID: s.cfg.ID, Hint: machine.TooOldToFence,
 		Err: fmt.Errorf("the coordinator of group %q is too old: %w", cfg.Group.ID, old)}
+}
+
+// reachGroup finds a group's coordinator and connects to it, while the consumer joins and fetches. That takes three
+// round trips off the first commit. After a failure the commit does both itself, and reports the error.
+func (s *Session) reachGroup(group string) {
+	nodes, _, _ := s.cl.Coordinators(s.life, client.GroupCoordinator, group)
+	node, found := nodes[group]
+	if !found {
+		return
+	}
+	who := machine.Coordinator{Kind: client.GroupCoordinator, Key: group}
+	s.step(machine.CoordinatorFound{Coordinator: who, Broker: node.ID})
+	req := message.NewApiVersionsRequest() // any request opens the connection
+	seam.Issue(s.cl, node.ID, seam.Transactions,
+		&seam.Call{Key: req.Key(), MaxVersion: namelessAPIVersions, Append: req.AppendTo, Done: func(seam.Reply) {}})
 }
