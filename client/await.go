@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -178,4 +179,37 @@ func (c *Client) awaitMetadata(ctx context.Context, ready func(*Topology) bool, 
 		return &OpError{Op: "Metadata", Partition: -1, Attempts: 1, Elapsed: elapsed, Hint: hintOf(cause), Err: fmt.Errorf("%s: %w", what, cause)}
 	})
 	return result, err
+}
+
+// askWithFirstMetadata sends a call right after a new client's first Metadata request, on the same connection, so that
+// both share a round trip. The call must be safe to repeat. The reply is nil if the client has metadata already, if
+// another bootstrap server responds first, or if the call fails: the caller then sends it in the usual way.
+func (c *Client) askWithFirstMetadata(ctx context.Context, call *core.Call) (*core.Reply, error) {
+	m := &c.meta
+	const missing = "no broker has responded"
+	var asked *link
+	top, err := c.awaitMetadata(ctx, func(t *Topology) bool {
+		asked = m.firstAsked.Load()
+		return asked != nil || !t.At.IsZero()
+	}, missing)
+	if err != nil || !top.At.IsZero() {
+		return nil, err
+	}
+	seed := asked.id()
+	done := make(chan core.Reply, 1)
+	call.Done = func(r core.Reply) { done <- r }
+	asked.issue(call)
+	_, err = c.awaitMetadata(ctx, func(t *Topology) bool { return !t.At.IsZero() }, missing)
+	if err != nil || !m.cameFrom(seed) {
+		return nil, err
+	}
+	select {
+	case reply := <-done:
+		if reply.Err != nil {
+			return nil, nil
+		}
+		return &reply, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
 }

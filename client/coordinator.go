@@ -136,11 +136,7 @@ func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ..
 
 // coordinatorsOnce looks up all keys without retries.
 func (c *Client) coordinatorsOnce(ctx context.Context, kind CoordinatorKind, keys []string) (nodes map[string]Node, errs map[string]error, err error) {
-	broker, err := c.anyBroker(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	results, err := c.findCoordinators(ctx, broker, kind, keys)
+	results, err := c.findCoordinators(ctx, kind, keys)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -185,8 +181,22 @@ const (
 
 // findCoordinators asks one broker for the coordinators of keys. An old broker takes one key in a request. It gets the
 // requests for the other keys together, once its first response has shown that.
-func (c *Client) findCoordinators(ctx context.Context, broker int32, kind CoordinatorKind, keys []string) ([]message.Coordinator, error) {
-	all, version, err := c.lookUp(ctx, broker, kind, keys)
+func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, keys []string) ([]message.Coordinator, error) {
+	early, err := c.askWithFirstMetadata(ctx, lookupCall(kind, keys))
+	if err != nil {
+		return nil, err
+	}
+	broker, err := c.anyBroker(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var all []message.Coordinator
+	var version int16
+	if early != nil {
+		all, version, err = c.lookupResults(broker, keys[0], *early)
+	} else {
+		all, version, err = c.lookUp(ctx, broker, kind, keys)
+	}
 	if err != nil || version >= batchedLookup {
 		return all, err
 	}
@@ -207,9 +217,18 @@ func (c *Client) findCoordinators(ctx context.Context, broker int32, kind Coordi
 	return all, nil
 }
 
-// lookUp sends one FindCoordinator request. Before batchedLookup it has only the first key. It cannot use
-// Client.Request, because the fields depend on the version, which is known only when the request is written.
+// lookUp sends one FindCoordinator request.
 func (c *Client) lookUp(ctx context.Context, broker int32, kind CoordinatorKind, keys []string) ([]message.Coordinator, int16, error) {
+	reply, err := c.issueAndWait(ctx, broker, core.Metadata, lookupCall(kind, keys))
+	if err != nil {
+		return nil, 0, err
+	}
+	return c.lookupResults(broker, keys[0], reply)
+}
+
+// lookupCall returns a FindCoordinator request. Before batchedLookup it has only the first key. Client.Request cannot
+// send it, because the fields depend on the version, which is known only when the request is written.
+func lookupCall(kind CoordinatorKind, keys []string) *core.Call {
 	call := &core.Call{Key: wire.KeyFindCoordinator}
 	if kind != GroupCoordinator {
 		call.MinVersion = 1
@@ -224,16 +243,17 @@ func (c *Client) lookUp(ctx context.Context, broker int32, kind CoordinatorKind,
 		}
 		return req.AppendTo(dst, version)
 	}
-	reply, err := c.issueAndWait(ctx, broker, core.Metadata, call)
-	if err != nil {
-		return nil, 0, err
-	}
+	return call
+}
+
+// lookupResults decodes a FindCoordinator response, and returns its version. first is the first key of the request.
+func (c *Client) lookupResults(broker int32, first string, reply core.Reply) ([]message.Coordinator, int16, error) {
 	resp := new(message.FindCoordinatorResponse)
 	if err := resp.ReadFrom(wire.NewReader(reply.Body), reply.Version); err != nil {
 		return nil, 0, &OpError{Op: "FindCoordinator", Broker: c.BrokerName(broker), Partition: -1, Attempts: 1, Err: fmt.Errorf("%w: %w", ErrProtocol, err)}
 	}
 	if reply.Version < batchedLookup {
-		resp.Coordinators = []message.Coordinator{{Key: keys[0], NodeId: resp.NodeId, Host: resp.Host, Port: resp.Port,
+		resp.Coordinators = []message.Coordinator{{Key: first, NodeId: resp.NodeId, Host: resp.Host, Port: resp.Port,
 			ErrorCode: resp.ErrorCode, ErrorMessage: resp.ErrorMessage}}
 	}
 	return resp.Coordinators, reply.Version, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -171,5 +172,39 @@ func TestEveryAPIOfTheBrokerIsNegotiated(t *testing.T) {
 			require.ErrorAs(t, err, &refused, "%v", key)
 			require.Equal(t, versions, [2]int16{refused.BrokerMin, refused.BrokerMax}, "%v", key)
 		}
+	})
+}
+
+// A new client sends its first FindCoordinator beside its first Metadata request. A silent bootstrap server must not
+// keep the lookup for longer than it keeps the metadata.
+func TestTheFirstLookupLeavesASilentBootstrapServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Brokers(3))
+		timeOf := func(seed uint64, call func(*client.Client) error) time.Duration {
+			c, err := client.New(client.Cluster(k), client.Jitter(seed))
+			require.NoError(t, err)
+			defer c.Close()
+			began := time.Now()
+			require.NoError(t, call(c))
+			return time.Since(began)
+		}
+		metadata := func(c *client.Client) error {
+			_, err := c.AwaitTopics(t.Context())
+			return err
+		}
+		lookup := func(c *client.Client) error {
+			_, errs, err := c.Coordinators(t.Context(), client.GroupCoordinator, "g")
+			return errors.Join(err, errs["g"])
+		}
+		timeOf(1, lookup) // makes the coordinators' topic
+		time.Sleep(time.Second)
+		k.Net().Drop(fakebroker.Clients, 1)
+		var slowest time.Duration
+		for seed := range uint64(10) {
+			took := timeOf(seed+1, lookup)
+			require.Equal(t, timeOf(seed+1, metadata), took, "seed %d", seed+1)
+			slowest = max(slowest, took)
+		}
+		require.Positive(t, slowest, "no client has tried the silent server first")
 	})
 }

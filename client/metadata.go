@@ -17,6 +17,8 @@ type metadata struct {
 	top  atomic.Pointer[Topology]
 	wake chan struct{} // wakes the goroutine; capacity 1
 
+	firstAsked atomic.Pointer[link] // has the Metadata request of a client without metadata; nil between rounds
+
 	mu      sync.Mutex
 	refresh machine.Refresh
 	topics  map[string]*interest
@@ -152,6 +154,13 @@ func (m *metadata) hasSeen(id int32) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.seen[id]
+}
+
+// cameFrom reports whether a broker or bootstrap server has sent the latest response.
+func (m *metadata) cameFrom(id int32) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.source == id
 }
 
 func (m *metadata) announce() {

@@ -116,6 +116,12 @@ func (m *metadata) sendNext(now time.Time, r *round) {
 	}
 	call.Done = func(reply core.Reply) { r.results <- metadataResult{broker, reply} }
 	m.c.issue(broker, core.Metadata, call)
+	if m.top.Load().At.IsZero() {
+		m.firstAsked.Store(m.c.existing(broker, core.Metadata))
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.announce()
+	}
 }
 
 // handleResult handles the response or failure of one candidate. It returns r if the round continues, and nil if it has
@@ -144,6 +150,7 @@ func (r *round) endedBy(err error, m *metadata) *round {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.full = true
+	m.firstAsked.Store(nil)
 	m.refresh.Failed(now)
 	m.lastErr = m.unresolved(now, err)
 	m.failed++
@@ -231,6 +238,7 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 	m.lastErr, m.failing, m.source = nil, time.Time{}, broker
 	m.c.adoptSeeds(next)
 	m.publish(next)
+	m.firstAsked.Store(nil)
 	return next, nil
 }
 

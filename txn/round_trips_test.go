@@ -107,7 +107,7 @@ func TestRoundTripsOfAClientAndAProducer(t *testing.T) {
 }
 
 func TestRoundTripsOfAConsumer(t *testing.T) {
-	for protocol, first := range map[string]int{"consumer": 11, "classic": 14} {
+	for protocol, first := range map[string]int{"consumer": 10, "classic": 13} {
 		atADistance(t, 2, func(ctx context.Context, d *distant) {
 			c := d.member(connect(d.t, d.k), consumer.GroupProtocol(protocol), consumer.ManualCommit())
 			d.takes(first, "the first records, "+protocol, func() (err error) {
@@ -135,7 +135,7 @@ func TestRoundTripsOfAConsumer(t *testing.T) {
 func TestRoundTripsOfAMember(t *testing.T) {
 	atADistance(t, 2, func(ctx context.Context, d *distant) {
 		var m *groupmember.Member
-		d.takes(7, "Join", func() (err error) {
+		d.takes(6, "Join", func() (err error) {
 			m, err = groupmember.Join(ctx, connect(d.t, d.k), groupmember.Group("g"), groupmember.Topics(d.topics...))
 			return err
 		})
@@ -157,7 +157,7 @@ func TestRoundTripsOfASession(t *testing.T) {
 				adding = 1
 			}
 			var s *txn.Session
-			d.takes(7, "New", func() error {
+			d.takes(6, "New", func() error {
 				s = open(d.t, connect(d.t, d.k), "tx")
 				return nil
 			})
@@ -190,7 +190,7 @@ func TestRoundTripsOfAPipe(t *testing.T) {
 				return tx.Submit(ctx, r.Forward("audit"), nil)
 			}, txn.CommitRecords(len(d.topics)), txn.OnCommit(func(int) { committed <- nil }))
 		}()
-		d.takes(11, "the first record", func() error { return <-handled })
+		d.takes(10, "the first record", func() error { return <-handled })
 		d.takes(3, "the first commit", func() error { return <-committed }) // records, offsets and EndTxn
 		cancel()
 		require.ErrorIs(d.t, <-ended, context.Canceled)
