@@ -53,6 +53,7 @@ type conn struct {
 
 func newConn(l *link, nc net.Conn, addr string) *conn {
 	c := &conn{l: l, nc: nc, addr: addr, arrivals: core.NewArrivals(nc), roundTrip: math.MaxInt64}
+	c.arrivals.Slow = c.arriving
 	c.br = bufio.NewReaderSize(c.arrivals, readBuffer)
 	_, c.vectored = nc.(*net.TCPConn)
 	return c
@@ -92,6 +93,7 @@ func (c *conn) readResponses() error {
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrProtocol, err)
 		}
+		c.arrivals.Expect(n - c.br.Buffered())
 		frame, err := c.readFrame(n)
 		if err != nil {
 			if errors.Is(err, io.EOF) {
@@ -152,6 +154,24 @@ func (c *conn) expected() (most int, memory func(n int) []byte) {
 		return s.Value.MaxResponse, s.Value.Memory
 	}
 	return 0, nil
+}
+
+// arriving reports a slow response to its call. It returns errAbandoned if the call does not want the rest.
+func (c *conn) arriving(recent window.Sample, missing int) error {
+	l := c.l
+	l.mu.Lock()
+	s, waits := l.inflight.Oldest()
+	if !waits || s.Value.Arriving == nil {
+		l.mu.Unlock()
+		return nil
+	}
+	l.gauge.Arriving(recent)
+	goOn, w := s.Value.Arriving, l.gauge.Window(l.timeoutOf(s.Value))
+	l.mu.Unlock()
+	if !goOn(missing, w) {
+		return errAbandoned
+	}
+	return nil
 }
 
 // measure tells the link's gauge of a response of n bytes, which arrived from began to now. The caller holds link.mu.

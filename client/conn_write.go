@@ -38,6 +38,8 @@ var (
 	errIdle    = errors.New("connection was idle for connections.max.idle.ms")
 	errExpired = errors.New("the session ended")
 	errRetired = errors.New("connection is not needed any more")
+	// errAbandoned is the only one that can leave calls in flight; see Call.Arriving.
+	errAbandoned = errors.New("the rest of a slow response is not wanted")
 )
 
 // serve writes requests to a connection until it ends, and returns the cause. If a request timed out, timedOut is its

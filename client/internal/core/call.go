@@ -69,6 +69,10 @@ type Call struct {
 	// MaxResponse. It runs at most once, on the connection's reader goroutine, and must not block or call the client.
 	// If the call fails, the buffer must not be reused.
 	Memory func(n int) []byte
+	// Arriving, if not nil, is called about once a second while a slow response is arriving. It gets the number of bytes
+	// that are missing, and the window for the link as it is now. If it returns false, the connection is closed and
+	// its calls fail, without a backoff. It runs on the connection's reader goroutine, and must not block.
+	Arriving func(missing int, w window.Window) (goOn bool)
 	// NoResponse is set for requests without a response (Produce with acks=0). Done then runs when the socket has taken
 	// the bytes.
 	NoResponse bool

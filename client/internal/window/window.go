@@ -87,6 +87,14 @@ func (g *Gauge) Add(own, all Sample, timeout time.Duration) {
 	}
 }
 
+// Arriving notes a part of a response that is still arriving. The link was busy all that time, so it shows its limit.
+func (g *Gauge) Arriving(part Sample) {
+	g.slow = part
+	g.rate = part.rate()
+	g.fill = g.fillFor(Sample{Bytes: part.Bytes, Took: part.Took + g.roundTrip})
+	g.delay = 0
+}
+
 // TimedOut notes a request without a response. The link may have become thin, so the measuring starts again.
 func (g *Gauge) TimedOut(timeout time.Duration) {
 	g.slow = Sample{Bytes: least, Took: timeout / margin}
