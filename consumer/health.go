@@ -21,7 +21,8 @@ type Health struct {
 	// Reading means that a loop, Poll, Run or Serve is running.
 	Reading bool
 	// Stuck is how long records have been waiting without any of them being finished, to within 5 s. Partitions that
-	// you have paused do not count. It is zero in a share group, whose members do not know what is waiting.
+	// you have paused do not count, nor does the wait for a response that is arriving on a slow link. It is zero in a
+	// share group, whose members do not know what is waiting.
 	Stuck time.Duration
 	// Halted are the partitions that are not read until Seek.
 	Halted []TopicPartition

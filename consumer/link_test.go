@@ -78,9 +78,10 @@ type remote struct {
 	mu       sync.Mutex
 	largest  int // fetch response
 	warnings strings.Builder
+	slow     int // warnings of a slow link, which are not in warnings
 }
 
-// remote makes a client that fails the test if it logs a warning.
+// remote makes a client that fails the test if it warns of anything but a slow link.
 func (fl *fleet) remote(opts ...client.Option) *remote {
 	r := &remote{t: fl.t}
 	log := slog.New(slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelWarn}))
@@ -97,6 +98,10 @@ func (fl *fleet) remote(opts ...client.Option) *remote {
 func (r *remote) Write(line []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if strings.Contains(string(line), "the link is slow") {
+		r.slow++
+		return len(line), nil
+	}
 	return r.warnings.Write(line)
 }
 

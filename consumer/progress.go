@@ -42,6 +42,9 @@ func (c *Consumer) watch() {
 		topics = c.topicCodes()
 		c.warnIfGone(before, topics)
 		c.progress.sample(parts, c.pausedByProgram, time.Now())
+		if c.driver.WaitsForLink(time.Now().Add(-progressEvery)) {
+			c.progress.excuse()
+		}
 		if samples%idleSamples == 0 && len(topics) > 0 && len(parts) == 0 && !c.fetchesQueue() {
 			c.cl.RefreshMetadata() // without fetches, nothing else would notice a deleted topic
 		}
@@ -94,6 +97,13 @@ func (w *progress) sample(parts []PartitionState, paused func(PartitionState) bo
 	} else if moved || w.still.IsZero() {
 		w.still = now
 	}
+}
+
+// excuse counts the time until now as progress.
+func (w *progress) excuse() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.still = time.Time{}
 }
 
 func (t sampleHistory) with(p PartitionState, now time.Time) sampleHistory {

@@ -222,10 +222,13 @@ func (f *Fetcher) standstillAt(p *partition) time.Time {
 	if f.cfg.Standstill <= 0 || p.standing.IsZero() || p.standingReported || p.state != fetching || p.paused || p.next.Offset < p.lastStable {
 		return time.Time{}
 	}
-	if f.receiving(p) {
+	due := p.standing.Add(f.cfg.Standstill)
+	b := f.brokerOf(p)
+	unconfirmed := b != nil && (b.arriving || (b.wasSlow && b.respondedAt.Before(due)))
+	if unconfirmed { // the transaction may have ended since the broker wrote its last response
 		return time.Time{}
 	}
-	return p.standing.Add(f.cfg.Standstill)
+	return due
 }
 
 // standstill reports a blocking transaction, once until the last stable offset moves.

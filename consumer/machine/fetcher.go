@@ -229,6 +229,7 @@ type broker struct {
 	expected  int  // the limit of the fetch in flight, or the window at that time if that was smaller
 	arriving  bool // its response is slow, and has begun to arrive
 	abandoned bool // its failure is no fault
+	wasSlow   bool // the last response was slow, so what it says is only as new as respondedAt
 }
 
 // New makes a fetcher that reads nothing yet.
@@ -298,7 +299,7 @@ func (f *Fetcher) findBroker(id int32) (index int, found bool) {
 
 // fetchEnded notes that the fetch in flight has a response or has failed.
 func (b *broker) fetchEnded() {
-	b.inFlight = false
+	b.inFlight, b.wasSlow = false, b.arriving
 	b.arriving, b.abandoned = false, false
 }
 

@@ -166,29 +166,3 @@ func (p *partition) adjustAppetite(n int) {
 func (c *Config) firstAppetite() int { return timesStep(int(c.MaxPartitionBytes)) }
 
 func timesStep(n int) int { return appetiteStep * min(n, math.MaxInt32/appetiteStep) }
-
-// measured notes a broker's window. While a response arrives, it abandons that if the link has become much too thin for
-// it. The window at least halves from one abandoned fetch to the next, so a batch that is larger than it still arrives.
-func (f *Fetcher) measured(ev Measured, eff *Effects) {
-	b := f.broker(ev.Broker)
-	b.link.window = ev.Window
-	if ev.Missing == 0 || !b.inFlight {
-		return
-	}
-	b.arriving = true
-	canShrink := f.cfg.FitMaxBytes || f.cfg.FitPartitionBytes
-	fit := b.link.fit()
-	b.abandoned = canShrink && fit < b.expected/2 && fit < ev.Missing/2
-	eff.Abandon = b.abandoned
-}
-
-// receiving reports whether a slow response is arriving from the partition's broker. Until it is there, an earlier
-// failure or an open transaction may well be over.
-func (f *Fetcher) receiving(p *partition) bool {
-	from := p.leader
-	if p.state == fetching {
-		from = p.lastFetch
-	}
-	i, known := f.findBroker(from)
-	return known && f.brokers[i].arriving
-}

@@ -61,6 +61,9 @@ type Driver struct {
 	contacted map[int32]bool // brokers that Connect has seen
 	toConnect []int32        // those of them that the driver's goroutine has yet to connect to
 
+	lastArrival time.Time // when a slow response last made progress
+	warnedSlow  time.Time
+
 	starving int            // fetches that wait for memory
 	evicted  map[*Cell]bool // partitions evicted at their end offset; see resumeEvicted
 

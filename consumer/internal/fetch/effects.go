@@ -93,9 +93,11 @@ func (d *Driver) fetch(f *machine.Fetch) {
 // issue sends a fetch whose memory is reserved.
 func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 	var block []byte // the response buffer, if it comes from the pool
+	sent := time.Now()
 	call := &seam.Call{
 		Key: wire.KeyFetch, Append: d.appendFetch(f), Timeout: d.cl.Config().RequestTimeout + f.MaxWait,
-		Done: func(r seam.Reply) { d.onFetchResponse(f, reserve, r, block) },
+		Done:     func(r seam.Reply) { d.onFetchResponse(f, reserve, r, block) },
+		Arriving: func(missing int, w seam.Window) bool { return d.arriving(f, sent, missing, w) },
 		// MaxBytes counts only records. Each partition adds some dozen bytes of other fields.
 		MaxResponse: int(f.MaxBytes) + 4096 + 256*len(f.Parts),
 	}

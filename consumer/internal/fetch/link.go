@@ -36,6 +36,40 @@ func (d *Driver) measure(broker int32, r seam.Reply) {
 	d.machine.Step(time.Now(), d.measured(broker, r.Window))
 }
 
+// slowWarningEvery limits the warnings about responses that take longer than request.timeout.ms.
+const slowWarningEvery = 10 * time.Minute
+
+// arriving is called while the slow response to a fetch arrives. It returns false if the rest is not worth the wait.
+func (d *Driver) arriving(f *machine.Fetch, sent time.Time, missing int, w seam.Window) (goOn bool) {
+	now := time.Now()
+	ev := d.measured(f.Broker, w)
+	ev.Missing = missing
+	overdue := now.Sub(sent) > d.cl.Config().RequestTimeout+f.MaxWait
+	d.mu.Lock()
+	eff := d.machine.Step(now, ev)
+	goOn = !eff.Abandon && !d.closed
+	d.lastArrival = now
+	warn := goOn && overdue && now.Sub(d.warnedSlow) >= slowWarningEvery
+	if warn {
+		d.warnedSlow = now
+	}
+	d.mu.Unlock()
+	if warn {
+		d.cl.Logger().Warn("kafka consumer: the link is slow, and records wait for the rest of their response; "+
+			"write smaller batches, and leave fetch.max.bytes and max.partition.fetch.bytes unset",
+			"broker", f.Broker, "partitions", d.fetchedFrom(f.Broker), "for", now.Sub(sent).Round(time.Second),
+			"missing_bytes", missing)
+	}
+	return goOn
+}
+
+// WaitsForLink reports whether the application has nothing to read, and a slow response was arriving after since.
+func (d *Driver) WaitsForLink(since time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.lastArrival.After(since) && d.applicationIdle()
+}
+
 // Connect opens the connections to the leaders of partitions that are about to be added. The handshakes then overlap
 // with the search for their start offsets. It does not block.
 func (d *Driver) Connect(parts []machine.TopicPartition) {
