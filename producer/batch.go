@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
-	"github.com/ottla-kafka/ottla/producer/internal/runs"
+	"github.com/ottla-kafka/ottla/producer/internal/ledger"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -23,19 +23,17 @@ type batch struct {
 	cap int            // capacity of the builder's chunk
 	// full is the size at which the batch takes no more records. part.passMark runs before the size exceeds mark.
 	full, mark int
-	async      int // records with a callback from Submit
-	entries    runs.List[Ack]
+	batchLedger
 
 	part   *part
 	m      machine.Batch
-	opened time.Time
+	opened time.Time // when its oldest record was added
 	// counted is how many of its bytes the sticky partitioner knows of. plainSize is its size before compression.
 	counted, plainSize int
 	// encoded replaces the builder's bytes after the batch was compressed, split or rebuilt.
-	encoded     []byte
-	waiters     []*waiter            // calls of Send that wait for this batch
-	intercepted []*interceptedRecord // one for each record, if there are interceptors
-	flushes     []*flush             // flushes that wait for this batch's callbacks
+	encoded []byte
+	head    []byte   // the first records as a batch of their own, if the machine sends only those
+	flushes []*flush // flushes that wait for this batch's callbacks
 
 	// refs starts at 2, for the buffer and the entries. The batch is recycled when both are released.
 	refs   atomic.Int32
@@ -45,6 +43,11 @@ type batch struct {
 	completed, releaseLate bool
 }
 
+type (
+	batchLedger = ledger.Ledger[Ack, *waiter, *interceptedRecord]
+	waitingSend = ledger.Waiting[*waiter]
+)
+
 // newBatch takes a batch from the pool. The batch takes ownership of chunk.
 func (p *Producer) newBatch(pt *part, chunk []byte, now time.Time) *batch {
 	b := p.batches.get()
@@ -53,14 +56,42 @@ func (p *Producer) newBatch(pt *part, chunk []byte, now time.Time) *batch {
 	b.cap = cap(chunk)
 	b.b.Reset(chunk[:0])
 	b.opened, b.counted = now, 0
-	b.m.Created = b.opened
+	b.NextAge = now.UnixMilli() + p.ageStep
+	b.m.Created, b.m.Newest = now, now
 	b.refs.Store(2)
 	return b
 }
 
-// setPlainSize records the size of a batch that takes no more records.
-func (b *batch) setPlainSize(n int) {
-	b.plainSize, b.m.Grown = n, b.b.Count() > 1 && n > b.part.p.cfg.BatchSize
+// beginAge makes the next record the first of an age. now is the time in Unix ms.
+func (b *batch) beginAge(now int64) {
+	b.BeginAge(time.Now())
+	b.NextAge = now + b.part.p.ageStep
+}
+
+// describe tells the machine of a batch that takes no more records. It has count of them, in plainSize bytes.
+func (b *batch) describe(count int32, plainSize int) {
+	b.plainSize = plainSize
+	b.m.Count, b.m.Size = count, b.size()
+	b.m.Grown = count > 1 && b.part.p.sizes.Grown(plainSize)
+	b.describeAges()
+}
+
+// describeAges tells the machine when the oldest and the newest record were added.
+func (b *batch) describeAges() {
+	last := b.Entries.Len() - 1
+	for b.IsRefused(last) {
+		last--
+	}
+	b.m.Created, b.m.Newest = b.opened, b.AddedAt(last, b.opened)
+}
+
+// setLedger replaces the entries by a subset.
+func (b *batch) setLedger(g batchLedger) {
+	b.batchLedger = g
+	b.opened = g.AddedAt(0, b.opened)
+	for _, w := range g.Waiters {
+		w.Send.batch = b
+	}
 }
 
 // size returns the batch's current size on the wire.
@@ -77,6 +108,10 @@ func (b *batch) bytes(transactional bool) []byte {
 	s := record.Stamp{
 		ProducerID: b.m.ProducerID, ProducerEpoch: b.m.Epoch, BaseSequence: b.m.BaseSequence,
 		Transactional: transactional,
+	}
+	if b.head != nil {
+		record.Reseal(b.head, s)
+		return b.head
 	}
 	if b.encoded != nil {
 		record.Reseal(b.encoded, s)
@@ -108,11 +143,8 @@ func (p *Producer) unref(b *batch) {
 	if b.refs.Add(-1) > 0 {
 		return
 	}
-	b.entries.Reset()
-	clear(b.waiters)
-	clear(b.intercepted)
-	b.intercepted = b.intercepted[:0]
-	b.waiters, b.flushes, b.async = b.waiters[:0], nil, 0
+	b.batchLedger.Reset()
+	b.flushes, b.head = nil, nil
 	b.result, b.completed, b.releaseLate = batchResult{}, false, false
 	b.part = nil
 	p.batches.put(b)

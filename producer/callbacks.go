@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/producer/internal/ledger"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -17,9 +18,7 @@ import (
 type batchResult struct {
 	base     int64 // offset of the first record; -1 if unknown
 	appended int64 // LogAppendTime in ms; -1 if the records keep their timestamps
-	err      error
-	// recordErrs has the errors of single records, by index (KIP-467); nil normally.
-	recordErrs map[int32]error
+	err      error // of the entries that are not refused
 }
 
 // completeBatch stores the final result in the batch, updates the metrics, and queues the callbacks.
@@ -27,25 +26,47 @@ func (l *loop) completeBatch(v *machine.Verdict) {
 	b := v.Batch.Owner.(*batch)
 	p := l.p
 	b.completed = true
-	for _, w := range b.waiters {
-		w.batch = nil // the callback goroutine may recycle b at any time now
+	for _, w := range b.Waiters {
+		w.Send.batch = nil // the callback goroutine may recycle b at any time now
 	}
 	b.part.queued.Store(int32(b.part.m.Queued()))
 	b.result = batchResult{base: v.Result.BaseOffset, appended: v.Result.AppendTime}
 	if v.Outcome == machine.Acked {
-		p.meter.SentRecords.Add(int64(b.entries.Len()))
+		p.meter.SentRecords.Add(int64(b.Entries.Len() - len(b.Refused)))
 		p.meter.SentBytes.Add(int64(v.Batch.Size))
 	} else {
-		p.meter.SendErrors.Add(int64(b.entries.Len()))
-		b.result.recordErrs, b.result.err = p.buildErrors(b, v)
-		b.result.base, b.result.appended = -1, -1
-		p.losses.note(b, v.Outcome)
-		seam.Note(p.cl, client.NoteEvent{
-			Role: "producer", Kind: "batch-failed", Topic: b.part.topic.name, Partition: b.part.index,
-			Text: b.result.err.Error(), Err: v.Code,
-		})
+		l.failBatch(b, v)
 	}
 	p.callbacks.add(b)
+}
+
+// failBatch gives each entry of a batch an error, unless it has one.
+func (l *loop) failBatch(b *batch, v *machine.Verdict) {
+	single, whole := l.p.buildErrors(b, v)
+	b.result = batchResult{base: -1, appended: -1, err: whole}
+	failed := &b.batchLedger
+	if len(b.Refused) > 0 { // those are counted already
+		failed = new(b.Subset(b.opened, func(i int) bool { return !b.IsRefused(i) }))
+	}
+	cause := whole
+	if len(single) > 0 {
+		for i, entry := range b.EntryOfEachRecord() {
+			if err := single[int32(i)]; err != nil && entry != ledger.NoEntry {
+				b.Refuse(entry, err)
+				cause = err // more specific than the error of the other records
+			}
+		}
+	}
+	l.noteFailure(b.part, failed, v, cause)
+}
+
+// noteFailure counts failed records, and notifies the observers.
+func (l *loop) noteFailure(pt *part, failed *batchLedger, v *machine.Verdict, err error) {
+	l.p.meter.SendErrors.Add(int64(failed.Entries.Len()))
+	l.p.losses.note(failed, v.Outcome, pt.topic.name, err)
+	seam.Note(l.p.cl, client.NoteEvent{
+		Role: "producer", Kind: "batch-failed", Topic: pt.topic.name, Partition: pt.index, Text: err.Error(), Err: v.Code,
+	})
 }
 
 // buildErrors returns the errors for individual records that the broker named, and one error for all other records of
@@ -139,13 +160,13 @@ type completion struct {
 // itself, which saves a goroutine switch.
 func (t *callbackQueue) add(b *batch) {
 	t.mu.Lock()
-	if b.async == 0 && len(t.p.cfg.Interceptors) == 0 && len(t.queue) == 0 && !t.busy {
+	if b.Async == 0 && len(t.p.cfg.Interceptors) == 0 && len(t.queue) == 0 && !t.busy {
 		t.mu.Unlock()
 		t.p.runCallbacks(b)
 		return
 	}
 	t.queue = append(t.queue, completion{b: b})
-	t.pending.Add(int64(b.entries.Len()))
+	t.pending.Add(int64(b.Entries.Len()))
 	t.mu.Unlock()
 	t.signal()
 }
@@ -178,7 +199,7 @@ func (t *callbackQueue) main() {
 			if x.f != nil {
 				x.f.countDown()
 			} else {
-				n := x.b.entries.Len()
+				n := x.b.Entries.Len()
 				t.p.runCallbacks(x.b)
 				t.pending.Add(int64(-n))
 			}
@@ -205,10 +226,11 @@ func (t *callbackQueue) stop() {
 func (p *Producer) runCallbacks(b *batch) {
 	c := &b.result
 	ack := Ack{Topic: b.part.topic.name, Partition: b.part.index, Offset: -1}
-	plain := len(b.intercepted) == 0 && c.recordErrs == nil
-	for i := range b.entries.Runs() {
-		run := b.entries.Run(i)
-		if run.Done == nil && len(b.intercepted) == 0 {
+	plain := len(b.Intercepted) == 0 && b.Refused == nil
+	base := c.base + int64(b.Silent) // plus the index of an entry is its offset
+	for i := range b.Entries.Runs() {
+		run := b.Entries.Run(i)
+		if run.Done == nil && plain {
 			continue
 		}
 		if c.appended >= 0 {
@@ -217,18 +239,20 @@ func (p *Producer) runCallbacks(b *batch) {
 		ack.Timestamp = time.UnixMilli(run.Timestamp)
 		for at := run.First; at < run.End; at++ {
 			if c.base >= 0 {
-				ack.Offset = c.base + int64(at)
+				ack.Offset = base + int64(at)
 			}
 			if plain {
 				run.Done(ack, c.err)
 				continue
 			}
 			err := c.err
-			if one, ok := c.recordErrs[int32(at)]; ok {
-				err = one
+			if b.IsRefused(at) {
+				err = b.Refused[int32(at)]
+				ack.Offset = -1
+				base--
 			}
-			if len(b.intercepted) > 0 {
-				p.notifyInterceptors(b.intercepted[at], ack, err)
+			if len(b.Intercepted) > 0 {
+				p.notifyInterceptors(b.Intercepted[at], ack, err)
 			}
 			if run.Done != nil {
 				run.Done(ack, err)

@@ -49,8 +49,7 @@ type Config struct {
 	// Linger is how long a batch waits for more records (linger.ms, 5 ms). A single Send does not wait.
 	Linger time.Duration
 	// BatchSize is the size in bytes at which a batch is full, before compression (batch.size, 16384). A larger record gets a
-	// batch of its own. With the default, batches grow up to 256 KiB while their broker is busy; see the option
-	// BatchSize.
+	// batch of its own. With the default, the size follows the link; see the option BatchSize.
 	BatchSize int
 	// MaxRequestSize is the largest request in bytes, and the largest record before compression (max.request.size, 1 MiB).
 	MaxRequestSize int
@@ -128,10 +127,12 @@ func DefaultConfig() Config {
 const (
 	defaultDeliveryTimeout = 120 * time.Second
 	defaultBatchSize       = 16384
+	defaultTxnBatchSize    = 256 << 10 // of package txn
 )
 
-// grows reports whether batches may exceed BatchSize. With acks=0, a batch that is too large for its topic would be lost
-// unnoticed.
-func (c *Config) grows() bool {
-	return !c.batchSizeSet && c.BatchSize == defaultBatchSize && c.Acks != AcksNone
+// grows reports whether the producer chooses the size of batches. With acks=0, a batch that is too large for its topic
+// would be lost unnoticed.
+func (c *Config) grows(transactional bool) bool {
+	isDefault := c.BatchSize == defaultBatchSize || (transactional && c.BatchSize == defaultTxnBatchSize)
+	return isDefault && !c.batchSizeSet && c.Acks != AcksNone
 }

@@ -37,8 +37,8 @@ func failed(o machine.Outcome, cause error) error {
 	return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
 }
 
-// RecordError is the cause when the broker refuses a record, for example because of its timestamp. The other records of the
-// same batch fail with it.
+// RecordError is the cause when the broker refuses a record, for example because of its timestamp. That record
+// fails alone. Only in a transaction do the other records of its batch fail with it.
 type RecordError struct {
 	Message string // from the broker; may be empty
 	Other   bool   // the broker refused another record of the batch; send this one again

@@ -54,7 +54,9 @@ func ExampleConfig_Lint() {
 	for _, line := range cfg.Lint() {
 		fmt.Println(line)
 	}
-	// Output: retries may write records twice, because idempotence is off (acks=1, max.in.flight.requests.per.connection=5)
+	// Output:
+	// retries may write records twice, because idempotence is off (acks=1)
+	// without idempotence (acks=1), each partition has one batch in flight to keep its order, not 5: a distant broker takes records more slowly than with the defaults
 }
 
 // String uses Kafka's names.

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -262,30 +263,40 @@ func TestBatchTooLargeForTheBrokerIsCut(t *testing.T) {
 	}
 }
 
-func TestRefusedRecordsOfABatch(t *testing.T) {
+func TestARefusedRecordFailsAlone(t *testing.T) {
 	l := newLogs(t, "orders")
 	why := "timestamp 12 is too old"
+	var refused atomic.Bool
 	l.setFault(func(int, *message.ProduceRequest) misdeed {
-		return misdeed{code: errcode.InvalidRecord, message: "one record is bad", perIndex: []message.BatchIndexAndErrorMessage{{BatchIndex: 1, BatchIndexErrorMessage: &why}}}
+		if refused.Swap(true) {
+			return misdeed{}
+		}
+		named := []message.BatchIndexAndErrorMessage{{BatchIndex: 1, BatchIndexErrorMessage: &why}, {BatchIndex: 1, BatchIndexErrorMessage: &why}, {BatchIndex: 7}, {BatchIndex: -1}}
+		return misdeed{code: errcode.InvalidRecord, message: "one record is bad", perIndex: named}
 	})
 	p := l.producer(producer.Linger(time.Hour), producer.DeliveryTimeout(2*time.Hour))
-	var errs [3]error
-	for i := range errs {
-		require.NoError(t, p.Submit(context.Background(), text("orders", fmt.Sprint(i)).To(0), func(_ producer.Ack, err error) { errs[i] = err }))
+	var errs []error
+	var offsets []int64
+	for i := range 3 {
+		require.NoError(t, p.Submit(context.Background(), text("orders", fmt.Sprint(i)).To(0), func(a producer.Ack, err error) {
+			errs = append(errs, err)
+			offsets = append(offsets, a.Offset)
+		}))
 	}
 	require.NoError(t, p.Flush(context.Background()))
-	for i, err := range errs {
-		require.ErrorIs(t, err, errcode.InvalidRecord)
-		require.ErrorIs(t, err, producer.ErrNotWritten)
-		var re *producer.RecordError
-		require.ErrorAs(t, err, &re)
-		require.Equal(t, i != 1, re.Other)
-		var op *client.OpError
-		require.ErrorAs(t, err, &op)
-		require.Equal(t, "orders", op.Topic)
-	}
+	require.Equal(t, []int64{0, -1, 1}, offsets)
+	require.Equal(t, []string{"0", "2"}, l.values("orders", 0))
+	require.NoError(t, errs[0])
+	require.NoError(t, errs[2])
+	require.ErrorIs(t, errs[1], errcode.InvalidRecord)
+	require.ErrorIs(t, errs[1], producer.ErrNotWritten)
 	require.ErrorContains(t, errs[1], why)
-	require.ErrorContains(t, errs[0], "another record of the same batch was refused")
+	var re *producer.RecordError
+	require.ErrorAs(t, errs[1], &re)
+	require.False(t, re.Other)
+	var op *client.OpError
+	require.ErrorAs(t, errs[1], &op)
+	require.Equal(t, "orders", op.Topic)
 }
 
 func TestDeliveryTimeoutWhileTheBrokerIsAway(t *testing.T) {

@@ -56,14 +56,14 @@ func TestOnlyBatchesWithoutASizeGrow(t *testing.T) {
 		option producer.Option
 		full   int
 	}{
-		"no size":        {nil, 256 << 10},
-		"another field":  {func(c *producer.Config) { c.MaxBlock = time.Hour }, 256 << 10},
-		"not idempotent": {producer.Acks(producer.AcksLeader), 256 << 10},
+		"no size":        {nil, 250_000},
+		"another field":  {func(c *producer.Config) { c.MaxBlock = time.Hour }, 250_000},
+		"not idempotent": {producer.Acks(producer.AcksLeader), 250_000},
 		"small requests": {producer.MaxRequestSize(50_000), 50_000},
-		"small buffer":   {producer.BufferMemory(1 << 20), 128 << 10},
+		"small buffer":   {producer.BufferMemory(1 << 20), 125_000},
 		"option":         {producer.BatchSize(16384), 16384},
 		"field":          {func(c *producer.Config) { c.BatchSize *= 2 }, 32768},
-		"whole config":   {func(c *producer.Config) { *c = producer.DefaultConfig() }, 256 << 10},
+		"whole config":   {func(c *producer.Config) { *c = producer.DefaultConfig() }, 250_000},
 		"property":       {producer.Properties(map[string]string{"batch.size": "16384"}), 16384},
 		"larger":         {producer.BatchSize(40_000), 40_000},
 		"no acks":        {producer.Acks(producer.AcksNone), 16384},
@@ -72,7 +72,9 @@ func TestOnlyBatchesWithoutASizeGrow(t *testing.T) {
 			l := slowLogs(t, time.Millisecond)
 			p := l.producer(x.option)
 			require.Contains(t, []int{16384, x.full}, p.Config().BatchSize, name)
-			for i := range 600 {
+			_, err := p.Send(t.Context(), kilobyte(0).To(0)) // shows that the broker is near
+			require.NoError(t, err)
+			for i := range 2500 {
 				require.NoError(t, p.Submit(t.Context(), kilobyte(i).To(0), nil))
 			}
 			require.NoError(t, p.Flush(t.Context()))
@@ -205,6 +207,8 @@ func TestAThousandPartitionsShareBufferAndRequests(t *testing.T) {
 			return misdeed{delay: time.Second}
 		})
 		p := l.producer(producer.BufferMemory(memory))
+		_, err := p.Send(t.Context(), kilobyte(0).To(1)) // shows that the broker is near
+		require.NoError(t, err)
 		submitNumbered(t, p, 0, 3000)
 		r, taken := kilobyte(0), 3000
 		for i := int32(0); p.TrySubmit(r.To(1+i%(partitions-1)), nil) == nil; i++ {
@@ -238,9 +242,9 @@ func TestBatchesGrowOnlyWithinWhatIsLeftOfTheClientsBudget(t *testing.T) {
 }
 
 func TestOpenBatchesShareAnEighthOfTheBuffer(t *testing.T) {
-	for open, want := range map[int32]int{0: 256 << 10, 15: 256 << 10, 16: 128 << 10, 127: 32 << 10, 999: 16 << 10} {
+	for open, want := range map[int32]int{0: 1_000_000, 3: 1_000_000, 15: 250_000, 16: 125_000, 127: 31_250, 999: 16 << 10} {
 		policy := sizing.Growing(16<<10, 1<<20, 32<<20)
 		policy.CountOpen(open)
-		require.Equal(t, want, policy.Full(new(sizing.Topic)), "beside %d others", open)
+		require.Equal(t, want, policy.Full(new(sizing.Topic), nil), "beside %d others", open)
 	}
 }

@@ -12,7 +12,11 @@ func (c *Config) Lint() []string {
 	out := append([]string(nil), c.warnings...)
 	warn := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if !c.Idempotence && c.Retries > 0 && c.Acks != AcksNone {
-		warn("retries may write records twice, because idempotence is off (acks=%s, max.in.flight.requests.per.connection=%d)", c.Acks, c.MaxInFlight)
+		warn("retries may write records twice, because idempotence is off (acks=%s)", c.Acks)
+	}
+	if !c.Idempotence && c.MaxInFlight > 1 && c.Acks != AcksNone {
+		warn("without idempotence (acks=%s), each partition has one batch in flight to keep its order, not %d: "+
+			"a distant broker takes records more slowly than with the defaults", c.Acks, c.MaxInFlight)
 	}
 	if c.Acks == AcksNone {
 		warn("acks=0: lost records go unnoticed, and offsets are unknown")

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
@@ -44,7 +45,8 @@ type loop struct {
 	cancelled []*machine.Request // cancelled requests, to be recycled after the step
 	implicit  bool               // leaders add partitions to the open transaction (KIP-890)
 	response  response
-	held      []*part // partitions that the machine wants sealed; see holdSeals
+	links     map[int32]*sizing.Link // by broker
+	held      []*part                // partitions that the machine wants sealed; see holdSeals
 	holdUntil time.Time
 }
 
@@ -57,7 +59,17 @@ type inbox struct {
 }
 
 func newLoop(p *Producer, m *machine.Machine) *loop {
-	return &loop{p: p, m: m, wake: make(chan struct{}, 1), stop: make(chan struct{}), deadline: farAway, asleep: farAway}
+	return &loop{
+		p: p, m: m, wake: make(chan struct{}, 1), stop: make(chan struct{}), deadline: farAway, asleep: farAway,
+		links: map[int32]*sizing.Link{},
+	}
+}
+
+func (l *loop) linkTo(broker int32) *sizing.Link {
+	if l.links[broker] == nil {
+		l.links[broker] = new(sizing.Link)
+	}
+	return l.links[broker]
 }
 
 var farAway = time.Unix(1<<40, 0)
@@ -176,6 +188,7 @@ func (l *loop) processInbox() {
 	for _, r := range l.doing.replies {
 		l.removeInFlight(r)
 		r.decode(&l.response)
+		r.m.Window = l.linkTo(r.m.Broker).Measured(r.reply.Window)
 		l.events = append(l.events, machine.Event{Kind: machine.Replied, Request: r.m})
 	}
 	l.step()
@@ -241,7 +254,11 @@ func (l *loop) step() {
 			l.callHooks(eff) // before the callbacks, so that a flush cannot return before a failure is known
 		}
 		for i := range eff.Verdicts {
-			l.completeBatch(&eff.Verdicts[i])
+			if v := &eff.Verdicts[i]; v.Partial {
+				l.extra = append(l.extra, l.failRecords(v, now))
+			} else {
+				l.completeBatch(v)
+			}
 		}
 		for _, r := range eff.Send {
 			l.send(r)
@@ -269,20 +286,20 @@ func (l *loop) countReturning(verdicts []machine.Verdict, now time.Time) {
 	n := 0
 	for i := range verdicts {
 		b := verdicts[i].Batch.Owner.(*batch)
-		if verdicts[i].Outcome != machine.Acked || b.async > 0 {
+		if verdicts[i].Outcome != machine.Acked || b.Async > 0 {
 			return
 		}
-		n += len(b.waiters)
+		n += len(b.Waiters)
 	}
 	if n < 2 {
 		return
 	}
 	for i := range verdicts {
-		for _, w := range verdicts[i].Batch.Owner.(*batch).waiters {
-			if w.withdrawn {
+		for _, w := range verdicts[i].Batch.Owner.(*batch).Waiters {
+			if w.Send.withdrawn {
 				n--
 			} else {
-				w.returning = true
+				w.Send.returning = true
 			}
 		}
 	}

@@ -79,6 +79,7 @@ func (l *loop) setLeader(pt *part, leader, epoch int32) {
 		return
 	}
 	pt.known, pt.leader, pt.epoch = true, leader, epoch
+	pt.link.Store(l.linkTo(leader))
 	l.event(machine.Event{Kind: machine.LeaderChanged, Partition: pt.m, Leader: leader, LeaderEpoch: epoch})
 }
 

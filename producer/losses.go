@@ -89,17 +89,17 @@ const (
 	burstPause = time.Minute
 )
 
-// note counts the records of a failed batch. It runs in the loop.
-func (s *losses) note(b *batch, o machine.Outcome) {
-	unreported := s.p.unreported(b)
+// note counts failed records. It runs in the loop.
+func (s *losses) note(failed *batchLedger, o machine.Outcome, topic string, err error) {
+	unreported := s.p.unreported(failed)
 	lost := unreported
 	if s.p.closed.Load() {
-		lost = b.entries.Len()
+		lost = failed.Entries.Len()
 	}
 	if lost == 0 {
 		return
 	}
-	topic, err := b.part.topic.name, b.result.cause()
+	err = causeOf(err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all.add(lost, o, topic, err)
@@ -112,28 +112,23 @@ func (s *losses) note(b *batch, o machine.Outcome) {
 	}
 }
 
-// unreported counts the records of a failed batch whose error reaches no caller: they have no callback, or their Send
+// unreported counts the failed records whose error reaches no caller: they have no callback, or their Send
 // has already returned. In a transaction it is zero, because package txn sees every failure.
-func (p *Producer) unreported(b *batch) int {
+func (p *Producer) unreported(failed *batchLedger) int {
 	if p.txnID != nil {
 		return 0
 	}
-	n := b.entries.Len() - b.async
-	for _, w := range b.waiters {
-		if !w.withdrawn {
+	n := failed.Entries.Len() - failed.Async
+	for _, w := range failed.Waiters {
+		if !w.Send.withdrawn {
 			n--
 		}
 	}
 	return n
 }
 
-// cause returns why a batch failed, without the ErrNotWritten or ErrOutcomeUnknown wrapper.
-func (c *batchResult) cause() error {
-	err := c.err
-	for _, one := range c.recordErrs {
-		err = one // more specific than the error of the other records
-		break
-	}
+// causeOf returns why a record failed, without the ErrNotWritten or ErrOutcomeUnknown wrapper.
+func causeOf(err error) error {
 	var op *client.OpError
 	if errors.As(err, &op) {
 		return op

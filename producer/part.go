@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
 	"github.com/ottla-kafka/ottla/producer/internal/clock"
+	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -32,6 +33,7 @@ type part struct {
 	queued  atomic.Int32 // batches that have not completed, for adaptive partitioning
 	blocked atomic.Int64 // since when (Unix ns) a batch has waited to be sent; 0 if none does
 	rack    atomic.Pointer[string]
+	link    atomic.Pointer[sizing.Link] // to its leader; nil at first
 
 	// Only the loop uses these.
 	m      *machine.Partition
@@ -97,7 +99,7 @@ func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 		return pt.finishAdd(s, res)
 	}
 	b := pt.open
-	var ts int64
+	var now, ts int64 // Unix ms
 	var before int
 	for {
 		if b == nil {
@@ -107,12 +109,14 @@ func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 			res |= batchOpened
 		}
 		var ok bool
+		if res&batchOpened != 0 {
+			now = pt.clock.Use(&p.clock, b.opened.UnixNano())
+		} else if now, ok = pt.clock.Recent(&p.clock); !ok {
+			now = pt.clock.Read(&p.clock, b.opened)
+		}
+		ts = now
 		if !r.Timestamp.IsZero() {
 			ts = r.Timestamp.UnixMilli()
-		} else if res&batchOpened != 0 {
-			ts = pt.clock.Use(&p.clock, b.opened.UnixNano())
-		} else if ts, ok = pt.clock.Recent(&p.clock); !ok {
-			ts = pt.clock.Read(&p.clock, b.opened)
 		}
 		limit := b.cap
 		if b.b.Count() > 0 {
@@ -127,18 +131,21 @@ func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 		}
 		b = pt.open
 	}
-	if !b.entries.Extend(s.done, ts) {
-		b.entries.Add(s.done, ts)
+	if now >= b.NextAge {
+		b.beginAge(now)
+	}
+	if !b.Entries.Extend(s.done, ts) {
+		b.Entries.Add(s.done, ts)
 	}
 	if s.x != nil {
-		b.intercepted = append(b.intercepted, s.x)
+		b.Intercepted = append(b.Intercepted, s.x)
 	}
 	if s.w != nil {
-		s.w.batch, s.w.at = b, b.entries.Len()-1
-		b.waiters = append(b.waiters, s.w)
+		s.w.batch = b
+		b.Waiters = append(b.Waiters, waitingSend{Send: s.w, At: b.Entries.Len() - 1})
 		res |= pt.hurry()
 	} else if s.done != nil {
-		b.async++
+		b.Async++
 	}
 	// Act now if another record of this size would pass the mark. Waiting for that record would only add latency.
 	if next := 2*b.b.Size() - before; next > b.mark {
@@ -172,7 +179,7 @@ const growthPause = 100 * time.Millisecond
 // memory. After a pause, a batch starts within batch.size again.
 func (pt *part) openBatch(s *submission) *batch {
 	p, now := pt.p, time.Now()
-	full, least := p.sizes.Full(&pt.topic.limit), record.HeaderSize+s.size
+	full, least := p.sizes.Full(&pt.topic.limit, pt.link.Load()), record.HeaderSize+s.size
 	usual := max(min(pt.hint, full, p.cfg.BatchSize), least)
 	capacity := max(min(pt.hint, full), least)
 	if capacity > usual && now.Sub(pt.lastOpened) > growthPause {
@@ -236,7 +243,7 @@ func (pt *part) hurry() addResult {
 // seal closes the open batch. The lock is held.
 func (pt *part) seal(b *batch) {
 	pt.hint = b.b.Size()
-	b.setPlainSize(pt.hint)
+	b.describe(b.b.Count(), pt.hint)
 	pt.dropOpen()
 	pt.sealed = append(pt.sealed, b)
 	pt.countFilled(b)
@@ -272,7 +279,6 @@ func (pt *part) gather(close bool, into *[]*machine.Batch) (e machine.Event) {
 	}
 	first := len(*into)
 	for _, b := range pt.sealed {
-		b.m.Count, b.m.Size = b.b.Count(), b.b.Size()
 		*into = append(*into, &b.m)
 	}
 	e.Batches = (*into)[first:len(*into):len(*into)]

@@ -13,10 +13,11 @@ import (
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
 	"github.com/ottla-kafka/ottla/producer/internal/clock"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
+	"github.com/ottla-kafka/ottla/producer/internal/ledger"
+	"github.com/ottla-kafka/ottla/producer/internal/recode"
 	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/producer/partition"
-	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
 // Producer sends records. One producer serves the whole program: all its methods may be called from any goroutine.
@@ -26,12 +27,13 @@ type Producer struct {
 	meter        *seam.Meter
 	mem          *buffer.Memory
 	sizes        *sizing.Policy
+	ageStep      int64 // ms; see ledger.AgeSteps
 	batches      batchPool
 	waiters      sync.Pool // of *waiter
 	loop         *loop
 	callbacks    *callbackQueue
 	compressPool *compressPool
-	decompressor *compress.Decompressor // for splitting and rebuilding batches
+	recoder      *recode.Coder // for splitting and rebuilding batches
 
 	topicsMu  sync.Mutex           // for adding; reading needs none
 	wanted    map[string]*interest // topics whose metadata is tracked; under topicsMu
@@ -106,11 +108,11 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	}
 	p := &Producer{
 		cl: cl, cfg: cfg, meter: seam.MeterOf(cl), txnID: txnID, hooks: h,
-		mem:          buffer.New(int(cfg.BufferMemory)),
-		decompressor: compress.NewDecompressor(),
-		wanted:       make(map[string]*interest),
-		missing:      make(map[string]bool),
-		closeDone:    make(chan struct{}),
+		mem:       buffer.New(int(cfg.BufferMemory)),
+		wanted:    make(map[string]*interest),
+		missing:   make(map[string]bool),
+		closeDone: make(chan struct{}),
+		ageStep:   max(cfg.DeliveryTimeout.Milliseconds()/ledger.AgeSteps, 1),
 	}
 	memory := cfg.BufferMemory
 	if _, limit := seam.BudgetOf(cl).Used(); limit > 0 {
@@ -118,10 +120,14 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	}
 	requestSize := cfg.MaxRequestSize
 	p.sizes = sizing.Fixed(cfg.BatchSize)
-	if cfg.grows() {
+	window := sizing.FirstWindow
+	if cfg.Acks == AcksNone {
+		window = 0 // no response shows what has arrived
+	}
+	if cfg.grows(txnID != nil) {
 		p.sizes = sizing.Growing(cfg.BatchSize, requestSize, memory)
 		if requestSize <= DefaultConfig().MaxRequestSize {
-			requestSize = min(requestSize, sizing.LargestRequest)
+			requestSize = min(requestSize, sizing.Largest)
 		}
 	}
 	p.mem.Changed = func(delta int) { p.meter.Buffered.Add(int64(delta)) }
@@ -140,12 +146,13 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	if p.compressPool, err = newCompressPool(p); err != nil {
 		return nil, err
 	}
+	p.recoder = recode.New(p.compressPool.c)
 	p.loop = newLoop(p, machine.New(machine.Config{
 		Linger: cfg.Linger, DeliveryTimeout: cfg.DeliveryTimeout,
 		RetryBackoff: cfg.RetryBackoff, RetryBackoffMax: cfg.RetryBackoffMax, Retries: cfg.Retries,
 		MaxInFlight: cfg.MaxInFlight, MaxRequestSize: requestSize,
 		Idempotent: cfg.Idempotence, Compressed: cfg.Compression != None, NoAcks: cfg.Acks == AcksNone,
-		Transactional: txnID != nil, Seed: seed,
+		Transactional: txnID != nil, Seed: seed, Window: window, Partial: true,
 	}))
 	p.callbacks = &callbackQueue{p: p, limit: maxPendingCallbacks, wake: make(chan struct{}, 1), gone: make(chan struct{})}
 	p.goroutines.Go(p.loop.main) // until Close

@@ -58,7 +58,7 @@ func batchKeys() seam.Table[Config] {
 	return seam.Table[Config]{
 		{Key: "linger.ms", Default: "5", Doc: "how long a batch waits for more records", Field: func(c *Config) any { return &c.Linger }},
 		{Key: "batch.size", Default: "16384", Option: "BatchSize", Apply: applyBatchSize,
-			Doc: "size of a full batch in bytes, before compression; if unset, batches grow to 256 KiB under a backlog"},
+			Doc: "size of a full batch in bytes, before compression; if unset, batches grow to at most 1 MB under a backlog, as the link allows"},
 		{Key: "max.request.size", Default: "1048576", Doc: "largest request, and largest record before compression, in bytes", Field: func(c *Config) any { return &c.MaxRequestSize }},
 		{Key: "buffer.memory", Default: "33554432", Doc: "how many bytes of records may wait for their acknowledgement", Field: func(c *Config) any { return &c.BufferMemory }},
 		{Key: "buffer.memory.allocation.strategy", Default: "full", Accept: []string{"incremental"},

@@ -3,79 +3,89 @@ package producer
 import (
 	"slices"
 
+	"github.com/ottla-kafka/ottla/producer/internal/ledger"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// This file rebuilds batches that are too large for the broker, or that lose a record because its Send was cancelled.
-// Both are rare, so the batch is simply decoded and encoded again.
+// This file rebuilds batches that are split or that lose records. That is rare on a fast link, so the batch is simply
+// decoded and encoded again.
 
-// divide splits a batch that the broker rejected as too large into two with half of the records each. The pieces take
-// over the callbacks.
+// divide splits a batch into two: after its head, or else in the middle. The pieces take over the callbacks.
 func (l *loop) divide(b *batch) machine.Event {
-	half := int(b.m.Count) / 2
-	e := machine.Event{Kind: machine.Divided, Batch: &b.m}
-	for _, r := range [][2]int{{0, half}, {half, int(b.m.Count)}} {
-		x := l.rewrite(b, func(i int) bool { return i >= r[0] && i < r[1] })
-		for _, w := range b.waiters {
-			if w.at >= r[0] && w.at < r[1] {
-				w.batch, w.at = x, w.at-r[0]
-				x.waiters = append(x.waiters, w)
-			}
-		}
-		if len(b.intercepted) > 0 {
-			x.intercepted = append(x.intercepted, b.intercepted[r[0]:r[1]]...)
-		}
-		x.async = -len(x.waiters)
-		for i := range x.entries.Runs() {
-			if run := x.entries.Run(i); run.Done != nil { // records without a callback are counted by losses
-				x.async += run.End - run.First
-			}
-		}
-		e.Batches = append(e.Batches, &x.m)
+	n := int(b.m.Count) / 2
+	if b.m.Head > 0 {
+		n = l.headCount(b)
 	}
-	last := e.Batches[1].Owner.(*batch)
+	entry := b.EntryOfEachRecord()[n] // the first of the second piece
+	first := l.piece(b, func(i int) bool { return i < n }, func(i int) bool { return i < entry })
+	second := l.piece(b, func(i int) bool { return i >= n }, func(i int) bool { return i >= entry })
 	for _, f := range b.flushes { // the second piece completes last, so flushes wait for that one
 		f.left.Add(1)
-		last.flushes = append(last.flushes, f)
+		second.flushes = append(second.flushes, f)
 	}
-	return e
+	return machine.Event{Kind: machine.Divided, Batch: &b.m, Batches: []*machine.Batch{&first.m, &second.m}}
 }
 
-// rewrite returns a new batch with the records of b for which keep returns true. The caller sets its waiters.
-func (l *loop) rewrite(b *batch, keep func(i int) bool) *batch {
-	p := l.p
-	it, err := record.Open(b.plain(), record.ReadOptions{Decompressor: p.decompressor, Limit: 1 << 30})
-	if err != nil {
-		panic("producer: a batch of ours cannot be read back: " + err.Error())
-	}
-	x := p.newBatch(b.part, nil, b.opened)
-	x.entries = b.entries.Filter(keep)
-	var headers []record.Header
-	n := 0
-	for i := 0; ; i++ {
-		r, ok := it.Next()
-		if !ok {
-			break
-		}
-		if keep(i) {
-			headers = r.Headers.AppendTo(headers[:0])
-			x.b.Append(r.Timestamp, r.Key, r.Value, headers)
-			n++
-		}
-	}
-	x.setPlainSize(x.b.Size())
-	var encoded []byte
-	if b.encoded != nil {
-		encoded = x.b.SealCompressed(nil, record.NoProducer(), p.compressPool.c)
-	} else {
-		encoded = x.b.Seal(record.NoProducer())
-	}
-	// Copy the bytes into memory that counts against buffer.memory, and drop the builder.
-	x.encoded = append(p.mem.Force(len(encoded))[:0], encoded...)
-	x.b.Release()
-	x.m.Count, x.m.Size = int32(n), len(encoded)
+// piece returns a new batch with some records and entries of b.
+func (l *loop) piece(b *batch, keepRecord, keepEntry func(i int) bool) *batch {
+	x := l.p.newBatch(b.part, nil, b.opened)
+	x.setLedger(b.Subset(b.opened, keepEntry))
+	x.Silent = countKept(b.Silent, keepRecord)
+	l.store(x, l.p.recoder.Filter(b.plain(), keepRecord))
 	return x
+}
+
+func countKept(n int, keep func(i int) bool) (kept int) {
+	for i := range n {
+		if keep(i) {
+			kept++
+		}
+	}
+	return kept
+}
+
+// headCount returns how many records make the head of a batch; see machine.Batch.Head. Equal bytes give equal results.
+func (l *loop) headCount(b *batch) int {
+	room := int(int64(b.m.Head) * int64(b.plainSize) / int64(b.m.Size)) // before compression
+	n := l.p.recoder.CountWithin(b.plain(), room)
+	return min(max(n, 1), int(b.m.Count)-1)
+}
+
+// prepareHead makes the bytes of a request that carries only the head of b, or drops them.
+func (l *loop) prepareHead(b *batch) {
+	b.head = nil
+	if b.m.Head > 0 {
+		n := l.headCount(b)
+		b.head = l.p.recoder.Encode(l.p.recoder.Filter(b.plain(), func(i int) bool { return i < n }))
+	}
+}
+
+// store makes records the bytes of a batch that has none. They count against buffer.memory.
+func (l *loop) store(b *batch, records *record.Builder) {
+	count, plainSize := records.Count(), records.Size()
+	encoded := l.p.recoder.Encode(records)
+	b.encoded = append(l.p.mem.Force(len(encoded))[:0], encoded...)
+	b.describe(count, plainSize)
+}
+
+// replaceRecords gives fewer records to a batch that the machine has, and returns the event that reports that.
+func (l *loop) replaceRecords(b *batch, records *record.Builder) machine.Event {
+	if records.Count() == 0 {
+		b.m.Count = 0
+	} else {
+		b.dropBuffer(l.p.mem)
+		l.store(b, records)
+	}
+	return machine.Event{Kind: machine.Withdrawn, Batch: &b.m, Partition: b.part.m}
+}
+
+// dropEntries removes the entries for which keep returns false, and returns the encoded records that remain.
+func (l *loop) dropEntries(b *batch, keep func(entry int) bool) *record.Builder {
+	entries := b.EntryOfEachRecord()
+	records := l.p.recoder.Filter(b.plain(), func(i int) bool { return entries[i] != ledger.NoEntry && keep(entries[i]) })
+	b.setLedger(b.Subset(b.opened, keep))
+	return records
 }
 
 // withdraw handles a Send whose context has ended. It removes the record if it cannot have reached a broker, and wakes
@@ -90,90 +100,69 @@ func (l *loop) withdraw(w *waiter) {
 }
 
 func (l *loop) removeIfUnsent(w *waiter) machine.Outcome {
-	if w.batch != nil {
-		r := l.requestOf(&w.batch.m)
-		if r != nil && l.revoke(r) {
-			l.stepNow() // the machine puts the batch back into the queue, unless it has expired
-		}
+	if w.batch == nil {
+		return machine.Unknown
+	}
+	if r := l.requestOf(&w.batch.m); r != nil && l.revoke(r) {
+		l.stepNow() // the machine puts the batch back into the queue. It may also split or fail it
 	}
 	b := w.batch
 	if b == nil {
-		return machine.Unknown // completed, and its result is on the way to the callbacks
+		return machine.Unknown
 	}
 	pt := b.part
 	pt.mu.Lock()
 	ours := pt.open == b || slices.Contains(pt.sealed, b) // not yet passed to the machine
-	if !ours && !b.m.Withdrawable() {
+	if ours {
+		empty := l.removeUngathered(b, w)
 		pt.mu.Unlock()
+		if empty {
+			l.discard(b)
+			l.gather(pt, false, &l.events)
+		}
+		return machine.NotWritten
+	}
+	pt.mu.Unlock()
+	if !b.m.Withdrawable() {
 		return machine.Unknown // in flight, possibly written, or being compressed for sending
 	}
-	l.removeRecord(b, w)
-	empty := b.entries.Len() == 0
-	if ours && empty {
+	at := b.entryOf(w)
+	others := b.Entries.Len() - 1
+	refusedOthers := len(b.Refused)
+	if b.IsRefused(at) {
+		refusedOthers--
+	}
+	if others > 0 && others == refusedOthers {
+		return machine.Unknown // the errors of the others need a batch that has a record
+	}
+	l.event(l.replaceRecords(b, l.dropEntries(b, func(i int) bool { return i != at })))
+	return machine.NotWritten
+}
+
+func (b *batch) entryOf(w *waiter) int {
+	return b.Waiters[slices.IndexFunc(b.Waiters, func(x waitingSend) bool { return x.Send == w })].At
+}
+
+// removeUngathered removes w's record from a batch that the machine does not have yet, and may take more records. If it
+// was the only one, the batch leaves its partition. The caller holds the partition's lock.
+func (l *loop) removeUngathered(b *batch, w *waiter) (empty bool) {
+	pt, at := b.part, b.entryOf(w)
+	records := l.dropEntries(b, func(i int) bool { return i != at })
+	if records.Count() == 0 {
 		if pt.open == b {
 			pt.dropOpen()
 		}
 		pt.sealed = slices.DeleteFunc(pt.sealed, func(x *batch) bool { return x == b })
+		return true
 	}
-	pt.mu.Unlock()
-	switch {
-	case !ours:
-		b.m.Count, b.m.Size = int32(b.entries.Len()), b.size()
-		l.event(machine.Event{Kind: machine.Withdrawn, Batch: &b.m, Partition: pt.m})
-	case empty:
-		l.discard(b)
-		l.gather(pt, false, &l.events)
-	}
-	return machine.NotWritten
-}
-
-// removeRecord removes w's record from a batch. The caller holds the partition's lock.
-func (l *loop) removeRecord(b *batch, w *waiter) {
-	at := w.at
-	if len(b.intercepted) > 0 {
-		b.intercepted = slices.Delete(b.intercepted, at, at+1)
-	}
-	if b.entries.Len() == 1 {
-		b.entries.Reset()
-		b.waiters = b.waiters[:0]
-		return
-	}
-	x := l.rewrite(b, func(i int) bool { return i != at })
-	// The machine refers to b, so keep b and replace its contents.
-	if b.encoded != nil {
-		b.dropBuffer(l.p.mem)
-		b.encoded, x.encoded = x.encoded, nil
-	} else {
-		l.refill(b, x)
-	}
-	b.entries, x.entries = x.entries, b.entries
-	b.waiters = slices.DeleteFunc(b.waiters, func(o *waiter) bool { return o == w })
-	for _, o := range b.waiters {
-		if o.at > at {
-			o.at--
-		}
-	}
-	l.p.unref(x)
-	l.p.unref(x)
-}
-
-// refill replaces the records in b's builder with those of x, so that b can take more records.
-func (l *loop) refill(b, x *batch) {
 	chunk := b.b.Release()
+	if records.Size() > cap(chunk) { // the timestamps are relative to another record now
+		l.p.mem.Put(chunk)
+		chunk = l.p.mem.Force(records.Size())
+	}
+	b.cap = cap(chunk)
 	b.b.Reset(chunk[:0])
-	it, err := record.Open(x.encoded, record.ReadOptions{})
-	if err != nil {
-		panic("producer: a batch of ours cannot be read back: " + err.Error())
-	}
-	var headers []record.Header
-	for {
-		r, ok := it.Next()
-		if !ok {
-			break
-		}
-		headers = r.Headers.AppendTo(headers[:0])
-		b.b.Append(r.Timestamp, r.Key, r.Value, headers)
-	}
-	l.p.mem.Put(x.encoded)
-	x.encoded = nil
+	l.p.recoder.Copy(&b.b, records.Seal(record.NoProducer()), func(int) bool { return true })
+	b.describe(b.b.Count(), b.b.Size())
+	return false
 }

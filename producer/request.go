@@ -72,7 +72,9 @@ func (l *loop) send(mr *machine.Request) {
 		if mb.Attempts > 1 {
 			p.meter.SendRetries.Add(int64(mb.Count))
 		}
-		mb.Owner.(*batch).part.blocked.Store(0)
+		b := mb.Owner.(*batch)
+		b.part.blocked.Store(0)
+		l.prepareHead(b)
 	}
 	if mixed {
 		slices.SortStableFunc(mr.Batches, func(a, b *machine.Batch) int { return topicOf(a).number - topicOf(b).number })

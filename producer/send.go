@@ -10,7 +10,9 @@ import (
 
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
+	"github.com/ottla-kafka/ottla/producer/internal/tally"
 	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // Submit puts a record into the buffer and returns. Later it calls done with the result, exactly once. done may be nil: then the
@@ -101,8 +103,8 @@ func (p *Producer) sendAll(ctx context.Context, records iter.Seq[Record], txn ui
 	if err := context.Cause(ctx); err != nil {
 		return 0, notWritten(fmt.Errorf("send all: %w", err))
 	}
-	var c collector
-	done := c.done // bound once, not for each record
+	var c tally.Results[Ack]
+	done := c.Done // bound once, not for each record
 	n := 0
 	var stop error
 	for r := range records {
@@ -112,9 +114,9 @@ func (p *Producer) sendAll(ctx context.Context, records iter.Seq[Record], txn ui
 		n++
 	}
 	if flushErr := p.Flush(ctx); flushErr != nil {
-		return c.result(n, errors.Join(stop, flushErr))
+		return c.Result(n, errors.Join(stop, flushErr))
 	}
-	return c.result(n, stop)
+	return c.Result(n, stop)
 }
 
 // contextEnded returns the error for a record whose ctx has ended before the call.
@@ -128,8 +130,7 @@ type waiter struct {
 	call func(Ack, error) // w.complete, bound once
 	done chan struct{}    // one signal
 
-	batch     *batch // batch and at locate the record until it completes; they change when the batch is rebuilt
-	at        int
+	batch     *batch // has the record; nil once its result is on the way
 	ack       Ack
 	err       error
 	finished  atomic.Bool // completed or withdrawn
@@ -264,4 +265,12 @@ func (p *Producer) checkSize(r *Record) error {
 		return notWritten(fmt.Errorf("%w: record of %d bytes exceeds buffer.memory %d", ErrRecordTooLarge, size, p.cfg.BufferMemory))
 	}
 	return nil
+}
+
+// exactSize returns the size of a batch that holds only r, header included. Kafka compares that size with
+// max.request.size.
+func exactSize(r *Record) int {
+	var b record.Builder
+	b.Reset(nil)
+	return b.Size() + b.SizeOf(0, r.Key, r.Value, r.Headers.wire())
 }

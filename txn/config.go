@@ -16,13 +16,13 @@ type Config struct {
 	Timeout time.Duration
 	// Producer is the configuration of the session's producer. Acks must be all, and Idempotence on. BatchSize (batch.size) is
 	// 256 KiB by default, not 16 KiB: transactions send their records in bursts, and large batches take a third less CPU.
-	// MaxBlock (max.block.ms) also limits New.
+	// Unless you set a size, batches follow the link as those of a producer do. MaxBlock (max.block.ms) also limits New.
 	Producer producer.Config
 
 	problems []error // errors of options, for Validate
 }
 
-// batchSize is the default of batch.size within transactions.
+// batchSize is the default of batch.size within transactions. Package producer knows it as a size that is not set.
 const batchSize = 256 << 10
 
 // DefaultConfig returns the defaults of Apache Kafka 4.x, except for batch.size, without an ID.

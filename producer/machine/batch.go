@@ -12,7 +12,8 @@ import (
 //	waiting   -> inFlight           Send
 //	inFlight  -> waiting            a retriable error, a lost connection
 //	inFlight  -> splitting          MESSAGE_TOO_LARGE with more than one record
-//	waiting   -> splitting          about as large as a batch that was refused
+//	inFlight  -> splitting          a grown batch has an invalid record; only its head was sent, and is acknowledged
+//	waiting   -> splitting          about as large as a batch that was refused, or too large for the window
 //	splitting -> (replaced)         Divided
 //	any       -> resolved           a final response, or delivery.timeout.ms expired
 //	resolved  -> (left the queue)   when it is at the head of the queue
@@ -26,8 +27,8 @@ const (
 	resolved
 )
 
-// Batch is a record batch that is sealed: it takes no more records. The driver sets Owner, Count, Size, Created and
-// Grown, and may read all exported fields. Only the machine writes the others.
+// Batch is a record batch that is sealed: it takes no more records. The driver sets Owner, Count, Size, Created, Newest
+// and Grown, and may read all exported fields. Only the machine writes the others.
 type Batch struct {
 	// Owner is the driver's own batch.
 	Owner any
@@ -36,9 +37,14 @@ type Batch struct {
 	Size  int
 	// Created is when its first record was added. delivery.timeout.ms counts from then.
 	Created time.Time
-	// Grown is set if the driver has let the batch grow beyond batch.size, so the topic may refuse it. No batch is sent
-	// behind it until the partition has accepted one of that size.
+	// Newest is when its last record was added, or a little earlier. Only Config.Partial uses it.
+	Newest time.Time
+	// Grown is set if the driver has let the batch grow beyond batch.size, so the topic may refuse it. Once the
+	// partition has refused a batch for its size, none is sent behind a grown one until one of that size is accepted.
 	Grown bool
+	// Head, if not zero, limits the batch to its first records that have so many bytes: at least one, and not all. A
+	// request carries only those, and Effects.Split makes them the first piece. It needs Config.Window.
+	Head int
 
 	// ProducerID, Epoch and BaseSequence to write into the header; -1 without idempotence.
 	ProducerID   int64
@@ -57,7 +63,11 @@ type Batch struct {
 	maybeWritten bool
 	// whole is set in the pieces of a batch that was split while it was in doubt.
 	whole    *splitInDoubt
-	refusals int // attempts that ended with a split; they do not count against Config.Retries
+	refusals int // attempts that failed because of other records; they do not count against Config.Retries
+	// headResult is the acknowledgement of the head, until the batch is split. headRefused is set if the broker has
+	// not accepted the head's sequence.
+	headResult  *Result
+	headRefused bool
 	// chained is set if the broker acknowledged this producer shortly before the batch was created. The broker then
 	// accepts no later batch unless it has this one.
 	chained bool

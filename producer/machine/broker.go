@@ -6,6 +6,8 @@ import "time"
 type broker struct {
 	id       int32
 	inFlight int // requests that wait for a response
+	// inFlightBytes is the size of their batches. window limits it, unless it is zero.
+	inFlightBytes, window int
 	// preparing counts batches of its partitions that are being compressed.
 	preparing int
 	active    []*Partition // partitions with an open batch or queued batches
@@ -32,6 +34,9 @@ type Request struct {
 	// attempt, which is more useful than Err.
 	Recalled bool
 
+	// Window, if not zero, is how many bytes may be in flight to the broker from now on. It needs Config.Window.
+	Window int
+
 	// Owner is for the driver; it survives recycling.
 	Owner any
 
@@ -47,7 +52,7 @@ func (m *Machine) broker(id int32) *broker {
 			return b
 		}
 	}
-	b := &broker{id: id, wakeAt: never}
+	b := &broker{id: id, wakeAt: never, window: m.cfg.Window}
 	m.brokers = append(m.brokers, b)
 	return b
 }

@@ -20,12 +20,15 @@ const (
 	needsNewID
 	// tooLarge: the batch may succeed if it is split.
 	tooLarge
+	// badRecord: one record may have caused the error, so the others may succeed without it.
+	badRecord
 	// success: the batch is in the log.
 	success
 )
 
 // traits lists the codes for which the "retriable" column of Kafka's error table is not enough. Any other code is
-// retriable if that table says so, and leaves open whether the batch was written.
+// retriable if that table says so, and leaves open whether the batch was written. Only tooLarge and badRecord depend on
+// the records. The other errors concern the partition or the producer, and so each record alike.
 var traits = map[errcode.Code]trait{
 	errcode.None:                               success,
 	errcode.DuplicateSequenceNumber:            success,
@@ -37,7 +40,7 @@ var traits = map[errcode.Code]trait{
 	errcode.MessageTooLarge:                    rejected | tooLarge,
 	errcode.RecordListTooLarge:                 rejected | tooLarge,
 	errcode.NotEnoughReplicas:                  retriable | rejected,
-	errcode.CorruptMessage:                     retriable | rejected,
+	errcode.CorruptMessage:                     retriable | rejected | badRecord, // a missing key, before Kafka 2.4
 	errcode.LeaderNotAvailable:                 retriable | rejected | staleMetadata,
 	errcode.UnknownTopicOrPartition:            retriable | rejected | staleMetadata,
 	errcode.UnknownTopicId:                     retriable | rejected | staleMetadata,
@@ -51,8 +54,8 @@ var traits = map[errcode.Code]trait{
 	errcode.TopicAuthorizationFailed:           rejected,
 	errcode.ClusterAuthorizationFailed:         rejected,
 	errcode.InvalidRequiredAcks:                rejected,
-	errcode.InvalidTimestamp:                   rejected,
-	errcode.InvalidRecord:                      rejected,
+	errcode.InvalidTimestamp:                   rejected | badRecord,
+	errcode.InvalidRecord:                      rejected | badRecord,
 	errcode.UnsupportedCompressionType:         rejected,
 	errcode.UnsupportedForMessageFormat:        rejected,
 	errcode.UnsupportedVersion:                 rejected,

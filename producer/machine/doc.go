@@ -30,6 +30,18 @@
 // A batch that a broker refuses for its size is split, and the pieces take over its sequence numbers. If the batch was
 // in doubt, so are its pieces. See also Batch.Grown.
 //
+// # Records that fail alone
+//
+// With Config.Partial, a record that the broker names as invalid leaves its batch, and so does one that has had its
+// delivery.timeout.ms. That is a sequence gap too. In a transaction the whole batch fails, because it must abort anyway.
+//
+// # Batches that are too large for the link
+//
+// Each broker has a window of bytes in flight. A grown batch above it is split before it is sent. A batch in doubt
+// cannot be split yet, because the broker recognizes a duplicate only by its exact range of sequences. So its head is
+// sent first. If the broker accepts that, it does not have the batch, and the rest follows in pieces. If not, the whole
+// batch is sent again.
+//
 // # Broker restarts
 //
 // After a restart a broker remembers only the last batch of a producer. It returns OUT_OF_ORDER_SEQUENCE_NUMBER for

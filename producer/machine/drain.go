@@ -7,8 +7,8 @@ import "time"
 // urgent and nothing is in flight.
 //
 // The request also takes every other partition that has a sealed batch or has waited for half of linger.ms, up to
-// max.request.size. The Java producer takes every batch, however young. With many partitions that halves the records
-// per batch, and most of the cost is per batch.
+// max.request.size and the broker's window. The Java producer takes every batch, however young. With many
+// partitions that halves the records per batch, and most of the cost is per batch.
 
 // drain builds all requests that may be sent to one broker now.
 func (m *Machine) drain(now time.Time, b *broker) {
@@ -32,6 +32,9 @@ func (m *Machine) drain(now time.Time, b *broker) {
 		}
 		if m.sealOpenBatches(now, b) {
 			return // the Gathered events call drain again
+		}
+		if m.cutToWindow(now, b) {
+			return // the Divided events call drain again
 		}
 		if !m.buildRequest(now, b) {
 			return
@@ -91,9 +94,17 @@ func (m *Machine) skipLinger(b *broker, p *Partition) bool {
 }
 
 // mayAddInFlight reports whether the partition may have one more batch in flight. Without idempotence the limit is one,
-// because the broker would not keep two in order. See also Partition.known and sizeLimit.
+// because the broker would not keep two in order. See also Partition.known and goesAlone.
 func (m *Machine) mayAddInFlight(p *Partition) bool {
-	return (p.inFlight == 0 || m.cfg.Idempotent && p.known && !p.size.probing) && m.mayProduce(p)
+	return (p.inFlight == 0 || m.cfg.Idempotent && p.known && !p.alone) && m.mayProduce(p)
+}
+
+// goesAlone reports whether no batch may be sent behind x until x has its response.
+func (p *Partition) goesAlone(now time.Time, x *Batch) bool {
+	// A broker that has expired an idle producer accepts any sequence, also after it has refused x. Batches in doubt
+	// still go together; see onBatchNotFound.
+	forgotten := now.Sub(p.ackedAt) >= producerStateTTL && p.laterWrittenBatch(x) == nil
+	return forgotten || x.Head > 0 || p.size.mayRefuse(x)
 }
 
 // inFlightToOldLeader reports whether batches are still in flight to a previous leader.
@@ -153,19 +164,22 @@ func (m *Machine) buildRequest(now time.Time, b *broker) bool {
 		if x == nil {
 			continue
 		}
-		if len(r.Batches) > 0 && r.Size+x.Size > m.cfg.MaxRequestSize {
+		size := x.sendSize()
+		full := len(r.Batches) > 0 && r.Size+size > m.cfg.MaxRequestSize
+		if full || !b.admits(r, x) {
 			b.start = (b.start + i) % n // the next request starts with this partition
 			break
 		}
-		m.markInFlight(p, x, b)
+		m.markInFlight(now, p, x, b)
 		r.Batches = append(r.Batches, x)
-		r.Size += x.Size
+		r.Size += size
 	}
 	if len(r.Batches) == 0 {
 		m.Recycle(r)
 		return false
 	}
 	b.inFlight++
+	b.inFlightBytes += r.Size
 	m.eff.Send = append(m.eff.Send, r)
 	return true
 }
@@ -191,14 +205,14 @@ func (m *Machine) sendable(now time.Time, p *Partition) *Batch {
 }
 
 // markInFlight assigns a sequence to the batch if it has none, and counts the attempt.
-func (m *Machine) markInFlight(p *Partition, x *Batch, b *broker) {
+func (m *Machine) markInFlight(now time.Time, p *Partition, x *Batch, b *broker) {
 	if m.cfg.Idempotent && !x.sequenced {
 		m.assign(p, x)
 	}
 	if m.cfg.Transactional {
 		m.joinTransaction(p, x)
 	}
-	p.size.probing = x.Grown && x.Size > p.size.accepted
+	p.alone = m.cfg.Idempotent && p.goesAlone(now, x)
 	x.state = inFlight
 	x.pipeline, p.pipeline = b, b
 	x.Attempts++

@@ -10,7 +10,7 @@ type Effects struct {
 	Seal []*Partition
 	// Prepare: compress each batch, then report Prepared.
 	Prepare []*Batch
-	// Split: divide each batch into at least two, then report Divided.
+	// Split: divide each batch into at least two, then report Divided. See also Batch.Head.
 	Split []*Batch
 	// Release: free the buffers of these batches; no request contains them. This precedes Verdicts so that a callback
 	// can use the memory.
@@ -48,6 +48,15 @@ type Doom struct {
 	// Sequenced is set if the batch had a sequence number. The next transaction then needs a new epoch, or must use
 	// that number again.
 	Sequenced bool
+}
+
+func (e *Effects) hasPartial() bool {
+	for i := range e.Verdicts {
+		if e.Verdicts[i].Partial {
+			return true
+		}
+	}
+	return false
 }
 
 func (e *Effects) reset() {
@@ -93,10 +102,15 @@ func (o Outcome) String() string {
 	}
 }
 
-// Verdict is the final result of a batch. Each batch gets exactly one.
+// Verdict is the final result of a batch. Each batch gets exactly one that is not Partial.
 type Verdict struct {
 	Batch   *Batch
 	Outcome Outcome
+	// Partial means that only some records fail, and the batch stays queued. They are those that the Complaint names,
+	// or with Expired those that have had delivery.timeout.ms. The driver removes them, updates the batch and reports
+	// Withdrawn. Expired records with the outcome Unknown must stay in the batch: the driver only advances
+	// Batch.Created, and reports Tick.
+	Partial bool
 	// Expired is set if delivery.timeout.ms ran out. Code and Err are then those of the last attempt.
 	Expired bool
 	// Code is the broker's error code. It is None on success and when there was no response.

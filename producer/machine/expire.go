@@ -24,7 +24,17 @@ func (m *Machine) expire(now time.Time) {
 				next = earlier(next, at)
 				break
 			}
-			m.abandonBatch(p, b, Verdict{Expired: true, Code: b.lastCode, Err: b.lastErr, Result: b.lastResult()})
+			v := Verdict{Expired: true, Code: b.lastCode, Err: b.lastErr, Result: b.lastResult()}
+			if !b.hasYoungRecords(now, &m.cfg) {
+				m.abandonBatch(p, b, v)
+				continue
+			}
+			if !b.rewriting { // or else Prepared or Divided calls watchAge
+				m.deliver(p) // earlier records get their results first
+				b.expireOldRecords(v, &m.eff)
+				next = now
+			}
+			break
 		}
 		m.deliver(p)
 		if len(m.eff.Verdicts) > n {
@@ -45,6 +55,11 @@ func (m *Machine) expire(now time.Time) {
 	m.expireAt = next
 }
 
+// watchAge makes sure that expire runs when the oldest record of b expires.
+func (m *Machine) watchAge(b *Batch) {
+	m.expireAt = earlier(m.expireAt, b.Created.Add(m.cfg.DeliveryTimeout))
+}
+
 // abandonBatch fails a batch in any state. A batch in flight completes at once, but its buffer is kept until the
 // request ends.
 func (m *Machine) abandonBatch(p *Partition, b *Batch, v Verdict) {
@@ -61,7 +76,7 @@ func (m *Machine) abandonBatch(p *Partition, b *Batch, v Verdict) {
 	if b.state == inFlight {
 		p.inFlight--
 	}
-	m.resolve(b, v)
+	b.resolve(v)
 }
 
 // onWithdrawn handles the removal of records from a waiting batch. If the batch already had a sequence, the later
@@ -69,6 +84,11 @@ func (m *Machine) abandonBatch(p *Partition, b *Batch, v Verdict) {
 func (m *Machine) onWithdrawn(now time.Time, e *Event) {
 	b := e.Batch
 	p := b.part
+	b.rewriting = false // after a Partial verdict
+	if b.completed {
+		b.release(&m.eff)
+		return
+	}
 	if b.sequenced {
 		p.gap = true
 	}

@@ -19,6 +19,11 @@ type Config struct {
 	NoAcks          bool          // acks=0
 	Transactional   bool          // batches belong to transactions; see transaction.go
 	Seed            uint64        // for the jitter of back-offs
+	// Window is how many bytes may be in flight to a broker, until a Request sets another limit. Zero means no limit.
+	// One batch may exceed it, unless that is Grown and can be cut; see Batch.Head.
+	Window int
+	// Partial lets some records of a batch fail while the others go on; see Verdict.Partial.
+	Partial bool
 }
 
 // Machine is the state machine of one producer. Only one goroutine may use it at a time.
@@ -89,8 +94,11 @@ func (m *Machine) Step(now time.Time, events ...Event) *Effects {
 	for i := range events {
 		handlers[events[i].Kind](m, now, &events[i])
 	}
-	if !now.Before(m.expireAt) {
+	if !now.Before(m.expireAt) && !m.eff.hasPartial() {
 		m.expire(now)
+	}
+	if m.eff.hasPartial() {
+		return &m.eff // the driver changes those batches, and steps again
 	}
 	m.retryProducerID(now)
 	for _, b := range m.brokers {
@@ -158,7 +166,7 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 			continue
 		}
 		p.queue = append(p.queue, b)
-		m.expireAt = earlier(m.expireAt, b.Created.Add(m.cfg.DeliveryTimeout))
+		m.watchAge(b)
 		b.state = waiting
 		if m.cfg.Compressed {
 			b.state, b.rewriting, b.pipeline = preparing, true, p.broker
@@ -190,11 +198,12 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 func (m *Machine) onPrepared(now time.Time, e *Event) {
 	b := e.Batch
 	b.rewriting = false
+	m.watchAge(b)
 	b.pipeline.preparing--
 	b.pipeline.dirty, b.part.broker.dirty = true, true
 	switch {
 	case b.completed:
-		m.release(b)
+		b.release(&m.eff)
 	case b.state == preparing:
 		b.state = waiting
 	}

@@ -39,7 +39,8 @@ type Partition struct {
 	gap     bool      // an unacknowledged sequence was skipped, so the epoch must be bumped
 	renewID bool      // the gap needs a new producer id, a higher epoch is not enough
 
-	size sizeLimit
+	size  sizeLimit
+	alone bool // goesAlone was true of the batch that was sent last
 
 	// For transactions. The first three are values of transaction.serial.
 	enlistRequested, enlisted uint64 // the last one for which Enlist was requested, and confirmed

@@ -11,11 +11,15 @@ import (
 func (m *Machine) onReplied(now time.Time, e *Event) {
 	r := e.Request
 	r.pipeline.inFlight--
+	r.pipeline.inFlightBytes -= r.Size
+	if r.Window > 0 && m.cfg.Window > 0 {
+		r.pipeline.window = r.Window
+	}
 	r.pipeline.dirty = true
 	for i, b := range r.Batches {
 		b.requestRefs--
 		if b.completed { // it failed while in flight, and only its buffer is left to free
-			m.release(b)
+			b.release(&m.eff)
 			continue
 		}
 		p := b.part
@@ -25,7 +29,7 @@ func (m *Machine) onReplied(now time.Time, e *Event) {
 		case r.Err != nil:
 			m.onNoResponse(now, b, r)
 		case m.cfg.NoAcks:
-			m.resolve(b, Verdict{Result: Result{BaseOffset: -1, AppendTime: -1}})
+			b.resolve(Verdict{Result: Result{BaseOffset: -1, AppendTime: -1}})
 		case r.Results[i].Missing:
 			b.maybeWritten = true
 			m.retry(now, b, errcode.None, errMissing)
@@ -68,6 +72,8 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 		m.eff.Refresh = true
 	}
 	switch {
+	case b.Head > 0 && (t&success != 0 || res.Code == errcode.OutOfOrderSequenceNumber):
+		b.onHeadResult(res, &m.eff)
 	case t&success != 0:
 		if res.Code == errcode.DuplicateSequenceNumber {
 			// An earlier attempt wrote the batch, and the broker no longer knows its offset.
@@ -81,10 +87,13 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 			p.known, p.ackedAt = true, now
 			p.advance(addSequence(b.BaseSequence, b.Count))
 		}
-		m.resolve(b, Verdict{Result: *res})
+		if p.gap {
+			p.clearDoubtAfterGap(b)
+		}
+		b.resolve(Verdict{Result: *res})
 	case res.Code == errcode.OutOfOrderSequenceNumber && b.wholeInDoubt():
 		// A broker recognizes a duplicate only by its exact range of sequences, so the records may be in the log.
-		if p.first() == b {
+		if first := p.first(); first == b || first.awaitsLaterBatch() {
 			m.fail(b, Verdict{Code: res.Code, Result: *res})
 		} else {
 			m.retry(now, b, res.Code, nil) // an earlier batch is being retried
@@ -97,6 +106,8 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 		m.onSequenceError(now, b, t, res)
 	case t&tooLarge != 0 && b.Count > 1:
 		p.onTooLarge(now, b, &m.eff)
+	case t&badRecord != 0 && m.cfg.partial() && b.canSpareRecords(res):
+		b.spareGoodRecords(res, &m.eff)
 	case t&retriable != 0:
 		m.retry(now, b, res.Code, nil)
 	default:
@@ -119,6 +130,23 @@ func (p *Partition) laterWrittenBatch(b *Batch) (found *Batch) {
 	return found
 }
 
+// awaitsLaterBatch reports whether only the results of later batches can tell whether b is in the log.
+func (b *Batch) awaitsLaterBatch() bool {
+	return b.maybeWritten && b.lastCode == errcode.OutOfOrderSequenceNumber
+}
+
+// clearDoubtAfterGap uses the acknowledgement of b, if its sequences end before those of the next batch begin. Records
+// were removed there, so the broker has refused every later batch and always will.
+func (p *Partition) clearDoubtAfterGap(b *Batch) {
+	later := p.queue[slices.Index(p.queue, b)+1:]
+	if len(later) == 0 || !later[0].sequenced || later[0].BaseSequence == addSequence(b.BaseSequence, b.Count) {
+		return
+	}
+	for _, x := range later {
+		x.maybeWritten, x.whole = false, nil
+	}
+}
+
 // onBatchNotFound handles OUT_OF_ORDER_SEQUENCE_NUMBER for a batch in doubt when a later batch may be in the log. The
 // error proves nothing then, because a restarted broker remembers only the last batch of a producer.
 func (m *Machine) onBatchNotFound(now time.Time, b *Batch, res *Result) {
@@ -126,7 +154,7 @@ func (m *Machine) onBatchNotFound(now time.Time, b *Batch, res *Result) {
 	case later.state != resolved:
 		m.retry(now, b, res.Code, nil)
 	case later.verdict.Outcome == Acked && b.chained:
-		m.resolve(b, Verdict{Result: Result{BaseOffset: -1, AppendTime: -1}})
+		b.resolve(Verdict{Result: Result{BaseOffset: -1, AppendTime: -1}})
 	default:
 		m.fail(b, Verdict{Code: res.Code, Result: *res})
 	}
@@ -170,6 +198,9 @@ func (p *Partition) markNotWritten(b *Batch) {
 func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 	p := b.part
 	b.lastCode, b.lastErr = code, err
+	if code == errcode.OutOfOrderSequenceNumber && p.first() != b {
+		b.refusals++ // an earlier batch has failed, and that one uses up its retries
+	}
 	concurrent := code == errcode.ConcurrentTransactions
 	if b.Attempts-b.refusals > m.cfg.Retries && !concurrent || m.retryIsPointless(b) {
 		m.fail(b, Verdict{Code: code, Err: err, Result: b.lastResult()})
@@ -190,6 +221,13 @@ func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 	p.recovering = true
 }
 
+// excuse prepares the retry of a batch that will be changed first. That needs no back-off, and uses up no retry.
+func (b *Batch) excuse() {
+	b.refusals++
+	b.part.recovering = true
+	b.part.counted = true
+}
+
 // fail resolves a batch with an error.
 func (m *Machine) fail(b *Batch, v Verdict) {
 	v.Outcome = NotWritten
@@ -205,11 +243,11 @@ func (m *Machine) fail(b *Batch, v Verdict) {
 		p.gap = true
 		p.recovering = true
 	}
-	m.resolve(b, v)
+	b.resolve(v)
 }
 
 // resolve stores the final result of a batch. deliver reports it when the batch reaches the head of the queue.
-func (m *Machine) resolve(b *Batch, v Verdict) {
+func (b *Batch) resolve(v Verdict) {
 	b.state = resolved
 	b.verdict = v
 }
@@ -234,13 +272,13 @@ func (m *Machine) complete(b *Batch, v Verdict) {
 	b.completed = true
 	b.verdict = Verdict{}
 	m.eff.Verdicts = append(m.eff.Verdicts, v)
-	m.release(b)
+	b.release(&m.eff)
 }
 
 // release frees the batch's buffer, unless a request in flight or the compressor still reads it.
-func (m *Machine) release(b *Batch) {
+func (b *Batch) release(eff *Effects) {
 	if b.requestRefs == 0 && !b.rewriting {
-		m.eff.Release = append(m.eff.Release, b)
+		eff.Release = append(eff.Release, b)
 	}
 }
 
@@ -250,7 +288,7 @@ func (m *Machine) onDivided(now time.Time, e *Event) {
 	b.rewriting = false
 	if b.state != splitting { // it failed while it was being split, so the pieces are not needed
 		if b.completed {
-			m.release(b)
+			b.release(&m.eff)
 		}
 		m.eff.Discard = append(m.eff.Discard, e.Batches...)
 		return
@@ -268,6 +306,9 @@ func (m *Machine) onDivided(now time.Time, e *Event) {
 		x.part, x.state, x.Attempts, x.pinned, x.chained = p, waiting, b.Attempts, b.pinned, b.chained
 		x.sequenced, x.ProducerID, x.Epoch = b.sequenced, b.ProducerID, b.Epoch
 		x.refusals, x.maybeWritten, x.whole = b.refusals, b.maybeWritten, whole
+		x.lastCode, x.lastErr = b.lastCode, b.lastErr
+		x.lastText = b.lastText
+		m.watchAge(x)
 		if b.sequenced {
 			x.BaseSequence = seq
 			seq = addSequence(seq, x.Count)
@@ -278,4 +319,8 @@ func (m *Machine) onDivided(now time.Time, e *Event) {
 	b.state, b.completed = resolved, true
 	m.eff.Discard = append(m.eff.Discard, b)
 	p.broker.dirty = true
+	if b.headResult != nil {
+		m.onResult(now, e.Batches[0], b.headResult)
+		m.deliver(p)
+	}
 }

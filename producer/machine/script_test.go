@@ -25,7 +25,7 @@ import (
 //	batch P NAME RECORDS [SIZE]    Gathered with a sealed batch; "grown" may follow SIZE
 //	id ID EPOCH | id CODE          ProducerIDReceived
 //	prepared NAME                  Prepared
-//	reply REQ ok OFFSET | CODE | lost | unsent | refused    for every batch, or NAME=... for one
+//	reply REQ ok OFFSET | CODE | lost | unsent | refused    for every batch, or NAME=... for one; window=BYTES
 //	divide NAME A:N B:M            Divided
 //	withdraw NAME RECORDS          Withdrawn
 //	hurry | relax | press | ease | abort
@@ -97,6 +97,10 @@ func configure(t *testing.T, cfg *machine.Config, words []string) {
 			cfg.NoAcks = v == "true"
 		case "retries":
 			cfg.Retries = n
+		case "window":
+			cfg.Window = n
+		case "request":
+			cfg.MaxRequestSize = n
 		case "inflight":
 			cfg.MaxInFlight = n
 		default:
@@ -194,6 +198,10 @@ func (p *player) reply(r *machine.Request, a []string) {
 	require.NotNil(p.t, r)
 	r.Results = make([]machine.Result, len(r.Batches))
 	for _, w := range a {
+		if bytes, ok := strings.CutPrefix(w, "window="); ok {
+			r.Window = int(number(bytes))
+			continue
+		}
 		switch w {
 		case "lost":
 			r.Err, r.Written = errors.New("connection lost"), true
@@ -247,7 +255,7 @@ func (p *player) step(events ...machine.Event) {
 			p.say("prepare %s", b.Owner)
 		}
 		for _, b := range e.Split {
-			p.say("split %s", b.Owner)
+			p.say("split %s%s", b.Owner, head(b))
 		}
 		for _, b := range e.Release {
 			p.say("release %s", b.Owner)
@@ -264,7 +272,7 @@ func (p *player) step(events ...machine.Event) {
 			p.requests[name] = r
 			words := []string{}
 			for _, b := range r.Batches {
-				words = append(words, fmt.Sprintf("%s(id %d epoch %d seq %d)", b.Owner, b.ProducerID, b.Epoch, b.BaseSequence))
+				words = append(words, fmt.Sprintf("%s(id %d epoch %d seq %d)%s", b.Owner, b.ProducerID, b.Epoch, b.BaseSequence, head(b)))
 			}
 			p.say("send %s to %d: %s", name, r.Broker, strings.Join(words, " "))
 		}
@@ -285,6 +293,13 @@ func (p *player) step(events ...machine.Event) {
 			p.say("%s", doom(d))
 		}
 	}
+}
+
+func head(b *machine.Batch) string {
+	if b.Head == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" head %d", b.Head)
 }
 
 var errAborted = errors.New("transaction aborted")

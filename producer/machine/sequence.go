@@ -68,7 +68,7 @@ func (m *Machine) onProducerID(now time.Time, e *Event) {
 	m.eachPartition(func(p *Partition) {
 		for _, b := range p.queue {
 			if b.state == waiting && !b.maybeWritten {
-				m.resolve(b, Verdict{Outcome: NotWritten, Err: e.Err})
+				b.resolve(Verdict{Outcome: NotWritten, Err: e.Err})
 			}
 		}
 		m.deliver(p)

@@ -6,14 +6,15 @@ import "time"
 // max.message.bytes (MESSAGE_TOO_LARGE) and with segment.bytes (RECORD_LIST_TOO_LARGE).
 //
 // A refused batch is split, and its pieces take over its sequence numbers. The batches in flight behind it get
-// OUT_OF_ORDER_SEQUENCE_NUMBER, which costs each a retry and a back-off. A broker that has expired the producer even
-// accepts them, out of order. So nothing is sent behind a grown batch of a size that the leader has not accepted yet.
+// OUT_OF_ORDER_SEQUENCE_NUMBER, and were sent in vain. So after the first refusal, nothing is sent behind a grown batch
+// of a size that the leader has not accepted yet.
 type sizeLimit struct {
-	accepted  int  // size of the largest acknowledged batch
-	probing   bool // the batch that was sent last is grown, and larger than that
-	refused   int  // size of the last refused batch, or zero
+	accepted  int // size of the largest acknowledged batch
+	refused   int // size of the last refused batch, or zero
 	refusedAt time.Time
 }
+
+func (s *sizeLimit) mayRefuse(b *Batch) bool { return s.refused > 0 && b.Grown && b.Size > s.accepted }
 
 // splitInDoubt is shared by the pieces of a batch that was refused after an attempt without a response. The broker has
 // most likely refused that attempt too. But the limit may have changed in between, so the batch may be in the log.
@@ -39,8 +40,8 @@ func (p *Partition) onTooLarge(now time.Time, b *Batch, eff *Effects) {
 		p.size.accepted = 0
 	}
 	p.size.refused, p.size.refusedAt = b.Size, now
-	p.recovering = true
-	b.refusals++
+	b.excuse()
+	b.Head = 0
 	b.split(eff)
 }
 

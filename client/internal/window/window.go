@@ -32,7 +32,13 @@ const (
 )
 
 // Window says how many bytes should be on their way on a connection at once. The zero value knows nothing.
-type Window struct{ fill, fit int }
+type Window struct {
+	fill, fit int
+	distant   bool
+}
+
+// Distant reports whether the round trip is so long that it can limit the throughput.
+func (w Window) Distant() bool { return w.distant }
 
 // Size returns usual if nothing is known, or if usual suits the link. It returns more if the round trip limits the
 // throughput, and less if usual would not arrive well within request.timeout.ms.
@@ -131,7 +137,8 @@ func (g *Gauge) Window(timeout time.Duration) Window {
 	}
 	fixed := min(max(g.roundTrip, g.delay), timeout)
 	allowed := fixed + (timeout-fixed)/margin
-	return Window{fill: bytes(g.fill), fit: max(bytes(g.rate*allowed.Seconds()), least)}
+	fit := max(bytes(g.rate*allowed.Seconds()), least)
+	return Window{fill: bytes(g.fill), fit: fit, distant: g.roundTrip >= near}
 }
 
 // Extension returns how much longer than the timeout a request may take that is too large for a thin link. Not every

@@ -78,12 +78,14 @@ func TestANearBrokerKeepsTheUsualSize(t *testing.T) {
 	l := connect(5e9, 300*time.Microsecond)
 	l.exchange(10)
 	require.Equal(t, usual, l.size)
+	require.False(t, l.gauge.Window(timeout).Distant())
 }
 
 func TestSmallRequestsDoNotShrinkTheWindow(t *testing.T) {
 	l := connect(100e6, 20*time.Millisecond)
 	l.exchange(5)
 	before := l.gauge.Window(timeout)
+	require.True(t, before.Distant())
 	small := window.Sample{Bytes: 100, Took: 80 * time.Millisecond}
 	l.gauge.Add(small, small, timeout)
 	require.Equal(t, before, l.gauge.Window(timeout))

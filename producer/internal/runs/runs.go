@@ -57,6 +57,16 @@ func (l *List[A]) Run(i int) Run[A] {
 	return Run[A]{e.done, e.timestamp, e.first, end}
 }
 
+// WithCallback returns the number of records that have a callback.
+func (l *List[A]) WithCallback() (n int) {
+	for i := range l.Runs() {
+		if r := l.Run(i); r.Done != nil {
+			n += r.End - r.First
+		}
+	}
+	return n
+}
+
 // Filter returns a new list with the records for whose index keep returns true.
 func (l *List[A]) Filter(keep func(i int) bool) (out List[A]) {
 	for i := range l.Runs() {

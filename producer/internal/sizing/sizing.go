@@ -1,21 +1,29 @@
 // Package sizing decides how large a producer's batches may become. All sizes are in bytes, before compression.
 //
 // A batch is ready to be sent at batch.size. If the user has set no size, a ready batch stays open while its broker is
-// busy, and grows. Three things limit that: Largest, the batch's share of the buffer, and the refusals of its topic.
+// busy, and grows. Three things limit that: the link to its broker, its share of the buffer, and the refusals of its
+// topic. The client measures the link. Its window also limits the bytes in flight, so that a thin link gets pieces.
 package sizing
 
 import (
+	"math"
 	"math/bits"
 	"sync/atomic"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam"
 )
 
 const (
-	// Largest is the size up to which a batch grows.
-	Largest = 256 << 10
-	// LargestRequest limits the requests of a producer whose batches grow. Four grown batches would fill the default
-	// max.request.size, and Azure Event Hubs closes the connection a little below that.
-	LargestRequest = 1_000_000
+	// Largest limits the batches and the requests of a producer whose batches grow. It is below the default
+	// max.message.bytes of every Kafka version, and below the size at which Azure Event Hubs closes the connection.
+	Largest = 1_000_000
+	// usual is the size up to which a batch grows for a near broker. Larger ones only cost memory there.
+	usual = Largest / 4
+	// plain is Kafka's default batch.size. A batch up to that size is never cut for the link.
+	plain = 16 << 10
+	// FirstWindow limits the bytes in flight to a broker until its link is measured.
+	FirstWindow = 32 << 10
 	// bufferShare says which part of the buffer the open batches may grow into: an eighth. Their free room is lost to
 	// other partitions. With the default buffer, batches do not grow while more than 128 are open.
 	bufferShare = 8
@@ -27,9 +35,10 @@ const (
 
 // Policy has the sizes of one producer. It is safe for concurrent use.
 type Policy struct {
-	ready   int // batch.size
-	largest int // equals ready if batches do not grow
-	room    int // for all open batches together
+	ready   int  // batch.size
+	largest int  // equals ready if batches do not grow
+	room    int  // for all open batches together
+	chosen  bool // by the producer, not by the user
 	open    atomic.Int32
 }
 
@@ -38,26 +47,56 @@ func Fixed(batchSize int) *Policy { return &Policy{ready: batchSize, largest: ba
 
 // Growing returns a policy that lets batches grow beyond batchSize.
 func Growing(batchSize, maxRequestSize int, bufferMemory int64) *Policy {
+	ready := min(batchSize, usual)
 	return &Policy{
-		ready: batchSize, largest: max(batchSize, min(Largest, maxRequestSize)),
-		room: int(min(bufferMemory/bufferShare, 1<<30)),
+		ready: ready, largest: max(ready, min(Largest, maxRequestSize)),
+		room: int(min(bufferMemory/bufferShare, 1<<30)), chosen: true,
 	}
 }
 
 // Grows reports whether a batch may exceed batch.size.
 func (p *Policy) Grows() bool { return p.largest > p.ready }
 
-// Full returns the size at which a new batch of the topic takes no more records.
-func (p *Policy) Full(t *Topic) int {
+// Grown reports whether a batch has its size by the producer's choice, and so may be cut.
+func (p *Policy) Grown(size int) bool { return p.chosen && size > plain }
+
+// Link is what the producer knows of the way to one broker. It is safe for concurrent use.
+type Link struct {
+	// near is set once a response has shown a short round trip. Otherwise batches grow to Largest, whatever the rate:
+	// a backlog is encoded before it is measured, and cutting a batch for a thin link is cheap.
+	near atomic.Bool
+}
+
+// Measured applies the window of a reply, and returns how many bytes may be in flight. That is zero if w knows nothing.
+func (l *Link) Measured(w seam.Window) int {
+	if w == (seam.Window{}) {
+		return 0
+	}
+	l.near.Store(!w.Distant())
+	return w.Size(math.MaxInt)
+}
+
+// Full returns the size at which a new batch of the topic takes no more records. l may be nil.
+func (p *Policy) Full(t *Topic, l *Link) int {
 	n := p.ready
 	if p.Grows() {
-		share := uint(p.room / (int(p.open.Load()) + 1))
-		n = max(n, min(p.largest, 1<<bits.Len(share)>>1)) // a power of two, as the chunks of the buffer are
+		largest := min(Largest, fillsChunk(p.room/(int(p.open.Load())+1)))
+		if l != nil && l.near.Load() {
+			largest = min(largest, usual)
+		}
+		n = max(n, min(p.largest, largest))
 	}
 	if limit := int(t.limit.Load()); limit > 0 {
 		n = min(n, limit)
 	}
 	return n
+}
+
+// fillsChunk returns the size of a batch for the largest chunk of at most n bytes. Chunks are powers of two. The batch
+// is a little smaller, so that a whole number of them fills a request.
+func fillsChunk(n int) int {
+	chunk := int64(1) << bits.Len(uint(n)) >> 1
+	return int(chunk * Largest >> 20)
 }
 
 // CountOpen changes the number of open batches.

@@ -1,0 +1,72 @@
+// Package recode reads a producer's own batches back, and encodes some of their records again.
+package recode
+
+import (
+	"github.com/ottla-kafka/ottla/wire/compress"
+	"github.com/ottla-kafka/ottla/wire/record"
+)
+
+// Coder has the codec of one producer.
+type Coder struct {
+	compressor   *compress.Compressor
+	decompressor *compress.Decompressor
+}
+
+// New returns a Coder whose batches are compressed with c.
+func New(c *compress.Compressor) *Coder {
+	return &Coder{compressor: c, decompressor: compress.NewDecompressor()}
+}
+
+// Encode returns the bytes of a batch without a producer id.
+func (c *Coder) Encode(records *record.Builder) []byte {
+	return records.SealCompressed(nil, record.NoProducer(), c.compressor)
+}
+
+// Filter returns the records of a batch for whose index keep returns true.
+func (c *Coder) Filter(batch []byte, keep func(i int) bool) *record.Builder {
+	out := new(record.Builder)
+	out.Reset(nil)
+	c.Copy(out, batch, keep)
+	return out
+}
+
+// Copy is Filter into an existing builder.
+func (c *Coder) Copy(to *record.Builder, batch []byte, keep func(i int) bool) {
+	i := 0
+	c.each(batch, func(r *record.Record, headers []record.Header) bool {
+		if keep(i) {
+			to.Append(r.Timestamp, r.Key, r.Value, headers)
+		}
+		i++
+		return true
+	})
+}
+
+// CountWithin returns how many of the first records of a batch fit into size bytes, before compression.
+func (c *Coder) CountWithin(batch []byte, size int) int {
+	var head record.Builder
+	head.Reset(nil)
+	c.each(batch, func(r *record.Record, headers []record.Header) bool {
+		return head.TryAppend(size, r.Timestamp, r.Key, r.Value, headers)
+	})
+	return int(head.Count())
+}
+
+// each calls f with the records of a batch, while it returns true.
+func (c *Coder) each(batch []byte, f func(*record.Record, []record.Header) bool) {
+	it, err := record.Open(batch, record.ReadOptions{Decompressor: c.decompressor, Limit: 1 << 30})
+	if err != nil {
+		panic("producer: a batch of ours cannot be read back: " + err.Error())
+	}
+	var headers []record.Header
+	for {
+		r, ok := it.Next()
+		if !ok {
+			return
+		}
+		headers = r.Headers.AppendTo(headers[:0])
+		if !f(&r, headers) {
+			return
+		}
+	}
+}

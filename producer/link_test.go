@@ -1,0 +1,160 @@
+package producer_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+func distant(t *testing.T, brokers, partitions int, roundTrip time.Duration) *fakebroker.Cluster {
+	k := fakebroker.Start(t, fakebroker.Brokers(brokers), fakebroker.Topic("orders", partitions))
+	k.Net().Delay(roundTrip/2, fakebroker.Clients)
+	return k
+}
+
+func TestABacklogFillsAThinLink(t *testing.T) {
+	for _, x := range []struct{ rate, records, brokers, partitions int }{
+		{8000, 5000, 1, 1}, {8000, 5000, 3, 12}, {8000, 5000, 3, 300}, {32_000, 20_000, 1, 1}, {2000, 1000, 1, 3},
+	} {
+		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k := distant(t, x.brokers, x.partitions, 100*time.Millisecond)
+				k.Net().Bandwidth(x.rate, fakebroker.Clients)
+				s := newStream(t, k)
+				began := time.Now()
+				s.submit(x.records, 100, nil)
+				s.requireNoFailure()
+				m := s.p.Client().Metrics()
+				require.Zero(t, m.SendRetries)
+				require.Greater(t, float64(m.SentBytes)/time.Since(began).Seconds(), 0.8*float64(x.rate))
+			})
+		})
+	}
+}
+
+func TestABacklogSurvivesALinkThatBecomesThin(t *testing.T) {
+	for name, option := range map[string]producer.Option{"defaults": nil, "zstd": producer.Compression(producer.Zstd)} {
+		for _, partitions := range []int{1, 12} {
+			t.Run(fmt.Sprint(name, partitions), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					k := distant(t, 3, partitions, 20*time.Millisecond)
+					s := newStream(t, k, option)
+					s.submit(5000, 1000, nil)
+					require.NoError(t, s.p.Flush(t.Context()))
+					k.Net().Bandwidth(8000, fakebroker.Clients)
+					s.submit(5000, 100, nil)
+					s.requireNoFailure()
+				})
+			})
+		}
+	}
+}
+
+// A timeout makes the window small, although the link is fast and the broker may have the batches.
+func TestLargeBatchesInDoubtKeepTheirOffsets(t *testing.T) {
+	for name, ends := range map[string][2]int32{"not written": {fakebroker.Clients, 1}, "written": {1, fakebroker.Clients}} {
+		eachVariant(t, name, func(t *testing.T, option producer.Option) {
+			k := distant(t, 1, 2, 20*time.Millisecond)
+			s := newStream(t, k, option)
+			s.submit(500, 1000, nil)
+			require.NoError(t, s.p.Flush(t.Context()))
+			time.AfterFunc(31*time.Second, k.Net().OneWay(ends[0], ends[1]).Heal)
+			s.submit(4000, 1000, nil)
+			s.requireNoFailure()
+			require.Positive(t, s.p.Client().Metrics().SendRetries)
+		})
+	}
+}
+
+func TestALargeRecordCrossesAThinLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := distant(t, 1, 1, 20*time.Millisecond)
+		k.Net().Bandwidth(8000, fakebroker.Clients)
+		s := newStream(t, k)
+		s.submit(1, 100, func(_ int, r *producer.Record) { r.Value = make([]byte, 400_000) })
+		s.requireNoFailure()
+	})
+}
+
+func TestALongLinkCarriesFiveFullRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const roundTrip = 20 * time.Millisecond
+		s := newStream(t, distant(t, 1, 1, roundTrip))
+		s.submit(1, 100, nil)
+		require.NoError(t, s.p.Flush(t.Context()))
+		began := time.Now()
+		s.submit(19_000, 1000, nil)
+		require.NoError(t, s.p.Flush(t.Context()))
+		require.LessOrEqual(t, time.Since(began), 8*roundTrip)
+		s.requireNoFailure()
+	})
+}
+
+func TestASlowBrokerStillGetsLargeRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := distant(t, 1, 4, 0)
+		s := newStream(t, k)
+		s.submit(2000, 1000, nil)
+		require.NoError(t, s.p.Flush(t.Context()))
+		k.Inject(fault.Produce().Delay(5 * time.Second))
+		s.submit(15_000, 1000, nil)
+		s.requireNoFailure()
+	})
+}
+
+// Whatever is cut, removed or sent again, each result is true, and the order holds.
+func TestResultsAreTrueOnAChangingLink(t *testing.T) {
+	for seed := range linkSeeds() {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				random := rand.New(rand.NewPCG(seed, 1))
+				k := fakebroker.Start(t, compacted(1+random.IntN(3)))
+				k.Net().Delay(10*time.Millisecond, fakebroker.Clients)
+				codec := []producer.Codec{producer.None, producer.LZ4}[random.IntN(2)]
+				s := newStream(t, k, producer.Compression(codec))
+				bad := func(i int) bool { return seed%2 == 0 && i%701 == 700 }
+				for range 12 {
+					heal := func() {}
+					switch random.IntN(6) {
+					case 0, 1:
+						heal = k.Net().Bandwidth(2000<<random.IntN(5), fakebroker.Clients).Heal
+					case 2:
+						k.Inject(fault.Produce().LoseResponse().Nth(1 + random.IntN(3)))
+					case 3:
+						k.Inject(fault.Produce().Delay(30*time.Second - 15*time.Millisecond).Nth(1 + random.IntN(3)))
+					case 4:
+						heal = k.Net().Split(fakebroker.Clients).Heal
+					}
+					for range random.IntN(20) {
+						s.submit(random.IntN(1<<random.IntN(10)), 300, withoutKeyIf(bad))
+						time.Sleep(time.Duration(random.IntN(16_000)) * time.Millisecond)
+					}
+					heal()
+				}
+				var expired []result
+				for _, r := range s.finish() {
+					if !bad(r.number) {
+						expired = append(expired, r)
+					}
+				}
+				requireWholeTimeout(t, s, expired)
+			})
+		})
+	}
+}
+
+func linkSeeds() uint64 {
+	if os.Getenv("OTTLA_EFFORT") == "full" {
+		return 60
+	}
+	return 6
+}

@@ -1,0 +1,63 @@
+package producer
+
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/producer/internal/ledger"
+	"github.com/ottla-kafka/ottla/producer/machine"
+)
+
+// failRecords carries out a partial verdict, and returns the event for the machine's next step. now is the time of the
+// step that made it.
+func (l *loop) failRecords(v *machine.Verdict, now time.Time) machine.Event {
+	if v.Expired {
+		return l.expireRecords(v, now)
+	}
+	return l.refuseRecords(v)
+}
+
+// expireRecords fails the records of a batch that have had their delivery.timeout.ms.
+func (l *loop) expireRecords(v *machine.Verdict, now time.Time) machine.Event {
+	b := v.Batch.Owner.(*batch)
+	young := b.FirstAddedAfter(now.Add(-l.p.cfg.DeliveryTimeout))
+	isYoung := func(i int) bool { return i >= young }
+
+	old := l.p.newBatch(b.part, nil, b.opened) // only for the callbacks
+	old.setLedger(b.Subset(b.opened, func(i int) bool { return i < young }))
+	old.m.Attempts = b.m.Attempts
+	encoded := young - len(old.Refused)
+	l.p.unref(old) // it has no buffer
+	verdict := *v
+	verdict.Batch = &old.m
+	l.completeBatch(&verdict)
+
+	if v.Outcome == machine.NotWritten {
+		return l.replaceRecords(b, l.dropEntries(b, isYoung))
+	}
+	rest := b.Subset(b.opened, isYoung)
+	rest.Silent = b.Silent + encoded
+	b.setLedger(rest)
+	b.describeAges()
+	return machine.Event{Kind: machine.Tick}
+}
+
+// refuseRecords takes the records that the broker has named out of a batch. Their entries stay.
+func (l *loop) refuseRecords(v *machine.Verdict) machine.Event {
+	b := v.Batch.Owner.(*batch)
+	errs, _ := l.p.buildErrors(b, v)
+	entries := b.EntryOfEachRecord()
+	isNamed := func(i int) bool { return errs[int32(i)] != nil }
+	var named batchLedger
+	for i, entry := range entries {
+		if isNamed(i) && entry != ledger.NoEntry {
+			named.Refuse(entry, errs[int32(i)])
+			b.Refuse(entry, errs[int32(i)])
+		}
+	}
+	if len(named.Refused) > 0 {
+		failed := b.Subset(b.opened, named.IsRefused)
+		l.noteFailure(b.part, &failed, v, failed.Refused[0])
+	}
+	b.Silent -= countKept(b.Silent, isNamed)
+	return l.replaceRecords(b, l.p.recoder.Filter(b.plain(), func(i int) bool { return !isNamed(i) }))
+}
