@@ -17,6 +17,13 @@ func init() {
 
 func (c internalAPI) Issue(broker int32, p core.Purpose, call *core.Call) { c.issue(broker, p, call) }
 
+func (c internalAPI) Connect(broker int32, p core.Purpose) {
+	l, err := c.link(broker, p)
+	if err == nil { // or else the first call reports it
+		l.connectAhead()
+	}
+}
+
 func (c internalAPI) Lane(base core.Purpose) (lane core.Purpose, free func()) { return c.lane(base) }
 
 func (c internalAPI) Throttle(broker int32, p core.Purpose, key wire.Key, d time.Duration) {

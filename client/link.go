@@ -39,6 +39,7 @@ type link struct {
 	inflight machine.Inflight[*core.Call]
 	conn     *conn // nil while none is up
 	running  bool  // the goroutine exists
+	ahead    bool  // connect although no call is queued
 	closed   bool
 	retired  bool // close the connection once it is idle
 	moved    bool // the broker has a new address, so conn takes no more calls
@@ -106,6 +107,19 @@ func (l *link) issue(call *core.Call) {
 	}
 }
 
+// connectAhead connects before the first call, unless the link is in use.
+func (l *link) connectAhead() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.running && !l.closed {
+		l.running = l.c.life.Go(l.run)
+		l.ahead = l.running
+	}
+}
+
+// needsConnection reports whether a call waits or is expected. The caller holds l.mu.
+func (l *link) needsConnection() bool { return len(l.queue) > 0 || l.ahead }
+
 // refuse fails a call that was never written.
 func (l *link) refuse(call *core.Call, err error) {
 	l.finish(call, core.Reply{Err: l.callError(call, err, "")})
@@ -143,7 +157,11 @@ func (l *link) run() {
 	l.c.countWorker(l, 1)
 	defer l.c.countWorker(l, -1)
 	for l.hasWork() {
-		if c := l.connect(); c != nil {
+		c := l.connect()
+		l.mu.Lock()
+		l.ahead = false
+		l.mu.Unlock()
+		if c != nil {
 			timedOut, cause := l.serve(c)
 			l.tearDown(c, cause, timedOut)
 		}
@@ -153,7 +171,7 @@ func (l *link) run() {
 // hasWork reports whether the link's goroutine should continue. If not, it clears l.running and fails any queued calls.
 func (l *link) hasWork() bool {
 	l.mu.Lock()
-	if !l.closed && l.c.ctx.Err() == nil && len(l.queue) > 0 {
+	if !l.closed && l.c.ctx.Err() == nil && l.needsConnection() {
 		l.mu.Unlock()
 		return true
 	}

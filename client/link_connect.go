@@ -29,7 +29,7 @@ func (l *link) connect() *conn {
 		now := time.Now()
 		next := l.expireQueued(now)
 		l.mu.Lock()
-		idle, retryAt, failures := len(l.queue) == 0, l.retryAt, l.failures
+		idle, retryAt, failures := !l.needsConnection(), l.retryAt, l.failures
 		l.mu.Unlock()
 		if result == nil {
 			if idle {

@@ -158,3 +158,16 @@ func linkSeeds() uint64 {
 	}
 	return 6
 }
+
+// Two round trips connect to the seed, one gets the metadata, two connect to the leader, and one carries the record.
+func TestTheLeaderIsConnectedWhileTheProducerIDIsRequested(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const roundTrip = 20 * time.Millisecond
+		k := distant(t, 3, 1, roundTrip)
+		began := time.Now()
+		s := newStream(t, k)
+		s.submit(1, 100, nil)
+		require.NoError(t, s.p.Flush(t.Context()))
+		require.Equal(t, 6*roundTrip, time.Since(began))
+	})
+}

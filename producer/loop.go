@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
@@ -176,6 +177,10 @@ func (l *loop) processInbox() {
 			pt.blocked.CompareAndSwap(0, e.Batches[0].Created.UnixNano())
 		}
 		l.noteUse(pt.topic, e)
+		if pt.leader >= 0 && !pt.link.Load().Used {
+			pt.link.Load().Used = true
+			seam.Connect(l.p.cl, pt.leader, seam.Produce) // while the records wait for a producer id or for linger.ms
+		}
 		l.doing.changed[i] = nil
 	}
 	for _, b := range l.doing.compressed {

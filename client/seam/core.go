@@ -51,6 +51,10 @@ func Issue(cl *client.Client, broker int32, p Purpose, call *Call) {
 	hooks.Of(cl).Issue(broker, p, call)
 }
 
+// Connect begins to open the connection of a broker and purpose, for a call that will follow soon. It makes one attempt,
+// and does not block.
+func Connect(cl *client.Client, broker int32, p Purpose) { hooks.Of(cl).Connect(broker, p) }
+
 // Lane returns a new purpose, whose calls get their own connections. It is for requests that a broker may hold for
 // long, such as JoinGroup. base names the lane in events. free closes the lane's connections when their last call has
 // ended.

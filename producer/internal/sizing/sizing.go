@@ -60,11 +60,13 @@ func (p *Policy) Grows() bool { return p.largest > p.ready }
 // Grown reports whether a batch has its size by the producer's choice, and so may be cut.
 func (p *Policy) Grown(size int) bool { return p.chosen && size > plain }
 
-// Link is what the producer knows of the way to one broker. It is safe for concurrent use.
+// Link is what the producer knows of the way to one broker.
 type Link struct {
 	// near is set once a response has shown a short round trip. Otherwise batches grow to Largest, whatever the rate:
 	// a backlog is encoded before it is measured, and cutting a batch for a thin link is cheap.
 	near atomic.Bool
+	// Used is set once a record was meant for the broker. Only the producer's loop uses it.
+	Used bool
 }
 
 // Measured applies the window of a reply, and returns how many bytes may be in flight. That is zero if w knows nothing.
