@@ -117,6 +117,25 @@ func TestARebalanceCostsTheSameForEachPartition(t *testing.T) {
 	require.Less(t, many/few, 12.0, "with 8 times as many partitions")
 }
 
+// From(Latest) makes a consumer with a group check the age of each new partition, in the metadata of its whole topic.
+func TestAddingPartitionsToAGroupOneByOneCostsTheSameForEach(t *testing.T) {
+	cost := func(n int) (bytes float64) {
+		withFleet(t, n, func(t *testing.T, fl *fleet) {
+			c := fl.alone(nil, consumer.From(consumer.Latest))
+			bytes = allocatedBy(func() {
+				for _, a := range assignments(firstPartitions("orders", n)) {
+					require.NoError(t, c.Add(a))
+					synctest.Wait()
+				}
+				time.Sleep(2 * time.Second)
+			})
+			require.Len(t, c.Partitions(), n)
+		})
+		return bytes
+	}
+	require.Less(t, cost(2000)/cost(500), 8.0, "with 4 times as many partitions")
+}
+
 // A partition's claim waits for its committed offset as long as the coordinator is away.
 func TestRemovingPartitionsThatHaveNotStartedCostsTheSameForEach(t *testing.T) {
 	cost := func(n int) (bytes float64) {

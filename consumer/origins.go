@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -35,6 +36,15 @@ type origins struct {
 	topics  map[string]topicSnapshot
 	listed  bool                      // topics has every topic that the cluster had
 	offsets map[string]map[int32]bool // partitions for which the group had an offset, by topic
+	next    *sharedLookup             // the request that is still gathering names, or nil
+}
+
+// sharedLookup is one metadata request for several callers.
+type sharedLookup struct {
+	names map[string]bool // protected by group.mu until it is sent
+	done  chan struct{}   // closed when the fields below are set
+	found map[string]topicSnapshot
+	err   error
 }
 
 // topicSnapshot is a topic's id and partition count at one time. A topic that did not exist has no partitions.
@@ -60,7 +70,7 @@ func (o *origins) snapshot(names []string) {
 			o.offsets = offsets
 			o.g.mu.Unlock()
 		}
-		topics, err := retryRequest(ctx, func() (map[string]topicSnapshot, error) { return o.g.c.topicsNow(ctx, names) })
+		topics, err := retryRequest(ctx, func() (map[string]topicSnapshot, error) { return o.lookUp(ctx, names) })
 		if err != nil {
 			return
 		}
@@ -114,7 +124,7 @@ func (o *origins) younger(ctx context.Context, parts []TopicPartition) (map[Topi
 		names = append(names, tp.Topic)
 	}
 	slices.Sort(names)
-	now, err := o.g.c.topicsNow(ctx, slices.Compact(names))
+	now, err := o.lookUp(ctx, slices.Compact(names))
 	if err != nil {
 		return nil, err
 	}
@@ -133,6 +143,51 @@ func (o *origins) younger(ctx context.Context, parts []TopicPartition) (map[Topi
 		out[tp] = out[tp] || len(had) > 0 && !had[tp.Partition]
 	}
 	return out, nil
+}
+
+// lookUp is topicsNow. A response lists all partitions of a topic, so with many of them, calls in quick succession share
+// a request. It is always sent after the call has begun.
+func (o *origins) lookUp(ctx context.Context, names []string) (map[string]topicSnapshot, error) {
+	g := o.g
+	g.mu.Lock()
+	wait := fetch.GatherFor(len(g.claims))
+	if wait == 0 || names == nil || g.closed {
+		g.mu.Unlock()
+		return g.c.topicsNow(ctx, names)
+	}
+	if o.next == nil {
+		o.next = &sharedLookup{names: map[string]bool{}, done: make(chan struct{})}
+		g.work.Go(func() { o.sendNext(wait) }) // ends with one request, or with g.ctx
+	}
+	l := o.next
+	for _, name := range names {
+		l.names[name] = true
+	}
+	g.mu.Unlock()
+	select {
+	case <-l.done:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	found := map[string]topicSnapshot{}
+	for _, name := range names {
+		if t, ok := l.found[name]; ok {
+			found[name] = t
+		}
+	}
+	return found, l.err
+}
+
+// sendNext sends the shared request after it has gathered names for so long.
+func (o *origins) sendNext(wait time.Duration) {
+	g := o.g
+	_ = sleep(g.ctx, wait) // if ctx has ended, the request fails at once
+	g.mu.Lock()
+	l := o.next
+	o.next = nil
+	g.mu.Unlock()
+	l.found, l.err = g.c.topicsNow(g.ctx, slices.Sorted(maps.Keys(l.names)))
+	close(l.done)
 }
 
 // topicsNow requests the metadata of topics; nil means all. It leaves out topics with errors such as a failed

@@ -46,7 +46,7 @@ type Driver struct {
 	group    sync.WaitGroup // the planning goroutine, and one for each fetch that waits for memory
 
 	wake    chan struct{} // capacity 1: wakes the planning goroutine
-	changed chan struct{} // capacity 1: like wake, for changes of single partitions; see restPerPartition
+	changed chan struct{} // capacity 1: like wake, for changes of single partitions; see GatherFor
 	ready   chan struct{} // capacity 1: wakes the reader
 
 	mu      sync.Mutex // held for steps of the machine and short updates, never while waiting

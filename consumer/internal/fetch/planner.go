@@ -6,12 +6,15 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// Planning visits all partitions. A plan after each Add, Seek or Resume would make changing them one by one quadratic.
-// So with many partitions, the next plan for such changes waits restPerPartition for each. Responses never wait.
-const (
-	manyPartitions   = 256
-	restPerPartition = time.Microsecond
-)
+// GatherFor returns how long changes of single partitions wait for more of them, before work that visits all partitions,
+// such as a plan. That work after each Add, Seek or Resume would make changing them one by one quadratic.
+func GatherFor(partitions int) time.Duration {
+	const many, each = 256, time.Microsecond
+	if partitions < many {
+		return 0
+	}
+	return time.Duration(partitions) * each
+}
 
 // run is the driver's goroutine. It plans after each change and at each deadline, and carries out the effects,
 // including the calls of Options.Notice.
@@ -20,10 +23,7 @@ func (d *Driver) run() {
 	defer timer.Stop()
 	for {
 		due, partitions := d.plan()
-		rested := time.Now()
-		if partitions >= manyPartitions {
-			rested = rested.Add(time.Duration(partitions) * restPerPartition)
-		}
+		rested := time.Now().Add(GatherFor(partitions))
 		if !d.await(timer, due, rested) {
 			return
 		}
