@@ -224,6 +224,7 @@ func TestAHugeBacklogOnAThinLinkComesSteadilyFromAllPartitions(t *testing.T) {
 
 func TestSizesThatAreSetDoNotFollowTheLink(t *testing.T) {
 	const overhead = 200 // of a response, beside its records
+	fields := func(c *consumer.Config) { c.MaxBytes, c.MaxPartitionBytes = mB, 300*kB }
 	properties := map[string]string{"fetch.max.bytes": "52428800", "max.partition.fetch.bytes": "1048576"}
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		n := fl.fill(1, 4*mB, batchesOf(16*kB))
@@ -233,7 +234,7 @@ func TestSizesThatAreSetDoNotFollowTheLink(t *testing.T) {
 		}{
 			"options":    {[]consumer.Option{consumer.MaxBytes(50 << 20), consumer.MaxPartitionBytes(1 << 20)}, 1 << 20},
 			"properties": {[]consumer.Option{consumer.Properties(properties)}, 1 << 20},
-			"fields":     {[]consumer.Option{func(c *consumer.Config) { c.MaxBytes, c.MaxPartitionBytes = mB, 300*kB }}, 300 * kB},
+			"fields":     {[]consumer.Option{fields}, 300 * kB},
 		} {
 			for _, rate := range []int{0, 8 * kB} {
 				fl.link(20*time.Millisecond, rate)
@@ -256,10 +257,13 @@ func TestFetchesGrowOnlyAsFarAsTheyMay(t *testing.T) {
 			each      time.Duration // for a record
 			most      int
 		}{
-			"near":               {most: 1 << 20},
-			"MaxBytes":           {roundTrip: time.Second, consumer: []consumer.Option{consumer.MaxBytes(3 * mB)}, most: 3 * mB},
-			"a budget":           {roundTrip: time.Second, client: []client.Option{client.MemoryBudget(8 * mB)}, most: 2 * mB},
-			"a small budget":     {roundTrip: time.Second, client: []client.Option{client.MemoryBudget(mB)}, most: mB / 4},
+			"near": {most: 1 << 20},
+			"MaxBytes": {roundTrip: time.Second, most: 3 * mB,
+				consumer: []consumer.Option{consumer.MaxBytes(3 * mB)}},
+			"a budget": {roundTrip: time.Second, most: 2 * mB,
+				client: []client.Option{client.MemoryBudget(8 * mB)}},
+			"a small budget": {roundTrip: time.Second, most: mB / 4,
+				client: []client.Option{client.MemoryBudget(mB)}},
 			"a slow application": {roundTrip: 20 * time.Millisecond, each: 2 * time.Millisecond, most: 4 << 20},
 			"MaxResponseBytes": {roundTrip: time.Second, most: 2 * mB,
 				client: []client.Option{func(c *client.Config) { c.MaxResponseBytes = 4 * mB }}},

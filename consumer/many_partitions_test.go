@@ -158,6 +158,7 @@ func TestRemovingPartitionsThatHaveNotStartedCostsTheSameForEach(t *testing.T) {
 
 // BenchmarkChangePartitions reports the time for one partition. It must not grow with their number.
 func BenchmarkChangePartitions(b *testing.B) {
+	unfetched := func(p consumer.PartitionState) bool { return p.BufferedBytes == 0 }
 	for _, n := range []int{1000, 8000, 32000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			k := logpeer.New(b, 1)
@@ -174,7 +175,7 @@ func BenchmarkChangePartitions(b *testing.B) {
 						require.NoError(b, ch.call(c, tp))
 					}
 					took[ch.name] += time.Since(began)
-					for slices.ContainsFunc(c.Partitions(), func(p consumer.PartitionState) bool { return p.BufferedBytes == 0 }) {
+					for slices.ContainsFunc(c.Partitions(), unfetched) {
 						time.Sleep(20 * time.Millisecond)
 					}
 				}

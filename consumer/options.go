@@ -62,8 +62,8 @@ func MaxWait(d time.Duration) Option { return func(c *Config) { c.MaxWait = d } 
 
 // MaxBytes limits the size of one fetch response (fetch.max.bytes).
 //
-// Without a size, the limit is 50 MiB, or less if that would not arrive well within request.timeout.ms. Any size that you
-// set turns that off, also 50 MiB. So does another value in the field Config.MaxBytes.
+// Without a size, the limit is 50 MiB, or less if that would not arrive well within request.timeout.ms. Any size that
+// you set turns that off, also 50 MiB. So does another value in the field Config.MaxBytes.
 func MaxBytes(n int) Option { return func(c *Config) { c.MaxBytes, c.maxBytesSet = n, true } }
 
 // MaxPartitionBytes limits the data of one partition in one fetch response (max.partition.fetch.bytes).

@@ -145,8 +145,8 @@ func (o *origins) younger(ctx context.Context, parts []TopicPartition) (map[Topi
 	return out, nil
 }
 
-// lookUp is topicsNow. A response lists all partitions of a topic, so with many of them, calls in quick succession share
-// a request. It is always sent after the call has begun.
+// lookUp is topicsNow. A response lists all partitions of a topic, so with many of them, calls in quick succession
+// share a request. It is always sent after the call has begun.
 func (o *origins) lookUp(ctx context.Context, names []string) (map[string]topicSnapshot, error) {
 	g := o.g
 	g.mu.Lock()

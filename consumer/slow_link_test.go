@@ -32,7 +32,9 @@ func TestAGrownFetchIsDroppedWhenItsLinkBecomesThin(t *testing.T) {
 					require.Less(t, time.Since(last), 15*time.Second, "without a record, at offset %d", r.Offset)
 					last = time.Now()
 					if count == 5000 {
-						time.AfterFunc(200*time.Millisecond, func() { thin <- fl.k.Net().Bandwidth(8*kB, fakebroker.Clients) })
+						time.AfterFunc(200*time.Millisecond, func() {
+							thin <- fl.k.Net().Bandwidth(8*kB, fakebroker.Clients)
+						})
 						healed = last.Add(5 * time.Minute)
 						time.AfterFunc(time.Until(healed), func() { (<-thin).Heal() })
 					}

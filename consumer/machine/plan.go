@@ -198,7 +198,8 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 		p.noRack = b.id == p.leader && now.Before(p.leaderOnlyUntil)
 		noRack = noRack || p.noRack
 	}
-	fetch := &Fetch{Broker: b.id, MaxBytes: sizes.total(parts), MaxWait: f.cfg.MaxWait, ByID: usesIDs(parts), NoRack: noRack}
+	fetch := &Fetch{Broker: b.id, MaxWait: f.cfg.MaxWait, ByID: usesIDs(parts), NoRack: noRack}
+	fetch.MaxBytes = sizes.total(parts)
 	if r.held+r.pending > 0 {
 		fetch.MaxWait = min(fetch.MaxWait, heldWait)
 	}

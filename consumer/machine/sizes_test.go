@@ -35,7 +35,8 @@ type sized struct {
 }
 
 func newSized(t *testing.T, partitions int, w Window) *sized {
-	cfg := Config{MaxBytes: 50 * mib, MaxPartitionBytes: mib, FitMaxBytes: true, FitPartitionBytes: true, APITimeout: time.Minute}
+	cfg := Config{MaxBytes: 50 * mib, MaxPartitionBytes: mib, FitMaxBytes: true, FitPartitionBytes: true,
+		APITimeout: time.Minute}
 	s := &sized{New(cfg), t, time.UnixMilli(1)}
 	s.step(TopologyChanged{ledByOne{}})
 	for p := range partitions {

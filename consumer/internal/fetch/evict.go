@@ -133,8 +133,8 @@ func (d *Driver) dropOlderTopics(move *item) {
 		if it.Chunk == nil || it.Chunk.TopicID == move.TopicID {
 			continue
 		}
-		drained := machine.Drained{TopicPartition: c.TopicPartition, Generation: it.Generation, Bytes: len(it.Chunk.Records)}
-		d.machine.Step(time.Now(), drained)
+		d.machine.Step(time.Now(), machine.Drained{TopicPartition: c.TopicPartition, Generation: it.Generation,
+			Bytes: len(it.Chunk.Records)})
 		signal(d.wake)
 		d.queue.remove(it)
 		d.drop(it)

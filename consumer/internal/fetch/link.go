@@ -26,7 +26,7 @@ func (d *Driver) measured(broker int32, w seam.Window) machine.Measured {
 	return machine.Measured{Broker: broker, Window: window{w, int(d.opts.MinBytes), d.maxGrown}}
 }
 
-// measure passes the window of a reply to the machine. Call it before the reply's own event, which causes the next plan.
+// measure passes the window of a reply to the machine. Call it before the reply's own event causes a plan.
 func (d *Driver) measure(broker int32, r seam.Reply) {
 	if !r.Written {
 		return

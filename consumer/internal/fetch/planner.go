@@ -6,8 +6,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// GatherFor returns how long changes of single partitions wait for more of them, before work that visits all partitions,
-// such as a plan. That work after each Add, Seek or Resume would make changing them one by one quadratic.
+// GatherFor returns how long changes of single partitions wait for more of them, before work that visits all of
+// them, such as a plan. That work after each Add, Seek or Resume would make changing them one by one quadratic.
 func GatherFor(partitions int) time.Duration {
 	const many, each = 256, time.Microsecond
 	if partitions < many {
@@ -30,7 +30,7 @@ func (d *Driver) run() {
 	}
 }
 
-// plan steps the machine and carries out all queued effects. It returns the next deadline, and the number of partitions.
+// plan steps the machine and carries out all queued effects. It returns the next deadline and the partition count.
 func (d *Driver) plan() (due time.Time, partitions int) {
 	d.mu.Lock()
 	if d.closed {
