@@ -100,8 +100,8 @@ func (n *Net) Delay(d time.Duration, of ...int32) *NetFault {
 // several limits apply, the lowest decides.
 func (n *Net) Bandwidth(bytesPerSecond int, of ...int32) *NetFault {
 	if bytesPerSecond <= 0 {
-		panic(fmt.Sprintf("fakebroker: Bandwidth: %d bytes per second: want at least 1; use Split or Drop to stop all traffic",
-			bytesPerSecond))
+		panic(fmt.Sprintf("fakebroker: Bandwidth: %d bytes per second: want at least 1; "+
+			"use Split or Drop to stop all traffic", bytesPerSecond))
 	}
 	type cable struct {
 		node     int32

@@ -166,6 +166,6 @@ func (w *world) probeSenders(p *process) {
 		probe("Send", func(ctx context.Context) error { return p.sendOne(ctx, i) })
 	}
 	if transacts {
-		probe("Do", func(ctx context.Context) error { return p.transact(ctx, "commit", 2) })
+		probe("Do", func(ctx context.Context) error { return p.transact(ctx, step{How: "commit", N: 2}) })
 	}
 }

@@ -4,7 +4,6 @@ package sdk
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -23,6 +22,8 @@ func (w *world) checkSafety() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.checkSends(output)
+	w.checkReasons(output)
+	w.countSplits()
 	for _, s := range w.subscriptions {
 		w.checkOrder(s)
 		w.checkPipes(s, output)
@@ -50,7 +51,7 @@ func (w *world) readOutput() map[string][]int64 {
 			if err != nil {
 				return err
 			}
-			text := strings.TrimSpace(string(r.Value))
+			text := w.textOf(r.Value)
 			found[text] = append(found[text], r.Offset)
 		}
 		return nil
@@ -89,12 +90,27 @@ func (w *world) checkSends(output map[string][]int64) {
 			w.failLocked("safety: a failed record is written", s.how, "%s is at %v", s.text(), at)
 		case len(at) == 0 && s.outcome == written && s.life == w.output.life:
 			w.failLocked("safety: an acknowledged record is lost", s.how, "%s", s.text())
-		case s.err != nil && !s.givenUp() && !w.disturbedBetween(s.at.Add(-staleLimit), s.failed):
-			w.failLocked("progress: a send fails without a disturbance", errorKind(s.err), "%v", s.err)
-		case len(at) == 1 && s.after != nil && s.after.outcome == written && len(output[s.after.text()]) == 1 &&
-			output[s.after.text()][0] > at[0]:
-			w.failLocked("safety: records are written out of order", s.how, "%s is before %s", s.text(), s.after.text())
+		case s.invalid != "" && (len(at) == 1 || s.outcome == written):
+			w.failLocked("safety: an invalid record is accepted", s.invalid, "%s is at %v", s.text(), at)
+		case len(at) == 1 && s.offset >= 0 && s.offset != at[0] && s.life == w.output.life:
+			w.failLocked("truth: the offset of a record", s.how, "%s is at %v, not at %d", s.text(), at, s.offset)
+		case len(at) == 1:
+			w.checkSendOrder(s, output)
 		}
+	}
+}
+
+// checkSendOrder compares a record with the last one before it that was acknowledged.
+func (w *world) checkSendOrder(s *sent, output map[string][]int64) {
+	before := s.after
+	for before != nil && before.outcome != written {
+		before = before.after
+	}
+	if before == nil {
+		return
+	}
+	if at := output[before.text()]; len(at) == 1 && at[0] > output[s.text()][0] {
+		w.failLocked("safety: records are written out of order", s.how, "%s is before %s", s.text(), before.text())
 	}
 }
 

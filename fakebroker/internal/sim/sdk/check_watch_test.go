@@ -43,6 +43,9 @@ type busyWatch struct {
 func (w *world) watchRequests(p *process) {
 	now := busyWatch{at: time.Now(), requests: p.requests.Load()}
 	w.locked(func() { now.done = p.done })
+	if w.program.has("stream") { // a large transaction needs many requests before it is done
+		now.done += int(p.cl.Metrics().SentRecords)
+	}
 	rate := float64(now.requests-p.busy.requests) / now.at.Sub(p.busy.at).Seconds()
 	if rate > 150 && now.done == p.busy.done {
 		now.suspects = p.busy.suspects + 1

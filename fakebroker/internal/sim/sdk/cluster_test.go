@@ -86,14 +86,14 @@ func (w *world) startCluster() bool {
 	if !w.must("start the cluster", err) {
 		return false
 	}
-	w.k, w.net, w.database = k, newNetwork(k), newDatabase(w)
+	w.k, w.net, w.database = k, newNetwork(k, w.produceFailed), newDatabase(w)
 	w.input = topic{name: inputTopic, partitions: max(1, w.Partitions)}
-	w.output = topic{name: outputTopic, partitions: 2}
+	w.output = topic{name: outputTopic, partitions: 2, configs: w.outputConfigs()}
 	w.create(1, &w.input, &w.output)
 	if w.hasGroup() && w.several() {
 		w.create(2, &topic{name: offsetsTopic, partitions: 1}) // the cluster would choose the coordinator by chance
 	}
-	k.Net().Delay(ms, fakebroker.Clients) // without a delay, a loop of requests would stop the virtual clock
+	k.Net().Delay(baseDelay, fakebroker.Clients)
 	w.goroutines = runtime.NumGoroutine()
 	return true
 }
@@ -113,6 +113,9 @@ func (w *world) asOperator(limit time.Duration, f func(context.Context, *client.
 	opts := []client.Option{client.Cluster(w.k), client.ClientID("operator"), client.Logger(nil),
 		client.PushMetrics(false),
 		client.RequestTimeout(requestTimeout), client.SetupTimeout(sec, sec)}
+	if w.active("link") != nil { // the operator uses it, too
+		opts = append(opts, client.SetupTimeout(requestTimeout, requestTimeout))
+	}
 	if w.Secure {
 		opts = append(opts, client.SASL(sasl.Plain(sasl.User("operator", password))))
 	}

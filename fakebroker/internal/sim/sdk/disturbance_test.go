@@ -56,13 +56,6 @@ func (w *world) undisturbed(broker int32, d time.Duration) bool {
 	})
 }
 
-// disturbedBetween reports whether the cluster was disturbed at some time in the past.
-func (w *world) disturbedBetween(from, to time.Time) bool {
-	return slices.ContainsFunc(w.ended, func(d *disturbance) bool {
-		return d.broker != noBroker && !d.began.After(to) && !d.until.Before(from)
-	})
-}
-
 func (w *world) endOutage() {
 	if d := w.active("outage"); d != nil {
 		w.end(d)

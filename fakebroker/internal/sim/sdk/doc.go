@@ -9,7 +9,9 @@
 // A seed generates a program: options, and steps for two processes and for the cluster. Under "ottla test" it also
 // fixes the order of goroutines. The flag -from starts at another seed, and -with selects programs by their words.
 // Seeds above 100,000 also use RunBatches, retry topics, an unavailable downstream system, and dead letters in
-// pipelines.
+// pipelines. Seeds above 200,000 have load: long and large sends from several goroutines, thin and long links that
+// change, invalid records, a low max.message.bytes, codecs, crowds of callers, and 20,000 records for instant handlers.
+// A run of many seeds fails unless it has reached split batches, sequence errors and the fast path of Run.
 //
 // A failing seed shrinks to a short program, which is printed as Go. To keep it as a regression test, pass it to run in
 // fixed_test.go. Planted bugs prove that the checks can fail.
@@ -23,10 +25,12 @@
 //	            is true. A pipeline writes each output once. Dead letters survive retention. No retry is early, and
 //	            an outage makes no dead letter.
 //	Progress    Within progressLimit all records are handled and committed, and sending works again.
+//	Reasons     Each failed record has a reason of its own. It is invalid, its transaction was aborted, the cluster
+//	            refused it, or it has had 95 % of its timeout and neither cluster nor link could take it.
 //	Visibility  A skip, a replaced topic, and a stall of holdLimit each cause a warning or an error.
 //	Truth       Health, lag and metrics agree with the cluster, and no false truncation is reported.
 //	Bounds      Requests, prefetching, goroutines and the duration of Close are limited.
 //
-// It leaves out power failures and unclean elections, which package harness covers, and TLS, compaction and typed
-// consumers. The journal's database is a stand-in, so its SQL is not tested here.
+// It leaves out power failures and unclean elections, which package harness covers, and TLS, the log cleaner and
+// typed consumers. The journal's database is a stand-in, so its SQL is not tested here.
 package sdk

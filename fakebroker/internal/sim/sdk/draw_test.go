@@ -55,6 +55,9 @@ func (a action) fits(s setup) bool { return a.needs == nil || a.needs(s) }
 
 // draw returns the program of a seed. Each seed uses only some of the actions, so that these meet each other often.
 func draw(seed uint64) program {
+	if seed > loadSeeds {
+		return drawLoad(seed)
+	}
 	d := dice{Rand: rand.New(rand.NewPCG(seed, 0))}
 	d.outputs = pick(d, 0, 0, 1, 2)
 	p := program{Setup: d.setup().withProfile(seed)}
@@ -98,10 +101,8 @@ func draw(seed uint64) program {
 }
 
 func actionNamed(name string) action {
-	if name == downAction.name {
-		return downAction
-	}
-	return actions[slices.IndexFunc(actions, func(a action) bool { return a.name == name })]
+	all := slices.Concat(actions, loadActions, []action{downAction})
+	return all[slices.IndexFunc(all, func(a action) bool { return a.name == name })]
 }
 
 type dice struct {

@@ -88,8 +88,12 @@ func chosenSeeds(t *testing.T) (list []uint64) {
 		for i := range *seeds {
 			list = append(list, *from+i)
 		}
-		for i := uint64(1); *seeds == sample && *from == 1 && i <= retrySample; i++ {
+		isDefault := *seeds == sample && *from == 1
+		for i := uint64(1); isDefault && i <= retrySample; i++ {
 			list = append(list, retrySeeds+i)
+		}
+		for i := uint64(1); isDefault && i <= loadSample; i++ {
+			list = append(list, loadSeeds+i)
 		}
 	}
 	return list
@@ -122,9 +126,32 @@ func runSeed(t *testing.T, seed uint64, p program) (r result) {
 
 // requireReached checks that each action had its effect. A long run also has to give each check something to look at.
 func requireReached(t *testing.T, reached map[string]int, list []uint64) {
-	var all []string
-	seeds := len(list)
-	if seeds >= 2000 && slices.Max(list) >= retrySeeds+2000 {
+	var plain, retries, load int
+	for _, seed := range list {
+		switch {
+		case seed > loadSeeds:
+			load++
+		case seed > retrySeeds:
+			retries++
+		default:
+			plain++
+		}
+	}
+	all := slices.Concat(expected(plain+retries, retries), expectedOfLoad(load))
+	for _, what := range all {
+		found := slices.ContainsFunc(slices.Collect(maps.Keys(reached)), func(s string) bool {
+			return s == what || strings.HasPrefix(s, what+" ")
+		})
+		require.True(t, found, "no seed has reached: %s", what)
+	}
+}
+
+// expected lists what so many seeds without load must reach, of which some are above retrySeeds.
+func expected(seeds, retries int) (all []string) {
+	if seeds < sample {
+		return nil
+	}
+	if retries >= 2000 {
 		all = append(all, "read RunBatches", "check: an outage is probed", "check: a retry has waited")
 	}
 	for _, a := range actions {
@@ -144,10 +171,23 @@ func requireReached(t *testing.T, reached map[string]int, list []uint64) {
 			"check: the lag is up to date", "check: Health knows of a missing topic", "check: exactly once",
 			"check: a table is right", "check: CaughtUp is right")
 	}
-	for _, what := range all {
-		found := slices.ContainsFunc(slices.Collect(maps.Keys(reached)), func(s string) bool {
-			return s == what || strings.HasPrefix(s, what+" ")
-		})
-		require.True(t, found, "no seed has reached: %s", what)
+	return all
+}
+
+// expectedOfLoad lists what so many seeds above loadSeeds must reach.
+func expectedOfLoad(seeds int) (all []string) {
+	if seeds < loadSample {
+		return nil
 	}
+	all = []string{reachedSplit, reachedSequence, reachedStreak, reachedLoan}
+	for _, a := range loadActions {
+		all = append(all, a.name)
+	}
+	if seeds >= 500 {
+		for _, reason := range []string{"it is invalid: key", "it is invalid: time", "it is invalid: size",
+			"the link was too slow", "the cluster was away", "its transaction has an invalid record"} {
+			all = append(all, "reason: "+reason)
+		}
+	}
+	return all
 }

@@ -32,6 +32,9 @@ func TestSeedsOfFixedFaults(t *testing.T) {
 		"a member without partitions":                    {1290, 6071},
 		"a ctx ends with the acknowledgement":            {16395},
 		"a follower loses its log start inside a batch":  {19340},
+		"young records expire with their batch":          {315, 200136},
+		"nothing arrives on a thin link":                 {200198, 200238},
+		"an invalid record fails its batch":              {200225},
 	} {
 		for _, seed := range seeds {
 			require.Nil(t, runSeed(t, seed, draw(seed)).finding, "%s: seed %d", fault, seed)

@@ -4,6 +4,7 @@ package sdk
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,10 +62,14 @@ func (w *world) write(s step) {
 	if !w.input.exists() {
 		return
 	}
+	most := 1 + 300/w.input.partitions // for each partition
+	if w.Bulk {
+		most = manyRecords / len(w.input.selected(s))
+	}
 	var written []*input
 	submit := func(ctx context.Context, to producer.Sender) error {
 		for _, tp := range w.input.selected(s) {
-			for range min(max(1, s.N), 1+300/w.input.partitions) {
+			for range min(max(1, s.N), most) {
 				first := len(written) == 0
 				in := &input{life: w.input.life, partition: tp.Partition, offset: -1, aborted: s.How == "aborted",
 					poison: s.Poison && first}
@@ -89,7 +94,8 @@ func (w *world) write(s step) {
 		}
 		return nil
 	}
-	opts := []producer.Option{producer.MaxRequestSize(2 * largeBytes)}
+	opts := []producer.Option{producer.MaxRequestSize(2 * largeBytes),
+		producer.Compression(cmp.Or(w.Codec, producer.None))}
 	if w.Small || w.Budget > 0 {
 		opts = append(opts, producer.BatchSize(smallBatch))
 	}

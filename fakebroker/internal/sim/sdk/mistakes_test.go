@@ -60,3 +60,32 @@ func TestAFailureShrinksToAShortProgram(t *testing.T) {
 	_, err := parser.ParseExpr(short.String())
 	require.NoError(t, err)
 }
+
+// TestFailuresWithoutAReasonAreFound plants bugs in programs whose records also fail for good reasons.
+func TestFailuresWithoutAReasonAreFound(t *testing.T) {
+	thin := step{Do: "link", Rate: 32_000, For: 30 * sec}
+	outage := []step{
+		{Do: "stream", N: 100, For: 20 * sec, Invalid: "key"},
+		{After: sec, Do: "cut", For: 17 * sec},
+	}
+	for _, c := range []struct {
+		mistake, check string
+		steps          []step
+	}{
+		{"records get less time", "progress: a record expires early", outage},
+		{"a producer does not retry", "progress: a send fails without a reason", outage},
+		{"a key is dropped", "safety: a valid record is refused", []step{{Do: "stream", N: 100, Invalid: "key"}}},
+		{"a value is cut", "safety: a record is changed", []step{{Do: "stream", N: 10}}},
+		{"most of the link is wasted", "progress: a record expires on a link that could take it",
+			[]step{thin, {Do: "stream", N: 500}}},
+		{"most of the link is wasted", "progress: a record expires on a link that carries too few",
+			[]step{thin, {Do: "stream", N: 5000}}},
+	} {
+		p := program{Setup: setup{Compacted: true}, Steps: c.steps}
+		require.Nil(t, run(t, p).finding, c.check)
+		p.mistake = c.mistake
+		found := run(t, p).finding
+		require.NotNil(t, found, c.check)
+		require.Equal(t, c.check, found.check)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // hostPrefix and one digit are the host of a broker in memory.
@@ -18,7 +19,8 @@ const hostPrefix = "ottla-"
 
 // network is how the program reaches the cluster. Its faults affect neither the brokers nor the operator.
 type network struct {
-	k *fakebroker.Cluster
+	k      *fakebroker.Cluster
+	report func(errcode.Code) // gets the codes of Produce responses
 
 	mu     sync.Mutex
 	hosts  [4]byte // by broker: the digit of the host at which the program finds it
@@ -26,8 +28,8 @@ type network struct {
 	opened [4][]net.Conn
 }
 
-func newNetwork(k *fakebroker.Cluster) *network {
-	return &network{k: k, hosts: [4]byte{'0', '1', '2', '3'}}
+func newNetwork(k *fakebroker.Cluster, report func(errcode.Code)) *network {
+	return &network{k: k, report: report, hosts: [4]byte{'0', '1', '2', '3'}}
 }
 
 func (n *network) Addrs() []string { return n.k.Addrs() }
@@ -54,6 +56,7 @@ func (n *network) DialContext(ctx context.Context, kind, addr string) (net.Conn,
 		return nil, &net.OpError{Op: "dial", Net: kind, Err: syscall.ECONNREFUSED}
 	}
 	n.opened[broker] = append(n.opened[broker], c)
+	c = tap(c, n.report)
 	if string(hosts[:]) != "0123" {
 		return &renamed{Conn: c, hosts: hosts}, nil
 	}

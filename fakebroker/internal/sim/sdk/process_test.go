@@ -41,9 +41,11 @@ type process struct {
 	sessions map[string]*txn.Session
 	journal  *journal.Journal
 	notices  []notice
-	done     int // records that were handled or acknowledged
+	done     int // records that were handled or acknowledged, and calls of a crowd
 	unsure   int // records whose outcome is unknown
 	acked    int // records that plain producers have written
+
+	lastFailure string // of a record, as the trace has it
 }
 
 // notice is a warning in the log, or an error that the program got.

@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
 // withProfile gives every fourth seed an older release or a hosted service, and takes out the options that it lacks.
@@ -48,6 +50,16 @@ func (s setup) serves(key wire.Key, version int16) bool {
 
 func (s setup) transacts() bool { return s.serves(wire.KeyEndTxn, 0) }
 
+// compresses reports whether the brokers accept a codec.
+func (s setup) compresses(codec producer.Codec) bool {
+	if codec == producer.Zstd && !s.serves(wire.KeyProduce, 7) {
+		return false
+	}
+	accepted := s.imitated().Codecs
+	same := func(c compress.Codec) bool { return c.String() == string(codec) }
+	return accepted == nil || slices.ContainsFunc(accepted, same)
+}
+
 // pipes reports whether Pipe works. A member needs brokers that check who commits (KIP-447).
 func (s setup) pipes() bool {
 	return s.transacts() && (!s.joins() || s.serves(wire.KeyTxnOffsetCommit, 3))
@@ -59,6 +71,11 @@ func (s setup) supported(st step) (_ step, ok bool) {
 	switch st.Do {
 	case "write":
 		return st, st.How == "plain" || s.transacts()
+	case "stream":
+		if !s.serves(wire.KeyProduce, 8) && st.Invalid != "size" {
+			st.Invalid = "" // older brokers do not name the record
+		}
+		return st, st.How != "commit" || s.transacts()
 	case "send":
 		return st, s.transacts() || !slices.Contains([]string{"commit", "abort", "journal.Do"}, st.How)
 	case "quota":

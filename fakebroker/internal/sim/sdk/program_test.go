@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 // program is everything that a seed draws. The zero value of each field is the simplest choice, and shrinking moves
@@ -49,6 +51,12 @@ type setup struct {
 	Batch       int  // BatchRecords; 0 is one
 	Named       bool // handlers of batches return BatchErrors
 	PipeLetters bool // DeadLetter is for pipelines, too
+
+	Bulk       bool           // a step may write manyRecords records to the input
+	Patient    bool           // plain producers have the default timeouts
+	Codec      producer.Codec // of all producers
+	Compacted  bool           // the output takes only records with a key
+	MaxMessage int            // max.message.bytes of the output
 }
 
 // groupKinds are the ways to get partitions: all of them, by hand, by hand with offsets in a group, or as a member.
@@ -83,6 +91,14 @@ type step struct {
 
 	Sends              bool // handlers send a record for each one that they get
 	Old, Large, Poison bool // of written records
+
+	Size    int    // of each record of a stream
+	Callers int    // concurrent goroutines
+	Invalid string // some records lack their "key", or have a wrong "time" or "size"
+	Every   int    // one of so many records is invalid; 0 is one of all
+
+	Rate  int           // of a link, in bytes per second; 0 is no limit
+	Delay time.Duration // of a link, in each direction
 }
 
 func (p program) has(action string) bool {

@@ -3,12 +3,13 @@
 package sdk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/journal"
@@ -16,55 +17,28 @@ import (
 
 var sendWays = []string{"Send", "Send", "Submit", "Submit", "TrySubmit", "commit", "abort", "journal.Do"}
 
-// outcome is the result that the program received for a record.
-type outcome int
-
-const (
-	pending outcome = iota
-	written
-	notWritten
-	unknown
-)
-
-// sent is a record for the output topic. world.mu guards it.
-type sent struct {
-	id        int
-	how       string
-	life      int // of the output, when it was sent
-	at        time.Time
-	outcome   outcome
-	failed    time.Time
-	cancelled bool  // its ctx ended
-	err       error // of a plain producer
-	after     *sent // the record before it in the same call and partition
-}
-
-func (s *sent) text() string { return fmt.Sprintf("sent %d", s.id) }
-
-// givenUp reports whether the program itself has ended the wait for the record.
-func (s *sent) givenUp() bool {
-	return s.cancelled || errors.Is(s.err, producer.ErrClosed) || errors.Is(s.err, client.ErrClosed) ||
-		s.how == "TrySubmit" && errors.Is(s.err, producer.ErrBufferFull)
-}
-
-// newRecord returns a record for a partition, or for any if that is negative.
-func (w *world) newRecord(how string, partition int32) (*sent, producer.Record) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	s := &sent{id: len(w.sent), how: how, life: w.output.writtenLife(), at: time.Now()}
-	w.sent = append(w.sent, s)
-	r := producer.Record{Topic: outputTopic, Value: fmt.Appendf(nil, "%-*s", recordBytes, s.text())}
-	if partition >= 0 {
-		r = r.To(partition)
-	}
-	return s, r
-}
-
+// producerLimits are the settings of each producer of the program.
 func (s setup) producerLimits(c *producer.Config) {
 	c.RequestTimeout, c.DeliveryTimeout, c.MaxBlock = requestTimeout, deliveryTimeout, apiTimeout
+	c.Compression = cmp.Or(s.Codec, producer.None)
 	if s.Budget > 0 {
 		c.BatchSize = smallBatch // a budget below one batch is a bug of the program
 	}
+}
+
+// plainLimits are those of a producer without transactions.
+func (s setup) plainLimits(c *producer.Config) {
+	s.producerLimits(c)
+	if s.Patient {
+		defaults := producer.DefaultConfig()
+		c.RequestTimeout, c.DeliveryTimeout = defaults.RequestTimeout, defaults.DeliveryTimeout
+	}
+}
+
+func (s setup) producerConfig() producer.Config {
+	c := producer.DefaultConfig()
+	s.plainLimits(&c)
+	return c
 }
 
 func (p *process) openProducer() (*producer.Producer, error) {
@@ -72,23 +46,40 @@ func (p *process) openProducer() (*producer.Producer, error) {
 	if p.w.locked(func() { open = p.producer }); open != nil {
 		return open, nil
 	}
-	open, err := producer.New(p.cl, p.w.producerLimits)
-	if err == nil {
-		p.w.locked(func() { p.producer = open })
+	open, err := producer.New(p.cl, p.w.plainLimits, func(c *producer.Config) {
+		if p.w.plants("records get less time") {
+			c.DeliveryTimeout -= c.DeliveryTimeout / 10
+		}
+		if p.w.plants("a producer does not retry") {
+			c.Retries = 0
+		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	return open, err
+	first := open
+	p.w.locked(func() {
+		p.producer = cmp.Or(p.producer, open)
+		first = p.producer
+	})
+	if first != open { // another caller was quicker
+		_ = open.Close()
+	}
+	return first, nil
 }
 
 // settle takes the result of a plain producer.
-func (p *process) settle(s *sent, err error) {
+func (p *process) settle(s *sent, ack producer.Ack, err error) {
 	w := p.w
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	s.ended = time.Now()
 	switch {
 	case s.outcome != pending:
 		w.failLocked("safety: a record has two results", s.how, "%s: %v", s.text(), err)
 	case err == nil:
 		s.outcome, p.acked, p.done = written, p.acked+1, p.done+1
+		s.offset = ack.Offset
 		w.result.reached["send "+s.how]++
 		return
 	case errors.Is(err, producer.ErrNotWritten):
@@ -98,8 +89,11 @@ func (p *process) settle(s *sent, err error) {
 	default:
 		w.failLocked("safety: an error does not say whether the record is written", errorKind(err), "%v", err)
 	}
-	s.failed, s.err = time.Now(), err
-	w.logLocked("%s: %s failed: %v", clientID(p.who), s.text(), err)
+	s.err = err
+	if text := err.Error(); text != p.lastFailure { // thousands may fail alike
+		p.lastFailure = text
+		w.logLocked("%s: %s failed: %s", clientID(p.who), s.text(), text)
+	}
 }
 
 func (p *process) sendOne(ctx context.Context, partition int32) error {
@@ -107,13 +101,11 @@ func (p *process) sendOne(ctx context.Context, partition int32) error {
 	if err != nil {
 		return err
 	}
-	s, r := p.w.newRecord("Send", partition)
-	if _, err = open.Send(ctx, r); p.w.plants("a record is sent twice") {
-		_, err = open.Send(ctx, r)
+	s, r := p.newRecord(step{How: "Send"}, 0, partition)
+	if p.w.plants("a record is sent twice") {
+		_, _ = open.Send(ctx, r)
 	}
-	p.w.locked(func() { s.cancelled = ctx.Err() != nil })
-	p.settle(s, err)
-	return err
+	return p.deliver(ctx, open, s, r)
 }
 
 // send sends s.N records in the background.
@@ -127,7 +119,7 @@ func (w *world) send(s step) {
 		case "Submit", "TrySubmit":
 			p.submit(s.How, n)
 		default:
-			_ = p.transact(p.ctx, s.How, n) // it notes the outcome
+			_ = p.transact(p.ctx, s) // it notes the outcome
 		}
 	})
 }
@@ -139,31 +131,29 @@ func (p *process) submit(how string, n int32) {
 		err = open.Warm(p.ctx, outputTopic)
 	}
 	for i := int32(0); i < n && err == nil; i++ {
-		s, r := p.w.newRecord(how, i%2)
+		s, r := p.newRecord(step{How: how}, 0, i%2)
 		p.w.locked(func() { s.after, last[i%2] = last[i%2], s })
-		done := func(_ producer.Ack, err error) { p.settle(s, err) }
-		if how == "Submit" {
-			err = open.Submit(p.ctx, r, done)
-		} else {
-			err = open.TrySubmit(r, done)
-		}
-		if err != nil {
-			p.settle(s, err)
-		}
+		err = p.deliver(p.ctx, open, s, r)
 	}
 }
 
-// transact sends n records in a transaction of Kafka or of the journal.
-func (p *process) transact(ctx context.Context, how string, n int32) (err error) {
+// transact sends the records of a step in a transaction of Kafka or of the journal.
+func (p *process) transact(ctx context.Context, of step) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
+	how := of.How
 	var all []*sent
 	fill := func(submit func(producer.Record) error) error {
-		for i := range n {
-			s, r := p.w.newRecord(how, i%2)
-			if all = append(all, s); submit(r) != nil || how == "abort" && i == n-1 {
-				return errAbort
+		for i := range max(1, of.N) {
+			s, r := p.newRecord(of, i, int32(i%2))
+			all = append(all, s)
+			err := submit(r)
+			if err != nil {
+				return fmt.Errorf("%w: %v", errAbort, err)
 			}
+		}
+		if how == "abort" {
+			return errAbort
 		}
 		return nil
 	}
@@ -179,8 +169,14 @@ func (p *process) transact(ctx context.Context, how string, n int32) (err error)
 		result = unknown
 	}
 	p.w.locked(func() {
+		withInvalid := slices.ContainsFunc(all, func(s *sent) bool { return s.invalid != "" })
 		for _, s := range all {
 			s.outcome, p.done = result, p.done+1
+			s.ended, s.withInvalid = time.Now(), withInvalid
+			s.cancelled = how == "abort" || p.ctx.Err() != nil
+			if result != written {
+				s.err = err
+			}
 		}
 		p.w.logLocked("%s: %s of %d records: %v", clientID(p.who), how, len(all), err)
 	})

@@ -15,6 +15,7 @@ import (
 type topic struct {
 	name       string
 	partitions int
+	configs    map[string]string
 	life       int       // how often it was deleted
 	deleted    time.Time // zero while it exists
 	logs       map[int32][]*input
@@ -55,7 +56,7 @@ func (w *world) topic(s step) *topic {
 func (w *world) create(first int32, topics ...*topic) {
 	var specs []admin.NewTopic
 	for _, t := range topics {
-		spec := admin.NewTopic{Name: t.name, Assignment: map[int32][]int32{}}
+		spec := admin.NewTopic{Name: t.name, Assignment: map[int32][]int32{}, Configs: t.configs}
 		for i := range int32(t.partitions) {
 			spec.Assignment[i] = w.placement(first + i)
 		}

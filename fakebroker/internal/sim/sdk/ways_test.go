@@ -70,6 +70,7 @@ func (r *reader) readOnce(ctx context.Context, s step) error {
 	case "Run":
 		return r.c.Run(ctx, func(ctx context.Context, rec consumer.Record) error {
 			r.offered(rec)
+			r.w.countRunCall()
 			return r.runHandler(ctx, s, rec)
 		}, r.runOptions, r.retryOptions)
 	case "RunBatches":

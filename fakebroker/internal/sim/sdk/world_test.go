@@ -77,6 +77,8 @@ type world struct {
 	records       []*input
 	sent          []*sent
 	subscriptions map[string]*subscription
+	tooLarge      int // batches that a broker has refused for their size
+	runCalls      int // of the handler of Run
 }
 
 // run carries out a program in virtual time, and checks it.
