@@ -15,7 +15,7 @@ type roles struct {
 	mu     sync.Mutex
 	open   [hooks.Orders][]*role
 	ever   [hooks.Orders]bool // a role of this order was attached at some time
-	closed bool               // shutDown has finished and will not see new roles
+	closed [hooks.Orders]bool // shutDown will not see new roles of this order
 }
 
 type role struct{ shutdown func(context.Context) error }
@@ -26,7 +26,7 @@ func (c internalAPI) Attach(o hooks.Order, shutdown func(context.Context) error)
 	added := &role{shutdown}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed { // close the role now, or its goroutines would leak
+	if r.closed[o] { // close the role now, or its goroutines would leak
 		go func() { // ends within CloseTimeout
 			ctx, cancel := context.WithTimeout(context.Background(), c.cfg.CloseTimeout)
 			defer cancel()
@@ -51,11 +51,15 @@ func (r *roles) kinds() (producer, consumer bool) {
 
 // shutDown closes all roles in stages, one for each Order. The roles of a stage close concurrently. It joins their
 // errors.
+//
+// A handler may make a role while its consumer closes, so each order gets a second stage for such roles. There is no
+// third, or a program that keeps making roles would keep Close from returning.
 func (r *roles) shutDown(ctx context.Context) error {
 	var errs []error
 	seen := map[*role]bool{} // a role whose shutdown timed out stays in r.open, so close each only once
+	var begun [hooks.Orders]bool
 	for {
-		now, stages := r.next(seen)
+		now, stages := r.next(seen, &begun)
 		if len(now) == 0 {
 			return errors.Join(errs...)
 		}
@@ -64,23 +68,27 @@ func (r *roles) shutDown(ctx context.Context) error {
 }
 
 // next returns the unseen roles of the first Order that has any, and marks them as seen. stages is the number of orders
-// that had unseen roles. When none is left, next sets r.closed.
-func (r *roles) next(seen map[*role]bool) (now []*role, stages int) {
+// that had unseen roles. next closes an order when its second stage begins, and all of them when no role is left.
+func (r *roles) next(seen map[*role]bool, begun *[hooks.Orders]bool) (now []*role, stages int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, open := range r.open {
+	for o, open := range r.open {
 		fresh := slices.DeleteFunc(slices.Clone(open), func(x *role) bool { return seen[x] })
 		if len(fresh) == 0 {
 			continue
 		}
 		if stages++; stages == 1 {
 			now = fresh
+			r.closed[o] = r.closed[o] || begun[o]
+			begun[o] = true
 		}
 	}
 	for _, x := range now {
 		seen[x] = true
 	}
-	r.closed = r.closed || len(now) == 0
+	for o := range r.closed {
+		r.closed[o] = r.closed[o] || len(now) == 0
+	}
 	return now, stages
 }
 
