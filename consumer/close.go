@@ -104,7 +104,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	lost = errors.Join(lost, retriesClosed())
 	c.stopReports()
 	c.end()
-	c.watchers.Wait() // returns at once: c.end has stopped them
+	_ = c.watchers.Wait(context.Background()) // returns at once: c.end has stopped them
 	c.detach()
 	if lost == nil && left != nil && waits {
 		return fmt.Errorf("consumer: a handler or callback has not returned: %w", left)
@@ -155,14 +155,7 @@ func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 	lost = errors.Join(lost, g.failure)
 	g.failure, g.closed = nil, true
 	g.mu.Unlock()
-	done := make(chan struct{})
-	go func() { g.work.Wait(); close(done) }() // g.cancel has told those goroutines to end
-	select {
-	case <-done:
-	case <-ctx.Done():
-		left = context.Cause(ctx)
-	}
-	return lost, left
+	return lost, g.work.Wait(ctx) // g.cancel has told those goroutines to end
 }
 
 // closeDrain bounds how long Close waits for records that are being processed; Kafka's consumer has the same.

@@ -226,3 +226,28 @@ func TestRolesOnAClosedClientAreClosed(t *testing.T) {
 		require.ErrorIs(t, err, consumer.ErrClosed)
 	})
 }
+
+func TestCloseAfterAHastyShutdownDoesNotWaitForAssignedPartitions(t *testing.T) {
+	onBroker(t, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Assign("orders", 0))
+		require.NoError(t, err)
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		first := c.Shutdown(ended)
+		began := time.Now()
+		require.Equal(t, first, c.Close())
+		require.Zero(t, time.Since(began))
+	}, fakebroker.Topic("orders", 1))
+}
+
+// The client would request the topic's metadata for the rest of its life, and might even create the topic.
+func TestSubscribeAfterCloseTracksNoTopic(t *testing.T) {
+	onBroker(t, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		c, err := consumer.New(cl, consumer.Topics("orders"))
+		require.NoError(t, err)
+		require.NoError(t, c.Close())
+		_ = c.Subscribe("later")
+		time.Sleep(time.Minute)
+		require.Nil(t, cl.Topology().Topic("later"))
+	}, fakebroker.Topic("orders", 1), fakebroker.Topic("later", 1))
+}

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -46,7 +46,7 @@ type Consumer struct {
 
 	life     context.Context // ends with Close
 	end      context.CancelFunc
-	watchers sync.WaitGroup // goroutines that watch progress, and look for topics that do not exist
+	watchers seam.Goroutines // goroutines that watch progress, and look for topics that do not exist
 }
 
 // New makes a consumer on a client. It does not wait for a broker. The consumer joins its group with the first call that reads.

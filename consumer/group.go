@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/groupmember/seam"
@@ -32,7 +33,7 @@ type group struct {
 	cancel    context.CancelCauseFunc
 	drainCtx  context.Context // ends when Close can no longer wait for records in progress
 	endDrains context.CancelFunc
-	work      sync.WaitGroup
+	work      clientseam.Goroutines // refuses once Close waits for it, even if the member has not ended by then
 
 	draining  atomic.Int32 // partitions being drained; while positive, readers call broadcast
 	left      atomic.Bool  // the member left after a stall; the next read rejoins
@@ -58,7 +59,7 @@ type group struct {
 	committing   bool                         // an automatic commit is in flight
 	failure      error                        // errors of the final commits, for Close to return
 	missed       map[TopicPartition]missed
-	closed       bool // Close is waiting for the goroutines, so no more may start
+	closed       bool // Close has ended all claims, and nothing can be committed any more
 }
 
 func newGroup(c *Consumer) *group {
@@ -79,7 +80,7 @@ func newGroup(c *Consumer) *group {
 func (g *group) join() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.member != nil || g.c.driver.Closed() || g.ctx.Err() != nil {
+	if g.member != nil || g.closing() { // Close would not see a member that starts now
 		return nil
 	}
 	if g.c.cfg.Pattern != "" {
@@ -174,18 +175,6 @@ func (g *group) groupError(op string, err error) error {
 		return err
 	}
 	return fmt.Errorf("consumer: group %q: %s: %w", g.cfg.ID, op, err)
-}
-
-// spawn starts a goroutine that Close waits for. It returns false if Close is already waiting, which happens when its
-// ctx ends before the member does.
-func (g *group) spawn(f func()) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.closed {
-		return false
-	}
-	g.work.Go(f)
-	return true
 }
 
 // broadcast wakes all goroutines in waitUntil. g.mu is held.

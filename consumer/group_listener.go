@@ -45,7 +45,7 @@ func (l listener) Assigned(a groupmember.Assignment) {
 	if f := g.cfg.OnAssigned; f != nil {
 		callIsolated(func() { f(g.ctx, a.Added) })
 	}
-	g.spawn(func() { g.startClaims(claims) }) // ends when they are started, lost or revoked, or with g.ctx
+	g.work.Go(func() { g.startClaims(claims) }) // ends when they are started, lost or revoked, or with g.ctx
 }
 
 // Revoked starts the revocation of partitions, and calls done when they are released.
@@ -75,7 +75,7 @@ func (g *group) revoke(parts []TopicPartition, cause error, done func()) {
 	}
 	g.draining.Add(int32(len(claims)))
 	g.mu.Unlock()
-	if !g.spawn(func() { // ends after the drain and one commit, both bounded
+	if !g.work.Go(func() { // ends after the drain and one commit, both bounded
 		g.releaseClaims(claims, cause)
 		g.draining.Add(-int32(len(claims)))
 		done()

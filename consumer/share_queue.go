@@ -30,7 +30,7 @@ type queue struct {
 	grows  bool            // fetches may be larger than max.poll.records
 	ctx    context.Context // ends with close
 	cancel context.CancelCauseFunc
-	work   sync.WaitGroup
+	work   seam.Goroutines
 	runs   atomic.Int32 // running calls of Run
 
 	// Set by join.
@@ -229,7 +229,7 @@ func (q *queue) close(ctx context.Context) error {
 	q.awaitSessions(ctx)
 	q.mu.Unlock()
 	q.cancel(ErrClosed)
-	q.work.Wait()
+	_ = q.work.Wait(context.Background())
 	q.unwatch()
 	q.free()
 	unleft := q.member.Shutdown(ctx)

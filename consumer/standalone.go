@@ -85,7 +85,7 @@ func (s *standalone) add(list []Assignment) {
 	}
 	g.mu.Unlock()
 	if len(begun) > 0 {
-		g.spawn(func() { g.startClaims(begun) }) // ends when they are read or removed, or with g.ctx
+		g.work.Go(func() { g.startClaims(begun) }) // ends when they are read or removed, or with g.ctx
 	}
 }
 
@@ -120,11 +120,11 @@ func (s *standalone) follow(parts []TopicPartition) {
 	}
 	g.mu.Unlock()
 	if len(begun) > 0 {
-		g.spawn(func() { g.startClaims(begun) }) // ends when they are started or removed, or with g.ctx
+		g.work.Go(func() { g.startClaims(begun) }) // ends when they are started or removed, or with g.ctx
 	}
 }
 
-// Shutdown drains, commits and ends all claims. It gives up when ctx ends.
+// Shutdown drains, commits and ends all claims. It gives up when ctx ends, or if an earlier call has given up.
 func (s *standalone) Shutdown(ctx context.Context) error {
 	g := s.g
 	var parts []TopicPartition
@@ -140,7 +140,7 @@ func (s *standalone) Shutdown(ctx context.Context) error {
 	if len(parts) > 0 && ctx.Err() == nil {
 		g.revoke(parts, ErrClosed, func() {})
 	}
-	if g.waitUntil(ctx, func() bool { return len(g.claims) == 0 }) {
+	if g.waitUntil(ctx, func() bool { return len(g.claims) == 0 || g.closed }) {
 		return nil
 	}
 	g.mu.Lock()
@@ -197,7 +197,7 @@ func (s *standalone) CommitAsync(offsets map[TopicPartition]Offset, done func(er
 	start := !s.busy
 	s.busy = true
 	s.mu.Unlock()
-	if start && !s.g.spawn(s.commits) { // ends when the queue is empty; g.ctx cancels its requests
+	if start && !s.g.work.Go(s.commits) { // ends when the queue is empty; g.ctx cancels its requests
 		for c, ok := s.take(); ok; c, ok = s.take() {
 			c.done(ErrClosed)
 		}

@@ -28,6 +28,8 @@ type follower struct {
 	work   sync.WaitGroup // the goroutine that looks for topics
 	look   chan struct{}  // capacity 1: triggers topic discovery
 
+	changing sync.Mutex // held through a whole change of the topics, so that two cannot interleave; taken before mu
+
 	mu      sync.Mutex
 	pattern *regexp.Regexp // nil if the subscription lists its topics
 	listed  bool           // discovery has succeeded at least once
@@ -52,7 +54,7 @@ func follow(c *Consumer) *follower {
 	f := &follower{c: c, topics: map[string]*followed{}, deleted: map[string]wire.UUID{}, look: make(chan struct{}, 1)}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	if c.cfg.Pattern == "" {
-		f.set(c.cfg.Topics, false)
+		f.subscribe(c.cfg.Topics, nil)
 	} else {
 		f.pattern = regexp.MustCompile("^(?:" + c.cfg.Pattern + ")$")
 	}
@@ -62,8 +64,11 @@ func follow(c *Consumer) *follower {
 }
 
 // set replaces the subscribed topics. late means that the added ones are newly created, and are read from their first
-// record.
+// record. f.changing is held.
 func (f *follower) set(names []string, late bool) {
+	if f.ctx.Err() != nil {
+		return // after close, the client would track the topics for ever
+	}
 	var add, remove []string
 	var gone []TopicPartition
 	stay := make(map[string]bool, len(names))
@@ -139,14 +144,11 @@ func (f *follower) discover() {
 	defer timer.Stop()
 	for {
 		f.mu.Lock()
-		pattern, again := f.pattern, f.listed
+		pattern := f.pattern
 		f.mu.Unlock()
 		if pattern != nil {
 			if found, err := f.c.describe(f.ctx, &subscription{pattern: pattern}); err == nil {
-				f.set(slices.Collect(maps.Keys(found)), again)
-				f.mu.Lock()
-				f.listed = true
-				f.mu.Unlock()
+				f.discovered(pattern, slices.Collect(maps.Keys(found)))
 			} else if f.ctx.Err() == nil {
 				f.c.cl.Logger().Warn("kafka consumer: topics cannot be listed", "pattern", pattern.String(), "error", err)
 			}
@@ -161,8 +163,23 @@ func (f *follower) discover() {
 	}
 }
 
+// discovered reads the topics that match a pattern, unless the subscription has changed during the search.
+func (f *follower) discovered(pattern *regexp.Regexp, names []string) {
+	f.changing.Lock()
+	defer f.changing.Unlock()
+	if f.pattern != pattern {
+		return
+	}
+	f.set(names, f.listed)
+	f.mu.Lock()
+	f.listed = true
+	f.mu.Unlock()
+}
+
 // subscribe changes the topics.
 func (f *follower) subscribe(names []string, pattern *regexp.Regexp) {
+	f.changing.Lock()
+	defer f.changing.Unlock()
 	f.mu.Lock()
 	f.pattern, f.listed = pattern, false
 	clear(f.deleted)
@@ -246,6 +263,8 @@ func (f *follower) close() {
 	f.cancel()
 	f.stop()
 	f.work.Wait()
+	f.changing.Lock()
+	defer f.changing.Unlock()
 	f.mu.Lock()
 	names := make([]string, 0, len(f.topics))
 	for name := range f.topics {
