@@ -102,7 +102,7 @@ func (s *Session) shutDown(ctx context.Context) error {
 	if perr := s.p.Close(ctx); perr != nil && !errors.As(perr, &lost) { // the lost records belonged to an aborted transaction
 		err = errors.Join(err, perr)
 	}
-	s.finds.Wait() // returns at once: their ctx has ended
+	_ = s.finds.Wait(context.Background()) // returns at once: their ctx has ended
 	return err
 }
 

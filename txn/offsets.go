@@ -38,7 +38,7 @@ func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Gener
 	// While the request was in flight, the member may have rejoined and fetched the older offsets.
 	if err = lost(); err != nil {
 		err = tx.s.failed("SendOffsets", Abortable, err)
-		tx.s.step(machine.Spoiled{Err: err})
+		tx.step(machine.Spoiled{Err: err})
 	}
 	return err
 }
@@ -56,14 +56,14 @@ func (tx *Tx) sendOffsets(ctx context.Context, source offsetSource) error {
 	s := tx.s
 	if ctx.Err() != nil {
 		err := s.fail("SendOffsets", Abortable, context.Cause(ctx))
-		s.step(machine.Spoiled{Err: err})
+		tx.step(machine.Spoiled{Err: err})
 		return err
 	}
 	for tries, before := 1, (groupmember.Generation{}); ; tries++ {
 		group, g, at, err := source()
 		if err != nil {
 			err = s.failed("SendOffsets", Abortable, err)
-			s.step(machine.Spoiled{Err: err})
+			tx.step(machine.Spoiled{Err: err})
 			return err
 		}
 		if len(at) == 0 {
@@ -78,12 +78,12 @@ func (tx *Tx) sendOffsets(ctx context.Context, source offsetSource) error {
 		}
 		if tries == staleTries {
 			err := s.wrap("SendOffsets", Abortable, job.Err)
-			s.step(machine.Spoiled{Err: err})
+			tx.step(machine.Spoiled{Err: err})
 			return err
 		}
 		if err := s.pause(ctx); err != nil {
 			err = s.failed("SendOffsets", Abortable, err)
-			s.step(machine.Spoiled{Err: err})
+			tx.step(machine.Spoiled{Err: err})
 			return err
 		}
 	}

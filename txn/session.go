@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/seam"
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
@@ -23,7 +24,7 @@ type Session struct {
 
 	life  context.Context // ends with the session
 	end   context.CancelFunc
-	finds sync.WaitGroup
+	finds clientseam.Goroutines
 
 	mu      sync.Mutex
 	m       *machine.Machine
@@ -166,6 +167,9 @@ func (s *Session) await(ctx context.Context, ready func() bool) error {
 		}
 	}
 }
+
+// ended reports whether the session has failed for good or was closed. s.mu is held.
+func (s *Session) ended() bool { return s.m.State() == machine.Over || s.m.State() == machine.Closed }
 
 // interrupted returns the cause of ctx, with the error of the last attempt.
 func (s *Session) interrupted(ctx context.Context) error {

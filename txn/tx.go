@@ -21,6 +21,8 @@ type Tx struct {
 	cancel context.CancelCauseFunc
 	late   *lateness // nil outside of Pipe
 
+	committing chan struct{} // capacity 1: held by Commit, so that one call cannot recall or hurry the commit of another
+
 	mu           sync.Mutex
 	abortErr     error
 	outcome      machine.Outcome
@@ -34,9 +36,20 @@ type Tx struct {
 type lateness struct{ ctx, bounded context.Context }
 
 func newTx(s *Session, serial uint64) *Tx {
-	tx := &Tx{s: s, serial: serial}
+	tx := &Tx{s: s, serial: serial, committing: make(chan struct{}, 1)}
 	tx.life, tx.cancel = context.WithCancelCause(context.Background())
 	return tx
+}
+
+// step passes an event about this transaction to the machine. It drops the event if another goroutine has ended the
+// transaction and begun the next, which the machine would apply it to.
+func (tx *Tx) step(e machine.Event) {
+	s := tx.s
+	s.mu.Lock()
+	if s.tx == tx {
+		s.stepLocked(e)
+	}
+	s.unlock()
 }
 
 // Submit adds a record to the transaction and does not wait for the broker. done may be nil. See producer.Producer.Submit.
@@ -120,6 +133,10 @@ func (tx *Tx) refused(op string, err error) error {
 func (tx *Tx) Commit(ctx context.Context) error {
 	s := tx.s
 	tx.markEnding()
+	if !tx.awaitOtherCommit(ctx) {
+		return s.failed("Commit", OutcomeUnknown, fmt.Errorf("another call is still committing: %w", context.Cause(ctx)))
+	}
+	defer func() { <-tx.committing }()
 	if err := tx.open("Commit"); err != nil {
 		return err
 	}
@@ -127,21 +144,36 @@ func (tx *Tx) Commit(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return tx.uncommitted(context.Cause(ctx))
 		}
-		s.step(machine.CommitAsked{})
+		tx.step(machine.CommitAsked{})
 		if err := s.intakes.send(ctx, tx); err != nil {
-			s.step(machine.Spoiled{Err: err})
+			tx.step(machine.Spoiled{Err: err})
 		} else {
-			s.step(machine.CommitAllowed{})
+			tx.step(machine.CommitAllowed{})
 		}
 	}
 	err := s.await(ctx, func() bool {
 		out := tx.knownOutcome()
-		return out != machine.Open && out != machine.InDoubt || tx.Err() != nil || s.m.State() == machine.Over
+		return out != machine.Open && out != machine.InDoubt || tx.Err() != nil || s.ended()
 	})
 	if err != nil {
 		tx.recall()
 	}
 	return tx.committed(ctx, err)
+}
+
+// awaitOtherCommit takes tx.committing. It returns false if it has to wait, and ctx ends first.
+func (tx *Tx) awaitOtherCommit(ctx context.Context) bool {
+	select {
+	case tx.committing <- struct{}{}:
+		return true
+	default:
+	}
+	select {
+	case tx.committing <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // open returns why op (Commit or Abort) can no longer end the transaction. It returns nil if it can, or if the outcome
@@ -170,12 +202,15 @@ func (tx *Tx) open(op string) error {
 func (tx *Tx) recall() {
 	s := tx.s
 	s.mu.Lock()
+	defer s.unlock()
+	if s.tx != tx {
+		return
+	}
 	events := make([]machine.Event, 0, 2)
 	if air := s.m.Air(); air != nil && air.Commit() && air.Owner.(*attempt).revoke() {
 		events = append(events, machine.Failed{Request: air, Err: errRevoked})
 	}
 	s.stepLocked(append(events, machine.CommitRecalled{})...)
-	s.unlock()
 }
 
 // committed returns the result of Commit. cause is why the wait ended early, or nil.
@@ -225,11 +260,11 @@ func (tx *Tx) abort(ctx context.Context, cause error) error {
 		return err
 	}
 	if tx.knownOutcome() == machine.Open {
-		s.step(machine.AbortAsked{Cause: &Error{Class: Abortable, Op: "Abort", ID: s.cfg.ID, Err: cause}})
+		tx.step(machine.AbortAsked{Cause: &Error{Class: Abortable, Op: "Abort", ID: s.cfg.ID, Err: cause}})
 	}
 	err := s.await(ctx, func() bool {
 		out := tx.knownOutcome()
-		return out != machine.Open && out != machine.InDoubt || s.m.State() == machine.Over
+		return out != machine.Open && out != machine.InDoubt || s.ended()
 	})
 	out, why := tx.result()
 	switch {
@@ -320,7 +355,7 @@ func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 		case machine.Open:
 			return s.tx != tx || s.m.State() != machine.Committing && s.m.State() != machine.Aborting
 		case machine.InDoubt:
-			return over || s.m.State() == machine.Over
+			return over || s.ended()
 		}
 		return true
 	})

@@ -158,3 +158,16 @@ func TestOthersSendWhatTheDeadHaveLeft(t *testing.T) {
 		s.requireInOrder(1, s.n)
 	})
 }
+
+func TestCloseDoesNotWaitForAClientThatIsClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		j := s.open()
+		require.NoError(t, s.cl.Close())
+		require.NoError(t, s.order(t.Context(), j, NoWait()))
+		began := time.Now()
+		require.ErrorIs(t, j.Close(), ErrPending)
+		require.Less(t, time.Since(began), time.Second)
+		require.Equal(t, 1, s.rows(), "the next process sends it")
+	})
+}

@@ -172,7 +172,8 @@ func (j *Journal) Shutdown(ctx context.Context) error {
 }
 
 func (j *Journal) shutDown(ctx context.Context) error {
-	_ = j.await(ctx, func() bool { return j.calls.Load() == 0 && j.current().idle() })
+	finished := func() bool { return j.calls.Load() == 0 && j.current().idle() }
+	_ = j.await(ctx, func() bool { return finished() || j.life.Err() != nil })
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxPause)
 	defer cancel()
 	j.end(ErrClosed)

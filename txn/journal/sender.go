@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
+
+	"github.com/ottla-kafka/ottla/client"
 )
 
 // sender sends the rows of one member that this process has: its own, or one that it has adopted.
@@ -55,6 +57,9 @@ func (s *sender) run() {
 		err := s.send()
 		if errors.Is(err, errLost) || errors.Is(err, errDrained) {
 			s.stop(err)
+		}
+		if errors.Is(err, client.ErrClosed) { // nothing can be sent any more, so Do and Close must not wait for it
+			s.j.end(ErrClosed)
 		}
 		if s.life.Err() != nil {
 			return
