@@ -38,6 +38,9 @@ type Cluster struct {
 	journal   journal
 	memory    *vfs.Quota   // counts the data in memory
 	progress  atomic.Int64 // counts shutdown steps; see whileProgressing
+
+	closing      context.Context // ends when Close or Shutdown begins
+	beginClosing context.CancelFunc
 }
 
 // TB is the part of testing.TB that Start and CheckLeaks need.
@@ -112,6 +115,7 @@ func newCluster(s *Settings) (*Cluster, error) {
 		k.mesh = s.lab.Mesh
 	}
 	k.net.k = k
+	k.closing, k.beginClosing = context.WithCancel(context.Background())
 	var err error
 	if k.clusterID, err = s.layout(); err != nil {
 		return nil, err
@@ -160,8 +164,8 @@ func annotate(what, id string, err error) error {
 }
 
 // Close stops all brokers permanently. A cluster in memory loses its data. Close gives up when the brokers have made no
-// progress for 30 s; use Shutdown for your own limit. It first ends all disk and network faults. A second call does
-// nothing.
+// progress for 30 s; use Shutdown for your own limit. It first ends all disk and network faults, and later ones
+// have no effect. A second call does nothing.
 func (k *Cluster) Close() error {
 	ctx, cancel := k.whileProgressing()
 	defer cancel()
@@ -171,8 +175,9 @@ func (k *Cluster) Close() error {
 // Shutdown is Close with a limit of your own. If ctx ends first, or has ended, Shutdown returns the cause, and the brokers
 // continue to close.
 func (k *Cluster) Shutdown(ctx context.Context) error {
-	k.disk.healAll()
-	k.net.Heal()
+	k.beginClosing()
+	k.disk.close()
+	k.net.close()
 	end := func(ctx context.Context) error {
 		for _, b := range k.brokers {
 			b.closed = true

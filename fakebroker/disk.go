@@ -152,6 +152,7 @@ type disk struct {
 	mu     sync.Mutex
 	faults []*DiskInjection
 	drives map[int32]*drive // by broker
+	closed bool
 }
 
 // drive is one broker's file system, with the faults applied.
@@ -228,8 +229,10 @@ func (d *disk) add(f DiskFault) *DiskInjection {
 	in := &DiskInjection{disk: d, fault: f, changed: make(chan struct{}), healed: make(chan struct{})}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.faults = append(d.faults, in)
-	d.set()
+	if !d.closed {
+		d.faults = append(d.faults, in)
+		d.set()
+	}
 	return in
 }
 
@@ -243,10 +246,11 @@ func (d *disk) heal(in *DiskInjection) {
 	}
 }
 
-// healAll ends all faults, so that a shutdown does not wait for a slow disk.
-func (d *disk) healAll() {
+// close ends all faults for good, so that a shutdown does not wait for a slow disk.
+func (d *disk) close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.closed = true
 	for _, in := range d.faults {
 		close(in.healed)
 	}

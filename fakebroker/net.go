@@ -24,6 +24,7 @@ type Net struct {
 	mu     sync.Mutex
 	faults []*NetFault
 	paused []int32 // brokers that Pause has cut off
+	closed bool
 }
 
 // Net returns the network of the cluster.
@@ -145,9 +146,20 @@ func (n *Net) add(method string, nodes []int32, does func(from, to int32) networ
 	f := &NetFault{net: n, does: does, code: fmt.Sprintf("k.Net().%s(%s)", method, strings.Join(args, ", "))}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.faults = append(n.faults, f)
-	n.set()
+	if !n.closed {
+		n.faults = append(n.faults, f)
+		n.set()
+	}
 	return f
+}
+
+// close ends all faults for good, so that neither a shutdown nor a dial waits for a link.
+func (n *Net) close() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.closed = true
+	n.faults = nil
+	n.set()
 }
 
 // set applies the current faults to the mesh. n.mu must be held.

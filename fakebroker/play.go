@@ -3,7 +3,6 @@ package fakebroker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"syscall"
 	"time"
@@ -161,7 +160,7 @@ func (b *broker) revive(ctx context.Context) error {
 		passes := !b.k.disk.healthy()
 		err := b.k.exclusive(ctx, []int32{b.id}, func(all []*broker) error {
 			if b.closed {
-				return fmt.Errorf("%w: the cluster is closed", ErrStopped)
+				return errClusterClosed
 			}
 			if err := b.k.kill(ctx, all, ErrStopped); err != nil {
 				return err

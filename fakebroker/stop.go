@@ -206,6 +206,11 @@ func (k *Cluster) start(ctx context.Context, all []*broker) error {
 	return k.launch(ctx, all)
 }
 
+// startGrace is how long Close lets a start go on. Longer ones may wait for a controller that never responds.
+const startGrace = 2 * time.Second
+
+var errClusterClosed = fmt.Errorf("%w: the cluster is closed", ErrStopped)
+
 // launch is start without the check for a quorum.
 func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 	open := make([]*bindings, len(all))
@@ -221,11 +226,16 @@ func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 	for _, b := range all {
 		b.endSession()
 	}
-	if len(all) == 1 {
-		return all[0].start(ctx, open[0])
-	}
 	starting, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	defer context.AfterFunc(k.closing, func() { // ends with the start
+		if sleep(starting, startGrace) == nil {
+			cancel(errClusterClosed)
+		}
+	})()
+	if len(all) == 1 {
+		return all[0].start(starting, open[0])
+	}
 	errs := make(chan error, len(all))
 	for i, b := range all {
 		go func() { errs <- b.start(starting, open[i]) }() // ends with the start
