@@ -104,7 +104,7 @@ var filePerAPI = []string{"wire/message", "fakebroker/internal/logrecord", "fake
 // largePackages are the exceptions to maxFiles. Add none, and raise none.
 var largePackages = map[string]int{
 	// Splitting a public package needs aliases, which spoil its reference page.
-	"admin": 45, "client": 58, "consumer": 73, "fakebroker": 48,
+	"admin": 45, "client": 57, "consumer": 73, "fakebroker": 48,
 	// Subpackages would have to export the state and the locking that these hide.
 	"fakebroker/internal/group": 61, "fakebroker/internal/raft/machine": 31, "fakebroker/internal/storage": 66,
 	"fakebroker/internal/vfs": 38,
