@@ -52,7 +52,20 @@ type world struct {
 	nextID int64
 	open   map[*machine.Batch]bool // not released
 	trace  []string
-	grown  bool // batches of more than two records count as grown
+	grown  bool       // batches of more than two records count as grown
+	window func() int // for each reply; nil without Config.Window
+}
+
+// recordSize lets a window of a few records cut a batch.
+const recordSize = 5000
+
+// head returns the records that an attempt of b carries.
+func head(b *machine.Batch) []string {
+	records := b.Owner.(*simBatch).records
+	if b.Head == 0 {
+		return records
+	}
+	return records[:min(max(b.Head/recordSize, 1), len(records)-1)]
 }
 
 type timed struct {
@@ -136,7 +149,7 @@ func (w *world) seal(sp *simPart, sb *simBatch) {
 func (w *world) batch(sb *simBatch) *machine.Batch {
 	b := &machine.Batch{Owner: sb}
 	b.Reset()
-	b.Count, b.Size, b.Created = int32(len(sb.records)), 100*len(sb.records), w.now
+	b.Count, b.Size, b.Created = int32(len(sb.records)), recordSize*len(sb.records), w.now
 	b.Grown = w.grown && b.Count > 2
 	w.open[b] = true
 	return b
@@ -173,7 +186,11 @@ func (w *world) step(events ...machine.Event) {
 		events = nil
 		require.Empty(w.t, e.Seal)
 		for _, v := range e.Verdicts {
-			w.verdict(v)
+			if v.Partial {
+				events = append(events, w.removeFirst(v))
+			} else {
+				w.verdict(v)
+			}
 		}
 		for _, b := range e.Split {
 			events = append(events, w.divide(b))
@@ -216,12 +233,37 @@ func (w *world) divide(b *machine.Batch) machine.Event {
 		sp = &simPart{sent: []*simBatch{whole}}
 	}
 	half := len(whole.records) / 2
+	if b.Head > 0 {
+		half = len(head(b))
+	}
 	first, second := &simBatch{records: whole.records[:half]}, &simBatch{records: whole.records[half:]}
 	at := slices.Index(sp.sent, whole)
 	sp.sent = slices.Replace(sp.sent, at, at+1, first, second)
 	first.b, second.b = w.batch(first), w.batch(second)
 	first.b.Created, second.b.Created = b.Created, b.Created
 	return machine.Event{Kind: machine.Divided, Batch: b, Batches: []*machine.Batch{first.b, second.b}}
+}
+
+// removeFirst carries out a partial verdict. The model broker always names the first record.
+func (w *world) removeFirst(v machine.Verdict) machine.Event {
+	b, sp := v.Batch, w.partOf(v.Batch)
+	sb := b.Owner.(*simBatch)
+	removed := &simBatch{records: sb.records[:1], outcome: v.Outcome, results: true}
+	sp.sent = slices.Insert(sp.sent, slices.Index(sp.sent, sb), removed)
+	sb.records = sb.records[1:]
+	b.Count--
+	b.Size -= recordSize
+	b.Grown = w.grown && b.Count > 2
+	return machine.Event{Kind: machine.Withdrawn, Batch: b}
+}
+
+// reply ends a request.
+func (w *world) reply(r *machine.Request) {
+	if w.window != nil {
+		r.Window = w.window()
+	}
+	w.step(machine.Event{Kind: machine.Replied, Request: r})
+	w.m.Recycle(r)
 }
 
 func (w *world) partOf(b *machine.Batch) *simPart { return b.Partition().Owner.(*simPart) }
@@ -254,7 +296,7 @@ func (w *world) send(r *machine.Request) {
 		require.False(w.t, seen[sp], "two batches of a partition in one request")
 		seen[sp] = true
 		require.True(w.t, w.open[b], "sent after release")
-		frame = append(frame, wire{sp, b.ProducerID, b.Epoch, b.BaseSequence, b.Owner.(*simBatch).records})
+		frame = append(frame, wire{sp, b.ProducerID, b.Epoch, b.BaseSequence, head(b)})
 	}
 	w.count++
 	f := w.fault(w.count)
@@ -300,8 +342,7 @@ func (w *world) send(r *machine.Request) {
 		}
 		r.Results = w.broker(r.Broker, f, frame)
 		c.pending = slices.DeleteFunc(c.pending, func(x *machine.Request) bool { return x == r })
-		w.step(machine.Event{Kind: machine.Replied, Request: r})
-		w.m.Recycle(r)
+		w.reply(r)
 	})
 }
 
@@ -326,15 +367,14 @@ func (w *world) cut(c *simConn) {
 	c.pending = nil
 	for _, r := range lost {
 		r.Err, r.Written = fmt.Errorf("connection lost"), true
-		w.step(machine.Event{Kind: machine.Replied, Request: r})
-		w.m.Recycle(r)
+		w.reply(r)
 	}
 }
 
 func simConfig() machine.Config {
 	return machine.Config{
 		Linger: 5 * time.Millisecond, DeliveryTimeout: 5 * time.Second, RetryBackoff: 50 * time.Millisecond,
-		RetryBackoffMax: 200 * time.Millisecond, Retries: 1 << 30, MaxInFlight: 5, MaxRequestSize: 1500, Idempotent: true, Seed: 1,
+		RetryBackoffMax: 200 * time.Millisecond, Retries: 1 << 30, MaxInFlight: 5, MaxRequestSize: 15 * recordSize, Idempotent: true, Seed: 1,
 	}
 }
 
@@ -402,7 +442,7 @@ func TestFaultPairs(t *testing.T) {
 
 // TestRandomFaults draws a fault for one request in three, and a delivery timeout that runs out now and then.
 func TestRandomFaults(t *testing.T) {
-	seeds := 300
+	seeds := 900
 	if testing.Short() {
 		seeds = 50
 	}
@@ -412,15 +452,21 @@ func TestRandomFaults(t *testing.T) {
 		cfg.Seed = uint64(seed)
 		cfg.DeliveryTimeout = time.Duration(20+rnd.IntN(800)) * time.Millisecond
 		cfg.MaxInFlight = 1 + rnd.IntN(5)
+		if seed%2 == 0 || seed%5 == 0 {
+			cfg.Partial, cfg.Window = true, 2*recordSize
+		}
 		w := newWorld(t, 1+rnd.IntN(3), cfg, func(int) fault {
 			if rnd.IntN(3) == 0 {
 				return fault(rnd.IntN(int(faults)))
 			}
 			return fine
 		})
-		w.grown = seed%3 == 2
+		w.grown = seed%3 != 0
+		if cfg.Window > 0 {
+			w.window = func() int { return recordSize << rnd.IntN(5) }
+		}
 		for range 30 {
-			w.submit(rnd.IntN(len(w.parts)), 1+rnd.IntN(4))
+			w.submit(rnd.IntN(len(w.parts)), 1+rnd.IntN(6))
 			if rnd.IntN(3) == 0 {
 				w.run(w.now.Add(time.Duration(rnd.IntN(60)) * time.Millisecond))
 			}

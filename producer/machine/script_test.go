@@ -255,7 +255,7 @@ func (p *player) step(events ...machine.Event) {
 			p.say("prepare %s", b.Owner)
 		}
 		for _, b := range e.Split {
-			p.say("split %s%s", b.Owner, head(b))
+			p.say("split %s%s", b.Owner, headText(b))
 		}
 		for _, b := range e.Release {
 			p.say("release %s", b.Owner)
@@ -272,7 +272,7 @@ func (p *player) step(events ...machine.Event) {
 			p.requests[name] = r
 			words := []string{}
 			for _, b := range r.Batches {
-				words = append(words, fmt.Sprintf("%s(id %d epoch %d seq %d)%s", b.Owner, b.ProducerID, b.Epoch, b.BaseSequence, head(b)))
+				words = append(words, fmt.Sprintf("%s(id %d epoch %d seq %d)%s", b.Owner, b.ProducerID, b.Epoch, b.BaseSequence, headText(b)))
 			}
 			p.say("send %s to %d: %s", name, r.Broker, strings.Join(words, " "))
 		}
@@ -295,7 +295,7 @@ func (p *player) step(events ...machine.Event) {
 	}
 }
 
-func head(b *machine.Batch) string {
+func headText(b *machine.Batch) string {
 	if b.Head == 0 {
 		return ""
 	}

@@ -39,7 +39,11 @@ func (w *world) appendTo(broker int32, f fault, x wire) machine.Result {
 	case denied:
 		return no(errcode.TopicAuthorizationFailed)
 	case invalid:
-		return no(errcode.InvalidRecord)
+		refusal := no(errcode.InvalidRecord)
+		if w.count%2 == 0 {
+			refusal.Complaint = &machine.Complaint{Records: []machine.RecordError{{Index: 0}}}
+		}
+		return refusal
 	}
 	offset, code := x.sp.append(x)
 	if code != errcode.None {

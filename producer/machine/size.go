@@ -41,7 +41,6 @@ func (p *Partition) onTooLarge(now time.Time, b *Batch, eff *Effects) {
 	}
 	p.size.refused, p.size.refusedAt = b.Size, now
 	b.excuse()
-	b.Head = 0
 	b.split(eff)
 }
 
