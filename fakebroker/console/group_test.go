@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -92,4 +93,24 @@ func TestRebalancesHaveCauses(t *testing.T) {
 		s.shows("/groups/billing", "member joined", "session timeout")
 		outside.shows("/groups/billing", "member left or timed out")
 	})
+}
+
+// The groups wait at 24 different records. One poll reads them all, eight at a time.
+func TestTheLagOfManyGroupsTakesFewRoundTrips(t *testing.T) {
+	const roundTrip = 100 * time.Millisecond
+	bubble(t, func(s *site) {
+		s.write(orders(90)...)
+		for i := range 100 {
+			s.commit(fmt.Sprint("group-", i), int64(i%24))
+		}
+		time.Sleep(time.Minute)
+		s.k.Net().Delay(roundTrip/2, fakebroker.Clients)
+		s.c.watcher.Look()
+		time.Sleep(25 * roundTrip)
+		groups := s.c.watcher.Look().Groups
+		require.Len(s, groups, 100)
+		for _, g := range groups {
+			require.GreaterOrEqual(s, g.Seconds, 60.0, g.ID)
+		}
+	}, fakebroker.Brokers(3))
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -18,6 +19,8 @@ const (
 	History = 5 * time.Minute
 	// maxLookups is how many records one poll reads to learn their timestamps.
 	maxLookups = 32
+	// lookupsAtOnce is how many of them are read side by side. Each has a connection of its own.
+	lookupsAtOnce = 8
 )
 
 func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
@@ -153,19 +156,33 @@ func (w *Watcher) readTimestamps(ctx context.Context, groups []*Group) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
+	slots := make(chan struct{}, lookupsAtOnce)
+	var lookups sync.WaitGroup
+	defer lookups.Wait()
 	n := 0
 	for at, positions := range waiting {
-		if n++; n > maxLookups || ctx.Err() != nil {
+		slots <- struct{}{}
+		n++
+		if n > maxLookups || ctx.Err() != nil {
 			return
 		}
-		r, _, err := w.source.First(ctx, at.TopicPartition, max(0, at.offset), positions[0].End)
-		if ctx.Err() != nil {
-			return
-		}
-		for _, p := range positions { // after another error the time stays unknown
-			if p.read, p.noRecords = p.End, errors.Is(err, records.ErrGone); !p.exact {
-				p.written, p.exact = r.Timestamp, true
-			}
+		lookups.Go(func() { // ends with ctx
+			defer func() { <-slots }()
+			w.readTimestamp(ctx, at.TopicPartition, at.offset, positions)
+		})
+	}
+}
+
+// readTimestamp reads one record, for the positions that wait at its offset.
+func (w *Watcher) readTimestamp(ctx context.Context, tp client.TopicPartition, offset int64, positions []*Position) {
+	r, _, err := w.source.First(ctx, tp, max(0, offset), positions[0].End)
+	if ctx.Err() != nil {
+		return
+	}
+	for _, p := range positions { // after another error the time stays unknown
+		p.read, p.noRecords = p.End, errors.Is(err, records.ErrGone)
+		if !p.exact {
+			p.written, p.exact = r.Timestamp, true
 		}
 	}
 }
