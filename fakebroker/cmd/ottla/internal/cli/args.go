@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -42,25 +43,28 @@ func ParseTopicPartitions(arg string) (list []admin.TopicPartition, whole string
 }
 
 // ResolvePartitions returns the partitions that the values of --topic name. A bare name means all partitions of the
-// topic.
+// topic. An unknown topic is an error, and the partitions of the others are still returned.
 func (s *Session) ResolvePartitions(ctx context.Context, args []string) (list []admin.TopicPartition, err error) {
-	for _, arg := range args {
+	parts := make([][]admin.TopicPartition, len(args))
+	var whole []string
+	for i, arg := range args {
 		some, name, err := ParseTopicPartitions(arg)
 		if err != nil {
 			return nil, UsageError(fmt.Errorf("--topic %s: %w", arg, err))
 		}
-		if list = append(list, some...); name == "" {
-			continue
-		}
-		topics, _ := s.Admin.DescribeTopics(ctx, name) // each row has its own error
-		if err := s.TopicErrors(ctx, topics); err != nil {
-			return nil, err
-		}
-		for _, p := range topics[0].Partitions {
-			list = append(list, admin.TopicPartition{Topic: name, Partition: p.ID})
+		parts[i] = some
+		if name != "" {
+			whole = append(whole, name)
 		}
 	}
-	return list, nil
+	topics, _ := s.Admin.DescribeTopics(ctx, whole...) // each row has its own error
+	for _, t := range topics {
+		i := slices.Index(args, t.Name)
+		for _, p := range t.Partitions {
+			parts[i] = append(parts[i], admin.TopicPartition{Topic: t.Name, Partition: p.ID})
+		}
+	}
+	return slices.Concat(parts...), s.TopicErrors(ctx, topics)
 }
 
 // OneOf looks up word in list, ignoring case, and returns the list's spelling. flag is for the error.

@@ -23,7 +23,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
-	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // Connection holds the flags of every command that connects to a cluster.
@@ -68,6 +67,8 @@ type Session struct {
 	Txn      txn.Config // its Producer field is not filled in
 	Consumer consumer.Config
 	Timeout  time.Duration // how long to wait for a cluster that does not respond
+
+	topicNames, groupNames []string // for suggestions; nil before the first name that does not exist
 }
 
 // open connects. It fails with ExitUsage for wrong properties, and with ExitConnect if no broker responds or
@@ -109,6 +110,9 @@ func (c *Connection) Prepare(io Streams, watch client.Observer) (*Session, map[s
 	if seeds := c.bootstrap(profile, len(cfg.Seeds) > 0); seeds != "" {
 		client.Seeds(strings.FieldsFunc(seeds, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })...)(&cfg)
 	}
+	if io.Dial != nil {
+		client.Dialer(io.Dial)(&cfg)
+	}
 	cfg.Observers = append(cfg.Observers, watch)
 	if s.Client, err = client.New(func(out *client.Config) { *out = cfg }); err != nil {
 		return nil, nil, c.propertiesError(err, profile)
@@ -141,10 +145,8 @@ func (s *Session) awaitBroker(ctx context.Context, io Streams, timeout time.Dura
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { // ends with its request, which ends with bounded
-		req := message.NewMetadataRequest()
-		req.Topics = []message.MetadataRequestTopic{} // empty means no topics; nil would mean all
-		_, err := s.Client.Request(bounded, client.AnyBroker().Versions(1, 0), req)
+	go func() { // ends with bounded
+		_, err := s.Client.AwaitTopics(bounded)
 		done <- err
 	}()
 	ticker := time.NewTicker(NoticeDelay)

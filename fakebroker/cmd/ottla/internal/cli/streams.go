@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"context"
 	"io"
 	"io/fs"
+	"net"
 	"strings"
 	"unicode/utf8"
 
@@ -14,6 +16,9 @@ import (
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
+
+	// Dial replaces the network to the brokers, if it is not nil. Tests in virtual time set it.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // Escaped returns streams that pass all text through text.Escape, so that a name cannot control the terminal.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -41,15 +42,17 @@ func (s *Session) TopicError(ctx context.Context, topic string, err error) error
 	if !errors.Is(err, errcode.UnknownTopicOrPartition) {
 		return err
 	}
-	rows, _ := s.Admin.ListTopics(ctx)
-	var names []string
-	for _, t := range rows {
-		if t.Name == topic {
-			return err // the topic exists, so the partition is missing
+	if s.topicNames == nil {
+		rows, _ := s.Admin.ListTopics(ctx)
+		s.topicNames = []string{}
+		for _, t := range rows {
+			s.topicNames = append(s.topicNames, t.Name)
 		}
-		names = append(names, t.Name)
 	}
-	return NotFound("topic", topic, names, fmt.Sprintf("create it with 'ottla topics create %s', or see 'ottla topics list'", topic), err)
+	if slices.Contains(s.topicNames, topic) {
+		return err // the topic exists, so the partition is missing
+	}
+	return NotFound("topic", topic, s.topicNames, fmt.Sprintf("create it with 'ottla topics create %s', or see 'ottla topics list'", topic), err)
 }
 
 // TopicErrors applies TopicError to the rows that have an error, and joins the results.
@@ -68,12 +71,14 @@ func (s *Session) GroupError(ctx context.Context, group string, err error) error
 	if !errors.Is(err, errcode.GroupIdNotFound) {
 		return err
 	}
-	rows, _ := s.Admin.ListGroups(ctx, admin.GroupFilter{})
-	var names []string
-	for _, g := range rows {
-		names = append(names, g.ID)
+	if s.groupNames == nil {
+		rows, _ := s.Admin.ListGroups(ctx, admin.GroupFilter{})
+		s.groupNames = []string{}
+		for _, g := range rows {
+			s.groupNames = append(s.groupNames, g.ID)
+		}
 	}
-	return NotFound("group", group, names, "see 'ottla groups list'", err)
+	return NotFound("group", group, s.groupNames, "see 'ottla groups list'", err)
 }
 
 // Nearest returns the name with the smallest edit distance, or "" if more than about a third of the letters differ.

@@ -26,11 +26,8 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, g := range groups {
 			names = append(names, g.ID)
 		}
-		offsets := map[string]int{}
-		for _, g := range groups {
-			n, err := countOffsets(ctx, s, g)
-			offsets[g.ID], errs = n, append(errs, err)
-		}
+		offsets, uncounted := cli.SideBySide(groups, func(g admin.Group) (int, error) { return countOffsets(ctx, s, g) })
+		errs = append(errs, uncounted...)
 		deleted := map[string]bool{}
 		if c.Yes && len(names) > 0 {
 			rows, _ := s.Admin.DeleteGroups(ctx, names...) // each row has its own error
@@ -44,8 +41,8 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 		}
 		t := cli.NewTable("group", "state", "members", "offsets", "deleted")
-		for _, g := range groups {
-			t.Add(g.ID, cli.NilIfEmpty(g.State), len(g.Members), offsets[g.ID], deleted[g.ID])
+		for i, g := range groups {
+			t.Add(g.ID, cli.NilIfEmpty(g.State), len(g.Members), offsets[i], deleted[g.ID])
 		}
 		err := t.Print(io.Out, c.Output)
 		if !c.Yes && len(names) > 0 {

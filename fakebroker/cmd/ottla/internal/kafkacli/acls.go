@@ -2,6 +2,7 @@ package kafkacli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -179,14 +180,12 @@ func (c *ACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on [
 			filters = append(filters, r.filter())
 		}
 	}
-	var all acl.Rules
-	for _, f := range filters {
-		rules, err := s.Admin.DescribeACLs(ctx, f)
-		if err != nil {
-			return err
-		}
-		all = append(all, rules...)
+	found, errs := cli.SideBySide(filters, func(f acl.Filter) (acl.Rules, error) { return s.Admin.DescribeACLs(ctx, f) })
+	err := cmp.Or(errs...)
+	if err != nil {
+		return err
 	}
+	all := slices.Concat(found...)
 	if len(c.Principal) == 0 {
 		printACLs(io, all)
 	}

@@ -134,6 +134,22 @@ func (c *kafkaGroups) groups(ctx context.Context) ([]admin.Group, error) {
 	return groups, nil
 }
 
+// describeEach calls describe for all groups side by side, and prints their texts in order. describe gets a copy of c
+// that writes to buffers.
+func (c *kafkaGroups) describeEach(groups []admin.Group, describe func(kafkaGroups, admin.Group) error) error {
+	type printed struct{ out, err strings.Builder }
+	texts, errs := cli.SideBySide(groups, func(g admin.Group) (*printed, error) {
+		own, text := *c, new(printed)
+		own.out, own.err = &text.out, &text.err
+		return text, describe(own, g)
+	})
+	for _, text := range texts {
+		fmt.Fprint(c.out, text.out.String())
+		fmt.Fprint(c.err, text.err.String())
+	}
+	return errors.Join(errs...)
+}
+
 // delete deletes groups, and returns their names as Apache Kafka's tools list them.
 func (c *kafkaGroups) delete(ctx context.Context, groups []admin.Group) (string, error) {
 	var names []string

@@ -56,13 +56,10 @@ func (c *kafkaGroups) plan(ctx context.Context, groups []admin.Group, topics []s
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
-	plans := make([]admin.ResetPlan, len(groups))
-	for i, g := range groups {
-		if plans[i], err = c.s.Admin.PlanReset(ctx, g.ID, to, partitions...); err != nil {
-			return nil, err
-		}
-	}
-	return plans, nil
+	plans, errs := cli.SideBySide(groups, func(g admin.Group) (admin.ResetPlan, error) {
+		return c.s.Admin.PlanReset(ctx, g.ID, to, partitions...)
+	})
+	return plans, cmp.Or(errs...)
 }
 
 func (c *kafkaGroups) planFromFile(ctx context.Context, groups []admin.Group) (plans []admin.ResetPlan, err error) {

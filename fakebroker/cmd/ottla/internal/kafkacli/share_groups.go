@@ -2,7 +2,6 @@ package kafkacli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -28,9 +27,11 @@ func (c *ShareGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 		case c.DeleteOffsets:
 			err = c.deleteOffsets(ctx)
 		default:
-			for _, g := range groups {
-				err = errors.Join(err, c.describe(ctx, g))
-			}
+			err = c.describeEach(groups, func(buffered kafkaGroups, g admin.Group) error {
+				own := *c
+				own.kafkaGroups = buffered
+				return own.describe(ctx, g)
+			})
 		}
 		return err
 	})

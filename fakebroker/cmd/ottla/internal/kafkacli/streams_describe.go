@@ -60,19 +60,28 @@ func tasksText(role string, tasks []admin.Task) (text string) {
 // offsets prints the lag. Without a committed offset, all records of the partition count as lag.
 func (c *StreamsGroupsCmd) offsets(ctx context.Context, group string) error {
 	lags, err := c.s.Admin.Lag(ctx, group)
+	if err != nil {
+		return err
+	}
+	var unread []admin.TopicPartition
+	for _, p := range lags[0].Partitions {
+		if p.Committed < 0 {
+			unread = append(unread, p.TopicPartition)
+		}
+	}
+	starts, err := c.s.Admin.ListOffsets(ctx, admin.Earliest, unread...)
+	if err != nil {
+		return err
+	}
 	var rows [][]any
 	for _, p := range lags[0].Partitions {
-		if p.Committed < 0 && err == nil {
-			var starts []admin.Offset
-			starts, err = c.s.Admin.ListOffsets(ctx, admin.Earliest, p.TopicPartition)
-			p.Lag = p.End - starts[0].Offset
+		if p.Committed < 0 {
+			p.Lag, starts = p.End-starts[0].Offset, starts[1:]
 		}
 		rows = append(rows, []any{group, p.Topic, p.Partition, cli.NilIfNegative(p.Committed), cli.NilIfNegative(p.LeaderEpoch), p.End, p.Lag})
 	}
-	if err == nil {
-		c.table("GROUP:15|TOPIC:15|PARTITION:10|+CURRENT-OFFSET:15|+LEADER-EPOCH:15|+LOG-END-OFFSET:15|OFFSET-LAG", rows)
-	}
-	return err
+	c.table("GROUP:15|TOPIC:15|PARTITION:10|+CURRENT-OFFSET:15|+LEADER-EPOCH:15|+LOG-END-OFFSET:15|OFFSET-LAG", rows)
+	return nil
 }
 
 type topologyNode = message.StreamsGroupDescribeResponseTopologyDescriptionNode

@@ -2,7 +2,6 @@ package kafkacli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,9 +41,11 @@ func (c *StreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 		case c.DeleteOffsets:
 			err = c.deleteOffsets(ctx, c.Group[0])
 		default:
-			for _, g := range groups {
-				err = errors.Join(err, c.describe(ctx, g))
-			}
+			err = c.describeEach(groups, func(buffered kafkaGroups, g admin.Group) error {
+				own := *c
+				own.kafkaGroups = buffered
+				return own.describe(ctx, g)
+			})
 		}
 		return err
 	})

@@ -1,9 +1,11 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -42,13 +44,16 @@ type brokersDescribeCmd brokersListCmd
 // Run prints the load of each broker. The bytes of a broker are unknown if its log dirs cannot be described.
 func (c *brokersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		var topics []admin.Topic
+		var dirs []admin.LogDir
+		var topicsErr, dirsErr error
+		var others sync.WaitGroup // each ends with its request
+		others.Go(func() { topics, topicsErr = s.Admin.ListTopics(ctx) })
+		others.Go(func() { dirs, dirsErr = s.Admin.DescribeLogDirs(ctx) })
 		cluster, err := s.Admin.DescribeCluster(ctx)
-		if err != nil {
-			return err
-		}
-		topics, err := s.Admin.ListTopics(ctx)
-		if err != nil {
-			return err
+		others.Wait()
+		if err != nil || topicsErr != nil {
+			return cmp.Or(err, topicsErr)
 		}
 		leaders, replicas, outOfSync := map[int32]int{}, map[int32]int{}, map[int32]int{}
 		for _, t := range topics {
@@ -61,12 +66,11 @@ func (c *brokersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 				}
 			}
 		}
-		dirs, err := s.Admin.DescribeLogDirs(ctx)
 		t := cli.NewTable("broker", "address", "fenced", "leaders", "replicas", "out_of_sync", "bytes", "cluster_id")
 		for _, b := range cluster.Brokers {
 			t.Add(b.ID, b.Addr(), b.Fenced, leaders[b.ID], replicas[b.ID], outOfSync[b.ID], bytesOn(b.ID, dirs), cluster.ID)
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), dirsErr)
 	})
 }
 

@@ -32,7 +32,7 @@ func (c *producersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		partitions, failed := c.partitions(ctx, s)
+		partitions, failed := s.ResolvePartitions(ctx, c.Topics)
 		rows, err := describeProducers(ctx, s, c.Broker, partitions)
 		t := cli.NewTable("topic", "partition", "producer_id", "epoch", "coordinator_epoch", "last_sequence", "last_write", "txn_start_offset")
 		for _, r := range rows {
@@ -45,23 +45,6 @@ func (c *producersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), cli.JoinErrors([]error{failed, err}))
 	})
-}
-
-// partitions resolves the arguments. An unknown topic is an error, and the other topics are still returned.
-func (c *producersDescribeCmd) partitions(ctx context.Context, s *cli.Session) (list []admin.TopicPartition, err error) {
-	var errs []error
-	for _, arg := range c.Topics {
-		some, whole, _ := cli.ParseTopicPartitions(arg)
-		if list = append(list, some...); whole == "" {
-			continue
-		}
-		topics, _ := s.Admin.DescribeTopics(ctx, whole) // each row has its own error
-		errs = append(errs, s.TopicErrors(ctx, topics))
-		for _, p := range topics[0].Partitions {
-			list = append(list, admin.TopicPartition{Topic: whole, Partition: p.ID})
-		}
-	}
-	return list, cli.JoinErrors(errs)
 }
 
 // describeProducers returns the producers of partitions, and the joined errors of the partitions that failed.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -69,17 +70,13 @@ func findHanging(ctx context.Context, s *cli.Session, search admin.HangingSearch
 	return rows, err
 }
 
-// txnError replaces TRANSACTIONAL_ID_NOT_FOUND by an error that suggests a similar id. Other errors stay.
-func txnError(ctx context.Context, s *cli.Session, id string, err error) error {
-	if !errors.Is(err, errcode.TransactionalIdNotFound) {
-		return err
-	}
+// txnIDs returns the transactional ids of the cluster, for suggestions.
+func txnIDs(ctx context.Context, s *cli.Session) (ids []string) {
 	rows, _ := s.Admin.ListTransactions(ctx, admin.TransactionFilter{})
-	var names []string
 	for _, t := range rows {
-		names = append(names, t.ID)
+		ids = append(ids, t.ID)
 	}
-	return cli.NotFound("transactional id", id, names, "see 'ottla txns list'", err)
+	return ids
 }
 
 // describeTxns returns the transactional ids that could be described, and the joined errors of the others.
@@ -87,9 +84,13 @@ func describeTxns(ctx context.Context, s *cli.Session, ids []string) ([]admin.Tr
 	rows, _ := s.Admin.DescribeTransactions(ctx, ids...) // each row has its own error
 	var errs []error
 	good := rows[:0]
+	existing := sync.OnceValue(func() []string { return txnIDs(ctx, s) })
 	for _, t := range rows {
+		if errors.Is(t.Err, errcode.TransactionalIdNotFound) {
+			t.Err = cli.NotFound("transactional id", t.ID, existing(), "see 'ottla txns list'", t.Err)
+		}
 		if t.Err != nil {
-			errs = append(errs, txnError(ctx, s, t.ID, t.Err))
+			errs = append(errs, t.Err)
 			continue
 		}
 		good = append(good, t)

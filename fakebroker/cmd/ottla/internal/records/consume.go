@@ -176,11 +176,7 @@ func startOffsets(ctx context.Context, s *cli.Session, names []string, only []in
 	if isolation == consumer.ReadCommitted {
 		last = admin.LastStable
 	}
-	starts, err := s.Admin.ListOffsets(ctx, admin.Earliest, list...)
-	if err != nil {
-		return nil, err
-	}
-	ends, err := s.Admin.ListOffsets(ctx, last, list...)
+	starts, ends, err := s.StartsAndEnds(ctx, last, list)
 	if err != nil {
 		return nil, err
 	}

@@ -124,19 +124,22 @@ func checkUnwritten(ctx context.Context, s *cli.Session, t admin.Topic) error {
 
 // readConfigs tells repartition topics from inputs, in which the group has offsets, too.
 func (f *facts) readConfigs(ctx context.Context, s *cli.Session) error {
+	var resources []admin.Resource
 	for _, topic := range f.topics {
-		if kindOf(f.app, topic) != repartition || !f.own.claims(topic) {
-			continue
+		if kindOf(f.app, topic) == repartition && f.own.claims(topic) {
+			resources = append(resources, admin.TopicConfigs(topic))
 		}
-		rows, err := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(topic))
-		if errors.Is(err, errcode.TopicAuthorizationFailed) {
+	}
+	rows, _ := s.Admin.DescribeConfigs(ctx, resources...) // each row has its own error
+	for _, r := range rows {
+		if errors.Is(r.Err, errcode.TopicAuthorizationFailed) {
 			continue // the user is asked
-		} else if err != nil {
-			return err
+		} else if r.Err != nil {
+			return r.Err
 		}
-		retention, _ := rows[0].Get("retention.ms")
-		segment, _ := rows[0].Get("segment.bytes")
-		f.configured[topic] = retention == "-1" && segment == "52428800"
+		retention, _ := r.Get("retention.ms")
+		segment, _ := r.Get("segment.bytes")
+		f.configured[r.Resource.Name] = retention == "-1" && segment == "52428800"
 	}
 	return nil
 }

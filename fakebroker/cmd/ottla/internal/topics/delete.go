@@ -32,8 +32,7 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 				partitions = append(partitions, admin.TopicPartition{Topic: t.Name, Partition: p.ID})
 			}
 		}
-		starts, _ := s.Admin.ListOffsets(ctx, admin.Earliest, partitions...) // a partition without a leader can be deleted, too
-		ends, _ := s.Admin.ListOffsets(ctx, admin.Latest, partitions...)
+		starts, ends, _ := s.StartsAndEnds(ctx, admin.Latest, partitions) // a partition without a leader can be deleted, too
 		count := map[string]int64{}
 		for i := range ends {
 			if ends[i].Err == nil && starts[i].Err == nil {

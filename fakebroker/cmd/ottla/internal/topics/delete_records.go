@@ -95,15 +95,17 @@ func (c *deleteRecordsCmd) plan(ctx context.Context, s *cli.Session, before admi
 	if err != nil {
 		return nil, err
 	}
-	var offsets [3][]admin.Offset
+	starts, ends, err := s.StartsAndEnds(ctx, admin.Latest, chosen)
+	limits := ends
 	// The end is read before the time. Otherwise a record that arrives in between would count as old.
-	for i, where := range []admin.Where{admin.Earliest, admin.Latest, before} {
-		if offsets[i], err = s.Admin.ListOffsets(ctx, where, chosen...); err != nil {
-			return nil, err
-		}
+	if err == nil && before != admin.Latest {
+		limits, err = s.Admin.ListOffsets(ctx, before, chosen...)
 	}
-	for i, first := range offsets[0] {
-		d := deletion{first.TopicPartition, first.Offset, offsets[2][i].Offset, offsets[1][i].Offset}
+	if err != nil {
+		return nil, err
+	}
+	for i, first := range starts {
+		d := deletion{first.TopicPartition, first.Offset, limits[i].Offset, ends[i].Offset}
 		switch {
 		case c.BeforeOffset != nil && *c.BeforeOffset > d.end:
 			return nil, fmt.Errorf("%v ends at offset %d, before %d: name partitions as %s:P, or use --all. "+

@@ -18,14 +18,19 @@ type describeCmd struct {
 	Unavailable     bool     `help:"Show only partitions without a leader."`
 }
 
+// topics returns the named topics, or all.
+func (c *describeCmd) topics(ctx context.Context, s *cli.Session) ([]admin.Topic, error) {
+	if len(c.Topics) == 0 {
+		return s.Admin.ListTopics(ctx)
+	}
+	topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // each row has its own error
+	return topics, s.TopicErrors(ctx, topics)
+}
+
 // Run prints a heading and a table of partitions for each topic. In JSON, each topic is one object.
 func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		topics, err := s.Admin.ListTopics(ctx)
-		if len(c.Topics) > 0 {
-			topics, _ = s.Admin.DescribeTopics(ctx, c.Topics...) // each row has its own error
-			err = s.TopicErrors(ctx, topics)
-		}
+		topics, err := c.topics(ctx, s)
 		var resources []admin.Resource
 		for _, t := range topics {
 			if t.Err == nil {
