@@ -13,6 +13,8 @@
 //	-out FILE -rounds 2         add two rounds to earlier results
 //	-out FILE -rounds 0         make the tables and the chart again
 //
+// The rows with brokers at a distance are in the directory distance.
+//
 // # Tuning
 //
 // Build this command, or the command ottla for a row of brokers, before your change. With -before, the old build takes
