@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -136,7 +138,21 @@ func TestReleasedDeadLetterHeadersStay(t *testing.T) {
 		require.Len(t, now, len(stored))
 		for i, l := range stored {
 			require.Equal(t, [2]string{l.Key, l.Value}, [2]string{now[i].Key, now[i].Value})
-			require.Subset(t, now[i].Headers, l.Headers, restoreIt)
+			require.Subset(t, inSeconds(t, now[i].Headers), inSeconds(t, l.Headers), restoreIt)
 		}
 	})
+}
+
+// inSeconds rounds the timestamp header down to the second. Its milliseconds depend on how many retries the start of
+// the sample's clients took.
+func inSeconds(t *testing.T, headers [][2]string) [][2]string {
+	headers = slices.Clone(headers)
+	for i, h := range headers {
+		if h[0] == "__dlq.errors.timestamp" {
+			ms, err := strconv.ParseInt(h[1], 10, 64)
+			require.NoError(t, err, restoreIt)
+			headers[i][1] = strconv.FormatInt(ms-ms%1000, 10)
+		}
+	}
+	return headers
 }
