@@ -181,11 +181,11 @@ func (c *Client) awaitMetadata(ctx context.Context, ready func(*Topology) bool, 
 	return result, err
 }
 
-// askWithFirstMetadata sends a call right after a new client's first Metadata request, on the same connection, so that
+// askWithFirst sends a call right after a new client's first Metadata request, on the same connection, so that
 // both share a round trip. The call must be safe to repeat. The reply is nil if the client has metadata already, if
 // another bootstrap server responds first, or if the call fails: the caller then sends it in the usual way.
-func (c *Client) askWithFirstMetadata(ctx context.Context, call *core.Call) (*core.Reply, error) {
-	m := &c.meta
+func (m *metadata) askWithFirst(ctx context.Context, call *core.Call) (*core.Reply, error) {
+	c := m.c
 	const missing = "no broker has responded"
 	var asked *link
 	top, err := c.awaitMetadata(ctx, func(t *Topology) bool {

@@ -182,7 +182,7 @@ const (
 // findCoordinators asks one broker for the coordinators of keys. An old broker takes one key in a request. It gets the
 // requests for the other keys together, once its first response has shown that.
 func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, keys []string) ([]message.Coordinator, error) {
-	early, err := c.askWithFirstMetadata(ctx, lookupCall(kind, keys))
+	early, err := c.meta.askWithFirst(ctx, lookupCall(kind, keys))
 	if err != nil {
 		return nil, err
 	}
@@ -193,7 +193,7 @@ func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, key
 	var all []message.Coordinator
 	var version int16
 	if early != nil {
-		all, version, err = c.lookupResults(broker, keys[0], *early)
+		all, version, err = lookupResults(c.BrokerName(broker), keys[0], *early)
 	} else {
 		all, version, err = c.lookUp(ctx, broker, kind, keys)
 	}
@@ -223,7 +223,7 @@ func (c *Client) lookUp(ctx context.Context, broker int32, kind CoordinatorKind,
 	if err != nil {
 		return nil, 0, err
 	}
-	return c.lookupResults(broker, keys[0], reply)
+	return lookupResults(c.BrokerName(broker), keys[0], reply)
 }
 
 // lookupCall returns a FindCoordinator request. Before batchedLookup it has only the first key. Client.Request cannot
@@ -247,10 +247,10 @@ func lookupCall(kind CoordinatorKind, keys []string) *core.Call {
 }
 
 // lookupResults decodes a FindCoordinator response, and returns its version. first is the first key of the request.
-func (c *Client) lookupResults(broker int32, first string, reply core.Reply) ([]message.Coordinator, int16, error) {
+func lookupResults(broker, first string, reply core.Reply) ([]message.Coordinator, int16, error) {
 	resp := new(message.FindCoordinatorResponse)
 	if err := resp.ReadFrom(wire.NewReader(reply.Body), reply.Version); err != nil {
-		return nil, 0, &OpError{Op: "FindCoordinator", Broker: c.BrokerName(broker), Partition: -1, Attempts: 1, Err: fmt.Errorf("%w: %w", ErrProtocol, err)}
+		return nil, 0, &OpError{Op: "FindCoordinator", Broker: broker, Partition: -1, Attempts: 1, Err: fmt.Errorf("%w: %w", ErrProtocol, err)}
 	}
 	if reply.Version < batchedLookup {
 		resp.Coordinators = []message.Coordinator{{Key: first, NodeId: resp.NodeId, Host: resp.Host, Port: resp.Port,
