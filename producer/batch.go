@@ -8,6 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
 	"github.com/ottla-kafka/ottla/producer/internal/ledger"
 	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -32,6 +33,9 @@ type batch struct {
 	counted, plainSize int
 	// encoded replaces the builder's bytes after the batch was compressed, split or rebuilt.
 	encoded []byte
+	// topicID is the id that the topic had when the batch's request was made. A request that waits for the socket must
+	// not reach a recreated topic, which accepts any sequence: it would overtake the retries of earlier batches.
+	topicID wire.UUID
 	head    []byte   // the first records as a batch of their own, if the machine sends only those
 	flushes []*flush // flushes that wait for this batch's callbacks
 

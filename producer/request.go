@@ -66,13 +66,14 @@ func (l *loop) send(mr *machine.Request) {
 	for _, mb := range mr.Batches {
 		t := topicOf(mb)
 		mixed = mixed || t != first
-		if t.id.Load().IsZero() {
+		b := mb.Owner.(*batch)
+		b.topicID = *t.id.Load()
+		if b.topicID.IsZero() {
 			r.call.MaxVersion = min(r.call.MaxVersion, idVersion-1)
 		}
 		if mb.Attempts > 1 {
 			p.meter.SendRetries.Add(int64(mb.Count))
 		}
-		b := mb.Owner.(*batch)
 		b.part.blocked.Store(0)
 		l.prepareHead(b)
 	}
@@ -122,7 +123,7 @@ func (r *request) appendTo(v *seam.Vec, version int16) error {
 		}
 		switch {
 		case version >= idVersion:
-			v.B = wire.AppendUUID(v.B, *t.id.Load())
+			v.B = wire.AppendUUID(v.B, batches[i].Owner.(*batch).topicID)
 		case flexible:
 			v.B = wire.AppendCompactString(v.B, t.name)
 		default:
@@ -267,7 +268,7 @@ func (r *request) decode(s *response) {
 			}
 			if now := pr.CurrentLeader; now.LeaderId >= 0 {
 				s.hints = append(s.hints,
-					seam.LeaderHint{TopicID: *t.id.Load(), Partition: pr.Index, Leader: now.LeaderId, Epoch: now.LeaderEpoch})
+					seam.LeaderHint{TopicID: m.Batches[at].Owner.(*batch).topicID, Partition: pr.Index, Leader: now.LeaderId, Epoch: now.LeaderEpoch})
 			}
 		}
 	}
@@ -288,7 +289,11 @@ func (r *request) topic(tr *message.TopicProduceResponse) *topic {
 			continue
 		}
 		last = t
-		if r.reply.Version >= idVersion && *t.id.Load() == tr.TopicId || r.reply.Version < idVersion && t.name == tr.Name {
+		matches := t.name == tr.Name
+		if r.reply.Version >= idVersion {
+			matches = mb.Owner.(*batch).topicID == tr.TopicId
+		}
+		if matches {
 			return t
 		}
 	}
