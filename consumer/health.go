@@ -32,6 +32,7 @@ type Health struct {
 	//   - A topic does not exist, or may not be read.
 	//   - A partition is halted, or cannot find its start offset.
 	//   - Fetches have failed for default.api.timeout.ms.
+	//   - A response has been arriving for longer than request.timeout.ms, on a thin link.
 	//   - Stuck has reached MaxPollInterval.
 	Problems []string
 }
@@ -66,6 +67,11 @@ func (c *Consumer) Health() Health {
 		} else if since := now.Sub(p.Failing); !p.Failing.IsZero() && !p.Paused && since >= c.cfg.APITimeout {
 			h.Problems = append(h.Problems, fmt.Sprintf("%s could not be fetched for %s: %v", p.TopicPartition, since.Round(time.Second), p.Err))
 		}
+	}
+	overdue := c.driver.Overdue(now)
+	for _, broker := range slices.Sorted(maps.Keys(overdue)) {
+		took := now.Sub(overdue[broker]).Round(time.Second)
+		h.Problems = append(h.Problems, fmt.Sprintf("the link is slow: a response of broker %d has been arriving for %s", broker, took))
 	}
 	if limit := c.cfg.Group.MaxPollInterval; limit > 0 && h.Stuck >= limit {
 		h.Problems = append(h.Problems, fmt.Sprintf("records are waiting, and none was done for %s", h.Stuck.Round(time.Second)))

@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -66,6 +67,7 @@ func TestALargeBatchOnAThinLinkIsNoFailure(t *testing.T) {
 		})
 		done := make(chan struct{})
 		defer close(done)
+		var reported atomic.Bool
 		go func() {
 			for tick := time.Tick(time.Second); ; {
 				select {
@@ -74,17 +76,23 @@ func TestALargeBatchOnAThinLinkIsNoFailure(t *testing.T) {
 				case <-tick:
 				}
 				if h := c.Health(); h.Reading {
-					assert.Empty(t, h.Problems)
+					assert.Less(t, h.Stuck, 30*time.Second, "a liveness probe must not end the transfer")
+					for _, problem := range h.Problems {
+						assert.Contains(t, problem, "the link is slow")
+						reported.Store(true)
+					}
 				}
 			}
 		}()
 		readBy(t, "Records", c, 1801, func(count int, _ consumer.Record) {
 			if count == 1 { // the next response is on its way, and only the one after it can report the commit
+				assert.Empty(t, c.Health().Problems)
 				time.Sleep(time.Second)
 				assert.NoError(t, tx.Commit(t.Context()))
 			}
 		})
-		require.Equal(t, 1, r.slow, "one warning names the slow link")
+		require.Equal(t, 4, r.slow, "a warning names the slow link each minute")
+		require.True(t, reported.Load(), "Health names it too")
 	}, fakebroker.Config("transaction.abort.timed.out.transaction.cleanup.interval.ms", "3600000"))
 }
 

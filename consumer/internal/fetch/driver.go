@@ -61,8 +61,8 @@ type Driver struct {
 	contacted map[int32]bool // brokers that Connect has seen
 	toConnect []int32        // those of them that the driver's goroutine has yet to connect to
 
-	lastArrival time.Time // when a slow response last made progress
-	warnedSlow  time.Time
+	lastArrival time.Time              // when a slow response last made progress
+	slow        map[int32]slowResponse // by broker
 
 	starving int            // fetches that wait for memory
 	evicted  map[*Cell]bool // partitions evicted at their end offset; see resumeEvicted
@@ -87,6 +87,7 @@ func New(o Options) *Driver {
 	d.prefetch.limit = 2 * int64(max(o.Machine.MaxBytes, o.Machine.MaxPartitionBytes))
 	d.maxGrown = o.Client.Config().MaxResponseBytes / 2
 	d.contacted = map[int32]bool{}
+	d.slow = map[int32]slowResponse{}
 	if o.Reuse {
 		d.pool = &pool{}
 	}

@@ -33,31 +33,67 @@ func (d *Driver) measure(broker int32, r seam.Reply) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if s, ok := d.slow[broker]; ok && r.Err == nil { // responses come in order, so the slow one is complete
+		d.slow[broker] = slowResponse{warned: s.warned}
+	}
 	d.machine.Step(time.Now(), d.measured(broker, r.Window))
 }
 
-// slowWarningEvery limits the warnings about responses that take longer than request.timeout.ms.
-const slowWarningEvery = 10 * time.Minute
+// slowWarningEvery limits the warnings about the responses of one broker that take longer than request.timeout.ms.
+const slowWarningEvery = time.Minute
+
+// slowResponse is the wait for one broker's response. It goes on if the response is dropped for a smaller one.
+type slowResponse struct {
+	since   time.Time // when the first fetch was sent
+	arrived time.Time // when bytes last arrived; zero once a response is complete
+	overdue bool      // the wait has exceeded request.timeout.ms
+	warned  time.Time
+}
+
+// arrivalPause is the longest time without bytes within one slowResponse. It covers a new connection.
+const arrivalPause = 10 * time.Second
+
+func (s *slowResponse) goesOn(now time.Time) bool { return now.Sub(s.arrived) < arrivalPause }
+
+// Overdue returns the brokers whose responses are arriving for longer than request.timeout.ms, and since when.
+func (d *Driver) Overdue(now time.Time) map[int32]time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	since := map[int32]time.Time{}
+	for broker, s := range d.slow {
+		if s.overdue && s.goesOn(now) {
+			since[broker] = s.since
+		}
+	}
+	return since
+}
 
 // arriving is called while the slow response to a fetch arrives. It returns false if the rest is not worth the wait.
 func (d *Driver) arriving(f *machine.Fetch, sent time.Time, missing int, w seam.Window) (goOn bool) {
 	now := time.Now()
 	ev := d.measured(f.Broker, w)
 	ev.Missing = missing
-	overdue := now.Sub(sent) > d.cl.Config().RequestTimeout+f.MaxWait
+	limit := d.cl.Config().RequestTimeout + f.MaxWait
 	d.mu.Lock()
 	eff := d.machine.Step(now, ev)
 	goOn = !eff.Abandon && !d.closed
 	d.lastArrival = now
-	warn := goOn && overdue && now.Sub(d.warnedSlow) >= slowWarningEvery
-	if warn {
-		d.warnedSlow = now
+	s := d.slow[f.Broker]
+	if !s.goesOn(now) {
+		s.since = sent
 	}
+	s.arrived = now
+	s.overdue = now.Sub(s.since) > limit
+	warn := s.overdue && now.Sub(s.warned) >= slowWarningEvery
+	if warn {
+		s.warned = now
+	}
+	d.slow[f.Broker] = s
 	d.mu.Unlock()
 	if warn {
 		d.cl.Logger().Warn("kafka consumer: the link is slow, and records wait for the rest of their response; "+
 			"write smaller batches, and leave fetch.max.bytes and max.partition.fetch.bytes unset",
-			"broker", f.Broker, "partitions", d.fetchedFrom(f.Broker), "for", now.Sub(sent).Round(time.Second),
+			"broker", f.Broker, "partitions", d.fetchedFrom(f.Broker), "for", now.Sub(s.since).Round(time.Second),
 			"missing_bytes", missing)
 	}
 	return goOn

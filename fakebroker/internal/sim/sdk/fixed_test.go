@@ -35,6 +35,8 @@ func TestSeedsOfFixedFaults(t *testing.T) {
 		"young records expire with their batch":          {315, 200136},
 		"nothing arrives on a thin link":                 {200198, 200238},
 		"an invalid record fails its batch":              {200225},
+		"a queued request reaches a recreated topic":     {200054},
+		"a slow response is not reported":                {200142, 200447},
 	} {
 		for _, seed := range seeds {
 			require.Nil(t, runSeed(t, seed, draw(seed)).finding, "%s: seed %d", fault, seed)
