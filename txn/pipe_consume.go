@@ -77,15 +77,15 @@ func (s *Session) releaseFeed(f *feed) {
 	s.mu.Lock()
 	tx, aborting := s.tx, s.m.State() == machine.Aborting
 	s.mu.Unlock()
-	if tx != nil && len(f.sent.Offsets) > 0 {
+	sent := f.sent.get()
+	if tx != nil && len(sent.Offsets) > 0 {
 		switch out, settled, over := tx.ending(); {
 		case settled || over || aborting || out == machine.Aborted:
 		case out == machine.Committed:
-			f.in.Settle(f.sent)
+			f.in.Settle(sent)
 		default:
 			s.cl.Logger().Warn("kafka transactions: the consumer commits no offsets until the last transaction has an outcome, or the session is closed",
 				"transactional.id", s.ID(), "group", f.c.Config().Group.ID)
-			sent := f.sent
 			s.intakes.park(f)
 			go s.releaseFeedAfter(tx, f, sent) // ends with the transaction or the session
 			return
@@ -134,7 +134,7 @@ func lintConsumer(cfg consumer.Config) []string {
 // transaction begins, or void if Begin fails. It calls send before a commit, and settle or rewind once the outcome is
 // known.
 type intakes struct {
-	mu      sync.Mutex // protects only list; a feed belongs to the goroutine that begins or ends the transaction
+	mu      sync.Mutex // protects list, and parked of each feed
 	list    []*feed
 	rewinds atomic.Int64 // counts the rewinds that moved a position
 }
@@ -143,9 +143,27 @@ type intakes struct {
 type feed struct {
 	c         *consumer.Consumer
 	in        intake.Intake
-	sent      intake.Portion // the offsets of the open transaction
-	rewindErr error          // why the consumer still needs a rewind; nothing may be committed until then
-	parked    bool           // the application has called stop; see Session.releaseFeed. Protected by intakes.mu
+	sent      shared[intake.Portion] // the offsets of the open transaction
+	rewindErr shared[error]          // why the consumer still needs a rewind; nothing may be committed until then
+	parked    bool                   // the application has called stop; see Session.releaseFeed. Protected by intakes.mu
+}
+
+// shared is a field of a feed. Any goroutine may begin or end a transaction, and so reach it.
+type shared[T any] struct {
+	mu    sync.Mutex
+	value T
+}
+
+func (s *shared[T]) get() T {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.value
+}
+
+func (s *shared[T]) set(value T) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.value = value
 }
 
 func (x *intakes) park(f *feed) {
@@ -185,7 +203,7 @@ func (x *intakes) release(which func(*feed) bool) {
 }
 
 // settledAndParked selects the parked feeds that need no rewind.
-func settledAndParked(f *feed) bool { return f.parked && f.rewindErr == nil }
+func settledAndParked(f *feed) bool { return f.parked && f.rewindErr.get() == nil }
 
 func (x *intakes) feeds() []*feed {
 	x.mu.Lock()
@@ -196,16 +214,16 @@ func (x *intakes) feeds() []*feed {
 // send adds the consumed offsets of all consumers to the transaction.
 func (x *intakes) send(ctx context.Context, tx *Tx) error {
 	for _, f := range x.feeds() {
-		if f.rewindErr != nil {
-			return fmt.Errorf("the consumer could not go back to the committed offsets after the last abort: %w", f.rewindErr)
+		if err := f.rewindErr.get(); err != nil {
+			return fmt.Errorf("the consumer could not go back to the committed offsets after the last abort: %w", err)
 		}
 		if err := intake.AwaitCommits(ctx, f.in); err != nil {
 			return err
 		}
 		err := tx.sendOffsets(ctx, func() (string, groupmember.Generation, map[groupmember.TopicPartition]groupmember.Offset, error) {
-			var err error
-			f.sent, err = f.in.Portion()
-			return f.sent.Group, f.sent.Generation, f.sent.Offsets, err
+			sent, err := f.in.Portion()
+			f.sent.set(sent)
+			return sent.Group, sent.Generation, sent.Offsets, err
 		})
 		if err == nil {
 			err = f.in.Err()
@@ -220,8 +238,8 @@ func (x *intakes) send(ctx context.Context, tx *Tx) error {
 // settle marks the sent offsets as committed in all consumers.
 func (x *intakes) settle() {
 	for _, f := range x.feeds() {
-		f.in.Settle(f.sent)
-		f.sent = intake.Portion{}
+		f.in.Settle(f.sent.get())
+		f.sent.set(intake.Portion{})
 	}
 	x.release(settledAndParked)
 }
@@ -233,7 +251,7 @@ func (x *intakes) ready(ctx context.Context, settle func(context.Context) error)
 	before := x.rewinds.Load()
 	errs := []error{settle(ctx)}
 	for _, f := range x.feeds() {
-		if f.rewindErr != nil {
+		if f.rewindErr.get() != nil {
 			errs = append(errs, x.putBack(ctx, f))
 		}
 	}
@@ -251,8 +269,8 @@ func (x *intakes) void(err error) {
 		return // they were just rewound
 	}
 	for _, f := range x.feeds() {
-		if f.rewindErr == nil {
-			f.rewindErr = fmt.Errorf("no transaction began with what was read: %w", err)
+		if f.rewindErr.get() == nil {
+			f.rewindErr.set(fmt.Errorf("no transaction began with what was read: %w", err))
 		}
 	}
 }
@@ -264,7 +282,7 @@ var errReadAgain = errors.New("the consumer went back to the committed offsets a
 func (x *intakes) rewind(ctx context.Context) error {
 	var errs []error
 	for _, f := range x.feeds() {
-		f.sent = intake.Portion{}
+		f.sent.set(intake.Portion{})
 		errs = append(errs, x.putBack(ctx, f))
 	}
 	x.release(settledAndParked)
@@ -273,8 +291,10 @@ func (x *intakes) rewind(ctx context.Context) error {
 
 func (x *intakes) putBack(ctx context.Context, f *feed) error {
 	moves := f.in.Pending()
-	if f.rewindErr = f.in.Rewind(ctx); f.rewindErr == nil && moves {
+	err := f.in.Rewind(ctx)
+	f.rewindErr.set(err)
+	if err == nil && moves {
 		x.rewinds.Add(1)
 	}
-	return f.rewindErr
+	return err
 }

@@ -150,7 +150,7 @@ func (c *consumer) heartbeat(now time.Time, eff *Effects) {
 	if c.full || c.changed {
 		body.SubscribedTopicNames = append([]string{}, c.topics...)
 		if c.regex != "" || c.changed {
-			body.SubscribedTopicRegex = &c.regex
+			body.SubscribedTopicRegex = new(c.regex) // a copy: the connection reads the request later
 		}
 	}
 	if c.full {
