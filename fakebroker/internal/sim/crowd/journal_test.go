@@ -1,0 +1,48 @@
+package crowd
+
+import (
+	"context"
+	"database/sql"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/journal"
+)
+
+func startJournal(l *life) []subject {
+	cl, own := l.client()
+	c := l.input(cl)
+	db := sql.OpenDB(newDatabase())
+	l.atEnd(db.Close)
+	j, err := journal.Open(context.Background(), cl, journal.SQLite(db), newID())
+	l.must(err)
+	l.closesInAnyOrder(c.Close, j.Close)
+	return []subject{own, journalCalls(c).on(j), {calls: inputCalls.on(c).calls}}
+}
+
+// journalCalls has no table for journal.Tx, which belongs to the one goroutine that Do gives it to.
+func journalCalls(c *consumer.Consumer) table[*journal.Journal] {
+	return table[*journal.Journal]{
+		plain:   "Health",
+		closers: "Close Shutdown",
+		calls: map[string]func(*life, *journal.Journal) error{
+			"Do": func(l *life, j *journal.Journal) error {
+				r := l.record()
+				err := j.Do(l.ctx(), func(_ context.Context, tx *journal.Tx) error { return tx.Submit(r) })
+				if err == nil {
+					return l.result(r, nil)
+				}
+				return err
+			},
+			"Do without waiting": func(l *life, j *journal.Journal) error {
+				return j.Do(l.ctx(), func(_ context.Context, tx *journal.Tx) error {
+					return oneOf(tx.Submit(l.record()), errHandler)
+				}, journal.NoWait())
+			},
+			"Pipe": func(l *life, j *journal.Journal) error {
+				return j.Pipe(l.ctx(), c, func(_ context.Context, tx *journal.Tx, _ consumer.Record) error {
+					return tx.Submit(l.record())
+				})
+			},
+		},
+	}
+}
