@@ -171,3 +171,13 @@ func TestTheLeaderIsConnectedWhileTheProducerIDIsRequested(t *testing.T) {
 		require.Equal(t, 6*roundTrip, time.Since(began))
 	})
 }
+
+func TestABrokerThatIsSlowFromTheStartGetsLargeRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := distant(t, 1, 12, 0)
+		k.Inject(fault.Produce().Delay(9 * time.Second))
+		s := newStream(t, k)
+		s.submit(6000, 1000, nil)
+		s.requireNoFailure()
+	})
+}

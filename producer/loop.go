@@ -193,7 +193,9 @@ func (l *loop) processInbox() {
 	for _, r := range l.doing.replies {
 		l.removeInFlight(r)
 		r.decode(&l.response)
-		r.m.Window = l.linkTo(r.m.Broker).Measured(r.reply.Window)
+		link := l.linkTo(r.m.Broker)
+		l.p.windows.Add(int64(link.Measure(r.reply.Window)))
+		r.m.Window = link.Window
 		l.events = append(l.events, machine.Event{Kind: machine.Replied, Request: r.m})
 	}
 	l.step()
@@ -352,6 +354,7 @@ func (l *loop) release(b *batch) {
 	}
 	b.dropBuffer(l.p.mem)
 	l.p.unref(b)
+	l.p.signalReleased()
 }
 
 // discard frees a batch that has no callbacks to run, because it was split or emptied.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -46,6 +47,9 @@ type Producer struct {
 	openTxn atomic.Uint64
 	txnID   *string
 	hooks   hooks.Hooks
+	// For awaitLinks: the sum of the brokers' windows, and a signal after a batch has freed its memory.
+	windows  atomic.Int64
+	released chan struct{}
 
 	clock clock.Shared
 
@@ -111,6 +115,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		mem:       buffer.New(int(cfg.BufferMemory)),
 		wanted:    make(map[string]*interest),
 		missing:   make(map[string]bool),
+		released:  make(chan struct{}, 1),
 		closeDone: make(chan struct{}),
 		ageStep:   max(cfg.DeliveryTimeout.Milliseconds()/ledger.AgeSteps, 1),
 	}
@@ -173,6 +178,9 @@ func (p *Producer) Warm(ctx context.Context, topics ...string) error {
 	if err := context.Cause(ctx); err != nil {
 		return notWritten(fmt.Errorf("warm: %w", err))
 	}
+	named := slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return name == "" })
+	seam.AddTopics(p.cl, named...) // one Metadata request for all
+	defer seam.RemoveTopics(p.cl, named...)
 	var errs []error
 	for _, name := range topics {
 		if _, err := p.topic(ctx, name, true); err != nil {

@@ -215,6 +215,9 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 		case res&txnClosed != 0:
 			return notWritten(hooks.ErrOver)
 		case res&needsMemory == 0:
+			if res&batchSealed != 0 && s.wait && p.txnID != nil {
+				p.awaitLinks(ctx)
+			}
 			return nil
 		case !s.wait:
 			return p.bufferFullError(s.need)

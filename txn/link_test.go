@@ -61,3 +61,28 @@ func TestAnInvalidRecordAbortsItsTransaction(t *testing.T) {
 		require.Equal(t, txn.Abortable, txn.Class(err))
 	})
 }
+
+// The input is fast, so a transaction could take far more than its link carries within transaction.timeout.ms.
+func TestSubmitSlowsDownToTheLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("out", 1))
+		k.Net().Delay(10*time.Millisecond, fakebroker.Clients)
+		k.Net().Bandwidth(100_000, fakebroker.Clients)
+		cl, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer cl.Close()
+		s, err := txn.New(t.Context(), cl, "writer")
+		require.NoError(t, err)
+		r := producer.Record{Topic: "out", Value: make([]byte, 1000)}
+		for left := 8000; left > 0; {
+			require.NoError(t, s.Do(t.Context(), func(ctx context.Context, tx *txn.Tx) error {
+				for began := time.Now(); left > 0 && time.Since(began) < 100*time.Millisecond; left-- {
+					if err := tx.Submit(ctx, r, nil); err != nil {
+						return err
+					}
+				}
+				return nil
+			}))
+		}
+	})
+}

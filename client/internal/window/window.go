@@ -27,6 +27,8 @@ const (
 	// slowShare says which part of the timeout an exchange must take to show the limit of the link. A quicker one only
 	// shows that the link carries at least that much.
 	slowShare = 30
+	// delayShare says how short the transfer must be, at most, if the size of a request does not change its time.
+	delayShare = 8
 	// mostExtensions limits Gauge.Extension, in timeouts.
 	mostExtensions = 3
 )
@@ -64,6 +66,8 @@ type Gauge struct {
 	slow Sample
 	// delay is how long a slow broker takes for a request of any size. It is zero if the time depends on the size.
 	delay time.Duration
+	// probe, if not zero, is the size of the next request. It differs from the last one, so that delay can show.
+	probe int
 }
 
 // Connected notes the round trip of a new connection's handshake. The rate is kept, because the link is the same.
@@ -83,9 +87,16 @@ func (g *Gauge) Add(own, all Sample, timeout time.Duration) {
 		g.slow = own
 		g.rate = own.rate()
 		g.fill = g.fillFor(own)
+		probed := g.probe > 0
+		g.probe = 0
+		if g.delay > 0 {
+			g.rate *= delayShare
+		} else if !probed {
+			g.probe = g.probeAfter(own, timeout)
+		}
 		return
 	}
-	g.delay = 0
+	g.delay, g.probe = 0, 0
 	g.fill = max(g.fill, g.fillFor(all))
 	if all.rate() > g.rate {
 		g.rate = all.rate()
@@ -98,7 +109,7 @@ func (g *Gauge) Arriving(part Sample) {
 	g.slow = part
 	g.rate = part.rate()
 	g.fill = g.fillFor(Sample{Bytes: part.Bytes, Took: part.Took + g.roundTrip})
-	g.delay = 0
+	g.delay, g.probe = 0, 0
 }
 
 // TimedOut notes a request without a response. The link may have become thin, so the measuring starts again.
@@ -106,7 +117,7 @@ func (g *Gauge) TimedOut(timeout time.Duration) {
 	g.slow = Sample{Bytes: least, Took: timeout / margin}
 	g.rate = g.slow.rate()
 	g.fill = 0
-	g.delay = 0
+	g.delay, g.probe = 0, 0
 }
 
 // delayOf tells a slow broker from a thin link: its time does not follow the size. Smaller requests would then lower
@@ -116,6 +127,17 @@ func (g *Gauge) delayOf(s Sample) time.Duration {
 	otherSize := 10*min(s.Bytes, g.slow.Bytes) <= 8*max(s.Bytes, g.slow.Bytes)
 	if sameTime && (otherSize || g.delay > 0) {
 		return s.Took
+	}
+	return 0
+}
+
+// probeAfter returns a third more than the size of s, if the window would stay about that size and the timeout allows.
+func (g *Gauge) probeAfter(s Sample, timeout time.Duration) int {
+	larger := s.Bytes + s.Bytes/3
+	fit := g.Window(timeout).fit
+	similar := fit < larger && fit > s.Bytes*3/4
+	if similar && s.Took < timeout*2/3 {
+		return larger
 	}
 	return 0
 }
@@ -137,7 +159,7 @@ func (g *Gauge) Window(timeout time.Duration) Window {
 	}
 	fixed := min(max(g.roundTrip, g.delay), timeout)
 	allowed := fixed + (timeout-fixed)/margin
-	fit := max(bytes(g.rate*allowed.Seconds()), least)
+	fit := max(bytes(g.rate*allowed.Seconds()), least, g.probe)
 	return Window{fill: bytes(g.fill), fit: fit, distant: g.roundTrip >= near}
 }
 

@@ -66,7 +66,7 @@ func TestTheWindowFillsTheLinkAndFitsIntoTheTimeout(t *testing.T) {
 				require.Zero(t, l.exchange(3))
 				for range 20 {
 					require.Greater(t, l.share(), 0.85)
-					require.Less(t, l.time(), timeout/3)
+					require.Less(t, l.time(), timeout*3/8)
 					require.Zero(t, l.exchange(1))
 				}
 			})
@@ -108,6 +108,15 @@ func TestASlowBrokerKeepsLargeRequests(t *testing.T) {
 		l.exchange(5)
 		l.delay = delay
 		require.Zero(t, l.exchange(40))
+		require.Equal(t, usual, l.size, "delay %s", delay)
+	}
+}
+
+func TestABrokerThatIsSlowFromTheStartSoonGetsLargeRequests(t *testing.T) {
+	for delay := time.Second; delay < 25*time.Second; delay += time.Second / 2 {
+		l := connect(1e9, 200*time.Microsecond)
+		l.delay = delay
+		require.Zero(t, l.exchange(4))
 		require.Equal(t, usual, l.size, "delay %s", delay)
 	}
 }

@@ -65,17 +65,21 @@ type Link struct {
 	// near is set once a response has shown a short round trip. Otherwise batches grow to Largest, whatever the rate:
 	// a backlog is encoded before it is measured, and cutting a batch for a thin link is cheap.
 	near atomic.Bool
-	// Used is set once a record was meant for the broker. Only the producer's loop uses it.
-	Used bool
+
+	// Only the producer's loop uses these.
+	Used   bool // a record was meant for the broker
+	Window int  // how many bytes may be in flight; zero until the link is measured
 }
 
-// Measured applies the window of a reply, and returns how many bytes may be in flight. That is zero if w knows nothing.
-func (l *Link) Measured(w seam.Window) int {
+// Measure applies the window of a reply, and returns by how much l.Window has changed.
+func (l *Link) Measure(w seam.Window) (change int) {
 	if w == (seam.Window{}) {
 		return 0
 	}
 	l.near.Store(!w.Distant())
-	return w.Size(math.MaxInt)
+	before := l.Window
+	l.Window = w.Size(math.MaxInt)
+	return l.Window - before
 }
 
 // Full returns the size at which a new batch of the topic takes no more records. l may be nil.
