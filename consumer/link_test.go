@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -306,5 +307,37 @@ func TestAShareConsumerGetsItsRecordsInTimeOnAThinLink(t *testing.T) {
 			assert.EqualValues(t, count-1, rec.Offset)
 		})
 		require.Less(t, r.largestFetch(), 15*8*kB, "half of the time for which its records are locked")
+	})
+}
+
+func TestAConsumerThatIsNotReadLeavesTheBudgetToOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const records = 300
+		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("in", 3))
+		cl, err := client.New(client.Cluster(k), client.MemoryBudget(16<<20))
+		require.NoError(t, err)
+		defer cl.Close()
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		for i := range int32(records) {
+			_, err := p.Send(t.Context(), producer.Record{Topic: "in", Value: make([]byte, 100_000)}.To(i%3))
+			require.NoError(t, err)
+		}
+		k.Net().Delay(10*time.Millisecond, fakebroker.Clients)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for _, left := range []int{records / 3, records} {
+			c, err := consumer.New(cl, consumer.Assign("in", 0, 1, 2), consumer.From(consumer.Earliest))
+			require.NoError(t, err)
+			for _, err := range c.Records(ctx) {
+				require.NoError(t, err)
+				left--
+				if left == 0 {
+					break
+				}
+			}
+			require.Zero(t, left)
+			time.Sleep(5 * time.Second) // it fetches ahead
+		}
 	})
 }

@@ -194,7 +194,9 @@ func (l *loop) processInbox() {
 		l.removeInFlight(r)
 		r.decode(&l.response)
 		link := l.linkTo(r.m.Broker)
-		l.p.windows.Add(int64(link.Measure(r.reply.Window)))
+		before := l.p.backlogFor(link)
+		link.Measure(r.reply.Window)
+		l.p.backlog.Add(l.p.backlogFor(link) - before)
 		r.m.Window = link.Window
 		l.events = append(l.events, machine.Event{Kind: machine.Replied, Request: r.m})
 	}

@@ -47,8 +47,8 @@ type Producer struct {
 	openTxn atomic.Uint64
 	txnID   *string
 	hooks   hooks.Hooks
-	// For awaitLinks: the sum of the brokers' windows, and a signal after a batch has freed its memory.
-	windows  atomic.Int64
+	// For awaitLinks: the sum of backlogFor over all brokers, and a signal after a batch has freed its memory.
+	backlog  atomic.Int64
 	released chan struct{}
 
 	clock clock.Shared

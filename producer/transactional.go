@@ -8,6 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
+	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
@@ -109,13 +110,18 @@ func (t *transactional) Close(ctx context.Context) error {
 // leastBacklog is how many bytes a transaction may buffer, whatever the links carry.
 const leastBacklog = 2 << 20
 
-// awaitLinks slows a transaction down while more is buffered than its links carry in a few seconds. A pipeline ends its
+// backlogFor returns how many buffered bytes keep a link busy: those in flight, and the next request.
+func (p *Producer) backlogFor(link *sizing.Link) int64 {
+	return min(int64(link.Window), int64(p.cfg.MaxInFlight+1)*int64(p.cfg.MaxRequestSize))
+}
+
+// awaitLinks slows a transaction down while more is buffered than keeps its links busy. A pipeline ends its
 // transactions by the clock. With a fast input it would otherwise take more than it can send in transaction.timeout.ms.
 // The wait is bounded and never fails, so that the whole buffer is still available in an outage.
 func (p *Producer) awaitLinks(ctx context.Context) {
 	congested := func() bool {
 		used, _ := p.mem.Used()
-		return int64(used) > max(p.windows.Load(), leastBacklog)
+		return int64(used) > max(p.backlog.Load(), leastBacklog)
 	}
 	if !congested() {
 		return

@@ -86,6 +86,9 @@ func New(o Options) *Driver {
 	}
 	d.prefetch.limit = 2 * int64(max(o.Machine.MaxBytes, o.Machine.MaxPartitionBytes))
 	d.maxGrown = o.Client.Config().MaxResponseBytes / 2
+	if budget := o.Client.Config().MemoryBudget; budget > 0 {
+		d.maxGrown = int(min(int64(d.maxGrown), budget/grownShare))
+	}
 	d.contacted = map[int32]bool{}
 	d.slow = map[int32]slowResponse{}
 	if o.Reuse {

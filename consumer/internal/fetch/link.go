@@ -9,6 +9,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
+// grownShare is the part of client.MemoryBudget that one fetch may grow to. A consumer that is not read keeps two
+// responses of each broker, and the client's other consumers need the rest.
+const grownShare = 64
+
 // window keeps the client's window within the settings that the application has chosen.
 type window struct {
 	measured seam.Window

@@ -71,15 +71,13 @@ type Link struct {
 	Window int  // how many bytes may be in flight; zero until the link is measured
 }
 
-// Measure applies the window of a reply, and returns by how much l.Window has changed.
-func (l *Link) Measure(w seam.Window) (change int) {
+// Measure applies the window of a reply.
+func (l *Link) Measure(w seam.Window) {
 	if w == (seam.Window{}) {
-		return 0
+		return
 	}
 	l.near.Store(!w.Distant())
-	before := l.Window
 	l.Window = w.Size(math.MaxInt)
-	return l.Window - before
 }
 
 // Full returns the size at which a new batch of the topic takes no more records. l may be nil.
