@@ -35,10 +35,11 @@ type conn struct {
 	readerGone chan struct{} // closed when the reading goroutine has stopped
 
 	// Guarded by link.mu.
-	readErr     error  // why reading stopped; set before the link is woken
-	written     uint64 // number of the last write that completed
-	stopped     bool   // the writer has stopped, so it reads no more buffers
-	waiting     bool   // the reader waits for written or stopped to change
+	readErr     error     // why reading stopped; set before the link is woken
+	written     uint64    // number of the last write that completed
+	stopped     bool      // the writer has stopped, so it reads no more buffers
+	waiting     bool      // the reader waits for written or stopped to change
+	writeUntil  time.Time // the socket's write deadline, or an earlier time
 	responses   int64
 	unsolicited unsolicited
 	relogin     *relogin // the re-authentication in progress, or nil
@@ -217,6 +218,7 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	l.failures = 0
 	call := sent.Value
 	measured := l.measure(sent, len(frame), began, now)
+	c.extendWrites(now) // a broker reads the next request only now
 	// Done returns the request's buffers to the caller, so wait until the socket no longer reads them.
 	var held time.Duration
 	for call.State.Refs && c.written < call.State.Write && !c.stopped {

@@ -28,7 +28,7 @@ type writer struct {
 	bufs       net.Buffers
 	joined     []byte // for writeJoined
 	writes     uint64
-	limitAt    time.Time // the write deadline that is set
+	slow       bool // at the last write, the link or the broker was slow
 	timer      *time.Timer
 	armed      time.Time // when timer fires; zero when it does not
 }
@@ -127,7 +127,8 @@ func (w *writer) excuseArriving(now time.Time) {
 		}
 		last := w.c.arrivals.Last()
 		deadline := last.Add(l.timeoutOf(s.Value))
-		if !last.After(s.At) || !deadline.After(now) {
+		responding := w.c.responses > 0 || last.After(s.At) // the handshake does not count
+		if !responding || !deadline.After(now) {
 			return
 		}
 		l.inflight.Postpone(deadline.Sub(s.Deadline))
@@ -199,7 +200,7 @@ func (w *writer) writeAll(queue []*core.Call) error {
 	for len(queue) > 0 {
 		w.reset()
 		n := 0
-		for n < len(queue) && (n == 0 || w.vec.Len() < maxWriteBytes) {
+		for n < len(queue) && (n == 0 || w.takesMore()) {
 			w.encode(queue[n])
 			queue[n] = nil
 			n++
@@ -213,6 +214,12 @@ func (w *writer) writeAll(queue []*core.Call) error {
 		queue = queue[n:]
 	}
 	return nil
+}
+
+// takesMore reports whether another call may join the write. A response is held until its write has ended. So a slow
+// broker gets large requests one by one, or its responses would stay unseen and the write would time out.
+func (w *writer) takesMore() bool {
+	return w.vec.Len() < maxWriteBytes && !(w.slow && len(w.vec.Refs) > 0)
 }
 
 // requeue returns unwritten calls to the head of the queue.
@@ -293,8 +300,9 @@ func (w *writer) flush() error {
 		l.inflight.Send(machine.Sent[*core.Call]{CorrelationID: call.State.Correlation, Key: call.Key, Version: call.State.Version,
 			At: now, Deadline: call.State.Deadline.Add(extension), Value: call})
 	}
+	c.extendWrites(now.Add(extension))
+	w.slow = l.gauge.Slow()
 	l.mu.Unlock()
-	w.extendDeadline(now.Add(extension))
 	l.c.traffic.requests.Add(int64(len(w.batch)))
 	n, err := w.write()
 	l.c.traffic.bytesOut.Add(n)
@@ -328,13 +336,13 @@ func (c *conn) reached(call *core.Call) bool {
 	return call.State.Write != c.failedWrite || call.State.Start < c.failedAt
 }
 
-// extendDeadline moves the socket's write deadline. To save work, it does so only when less than two thirds of the
-// write timeout is left.
-func (w *writer) extendDeadline(now time.Time) {
-	limit := w.c.l.c.writeLimit
-	if w.limitAt.Sub(now) < limit*2/3 {
-		w.limitAt = now.Add(limit)
-		w.c.nc.SetWriteDeadline(w.limitAt)
+// extendWrites gives the socket's writes the write timeout from a time on. To save work, it does so only when less
+// than two thirds of that is left. The caller holds link.mu.
+func (c *conn) extendWrites(from time.Time) {
+	limit := c.l.c.writeLimit
+	if c.writeUntil.Sub(from) < limit*2/3 {
+		c.writeUntil = from.Add(limit)
+		c.nc.SetWriteDeadline(c.writeUntil)
 	}
 }
 

@@ -254,7 +254,8 @@ func (l *link) mute(now time.Time, d time.Duration) {
 	}
 	l.inflight.Postpone(more)
 	if l.conn != nil {
-		l.conn.nc.SetWriteDeadline(now.Add(l.throttleLeft(now) + l.c.writeLimit))
+		l.conn.writeUntil = now.Add(l.throttleLeft(now) + l.c.writeLimit)
+		l.conn.nc.SetWriteDeadline(l.conn.writeUntil)
 	}
 	l.signal()
 }

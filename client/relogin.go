@@ -129,7 +129,9 @@ func (c *conn) renew(ctx context.Context, r *relogin) (login *login, session mac
 
 // exchangeSASL writes one request of a re-authentication and waits for the response.
 func (c *conn) exchangeSASL(ctx context.Context, r *relogin, frame []byte) ([]byte, error) {
-	c.nc.SetWriteDeadline(time.Now().Add(c.l.c.writeLimit))
+	c.l.mu.Lock()
+	c.extendWrites(time.Now())
+	c.l.mu.Unlock()
 	c.l.c.traffic.bytesOut.Add(int64(len(frame)))
 	if _, err := c.nc.Write(frame); err != nil {
 		return nil, err

@@ -181,3 +181,20 @@ func TestABrokerThatIsSlowFromTheStartGetsLargeRequests(t *testing.T) {
 		s.requireNoFailure()
 	})
 }
+
+// The broker reads one request at a time, so the writes of the later ones block for longer than their timeout.
+func TestABrokerThatKeepsRespondingCausesNoTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := distant(t, 1, 1, 0)
+		s := newStream(t, k)
+		s.submit(200, 1000, nil)
+		require.NoError(t, s.p.Flush(t.Context()))
+		k.Inject(fault.Produce().Delay(10 * time.Second))
+		for range 200 {
+			s.submit(15, 1000, nil)
+			time.Sleep(time.Second)
+		}
+		s.requireNoFailure()
+		require.Zero(t, s.p.Client().Metrics().SendRetries)
+	})
+}

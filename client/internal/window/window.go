@@ -76,6 +76,9 @@ func (g *Gauge) Connected(roundTrip time.Duration) { g.roundTrip = roundTrip }
 // Responded notes the time from a request to the first byte of its response.
 func (g *Gauge) Responded(latency time.Duration) { g.roundTrip = min(g.roundTrip, latency) }
 
+// Slow reports whether the latest exchanges have shown a limit of the link or of the broker.
+func (g *Gauge) Slow() bool { return g.slow.Bytes > 0 }
+
 // RoundTrip returns the least latency on this connection.
 func (g *Gauge) RoundTrip() time.Duration { return g.roundTrip }
 
@@ -166,7 +169,7 @@ func (g *Gauge) Window(timeout time.Duration) Window {
 // Extension returns how much longer than the timeout a request may take that is too large for a thin link. Not every
 // request can be made smaller: it may have one large record.
 func (g *Gauge) Extension(size int, timeout time.Duration) time.Duration {
-	if g.slow.Bytes == 0 || size <= 2*g.Window(timeout).fit {
+	if !g.Slow() || size <= 2*g.Window(timeout).fit {
 		return 0
 	}
 	seconds := min(float64(size)/g.rate, mostExtensions*timeout.Seconds())
