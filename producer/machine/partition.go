@@ -37,6 +37,7 @@ type Partition struct {
 	known   bool
 	ackedAt time.Time // of the last acknowledgement
 	gap     bool      // an unacknowledged sequence was skipped, so the epoch must be bumped
+	refused bool      // the broker has shown that all queued batches are after that gap
 	renewID bool      // the gap needs a new producer id, a higher epoch is not enough
 
 	size  sizeLimit

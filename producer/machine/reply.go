@@ -139,10 +139,17 @@ func (b *Batch) awaitsLaterBatch() bool {
 // were removed there, so the broker has refused every later batch and always will.
 func (p *Partition) clearDoubtAfterGap(b *Batch) {
 	later := p.queue[slices.Index(p.queue, b)+1:]
-	if len(later) == 0 || !later[0].sequenced || later[0].BaseSequence == addSequence(b.BaseSequence, b.Count) {
+	if p.first() != b || len(later) == 0 || !later[0].sequenced || later[0].BaseSequence == addSequence(b.BaseSequence, b.Count) {
 		return
 	}
-	for _, x := range later {
+	p.refused = true
+	p.recovering = true
+	p.clearDoubt()
+}
+
+// clearDoubt records that no queued batch is in the log.
+func (p *Partition) clearDoubt() {
+	for _, x := range p.queue {
 		x.maybeWritten, x.whole = false, nil
 	}
 }

@@ -110,6 +110,10 @@ func (m *Machine) finishRecovery(p *Partition) {
 	if !p.gap {
 		return
 	}
+	if p.refused { // also those whose responses were lost since
+		p.refused = false
+		p.clearDoubt()
+	}
 	for _, b := range p.queue {
 		if b.maybeWritten && b.state != resolved {
 			return // retry it under its old sequence first, to learn whether it was written
