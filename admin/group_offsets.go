@@ -127,7 +127,7 @@ const offsetBatch = 100
 // committedAt fetches all offsets of groups from their coordinator, without waiting for transactions.
 //
 // A group that fails in a batch is requested again alone. Brokers before 3.0 have no batches, and a broker may refuse
-// a whole batch because of one group.
+// a whole batch because of one group. A response above the client's MaxResponseBytes closes the connection.
 func (a *Admin) committedAt(ctx context.Context, broker int32, groups []string) map[string]groupOffsets {
 	results := a.fetchBatches(ctx, broker, groups, offsetBatch)
 	if len(groups) == 1 {
@@ -136,7 +136,8 @@ func (a *Admin) committedAt(ctx context.Context, broker int32, groups []string) 
 	again := slices.DeleteFunc(slices.Clone(groups), func(group string) bool {
 		err := results[group].err
 		refused := errors.As(err, new(errcode.Code)) && !errors.Is(err, errcode.GroupIdNotFound)
-		return !refused && !unsupported(err)
+		tooLarge := errors.Is(err, client.ErrProtocol) || errors.Is(err, client.ErrDisconnected)
+		return !refused && !tooLarge && !unsupported(err)
 	})
 	maps.Copy(results, a.fetchBatches(ctx, broker, again, 1))
 	return results
