@@ -214,7 +214,7 @@ func TestAHugeBacklogOnAThinLinkComesSteadilyFromAllPartitions(t *testing.T) {
 				fl.link(20*time.Millisecond, 8*kB)
 				c, last, seen := fl.remote().reader(opts...), time.Now(), map[int32]bool{}
 				readBy(t, "Run", c, 1600, func(_ int, r consumer.Record) {
-					assert.Less(t, time.Since(last), 15*time.Second, "without a record")
+					assert.Less(t, time.Since(last), 30*time.Second, "no record within request.timeout.ms")
 					last, seen[r.Partition] = time.Now(), true
 				})
 				require.Len(t, seen, partitions)

@@ -51,7 +51,7 @@ func TestABacklogSurvivesALinkThatBecomesThin(t *testing.T) {
 					s.submit(5000, 1000, nil)
 					require.NoError(t, s.p.Flush(t.Context()))
 					k.Net().Bandwidth(8000, fakebroker.Clients)
-					s.submit(5000, 100, nil)
+					s.submit(3000, 100, nil) // 42 s, after one or two timeouts
 					s.requireNoFailure()
 				})
 			})

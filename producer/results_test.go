@@ -93,6 +93,9 @@ func (s *stream) finish() (failed []result) {
 			failed = append(failed, r)
 		}
 	}
+	if len(failed) > 0 { // an expired batch keeps its buffer until its request has ended
+		time.Sleep(5 * s.p.Config().RequestTimeout)
+	}
 	require.Zero(t, producer.BufferUsed(s.p))
 	metrics := s.p.Client().Metrics()
 	require.EqualValues(t, len(failed), metrics.SendErrors)

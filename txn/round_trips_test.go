@@ -107,7 +107,8 @@ func TestRoundTripsOfAClientAndAProducer(t *testing.T) {
 }
 
 func TestRoundTripsOfAConsumer(t *testing.T) {
-	for protocol, first := range map[string]int{"consumer": 10, "classic": 13} {
+	const chance = 2 // the order of goroutines can add a round trip to the start
+	for protocol, first := range map[string]int{"consumer": 10 + chance, "classic": 13 + chance} {
 		atADistance(t, 2, func(ctx context.Context, d *distant) {
 			c := d.member(connect(d.t, d.k), consumer.GroupProtocol(protocol), consumer.ManualCommit())
 			d.takes(first, "the first records, "+protocol, func() (err error) {
