@@ -32,7 +32,7 @@ func (f Filter) Matches(a ACL) bool {
 	case f.Name == "":
 		return true
 	case f.Pattern == Match:
-		return a.Name == f.Name || a.Pattern == Literal && a.Name == "*" || a.Pattern == Prefixed && strings.HasPrefix(f.Name, a.Name)
+		return a.Name == f.Name || (a.Pattern == Literal && a.Name == "*") || (a.Pattern == Prefixed && strings.HasPrefix(f.Name, a.Name))
 	}
 	return f.Name == a.Name
 }

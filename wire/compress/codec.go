@@ -74,7 +74,7 @@ func checkLevel(c Codec, level int) (int, error) {
 	if level == DefaultLevel || lo > hi {
 		return def, nil
 	}
-	if level < lo || level > hi || c == Gzip && level == 0 {
+	if level < lo || level > hi || (c == Gzip && level == 0) {
 		return 0, fmt.Errorf("compression.%s.level %d is outside %d..%d", c, level, lo, hi)
 	}
 	return level, nil

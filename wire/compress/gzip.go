@@ -81,7 +81,8 @@ func (d *Decompressor) appendGzip(dst, src []byte, b bound) ([]byte, error) {
 	// The size is unknown, so decompress into scratch memory and copy the result to a slice of the right size.
 	scratch := d.Borrow()
 	defer d.Return(scratch)
-	if scratch.B, err = g.append(scratch.B, b); err != nil {
+	scratch.B, err = g.append(scratch.B, b)
+	if err != nil {
 		return dst, err
 	}
 	return append(dst, scratch.B...), nil

@@ -160,7 +160,8 @@ func appendLz4Frame(dst, src []byte, b bound, legacy bool) ([]byte, error) {
 	}
 	out := dst
 	for rest := src[h.size:]; rest != nil; {
-		if out, rest, err = nextLz4(out, len(dst), rest, h, b); err != nil {
+		out, rest, err = nextLz4(out, len(dst), rest, h, b)
+		if err != nil {
 			return dst, err
 		}
 	}
@@ -199,7 +200,8 @@ func nextLz4(dst []byte, start int, src []byte, h lz4Header, b bound) (out, rest
 		}
 		return append(dst, block...), rest, nil
 	}
-	if out, err = appendLz4Block(dst, start, block, h); err != nil {
+	out, err = appendLz4Block(dst, start, block, h)
+	if err != nil {
 		return dst, nil, err
 	}
 	if len(out)-start > b.maxBytes {

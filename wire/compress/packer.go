@@ -66,7 +66,9 @@ func (p *Packer) Finish() []byte {
 		dst = p.e.end(dst)
 		p.c.pool.Put(p.e)
 	}
-	p.dst, p.held, p.e = nil, p.held[:0], nil
+	p.dst = nil
+	p.held = p.held[:0]
+	p.e = nil
 	p.c.packers.Put(p)
 	return dst
 }

@@ -140,7 +140,8 @@ func appendSnappy(dst, src []byte, b bound) ([]byte, error) {
 		if !ok {
 			return out, nil
 		}
-		if out, err = appendSnappyBlock(out, len(dst), block, b); err != nil {
+		out, err = appendSnappyBlock(out, len(dst), block, b)
+		if err != nil {
 			return dst, err
 		}
 	}

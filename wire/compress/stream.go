@@ -54,7 +54,8 @@ func (d *Decompressor) Stream(codec Codec, src []byte, limit int) *Stream {
 	case Snappy:
 		s.snappy, s.err = openSnappy(src)
 	case Lz4:
-		if s.lz4, s.err = parseLz4Header(src, false); s.err == nil {
+		s.lz4, s.err = parseLz4Header(src, false)
+		if s.err == nil {
 			s.src = src[s.lz4.size:]
 		}
 	case Zstd:
@@ -70,8 +71,10 @@ func (d *Decompressor) Stream(codec Codec, src []byte, limit int) *Stream {
 func (s *Stream) Next() ([]byte, error) {
 	for s.err == nil {
 		var piece []byte
-		if piece, s.err = s.next(); len(piece) > 0 {
-			if s.given += len(piece); s.given > s.b.maxBytes {
+		piece, s.err = s.next()
+		if len(piece) > 0 {
+			s.given += len(piece)
+			if s.given > s.b.maxBytes {
 				s.err = s.b.exceeded()
 				break
 			}
@@ -207,7 +210,8 @@ func Estimate(codec Codec, src []byte) int {
 		for err == nil {
 			var block []byte
 			var more bool
-			if block, more, err = blocks.next(); !more {
+			block, more, err = blocks.next()
+			if !more {
 				break
 			}
 			size, _ := snappy.DecodedLen(block)
@@ -231,7 +235,8 @@ func Estimate(codec Codec, src []byte) int {
 		}
 	case Zstd:
 		if x, err := zstdMeasure(src); err == nil {
-			if n = x.most; x.content >= 0 {
+			n = x.most
+			if x.content >= 0 {
 				n = x.content
 			}
 		}

@@ -18,7 +18,10 @@ func xxh32(b []byte) uint32 {
 	h := seed + p5
 	n := len(b)
 	if n >= 16 {
-		v1, v2, v3, v4 := seed+p1+p2, seed+p2, seed, seed-p1
+		v1 := seed + p1 + p2
+		v2 := seed + p2
+		v3 := seed
+		v4 := seed - p1
 		for len(b) >= 16 {
 			v1 = bits.RotateLeft32(v1+binary.LittleEndian.Uint32(b)*p2, 13) * p1
 			v2 = bits.RotateLeft32(v2+binary.LittleEndian.Uint32(b[4:])*p2, 13) * p1

@@ -119,7 +119,7 @@ func (d *Decompressor) appendZstd(dst, src []byte, b bound) ([]byte, error) {
 // zstdError tells a batch that is too large from one that is damaged. The decoder has no distinct error for a full
 // buffer. So a failure counts as too large if the blocks could hold more than the limit.
 func zstdError(err error, x zstdExtent, b bound) error {
-	if err == nil || x.content < 0 && x.most > b.maxBytes {
+	if err == nil || (x.content < 0 && x.most > b.maxBytes) {
 		return b.exceeded()
 	}
 	return corruptf(Zstd, "%v", err)

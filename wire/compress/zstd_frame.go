@@ -111,7 +111,8 @@ func (x *zstdExtent) frame(b []byte, at int) (int, error) {
 		most += size
 	}
 	if desc>>2&1 == 1 {
-		if i += 4; i > len(b) {
+		i += 4
+		if i > len(b) {
 			return 0, corruptf(Zstd, "frame at %d ends without its checksum", at)
 		}
 	}

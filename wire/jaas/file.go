@@ -24,7 +24,8 @@ func ReadFile(name string) (sections map[string][]string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if sections, err = parseFile(string(data)); err != nil {
+	sections, err = parseFile(string(data))
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return sections, nil
@@ -50,10 +51,12 @@ func parseFile(source string) (map[string][]string, error) {
 		case twice:
 			return nil, atLine(name.offset, errors.New("an earlier section has the same name"))
 		}
-		if sections[name.text], offset, err = parseSection(tokens[2:end]); err != nil {
+		sections[name.text], offset, err = parseSection(tokens[2:end])
+		if err != nil {
 			return nil, atLine(offset, fmt.Errorf("the entry %w", err))
 		}
-		if tokens = tokens[end+1:]; len(tokens) > 0 && tokens[0].sign == ';' {
+		tokens = tokens[end+1:]
+		if len(tokens) > 0 && tokens[0].sign == ';' {
 			tokens = tokens[1:]
 		}
 	}
@@ -69,7 +72,8 @@ func parseSection(tokens []token) (entries []string, offset int, err error) {
 		if err != nil {
 			return nil, tokens[0].offset, err
 		}
-		if tokens = rest; merged[module] == nil {
+		tokens = rest
+		if merged[module] == nil {
 			modules, merged[module] = append(modules, module), make(map[string]string)
 		}
 		for name, value := range options {

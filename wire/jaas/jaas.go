@@ -32,7 +32,8 @@ func parseEntry(tokens []token) (module string, options map[string]string, rest 
 	if end < 0 {
 		return "", nil, nil, errors.New("must end with a semicolon")
 	}
-	if tokens, rest = tokens[:end], tokens[end+1:]; len(tokens) < 2 || tokens[0].sign != 0 {
+	tokens, rest = tokens[:end], tokens[end+1:]
+	if len(tokens) < 2 || tokens[0].sign != 0 {
 		return "", nil, nil, errors.New(`must be: LoginModuleClass required option="value" ...;`)
 	}
 	switch strings.ToLower(tokens[1].text) {
@@ -66,15 +67,16 @@ func tokenize(source string) (tokens []token, offset int, err error) {
 		case '=', ';', '{', '}':
 			t.sign = ch
 		case '"', '\'':
-			if t.text, n, err = quotedWord(rest[1:], ch); err != nil {
+			t.text, n, err = quotedWord(rest[1:], ch)
+			if err != nil {
 				return nil, t.offset, err
 			}
 			n++
 		default:
 			n = len(rest) - len(strings.TrimLeftFunc(rest, inWord))
 			number := strings.IndexByte("0123456789.-", ch) >= 0 // Java reads a number there, and refuses it
-			if n == 0 || number || strings.HasPrefix(rest[n:], "#") || strings.HasPrefix(rest[n:], `\`) &&
-				!endsWord(rest[n+1:]) {
+			if n == 0 || number || strings.HasPrefix(rest[n:], "#") || (strings.HasPrefix(rest[n:], `\`) &&
+				!endsWord(rest[n+1:])) {
 				return nil, t.offset, errors.New(`has a value that must be in quotes: name="value"`)
 			}
 			t.text = rest[:n]
@@ -92,7 +94,7 @@ const noBreakSpace = '\u00a0'
 
 // inWord reports whether a character may be in a word without quotes.
 func inWord(r rune) bool {
-	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-$", r) ||
+	return (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || strings.ContainsRune("._-$", r) ||
 		r > noBreakSpace
 }
 

@@ -19,7 +19,8 @@ func (f File) readPKCS12(data []byte, keys bool) (*Store, error) {
 	var trustErr error
 	if !keys {
 		var certs []*x509.Certificate
-		if certs, trustErr = pkcs12.DecodeTrustStore(data, f.Password); trustErr == nil {
+		certs, trustErr = pkcs12.DecodeTrustStore(data, f.Password)
+		if trustErr == nil {
 			return &Store{Trusted: certs}, nil
 		}
 	}
@@ -28,10 +29,12 @@ func (f File) readPKCS12(data []byte, keys bool) (*Store, error) {
 		return nil, f.pkcs12Error(cmp.Or(trustErr, err))
 	}
 	s := &Store{}
-	if s.Key, err = signer(key); err != nil {
+	s.Key, err = signer(key)
+	if err != nil {
 		return nil, err
 	}
-	if s.Chain, others = splitChain(s.Key, append([]*x509.Certificate{first}, others...)); keys {
+	s.Chain, others = splitChain(s.Key, append([]*x509.Certificate{first}, others...))
+	if keys {
 		return s, nil
 	}
 	// The library does not say which certificates are marked as trusted. Java writes those after the chain, and again
@@ -117,7 +120,8 @@ func (f File) readJKS(data []byte, keys bool) (*Store, error) {
 			if err != nil {
 				return nil, err
 			}
-			if s.Trusted, err = appendCertificates(s.Trusted, entry.Certificate); err != nil {
+			s.Trusted, err = appendCertificates(s.Trusted, entry.Certificate)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -141,7 +145,8 @@ func (f File) jksKey(s *Store, store jks.KeyStore, alias string) error {
 	if err != nil {
 		return fmt.Errorf("the private key cannot be read: %w", err)
 	}
-	if s.Key, err = signer(key); err != nil {
+	s.Key, err = signer(key)
+	if err != nil {
 		return err
 	}
 	s.Chain, err = appendCertificates(nil, entry.CertificateChain...)

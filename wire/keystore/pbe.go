@@ -87,7 +87,8 @@ func deriveKey(id byte, password, salt []byte, iterations, size int) []byte {
 		for range iterations - 1 {
 			sum = sha1.Sum(sum[:])
 		}
-		if out = append(out, sum[:]...); len(out) >= size {
+		out = append(out, sum[:]...)
+		if len(out) >= size {
 			return out[:size]
 		}
 		add := new(big.Int).SetBytes(fill(sum[:])[:v])
@@ -122,7 +123,7 @@ func checkCost(der []byte) error {
 	if _, err := asn1.Unmarshal(params.KDF.Parameters.FullBytes, &kdf); err != nil {
 		return errDamaged
 	}
-	if kdf.Cost > maxIterations || kdf.Block > 0 && params.KDF.Algorithm.Equal(oidScrypt) && kdf.Cost > maxIterations/kdf.Block {
+	if kdf.Cost > maxIterations || (kdf.Block > 0 && params.KDF.Algorithm.Equal(oidScrypt) && kdf.Cost > maxIterations/kdf.Block) {
 		return errTooMuch
 	}
 	return nil

@@ -24,7 +24,8 @@ func (f File) readPEM(data []byte, keys bool) (*Store, error) {
 			}
 			s.Trusted = append(s.Trusted, cert)
 		case keys && s.Key == nil:
-			if s.Key, err = f.privateKey(block); err != nil {
+			s.Key, err = f.privateKey(block)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -9,7 +9,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
-const pemBegin, pemEnd, pemDashes = "-----BEGIN", "-----END", "-----"
+const (
+	pemBegin  = "-----BEGIN"
+	pemEnd    = "-----END"
+	pemDashes = "-----"
+)
 
 // pemBlock is a certificate or a private key.
 type pemBlock struct {
@@ -53,7 +57,8 @@ func pemBlocks(data []byte) ([]pemBlock, error) {
 		}
 		label, after, _ := strings.Cut(after, pemDashes)
 		block := pemBlock{label: strings.Join(strings.Fields(label), " ")}
-		if rest = after; !block.isCertificate() && !block.isKey() {
+		rest = after
+		if !block.isCertificate() && !block.isKey() {
 			continue
 		}
 		body, after, ended := strings.Cut(rest, pemEnd)
@@ -61,10 +66,12 @@ func pemBlocks(data []byte) ([]pemBlock, error) {
 			return nil, fmt.Errorf(`block %d (%s) has no END line: the text is cut off. In a properties file, `+
 				`every line of a value but the last must end with \`, len(blocks)+1, block.label)
 		}
-		if block.legacyEncrypted = strings.Contains(body, "DEK-Info:"); !block.legacyEncrypted {
+		block.legacyEncrypted = strings.Contains(body, "DEK-Info:")
+		if !block.legacyEncrypted {
 			var err error
 			encoded := strings.TrimRight(pemFiller.Replace(body), "=")
-			if block.der, err = base64.RawStdEncoding.DecodeString(encoded); err != nil {
+			block.der, err = base64.RawStdEncoding.DecodeString(encoded)
+			if err != nil {
 				return nil, fmt.Errorf("block %d (%s) is damaged: it is not base64", len(blocks)+1, block.label)
 			}
 		}

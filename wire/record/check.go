@@ -61,7 +61,9 @@ func (f *Found) walk(it *Iterator, err error, c *Checks) error {
 	if err != nil {
 		return err
 	}
-	f.Bytes, f.Consecutive, f.base = len(it.data), true, it.header.BaseOffset
+	f.Bytes = len(it.data)
+	f.Consecutive = true
+	f.base = it.header.BaseOffset
 	for it.Advance() {
 		f.take(it.at.offset, it.at.timestamp, it.at.key.from < 0, c)
 		f.takeRun(it, c)

@@ -33,7 +33,9 @@ func (f *Found) takeRun(it *Iterator, c *Checks) {
 	if lowest == 0 && highest == 0 {
 		lowest, highest = math.MinInt64, math.MaxInt64
 	}
-	d, pos, count := it.data, it.pos, int(f.Count)
+	d := it.data
+	pos := it.pos
+	count := int(f.Count)
 	for last := count + int(it.left) - 1; count < last && len(d)-pos >= margin; count++ {
 		w := binary.LittleEndian.Uint64(d[pos : pos+8 : pos+8]) // must hold all fields before the key
 		u, size := shortVarint(uint32(w))                       // length
@@ -45,19 +47,23 @@ func (f *Found) takeRun(it *Iterator, c *Checks) {
 
 		u, size = shortVarint(uint32(w >> (8 * i & 63)))
 		timestamp := it.header.BaseTimestamp + unzigzag(uint64(u))
-		if i += size; size == 0 || timestamp < lowest || timestamp > highest {
+		i += size
+		if size == 0 || timestamp < lowest || timestamp > highest {
 			break
 		}
 		u, size = shortVarint(uint32(w >> (8 * i & 63))) // offset delta
-		if i += size + pos; u != count<<1 || i-pos > 8 || i >= end {
+		i += size + pos
+		if u != count<<1 || i-pos > 8 || i >= end {
 			break
 		}
 		u, size = shortVarint(binary.LittleEndian.Uint32(d[i : i+4 : i+4])) // key; 1 stands for null
-		if i += size + u>>1; i >= end || u&1 != 0 && (u != 1 || c.Keys) {
+		i += size + u>>1
+		if i >= end || (u&1 != 0 && (u != 1 || c.Keys)) {
 			break
 		}
 		u, size = shortVarint(binary.LittleEndian.Uint32(d[i : i+4 : i+4])) // value
-		if i += size + u>>1; i >= end || u&1 != 0 && u != 1 {
+		i += size + u>>1
+		if i >= end || (u&1 != 0 && u != 1) {
 			break
 		}
 		if (i != end-1 || d[i] != 0) && !areHeaders(d[i:end]) {
@@ -70,7 +76,9 @@ func (f *Found) takeRun(it *Iterator, c *Checks) {
 	}
 	if taken := int32(count) - f.Count; taken > 0 {
 		it.pos, it.left = pos, it.left-taken
-		f.Count, f.LastOffsetDelta, f.LastOffset = int32(count), int32(count-1), f.base+int64(count-1)
+		f.Count = int32(count)
+		f.LastOffsetDelta = int32(count - 1)
+		f.LastOffset = f.base + int64(count-1)
 	}
 }
 

@@ -38,7 +38,8 @@ func (h Headers) Last(name string) (value []byte, ok bool) {
 	i := 0
 	for range h.count {
 		var k, v []byte
-		if k, v, i = nextHeader(h.raw, i); i < 0 {
+		k, v, i = nextHeader(h.raw, i)
+		if i < 0 {
 			break
 		}
 		if string(k) == name {
@@ -62,7 +63,8 @@ func (h Headers) AppendLike(dst, like []Header) []Header {
 	i := 0
 	for n := range int(h.count) {
 		var key, value []byte
-		if key, value, i = nextHeader(h.raw, i); i < 0 {
+		key, value, i = nextHeader(h.raw, i)
+		if i < 0 {
 			break
 		}
 		if n < len(like) && like[n].Key == string(key) {

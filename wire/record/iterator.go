@@ -77,7 +77,8 @@ func Open(batch []byte, o ReadOptions) (Iterator, error) {
 // Reset is Open for an Iterator that exists.
 func (it *Iterator) Reset(batch []byte, o ReadOptions) error {
 	*it = Iterator{}
-	if it.err = it.open(batch, o); it.err != nil {
+	it.err = it.open(batch, o)
+	if it.err != nil {
 		it.left = 0
 	}
 	return it.err
@@ -211,8 +212,11 @@ func (it *Iterator) Advance() bool {
 	if i < len(d) && d[i] < 0x80 {
 		length = int32(d[i]>>1) ^ -int32(d[i]&1)
 		i++
-	} else if length, i = readVarint(d, i); i < 0 {
-		return it.bad("length is not a varint")
+	} else {
+		length, i = readVarint(d, i)
+		if i < 0 {
+			return it.bad("length is not a varint")
+		}
 	}
 	if int(length) > len(d)-i || length < MinRecordSize-1 {
 		return it.bad("length %d, %d bytes are left", length, len(d)-i)
@@ -225,8 +229,11 @@ func (it *Iterator) Advance() bool {
 	if c := d[i]; c < 0x80 {
 		delta = int64(c>>1) ^ -int64(c&1)
 		i++
-	} else if delta, i = readVarlong(d, i); i < 0 {
-		return it.bad("timestamp delta is not a varint")
+	} else {
+		delta, i = readVarlong(d, i)
+		if i < 0 {
+			return it.bad("timestamp delta is not a varint")
+		}
 	}
 	if it.stamp {
 		it.at.timestamp = it.header.MaxTimestamp
@@ -236,8 +243,11 @@ func (it *Iterator) Advance() bool {
 	if i < len(d) && d[i] < 0x80 {
 		n = int32(d[i]>>1) ^ -int32(d[i]&1)
 		i++
-	} else if n, i = readVarint(d, i); i < 0 {
-		return it.bad("offset delta is not a varint")
+	} else {
+		n, i = readVarint(d, i)
+		if i < 0 {
+			return it.bad("offset delta is not a varint")
+		}
 	}
 	it.at.offset = it.header.BaseOffset + int64(n)
 	if !it.fields(d, i) {
@@ -288,7 +298,10 @@ func (it *Iterator) advanceShort() bool {
 	if it.stamp {
 		at.timestamp = it.header.MaxTimestamp
 	}
-	at.key, at.value, at.headerCount, at.attributes = key, value, 0, int8(attributes)
+	at.key = key
+	at.value = value
+	at.headerCount = 0
+	at.attributes = int8(attributes)
 	it.pos = end
 	it.left--
 	return true
@@ -300,8 +313,11 @@ func (it *Iterator) fields(d []byte, i int) bool {
 	if i < len(d) && d[i] < 0x80 {
 		n = int32(d[i]>>1) ^ -int32(d[i]&1)
 		i++
-	} else if n, i = readVarint(d, i); i < 0 {
-		return it.bad("key length is not a varint")
+	} else {
+		n, i = readVarint(d, i)
+		if i < 0 {
+			return it.bad("key length is not a varint")
+		}
 	}
 	if n >= 0 {
 		if int(n) > len(d)-i {
@@ -315,8 +331,11 @@ func (it *Iterator) fields(d []byte, i int) bool {
 	if i < len(d) && d[i] < 0x80 {
 		n = int32(d[i]>>1) ^ -int32(d[i]&1)
 		i++
-	} else if n, i = readVarint(d, i); i < 0 {
-		return it.bad("value length is not a varint")
+	} else {
+		n, i = readVarint(d, i)
+		if i < 0 {
+			return it.bad("value length is not a varint")
+		}
 	}
 	if n >= 0 {
 		if int(n) > len(d)-i {
@@ -348,7 +367,8 @@ func (it *Iterator) findHeaders(d []byte, i int) bool {
 	raw := d[i:]
 	end := 0
 	for h := range count {
-		if _, _, end = nextHeader(raw, end); end < 0 {
+		_, _, end = nextHeader(raw, end)
+		if end < 0 {
 			return it.bad("header %d of %d is malformed", h, count)
 		}
 	}

@@ -82,7 +82,11 @@ func (it *Iterator) openLegacy(batch []byte, o ReadOptions) error {
 	if err != nil {
 		return err
 	}
-	it.legacy, it.header, it.data, it.count, it.left = true, h, batch, 1, 1
+	it.legacy = true
+	it.header = h
+	it.data = batch
+	it.count = 1
+	it.left = 1
 	codec := h.Codec()
 	if codec == compress.None {
 		return nil
@@ -99,7 +103,9 @@ func (it *Iterator) openLegacy(batch []byte, o ReadOptions) error {
 	if err != nil {
 		return &RecordError{Offset: h.BaseOffset, Index: -1, Err: err}
 	}
-	it.plain, it.data, it.inner = plain, plain[len(o.Buffer):], true
+	it.plain = plain
+	it.data = plain[len(o.Buffer):]
+	it.inner = true
 	return it.walkInner(o.SkipCRC)
 }
 
@@ -112,7 +118,8 @@ func (it *Iterator) walkInner(skipCRC bool) error {
 	for rest := it.data; len(rest) > 0; it.count++ {
 		var msg []byte
 		var err error
-		if msg, rest, err = Next(rest); err != nil {
+		msg, rest, err = Next(rest)
+		if err != nil {
 			return it.fail(it.count, "message inside a compressed one: %v", err)
 		}
 		if int8(msg[offMagic]) != it.header.Magic {
@@ -149,7 +156,8 @@ func (it *Iterator) advanceLegacy() bool {
 	msg, from := it.data, it.pos
 	if it.inner {
 		var err error
-		if msg, _, err = Next(it.data[from:]); err != nil { // cannot happen: walkInner has validated the set
+		msg, _, err = Next(it.data[from:])
+		if err != nil { // cannot happen: walkInner has validated the set
 			return it.bad("%v", err)
 		}
 	}
@@ -178,10 +186,12 @@ func legacyFields(msg []byte, magic int8) (key, value span, err error) {
 		}
 		i += 8
 	}
-	if key, i, err = legacyBytes(msg, i, "key"); err != nil {
+	key, i, err = legacyBytes(msg, i, "key")
+	if err != nil {
 		return key, value, err
 	}
-	if value, i, err = legacyBytes(msg, i, "value"); err != nil {
+	value, i, err = legacyBytes(msg, i, "value")
+	if err != nil {
 		return key, value, err
 	}
 	if i < len(msg) {

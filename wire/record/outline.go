@@ -211,7 +211,8 @@ func (w *walker) record(out *Outline) bool {
 	}
 	end := w.read() + length
 	out.Size = length
-	if _, ok = w.next(); !ok { // attributes
+	_, ok = w.next()
+	if !ok { // attributes
 		return false
 	}
 	time, ok := w.varint(10)
@@ -226,10 +227,12 @@ func (w *walker) record(out *Outline) bool {
 	if h.LogAppendTime() {
 		out.Timestamp = h.MaxTimestamp
 	}
-	if out.NullKey, ok = w.field(end); !ok {
+	out.NullKey, ok = w.field(end)
+	if !ok {
 		return false
 	}
-	if _, ok = w.field(end); !ok {
+	_, ok = w.field(end)
+	if !ok {
 		return false
 	}
 	headers, ok := w.varint32()

@@ -46,14 +46,16 @@ func (r *recompression) record(delta int64) bool {
 		return false
 	}
 	end := r.w.read() + length
-	if _, ok = r.w.next(); !ok { // attributes
+	_, ok = r.w.next()
+	if !ok { // attributes
 		return false
 	}
 	time, ok := r.w.varint(10)
 	if !ok {
 		return false
 	}
-	if _, ok = r.w.varint32(); !ok || r.w.read() > end {
+	_, ok = r.w.varint32()
+	if !ok || r.w.read() > end {
 		return false
 	}
 	time += r.w.header.BaseTimestamp

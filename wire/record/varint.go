@@ -60,7 +60,8 @@ func readShort(b []byte, i int) (int, int) {
 	u := int(b[i])
 	if u >= 0x80 {
 		i++
-		if u += int(b[i])<<7 - 0x80; u >= 1<<14 {
+		u += int(b[i])<<7 - 0x80
+		if u >= 1<<14 {
 			i++
 			u = min(u+int(b[i])<<14-1<<14, 2*notShort)
 		}

@@ -15,7 +15,7 @@ func Escape(s string) string {
 	copied := 0
 	for i := 0; i < len(s); {
 		r, size := utf8.DecodeRuneInString(s[i:])
-		if r == utf8.RuneError && size == 1 || needsEscape(r) {
+		if (r == utf8.RuneError && size == 1) || needsEscape(r) {
 			quoted := strconv.QuoteToASCII(s[i : i+size])
 			b.WriteString(s[copied:i])
 			b.WriteString(quoted[1 : len(quoted)-1])

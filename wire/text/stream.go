@@ -68,7 +68,7 @@ func undecided(head []byte) bool {
 	}
 	little, certainlyLittle := fitsUTF16(head, binary.LittleEndian)
 	big, certainlyBig := fitsUTF16(head, binary.BigEndian)
-	return little && !certainlyLittle || big && !certainlyBig
+	return (little && !certainlyLittle) || (big && !certainlyBig)
 }
 
 // fitsUTF16 reports whether head may be the start of ASCII text in UTF-16, and whether it is long enough to be sure.

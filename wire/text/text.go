@@ -32,7 +32,8 @@ func Decode(data []byte) ([]byte, error) {
 	}
 	switch {
 	case order != nil:
-		if data, err = io.ReadAll(newUTF16Reader(bytes.NewReader(data[markSize:]), order, markSize)); err != nil {
+		data, err = io.ReadAll(newUTF16Reader(bytes.NewReader(data[markSize:]), order, markSize))
+		if err != nil {
 			return nil, err
 		}
 	case markSize == 0:

@@ -61,7 +61,7 @@ func decodeUnmarked(data []byte) []byte {
 }
 
 // isTextASCII reports whether b is a printable ASCII character or white space.
-func isTextASCII(b byte) bool { return b >= ' ' && b <= '~' || b >= '\t' && b <= '\r' }
+func isTextASCII(b byte) bool { return (b >= ' ' && b <= '~') || (b >= '\t' && b <= '\r') }
 
 // utf16Reader converts UTF-16 to UTF-8. It reads from its source only when it has no whole character to return.
 type utf16Reader struct {
@@ -81,7 +81,7 @@ func (u *utf16Reader) Read(p []byte) (int, error) {
 	for u.decoded.Len() == 0 && u.err == nil && len(p) > 0 {
 		n, err := u.source.Read(u.raw[len(u.raw):cap(u.raw)])
 		u.raw = u.raw[:len(u.raw)+n]
-		if valid := u.convert(); !valid || err == io.EOF && len(u.raw) > 0 {
+		if valid := u.convert(); !valid || (err == io.EOF && len(u.raw) > 0) {
 			err = fmt.Errorf("the text begins as UTF-16 and has half a character at byte %d: save it as UTF-8",
 				u.offset)
 		}
@@ -102,7 +102,8 @@ func (u *utf16Reader) convert() (valid bool) {
 			if len(rest) < 4 {
 				break
 			}
-			if r, size = utf16.DecodeRune(r, rune(u.order.Uint16(rest[2:]))), 4; r == utf8.RuneError {
+			r, size = utf16.DecodeRune(r, rune(u.order.Uint16(rest[2:]))), 4
+			if r == utf8.RuneError {
 				return false
 			}
 		}

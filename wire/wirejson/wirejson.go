@@ -37,7 +37,7 @@ func appendStruct(dst []byte, v reflect.Value, version int16) ([]byte, error) {
 	first := true
 	for i := range info.fields {
 		f := &info.fields[i]
-		if !f.in(version) || f.tagged && equal(v.Field(f.index), info.defaults.Field(f.index), f.nullable) {
+		if !f.in(version) || (f.tagged && equal(v.Field(f.index), info.defaults.Field(f.index), f.nullable)) {
 			continue
 		}
 		if !first {
@@ -45,7 +45,8 @@ func appendStruct(dst []byte, v reflect.Value, version int16) ([]byte, error) {
 		}
 		first = false
 		dst = append(append(append(dst, '"'), f.name...), `":`...)
-		if dst, err = appendValue(dst, v.Field(f.index), f.nullable, version); err != nil {
+		dst, err = appendValue(dst, v.Field(f.index), f.nullable, version)
+		if err != nil {
 			return dst, fmt.Errorf("%s: %w", f.name, err)
 		}
 	}
@@ -96,7 +97,8 @@ func appendSlice(dst []byte, v reflect.Value, version int16) ([]byte, error) {
 			dst = append(dst, ',')
 		}
 		var err error
-		if dst, err = appendValue(dst, v.Index(i), false, version); err != nil {
+		dst, err = appendValue(dst, v.Index(i), false, version)
+		if err != nil {
 			return dst, err
 		}
 	}

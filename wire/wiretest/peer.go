@@ -170,10 +170,14 @@ func (p *Peer) SetTopic(name string, epoch int32, leaders ...int32) {
 	for i, leader := range leaders {
 		var mp message.MetadataResponsePartition
 		mp.SetDefaults()
-		mp.PartitionIndex, mp.LeaderId, mp.LeaderEpoch = int32(i), leader, epoch
+		mp.PartitionIndex = int32(i)
+		mp.LeaderId = leader
+		mp.LeaderEpoch = epoch
 		mp.ReplicaNodes, mp.IsrNodes = []int32{leader}, []int32{leader}
 		if leader < 0 {
-			mp.ErrorCode, mp.ReplicaNodes, mp.IsrNodes = 5, nil, nil // LEADER_NOT_AVAILABLE
+			mp.ErrorCode = 5 // LEADER_NOT_AVAILABLE
+			mp.ReplicaNodes = nil
+			mp.IsrNodes = nil
 		}
 		t.Partitions = append(t.Partitions, mp)
 	}

@@ -73,7 +73,8 @@ func parseRequest(frame []byte) (*Request, error) {
 	if h.ClientID != nil {
 		r.ClientID = *h.ClientID
 	}
-	if r.Body = message.NewRequest(r.Key); r.Body == nil {
+	r.Body = message.NewRequest(r.Key)
+	if r.Body == nil {
 		return nil, wire.ErrMalformed
 	}
 	return r, r.Body.ReadFrom(rd, r.Version)
@@ -193,7 +194,7 @@ func (p *Peer) Metadata(req *message.MetadataRequest) *message.MetadataResponse 
 
 func (p *Peer) topicFor(want message.MetadataRequestTopic) message.MetadataResponseTopic {
 	for _, t := range p.topics {
-		if want.Name != nil && *t.Name == *want.Name || want.Name == nil && t.TopicId == want.TopicId {
+		if (want.Name != nil && *t.Name == *want.Name) || (want.Name == nil && t.TopicId == want.TopicId) {
 			return t
 		}
 	}

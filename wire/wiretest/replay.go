@@ -37,7 +37,7 @@ func exchanges(frames []TapFrame) map[string][][]byte {
 	waiting := make(map[int][]TapFrame)
 	for _, f := range frames {
 		switch {
-		case len(f.Frame) < 8 && f.Request || len(f.Frame) < 4:
+		case (len(f.Frame) < 8 && f.Request) || len(f.Frame) < 4:
 		case f.Request:
 			waiting[f.Conn] = append(waiting[f.Conn], f)
 		default:

@@ -44,7 +44,9 @@ func (p *printer) readTags(s *structure, flexible string) {
 
 // readField prints the code that decodes a field, for versions that have it.
 func (p *printer) readField(m *message, f *field) {
-	x, flexible, nullable := "m."+f.goName, f.flexibleIn(m), f.nullableIn(m)
+	x := "m." + f.goName
+	flexible := f.flexibleIn(m)
+	nullable := f.nullableIn(m)
 	switch {
 	case f.array && f.structure != nil:
 		p.line("%s = wire.ReadArray(r, %s, %s, %s, %d)", x, x, flexible, nullable, f.minElem(m))

@@ -77,7 +77,9 @@ func and(a, b string) string {
 // writeField prints the code that encodes a field, for versions that have it.
 func (p *printer) writeField(s *structure, f *field) {
 	m := s.message
-	x, flexible, nullable := "m."+f.goName, f.flexibleIn(m), f.nullableIn(m)
+	x := "m." + f.goName
+	flexible := f.flexibleIn(m)
+	nullable := f.nullableIn(m)
 	if f.canBeNull(m) && nullable != "true" { // the Go value can be nil, but not every version allows null
 		p.line("if %s == nil && %s {\nw.Null(%q)\nreturn\n}", x, paren(not(nullable)), s.goName+"."+f.goName)
 	}

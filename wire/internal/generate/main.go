@@ -59,10 +59,12 @@ type schemas struct{ message, logrecord []*message }
 func load(dir string) (schemas, error) {
 	var set schemas
 	var err error
-	if set.message, err = loadPackage(filepath.Join(dir, packageDirs["message"], "schema")); err != nil {
+	set.message, err = loadPackage(filepath.Join(dir, packageDirs["message"], "schema"))
+	if err != nil {
 		return set, err
 	}
-	if set.logrecord, err = loadPackage(filepath.Join(dir, packageDirs["logrecord"], "schema")); err != nil {
+	set.logrecord, err = loadPackage(filepath.Join(dir, packageDirs["logrecord"], "schema"))
+	if err != nil {
 		return set, err
 	}
 	return set, resolve(append(append([]*message(nil), set.message...), set.logrecord...))

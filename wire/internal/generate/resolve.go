@@ -57,7 +57,8 @@ func (m *message) resolve() error {
 				return fmt.Errorf("field %s has the name of a method, give it another one with as:NAME", f.name)
 			}
 			if f.structure == nil && !scalars[f.typ] {
-				if f.structure = common[f.typ]; f.structure == nil {
+				f.structure = common[f.typ]
+				if f.structure == nil {
 					return fmt.Errorf("field %s.%s: no struct %s", s.name, f.name, f.typ)
 				}
 			}

@@ -48,7 +48,7 @@ func (v versions) and(o versions) versions {
 
 func (v versions) has(n int16) bool { return n >= v.min && n <= v.max }
 
-func (v versions) contains(o versions) bool { return o.empty() || v.min <= o.min && v.max >= o.max }
+func (v versions) contains(o versions) bool { return o.empty() || (v.min <= o.min && v.max >= o.max) }
 
 func (v versions) String() string {
 	switch {

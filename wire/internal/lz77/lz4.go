@@ -42,7 +42,8 @@ func (e *Encoder) lz4Matches(out output, in input, limit int) (output, int) {
 		}
 		literals := from - done
 		token, high := out, byte(literals<<4)
-		if out = out.skip(1); literals >= lz4More {
+		out = out.skip(1)
+		if literals >= lz4More {
 			out, high = out.lz4Length(literals), lz4More<<4
 		}
 		out = out.copy(in, done, literals)
@@ -59,11 +60,14 @@ func (e *Encoder) lz4Matches(out output, in input, limit int) (output, int) {
 				return out, done
 			}
 			v := in.load64(done)
-			if distance = e.swap(v, done); !in.repeats(uint32(v), done, distance) {
+			distance = e.swap(v, done)
+			if !in.repeats(uint32(v), done, distance) {
 				break
 			}
 			from, at = done, done
-			token, high, out = out, 0, out.skip(1)
+			token = out
+			high = 0
+			out = out.skip(1)
 		}
 	}
 }

@@ -78,7 +78,8 @@ func (e *Encoder) search(in input, done, limit, gap int) (from, at, distance int
 		if in.repeats(uint32(v), at, distance) {
 			break
 		}
-		if at, distance = at+1, second; in.repeats(uint32(v>>8), at, distance) {
+		at, distance = at+1, second
+		if in.repeats(uint32(v>>8), at, distance) {
 			break
 		}
 	}
@@ -96,7 +97,8 @@ func (in input) matchEnd(at, distance, limit int) int {
 		if x := in.load64(at) ^ in.load64(at-distance); x != 0 {
 			return at + bits.TrailingZeros64(x)>>3
 		}
-		if at += 8; at > limit {
+		at += 8
+		if at > limit {
 			return at
 		}
 	}

@@ -63,7 +63,8 @@ func (e *Encoder) snappyMatches(out output, in input, limit int) (output, int) {
 				return out, done
 			}
 			v := in.load64(done)
-			if distance = e.swap(v, done); !in.repeats(uint32(v), done, distance) {
+			distance = e.swap(v, done)
+			if !in.repeats(uint32(v), done, distance) {
 				break
 			}
 			from, at = done, done
