@@ -92,7 +92,9 @@ func (c *Client) awaitTopology(ctx context.Context, before int, ready func(*Topo
 	m := &c.meta
 	for {
 		m.mu.Lock()
-		changed, lastErr, failed := m.changed, m.lastErr, m.failed
+		changed := m.changed
+		lastErr := m.lastErr
+		failed := m.failed
 		m.mu.Unlock()
 		if c.ctx.Err() != nil {
 			return ErrClosed

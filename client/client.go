@@ -134,7 +134,8 @@ func (c *Client) Shutdown(ctx context.Context) error {
 func (c *Client) countWorker(l *link, by int) {
 	c.linksMu.Lock()
 	defer c.linksMu.Unlock()
-	if c.working[l] += by; c.working[l] == 0 {
+	c.working[l] += by
+	if c.working[l] == 0 {
 		delete(c.working, l)
 	}
 }
@@ -183,7 +184,8 @@ func (c *Client) link(broker int32, p core.Purpose) (*link, error) {
 	}
 	c.linksMu.Lock()
 	defer c.linksMu.Unlock()
-	if l = c.links[key]; l == nil {
+	l = c.links[key]
+	if l == nil {
 		l = c.newLink(broker, p)
 		c.links[key] = l
 	}

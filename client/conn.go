@@ -116,7 +116,8 @@ func (c *conn) readFrame(n int) ([]byte, error) {
 	var memory func(int) []byte
 	if n > machine.FirstChunk {
 		var most int
-		if most, memory = c.expected(); n > most {
+		most, memory = c.expected()
+		if n > most {
 			memory = nil
 		}
 		trusted = max(trusted, most)
@@ -212,7 +213,8 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 		l.mu.Unlock()
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
-	if c.responses++; c.responses == 1 {
+	c.responses++
+	if c.responses == 1 {
 		l.c.outages.connected(l.broker)
 	}
 	l.failures = 0
@@ -228,7 +230,7 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 		held = time.Since(now)
 		l.mu.Lock()
 	}
-	idle := (l.moved || l.retired && len(l.queue) == 0) && l.inflight.Len() == 0
+	idle := (l.moved || (l.retired && len(l.queue) == 0)) && l.inflight.Len() == 0
 	l.mu.Unlock()
 	if idle {
 		l.signal()

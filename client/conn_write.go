@@ -237,8 +237,12 @@ func (w *writer) reset() {
 	clear(w.batch)
 	clear(w.noResponse)
 	clear(w.pieces)
-	w.vec.B, w.vec.Refs, w.vec.Size = w.vec.B[:0], w.vec.Refs[:0], 0
-	w.batch, w.noResponse, w.pieces = w.batch[:0], w.noResponse[:0], w.pieces[:0]
+	w.vec.B = w.vec.B[:0]
+	w.vec.Refs = w.vec.Refs[:0]
+	w.vec.Size = 0
+	w.batch = w.batch[:0]
+	w.noResponse = w.noResponse[:0]
+	w.pieces = w.pieces[:0]
 }
 
 // encode appends one call to the write. A call that cannot be encoded ends here, with nothing written.
@@ -253,7 +257,9 @@ func (w *writer) encode(call *core.Call) {
 		l.refuse(call, err)
 		return
 	}
-	start, refs, size := len(v.B), len(v.Refs), v.Size
+	start := len(v.B)
+	refs := len(v.Refs)
+	size := v.Size
 	call.State.Correlation = l.inflight.Correlation() // no lock: only this goroutine takes ids
 	v.B = append(v.B, 0, 0, 0, 0)
 	v.B = wire.AppendRequestHeader(v.B, call.Key, version, call.State.Correlation, &l.c.cfg.ClientID)
@@ -261,18 +267,23 @@ func (w *writer) encode(call *core.Call) {
 		err = call.AppendVec(v, version)
 	} else {
 		var body []byte
-		if body, err = call.Append(v.B, version); err == nil {
+		body, err = call.Append(v.B, version)
+		if err == nil {
 			v.B = body
 		}
 	}
 	if err != nil {
-		v.B, v.Refs, v.Size = v.B[:start], v.Refs[:refs], size
+		v.B = v.B[:start]
+		v.Refs = v.Refs[:refs]
+		v.Size = size
 		l.refuse(call, fmt.Errorf("encode %v version %d: %w", call.Key, version, err))
 		return
 	}
 	n := len(v.B) - start - 4 + v.Size - size
 	binary.BigEndian.PutUint32(v.B[start:], uint32(n))
-	call.State.Version, call.State.Size, call.State.Refs = version, n+4, len(v.Refs) > refs
+	call.State.Version = version
+	call.State.Size = n + 4
+	call.State.Refs = len(v.Refs) > refs
 	call.State.Start = int64(v.Len() - n - 4)
 	w.batch = append(w.batch, call)
 	if call.NoResponse {
@@ -283,7 +294,9 @@ func (w *writer) encode(call *core.Call) {
 // flush writes the encoded calls. It registers them as in flight first, because a response may arrive before the system
 // call returns.
 func (w *writer) flush() error {
-	l, c, now := w.c.l, w.c, time.Now()
+	l := w.c.l
+	c := w.c
+	now := time.Now()
 	w.writes++
 	l.mu.Lock()
 	extension := l.throttleLeft(now) // a throttle may have begun since the calls left the queue

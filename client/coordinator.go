@@ -112,7 +112,7 @@ func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ..
 		var again []string
 		for _, key := range rest {
 			switch e := failed[key]; {
-			case err != nil || e != nil && Retriable(e):
+			case err != nil || (e != nil && Retriable(e)):
 				again = append(again, key)
 				if e != nil {
 					errs[key] = e
@@ -123,7 +123,8 @@ func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ..
 				delete(errs, key)
 			}
 		}
-		if rest = again; len(rest) > 0 && !c.sleep(ctx, c.jittered(backoff, attempt)) {
+		rest = again
+		if len(rest) > 0 && !c.sleep(ctx, c.jittered(backoff, attempt)) {
 			cause := cmp.Or(context.Cause(ctx), ErrClosed)
 			for _, key := range rest {
 				errs[key] = endedBy(cause, cmp.Or(errs[key], err))

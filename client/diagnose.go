@@ -48,7 +48,8 @@ func (c *Client) Diagnose(ctx context.Context, broker int32) (Diagnosis, error) 
 		return fail(err)
 	}
 	var err error
-	if d.Addr, err = c.addrOf(broker); err != nil {
+	d.Addr, err = c.addrOf(broker)
+	if err != nil {
 		return fail(err)
 	}
 	limit := c.cfg.SetupTimeout
@@ -89,7 +90,9 @@ func (c *Client) diagnose(ctx context.Context, broker int32, version int16, d *D
 			return nil, "TLS handshake", err
 		}
 		state := secure.ConnectionState()
-		nc, d.TLS, d.Encrypt = secure, &state, lap()
+		nc = secure
+		d.TLS = &state
+		d.Encrypt = lap()
 	}
 	conn := &conn{l: &link{c: c, broker: broker}, nc: nc, addr: d.Addr, br: bufio.NewReader(nc)}
 	h, stage, err = conn.handshake(ctx, broker, version)
@@ -97,7 +100,10 @@ func (c *Client) diagnose(ctx context.Context, broker int32, version int16, d *D
 	if err != nil {
 		return h, stage, err
 	}
-	d.Release, d.User, d.Lifetime, d.Login = releaseOf(h), conn.login.user(), h.SessionLifetime(), lap()
+	d.Release = releaseOf(h)
+	d.User = conn.login.user()
+	d.Lifetime = h.SessionLifetime()
+	d.Login = lap()
 	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })()
 	resp, err := conn.requestBrokers()
 	if err != nil {
@@ -118,7 +124,8 @@ func (c *conn) requestBrokers() (*message.MetadataResponse, error) {
 	frame := wire.AppendRequestHeader(make([]byte, 4), wire.KeyMetadata, version, c.nextCorr, &c.l.c.cfg.ClientID)
 	req := message.NewMetadataRequest()
 	req.Topics = []message.MetadataRequestTopic{} // empty means no topics; nil would mean all
-	if frame, err = req.AppendTo(frame, version); err != nil {
+	frame, err = req.AppendTo(frame, version)
+	if err != nil {
 		return nil, err
 	}
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))

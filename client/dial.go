@@ -117,7 +117,8 @@ func (c *Client) explain(ctx context.Context, stage, addr string, broker int32, 
 
 // open connects, and does the TLS handshake if TLS is configured. stage names the step that failed.
 func (c *Client) open(ctx context.Context, addr string, seed bool) (nc net.Conn, stage string, err error) {
-	if nc, addr, err = c.openPlain(ctx, addr, seed); err != nil {
+	nc, addr, err = c.openPlain(ctx, addr, seed)
+	if err != nil {
 		return nil, "connect", err
 	}
 	if !c.cfg.Security.UsesTLS() {

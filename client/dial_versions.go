@@ -53,7 +53,7 @@ func (h *apiVersionsCache) put(now time.Time, addr string, version int16, worked
 	if !worked {
 		version = before.version
 	}
-	if h.found == nil || !known && len(h.found) >= maxAPIVersionsCache {
+	if h.found == nil || (!known && len(h.found) >= maxAPIVersionsCache) {
 		h.found = map[string]apiVersionsResult{}
 	}
 	h.found[addr] = apiVersionsResult{version, now}

@@ -19,8 +19,8 @@ var windowsCodes = map[syscall.Errno][]syscall.Errno{
 
 // isErrno reports whether err has a code, or one that means the same on this system.
 func isErrno(err error, code syscall.Errno) bool {
-	return errors.Is(err, code) || runtime.GOOS == "windows" &&
-		slices.ContainsFunc(windowsCodes[code], func(same syscall.Errno) bool { return errors.Is(err, same) })
+	return errors.Is(err, code) || (runtime.GOOS == "windows" &&
+		slices.ContainsFunc(windowsCodes[code], func(same syscall.Errno) bool { return errors.Is(err, same) }))
 }
 
 // watchedConn remembers the errors of a connection, to tell them from TLS failures. crypto/tls does not mark them, and

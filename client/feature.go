@@ -20,7 +20,7 @@ func (c *Client) learnFeatures(latest *machine.Features) {
 	}
 	for {
 		old := c.features.Load()
-		if old != nil && old.Epoch >= latest.Epoch || c.features.CompareAndSwap(old, latest) {
+		if (old != nil && old.Epoch >= latest.Epoch) || c.features.CompareAndSwap(old, latest) {
 			return
 		}
 	}

@@ -34,7 +34,7 @@ const (
 
 // mayCreate reports whether a caller needs the topic now, or has just begun to track it.
 func (i *interest) mayCreate(now time.Time) bool {
-	return i.waiting > 0 || now.Before(i.needed) || !i.seen && (i.firstResponse.IsZero() || now.Sub(i.firstResponse) < autoCreateWindow)
+	return i.waiting > 0 || now.Before(i.needed) || (!i.seen && (i.firstResponse.IsZero() || now.Sub(i.firstResponse) < autoCreateWindow))
 }
 
 // pollFast reports whether a missing topic should be requested again soon.
@@ -57,7 +57,8 @@ func (m *metadata) track(name string) *interest {
 // waiters. The caller holds m.mu.
 func (m *metadata) untrack(name string, until time.Time) {
 	if i := m.topics[name]; i != nil && i.holders <= 0 && i.waiting <= 0 {
-		if i.until = until; until.IsZero() {
+		i.until = until
+		if until.IsZero() {
 			delete(m.topics, name)
 		}
 	}
@@ -106,7 +107,8 @@ func (c *Client) needTopics(names ...string) {
 func (m *metadata) beginWait(names []string) (end func(found bool)) {
 	for _, name := range names {
 		i := m.track(name)
-		if i.waiting++; !i.missing.IsZero() {
+		i.waiting++
+		if !i.missing.IsZero() {
 			m.refresh.Want()
 		}
 	}
@@ -171,12 +173,13 @@ func (m *metadata) recordResult(now time.Time, top *Topology, s selection) (comp
 	complete, m.pollAt = true, time.Time{}
 	for name, i := range m.topics {
 		t := top.Topic(name)
-		if i.seen = i.seen || t != nil && len(t.Partitions) > 0; i.firstResponse.IsZero() {
+		i.seen = i.seen || (t != nil && len(t.Partitions) > 0)
+		if i.firstResponse.IsZero() {
 			continue // added during this request; the next one includes it
 		}
 		code, waitable := top.missing(name)
 		switch {
-		case code == errcode.None || !waitable && code != errcode.TopicAuthorizationFailed: // an ACL may be added later
+		case code == errcode.None || (!waitable && code != errcode.TopicAuthorizationFailed): // an ACL may be added later
 			i.missing = time.Time{}
 			continue
 		case i.missing.IsZero():

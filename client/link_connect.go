@@ -29,14 +29,18 @@ func (l *link) connect() *conn {
 		now := time.Now()
 		next := l.expireQueued(now)
 		l.mu.Lock()
-		idle, retryAt, failures := !l.needsConnection(), l.retryAt, l.failures
+		idle := !l.needsConnection()
+		retryAt := l.retryAt
+		failures := l.failures
 		l.mu.Unlock()
 		if result == nil {
 			if idle {
 				return nil // all queued calls have expired
 			}
 			if !retryAt.After(now) {
-				began, overdue, result = now, now.Add(warnAfter), make(chan dialed, 1)
+				began = now
+				overdue = now.Add(warnAfter)
+				result = make(chan dialed, 1)
 				target, _ = l.c.addrOf(l.id())
 				l.startDial(ctx, failures, result)
 			} else if next.IsZero() || retryAt.Before(next) {

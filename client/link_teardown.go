@@ -59,7 +59,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 		}
 		measured = l.gauge.Window(timeout)
 	}
-	normal := len(calls) == 0 && (isOrderly(cause) || hangUp(cause) && (c.responses > 0 || len(l.queue) == 0))
+	normal := len(calls) == 0 && (isOrderly(cause) || (hangUp(cause) && (c.responses > 0 || len(l.queue) == 0)))
 	normal = normal || errors.Is(cause, errAbandoned)
 	var queued []*core.Call
 	if !normal || l.closed {

@@ -14,7 +14,7 @@ func (c *Config) Lint() []string {
 			out = append(out, fmt.Sprintf("security.protocol=SASL_PLAINTEXT with sasl.mechanism=%s sends the %s unencrypted; use SASL_SSL outside of a trusted network", c.SASL.Name(), secret))
 		}
 	}
-	if c.Security.UsesTLS() && (c.TLS != nil && c.TLS.InsecureSkipVerify && c.TLS.VerifyConnection == nil || c.TLS == nil && c.SSL.SkipHostCheck) {
+	if c.Security.UsesTLS() && ((c.TLS != nil && c.TLS.InsecureSkipVerify && c.TLS.VerifyConnection == nil) || (c.TLS == nil && c.SSL.SkipHostCheck)) {
 		out = append(out, "the broker's certificate is not checked against its host name: anyone with a trusted certificate can pose as the broker")
 	}
 	out = append(out, c.lintUnusedSecurity()...)

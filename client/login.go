@@ -28,7 +28,8 @@ func newLogin(mechanism sasl.Mechanism, addr string, broker int32) *login {
 
 // begin gets the credentials.
 func (l *login) begin(ctx context.Context) (err error) {
-	if l.session, err = l.mechanism.Start(ctx, l.peer); err != nil {
+	l.session, err = l.mechanism.Start(ctx, l.peer)
+	if err != nil {
 		l.session = nil
 		if final := new(sasl.FinalError); errors.As(err, &final) {
 			return &loginError{err: fmt.Errorf("SASL %s: %w", l.mechanism.Name(), err)}
@@ -53,7 +54,8 @@ func (l *login) next(ctx context.Context, challenge []byte) (token []byte, done 
 			return nil, false, err
 		}
 	}
-	if token, done, err = l.session.Next(challenge); err != nil {
+	token, done, err = l.session.Next(challenge)
+	if err != nil {
 		return nil, false, &loginError{err: fmt.Errorf("SASL %s: %w", l.mechanism.Name(), err)}
 	}
 	return token, done, nil

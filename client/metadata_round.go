@@ -129,7 +129,8 @@ func (m *metadata) sendNext(now time.Time, r *round) {
 func (m *metadata) handleResult(r *round, a metadataResult) *round {
 	err := a.reply.Err
 	if err == nil {
-		if err = m.applyResponse(r, a); err == nil {
+		err = m.applyResponse(r, a)
+		if err == nil {
 			return nil
 		}
 	}
@@ -235,7 +236,9 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 	next := m.top.Load().merge(now, resp, func(topic string) bool { return m.topics[topic] != nil })
 	complete := m.recordResult(now, next, s)
 	m.refresh.Succeeded(now, complete, !s.partial)
-	m.lastErr, m.failing, m.source = nil, time.Time{}, broker
+	m.lastErr = nil
+	m.failing = time.Time{}
+	m.source = broker
 	m.c.adoptSeeds(next)
 	m.publish(next)
 	m.firstAsked.Store(nil)

@@ -140,7 +140,9 @@ func streamTasks(all []core.StreamTask) (list []StreamTask) {
 			continue
 		}
 		s := &list[i]
-		s.Restoring, s.Lag, s.Dropped = max(s.Restoring, t.Restoring), max(s.Lag, t.Lag), max(s.Dropped, t.Dropped)
+		s.Restoring = max(s.Restoring, t.Restoring)
+		s.Lag = max(s.Lag, t.Lag)
+		s.Dropped = max(s.Dropped, t.Dropped)
 		s.Rows, s.Bytes = max(s.Rows, t.Rows), max(s.Bytes, t.Bytes)
 	}
 	return list

@@ -34,7 +34,10 @@ func (o *outages) failed(broker int32, addr string, began time.Time, err error, 
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.down) == 0 || now.Sub(o.last) > outageReset {
-		o.down, o.since, o.gap, o.kind = map[int32]bool{}, began, 2*warnAfter, ""
+		o.down = map[int32]bool{}
+		o.since = began
+		o.gap = 2 * warnAfter
+		o.kind = ""
 		o.next = began.Add(warnAfter)
 	}
 	o.down[broker], o.last = true, now

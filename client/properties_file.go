@@ -46,7 +46,8 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 				`end each of its lines but the last with \`, number)
 		}
 		if isStray(rawKey, signed) {
-			if stray = append(stray, strconv.Itoa(number)); len(stray) > maxStrayLines {
+			stray = append(stray, strconv.Itoa(number))
+			if len(stray) > maxStrayLines {
 				return nil, fmt.Errorf("properties lines %s and more: expected KEY=VALUE; is this a properties file?",
 					strings.Join(stray[:maxStrayLines], ", "))
 			}
@@ -69,8 +70,8 @@ func isStray(rawKey string, signed bool) bool {
 	if strings.Contains(rawKey, `\`) { // written with care
 		return false
 	}
-	return strings.ContainsAny(rawKey, `"{}<>,;`) || !signed && !property.LooksLikeKey(rawKey) &&
-		!property.Known(rawKey)
+	return strings.ContainsAny(rawKey, `"{}<>,;`) || (!signed && !property.LooksLikeKey(rawKey) &&
+		!property.Known(rawKey))
 }
 
 // logicalLines joins continued lines, and skips comments and empty lines. It yields the number of each first line.
@@ -151,7 +152,8 @@ func unescape(s string) (string, error) {
 			b.WriteByte(s[i])
 			continue
 		}
-		if i++; i == len(s) {
+		i++
+		if i == len(s) {
 			break
 		}
 		switch c := s[i]; c {

@@ -37,7 +37,7 @@ func (j *javaLogin) jaasFileFor(c *Config) string {
 		return ""
 	case j.jaasFile != "":
 		return j.jaasFile
-	case !c.Security.UsesSASL() || c.SASL != nil && !j.made || j.mechanism+j.service == "" || j.hasCredentials("", nil):
+	case !c.Security.UsesSASL() || (c.SASL != nil && !j.made) || j.mechanism+j.service == "" || j.hasCredentials("", nil):
 		return ""
 	}
 	return systemProperty(jaasFileKey)
@@ -59,7 +59,8 @@ func readClientEntry(file, mechanism string) (module string, options map[string]
 			chosen = entry
 		}
 	}
-	if module, options, err = parseLogin(chosen); err != nil {
+	module, options, err = parseLogin(chosen)
+	if err != nil {
 		return "", nil, fmt.Errorf("%s: %w", file, err)
 	}
 	return module, options, nil

@@ -110,7 +110,8 @@ func applyJAAS(c *Config, value string) error {
 
 // parseLogin reads an entry of JAAS, and checks that the client can log in with it.
 func parseLogin(entry string) (module string, options map[string]string, err error) {
-	if module, options, err = jaas.Parse(entry); err != nil {
+	module, options, err = jaas.Parse(entry)
+	if err != nil {
 		return "", nil, err
 	}
 	switch module {
@@ -150,7 +151,8 @@ func (j *javaLogin) entry(c *Config) (module string, options map[string]string, 
 				Reason: "differs from librdkafka's keys for the same login, such as sasl.username; remove one of them"}
 		}
 	}
-	switch module = cmp.Or(j.module, moduleOf(j.mechanism)); {
+	module = cmp.Or(j.module, moduleOf(j.mechanism))
+	switch {
 	case j.module != "", module == bearerModule: // librdkafka ignores a user name for tokens, too
 		return j.module, options, problem
 	case module == kerberosModule, module == "" && loose["username"]+loose["password"] == "":
@@ -167,11 +169,13 @@ func (j *javaLogin) entry(c *Config) (module string, options map[string]string, 
 
 // finish makes the mechanism when a map of properties has been read.
 func (j *javaLogin) finish(c *Config) {
-	if j.conflict = (FieldError{}); j.refused {
+	j.conflict = (FieldError{})
+	if j.refused {
 		return
 	}
 	module, options, problem := j.entry(c)
-	if j.conflict = problem; problem.Key != "" || j.mechanism+module == "" {
+	j.conflict = problem
+	if problem.Key != "" || j.mechanism+module == "" {
 		return // the address of a token alone does not ask for a login
 	}
 	name := j.mechanism
@@ -206,7 +210,8 @@ func (j *javaLogin) finish(c *Config) {
 		if strings.EqualFold(options["tokenauth"], "true") {
 			credentials = sasl.DelegationToken(options["username"], options["password"])
 		}
-		if c.SASL = sasl.SCRAM512(credentials); name == "SCRAM-SHA-256" {
+		c.SASL = sasl.SCRAM512(credentials)
+		if name == "SCRAM-SHA-256" {
 			c.SASL = sasl.SCRAM256(credentials)
 		}
 	}
@@ -215,7 +220,7 @@ func (j *javaLogin) finish(c *Config) {
 // hasCredentials reports whether the properties say who logs in, not only how.
 func (j *javaLogin) hasCredentials(module string, options map[string]string) bool {
 	if module == bearerModule || module == "" {
-		return j.oauth != nil && j.oauth.URL != "" || len(options) > 0
+		return (j.oauth != nil && j.oauth.URL != "") || len(options) > 0
 	}
 	return true
 }

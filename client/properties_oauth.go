@@ -44,7 +44,8 @@ func (j *javaLogin) bearer(options map[string]string, wrong func(key, format str
 		wrong("sasl.oauthbearer.token.endpoint.url", "%s", missingImport("oidc"))
 		return nil
 	default:
-		if source, err = logins.Tokens(o); err != nil {
+		source, err = logins.Tokens(o)
+		if err != nil {
 			wrong("sasl.oauthbearer.token.endpoint.url", "%v", err)
 			return nil
 		}
@@ -69,7 +70,7 @@ func tokenFile(address string) (name string, isFile bool, err error) {
 		return "", false, errors.New("must be a URL, as in https://login.example.com/token")
 	case u.Scheme != "file":
 		return "", false, nil
-	case u.Path == "" || u.Host != "" && u.Host != "localhost":
+	case u.Path == "" || (u.Host != "" && u.Host != "localhost"):
 		return "", true, errors.New("must be a file of this machine, as in file:///run/secrets/token")
 	}
 	return pathOf(u), true, nil
@@ -78,7 +79,9 @@ func tokenFile(address string) (name string, isFile bool, err error) {
 // takeOptions reads the options of OAuthBearerLoginModule. Newer versions of Kafka have keys for some of them, and the
 // keys win. claims is for unsigned tokens; it is nil if no option asks for those.
 func takeOptions(o *logins.OAuth, options map[string]string) (claims map[string]any, life time.Duration, err error) {
-	life, principal, scope := time.Hour, "sub", "scope"
+	life = time.Hour
+	principal := "sub"
+	scope := "scope"
 	extensions, transport := map[string]string{}, map[string]string{}
 	claim := func(name string, value any) {
 		if claims == nil {
@@ -131,7 +134,8 @@ func takeOptions(o *logins.OAuth, options map[string]string) (claims map[string]
 		return nil, 0, fmt.Errorf("needs unsecuredLoginStringClaim_%s, the name of the user", principal)
 	}
 	if len(transport) > 0 {
-		if o.TLS, err = transportTLS(transport); err != nil {
+		o.TLS, err = transportTLS(transport)
+		if err != nil {
 			return nil, 0, err
 		}
 	}
@@ -192,7 +196,8 @@ func oauthKeys() property.Table[Config] {
 		field(assertion+"private.key.file", "(null)", "private key in PEM to sign assertions with", func(o *oauth) any { return &o.KeyFile }),
 		field(assertion+"private.key.passphrase", "(null)", "password of that key", func(o *oauth) any { return &o.Passphrase }),
 		key(assertion+"algorithm", "RS256", "RS256 or ES256", func(o *oauth, value string) error {
-			if o.Algorithm = strings.ToUpper(value); o.Algorithm != "RS256" && o.Algorithm != "ES256" {
+			o.Algorithm = strings.ToUpper(value)
+			if o.Algorithm != "RS256" && o.Algorithm != "ES256" {
 				return errors.New("must be RS256 or ES256")
 			}
 			return nil

@@ -31,7 +31,7 @@ type relogin struct {
 
 // heldBack reports whether requests must wait for re-authentication. The caller holds link.mu.
 func (c *conn) heldBack(now time.Time) bool {
-	return c.relogin != nil && c.relogin.ready || c.session.Shut(now)
+	return (c.relogin != nil && c.relogin.ready) || c.session.Shut(now)
 }
 
 // keepLoggedIn starts or advances re-authentication when it is due. It returns an error if the connection must close
@@ -84,7 +84,12 @@ func (c *conn) logInAgain(ctx context.Context, r *relogin) {
 	login, session, next, err := c.renew(ctx, r)
 	l := c.l
 	l.mu.Lock()
-	r.login, r.session, r.next, r.err, r.ready, r.done = login, session, next, err, true, true
+	r.login = login
+	r.session = session
+	r.next = next
+	r.err = err
+	r.ready = true
+	r.done = true
 	broker := l.broker
 	l.mu.Unlock()
 	l.signal()
@@ -98,7 +103,8 @@ func (c *conn) renew(ctx context.Context, r *relogin) (login *login, session mac
 	login = newLogin(cl.cfg.SASL, c.addr, l.id())
 	began := time.Now()
 	for tries := 1; ; tries++ {
-		if err = login.begin(ctx); err == nil {
+		err = login.begin(ctx)
+		if err == nil {
 			break
 		}
 		// Retry while the old session lasts: the failure may be brief.

@@ -77,7 +77,8 @@ func (r *roles) next(seen map[*role]bool, begun *[hooks.Orders]bool) (now []*rol
 		if len(fresh) == 0 {
 			continue
 		}
-		if stages++; stages == 1 {
+		stages++
+		if stages == 1 {
 			now = fresh
 			r.closed[o] = r.closed[o] || begun[o]
 			begun[o] = true

@@ -66,7 +66,8 @@ func (s *SSLConfig) Build() (*tls.Config, error) {
 	errs := []error{withKey("ssl.enabled.protocols", protocolErr), withKey("ssl.cipher.suites", suiteErr)}
 	if s.hasTruststore() { // otherwise the system's authorities count
 		store, err := s.truststore()
-		if errs = append(errs, err); err == nil {
+		errs = append(errs, err)
+		if err == nil {
 			conf.RootCAs = x509.NewCertPool()
 			for _, cert := range store.Trusted {
 				conf.RootCAs.AddCert(cert)
@@ -75,7 +76,8 @@ func (s *SSLConfig) Build() (*tls.Config, error) {
 	}
 	if s.hasKeystore() {
 		store, err := s.keystore()
-		if errs = append(errs, err); err == nil {
+		errs = append(errs, err)
+		if err == nil {
 			conf.Certificates = []tls.Certificate{store.Certificate()}
 		}
 	}

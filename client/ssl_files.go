@@ -50,7 +50,8 @@ func (c *Config) lintCertificates(now time.Time) (out []string) {
 		from, out = cmp.Or(c.SSL.KeystoreLocation, c.SSL.CertificateLocation, "ssl.keystore.key"),
 			c.SSL.lintUnsupported()
 		var err error
-		if conf, err = c.SSL.Build(); err != nil {
+		conf, err = c.SSL.Build()
+		if err != nil {
 			return nil // Validate reports the error
 		}
 	}

@@ -40,7 +40,8 @@ func (t *throttles) add(now time.Time, quota string, d time.Duration) (warn bool
 		t.sums, t.warned = map[string]time.Duration{}, map[string]time.Time{}
 	}
 	t.sums[quota] += d
-	if warn = now.Sub(t.warned[quota]) >= throttleWarningInterval; warn {
+	warn = now.Sub(t.warned[quota]) >= throttleWarningInterval
+	if warn {
 		t.warned[quota] = now
 	}
 	return warn

@@ -74,7 +74,9 @@ func mergeTopic(old *Topic, name string, received *message.MetadataResponseTopic
 	if topic.Err != errcode.None {
 		// After a retriable error the topic probably still exists, so keep its partitions. An unknown topic is gone.
 		if same && topic.Err.Retriable() && topic.Err != errcode.UnknownTopicOrPartition {
-			topic.ID, topic.Internal, topic.Partitions = old.ID, old.Internal, old.Partitions
+			topic.ID = old.ID
+			topic.Internal = old.Internal
+			topic.Partitions = old.Partitions
 		}
 		return topic
 	}
@@ -109,7 +111,8 @@ func mergePartition(known *Partition, fresh Partition) Partition {
 	}
 	kept := *known
 	if kept.tentative {
-		if kept.disputes++; kept.disputes == disputesToYield {
+		kept.disputes++
+		if kept.disputes == disputesToYield {
 			return fresh
 		}
 	}
@@ -135,7 +138,9 @@ func (t *Topology) withLeaders(hints []hooks.LeaderHint, endpoints []Node) *Topo
 		if next == t {
 			changed := *t
 			changed.Version++
-			changed.Brokers, changed.topics, changed.ids = maps.Clone(t.Brokers), maps.Clone(t.topics), maps.Clone(t.ids)
+			changed.Brokers = maps.Clone(t.Brokers)
+			changed.topics = maps.Clone(t.topics)
+			changed.ids = maps.Clone(t.ids)
 			next = &changed
 		}
 		next.Brokers[node.ID] = node
@@ -147,7 +152,9 @@ func (t *Topology) withLeaders(hints []hooks.LeaderHint, endpoints []Node) *Topo
 			next.topics[topic.Name], next.ids[h.TopicID] = topic, topic
 		}
 		p := topic.Partition(h.Partition)
-		p.Leader, p.LeaderEpoch, p.Err = h.Leader, h.Epoch, errcode.None
+		p.Leader = h.Leader
+		p.LeaderEpoch = h.Epoch
+		p.Err = errcode.None
 		p.tentative, p.disputes = true, 0 // older versions of a response name the topic, and not its id
 	}
 	return next

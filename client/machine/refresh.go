@@ -72,7 +72,7 @@ func (r *Refresh) Due() time.Time {
 
 // IsDue reports whether an attempt must start now.
 func (r *Refresh) IsDue(now time.Time) bool {
-	if r.inFlight || !r.wanted && !r.ever {
+	if r.inFlight || (!r.wanted && !r.ever) {
 		return false
 	}
 	return !now.Before(r.Due())
@@ -85,7 +85,10 @@ func (r *Refresh) Doubts() bool { return r.ever && !r.fresh && (r.wasWanted || !
 // Started records the start of an attempt.
 func (r *Refresh) Started(now time.Time) {
 	r.wasWanted = r.wanted && !r.fresh
-	r.inFlight, r.last, r.fresh, r.again = true, now, false, false
+	r.inFlight = true
+	r.last = now
+	r.fresh = false
+	r.again = false
 }
 
 // Succeeded records a response. complete means that no wanted topic is missing. full means that the request covered all
@@ -94,7 +97,10 @@ func (r *Refresh) Succeeded(now time.Time, complete, full bool) {
 	if full || !r.ever {
 		r.success = now
 	}
-	r.inFlight, r.ever, r.failing, r.over = false, true, time.Time{}, false
+	r.inFlight = false
+	r.ever = true
+	r.failing = time.Time{}
+	r.over = false
 	if complete {
 		r.rounds = 0
 	} else {
@@ -107,7 +113,10 @@ func (r *Refresh) Succeeded(now time.Time, complete, full bool) {
 
 // Failed records an attempt in which no broker responded. A refresh stays wanted.
 func (r *Refresh) Failed(now time.Time) {
-	r.inFlight, r.wanted, r.fresh, r.again = false, true, false, false
+	r.inFlight = false
+	r.wanted = true
+	r.fresh = false
+	r.again = false
 	if r.failing.IsZero() {
 		r.failing = now
 	}
@@ -122,7 +131,7 @@ func (r *Refresh) Restart() {
 
 // StartOver reports whether the next attempt must use only the bootstrap servers.
 func (r *Refresh) StartOver(now time.Time) bool {
-	return r.over || r.Rebootstrap && !r.failing.IsZero() && now.Sub(r.failing) >= r.Trigger
+	return r.over || (r.Rebootstrap && !r.failing.IsZero() && now.Sub(r.failing) >= r.Trigger)
 }
 
 // Age returns the time since the last full refresh, or zero before the first.

@@ -32,7 +32,9 @@ func (r *Round) Next(now time.Time, resting func(broker int32) bool) (broker int
 	}
 	i := max(0, slices.IndexFunc(r.candidates, func(id int32) bool { return !resting(id) }))
 	broker = r.candidates[i]
-	r.candidates, r.open, r.due = slices.Delete(r.candidates, i, i+1), r.open+1, time.Time{}
+	r.candidates = slices.Delete(r.candidates, i, i+1)
+	r.open = r.open + 1
+	r.due = time.Time{}
 	if len(r.candidates) > 0 && r.candidates[0] >= 0 { // bootstrap servers are not tried in parallel
 		r.due = now.Add(slowMetadata)
 	}
@@ -42,7 +44,8 @@ func (r *Round) Next(now time.Time, resting func(broker int32) bool) (broker int
 // Failed records a failed request. It reports whether the round has failed: no candidate is left and no request is in
 // flight.
 func (r *Round) Failed(now time.Time) (over bool) {
-	if r.open--; len(r.candidates) > 0 {
+	r.open--
+	if len(r.candidates) > 0 {
 		r.due = now
 	}
 	return len(r.candidates)+r.open == 0

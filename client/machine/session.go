@@ -61,9 +61,9 @@ func (s Session) Spent() bool { return s.spent }
 // Deadline is when Due or Shut changes next; zero for never.
 func (s Session) Deadline(now time.Time) time.Time {
 	switch {
-	case s.due.IsZero() || s.Due(now) && s.Shut(now):
+	case s.due.IsZero() || (s.Due(now) && s.Shut(now)):
 		return time.Time{}
-	case s.Due(now) || !s.Shut(now) && s.shut.Before(s.due):
+	case s.Due(now) || (!s.Shut(now) && s.shut.Before(s.due)):
 		return s.shut
 	}
 	return s.due

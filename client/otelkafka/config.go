@@ -46,7 +46,8 @@ func newConfig(opts []Option) (c Config) {
 		c.MeterProvider = otel.GetMeterProvider()
 	}
 	if c.Propagator == nil {
-		if c.Propagator = otel.GetTextMapPropagator(); len(c.Propagator.Fields()) == 0 {
+		c.Propagator = otel.GetTextMapPropagator()
+		if len(c.Propagator.Fields()) == 0 {
 			c.Propagator = propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, propagation.Baggage{})
 		}
 	}

@@ -128,12 +128,14 @@ func (c *consuming) coveredBy(e consumer.CommitEvent) map[string]covered {
 			if p.offset >= next.At {
 				return false
 			}
-			if records.last = p.process; p.send.IsValid() {
+			records.last = p.process
+			if p.send.IsValid() {
 				records.links = append(records.links, trace.Link{SpanContext: p.send, Attributes: place(tp.Partition, p.offset)})
 			}
 			return e.Err == nil
 		})
-		if topics[tp.Topic] = records; len(c.open[tp]) == 0 {
+		topics[tp.Topic] = records
+		if len(c.open[tp]) == 0 {
 			delete(c.open, tp)
 		}
 	}

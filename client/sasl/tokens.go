@@ -105,7 +105,7 @@ func (s *tokens) timeoutError(a *sourceCall, cause error) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if a.err == nil || errors.Is(a.err, context.Canceled) && a.err.Error() == context.Canceled.Error() {
+	if a.err == nil || (errors.Is(a.err, context.Canceled) && a.err.Error() == context.Canceled.Error()) {
 		return cause
 	}
 	return fmt.Errorf("%w; %w", cause, a.err)
@@ -137,7 +137,8 @@ func (s *tokens) finishCall(a *sourceCall, t Token, err error) {
 	defer s.mu.Unlock()
 	a.token, a.err = t, err
 	if err == nil && t.validate(now) == nil {
-		if s.token, s.due = t, now; !t.cheap {
+		s.token, s.due = t, now
+		if !t.cheap {
 			s.due = s.refresh.due(now, said.Issued, t.Expires, rand.Float64())
 		}
 	} else {
@@ -153,7 +154,8 @@ func (s *tokens) finishCall(a *sourceCall, t Token, err error) {
 func (s *tokens) leave(a *sourceCall) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if a.waiting--; a.waiting == 0 && s.running == a {
+	a.waiting--
+	if a.waiting == 0 && s.running == a {
 		a.cancel()
 		s.running = nil
 	}

@@ -83,7 +83,8 @@ func (c *cache[K, V]) evict() (found bool) {
 	var victim K
 	for key, e := range c.entries {
 		if e.finished() {
-			if victim, found = key, true; e.err != nil {
+			victim, found = key, true
+			if e.err != nil {
 				break
 			}
 		}
@@ -99,7 +100,9 @@ func (c *cache[K, V]) fill(ctx context.Context, e *entry[V], load func() (V, tim
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		e.value, e.err, e.expires = v, shared, expires
+		e.value = v
+		e.err = shared
+		e.expires = expires
 		close(e.done)
 	}()
 	v, until, err := load()

@@ -48,7 +48,8 @@ func (s *Serde[T]) Decode(topic string, headers producer.Headers, data []byte) (
 	if err != nil {
 		return v, err
 	}
-	if v, err = m.Decode(payload); err != nil {
+	v, err = m.Decode(payload)
+	if err != nil {
 		var zero T
 		return zero, fmt.Errorf("schema %s: %w", r.id, err)
 	}
@@ -82,8 +83,10 @@ func (s *Serde[T]) open(topic string, headers producer.Headers, data []byte) (r 
 		return nil, nil, nil, errNoSchemaID
 	}
 	slot := &s.recent[(uint(name[n-1])+7*uint(len(topic)))%uint(len(s.recent))]
-	if r = slot.Load(); r == nil || !r.is(topic, name[:n]) {
-		if r, err = s.reader(schemaName{topic, string(name[:n])}); err != nil {
+	r = slot.Load()
+	if r == nil || !r.is(topic, name[:n]) {
+		r, err = s.reader(schemaName{topic, string(name[:n])})
+		if err != nil {
 			return nil, nil, nil, err
 		}
 		slot.Store(r)
@@ -110,7 +113,8 @@ func (s *Serde[T]) reader(name schemaName) (*reader[T], error) {
 		}
 		kind, id := locate([]byte(name.bytes))
 		r = &reader[T]{schemaName: name, id: id, indexed: Type(s.format.Type) == Protobuf}
-		if r.messages, err = s.fetchMessages(ctx, codec, "/schemas/"+kind+"/"+id, subject); err != nil {
+		r.messages, err = s.fetchMessages(ctx, codec, "/schemas/"+kind+"/"+id, subject)
+		if err != nil {
 			return nil, never, fmt.Errorf("schema %s: %w", id, err)
 		}
 		return r, never, nil

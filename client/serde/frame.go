@@ -73,7 +73,9 @@ func chooseMessage[T any](all []format.Message[T], b []byte) (m *format.Message[
 		if size <= 0 || i < 0 || i >= int64(len(all)) {
 			return first, 0
 		}
-		m, all, n = &all[i], all[i].Nested, n+size
+		m = &all[i]
+		all = all[i].Nested
+		n = n + size
 	}
 	return m, n
 }

@@ -42,7 +42,7 @@ func Properties(properties map[string]string) RegistryOption {
 				own[short] = properties[key]
 			case prefixed && strings.HasPrefix(short, "ssl."):
 				ssl[short] = properties[key]
-			case property.ForRegistry(key) || !property.Known(key) && !property.Ignorable(key, properties):
+			case property.ForRegistry(key) || (!property.Known(key) && !property.Ignorable(key, properties)):
 				unknown = append(unknown, key)
 			}
 		}

@@ -238,7 +238,8 @@ func pages[T any, K comparable](ctx context.Context, r *Registry, path string, k
 				seen[k], all = true, append(all, item)
 			}
 		}
-		if offset += len(page); len(all) == before {
+		offset += len(page)
+		if len(all) == before {
 			return all, nil
 		}
 	}
@@ -258,10 +259,12 @@ func (r *Registry) Imports(ctx context.Context, s Schema) ([]Import, error) {
 	var visit func(Schema) error
 	visit = func(from Schema) error {
 		for _, ref := range from.References {
-			if ref.Subject = inContextOf(from.Subject, ref.Subject); slices.Contains(seen, ref) {
+			ref.Subject = inContextOf(from.Subject, ref.Subject)
+			if slices.Contains(seen, ref) {
 				continue
 			}
-			if seen = append(seen, ref); len(seen) > maxImports {
+			seen = append(seen, ref)
+			if len(seen) > maxImports {
 				return fmt.Errorf("the schema refers to more than %d others", maxImports)
 			}
 			path := versionPath(ref.Subject, ref.Version)

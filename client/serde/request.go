@@ -33,7 +33,8 @@ func (r *Registry) Request(ctx context.Context, method, path string, body, respo
 	var payload []byte
 	if body != nil {
 		var err error
-		if payload, err = json.Marshal(body); err != nil {
+		payload, err = json.Marshal(body)
+		if err != nil {
 			return err
 		}
 	}
@@ -64,7 +65,8 @@ func (r *Registry) tryEndpoints(ctx context.Context, method, path string, payloa
 	first := int(r.current.Load())
 	for i := range r.endpoints {
 		at := (first + i) % len(r.endpoints)
-		if failed = r.attempt(ctx, r.endpoints[at], method, path, payload, response); failed == nil || !failed.retriable() {
+		failed = r.attempt(ctx, r.endpoints[at], method, path, payload, response)
+		if failed == nil || !failed.retriable() {
 			r.current.Store(int32(at))
 			break
 		}
@@ -134,7 +136,7 @@ func refusal(address string, status int, body []byte, secrets []string) *Error {
 
 // checkRedirect refuses a redirect that would turn a POST into a GET, or send credentials without TLS.
 func checkRedirect(q *http.Request, via []*http.Request) error {
-	if first := via[0]; len(via) >= 10 || q.Method != first.Method || first.URL.Scheme == "https" && q.URL.Scheme != "https" {
+	if first := via[0]; len(via) >= 10 || q.Method != first.Method || (first.URL.Scheme == "https" && q.URL.Scheme != "https") {
 		return http.ErrUseLastResponse
 	}
 	return nil

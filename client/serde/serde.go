@@ -42,7 +42,10 @@ func (s *Serde[T]) init(r *Registry, f any, opts []Option) error {
 	if r == nil {
 		return errors.New("the registry is nil: make one with serde.NewRegistry")
 	}
-	s.registry, s.settings, s.format, s.readers.limit = r, r.defaults, f.(format.Format[T]), r.cacheSize
+	s.registry = r
+	s.settings = r.defaults
+	s.format = f.(format.Format[T])
+	s.readers.limit = r.cacheSize
 	for _, o := range opts {
 		if o != nil {
 			o(&s.settings)
@@ -56,7 +59,7 @@ func (s *Serde[T]) init(r *Registry, f any, opts []Option) error {
 		return errors.New("the strategy of serde.Subject is nil: pass serde.TopicNameStrategy or another one")
 	}
 	for _, ref := range s.references {
-		if ref.Name == "" || ref.Subject == "" || ref.Version < 1 && ref.Version != Latest {
+		if ref.Name == "" || ref.Subject == "" || (ref.Version < 1 && ref.Version != Latest) {
 			return fmt.Errorf("the reference %+v needs a Name, a Subject, and a Version from 1 or serde.Latest", ref)
 		}
 	}

@@ -128,7 +128,8 @@ func (b *Budget) Used() (used, limit int64) {
 }
 
 func (b *Budget) add(n int64, fetching bool) {
-	if b.used += n; fetching {
+	b.used += n
+	if fetching {
 		b.fetched += n
 	}
 }
@@ -163,7 +164,10 @@ func (b *Budget) grant() {
 	for i, w := range b.waiters {
 		if b.take(w.n, w.fetching, ahead) {
 			close(w.ready)
-		} else if ahead = append(ahead, w); !w.fetching { // no later waiter may overtake it
+			continue
+		}
+		ahead = append(ahead, w)
+		if !w.fetching { // no later waiter may overtake it
 			ahead = append(ahead, b.waiters[i+1:]...)
 			break
 		}

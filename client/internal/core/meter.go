@@ -238,7 +238,8 @@ func (l *Latency) quantile(q float64) time.Duration {
 	}
 	want, seen := int64(math.Ceil(q*float64(total))), int64(0)
 	for i := range l.buckets {
-		if seen += l.buckets[i].Load(); seen >= want {
+		seen += l.buckets[i].Load()
+		if seen >= want {
 			return latencyOf(i)
 		}
 	}

@@ -79,7 +79,7 @@ var foreign = slices.Concat(
 
 func isForeign(key string) bool {
 	return slices.ContainsFunc(foreign, func(name string) bool {
-		return key == name || strings.HasSuffix(name, ".") && strings.HasPrefix(key, name)
+		return key == name || (strings.HasSuffix(name, ".") && strings.HasPrefix(key, name))
 	})
 }
 
@@ -108,7 +108,7 @@ func Ignorable(key string, all map[string]string) bool {
 		return false // with a prefix, as for Spring or Kafka Connect: the client would connect without TLS
 	}
 	return isForeign(key) ||
-		len(key) <= maxKeyLength && dottedKey.MatchString(key) && !securityKey.MatchString(key) && nearestKey(key) == ""
+		(len(key) <= maxKeyLength && dottedKey.MatchString(key) && !securityKey.MatchString(key) && nearestKey(key) == "")
 }
 
 // Ignored returns a warning that names the keys which are ignored. It is empty if there are none.

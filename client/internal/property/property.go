@@ -122,7 +122,8 @@ func Set(field any, value string) error {
 	case *[]string:
 		*f = nil
 		for item := range strings.SplitSeq(value, ",") {
-			if item = strings.TrimSpace(item); item != "" {
+			item = strings.TrimSpace(item)
+			if item != "" {
 				*f = append(*f, item)
 			}
 		}

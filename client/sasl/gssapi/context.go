@@ -64,7 +64,8 @@ func (s *session) Next(response []byte) (token []byte, done bool, err error) {
 	case 1:
 		token, err = s.request()
 	case 2:
-		if err = s.reply(response); err == nil {
+		err = s.reply(response)
+		if err == nil {
 			token = []byte{}
 		}
 	case 3:
@@ -85,7 +86,9 @@ func (s *session) request() ([]byte, error) {
 	binary.LittleEndian.PutUint32(sum, 16)
 	binary.LittleEndian.PutUint32(sum[20:], gssapi.ContextFlagInteg|gssapi.ContextFlagMutual)
 	auth.Cksum = types.Checksum{CksumType: chksumtype.GSSAPI, Checksum: sum}
-	s.time, s.micros, s.key = auth.CTime, auth.Cusec, s.ticket.key
+	s.time = auth.CTime
+	s.micros = auth.Cusec
+	s.key = s.ticket.key
 	req, err := messages.NewAPReq(s.ticket.Ticket, s.ticket.key, auth)
 	if err != nil {
 		return nil, err

@@ -89,7 +89,8 @@ func loadKeyTab(file, name, realm string) (keys *keytab.Keytab, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("the keytab %s cannot be read: %w", file, err)
 	}
-	if keys = keytab.New(); keys.Unmarshal(b) != nil { // the error of gokrb5 quotes the file, with its keys
+	keys = keytab.New()
+	if keys.Unmarshal(b) != nil { // the error of gokrb5 quotes the file, with its keys
 		return nil, fmt.Errorf("the keytab %s is damaged", file)
 	}
 	var has []string

@@ -76,7 +76,8 @@ func (p *profile) config() (*config.Config, error) {
 
 // kdcAddr returns HOST:PORT. It is false for a KDC that is not reached by TCP, such as an HTTPS proxy.
 func kdcAddr(value string) (addr string, ok bool) {
-	if value = strings.TrimPrefix(value, "tcp/"); strings.Contains(value, "/") {
+	value = strings.TrimPrefix(value, "tcp/")
+	if strings.Contains(value, "/") {
 		return "", false
 	}
 	if _, _, err := net.SplitHostPort(value); err == nil {
@@ -122,7 +123,8 @@ func setDefault(field any, value string) (err error) {
 	case *time.Duration:
 		*f, err = parseLifetime(value)
 	case *[]int32:
-		if *f = enctypes(words); len(*f) == 0 {
+		*f = enctypes(words)
+		if len(*f) == 0 {
 			return errors.New("has no encryption type that this client supports; add aes256-cts-hmac-sha1-96")
 		}
 	case *[]net.IP:

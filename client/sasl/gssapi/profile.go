@@ -42,7 +42,8 @@ func (p *profile) read(file string) error {
 	if p.included[filepath.Clean(file)] {
 		return nil
 	}
-	if p.included[filepath.Clean(file)] = true; len(p.included) > maxProfileFiles {
+	p.included[filepath.Clean(file)] = true
+	if len(p.included) > maxProfileFiles {
 		return fmt.Errorf("%s: more than %d files are included", file, maxProfileFiles)
 	}
 	data, err := p.readFile(file)
@@ -121,7 +122,8 @@ func (at *position) parseLine(line string) (r relation, found bool, err error) {
 	case line[0] == '{':
 		at.open(at.last)
 	case line[0] == '}':
-		if at.depth--; at.depth < 0 {
+		at.depth--
+		if at.depth < 0 {
 			return r, false, errors.New("this } has no {")
 		}
 		if at.depth == 0 {
@@ -144,7 +146,8 @@ func (at *position) parseLine(line string) (r relation, found bool, err error) {
 }
 
 func (at *position) open(name string) {
-	if at.depth++; at.depth == 1 {
+	at.depth++
+	if at.depth == 1 {
 		at.group = name
 	}
 }

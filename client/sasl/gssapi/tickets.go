@@ -147,7 +147,8 @@ func (m *mechanism) firstTicket(ctx context.Context, creds *credentials.Credenti
 		b, err = m.send(ctx, realm, b)
 		var refusal messages.KRBError
 		if errors.As(err, &refusal) && refusal.ErrorCode == errorcode.KDC_ERR_PREAUTH_REQUIRED && !proved {
-			if req.PAData, err = preauthenticate(creds, refusal); err != nil {
+			req.PAData, err = preauthenticate(creds, refusal)
+			if err != nil {
 				return ticket{}, &sasl.FinalError{Err: fmt.Errorf("no key of %s is of the kind that the realm wants: %w", m.Principal, err)}
 			}
 			continue
@@ -244,7 +245,8 @@ func (m *mechanism) exchange(ctx context.Context, creds *credentials.Credentials
 	if err != nil {
 		return t, err
 	}
-	if b, err = m.send(ctx, realm, b); err != nil {
+	b, err = m.send(ctx, realm, b)
+	if err != nil {
 		return t, err
 	}
 	var rep messages.TGSRep
@@ -258,7 +260,8 @@ func (m *mechanism) exchange(ctx context.Context, creds *credentials.Credentials
 		return t, err
 	}
 	part := rep.DecryptedEncPart
-	if t = (ticket{rep.Ticket, part.Key, part.StartTime, part.EndTime}); t.start.IsZero() {
+	t = (ticket{rep.Ticket, part.Key, part.StartTime, part.EndTime})
+	if t.start.IsZero() {
 		t.start = part.AuthTime
 	}
 	return t, nil

@@ -138,7 +138,8 @@ func sign(key crypto.Signer, header, claims map[string]any) (string, error) {
 			return "", fmt.Errorf("ES256 needs a key on the curve P-256, not %s", k.Curve.Params().Name)
 		}
 		var r, s *big.Int
-		if r, s, err = ecdsa.Sign(rand.Reader, k, sum[:]); err == nil {
+		r, s, err = ecdsa.Sign(rand.Reader, k, sum[:])
+		if err == nil {
 			signature = append(r.FillBytes(make([]byte, 32)), s.FillBytes(make([]byte, 32))...)
 		}
 	default:

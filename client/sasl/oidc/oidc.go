@@ -65,7 +65,7 @@ type provider struct {
 func (p *provider) validate() error {
 	u, err := url.Parse(p.Endpoint)
 	switch {
-	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http"):
 		return errors.New("the token endpoint must be a URL, as in https://login.example.com/token")
 	case u.User != nil:
 		return errors.New("the token endpoint must not have a user or password: use ClientID and ClientSecret")
@@ -84,7 +84,7 @@ func (p *provider) validate() error {
 // loopback reports whether a host is this machine.
 func loopback(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 // plainURL returns a URL for errors, without its query, which may hold a secret.

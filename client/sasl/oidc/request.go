@@ -37,7 +37,8 @@ func (p *provider) token(ctx context.Context) (sasl.Token, error) {
 		if err == nil {
 			attempts++
 			var t sasl.Token
-			if t, err = p.requestToken(ctx, client); err == nil {
+			t, err = p.requestToken(ctx, client)
+			if err == nil {
 				t.Extensions = p.Extensions
 				return t, nil
 			}
@@ -183,7 +184,8 @@ func parseResponse(status int, kind string, body []byte, sent time.Time, secrets
 	if ok := status == http.StatusOK || status == http.StatusCreated; !ok {
 		text := fmt.Sprintf("%d %s", status, http.StatusText(status))
 		for _, more := range []string{response.Error + response.Code, response.Description + response.Summary} {
-			if more = visible(more, secrets); more != "" {
+			more = visible(more, secrets)
+			if more != "" {
 				text += ": " + more
 			}
 		}

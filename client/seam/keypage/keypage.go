@@ -103,7 +103,7 @@ func optionOf[C any](p property.Property[C], options map[string]bool) (string, e
 	if p.Option != "" {
 		field, isField := strings.CutPrefix(p.Option, "Config.")
 		_, isFunc := options[p.Option]
-		if isFunc || isField && hasField(reflect.TypeFor[C](), field) {
+		if isFunc || (isField && hasField(reflect.TypeFor[C](), field)) {
 			return p.Option, nil
 		}
 		return "", fmt.Errorf("%s: there is no %s", p.Key, p.Option)

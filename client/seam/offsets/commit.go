@@ -27,7 +27,9 @@ var Nobody = Member{Generation: -1}
 // uses topic names.
 func Commit(ctx context.Context, cl *client.Client, group string, by Member, offsets map[client.TopicPartition]Offset) (map[client.TopicPartition]error, error) {
 	req := message.NewOffsetCommitRequest()
-	req.GroupId, req.MemberId, req.GenerationIdOrMemberEpoch = group, by.ID, by.Generation
+	req.GroupId = group
+	req.MemberId = by.ID
+	req.GenerationIdOrMemberEpoch = by.Generation
 	if by.InstanceID != "" {
 		req.GroupInstanceId = &by.InstanceID
 	}
@@ -41,7 +43,8 @@ func Commit(ctx context.Context, cl *client.Client, group string, by Member, off
 		if n == 0 || req.Topics[n-1].Name != tp.Topic {
 			req.Topics = append(req.Topics, message.OffsetCommitRequestTopic{Name: tp.Topic, TopicId: o.TopicID})
 			n++
-			if names[o.TopicID] = tp.Topic; o.TopicID.IsZero() {
+			names[o.TopicID] = tp.Topic
+			if o.TopicID.IsZero() {
 				most = lastNamed
 			}
 		}

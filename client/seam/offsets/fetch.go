@@ -98,7 +98,8 @@ func Fetch(ctx context.Context, cl *client.Client, q Query) (map[client.TopicPar
 			if known := topology.Topic(tp.Topic); known != nil {
 				t.TopicId = known.ID
 			}
-			if names[t.TopicId] = tp.Topic; t.TopicId.IsZero() {
+			names[t.TopicId] = tp.Topic
+			if t.TopicId.IsZero() {
 				most = lastNamed
 			}
 			g.Topics = append(g.Topics, t)
@@ -148,7 +149,9 @@ func (r *fetch) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return r.OffsetFetchRequest.AppendTo(dst, version)
 	}
 	old, g := message.NewOffsetFetchRequest(), r.Groups[0]
-	old.GroupId, old.RequireStable, old.Topics = g.GroupId, r.RequireStable && version >= 7, nil // null means all topics
+	old.GroupId = g.GroupId
+	old.RequireStable = r.RequireStable && version >= 7
+	old.Topics = nil // null means all topics
 	for _, t := range g.Topics {
 		old.Topics = append(old.Topics, message.OffsetFetchRequestTopic{Name: t.Name, PartitionIndexes: t.PartitionIndexes})
 	}

@@ -88,7 +88,8 @@ type codec[T any] struct {
 func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) {
 	schema := c.own
 	if latest != nil {
-		if schema, err = parse(*latest); err != nil {
+		schema, err = parse(*latest)
+		if err != nil {
 			return w, err
 		}
 		if c.own != nil {
@@ -126,8 +127,11 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 	var opts []avro.Opt
 	if c.own == nil {
 		opts = append(opts, avro.SkipUnknown()) // a newer writer may have fields that T lacks
-	} else if schema, err = avro.Resolve(schema, c.own); err != nil {
-		return []format.Message[T]{format.Refused[T](name, fmt.Errorf("the program's schema cannot read it: %w", err))}, nil
+	} else {
+		schema, err = avro.Resolve(schema, c.own)
+		if err != nil {
+			return []format.Message[T]{format.Refused[T](name, fmt.Errorf("the program's schema cannot read it: %w", err))}, nil
+		}
 	}
 	return []format.Message[T]{{Name: name, Decode: func(payload []byte) (v T, err error) {
 		if raw {

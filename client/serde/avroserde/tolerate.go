@@ -59,7 +59,8 @@ func forLibrary(schema string) string {
 	schema = plainJSON(schema)
 	var tree any
 	d := json.NewDecoder(strings.NewReader(schema))
-	if d.UseNumber(); !json.Valid([]byte(schema)) || d.Decode(&tree) != nil {
+	d.UseNumber()
+	if !json.Valid([]byte(schema)) || d.Decode(&tree) != nil {
 		return schema // the library reports it
 	}
 	relax(tree)

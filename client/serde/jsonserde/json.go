@@ -56,7 +56,8 @@ type codec[T any] struct {
 func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) {
 	schema := c.own
 	if latest != nil && c.validate {
-		if schema, err = compile(*latest); err != nil {
+		schema, err = compile(*latest)
+		if err != nil {
 			return w, err
 		}
 	}
@@ -101,7 +102,8 @@ func appendJSON(dst, prefix []byte, v any) ([]byte, error) {
 func (c codec[T]) Reader(written format.Source) (_ []format.Message[T], err error) {
 	var schema *jsonschema.Schema
 	if c.validate {
-		if schema, err = compile(written); err != nil {
+		schema, err = compile(written)
+		if err != nil {
 			return nil, err
 		}
 	}

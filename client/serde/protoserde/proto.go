@@ -40,7 +40,9 @@ func New[T proto.Message](r *serde.Registry, message T, opts ...serde.Option) (*
 		if err != nil {
 			return nil, err
 		}
-		f.Name, f.Text, f.Files = string(d.FullName()), file.Text, file.Files
+		f.Name = string(d.FullName())
+		f.Text = file.Text
+		f.Files = file.Files
 	}
 	s := new(serde.Serde[T])
 	if err := format.Init(s, r, f, opts); err != nil {
@@ -66,7 +68,8 @@ func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) 
 		if err != nil {
 			return w, err
 		}
-		if w.Indexes = indexesOf(messages, string(name)); w.Indexes == nil {
+		w.Indexes = indexesOf(messages, string(name))
+		if w.Indexes == nil {
 			return w, fmt.Errorf("it has no message %s", name)
 		}
 	}
@@ -125,7 +128,8 @@ func (c codec[T]) message(name protoreflect.FullName) format.Message[T] {
 	t := c.own
 	if t == nil {
 		var err error
-		if t, err = protoregistry.GlobalTypes.FindMessageByName(name); err != nil {
+		t, err = protoregistry.GlobalTypes.FindMessageByName(name)
+		if err != nil {
 			return refuse("and the program imports no package with that message")
 		}
 	}
