@@ -149,7 +149,9 @@ func (p *Producer) unref(b *batch) {
 	}
 	b.batchLedger.Reset()
 	b.flushes, b.head = nil, nil
-	b.result, b.completed, b.releaseLate = batchResult{}, false, false
+	b.result = batchResult{}
+	b.completed = false
+	b.releaseLate = false
 	b.part = nil
 	p.batches.put(b)
 }

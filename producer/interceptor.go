@@ -42,7 +42,8 @@ func (p *Producer) intercept(ctx context.Context, r Record, done func(Ack, error
 		if next != nil {
 			values = next
 		}
-		if x.contexts = append(x.contexts, values); err != nil {
+		x.contexts = append(x.contexts, values)
+		if err != nil {
 			return nil, p.notifyRejected(x, notWritten(fmt.Errorf("interceptor %T: %w", in, err)))
 		}
 	}

@@ -135,10 +135,11 @@ const maxInlineTurns = 32
 func (l *loop) run(own bool) {
 	for n := 0; ; n++ {
 		l.mu.Lock()
-		if n > 0 && l.empty() || !own && n == maxInlineTurns {
+		if (n > 0 && l.empty()) || (!own && n == maxInlineTurns) {
 			l.running = false
 			again := !l.empty()
-			if l.deadline = l.m.Deadline(); len(l.held) > 0 && l.holdUntil.Before(l.deadline) {
+			l.deadline = l.m.Deadline()
+			if len(l.held) > 0 && l.holdUntil.Before(l.deadline) {
 				l.deadline = l.holdUntil
 			}
 			if !own && (again || l.deadline.Before(l.asleep)) {

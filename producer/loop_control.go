@@ -78,7 +78,9 @@ func (l *loop) setLeader(pt *part, leader, epoch int32) {
 	if pt.known && pt.leader == leader && pt.epoch == epoch {
 		return
 	}
-	pt.known, pt.leader, pt.epoch = true, leader, epoch
+	pt.known = true
+	pt.leader = leader
+	pt.epoch = epoch
 	pt.link.Store(l.linkTo(leader))
 	l.event(machine.Event{Kind: machine.LeaderChanged, Partition: pt.m, Leader: leader, LeaderEpoch: epoch})
 }

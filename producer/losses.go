@@ -140,7 +140,9 @@ func causeOf(err error) error {
 func (s *losses) write() {
 	s.mu.Lock()
 	burst := s.burst
-	s.burst, s.timer, s.quiet = LostError{}, nil, time.Now().Add(burstPause)
+	s.burst = LostError{}
+	s.timer = nil
+	s.quiet = time.Now().Add(burstPause)
 	s.mu.Unlock()
 	if burst.Err == nil {
 		return

@@ -57,7 +57,8 @@ func DeliveryTimeout(d time.Duration) Option { return func(c *Config) { c.Delive
 // producer.Compression("zstd").
 func Compression(codec Codec) Option {
 	return func(c *Config) {
-		if c.Compression = codec; c.CompressionLevel == 0 {
+		c.Compression = codec
+		if c.CompressionLevel == 0 {
 			c.chooseLevel() // earlier Properties may have had a level for this codec
 		}
 	}

@@ -93,7 +93,8 @@ const (
 func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 	pt.mu.Lock()
 	if p.closed.Load() || p.openTxn.Load() != s.txn { // under the lock, so that no record can slip in after a flush
-		if res = txnClosed; p.closed.Load() {
+		res = txnClosed
+		if p.closed.Load() {
 			res = producerClosed
 		}
 		return pt.finishAdd(s, res)
@@ -103,7 +104,8 @@ func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 	var before int
 	for {
 		if b == nil {
-			if b = pt.openBatch(s); b == nil {
+			b = pt.openBatch(s)
+			if b == nil {
 				return pt.finishAdd(s, res|needsMemory)
 			}
 			res |= batchOpened
@@ -111,8 +113,11 @@ func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 		var ok bool
 		if res&batchOpened != 0 {
 			now = pt.clock.Use(&p.clock, b.opened.UnixNano())
-		} else if now, ok = pt.clock.Recent(&p.clock); !ok {
-			now = pt.clock.Read(&p.clock, b.opened)
+		} else {
+			now, ok = pt.clock.Recent(&p.clock)
+			if !ok {
+				now = pt.clock.Read(&p.clock, b.opened)
+			}
 		}
 		ts = now
 		if !r.Timestamp.IsZero() {
@@ -126,7 +131,8 @@ func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 		if b.b.TryAppend(limit, ts, r.Key, r.Value, r.Headers.wire()) {
 			break
 		}
-		if res |= pt.makeRoom(b, s); res&needsMemory != 0 {
+		res |= pt.makeRoom(b, s)
+		if res&needsMemory != 0 {
 			return pt.finishAdd(s, res)
 		}
 		b = pt.open
@@ -194,7 +200,9 @@ func (pt *part) openBatch(s *submission) *batch {
 	}
 	b := p.newBatch(pt, chunk, now)
 	b.full, b.mark = full, min(full, p.cfg.BatchSize)
-	pt.open, pt.lastOpened, s.opened = b, now, now
+	pt.open = b
+	pt.lastOpened = now
+	s.opened = now
 	p.sizes.CountOpen(1)
 	return b
 }

@@ -148,7 +148,8 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		p.rack = cl.Config().Rack
 	}
 	var err error
-	if p.compressPool, err = newCompressPool(p); err != nil {
+	p.compressPool, err = newCompressPool(p)
+	if err != nil {
 		return nil, err
 	}
 	p.recoder = recode.New(p.compressPool.c)

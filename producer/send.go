@@ -108,7 +108,8 @@ func (p *Producer) sendAll(ctx context.Context, records iter.Seq[Record], txn ui
 	n := 0
 	var stop error
 	for r := range records {
-		if stop = p.submit(ctx, &r, done, txn); stop != nil {
+		stop = p.submit(ctx, &r, done, txn)
+		if stop != nil {
 			break
 		}
 		n++
@@ -145,7 +146,10 @@ func (p *Producer) newWaiter() *waiter {
 		w = &waiter{p: p, done: make(chan struct{}, 1)}
 		w.call = w.complete
 	}
-	w.batch, w.returning, w.withdrawn, w.err = nil, false, false, nil
+	w.batch = nil
+	w.returning = false
+	w.withdrawn = false
+	w.err = nil
 	w.finished.Store(false)
 	return w
 }
@@ -186,7 +190,8 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 	t := p.recentTopic(r.Topic)
 	if t == nil {
 		var err error
-		if t, err = p.topic(ctx, r.Topic, s.wait); err != nil {
+		t, err = p.topic(ctx, r.Topic, s.wait)
+		if err != nil {
 			return err
 		}
 	}
@@ -222,7 +227,8 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 		case !s.wait:
 			return p.bufferFullError(s.need)
 		}
-		if s.chunk, err = p.waitForMemory(ctx, s.need); err != nil {
+		s.chunk, err = p.waitForMemory(ctx, s.need)
+		if err != nil {
 			return err
 		}
 	}

@@ -46,9 +46,10 @@ func (p *Producer) recentTopic(name string) *topic {
 // topic finds a topic, and waits for its metadata the first time.
 func (p *Producer) topic(ctx context.Context, name string, wait bool) (*topic, error) {
 	t := (*p.topics.Load())[name]
-	if t == nil || wait && t.forgotten.Load() {
+	if t == nil || (wait && t.forgotten.Load()) {
 		var err error
-		if t, err = p.learnTopic(ctx, name, wait); err != nil {
+		t, err = p.learnTopic(ctx, name, wait)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -77,13 +78,15 @@ func (p *Producer) learnTopic(ctx context.Context, name string, wait bool) (*top
 		defer cancel()
 		defer context.AfterFunc(p.refusing, cancel)()
 		var err error
-		if top, err = p.cl.AwaitTopics(bounded, name); err != nil {
+		top, err = p.cl.AwaitTopics(bounded, name)
+		if err != nil {
 			if p.closed.Load() {
 				err = ErrClosed
 			}
 			return nil, notWritten(err)
 		}
-		if known = top.Topic(name); known == nil || len(known.Partitions) == 0 {
+		known = top.Topic(name)
+		if known == nil || len(known.Partitions) == 0 {
 			return nil, notWritten(fmt.Errorf("topic %s: %w", name, client.ErrUnknownTopic))
 		}
 	}
@@ -176,7 +179,8 @@ func (p *Producer) choosePartition(t *topic, r *Record) (*part, error) {
 	view := t.view.Load()
 	at := r.partition - 1
 	if r.partition == 0 {
-		if at = p.cfg.Partitioner.Partition(view, r.Key, r.Value); at == partition.Sticky {
+		at = p.cfg.Partitioner.Partition(view, r.Key, r.Value)
+		if at == partition.Sticky {
 			return t.sticky.Load(), nil
 		}
 	}

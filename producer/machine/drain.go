@@ -90,13 +90,13 @@ func (m *Machine) dueAt(now time.Time, b *broker, p *Partition) time.Time {
 
 // skipLinger reports whether the open batch should be sent without waiting for linger.ms.
 func (m *Machine) skipLinger(b *broker, p *Partition) bool {
-	return m.flushes > 0 || b.inFlight == 0 && (p.urgent || m.memoryWaiters > 0)
+	return m.flushes > 0 || (b.inFlight == 0 && (p.urgent || m.memoryWaiters > 0))
 }
 
 // mayAddInFlight reports whether the partition may have one more batch in flight. Without idempotence the limit is one,
 // because the broker would not keep two in order. See also Partition.known and goesAlone.
 func (m *Machine) mayAddInFlight(p *Partition) bool {
-	return (p.inFlight == 0 || m.cfg.Idempotent && p.known && !p.alone) && m.mayProduce(p)
+	return (p.inFlight == 0 || (m.cfg.Idempotent && p.known && !p.alone)) && m.mayProduce(p)
 }
 
 // goesAlone reports whether no batch may be sent behind x until x has its response.
@@ -189,7 +189,8 @@ func (m *Machine) fillsRequest(now time.Time, b *broker) bool {
 	size := 0
 	for _, p := range b.active {
 		if x := m.sendable(now, p); x != nil {
-			if size += x.Size; size >= m.cfg.MaxRequestSize {
+			size += x.Size
+			if size >= m.cfg.MaxRequestSize {
 				return true
 			}
 		}

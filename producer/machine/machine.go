@@ -169,7 +169,9 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 		m.watchAge(b)
 		b.state = waiting
 		if m.cfg.Compressed {
-			b.state, b.rewriting, b.pipeline = preparing, true, p.broker
+			b.state = preparing
+			b.rewriting = true
+			b.pipeline = p.broker
 			p.broker.preparing++
 			m.eff.Prepare = append(m.eff.Prepare, b)
 		}
@@ -260,7 +262,10 @@ func (m *Machine) onLeaderChanged(now time.Time, e *Event) {
 // producer state. It accepts any sequence, so an acknowledged batch proves nothing about earlier ones.
 func (m *Machine) onTopicReplaced(now time.Time, e *Event) {
 	p := e.Partition
-	p.leaderEpoch, p.failures, p.retryAt, p.ackedAt = -1, 0, time.Time{}, time.Time{}
+	p.leaderEpoch = -1
+	p.failures = 0
+	p.retryAt = time.Time{}
+	p.ackedAt = time.Time{}
 	p.size.accepted, p.size.refused = 0, 0
 	sequenced := false
 	for _, b := range p.queue {

@@ -45,7 +45,7 @@ func (m *Machine) onNoResponse(now time.Time, b *Batch, r *Request) {
 	if r.Written {
 		b.maybeWritten = true
 	}
-	final := r.Fatal || m.cfg.NoAcks && r.Written // with acks=0 a retry could write a duplicate unnoticed
+	final := r.Fatal || (m.cfg.NoAcks && r.Written) // with acks=0 a retry could write a duplicate unnoticed
 	if final {
 		m.fail(b, Verdict{Err: r.Err})
 		return
@@ -62,7 +62,8 @@ func (m *Machine) onNoResponse(now time.Time, b *Batch, r *Request) {
 func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 	t := classify(res.Code)
 	p := b.part
-	if b.lastText = ""; res.Complaint != nil {
+	b.lastText = ""
+	if res.Complaint != nil {
 		b.lastText = res.Complaint.Message
 	}
 	if t&rejected == 0 && t&success == 0 {
@@ -209,7 +210,7 @@ func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 		b.refusals++ // an earlier batch has failed, and that one uses up its retries
 	}
 	concurrent := code == errcode.ConcurrentTransactions
-	if b.Attempts-b.refusals > m.cfg.Retries && !concurrent || m.retryIsPointless(b) {
+	if (b.Attempts-b.refusals > m.cfg.Retries && !concurrent) || m.retryIsPointless(b) {
 		m.fail(b, Verdict{Code: code, Err: err, Result: b.lastResult()})
 		return
 	}
@@ -310,9 +311,17 @@ func (m *Machine) onDivided(now time.Time, e *Event) {
 		whole = new(splitInDoubt)
 	}
 	for _, x := range e.Batches {
-		x.part, x.state, x.Attempts, x.pinned, x.chained = p, waiting, b.Attempts, b.pinned, b.chained
-		x.sequenced, x.ProducerID, x.Epoch = b.sequenced, b.ProducerID, b.Epoch
-		x.refusals, x.maybeWritten, x.whole = b.refusals, b.maybeWritten, whole
+		x.part = p
+		x.state = waiting
+		x.Attempts = b.Attempts
+		x.pinned = b.pinned
+		x.chained = b.chained
+		x.sequenced = b.sequenced
+		x.ProducerID = b.ProducerID
+		x.Epoch = b.Epoch
+		x.refusals = b.refusals
+		x.maybeWritten = b.maybeWritten
+		x.whole = whole
 		x.lastCode, x.lastErr = b.lastCode, b.lastErr
 		x.lastText = b.lastText
 		m.watchAge(x)

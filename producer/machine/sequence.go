@@ -53,7 +53,9 @@ func (m *Machine) idRetryAtOrNever() time.Time {
 func (m *Machine) onProducerID(now time.Time, e *Event) {
 	m.touchAll()
 	if e.Err == nil {
-		m.idState, m.producerID, m.epoch = idReady, e.ID, e.Epoch
+		m.idState = idReady
+		m.producerID = e.ID
+		m.epoch = e.Epoch
 		m.idFailures, m.idRetryAt = 0, time.Time{}
 		return
 	}
@@ -87,13 +89,18 @@ const producerStateTTL = 10 * time.Minute
 // drops it, even if the machine has got a newer one.
 func (m *Machine) assign(p *Partition, b *Batch) {
 	if p.producerID < 0 {
-		p.producerID, p.epoch, p.sequence, p.known = m.producerID, m.epoch, 0, false
+		p.producerID = m.producerID
+		p.epoch = m.epoch
+		p.sequence = 0
+		p.known = false
 		p.numbered = m.txn.serial
 	} else if m.cfg.Transactional {
 		m.adoptTxnEpoch(p)
 	}
 	b.sequenced, b.chained = true, p.known && b.Created.Sub(p.ackedAt) < producerStateTTL
-	b.ProducerID, b.Epoch, b.BaseSequence = p.producerID, p.epoch, p.sequence
+	b.ProducerID = p.producerID
+	b.Epoch = p.epoch
+	b.BaseSequence = p.sequence
 	p.sequence = addSequence(p.sequence, b.Count)
 }
 

@@ -36,7 +36,9 @@ const concurrentBackoff = 10 * time.Millisecond
 // onBegun opens a transaction.
 func (m *Machine) onBegun(now time.Time, e *Event) {
 	m.txn = transaction{serial: m.txn.serial + 1, implicit: e.Implicit}
-	m.idState, m.producerID, m.epoch = idReady, e.ID, e.Epoch
+	m.idState = idReady
+	m.producerID = e.ID
+	m.epoch = e.Epoch
 	m.touchAll()
 }
 
@@ -80,7 +82,10 @@ func (m *Machine) joinTransaction(p *Partition, b *Batch) {
 func (m *Machine) adoptTxnEpoch(p *Partition) {
 	if p.producerID != m.producerID || p.epoch != m.epoch {
 		p.known = p.known && p.producerID == m.producerID
-		p.producerID, p.epoch, p.sequence, p.acked = m.producerID, m.epoch, 0, 0
+		p.producerID = m.producerID
+		p.epoch = m.epoch
+		p.sequence = 0
+		p.acked = 0
 	} else if p.numbered != m.txn.serial {
 		p.sequence = p.acked
 	}

@@ -70,7 +70,7 @@ func (m *Memory) Get(n int) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n = SizeFor(n)
-	if len(m.waiters) > 0 || !m.fits(n) || m.Shared != nil && !m.Shared.TryAcquire(int64(n)) {
+	if len(m.waiters) > 0 || !m.fits(n) || (m.Shared != nil && !m.Shared.TryAcquire(int64(n))) {
 		return nil
 	}
 	return m.take(n)

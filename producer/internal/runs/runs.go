@@ -86,7 +86,8 @@ const maxKept = 1 << 16
 // Reset empties the list for the next batch.
 func (l *List[A]) Reset() {
 	clear(l.all)
-	if *l = (List[A]{all: l.all[:0]}); cap(l.all) > maxKept {
+	*l = (List[A]{all: l.all[:0]})
+	if cap(l.all) > maxKept {
 		l.all = nil
 	}
 }

@@ -36,7 +36,8 @@ func Next(loads []Load, u float64, adaptive bool, rack string) int32 {
 	}
 	at := int(u * float64(total))
 	for _, l := range loads {
-		if at -= longest + 1 - l.Queued; at < 0 {
+		at -= longest + 1 - l.Queued
+		if at < 0 {
 			return l.Partition
 		}
 	}
