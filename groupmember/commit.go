@@ -147,7 +147,8 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 			}
 			break
 		}
-		if last = again; len(rest) > 0 {
+		last = again
+		if len(rest) > 0 {
 			m.step(machine.Suspected{})
 			m.pause(ctx, changed)
 		}
@@ -224,7 +225,11 @@ func (m *Member) pause(ctx context.Context, changed <-chan struct{}) {
 func (m *Member) commitError(tp TopicPartition, attempts int, err error) error {
 	e := &client.OpError{Op: "OffsetCommit", Topic: tp.Topic, Partition: tp.Partition, Attempts: attempts, Err: err}
 	if op := (*client.OpError)(nil); errors.As(err, &op) && op.Op == e.Op {
-		e.Broker, e.Attempts, e.Elapsed, e.Hint, e.Err = op.Broker, op.Attempts, op.Elapsed, op.Hint, op.Err
+		e.Broker = op.Broker
+		e.Attempts = op.Attempts
+		e.Elapsed = op.Elapsed
+		e.Hint = op.Hint
+		e.Err = op.Err
 	}
 	return e
 }

@@ -117,7 +117,10 @@ func (m *Member) run() {
 	defer timer.Stop()
 	for {
 		m.mu.Lock()
-		todo, due, ended, detach := m.todo, m.machine.Deadline(), m.ended, m.detach
+		todo := m.todo
+		due := m.machine.Deadline()
+		ended := m.ended
+		detach := m.detach
 		m.todo = nil
 		m.mu.Unlock()
 		for i := range todo {

@@ -28,7 +28,9 @@ func (m *Member) Generations(ctx context.Context) iter.Seq2[*Lifetime, error] {
 				return
 			}
 			m.mu.Lock()
-			rounds, ended, changed := m.rounds, m.ended, m.changed
+			rounds := m.rounds
+			ended := m.ended
+			changed := m.changed
 			var life *Lifetime
 			if rounds > seen {
 				life = m.lifetime()

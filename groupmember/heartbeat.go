@@ -120,8 +120,11 @@ func (h *heartbeater) sendHeartbeat(schedule machine.Pulse) (pause time.Duration
 	h.change(func() {
 		if err == nil {
 			pause = h.schedule.Answered(sent, b.epoch, time.Duration(b.intervalMs)*time.Millisecond, b.idle)
-		} else if action, pause = h.schedule.Failed(time.Now(), err, ctx.Err() == nil && seam.Final(err)); action == machine.JoinAgain {
-			h.protocol.drop(fmt.Errorf("%w: %w", ErrLost, err))
+		} else {
+			action, pause = h.schedule.Failed(time.Now(), err, ctx.Err() == nil && seam.Final(err))
+			if action == machine.JoinAgain {
+				h.protocol.drop(fmt.Errorf("%w: %w", ErrLost, err))
+			}
 		}
 	})
 	switch {

@@ -174,7 +174,10 @@ func (m *Member) Await(ctx context.Context) error {
 	}
 	for {
 		m.mu.Lock()
-		introduced, ended, err, changed := m.introduced, m.ended, m.err, m.changed
+		introduced := m.introduced
+		ended := m.ended
+		err := m.err
+		changed := m.changed
 		m.mu.Unlock()
 		switch {
 		case ended && err != nil:

@@ -97,7 +97,8 @@ func (m *ShareMember) Assignments(ctx context.Context) iter.Seq2[[]TopicPartitio
 				yield(nil, err)
 				return
 			}
-			if seen = slices.Clone(now); !yield(now, nil) {
+			seen = slices.Clone(now)
+			if !yield(now, nil) {
 				return
 			}
 		}
@@ -110,7 +111,8 @@ func (m *ShareMember) Subscribe(topics ...string) (err error) {
 		return &client.FieldError{Key: "Topics", Reason: "is empty or has an empty name; to leave the group, call Close"}
 	}
 	m.h.change(func() {
-		if err = context.Cause(m.h.ctx); err == nil {
+		err = context.Cause(m.h.ctx)
+		if err == nil {
 			m.track(slices.Clone(topics))
 		}
 	})
@@ -130,7 +132,9 @@ func (m *ShareMember) Shutdown(ctx context.Context) error { return m.h.shutdown(
 func (m *ShareMember) heartbeat(ctx context.Context, epoch int32, _ bool) (heartbeatResult, error) {
 	h := m.h
 	req := message.NewShareGroupHeartbeatRequest()
-	req.GroupId, req.MemberId, req.MemberEpoch = h.cfg.GroupID, h.id, epoch
+	req.GroupId = h.cfg.GroupID
+	req.MemberId = h.id
+	req.MemberEpoch = epoch
 	h.mu.Lock()
 	req.SubscribedTopicNames = m.topics // always sent, so that each response repeats the assignment and a lost one does no harm
 	h.mu.Unlock()

@@ -27,7 +27,8 @@ func (m *StreamsMember) heartbeat(ctx context.Context, epoch int32, unsure bool)
 	if resp.ActiveTasks != nil {
 		assigned = rolesOf(resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks)
 	} else if unsure {
-		if assigned, err = m.lookUp(ctx); err != nil {
+		assigned, err = m.lookUp(ctx)
+		if err != nil {
 			return heartbeatResult{}, err
 		}
 	}
@@ -41,7 +42,8 @@ func (m *StreamsMember) heartbeat(ctx context.Context, epoch int32, unsure bool)
 	if req.TaskOffsets != nil {
 		m.report = time.Now().Add(time.Duration(resp.TaskOffsetIntervalMs) * time.Millisecond)
 	}
-	if m.peerEpoch = resp.EndpointInformationEpoch; resp.PartitionsByUserEndpoint != nil {
+	m.peerEpoch = resp.EndpointInformationEpoch
+	if resp.PartitionsByUserEndpoint != nil {
 		m.peers = nil
 		for _, p := range resp.PartitionsByUserEndpoint {
 			m.peers = append(m.peers, Peer{Endpoint{p.UserEndpoint.Host, p.UserEndpoint.Port}, flatten(p.ActivePartitions), flatten(p.StandbyPartitions)})
@@ -57,12 +59,16 @@ func (m *StreamsMember) request(epoch int32, unsure bool) *message.StreamsGroupH
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	req := message.NewStreamsGroupHeartbeatRequest()
-	req.GroupId, req.MemberId, req.MemberEpoch = h.cfg.GroupID, h.id, epoch
+	req.GroupId = h.cfg.GroupID
+	req.MemberId = h.id
+	req.MemberEpoch = epoch
 	req.EndpointInformationEpoch, req.ShutdownApplication = m.peerEpoch, m.stopAll
 	if unsure {
 		req.EndpointInformationEpoch = -1 // a new coordinator restarts this epoch
 	}
-	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = m.owned(TaskActive), m.owned(TaskStandby), m.owned(TaskWarmup)
+	req.ActiveTasks = m.owned(TaskActive)
+	req.StandbyTasks = m.owned(TaskStandby)
+	req.WarmupTasks = m.owned(TaskWarmup)
 	if h.cfg.InstanceID != "" {
 		req.InstanceId = &h.cfg.InstanceID
 	}
@@ -77,7 +83,9 @@ func (m *StreamsMember) request(epoch int32, unsure bool) *message.StreamsGroupH
 	if epoch != 0 {
 		return req
 	}
-	req.Topology, req.ProcessId, req.ClientTags = m.topology, new(cmp.Or(m.app.Process, h.id)), keyValues(m.app.Tags)
+	req.Topology = m.topology
+	req.ProcessId = new(cmp.Or(m.app.Process, h.id))
+	req.ClientTags = keyValues(m.app.Tags)
 	req.RebalanceTimeoutMs = int32(min(h.cfg.RebalanceTimeout.Milliseconds(), math.MaxInt32))
 	if h.cfg.Rack != "" {
 		req.RackId = &h.cfg.Rack

@@ -103,7 +103,9 @@ func (t *Task) release() { t.m.h.change(func() { t.holds--; t.m.reconcile() }) }
 func (t *Task) Report(offset, end int64) {
 	t.m.h.mu.Lock()
 	defer t.m.h.mu.Unlock()
-	t.reported, t.offset, t.end = true, offset, end
+	t.reported = true
+	t.offset = offset
+	t.end = end
 }
 
 // Commit stores offsets of an active task, by topic. It retries temporary failures until ctx ends or default.api.timeout.ms has
@@ -168,7 +170,8 @@ func (m *StreamsMember) reconcile() {
 		} else if m.assigned[t.ID] != t.Role {
 			t.cancel(ErrRevoked)
 		}
-		if running[t.ID] = t.ctx.Err() == nil || t.holds > 0; !running[t.ID] {
+		running[t.ID] = t.ctx.Err() == nil || t.holds > 0
+		if !running[t.ID] {
 			t.gone = true
 			signal(m.h.wake)
 		}

@@ -112,7 +112,9 @@ func (c *classic) toRevoke() []TopicPartition {
 // join sends JoinGroup. The coordinator responds when all members have joined, or after the rebalance timeout.
 func (c *classic) join(now time.Time, eff *Effects) {
 	req := message.NewJoinGroupRequest()
-	req.GroupId, req.MemberId, req.ProtocolType = c.cfg.GroupID, c.generation.MemberID, protocolType
+	req.GroupId = c.cfg.GroupID
+	req.MemberId = c.generation.MemberID
+	req.ProtocolType = protocolType
 	req.SessionTimeoutMs, req.RebalanceTimeoutMs = millis(c.cfg.Session), millis(c.cfg.Rebalance)
 	req.GroupInstanceId = optional(c.cfg.InstanceID)
 	reason := c.rejoinReason
@@ -129,7 +131,9 @@ func (c *classic) join(now time.Time, eff *Effects) {
 		metadata := appendSubscription(nil, c.subscriptionVersion(), s)
 		req.Protocols = append(req.Protocols, message.JoinGroupRequestProtocol{Name: a.Name(), Metadata: metadata})
 	}
-	c.phase, c.rejoinReason, c.leader = joining, "", nil
+	c.phase = joining
+	c.rejoinReason = ""
+	c.leader = nil
 	c.Member.send(now, &Request{kind: kindJoin, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
 }
 
@@ -147,8 +151,12 @@ func (c *classic) subscriptionVersion() int16 {
 func (c *classic) sync(now time.Time, assignments []message.SyncGroupRequestAssignment, eff *Effects) {
 	req := message.NewSyncGroupRequest()
 	protocol, name := protocolType, c.assignor
-	req.GroupId, req.MemberId, req.GenerationId = c.cfg.GroupID, c.generation.MemberID, c.generation.ID
-	req.GroupInstanceId, req.ProtocolType, req.ProtocolName = optional(c.cfg.InstanceID), &protocol, &name
+	req.GroupId = c.cfg.GroupID
+	req.MemberId = c.generation.MemberID
+	req.GenerationId = c.generation.ID
+	req.GroupInstanceId = optional(c.cfg.InstanceID)
+	req.ProtocolType = &protocol
+	req.ProtocolName = &name
 	req.Assignments = assignments
 	c.phase = syncing
 	c.Member.send(now, &Request{kind: kindSync, Body: req, Timeout: c.cfg.Rebalance + 5*time.Second, Held: true}, eff)
@@ -161,7 +169,9 @@ func (c *classic) heartbeat(now time.Time, eff *Effects) {
 		return
 	}
 	req := message.NewHeartbeatRequest()
-	req.GroupId, req.MemberId, req.GenerationId = c.cfg.GroupID, c.generation.MemberID, c.generation.ID
+	req.GroupId = c.cfg.GroupID
+	req.MemberId = c.generation.MemberID
+	req.GenerationId = c.generation.ID
 	req.GroupInstanceId = optional(c.cfg.InstanceID)
 	c.nextHeartbeat = now.Add(c.cfg.Heartbeat)
 	c.Member.send(now, &Request{kind: kindHeartbeat, Body: req, Timeout: c.cfg.heartbeatTimeout()}, eff)
@@ -202,11 +212,15 @@ func (c *classic) interrupted() {
 }
 
 func (c *classic) reset() {
-	c.phase, c.leader, c.rejoinReason = unjoined, nil, ""
+	c.phase = unjoined
+	c.leader = nil
+	c.rejoinReason = ""
 	if c.cooperative { // others may own those partitions now; an eager leader sorts that out by generation
 		c.last, c.lastGeneration = nil, NoGeneration
 	}
-	c.inFlight[kindJoin], c.inFlight[kindSync], c.inFlight[kindHeartbeat] = nil, nil, nil
+	c.inFlight[kindJoin] = nil
+	c.inFlight[kindSync] = nil
+	c.inFlight[kindHeartbeat] = nil
 }
 
 func (c *classic) subscribed() { c.rejoin("subscription changed") }
@@ -219,7 +233,7 @@ func (c *classic) rejoin(reason string) {
 
 // blocksRebalance reports whether the group is waiting for this member to rejoin, or to revoke partitions.
 func (c *classic) blocksRebalance() bool {
-	return c.revoking != nil || c.phase == unjoined && c.generation.ID != NoGeneration || c.rejoinReason != ""
+	return c.revoking != nil || (c.phase == unjoined && c.generation.ID != NoGeneration) || c.rejoinReason != ""
 }
 
 // leaveRequest builds the LeaveGroup request. A static member that stays in the group sends none.

@@ -59,7 +59,7 @@ func (c *classic) lead(now time.Time, resp *message.JoinGroupResponse, eff *Effe
 // decide runs the assignor once the metadata of all topics is there, or metadataWait has passed.
 func (c *classic) decide(now time.Time, eff *Effects) {
 	l := c.leader
-	if now.Before(c.retryAt) || !now.After(l.until) && now != l.until && !l.complete(c.view) {
+	if now.Before(c.retryAt) || (!now.After(l.until) && now != l.until && !l.complete(c.view)) {
 		return
 	}
 	l.known = l.look(c.view)

@@ -79,7 +79,7 @@ func (c *consumer) reconcile(now time.Time, eff *Effects) {
 		c.fresh = true // report the resulting assignment, even if it adds nothing
 		return
 	}
-	if c.fresh && (len(want) > 0 || len(missing) == 0) || len(without(want, c.owned)) > 0 { // do not report an assignment that has only unresolved topic ids
+	if (c.fresh && (len(want) > 0 || len(missing) == 0)) || len(without(want, c.owned)) > 0 { // do not report an assignment that has only unresolved topic ids
 		c.fresh = false
 		c.assign(want, eff)
 	}
@@ -126,7 +126,7 @@ func (c *consumer) name(id wire.UUID) (string, bool) {
 
 // heartbeat sends a heartbeat if one is due, or if there is a change to report.
 func (c *consumer) heartbeat(now time.Time, eff *Effects) {
-	if c.inFlight[kindHeartbeat] != nil || now.Before(c.retryAt) || !c.now && now.Before(c.nextHeartbeat) {
+	if c.inFlight[kindHeartbeat] != nil || now.Before(c.retryAt) || (!c.now && now.Before(c.nextHeartbeat)) {
 		return
 	}
 	if c.generation.ID == NoGeneration && (c.leaving || !c.resolved) {
@@ -137,7 +137,9 @@ func (c *consumer) heartbeat(now time.Time, eff *Effects) {
 		// commit that is still in flight would then be accepted after the member has fetched its offsets again. Leaving
 		// forces a new epoch.
 		r := c.leaveRequest(false)
-		r.kind, r.beforeRejoin, r.Timeout = kindHeartbeat, true, c.cfg.heartbeatTimeout()
+		r.kind = kindHeartbeat
+		r.beforeRejoin = true
+		r.Timeout = c.cfg.heartbeatTimeout()
 		c.now = false
 		c.nextHeartbeat = now.Add(c.interval)
 		c.Member.send(now, r, eff)
@@ -145,7 +147,9 @@ func (c *consumer) heartbeat(now time.Time, eff *Effects) {
 	}
 	r := &Request{kind: kindHeartbeat, MinVersion: 1, Timeout: c.cfg.heartbeatTimeout(), full: c.full}
 	body := message.NewConsumerGroupHeartbeatRequest()
-	body.GroupId, body.MemberId, body.MemberEpoch = c.cfg.GroupID, c.generation.MemberID, max(c.generation.ID, 0)
+	body.GroupId = c.cfg.GroupID
+	body.MemberId = c.generation.MemberID
+	body.MemberEpoch = max(c.generation.ID, 0)
 	body.InstanceId = optional(c.cfg.InstanceID)
 	if c.full || c.changed {
 		body.SubscribedTopicNames = append([]string{}, c.topics...)
@@ -162,7 +166,9 @@ func (c *consumer) heartbeat(now time.Time, eff *Effects) {
 		body.TopicPartitions = c.withIDs(c.owned)
 	}
 	r.Body = body
-	c.full, c.changed, c.now = false, false, false
+	c.full = false
+	c.changed = false
+	c.now = false
 	c.nextHeartbeat = now.Add(c.interval)
 	c.Member.send(now, r, eff)
 }
@@ -237,7 +243,10 @@ func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGrou
 	c.since = time.Time{}
 	if req.generation.ID == NoGeneration {
 		c.heard(req.sent)
-		c.target, c.waiting, c.fresh, c.Member.reason = nil, true, true, "joined"
+		c.target = nil
+		c.waiting = true
+		c.fresh = true
+		c.Member.reason = "joined"
 	}
 	c.heard(req.sent)
 	c.generation.ID = r.MemberEpoch
@@ -269,7 +278,7 @@ func (c *consumer) due(earliest func(time.Time)) {
 		}
 		earliest(t)
 	}
-	if c.inFlight[kindHeartbeat] == nil && (c.generation.ID != NoGeneration || !c.leaving && c.resolved) {
+	if c.inFlight[kindHeartbeat] == nil && (c.generation.ID != NoGeneration || (!c.leaving && c.resolved)) {
 		if c.now {
 			earliest(c.retryAt)
 		} else {
@@ -283,11 +292,20 @@ func (c *consumer) due(earliest func(time.Time)) {
 
 // interrupted makes the next heartbeat a full one, since the last may not have arrived. It also restarts the wait for
 // an unreleased instance id: a new coordinator gives every member a whole session, even a dead one.
-func (c *consumer) interrupted() { c.full, c.now, c.since = true, true, time.Time{} }
+func (c *consumer) interrupted() {
+	c.full = true
+	c.now = true
+	c.since = time.Time{}
+}
 
 func (c *consumer) reset() {
 	c.inFlight[kindHeartbeat] = nil
-	c.target, c.waiting, c.fresh, c.full, c.now, c.acknowledged = nil, false, true, true, true, nil
+	c.target = nil
+	c.waiting = false
+	c.fresh = true
+	c.full = true
+	c.now = true
+	c.acknowledged = nil
 }
 
 func (c *consumer) subscribed() { c.changed, c.now = true, true }
@@ -311,7 +329,9 @@ func (c *consumer) leaveRequest(stay bool) *Request {
 		return nil
 	}
 	body := message.NewConsumerGroupHeartbeatRequest()
-	body.GroupId, body.MemberId, body.MemberEpoch = c.cfg.GroupID, c.generation.MemberID, -1
+	body.GroupId = c.cfg.GroupID
+	body.MemberId = c.generation.MemberID
+	body.MemberEpoch = -1
 	body.InstanceId = optional(c.cfg.InstanceID)
 	if stay {
 		body.MemberEpoch = -2

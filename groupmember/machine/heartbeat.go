@@ -39,7 +39,10 @@ const firstIdleInterval = 50 * time.Millisecond
 // Answered records a successful heartbeat, and returns the wait before the next one. idle says that the member has no
 // assignment.
 func (p *Pulse) Answered(sent time.Time, epoch int32, interval time.Duration, idle bool) time.Duration {
-	p.Epoch, p.Unsure, p.heard, p.backoff = epoch, false, sent, 0
+	p.Epoch = epoch
+	p.Unsure = false
+	p.heard = sent
+	p.backoff = 0
 	interval = max(min(interval, p.Session/3), firstIdleInterval)
 	if !idle {
 		p.idleInterval = 0

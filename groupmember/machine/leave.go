@@ -30,7 +30,7 @@ func (m *Member) depart(now time.Time, eff *Effects) bool {
 		m.leaveBy = now.Add(min(leaveTimeout, m.cfg.heartbeatTimeout()))
 	}
 	switch {
-	case req == nil || m.coordinator < 0 && (m.generation.ID == NoGeneration || !now.Before(m.leaveBy)):
+	case req == nil || (m.coordinator < 0 && (m.generation.ID == NoGeneration || !now.Before(m.leaveBy))):
 		m.left(eff)
 	case m.coordinator < 0:
 		return false // the coordinator is being looked up
@@ -81,7 +81,9 @@ func (m *Member) stall(now time.Time, eff *Effects) {
 func (m *Member) end(err, cause error, eff *Effects) {
 	m.lose(cause, "ended", eff)
 	m.inFlight = [kinds]*Request{}
-	m.ended, eff.Ended, eff.Err = true, true, err
+	m.ended = true
+	eff.Ended = true
+	eff.Err = err
 	if err != nil {
 		m.reason = err.Error()
 	}

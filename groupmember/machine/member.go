@@ -179,7 +179,9 @@ func (m *Member) take(now time.Time, ev Event, eff *Effects) {
 	case Abandon:
 		m.end(nil, ErrClosed, eff)
 	case CoordinatorFound:
-		m.finding, m.coordinator, m.reason = false, ev.Broker, "coordinator found"
+		m.finding = false
+		m.coordinator = ev.Broker
+		m.reason = "coordinator found"
 	case CoordinatorFailed:
 		m.coordinatorFailed(now, ev, eff)
 	case Answered:
@@ -212,7 +214,9 @@ func (m *Member) subscribe(ev Subscribed, eff *Effects) {
 	if m.resolved && ev.Regex == m.regex && slices.Equal(topics, slices.Compact(slices.Sorted(slices.Values(m.topics)))) {
 		return
 	}
-	m.topics, m.regex, m.resolved = topics, ev.Regex, true
+	m.topics = topics
+	m.regex = ev.Regex
+	m.resolved = true
 	m.rules.subscribed()
 	eff.Track = m.wanted()
 }
@@ -263,7 +267,9 @@ func (m *Member) advance(now time.Time, eff *Effects) {
 
 // send adds a request to the effects, and records it as in flight.
 func (m *Member) send(now time.Time, req *Request, eff *Effects) {
-	req.Broker, req.sent, req.generation = m.coordinator, now, m.generation
+	req.Broker = m.coordinator
+	req.sent = now
+	req.generation = m.generation
 	m.inFlight[req.kind] = req
 	eff.Send = append(eff.Send, req)
 }

@@ -45,7 +45,9 @@ func (m *Member) lose(cause error, reason string, eff *Effects) {
 			eff.Revoke = nil
 		}
 	}
-	m.owned, m.revoking, m.alive = nil, nil, time.Time{}
+	m.owned = nil
+	m.revoking = nil
+	m.alive = time.Time{}
 	m.generation.ID = NoGeneration
 	m.reason = reason
 	m.rules.reset()

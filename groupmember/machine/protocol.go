@@ -53,7 +53,8 @@ func ParseSubscription(b []byte) (Subscription, error) {
 		return Subscription{}, fmt.Errorf("subscription has version %d", version)
 	}
 	if err := m.ReadFrom(r, min(version, subscriptionVersion)); err != nil {
-		if r = wire.NewReader(b[2:]); version != 1 || m.ReadFrom(r, 0) != nil || r.Remaining() > 0 {
+		r = wire.NewReader(b[2:])
+		if version != 1 || m.ReadFrom(r, 0) != nil || r.Remaining() > 0 {
 			return Subscription{}, fmt.Errorf("subscription of version %d: %w", version, err)
 		}
 	}

@@ -83,7 +83,8 @@ func (s *rangeState) give(m *subscription, p int, out map[string][]partition) {
 
 // took records that a member got n partitions, and whether that used up one of the extra ones.
 func (s *rangeState) took(m *subscription, n int) {
-	if s.count[m.MemberID] += n; n > 0 && s.count[m.MemberID] > s.each {
+	s.count[m.MemberID] += n
+	if n > 0 && s.count[m.MemberID] > s.each {
 		s.extra--
 	}
 }

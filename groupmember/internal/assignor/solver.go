@@ -33,7 +33,9 @@ type part struct {
 
 func newSolver(topics []topicRacks, members []subscription) *solver {
 	s := &solver{topics: byName(topics), members: ordered(members), index: map[partition]int{}}
-	s.may, s.load, s.held = make([][]bool, len(members)), make([]int, len(members)), make([][][]int, len(members))
+	s.may = make([][]bool, len(members))
+	s.load = make([]int, len(members))
+	s.held = make([][][]int, len(members))
 	for m := range s.members {
 		s.may[m], s.held[m] = make([]bool, len(topics)), make([][]int, len(topics))
 	}

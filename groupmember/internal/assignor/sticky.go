@@ -98,7 +98,7 @@ func (s *solver) claims() {
 		for _, tp := range s.members[m].Owned {
 			p, exists := s.index[tp]
 			generation := s.members[m].Generation
-			if !exists || !s.may[m][s.parts[p].topic] || s.home(p, m) || len(s.previous[p]) > 0 && generation < newest[p] {
+			if !exists || !s.may[m][s.parts[p].topic] || s.home(p, m) || (len(s.previous[p]) > 0 && generation < newest[p]) {
 				continue
 			}
 			if generation > newest[p] {
