@@ -43,7 +43,7 @@ func atBrokers[R any](ctx context.Context, a *Admin, id func(R) string, send fun
 		round++
 		left := slices.DeleteFunc(brokers, func(broker int32) bool {
 			_, responded := found[broker]
-			return responded || failed[broker] != nil && !transient(failed[broker], round)
+			return responded || (failed[broker] != nil && !transient(failed[broker], round))
 		})
 		rows, sendErrs := make([][]R, len(left)), make([]error, len(left))
 		var wg sync.WaitGroup
@@ -52,7 +52,8 @@ func atBrokers[R any](ctx context.Context, a *Admin, id func(R) string, send fun
 		}
 		wg.Wait()
 		for i, broker := range left {
-			if failed[broker] = sendErrs[i]; sendErrs[i] == nil {
+			failed[broker] = sendErrs[i]
+			if sendErrs[i] == nil {
 				found[broker] = rows[i]
 				delete(failed, broker)
 			}

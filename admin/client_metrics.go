@@ -66,7 +66,8 @@ func (a *Admin) DescribeClientMetrics(ctx context.Context, names ...string) ([]C
 
 func listed(text string) (all []string) {
 	for _, part := range strings.Split(text, ",") {
-		if part = strings.TrimSpace(part); part != "" {
+		part = strings.TrimSpace(part)
+		if part != "" {
 			all = append(all, part)
 		}
 	}

@@ -103,7 +103,9 @@ func (a *Admin) topicPartitions(ctx context.Context, names []string) (map[string
 		for _, t := range resp.Topics {
 			name := text(t.Name)
 			row := found[name] // a topic may continue from the previous page
-			row.Name, row.ID, row.Internal = name, t.TopicId, t.IsInternal
+			row.Name = name
+			row.ID = t.TopicId
+			row.Internal = t.IsInternal
 			row.Err = rowError("describe topic", name, t.ErrorCode, nil)
 			for _, p := range t.Partitions {
 				row.Partitions = append(row.Partitions, Partition{p.PartitionIndex, p.LeaderId, p.LeaderEpoch, p.ReplicaNodes,

@@ -65,7 +65,8 @@ type noteChange func(topic string, partition int32, code int16, text *string)
 // changePartitions calls send once and returns a row for each partition. Without partitions it sends nothing, because
 // the controller would take that to mean all.
 func changePartitions(ctx context.Context, op string, partitions []TopicPartition, send func([]topicPartitions, noteChange) error) ([]ChangedPartition, error) {
-	if partitions = unique(partitions); len(partitions) == 0 {
+	partitions = unique(partitions)
+	if len(partitions) == 0 {
 		return nil, context.Cause(ctx)
 	}
 	results := map[TopicPartition]ChangedPartition{}
@@ -80,7 +81,8 @@ func changePartitions(ctx context.Context, op string, partitions []TopicPartitio
 	rows, errs := make([]ChangedPartition, len(partitions)), make([]error, len(partitions))
 	for i, tp := range partitions {
 		row, responded := results[tp]
-		if row.TopicPartition = tp; failed != nil {
+		row.TopicPartition = tp
+		if failed != nil {
 			row.Err = failed
 		} else if !responded {
 			row.Err = leftOut(op, tp.String())

@@ -124,7 +124,7 @@ func (a *Admin) EnsureTopics(ctx context.Context, topics []NewTopic, opts ...Ens
 // partitions, which the describing broker does not know yet. INVALID_PARTITIONS has other causes too, so it is retried
 // only a few times.
 func (e *ensuring) retriable(err error, round int) bool {
-	return errors.Is(err, errcode.TopicAlreadyExists) || errors.Is(err, errcode.InvalidPartitions) && e.grown < unknownRounds || transient(err, round)
+	return errors.Is(err, errcode.TopicAlreadyExists) || (errors.Is(err, errcode.InvalidPartitions) && e.grown < unknownRounds) || transient(err, round)
 }
 
 // ensuring is the state of one call of EnsureTopics. Its methods take indexes of topics, and write to rows and errs.
@@ -184,7 +184,8 @@ func (e *ensuring) create(ctx context.Context, missing []int) {
 	}
 	created, _ := e.a.createTopics(ctx, at(e.topics, missing), e.dryRun) // errors are in the rows
 	for n, i := range missing {
-		if e.errs[i] = created[n].Err; e.errs[i] != nil {
+		e.errs[i] = created[n].Err
+		if e.errs[i] != nil {
 			continue
 		}
 		row, t := &e.rows[i], e.topics[i]
@@ -239,7 +240,8 @@ func (e *ensuring) grow(ctx context.Context, existing found) {
 	e.grown++
 	grown, _ := e.a.createPartitions(ctx, more, e.dryRun) // errors are in the rows
 	for n, i := range small {
-		if e.errs[i] = grown[n].Err; e.errs[i] == nil {
+		e.errs[i] = grown[n].Err
+		if e.errs[i] == nil {
 			e.rows[i].Changed = append(e.rows[i].Changed, TopicDifference{"partitions", strconv.Itoa(len(existing[i].Partitions)), strconv.Itoa(more[n].Total)})
 		}
 	}
@@ -284,7 +286,8 @@ func (e *ensuring) configure(ctx context.Context, existing found) {
 		if differ[topic] == nil {
 			continue
 		}
-		if e.errs[i] = errs[topic].Err; e.errs[i] == nil {
+		e.errs[i] = errs[topic].Err
+		if e.errs[i] == nil {
 			e.rows[i].Changed = append(e.rows[i].Changed, differ[topic]...)
 		}
 	}
@@ -296,7 +299,7 @@ func sameValue(x, y string) bool {
 	xs, ys := strings.Split(x, ","), strings.Split(y, ",")
 	return slices.EqualFunc(xs, ys, func(x, y string) bool {
 		x, y = strings.TrimSpace(x), strings.TrimSpace(y)
-		if x == y || strings.EqualFold(x, y) && (strings.EqualFold(x, "true") || strings.EqualFold(x, "false")) {
+		if x == y || (strings.EqualFold(x, y) && (strings.EqualFold(x, "true") || strings.EqualFold(x, "false"))) {
 			return true
 		}
 		if m, err := strconv.ParseInt(x, 10, 64); err == nil { // a float cannot hold every int64

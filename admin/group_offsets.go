@@ -56,7 +56,8 @@ func (a *Admin) listGroupOffsets(ctx context.Context, group string, stable bool,
 	unstable := func(err error, _ int) bool { return errors.Is(err, errcode.UnstableOffsetCommit) }
 	err := a.rounds(ctx, 1, unstable, func(ctx context.Context, _ []int, errs []error) {
 		rows, err := a.fetchOffsets(ctx, group, stable, some)
-		if errs[0] = err; err != nil {
+		errs[0] = err
+		if err != nil {
 			return
 		}
 		maps.Copy(found, rows)
@@ -274,7 +275,8 @@ func (a *Admin) DeleteGroupOffsets(ctx context.Context, group string, partitions
 		for _, i := range left {
 			code, responded := codes[partitions[i]]
 			hint := offsetHint(errcode.Code(code))
-			if errs[i] = rowError("delete offset of group "+group+" for", partitions[i].String(), code, &hint); !responded {
+			errs[i] = rowError("delete offset of group "+group+" for", partitions[i].String(), code, &hint)
+			if !responded {
 				errs[i] = leftOut("delete offset of group "+group+" for", partitions[i].String())
 			}
 		}
@@ -355,7 +357,7 @@ func (a *Admin) checkInactive(ctx context.Context, group string) (GroupType, err
 	case err != nil:
 		return "", err
 	}
-	if s := rows[0].State; len(rows[0].Members) > 0 || s != GroupEmpty && s != GroupDead {
+	if s := rows[0].State; len(rows[0].Members) > 0 || (s != GroupEmpty && s != GroupDead) {
 		err = &ActiveGroupError{Group: group, State: s, Members: len(rows[0].Members)}
 	}
 	return rows[0].Type, err

@@ -201,7 +201,8 @@ func (a *Admin) fillEnds(ctx context.Context, rows []GroupLag) {
 			if p.Err != nil {
 				continue
 			}
-			if p.End = ends[p.TopicPartition].Offset; p.Committed >= 0 && row.Group.Type != ShareGroup {
+			p.End = ends[p.TopicPartition].Offset
+			if p.Committed >= 0 && row.Group.Type != ShareGroup {
 				p.Lag = max(p.End-p.Committed, 0) // a truncated log may end before what was committed
 			}
 		}

@@ -117,7 +117,7 @@ func (a *Admin) AlterReplicaLogDirs(ctx context.Context, broker int32, paths map
 // moveRetriable reports whether AlterReplicaLogDirs may succeed later. A new partition may not have reached the broker
 // yet, but a failed disk does not recover.
 func moveRetriable(err error, round int) bool {
-	if errors.Is(err, errcode.KafkaStorageError) || errors.Is(err, errcode.ReplicaNotAvailable) && round >= unknownRounds {
+	if errors.Is(err, errcode.KafkaStorageError) || (errors.Is(err, errcode.ReplicaNotAvailable) && round >= unknownRounds) {
 		return false
 	}
 	return brokerRetriable(err, round)

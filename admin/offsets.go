@@ -58,8 +58,11 @@ func (a *Admin) ListOffsets(ctx context.Context, place Where, partitions ...Topi
 			p, ok := results[partitions[i]]
 			if !ok {
 				errs[i] = leftOut("list offsets of", partitions[i].String())
-			} else if errs[i] = rowError("list offsets of", partitions[i].String(), p.ErrorCode, nil); errs[i] == nil {
-				rows[i] = listedOffset(partitions[i], p)
+			} else {
+				errs[i] = rowError("list offsets of", partitions[i].String(), p.ErrorCode, nil)
+				if errs[i] == nil {
+					rows[i] = listedOffset(partitions[i], p)
+				}
 			}
 		}
 	})

@@ -99,8 +99,11 @@ func (a *Admin) producersOf(ctx context.Context, broker int32, partitions []Topi
 		p, ok := results[partitions[i]]
 		if !ok {
 			errs[i] = leftOut("describe producers of", partitions[i].String())
-		} else if errs[i] = rowError("describe producers of", partitions[i].String(), p.ErrorCode, p.ErrorMessage); errs[i] == nil {
-			rows[i].Producers = activeProducers(p.ActiveProducers)
+		} else {
+			errs[i] = rowError("describe producers of", partitions[i].String(), p.ErrorCode, p.ErrorMessage)
+			if errs[i] == nil {
+				rows[i].Producers = activeProducers(p.ActiveProducers)
+			}
 		}
 	}
 }

@@ -47,7 +47,8 @@ func (a *Admin) DescribeQuorum(ctx context.Context) (q Quorum, err error) {
 	req.Topics = []message.DescribeQuorumRequestTopicData{{TopicName: "__cluster_metadata", Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
 	errs := a.rounds(ctx, 1, transient, func(ctx context.Context, _ []int, errs []error) {
 		resp, err := a.requestQuorum(ctx, req)
-		if errs[0] = err; err == nil {
+		errs[0] = err
+		if err == nil {
 			q, errs[0] = quorumOf(resp)
 		}
 	})
@@ -133,7 +134,10 @@ func (a *Admin) AddVoter(ctx context.Context, v Voter) error {
 		return fmt.Errorf("add voter %d: the address %q is not HOST:PORT", v.ID, v.Addr)
 	}
 	req := message.NewAddRaftVoterRequest()
-	req.ClusterId, req.TimeoutMs, req.VoterId, req.VoterDirectoryId = nil, a.brokerTimeoutMs(ctx), v.ID, v.DirectoryID
+	req.TimeoutMs = a.brokerTimeoutMs(ctx)
+	req.ClusterId = nil
+	req.VoterId = v.ID
+	req.VoterDirectoryId = v.DirectoryID
 	req.Listeners = []message.AddRaftVoterRequestListener{{Name: cmp.Or(v.Listener, "CONTROLLER"), Host: host, Port: uint16(port)}}
 	resp, err := request[*message.AddRaftVoterResponse](ctx, a, client.AnyBroker(), req)
 	if resp != nil {

@@ -147,7 +147,8 @@ func (a *Admin) AlterQuotas(ctx context.Context, changes ...QuotaChange) ([]Alte
 		}
 		for _, i := range left {
 			var known bool
-			if errs[i], known = results[changes[i].Entity]; !known {
+			errs[i], known = results[changes[i].Entity]
+			if !known {
 				errs[i] = leftOut("alter quotas of", changes[i].Entity.String())
 			}
 		}

@@ -70,8 +70,11 @@ func (a *Admin) DeleteRecords(ctx context.Context, before map[TopicPartition]int
 			}
 			if !ok {
 				errs[i] = leftOut("delete records of", partitions[i].String())
-			} else if errs[i] = rowError("delete records of", partitions[i].String(), p.ErrorCode, &hint); errs[i] == nil {
-				rows[i].LowWatermark = p.LowWatermark
+			} else {
+				errs[i] = rowError("delete records of", partitions[i].String(), p.ErrorCode, &hint)
+				if errs[i] == nil {
+					rows[i].LowWatermark = p.LowWatermark
+				}
 			}
 		}
 	})

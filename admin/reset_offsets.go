@@ -93,7 +93,8 @@ func (a *Admin) PlanReset(ctx context.Context, group string, to Where, partition
 		return plan, active
 	}
 	list := a.listGroupOffsets
-	if plan.Share = kind == ShareGroup; plan.Share {
+	plan.Share = kind == ShareGroup
+	if plan.Share {
 		list = a.listShareStarts
 	}
 	committed, err := list(ctx, group, stable, partitions)

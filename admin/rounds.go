@@ -40,7 +40,7 @@ func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, rou
 		send(ctx, left, errs)
 		over := ctx.Err() != nil
 		left = slices.DeleteFunc(left, func(i int) bool {
-			return errs[i] == nil || !retriable(errs[i], round) && !(over && errors.Is(errs[i], context.Cause(ctx)))
+			return errs[i] == nil || (!retriable(errs[i], round) && !(over && errors.Is(errs[i], context.Cause(ctx))))
 		})
 		if len(left) == 0 {
 			break
@@ -116,7 +116,7 @@ const unknownRounds = 4
 
 // transient reports whether a request to a leader or a coordinator may succeed later.
 func transient(err error, round int) bool {
-	if errors.Is(err, errcode.UnknownTopicOrPartition) && round >= unknownRounds || errors.Is(err, errAssignment) {
+	if (errors.Is(err, errcode.UnknownTopicOrPartition) && round >= unknownRounds) || errors.Is(err, errAssignment) {
 		return false
 	}
 	return client.Retriable(err)

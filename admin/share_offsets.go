@@ -45,7 +45,8 @@ func (a *Admin) ListShareGroupOffsets(ctx context.Context, group string, partiti
 	rows, errs := make([]ShareGroupOffset, len(partitions)), []error{err}
 	for i, tp := range partitions {
 		var ok bool
-		if rows[i], ok = found[tp]; !ok {
+		rows[i], ok = found[tp]
+		if !ok {
 			rows[i] = ShareGroupOffset{tp, -1, -1, -1, cmp.Or(err, leftOut("list offsets of share group "+group+" for", tp.String()))}
 		}
 		errs = append(errs, rows[i].Err)
@@ -122,7 +123,8 @@ func (a *Admin) AlterShareGroupOffsets(ctx context.Context, group string, starts
 		if resp != nil {
 			err = topError(err, op, group, resp.ErrorCode, resp.ErrorMessage)
 		}
-		if setAll(errs, left, cmp.Or(err, leftOut(op, group))); err != nil {
+		setAll(errs, left, cmp.Or(err, leftOut(op, group)))
+		if err != nil {
 			return
 		}
 		for _, t := range resp.Responses {
@@ -156,7 +158,8 @@ func (a *Admin) DeleteShareGroupOffsets(ctx context.Context, group string, topic
 		if resp != nil {
 			err = topError(err, op, group, resp.ErrorCode, resp.ErrorMessage)
 		}
-		if setAll(errs, left, cmp.Or(err, leftOut(op, group))); err != nil {
+		setAll(errs, left, cmp.Or(err, leftOut(op, group)))
+		if err != nil {
 			return
 		}
 		for _, t := range resp.Responses {

@@ -113,7 +113,10 @@ func streamsGroup(g message.StreamsGroupDescribeResponseDescribedGroup, counts m
 	for _, m := range g.Members {
 		own := &StreamsMember{Process: m.ProcessId, Active: tasksOf(m.Assignment.ActiveTasks), Standby: tasksOf(m.Assignment.StandbyTasks), Warmup: tasksOf(m.Assignment.WarmupTasks)}
 		to := m.TargetAssignment
-		own.TargetActive, own.TargetStandby, own.TargetWarmup, own.TopologyEpoch = tasksOf(to.ActiveTasks), tasksOf(to.StandbyTasks), tasksOf(to.WarmupTasks), m.TopologyEpoch
+		own.TargetActive = tasksOf(to.ActiveTasks)
+		own.TargetStandby = tasksOf(to.StandbyTasks)
+		own.TargetWarmup = tasksOf(to.WarmupTasks)
+		own.TopologyEpoch = m.TopologyEpoch
 		if e := m.UserEndpoint; e != nil {
 			own.Endpoint = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 		}

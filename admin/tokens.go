@@ -36,7 +36,8 @@ type NewToken struct {
 // brokers need delegation.token.secret.key.
 func (a *Admin) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 	req, to := message.NewCreateDelegationTokenRequest(), client.Controller()
-	if req.MaxLifetimeMs = -1; t.Life > 0 {
+	req.MaxLifetimeMs = -1
+	if t.Life > 0 {
 		req.MaxLifetimeMs = t.Life.Milliseconds()
 	}
 	for _, r := range t.Renewers {

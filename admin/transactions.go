@@ -140,8 +140,11 @@ func (a *Admin) DescribeTransactions(ctx context.Context, ids ...string) ([]Tran
 			t, ok := results[ids[i]]
 			if !ok {
 				errs[i] = leftOut("describe transaction", ids[i])
-			} else if errs[i] = rowError("describe transaction", ids[i], t.ErrorCode, nil); errs[i] == nil {
-				rows[i] = describedTransaction(t)
+			} else {
+				errs[i] = rowError("describe transaction", ids[i], t.ErrorCode, nil)
+				if errs[i] == nil {
+					rows[i] = describedTransaction(t)
+				}
 			}
 			rows[i].Coordinator = Broker{ID: at.ID, Host: at.Host, Port: at.Port, Rack: at.Rack}
 		}
