@@ -68,7 +68,8 @@ func (b Batch) Records() iter.Seq[Record] {
 				return
 			}
 		}
-		if b.state.err = it.Err(); b.state.err != nil {
+		b.state.err = it.Err()
+		if b.state.err != nil {
 			b.state.next = next
 		}
 	}

@@ -28,7 +28,8 @@ func (c *Consumer) CaughtUp(ctx context.Context) error {
 	w := &catchingUp{c: c, ends: found, checkedAt: time.Now(), polls: -1}
 	// Polling here keeps all cost out of the reading loops.
 	for wait := time.Millisecond; err == nil; wait = min(2*wait, 100*time.Millisecond) {
-		if err = w.halted(); err != nil || w.done() {
+		err = w.halted()
+		if err != nil || w.done() {
 			break
 		}
 		if err = sleep(ctx, wait); err != nil {

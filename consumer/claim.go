@@ -101,7 +101,8 @@ func (c *claim) done() position {
 	case c.cell == nil:
 		return nowhere
 	}
-	if c.followTopic(); c.work == nil {
+	c.followTopic()
+	if c.work == nil {
 		return c.cell.Done()
 	}
 	if c.reading() {
@@ -125,7 +126,7 @@ func (c *claim) inUse() bool {
 	case c.cell == nil || c.final != nil:
 		return false
 	case c.work == nil:
-		return c.cell.Held() && (!c.g.idle || c.g.intake != nil && len(c.g.intake.watches) > 0)
+		return c.cell.Held() && (!c.g.idle || (c.g.intake != nil && len(c.g.intake.watches) > 0))
 	case c.serving:
 		return true
 	case c.served:
@@ -168,7 +169,7 @@ func (c *claim) updateThrottle() {
 	}
 	records, bytes := c.buffer, c.bufferBytes
 	full := c.work.Len() >= records || c.work.Bytes() >= bytes
-	if now := full || c.throttled && (c.work.Len() > records/2 || c.work.Bytes() > bytes/2); now != c.throttled {
+	if now := full || (c.throttled && (c.work.Len() > records/2 || c.work.Bytes() > bytes/2)); now != c.throttled {
 		c.throttled = now
 		c.syncPause()
 	}

@@ -32,8 +32,12 @@ func (c *claim) followTopic() {
 		c.incarnation.topic = id
 	default:
 		c.incarnation = &incarnation{c, id}
-		c.committed, c.txnOffset, c.beforeSeek = nowhere, nowhere, nil
-		c.portionOffset, c.first, c.deliveredEnd = -1, -1, -1
+		c.committed = nowhere
+		c.txnOffset = nowhere
+		c.beforeSeek = nil
+		c.portionOffset = -1
+		c.first = -1
+		c.deliveredEnd = -1
 		c.dropWork()
 	}
 }

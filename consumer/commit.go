@@ -233,7 +233,8 @@ func (g *group) noteCommitted(offsets map[TopicPartition]Offset) {
 	defer g.mu.Unlock()
 	for tp, o := range offsets {
 		if c := g.claims[tp]; c != nil {
-			if c.repeatAt = (time.Time{}); o.At != c.committed.Offset && o.Metadata == "" {
+			c.repeatAt = (time.Time{})
+			if o.At != c.committed.Offset && o.Metadata == "" {
 				c.repeatAt = time.Now().Add(repeatAfter)
 			}
 			c.committed = position{Offset: o.At, Epoch: o.Epoch()}

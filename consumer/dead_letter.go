@@ -91,10 +91,13 @@ func failureHeaders(h Headers) Headers {
 // false if the headers name no topic.
 func original(r Record) (was Record, ok bool) {
 	about := failureHeaders(r.Headers)
-	if was = r; !wire.ValidTopicName(string(about.Get(HeaderDeadTopic))) {
+	was = r
+	if !wire.ValidTopicName(string(about.Get(HeaderDeadTopic))) {
 		return was, false
 	}
-	was.Topic, was.LeaderEpoch, was.claim = string(about.Get(HeaderDeadTopic)), -1, nil
+	was.Topic = string(about.Get(HeaderDeadTopic))
+	was.LeaderEpoch = -1
+	was.claim = nil
 	was.Partition, was.Offset = int32(min(headerNumber(about, HeaderDeadPartition), math.MaxInt32-1)), headerNumber(about, HeaderDeadOffset)
 	if ms := headerNumber(about, HeaderDeadTimestamp); ms >= 0 {
 		was.Timestamp = time.UnixMilli(ms)

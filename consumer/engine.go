@@ -75,7 +75,10 @@ func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 	if e.quit != nil {
 		defer context.AfterFunc(e.quit, func() { cancel(context.Cause(e.quit)) })()
 	}
-	e.g, e.ctx, e.cancel, e.live = g, ctx, cancel, pumpCtx
+	e.g = g
+	e.ctx = ctx
+	e.cancel = cancel
+	e.live = pumpCtx
 	e.workers, e.waiting = map[*worker]struct{}{}, map[*unit]*time.Timer{}
 	e.streaks = streaks{e: e, shared: streak.Shared[Record]{Describe: describeRecord}}
 	e.loan = loan{e: e, returned: make(chan error, 1)}
@@ -91,10 +94,12 @@ func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 		}
 	}
 	g.mu.Unlock()
-	if c.warnIfHalted(); e.begun != nil {
+	c.warnIfHalted()
+	if e.begun != nil {
 		e.begun()
 	}
-	if err = e.pump(pumpCtx); err == fetch.ErrEnd {
+	err = e.pump(pumpCtx)
+	if err == fetch.ErrEnd {
 		err = nil // UntilEnd: all records are processed
 	}
 	g.mu.Lock()
@@ -240,7 +245,8 @@ func (e *engine) pump(ctx context.Context) error {
 			continue
 		}
 		e.g.ticks.Add(1)
-		if e.offer(g); e.streaks.possible() && g.Expect() >= streak.Worth {
+		e.offer(g)
+		if e.streaks.possible() && g.Expect() >= streak.Worth {
 			if err := e.loan.lend(); err != nil {
 				return err
 			}
@@ -281,7 +287,8 @@ func (e *engine) offer(g *fetch.Reading) int {
 		}
 		shared.Key, shared.Value = g.It.KeyValue()
 		shared.Timestamp, shared.Headers = shared.rest(&g.It)
-		if e.decoded[n] = shared.Record; len(c.cfg.Interceptors) > 0 {
+		e.decoded[n] = shared.Record
+		if len(c.cfg.Interceptors) > 0 {
 			e.decoded[n] = c.intercept(shared.Record)
 		}
 		n++
@@ -302,7 +309,8 @@ func (e *engine) accept(g *fetch.Reading, list []Record) {
 		return // a revocation or seek has just made these records obsolete
 	}
 	first, last := list[0].Offset, list[len(list)-1].Offset
-	if cl.followTopic(); cl.work == nil { // assigned while the engine was stopping: the next reader gets them
+	cl.followTopic()
+	if cl.work == nil { // assigned while the engine was stopping: the next reader gets them
 		cl.rewind(position{Offset: first, Epoch: -1})
 		return
 	}

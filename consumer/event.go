@@ -159,8 +159,11 @@ type deadLetters struct {
 func (d *deadLetters) add(now time.Time) (records int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.more++; now.Sub(d.warnedAt) >= deadLetterWarnEvery {
-		records, d.warnedAt, d.more = d.more, now, 0
+	d.more++
+	if now.Sub(d.warnedAt) >= deadLetterWarnEvery {
+		records = d.more
+		d.warnedAt = now
+		d.more = 0
 	}
 	return records
 }

@@ -90,9 +90,18 @@ func assignorNamed(name string) groupmember.Assignor {
 // member returns the configuration for package groupmember.
 func (c *Config) member() groupmember.Config {
 	g, m := &c.Group, groupmember.DefaultConfig()
-	m.GroupID, m.Topics, m.Pattern, m.InstanceID, m.RemoteAssignor = g.ID, c.Topics, c.Pattern, g.InstanceID, g.RemoteAssignor
-	m.SessionTimeout, m.HeartbeatInterval, m.RebalanceTimeout = g.SessionTimeout, g.HeartbeatInterval, g.MaxPollInterval
-	m.DiscoverEvery, m.ExcludeInternal, m.Rack, m.Protocol = c.DiscoverEvery, c.ExcludeInternal, c.Rack, groupmember.GroupProtocol(g.Protocol)
+	m.GroupID = g.ID
+	m.Topics = c.Topics
+	m.Pattern = c.Pattern
+	m.InstanceID = g.InstanceID
+	m.RemoteAssignor = g.RemoteAssignor
+	m.SessionTimeout = g.SessionTimeout
+	m.HeartbeatInterval = g.HeartbeatInterval
+	m.RebalanceTimeout = g.MaxPollInterval
+	m.DiscoverEvery = c.DiscoverEvery
+	m.ExcludeInternal = c.ExcludeInternal
+	m.Rack = c.Rack
+	m.Protocol = groupmember.GroupProtocol(g.Protocol)
 	if list := g.assignors(); len(list) > 0 {
 		groupmember.Assignors(list...)(&m)
 	}

@@ -82,9 +82,11 @@ func (c *Consumer) Health() Health {
 
 func (g *group) health() (joined bool, ended error) {
 	g.mu.Lock()
-	m, refusal, gaveUp := g.member, g.memberErr, g.runErr
+	m := g.member
+	refusal := g.memberErr
+	gaveUp := g.runErr
 	g.mu.Unlock()
-	return g.standalone != nil || m != nil && refusal == nil && m.Generation().ID >= 0, cmp.Or(refusal, gaveUp)
+	return g.standalone != nil || (m != nil && refusal == nil && m.Generation().ID >= 0), cmp.Or(refusal, gaveUp)
 }
 
 // cannotStart describes the partitions whose committed offset or start offset could not be found.

@@ -126,7 +126,7 @@ func (in *intake) Portion() (hooks.Portion, error) {
 		c.portionOffset = at.Offset
 		// A partition with delivered records always gets an offset, even one that is committed already. The coordinator
 		// checks the member's generation only if the transaction has offsets.
-		if at.Offset < 0 || c.outdated() || !held && (at.Offset == c.committed.Offset && !c.repeatDue() || at.Offset == 0) {
+		if at.Offset < 0 || c.outdated() || (!held && ((at.Offset == c.committed.Offset && !c.repeatDue()) || at.Offset == 0)) {
 			continue
 		}
 		c.txnOffset = at
@@ -194,7 +194,7 @@ func (in *intake) Pending() bool {
 			continue
 		}
 		c.followTopic()
-		if at := c.cell.Position().Offset; c.cell.Held() || at > 0 && (at != c.committed.Offset || c.repeatDue()) && !c.outdated() {
+		if at := c.cell.Position().Offset; c.cell.Held() || (at > 0 && (at != c.committed.Offset || c.repeatDue()) && !c.outdated()) {
 			return true
 		}
 	}
@@ -208,7 +208,8 @@ func (in *intake) Settle(p hooks.Portion) {
 	defer g.mu.Unlock()
 	for tp, o := range p.Offsets {
 		if c := g.claims[tp]; c != nil && c.cell != nil && c.txnOffset.Offset == o.At {
-			if c.committed = c.txnOffset; c.repeatDue() {
+			c.committed = c.txnOffset
+			if c.repeatDue() {
 				c.repeatAt = time.Time{}
 			}
 		}
@@ -254,7 +255,8 @@ func (in *intake) Rewind(ctx context.Context) error {
 	var have map[TopicPartition]Offset
 	if len(sent) > 0 {
 		var err error
-		if have, err = m.Committed(ctx, sent...); err != nil {
+		have, err = m.Committed(ctx, sent...)
+		if err != nil {
 			return g.groupError("finding the committed offsets after an aborted transaction", err)
 		}
 	}
@@ -281,7 +283,9 @@ func (c *claim) takeBack(to position) {
 		c.rewind(to)
 	}
 	c.cell.Unhold()
-	c.txnOffset, c.portionOffset, c.beforeSeek = nowhere, -1, nil
+	c.txnOffset = nowhere
+	c.portionOffset = -1
+	c.beforeSeek = nil
 }
 
 // rewound returns where a claim continues after an abort: at the transaction's first record, unless the committed
@@ -294,7 +298,7 @@ func (c *claim) rewound(o Offset, have map[TopicPartition]Offset) position {
 	at := position{Offset: o.At, Epoch: o.Epoch()}
 	before := c.committed.Offset
 	c.committed = at
-	if o.At == before || before < 0 && o.At != c.txnOffset.Offset {
+	if o.At == before || (before < 0 && o.At != c.txnOffset.Offset) {
 		return to // the committed offset is unchanged, and the application may have called Seek since
 	}
 	return at
@@ -366,7 +370,9 @@ func (in *intake) Release() {
 		case c.cell.Held():
 			c.takeBack(c.txnSpan().from)
 		default:
-			c.txnOffset, c.portionOffset, c.beforeSeek = nowhere, -1, nil
+			c.txnOffset = nowhere
+			c.portionOffset = -1
+			c.beforeSeek = nil
 		}
 	}
 	g.intake, g.transacted = nil, !g.c.reader.Entered() // a loop may have started while the last transaction's result was unknown

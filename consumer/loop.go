@@ -37,12 +37,14 @@ func (c *Consumer) checkContext(ctx context.Context, op string) error {
 
 // enter acquires the reader and, with UntilEnd, looks up the end offsets. poll is true for a call of Poll.
 func (c *Consumer) enter(ctx context.Context, poll bool) (leave func(), err error) {
-	if leave, err = c.takeReader(ctx); err != nil {
+	leave, err = c.takeReader(ctx)
+	if err != nil {
 		return nil, err
 	}
 	if c.cfg.UntilEnd && !(poll && c.untilEnd.polling) {
 		if err := c.stopAtLogEnd(ctx); err != nil {
-			if leave(); c.closing.Load() {
+			leave()
+			if c.closing.Load() {
 				err = ErrClosed
 			}
 			return nil, err
@@ -109,7 +111,8 @@ func (c *Consumer) trackDelivery(g *fetch.Reading, how fetch.Holds) *incarnation
 		return nil
 	}
 	keep := c.group.inTxn.Load()
-	if g.Holds = how; keep {
+	g.Holds = how
+	if keep {
 		g.Holds = fetch.HoldAll
 		g.Keep()
 	}
@@ -174,7 +177,9 @@ func (c *Consumer) markDone() {
 func (g *group) noteReader() {
 	id := goroutineID()
 	g.mu.Lock()
-	g.readerID, g.runErr, g.transacted = id, nil, g.intake != nil
+	g.readerID = id
+	g.runErr = nil
+	g.transacted = g.intake != nil
 	g.mu.Unlock()
 }
 

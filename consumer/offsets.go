@@ -60,7 +60,8 @@ func (c *Consumer) offsetsOf(ctx context.Context, op string, level IsolationLeve
 func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition]time.Time) (map[TopicPartition]OffsetAndTime, error) {
 	timestamps := make(map[TopicPartition]int64, len(times))
 	for tp, t := range times {
-		if timestamps[tp] = t.UnixMilli(); timestamps[tp] < 0 {
+		timestamps[tp] = t.UnixMilli()
+		if timestamps[tp] < 0 {
 			// Negative timestamps have special meanings in ListOffsets: -1 would return the end offset.
 			return nil, fmt.Errorf("consumer: OffsetsForTimes: %s is before 1970, which Kafka cannot look up", t.UTC().Format(time.RFC3339))
 		}
@@ -165,7 +166,11 @@ func lookupFailed(ctx context.Context, op string, err error, attempts int, elaps
 	e := &client.OpError{Op: op, Partition: -1, Attempts: attempts, Elapsed: elapsed, Err: err}
 	var inner *client.OpError
 	if errors.As(err, &inner) {
-		e.Topic, e.Partition, e.Broker, e.Hint, e.Err = inner.Topic, inner.Partition, inner.Broker, inner.Hint, inner.Err
+		e.Topic = inner.Topic
+		e.Partition = inner.Partition
+		e.Broker = inner.Broker
+		e.Hint = inner.Hint
+		e.Err = inner.Err
 	}
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(e.Err, cause) {
 		e.Err = fmt.Errorf("%w: %w", cause, e.Err)

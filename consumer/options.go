@@ -105,11 +105,19 @@ func OnEvent(f func(Event)) Option { return func(c *Config) { c.OnEvent = f } }
 // LowLatency prefers quick fetch responses to large ones. Brokers respond as soon as they have a record, with up to 256
 // KiB for each partition.
 func LowLatency() Option {
-	return func(c *Config) { c.MinBytes, c.MaxWait, c.MaxPartitionBytes = 1, 500*time.Millisecond, 256<<10 }
+	return func(c *Config) {
+		c.MinBytes = 1
+		c.MaxWait = 500 * time.Millisecond
+		c.MaxPartitionBytes = 256 << 10
+	}
 }
 
 // HighThroughput prefers large fetch responses to quick ones. Brokers gather 64 KiB or wait half a second, and send up
 // to 4 MiB for each partition.
 func HighThroughput() Option {
-	return func(c *Config) { c.MinBytes, c.MaxWait, c.MaxPartitionBytes = 64<<10, 500*time.Millisecond, 4<<20 }
+	return func(c *Config) {
+		c.MinBytes = 64 << 10
+		c.MaxWait = 500 * time.Millisecond
+		c.MaxPartitionBytes = 4 << 20
+	}
 }

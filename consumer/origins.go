@@ -59,7 +59,9 @@ func (o *origins) snapshot(names []string) {
 	if !o.g.c.cfg.From.Relative() || o.g.closed {
 		return // the start does not depend on when it is looked up
 	}
-	first, before, done := o.ready == nil, o.ready, make(chan struct{})
+	first := o.ready == nil
+	before := o.ready
+	done := make(chan struct{})
 	o.ready = done
 	o.g.work.Go(func() { // ends with g.ctx
 		defer close(done)
@@ -140,7 +142,7 @@ func (o *origins) younger(ctx context.Context, parts []TopicPartition) (map[Topi
 		case tp.Partition >= then.partitions, !id.IsZero() && id != then.id:
 			out[tp] = true
 		}
-		out[tp] = out[tp] || len(had) > 0 && !had[tp.Partition]
+		out[tp] = out[tp] || (len(had) > 0 && !had[tp.Partition])
 	}
 	return out, nil
 }
@@ -195,7 +197,8 @@ func (o *origins) sendNext(wait time.Duration) {
 func (c *Consumer) topicsNow(ctx context.Context, names []string) (map[string]topicSnapshot, error) {
 	req := message.NewMetadataRequest()
 	req.AllowAutoTopicCreation = false
-	if req.Topics = nil; names != nil {
+	req.Topics = nil
+	if names != nil {
 		req.Topics = []message.MetadataRequestTopic{}
 	}
 	for _, name := range names {

@@ -78,7 +78,7 @@ func (c *Consumer) pausedByProgram(p PartitionState) bool {
 	c.group.mu.Lock()
 	defer c.group.mu.Unlock()
 	cl := c.group.claims[p.TopicPartition]
-	return p.Paused && (cl == nil || cl.paused || cl.served) || cl != nil && cl.asleep()
+	return (p.Paused && (cl == nil || cl.paused || cl.served)) || (cl != nil && cl.asleep())
 }
 
 func (w *progress) sample(parts []PartitionState, paused func(PartitionState) bool, now time.Time) {
@@ -88,7 +88,7 @@ func (w *progress) sample(parts []PartitionState, paused func(PartitionState) bo
 	moved, next := false, make(map[TopicPartition]sampleHistory, len(parts))
 	for _, p := range parts {
 		t, known := w.parts[p.TopicPartition]
-		moved = moved || known && t.position != p.Position
+		moved = moved || (known && t.position != p.Position)
 		next[p.TopicPartition] = t.with(p, now)
 	}
 	w.parts = next

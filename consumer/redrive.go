@@ -166,7 +166,7 @@ func (r *redrive) recordToSend(dead Record) (producer.Record, bool) {
 	}
 	was, ok := original(dead)
 	switch {
-	case !ok || dead.Key == nil && dead.Value == nil && dead.Headers.Get(HeaderDeadTimestamp) == nil:
+	case !ok || (dead.Key == nil && dead.Value == nil && dead.Headers.Get(HeaderDeadTimestamp) == nil):
 		if !r.warned {
 			r.warned = true
 			r.c.cl.Logger().Warn("kafka consumer: Redrive skips records that lack the header "+HeaderDeadTopic+", or a copy of what has failed",

@@ -30,8 +30,8 @@ const (
 func (c *Consumer) runWithRetries(ctx context.Context, p plan) error {
 	for _, t := range p.run.retries() {
 		s := c.subscribed.Load()
-		if s != nil && (slices.Contains(s.topics, t.name) || s.pattern != nil && s.pattern.MatchString(t.name)) ||
-			s == nil && slices.ContainsFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return tp.Topic == t.name }) {
+		if (s != nil && (slices.Contains(s.topics, t.name) || (s.pattern != nil && s.pattern.MatchString(t.name)))) ||
+			(s == nil && slices.ContainsFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return tp.Topic == t.name })) {
 			return fmt.Errorf("consumer: Run: the consumer reads the RetryTopic %s itself, so records would not wait: leave it out of Topics, Pattern and Assign", t.name)
 		}
 	}
@@ -91,17 +91,26 @@ func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 		}
 	}
 	of := &c.cfg
-	cfg.From, cfg.OnTopicReplaced, cfg.UntilEnd, cfg.FailFast = Earliest, ReplacedAdopt, of.UntilEnd, of.FailFast
+	cfg.From = Earliest
+	cfg.OnTopicReplaced = ReplacedAdopt
+	cfg.UntilEnd = of.UntilEnd
+	cfg.FailFast = of.FailFast
 	cfg.MaxBytes, cfg.MaxPartitionBytes = of.MaxBytes, min(of.MaxPartitionBytes, retryFetchBytes)
 	cfg.maxBytesSet = of.maxBytesSet
 	if budget := c.cl.Config().MemoryBudget; budget > 0 { // waiting retries must not take the main consumer's memory
 		cfg.MaxPartitionBytes = int(min(int64(cfg.MaxPartitionBytes), max(budget/256, 1)))
 	}
-	cfg.MaxDecompressed, cfg.APITimeout, cfg.Rack = of.MaxDecompressed, of.APITimeout, of.Rack
+	cfg.MaxDecompressed = of.MaxDecompressed
+	cfg.APITimeout = of.APITimeout
+	cfg.Rack = of.Rack
 	g := &cfg.Group
 	*g = of.Group
-	g.ID, g.AutoCommit, g.CustomAssignors = g.ID+retryGroupSuffix, true, nil
-	g.OnAssigned, g.OnRevoked, g.OnLost = nil, nil, nil
+	g.ID = g.ID + retryGroupSuffix
+	g.AutoCommit = true
+	g.CustomAssignors = nil
+	g.OnAssigned = nil
+	g.OnRevoked = nil
+	g.OnLost = nil
 	if !of.joins() {
 		g.InstanceID = ""
 	}

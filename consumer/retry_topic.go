@@ -147,7 +147,9 @@ func (e *engine) divertRetries(ctx context.Context, call []job, o *outcome) (som
 					"topic", j.cl.Topic, "partition", j.cl.Partition, "offset", j.offset, "group", e.owner.cfg.Group.ID)
 			})
 		} else if left > 0 {
-			early, letters, some = append(early, j), append(letters, e.retryLetter(j, e.run.topicFor(left), j.stage, j.due)), true
+			early = append(early, j)
+			letters = append(letters, e.retryLetter(j, e.run.topicFor(left), j.stage, j.due))
+			some = true
 		}
 	}
 	e.writeLetters(ctx, early, letters, o)

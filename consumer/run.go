@@ -71,7 +71,8 @@ func (c *Consumer) run(ctx context.Context, p plan) (err error) {
 	o := p.run
 	p.owner, p.letters = c, letterWriter{cl: c.cl, p: o.Producer}
 	if (o.DeadLetter != "" || o.retryTopics != nil) && o.Producer == nil && c.group != nil {
-		if p.letters.p, err = producer.New(c.cl); err != nil {
+		p.letters.p, err = producer.New(c.cl)
+		if err != nil {
 			return err
 		}
 		p.letters.own = true

@@ -80,14 +80,17 @@ func (e *engine) batchDue() bool {
 
 // gather fills a batch from the queued partitions, round robin. g.mu is held.
 func (e *engine) gather(u *unit) {
-	now, bytes, full := time.Now(), 0, false
+	now := time.Now()
+	bytes := 0
+	full := false
 	for n := len(e.runQueue); n > 0 && !full; n-- {
 		cl := e.dequeue()
 		if !cl.startable() {
 			continue
 		}
 		cl.work.TakeBatch(now, func(j machine.Job[Record], size int) bool {
-			if full = len(u.jobs) == e.run.BatchRecords || len(u.jobs) > 0 && size > e.run.BatchBytes-bytes; !full {
+			full = len(u.jobs) == e.run.BatchRecords || (len(u.jobs) > 0 && size > e.run.BatchBytes-bytes)
+			if !full {
 				e.add(u, cl, &j)
 				bytes += size
 			}

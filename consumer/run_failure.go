@@ -36,7 +36,8 @@ func (e *engine) handleFailure(ctx context.Context, call []job, err error, o *ou
 	var each []retry.Failure
 	if e.batch != nil {
 		var wrong error
-		if each, wrong = retry.Split[BatchErrors](err, len(call)); wrong != nil {
+		each, wrong = retry.Split[BatchErrors](err, len(call))
+		if wrong != nil {
 			o.end = fmt.Errorf("consumer: RunBatches: %w", wrong)
 			return
 		}
@@ -142,7 +143,8 @@ func (e *engine) letterFor(j *job, f retry.Failure) (l producer.Record, ok bool)
 func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []producer.Record, o *outcome) {
 	for i, lost := range e.letters.write(ctx, letters) {
 		j := jobs[i]
-		if j.done = lost == nil; !j.done && ctx.Err() == nil {
+		j.done = lost == nil
+		if !j.done && ctx.Err() == nil {
 			o.end = cmp.Or[error](o.end, &RecordError{j.rec, j.attempts, fmt.Errorf("%w; writing it to %s: %w", j.err, letters[i].Topic, lost)})
 		}
 	}

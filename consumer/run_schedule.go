@@ -48,7 +48,10 @@ type job struct {
 func (e *engine) add(u *unit, cl *claim, taken *machine.Job[Record]) {
 	u.jobs = append(u.jobs, job{})
 	j := &u.jobs[len(u.jobs)-1]
-	j.cl, j.seq, j.offset, j.rec = cl, taken.Seq, taken.Item.Offset, taken.Item
+	j.cl = cl
+	j.seq = taken.Seq
+	j.offset = taken.Item.Offset
+	j.rec = taken.Item
 	if e.delayed {
 		e.unwrap(j)
 	}
@@ -122,7 +125,8 @@ func (e *engine) dueOrSetAlarm(at time.Time) bool {
 		return true
 	}
 	if !e.stopping && (e.alarmAt.IsZero() || at.Before(e.alarmAt)) {
-		if e.alarmAt = at; e.alarm == nil {
+		e.alarmAt = at
+		if e.alarm == nil {
 			e.alarm = time.AfterFunc(wait, e.onAlarm)
 		} else {
 			e.alarm.Reset(wait)
@@ -135,7 +139,8 @@ func (e *engine) dueOrSetAlarm(at time.Time) bool {
 func (e *engine) onAlarm() {
 	e.g.mu.Lock()
 	defer e.g.mu.Unlock()
-	if e.alarmAt = (time.Time{}); e.stopping {
+	e.alarmAt = (time.Time{})
+	if e.stopping {
 		return
 	}
 	if e.delayed {
@@ -162,7 +167,7 @@ func (e *engine) stopTimers() {
 
 // pending returns a lower bound of the handler calls that could start now.
 func (e *engine) pending() int {
-	if e.stopping || e.live.Err() != nil || e.outage.On() && (e.probing || !e.dueOrSetAlarm(e.outage.Next())) {
+	if e.stopping || e.live.Err() != nil || (e.outage.On() && (e.probing || !e.dueOrSetAlarm(e.outage.Next()))) {
 		return 0
 	}
 	n := len(e.parked) + len(e.retryQueue)
@@ -185,7 +190,7 @@ func (e *engine) spawn() {
 		e.fresh++
 		e.handlers.Go(e.process) // ends when nothing is left to start
 	}
-	e.g.c.driver.SetBusy(n > e.fresh || e.outage.On() && !e.stopping)
+	e.g.c.driver.SetBusy(n > e.fresh || (e.outage.On() && !e.stopping))
 }
 
 // take fills u with a worker's next records. It returns false if there are none.
@@ -202,7 +207,8 @@ func (e *engine) take(u *unit) bool {
 			e.takeOne(u)
 		}
 	}
-	if u.probe = len(u.jobs) > 0 && e.outage.On(); u.probe {
+	u.probe = len(u.jobs) > 0 && e.outage.On()
+	if u.probe {
 		e.probing = true
 	}
 	e.spawn()
@@ -212,13 +218,14 @@ func (e *engine) take(u *unit) bool {
 // takeOne takes one record, or a streak, from the next partition in runQueue.
 func (e *engine) takeOne(u *unit) {
 	cl := e.dequeue()
-	if !cl.startable() || e.delayed && !e.dueOrSetAlarm(cl.work.Backlog().At) {
+	if !cl.startable() || (e.delayed && !e.dueOrSetAlarm(cl.work.Backlog().At)) {
 		return
 	}
 	if !e.streaks.allowed() {
 		cl.work.Spread()
 	}
-	if u.streak = cl.work.Begin(); u.streak != nil {
+	u.streak = cl.work.Begin()
+	if u.streak != nil {
 		e.add(u, cl, &machine.Job[Record]{Item: *u.streak.Item()}) // it gets its sequence when the streak ends
 	} else if j, ok := cl.work.Take(); ok {
 		e.add(u, cl, &j)
@@ -238,7 +245,8 @@ func (e *engine) requeue(u *unit, o *outcome) {
 		e.waiting[u] = time.AfterFunc(o.wait, func() {
 			e.g.mu.Lock()
 			defer e.g.mu.Unlock()
-			if delete(e.waiting, u); !e.stopping {
+			delete(e.waiting, u)
+			if !e.stopping {
 				e.retryQueue = append(e.retryQueue, u)
 				e.spawn()
 			}
@@ -259,7 +267,9 @@ func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
 		}
 	case probe && o.conclusive:
 		e.owner.noteOutageEnded(tp, e.outage.Age(time.Now()))
-		e.outage, e.retryQueue, e.parked = retry.Outage{}, append(e.retryQueue, e.parked...), nil
+		e.outage = retry.Outage{}
+		e.retryQueue = append(e.retryQueue, e.parked...)
+		e.parked = nil
 	}
 }
 

@@ -39,7 +39,9 @@ func (s *streaks) allowed() bool {
 // j, also if the handler does not return. No lock is held.
 func (s *streaks) run(ctx context.Context, records *streak.Streak[Record], j *job) error {
 	defer func() { j.rec, j.offset = *records.Item(), records.Item().Offset }()
-	handle, live, ownership := s.e.each, s.e.live, j.cl.ownership
+	handle := s.e.each
+	live := s.e.live
+	ownership := j.cl.ownership
 	for {
 		if err := handle(ctx, *records.Item()); err != nil {
 			return err
@@ -104,13 +106,15 @@ func (s *streaks) check() {
 	}
 	s.watched = slices.DeleteFunc(s.watched, func(cl *claim) bool {
 		cl.work.Check()
-		if cl.watched = cl.work.Exposed(); !cl.watched {
+		cl.watched = cl.work.Exposed()
+		if !cl.watched {
 			s.afterCut(cl)
 		}
 		return !cl.watched
 	})
 	e.loan.endIfUnused()
-	if s.timerSet = false; len(s.watched) > 0 || e.loan.on {
+	s.timerSet = false
+	if len(s.watched) > 0 || e.loan.on {
 		s.setTimer()
 	}
 	e.spawn()
@@ -186,7 +190,8 @@ func (l *loan) take(u *unit) bool {
 		more, err := l.read()
 		e.g.mu.Lock()
 		e.fresh--
-		if l.reading, l.on = false, l.on && more; !l.on {
+		l.reading, l.on = false, l.on && more
+		if !l.on {
 			l.returned <- err
 		}
 		if e.take(u) {

@@ -67,7 +67,10 @@ func (e *engine) process() {
 		}
 		var o outcome
 		if e.slots == nil || e.awaitSlot(ctx) {
-			w.claim, w.offset, w.streak, w.batch = call[0].cl, call[0].offset, u.streak, call[1:]
+			w.claim = call[0].cl
+			w.offset = call[0].offset
+			w.streak = u.streak
+			w.batch = call[1:]
 			w.since, w.reported = time.Now(), false
 			g.mu.Unlock()
 			o = e.handle(ctx, w, u, call)
@@ -198,7 +201,8 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 		u.jobs = nil
 	}
 	u.jobs = u.jobs[:0]
-	if e.spawn(); e.g.draining.Load() > 0 || e.stopping {
+	e.spawn()
+	if e.g.draining.Load() > 0 || e.stopping {
 		e.g.broadcast()
 	}
 	if e.g.c.cfg.UntilEnd {

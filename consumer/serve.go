@@ -45,7 +45,7 @@ func (cl *Claim) next(ctx context.Context) (Record, error, bool) {
 		g.mu.Lock()
 		cl.done()
 		switch {
-		case !c.reading() || ctx.Err() != nil || cl.e.stopping && (len(c.errs) == 0 || cl.e.ctx.Err() != nil):
+		case !c.reading() || ctx.Err() != nil || (cl.e.stopping && (len(c.errs) == 0 || cl.e.ctx.Err() != nil)):
 			handling, over := c.handling, cl.e.ctx.Err() != nil
 			g.mu.Unlock()
 			if over && handling != nil {
@@ -59,7 +59,9 @@ func (cl *Claim) next(ctx context.Context) (Record, error, bool) {
 			return noRecord(c.TopicPartition), err, true
 		}
 		if job, ok := c.work.Take(); ok {
-			c.taken, c.current, c.currentSince = job, &c.taken, time.Now()
+			c.taken = job
+			c.current = &c.taken
+			c.currentSince = time.Now()
 			g.mu.Unlock()
 			return job.Item, nil, true
 		}

@@ -91,7 +91,8 @@ func (q *queue) confirm(ctx context.Context) error {
 	sessions := slices.Clone(q.sessions)
 	given := make([]int64, len(sessions))
 	for i, s := range sessions {
-		if given[i] = s.given; !s.due.IsZero() {
+		given[i] = s.given
+		if !s.due.IsZero() {
 			s.due = time.Now()
 			s.wakeUp()
 		}

@@ -17,7 +17,8 @@ func (q *queue) watchLocks(at time.Time) {
 	if !q.watchAt.IsZero() && !at.Before(q.watchAt) {
 		return
 	}
-	if q.watchAt = at; q.watch == nil {
+	q.watchAt = at
+	if q.watch == nil {
 		q.watch = time.AfterFunc(time.Until(at), q.keepLocks) // close stops it
 		return
 	}
@@ -40,7 +41,9 @@ func (q *queue) keepLocks() {
 }
 
 func (q *queue) keepLock(now time.Time, l *acquisition) {
-	r, left, limit := q.readerOf(l), l.Until.Sub(now), q.c.cfg.Group.MaxPollInterval
+	r := q.readerOf(l)
+	left := l.Until.Sub(now)
+	limit := q.c.cfg.Group.MaxPollInterval
 	stalled := r != nil && r.autoAck && now.Sub(r.since) >= limit
 	switch {
 	case left <= 0 && stalled:
@@ -53,7 +56,7 @@ func (q *queue) keepLock(now time.Time, l *acquisition) {
 		q.watchLocks(l.Until.Add(-q.lock / 2))
 	default:
 		// Buffered records are renewed too. Otherwise they would reach the delivery limit without ever being processed.
-		if l.State == machine.Held && (r != nil && r.autoAck && !stalled || !l.Item.taken && len(q.readers) > 0 && now.Sub(q.taken) < limit) {
+		if l.State == machine.Held && ((r != nil && r.autoAck && !stalled) || (!l.Item.taken && len(q.readers) > 0 && now.Sub(q.taken) < limit)) {
 			q.acknowledge(now, l, machine.Renew)
 		}
 		q.watchLocks(now.Add(min(left, q.lock/10)))

@@ -60,7 +60,8 @@ func (q *queue) read(ctx context.Context, r *shareReader, use func(*acquisition,
 	q.mu.Unlock()
 	defer q.leave(r)
 	for kind, more := machine.Release, true; more && err == nil; {
-		if err = q.take(ctx, r, kind); err == nil {
+		err = q.take(ctx, r, kind)
+		if err == nil {
 			kind, more = use(r.acquisition, &r.record)
 		}
 	}
@@ -85,7 +86,7 @@ func (q *queue) finish(now time.Time, r *shareReader, kind machine.AnswerKind) {
 	if l == nil {
 		return
 	}
-	if r.autoAck && (l.Open() || l.State == machine.Lapsed && kind != machine.Release) {
+	if r.autoAck && (l.Open() || (l.State == machine.Lapsed && kind != machine.Release)) {
 		q.acknowledge(now, l, kind)
 	}
 	r.acquisition = nil
@@ -108,7 +109,8 @@ func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKin
 			q.errReturned = true
 			return q.err
 		}
-		if r.acquisition = q.pop(now, &r.record); r.acquisition != nil {
+		r.acquisition = q.pop(now, &r.record)
+		if r.acquisition != nil {
 			break
 		}
 		q.idle++
@@ -117,7 +119,9 @@ func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKin
 		q.idle--
 		now = time.Now()
 	}
-	r.acquisition.Item.taken, r.since, q.taken = true, now, now
+	r.acquisition.Item.taken = true
+	r.since = now
+	q.taken = now
 	if r.parent != nil && (r.ctx == nil || r.ctx.Err() != nil) {
 		r.ctx, r.cancel = context.WithCancelCause(r.parent)
 	}
@@ -133,13 +137,16 @@ func (q *queue) pop(now time.Time, r *Record) *acquisition {
 		first := &q.ready[0]
 		l := &first.acquisitions[first.popped]
 		*r = first.records[first.popped]
-		if first.popped++; first.popped == len(first.acquisitions) {
-			if clear(first.records); len(q.spares) < maxSpares {
+		first.popped++
+		if first.popped == len(first.acquisitions) {
+			clear(first.records)
+			if len(q.spares) < maxSpares {
 				q.spares = append(q.spares, first.records[:0])
 			}
 			q.ready = slices.Delete(q.ready, 0, 1)
 		}
-		if q.waiting--; l.Open() && now.Before(l.Until) {
+		q.waiting--
+		if l.Open() && now.Before(l.Until) {
 			return l
 		}
 	}

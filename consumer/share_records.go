@@ -37,7 +37,8 @@ func (s *shareSession) unpack(id wire.UUID, p *message.ShareFetchResponsePartiti
 	w.records = slices.Grow(w.records, cap(w.acquisitions))
 	for rest := p.Records; len(rest) > 0 && !w.finished() && w.unread == nil; {
 		var batch []byte
-		if batch, rest, w.unread = record.Next(rest); w.unread == nil {
+		batch, rest, w.unread = record.Next(rest)
+		if w.unread == nil {
 			w.unread = w.read(batch)
 		}
 	}
@@ -81,7 +82,8 @@ func (w *walk) read(batch []byte) error {
 		shared.Key, shared.Value = it.KeyValue()
 		shared.Timestamp, shared.Headers = shared.rest(&it)
 		w.acquisitions = append(w.acquisitions, acquisition{Item: acquisitionInfo{part: w.part, count: count}, Offset: shared.Offset, Until: w.until})
-		if w.records = append(w.records, shared.Record); len(c.cfg.Interceptors) > 0 {
+		w.records = append(w.records, shared.Record)
+		if len(c.cfg.Interceptors) > 0 {
 			w.records[len(w.records)-1] = c.intercept(shared.Record)
 		}
 	}

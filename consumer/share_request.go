@@ -12,7 +12,10 @@ import (
 
 func (s *shareSession) acknowledge(epoch int32, renew bool) message.Request {
 	req := message.NewShareAcknowledgeRequest()
-	req.GroupId, req.MemberId, req.ShareSessionEpoch, req.IsRenewAck = &s.q.group, new(s.q.member.ID()), epoch, renew
+	req.GroupId = &s.q.group
+	req.MemberId = new(s.q.member.ID())
+	req.ShareSessionEpoch = epoch
+	req.IsRenewAck = renew
 	for _, p := range s.parts {
 		if len(p.sent) == 0 {
 			continue
@@ -38,15 +41,17 @@ func ackBatches[T message.ShareAcknowledgeRequestAcknowledgementBatch | message.
 func (s *shareSession) fetch(maxRecords int, fast, hasAcks bool) message.Request {
 	c := &s.q.c.cfg
 	req := message.NewShareFetchRequest()
-	req.GroupId, req.MemberId, req.ShareSessionEpoch = &s.q.group, new(s.q.member.ID()), s.epoch
+	req.GroupId = &s.q.group
+	req.MemberId = new(s.q.member.ID())
+	req.ShareSessionEpoch = s.epoch
 	req.MaxWaitMs, req.MinBytes = int32(s.maxWait(hasAcks).Milliseconds()), int32(c.MinBytes)
 	req.MaxBytes = s.maxBytes()
 	req.MaxRecords, req.BatchSize = int32(maxRecords), int32(maxRecords)
-	if mode := c.Group.AcquireMode; mode == "record_limit" || mode == "auto" && !fast {
+	if mode := c.Group.AcquireMode; mode == "record_limit" || (mode == "auto" && !fast) {
 		req.ShareAcquireMode = 1
 	}
 	for _, p := range s.parts {
-		if len(p.sent) > 0 || p.wanted && !p.known {
+		if len(p.sent) > 0 || (p.wanted && !p.known) {
 			if n := len(req.Topics); n == 0 || req.Topics[n-1].TopicId != p.id {
 				req.Topics = append(req.Topics, message.ShareFetchRequestFetchTopic{TopicId: p.id})
 			}

@@ -38,7 +38,8 @@ func (s *shareSession) exchange(req message.Request) {
 		s.backOff(TopicPartition{}, err)
 		return
 	}
-	if s.epoch = max(s.epoch+1, 1); lock > 0 {
+	s.epoch = max(s.epoch+1, 1)
+	if lock > 0 {
 		q.lock = lock
 	}
 	if ack, ok := req.(*message.ShareAcknowledgeRequest); !ok {
@@ -143,7 +144,9 @@ func (s *shareSession) addAcquired(p *sharedPart, r shareResult) {
 		q.lose(stale, lockLost{errors.New("the broker has delivered the record again")})
 	}
 	seam.MeterOf(q.c.cl).FetchedRecords.Add(int64(len(r.acquisitions)))
-	s.empty, q.ready, q.waiting = 0, append(q.ready, r.fetchedSet), q.waiting+len(r.acquisitions)
+	s.empty = 0
+	q.ready = append(q.ready, r.fetchedSet)
+	q.waiting = q.waiting + len(r.acquisitions)
 	q.watchLocks(r.acquisitions[0].Until.Add(-q.lock / 2))
 	q.broadcast()
 }
@@ -165,7 +168,8 @@ func (s *shareSession) backOff(tp TopicPartition, err error) {
 	seam.MeterOf(q.c.cl).FetchErrors.Add(1)
 	q.c.note(machine.NoticeRetrying, tp, "share group "+q.group, err)
 	q.c.cl.RefreshMetadata() // the leader may have moved
-	if s.failures++; s.failures >= 10 && time.Since(s.warned) >= time.Minute {
+	s.failures++
+	if s.failures >= 10 && time.Since(s.warned) >= time.Minute {
 		s.warned = time.Now()
 		q.work.Go(func() { // ends at once; a logger may block, and the lock is held here
 			q.c.cl.Logger().Warn("kafka consumer: cannot fetch for the share group; still retrying", "group", q.group, "broker", s.broker, "topic", tp.Topic, "error", err)

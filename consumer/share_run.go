@@ -125,7 +125,8 @@ func (q *queue) waitOutOutage(ctx context.Context, o *sharedOutage, tp TopicPart
 		}
 		if probe && (over || !f.Down) {
 			q.mu.Lock()
-			if o.probing = false; f.Err == nil || !f.Down && ctx.Err() == nil {
+			o.probing = false
+			if f.Err == nil || (!f.Down && ctx.Err() == nil) {
 				q.c.noteOutageEnded(tp, o.Age(time.Now()))
 				o.Outage = retry.Outage{}
 			}

@@ -71,7 +71,8 @@ func (s *shareSession) wakeUp() {
 
 // scheduleAck counts a new acknowledgement, and makes sure that it is sent within ackLinger.
 func (s *shareSession) scheduleAck(now time.Time, kind machine.AnswerKind) {
-	if s.given++; s.due.IsZero() || kind == machine.Renew {
+	s.given++
+	if s.due.IsZero() || kind == machine.Renew {
 		s.due = now.Add(ackLinger)
 		s.wakeUp()
 	}
@@ -130,7 +131,9 @@ func (s *shareSession) next(now time.Time) (message.Request, time.Duration) {
 	if s.gather((*sharedPart).Renewals) {
 		return s.acknowledge(s.epoch, true), 0
 	}
-	fast, maxRecords, wait := q.pace.Fast(now), q.fetchCount(), time.Hour
+	fast := q.pace.Fast(now)
+	maxRecords := q.fetchCount()
+	wait := time.Hour
 	if !slices.ContainsFunc(s.parts, func(p *sharedPart) bool { return p.wanted }) {
 		maxRecords = 0
 	} else if now.Before(s.rest) {
@@ -174,6 +177,8 @@ func (s *shareSession) reset(err error) {
 			s.q.lose(l, cause)
 		}
 	}
-	s.epoch, s.due, s.settled = 0, time.Time{}, s.given
+	s.epoch = 0
+	s.due = time.Time{}
+	s.settled = s.given
 	s.q.broadcast()
 }

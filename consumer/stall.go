@@ -126,7 +126,9 @@ func (w *stallWatch) loop(now time.Time) (*Stall, string) {
 		w.since = time.Time{}
 		return nil, ""
 	case at != w.seen || w.since.IsZero():
-		w.seen, w.since, w.reported = at, now, false
+		w.seen = at
+		w.since = now
+		w.reported = false
 		return nil, ""
 	case w.reported || now.Sub(w.since) < w.limit:
 		return nil, ""

@@ -65,7 +65,7 @@ func (s *standalone) add(list []Assignment) {
 	g.mu.Lock()
 	for _, a := range list {
 		old := g.claims[a.TopicPartition]
-		if s.closed || s.next[a.TopicPartition] != nil || old != nil && !old.revoked() {
+		if s.closed || s.next[a.TopicPartition] != nil || (old != nil && !old.revoked()) {
 			continue
 		}
 		c := newClaim(g, a.TopicPartition, context.Background())
@@ -207,7 +207,8 @@ func (s *standalone) CommitAsync(offsets map[TopicPartition]Offset, done func(er
 func (s *standalone) take() (c queuedCommit, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.busy = len(s.queue) > 0; !s.busy {
+	s.busy = len(s.queue) > 0
+	if !s.busy {
 		s.queue = nil
 		return c, false
 	}

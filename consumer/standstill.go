@@ -19,7 +19,8 @@ func (c *Consumer) findHolder(e machine.Notice) {
 	req.Topics = []message.DescribeProducersRequestTopicRequest{{Name: e.Topic, PartitionIndexes: []int32{e.Partition}}}
 	seam.Issue(c.cl, e.Broker, seam.Metadata, &seam.Call{Key: wire.KeyDescribeProducers, Append: req.AppendTo, Done: func(r seam.Reply) {
 		open, err := holder(r)
-		if e.Open = &open; err != nil {
+		e.Open = &open
+		if err != nil {
 			e.Err = fmt.Errorf("its producer is not known: %w", err)
 		} else {
 			e.Reason += fmt.Sprintf("; it belongs to producer id %d epoch %d", open.ProducerID, open.ProducerEpoch)

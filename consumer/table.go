@@ -88,7 +88,9 @@ func tableConfig(topic string, opts []Option) (Config, error) {
 	v.check(cfg.Isolation == ReadCommitted, "isolation.level", "read_uncommitted", whole)
 	v.check(!cfg.UntilEnd, "UntilEnd", "true", "cannot be set: close the table if it is not to follow its topic")
 	v.check(!cfg.ReuseMemory, "ReuseMemory", "true", "cannot be set: decoders may keep what they get")
-	cfg.Topics, cfg.FailFast, cfg.OnTopicReplaced = []string{topic}, false, ReplacedStop
+	cfg.Topics = []string{topic}
+	cfg.FailFast = false
+	cfg.OnTopicReplaced = ReplacedStop
 	return cfg, errors.Join(v.errs...)
 }
 
@@ -99,11 +101,13 @@ func (t *Table[K, V]) load(ctx context.Context) (*tableReader[K, V], error) {
 		if err != nil {
 			return nil, err
 		}
-		if err = r.load(ctx); err == nil {
+		err = r.load(ctx)
+		if err == nil {
 			return r, nil
 		}
 		outdated := errors.Is(context.Cause(r.life), errOutdated)
-		if r.close(); !outdated || sleep(ctx, time.Second) != nil {
+		r.close()
+		if !outdated || sleep(ctx, time.Second) != nil {
 			return nil, err
 		}
 	}
@@ -128,7 +132,8 @@ func (t *Table[K, V]) follow() {
 			}
 			t.cl.Logger().Warn("kafka consumer: a table keeps its old rows until it is loaded again", "topic", t.cfg.Topics[0], "error", why)
 			var r *tableReader[K, V]
-			if r, why = t.load(t.life); why == nil {
+			r, why = t.load(t.life)
+			if why == nil {
 				t.current.Store(r)
 			} else {
 				_ = sleep(t.life, reloadTableAfter)

@@ -33,7 +33,8 @@ func newTableReader[K comparable, V any](t *Table[K, V]) (*tableReader[K, V], er
 	c, err := New(t.cl, func(cfg *Config) {
 		*cfg = t.cfg
 		cfg.OnEvent = func(e Event) {
-			if r.note(e); t.cfg.OnEvent != nil {
+			r.note(e)
+			if t.cfg.OnEvent != nil {
 				t.cfg.OnEvent(e)
 			}
 		}
@@ -86,7 +87,8 @@ func (r *tableReader[K, V]) apply(record Record) {
 		defer r.waits.Store(nil)
 	}
 	for wait := 100 * time.Millisecond; IsUnavailable(change.err); wait = min(2*wait, 5*time.Second) {
-		if r.waits.Store(new(change.err)); sleep(r.life, wait) != nil {
+		r.waits.Store(new(change.err))
+		if sleep(r.life, wait) != nil {
 			return
 		}
 		change = r.decode(record)
@@ -99,10 +101,12 @@ func (r *tableReader[K, V]) apply(record Record) {
 func (r *tableReader[K, V]) decode(record Record) rowChange[K, V] {
 	c := rowChange[K, V]{rawKey: record.Key, from: rowOrigin{record.Timestamp.UnixMilli(), record.Partition}, tombstone: record.Value == nil}
 	var err error
-	if c.key, err = r.c.key(record.Topic, record.Headers, record.Key); err != nil {
+	c.key, err = r.c.key(record.Topic, record.Headers, record.Key)
+	if err != nil {
 		c.noKey, c.err = true, &DecodeError{record, "key", err}
 	} else if !c.tombstone {
-		if c.value, err = r.c.value(record.Topic, record.Headers, record.Value); err != nil {
+		c.value, err = r.c.value(record.Topic, record.Headers, record.Value)
+		if err != nil {
 			c.err = &DecodeError{record, "value", err}
 		}
 	}

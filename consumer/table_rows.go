@@ -78,7 +78,8 @@ func (t *tableRows[K, V]) set(c rowChange[K, V]) bool {
 		delete(t.deleted, c.key)
 		return true
 	}
-	if delete(t.rows, c.key); !t.ready || had && row.from.partition != c.from.partition {
+	delete(t.rows, c.key)
+	if !t.ready || (had && row.from.partition != c.from.partition) {
 		t.deleted[c.key] = c.from
 	}
 	return true

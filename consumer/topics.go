@@ -134,7 +134,9 @@ func (f *follower) onMetadata(top *client.Topology) {
 		for ; t.partitions < int32(len(now.Partitions)); t.partitions++ {
 			f.c.driver.Step(machine.Added{TopicPartition: TopicPartition{Topic: name, Partition: t.partitions}, Start: from, TopicID: t.before})
 		}
-		t.id, t.before, t.known = now.ID, wire.UUID{}, true
+		t.id = now.ID
+		t.before = wire.UUID{}
+		t.known = true
 	}
 }
 
@@ -223,7 +225,7 @@ func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]to
 		found, missing := map[string]topicSnapshot{}, ""
 		for _, t := range all {
 			switch code := errcode.Code(t.ErrorCode); {
-			case t.Name == nil || s.pattern != nil && (code != errcode.None || t.IsInternal && c.cfg.ExcludeInternal || !s.pattern.MatchString(*t.Name)):
+			case t.Name == nil || (s.pattern != nil && (code != errcode.None || (t.IsInternal && c.cfg.ExcludeInternal) || !s.pattern.MatchString(*t.Name))):
 			case code == errcode.None:
 				found[*t.Name] = topicSnapshot{t.TopicId, int32(len(t.Partitions))}
 			case code == errcode.UnknownTopicOrPartition || code == errcode.LeaderNotAvailable:

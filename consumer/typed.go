@@ -57,7 +57,8 @@ func (t *Typed[K, V]) RunBatches(ctx context.Context, handle func(context.Contex
 	return t.Consumer.RunBatches(ctx, func(ctx context.Context, batch []Record) (err error) {
 		typed, failed := make([]TypedRecord[K, V], len(batch)), BatchErrors{}
 		for i, r := range batch {
-			if typed[i], err = t.decode(r); IsUnavailable(err) {
+			typed[i], err = t.decode(r)
+			if IsUnavailable(err) {
 				return err
 			} else if err != nil {
 				failed[i] = Permanent(err)
@@ -131,7 +132,8 @@ func (t *Typed[K, V]) Decode(r Record) (TypedRecord[K, V], error) {
 // Run or Pipe, which must not wait.
 func (t *Typed[K, V]) decodeWaiting(ctx context.Context, r Record, anyCaller bool) (out TypedRecord[K, V], err error) {
 	if !t.down.on.Load() {
-		if out, err = t.decode(r); err == nil || !IsUnavailable(err) {
+		out, err = t.decode(r)
+		if err == nil || !IsUnavailable(err) {
 			return out, err
 		}
 	}
@@ -153,10 +155,12 @@ func (t *Typed[K, V]) decodeWaiting(ctx context.Context, r Record, anyCaller boo
 func (t *Typed[K, V]) decode(r Record) (TypedRecord[K, V], error) {
 	out := TypedRecord[K, V]{Raw: r}
 	var err error
-	if out.Key, err = t.key(r.Topic, r.Headers, r.Key); err != nil {
+	out.Key, err = t.key(r.Topic, r.Headers, r.Key)
+	if err != nil {
 		return out, &DecodeError{r, "key", err}
 	}
-	if out.Value, err = t.value(r.Topic, r.Headers, r.Value); err != nil {
+	out.Value, err = t.value(r.Topic, r.Headers, r.Value)
+	if err != nil {
 		return out, &DecodeError{r, "value", err}
 	}
 	return out, nil

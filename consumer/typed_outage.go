@@ -95,7 +95,7 @@ func (d *decodeOutage) decoded(c *Consumer, r Record) {
 	first := d.rewound[r.TopicPartition()]
 	again := first != nil && r.Offset >= first.Record.Offset
 	maps.DeleteFunc(d.rewound, func(_ TopicPartition, e *DecodeError) bool {
-		return again && e == first || e.Record.claim != nil && e.Record.claim.lifetime.Err() != nil
+		return (again && e == first) || (e.Record.claim != nil && e.Record.claim.lifetime.Err() != nil)
 	})
 	if d.outage.On() && (again || len(d.rewound) == 0) {
 		c.noteOutageEnded(r.TopicPartition(), d.outage.Age(time.Now()))
@@ -115,7 +115,7 @@ func (c *Consumer) handlerRetries() bool {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.engine != nil && g.engine.run != nil || g.intake != nil && len(g.intake.watches) > 0
+	return (g.engine != nil && g.engine.run != nil) || (g.intake != nil && len(g.intake.watches) > 0)
 }
 
 // waitWith waits for d while r is in progress. It returns false if ctx ends, the consumer is closed, or the partition

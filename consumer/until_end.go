@@ -144,10 +144,11 @@ func (c *Consumer) listReadable(ctx context.Context) (list []TopicPartition, top
 	}
 	// A new consumer can use the cached ids, because its first fetch reveals a replaced topic. So it does not depend on
 	// a broker that leads none of its partitions.
-	if len(names) == 0 || len(topics) == len(names) && time.Since(c.createdAt) < c.cl.Config().RetryBackoff {
+	if len(names) == 0 || (len(topics) == len(names) && time.Since(c.createdAt) < c.cl.Config().RetryBackoff) {
 		return list, topics, nil
 	}
-	if topics, err = c.topicsNow(ctx, names); err != nil {
+	topics, err = c.topicsNow(ctx, names)
+	if err != nil {
 		err = fmt.Errorf("consumer: finding the partitions to read: %w", err)
 	}
 	return list, topics, err
@@ -169,7 +170,7 @@ func (g *group) doneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	g.mu.Lock()
 	m, n := g.member, len(g.claims)
 	for tp, c := range g.claims {
-		if !c.reading() || c.done().Offset < end(c.cell) && g.c.driver.Halted(tp) == nil && !c.asleep() {
+		if !c.reading() || (c.done().Offset < end(c.cell) && g.c.driver.Halted(tp) == nil && !c.asleep()) {
 			g.mu.Unlock()
 			return false
 		}

@@ -104,7 +104,7 @@ func (g *GroupConfig) validate(v *validator) {
 	v.check(g.MaxPollInterval > 0, "max.poll.interval.ms", g.MaxPollInterval.String(), "must be positive")
 	v.check(g.DrainTimeout >= 0 && g.DrainTimeout < g.MaxPollInterval, "DrainTimeout", g.DrainTimeout.String(),
 		"must be less than max.poll.interval.ms ("+g.MaxPollInterval.String()+"), or the group gives the partitions away before they are committed")
-	v.check(g.HeartbeatInterval > 0 && g.HeartbeatInterval < g.SessionTimeout || g.ID == "", "heartbeat.interval.ms", g.HeartbeatInterval.String(),
+	v.check((g.HeartbeatInterval > 0 && g.HeartbeatInterval < g.SessionTimeout) || g.ID == "", "heartbeat.interval.ms", g.HeartbeatInterval.String(),
 		"must be positive and less than session.timeout.ms ("+g.SessionTimeout.String()+")")
 	v.check(g.InstanceID == "" || g.ID != "", "group.instance.id", g.InstanceID, "needs group.id")
 	for _, name := range g.Assignors {

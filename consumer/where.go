@@ -49,14 +49,18 @@ func parseISODuration(text string) (time.Duration, error) {
 	if !ok || rest == "" {
 		return 0, bad
 	}
-	total, inTime, some := 0.0, false, false
+	total := 0.0
+	inTime := false
+	some := false
 	order := "DTHMS"
 	for rest != "" {
 		if rest[0] == 'T' {
 			if inTime || len(rest) == 1 {
 				return 0, bad
 			}
-			inTime, rest, order = true, rest[1:], "HMS"
+			inTime = true
+			rest = rest[1:]
+			order = "HMS"
 			continue
 		}
 		n := strings.IndexAny(rest, "DHMS")
@@ -66,7 +70,7 @@ func parseISODuration(text string) (time.Duration, error) {
 		unit := rest[n]
 		at := strings.IndexByte(order, unit)
 		value, err := strconv.ParseFloat(rest[:n], 64)
-		if err != nil || at < 0 || inTime == (unit == 'D') || strings.ContainsAny(rest[:n], "EXP_NI+-") || unit != 'S' && strings.Contains(rest[:n], ".") {
+		if err != nil || at < 0 || inTime == (unit == 'D') || strings.ContainsAny(rest[:n], "EXP_NI+-") || (unit != 'S' && strings.Contains(rest[:n], ".")) {
 			return 0, bad
 		}
 		order = order[at+1:]

@@ -74,7 +74,8 @@ func (p *Loans[T]) Add(lot []Loan[T]) (stale []*Loan[T]) {
 		for len(old) > 0 && !old[0].Open() {
 			old = old[1:]
 		}
-		if p.fetches[i] = old; len(old) == 0 || len(lot) == 0 || old[len(old)-1].Offset < lot[0].Offset {
+		p.fetches[i] = old
+		if len(old) == 0 || len(lot) == 0 || old[len(old)-1].Offset < lot[0].Offset {
 			continue
 		}
 		for j := range old {
@@ -119,14 +120,16 @@ func (p *Loans[T]) Answer(now time.Time, l *Loan[T], kind AnswerKind) bool {
 
 // End drops an acquired record without acknowledging it.
 func (p *Loans[T]) End(now time.Time, l *Loan[T]) {
-	if p.close(l, Lapsed); now.Before(l.Until) {
+	p.close(l, Lapsed)
+	if now.Before(l.Until) {
 		l.Until = now
 	}
 }
 
 func (p *Loans[T]) close(l *Loan[T], s LoanState) {
 	l.State = s
-	if p.open--; p.open == 0 {
+	p.open--
+	if p.open == 0 {
 		p.fetches, p.renew = nil, false
 	}
 }
@@ -185,7 +188,8 @@ func (p *Loans[T]) Renewed(until time.Time) (list []*Loan[T]) {
 		if l.State != Renewing {
 			continue
 		}
-		if l.State, list = Fixed, append(list, l); !until.IsZero() {
+		l.State, list = Fixed, append(list, l)
+		if !until.IsZero() {
 			l.State, l.Until = Held, until
 		}
 	}

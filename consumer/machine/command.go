@@ -17,7 +17,8 @@ func (f *Fetcher) add(now time.Time, ev Added, eff *Effects) {
 	p.appetite = f.cfg.firstAppetite()
 	f.parts.add(p)
 	f.byName[ev.TopicPartition] = p
-	if f.topics[ev.Topic]++; f.topics[ev.Topic] == 1 {
+	f.topics[ev.Topic]++
+	if f.topics[ev.Topic] == 1 {
 		eff.Track = append(eff.Track, ev.Topic)
 	}
 	f.start(p, ev.Start, "no position yet", eff)
@@ -55,7 +56,8 @@ func (f *Fetcher) remove(tp TopicPartition, eff *Effects) {
 	p.void(eff)
 	delete(f.byName, tp)
 	f.parts.remove(p)
-	if f.topics[tp.Topic]--; f.topics[tp.Topic] == 0 {
+	f.topics[tp.Topic]--
+	if f.topics[tp.Topic] == 0 {
 		delete(f.topics, tp.Topic)
 		eff.Untrack = append(eff.Untrack, tp.Topic)
 	}
@@ -68,7 +70,8 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 	if p == nil {
 		return
 	}
-	if p.void(eff); f.view != nil {
+	p.void(eff)
+	if f.view != nil {
 		p.clearFailures()
 	}
 	p.brokenAt = -1
@@ -93,7 +96,8 @@ func (f *Fetcher) seek(ev Sought, eff *Effects) {
 // pause excludes a partition from fetches, or includes it again.
 func (f *Fetcher) pause(now time.Time, tp TopicPartition, on bool, eff *Effects) {
 	if p := f.byName[tp]; p != nil && p.paused != on {
-		if p.paused = on; on {
+		p.paused = on
+		if on {
 			p.leftOut = now
 		}
 		eff.Wake = !on

@@ -66,7 +66,8 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 		if p == nil || p.topicID != requested.TopicID {
 			continue // removed or replaced meanwhile
 		}
-		if delete(quiet, p); part.Code == errcode.None {
+		delete(quiet, p)
+		if part.Code == errcode.None {
 			p.updateBounds(now, b, part) // in a fetch session, the broker sends these offsets only when they change
 		} else {
 			p.fetchedAt = zeroTime
@@ -282,7 +283,7 @@ func (f *Fetcher) fetchError(p *partition, now time.Time, b *broker, code errcod
 		f.reset(p, "the offset is out of range", &RangeError{p.TopicPartition, p.next.Offset, p.logStart, p.highWatermark}, eff)
 	case errcode.OffsetNotAvailable, errcode.UnknownLeaderEpoch, errcode.UnknownServerError:
 		f.retry(p, now, b.id, code, false, eff)
-		eff.Refresh = eff.Refresh || code == errcode.UnknownLeaderEpoch && p.topicID.IsZero() // see lookupError
+		eff.Refresh = eff.Refresh || (code == errcode.UnknownLeaderEpoch && p.topicID.IsZero()) // see lookupError
 	case errcode.TopicAuthorizationFailed:
 		f.retry(p, now, b.id, code, true, eff)
 		eff.Refresh = true

@@ -17,7 +17,7 @@ func (q *fifo[T]) push(v T) { q.items = append(q.items, v) }
 func (q *fifo[T]) drop(n int) {
 	clear(q.items[q.head : q.head+n])
 	q.head += n
-	if q.head == len(q.items) || q.head >= 32 && 2*q.head >= len(q.items) {
+	if q.head == len(q.items) || (q.head >= 32 && 2*q.head >= len(q.items)) {
 		left := copy(q.items, q.items[q.head:])
 		clear(q.items[left:])
 		q.items, q.head = q.items[:left], 0

@@ -109,7 +109,10 @@ func (f *Fetcher) resolved(p *partition, found FoundOffset, eff *Effects) {
 		p.where = Latest // no record has such a late timestamp, so start at the end
 		return
 	}
-	old, first, why, where := p.next, !p.started, p.why, p.where
+	old := p.next
+	first := !p.started
+	why := p.why
+	where := p.where
 	p.moveTo(Position{found.Offset, -1}, eff) // ListOffsets does not return the previous record's epoch
 	p.foundIn = found.Epoch
 	kind := NoticeReset
@@ -152,7 +155,7 @@ func (f *Fetcher) epochEnds(now time.Time, ev EpochEndsReceived, eff *Effects) {
 
 // validate compares a position with the leader's log (KIP-320), and handles a truncation.
 func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
-	if end.End >= p.next.Offset && end.Epoch >= p.next.Epoch || end.End < 0 && p.foundIn >= 0 {
+	if (end.End >= p.next.Offset && end.Epoch >= p.next.Epoch) || (end.End < 0 && p.foundIn >= 0) {
 		return
 	}
 	to := Position{min(end.End, p.next.Offset), end.Epoch}

@@ -111,9 +111,14 @@ func newPartition(tp TopicPartition) *partition {
 func (p *partition) renew(id wire.UUID) {
 	old := *p
 	*p = *newPartition(p.TopicPartition)
-	p.topicID, p.paused, p.started, p.generation = id, old.paused, old.started, old.generation
+	p.topicID = id
+	p.paused = old.paused
+	p.started = old.started
+	p.generation = old.generation
 	p.slot, p.appetite = old.slot, old.appetite
-	p.bufferedBytes, p.bufferedChunks, p.endAt = old.bufferedBytes, old.bufferedChunks, old.endAt
+	p.bufferedBytes = old.bufferedBytes
+	p.bufferedChunks = old.bufferedChunks
+	p.endAt = old.endAt
 }
 
 // checkedEpoch returns the leader epoch against which the position is validated, or -1 if it cannot be validated.
@@ -129,13 +134,19 @@ func (p *partition) void(eff *Effects) {
 
 // clearFailures clears the partition's failure state after a success.
 func (p *partition) clearFailures() {
-	p.attempts, p.lastErr, p.missingSince = 0, nil, time.Time{}
-	p.retryAt, p.failing, p.reported = time.Time{}, time.Time{}, time.Time{}
+	p.attempts = 0
+	p.lastErr = nil
+	p.missingSince = time.Time{}
+	p.retryAt = time.Time{}
+	p.failing = time.Time{}
+	p.reported = time.Time{}
 }
 
 // resolve starts looking up a position.
 func (p *partition) resolve(w Where, why string) {
-	p.state, p.where, p.why = resolving, w, why
+	p.state = resolving
+	p.where = w
+	p.why = why
 	p.nearest, p.nearFrom = w == Nearest, p.next.Offset
 	p.busy = false
 }

@@ -191,9 +191,12 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 		if p.lastFetch < 0 && b.session.has(parts[i]) {
 			b.session.lost() // removed and added again: only a full fetch reports the end of an idle log
 		}
-		if p.lastFetch = b.id; b.id == p.leader { // a follower's end offset may be stale
+		p.lastFetch = b.id
+		if b.id == p.leader { // a follower's end offset may be stale
 			p.watermarkAt = p.confirmedAt()
-			p.fetchedBy, p.endAt, p.fetchedAt = b, now, now
+			p.fetchedBy = b
+			p.endAt = now
+			p.fetchedAt = now
 		}
 		p.noRack = b.id == p.leader && now.Before(p.leaderOnlyUntil)
 		noRack = noRack || p.noRack

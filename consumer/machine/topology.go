@@ -35,7 +35,8 @@ func (f *Fetcher) applyMetadata(p *partition, eff *Effects) {
 	case p.state == halted:
 		return // the metadata's leaders belong to the new topic
 	default:
-		if f.replaced(p, id, eff); p.state == halted {
+		f.replaced(p, id, eff)
+		if p.state == halted {
 			return
 		}
 	}
@@ -45,7 +46,7 @@ func (f *Fetcher) applyMetadata(p *partition, eff *Effects) {
 	// Brokers learn of changes at different times, so ignore a lower leader epoch. Without topic ids it may belong to a
 	// new topic; then trust the client, which has accepted it.
 	l := f.view.Leader(p.TopicPartition)
-	if l.Broker < 0 || l.Epoch >= 0 && l.Epoch < p.leaderEpoch && !p.topicID.IsZero() {
+	if l.Broker < 0 || (l.Epoch >= 0 && l.Epoch < p.leaderEpoch && !p.topicID.IsZero()) {
 		return
 	}
 	elected := l.Epoch >= 0 && l.Epoch != p.leaderEpoch

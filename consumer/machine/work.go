@@ -101,7 +101,8 @@ func (w *Work[T]) OfferAt(at time.Time, key []byte, item T, size int, next Posit
 		t.later = seq
 	}
 	l.last = seq
-	if l.count++; l.count == 1 {
+	l.count++
+	if l.count == 1 {
 		w.admit(l)
 	} else if l.taken == 0 {
 		w.backlog.Free++
@@ -202,7 +203,8 @@ func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) boo
 		if l.taken > 0 {
 			begun--
 		}
-		if w.start(seq); l.taken < l.count {
+		w.start(seq)
+		if l.taken < l.count {
 			w.ready.push(l.next)
 			begun++
 		}
@@ -230,8 +232,10 @@ func (w *Work[T]) Finish(seq uint64) (moved bool) {
 	w.running--
 	l := t.lane
 	l.bytes -= t.size
-	if l.open--; l.open == 0 {
-		if l.count -= l.taken; l.count > 0 {
+	l.open--
+	if l.open == 0 {
+		l.count -= l.taken
+		if l.count > 0 {
 			w.admit(l)
 		} else {
 			w.free(l)
@@ -276,7 +280,8 @@ func (w *Work[T]) Drain() {
 		w.bytes -= t.size
 		w.backlog.Offered--
 		t.lane.bytes -= t.size
-		if t.lane.count--; t.lane.taken == 0 {
+		t.lane.count--
+		if t.lane.taken == 0 {
 			w.backlog.Free--
 			w.backlog.FreeBytes -= t.size
 		}

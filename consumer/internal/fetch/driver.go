@@ -263,7 +263,9 @@ func (d *Driver) Close(ctx context.Context) error {
 		d.mu.Unlock()
 		d.cancel()
 		d.stop()
-		todo.Lookups, todo.Leaders, todo.Refresh = nil, nil, false
+		todo.Lookups = nil
+		todo.Leaders = nil
+		todo.Refresh = false
 		d.carryOut(&todo)
 		signal(d.ready)
 	} else {

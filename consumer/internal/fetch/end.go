@@ -48,7 +48,9 @@ func (r *Reader) Until(ends map[machine.TopicPartition]End, reached func() bool)
 	d := r.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	r.reached, d.ends, d.gone = reached, ends, map[machine.TopicPartition]bool{}
+	r.reached = reached
+	d.ends = ends
+	d.gone = map[machine.TopicPartition]bool{}
 	for _, c := range d.cells {
 		d.setEnd(c)
 	}
@@ -71,7 +73,8 @@ func (d *Driver) markReplacedEnds() (marked bool) {
 	for tp, e := range d.ends {
 		if t := topology.Topic(tp.Topic); !e.replaced && t != nil && !t.ID.IsZero() && !e.TopicID.IsZero() && t.ID != e.TopicID {
 			e.replaced, marked = true, true
-			if d.ends[tp] = e; d.cells[tp] != nil {
+			d.ends[tp] = e
+			if d.cells[tp] != nil {
 				d.setEnd(d.cells[tp])
 			}
 		}
@@ -180,7 +183,7 @@ func (d *Driver) ReachedEnds() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for tp, e := range d.ends {
-		if c := d.cells[tp]; c == nil && !d.gone[tp] && !e.replaced || c != nil && c.err == nil && !c.atEnd() {
+		if c := d.cells[tp]; (c == nil && !d.gone[tp] && !e.replaced) || (c != nil && c.err == nil && !c.atEnd()) {
 			return false
 		}
 	}

@@ -49,7 +49,8 @@ func (d *Driver) mayUnpark() bool {
 // admit returns the fetches that may be sent now, and parks the others. d.mu is held.
 func (d *Driver) admit(planned []*machine.Fetch) []*machine.Fetch {
 	a := &d.prefetch
-	if a.parked = append(a.parked, planned...); !d.mayUnpark() {
+	a.parked = append(a.parked, planned...)
+	if !d.mayUnpark() {
 		return nil
 	}
 	out := a.parked

@@ -62,7 +62,8 @@ func (d *Driver) part(t *message.FetchableTopicResponse, p *message.FetchRespons
 		}
 	}
 	if len(p.Records) > 0 {
-		if out.Records, out.Next, out.Broken = scan(p.Records); out.Broken != nil {
+		out.Records, out.Next, out.Broken = scan(p.Records)
+		if out.Broken != nil {
 			out.After = secondBaseOffset(p.Records[len(out.Records):])
 		}
 	}

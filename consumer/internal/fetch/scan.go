@@ -16,7 +16,7 @@ func scan(b []byte) (whole []byte, next machine.Position, err error) {
 	next = machine.Position{Offset: -1, Epoch: -1}
 	for len(rest) > 0 {
 		size, magic, err := record.Peek(rest)
-		if errors.Is(err, record.ErrPartial) || err == nil && size > len(rest) {
+		if errors.Is(err, record.ErrPartial) || (err == nil && size > len(rest)) {
 			break
 		}
 		if err != nil {

@@ -162,7 +162,10 @@ func (c *Cluster) read(r *wiretest.Request, req *message.FetchRequest, s *sessio
 		for _, t := range resp.Responses {
 			d := &t.Partitions[0]
 			q := s.parts[key{t.Topic, t.TopicId, d.PartitionIndex}]
-			q.sent, q.hw, q.log, q.err = true, d.HighWatermark, d.LogStartOffset, d.ErrorCode
+			q.sent = true
+			q.hw = d.HighWatermark
+			q.log = d.LogStartOffset
+			q.err = d.ErrorCode
 		}
 	}
 	return resp, size, urgent
@@ -173,7 +176,9 @@ func (c *Cluster) readPart(r *wiretest.Request, req *message.FetchRequest, k key
 	var d message.FetchResponsePartitionData
 	d.SetDefaults()
 	d.PartitionIndex = k.partition
-	d.HighWatermark, d.LastStableOffset, d.LogStartOffset = -1, -1, -1
+	d.HighWatermark = -1
+	d.LastStableOffset = -1
+	d.LogStartOffset = -1
 	fail := func(code errcode.Code) message.FetchResponsePartitionData {
 		d.ErrorCode = int16(code)
 		return d
@@ -208,7 +213,9 @@ func (c *Cluster) readPart(r *wiretest.Request, req *message.FetchRequest, k key
 	if offset > p.end {
 		return fail(errcode.OffsetOutOfRange)
 	}
-	d.HighWatermark, d.LastStableOffset, d.LogStartOffset = p.end, p.stable(), p.LogStart
+	d.HighWatermark = p.end
+	d.LastStableOffset = p.stable()
+	d.LogStartOffset = p.LogStart
 	if p.Preferred >= 0 && p.Preferred != r.Broker && req.RackId != "" {
 		d.PreferredReadReplica = p.Preferred
 		return d

@@ -31,7 +31,8 @@ func (c *Cluster) listOffset(r *wiretest.Request, req *message.ListOffsetsReques
 	d.SetDefaults()
 	d.PartitionIndex = q.PartitionIndex
 	p, code := c.led(r.Broker, name, q.PartitionIndex, q.CurrentLeaderEpoch)
-	if d.ErrorCode = int16(code); code != errcode.None {
+	d.ErrorCode = int16(code)
+	if code != errcode.None {
 		return d
 	}
 	limit := p.end
@@ -82,7 +83,8 @@ func (c *Cluster) epochEnds(r *wiretest.Request, req *message.OffsetForLeaderEpo
 			d.SetDefaults()
 			d.Partition = q.Partition
 			p, code := c.led(r.Broker, t.Topic, q.Partition, q.CurrentLeaderEpoch)
-			if d.ErrorCode = int16(code); code == errcode.None {
+			d.ErrorCode = int16(code)
+			if code == errcode.None {
 				d.LeaderEpoch, d.EndOffset = p.endOf(q.LeaderEpoch)
 			}
 			out.Partitions = append(out.Partitions, d)

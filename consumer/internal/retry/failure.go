@@ -80,7 +80,7 @@ func Split[List ~map[int]error](err error, n int) ([]Failure, error) {
 	outer := Classify(err)
 	for wrapped := false; err != nil; err, wrapped = errors.Unwrap(err), true {
 		list, ok := any(err).(List)
-		if !ok || wrapped && len(list) == 0 {
+		if !ok || (wrapped && len(list) == 0) {
 			continue
 		}
 		each := make([]Failure, n)

@@ -44,7 +44,8 @@ func (o *Outage) Failed(now time.Time, probe bool, delay time.Duration) (warn bo
 	if at := now.Add(delay); at.After(o.next) {
 		o.next = at
 	}
-	if warn = o.warned.IsZero() || now.Sub(o.warned) >= warnEvery; warn {
+	warn = o.warned.IsZero() || now.Sub(o.warned) >= warnEvery
+	if warn {
 		o.warned = now
 	}
 	return warn

@@ -62,7 +62,7 @@ func NewWork[T any](from machine.Position, serial bool, shared *Shared[T]) *Work
 
 // Add copies the next records of the partition, which have that size together. With quick, it keeps them for a streak.
 func (w *Work[T]) Add(items []T, bytes int, quick bool) {
-	if w.held == 0 && (!quick || w.obstacle > 0 && w.Has(w.obstacle-1)) {
+	if w.held == 0 && (!quick || (w.obstacle > 0 && w.Has(w.obstacle-1))) {
 		w.offer(items)
 		return
 	}
@@ -98,7 +98,9 @@ func (w *Work[T]) Begin() *Streak[T] {
 func (w *Work[T]) cut() {
 	s := w.streak
 	s.last = s.at.Swap(isCut)
-	w.streak, w.held, w.bytes = nil, w.held-len(s.items), w.bytes-s.bytes
+	w.streak = nil
+	w.held = w.held - len(s.items)
+	w.bytes = w.bytes - s.bytes
 	if s.last > 0 { // not Pass: after an offset reset the frontier moves back
 		w.offer(s.items[s.last-1 : s.last])
 		job, _ := w.Take()
@@ -123,7 +125,11 @@ func (w *Work[T]) Spread() {
 		w.shared.recycle(b.items)
 	}
 	first, _ := w.First()
-	w.blocks, w.held, w.bytes, w.suspect, w.obstacle = nil, 0, 0, false, first.Seq+1
+	w.blocks = nil
+	w.held = 0
+	w.bytes = 0
+	w.suspect = false
+	w.obstacle = first.Seq + 1
 }
 
 // Exposed reports whether a slow call could now hold up records with other keys. Call Check while it is true.
