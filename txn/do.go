@@ -21,7 +21,8 @@ func (s *Session) Do(ctx context.Context, f func(ctx context.Context, tx *Tx) er
 		return err
 	}
 	if err == nil {
-		if err = tx.Commit(ctx); Class(err) != Abortable {
+		err = tx.Commit(ctx)
+		if Class(err) != Abortable {
 			return err
 		}
 	}

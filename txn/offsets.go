@@ -24,7 +24,7 @@ import (
 func (tx *Tx) SendOffsets(ctx context.Context, group string, g groupmember.Generation, offsets map[groupmember.TopicPartition]groupmember.Offset) error {
 	lost := func() error {
 		// Without a generation id, the broker would treat the commit as a non-member's, and check nothing.
-		if len(offsets) > 0 && (g.Lost() || g.ID < 0 && g.Protocol != "") {
+		if len(offsets) > 0 && (g.Lost() || (g.ID < 0 && g.Protocol != "")) {
 			return fmt.Errorf("a partition of group %q was lost after its records were read; abort, and go back to the committed offsets (Session.Consume does that): %w", group, groupmember.ErrLost)
 		}
 		return nil
@@ -134,7 +134,7 @@ func (s *Session) whileTopicsLast(ctx context.Context, offsets []machine.Partiti
 	stop := seam.OnTopology(s.cl, func(top *client.Topology) {
 		for _, o := range offsets {
 			now := top.Topic(o.Topic)
-			if now != nil && !o.TopicID.IsZero() && (now.Err == errcode.UnknownTopicOrPartition || !now.ID.IsZero() && now.ID != o.TopicID) {
+			if now != nil && !o.TopicID.IsZero() && (now.Err == errcode.UnknownTopicOrPartition || (!now.ID.IsZero() && now.ID != o.TopicID)) {
 				cancel(fmt.Errorf("topic %q was deleted after offset %d of partition %d was reached: %w", o.Topic, o.Offset, o.Partition, errcode.UnknownTopicId))
 			}
 		}

@@ -92,7 +92,9 @@ func (t *round) process(rs []consumer.Record, batch bool, handle call) error {
 		if len(part) > 0 {
 			err = t.attempt(intake.WithAttempt(t.handling, attempts+1), part, batch, handle)
 		}
-		part, most, attempts = nil, len(rs), 0
+		part = nil
+		most = len(rs)
+		attempts = 0
 		return err
 	}
 	for i := range rs {
@@ -109,7 +111,9 @@ func (t *round) process(rs []consumer.Record, batch bool, handle call) error {
 				return err
 			}
 		}
-		part, most, attempts = append(part, rs[i]), min(most, limit), max(attempts, n.attempts)
+		part = append(part, rs[i])
+		most = min(most, limit)
+		attempts = max(attempts, n.attempts)
 	}
 	return flush()
 }
@@ -167,12 +171,14 @@ func (p *pipe) noteFailure(rs []consumer.Record, whole intake.Failure, each []in
 			continue
 		}
 		n := x.change(&rs[i])
-		if n.down = f.Down; f.Down {
+		n.down = f.Down
+		if f.Down {
 			down, delay = true, max(delay, f.Delay)
 			continue
 		}
 		n.attempts, n.err = n.attempts+1, f.Err
-		if n.dead = p.isLast(n.attempts, f); !n.dead {
+		n.dead = p.isLast(n.attempts, f)
+		if !n.dead {
 			seam.MeterOf(p.s.cl).RecordRetries.Add(1)
 			wait = max(wait, cmp.Or(f.Delay, handlerBackoff.After(n.attempts, &p.rand)))
 		} else if p.o.deadLetter == "" {
@@ -207,7 +213,8 @@ func (t *round) writeDeadLetter(r *consumer.Record, attempts int, cause error) e
 	if err := t.tx.Submit(t.handling, intake.DeadLetter(*r, p.o.deadLetter, p.c.Config().Group.ID, attempts, cause), nil); err != nil {
 		return t.failed(r, fmt.Errorf("%w; writing it to %s: %w", cause, p.o.deadLetter, err))
 	}
-	if t.deadLetters++; t.deadLetters == 1 {
+	t.deadLetters++
+	if t.deadLetters == 1 {
 		t.firstDeadLetter = &HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: cause}
 	}
 	return nil
@@ -218,7 +225,8 @@ func (t *round) settled() {
 	p, x := t.p, &t.p.retries
 	if t.deadLetters > 0 {
 		seam.MeterOf(p.s.cl).DeadLetters.Add(int64(t.deadLetters))
-		if x.unheard += t.deadLetters; time.Since(x.warned) >= time.Minute {
+		x.unheard += t.deadLetters
+		if time.Since(x.warned) >= time.Minute {
 			p.s.cl.Logger().Warn("kafka transactions: a record could not be processed and is in the dead-letter topic", "transactional.id", p.s.ID(),
 				"topic", t.firstDeadLetter.Topic, "partition", t.firstDeadLetter.Partition, "offset", t.firstDeadLetter.Offset, "error", t.firstDeadLetter.Err, "records", x.unheard)
 			x.warned, x.unheard = time.Now(), 0
@@ -235,7 +243,7 @@ func (t *round) settled() {
 	maps.DeleteFunc(x.notes, func(id recordID, n *note) bool {
 		at, read := positions[id.TopicPartition]
 		gone := !read || at > id.offset
-		down = down || n.down && !gone
+		down = down || (n.down && !gone)
 		return gone
 	})
 	if !down {

@@ -103,7 +103,8 @@ func (t *round) records(handle func(context.Context, *Tx, consumer.Record) error
 		if err := t.process(one, false, call); err != nil {
 			return n, err
 		}
-		if n++; n == t.p.o.commitRecords || t.reading.Err() != nil {
+		n++
+		if n == t.p.o.commitRecords || t.reading.Err() != nil {
 			break
 		}
 	}
@@ -205,7 +206,8 @@ func (t *round) commit() error {
 		err := t.tx.Commit(p.bounded)
 		switch Class(err) {
 		case none:
-			if t.settled(); changed {
+			t.settled()
+			if changed {
 				p.committed(t.n)
 			}
 			return nil
@@ -231,7 +233,8 @@ func (t *round) abort(cause error) error {
 	t.unwatchTx()
 	p.unclear = true // the next round calls Begin before it reads, which finishes an incomplete abort
 	if err := t.tx.Abort(p.bounded); err != nil {
-		if cause = errors.Join(cause, err); Class(err) == Fenced {
+		cause = errors.Join(cause, err)
+		if Class(err) == Fenced {
 			cause = errors.Join(err, cause) // Class looks at the first one
 		}
 	}

@@ -90,7 +90,8 @@ func start(ctx context.Context, cl *client.Client, cfg Config, op string) (*Sess
 	s.timer = time.AfterFunc(time.Hour, func() { s.step(machine.Woke{}) }) // stopped by Close
 	s.timer.Stop()
 	var err error
-	if s.p, err = seam.NewTransactional(cl, cfg.Producer, cfg.ID, s.hooks()); err != nil {
+	s.p, err = seam.NewTransactional(cl, cfg.Producer, cfg.ID, s.hooks())
+	if err != nil {
 		s.timer.Stop()
 		s.end()
 		return nil, &Error{Class: Fenced, Op: op, ID: cfg.ID, Err: err}
@@ -136,7 +137,8 @@ func (s *Session) warnUntilRegistered() (stop func()) {
 			"after", time.Since(began).Round(time.Second), "error", s.lastError())
 		mu.Lock()
 		defer mu.Unlock()
-		if next = min(2*next, maxWarningInterval); timer != nil {
+		next = min(2*next, maxWarningInterval)
+		if timer != nil {
 			timer.Reset(next)
 		}
 	})

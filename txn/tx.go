@@ -153,7 +153,7 @@ func (tx *Tx) Commit(ctx context.Context) error {
 	}
 	err := s.await(ctx, func() bool {
 		out := tx.knownOutcome()
-		return out != machine.Open && out != machine.InDoubt || tx.Err() != nil || s.ended()
+		return (out != machine.Open && out != machine.InDoubt) || tx.Err() != nil || s.ended()
 	})
 	if err != nil {
 		tx.recall()
@@ -264,7 +264,7 @@ func (tx *Tx) abort(ctx context.Context, cause error) error {
 	}
 	err := s.await(ctx, func() bool {
 		out := tx.knownOutcome()
-		return out != machine.Open && out != machine.InDoubt || s.ended()
+		return (out != machine.Open && out != machine.InDoubt) || s.ended()
 	})
 	out, why := tx.result()
 	switch {
@@ -353,7 +353,7 @@ func (tx *Tx) Committed(ctx context.Context) (bool, error) {
 		out, _, over := tx.ending()
 		switch out {
 		case machine.Open:
-			return s.tx != tx || s.m.State() != machine.Committing && s.m.State() != machine.Aborting
+			return s.tx != tx || (s.m.State() != machine.Committing && s.m.State() != machine.Aborting)
 		case machine.InDoubt:
 			return over || s.ended()
 		}

@@ -47,7 +47,8 @@ func (j *Journal) Health(ctx context.Context) (Health, error) {
 	}
 	here := map[int]bool{}
 	for _, s := range j.senders() {
-		if here[s.number] = s.life.Err() == nil; h.Trouble == nil {
+		here[s.number] = s.life.Err() == nil
+		if h.Trouble == nil {
 			h.Trouble = s.obstacle()
 		}
 	}

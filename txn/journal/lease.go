@@ -105,7 +105,8 @@ func (j *Journal) adopt() {
 			if o.released || !o.expired || o.member == j.current().member {
 				continue
 			}
-			if late[o.member] = true; !before[o.member] { // wait for a second check: after a database outage all leases look expired
+			late[o.member] = true
+			if !before[o.member] { // wait for a second check: after a database outage all leases look expired
 				continue
 			}
 			j.mu.Lock()

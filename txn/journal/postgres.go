@@ -126,7 +126,8 @@ func (*postgres) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64,
 	r.records, r.olderUnknown = records, !others.Valid
 	for f := strings.Fields(others.String); len(f) >= 2 && err == nil; f = f[2:] {
 		var p place
-		if _, err = fmt.Sscan(f[0]+" "+f[1], &p.member, &p.n); err == nil {
+		_, err = fmt.Sscan(f[0]+" "+f[1], &p.member, &p.n)
+		if err == nil {
 			r.older = append(r.older, p)
 		}
 	}

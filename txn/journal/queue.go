@@ -69,7 +69,8 @@ func (q *queue) committed(t *ticket, r row, done func()) {
 	if r.n <= q.gap {
 		return
 	}
-	if q.bytes += len(r.records); q.bytes > maxReady {
+	q.bytes += len(r.records)
+	if q.bytes > maxReady {
 		q.forget()
 		return
 	}
@@ -81,7 +82,11 @@ func (q *queue) committed(t *ticket, r row, done func()) {
 func (q *queue) rolledBack(t *ticket) { delete(q.open, t) }
 
 // forget drops the copies: all rows that are not known to be sent are read from the database.
-func (q *queue) forget() { q.gap, q.ready, q.bytes = q.top, nil, 0 }
+func (q *queue) forget() {
+	q.gap = q.top
+	q.ready = nil
+	q.bytes = 0
+}
 
 // safe returns the number up to which no open transaction can still commit a row.
 func (q *queue) safe() int64 {
@@ -108,7 +113,8 @@ func (q *queue) next(limit int) []row {
 	}
 	safe, size := q.safe(), 0
 	for i, r := range q.ready {
-		if size += len(r.records); r.n > safe || i > 0 && size > limit {
+		size += len(r.records)
+		if r.n > safe || (i > 0 && size > limit) {
 			return slices.Clone(q.ready[:i])
 		}
 	}

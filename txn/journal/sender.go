@@ -152,7 +152,8 @@ func (s *sender) sendRows(l link, rows []row) error {
 		}
 		return err
 	}
-	if s.most *= 2; s.most > maxPage {
+	s.most *= 2
+	if s.most > maxPage {
 		s.most = 0
 	}
 	s.j.sentRows.Add(int64(len(rows)))
@@ -180,7 +181,8 @@ func (s *sender) next(l link) ([]row, error) {
 		s.mu.Unlock()
 		var err error
 		if missing {
-			if rows, err = s.readBack(l, from, upTo); err != nil {
+			rows, err = s.readBack(l, from, upTo)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -264,7 +266,8 @@ func (s *sender) countFree(rows []row, left map[int]int64) (int, error) {
 			if first == 0 {
 				first = o.n + 1
 			}
-			if left[o.member] = first; first <= o.n {
+			left[o.member] = first
+			if first <= o.n {
 				return i, nil
 			}
 		}
@@ -327,7 +330,8 @@ func (s *sender) obstacle() error {
 
 func unpack(rows []row) (records []producer.Record, err error) {
 	for _, r := range rows {
-		if records, err = decode(records, r.records); err != nil {
+		records, err = decode(records, r.records)
+		if err != nil {
 			return nil, fmt.Errorf("row %d of the journal: %w", r.n, err)
 		}
 	}

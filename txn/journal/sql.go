@@ -86,7 +86,8 @@ func (s sqlStore) register(ctx context.Context, name, cluster, mark string, idle
 	if gone {
 		return "", "", fmt.Errorf("the database has no table ottla_journal; make the tables once, with db.Exec(journal.%s)", schema)
 	}
-	if _, err = s.exec(ctx, `INSERT INTO ottla_journal_name (name, cluster, mark) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`, name, cluster, mark); err == nil {
+	_, err = s.exec(ctx, `INSERT INTO ottla_journal_name (name, cluster, mark) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`, name, cluster, mark)
+	if err == nil {
 		err = s.query(ctx, scanInto(&ofCluster, &ofMark), `SELECT cluster, mark FROM ottla_journal_name WHERE name = $1`, name)
 	}
 	return ofCluster, ofMark, err

@@ -81,7 +81,8 @@ func (sqlite) insert(ctx context.Context, tx *sql.Tx, m member, keys []int64, re
 	}
 	for i, key := range keys {
 		if key != 0 {
-			if r.older, err = appendOlder(ctx, tx, m, key, r.older); err != nil {
+			r.older, err = appendOlder(ctx, tx, m, key, r.older)
+			if err != nil {
 				return row{}, false, err
 			}
 		}

@@ -91,7 +91,7 @@ func (m *Machine) Implicit() bool { return m.implicit }
 
 // InDoubt reports whether the transaction may be committed already.
 func (m *Machine) InDoubt() bool {
-	return m.state == Committing && (m.tx.doubt || m.txn.inFlight != nil && m.txn.inFlight.api == endTxn)
+	return m.state == Committing && (m.tx.doubt || (m.txn.inFlight != nil && m.txn.inFlight.api == endTxn))
 }
 
 // Air returns the request in flight to the transaction coordinator, or nil.
@@ -110,7 +110,8 @@ func (m *Machine) Step(now time.Time, events ...Event) Effects {
 		}
 	}
 	handled := m.state
-	if m.settle(now); m.state != handled && len(events) > 0 {
+	m.settle(now)
+	if m.state != handled && len(events) > 0 {
 		reason = eventName(events[len(events)-1])
 	}
 	m.send(now)
@@ -150,7 +151,10 @@ func (m *Machine) handle(now time.Time, e Event) {
 		m.begin()
 	case CommitAsked:
 		if m.state == InTransaction {
-			m.state, m.tx.flushed, m.tx.allowed, m.eff.Seal = Committing, false, false, true
+			m.state = Committing
+			m.tx.flushed = false
+			m.tx.allowed = false
+			m.eff.Seal = true
 			m.requestFlush()
 		}
 	case CommitAllowed:
@@ -320,7 +324,7 @@ func (m *Machine) batchFailed(now time.Time, e *BatchFailed) {
 		switch {
 		case m.bumps:
 			m.needEpoch = true
-		case e.InDoubt || v == bump && e.Code != 0 && sequenceLost[e.Code]:
+		case e.InDoubt || (v == bump && e.Code != 0 && sequenceLost[e.Code]):
 			m.setFatal(&Error{Request: apiNames[produce], Err: e.Err,
 				Hint: "brokers before 2.5 cannot give the session another epoch (KIP-360), so it cannot go on after records that may be in the log; make a new session"})
 			return

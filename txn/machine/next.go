@@ -73,14 +73,18 @@ func (m *Machine) initRequest() *Request {
 	req.TransactionalId, req.TransactionTimeoutMs = &id, int32(m.cfg.Timeout/time.Millisecond)
 	r := &Request{api: initProducerID, Body: req, MaxVersion: stableInitProducerID}
 	if m.producerID >= 0 {
-		req.ProducerId, req.ProducerEpoch, r.MinVersion = m.producerID, m.epoch, epochInitProducerID
+		req.ProducerId = m.producerID
+		req.ProducerEpoch = m.epoch
+		r.MinVersion = epochInitProducerID
 	}
 	return r
 }
 
 func (m *Machine) addPartitionsRequest() *Request {
 	req := message.NewAddPartitionsToTxnRequest()
-	req.V3AndBelowTransactionalId, req.V3AndBelowProducerId, req.V3AndBelowProducerEpoch = m.cfg.ID, m.producerID, m.epoch
+	req.V3AndBelowTransactionalId = m.cfg.ID
+	req.V3AndBelowProducerId = m.producerID
+	req.V3AndBelowProducerEpoch = m.epoch
 	parts := slices.Clone(m.tx.pending)
 	at := map[string]int{}
 	for _, tp := range parts {
@@ -97,13 +101,19 @@ func (m *Machine) addPartitionsRequest() *Request {
 
 func (m *Machine) addOffsetsRequest(job *OffsetJob) *Request {
 	req := message.NewAddOffsetsToTxnRequest()
-	req.TransactionalId, req.ProducerId, req.ProducerEpoch, req.GroupId = m.cfg.ID, m.producerID, m.epoch, job.Group
+	req.TransactionalId = m.cfg.ID
+	req.ProducerId = m.producerID
+	req.ProducerEpoch = m.epoch
+	req.GroupId = job.Group
 	return &Request{api: addOffsets, Body: req, job: job}
 }
 
 func (m *Machine) endRequest(commit bool) *Request {
 	req := message.NewEndTxnRequest()
-	req.TransactionalId, req.ProducerId, req.ProducerEpoch, req.Committed = m.cfg.ID, m.producerID, m.epoch, commit
+	req.TransactionalId = m.cfg.ID
+	req.ProducerId = m.producerID
+	req.ProducerEpoch = m.epoch
+	req.Committed = commit
 	r := &Request{api: endTxn, Body: req, MaxVersion: implicitEndTxn - 1}
 	if m.implicit {
 		r.MinVersion, r.MaxVersion = implicitEndTxn, implicitEndTxn

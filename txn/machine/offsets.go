@@ -105,7 +105,7 @@ func (m *Machine) offsetsRecalled(now time.Time, job *OffsetJob, err error) {
 // partition, and for the offsets, a broker contacts the transaction coordinator (KIP-890). If both happen at once,
 // Apache Kafka rejects one of them, which costs a backoff.
 func (m *Machine) nextForGroup(now time.Time) *Request {
-	if len(m.jobs) == 0 || !m.tx.flushed || m.tx.fence != nil || m.state != InTransaction && m.state != Committing {
+	if len(m.jobs) == 0 || !m.tx.flushed || m.tx.fence != nil || (m.state != InTransaction && m.state != Committing) {
 		return nil
 	}
 	job := m.jobs[0]
@@ -113,7 +113,10 @@ func (m *Machine) nextForGroup(now time.Time) *Request {
 		return nil
 	}
 	req := message.NewTxnOffsetCommitRequest()
-	req.TransactionalId, req.GroupId, req.ProducerId, req.ProducerEpoch = m.cfg.ID, job.Group, m.producerID, m.epoch
+	req.TransactionalId = m.cfg.ID
+	req.GroupId = job.Group
+	req.ProducerId = m.producerID
+	req.ProducerEpoch = m.epoch
 	r := &Request{api: commitOffsets, Body: req, job: job, MaxVersion: implicitOffsetCommit - 1}
 	if m.implicit {
 		r.MinVersion, r.MaxVersion = implicitOffsetCommit, namedOffsetCommit
@@ -155,7 +158,7 @@ func (m *Machine) onOffsetsResponse(now time.Time, e *Answered, resp *message.Tx
 			v := classify(commitOffsets, c)
 			if v == success {
 				job.Offsets = slices.DeleteFunc(job.Offsets, func(o PartitionOffset) bool {
-					return o.Partition == p.PartitionIndex && (o.Topic == t.Name || t.Name == "" && o.TopicID == t.TopicId)
+					return o.Partition == p.PartitionIndex && (o.Topic == t.Name || (t.Name == "" && o.TopicID == t.TopicId))
 				})
 			}
 			if v > worst {

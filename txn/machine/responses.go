@@ -100,7 +100,8 @@ func (m *Machine) onInitResponse(now time.Time, e *Answered, resp *message.InitP
 	m.producerID, m.epoch = resp.ProducerId, resp.ProducerEpoch
 	m.bumps = e.Version >= epochInitProducerID
 	m.served = false
-	if m.needEpoch = m.strayInit; !m.needEpoch {
+	m.needEpoch = m.strayInit
+	if !m.needEpoch {
 		m.state = Ready
 	}
 	m.strayInit = false
@@ -108,14 +109,18 @@ func (m *Machine) onInitResponse(now time.Time, e *Answered, resp *message.InitP
 
 // onAddPartitionsResponse handles an AddPartitionsToTxn response. Versions before 4 add all partitions or none.
 func (m *Machine) onAddPartitionsResponse(now time.Time, e *Answered, resp *message.AddPartitionsToTxnResponse) {
-	worst, code, where := success, errcode.None, ""
+	worst := success
+	code := errcode.None
+	where := ""
 	for i := range resp.ResultsByTopicV3AndBelow {
 		t := &resp.ResultsByTopicV3AndBelow[i]
 		for _, p := range t.ResultsByPartition {
 			c := errcode.Code(p.PartitionErrorCode)
 			v := classify(addPartitions, c)
-			if v > worst || v == worst && code == errcode.OperationNotAttempted {
-				worst, code, where = v, c, fmt.Sprintf("%s-%d", t.Name, p.PartitionIndex)
+			if v > worst || (v == worst && code == errcode.OperationNotAttempted) {
+				worst = v
+				code = c
+				where = fmt.Sprintf("%s-%d", t.Name, p.PartitionIndex)
 			}
 		}
 	}
@@ -170,7 +175,7 @@ func (m *Machine) onEndTxnResponse(now time.Time, e *Answered, resp *message.End
 	code := errcode.Code(resp.ErrorCode)
 	commit := e.Request.Commit()
 	v := classify(endTxn, code)
-	m.tx.doubt = m.tx.doubt || commit && mayBeWritten(code)
+	m.tx.doubt = m.tx.doubt || (commit && mayBeWritten(code))
 	switch {
 	case v == success:
 		m.txn.reset()

@@ -38,7 +38,11 @@ func (m *Machine) backOff(now time.Time, s *slot, v action) {
 }
 
 // reset clears the backoff after a success.
-func (s *slot) reset() { s.failures, s.retryAt, s.trouble = 0, time.Time{}, nil }
+func (s *slot) reset() {
+	s.failures = 0
+	s.retryAt = time.Time{}
+	s.trouble = nil
+}
 
 // Trouble returns the last error of a request that is being retried, or nil.
 func (m *Machine) Trouble() error {

@@ -64,7 +64,7 @@ var transitions = [stateCount][]State{
 
 // Allowed reports whether State's table of transitions has this one.
 func Allowed(from, to State) bool {
-	if to == Closed || to == Over && from != Closed {
+	if to == Closed || (to == Over && from != Closed) {
 		return true
 	}
 	for _, s := range transitions[from] {

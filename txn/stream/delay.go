@@ -69,7 +69,8 @@ func (d *delay[K, V]) release(key []byte, due int64) {
 	}
 	e := event[K, V]{stamp: stamp{due, r.Headers, r.Key == nil, r.Value == nil}}
 	e.key, _ = d.decodeKey(r.Key)
-	if e.value, _ = d.decodeValue(r.Value); !d.part.Failed() {
+	e.value, _ = d.decodeValue(r.Value)
+	if !d.part.Failed() {
 		d.next(e)
 	}
 	if !d.part.Failed() {
@@ -92,7 +93,8 @@ func parseDelayed(r *consumer.Record, b []byte) error {
 		if n <= 0 || size < -1 || size > int64(len(b)-n) {
 			return fmt.Errorf("field %d has a wrong length", len(fields))
 		}
-		if b = b[n:]; size < 0 {
+		b = b[n:]
+		if size < 0 {
 			fields = append(fields, nil)
 		} else {
 			fields, b = append(fields, b[:size:size]), b[size:]

@@ -52,7 +52,8 @@ func JoinWithin[K comparable, A, B, R any](a *Stream[K, A], b *Stream[K, B], nam
 	a.out.subscribe(func(p *machine.Part) func(event[K, A]) {
 		j := open(p)
 		return func(e event[K, A]) {
-			if j.clock.Observe(e.time); !e.null {
+			j.clock.Observe(e.time)
+			if !e.null {
 				j.add(0, e.key, e.stamp, pair[A, B]{a: new(e.value)}, j.encodeValue(e.value))
 			}
 		}
@@ -60,7 +61,8 @@ func JoinWithin[K comparable, A, B, R any](a *Stream[K, A], b *Stream[K, B], nam
 	b.out.subscribe(func(p *machine.Part) func(event[K, B]) {
 		j := open(p)
 		return func(e event[K, B]) {
-			if j.clock.Observe(e.time); !e.null {
+			j.clock.Observe(e.time)
+			if !e.null {
 				j.add(1, e.key, e.stamp, pair[A, B]{b: new(e.value)}, encode(p, &j.right, &j.valueBuf, e.value))
 			}
 		}
@@ -130,7 +132,8 @@ func (j *streamJoin[K, A, B, R]) with(both pair[A, B], side byte, stored []byte)
 }
 
 func (j *streamJoin[K, A, B, R]) put(key []byte, alone bool, value []byte, time int64) {
-	if j.row = append(append(j.row[:0], 0), value...); alone {
+	j.row = append(append(j.row[:0], 0), value...)
+	if alone {
 		j.row[0] = 1
 	}
 	if !j.part.Failed() {

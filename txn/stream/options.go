@@ -43,7 +43,8 @@ func (c *config) check(ok bool, format string, args ...any) {
 //	stream.Codec(encode, orders.Decode, "orders") // of package avroserde
 func Codec[T any](e producer.Encoder[T], d consumer.Decoder[T], topics ...string) Option {
 	return func(c *config) {
-		if c.check(e != nil && d != nil, "Codec of %v: the encoder or the decoder is nil", reflect.TypeFor[T]()); e != nil && d != nil {
+		c.check(e != nil && d != nil, "Codec of %v: the encoder or the decoder is nil", reflect.TypeFor[T]())
+		if e != nil && d != nil {
 			format.Add(&c.formats, e, d, topics)
 		}
 	}

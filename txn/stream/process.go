@@ -105,12 +105,16 @@ func (o *process[K, V, S, R]) call(key []byte, e *event[K, V], timer int64, woke
 	if !ok {
 		return
 	}
-	if o.state = (State[S]{Value: v, Woke: woke}); timer >= 0 && !woke {
+	o.state = (State[S]{Value: v, Woke: woke})
+	if timer >= 0 && !woke {
 		o.state.Wake = time.UnixMilli(timer)
 	}
-	o.emitter.key, o.emitter.stamp, o.emitter.active = e.key, e.withValue(), true
+	o.emitter.key = e.key
+	o.emitter.stamp = e.withValue()
+	o.emitter.active = true
 	o.part.Fail(o.f(e.record(o.part), &o.state, o.emit))
-	if o.emitter.active = false; o.part.Failed() {
+	o.emitter.active = false
+	if o.part.Failed() {
 		return
 	}
 	value := o.encodeValue(o.state.Value)

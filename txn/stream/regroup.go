@@ -115,11 +115,13 @@ func (r *moveReader[N, V, A]) Decode(in *consumer.Record) (int64, error) {
 		v, err = r.value.Decode(in.Headers, data)
 		return append(list[:0], v)
 	}
-	if r.removed, r.added = decode(r.removed, old), decode(r.added, next); err != nil {
+	r.removed, r.added = decode(r.removed, old), decode(r.added, next)
+	if err != nil {
 		return 0, consumer.Permanent(&consumer.DecodeError{Record: *in, Part: "value", Err: err})
 	}
 	if in.Key != nil {
-		if r.group, err = r.key.Decode(in.Headers, in.Key); err != nil {
+		r.group, err = r.key.Decode(in.Headers, in.Key)
+		if err != nil {
 			return 0, consumer.Permanent(&consumer.DecodeError{Record: *in, Part: "key", Err: err})
 		}
 	}

@@ -21,7 +21,9 @@ func newStore[K comparable, V any](a *App, n *machine.Node, name string, spec ma
 	spec.Formats = f.String()
 	err := f.check(true)
 	a.check(err == nil, "%s: %w", n.Label, err)
-	n.Stores, n.Keyed, n.Timed = append(n.Stores, &spec), true, n.Timed || spec.Due != nil
+	n.Stores = append(n.Stores, &spec)
+	n.Keyed = true
+	n.Timed = n.Timed || spec.Due != nil
 	return store[K, V]{&spec, f}
 }
 

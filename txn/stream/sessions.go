@@ -75,7 +75,9 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 			v = r.merge(sum, v)
 		}
 		first, last := sessionBounds(row.Suffix)
-		sum, start, end = v, min(start, first), max(end, last)
+		sum = v
+		start = min(start, first)
+		end = max(end, last)
 	}
 	sum = add(sum)
 	value := r.encodeValue(sum)
@@ -84,14 +86,16 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 		if r.part.Failed() || start == end { // a single instant is simply replaced
 			break
 		}
-		if r.Put(r.withSuffix(key, last, first), nil, last); r.updates {
+		r.Put(r.withSuffix(key, last, first), nil, last)
+		if r.updates {
 			r.next(event[K, Windowed[A]]{k, windowed(first, last, *new(A)), stamp{time: last, headers: s.headers, null: true}})
 		}
 	}
 	if r.part.Failed() {
 		return
 	}
-	if r.Put(r.withSuffix(key, end, start), value, s.time); r.updates {
+	r.Put(r.withSuffix(key, end, start), value, s.time)
+	if r.updates {
 		r.next(event[K, Windowed[A]]{k, windowed(start, end, sum), stamp{time: end, headers: s.headers, null: value == nil}})
 	}
 }

@@ -121,7 +121,9 @@ func Map[K comparable, V, R any](s *Stream[K, V], f func(r Record[K, V], emit fu
 		m := &emitter[K, R]{part: p, next: out.out.open(p)}
 		emit := m.emit
 		return func(e event[K, V]) {
-			m.key, m.stamp, m.active = e.key, e.withValue(), true
+			m.key = e.key
+			m.stamp = e.withValue()
+			m.active = true
 			p.Fail(f(e.record(p), emit))
 			m.active = false
 		}

@@ -47,7 +47,8 @@ func (w *tableWriter[K, V]) set(key, old []byte, e event[K, V]) {
 		value = w.encodeValue(e.value)
 	}
 	c := change[K, V]{event: e}
-	if c.null = value == nil; c.null && old == nil {
+	c.null = value == nil
+	if c.null && old == nil {
 		return
 	}
 	if w.wantsOld && old != nil {
@@ -130,7 +131,8 @@ func (t *Table[K, V]) View(ctx context.Context, cl *client.Client) (*consumer.Ta
 	plan, err := t.app.plan()
 	if err == nil {
 		var exists bool
-		if exists, err = run.Exists(ctx, cl, t.store.Topic); err == nil && !exists {
+		exists, err = run.Exists(ctx, cl, t.store.Topic)
+		if err == nil && !exists {
 			_, err = run.Prepare(ctx, cl, plan)
 		}
 	}

@@ -32,7 +32,10 @@ func (f *formats[K, V]) check(whole bool) error {
 
 // describe makes a node use a topic with these formats.
 func (f *formats[K, V]) describe(n *machine.Node, role machine.Role, topic string) *machine.Node {
-	n.Role, n.Topic, n.KeyFormat, n.Formats = role, topic, f.key.ID, f.String()
+	n.Role = role
+	n.Topic = topic
+	n.KeyFormat = f.key.ID
+	n.Formats = f.String()
 	n.Problem = f.check(role != machine.Source && role != machine.Sink)
 	return n
 }
@@ -74,18 +77,21 @@ func (r *reader[K, V]) Decode(in *consumer.Record) (int64, error) {
 	*e = event[K, V]{stamp: stamp{in.Timestamp.UnixMilli(), in.Headers, in.Key == nil, in.Value == nil}}
 	var err error
 	if !e.noKey {
-		if e.key, err = r.key.Decode(in.Headers, in.Key); err != nil {
+		e.key, err = r.key.Decode(in.Headers, in.Key)
+		if err != nil {
 			return 0, consumer.Permanent(&consumer.DecodeError{Record: *in, Part: "key", Err: err})
 		}
 	}
 	if !e.null {
-		if e.value, err = r.value.Decode(in.Headers, in.Value); err != nil {
+		e.value, err = r.value.Decode(in.Headers, in.Value)
+		if err != nil {
 			return 0, consumer.Permanent(&consumer.DecodeError{Record: *in, Part: "value", Err: err})
 		}
 	}
 	if r.time != nil && !e.null {
 		at := r.time(e.value)
-		if e.time = at.UnixMilli(); e.time < 0 || e.time > r.part.Now()+maxAhead.Milliseconds() {
+		e.time = at.UnixMilli()
+		if e.time < 0 || e.time > r.part.Now()+maxAhead.Milliseconds() {
 			return 0, consumer.Permanent(fmt.Errorf("its EventTime is %s, and must be between 1970 and an hour from now, %s",
 				at.UTC().Format(time.RFC3339), time.UnixMilli(r.part.Now()).Add(maxAhead).UTC().Format(time.RFC3339)))
 		}

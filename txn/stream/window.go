@@ -76,7 +76,9 @@ func openWindows[K comparable, A any](p *machine.Part, out *Stream[K, Windowed[A
 	bounds func(suffix []byte) (start, end int64)) *windowRows[K, A] {
 	r := &windowRows[K, A]{rows: s.open(p), span: w, node: out.node, clock: p.Clock(out.node), next: out.out.open(p)}
 	if !p.Keep(s.Store, &r.clock.Seen, &r.clock.Now, &r.sent) {
-		r.clock.Seen, r.clock.Now, r.sent = r.Newest(), r.Newest(), r.Newest()
+		r.clock.Seen = r.Newest()
+		r.clock.Now = r.Newest()
+		r.sent = r.Newest()
 		if closeTime, ok := p.SentByJava(s.Store); ok {
 			r.sent = closeTime + javaLag
 		}
@@ -158,7 +160,8 @@ func (r *windowRows[K, A]) addToWindows(k K, s stamp, add func(A) A) {
 		if r.part.Failed() {
 			return
 		}
-		if r.Put(r.rowKey, value, time); r.updates {
+		r.Put(r.rowKey, value, time)
+		if r.updates {
 			r.next(event[K, Windowed[A]]{k, windowed(start, start+r.size, sum), stamp{time: time, headers: s.headers, null: value == nil}})
 		}
 	}

@@ -40,10 +40,12 @@ func Open(dir string, opts ...Option) (*Store, error) {
 	s := &Store{health: h, writer: make(chan struct{}, 1), closing: make(chan struct{}), closed: make(chan struct{})}
 	o := c.pebble(h)
 	o.EventListener.FlushEnd = func(pebble.FlushInfo) { s.flushed.Store(true) }
-	if s.db, err = pebble.Open(path, o); err != nil {
+	s.db, err = pebble.Open(path, o)
+	if err != nil {
 		return nil, h.check(openError(err))
 	}
-	if s.applied, err = lastCall(s.db); h.check(err) != nil {
+	s.applied, err = lastCall(s.db)
+	if h.check(err) != nil {
 		_ = s.db.Close() // the first failure says more
 		return nil, h.err()
 	}
@@ -76,7 +78,7 @@ func prepare(dir string) (string, error) {
 // missing file.
 func openError(err error) error {
 	_, ofSystem := errors.AsType[syscall.Errno](err)
-	if errors.Is(err, errLocked) || ofSystem && !errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, errLocked) || (ofSystem && !errors.Is(err, fs.ErrNotExist)) {
 		return err
 	}
 	return damaged(err)

@@ -121,7 +121,8 @@ func (s *Store) Apply(rows map[string][]byte) error {
 	key := []byte{rowPrefix}
 	var err error
 	for _, k := range keys {
-		if key = append(key[:1], k...); rows[k] == nil {
+		key = append(key[:1], k...)
+		if rows[k] == nil {
 			err = errors.Join(err, b.Delete(key, nil))
 		} else {
 			err = errors.Join(err, b.Set(key, rows[k], nil))

@@ -25,7 +25,10 @@ func builtin[T any]() Codec[T] {
 	switch {
 	case c.encode != nil:
 	case c.Name == "":
-		c.Name, c.encode, c.decode, c.json = "JSON", encodeJSON[T], consumer.JSON[T], true
+		c.Name = "JSON"
+		c.encode = encodeJSON[T]
+		c.decode = consumer.JSON[T]
+		c.json = true
 	default:
 		c.aliases = c.Name == "bytes"
 		c.encode = func(dst []byte, v T) ([]byte, bool, error) { return appendPlain(dst, reflect.ValueOf(v)) }

@@ -24,7 +24,7 @@ func jsonProblem(t reflect.Type, whole bool, seen map[reflect.Type]bool) string 
 		return fmt.Sprintf("%v has a method to encode it, but none to decode it", t)
 	case whole && marshals(t):
 		return hiddenByMethod(t)
-	case marshals(t) || reads && !whole:
+	case marshals(t) || (reads && !whole):
 		return ""
 	}
 	switch t.Kind() {
@@ -58,7 +58,7 @@ func fieldProblem(t reflect.Type, whole bool, seen map[reflect.Type]bool) string
 	for f := range t.Fields() {
 		switch {
 		case !isStored(f):
-		case f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct:
+		case f.IsExported() || (f.Anonymous && f.Type.Kind() == reflect.Struct):
 			if why := jsonProblem(f.Type, whole, seen); why != "" {
 				return why
 			}
@@ -67,7 +67,7 @@ func fieldProblem(t reflect.Type, whole bool, seen map[reflect.Type]bool) string
 			hidden = f.Name
 		}
 	}
-	if hidden != "" && (whole || visible == 0 && len(seen) == 1) {
+	if hidden != "" && (whole || (visible == 0 && len(seen) == 1)) {
 		return fmt.Sprintf("the field %s of %v is not exported, and would be lost", hidden, t)
 	}
 	return ""
@@ -123,7 +123,7 @@ func repeatedName(t reflect.Type, names map[string]bool) string {
 	for f := range t.Fields() {
 		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch name := cmp.Or(tag, f.Name); {
-		case !isStored(f) || !f.IsExported() && !f.Anonymous:
+		case !isStored(f) || (!f.IsExported() && !f.Anonymous):
 		case f.Anonymous && tag == "" && f.Type.Kind() == reflect.Struct:
 			if name := repeatedName(f.Type, names); name != "" {
 				return name

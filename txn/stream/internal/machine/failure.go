@@ -73,7 +73,8 @@ func (p *Part) Fail(err error) {
 	}
 	class, _, _ := seam.Classify(err, 0)
 	f := &Failure{Err: err, Clean: p.task.effects() == p.effectsBefore, Down: class.Down, Delay: class.Delay, cause: err}
-	switch p.failure = f; {
+	p.failure = f
+	switch {
 	case p.current.input != nil && p.current.input.headErr != nil && errors.As(err, new(*consumer.DecodeError)):
 		// It names the record.
 	case p.current.input != nil:
@@ -86,7 +87,8 @@ func (p *Part) Fail(err error) {
 		f.Clean = false
 		return
 	}
-	if f.permanent = class.Permanent; f.permanent && p.task.layout.Plan.DeadLetter != "" {
+	f.permanent = class.Permanent
+	if f.permanent && p.task.layout.Plan.DeadLetter != "" {
 		f.Diverted, p.task.poison[p.current.id()] = true, f
 	}
 }
@@ -131,7 +133,8 @@ func (p *Part) deadLetter(r consumer.Record, cause error) {
 	p.task.Counts.DeadLetters++
 	p.task.written++
 	if err := p.task.env.Write(seam.DeadLetter(r, plan.DeadLetter, plan.App, 1, cause)); err != nil {
-		if p.Fail(fmt.Errorf("writing its dead letter: %w", err)); p.failure.Diverted { // that would fail again
+		p.Fail(fmt.Errorf("writing its dead letter: %w", err))
+		if p.failure.Diverted { // that would fail again
 			delete(p.task.poison, p.current.id())
 			p.failure.Diverted, p.failure.permanent = false, false
 		}

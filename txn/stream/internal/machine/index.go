@@ -66,7 +66,8 @@ var present = []byte{}
 func (x *index) set(value []byte) *row {
 	r := x.rows.find(x.key)
 	if r == nil {
-		if r = x.rows.insert(&row{key: string(x.key)}); value == nil {
+		r = x.rows.insert(&row{key: string(x.key)})
+		if value == nil {
 			r.value = present
 		}
 	}
@@ -80,7 +81,8 @@ func (x *index) first(lane int, upTo int64) (key string, time int64, ok bool) {
 	if f.time <= upTo && !f.exact {
 		end := string(rune(lane + 1))
 		x.found = x.rows.scan(x.found[:0], f.key, end, 1)
-		if *f = (floor{end, never, true}); len(x.found) > 0 {
+		*f = (floor{end, never, true})
+		if len(x.found) > 0 {
 			f.key, f.time = x.found[0].key, int64(prefixOf(x.found[0].key)&MaxTime)
 		}
 	}

@@ -106,7 +106,9 @@ func (in *Input) head() *consumer.Record { return &in.queue[0].records[0] }
 func (in *Input) pop() {
 	r := in.head()
 	in.next = consumer.Position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch}
-	in.records, in.bytes, in.decoded = in.records-1, in.bytes-len(r.Key)-len(r.Value), false
+	in.records = in.records - 1
+	in.bytes = in.bytes - len(r.Key) - len(r.Value)
+	in.decoded = false
 	if b := &in.queue[0]; len(b.records) > 1 {
 		b.records = b.records[1:]
 	} else {
@@ -119,7 +121,8 @@ func (in *Input) pop() {
 func (in *Input) decode() {
 	in.decoded = true
 	for _, reader := range in.readers {
-		if in.headTime, in.headErr = reader.Decode(in.head()); in.headErr != nil {
+		in.headTime, in.headErr = reader.Decode(in.head())
+		if in.headErr != nil {
 			in.headTime = -1
 			return
 		}

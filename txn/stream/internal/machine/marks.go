@@ -55,7 +55,8 @@ func decodeMark(b []byte, tasks int32) (m mark, err error) {
 		return m, fmt.Errorf("it is no time mark of format %d: upgrade this program", markVersion)
 	}
 	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
-	if m = (mark{int32(binary.BigEndian.Uint32(b[1:])), number(5), number(13), number(21)}); m.task < 0 || m.task >= tasks {
+	m = (mark{int32(binary.BigEndian.Uint32(b[1:])), number(5), number(13), number(21)})
+	if m.task < 0 || m.task >= tasks {
 		return m, fmt.Errorf("it is a time mark of task %d, but there are %d tasks: "+
 			"reset the application with 'ottla streams reset'", m.task, tasks)
 	}
@@ -81,7 +82,9 @@ func newMarks(tasks int32) *marks {
 
 func (m *marks) add(next mark) {
 	last := &m.from[next.task]
-	last.time, last.caughtUp, last.wanted = max(last.time, next.time), max(last.caughtUp, next.caughtUp), next.wanted
+	last.time = max(last.time, next.time)
+	last.caughtUp = max(last.caughtUp, next.caughtUp)
+	last.wanted = next.wanted
 	limit, caughtUp := int64(never), int64(never)
 	for _, from := range m.from {
 		if from.caughtUp >= m.goalAt {

@@ -110,7 +110,8 @@ func (p *Plan) CheckStores(last Metadata, exists func(topic string) bool) (unuse
 			unused = append(unused, topic)
 		}
 	}
-	if slices.Sort(unused); len(unused) > 0 && len(added) > 0 {
+	slices.Sort(unused)
+	if len(unused) > 0 && len(added) > 0 {
 		fail("no store uses the topics %q any more, and the stores %q are new. If a store was renamed, it would lose its "+
 			"state: use the old name. Otherwise stop all instances and delete those topics", unused, added)
 	}

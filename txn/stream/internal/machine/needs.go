@@ -30,10 +30,12 @@ func (t *Task) Plan(now int64) Needs {
 		p.want(now)
 	}
 	for _, s := range slices.Backward(t.shuffles) { // the wishes of a reader pass on to the inputs of its writer
-		if s.inputs.want(s.wanted()); s.wanted() > now {
+		s.inputs.want(s.wanted())
+		if s.wanted() > now {
 			needs.Wake = min(needs.Wake, s.wanted())
 		}
-		if needs.Wake = min(needs.Wake, s.nextMark(now)); s.unmarked || s.wanted() <= now {
+		needs.Wake = min(needs.Wake, s.nextMark(now))
+		if s.unmarked || s.wanted() <= now {
 			needs.Quiet = 0
 		}
 	}
@@ -43,7 +45,8 @@ func (t *Task) Plan(now int64) Needs {
 		}
 	}
 	for _, in := range t.Inputs {
-		if needs.Quiet = min(needs.Quiet, in.readAt); in.wanted <= now || len(in.queue) > 0 {
+		needs.Quiet = min(needs.Quiet, in.readAt)
+		if in.wanted <= now || len(in.queue) > 0 {
 			needs.Quiet = 0
 		}
 		switch {

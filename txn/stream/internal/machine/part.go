@@ -117,7 +117,8 @@ func (p *Part) Step(now int64) (more bool, failure *Failure) {
 		if err := p.task.state.err; err != nil {
 			return false, &Failure{Err: err}
 		}
-		if failure, p.failure = p.failure, nil; failure == nil || !failure.Diverted || !failure.Clean {
+		failure, p.failure = p.failure, nil
+		if failure == nil || !failure.Diverted || !failure.Clean {
 			return more, failure
 		}
 	}
@@ -125,7 +126,8 @@ func (p *Part) Step(now int64) (more bool, failure *Failure) {
 
 func (p *Part) work(now int64) (more bool) {
 	for p.fireDue() {
-		if more = p.task.yield(); more || !p.take(now) {
+		more = p.task.yield()
+		if more || !p.take(now) {
 			for _, s := range p.shuffles {
 				s.mark(now)
 			}
@@ -160,7 +162,7 @@ func (p *Part) take(now int64) bool {
 		if !in.decoded {
 			in.decode()
 		}
-		if oldest == nil || in.headTime < oldest.headTime || in.headTime == oldest.headTime && in.feed.table && !oldest.feed.table {
+		if oldest == nil || in.headTime < oldest.headTime || (in.headTime == oldest.headTime && in.feed.table && !oldest.feed.table) {
 			oldest = in
 		}
 	}
@@ -195,7 +197,8 @@ func (p *Part) inOrder(oldest *Input, now int64) *Input {
 // process calls f for the first record of an input, and removes the record unless f fails.
 func (p *Part) process(in *Input, f func(*Input)) {
 	p.current, p.effectsBefore = item{input: in}, p.task.effects()
-	if f(in); p.Failed() {
+	f(in)
+	if p.Failed() {
 		in.decoded = false
 	} else {
 		in.pop()
@@ -221,7 +224,8 @@ func (p *Part) takeMark(in *Input) {
 		return // another version of the application needed it
 	}
 	m, err := decodeMark(in.head().Value, p.task.layout.Tasks)
-	if p.Fail(err); err != nil {
+	p.Fail(err)
+	if err != nil {
 		return
 	}
 	if m.task == p.task.Number && m.caughtUp >= m.wanted {

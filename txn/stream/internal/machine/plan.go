@@ -84,7 +84,8 @@ func NewPlan(app, deadLetter string, nodes []*Node) (*Plan, error) {
 		for _, parent := range node.Parents {
 			p.children[parent.ID] = append(p.children[parent.ID], node)
 		}
-		if p.Stores = append(p.Stores, node.Stores...); node.Role == Sink {
+		p.Stores = append(p.Stores, node.Stores...)
+		if node.Role == Sink {
 			p.Outputs = appendNew(p.Outputs, node.Topic)
 		}
 	}
@@ -117,7 +118,7 @@ func (p *Plan) follows(n *Node, match, stop func(*Node) bool) bool {
 	seen := make([]bool, len(p.nodes))
 	for next := slices.Clone(p.children[n.ID]); len(next) > 0; next = next[1:] {
 		switch c := next[0]; {
-		case seen[c.ID] || stop != nil && stop(c):
+		case seen[c.ID] || (stop != nil && stop(c)):
 		case match(c):
 			return true
 		default:
@@ -138,13 +139,16 @@ func (p *Plan) findFeeds() {
 		i := slices.IndexFunc(p.Inputs, func(f *Feed) bool { return f.Topic == n.Topic && f.Writer == nil })
 		if i < 0 || n.Role != Source {
 			f := &Feed{Topic: n.Topic}
-			if f.joined = []*Feed{f}; n.Role != Source {
+			f.joined = []*Feed{f}
+			if n.Role != Source {
 				f.Writer = n
 			}
 			i, p.Inputs = len(p.Inputs), append(p.Inputs, f)
 		}
 		f := p.Inputs[i]
-		f.readers, p.reads[n.ID], p.feeds[n.ID] = append(f.readers, n), f, []*Feed{f}
+		f.readers = append(f.readers, n)
+		p.reads[n.ID] = f
+		p.feeds[n.ID] = []*Feed{f}
 	}
 }
 

@@ -135,7 +135,8 @@ func (s *rows) scan(found []*row, from, to string, limit int) []*row {
 func (s *rows) withDisk(found []*row, from, to string, limit int) []*row {
 	touched := len(found)
 	s.state.fail(s.state.disk.Scan([]byte(s.prefix+from), []byte(s.prefix+to), func(key, value []byte) bool {
-		if key = key[len(s.prefix):]; s.find(key) == nil {
+		key = key[len(s.prefix):]
+		if s.find(key) == nil {
 			found = append(found, s.fromDisk(string(key), slices.Clone(value)))
 		}
 		return len(found)-touched < limit
@@ -167,7 +168,8 @@ func (s *rows) commit(batch map[string][]byte) {
 func (s *rows) rollBack() {
 	for _, c := range s.changes {
 		r := c.row
-		if r.changed, r.time = false, c.time; c.existed {
+		r.changed, r.time = false, c.time
+		if c.existed {
 			r.value = append([]byte{}, s.undo[c.from:c.to]...)
 		} else {
 			s.remove(r)

@@ -28,7 +28,9 @@ func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
 	}
 	r := producer.Record{Topic: s.feed.Topic, Key: key, Value: value, Headers: headers, Timestamp: time.UnixMilli(at)}
 	s.part.Write(r.To(partition))
-	s.highest, s.unmarked, s.part.highest = max(s.highest, at), s.feed.marked, max(s.part.highest, at)
+	s.highest = max(s.highest, at)
+	s.unmarked = s.feed.marked
+	s.part.highest = max(s.part.highest, at)
 }
 
 // wanted returns the earliest time at which some reader of the topic needs this task to be caught up.
@@ -42,7 +44,7 @@ func (s *Shuffle) wanted() int64 {
 // deaf reports whether the task may miss requests, because its reader is not at the end. Two tasks could then wait for
 // each other. A mark is taken at once, so it does not count: each mark would cause the next.
 func (s *Shuffle) deaf() bool {
-	return s.reader == nil || len(s.reader.queue) > 0 && !IsMark(s.reader.head())
+	return s.reader == nil || (len(s.reader.queue) > 0 && !IsMark(s.reader.head()))
 }
 
 // nextMark returns when the next mark is due, unless something changes.
@@ -63,7 +65,8 @@ func (s *Shuffle) mark(now int64) {
 	}
 	m := mark{task: s.part.task.Number, time: min(s.highest, s.inputs.limit()), caughtUp: min(s.inputs.caughtUp(), now)}
 	if s.reader != nil {
-		if s.reader.marks.responded(m.caughtUp); s.reader.wanted <= now {
+		s.reader.marks.responded(m.caughtUp)
+		if s.reader.wanted <= now {
 			m.wanted = s.reader.wanted
 		}
 	}

@@ -69,7 +69,8 @@ func NewState(l *Layout, task int32, disk Disk, now int64) *State {
 			t.rows.byKey = map[string]*row{}
 		}
 		t.index.forgetFloors()
-		if s.Tables = append(s.Tables, t); !s.load(t) {
+		s.Tables = append(s.Tables, t)
+		if !s.load(t) {
 			s.Clear(t, now)
 		}
 	}

@@ -82,7 +82,9 @@ func (t *Table) Put(key, value []byte, time int64) {
 		t.count, t.bytes = t.count-1, t.bytes-int64(len(key)+len(r.value))
 	}
 	if value != nil {
-		t.count, t.bytes, t.newest = t.count+1, t.bytes+int64(len(key)+len(value)), max(t.newest, time)
+		t.count = t.count + 1
+		t.bytes = t.bytes + int64(len(key)+len(value))
+		t.newest = max(t.newest, time)
 	}
 	if t.store.Due != nil {
 		t.index.update(t.store, key, r.value, value)

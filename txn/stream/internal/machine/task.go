@@ -65,7 +65,8 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 	t.effectsCommitted = t.effects()
 	partitions := l.Partitions(number)
 	var err error
-	if t.saved, err = ParseMetadata(committed[partitions[0]].Metadata); err != nil {
+	t.saved, err = ParseMetadata(committed[partitions[0]].Metadata)
+	if err != nil {
 		return nil, err
 	}
 	if rows, _ := state.Size(); rows > 0 && len(committed) == 0 {
@@ -101,7 +102,8 @@ func newInput(tp client.TopicPartition, f *Feed, committed Offsets, tasks int32)
 	if o, ok := committed[tp]; ok {
 		in.next, in.metadata = consumer.Position{Offset: o.At, Epoch: o.Epoch()}, o.Metadata
 	}
-	if in.committed, in.received = in.next.Offset, in.next.Offset; f.marked {
+	in.committed, in.received = in.next.Offset, in.next.Offset
+	if f.marked {
 		in.marks = newMarks(tasks)
 	}
 	return in
@@ -166,7 +168,9 @@ func (t *Task) Committed(now int64) error {
 	}
 	maps.DeleteFunc(t.poison, func(id itemID, _ *Failure) bool { return t.diverted[id] })
 	clear(t.diverted)
-	t.Counts, t.Urgent, t.effectsCommitted = Counts{}, false, t.effects()
+	t.Counts = Counts{}
+	t.Urgent = false
+	t.effectsCommitted = t.effects()
 	return t.state.Commit()
 }
 

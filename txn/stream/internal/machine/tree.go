@@ -36,7 +36,7 @@ func prefixOf[K anyKey](key K) uint64 {
 func search[K anyKey](entries []entry, prefix uint64, key K) (i int, found bool) {
 	for end := len(entries); i < end; {
 		middle := int(uint(i+end) >> 1)
-		if e := entries[middle]; e.prefix < prefix || e.prefix == prefix && e.row.key < string(key) {
+		if e := entries[middle]; e.prefix < prefix || (e.prefix == prefix && e.row.key < string(key)) {
 			i = middle + 1
 		} else {
 			end = middle
@@ -107,7 +107,8 @@ func (t *tree) remove(key string) {
 		return
 	}
 	i := child(t, prefix, key)
-	if t.children[i].remove(key); len(t.children[i].entries) > 0 {
+	t.children[i].remove(key)
+	if len(t.children[i].entries) > 0 {
 		return
 	}
 	t.entries, t.children = slices.Delete(t.entries, i, i+1), slices.Delete(t.children, i, i+1)
@@ -123,7 +124,7 @@ func (t *tree) ascend(from, to string, yield func(*row) bool) bool {
 		i, _ := search(t.entries, prefix, from)
 		end := prefixOf(to)
 		for _, e := range t.entries[i:] {
-			if e.prefix > end || e.prefix == end && e.row.key >= to || !yield(e.row) {
+			if e.prefix > end || (e.prefix == end && e.row.key >= to) || !yield(e.row) {
 				return false
 			}
 		}

@@ -51,7 +51,8 @@ func (b *Board) Tasks() (list []Status) {
 // status completes the Status of an entry. The caller holds mu.
 func (b *Board) status(e *entry) Status {
 	s := e.Status
-	if s.Dropped = b.dropped[s.Task]; !e.running {
+	s.Dropped = b.dropped[s.Task]
+	if !e.running {
 		s.Restoring = max(s.Restoring, 1)
 	}
 	return s
@@ -138,10 +139,15 @@ func (w *worker) report(t *task, needs machine.Needs, now int64) {
 	}
 	rows, bytes := t.state.Size()
 	w.board.update(t, func(e *entry) {
-		if !e.running || lag == 0 && w.aborts == 0 && !t.outage.On() {
+		if !e.running || (lag == 0 && w.aborts == 0 && !t.outage.On()) {
 			e.movedAt = now
 		}
-		e.running, e.quiet, e.Restoring, e.Lag, e.Rows, e.Bytes = true, needs.Quiet, 0, lag, rows, bytes
+		e.running = true
+		e.quiet = needs.Quiet
+		e.Restoring = 0
+		e.Lag = lag
+		e.Rows = rows
+		e.Bytes = bytes
 	})
 	if now-t.checkedAt < checkEvery {
 		return

@@ -108,7 +108,8 @@ func (i *instance) checkPartitioners(ctx context.Context) (sure bool, err error)
 			return false, err
 		}
 		known, err := comparePartitioners(set, samples, partitions)
-		if sure = sure && known; err != nil {
+		sure = sure && known
+		if err != nil {
 			return false, err
 		}
 	}

@@ -18,7 +18,8 @@ type inbox struct {
 func (b *inbox) post(f func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.calls = append(b.calls, f); b.interrupt != nil {
+	b.calls = append(b.calls, f)
+	if b.interrupt != nil {
 		b.interrupt()
 	}
 }
@@ -39,7 +40,8 @@ func (b *inbox) waiting(ctx context.Context, d time.Duration) (context.Context, 
 	ctx, cancel := context.WithTimeout(ctx, d)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.interrupt = cancel; len(b.calls) > 0 {
+	b.interrupt = cancel
+	if len(b.calls) > 0 {
 		cancel()
 	}
 	return ctx, cancel

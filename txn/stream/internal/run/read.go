@@ -40,7 +40,7 @@ func byPartition(records []consumer.Record) iter.Seq2[client.TopicPartition, []c
 // readError returns an error of Poll if no retry can help. Otherwise it logs the error.
 func (i *instance) readError(c *consumer.Consumer, err error) error {
 	op, ok := errors.AsType[*client.OpError](err)
-	if !ok || hooks.IsPermanent(err) || op.Topic == "" && !client.Retriable(err) {
+	if !ok || hooks.IsPermanent(err) || (op.Topic == "" && !client.Retriable(err)) {
 		return err
 	}
 	for _, p := range c.Partitions() {
@@ -100,7 +100,8 @@ func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again i
 		defer cancel()
 		ends, err := w.consumer.HighWatermarks(ctx, partitions...)
 		w.inbox.post(func() {
-			if w.confirming, w.confirmAfter = false, now+confirmEvery; err != nil { // fetches report what is wrong
+			w.confirming, w.confirmAfter = false, now+confirmEvery
+			if err != nil { // fetches report what is wrong
 				w.confirmAfter = now + idleTurn
 			}
 			for tp, end := range ends {

@@ -75,7 +75,8 @@ func (r *restorer) acquire(ctx context.Context, task int32, ends map[client.Topi
 	}
 	r.inbox.post(func() {
 		s := &r.copies[task]
-		if s.earlier = slices.DeleteFunc(s.earlier, func(other *claim) bool { return other == c }); s.claim == c {
+		s.earlier = slices.DeleteFunc(s.earlier, func(other *claim) bool { return other == c })
+		if s.claim == c {
 			s.nextClaim()
 			s.idleSince = time.Now()
 		} else if len(c.granted) > 0 {
@@ -86,7 +87,8 @@ func (r *restorer) acquire(ctx context.Context, task int32, ends map[client.Topi
 }
 
 func (s *standby) nextClaim() {
-	if s.claim = nil; len(s.earlier) > 0 {
+	s.claim = nil
+	if len(s.earlier) > 0 {
 		s.claim, s.earlier = s.earlier[0], s.earlier[1:]
 	}
 }
@@ -98,7 +100,8 @@ func (r *restorer) release(task int32, state *machine.State) {
 
 func (r *restorer) takeBack(task int32, state *machine.State) {
 	if s := &r.copies[task]; s.lent == state {
-		if s.lent, s.idleSince = nil, time.Now(); s.state == nil && state.Err() == nil {
+		s.lent, s.idleSince = nil, time.Now()
+		if s.state == nil && state.Err() == nil {
 			s.state = state
 		}
 	}
@@ -153,7 +156,8 @@ func (r *restorer) serve(task int32) *claim {
 	s := &r.copies[task]
 	if s.claim == nil && (!r.Warm || s.lent != nil) {
 		if s.state != nil {
-			if r.unfollow(s.state); time.Since(s.idleSince) >= keepIdle {
+			r.unfollow(s.state)
+			if time.Since(s.idleSince) >= keepIdle {
 				s.state = nil
 			}
 		}
@@ -184,7 +188,7 @@ func (r *restorer) grant(task int32, s *standby) bool {
 		left += max(end-position, 0)
 		// A copy may be beyond end because the log has grown since. Or the log was truncated, which the consumer reports.
 		read := r.reading[t.TopicPartition]
-		complete = complete && (position == end || position > end && read != nil && read.end >= position)
+		complete = complete && (position == end || (position > end && read != nil && read.end >= position))
 	}
 	c.progress(left)
 	if !complete || r.err != nil {
@@ -263,7 +267,7 @@ func (r *restorer) putClaimsFirst() {
 	long := false
 	for tp, read := range r.reading {
 		c := r.copies[tp.Partition].claim
-		long = long || c != nil && c.ends[tp]-read.table.Position() > standbysWait
+		long = long || (c != nil && c.ends[tp]-read.table.Position() > standbysWait)
 	}
 	for tp, read := range r.reading {
 		if pause := long && r.copies[tp.Partition].claim == nil; pause != read.paused {
@@ -305,7 +309,8 @@ func (r *restorer) observe() {
 			continue
 		}
 		read.end, states[p.Partition] = p.HighWatermark, read.state
-		if read.table.Reached(p.Position); p.HighWatermark >= 0 && p.Position >= p.HighWatermark {
+		read.table.Reached(p.Position)
+		if p.HighWatermark >= 0 && p.Position >= p.HighWatermark {
 			read.table.Synced(p.HighWatermarkAt.UnixMilli())
 		}
 	}

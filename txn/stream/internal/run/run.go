@@ -58,7 +58,8 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 	for {
 		i := &instance{Config: cfg, cl: cl, adm: admin.New(cl), log: cl.Logger().With("application", plan.App), board: board}
 		var err error
-		if i.layout, err = Prepare(ctx, cl, plan); err == nil {
+		i.layout, err = Prepare(ctx, cl, plan)
+		if err == nil {
 			err = i.run(ctx)
 		}
 		if !errors.Is(err, errGrown) {
@@ -73,7 +74,8 @@ func (i *instance) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if i.restorer, err = newRestorer(i); err != nil {
+	i.restorer, err = newRestorer(i)
+	if err != nil {
 		return err
 	}
 	defer seam.MeterOf(i.cl).TasksFrom(i.metrics)()

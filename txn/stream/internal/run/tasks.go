@@ -132,7 +132,8 @@ func (w *worker) restore(ctx context.Context, t *task) (err error) {
 // start builds a task from its committed offsets and state, and reads its inputs from there.
 func (w *worker) start(t *task) {
 	core, err := machine.NewTask(w.layout, t.number, t.state, t.committed, t.poison, env{w})
-	if t.core = core; err != nil {
+	t.core = core
+	if err != nil {
 		w.fail(fmt.Errorf("task %d: %w", t.number, err))
 		return
 	}

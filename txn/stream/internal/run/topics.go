@@ -102,10 +102,12 @@ func Prepare(ctx context.Context, cl *client.Client, plan *machine.Plan) (*machi
 	if err = errors.Join(err, checkHistory(ctx, cl, plan, offsets), checkOutputs(ctx, cl, plan)); err != nil {
 		return nil, err
 	}
-	if found, err = create(ctx, cl, layout, found); err != nil {
+	found, err = create(ctx, cl, layout, found)
+	if err != nil {
 		return nil, err
 	}
-	if layout, err = layoutOf(plan, found); err != nil {
+	layout, err = layoutOf(plan, found)
+	if err != nil {
 		return nil, err
 	}
 	configure(ctx, cl, layout)
@@ -125,7 +127,8 @@ func create(ctx context.Context, cl *client.Client, l *machine.Layout, found map
 	var missing []admin.NewTopic
 	for _, t := range internalTopics(l.Plan) {
 		if _, ok := found[t.Name]; !ok {
-			if t.Partitions, t.Replicas = int(l.Topics[t.Name].Partitions), replicas; t.Configs["cleanup.policy"] == "delete" {
+			t.Partitions, t.Replicas = int(l.Topics[t.Name].Partitions), replicas
+			if t.Configs["cleanup.policy"] == "delete" {
 				t.Configs["segment.bytes"] = repartitionSegment
 			}
 			missing = append(missing, t)
@@ -151,7 +154,7 @@ func create(ctx context.Context, cl *client.Client, l *machine.Layout, found map
 			break
 		}
 		// A broker that restarts cannot take replicas for a moment.
-		if !errors.Is(err, errcode.InvalidReplicationFactor) && seam.Final(err) || sleep(ctx, time.Second) != nil {
+		if (!errors.Is(err, errcode.InvalidReplicationFactor) && seam.Final(err)) || sleep(ctx, time.Second) != nil {
 			return nil, fmt.Errorf("creating the internal topics (App.String lists them, if you must create them yourself): %w", err)
 		}
 	}

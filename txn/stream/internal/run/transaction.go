@@ -49,7 +49,8 @@ const (
 type env struct{ w *worker }
 
 func (e env) Yield() bool {
-	if e.w.steps++; e.w.Disk != nil && e.w.steps%16 == 0 && e.w.held() > maxHeld {
+	e.w.steps++
+	if e.w.Disk != nil && e.w.steps%16 == 0 && e.w.held() > maxHeld {
 		e.w.due.Store(true)
 	}
 	return e.w.due.Load() || e.w.steps > maxSteps
@@ -137,7 +138,10 @@ func (w *worker) close() {
 	if cancel := w.cancel.Swap(nil); cancel != nil {
 		(*cancel)(txn.ErrEnded)
 	}
-	w.began, w.tx, w.writeErr, w.handling = time.Time{}, nil, nil, nil
+	w.began = time.Time{}
+	w.tx = nil
+	w.writeErr = nil
+	w.handling = nil
 }
 
 func (t *task) needsRefresh(now int64) bool { return now-t.refreshedAt >= refreshEvery }
@@ -161,7 +165,8 @@ func (w *worker) begin() *txn.Tx {
 }
 
 func (w *worker) write(r producer.Record, done func(producer.Ack, error)) error {
-	if w.begin(); w.writeErr != nil {
+	w.begin()
+	if w.writeErr != nil {
 		return w.writeErr
 	}
 	err := w.tx.Submit(w.life, r, done)
@@ -204,7 +209,8 @@ func (w *worker) finish() {
 }
 
 func (w *worker) commit(tasks []*task) error {
-	if w.begin(); w.doomed() != nil {
+	w.begin()
+	if w.doomed() != nil {
 		return w.doomed()
 	}
 	now, offsets := clock(), machine.Offsets{}

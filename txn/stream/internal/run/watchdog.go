@@ -25,7 +25,8 @@ func (w *worker) watch(part *machine.Part) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.part == nil {
-		if d.since = time.Now(); d.timer == nil {
+		d.since = time.Now()
+		if d.timer == nil {
 			d.timer = time.AfterFunc(stuckEvery, w.stuck)
 		} else {
 			d.timer.Reset(stuckEvery)

@@ -75,7 +75,8 @@ func work(ctx context.Context, i *instance, n int) error {
 		return err
 	}
 	defer w.consumer.Close()
-	if w.member, err = groupmember.Start(i.cl, group...); err != nil {
+	w.member, err = groupmember.Start(i.cl, group...)
+	if err != nil {
 		return err
 	}
 	defer w.leave()
@@ -107,14 +108,15 @@ func (w *worker) groupOptions(n int) []groupmember.Option {
 		o(&cfg)
 	}
 	// A static member has the same id after a restart, which aborts its open transaction at once.
-	if w.id = fmt.Sprintf("%s-%016x", app, rand.Uint64()); cfg.InstanceID != "" {
+	w.id = fmt.Sprintf("%s-%016x", app, rand.Uint64())
+	if cfg.InstanceID != "" {
 		if n > 0 {
 			cfg.InstanceID = fmt.Sprint(cfg.InstanceID, "-", n+1)
 		}
 		w.id, options = app+"-"+cfg.InstanceID, append(options, groupmember.InstanceID(cfg.InstanceID))
 	}
 	if level, _, _ := w.cl.Feature("group.version"); cfg.Protocol == groupmember.ProtocolClassic ||
-		cfg.Protocol == groupmember.ProtocolAuto && level == 0 {
+		(cfg.Protocol == groupmember.ProtocolAuto && level == 0) {
 		options = slices.Insert(options, 0, groupmember.Assignors(groupmember.CooperativeSticky()))
 	}
 	return append(options, groupmember.Group(app), groupmember.Listener(listener{w}), func(c *groupmember.Config) {
@@ -153,7 +155,8 @@ func (w *worker) newSession() error {
 
 // turn processes what is queued, commits if it is time, and waits for more.
 func (w *worker) turn() {
-	if w.inbox.drain(); w.err != nil {
+	w.inbox.drain()
+	if w.err != nil {
 		return
 	}
 	now := clock()
@@ -183,7 +186,7 @@ func (w *worker) step(now int64) (more bool) {
 	for i := range parts {
 		at := (first + i) % parts
 		t := w.tasks[at/stages]
-		if t.core == nil || t.outage.On() && time.Now().Before(t.outage.Next()) {
+		if t.core == nil || (t.outage.On() && time.Now().Before(t.outage.Next())) {
 			continue
 		}
 		part := t.core.Parts[at%stages]
