@@ -44,7 +44,8 @@ func start(ctx context.Context, o options) (k *cluster, err error) {
 		}
 		k.seeds = k.broker.Addrs()
 	}
-	if k.cl, err = client.New(client.Seeds(k.seeds...), client.ClientID("eos")); err == nil {
+	k.cl, err = client.New(client.Seeds(k.seeds...), client.ClientID("eos"))
+	if err == nil {
 		err = k.make(ctx, o.unsafe)
 	}
 	if err != nil {

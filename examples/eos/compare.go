@@ -46,7 +46,10 @@ func compare(ctx context.Context, k *cluster, lines []string) (v result, err err
 			i, err := strconv.Atoi(string(r.Key))
 			if err != nil || i < 0 || i >= len(lines) || string(r.Value) != string(expected(lines[i])) {
 				v.wrong++
-			} else if times[i]++; times[i] > 1 {
+				continue
+			}
+			times[i]++
+			if times[i] > 1 {
 				v.duplicates++
 			}
 		}

@@ -29,7 +29,7 @@ func input(names []string, n int) (lines []string, err error) {
 				return fs.SkipAll
 			case d.IsDir() && d.Name() == ".git":
 				return fs.SkipDir
-			case !d.Type().IsRegular() || own && !strings.HasSuffix(path, ".go"):
+			case !d.Type().IsRegular() || (own && !strings.HasSuffix(path, ".go")):
 				return nil
 			}
 			lines, err = appendLines(lines, path, n)

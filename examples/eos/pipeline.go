@@ -55,7 +55,8 @@ func (p *pipeline) run(ctx context.Context, o options) error {
 			}
 			return err
 		case err := <-in:
-			if fed = true; err != nil {
+			fed = true
+			if err != nil {
 				return err
 			}
 			p.say("all lines are in")
@@ -82,9 +83,11 @@ func (p *pipeline) breakSomething(ctx context.Context, rng *rand.Rand, fed bool)
 		return nil
 	}
 	var err error
-	if p.broken++; p.broken%5 == 3 && p.k.broker != nil {
+	p.broken++
+	if p.broken%5 == 3 && p.k.broker != nil {
 		var what string
-		if what, err = p.k.crash(ctx); err == nil {
+		what, err = p.k.crash(ctx)
+		if err == nil {
 			p.say("%s", what)
 		}
 	} else {

@@ -98,7 +98,8 @@ func (j job) atLeastOnce(ctx context.Context, cl *client.Client, c *consumer.Con
 			}
 		}
 		cancel()
-		if err = errors.Join(err, p.Flush(context.WithoutCancel(ctx))); err == nil {
+		err = errors.Join(err, p.Flush(context.WithoutCancel(ctx)))
+		if err == nil {
 			c.Commit(context.WithoutCancel(ctx)) // after a failed commit the records are processed again: at least once
 		} else {
 			return err

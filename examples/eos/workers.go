@@ -39,7 +39,8 @@ func (j job) start() (*process, error) {
 	p := &process{job: j, cmd: exec.Command(self), ended: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), workerEnv+"="+string(spec))
 	p.cmd.Stderr = &p.stderr
-	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
+	p.stdin, err = p.cmd.StdinPipe()
+	if err != nil {
 		return nil, err
 	}
 	if err := p.cmd.Start(); err != nil {
@@ -71,7 +72,8 @@ func (p *pipeline) replace(i int) error {
 	w := p.workers[i]
 	select {
 	case <-w.ended:
-		if p.failed++; p.failed > 10 {
+		p.failed++
+		if p.failed > 10 {
 			return fmt.Errorf("workers fail again and again, the last one: %w: %s", w.err, strings.TrimSpace(w.stderr.String()))
 		}
 		p.say("worker %d%c ended by itself: %s", w.Stage, 'a'+i%perStage, strings.TrimSpace(w.stderr.String()))

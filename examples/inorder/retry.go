@@ -39,7 +39,8 @@ func (send sender) retry(r stream.Record[string, string], s *stream.State[queue]
 		if len(q.Events) == maxWaiting {
 			return consumer.Permanent(errors.New("too many events of this key are waiting"))
 		}
-		if q.Events = append(q.Events, r.Value); len(q.Events) > 1 {
+		q.Events = append(q.Events, r.Value)
+		if len(q.Events) > 1 {
 			return nil // the timer is set already
 		}
 	}
@@ -47,7 +48,8 @@ func (send sender) retry(r stream.Record[string, string], s *stream.State[queue]
 		if r.Context().Err() != nil {
 			return err // the worker stops or aborts, so this attempt does not count
 		}
-		if q.Failures++; q.Failures < maxAttempts {
+		q.Failures++
+		if q.Failures < maxAttempts {
 			s.Wake = later(time.Now(), r.Time).Add(time.Second << (q.Failures - 1))
 			return nil
 		}

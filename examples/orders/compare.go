@@ -29,7 +29,9 @@ func compare(ctx context.Context, broker *fakebroker.Cluster, file string) error
 		return err
 	}
 	defer rows.Close()
-	stored, sent, differences := 0, 0, 0
+	stored := 0
+	sent := 0
+	differences := 0
 	for ; rows.Next(); stored++ {
 		var id string
 		if err := rows.Scan(&id); err != nil {

@@ -20,7 +20,11 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-const jobs, workers, poisonPill = 200, 10, "job 77"
+const (
+	jobs       = 200
+	workers    = 10
+	poisonPill = "job 77"
+)
 
 func main() {
 	if err := run(context.Background(), os.Stdout); err != nil {

@@ -26,7 +26,8 @@ func cluster(bootstrap string, bytes int64) (brokers client.Option, stop func(),
 	var opts []fakebroker.Option
 	dir := ""
 	if bytes > inMemory {
-		if dir, err = os.MkdirTemp("", "quickstart-broker-"); err != nil {
+		dir, err = os.MkdirTemp("", "quickstart-broker-")
+		if err != nil {
 			return nil, nil, err
 		}
 		opts = append(opts, fakebroker.Dir(dir))
@@ -73,7 +74,8 @@ func newProgress(what string, all int64) *progress {
 
 // add counts bytes. It looks at clock and terminal once a mebibyte, because it is called for every line.
 func (p *progress) add(n int) {
-	if p.seen += int64(n); p.seen-p.shown < 1<<20 {
+	p.seen += int64(n)
+	if p.seen-p.shown < 1<<20 {
 		return
 	}
 	p.shown = p.seen

@@ -137,7 +137,8 @@ func receive(ctx context.Context, cl *client.Client, topic string, in *input) (*
 		if err != nil {
 			return nil, errors.Join(err, out.remove())
 		}
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			break
 		}
 	}
