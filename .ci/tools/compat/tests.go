@@ -71,7 +71,8 @@ func runTests(w io.Writer, root string, names, env []string) error {
 		cmd.Dir = module
 		cmd.Env = append(append(cmd.Environ(), writeEnv+"="), env...)
 		out, err := cmd.CombinedOutput()
-		if log += "\n" + string(out); err != nil {
+		log += "\n" + string(out)
+		if err != nil {
 			errs = append(errs, fmt.Errorf("go test: %w\n%s", err, withoutProgress(string(out))))
 		}
 	}
