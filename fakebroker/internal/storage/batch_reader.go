@@ -46,7 +46,8 @@ func (r *batchReader) next() (h record.BatchHeader, batch []byte, err error) {
 		r.pos += int64(h.Size())
 		return h, nil, nil
 	}
-	if batch, err = r.bytes(h.Size()); err != nil {
+	batch, err = r.bytes(h.Size())
+	if err != nil {
 		return h, nil, err
 	}
 	if r.check {
@@ -66,7 +67,9 @@ func (r *batchReader) bytes(n int) ([]byte, error) {
 		if cap(r.buf) < want {
 			r.buf = make([]byte, want)
 		}
-		r.buf, r.bufAt, at = r.buf[:want], r.pos, 0
+		r.buf = r.buf[:want]
+		r.bufAt = r.pos
+		at = 0
 		if k, err := r.f.ReadAt(r.buf, r.pos); k < want {
 			r.buf = r.buf[:0]
 			return nil, unexpectedEOF(err)

@@ -66,7 +66,8 @@ func (s *batchFilter) filter(dst []byte, h *record.BatchHeader, batch []byte) ([
 		if err != nil {
 			return dst, err
 		}
-		if drop, stamp = over && expired, over; drop {
+		drop, stamp = over && expired, over
+		if drop {
 			s.purged = h.NextOffset()
 		}
 	} else {
@@ -76,11 +77,13 @@ func (s *batchFilter) filter(dst []byte, h *record.BatchHeader, batch []byte) ([
 	kept := int32(0)
 	if !drop && h.Count > 0 {
 		var err error
-		if it, err = s.openBatch(batch); err != nil {
+		it, err = s.openBatch(batch)
+		if err != nil {
 			return dst, err
 		}
 		var tombstones bool
-		if kept, tombstones, err = s.selectRecords(h, it, expired); err != nil {
+		kept, tombstones, err = s.selectRecords(h, it, expired)
+		if err != nil {
 			return dst, err
 		}
 		stamp = stamp || tombstones
@@ -114,7 +117,7 @@ func (s *batchFilter) openBatch(batch []byte) (record.Iterator, error) {
 func (s *batchFilter) selectRecords(h *record.BatchHeader, it record.Iterator, expired bool) (kept int32, tombstones bool, err error) {
 	s.keep = s.keep[:0]
 	for r := range it.All() {
-		keep := h.Control() || r.Offset >= s.mapped || r.Key != nil && r.Offset >= s.keys.last(r.Key)
+		keep := h.Control() || r.Offset >= s.mapped || (r.Key != nil && r.Offset >= s.keys.last(r.Key))
 		if keep && expired && !h.Control() && r.Value == nil && r.Offset >= s.start && r.Offset < s.clean {
 			keep, s.purged = false, h.NextOffset()
 		}
@@ -148,7 +151,8 @@ func (s *batchFilter) rebuild(dst []byte, h *record.BatchHeader, it record.Itera
 	var c *compress.Compressor
 	if h.Codec() != compress.None {
 		var err error
-		if c, err = s.codecs.compressor(h.Codec(), compress.DefaultLevel); err != nil {
+		c, err = s.codecs.compressor(h.Codec(), compress.DefaultLevel)
+		if err != nil {
 			return dst, err
 		}
 	}
@@ -159,7 +163,8 @@ func (s *batchFilter) rebuild(dst []byte, h *record.BatchHeader, it record.Itera
 	}
 	i := 0
 	for r := range it.All() {
-		if i++; s.keep[i-1] {
+		i++
+		if s.keep[i-1] {
 			s.headers = r.Headers.AppendLike(s.headers[:0], s.headers)
 			b.AppendAt(int32(r.Offset-h.BaseOffset), r.Attributes, r.Timestamp, r.Key, r.Value, s.headers)
 		}
@@ -180,7 +185,9 @@ func (s *batchFilter) rebuild(dst []byte, h *record.BatchHeader, it record.Itera
 func appendEmpty(dst []byte, h record.BatchHeader) []byte {
 	at := len(dst)
 	dst = append(dst, make([]byte, record.HeaderSize)...)
-	h.Length, h.Count, h.BaseTimestamp = record.HeaderSize-record.LogOverhead, 0, noTimestamp
+	h.Length = record.HeaderSize - record.LogOverhead
+	h.Count = 0
+	h.BaseTimestamp = noTimestamp
 	h.Attributes &^= record.AttrCodecMask | record.AttrDeleteHorizon
 	h.Put(dst[at:])
 	h.CRC = record.Checksum(dst[at:])

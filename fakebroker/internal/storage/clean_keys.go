@@ -54,7 +54,8 @@ func hashKey(key []byte) [16]byte {
 func (m *keyMap) find(hash [16]byte) *keySlot {
 	i := binary.LittleEndian.Uint64(hash[:]) % uint64(len(m.slots))
 	for m.slots[i].next != 0 && m.slots[i].key != hash {
-		if i++; i == uint64(len(m.slots)) {
+		i++
+		if i == uint64(len(m.slots)) {
 			i = 0
 		}
 	}

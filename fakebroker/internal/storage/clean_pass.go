@@ -148,7 +148,8 @@ func (p *pass) each(s *segment, f func(h *record.BatchHeader, batch []byte) erro
 	for {
 		var batch []byte
 		var err error
-		if p.header, batch, err = p.reader.next(); err == nil {
+		p.header, batch, err = p.reader.next()
+		if err == nil {
 			err = p.spend(p.header.Size())
 		}
 		if err == nil {

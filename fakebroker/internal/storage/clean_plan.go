@@ -30,7 +30,7 @@ func (d dirtyRange) ratio() float64 {
 
 // due reports whether the log cleaner should compact the log.
 func (d dirtyRange) due(cfg *LogConfig) bool {
-	return d.ratio() > cfg.MinCleanableDirtyRatio || d.overdue && d.dirty > 0
+	return d.ratio() > cfg.MinCleanableDirtyRatio || (d.overdue && d.dirty > 0)
 }
 
 // measureDirty finds the range that can be compacted. It excludes the active segment, segments that reach the last
@@ -102,9 +102,11 @@ type segmentSize struct {
 func countMergeable(segments []segmentSize, cfg *LogConfig) int {
 	sum := segments[0]
 	for n, s := range segments[1:] {
-		sum.bytes, sum.offsets, sum.times = sum.bytes+s.bytes, sum.offsets+s.offsets, sum.times+s.times
+		sum.bytes = sum.bytes + s.bytes
+		sum.offsets = sum.offsets + s.offsets
+		sum.times = sum.times + s.times
 		if sum.bytes > cfg.segmentLimit() || max(sum.offsets, sum.times) > int64(cfg.SegmentIndexBytes) ||
-			s.bytes > 0 && !fitsRelative(sum.base, s.next-1) {
+			(s.bytes > 0 && !fitsRelative(sum.base, s.next-1)) {
 			return n + 1
 		}
 	}
@@ -138,7 +140,7 @@ func (l *Log) abortedBelow(p *published, upTo int64) ([]TxnEntry, error) {
 	for i, s := range p.segments {
 		if s.idx.Load() == nil {
 			info, err := s.fs.Stat(segmentFile(s.dir, s.base, txnIndexSuffix))
-			if errors.Is(err, vfs.ErrNotExist) || err == nil && info.Size == 0 {
+			if errors.Is(err, vfs.ErrNotExist) || (err == nil && info.Size == 0) {
 				continue
 			}
 		}

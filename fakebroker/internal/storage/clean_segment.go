@@ -131,7 +131,8 @@ func (p *pass) filterInto(c *compacted, s *segment) error {
 		return err
 	}
 	err := p.each(s, func(h *record.BatchHeader, batch []byte) (err error) {
-		if p.out, err = p.filter(p.out, h, batch); err == nil && len(p.out) >= p.buffer {
+		p.out, err = p.filter(p.out, h, batch)
+		if err == nil && len(p.out) >= p.buffer {
 			err = write()
 		}
 		return err

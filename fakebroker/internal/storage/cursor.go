@@ -34,13 +34,18 @@ var cursors = sync.Pool{New: func() any { return new(cursor) }}
 
 func newCursor(f vfs.File, pos, end int64) *cursor {
 	c := cursors.Get().(*cursor)
-	c.f, c.pos, c.end, c.buf = f, pos, end, nil
+	c.f = f
+	c.pos = pos
+	c.end = end
+	c.buf = nil
 	c.slicer, _ = vfs.AsSlicer(f)
 	return c
 }
 
 func (c *cursor) release() {
-	c.f, c.slicer, c.buf = nil, nil, nil
+	c.f = nil
+	c.slicer = nil
+	c.buf = nil
 	clear(c.slices[:])
 	cursors.Put(c)
 }
@@ -104,7 +109,8 @@ func (c *cursor) find(offset int64, h *record.BatchHeader) (pos int64, err error
 // [pos, end).
 func parseStored(b []byte, pos, end int64, h *record.BatchHeader) error {
 	var err error
-	if *h, err = record.ParseHeader(b); err != nil {
+	*h, err = record.ParseHeader(b)
+	if err != nil {
 		return fmt.Errorf("%w at position %d: %w", errBadBatch, pos, err)
 	}
 	if h.Magic != 2 || h.Size() < record.HeaderSize || int64(h.Size()) > end-pos || h.LastOffsetDelta < 0 || h.BaseOffset < 0 {

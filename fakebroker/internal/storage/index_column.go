@@ -100,7 +100,8 @@ func (c *column[E]) each(in *place, key func(E) int64, above int64, yield func(E
 	i := 0
 	if c.first > 0 {
 		var err error
-		if _, i, err = c.search(in, key, above); err != nil {
+		_, i, err = c.search(in, key, above)
+		if err != nil {
 			return err
 		}
 	}
@@ -215,7 +216,8 @@ func openColumn[E comparable](in *place, form *entryFormat[E]) (c column[E], err
 	if err := c.read(f, b, n-1); err != nil {
 		return c, err
 	}
-	if c.last = form.get(b); c.last == zero && n > 1 {
+	c.last = form.get(b)
+	if c.last == zero && n > 1 {
 		n = sort.Search(n, func(i int) bool {
 			err = errors.Join(err, c.read(f, b, i))
 			return form.get(b) == zero
@@ -261,7 +263,8 @@ func (c *column[E]) truncate(in *place, key func(E) int64, above int64) error {
 		c.last = zero
 		if c.first > 0 {
 			var err error
-			if c.last, c.first, err = c.search(in, key, above); err != nil {
+			c.last, c.first, err = c.search(in, key, above)
+			if err != nil {
 				return err
 			}
 		}
@@ -298,7 +301,8 @@ func (c column[E]) save(in *place, suffix string, durable bool) (column[E], erro
 	if err == nil && durable {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
+	err = errors.Join(err, f.Close())
+	if err == nil {
 		c.filed, c.hasExcess = c.len(), false
 	}
 	return c, err

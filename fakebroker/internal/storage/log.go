@@ -329,7 +329,8 @@ func (l *Log) write(f func() error) error {
 	defer func() {
 		moved := l.start != start || l.end < end
 		<-l.writeLock
-		if l.queueTick(); moved {
+		l.queueTick()
+		if moved {
 			l.notifyMoved()
 		}
 	}()

@@ -231,7 +231,8 @@ func (l *Log) store(data []byte, v *validated, now time.Time) (active *segment, 
 		return nil, 0, l.failWrite("topic id", len(data), err)
 	}
 	active = l.active()
-	if size, err = active.append(data, v.headers, cfg.IndexIntervalBytes); err != nil {
+	size, err = active.append(data, v.headers, cfg.IndexIntervalBytes)
+	if err != nil {
 		return nil, 0, l.failWrite("append", len(data), err)
 	}
 	return active, size, nil
@@ -245,7 +246,7 @@ func (l *Log) checkProducers(data []byte, v *validated, by appender) (markers []
 		h := &v.headers[i]
 		batch := data[at : at+h.Size()]
 		at += h.Size()
-		if !h.HasProducer() || by.origin == fromLeader && emptiedMarker(h) {
+		if !h.HasProducer() || (by.origin == fromLeader && emptiedMarker(h)) {
 			continue
 		}
 		if h.Control() {
@@ -264,7 +265,8 @@ func (l *Log) checkProducers(data []byte, v *validated, by appender) (markers []
 		if by.origin == fromLeader {
 			continue
 		}
-		if duplicate, err = l.checkProducer(h, by); err != nil || duplicate != nil {
+		duplicate, err = l.checkProducer(h, by)
+		if err != nil || duplicate != nil {
 			return nil, duplicate, err
 		}
 	}
@@ -307,7 +309,7 @@ func (l *Log) publishAppend(v *validated, markers []record.EndTxn, active *segme
 		h := &v.headers[i]
 		if emptiedMarker(h) {
 			e := l.producers.entries[h.ProducerID]
-			missedMarker = missedMarker || e != nil && e.txnFirst != noOffset
+			missedMarker = missedMarker || (e != nil && e.txnFirst != noOffset)
 		} else if h.Control() && h.HasProducer() {
 			l.endTransaction(active, h, markers[0])
 			markers = markers[1:]

@@ -124,7 +124,7 @@ func (c *closing) writeSegment(s *segment, written bool, recoveryPoint int64) er
 // unsynced reports whether the index file needs a sync after it is saved. If the segment was written to, entries may
 // have been saved earlier without a sync.
 func (c *column[E]) unsynced(written bool) bool {
-	return c.filed != c.len() || c.hasExcess || written && c.len() > 0
+	return c.filed != c.len() || c.hasExcess || (written && c.len() > 0)
 }
 
 func (c *closing) writeEpochs() error {
@@ -193,7 +193,8 @@ func finishClose(fs vfs.FS, logDir string, all []*closing, progress func()) {
 		err = fs.SyncDir(logDir)
 	}
 	for _, c := range all {
-		if c.failed(err); c.err == nil {
+		c.failed(err)
+		if c.err == nil {
 			c.log.mu.Lock()
 			c.log.recoveryPoint = c.log.end
 			c.log.mu.Unlock()

@@ -74,7 +74,9 @@ func (l *Log) saveEpochs() error {
 	}
 	l.epochsFile.optional.Store(false)
 	l.mu.Lock()
-	entries, dir, state := l.epochs.Entries, l.dir, l.epochsFile.changes.Load()
+	entries := l.epochs.Entries
+	dir := l.dir
+	state := l.epochsFile.changes.Load()
 	l.mu.Unlock()
 	err := vfs.WriteFileAtomic(l.fs, vfs.Join(dir, checkpoint.LeaderEpochFile), checkpoint.AppendEpochs(nil, entries), true)
 	if err == nil {

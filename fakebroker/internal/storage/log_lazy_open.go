@@ -41,7 +41,10 @@ type lazyOpen struct {
 func unopenedLog(opts LogOptions, watermark, cleaned int64, now time.Time, open func(LogOptions, time.Time) (*Log, error)) *Log {
 	l := newLog(opts)
 	l.topicID = opts.TopicID
-	l.start, l.end, l.recoveryPoint, l.cleaned = opts.LogStartOffset, opts.RecoveryPoint, opts.RecoveryPoint, cleaned
+	l.start = opts.LogStartOffset
+	l.end = opts.RecoveryPoint
+	l.recoveryPoint = opts.RecoveryPoint
+	l.cleaned = cleaned
 	l.highWatermark = min(max(watermark, l.start), l.end)
 	l.unopened.Store(&lazyOpen{open: open, opts: opts, at: now, epoch: checkpoint.NoEpoch, watermark: watermark})
 	return l
@@ -99,8 +102,12 @@ func (l *Log) adoptOpened(opened *Log, s *lazyOpen) {
 		opened.cleaned = 0 // the offset dates from before a truncation
 	}
 	opened.ended = l.ended // the log dir may have failed meanwhile
-	l.published, l.producers, l.unsyncedSnapshots = opened.published, opened.producers, opened.unsyncedSnapshots
-	l.rollJitter, l.lastFlush, l.unsyncedID = opened.rollJitter, opened.lastFlush, opened.unsyncedID
+	l.published = opened.published
+	l.producers = opened.producers
+	l.unsyncedSnapshots = opened.unsyncedSnapshots
+	l.rollJitter = opened.rollJitter
+	l.lastFlush = opened.lastFlush
+	l.unsyncedID = opened.unsyncedID
 	l.topicIDPending.Store(opened.topicIDPending.Load())
 	if l.epochs.Assign(s.epoch, l.end) || opened.epochsFile.outdated() {
 		l.epochsFile.outdate()
@@ -154,7 +161,8 @@ func (s *lazyOpen) summarize() (*dirSummary, error) {
 			continue
 		}
 		found.size += info.Size
-		switch found.segments++; found.segments {
+		found.segments++
+		switch found.segments {
 		case 1:
 			times, err := openColumn(&place{fs: s.opts.FS, dir: s.opts.Dir, base: base}, &timeFormat)
 			if err != nil && !errors.Is(err, errCorruptIndex) {
@@ -190,8 +198,8 @@ func (l *Log) mayNeedCleanup(now time.Time) bool {
 	case !cfg.CleanupDelete:
 		return false
 	}
-	return cfg.RetentionBytes >= 0 && f.size > cfg.RetentionBytes ||
-		cfg.RetentionMs >= 0 && (f.oldest < 0 || millis(now)-f.oldest > cfg.RetentionMs)
+	return (cfg.RetentionBytes >= 0 && f.size > cfg.RetentionBytes) ||
+		(cfg.RetentionMs >= 0 && (f.oldest < 0 || millis(now)-f.oldest > cfg.RetentionMs))
 }
 
 // openNow opens the log as startup would have.

@@ -89,7 +89,7 @@ func (c *mover) copyLogs() (missing int64, err error) {
 func (c *mover) copyLog(s *segment) error {
 	have, known := c.copied[s]
 	size := s.size.Load()
-	if known && have == size || !s.log.acquire() { // it may have been deleted
+	if (known && have == size) || !s.log.acquire() { // it may have been deleted
 		return nil
 	}
 	defer s.log.release()
@@ -149,7 +149,10 @@ func (c *mover) take(open LogOptions, now time.Time) (old string, err error) {
 		return "", c.failed(err)
 	}
 	c.dir = final
-	open.Dir, open.Clean, open.RecoveryPoint, open.LogStartOffset = final, true, l.end, l.start
+	open.Dir = final
+	open.Clean = true
+	open.RecoveryPoint = l.end
+	open.LogStartOffset = l.start
 	moved, err := OpenLog(open, now)
 	if err != nil {
 		return "", c.failed(err)
@@ -210,7 +213,8 @@ func (c *mover) write(name string, b []byte) error {
 	if err != nil {
 		return err
 	}
-	if _, err = f.Append(b); err == nil {
+	_, err = f.Append(b)
+	if err == nil {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
@@ -224,7 +228,10 @@ func (l *Log) adopt(moved *Log, to *logDir) {
 		s.config = &l.config
 	}
 	l.mu.Lock()
-	l.dir, l.segments, l.recoveryPoint, l.unsyncedSnapshots = moved.dir, moved.segments, moved.end, nil
+	l.dir = moved.dir
+	l.segments = moved.segments
+	l.recoveryPoint = moved.end
+	l.unsyncedSnapshots = nil
 	l.mu.Unlock()
 	l.space = &to.space
 	for _, s := range old {

@@ -85,7 +85,8 @@ func newLog(opts LogOptions) *Log {
 	if l.codecs == nil {
 		l.codecs = newCodecs()
 	}
-	if l.space = opts.space; l.space == nil {
+	l.space = opts.space
+	if l.space == nil {
 		l.space = &space{logger: l.logger}
 	}
 	if l.expirationMs == 0 {
@@ -152,7 +153,10 @@ func (l *Log) begin(start int64, now time.Time) error {
 		return err
 	}
 	l.segments = []*segment{s}
-	l.start, l.end, l.highWatermark, l.recoveryPoint = start, start, start, start
+	l.start = start
+	l.end = start
+	l.highWatermark = start
+	l.recoveryPoint = start
 	l.producers.reset(start)
 	l.producers.lastSnap = start
 	l.epochsFile.optional.Store(true)

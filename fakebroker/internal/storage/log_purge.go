@@ -147,7 +147,8 @@ func (l *Log) readCompaction(infos []vfs.Info) error {
 	if err != nil {
 		return err
 	}
-	if l.removedInFile, err = parseCompaction(b); err != nil {
+	l.removedInFile, err = parseCompaction(b)
+	if err != nil {
 		l.logger.Warn("checkpoint is unreadable; followers that are behind will copy the partition again", "dir", l.dir, "file", purgeCheckpointFile, "err", err)
 		l.removedInFile = Compaction{math.MaxInt64, math.MaxInt64}
 	}

@@ -132,7 +132,8 @@ func (l *Log) aborted(p *published, i int, from, to int64) ([]AbortedTxn, error)
 			return nil, err
 		}
 		var complete bool
-		if found, complete, err = x.aborted(found, from, to); err != nil {
+		found, complete, err = x.aborted(found, from, to)
+		if err != nil {
 			return nil, err
 		}
 		if complete {
@@ -258,7 +259,10 @@ func (s *segment) take(r *Records, pos int64, n int) error {
 	if !s.log.acquire() {
 		return errVanished
 	}
-	r.File, r.Pos, r.Len, r.handle = s.log.file, pos, n, s.log
+	r.File = s.log.file
+	r.Pos = pos
+	r.Len = n
+	r.handle = s.log
 	return nil
 }
 

@@ -28,16 +28,18 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 	}
 	lost := len(l.epochs.Entries) == 0 && (opts.Clean || opts.RecoveryPoint > 0)
 	if !opts.Clean {
-		if snapshots, err = l.recover(opts.RecoveryPoint, opts.Compacted, snapshots); err != nil {
+		snapshots, err = l.recover(opts.RecoveryPoint, opts.Compacted, snapshots)
+		if err != nil {
 			return err
 		}
 	}
 	end, err := l.active().nextOffset()
-	if errors.Is(err, errBadBatch) || err == nil && end < opts.RecoveryPoint {
+	if errors.Is(err, errBadBatch) || (err == nil && end < opts.RecoveryPoint) {
 		// The log is damaged although it was marked clean, or is shorter than its recovery point. Recover all of it.
 		l.lowered.Store(opts.RecoveryPoint > 0)
 		opts.Clean, opts.RecoveryPoint = false, 0
-		if snapshots, err = l.recover(0, opts.Compacted, snapshots); err == nil {
+		snapshots, err = l.recover(0, opts.Compacted, snapshots)
+		if err == nil {
 			end, err = l.active().nextOffset()
 		}
 	}
@@ -63,7 +65,7 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 	if l.epochs.TruncateEnd(l.end) {
 		l.epochsFile.outdate()
 	}
-	if lost || len(l.epochs.Entries) == 0 && l.start < l.end {
+	if lost || (len(l.epochs.Entries) == 0 && l.start < l.end) {
 		if err := l.rebuildEpochs(); err != nil {
 			return err
 		}
@@ -166,7 +168,8 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 		if err != nil {
 			return nil, err
 		}
-		if x, pos = nil, 0; truncated > 0 {
+		x, pos = nil, 0
+		if truncated > 0 {
 			return snapshots, l.dropFrom(i+1, truncated)
 		}
 	}
@@ -214,7 +217,8 @@ func (l *Log) recoverSegment(s *segment, next int64, x *segmentIndex, pos int64)
 		}
 		if errors.Is(err, errBadBatch) {
 			r.pos = pos
-			if preallocated = (next == noOffset || next == floor) && s.unwritten(pos); !preallocated {
+			preallocated = (next == noOffset || next == floor) && s.unwritten(pos)
+			if !preallocated {
 				l.logger.Warn("first bad byte", "partition", l.partition.String(), "segment", s.base, "err", err)
 			}
 			break
@@ -258,7 +262,8 @@ func (l *Log) reloadProducers(end int64, offsets []int64, now time.Time) (err er
 			err = l.removeNames([]string{offsetName(offset) + snapshotSuffix})
 		} else {
 			var ok bool
-			if ok, err = l.restoreSnapshot(offset, now); ok {
+			ok, err = l.restoreSnapshot(offset, now)
+			if ok {
 				from = max(from, offset)
 				break
 			}

@@ -56,7 +56,7 @@ func (l *Log) deletable(now time.Time) (int, error) {
 	n := 0
 	for i, s := range p.segments {
 		size := s.size.Load()
-		if p.highWatermark < p.segmentEnd(i) || i == len(p.segments)-1 && size == 0 {
+		if p.highWatermark < p.segmentEnd(i) || (i == len(p.segments)-1 && size == 0) {
 			break
 		}
 		below := p.segmentEnd(i) <= p.start && i < len(p.segments)-1
@@ -69,7 +69,8 @@ func (l *Log) deletable(now time.Time) (int, error) {
 			}
 			old = millis(now)-largest > cfg.RetentionMs
 			if old || largest > millis(now) { // a wrong index would delete the segment early or keep it for ever
-				if largest, err = s.confirmTimestamp(largest); err != nil {
+				largest, err = s.confirmTimestamp(largest)
+				if err != nil {
 					return 0, err
 				}
 				old = millis(now)-largest > cfg.RetentionMs
@@ -162,7 +163,7 @@ func (l *Log) needsTick() bool {
 	flushes := l.config.Load().FlushMs < math.MaxInt64
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.recoveryPoint < l.active().base || flushes && l.recoveryPoint < l.end || l.active().spills()
+	return l.recoveryPoint < l.active().base || (flushes && l.recoveryPoint < l.end) || l.active().spills()
 }
 
 // tick does the periodic work of one log: see Manager.Tick.

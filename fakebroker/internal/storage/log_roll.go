@@ -86,7 +86,7 @@ func (l *Log) roll(base int64, now time.Time) error {
 // could lose its end and keep the next segment. Recovery would take that gap for compaction, and the replica would lack
 // those records for ever.
 func (l *Log) syncBeforeRoll(old *segment) error {
-	if !l.config.Load().CleanupCompact && l.lockedCompaction() == (Compaction{}) || l.RecoveryPoint() >= l.end {
+	if (!l.config.Load().CleanupCompact && l.lockedCompaction() == (Compaction{})) || l.RecoveryPoint() >= l.end {
 		return nil
 	}
 	if err := errors.Join(old.log.file.Sync(), l.fs.SyncDir(l.dir)); err != nil {

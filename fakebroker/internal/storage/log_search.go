@@ -52,7 +52,7 @@ func (l *Log) search(find func(p *published) (TimestampOffset, error)) (Timestam
 		if err == nil {
 			return found, nil
 		}
-		if try == readRetries || !errors.Is(err, errVanished) && !errors.Is(err, vfs.ErrClosed) {
+		if try == readRetries || (!errors.Is(err, errVanished) && !errors.Is(err, vfs.ErrClosed)) {
 			return nothingFound, l.readFailed("search", err)
 		}
 	}

@@ -198,7 +198,9 @@ func (l *Log) restartAt(offset int64, now time.Time) error {
 	}
 	l.mu.Lock()
 	l.lowerStart(offset)
-	l.segments, l.start, l.end = []*segment{s}, offset, offset
+	l.segments = []*segment{s}
+	l.start = offset
+	l.end = offset
 	l.highWatermark = offset
 	l.lowerRecoveryPoint(offset)
 	l.epochs = checkpoint.EpochCache{}

@@ -108,7 +108,8 @@ func (v *validator) batch(batch []byte) ([]byte, record.BatchHeader, error) {
 	if err != nil {
 		return nil, h, err
 	}
-	if batch, err = v.recompress(batch, &h, &found); err != nil {
+	batch, err = v.recompress(batch, &h, &found)
+	if err != nil {
 		return nil, h, err
 	}
 	v.stamp(batch, &h, found.MaxTimestamp)

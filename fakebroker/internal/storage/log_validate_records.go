@@ -71,7 +71,8 @@ func (v *validator) sizes(batch []byte, h *record.BatchHeader) error {
 // timestampBounds returns the range that message.timestamp.before.max.ms and .after.max.ms allow around now.
 func (v *validator) timestampBounds() (lowest, highest int64) {
 	lowest = v.now - v.config.MessageTimestampBeforeMaxMs // no overflow: both are >= 0
-	if highest = v.now + v.config.MessageTimestampAfterMaxMs; highest < v.now {
+	highest = v.now + v.config.MessageTimestampAfterMaxMs
+	if highest < v.now {
 		highest = math.MaxInt64
 	}
 	return lowest, highest

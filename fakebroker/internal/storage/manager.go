@@ -182,7 +182,7 @@ func (m *Manager) ClusterID() string { return m.opts.ClusterID }
 func (m *Manager) PreviousBrokerEpoch() int64 {
 	epoch := int64(checkpoint.UnknownBrokerEpoch)
 	for i, d := range m.dirs {
-		if !d.clean || i > 0 && d.previousEpoch != epoch {
+		if !d.clean || (i > 0 && d.previousEpoch != epoch) {
 			return checkpoint.UnknownBrokerEpoch
 		}
 		epoch = d.previousEpoch

@@ -75,7 +75,7 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 			continue // this also skips -stray directories
 		}
 		id, ok := m.belongs(p)
-		if !ok || m.opts.MultiBroker && m.foreign(dir, id) {
+		if !ok || (m.opts.MultiBroker && m.foreign(dir, id)) {
 			strays = true
 			if err := m.setAside(dir, p); err != nil {
 				return err
@@ -87,14 +87,19 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 		}
 		opts := m.logOptions(d, dir, p, id, cfg)
 		end, closed := recovery[p]
-		opts.Clean, opts.RecoveryPoint, opts.LogStartOffset = d.clean, end, starts[p]
+		opts.Clean = d.clean
+		opts.RecoveryPoint = end
+		opts.LogStartOffset = starts[p]
 		opts.Compacted = cleaned[p] > 0
 		var l *Log
 		if closed && (d.clean || m.opts.Copied) && !id.IsZero() {
 			l = unopenedLog(opts, watermarks[p], cleaned[p], now, m.openNew)
-		} else if l, err = OpenLog(opts, now); err == nil {
-			l.SetHighWatermark(watermarks[p])
-			l.adoptCleaned(cleaned[p])
+		} else {
+			l, err = OpenLog(opts, now)
+			if err == nil {
+				l.SetHighWatermark(watermarks[p])
+				l.adoptCleaned(cleaned[p])
+			}
 		}
 		if errors.Is(err, errcode.InconsistentTopicId) {
 			if err := m.setAside(dir, p); err != nil {
@@ -106,7 +111,8 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 			return err
 		}
 		if other, twice := m.Log(p); twice {
-			if l, err = m.chooseCopy(other, l); err != nil {
+			l, err = m.chooseCopy(other, l)
+			if err != nil {
 				return err
 			}
 			m.dir(other.LogDir()).count--
@@ -133,7 +139,7 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 func (m *Manager) correctRecoveryPoints(d *logDir) error {
 	wrong := false
 	for l := range m.Logs() {
-		wrong = wrong || l.LogDir() == d.path && l.lowered.Swap(false)
+		wrong = wrong || (l.LogDir() == d.path && l.lowered.Swap(false))
 	}
 	if !wrong {
 		return nil
@@ -147,7 +153,8 @@ func (m *Manager) readCheckpoint(d *logDir, name string) map[TopicPartition]int6
 	b, err := vfs.ReadFile(m.opts.FS, vfs.Join(d.path, name))
 	if err == nil {
 		var offsets map[TopicPartition]int64
-		if offsets, err = checkpoint.ParseOffsets[TopicPartition](b); err == nil {
+		offsets, err = checkpoint.ParseOffsets[TopicPartition](b)
+		if err == nil {
 			return offsets
 		}
 	}

@@ -44,10 +44,12 @@ func (m *Manager) inOrder() []*Log {
 	}
 	old, added := m.names, m.added
 	slices.SortFunc(added, comparePartitions)
-	m.order, m.names, m.added = make([]*Log, 0, len(m.logs)), make([]TopicPartition, 0, len(m.logs)), nil
+	m.order = make([]*Log, 0, len(m.logs))
+	m.names = make([]TopicPartition, 0, len(m.logs))
+	m.added = nil
 	for len(old)+len(added) > 0 {
 		from := &old
-		if len(old) == 0 || len(added) > 0 && comparePartitions(added[0], old[0]) < 0 {
+		if len(old) == 0 || (len(added) > 0 && comparePartitions(added[0], old[0]) < 0) {
 			from = &added
 		}
 		p := (*from)[0]
@@ -110,7 +112,8 @@ func (m *Manager) takeTickQueue(d *logDir) (logs []*Log) {
 		if !ok {
 			continue
 		}
-		if l.queuedForTick.Store(false); len(m.dirs) == 1 || l.LogDir() == d.path {
+		l.queuedForTick.Store(false)
+		if len(m.dirs) == 1 || l.LogDir() == d.path {
 			logs = append(logs, l)
 		} else {
 			l.queueTick() // for the tick of its own log dir

@@ -61,7 +61,8 @@ func (m *Manager) setAsideAs(dir string, p TopicPartition, why string) error {
 func (m *Manager) openNew(opts LogOptions, now time.Time) (*Log, error) {
 	l, err := OpenLog(opts, now)
 	if errors.Is(err, errcode.InconsistentTopicId) {
-		if err = m.setAside(opts.Dir, opts.Partition); err == nil {
+		err = m.setAside(opts.Dir, opts.Partition)
+		if err == nil {
 			l, err = OpenLog(opts, now)
 		}
 	}

@@ -115,5 +115,5 @@ func (e *producerEntry) checkSequence(h *record.BatchHeader, p TopicPartition) e
 
 // follows reports whether the sequence next comes right after last. Sequences wrap from 2^31-1 to 0.
 func follows(last, next int32) bool {
-	return int64(next) == int64(last)+1 || next == 0 && last == math.MaxInt32
+	return int64(next) == int64(last)+1 || (next == 0 && last == math.MaxInt32)
 }

@@ -133,7 +133,8 @@ func (s *producerState) find(id int64) *producerEntry {
 
 // entry returns a producer's entry for an update, and creates it if needed.
 func (s *producerState) entry(id int64) *producerEntry {
-	if s.latest = s.find(id); s.latest != nil {
+	s.latest = s.find(id)
+	if s.latest != nil {
 		return s.latest
 	}
 	if s.entries == nil {

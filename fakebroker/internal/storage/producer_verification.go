@@ -60,7 +60,7 @@ func (s *producerState) startVerification(id int64, sequence int32, epoch int16,
 // transaction of the next epoch that began before the marker arrived.
 func (s *producerState) verified(h *record.BatchHeader) {
 	v := s.verifying[h.ProducerID]
-	if v == nil || !h.Transactional() || v.bumps && h.Control() && h.ProducerEpoch == v.epoch {
+	if v == nil || !h.Transactional() || (v.bumps && h.Control() && h.ProducerEpoch == v.epoch) {
 		return
 	}
 	delete(s.verifying, h.ProducerID)

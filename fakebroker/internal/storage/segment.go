@@ -102,7 +102,8 @@ func (s *segment) holdIndex() error {
 		err = x.loadAll()
 	}
 	if errors.Is(err, errCorruptIndex) {
-		if x, err = s.rebuildIndex(); err == nil {
+		x, err = s.rebuildIndex()
+		if err == nil {
 			s.idx.Store(x)
 		}
 	}

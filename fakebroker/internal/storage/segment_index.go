@@ -148,7 +148,9 @@ func (x *segmentIndex) verifyTxns(txns []TxnEntry, end int64) (changed bool, err
 		have, err := c.all(&x.in)
 		known := min(x.fromFile, len(have))
 		if errors.Is(err, errCorruptIndex) {
-			have, known, err = c.tail, 0, nil
+			have = c.tail
+			known = 0
+			err = nil
 		}
 		if err != nil {
 			return false, err
@@ -197,7 +199,9 @@ func (x *segmentIndex) truncate(offset int64) error {
 		txns.truncate(&x.in, TxnEntry.marker, offset-1))
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.offsets, x.times, x.txns = offsets, times, txns
+	x.offsets = offsets
+	x.times = times
+	x.txns = txns
 	x.fromFile = min(x.fromFile, txns.len())
 	x.resetMaxTimestamp()
 	return err
@@ -256,7 +260,9 @@ func (x *segmentIndex) loadAll() error {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.offsets, x.times, x.txns = offsets, times, txns
+	x.offsets = offsets
+	x.times = times
+	x.txns = txns
 	return nil
 }
 
@@ -265,16 +271,18 @@ func (x *segmentIndex) loadAll() error {
 // caller rebuilds all three.
 func openSegmentIndex(in place, logSize int64) (x *segmentIndex, err error) {
 	x = newSegmentIndex(in)
-	if x.offsets, err = openColumn(&in, &offsetFormat); err != nil {
+	x.offsets, err = openColumn(&in, &offsetFormat)
+	if err != nil {
 		return nil, err
 	}
 	if last := x.offsets.last; int64(last.Position) >= max(logSize, 1) || last.Position < 0 || last.RelativeOffset < 0 {
 		return nil, fmt.Errorf("%w: last entry (relative offset %d, position %d) in a log of %d bytes", errCorruptIndex, last.RelativeOffset, last.Position, logSize)
 	}
-	if x.times, err = openColumn(&in, &timeFormat); err != nil {
+	x.times, err = openColumn(&in, &timeFormat)
+	if err != nil {
 		return nil, err
 	}
-	if logSize > 0 && x.times.last == (TimeEntry{}) || x.times.last.RelativeOffset < 0 {
+	if (logSize > 0 && x.times.last == (TimeEntry{})) || x.times.last.RelativeOffset < 0 {
 		return nil, fmt.Errorf("%w: no timestamps", errCorruptIndex) // or the records have no timestamps
 	}
 	x.resetMaxTimestamp()
@@ -340,7 +348,8 @@ func (x *segmentIndex) saveAs(suffix string, durable bool) error {
 		txns, err = txns.save(&x.in, suffix, durable)
 	} else if err == nil && (txns.filed != 0 || txns.hasExcess) {
 		name := segmentFile(x.in.dir, x.in.base, txnIndexSuffix) + suffix
-		if err = x.in.fs.Remove(name); errors.Is(err, vfs.ErrNotExist) {
+		err = x.in.fs.Remove(name)
+		if errors.Is(err, vfs.ErrNotExist) {
 			err = nil
 		}
 		if err == nil {

@@ -40,9 +40,11 @@ func (s *space) refused(dir, what string, bytes int, err error) {
 	now := time.Now()
 	s.mu.Lock()
 	s.full.Store(true)
-	silent := s.logged || !s.loggedAt.IsZero() && now.Sub(s.loggedAt) < fullLogInterval
+	silent := s.logged || (!s.loggedAt.IsZero() && now.Sub(s.loggedAt) < fullLogInterval)
 	if !silent {
-		s.logged, s.loggedAt, s.ofDisk = true, now, vfs.Lack(err) == ""
+		s.logged = true
+		s.loggedAt = now
+		s.ofDisk = vfs.Lack(err) == ""
 	}
 	s.mu.Unlock()
 	if !silent {
@@ -97,7 +99,8 @@ func (l *Log) postpone(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if err = l.failWrite(op, 0, err); vfs.IsFull(err) {
+	err = l.failWrite(op, 0, err)
+	if vfs.IsFull(err) {
 		return nil
 	}
 	return err

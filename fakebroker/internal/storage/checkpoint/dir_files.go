@@ -90,7 +90,8 @@ func ParseMetaProperties(b []byte) (MetaProperties, error) {
 		p.NodeID = int32(id)
 	}
 	if s := values["directory.id"]; s != "" {
-		if p.DirectoryID, err = wire.ParseUUID(s); err != nil {
+		p.DirectoryID, err = wire.ParseUUID(s)
+		if err != nil {
 			return MetaProperties{}, fmt.Errorf("storage: %s: directory.id: %w", MetaPropertiesFile, err)
 		}
 	}

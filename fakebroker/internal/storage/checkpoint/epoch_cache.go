@@ -38,7 +38,7 @@ func (c *EpochCache) Recover(h *record.BatchHeader) (changed bool) {
 			changed = c.TruncateEnd(h.BaseOffset) || changed
 		}
 	}
-	return c.Latest() < h.PartitionLeaderEpoch && c.Assign(h.PartitionLeaderEpoch, h.BaseOffset) || changed
+	return (c.Latest() < h.PartitionLeaderEpoch && c.Assign(h.PartitionLeaderEpoch, h.BaseOffset)) || changed
 }
 
 // Latest returns the highest epoch, or NoEpoch.
@@ -96,7 +96,7 @@ func (c *EpochCache) TruncateEnd(end int64) bool {
 // It reports whether anything changed.
 func (c *EpochCache) TruncateStart(start int64) bool {
 	i := sort.Search(len(c.Entries), func(i int) bool { return c.Entries[i].StartOffset > start })
-	if i == 0 || i == 1 && c.Entries[0].StartOffset == start {
+	if i == 0 || (i == 1 && c.Entries[0].StartOffset == start) {
 		return false
 	}
 	kept := append([]EpochEntry(nil), c.Entries[i-1:]...)

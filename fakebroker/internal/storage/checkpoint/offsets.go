@@ -122,7 +122,8 @@ func ParseLines(b []byte, fields int) ([][]string, error) {
 	}
 	split := make([][]string, len(entries))
 	for i, line := range entries {
-		if split[i] = strings.Fields(line); len(split[i]) != fields {
+		split[i] = strings.Fields(line)
+		if len(split[i]) != fields {
 			return nil, fmt.Errorf("%w: line %q has %d fields, %d are expected", ErrCorrupt, line, len(split[i]), fields)
 		}
 	}
