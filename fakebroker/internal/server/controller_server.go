@@ -61,7 +61,8 @@ func OpenController(o ControllerOptions) (*ControllerServer, error) {
 
 func (c *ControllerServer) open(o *ControllerOptions) (err error) {
 	log := requestLogger(o.Logger)
-	if c.authorizer, err = request.NewAuthorizer(o.Config, o.Audit, log); err != nil {
+	c.authorizer, err = request.NewAuthorizer(o.Config, o.Audit, log)
+	if err != nil {
 		return err
 	}
 	c.requests, err = request.NewServer(request.Options{Metadata: c.meta, Tasks: c.tasks, Logger: log,
@@ -80,7 +81,7 @@ func (c *ControllerServer) open(o *ControllerOptions) (err error) {
 // ApplyImage applies a new metadata image. Call it from one goroutine at a time, in offset order.
 func (c *ControllerServer) ApplyImage(img *image.Image, delta *image.Delta) {
 	before, _ := c.meta.Image().Offset()
-	if now, _ := img.Offset(); delta.ACLsChanged() || before < 0 && now >= 0 {
+	if now, _ := img.Offset(); delta.ACLsChanged() || (before < 0 && now >= 0) {
 		// The first image counts even without ACLs.
 		c.authorizer.Apply(img)
 	}

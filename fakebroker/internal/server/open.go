@@ -74,8 +74,9 @@ func (b *Broker) open(ctx context.Context, peers *cluster.Brokers) error {
 	}
 	o, now := &b.opts, time.Now()
 	var err error
-	if b.authorizer, err = request.NewAuthorizer(o.Config, o.Audit,
-		loggers.Named(b.log, loggers.Authorizer)); err != nil {
+	b.authorizer, err = request.NewAuthorizer(o.Config, o.Audit,
+		loggers.Named(b.log, loggers.Authorizer))
+	if err != nil {
 		return err
 	}
 	if err = api.CheckTopologyPlugin(o.Config); err != nil {
@@ -87,11 +88,13 @@ func (b *Broker) open(ctx context.Context, peers *cluster.Brokers) error {
 	if err != nil {
 		return err
 	}
-	if b.storage, err = b.replicas.OpenLogDirs(now); err != nil {
+	b.storage, err = b.replicas.OpenLogDirs(now)
+	if err != nil {
 		return err
 	}
 	b.meta.ClusterID = b.storage.ClusterID()
-	if b.member, err = o.Join(b.storage); err != nil {
+	b.member, err = o.Join(b.storage)
+	if err != nil {
 		return err
 	}
 	b.driver, b.lifecycle = b.member.Metadata, lifecycle.New(b.lifecycleOptions())

@@ -47,7 +47,9 @@ func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 // reportReplicas adds the metrics of this broker's partitions.
 func (b *Broker) reportReplicas(p *prometheus.Page) {
 	id := b.opts.NodeID
-	hosted, leads, under := 0, 0, 0
+	hosted := 0
+	leads := 0
+	under := 0
 	for t := range b.Image().Topics() {
 		for i := range t.Partitions {
 			part := t.Partitions[i]
@@ -130,7 +132,10 @@ func ReportQuorum(p *prometheus.Page, id int32, q *raft.Node, img *image.Image) 
 }
 
 func reportCluster(img *image.Image, p *prometheus.Page) {
-	alive, fenced, partitions, offline := 0, 0, 0, 0
+	alive := 0
+	fenced := 0
+	partitions := 0
+	offline := 0
 	for _, broker := range img.Brokers() {
 		alive, fenced = alive+count(!broker.Fenced), fenced+count(broker.Fenced)
 	}
@@ -207,7 +212,8 @@ func (b *Broker) reportClients(p *prometheus.Page, now time.Time) {
 		for _, n := range c.Numbers {
 			labels := []string{"client_id", c.Who.ClientID, "client_instance_id", c.ID.String()}
 			for _, key := range n.LabelNames() {
-				if key = cmp.Or(key, "_"); key != "client_id" && key != "client_instance_id" {
+				key = cmp.Or(key, "_")
+				if key != "client_id" && key != "client_instance_id" {
 					labels = append(labels, key, n.Labels[key])
 				}
 			}

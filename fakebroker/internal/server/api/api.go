@@ -61,7 +61,9 @@ type Controller struct {
 
 // NewController returns the handlers of a controller. It sets the Controller and Quorum of n from local and q.
 func NewController(n Node, local channel.Local, q Quorum, listeners []request.Listener) *Controller {
-	n.Controller, n.Quorum, n.atController = ownController{local, q}, q, true
+	n.Controller = ownController{local, q}
+	n.Quorum = q
+	n.atController = true
 	c := &Controller{Node: n, raft: q}
 	for _, l := range listeners {
 		if l.Tools {

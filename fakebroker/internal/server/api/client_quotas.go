@@ -20,7 +20,9 @@ func handleDescribeClientQuotas(b *Node, r *request.Request) {
 	req := r.Body.(*message.DescribeClientQuotasRequest)
 	resp := message.NewDescribeClientQuotasResponse()
 	if refused := checkQuotaFilter(req.Components); refused != nil {
-		resp.ErrorCode, resp.ErrorMessage, resp.Entries = int16(refused.code), &refused.text, nil
+		resp.ErrorCode = int16(refused.code)
+		resp.ErrorMessage = &refused.text
+		resp.Entries = nil
 		r.Respond(resp)
 		return
 	}
@@ -51,8 +53,8 @@ func quotaMatches(e quota.Entity, req *message.DescribeClientQuotasRequest) bool
 	for i := range req.Components {
 		c := &req.Components[i]
 		p := e.Part(c.EntityType)
-		if !p.Set || c.MatchType == matchDefault && !p.Default ||
-			c.MatchType == matchExact && (p.Default || p.Value != *c.Match) {
+		if !p.Set || (c.MatchType == matchDefault && !p.Default) ||
+			(c.MatchType == matchExact && (p.Default || p.Value != *c.Match)) {
 			return false
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // mayUseTokens reports whether a client may use the delegation token APIs: it must not be anonymous, nor have logged in
 // with a token. The client's broker checks this, and controllers trust the broker.
 func (b *Node) mayUseTokens(r *request.Request) bool {
-	return b.atController || !r.ByToken() && r.Principal != security.Anonymous
+	return b.atController || (!r.ByToken() && r.Principal != security.Anonymous)
 }
 
 func handleCreateDelegationToken(b *Node, r *request.Request) {
@@ -38,7 +38,10 @@ func handleCreateDelegationToken(b *Node, r *request.Request) {
 		return
 	}
 	resp := message.NewCreateDelegationTokenResponse()
-	resp.ErrorCode, resp.IssueTimestampMs, resp.ExpiryTimestampMs, resp.MaxTimestampMs = int16(code), -1, -1, -1
+	resp.ErrorCode = int16(code)
+	resp.IssueTimestampMs = -1
+	resp.ExpiryTimestampMs = -1
+	resp.MaxTimestampMs = -1
 	resp.PrincipalType, resp.PrincipalName, _ = strings.Cut(owner, ":")
 	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName, _ = strings.Cut(r.Principal, ":")
 	r.Respond(resp)

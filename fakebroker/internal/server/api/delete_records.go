@@ -95,8 +95,11 @@ func (d deletion) setResult() {
 	code := d.p.MayRead(-1, true)
 	if code != errcode.None {
 		d.result.LowWatermark = -1
-	} else if d.result.LowWatermark = d.p.Replica.LowWatermark(); d.result.LowWatermark < d.offset {
-		code = errcode.RequestTimedOut
+	} else {
+		d.result.LowWatermark = d.p.Replica.LowWatermark()
+		if d.result.LowWatermark < d.offset {
+			code = errcode.RequestTimedOut
+		}
 	}
 	d.result.ErrorCode = int16(code)
 }

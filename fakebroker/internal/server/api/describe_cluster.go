@@ -46,7 +46,7 @@ func (b *Broker) fillCluster(r *request.Request, req *message.DescribeClusterReq
 	resp.EndpointType = endpointBroker
 	for _, broker := range b.Image().Brokers() {
 		e, ok := broker.Endpoint(r.Listener)
-		if !ok || broker.Fenced && !req.IncludeFencedBrokers {
+		if !ok || (broker.Fenced && !req.IncludeFencedBrokers) {
 			continue
 		}
 		if resp.ControllerId < 0 && !broker.Fenced {
@@ -83,7 +83,9 @@ func handleDescribeControllers(c *Controller, r *request.Request) {
 		setClusterError(resp, errcode.UnsupportedEndpointType,
 			fmt.Sprintf("Unsupported endpoint type %d", req.EndpointType))
 	default:
-		resp.ClusterId, resp.EndpointType, resp.ControllerId = c.ClusterID, endpointController, c.raft.Leader().LeaderID
+		resp.ClusterId = c.ClusterID
+		resp.EndpointType = endpointController
+		resp.ControllerId = c.raft.Leader().LeaderID
 		resp.ClusterAuthorizedOperations = request.OperationsIf(req.IncludeClusterAuthorizedOperations,
 			request.ClusterOperations)
 		for _, one := range c.Image().Controllers() {

@@ -53,7 +53,9 @@ func handleDescribeConfigs(b *Node, r *request.Request) {
 }
 
 func (b *Node) describeResource(res *message.DescribeConfigsResource) ([]config.Description, *apiError) {
-	img, layers, only := b.Image(), b.Config(), config.OnlyNames(res.ConfigurationKeys)
+	img := b.Image()
+	layers := b.Config()
+	only := config.OnlyNames(res.ConfigurationKeys)
 	resource := config.Resource{Type: config.ResourceType(res.ResourceType), Name: res.ResourceName}
 	overrides := img.Configs(resource)
 	name := res.ResourceName

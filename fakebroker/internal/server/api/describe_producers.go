@@ -25,7 +25,8 @@ func handleDescribeProducers(b *Broker, r *request.Request) {
 			op.SetDefaults()
 			op.PartitionIndex = index
 			p, code := b.Replicas.Leader(t, index, -1)
-			if op.ErrorCode = int16(code); code != errcode.None {
+			op.ErrorCode = int16(code)
+			if code != errcode.None {
 				if t == nil { // an unknown partition of a known topic gets no message
 					text := notHosted
 					op.ErrorMessage = &text

@@ -21,7 +21,7 @@ func handleFindCoordinator(b *Broker, r *request.Request) {
 	if r.Version < 4 {
 		keys = []string{req.CoordinatorKey}
 	}
-	known := kind == cluster.GroupKey || kind == cluster.TransactionKey || kind == cluster.ShareKey && r.Version >= 6
+	known := kind == cluster.GroupKey || kind == cluster.TransactionKey || (kind == cluster.ShareKey && r.Version >= 6)
 	if !known {
 		r.Respond(errresp.FindCoordinator(r.Version, keys, func(string) message.Coordinator {
 			return errresp.NoCoordinator(errcode.InvalidRequest, invalidRequestText)

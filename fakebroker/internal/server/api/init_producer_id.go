@@ -18,7 +18,9 @@ func handleInitProducerId(b *Broker, r *request.Request) {
 			code = errresp.FencedForOldClient(code)
 		}
 		resp := message.NewInitProducerIdResponse()
-		resp.ErrorCode, resp.ProducerId, resp.ProducerEpoch = int16(code), p.ID, p.Epoch
+		resp.ErrorCode = int16(code)
+		resp.ProducerId = p.ID
+		resp.ProducerEpoch = p.Epoch
 		r.Respond(resp)
 	}
 	expected := transaction.Producer{ID: req.ProducerId, Epoch: req.ProducerEpoch}

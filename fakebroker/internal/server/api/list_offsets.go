@@ -42,7 +42,8 @@ func handleListOffsets(b *Broker, r *request.Request) {
 			default:
 				requested[k] = 0
 			}
-			if op.ErrorCode = int16(code); code == errcode.None {
+			op.ErrorCode = int16(code)
+			if code == errcode.None {
 				op.Timestamp, op.Offset = found.Timestamp, found.Offset
 				if r.Version >= 4 {
 					op.LeaderEpoch = found.LeaderEpoch
@@ -89,9 +90,11 @@ func (b *Broker) listOffset(r *request.Request, req *message.ListOffsetsRequest,
 		bound = storage.BoundStable
 	}
 	found, err := p.OffsetFor(rp.Timestamp, bound)
-	if code = storage.CodeOf(err); code == errcode.None && bound != storage.BoundLogEnd &&
+	code = storage.CodeOf(err)
+	if code == errcode.None && bound != storage.BoundLogEnd &&
 		p.OffsetNotAvailable(rp.Timestamp, found) {
-		if code = errcode.OffsetNotAvailable; r.Version < 5 {
+		code = errcode.OffsetNotAvailable
+		if r.Version < 5 {
 			code = errcode.LeaderNotAvailable
 		}
 	}

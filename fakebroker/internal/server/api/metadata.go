@@ -41,7 +41,7 @@ func handleMetadata(b *Broker, r *request.Request) {
 
 	var missing []string
 	switch {
-	case req.Topics == nil || r.Version == 0 && len(req.Topics) == 0:
+	case req.Topics == nil || (r.Version == 0 && len(req.Topics) == 0):
 		resp.Topics = make([]message.MetadataResponseTopic, 0, img.TopicCount())
 		for t := range img.Topics() {
 			resp.Topics = append(resp.Topics, view.topic(t))

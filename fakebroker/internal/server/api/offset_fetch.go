@@ -24,7 +24,8 @@ func handleOffsetFetch(b *Broker, r *request.Request) {
 	async.Gather(len(groups), func(i int, done func()) {
 		b.submitToGroup(r, groups[i].GroupId, group.FetchOffsets{Group: groups[i], RequireStable: req.RequireStable}, func(response any, code errcode.Code) {
 			var ok bool
-			if results[i], ok = response.(message.OffsetFetchResponseGroup); !ok {
+			results[i], ok = response.(message.OffsetFetchResponseGroup)
+			if !ok {
 				results[i] = message.OffsetFetchResponseGroup{GroupId: groups[i].GroupId, ErrorCode: int16(code)}
 			}
 			done()

@@ -25,7 +25,8 @@ func handleOffsetForLeaderEpoch(b *Broker, r *request.Request) {
 			if code == errcode.None {
 				code = r.InjectedError(t.Name)
 			}
-			if op.ErrorCode = int16(code); code == errcode.None {
+			op.ErrorCode = int16(code)
+			if code == errcode.None {
 				end := p.Log.EndOffsetForEpoch(rp.LeaderEpoch)
 				op.LeaderEpoch, op.EndOffset = end.Epoch, end.EndOffset
 			}

@@ -81,7 +81,8 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied
 						Code: &pr.ErrorCode})
 				}
 			}
-			if pr.ErrorCode = int16(code); code != errcode.None {
+			pr.ErrorCode = int16(code)
+			if code != errcode.None {
 				failed = code
 				if t != nil {
 					t.CountRejected()
@@ -223,7 +224,11 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 // corruptBatchText returns Kafka's message for a first batch whose size or magic byte is invalid. It returns nil for
 // other corrupt batches, such as one that is too short for its header.
 func corruptBatchText(records []byte) *string {
-	const sizeAt, minimum, magicAt = 8, 14, 16
+	const (
+		sizeAt  = 8
+		minimum = 14
+		magicAt = 16
+	)
 	if size := int32(binary.BigEndian.Uint32(records[sizeAt:])); size < minimum {
 		return new(fmt.Sprintf("Record size %d is less than the minimum record overhead (%d)", size, minimum))
 	}

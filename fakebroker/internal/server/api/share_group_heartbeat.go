@@ -45,7 +45,8 @@ func (b *Broker) applyShareOrder(order *group.ShareOrder, then func([]errcode.Co
 			p = order.Delete[i-len(order.Make)]
 		}
 		key := share.Key{Group: order.Group, Topic: p.Topic, Partition: p.Partition}
-		if body = (share.Delete{Key: key}); i < len(order.Make) {
+		body = (share.Delete{Key: key})
+		if i < len(order.Make) {
 			body = share.Initialize{Key: key, StateEpoch: order.Epoch, Start: p.Start}
 		}
 		b.Shares.Submit(key, body, func(result any, code errcode.Code) {

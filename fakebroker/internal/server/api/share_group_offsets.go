@@ -92,7 +92,8 @@ func (b *Broker) describeShareOffsets(g *message.DescribeShareGroupOffsetsRespon
 				done()
 				return
 			}
-			if p.StartOffset, p.LeaderEpoch = s.Start, s.LeaderEpoch; s.Start < 0 || s.Complete < 0 {
+			p.StartOffset, p.LeaderEpoch = s.Start, s.LeaderEpoch
+			if s.Start < 0 || s.Complete < 0 {
 				done()
 				return
 			}

@@ -183,7 +183,9 @@ func handleReadShareGroupStateSummary(b *Broker, r *request.Request) {
 			p.Partition = req.Topics[t].Partitions[i].Partition
 			p.ErrorCode, p.ErrorMessage = shareOutcome(response, code)
 			s, _ := response.(share.Summary)
-			p.StateEpoch, p.LeaderEpoch, p.StartOffset, p.DeliveryCompleteCount = s.StateEpoch, s.LeaderEpoch, s.Start,
-				s.Complete
+			p.StateEpoch = s.StateEpoch
+			p.LeaderEpoch = s.LeaderEpoch
+			p.StartOffset = s.Start
+			p.DeliveryCompleteCount = s.Complete
 		}, func() { r.Respond(resp) })
 }

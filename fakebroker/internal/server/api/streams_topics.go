@@ -48,7 +48,8 @@ func (m *streamsTopicMaker) begin(topics []message.CreatableTopic, now time.Time
 func (m *streamsTopicMaker) end(name, text string, until time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if delete(m.making, name); text != "" {
+	delete(m.making, name)
+	if text != "" {
 		m.failed[name] = streamsTopicFailure{text, until}
 	}
 }

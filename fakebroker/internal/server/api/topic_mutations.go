@@ -30,12 +30,16 @@ func handleMutation(b *Node, r *request.Request) {
 			return req.ValidateOnly || img.Topic(t.Name) != nil || controller.ValidateTopicName(t.Name) != "" ||
 				may(b.partitionsOf(t))
 		})
-		req.Topics, left, over = allowed, len(allowed), len(refused)
+		req.Topics = allowed
+		left = len(allowed)
+		over = len(refused)
 		rows = func(resp message.Response) {
 			for i := range refused {
 				t := message.CreatableTopicResult{}
 				t.SetDefaults()
-				t.Name, t.ErrorCode, t.ErrorMessage = refused[i].Name, code, nil
+				t.Name = refused[i].Name
+				t.ErrorCode = code
+				t.ErrorMessage = nil
 				resp.(*message.CreateTopicsResponse).Topics = append(resp.(*message.CreateTopicsResponse).Topics, t)
 			}
 		}
@@ -56,7 +60,10 @@ func handleMutation(b *Node, r *request.Request) {
 		for i := range refusedNames {
 			refused = append(refused, message.DeleteTopicState{Name: &refusedNames[i]})
 		}
-		req.Topics, req.TopicNames, left, over = topics, names, len(topics)+len(names), len(refused)
+		req.Topics = topics
+		req.TopicNames = names
+		left = len(topics) + len(names)
+		over = len(refused)
 		rows = func(resp message.Response) {
 			for i := range refused {
 				t := topicOf(refused[i].Name, refused[i].TopicId)
@@ -70,7 +77,9 @@ func handleMutation(b *Node, r *request.Request) {
 			return req.ValidateOnly || there == nil || int(t.Count) <= len(there.Partitions) ||
 				may(int(t.Count)-len(there.Partitions))
 		})
-		req.Topics, left, over = allowed, len(allowed), len(refused)
+		req.Topics = allowed
+		left = len(allowed)
+		over = len(refused)
 		rows = func(resp message.Response) {
 			for i := range refused {
 				resp.(*message.CreatePartitionsResponse).Results = append(resp.(*message.CreatePartitionsResponse).Results,

@@ -80,7 +80,7 @@ func (b *Broker) produceTransactional(r *request.Request, req *message.ProduceRe
 		return
 	}
 	v := &verification{required: b.VerifiesTransactions(), results: make(map[partitionAt]verified, len(q.batches))}
-	if !v.required && !q.adds() || !q.start(v) {
+	if (!v.required && !q.adds()) || !q.start(v) {
 		b.produce(r, req, denied, v)
 		return
 	}

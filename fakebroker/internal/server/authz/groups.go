@@ -276,8 +276,9 @@ func authorizeConsumerGroupDescribe(_ *checker, r *request.Request, next func())
 			if slices.ContainsFunc(assignedTopics(g), func(name string) bool { return !may(name) }) {
 				hidden := message.ConsumerGroupDescribeResponseDescribedGroup{}
 				hidden.SetDefaults()
-				hidden.GroupId, hidden.ErrorCode, hidden.ErrorMessage = g.GroupId,
-					int16(errcode.TopicAuthorizationFailed), new(hiddenTopics)
+				hidden.GroupId = g.GroupId
+				hidden.ErrorCode = int16(errcode.TopicAuthorizationFailed)
+				hidden.ErrorMessage = new(hiddenTopics)
 				*g = hidden
 				continue
 			}

@@ -42,8 +42,9 @@ func authorizeShareGroupDescribe(_ *checker, r *request.Request, next func()) {
 			}) {
 				hidden := message.ShareGroupDescribeResponseDescribedGroup{}
 				hidden.SetDefaults()
-				hidden.GroupId, hidden.ErrorCode, hidden.ErrorMessage = g.GroupId,
-					int16(errcode.TopicAuthorizationFailed), new(hiddenTopics)
+				hidden.GroupId = g.GroupId
+				hidden.ErrorCode = int16(errcode.TopicAuthorizationFailed)
+				hidden.ErrorMessage = new(hiddenTopics)
 				*g = hidden
 				continue
 			}
@@ -87,7 +88,8 @@ func authorizeDescribeShareGroupOffsets(_ *checker, r *request.Request, next fun
 	hidden := make([][]message.DescribeShareGroupOffsetsRequestTopic, len(groups))
 	all := make([]bool, len(groups))
 	for i := range groups {
-		if all[i] = groups[i].Topics == nil; !all[i] {
+		all[i] = groups[i].Topics == nil
+		if !all[i] {
 			groups[i].Topics, hidden[i] = request.Split(groups[i].Topics, func(t *message.DescribeShareGroupOffsetsRequestTopic) bool { return may(t.TopicName) })
 		}
 	}

@@ -51,8 +51,9 @@ func authorizeStreamsGroupDescribe(_ *checker, r *request.Request, next func()) 
 			if _, denied := request.Split(describedTopics(g.Topology), func(name *string) bool { return may(*name) }); len(denied) > 0 {
 				hidden := message.StreamsGroupDescribeResponseDescribedGroup{}
 				hidden.SetDefaults()
-				hidden.GroupId, hidden.ErrorCode, hidden.ErrorMessage = g.GroupId,
-					int16(errcode.TopicAuthorizationFailed), new(hiddenTopics)
+				hidden.GroupId = g.GroupId
+				hidden.ErrorCode = int16(errcode.TopicAuthorizationFailed)
+				hidden.ErrorMessage = new(hiddenTopics)
 				*g = hidden
 				continue
 			}

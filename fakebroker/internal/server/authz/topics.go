@@ -20,7 +20,7 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 		next()
 		return
 	}
-	all := req.Topics == nil || r.Version == 0 && len(req.Topics) == 0
+	all := req.Topics == nil || (r.Version == 0 && len(req.Topics) == 0)
 	byID := slices.ContainsFunc(req.Topics, func(t message.MetadataRequestTopic) bool { return !t.TopicId.IsZero() })
 	nameOf := func(t *message.MetadataRequestTopic) (string, bool) {
 		if byID {
@@ -158,14 +158,17 @@ func authorizeCreateTopics(_ *checker, r *request.Request, next func()) {
 		for i := range created.Topics {
 			if t := &created.Topics[i]; t.ErrorCode == 0 && !visible(t.Name) {
 				t.TopicConfigErrorCode = int16(errcode.TopicAuthorizationFailed)
-				t.NumPartitions, t.ReplicationFactor, t.Configs = -1, -1, []message.CreatableTopicConfigs{}
+				t.NumPartitions = -1
+				t.ReplicationFactor = -1
+				t.Configs = []message.CreatableTopicConfigs{}
 			}
 		}
 		for i := range denied {
 			t := message.CreatableTopicResult{}
 			t.SetDefaults()
-			t.Name, t.ErrorCode, t.ErrorMessage = denied[i].Name, int16(errcode.TopicAuthorizationFailed),
-				new("Authorization failed.")
+			t.Name = denied[i].Name
+			t.ErrorCode = int16(errcode.TopicAuthorizationFailed)
+			t.ErrorMessage = new("Authorization failed.")
 			created.Topics = append(created.Topics, t)
 		}
 	})
@@ -199,7 +202,7 @@ func authorizeDeleteTopics(c *checker, r *request.Request, next func()) {
 	})
 	topics, denied := request.Split(req.Topics, func(t *message.DeleteTopicState) bool {
 		name, known := c.TopicName(t.Name == nil, request.OrEmpty(t.Name), t.TopicId)
-		return !known || describe(name) && remove(name)
+		return !known || (describe(name) && remove(name))
 	})
 	req.TopicNames, req.Topics = names, topics
 	r.Amend(func(resp message.Response) {

@@ -31,7 +31,7 @@ func (m *Membership) Propose(ctx context.Context, req message.Request) (message.
 	a, err := async.Wait(ctx, func(done func(result)) {
 		m.Controller.SubmitUntil(ctx, req, func(resp message.Response, err error) { done(result{resp, err}) })
 	})
-	if err != nil || a.err != nil && ctx.Err() != nil {
+	if err != nil || (a.err != nil && ctx.Err() != nil) {
 		return nil, context.Cause(ctx)
 	}
 	return a.resp, a.err

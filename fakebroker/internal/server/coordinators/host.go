@@ -161,7 +161,8 @@ func AwaitKey[V any](ctx context.Context, c *Host, key string, look func() (V, e
 		seen := c.changes.Load()
 		v, err := look()
 		if err == nil {
-			if last = v; check(v) {
+			last = v
+			if check(v) {
 				return v, nil
 			}
 		}

@@ -66,7 +66,8 @@ func (l *coordinatorLog) Load(index, epoch int32, f func(batch []byte) error) (e
 		buf, err = data.AppendBatches(buf[:0])
 		for rest := buf; err == nil && len(rest) > 0; {
 			var batch []byte
-			if batch, rest, err = record.Next(rest); err == nil {
+			batch, rest, err = record.Next(rest)
+			if err == nil {
 				err = f(batch)
 			}
 		}

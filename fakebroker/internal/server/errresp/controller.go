@@ -43,7 +43,9 @@ func createTopics(req *message.CreateTopicsRequest, f failure) message.Response 
 	for i := range req.Topics {
 		t := message.CreatableTopicResult{}
 		t.SetDefaults()
-		t.Name, t.ErrorCode, t.ErrorMessage = req.Topics[i].Name, f.code, f.text
+		t.Name = req.Topics[i].Name
+		t.ErrorCode = f.code
+		t.ErrorMessage = f.text
 		resp.Topics = append(resp.Topics, t)
 	}
 	return resp

@@ -46,7 +46,9 @@ func findCoordinator(req *message.FindCoordinatorRequest, f failure) message.Res
 
 func joinGroup(req *message.JoinGroupRequest, f failure) message.Response {
 	resp := message.NewJoinGroupResponse()
-	resp.ErrorCode, resp.MemberId, resp.ProtocolName = f.code, req.MemberId, nil
+	resp.ErrorCode = f.code
+	resp.MemberId = req.MemberId
+	resp.ProtocolName = nil
 	if f.version < 7 {
 		resp.ProtocolName = new(string)
 	}
@@ -162,7 +164,11 @@ func FindCoordinator(version int16, keys []string,
 	if text == "" { // Kafka sends the code's name, even for NONE
 		text = errcode.Code(c.ErrorCode).Name()
 	}
-	resp.ErrorCode, resp.ErrorMessage, resp.NodeId, resp.Host, resp.Port = c.ErrorCode, &text, c.NodeId, c.Host, c.Port
+	resp.ErrorCode = c.ErrorCode
+	resp.ErrorMessage = &text
+	resp.NodeId = c.NodeId
+	resp.Host = c.Host
+	resp.Port = c.Port
 	return resp
 }
 

@@ -85,7 +85,8 @@ func (h *Handler) Handle(r *request.Request) {
 		f.maxWait = f.signal.MaxWait(r.Received, f.maxWait)
 	}
 	var code errcode.Code
-	if f.ctx, code = h.sessions.context(req, r.Version, f.reader(), r.Received); code != errcode.None {
+	f.ctx, code = h.sessions.context(req, r.Version, f.reader(), r.Received)
+	if code != errcode.None {
 		r.RespondRaw(&response{request: r, code: code})
 		return
 	}
@@ -211,7 +212,9 @@ func (h *Handler) fetchMaxBytes() int32 { return int32(h.meta.Config().Int("fetc
 // even if it exceeds them, so that a consumer cannot get stuck.
 func (f *fetch) read() {
 	left, oversize := f.maxBytes, true
-	f.bytes, f.urgent, f.readers = 0, false, f.ctx.idle
+	f.bytes = 0
+	f.urgent = false
+	f.readers = f.ctx.idle
 	f.handler.reads.Add(int64(len(f.ctx.parts)))
 	for i := range f.ctx.parts {
 		fp := &f.ctx.parts[i]
@@ -232,7 +235,8 @@ func failedFetch(code errcode.Code) readResult {
 func (f *fetch) readPartition(fp *partition, left int, oversize bool) {
 	h := f.handler
 	t, code := h.fetchTopic(f.request.Version, fp)
-	if fp.p = t.Partition(fp.index); code == errcode.None && fp.p == nil {
+	fp.p = t.Partition(fp.index)
+	if code == errcode.None && fp.p == nil {
 		code = errcode.UnknownTopicOrPartition
 	}
 	if code == errcode.None {
@@ -245,7 +249,8 @@ func (f *fetch) readPartition(fp *partition, left int, oversize bool) {
 		return
 	}
 	f.readers++
-	if fp.p, code = h.replicas.Hosted(t, fp.index); code == errcode.None {
+	fp.p, code = h.replicas.Hosted(t, fp.index)
+	if code == errcode.None {
 		f.ctx.watch(fp)
 		code = f.readReplica(fp, left, oversize)
 	}
@@ -266,10 +271,15 @@ func (f *fetch) readReplica(fp *partition, left int, oversize bool) (code errcod
 		a := fp.p.Replica.Fetched(f.request.Received, &machine.Fetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, LeaderEpoch: fp.currentEpoch,
 			Offset: fp.offset, LastEpoch: fp.fetchedEpoch, LogStart: fp.logStart,
 			Throttled: f.handler.replicas.LeaderThrottled(fp.p)})
-		code, diverging, fp.withheld = a.Code, a.Diverging, a.Withheld
-	} else if code = fp.p.MayRead(fp.currentEpoch, f.leaderOnly()); code == errcode.None && f.replica < 0 &&
-		fp.fetchedEpoch >= 0 {
-		diverging, code = divergence(fp.p.Log, fp)
+		code = a.Code
+		diverging = a.Diverging
+		fp.withheld = a.Withheld
+	} else {
+		code = fp.p.MayRead(fp.currentEpoch, f.leaderOnly())
+		if code == errcode.None && f.replica < 0 &&
+			fp.fetchedEpoch >= 0 {
+			diverging, code = divergence(fp.p.Log, fp)
+		}
 	}
 	if code != errcode.None {
 		return code
@@ -301,7 +311,9 @@ func (f *fetch) readLog(fp *partition, res readResult, left int, oversize bool) 
 		return storage.CodeOf(err)
 	}
 	fp.readable = data.Readable
-	res.highWatermark, res.stable, res.logStart = data.HighWatermark, data.LastStableOffset, data.LogStartOffset
+	res.highWatermark = data.HighWatermark
+	res.stable = data.LastStableOffset
+	res.logStart = data.LogStartOffset
 	res.records, res.size = data.Records, data.Records.Len
 	res.aborted, res.abortedSet = data.Aborted, f.committed
 	if m := f.request.Profile(); m != nil && m.UnsortedAborts {
@@ -316,9 +328,9 @@ func (f *fetch) readLog(fp *partition, res readResult, left int, oversize bool) 
 		end = data.LogEndOffset
 	}
 	// The read stopped at a segment end or a size limit, and more is available. Waiting would gain nothing.
-	f.urgent = f.urgent || res.size > 0 && data.NextOffset < end
+	f.urgent = f.urgent || (res.size > 0 && data.NextOffset < end)
 	res.unchanged = fp.cached != nil && fp.offset >= end &&
-		(f.replica < 0 || data.HighWatermark == end && fp.p.Replica.InSync(f.replica))
+		(f.replica < 0 || (data.HighWatermark == end && fp.p.Replica.InSync(f.replica)))
 	fp.result = res
 	return errcode.None
 }

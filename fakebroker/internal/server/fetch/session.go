@@ -150,7 +150,8 @@ func (s *sessionCache) contextOf(session *fetchSession, req *message.FetchReques
 		return &fetchContext{sessions: s, ids: session.ids}, errcode.None
 	}
 	session.used = now
-	if session.epoch++; session.epoch < 0 {
+	session.epoch++
+	if session.epoch < 0 {
 		session.epoch = 1
 	}
 	ctx := &fetchContext{sessions: s, session: session, sessionID: session.id, ids: session.ids, incremental: true}
@@ -209,7 +210,8 @@ func (c *fetchContext) finishRead(now time.Time) {
 	var evicted *fetchSession
 	s.mu.Lock()
 	defer func() {
-		if s.mu.Unlock(); evicted != nil {
+		s.mu.Unlock()
+		if evicted != nil {
 			s.check(&evicted.key) // its delayed fetch would no longer be woken
 		}
 	}()
@@ -217,7 +219,8 @@ func (c *fetchContext) finishRead(now time.Time) {
 	case c.incremental:
 		for i := range c.parts {
 			fp := &c.parts[i]
-			if fp.omitted = !fp.cached.recordSent(&fp.result); !fp.omitted && fp.result.size > 0 {
+			fp.omitted = !fp.cached.recordSent(&fp.result)
+			if !fp.omitted && fp.result.size > 0 {
 				c.session.moveBack(fp.cached) // for fairness, it is read last next time
 			}
 		}
@@ -226,7 +229,8 @@ func (c *fetchContext) finishRead(now time.Time) {
 		}
 	case c.make:
 		if len(s.byID) >= s.slots {
-			if evicted = s.evict(len(c.parts), c.replica, now); evicted == nil {
+			evicted = s.evict(len(c.parts), c.replica, now)
+			if evicted == nil {
 				return // the cache is full, and no session may be evicted
 			}
 		}
@@ -277,7 +281,7 @@ func (s *sessionCache) evict(size int, replica bool, now time.Time) *fetchSessio
 	}
 	if victim == nil {
 		for _, c := range s.byID {
-			weaker := !c.replica && replica || c.replica == replica && len(c.parts) < size
+			weaker := (!c.replica && replica) || (c.replica == replica && len(c.parts) < size)
 			if weaker && now.Sub(c.created) > evictAfter && (victim == nil || len(c.parts) < len(victim.parts)) {
 				victim = c
 			}
@@ -337,7 +341,8 @@ func (s *fetchSession) forget(k partKey) {
 // recycle keeps the memory of a fetch for the next one, unless it is far larger than this fetch needed.
 func (s *fetchSession) recycle(parts []partition) {
 	const few = 64
-	if clear(parts); cap(parts) <= 4*len(parts)+few {
+	clear(parts)
+	if cap(parts) <= 4*len(parts)+few {
 		s.scratch = parts[:0]
 	}
 }

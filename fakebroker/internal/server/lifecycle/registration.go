@@ -105,7 +105,8 @@ func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
 			return 0, err
 		}
 		result := resp.(*message.BrokerRegistrationResponse)
-		if epoch = result.BrokerEpoch; result.ErrorCode == 0 {
+		epoch = result.BrokerEpoch
+		if result.ErrorCode == 0 {
 			break
 		}
 		// The controller keeps the session of this broker's previous process until broker.session.timeout.ms has
@@ -187,12 +188,15 @@ func backoff(ctx context.Context) error {
 
 func (m *Manager) registration() *message.BrokerRegistrationRequest {
 	req := message.NewBrokerRegistrationRequest()
-	req.BrokerId, req.ClusterId, req.IncarnationId = m.meta.NodeID, m.meta.ClusterID, m.opts.NewUUID()
+	req.BrokerId = m.meta.NodeID
+	req.ClusterId = m.meta.ClusterID
+	req.IncarnationId = m.opts.NewUUID()
 	if last := m.driver.Image().Broker(m.meta.NodeID); last != nil && m.opts.Resumes {
 		req.IncarnationId = last.IncarnationID
 	}
-	req.Rack, req.LogDirs, req.PreviousBrokerEpoch = m.opts.Rack, m.opts.OnlineDirs(),
-		m.opts.Storage.PreviousBrokerEpoch()
+	req.Rack = m.opts.Rack
+	req.LogDirs = m.opts.OnlineDirs()
+	req.PreviousBrokerEpoch = m.opts.Storage.PreviousBrokerEpoch()
 	req.Listeners = m.opts.Listeners
 	for _, f := range image.SupportedFeatures() {
 		req.Features = append(req.Features, message.BrokerRegistrationRequestFeature{Name: f.Name,

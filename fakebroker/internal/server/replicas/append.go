@@ -49,7 +49,11 @@ func (m *Manager) LeaderInEpoch(topic string, index, epoch int32) (*Partition, e
 
 // IsTransactional reports whether a batch has the transactional attribute. The batch may be corrupt.
 func IsTransactional(batch []byte) bool {
-	const magicAt, attributesAt, transactional = 16, 22, 1 << 4
+	const (
+		magicAt       = 16
+		attributesAt  = 22
+		transactional = 1 << 4
+	)
 	return len(batch) > attributesAt && batch[magicAt] == 2 && batch[attributesAt]&transactional != 0
 }
 

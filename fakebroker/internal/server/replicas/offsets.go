@@ -15,7 +15,7 @@ const (
 // OffsetNotAvailable reports whether a new leader cannot return this result yet, because its high watermark may be
 // behind the previous leader's.
 func (p *Partition) OffsetNotAvailable(timestamp int64, found storage.TimestampOffset) bool {
-	return (timestamp == LatestTimestamp || timestamp >= 0 && found.Offset < 0) && !p.Replica.Settled()
+	return (timestamp == LatestTimestamp || (timestamp >= 0 && found.Offset < 0)) && !p.Replica.Settled()
 }
 
 // OffsetFor looks up an offset by timestamp, or by one of the special timestamps. The result has the leader epoch of

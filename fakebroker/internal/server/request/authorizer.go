@@ -106,7 +106,9 @@ func (r *Request) TopicFilter() func(topic string) bool {
 	if r.authorizer == nil || r.Key != wire.KeyConsumerGroupHeartbeat {
 		return nil
 	}
-	g, key, q := r.authorizer, r.Key, authorizer.Action{Principal: r.Principal, Host: r.session.host(r.RemoteAddr),
+	g := r.authorizer
+	key := r.Key
+	q := authorizer.Action{Principal: r.Principal, Host: r.session.host(r.RemoteAddr),
 		Operation: acl.Describe, Type: acl.TopicType}
 	return func(topic string) bool {
 		q := q

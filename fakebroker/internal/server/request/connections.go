@@ -61,7 +61,8 @@ func overrides(ctx context.Context, c *config.Layers) (map[string]int, error) {
 		if net.ParseIP(host) == nil {
 			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 			addrs, err = net.DefaultResolver.LookupHost(ctx, host)
-			if cancel(); err != nil {
+			cancel()
+			if err != nil {
 				return nil, fmt.Errorf("%s: %w", key, err)
 			}
 		}

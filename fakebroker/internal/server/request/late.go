@@ -72,7 +72,10 @@ func (srv *Server) copyOf(r *Request) (*Request, bool) {
 		return nil, false
 	}
 	c.x = network.Orphan(r.x.Conn, frame)
-	c.outcome.Late, c.outcome.Lose, c.outcome.Answered, c.late = false, false, nil, nil
+	c.outcome.Late = false
+	c.outcome.Lose = false
+	c.outcome.Answered = nil
+	c.late = nil
 	return &c, true
 }
 
@@ -99,7 +102,8 @@ func (l *lateRequests) served(r *Request) {
 		if w.client != client {
 			return false
 		}
-		if w.more--; w.more > 0 {
+		w.more--
+		if w.more > 0 {
 			return false
 		}
 		close(w.due)

@@ -106,7 +106,7 @@ const minReauthInterval = time.Second
 
 // beginReauth starts a re-authentication. It returns false if the login never expires, or the last one was too recent.
 func (s *session) beginReauth(now time.Time) bool {
-	if !s.limited || !s.lastReauth.IsZero() && now.Sub(s.lastReauth) < minReauthInterval {
+	if !s.limited || (!s.lastReauth.IsZero() && now.Sub(s.lastReauth) < minReauthInterval) {
 		return false
 	}
 	s.lastReauth, s.previous = now, s.mechanism
@@ -115,7 +115,9 @@ func (s *session) beginReauth(now time.Time) bool {
 
 // begin starts the SASL exchange of a mechanism.
 func (s *session) begin(mechanism string, authenticator *security.Authenticator) {
-	s.authenticator, s.mechanism, s.current = authenticator, mechanism, authenticator.Begin(mechanism)
+	s.authenticator = authenticator
+	s.mechanism = mechanism
+	s.current = authenticator.Begin(mechanism)
 }
 
 // step processes a SASL token of the client and returns the server's token. Only the text of a security.Refusal is sent
@@ -135,8 +137,13 @@ func (s *session) step(c *network.Conn, token []byte, now time.Time) (challenge 
 		return nil, security.Refusal{Text: fmt.Sprintf("Cannot change principals during re-authentication from %s: %s",
 			dotted(s.principal), dotted(who.Principal))}
 	}
-	s.auth, s.principal, s.current, s.previous, s.byToken = authenticated, who.Principal, nil, "", who.ByToken
-	if s.life, s.limited = s.authenticator.SessionLife(s.mechanism, who, now); s.limited {
+	s.auth = authenticated
+	s.principal = who.Principal
+	s.current = nil
+	s.previous = ""
+	s.byToken = who.ByToken
+	s.life, s.limited = s.authenticator.SessionLife(s.mechanism, who, now)
+	if s.limited {
 		s.ends = now.Add(s.life)
 	}
 	c.Authenticated()
@@ -145,8 +152,8 @@ func (s *session) step(c *network.Conn, token []byte, now time.Time) (challenge 
 
 // expired returns an error if the login has expired, unless the request starts a re-authentication.
 func (s *session) expired(k wire.Key, now time.Time) error {
-	if !s.limited || now.Before(s.ends) || k == wire.KeySaslHandshake &&
-		(s.lastReauth.IsZero() || now.Sub(s.lastReauth) >= minReauthInterval) {
+	if !s.limited || now.Before(s.ends) || (k == wire.KeySaslHandshake &&
+		(s.lastReauth.IsZero() || now.Sub(s.lastReauth) >= minReauthInterval)) {
 		return nil
 	}
 	return fmt.Errorf("the login of %s ended at %s, and the client has not logged in again (connections.max.reauth.ms, or the end of its token)", s.principal, s.ends.Format(time.TimeOnly))

@@ -53,7 +53,8 @@ func (srv *Server) HandleSaslAuthenticate(r *Request) {
 		return
 	}
 	if m := r.profileView; m != nil && !r.session.admitted {
-		if r.session.admitted = m.admitsLogin(r.Received); !r.session.admitted {
+		r.session.admitted = m.admitsLogin(r.Received)
+		if !r.session.admitted {
 			// Amazon MSK's message.
 			resp.ErrorCode, resp.ErrorMessage = int16(errcode.SaslAuthenticationFailed), new("Too many connects")
 			srv.failLogin(r.x, &messageResponse{r.Key, r.Version, r.CorrelationID, resp},
@@ -72,7 +73,9 @@ func (srv *Server) HandleSaslAuthenticate(r *Request) {
 		srv.afterAuthDelay(func() { r.x.Fail(err) })
 		return
 	}
-	resp.AuthBytes, resp.ErrorMessage, resp.SessionLifetimeMs = challenge, new(""), r.session.life.Milliseconds()
+	resp.AuthBytes = challenge
+	resp.ErrorMessage = new("")
+	resp.SessionLifetimeMs = r.session.life.Milliseconds()
 	r.Respond(resp)
 }
 

@@ -78,10 +78,13 @@ func (srv *Server) Metrics() *Metrics { return srv.metrics }
 
 // Listen starts accepting connections, and passes requests of the served APIs to h. Call it once.
 func (srv *Server) Listen(ctx context.Context, served *APIs, h Handler) (*network.SocketServer, error) {
-	srv.apis, srv.handler, srv.profileView = served, h, newProfileView(srv.opts.Profile, served)
+	srv.profileView = newProfileView(srv.opts.Profile, served)
+	srv.apis = served
+	srv.handler = h
 	c := srv.socketConfig()
 	var err error
-	if c.PerIP, err = overrides(ctx, srv.meta.Config()); err != nil {
+	c.PerIP, err = overrides(ctx, srv.meta.Config())
+	if err != nil {
 		return nil, err
 	}
 	srv.connectionRates.meters.Windows = windows(srv.meta.Config(), "quota")

@@ -58,7 +58,8 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 		t := &resp.Responses[all[i].topic]
 		p := &t.Partitions[all[i].partition]
 		s.acknowledge(r, who, &sharedPart{sharedKey: sharedKey{t.TopicId, p.PartitionIndex}}, acks[i], req.IsRenewAck, func(code errcode.Code) {
-			if p.ErrorCode = int16(code); code != errcode.None {
+			p.ErrorCode = int16(code)
+			if code != errcode.None {
 				p.ErrorMessage = new(code.Text())
 			}
 			if code == errcode.NotLeaderOrFollower {

@@ -43,7 +43,8 @@ func (l *shareLeader) writeDeadLetters(dead []sharepartition.DeadLetter) {
 	l.deadLetterWriters.Add(1)
 	l.spawn(func() {
 		for _, d := range dead {
-			if l.writeWithRetry(d); !l.archive(d) {
+			l.writeWithRetry(d)
+			if !l.archive(d) {
 				return
 			}
 		}
@@ -125,7 +126,8 @@ func (l *shareLeader) writeLetters(d *sharepartition.DeadLetter, now time.Time) 
 	}
 	var originals map[int64]record.Record
 	if settings.copyRecords {
-		if originals, err = l.originals(*d); err != nil {
+		originals, err = l.originals(*d)
+		if err != nil {
 			return err
 		}
 	}
@@ -173,7 +175,8 @@ func (l *shareLeader) originals(d sharepartition.DeadLetter) (map[int64]record.R
 		}
 		for len(batches) > 0 {
 			var batch []byte
-			if batch, batches, err = record.Next(batches); err != nil {
+			batch, batches, err = record.Next(batches)
+			if err != nil {
 				return nil, err
 			}
 			it, err := record.Open(batch, record.ReadOptions{Decompressor: &c})

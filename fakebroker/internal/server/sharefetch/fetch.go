@@ -76,8 +76,8 @@ func (f *shareFetch) begin() errcode.Code {
 			acks += len(req.Topics[i].Partitions[j].AcknowledgementBatches)
 		}
 	}
-	if req.ShareSessionEpoch == firstShareEpoch && acks > 0 ||
-		req.IsRenewAck && (req.MaxWaitMs != 0 || req.MinBytes != 0 || req.MaxBytes != 0 || req.MaxRecords != 0) {
+	if (req.ShareSessionEpoch == firstShareEpoch && acks > 0) ||
+		(req.IsRenewAck && (req.MaxWaitMs != 0 || req.MinBytes != 0 || req.MaxBytes != 0 || req.MaxRecords != 0)) {
 		return errcode.InvalidRequest
 	}
 	who := shareMember{*req.GroupId, *req.MemberId}
@@ -161,7 +161,8 @@ func (f *shareFetch) acknowledge(then func()) {
 		}
 		out := f.result(all[i].sharedKey)
 		f.all.acknowledge(f.r, f.x.who, &sharedPart{sharedKey: all[i].sharedKey}, acks, f.req.IsRenewAck, func(code errcode.Code) {
-			if out.AcknowledgeErrorCode = int16(code); code != errcode.None {
+			out.AcknowledgeErrorCode = int16(code)
+			if code != errcode.None {
 				out.AcknowledgeErrorMessage = new(code.Text())
 			}
 			done()

@@ -204,7 +204,8 @@ func (l *shareLeader) loaded(s share.State, code errcode.Code) {
 	}
 	var dead []sharepartition.DeadLetter
 	l.mu.Lock()
-	if l.failed = code; code == errcode.None {
+	l.failed = code
+	if code == errcode.None {
 		l.state, dead = sharepartition.New(settings.Settings, start, s.Batches)
 		l.stateEpoch = s.StateEpoch
 	}

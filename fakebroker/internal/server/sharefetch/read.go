@@ -74,14 +74,15 @@ func (f *shareFetch) read(l *shareLeader, maxBytes int, maxRecords int64) (recor
 				Exact: f.req.ShareAcquireMode == 1, BatchSize: int64(f.req.BatchSize)})
 			acquired := len(more) > 0
 			more = s.Discard(more, aborted)
-			onward = acquired && len(more) == 0 ||
-				truncated && s.Next() == data.NextOffset && s.End() == data.NextOffset
+			onward = (acquired && len(more) == 0) ||
+				(truncated && s.Next() == data.NextOffset && s.End() == data.NextOffset)
 		})
 		for _, a := range more {
 			maxRecords -= a.Last - a.First + 1
 		}
 		got = append(got, more...)
-		if batches = trimBatches(batches, spans, more); len(records) == 0 {
+		batches = trimBatches(batches, spans, more)
+		if len(records) == 0 {
 			records = batches
 		} else {
 			records = append(records, batches...)

@@ -75,7 +75,8 @@ func (s *Manager) next(who shareMember, epoch int32) (*shareSession, errcode.Cod
 	case epoch != x.epoch:
 		return nil, errcode.InvalidShareSessionEpoch
 	}
-	if x.epoch++; x.epoch < 0 {
+	x.epoch++
+	if x.epoch < 0 {
 		x.epoch = 1
 	}
 	return x, errcode.None

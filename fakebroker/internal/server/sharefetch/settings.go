@@ -39,7 +39,8 @@ func (s *Manager) shareSettings(group string) (out shareSettings) {
 	if overrides["share.isolation.level"] == "read_committed" {
 		out.bound = storage.BoundStable
 	}
-	if out.reset = overrides["share.auto.offset.reset"]; out.reset == "" {
+	out.reset = overrides["share.auto.offset.reset"]
+	if out.reset == "" {
 		out.reset = "latest"
 	}
 	if img.Feature(cluster.ShareFeature) >= 2 {

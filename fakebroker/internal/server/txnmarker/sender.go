@@ -83,7 +83,8 @@ func (s *Sender) Send(partition int32, m transaction.Markers) {
 	if s.closed {
 		return
 	}
-	if o.replaces = s.pending[m.ID]; o.replaces != nil {
+	o.replaces = s.pending[m.ID]
+	if o.replaces != nil {
 		o.replaces.stop()
 	}
 	s.pending[m.ID] = o
@@ -147,7 +148,8 @@ func (s *Sender) run(o *pendingTxn) {
 		changed := s.changed // read before the image, so that no change is missed
 		s.mu.Unlock()
 		var fenced bool
-		if left, fenced = s.write(o, left); fenced {
+		left, fenced = s.write(o, left)
+		if fenced {
 			return
 		}
 		if len(left) == 0 && s.report(o) {

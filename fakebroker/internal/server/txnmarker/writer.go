@@ -49,7 +49,8 @@ func (mw *Writer) Write(req *message.WriteTxnMarkersRequest, done func(*message.
 					continue
 				}
 				wait, refused := mw.writeMarker(name, index, m, now)
-				if *code = int16(refused); refused == errcode.None {
+				*code = int16(refused)
+				if refused == errcode.None {
 					wait.Code = code
 					waits = append(waits, wait)
 				}
