@@ -216,7 +216,7 @@ func (c *classicGroup) selectProtocol() string {
 	}
 	best, most := "", 0
 	for name, n := range votes {
-		if n > most || n == most && javaBefore(name, best) {
+		if n > most || (n == most && javaBefore(name, best)) {
 			best, most = name, n
 		}
 	}

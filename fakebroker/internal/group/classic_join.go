@@ -123,7 +123,7 @@ func (c *classicGroup) hasCapacity(req *message.JoinGroupRequest) bool {
 	member := c.member(req.MemberId)
 	switch c.state {
 	case PreparingRebalance:
-		return member != nil && member.joining != coordinator.NoTicket || c.joinedCount() < c.m.set.maxSize
+		return (member != nil && member.joining != coordinator.NoTicket) || c.joinedCount() < c.m.set.maxSize
 	case CompletingRebalance, Stable:
 		return member != nil || len(c.members) < c.m.set.maxSize
 	}
@@ -248,7 +248,9 @@ func (j *classicJoin) replaceStatic(now time.Time, oldID, id string, out *coordi
 	refuseJoin(before.joining, oldID, errcode.FencedInstanceId, out)
 	refuseSync(before.syncing, errcode.FencedInstanceId, out)
 	old.joining, old.syncing = coordinator.NoTicket, coordinator.NoTicket
-	old.protocols, old.clientID, old.clientHost = j.protocols, j.r.ClientID, j.r.ClientHost
+	old.protocols = j.protocols
+	old.clientID = j.r.ClientID
+	old.clientHost = j.r.ClientHost
 	old.rebalanceMs, old.sessionMs = rebalanceMs(j.r.Version, j.req), j.req.SessionTimeoutMs
 	c.m.timers.stop(timerKey{sessionTimer, c.g.id, oldID})
 	c.restartSession(now, old)
@@ -271,7 +273,9 @@ func (j *classicJoin) replaceStatic(now time.Time, oldID, id string, out *coordi
 	out.Reply(j.r.Ticket, resp)
 	out.Failed = append(out.Failed, func(_ time.Time, code errcode.Code, _ *coordinator.Result) {
 		swap(id, oldID)
-		old.protocols, old.clientID, old.clientHost = before.protocols, before.clientID, before.clientHost
+		old.protocols = before.protocols
+		old.clientID = before.clientID
+		old.clientHost = before.clientHost
 		old.rebalanceMs, old.sessionMs = before.rebalanceMs, before.sessionMs
 		resp := message.NewJoinGroupResponse()
 		resp.ErrorCode, resp.ProtocolName = int16(code), nil
@@ -292,7 +296,9 @@ func replace(out *coordinator.Result, t coordinator.Ticket, resp any) {
 func (c *classicGroup) joinResponse(member *classicMember) *message.JoinGroupResponse {
 	resp := message.NewJoinGroupResponse()
 	name, kind := c.protocol, c.protocolType
-	resp.GenerationId, resp.Leader, resp.MemberId = c.generation, c.leader, member.id
+	resp.GenerationId = c.generation
+	resp.Leader = c.leader
+	resp.MemberId = member.id
 	resp.ProtocolName, resp.ProtocolType = &name, &kind
 	if c.leader == member.id {
 		resp.Members = make([]message.JoinGroupResponseMember, len(c.members))
@@ -344,7 +350,9 @@ func (c *classicGroup) record(id string, out *coordinator.Result) {
 // value builds the GroupMetadata value. If assignments is not nil, it overrides the members' assignments.
 func (c *classicGroup) value(assignments map[string][]byte) *logrecord.GroupMetadataValue {
 	v := logrecord.NewGroupMetadataValue()
-	v.ProtocolType, v.Generation, v.CurrentStateTimestamp = c.protocolType, c.generation, c.since
+	v.ProtocolType = c.protocolType
+	v.Generation = c.generation
+	v.CurrentStateTimestamp = c.since
 	v.Protocol, v.Leader = nil, nil
 	if c.hasProtocol {
 		name := c.protocol

@@ -48,7 +48,8 @@ func (c *classicGroup) leaveClassic(now time.Time, members []message.MemberIdent
 			continue
 		}
 		code := c.validate(id, instance)
-		if resp.Members[i].ErrorCode = int16(code); code != errcode.None {
+		resp.Members[i].ErrorCode = int16(code)
+		if code != errcode.None {
 			continue
 		}
 		x := c.member(id)

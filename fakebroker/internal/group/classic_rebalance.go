@@ -86,7 +86,9 @@ func (c *classicGroup) endJoin(now time.Time, out *coordinator.Result) {
 	clear(c.unsynced)
 	if len(c.members) == 0 {
 		c.enter(Empty, now)
-		c.protocol, c.hasProtocol, c.leader = "", false, ""
+		c.protocol = ""
+		c.hasProtocol = false
+		c.leader = ""
 		c.record(c.g.id, out)
 		return
 	}
@@ -119,7 +121,7 @@ func (c *classicGroup) electJoined() bool {
 
 // syncTimeout removes the members that have not sent SyncGroup in time, and starts a rebalance.
 func (c *classicGroup) syncTimeout(now time.Time, out *coordinator.Result) {
-	if c.state != CompletingRebalance && c.state != Stable || len(c.unsynced) == 0 {
+	if (c.state != CompletingRebalance && c.state != Stable) || len(c.unsynced) == 0 {
 		return
 	}
 	why := Event{Cause: SyncTimeout}
@@ -174,7 +176,7 @@ func (c *classicGroup) onTimer(now time.Time, key timerKey, out *coordinator.Res
 		c.maybeEndJoin(now, out)
 	case sessionTimer:
 		x := c.member(key.member)
-		if x == nil || !x.isNew && (x.joining != coordinator.NoTicket || x.syncing != coordinator.NoTicket) {
+		if x == nil || (!x.isNew && (x.joining != coordinator.NoTicket || x.syncing != coordinator.NoTicket)) {
 			return // a member with a waiting request is alive; the response restarts its session
 		}
 		c.removeMember(now, x, errcode.UnknownMemberId, Event{Cause: SessionTimeout, Member: x.id, Instance: deref(x.instance)}, out)

@@ -22,8 +22,12 @@ func (c *classicGroup) replay(_, value logrecord.Record) {
 		return // the first record of a new group, which its first member has already joined
 	}
 	next := newClassicGroup(c.groupContext)
-	next.pending, next.unsynced, next.counts = c.pending, c.unsynced, c.counts
-	next.protocolType, next.generation, next.since = v.ProtocolType, v.Generation, v.CurrentStateTimestamp
+	next.pending = c.pending
+	next.unsynced = c.unsynced
+	next.counts = c.counts
+	next.protocolType = v.ProtocolType
+	next.generation = v.Generation
+	next.since = v.CurrentStateTimestamp
 	if v.Protocol != nil {
 		next.protocol, next.hasProtocol = *v.Protocol, true
 	}
@@ -44,7 +48,9 @@ func (c *classicGroup) replayMember(r *logrecord.MemberMetadata, protocolName st
 	if x == nil {
 		x = &classicMember{id: r.MemberId}
 	}
-	x.instance, x.clientID, x.clientHost = copyOf(r.GroupInstanceId), r.ClientId, r.ClientHost
+	x.instance = copyOf(r.GroupInstanceId)
+	x.clientID = r.ClientId
+	x.clientHost = r.ClientHost
 	x.rebalanceMs, x.sessionMs = r.RebalanceTimeout, r.SessionTimeout
 	if x.rebalanceMs < 0 { // version 0 of the record
 		x.rebalanceMs = r.SessionTimeout

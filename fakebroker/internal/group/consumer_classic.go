@@ -73,7 +73,10 @@ func (c *consumerGroup) joinClassic(now time.Time, r coordinator.Request, req *m
 	})
 	resp := message.NewJoinGroupResponse()
 	name, kind := req.Protocols[0].Name, consumerProtocol
-	resp.MemberId, resp.GenerationId, resp.ProtocolName, resp.ProtocolType = id, after.epoch, &name, &kind
+	resp.MemberId = id
+	resp.GenerationId = after.epoch
+	resp.ProtocolName = &name
+	resp.ProtocolType = &kind
 	out.Reply(r.Ticket, resp)
 }
 
@@ -81,7 +84,9 @@ func applyJoin(x *consumerMember, r coordinator.Request, req *message.JoinGroupR
 	x.clientID, x.clientHost = r.ClientID, r.ClientHost
 	x.instance, x.rack = copyOf(req.GroupInstanceId), copyOf(s.RackId)
 	x.rebalanceMs = rebalanceMs(r.Version, req)
-	x.topics, x.regex, x.assignor = sortedStrings(s.Topics), "", nil
+	x.topics = sortedStrings(s.Topics)
+	x.regex = ""
+	x.assignor = nil
 	x.classic = &logrecord.ClassicMemberMetadata{SessionTimeoutMs: req.SessionTimeoutMs}
 	for _, p := range protocolsOf(req) {
 		x.classic.SupportedProtocols = append(x.classic.SupportedProtocols, logrecord.ClassicProtocol{Name: p.name, Metadata: p.metadata})
@@ -142,7 +147,7 @@ func (c *consumerGroup) syncClassic(now time.Time, r coordinator.Request, req *m
 		return
 	}
 	p := x.classic.SupportedProtocols[0]
-	if req.ProtocolType != nil && *req.ProtocolType != consumerProtocol || req.ProtocolName != nil && *req.ProtocolName != p.Name {
+	if (req.ProtocolType != nil && *req.ProtocolType != consumerProtocol) || (req.ProtocolName != nil && *req.ProtocolName != p.Name) {
 		refuseSync(r.Ticket, errcode.InconsistentGroupProtocol, out)
 		return
 	}
@@ -185,7 +190,7 @@ func (c *consumerGroup) heartbeatClassic(now time.Time, req *message.HeartbeatRe
 		return code
 	}
 	c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(c.session(x)))
-	if x.epoch < c.epoch || x.state == memberUnrevoked || x.state == memberUnreleased && !c.awaitsRelease(x) {
+	if x.epoch < c.epoch || x.state == memberUnrevoked || (x.state == memberUnreleased && !c.awaitsRelease(x)) {
 		c.awaitRejoin(now, x)
 		return errcode.RebalanceInProgress
 	}

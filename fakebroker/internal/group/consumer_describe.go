@@ -21,7 +21,9 @@ func (m *Machine) describeConsumer(r coordinator.Request, req DescribeConsumer, 
 		out.Reply(r.Ticket, d)
 		return
 	}
-	d.GroupState, d.GroupEpoch, d.AssignmentEpoch = string(c.currentState()), c.epoch, c.targetEpoch
+	d.GroupState = string(c.currentState())
+	d.GroupEpoch = c.epoch
+	d.AssignmentEpoch = c.targetEpoch
 	members := c.sorted()
 	d.AssignorName = c.preferredAssignor(members)
 	for _, x := range members {
@@ -70,7 +72,10 @@ func (c *consumerGroup) describeParts(p map[wire.UUID][]int32) []message.Consume
 
 func (c *consumerGroup) inspect(v *View) {
 	members := c.sorted()
-	v.Type, v.ProtocolType, v.Generation, v.AssignmentEpoch = consumerType, consumerProtocol, c.epoch, c.targetEpoch
+	v.Type = consumerType
+	v.ProtocolType = consumerProtocol
+	v.Generation = c.epoch
+	v.AssignmentEpoch = c.targetEpoch
 	v.Protocol = c.preferredAssignor(members)
 	states := map[memberState]string{memberStable: "stable", memberUnrevoked: "unrevoked", memberUnreleased: "unreleased"}
 	for _, x := range members {

@@ -30,12 +30,14 @@ func (m *Machine) consumerHeartbeat(now time.Time, r coordinator.Request, req *m
 	switch {
 	case bad != nil:
 	case req.MemberEpoch == leaveEpoch || req.MemberEpoch == staticLeaveEpoch:
-		if c, bad = findGroup[*consumerGroup](m, req.GroupId, consumerType); bad == nil {
+		c, bad = findGroup[*consumerGroup](m, req.GroupId, consumerType)
+		if bad == nil {
 			bad = c.leave(now, r, req, out)
 		}
 	default:
 		var records coordinator.Result // dropped if the heartbeat fails
-		if c, bad = m.consumerOf(now, req.GroupId, req.MemberEpoch == joinEpoch, &records); bad == nil {
+		c, bad = m.consumerOf(now, req.GroupId, req.MemberEpoch == joinEpoch, &records)
+		if bad == nil {
 			bad = c.heartbeat(now, r, req, &records)
 		}
 		if bad == nil {
@@ -125,7 +127,9 @@ func (c *consumerGroup) heartbeat(now time.Time, r coordinator.Request, req *mes
 
 	full := req.RebalanceTimeoutMs != -1 && (req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil) && req.TopicPartitions != nil
 	resp := message.NewConsumerGroupHeartbeatResponse()
-	resp.MemberId, resp.MemberEpoch, resp.HeartbeatIntervalMs = &id, after.epoch, c.settings().heartbeatMs
+	resp.MemberId = &id
+	resp.MemberEpoch = after.epoch
+	resp.HeartbeatIntervalMs = c.settings().heartbeatMs
 	if req.MemberEpoch == joinEpoch || full || old == nil || !sameParts(old.assigned, after.assigned) {
 		resp.Assignment = responseAssignment(after.assigned)
 	}
@@ -148,7 +152,8 @@ func (c *consumerGroup) findMember(req *message.ConsumerGroupHeartbeatRequest, i
 		case ok && current == id:
 			old = c.members[current]
 		case req.MemberEpoch == joinEpoch && ok:
-			if replaced = c.members[current]; replaced.epoch != staticLeaveEpoch {
+			replaced = c.members[current]
+			if replaced.epoch != staticLeaveEpoch {
 				return nil, nil, refuse(errcode.UnreleasedInstanceId, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", id, *req.InstanceId, current)
 			}
 			return nil, replaced, nil
@@ -190,7 +195,9 @@ func checkEpoch(x *consumerMember, req *message.ConsumerGroupHeartbeatRequest) *
 
 // applyHeartbeat copies the fields of a heartbeat into x. Null fields mean no change.
 func applyHeartbeat(x *consumerMember, r coordinator.Request, req *message.ConsumerGroupHeartbeatRequest) *refusal {
-	x.clientID, x.clientHost, x.classic = r.ClientID, r.ClientHost, nil
+	x.clientID = r.ClientID
+	x.clientHost = r.ClientHost
+	x.classic = nil
 	if req.InstanceId != nil {
 		x.instance = req.InstanceId
 	}
@@ -282,7 +289,7 @@ func (a *memberUpdate) resubscribed(before *consumerMember) bool {
 	}
 	x := a.updated
 	return !slices.Equal(before.topics, x.topics) || !sameText(before.assignor, x.assignor) ||
-		before.regex != x.regex && (x.regex == "" || a.ch.c.regexes[x.regex] != nil)
+		(before.regex != x.regex && (x.regex == "" || a.ch.c.regexes[x.regex] != nil))
 }
 
 // dropRegex proposes a tombstone for a regular expression that no member uses any more.
@@ -306,7 +313,10 @@ func (ch *change) reader(x *consumerMember) func(wire.UUID) bool {
 // finish starts the member's timers and updates the history. If records were proposed, it does so once they are
 // written.
 func (a *memberUpdate) finish(now time.Time, after *consumerMember, resubscribed, moved bool, out *coordinator.Result) {
-	m, id, old, epoch := a.ch.m, a.ch.id, a.old, a.ch.c.epoch
+	m := a.ch.m
+	id := a.ch.id
+	old := a.old
+	epoch := a.ch.c.epoch
 	session := timerKey{sessionTimer, id, after.id}
 	if len(out.Records) == 0 {
 		m.timers.set(session, now.Add(a.ch.c.session(after)))
@@ -333,7 +343,9 @@ func (a *memberUpdate) finish(now time.Time, after *consumerMember, resubscribed
 		case resubscribed:
 			why.Cause = SubscriptionChanged
 		case moved:
-			why.Cause, why.Member, why.Instance = PartitionsChanged, "", ""
+			why.Cause = PartitionsChanged
+			why.Member = ""
+			why.Instance = ""
 		}
 		if why.Cause != "" {
 			g.history.add(why.at(now, epoch))

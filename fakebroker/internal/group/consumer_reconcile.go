@@ -95,7 +95,9 @@ func (r *reconciliation) unsubscribed() bool {
 // next computes the member's next assignment. Revocation comes first, and the member keeps its epoch until it confirms
 // that. It then gets the target epoch and all target partitions that are free.
 func (r *reconciliation) next() *consumerMember {
-	kept, revoking, added := make(parts), make(parts), make(parts)
+	kept := make(parts)
+	revoking := make(parts)
+	added := make(parts)
 	unreleased := false
 	for topic, partitions := range r.member.assigned {
 		want := r.wanted(topic)
@@ -121,7 +123,9 @@ func (r *reconciliation) next() *consumerMember {
 	}
 	x := *r.member
 	if len(revoking) > 0 && r.owns(revoking) {
-		x.state, x.assigned, x.revoking = memberUnrevoked, kept, revoking
+		x.state = memberUnrevoked
+		x.assigned = kept
+		x.revoking = revoking
 		return &x
 	}
 	for topic, partitions := range added {
@@ -129,7 +133,9 @@ func (r *reconciliation) next() *consumerMember {
 			kept.put(topic, partition, since)
 		}
 	}
-	x.state, x.assigned, x.revoking = memberStable, kept, nil
+	x.state = memberStable
+	x.assigned = kept
+	x.revoking = nil
 	if unreleased {
 		x.state = memberUnreleased
 	}

@@ -85,7 +85,9 @@ func (c *consumerGroup) replayMember(id string, v *logrecord.ConsumerGroupMember
 	x.clientID, x.clientHost = v.ClientId, v.ClientHost
 	x.topics = sortedStrings(v.SubscribedTopicNames)
 	x.regex = deref(v.SubscribedTopicRegex)
-	x.rebalanceMs, x.assignor, x.classic = v.RebalanceTimeoutMs, v.ServerAssignor, copyClassic(v.ClassicMemberMetadata)
+	x.rebalanceMs = v.RebalanceTimeoutMs
+	x.assignor = v.ServerAssignor
+	x.classic = copyClassic(v.ClassicMemberMetadata)
 	c.members[id] = x
 	if x.instance != nil {
 		c.static[*x.instance] = id
@@ -142,9 +144,15 @@ func (c *consumerGroup) replayCurrent(id string, v *logrecord.ConsumerGroupCurre
 		old = &consumerMember{id: id}
 	}
 	x := *old
-	x.epoch, x.previous, x.state, x.assigned, x.revoking = 0, 0, memberStable, nil, nil
+	x.epoch = 0
+	x.previous = 0
+	x.state = memberStable
+	x.assigned = nil
+	x.revoking = nil
 	if v != nil {
-		x.epoch, x.previous, x.state = v.MemberEpoch, v.PreviousMemberEpoch, memberState(v.State)
+		x.epoch = v.MemberEpoch
+		x.previous = v.PreviousMemberEpoch
+		x.state = memberState(v.State)
 		x.assigned, x.revoking = replayParts(v.AssignedPartitions, v.MemberEpoch), replayParts(v.PartitionsPendingRevocation, v.MemberEpoch)
 	}
 	c.members[id] = &x

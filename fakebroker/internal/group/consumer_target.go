@@ -120,7 +120,7 @@ func (ch *change) bump(out *coordinator.Result) {
 // assign computes a new target assignment if the group epoch is ahead of it and the assignment interval has passed.
 func (ch *change) assign(now time.Time, out *coordinator.Result) {
 	interval := ch.c.settings().assignmentInterval
-	if ch.epoch <= ch.targetEpoch || ch.c.targetAt > 0 && now.UnixMilli()-ch.c.targetAt < interval.Milliseconds() {
+	if ch.epoch <= ch.targetEpoch || (ch.c.targetAt > 0 && now.UnixMilli()-ch.c.targetAt < interval.Milliseconds()) {
 		if ch.moved != "" {
 			if t := ch.c.target[ch.moved]; t != nil {
 				recordTarget(ch.id, ch.updated.id, t, out)

@@ -172,7 +172,10 @@ func (c *consumerGroup) downgrade(_ time.Time, gone map[string]bool, why Event, 
 	c.tombstones(out)
 	name := c.commonProtocol(left)
 	v := logrecord.NewGroupMetadataValue()
-	v.ProtocolType, v.Generation, v.Protocol, v.Leader = consumerProtocol, c.epoch, &name, &left[0].id
+	v.ProtocolType = consumerProtocol
+	v.Generation = c.epoch
+	v.Protocol = &name
+	v.Leader = &left[0].id
 	for _, x := range left {
 		member := logrecord.MemberMetadata{MemberId: x.id, GroupInstanceId: x.instance, ClientId: x.clientID, ClientHost: x.clientHost,
 			RebalanceTimeout: x.rebalanceMs, SessionTimeout: x.classic.SessionTimeoutMs, Assignment: c.classicAssignment(x)}

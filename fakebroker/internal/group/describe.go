@@ -39,7 +39,11 @@ func (m *Machine) describe(r coordinator.Request, req Describe, out *coordinator
 }
 
 func (c *classicGroup) inspect(v *View) {
-	v.Type, v.ProtocolType, v.Protocol, v.Generation, v.Leader = classicType, c.protocolType, c.protocol, c.generation, c.leader
+	v.Type = classicType
+	v.ProtocolType = c.protocolType
+	v.Protocol = c.protocol
+	v.Generation = c.generation
+	v.Leader = c.leader
 	for _, x := range c.members {
 		member := Member{ID: x.id, InstanceID: deref(x.instance), ClientID: x.clientID, Host: x.clientHost, Epoch: c.generation, Classic: true, State: "stable"}
 		switch {

@@ -87,16 +87,22 @@ func (m *Machine) commitKnown(now time.Time, req *offsetCommit, commits []commit
 		if result == errcode.None && len(metadata) > m.set.maxMetadata {
 			result = errcode.OffsetMetadataTooLarge
 		}
-		if codes[commitKey{c.topic.ID, p.PartitionIndex}] = result; result != errcode.None {
+		codes[commitKey{c.topic.ID, p.PartitionIndex}] = result
+		if result != errcode.None {
 			continue
 		}
 		v := logrecord.NewOffsetCommitValue()
-		v.Offset, v.LeaderEpoch, v.Metadata = p.CommittedOffset, p.CommittedLeaderEpoch, metadata
+		v.Offset = p.CommittedOffset
+		v.LeaderEpoch = p.CommittedLeaderEpoch
+		v.Metadata = metadata
 		v.CommitTimestamp, v.TopicId = now.UnixMilli(), c.topic.ID
 		version := int16(4)
 		if req.RetentionTimeMs >= 0 && req.version >= 2 && req.version <= 4 {
 			// Only version 1 of the record can say when an offset expires.
-			v.ExpireTimestamp, v.TopicId, v.LeaderEpoch, version = now.UnixMilli()+req.RetentionTimeMs, wire.UUID{}, -1, 1
+			v.ExpireTimestamp = now.UnixMilli() + req.RetentionTimeMs
+			v.TopicId = wire.UUID{}
+			v.LeaderEpoch = -1
+			version = 1
 		}
 		out.Record(&logrecord.OffsetCommitKey{Group: req.GroupId, Topic: c.topic.Name, Partition: p.PartitionIndex}, v, version)
 	}

@@ -63,10 +63,12 @@ func (g *group) fetched(topic string, id wire.UUID, partition int32, stable bool
 		return p
 	}
 	c, ok := g.offsets.get(topic, partition)
-	if !ok || !id.IsZero() && !c.topicID.IsZero() && id != c.topicID {
+	if !ok || (!id.IsZero() && !c.topicID.IsZero() && id != c.topicID) {
 		return p
 	}
-	p.CommittedOffset, p.CommittedLeaderEpoch, p.Metadata = c.offset, c.leaderEpoch, &c.metadata
+	p.CommittedOffset = c.offset
+	p.CommittedLeaderEpoch = c.leaderEpoch
+	p.Metadata = &c.metadata
 	return p
 }
 

@@ -100,7 +100,9 @@ func (m *Machine) replayLegacyOffset(record int64, k *logrecord.LegacyOffsetComm
 		return
 	}
 	v := logrecord.NewOffsetCommitValue()
-	v.Offset, v.Metadata, v.CommitTimestamp = old.Offset, old.Metadata, old.CommitTimestamp
+	v.Offset = old.Offset
+	v.Metadata = old.Metadata
+	v.CommitTimestamp = old.CommitTimestamp
 	m.replayOffset(record, k.Group, k.Topic, k.Partition, v)
 }
 

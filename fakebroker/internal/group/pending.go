@@ -57,7 +57,8 @@ func (p *pending) end(producer int64) *offsets {
 	for topic, partitions := range o.byTopic {
 		for partition := range partitions {
 			tp := TopicPartition{topic, partition}
-			if p.open[tp]--; p.open[tp] == 0 {
+			p.open[tp]--
+			if p.open[tp] == 0 {
 				delete(p.open, tp)
 			}
 		}

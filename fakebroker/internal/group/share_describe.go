@@ -20,7 +20,10 @@ func (m *Machine) describeShare(r coordinator.Request, req DescribeShare, out *c
 		out.Reply(r.Ticket, d)
 		return
 	}
-	d.GroupState, d.GroupEpoch, d.AssignmentEpoch, d.AssignorName = string(s.currentState()), s.epoch, s.targetEpoch, "simple"
+	d.GroupState = string(s.currentState())
+	d.GroupEpoch = s.epoch
+	d.AssignmentEpoch = s.targetEpoch
+	d.AssignorName = "simple"
 	for _, x := range s.sorted() {
 		member := message.ShareGroupDescribeResponseMember{MemberId: x.id, RackId: x.rack, MemberEpoch: x.epoch, ClientId: x.clientID, ClientHost: x.clientHost,
 			SubscribedTopicNames: x.topics}
@@ -40,7 +43,11 @@ func (m *Machine) describeShare(r coordinator.Request, req DescribeShare, out *c
 }
 
 func (s *shareGroup) inspect(v *View) {
-	v.Type, v.ProtocolType, v.Protocol, v.Generation, v.AssignmentEpoch = shareType, shareType, "simple", s.epoch, s.targetEpoch
+	v.Type = shareType
+	v.ProtocolType = shareType
+	v.Protocol = "simple"
+	v.Generation = s.epoch
+	v.AssignmentEpoch = s.targetEpoch
 	view := func(p map[wire.UUID][]int32) (list []TopicPartition) {
 		for topic, partitions := range p {
 			for _, partition := range partitions {

@@ -28,11 +28,13 @@ func (m *Machine) shareHeartbeat(now time.Time, r coordinator.Request, req *mess
 	switch {
 	case bad != nil:
 	case req.MemberEpoch == leaveEpoch:
-		if s, bad = findGroup[*shareGroup](m, req.GroupId, shareType); bad == nil {
+		s, bad = findGroup[*shareGroup](m, req.GroupId, shareType)
+		if bad == nil {
 			bad = s.leave(r, req, out)
 		}
 	default:
-		if s, bad = m.shareOf(req.GroupId, req.MemberEpoch == joinEpoch); bad == nil {
+		s, bad = m.shareOf(req.GroupId, req.MemberEpoch == joinEpoch)
+		if bad == nil {
 			bad = s.heartbeat(now, r, req, out)
 		}
 	}
@@ -100,7 +102,9 @@ func (s *shareGroup) heartbeat(now time.Time, r coordinator.Request, req *messag
 	order := c.initialize(now, out)
 
 	resp := message.NewShareGroupHeartbeatResponse()
-	resp.MemberId, resp.MemberEpoch, resp.HeartbeatIntervalMs = &after.id, after.epoch, s.settings().heartbeatMs
+	resp.MemberId = &after.id
+	resp.MemberEpoch = after.epoch
+	resp.HeartbeatIntervalMs = s.settings().heartbeatMs
 	if req.MemberEpoch == joinEpoch || req.SubscribedTopicNames != nil || !sameTarget(before.assigned, after.assigned) {
 		resp.Assignment = &message.ShareGroupHeartbeatResponseAssignment{TopicPartitions: []message.ShareGroupHeartbeatResponseTopicPartitions{}}
 		for _, t := range sortedTopics(after.assigned) {
@@ -203,7 +207,7 @@ func (c *shareChange) run(now time.Time, before *shareMember, out *coordinator.R
 	if before == nil || !sameText(before.rack, x.rack) || before.clientID != x.clientID || before.clientHost != x.clientHost || !slices.Equal(before.topics, x.topics) {
 		recordShareMember(c.id, x, out)
 	}
-	bump := before == nil || !slices.Equal(before.topics, x.topics) || c.targetEpoch >= c.epoch && c.unassigned()
+	bump := before == nil || !slices.Equal(before.topics, x.topics) || (c.targetEpoch >= c.epoch && c.unassigned())
 	changed := bump
 	if bump || c.s.stale {
 		if moved := c.rehash(); bump || moved {
@@ -236,7 +240,7 @@ func (c *shareChange) run(now time.Time, before *shareMember, out *coordinator.R
 // assigns only initialized partitions.
 func (c *shareChange) assign(now time.Time, out *coordinator.Result) {
 	interval := c.s.settings().assignmentInterval
-	if c.epoch <= c.targetEpoch || c.s.targetAt > 0 && now.UnixMilli()-c.s.targetAt < interval.Milliseconds() {
+	if c.epoch <= c.targetEpoch || (c.s.targetAt > 0 && now.UnixMilli()-c.s.targetAt < interval.Milliseconds()) {
 		return
 	}
 	spec := &assignor.Spec{Topics: make(map[wire.UUID]int32)}

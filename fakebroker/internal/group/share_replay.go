@@ -49,7 +49,10 @@ func (s *shareGroup) replay(key, value logrecord.Record) {
 		if old := s.members[k.MemberId]; old != nil {
 			*x = *old
 		}
-		x.rack, x.clientID, x.clientHost, x.topics = v.RackId, v.ClientId, v.ClientHost, sortedStrings(v.SubscribedTopicNames)
+		x.rack = v.RackId
+		x.clientID = v.ClientId
+		x.clientHost = v.ClientHost
+		x.topics = sortedStrings(v.SubscribedTopicNames)
 		s.members[k.MemberId] = x
 		s.topics.add(1, x.topics...)
 	case *logrecord.ShareGroupTargetAssignmentMetadataKey:
@@ -99,9 +102,13 @@ func (s *shareGroup) replayCurrent(id string, v *logrecord.ShareGroupCurrentMemb
 		old = &shareMember{id: id}
 	}
 	x := *old
-	x.epoch, x.previous, x.assigned = 0, 0, nil
+	x.epoch = 0
+	x.previous = 0
+	x.assigned = nil
 	if v != nil {
-		x.epoch, x.previous, x.assigned = v.MemberEpoch, v.PreviousMemberEpoch, make(map[wire.UUID][]int32, len(v.AssignedPartitions))
+		x.epoch = v.MemberEpoch
+		x.previous = v.PreviousMemberEpoch
+		x.assigned = make(map[wire.UUID][]int32, len(v.AssignedPartitions))
 		for i := range v.AssignedPartitions {
 			if p := v.AssignedPartitions[i].Partitions; len(p) > 0 {
 				x.assigned[v.AssignedPartitions[i].TopicId] = sorted32(p)

@@ -35,7 +35,10 @@ func (m *Machine) describeStreams(r coordinator.Request, req DescribeStreams, ou
 		out.Reply(r.Ticket, d)
 		return
 	}
-	d.GroupState, d.GroupEpoch, d.AssignmentEpoch, d.AssignorName = string(s.currentState()), s.epoch, s.targetEpoch, new(stickyAssignor)
+	d.GroupState = string(s.currentState())
+	d.GroupEpoch = s.epoch
+	d.AssignmentEpoch = s.targetEpoch
+	d.AssignorName = new(stickyAssignor)
 	d.Topology = s.describeTopology()
 	for _, x := range s.sorted() {
 		d.Members = append(d.Members, s.describeMember(x))
@@ -121,7 +124,11 @@ func describeOffsets(offsets map[string]map[int32]int64) (all []message.StreamsG
 
 // inspect reports the partitions of a member's active tasks as its assignment.
 func (s *streamsGroup) inspect(v *View) {
-	v.Type, v.ProtocolType, v.Protocol, v.Generation, v.AssignmentEpoch = streamsType, streamsType, stickyAssignor, s.epoch, s.targetEpoch
+	v.Type = streamsType
+	v.ProtocolType = streamsType
+	v.Protocol = stickyAssignor
+	v.Generation = s.epoch
+	v.AssignmentEpoch = s.targetEpoch
 	states := map[memberState]string{memberStable: "stable", memberUnrevoked: "unrevoked", memberUnreleased: "unreleased", memberUnknown: "unknown"}
 	read := func(t tasks) (list []TopicPartition) {
 		if s.soft.plan == nil {

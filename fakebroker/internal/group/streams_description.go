@@ -45,7 +45,9 @@ func (s *settings) keepsDescriptions() bool {
 
 // wantsDescription reports whether this member should send the topology description, and if so starts the backoff.
 func (b *streamsHeartbeatCall) wantsDescription(now time.Time) bool {
-	d, soft, epoch := b.s.described, &b.s.soft, b.topology.epoch
+	d := b.s.described
+	soft := &b.s.soft
+	epoch := b.topology.epoch
 	known := d.stored == epoch && soft.description != nil && soft.description.epoch == epoch
 	if b.r.Version < 1 || !b.m.set.keepsDescriptions() || known || d.failed == epoch || b.updated.topologyEpoch < epoch {
 		return false
@@ -148,7 +150,9 @@ const (
 
 // copyNode copies the fields that apply to the node's type.
 func copyNode(n *message.StreamsGroupTopologyDescriptionUpdateRequestTopologyDescriptionNode) (c message.StreamsGroupDescribeResponseTopologyDescriptionNode, bad *refusal) {
-	c.Name, c.NodeType, c.Successors = n.Name, n.NodeType, slices.Clone(n.Successors)
+	c.Name = n.Name
+	c.NodeType = n.NodeType
+	c.Successors = slices.Clone(n.Successors)
 	switch n.NodeType {
 	case sourceNode:
 		c.SourceTopics = slices.Clone(n.SourceTopics)

@@ -22,7 +22,8 @@ func (m *Machine) streamsHeartbeat(now time.Time, r coordinator.Request, req *me
 	if bad == nil {
 		if req.MemberEpoch == leaveEpoch || req.MemberEpoch == staticLeaveEpoch {
 			var s *streamsGroup
-			if s, bad = findGroup[*streamsGroup](m, req.GroupId, streamsType); bad == nil {
+			s, bad = findGroup[*streamsGroup](m, req.GroupId, streamsType)
+			if bad == nil {
 				result, bad = s.leave(req, out)
 			}
 		} else {
@@ -136,7 +137,8 @@ func (s *streamsGroup) findMember(req *message.StreamsGroupHeartbeatRequest, own
 		current, known := s.static[*req.InstanceId]
 		switch {
 		case joins && known:
-			if replaced = s.members[current]; replaced.epoch != staticLeaveEpoch {
+			replaced = s.members[current]
+			if replaced.epoch != staticLeaveEpoch {
 				return nil, nil, refuse(errcode.UnreleasedInstanceId, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", id, *req.InstanceId, current)
 			}
 			return nil, replaced, nil

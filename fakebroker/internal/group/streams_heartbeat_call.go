@@ -43,10 +43,12 @@ func (b *streamsHeartbeatCall) run(now time.Time, out *coordinator.Result) (*Str
 // find looks up the group and the member.
 func (b *streamsHeartbeatCall) find(time.Time) (bad *refusal) {
 	id := b.req.GroupId
-	if b.s, bad = b.m.streamsOf(id, b.req.MemberEpoch == joinEpoch, &b.records); bad != nil {
+	b.s, bad = b.m.streamsOf(id, b.req.MemberEpoch == joinEpoch, &b.records)
+	if bad != nil {
 		return bad
 	}
-	if b.old, b.replaced, bad = b.s.findMember(b.req, b.owned); bad != nil {
+	b.old, b.replaced, bad = b.s.findMember(b.req, b.owned)
+	if bad != nil {
 		return bad
 	}
 	b.ch = b.s.newChange()
@@ -55,7 +57,9 @@ func (b *streamsHeartbeatCall) find(time.Time) (bad *refusal) {
 		b.before = b.old
 	case b.replaced != nil:
 		x := *b.replaced
-		x.id, x.epoch, x.previous = b.req.MemberId, 0, 0
+		x.id = b.req.MemberId
+		x.epoch = 0
+		x.previous = 0
 		b.before = &x
 		target := b.s.target[b.replaced.id]
 		tombstoneStreamsMember(id, b.replaced.id, &b.records)
@@ -99,7 +103,7 @@ func (b *streamsHeartbeatCall) updateMember(time.Time) *refusal {
 		x.endpoint = nil
 	}
 	b.updated = &x
-	if b.old == nil && b.replaced == nil || !sameStreamsMember(b.before, &x) {
+	if (b.old == nil && b.replaced == nil) || !sameStreamsMember(b.before, &x) {
 		recordStreamsMember(req.GroupId, &x, &b.records)
 	} else {
 		b.updated = b.before
@@ -119,7 +123,7 @@ func sameAssignmentInputs(a, b *streamsMember) bool {
 }
 
 func sameEndpoint(a, b *endpoint) bool {
-	return a == b || a != nil && b != nil && *a == *b
+	return a == b || (a != nil && b != nil && *a == *b)
 }
 
 // checkTopology compares the member's topology with the group's. The first topology becomes the group's and cannot be
@@ -149,8 +153,10 @@ func (b *streamsHeartbeatCall) checkTopology(time.Time) *refusal {
 // checkTopics applies the topology to the current topics. It bumps the group epoch if the topics, the member or the
 // assignment configs have changed.
 func (b *streamsHeartbeatCall) checkTopics(time.Time) *refusal {
-	s, ch, img := b.s, b.ch, b.m.env.Image
-	bump := b.old == nil && b.replaced == nil || b.updated != b.before && (b.req.InstanceId == nil || !sameAssignmentInputs(b.before, b.updated))
+	s := b.s
+	ch := b.ch
+	img := b.m.env.Image
+	bump := (b.old == nil && b.replaced == nil) || (b.updated != b.before && (b.req.InstanceId == nil || !sameAssignmentInputs(b.before, b.updated)))
 	hash := s.hash
 	if s.soft.stale || s.soft.plan == nil {
 		names := existing(b.topology.topics(), img)
@@ -213,7 +219,8 @@ func (b *streamsHeartbeatCall) reconcile(now time.Time) *refusal {
 	if bad != nil {
 		return bad
 	}
-	if b.moved = after != b.updated; b.moved {
+	b.moved = after != b.updated
+	if b.moved {
 		recordTasks(b.req.GroupId, after, &b.records)
 	}
 	b.updated = after
@@ -223,7 +230,10 @@ func (b *streamsHeartbeatCall) reconcile(now time.Time) *refusal {
 // finish starts the member's timers and updates the history. If records were proposed, it does so once they are
 // written.
 func (b *streamsHeartbeatCall) finish(now time.Time) {
-	m, id, x, bumped := b.m, b.req.GroupId, b.updated, b.ch.epoch > b.s.epoch
+	m := b.m
+	id := b.req.GroupId
+	x := b.updated
+	bumped := b.ch.epoch > b.s.epoch
 	epoch, session := b.s.epoch, b.ch.settings.session
 	if len(b.records.Records) == 0 {
 		b.s.soft.stale = false

@@ -28,7 +28,9 @@ func (s *streamsGroup) leave(req *message.StreamsGroupHeartbeatRequest, out *coo
 		s.soft.shutdown = x.id
 	}
 	resp := message.NewStreamsGroupHeartbeatResponse()
-	resp.MemberId, resp.MemberEpoch, resp.Status = req.MemberId, req.MemberEpoch, []message.Status{}
+	resp.MemberId = req.MemberId
+	resp.MemberEpoch = req.MemberEpoch
+	resp.Status = []message.Status{}
 	if req.MemberEpoch == staticLeaveEpoch && req.InstanceId != nil {
 		s.leaveTemporarily(x, out)
 	} else {

@@ -75,11 +75,13 @@ func (p *planner) copartition(part *logrecord.StreamsGroupTopologyValueSubtopolo
 	var n int32
 	switch {
 	case len(given) > 0:
-		if n = commonCount(given); n < 0 {
+		n = commonCount(given)
+		if n < 0 {
 			return countMismatch(given)
 		}
 	case len(fixed) > 0: // of the whole topology, as in Apache Kafka
-		if n = commonCount(fixed); n < 0 {
+		n = commonCount(fixed)
+		if n < 0 {
 			return countMismatch(own)
 		}
 	default:

@@ -57,14 +57,20 @@ func (r *taskReconciliation) next(epoch int32) *streamsMember {
 	x.previous = x.epoch
 	if !step.revoked.empty() && r.holds(&step.revoked) {
 		r.promote(step, false)
-		x.epoch, x.state, x.assigned, x.revoking = epoch, memberUnrevoked, step.kept, step.revoked
+		x.epoch = epoch
+		x.state = memberUnrevoked
+		x.assigned = step.kept
+		x.revoking = step.revoked
 		return r.changed(&x)
 	}
 	r.promote(step, true)
 	for role := range step.added {
 		step.added[role].each(func(t taskID, since int32) { step.kept[role].put(t, since) })
 	}
-	x.epoch, x.state, x.assigned, x.revoking = r.targetEpoch, memberStable, step.kept, tasks{}
+	x.epoch = r.targetEpoch
+	x.state = memberStable
+	x.assigned = step.kept
+	x.revoking = tasks{}
 	if step.unreleased {
 		x.state = memberUnreleased
 	}

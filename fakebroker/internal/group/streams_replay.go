@@ -37,7 +37,9 @@ func (s *streamsGroup) replay(key, value logrecord.Record) {
 			s.dissolve(slices.Collect(maps.Keys(s.members)))
 			return
 		}
-		s.epoch, s.hash, s.validated = v.Epoch, v.MetadataHash, v.ValidatedTopologyEpoch
+		s.epoch = v.Epoch
+		s.hash = v.MetadataHash
+		s.validated = v.ValidatedTopologyEpoch
 		s.described = descriptions{stored: v.StoredDescriptionTopologyEpoch, failed: v.FailedDescriptionTopologyEpoch}
 		s.configs = make(map[string]string, len(v.LastAssignmentConfigs))
 		for _, c := range v.LastAssignmentConfigs {
@@ -78,8 +80,15 @@ func (s *streamsGroup) replayMember(id string, v *logrecord.StreamsGroupMemberMe
 		s.holders.add(old, -1)
 		s.forgetInstance(old)
 	}
-	x.instance, x.rack, x.clientID, x.clientHost = v.InstanceId, v.RackId, v.ClientId, v.ClientHost
-	x.rebalanceMs, x.topologyEpoch, x.process, x.endpoint, x.tags = v.RebalanceTimeoutMs, v.TopologyEpoch, v.ProcessId, nil, nil
+	x.instance = v.InstanceId
+	x.rack = v.RackId
+	x.clientID = v.ClientId
+	x.clientHost = v.ClientHost
+	x.rebalanceMs = v.RebalanceTimeoutMs
+	x.topologyEpoch = v.TopologyEpoch
+	x.process = v.ProcessId
+	x.endpoint = nil
+	x.tags = nil
 	if e := v.UserEndpoint; e != nil {
 		x.endpoint = &endpoint{e.Host, e.Port}
 	}
@@ -127,9 +136,15 @@ func (s *streamsGroup) replayCurrent(id string, v *logrecord.StreamsGroupCurrent
 		old = newStreamsMember(id)
 	}
 	x := *old
-	x.epoch, x.previous, x.state, x.assigned, x.revoking = 0, 0, memberStable, tasks{}, tasks{}
+	x.epoch = 0
+	x.previous = 0
+	x.state = memberStable
+	x.assigned = tasks{}
+	x.revoking = tasks{}
 	if v != nil {
-		x.epoch, x.previous, x.state = v.MemberEpoch, v.PreviousMemberEpoch, memberState(v.State-1)
+		x.epoch = v.MemberEpoch
+		x.previous = v.PreviousMemberEpoch
+		x.state = memberState(v.State - 1)
 		if x.state < memberStable || x.state > memberUnreleased {
 			x.state = memberUnknown
 		}
@@ -147,7 +162,8 @@ func replayTasks(epoch int32, lists ...[]logrecord.StreamsGroupCurrentMemberAssi
 			for j, p := range list[i].Partitions {
 				since := int32(0)
 				if role(r) == activeTask {
-					if since = epoch; len(list[i].AssignmentEpochs) == len(list[i].Partitions) {
+					since = epoch
+					if len(list[i].AssignmentEpochs) == len(list[i].Partitions) {
 						since = list[i].AssignmentEpochs[j]
 					}
 				}

@@ -11,15 +11,21 @@ import (
 
 // buildResponse returns the member's tasks, the endpoints for Interactive Queries, and the status list.
 func (b *streamsHeartbeatCall) buildResponse(now time.Time) *StreamsHeartbeatResult {
-	x, soft, settings := b.updated, &b.s.soft, &b.ch.settings
+	x := b.updated
+	soft := &b.s.soft
+	settings := &b.ch.settings
 	resp := message.NewStreamsGroupHeartbeatResponse()
-	resp.MemberId, resp.MemberEpoch, resp.HeartbeatIntervalMs = x.id, x.epoch, settings.heartbeatMs
+	resp.MemberId = x.id
+	resp.MemberEpoch = x.epoch
+	resp.HeartbeatIntervalMs = settings.heartbeatMs
 	resp.TaskOffsetIntervalMs, resp.AcceptableRecoveryLag = settings.offsetIntervalMs, settings.acceptableLag
 	joins, moved := b.req.MemberEpoch == joinEpoch, !b.before.assigned.same(&x.assigned)
 	if joins || moved {
-		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = responseTasks(x.assigned[activeTask]), responseTasks(x.assigned[standbyTask]), responseTasks(x.assigned[warmupTask])
+		resp.ActiveTasks = responseTasks(x.assigned[activeTask])
+		resp.StandbyTasks = responseTasks(x.assigned[standbyTask])
+		resp.WarmupTasks = responseTasks(x.assigned[warmupTask])
 	}
-	if !sameEndpoint(b.before.endpoint, x.endpoint) || moved && x.endpoint != nil {
+	if !sameEndpoint(b.before.endpoint, x.endpoint) || (moved && x.endpoint != nil) {
 		soft.endpoints++
 	}
 	if soft.endpoints != b.req.EndpointInformationEpoch {

@@ -86,7 +86,9 @@ func (ch *streamsChange) assign(now time.Time, out *coordinator.Result) {
 		}
 		target[x.id] = t
 	}
-	ch.target, ch.targetEpoch, ch.replaced = target, ch.epoch, nil
+	ch.target = target
+	ch.targetEpoch = ch.epoch
+	ch.replaced = nil
 	recordTasksTargetEpoch(ch.id, ch.epoch, now.UnixMilli(), out)
 }
 

@@ -61,7 +61,8 @@ func (s *taskSet) put(t taskID, since int32) {
 
 // remove removes a task. The set must not belong to a member yet.
 func (s taskSet) remove(t taskID) {
-	if delete(s[t.subtopology], t.partition); len(s[t.subtopology]) == 0 {
+	delete(s[t.subtopology], t.partition)
+	if len(s[t.subtopology]) == 0 {
 		delete(s, t.subtopology)
 	}
 }
@@ -141,8 +142,10 @@ func (h *holders) count(r role, id taskID, process string, n int) {
 	if h[r][id] == nil {
 		h[r][id] = make(map[string]int)
 	}
-	if h[r][id][process] += n; h[r][id][process] <= 0 {
-		if delete(h[r][id], process); len(h[r][id]) == 0 {
+	h[r][id][process] += n
+	if h[r][id][process] <= 0 {
+		delete(h[r][id], process)
+		if len(h[r][id]) == 0 {
 			delete(h[r], id)
 		}
 	}

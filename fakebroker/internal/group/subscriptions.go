@@ -16,7 +16,8 @@ func (t *tally) add(n int, names ...string) {
 		if *t == nil {
 			*t = make(tally)
 		}
-		if (*t)[name] += n; (*t)[name] == 0 {
+		(*t)[name] += n
+		if (*t)[name] == 0 {
 			delete(*t, name)
 		}
 	}

@@ -28,7 +28,9 @@ func Range(s *Spec) map[string]Partitions {
 		if members == 0 {
 			continue
 		}
-		quota, extra, next := s.Topics[t]/members, s.Topics[t]%members, int32(0)
+		quota := s.Topics[t] / members
+		extra := s.Topics[t] % members
+		next := int32(0)
 		for _, i := range order {
 			if !subscribed[n][i] {
 				continue

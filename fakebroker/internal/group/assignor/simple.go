@@ -69,7 +69,8 @@ func deal(partitions []shared, members []Member, result map[string]Partitions) {
 	capacity := make([]int, len(members)) // partitions that a member still gets
 	total := each * len(partitions)
 	for n, i := range neediest(partitions, members, result) {
-		if capacity[i] = total / len(members); n < total%len(members) {
+		capacity[i] = total / len(members)
+		if n < total%len(members) {
 			capacity[i]++
 		}
 	}
@@ -112,7 +113,9 @@ func deal(partitions []shared, members []Member, result map[string]Partitions) {
 // neediest orders the members for the remainder of an uneven split. First come those that already have most of these
 // partitions, then those with the fewest overall.
 func neediest(partitions []shared, members []Member, result map[string]Partitions) []int {
-	order, has, all := make([]int, len(members)), make([]int, len(members)), make([]int, len(members))
+	order := make([]int, len(members))
+	has := make([]int, len(members))
+	all := make([]int, len(members))
 	for i := range members {
 		order[i] = i
 		for _, p := range partitions {

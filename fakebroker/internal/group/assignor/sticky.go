@@ -193,7 +193,7 @@ func leastLoaded(seats []*seat, without *task) (best *seat) {
 		if without != nil && at.at.has[*without] {
 			continue
 		}
-		if best == nil || at.at.compare(best.at) < 0 && at.count < best.count {
+		if best == nil || (at.at.compare(best.at) < 0 && at.count < best.count) {
 			best = at
 		}
 	}
@@ -211,7 +211,7 @@ func (s *sticky) idlest(without *task) (best *process) {
 		case best != nil:
 			order = p.compare(best)
 		}
-		if order > 0 || without != nil && p.has[*without] {
+		if order > 0 || (without != nil && p.has[*without]) {
 			continue
 		}
 		d := 0
