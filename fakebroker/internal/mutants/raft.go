@@ -27,7 +27,7 @@ var raft = []mutant{
 		before(`slices.Sort(ends)`, `if $on { for _, o := range l.observers { ends = append(ends, o.end) } }`)),
 	// The leader counts its own copy before it is on disk.
 	define("raft: counts what is not written",
-		after(`= batches, true, batches m.syncVoters()`, `; if $on { m.countOwn() }`)),
+		after(`m.spare = batches m.syncVoters()`, `; if $on { m.countOwn() }`)),
 	// A follower takes the leader's high watermark even beyond its own log end.
 	define("raft: believes the watermark", before(`return min(high, m.log.End)`, `if $on { return high }`)),
 	// The leader sends records to a follower whose log has diverged.

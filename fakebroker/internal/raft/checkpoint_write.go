@@ -59,7 +59,7 @@ func (w *checkpointWriter) write(voters Voters, lastTimestamp int64, next func()
 		if err != nil {
 			return err
 		}
-		if !ok || b.Count() > 0 && !b.TryAppend(maxCheckpointBatch, w.timestamp, nil, value, nil) {
+		if !ok || (b.Count() > 0 && !b.TryAppend(maxCheckpointBatch, w.timestamp, nil, value, nil)) {
 			if err := w.data(&b); err != nil {
 				return err
 			}

@@ -75,7 +75,8 @@ func (n *Node) Started() {
 	n.stepLock <- struct{}{}
 	defer n.release()
 	first := n.deferred.allowed
-	if n.deferred.allowed = false; first && n.deferred.pending() {
+	n.deferred.allowed = false
+	if first && n.deferred.pending() {
 		n.o.Logger.Error("the disk is full: the start is written to the metadata log when there is room, until then the metadata cannot change; free some space",
 			"dir", n.o.Dir)
 	}

@@ -21,7 +21,9 @@ type disk struct {
 func (d *disk) WriteElection(e machine.Election) error {
 	s := QuorumState{LeaderID: e.Leader, LeaderEpoch: e.Epoch, VotedID: e.Voted.ID, VotedDirectoryID: e.Voted.DirectoryID, Version: 1}
 	if d.n.m.KRaftVersion() == 0 {
-		s.Version, s.VotedDirectoryID, s.CurrentVoters = 0, wire.UUID{}, d.n.m.Voters().IDs()
+		s.Version = 0
+		s.VotedDirectoryID = wire.UUID{}
+		s.CurrentVoters = d.n.m.Voters().IDs()
 	}
 	return d.n.deferred.vote(s, writeState(d.n.o.FS, d.n.o.Dir, s))
 }
@@ -32,7 +34,8 @@ func (d *disk) Truncate(offset int64) error { return d.n.o.Log.Truncate(offset, 
 
 // Append implements machine.Disk. On a full disk nothing is written, and a later append may succeed.
 func (d *disk) Append(batches []byte) (full bool, err error) {
-	if err = d.n.writeDeferred(d.now); err == nil {
+	err = d.n.writeDeferred(d.now)
+	if err == nil {
 		err = d.n.o.Log.Append(batches, d.now)
 	}
 	err = d.n.deferred.append(batches, err)

@@ -53,7 +53,8 @@ func Open(now time.Time, o Options) (*Node, error) {
 	if found {
 		n.election = &machine.Election{Epoch: state.LeaderEpoch, Leader: state.LeaderID, Voted: machine.Replica{ID: state.VotedID, DirectoryID: state.VotedDirectoryID}}
 	}
-	if n.files, err = ListCheckpoints(o.FS, o.Dir); err != nil {
+	n.files, err = ListCheckpoints(o.FS, o.Dir)
+	if err != nil {
 		return nil, err
 	}
 	voters, err := n.newestWhole()
@@ -63,7 +64,8 @@ func Open(now time.Time, o Options) (*Node, error) {
 	if err := n.checkStart(now); err != nil {
 		return nil, err
 	}
-	if n.history, err = n.scan(voters); err != nil {
+	n.history, err = n.scan(voters)
+	if err != nil {
 		return nil, err
 	}
 	if err := n.checkVoters(&state, found); err != nil {
@@ -74,7 +76,8 @@ func Open(now time.Time, o Options) (*Node, error) {
 	}
 	n.view = view{leader: LeaderAndEpoch{NoLeader, state.LeaderEpoch}, end: n.history.End, high: n.history.End}
 	if o.Transport != nil {
-		if n.view.high = n.history.Start; len(n.files) > 0 {
+		n.view.high = n.history.Start
+		if len(n.files) > 0 {
 			n.view.high = max(n.view.high, n.files[len(n.files)-1].ID.Offset)
 		}
 		// A killed process may have left writes in the page cache, and other nodes are about to rely on them.

@@ -77,8 +77,14 @@ func (o *Options) machine(static Voters) machine.Options {
 	if o.Timeouts != nil {
 		m = *o.Timeouts
 	}
-	m.ClusterID, m.Self, m.Static, m.Bootstrap = o.ClusterID, o.Self, static, o.Bootstrap
-	m.CampaignAtOnce, m.NewCluster, m.AutoJoin, m.Rand = o.CampaignAtOnce, o.NewCluster, o.AutoJoin, o.Rand
+	m.ClusterID = o.ClusterID
+	m.Self = o.Self
+	m.Static = static
+	m.Bootstrap = o.Bootstrap
+	m.CampaignAtOnce = o.CampaignAtOnce
+	m.NewCluster = o.NewCluster
+	m.AutoJoin = o.AutoJoin
+	m.Rand = o.Rand
 	return m
 }
 

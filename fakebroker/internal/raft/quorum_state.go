@@ -88,13 +88,16 @@ func ParseQuorumState(b []byte) (QuorumState, error) {
 		return bad(errors.New("no data_version"))
 	}
 	var s QuorumState
-	switch s.Version = *head.DataVersion; s.Version {
+	s.Version = *head.DataVersion
+	switch s.Version {
 	case 0:
 		v := stateV0{VotedID: NoVote, LeaderID: NoLeader}
 		if err := strict(b, &v); err != nil {
 			return bad(err)
 		}
-		s.LeaderID, s.LeaderEpoch, s.VotedID = v.LeaderID, v.LeaderEpoch, v.VotedID
+		s.LeaderID = v.LeaderID
+		s.LeaderEpoch = v.LeaderEpoch
+		s.VotedID = v.VotedID
 		for _, voter := range v.CurrentVoters {
 			s.CurrentVoters = append(s.CurrentVoters, voter.VoterID)
 		}
@@ -107,7 +110,10 @@ func ParseQuorumState(b []byte) (QuorumState, error) {
 		if err != nil {
 			return bad(err)
 		}
-		s.LeaderID, s.LeaderEpoch, s.VotedID, s.VotedDirectoryID = v.LeaderID, v.LeaderEpoch, v.VotedID, id
+		s.LeaderID = v.LeaderID
+		s.LeaderEpoch = v.LeaderEpoch
+		s.VotedID = v.VotedID
+		s.VotedDirectoryID = id
 	default:
 		return bad(fmt.Errorf("data_version %d, known are 0 and 1", s.Version))
 	}

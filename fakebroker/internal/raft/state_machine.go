@@ -55,7 +55,7 @@ func (n *Node) Read(from int64, yield func(Batch) error) (next int64, err error)
 func (n *Node) checkpointFor(from int64) (id CheckpointID, ok bool) {
 	n.stepLock <- struct{}{}
 	defer func() { <-n.stepLock }()
-	if len(n.files) == 0 || from > 0 && from >= n.o.Log.StartOffset() {
+	if len(n.files) == 0 || (from > 0 && from >= n.o.Log.StartOffset()) {
 		return id, false
 	}
 	return n.files[len(n.files)-1].ID, true

@@ -89,11 +89,14 @@ func (ck *Checker) Started(who machine.Replica, e *machine.Election, log *machin
 		ck.copies[who] = c
 	}
 	c.life++
-	if log.Start > c.start && log.Start == log.End || log.Start > c.end() {
+	if (log.Start > c.start && log.Start == log.End) || log.Start > c.end() {
 		if log.Start > ck.high {
 			ck.fail(8, "replica %d begins behind a checkpoint of offsets below %d, committed are %d", who.ID, log.Start, ck.high)
 		}
-		c.start, c.batches, c.counted = log.Start, nil, log.Start // it had fetched a snapshot just before it died
+		// It had fetched a snapshot just before it died.
+		c.start = log.Start
+		c.batches = nil
+		c.counted = log.Start
 	}
 	if end := c.end(); log.End < end {
 		if i := c.find(log.End); i < len(c.batches) && c.batches[i].durable {
@@ -107,7 +110,8 @@ func (ck *Checker) Started(who machine.Replica, e *machine.Election, log *machin
 	for i := range c.batches {
 		c.batches[i].durable = true // a start syncs the log before anything else
 	}
-	if c.high = 0; e != nil {
+	c.high = 0
+	if e != nil {
 		if e.Voted.ID == c.election.Voted.ID && e.Voted.DirectoryID.IsZero() { // the file of a static quorum names only the node
 			c.election.Voted.DirectoryID = e.Voted.DirectoryID
 		}
@@ -289,7 +293,9 @@ func (ck *Checker) restarted(who machine.Replica, c *replicaLog, m *machine.Mach
 	if id.Offset < c.high {
 		ck.fail(4, "replica %d goes back from %d to checkpoint %s", who.ID, c.high, id)
 	}
-	c.start, c.batches, c.counted = id.Offset, nil, id.Offset
+	c.start = id.Offset
+	c.batches = nil
+	c.counted = id.Offset
 }
 
 // Checkpointed records a snapshot that a replica has written.

@@ -29,7 +29,7 @@ func (ck *Checker) elected(who machine.Replica, c *replicaLog, ev machine.Event,
 	// The replica's own timeout may have expired in the same step. Then it begins the next epoch, perhaps with its own
 	// vote.
 	r := &req.Topics[0].Partitions[0]
-	if e.Epoch > max(old.Epoch+1, r.ReplicaEpoch) || e.Voted.ID != machine.NoVote && e.Voted != who && e.Voted != old.Voted {
+	if e.Epoch > max(old.Epoch+1, r.ReplicaEpoch) || (e.Voted.ID != machine.NoVote && e.Voted != who && e.Voted != old.Voted) {
 		ck.fail(10, "replica %d was asked whether it would vote for %d in epoch %d, and wrote %+v", who.ID, r.ReplicaId, r.ReplicaEpoch, e)
 	}
 }

@@ -32,7 +32,8 @@ func AppendControls(dst []byte, base int64, epoch int32, timestamp int64, contro
 	var key, value []byte
 	for _, c := range controls {
 		var err error
-		if value, err = c.Body.AppendTo(value[:0], 0); err != nil {
+		value, err = c.Body.AppendTo(value[:0], 0)
+		if err != nil {
 			return dst, err
 		}
 		key = record.AppendControlKey(key[:0], c.Kind)

@@ -177,7 +177,7 @@ func (m *Machine) learnLeader(a leaderHint) (done, progress bool) {
 		return true, false
 	case a.epoch > mine || a.code == errcode.FencedLeaderEpoch || a.code == errcode.NotLeaderOrFollower:
 		return true, m.observeLeader(a)
-	case a.leader >= 0 && (m.election.Leader == NoLeader || m.role == Unattached && len(a.at) > 0):
+	case a.leader >= 0 && (m.election.Leader == NoLeader || (m.role == Unattached && len(a.at) > 0)):
 		progress = m.observeLeader(a)
 		return a.code != errcode.None || !progress, progress
 	case a.code != errcode.None && a.code != errcode.SnapshotNotFound:

@@ -17,7 +17,7 @@ func (m *Machine) CatchingUp() bool { return m.log.CatchingUp }
 // needsAllVotes reports whether this replica needs a unanimous vote. That includes a founding voter without records,
 // because voters that are catching up rely on every empty candidate needing all votes.
 func (m *Machine) needsAllVotes() bool {
-	return m.log.CatchingUp || m.log.End == 0 && m.KRaftVersion() == 0 && !m.o.NewCluster
+	return m.log.CatchingUp || (m.log.End == 0 && m.KRaftVersion() == 0 && !m.o.NewCluster)
 }
 
 // noteLogEnd records where a candidate's log ends.
@@ -62,6 +62,8 @@ func (m *Machine) reached(leaderHigh int64) {
 
 func (m *Machine) caughtUp() {
 	if m.log.CatchingUp {
-		m.log.CatchingUp, m.logEnds, m.out.CaughtUp = false, nil, true
+		m.log.CatchingUp = false
+		m.logEnds = nil
+		m.out.CaughtUp = true
 	}
 }

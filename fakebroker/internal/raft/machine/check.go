@@ -37,7 +37,7 @@ func (m *Machine) checkLeader(epoch int32) errcode.Code {
 
 // isMe reports whether a request is addressed to this replica: by node id and, if it has one, by directory id.
 func (m *Machine) isMe(id int32, r Replica) bool {
-	return id < 0 || r.ID == m.o.Self.ID && (r.DirectoryID.IsZero() || r.DirectoryID == m.o.Self.DirectoryID)
+	return id < 0 || (r.ID == m.o.Self.ID && (r.DirectoryID.IsZero() || r.DirectoryID == m.o.Self.DirectoryID))
 }
 
 // leaderEndpoint is where the leader is reached, if it is known.

@@ -19,7 +19,9 @@ func (m *Machine) describeQuorum(req *message.DescribeQuorumRequest) *message.De
 		text := "This server is not the leader for that topic-partition."
 		p.ErrorCode, p.ErrorMessage = int16(errcode.NotLeaderOrFollower), &text
 	} else {
-		p.LeaderId, p.LeaderEpoch, p.HighWatermark = m.o.Self.ID, m.election.Epoch, m.leading.high
+		p.LeaderId = m.o.Self.ID
+		p.LeaderEpoch = m.election.Epoch
+		p.HighWatermark = m.leading.high
 		p.CurrentVoters, p.Observers = m.states(m.leading.voters), m.states(m.leading.observers)
 		for _, v := range m.Voters() {
 			n := message.Node{NodeId: v.ID}

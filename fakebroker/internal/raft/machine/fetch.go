@@ -23,7 +23,7 @@ func (m *Machine) fetch(ticket uint64, req *message.FetchRequest) {
 		m.reply(ticket, &message.FetchResponse{ErrorCode: int16(errcode.InconsistentClusterId)})
 		return
 	}
-	if len(req.Topics) != 1 || req.Topics[0].Topic != topic && req.Topics[0].TopicId != topicID || len(req.Topics[0].Partitions) != 1 ||
+	if len(req.Topics) != 1 || (req.Topics[0].Topic != topic && req.Topics[0].TopicId != topicID) || len(req.Topics[0].Partitions) != 1 ||
 		req.Topics[0].Partitions[0].Partition != 0 {
 		m.reply(ticket, &message.FetchResponse{ErrorCode: int16(errcode.InvalidRequest)})
 		return
@@ -68,7 +68,9 @@ func (m *Machine) progressed(who Replica, end int64) {
 	case p.leaderEnd > 0 && end >= p.leaderEnd:
 		p.caughtUp = p.fetchedAt // it has everything that existed at its previous fetch
 	}
-	p.leaderEnd, p.fetchedAt, p.end = me.end, m.now, end
+	p.leaderEnd = me.end
+	p.fetchedAt = m.now
+	p.end = end
 	m.quorumFetched(who)
 	if voter {
 		m.commit()
@@ -112,7 +114,10 @@ func (m *Machine) fetchResponse(code errcode.Code) *message.FetchResponse {
 	t := message.FetchableTopicResponse{Topic: topic, TopicId: topicID, Partitions: make([]message.FetchResponsePartitionData, 1)}
 	p := &t.Partitions[0]
 	p.SetDefaults()
-	p.ErrorCode, p.HighWatermark, p.LogStartOffset, p.Records = int16(code), -1, m.log.Start, []byte{}
+	p.ErrorCode = int16(code)
+	p.HighWatermark = -1
+	p.LogStartOffset = m.log.Start
+	p.Records = []byte{}
 	if code == errcode.None {
 		p.HighWatermark = m.leading.high
 	}

@@ -29,7 +29,8 @@ func (m *Machine) fetchSnapshot(ticket uint64, req *message.FetchSnapshotRequest
 	} else {
 		p.CurrentLeader.LeaderId, p.CurrentLeader.LeaderEpoch = m.election.Leader, m.election.Epoch
 		var code errcode.Code
-		if code, a.Read = m.piece(req, r, p); code != errcode.None {
+		code, a.Read = m.piece(req, r, p)
+		if code != errcode.None {
 			p.ErrorCode = int16(code)
 		}
 	}
@@ -50,7 +51,10 @@ func (m *Machine) piece(req *message.FetchSnapshotRequest, r *message.FetchSnaps
 			return errcode.PositionOutOfRange, nil
 		}
 		m.quorumFetched(Replica{req.ReplicaId, r.ReplicaDirectoryId})
-		p.SnapshotId.EndOffset, p.SnapshotId.Epoch, p.Size, p.Position = id.Offset, id.Epoch, c.Size, r.Position
+		p.SnapshotId.EndOffset = id.Offset
+		p.SnapshotId.Epoch = id.Epoch
+		p.Size = c.Size
+		p.Position = r.Position
 		return errcode.None, &Read{r.Position, req.MaxBytes, &id}
 	}
 	return errcode.SnapshotNotFound, nil
@@ -58,7 +62,9 @@ func (m *Machine) piece(req *message.FetchSnapshotRequest, r *message.FetchSnaps
 
 func (m *Machine) pieceRequest() *message.FetchSnapshotRequest {
 	req := message.NewFetchSnapshotRequest()
-	req.ClusterId, req.ReplicaId, req.MaxBytes = &m.o.ClusterID, m.o.Self.ID, m.o.SnapshotMaxBytes
+	req.ClusterId = &m.o.ClusterID
+	req.ReplicaId = m.o.Self.ID
+	req.MaxBytes = m.o.SnapshotMaxBytes
 	c := m.following.checkpoint
 	req.Topics = []message.FetchSnapshotRequestTopicSnapshot{{Name: topic, Partitions: []message.FetchSnapshotRequestPartitionSnapshot{{
 		CurrentLeaderEpoch: m.election.Epoch, SnapshotId: message.FetchSnapshotRequestSnapshotId{EndOffset: c.ID.Offset, Epoch: c.ID.Epoch},

@@ -101,8 +101,12 @@ func (m *Machine) fetchRequest() *message.FetchRequest {
 	t := message.FetchRequestFetchTopic{Topic: topic, TopicId: topicID, Partitions: make([]message.FetchRequestFetchPartition, 1)}
 	p := &t.Partitions[0]
 	p.SetDefaults()
-	p.CurrentLeaderEpoch, p.FetchOffset, p.LastFetchedEpoch = m.election.Epoch, m.log.End, m.log.lastEpoch()
-	p.ReplicaDirectoryId, p.HighWatermark, p.PartitionMaxBytes = m.o.Self.DirectoryID, m.high, m.o.FetchMaxBytes
+	p.CurrentLeaderEpoch = m.election.Epoch
+	p.FetchOffset = m.log.End
+	p.LastFetchedEpoch = m.log.lastEpoch()
+	p.ReplicaDirectoryId = m.o.Self.DirectoryID
+	p.HighWatermark = m.high
+	p.PartitionMaxBytes = m.o.FetchMaxBytes
 	req.Topics = []message.FetchRequestFetchTopic{t}
 	return req
 }

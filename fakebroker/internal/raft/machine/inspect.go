@@ -36,7 +36,7 @@ func (m *Machine) KRaftVersion() int16 {
 // is an observer or the only voter.
 func (m *Machine) Stopped() bool {
 	e := m.election.Leader
-	return m.stopping && (!m.isVoter() || m.alone() || e != NoLeader && e != m.o.Self.ID)
+	return m.stopping && (!m.isVoter() || m.alone() || (e != NoLeader && e != m.o.Self.ID))
 }
 
 // Kept reports the log start offset and the finished snapshots, oldest first, after snapshots were written or deleted.

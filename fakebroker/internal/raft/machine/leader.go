@@ -68,7 +68,7 @@ func (m *Machine) quorumTimeout() time.Duration { return m.o.FetchTimeout * 3 / 
 
 func (m *Machine) pollLeader() {
 	l := m.leading
-	if m.stopping && !m.alone() || l.resign {
+	if (m.stopping && !m.alone()) || l.resign {
 		m.resign()
 		return
 	}
@@ -93,7 +93,7 @@ func (m *Machine) pollLeader() {
 // remind sends BeginQuorumEpoch to the voters that have not fetched lately.
 func (m *Machine) remind() {
 	l, pause := m.leading, m.o.FetchTimeout/2
-	if len(l.voters) == 0 || len(l.voters) == 1 && m.isVoter() || !m.due(l.remindAt) {
+	if len(l.voters) == 0 || (len(l.voters) == 1 && m.isVoter()) || !m.due(l.remindAt) {
 		return
 	}
 	for _, v := range m.others() {
@@ -203,7 +203,7 @@ func (m *Machine) endLeadership() {
 // not partitioned.
 func (m *Machine) quorumFetched(r Replica) {
 	l := m.leading
-	if v := l.voter(r.ID); v == nil || !v.DirectoryID.IsZero() && v.DirectoryID != r.DirectoryID || slices.Contains(l.fetched, r.ID) {
+	if v := l.voter(r.ID); v == nil || (!v.DirectoryID.IsZero() && v.DirectoryID != r.DirectoryID) || slices.Contains(l.fetched, r.ID) {
 		return
 	}
 	l.fetched = append(l.fetched, r.ID)
@@ -244,7 +244,9 @@ func (m *Machine) appended(batches []byte) {
 	if err := m.log.grow(batches[len(m.out.Append):]); err != nil {
 		panic("raft: " + err.Error())
 	}
-	m.out.Append, m.out.Flush, m.spare = batches, true, batches
+	m.out.Append = batches
+	m.out.Flush = true
+	m.spare = batches
 	m.syncVoters()
 }
 

@@ -49,14 +49,16 @@ func (m *Machine) become(r Role) {
 	m.note("%s -> %s in epoch %d", m.role, r, m.election.Epoch)
 	m.role = r
 	m.roleChanges++
-	m.tally, m.leading, m.resigned = nil, nil, nil
+	m.tally = nil
+	m.leading = nil
+	m.resigned = nil
 	m.following = following{}
 	m.calls.reset()
 }
 
 // unattached becomes Unattached, and waits to learn of a leader. A new epoch starts without a vote.
 func (m *Machine) unattached(epoch, leader int32) {
-	keep := m.role == Unattached || m.role == Candidate || m.role == Resigned || m.role == Prospective && !m.tally.lost()
+	keep := m.role == Unattached || m.role == Candidate || m.role == Resigned || (m.role == Prospective && !m.tally.lost())
 	if epoch > m.election.Epoch {
 		m.election = Election{epoch, leader, noVote}
 	} else if leader != NoLeader {

@@ -114,7 +114,7 @@ func (m *Machine) vote(req *message.VoteRequest) *message.VoteResponse {
 }
 
 func (m *Machine) consider(voter int32, r *message.VoteRequestPartitionData) (yes bool, code errcode.Code) {
-	tooNew := r.LastOffsetEpoch > r.ReplicaEpoch || r.LastOffsetEpoch == r.ReplicaEpoch && !r.PreVote
+	tooNew := r.LastOffsetEpoch > r.ReplicaEpoch || (r.LastOffsetEpoch == r.ReplicaEpoch && !r.PreVote)
 	if r.LastOffset < 0 || r.LastOffsetEpoch < 0 || tooNew {
 		return false, errcode.InvalidRequest
 	}
@@ -149,7 +149,7 @@ func (m *Machine) consider(voter int32, r *message.VoteRequestPartitionData) (ye
 
 // atLeast reports whether a log that ends at id is at least as up to date as one that ends at o.
 func (id CheckpointID) atLeast(o CheckpointID) bool {
-	return id.Epoch > o.Epoch || id.Epoch == o.Epoch && id.Offset >= o.Offset
+	return id.Epoch > o.Epoch || (id.Epoch == o.Epoch && id.Offset >= o.Offset)
 }
 
 // grants reports whether this replica grants a vote in its current role. Any replica that is not in contact with a
@@ -186,7 +186,8 @@ func (m *Machine) handleVoteResponse(from int32, resp *message.VoteResponse) boo
 	}
 	for i := range m.tally.ballots {
 		if b := &m.tally.ballots[i]; b.voter.ID == from {
-			if b.vote = rejected; p.VoteGranted {
+			b.vote = rejected
+			if p.VoteGranted {
 				b.vote = granted
 			}
 		}
