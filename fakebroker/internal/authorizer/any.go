@@ -27,7 +27,7 @@ func (a *Authorizer) May(q Action) Decision {
 		for _, rules := range byName {
 			for i := range rules {
 				r := &rules[i]
-				if !r.isFor(&q) || r.Operation != q.Operation && r.Operation != acl.All {
+				if !r.isFor(&q) || (r.Operation != q.Operation && r.Operation != acl.All) {
 					continue
 				}
 				if r.Permission == acl.Allowed {
@@ -52,5 +52,5 @@ func covers(a, b acl.Resource) bool {
 	if a.Pattern == acl.Prefixed {
 		return a.Applies(b.Type, b.Name)
 	}
-	return a.Name == "*" || a.Name == b.Name && b.Pattern != acl.Prefixed
+	return a.Name == "*" || (a.Name == b.Name && b.Pattern != acl.Prefixed)
 }

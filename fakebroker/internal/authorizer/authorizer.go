@@ -20,7 +20,8 @@ type Config struct {
 func ParseSuperUsers(value string) []string {
 	var users []string
 	for u := range strings.SplitSeq(value, ";") {
-		if u = strings.TrimSpace(u); u != "" {
+		u = strings.TrimSpace(u)
+		if u != "" {
 			users = append(users, u)
 		}
 	}

@@ -124,7 +124,8 @@ func (c *Channel) Rejection() error {
 func (c *Channel) recordRejection(p *peer, err error) {
 	c.mu.Lock()
 	c.rejection = err
-	if p.refusals++; err == nil || p.refusal == nil || p.refusal.Error() != err.Error() {
+	p.refusals++
+	if err == nil || p.refusal == nil || p.refusal.Error() != err.Error() {
 		p.refusals = 1
 	}
 	p.refusal = err

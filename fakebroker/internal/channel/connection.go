@@ -105,7 +105,8 @@ func (cn *connection) open() error {
 		cn.frames = nil
 		return fmt.Errorf("connect to %s: %w", cn.p.node, err)
 	}
-	if conn, cn.ends, err = cn.c.o.Login.authenticate(ctx, conn, cn.p.node.Addr); err != nil {
+	conn, cn.ends, err = cn.c.o.Login.authenticate(ctx, conn, cn.p.node.Addr)
+	if err != nil {
 		cn.frames = nil
 		return fmt.Errorf("%w at %s: %w", ErrLogin, cn.p.node, err)
 	}
@@ -118,7 +119,8 @@ func (cn *connection) open() error {
 	cn.c.work.Go(func() { cn.read(conn) }) // until conn is closed
 	began := time.Now()
 	defer func() { cn.roundTrip = time.Since(began) }()
-	if cn.versions, err = cn.negotiateVersions(ctx); errors.Is(err, ErrLost) {
+	cn.versions, err = cn.negotiateVersions(ctx)
+	if errors.Is(err, ErrLost) {
 		return fmt.Errorf("%w at %s: it does not answer the first request: %s", ErrLogin, cn.p.node, cn.c.o.Login.mismatch())
 	} else if err != nil {
 		return fmt.Errorf("greet %s: %w", cn.p.node, err)
@@ -151,7 +153,10 @@ func (cn *connection) closeConn() {
 
 // take assigns k to the connection. The Channel's lock must be held.
 func (cn *connection) take(k *call) {
-	cn.call, k.connection, k.sent, k.readCount = k, cn, time.Now(), cn.readCount.Load()
+	cn.call = k
+	k.connection = cn
+	k.sent = time.Now()
+	k.readCount = cn.readCount.Load()
 	k.armTimer(k.sent)
 }
 
@@ -196,7 +201,8 @@ func (cn *connection) awaitCall() *call {
 
 // requeue puts k, which was not sent, at the head of the peer's queue. The Channel's lock must be held.
 func (cn *connection) requeue(k *call) {
-	if cn.call, k.connection = nil, nil; !k.finished {
+	cn.call, k.connection = nil, nil
+	if !k.finished {
 		cn.p.waiting = slices.Insert(cn.p.waiting, 0, k)
 	}
 }
@@ -316,12 +322,14 @@ func (r *countingReader) Read(b []byte) (int, error) {
 
 // encode builds the frame of a request, in the newest version that both sides support.
 func (cn *connection) encode(req request) (frame []byte, version int16, err error) {
-	if version, err = cn.versions.of(req.Key()); err != nil {
+	version, err = cn.versions.of(req.Key())
+	if err != nil {
 		return nil, 0, err
 	}
 	cn.sent++
 	frame = wire.AppendRequestHeader(make([]byte, 4, 512), req.Key(), version, cn.sent, &cn.c.o.ClientID)
-	if frame, err = req.AppendTo(frame, version); err != nil {
+	frame, err = req.AppendTo(frame, version)
+	if err != nil {
 		return nil, 0, err
 	}
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))

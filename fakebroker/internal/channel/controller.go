@@ -249,7 +249,8 @@ func (c *Controller) takeWaiting() []*controllerCall {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := c.waiting
-	if c.waiting = nil; c.timer != nil {
+	c.waiting = nil
+	if c.timer != nil {
 		c.timer.Stop()
 	}
 	return all

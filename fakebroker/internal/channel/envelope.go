@@ -61,7 +61,8 @@ type Forwarded struct {
 func Unwrap(e *message.EnvelopeRequest) (*Forwarded, error) {
 	f := &Forwarded{Client: Client{Address: e.ClientHostAddress}}
 	var err error
-	if f.Principal, err = principalOf(e.RequestPrincipal); err != nil {
+	f.Principal, err = principalOf(e.RequestPrincipal)
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errcode.PrincipalDeserializationFailure, err)
 	}
 	if n := len(f.Address); n != 4 && n != 16 {
@@ -75,7 +76,10 @@ func Unwrap(e *message.EnvelopeRequest) (*Forwarded, error) {
 	if !forwardable[h.Key] {
 		return nil, fmt.Errorf("%w: %s is not forwarded", errcode.InvalidRequest, h.Key)
 	}
-	f.Key, f.Version, f.CorrelationID, f.ClientID = h.Key, h.Version, h.CorrelationID, h.ClientID
+	f.Key = h.Key
+	f.Version = h.Version
+	f.CorrelationID = h.CorrelationID
+	f.ClientID = h.ClientID
 	f.Body = message.NewRequest(h.Key)
 	if err := f.Body.ReadFrom(rd, h.Version); err != nil {
 		return nil, fmt.Errorf("%w: forwarded request: %w", errcode.UnsupportedVersion, err)

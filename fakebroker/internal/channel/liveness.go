@@ -58,7 +58,7 @@ func (c *Channel) timedOut(k *call) {
 	now := time.Now()
 	c.mu.Lock()
 	cn, early := k.connection, now.Before(k.end)
-	if k.finished || early && (cn == nil || now.Before(k.alarm) || cn.readCount.Load() != k.readCount) {
+	if k.finished || (early && (cn == nil || now.Before(k.alarm) || cn.readCount.Load() != k.readCount)) {
 		if !k.finished {
 			k.armTimer(now)
 		}
@@ -145,5 +145,5 @@ func (c *Channel) dial(ctx context.Context, addr string) (net.Conn, error) {
 // Silent reports whether err is a timeout, as when a firewall drops packets or the machine is off.
 func Silent(err error) bool {
 	var timeout interface{ Timeout() bool }
-	return errors.Is(err, ErrTimeout) || errors.As(err, &timeout) && timeout.Timeout()
+	return errors.Is(err, ErrTimeout) || (errors.As(err, &timeout) && timeout.Timeout())
 }

@@ -140,7 +140,8 @@ func (o *Login) logIn(conn net.Conn) (ends time.Time, err error) {
 	if err != nil {
 		return ends, err
 	}
-	if reply, err = say(final); err != nil {
+	reply, err = say(final)
+	if err != nil {
 		return ends, err
 	}
 	return ends, c.Verify(reply)
@@ -157,7 +158,8 @@ func saslRoundTrip(conn net.Conn, req request) (response, error) {
 	if _, err := conn.Write(frame); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	if frame, err = readFrame(conn, maxLoginBytes, nil); err != nil {
+	frame, err = readFrame(conn, maxLoginBytes, nil)
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrLost, err)
 	}
 	return decode(frame, req, version, id)

@@ -119,12 +119,14 @@ func (w *Watch) note(c *Channel, n Node, since time.Time, err error, allowed tim
 		return
 	}
 	t := w.troubles[n.Addr]
-	if t == nil || !t.logged && now.Sub(t.last) >= stale {
+	if t == nil || (!t.logged && now.Sub(t.last) >= stale) {
 		t = &Trouble{Node: n, Since: since}
 		w.troubles[n.Addr] = t
 		w.troubled.Store(true)
 	}
-	t.Node.ID, t.Err, t.last = max(t.Node.ID, n.ID), err, now
+	t.Node.ID = max(t.Node.ID, n.ID)
+	t.Err = err
+	t.last = now
 	shouldLog := !t.logged && now.Sub(t.Since) >= allowed
 	if shouldLog {
 		t.logged, t.probe = true, time.AfterFunc(probeEvery, func() { w.probe(c, n, t) }) // until forget

@@ -125,7 +125,7 @@ func (l *Layers) DescribeTopic(overrides map[string]string, only Only) []Descrip
 	var all []Description
 	for _, k := range TopicKeys().Keys() {
 		_, set := overrides[k.Name]
-		if !only.lets(k.Name) || k.Internal && !set {
+		if !only.lets(k.Name) || (k.Internal && !set) {
 			continue
 		}
 		d := Description{Key: k, Name: k.Name, Value: l.TopicValue(k.Name, overrides).Format(k.Type), Source: DefaultSource}
@@ -230,7 +230,8 @@ func (l *Layers) describeBroker(name string, shown func(Source) bool) Descriptio
 	}
 	if text, _ := l.Text(name); text != nil && !d.Sensitive {
 		v, err := k.Parse(text)
-		if d.Value = v.Format(k.Type); err != nil {
+		d.Value = v.Format(k.Type)
+		if err != nil {
 			d.Value = text
 		}
 	}
@@ -251,13 +252,14 @@ func (l *Layers) describeOverrides(def *Definition, own Source, overrides map[st
 	var all []Description
 	for _, k := range def.Keys() {
 		text, set := overrides[k.Name]
-		if !only.lets(k.Name) || k.Internal && !set {
+		if !only.lets(k.Name) || (k.Internal && !set) {
 			continue
 		}
 		d := Description{Key: k, Name: k.Name, Source: DefaultSource}
 		if set {
 			v, err := k.Parse(&text)
-			if d.Value = v.Format(k.Type); err != nil {
+			d.Value = v.Format(k.Type)
+			if err != nil {
 				d.Value = &text
 			}
 			d.Source = own

@@ -36,7 +36,8 @@ func (l *Layers) fitGroup(overrides map[string]string) error {
 		return refusef("streams.assignor.name '%s' is not a registered task assignor. Registered assignors are: %v.", name, l.List("group.streams.assignors"))
 	}
 	tags := SplitList(overrides["streams.rack.aware.assignment.tags"])
-	if slices.Sort(tags); len(slices.Compact(tags)) != len(SplitList(overrides["streams.rack.aware.assignment.tags"])) {
+	slices.Sort(tags)
+	if len(slices.Compact(tags)) != len(SplitList(overrides["streams.rack.aware.assignment.tags"])) {
 		return refusef("streams.rack.aware.assignment.tags must not contain duplicate tag keys.")
 	}
 	for _, kind := range groupKinds {

@@ -91,8 +91,8 @@ func whyIgnored(name string, all map[string]string) string {
 	}
 	for _, group := range foreignKeys {
 		for _, key := range group.names {
-			if name == key || strings.HasSuffix(key, ".") && strings.HasPrefix(name, key) &&
-				dottedKey().MatchString(name) {
+			if name == key || (strings.HasSuffix(key, ".") && strings.HasPrefix(name, key) &&
+				dottedKey().MatchString(name)) {
 				return group.why
 			}
 		}

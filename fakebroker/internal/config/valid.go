@@ -80,7 +80,7 @@ func (o oneOf) check(k *Key, v Value) string {
 		return o.checkList(v)
 	}
 	for _, w := range o.words {
-		if w == v.Text || o.folded && strings.EqualFold(w, v.Text) {
+		if w == v.Text || (o.folded && strings.EqualFold(w, v.Text)) {
 			return ""
 		}
 	}
@@ -180,18 +180,21 @@ func parseValidator(text string) (validator, error) {
 func parseRange(m []string) (validator, error) {
 	b := between{}
 	var err error
-	if b.min, err = strconv.ParseFloat(m[1], 64); err != nil {
+	b.min, err = strconv.ParseFloat(m[1], 64)
+	if err != nil {
 		return nil, err
 	}
 	if m[2] != "" {
 		b.hasMax = true
-		if b.max, err = strconv.ParseFloat(m[2], 64); err != nil {
+		b.max, err = strconv.ParseFloat(m[2], 64)
+		if err != nil {
 			return nil, err
 		}
 	}
 	if m[3] != "" {
 		b.hasAlt = true
-		if b.alt, err = strconv.ParseFloat(m[3], 64); err != nil {
+		b.alt, err = strconv.ParseFloat(m[3], 64)
+		if err != nil {
 			return nil, err
 		}
 	}

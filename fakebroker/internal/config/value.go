@@ -67,7 +67,8 @@ func (k *Key) Parse(text *string) (Value, error) {
 	if reason != "" {
 		return v, k.invalid(*text, reason)
 	}
-	if reason = k.valid.check(k, v); reason != "" {
+	reason = k.valid.check(k, v)
+	if reason != "" {
 		return v, k.invalid(k.refused(v), reason)
 	}
 	return v, nil
@@ -211,7 +212,7 @@ func formatDouble(f float64) string {
 		return "NaN"
 	case math.IsInf(f, 0):
 		return strings.Replace(strconv.FormatFloat(f, 'g', -1, 64), "Inf", "Infinity", 1)
-	case abs == 0 || abs >= 1e-3 && abs < 1e7:
+	case abs == 0 || (abs >= 1e-3 && abs < 1e7):
 		s := strconv.FormatFloat(f, 'f', -1, 64)
 		if !strings.Contains(s, ".") {
 			s += ".0"

@@ -52,7 +52,9 @@ func (s *changes) alter(t *image.Topic, leader int32, requested *message.AlterPa
 			return
 		}
 	}
-	result.LeaderId, result.LeaderEpoch, result.PartitionEpoch = p.Leader, p.LeaderEpoch, p.PartitionEpoch
+	result.LeaderId = p.Leader
+	result.LeaderEpoch = p.LeaderEpoch
+	result.PartitionEpoch = p.PartitionEpoch
 	result.Isr, result.LeaderRecoveryState = p.ISR, p.LeaderRecoveryState
 }
 

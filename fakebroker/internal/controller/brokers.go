@@ -47,7 +47,9 @@ func (c *Controller) registerBroker(now time.Time, v View, r *message.BrokerRegi
 	}
 	s := c.changes(v.Image)
 	if old != nil && old.IncarnationID == r.IncarnationId {
-		b.Epoch, b.Fenced, b.InControlledShutdown = old.Epoch, old.Fenced, old.InControlledShutdown
+		b.Epoch = old.Epoch
+		b.Fenced = old.Fenced
+		b.InControlledShutdown = old.InControlledShutdown
 		c.sessions.restart(old)
 	} else {
 		s.restart(r.BrokerId, old != nil && r.PreviousBrokerEpoch == old.Epoch)

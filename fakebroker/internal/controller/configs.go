@@ -250,7 +250,7 @@ func (a *alteration) checkMinISR(r config.Resource, c change) apiError {
 
 // clearELR clears the eligible leader replicas, which were valid only for the old min.insync.replicas.
 func (a *alteration) clearELR(r config.Resource) {
-	if !a.elr() || r.Type != config.TopicResource && r.Type != config.BrokerResource {
+	if !a.elr() || (r.Type != config.TopicResource && r.Type != config.BrokerResource) {
 		return
 	}
 	name := ""

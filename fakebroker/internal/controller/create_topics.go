@@ -48,7 +48,8 @@ func (c *Controller) createTopics(v View, r *message.CreateTopicsRequest) Result
 			}
 			result.Configs = plain
 		}
-		if records = append(records, add...); len(records) > MaxBatchRecords {
+		records = append(records, add...)
+		if len(records) > MaxBatchRecords {
 			return failAll(r, tooManyRecords)
 		}
 		resp.Topics = append(resp.Topics, result)
@@ -263,7 +264,8 @@ func assignedPartitions(i *image.Image, t *message.CreatableTopic) ([]*image.Par
 	}
 	partitions := make([]*image.Partition, len(byID))
 	for n := range partitions {
-		if partitions[n] = byID[int32(n)]; partitions[n] == nil {
+		partitions[n] = byID[int32(n)]
+		if partitions[n] == nil {
 			return nil, refuse(errcode.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence")
 		}
 	}

@@ -41,7 +41,8 @@ func (c *Controller) delegationToken(now time.Time, v View, r *TokenRequest) Res
 	case *message.RenewDelegationTokenRequest:
 		resp := message.NewRenewDelegationTokenResponse()
 		t, code := findToken(v.Image, key, req.Hmac, r.Principal, now, true)
-		if resp.ErrorCode = int16(code); code != errcode.None {
+		resp.ErrorCode = int16(code)
+		if code != errcode.None {
 			return Result{Response: resp}
 		}
 		period := layers.Int("delegation.token.expiry.time.ms")
@@ -54,7 +55,8 @@ func (c *Controller) delegationToken(now time.Time, v View, r *TokenRequest) Res
 	case *message.ExpireDelegationTokenRequest:
 		resp := message.NewExpireDelegationTokenResponse()
 		t, code := findToken(v.Image, key, req.Hmac, r.Principal, now, req.ExpiryTimePeriodMs >= 0)
-		if resp.ErrorCode = int16(code); code != errcode.None {
+		resp.ErrorCode = int16(code)
+		if code != errcode.None {
 			return Result{Response: resp}
 		}
 		if req.ExpiryTimePeriodMs < 0 {
@@ -94,7 +96,9 @@ func (c *Controller) createToken(now time.Time, layers *config.Layers, key strin
 	}
 	t.MaxTimestamp = addMillis(now, life)
 	t.ExpirationTimestamp = min(t.MaxTimestamp, addMillis(now, layers.Int("delegation.token.expiry.time.ms")))
-	resp.IssueTimestampMs, resp.MaxTimestampMs, resp.ExpiryTimestampMs = t.IssueTimestamp, t.MaxTimestamp, t.ExpirationTimestamp
+	resp.IssueTimestampMs = t.IssueTimestamp
+	resp.MaxTimestampMs = t.MaxTimestamp
+	resp.ExpiryTimestampMs = t.ExpirationTimestamp
 	resp.TokenId, resp.Hmac = t.TokenId, TokenSecret(key, t.TokenId)
 	return Result{Records: []image.Record{{Record: t}}, Response: resp}
 }

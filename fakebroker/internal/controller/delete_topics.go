@@ -50,7 +50,8 @@ func (c *Controller) deleteTopics(v View, r *message.DeleteTopicsRequest) Result
 // sort rejects malformed entries. It returns the distinct names and ids, in the order of the request.
 func (d *deletion) sort(r *message.DeleteTopicsRequest) (names []string, ids []wire.UUID) {
 	addName := func(n string) {
-		if d.names[n]++; d.names[n] == 1 {
+		d.names[n]++
+		if d.names[n] == 1 {
 			names = append(names, n)
 		}
 	}
@@ -62,7 +63,8 @@ func (d *deletion) sort(r *message.DeleteTopicsRequest) (names []string, ids []w
 		case t.Name == nil && t.TopicId.IsZero():
 			d.addResult(nil, t.TopicId, refuse(errcode.InvalidRequest, "Neither topic name nor id were specified."))
 		case t.Name == nil:
-			if d.ids[t.TopicId]++; d.ids[t.TopicId] == 1 {
+			d.ids[t.TopicId]++
+			if d.ids[t.TopicId] == 1 {
 				ids = append(ids, t.TopicId)
 			}
 		case t.TopicId.IsZero():

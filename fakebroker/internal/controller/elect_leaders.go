@@ -62,12 +62,13 @@ func electionResult(partition int32, err apiError) message.ElectLeadersResponseP
 }
 
 func (s *changes) electOne(t *image.Topic, p *image.Partition, kind int8) apiError {
-	if kind == electPreferred && p.Leader == p.Replicas[0] || kind == electUnclean && p.Leader != image.NoLeader {
+	if (kind == electPreferred && p.Leader == p.Replicas[0]) || (kind == electUnclean && p.Leader != image.NoLeader) {
 		return refuse(errcode.ElectionNotNeeded, "Leader election not needed for topic partition.")
 	}
 	change := s.of(t, p)
 	failed := refuse(errcode.PreferredLeaderNotAvailable, "The preferred leader was not available.")
-	if change.election = preferred; kind == electUnclean {
+	change.election = preferred
+	if kind == electUnclean {
 		change.election = anyReplica
 		failed = refuse(errcode.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.")
 	}

@@ -19,7 +19,7 @@ const (
 // those either, it elects the last known leader uncleanly.
 func (p *partitionChange) elect(elr []int32) (leader int32, unclean bool) {
 	valid := func(id int32) bool {
-		may := slices.Contains(p.isr, id) || len(p.isr) == 0 && slices.Contains(elr, id)
+		may := slices.Contains(p.isr, id) || (len(p.isr) == 0 && slices.Contains(elr, id))
 		return may && p.mayLead(id)
 	}
 	if p.election == preferred && valid(p.replicas[0]) {

@@ -38,7 +38,9 @@ func (c *Controller) heartbeat(now time.Time, v View, r *message.BrokerHeartbeat
 		records = append(records, cordon(b, r.CordonedLogDirs)...)
 	}
 
-	s.until, s.again, s.read = now.Add(c.sessions.timeout), time.Time{}, r.CurrentMetadataOffset
+	s.until = now.Add(c.sessions.timeout)
+	s.again = time.Time{}
+	s.read = r.CurrentMetadataOffset
 	if changesRegistration(records) {
 		s.read = unknown // until the broker reports that it has read these records, too
 	}
@@ -142,7 +144,7 @@ func (c *Controller) loseDirs(i *image.Image, b *image.Broker, offline []wire.UU
 
 // cordon returns a record if the broker's set of cordoned log dirs has changed.
 func cordon(b *image.Broker, dirs []wire.UUID) []image.Record {
-	if dirs == nil || b.CordonedDirectories != nil && containsAll(dirs, b.CordonedDirectories) && containsAll(b.CordonedDirectories, dirs) {
+	if dirs == nil || (b.CordonedDirectories != nil && containsAll(dirs, b.CordonedDirectories) && containsAll(b.CordonedDirectories, dirs)) {
 		return nil
 	}
 	change := registrationChange(b)

@@ -114,7 +114,10 @@ func (p *partitionChange) completeReassignment() {
 	case !containsAll(isr, p.adding):
 	case len(p.adding) < len(p.removing) && !containsAll(isr, replicas): // fewer replicas than before: all that stay must be in sync
 	default:
-		p.isr, p.replicas, p.adding, p.removing = isr, replicas, nil, nil
+		p.isr = isr
+		p.replicas = replicas
+		p.adding = nil
+		p.removing = nil
 	}
 }
 

@@ -43,7 +43,8 @@ func (c *Controller) newPlacer(i *image.Image) *placer {
 			continue
 		}
 		r := p.rack(b.Rack)
-		if p.all++; b.Fenced {
+		p.all++
+		if b.Fenced {
 			r.fenced.brokers = append(r.fenced.brokers, b.ID)
 		} else {
 			p.leaders++
@@ -153,7 +154,9 @@ func (c *carousel) next(turn int) (int32, bool) {
 		return 0, false
 	}
 	if c.turn != turn {
-		c.turn, c.given, c.first = turn, 0, (c.first+1)%len(c.brokers)
+		c.turn = turn
+		c.given = 0
+		c.first = (c.first + 1) % len(c.brokers)
 	}
 	if c.given == len(c.brokers) {
 		return 0, false

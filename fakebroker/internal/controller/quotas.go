@@ -36,7 +36,8 @@ func (c *Controller) alterQuotas(v View, r *message.AlterClientQuotasRequest) Re
 		if !err.failed() {
 			own, err = quotaChanges(v.Image, e, entry.Ops)
 		}
-		if row.ErrorCode, row.ErrorMessage = int16(err.code), err.message; !err.failed() {
+		row.ErrorCode, row.ErrorMessage = int16(err.code), err.message
+		if !err.failed() {
 			records = append(records, own...)
 		}
 		resp.Entries = append(resp.Entries, row)

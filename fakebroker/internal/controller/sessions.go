@@ -96,7 +96,7 @@ func (s *sessions) expired(now time.Time, i *image.Image) *image.Broker {
 		}
 		b := i.Broker(id)
 		switch {
-		case b == nil || b.Epoch != one.epoch || b.Fenced && !one.again.IsZero():
+		case b == nil || b.Epoch != one.epoch || (b.Fenced && !one.again.IsZero()):
 			delete(s.brokers, id)
 			continue
 		case b.Fenced:

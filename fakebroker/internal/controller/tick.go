@@ -33,7 +33,7 @@ func (c *Controller) EndSession(now time.Time, b *image.Broker) {
 func (c *Controller) Deadline() time.Time { return earlier(c.sessions.deadline(), c.tasks.deadline()) }
 
 func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

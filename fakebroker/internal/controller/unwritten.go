@@ -21,7 +21,7 @@ func Unwritten(resp message.Response) bool {
 // string. Like Apache Kafka, Unquoted then fails every entry with UNKNOWN_SERVER_ERROR and no message.
 func Unquoted(resp message.Response) {
 	long := false
-	outcomes(resp, func(_ *int16, msg **string) { long = long || *msg != nil && len(**msg) > wire.MaxString })
+	outcomes(resp, func(_ *int16, msg **string) { long = long || (*msg != nil && len(**msg) > wire.MaxString) })
 	if !long {
 		return
 	}
@@ -39,10 +39,13 @@ func outcomes(resp message.Response, f func(code *int16, msg **string)) bool {
 		for i := range r.Topics {
 			t := &r.Topics[i]
 			before := t.ErrorCode
-			if f(&t.ErrorCode, &t.ErrorMessage); t.ErrorCode != before {
+			f(&t.ErrorCode, &t.ErrorMessage)
+			if t.ErrorCode != before {
 				failed := *t
 				t.SetDefaults()
-				t.Name, t.ErrorCode, t.ErrorMessage = failed.Name, failed.ErrorCode, failed.ErrorMessage
+				t.Name = failed.Name
+				t.ErrorCode = failed.ErrorCode
+				t.ErrorMessage = failed.ErrorMessage
 			}
 		}
 	case *message.DeleteTopicsResponse:
@@ -85,7 +88,8 @@ func outcomes(resp message.Response, f func(code *int16, msg **string)) bool {
 		for i := range r.FilterResults {
 			row := &r.FilterResults[i]
 			before := row.ErrorCode
-			if f(&row.ErrorCode, &row.ErrorMessage); row.ErrorCode != before {
+			f(&row.ErrorCode, &row.ErrorMessage)
+			if row.ErrorCode != before {
 				row.MatchingAcls = nil
 			}
 		}

@@ -38,7 +38,8 @@ func (e *batches) encode(records []Record, txn *TxnBatch, now time.Time) ([]byte
 		n := len(text)
 		var value []byte
 		if r.Value != nil {
-			if text, err = logrecord.AppendValue(text, r.Value, r.Version); err != nil {
+			text, err = logrecord.AppendValue(text, r.Value, r.Version)
+			if err != nil {
 				return nil, fmt.Errorf("value of a %T: %w", r.Key, err)
 			}
 			value = text[n:]
@@ -77,7 +78,7 @@ func (e *batches) decode(batch []byte, m Shard) (skipped int, err error) {
 		})
 	}
 	h, kind, _, err := record.ReadControl(batch)
-	if err != nil || kind != record.ControlCommit && kind != record.ControlAbort {
+	if err != nil || (kind != record.ControlCommit && kind != record.ControlAbort) {
 		return 0, err
 	}
 	return 0, t.EndTxn(h.BaseOffset, h.ProducerID, kind == record.ControlCommit)

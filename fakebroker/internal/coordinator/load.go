@@ -99,7 +99,9 @@ func (r *Runtime) loaded(s *shard, log replayed) {
 		delete(r.shards, s.partition)
 		return
 	}
-	s.active, s.end, s.committed = true, log.end, max(s.committed, log.committed)
+	s.active = true
+	s.end = log.end
+	s.committed = max(s.committed, log.committed)
 	now := time.Now()
 	var out Result
 	s.machine.Loaded(now, &out)

@@ -74,7 +74,8 @@ func (r *Runtime) serveAll(req Request, done func(map[int32]Reply)) {
 	replies := make(map[int32]Reply, len(r.shards))
 	left := 1 // this function itself
 	one := func() {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			done(replies)
 		}
 	}

@@ -38,6 +38,6 @@ func (e windowsError) Unwrap() []error { return []error{e.native, e.posix} }
 
 // Is reports whether err has a code, or one that means the same on this system.
 func Is(err error, code syscall.Errno) bool {
-	return errors.Is(err, code) || runtime.GOOS == "windows" &&
-		slices.ContainsFunc(windowsCodes[code], func(same syscall.Errno) bool { return errors.Is(err, same) })
+	return errors.Is(err, code) || (runtime.GOOS == "windows" &&
+		slices.ContainsFunc(windowsCodes[code], func(same syscall.Errno) bool { return errors.Is(err, same) }))
 }

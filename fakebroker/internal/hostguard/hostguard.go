@@ -53,6 +53,6 @@ func fromBrowser(h http.Header) bool {
 	has := func(name string) bool { return len(h.Values(name)) > 0 }
 	agent := h.Get("User-Agent")
 	return has("Origin") || has("Sec-Fetch-Site") ||
-		strings.HasPrefix(agent, "Mozilla/") && !strings.Contains(agent, "PowerShell") ||
-		has("Accept-Language") && !has("Sec-Fetch-Mode") // Node's fetch sends both; a script cannot add the second
+		(strings.HasPrefix(agent, "Mozilla/") && !strings.Contains(agent, "PowerShell")) ||
+		(has("Accept-Language") && !has("Sec-Fetch-Mode")) // Node's fetch sends both; a script cannot add the second
 }

@@ -76,7 +76,8 @@ func (d *Delta) setQuota(r *logrecord.ClientQuotaRecord) error {
 		if part == nil {
 			return fmt.Errorf("quotas have no entity of type %q", r.Entity[i].EntityType)
 		}
-		if *part = quota.Default; r.Entity[i].EntityName != nil {
+		*part = quota.Default
+		if r.Entity[i].EntityName != nil {
 			*part = quota.Named(*r.Entity[i].EntityName)
 		}
 	}

@@ -9,7 +9,8 @@ func (i *Image) Hash() (uint64, error) {
 	var buf []byte
 	for r := range i.Records() {
 		var err error
-		if buf, err = r.AppendValue(buf[:0]); err != nil {
+		buf, err = r.AppendValue(buf[:0])
+		if err != nil {
 			return 0, err
 		}
 		if _, err = h.Write(buf); err != nil {

@@ -31,7 +31,7 @@ func (i *Image) featureRecords(yield func(Record) bool) bool {
 		switch {
 		case a == b:
 			return 0
-		case a == MetadataFeature || b != MetadataFeature && a < b:
+		case a == MetadataFeature || (b != MetadataFeature && a < b):
 			return -1
 		}
 		return 1
@@ -56,8 +56,12 @@ func (i *Image) brokerRecords(yield func(Record) bool) bool {
 // Record writes the registration as a record.
 func (b *Broker) Record(v MetadataVersion) Record {
 	r := logrecord.NewRegisterBrokerRecord()
-	r.BrokerId, r.IncarnationId, r.BrokerEpoch = b.ID, b.IncarnationID, b.Epoch
-	r.Rack, r.Fenced, r.InControlledShutdown = b.Rack, b.Fenced, b.InControlledShutdown
+	r.BrokerId = b.ID
+	r.IncarnationId = b.IncarnationID
+	r.BrokerEpoch = b.Epoch
+	r.Rack = b.Rack
+	r.Fenced = b.Fenced
+	r.InControlledShutdown = b.InControlledShutdown
 	for _, e := range b.Endpoints {
 		r.EndPoints = append(r.EndPoints, logrecord.BrokerEndpoint{Name: e.Listener, Host: e.Host, Port: e.Port, SecurityProtocol: int16(e.Security)})
 	}
@@ -85,7 +89,9 @@ func (i *Image) controllerRecords(yield func(Record) bool) bool {
 // Record writes the registration as a record.
 func (c *Controller) Record() Record {
 	r := logrecord.NewRegisterControllerRecord()
-	r.ControllerId, r.IncarnationId, r.ZkMigrationReady = c.ID, c.IncarnationID, c.ZkMigrationReady
+	r.ControllerId = c.ID
+	r.IncarnationId = c.IncarnationID
+	r.ZkMigrationReady = c.ZkMigrationReady
 	for _, e := range c.Endpoints {
 		r.EndPoints = append(r.EndPoints, logrecord.ControllerEndpoint{Name: e.Listener, Host: e.Host, Port: e.Port, SecurityProtocol: int16(e.Security)})
 	}
@@ -114,8 +120,12 @@ func (i *Image) topicRecords(yield func(Record) bool) bool {
 func (p *Partition) Record(topic wire.UUID, v MetadataVersion) Record {
 	r := logrecord.NewPartitionRecord()
 	r.PartitionId, r.TopicId = p.ID, topic
-	r.Replicas, r.Isr, r.Leader = p.Replicas, p.ISR, p.Leader
-	r.LeaderEpoch, r.PartitionEpoch, r.LeaderRecoveryState = p.LeaderEpoch, p.PartitionEpoch, p.LeaderRecoveryState
+	r.Replicas = p.Replicas
+	r.Isr = p.ISR
+	r.Leader = p.Leader
+	r.LeaderEpoch = p.LeaderEpoch
+	r.PartitionEpoch = p.PartitionEpoch
+	r.LeaderRecoveryState = p.LeaderRecoveryState
 	r.AddingReplicas, r.RemovingReplicas = p.AddingReplicas, p.RemovingReplicas
 	if v >= MetadataVersion37IV2 {
 		r.Directories = p.Directories

@@ -29,7 +29,9 @@ func AppendFramed(dst []byte, rec Record, version int16) ([]byte, error) {
 // The record's byte fields point into value.
 func ReadFramed(value []byte) (Record, int16, error) {
 	r := wire.NewReader(value)
-	frame, key, version := r.Uvarint(), r.Uvarint(), r.Uvarint()
+	frame := r.Uvarint()
+	key := r.Uvarint()
+	version := r.Uvarint()
 	if err := r.Result("metadata record frame", frameVersion); err != nil {
 		return nil, 0, err
 	}

@@ -117,10 +117,13 @@ func (c *Conn) exchanges() error {
 		if err != nil {
 			return err
 		}
-		x.Frame, x.Throttle, x.Responded = frame, 0, nil
+		x.Frame = frame
+		x.Throttle = 0
+		x.Responded = nil
 		x.finished.Store(false)
 		x.Timing = Timing{Received: time.Now(), RequestBytes: len(frame) + 4}
-		if now, err = c.exchange(&x); err != nil {
+		now, err = c.exchange(&x)
+		if err != nil {
 			return err
 		}
 		if n == 2 {
@@ -128,9 +131,14 @@ func (c *Conn) exchanges() error {
 		}
 		x.Timing.Throttle = x.Throttle
 		c.server.handler.Sent(&x)
-		x.Frame, x.response, x.Tag, x.resume = nil, nil, nil, nil // they hold the frame's memory
+		// These hold the frame's memory.
+		x.Frame = nil
+		x.response = nil
+		x.Tag = nil
+		x.resume = nil
 		if x.Throttle > 0 {
-			if now, err = c.mute(x.Throttle); err != nil {
+			now, err = c.mute(x.Throttle)
+			if err != nil {
 				return err
 			}
 		}
@@ -156,7 +164,8 @@ func (c *Conn) exchange(x *Exchange) (time.Time, error) {
 	now := x.Timing.Received
 	for {
 		var err error
-		if now, err = c.run(x, now, work); err != nil {
+		now, err = c.run(x, now, work)
+		if err != nil {
 			return now, err
 		}
 		if x.outcome != outcomeResume {

@@ -126,7 +126,9 @@ func (x *Exchange) finish(f outcome, a Response) {
 		release(a)
 		return
 	}
-	x.response, x.outcome, x.completed = a, f, time.Time{}
+	x.response = a
+	x.outcome = f
+	x.completed = time.Time{}
 	if !x.working.Load() {
 		x.completed = time.Now()
 	}

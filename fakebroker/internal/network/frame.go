@@ -107,7 +107,7 @@ func (f *frameReader) makeSpace(want int) error {
 	if cap(f.buf) == 0 {
 		f.buf = make([]byte, 4<<10)
 	}
-	if f.start > 0 && f.start+min(want, readAhead) > cap(f.buf) || f.end == f.start {
+	if (f.start > 0 && f.start+min(want, readAhead) > cap(f.buf)) || f.end == f.start {
 		f.end = copy(f.buf, f.buf[f.start:f.end])
 		f.start = 0
 	}

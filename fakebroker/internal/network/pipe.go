@@ -86,13 +86,15 @@ func (p *pipe) readInto(dst []byte) (int, error) {
 // take copies available bytes to dst, buffered bytes first.
 func (p *pipe) take(dst []byte) int {
 	n := copy(dst, p.buf[p.off:])
-	if p.off += n; p.off == len(p.buf) {
+	p.off += n
+	if p.off == len(p.buf) {
 		p.buf, p.off = p.buf[:0], 0
 	}
 	for n < len(dst) && len(p.lent) > 0 {
 		m := copy(dst[n:], p.lent[0])
 		n += m
-		if p.lent[0] = p.lent[0][m:]; len(p.lent[0]) == 0 {
+		p.lent[0] = p.lent[0][m:]
+		if len(p.lent[0]) == 0 {
 			p.lent = p.lent[1:]
 		}
 	}
@@ -247,7 +249,7 @@ func (l *deadline) passed() bool { return !l.at.IsZero() && !time.Now().Before(l
 
 // arm ensures that the waiting goroutine wakes at or before the deadline.
 func (l *deadline) arm() {
-	if l.at.IsZero() || !l.armed.IsZero() && !l.armed.After(l.at) {
+	if l.at.IsZero() || (!l.armed.IsZero() && !l.armed.After(l.at)) {
 		return
 	}
 	l.armed = l.at

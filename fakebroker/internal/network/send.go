@@ -80,7 +80,8 @@ func (s *sender) send(a Response, now time.Time) (int, error) {
 	err = s.write(buf, splices)
 	clear(s.vector)
 	s.vector = s.vector[:0]
-	if s.buf = buf; cap(buf) > keepOutput {
+	s.buf = buf
+	if cap(buf) > keepOutput {
 		s.buf = nil
 	}
 	return total, err
@@ -136,7 +137,8 @@ func (s *sender) flush() error {
 		if err := s.writeVector(rest[:n]); err != nil {
 			return err
 		}
-		if rest = rest[n:]; len(rest) > 0 {
+		rest = rest[n:]
+		if len(rest) > 0 {
 			s.now = time.Now()
 		}
 	}

@@ -50,7 +50,8 @@ func (s *sender) kernelSend(r FileRegion) (done bool, err error) {
 		}
 		sent = true
 		r.Pos += int64(n)
-		if r.N -= n; r.N > 0 {
+		r.N -= n
+		if r.N > 0 {
 			s.now = time.Now()
 		}
 	}

@@ -168,7 +168,8 @@ func (s *SocketServer) admit(l Listener, nc net.Conn) {
 func (s *SocketServer) forget(c *Conn) {
 	s.mu.Lock()
 	delete(s.conns, c)
-	if s.perIP[c.ip]--; s.perIP[c.ip] == 0 {
+	s.perIP[c.ip]--
+	if s.perIP[c.ip] == 0 {
 		delete(s.perIP, c.ip)
 	}
 	s.mu.Unlock()

@@ -175,7 +175,8 @@ func (n *Node) describeAll(all []channel.Node) (string, []error) {
 		n.replicas.Send(to, req, n.millis("controller.quorum.request.timeout.ms"), func(resp message.Response, err error) {
 			a := reply{from: i, err: err}
 			if r, ok := resp.(*message.DescribeClusterResponse); ok && err == nil {
-				if a.id, a.err = r.ClusterId, errcode.Code(r.ErrorCode).Err(); r.ErrorMessage != nil && *r.ErrorMessage == server.NoCluster {
+				a.id, a.err = r.ClusterId, errcode.Code(r.ErrorCode).Err()
+				if r.ErrorMessage != nil && *r.ErrorMessage == server.NoCluster {
 					a.err = errNoCluster
 				}
 			}
@@ -185,7 +186,8 @@ func (n *Node) describeAll(all []channel.Node) (string, []error) {
 	errs := make([]error, len(all))
 	for range all {
 		a := <-replies
-		if errs[a.from] = a.err; a.err == nil {
+		errs[a.from] = a.err
+		if a.err == nil {
 			return a.id, nil
 		}
 	}

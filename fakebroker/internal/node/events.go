@@ -30,7 +30,8 @@ func (n *Node) notice(text string, args ...any) {
 // newLeader logs a new active controller.
 func (n *Node) newLeader(now raft.LeaderAndEpoch) {
 	if now.LeaderID >= 0 && now != n.announced {
-		if n.announced = now; n.Metadata() != nil || now.LeaderID == n.o.NodeID { // otherwise it is the leader from before the restart
+		n.announced = now
+		if n.Metadata() != nil || now.LeaderID == n.o.NodeID { // otherwise it is the leader from before the restart
 			n.notice("new active controller", "node", now.LeaderID, "epoch", now.Epoch)
 		}
 	}
@@ -100,7 +101,8 @@ func (n *Node) logISRs(img *image.Image, delta *image.Delta) {
 					all = back
 				}
 				m := all[id]
-				if m.count++; m.count == 1 {
+				m.count++
+				if m.count == 1 {
 					m.first = fmt.Sprintf("%s-%d", c.New.Name, i)
 				}
 				all[id] = m

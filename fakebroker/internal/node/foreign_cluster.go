@@ -38,7 +38,7 @@ func (n *Node) calledByOtherCluster(cluster string) {
 	q := d.Quorum()
 	ids := q.Voters().IDs()
 	alone := len(ids) == 1 && ids[0] == n.o.NodeID && q.Leader().LeaderID == n.o.NodeID && d.Read() >= q.EndOffset()
-	if n.dirWithPartitions() == "" && (q.EndOffset() == 0 || alone && d.Image().TopicCount() == 0) {
+	if n.dirWithPartitions() == "" && (q.EndOffset() == 0 || (alone && d.Image().TopicCount() == 0)) {
 		hint = "this directory has no topics: stop the node, check its mount and --data, or else empty it and start again"
 	}
 	n.o.Logger.Error("the active controller of another cluster has this node as a voter", "dir", n.metadataPath(), "cluster", n.o.ClusterID, "other", cluster, "hint", hint)

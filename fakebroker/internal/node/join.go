@@ -47,7 +47,8 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 			return server.Membership{}, errors.Join(err, n.leave())
 		}
 	}
-	if n.metadata, err = driver.Open(d); err != nil {
+	n.metadata, err = driver.Open(d)
+	if err != nil {
 		return server.Membership{}, errors.Join(fmt.Errorf("open metadata log: %w", err), n.leave())
 	}
 	n.visible.Store(n.metadata)
@@ -60,7 +61,9 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 		if !d.StaticQuorum { // prepareDiscovery has checked static voters
 			n.warnOfEven(len(q.Voters()))
 		}
-		toController.Active, toController.Channel, toController.Pause = server.Active(q.Leader, q.Voters), n.controllerChannelOptions(), retryBackoff
+		toController.Active = server.Active(q.Leader, q.Voters)
+		toController.Channel = n.controllerChannelOptions()
+		toController.Pause = retryBackoff
 	}
 	n.controllerChannel.Store(channel.NewController(toController))
 	if o.Peers != nil && has(o.Config, controllerRole) {
@@ -116,9 +119,12 @@ func (n *Node) joinOthers(d *driver.Options) error {
 			changed()
 		}
 	}}
-	d.Quorum.Founder, d.Quorum.NewCluster, d.Quorum.AutoJoin = n.founder, n.o.Peers.NewCluster, n.o.Config.Bool(autoJoin)
+	d.Quorum.Founder = n.founder
+	d.Quorum.NewCluster = n.o.Peers.NewCluster
+	d.Quorum.AutoJoin = n.o.Config.Bool(autoJoin)
 	d.Committed = func(img *image.Image, delta *image.Delta) {
-		if n.committed(img, delta); n.o.Committed != nil {
+		n.committed(img, delta)
+		if n.o.Committed != nil {
 			n.o.Committed(img, delta)
 		}
 	}
@@ -197,7 +203,9 @@ func (n *Node) leave() (err error) {
 
 // closeChannels closes the connections to other nodes.
 func (n *Node) closeChannels() {
-	_, _, _ = n.replicas.Close(), n.o.Brokers.Close(), n.o.Leaders.Close()
+	_ = n.replicas.Close()
+	_ = n.o.Brokers.Close()
+	_ = n.o.Leaders.Close()
 	if toController := n.controllerChannel.Load(); toController != nil {
 		_ = toController.Close()
 	}

@@ -24,7 +24,7 @@ func (n *Node) metadataPath() string {
 func (n *Node) hasMetadata() bool {
 	return slices.ContainsFunc(append([]string{n.metadataPath()}, n.o.Dirs...), func(dir string) bool {
 		files, err := n.o.FS.List(vfs.Join(dir, storage.TopicPartition{Topic: storage.MetadataTopic}.String()))
-		return err != nil && !errors.Is(err, fs.ErrNotExist) || slices.ContainsFunc(files, func(f vfs.Info) bool {
+		return (err != nil && !errors.Is(err, fs.ErrNotExist)) || slices.ContainsFunc(files, func(f vfs.Info) bool {
 			return f.Name == "quorum-state" || strings.HasSuffix(f.Name, ".checkpoint")
 		})
 	})

@@ -58,7 +58,8 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{o: o}
 	n.o.Join = n.join
 	n.o.Duplicate = func() {
-		if n.refusedAsDuplicate(); o.Duplicate != nil {
+		n.refusedAsDuplicate()
+		if o.Duplicate != nil {
 			o.Duplicate()
 		}
 	}
@@ -80,7 +81,8 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	n.backgroundStart = &backgroundStart{cancel: cancel, done: make(chan struct{})}
 	go func() { // ends with the start, which Close cancels
 		defer close(n.backgroundStart.done)
-		if n.backgroundStart.err = n.start(ctx, find); n.backgroundStart.err != nil && ctx.Err() == nil {
+		n.backgroundStart.err = n.start(ctx, find)
+		if n.backgroundStart.err != nil && ctx.Err() == nil {
 			n.halt(n.backgroundStart.err)
 		}
 	}()
@@ -108,12 +110,14 @@ func (n *Node) start(ctx context.Context, find search) (err error) {
 			searching, cancel = n.withRegistrationTimeout(ctx)
 		}
 		o.ClusterID, err = find(searching)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return n.abort(err)
 		}
 	}
 	if has(o.Config, brokerRole) {
-		if n.broker, err = server.Open(ctx, o.Options); err != nil {
+		n.broker, err = server.Open(ctx, o.Options)
+		if err != nil {
 			if !n.joined {
 				err = errors.Join(err, n.leave())
 			}
@@ -205,7 +209,8 @@ func (n *Node) Close() error {
 	n.stopping.Store(true)
 	if l := n.backgroundStart; l != nil {
 		l.cancel()
-		if <-l.done; l.err != nil {
+		<-l.done
+		if l.err != nil {
 			return nil // the failed start has cleaned up
 		}
 	}

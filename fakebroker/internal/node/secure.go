@@ -26,13 +26,16 @@ func (n *Node) secure() (atBrokers channel.Login, err error) {
 	if err != nil {
 		return atBrokers, err
 	}
-	if n.atControllers, err = p.Login(c, log); err != nil {
+	n.atControllers, err = p.Login(c, log)
+	if err != nil {
 		return atBrokers, err
 	}
 	if l := n.o.Peers.Listener; l != nil {
 		own := *l
-		if own.SASL = p.Protocol.SASL(); own.TLS == nil && p.Protocol.TLS() {
-			if own.Keys, err = security.NewKeys(c, p.Listener, own.SASL, log); err != nil {
+		own.SASL = p.Protocol.SASL()
+		if own.TLS == nil && p.Protocol.TLS() {
+			own.Keys, err = security.NewKeys(c, p.Listener, own.SASL, log)
+			if err != nil {
 				return atBrokers, fmt.Errorf("listener %s: %w", p.Listener, err)
 			}
 			own.TLS = own.Keys.TLS()
@@ -43,7 +46,8 @@ func (n *Node) secure() (atBrokers channel.Login, err error) {
 	if err := n.checkSuperUser(); err != nil || !n.hasInterBrokerListener() {
 		return atBrokers, err
 	}
-	if p, err = security.InterBrokerListener(c); err == nil {
+	p, err = security.InterBrokerListener(c)
+	if err == nil {
 		atBrokers, err = p.Login(c, log)
 	}
 	return atBrokers, err

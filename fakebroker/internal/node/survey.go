@@ -36,7 +36,8 @@ func Survey(dir string, brokers, controllers int32) (clusterID string, err error
 		if err != nil {
 			return "", fmt.Errorf("data of broker %d: %w", id, err)
 		}
-		if last, clusterID = id, p.ClusterID; id <= controllers {
+		last, clusterID = id, p.ClusterID
+		if id <= controllers {
 			informed++
 		}
 	}

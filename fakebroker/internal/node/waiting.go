@@ -53,7 +53,8 @@ func (n *Node) explainWait() (stop func()) {
 				continue
 			}
 			level := n.noticeLevel()
-			if last, at = w, time.Now(); w.fault {
+			last, at = w, time.Now()
+			if w.fault {
 				level = slog.LevelWarn
 			}
 			n.o.Logger.Log(ctx, level, "this node waits for the cluster", "reason", w.text)

@@ -42,7 +42,9 @@ func eventHubs(p *Profile) {
 	maps.Copy(p.Versions, map[wire.Key]int16{
 		wire.KeyProduce: 7, wire.KeyFetch: 6, wire.KeyListOffsets: 7, wire.KeyMetadata: 5, wire.KeyOffsetCommit: 8, wire.KeyOffsetFetch: 8,
 	})
-	p.HangsUpAtNewVersion, p.RespondsToAcksZero, p.NoLeaderEpochs = true, true, true
+	p.HangsUpAtNewVersion = true
+	p.RespondsToAcksZero = true
+	p.NoLeaderEpochs = true
 	p.MaxRequestBytes = 1_046_528
 	p.Codecs = []compress.Codec{compress.None, compress.Gzip}
 	p.Properties = map[string]string{

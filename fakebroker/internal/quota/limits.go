@@ -13,7 +13,9 @@ type Limits map[Entity]map[string]float64
 // A default quota applies to each user or client id separately.
 func (l Limits) Of(key, user, clientID string) (limit float64, whose Entity, ok bool) {
 	u, c := Named(user), Named(clientID)
-	both, userOnly, clientOnly := Entity{User: u, ClientID: c}, Entity{User: u}, Entity{ClientID: c}
+	both := Entity{User: u, ClientID: c}
+	userOnly := Entity{User: u}
+	clientOnly := Entity{ClientID: c}
 	for _, level := range [...]struct{ entity, whose Entity }{
 		{both, both}, {Entity{User: u, ClientID: Default}, both}, {userOnly, userOnly},
 		{Entity{User: Default, ClientID: c}, both}, {Entity{User: Default, ClientID: Default}, both}, {Entity{User: Default}, userOnly},

@@ -53,7 +53,9 @@ func (l *Alterations) Propose(p *Partition, a *machine.Alteration) {
 func (l *Alterations) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.closed, l.waiting, l.sent = true, nil, 0
+	l.closed = true
+	l.waiting = nil
+	l.sent = 0
 	if l.paused != nil {
 		l.paused.Stop()
 	}

@@ -13,7 +13,8 @@ import (
 func (p *Partition) follow(now time.Time, w *machine.Write) {
 	p.lock()
 	if p.m.Role() != machine.Follower || p.m.Registration().LeaderEpoch != w.LeaderEpoch {
-		if w.Err = errcode.FencedLeaderEpoch; p.failed { // the fetcher backs off until it learns of the change
+		w.Err = errcode.FencedLeaderEpoch
+		if p.failed { // the fetcher backs off until it learns of the change
 			w.Err = errcode.KafkaStorageError
 		}
 		p.mu.Unlock()

@@ -196,13 +196,14 @@ func (p *Partition) Append(now time.Time, acksAll bool, write func(epoch int32) 
 		e.Recheck = true // followers wait for the log end
 	}
 	p.applyAndUnlock(e)
-	a.Committed = err == nil && (e.Watermark > a.LastOffset || a.Duplicate && p.Log.HighWatermark() > a.LastOffset)
+	a.Committed = err == nil && (e.Watermark > a.LastOffset || (a.Duplicate && p.Log.HighWatermark() > a.LastOffset))
 	return a, err
 }
 
 // endWrite records the end of a log write. The caller holds mu.
 func (p *Partition) endWrite() {
-	if p.writers--; p.writers == 0 && p.idle != nil {
+	p.writers--
+	if p.writers == 0 && p.idle != nil {
 		close(p.idle)
 		p.idle = nil
 	}

@@ -78,7 +78,9 @@ func (c *Conversation) first(message string) (string, error) {
 	if err := c.lookUp(user, slices.Contains(attributes[2:], "tokenauth=true")); err != nil {
 		return "", err
 	}
-	c.user, c.header, c.nonce = user, strings.TrimSuffix(message, bare), attributes[1][2:]+c.Nonce
+	c.user = user
+	c.header = strings.TrimSuffix(message, bare)
+	c.nonce = attributes[1][2:] + c.Nonce
 	response := fmt.Sprintf("r=%s,s=%s,i=%d", c.nonce, base64.StdEncoding.EncodeToString(c.credential.Salt), c.credential.Iterations)
 	c.authMessage = bare + "," + response
 	return response, nil
@@ -97,7 +99,8 @@ func (c *Conversation) lookUp(name string, token bool) error {
 	}
 	salt := c.Mechanism.Salt(c.Seed, name) // for known users, too: both take the same time
 	dummy := &Credential{Salt: salt, Iterations: LeastIterations, StoredKey: c.Mechanism.sum(salt)}
-	if c.credential = c.Find(name); c.credential == nil {
+	c.credential = c.Find(name)
+	if c.credential == nil {
 		c.credential, c.unknown = dummy, true
 	}
 	return nil

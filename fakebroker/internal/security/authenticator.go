@@ -107,7 +107,8 @@ func (all *Authenticators) Add(listener string, c *config.Layers, sasl bool, now
 		key, _ := scope.Key("ssl.principal.mapping.rules")
 		return fmt.Errorf("%s: %w", key, err)
 	}
-	if a.certificates = rules; !sasl {
+	a.certificates = rules
+	if !sasl {
 		return nil
 	}
 	a.Mechanisms = scope.List("sasl.enabled.mechanisms")
@@ -193,7 +194,8 @@ func (a *Authenticator) Begin(mechanism string) Login { return a.mechanisms[mech
 // the connection.
 func (a *Authenticator) SessionLife(mechanism string, who *Identity, now time.Time) (life time.Duration, limited bool) {
 	life = a.mechanisms[mechanism].sessionLife
-	if limited = life > 0; !who.Ends.IsZero() {
+	limited = life > 0
+	if !who.Ends.IsZero() {
 		left := max(who.Ends.Sub(now), 0)
 		if !limited || left < life {
 			life = left

@@ -150,7 +150,9 @@ func ParseEndpoints(key string, list []string) (all []Endpoint, err error) {
 			errs = append(errs, fmt.Errorf("%s: %q is not NAME://HOST:PORT, such as PLAINTEXT://localhost:9092", key, text))
 			continue
 		}
-		name, host, port := strings.ToUpper(m[1]), m[2], m[3]
+		name := strings.ToUpper(m[1])
+		host := m[2]
+		port := m[3]
 		n, err := strconv.ParseUint(port, 10, 16)
 		addr := net.JoinHostPort(host, port)
 		switch {

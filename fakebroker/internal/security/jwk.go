@@ -95,7 +95,7 @@ func curveKey(name, x, y string) crypto.PublicKey {
 
 // verifies reports whether the key made a signature. The algorithm has to fit the key: a public key is never a secret of HMAC.
 func (k *Key) verifies(algorithm string, signed, signature []byte) bool {
-	if k.algorithm != "" && k.algorithm != algorithm || len(algorithm) != 5 {
+	if (k.algorithm != "" && k.algorithm != algorithm) || len(algorithm) != 5 {
 		return false
 	}
 	hash, digest, err := digestOf(algorithm[2:], signed)

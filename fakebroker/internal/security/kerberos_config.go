@@ -39,7 +39,8 @@ func kerberos(c config.Scope, options map[string]string) (func() Login, error) {
 	}
 	rulesKey, _ := c.Key("sasl.kerberos.principal.to.local.rules")
 	var err error
-	if k.Rules, err = ParseKerberosRules(realm, c.List("sasl.kerberos.principal.to.local.rules")); err != nil {
+	k.Rules, err = ParseKerberosRules(realm, c.List("sasl.kerberos.principal.to.local.rules"))
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", rulesKey, err)
 	}
 	begin, err := NewAcceptor(k)

@@ -61,10 +61,12 @@ func ParseKerberosRules(realm string, list []string) (*KerberosRules, error) {
 }
 
 func newKerberosRule(m []string) (r kerberosRule, err error) {
-	if r = (kerberosRule{text: m[0], standard: m[2] != "", format: m[6], all: m[12] != "", fold: m[13]}); r.standard {
+	r = (kerberosRule{text: m[0], standard: m[2] != "", format: m[6], all: m[12] != "", fold: m[13]})
+	if r.standard {
 		return r, nil
 	}
-	if r.parts, err = strconv.Atoi(m[5]); err != nil {
+	r.parts, err = strconv.Atoi(m[5])
+	if err != nil {
 		return r, errors.New("[ is followed by how many parts a principal has: 1 or 2")
 	}
 	if m[7] != "" {
@@ -74,10 +76,12 @@ func newKerberosRule(m []string) (r kerberosRule, err error) {
 		r.match = regexp.MustCompile(`\A(?:` + m[8] + `)\z`)
 	}
 	if m[9] != "" {
-		if r.from, err = config.CompileJava(m[10]); err != nil {
+		r.from, err = config.CompileJava(m[10])
+		if err != nil {
 			return r, err
 		}
-		if r.to, err = parseReplacement(m[11], r.from, false); err != nil {
+		r.to, err = parseReplacement(m[11], r.from, false)
+		if err != nil {
 			return r, err
 		}
 	}
@@ -117,7 +121,8 @@ func (r *kerberosRule) apply(realm string, parts []string) (name string, ok bool
 	case len(parts)-1 != r.parts:
 		return "", false, nil
 	default:
-		if name, err = r.filled(parts); err != nil {
+		name, err = r.filled(parts)
+		if err != nil {
 			return "", false, err
 		}
 		if r.match != nil && !r.match.MatchString(name) {

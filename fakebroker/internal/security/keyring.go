@@ -44,7 +44,9 @@ type keyring struct {
 // load fetches the keys for the first time.
 func (k *keyring) load(now time.Time) error {
 	keys, err := k.fetch()
-	k.keys, k.fetched, k.tried = keys, now, now
+	k.keys = keys
+	k.fetched = now
+	k.tried = now
 	return err
 }
 
@@ -99,7 +101,8 @@ func (k *keyring) refreshKeys(now time.Time) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.busy = false; err == nil {
+	k.busy = false
+	if err == nil {
 		k.keys, k.fetched = keys, now
 	}
 }

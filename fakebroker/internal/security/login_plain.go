@@ -20,7 +20,9 @@ func (l plainLogin) Step(token []byte, _ time.Time) ([]byte, *Identity, error) {
 	if len(parts) != 3 {
 		return nil, nil, Refusal{Text: fmt.Sprintf("Invalid SASL/PLAIN response: expected 3 tokens, got %d", len(parts))}
 	}
-	authzID, name, password := string(parts[0]), string(parts[1]), parts[2]
+	authzID := string(parts[0])
+	name := string(parts[1])
+	password := parts[2]
 	switch {
 	case name == "":
 		return nil, nil, Refusal{Text: "Authentication failed: username not specified"}

@@ -50,7 +50,8 @@ func (l *scramLogin) Step(token []byte, now time.Time) ([]byte, *Identity, error
 		if l.accounts.Token == nil {
 			return nil
 		}
-		if l.token = l.accounts.Token(id); l.token == nil || !now.Before(l.token.Ends) {
+		l.token = l.accounts.Token(id)
+		if l.token == nil || !now.Before(l.token.Ends) {
 			return nil
 		}
 		return l.Mechanism.FromPassword(l.token.Password, l.Mechanism.Salt(l.Seed, id), scram.LeastIterations)

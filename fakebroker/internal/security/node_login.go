@@ -74,9 +74,12 @@ func (p NodeListener) Login(c *config.Layers, log *slog.Logger) (channel.Login, 
 
 func (p NodeListener) login(c *config.Layers, log *slog.Logger) (l channel.Login, err error) {
 	scope := c.Listener(p.Listener)
-	l.Protocol, l.ProtocolKey, l.MechanismKey = p.Protocol.String(), p.protocolKey, p.mechanismKey
+	l.Protocol = p.Protocol.String()
+	l.ProtocolKey = p.protocolKey
+	l.MechanismKey = p.mechanismKey
 	if p.Protocol.TLS() {
-		if l.TLS, err = dialerTLS(scope, log); err != nil {
+		l.TLS, err = dialerTLS(scope, log)
+		if err != nil {
 			return l, fmt.Errorf("listener %s: %w", p.Listener, err)
 		}
 	}
@@ -90,7 +93,8 @@ func (p NodeListener) login(c *config.Layers, log *slog.Logger) (l channel.Login
 	own := scope.Mechanism(l.Mechanism)
 	options, err := jaasOptions(own)
 	l.PasswordKey, _ = own.Key("sasl.jaas.config")
-	if l.User, l.Password = options["username"], options["password"]; err == nil && (l.User == "" || l.Password == "") {
+	l.User, l.Password = options["username"], options["password"]
+	if err == nil && (l.User == "" || l.Password == "") {
 		err = fmt.Errorf(`%s has no username="NAME" password="PASSWORD": that is how this node logs in at others`, l.PasswordKey)
 	}
 	return l, err

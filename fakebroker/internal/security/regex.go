@@ -78,7 +78,8 @@ func (r replacement) replace(re *regexp.Regexp, text string, all bool) string {
 	for _, m := range re.FindAllStringSubmatchIndex(text, most) {
 		b.WriteString(text[end:m[0]])
 		for _, p := range r {
-			if b.WriteString(p.text); p.group >= 0 && m[2*p.group] >= 0 {
+			b.WriteString(p.text)
+			if p.group >= 0 && m[2*p.group] >= 0 {
 				b.WriteString(text[m[2*p.group]:m[2*p.group+1]])
 			}
 		}

@@ -59,7 +59,8 @@ func ParseCertificateRules(text string) (CertificateRules, error) {
 
 func newCertificateRule(expr, to, fold string) (r certificateRule, err error) {
 	r.fold = fold
-	if r.inner, err = config.CompileJava(expr); err != nil {
+	r.inner, err = config.CompileJava(expr)
+	if err != nil {
 		return r, err
 	}
 	r.whole = regexp.MustCompile(`\A(?:` + expr + `)\z`)

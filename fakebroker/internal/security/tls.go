@@ -90,7 +90,7 @@ func (s stores) identity(conf *tls.Config) error {
 // has that listener's prefix.
 func (s stores) clientAuth(conf *tls.Config) error {
 	auth := s.config.String("ssl.client.auth")
-	if auth == "none" || s.sasl && !s.config.Own("ssl.client.auth") {
+	if auth == "none" || (s.sasl && !s.config.Own("ssl.client.auth")) {
 		return nil
 	}
 	conf.ClientAuth = tls.VerifyClientCertIfGiven

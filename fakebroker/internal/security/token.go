@@ -92,7 +92,8 @@ func (r *TokenRules) Check(text string, now time.Time) (*Claims, error) {
 		return nil, err
 	}
 	subject, _ := t.claims[r.SubjectClaim].(string)
-	if subject = strings.TrimSpace(subject); subject == "" {
+	subject = strings.TrimSpace(subject)
+	if subject == "" {
 		return nil, fmt.Errorf("the token has no %s", r.SubjectClaim)
 	}
 	if r.Issuer != "" && t.claims["iss"] != r.Issuer {

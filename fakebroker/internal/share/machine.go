@@ -125,7 +125,8 @@ func (m *Machine) replaySnapshot(offset int64, k Key, v *logrecord.ShareSnapshot
 	}
 	if old := m.states[k]; old != nil {
 		s.highestLeader, s.highestState = max(old.highestLeader, s.highestLeader), max(old.highestState, s.highestState)
-		if s.updates = old.updates; s.updates >= m.updatesPerSnapshot() { // an earlier snapshot keeps the count, as in Apache Kafka
+		s.updates = old.updates
+		if s.updates >= m.updatesPerSnapshot() { // an earlier snapshot keeps the count, as in Apache Kafka
 			s.updates = 0
 		}
 	}

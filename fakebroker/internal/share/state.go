@@ -38,7 +38,7 @@ type Batch struct {
 // supersedes reports whether b is at least as new as o for the same offset. The higher delivery count wins, then the
 // higher state.
 func (b Batch) supersedes(o Batch) bool {
-	return b.Count > o.Count || b.Count == o.Count && b.State >= o.State
+	return b.Count > o.Count || (b.Count == o.Count && b.State >= o.State)
 }
 
 // combine overlays older with newer and drops offsets below start. older must be sorted and disjoint; newer need not
@@ -51,7 +51,8 @@ func combine(older, newer []Batch, start int64) []Batch {
 func trimBelow(batches []Batch, start int64) []Batch {
 	trimmed := make([]Batch, 0, len(batches))
 	for _, b := range batches {
-		if b.First = max(b.First, start); b.First <= b.Last {
+		b.First = max(b.First, start)
+		if b.First <= b.Last {
 			trimmed = append(trimmed, b)
 		}
 	}
@@ -80,15 +81,19 @@ func merge(a, b []Batch) []Batch {
 	haveX, haveY := false, false
 	for {
 		if !haveX && len(a) > 0 {
-			x, a, haveX = a[0], a[1:], true
+			x = a[0]
+			a = a[1:]
+			haveX = true
 		}
 		if !haveY && len(b) > 0 {
-			y, b, haveY = b[0], b[1:], true
+			y = b[0]
+			b = b[1:]
+			haveY = true
 		}
 		switch {
 		case !haveX && !haveY:
 			return out
-		case !haveY || haveX && x.Last < y.First:
+		case !haveY || (haveX && x.Last < y.First):
 			add(x)
 			haveX = false
 		case !haveX || y.Last < x.First:

@@ -25,11 +25,11 @@ type Acknowledgement struct {
 func Check(acks []Acknowledgement, renew bool) errcode.Code {
 	before := int64(-1)
 	for _, a := range acks {
-		if a.First > a.Last || a.First < before || len(a.Kinds) == 0 || len(a.Kinds) > 1 && int64(len(a.Kinds)) != a.Last-a.First+1 {
+		if a.First > a.Last || a.First < before || len(a.Kinds) == 0 || (len(a.Kinds) > 1 && int64(len(a.Kinds)) != a.Last-a.First+1) {
 			return errcode.InvalidRequest
 		}
 		for _, k := range a.Kinds {
-			if k < Gap || k > Renew || k == Renew && !renew {
+			if k < Gap || k > Renew || (k == Renew && !renew) {
 				return errcode.InvalidRequest
 			}
 		}
@@ -58,13 +58,15 @@ func (p *Partition) applyAck(now time.Time, w *Write, member string, a Acknowled
 	first := max(a.First, p.start)
 	batches := p.between(first, a.Last)
 	switch {
-	case len(p.batches) == 0 || len(batches) == 0 && first < p.batches[0].first:
+	case len(p.batches) == 0 || (len(batches) == 0 && first < p.batches[0].first):
 		return errcode.InvalidRecordState
 	case len(batches) == 0 || batches[len(batches)-1].last < a.Last:
 		return errcode.InvalidRequest // not acquired yet
 	}
 	for i := 0; i < len(a.Kinds); {
-		kind, from, to := a.Kinds[i], a.First, a.Last
+		kind := a.Kinds[i]
+		from := a.First
+		to := a.Last
 		if len(a.Kinds) > 1 {
 			from = a.First + int64(i)
 			for i++; i < len(a.Kinds) && a.Kinds[i] == kind; i++ {
@@ -97,7 +99,9 @@ func (p *Partition) decide(now time.Time, w *Write, member string, first, last i
 		case kind == Renew:
 			r.until = now.Add(p.Lock)
 		default:
-			r.write, r.to, r.rejected = w.ID, p.nextState(kind, r.count), kind == Reject
+			r.write = w.ID
+			r.to = p.nextState(kind, r.count)
+			r.rejected = kind == Reject
 		}
 	})
 	return code

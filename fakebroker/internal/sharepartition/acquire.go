@@ -100,11 +100,12 @@ func (a *acquiring) take(b *batch) {
 			most = min(most, max(1, b.size()>>(r.count-a.splitThreshold()+1)))
 		}
 		last := a.Limit > 2 && r.count == a.Limit-1
-		if last && taken > 0 || taken >= most {
+		if (last && taken > 0) || taken >= most {
 			break
 		}
 		s := Span{max(r.first, a.first), min(r.last, a.last)}
-		if s.Last = min(s.Last, s.First+most-taken-1); last {
+		s.Last = min(s.Last, s.First+most-taken-1)
+		if last {
 			s.Last = s.First
 		}
 		taken += s.Last - s.First + 1
@@ -117,7 +118,9 @@ func (a *acquiring) take(b *batch) {
 	whole := len(a.got)
 	for _, s := range spans {
 		b.change(s.First, s.Last, func(r *run) {
-			r.state, r.owner, r.until = Acquired, a.Member, a.until
+			r.state = Acquired
+			r.owner = a.Member
+			r.until = a.until
 			r.count++
 			if n := len(a.got); n > whole && a.got[n-1].Last+1 == r.first && a.got[n-1].Count == r.count {
 				a.got[n-1].Last = r.last
@@ -131,7 +134,8 @@ func (a *acquiring) take(b *batch) {
 // acquireNew acquires records that have never been delivered.
 func (a *acquiring) acquireNew(first int64) {
 	p, last := a.Partition, a.last
-	if first = max(first, p.end); first > last {
+	first = max(first, p.end)
+	if first > last {
 		return
 	}
 	left := a.wanted - a.taken
@@ -169,7 +173,10 @@ func (a *acquiring) add(first, last int64) {
 
 // lock acquires a run for its first delivery.
 func (a *acquiring) lock(r *run) {
-	r.state, r.count, r.owner, r.until = Acquired, 1, a.Member, a.until
+	r.state = Acquired
+	r.count = 1
+	r.owner = a.Member
+	r.until = a.until
 	a.taken += r.size()
 	a.got = append(a.got, Acquisition{Span{r.first, r.last}, 1})
 }

@@ -42,7 +42,7 @@ type run struct {
 func (r *run) free() bool { return r.state == Available && r.write == 0 }
 
 // done reports whether the records are finished, or are about to be.
-func (r *run) done() bool { return r.write == 0 && r.state.final() || r.write != 0 && r.to.final() }
+func (r *run) done() bool { return (r.write == 0 && r.state.final()) || (r.write != 0 && r.to.final()) }
 
 func (r *run) size() int64 { return r.last - r.first + 1 }
 

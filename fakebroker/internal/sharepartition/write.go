@@ -90,7 +90,9 @@ func (p *Partition) rollBack(id uint64) {
 	for _, b := range p.batches {
 		for i := range b.runs {
 			if r := &b.runs[i]; r.write == id {
-				r.write, r.to, r.rejected = 0, Available, false
+				r.write = 0
+				r.to = Available
+				r.rejected = false
 			}
 		}
 		b.join()

@@ -79,7 +79,9 @@ func (c *Clients) Subscriptions(now time.Time, id wire.UUID, who Who) *message.G
 		return resp
 	}
 	i.failed = errcode.None
-	resp.ClientInstanceId, resp.SubscriptionId, resp.PushIntervalMs = id, i.wanted.id, i.intervalMs
+	resp.ClientInstanceId = id
+	resp.SubscriptionId = i.wanted.id
+	resp.PushIntervalMs = i.intervalMs
 	resp.AcceptedCompressionTypes = []int8{4, 3, 1, 2} // zstd, lz4, gzip, snappy: the preferred one comes first
 	resp.TelemetryMaxBytes, resp.DeltaTemporality = c.maxBytes, true
 	resp.RequestedMetrics = i.metrics
@@ -141,10 +143,15 @@ func (c *Clients) client(id wire.UUID, who Who) *client {
 	c.order.MoveToFront(e)
 	i := e.Value.(*client)
 	if i.version != c.version {
-		i.subscribedMs, i.pushedMs, i.ended, i.failed = 0, 0, false, errcode.None
+		i.subscribedMs = 0
+		i.pushedMs = 0
+		i.ended = false
+		i.failed = errcode.None
 	}
 	if i.version != c.version || i.who != who {
-		i.who, i.version, i.wanted = who, c.version, wantedOf(c.subscriptions, id, &who)
+		i.who = who
+		i.version = c.version
+		i.wanted = wantedOf(c.subscriptions, id, &who)
 	}
 	return i
 }

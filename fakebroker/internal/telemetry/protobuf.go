@@ -40,11 +40,13 @@ func fields(b []byte, f func(*field) error) error {
 		case varint:
 			now.value, n = binary.Uvarint(b)
 		case fixed64:
-			if n = 8; len(b) >= n {
+			n = 8
+			if len(b) >= n {
 				now.value = binary.LittleEndian.Uint64(b)
 			}
 		case fixed32:
-			if n = 4; len(b) >= n {
+			n = 4
+			if len(b) >= n {
 				now.value = uint64(binary.LittleEndian.Uint32(b))
 			}
 		case sized:

@@ -115,7 +115,10 @@ func (m *Machine) endBumping(now time.Time, ticket coordinator.Ticket, t *txn, r
 // decided returns t in PrepareCommit or PrepareAbort, for a client with this transaction.version.
 func (t *txn) decided(stamp int64, commit bool, version int16) txn {
 	next := *t
-	next.state, next.updated, next.version, next.nextID = PrepareAbort, stamp, version, noProducerID
+	next.state = PrepareAbort
+	next.updated = stamp
+	next.version = version
+	next.nextID = noProducerID
 	if commit {
 		next.state = PrepareCommit
 	}

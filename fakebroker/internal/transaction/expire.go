@@ -26,7 +26,7 @@ func (m *Machine) timeOut(now time.Time, ticket coordinator.Ticket, r TimeOut, o
 		out.Refuse(ticket, errcode.TransactionalIdNotFound)
 		return
 	}
-	if t.state != Ongoing || r.Producer != NoProducer && r.Producer != (Producer{t.producerID, t.epoch}) {
+	if t.state != Ongoing || (r.Producer != NoProducer && r.Producer != (Producer{t.producerID, t.epoch})) {
 		out.Refuse(ticket, errcode.InvalidTxnState)
 		return
 	}

@@ -93,13 +93,17 @@ func (r *InitProducerID) Check(c *config.Layers) errcode.Code {
 // previous one with an exhausted epoch, if it missed the change.
 func (t *txn) accepts(p Producer) bool {
 	return p == NoProducer || t.epoch == noProducerEpoch || p.ID == t.producerID ||
-		p.ID == t.previousID && p.Epoch >= exhausted
+		(p.ID == t.previousID && p.Epoch >= exhausted)
 }
 
 // bump gives t to the requesting producer, under a new epoch. No transaction is open.
 func (m *Machine) bump(now time.Time, ticket coordinator.Ticket, t *txn, r InitProducerID, out *coordinator.Result) {
 	next := *t
-	next.state, next.partitions, next.start, next.updated, next.timeoutMs = Empty, nil, noTime, m.stamp(now), r.TimeoutMs
+	next.updated = m.stamp(now)
+	next.state = Empty
+	next.partitions = nil
+	next.start = noTime
+	next.timeoutMs = r.TimeoutMs
 	known := r.Expected != NoProducer
 	switch {
 	case t.exhausted() && (!known || r.Expected.Epoch == t.epoch):
@@ -107,7 +111,9 @@ func (m *Machine) bump(now time.Time, ticket coordinator.Ticket, t *txn, r InitP
 			out.Reply(ticket, needForInit(r))
 			return
 		}
-		next.producerID, next.epoch, next.lastEpoch = r.NewProducerID, 0, noProducerEpoch
+		next.producerID = r.NewProducerID
+		next.epoch = 0
+		next.lastEpoch = noProducerEpoch
 		if known {
 			next.lastEpoch = t.epoch
 		}

@@ -32,7 +32,8 @@ func NewFilter(r *message.ListTransactionsRequest) (f Filter, unknown []string, 
 	}
 	if r.TransactionalIdPattern != nil && *r.TransactionalIdPattern != "" {
 		var err error
-		if f.pattern, err = regexp.Compile("^(?:" + *r.TransactionalIdPattern + ")$"); err != nil {
+		f.pattern, err = regexp.Compile("^(?:" + *r.TransactionalIdPattern + ")$")
+		if err != nil {
 			return f, unknown, errcode.InvalidRegularExpression
 		}
 	}

@@ -58,7 +58,9 @@ func (m *Machine) markersWritten(now time.Time, ticket coordinator.Ticket, r Mar
 	next := *t
 	next.updated, next.partitions = m.stamp(now), nil
 	after := t.nextProducer()
-	next.producerID, next.epoch, next.nextID = after.ID, after.Epoch, noProducerID
+	next.producerID = after.ID
+	next.epoch = after.Epoch
+	next.nextID = noProducerID
 	if t.state == PrepareCommit {
 		next.state = CompleteCommit
 		next.counts.committed++

@@ -111,7 +111,9 @@ func (t *txn) record(level int16) *logrecord.TransactionLogValue {
 		v.TransactionPartitions = schema(t.partitions)
 	}
 	if recordVersion(level) >= 1 {
-		v.PreviousProducerId, v.NextProducerId, v.ClientTransactionVersion = t.previousID, t.nextID, t.version
+		v.PreviousProducerId = t.previousID
+		v.NextProducerId = t.nextID
+		v.ClientTransactionVersion = t.version
 	}
 	return v
 }

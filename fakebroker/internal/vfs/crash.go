@@ -106,7 +106,9 @@ func (c *crash) inode(n *inode) *inode {
 	if n.reserved != n.durableReserved && c.draw(2) == 0 {
 		out.reserved = n.durableReserved
 	}
-	out.durable, out.durableSize, out.durableReserved = append([]block(nil), out.blocks...), out.size, out.reserved
+	out.durable = append([]block(nil), out.blocks...)
+	out.durableSize = out.size
+	out.durableReserved = out.reserved
 	return out
 }
 

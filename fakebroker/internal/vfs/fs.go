@@ -112,7 +112,8 @@ func AsSlicer(f File) (Slicer, bool) {
 		if !ok {
 			return nil, false
 		}
-		if f = u.passThrough(); f == nil {
+		f = u.passThrough()
+		if f == nil {
 			return nil, false
 		}
 	}
@@ -128,7 +129,8 @@ func AsDescriptor(f File) (Descriptor, bool) {
 		if !ok {
 			return nil, false
 		}
-		if f = u.passThrough(); f == nil {
+		f = u.passThrough()
+		if f == nil {
 			return nil, false
 		}
 	}
@@ -173,7 +175,8 @@ func WriteFileAtomic(fsys FS, name string, data []byte, durable bool) error {
 	if err == nil && durable {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
+	err = errors.Join(err, f.Close())
+	if err == nil {
 		err = fsys.Rename(tmp, name)
 	}
 	if err != nil {

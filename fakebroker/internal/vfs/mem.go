@@ -110,7 +110,8 @@ func clean(name string) string {
 		return name
 	}
 	name = path.Clean(filepath.ToSlash(name))
-	if name = strings.TrimPrefix(name, "/"); name == "" {
+	name = strings.TrimPrefix(name, "/")
+	if name == "" {
 		return "."
 	}
 	return name
@@ -121,7 +122,7 @@ func isClean(name string) bool {
 	last := byte('/')
 	for i := range len(name) {
 		c := name[i]
-		if c == '\\' || last == '/' && (c == '/' || c == '.') {
+		if c == '\\' || (last == '/' && (c == '/' || c == '.')) {
 			return false
 		}
 		last = c

@@ -36,7 +36,8 @@ func (f *pooledFile) use() (raw *os.File, err error) {
 	err = f.pool.retry(func() error {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if opened = f.raw == nil; opened {
+		opened = f.raw == nil
+		if opened {
 			if err := f.reopen(); err != nil {
 				return err
 			}
@@ -74,7 +75,9 @@ func (f *pooledFile) reopen() error {
 			return errors.Join(pathError("open", name, errReplaced), err, raw.Close())
 		}
 	}
-	f.raw, f.was, f.mode = raw, nil, f.mode&^(os.O_CREATE|os.O_EXCL|os.O_TRUNC)
+	f.raw = raw
+	f.was = nil
+	f.mode = f.mode &^ (os.O_CREATE | os.O_EXCL | os.O_TRUNC)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f.place = p.held.PushBack(f)

@@ -66,7 +66,7 @@ func (q *Quota) Admit(bytes int, reserve bool) error {
 	if want > limit-limit/4 {
 		q.pressed.Add(1)
 	}
-	if over := want - limit; over <= 0 || reserve && over <= max(limit/4, leastReserve) {
+	if over := want - limit; over <= 0 || (reserve && over <= max(limit/4, leastReserve)) {
 		return nil
 	}
 	return &memoryFull{limit: limit, automatic: q.limit == 0}

@@ -189,7 +189,7 @@ func (r *reopener) filesUnder(name string) (open []*reopenedFile) {
 // isWithin reports whether name is dir or lies below it. Like Windows, it ignores case.
 func isWithin(name, dir string) bool {
 	n := len(dir)
-	return (len(name) == n || len(name) > n && name[n] == filepath.Separator) && strings.EqualFold(name[:n], dir)
+	return (len(name) == n || (len(name) > n && name[n] == filepath.Separator)) && strings.EqualFold(name[:n], dir)
 }
 
 func absolute(name string) string {

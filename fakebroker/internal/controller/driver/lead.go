@@ -113,7 +113,9 @@ func (d *Driver) levels() []image.FeatureRange {
 func (d *Driver) deactivate(err error) {
 	queue := d.lead.queue
 	offset, _ := d.img.Offset()
-	d.lead, d.loader, d.next = nil, image.NewLoader(d.img), offset+1
+	d.lead = nil
+	d.loader = image.NewLoader(d.img)
+	d.next = offset + 1
 	d.machine.Resign()
 	for _, p := range queue {
 		if p.done != nil {
@@ -226,7 +228,8 @@ func (d *Driver) append(now time.Time, base int64, r controller.Result, p propos
 func batch(values [][]byte) int {
 	size := 0
 	for i, v := range values {
-		if size += len(v) + recordOverhead; i > 0 && size > controller.MaxBatchBytes || i == controller.MaxBatchRecords {
+		size += len(v) + recordOverhead
+		if (i > 0 && size > controller.MaxBatchBytes) || i == controller.MaxBatchRecords {
 			return i
 		}
 	}
@@ -288,7 +291,8 @@ func encode(records []image.Record) ([][]byte, error) {
 	buf := make([]byte, 0, 80*len(records))
 	for i, r := range records {
 		var err error
-		if buf, err = r.AppendValue(buf); err != nil {
+		buf, err = r.AppendValue(buf)
+		if err != nil {
 			return nil, err
 		}
 		ends[i] = len(buf)

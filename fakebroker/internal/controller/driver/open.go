@@ -78,7 +78,8 @@ func (d *Driver) open(now time.Time) error {
 		return errors.Join(fmt.Errorf("controller: metadata log: %w", err), log.Close(now))
 	}
 	d.quorum = q
-	if err = d.read(true); err == nil {
+	err = d.read(true)
+	if err == nil {
 		err = q.Start(now)
 	}
 	if err != nil {
@@ -98,7 +99,10 @@ func (d *Driver) replica(dir string) raft.Options {
 		Self:      raft.Voter{ID: d.o.NodeID, DirectoryID: d.o.DirectoryID, Endpoints: []raft.Endpoint{{Name: e.Name, Host: e.Host, Port: e.Port}}},
 		Retention: raft.Retention{Bytes: c.Int("metadata.max.retention.bytes"), Age: ms(c.Int("metadata.max.retention.ms"))}}
 	if q := d.o.Quorum; q != nil {
-		ro.Transport, ro.Voters, ro.Bootstrap, ro.Changed = q.Transport, q.Voters, q.Bootstrap, d.inbox.poke
+		ro.Transport = q.Transport
+		ro.Voters = q.Voters
+		ro.Bootstrap = q.Bootstrap
+		ro.Changed = d.inbox.poke
 		ro.Observer = q.Observer
 		if ro.Voters == nil {
 			ro.Voters = raft.Voters{} // an observer

@@ -45,7 +45,9 @@ func (t *Toolchain) Build(ctx context.Context, args []string, cache string, out 
 	keep := fmt.Sprintf("-exec='%s' %s '%s' '%s'", own, KeepCommand, binaries, list)
 	var said bytes.Buffer
 	cmd := exec.CommandContext(ctx, t.command, append([]string{"test", "-overlay=" + t.overlay, "-count=1", "-vet=off", keep}, args...)...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = t.env, &said, &said
+	cmd.Env = t.env
+	cmd.Stdout = &said
+	cmd.Stderr = &said
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second
 	if err := cmd.Run(); err != nil {
 		_, _ = out.Write(finished().ReplaceAll(said.Bytes(), nil))

@@ -72,7 +72,9 @@ func narrow(pattern, name string) (string, error) {
 
 // split splits a regular expression at a character outside brackets, as package testing does.
 func split(pattern string, at byte) (parts []string) {
-	square, round, start := 0, 0, 0
+	square := 0
+	round := 0
+	start := 0
 	for i := 0; i < len(pattern); i++ {
 		switch c := pattern[i]; {
 		case c == '\\':

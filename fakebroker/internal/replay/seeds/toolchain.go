@@ -41,7 +41,8 @@ func Prepare(ctx context.Context, dir, cache string) (*Toolchain, error) {
 	}
 	root := env.GOROOT
 	if strings.HasPrefix(root, env.GOMODCACHE+string(filepath.Separator)) {
-		if root, err = alias(root, filepath.Join(cache, "goroot")); err != nil {
+		root, err = alias(root, filepath.Join(cache, "goroot"))
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -147,7 +148,8 @@ func write(name string, text []byte, mode os.FileMode) error {
 		return err
 	}
 	_, err = f.Write(text)
-	if err = errors.Join(err, f.Chmod(mode), f.Close()); err == nil {
+	err = errors.Join(err, f.Chmod(mode), f.Close())
+	if err == nil {
 		err = os.Rename(f.Name(), name)
 	}
 	if err != nil {

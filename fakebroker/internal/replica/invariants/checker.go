@@ -75,7 +75,9 @@ func (ck *Checker) partition(k machine.Key) *partition {
 	p := ck.parts[k]
 	if p == nil {
 		p = &partition{name: fmt.Sprintf("%d-%d", k.Topic[15], k.Index), sums: map[place]uint64{}, leaders: map[int32]leadership{}}
-		p.reg.PartitionEpoch, p.reg.LeaderEpoch, p.reg.Leader = -1, -1, machine.NoBroker
+		p.reg.PartitionEpoch = -1
+		p.reg.LeaderEpoch = -1
+		p.reg.Leader = machine.NoBroker
 		ck.parts[k] = p
 	}
 	return p
@@ -153,7 +155,8 @@ func (ck *Checker) StartedOver(k machine.Key, broker, leader int32, offset int64
 	defer ck.mu.Unlock()
 	p := ck.partition(k)
 	r, from := p.replica(broker), p.replica(leader)
-	if r.synced = min(r.synced, offset); from.end() >= offset { // else the leader has lost its log since
+	r.synced = min(r.synced, offset)
+	if from.end() >= offset { // else the leader has lost its log since
 		r.batches = slices.Clone(from.batches)
 	}
 	r.truncate(offset)
@@ -191,7 +194,7 @@ func (ck *Checker) Decided(k machine.Key, basis int32, reg machine.Registration)
 	switch {
 	case basis != old.PartitionEpoch || reg.PartitionEpoch != old.PartitionEpoch+1:
 		ck.fail(5, p, "a change from partition epoch %d to %d, the newest is %d", basis, reg.PartitionEpoch, old.PartitionEpoch)
-	case reg.LeaderEpoch < old.LeaderEpoch || reg.LeaderEpoch == old.LeaderEpoch && reg.Leader != old.Leader:
+	case reg.LeaderEpoch < old.LeaderEpoch || (reg.LeaderEpoch == old.LeaderEpoch && reg.Leader != old.Leader):
 		ck.fail(5, p, "leader %d of epoch %d after leader %d of epoch %d", reg.Leader, reg.LeaderEpoch, old.Leader, old.LeaderEpoch)
 	}
 	if reg.Leader != machine.NoBroker && !slices.Contains(reg.ISR, reg.Leader) {

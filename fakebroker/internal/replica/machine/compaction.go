@@ -53,8 +53,8 @@ func (p *Partition) Purging(now time.Time, below int64) (needed int64) {
 // records.
 func (p *Partition) intact(f *follower, q *Fetch) bool {
 	// A log that DeleteRecords has emptied still has its last epoch, and may have open transactions.
-	empty := q.Offset == 0 || q.Offset <= q.LogStart && q.LastEpoch < 0
-	return empty || f.intact && q.Offset >= f.end || q.Offset >= p.log.Compaction().Purged
+	empty := q.Offset == 0 || (q.Offset <= q.LogStart && q.LastEpoch < 0)
+	return empty || (f.intact && q.Offset >= f.end) || q.Offset >= p.log.Compaction().Purged
 }
 
 // startOver returns the diverging epoch that makes a follower drop its whole log.

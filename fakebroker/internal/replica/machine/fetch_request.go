@@ -22,7 +22,8 @@ func (s *session) reset() { s.epoch, s.forget = 0, nil }
 
 // opened records the session id from the response to a full request.
 func (s *session) opened(id int32) {
-	if s.id = id; id != 0 {
+	s.id = id
+	if id != 0 {
 		s.epoch = 1
 	}
 }
@@ -47,7 +48,9 @@ func (f *Fetcher) fetch() {
 	slices.SortFunc(f.pending, func(a, b *fetchState) int { return cmp.Compare(a.turn, b.turn) })
 	req := message.NewFetchRequest()
 	req.ReplicaState.ReplicaId, req.ReplicaState.ReplicaEpoch = f.o.ID, f.o.BrokerEpoch()
-	req.MaxWaitMs, req.MinBytes, req.MaxBytes = int32(f.o.FetchWaitMax.Milliseconds()), f.o.FetchMinBytes, f.o.FetchResponseMaxBytes
+	req.MaxWaitMs = int32(f.o.FetchWaitMax.Milliseconds())
+	req.MinBytes = f.o.FetchMinBytes
+	req.MaxBytes = f.o.FetchResponseMaxBytes
 	req.SessionId, req.SessionEpoch = f.session.id, f.session.epoch
 	left := make(map[Key]bool, len(f.session.forget))
 	for _, k := range f.session.forget {
@@ -99,8 +102,12 @@ func (f *Fetcher) fetch() {
 func (f *Fetcher) partitionRequest(c *fetchState) message.FetchRequestFetchPartition {
 	var q message.FetchRequestFetchPartition
 	q.SetDefaults()
-	q.Partition, q.CurrentLeaderEpoch, q.PartitionMaxBytes = c.Index, c.LeaderEpoch, f.o.FetchMaxBytes
-	q.FetchOffset, q.LastFetchedEpoch, q.LogStartOffset = c.end, c.lastEpoch, c.Log.LogStartOffset()
+	q.Partition = c.Index
+	q.CurrentLeaderEpoch = c.LeaderEpoch
+	q.PartitionMaxBytes = f.o.FetchMaxBytes
+	q.FetchOffset = c.end
+	q.LastFetchedEpoch = c.lastEpoch
+	q.LogStartOffset = c.Log.LogStartOffset()
 	return q
 }
 

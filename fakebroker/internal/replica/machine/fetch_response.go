@@ -70,7 +70,7 @@ func (f *Fetcher) handlePartition(c *fetchState, p *message.FetchResponsePartiti
 		// Ignore the rest of the response: below its high watermark, this log may differ from the leader's.
 		f.session.reset()
 		w.Truncation, w.Offset = TruncateTo, f.truncationOffset(c, storage.EpochEnd{Epoch: p.DivergingEpoch.Epoch, EndOffset: p.DivergingEpoch.EndOffset})
-		if w.Offset < c.end && w.Offset <= p.LogStartOffset || c.truncatesCompacted(w.Offset) {
+		if (w.Offset < c.end && w.Offset <= p.LogStartOffset) || c.truncatesCompacted(w.Offset) {
 			// The leader has deleted all records that would remain, so they cannot be compared. Its log may begin
 			// inside a batch, where this one must not end. compaction.go has the other reasons.
 			w.Truncation, w.Offset = TruncateAll, p.LogStartOffset
@@ -82,7 +82,8 @@ func (f *Fetcher) handlePartition(c *fetchState, p *message.FetchResponsePartiti
 		return
 	}
 	var next int64
-	if w.Records, next = f.appendable(c, p.Records); len(w.Records) > 0 {
+	w.Records, next = f.appendable(c, p.Records)
+	if len(w.Records) > 0 {
 		if first, err := record.ParseHeader(w.Records); err == nil && first.BaseOffset < c.end && max(p.LogStartOffset, c.Log.LogStartOffset()) >= c.end {
 			// After DeleteRecords, one of the logs starts inside a batch, which is stored whole. This log has no live
 			// records.
@@ -131,7 +132,9 @@ func (f *Fetcher) appendable(c *fetchState, records []byte) ([]byte, int64) {
 		if err != nil || h.PartitionLeaderEpoch > c.LeaderEpoch || h.NextOffset() <= next {
 			break
 		}
-		size, next, rest = size+len(one), h.NextOffset(), after
+		size = size + len(one)
+		next = h.NextOffset()
+		rest = after
 	}
 	if size == 0 {
 		return nil, next

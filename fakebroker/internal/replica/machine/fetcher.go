@@ -154,7 +154,9 @@ func (f *Fetcher) Add(now time.Time, parts ...Copy) FetcherEffects {
 		if c.LeaderEpoch == p.LeaderEpoch && c.phase != fenced {
 			continue
 		}
-		c.Copy, c.phase, c.retryAt = p, fetching, time.Time{}
+		c.Copy = p
+		c.phase = fetching
+		c.retryAt = time.Time{}
 		c.lagging = c.lagging || !c.inSession // the leader does not resend an unchanged high watermark within a session
 		f.touch(c)
 		c.readLogEnd()
@@ -241,7 +243,9 @@ func (f *Fetcher) Responded(now time.Time, call uint64, resp message.Response) F
 	if f.call == nil || f.call.ID != call {
 		return f.finish(now)
 	}
-	f.call, f.now, f.fails = nil, now, 0
+	f.call = nil
+	f.now = now
+	f.fails = 0
 	switch resp := resp.(type) {
 	case *message.FetchResponse:
 		f.handleFetch(resp)

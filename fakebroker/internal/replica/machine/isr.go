@@ -107,7 +107,9 @@ func (p *Partition) Altered(now time.Time, id uint64, a AlterResult) (e Effects)
 		if a.LeaderEpoch != p.reg.LeaderEpoch || a.PartitionEpoch < p.reg.PartitionEpoch {
 			return e // stale; the metadata will bring the current state
 		}
-		p.sent, p.reg.ISR, p.reg.PartitionEpoch = nil, a.ISR, a.PartitionEpoch
+		p.sent = nil
+		p.reg.ISR = a.ISR
+		p.reg.PartitionEpoch = a.PartitionEpoch
 		for i := range p.followers {
 			p.followers[i].inSync = slices.Contains(a.ISR, p.followers[i].id)
 		}

@@ -28,7 +28,7 @@ func (f *follower) isAheadOf(g *follower) bool {
 	if f.end != g.end {
 		return f.end > g.end
 	}
-	return f.caughtUpAt.After(g.caughtUpAt) || f.caughtUpAt.Equal(g.caughtUpAt) && f.id > g.id
+	return f.caughtUpAt.After(g.caughtUpAt) || (f.caughtUpAt.Equal(g.caughtUpAt) && f.id > g.id)
 }
 
 // caughtUp reports whether the replica lags by at most replica.lag.time.max.ms.
@@ -46,8 +46,12 @@ func (f *follower) recordFetch(now time.Time, q *Fetch, leaderEnd int64) {
 	case f.fetched && q.Offset >= f.leaderEnd:
 		f.caughtUpAt = maxTime(f.caughtUpAt, f.fetchedAt)
 	}
-	f.start, f.end, f.brokerEpoch = q.LogStart, q.Offset, q.BrokerEpoch
-	f.fetched, f.fetchedAt, f.leaderEnd = true, now, max(f.leaderEnd, leaderEnd)
+	f.start = q.LogStart
+	f.end = q.Offset
+	f.brokerEpoch = q.BrokerEpoch
+	f.fetched = true
+	f.fetchedAt = now
+	f.leaderEnd = max(f.leaderEnd, leaderEnd)
 }
 
 func maxTime(a, b time.Time) time.Time {
@@ -181,19 +185,22 @@ type FetchResult struct {
 // it only once per fetch: when a delayed fetch reads again, use MayRead.
 func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchResult, e Effects) {
 	a.Diverging = storage.EpochEnd{Epoch: -1, EndOffset: -1}
-	if a.Code = p.MayRead(q.LeaderEpoch, true); a.Code != errcode.None {
+	a.Code = p.MayRead(q.LeaderEpoch, true)
+	if a.Code != errcode.None {
 		return a, e
 	}
 	f := p.follower(q.Replica)
 	if f == nil {
 		// A reassignment adds the replica and this broker does not know yet, or has removed it.
-		if a.Code = errcode.UnknownLeaderEpoch; q.LeaderEpoch < 0 {
+		a.Code = errcode.UnknownLeaderEpoch
+		if q.LeaderEpoch < 0 {
 			a.Code = errcode.NotLeaderOrFollower
 		}
 		return a, e
 	}
 	end := p.log.LogEndOffset()
-	if a.Code, a.Diverging = p.compare(q, end); a.Code != errcode.None || a.Diverging.Epoch >= 0 {
+	a.Code, a.Diverging = p.compare(q, end)
+	if a.Code != errcode.None || a.Diverging.Epoch >= 0 {
 		return a, e
 	}
 	if b := p.o.Broker(q.Replica); b.Known && !b.Fenced && q.BrokerEpoch != AnyEpoch && b.Epoch > q.BrokerEpoch {
@@ -208,7 +215,7 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchResult, e Effects) 
 	}
 	e.Recheck = q.LogStart > f.start
 	f.recordFetch(now, q, end)
-	f.intact, a.Withheld = intact, !intact || q.Throttled && !f.inSync
+	f.intact, a.Withheld = intact, !intact || (q.Throttled && !f.inSync)
 	if f.start < 0 || f.start >= p.log.LogStartOffset() { // else it would serve deleted records as a leader
 		p.expand(f, &e)
 	}

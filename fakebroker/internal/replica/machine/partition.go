@@ -75,12 +75,15 @@ func (p *Partition) Become(now time.Time, r Registration) (e Effects) {
 	began := r.LeaderEpoch > old.LeaderEpoch || was == Offline
 	e.Recheck = began || !slices.Equal(r.ISR, old.ISR)
 	if r.Leader != p.o.ID {
-		p.role, p.followers, p.sent = Follower, nil, nil
+		p.role = Follower
+		p.followers = nil
+		p.sent = nil
 		return e
 	}
 	// If epochs were skipped, they may have had another leader, and the followers may have truncated to its log.
 	led := was == Leader && r.LeaderEpoch <= old.LeaderEpoch+1
-	if p.role = Leader; !led {
+	p.role = Leader
+	if !led {
 		p.since = r.LeaderEpoch
 	}
 	e.EpochBegan = began
@@ -94,13 +97,16 @@ func (p *Partition) Become(now time.Time, r Registration) (e Effects) {
 
 // Offline takes the replica offline until the next Become, because its log is unusable.
 func (p *Partition) Offline() Effects {
-	p.role, p.followers, p.sent = Offline, nil, nil
+	p.role = Offline
+	p.followers = nil
+	p.sent = nil
 	return Effects{Recheck: true}
 }
 
 // SetMinInSync sets min.insync.replicas.
 func (p *Partition) SetMinInSync(now time.Time, n int) (e Effects) {
-	if p.minISR = n; p.role == Leader {
+	p.minISR = n
+	if p.role == Leader {
 		p.commitAll(now, &e)
 	}
 	e.Recheck = true
@@ -159,7 +165,7 @@ func (p *Partition) MayRead(epoch int32, leaderOnly bool) errcode.Code {
 	if code := p.checkEpoch(epoch); code != errcode.None {
 		return code
 	}
-	if p.role == Offline || leaderOnly && p.role != Leader {
+	if p.role == Offline || (leaderOnly && p.role != Leader) {
 		return errcode.NotLeaderOrFollower
 	}
 	return errcode.None
@@ -183,7 +189,7 @@ func (p *Partition) LowWatermark() int64 {
 	low := p.log.LogStartOffset()
 	for i := range p.followers {
 		f := &p.followers[i]
-		if b := p.o.Broker(f.id); b.Known && !b.Fenced || f.inSync || len(p.reg.ISR) < p.minimum() {
+		if b := p.o.Broker(f.id); (b.Known && !b.Fenced) || f.inSync || len(p.reg.ISR) < p.minimum() {
 			low = min(low, f.start)
 		}
 	}

@@ -70,7 +70,8 @@ func readKeys(file string) (keys *keytab.Keytab, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("the key tab %s cannot be read: %w", file, err)
 	}
-	if keys = keytab.New(); keys.Unmarshal(b) != nil { // the error of gokrb5 quotes the file, with its keys
+	keys = keytab.New()
+	if keys.Unmarshal(b) != nil { // the error of gokrb5 quotes the file, with its keys
 		return nil, fmt.Errorf("the key tab %s is damaged", file)
 	}
 	return keys, nil
@@ -99,7 +100,7 @@ func (a *Acceptor) current() *keytab.Keytab {
 	a.mu.Lock()
 	keys, old := a.keys, a.stamp
 	a.mu.Unlock()
-	if now == nil || old != nil && os.SameFile(now, old) && now.Size() == old.Size() && now.ModTime().Equal(old.ModTime()) {
+	if now == nil || (old != nil && os.SameFile(now, old) && now.Size() == old.Size() && now.ModTime().Equal(old.ModTime())) {
 		return keys
 	}
 	fresh, err := readKeys(a.conf.KeyTab)
@@ -132,10 +133,13 @@ type login struct {
 func (l *login) Step(token []byte, now time.Time) (response []byte, who *security.Identity, err error) {
 	defer func() {
 		if r := recover(); r != nil { // gokrb5 panics on some malformed tokens
-			response, who, err = nil, nil, invalid(fmt.Errorf("a token that cannot be read: %v", r))
+			response = nil
+			who = nil
+			err = invalid(fmt.Errorf("a token that cannot be read: %v", r))
 		}
 	}()
-	switch l.step++; l.step {
+	l.step++
+	switch l.step {
 	case 1:
 		response, err = l.accept(token, now)
 	case 2:
@@ -145,7 +149,8 @@ func (l *login) Step(token []byte, now time.Time) (response []byte, who *securit
 		}
 		response, err = l.offer()
 	case 3:
-		if err = l.choice(token); err == nil {
+		err = l.choice(token)
+		if err == nil {
 			who, err = l.identity()
 		}
 	default:

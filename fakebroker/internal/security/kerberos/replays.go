@@ -24,7 +24,9 @@ func (r *replays) first(request []byte, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.newer == nil || now.Sub(r.since) > 2*skew || len(r.newer) >= maxRequests {
-		r.newer, r.older, r.since = make(map[[sha256.Size]byte]struct{}), r.newer, now
+		r.older = r.newer
+		r.newer = make(map[[sha256.Size]byte]struct{})
+		r.since = now
 	}
 	_, inNewer := r.newer[sum]
 	_, inOlder := r.older[sum]

@@ -60,7 +60,8 @@ func (l *login) accept(token []byte, now time.Time) ([]byte, error) {
 	}
 	auth, session := &req.Authenticator, req.Ticket.DecryptedEncPart.Key
 	l.principal = auth.CName.PrincipalNameString() + "@" + auth.CRealm
-	if l.key = session; len(auth.SubKey.KeyValue) > 0 {
+	l.key = session
+	if len(auth.SubKey.KeyValue) > 0 {
 		l.key = auth.SubKey
 	}
 	if binary.LittleEndian.Uint32(auth.Cksum.Checksum[20:])&gssapi.ContextFlagMutual == 0 {
