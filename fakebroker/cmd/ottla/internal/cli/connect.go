@@ -114,7 +114,8 @@ func (c *Connection) Prepare(io Streams, watch client.Observer) (*Session, map[s
 		client.Dialer(io.Dial)(&cfg)
 	}
 	cfg.Observers = append(cfg.Observers, watch)
-	if s.Client, err = client.New(func(out *client.Config) { *out = cfg }); err != nil {
+	s.Client, err = client.New(func(out *client.Config) { *out = cfg })
+	if err != nil {
 		return nil, nil, c.propertiesError(err, profile)
 	}
 	profile.warnIfPublic(io.Err)

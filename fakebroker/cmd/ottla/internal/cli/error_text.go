@@ -54,7 +54,7 @@ func forEachOneLiner(err error, yield func(string)) {
 func partitionLimit(err error) string {
 	message := strings.ToLower(err.Error())
 	if !errors.Is(err, errcode.PolicyViolation) || !strings.Contains(message, "excessively large") ||
-		!strings.Contains(message, "create topic") && !strings.Contains(message, "create partitions") {
+		(!strings.Contains(message, "create topic") && !strings.Contains(message, "create partitions")) {
 		return ""
 	}
 	return "\nottla: one request creates at most 10,000 partitions, topics and topic configs together: " +

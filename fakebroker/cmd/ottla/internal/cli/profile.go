@@ -66,7 +66,8 @@ func LoadProfile(name string) (*Profile, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.Properties, err = ReadProperties(p.File); err != nil {
+	p.Properties, err = ReadProperties(p.File)
+	if err != nil {
 		return nil, p.explainMissing(err)
 	}
 	return p, nil
@@ -161,7 +162,8 @@ func writePrivate(name string, content []byte) error {
 		return err
 	}
 	_, err = f.Write(content)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+	err = errors.Join(err, f.Sync(), f.Close())
+	if err == nil {
 		err = os.Rename(f.Name(), name)
 	}
 	if err != nil {

@@ -40,7 +40,8 @@ func (c *Connection) profile() (*Profile, error) {
 			return nil, nil
 		}
 		var err error
-		if name, err = CurrentProfile(); name == "" {
+		name, err = CurrentProfile()
+		if name == "" {
 			return nil, err
 		}
 		isDefault = true
@@ -57,7 +58,8 @@ func (c *Connection) profile() (*Profile, error) {
 // a script. The variables are read here, because the commands for a registry have no -b.
 func (c *Connection) namesCluster() bool {
 	for key := range c.Property {
-		if key = strings.TrimSpace(key); key == "bootstrap.servers" || key == "metadata.broker.list" {
+		key = strings.TrimSpace(key)
+		if key == "bootstrap.servers" || key == "metadata.broker.list" {
 			return true
 		}
 	}

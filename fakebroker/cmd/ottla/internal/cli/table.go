@@ -142,7 +142,7 @@ func CellText(cell any) string {
 		return strconv.FormatFloat(f, 'f', -1, 64)
 	}
 	switch {
-	case cell == nil || v.Kind() == reflect.Slice && v.Len() == 0 || v.Kind() == reflect.String && v.Len() == 0:
+	case cell == nil || (v.Kind() == reflect.Slice && v.Len() == 0) || (v.Kind() == reflect.String && v.Len() == 0):
 		return "-"
 	case v.Kind() == reflect.Slice:
 		words := make([]string, v.Len())

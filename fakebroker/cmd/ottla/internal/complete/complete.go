@@ -36,7 +36,7 @@ func Print(ctx context.Context, w io.Writer, root *kong.Node, shell, line string
 	}
 	for _, candidate := range c.candidates(ctx, typed) {
 		if !strings.HasPrefix(candidate, typed) || text.Escape(candidate) != candidate ||
-			strings.HasPrefix(candidate, "__") && typed == "" { // an internal topic
+			(strings.HasPrefix(candidate, "__") && typed == "") { // an internal topic
 			continue
 		}
 		if shell == "bash" {
@@ -62,9 +62,12 @@ func (c *cursor) advance(word string) {
 	if strings.HasPrefix(word, "-") && word != "-" {
 		name, value, attached := strings.Cut(word, "=")
 		if word[1] != '-' {
-			name, value, attached = word[:2], word[2:], len(word) > 2
+			name = word[:2]
+			value = word[2:]
+			attached = len(word) > 2
 		}
-		if c.pending = c.flagWithValue(name); c.pending != nil && attached {
+		c.pending = c.flagWithValue(name)
+		if c.pending != nil && attached {
 			c.advance(value)
 		}
 		return
@@ -82,7 +85,7 @@ func (c *cursor) advance(word string) {
 func (c *cursor) flagWithValue(spelling string) *kong.Flag {
 	name := strings.TrimLeft(spelling, "-")
 	for _, f := range c.node.Flags {
-		if (f.Name == name || f.Short != 0 && string(f.Short) == name || slices.Contains(f.Aliases, name)) &&
+		if (f.Name == name || (f.Short != 0 && string(f.Short) == name) || slices.Contains(f.Aliases, name)) &&
 			!f.IsBool() && !f.IsCounter() {
 			return f
 		}

@@ -18,7 +18,9 @@ type shellLine struct {
 // split removes quotes and backslashes, and expands variables and ~/ in words that have none of them.
 func split(line string) (l shellLine) {
 	var word strings.Builder
-	started, quoted, escaped := false, false, false
+	started := false
+	quoted := false
+	escaped := false
 	for _, r := range line {
 		switch {
 		case escaped:
@@ -31,16 +33,21 @@ func split(line string) (l shellLine) {
 		case l.quote != 0:
 			word.WriteRune(r)
 		case r == '\'' || r == '"':
-			l.quote, l.kept, quoted = r, word.Len(), quoted || r == '\''
+			l.quote = r
+			l.kept = word.Len()
+			quoted = quoted || r == '\''
 		case unicode.IsSpace(r):
 			if started {
 				l.words = append(l.words, expand(word.String(), quoted))
 			}
 			word.Reset()
-			started, quoted, l.kept = false, false, 0
+			started = false
+			quoted = false
+			l.kept = 0
 			continue
 		default:
-			if word.WriteRune(r); r == ':' || r == '=' { // they are in bash's COMP_WORDBREAKS
+			word.WriteRune(r)
+			if r == ':' || r == '=' { // they are in bash's COMP_WORDBREAKS
 				l.kept = word.Len()
 			}
 		}

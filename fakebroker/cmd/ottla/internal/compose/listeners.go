@@ -53,7 +53,7 @@ func (s *Setup) Place(m Machine) error {
 			s.warn("listener %s: the advertised host %s %s; each client is told the address that it connected to", l.name, l.advertisedHost, problem)
 			l.advertisedHost, l.advertisedPort = "", l.port
 		}
-		if m.Port == "0" || m.Port != "" && i == 0 {
+		if m.Port == "0" || (m.Port != "" && i == 0) {
 			l.port, l.advertisedPort = m.Port, m.Port
 		}
 		bound = append(bound, l.name+"://"+net.JoinHostPort(l.host, l.port))

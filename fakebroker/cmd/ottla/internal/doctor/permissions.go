@@ -75,7 +75,9 @@ func (v *checker) checkTopic(ctx context.Context, s *cli.Session, o acl.Operatio
 // checkGroup sends a heartbeat for an unknown member. The broker authorizes it before it looks for the member.
 func (v *checker) checkGroup(ctx context.Context, group string) error {
 	req := message.NewHeartbeatRequest()
-	req.GroupId, req.MemberId, req.GenerationId = group, "ottla-doctor", -1
+	req.GroupId = group
+	req.MemberId = "ottla-doctor"
+	req.GenerationId = -1
 	_, err := v.cl.Request(ctx, client.Coordinator(client.GroupCoordinator, group), req)
 	switch {
 	case errors.Is(err, errcode.GroupAuthorizationFailed):

@@ -87,7 +87,7 @@ func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) erro
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if failed != nil && previous == nil && len(groups) == 0 || errors.Is(failed, client.ErrAuth) {
+		if (failed != nil && previous == nil && len(groups) == 0) || errors.Is(failed, client.ErrAuth) {
 			return failed
 		}
 		const afterLag = 6
@@ -95,7 +95,9 @@ func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) erro
 		t := cli.NewTable(columns...)
 		now, current := time.Now().UTC().Format(time.RFC3339), map[key]int64{}
 		for group, p := range c.partitions(groups) {
-			k, cells, change := key{group, p.TopicPartition}, lagCells(group, p), any(nil)
+			k := key{group, p.TopicPartition}
+			cells := lagCells(group, p)
+			change := any(nil)
 			if p.Lag >= 0 {
 				current[k] = p.Lag
 				if before, ok := previous[k]; ok {
@@ -112,7 +114,8 @@ func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) erro
 		if err := t.Print(io.Out, c.Output); err != nil {
 			return err
 		}
-		if previous = current; failed != nil {
+		previous = current
+		if failed != nil {
 			fmt.Fprintf(io.Err, "ottla: %v\n", failed)
 		}
 		if err := cli.Sleep(ctx, c.Interval); err != nil {

@@ -136,7 +136,8 @@ func (c *call) carry(flags ...string) (words []string) {
 	for _, f := range flags {
 		theirs, ours, _ := strings.Cut(f, ":")
 		for _, value := range c.take(theirs) {
-			if words = append(words, cmp.Or(ours, theirs)); value != "" {
+			words = append(words, cmp.Or(ours, theirs))
+			if value != "" {
 				words = append(words, value)
 			}
 		}
@@ -148,7 +149,8 @@ func (c *call) carry(flags ...string) (words []string) {
 func (c *call) property(key string) (value string) {
 	c.flags = slices.DeleteFunc(c.flags, func(f flag) bool {
 		v, ok := strings.CutPrefix(f.value, key+"=")
-		if ok = ok && slices.Contains([]string{"--property", "--reader-property", "--formatter-property"}, f.name); ok {
+		ok = ok && slices.Contains([]string{"--property", "--reader-property", "--formatter-property"}, f.name)
+		if ok {
 			value = v
 		}
 		return ok

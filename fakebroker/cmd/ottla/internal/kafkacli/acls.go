@@ -111,7 +111,7 @@ func (c *ACLsCmd) check(on []resourceACLs) error {
 // resources returns the resources that the flags name, each with its ACLs.
 func (c *ACLsCmd) resources() (on []resourceACLs, err error) {
 	pattern := slices.Index([]string{"any", "match", "literal", "prefixed"}, strings.ToLower(c.PatternType)) + 1
-	if pattern == 0 || c.Add && acl.Pattern(pattern) < acl.Literal {
+	if pattern == 0 || (c.Add && acl.Pattern(pattern) < acl.Literal) {
 		return nil, fmt.Errorf("--resource-pattern-type %s: expected literal or prefixed; to list and remove also match and any", c.PatternType)
 	}
 	operations, err := cli.ParseOperations(strings.Join(c.Operation, ","))

@@ -72,7 +72,8 @@ func parseConfigs(text string) (quotas map[string]float64, passwords []scramPass
 			passwords = append(passwords, p)
 			continue
 		}
-		if quotas[m[1]], err = when.Float(m[2]); err != nil {
+		quotas[m[1]], err = when.Float(m[2])
+		if err != nil {
 			return nil, nil, fmt.Errorf("--add-config %s: the value is not a number", m[1])
 		}
 	}

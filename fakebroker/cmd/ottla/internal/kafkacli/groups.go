@@ -54,7 +54,8 @@ type optionalWord struct {
 
 // Decode implements kong.MapperValue.
 func (o *optionalWord) Decode(ctx *kong.DecodeContext) error {
-	if o.set = true; ctx.Scan.Peek().IsValue() {
+	o.set = true
+	if ctx.Scan.Peek().IsValue() {
 		return ctx.Scan.PopValueInto("value", &o.word)
 	}
 	return nil
@@ -67,13 +68,17 @@ func (c *kafkaGroups) run(ctx context.Context, std cli.Streams, kind admin.Group
 		return cli.UsageError(errors.New("name the groups with --group or --all-groups"))
 	case c.DeleteOffsets && len(c.Group) != 1:
 		return cli.UsageError(errors.New("--delete-offsets takes one --group"))
-	case !topics && (c.DeleteOffsets || c.ResetOffsets && c.FromFile == ""):
+	case !topics && (c.DeleteOffsets || (c.ResetOffsets && c.FromFile == "")):
 		return cli.UsageError(errors.New("name the topics whose offsets are meant; --help has the flags"))
 	}
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
 		ctx, cancel := context.WithTimeout(ctx, time.Duration(c.Timeout)*time.Millisecond)
 		defer cancel()
-		if c.kind, c.s, c.out, c.err = kind, s, std.Out, std.Err; c.List {
+		c.kind = kind
+		c.s = s
+		c.out = std.Out
+		c.err = std.Err
+		if c.List {
 			return c.list(ctx)
 		}
 		groups, err := c.groups(ctx)
@@ -99,7 +104,8 @@ func (c *kafkaGroups) list(ctx context.Context) error {
 	groups, err := c.s.Admin.ListGroups(ctx, filter)
 	var rows [][]any
 	for _, g := range groups {
-		if rows = append(rows, []any{g.ID, g.State}); !c.State.set {
+		rows = append(rows, []any{g.ID, g.State})
+		if !c.State.set {
 			fmt.Fprintln(c.out, g.ID)
 		}
 	}

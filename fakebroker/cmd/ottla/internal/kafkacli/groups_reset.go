@@ -22,7 +22,8 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 	var rows [][]any
 	var lines [][]string
 	for _, plan := range plans {
-		if plan.Share = c.kind == admin.ShareGroup; c.Execute {
+		plan.Share = c.kind == admin.ShareGroup
+		if c.Execute {
 			if _, err := plan.Execute(ctx, c.s.Admin); err != nil {
 				return err
 			}
@@ -81,7 +82,8 @@ func (c *kafkaGroups) planFromFile(ctx context.Context, groups []admin.Group) (p
 		}
 		for i, r := range plan.Rows {
 			wanted := offsets[r.TopicPartition]
-			if plan.Rows[i].Offset = min(max(wanted, r.Start), r.End); plan.Rows[i].Offset != wanted {
+			plan.Rows[i].Offset = min(max(wanted, r.Start), r.End)
+			if plan.Rows[i].Offset != wanted {
 				fmt.Fprintf(c.err, "ottla: %v has offsets %d to %d: it moves to %d, not to %d\n",
 					r.TopicPartition, r.Start, r.End, plan.Rows[i].Offset, wanted)
 			}

@@ -27,7 +27,8 @@ const anyGroup = ""
 func (f offsetsFile) take(group string) map[admin.TopicPartition]int64 {
 	offsets := map[admin.TopicPartition]int64{}
 	maps.Copy(offsets, f[anyGroup])
-	if group = strings.TrimSpace(group); group != anyGroup {
+	group = strings.TrimSpace(group)
+	if group != anyGroup {
 		maps.Copy(offsets, f[group])
 		delete(f, group)
 	}
@@ -46,13 +47,16 @@ func readOffsetsFile(name string) (offsetsFile, error) {
 		if !utf8.ValidString(line) {
 			return nil, fmt.Errorf("%s:%d: the line is not UTF-8: save the file as UTF-8", name, i+1)
 		}
-		if lines[i] = strings.TrimSpace(line); skippedLine().MatchString(lines[i]) {
+		lines[i] = strings.TrimSpace(line)
+		if skippedLine().MatchString(lines[i]) {
 			lines[i] = "" // keeps the numbers of the other lines
 		}
 	}
 	content := strings.Join(lines, "\n")
 	rows, file := csv.NewReader(strings.NewReader(content)), offsetsFile{}
-	rows.Comma, rows.FieldsPerRecord, rows.LazyQuotes = delimiter(content), -1, true
+	rows.Comma = delimiter(content)
+	rows.FieldsPerRecord = -1
+	rows.LazyQuotes = true
 	rows.TrimLeadingSpace = rows.Comma != '\t'
 	for {
 		cells, err := rows.Read()

@@ -18,7 +18,7 @@ type ShareGroupsCmd struct {
 
 // Run lists, describes or deletes share groups, or resets or deletes their offsets.
 func (c *ShareGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
-	return c.run(ctx, std, admin.ShareGroup, len(c.Topic) > 0 || c.AllTopics && c.ResetOffsets, func(ctx context.Context, groups []admin.Group) (err error) {
+	return c.run(ctx, std, admin.ShareGroup, len(c.Topic) > 0 || (c.AllTopics && c.ResetOffsets), func(ctx context.Context, groups []admin.Group) (err error) {
 		switch {
 		case c.Delete:
 			_, err = c.delete(ctx, groups)

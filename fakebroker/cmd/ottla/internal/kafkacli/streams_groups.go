@@ -29,13 +29,16 @@ func (c *StreamsGroupsCmd) Run(ctx context.Context, std cli.Streams) error {
 		case err != nil:
 		case c.Delete:
 			var names string
-			if names, err = c.delete(ctx, groups); err == nil && len(toDelete) > 0 {
-				if _, err = c.s.Admin.DeleteTopics(ctx, toDelete...); err == nil {
+			names, err = c.delete(ctx, groups)
+			if err == nil && len(toDelete) > 0 {
+				_, err = c.s.Admin.DeleteTopics(ctx, toDelete...)
+				if err == nil {
 					fmt.Fprintf(c.out, "Deletion of associated internal topics of the streams groups (%s) was successful.\n", names)
 				}
 			}
 		case c.ResetOffsets:
-			if err = c.reset(ctx, groups, c.InputTopic, "GROUP:30|TOPIC:30|PARTITION:10|NEW-OFFSET"); err == nil && c.Execute && len(toDelete) > 0 {
+			err = c.reset(ctx, groups, c.InputTopic, "GROUP:30|TOPIC:30|PARTITION:10|NEW-OFFSET")
+			if err == nil && c.Execute && len(toDelete) > 0 {
 				_, err = c.s.Admin.DeleteTopics(ctx, toDelete...)
 			}
 		case c.DeleteOffsets:

@@ -25,7 +25,8 @@ const ResourceHelp = "topic:NAME, group:ID, transactional-id:ID or cluster. A na
 // parseResource reads topic:orders, topic:orders-*, topic:* and cluster.
 func parseResource(text string) (r acl.Resource, err error) {
 	kind, name, named := strings.Cut(text, ":")
-	if r.Type, err = acl.ParseResourceType(kind); err != nil {
+	r.Type, err = acl.ParseResourceType(kind)
+	if err != nil {
 		return r, err
 	}
 	r.Name, r.Pattern = name, acl.Literal
@@ -66,7 +67,9 @@ func (c *aclsListCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err != nil {
 			return cli.UsageError(fmt.Errorf("acls list: %w", err))
 		}
-		filter.Type, filter.Name, filter.Pattern = r.Type, r.Name, acl.Match
+		filter.Type = r.Type
+		filter.Name = r.Name
+		filter.Pattern = acl.Match
 		if r.Pattern == acl.Prefixed {
 			filter.Pattern = acl.Prefixed
 		}
@@ -136,7 +139,9 @@ func (c *aclsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	var errs []error
 	if c.Resource != "" {
 		r, err := parseResource(c.Resource)
-		filter.Type, filter.Name, filter.Pattern = r.Type, r.Name, r.Pattern
+		filter.Type = r.Type
+		filter.Name = r.Name
+		filter.Pattern = r.Pattern
 		errs = append(errs, err)
 	}
 	if c.Operation != "" {
@@ -179,7 +184,8 @@ var errNotAllowed = errors.New("no")
 func (c *aclsCheckCmd) Run(ctx context.Context, io cli.Streams) error {
 	r, err := parseResource(c.Resource)
 	o, err2 := acl.ParseOperation(c.Operation)
-	if err = errors.Join(err, err2); err == nil && (r.Pattern == acl.Prefixed || r.Name == "*") {
+	err = errors.Join(err, err2)
+	if err == nil && (r.Pattern == acl.Prefixed || r.Name == "*") {
 		err = fmt.Errorf("%q is a pattern: name one resource", c.Resource)
 	}
 	if err != nil {

@@ -55,12 +55,15 @@ func (c *brokersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err != nil || topicsErr != nil {
 			return cmp.Or(err, topicsErr)
 		}
-		leaders, replicas, outOfSync := map[int32]int{}, map[int32]int{}, map[int32]int{}
+		leaders := map[int32]int{}
+		replicas := map[int32]int{}
+		outOfSync := map[int32]int{}
 		for _, t := range topics {
 			for _, p := range t.Partitions {
 				leaders[p.Leader]++
 				for _, id := range p.Replicas {
-					if replicas[id]++; !slices.Contains(p.ISR, id) {
+					replicas[id]++
+					if !slices.Contains(p.ISR, id) {
 						outOfSync[id]++
 					}
 				}

@@ -81,7 +81,8 @@ func describeBrokerConfigs(ctx context.Context, s *cli.Session, broker *int32) (
 		if b.Fenced {
 			continue
 		}
-		if running = append(running, fmt.Sprint(b.ID)); broker == nil || b.ID == *broker {
+		running = append(running, fmt.Sprint(b.ID))
+		if broker == nil || b.ID == *broker {
 			resources = append(resources, admin.BrokerConfigs(b.ID))
 		}
 	}
@@ -109,7 +110,7 @@ func (c *brokersConfigCmd) show(io cli.Streams, keys []string, described []admin
 	for _, r := range described {
 		id, _ := strconv.Atoi(r.Resource.Name) // BrokerConfigs wrote it
 		for _, e := range r.Entries {
-			if !slices.Contains(keys, e.Name) && (len(keys) > 0 || e.IsDefault() && !c.All) {
+			if !slices.Contains(keys, e.Name) && (len(keys) > 0 || (e.IsDefault() && !c.All)) {
 				continue
 			}
 			var value any

@@ -68,8 +68,11 @@ func (c *featuresSetCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		if c.Execute {
 			err = s.Admin.UpdateFeatures(ctx, changes...)
-		} else if err = s.Admin.ValidateFeatures(ctx, changes...); err == nil {
-			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to set these levels")
+		} else {
+			err = s.Admin.ValidateFeatures(ctx, changes...)
+			if err == nil {
+				fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to set these levels")
+			}
 		}
 		if err != nil {
 			return err

@@ -78,7 +78,8 @@ func (c *quorumReplicationCmd) Run(ctx context.Context, io cli.Streams) error {
 	return withQuorum(ctx, &c.Connection, io, func(_ *cli.Session, q admin.Quorum) error {
 		t := cli.NewTable("node", "role", "address", "directory_id", "log_end_offset", "lag", "last_fetch")
 		for i, r := range append(q.Voters, q.Observers...) {
-			var role, directory, lag, fetched any = "follower", nil, nil, nil
+			role := "follower"
+			var directory, lag, fetched any
 			if i >= len(q.Voters) {
 				role = "observer"
 			} else if r.ID == q.Leader {

@@ -118,7 +118,8 @@ func (c *setCmd) apply(properties map[string]string) error {
 			continue
 		}
 		if _, err := os.Stat(strings.TrimSpace(value)); err == nil {
-			if properties[key], err = filepath.Abs(strings.TrimSpace(value)); err != nil {
+			properties[key], err = filepath.Abs(strings.TrimSpace(value))
+			if err != nil {
 				return err
 			}
 		}

@@ -40,7 +40,8 @@ type ConsumeCmd struct {
 
 // Run prints records until Ctrl-C, the count of -n, or with -e the end of the topics.
 func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
-	if c.Topics = append(c.Topics, c.TopicFlag...); len(c.Topics) == 0 {
+	c.Topics = append(c.Topics, c.TopicFlag...)
+	if len(c.Topics) == 0 {
 		return cli.UsageError(errors.New("<topic> is missing: ottla consume <topic> ... [flags]"))
 	}
 	if c.FromBeginning {
@@ -81,7 +82,8 @@ func (c *ConsumeCmd) newPrinter(std cli.Streams) (p *printer, err error) {
 	case c.KeySeparator != "":
 		format = "%k" + strings.ReplaceAll(c.KeySeparator, "%", "%%") + format
 	}
-	if p.pieces, err = parseFormat(format); err != nil {
+	p.pieces, err = parseFormat(format)
+	if err != nil {
 		return nil, err
 	}
 	sides := c.Decode
@@ -182,7 +184,8 @@ func startOffsets(ctx context.Context, s *cli.Session, names []string, only []in
 	}
 	times := ends
 	if !from.at.IsZero() {
-		if times, err = s.Admin.ListOffsets(ctx, admin.At(from.at), list...); err != nil {
+		times, err = s.Admin.ListOffsets(ctx, admin.At(from.at), list...)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -107,7 +107,8 @@ func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schem
 }
 
 func (d *decoder) warn(r *consumer.Record, side schemajson.Side, cause error) {
-	if d.failed++; d.failed <= maxDecodeWarnings {
+	d.failed++
+	if d.failed <= maxDecodeWarnings {
 		fmt.Fprintf(d.stderr, "ottla: %s-%d at offset %d: the %s is printed as it is: %v\n",
 			r.Topic, r.Partition, r.Offset, side, cause)
 	}

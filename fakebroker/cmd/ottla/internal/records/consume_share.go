@@ -51,7 +51,9 @@ func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) 
 // says. It stops after count records, unless count is 0.
 func ConsumeShared(ctx context.Context, s *cli.Session, group string, topics []string, count int64, ack string, show func(consumer.Delivery) error) (n int64, err error) {
 	cfg := s.Consumer
-	cfg.Group.ID, cfg.ShareGroup, cfg.Topics = "", group, topics
+	cfg.Group.ID = ""
+	cfg.ShareGroup = group
+	cfg.Topics = topics
 	if count > 0 { // fetch no extra record: that would raise its delivery count
 		cfg.Group.AcquireMode, cfg.MaxPollRecords = "record_limit", 1
 	}
@@ -68,7 +70,8 @@ func ConsumeShared(ctx context.Context, s *cli.Session, group string, topics []s
 			return n, err
 		}
 		acknowledgements[ack](d)
-		if n++; n == count {
+		n++
+		if n == count {
 			break
 		}
 	}

@@ -50,7 +50,8 @@ func (c *ConsumeCmd) where(now time.Time) (p startPositions, err error) {
 	}
 	general := ""
 	for _, v := range c.Offset {
-		switch v = strings.TrimSpace(v); v {
+		v = strings.TrimSpace(v)
+		switch v {
 		case "json", "jsonl", "text":
 			c.Output = v
 			continue
@@ -94,7 +95,8 @@ func (p *startPositions) parse(v string, now time.Time) (err error) {
 		p.kind = atEnd
 	case strings.HasPrefix(v, "@"):
 		p.kind = atTime
-		if p.at, err = when.Time(v[1:], now); err != nil {
+		p.at, err = when.Time(v[1:], now)
+		if err != nil {
 			return fmt.Errorf("-o %s: %w", v, err)
 		}
 	default:
@@ -102,7 +104,8 @@ func (p *startPositions) parse(v string, now time.Time) (err error) {
 		if err != nil {
 			return fmt.Errorf("-o %s: expected start, end, -N, N, @TIME, P:N, json or jsonl", v)
 		}
-		if p.kind, p.n = atOffset, n; strings.HasPrefix(v, "-") {
+		p.kind, p.n = atOffset, n
+		if strings.HasPrefix(v, "-") {
 			p.kind, p.n = atLast, -n
 		}
 	}

@@ -57,7 +57,8 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := s.TopicErrors(ctx, topics); err != nil {
 			return err
 		}
-		if parser.key, parser.value, err = c.frames(ctx, &c.Connection, c.Topic); err != nil {
+		parser.key, parser.value, err = c.frames(ctx, &c.Connection, c.Topic)
+		if err != nil {
 			return err
 		}
 		parser.maxRecord = s.Producer.MaxRequestSize

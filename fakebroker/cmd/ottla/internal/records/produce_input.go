@@ -49,7 +49,9 @@ func openInputs(names []string, std cli.Streams, parser *recordParser) (*inputs,
 				s.close()
 				return nil, err
 			}
-			in.name, in.reader, in.file = name, file, file
+			in.name = name
+			in.reader = file
+			in.file = file
 		}
 		if file, ok := in.reader.(*os.File); ok {
 			if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
@@ -108,7 +110,8 @@ func (s *inputs) parse(ctx context.Context, list []*input, verb string,
 		}}
 		if !s.parser.raw() {
 			var converted bool
-			if source, converted = decodeText(source); converted && !in.noted {
+			source, converted = decodeText(source)
+			if converted && !in.noted {
 				in.noted = true
 				fmt.Fprintf(s.stderr, "ottla: %s is UTF-16: its records are written as UTF-8\n", in.name)
 			}

@@ -30,11 +30,13 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 	key := jsonField{"key", in.Key, in.KeyBase64, in.KeySchema}
 	value := jsonField{"value", in.Value, in.ValueBase64, in.ValueSchema}
 	if p.cmd.Key == nil {
-		if rec.Key, err = key.bytes(p.key); err != nil {
+		rec.Key, err = key.bytes(p.key)
+		if err != nil {
 			return rec, err
 		}
 	}
-	if rec.Value, err = value.bytes(p.value); err != nil {
+	rec.Value, err = value.bytes(p.value)
+	if err != nil {
 		return rec, err
 	}
 	for _, h := range in.Headers {
@@ -44,7 +46,7 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 			return rec, fmt.Errorf("headers: %w", err)
 		}
 		// An encoded side has its schema id in front. Readers would prefer an old id in a header.
-		if string(name) == "__key_schema_id" && p.key != nil || string(name) == "__value_schema_id" && p.value != nil {
+		if (string(name) == "__key_schema_id" && p.key != nil) || (string(name) == "__value_schema_id" && p.value != nil) {
 			continue
 		}
 		rec.Headers = append(rec.Headers, producer.Header{Key: string(name), Value: value})

@@ -25,8 +25,8 @@ func decodeText(source io.Reader) (decoded io.Reader, converted bool) {
 	whole := io.MultiReader(bytes.NewReader(head), source)
 	switch {
 	case err != nil && err != io.EOF && err != bufio.ErrBufferFull:
-		if bytes.Contains(head, []byte("\n\x00\x00\x00")) && bytes.HasPrefix(head, []byte("\xff\xfe\x00\x00")) ||
-			bytes.Contains(head, []byte("\x00\x00\x00\n")) && bytes.HasPrefix(head, []byte("\x00\x00\xfe\xff")) {
+		if (bytes.Contains(head, []byte("\n\x00\x00\x00")) && bytes.HasPrefix(head, []byte("\xff\xfe\x00\x00"))) ||
+			(bytes.Contains(head, []byte("\x00\x00\x00\n")) && bytes.HasPrefix(head, []byte("\x00\x00\xfe\xff"))) {
 			return text.NewReader(whole), false // UTF-32, which it refuses by name
 		}
 		return whole, false
@@ -82,7 +82,8 @@ func readLine(r *bufio.Reader, limit int) (line []byte, err error) {
 		if len(line)+len(part) > limit {
 			return nil, errLineTooLong
 		}
-		if line = append(line, part...); err != bufio.ErrBufferFull {
+		line = append(line, part...)
+		if err != bufio.ErrBufferFull {
 			return line, err
 		}
 	}

@@ -111,7 +111,8 @@ func (p *recordParser) recordFromLine(line []byte) (rec producer.Record, err err
 			return rec, fmt.Errorf("this line has no key separator %q "+
 				"(-k is a separator; --key sets the key of all records)", p.separator)
 		}
-		if rec.Key, err = encode(p.key, "key", key); err != nil {
+		rec.Key, err = encode(p.key, "key", key)
+		if err != nil {
 			return rec, err
 		}
 		line = value
@@ -146,7 +147,8 @@ type objectSplitter struct {
 }
 
 func (s *objectSplitter) add(line []byte, n int, emit func(object []byte, line int) error) error {
-	if line = bytes.TrimSpace(line); !s.inArray && s.start == 0 && len(line) > 1 && line[0] != '[' {
+	line = bytes.TrimSpace(line)
+	if !s.inArray && s.start == 0 && len(line) > 1 && line[0] != '[' {
 		return emit(line, n)
 	}
 	inString, escaped := false, false
@@ -173,7 +175,8 @@ func (s *objectSplitter) add(line []byte, n int, emit func(object []byte, line i
 		case b == '{':
 			s.depth++
 		case b == '}':
-			if s.depth--; s.depth == 0 {
+			s.depth--
+			if s.depth == 0 {
 				if err := emit(s.object, s.start); err != nil {
 					return err
 				}

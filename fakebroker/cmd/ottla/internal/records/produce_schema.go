@@ -54,7 +54,9 @@ func explainUnreachable(err error) error {
 func (f *schemaFlags) choice(topic string, side schemajson.Side) (c schemajson.Choice, ok bool) {
 	name, c := f.ValueSchema, schemajson.Choice{Subject: side.Subject(topic), ID: f.ValueSchemaID, Message: f.ValueMessage}
 	if side == schemajson.Key {
-		name, c.ID, c.Message = f.KeySchema, f.KeySchemaID, f.KeyMessage
+		name = f.KeySchema
+		c.ID = f.KeySchemaID
+		c.Message = f.KeyMessage
 	}
 	i := strings.LastIndexByte(name, ':') // a subject may contain colons
 	switch version := strings.ToLower(name[i+1:]); {
@@ -100,7 +102,8 @@ func (f *schemaFlags) frames(ctx context.Context, c *cli.Connection, topic strin
 		}
 		return frame, nil
 	}
-	if key, err = lookUp(schemajson.Key); err == nil {
+	key, err = lookUp(schemajson.Key)
+	if err == nil {
 		value, err = lookUp(schemajson.Value)
 	}
 	return key, value, err

@@ -23,7 +23,8 @@ type partTally struct{ records, first, last int64 }
 
 func (t *tally) addResult(a producer.Ack, err error, at position) {
 	if err != nil {
-		if t.failed++; len(t.errs) < t.show {
+		t.failed++
+		if len(t.errs) < t.show {
 			t.errs = append(t.errs, fmt.Errorf("%s: %w", at, err))
 		}
 		return
@@ -36,7 +37,9 @@ func (t *tally) addResult(a producer.Ack, err error, at position) {
 		p = &partTally{first: a.Offset, last: a.Offset}
 		t.parts[a.Partition] = p
 	}
-	p.records, p.first, p.last = p.records+1, min(p.first, a.Offset), max(p.last, a.Offset)
+	p.records = p.records + 1
+	p.first = min(p.first, a.Offset)
+	p.last = max(p.last, a.Offset)
 }
 
 // table returns a row for each partition that got records.

@@ -38,7 +38,8 @@ const notWhole wholeNumber = math.MinInt64
 // UnmarshalJSON implements json.Unmarshaler.
 func (w *wholeNumber) UnmarshalJSON(data []byte) error {
 	n, err := when.Int(strings.TrimSuffix(strings.Trim(string(data), `"`), ".0"), 64)
-	if *w = wholeNumber(n); err != nil {
+	*w = wholeNumber(n)
+	if err != nil {
 		*w = notWhole
 	}
 	return nil
@@ -87,10 +88,14 @@ func recordToJSON(r *decodedRecord) []byte {
 	out.Key, out.KeyBase64 = textOrBytes(r.Key)
 	out.Value, out.ValueBase64 = textOrBytes(r.Value)
 	if r.key.schema != "" {
-		out.Key, out.KeyBase64, out.KeySchema = r.key.data, nil, r.key.schema
+		out.Key = r.key.data
+		out.KeyBase64 = nil
+		out.KeySchema = r.key.schema
 	}
 	if r.value.schema != "" {
-		out.Value, out.ValueBase64, out.ValueSchema = r.value.data, nil, r.value.schema
+		out.Value = r.value.data
+		out.ValueBase64 = nil
+		out.ValueSchema = r.value.schema
 	}
 	for _, header := range r.Headers {
 		var h headerJSON

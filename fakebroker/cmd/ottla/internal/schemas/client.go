@@ -49,7 +49,7 @@ func (a *registryAddress) withRegistry(work func(*serde.Registry) error) error {
 	}
 	defer r.Close()
 	err = work(r)
-	if e, ok := errors.AsType[*serde.Error](err); ok && e.Status == 0 || errors.Is(err, seam.ErrUnreachable) {
+	if e, ok := errors.AsType[*serde.Error](err); (ok && e.Status == 0) || errors.Is(err, seam.ErrUnreachable) {
 		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("%w\nottla: is it running? 'ottla registry serve' starts one. "+
 			"Use -r URL or SCHEMA_REGISTRY_URL for another one", err))
 	}

@@ -25,7 +25,8 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	wanted := 0           // all
 	if c.Version != nil { // an empty variable of a script must not mean all versions
 		var err error
-		if wanted, err = parseVersion(*c.Version); err != nil {
+		wanted, err = parseVersion(*c.Version)
+		if err != nil {
 			return cli.UsageError(err)
 		}
 	}

@@ -79,7 +79,7 @@ func parseVersion(s string) (int, error) {
 		return serde.Latest, nil
 	}
 	n, err := when.Int(s, 32)
-	if err != nil || n < 1 && n != serde.Latest {
+	if err != nil || (n < 1 && n != serde.Latest) {
 		return 0, fmt.Errorf("%q is not a version: expected a number from 1, or latest", s)
 	}
 	return int(n), nil

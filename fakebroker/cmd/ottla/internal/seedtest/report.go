@@ -82,7 +82,8 @@ func (s *Report) Add(r seeds.Run) bool {
 	})
 	if i >= 0 {
 		f := s.failures[i]
-		if f.more++; f.more <= maxOtherSeeds {
+		f.more++
+		if f.more <= maxOtherSeeds {
 			f.others = append(f.others, fmt.Sprint(r.Seed))
 		}
 	} else {

@@ -68,7 +68,8 @@ func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers,
 	page.serve(metrics)
 	log.Info("Transitioning from RECOVERY to RUNNING") // Apache Kafka's words, for which testcontainers waits
 	fmt.Fprint(std.Out, c.summary(k.addrs, page))
-	if end(k.watch(running)); ctx.Err() != nil {
+	end(k.watch(running))
+	if ctx.Err() != nil {
 		return nil
 	}
 	return context.Cause(running)

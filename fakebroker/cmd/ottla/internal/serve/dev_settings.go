@@ -35,7 +35,8 @@ func (c *DevCmd) has(flag string) bool { return slices.Contains(c.given, flag) }
 // Settle merges flags, variables and the file into the flags of 'ottla serve'. Its errors are usage errors.
 func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (err error) {
 	c.dev = c
-	if c.Setup, err = compose.Read(environ); err != nil {
+	c.Setup, err = compose.Read(environ)
+	if err != nil {
 		return err
 	}
 	s := c.Setup
@@ -63,8 +64,11 @@ func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (er
 	if err := s.Secure(c.Secrets); err != nil {
 		return err
 	}
-	c.Properties, c.Config, c.ClusterID = "", s.Properties, cmp.Or(c.ClusterID, s.ClusterID)
-	if c.dataDirs = cmp.Or(c.Config["log.dirs"], c.Config["log.dir"]); c.Data != nil {
+	c.Properties = ""
+	c.Config = s.Properties
+	c.ClusterID = cmp.Or(c.ClusterID, s.ClusterID)
+	c.dataDirs = cmp.Or(c.Config["log.dirs"], c.Config["log.dir"])
+	if c.Data != nil {
 		c.dataDirs = *c.Data
 	}
 	if locate(c.Listen) < compose.Here {
@@ -88,7 +92,7 @@ func (c *DevCmd) settleBrokers(m compose.Machine) error {
 	}
 	for _, key := range []string{"controller.quorum.voters", "controller.quorum.bootstrap.servers"} {
 		id, _, voter := strings.Cut(c.Config[key], "@")
-		if own := c.Config["node.id"]; strings.Contains(c.Config[key], ",") || voter && own != "" && id != own {
+		if own := c.Config["node.id"]; strings.Contains(c.Config[key], ",") || (voter && own != "" && id != own) {
 			return otherNodes(s.Source(key))
 		}
 		delete(c.Config, key)
@@ -124,7 +128,7 @@ func (c *DevCmd) checkDefaultListener() error {
 	} {
 		needsTLS, needsSASL := security.ListenersUse(
 			map[string]string{"listeners": asked.listener + "://", protocolMap: c.Config[protocolMap]})
-		if needsTLS && c.TLS == "" || needsSASL && strings.Join(c.Sasl, "") == "" {
+		if (needsTLS && c.TLS == "") || (needsSASL && strings.Join(c.Sasl, "") == "") {
 			return fmt.Errorf("%s asks for TLS or SASL, but no listener is set: add KAFKA_LISTENERS=%s://%s:%d",
 				c.Setup.Source(asked.key), asked.listener, c.host(), defaultPort)
 		}
@@ -158,7 +162,8 @@ func (c *DevCmd) settleSites(m compose.Machine) (err error) {
 	}
 	addrs := c.Setup.Registry.Addrs
 	if c.SchemaRegistryAddr != "" {
-		if addrs, err = compose.RegistryAddrs(c.SchemaRegistryAddr); err != nil {
+		addrs, err = compose.RegistryAddrs(c.SchemaRegistryAddr)
+		if err != nil {
 			return fmt.Errorf("--schema-registry-addr: %w", err)
 		}
 	}

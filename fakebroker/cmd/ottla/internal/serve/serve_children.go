@@ -66,7 +66,8 @@ func (s *children) start(id int, args []string) error {
 	}
 	c := &child{id: id, cmd: exec.Command(exe, args...)}
 	c.cmd.Env = append(os.Environ(), ChildEnv+"=1")
-	if c.stdin, err = c.cmd.StdinPipe(); err != nil {
+	c.stdin, err = c.cmd.StdinPipe()
+	if err != nil {
 		return err
 	}
 	out, err := c.cmd.StdoutPipe()

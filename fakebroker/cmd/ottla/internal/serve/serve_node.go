@@ -117,7 +117,9 @@ func (c *Cmd) placeByFlags() error {
 	}
 	c.listensByFlags, c.hosts = p["listeners"] == "", c.namedHosts()
 	const timeoutKey = "initial.broker.registration.timeout.ms" // wait without a limit: a person may start the other nodes much later
-	p["process.roles"], p["listeners"], p[timeoutKey] = roles, cmp.Or(p["listeners"], strings.Join(listeners, ",")), cmp.Or(p[timeoutKey], fmt.Sprint(math.MaxInt32))
+	p["process.roles"] = roles
+	p["listeners"] = cmp.Or(p["listeners"], strings.Join(listeners, ","))
+	p[timeoutKey] = cmp.Or(p[timeoutKey], fmt.Sprint(math.MaxInt32))
 	return nil
 }
 

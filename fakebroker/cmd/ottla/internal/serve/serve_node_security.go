@@ -39,7 +39,9 @@ func (c *Cmd) secureNode() error {
 		if err != nil {
 			return fmt.Errorf("--tls %s: %w", c.TLS, err)
 		}
-		more["ssl.keystore.type"], more["ssl.keystore.key"], more["ssl.keystore.certificate.chain"] = "PEM", key, chain
+		more["ssl.keystore.type"] = "PEM"
+		more["ssl.keystore.key"] = key
+		more["ssl.keystore.certificate.chain"] = chain
 	}
 	for key, value := range more {
 		if _, set := c.properties[key]; !set {

@@ -31,7 +31,8 @@ func (c *Cmd) read() (all map[string]string, warnings []string, err error) {
 			return nil, nil, err
 		}
 		defer f.Close()
-		if all, err = client.ReadProperties(f); err != nil {
+		all, err = client.ReadProperties(f)
+		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", c.Properties, err)
 		}
 	}
@@ -53,13 +54,15 @@ func (c *Cmd) read() (all map[string]string, warnings []string, err error) {
 // loadProperties sets c.properties, with the logins of a JAAS file. It prints the warnings.
 func (c *Cmd) loadProperties(stderr io.Writer) (err error) {
 	var warnings []string
-	if c.properties, warnings, err = c.read(); err != nil {
+	c.properties, warnings, err = c.read()
+	if err != nil {
 		return err
 	}
 	file, named := c.properties[security.JAASFileKey]
 	delete(c.properties, security.JAASFileKey)
 	if _, usesSASL := security.ListenersUse(c.properties); !named && usesSASL {
-		if file = compose.JAASFile(os.Getenv("KAFKA_OPTS")); c.dev != nil {
+		file = compose.JAASFile(os.Getenv("KAFKA_OPTS"))
+		if c.dev != nil {
 			file = c.dev.Setup.JAASFile
 		}
 	}

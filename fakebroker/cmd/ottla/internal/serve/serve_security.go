@@ -50,7 +50,7 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	for _, u := range users {
 		*opts = append(*opts, fakebroker.User(u.name, u.Password))
 	}
-	if len(users) == 0 && slices.Contains(c.given, "sasl") || s.TLS == "" && slices.Contains(c.given, "tls") { // probably an unset variable in a script
+	if (len(users) == 0 && slices.Contains(c.given, "sasl")) || (s.TLS == "" && slices.Contains(c.given, "tls")) { // probably an unset variable in a script
 		return errors.New("--sasl or --tls is empty: give it a value, or leave out the flag for a broker without this protection")
 	}
 	if _, set := c.properties["sasl.enabled.mechanisms"]; set {
@@ -89,7 +89,7 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 // certificate reads the files of --tls. It makes them if the directory is empty or missing.
 func (s *Security) certificate(hosts ...string) (*tls.Config, error) {
 	files, err := os.ReadDir(s.TLS)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && len(files) == 0 {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && len(files) == 0) {
 		err = makeCertificates(s.TLS, hosts)
 	}
 	if err != nil {

@@ -70,7 +70,8 @@ func readUsers(value string) (users []userFlag, err error) {
 	number := 0
 	for line := range strings.Lines(value) {
 		number++
-		if line = strings.TrimSpace(line); line == "" || commentLine().MatchString(line) {
+		line = strings.TrimSpace(line)
+		if line == "" || commentLine().MatchString(line) {
 			continue
 		}
 		name, password, _ := strings.Cut(line, ":")

@@ -69,7 +69,9 @@ func gather(ctx context.Context, s *cli.Session, app string) (*facts, error) {
 	var apps []string
 	for _, t := range topics {
 		if name, ok := strings.CutSuffix(t.Name, "-"+tasks); ok && name == app {
-			f.hasTasks, f.topicIDs, err = true, t.ID != wire.UUID{}, checkUnwritten(ctx, s, t)
+			f.hasTasks = true
+			f.topicIDs = t.ID != wire.UUID{}
+			err = checkUnwritten(ctx, s, t)
 		} else if ok {
 			apps = append(apps, name)
 		}

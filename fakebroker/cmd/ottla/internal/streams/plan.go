@@ -9,10 +9,19 @@ import (
 )
 
 // The kinds of items. Those of topics are also the ends of their names.
-const changelog, repartition, group, tasks = "changelog", "repartition", "group", "tasks"
+const (
+	changelog   = "changelog"
+	repartition = "repartition"
+	group       = "group"
+	tasks       = "tasks"
+)
 
 // What a reset does with an item.
-const toDelete, toKeep, unknown = "delete", "keep", "unknown"
+const (
+	toDelete = "delete"
+	toKeep   = "keep"
+	unknown  = "unknown"
+)
 
 // item is a topic or the group.
 type item struct {
@@ -48,7 +57,8 @@ func (f *facts) plan(deleteTopics, keepTopics []string) (items []item, err error
 				continue
 			}
 			it := item{kind: kind, name: topic}
-			switch it.plan, it.reason = f.judge(kind, topic); {
+			it.plan, it.reason = f.judge(kind, topic)
+			switch {
 			case slices.Contains(keepTopics, topic):
 				it.plan, it.reason = toKeep, "--keep-topic"
 			case slices.Contains(deleteTopics, topic) && !f.own.claims(topic) && f.rivalOf(topic) != "":

@@ -38,9 +38,13 @@ func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := c.checkConfigsExist(ctx, s); err != nil {
 			return err
 		}
-		alter, grow, done := s.Admin.AlterConfigs, s.Admin.CreatePartitions, "altered"
+		alter := s.Admin.AlterConfigs
+		grow := s.Admin.CreatePartitions
+		done := "altered"
 		if c.DryRun {
-			alter, grow, done = s.Admin.ValidateConfigs, s.Admin.ValidatePartitions, "would be altered"
+			alter = s.Admin.ValidateConfigs
+			grow = s.Admin.ValidatePartitions
+			done = "would be altered"
 		}
 		if len(changes) > 0 {
 			if _, err := alter(ctx, changes...); err != nil {

@@ -66,7 +66,8 @@ func newTopics(args []string, common admin.NewTopic) (topics []admin.NewTopic, e
 		t.Name = name
 		if given {
 			n, err := when.Int(partitions, 32)
-			if t.Partitions = int(n); err != nil || n < 1 || name == "" {
+			t.Partitions = int(n)
+			if err != nil || n < 1 || name == "" {
 				return nil, fmt.Errorf("%q: expected NAME or NAME:PARTITIONS, such as orders:6", arg)
 			}
 		}

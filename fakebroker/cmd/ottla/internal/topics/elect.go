@@ -38,7 +38,7 @@ func (c *electCmd) Run(ctx context.Context, io cli.Streams) error {
 		} else {
 			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to elect leaders for these partitions")
 			chosen = slices.DeleteFunc(chosen, func(tp admin.TopicPartition) bool {
-				return c.Unclean && now[tp].Leader >= 0 || slices.Index(now[tp].Replicas, now[tp].Leader) == 0
+				return (c.Unclean && now[tp].Leader >= 0) || slices.Index(now[tp].Replicas, now[tp].Leader) == 0
 			})
 		}
 		t := cli.NewTable("topic", "partition", "old_leader", "replicas")
@@ -68,7 +68,8 @@ func choosePartitions(ctx context.Context, s *cli.Session, args []string) (chose
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			tp := admin.TopicPartition{Topic: t.Name, Partition: p.ID}
-			if now[tp] = p; len(args) == 0 || slices.Contains(args, t.Name) {
+			now[tp] = p
+			if len(args) == 0 || slices.Contains(args, t.Name) {
 				chosen = append(chosen, tp)
 			}
 		}
