@@ -54,7 +54,8 @@ func run(ctx context.Context, args []string, out, log io.Writer) error {
 	if err != nil && (o.rounds == 0 || !errors.Is(err, fs.ErrNotExist)) {
 		return err
 	}
-	if err = nil; o.rounds > 0 {
+	err = nil
+	if o.rounds > 0 {
 		s := &session{options: o, log: log, results: results}
 		err = s.run(ctx)
 		results = s.results

@@ -99,7 +99,10 @@ func (s *session) measureBroker(ctx context.Context, r row, c *brokers.Cluster, 
 		f, err := work.InChild(ctx, s.programs.self, j)
 		time.Sleep(20 * time.Millisecond) // for work that follows the last response
 		after, peak, afterErr := c.Usage()
-		result.Records, result.CPU, result.Wall, result.PeakMemory = j.Records, (after - before).Seconds(), f.Wall, peak
+		result.Records = j.Records
+		result.CPU = (after - before).Seconds()
+		result.Wall = f.Wall
+		result.PeakMemory = peak
 		return errors.Join(err, beforeErr, afterErr)
 	}
 	_, err = st.play(ctx, "franz-go", s.scaled(r.job.Records), func(j work.Job) error {

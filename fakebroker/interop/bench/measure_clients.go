@@ -54,7 +54,8 @@ func (s *session) compareClientsOn(ctx context.Context, r row, c *brokers.Cluste
 		c.Settle(ctx, 10*time.Second)
 	}()
 	if r.job.Partitions >= 1000 { // such a topic takes seconds to create, and the first write to a partition is slow
-		if st.output, err = st.fill(ctx, "none", s.scaled(r.few)); err != nil {
+		st.output, err = st.fill(ctx, "none", s.scaled(r.few))
+		if err != nil {
 			return err
 		}
 	}
@@ -105,7 +106,9 @@ func (st *stage) client(name, client, program string) contender {
 func (st *stage) floor(name string) contender {
 	return contender{name, func(ctx context.Context, r *report.Result) error {
 		s, j := st.session, st.row.job
-		j.Client, j.Records, j.Profile = name, s.scaled(j.Records), s.profileOf(r)
+		j.Client = name
+		j.Records = s.scaled(j.Records)
+		j.Profile = s.profileOf(r)
 		if st.row.reads() {
 			j.Codec = st.row.inputCodec
 		}
@@ -126,7 +129,8 @@ func (s *session) startKafka(ctx context.Context) (err error) {
 		return nil
 	}
 	s.say("starting Apache Kafka")
-	if s.kafka, err = (brokers.OnDisk{Dir: s.dir, Nodes: 1, Certificate: s.certificate}).StartKafka(ctx); err != nil {
+	s.kafka, err = (brokers.OnDisk{Dir: s.dir, Nodes: 1, Certificate: s.certificate}).StartKafka(ctx)
+	if err != nil {
 		return err
 	}
 	return s.warmUp(ctx, s.kafka, 2)

@@ -65,7 +65,7 @@ func parse(args []string) (*options, error) {
 	switch {
 	case fs.NArg() > 0:
 		errs = append(errs, fmt.Errorf("unexpected argument %q: choose rows with -rows", fs.Arg(0)))
-	case len(o.rows) == 0 && errs[0] == nil || len(o.clients) == 0:
+	case (len(o.rows) == 0 && errs[0] == nil) || len(o.clients) == 0:
 		errs = append(errs, errors.New("-rows and -clients must not be empty"))
 	case o.rounds < 0:
 		errs = append(errs, fmt.Errorf("-rounds is %d, and must not be negative", o.rounds))

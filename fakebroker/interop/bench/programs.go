@@ -36,22 +36,27 @@ func repository() (string, error) {
 // build makes the programs that the chosen rows need.
 func (s *session) build(ctx context.Context) (err error) {
 	p := &s.programs
-	if p.self, err = os.Executable(); err != nil {
+	p.self, err = os.Executable()
+	if err != nil {
 		return err
 	}
 	needs := func(target string) bool { return s.has(aClient) && s.target == target }
-	if p.ottla = s.ottla; p.ottla == "" && (needs("ottla") || s.has(aBroker, aStart, threeNodes)) {
-		if p.ottla, err = s.goBuild(ctx, "ottla", "fakebroker/cmd/ottla", "0"); err != nil {
+	p.ottla = s.ottla
+	if p.ottla == "" && (needs("ottla") || s.has(aBroker, aStart, threeNodes)) {
+		p.ottla, err = s.goBuild(ctx, "ottla", "fakebroker/cmd/ottla", "0")
+		if err != nil {
 			return err
 		}
 	}
 	if s.profile != "" && s.has(aBroker, threeNodes) {
-		if p.profiled, err = s.buildProfiled(ctx); err != nil {
+		p.profiled, err = s.buildProfiled(ctx)
+		if err != nil {
 			return err
 		}
 	}
 	if needs("kfake") || s.has(aBroker, aStart) {
-		if p.kfake, err = s.goBuild(ctx, "kfake", "fakebroker/interop/bench/kfake", "0"); err != nil {
+		p.kfake, err = s.goBuild(ctx, "kfake", "fakebroker/interop/bench/kfake", "0")
+		if err != nil {
 			return err
 		}
 	}

@@ -33,7 +33,7 @@ type row struct {
 
 // compressed reports whether the kind of payload matters for the row.
 func (r row) compressed() bool {
-	return r.measures == aClient && (r.job.Codec != "none" || r.reads() && r.inputCodec != "none")
+	return r.measures == aClient && (r.job.Codec != "none" || (r.reads() && r.inputCodec != "none"))
 }
 
 func (r row) reads() bool { return r.job.Kind == work.Consume || r.job.Kind == work.Pipeline }
@@ -90,7 +90,9 @@ func everydayRows(add addRow) {
 	run.job.Workers = true
 	add("run", "group, Run, an empty handler", run, cpu(0.8), wall(1))
 	add("records", "group, Records", loop, cpu(0.45))
-	run.job.Handler, run.job.Records, run.few = true, 9000, 9000
+	run.job.Handler = true
+	run.job.Records = 9000
+	run.few = 9000
 	add("handler", "group, Run, JSON and 1 ms of waiting", run, wall(0), cpu(0))
 	add("submit", "Submit, defaults", everyday(work.Produce, 800_000, 120_000), cpu(0.4), wall(0.7))
 	add("send", "Send from 100 goroutines", everyday(work.Send, 50_000, 10_000), cpu(0.5), wall(0.7))

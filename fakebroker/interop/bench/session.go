@@ -85,7 +85,8 @@ func (s *session) open() (err error) {
 			return err
 		}
 	}
-	if s.dir, err = os.MkdirTemp("", "ottla-bench-"); err != nil {
+	s.dir, err = os.MkdirTemp("", "ottla-bench-")
+	if err != nil {
 		return err
 	}
 	s.certificate, err = brokers.NewCertificate(s.dir)

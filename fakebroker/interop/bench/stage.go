@@ -23,7 +23,8 @@ type stage struct {
 
 // newStage waits until the cluster is ready. The caller must call close.
 func (s *session) newStage(ctx context.Context, r row, c *brokers.Cluster) (*stage, error) {
-	if r.job.Addr = c.Addr; r.tls {
+	r.job.Addr = c.Addr
+	if r.tls {
 		r.job.Addr, r.job.CA = c.TLSAddr, s.certificate.PEM
 	}
 	topics, err := c.Connect(ctx, r.job.TLS())
@@ -41,7 +42,11 @@ func (st *stage) close(ctx context.Context) (err error) {
 // fill makes a topic that stays until close, and has franz-go write to it.
 func (st *stage) fill(ctx context.Context, codec string, records int) (string, error) {
 	j := st.row.job
-	j.Kind, j.Client, j.Output, j.Codec, j.Records = work.Produce, "franz-go", st.session.newName(), codec, records
+	j.Kind = work.Produce
+	j.Client = "franz-go"
+	j.Output = st.session.newName()
+	j.Codec = codec
+	j.Records = records
 	if err := st.topics.Create(ctx, j.Output, j.Partitions); err != nil {
 		return "", err
 	}
@@ -54,7 +59,9 @@ func (st *stage) fill(ctx context.Context, codec string, records int) (string, e
 // job returns the row's job for a client, with its topics ready.
 func (st *stage) job(ctx context.Context, client string, records int) (j work.Job, err error) {
 	j = st.row.job
-	j.Client, j.Records, j.Output = client, records, st.output
+	j.Client = client
+	j.Records = records
+	j.Output = st.output
 	if j.Group != "" || j.Kind == work.Pipeline {
 		j.Group = st.session.newName()
 	}
@@ -90,8 +97,11 @@ func (st *stage) play(ctx context.Context, client string, records int, run func(
 	before := 0
 	if j.Output != st.output {
 		defer func() { err = errors.Join(err, st.topics.Delete(ctx, j.Output)) }()
-	} else if before, err = st.topics.Records(ctx, j.Output, j.Partitions); err != nil {
-		return 0, err
+	} else {
+		before, err = st.topics.Records(ctx, j.Output, j.Partitions)
+		if err != nil {
+			return 0, err
+		}
 	}
 	if err := run(j); err != nil {
 		return 0, err

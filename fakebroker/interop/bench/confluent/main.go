@@ -128,7 +128,8 @@ func (confluent) Consume(_ context.Context, j work.Job, handle work.Handler) err
 	c, err := newConsumer(j)
 	for err == nil {
 		var m *kafka.Message
-		if m, err = poll(c, 100*time.Millisecond); m != nil && err == nil {
+		m, err = poll(c, 100*time.Millisecond)
+		if m != nil && err == nil {
 			handle(m.TopicPartition.Partition, int64(m.TopicPartition.Offset), m.Key, m.Value)
 		}
 	}

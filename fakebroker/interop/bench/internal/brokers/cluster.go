@@ -94,7 +94,9 @@ func (c *Cluster) Usage() (cpu time.Duration, peak int64, err error) {
 	for _, node := range c.Nodes {
 		t, cpuErr := proc.CPU(node.PID())
 		bytes, memoryErr := proc.PeakMemory(node.PID())
-		cpu, peak, err = cpu+t, peak+bytes, errors.Join(err, node.Err(), cpuErr, memoryErr)
+		cpu = cpu + t
+		peak = peak + bytes
+		err = errors.Join(err, node.Err(), cpuErr, memoryErr)
 	}
 	return cpu, peak, err
 }
@@ -119,11 +121,13 @@ func freePorts(n int) (ports []int, err error) {
 	for range 1000 {
 		port := 20_000 + rand.IntN(12_000)
 		var l net.Listener
-		if l, err = net.Listen("tcp", address(port)); err != nil {
+		l, err = net.Listen("tcp", address(port))
+		if err != nil {
 			continue
 		}
 		defer l.Close()
-		if ports = append(ports, port); len(ports) == n {
+		ports = append(ports, port)
+		if len(ports) == n {
 			return ports, nil
 		}
 	}

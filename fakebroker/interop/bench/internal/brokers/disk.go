@@ -65,13 +65,15 @@ func (d OnDisk) start(prepare func(file string) (*exec.Cmd, error)) (_ *Cluster,
 		return nil, err
 	}
 	c := &Cluster{Addr: address(ports[0]), TLSAddr: address(ports[2])}
-	if c.dir, err = os.MkdirTemp(d.Dir, "cluster-"); err != nil {
+	c.dir, err = os.MkdirTemp(d.Dir, "cluster-")
+	if err != nil {
 		return nil, err
 	}
 	cmds := make([]*exec.Cmd, d.Nodes)
 	for i := 0; i < d.Nodes && err == nil; i++ {
 		data := filepath.Join(c.dir, fmt.Sprint("node-", i+1))
-		if err = os.WriteFile(data+".properties", []byte(d.properties(i, ports, data)), 0o644); err == nil {
+		err = os.WriteFile(data+".properties", []byte(d.properties(i, ports, data)), 0o644)
+		if err == nil {
 			cmds[i], err = prepare(data + ".properties")
 		}
 	}

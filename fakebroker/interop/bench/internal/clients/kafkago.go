@@ -43,7 +43,8 @@ func (kafkaGo) Producer(j work.Job, acks *work.Acks) (work.Producer, error) {
 }
 
 func (p *kafkaGoProducer) Submit(key, value []byte) error {
-	if p.queued = append(p.queued, kafka.Message{Key: key, Value: value}); len(p.queued) < cap(p.queued) {
+	p.queued = append(p.queued, kafka.Message{Key: key, Value: value})
+	if len(p.queued) < cap(p.queued) {
 		return nil
 	}
 	return p.Flush()
@@ -71,7 +72,9 @@ func (kafkaGo) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 	}
 	readers := j.Partitions
 	if j.Group != "" {
-		readers, cfg.GroupID, cfg.CommitInterval = 1, j.Group, time.Second
+		readers = 1
+		cfg.GroupID = j.Group
+		cfg.CommitInterval = time.Second
 	}
 	failed := make(chan error, readers)
 	for cfg.Partition = range readers {

@@ -49,7 +49,8 @@ func (o ottla) Producer(j work.Job, acks *work.Acks) (work.Producer, error) {
 }
 
 func (p *ottlaProducer) Submit(key, value []byte) error {
-	if p.sent++; p.sent%256 == 0 && !p.defaults { // the producer limits bytes, and the other clients limit records
+	p.sent++
+	if p.sent%256 == 0 && !p.defaults { // the producer limits bytes, and the other clients limit records
 		if err := p.acks.Await(p.sent + 256 - work.InFlight); err != nil {
 			return err
 		}
@@ -114,7 +115,8 @@ func (o ottla) Pipeline(ctx context.Context, j work.Job, p *work.Progress) error
 	err = s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 		return tx.Submit(ctx, producer.Record{Topic: j.Output, Key: r.Key, Value: p.Transform(r.Value)}, nil)
 	}, txn.CommitEvery(work.CommitEvery), txn.OnCommit(func(n int) {
-		if p.Committed(n); p.Done() {
+		p.Committed(n)
+		if p.Done() {
 			stop()
 		}
 	}))

@@ -34,7 +34,9 @@ func batches(j work.Job, n int) ([]batch, *compress.Compressor, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	values, all, next := work.NewValues(j), make([]batch, n), 0
+	values := work.NewValues(j)
+	all := make([]batch, n)
+	next := 0
 	for i := range all {
 		b := &all[i]
 		for ; len(b.plain) < batchSize && b.records < j.Records; b.records++ {

@@ -19,7 +19,8 @@ func Codec(j work.Job, m *work.Meter) error {
 	m.Start()
 	records := 0
 	for i := 0; records < j.Records && err == nil; i++ {
-		if b = all[i%len(all)]; j.Kind == work.Consume {
+		b = all[i%len(all)]
+		if j.Kind == work.Consume {
 			out, err = d.Append(out[:0], c.Codec(), b.packed, 0)
 		} else {
 			out = c.Append(out[:0], b.plain)

@@ -63,8 +63,11 @@ func Serve(j work.Job) (net.Listener, error) {
 		for err == nil {
 			if j.Kind == work.Consume {
 				_, err = conn.Write(frame)
-			} else if _, err = readFrame(conn, buffer); err == nil {
-				_, err = conn.Write(buffer[:header])
+			} else {
+				_, err = readFrame(conn, buffer)
+				if err == nil {
+					_, err = conn.Write(buffer[:header])
+				}
 			}
 		}
 	}()
@@ -91,7 +94,9 @@ func Skeleton(j work.Job, m *work.Meter) error {
 
 // consume reads, checks and decodes batches, and calls a handler for each record.
 func consume(conn net.Conn, j work.Job, like batch, m *work.Meter) error {
-	records, bytes, buffer := 0, 0, make([]byte, 2*batchSize)
+	records := 0
+	bytes := 0
+	buffer := make([]byte, 2*batchSize)
 	handle := func(_ int32, _ int64, _, value []byte) { records, bytes = records+1, bytes+len(value) }
 	m.Start()
 	for records < j.Records {
@@ -136,7 +141,9 @@ func produce(conn net.Conn, j work.Job, like batch, m *work.Meter) error {
 	defer close(sent)
 	var mu sync.Mutex
 	var acks work.Acks
-	values, open, done := work.NewValues(j), <-free, func(err error) { acks.Add(1, err) }
+	values := work.NewValues(j)
+	open := <-free
+	done := func(err error) { acks.Add(1, err) }
 	m.Start()
 	for i := range j.Records {
 		mu.Lock()

@@ -15,7 +15,9 @@ const rate = 2000
 
 // latency measures from just before Submit until the handler has the record. The first fifth is not measured.
 func latency(c Client, j Job, m *Meter) error {
-	values, acks, began := NewValues(j), &Acks{}, time.Now()
+	values := NewValues(j)
+	acks := &Acks{}
+	began := time.Now()
 	p, err := c.Producer(j, acks)
 	if err != nil {
 		return err

@@ -25,7 +25,8 @@ func (m *Meter) Start() {
 	runtime.GC()
 	if m.profile != "" {
 		f, err := os.Create(m.profile + ".cpu.pprof")
-		if m.note(err); err == nil {
+		m.note(err)
+		if err == nil {
 			m.note(pprof.StartCPUProfile(f))
 		}
 	}
@@ -47,7 +48,8 @@ func (m *Meter) Stop(records int) {
 		pprof.StopCPUProfile()
 		runtime.GC() // the heap profile is that of the last collection
 		f, err := os.Create(m.profile + ".heap.pprof")
-		if m.note(err); err == nil {
+		m.note(err)
+		if err == nil {
 			m.note(errors.Join(pprof.Lookup("allocs").WriteTo(f, 0), f.Close()))
 		}
 	}

@@ -26,7 +26,8 @@ func (p *Progress) Transform(value []byte) []byte {
 
 // Committed reports a transaction with n input records.
 func (p *Progress) Committed(n int) {
-	if p.committed += n; n > 0 && p.Done() {
+	p.committed += n
+	if n > 0 && p.Done() {
 		p.meter.Stop(p.committed)
 	}
 }

@@ -47,7 +47,9 @@ func finish(p Producer, acks *Acks, n int) error {
 
 // produce writes j.Records records. The first one is not measured: it pays for connections and metadata.
 func produce(c Client, j Job, m *Meter) error {
-	values, key, acks := NewValues(j), j.Keys.source(), &Acks{}
+	values := NewValues(j)
+	key := j.Keys.source()
+	acks := &Acks{}
 	p, err := c.Producer(j, acks)
 	if err != nil {
 		return err

@@ -71,7 +71,9 @@ func evolved() {
 
 	// These serializers derive Avro and JSON schemas from Go types. A schema with references is registered first, and named by its id.
 	a, j := avrov2.NewSerializerConfig(), jsonschema.NewSerializerConfig()
-	a.AutoRegisterSchemas, j.AutoRegisterSchemas, j.EnableValidation = false, false, true
+	a.AutoRegisterSchemas = false
+	j.AutoRegisterSchemas = false
+	j.EnableValidation = true
 	a.UseSchemaID = must(client().Register("avro-"+job.Name+"-value",
 		sr.SchemaInfo{Schema: job.Avro, References: []sr.Reference{{Name: "shop.Money", Subject: "money-avro", Version: 1}}}, false))
 	j.UseSchemaID = must(client().Register("json-"+job.Name+"-value",
@@ -92,7 +94,9 @@ func evolved() {
 		}
 		inAvro, inJSON := must(avrov2.NewSerializer(client(), serde.ValueSerde, a)), must(jsonschema.NewSerializer(client(), serde.ValueSerde, j))
 		inProtobuf := must(protobuf.NewSerializer(client(), serde.ValueSerde, protobuf.NewSerializerConfig()))
-		inAvro.SchemaIDSerializer, inJSON.SchemaIDSerializer, inProtobuf.SchemaIDSerializer = id, id, id
+		inAvro.SchemaIDSerializer = id
+		inJSON.SchemaIDSerializer = id
+		inProtobuf.SchemaIDSerializer = id
 		emit("avro", inAvro, bill)
 		emit("json", inJSON, bill)
 		emit("protobuf", inProtobuf, message)

@@ -76,7 +76,9 @@ func write() {
 		a := must(avrov2.NewSerializer(client(), serde.ValueSerde, avrov2.NewSerializerConfig()))
 		j := must(jsonschema.NewSerializer(client(), serde.ValueSerde, jsonschema.NewSerializerConfig()))
 		p := must(protobuf.NewSerializer(client(), serde.ValueSerde, protobuf.NewSerializerConfig()))
-		a.SchemaIDSerializer, j.SchemaIDSerializer, p.SchemaIDSerializer = id, id, id
+		a.SchemaIDSerializer = id
+		j.SchemaIDSerializer = id
+		p.SchemaIDSerializer = id
 		emit("avro", a, order)
 		emit("json", j, order)
 		emit("protobuf", p, message)
