@@ -50,7 +50,9 @@ func ValidFor(d time.Duration) CertificateOption {
 func ForHosts(host string, more ...string) CertificateOption {
 	hosts := append([]string{host}, more...)
 	return func(c *x509.Certificate) {
-		c.Subject.CommonName, c.DNSNames, c.IPAddresses = hosts[0], nil, nil
+		c.Subject.CommonName = hosts[0]
+		c.DNSNames = nil
+		c.IPAddresses = nil
 		for _, h := range hosts {
 			if ip := net.ParseIP(h); ip != nil {
 				c.IPAddresses = append(c.IPAddresses, ip)

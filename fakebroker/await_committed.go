@@ -108,7 +108,8 @@ func findRecord(log *storage.Log, from int64) (int64, error) {
 		aborted := slices.Clone(data.Aborted)
 		for len(raw) > 0 {
 			var batch []byte
-			if batch, raw, err = record.Next(raw); err != nil {
+			batch, raw, err = record.Next(raw)
+			if err != nil {
 				return -1, err
 			}
 			it, err := record.Open(batch, record.ReadOptions{Decompressor: new(compress.Decompressor)})

@@ -149,7 +149,8 @@ func (b *broker) bind() (*bindings, error) {
 	}
 	open.peers = b.peers()
 	var err error
-	if open.tools, err = b.bindTools(); err != nil {
+	open.tools, err = b.bindTools()
+	if err != nil {
 		open.close()
 		return nil, b.named(err)
 	}
@@ -188,7 +189,8 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	halt := func(why error) {
-		if b.halt(process, why); open.peers != nil {
+		b.halt(process, why)
+		if open.peers != nil {
 			giveUp(why) // otherwise Open would wait for metadata forever
 		}
 	}
@@ -197,7 +199,8 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		watch = s.lab.Watch(b.id)
 	}
 	committed := func(img *image.Image, delta *image.Delta) {
-		if b.k.journal.metadata(img, delta); watch.Metadata != nil {
+		b.k.journal.metadata(img, delta)
+		if watch.Metadata != nil {
 			watch.Metadata(img)
 		}
 	}

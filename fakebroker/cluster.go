@@ -106,7 +106,8 @@ func newCluster(s *Settings) (*Cluster, error) {
 		s.Logger = slog.New(slog.DiscardHandler)
 	}
 	if s.from != nil {
-		if s.MoreDirs = s.from.brokers[0].more; s.Dir != "" {
+		s.MoreDirs = s.from.brokers[0].more
+		if s.Dir != "" {
 			s.MoreDirs = siblingDirs(s.Dir, len(s.MoreDirs))
 		}
 	}
@@ -117,7 +118,8 @@ func newCluster(s *Settings) (*Cluster, error) {
 	k.net.k = k
 	k.closing, k.beginClosing = context.WithCancel(context.Background())
 	var err error
-	if k.clusterID, err = s.layout(); err != nil {
+	k.clusterID, err = s.layout()
+	if err != nil {
 		return nil, err
 	}
 	first, err := s.firstID()

@@ -225,7 +225,8 @@ func (s *Settings) validate() error {
 		if named[dir] {
 			errs = append(errs, fmt.Errorf("log dir %s is given twice", dir))
 		}
-		if named[dir] = true; strings.Contains(dir, ",") {
+		named[dir] = true
+		if strings.Contains(dir, ",") {
 			errs = append(errs, fmt.Errorf("log dir %s: the name of a log dir cannot contain a comma", dir))
 		}
 	}

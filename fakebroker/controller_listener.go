@@ -19,7 +19,7 @@ const toolsPort = memoryPort - 4
 // open.
 func (b *broker) bindTools() (*server.Listener, error) {
 	s := b.k.settings
-	if s.lab.Mesh != nil || s.several() && int(b.id) > s.controllers() {
+	if s.lab.Mesh != nil || (s.several() && int(b.id) > s.controllers()) {
 		return nil, nil
 	}
 	if b.tools == nil {
@@ -48,16 +48,20 @@ func (b *broker) planTools() *bound {
 		l.secure(s)
 	case first.memory != nil:
 	case net.ParseIP(host).IsLoopback():
-		if l.spec.Addr = net.JoinHostPort(host, "0"); first.host == "localhost" { // a certificate may have only this name
+		l.spec.Addr = net.JoinHostPort(host, "0")
+		if first.host == "localhost" { // a certificate may have only this name
 			l.spec.Advertised = "localhost:0"
 		}
 	default:
 		l.spec.Addr = "127.0.0.1:0"
 	}
 	if s.several() { // the next ports usually belong to the other brokers
-		l.name, l.spec.Addr, l.spec.Advertised = server.ToolsListener, anyPort(l.spec.Addr), anyPort(l.spec.Advertised)
+		l.name = server.ToolsListener
+		l.spec.Addr = anyPort(l.spec.Addr)
+		l.spec.Advertised = anyPort(l.spec.Advertised)
 	}
-	if l.addr = l.spec.Addr; l.addr == "" {
+	l.addr = l.spec.Addr
+	if l.addr == "" {
 		l.addr = fmt.Sprintf("%s:%d", memoryHost(b.id), toolsPort)
 	}
 	return l

@@ -88,7 +88,7 @@ func (f *DiskFault) matches(op vfs.Op) bool {
 	case vfs.OpAppend, vfs.OpWriteAt, vfs.OpMkdir:
 		return f.Op == DiskAny || f.Op == DiskWrite
 	case vfs.OpOpen:
-		return f.Op == DiskAny || f.Op == DiskWrite && op.Flag&vfs.Create != 0 || f.Op == DiskRead && op.Flag&vfs.Create == 0
+		return f.Op == DiskAny || (f.Op == DiskWrite && op.Flag&vfs.Create != 0) || (f.Op == DiskRead && op.Flag&vfs.Create == 0)
 	case vfs.OpRead, vfs.OpList:
 		return f.Op == DiskAny || f.Op == DiskRead
 	case vfs.OpSync, vfs.OpSyncDir:
@@ -214,7 +214,7 @@ func (d *disk) match(broker int32, op vfs.Op) *DiskInjection {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, in := range d.faults {
-		if in.fault.Broker != 0 && in.fault.Broker != broker || !in.fault.matches(op) || in.fault.Times > 0 && in.hits >= in.fault.Times {
+		if (in.fault.Broker != 0 && in.fault.Broker != broker) || !in.fault.matches(op) || (in.fault.Times > 0 && in.hits >= in.fault.Times) {
 			continue
 		}
 		in.hits++

@@ -123,7 +123,8 @@ func (j *journal) metadata(img *image.Image, delta *image.Delta) {
 	if old != nil && offsetOf(img) <= offsetOf(old) {
 		return
 	}
-	if j.image = img; old == nil || !j.begun {
+	j.image = img
+	if old == nil || !j.begun {
 		return
 	}
 	if offsetOf(delta.Base()) != offsetOf(old) {

@@ -42,7 +42,8 @@ func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
 	if copied.temporary {
 		tb.Cleanup(func() { _ = copied.remove() }) // after the fork has closed
 	}
-	if s.from = copied; copied.dirs != nil {
+	s.from = copied
+	if copied.dirs != nil {
 		s.Dir = copied.dirs[0]
 	}
 	return Start(tb, func(start *Settings) { *start = *s })
@@ -52,13 +53,21 @@ func (k *Cluster) Fork(tb TB, opts ...Option) *Cluster {
 func (k *Cluster) inherit(s *Settings) {
 	*s = *k.settings
 	s.Properties, s.Users = maps.Clone(s.Properties), maps.Clone(s.Users)
-	s.Features, s.Topics, s.ClusterID, s.Dir, s.MoreDirs = make(map[string]int16), nil, "", "", nil
-	s.Listeners, s.controller, s.lab.Disk = nil, nil, nil
+	s.Features = make(map[string]int16)
+	s.Topics = nil
+	s.ClusterID = ""
+	s.Dir = ""
+	s.MoreDirs = nil
+	s.Listeners = nil
+	s.controller = nil
+	s.lab.Disk = nil
 	s.BrokerProperties = maps.Clone(s.BrokerProperties)
 	for id, own := range s.BrokerProperties {
 		s.BrokerProperties[id] = maps.Clone(own)
 	}
-	s.SuperUsers, s.Quotas, s.GroupConfigs = slices.Clone(s.SuperUsers), nil, nil
+	s.SuperUsers = slices.Clone(s.SuperUsers)
+	s.Quotas = nil
+	s.GroupConfigs = nil
 	if s.ACLs != nil {
 		s.ACLs = acl.Rules{} // keep the authorizer on; the rules are in the data
 	}

@@ -113,7 +113,8 @@ func (k *Cluster) Records(topic string, partition int32, from int64) ([]record.R
 		if err != nil {
 			return nil, fmt.Errorf("fakebroker: read %s-%d at %d: %w", topic, partition, next, err)
 		}
-		if all, err = appendRecords(all, raw, from); err != nil {
+		all, err = appendRecords(all, raw, from)
+		if err != nil {
 			return nil, fmt.Errorf("fakebroker: read %s-%d at %d: %w", topic, partition, next, err)
 		}
 		next = data.NextOffset
@@ -137,7 +138,8 @@ func (k *Cluster) TopicRecords(ctx context.Context, topic string, n int) (all []
 			return k.ledRecords(topic)
 		})
 		if err == nil {
-			if all = found; len(all) >= n {
+			all = found
+			if len(all) >= n {
 				return all, nil
 			}
 			err = k.race(ctx, func(ctx context.Context, b *server.Broker) error { return b.AwaitGrowth(ctx, topic, seen[b]) })
@@ -173,7 +175,8 @@ func (k *Cluster) log(topic string, partition int32) (*storage.Log, error) {
 		if k.newest().Topic(topic).Partition(partition) == nil {
 			return nil, fmt.Errorf("fakebroker: partition %s-%d does not exist", topic, partition)
 		}
-		if b = k.leaderOf(topic, partition); b == nil {
+		b = k.leaderOf(topic, partition)
+		if b == nil {
 			return nil, fmt.Errorf("fakebroker: partition %s-%d: %w", topic, partition, errNoLeader)
 		}
 	}

@@ -72,7 +72,8 @@ func (s *Settings) adoptMember() error {
 	case s.from != nil:
 		return errors.New("a node among others cannot start from a snapshot: leave out From")
 	case slices.Contains(roles, "controller"):
-		if m.controller, err = controllerListener(c); err != nil {
+		m.controller, err = controllerListener(c)
+		if err != nil {
 			return err
 		}
 	}
@@ -87,7 +88,9 @@ func (s *Settings) adoptMember() error {
 	if dir := m.properties["metadata.log.dir"]; dir != "" && cmp.Or(s.Dir, all["log.dirs"], all["log.dir"]) == "" {
 		s.Dir = dir
 	}
-	s.Properties, s.Brokers, s.member = all, 0, m
+	s.Properties = all
+	s.Brokers = 0
+	s.member = m
 	return nil
 }
 
@@ -152,7 +155,9 @@ func (b *broker) bindMember(open *bindings) (*bindings, error) {
 			if b.layers[key] == spec.Addr {
 				b.layers[key] = at.advertised
 			}
-			spec.Addr, spec.Advertised, open.peers.NewAddress = at.addr, at.advertised, true
+			spec.Addr = at.addr
+			spec.Advertised = at.advertised
+			open.peers.NewAddress = true
 		}
 		open.peers.Listener = &l
 	}

@@ -60,11 +60,14 @@ type leakDetector struct {
 // leaked takes one sample: the stacks of the remaining goroutines, and whether any goroutine can run. It reports
 // whether they have leaked.
 func (j *leakDetector) leaked(now time.Time, left map[string]string, busy bool) bool {
-	if j.working++; !busy {
+	j.working++
+	if !busy {
 		j.working = 0
 	}
-	if j.working > leakTick || !busy && !maps.Equal(left, j.last) {
-		j.last, j.since, j.looks = left, now, 0
+	if j.working > leakTick || (!busy && !maps.Equal(left, j.last)) {
+		j.last = left
+		j.since = now
+		j.looks = 0
 	}
 	j.all++
 	j.looks++

@@ -159,7 +159,8 @@ func (l *bound) bind() (server.Listener, error) {
 func (l *bound) ownHost(port string) (anywhere bool) {
 	host, _, _ := net.SplitHostPort(l.addr)
 	l.host = host
-	if anywhere = net.ParseIP(host).IsUnspecified(); anywhere {
+	anywhere = net.ParseIP(host).IsUnspecified()
+	if anywhere {
 		name, _ := os.Hostname()
 		host = "127.0.0.1"
 		l.host = cmp.Or(name, host)

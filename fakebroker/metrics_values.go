@@ -70,10 +70,11 @@ func (k *Cluster) Metrics(ctx context.Context, brokers ...int32) (Metrics, error
 	k.each(brokers, func(s *server.Broker) { h.Brokers = append(h.Brokers, BrokerMetrics(s.Load())) })
 	for t := range k.newest().Topics() {
 		for _, p := range t.Partitions {
-			if h.Partitions++; len(p.ISR) < len(p.Replicas) {
+			h.Partitions++
+			if len(p.ISR) < len(p.Replicas) {
 				h.UnderReplicated++
 			}
-			if p.Leader == image.NoLeader || k.settings.several() && k.runningBroker(p.Leader) == nil {
+			if p.Leader == image.NoLeader || (k.settings.several() && k.runningBroker(p.Leader) == nil) {
 				h.Offline++
 			}
 		}

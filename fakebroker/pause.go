@@ -68,7 +68,8 @@ func (b *broker) wakeDisk() {
 func (n *Net) pause(broker int32, yes bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.paused = slices.DeleteFunc(n.paused, func(id int32) bool { return id == broker }); yes {
+	n.paused = slices.DeleteFunc(n.paused, func(id int32) bool { return id == broker })
+	if yes {
 		n.paused = append(n.paused, broker)
 	}
 	n.set()

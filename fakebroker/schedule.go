@@ -89,7 +89,8 @@ func RandomSchedule(seed uint64, n int, within time.Duration, kinds ...Trouble) 
 		o := Outage{At: upTo(within), For: upTo(within / 2), Broker: 1 + r.Int32N(int32(n)), Is: kinds[r.IntN(len(kinds))]}
 		switch o.Is {
 		case Unheard:
-			if o.Other = 1 + r.Int32N(int32(n)); o.Other == o.Broker {
+			o.Other = 1 + r.Int32N(int32(n))
+			if o.Other == o.Broker {
 				o.Other = Clients
 			}
 		case SlowNetwork, SlowDisk:
@@ -114,7 +115,8 @@ func (s Schedule) Shrink(fails func(Schedule) bool) Schedule {
 	for i := range s {
 		for s[i].For >= 2*time.Second {
 			shorter := slices.Clone(s)
-			if shorter[i].For = (s[i].For / 2).Round(time.Second); !fails(shorter) {
+			shorter[i].For = (s[i].For / 2).Round(time.Second)
+			if !fails(shorter) {
 				break
 			}
 			s = shorter

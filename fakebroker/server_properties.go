@@ -72,7 +72,8 @@ func (s *Settings) adopt() error {
 	}
 	if roles, ok := s.Properties["process.roles"]; ok {
 		all := config.SplitList(roles)
-		if slices.Sort(all); !slices.Equal(all, []string{"broker", "controller"}) {
+		slices.Sort(all)
+		if !slices.Equal(all, []string{"broker", "controller"}) {
 			return fmt.Errorf("process.roles=%s: a node alone is broker and controller: set process.roles=broker,controller, or start it with Join", roles)
 		}
 		delete(s.Properties, "process.roles")
@@ -105,7 +106,8 @@ func (s *Settings) adoptListeners() error {
 	if _, ok := s.Properties["controller.listener.names"]; !ok {
 		all := maps.Clone(s.Properties)
 		all["controller.listener.names"] = "CONTROLLER"
-		if layers, err = config.NewLayers(all); err != nil {
+		layers, err = config.NewLayers(all)
+		if err != nil {
 			return err
 		}
 	}
@@ -131,7 +133,8 @@ func (s *Settings) adoptListeners() error {
 		_, stored := own.Key("ssl.keystore.location")
 		_, inline := own.Key("ssl.keystore.key")
 		if e.Protocol.TLS() && (s.TLS == nil || stored || inline) {
-			if l.keys, err = security.NewKeys(layers, e.Name, e.Protocol.SASL(), log); err != nil {
+			l.keys, err = security.NewKeys(layers, e.Name, e.Protocol.SASL(), log)
+			if err != nil {
 				errs = append(errs, fmt.Errorf("listener %s: %w", e.Name, err))
 			}
 			l.TLS = l.keys.TLS()

@@ -38,7 +38,8 @@ func (k *Cluster) Snapshot(ctx context.Context) (*Snapshot, error) {
 		return nil, err
 	}
 	for i, d := range s.brokers {
-		if d.single = false; d.disk != nil {
+		d.single = false
+		if d.disk != nil {
 			continue
 		}
 		d.disk, d.more = vfs.NewMem(), siblingDirs(memoryDir, len(d.more))

@@ -73,7 +73,8 @@ func (k *Cluster) copyMemory(s *Snapshot) (err error) {
 		}
 	})
 	for _, d := range s.brokers {
-		if d.of, err = storage.ReadMetaProperties(d.disk, memoryDir); err != nil {
+		d.of, err = storage.ReadMetaProperties(d.disk, memoryDir)
+		if err != nil {
 			break
 		}
 	}
@@ -82,8 +83,10 @@ func (k *Cluster) copyMemory(s *Snapshot) (err error) {
 
 func (k *Cluster) copyDataDirs(s *Snapshot, dir string) (err error) {
 	own := k.settings.dirs()
-	if s.temporary = dir == ""; s.temporary {
-		if dir, err = os.MkdirTemp(filepath.Dir(own[0]), filepath.Base(own[0])+"-fork-"); err != nil {
+	s.temporary = dir == ""
+	if s.temporary {
+		dir, err = os.MkdirTemp(filepath.Dir(own[0]), filepath.Base(own[0])+"-fork-")
+		if err != nil {
 			dir, err = os.MkdirTemp("", "ottla-fork-") // if this is another disk, nothing can be hard-linked
 		}
 		if err != nil {
@@ -124,7 +127,7 @@ func copyDirs(from, to []string, pause func(func())) (err error) {
 // vacant returns an error unless dir is empty or missing.
 func vacant(dir string) error {
 	files, err := os.ReadDir(dir)
-	if errors.Is(err, os.ErrNotExist) || err == nil && len(files) == 0 {
+	if errors.Is(err, os.ErrNotExist) || (err == nil && len(files) == 0) {
 		return nil
 	}
 	return errors.Join(fmt.Errorf("the folder %s is not empty: a copy of a cluster needs a new one", dir), err)

@@ -192,7 +192,8 @@ func unpackFile(files vfs.FS, h *tar.Header, r io.Reader, buffer []byte) error {
 	}
 	for left := h.Size; left > 0 && err == nil; left -= int64(len(buffer)) {
 		part := buffer[:min(left, int64(len(buffer)))]
-		if _, err = io.ReadFull(r, part); err == nil {
+		_, err = io.ReadFull(r, part)
+		if err == nil {
 			_, err = f.Append(part)
 		}
 	}

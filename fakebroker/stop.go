@@ -165,7 +165,8 @@ func (b *broker) end(why error) *node.Node {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.node
-	if b.node = nil; n != nil {
+	b.node = nil
+	if n != nil {
 		b.down(why)
 		b.metadata.Store(nil)
 		halted, _ := why.(haltError)
@@ -216,7 +217,8 @@ func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 	open := make([]*bindings, len(all))
 	for i, b := range all { // open all listeners before any broker dials
 		var err error
-		if open[i], err = b.bind(); err != nil {
+		open[i], err = b.bind()
+		if err != nil {
 			for _, o := range open[:i] {
 				o.close()
 			}

@@ -55,7 +55,7 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 		t := &created.Topics[i]
 		code := errcode.Code(t.ErrorCode)
 		ours := attempts > 1 && before.Topic(t.Name) == nil // the previous controller created it but did not respond
-		if code == errcode.None || code == errcode.TopicAlreadyExists && (mayExist || ours) {
+		if code == errcode.None || (code == errcode.TopicAlreadyExists && (mayExist || ours)) {
 			continue
 		}
 		text := ""
@@ -76,7 +76,8 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 func oneRequest(topics []TopicSpec) int {
 	records := 0
 	for i, t := range topics {
-		if records += 1 + max(t.Partitions, 1) + len(t.Configs); records > controller.MaxBatchRecords && i > 0 {
+		records += 1 + max(t.Partitions, 1) + len(t.Configs)
+		if records > controller.MaxBatchRecords && i > 0 {
 			return i
 		}
 	}

@@ -32,9 +32,13 @@ var (
 // Charts returns the lag in records and in seconds.
 func (v *view) Charts(g *watch.Group, events []watch.Event) []chart {
 	inRecords := draw(g.History, events, recordAxis)
-	inRecords.ID, inRecords.Title, inRecords.Now = "lag-records", "Lag in records", number(g.Records)
+	inRecords.ID = "lag-records"
+	inRecords.Title = "Lag in records"
+	inRecords.Now = number(g.Records)
 	inTime := draw(g.History, events, timeAxis)
-	inTime.ID, inTime.Title, inTime.Now = "lag-seconds", "Lag in time", lagTime(g.Seconds)
+	inTime.ID = "lag-seconds"
+	inTime.Title = "Lag in time"
+	inTime.Now = lagTime(g.Seconds)
 	return []chart{inRecords, inTime}
 }
 

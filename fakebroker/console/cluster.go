@@ -68,7 +68,10 @@ type totals struct {
 
 func (v *view) Totals() (sum totals) {
 	for _, t := range v.Topics {
-		if sum.Partitions, sum.Lacking, sum.Offline = sum.Partitions+len(t.Partitions), sum.Lacking+t.Lacking, sum.Offline+t.Offline; !t.Internal() {
+		sum.Partitions = sum.Partitions + len(t.Partitions)
+		sum.Lacking = sum.Lacking + t.Lacking
+		sum.Offline = sum.Offline + t.Offline
+		if !t.Internal() {
 			sum.In += t.Rate
 		}
 	}

@@ -50,7 +50,8 @@ func New(cl *client.Client, opts ...Option) (*Console, error) {
 		opt(&c.cfg)
 	}
 	c.cfg.Bootstrap, c.cfg.Logger = cmp.Or(c.cfg.Bootstrap, cl.Config().Seeds[0]), cmp.Or(c.cfg.Logger, slog.Default())
-	if c.registry = c.cfg.RegistryClient; c.registry == nil && c.cfg.Registry != "" {
+	c.registry = c.cfg.RegistryClient
+	if c.registry == nil && c.cfg.Registry != "" {
 		var err error
 		c.registry, err = seam.Connect(serde.URL(c.cfg.Registry))
 		if field, ok := errors.AsType[*client.FieldError](err); ok {
@@ -100,7 +101,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 			<-interrupted
 		}
 	}()
-	if q = q.WithContext(ctx); c.authorize(w, q) {
+	q = q.WithContext(ctx)
+	if c.authorize(w, q) {
 		c.mux.ServeHTTP(w, q)
 	}
 }

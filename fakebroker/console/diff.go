@@ -33,7 +33,9 @@ func diff(left, right string) (rows []diffRow) {
 			rows = append(rows, row)
 		}
 		if i < len(a) {
-			rows, i, j = append(rows, diffRow{Left: diffLine{i + 1, a[i]}, Right: diffLine{j + 1, b[j]}}), i+1, j+1
+			rows = append(rows, diffRow{Left: diffLine{i + 1, a[i]}, Right: diffLine{j + 1, b[j]}})
+			i = i + 1
+			j = j + 1
 		}
 	}
 	return rows
@@ -42,7 +44,9 @@ func diff(left, right string) (rows []diffRow) {
 // common returns the index pairs of the lines that both texts have.
 func common(a, b []string) (pairs [][2]int) {
 	equal := func(i, j int) bool { return strings.TrimSuffix(a[i], ",") == strings.TrimSuffix(b[j], ",") }
-	start, n, m := 0, len(a), len(b)
+	start := 0
+	n := len(a)
+	m := len(b)
 	for ; start < min(n, m) && equal(start, start); start++ {
 		pairs = append(pairs, [2]int{start, start})
 	}
@@ -54,7 +58,8 @@ func common(a, b []string) (pairs [][2]int) {
 		longest := func(i, j int) *uint16 { return &table[(i-start)*width+j-start] } // length for a[i:n] and b[j:m]
 		for i := n - 1; i >= start; i-- {
 			for j := m - 1; j >= start; j-- {
-				if *longest(i, j) = max(*longest(i+1, j), *longest(i, j+1)); equal(i, j) {
+				*longest(i, j) = max(*longest(i+1, j), *longest(i, j+1))
+				if equal(i, j) {
 					*longest(i, j) = *longest(i+1, j+1) + 1
 				}
 			}
@@ -62,7 +67,9 @@ func common(a, b []string) (pairs [][2]int) {
 		for i, j := start, start; i < n && j < m; {
 			switch {
 			case equal(i, j):
-				pairs, i, j = append(pairs, [2]int{i, j}), i+1, j+1
+				pairs = append(pairs, [2]int{i, j})
+				i = i + 1
+				j = j + 1
 			case *longest(i+1, j) >= *longest(i, j+1):
 				i++
 			default:

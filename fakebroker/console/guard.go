@@ -56,7 +56,7 @@ func (c *Console) refusal(q *http.Request) string {
 	}
 	if c.cfg.Token != "" {
 		want := c.cookie(q)
-		if have, err := q.Cookie(want.Name); err == nil && same(have.Value, want.Value) || c.bearer(q) {
+		if have, err := q.Cookie(want.Name); (err == nil && same(have.Value, want.Value)) || c.bearer(q) {
 			return ""
 		}
 		return "This console needs its token. Open the address that it has printed, which ends with /?token=..."

@@ -32,7 +32,8 @@ func paged[T any](v *view, all []T) part[T] {
 	n, _ := strconv.Atoi(v.Query.Get("page"))
 	n = max(1, min(n, (len(all)+tableRows-1)/tableRows))
 	p := part[T]{From: (n-1)*tableRows + 1, To: min(n*tableRows, len(all)), Total: len(all)}
-	if p.Rows = all[p.From-1 : p.To]; n > 1 {
+	p.Rows = all[p.From-1 : p.To]
+	if n > 1 {
 		p.Before = v.With("page", strconv.Itoa(n-1))
 	}
 	if p.To < len(all) {

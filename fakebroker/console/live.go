@@ -86,7 +86,7 @@ func (s *stream) draw() error {
 	}
 	s.drawn = time.Now()
 	parts, err := s.Render("live", s.view)
-	if err != nil || parts == s.parts && time.Since(s.sent) < keepAlive {
+	if err != nil || (parts == s.parts && time.Since(s.sent) < keepAlive) {
 		return err
 	}
 	s.parts = parts

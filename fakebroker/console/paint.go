@@ -24,7 +24,8 @@ func lines(d records.Data) template.HTML { return paint(d, true) }
 type painter struct{ strings.Builder }
 
 func (p *painter) span(class, text string) {
-	if text = template.HTMLEscapeString(text); class != "" {
+	text = template.HTMLEscapeString(text)
+	if class != "" {
 		text = `<span class="` + class + `">` + text + "</span>"
 	}
 	p.WriteString(text)

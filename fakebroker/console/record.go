@@ -64,7 +64,7 @@ func (v *view) record() (any, error) {
 	}
 	for _, g := range v.Groups {
 		if p := g.Position(r.Topic, r.Partition); p != nil && len(d.Committed) < tableRows {
-			d.Committed[g.ID] = p.Committed > r.Offset || p.Records == 0 && p.End > r.Offset // a share group's start offset may trail finished records
+			d.Committed[g.ID] = p.Committed > r.Offset || (p.Records == 0 && p.End > r.Offset) // a share group's start offset may trail finished records
 		}
 	}
 	return d, nil

@@ -82,7 +82,8 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 		if r.Err != nil {
 			return nil, r.Err
 		}
-		if p.Rows = append(p.Rows, move{r.Topic, r.Partition, r.Committed, r.Offset, r.Lag(), r.Clamped}); r.Committed >= 0 {
+		p.Rows = append(p.Rows, move{r.Topic, r.Partition, r.Committed, r.Offset, r.Lag(), r.Clamped})
+		if r.Committed >= 0 {
 			p.Again, p.Skipped = p.Again+max(0, r.Committed-r.Offset), p.Skipped+max(0, r.Offset-r.Committed)
 		}
 	}
@@ -99,7 +100,9 @@ func (v *view) reset() (actionResult, error) {
 			return actionResult{}, badRequest("%q is no row of a plan: expected TOPIC PARTITION FROM TO", row)
 		}
 		tp := admin.TopicPartition{Topic: m.Topic, Partition: m.Partition}
-		partitions, from[tp], to[tp] = append(partitions, tp), m.From, m.To
+		partitions = append(partitions, tp)
+		from[tp] = m.From
+		to[tp] = m.To
 	}
 	if len(to) == 0 {
 		return actionResult{}, badRequest("the form has no plan: make one first")

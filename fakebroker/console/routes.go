@@ -99,7 +99,10 @@ func (c *Console) handle(h handler) http.HandlerFunc {
 		case v.scripted() || strings.HasPrefix(q.URL.Path, "/api/"):
 			_ = writeJSON(w, statusOf(err), map[string]string{"error": err.Error()}) // a map of strings always encodes
 		default:
-			if v.Page, v.Panel, v.Data = "error", "", err.Error(); v.write(w, statusOf(err), "frame") != nil {
+			v.Page = "error"
+			v.Panel = ""
+			v.Data = err.Error()
+			if v.write(w, statusOf(err), "frame") != nil {
 				http.Error(w, err.Error(), statusOf(err))
 			}
 		}
@@ -109,7 +112,8 @@ func (c *Console) handle(h handler) http.HandlerFunc {
 func (p page) html(w http.ResponseWriter, v *view) (err error) {
 	v.show(p)
 	v.refresh(pageWait)
-	if v.Data, err = p.load(v); err != nil {
+	v.Data, err = p.load(v)
+	if err != nil {
 		return err
 	}
 	return v.write(w, http.StatusOK, "frame")
@@ -133,7 +137,8 @@ func (p page) inPanelOf(main page) handler {
 	return func(w http.ResponseWriter, v *view) (err error) {
 		v.show(main)
 		v.Panel = p.template
-		if v.PanelData, err = p.load(v); err != nil {
+		v.PanelData, err = p.load(v)
+		if err != nil {
 			return err
 		}
 		if v.scripted() {
@@ -160,7 +165,8 @@ func action(do func(*view) (actionResult, error)) handler {
 			return err
 		}
 		v.c.cfg.Logger.Info("console: "+text.Escape(result.Message), "from", v.q.RemoteAddr)
-		if v.refresh(pageWait); v.scripted() {
+		v.refresh(pageWait)
+		if v.scripted() {
 			return writeJSON(w, http.StatusOK, result)
 		}
 		http.Redirect(w, v.q, result.Location, http.StatusSeeOther)
@@ -204,7 +210,7 @@ func statusOf(err error) int {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return f.status
 	}
-	if e, ok := errors.AsType[*registry.Error](err); ok && e.Code/100 == http.StatusNotFound || errors.Is(err, records.ErrGone) {
+	if e, ok := errors.AsType[*registry.Error](err); (ok && e.Code/100 == http.StatusNotFound) || errors.Is(err, records.ErrGone) {
 		return http.StatusNotFound
 	}
 	return http.StatusBadGateway

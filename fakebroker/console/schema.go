@@ -33,20 +33,23 @@ func (v *view) subject() (_ any, err error) {
 	if err := r.Get(v.ctx(), &d.Versions, "", "subjects", v.Name, "versions"); err != nil {
 		return nil, err
 	}
-	if d.Right, err = r.Version(v.ctx(), v.Name, cmp.Or(v.Query.Get("version"), "latest")); err != nil {
+	d.Right, err = r.Version(v.ctx(), v.Name, cmp.Or(v.Query.Get("version"), "latest"))
+	if err != nil {
 		return nil, err
 	}
 	before := d.Right.Version
 	if i := slices.Index(d.Versions, before); i > 0 {
 		before = d.Versions[i-1]
 	}
-	if d.Left, err = r.Version(v.ctx(), v.Name, cmp.Or(v.Query.Get("against"), strconv.Itoa(before))); err != nil {
+	d.Left, err = r.Version(v.ctx(), v.Name, cmp.Or(v.Query.Get("against"), strconv.Itoa(before)))
+	if err != nil {
 		return nil, err
 	}
 	if topic := v.Name[:max(0, strings.LastIndexByte(v.Name, '-'))]; v.Topic(topic) != nil {
 		d.Topic = topic
 	}
-	if d.Draft, d.Checked = tidy(d.Right), v.q.Method == "POST"; d.Checked {
+	d.Draft, d.Checked = tidy(d.Right), v.q.Method == "POST"
+	if d.Checked {
 		d.Draft = v.form("schema")
 		d.Problems, err = r.Check(v.ctx(), v.Name, seam.Version{Type: d.Right.Kind(), Schema: d.Draft, References: d.Right.References})
 	}

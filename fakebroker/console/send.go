@@ -36,7 +36,7 @@ func (v *view) draft() (any, error) {
 		if f.Frame == nil && slices.ContainsFunc(v.Subjects, func(s seam.Version) bool { return s.Subject == subject }) {
 			f.Frame, _ = v.c.source.Registry.Newest(v.ctx(), subject) // on an error, the form does not offer the schema
 		}
-		if blank := form.Partition == "" || f.Name == "key" && f.Format == records.Null; blank && f.Frame != nil {
+		if blank := form.Partition == "" || (f.Name == "key" && f.Format == records.Null); blank && f.Frame != nil {
 			f.Format = records.Schema
 		} else if blank {
 			f.Format = records.Text
@@ -95,7 +95,9 @@ func (v *view) redrive() (actionResult, error) {
 		if err != nil {
 			return actionResult{}, err
 		}
-		r.Key, r.Value, r.Headers = original.Key, original.Value, original.Headers
+		r.Key = original.Key
+		r.Value = original.Value
+		r.Headers = original.Headers
 	}
 	return v.produce(r)
 }

@@ -61,7 +61,8 @@ func (v *view) Tape(t *watch.Topic) tape {
 		s, worst := strip{Partition: p, Lines: make([]string, len(out.Readers.Rows))}, 0.0
 		for n, r := range out.Readers.Rows {
 			if at := r.group.Position(t.Name, p.ID); at != nil && at.Seconds >= 0 {
-				if s.Lines[n] = fmt.Sprintf("M0 %dH%.0f", 22+3*n, max(3, 600-10*at.Seconds)); late(at.Seconds) && at.Seconds > worst {
+				s.Lines[n] = fmt.Sprintf("M0 %dH%.0f", 22+3*n, max(3, 600-10*at.Seconds))
+				if late(at.Seconds) && at.Seconds > worst {
 					s.Slowest, worst = n, at.Seconds
 				}
 			}

@@ -104,7 +104,7 @@ func (v *view) records() (any, error) {
 	q.Partitions = slices.DeleteFunc(q.Partitions, func(p int32) bool {
 		leader := v.Topic(v.Name).Partitions[p].Leader
 		up := v.Problem == "" && slices.ContainsFunc(brokers, func(b broker) bool {
-			return b.ID == leader && (b.State == watch.Running || b.State == watch.Silent && v.c.cfg.Faults != nil) // a fake broker that is not stopped or paused is only slow
+			return b.ID == leader && (b.State == watch.Running || (b.State == watch.Silent && v.c.cfg.Faults != nil)) // a fake broker that is not stopped or paused is only slow
 		})
 		if !up {
 			away = append(away, fmt.Sprint(p))

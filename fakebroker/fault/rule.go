@@ -247,10 +247,10 @@ func names(keys []wire.Key, sep string) string {
 }
 
 func (r *Rule) matches(p *Point) bool {
-	if len(r.keys) > 0 && !slices.Contains(r.keys, p.Key) || slices.Contains(r.except, p.Key) {
+	if (len(r.keys) > 0 && !slices.Contains(r.keys, p.Key)) || slices.Contains(r.except, p.Key) {
 		return false
 	}
-	if r.client != "" && r.client != p.ClientID || r.broker != 0 && r.broker != p.Broker {
+	if (r.client != "" && r.client != p.ClientID) || (r.broker != 0 && r.broker != p.Broker) {
 		return false
 	}
 	return oneOf(r.topics, p.Topics) && oneOf(r.groups, p.Groups) && oneOf(r.txns, p.TransactionalIDs)

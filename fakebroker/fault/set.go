@@ -44,7 +44,7 @@ func (o *Outcome) IsZero() bool {
 
 // For returns the error code for the partitions of a topic.
 func (o *Outcome) For(topic string) errcode.Code {
-	if o.Code == errcode.None || len(o.topics) > 0 && !slices.Contains(o.topics, topic) {
+	if o.Code == errcode.None || (len(o.topics) > 0 && !slices.Contains(o.topics, topic)) {
 		return errcode.None
 	}
 	return o.Code
@@ -90,7 +90,8 @@ func (s *Set) Match(p Point) Outcome {
 		if !r.matches(&p) {
 			continue
 		}
-		if in.seen++; in.seen <= r.after || r.times > 0 && in.hits >= r.times {
+		in.seen++
+		if in.seen <= r.after || (r.times > 0 && in.hits >= r.times) {
 			continue
 		}
 		in.hits++

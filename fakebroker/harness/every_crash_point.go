@@ -82,7 +82,8 @@ func (l *pipelineRun) points() (all []*point) {
 		for _, s := range l.steps {
 			p := &point{step: s, kind: kind}
 			if kind.start != nil {
-				if p.at = kind.start(s); p.at.data == nil {
+				p.at = kind.start(s)
+				if p.at.data == nil {
 					continue // the run ended before the response
 				}
 			}

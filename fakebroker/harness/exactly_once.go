@@ -183,7 +183,8 @@ func (r *Result) String() string {
 
 // finding increments count, and describes the first few findings of that kind.
 func (r *Result) finding(count *int, format string, args ...any) {
-	if *count++; *count <= maxFindings {
+	*count++
+	if *count <= maxFindings {
 		r.findings = append(r.findings, fmt.Sprintf(format, args...))
 	}
 }

@@ -122,7 +122,9 @@ func (f *faultTest) shrink(t *testing.T, faults []plannedFault, err error) ([]pl
 	for i := 0; i < len(faults); {
 		fewer := slices.Delete(slices.Clone(faults), i, i+1)
 		if failure := f.try(t, fewer); failure != nil {
-			faults, err, i = fewer, failure, 0
+			faults = fewer
+			err = failure
+			i = 0
 		} else {
 			i++
 		}

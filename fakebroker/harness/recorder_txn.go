@@ -222,7 +222,8 @@ func (t *Tx) offsets(err error) {
 		for tp, offset := range t.done[group] {
 			list = append(list, history.Offset{TopicPartition: tp, Offset: offset})
 		}
-		if call.With(list...); err != nil {
+		call.With(list...)
+		if err != nil {
 			call.Info(err)
 		} else {
 			call.OK()

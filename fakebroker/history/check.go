@@ -21,7 +21,9 @@ func Drained(topics ...string) CheckOption {
 // Check looks for anomalies in the log. It may run while clients still write to the log.
 func Check(l *Log, opts ...CheckOption) (*Report, error) {
 	l.mu.Lock()
-	full, ops, txns := l.full, l.copied(), l.txns
+	full := l.full
+	ops := l.copied()
+	txns := l.txns
 	l.mu.Unlock()
 	if full {
 		return nil, ErrFull
@@ -209,7 +211,7 @@ func (f *facts) sorted() {
 	for _, l := range f.logs {
 		for offset, s := range l.at {
 			l.all = append(l.all, offset)
-			if s.read != nil || s.by != nil && f.settled(s.by) == committed {
+			if s.read != nil || (s.by != nil && f.settled(s.by) == committed) {
 				l.visible = append(l.visible, offset)
 			}
 		}

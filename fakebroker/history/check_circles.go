@@ -52,7 +52,9 @@ func components(after [][]int) [][]int {
 	)
 	enter = func(n int) frame {
 		visited++
-		index[n], low[n], on[n] = visited, visited, true
+		index[n] = visited
+		low[n] = visited
+		on[n] = true
 		stack = append(stack, n)
 		return frame{n, 0}
 	}

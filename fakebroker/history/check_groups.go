@@ -181,7 +181,7 @@ func unconfirmed(assigned *Op, g groupPartition, later []Op) bool {
 		if o.Process != assigned.Process || o.Group != g.group || !slices.ContainsFunc(o.Offsets, func(p Offset) bool { return p.TopicPartition == g.TopicPartition }) {
 			continue
 		}
-		if o.Kind == KindRevoked || o.Kind == KindLost || o.Kind == KindCommitOffsets && o.Outcome == OutcomeOK {
+		if o.Kind == KindRevoked || o.Kind == KindLost || (o.Kind == KindCommitOffsets && o.Outcome == OutcomeOK) {
 			return o.Kind != KindCommitOffsets
 		}
 	}

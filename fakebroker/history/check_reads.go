@@ -91,7 +91,7 @@ func (f *facts) checkRead(tp TopicPartition, offset int64, s *slot) (counts bool
 func mayLieAt(sends []*Op, partition int32) []*Op {
 	var may []*Op
 	for _, o := range sends {
-		if o.Outcome != OutcomeOK || o.Offset < 0 && (o.Partition == partition || o.Partition < 0) {
+		if o.Outcome != OutcomeOK || (o.Offset < 0 && (o.Partition == partition || o.Partition < 0)) {
 			may = append(may, o)
 		}
 	}
@@ -166,9 +166,9 @@ func (f *facts) checkWrites() {
 		}
 		l := f.logs[o.tp()]
 		s := l.at[o.Offset]
-		read := s.read != nil || s.dirty != nil && o.Txn == 0
+		read := s.read != nil || (s.dirty != nil && o.Txn == 0)
 		passed := l.last > o.Offset && l.first <= o.Offset
-		if read || !passed && !f.drained[o.Topic] {
+		if read || (!passed && !f.drained[o.Topic]) {
 			continue
 		}
 		at := place(o.Topic, o.Partition, o.Offset)

@@ -92,7 +92,9 @@ func (l *Log) add(o Op) int {
 		l.entries += n
 	}
 	l.clock++
-	o.Index, o.invoked, o.Invoked = l.len, l.clock, l.now()
+	o.Index = l.len
+	o.invoked = l.clock
+	o.Invoked = l.now()
 	if o.Outcome != OutcomePending {
 		o.completed, o.Completed = l.clock, o.Invoked
 	}
@@ -124,7 +126,10 @@ func (c *Call) end(out Outcome, err error, fill func(*Op)) {
 		return
 	}
 	c.log.clock++
-	o.Outcome, o.completed, o.Completed, o.Err = out, c.log.clock, c.log.now(), ""
+	o.Outcome = out
+	o.completed = c.log.clock
+	o.Completed = c.log.now()
+	o.Err = ""
 	if err != nil {
 		o.Err = err.Error()
 	}

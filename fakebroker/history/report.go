@@ -125,7 +125,8 @@ func (r *Report) String() string {
 }
 
 func (r *Report) find(f Finding, ops []*Op, format string, args ...any) {
-	if r.Count[f]++; r.Count[f] > maxShown {
+	r.Count[f]++
+	if r.Count[f] > maxShown {
 		return
 	}
 	a := Anomaly{Finding: f, Text: fmt.Sprintf(format, args...)}

@@ -28,7 +28,7 @@ func (r *Registry) compare(e *catalog.Entry, parsed schema.Schema, versions []*c
 		return nil
 	}
 	for _, old := range slices.Backward(versions) {
-		if old.Deleted || cfg.Group != "" && property(old, cfg.Group) != property(e, cfg.Group) {
+		if old.Deleted || (cfg.Group != "" && property(old, cfg.Group) != property(e, cfg.Group)) {
 			continue
 		}
 		problems = append(problems, r.compareWithVersion(e, parsed, old, level)...)
@@ -103,12 +103,13 @@ func (r *Registry) checkCompatibility(q *query) (any, error) {
 		if found == nil && version != latest {
 			return nil, noVersion(version)
 		}
-		if versions = nil; found != nil {
+		versions = nil
+		if found != nil {
 			versions = []*catalog.Entry{found}
 		}
 	}
 	e, cfg := in.entry(subject), r.config(subject)
-	parsed, err := r.canonical(e, in.normalize || cfg.Normalize != nil && *cfg.Normalize, true)
+	parsed, err := r.canonical(e, in.normalize || (cfg.Normalize != nil && *cfg.Normalize), true)
 	if err == nil {
 		err = r.readBack(e, parsed)
 	}

@@ -16,10 +16,12 @@ const versionProperty = "confluent:version"
 // version, and requested is the version in the request, or 0.
 func complete(e *catalog.Entry, cfg catalog.Config, before *catalog.Entry, requested, next int) {
 	if before != nil && e.Schema == "" {
-		e.Schema, e.Type, e.References = before.Schema, before.Type, before.References
+		e.Schema = before.Schema
+		e.Type = before.Type
+		e.References = before.References
 	}
 	inheritContract(e, cfg, before)
-	if next > 0 && (requested != 0 || e.Metadata != nil && e.Metadata.Properties[versionProperty] != "") {
+	if next > 0 && (requested != 0 || (e.Metadata != nil && e.Metadata.Properties[versionProperty] != "")) {
 		m := catalog.Metadata{}
 		if e.Metadata != nil {
 			m = *e.Metadata
@@ -96,7 +98,8 @@ func plain(m *catalog.Metadata) catalog.Metadata {
 	}
 	out := *m
 	out.Properties = maps.Clone(m.Properties)
-	if delete(out.Properties, versionProperty); len(out.Properties) == 0 {
+	delete(out.Properties, versionProperty)
+	if len(out.Properties) == 0 {
 		out.Properties = nil
 	}
 	return out

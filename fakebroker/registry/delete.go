@@ -30,7 +30,8 @@ func (r *Registry) checkNotReferenced(e *catalog.Entry, permanent bool, with str
 func (r *Registry) removal(subject string, gone, versions []*catalog.Entry) (records []catalog.Record) {
 	context, _ := catalog.Split(subject)
 	for _, e := range slices.Backward(gone) {
-		if records = append(records, catalog.Remove(subject, e.Version)); e.ID == r.catalog.LastID(context) {
+		records = append(records, catalog.Remove(subject, e.Version))
+		if e.ID == r.catalog.LastID(context) {
 			records = append(records, catalog.PutContext(context, e.ID)) // otherwise a restart would assign the id again
 		}
 	}

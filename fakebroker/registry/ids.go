@@ -57,7 +57,8 @@ func (r *Registry) byID(q *query) (any, error) {
 	if i := slices.IndexFunc(found, func(e *catalog.Entry) bool { return e.Subject == subject }); i >= 0 {
 		e = found[i]
 	}
-	if e, err = r.formatted(q, e); err != nil {
+	e, err = r.formatted(q, e)
+	if err != nil {
 		return nil, err
 	}
 	out := schemaString{Entry: *e}
@@ -147,7 +148,10 @@ func (r *Registry) byGUID(q *query) (any, error) {
 		return nil, err
 	}
 	out := *e
-	out.Subject, out.Version, out.ID, out.Deleted = "", 0, 0, false
+	out.Subject = ""
+	out.Version = 0
+	out.ID = 0
+	out.Deleted = false
 	return &out, nil
 }
 

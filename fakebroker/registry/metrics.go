@@ -15,7 +15,9 @@ type responseCounts [600]atomic.Int64
 // WriteMetrics writes the registry's metrics in Prometheus's text format: subjects, versions by schema type, and
 // requests by HTTP status. Status 409 counts schemas that were refused as incompatible. GET /metrics has the same text.
 func (r *Registry) WriteMetrics(w io.Writer) error {
-	subjects, deleted, versions := 0, 0, map[string]int{}
+	subjects := 0
+	deleted := 0
+	versions := map[string]int{}
 	for _, name := range r.catalog.Subjects(allContexts) {
 		alive := 0
 		for _, e := range r.catalog.Versions(name) {

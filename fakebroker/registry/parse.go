@@ -64,7 +64,8 @@ func (r *Registry) parse(e *catalog.Entry, strict bool) (schema.Schema, error) {
 	err := c.collect(e, 0)
 	if err == nil {
 		var s schema.Schema
-		if s, err = read(strings.TrimPrefix(e.Schema, byteOrderMark), c.imports, strict); err == nil {
+		s, err = read(strings.TrimPrefix(e.Schema, byteOrderMark), c.imports, strict)
+		if err == nil {
 			return s, nil
 		}
 	}
@@ -140,7 +141,8 @@ func (c *collector) collect(e *catalog.Entry, depth int) error {
 		}
 		c.path = c.path[:len(c.path)-1]
 		c.imports = append(c.imports, schema.Import{Name: ref.Name, Text: strings.TrimPrefix(found.Schema, byteOrderMark)})
-		if c.size += len(found.Schema); c.size > maxImportsText || len(c.imports) > maxImports {
+		c.size += len(found.Schema)
+		if c.size > maxImportsText || len(c.imports) > maxImports {
 			return fmt.Errorf("it refers to more than %d schemas or %d MiB", maxImports, maxImportsText>>20)
 		}
 	}
@@ -174,7 +176,8 @@ func (p *parsedSchemas) put(e *catalog.Entry, s schema.Schema) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.size += len(e.Schema); p.byKey == nil || p.size > maxParsed {
+	p.size += len(e.Schema)
+	if p.byKey == nil || p.size > maxParsed {
 		p.byKey, p.size = map[string]schema.Schema{}, len(e.Schema)
 	}
 	p.byKey[cacheKey(e)] = s

@@ -85,7 +85,7 @@ func (q *query) version() (int, error) {
 		return latest, nil
 	}
 	n, err := strconv.Atoi(text)
-	if err != nil || n != latest && (n < 1 || n > math.MaxInt32) {
+	if err != nil || (n != latest && (n < 1 || n > math.MaxInt32)) {
 		return 0, fail(invalidVersion, "The specified version '%s' is not a valid version id. Allowed values are between [1, 2^31-1] and the string \"latest\"", text)
 	}
 	return n, nil
@@ -144,7 +144,8 @@ func (q *query) body(into any) error {
 	if !strings.EqualFold(q.Header.Get("Confluent-Accept-Unknown-Properties"), "true") {
 		d.DisallowUnknownFields()
 	}
-	if err = d.Decode(into); err == nil {
+	err = d.Decode(into)
+	if err == nil {
 		return nil
 	}
 	problem := strings.TrimPrefix(err.Error(), "json: ")

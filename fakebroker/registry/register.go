@@ -89,7 +89,7 @@ func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []c
 	if e.Schema == "" {
 		return nil, nil, fail(invalidSchema, "Empty schema")
 	}
-	parsed, err := r.canonical(e, q.normalize || cfg.Normalize != nil && *cfg.Normalize, !importing)
+	parsed, err := r.canonical(e, q.normalize || (cfg.Normalize != nil && *cfg.Normalize), !importing)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -136,14 +136,15 @@ func (r *Registry) canonical(e *catalog.Entry, normalize, strict bool) (schema.S
 
 // assignID sets the version and the id of an entry, and returns the records to write.
 func (r *Registry) assignID(e *catalog.Entry, q registration, versions []*catalog.Entry, next int, importing bool) (*catalog.Entry, []catalog.Record, error) {
-	if e.Version = q.Version; e.Version <= 0 {
+	e.Version = q.Version
+	if e.Version <= 0 {
 		e.Version = next
 	} else if e.Version != next && !importing {
 		return nil, nil, fail(invalidSchema, "Version %d is not one more than the last version %d", e.Version, next-1)
 	}
 	context, _ := catalog.Split(e.Subject)
 	e.ID = r.catalog.ByGUID(context, e.GUID)
-	if same := r.catalog.ByID(context, e.ID); e.ID == 0 || len(same) > 0 && same[0].Type != e.Type { // the GUID ignores the type
+	if same := r.catalog.ByID(context, e.ID); e.ID == 0 || (len(same) > 0 && same[0].Type != e.Type) { // the GUID ignores the type
 		e.ID = r.catalog.LastID(context) + 1
 	}
 	if q.ID != nil && *q.ID >= 0 {
@@ -175,10 +176,10 @@ func (r *Registry) find(e *catalog.Entry, parsed schema.Schema, versions []*cata
 		}
 	}
 	for _, old := range slices.Backward(versions) {
-		if old.Deleted && !deleted || old.Type != e.Type {
+		if (old.Deleted && !deleted) || old.Type != e.Type {
 			continue
 		}
-		if old.GUID == e.GUID || old.Schema == e.Schema && sameContract(old, e) && slices.Equal(r.pinned(old), e.References) {
+		if old.GUID == e.GUID || (old.Schema == e.Schema && sameContract(old, e) && slices.Equal(r.pinned(old), e.References)) {
 			return old
 		}
 		if len(e.References) == 0 && len(old.References) > 0 && sameContract(old, e) { // the client may have inlined the references

@@ -32,7 +32,8 @@ func New(ctx context.Context, cl *client.Client, opts ...Option) (*Registry, err
 	}
 	r := &Registry{cfg: cfg, client: cl, catalog: catalog.New()}
 	r.routes = r.mux()
-	if r.log, err = topic.Open(ctx, cl, cfg.Topic, r.catalog.Apply, cfg.Logger); err != nil {
+	r.log, err = topic.Open(ctx, cl, cfg.Topic, r.catalog.Apply, cfg.Logger)
+	if err != nil {
 		return nil, fmt.Errorf("registry: %w", err)
 	}
 	return r, nil

@@ -25,7 +25,8 @@ func (r *Registry) putConfig(q *query) (any, error) {
 	}
 	sent := make(map[string]json.RawMessage, len(changes))
 	for name, value := range changes {
-		if sent[name] = value; name == "compatibility" {
+		sent[name] = value
+		if name == "compatibility" {
 			delete(sent, name)
 			sent["compatibilityLevel"] = value
 		}
@@ -59,7 +60,8 @@ func changed(old *catalog.Config, sent map[string]json.RawMessage, q *query) (*c
 		}
 	}
 	for name, value := range sent {
-		if members[name] = value; string(value) == "null" {
+		members[name] = value
+		if string(value) == "null" {
 			delete(members, name)
 		}
 	}
@@ -96,7 +98,8 @@ func (r *Registry) deleteConfig(q *query) (any, error) {
 		if err := r.writable(subject); err != nil {
 			return nil, err
 		}
-		if old = r.config(subject); own == nil {
+		old = r.config(subject)
+		if own == nil {
 			return nil, nil
 		}
 		return []catalog.Record{catalog.PutConfig(subject, nil)}, nil
@@ -137,7 +140,8 @@ func (r *Registry) putMode(q *query) (any, error) {
 	}
 	err := r.update(q.Context(), func() (records []catalog.Record, err error) {
 		if in.Mode == catalog.Import && r.catalog.ModeFor(subject) != catalog.Import && !q.flag("force") {
-			if records, err = r.purgeForImport(subject); err != nil {
+			records, err = r.purgeForImport(subject)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -9,7 +9,7 @@ import (
 // pick returns one version of a list, or nil. deleted allows a soft deleted version, but never as the latest.
 func pick(versions []*catalog.Entry, version int, deleted bool) *catalog.Entry {
 	for _, e := range slices.Backward(versions) {
-		if (version == latest && !e.Deleted) || e.Version == version && (deleted || !e.Deleted) {
+		if (version == latest && !e.Deleted) || (e.Version == version && (deleted || !e.Deleted)) {
 			return e
 		}
 	}
@@ -24,7 +24,7 @@ func has(versions []*catalog.Entry, deleted bool) bool {
 // shown filters versions by the request's parameters deleted and deletedOnly.
 func (q *query) shown(versions []*catalog.Entry) []*catalog.Entry {
 	only, too := q.flag("deletedOnly", "deleted_only"), q.flag("deleted")
-	return slices.DeleteFunc(slices.Clone(versions), func(e *catalog.Entry) bool { return only && !e.Deleted || !only && !too && e.Deleted })
+	return slices.DeleteFunc(slices.Clone(versions), func(e *catalog.Entry) bool { return (only && !e.Deleted) || (!only && !too && e.Deleted) })
 }
 
 func (r *Registry) listSubjects(q *query) (any, error) {
@@ -32,7 +32,7 @@ func (r *Registry) listSubjects(q *query) (any, error) {
 	only := q.flag("deletedOnly", "deleted_only")
 	names = slices.DeleteFunc(names, func(s string) bool {
 		versions := r.catalog.Versions(s)
-		return only && has(versions, false) || len(q.shown(versions)) == 0
+		return (only && has(versions, false)) || len(q.shown(versions)) == 0
 	})
 	return page(q, names), nil
 }
@@ -163,7 +163,7 @@ func (r *Registry) lookUp(q *query) (any, error) {
 	}
 	cfg := r.config(subject)
 	first := in.entry(subject)
-	if _, err := r.canonical(first, in.normalize || cfg.Normalize != nil && *cfg.Normalize, false); err != nil {
+	if _, err := r.canonical(first, in.normalize || (cfg.Normalize != nil && *cfg.Normalize), false); err != nil {
 		return nil, err
 	}
 	found := r.findInAnyContext(subject, func(versions []*catalog.Entry) *catalog.Entry {

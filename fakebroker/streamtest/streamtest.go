@@ -155,12 +155,14 @@ func Read[K comparable, V any](x *Test, topic string) []stream.Record[K, V] {
 		out := stream.Record[K, V]{Null: r.Value == nil, Time: r.Timestamp, Headers: r.Headers}
 		var err error
 		if r.Key != nil {
-			if out.Key, err = key(topic, r.Headers, r.Key); err != nil {
+			out.Key, err = key(topic, r.Headers, r.Key)
+			if err != nil {
 				x.must("Read", &consumer.DecodeError{Record: r, Part: "key", Err: err})
 			}
 		}
 		if r.Value != nil {
-			if out.Value, err = value(topic, r.Headers, r.Value); err != nil {
+			out.Value, err = value(topic, r.Headers, r.Value)
+			if err != nil {
 				x.must("Read", &consumer.DecodeError{Record: r, Part: "value", Err: err})
 			}
 		}

@@ -48,7 +48,9 @@ func (c *Client) Frame(ctx context.Context, subject string, data, header []byte)
 	}
 	a.subject = subject
 	s := c.find(ctx, a)
-	values, indexes, err := s.values, 0, s.err
+	values := s.values
+	indexes := 0
+	err := s.err
 	if s.file != nil {
 		values, indexes, err = s.file.Values(name[n:])
 	}

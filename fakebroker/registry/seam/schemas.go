@@ -68,7 +68,8 @@ func (c *Client) find(ctx context.Context, a address) *found {
 	limited, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
 	f := &found{}
-	switch f.err = c.load(limited, a, f); {
+	f.err = c.load(limited, a, f)
+	switch {
 	case f.err == nil:
 		c.cache.put(a, f, keepSchema)
 	case ctx.Err() != nil: // the caller gave up, so nothing is cached
@@ -96,7 +97,8 @@ func (c *Client) load(ctx context.Context, a address, f *found) error {
 		f.values, err = jsonschema.Parse(text, imports)
 	default:
 		var s *avro.Schema
-		if s, err = avro.Stored(text, imports); err == nil {
+		s, err = avro.Stored(text, imports)
+		if err == nil {
 			f.values, err = s.Values()
 		}
 	}

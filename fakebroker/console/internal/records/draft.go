@@ -38,7 +38,8 @@ func (s Source) Draft(ctx context.Context, raw consumer.Record) Draft {
 	r := s.Decode(ctx, raw)
 	var headers strings.Builder
 	for _, h := range raw.Headers {
-		if headers.WriteString(quote(h.Key, h.Key == "" || strings.ContainsAny(h.Key, "=: {"))); h.Value != nil {
+		headers.WriteString(quote(h.Key, h.Key == "" || strings.ContainsAny(h.Key, "=: {")))
+		if h.Value != nil {
 			headers.WriteString("=" + quote(string(h.Value), false))
 		}
 		headers.WriteByte('\n')
@@ -76,10 +77,12 @@ func (s Source) Build(ctx context.Context, d Draft, original consumer.Record) (r
 		d.Key.Format = Null // an empty key would send all such records to one partition
 	}
 	r.Topic = original.Topic
-	if r.Key, err = s.bytes(ctx, r.Topic+"-key", d.Key, before.Key, original.Key); err != nil {
+	r.Key, err = s.bytes(ctx, r.Topic+"-key", d.Key, before.Key, original.Key)
+	if err != nil {
 		return r, fmt.Errorf("key: %w", err)
 	}
-	if r.Value, err = s.bytes(ctx, r.Topic+"-value", d.Value, before.Value, original.Value); err != nil {
+	r.Value, err = s.bytes(ctx, r.Topic+"-value", d.Value, before.Value, original.Value)
+	if err != nil {
 		return r, fmt.Errorf("value: %w", err)
 	}
 	r.Headers, err = parseHeaders(d.Headers)
@@ -92,14 +95,15 @@ func (s Source) bytes(ctx context.Context, subject string, f, before Field, orig
 	switch {
 	case (f.Format == Null || f.Format == Same) && text != "":
 		return nil, fmt.Errorf("the format %q takes no text: choose another format, or remove the text", f.Format)
-	case f.Format == Same || f.Format == before.Format && text == lines.Replace(before.Text):
+	case f.Format == Same || (f.Format == before.Format && text == lines.Replace(before.Text)):
 		return original, nil
 	case f.Format == Null:
 		return nil, nil
 	case f.Format == Text || f.Format == "":
 		return []byte(text), nil
 	case f.Format == Hex:
-		if b, err = hex.DecodeString(strings.Join(strings.Fields(text), "")); err != nil {
+		b, err = hex.DecodeString(strings.Join(strings.Fields(text), ""))
+		if err != nil {
 			return nil, fmt.Errorf("write two digits for each byte, such as 00 ff: %w", err)
 		}
 		return b, nil
@@ -108,7 +112,8 @@ func (s Source) bytes(ctx context.Context, subject string, f, before Field, orig
 	case s.Registry == nil:
 		return nil, errors.New("the console has no schema registry: start it with --registry URL")
 	case before.Frame == nil:
-		if before.Frame, err = s.Registry.Newest(ctx, subject); err != nil {
+		before.Frame, err = s.Registry.Newest(ctx, subject)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -119,7 +124,8 @@ func (s Source) bytes(ctx context.Context, subject string, f, before Field, orig
 // alone has the value null.
 func parseHeaders(text string) (all producer.Headers, err error) {
 	for i, line := range strings.Split(text, "\n") {
-		if line = strings.TrimSpace(line); line == "" {
+		line = strings.TrimSpace(line)
+		if line == "" {
 			continue
 		}
 		rawName, rawValue, hasValue := cutHeader(line)
@@ -128,7 +134,7 @@ func parseHeaders(text string) (all producer.Headers, err error) {
 		switch bare := line[0] != '"'; {
 		case err1 != nil || err2 != nil:
 			return nil, fmt.Errorf(`headers, line %d: the quotes do not match: write name=value or name="value"`, i+1)
-		case bare && (line[0] == '{' || !hasValue && strings.ContainsAny(name, " \t")):
+		case bare && (line[0] == '{' || (!hasValue && strings.ContainsAny(name, " \t"))):
 			return nil, fmt.Errorf("headers, line %d: write name=value, or put a name without a value in quotes", i+1)
 		}
 		h := producer.Header{Key: name}
@@ -149,7 +155,7 @@ func cutHeader(line string) (name, value string, found bool) {
 	}
 	rest := line[len(quoted):]
 	at := strings.IndexByte(rest, '=')
-	if colon := strings.IndexByte(rest, ':'); at < 0 || colon == 0 && quoted != "" {
+	if colon := strings.IndexByte(rest, ':'); at < 0 || (colon == 0 && quoted != "") {
 		at = colon
 	} else if colon := strings.Index(rest[:at], ": "); colon >= 0 {
 		at = colon
@@ -161,7 +167,8 @@ func cutHeader(line string) (name, value string, found bool) {
 }
 
 func unquote(s string) (string, error) {
-	if s = strings.TrimSpace(s); strings.HasPrefix(s, `"`) {
+	s = strings.TrimSpace(s)
+	if strings.HasPrefix(s, `"`) {
 		return strconv.Unquote(s)
 	}
 	return s, nil

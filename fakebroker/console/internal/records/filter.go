@@ -51,7 +51,10 @@ func ParseFilter(text string) (f Filter, err error) {
 	afterComparison := false
 	for text = strings.TrimSpace(text); text != ""; {
 		m := conditionForms().FindStringSubmatch(text)
-		place, path, operator, typed := strings.ToLower(m[1]), m[3], m[4], strings.TrimSpace(m[2]+m[5]+m[6])
+		place := strings.ToLower(m[1])
+		path := m[3]
+		operator := m[4]
+		typed := strings.TrimSpace(m[2] + m[5] + m[6])
 		if typed == "" {
 			return nil, fmt.Errorf("the filter ends after %q: add a value, as in total > 100 or key:4711, or put the text in quotes", m[0])
 		}
@@ -112,8 +115,8 @@ func (f Filter) Matches(r *Record) bool {
 func contains(place, part string) func(*Record) bool {
 	has := func(s string) bool { return strings.Contains(strings.ToLower(s), part) }
 	return func(r *Record) bool {
-		return place != "header" && has(r.Key.Text) || place == "" && has(r.Value.Text) ||
-			place != "key" && slices.ContainsFunc(r.Headers, func(h Header) bool { return has(h.Key + "=" + h.Value.Text) })
+		return (place != "header" && has(r.Key.Text)) || (place == "" && has(r.Value.Text)) ||
+			(place != "key" && slices.ContainsFunc(r.Headers, func(h Header) bool { return has(h.Key + "=" + h.Value.Text) }))
 	}
 }
 

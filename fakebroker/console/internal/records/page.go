@@ -157,7 +157,8 @@ func (s Source) search(ctx context.Context, q Query, scans map[int32]*partitionS
 			}
 			l.full = len(l.found) >= enough
 		}
-		if page.Early = err != nil && limited.Err() != nil; page.Early {
+		page.Early = err != nil && limited.Err() != nil
+		if page.Early {
 			return nil
 		} else if err != nil {
 			return err
@@ -167,7 +168,8 @@ func (s Source) search(ctx context.Context, q Query, scans map[int32]*partitionS
 
 // addOlder adds the records of one backward step.
 func (l *partitionScan) addOlder(step int64, found []Record, enough int) {
-	if l.unread.to = max(l.unread.from, l.unread.to-step); len(found) == enough { // the step had more; read those again
+	l.unread.to = max(l.unread.from, l.unread.to-step)
+	if len(found) == enough { // the step had more; read those again
 		l.unread.to = found[0].Offset
 	}
 	slices.Reverse(found)
@@ -193,7 +195,8 @@ func merge(lists [][]Record, n int, oldestFirst bool, goesOn func(list int) bool
 		if best < 0 {
 			break
 		}
-		if out, lists[best] = append(out, lists[best][0]), lists[best][1:]; len(lists[best]) == 0 && goesOn(best) {
+		out, lists[best] = append(out, lists[best][0]), lists[best][1:]
+		if len(lists[best]) == 0 && goesOn(best) {
 			break
 		}
 	}

@@ -69,7 +69,8 @@ func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span, v
 		if more {
 			continue
 		}
-		if delete(open, b.Partition); len(open) == 0 {
+		delete(open, b.Partition)
+		if len(open) == 0 {
 			return nil
 		}
 		if err := c.Remove(client.TopicPartition{Topic: topic, Partition: b.Partition}); err != nil {
@@ -89,7 +90,8 @@ func (s *span) read(b consumer.Batch, visit func(consumer.Batch, consumer.Record
 			s.from = s.to
 			break
 		}
-		if s.from = r.Offset + 1; !visit(b, r) {
+		s.from = r.Offset + 1
+		if !visit(b, r) {
 			return false
 		}
 	}

@@ -55,7 +55,8 @@ func (t *Tail) Next(ctx context.Context, d time.Duration) (update Update, err er
 		var polled []consumer.Record
 		polled, err = t.consumer.Poll(limited, 5000)
 		for i, raw := range polled {
-			if t.at[raw.Partition] = raw.Offset + 1; len(t.filter) == 0 && i < len(polled)-TailRows {
+			t.at[raw.Partition] = raw.Offset + 1
+			if len(t.filter) == 0 && i < len(polled)-TailRows {
 				update.Count++
 			} else if r := t.source.Decode(ctx, raw); t.filter.Matches(&r) {
 				update.Count, last = update.Count+1, newest(append(last, r.Within(InList)), TailRows)

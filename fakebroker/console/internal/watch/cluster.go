@@ -70,7 +70,12 @@ func (w *Watcher) pollCluster(ctx context.Context) time.Duration {
 	}
 	publish := func(next *State, events ...Event) {
 		w.update(func(s *State) {
-			s.Since, s.At, s.ClusterID, s.Brokers, s.Topics, s.source = next.Since, next.At, next.ClusterID, next.Brokers, next.Topics, next.source
+			s.Since = next.Since
+			s.At = next.At
+			s.ClusterID = next.ClusterID
+			s.Brokers = next.Brokers
+			s.Topics = next.Topics
+			s.source = next.source
 			s.Problem, s.Events = "", remember(s.Events, events...)
 		})
 	}
@@ -137,8 +142,13 @@ func topicOf(name string, entry message.MetadataResponseTopic, old *Topic) *Topi
 		if before := old.Partition(a.PartitionIndex); before != nil && old.ID == t.ID {
 			*p = *before
 		}
-		p.ID, p.Leader, p.Epoch, p.Replicas, p.ISR = a.PartitionIndex, a.LeaderId, a.LeaderEpoch, a.ReplicaNodes, a.IsrNodes
-		if t.Replicas = max(t.Replicas, len(p.Replicas)); p.Leader < 0 {
+		p.ID = a.PartitionIndex
+		p.Leader = a.LeaderId
+		p.Epoch = a.LeaderEpoch
+		p.Replicas = a.ReplicaNodes
+		p.ISR = a.IsrNodes
+		t.Replicas = max(t.Replicas, len(p.Replicas))
+		if p.Leader < 0 {
 			t.Offline++
 		} else if len(p.ISR) < len(p.Replicas) {
 			t.Lacking++

@@ -83,17 +83,26 @@ func lags(ctx context.Context, adm *admin.Admin, groups []*Group) map[string]adm
 func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Group {
 	g := *old
 	g.Positions = slices.Clone(old.Positions)
-	if g.Problem = problem(row.Err); row.Err == nil {
+	g.Problem = problem(row.Err)
+	if row.Err == nil {
 		d := row.Group
-		g.Type, g.State, g.Assignor, g.Coordinator, g.epoch = string(d.Type), string(d.State), d.Assignor, d.Coordinator.ID, d.Epoch
+		g.Type = string(d.Type)
+		g.State = string(d.State)
+		g.Assignor = d.Assignor
+		g.Coordinator = d.Coordinator.ID
+		g.epoch = d.Epoch
 		g.Members, g.Positions = members(d), []Position{}
 		for _, entry := range row.Partitions {
 			p := *cmp.Or(old.Position(entry.Topic, entry.Partition), &Position{Topic: entry.Topic, Partition: entry.Partition})
-			if entry.Committed < p.Committed || p.Records == 0 || p.noRecords && entry.End > p.read {
-				p.written, p.exact, p.noRecords = time.Time{}, false, false
+			if entry.Committed < p.Committed || p.Records == 0 || (p.noRecords && entry.End > p.read) {
+				p.written = time.Time{}
+				p.exact = false
+				p.noRecords = false
 			}
 			p.exact = p.exact && entry.Committed == p.Committed
-			p.Committed, p.End, p.flow = entry.Committed, entry.End, p.flow.at(now, entry.Committed)
+			p.Committed = entry.Committed
+			p.End = entry.End
+			p.flow = p.flow.at(now, entry.Committed)
 			p.Records = entry.Lag
 			p.Member = cmp.Or(entry.Member, &admin.GroupMember{}).ID
 			g.Positions = append(g.Positions, p)
@@ -131,7 +140,8 @@ func (p *Position) measure(in *Partition, share bool, now time.Time) {
 			p.written, p.exact = in.Flow.seen, true
 		}
 	}
-	if p.Seconds = -1; p.Committed >= 0 && p.End >= 0 && !share { // a share group finishes records in any order, so brokers count its lag
+	p.Seconds = -1
+	if p.Committed >= 0 && p.End >= 0 && !share { // a share group finishes records in any order, so brokers count its lag
 		p.Records = max(0, p.End-p.Committed)
 	}
 }
@@ -148,7 +158,7 @@ func (w *Watcher) readTimestamps(ctx context.Context, groups []*Group) {
 		for i := range g.Positions {
 			// A lag of 1 may be only a transaction marker, which some consumers never commit. The offset must be read
 			// to know.
-			if p := &g.Positions[i]; p.Records > 0 && (!p.exact || p.Records == 1 && p.read != p.End) {
+			if p := &g.Positions[i]; p.Records > 0 && (!p.exact || (p.Records == 1 && p.read != p.End)) {
 				at := record{p.place(), p.Committed}
 				waiting[at] = append(waiting[at], p)
 			}
@@ -200,7 +210,8 @@ func (g *Group) sum(now time.Time) {
 		} else if p.Records > 0 && !p.written.IsZero() {
 			p.Seconds = max(0, now.Sub(p.written).Round(time.Millisecond).Seconds())
 		}
-		if g.Lag = g.Lag.Plus(p.Lag); len(g.History) > 0 {
+		g.Lag = g.Lag.Plus(p.Lag)
+		if len(g.History) > 0 {
 			g.Rate += p.flow.rate(now, g.History[0].At, 10*time.Second) // consumers commit every 5 s
 		}
 	}

@@ -81,8 +81,14 @@ func (w *Watcher) run(ctx context.Context, l *loop) {
 		pause := l.poll(ctx)
 		again = time.After(pause)
 		w.update(func(*State) {
-			if l.done, l.took, l.large = l.begun, time.Since(start), pause > 3*time.Second; time.Since(w.looked) > idleTimeout {
-				l.asleep, l.took, l.large, again = true, 0, false, nil
+			l.done = l.begun
+			l.took = time.Since(start)
+			l.large = pause > 3*time.Second
+			if time.Since(w.looked) > idleTimeout {
+				l.asleep = true
+				l.took = 0
+				l.large = false
+				again = nil
 			}
 		})
 	}
@@ -173,7 +179,8 @@ func (w *Watcher) pollRegistry(ctx context.Context) time.Duration {
 	}
 	slices.SortFunc(all, func(a, b seam.Version) int { return strings.Compare(a.Subject, b.Subject) })
 	w.update(func(s *State) {
-		if s.RegistryProblem = problem(err); err == nil {
+		s.RegistryProblem = problem(err)
+		if err == nil {
 			s.Subjects = all
 		}
 	})

@@ -60,7 +60,8 @@ func (c *comparison) compare(r, w *node, at place) []schema.Problem {
 	if found, ok := c.seen[key]; ok {
 		return found
 	}
-	if c.pairs++; c.pairs > maxPairs {
+	c.pairs++
+	if c.pairs > maxPairs {
 		return nil
 	}
 	c.seen[key] = nil
@@ -154,7 +155,7 @@ func (c *comparison) same(r, w *node, at place) (found []schema.Problem) {
 // symbols checks that the reader's enum has each of the writer's symbols, or a default.
 func symbols(r, w *node, at place) []schema.Problem {
 	missing := slices.DeleteFunc(slices.Clone(w.symbols), func(s string) bool { return r.hasSymbol[s] })
-	if len(missing) == 0 || r.defaultValue != nil && r.hasSymbol[r.defaultValue.Text] {
+	if len(missing) == 0 || (r.defaultValue != nil && r.hasSymbol[r.defaultValue.Text]) {
 		return nil
 	}
 	names := "'" + strings.Join(missing, "', '") + "'"

@@ -77,7 +77,7 @@ func splitNumber(text string) (unscaled *big.Int, scale int, ok bool) {
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	power, err := strconv.ParseInt(exponent, 10, 16)
 	scale = len(fraction) - int(power)
-	if hasExponent && err != nil || len(mantissa) > 2*maxDecimalDigits || max(scale, -scale) > maxDecimalDigits ||
+	if (hasExponent && err != nil) || len(mantissa) > 2*maxDecimalDigits || max(scale, -scale) > maxDecimalDigits ||
 		strings.ContainsAny(fraction, "+-") {
 		return nil, 0, false
 	}

@@ -85,7 +85,8 @@ func (c *converter) fromJSON(n *node, v *ordered.Value) (any, error) {
 		out := make([]any, len(v.Items))
 		for i, item := range v.Items {
 			var err error
-			if out[i], err = c.fromJSON(n.items, item); err != nil {
+			out[i], err = c.fromJSON(n.items, item)
+			if err != nil {
 				return nil, &fieldError{strconv.Itoa(i), err}
 			}
 		}
@@ -107,7 +108,8 @@ func (c *converter) objectFromJSON(n *node, v *ordered.Value) (any, error) {
 			return nil, fmt.Errorf("%v has no field %q", n, m.Name)
 		}
 		var err error
-		if out[m.Name], err = c.fromJSON(kind, m.Value); err != nil {
+		out[m.Name], err = c.fromJSON(kind, m.Value)
+		if err != nil {
 			return nil, &fieldError{m.Name, err}
 		}
 	}
@@ -168,7 +170,7 @@ func namedBranch(union *node, v *ordered.Value) (found *node) {
 		if b.tag() == name {
 			return b
 		}
-		if found == nil && (b.named() && b.name == name || b.logical != "" && b.kind+"."+b.logical == name) {
+		if found == nil && ((b.named() && b.name == name) || (b.logical != "" && b.kind+"."+b.logical == name)) {
 			found = b
 		}
 	}

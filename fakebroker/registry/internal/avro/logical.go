@@ -43,8 +43,8 @@ var durationParts = []string{"months", "days", "milliseconds"}
 // readLogicalType sets n.logical if the definition v has a valid logical type. Avro says to ignore any other.
 func (n *node) readLogicalType(v *ordered.Value) {
 	name := v.Get("logicalType").Str()
-	valid := timeTypes[name].kind == n.kind || name == "big-decimal" && n.kind == "bytes" ||
-		name == "uuid" && n.fixedSize() == 16 || name == "duration" && n.fixedSize() == 12
+	valid := timeTypes[name].kind == n.kind || (name == "big-decimal" && n.kind == "bytes") ||
+		(name == "uuid" && n.fixedSize() == 16) || (name == "duration" && n.fixedSize() == 12)
 	if name == "decimal" && (n.kind == "bytes" || n.kind == "fixed") {
 		n.precision, n.scale = intProperty(v.Get("precision")), intProperty(v.Get("scale"))
 		valid = n.precision > 0 && n.scale >= 0 && n.scale <= min(n.precision, maxDecimalDigits)
@@ -91,7 +91,7 @@ func showLogical(n *node, value any) (*ordered.Value, error) {
 	}
 	t := timeTypes[n.logical]
 	at := t.toTime(count)
-	if at.Year() < 1 || at.Year() > 9999 || t.layout == timeOfDay && (count < 0 || count >= int64(day/t.unit)) {
+	if at.Year() < 1 || at.Year() > 9999 || (t.layout == timeOfDay && (count < 0 || count >= int64(day/t.unit))) {
 		return nil, nil
 	}
 	return jsonString(at.Format(t.layout)), nil

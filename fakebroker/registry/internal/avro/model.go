@@ -122,7 +122,8 @@ func (b *builder) object(v *ordered.Value, space string) *node {
 			}
 			n.aliases = append(n.aliases, a)
 		}
-		if n.doc = v.Get("doc"); n.doc != nil && n.doc.Kind != ordered.String {
+		n.doc = v.Get("doc")
+		if n.doc != nil && n.doc.Kind != ordered.String {
 			n.doc = nil
 		}
 		if b.names[n.full()] == nil {

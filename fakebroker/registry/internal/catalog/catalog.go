@@ -146,7 +146,8 @@ func (c *Catalog) remove(subject string, version int) {
 		return
 	}
 	e := list[at]
-	if list = slices.Delete(slices.Clone(list), at, at+1); len(list) > 0 {
+	list = slices.Delete(slices.Clone(list), at, at+1)
+	if len(list) > 0 {
 		c.subjects[subject] = list
 	} else {
 		delete(c.subjects, subject)
@@ -164,7 +165,7 @@ func (c *Catalog) remove(subject string, version int) {
 func (c *Catalog) below(name string) (out []string) {
 	context, rest := Split(name)
 	for s := range c.subjects {
-		if in, _ := Split(s); s == name || rest == "" && in == context {
+		if in, _ := Split(s); s == name || (rest == "" && in == context) {
 			out = append(out, s)
 		}
 	}
@@ -189,7 +190,7 @@ func (c *Catalog) Subjects(prefix string) []string {
 	return slices.Sorted(func(yield func(string) bool) {
 		for s := range c.subjects {
 			context, name := Split(s)
-			if all && strings.HasPrefix(name, rest) || !all && strings.HasPrefix(s, prefix) && (prefix != "" || context == ".") {
+			if (all && strings.HasPrefix(name, rest)) || (!all && strings.HasPrefix(s, prefix) && (prefix != "" || context == ".")) {
 				if !yield(s) {
 					return
 				}

@@ -69,7 +69,7 @@ func (j *comparison) arrays(s *js.Schema, a area, at place) (found []schema.Prob
 	}
 	found = append(found, most(s.MaxItems, a, func(o *js.Schema) *int { return o.MaxItems }, at, "MAX_ITEMS")...)
 	found = append(found, least(s.MinItems, a, func(o *js.Schema) *int { return o.MinItems }, at, "MIN_ITEMS")...)
-	if s.UniqueItems && !has(a, func(o *js.Schema) bool { return o.UniqueItems || o.MaxItems != nil && *o.MaxItems < 2 }) {
+	if s.UniqueItems && !has(a, func(o *js.Schema) bool { return o.UniqueItems || (o.MaxItems != nil && *o.MaxItems < 2) }) {
 		found = append(found, narrowed(at, "UNIQUE_ITEMS", "true"))
 	}
 	if s.Contains != nil && !j.contains(s, a, at) {
@@ -89,10 +89,10 @@ func (j *comparison) contains(s *js.Schema, a area, at place) bool {
 	least, most := number(s.MinContains, 1), number(s.MaxContains, math.MaxInt)
 	enough, few := least <= 0, most == math.MaxInt
 	for _, o := range a.all {
-		few = few || o.MaxItems != nil && *o.MaxItems <= most
+		few = few || (o.MaxItems != nil && *o.MaxItems <= most)
 		if o.Contains != nil {
-			enough = enough || number(o.MinContains, 1) >= least && len(j.covers(s.Contains, j.anything().and(o.Contains), at)) == 0
-			few = few || number(o.MaxContains, math.MaxInt) <= most && len(j.covers(o.Contains, j.anything().and(s.Contains), at)) == 0
+			enough = enough || (number(o.MinContains, 1) >= least && len(j.covers(s.Contains, j.anything().and(o.Contains), at)) == 0)
+			few = few || (number(o.MaxContains, math.MaxInt) <= most && len(j.covers(o.Contains, j.anything().and(s.Contains), at)) == 0)
 		}
 	}
 	return enough && few

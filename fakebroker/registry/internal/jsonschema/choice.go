@@ -74,14 +74,15 @@ func (j *comparison) coversWithOne(choices []*js.Schema, exclusive bool, a area,
 		nearest = nil
 		j.depth++
 		for _, part := range parts {
-			if nearest = j.coversWithOne(choices, exclusive, part, at); len(nearest) > 0 {
+			nearest = j.coversWithOne(choices, exclusive, part, at)
+			if len(nearest) > 0 {
 				break
 			}
 		}
 		j.depth--
 		return nearest
 	}
-	if len(choices) > 1 && len(nearest) > 1 || len(nearest) == 1 && nearest[0].Rule == "TYPE_NARROWED" {
+	if (len(choices) > 1 && len(nearest) > 1) || (len(nearest) == 1 && nearest[0].Rule == "TYPE_NARROWED") {
 		return []schema.Problem{at.problem(rule, "%s can be "+a.kinds.String()+" in {writer}, and no choice of {reader} allows all of it", "keep the old choices, and add new ones", "use one of the choices")}
 	}
 	return nearest
@@ -115,7 +116,7 @@ func (j *comparison) disjoint(s *js.Schema, a area, at place) bool {
 	for _, name := range both.names() { // look for a required property that has no value valid for both
 		if both.requires(name) {
 			value := both.property(name)
-			if list, small := value.values(); value.kinds == 0 || small && len(list) == 0 {
+			if list, small := value.values(); value.kinds == 0 || (small && len(list) == 0) {
 				return true
 			}
 		}

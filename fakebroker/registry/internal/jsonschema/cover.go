@@ -36,7 +36,8 @@ var tooComplex = []schema.Problem{{Rule: "TOO_COMPLEX"}}
 
 // spend counts steps, and reports whether the comparison may go on. A step is a few microseconds of work.
 func (j *comparison) spend(steps int) bool {
-	if j.steps += steps; j.depth > maxDepth {
+	j.steps += steps
+	if j.depth > maxDepth {
 		j.steps = j.maxSteps + 1
 	}
 	return j.steps <= j.maxSteps
@@ -47,7 +48,9 @@ func compare(old, new *js.Schema, maxSteps int) ([]schema.Problem, int) {
 	j := comparison{maxSteps: maxSteps, numbers: map[*js.Schema]int{}, classes: classify(old, new), kinds: map[*js.Schema]kinds{},
 		required: map[*js.Schema]map[string]bool{}, refuted: map[string][]schema.Problem{}}
 	for {
-		j.known, j.open, j.assumed = map[string][]schema.Problem{}, map[string]bool{}, map[string]bool{}
+		j.known = map[string][]schema.Problem{}
+		j.open = map[string]bool{}
+		j.assumed = map[string]bool{}
 		found := j.covers(new, j.anything().and(old), place{})
 		if j.steps > maxSteps {
 			const advice = "fewer changes at once, or fewer nested anyOf and oneOf"
@@ -94,7 +97,7 @@ func (j *comparison) key(s *js.Schema, a area) string {
 // covers returns the reasons why a reader's schema refuses values of a writer's area. There are none if it allows them
 // all.
 func (j *comparison) covers(s *js.Schema, a area, at place) []schema.Problem {
-	if a.kinds == 0 || s == nil || s.Bool != nil && *s.Bool || has(a, func(o *js.Schema) bool { return j.equal(o, s) }) {
+	if a.kinds == 0 || s == nil || (s.Bool != nil && *s.Bool) || has(a, func(o *js.Schema) bool { return j.equal(o, s) }) {
 		return nil
 	}
 	if !j.spend(1 + (len(a.all)+len(a.none))/16) {

@@ -15,7 +15,7 @@ import (
 
 // equal reports whether two schemas have the same keywords at every depth, apart from annotations.
 func (j *comparison) equal(a, b *js.Schema) bool {
-	return a == b || j.classes[a] != 0 && j.classes[a] == j.classes[b]
+	return a == b || (j.classes[a] != 0 && j.classes[a] == j.classes[b])
 }
 
 // annotations are the fields of a schema that allow and forbid nothing.
@@ -36,7 +36,9 @@ const maxRefinements = 1_000_000
 // A schema without a cycle below it is numbered once, after its subschemas. The others start in one class, which is
 // split by the classes of their subschemas until nothing changes.
 func classify(roots ...*js.Schema) map[*js.Schema]int {
-	classes, shapes, numbers := map[*js.Schema]int{}, map[*js.Schema]*shape{}, map[string]int{}
+	classes := map[*js.Schema]int{}
+	shapes := map[*js.Schema]*shape{}
+	numbers := map[string]int{}
 	signature := func(s *js.Schema) string {
 		b := append(binary.AppendUvarint(nil, uint64(len(shapes[s].label))), shapes[s].label...)
 		for _, child := range shapes[s].children {

@@ -72,7 +72,8 @@ func reachable(root *js.Schema) (all []*js.Schema) {
 	seen, todo := map[*js.Schema]bool{}, []*js.Schema{root}
 	for len(todo) > 0 {
 		s := todo[len(todo)-1]
-		if todo = todo[:len(todo)-1]; s != nil && s != &never && !seen[s] {
+		todo = todo[:len(todo)-1]
+		if s != nil && s != &never && !seen[s] {
 			seen[s], all = true, append(all, s)
 			todo = append(append(todo, inPlace(s)...), valueSubschemas(s)...)
 		}

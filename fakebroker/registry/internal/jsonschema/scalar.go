@@ -33,7 +33,7 @@ func (b bound) tighter(other bound, sign int) bool {
 		return false
 	}
 	c := b.at.Cmp(other.at) * sign
-	return c < 0 || c == 0 && (b.exclusive || !other.exclusive)
+	return c < 0 || (c == 0 && (b.exclusive || !other.exclusive))
 }
 
 // bounds returns the inclusive and the exclusive limit of a schema. sign is 1 for maxima and -1 for minima.

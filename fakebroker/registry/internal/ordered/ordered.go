@@ -117,7 +117,8 @@ func (p *parser) value(t json.Token, depth int) (*Value, error) {
 	if depth > p.maxDepth {
 		return nil, fmt.Errorf("nested more than %d levels deep", p.maxDepth)
 	}
-	if p.values++; p.values > p.maxValues {
+	p.values++
+	if p.values > p.maxValues {
 		return nil, fmt.Errorf("more than %d values", p.maxValues)
 	}
 	v := &Value{Offset: int(p.d.InputOffset())}

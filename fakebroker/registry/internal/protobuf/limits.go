@@ -32,7 +32,8 @@ func withinLimits(text string) error {
 		case scanner.EOF:
 			return nil
 		case '{', '[', '<', '(':
-			if level++; level > maxDepth {
+			level++
+			if level > maxDepth {
 				return ordered.At(text, s.Offset, fmt.Sprintf("nested more than %d levels deep", maxDepth))
 			}
 		case '}', ']', '>', ')':

@@ -53,7 +53,7 @@ func (n names) add(f protoreflect.FileDescriptor, seen map[string]bool) {
 func (n names) option(full, scope string) string {
 	first, _, compound := strings.Cut(full, ".")
 	for ; scope != ""; scope = parent(scope) {
-		if kind := n[join(scope, first)]; kind > leaf || kind == leaf && !compound {
+		if kind := n[join(scope, first)]; kind > leaf || (kind == leaf && !compound) {
 			return "." + full
 		}
 	}
@@ -88,7 +88,7 @@ func (n names) short(full, scope, package_ string) string {
 func (n names) means(name, scope, full string) bool {
 	first, rest, compound := strings.Cut(name, ".")
 	for {
-		if found := join(scope, first); n[found] == container || n[found] == service && compound {
+		if found := join(scope, first); n[found] == container || (n[found] == service && compound) {
 			return join(found, rest) == full
 		}
 		if scope == "" {

@@ -194,11 +194,11 @@ func (p *printer) field(f *descriptorpb.FieldDescriptorProto, nested map[string]
 		label = "repeated "
 	case f.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REQUIRED:
 		label = "required "
-	case f.GetProto3Optional() || p.proto2() && f.OneofIndex == nil:
+	case f.GetProto3Optional() || (p.proto2() && f.OneofIndex == nil):
 		label = "optional "
 	}
 	kind, all := p.kind(f, scope), p.options(f.GetOptions(), scope)
-	if first, _, _ := strings.Cut(kind, "."); first == "group" || label == "" && slices.Contains(statementWords, first) {
+	if first, _, _ := strings.Cut(kind, "."); first == "group" || (label == "" && slices.Contains(statementWords, first)) {
 		kind = f.GetTypeName()
 	}
 	switch n := nested[f.GetTypeName()]; {

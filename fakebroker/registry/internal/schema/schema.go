@@ -32,9 +32,13 @@ type Problem struct {
 // Explain returns the problem as a message. newReads says whether the new schema is the reader's. old is the name of
 // the other one, such as "version 1".
 func (p Problem) Explain(newReads bool, old string) string {
-	reader, writer, change := "the new schema", old, p.Reader
+	reader := "the new schema"
+	writer := old
+	change := p.Reader
 	if !newReads {
-		reader, writer, change = old, "the new schema", p.Writer
+		reader = old
+		writer = "the new schema"
+		change = p.Writer
 	}
 	text := p.Rule + " at " + p.Path + ": " + strings.NewReplacer("{reader}", reader, "{writer}", writer).Replace(p.Text)
 	if change != "" {

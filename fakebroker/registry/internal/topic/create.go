@@ -25,7 +25,8 @@ func ensure(ctx context.Context, cl *client.Client, name string) (made bool, err
 		_, err = adm.CreateTopics(ctx, admin.NewTopic{Name: name, Partitions: 1, Replicas: min(replicas, len(cluster.Brokers)),
 			Configs: map[string]string{"cleanup.policy": "compact"}})
 	}
-	if made = err == nil; !made && !errors.Is(err, errcode.TopicAlreadyExists) { // another registry may have been faster
+	made = err == nil
+	if !made && !errors.Is(err, errcode.TopicAlreadyExists) { // another registry may have been faster
 		return false, fmt.Errorf("make the topic %s: %w", name, err)
 	}
 	if err := adm.AwaitTopic(ctx, name); made || err != nil {
@@ -47,7 +48,7 @@ func check(ctx context.Context, adm *admin.Admin, name string) error {
 	if err != nil {
 		return err
 	}
-	if policy, _ := configs[0].Get("cleanup.policy"); policy != "" && !strings.Contains(policy, "compact") || strings.Contains(policy, "delete") {
+	if policy, _ := configs[0].Get("cleanup.policy"); (policy != "" && !strings.Contains(policy, "compact")) || strings.Contains(policy, "delete") {
 		return fmt.Errorf("the topic %s has cleanup.policy=%s, which deletes old schemas: run 'ottla topics alter %s cleanup.policy=compact'", name, policy, name)
 	}
 	return nil

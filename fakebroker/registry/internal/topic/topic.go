@@ -111,7 +111,9 @@ func (l *Log) advance(next int64, broken error) {
 func (l *Log) await(ctx context.Context, next int64) error {
 	for {
 		l.mu.Lock()
-		reached, changed, broken := l.next >= next, l.changed, l.broken
+		reached := l.next >= next
+		changed := l.changed
+		broken := l.broken
 		l.mu.Unlock()
 		if broken != nil || reached {
 			return broken
