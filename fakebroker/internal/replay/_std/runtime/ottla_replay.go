@@ -34,7 +34,8 @@ func replayInit() {
 		replay.seed = replay.seed*10 + uint64(text[i]-'0')
 	}
 	replay.outside = ^replay.seed
-	if replay.seeded = text != ""; replay.seeded {
+	replay.seeded = text != ""
+	if replay.seeded {
 		maps.ReplayInit(uintptr(mallocgc(8, nil, true)))
 	}
 }
@@ -134,7 +135,8 @@ func replayPick(pp *p) {
 	if replay.bubbles == 0 || !replay.anyNext {
 		return
 	}
-	size, head, tail := uint32(len(pp.runq)), pp.runqhead, pp.runqtail
+	size := uint32(len(pp.runq))
+	head, tail := pp.runqhead, pp.runqtail
 	if tail == head || pp.runq[head%size].ptr().bubble == nil {
 		return
 	}
