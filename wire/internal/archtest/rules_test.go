@@ -95,19 +95,36 @@ var schemas = []string{"github.com/twmb/avro", "github.com/bufbuild/protocompile
 // protocompile needs this protobuf, and no newer one.
 var maxVersions = map[string]string{"google.golang.org/protobuf": "v1.34.2"}
 
-// The limits for the product files of a package, and for the unexported methods of a type.
-const maxFiles, maxMethods = 30, 60
+// The limits for hand-written product code.
+const (
+	maxPackageLines = 7500
+	maxFileLines    = 500
+	maxColumns      = 120
+	maxMethods      = 60 // unexported ones, of one type
+)
 
-// filePerAPI are the packages that have a file for each Kafka API or record type, and so no limit.
-var filePerAPI = []string{"wire/message", "fakebroker/internal/logrecord", "fakebroker/internal/server/api"}
-
-// largePackages are the exceptions to maxFiles. Add none, and raise none.
+// largePackages are the exceptions to maxPackageLines. Add none, and raise none.
 var largePackages = map[string]int{
 	// Splitting a public package needs aliases, which spoil its reference page.
-	"admin": 45, "client": 57, "consumer": 73, "fakebroker": 48,
+	"client":   8700,
+	"consumer": 12100,
 	// Subpackages would have to export the state and the locking that these hide.
-	"fakebroker/internal/group": 61, "fakebroker/internal/raft/machine": 31, "fakebroker/internal/storage": 66,
-	"fakebroker/internal/vfs": 38,
+	"fakebroker/internal/group":   9100,
+	"fakebroker/internal/storage": 11000,
+}
+
+// longLines are the numbers of lines over maxColumns that each top-level package still has. Add none, and raise none.
+var longLines = map[string]int{
+	"admin":        225,
+	"client":       370,
+	"client/serde": 90,
+	"consumer":     434,
+	"examples":     60,
+	"fakebroker":   2111,
+	"groupmember":  185,
+	"producer":     90,
+	"txn":          325,
+	"wire":         264,
 }
 
 // largeTypes are the exceptions to maxMethods. Add none, and raise none.

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,9 +28,11 @@ type source struct {
 
 func (s *source) String() string { return path.Join(s.dir, s.name) }
 
+const rootPath = "../../.."
+
 // root returns the directory of the root go.mod.
 func root(t *testing.T) string {
-	dir, err := filepath.Abs(filepath.Join("..", "..", ".."))
+	dir, err := filepath.Abs(rootPath)
 	require.NoError(t, err)
 	require.FileExists(t, filepath.Join(dir, "go.mod"))
 	return dir
@@ -81,6 +84,53 @@ func sources(t *testing.T) []source {
 	})
 	require.NotEmpty(t, all)
 	return all
+}
+
+// productFile is a hand-written Go file that is not a test.
+type productFile struct {
+	path, dir string // below the root, with slashes
+	text      string
+	syntax    *ast.File
+	set       *token.FileSet
+}
+
+func (f productFile) position(n ast.Node) token.Position { return f.set.Position(n.Pos()) }
+
+// handWritten returns the product files of all modules, for all platforms.
+func handWritten(t *testing.T) []productFile {
+	files, err := productFiles()
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	return files
+}
+
+var productFiles = sync.OnceValues(func() ([]productFile, error) { return readProductFiles(os.DirFS(rootPath)) })
+
+func readProductFiles(tree fs.FS) ([]productFile, error) {
+	var files []productFile
+	set := token.NewFileSet()
+	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		hidden := strings.HasPrefix(d.Name(), ".") && name != "." && name != ".ci"
+		if d.IsDir() && (hidden || d.Name() == "testdata") {
+			return fs.SkipDir
+		}
+		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
+			return nil
+		}
+		text, err := fs.ReadFile(tree, name)
+		if err != nil {
+			return err
+		}
+		syntax, err := parser.ParseFile(set, name, text, parser.ParseComments|parser.SkipObjectResolution)
+		if err == nil && !ast.IsGenerated(syntax) {
+			files = append(files, productFile{name, path.Dir(name), string(text), syntax, set})
+		}
+		return err
+	})
+	return files, err
 }
 
 // within reports whether dir is one of some, or below one.

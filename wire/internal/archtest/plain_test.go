@@ -1,0 +1,148 @@
+package archtest
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// The kinds of packed statement, each with its remedy.
+const (
+	effectInHead = "the head of this if or switch has an effect: make the effect a statement of its own"
+	manyValues   = "this assigns three or more values: assign them one by one, and mind that all were read before any was written"
+	bareAnd      = "&& inside || needs parentheses"
+)
+
+// packing returns the kind of packed statement that a node is, or "".
+func packing(node ast.Node) string {
+	switch n := node.(type) {
+	case *ast.IfStmt:
+		if isEffect(n.Init) && !isErrorCheck(n) {
+			return effectInHead
+		}
+	case *ast.SwitchStmt:
+		if isEffect(n.Init) {
+			return effectInHead
+		}
+	case *ast.TypeSwitchStmt:
+		if isEffect(n.Init) {
+			return effectInHead
+		}
+	case *ast.AssignStmt:
+		if len(n.Rhs) >= 3 {
+			return manyValues
+		}
+	case *ast.ValueSpec:
+		if len(n.Values) >= 3 {
+			return manyValues
+		}
+	case *ast.BinaryExpr:
+		if n.Op == token.LOR && (isAnd(n.X) || isAnd(n.Y)) {
+			return bareAnd
+		}
+	}
+	return ""
+}
+
+// isEffect reports whether the statement in a head does anything but declare variables for it.
+func isEffect(init ast.Stmt) bool {
+	if assign, ok := init.(*ast.AssignStmt); ok {
+		return assign.Tok != token.DEFINE
+	}
+	return init != nil
+}
+
+// isErrorCheck reports whether s is Go's idiom `if err = f(); err != nil`, which keeps no result but the error.
+func isErrorCheck(s *ast.IfStmt) bool {
+	assign, ok := s.Init.(*ast.AssignStmt)
+	if !ok || len(assign.Rhs) != 1 {
+		return false
+	}
+	var kept []string
+	for _, left := range assign.Lhs {
+		if name := types.ExprString(left); name != "_" {
+			kept = append(kept, name)
+		}
+	}
+	_, isCall := assign.Rhs[0].(*ast.CallExpr)
+	return isCall && strings.Join(kept, ",") == "err" && types.ExprString(s.Cond) == "err != nil"
+}
+
+func isAnd(x ast.Expr) bool {
+	b, ok := x.(*ast.BinaryExpr)
+	return ok && b.Op == token.LAND
+}
+
+func TestEachStatementDoesOneThing(t *testing.T) {
+	for _, f := range handWritten(t) {
+		for node := range ast.Preorder(f.syntax) {
+			if kind := packing(node); kind != "" {
+				t.Errorf("%s: %s", f.position(node), kind)
+			}
+		}
+	}
+}
+
+// parseSample parses statements as the body of a function.
+func parseSample(t *testing.T, statements string) *ast.File {
+	f, err := parser.ParseFile(token.NewFileSet(), "", "package p; func _() {\n"+statements+"\n}", 0)
+	require.NoError(t, err)
+	return f
+}
+
+func TestPackedStatementsAreFound(t *testing.T) {
+	for sample, want := range map[string]string{
+		"if warn(); ok {}":                  effectInHead,
+		"if n++; n > 1 {}":                  effectInHead,
+		"if n += 2; n > 1 {}":               effectInHead,
+		"if c <- 1; ok {}":                  effectInHead,
+		"if a {} else if l.on = b; l.on {}": effectInHead,
+		"if x, err = f(); err != nil {}":    effectInHead,
+		"if err = f(); ok {}":               effectInHead,
+		"switch n = f(); n {}":              effectInHead,
+		"switch f(); x.(type) {}":           effectInHead,
+		"a, b, c = 1, 2, 3":                 manyValues,
+		"for a, b, c := 1, 2, 3; ; {}":      manyValues,
+		"var a, b, c = 1, 2, 3":             manyValues,
+		"_ = a || b && c":                   bareAnd,
+		"go func() { f(a && b || c) }()":    bareAnd,
+
+		"if x := f(); x > 0 {}":          "",
+		"if err = f(); err != nil {}":    "",
+		"if _, err = f(); err != nil {}": "",
+		"a, b = b, a":                    "",
+		"a, b, c := f()":                 "",
+		"_ = a || (b && c)":              "",
+	} {
+		got := ""
+		for node := range ast.Preorder(parseSample(t, sample)) {
+			got += packing(node)
+		}
+		assert.Equal(t, want, got, sample)
+	}
+}
+
+// columns returns the width of a line, with four columns for a tab.
+func columns(line string) int {
+	line = strings.TrimRight(line, "\r\n")
+	return utf8.RuneCountInString(line) + 3*strings.Count(line, "\t")
+}
+
+func TestLongLinesOnlyGetFewer(t *testing.T) {
+	counts := map[string]int{}
+	for _, f := range handWritten(t) {
+		for line := range strings.Lines(f.text) {
+			if columns(line) > maxColumns {
+				counts[topPackage(f.dir)]++
+			}
+		}
+	}
+	limit{what: "lines over 120 columns", remedy: "wrap those that you added", exceptions: longLines, slack: 50}.check(t, counts)
+}
