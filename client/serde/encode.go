@@ -75,7 +75,8 @@ func (s *Serde[T]) newWriter(ctx context.Context, subject string) (*writer[T], e
 	case s.format.Text == "":
 		err = errors.New("the Serde has no schema to write with: pass one to New, or use serde.UseLatest")
 	default:
-		schema, err = s.identify(ctx, subject, format.File{Text: s.format.Text, Files: s.format.Files}, s.references, map[string]int{})
+		own := format.File{Text: s.format.Text, OlderText: s.format.OlderText, Files: s.format.Files}
+		schema, err = s.identify(ctx, subject, own, s.references, map[string]int{})
 	}
 	if err != nil {
 		return nil, err
@@ -138,6 +139,15 @@ func (s *Serde[T]) identify(ctx context.Context, subject string, f format.File, 
 	schema, query := Schema{Type: Type(s.format.Type), Text: f.Text, References: refs}, ""
 	if s.normalize {
 		query = "?normalize=true"
+	}
+	if f.OlderText != "" {
+		// An upgrade of the Protobuf library must not add a version to the subject.
+		for _, text := range []string{f.Text, f.OlderText} {
+			found, err := s.registry.lookup(ctx, subject, Schema{Type: schema.Type, Text: text, References: refs}, query)
+			if e, ok := errors.AsType[*Error](err); !ok || e.Status/100 != 4 {
+				return found, err
+			}
+		}
 	}
 	if s.register {
 		return s.registry.register(ctx, subject, schema, query)

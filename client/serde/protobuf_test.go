@@ -9,7 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
@@ -63,6 +66,30 @@ func TestProtobufFindsWhatWasRegisteredAsText(t *testing.T) {
 		tax := message(taxProto, "shop.Tax", "")
 		taxes := must(protoserde.New(s.Registry, tax, serde.AutoRegister(false), serde.Normalize(true), serde.References(money)))
 		require.Equal(t, "\x00\x00\x00\x00\x02\x00", string(encode(t, taxes, "taxes", tax)))
+	})
+}
+
+func TestProtobufKeepsTheVersionThatAnOlderLibraryRegistered(t *testing.T) {
+	const file = `name: "a.proto" syntax: "proto3" dependency: "google/protobuf/descriptor.proto"
+		message_type { name: "A" }
+		extension { name: "secret" number: 50000 label: LABEL_OPTIONAL type: TYPE_BOOL
+			extendee: ".google.protobuf.FieldOptions" proto3_optional: true }`
+	// The descriptor of that file from google.golang.org/protobuf 1.34.2.
+	const older = "CgdhLnByb3RvGiBnb29nbGUvcHJvdG9idWYvZGVzY3JpcHRvci5wcm90byIDCgFBOi8KBnNlY3JldBId" +
+		"Lmdvb2dsZS5wcm90b2J1Zi5GaWVsZE9wdGlvbnMY0IYDIAEoCGIGcHJvdG8z"
+	var d descriptorpb.FileDescriptorProto
+	require.NoError(t, prototext.Unmarshal([]byte(file), &d))
+	m := dynamicpb.NewMessage(must(protodesc.NewFile(&d, protoregistry.GlobalFiles)).Messages().Get(0))
+	withSite(t, func(t *testing.T, s *site) {
+		must(s.Register(t.Context(), "old-value", serde.Schema{Type: serde.Protobuf, Text: older}))
+		for _, register := range []bool{true, false} {
+			data := encode(t, must(protoserde.New(s.Registry, m, serde.AutoRegister(register))), "old", m)
+			require.Equal(t, "\x00\x00\x00\x00\x01\x00", string(data))
+		}
+		require.Equal(t, 1, must(s.Version(t.Context(), "old-value", serde.Latest)).Version)
+
+		encode(t, must(protoserde.New(s.Registry, m)), "new", m)
+		require.Contains(t, must(s.Version(t.Context(), "new-value", serde.Latest)).Text, "optional bool secret")
 	})
 }
 

@@ -32,11 +32,19 @@ func describe(file protoreflect.FileDescriptor, done map[string]format.File) (fo
 	d := protodesc.ToFileDescriptorProto(file)
 	d.SourceCodeInfo = nil
 	dropDefaultJSONNames(d.GetExtension(), d.GetMessageType())
-	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(d)
+	text, err := toBase64(d)
 	if err != nil {
-		return f, fmt.Errorf("the descriptor of %s: %w", f.Name, err)
+		return f, err
 	}
-	f.Text = base64.StdEncoding.EncodeToString(b)
+	f.Text = text
+	dropOptionalOfExtensions(d.GetExtension(), d.GetMessageType())
+	older, err := toBase64(d)
+	if err != nil {
+		return f, err
+	}
+	if older != text {
+		f.OlderText = older
+	}
 	for i := range file.Imports().Len() {
 		imported := file.Imports().Get(i)
 		if slices.ContainsFunc(builtIn, func(dir string) bool { return strings.HasPrefix(imported.Path(), dir) }) {
@@ -50,6 +58,25 @@ func describe(file protoreflect.FileDescriptor, done map[string]format.File) (fo
 	}
 	done[f.Name] = f
 	return f, nil
+}
+
+func toBase64(d *descriptorpb.FileDescriptorProto) (string, error) {
+	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(d)
+	if err != nil {
+		return "", fmt.Errorf("the descriptor of %s: %w", d.GetName(), err)
+	}
+	return base64.StdEncoding.EncodeToString(b), nil
+}
+
+// dropOptionalOfExtensions removes proto3's keyword "optional" from extensions. In version 1.34 of the library,
+// protodesc.NewFile lost it.
+func dropOptionalOfExtensions(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
+	for _, f := range fields {
+		f.Proto3Optional = nil
+	}
+	for _, m := range messages {
+		dropOptionalOfExtensions(m.GetExtension(), m.GetNestedType())
+	}
 }
 
 // dropDefaultJSONNames removes the names that protoc has added. A registry may print them as options, and the schema would

@@ -43,6 +43,7 @@ func New[T proto.Message](r *serde.Registry, message T, opts ...serde.Option) (*
 		f.Name = string(d.FullName())
 		f.Text = file.Text
 		f.Files = file.Files
+		f.OlderText = file.OlderText
 	}
 	s := new(serde.Serde[T])
 	if err := format.Init(s, r, f, opts); err != nil {

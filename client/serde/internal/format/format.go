@@ -9,6 +9,8 @@ type Format[T any] struct {
 	Text  string // empty if the program has no schema of its own
 	Name  string // the record name, for subject strategies; may be empty
 	Files []File // the Protobuf files that Text imports; the Serde registers them
+	// OlderText is as in File.
+	OlderText string
 	// Compile parses Text. imports are the schemas that the option References names.
 	Compile func(imports []Import, validate bool) (Codec[T], error)
 }
@@ -84,6 +86,8 @@ type Import struct{ Name, Text string }
 type File struct {
 	Name, Text string
 	Files      []File
+	// OlderText is the Text that an older Protobuf library may have made of the same file. It is empty if they agree.
+	OlderText string
 }
 
 // Init sets up an empty *serde.Serde[T] with a *serde.Registry, a Format[T] and a []serde.Option. Package serde sets it.
