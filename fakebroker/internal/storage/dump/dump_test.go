@@ -67,12 +67,9 @@ func TestOutputEqualsThatOfDumpLogSegments(t *testing.T) {
 	require.Greater(t, n, 100)
 }
 
-// dataDir matches the directory of the dumped files.
-var dataDir = regexp.MustCompile(`/\S*/data/`)
-
 // usual removes the data directory's path, and what Kafka prints about every file that does not begin at offset 0.
 func usual(dumped []byte) []byte {
-	s := dataDir.ReplaceAllString(string(dumped), "")
+	s := strings.ReplaceAll(string(dumped), " in data/", " in ")
 	lines := strings.SplitAfter(s, "\n")
 	for i, line := range lines {
 		if strings.HasPrefix(line, "  -1 is followed by") {
