@@ -7,6 +7,7 @@ on:
 permissions:
   contents: read
 jobs:
+  # Go is the latest patch of the release that go.mod names. With go-version-file it would be 1.26.0, without any fix.
   # Together with interop, these are the default stages of .ci/run.
   linux:
     name: ${{ matrix.stages }}
@@ -17,25 +18,25 @@ jobs:
       matrix:
         stages: [fresh explore mutants, format vet lint compat, modules installing, wine, race]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: { persist-credentials: false }
-      - uses: actions/setup-go@v5
-        with: { go-version-file: go.mod, cache: false } # the jobs would share one key, but build different things
+      - uses: actions/setup-go@v6
+        with: { go-version: 1.26.x, cache: false } # the jobs would share one key, but build different things
       - run: bash .ci/run ${{ matrix.stages }}
 
   interop:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: { persist-credentials: false }
-      - uses: actions/setup-go@v5
-        with: { go-version-file: go.mod, cache-dependency-path: fakebroker/interop/go.sum }
-      - uses: actions/setup-java@v4
+      - uses: actions/setup-go@v6
+        with: { go-version: 1.26.x, cache-dependency-path: fakebroker/interop/go.sum }
+      - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: '17' }
       - run: bash .ci/run interop
         env: { OTTLA_CHROMIUM: google-chrome } # the runner has it
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with: { name: console-pictures, path: fakebroker/interop/console/pictures }
 
@@ -49,9 +50,9 @@ jobs:
       matrix:
         os: [windows-latest, macos-latest]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: { persist-credentials: false }
-      - uses: actions/setup-go@v5
-        with: { go-version-file: go.mod, cache: false }
+      - uses: actions/setup-go@v6
+        with: { go-version: 1.26.x, cache: false }
       - run: go run ./examples/eos
       - run: go test ./...

@@ -16,20 +16,20 @@ jobs:
       matrix:
         stage: [interop-all, race-all, fuzz, windows, newest, seeds, flaky, sdk, crowds, bank, cluster, hosts, mixed, logins, journal, streams, old, queues, console, dev, bench]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: { persist-credentials: false }
-      - uses: actions/setup-go@v5
-        with: { go-version-file: go.mod }
-      - uses: actions/setup-java@v4
+      - uses: actions/setup-go@v6
+        with: { go-version: 1.26.x }
+      - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: '17' }
       - run: bash .ci/run ${{ matrix.stage }}
         env:
           OTTLA_CHROMIUM: google-chrome # the runner has it
           COUNT: 3 # for flaky, so that it ends within the limit
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always() && matrix.stage == 'console'
         with: { name: console-pictures, path: fakebroker/interop/console/pictures }
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always() && matrix.stage == 'bench'
         with: { name: bench-results, path: fakebroker/interop/bench/results }
 
@@ -37,9 +37,9 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: { persist-credentials: false }
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with: { go-version: stable } # go.mod names the oldest Go, whose own flaws would be reported
       - run: go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
       - name: Check all modules

@@ -15,7 +15,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: { fetch-depth: 0, persist-credentials: false } # with all tags
       - run: bash .ci/release check "$VERSION"
 
@@ -30,9 +30,9 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with: { go-version: stable, cache: false } # binaries get the latest fixes of Go
       - run: bash .ci/release tag "$VERSION"
       - run: bash .ci/release build "$VERSION" "$RUNNER_TEMP/release"
