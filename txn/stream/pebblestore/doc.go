@@ -13,6 +13,9 @@
 //
 // This package is a module of its own, so that other programs do not depend on Pebble.
 //
+// Pebble's dependency cockroachdb/swiss uses internals of Go, and does not compile with Go 1.28 or later. Upgrade that
+// module, or build with -tags untested_go_version at your own risk.
+//
 // # Crashes
 //
 // The directory is only a copy of the changelogs. You may delete it while no Store has it open.
