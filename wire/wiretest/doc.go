@@ -5,6 +5,8 @@
 //	Stories    test scripts for a state machine, with the expected output
 //	Tap        a dial function that records the traffic
 //	Replay     responses from such a recording
+//	Log        what a logger wrote, for a test to read
+//	Effort     how much work a test does, with Seeds and Amount
 //
 // A Peer opens no socket and reads no clock, so it works in testing/synctest. It handles ApiVersions and Metadata
 // itself, unless your function does.
