@@ -1,7 +1,6 @@
 package admin_test
 
 import (
-	"bytes"
 	"fmt"
 	"log/slog"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestShareGroupsAreManagedLikeOthers(t *testing.T) {
@@ -42,8 +42,8 @@ func TestShareGroupsAreManagedLikeOthers(t *testing.T) {
 }
 
 func TestABadDeadLetterTopicIsAWarning(t *testing.T) {
-	var log bytes.Buffer
-	ctx, adm, end := jobs(client.Logger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))))
+	var log wiretest.Log
+	ctx, adm, end := jobs(client.Logger(log.Logger(slog.LevelWarn)))
 	defer end()
 	_, err := adm.CreateTopics(ctx, admin.NewTopic{Name: "dlq.closed", Partitions: 1, Replicas: 1},
 		admin.NewTopic{Name: "dlq.open", Partitions: 1, Replicas: 1, Configs: map[string]string{"errors.deadletterqueue.group.enable": "true"}})

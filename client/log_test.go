@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -28,9 +27,9 @@ func TestMain(m *testing.M) {
 
 // heard runs f with a default logger, and returns its lines.
 func heard(t *testing.T, f func(t *testing.T)) []string {
-	var out bytes.Buffer // handlers of slog lock
+	var out wiretest.Log
 	before := slog.Default()
-	slog.SetDefault(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
+	slog.SetDefault(out.Logger(slog.LevelDebug))
 	defer slog.SetDefault(before)
 	synctest.Test(t, f)
 	return strings.Split(strings.TrimSpace(out.String()), "\n")

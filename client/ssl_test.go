@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -23,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // authority signs certificates.
@@ -151,8 +151,8 @@ func TestChangedFilesAreUsed(t *testing.T) {
 		roots.AddCert(now.cert)
 		return &tls.Config{Certificates: []tls.Certificate{pair(t, now.leaf(t, "broker", -year, year))}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: roots}, nil
 	}}, serveCluster)
-	var log lockedBuffer
-	c, err := client.New(client.Seeds(addr), client.Logger(slog.New(slog.NewTextHandler(&log, nil))), client.Properties(map[string]string{
+	var log wiretest.Log
+	c, err := client.New(client.Seeds(addr), client.Logger(log.Logger(slog.LevelInfo)), client.Properties(map[string]string{
 		"security.protocol": "SSL", "ssl.truststore.location": trust, "ssl.keystore.location": store}))
 	require.NoError(t, err)
 	defer c.Close()
@@ -176,23 +176,6 @@ func TestChangedFilesAreUsed(t *testing.T) {
 	write(t, store, next.leaf(t, "me", -year, year))
 	require.NoError(t, connect())
 	require.Contains(t, log.String(), "read the files of the TLS configuration again")
-}
-
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
 }
 
 func TestCertificatesThatEndSoonAreWarnedAbout(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -20,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // These tests read over long and thin links, in virtual time.
@@ -74,36 +74,27 @@ func (fl *fleet) createOffsetsTopic() {
 type remote struct {
 	*client.Client
 	client.NopObserver
-	t *testing.T
+	t        *testing.T
+	warnings wiretest.Log
 
-	mu       sync.Mutex
-	largest  int // fetch response
-	warnings strings.Builder
-	slow     int // warnings of a slow link, which are not in warnings
+	mu      sync.Mutex
+	largest int // fetch response
 }
+
+const slowLink = "the link is slow"
 
 // remote makes a client that fails the test if it warns of anything but a slow link.
 func (fl *fleet) remote(opts ...client.Option) *remote {
 	r := &remote{t: fl.t}
-	log := slog.New(slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	log := r.warnings.Logger(slog.LevelWarn)
 	cl, err := client.New(append(opts, client.Cluster(fl.k), client.Observe(r), client.Logger(log))...)
 	require.NoError(fl.t, err)
 	r.Client = cl
 	fl.t.Cleanup(func() {
 		assert.NoError(fl.t, cl.Close())
-		assert.Empty(fl.t, r.warnings.String())
+		assert.Equal(fl.t, r.warnings.Lines(slowLink), r.warnings.Lines())
 	})
 	return r
-}
-
-func (r *remote) Write(line []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if strings.Contains(string(line), "the link is slow") {
-		r.slow++
-		return len(line), nil
-	}
-	return r.warnings.Write(line)
 }
 
 func (r *remote) Requested(e client.RequestEvent) {

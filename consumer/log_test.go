@@ -1,11 +1,9 @@
 package consumer_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,40 +13,13 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// written is what a client has logged.
-type written struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (w *written) Write(b []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.b.Write(b)
-}
-
-// lines are those with all of some words.
-func (w *written) lines(words ...string) (out []string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-lines:
-	for line := range strings.Lines(w.b.String()) {
-		for _, word := range words {
-			if !strings.Contains(line, word) {
-				continue lines
-			}
-		}
-		out = append(out, line)
-	}
-	return out
-}
-
 // logging makes a client that logs from that level up.
-func logging(t *testing.T, k *fakebroker.Cluster, level slog.Level) (*client.Client, *written) {
-	w := &written{}
-	cl, err := client.New(client.Cluster(k), client.Logger(slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level}))))
+func logging(t *testing.T, k *fakebroker.Cluster, level slog.Level) (*client.Client, *wiretest.Log) {
+	w := &wiretest.Log{}
+	cl, err := client.New(client.Cluster(k), client.Logger(w.Logger(level)))
 	require.NoError(t, err)
 	return cl, w
 }
@@ -65,9 +36,9 @@ func TestTopicThatDoesNotExistIsAWarning(t *testing.T) {
 				defer cancel()
 				_, err = c.Poll(ctx, 0)
 				require.ErrorIs(t, err, context.DeadlineExceeded)
-				require.Len(t, w.lines("WARN", "topic ordres does not exist; did you mean orders?"), 1)
+				require.Len(t, w.Lines("WARN", "topic ordres does not exist; did you mean orders?"), 1)
 				time.Sleep(30 * time.Second)
-				require.Len(t, w.lines("WARN"), 1, "once")
+				require.Len(t, w.Lines("WARN"), 1, "once")
 				require.NoError(t, c.Close())
 				require.NoError(t, cl.Close())
 			}, fakebroker.Topic("orders", 1), fakebroker.Config("auto.create.topics.enable", "false"))
@@ -97,10 +68,10 @@ func TestRetriesAndDeadLettersAreNotSilent(t *testing.T) {
 		mu.Unlock()
 		m := cl.Metrics()
 		require.Equal(t, []int64{100, 50}, []int64{m.RecordRetries, m.DeadLetters})
-		require.Len(t, w.lines("WARN", "dead-letter topic", "sold out"), 1)
-		require.Len(t, w.lines("INFO", "got partitions", "orders-0"), 1)
+		require.Len(t, w.Lines("WARN", "dead-letter topic", "sold out"), 1)
+		require.Len(t, w.Lines("INFO", "got partitions", "orders-0"), 1)
 		require.NoError(t, c.Close())
-		require.Len(t, w.lines("INFO", "gives partitions up", "orders-0"), 1)
+		require.Len(t, w.Lines("INFO", "gives partitions up", "orders-0"), 1)
 		require.NoError(t, cl.Close())
 	}, fakebroker.Topic("orders", 1), fakebroker.Topic("dead", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
 }
@@ -122,8 +93,8 @@ func TestLostMembershipIsAWarning(t *testing.T) {
 		reads(twin)
 		reads(c)
 		require.ErrorIs(t, err, consumer.ErrFenced)
-		require.Len(t, w.lines("partitions are lost", "orders-0"), 1)
-		require.Len(t, w.lines("the membership has ended"), 1)
+		require.Len(t, w.Lines("partitions are lost", "orders-0"), 1)
+		require.Len(t, w.Lines("the membership has ended"), 1)
 		require.NoError(t, twin.Close())
 		_ = c.Close()
 		require.NoError(t, cl.Close())

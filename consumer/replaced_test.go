@@ -158,12 +158,12 @@ func TestAResetThatSkipsRecordsIsAWarning(t *testing.T) {
 		cl, w := logging(t, fl.k, slog.LevelWarn)
 		defer cl.Close()
 		for _, group := range []string{"new", "g"} {
-			require.Empty(t, w.lines(), "the first start of a group needs none")
+			require.Empty(t, w.Lines(), "the first start of a group needs none")
 			c, err := consumer.New(cl, consumer.Group(group), consumer.Topics("orders"))
 			require.NoError(t, err)
 			nothing(t, c, 20*time.Second)
 		}
-		require.Len(t, w.lines("WARN", "topic=orders partition=0", "offset 10 -> 1000"), 1, fmt.Sprint(w.lines()))
+		require.Len(t, w.Lines("WARN", "topic=orders partition=0", "offset 10 -> 1000"), 1, fmt.Sprint(w.Lines()))
 	})
 }
 
@@ -203,7 +203,7 @@ func TestADeletedTopicIsAWarning(t *testing.T) {
 		_, err = admin.New(fl.cl).DeleteTopics(t.Context(), "orders")
 		require.NoError(t, err)
 		nothing(t, c, 30*time.Second)
-		require.Len(t, w.lines("WARN", "topic orders does not exist"), 1)
+		require.Len(t, w.Lines("WARN", "topic orders does not exist"), 1)
 	})
 }
 

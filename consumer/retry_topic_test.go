@@ -251,7 +251,7 @@ func TestRetriesOfAnotherGroupAreSkippedWithAWarning(t *testing.T) {
 		running(t, fl.member(), func(context.Context, consumer.Record) error { return errWrite }, retry, consumer.DeadLetter("dead"))
 		time.Sleep(20 * time.Second)
 		l.once(t, 1)
-		require.Len(t, log.lines("records of another group"), 1)
+		require.Len(t, log.Lines("records of another group"), 1)
 	}, fakebroker.Topic("retry", 1), fakebroker.Topic("dead", 1))
 }
 
@@ -310,8 +310,8 @@ func TestOneRecordThatHoldsAPartitionBackIsAWarning(t *testing.T) {
 				return nil
 			}, consumer.RetryBackoff(10*time.Minute), consumer.Buffer(100))
 			time.Sleep(2 * time.Minute)
-			require.Len(t, log.lines("one record holds a partition back", "offset 0", "the buffer is full", want), 1)
-			require.Len(t, log.lines("WARN"), 1)
+			require.Len(t, log.Lines("one record holds a partition back", "offset 0", "the buffer is full", want), 1)
+			require.Len(t, log.Lines("WARN"), 1)
 			require.ErrorIs(t, stop(), context.Canceled)
 		})
 	}
@@ -339,10 +339,10 @@ func TestAHungHandlerOnAQuietPartitionIsAWarning(t *testing.T) {
 			}()
 			fl.writeTo("orders", 0, 2)
 			time.Sleep(time.Minute)
-			require.Len(t, log.lines("one record holds a partition back", "its handler has not returned"), 1, name)
+			require.Len(t, log.Lines("one record holds a partition back", "its handler has not returned"), 1, name)
 			fl.writeTo("orders", 1, 1)
 			time.Sleep(time.Minute)
-			require.Len(t, log.lines("WARN"), 1, "%s: this handler is known to be slow", name)
+			require.Len(t, log.Lines("WARN"), 1, "%s: this handler is known to be slow", name)
 			cancel()
 			require.ErrorIs(t, <-done, context.Canceled)
 		})

@@ -223,7 +223,7 @@ func TestATopicThatWasDeniedForAMomentIsReadAgain(t *testing.T) {
 		c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.GroupProtocol("classic"), consumer.From(consumer.Earliest))
 		require.NoError(t, err)
 		nothing(t, c, time.Minute)
-		require.Len(t, w.lines("WARN", "topic orders cannot be read: TOPIC_AUTHORIZATION_FAILED"), 1)
+		require.Len(t, w.Lines("WARN", "topic orders cannot be read: TOPIC_AUTHORIZATION_FAILED"), 1)
 		_, err = c.EndOffsets(t.Context(), tp("orders", 0))
 		require.ErrorIs(t, err, errcode.TopicAuthorizationFailed)
 		_, err = admin.New(fl.cl).CreateACLs(t.Context(), acl.Allow(acl.Everybody, acl.Topic("orders"), acl.Read, acl.Write)...)

@@ -1,7 +1,6 @@
 package consumer_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -25,6 +24,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func configure(t *testing.T, cl *client.Client, key, value string) {
@@ -200,9 +200,9 @@ func TestShareGroupsThatGiveNothingSayWhy(t *testing.T) {
 		"^[^\n]*starts at the end of the log[^\n]*share.auto.offset.reset[^\n]*\ncontext deadline exceeded$": {1, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var log bytes.Buffer
+			var log wiretest.Log
 			k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Feature("share.version", c.level))
-			cl, err := client.New(client.Cluster(k), client.Logger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))))
+			cl, err := client.New(client.Cluster(k), client.Logger(log.Logger(slog.LevelWarn)))
 			require.NoError(t, err)
 			if c.taken {
 				_, err = groupmember.Join(t.Context(), cl, groupmember.Group("billing"), groupmember.Topics("orders"))

@@ -91,7 +91,7 @@ func TestALargeBatchOnAThinLinkIsNoFailure(t *testing.T) {
 				assert.NoError(t, tx.Commit(t.Context()))
 			}
 		})
-		require.Equal(t, 4, r.slow, "a warning names the slow link each minute")
+		require.Len(t, r.warnings.Lines(slowLink), 4, "a warning names the slow link each minute")
 		require.True(t, reported.Load(), "Health names it too")
 	}, fakebroker.Config("transaction.abort.timed.out.transaction.cleanup.interval.ms", "3600000"))
 }

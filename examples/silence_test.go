@@ -1,15 +1,12 @@
 package examples
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log"
 	"log/slog"
 	"net"
 	"os"
-	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,30 +20,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-// lines is what a program that set no logger writes to stderr.
-type lines struct {
-	sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *lines) Write(b []byte) (int, error) {
-	l.Lock()
-	defer l.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *lines) with(part string) (n int) {
-	l.Lock()
-	defer l.Unlock()
-	for line := range strings.Lines(l.text.String()) {
-		if strings.Contains(line, part) {
-			n++
-		}
-	}
-	return n
-}
 
 // failures are programs in which something goes wrong, and what their users have to read. None of them sets a logger.
 var failures = map[string]struct {
@@ -117,9 +92,9 @@ func TestFailuresAreOnStderr(t *testing.T) {
 	for name, m := range failures {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var out lines
+				var out wiretest.Log // what a program without a logger writes to stderr
 				before := slog.Default()
-				slog.SetDefault(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
+				slog.SetDefault(out.Logger(slog.LevelDebug))
 				defer func() { slog.SetDefault(before); log.SetOutput(os.Stderr); log.SetFlags(log.LstdFlags) }()
 				ctx, stop := context.WithCancel(t.Context())
 				ended := make(chan struct{})
@@ -128,10 +103,10 @@ func TestFailuresAreOnStderr(t *testing.T) {
 
 				time.Sleep(5 * time.Second)
 				synctest.Wait()
-				require.Equal(t, 1, out.with(m.says), "after 5 s:\n%s", &out.text)
+				require.Len(t, out.Lines(m.says), 1, "after 5 s:\n%s", &out)
 				time.Sleep(time.Minute)
 				synctest.Wait()
-				require.LessOrEqual(t, out.with("level="), 4, "after a minute:\n%s", &out.text)
+				require.LessOrEqual(t, len(out.Lines("level=")), 4, "after a minute:\n%s", &out)
 			})
 		})
 	}

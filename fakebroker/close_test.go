@@ -1,7 +1,6 @@
 package fakebroker_test
 
 import (
-	"bytes"
 	"log/slog"
 	"sync"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // Close may be called several times, from several goroutines, and before any client has connected. The bubble fails if a
@@ -29,9 +29,9 @@ func TestAnyNumberOfClosesIsRight(t *testing.T) {
 }
 
 func TestClustersLogNothingUnlessAsked(t *testing.T) {
-	var log bytes.Buffer
+	var log wiretest.Log
 	before := slog.Default()
-	slog.SetDefault(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})))
+	slog.SetDefault(log.Logger(slog.LevelDebug))
 	defer slog.SetDefault(before)
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
 	connect(t, k)

@@ -1,7 +1,6 @@
 package fakebroker_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -17,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A topic is deleted and made again while a broker is away, or at any moment of its start. Nothing of the old topic remains there.
@@ -54,9 +54,9 @@ func TestABrokerMissesThatATopicIsMadeAgain(t *testing.T) {
 // Apache Kafka does the same, without a warning: see TestClusterForgetsEligibleLeaders in interop.
 func TestABrokerMissesAChangeOfMinInSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var log bytes.Buffer
+		var log wiretest.Log
 		k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1),
-			fakebroker.Logger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))))
+			fakebroker.Logger(log.Logger(slog.LevelWarn)))
 		cl, err := client.New(client.Cluster(k))
 		require.NoError(t, err)
 		defer cl.Close()

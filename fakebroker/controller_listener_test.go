@@ -1,7 +1,6 @@
 package fakebroker_test
 
 import (
-	"bytes"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -16,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // quorumAddrs returns the addresses that DescribeQuorum names.
@@ -159,8 +159,8 @@ func TestAToolCanDoNoMoreAtAControllerThanAtABroker(t *testing.T) {
 
 func TestAnOpenControllerBehindLoginsIsWarnedOf(t *testing.T) {
 	for controller, warns := range map[string]bool{"PLAINTEXT": true, "SASL_PLAINTEXT": false} {
-		var log bytes.Buffer
-		k := fakebroker.Start(t, fakebroker.User("ann", "secret"), fakebroker.Logger(slog.New(slog.NewTextHandler(&log, nil))), fakebroker.Properties(map[string]string{
+		var log wiretest.Log
+		k := fakebroker.Start(t, fakebroker.User("ann", "secret"), fakebroker.Logger(log.Logger(slog.LevelInfo)), fakebroker.Properties(map[string]string{
 			"listeners": "OUT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "listener.security.protocol.map": "OUT:SASL_PLAINTEXT,CONTROLLER:" + controller}))
 		require.NoError(t, k.Close())
 		require.Equal(t, warns, strings.Contains(log.String(), "at the controller anybody can"), controller)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // withUnknownUsers lists the recordings in which Apache Kafka rejects the first SCRAM message, because the user has no
@@ -66,8 +67,8 @@ func TestUnknownUsersLookLikeKnownOnes(t *testing.T) {
 
 func TestWeakLoginsBeyondLoopbackAreAWarning(t *testing.T) {
 	for host, warnings := range map[string]int{"127.0.0.1": 0, "0.0.0.0": 1} {
-		var log strings.Builder // the handler has a lock
-		k := fakebroker.Start(t, fakebroker.User("alice", "secret"), fakebroker.Logger(slog.New(slog.NewTextHandler(&log, nil))), fakebroker.Properties(map[string]string{
+		var log wiretest.Log
+		k := fakebroker.Start(t, fakebroker.User("alice", "secret"), fakebroker.Logger(log.Logger(slog.LevelInfo)), fakebroker.Properties(map[string]string{
 			"listeners": "SASL_PLAINTEXT://" + host + ":0", "advertised.listeners": "SASL_PLAINTEXT://localhost:9092", "sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER"}))
 		require.NoError(t, k.Close())
 		require.Equal(t, warnings, strings.Count(log.String(), "PLAIN without TLS"), host)

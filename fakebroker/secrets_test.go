@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -29,16 +28,7 @@ import (
 const canary = "canary"
 
 // heard collects all that client and broker say.
-type heard struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (h *heard) Write(b []byte) (int, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.text.Write(b)
-}
+type heard struct{ wiretest.Log }
 
 // say prints values in every way that people do.
 func (h *heard) say(values ...any) {
@@ -61,9 +51,7 @@ func (o *eventPrinter) Note(e client.NoteEvent)               { o.heard.say(e) }
 // silent fails for each line with a secret.
 func (h *heard) silent(t *testing.T) {
 	t.Helper()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for line := range strings.Lines(h.text.String()) {
+	for _, line := range h.Lines() {
 		if i := strings.Index(strings.ToLower(line), canary); i >= 0 {
 			t.Errorf("a secret shows: %.60s ... %.100q", line, line[max(0, i-50):])
 		}
@@ -74,7 +62,7 @@ func (h *heard) silent(t *testing.T) {
 func TestNoSecretIsPrinted(t *testing.T) {
 	t.Parallel()
 	var h heard
-	log := slog.New(slog.NewTextHandler(&h, &slog.HandlerOptions{Level: slog.LevelDebug - 4}))
+	log := h.Logger(slog.LevelDebug - 4)
 	ca := fakebroker.NewAuthority()
 	opts := []fakebroker.Option{fakebroker.AddListener(fakebroker.Listener{TLS: ca.Server()}), fakebroker.AddListener(fakebroker.Listener{}), fakebroker.User("alice", canary+"-1"), fakebroker.Topic("orders", 1), fakebroker.Logger(log), fakebroker.AuditACLs(), fakebroker.Config("connection.failed.authentication.delay.ms", "0"),
 		fakebroker.Config("ssl.keystore.password", canary), fakebroker.Config("sasl.jaas.config", `x required password="`+canary+`";`),

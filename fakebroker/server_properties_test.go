@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // stores is where key stores of Java are, in three formats. The password is store-pw.
@@ -176,14 +177,14 @@ func TestPropertiesAreTrimmedAndMayNameAJAASFile(t *testing.T) {
 		0o600))
 	pem, err := os.ReadFile(stores + "alice.pem")
 	require.NoError(t, err)
-	var log strings.Builder
+	var log wiretest.Log
 	k := fakebroker.Start(t, fakebroker.ClusterID("my cluster"), fakebroker.Properties(map[string]string{
 		"log.dirs": filepath.Join(dir, "data") + "\n", "process.roles": "broker,controller ",
 		"log.message.format.version": "2.8",
 		"listeners":                  "ALL://127.0.0.1:0,OWN://127.0.0.1:0 ", "listener.security.protocol.map": "ALL:SASL_SSL,OWN:SASL_SSL",
 		"sasl.enabled.mechanisms": "PLAIN", "java.security.auth.login.config": jaas,
 		"ssl.keystore.key": strings.ReplaceAll(string(pem), "\n", " "), "ssl.enabled.protocols": "TLSv1,TLSv1.2",
-	}), fakebroker.Logger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))))
+	}), fakebroker.Logger(log.Logger(slog.LevelWarn)))
 	require.DirExists(t, filepath.Join(dir, "data"))
 	login := func(listener, user, password string) error {
 		cl, err := client.New(client.Seeds(k.ListenerAddr(listener)), client.Logger(slog.New(slog.DiscardHandler)),

@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A borrower is a member of share group "q" that reads jobs-0 with raw requests.
@@ -131,8 +132,9 @@ func TestAFetchOfAMemberThatIsGoneGetsNothing(t *testing.T) {
 func TestDeadLettersThatCannotBeWrittenAreTold(t *testing.T) {
 	for topic, want := range map[string]string{"dead": `does not begin with "dlq."`, "dlq.closed": "errors.deadletterqueue.group.enable=true"} {
 		synctest.Test(t, func(t *testing.T) {
-			var log, page bytes.Buffer
-			k, ann := startQueue(t, fakebroker.Topic(topic, 1), fakebroker.GroupConfig("q", "errors.deadletterqueue.topic.name", topic), fakebroker.Logger(slog.New(slog.NewTextHandler(&log, nil))))
+			var log wiretest.Log
+			var page bytes.Buffer
+			k, ann := startQueue(t, fakebroker.Topic(topic, 1), fakebroker.GroupConfig("q", "errors.deadletterqueue.topic.name", topic), fakebroker.Logger(log.Logger(slog.LevelInfo)))
 			synctest.Wait()
 			require.Contains(t, strings.ReplaceAll(log.String(), `\`, ""), want)
 			ann.fetch(6)

@@ -1,7 +1,6 @@
 package groupmember_test
 
 import (
-	"bytes"
 	"log/slog"
 	"strings"
 	"testing"
@@ -19,8 +18,8 @@ import (
 // What a member gets is a line of level Info. That the group has dropped or fenced it is a warning, once.
 func TestTheLogTellsOfTheMembership(t *testing.T) {
 	bubble(t, func(t *testing.T, _ *client.Client, s *scripted, peer *wiretest.Peer) {
-		var log bytes.Buffer
-		cl, err := client.New(client.Cluster(peer), client.Logger(slog.New(slog.NewTextHandler(&log, nil))))
+		var log wiretest.Log
+		cl, err := client.New(client.Cluster(peer), client.Logger(log.Logger(slog.LevelInfo)))
 		require.NoError(t, err)
 		lines := func() (out []string) {
 			synctest.Wait()

@@ -1,13 +1,10 @@
 package producer_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,33 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-// logged is a logger that keeps its lines.
-type logged struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (l *logged) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(b)
-}
-
-// lines are those that contain a word.
-func (l *logged) lines(word string) (out []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for line := range strings.Lines(l.buf.String()) {
-		if strings.Contains(line, word) {
-			out = append(out, line)
-		}
-	}
-	return out
-}
-
-func (l *logged) option() client.Option { return client.Logger(slog.New(slog.NewTextHandler(l, nil))) }
 
 // Each way to close, alone, twice and from two goroutines, delivers all that can be delivered, in time, and leaves no
 // goroutine behind: synctest fails when one stays.
@@ -116,9 +88,9 @@ func TestCloseIsBounded(t *testing.T) {
 	} {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l, out := newLogs(t, "orders"), &logged{}
+				l, out := newLogs(t, "orders"), &wiretest.Log{}
 				l.setFault(func(int, *message.ProduceRequest) misdeed { return misdeed{code: errcode.NotEnoughReplicas} })
-				cl, err := client.New(client.Cluster(l.Peer), client.CloseTimeout(4*time.Second), out.option())
+				cl, err := client.New(client.Cluster(l.Peer), client.CloseTimeout(4*time.Second), client.Logger(out.Logger(slog.LevelInfo)))
 				require.NoError(t, err)
 				p, err := producer.New(cl)
 				require.NoError(t, err)
@@ -138,7 +110,7 @@ func TestCloseIsBounded(t *testing.T) {
 				require.ErrorIs(t, err, errcode.NotEnoughReplicas, "why it did not get through")
 				require.NotContains(t, err.Error(), "\n", "one line: that the time is over is said once")
 				require.Equal(t, 3, heard)
-				require.Len(t, out.lines("records without a callback were lost\" records=1 topics=orders"), 1)
+				require.Len(t, out.Lines("records without a callback were lost\" records=1 topics=orders"), 1)
 				_ = cl.Close()
 			})
 		})
@@ -177,9 +149,9 @@ func TestCallbackThatHangsDoesNotHoldUpClose(t *testing.T) {
 // Failed records without a callback are logged with one line per burst.
 func TestLostRecordsWithoutACallbackAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, out := newLogs(t, "orders", "other"), &logged{}
+		l, out := newLogs(t, "orders", "other"), &wiretest.Log{}
 		l.setFault(func(int, *message.ProduceRequest) misdeed { return misdeed{code: errcode.TopicAuthorizationFailed} })
-		p, err := producer.New(l.client(out.option()))
+		p, err := producer.New(l.client(client.Logger(out.Logger(slog.LevelInfo))))
 		require.NoError(t, err)
 		submit := func(n int, topic string) {
 			for range n {
@@ -190,14 +162,14 @@ func TestLostRecordsWithoutACallbackAreLogged(t *testing.T) {
 		submit(100, "orders")
 		submit(100, "other")
 		time.Sleep(2 * time.Second)
-		require.Len(t, out.lines("WARN"), 1)
-		require.Len(t, out.lines("records without a callback were lost\" records=200 topics=\"orders, other\""), 1)
-		require.Len(t, out.lines("the principal needs Write on the topic"), 1)
+		require.Len(t, out.Lines("WARN"), 1)
+		require.Len(t, out.Lines("records without a callback were lost\" records=200 topics=\"orders, other\""), 1)
+		require.Len(t, out.Lines("the principal needs Write on the topic"), 1)
 		for range 150 {
 			submit(1, "orders")
 			time.Sleep(time.Second)
 		}
-		require.Len(t, out.lines("WARN"), 3, "one a minute")
+		require.Len(t, out.Lines("WARN"), 3, "one a minute")
 
 		require.NoError(t, p.Submit(t.Context(), text("orders", "v"), func(producer.Ack, error) {}))
 		_, err = p.Send(t.Context(), text("orders", "v"))
@@ -211,19 +183,19 @@ func TestLostRecordsWithoutACallbackAreLogged(t *testing.T) {
 // A Send whose ctx ends while the record is on its way does not hear how it ends. The log does.
 func TestRecordOfAnEndedSendIsLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, out := newLogs(t, "orders"), &logged{}
+		l, out := newLogs(t, "orders"), &wiretest.Log{}
 		l.setFault(func(int, *message.ProduceRequest) misdeed {
 			return misdeed{delay: 2 * time.Second, code: errcode.TopicAuthorizationFailed}
 		})
-		p, err := producer.New(l.client(out.option()))
+		p, err := producer.New(l.client(client.Logger(out.Logger(slog.LevelInfo))))
 		require.NoError(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err = p.Send(ctx, text("orders", "v"))
 		require.ErrorIs(t, err, producer.ErrOutcomeUnknown)
-		require.Empty(t, out.lines("lost"))
+		require.Empty(t, out.Lines("lost"))
 		time.Sleep(5 * time.Second)
-		require.Len(t, out.lines("records=1 topics=orders"), 1)
+		require.Len(t, out.Lines("records=1 topics=orders"), 1)
 		require.Error(t, p.Close())
 	})
 }
@@ -231,8 +203,8 @@ func TestRecordOfAnEndedSendIsLogged(t *testing.T) {
 // A topic that does not exist is one warning, with the name that was probably meant.
 func TestMissingTopicIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, out := newLogs(t, "orders", "other"), &logged{}
-		p, err := producer.New(l.client(out.option()), func(c *producer.Config) { c.MaxBlock = 20 * time.Second })
+		l, out := newLogs(t, "orders", "other"), &wiretest.Log{}
+		p, err := producer.New(l.client(client.Logger(out.Logger(slog.LevelInfo))), func(c *producer.Config) { c.MaxBlock = 20 * time.Second })
 		require.NoError(t, err)
 		for range 3 {
 			began := time.Now()
@@ -240,8 +212,8 @@ func TestMissingTopicIsLoggedOnce(t *testing.T) {
 			require.ErrorIs(t, err, client.ErrUnknownTopic)
 			require.Equal(t, 20*time.Second, time.Since(began))
 		}
-		require.Len(t, out.lines("WARN"), 1)
-		require.Len(t, out.lines("records wait for topic odrers, which does not exist; did you mean orders?"), 1)
+		require.Len(t, out.Lines("WARN"), 1)
+		require.Len(t, out.Lines("records wait for topic odrers, which does not exist; did you mean orders?"), 1)
 		require.NoError(t, p.Close())
 	})
 }

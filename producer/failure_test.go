@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // TestFaultsNeitherDoubleNorReorder sends while connections break, responses are lost and brokers return errors. It
@@ -380,8 +382,8 @@ func TestObserverIsTold(t *testing.T) {
 		}
 		return misdeed{}
 	})
-	o, out := &notes{}, &logged{}
-	p, err := producer.New(l.client(client.Observe(o), out.option()))
+	o, out := &notes{}, &wiretest.Log{}
+	p, err := producer.New(l.client(client.Observe(o), client.Logger(out.Logger(slog.LevelInfo))))
 	require.NoError(t, err)
 	_, err = p.Send(context.Background(), text("orders", "v").To(0))
 	require.ErrorIs(t, err, errcode.TopicAuthorizationFailed)
@@ -390,6 +392,6 @@ func TestObserverIsTold(t *testing.T) {
 	require.NoError(t, p.Shutdown(context.Background()))
 	require.Contains(t, o.kind, "batch-failed")
 	require.Contains(t, o.kind, "epoch-bump")
-	require.Len(t, out.lines("level=INFO"), 1)
-	require.Len(t, out.lines("the producer begins a new epoch"), 1)
+	require.Len(t, out.Lines("level=INFO"), 1)
+	require.Len(t, out.Lines("the producer begins a new epoch"), 1)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestPropertiesOfATransactionalProducer(t *testing.T) {
@@ -84,8 +84,8 @@ func TestNewSaysWhatStandsInTheWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, _ := cluster(t, 2)
 		require.NoError(t, k.Stop(t.Context()))
-		var log lines
-		cl := connect(t, k, client.Logger(slog.New(slog.NewTextHandler(&log, nil))))
+		var log wiretest.Log
+		cl := connect(t, k, client.Logger(log.Logger(slog.LevelInfo)))
 		began := time.Now()
 		_, err := txn.New(t.Context(), cl, "tx")
 		require.Equal(t, time.Minute, time.Since(began))
@@ -94,7 +94,7 @@ func TestNewSaysWhatStandsInTheWay(t *testing.T) {
 		for _, part := range []string{"max.block.ms (1m0s)", "the last attempt said", "the broker is not running"} {
 			require.ErrorContains(t, err, part)
 		}
-		said := log.with("no producer id yet")
+		said := log.Lines("no producer id yet")
 		require.Len(t, said, 4, "after 3, 9, 21 and 45 seconds")
 		for _, part := range []string{"level=WARN", "transactional.id=tx", "after=3s", "the broker is not running"} {
 			require.Contains(t, said[0], part)
@@ -108,31 +108,8 @@ func TestNewSaysWhatStandsInTheWay(t *testing.T) {
 		require.NoError(t, k.Restart(t.Context()))
 		open(t, cl, "tx")
 		time.Sleep(time.Hour)
-		require.Len(t, log.with("no producer id yet"), 5, "nothing more when it is over")
+		require.Len(t, log.Lines("no producer id yet"), 5, "nothing more when it is over")
 	})
-}
-
-// lines is a log that a test can read.
-type lines struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *lines) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *lines) with(part string) (out []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for line := range strings.Lines(l.text.String()) {
-		if strings.Contains(line, part) {
-			out = append(out, line)
-		}
-	}
-	return out
 }
 
 // idle returns a client that reaches no broker.

@@ -1,7 +1,6 @@
 package txn_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +21,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestCommitShowsAllAndAbortNothing(t *testing.T) {
@@ -386,8 +386,8 @@ func TestATransactionThatTookTooLongSaysSo(t *testing.T) {
 	everyLevel(t, func(t *testing.T, level int16) {
 		synctest.Test(t, func(t *testing.T) {
 			k, _ := cluster(t, level)
-			var log bytes.Buffer
-			cl := connect(t, k, client.Logger(slog.New(slog.NewTextHandler(&log, nil))))
+			var log wiretest.Log
+			cl := connect(t, k, client.Logger(log.Logger(slog.LevelInfo)))
 			s := open(t, cl, "tx", txn.TransactionTimeout(10*time.Second))
 			err := s.Do(t.Context(), func(ctx context.Context, tx *txn.Tx) error {
 				_, err := tx.Send(ctx, text("orders", "slow"))

@@ -1,7 +1,6 @@
 package harness_test
 
 import (
-	"bytes"
 	"context"
 	"flag"
 	"log/slog"
@@ -16,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 var quotaRate = flag.Int("quota-rate", 100_000, "producer_byte_rate of TestAQuotaHoldsWithinFivePercent")
@@ -25,9 +25,9 @@ var quotaRate = flag.Int("quota-rate", 100_000, "producer_byte_rate of TestAQuot
 func TestAQuotaHoldsWithinFivePercent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limit := *quotaRate
-		var log bytes.Buffer // the handler has a lock
+		var log wiretest.Log
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "app", ProducerByteRate: float64(limit)}))
-		cl, err := client.New(client.Cluster(k), client.ClientID("app"), client.Logger(slog.New(slog.NewTextHandler(&log, nil))))
+		cl, err := client.New(client.Cluster(k), client.ClientID("app"), client.Logger(log.Logger(slog.LevelInfo)))
 		require.NoError(t, err)
 		p, err := producer.New(cl, func(c *producer.Config) { c.BatchSize, c.BufferMemory = min(c.BatchSize, limit*8/100), 2*int64(limit) })
 		require.NoError(t, err)

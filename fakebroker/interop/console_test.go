@@ -15,11 +15,12 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // serveHTTP runs a command of ottla in front of Apache Kafka, and returns the address that it prints, without a path.
 func serveHTTP(t *testing.T, args ...string) (address string) {
-	cmd, out := exec.Command(ottlaBin, append(args, "--bootstrap-server", kafkaAddr, "--port", "0")...), &lockedBuffer{}
+	cmd, out := exec.Command(ottlaBin, append(args, "--bootstrap-server", kafkaAddr, "--port", "0")...), &wiretest.Log{}
 	cmd.Stdout = out
 	p, err := launch(cmd)
 	require.NoError(t, err)

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // testTimeout is how long a single thing may take before it counts as an accident: no test depends on it, and a machine that is
@@ -42,7 +44,7 @@ type process struct {
 	cmd  *exec.Cmd
 	data string // its folder, if the test has to know
 	addr string
-	log  *lockedBuffer
+	log  *wiretest.Log
 	over chan struct{} // closed when it has ended
 	err  error         // how it has ended, then
 }
@@ -74,7 +76,7 @@ func begin(cmd *exec.Cmd) error {
 
 // launch starts a child that runs until it is stopped.
 func launch(cmd *exec.Cmd) (*process, error) {
-	p := &process{cmd: cmd, log: &lockedBuffer{}, over: make(chan struct{})}
+	p := &process{cmd: cmd, log: &wiretest.Log{}, over: make(chan struct{})}
 	cmd.Stderr = p.log
 	if cmd.Stdout == nil {
 		cmd.Stdout = p.log
@@ -122,23 +124,6 @@ func (p *process) alive() bool {
 	default:
 		return true
 	}
-}
-
-type lockedBuffer struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.String()
 }
 
 // lineWriter is the stdout of a child whose lines are told to a function, in order and all of them before the child is over.

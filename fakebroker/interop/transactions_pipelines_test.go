@@ -21,6 +21,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // pipelines are programs that different people wrote and that copy a topic exactly once, or count its words. Each is run as
@@ -237,7 +238,7 @@ type crew struct {
 	now     []*process
 	killed  []bool // the present process was killed by kill
 	ended   int
-	log     lockedBuffer
+	log     wiretest.Log
 	over    sync.WaitGroup
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 var update = flag.Bool("update", false, "write the answers into testdata/*.txt")
@@ -79,8 +80,8 @@ func TestConversations(t *testing.T) {
 }
 
 func TestTheLogSaysOnceThatRulesAreNotExecuted(t *testing.T) {
-	var log strings.Builder
-	r := registry.Start(t, fakebroker.Start(t), registry.Logger(slog.New(slog.NewTextHandler(&log, nil))))
+	var log wiretest.Log
+	r := registry.Start(t, fakebroker.Start(t), registry.Logger(log.Logger(slog.LevelInfo)))
 	for _, subject := range []string{"a", "b"} {
 		status, answer := call(r, "POST", "/subjects/"+subject+"/versions",
 			`{"schema":"\"int\"","ruleSet":{"domainRules":[{"name":"r","kind":"CONDITION","mode":"WRITE","type":"CEL","expr":"true"}]}}`)

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // Such a record in the database would stop the journal for ever.
@@ -96,8 +97,8 @@ func (withoutDelete) clear(context.Context, member, int64) error {
 func TestRowsThatCannotBeDeletedAreAWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t)
-		var log strings.Builder // the handler has a lock
-		j, err := open(t.Context(), withoutDelete{view{s.w.db, &process{w: s.w}}}, sessions{cl: s.cl}, "orders", DefaultConfig(), slog.New(slog.NewTextHandler(&log, nil)), false)
+		var log wiretest.Log
+		j, err := open(t.Context(), withoutDelete{view{s.w.db, &process{w: s.w}}}, sessions{cl: s.cl}, "orders", DefaultConfig(), log.Logger(slog.LevelInfo), false)
 		require.NoError(t, err)
 		require.NoError(t, s.order(t.Context(), j))
 		time.Sleep(30 * time.Second)

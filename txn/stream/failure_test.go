@@ -182,8 +182,8 @@ func TestATaskWaitsWhileAnotherSystemIsDown(t *testing.T) {
 		require.EqualValues(t, 1, c.count(counts, "a"))
 		require.Less(t, calls.Load(), int64(20))
 		require.Empty(t, c.read("dead"))
-		require.NotEmpty(t, c.log.with("the database is down"))
-		require.Len(t, c.log.with("is back"), 1)
+		require.NotEmpty(t, c.log.Lines("the database is down"))
+		require.Len(t, c.log.Lines("is back"), 1)
 	})
 }
 
@@ -260,7 +260,7 @@ func TestAHungHandlerIsLoggedAndLosesItsTasks(t *testing.T) {
 		p := c.run(hung)
 		c.send("in", "k", "1")
 		time.Sleep(40 * time.Second)
-		require.Len(t, c.log.with("a handler has not returned"), 1)
+		require.Len(t, c.log.Lines("a handler has not returned"), 1)
 		other, counts := countThen(func(text) error { return nil })
 		c.run(other)
 		time.Sleep(40 * time.Second)

@@ -118,7 +118,7 @@ func TestTwoInstancesCountAllWordsAndBothAnswerQueries(t *testing.T) {
 			}
 		}
 		require.Len(t, c.read("word-counts"), 1000)
-		require.Empty(t, c.log.warnings())
+		require.Empty(t, c.warnings())
 	})
 }
 

@@ -172,9 +172,9 @@ func TestAChangeThatWouldStrandStateIsRefused(t *testing.T) {
 		})).failure(t), `the store "a" has rows of kind table, and this program needs window/1000/1000`)
 
 		runs(count("a", "b"))
-		require.Empty(t, c.log.warnings())
+		require.Empty(t, c.warnings())
 		runs(count("a"))
-		require.Len(t, c.log.with("no store uses these changelogs"), 1)
+		require.Len(t, c.log.Lines("no store uses these changelogs"), 1)
 
 		_, err := admin.New(c.cl).DeleteTopics(t.Context(), "app-a-changelog")
 		require.NoError(t, err)

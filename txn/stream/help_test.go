@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // effort returns full if OTTLA_EFFORT=full, as in CI, and otherwise the quick sample.
@@ -37,7 +37,7 @@ type cluster struct {
 	t   *testing.T
 	cl  *client.Client
 	p   *producer.Producer
-	log logLines
+	log wiretest.Log
 }
 
 var quickStart = fakebroker.Properties(map[string]string{
@@ -128,26 +128,7 @@ func (c *cluster) lines(topic string) (all []string) {
 	return all
 }
 
-type logLines struct {
-	mu    sync.Mutex
-	lines []string
-}
-
-func (l *logLines) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.lines = append(l.lines, string(b))
-	return len(b), nil
-}
-
-func (l *logLines) with(text string) []string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(l.lines), func(line string) bool { return !strings.Contains(line, text) })
-}
-
-func (l *logLines) warnings() []string { return l.with("level=WARN") }
-func (l *logLines) String() string     { return strings.Join(l.with(""), "") }
+func (c *cluster) warnings() []string { return c.log.Lines("level=WARN") }
 
 // process is a program with a client of its own. The test can freeze it or kill it.
 type process struct {
@@ -189,7 +170,7 @@ func (c *cluster) launchAs(p *process, main func(context.Context, *client.Client
 	}
 	var err error
 	p.cl, err = client.New(client.Seeds(c.Addrs()...), client.Dialer(dial), client.AutoCreateTopics(false),
-		client.Logger(slog.New(slog.NewTextHandler(&c.log, nil))))
+		client.Logger(c.log.Logger(slog.LevelInfo)))
 	require.NoError(c.t, err)
 	go func() { // ends with the test
 		defer close(p.ended)

@@ -52,7 +52,7 @@ func TestARestoreReadsPastAnOpenTransaction(t *testing.T) {
 		c.run(app)
 		time.Sleep(15 * time.Second)
 		require.Positive(t, app.Status()[0].Restoring)
-		require.NotEmpty(t, c.log.with("restoring a task"))
+		require.NotEmpty(t, c.log.Lines("restoring a task"))
 		time.Sleep(time.Minute)
 		require.Zero(t, app.Status()[0].Restoring)
 		require.EqualValues(t, 3, c.count(counts, "k"))
@@ -171,9 +171,9 @@ func TestACopyOnDiskIsContinuedOrDiscarded(t *testing.T) {
 				require.EqualValues(t, 100, app.Status()[0].Rows)
 				if test.reason == "" {
 					require.EqualValues(t, 1, p.cl.Metrics().FetchedRecords, "only the new input")
-					require.Empty(t, c.log.warnings())
+					require.Empty(t, c.warnings())
 				} else {
-					require.Len(t, c.log.with(test.reason), 1)
+					require.Len(t, c.log.Lines(test.reason), 1)
 				}
 			})
 		})

@@ -49,7 +49,7 @@ func TestAReplayGivesTheResultsOfTheLiveRun(t *testing.T) {
 			got = c.lines("results")
 			require.Equal(t, want, got)
 			require.Empty(t, c.lines("shop-dead"))
-			require.Empty(t, c.log.warnings())
+			require.Empty(t, c.warnings())
 		})
 		return got
 	}
@@ -90,7 +90,7 @@ func TestIdleClosesAWindowByTheClock(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		require.Len(t, c.lines("out"), 1)
 		require.Equal(t, []string{"a=a"}, c.lines("dead"))
-		require.Len(t, c.log.with("dropped late records"), 1)
+		require.Len(t, c.log.Lines("dropped late records"), 1)
 	})
 }
 
@@ -101,8 +101,8 @@ func TestWithoutIdleAQuietWindowIsOneWarning(t *testing.T) {
 		c.send("in", "k", "a")
 		time.Sleep(6 * time.Minute)
 		require.Empty(t, c.lines("out"))
-		require.Len(t, c.log.warnings(), 1)
-		require.Contains(t, c.log.warnings()[0], "Set Windows.Idle")
+		require.Len(t, c.warnings(), 1)
+		require.Contains(t, c.warnings()[0], "Set Windows.Idle")
 
 		c.send("in", "k", "a") // the other two partitions stay quiet, and must not hold time back
 		time.Sleep(3 * time.Second)
@@ -122,7 +122,7 @@ func TestTimeWaitsForAnInputThatCannotBeRead(t *testing.T) {
 		c.send("customers", "c", Customer{"de"})
 		c.send("orders", "c", Order{ID: "1", Cents: 5, Paid: true})
 		time.Sleep(2 * time.Minute)
-		require.NotEmpty(t, c.log.with("wait until orders-"))
+		require.NotEmpty(t, c.log.Lines("wait until orders-"))
 		hang.Remove()
 		time.Sleep(10 * time.Second)
 		results := c.lines("results")
@@ -186,7 +186,7 @@ func TestSlowTimersSpanTransactions(t *testing.T) {
 		c.run(app)
 		time.Sleep(20 * time.Second)
 		require.Len(t, c.read("out"), 201)
-		require.Empty(t, c.log.warnings())
+		require.Empty(t, c.warnings())
 	})
 }
 

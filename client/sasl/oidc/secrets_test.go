@@ -1,7 +1,6 @@
 package oidc_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -9,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,24 +18,8 @@ import (
 	"github.com/ottla-kafka/ottla/client/sasl/oidc"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
 
 // TestSecretsShowNowhere gives a canary for every secret there is, and lets each login fail. Errors, logs at every level and
 // printed values are searched for it.
@@ -63,7 +45,7 @@ func TestSecretsShowNowhere(t *testing.T) {
 		"broken": {"sasl.mechanism": "PLAIN", "sasl.jaas.config": modules + `plain.PlainLoginModule required password="canary`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var log lockedBuffer
+			var log wiretest.Log
 			properties["security.protocol"] = "SASL_PLAINTEXT"
 			properties["ssl.keystore.password"], properties["ssl.key.password"], properties["ssl.truststore.password"] = "canary", "canary", "canary"
 			cfg := client.DefaultConfig()

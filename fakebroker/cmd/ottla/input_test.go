@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestNumbersInFlagsAreDecimal(t *testing.T) {
@@ -54,7 +55,7 @@ func TestTimesInFlagsMeanWhatWasTyped(t *testing.T) {
 
 // terminal is a stream that says it is a terminal.
 type terminal struct {
-	said
+	wiretest.Log
 	fs.FileInfo
 }
 

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -24,6 +23,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // TestMain is the command itself when a test asks for a process of its own.
@@ -45,30 +45,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// said is the stderr of a process that still runs.
-type said struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (s *said) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.text.Write(p)
-}
-
-func (s *said) String() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.text.String()
-}
-
 // served is `ottla serve` as a process.
 type served struct {
 	cmd    *exec.Cmd
 	out    *bufio.Reader
 	signal func(os.Signal) error
-	errs   said
+	errs   wiretest.Log
 	addr   string
 	more   string // of the ready line
 }

@@ -1,7 +1,6 @@
 package channel
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"log/slog"
@@ -97,7 +96,7 @@ func TestSilenceClosesTheOtherConnectionsToThatNode(t *testing.T) {
 }
 
 func TestAnUnreachableNodeIsLoggedOnceAndSoIsItsReturn(t *testing.T) {
-	var log bytes.Buffer
+	var log wiretest.Log
 	var up atomic.Bool
 	var peer *wiretest.Peer
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -106,7 +105,7 @@ func TestAnUnreachableNodeIsLoggedOnceAndSoIsItsReturn(t *testing.T) {
 		}
 		return peer.DialContext(ctx, network, addr)
 	}
-	bubble(t, Options{Dial: dial, Logger: slog.New(slog.NewTextHandler(&log, nil))}, slowly(0), func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
+	bubble(t, Options{Dial: dial, Logger: log.Logger(slog.LevelInfo)}, slowly(0), func(t *testing.T, c *Channel, nodes *wiretest.Peer) {
 		peer = nodes
 		try := func(d time.Duration) {
 			for end := time.Now().Add(d); time.Now().Before(end); {

@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // handlerFunc is a Handler that counts what was sent.
@@ -294,10 +296,10 @@ func TestSizesBeyondTheLimitAreRefusedWithAHint(t *testing.T) {
 		"http":     {"GET / HTTP/1.1\r\n\r\n", "HTTP"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var log bytes.Buffer
+			var log wiretest.Log
 			cfg := Defaults()
 			cfg.RequestMaxBytes = 1 << 20
-			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+			cfg.Logger = log.Logger(slog.LevelInfo)
 			f, l := memoryServer(t, cfg, &handlerFunc{handle: echo})
 			conn := dial(t, l)
 			_, err := conn.Write([]byte(c.bytes))
@@ -508,8 +510,8 @@ func TestDialObeysAContextThatHasEnded(t *testing.T) {
 // A client that is killed leaves a write or read behind that fails. That is daily life, not a warning.
 func TestPeersThatVanishAreNoWarning(t *testing.T) {
 	for _, gone := range []error{syscall.EPIPE, syscall.ECONNRESET, io.EOF, net.ErrClosed} {
-		var out bytes.Buffer
-		f := &SocketServer{cfg: Config{Logger: slog.New(slog.NewTextHandler(&out, nil))}}
+		var out wiretest.Log
+		f := &SocketServer{cfg: Config{Logger: out.Logger(slog.LevelInfo)}}
 		c := &Conn{server: f, Remote: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 5}}
 		c.report(fmt.Errorf("sendfile: %w", os.NewSyscallError("sendfile", gone)))
 		require.Empty(t, out.String(), "%v", gone)

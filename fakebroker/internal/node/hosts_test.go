@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -12,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -29,6 +27,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 var (
@@ -78,30 +77,15 @@ type host struct {
 
 // logBook is what a node has logged at the default level of 'ottla serve'.
 type logBook struct {
-	mu    sync.Mutex
-	text  bytes.Buffer
-	muted bool // the process is killed
+	wiretest.Log
+	muted atomic.Bool // the process is killed
 }
 
 func (b *logBook) Write(line []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !b.muted {
-		b.text.Write(line)
+	if b.muted.Load() {
+		return len(line), nil
 	}
-	return len(line), nil
-}
-
-func (b *logBook) mute(on bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.muted = on
-}
-
-func (b *logBook) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
+	return b.Log.Write(line)
 }
 
 // warnings returns the lines from the level warn on.
@@ -164,7 +148,7 @@ func (c *hosts) start(all ...*host) {
 			return server.Listener{Name: name, Host: h.name, Port: port, Listener: c.net.mesh.Listen(fmt.Sprint(h.name, ":", port))}
 		}
 		h.process, h.opened = vfs.NewProcess(h.disk), make(chan struct{})
-		h.log.mute(false)
+		h.log.muted.Store(false)
 		o := Options{Peers: &Peers{Dial: c.net.dialer(h.name), Processes: true}, Options: server.Options{
 			Config: layers, FS: h.process, Dirs: []string{"/data"}, NodeID: h.id, Faults: new(fault.Set),
 			Logger:  loggers.Text(&h.log, loggers.Notice),
@@ -194,7 +178,7 @@ func (c *hosts) kill(h *host) {
 	if h.process == nil {
 		return
 	}
-	h.log.mute(true)
+	h.log.muted.Store(true)
 	h.process.Kill(func() {})
 	h.cancel()
 	<-h.opened

@@ -81,7 +81,7 @@ func TestTrialsOfLostDirectories(t *testing.T) {
 		for _, h := range back {
 			c.kill(h)
 			h.disk = old[h]
-			h.log.text.Reset()
+			h.log.Reset()
 		}
 		startInAnyOrder(back)
 		time.Sleep(12 * time.Second)

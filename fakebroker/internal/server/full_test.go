@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"log/slog"
 	"strings"
 	"syscall"
@@ -17,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // On a full disk, writes fail with a clear message and one line in the log. Everything else works, and writes resume
@@ -28,8 +28,8 @@ func TestABrokerWhoseDiskIsFullReadsAndWaitsForRoom(t *testing.T) {
 		properties := oneReplica("1")
 		properties["offsets.topic.num.partitions"], properties["offsets.topic.replication.factor"] = "1", "1"
 		opts := optionsOf(t, fs, l, properties)
-		var said bytes.Buffer
-		opts.Logger = slog.New(slog.NewTextHandler(&said, nil))
+		var said wiretest.Log
+		opts.Logger = said.Logger(slog.LevelInfo)
 		b, err := Open(t.Context(), alone(opts))
 		require.NoError(t, err)
 		conn, err := l.Dial(t.Context())
@@ -105,7 +105,7 @@ func TestABrokerStartsOnAFullDisk(t *testing.T) {
 					}
 					return nil
 				}
-				var said bytes.Buffer
+				var said wiretest.Log
 				starts := byte(0)
 				start := func(full bool) (*admin, *vfs.Process, func()) {
 					starts++
@@ -116,7 +116,7 @@ func TestABrokerStartsOnAFullDisk(t *testing.T) {
 					}
 					l := network.NewMemoryListener("broker:9092")
 					opts := optionsOf(t, fs, l, oneReplica("1"))
-					opts.Logger = slog.New(slog.NewTextHandler(&said, nil))
+					opts.Logger = said.Logger(slog.LevelInfo)
 					opts.Listeners[0].Port += int32(starts) // the controller has another free port each time, which is one more record
 					ids := opts.NewUUID
 					opts.NewUUID = func() wire.UUID { u := ids(); u[0] = starts; return u } // each start is another incarnation

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"bytes"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -14,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // Whichever call meets too many open files, the log dir goes on, and what was acknowledged stays.
@@ -22,12 +22,12 @@ func TestTooManyOpenFilesNeverFailALogDir(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 3))
 			fs := vfs.NewFault(vfs.NewMem())
-			var said bytes.Buffer
+			var said wiretest.Log
 			var acked []string
 			now := t0
 			for range 3 {
 				m := testManager(t, fs, func(o *ManagerOptions) {
-					o.Logger = slog.New(slog.NewTextHandler(&said, nil))
+					o.Logger = said.Logger(slog.LevelInfo)
 					o.OnDirFailure = func(dir string, err error) { t.Errorf("seed %d: %s was given up: %v", seed, dir, err) }
 				})
 				l := create(t, m, "orders", 0)

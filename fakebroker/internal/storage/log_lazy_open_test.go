@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"bytes"
 	"fmt"
 	"log/slog"
 	"math"
@@ -15,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // stopped is a log dir with some partitions, after a clean stop.
@@ -129,9 +129,9 @@ func TestALogThatCannotBeOpenedSaysSoWhereItIsUsed(t *testing.T) {
 		},
 	} {
 		t.Run(what, func(t *testing.T) {
-			var said bytes.Buffer
+			var said wiretest.Log
 			fs := vfs.NewFault(stopped(t, 4))
-			m := testManager(t, fs, func(o *ManagerOptions) { o.Logger = slog.New(slog.NewTextHandler(&said, nil)) })
+			m := testManager(t, fs, func(o *ManagerOptions) { o.Logger = said.Logger(slog.LevelInfo) })
 			damage(fs)
 			l := logOf(m, 2)
 			for range 2 {

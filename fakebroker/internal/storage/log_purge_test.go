@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"bytes"
 	"log/slog"
 	"math"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // deletedKey returns a log with a value, its tombstone at offset 1, and another key. The tombstone expires after a second.
@@ -49,9 +49,9 @@ func TestLogRemembersWhatItHasPurged(t *testing.T) {
 }
 
 func TestPurgeWaitsForAFollowerAndWarns(t *testing.T) {
-	var out bytes.Buffer
+	var out wiretest.Log
 	l := deletedKey(t, vfs.NewMem(), func(o *LogOptions) {
-		o.Logger = slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		o.Logger = out.Logger(slog.LevelWarn)
 	})
 	needed := int64(2)
 	l.SetPurgeGuard(func(int64) int64 { return needed })

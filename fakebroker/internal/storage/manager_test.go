@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func testManager(tb testing.TB, fs vfs.FS, change ...func(*ManagerOptions)) *Manager {
@@ -43,8 +44,8 @@ func create(tb testing.TB, m *Manager, topic string, partition int32) *Log {
 func TestAStartSaysWhetherItRecovers(t *testing.T) {
 	fs := vfs.NewMem()
 	start := func() (*Manager, string) {
-		var log strings.Builder
-		m := testManager(t, fs, func(o *ManagerOptions) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+		var log wiretest.Log
+		m := testManager(t, fs, func(o *ManagerOptions) { o.Logger = log.Logger(slog.LevelInfo) })
 		return m, log.String()
 	}
 	m, said := start()

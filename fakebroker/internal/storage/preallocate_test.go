@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"bytes"
 	"log/slog"
 	"math/rand/v2"
 	"testing"
@@ -10,14 +9,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func TestPreallocatedFileIsTruncatedWhenItsSegmentIsFinishedOrClosed(t *testing.T) {
 	fileSystems(t, func(t *testing.T, fs vfs.FS) {
 		cfg := DefaultLogConfig()
 		cfg.Preallocate = true
-		var said bytes.Buffer
-		loud := func(o *LogOptions) { o.Logger = slog.New(slog.NewTextHandler(&said, nil)) }
+		var said wiretest.Log
+		loud := func(o *LogOptions) { o.Logger = said.Logger(slog.LevelInfo) }
 		length := func(base int64) int64 {
 			info, err := fs.Stat(segmentFile("logs/orders-0", base, logSuffix))
 			require.NoError(t, err)

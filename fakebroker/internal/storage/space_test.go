@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"bytes"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // smallDisk is a disk that is full while full returns true: appends are torn, and no file can be created.
@@ -43,9 +43,9 @@ func smallDisk(under vfs.FS, full func() bool) *vfs.FaultFS {
 func TestFullDiskRefusesWritesAndSaysSoOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full := false
-		var said bytes.Buffer
+		var said wiretest.Log
 		m := testManager(t, smallDisk(vfs.NewMem(), func() bool { return full }), func(o *ManagerOptions) {
-			o.Logger = slog.New(slog.NewTextHandler(&said, nil))
+			o.Logger = said.Logger(slog.LevelInfo)
 			o.OnDirFailure = func(dir string, err error) { t.Errorf("%s was given up: %v", dir, err) }
 		})
 		l, other := create(t, m, "orders", 0), create(t, m, "orders", 1)
