@@ -1,7 +1,6 @@
 package client
 
 import (
-	"flag"
 	"os"
 	"strings"
 	"testing"
@@ -12,9 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/keypage"
 )
 
-var update = flag.Bool("update", false, "write KEYS.md")
-
-func TestKeysPage(t *testing.T) { keypage.Test(t, *update, keys) }
+func TestKeysPage(t *testing.T) { keypage.Test(t, os.Getenv("OTTLA_UPDATE") != "", keys) }
 
 // kafkaKeys reads one of Kafka's own tables of keys: name, type, default, ...
 func kafkaKeys(t *testing.T, table string) map[string]string {

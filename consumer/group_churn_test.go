@@ -3,7 +3,6 @@ package consumer_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -18,9 +17,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var churnSeed = flag.Uint64("churn.seed", 0, "run TestChurnLosesNothing with this seed alone")
 
 // churn is a fleet to which everything happens that may happen to one.
 type churn struct {
@@ -182,11 +180,7 @@ func (f *churn) disturb() {
 }
 
 func TestChurnLosesNothing(t *testing.T) {
-	seeds := []uint64{*churnSeed}
-	if *churnSeed == 0 {
-		seeds = []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}
-	}
-	for _, seed := range seeds {
+	for _, seed := range wiretest.Seeds(t, 12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withFleet(t, 4, func(t *testing.T, fl *fleet) {
 				f := &churn{fleet: fl, rnd: rand.New(rand.NewPCG(seed, 4)), seed: seed, processed: map[consumer.TopicPartition]map[int64]int{}}
@@ -206,7 +200,7 @@ func TestChurnLosesNothing(t *testing.T) {
 					}
 					time.Sleep(200 * time.Millisecond)
 				}
-				require.Equal(t, n, f.count(), "seed %d: replay with -churn.seed=%d", seed, seed)
+				require.Equal(t, n, f.count(), "repeat it with OTTLA_EFFORT=seed=%d", seed)
 				f.check()
 				for len(f.members) > 0 {
 					f.leave(0, false)

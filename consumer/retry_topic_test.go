@@ -3,7 +3,6 @@ package consumer_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"runtime"
@@ -21,6 +20,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // quiet makes long waits cheap to simulate.
@@ -255,8 +255,7 @@ func TestRetriesOfAnotherGroupAreSkippedWithAWarning(t *testing.T) {
 	}, fakebroker.Topic("retry", 1), fakebroker.Topic("dead", 1))
 }
 
-var waitingRetries = flag.Int("retries", 8000, "how many retries wait in TestWaitingRetriesTakeNoMemory; try 1000000")
-
+// OTTLA_EFFORT=1000000 lets that many retries wait.
 func TestWaitingRetriesTakeNoMemory(t *testing.T) {
 	heap := func() int64 {
 		runtime.GC()
@@ -287,8 +286,9 @@ func TestWaitingRetriesTakeNoMemory(t *testing.T) {
 		}, fakebroker.Topic("retry", 1))
 		return bytes
 	}
-	few, many := held(1000), held(*waitingRetries)
-	t.Logf("1000 waiting retries hold %d KiB, %d hold %d KiB", few>>10, *waitingRetries, many>>10)
+	waiting := wiretest.Amount(t, 8000)
+	few, many := held(1000), held(waiting)
+	t.Logf("1000 waiting retries hold %d KiB, %d hold %d KiB", few>>10, waiting, many>>10)
 	require.Less(t, many, few+512<<10)
 }
 

@@ -3,7 +3,6 @@ package consumer_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"slices"
 	"strconv"
@@ -20,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 var errWrite = errors.New("the write failed")
@@ -174,13 +174,13 @@ func TestAnUnfinishedBatchIsWrittenAtClose(t *testing.T) {
 	})
 }
 
-var killEvery = flag.Int("kill-every", 9, "TestASinkLosesNothingIfKilledAtAnyRequest steps by so many requests; 1 tries all")
-
 // The process is killed at its first request, its second, and so on, until it gets through. Its records fail in every way.
+// The sample is one of nine requests, and OTTLA_EFFORT=9 tries all nine.
 func TestASinkLosesNothingIfKilledAtAnyRequest(t *testing.T) {
 	const n = 60
 	opts := []consumer.RunOption{consumer.BatchRecords(16), consumer.Attempts(2), consumer.RetryTopic("retry", time.Second), consumer.DeadLetter("dead")}
-	for nth, killed := 1, true; killed; nth += *killEvery {
+	stride := max(9/wiretest.Amount(t, 1), 1)
+	for nth, killed := 1, true; killed; nth += stride {
 		withFleet(t, 2, func(t *testing.T, fl *fleet) {
 			write(t, fl.cl, "orders", 0, n)
 			began := time.Now()

@@ -3,7 +3,6 @@ package consumer_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"strconv"
@@ -20,9 +19,8 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var tableKeys = flag.Int("table-keys", 10_000, "keys of the large table")
 
 // row is a record of "orders". An empty value is a tombstone.
 func row(key, value string) producer.Record {
@@ -93,12 +91,14 @@ func TestATableLoadsAndFollows(t *testing.T) {
 	})
 }
 
+// OTTLA_EFFORT sets the number of keys.
 func TestALargeTableIsReadyBehindAnOpenTransaction(t *testing.T) {
+	tableKeys := wiretest.Amount(t, 10_000)
 	withFleet(t, 4, func(t *testing.T, fl *fleet) {
 		open := fl.begin("open", row("open", "1").To(0), row("open", "1").To(3))
 		var rows []producer.Record
-		for i := range *tableKeys + 100 {
-			rows = append(rows, row(strconv.Itoa(i%*tableKeys), strconv.Itoa(i)))
+		for i := range tableKeys + 100 {
+			rows = append(rows, row(strconv.Itoa(i%tableKeys), strconv.Itoa(i)))
 		}
 		fl.put(rows...)
 
@@ -108,11 +108,11 @@ func TestALargeTableIsReadyBehindAnOpenTransaction(t *testing.T) {
 
 		time.AfterFunc(15*time.Second, func() { _ = open.Abort(context.Background()) })
 		table := fl.table()
-		require.Equal(t, *tableKeys, table.Len())
+		require.Equal(t, tableKeys, table.Len())
 		for key, value := range table.All() {
 			i, _ := strconv.Atoi(key)
 			if i < 100 {
-				i += *tableKeys
+				i += tableKeys
 			}
 			if value != i {
 				t.Fatalf("%s is %d", key, value)

@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -29,9 +28,11 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var kills = flag.Int("kills", 2, "how often the README's programs are stopped under load")
+// kills returns how often a program is stopped under load. OTTLA_EFFORT sets it.
+func kills(t *testing.T) int { return wiretest.Amount(t, 2) }
 
 // programs are the README's own, built with one change: "localhost" is an address of this machine that no other test uses.
 // So they run as they stand, ports and all.
@@ -104,7 +105,7 @@ func TestAStoppedServiceLosesNoOrder(t *testing.T) {
 	p := build(t, "service")
 	k, _ := p.broker(t, fakebroker.Topic("orders", 1))
 	accepted := map[string]bool{}
-	for round := range *kills {
+	for round := range kills(t) {
 		service := p.start(t, "service")
 		var load sync.WaitGroup
 		var mu sync.Mutex
@@ -151,7 +152,7 @@ func TestAStoppedServiceLosesNoOrder(t *testing.T) {
 			lost++
 		}
 	}
-	t.Logf("%d kills, %d orders accepted, %d lost", *kills, len(accepted), lost)
+	t.Logf("%d kills, %d orders accepted, %d lost", kills(t), len(accepted), lost)
 	require.Zero(t, lost)
 }
 
@@ -183,7 +184,7 @@ func TestAStoppedWorkerHandsOver(t *testing.T) {
 		}
 	}
 	var slowest time.Duration
-	for range *kills + 1 {
+	for range kills(t) + 1 {
 		began := time.Now()
 		worker := p.start(t, "consume")
 		for i := range 200 {
@@ -214,7 +215,7 @@ func TestAStoppedWorkerHandsOver(t *testing.T) {
 			twice++
 		}
 	}
-	t.Logf("%d kills, %d records, %d lost, %d seen twice; the slowest start to a first record took %s", *kills+1, total, total-len(seen), twice, slowest)
+	t.Logf("%d kills, %d records, %d lost, %d seen twice; the slowest start to a first record took %s", kills(t)+1, total, total-len(seen), twice, slowest)
 	require.Zero(t, twice)
 	require.Less(t, slowest, 20*time.Second, "a group that was not left waits 45 s")
 }

@@ -1,7 +1,6 @@
 package examples
 
 import (
-	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -19,8 +18,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/wire"
 )
-
-var update = flag.Bool("update", false, "write fakebroker/REQUESTS.md anew")
 
 func readme(t *testing.T) string {
 	text, err := os.ReadFile("../README.md")
@@ -85,12 +82,12 @@ func TestRequestsPage(t *testing.T) {
 	}
 	page.WriteString("\nPackage wire also encodes and decodes these, which only controller listeners answer:\n\n| request | versions |\n|---|---|\n" + rest.String())
 	const file = "../fakebroker/REQUESTS.md"
-	if *update {
+	if os.Getenv("OTTLA_UPDATE") != "" {
 		require.NoError(t, os.WriteFile(file, []byte(page.String()), 0o644))
 	}
 	now, err := os.ReadFile(file)
 	require.NoError(t, err)
-	require.Equal(t, page.String(), string(now), "run: go test ./examples -run Page -update")
+	require.Equal(t, page.String(), string(now), "run: OTTLA_UPDATE=1 go test ./examples -run Page")
 }
 
 // Every name of this repository that the README uses in its text and tables is exported, every key is a key, and every link

@@ -3,7 +3,6 @@ package fakebroker_test
 import (
 	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -25,23 +24,22 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var anyTimeSeeds = flag.Int("seeds", 0, "seeds of TestAnyMethodAtAnyTime; 0: by OTTLA_EFFORT")
 
 // TestAnyMethodAtAnyTime has three goroutines start, stop, disturb, administer and copy brokers at random. No call outlasts its context.
 // At the end the cluster closes or becomes healthy again, and so does each copy. Without power cuts they have what was acknowledged.
 //
-//	go test ./fakebroker -run TestAnyMethodAtAnyTime -seeds 500
+//	OTTLA_EFFORT=500 go test ./fakebroker -run TestAnyMethodAtAnyTime
 //	ottla test --seeds 500 ./fakebroker -run TestAnyMethodAtAnyTime    a failure repeats
 func TestAnyMethodAtAnyTime(t *testing.T) {
-	first, n := 0, cmp.Or(*anyTimeSeeds, effort(2, 7))
-	if seed, err := strconv.Atoi(os.Getenv("OTTLA_SEED")); err == nil {
-		first, n = seed, 1
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 2, 7))
+	if seed, err := strconv.ParseUint(os.Getenv("OTTLA_SEED"), 10, 64); err == nil {
+		seeds = []uint64{seed}
 	}
-	for seed := first; seed < first+n; seed++ {
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { meddle(t, uint64(seed)) })
+			synctest.Test(t, func(t *testing.T) { meddle(t, seed) })
 		})
 	}
 }

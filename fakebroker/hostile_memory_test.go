@@ -2,7 +2,6 @@ package fakebroker_test
 
 import (
 	"encoding/binary"
-	"flag"
 	"math/rand/v2"
 	"runtime/debug"
 	"runtime/metrics"
@@ -17,9 +16,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var hostile = flag.Int("hostile", 0, "connections in TestMemoryUnderAttack")
 
 // inUse returns what the process has from the system, in bytes.
 func inUse() uint64 {
@@ -63,11 +61,12 @@ func bomb(t testing.TB, size int) []byte {
 	return b.SealCompressed(nil, record.NoProducer(), packer)
 }
 
-// The whole process, with all clients in it, stays below 256 MiB whatever 2,000 clients do at the same time (-hostile=2000). Batches
-// that have to be unpacked take long: see them with -hostile=24.
+// The whole process, with all clients in it, stays below 256 MiB whatever 2,000 clients do at the same time
+// (OTTLA_EFFORT=2000). Batches that have to be unpacked take long: see them with OTTLA_EFFORT=24.
 func TestMemoryUnderAttack(t *testing.T) {
-	if *hostile == 0 {
-		t.Skip("only with -hostile=N")
+	connections := wiretest.Amount(t, 0)
+	if connections == 0 {
+		t.Skip("set OTTLA_EFFORT to a number of connections")
 	}
 	packed := bomb(t, 100<<20)
 	large := batch(t, string(make([]byte, 900_000)))
@@ -94,7 +93,7 @@ func TestMemoryUnderAttack(t *testing.T) {
 			}
 			most := peak(func() {
 				var all sync.WaitGroup
-				for range *hostile {
+				for range connections {
 					c := connect(t, k)
 					all.Go(func() {
 						_ = c.conn.SetDeadline(time.Now().Add(5 * time.Second))

@@ -5,7 +5,6 @@ package fakebroker_test
 import (
 	"bufio"
 	"encoding/binary"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -19,9 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var storedMB = flag.Int("stored-mb", 256, "MB in the partition that BenchmarkCatchUp reads from disk")
 
 // readerEnv makes this test binary the reader of BenchmarkCatchUp, see TestMain.
 const readerEnv = "OTTLA_CATCH_UP"
@@ -40,13 +38,13 @@ func TestMain(m *testing.M) {
 // BenchmarkCatchUp reads a partition from disk over loopback, as a consumer that was away does. "copy" is io.Copy of the same segment
 // files to a socket, which is sendfile: the aim is 80 % of its GB/s. The reader is another process, so cpu-s/GB is the sender's:
 //
-//	go test -run '^$' -bench CatchUp -benchtime 5x ./fakebroker -stored-mb 2000
+//	OTTLA_EFFORT=2000 go test -run '^$' -bench CatchUp -benchtime 5x ./fakebroker    with 2,000 MB
 func BenchmarkCatchUp(b *testing.B) {
 	dir := b.TempDir()
 	k := fakebroker.Start(b, fakebroker.Dir(dir), fakebroker.Listen("127.0.0.1:0"), fakebroker.Topic("orders", 1))
 	c, raw := connect(b, k), batch(b, strings.Repeat("x", 16<<10))
-	stored := 0
-	for ; stored < *storedMB<<20; stored += len(raw) {
+	stored, storedMB := 0, wiretest.Amount(b, 256)
+	for ; stored < storedMB<<20; stored += len(raw) {
 		require.Zero(b, produce(c, "orders", 0, raw).ErrorCode)
 	}
 	b.Run("copy", func(b *testing.B) {

@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // disturb does one bad or new thing to a fleet.
@@ -69,9 +70,8 @@ func (f *fleet) grow(cl *client.Client) {
 
 // TestChurn lets fleets go through everything at once; afterwards every partition has one owner again.
 func TestChurn(t *testing.T) {
-	seeds := effort[uint64](3, 18)
 	names := []string{"eager", "cooperative", "consumer"}
-	for seed := range seeds {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 3, 18)) {
 		name := names[seed%3]
 		t.Run(fmt.Sprintf("seed=%d-%s", seed, name), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

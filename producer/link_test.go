@@ -3,7 +3,6 @@ package producer_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func distant(t *testing.T, brokers, partitions int, roundTrip time.Duration) *fakebroker.Cluster {
@@ -113,7 +113,7 @@ func TestASlowBrokerStillGetsLargeRequests(t *testing.T) {
 
 // Whatever is cut, removed or sent again, each result is true, and the order holds.
 func TestResultsAreTrueOnAChangingLink(t *testing.T) {
-	for seed := range linkSeeds() {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 6, 60)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				random := rand.New(rand.NewPCG(seed, 1))
@@ -150,13 +150,6 @@ func TestResultsAreTrueOnAChangingLink(t *testing.T) {
 			})
 		})
 	}
-}
-
-func linkSeeds() uint64 {
-	if os.Getenv("OTTLA_EFFORT") == "full" {
-		return 60
-	}
-	return 6
 }
 
 // Two round trips connect to the seed, one gets the metadata, two connect to the leader, and one carries the record.

@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // rounds sends n transactions, each again until it is known to be committed, and holds what readers see against what the
@@ -69,7 +70,7 @@ func TestWhatPassesNeverSurfaces(t *testing.T) {
 			})
 		}
 		for _, key := range apis {
-			for _, nth := range effort([]int{1}, []int{1, 2}) {
+			for _, nth := range wiretest.Effort(t, []int{1}, []int{1, 2}) {
 				try(key, "lost request", nth, fault.Rule.DropConnection)
 				try(key, "lost response", nth, fault.Rule.LoseResponse)
 				try(key, "hang", nth, fault.Rule.Hang)
@@ -83,7 +84,7 @@ func TestWhatPassesNeverSurfaces(t *testing.T) {
 				}
 			}
 		}
-		require.Greater(t, hits, effort(25, 40))
+		require.Greater(t, hits, wiretest.Effort(t, 25, 40))
 	})
 }
 

@@ -1,12 +1,10 @@
 package txn
 
 import (
-	"flag"
+	"os"
 	"testing"
 
 	"github.com/ottla-kafka/ottla/client/seam/keypage"
 )
 
-var update = flag.Bool("update", false, "write KEYS.md")
-
-func TestKeysPage(t *testing.T) { keypage.Test(t, *update, keys) }
+func TestKeysPage(t *testing.T) { keypage.Test(t, os.Getenv("OTTLA_UPDATE") != "", keys) }

@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // Every single fault of every request that a pipe sends: the output is what it is without.
@@ -30,7 +31,7 @@ func TestPipeRidesOutSingleFaults(t *testing.T) {
 	}
 	for _, level := range levels {
 		for name, way := range ways {
-			for _, nth := range effort([]int{2}, []int{1, 2, 4}) {
+			for _, nth := range wiretest.Effort(t, []int{2}, []int{1, 2, 4}) {
 				t.Run(fmt.Sprintf("transaction.version %d, %s, %d", level, name, nth), func(t *testing.T) {
 					inPlant(t, level, 2, func(t *testing.T, p *plant) {
 						w := p.start("a", "classic", nil)
@@ -124,7 +125,7 @@ func TestPipesShareAndRebalance(t *testing.T) {
 // Workers die without a word and others take over under their ids; the broker crashes; partitions are taken away by force.
 func TestPipesDieAndAreReplaced(t *testing.T) {
 	everyWay(t, func(t *testing.T, level int16, protocol string) {
-		for seed := range effort[uint64](1, 2) {
+		for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 1, 2)) {
 			inPlant(t, level, 4, func(t *testing.T, p *plant) {
 				rng := rand.New(rand.NewPCG(seed, uint64(level)))
 				start := func(i int) *worker { return p.start(fmt.Sprint("worker-", i), protocol, nil) }

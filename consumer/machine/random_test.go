@@ -13,15 +13,16 @@ import (
 
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // TestEveryRecordOnceInOrderUnderRandomSchedules drives a Fetcher against model brokers: responses come late, get lost,
 // or carry errors; leaders move with or without new metadata; sessions are dropped; buffers fill. What is delivered
 // must be each partition's offsets, in order, once. OTTLA_SEED runs one seed and prints its steps.
 func TestEveryRecordOnceInOrderUnderRandomSchedules(t *testing.T) {
-	seeds := 150
+	sample := 150
 	if testing.Short() {
-		seeds = 30
+		sample = 30
 	}
 	if s := os.Getenv("OTTLA_SEED"); s != "" {
 		seed, err := strconv.ParseUint(s, 10, 64)
@@ -30,7 +31,8 @@ func TestEveryRecordOnceInOrderUnderRandomSchedules(t *testing.T) {
 		return
 	}
 	reached := map[string]int{}
-	for seed := range uint64(seeds) {
+	seeds := wiretest.Seeds(t, sample)
+	for _, seed := range seeds {
 		m := newModel(t, seed, false)
 		m.run()
 		for k, n := range m.reached {
@@ -38,7 +40,7 @@ func TestEveryRecordOnceInOrderUnderRandomSchedules(t *testing.T) {
 		}
 		require.False(t, t.Failed(), "OTTLA_SEED=%d go test -run %s replays it", seed, t.Name())
 	}
-	if os.Getenv("OTTLA_SEED") == "" && seeds >= 150 {
+	if len(seeds) >= 150 {
 		for _, what := range []string{"session refused", "not leader", "fenced", "lost", "stale answer", "held back", "incremental", "validated"} {
 			require.Positive(t, reached[what], "no schedule came to %q: %v", what, reached)
 		}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"log/slog"
 	"testing"
@@ -17,11 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/stream"
-)
-
-var (
-	points = flag.Int("points", 4, "how many crashes TestEveryCrash tries; 0: each once")
-	seeds  = flag.Int("seeds", 3, "how many runs TestRandomFaults makes")
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 type revenue = stream.Windowed[int64]
@@ -73,12 +68,12 @@ func TestEveryCrash(t *testing.T) {
 		return []string{string(r.Value)}
 	}
 	harness.EveryCrash(t, withOrders(t), runShop, "orders", "reminders",
-		harness.Group("shop"), harness.Expect(unpaid), harness.AnyOrder(), harness.AwaitOutput(), harness.Points(*points))
+		harness.Group("shop"), harness.Expect(unpaid), harness.AnyOrder(), harness.AwaitOutput(), harness.Points(wiretest.Amount(t, 4)))
 }
 
 // The revenue is right, whatever requests and responses get lost.
 func TestRandomFaults(t *testing.T) {
-	harness.RandomFaults(t, withOrders(t), *seeds, func(ctx context.Context, k *fakebroker.Cluster) error {
+	harness.RandomFaults(t, withOrders(t), wiretest.Amount(t, 3), func(ctx context.Context, k *fakebroker.Cluster) error {
 		ctx, stop := context.WithCancel(ctx)
 		ended := make(chan struct{})
 		defer func() { stop(); <-ended }()

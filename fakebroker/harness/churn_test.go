@@ -1,9 +1,7 @@
 package harness_test
 
 import (
-	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -13,9 +11,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var churnSeeds = flag.Uint64("churn-seeds", 0, "how many seeds TestChurn runs; 0: by OTTLA_EFFORT")
 
 // what can happen. Of a clean seed only the first ones do, and nothing crashes.
 var happenings = []struct {
@@ -70,12 +67,12 @@ var groupKeys = []wire.Key{wire.KeyJoinGroup, wire.KeySyncGroup, wire.KeyHeartbe
 
 // TestChurn has whole consumers bear what a seed has for them. Every record is processed; exactly once if nothing crashed.
 func TestChurn(t *testing.T) {
-	first, last := uint64(0), cmp.Or(*churnSeeds, effort[uint64](6, 20))
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 6, 20))
 	if seed, ok := oneSeed(t); ok {
-		first, last = seed, seed+1
+		seeds = []uint64{seed}
 	}
 	repeats, records := 0, 0
-	for seed := first; seed < last; seed++ {
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			clean := seed%2 == 0
 			run(t, protocols[seed/2%3], 4, func(f *fleet) {
@@ -90,7 +87,7 @@ func TestChurn(t *testing.T) {
 			})
 		})
 	}
-	t.Logf("%d seeds, %d records, %d processed again after crashes", last-first, records, repeats)
+	t.Logf("%d seeds, %d records, %d processed again after crashes", len(seeds), records, repeats)
 }
 
 func churn(f *fleet, r *rand.Rand, clean bool) {

@@ -22,13 +22,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var (
-	pointsPerColumn = flag.Int("points", 1, "how many crash points of each kind TestEveryCrashPoint goes through in each set-up; 0 = all of them, a minute's work")
-	pointsLog       = flag.Bool("points-log", false, "show the requests and the broker's log of each crash point")
-	pointsBug       = flag.String("points-bug", "", "have the broker make that mistake, by its name or a part of it: TestEveryCrashPoint has to fail")
-)
+var pointsPerColumn = flag.Int("points", 1, "how many crash points of each kind TestEveryCrashPoint goes through in each set-up; 0 = all of them, a minute's work")
 
 // setups are the pipelines: both group protocols, with both kinds of transactions, by Do and by Pipe.
 var setups = func() (all []setup) {
@@ -151,14 +148,14 @@ func diskOf(pl *pipeline, seed uint64) fakebroker.Option {
 	}
 }
 
-// enablePointsBug enables the mutant that -points-bug names, until the test ends.
-func enablePointsBug(t *testing.T) {
-	if *pointsBug == "" {
+// enableChosenMutant enables the mutant that -mutant names, until the test ends.
+func enableChosenMutant(t *testing.T) {
+	if *onlyMutant == "" {
 		return
 	}
-	m, err := theOne(*pointsBug)
+	m, err := theOne(*onlyMutant)
 	require.NoError(t, err)
-	require.NotEmpty(t, m.planted, "-points-bug %q: that is a mistake of pipelines, want one of the broker", m.name)
+	require.NotEmpty(t, m.planted, "-mutant %q: that is a mistake of pipelines, want one of the broker", m.name)
 	t.Cleanup(mutants.Enable(t, m.planted))
 }
 
@@ -183,10 +180,10 @@ func (pl *pipeline) restart(kill bool) {
 // TestEveryCrashPoint runs a pipeline of three transactions once undisturbed, which yields the steps of its exchange with the
 // broker, and then once for each step and each thing that can happen there. Whatever happens, every record comes out once.
 func TestEveryCrashPoint(t *testing.T) {
-	enablePointsBug(t)
+	enableChosenMutant(t)
 	total, missed := 0, 0
 	for i := range setups {
-		if !sampled(i) {
+		if !sampled(t, i) {
 			continue
 		}
 		s := &setups[i]
@@ -222,7 +219,9 @@ func TestEveryCrashPoint(t *testing.T) {
 }
 
 // sampled reports whether set-up i is tested. The quick sample is the first and the last, which differ in everything.
-func sampled(i int) bool { return *pointsPerColumn != 1 || i%effort(len(setups)-1, 1) == 0 }
+func sampled(t *testing.T, i int) bool {
+	return *pointsPerColumn != 1 || i%wiretest.Effort(t, len(setups)-1, 1) == 0
+}
 
 // steps runs the pipeline undisturbed and returns its requests in order, but for those that open connections.
 func steps(t *testing.T, s *setup) (points []point) {
@@ -258,7 +257,7 @@ func (pl *pipeline) epilogue() {
 
 // accompany delays every response, so that more requests overlap, and logs all requests if that is enabled.
 func (pl *pipeline) accompany(slow bool) {
-	if *pointsLog {
+	if *showLogs {
 		start := time.Now()
 		say := func(what string) func(fault.Point) {
 			return func(p fault.Point) {
@@ -274,7 +273,7 @@ func (pl *pipeline) accompany(slow bool) {
 }
 
 func brokerLog() io.Writer {
-	if *pointsLog {
+	if *showLogs {
 		return os.Stdout
 	}
 	return io.Discard

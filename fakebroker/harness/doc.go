@@ -36,41 +36,40 @@
 package harness
 
 // The tests of this package run whole clients against the broker in virtual time. Package fakebroker/internal/sim runs
-// the protocol alone, with far more seeds. Run these with go test ./fakebroker/harness -v -run:
+// the protocol alone, with far more seeds. Run these with go test ./fakebroker/harness -v -run. A number in
+// OTTLA_EFFORT sets their seeds, or the size that is named here:
 //
-//	TestTrials -seeds 500          exactly once under faults, checked by a history, a comparison and a log audit
-//	TestClusterTrials -seeds 1000  the same with outages of three to five brokers, and with the invariants of the quorum
+//	TestTrials                     exactly once under faults, checked by a history, a comparison and a log audit
+//	TestClusterTrials              the same with outages of three to five brokers, and with the invariants of the quorum
 //	                               and the replicas checked at each step; every second seed compacts, deletes and
 //	                               reassigns while replicas are away
 //	TimesToRecovery                how long clients wait in a failover; also with -real-time -parallel 8
-//	TestMutants                    which seed finds each planted bug; with -seeds 500, for all bugs and from seed 0
+//	TestMutants                    which seed finds each planted bug
 //	TestEveryCrashOfEachSetup      EveryCrash with each group protocol and transaction.version
 //	TestEveryCrashPoint -points 0  crashes that EveryCrash does not try, such as power cuts
-//	TestChurn -churn-seeds 500     groups that come and go
+//	TestChurn                      groups that come and go
 //	TestPause                      how long consumption stops in a rebalance
-//	TestADay -token-hour 1h        no tokens for hours
-//	ManyLogins -session-records 1000000   SASL sessions that expire every second
+//	TestADay                       no tokens for hours; the size is the minutes of an hour
+//	ManyLogins                     SASL sessions that expire every second; the size is in records
 //
 // go test ./examples/pipeline -run TestEveryCrash -points 10000 -v runs EveryCrash as users do, with 10,000 crashes.
 //
+// With OTTLA_EFFORT=500, TestMutants tries 500 seeds from 0 for every mutant. By default it tries up to 500 from the
+// seed that is known to find the mutant, skips mutants that need dozens, and runs one in twelve unless
+// OTTLA_EFFORT=full.
+//
 // The flags of the tests:
 //
-//	-seeds N          TestTrials runs seeds 0 to N-1 (default 3; 16 with OTTLA_EFFORT=full). TestMutants tries N seeds
-//	                  from 0 for every mutant. By default it tries up to 500 from the seed that is known to find the
-//	                  mutant, skips mutants that need dozens, and runs one in twelve unless OTTLA_EFFORT=full.
-//	-mutant TEXT      TestMutants tries the mutants with TEXT in their names. With OTTLA_SEED, TestTrials enables the
-//	                  one mutant that TEXT names or matches. If none matches, the error lists the names.
-//	-log              with OTTLA_SEED, prints the logs of brokers and clients
-//	-level N          transaction.version 1 or 2 in all runs (default: chosen by the seed)
-//	-points N         TestEveryCrashPoint and TestEveryCrashOfEachSetup try about N points of each kind in each setup,
-//	                  or all with 0 (default 1, and two setups unless OTTLA_EFFORT=full)
-//	-points-bug TEXT  enables that mutant in these two tests, which must then fail
-//	-points-log       TestEveryCrashPoint prints the requests and the broker's log
-//	-churn-seeds N    TestChurn runs seeds 0 to N-1 (default 6; 20 with OTTLA_EFFORT=full)
-//	-session-records N, -token-hour D   the size of TestAPipelineOverManyLogins and TestADayWithoutTokensForHours
+//	-mutant TEXT   TestMutants tries the mutants with TEXT in their names. The two tests of crashes, and TestTrials
+//	               with OTTLA_SEED, enable the one mutant that TEXT names or matches, and must then fail. If none
+//	               matches, the error lists the names.
+//	-log           with OTTLA_SEED, prints the logs of brokers and clients. TestEveryCrashPoint prints the requests
+//	               and the broker's log.
+//	-level N       transaction.version 1 or 2 in all runs (default: chosen by the seed)
+//	-points N      TestEveryCrashPoint and TestEveryCrashOfEachSetup try about N points of each kind in each setup,
+//	               or all with 0 (default 1, and two setups unless OTTLA_EFFORT=full)
 //
-// TestMutants, -mutant and -points-bug need the build overlay of fakebroker/internal/mutants; its doc.go has the
-// commands.
+// TestMutants and -mutant need the build overlay of fakebroker/internal/mutants; its doc.go has the commands.
 //
 // OTTLA_SEED selects one seed's faults. Under ottla test the seed also schedules the goroutines, so the run repeats
 // exactly:

@@ -2,7 +2,6 @@ package harness_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -19,7 +18,17 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-var careless = flag.Bool("careless", false, "run TestACarelessPipeline, which fails")
+// carelessEnv is set in the child processes of runCareless.
+const carelessEnv = "OTTLA_TEST_CARELESS"
+
+// runCareless runs tests that must fail in a process of their own, and returns its output.
+func runCareless(t *testing.T, pattern string) string {
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.cpu=1", "-test.run="+pattern)
+	cmd.Env = append(os.Environ(), carelessEnv+"=1")
+	out, err := cmd.CombinedOutput()
+	require.Error(t, err, "%s", out)
+	return string(out)
+}
 
 // copying is a pipeline without transactions.
 func copying(ctx context.Context, k *fakebroker.Cluster) error {
@@ -52,12 +61,12 @@ func copying(ctx context.Context, k *fakebroker.Cluster) error {
 	}
 }
 
-// EveryCrash with both group protocols, both kinds of transactions, and both ways to write a pipeline, and with three brokers. -points and -points-bug are
+// EveryCrash with both group protocols, both kinds of transactions, and both ways to write a pipeline, and with three brokers. -points and -mutant are
 // for this test, too.
 func TestEveryCrashOfEachSetup(t *testing.T) {
-	enablePointsBug(t)
+	enableChosenMutant(t)
 	for i := range len(setups) + 1 {
-		if i < len(setups) && !sampled(i) {
+		if i < len(setups) && !sampled(t, i) {
 			continue
 		}
 		s, brokers := &setups[i%len(setups)], 1+2*(i/len(setups))
@@ -80,7 +89,7 @@ func TestEveryCrashOfEachSetup(t *testing.T) {
 
 // TestACarelessPipeline is for the test below, which runs it in a process of its own.
 func TestACarelessPipeline(t *testing.T) {
-	if !*careless {
+	if os.Getenv(carelessEnv) == "" {
 		t.Skip("it fails: see TestEveryCrashNamesTheFirstOneThatRepeatsARecord")
 	}
 	k, cl, stop := start("a", "b", "c")
@@ -90,18 +99,13 @@ func TestACarelessPipeline(t *testing.T) {
 }
 
 func TestEveryCrashNamesTheFirstOneThatRepeatsARecord(t *testing.T) {
-	run := func(pattern string) string {
-		out, err := exec.CommandContext(t.Context(), os.Args[0], "-careless", "-test.cpu=1", "-test.run="+pattern).CombinedOutput()
-		require.Error(t, err, "%s", out)
-		return string(out)
-	}
 	failure := regexp.MustCompile(`(?s)the worker was killed before the broker applied Produce request 2 \(topic out\): not exactly once: in 3 · out 4 · duplicates 1 .*` +
 		`duplicate: "a" .*repeat it: go test -run '(\^TestACarelessPipeline\$/[^']+)'`)
-	out := run("^TestACarelessPipeline$")
+	out := runCareless(t, "^TestACarelessPipeline$")
 	require.Regexp(t, failure, out)
 	require.Len(t, regexp.MustCompile("repeat it").FindAllString(out, -1), 1, "the first failure ends the test")
-	require.Regexp(t, failure, run(failure.FindStringSubmatch(out)[1]))
+	require.Regexp(t, failure, runCareless(t, failure.FindStringSubmatch(out)[1]))
 	require.Regexp(t, `killed after .* Metadata request 1 \(topic in\); then the worker was killed after .* Produce request 1 \(topic out\): not exactly once`,
-		run("^TestACarelessPipeline$/^worker_killed_after_Metadata-1,_then$/^worker_killed_after_Produce-1$"), "pairs")
-	require.Contains(t, run("^TestACarelessPipeline$/misspelt"), "EveryCrash has tried no crash")
+		runCareless(t, "^TestACarelessPipeline$/^worker_killed_after_Metadata-1,_then$/^worker_killed_after_Produce-1$"), "pairs")
+	require.Contains(t, runCareless(t, "^TestACarelessPipeline$/misspelt"), "EveryCrash has tried no crash")
 }

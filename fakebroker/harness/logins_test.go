@@ -20,13 +20,13 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var (
-	sessionRecords = flag.Int("session-records", 2000, "how many records go through the pipelines with short logins")
-	tokenDay       = flag.Duration("token-day", 72*time.Second, "how long TestAPipelineWhileTheTokenEndpointFails lasts, in virtual time")
-	tokenHour      = flag.Duration("token-hour", 6*time.Minute, "how long an hour of TestADayWithoutTokensForHours lasts")
-)
+var tokenDay = flag.Duration("token-day", 72*time.Second, "how long TestAPipelineWhileTheTokenEndpointFails lasts, in virtual time")
+
+// sessionRecords returns how many records go through a pipeline with short logins. OTTLA_EFFORT sets it.
+func sessionRecords(t *testing.T) int { return wiretest.Amount(t, 2000) }
 
 // Logins last for a second. A producer, a group and transactions go on over all of them.
 func TestAPipelineOverManyLogins(t *testing.T) {
@@ -36,10 +36,10 @@ func TestAPipelineOverManyLogins(t *testing.T) {
 			logins.Add(1)
 			return sasl.Credentials{Username: "alice", Password: "secret"}, nil
 		})
-		span := time.Duration(*sessionRecords) * 2 * time.Millisecond
+		span := time.Duration(sessionRecords(t)) * 2 * time.Millisecond
 		pipeWithShortLogins(t, login, span, fakebroker.User("alice", "secret"))
 		require.Greater(t, logins.Load(), 3*int64(span.Seconds()), "each connection logs in again and again")
-		t.Logf("%d records in %s, %d logins", *sessionRecords, span, logins.Load())
+		t.Logf("%d records in %s, %d logins", sessionRecords(t), span, logins.Load())
 	})
 }
 
@@ -63,7 +63,7 @@ func TestAPipelineWhileTheTokenEndpointFails(t *testing.T) {
 		}, refresh)
 		pipeWithShortLogins(t, login, *tokenDay, tokenListener...)
 		require.Positive(t, refused.Load(), "no refresh has met the outage")
-		t.Logf("%d records in %s, %d tokens, %d times the endpoint was down", *sessionRecords, *tokenDay, issued.Load(), refused.Load())
+		t.Logf("%d records in %s, %d tokens, %d times the endpoint was down", sessionRecords(t), *tokenDay, issued.Load(), refused.Load())
 	})
 }
 
@@ -96,12 +96,12 @@ func pipeWithShortLogins(t *testing.T, login sasl.Mechanism, span time.Duration,
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), span+time.Minute)
 	defer cancel()
-	written := make(chan error, 1)
+	total, written := sessionRecords(t), make(chan error, 1)
 	go func() { // ends with the records
 		var err error
-		for i := 0; i < *sessionRecords && err == nil; i++ {
+		for i := 0; i < total && err == nil; i++ {
 			if i%100 == 0 {
-				time.Sleep(span / time.Duration(*sessionRecords) * 100)
+				time.Sleep(span / time.Duration(total) * 100)
 			}
 			err = p.Submit(ctx, producer.Record{Topic: "in", Value: fmt.Append(nil, i)}.To(int32(i%3)), nil)
 		}
@@ -116,13 +116,13 @@ func pipeWithShortLogins(t *testing.T, login sasl.Mechanism, span time.Duration,
 		handled++
 		return tx.Submit(ctx, r.Forward("out"), nil)
 	}, txn.OnCommit(func(records int) {
-		if done += records; done >= *sessionRecords {
+		if done += records; done >= total {
 			cancel()
 		}
 	}))
 	require.ErrorIs(t, err, context.Canceled)
 	require.NoError(t, <-written)
-	require.Equal(t, *sessionRecords, handled, "a transaction was aborted")
+	require.Equal(t, total, handled, "a transaction was aborted")
 	m := cl.Metrics()
 	require.Zero(t, m.RequestErrors+m.DialErrors+m.SendErrors, "%+v", m)
 	require.NoError(t, c.Close())
@@ -135,13 +135,14 @@ func pipeWithShortLogins(t *testing.T, login sasl.Mechanism, span time.Duration,
 func TestADayWithoutTokensForHours(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Topic("orders", 1)}, tokenListener...)...)
+		tokenHour := time.Duration(wiretest.Amount(t, 6)) * time.Minute // OTTLA_EFFORT=60 gives whole hours
 		midnight := time.Now()
-		hour := func() float64 { return float64(time.Since(midnight)) / float64(*tokenHour) }
+		hour := func() float64 { return float64(time.Since(midnight)) / float64(tokenHour) }
 		cl, err := client.New(client.Cluster(k), client.Logger(nil), client.SASL(sasl.Bearer(func(context.Context) (sasl.Token, error) {
 			if h := hour(); h >= 6 && h < 10 {
 				return sasl.Token{}, errEndpointDown
 			}
-			return unsignedToken(*tokenHour), nil
+			return unsignedToken(tokenHour), nil
 		})))
 		require.NoError(t, err)
 		p, err := producer.New(cl, producer.DeliveryTimeout(31*time.Second))
@@ -159,7 +160,7 @@ func TestADayWithoutTokensForHours(t *testing.T) {
 			default:
 				require.ErrorContains(t, err, errEndpointDown.Error(), "at %.2f o'clock", began)
 			}
-			time.Sleep(*tokenHour / 4)
+			time.Sleep(tokenHour / 4)
 		}
 		require.Greater(t, sent, 75)
 		require.NoError(t, p.Close())

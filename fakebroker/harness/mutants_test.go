@@ -1,7 +1,6 @@
 package harness_test
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"math"
@@ -13,13 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 var (
-	trialSeeds = flag.Uint64("seeds", 0, "how many seeds TestTrials runs and TestMutantsAreFound tries per mistake, from 0 on; 0: a few, and of the mistakes some that are found soon")
-	every      = flag.Int("every", 0, "TestMutantsAreFound tries every Nth mutant that is found soon; 0: by OTTLA_EFFORT")
 	trialLevel = flag.Int("level", 0, "the transaction.version of all trials; 0: drawn by the seed")
-	onlyMutant = flag.String("mutant", "", "the only mistakes that TestMutantsAreFound tries: a part of their names; with OTTLA_SEED, the one that TestTrials makes, whole or the only one that has this part")
+	onlyMutant = flag.String("mutant", "", "a mutant, by its name or a part of it; see doc.go")
 )
 
 // named returns the mutants that -mutant selects: the one with that name, or all that contain it.
@@ -203,45 +201,59 @@ func TestAFlagThatNamesNoMistakeSaysWhichThereAre(t *testing.T) {
 // TestMutantsAreFound runs each mutant until a seed finds it. A seed that also fails without the mutant does not count.
 // -v prints the table. Add the -overlay of package mutants to each command:
 //
-//	go test ./fakebroker/harness -run Mutants -v                            some of those that are found soon
-//	go test ./fakebroker/harness -run Mutants -v -every 1                   all of them
-//	go test ./fakebroker/harness -run Mutants -v -seeds 500                 all, from seed 0 on
-//	go test ./fakebroker/harness -run Mutants -v -seeds 500 -mutant marker  some of them
+//	go test ./fakebroker/harness -run Mutants -v                                    some of those that are found soon
+//	OTTLA_EFFORT=full go test ./fakebroker/harness -run Mutants -v                  all of them
+//	OTTLA_EFFORT=500 go test ./fakebroker/harness -run Mutants -v                   all, from seed 0 on
+//	OTTLA_EFFORT=500 go test ./fakebroker/harness -run Mutants -v -mutant marker    some of them
 func TestMutantsAreFound(t *testing.T) {
 	if _, ok := oneSeed(t); ok {
 		t.Skip("it tries many seeds; for one, use TestTrials with -mutant")
 	}
-	if *onlyMutant == "" && *trialSeeds == 0 && *every == 0 {
+	search := wiretest.Seeds(t, 0)
+	isSample := *onlyMutant == "" && len(search) == 0
+	if isSample {
 		mutants.SkipWithoutOverlay(t)
 	}
 	var table strings.Builder
 	chosen, err := named(*onlyMutant)
 	require.NoError(t, err)
 	for i, m := range chosen {
-		if *trialSeeds == 0 && *onlyMutant == "" && (m.rare || i%cmp.Or(*every, effort(12, 1)) > 0) {
+		if isSample && (m.rare || i%wiretest.Effort(t, 12, 1) > 0) {
 			continue
 		}
 		t.Run(m.name, func(t *testing.T) {
-			first, n := m.near, uint64(mostSeeds)
-			if *trialSeeds > 0 {
-				n = *trialSeeds
+			seeds := search
+			if len(search) == 0 {
+				seeds = m.usualSeeds()
 			}
-			if *trialSeeds > 0 || m.rare {
-				first = 0
-			}
-			for i := range n {
-				tr := runSeed(t, first+i, m)
-				if len(tr.findings) == 0 || *trialSeeds > 0 && len(runSeed(t, first+i, mutant{several: m.several}).findings) > 0 {
+			for i, seed := range seeds {
+				tr := runSeed(t, seed, m)
+				if len(tr.findings) == 0 {
+					continue
+				}
+				if len(search) > 0 && len(runSeed(t, seed, mutant{several: m.several}).findings) > 0 {
 					continue
 				}
 				fmt.Fprintf(&table, "%-64s seed %3d after %3d  %s\n", m.name, tr.seed, i+1, tr.summary())
 				return
 			}
-			fmt.Fprintf(&table, "%-64s NOT FOUND in %d\n", m.name, n)
-			t.Errorf("%d seeds from %d on have found nothing", n, first)
+			fmt.Fprintf(&table, "%-64s NOT FOUND in %d\n", m.name, len(seeds))
+			t.Errorf("%d seeds from %d on have found nothing", len(seeds), seeds[0])
 		})
 	}
 	t.Logf("\n%s", table.String())
+}
+
+// usualSeeds begins with the seed that is known to find the mutant, if there is one.
+func (m mutant) usualSeeds() (seeds []uint64) {
+	first := m.near
+	if m.rare {
+		first = 0
+	}
+	for i := range uint64(mostSeeds) {
+		seeds = append(seeds, first+i)
+	}
+	return seeds
 }
 
 // mostSeeds is the number of seeds within which each mutant must be found.
@@ -265,9 +277,9 @@ func TestTrials(t *testing.T) {
 		require.Empty(t, tr.findings)
 		return
 	}
-	n := cmp.Or(*trialSeeds, effort[uint64](3, 16))
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 3, 16))
 	began := time.Now()
-	for seed := range n {
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			tr := runSeed(t, seed, mutant{})
 			if len(tr.findings) > 0 {
@@ -275,7 +287,7 @@ func TestTrials(t *testing.T) {
 			}
 		})
 	}
-	t.Logf("%d seeds in %s", n, time.Since(began).Round(time.Millisecond))
+	t.Logf("%d seeds in %s", len(seeds), time.Since(began).Round(time.Millisecond))
 }
 
 // print logs the trace and the findings of a run.

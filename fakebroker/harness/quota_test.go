@@ -2,7 +2,6 @@ package harness_test
 
 import (
 	"context"
-	"flag"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -18,13 +17,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var quotaRate = flag.Int("quota-rate", 100_000, "producer_byte_rate of TestAQuotaHoldsWithinFivePercent")
-
 // TestAQuotaHoldsWithinFivePercent: a producer that could write much more, over minutes. What it may write at once at the start does not
 // count, and after that it writes by fits and starts, as with Apache Kafka.
 func TestAQuotaHoldsWithinFivePercent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limit := *quotaRate
+		limit := wiretest.Amount(t, 100_000) // bytes a second
 		var log wiretest.Log
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "app", ProducerByteRate: float64(limit)}))
 		cl, err := client.New(client.Cluster(k), client.ClientID("app"), client.Logger(log.Logger(slog.LevelInfo)))

@@ -1,12 +1,10 @@
 package harness_test
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"os"
-	"os/exec"
 	"regexp"
 	"testing"
 	"time"
@@ -17,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // ordering sends five records one after the other, and wants each once.
@@ -51,7 +50,7 @@ func TestAProducerSurvivesRandomFaults(t *testing.T) {
 
 // TestACarelessProducer is for the test below, which runs it in a process of its own.
 func TestACarelessProducer(t *testing.T) {
-	if !*careless {
+	if os.Getenv(carelessEnv) == "" {
 		t.Skip("it fails: see TestRandomFaultsPrintsTheFaultsThatAreEnough")
 	}
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
@@ -59,19 +58,14 @@ func TestACarelessProducer(t *testing.T) {
 }
 
 func TestRandomFaultsPrintsTheFaultsThatAreEnough(t *testing.T) {
-	run := func(pattern string) string {
-		out, err := exec.CommandContext(t.Context(), os.Args[0], "-careless", "-test.cpu=1", "-test.run="+pattern).CombinedOutput()
-		require.Error(t, err, "%s", out)
-		return string(out)
-	}
 	// Records that have to be sent again are written twice.
 	failure := regexp.MustCompile(`(6|7) orders instead of 5\n\s+These faults are enough:\n(\s+k\.Inject\(fault\.On\(wire\.KeyProduce\)\.Nth\(\d\)\..*\)\n){1,2}\s+repeat it: go test -run '(.*)'\n`)
-	out := run("^TestACarelessProducer$")
+	out := runCareless(t, "^TestACarelessProducer$")
 	require.Regexp(t, failure, out)
-	require.Regexp(t, failure, run(failure.FindStringSubmatch(out)[3]))
+	require.Regexp(t, failure, runCareless(t, failure.FindStringSubmatch(out)[3]))
 }
 
 func TestAProducerSurvivesRandomFaultsOfThreeBrokers(t *testing.T) {
 	k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1))
-	harness.RandomFaults(t, k, int(cmp.Or(*trialSeeds, 6)), ordering(producer.DeliveryTimeout(5*time.Minute)))
+	harness.RandomFaults(t, k, wiretest.Amount(t, 6), ordering(producer.DeliveryTimeout(5*time.Minute)))
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A budget says how much data a run may lose. Brokers acknowledge records before they sync them, so the guarantees
@@ -163,8 +164,8 @@ func (c *several) sameAfterReload() {
 
 // TestClusterTrials is TestTrials with three to five brokers that have outages.
 //
-//	go test ./fakebroker/harness -run TestClusterTrials -seeds 1000 -v      and how often each situation was reached
-//	ottla test --seeds 20000 ./fakebroker/harness -run TestClusterTrials    each in a schedule of its own
+//	OTTLA_EFFORT=1000 go test ./fakebroker/harness -run TestClusterTrials -v    and how often each situation was reached
+//	ottla test --seeds 20000 ./fakebroker/harness -run TestClusterTrials        each in a schedule of its own
 //	ottla test --seed 17 ./fakebroker/harness -run TestClusterTrials -v -- -log
 func TestClusterTrials(t *testing.T) {
 	if seed, ok := oneSeed(t); ok {
@@ -174,8 +175,8 @@ func TestClusterTrials(t *testing.T) {
 		return
 	}
 	reached := map[string]int{}
-	n := cmp.Or(*trialSeeds, effort[uint64](1, 3))
-	for seed := range n {
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 1, 3))
+	for _, seed := range seeds {
 		tr := runSeed(t, seed, mutant{several: true})
 		if len(tr.findings) > 0 {
 			t.Errorf("replay: ottla test --seed %d ./fakebroker/harness -run TestClusterTrials -v\n%s", seed, strings.Join(tr.trace, "\n"))
@@ -188,11 +189,11 @@ func TestClusterTrials(t *testing.T) {
 	for kind := fakebroker.Killed; kind <= fakebroker.WrongClock; kind++ {
 		points = append(points, kind.String())
 	}
-	if n < 200 {
+	if len(seeds) < 200 {
 		points = points[:2]
 	}
 	for _, point := range points {
-		t.Logf("%5d of %d seeds: %s", reached[point], n, point)
+		t.Logf("%5d of %d seeds: %s", reached[point], len(seeds), point)
 		assert.NotZero(t, reached[point], "no seed has reached this: %s", point)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 )
 
-var trialLog = flag.Bool("log", false, "trials show the logs of brokers and clients")
+var showLogs = flag.Bool("log", false, "seeded runs and crash points show their logs")
 
 func (tr *seededRun) logger() *slog.Logger { return slog.New(notebook{last: &tr.logged}) }
 
@@ -35,7 +35,7 @@ func (n notebook) WithAttrs(more []slog.Attr) slog.Handler {
 }
 
 func (n notebook) Handle(_ context.Context, r slog.Record) error {
-	if *trialLog {
+	if *showLogs {
 		one := &note{Record: r.Clone(), attrs: n.attrs}
 		one.before = n.last.Swap(one)
 	}

@@ -1,7 +1,6 @@
 package interop
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -12,11 +11,11 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/authorizer"
 	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var aclQuestions = flag.Int("acl-questions", 50_000, "how many questions TestAuthorizersDecideTheSame asks")
-
 // TestAuthorizersDecideTheSame asks Apache Kafka's authorizer and ours about random sets of ACLs.
+// OTTLA_EFFORT sets the number of questions.
 func TestAuthorizersDecideTheSame(t *testing.T) {
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(1, 2))
@@ -34,7 +33,8 @@ func TestAuthorizersDecideTheSame(t *testing.T) {
 	}
 	var said strings.Builder
 	var ours, asked, sets []string
-	for len(ours) < *aclQuestions {
+	wanted := wiretest.Amount(t, 50_000)
+	for len(ours) < wanted {
 		c := authorizer.Config{AllowIfNone: rnd.IntN(3) == 0}
 		supers := pick("", "", "User:bob;User:CN=alice,O=x")
 		c.SuperUsers = authorizer.ParseSuperUsers(supers)

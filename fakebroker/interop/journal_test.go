@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -21,9 +20,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/journal"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var journalOrders = flag.Int("journal-orders", 1000, "how many orders TestJournalSurvivesItsProcesses makes with each broker")
 
 const (
 	journalHandlers = 8
@@ -92,6 +90,7 @@ func takeOrder(ctx context.Context, j *journal.Journal, w job) {
 
 // Two processes share a journal. They are killed, they stand still for longer than their lease, and the database ends their connections.
 // Answers of Kafka get lost. Afterwards each change of an account is in the topic, once and in order.
+// OTTLA_EFFORT sets the number of orders for each broker.
 func TestJournalSurvivesItsProcesses(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -137,7 +136,8 @@ func disturb(t *testing.T, db *sql.DB, w job) string {
 			p.kill()
 		}
 	}()
-	for count(t, db, `SELECT COALESCE(sum(version), 0) FROM accounts`) < *journalOrders {
+	orders := wiretest.Amount(t, 1000)
+	for count(t, db, `SELECT COALESCE(sum(version), 0) FROM accounts`) < orders {
 		time.Sleep(time.Duration(rand.IntN(1500)) * time.Millisecond)
 		i := rand.IntN(2)
 		switch rand.IntN(6) {

@@ -1,7 +1,6 @@
 package interop
 
 import (
-	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -15,8 +14,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 )
-
-var turnBatches = flag.Int("crown-batches", 10, "how many batches each broker writes to a partition in TestOneFolderForBothBrokers")
 
 // TestOneFolderForBothBrokers lets Apache Kafka and ottla take turns on one data folder. Each finds what the other has left, asks for all
 // of it, and goes on: with the same producers, groups and transactions. Nothing that a broker says may change by the change of brokers,

@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // begin makes the topics.
@@ -90,8 +91,8 @@ func (c *sharedDir) manages(g *txnTalk, a *admin.Admin) {
 
 // work is what each broker does.
 func (c *sharedDir) work(g *txnTalk, p *process) {
-	at := epoch + int64(c.turns)*600_000 // each turn has ten minutes
-	for i := range *turnBatches {
+	at := epoch + int64(c.turns)*600_000      // each turn has ten minutes
+	for i := range wiretest.Amount(c.t, 10) { // batches for each partition
 		codec := codecs[i%len(codecs)]
 		for _, topic := range []string{"plain", "stamped", "compacted", "cut"} {
 			partition := int32(0)

@@ -18,12 +18,10 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var (
-	queueRecords = flag.Int("queue-records", 10_000, "how many records TestShareConsumersOfThreeMakesAreKilled sends to each broker, at least")
-	queueKills   = flag.Int("queue-kills", 1, "how often it kills the worker of each make")
-)
+var queueKills = flag.Int("queue-kills", 1, "how often TestShareConsumersOfThreeMakesAreKilled kills the worker of each make")
 
 // A queueBook has what the workers of a queue have printed.
 type queueBook struct {
@@ -73,6 +71,7 @@ func (b *queueBook) hire(t *testing.T, brand, addr, name string) (p *process, to
 
 // TestShareConsumersOfThreeMakesAreKilled has our share consumer, Java's and franz-go's on one partition. They are killed in random
 // order while they have records. One record always fails. All others are done, and none comes again after a confirmed accept.
+// OTTLA_EFFORT sets the least number of records for each broker.
 func TestShareConsumersOfThreeMakesAreKilled(t *testing.T) {
 	t.Parallel()
 	for broker, addr := range map[string]string{"ottla": startGroups(t, "--data", t.TempDir()).addr, "kafka": kafkaAddr} {
@@ -111,7 +110,7 @@ func (b *queueBook) work(t *testing.T, cl *client.Client, addr, name string) (se
 	for i, brand := range brands {
 		workers[i], took[i] = b.hire(t, brand, addr, name)
 	}
-	portion := *queueRecords/(3**queueKills) + 1
+	portion := wiretest.Amount(t, 10_000)/(3**queueKills) + 1
 	for range *queueKills {
 		for _, i := range rand.Perm(3) {
 			victim, next := workers[i], took[i]

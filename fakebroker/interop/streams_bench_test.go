@@ -23,12 +23,10 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var (
-	streamRecords = flag.Int("stream-records", 3_000_000, "how many records BenchmarkStreams counts; the join gets 40 %")
-	streamProfile = flag.String("stream-profile", "", "a folder for the CPU profiles of our processes in BenchmarkStreams")
-)
+var streamProfile = flag.String("stream-profile", "", "a folder for the CPU profiles of our processes in BenchmarkStreams")
 
 const (
 	streamKeys       = 100_000
@@ -113,13 +111,16 @@ func streamNumber(digits []byte) (n int) {
 	return n
 }
 
+// streamRecords returns how many records BenchmarkStreams counts. The join gets 40 % of them. OTTLA_EFFORT sets it.
+func streamRecords(b *testing.B) int { return wiretest.Amount(b, 3_000_000) }
+
 // keyedInput has each key once, and then keys at random.
 func keyedInput(b *testing.B, cl *client.Client, keys int) streamInput {
 	in := newStreamApp(b, cl, "keyed", streamPartitions, "in")
 	random, value := rand.New(rand.NewPCG(5, 6)), string(payloads(100)[0])
 	counts, last, silences := make([]int, keys), make([]int, keys), 0
 	in.fill(b, func(send func(topic, key, value string, at time.Time)) {
-		for i := range *streamRecords {
+		for i := range streamRecords(b) {
 			key := i
 			if i >= keys {
 				key = random.IntN(keys)
@@ -144,7 +145,7 @@ func keyedInput(b *testing.B, cl *client.Client, keys int) streamInput {
 		})
 		return results, slices.Equal(got, counts)
 	}
-	return streamInput{in.topic("in"), *streamRecords, map[string]func(*testing.B, streamApp) (int, bool){
+	return streamInput{in.topic("in"), streamRecords(b), map[string]func(*testing.B, streamApp) (int, bool){
 		"count": func(b *testing.B, out streamApp) (int, bool) {
 			return totals(b, out, func(_, count int) int { return count })
 		},
@@ -159,7 +160,7 @@ func keyedInput(b *testing.B, cl *client.Client, keys int) streamInput {
 // pairedInput has two topics. Each record has one partner, half a second away.
 func pairedInput(b *testing.B, cl *client.Client) streamInput {
 	in := newStreamApp(b, cl, "paired", streamPartitions, "in-a", "in-b")
-	pairs, rest := *streamRecords/5, string(payloads(90)[0])
+	pairs, rest := streamRecords(b)/5, string(payloads(90)[0])
 	in.fill(b, func(send func(topic, key, value string, at time.Time)) {
 		for i := range pairs {
 			key, value := streamKey(i*7919%streamKeys), strconv.Itoa(1_000_000_000+i)+rest

@@ -18,12 +18,10 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var (
-	shopOrders = flag.Int("shop-orders", 20_000, "how many orders TestShopSurvivesItsProcesses makes in each run")
-	shopBlows  = flag.Int("shop-blows", 4, "how often it kills or freezes a process")
-)
+var shopBlows = flag.Int("shop-blows", 4, "how often TestShopSurvivesItsProcesses kills or freezes a process")
 
 type (
 	shopOrder struct {
@@ -165,6 +163,7 @@ func jsonOf(v any) string {
 
 // Three processes work through a backlog, with a join, two repartitions, windows and timers. They are killed, and they
 // stand still for longer than their session. The results are those of a plain loop.
+// OTTLA_EFFORT sets the number of orders in each run.
 func TestShopSurvivesItsProcesses(t *testing.T) {
 	long(t)
 	t.Parallel()
@@ -182,7 +181,8 @@ func shopSurvives(t *testing.T, addr, protocol string) {
 	if protocol == "consumer" {
 		lively(t, cl, app.name, shopSession)
 	}
-	events, records := shopDays(*shopOrders), int64(0)
+	orders := wiretest.Amount(t, 20_000)
+	events, records := shopDays(orders), int64(0)
 	app.fill(t, func(send func(topic, key, value string, at time.Time)) {
 		for _, e := range events {
 			if e.country != "" {
@@ -198,7 +198,7 @@ func shopSurvives(t *testing.T, addr, protocol string) {
 	// The first process is a static member, and so its transactional id stays, too. The others are new at each start.
 	var workers [3]*process
 	start := func(i int) {
-		j := job{Kind: "shop", Addr: addr, Group: app.name, Protocol: protocol, State: fmt.Sprint(*shopOrders)}
+		j := job{Kind: "shop", Addr: addr, Group: app.name, Protocol: protocol, State: fmt.Sprint(orders)}
 		if i == 0 {
 			j.Name = "static"
 		}
@@ -240,6 +240,6 @@ func shopSurvives(t *testing.T, addr, protocol string) {
 	requireSameLines(t, "revenue", revenue, app.lines(t, "revenue"))
 	requireSameLines(t, "reminders", reminders, app.lines(t, "reminders"))
 	require.Empty(t, app.lines(t, "dead"))
-	t.Logf("%d orders in %d records · %d kills · %d freezes · %d windows and %d reminders, all right · %s", *shopOrders,
+	t.Logf("%d orders in %d records · %d kills · %d freezes · %d windows and %d reminders, all right · %s", orders,
 		records, *shopBlows-freezes, freezes, len(revenue), len(reminders), time.Since(began).Round(time.Second))
 }

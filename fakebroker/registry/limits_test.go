@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
-	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -15,15 +14,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-// effort returns full if OTTLA_EFFORT=full, as in CI, and otherwise the quick sample.
-func effort(quick, full int) int {
-	if os.Getenv("OTTLA_EFFORT") == "full" {
-		return full
-	}
-	return quick
-}
 
 // repeat joins n copies of a text, with # replaced by the number of each, from 1.
 func repeat(n int, text, separator string) string {
@@ -60,7 +52,7 @@ func TestMemoryGrowsLinearlyWithTheSchema(t *testing.T) {
 			next := fmt.Sprintf(c.around, repeat(n+1, c.item, c.separator))
 			return allocatedBytes(func() { register(t, r, subject, c.kind, next) })
 		}
-		n := effort(20, 200)
+		n := wiretest.Effort(t, 20, 200)
 		small, large := cost(n), cost(10*n)
 		t.Logf("%s: %d and %d items take %d and %d KiB", name, n, 10*n, small>>10, large>>10)
 		require.Less(t, large, 15*small, name)
@@ -93,7 +85,7 @@ func TestLimits(t *testing.T) {
 			return base64.StdEncoding.EncodeToString(b)
 		}, "256 KiB"},
 	} {
-		if c.slow && effort(0, 1) == 0 {
+		if c.slow && !wiretest.Effort(t, false, true) {
 			continue
 		}
 		register(t, r, fmt.Sprint("s", i), c.kind, c.schema(c.below))
@@ -107,7 +99,7 @@ func TestLimits(t *testing.T) {
 }
 
 func TestTheLargestSchemaAndRequestAreTaken(t *testing.T) {
-	if effort(0, 1) == 0 {
+	if !wiretest.Effort(t, false, true) {
 		t.Skip("too large for the quick run; the stage explore sets OTTLA_EFFORT=full")
 	}
 	r := registry.Start(t, fakebroker.Start(t))

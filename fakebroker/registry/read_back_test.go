@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // grammar makes random schemas. <x> stands for one of the texts under "x", and # for a new number. Below a depth only
@@ -81,7 +82,7 @@ var grammars = map[string]grammar{
 func TestEveryAcceptedSchemaIsReadBackAndFollowsItself(t *testing.T) {
 	r, client := withClient(t, registry.Compatibility("FULL_TRANSITIVE"))
 	for kind, g := range grammars {
-		seeds, accepted := effort(20, 500), 0
+		seeds, accepted := wiretest.Effort(t, 20, 500), 0
 		for seed := range seeds {
 			sent := g.expand(rand.New(rand.NewPCG(uint64(seed), 1)), "<start>", 0, new(int))
 			subject, query := fmt.Sprint(kind, seed), []string{"", "?normalize=true"}[seed%2]

@@ -2,7 +2,6 @@ package registry_test
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -19,8 +18,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var update = flag.Bool("update", false, "write the answers into testdata/*.txt")
 
 // call sends a request without a network and returns the status and the body.
 func call(h http.Handler, method, path, body string) (int, string) {
@@ -71,7 +68,7 @@ func TestConversations(t *testing.T) {
 					i-- // the file has no response yet
 				}
 			}
-			if *update {
+			if os.Getenv("OTTLA_UPDATE") != "" {
 				require.NoError(t, os.WriteFile(file, []byte(out.String()), 0o644))
 			}
 			require.Equal(t, string(text), out.String())

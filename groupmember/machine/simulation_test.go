@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // modelView is the partitions of each topic.
@@ -486,9 +487,9 @@ func scenario(t *testing.T, seed uint64) (trace uint64, steps int) {
 }
 
 func TestSimulation(t *testing.T) {
-	seeds := effort[uint64](24, 120)
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 24, 120))
 	total := 0
-	for seed := range seeds {
+	for _, seed := range seeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			trace, steps := scenario(t, seed)
 			total += steps
@@ -501,5 +502,5 @@ func TestSimulation(t *testing.T) {
 			break
 		}
 	}
-	t.Logf("%d seeds, %d steps", seeds, total)
+	t.Logf("%d seeds, %d steps", len(seeds), total)
 }

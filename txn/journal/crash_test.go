@@ -3,7 +3,6 @@ package journal
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -15,14 +14,13 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var seeds = flag.Int("seeds", 5, "how many random histories to play")
 
 // Processes that share a name die, are suspended and lose responses at every step. At the end the orders in the
 // database and those in the topic are the same, in the same order for each key.
 func TestDatabaseAndTopicAreEqualAfterCrashes(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for _, seed := range wiretest.Seeds(t, 5) {
 		if diff := play(t, seed, ""); diff != "" {
 			t.Fatalf("seed %d: %s", seed, diff)
 		}

@@ -1,7 +1,6 @@
 package stream_test
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -16,19 +15,15 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/stream"
-)
-
-var (
-	seeds     = flag.Int("seeds", effort(1, 12), "how many seeds TestChurn runs")
-	firstSeed = flag.Int("from", 0, "the first seed of TestChurn")
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // Three processes run the shop on three brokers while orders come. Processes stop, die and freeze, the group rebalances,
 // and brokers fail. The windows have no grace, so a time mark that is early shows as a late record.
 func TestChurn(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 1, 12)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { newChurn(t, seed).play() })
+			synctest.Test(t, func(t *testing.T) { newChurn(t, int(seed)).play() })
 		})
 	}
 }

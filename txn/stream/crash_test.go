@@ -15,9 +15,17 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/harness"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var points = flag.Int("points", effort(2, 24), "how many crashes TestEveryCrashOfTheShop tries in each setup; 0 is each one")
+var points = flag.Int("points", -1, "how many crashes TestEveryCrashOfTheShop tries in each setup; 0 is each one")
+
+func crashPoints(t *testing.T) int {
+	if *points < 0 {
+		return wiretest.Effort(t, 2, 24)
+	}
+	return *points
+}
 
 // shortSessions lets a group notice a dead member after 6 s.
 var shortSessions = fakebroker.Properties(map[string]string{
@@ -63,7 +71,7 @@ func TestEveryCrashOfTheShop(t *testing.T) {
 				}
 				defer cl.Close()
 				return s.app(stream.Workers(3), protocolOf(classic)).Run(ctx, cl)
-			}, "orders", "results", harness.Group("shop"), harness.AwaitOutput(), harness.AnyOrder(), harness.Points(*points),
+			}, "orders", "results", harness.Group("shop"), harness.AwaitOutput(), harness.AnyOrder(), harness.Points(crashPoints(t)),
 				harness.Expect(expect), harness.OutIdentity(func(r consumer.Record) string { return string(r.Key) + "=" + string(r.Value) }))
 		})
 	}

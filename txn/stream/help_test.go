@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"net"
-	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -22,14 +21,6 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-// effort returns full if OTTLA_EFFORT=full, as in CI, and otherwise the quick sample.
-func effort[T any](quick, full T) T {
-	if os.Getenv("OTTLA_EFFORT") == "full" {
-		return full
-	}
-	return quick
-}
 
 // cluster is a broker with a client for the test, and the log of all processes.
 type cluster struct {

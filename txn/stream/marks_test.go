@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // trial is a random application with its input, which is in the order of time. The first part is a backlog. The rest is
@@ -365,7 +366,7 @@ func (x *trial) check() {
 }
 
 func TestOrderedInputGivesTheResultsOfAPlainLoopAfterRepartitions(t *testing.T) {
-	for seed := range byEffort[uint64](40, 400) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 40, 400)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			f := faults{abort: 30, restore: 150, longTransaction: 3, fetch: 4, disk: seed%5 == 0}
 			if seed%4 == 0 {
@@ -400,7 +401,7 @@ func TestWithoutMarksOrderedInputIsLate(t *testing.T) {
 }
 
 func TestATaskWithoutAWorkerHoldsTime(t *testing.T) {
-	for seed := range byEffort[uint64](4, 20) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 20)) {
 		x := newTrial(t, seed, faults{}, "tumbling", "sessions", "timers")
 		if len(x.tasks) == 1 {
 			continue

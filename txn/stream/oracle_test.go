@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const recordings = "testdata/kafka-streams"
@@ -119,7 +120,7 @@ func TestAllRecordingsOfKafkaStreamsAreAccountedFor(t *testing.T) {
 
 func TestResultsAndInternalTopicsAreThoseOfKafkaStreams(t *testing.T) {
 	runs := []faults{{}, {abort: 6, yield: 4, restore: 20}, {abort: 6, yield: 4, restore: 20, disk: true}}
-	runs = byEffort(runs, append(runs, faults{disk: true}, faults{abort: 3}, faults{yield: 2}, faults{restore: 6}))
+	runs = wiretest.Effort(t, runs, append(runs, faults{disk: true}, faults{abort: 3}, faults{yield: 2}, faults{restore: 6}))
 	for name, top := range topologies() {
 		t.Run(name, func(t *testing.T) {
 			steps := readRecording(t, name)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -17,13 +16,6 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
-
-func byEffort[T any](quick, full T) T {
-	if os.Getenv("OTTLA_EFFORT") == "full" {
-		return full
-	}
-	return quick
-}
 
 // rig drives the tasks of an App as workers do, without a broker, goroutines or a real clock.
 type rig struct {

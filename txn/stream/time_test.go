@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/streamtest"
 	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // The consumer gives each task a long run of records in turn, so in a backlog each is far ahead of the others at times.
@@ -28,7 +29,7 @@ func TestAReplayGivesTheResultsOfTheLiveRun(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			source := shopper{intN: rand.New(rand.NewPCG(1, 1)).IntN, customers: 40}
 			var inputs []input
-			for i := range effort(4_000, 40_000) {
+			for i := range wiretest.Effort(t, 4_000, 40_000) {
 				in := source.next()
 				in.at = time.Now().Add(time.Duration(i%20-19) * time.Millisecond)
 				inputs = append(inputs, in)
@@ -44,7 +45,7 @@ func TestAReplayGivesTheResultsOfTheLiveRun(t *testing.T) {
 				c.run(s.app())
 				c.run(slow.app())
 			}
-			time.Sleep(effort(20*time.Second, 2*time.Minute))
+			time.Sleep(wiretest.Effort(t, 20*time.Second, 2*time.Minute))
 			want, _ := s.results(inputs, time.Now())
 			got = c.lines("results")
 			require.Equal(t, want, got)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/rand/v2"
-	"os"
 	"runtime/debug"
 	"slices"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire/internal/lz77"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // maxBlock is the largest input of a blockChecker: several times the 64 KiB at which positions wrap.
@@ -138,11 +138,7 @@ func TestBlocksAtTheLimitsOfTheFormats(t *testing.T) {
 func TestBlocksOfRandomRecipes(t *testing.T) {
 	c := newBlockChecker(t)
 	rnd := rand.New(rand.NewPCG(3, 4))
-	rounds := 100
-	if os.Getenv("OTTLA_EFFORT") == "full" {
-		rounds = 5000
-	}
-	for range rounds {
+	for range wiretest.Effort(t, 100, 5000) {
 		var words []int
 		for scale := 1 + rnd.IntN(16); len(words) < 3*rnd.IntN(2000); {
 			words = append(words, rnd.IntN(1<<rnd.IntN(scale)), rnd.IntN(1<<rnd.IntN(17)), rnd.IntN(1<<rnd.IntN(scale)))

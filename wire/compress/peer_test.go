@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"testing"
 
 	"github.com/klauspost/compress/gzip"
@@ -17,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire/compress"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // franz returns a function that calls a codec's library as franz-go 1.22 does by default. It overwrites dst.
@@ -104,7 +104,7 @@ func (p payload) batches(size, total int) [][]byte {
 
 func TestBatchesAreAboutAsSmallAsFranzGos(t *testing.T) {
 	sizes := []int{16 << 10, 32 << 10, 128 << 10}
-	if os.Getenv("OTTLA_EFFORT") == "full" {
+	if wiretest.Effort(t, false, true) {
 		sizes = append(sizes, 1<<10, 4<<10, 8<<10, 64<<10, 512<<10, 1_000_000)
 	}
 	for _, c := range codecs[1:] {

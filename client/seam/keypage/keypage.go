@@ -36,7 +36,7 @@ func Test[C any](t *testing.T, update bool, keys property.Table[C]) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(have, []byte(text)) {
-		t.Errorf("KEYS.md is not what the table of keys says; run: go test -run %s -update", t.Name())
+		t.Errorf("KEYS.md is not what the table of keys says; run: OTTLA_UPDATE=1 go test -run %s", t.Name())
 	}
 }
 
@@ -76,7 +76,7 @@ func Text[C any](keys property.Table[C]) (string, error) {
 	}
 	text := fmt.Sprintf("# Keys of Kafka's Java clients in package %s\n\n"+
 		"`%[1]s.Properties` takes these keys. It ignores keys of the other packages, so one map serves them all.\n"+
-		"A test writes this page: `go test -run Keys -update`.\n\n"+
+		"A test writes this page: `OTTLA_UPDATE=1 go test -run Keys`.\n\n"+
 		"| key | option or field | default | what it does |\n|---|---|---|---|\n%s", pkg, taken.String())
 	if differing.Len() > 0 {
 		text += "\n## Defaults that differ from Kafka's\n\n" + differing.String()

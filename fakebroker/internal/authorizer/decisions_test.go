@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"compress/gzip"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -15,9 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var questions = flag.Int("questions", 50_000, "random questions for TestRandomQuestionsEqualNaiveAnswers")
 
 // recorded is one set of ACLs with the decisions of Apache Kafka's StandardAuthorizer.
 type recorded struct {
@@ -119,10 +117,11 @@ func naive(c Config, rules []acl.ACL, q Action) bool {
 	return allowed || !found && c.AllowIfNone
 }
 
+// OTTLA_EFFORT sets the number of questions.
 func TestRandomQuestionsEqualNaiveAnswers(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
-	yes := 0
-	for n := 0; n < *questions; {
+	yes, questions := 0, wiretest.Amount(t, 50_000)
+	for n := 0; n < questions; {
 		c := Config{AllowIfNone: rnd.IntN(2) == 0}
 		if rnd.IntN(4) == 0 {
 			c.SuperUsers = []string{"User:a"}
@@ -149,7 +148,7 @@ func TestRandomQuestionsEqualNaiveAnswers(t *testing.T) {
 			n++
 		}
 	}
-	require.InDelta(t, 0.5, float64(yes)/float64(*questions), 0.3, "a good mix of answers")
+	require.InDelta(t, 0.5, float64(yes)/float64(questions), 0.3, "a good mix of answers")
 }
 
 func pick(rnd *rand.Rand, of ...string) string { return of[rnd.IntN(len(of))] }

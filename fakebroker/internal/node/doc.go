@@ -29,6 +29,6 @@
 // Tests run whole clusters in virtual time through lost data directories and network faults. The second command repeats
 // one seed, with the logs of its nodes:
 //
-//	go test ./fakebroker/internal/node -run Trials -seeds 1000
-//	go test ./fakebroker/internal/node -run TrialsOfTheNetwork -seed 17 -v
+//	OTTLA_EFFORT=1000 go test ./fakebroker/internal/node -run Trials
+//	OTTLA_EFFORT=seed=17 go test ./fakebroker/internal/node -run TrialsOfTheNetwork -v
 package node

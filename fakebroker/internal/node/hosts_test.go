@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -30,22 +29,11 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var (
-	seeds   = flag.Int("seeds", 0, "how many seeds the trials of hosts run; 0: a sample")
-	oneSeed = flag.Int("seed", -1, "the only seed to run")
-)
-
 // eachSeed runs a test once for each seed, in virtual time. A seed decides the events, not the order of goroutines.
 func eachSeed(t *testing.T, sample int, run func(*testing.T, *rand.Rand)) {
-	first, end := 0, sample
-	if *oneSeed >= 0 {
-		first, end = *oneSeed, *oneSeed+1
-	} else if *seeds > 0 {
-		end = *seeds
-	}
-	for seed := first; seed < end; seed++ {
+	for _, seed := range wiretest.Seeds(t, sample) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { run(t, rand.New(rand.NewPCG(uint64(seed), 1))) })
+			synctest.Test(t, func(t *testing.T) { run(t, rand.New(rand.NewPCG(seed, 1))) })
 		})
 	}
 }
@@ -121,8 +109,9 @@ func newHosts(t *testing.T, n int, dynamic bool) *hosts {
 			c.kill(h)
 		}
 		require.NoError(t, c.client.Close())
+		traced := testing.Verbose() && len(wiretest.Seeds(t, 0)) == 1
 		for _, h := range c.all {
-			if t.Failed() || testing.Verbose() && *oneSeed >= 0 {
+			if t.Failed() || traced {
 				t.Logf("%s:\n%s", h.name, &h.log)
 			}
 		}

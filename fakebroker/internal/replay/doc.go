@@ -25,8 +25,8 @@
 // The folder _std holds the files that are added to the standard library, edits.go the calls into them. Each edit must find its text exactly
 // once, otherwise Patch refuses that version of Go. For a new version of Go:
 //
-//	go test ./fakebroker/internal/replay                      do the edits still fit?
-//	go test ./fakebroker/internal/replay/seeds -replay 20     does the same seed still do the same? (a minute or two)
+//	go test ./fakebroker/internal/replay                         do the edits still fit?
+//	OTTLA_EFFORT=20 go test ./fakebroker/internal/replay/seeds   does a seed still repeat? (a minute or two)
 //
 // To find out why a seed does not repeat, have replayYield, execute and mallocgc note what they do, and compare two runs: the first
 // difference is the cause.

@@ -1,7 +1,6 @@
 package sharepartition
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -10,9 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-var steps = flag.Int("steps", 6_000, "random steps of a share partition that are compared with a naive model")
 
 // A record is the naive model of one offset. It says what may happen, and nothing about ranges.
 type record struct {
@@ -48,8 +46,8 @@ type model struct {
 //	S4  the start offset never decreases
 //	S6  each record is finished, acquired or available
 func TestPartitionIsLikeOffsetByOffset(t *testing.T) {
-	const each = 300
-	for seed := range uint64(*steps / each) {
+	const each = 300 // steps
+	for _, seed := range wiretest.Seeds(t, 20) {
 		m := &model{t: t, r: rand.New(rand.NewPCG(seed, 7)), seed: seed, now: time.UnixMilli(0), reported: make(map[int64]record)}
 		s := Settings{Lock: 10 * time.Second, Limit: int16(2 + m.r.IntN(6)), MaxLocks: 20 + m.r.Int64N(60), Renewal: m.r.IntN(4) > 0, DeadLetters: m.r.IntN(3) == 0}
 		m.p, _ = New(s, 0, nil)

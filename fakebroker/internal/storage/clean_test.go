@@ -1,34 +1,28 @@
 package storage
 
 import (
-	"cmp"
-	"flag"
 	"testing"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
-)
-
-var (
-	compactSeeds = flag.Int("compact-seeds", 0, "workloads of TestCompactionSurvivesAPowerCutAtAnyCall; 0: by OTTLA_EFFORT")
-	compactSeed  = flag.Uint64("compact-seed", 0, "the first of them")
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A log is compacted, and the power is cut at each call of the disk that changes something. Whatever is left, the last value of each
 // key is there, and nothing else comes back. A thousand workloads take a minute:
 //
-//	go test ./fakebroker/internal/storage -run TestCompactionSurvives -compact-seeds 1000
+//	OTTLA_EFFORT=1000 go test ./fakebroker/internal/storage -run TestCompactionSurvives
 func TestCompactionSurvivesAPowerCutAtAnyCall(t *testing.T) {
 	coders, cuts := newCodecs(), 0
-	workloads := cmp.Or(*compactSeeds, effort(4, 15))
-	for seed := *compactSeed; seed < *compactSeed+uint64(workloads); seed++ {
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 4, 15))
+	for _, seed := range seeds {
 		h := newHistory(seed, coders)
 		n, err := h.playCompaction()
 		if err != nil {
-			t.Fatalf("-compact-seed %d -compact-seeds 1: %v", seed, err)
+			t.Fatalf("OTTLA_EFFORT=seed=%d: %v", seed, err)
 		}
 		cuts += n
 	}
-	t.Logf("%d workloads from seed %d on, %d power cuts", workloads, *compactSeed, cuts)
+	t.Logf("%d workloads from seed %d on, %d power cuts", len(seeds), seeds[0], cuts)
 }
 
 // playCompaction returns how often the power was cut.

@@ -79,14 +79,14 @@
 // directory. Followers copy each compacted log from every offset. Run many histories after a change; ten thousand take
 // about twenty seconds of one core:
 //
-//	go test ./fakebroker/internal/storage -run TestHistories -histories 10000
-//	go test ./fakebroker/internal/storage -run TestCompactionSurvives -compact-seeds 1000
+//	OTTLA_EFFORT=10000 go test ./fakebroker/internal/storage -run TestHistories
+//	OTTLA_EFFORT=1000 go test ./fakebroker/internal/storage -run TestCompactionSurvives
 //
 // # Measurements
 //
-//	go test -run MemoryDoesNotGrow -v -stored-mb=2000        the heap with much data stored
-//	go test -run - -bench 'Lookup|Restart' -stored-mb=2000   a large partition on a disk
-//	go test -run - -bench 'CreateThousand|StartWithMany'     many partitions
+//	OTTLA_EFFORT=2000 go test -run MemoryDoesNotGrow -v        the heap with 2,000 MB stored
+//	OTTLA_EFFORT=2000 go test -run - -bench 'Lookup|Restart'   a large partition on a disk
+//	go test -run - -bench 'CreateThousand|StartWithMany'       many partitions
 //
 // # Limits
 //

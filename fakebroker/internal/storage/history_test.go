@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -14,11 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
-)
-
-var (
-	historyCount = flag.Int("histories", 150, "how many histories TestHistories plays")
-	historySeed  = flag.Uint64("history", 0, "the seed of the first one")
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A history is one log under everything that happens to logs, drawn from a seed: batches of all kinds, transactions, rolls,
@@ -26,8 +21,8 @@ var (
 // that; index files and producer snapshots that are damaged or gone. After each start, and now and then, what the log says
 // is held against a model (history_model_test.go). To play one again, or many:
 //
-//	go test ./fakebroker/internal/storage -run TestHistories -history 17 -histories 1
-//	go test ./fakebroker/internal/storage -run TestHistories -histories 10000
+//	OTTLA_EFFORT=seed=17 go test ./fakebroker/internal/storage -run TestHistories
+//	OTTLA_EFFORT=10000 go test ./fakebroker/internal/storage -run TestHistories
 type history struct {
 	model
 	seed   uint64
@@ -56,22 +51,27 @@ type history struct {
 	steps   []string
 }
 
+// histories is the usual number of them.
+const histories = 150
+
 func TestHistories(t *testing.T) {
 	coders, steps := newCodecs(), 0
-	for seed := *historySeed; seed < *historySeed+uint64(*historyCount); seed++ {
+	seeds := wiretest.Seeds(t, histories)
+	for _, seed := range seeds {
 		h := newHistory(seed, coders)
 		if err := h.play(); err != nil {
 			t.Fatal(err)
 		}
 		steps += len(h.steps)
 	}
-	t.Logf("%d histories from seed %d on, %d steps", *historyCount, *historySeed, steps)
+	t.Logf("%d histories from seed %d on, %d steps", len(seeds), seeds[0], steps)
 }
 
 // Few histories compact often enough to purge much. These do.
 func TestHistoriesOfCompactedLogs(t *testing.T) {
 	coders := newCodecs()
-	for seed := *historySeed; seed < *historySeed+uint64(max(*historyCount/15, 1)); seed++ {
+	seeds := wiretest.Seeds(t, histories)
+	for _, seed := range seeds[:max(len(seeds)/15, 1)] {
 		h := newHistory(seed, coders)
 		h.cfg.CleanupCompact, h.cfg.CleanupDelete, h.cfg.DeleteRetentionMs, h.eager = true, false, int64(seed%2)*300, true
 		if err := h.play(); err != nil {
@@ -129,8 +129,8 @@ func (h *history) caught(err *error) {
 	if thrown == nil {
 		return
 	}
-	how := fmt.Sprintf("seed %d (-history %d -histories 1): compact %t, preallocate %t, segment.bytes %d, index.interval.bytes %d, retention.bytes %d, retention.ms %d\n%s",
-		h.seed, h.seed, h.cfg.CleanupCompact, h.cfg.Preallocate, h.cfg.SegmentBytes, h.cfg.IndexIntervalBytes, h.cfg.RetentionBytes, h.cfg.RetentionMs, strings.Join(h.steps, "\n"))
+	how := fmt.Sprintf("OTTLA_EFFORT=seed=%d: compact %t, preallocate %t, segment.bytes %d, index.interval.bytes %d, retention.bytes %d, retention.ms %d\n%s",
+		h.seed, h.cfg.CleanupCompact, h.cfg.Preallocate, h.cfg.SegmentBytes, h.cfg.IndexIntervalBytes, h.cfg.RetentionBytes, h.cfg.RetentionMs, strings.Join(h.steps, "\n"))
 	w, ok := thrown.(wrong)
 	if !ok {
 		panic(fmt.Sprintf("%v\n%s", thrown, how))

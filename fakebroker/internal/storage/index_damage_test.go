@@ -1,8 +1,6 @@
 package storage
 
 import (
-	"cmp"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -13,9 +11,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-)
 
-var damageEvery = flag.Int("damage-every", 0, "damage one in N bytes of the files beside a log; 0: by OTTLA_EFFORT")
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
 
 // settledLog is a cleanly closed log of several segments with transactions, committed and aborted, over their borders.
 func settledLog(t *testing.T) (files map[string]string, cfg LogConfig) {
@@ -108,6 +106,8 @@ func TestDamagedFilesBesideTheLogAreNotBelieved(t *testing.T) {
 			require.False(t, x.damaged.Load(), "%s was not mended", what)
 		}
 	}
+	// Of 64 bytes, so many are damaged. OTTLA_EFFORT=64 damages each.
+	oneIn := max(64/wiretest.Amount(t, wiretest.Effort(t, 1, 4)), 1)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		whole := files[name]
 		if whole == "" {
@@ -116,7 +116,7 @@ func TestDamagedFilesBesideTheLogAreNotBelieved(t *testing.T) {
 		switch filepath.Ext(name) {
 		case indexSuffix, timeIndexSuffix, txnIndexSuffix, snapshotSuffix:
 			for at := range len(whole) {
-				if rnd.IntN(cmp.Or(*damageEvery, effort(64, 16))) > 0 {
+				if rnd.IntN(oneIn) > 0 {
 					continue
 				}
 				if filepath.Ext(name) == timeIndexSuffix && at >= len(whole)-timeEntrySize {

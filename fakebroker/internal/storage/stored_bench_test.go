@@ -15,6 +15,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // reportCPU reports what each run of a benchmark works from now on: other load on the machine does not count.
@@ -140,10 +141,10 @@ func BenchmarkStartWithManyPartitions(b *testing.B) {
 	b.ReportMetric(worked.Seconds()*1000/float64(b.N), "cpu-ms/start")
 }
 
-// BenchmarkRestart opens a log that is on a disk (-stored-mb=2000), after a clean stop and after none, with 16 MB behind the
+// BenchmarkRestart opens a log that is on a disk (OTTLA_EFFORT=2000, in MB), after a clean stop and after none, with 16 MB behind the
 // recovery point.
 func BenchmarkRestart(b *testing.B) {
-	size := int64(max(*storedMB, 600)) << 20
+	size := int64(max(wiretest.Amount(b, 0), 600)) << 20
 	l := storedLog(b, size)
 	require.NoError(b, l.Settle(t0))
 	point, end := l.RecoveryPoint(), l.LogEndOffset()+1000

@@ -1,18 +1,17 @@
 package storage
 
 import (
-	"flag"
 	"math/rand/v2"
 	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var storedMB = flag.Int("stored-mb", 40, "MB that TestMemoryDoesNotGrowWithTheLog stores in one partition")
-
-// What a log on a disk needs in memory is the same whether it holds a little or 2 GB (-stored-mb=2000): its indexes are looked up
+// What a log on a disk needs in memory is the same whether it holds a little or 2 GB (OTTLA_EFFORT=2000): its indexes are looked up
 // in their files.
 func TestMemoryDoesNotGrowWithTheLog(t *testing.T) {
 	disk := realDisk(t)
@@ -44,9 +43,10 @@ func TestMemoryDoesNotGrowWithTheLog(t *testing.T) {
 		runtime.ReadMemStats(&s)
 		return int64(s.HeapAlloc)
 	}
-	little := used(*storedMB / 20)
-	much := used(*storedMB)
-	t.Logf("heap with %d MB stored: %d kB, with %d MB: %d kB", *storedMB/20, little/1000, *storedMB, much/1000)
+	storedMB := wiretest.Amount(t, 40)
+	little := used(storedMB / 20)
+	much := used(storedMB)
+	t.Logf("heap with %d MB stored: %d kB, with %d MB: %d kB", storedMB/20, little/1000, storedMB, much/1000)
 	require.Less(t, much, little+500_000, "the indexes alone have more than a MB")
 	runtime.KeepAlive(l)
 }

@@ -3,7 +3,6 @@ package pebblestore
 import (
 	"context"
 	"encoding/binary"
-	"flag"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
@@ -17,11 +16,13 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var limit = flag.Int("limit", 0, "the App's memory in MiB, from 64 on. Its state is ten times that. 0 runs a sample")
+// limitMiB is the App's memory from OTTLA_EFFORT, 64 or more. Its state is ten times that. 0 runs a sample.
+func limitMiB(t *testing.T) int { return wiretest.Amount(t, 0) }
 
-func memoryMiB() int { return max(*limit, 64) }
+func memoryMiB(t *testing.T) int { return max(limitMiB(t), 64) }
 
 const partitions, rowBytes = 4, 1024
 
@@ -42,7 +43,7 @@ type proof struct {
 }
 
 func newProof(t *testing.T) *proof {
-	keys := max(10**limit<<20/rowBytes, 4000)
+	keys := max(10*limitMiB(t)<<20/rowBytes, 4000)
 	k := fakebroker.Start(t, fakebroker.Dir(t.TempDir()), fakebroker.Listen("127.0.0.1:0"),
 		fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
 		fakebroker.Topic("in", partitions), fakebroker.Topic("out", partitions))
@@ -61,7 +62,7 @@ func newProof(t *testing.T) *proof {
 
 // start starts the App. GOMEMLIMIT is the whole limit, and the Store has three eighths of it.
 func (p *proof) start(dir string) *child {
-	bytes := memoryMiB() << 20
+	bytes := memoryMiB(p.t) << 20
 	env := []string{fmt.Sprint("GOMEMLIMIT=", bytes), "GOGC=100"}
 	return startChild(p.t, nil, env, "app", dir, p.addr, fmt.Sprint(bytes/8*3))
 }
@@ -105,9 +106,9 @@ func (p *proof) run(what, dir string, keys []int) int {
 	peak := c.peak()
 	c.stop()
 	p.t.Logf("%s: restored %d records, peak RSS %d MiB, CPU %s", what, c.restored(), peak, c.cpu())
-	if *limit > 0 {
+	if limitMiB(p.t) > 0 {
 		// GOMEMLIMIT is a soft limit, and leaves the program's code out.
-		assert.LessOrEqual(p.t, peak, memoryMiB()+40, "peak RSS in MiB")
+		assert.LessOrEqual(p.t, peak, memoryMiB(p.t)+40, "peak RSS in MiB")
 	}
 	return c.restored()
 }

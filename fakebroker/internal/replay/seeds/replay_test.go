@@ -1,7 +1,6 @@
 package seeds
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-)
 
-var replays = flag.Uint64("replay", 0, "how many seeds TestSameSeedSameRun runs twice; 0: none, as the standard library is compiled for it, about a minute the first time")
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
 
 // TestMain is Keep when the go command calls this binary in place of a test.
 func TestMain(m *testing.M) {
@@ -38,8 +37,9 @@ func TestSameSeedSameOrderOfPointers(t *testing.T) { twice(t, "./testdata/pointe
 
 // twice runs each seed in two environments, as a CI job and the developer who looks into its failure do.
 func twice(t *testing.T, dir, test string) {
-	if *replays == 0 {
-		t.Skip("-replay 20 runs it")
+	replays := wiretest.Amount(t, 0)
+	if replays == 0 {
+		t.Skip("OTTLA_EFFORT=20 runs it with 20 seeds. It compiles the standard library, about a minute the first time")
 	}
 	cache, err := os.UserCacheDir()
 	require.NoError(t, err)
@@ -59,7 +59,7 @@ func twice(t *testing.T, dir, test string) {
 			t.Setenv(fmt.Sprint("BALLAST", i), strings.Repeat("x", 7*i))
 		}
 		tests[0].Package.Args = append(tests[0].Package.Args, fmt.Sprintf("-test.timeout=%dm", 20*pass))
-		err := Explore(t.Context(), tests, 1, *replays, runtime.NumCPU(), func(r Run) bool {
+		err := Explore(t.Context(), tests, 1, uint64(replays), runtime.NumCPU(), func(r Run) bool {
 			require.True(t, r.Bubble)
 			if pass == 0 {
 				assert.False(t, r.Failed, "seed %d of %s fails", r.Seed, test)
@@ -73,7 +73,7 @@ func twice(t *testing.T, dir, test string) {
 		require.NoError(t, err)
 	}
 	t.Logf("%d seeds run twice, %d different stories, not the same twice: %v", len(first), len(stories), differ)
-	require.Len(t, first, int(*replays))
-	require.Len(t, stories, int(*replays), "different seeds must do different things")
+	require.Len(t, first, replays)
+	require.Len(t, stories, replays, "different seeds must do different things")
 	require.Empty(t, differ, "seeds that did not repeat")
 }

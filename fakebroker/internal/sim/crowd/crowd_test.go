@@ -13,10 +13,10 @@ import (
 	"time"
 )
 
-var (
-	duration   = flag.Duration("for", 300*time.Millisecond, "how long each crowd runs")
-	hangsAfter = flag.Duration("hang", time.Minute, "a life that takes this long hangs")
-)
+var duration = flag.Duration("for", 300*time.Millisecond, "how long each crowd runs")
+
+// A life that takes this long hangs.
+const hangsAfter = time.Minute
 
 // A crowd makes the values of one life, and returns them with their tables.
 type crowd struct {
@@ -77,7 +77,7 @@ func (w *world) run(c crowd, d time.Duration) {
 		}()
 		select {
 		case <-over:
-		case <-time.After(*hangsAfter):
+		case <-time.After(hangsAfter):
 			fmt.Fprintf(os.Stderr, "a life of the crowd %s hangs, or a callback has not run:\n\n%s\n", c.name, stacks())
 			os.Exit(1)
 		}

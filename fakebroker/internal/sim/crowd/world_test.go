@@ -58,7 +58,7 @@ func newWorld(t *testing.T, c crowd) *world {
 // newClient returns a client whose timeouts cannot hide a call that hangs.
 func (w *world) newClient(opts ...client.Option) *client.Client {
 	cl, err := client.New(append([]client.Option{
-		client.Cluster(w.k), client.Logger(slog.New(slog.DiscardHandler)), client.CloseTimeout(2 * *hangsAfter),
+		client.Cluster(w.k), client.Logger(slog.New(slog.DiscardHandler)), client.CloseTimeout(2 * hangsAfter),
 		client.RetryBackoff(time.Millisecond, 10*time.Millisecond),
 		client.ReconnectBackoff(time.Millisecond, 10*time.Millisecond),
 	}, opts...)...)
@@ -109,7 +109,7 @@ func (w *world) checkLeaks() {
 		}
 		used, _ := seam.BudgetOf(w.shared).Used()
 		assert.Zero(t, used, "bytes of the memory budget")
-	}, *hangsAfter, 5*time.Millisecond)
+	}, hangsAfter, 5*time.Millisecond)
 }
 
 func stacks() string {

@@ -1,8 +1,8 @@
 // Package queues simulates a share group: its members, the leaders of one partition, and the share coordinator. One
 // seed determines the whole run. All code is in test files.
 //
-//	go test -tags explore ./fakebroker/internal/sim/queues -seeds 10000
-//	go test -tags explore ./fakebroker/internal/sim/queues -run 'TestQueues$' -seed 17
+//	OTTLA_EFFORT=10000 go test -tags explore ./fakebroker/internal/sim/queues
+//	OTTLA_EFFORT=seed=17 go test -tags explore ./fakebroker/internal/sim/queues -run 'TestQueues$'
 //
 // Messages arrive in any order, late or never. Members crash, stall and acknowledge late. Leaders move, and the old
 // ones continue until they are fenced. The coordinator restarts from its log. An administrator alters the start offset.

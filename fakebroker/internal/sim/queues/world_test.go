@@ -3,7 +3,6 @@
 package queues
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -20,25 +19,22 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
 	"github.com/ottla-kafka/ottla/wire"
-)
-
-var (
-	seeds = flag.Int("seeds", 100, "how many seeds TestQueues runs")
-	only  = flag.Int("seed", -1, "run only this seed")
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 var key = share.Key{Group: "g", Topic: wire.UUID{1}}
 
 func TestQueues(t *testing.T) {
 	env, reached := environment(t), map[string]int{}
-	if *only >= 0 {
-		require.Empty(t, simulate(env, *only, "", reached))
-		return
-	}
-	for seed := range *seeds {
-		require.Empty(t, simulate(env, seed, "", reached), "go test -tags explore ./fakebroker/internal/sim/queues -run 'TestQueues$' -seed %d", seed)
+	const repeat = "OTTLA_EFFORT=seed=%d go test -tags explore ./fakebroker/internal/sim/queues -run 'TestQueues$'"
+	seeds := wiretest.Seeds(t, 100)
+	for _, seed := range seeds {
+		require.Empty(t, simulate(env, seed, "", reached), repeat, seed)
 	}
 	t.Log(reached)
+	if len(seeds) == 1 {
+		return
+	}
 	for _, place := range []string{"FENCED_LEADER_EPOCH", "FENCED_STATE_EPOCH", "late answer", "renewal", "dead letter", "last delivery", "pruned log"} {
 		require.Positive(t, reached[place], place)
 	}
@@ -50,7 +46,7 @@ func TestMistakesAreFound(t *testing.T) {
 	for plantedBug, check := range map[string]string{"early timer": "S1", "counts are not loaded": "S2", "states are not loaded": "S3",
 		"the log loses its tail": "S4", "writes borrow the newest epoch": "S5", "dead letters are skipped": "S6"} {
 		found := false
-		for seed := 0; seed < 200 && !found; seed++ {
+		for seed := uint64(0); seed < 200 && !found; seed++ {
 			found = strings.HasPrefix(simulate(env, seed, plantedBug, map[string]int{}), check)
 		}
 		require.True(t, found, "%s does not find: %s", check, plantedBug)
@@ -101,8 +97,8 @@ type world struct {
 }
 
 // simulate returns the first check that fails, or nothing.
-func simulate(env share.Environment, seed int, plantedBug string, reached map[string]int) string {
-	w := &world{Rand: rand.New(rand.NewPCG(uint64(seed), 932)), env: env, plantedBug: plantedBug, reached: reached, now: time.Unix(1000, 0), era: &era{}}
+func simulate(env share.Environment, seed uint64, plantedBug string, reached map[string]int) string {
+	w := &world{Rand: rand.New(rand.NewPCG(seed, 932)), env: env, plantedBug: plantedBug, reached: reached, now: time.Unix(1000, 0), era: &era{}}
 	w.settings = sharepartition.Settings{Lock: 3 * time.Second, Limit: int16(2 + w.IntN(5)), MaxLocks: 8 + w.Int64N(40), Renewal: w.IntN(4) > 0, DeadLetters: w.IntN(2) == 0}
 	w.restartCoordinator()
 	w.moveStart(0)

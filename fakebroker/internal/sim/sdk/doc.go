@@ -1,13 +1,13 @@
 // Package sdk explores the public API of the SDK against the built-in broker, in virtual time. It looks for clients
 // that lose records, stall, or hide either. All code is in test files.
 //
-//	go test -tags explore ./fakebroker/internal/sim/sdk                                        a sample
-//	go test -tags explore ./fakebroker/internal/sim/sdk -seeds 20000 -keep-going -timeout 1h   all findings, grouped
-//	go test -tags explore ./fakebroker/internal/sim/sdk -run Explore -seed 17 -requests -v     one seed, with its trace
-//	ottla test --seeds 500 ./fakebroker/internal/sim/sdk -run Explore -- -tags explore         seeds that repeat exactly
+//	go test -tags explore                                                  a sample; run these in this directory
+//	OTTLA_EFFORT=20000 go test -tags explore -keep-going -timeout 1h       all findings, grouped
+//	OTTLA_EFFORT=seed=17 go test -tags explore -run Explore -requests -v   one seed, with its trace
+//	ottla test --seeds 500 . -run Explore -- -tags explore                 seeds that repeat exactly
 //
 // A seed generates a program: options, and steps for two processes and for the cluster. Under "ottla test" it also
-// fixes the order of goroutines. The flag -from starts at another seed, and -with selects programs by their words.
+// fixes the order of goroutines. OTTLA_EFFORT=seed=100-199 chooses seeds, and -with selects programs by their words.
 // Seeds above 100,000 also use RunBatches, retry topics, an unavailable downstream system, and dead letters in
 // pipelines. Seeds above 200,000 have load: long and large sends from several goroutines, thin and long links that
 // change, invalid records, a low max.message.bytes, codecs, crowds of callers, and 20,000 records for instant handlers.

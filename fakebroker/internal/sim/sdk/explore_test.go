@@ -3,7 +3,6 @@
 package sdk
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -21,16 +20,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/profile"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // sample seeds reach every action.
 const sample = 150
 
 var (
-	seeds = flag.Uint64("seeds", sample, "how many seeds TestExplore runs")
-	from  = flag.Uint64("from", 1, "the first seed")
-	only  = flag.String("seed", "", "run only this seed, and print what happens; or several, as in 3,17")
-	with  = flag.String("with", "",
+	with = flag.String("with", "",
 		"run only programs with these words, and without those after a minus, as in Pipe,-swap")
 	keepGoing = flag.Bool("keep-going", false, "go on after a failure, and group the findings")
 	shrinks   = flag.Int("shrinks", 3, "shrink at most so many programs for each kind of finding")
@@ -75,28 +72,24 @@ func TestExplore(t *testing.T) {
 	}
 }
 
-// chosenSeeds follows the flags, or OTTLA_SEED. `ottla test` sets that, and then the seed decides the order of
+// chosenSeeds follows OTTLA_SEED or OTTLA_EFFORT. `ottla test` sets the first, and then the seed decides the order of
 // goroutines too.
-func chosenSeeds(t *testing.T) (list []uint64) {
-	for text := range strings.FieldsFuncSeq(cmp.Or(*only, os.Getenv("OTTLA_SEED")),
-		func(r rune) bool { return r == ',' }) {
+func chosenSeeds(t *testing.T) []uint64 {
+	if text := os.Getenv("OTTLA_SEED"); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
-		require.NoError(t, err)
-		list = append(list, seed)
+		require.NoError(t, err, "OTTLA_SEED")
+		return []uint64{seed}
 	}
-	if list == nil {
-		for i := range *seeds {
-			list = append(list, *from+i)
-		}
-		isDefault := *seeds == sample && *from == 1
-		for i := uint64(1); isDefault && i <= retrySample; i++ {
-			list = append(list, retrySeeds+i)
-		}
-		for i := uint64(1); isDefault && i <= loadSample; i++ {
-			list = append(list, loadSeeds+i)
-		}
+	if chosen := wiretest.Seeds(t, 0); len(chosen) > 0 {
+		return chosen
 	}
-	return list
+	above := func(base, count uint64) (list []uint64) {
+		for i := range count {
+			list = append(list, base+1+i)
+		}
+		return list
+	}
+	return slices.Concat(above(0, sample), above(retrySeeds, retrySample), above(loadSeeds, loadSample))
 }
 
 func wanted(p program) bool {

@@ -68,7 +68,7 @@ func (r report) String() string {
 		for _, g := range r[kind] {
 			if !*keepGoing {
 				const command = "go test -tags explore ./fakebroker/internal/sim/sdk -run TestExplore"
-				return fmt.Sprintf("%vrepeat it: %s -seed %d", g, command, g.seeds[0])
+				return fmt.Sprintf("%vrepeat it: OTTLA_EFFORT=seed=%d %s", g, g.seeds[0], command)
 			}
 			fmt.Fprintf(&b, "\n%s: %d seeds, first %v\n%v\n", kind, len(g.seeds), g.seeds[:min(5, len(g.seeds))], g.shrunk)
 			if len(g.others) > 0 {

@@ -2,13 +2,13 @@ package avro
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func valuesOf(t testing.TB, text string) schema.Values {
@@ -139,7 +139,7 @@ func TestProblemsOfASharedTypeAreLimited(t *testing.T) {
 
 // The reader finds each type only by an alias, so it tries half of its branches on average.
 func TestAComparisonEndsAtItsLimitOfPairs(t *testing.T) {
-	if os.Getenv("OTTLA_EFFORT") != "full" {
+	if !wiretest.Effort(t, false, true) {
 		t.Skip("too large for the quick run; the stage explore sets OTTLA_EFFORT=full")
 	}
 	union := func(n int, branch string) *Schema {
@@ -185,7 +185,7 @@ func TestLimitsOfARecord(t *testing.T) {
 	_, err = wide.Payload([]byte(`"` + strings.Repeat(nines, 100) + `"`))
 	require.ErrorContains(t, err, "at most 1000 digits")
 
-	if os.Getenv("OTTLA_EFFORT") != "full" {
+	if !wiretest.Effort(t, false, true) {
 		return
 	}
 	list := valuesOf(t, `{"type":"array","items":"boolean"}`)

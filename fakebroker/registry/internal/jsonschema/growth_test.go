@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func mustParse(t *testing.T, text string) *Schema {
@@ -68,7 +70,7 @@ func TestADescriptionChangesNothing(t *testing.T) {
 		`"allOf":[{"properties":{"a":{"pattern":"^(?!x)","format":"date"},"b":{"$ref":"#"}}}],"unevaluatedProperties":false}`,
 		`"anyOf":[{"prefixItems":[{"enum":[1.0]}]},true],"unevaluatedItems":false}`,
 	}
-	for seed := range uint64(*pairs) {
+	for _, seed := range wiretest.Seeds(t, pairs) {
 		texts = append(texts, `"allOf":[`+newAuthor(seed).schema(0)+`]}`)
 	}
 	for _, text := range texts {
@@ -84,7 +86,8 @@ func TestADescriptionChangesNothing(t *testing.T) {
 // The generator of TestCompatibleSchemasTakeOldValues seldom makes branches with a discriminator.
 func TestCompatibleSchemasWithBranchesTakeOldValues(t *testing.T) {
 	accepted := 0
-	for seed := range uint64(2 * *pairs) {
+	n := 2 * wiretest.Amount(t, pairs)
+	for seed := range uint64(n) {
 		a := newAuthor(seed)
 		branch := func() string {
 			return "{" + a.pick(`"type":"object",`, `"type":"object",`, "") + a.pick(`"required":["a"],`, `"required":["a"],`, "") +
@@ -110,5 +113,5 @@ func TestCompatibleSchemasWithBranchesTakeOldValues(t *testing.T) {
 			}
 		}
 	}
-	require.Greater(t, accepted, *pairs/5)
+	require.Greater(t, accepted, n/10)
 }

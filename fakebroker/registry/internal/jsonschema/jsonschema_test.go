@@ -2,7 +2,6 @@ package jsonschema
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -10,9 +9,9 @@ import (
 
 	js "github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/require"
-)
 
-var pairs = flag.Int("pairs", 60, "how many pairs of schemas TestCompatibleSchemasTakeOldValues makes")
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
 
 // author writes schemas and values at random, from few words, so that they meet.
 type author struct{ *rand.Rand }
@@ -124,11 +123,15 @@ func (a author) changed(text string) string {
 	return text
 }
 
+// pairs is the usual number of random pairs of schemas.
+const pairs = 60
+
 // What is accepted as compatible never refuses a value that the old schema allowed.
 func TestCompatibleSchemasTakeOldValues(t *testing.T) {
 	accepted, valid := 0, 0
-	for seed := range *pairs {
-		a := author{rand.New(rand.NewPCG(uint64(seed), 7))}
+	seeds := wiretest.Seeds(t, pairs)
+	for _, seed := range seeds {
+		a := author{rand.New(rand.NewPCG(seed, 7))}
 		const draft = `{"$schema":"https://json-schema.org/draft/2020-12/schema","$defs":{"x":true},"allOf":[`
 		one := a.schema(0)
 		two := a.changed(one)
@@ -152,8 +155,8 @@ func TestCompatibleSchemasTakeOldValues(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d of %d changed schemas are compatible; %d values", accepted, *pairs, valid)
-	require.Greater(t, accepted, *pairs/20)
+	t.Logf("%d of %d changed schemas are compatible; %d values", accepted, len(seeds), valid)
+	require.Greater(t, accepted, len(seeds)/20)
 }
 
 // The stored text of a schema is a schema with the same text. A schema that is accepted after another one takes its values.

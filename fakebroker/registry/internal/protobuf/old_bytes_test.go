@@ -1,7 +1,6 @@
 package protobuf
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,9 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
-)
 
-var pairs = flag.Int("pairs", 200, "how many pairs of schemas TestCompatibleSchemasReadOldBytes makes")
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
 
 var (
 	draftLabels = []string{"optional", "optional", "repeated", "required", "map", "x", "y", "none"} // x and y are oneofs
@@ -82,8 +81,9 @@ func filled(r *rand.Rand, d protoreflect.MessageDescriptor) *dynamicpb.Message {
 // Google's library reads old bytes with each accepted descriptor. It finds every field that was set and still has its number.
 func TestCompatibleSchemasReadOldBytes(t *testing.T) {
 	accepted := 0
-	for seed := range *pairs {
-		r := rand.New(rand.NewPCG(uint64(seed), 9))
+	seeds := wiretest.Seeds(t, 200)
+	for _, seed := range seeds {
+		r := rand.New(rand.NewPCG(seed, 9))
 		before := make([]draftField, 5)
 		for i := range before {
 			before[i] = draftField{r.IntN(len(draftLabels)), r.IntN(len(draftTypes))}
@@ -116,6 +116,6 @@ func TestCompatibleSchemasReadOldBytes(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d of %d changed schemas are compatible", accepted, *pairs)
-	require.Greater(t, accepted, *pairs/10)
+	t.Logf("%d of %d changed schemas are compatible", accepted, len(seeds))
+	require.Greater(t, accepted, len(seeds)/10)
 }

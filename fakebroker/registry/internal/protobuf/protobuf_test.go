@@ -2,7 +2,6 @@ package protobuf
 
 import (
 	"encoding/base64"
-	"flag"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,8 +11,6 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
 )
-
-var update = flag.Bool("update", false, "write testdata/*.out.proto")
 
 // Texts in any layout, and descriptors, become one text, and nothing of them is lost.
 func TestPrint(t *testing.T) {
@@ -26,7 +23,7 @@ func TestPrint(t *testing.T) {
 		s, err := Parse(string(text), nil)
 		require.NoError(t, err)
 		out := strings.Replace(in, ".in.", ".out.", 1)
-		if *update {
+		if os.Getenv("OTTLA_UPDATE") != "" {
 			require.NoError(t, os.WriteFile(out, []byte(s.Canonical()), 0o644))
 		}
 		want, err := os.ReadFile(out)

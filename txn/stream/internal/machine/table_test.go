@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -15,14 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
-
-func effort[T any](quick, full T) T {
-	if os.Getenv("OTTLA_EFFORT") == "full" {
-		return full
-	}
-	return quick
-}
 
 func TestTreeIsASortedSet(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
@@ -113,7 +106,7 @@ type modelRow struct {
 }
 
 func TestTableIsAMapWithTransactionsAndAnIndex(t *testing.T) {
-	for seed := range effort[uint64](4, 40) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 40)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		l := oneStore(t, seed&1 == 0)
 		var disk Disk
