@@ -198,7 +198,7 @@ func (b *brokers) peek(m *group.Machine, body any, version int16) (response any)
 // handle serves a request that has arrived at a broker.
 func (b *brokers) handle(c *call, req message.Request, version int16, reply func(message.Response)) {
 	switch {
-	case c.to != b.leader:
+	case c.To != b.leader:
 		b.w.Sometimes("asked a broker that does not coordinate")
 		reply(refused(req, version, errcode.NotCoordinator))
 		return
@@ -293,7 +293,7 @@ func (b *brokers) append(records []coordinator.Record) {
 func (b *brokers) commit() {
 	lag := time.Duration(0)
 	if b.committed < len(b.log) && b.w.faulty && b.w.menu.lag {
-		lag = clockwork.Between(b.w.net, 0, 40*time.Millisecond)
+		lag = clockwork.Between(b.w.net.Rand, 0, 40*time.Millisecond)
 	}
 	to, life := len(b.log), b.life
 	release := func() {

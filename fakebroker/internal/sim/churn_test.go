@@ -3,25 +3,13 @@
 package sim
 
 import (
-	"flag"
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"testing"
 	"time"
-
-	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 	"github.com/ottla-kafka/ottla/groupmember/seam"
-)
-
-var (
-	seeds   = flag.Uint64("seeds", 12, "how many seeds of each fleet TestChurn runs")
-	oneSeed = flag.Int64("seed", -1, "the only seed that TestChurn runs; with -v it tells what happens")
-	only    = flag.String("fleet", "", "the only fleet that TestChurn runs")
 )
 
 // fleet is what kinds of members a run has.
@@ -35,7 +23,7 @@ type fleet struct {
 var fleets = []fleet{
 	{"eager", "uniform", func(w *world, cfg *machine.Config) {
 		list := []machine.Assignor{seam.Range, seam.RoundRobin, seam.Sticky}
-		cfg.Protocol, cfg.Assignors = machine.Classic, list[w.seed%3:w.seed%3+1]
+		cfg.Protocol, cfg.Assignors = machine.Classic, list[w.Seed%3:w.Seed%3+1]
 	}},
 	{"cooperative", "uniform", func(_ *world, cfg *machine.Config) {
 		cfg.Protocol, cfg.Assignors = machine.Classic, []machine.Assignor{seam.CooperativeSticky}
@@ -49,42 +37,20 @@ var fleets = []fleet{
 	}},
 	{"consumer", "uniform,range", func(w *world, cfg *machine.Config) {
 		cfg.Protocol = machine.Consumer
-		cfg.RemoteAssignor = []string{"", "uniform", "range"}[w.seed%3]
+		cfg.RemoteAssignor = []string{"", "uniform", "range"}[w.Seed%3]
 	}},
 	// A fleet on its way from the classic protocol to the consumer protocol, or back.
 	{"mixed", "uniform,range", func(w *world, cfg *machine.Config) {
 		if cfg.Protocol = machine.Consumer; clockwork.Chance(w.fault, 2) {
 			cfg.Protocol = machine.Classic
-			cfg.Assignors = []machine.Assignor{[]machine.Assignor{seam.Range, seam.CooperativeSticky}[w.seed%2]}
+			cfg.Assignors = []machine.Assignor{[]machine.Assignor{seam.Range, seam.CooperativeSticky}[w.Seed%2]}
 		}
 	}},
 }
 
-// outcome is what a run leaves behind.
-type outcome struct {
-	trace   uint64
-	steps   int
-	records int64
-	reach   map[string]int
-	err     string
-}
-
 // scenario runs one seed: two minutes of faults, a quiet period, and then all members leave.
-func scenario(seed uint64, f fleet, log func(string, ...any)) (out outcome) {
-	w := newWorld(seed, f, log)
-	defer func() {
-		out = outcome{trace: w.Trace, steps: w.Steps, reach: w.Reach}
-		for _, p := range w.topics.parts() {
-			out.records += w.topics.end[p]
-		}
-		switch r := recover().(type) {
-		case nil:
-		case clockwork.Failure:
-			out.err = r.Text
-		default:
-			panic(fmt.Sprintf("fleet %s seed %d: %v", f.name, seed, r))
-		}
-	}()
+func (f fleet) scenario(c *clockwork.Clock) {
+	w := newWorld(c, f)
 	w.topics.produce()
 	for range 1 + w.fault.IntN(3) {
 		w.add(w.instance())
@@ -112,7 +78,9 @@ func scenario(seed uint64, f fleet, log func(string, ...any)) (out outcome) {
 		}
 	}
 	w.complete()
-	return
+	for _, p := range w.topics.parts() {
+		w.Reach["records"] += int(w.topics.end[p])
+	}
 }
 
 // wanted are places that a run of the default seeds has to reach; one that is not reached tests nothing.
@@ -145,56 +113,16 @@ var found = []struct {
 func TestSeedsThatFoundSomething(t *testing.T) {
 	for _, x := range found {
 		i := slices.IndexFunc(fleets, func(f fleet) bool { return f.name == x.fleet })
-		if out := scenario(x.seed, fleets[i], nil); out.err != "" {
-			t.Errorf("fleet %s seed %d: %s", x.fleet, x.seed, out.err)
+		if failure := clockwork.New(x.seed).Play(fleets[i].scenario); failure != nil {
+			t.Errorf("fleet %s seed %d: %s", x.fleet, x.seed, failure)
 		}
 	}
 }
 
 func TestChurn(t *testing.T) {
-	reach, count, steps, records := map[string]int{}, 0, 0, int64(0)
+	var variants []clockwork.Variant
 	for _, f := range fleets {
-		if *only != "" && *only != f.name {
-			continue
-		}
-		first, last := uint64(0), *seeds
-		var log func(string, ...any)
-		if *oneSeed >= 0 {
-			first, last = uint64(*oneSeed), uint64(*oneSeed)+1
-			if testing.Verbose() {
-				log = t.Logf
-			}
-		}
-		failed := 0
-		for seed := first; seed < last && failed < 5; seed++ {
-			out := scenario(seed, f, log)
-			count, steps, records = count+1, steps+out.steps, records+out.records
-			for place, n := range out.reach {
-				reach[place] += n
-			}
-			if out.err != "" {
-				failed++
-				t.Errorf("fleet %s seed %d: %s\nreplay: go test -tags explore ./fakebroker/internal/sim -run TestChurn -fleet %s -seed %d -v", f.name, seed, out.err, f.name, seed)
-				continue
-			}
-			if seed%20 == 0 {
-				again := scenario(seed, f, nil)
-				require.Equal(t, out.trace, again.trace, "fleet %s seed %d takes another course the second time", f.name, seed)
-			}
-		}
+		variants = append(variants, clockwork.Variant{Name: f.name, Scenario: f.scenario})
 	}
-	t.Logf("%d runs, %d steps, %d records", count, steps, records)
-	var lines []string
-	for _, place := range slices.Sorted(maps.Keys(reach)) {
-		lines = append(lines, fmt.Sprintf("%8d %s", reach[place], place))
-	}
-	t.Logf("reached:\n%s", strings.Join(lines, "\n"))
-	if *oneSeed >= 0 || *only != "" || *seeds < 28 {
-		return
-	}
-	for _, place := range wanted {
-		if reach[place] == 0 {
-			t.Errorf("no seed reached %q", place)
-		}
-	}
+	clockwork.Search{Sample: 12, Wanted: wanted, Enough: 28}.RunVariants(t, variants)
 }

@@ -2,9 +2,9 @@
 // goroutine, an event heap for time, and named random streams from one seed. The same seed gives the same run, byte for
 // byte. All code is in test files, so that only tests import the SDK's machines.
 //
-//	go test -tags explore ./fakebroker/internal/sim                              a sample, and seeds that found bugs
-//	go test -tags explore ./fakebroker/internal/sim -run TestChurn -seeds 1000   that many for each fleet
-//	go test -tags explore ./fakebroker/internal/sim -run TestChurn -seed 17 -fleet consumer -v    one run, traced
+//	go test -tags explore                                              a sample, and seeds that found bugs
+//	OTTLA_EFFORT=1000 go test -tags explore -run TestChurn             that many seeds for each fleet
+//	OTTLA_EFFORT=seed=17 go test -tags explore -run Churn/consumer -v  one run, traced
 //
 // A run has two brokers that share one log of __consumer_offsets. Each seed enables some faults: delayed, broken and
 // one-way connections, late requests, crashes and coordinator moves. Topics grow, are deleted and return. Messages are

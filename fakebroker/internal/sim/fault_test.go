@@ -42,39 +42,30 @@ func drawMenu(r *rand.Rand) menu {
 	return m
 }
 
-// action is one thing that may happen. It returns false when it cannot at present.
-type action struct {
-	name    string
-	enabled func(m *menu) bool
-	do      func(w *world, n *node) bool // n is a live node, nil if there is none
-}
-
-func always(*menu) bool { return true }
-
-// actions are drawn from with equal chances.
-var actions = []action{
-	{"join", always, func(w *world, _ *node) bool {
+// actions are the things that may happen. Each gets a live node, or nil if there is none.
+var actions = []clockwork.Fault[*menu, func(*world, *node) bool]{
+	{Name: "join", Do: func(w *world, _ *node) bool {
 		if len(w.live()) >= 6 {
 			return false
 		}
 		w.add(w.instance())
 		return true
 	}},
-	{"leave", always, func(w *world, n *node) bool {
+	{Name: "leave", Do: func(w *world, n *node) bool {
 		if n == nil {
 			return false
 		}
 		n.leave(n.instance != "" && clockwork.Chance(w.fault, 2))
 		return true
 	}},
-	{"rejoin", always, func(w *world, n *node) bool {
+	{Name: "rejoin", Do: func(w *world, n *node) bool {
 		if n == nil {
 			return false
 		}
 		n.do(func() { n.step(machine.Rejoin{Reason: "sim"}) })
 		return true
 	}},
-	{"subscribe", func(m *menu) bool { return m.subs }, func(w *world, n *node) bool {
+	{Name: "subscribe", On: func(m *menu) bool { return m.subs }, Do: func(w *world, n *node) bool {
 		if n == nil {
 			return false
 		}
@@ -82,28 +73,28 @@ var actions = []action{
 		n.do(func() { n.step(machine.Subscribed{Topics: list}) })
 		return true
 	}},
-	{"crash", func(m *menu) bool { return m.crash }, func(w *world, n *node) bool {
+	{Name: "crash", On: func(m *menu) bool { return m.crash }, Do: func(w *world, n *node) bool {
 		if n == nil {
 			return false
 		}
 		n.crash()
 		return true
 	}},
-	{"cut", func(m *menu) bool { return m.cut }, func(w *world, n *node) bool {
+	{Name: "cut", On: func(m *menu) bool { return m.cut }, Do: func(w *world, n *node) bool {
 		if n == nil {
 			return false
 		}
 		n.cut()
 		return true
 	}},
-	{"pause", func(m *menu) bool { return m.pause }, func(w *world, n *node) bool {
+	{Name: "pause", On: func(m *menu) bool { return m.pause }, Do: func(w *world, n *node) bool {
 		if n == nil || n.paused {
 			return false
 		}
 		n.pause(clockwork.Between(w.fault, 100*time.Millisecond, 20*time.Second))
 		return true
 	}},
-	{"stall", func(m *menu) bool { return m.stall }, func(w *world, n *node) bool {
+	{Name: "stall", On: func(m *menu) bool { return m.stall }, Do: func(w *world, n *node) bool {
 		if n == nil {
 			return false
 		}
@@ -111,21 +102,21 @@ var actions = []action{
 		n.after(clockwork.Between(w.fault, 0, 15*time.Second), func() { n.step(machine.Resume{}) })
 		return true
 	}},
-	{"connections break", always, func(w *world, n *node) bool {
+	{Name: "connections break", Do: func(w *world, n *node) bool {
 		if n == nil {
 			return false
 		}
 		n.hangUp(-1)
 		return true
 	}},
-	{"coordinator moves", func(m *menu) bool { return m.moves }, func(w *world, _ *node) bool {
+	{Name: "coordinator moves", On: func(m *menu) bool { return m.moves }, Do: func(w *world, _ *node) bool {
 		if w.brokers.down(3 - w.brokers.leader) {
 			return false
 		}
 		w.brokers.move(clockwork.Between(w.fault, 0, time.Second))
 		return true
 	}},
-	{"broker crashes", func(m *menu) bool { return m.brokers }, func(w *world, _ *node) bool {
+	{Name: "broker crashes", On: func(m *menu) bool { return m.brokers }, Do: func(w *world, _ *node) bool {
 		id := int32(1 + w.fault.IntN(2))
 		if w.brokers.down(id) || w.brokers.down(3-id) {
 			return false
@@ -133,15 +124,15 @@ var actions = []action{
 		w.brokers.crash(id, clockwork.Between(w.fault, 0, 4*time.Second), clockwork.Chance(w.fault, 2))
 		return true
 	}},
-	{"log refuses", func(m *menu) bool { return m.refuse }, func(w *world, _ *node) bool {
+	{Name: "log refuses", On: func(m *menu) bool { return m.refuse }, Do: func(w *world, _ *node) bool {
 		w.brokers.refusing = w.Now.Add(clockwork.Between(w.fault, 0, 2*time.Second))
 		return true
 	}},
-	{"topic grows", func(m *menu) bool { return m.grow }, func(w *world, _ *node) bool {
+	{Name: "topic grows", On: func(m *menu) bool { return m.grow }, Do: func(w *world, _ *node) bool {
 		w.topics.grow(names[w.fault.IntN(3)], 1+w.fault.IntN(2))
 		return true
 	}},
-	{"topic deleted", func(m *menu) bool { return m.replace }, func(w *world, _ *node) bool {
+	{Name: "topic deleted", On: func(m *menu) bool { return m.replace }, Do: func(w *world, _ *node) bool {
 		name := names[w.fault.IntN(3)]
 		if w.topics.img.Topic(name) == nil {
 			return false
@@ -158,26 +149,14 @@ var actions = []action{
 
 // misfortune does one thing of the menu.
 func (w *world) misfortune() {
-	live := w.live()
 	var n *node
-	if len(live) > 0 {
+	target := "-"
+	if live := w.live(); len(live) > 0 {
 		n = live[w.fault.IntN(len(live))]
+		target = n.name
 	}
-	var open []action
-	for _, a := range actions {
-		if a.enabled(&w.menu) {
-			open = append(open, a)
-		}
-	}
-	a := open[w.fault.IntN(len(open))]
-	name := "-"
-	if n != nil {
-		name = n.name
-	}
-	w.Note("-- %s (%s)", a.name, name)
-	if a.do(w, n) {
-		w.Sometimes("fault: " + a.name)
-	}
+	a := clockwork.Pick(w.fault, &w.menu, actions)
+	w.Inject(a.Name, target, func() bool { return a.Do(w, n) })
 	if len(w.live()) == 0 {
 		w.add(w.instance())
 	}
@@ -287,6 +266,7 @@ func (n *node) pause(d time.Duration) {
 func (w *world) peace() {
 	w.Note("-- peace")
 	w.faulty = false
+	w.net.Faults = clockwork.PacketFaults{}
 	w.run(26 * time.Second)
 	w.topics.grow("a", 1)
 	for _, n := range w.live() {

@@ -17,125 +17,68 @@ var (
 	errTimeout = errors.New("no answer in time")
 )
 
-// lane is one connection of a node: bytes keep their order on it, in both directions.
-type lane struct {
-	out, in time.Time // arrival times of the last request and the last response
-	calls   []*call   // without an outcome
-}
-
 // call is a request under way.
 type call struct {
-	n    *node
-	lane *lane
-	to   int32
+	*clockwork.Call
+	conn *clockwork.Connection
 	late bool // arrived after its sender had given it up
-	done func(resp message.Response, err error)
-}
-
-// end gives a call its outcome, once.
-func (c *call) end(resp message.Response, err error) {
-	if c.done == nil {
-		return
-	}
-	done := c.done
-	c.done = nil
-	for i, other := range c.lane.calls {
-		if other == c {
-			c.lane.calls = append(c.lane.calls[:i:i], c.lane.calls[i+1:]...)
-			break
-		}
-	}
-	c.n.do(func() { done(resp, err) })
-}
-
-// delay is what a packet takes.
-func (w *world) delay() time.Duration {
-	if w.faulty && w.menu.slow && clockwork.Chance(w.net, 40) {
-		return clockwork.Between(w.net, 0, 4*time.Second)
-	}
-	return clockwork.Between(w.net, time.Millisecond, 30*time.Millisecond)
-}
-
-// arrival is when something sent now arrives behind what was sent before.
-func (w *world) arrival(last *time.Time) time.Duration {
-	at := w.Now.Add(w.delay())
-	if at.Before(*last) {
-		at = *last
-	}
-	*last = at
-	return at.Sub(w.Now)
 }
 
 // send carries a request to a broker as bytes, and its response back. done runs once.
-func (n *node) send(l *lane, to int32, key wire.Key, appendTo func([]byte, int16) ([]byte, error), timeout time.Duration, done func(message.Response, error)) {
+func (n *node) send(conn *clockwork.Connection, to int32, key wire.Key, appendTo func([]byte, int16) ([]byte, error),
+	timeout time.Duration, done func(message.Response, error)) {
 	w := n.w
 	version := n.version(key)
-	body, err := appendTo(nil, version)
-	if err != nil {
-		w.Fail("%s: %s version %d does not encode: %v", n.name, key, version, err)
-	}
-	w.Mix(body)
-	c := &call{n: n, lane: l, to: to, done: done}
-	l.calls = append(l.calls, c)
+	body := w.Encode(key, version, appendTo)
+	c := &call{conn: conn}
+	c.Call = conn.Start(to, func(resp message.Response, err error) { n.do(func() { done(resp, err) }) })
 	if timeout <= 0 {
 		timeout = 5 * time.Second
 	}
-	w.After(timeout, func() { c.end(nil, errTimeout) })
-	if n.mute || w.faulty && w.menu.loss && clockwork.Chance(w.net, 80) {
+	w.After(timeout, func() { c.End(nil, errTimeout) })
+	if n.mute || w.net.Lost() {
 		w.Sometimes("request lost")
 		return
 	}
-	w.After(w.arrival(&l.out), func() { n.arrive(c, key, version, body) })
+	w.net.SendInOrder(&conn.Out, func() { n.arrive(c, key, version, body) })
 }
 
 // arrive hands a request to the broker. One whose connection has ended meanwhile may still arrive: that is how a retry
 // and its original both get there.
 func (n *node) arrive(c *call, key wire.Key, version int16, body []byte) {
 	w := n.w
-	if c.done == nil {
-		if !w.menu.late || !w.faulty || !clockwork.Chance(w.net, 2) {
+	if c.Ended() {
+		if !w.menu.late || !w.faulty || !clockwork.Chance(w.net.Rand, 2) {
 			return
 		}
 		c.late = true
 		w.Sometimes("request arrived after its sender gave it up: " + key.String())
 	}
-	if w.brokers.down(c.to) {
-		w.After(w.delay(), func() { c.end(nil, errBroken) })
+	if w.brokers.down(c.To) {
+		w.After(w.net.Delay(), func() { c.End(nil, errBroken) })
 		return
 	}
-	req := message.NewRequest(key)
-	if err := req.ReadFrom(wire.NewReader(body), version); err != nil {
-		w.Fail("%s: %s version %d does not decode: %v", n.name, key, version, err)
-	}
+	req := w.DecodeRequest(key, version, body)
 	w.brokers.handle(c, req, version, func(resp message.Response) {
-		answer, err := resp.AppendTo(nil, version)
-		if err != nil {
-			w.Fail("answer to %s version %d does not encode: %v", key, version, err)
-		}
-		w.Mix(answer)
-		if n.deaf || w.faulty && w.menu.loss && clockwork.Chance(w.net, 80) {
+		back := w.Encode(key, version, resp.AppendTo)
+		if n.deaf || w.net.Lost() {
 			w.Sometimes("answer lost")
 			return
 		}
-		w.After(w.arrival(&c.lane.in), func() {
-			if n.deaf {
-				return
+		w.net.SendInOrder(&c.conn.In, func() {
+			if !n.deaf {
+				c.End(w.DecodeResponse(req, version, back), nil)
 			}
-			got := req.NewResponse()
-			if err := got.ReadFrom(wire.NewReader(answer), version); err != nil {
-				w.Fail("answer to %s version %d does not decode: %v", key, version, err)
-			}
-			c.end(got, nil)
 		})
 	})
 }
 
 // hangUp ends connections: of one broker, or to any.
 func (n *node) hangUp(to int32) {
-	for _, l := range []*lane{&n.group, &n.held, &n.client} {
-		for _, c := range append([]*call(nil), l.calls...) {
-			if to < 0 || c.to == to {
-				n.w.After(n.w.delay(), func() { c.end(nil, errBroken) })
+	for _, conn := range []*clockwork.Connection{&n.group, &n.held, &n.client} {
+		for _, c := range conn.Calls() {
+			if to < 0 || c.To == to {
+				n.w.After(n.w.net.Delay(), func() { c.End(nil, errBroken) })
 			}
 		}
 	}

@@ -32,7 +32,7 @@ type node struct {
 	backlog    []func()
 	mute, deaf bool // what it sends, what is sent to it is lost
 
-	group, held, client lane // connections
+	group, held, client clockwork.Connection
 	owner
 }
 
@@ -93,12 +93,12 @@ func (n *node) step(ev machine.Event) {
 		n.findCoordinator()
 	}
 	if len(eff.FindNames) > 0 {
-		n.after(w.delay(), n.look)
+		n.after(w.net.Delay(), n.look)
 	}
 	for _, req := range eff.Send {
 		l := &n.group
 		if req.Held {
-			n.held = lane{} // its own connection, a new one while an old request may still be held
+			n.held = clockwork.Connection{} // its own connection, a new one while an old request may still be held
 			l = &n.held
 		}
 		n.send(l, req.Broker, req.Body.Key(), req.Append, req.Timeout, func(resp message.Response, err error) {
@@ -160,10 +160,10 @@ func (n *node) look() {
 // findCoordinator sends FindCoordinator to any broker. The response may be stale.
 func (n *node) findCoordinator() {
 	w := n.w
-	n.after(w.delay(), func() {
+	n.after(w.net.Delay(), func() {
 		b := w.brokers
 		said := b.leader
-		if w.faulty && w.menu.moves && clockwork.Chance(w.net, 10) {
+		if w.faulty && w.menu.moves && clockwork.Chance(w.net.Rand, 10) {
 			said = 3 - said
 			w.Sometimes("told the wrong coordinator")
 		}
@@ -171,9 +171,9 @@ func (n *node) findCoordinator() {
 		case n.mute || n.deaf:
 			n.after(3*time.Second, func() { n.step(machine.CoordinatorFailed{Err: errTimeout}) })
 		case b.down(1) && b.down(2) || b.down(said):
-			n.after(w.delay(), func() { n.step(machine.CoordinatorFailed{Err: errBroken}) })
+			n.after(w.net.Delay(), func() { n.step(machine.CoordinatorFailed{Err: errBroken}) })
 		default:
-			n.after(w.delay(), func() { n.step(machine.CoordinatorFound{Broker: said}) })
+			n.after(w.net.Delay(), func() { n.step(machine.CoordinatorFound{Broker: said}) })
 		}
 	})
 }

@@ -52,7 +52,7 @@ func (t *topics) change(f func(d *image.Delta)) {
 	w.Note("topics %v", t.counts())
 	w.brokers.environment(group.Environment{Image: t.img, Config: w.brokers.config, Changed: d.Topics()})
 	for _, n := range w.nodes {
-		w.After(w.delay(), func() { n.do(func() { n.look() }) })
+		w.After(w.net.Delay(), func() { n.do(func() { n.look() }) })
 	}
 }
 
@@ -131,7 +131,7 @@ func (t *topics) produce() {
 		p := all[w.work.IntN(len(all))]
 		t.end[p] += int64(w.work.IntN(6))
 		for _, n := range w.nodes {
-			w.After(w.delay(), func() { n.do(n.pump) })
+			w.After(w.net.Delay(), func() { n.do(n.pump) })
 		}
 	}
 	w.After(clockwork.Between(w.work, 0, 800*time.Millisecond), t.produce)

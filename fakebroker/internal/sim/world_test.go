@@ -20,11 +20,11 @@ const (
 // world is one run.
 type world struct {
 	*clockwork.Clock
-	seed  uint64
 	fleet fleet
+	net   *clockwork.Network
 
 	// Streams of chance, one for each purpose, so that a new draw of one does not shift the others.
-	net, work, fault, ids *rand.Rand
+	work, fault, ids *rand.Rand
 
 	menu    menu // which faults this seed has
 	faulty  bool // they happen at present
@@ -35,11 +35,12 @@ type world struct {
 	checker checker
 }
 
-func newWorld(seed uint64, f fleet, log func(string, ...any)) *world {
-	stream := func(name string) *rand.Rand { return clockwork.Stream(seed, name) }
-	w := &world{Clock: clockwork.New(log), seed: seed, fleet: f, faulty: true,
-		net: stream("net"), work: stream("work"), fault: stream("fault"), ids: stream("ids")}
+func newWorld(c *clockwork.Clock, f fleet) *world {
+	w := &world{Clock: c, fleet: f, faulty: true, net: clockwork.NewNetwork(c, time.Millisecond, 30*time.Millisecond),
+		work: c.Stream("work"), fault: c.Stream("fault"), ids: c.Stream("ids")}
 	w.menu = drawMenu(w.fault)
+	w.net.Faults = clockwork.PacketFaults{Lost: clockwork.OneIn(80, w.menu.loss),
+		Slow: clockwork.OneIn(40, w.menu.slow), SlowUpTo: 4 * time.Second}
 	w.checker.init(w)
 	w.topics.init(w)
 	w.brokers = newBrokers(w)

@@ -1,6 +1,3 @@
-// Package clockwork provides the time and randomness of a simulation: an event queue, named random streams from one
-// seed, and a trace. Two runs of a seed must have the same trace. Only tests use the package, and everything runs on
-// the test's goroutine.
 package clockwork
 
 import (
@@ -15,24 +12,36 @@ import (
 // Epoch is when every simulation begins.
 var Epoch = time.Unix(1_800_000_000, 0)
 
-// A Failure is the value that Fail panics with. The simulation's runner turns it into a failed test.
-type Failure struct{ Text string }
+// A Failure ends a run. Fail and Violated panic with it, and Play returns it.
+type Failure struct {
+	Invariant string // such as "R3"; empty after Fail
+	Text      string
+}
+
+func (f Failure) String() string {
+	if f.Invariant == "" {
+		return f.Text
+	}
+	return f.Invariant + ": " + f.Text
+}
 
 // A Clock is the time of one run.
 type Clock struct {
+	Seed  uint64
 	Now   time.Time
 	Steps int
 	Trace uint64
 	Reach map[string]int                   // how often each place was reached
 	Log   func(format string, args ...any) // nil: silent
 
-	queue events
-	seq   int
+	queue   events
+	seq     int
+	ignored string // an invariant whose violations do not end the run
 }
 
 // New starts the clock at Epoch.
-func New(log func(string, ...any)) *Clock {
-	return &Clock{Now: Epoch, Reach: map[string]int{}, Log: log}
+func New(seed uint64) *Clock {
+	return &Clock{Seed: seed, Now: Epoch, Reach: map[string]int{}}
 }
 
 // event is something that happens at a time; seq orders what happens at the same time.
@@ -96,15 +105,26 @@ func (c *Clock) Sometimes(place string) { c.Reach[place]++ }
 
 // Fail ends the run.
 func (c *Clock) Fail(format string, args ...any) {
-	panic(Failure{fmt.Sprintf("at %.3f s: ", c.Now.Sub(Epoch).Seconds()) + fmt.Sprintf(format, args...)})
+	panic(c.failure("", fmt.Sprintf(format, args...)))
 }
 
-// Stream returns a seed's random stream for one purpose. Streams are independent, so a new draw from one does not shift
-// the others.
-func Stream(seed uint64, name string) *rand.Rand {
+// Violated ends the run because of a named invariant.
+func (c *Clock) Violated(invariant, text string) {
+	if invariant != c.ignored {
+		panic(c.failure(invariant, text))
+	}
+}
+
+func (c *Clock) failure(invariant, text string) Failure {
+	return Failure{invariant, fmt.Sprintf("at %.3f s: %s", c.Now.Sub(Epoch).Seconds(), text)}
+}
+
+// Stream returns the seed's random stream for one purpose. Streams are independent, so a new draw from one does not
+// shift the others.
+func (c *Clock) Stream(name string) *rand.Rand {
 	h := fnv.New64a()
 	h.Write([]byte(name))
-	return rand.New(rand.NewPCG(seed, h.Sum64()))
+	return rand.New(rand.NewPCG(c.Seed, h.Sum64()))
 }
 
 // Chance returns true with probability 1/n.

@@ -1,12 +1,12 @@
 // Package quorum simulates whole quorums of package raft's machine under faults. It has only test files. Read the
 // scripts in testdata first.
 //
-//	go test -tags explore ./fakebroker/internal/sim/quorum                             the scripts and 40 seeds
-//	go test -tags explore ./fakebroker/internal/sim/quorum -run Quorum$ -seeds 3000    more seeds, some minutes
-//	go test -tags explore ./fakebroker/internal/sim/quorum -run Quorum$ -seed 17 -v    one seed, with its trace
+//	go test -tags explore                                          the scripts and 40 seeds
+//	OTTLA_EFFORT=3000 go test -tags explore -run 'Quorum$'         more seeds, some minutes
+//	OTTLA_EFFORT=seed=17 go test -tags explore -run 'Quorum$' -v   one seed, with its trace
 //
-// With the overlay of package mutants, -run Mutants finds each mutant from a known seed, and -bank searches 500 seeds
-// for it.
+// With the overlay of package mutants, -run Mutants finds each mutant from a known seed. With OTTLA_EFFORT=500 it
+// searches that many seeds for each.
 //
 // A seed has one to five voters, static or dynamic, up to two observers, and a constant write load. For forty seconds
 // it injects some of these faults:

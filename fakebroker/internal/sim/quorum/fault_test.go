@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -26,15 +27,9 @@ func drawMenu(r *rand.Rand) menu {
 		checkpoints: []int{0, 5, 40}[r.IntN(3)], replace: on(), change: on(), move: on(), leave: on()}
 }
 
-// action is one thing that may happen to a node. It returns false when it cannot at present.
-type action struct {
-	name    string
-	enabled func(w *world) bool
-	do      func(w *world, n *node) bool
-}
-
-var actions = []action{
-	{"crash", func(w *world) bool { return w.menu.crash }, func(w *world, n *node) bool {
+// actions are the things that may happen. Each gets a random node.
+var actions = []clockwork.Fault[*world, func(*world, *node) bool]{
+	{Name: "crash", On: func(w *world) bool { return w.menu.crash }, Do: func(w *world, n *node) bool {
 		if n.m == nil {
 			return false
 		}
@@ -46,54 +41,50 @@ var actions = []action{
 		w.back(n)
 		return true
 	}},
-	{"cut", func(w *world) bool { return w.menu.cut }, func(w *world, n *node) bool {
-		w.isolate(n, w.fault.IntN(3), clockwork.Between(w.fault, 0, 8*time.Second))
+	{Name: "cut", On: func(w *world) bool { return w.menu.cut }, Do: func(w *world, n *node) bool {
+		w.net.Isolate(w.fault, n.id, w.ids(), 8*time.Second)
 		return true
 	}},
-	{"split", func(w *world) bool { return w.menu.cut }, func(w *world, _ *node) bool {
-		var side []*node
-		for _, n := range w.nodes {
-			if clockwork.Chance(w.fault, 2) {
-				side = append(side, n)
-			}
-		}
-		w.split(side, clockwork.Between(w.fault, 0, 10*time.Second))
+	{Name: "split", On: func(w *world) bool { return w.menu.cut }, Do: func(w *world, _ *node) bool {
+		side := clockwork.Sides(w.fault, w.ids())
+		w.net.Split(w.ids(), side, clockwork.Between(w.fault, 0, 10*time.Second))
 		return true
 	}},
-	{"pause", func(w *world) bool { return w.menu.pause }, func(w *world, n *node) bool {
+	{Name: "pause", On: func(w *world) bool { return w.menu.pause }, Do: func(w *world, n *node) bool {
 		if n.busy() {
 			return false
 		}
 		n.pause(clockwork.Between(w.fault, 100*time.Millisecond, 8*time.Second))
 		return true
 	}},
-	{"disk full", func(w *world) bool { return w.menu.full }, func(w *world, n *node) bool {
+	{Name: "disk full", On: func(w *world) bool { return w.menu.full }, Do: func(w *world, n *node) bool {
 		n.disk.full = true
 		w.After(clockwork.Between(w.fault, 0, 5*time.Second), func() { n.disk.full = false })
 		return true
 	}},
-	{"clock jumps", func(w *world) bool { return w.menu.clocks }, func(w *world, n *node) bool {
+	{Name: "clock jumps", On: func(w *world) bool { return w.menu.clocks }, Do: func(w *world, n *node) bool {
 		if n.m != nil { // timers go by the monotonic clock: it changes with the process
 			return false
 		}
 		n.offset = clockwork.Between(w.fault, -10*time.Minute, 10*time.Minute)
 		return true
 	}},
-	{"new disk", func(w *world) bool { return w.menu.replace && w.dynamic }, func(w *world, n *node) bool {
-		// A lost disk is a lost voter, and with few voters a lost majority. So the node must be no voter, for good: no
-		// request to add it is pending, and its removal is committed.
-		l := w.leader()
-		if l == nil || l.m.Voters().Has(n.key()) || n.m == nil || n.invited {
-			return false
-		}
-		if sets := l.m.Log().Voters; sets[len(sets)-1].Offset >= l.m.HighWatermark() {
-			return false
-		}
-		n.replaceDisk()
-		w.back(n)
-		return true
-	}},
-	{"move", func(w *world) bool { return w.menu.move && w.dynamic }, func(w *world, n *node) bool {
+	{Name: "new disk", On: func(w *world) bool { return w.menu.replace && w.dynamic },
+		Do: func(w *world, n *node) bool {
+			// A lost disk is a lost voter, and with few voters a lost majority. So the node must be no voter, for good: no
+			// request to add it is pending, and its removal is committed.
+			l := w.leader()
+			if l == nil || l.m.Voters().Has(n.key()) || n.m == nil || n.invited {
+				return false
+			}
+			if sets := l.m.Log().Voters; sets[len(sets)-1].Offset >= l.m.HighWatermark() {
+				return false
+			}
+			n.replaceDisk()
+			w.back(n)
+			return true
+		}},
+	{Name: "move", On: func(w *world) bool { return w.menu.move && w.dynamic }, Do: func(w *world, n *node) bool {
 		if n.m == nil {
 			return false
 		}
@@ -102,7 +93,7 @@ var actions = []action{
 		w.back(n)
 		return true
 	}},
-	{"leave office", func(w *world) bool { return w.menu.leave }, func(w *world, _ *node) bool {
+	{Name: "leave office", On: func(w *world) bool { return w.menu.leave }, Do: func(w *world, _ *node) bool {
 		l := w.leader()
 		if l == nil || l.busy() {
 			return false
@@ -120,39 +111,6 @@ func (w *world) back(n *node) {
 			n.start()
 		}
 	})
-}
-
-// isolate cuts a node off: nothing leaves, nothing arrives, or both.
-func (w *world) isolate(n *node, how int, d time.Duration) {
-	for _, o := range w.nodes {
-		if how != 0 {
-			w.cutOff(n, o, d)
-		}
-		if how != 1 {
-			w.cutOff(o, n, d)
-		}
-	}
-}
-
-func (w *world) cutOff(from, to *node, d time.Duration) {
-	link := [2]int32{from.id, to.id}
-	w.cuts[link] = true
-	w.After(d, func() { delete(w.cuts, link) })
-}
-
-// split separates some nodes from the others.
-func (w *world) split(side []*node, d time.Duration) {
-	in := map[*node]bool{}
-	for _, n := range side {
-		in[n] = true
-	}
-	for _, a := range w.nodes {
-		for _, b := range w.nodes {
-			if in[a] != in[b] {
-				w.cutOff(a, b, d)
-			}
-		}
-	}
 }
 
 func (n *node) pause(d time.Duration) {
@@ -176,10 +134,7 @@ func (w *world) order(req message.Request, done func(message.Response)) bool {
 	}
 	l := leaders[w.fault.IntN(len(leaders))]
 	_, version, _ := wire.Versions(req.Key())
-	body, err := req.AppendTo(nil, version)
-	if err != nil {
-		w.fail("%s does not encode: %v", req.Key(), err)
-	}
+	body := w.Encode(req.Key(), version, req.AppendTo)
 	l.receive(req.Key(), version, body, func(a response) {
 		if a.err {
 			return
@@ -241,26 +196,19 @@ func (w *world) reform() {
 
 // misfortune does one thing of the menu.
 func (w *world) misfortune() {
-	var open []action
-	for _, a := range actions {
-		if a.enabled(w) {
-			open = append(open, a)
-		}
-	}
-	if len(open) == 0 {
+	a := clockwork.Pick(w.fault, w, actions)
+	if a == nil {
 		return
 	}
-	a, n := open[w.fault.IntN(len(open))], w.nodes[w.fault.IntN(len(w.nodes))]
-	w.Note("-- %s (%d)", a.name, n.id)
-	if a.do(w, n) {
-		w.Sometimes("fault: " + a.name)
-	}
+	n := w.nodes[w.fault.IntN(len(w.nodes))]
+	w.Inject(a.Name, fmt.Sprint(n.id), func() bool { return a.Do(w, n) })
 }
 
 // peace ends all faults.
 func (w *world) peace() {
 	w.Note("-- peace")
 	w.faulty = false
+	w.net.Faults = clockwork.PacketFaults{}
 	w.menu = menu{checkpoints: w.menu.checkpoints}
 	w.run(11 * time.Second) // the longest of them
 	for _, n := range w.nodes {

@@ -14,7 +14,8 @@ import (
 
 // TestGrowingQuorum has the faults of TestQuorum. Meanwhile a static quorum becomes dynamic, and observers make themselves voters.
 func TestGrowingQuorum(t *testing.T) {
-	runSeeds(t, usual, func(w *world) { w.grows = true }, []string{"upgrade", "upgrade refused", "upgrade written again", "a new disk took the vote of the old one"})
+	wanted := []string{"upgrade", "upgrade refused", "upgrade written again", "a new disk took the vote of the old one"}
+	clockwork.Search{Sample: usual, Wanted: wanted}.Run(t, scenario(func(w *world) { w.grows = true }))
 }
 
 // upgrade makes every leader try to raise kraft.version now and then, even a partitioned one.
@@ -37,7 +38,7 @@ func (n *node) upgrade() {
 		return
 	}
 	if err != nil {
-		w.fail("upgrade by leader %d: %v", n.id, err)
+		w.Fail("upgrade by leader %d: %v", n.id, err)
 	}
 	if w.Reach["upgrade"] > 0 {
 		w.Sometimes("upgrade written again")

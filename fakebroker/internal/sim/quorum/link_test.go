@@ -1,10 +1,7 @@
 package quorum
 
 import (
-	"time"
-
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -13,25 +10,6 @@ import (
 type response struct {
 	resp message.Response
 	err  bool
-}
-
-// delay is what a packet takes. Every packet has its own way: they overtake each other.
-func (w *world) delay() time.Duration {
-	if w.calm {
-		return time.Millisecond
-	}
-	if w.faulty && w.menu.slowNet && clockwork.Chance(w.net, 15) {
-		return clockwork.Between(w.net, 0, 3*time.Second)
-	}
-	return clockwork.Between(w.net, 500*time.Microsecond, 5*time.Millisecond)
-}
-
-func (w *world) lost(from, to int32) bool {
-	if w.cuts[[2]int32{from, to}] {
-		w.Sometimes("packet cut off")
-		return true
-	}
-	return w.faulty && w.menu.loss && clockwork.Chance(w.net, 20)
 }
 
 // at is the node behind an endpoint. One that has moved is still reached where it was.
@@ -53,7 +31,7 @@ func (n *node) send(e *machine.Effects) {
 		}
 		done := w.requests[a.Ticket]
 		if done == nil {
-			w.fail("node %d answers ticket %d twice, or to nobody", n.id, a.Ticket)
+			w.Fail("node %d answers ticket %d twice, or to nobody", n.id, a.Ticket)
 		}
 		delete(w.requests, a.Ticket)
 		done(response{resp: a.Response})
@@ -86,50 +64,30 @@ func (n *node) call(c machine.Call) {
 	w.After(c.Timeout, func() { end(machine.Failed{Call: c.ID}) })
 	to := w.at(c.To.Endpoint)
 	if to == nil {
-		w.After(w.delay(), func() { end(machine.Failed{Call: c.ID}) })
+		w.After(w.net.Delay(), func() { end(machine.Failed{Call: c.ID}) })
 		return
 	}
 	key := c.Request.Key()
 	_, version, _ := wire.Versions(key)
-	body, err := c.Request.AppendTo(nil, version)
-	if err != nil {
-		w.fail("%s does not encode: %v", key, err)
-	}
-	w.Mix(body)
-	copies := 1
-	if w.faulty && w.menu.twice && clockwork.Chance(w.net, 15) {
-		copies = 2
-		w.Sometimes("request delivered twice")
-	}
-	for range copies {
-		if w.lost(n.id, to.id) {
-			w.Sometimes("request lost")
-			continue
+	body := w.Encode(key, version, c.Request.AppendTo)
+	respond := func(a response) {
+		if a.err {
+			w.After(w.net.Delay(), func() { end(machine.Failed{Call: c.ID}) })
+			return
 		}
-		w.After(w.delay(), func() {
-			to.receive(key, version, body, func(a response) {
-				if a.err {
-					w.After(w.delay(), func() { end(machine.Failed{Call: c.ID}) })
-					return
-				}
-				back, err := a.resp.AppendTo(nil, version)
-				if err != nil {
-					w.fail("answer to %s does not encode: %v", key, err)
-				}
-				w.Mix(back)
-				if w.lost(to.id, n.id) {
-					w.Sometimes("answer lost")
-					return
-				}
-				w.After(w.delay(), func() {
-					resp := c.Request.NewResponse()
-					if err := resp.ReadFrom(wire.NewReader(back), version); err != nil {
-						w.fail("answer to %s does not decode: %v", key, err)
-					}
-					end(machine.Responded{Call: c.ID, Response: resp})
-				})
-			})
+		back := w.Encode(key, version, a.resp.AppendTo)
+		sent := w.net.Send(to.id, n.id, func() {
+			end(machine.Responded{Call: c.ID, Response: w.DecodeResponse(c.Request, version, back)})
 		})
+		if !sent {
+			w.Sometimes("answer lost")
+		}
+	}
+	for range w.net.Copies() {
+		sent := w.net.Send(n.id, to.id, func() { to.receive(key, version, body, respond) })
+		if !sent {
+			w.Sometimes("request lost")
+		}
 	}
 }
 
@@ -139,10 +97,7 @@ func (n *node) receive(key wire.Key, version int16, body []byte, done func(respo
 		done(response{err: true}) // connection refused
 		return
 	}
-	req := message.NewRequest(key)
-	if err := req.ReadFrom(wire.NewReader(body), version); err != nil {
-		n.w.fail("%s does not decode: %v", key, err)
-	}
+	req := n.w.DecodeRequest(key, version, body)
 	if key == wire.KeyApiVersions {
 		done(response{resp: &message.ApiVersionsResponse{SupportedFeatures: []message.SupportedFeatureKey{{Name: "kraft.version", MaxVersion: 1}}}})
 		return

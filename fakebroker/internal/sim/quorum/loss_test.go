@@ -12,16 +12,19 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 )
 
+var losingDisks = scenario(func(w *world) { w.loses = true })
+
 // TestLossOfDisksInAQuorum runs seeds in which, now and then, all processes end, any subset of the disks is lost, and the nodes start in any
 // order. One voter keeps all that is committed, and that has to be enough: all promises hold.
 func TestLossOfDisksInAQuorum(t *testing.T) {
-	runSeeds(t, 12, func(w *world) { w.loses = true }, []string{"a minority of the disks is lost", "most disks are lost"})
+	wanted := []string{"a minority of the disks is lost", "most disks are lost"}
+	clockwork.Search{Sample: 12, Wanted: wanted}.Run(t, losingDisks)
 }
 
 // In the first seed an empty voter would elect one that lags. In the second, it would elect a founder whose disk was too full for any record.
 func TestAnEmptyVoterElectsNoShorterLog(t *testing.T) {
 	for _, seed := range []uint64{28, 465} {
-		require.Nil(t, scenario(seed, func(w *world) { w.loses = true }, nil).broken)
+		require.Nil(t, clockwork.New(seed).Play(losingDisks))
 	}
 }
 

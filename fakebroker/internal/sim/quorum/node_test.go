@@ -159,7 +159,7 @@ func (n *node) carryOut(ev machine.Event, e machine.Effects) {
 		return
 	}
 	if err != nil {
-		w.fail("node %d: %v", n.id, err)
+		w.Fail("node %d: %v", n.id, err)
 	}
 	w.checker.Stepped(n.key(), n.m, ev, &e, next)
 	rest := func() {
@@ -211,7 +211,7 @@ func (n *node) arm() {
 		return
 	}
 	if !at.After(n.stepped) {
-		n.w.fail("node %d, %s, would wake for ever", n.id, n.m.Role())
+		n.w.Fail("node %d, %s, would wake for ever", n.id, n.m.Role())
 	}
 	n.alarm = at
 	n.schedule(time.Duration(float64(at.Sub(n.clock()))/n.rate)+time.Microsecond, func() {
@@ -227,9 +227,9 @@ func (n *node) arm() {
 func (n *node) append(values [][]byte) {
 	last, e, err := n.m.Append(n.clock(), n.m.Election().Epoch, values)
 	if err != nil {
-		n.w.fail("append by leader %d: %v", n.id, err)
+		n.w.Fail("append by leader %d: %v", n.id, err)
 	}
-	n.w.written++
+	n.w.Sometimes("append")
 	n.w.Note("%d appends offset %d", n.id, last)
 	n.carryOut(nil, e)
 }
@@ -253,7 +253,7 @@ func (n *node) read(high int64) {
 			return nil
 		}, nil)
 		if err != nil {
-			w.fail("node %d: %v", n.id, err)
+			w.Fail("node %d: %v", n.id, err)
 		}
 		n.state.next, n.state.epoch, read = b.end, b.Epoch, true
 		w.checker.Applied(n.key(), b.end, n.state.sum)

@@ -48,11 +48,13 @@ func play(t *testing.T, text string) string {
 		}
 		words := strings.Fields(line)
 		if words[0] == "voters" {
-			w = newWorld(0, func(_ string, args ...any) {
+			w = newWorld(clockwork.New(0))
+			w.net.Min, w.net.Max = time.Millisecond, time.Millisecond
+			w.Log = func(_ string, args ...any) {
 				if what := args[1].(string); !strings.Contains(what, "appends offset") {
 					fmt.Fprintf(&out, "  %.3f %s\n", args[0], what)
 				}
-			})
+			}
 			w.calm = true
 			observers := 0
 			if len(words) > 2 && words[2] == "observers" {
@@ -113,14 +115,14 @@ func (w *world) command(t *testing.T, out *strings.Builder, words []string) {
 		for _, a := range w.nodes {
 			for _, b := range w.nodes {
 				if side[a.id] != side[b.id] {
-					w.cuts[[2]int32{a.id, b.id}] = true
+					w.net.Cut(a.id, b.id)
 				}
 			}
 		}
 	case "cut":
-		w.cuts[[2]int32{int32(number(t, words[1])), int32(number(t, words[2]))}] = true
+		w.net.Cut(int32(number(t, words[1])), int32(number(t, words[2])))
 	case "heal":
-		clear(w.cuts)
+		w.net.Heal()
 	case "timeout":
 		n := one()
 		for _, word := range words[2:] {

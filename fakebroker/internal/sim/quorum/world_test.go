@@ -15,21 +15,20 @@ import (
 // world is one run: a quorum, its network and who writes to it.
 type world struct {
 	*clockwork.Clock
+	net     *clockwork.Network
 	dynamic bool      // the voters stand in the log (kraft.version 1)
 	grows   bool      // see TestGrowingQuorum
 	loses   bool      // see TestLossOfDisksInAQuorum
 	quiet   time.Time // no process starts before: what was under way to a lost disk has not survived its machine
 
 	// Streams of chance, one for each purpose, so that a new draw of one does not shift the others.
-	net, disk, work, fault, roles *rand.Rand
+	disk, work, fault, roles *rand.Rand
 
 	menu    menu
 	faulty  bool
-	calm    bool // in scripts: every packet takes a millisecond, and timeouts are not random
+	calm    bool // in scripts: timeouts are not random
 	nodes   []*node
-	cuts    map[[2]int32]bool // from, to: nothing arrives
 	checker *invariants.Checker
-	blind   invariants.Invariant // is not checked
 	// Planted bugs of the driver:
 	late     bool // messages leave before the disk has what they promise
 	eager    bool // the state machine reads what is not committed
@@ -38,32 +37,14 @@ type world struct {
 	serial   int
 	tickets  uint64
 	requests map[uint64]func(response)
-	written  int
 }
 
-func newWorld(seed uint64, log func(string, ...any)) *world {
-	stream := func(name string) *rand.Rand { return clockwork.Stream(seed, name) }
-	w := &world{Clock: clockwork.New(log), net: stream("net"), disk: stream("disk"), work: stream("work"), fault: stream("fault"),
-		roles: stream("roles"), cuts: map[[2]int32]bool{}, requests: map[uint64]func(response){}}
-	w.checker = invariants.New(func(p invariants.Invariant, text string) {
-		if p != w.blind {
-			panic(broken{p, fmt.Sprintf("at %.3f s: %s", w.Now.Sub(clockwork.Epoch).Seconds(), text)})
-		}
-	})
+func newWorld(c *clockwork.Clock) *world {
+	w := &world{Clock: c, net: clockwork.NewNetwork(c, 500*time.Microsecond, 5*time.Millisecond),
+		disk: c.Stream("disk"), work: c.Stream("work"), fault: c.Stream("fault"), roles: c.Stream("roles"),
+		requests: map[uint64]func(response){}}
+	w.checker = invariants.New(func(p invariants.Invariant, text string) { c.Violated(p.String(), text) })
 	return w
-}
-
-// broken is a violated invariant. It ends the run.
-type broken struct {
-	invariant invariants.Invariant
-	text      string
-}
-
-// live is the one invariant that the checker does not have: when the faults end, the quorum works.
-const live invariants.Invariant = 0
-
-func (w *world) fail(format string, args ...any) {
-	panic(broken{live, fmt.Sprintf("at %.3f s: ", w.Now.Sub(clockwork.Epoch).Seconds()) + fmt.Sprintf(format, args...)})
 }
 
 func (w *world) run(d time.Duration) { w.Run(d, func() {}) }
@@ -72,7 +53,7 @@ func (w *world) run(d time.Duration) { w.Run(d, func() {}) }
 func (w *world) until(limit time.Duration, what string, ok func() bool) {
 	for end := w.Now.Add(limit); !ok(); {
 		if !w.Now.Before(end) {
-			w.fail("not within %s: %s\n%s", limit, what, w.describe())
+			w.Fail("not within %s: %s\n%s", limit, what, w.describe())
 		}
 		w.run(10 * time.Millisecond)
 	}
@@ -120,6 +101,13 @@ func (w *world) begin(voters, observers int, dynamic bool) {
 func (w *world) directory() wire.UUID {
 	w.dirs++
 	return wire.UUID{15: w.dirs + 100}
+}
+
+func (w *world) ids() (ids []int32) {
+	for _, n := range w.nodes {
+		ids = append(ids, n.id)
+	}
+	return ids
 }
 
 func (w *world) node(id int32) *node { return w.nodes[id-1] }

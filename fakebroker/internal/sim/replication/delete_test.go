@@ -31,13 +31,13 @@ func (r *replica) checkDeleted() {
 	w := r.n.w
 	current := r.m.Registration().LeaderEpoch == w.ctl.parts[r.part].LeaderEpoch
 	if deleted := w.deleted[r.part]; current && !w.checker.Unsafe && r.log.start < deleted {
-		w.fail("partition %d: the log of leader %d starts at %d, records were deleted up to %d", r.part, r.n.id, r.log.start, deleted)
+		w.Fail("partition %d: the log of leader %d starts at %d, records were deleted up to %d", r.part, r.n.id, r.log.start, deleted)
 	}
 }
 
 // checkDeletionEnded looks at a replica when all are settled.
 func (r *replica) checkDeletionEnded() {
 	if r.deleting > 0 && r.deleting <= r.log.start {
-		r.n.w.fail("partition %d: DeleteRecords up to %d still waits at broker %d, the low watermark is %d", r.part, r.deleting, r.n.id, r.m.LowWatermark())
+		r.n.w.Fail("partition %d: DeleteRecords up to %d still waits at broker %d, the low watermark is %d", r.part, r.deleting, r.n.id, r.m.LowWatermark())
 	}
 }

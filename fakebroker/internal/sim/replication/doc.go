@@ -1,12 +1,12 @@
 // Package replication simulates brokers that replicate partitions with package replica's machines, under faults. It has
 // only test files. Read the scripts in testdata first.
 //
-//	go test -tags explore ./fakebroker/internal/sim/replication                                  the scripts and 100 seeds
-//	go test -tags explore ./fakebroker/internal/sim/replication -run Replication$ -seeds 5000    a minute or two
-//	go test -tags explore ./fakebroker/internal/sim/replication -run Replication$ -seed 17 -v    one seed, with its trace
+//	go test -tags explore                                               the scripts and 100 seeds
+//	OTTLA_EFFORT=5000 go test -tags explore -run 'Replication$'         a minute or two
+//	OTTLA_EFFORT=seed=17 go test -tags explore -run 'Replication$' -v   one seed, with its trace
 //
-// With the overlay of package mutants, -run Mutants finds each mutant from a known seed, and -bank searches 500 seeds
-// for it.
+// With the overlay of package mutants, -run Mutants finds each mutant from a known seed. With OTTLA_EFFORT=500 it
+// searches that many seeds for each.
 //
 // A seed has two to five brokers, and one to three partitions with one to four replicas. Its controller follows KRaft's
 // rules, with or without eligible leader replicas. Clients produce with acks=all to any broker that believes it leads,

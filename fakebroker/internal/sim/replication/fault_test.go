@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -42,15 +43,9 @@ func drawMenu(r *rand.Rand) menu {
 		lagMax: []time.Duration{3 * time.Second, 300 * time.Millisecond}[r.IntN(2)], traffic: []time.Duration{60 * time.Millisecond, 20 * time.Millisecond}[r.IntN(2)]}
 }
 
-// action is one thing that may happen to a broker or a partition. It returns false when it cannot at present.
-type action struct {
-	name    string
-	enabled func(w *world) bool
-	do      func(w *world, n *node, part int) bool
-}
-
-var actions = []action{
-	{"crash", func(w *world) bool { return w.menu.crash }, func(w *world, n *node, _ int) bool {
+// actions are the things that may happen. Each gets a random broker and a random partition.
+var actions = []clockwork.Fault[*world, func(*world, *node, int) bool]{
+	{Name: "crash", On: func(w *world) bool { return w.menu.crash }, Do: func(w *world, n *node, _ int) bool {
 		if !n.up || w.menu.budget == power && !w.affordable(n) {
 			return false
 		}
@@ -58,42 +53,26 @@ var actions = []action{
 		w.back(n)
 		return true
 	}},
-	{"crash of a leader", func(w *world) bool { return w.menu.crash }, func(w *world, _ *node, part int) bool {
-		id := w.ctl.parts[part].Leader
-		if id == machine.NoBroker || !w.node(id).up || w.menu.budget == power && !w.affordable(w.node(id)) {
-			return false
-		}
-		w.node(id).crash(w.menu.budget != power)
-		w.back(w.node(id))
+	{Name: "crash of a leader", On: func(w *world) bool { return w.menu.crash },
+		Do: func(w *world, _ *node, part int) bool {
+			id := w.ctl.parts[part].Leader
+			if id == machine.NoBroker || !w.node(id).up || w.menu.budget == power && !w.affordable(w.node(id)) {
+				return false
+			}
+			w.node(id).crash(w.menu.budget != power)
+			w.back(w.node(id))
+			return true
+		}},
+	{Name: "cut", On: func(w *world) bool { return w.menu.cut }, Do: func(w *world, n *node, _ int) bool {
+		w.net.Isolate(w.fault, n.id, w.ids(), 8*time.Second)
 		return true
 	}},
-	{"cut", func(w *world) bool { return w.menu.cut }, func(w *world, n *node, _ int) bool {
-		how, d := w.fault.IntN(3), clockwork.Between(w.fault, 0, 8*time.Second)
-		for to := range int32(len(w.nodes) + 1) {
-			if how != 0 {
-				w.cutOff(n.id, to, d)
-			}
-			if how != 1 {
-				w.cutOff(to, n.id, d)
-			}
-		}
+	{Name: "split", On: func(w *world) bool { return w.menu.cut }, Do: func(w *world, _ *node, _ int) bool {
+		d := clockwork.Between(w.fault, 0, 8*time.Second)
+		w.net.Split(w.ids(), clockwork.Sides(w.fault, w.ids()), d)
 		return true
 	}},
-	{"split", func(w *world) bool { return w.menu.cut }, func(w *world, _ *node, _ int) bool {
-		d, side := clockwork.Between(w.fault, 0, 8*time.Second), make([]bool, len(w.nodes)+1)
-		for i := range side {
-			side[i] = clockwork.Chance(w.fault, 2)
-		}
-		for a := range side {
-			for b := range side {
-				if side[a] != side[b] {
-					w.cutOff(int32(a), int32(b), d)
-				}
-			}
-		}
-		return true
-	}},
-	{"pause", func(w *world) bool { return w.menu.pause }, func(w *world, n *node, _ int) bool {
+	{Name: "pause", On: func(w *world) bool { return w.menu.pause }, Do: func(w *world, n *node, _ int) bool {
 		if n.busy() {
 			return false
 		}
@@ -101,11 +80,11 @@ var actions = []action{
 		n.schedule(clockwork.Between(w.fault, 100*time.Millisecond, 8*time.Second), n.goOn)
 		return true
 	}},
-	{"metadata late", func(w *world) bool { return w.menu.lag }, func(w *world, n *node, _ int) bool {
+	{Name: "metadata late", On: func(w *world) bool { return w.menu.lag }, Do: func(w *world, n *node, _ int) bool {
 		n.deafUntil = w.Now.Add(clockwork.Between(w.fault, 0, 4*time.Second))
 		return true
 	}},
-	{"stop in order", func(w *world) bool { return w.menu.stop }, func(w *world, n *node, _ int) bool {
+	{Name: "stop in order", On: func(w *world) bool { return w.menu.stop }, Do: func(w *world, n *node, _ int) bool {
 		if n.busy() || n.epoch < 0 {
 			return false
 		}
@@ -113,40 +92,53 @@ var actions = []action{
 		n.schedule(clockwork.Between(w.fault, 500*time.Millisecond, 2*time.Second), func() { n.do(n.stop) })
 		return true
 	}},
-	{"reassignment", func(w *world) bool { return w.menu.reassign }, func(w *world, _ *node, part int) bool {
-		p := w.ctl.parts[part]
-		var target []int32
-		for _, i := range w.fault.Perm(len(w.nodes))[:len(p.Replicas)] {
-			target = append(target, int32(i+1))
-		}
-		return w.ctl.reassign(p, target)
-	}},
-	{"another leader", func(w *world) bool { return w.menu.prefer }, func(w *world, _ *node, part int) bool {
-		return w.ctl.prefer(w.ctl.parts[part], w.heir(part))
-	}},
-	{"another leader and back", func(w *world) bool { return w.menu.prefer }, func(w *world, _ *node, part int) bool {
-		// The old leader, or a follower, hears only of the end.
-		p, d := w.ctl.parts[part], clockwork.Between(w.fault, 0, time.Second)
-		old, heir := p.Leader, w.heir(part)
-		if !w.ctl.prefer(p, heir) {
-			return false
-		}
-		for _, id := range p.Replicas {
-			if id == old || clockwork.Chance(w.fault, 2) && id != heir {
-				w.node(id).deafUntil = w.Now.Add(d + clockwork.Between(w.fault, 0, 300*time.Millisecond))
+	{Name: "reassignment", On: func(w *world) bool { return w.menu.reassign },
+		Do: func(w *world, _ *node, part int) bool {
+			p := w.ctl.parts[part]
+			var target []int32
+			for _, i := range w.fault.Perm(len(w.nodes))[:len(p.Replicas)] {
+				target = append(target, int32(i+1))
 			}
-		}
-		w.After(d, func() { w.ctl.prefer(p, old) })
-		return true
-	}},
-	{"records deleted", func(w *world) bool { return w.menu.trim }, func(w *world, n *node, part int) bool {
-		r := n.replicas[part]
-		if n.busy() || r.m == nil || r.m.Role() != machine.Leader {
-			return false
-		}
-		r.deleteRecords(r.log.start + w.fault.Int64N(r.log.high-r.log.start+1))
-		return true
-	}},
+			return w.ctl.reassign(p, target)
+		}},
+	{Name: "another leader", On: func(w *world) bool { return w.menu.prefer },
+		Do: func(w *world, _ *node, part int) bool {
+			return w.ctl.prefer(w.ctl.parts[part], w.heir(part))
+		}},
+	{Name: "another leader and back", On: func(w *world) bool { return w.menu.prefer },
+		Do: func(w *world, _ *node, part int) bool {
+			// The old leader, or a follower, hears only of the end.
+			p, d := w.ctl.parts[part], clockwork.Between(w.fault, 0, time.Second)
+			old, heir := p.Leader, w.heir(part)
+			if !w.ctl.prefer(p, heir) {
+				return false
+			}
+			for _, id := range p.Replicas {
+				if id == old || clockwork.Chance(w.fault, 2) && id != heir {
+					w.node(id).deafUntil = w.Now.Add(d + clockwork.Between(w.fault, 0, 300*time.Millisecond))
+				}
+			}
+			w.After(d, func() { w.ctl.prefer(p, old) })
+			return true
+		}},
+	{Name: "records deleted", On: func(w *world) bool { return w.menu.trim },
+		Do: func(w *world, n *node, part int) bool {
+			r := n.replicas[part]
+			if n.busy() || r.m == nil || r.m.Role() != machine.Leader {
+				return false
+			}
+			r.deleteRecords(r.log.start + w.fault.Int64N(r.log.high-r.log.start+1))
+			return true
+		}},
+}
+
+// ids returns 0 for the controller, and the ids of the brokers.
+func (w *world) ids() []int32 {
+	ids := []int32{0}
+	for _, n := range w.nodes {
+		ids = append(ids, n.id)
+	}
+	return ids
 }
 
 // heir is a replica in sync that does not lead; NoBroker if there is none.
@@ -185,12 +177,6 @@ func (w *world) back(n *node) {
 			n.start()
 		}
 	})
-}
-
-func (w *world) cutOff(from, to int32, d time.Duration) {
-	link := [2]int32{from, to}
-	w.cuts[link] = true
-	w.After(d, func() { delete(w.cuts, link) })
 }
 
 func (n *node) goOn() {
@@ -241,26 +227,19 @@ func (n *node) stop() {
 
 // misfortune does one thing of the menu.
 func (w *world) misfortune() {
-	var open []action
-	for _, a := range actions {
-		if a.enabled(w) {
-			open = append(open, a)
-		}
-	}
-	if len(open) == 0 {
+	a := clockwork.Pick(w.fault, w, actions)
+	if a == nil {
 		return
 	}
-	a, n, part := open[w.fault.IntN(len(open))], w.nodes[w.fault.IntN(len(w.nodes))], w.fault.IntN(len(w.ctl.parts))
-	w.Note("-- %s (broker %d, partition %d)", a.name, n.id, part)
-	if a.do(w, n, part) {
-		w.Sometimes("fault: " + a.name)
-	}
+	n, part := w.nodes[w.fault.IntN(len(w.nodes))], w.fault.IntN(len(w.ctl.parts))
+	w.Inject(a.Name, fmt.Sprintf("broker %d, partition %d", n.id, part), func() bool { return a.Do(w, n, part) })
 }
 
 // peace ends all faults.
 func (w *world) peace() {
 	w.Note("-- peace")
 	w.faulty = false
+	w.net.Faults = clockwork.PacketFaults{}
 	w.run(9 * time.Second) // the longest of them
 	for _, n := range w.nodes {
 		if !n.up {

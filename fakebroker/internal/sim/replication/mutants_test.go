@@ -3,92 +3,50 @@
 package replication
 
 import (
-	"flag"
 	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/invariants"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 )
 
-var bank = flag.Bool("bank", false, "have TestMutantsAreFound look for the first seeds that find each mistake, 500 at most")
-
-// plantedBug is a bug, the invariant that it violates, and a seed that shows it.
-type plantedBug struct {
-	name      string
-	make      func(w *world)
-	invariant invariants.Invariant
-	seed      uint64
-}
-
-// planted is a mutant of the product. The other entries of the table are bugs of the simulated environment.
-func planted(name string, p invariants.Invariant, seed uint64) plantedBug {
-	return plantedBug{name, nil, p, seed}
-}
-
-// run runs one seed with the bug. blind is an invariant that is not checked, or 0.
-func (m plantedBug) run(t *testing.T, seed uint64, blind invariants.Invariant) outcome {
-	if m.make == nil {
-		defer mutants.Enable(t, m.name)()
-	}
-	return scenario(seed, func(w *world) {
-		if m.make != nil {
-			m.make(w)
-		}
-		w.blind = blind
-	}, nil)
-}
-
-var plantedBugs = []plantedBug{
-	planted("replica: commits alone", 3, 0),
-	planted("replica: commits below the minimum", 7, 0),
-	planted("replica: ignores who joins the ISR", 3, 35),
-	planted("replica: shrinks the ISR at once", 3, 4),
-	planted("replica: lowers the watermark", 1, 11),
-	planted("replica: joins below the watermark", 3, 0),
-	planted("replica: joins below the epoch's start", 3, 0),
-	planted("replica: gives up a proposal", 3, 38),
-	planted("replica: forgets a proposal", 3, 100),
-	planted("replica: ignores divergence", 8, 2),
-	planted("replica: counts who diverges", 3, 2),
-	planted("replica: acknowledges at once", 2, 0),
-	planted("replica: cuts at the watermark", 3, 0),
-	planted("replica: cuts too little", 8, 5),
-	planted("replica: cuts nothing", 8, 2),
-	planted("replica: raises the watermark before a cut", 6, 3),
-	planted("replica: takes old answers", live, 24),
-	{"a controller deposes a leader that leads on", func(w *world) { w.deposes = true }, 4, 0},
-	{"a controller applies what is based on an old state", func(w *world) { w.gullible = true }, 5, 0},
-	{"a broker leads before it knows its registration", func(w *world) { w.hasty = true }, 5, 5},
-	{"a crash takes what was synced", func(w *world) { w.forgetful = true }, 9, 2},
-	{"consumers read up to the log end", func(w *world) { w.open = true }, 10, 0},
-}
+// A bug without an invariant shows as a run that makes no progress, or fails in another way.
+var bank = clockwork.Bank{Scenario: scenario(nil), Bugs: []clockwork.Bug{
+	clockwork.Mutant("replica: commits alone", "P3", 0),
+	clockwork.Mutant("replica: commits below the minimum", "P7", 0),
+	clockwork.Mutant("replica: ignores who joins the ISR", "P3", 35),
+	clockwork.Mutant("replica: shrinks the ISR at once", "P3", 4),
+	clockwork.Mutant("replica: lowers the watermark", "P1", 11),
+	clockwork.Mutant("replica: joins below the watermark", "P3", 0),
+	clockwork.Mutant("replica: joins below the epoch's start", "P3", 0),
+	clockwork.Mutant("replica: gives up a proposal", "P3", 38),
+	clockwork.Mutant("replica: forgets a proposal", "P3", 100),
+	clockwork.Mutant("replica: ignores divergence", "P8", 2),
+	clockwork.Mutant("replica: counts who diverges", "P3", 2),
+	clockwork.Mutant("replica: acknowledges at once", "P2", 0),
+	clockwork.Mutant("replica: cuts at the watermark", "P3", 0),
+	clockwork.Mutant("replica: cuts too little", "P8", 5),
+	clockwork.Mutant("replica: cuts nothing", "P8", 2),
+	clockwork.Mutant("replica: raises the watermark before a cut", "P6", 3),
+	clockwork.Mutant("replica: takes old answers", "", 24),
+	clockwork.Planted("a controller deposes a leader that leads on", "P4", 0,
+		scenario(func(w *world) { w.deposes = true })),
+	clockwork.Planted("a controller applies what is based on an old state", "P5", 0,
+		scenario(func(w *world) { w.gullible = true })),
+	clockwork.Planted("a broker leads before it knows its registration", "P5", 5,
+		scenario(func(w *world) { w.hasty = true })),
+	clockwork.Planted("a crash takes what was synced", "P9", 2,
+		scenario(func(w *world) { w.forgetful = true })),
+	clockwork.Planted("consumers read up to the log end", "P10", 0,
+		scenario(func(w *world) { w.open = true })),
+}}
 
 // TestMutantsAreFound holds every check to what it is there for.
 func TestMutantsAreFound(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	for _, m := range plantedBugs {
-		t.Run(m.name, func(t *testing.T) {
-			if !*bank {
-				out := m.run(t, m.seed, 0)
-				require.NotNil(t, out.broken, "seed %d does not find it any more: -bank looks for others", m.seed)
-				require.Equal(t, name(m.invariant), name(out.broken.invariant), out.broken.text)
-				return
-			}
-			found := 0
-			for seed := range uint64(500) {
-				if out := m.run(t, seed, 0); out.broken != nil {
-					t.Logf("seed %3d: %s: %s", seed, name(out.broken.invariant), out.broken.text)
-					if found++; found == 4 {
-						return
-					}
-				}
-			}
-			require.NotZero(t, found, "no seed finds it")
-		})
-	}
+	bank.Find(t)
 }
 
 // Random seeds hardly ever find these mutants, so each has a script.
@@ -104,27 +62,16 @@ func TestScriptsFindMutants(t *testing.T) {
 			script, err := os.ReadFile("testdata/" + file + ".txt")
 			require.NoError(t, err)
 			defer func() {
-				b, ok := recover().(broken)
+				failure, ok := recover().(clockwork.Failure)
 				require.True(t, ok, "the story ends as without the mistake")
-				require.Equal(t, invariants.Invariant(3), b.invariant, b.text)
+				require.Equal(t, "P3", failure.Invariant, failure.Text)
 			}()
 			play(t, string(script), func(*world) {})
 		})
 	}
 }
 
-// Each invariant is the first one that some planted bug violates. So if its check accepted everything,
-// TestMutantsAreFound would fail.
 func TestMutantsNeedEveryCheck(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	for p := invariants.Invariant(1); p <= 10; p++ {
-		noticed := false
-		for _, m := range plantedBugs {
-			if m.invariant == p {
-				out := m.run(t, m.seed, p)
-				noticed = noticed || out.broken == nil || out.broken.invariant != p
-			}
-		}
-		require.True(t, noticed, "no mistake depends on the check of %s", p)
-	}
+	bank.NeedsEveryCheck(t, "P", 10)
 }

@@ -288,7 +288,7 @@ func (r *replica) produce(records int) bool {
 	batch := w.batchOf(records, r.log.end, epoch)
 	w.checker.Appended(r.key, n.id, batch)
 	r.log.append(batch)
-	w.written++
+	w.Sometimes("append")
 	r.acks = append(r.acks, ack{epoch, r.log.end})
 	w.Note("%d: partition %d has %d offsets", n.id, r.part, r.log.end)
 	e := r.m.Appended(n.clock(), r.log.end)
@@ -426,7 +426,7 @@ func (n *node) write(q *machine.Write, leader int32) {
 	for rest := q.Records; len(rest) > 0; {
 		one, after, err := record.Next(rest)
 		if err != nil {
-			w.fail("broker %d gets half a batch: %v", n.id, err)
+			w.Fail("broker %d gets half a batch: %v", n.id, err)
 		}
 		if h, _ := record.ParseHeader(one); h.BaseOffset < r.log.end {
 			q.Err = errors.New("the log ends behind that")

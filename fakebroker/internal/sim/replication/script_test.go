@@ -52,11 +52,13 @@ func play(t *testing.T, text string, prepare func(w *world)) string {
 		}
 		words := strings.Fields(line)
 		if words[0] == "brokers" {
-			w = newWorld(0, func(_ string, args ...any) {
+			w = newWorld(clockwork.New(0))
+			w.net.Min, w.net.Max = time.Millisecond, time.Millisecond
+			w.Log = func(_ string, args ...any) {
 				if what := args[1].(string); !strings.HasSuffix(what, " offsets") && !strings.HasSuffix(what, " starts") {
 					fmt.Fprintf(&out, "  %.3f %s\n", args[0], what)
 				}
-			})
+			}
 			w.calm, w.elr, w.menu.lagMax = true, true, 3*time.Second
 			if prepare != nil {
 				prepare(w)
@@ -112,13 +114,13 @@ func (w *world) command(t *testing.T, out *strings.Builder, words []string) {
 	case "start":
 		at(1).n.start()
 	case "cut":
-		w.cuts[[2]int32{number(t, words[1]), number(t, words[2])}] = true
+		w.net.Cut(number(t, words[1]), number(t, words[2]))
 	case "mend":
-		delete(w.cuts, [2]int32{number(t, words[1]), number(t, words[2])})
+		w.net.Mend(number(t, words[1]), number(t, words[2]))
 	case "heal":
-		clear(w.cuts)
+		w.net.Heal()
 	case "late":
-		w.late[[2]int32{number(t, words[1]), number(t, words[2])}] = duration(words[3])
+		w.net.DelayNext(number(t, words[1]), number(t, words[2]), duration(words[3]))
 	case "deaf":
 		at(1).n.deafUntil = w.Now.Add(duration(words[2]))
 	case "lead":

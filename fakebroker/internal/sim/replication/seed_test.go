@@ -3,52 +3,28 @@
 package replication
 
 import (
-	"flag"
-	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
-	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/invariants"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 )
 
 // usual is as many seeds as reach every place, in a few seconds.
 const usual = 100
 
-var (
-	seeds   = flag.Uint64("seeds", usual, "how many seeds TestReplication runs")
-	oneSeed = flag.Int64("seed", -1, "the only seed that TestReplication runs; with -v it tells what happens")
-)
-
-// outcome is what a run leaves behind.
-type outcome struct {
-	trace                              uint64
-	steps, written, acknowledged, read int
-	reach                              map[string]int
-	broken                             *broken
+// scenario returns a scenario in which prepare sets the world up. It may be nil.
+func scenario(prepare func(*world)) clockwork.Scenario {
+	return func(c *clockwork.Clock) {
+		w := newWorld(c)
+		if prepare != nil {
+			prepare(w)
+		}
+		w.play()
+	}
 }
 
-// scenario is one seed: half a minute of faults, then peace, and everything has to be replicated.
-func scenario(seed uint64, prepare func(w *world), log func(string, ...any)) (out outcome) {
-	w := newWorld(seed, log)
-	if prepare != nil {
-		prepare(w)
-	}
-	defer func() {
-		out = outcome{trace: w.Trace, steps: w.Steps, written: w.written, acknowledged: w.acknowledged, read: w.read, reach: w.Reach}
-		switch r := recover().(type) {
-		case nil:
-		case broken:
-			out.broken = &r
-		default:
-			panic(fmt.Sprintf("seed %d: %v", seed, r))
-		}
-	}()
+// play is one seed: half a minute of faults, then peace, and everything has to be replicated.
+func (w *world) play() {
 	w.menu = drawMenu(w.fault)
 	w.elr, w.quick, w.minISR = clockwork.Chance(w.fault, 2), clockwork.Chance(w.fault, 2), 1+w.fault.IntN(3)
 	replicas := 1 + w.fault.IntN(4)
@@ -66,6 +42,10 @@ func scenario(seed uint64, prepare func(w *world), log func(string, ...any)) (ou
 		}
 	}
 	w.faulty = true
+	w.net.Faults = clockwork.PacketFaults{
+		Lost: clockwork.OneIn(20, w.menu.loss), Twice: clockwork.OneIn(15, w.menu.twice),
+		Slow: clockwork.OneIn(w.menu.slowPackets, w.menu.slowNet), SlowUpTo: 4 * time.Second,
+	}
 	w.traffic(w.menu.traffic)
 	for end := w.Now.Add(30 * time.Second); w.Now.Before(end); w.misfortune() {
 		w.run(clockwork.Between(w.fault, 0, w.menu.pace))
@@ -74,7 +54,6 @@ func scenario(seed uint64, prepare func(w *world), log func(string, ...any)) (ou
 	w.until(60*time.Second, "all replicas are in sync and the same", w.settled)
 	w.run(3 * time.Second) // followers report their log starts
 	w.same()
-	return
 }
 
 // wanted are places that a run of the default seeds has to reach; one that is not reached tests nothing.
@@ -93,51 +72,5 @@ var wanted = []string{
 }
 
 func TestReplication(t *testing.T) {
-	reach, count, failed := map[string]int{}, 0, 0
-	var sum outcome
-	first, last := uint64(0), *seeds
-	var log func(string, ...any)
-	if *oneSeed >= 0 {
-		first, last = uint64(*oneSeed), uint64(*oneSeed)+1
-		if testing.Verbose() {
-			log = t.Logf
-		}
-	}
-	for seed := first; seed < last && failed < 5; seed++ {
-		out := scenario(seed, nil, log)
-		count, sum.steps, sum.written, sum.acknowledged, sum.read = count+1, sum.steps+out.steps, sum.written+out.written, sum.acknowledged+out.acknowledged, sum.read+out.read
-		for place, n := range out.reach {
-			reach[place] += n
-		}
-		if out.broken != nil {
-			failed++
-			t.Errorf("seed %d: %s: %s\nreplay: go test -tags explore ./fakebroker/internal/sim/replication -run TestReplication$ -seed %d -v", seed, name(out.broken.invariant), out.broken.text, seed)
-			continue
-		}
-		if seed%50 == 0 {
-			again := scenario(seed, nil, nil)
-			require.Equal(t, out.trace, again.trace, "seed %d takes another course the second time", seed)
-		}
-	}
-	t.Logf("%d runs, %d steps, %d appends, %d of them acknowledged, %d reads", count, sum.steps, sum.written, sum.acknowledged, sum.read)
-	var lines []string
-	for _, place := range slices.Sorted(maps.Keys(reach)) {
-		lines = append(lines, fmt.Sprintf("%8d %s", reach[place], place))
-	}
-	t.Logf("reached:\n%s", strings.Join(lines, "\n"))
-	if *oneSeed >= 0 || *seeds < usual {
-		return
-	}
-	for _, place := range wanted {
-		if reach[place] == 0 {
-			t.Errorf("no seed reached %q", place)
-		}
-	}
-}
-
-func name(p invariants.Invariant) string {
-	if p == live {
-		return "not live"
-	}
-	return p.String()
+	clockwork.Search{Sample: usual, Wanted: wanted}.Run(t, scenario(nil))
 }

@@ -93,8 +93,8 @@ func (n *node) session(req *message.FetchRequest) (*fetchSession, errcode.Code) 
 	case req.SessionEpoch == 0:
 		delete(n.sessions, req.SessionId)
 		s = &fetchSession{epoch: 1}
-		if !clockwork.Chance(n.w.net, 10) { // else the session cache is full
-			s.id = 1 + n.w.net.Int32N(1<<30)
+		if !clockwork.Chance(n.w.net.Rand, 10) { // else the session cache is full
+			s.id = 1 + n.w.net.Rand.Int32N(1<<30)
 			n.sessions[s.id] = s
 		}
 	case s == nil:

@@ -15,17 +15,16 @@ import (
 // world is one run: brokers, their controller, who writes and who reads.
 type world struct {
 	*clockwork.Clock
+	net *clockwork.Network
 
 	// Streams of chance, one for each purpose, so that a new draw of one does not shift the others.
-	net, disk, work, fault *rand.Rand
+	disk, work, fault *rand.Rand
 
 	menu   menu
 	faulty bool
-	calm   bool // in scripts: every packet takes a millisecond
+	calm   bool // a script runs
 	nodes  []*node
 	ctl    *controller
-	cuts   map[[2]int32]bool          // from, to: nothing arrives; 0 is the controller
-	late   map[[2]int32]time.Duration // in scripts: the delay of the next packet
 
 	minISR  int
 	elr     bool // eligible.leader.replicas.version=1
@@ -33,7 +32,6 @@ type world struct {
 	quick   bool // a broker may register while the session of its last life is not over
 
 	checker *invariants.Checker
-	blind   invariants.Invariant // is not checked
 	// Planted bugs of the environment:
 	deposes   bool // the controller takes a leader out of the ISR and leaves it the leader
 	gullible  bool // it applies a change that is based on an old state
@@ -43,32 +41,15 @@ type world struct {
 
 	deleted map[int]int64 // by partition: DeleteRecords has confirmed this log start
 
-	serial                      int
-	written, acknowledged, read int
+	serial       int
+	acknowledged int
 }
 
-func newWorld(seed uint64, log func(string, ...any)) *world {
-	stream := func(name string) *rand.Rand { return clockwork.Stream(seed, name) }
-	w := &world{Clock: clockwork.New(log), net: stream("net"), disk: stream("disk"), work: stream("work"), fault: stream("fault"), cuts: map[[2]int32]bool{}, late: map[[2]int32]time.Duration{}, deleted: map[int]int64{}}
-	w.checker = invariants.New(func(p invariants.Invariant, text string) {
-		if p != w.blind {
-			panic(broken{p, fmt.Sprintf("at %.3f s: %s", w.Now.Sub(clockwork.Epoch).Seconds(), text)})
-		}
-	})
+func newWorld(c *clockwork.Clock) *world {
+	w := &world{Clock: c, net: clockwork.NewNetwork(c, 500*time.Microsecond, 5*time.Millisecond),
+		disk: c.Stream("disk"), work: c.Stream("work"), fault: c.Stream("fault"), deleted: map[int]int64{}}
+	w.checker = invariants.New(func(p invariants.Invariant, text string) { c.Violated(p.String(), text) })
 	return w
-}
-
-// broken is a violated invariant. It ends the run.
-type broken struct {
-	invariant invariants.Invariant
-	text      string
-}
-
-// live is the one invariant that the checker does not have: when the faults end, everything is replicated.
-const live invariants.Invariant = 0
-
-func (w *world) fail(format string, args ...any) {
-	panic(broken{live, fmt.Sprintf("at %.3f s: ", w.Now.Sub(clockwork.Epoch).Seconds()) + fmt.Sprintf(format, args...)})
 }
 
 func (w *world) run(d time.Duration) { w.Run(d, func() {}) }
@@ -77,7 +58,7 @@ func (w *world) run(d time.Duration) { w.Run(d, func() {}) }
 func (w *world) until(limit time.Duration, what string, ok func() bool) {
 	for end := w.Now.Add(limit); !ok(); {
 		if !w.Now.Before(end) {
-			w.fail("not within %s: %s\n%s", limit, what, w.describe())
+			w.Fail("not within %s: %s\n%s", limit, what, w.describe())
 		}
 		w.run(20 * time.Millisecond)
 	}
@@ -176,7 +157,7 @@ func (w *world) consume(part int) {
 		if r.m.Role() == machine.Follower {
 			w.Sometimes("read from a follower")
 		}
-		w.read++
+		w.Sometimes("read")
 		w.checker.Read(r.key, n.id, end)
 	}
 }
@@ -208,7 +189,7 @@ func (w *world) same() {
 			// A former leader may have deleted records without ever confirming it.
 			start := max(l.log.start, r.log.start)
 			if !slices.EqualFunc(l.log.from(start), r.log.from(start), func(a, b stored) bool { return string(a.bytes) == string(b.bytes) }) {
-				w.fail("partition %d: brokers %d and %d have different records\n%s", i, l.n.id, id, w.describe())
+				w.Fail("partition %d: brokers %d and %d have different records\n%s", i, l.n.id, id, w.describe())
 			}
 		}
 	}

@@ -2,12 +2,11 @@
 // coordinator, the partitions' logs, and the SDK's transactional session and producer. It has only test files, and only
 // they import the SDK's machines.
 //
-//	go test -tags explore ./fakebroker/internal/sim/transactions FLAGS
+//	go test -tags explore                                         small scopes, and 20 seeds of each transaction.version
+//	go test -tags explore -run AllCourses -wide -v                wide scopes, some minutes
+//	OTTLA_EFFORT=1000 go test -tags explore -run 'Transactions$'  that many seeds of each version
 //
-//	(no flags)                                   small scopes, and 20 seeds of each transaction.version
-//	-run AllCourses -wide -v                     wide scopes, some minutes
-//	-run Transactions$ -seeds 1000               that many seeds of each version
-//	-run Transactions$ -seed 17 -version 2 -v    one seed, with its trace
+// OTTLA_EFFORT=seed=17 with -run 'Transactions$/version=2' -v plays one seed, with its trace.
 //
 // # Two methods
 //

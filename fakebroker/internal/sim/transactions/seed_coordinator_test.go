@@ -84,7 +84,7 @@ func (c *coordinating) load(d time.Duration) {
 		}
 		c.w.Note("broker %d coordinates in epoch %d, %d records", c.leader, c.epoch, len(c.log))
 		c.shard = transaction.New(transaction.Options{Environment: transaction.Environment{Level: c.w.level, Config: c.config}, CoordinatorEpoch: c.epoch,
-			Incarnation: int64(c.life), ConcurrentWait: time.Duration(c.w.seed%2) * 20 * time.Millisecond,
+			Incarnation: int64(c.life), ConcurrentWait: time.Duration(c.w.Seed%2) * 20 * time.Millisecond,
 			SendMarkers: func(m transaction.Markers) { c.order(m) },
 			RequestProducerID: func(_ string, n transaction.NeedsProducerID) {
 				c.withID(n, func(any, errcode.Code) {})
@@ -166,7 +166,7 @@ func (c *coordinating) submit(body any, done func(any, errcode.Code)) {
 
 func (c *coordinating) withID(n transaction.NeedsProducerID, done func(any, errcode.Code)) {
 	c.w.Sometimes("a producer id was needed")
-	c.w.After(c.w.delay(), func() {
+	c.w.After(c.w.net.Delay(), func() {
 		c.producer++
 		c.submit(n.With(c.producer), done)
 	})
@@ -234,7 +234,7 @@ func (c *coordinating) append(records []coordinator.Record) {
 func (c *coordinating) commit() {
 	lag := time.Duration(0)
 	if c.committed < len(c.log) && c.w.faulty && c.w.menu.lag {
-		lag = clockwork.Between(c.w.net, 0, 40*time.Millisecond)
+		lag = clockwork.Between(c.w.net.Rand, 0, 40*time.Millisecond)
 	}
 	to, life := len(c.log), c.life
 	release := func() {
@@ -343,21 +343,21 @@ func (c *coordinating) marker(m *transaction.Markers, p transaction.TopicPartiti
 	if w.level >= 2 {
 		again(500 * time.Millisecond)
 	}
-	if w.lost() {
+	if w.net.Lost() {
 		again(500 * time.Millisecond)
 		return
 	}
-	w.After(w.delay(), func() {
+	w.After(w.net.Delay(), func() {
 		if life != c.life && w.level < 2 {
 			return
 		}
 		code := w.mark(m, p)
-		if w.lost() {
+		if w.net.Lost() {
 			w.Sometimes("marker written and nobody told")
 			again(500 * time.Millisecond)
 			return
 		}
-		w.After(w.delay(), func() {
+		w.After(w.net.Delay(), func() {
 			if over || life != c.life {
 				return
 			}
@@ -379,7 +379,7 @@ func (c *coordinating) marker(m *transaction.Markers, p transaction.TopicPartiti
 // report submits MarkersWritten to the coordinator.
 func (c *coordinating) report(m *transaction.Markers) {
 	life := c.life
-	c.w.After(c.w.delay(), func() {
+	c.w.After(c.w.net.Delay(), func() {
 		if life != c.life {
 			return
 		}

@@ -32,35 +32,29 @@ func drawMenu(r *rand.Rand) menu {
 	return menu{on(), on(), on(), on(), on(), on(), on(), on(), on(), on(), on(), clockwork.Chance(r, 4), on()}
 }
 
-// action is one thing that may happen. It returns false when it cannot at present.
-type action struct {
-	name    string
-	enabled func(m *menu) bool
-	do      func(w *world, n *node) bool // n is a live node, nil if there is none
-}
-
-var actions = []action{
-	{"nothing", func(*menu) bool { return true }, func(*world, *node) bool { return true }},
-	{"another session", func(m *menu) bool { return m.zombies }, func(w *world, _ *node) bool {
+// actions are the things that may happen. Each gets a live node, or nil if there is none.
+var actions = []clockwork.Fault[*menu, func(*world, *node) bool]{
+	{Name: "nothing", Do: func(*world, *node) bool { return true }},
+	{Name: "another session", On: func(m *menu) bool { return m.zombies }, Do: func(w *world, _ *node) bool {
 		if len(w.live()) >= 4 || len(w.nodes) >= 60 {
 			return false
 		}
 		w.add()
 		return true
 	}},
-	{"crash of a session", func(m *menu) bool { return m.crash }, func(_ *world, n *node) bool {
+	{Name: "crash of a session", On: func(m *menu) bool { return m.crash }, Do: func(_ *world, n *node) bool {
 		if n != nil {
 			n.dead = true
 		}
 		return n != nil
 	}},
-	{"close of a session", func(m *menu) bool { return m.crash }, func(_ *world, n *node) bool {
+	{Name: "close of a session", On: func(m *menu) bool { return m.crash }, Do: func(_ *world, n *node) bool {
 		if n != nil {
 			n.do(func() { n.step(machine.Ended{}); n.dead = true })
 		}
 		return n != nil
 	}},
-	{"pause", func(m *menu) bool { return m.pause }, func(w *world, n *node) bool {
+	{Name: "pause", On: func(m *menu) bool { return m.pause }, Do: func(w *world, n *node) bool {
 		if n == nil || n.paused {
 			return false
 		}
@@ -75,7 +69,7 @@ var actions = []action{
 		})
 		return true
 	}},
-	{"cut", func(m *menu) bool { return m.cut }, func(w *world, n *node) bool {
+	{Name: "cut", On: func(m *menu) bool { return m.cut }, Do: func(w *world, n *node) bool {
 		if n == nil {
 			return false
 		}
@@ -84,21 +78,21 @@ var actions = []action{
 		w.After(clockwork.Between(w.fault, 0, 10*time.Second), func() { n.mute, n.deaf = false, false })
 		return true
 	}},
-	{"connections break", func(*menu) bool { return true }, func(w *world, n *node) bool {
+	{Name: "connections break", Do: func(w *world, n *node) bool {
 		if n == nil {
 			return false
 		}
 		n.hangUp(0)
 		return true
 	}},
-	{"coordinator moves", func(m *menu) bool { return m.moves }, func(w *world, _ *node) bool {
+	{Name: "coordinator moves", On: func(m *menu) bool { return m.moves }, Do: func(w *world, _ *node) bool {
 		if !w.up[3-w.coord.leader] {
 			return false
 		}
 		w.coord.move(clockwork.Between(w.fault, 0, time.Second))
 		return true
 	}},
-	{"broker crashes", func(m *menu) bool { return m.brokers }, func(w *world, _ *node) bool {
+	{Name: "broker crashes", On: func(m *menu) bool { return m.brokers }, Do: func(w *world, _ *node) bool {
 		id := int32(1 + w.fault.IntN(2))
 		if !w.up[1] || !w.up[2] {
 			return false
@@ -106,7 +100,7 @@ var actions = []action{
 		w.crash(id, clockwork.Between(w.fault, 0, 4*time.Second), clockwork.Chance(w.fault, 2))
 		return true
 	}},
-	{"log refuses", func(m *menu) bool { return m.refuse }, func(w *world, _ *node) bool {
+	{Name: "log refuses", On: func(m *menu) bool { return m.refuse }, Do: func(w *world, _ *node) bool {
 		w.coord.refusing = w.Now.Add(clockwork.Between(w.fault, 0, 2*time.Second))
 		return true
 	}},
@@ -116,11 +110,11 @@ var actions = []action{
 func (n *node) hangUp(to int32) {
 	for _, l := range []**lane{&n.txnLane, &n.groupLane, &n.data[1], &n.data[2]} {
 		old := *l
-		if to != 0 && (len(old.calls) == 0 || old.calls[0].to != to) {
+		if calls := old.Calls(); to != 0 && (len(calls) == 0 || calls[0].To != to) {
 			continue
 		}
 		old.mute, old.deaf = true, true
-		n.w.After(n.w.delay(), func() { n.w.breaks(l, old) })
+		n.w.After(n.w.net.Delay(), func() { n.w.breaks(l, old) })
 	}
 }
 
@@ -174,22 +168,14 @@ func (w *world) live() (out []*node) {
 
 // misfortune does one thing of the menu.
 func (w *world) misfortune() {
-	live := w.live()
 	var n *node
-	if len(live) > 0 {
+	target := "-"
+	if live := w.live(); len(live) > 0 {
 		n = live[w.fault.IntN(len(live))]
+		target = n.name
 	}
-	var open []action
-	for _, a := range actions {
-		if a.enabled(&w.menu) {
-			open = append(open, a)
-		}
-	}
-	a := open[w.fault.IntN(len(open))]
-	w.Note("-- %s", a.name)
-	if a.do(w, n) {
-		w.Sometimes("fault: " + a.name)
-	}
+	a := clockwork.Pick(w.fault, &w.menu, actions)
+	w.Inject(a.Name, target, func() bool { return a.Do(w, n) })
 	if len(w.live()) == 0 {
 		w.add()
 	}

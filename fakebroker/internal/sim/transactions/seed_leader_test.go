@@ -122,15 +122,15 @@ func (w *world) verify(tp transaction.TopicPartition, by transaction.Producer, a
 			done(errcode.CoordinatorNotAvailable)
 		}
 	})
-	if w.lost() {
+	if w.net.Lost() {
 		return
 	}
-	w.After(w.delay(), func() {
+	w.After(w.net.Delay(), func() {
 		verify(func(code errcode.Code) {
-			if w.lost() {
+			if w.net.Lost() {
 				return
 			}
-			w.After(w.delay(), func() {
+			w.After(w.net.Delay(), func() {
 				if !over {
 					over = true
 					done(code)
@@ -159,7 +159,7 @@ func (p *leader) append(batch []byte, guard uint64, reply func(errcode.Code, int
 		w.checker.appended(p.index, transaction.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}, h.BaseSequence, what)
 	}
 	p.committed(func() {
-		if w.faulty && w.menu.slowISR && clockwork.Chance(w.net, 30) {
+		if w.faulty && w.menu.slowISR && clockwork.Chance(w.net.Rand, 30) {
 			w.Sometimes("batch appended and not acknowledged in time")
 			reply(errcode.RequestTimedOut, -1)
 			return
@@ -177,7 +177,7 @@ func (p *leader) committed(f func()) {
 		return
 	}
 	end, life := p.l.LogEndOffset(), p.life
-	w.After(clockwork.Between(w.net, 0, 30*time.Millisecond), func() {
+	w.After(clockwork.Between(w.net.Rand, 0, 30*time.Millisecond), func() {
 		if life != p.life {
 			return
 		}

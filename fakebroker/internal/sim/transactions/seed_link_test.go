@@ -13,10 +13,9 @@ import (
 // lane is one connection of a session. Bytes keep their order in both directions, and the broker handles one request at
 // a time.
 type lane struct {
-	out, in time.Time // when the last request and the last response arrive
-	calls   []*call   // without an outcome
-	inbox   []func()  // at the broker
-	busy    bool
+	clockwork.Connection
+	inbox []func() // at the broker
+	busy  bool
 	// What is lost on a connection takes all that comes behind it along.
 	mute, deaf bool
 }
@@ -41,71 +40,40 @@ func (l *lane) next(replied bool) {
 
 // call is a request under way.
 type call struct {
-	n       *node
+	*clockwork.Call
 	lane    *lane
-	to      int32
 	key     wire.Key
 	version int16
-	done    func(message.Response, error)
-}
-
-// end gives a call its outcome, once.
-func (c *call) end(resp message.Response, err error) {
-	if c.done == nil {
-		return
-	}
-	done := c.done
-	c.done = nil
-	for i, other := range c.lane.calls {
-		if other == c {
-			c.lane.calls = append(c.lane.calls[:i:i], c.lane.calls[i+1:]...)
-			break
-		}
-	}
-	c.n.do(func() { done(resp, err) })
-}
-
-// arrival is when something sent now arrives behind what was sent before.
-func (w *world) arrival(last *time.Time) time.Duration {
-	at := w.Now.Add(w.delay())
-	if at.Before(*last) {
-		at = *last
-	}
-	*last = at
-	return at.Sub(w.Now)
 }
 
 // send sends a request to a broker as bytes, and calls done once with its response. After a timeout or a broken
 // connection, slot gets a new connection.
 func (n *node) send(slot **lane, to int32, req message.Request, version int16, done func(message.Response, error)) {
 	w, l := n.w, *slot
-	body, err := req.AppendTo(nil, version)
-	if err != nil {
-		w.Fail("%s: %s version %d does not encode: %v", n.name, req.Key(), version, err)
-	}
-	w.Mix(body)
-	c := &call{n: n, lane: l, to: to, key: req.Key(), version: version, done: done}
-	l.calls = append(l.calls, c)
+	body := w.Encode(req.Key(), version, req.AppendTo)
+	c := &call{lane: l, key: req.Key(), version: version}
+	c.Call = l.Start(to, func(resp message.Response, err error) { n.do(func() { done(resp, err) }) })
 	w.After(5*time.Second, func() {
-		if c.done != nil {
-			c.end(nil, errTimeout)
+		if !c.Ended() {
+			c.End(nil, errTimeout)
 			w.breaks(slot, l)
 		}
 	})
-	if w.faulty && w.menu.late && clockwork.Chance(w.net, 25) {
+	if w.faulty && w.menu.late && clockwork.Chance(w.net.Rand, 25) {
 		// The connection breaks; the request is in some buffer and comes through when its sender has gone on.
-		w.After(w.delay(), func() { w.breaks(slot, l) })
-		at := clockwork.Between(w.net, 0, 8*time.Second)
-		if late := w.Now.Add(at); late.After(l.out) {
-			l.out = late // what was sent behind it comes behind it
+		w.After(w.net.Delay(), func() { w.breaks(slot, l) })
+		at := clockwork.Between(w.net.Rand, 0, 8*time.Second)
+		if late := w.Now.Add(at); late.After(l.Out) {
+			l.Out = late // what was sent behind it comes behind it
 		}
-		w.After(l.out.Sub(w.Now), func() { l.enter(func() { n.arrive(c, body) }) })
+		w.After(l.Out.Sub(w.Now), func() { l.enter(func() { n.arrive(c, body) }) })
 		return
 	}
-	if l.mute = l.mute || n.mute || w.lost(); l.mute {
+	l.mute = l.mute || n.mute || w.net.Lost()
+	if l.mute {
 		return
 	}
-	w.After(w.arrival(&l.out), func() { l.enter(func() { n.arrive(c, body) }) })
+	w.net.SendInOrder(&l.Out, func() { l.enter(func() { n.arrive(c, body) }) })
 }
 
 // breaks closes a connection, and fails its requests in flight.
@@ -113,45 +81,34 @@ func (w *world) breaks(slot **lane, l *lane) {
 	if *slot == l {
 		*slot = &lane{}
 	}
-	for _, c := range append([]*call(nil), l.calls...) {
-		c.end(nil, errBroken)
+	for _, c := range l.Calls() {
+		c.End(nil, errBroken)
 	}
 }
 
 // arrive hands a request to its broker, whether its sender still waits or not.
 func (n *node) arrive(c *call, body []byte) {
 	w := n.w
-	if !w.up[c.to] {
-		w.After(w.delay(), func() { c.end(nil, errBroken) })
+	if !w.up[c.To] {
+		w.After(w.net.Delay(), func() { c.End(nil, errBroken) })
 		c.lane.next(true)
 		return
 	}
-	if c.done == nil {
+	if c.Ended() {
 		w.Sometimes("request arrived after its sender gave it up: " + c.key.String())
 	}
-	req := message.NewRequest(c.key)
-	if err := req.ReadFrom(wire.NewReader(body), c.version); err != nil {
-		w.Fail("%s: %s version %d does not decode: %v", n.name, c.key, c.version, err)
-	}
-	w.handle(c.to, req, c.version, func(resp message.Response) {
-		frame, err := resp.AppendTo(nil, c.version)
-		if err != nil {
-			w.Fail("answer to %s version %d does not encode: %v", c.key, c.version, err)
-		}
-		w.Mix(frame)
+	req := w.DecodeRequest(c.key, c.version, body)
+	w.handle(c.To, req, c.version, func(resp message.Response) {
+		back := w.Encode(c.key, c.version, resp.AppendTo)
 		defer c.lane.next(true)
-		if c.lane.deaf = c.lane.deaf || n.deaf || w.lost(); c.lane.deaf {
+		c.lane.deaf = c.lane.deaf || n.deaf || w.net.Lost()
+		if c.lane.deaf {
 			return
 		}
-		w.After(w.arrival(&c.lane.in), func() {
-			if n.deaf {
-				return
+		w.net.SendInOrder(&c.lane.In, func() {
+			if !n.deaf {
+				c.End(w.DecodeResponse(req, c.version, back), nil)
 			}
-			got := req.NewResponse()
-			if err := got.ReadFrom(wire.NewReader(frame), c.version); err != nil {
-				w.Fail("answer to %s version %d does not decode: %v", c.key, c.version, err)
-			}
-			c.end(got, nil)
 		})
 	})
 }

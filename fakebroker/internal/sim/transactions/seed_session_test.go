@@ -364,19 +364,19 @@ func (n *node) request(r *machine.Request) {
 // find sends FindCoordinator to any broker. The response may be stale.
 func (n *node) find(who machine.Coordinator) {
 	w := n.w
-	n.after(w.delay(), func() {
+	n.after(w.net.Delay(), func() {
 		said := w.coord.leader
 		if who.Kind == client.GroupCoordinator {
 			said = w.offsets.broker
-		} else if w.faulty && w.menu.moves && clockwork.Chance(w.net, 10) {
+		} else if w.faulty && w.menu.moves && clockwork.Chance(w.net.Rand, 10) {
 			said = 3 - said
 			w.Sometimes("told the wrong coordinator")
 		}
 		if n.mute || n.deaf || !w.up[said] {
-			n.after(w.delay(), func() { n.step(machine.CoordinatorFailed{Coordinator: who, Err: errBroken}) })
+			n.after(w.net.Delay(), func() { n.step(machine.CoordinatorFailed{Coordinator: who, Err: errBroken}) })
 			return
 		}
-		n.after(w.delay(), func() { n.step(machine.CoordinatorFound{Coordinator: who, Broker: said}) })
+		n.after(w.net.Delay(), func() { n.step(machine.CoordinatorFound{Coordinator: who, Broker: said}) })
 	})
 }
 

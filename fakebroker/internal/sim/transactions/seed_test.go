@@ -3,50 +3,22 @@
 package transactions
 
 import (
-	"flag"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"testing"
 	"time"
-
-	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
 )
 
-var (
-	seeds   = flag.Uint64("seeds", 20, "how many seeds of each transaction.version TestTransactions runs")
-	oneSeed = flag.Int64("seed", -1, "the only seed that TestTransactions runs; with -v it tells what happens")
-	only    = flag.Int("version", -1, "the only transaction.version that TestTransactions runs")
-)
-
-// outcome is what a run leaves behind.
-type outcome struct {
-	trace                              uint64
-	steps                              int
-	committed, aborted, doubtful, open int
-	reach                              map[string]int
-	err                                string
+// scenario returns the scenario of a transaction.version.
+func scenario(level int16) clockwork.Scenario {
+	return func(c *clockwork.Clock) { newWorld(c, level).play() }
 }
 
-// scenario is one seed: a minute of faults, then peace.
-func scenario(seed uint64, level int16, log func(string, ...any)) (out outcome) {
-	w := newWorld(seed, level, log)
-	defer func() {
-		c := &w.checker.count
-		out = outcome{trace: w.Trace, steps: w.Steps, reach: w.Reach, committed: c.committed, aborted: c.aborted, doubtful: c.doubtful, open: c.open}
-		switch r := recover().(type) {
-		case nil:
-		case clockwork.Failure:
-			out.err = r.Text
-		default:
-			panic(fmt.Sprintf("transaction.version %d seed %d: %v", level, seed, r))
-		}
-	}()
+// play is one seed: a minute of faults, then peace.
+func (w *world) play() {
 	w.run(100 * time.Millisecond)
 	w.add()
 	for range 25 {
@@ -56,7 +28,11 @@ func scenario(seed uint64, level int16, log func(string, ...any)) (out outcome) 
 	}
 	w.peace()
 	w.complete()
-	return
+	count := &w.checker.count
+	w.Reach["transactions committed"] = count.committed
+	w.Reach["transactions aborted"] = count.aborted
+	w.Reach["transactions in doubt to the end"] = count.doubtful
+	w.Reach["transactions never ended"] = count.open
 }
 
 // peace ends all faults. The running sessions continue for a while. Then a last session runs one transaction, and
@@ -64,6 +40,7 @@ func scenario(seed uint64, level int16, log func(string, ...any)) (out outcome) 
 func (w *world) peace() {
 	w.Note("-- peace")
 	w.faulty = false
+	w.net.Faults = clockwork.PacketFaults{}
 	w.run(15 * time.Second)
 	last := w.add()
 	w.run(10 * time.Second)
@@ -107,58 +84,17 @@ var found = []struct {
 
 func TestSeedsThatFoundSomething(t *testing.T) {
 	for _, x := range found {
-		if out := scenario(x.seed, x.level, nil); out.err != "" {
-			t.Errorf("transaction.version %d seed %d: %s", x.level, x.seed, out.err)
+		if failure := clockwork.New(x.seed).Play(scenario(x.level)); failure != nil {
+			t.Errorf("transaction.version %d seed %d: %s", x.level, x.seed, failure)
 		}
 	}
 }
 
 // TestTransactions has sessions bear what a seed has for them.
 func TestTransactions(t *testing.T) {
-	reach, count, sum := map[string]int{}, 0, outcome{}
-	for _, level := range []int16{0, 1, 2} {
-		if *only >= 0 && *only != int(level) {
-			continue
-		}
-		first, last := uint64(0), *seeds
-		var log func(string, ...any)
-		if *oneSeed >= 0 {
-			first, last = uint64(*oneSeed), uint64(*oneSeed)+1
-			if testing.Verbose() {
-				log = t.Logf
-			}
-		}
-		failed := 0
-		for seed := first; seed < last && failed < 5; seed++ {
-			out := scenario(seed, level, log)
-			count++
-			sum.steps, sum.committed, sum.aborted, sum.doubtful, sum.open = sum.steps+out.steps, sum.committed+out.committed, sum.aborted+out.aborted, sum.doubtful+out.doubtful, sum.open+out.open
-			for place, n := range out.reach {
-				reach[place] += n
-			}
-			if out.err != "" {
-				failed++
-				t.Errorf("transaction.version %d seed %d: %s\nreplay: go test -tags explore ./fakebroker/internal/sim/transactions -run TestTransactions$ -version %d -seed %d -v", level, seed, out.err, level, seed)
-				continue
-			}
-			if seed%20 == 0 {
-				again := scenario(seed, level, nil)
-				require.Equal(t, out.trace, again.trace, "transaction.version %d seed %d takes another course the second time", level, seed)
-			}
-		}
+	var variants []clockwork.Variant
+	for level := range int16(3) {
+		variants = append(variants, clockwork.Variant{Name: fmt.Sprint("version=", level), Scenario: scenario(level)})
 	}
-	t.Logf("%d runs, %d steps; transactions: %d committed, %d aborted, %d in doubt to the end, %d never ended", count, sum.steps, sum.committed, sum.aborted, sum.doubtful, sum.open)
-	var lines []string
-	for _, place := range slices.Sorted(maps.Keys(reach)) {
-		lines = append(lines, fmt.Sprintf("%8d %s", reach[place], place))
-	}
-	t.Logf("reached:\n%s", strings.Join(lines, "\n"))
-	if *oneSeed >= 0 || *only >= 0 || *seeds < 20 {
-		return
-	}
-	for _, place := range wanted {
-		if reach[place] == 0 {
-			t.Errorf("no seed reached %q", place)
-		}
-	}
+	clockwork.Search{Sample: 20, Wanted: wanted}.RunVariants(t, variants)
 }

@@ -27,11 +27,11 @@ var (
 // other, and now and then beside each other, sessions that carry numbers from an input to out.
 type world struct {
 	*clockwork.Clock
-	seed  uint64
 	level int16 // transaction.version
+	net   *clockwork.Network
 
 	// Streams of chance, one for each purpose, so that a new draw of one does not shift the others.
-	net, work, fault *rand.Rand
+	work, fault *rand.Rand
 
 	menu    menu
 	faulty  bool
@@ -43,11 +43,13 @@ type world struct {
 	checker checker
 }
 
-func newWorld(seed uint64, level int16, log func(string, ...any)) *world {
-	stream := func(name string) *rand.Rand { return clockwork.Stream(seed, name) }
-	w := &world{Clock: clockwork.New(log), seed: seed, level: level, faulty: true, up: [3]bool{1: true, 2: true},
-		net: stream("net"), work: stream("work"), fault: stream("fault")}
+func newWorld(c *clockwork.Clock, level int16) *world {
+	w := &world{Clock: c, level: level, faulty: true, up: [3]bool{1: true, 2: true},
+		net:  clockwork.NewNetwork(c, time.Millisecond, 20*time.Millisecond),
+		work: c.Stream("work"), fault: c.Stream("fault")}
 	w.menu = drawMenu(w.fault)
+	w.net.Faults = clockwork.PacketFaults{Lost: clockwork.OneIn(60, w.menu.loss),
+		Slow: clockwork.OneIn(40, w.menu.slow), SlowUpTo: 4 * time.Second}
 	w.checker.init(w)
 	w.coord = newCoordinating(w)
 	for i := range w.leaders {
@@ -58,20 +60,3 @@ func newWorld(seed uint64, level int16, log func(string, ...any)) *world {
 }
 
 func (w *world) run(d time.Duration) { w.Run(d, w.check) }
-
-// delay is what a packet takes.
-func (w *world) delay() time.Duration {
-	if w.faulty && w.menu.slow && clockwork.Chance(w.net, 40) {
-		return clockwork.Between(w.net, 0, 4*time.Second)
-	}
-	return clockwork.Between(w.net, time.Millisecond, 20*time.Millisecond)
-}
-
-// lost reports whether a packet is lost.
-func (w *world) lost() bool {
-	if w.faulty && w.menu.loss && clockwork.Chance(w.net, 60) {
-		w.Sometimes("packet lost")
-		return true
-	}
-	return false
-}
