@@ -90,7 +90,8 @@ func TestCloseIsBounded(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l, out := newLogs(t, "orders"), &wiretest.Log{}
 				l.setFault(func(int, *message.ProduceRequest) misdeed { return misdeed{code: errcode.NotEnoughReplicas} })
-				cl, err := client.New(client.Cluster(l.Peer), client.CloseTimeout(4*time.Second), client.Logger(out.Logger(slog.LevelInfo)))
+				cl, err := client.New(client.Cluster(l.Peer), client.CloseTimeout(4*time.Second),
+					client.Logger(out.Logger(slog.LevelInfo)))
 				require.NoError(t, err)
 				p, err := producer.New(cl)
 				require.NoError(t, err)
@@ -204,7 +205,8 @@ func TestRecordOfAnEndedSendIsLogged(t *testing.T) {
 func TestMissingTopicIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, out := newLogs(t, "orders", "other"), &wiretest.Log{}
-		p, err := producer.New(l.client(client.Logger(out.Logger(slog.LevelInfo))), func(c *producer.Config) { c.MaxBlock = 20 * time.Second })
+		p, err := producer.New(l.client(client.Logger(out.Logger(slog.LevelInfo))),
+			func(c *producer.Config) { c.MaxBlock = 20 * time.Second })
 		require.NoError(t, err)
 		for range 3 {
 			began := time.Now()

@@ -68,12 +68,14 @@ func TestEveryCrash(t *testing.T) {
 		return []string{string(r.Value)}
 	}
 	harness.EveryCrash(t, withOrders(t), runShop, "orders", "reminders",
-		harness.Group("shop"), harness.Expect(unpaid), harness.AnyOrder(), harness.AwaitOutput(), harness.Points(wiretest.Amount(t, 4)))
+		harness.Group("shop"), harness.Expect(unpaid), harness.AnyOrder(), harness.AwaitOutput(),
+		harness.Points(wiretest.Amount(t, 4)))
 }
 
 // The revenue is right, whatever requests and responses get lost.
 func TestRandomFaults(t *testing.T) {
-	harness.RandomFaults(t, withOrders(t), wiretest.Amount(t, 3), func(ctx context.Context, k *fakebroker.Cluster) error {
+	runs := wiretest.Amount(t, 3)
+	harness.RandomFaults(t, withOrders(t), runs, func(ctx context.Context, k *fakebroker.Cluster) error {
 		ctx, stop := context.WithCancel(ctx)
 		ended := make(chan struct{})
 		defer func() { stop(); <-ended }()

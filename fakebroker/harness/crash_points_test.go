@@ -25,7 +25,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var pointsPerColumn = flag.Int("points", 1, "how many crash points of each kind TestEveryCrashPoint goes through in each set-up; 0 = all of them, a minute's work")
+var pointsPerColumn = flag.Int("points", 1,
+	"how many crash points of each kind TestEveryCrashPoint tries in each setup; 0 is all, a minute's work")
 
 // setups are the pipelines: both group protocols, with both kinds of transactions, by Do and by Pipe.
 var setups = func() (all []setup) {

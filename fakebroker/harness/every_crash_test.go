@@ -61,8 +61,8 @@ func copying(ctx context.Context, k *fakebroker.Cluster) error {
 	}
 }
 
-// EveryCrash with both group protocols, both kinds of transactions, and both ways to write a pipeline, and with three brokers. -points and -mutant are
-// for this test, too.
+// EveryCrash with both group protocols, both kinds of transactions, and both ways to write a pipeline, and with three
+// brokers. -points and -mutant are for this test, too.
 func TestEveryCrashOfEachSetup(t *testing.T) {
 	enableChosenMutant(t)
 	for i := range len(setups) + 1 {
@@ -106,6 +106,7 @@ func TestEveryCrashNamesTheFirstOneThatRepeatsARecord(t *testing.T) {
 	require.Len(t, regexp.MustCompile("repeat it").FindAllString(out, -1), 1, "the first failure ends the test")
 	require.Regexp(t, failure, runCareless(t, failure.FindStringSubmatch(out)[1]))
 	require.Regexp(t, `killed after .* Metadata request 1 \(topic in\); then the worker was killed after .* Produce request 1 \(topic out\): not exactly once`,
-		runCareless(t, "^TestACarelessPipeline$/^worker_killed_after_Metadata-1,_then$/^worker_killed_after_Produce-1$"), "pairs")
+		runCareless(t, "^TestACarelessPipeline$/^worker_killed_after_Metadata-1,_then$/^worker_killed_after_Produce-1$"),
+		"pairs")
 	require.Contains(t, runCareless(t, "^TestACarelessPipeline$/misspelt"), "EveryCrash has tried no crash")
 }

@@ -23,7 +23,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var tokenDay = flag.Duration("token-day", 72*time.Second, "how long TestAPipelineWhileTheTokenEndpointFails lasts, in virtual time")
+var tokenDay = flag.Duration("token-day", 72*time.Second,
+	"how long TestAPipelineWhileTheTokenEndpointFails lasts, in virtual time")
 
 // sessionRecords returns how many records go through a pipeline with short logins. OTTLA_EFFORT sets it.
 func sessionRecords(t *testing.T) int { return wiretest.Amount(t, 2000) }
@@ -63,7 +64,8 @@ func TestAPipelineWhileTheTokenEndpointFails(t *testing.T) {
 		}, refresh)
 		pipeWithShortLogins(t, login, *tokenDay, tokenListener...)
 		require.Positive(t, refused.Load(), "no refresh has met the outage")
-		t.Logf("%d records in %s, %d tokens, %d times the endpoint was down", sessionRecords(t), *tokenDay, issued.Load(), refused.Load())
+		t.Logf("%d records in %s, %d tokens, %d times the endpoint was down",
+			sessionRecords(t), *tokenDay, issued.Load(), refused.Load())
 	})
 }
 

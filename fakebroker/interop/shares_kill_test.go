@@ -21,7 +21,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var queueKills = flag.Int("queue-kills", 1, "how often TestShareConsumersOfThreeMakesAreKilled kills the worker of each make")
+var queueKills = flag.Int("queue-kills", 1,
+	"how often TestShareConsumersOfThreeMakesAreKilled kills the worker of each make")
 
 // A queueBook has what the workers of a queue have printed.
 type queueBook struct {

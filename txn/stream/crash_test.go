@@ -71,7 +71,8 @@ func TestEveryCrashOfTheShop(t *testing.T) {
 				}
 				defer cl.Close()
 				return s.app(stream.Workers(3), protocolOf(classic)).Run(ctx, cl)
-			}, "orders", "results", harness.Group("shop"), harness.AwaitOutput(), harness.AnyOrder(), harness.Points(crashPoints(t)),
+			}, "orders", "results", harness.Group("shop"), harness.AwaitOutput(), harness.AnyOrder(),
+				harness.Points(crashPoints(t)),
 				harness.Expect(expect), harness.OutIdentity(func(r consumer.Record) string { return string(r.Key) + "=" + string(r.Value) }))
 		})
 	}

@@ -37,8 +37,8 @@ func Amount(tb testing.TB, usual int) int {
 	return usual
 }
 
-// Seeds returns the seeds that OTTLA_EFFORT selects. A number n selects the seeds from 0 to n-1. If the variable selects
-// none, Seeds returns the first usual seeds.
+// Seeds returns the seeds that OTTLA_EFFORT selects. A number n selects the seeds from 0 to n-1. If the variable
+// selects none, Seeds returns the first usual seeds.
 func Seeds(tb testing.TB, usual int) []uint64 {
 	tb.Helper()
 	e := readEffort(tb)

@@ -141,8 +141,8 @@ func BenchmarkStartWithManyPartitions(b *testing.B) {
 	b.ReportMetric(worked.Seconds()*1000/float64(b.N), "cpu-ms/start")
 }
 
-// BenchmarkRestart opens a log that is on a disk (OTTLA_EFFORT=2000, in MB), after a clean stop and after none, with 16 MB behind the
-// recovery point.
+// BenchmarkRestart opens a log that is on a disk (OTTLA_EFFORT=2000, in MB), after a clean stop and after none,
+// with 16 MB behind the recovery point.
 func BenchmarkRestart(b *testing.B) {
 	size := int64(max(wiretest.Amount(b, 0), 600)) << 20
 	l := storedLog(b, size)

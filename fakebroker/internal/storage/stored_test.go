@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// What a log on a disk needs in memory is the same whether it holds a little or 2 GB (OTTLA_EFFORT=2000): its indexes are looked up
-// in their files.
+// What a log on a disk needs in memory is the same whether it holds a little or 2 GB (OTTLA_EFFORT=2000): its
+// indexes are looked up in their files.
 func TestMemoryDoesNotGrowWithTheLog(t *testing.T) {
 	disk := realDisk(t)
 	cfg := DefaultLogConfig()

@@ -17,7 +17,8 @@ import (
 const maxTestFlags = 24
 
 // definesFlag matches the functions of package flag that define one.
-var definesFlag = regexp.MustCompile(`^((Bool|Duration|Float64|Int|Int64|String|Uint|Uint64)(Var)?|(Bool)?Func|(Text)?Var)$`)
+var definesFlag = regexp.MustCompile(
+	`^((Bool|Duration|Float64|Int|Int64|String|Uint|Uint64)(Var)?|(Bool)?Func|(Text)?Var)$`)
 
 func TestTestsDefineFewFlags(t *testing.T) {
 	var flags []string

@@ -71,8 +71,8 @@ var actions = []clockwork.Fault[*world, func(*world, *node) bool]{
 	}},
 	{Name: "new disk", On: func(w *world) bool { return w.menu.replace && w.dynamic },
 		Do: func(w *world, n *node) bool {
-			// A lost disk is a lost voter, and with few voters a lost majority. So the node must be no voter, for good: no
-			// request to add it is pending, and its removal is committed.
+			// A lost disk is a lost voter, and with few voters a lost majority. So the node must be no voter, for good:
+			// no request to add it is pending, and its removal is committed.
 			l := w.leader()
 			if l == nil || l.m.Voters().Has(n.key()) || n.m == nil || n.invited {
 				return false
