@@ -34,6 +34,8 @@ func TestTablesAndChartComeFromTheFileOfResults(t *testing.T) {
 	add("produce-1k-lz4", "sarama", 1e5, 0, 0.06)
 	add("produce-1k-lz4", "skeleton", 1e6, 0, 0.1)
 	add("produce-1k-lz4", "codec", 1e6, 0, 0.3)
+	add("produce-1k-zstd", "ottla", 1e6, 0, 1.2)
+	add("produce-1k-zstd", "franz-go", 1e6, 0, 1)
 	require.NoError(t, report.Append(file, report.Result{
 		Case: report.Case{Row: "records", Payload: work.Text}, Round: 2, Subject: "sarama", Error: "lost\nmore",
 	}))
@@ -65,9 +67,10 @@ func TestTablesAndChartComeFromTheFileOfResults(t *testing.T) {
 	}
 	require.NoError(t, xml.Unmarshal(text, &chart))
 	assert.Equal(t, []string{"franz-go = 1", "group, Records", "0.40", "produce 1 KiB, lz4", "0.90"}, chart.Texts[:5])
-	met, missed := chart.Boxes[1], chart.Boxes[5]
-	assert.InDelta(t, 0.4/0.9, met.Width/missed.Width, 0.001)
-	assert.NotEqual(t, met.Fill, missed.Fill)
+	first, second, behind := chart.Boxes[1], chart.Boxes[4], chart.Boxes[7]
+	assert.InDelta(t, 0.4/0.9, first.Width/second.Width, 0.001)
+	assert.Equal(t, first.Fill, second.Fill, "a goal has no effect on the chart")
+	assert.NotEqual(t, first.Fill, behind.Fill)
 }
 
 func TestWrongCommandLinesAreExplained(t *testing.T) {

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"html"
 	"slices"
@@ -25,6 +24,7 @@ const (
 )
 
 // Chart returns an SVG with a bar for the first figure of each row: its ratio to the reference.
+// The manual shows the chart to users, so it has no goals.
 func Chart(rows []Row, results []Result) string {
 	var b strings.Builder
 	x := func(ratio float64) float64 { return chartLeft + chartUnit*min(ratio, chartLimit) }
@@ -51,16 +51,13 @@ func Chart(rows []Row, results []Result) string {
 		if g.Figure != CPU {
 			label += " (" + g.Figure.name + ")"
 		}
-		if !ratios.within(cmp.Or(g.Ratio, 1)) {
+		if !ratios.within(1) {
 			colour = orange
 		}
 		text(chartLeft-8, y+13, "end", label)
 		box(x(1)-0.5, x(1)+0.5, y, chartLine, grey)
 		box(x(0), x(ratios.median()), y+3, 10, colour)
 		box(x(slices.Min(ratios)), x(slices.Max(ratios)), y+14, 2, grey)
-		if g.Ratio > 0 {
-			box(x(g.Ratio)-1, x(g.Ratio)+1, y+1, 14, grey)
-		}
 		if !ratios.within(chartLimit) {
 			text(x(chartLimit)+1, y+12, "start", "»")
 		}
@@ -73,8 +70,7 @@ func Chart(rows []Row, results []Result) string {
 		height        int
 		colour, label string
 	}{
-		{8, 20, 10, blue, "median"}, {108, 20, 10, orange, "goal missed, or behind"},
-		{308, 2, 14, grey, "goal"}, {378, 20, 2, grey, "spread"},
+		{8, 20, 10, blue, "median"}, {108, 20, 10, orange, "median, behind the peer"}, {308, 20, 2, grey, "spread"},
 	} {
 		box(key.left, key.left+key.width, 40-key.height/2, key.height, key.colour)
 		text(key.left+key.width+6, 44, "start", key.label)
