@@ -22,4 +22,9 @@
 //	<!-- foreign: queue.buffering.max.ms ReadMessage -->
 //
 // A relative link must lead to a file, and to a heading if it names one.
+//
+// # Readers
+//
+// The pages are for users. They print measured figures, but not the project's aims, and they name no commit.
 package manual
+

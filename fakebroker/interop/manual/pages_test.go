@@ -91,6 +91,35 @@ func TestPagesAreShortAndTheReadmeListsThem(t *testing.T) {
 	}
 }
 
+// forMaintainers finds the project's own goals, commit hashes, and sections that belong into .github.
+var forMaintainers = regexp.MustCompile(`(?i)\b(aims?|goals?|for maintainers)\b|(, |is |\*)missed\b|\b[0-9a-f]{7,40}\b`)
+
+// maintainersWords returns the words of text that mean nothing to a user.
+func maintainersWords(text string) (found []string) {
+	text = uuid.ReplaceAllString(text, "")
+	for _, word := range forMaintainers.FindAllString(text, -1) {
+		isNumber := strings.Trim(word, "0123456789") == ""
+		if !isNumber {
+			found = append(found, word)
+		}
+	}
+	return found
+}
+
+var uuid = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+
+func TestUsersPagesHaveNoAimsAndNoCommits(t *testing.T) {
+	for _, bad := range []string{"| Aim |", "the goal of 0.5", "0.8, missed", "`d1e0cc0`", "## For maintainers"} {
+		assert.NotEmpty(t, maintainersWords(bad), bad)
+	}
+	assert.Empty(t, maintainersWords("A replica has missed 86400000 claims."))
+
+	others := glob(t, "README.md", "fakebroker/*.md", "*/KEYS.md", "client/docs/*.svg", ".github/CHANGELOG.md")
+	for _, p := range append(manual(t), others...) {
+		assert.Empty(t, maintainersWords(p.prose), "%s is for users: move these to a page in .github", p.name)
+	}
+}
+
 func TestLinksLeadSomewhere(t *testing.T) {
 	links := regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	checked := 0
