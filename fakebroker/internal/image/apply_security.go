@@ -14,10 +14,10 @@ import (
 
 // securityEdit are a delta's changes of ACLs, credentials, quotas and delegation tokens; an edit is nil until something changes.
 type securityEdit struct {
-	acls   *timeline.Edit[wire.UUID, acl.ACL]
-	scram  *timeline.Edit[ScramKey, *scram.Credential]
-	quotas *timeline.Edit[quota.Entity, map[string]float64]
-	tokens *timeline.Edit[string, *logrecord.DelegationTokenRecord]
+	acls   timeline.Edit[wire.UUID, acl.ACL]
+	scram  timeline.Edit[ScramKey, *scram.Credential]
+	quotas timeline.Edit[quota.Entity, map[string]float64]
+	tokens timeline.Edit[string, *logrecord.DelegationTokenRecord]
 	// What has changed since the base, forks included.
 	aclsSeen, quotasSeen bool
 }
@@ -28,7 +28,7 @@ func (d *Delta) ACLsChanged() bool { return d.security.aclsSeen }
 // QuotasChanged reports whether a quota was set or removed.
 func (d *Delta) QuotasChanged() bool { return d.security.quotasSeen }
 
-func (d *Delta) editACLs() *timeline.Edit[wire.UUID, acl.ACL] {
+func (d *Delta) editACLs() timeline.Edit[wire.UUID, acl.ACL] {
 	if d.security.acls == nil {
 		d.security.acls = d.img.acls.Edit()
 	}
@@ -49,7 +49,7 @@ func (d *Delta) removeACL(r *logrecord.RemoveAccessControlEntryRecord) error {
 	return nil
 }
 
-func (d *Delta) editScram() *timeline.Edit[ScramKey, *scram.Credential] {
+func (d *Delta) editScram() timeline.Edit[ScramKey, *scram.Credential] {
 	if d.security.scram == nil {
 		d.security.scram = d.img.scram.Edit()
 	}

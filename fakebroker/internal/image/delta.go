@@ -18,10 +18,10 @@ type Delta struct {
 	base *Image
 	img  *Image // the result so far; it shares base's maps until they are copied
 
-	topics  *timeline.Edit[wire.UUID, *Topic]
-	names   *timeline.Edit[string, *Topic]
-	configs *timeline.Edit[config.Resource, map[string]string]
-	similar *timeline.Edit[string, []string]
+	topics  timeline.Edit[wire.UUID, *Topic]
+	names   timeline.Edit[string, *Topic]
+	configs timeline.Edit[config.Resource, map[string]string]
+	similar timeline.Edit[string, []string]
 	hosts   hostEdit
 
 	security securityEdit

@@ -19,8 +19,8 @@ func newHost() host { return host{topics: timeline.NewMap[wire.UUID, int](timeli
 // TopicsOn returns the topics that have a replica or an eligible leader replica on a broker, sorted by id. For NoLeader
 // it returns the topics with a leaderless partition.
 func (i *Image) TopicsOn(broker int32) []*Topic {
-	h := i.hosts[broker]
-	if h.topics.Len() == 0 {
+	h, ok := i.hosts[broker]
+	if !ok || h.topics.Len() == 0 {
 		return nil
 	}
 	topics := make([]*Topic, 0, h.topics.Len())
@@ -86,7 +86,7 @@ func (e *hostEdit) finish(i *Image) {
 	if hosts == nil {
 		hosts = make(map[int32]host)
 	}
-	edits := make(map[int32]*timeline.Edit[wire.UUID, int])
+	edits := make(map[int32]timeline.Edit[wire.UUID, int])
 	for key, n := range e.topics {
 		if n == 0 {
 			continue

@@ -7,29 +7,34 @@ import (
 
 // Edit collects a batch of changes to a Map. It copies a node when it first changes it and writes in place after
 // that. One goroutine owns an Edit; the Map it came from stays readable by all.
-type Edit[K comparable, V any] struct {
-	m     Map[K, V]
+type Edit[K comparable, V any] interface {
+	// Get reads through the changes made so far.
+	Get(key K) (V, bool)
+	// Set gives key the value.
+	Set(key K, value V)
+	// Delete removes key; it reports whether it was there.
+	Delete(key K) bool
+	// Map returns the changed map. The Edit may go on afterwards: what it then changes is copied again, so the returned
+	// map stays as it is.
+	Map() Map[K, V]
+}
+
+// edit implements Edit.
+type edit[K comparable, V any] struct {
+	m     trie[K, V]
 	owner *owner
 }
 
-// Edit starts a batch of changes.
-func (m Map[K, V]) Edit() *Edit[K, V] { return &Edit[K, V]{m: m, owner: new(owner)} }
+func (m *trie[K, V]) Edit() Edit[K, V] { return &edit[K, V]{m: *m, owner: new(owner)} }
 
-// Map returns the changed map. The Edit may go on afterwards: what it then changes is copied again, so the returned
-// map stays as it is.
-func (e *Edit[K, V]) Map() Map[K, V] {
+func (e *edit[K, V]) Map() Map[K, V] {
 	e.owner = new(owner)
-	return e.m
+	return new(e.m)
 }
 
-// Len is the number of keys as of now.
-func (e *Edit[K, V]) Len() int { return e.m.n }
+func (e *edit[K, V]) Get(key K) (V, bool) { return e.m.Get(key) }
 
-// Get reads through the changes made so far.
-func (e *Edit[K, V]) Get(key K) (V, bool) { return e.m.Get(key) }
-
-// Set gives key the value.
-func (e *Edit[K, V]) Set(key K, value V) {
+func (e *edit[K, V]) Set(key K, value V) {
 	h := e.m.hash(key)
 	if e.m.root == nil {
 		e.m.root = &node[K, V]{owner: e.owner}
@@ -41,8 +46,7 @@ func (e *Edit[K, V]) Set(key K, value V) {
 	}
 }
 
-// Delete removes key; it reports whether it was there.
-func (e *Edit[K, V]) Delete(key K) bool {
+func (e *edit[K, V]) Delete(key K) bool {
 	if _, ok := e.m.Get(key); !ok {
 		return false // nothing is copied for a key that is not there
 	}
@@ -56,14 +60,14 @@ func (e *Edit[K, V]) Delete(key K) bool {
 }
 
 // own returns n itself if this edit made it, else a copy that it may write into.
-func (e *Edit[K, V]) own(n *node[K, V]) *node[K, V] {
+func (e *edit[K, V]) own(n *node[K, V]) *node[K, V] {
 	if n.owner == e.owner {
 		return n
 	}
 	return &node[K, V]{owner: e.owner, bitmap: n.bitmap, slots: slices.Clone(n.slots)}
 }
 
-func (e *Edit[K, V]) set(n *node[K, V], shift int, leaf slot[K, V]) (*node[K, V], bool) {
+func (e *edit[K, V]) set(n *node[K, V], shift int, leaf slot[K, V]) (*node[K, V], bool) {
 	n = e.own(n)
 	bit := uint32(1) << (leaf.hash >> shift & levelMask)
 	at := bits.OnesCount32(n.bitmap & (bit - 1))
@@ -107,7 +111,7 @@ func (s *slot[K, V]) put(leaf slot[K, V]) bool {
 }
 
 // delete removes a key that is known to be there, and the branches that become empty.
-func (e *Edit[K, V]) delete(n *node[K, V], shift int, h uint64, key K) *node[K, V] {
+func (e *edit[K, V]) delete(n *node[K, V], shift int, h uint64, key K) *node[K, V] {
 	n = e.own(n)
 	bit := uint32(1) << (h >> shift & levelMask)
 	at := bits.OnesCount32(n.bitmap & (bit - 1))

@@ -17,8 +17,21 @@ const (
 	levelMask = 1<<levelBits - 1
 )
 
-// Map is an immutable map. The zero Map has no hash function and may only be replaced; make one with NewMap.
-type Map[K comparable, V any] struct {
+// Map is an immutable map. NewMap makes one.
+type Map[K comparable, V any] interface {
+	// Len is the number of keys.
+	Len() int
+	// Get returns the value of key and whether it is there.
+	Get(key K) (V, bool)
+	// All walks the entries in hash order: the same for the same set of keys, in whatever order they were set (keys of
+	// equal hash excepted).
+	All() iter.Seq2[K, V]
+	// Edit starts a batch of changes.
+	Edit() Edit[K, V]
+}
+
+// trie implements Map.
+type trie[K comparable, V any] struct {
 	root *node[K, V]
 	n    int
 	hash func(K) uint64
@@ -48,13 +61,13 @@ type entry[K comparable, V any] struct {
 type owner struct{ _ byte }
 
 // NewMap returns an empty map that places keys by hash, one of this package's functions as a rule.
-func NewMap[K comparable, V any](hash func(K) uint64) Map[K, V] { return Map[K, V]{hash: hash} }
+//
+//go:noinline
+func NewMap[K comparable, V any](hash func(K) uint64) Map[K, V] { return &trie[K, V]{hash: hash} }
 
-// Len is the number of keys.
-func (m Map[K, V]) Len() int { return m.n }
+func (m *trie[K, V]) Len() int { return m.n }
 
-// Get returns the value of key and whether it is there.
-func (m Map[K, V]) Get(key K) (V, bool) {
+func (m *trie[K, V]) Get(key K) (V, bool) {
 	var zero V
 	if m.root == nil {
 		return zero, false
@@ -90,9 +103,7 @@ func (s *slot[K, V]) get(h uint64, key K) (v V, ok bool) {
 	return v, false
 }
 
-// All walks the entries in hash order: the same for the same set of keys, in whatever order they were set (keys of
-// equal hash excepted).
-func (m Map[K, V]) All() iter.Seq2[K, V] {
+func (m *trie[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		if m.root != nil {
 			m.root.walk(yield)
@@ -119,18 +130,4 @@ func (n *node[K, V]) walk(yield func(K, V) bool) bool {
 		}
 	}
 	return true
-}
-
-// Set returns a map in which key has value. For more than one change use Edit.
-func (m Map[K, V]) Set(key K, value V) Map[K, V] {
-	e := m.Edit()
-	e.Set(key, value)
-	return e.Map()
-}
-
-// Delete returns a map without key.
-func (m Map[K, V]) Delete(key K) Map[K, V] {
-	e := m.Edit()
-	e.Delete(key)
-	return e.Map()
 }

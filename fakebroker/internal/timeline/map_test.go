@@ -58,10 +58,10 @@ func TestMapBehavesAsABuiltinMap(t *testing.T) {
 }
 
 func TestIterationFollowsTheKeysAndNotTheOrderOfInsertion(t *testing.T) {
-	a, b := NewMap[string, int](String), NewMap[string, int](String)
+	a, b := NewMap[string, int](String).Edit(), NewMap[string, int](String).Edit()
 	for i := range 500 {
-		a = a.Set(fmt.Sprint("t-", i), i)
-		b = b.Set(fmt.Sprint("t-", 499-i), 499-i)
+		a.Set(fmt.Sprint("t-", i), i)
+		b.Set(fmt.Sprint("t-", 499-i), 499-i)
 	}
 	order := func(m Map[string, int]) (keys []string) {
 		for k := range m.All() {
@@ -69,7 +69,7 @@ func TestIterationFollowsTheKeysAndNotTheOrderOfInsertion(t *testing.T) {
 		}
 		return keys
 	}
-	require.Equal(t, order(a), order(b))
+	require.Equal(t, order(a.Map()), order(b.Map()))
 }
 
 func TestAnEditThatGoesOnDoesNotChangeTheMapItGave(t *testing.T) {
@@ -84,8 +84,10 @@ func TestAnEditThatGoesOnDoesNotChangeTheMapItGave(t *testing.T) {
 }
 
 func ExampleMap_Edit() {
-	base := NewMap[string, int](String).Set("orders", 3)
-	edit := base.Edit()
+	edit := NewMap[string, int](String).Edit()
+	edit.Set("orders", 3)
+	base := edit.Map()
+	edit = base.Edit()
 	edit.Set("orders", 6)
 	edit.Set("payments", 1)
 	next := edit.Map()
@@ -117,6 +119,8 @@ func BenchmarkSetOneInAHundredThousand(b *testing.B) {
 	m := e.Map()
 	b.ReportAllocs()
 	for b.Loop() {
-		m.Set(77, 2)
+		e := m.Edit()
+		e.Set(77, 2)
+		e.Map()
 	}
 }
