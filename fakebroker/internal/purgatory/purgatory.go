@@ -37,7 +37,25 @@ type Operation struct {
 }
 
 // A Purgatory holds operations by key. Methods may be called from any goroutine.
-type Purgatory[K comparable] struct {
+//
+// It is an interface so that only the callers of New compile the generic code, and not all their importers.
+type Purgatory[K comparable] interface {
+	// Watch completes op at once if it can, and otherwise keeps it until a Check of one of keys satisfies it or wait has
+	// passed. A wait of zero or less expires at once. keys must not be changed afterwards.
+	Watch(op *Operation, wait time.Duration, keys ...K)
+	// Check retries every operation that waits for key, and returns how many completed.
+	Check(key K) int
+	// Cancel removes an operation. If it has not ended yet, Done is never called.
+	Cancel(op *Operation)
+	// Len returns how many operations wait.
+	Len() int
+	// Close ends every waiting operation with Closed, in arrival order. Later operations that would wait end with
+	// Closed at once.
+	Close()
+}
+
+// purgatory implements Purgatory.
+type purgatory[K comparable] struct {
 	mu      sync.Mutex
 	waiting map[K][]watcher
 	all     map[*Operation][]K
@@ -55,13 +73,13 @@ type watcher struct {
 const allKeys = -1
 
 // New returns an empty Purgatory.
-func New[K comparable]() *Purgatory[K] {
-	return &Purgatory[K]{waiting: make(map[K][]watcher), all: make(map[*Operation][]K)}
+//
+//go:noinline
+func New[K comparable]() Purgatory[K] {
+	return &purgatory[K]{waiting: make(map[K][]watcher), all: make(map[*Operation][]K)}
 }
 
-// Watch completes op at once if it can, and otherwise keeps it until a Check of one of keys satisfies it or wait has
-// passed. A wait of zero or less expires at once. keys must not be changed afterwards.
-func (p *Purgatory[K]) Watch(op *Operation, wait time.Duration, keys ...K) {
+func (p *purgatory[K]) Watch(op *Operation, wait time.Duration, keys ...K) {
 	if op.attempt(allKeys) {
 		return
 	}
@@ -97,8 +115,7 @@ func (p *Purgatory[K]) Watch(op *Operation, wait time.Duration, keys ...K) {
 	}
 }
 
-// Check retries every operation that waits for key, and returns how many completed.
-func (p *Purgatory[K]) Check(key K) int {
+func (p *purgatory[K]) Check(key K) int {
 	p.mu.Lock()
 	ops := p.waiting[key]
 	if len(ops) == 0 {
@@ -118,8 +135,7 @@ func (p *Purgatory[K]) Check(key K) int {
 	return satisfied
 }
 
-// Cancel removes an operation. If it has not ended yet, Done is never called.
-func (p *Purgatory[K]) Cancel(op *Operation) {
+func (p *purgatory[K]) Cancel(op *Operation) {
 	op.mu.Lock()
 	if !op.ended {
 		op.finish()
@@ -128,16 +144,13 @@ func (p *Purgatory[K]) Cancel(op *Operation) {
 	p.remove(op)
 }
 
-// Len returns how many operations wait.
-func (p *Purgatory[K]) Len() int {
+func (p *purgatory[K]) Len() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.all)
 }
 
-// Close ends every waiting operation with Closed, in arrival order. Later operations that would wait end with Closed at
-// once.
-func (p *Purgatory[K]) Close() {
+func (p *purgatory[K]) Close() {
 	p.mu.Lock()
 	p.closed = true
 	ops := slices.Collect(maps.Keys(p.all))
@@ -151,7 +164,7 @@ func (p *Purgatory[K]) Close() {
 }
 
 // remove takes an ended operation off its keys; doing it twice is harmless.
-func (p *Purgatory[K]) remove(op *Operation) {
+func (p *purgatory[K]) remove(op *Operation) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, k := range p.all[op] {

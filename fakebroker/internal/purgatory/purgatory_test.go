@@ -47,8 +47,10 @@ func TestCheckOfAnyKeyCompletesOnce(t *testing.T) {
 	require.Zero(t, p.Check("a"))
 	require.EqualValues(t, 1, w.ends.Load())
 	require.Zero(t, p.Len())
-	require.Empty(t, p.waiting)
+	require.Empty(t, waiting(p))
 }
+
+func waiting[K comparable](p Purgatory[K]) map[K][]watcher { return p.(*purgatory[K]).waiting }
 
 func TestACheckLooksOnlyAtItsKey(t *testing.T) {
 	p := New[string]()
@@ -60,7 +62,7 @@ func TestACheckLooksOnlyAtItsKey(t *testing.T) {
 	require.Zero(t, p.Check("c"))
 	require.Equal(t, 1, p.Check("a"))
 	require.Equal(t, []int{2, 0}, seen)
-	require.Empty(t, p.waiting)
+	require.Empty(t, waiting(p))
 }
 
 func TestDeadlineEndsTheWait(t *testing.T) {
@@ -89,7 +91,7 @@ func TestCancelledOperationIsForgotten(t *testing.T) {
 	require.Zero(t, p.Check(1))
 	p.Close()
 	require.Zero(t, w.ends.Load())
-	require.Empty(t, p.waiting)
+	require.Empty(t, waiting(p))
 }
 
 func TestCloseEndsAllAndStaysClosed(t *testing.T) {
@@ -133,7 +135,7 @@ func TestManyCheckersCompleteEachOperationExactlyOnce(t *testing.T) {
 		require.EqualValues(t, 1, w.ends.Load(), "operation %d", i)
 	}
 	require.Zero(t, p.Len())
-	require.Empty(t, p.waiting)
+	require.Empty(t, waiting(p))
 }
 
 func BenchmarkCheckWithoutWaiters(b *testing.B) {

@@ -16,7 +16,7 @@ var ErrClosed = errors.New("broker is closed")
 
 // Until waits in a purgatory until try returns true. It returns ErrClosed if the purgatory closes, and the cause of ctx
 // if that ends or has ended.
-func Until[K comparable](ctx context.Context, in *purgatory.Purgatory[K], try func() bool, keys ...K) error {
+func Until[K comparable](ctx context.Context, in purgatory.Purgatory[K], try func() bool, keys ...K) error {
 	op := &purgatory.Operation{Try: try}
 	o, err := Wait(ctx, func(done func(purgatory.Outcome)) {
 		op.Done = done

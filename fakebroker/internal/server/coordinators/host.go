@@ -43,8 +43,8 @@ type Host struct {
 	topic      string // the internal topic that holds their state
 	partitions string // name of the config that sets the partition count of a new topic
 	Runtime    *coordinator.Runtime
-	awaiting   *purgatory.Purgatory[string] // by key
-	changes    atomic.Int64                 // incremented whenever the state of a key may have changed
+	awaiting   purgatory.Purgatory[string] // by key
+	changes    atomic.Int64                // incremented whenever the state of a key may have changed
 }
 
 // start creates the runtime. newShard is called on the runtime's goroutine.

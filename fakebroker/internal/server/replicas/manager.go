@@ -63,9 +63,9 @@ type Manager struct {
 	defaultConfig atomic.Pointer[cachedConfig]
 	replication   *replication
 	pendingLogs   pendingLogs
-	waiting       *purgatory.Purgatory[*replica.Partition] // delayed fetch, produce and delete; AwaitOffset
-	awaiting      *purgatory.Purgatory[string]             // AwaitTopic, by topic name
-	upkeep        []chan struct{}                          // for each log dir: wakes its goroutine
+	waiting       purgatory.Purgatory[*replica.Partition] // delayed fetch, produce and delete; AwaitOffset
+	awaiting      purgatory.Purgatory[string]             // AwaitTopic, by topic name
+	upkeep        []chan struct{}                         // for each log dir: wakes its goroutine
 }
 
 // New returns a manager that has not touched the disk yet.
