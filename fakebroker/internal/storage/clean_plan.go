@@ -149,7 +149,7 @@ func (l *Log) abortedBelow(p *published, upTo int64) ([]TxnEntry, error) {
 			return nil, err
 		}
 		_, _, txns := x.columns()
-		entries, err := txns.all(&x.in)
+		entries, err := allEntries(&txns, &x.in)
 		if err != nil {
 			return nil, err
 		}

@@ -155,11 +155,11 @@ func allRecords(tb testing.TB, batches []byte) func(func(record.Record) bool) {
 func entries(tb testing.TB, x *segmentIndex) ([]OffsetEntry, []TimeEntry, []TxnEntry) {
 	tb.Helper()
 	offsets, times, txns := x.columns()
-	o, err := offsets.all(&x.in)
+	o, err := allEntries(&offsets, &x.in)
 	require.NoError(tb, err)
-	t, err := times.all(&x.in)
+	t, err := allEntries(&times, &x.in)
 	require.NoError(tb, err)
-	a, err := txns.all(&x.in)
+	a, err := allEntries(&txns, &x.in)
 	require.NoError(tb, err)
 	return o, t, a
 }

@@ -18,6 +18,8 @@ import (
 //	                     └──────── tail ────────┘
 //
 // A column is a value: a copy does not change when entries are added. The last entry is always in memory.
+//
+// Its operations are functions. As methods, Go would compile them again in every package that can reach a Log.
 type column[E comparable] struct {
 	form        *entryFormat[E]
 	filed       int  // number of valid entries in the file; -1 if the file must be rewritten
@@ -40,9 +42,9 @@ func (c *column[E]) len() int { return c.first + len(c.tail) }
 
 func (c *column[E]) add(e E) { c.tail, c.last = append(c.tail, e), e }
 
-// floor returns the last entry whose key is at most wanted, or false. Keys are ascending. If the file is missing or too
-// short, the error is an errCorruptIndex.
-func (c *column[E]) floor(in *place, key func(E) int64, wanted int64) (e E, ok bool, err error) {
+// floorEntry returns the last entry whose key is at most wanted, or false. Keys are ascending. If the file is missing
+// or too short, the error is an errCorruptIndex.
+func floorEntry[E comparable](c *column[E], in *place, key func(E) int64, wanted int64) (e E, ok bool, err error) {
 	if len(c.tail) > 0 && key(c.tail[0]) <= wanted {
 		i := sort.Search(len(c.tail), func(i int) bool { return key(c.tail[i]) > wanted })
 		return c.tail[i-1], true, nil
@@ -53,14 +55,14 @@ func (c *column[E]) floor(in *place, key func(E) int64, wanted int64) (e E, ok b
 	if len(c.tail) == 0 && key(c.last) <= wanted {
 		return c.last, true, nil
 	}
-	e, n, err := c.search(in, key, wanted)
+	e, n, err := searchColumnFile(c, in, key, wanted)
 	return e, n > 0, err
 }
 
-// search is floor for the entries that are only in the file. n is the number of entries whose key is at most wanted,
-// and e is the last of them. Keys are spread about evenly, so interpolation nearly always finds the right block or its
-// neighbour.
-func (c *column[E]) search(in *place, key func(E) int64, wanted int64) (e E, n int, err error) {
+// searchColumnFile is floorEntry for the entries that are only in the file. n is the number of entries whose key is
+// at most wanted, and e is the last of them. Keys are spread about evenly, so interpolation nearly always finds the
+// right block or its neighbour.
+func searchColumnFile[E comparable](c *column[E], in *place, key func(E) int64, wanted int64) (e E, n int, err error) {
 	per := indexBlock / c.form.size
 	from, to := 0, (c.first+per-1)/per // the range of candidate blocks
 	var low, high int64                // the keys at both ends of that range
@@ -71,7 +73,7 @@ func (c *column[E]) search(in *place, key func(E) int64, wanted int64) (e E, n i
 		} else if probe < 4 && high > low && wanted < high {
 			at = from + min(to-from-1, int(float64(to-from)*(float64(wanted)-float64(low))/(float64(high)-float64(low))))
 		}
-		b, err := c.block(in, at)
+		b, err := columnBlock(c, in, at)
 		if err != nil {
 			return e, 0, err
 		}
@@ -95,18 +97,18 @@ func (c *column[E]) search(in *place, key func(E) int64, wanted int64) (e E, n i
 	return e, n, nil
 }
 
-// each calls yield with the entries whose key is above a value, until it returns false.
-func (c *column[E]) each(in *place, key func(E) int64, above int64, yield func(E) bool) error {
+// eachEntry calls yield with the entries whose key is above a value, until it returns false.
+func eachEntry[E comparable](c *column[E], in *place, key func(E) int64, above int64, yield func(E) bool) error {
 	i := 0
 	if c.first > 0 {
 		var err error
-		_, i, err = c.search(in, key, above)
+		_, i, err = searchColumnFile(c, in, key, above)
 		if err != nil {
 			return err
 		}
 	}
 	for per := indexBlock / c.form.size; i < c.first; {
-		b, err := c.block(in, i/per)
+		b, err := columnBlock(c, in, i/per)
 		if err != nil {
 			return err
 		}
@@ -124,28 +126,28 @@ func (c *column[E]) each(in *place, key func(E) int64, above int64, yield func(E
 	return nil
 }
 
-// block returns the valid entries in one block of the file, from the cache if possible.
-func (c *column[E]) block(in *place, at int) ([]byte, error) {
+// columnBlock returns the valid entries in one block of the file, from the cache if possible.
+func columnBlock[E comparable](c *column[E], in *place, at int) ([]byte, error) {
 	per := indexBlock / c.form.size
 	count := min(per, c.first-at*per)
 	if b := in.cache.get(in, c.form.suffix, c.truncations, at); len(b) >= count*c.form.size {
 		return b, nil
 	}
-	f, err := c.open(in)
+	f, err := openColumnFile(c, in)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	b := make([]byte, count*c.form.size)
-	if err := c.read(f, b, at*per); err != nil {
+	if err := readColumnFile(c, f, b, at*per); err != nil {
 		return nil, err
 	}
 	in.cache.put(in, c.form.suffix, c.truncations, at, b)
 	return b, nil
 }
 
-// open opens the file for reading.
-func (c *column[E]) open(in *place) (vfs.File, error) {
+// openColumnFile opens the file for reading.
+func openColumnFile[E comparable](c *column[E], in *place) (vfs.File, error) {
 	f, err := in.fs.Open(segmentFile(in.dir, in.base, c.form.suffix), vfs.ReadOnly)
 	if errors.Is(err, vfs.ErrNotExist) {
 		return nil, errors.Join(errCorruptIndex, err)
@@ -153,8 +155,8 @@ func (c *column[E]) open(in *place) (vfs.File, error) {
 	return f, err
 }
 
-// read fills b with the file's entries from number i on.
-func (c *column[E]) read(f vfs.File, b []byte, i int) error {
+// readColumnFile fills b with the file's entries from number i on.
+func readColumnFile[E comparable](c *column[E], f vfs.File, b []byte, i int) error {
 	at := int64(i) * int64(c.form.size)
 	if n, err := f.ReadAt(b, at); n < len(b) {
 		if err == io.EOF {
@@ -165,18 +167,18 @@ func (c *column[E]) read(f vfs.File, b []byte, i int) error {
 	return nil
 }
 
-// all returns every entry.
-func (c *column[E]) all(in *place) ([]E, error) {
+// allEntries returns every entry.
+func allEntries[E comparable](c *column[E], in *place) ([]E, error) {
 	if c.first == 0 {
 		return c.tail, nil
 	}
-	f, err := c.open(in)
+	f, err := openColumnFile(c, in)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	b := make([]byte, c.first*c.form.size)
-	if err := c.read(f, b, 0); err != nil {
+	if err := readColumnFile(c, f, b, 0); err != nil {
 		return nil, err
 	}
 	entries := make([]E, 0, c.len())
@@ -186,9 +188,9 @@ func (c *column[E]) all(in *place) ([]E, error) {
 	return append(entries, c.tail...), nil
 }
 
-// loadAll reads the entries that are only in the file into memory.
-func (c *column[E]) loadAll(in *place) error {
-	entries, err := c.all(in)
+// loadAllEntries reads the entries that are only in the file into memory.
+func loadAllEntries[E comparable](c *column[E], in *place) error {
+	entries, err := allEntries(c, in)
 	if err == nil {
 		c.first, c.tail = 0, entries
 	}
@@ -199,7 +201,7 @@ func (c *column[E]) loadAll(in *place) error {
 // zeros at the end.
 func openColumn[E comparable](in *place, form *entryFormat[E]) (c column[E], err error) {
 	c.form = form
-	f, err := c.open(in)
+	f, err := openColumnFile(&c, in)
 	if err != nil {
 		return c, err
 	}
@@ -213,18 +215,18 @@ func openColumn[E comparable](in *place, form *entryFormat[E]) (c column[E], err
 	}
 	var zero E
 	b := make([]byte, form.size)
-	if err := c.read(f, b, n-1); err != nil {
+	if err := readColumnFile(&c, f, b, n-1); err != nil {
 		return c, err
 	}
 	c.last = form.get(b)
 	if c.last == zero && n > 1 {
 		n = sort.Search(n, func(i int) bool {
-			err = errors.Join(err, c.read(f, b, i))
+			err = errors.Join(err, readColumnFile(&c, f, b, i))
 			return form.get(b) == zero
 		})
 		c.hasExcess = true
 		if n > 0 && err == nil {
-			err = c.read(f, b, n-1)
+			err = readColumnFile(&c, f, b, n-1)
 			c.last = form.get(b)
 		}
 	}
@@ -249,8 +251,8 @@ func loadColumn[E comparable](c *column[E], in *place, parse func([]byte) ([]E, 
 	return nil
 }
 
-// truncate drops the entries whose key is greater than above. The next save truncates the file.
-func (c *column[E]) truncate(in *place, key func(E) int64, above int64) error {
+// truncateColumn drops the entries whose key is greater than above. The next save truncates the file.
+func truncateColumn[E comparable](c *column[E], in *place, key func(E) int64, above int64) error {
 	if c.len() == 0 || key(c.last) <= above {
 		return nil
 	}
@@ -263,7 +265,7 @@ func (c *column[E]) truncate(in *place, key func(E) int64, above int64) error {
 		c.last = zero
 		if c.first > 0 {
 			var err error
-			c.last, c.first, err = c.search(in, key, above)
+			c.last, c.first, err = searchColumnFile(c, in, key, above)
 			if err != nil {
 				return err
 			}
@@ -276,9 +278,9 @@ func (c *column[E]) truncate(in *place, key func(E) int64, above int64) error {
 	return nil
 }
 
-// save appends the unsaved entries to the file, and returns the updated column. It creates the file even for an empty
-// index.
-func (c column[E]) save(in *place, suffix string, durable bool) (column[E], error) {
+// saveColumn appends the unsaved entries to the file, and returns the updated column. It creates the file even for
+// an empty index.
+func saveColumn[E comparable](c column[E], in *place, suffix string, durable bool) (column[E], error) {
 	if c.filed == c.len() && c.filed > 0 && !c.hasExcess {
 		return c, nil
 	}
@@ -308,10 +310,10 @@ func (c column[E]) save(in *place, suffix string, durable bool) (column[E], erro
 	return c, err
 }
 
-// replace rewrites the file atomically. Otherwise a power cut could leave an empty file, which would pass for an index
-// without entries.
-func (c column[E]) replace(in *place, durable bool) (column[E], error) {
-	entries, err := c.all(in)
+// replaceColumn rewrites the file atomically. Otherwise a power cut could leave an empty file, which would pass for
+// an index without entries.
+func replaceColumn[E comparable](c column[E], in *place, durable bool) (column[E], error) {
+	entries, err := allEntries(&c, in)
 	if err == nil {
 		err = vfs.WriteFileAtomic(in.fs, segmentFile(in.dir, in.base, c.form.suffix), c.form.put(nil, entries), durable)
 	}
@@ -322,7 +324,7 @@ func (c column[E]) replace(in *place, durable bool) (column[E], error) {
 }
 
 // markSaved adopts the file state from a copy that was saved, and frees the entries that the file now has.
-func (c *column[E]) markSaved(saved column[E]) {
+func markSaved[E comparable](c *column[E], saved column[E]) {
 	c.filed, c.hasExcess = saved.filed, saved.hasExcess
 	if known := max(c.filed, 0); known > c.first {
 		c.tail = append([]E(nil), c.tail[known-c.first:]...)

@@ -114,16 +114,16 @@ func (c *closing) writeSegment(s *segment, written bool, recoveryPoint int64) er
 			c.files = append(c.files, segmentFile(s.dir, s.base, suffix))
 		}
 	}
-	note(indexSuffix, offsets.unsynced(written))
-	note(timeIndexSuffix, times.unsynced(written))
-	note(txnIndexSuffix, txns.len() > 0 && txns.unsynced(written))
+	note(indexSuffix, needsSync(&offsets, written))
+	note(timeIndexSuffix, needsSync(&times, written))
+	note(txnIndexSuffix, txns.len() > 0 && needsSync(&txns, written))
 	// Recovery trusts the aborted transactions below the recovery point, so their file must never be half replaced.
 	return x.save(txns.len() > 0 && txns.filed < 0 && s.base < recoveryPoint)
 }
 
-// unsynced reports whether the index file needs a sync after it is saved. If the segment was written to, entries may
+// needsSync reports whether the index file needs a sync after it is saved. If the segment was written to, entries may
 // have been saved earlier without a sync.
-func (c *column[E]) unsynced(written bool) bool {
+func needsSync[E comparable](c *column[E], written bool) bool {
 	return c.filed != c.len() || c.hasExcess || (written && c.len() > 0)
 }
 

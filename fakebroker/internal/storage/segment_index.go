@@ -93,7 +93,7 @@ func (x *segmentIndex) columns() (column[OffsetEntry], column[TimeEntry], column
 // offset begins there.
 func (x *segmentIndex) floorOffset(relative int64) (OffsetEntry, error) {
 	offsets, _, _ := x.columns()
-	e, _, err := offsets.floor(&x.in, OffsetEntry.offset, relative)
+	e, _, err := floorEntry(&offsets, &x.in, OffsetEntry.offset, relative)
 	return e, x.tolerateCorrupt(err)
 }
 
@@ -101,7 +101,7 @@ func (x *segmentIndex) floorOffset(relative int64) (OffsetEntry, error) {
 // zero entry if there is none.
 func (x *segmentIndex) floorPosition(pos int64) (OffsetEntry, error) {
 	offsets, _, _ := x.columns()
-	e, _, err := offsets.floor(&x.in, OffsetEntry.position, pos)
+	e, _, err := floorEntry(&offsets, &x.in, OffsetEntry.position, pos)
 	return e, x.tolerateCorrupt(err)
 }
 
@@ -109,7 +109,7 @@ func (x *segmentIndex) floorPosition(pos int64) (OffsetEntry, error) {
 // there is none. A search for ts begins at its offset.
 func (x *segmentIndex) floorTimestamp(ts int64) (TimeEntry, bool, error) {
 	_, times, _ := x.columns()
-	e, ok, err := times.floor(&x.in, TimeEntry.timestamp, ts)
+	e, ok, err := floorEntry(&times, &x.in, TimeEntry.timestamp, ts)
 	return e, ok, x.tolerateCorrupt(err)
 }
 
@@ -130,7 +130,7 @@ func (x *segmentIndex) aborted(dst []AbortedTxn, from, to int64) (_ []AbortedTxn
 	if txns.len() == 0 {
 		return dst, false, nil
 	}
-	err = txns.each(&x.in, TxnEntry.marker, from-1, func(e TxnEntry) bool {
+	err = eachEntry(&txns, &x.in, TxnEntry.marker, from-1, func(e TxnEntry) bool {
 		if e.FirstOffset < to {
 			dst = append(dst, AbortedTxn{ProducerID: e.ProducerID, FirstOffset: e.FirstOffset})
 		}
@@ -145,7 +145,7 @@ func (x *segmentIndex) aborted(dst []AbortedTxn, from, to int64) (_ []AbortedTxn
 func (x *segmentIndex) verifyTxns(txns []TxnEntry, end int64) (changed bool, err error) {
 	for {
 		_, _, c := x.columns()
-		have, err := c.all(&x.in)
+		have, err := allEntries(&c, &x.in)
 		known := min(x.fromFile, len(have))
 		if errors.Is(err, errCorruptIndex) {
 			have = c.tail
@@ -194,9 +194,9 @@ func (x *segmentIndex) truncate(offset int64) error {
 	relative := offset - x.in.base
 	offsets, times, txns := x.columns()
 	err := errors.Join(
-		offsets.truncate(&x.in, OffsetEntry.offset, relative-1),
-		times.truncate(&x.in, TimeEntry.offset, relative-1),
-		txns.truncate(&x.in, TxnEntry.marker, offset-1))
+		truncateColumn(&offsets, &x.in, OffsetEntry.offset, relative-1),
+		truncateColumn(&times, &x.in, TimeEntry.offset, relative-1),
+		truncateColumn(&txns, &x.in, TxnEntry.marker, offset-1))
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.offsets = offsets
@@ -215,7 +215,7 @@ func (x *segmentIndex) forgetTimes() error {
 	if offsets.len() > 0 {
 		last = offsets.last.offset()
 	}
-	err := times.truncate(&x.in, TimeEntry.offset, last)
+	err := truncateColumn(&times, &x.in, TimeEntry.offset, last)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.times = times
@@ -255,7 +255,8 @@ func (x *segmentIndex) largest() (timestamp, offset int64) {
 // loadAll reads the entries that are only in the files into memory.
 func (x *segmentIndex) loadAll() error {
 	offsets, times, txns := x.columns()
-	if err := errors.Join(offsets.loadAll(&x.in), times.loadAll(&x.in), txns.loadAll(&x.in)); err != nil {
+	err := errors.Join(loadAllEntries(&offsets, &x.in), loadAllEntries(&times, &x.in), loadAllEntries(&txns, &x.in))
+	if err != nil {
 		return err
 	}
 	x.mu.Lock()
@@ -338,14 +339,14 @@ func (x *segmentIndex) save(durable bool) error { return x.saveAs("", durable) }
 // saveAs is like save, but appends suffix to the file names.
 func (x *segmentIndex) saveAs(suffix string, durable bool) error {
 	offsets, times, txns := x.columns()
-	offsets, err := offsets.save(&x.in, suffix, durable)
+	offsets, err := saveColumn(offsets, &x.in, suffix, durable)
 	if err == nil {
-		times, err = times.save(&x.in, suffix, durable)
+		times, err = saveColumn(times, &x.in, suffix, durable)
 	}
 	if err == nil && txns.len() > 0 && txns.filed < 0 && suffix == "" {
-		txns, err = txns.replace(&x.in, durable)
+		txns, err = replaceColumn(txns, &x.in, durable)
 	} else if err == nil && txns.len() > 0 {
-		txns, err = txns.save(&x.in, suffix, durable)
+		txns, err = saveColumn(txns, &x.in, suffix, durable)
 	} else if err == nil && (txns.filed != 0 || txns.hasExcess) {
 		name := segmentFile(x.in.dir, x.in.base, txnIndexSuffix) + suffix
 		err = x.in.fs.Remove(name)
@@ -358,8 +359,8 @@ func (x *segmentIndex) saveAs(suffix string, durable bool) error {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.offsets.markSaved(offsets)
-	x.times.markSaved(times)
-	x.txns.markSaved(txns)
+	markSaved(&x.offsets, offsets)
+	markSaved(&x.times, times)
+	markSaved(&x.txns, txns)
 	return x.tolerateCorrupt(err)
 }
