@@ -16,7 +16,9 @@ var errOutdated = errors.New("the rows are outdated")
 
 // tableReader is one pass over the topic of a Table, with its consumer and its rows.
 type tableReader[K comparable, V any] struct {
-	c     *Typed[K, V]
+	c     *Consumer // not a Typed, whose promoted methods would be compiled for each K and V
+	key   Decoder[K]
+	value Decoder[V]
 	rows  tableRows[K, V]
 	waits atomic.Pointer[error] // set while a decoder reports Unavailable
 
@@ -28,7 +30,7 @@ type tableReader[K comparable, V any] struct {
 }
 
 func newTableReader[K comparable, V any](t *Table[K, V]) (*tableReader[K, V], error) {
-	r := &tableReader[K, V]{rows: newTableRows[K, V]()}
+	r := &tableReader[K, V]{key: t.key, value: t.value, rows: newTableRows[K, V]()}
 	r.life, r.end = context.WithCancelCause(context.Background())
 	c, err := New(t.cl, func(cfg *Config) {
 		*cfg = t.cfg
@@ -43,7 +45,7 @@ func newTableReader[K comparable, V any](t *Table[K, V]) (*tableReader[K, V], er
 		r.end(err)
 		return nil, err
 	}
-	r.c = NewTyped(c, t.key, t.value)
+	r.c = c
 	r.loop.Go(r.read) // ends with r.life
 	return r, nil
 }
@@ -57,7 +59,7 @@ func (r *tableReader[K, V]) note(e Event) {
 }
 
 func (r *tableReader[K, V]) read() {
-	for record, err := range r.c.Consumer.Records(r.life) {
+	for record, err := range r.c.Records(r.life) {
 		switch {
 		case err == nil:
 			r.apply(record)
@@ -101,11 +103,11 @@ func (r *tableReader[K, V]) apply(record Record) {
 func (r *tableReader[K, V]) decode(record Record) rowChange[K, V] {
 	c := rowChange[K, V]{rawKey: record.Key, from: rowOrigin{record.Timestamp.UnixMilli(), record.Partition}, tombstone: record.Value == nil}
 	var err error
-	c.key, err = r.c.key(record.Topic, record.Headers, record.Key)
+	c.key, err = r.key(record.Topic, record.Headers, record.Key)
 	if err != nil {
 		c.noKey, c.err = true, &DecodeError{record, "key", err}
 	} else if !c.tombstone {
-		c.value, err = r.c.value(record.Topic, record.Headers, record.Value)
+		c.value, err = r.value(record.Topic, record.Headers, record.Value)
 		if err != nil {
 			c.err = &DecodeError{record, "value", err}
 		}
