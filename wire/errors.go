@@ -74,6 +74,8 @@ func (e *EncodeError) Error() string {
 func (e *EncodeError) Unwrap() error { return e.Err }
 
 // VersionError returns the error for a version of a message outside min to max. Generated code calls it.
+//
+//go:noinline
 func VersionError(message string, version, min, max int16) error {
 	return &EncodeError{Message: message, Version: version, Err: ErrUnsupportedVersion,
 		What: fmt.Sprintf("versions %d to %d exist", min, max)}

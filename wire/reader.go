@@ -50,6 +50,11 @@ func (r *Reader) Result(message string, version int16) error {
 	if r.err == nil {
 		return nil
 	}
+	return r.errorIn(message, version)
+}
+
+//go:noinline
+func (r *Reader) errorIn(message string, version int16) error {
 	if r.err.Message == "" {
 		r.err.Message, r.err.Version = message, version
 	}

@@ -9,6 +9,9 @@ import (
 // Only the generated AppendTo methods use it. Methods with a flexible parameter write the compact form if it is true:
 // length + 1 as an unsigned varint.
 type Writer struct {
+	// The generated code has thousands of calls. So the rare paths of Writer and Reader are not inlined, which saves
+	// compile time. Inlining the common paths is worth its cost.
+
 	buf []byte
 	err *EncodeError
 }
@@ -21,10 +24,16 @@ func (w *Writer) Result(message string, version int16) ([]byte, error) {
 	if w.err == nil {
 		return w.buf, nil
 	}
-	w.err.Message, w.err.Version = message, version
-	return w.buf, w.err
+	return w.buf, w.errorIn(message, version)
 }
 
+//go:noinline
+func (w *Writer) errorIn(message string, version int16) error {
+	w.err.Message, w.err.Version = message, version
+	return w.err
+}
+
+//go:noinline
 func (w *Writer) fail(field string, err error, what string) {
 	if w.err == nil {
 		w.err = &EncodeError{Field: field, Err: err, What: what}
@@ -32,11 +41,15 @@ func (w *Writer) fail(field string, err error, what string) {
 }
 
 // Unsupported records that a field is set which the version cannot carry.
+//
+//go:noinline
 func (w *Writer) Unsupported(field string) {
 	w.fail(field, ErrUnsupportedVersion, "the field is set and this version does not have it")
 }
 
 // Null records that a field is null in a version that does not allow it.
+//
+//go:noinline
 func (w *Writer) Null(field string) { w.fail(field, ErrNull, "") }
 
 // Bool writes one byte.

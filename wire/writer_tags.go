@@ -39,6 +39,13 @@ func (w *Writer) TagsBefore(unknown Tags, id uint32) Tags {
 
 // Tags writes unknown tags, the last part of a struct.
 func (w *Writer) Tags(unknown Tags) {
+	if len(unknown) > 0 {
+		w.tags(unknown)
+	}
+}
+
+//go:noinline
+func (w *Writer) tags(unknown Tags) {
 	for i := range unknown {
 		w.tag(unknown, i)
 	}
@@ -57,6 +64,11 @@ func (w *Writer) tag(unknown Tags, i int) {
 // NoTags is called in versions that cannot carry tagged fields: unknown ones are an error then, as in Kafka.
 func (w *Writer) NoTags(unknown Tags) {
 	if len(unknown) > 0 {
-		w.fail("UnknownTags", ErrUnsupportedVersion, "this version does not have tagged fields")
+		w.failTags()
 	}
+}
+
+//go:noinline
+func (w *Writer) failTags() {
+	w.fail("UnknownTags", ErrUnsupportedVersion, "this version does not have tagged fields")
 }
