@@ -1,4 +1,4 @@
-package partition
+package partition_test
 
 import (
 	"encoding/hex"
@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/producer/partition"
 )
 
 // TestKeysGoWhereKafkaPutsThem compares with recorded results of Apache Kafka's own partitioner.
@@ -29,7 +31,7 @@ func TestKeysGoWhereKafkaPutsThem(t *testing.T) {
 		key, err := hex.DecodeString(f[0])
 		require.NoError(t, err)
 		for i, n := range counts {
-			got := Default.Partition(&Topic{Name: "t", Partitions: n}, key, nil)
+			got := partition.Default.Partition(&partition.Topic{Name: "t", Partitions: n}, key, nil)
 			require.Equal(t, f[3+i], strconv.Itoa(int(got)), "key %s of %d partitions", f[0], n)
 		}
 		lines++
@@ -38,28 +40,29 @@ func TestKeysGoWhereKafkaPutsThem(t *testing.T) {
 }
 
 func TestOnlyNullKeysAreSticky(t *testing.T) {
-	topic := &Topic{Name: "t", Partitions: 6}
-	require.Equal(t, Sticky, Default.Partition(topic, nil, []byte("v")))
-	require.NotEqual(t, Sticky, Default.Partition(topic, []byte{}, []byte("v")))
-	require.Equal(t, Sticky, IgnoreKeys.Partition(topic, []byte("k"), nil))
+	topic := &partition.Topic{Name: "t", Partitions: 6}
+	require.Equal(t, partition.Sticky, partition.Default.Partition(topic, nil, []byte("v")))
+	require.NotEqual(t, partition.Sticky, partition.Default.Partition(topic, []byte{}, []byte("v")))
+	require.Equal(t, partition.Sticky, partition.IgnoreKeys.Partition(topic, []byte("k"), nil))
 }
 
 func TestRoundRobinGoesRoundTheAvailable(t *testing.T) {
-	r := RoundRobin()
-	topic := &Topic{Name: "t", Partitions: 6, Available: []int32{1, 3, 5}}
+	r := partition.RoundRobin()
+	topic := &partition.Topic{Name: "t", Partitions: 6, Available: []int32{1, 3, 5}}
 	var got []int32
 	for range 7 {
 		got = append(got, r.Partition(topic, []byte("same key"), nil))
 	}
 	require.Equal(t, []int32{1, 3, 5, 1, 3, 5, 1}, got)
-	require.Equal(t, int32(0), r.Partition(&Topic{Name: "other", Partitions: 3}, nil, nil), "each topic counts for itself")
+	require.Equal(t, int32(0), r.Partition(&partition.Topic{Name: "other", Partitions: 3}, nil, nil),
+		"each topic counts for itself")
 }
 
 func TestRandomStaysInRange(t *testing.T) {
-	topic := &Topic{Name: "t", Partitions: 4, Available: []int32{0, 2}}
+	topic := &partition.Topic{Name: "t", Partitions: 4, Available: []int32{0, 2}}
 	seen := map[int32]int{}
 	for range 200 {
-		seen[Random.Partition(topic, nil, nil)]++
+		seen[partition.Random.Partition(topic, nil, nil)]++
 	}
 	require.Len(t, seen, 2)
 	require.Positive(t, seen[0])

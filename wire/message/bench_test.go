@@ -1,4 +1,4 @@
-package message
+package message_test
 
 import (
 	"fmt"
@@ -7,10 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-func fetchResponse(partitions int) *FetchResponse {
-	m := NewFetchResponse()
+func fetchResponse(partitions int) *message.FetchResponse {
+	m := message.NewFetchResponse()
 	topic := wire.Add(&m.Responses)
 	topic.TopicId = wire.UUID{1}
 	for i := range partitions {
@@ -20,8 +21,8 @@ func fetchResponse(partitions int) *FetchResponse {
 	return m
 }
 
-func metadataResponse(topics, partitions int) *MetadataResponse {
-	m := NewMetadataResponse()
+func metadataResponse(topics, partitions int) *message.MetadataResponse {
+	m := message.NewMetadataResponse()
 	for i := range 3 {
 		b := wire.Add(&m.Brokers)
 		b.NodeId, b.Host, b.Port = int32(i), "broker.example", 9092
@@ -38,8 +39,8 @@ func metadataResponse(topics, partitions int) *MetadataResponse {
 	return m
 }
 
-func produceRequest(partitions int) *ProduceRequest {
-	m := NewProduceRequest()
+func produceRequest(partitions int) *message.ProduceRequest {
+	m := message.NewProduceRequest()
 	m.Acks, m.TimeoutMs = -1, 30000
 	topic := wire.Add(&m.TopicData)
 	topic.TopicId = wire.UUID{1}
@@ -50,7 +51,7 @@ func produceRequest(partitions int) *ProduceRequest {
 	return m
 }
 
-func encoded(tb testing.TB, m Message, version int16) []byte {
+func encoded(tb testing.TB, m message.Message, version int16) []byte {
 	b, err := m.AppendTo(nil, version)
 	require.NoError(tb, err)
 	return b
@@ -59,13 +60,14 @@ func encoded(tb testing.TB, m Message, version int16) []byte {
 // What a client or broker reads all day costs no allocation beyond slices and strings, and into a used message none.
 func TestHotMessagesAllocateLittle(t *testing.T) {
 	for name, c := range map[string]struct {
-		full, into Message
+		full, into message.Message
 		version    int16
 		most       float64
 	}{
-		"FetchResponse":    {fetchResponse(20), NewFetchResponse(), 17, 0},
-		"ProduceRequest":   {produceRequest(20), NewProduceRequest(), 13, 0},
-		"MetadataResponse": {metadataResponse(10, 20), NewMetadataResponse(), 13, 3 + 10*2}, // hosts, and two for each nullable name
+		"FetchResponse":  {fetchResponse(20), message.NewFetchResponse(), 17, 0},
+		"ProduceRequest": {produceRequest(20), message.NewProduceRequest(), 13, 0},
+		// hosts, and two for each nullable name
+		"MetadataResponse": {metadataResponse(10, 20), message.NewMetadataResponse(), 13, 3 + 10*2},
 	} {
 		body := encoded(t, c.full, c.version)
 		var r wire.Reader
@@ -86,7 +88,7 @@ func TestHotMessagesAllocateLittle(t *testing.T) {
 	}
 }
 
-func benchmarkRead(b *testing.B, m, into Message, version int16, fresh func() Message) {
+func benchmarkRead(b *testing.B, m, into message.Message, version int16, fresh func() message.Message) {
 	body := encoded(b, m, version)
 	b.SetBytes(int64(len(body)))
 	b.ReportAllocs()
@@ -105,17 +107,17 @@ func benchmarkRead(b *testing.B, m, into Message, version int16, fresh func() Me
 func BenchmarkFetchResponseRead(b *testing.B) {
 	m := fetchResponse(20)
 	b.Run("fresh", func(b *testing.B) {
-		benchmarkRead(b, m, nil, 17, func() Message { return new(FetchResponse) })
+		benchmarkRead(b, m, nil, 17, func() message.Message { return new(message.FetchResponse) })
 	})
-	b.Run("reused", func(b *testing.B) { benchmarkRead(b, m, new(FetchResponse), 17, nil) })
+	b.Run("reused", func(b *testing.B) { benchmarkRead(b, m, new(message.FetchResponse), 17, nil) })
 }
 
 func BenchmarkMetadataResponseRead(b *testing.B) {
 	m := metadataResponse(100, 10)
 	b.Run("fresh", func(b *testing.B) {
-		benchmarkRead(b, m, nil, 13, func() Message { return new(MetadataResponse) })
+		benchmarkRead(b, m, nil, 13, func() message.Message { return new(message.MetadataResponse) })
 	})
-	b.Run("reused", func(b *testing.B) { benchmarkRead(b, m, new(MetadataResponse), 13, nil) })
+	b.Run("reused", func(b *testing.B) { benchmarkRead(b, m, new(message.MetadataResponse), 13, nil) })
 }
 
 func BenchmarkProduceRequest(b *testing.B) {
@@ -129,14 +131,14 @@ func BenchmarkProduceRequest(b *testing.B) {
 			}
 		}
 	})
-	b.Run("read", func(b *testing.B) { benchmarkRead(b, m, new(ProduceRequest), 13, nil) })
+	b.Run("read", func(b *testing.B) { benchmarkRead(b, m, new(message.ProduceRequest), 13, nil) })
 }
 
 func BenchmarkProduceResponseRead(b *testing.B) {
-	m := NewProduceResponse()
+	m := message.NewProduceResponse()
 	topic := wire.Add(&m.Responses)
 	for i := range 20 {
 		wire.Add(&topic.PartitionResponses).Index = int32(i)
 	}
-	benchmarkRead(b, m, new(ProduceResponse), 13, nil)
+	benchmarkRead(b, m, new(message.ProduceResponse), 13, nil)
 }

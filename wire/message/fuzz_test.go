@@ -1,4 +1,4 @@
-package message
+package message_test
 
 import (
 	"bytes"
@@ -11,10 +11,11 @@ import (
 
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/internal/oracle"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // fixpoint decodes, encodes, and decodes again: what comes out of the first round must not change any more.
-func fixpoint(tb testing.TB, m, again Message, version int16, body []byte) {
+func fixpoint(tb testing.TB, m, again message.Message, version int16, body []byte) {
 	if m.ReadFrom(wire.NewReader(body), version) != nil {
 		return
 	}
@@ -61,8 +62,8 @@ func seed(f *testing.F, request bool) {
 func FuzzRequest(f *testing.F) {
 	seed(f, true)
 	f.Fuzz(func(t *testing.T, key, version byte, body []byte) {
-		if m := NewRequest(wire.Key(key % byte(wire.Keys))); m != nil {
-			fixpoint(t, m, NewRequest(m.Key()), int16(version%24), body)
+		if m := message.NewRequest(wire.Key(key % byte(wire.Keys))); m != nil {
+			fixpoint(t, m, message.NewRequest(m.Key()), int16(version%24), body)
 		}
 	})
 }
@@ -70,8 +71,8 @@ func FuzzRequest(f *testing.F) {
 func FuzzResponse(f *testing.F) {
 	seed(f, false)
 	f.Fuzz(func(t *testing.T, key, version byte, body []byte) {
-		if m := NewResponse(wire.Key(key % byte(wire.Keys))); m != nil {
-			fixpoint(t, m, NewResponse(m.Key()), int16(version%24), body)
+		if m := message.NewResponse(wire.Key(key % byte(wire.Keys))); m != nil {
+			fixpoint(t, m, message.NewResponse(m.Key()), int16(version%24), body)
 		}
 	})
 }
@@ -82,8 +83,8 @@ func FuzzConsumerProtocol(f *testing.F) {
 	f.Add(byte(3), []byte{0, 0, 0, 1, 0, 1, 't', 0xff, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, version byte, body []byte) {
 		v := int16(version % 4)
-		fixpoint(t, NewConsumerProtocolSubscription(), NewConsumerProtocolSubscription(), v, body)
-		fixpoint(t, NewConsumerProtocolAssignment(), NewConsumerProtocolAssignment(), v, body)
+		fixpoint(t, message.NewConsumerProtocolSubscription(), message.NewConsumerProtocolSubscription(), v, body)
+		fixpoint(t, message.NewConsumerProtocolAssignment(), message.NewConsumerProtocolAssignment(), v, body)
 	})
 }
 
@@ -99,11 +100,11 @@ func TestHostileBytesTakeBoundedMemory(t *testing.T) {
 		inputs[string('a'+rune(b%7))+" repeated"] = bytes.Repeat([]byte{b}, size)
 	}
 	inputs["counts"] = bytes.Repeat([]byte{0xff, 0xff, 0x01}, size/3)
-	for _, name := range Names() {
-		min, max := New(name).(interface{ Versions() (int16, int16) }).Versions()
+	for _, name := range message.Names() {
+		min, max := message.New(name).(interface{ Versions() (int16, int16) }).Versions()
 		for version := min; version <= max; version++ {
 			for kind, input := range inputs {
-				m := New(name)
+				m := message.New(name)
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
 				_ = m.ReadFrom(wire.NewReader(input), version)
@@ -130,7 +131,7 @@ func TestCutBodiesAreErrors(t *testing.T) {
 		}
 		body, err := hex.DecodeString(v.Hex)
 		require.NoError(t, err)
-		m := New(v.Name)
+		m := message.New(v.Name)
 		for cut := range body {
 			if err := m.ReadFrom(wire.NewReader(body[:cut:cut]), v.Version); err == nil {
 				t.Errorf("line %d: %s version %d: %d of %d bytes are accepted", n, v.Name, v.Version, cut, len(body))

@@ -1,4 +1,4 @@
-package message
+package message_test
 
 import (
 	"testing"
@@ -6,10 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 func TestNullIsRefusedInVersionsWithoutIt(t *testing.T) {
-	req := NewMetadataRequest()
+	req := message.NewMetadataRequest()
 	req.Topics = nil // all topics, from version 1
 	_, err := req.AppendTo(nil, 1)
 	require.NoError(t, err)
@@ -34,15 +35,15 @@ func TestNullIsRefusedInVersionsWithoutIt(t *testing.T) {
 }
 
 func TestNilInFieldsThatCannotBeNullIsEmpty(t *testing.T) {
-	withNil := &SaslAuthenticateRequest{}
-	withEmpty := &SaslAuthenticateRequest{AuthBytes: []byte{}}
+	withNil := &message.SaslAuthenticateRequest{}
+	withEmpty := &message.SaslAuthenticateRequest{AuthBytes: []byte{}}
 	for version := int16(0); version <= 2; version++ {
 		require.Equal(t, encoded(t, withEmpty, version), encoded(t, withNil, version))
 	}
 }
 
 func TestTagsNeedAFlexibleVersion(t *testing.T) {
-	req := NewHeartbeatRequest()
+	req := message.NewHeartbeatRequest()
 	req.UnknownTags = wire.Tags{{ID: 3, Data: []byte{1}}}
 	_, err := req.AppendTo(nil, 4)
 	require.NoError(t, err)
@@ -51,7 +52,7 @@ func TestTagsNeedAFlexibleVersion(t *testing.T) {
 }
 
 func TestAFailedWriteLeavesWhatWasThere(t *testing.T) {
-	req := NewMetadataRequest()
+	req := message.NewMetadataRequest()
 	req.Topics = nil
 	out, err := req.AppendTo([]byte("before"), 0)
 	require.Error(t, err)

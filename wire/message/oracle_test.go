@@ -1,4 +1,4 @@
-package message
+package message_test
 
 import (
 	"encoding/hex"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/internal/oracle"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // Whole frames: size, header of the right version, body of defaults. The headers are written twice, by the functions of
@@ -34,27 +35,28 @@ func TestOracleFrames(t *testing.T) {
 		require.EqualValues(t, len(raw)-4, r.Int32(), "line %d", n)
 		frame := wire.AppendInt32(nil, int32(len(raw)-4))
 		generated := frame
-		var body Message
+		var body message.Message
 		if v.Kind == "request" {
 			require.Equal(t, v.HeaderVersion, requestHeader, "line %d", n)
 			h, err := wire.ReadRequestHeader(r)
 			require.NoError(t, err, "line %d", n)
 			require.Equal(t, wire.RequestHeader{Key: k, Version: v.Version, CorrelationID: v.CorrelationID, ClientID: v.ClientID}, h)
 			frame = wire.AppendRequestHeader(frame, k, v.Version, v.CorrelationID, v.ClientID)
-			header := &RequestHeader{RequestApiKey: v.Key, RequestApiVersion: v.Version, CorrelationId: v.CorrelationID, ClientId: v.ClientID}
+			header := &message.RequestHeader{RequestApiKey: v.Key, RequestApiVersion: v.Version,
+				CorrelationId: v.CorrelationID, ClientId: v.ClientID}
 			generated, err = header.AppendTo(generated, requestHeader)
 			require.NoError(t, err)
-			body = NewRequest(k)
+			body = message.NewRequest(k)
 		} else {
 			require.Equal(t, v.HeaderVersion, responseHeader, "line %d", n)
 			id, err := wire.ReadResponseHeader(r, k, v.Version)
 			require.NoError(t, err, "line %d", n)
 			require.Equal(t, v.CorrelationID, id)
 			frame = wire.AppendResponseHeader(frame, k, v.Version, v.CorrelationID)
-			header := &ResponseHeader{CorrelationId: v.CorrelationID}
+			header := &message.ResponseHeader{CorrelationId: v.CorrelationID}
 			generated, err = header.AppendTo(generated, responseHeader)
 			require.NoError(t, err)
-			body = NewResponse(k)
+			body = message.NewResponse(k)
 		}
 		require.Equal(t, frame, generated, "line %d", n)
 		frame, err = body.AppendTo(frame, v.Version)

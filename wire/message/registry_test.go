@@ -1,4 +1,4 @@
-package message
+package message_test
 
 import (
 	"testing"
@@ -6,11 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 func TestEveryKeyHasItsMessages(t *testing.T) {
 	for k := wire.Key(-1); k <= wire.Keys; k++ {
-		req, resp := NewRequest(k), NewResponse(k)
+		req, resp := message.NewRequest(k), message.NewResponse(k)
 		if !k.Valid() {
 			require.Nil(t, req, k)
 			require.Nil(t, resp, k)
@@ -20,7 +21,7 @@ func TestEveryKeyHasItsMessages(t *testing.T) {
 		require.Equal(t, k, resp.Key())
 		require.IsType(t, resp, req.NewResponse())
 		min, max, _ := wire.Versions(k)
-		for _, m := range []Message{req, resp} {
+		for _, m := range []message.Message{req, resp} {
 			lo, hi := m.(interface{ Versions() (int16, int16) }).Versions()
 			require.Equal(t, [2]int16{min, max}, [2]int16{lo, hi}, k)
 		}
@@ -28,16 +29,16 @@ func TestEveryKeyHasItsMessages(t *testing.T) {
 }
 
 func TestNamesAreKnown(t *testing.T) {
-	require.Len(t, Names(), 2*91+2+11)
-	for _, name := range Names() {
-		require.NotNil(t, New(name), name)
+	require.Len(t, message.Names(), 2*91+2+11)
+	for _, name := range message.Names() {
+		require.NotNil(t, message.New(name), name)
 	}
-	require.Nil(t, New("LeaderAndIsrRequest"))
+	require.Nil(t, message.New("LeaderAndIsrRequest"))
 }
 
 func TestVersionsThatDoNotExistAreRefused(t *testing.T) {
-	for _, name := range Names() {
-		m := New(name)
+	for _, name := range message.Names() {
+		m := message.New(name)
 		min, max := m.(interface{ Versions() (int16, int16) }).Versions()
 		for _, version := range []int16{-1, min - 1, max + 1, 32767} {
 			dst := []byte("kept")

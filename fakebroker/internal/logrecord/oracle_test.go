@@ -1,4 +1,4 @@
-package logrecord
+package logrecord_test
 
 import (
 	"bufio"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/wirejson"
 )
@@ -46,11 +47,11 @@ func jsonLines[T any](tb testing.TB, file string, fn func(v T)) {
 }
 
 // eachVector calls fn with the records of a file.
-func eachVector(tb testing.TB, file string, fn func(rec Record, version int16, body []byte)) {
+func eachVector(tb testing.TB, file string, fn func(rec logrecord.Record, version int16, body []byte)) {
 	jsonLines(tb, file, func(v vector) {
 		body, err := hex.DecodeString(v.Hex)
 		require.NoError(tb, err)
-		fn(New(v.Name).(Record), v.Version, body)
+		fn(logrecord.New(v.Name).(logrecord.Record), v.Version, body)
 	})
 }
 
@@ -63,7 +64,7 @@ func TestOracleVectors(t *testing.T) {
 			where := []any{"%s: %s version %d case %s", file, v.Name, v.Version, v.Case}
 			raw, err := hex.DecodeString(v.Hex)
 			require.NoError(t, err, where...)
-			m := New(v.Name)
+			m := logrecord.New(v.Name)
 			for range 2 { // nothing of a first reading may be left after a second one
 				r := wire.NewReader(raw)
 				require.NoError(t, m.ReadFrom(r, v.Version), where...)
@@ -76,7 +77,7 @@ func TestOracleVectors(t *testing.T) {
 			text, err := wirejson.Append(nil, m, v.Version)
 			require.NoError(t, err, where...)
 			for _, text := range [][]byte{text, v.JSON} {
-				built := New(v.Name)
+				built := logrecord.New(v.Name)
 				require.NoError(t, wirejson.Decode(text, built), where...)
 				require.Equal(t, plain, encoded(t, built, v.Version), where...)
 			}
@@ -126,7 +127,7 @@ func TestOracleUnsupportedFields(t *testing.T) {
 	}) {
 		total++
 		where := []any{"%s version %d field %s", v.Name, v.Version, v.Field}
-		m := New(v.Name)
+		m := logrecord.New(v.Name)
 		require.NoError(t, wirejson.Decode([]byte(`{"`+v.Field+`":`+string(v.Value)+`}`), m), where...)
 		out, err := m.AppendTo([]byte{}, v.Version)
 		if v.Result != "written" {
@@ -135,14 +136,15 @@ func TestOracleUnsupportedFields(t *testing.T) {
 		}
 		require.NoError(t, err, where...)
 		if v.SameAsDefault {
-			require.Equal(t, encoded(t, New(v.Name), v.Version), out, where...)
+			require.Equal(t, encoded(t, logrecord.New(v.Name), v.Version), out, where...)
 		}
 	})
 	require.Equal(t, 47, total)
 }
 
 func TestOracleRecordTypes(t *testing.T) {
-	logs := map[string]Log{"group": GroupLog, "transaction": TransactionLog, "share": ShareLog}
+	logs := map[string]logrecord.Log{"group": logrecord.GroupLog, "transaction": logrecord.TransactionLog,
+		"share": logrecord.ShareLog}
 	table, err := os.ReadFile("testdata/record_types.tsv")
 	require.NoError(t, err)
 	types := 0
@@ -154,16 +156,16 @@ func TestOracleRecordTypes(t *testing.T) {
 		types++
 		id, err := strconv.ParseInt(cells[1], 10, 16)
 		require.NoError(t, err)
-		var value Record
+		var value logrecord.Record
 		if cells[0] == "metadata" {
-			value = NewMetadataRecord(int16(id))
+			value = logrecord.NewMetadataRecord(int16(id))
 		} else {
 			log, ok := logs[cells[0]]
 			require.True(t, ok, cells[0])
-			key := NewKey(log, int16(id))
+			key := logrecord.NewKey(log, int16(id))
 			require.NotNil(t, key, sc.Text())
 			require.EqualValues(t, id, key.APIKey())
-			value = NewValue(log, int16(id))
+			value = logrecord.NewValue(log, int16(id))
 		}
 		require.NotNil(t, value, sc.Text())
 		require.EqualValues(t, id, value.APIKey())
