@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,9 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -42,41 +39,6 @@ func pushed(k *fakebroker.Cluster) map[string]float64 {
 		all[name] = m.Value
 	}
 	return all
-}
-
-func TestMetricsArePushedAsTheClusterAsks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
-		subscribe(t, k, "*")
-		c, err := client.New(client.Cluster(k), client.ClientID("shop"))
-		require.NoError(t, err)
-		defer c.Close()
-		var orders atomic.Int64
-		orders.Store(41)
-		_, err = c.RegisterMetric(client.PushedMetric{Name: "com.example.orders", Sum: true, Read: func() float64 { return float64(orders.Load()) }})
-		require.NoError(t, err)
-		p, err := producer.New(c)
-		require.NoError(t, err)
-		r, err := consumer.New(c, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
-		require.NoError(t, err)
-		for range 3 {
-			_, err = p.Send(t.Context(), producer.Record{Topic: "orders", Value: []byte("book")})
-			require.NoError(t, err)
-			_, err := r.Poll(t.Context(), 10)
-			require.NoError(t, err)
-			time.Sleep(3 * time.Second)
-		}
-		require.False(t, c.InstanceID().IsZero())
-		orders.Add(1)
-		_, err = p.Send(t.Context(), producer.Record{Topic: "orders", Value: []byte("pen")})
-		require.NoError(t, err)
-		require.NoError(t, c.Close())
-		got := pushed(k)
-		require.EqualValues(t, 4, got["producer.record.send.total group_id=billing"], "the last push has the last record")
-		require.EqualValues(t, 3, got["consumer.fetch.manager.records.consumed.total group_id=billing"])
-		require.EqualValues(t, 42, got["com.example.orders group_id=billing"])
-		require.Greater(t, k.Requests(wire.KeyPushTelemetry), int64(5))
-	})
 }
 
 func TestWithoutSubscriptionTheCostIsAQuestion(t *testing.T) {

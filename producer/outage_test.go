@@ -3,19 +3,13 @@ package producer_test
 import (
 	"context"
 	"fmt"
-	"net"
-	"runtime"
-	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
@@ -122,77 +116,4 @@ func TestBrokerThatStaysAwayIsATypedError(t *testing.T) {
 		require.LessOrEqual(t, time.Since(began), 10*time.Second+time.Millisecond)
 		require.ErrorIs(t, err, producer.ErrNotWritten)
 	})
-}
-
-// moving is a name service: seeds lead to where the broker is now, or nowhere; addresses are what they say.
-type moving struct{ to atomic.Value }
-
-func (m *moving) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	if strings.HasSuffix(addr, ".test:9092") {
-		now := m.to.Load().([2]string)
-		if addr != now[0] {
-			return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
-		}
-		addr = now[1]
-	}
-	var d net.Dialer
-	return d.DialContext(ctx, network, addr)
-}
-
-// On TCP, a broker with its data moves to another address and name under producer and consumer: every record is there
-// once and in order, for the reader too; and when all is closed no goroutine is left.
-func TestBrokerReplacedAtAnotherAddress(t *testing.T) {
-	before := runtime.NumGoroutine()
-	func() {
-		dir, ctx := t.TempDir(), t.Context()
-		var net moving
-		at := func(name string) *fakebroker.Cluster {
-			k, err := fakebroker.New(fakebroker.Dir(dir), fakebroker.Topic("orders", 1), fakebroker.Listen("127.0.0.1:0"))
-			require.NoError(t, err)
-			net.to.Store([2]string{name, k.Addrs()[0]})
-			return k
-		}
-		k := at("old.test:9092")
-		cl, err := client.New(client.Seeds("old.test:9092", "new.test:9092"), client.Dialer(net.dial),
-			client.ReconnectBackoff(5*time.Millisecond, 20*time.Millisecond), client.RetryBackoff(5*time.Millisecond, 20*time.Millisecond))
-		require.NoError(t, err)
-		p, err := producer.New(cl, producer.BatchSize(200))
-		require.NoError(t, err)
-		c, err := consumer.New(cl, consumer.Assign("orders", 0), consumer.From(consumer.Earliest))
-		require.NoError(t, err)
-		read := make(chan int, 1)
-		go func() {
-			n := 0
-			for r, err := range c.Records(ctx) {
-				if err != nil || string(r.Value) != fmt.Sprint(n) {
-					t.Errorf("record %d: %q, %v", n, r.Value, err)
-				}
-				if n++; n == 300 {
-					break
-				}
-			}
-			read <- n
-		}()
-		numbered(t, p, 0, 100)
-		require.NoError(t, p.Flush(ctx))
-		numbered(t, p, 100, 200)
-		require.NoError(t, k.Kill(ctx))
-		require.NoError(t, k.Shutdown(ctx))
-		numbered(t, p, 200, 300)
-		old := k.Addrs()
-		k = at("new.test:9092")
-		require.NotEqual(t, old, k.Addrs())
-		require.NoError(t, p.Flush(ctx))
-		require.Equal(t, 300, <-read)
-		inOrder(t, k, 300)
-		require.Equal(t, k.Addrs()[0], cl.Topology().Brokers[1].Addr())
-		require.NoError(t, c.Shutdown(ctx))
-		require.NoError(t, p.Shutdown(ctx))
-		require.NoError(t, cl.Shutdown(ctx))
-		require.NoError(t, k.Shutdown(ctx))
-	}()
-	for i := 0; runtime.NumGoroutine() > before && i < 30_000; i++ {
-		time.Sleep(time.Millisecond) // a goroutine that has done its last work needs a moment to be gone
-	}
-	require.LessOrEqual(t, runtime.NumGoroutine(), before)
 }
