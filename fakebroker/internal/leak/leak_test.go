@@ -1,4 +1,4 @@
-package fakebroker
+package leak
 
 import (
 	"strings"
