@@ -9,13 +9,14 @@ import (
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/archive"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
 // memoryDir is log.dirs of a broker in memory.
-const memoryDir = "/kafka-logs"
+const memoryDir = archive.Dir
 
 // Cluster is a Kafka cluster of one or more brokers; see Brokers. Start and New create one. It is safe for concurrent
 // use.

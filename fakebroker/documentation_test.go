@@ -1,4 +1,4 @@
-package fakebroker
+package fakebroker_test
 
 import (
 	"go/ast"

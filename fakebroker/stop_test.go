@@ -1,4 +1,4 @@
-package fakebroker
+package fakebroker_test
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -16,7 +18,9 @@ func TestCloseWaitsAsLongAsTheStopMakesProgress(t *testing.T) {
 	for each, want := range map[time.Duration]error{10 * time.Second: nil, time.Hour: context.DeadlineExceeded} {
 		synctest.Test(t, func(t *testing.T) {
 			disk := vfs.NewFault(vfs.NewMem()) // Close would heal a fault of InjectDisk
-			k := Start(t, Topic("orders", 10), func(s *Settings) { s.lab.Disk = func(vfs.FS) vfs.FS { return disk } })
+			k := fakebroker.Start(t, fakebroker.Topic("orders", 10), func(s *fakebroker.Settings) {
+				hooks.Of(s).Disk = func(vfs.FS) vfs.FS { return disk }
+			})
 			disk.Set(func(op vfs.Op) error {
 				if op.Kind == vfs.OpSyncDir && strings.Contains(op.Name, "orders") {
 					time.Sleep(each)

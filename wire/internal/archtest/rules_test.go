@@ -27,12 +27,13 @@ var unrestricted = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/
 var brokerLayers = [][]string{
 	{"heap", "lazy"},
 	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "mutants", "replay", "loggers", "prometheus", "when",
-		"errno", "profile", "hostguard"},
+		"errno", "profile", "hostguard", "leak"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
 	{"controller", "group", "transaction", "share", "security", "replica", "telemetry"},
 	{"sharepartition"},  // it uses the record states of share
 	{"server", "hooks"}, // hooks has the observers of replica
 	{"node"},
+	{"archive"},
 	{"sim"},
 }
 
