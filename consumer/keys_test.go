@@ -1,10 +1,15 @@
-package consumer
+package consumer_test
 
 import (
 	"os"
 	"testing"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/keypage"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 )
 
-func TestKeysPage(t *testing.T) { keypage.Test(t, os.Getenv("OTTLA_UPDATE") != "", keys) }
+func keyTable() seam.Table[consumer.Config] { return hooks.Keys.(seam.Table[consumer.Config]) }
+
+func TestKeysPage(t *testing.T) { keypage.Test(t, os.Getenv("OTTLA_UPDATE") != "", keyTable()) }

@@ -1,4 +1,4 @@
-package consumer
+package consumer_test
 
 import (
 	_ "embed"
@@ -11,20 +11,24 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 )
 
 //go:embed testdata/consumer.tsv
 var kafkaKeys string
 
-// load reads properties into the defaults.
-func load(properties map[string]string) (Config, error) {
-	c := DefaultConfig()
-	Properties(properties)(&c)
-	return c, errors.Join(c.problems...)
+// load reads properties into the defaults. The error is that of a consumer with a topic.
+func load(properties map[string]string) (consumer.Config, error) {
+	c := consumer.DefaultConfig()
+	consumer.Properties(properties)(&c)
+	complete := c
+	consumer.Topics("orders")(&complete)
+	return c, complete.Validate()
 }
 
 func property(key string) (def, differs, refuse string, ok bool) {
-	p, found := keys.Lookup(key)
+	p, found := keyTable().Lookup(key)
 	return p.Default, p.Differs, p.Refuse, found
 }
 
@@ -59,8 +63,13 @@ func TestKafkasDefaultsAreOurs(t *testing.T) {
 		}
 		c, err := load(map[string]string{key: def})
 		require.NoError(t, err, key)
-		want := DefaultConfig()
-		want.maxBytesSet, want.partitionBytesSet = key == "fetch.max.bytes", key == "max.partition.fetch.bytes"
+		want := consumer.DefaultConfig()
+		switch key { // a size that is set does not follow the link
+		case "fetch.max.bytes":
+			consumer.MaxBytes(want.MaxBytes)(&want)
+		case "max.partition.fetch.bytes":
+			consumer.MaxPartitionBytes(want.MaxPartitionBytes)(&want)
+		}
 		require.Equal(t, want, c, key)
 	}
 }
@@ -77,19 +86,23 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 		"max.poll.interval.ms": "80000", "auto.commit.interval.ms": "60", "exclude.internal.topics": "false",
 	})
 	require.NoError(t, err)
-	want := DefaultConfig()
-	want.Rack, want.MinBytes, want.MaxWait, want.MaxBytes, want.MaxPartitionBytes = "r1", 7, 8*time.Millisecond, 9, 10
-	want.maxBytesSet, want.partitionBytesSet = true, true
-	want.MaxPollRecords, want.CheckCRC, want.Isolation, want.From = 11, false, ReadCommitted, ByDuration(90*time.Minute)
-	want.keyFormat, want.valueFormat, want.APITimeout, want.MaxDecompressed = "string", "int64", 12*time.Millisecond, 13
+	want := consumer.DefaultConfig()
+	want.Rack, want.MinBytes, want.MaxWait = "r1", 7, 8*time.Millisecond
+	consumer.MaxBytes(9)(&want)
+	consumer.MaxPartitionBytes(10)(&want)
+	// The formats have no fields. TestFormatsDecodeWhatJavaWrote shows what their names do.
+	consumer.Properties(map[string]string{"key.deserializer": "string", "value.deserializer": "int64"})(&want)
+	want.MaxPollRecords, want.CheckCRC = 11, false
+	want.Isolation, want.From = consumer.ReadCommitted, consumer.ByDuration(90*time.Minute)
+	want.APITimeout, want.MaxDecompressed = 12*time.Millisecond, 13
 	want.Group.ID, want.Group.AutoCommit, want.Group.Protocol, want.Group.Assignors = "g", false, "consumer", []string{"sticky", "range"}
 	g := &want.Group
 	g.InstanceID, g.RemoteAssignor, g.SessionTimeout, g.HeartbeatInterval = "i", "uniform", 9*time.Second, 700*time.Millisecond
 	g.MaxPollInterval, g.AutoCommitInterval, want.ExcludeInternal = 80*time.Second, 60*time.Millisecond, false
 	require.Equal(t, want, c)
-	Topics("orders")(&c)
+	consumer.Topics("orders")(&c)
 	require.NoError(t, c.Validate())
-	m := c.member()
+	m := hooks.MemberConfig(&c)
 	require.Equal(t, "g i uniform 9s 700ms 1m20s false r1 consumer", fmt.Sprint(m.GroupID, " ", m.InstanceID, " ", m.RemoteAssignor, " ", m.SessionTimeout, " ",
 		m.HeartbeatInterval, " ", m.RebalanceTimeout, " ", m.ExcludeInternal, " ", m.Rack, " ", m.Protocol))
 	require.Equal(t, "sticky range", m.Assignors[0].Name()+" "+m.Assignors[1].Name())
@@ -111,53 +124,61 @@ func TestBadPropertiesAreAllReported(t *testing.T) {
 }
 
 func TestISODurations(t *testing.T) {
+	parse := func(text string) (consumer.Config, error) {
+		return load(map[string]string{"auto.offset.reset": "by_duration:" + text})
+	}
 	good := map[string]time.Duration{"P1D": 24 * time.Hour, "PT1H": time.Hour, "pt15m": 15 * time.Minute, "PT0.5S": 500 * time.Millisecond,
 		"P2DT3H4M5S": 51*time.Hour + 4*time.Minute + 5*time.Second, "PT0S": 0}
 	for text, want := range good {
-		got, err := parseISODuration(text)
+		got, err := parse(text)
 		require.NoError(t, err, text)
-		require.Equal(t, want, got, text)
+		require.Equal(t, consumer.ByDuration(want), got.From, text)
 	}
 	for _, text := range []string{"", "P", "PT", "1H", "PT1D", "P1H", "PT1", "PT1M1H", "PT-1H", "PT1.5H", "PT1e3S", "PTinfS", "P1DT", "P200000D00D"} {
-		_, err := parseISODuration(text)
+		_, err := parse(text)
 		require.Error(t, err, text)
 	}
-	_, err := parseISODuration("P200000D")
+	_, err := parse("P200000D")
 	require.ErrorContains(t, err, "292 years")
 }
 
 func TestValidateSaysEverythingThatIsWrong(t *testing.T) {
-	c := DefaultConfig()
+	c := consumer.DefaultConfig()
 	c.MinBytes, c.MaxPollRecords, c.MaxDecompressed = -1, 0, 0
-	c.From = AtOffset(-3)
+	c.From = consumer.AtOffset(-3)
 	c.Group.ID = "g"
-	c.Assigned = []Assignment{{TopicPartition: TopicPartition{Topic: "a b", Partition: 0}}, {TopicPartition: TopicPartition{Topic: "t", Partition: -1}},
-		{TopicPartition: TopicPartition{Topic: "t", Partition: 1}}, {TopicPartition: TopicPartition{Topic: "t", Partition: 1}}, {TopicPartition{Topic: "t", Partition: 2}, At(time.Unix(-5, 0))}}
-	c.Interceptors = []Interceptor{nil}
+	c.Assigned = []consumer.Assignment{
+		{TopicPartition: consumer.TopicPartition{Topic: "a b", Partition: 0}},
+		{TopicPartition: consumer.TopicPartition{Topic: "t", Partition: -1}},
+		{TopicPartition: consumer.TopicPartition{Topic: "t", Partition: 1}},
+		{TopicPartition: consumer.TopicPartition{Topic: "t", Partition: 1}},
+		{TopicPartition: consumer.TopicPartition{Topic: "t", Partition: 2}, Start: consumer.At(time.Unix(-5, 0))},
+	}
+	c.Interceptors = []consumer.Interceptor{nil}
 	err := c.Validate()
 	for _, part := range []string{"fetch.min.bytes=-1", "max.poll.records=0", "max.decompressed.batch.bytes=0", "auto.offset.reset=offset -3",
 		"not a legal topic name", "negative partition", "t-1: is assigned twice", "before 1970", "nil interceptor"} {
 		require.ErrorContains(t, err, part)
 	}
-	ok := DefaultConfig()
+	ok := consumer.DefaultConfig()
 	require.ErrorContains(t, ok.Validate(), "there is nothing to read")
-	Topics("orders")(&ok)
+	consumer.Topics("orders")(&ok)
 	require.NoError(t, ok.Validate())
-	Assign("bills")(&ok)
+	consumer.Assign("bills")(&ok)
 	require.ErrorContains(t, ok.Validate(), "bills: is assigned without a partition")
 }
 
 func TestLintSaysWhatIsProbablyNotMeant(t *testing.T) {
-	c := DefaultConfig()
+	c := consumer.DefaultConfig()
 	require.Empty(t, c.Lint())
 	c.MaxPartitionBytes, c.MaxBytes, c.MinBytes, c.MaxWait, c.CheckCRC = 3000, 1000, 2000, 0, false
-	Assign("orders", 0)(&c)
+	consumer.Assign("orders", 0)(&c)
 	require.Len(t, c.Lint(), 5)
-	Group("g")(&c)
-	InstanceID("i")(&c)
+	consumer.Group("g")(&c)
+	consumer.InstanceID("i")(&c)
 	require.Len(t, c.Lint(), 6)
-	InstanceID("")(&c)
-	Topics("orders")(&c)
+	consumer.InstanceID("")(&c)
+	consumer.Topics("orders")(&c)
 	c.Group.HeartbeatInterval = 40 * time.Second
 	require.Len(t, c.Lint(), 6)
 }
@@ -166,9 +187,10 @@ func TestKeysOfOtherProgramsAreReadOrReported(t *testing.T) {
 	c, err := load(map[string]string{"fetch.wait.max.ms": "20", "auto.offset.reset": "smallest", "enable.partition.eof": "true",
 		"value.deserializer": "io.confluent.kafka.serializers.KafkaAvroDeserializer"})
 	require.NoError(t, err)
-	require.Equal(t, []any{20 * time.Millisecond, Earliest}, []any{c.MaxWait, c.From})
+	require.Equal(t, []any{20 * time.Millisecond, consumer.Earliest}, []any{c.MaxWait, c.From})
 	require.Contains(t, c.Lint()[0], "KafkaAvroDeserializer is a Java class")
 	require.Contains(t, c.Lint()[1], "are ignored: enable.partition.eof")
-	_, err = c.valueFormat.decoder()("t", nil, []byte("Avro"))
+	decoder := anyConsumer(t, func(cfg *consumer.Config) { *cfg = c })
+	_, err = decoder.Decode(consumer.Record{Value: []byte("Avro")})
 	require.ErrorContains(t, err, "use package serde")
 }

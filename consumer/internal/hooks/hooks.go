@@ -29,6 +29,14 @@ var Letter func(r any, topic, group string, attempts int, cause error) producer.
 // Rest implements seam.Rest. c is a *consumer.Consumer.
 var Rest func(c any) error
 
+// Keys is the consumer's table of properties, a seam.Table of consumer.Config. MemberConfig returns what a
+// *consumer.Config tells its group member. They are for the consumer's tests, which are all external: one internal test
+// would make Go compile the package twice.
+var (
+	Keys         any
+	MemberConfig func(cfg any) groupmember.Config
+)
+
 // Portion is what a consumer has delivered or skipped since the last Settle or Rewind.
 type Portion struct {
 	// Group is the group.id, and Generation the membership under which the records were delivered.
