@@ -30,7 +30,7 @@ func (s *Stream[K, V]) Delay(name string, until func(Record[K, V]) time.Time) *S
 	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
 		d := &delay[K, V]{rows: store.open(p), clock: p.Clock(out.node), next: out.out.open(p)}
 		p.Keep(store.Store, &d.clock.Seen, &d.clock.Now, &d.sequence)
-		p.Schedule(machine.Schedule{Node: out.node, Table: d.Table, Clock: d.clock, Timers: true, Fire: d.release,
+		p.Schedule(machine.Schedule{Node: out.node, Table: d.table, Clock: d.clock, Timers: true, Fire: d.release,
 			Letter: func(r *consumer.Record) { _ = parseDelayed(r, r.Value) }})
 		return func(e event[K, V]) { d.hold(&e, max(indexTime(until(e.record(p))), e.time)) }
 	})
@@ -57,14 +57,14 @@ func (d *delay[K, V]) hold(e *event[K, V], due int64) {
 	}
 	d.clock.Observe(e.time)
 	d.sequence++
-	d.Put(d.withSuffix(nil, due, d.sequence), d.row, e.time)
+	d.table.Put(d.withSuffix(nil, due, d.sequence), d.row, e.time)
 }
 
 func (d *delay[K, V]) release(key []byte, due int64) {
-	row, time := d.Get(key)
+	row, time := d.table.Get(key)
 	var r consumer.Record
 	if err := parseDelayed(&r, slices.Clone(row)); err != nil {
-		d.part.Fail(consumer.Permanent(fmt.Errorf("a row of %s is no delayed record: %w", d.TopicPartition, err)))
+		d.part.Fail(consumer.Permanent(fmt.Errorf("a row of %s is no delayed record: %w", d.table.TopicPartition, err)))
 		return
 	}
 	e := event[K, V]{stamp: stamp{due, r.Headers, r.Key == nil, r.Value == nil}}
@@ -74,7 +74,7 @@ func (d *delay[K, V]) release(key []byte, due int64) {
 		d.next(e)
 	}
 	if !d.part.Failed() {
-		d.Put(key, nil, time)
+		d.table.Put(key, nil, time)
 	}
 }
 

@@ -58,7 +58,7 @@ func joinSide[K comparable, A, B, R any](this *Table[K, A], other *Table[K, B], 
 					e.value, e.null = result, false
 				}
 			}
-			old, _ := w.Get(key)
+			old, _ := w.table.Get(key)
 			w.set(key, old, e)
 		}
 	})

@@ -101,11 +101,13 @@ func (j *streamJoin[K, A, B, R]) schedule(n *machine.Node, s *machine.Store) {
 	p := j.part
 	j.clock, j.sides = p.Clock(n), [2]*machine.Clock{p.Clock(n), p.Clock(n)}
 	p.Keep(s, &j.clock.Seen, &j.clock.Now, &j.sides[0].Seen, &j.sides[0].Now, &j.sides[1].Seen, &j.sides[1].Now, &j.sequence)
-	p.Schedule(machine.Schedule{Node: n, Table: j.Table, Clock: j.clock, Delay: j.waitFor(), Idle: j.idle, Fire: j.staysAlone,
+	p.Schedule(machine.Schedule{Node: n, Table: j.table, Clock: j.clock, Delay: j.waitFor(), Idle: j.idle,
+		Fire:   j.staysAlone,
 		Letter: func(r *consumer.Record) { r.Value = r.Value[1:] }})
 	for side, clock := range j.sides {
-		p.Schedule(machine.Schedule{Node: n, Table: j.Table, Lane: 1 + side, Clock: clock, Delay: j.keepFor(), Idle: j.idle, Silent: true,
-			Fire: func(key []byte, time int64) { j.Put(key, nil, time) }})
+		p.Schedule(machine.Schedule{Node: n, Table: j.table, Lane: 1 + side, Clock: clock, Delay: j.keepFor(),
+			Idle: j.idle, Silent: true,
+			Fire: func(key []byte, time int64) { j.table.Put(key, nil, time) }})
 	}
 }
 
@@ -137,7 +139,7 @@ func (j *streamJoin[K, A, B, R]) put(key []byte, alone bool, value []byte, time 
 		j.row[0] = 1
 	}
 	if !j.part.Failed() {
-		j.Put(key, j.row, time)
+		j.table.Put(key, j.row, time)
 	}
 }
 
@@ -155,7 +157,7 @@ func (j *streamJoin[K, A, B, R]) add(side byte, k K, s stamp, mine pair[A, B], v
 	j.to = appendNumbers(append(j.to[:0], other), s.time+j.size+1)
 	j.partners = j.partners[:0]
 	if string(j.from) < string(j.to) {
-		j.partners = j.Scan(j.partners, key, j.from, j.to)
+		j.partners = j.table.Scan(j.partners, key, j.from, j.to)
 	}
 	for _, row := range j.partners {
 		time := number(row.Suffix[1:])
@@ -173,7 +175,7 @@ func (j *streamJoin[K, A, B, R]) add(side byte, k K, s stamp, mine pair[A, B], v
 // staysAlone handles a record whose time for a partner is over.
 func (j *streamJoin[K, A, B, R]) staysAlone(key []byte, time int64) {
 	cut := len(key) - joinSuffix
-	stored, _ := j.Get(key)
+	stored, _ := j.table.Get(key)
 	if k, ok := j.decodeKey(key[:cut]); ok && stored != nil {
 		j.send(k, stamp{time: time}, j.with(pair[A, B]{}, key[cut], stored))
 		j.put(key, false, stored[1:], time)

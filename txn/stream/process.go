@@ -40,7 +40,7 @@ func Process[K comparable, V, S, R any](s *Stream[K, V], name string, f func(r R
 		o.emit = o.emitter.emit
 		p.Keep(timers, &o.clock.Seen, &o.clock.Now)
 		o.schedule = p.Schedule(machine.Schedule{Node: out.node, Table: o.timers, Clock: o.clock, Timers: true, Fire: o.wake,
-			Letter: func(r *consumer.Record) { r.Value, _ = o.Get(r.Key) }})
+			Letter: func(r *consumer.Record) { r.Value, _ = o.table.Get(r.Key) }})
 		return o.receive
 	})
 	return out
@@ -100,7 +100,7 @@ func (o *process[K, V, S, R]) wake(key []byte, timer int64) {
 
 // call calls the handler, and stores what it has changed.
 func (o *process[K, V, S, R]) call(key []byte, e *event[K, V], timer int64, woke bool) {
-	old, _ := o.Get(key)
+	old, _ := o.table.Get(key)
 	v, ok := o.decodeValue(old)
 	if !ok {
 		return
@@ -125,7 +125,7 @@ func (o *process[K, V, S, R]) call(key []byte, e *event[K, V], timer int64, woke
 		value = nil
 	}
 	if (value == nil) != (old == nil) || !bytes.Equal(value, old) {
-		o.Put(key, value, e.time)
+		o.table.Put(key, value, e.time)
 	}
 	switch next := indexTime(o.state.Wake); {
 	case o.state.Wake.IsZero():

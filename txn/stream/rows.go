@@ -29,14 +29,14 @@ func newStore[K comparable, V any](a *App, n *machine.Node, name string, spec ma
 
 // rows is an operator's access to the partition of a store. After an error, the part has failed.
 type rows[K comparable, V any] struct {
-	*machine.Table
 	formats[K, V]
+	table  *machine.Table // not embedded: Go would compile its methods again for each K and V, in each operator
 	part   *machine.Part
 	rowKey []byte
 }
 
 func (s store[K, V]) open(p *machine.Part) *rows[K, V] {
-	return &rows[K, V]{Table: p.Table(s.Store), formats: s.formats, part: p}
+	return &rows[K, V]{table: p.Table(s.Store), formats: s.formats, part: p}
 }
 
 // encodeKey returns the bytes of a key, valid until the next call. It returns nil for a null key.
@@ -95,7 +95,7 @@ func (r *rows[K, V]) decodeKey(data []byte) (K, bool)   { return load(r.part, &r
 // lookUp returns the row of a key and its time, or nil.
 func (r *rows[K, V]) lookUp(key K, null bool) (*V, int64) {
 	if b := r.encodeKey(key, null); b != nil {
-		if data, time := r.Get(b); data != nil {
+		if data, time := r.table.Get(b); data != nil {
 			v, _ := r.decodeValue(data)
 			return &v, time
 		}

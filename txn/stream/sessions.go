@@ -56,7 +56,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 	r.clock.Observe(s.time)
 	oldestOpen := r.clock.Now - r.size - r.grace // of the ends
 	r.from = appendNumbers(r.from[:0], max(s.time-r.size, oldestOpen, 0))
-	r.near = slices.DeleteFunc(r.Scan(r.near[:0], key, r.from, anySuffix), func(row machine.Row) bool {
+	r.near = slices.DeleteFunc(r.table.Scan(r.near[:0], key, r.from, anySuffix), func(row machine.Row) bool {
 		start, _ := sessionBounds(row.Suffix)
 		return start > s.time+r.size
 	})
@@ -86,7 +86,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 		if r.part.Failed() || start == end { // a single instant is simply replaced
 			break
 		}
-		r.Put(r.withSuffix(key, last, first), nil, last)
+		r.table.Put(r.withSuffix(key, last, first), nil, last)
 		if r.updates {
 			r.next(event[K, Windowed[A]]{k, windowed(first, last, *new(A)), stamp{time: last, headers: s.headers, null: true}})
 		}
@@ -94,7 +94,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 	if r.part.Failed() {
 		return
 	}
-	r.Put(r.withSuffix(key, end, start), value, s.time)
+	r.table.Put(r.withSuffix(key, end, start), value, s.time)
 	if r.updates {
 		r.next(event[K, Windowed[A]]{k, windowed(start, end, sum), stamp{time: end, headers: s.headers, null: value == nil}})
 	}

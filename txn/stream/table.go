@@ -56,7 +56,7 @@ func (w *tableWriter[K, V]) set(key, old []byte, e event[K, V]) {
 		c.old = &v
 	}
 	if !w.part.Failed() {
-		w.Put(key, value, e.time)
+		w.table.Put(key, value, e.time)
 		w.next(c)
 	}
 }
@@ -67,7 +67,7 @@ func (w *tableWriter[K, V]) update(k K, s stamp, f func(V) V) {
 	if key == nil {
 		return
 	}
-	old, time := w.Get(key)
+	old, time := w.table.Get(key)
 	if v, ok := w.decodeValue(old); ok {
 		w.set(key, old, event[K, V]{k, f(v), stamp{time: max(s.time, time), headers: s.headers}})
 	}
@@ -80,7 +80,7 @@ func (s *Stream[K, V]) Table(name string) *Table[K, V] {
 		w := t.writer(p)
 		return func(e event[K, V]) {
 			if key := w.keyOf(e.key, e.noKey); key != nil {
-				old, _ := w.Get(key)
+				old, _ := w.table.Get(key)
 				w.set(key, old, e)
 			}
 		}

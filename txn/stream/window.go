@@ -76,16 +76,17 @@ func openWindows[K comparable, A any](p *machine.Part, out *Stream[K, Windowed[A
 	bounds func(suffix []byte) (start, end int64)) *windowRows[K, A] {
 	r := &windowRows[K, A]{rows: s.open(p), span: w, node: out.node, clock: p.Clock(out.node), next: out.out.open(p)}
 	if !p.Keep(s.Store, &r.clock.Seen, &r.clock.Now, &r.sent) {
-		r.clock.Seen = r.Newest()
-		r.clock.Now = r.Newest()
-		r.sent = r.Newest()
+		r.clock.Seen = r.table.Newest()
+		r.clock.Now = r.table.Newest()
+		r.sent = r.table.Newest()
 		if closeTime, ok := p.SentByJava(s.Store); ok {
 			r.sent = closeTime + javaLag
 		}
 	}
-	p.Schedule(machine.Schedule{Node: out.node, Table: r.Table, Clock: r.clock, Delay: delay, Idle: w.idle, Silent: w.updates,
+	p.Schedule(machine.Schedule{Node: out.node, Table: r.table, Clock: r.clock, Delay: delay, Idle: w.idle,
+		Silent: w.updates,
 		Fire: func(key []byte, due int64) {
-			data, time := r.Get(key)
+			data, time := r.table.Get(key)
 			if !w.updates && due+delay > r.sent {
 				cut := len(key) - s.Suffix
 				k, _ := r.decodeKey(key[:cut])
@@ -96,7 +97,7 @@ func openWindows[K comparable, A any](p *machine.Part, out *Stream[K, Windowed[A
 				}
 			}
 			if !p.Failed() {
-				r.Put(key, nil, time)
+				r.table.Put(key, nil, time)
 			}
 		}})
 	return r
@@ -150,7 +151,7 @@ func (r *windowRows[K, A]) addToWindows(k K, s stamp, add func(A) A) {
 		}
 		late = false
 		r.rowKey = append(r.withSuffix(key, start), 0, 0, 0, 0)
-		old, time := r.Get(r.rowKey)
+		old, time := r.table.Get(r.rowKey)
 		sum, ok := r.decodeValue(old)
 		if !ok {
 			return
@@ -160,7 +161,7 @@ func (r *windowRows[K, A]) addToWindows(k K, s stamp, add func(A) A) {
 		if r.part.Failed() {
 			return
 		}
-		r.Put(r.rowKey, value, time)
+		r.table.Put(r.rowKey, value, time)
 		if r.updates {
 			r.next(event[K, Windowed[A]]{k, windowed(start, start+r.size, sum), stamp{time: time, headers: s.headers, null: value == nil}})
 		}
