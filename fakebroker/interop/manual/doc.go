@@ -27,4 +27,3 @@
 //
 // The pages are for users. They print measured figures, but not the project's aims, and they name no commit.
 package manual
-
