@@ -31,7 +31,8 @@ func (r *Reader) stringLength(flexible, nullable bool) int {
 		return n
 	}
 	n := int(r.Int16())
-	if n < 0 && r.err == nil && !(nullable && n == -1) {
+	null := nullable && n == -1
+	if n < 0 && r.err == nil && !null {
 		r.fail(ErrMalformed, "string length %d", n)
 		return 0
 	}

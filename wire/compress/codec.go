@@ -74,7 +74,8 @@ func checkLevel(c Codec, level int) (int, error) {
 	if level == DefaultLevel || lo > hi {
 		return def, nil
 	}
-	if level < lo || level > hi || (c == Gzip && level == 0) {
+	inRange := level >= lo && level <= hi
+	if !inRange || (c == Gzip && level == 0) {
 		return 0, fmt.Errorf("compression.%s.level %d is outside %d..%d", c, level, lo, hi)
 	}
 	return level, nil

@@ -43,7 +43,8 @@ func parseEntry(tokens []token) (module string, options map[string]string, rest 
 	}
 	module, options = tokens[0].text, make(map[string]string)
 	for tokens = tokens[2:]; len(tokens) > 0; tokens = tokens[3:] {
-		if len(tokens) < 3 || tokens[0].sign != 0 || tokens[1].sign != '=' || tokens[2].sign != 0 {
+		isOption := len(tokens) >= 3 && tokens[0].sign == 0 && tokens[1].sign == '=' && tokens[2].sign == 0
+		if !isOption {
 			return "", nil, nil, errors.New(`must have each option as name="value"`)
 		}
 		options[tokens[0].text] = tokens[2].text
@@ -75,8 +76,9 @@ func tokenize(source string) (tokens []token, offset int, err error) {
 		default:
 			n = len(rest) - len(strings.TrimLeftFunc(rest, inWord))
 			number := strings.IndexByte("0123456789.-", ch) >= 0 // Java reads a number there, and refuses it
-			if n == 0 || number || strings.HasPrefix(rest[n:], "#") || (strings.HasPrefix(rest[n:], `\`) &&
-				!endsWord(rest[n+1:])) {
+			breaksOff := strings.HasPrefix(rest[n:], "#") ||
+				(strings.HasPrefix(rest[n:], `\`) && !endsWord(rest[n+1:]))
+			if n == 0 || number || breaksOff {
 				return nil, t.offset, errors.New(`has a value that must be in quotes: name="value"`)
 			}
 			t.text = rest[:n]

@@ -43,12 +43,13 @@ func (s *Store) Certificate() tls.Certificate {
 
 // format returns the format of a file, by its contents. It is empty for an unknown one.
 func format(data []byte) string {
+	isSequence := len(data) > 8 && data[0] == 0x30 && data[1] >= 0x80 && data[1] <= 0x84
 	switch {
 	case bytes.HasPrefix(data, []byte{0xfe, 0xed, 0xfe, 0xed}):
 		return "JKS"
 	case bytes.HasPrefix(data, []byte{0xce, 0xce, 0xce, 0xce}):
 		return "JCEKS"
-	case len(data) > 8 && data[0] == 0x30 && data[1] >= 0x80 && data[1] <= 0x84: // an ASN.1 sequence, and its length
+	case isSequence: // an ASN.1 sequence, and its length
 		if bytes.HasPrefix(data[2+data[1]&0x7f:], []byte{2, 1, 3}) { // version 3
 			return "PKCS12"
 		}
@@ -108,6 +109,7 @@ func (f File) Read(data []byte, keys bool) (*Store, error) {
 	default:
 		return nil, fmt.Errorf("%s=%.20q is not supported; PEM, PKCS12 and JKS are", f.Names.Type, f.Type)
 	}
+	otherType := want != "" && want != found && found != "DER"
 	switch {
 	case len(data) == 0:
 		return nil, errors.New("the file is empty")
@@ -116,7 +118,7 @@ func (f File) Read(data []byte, keys bool) (*Store, error) {
 	case found == "JCEKS":
 		return nil, errors.New("the file is JCEKS, which is not supported; convert it with keytool -importkeystore -deststoretype PKCS12")
 	// Java takes PKCS12 for JKS and the other way round
-	case want != "" && want != found && found != "DER" && (want == "PEM" || found == "PEM"):
+	case otherType && (want == "PEM" || found == "PEM"):
 		return nil, fmt.Errorf("the file is %s, but %s is %s: set %s=%s", found, f.Names.Type, want, f.Names.Type, found)
 	}
 	read := map[string]func([]byte, bool) (*Store, error){"PEM": f.readPEM, "PKCS12": f.readPKCS12, "JKS": f.readJKS,

@@ -123,7 +123,8 @@ func checkCost(der []byte) error {
 	if _, err := asn1.Unmarshal(params.KDF.Parameters.FullBytes, &kdf); err != nil {
 		return errDamaged
 	}
-	if kdf.Cost > maxIterations || (kdf.Block > 0 && params.KDF.Algorithm.Equal(oidScrypt) && kdf.Cost > maxIterations/kdf.Block) {
+	costlyScrypt := kdf.Block > 0 && params.KDF.Algorithm.Equal(oidScrypt) && kdf.Cost > maxIterations/kdf.Block
+	if kdf.Cost > maxIterations || costlyScrypt {
 		return errTooMuch
 	}
 	return nil

@@ -83,12 +83,14 @@ func (f *Found) take(offset, timestamp int64, nullKey bool, c *Checks) {
 	if timestamp > f.MaxTimestamp {
 		f.MaxTimestamp, f.MaxTimestampAt = timestamp, offset
 	}
+	limited := c.MinTimestamp != 0 || c.MaxTimestamp != 0
+	outside := timestamp < c.MinTimestamp || timestamp > c.MaxTimestamp
 	switch {
 	case c.Consecutive && !consecutive:
 		f.add(invalidf("offset delta %d is not consecutive", offset-f.base))
 	case c.Keys && nullKey:
 		f.add(invalidf("compacted topic cannot accept message without key"))
-	case (c.MinTimestamp != 0 || c.MaxTimestamp != 0) && timestamp != NoTimestamp && (timestamp < c.MinTimestamp || timestamp > c.MaxTimestamp):
+	case limited && timestamp != NoTimestamp && outside:
 		f.add(timestampError(timestamp, *c))
 	}
 	f.LastOffset, f.LastOffsetDelta = offset, int32(offset-f.base)

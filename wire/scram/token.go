@@ -91,7 +91,8 @@ func (c *TokenConversation) Step(message string) (string, error) {
 	case 3:
 		signature, ok := strings.CutPrefix(message, "v=")
 		got, err := base64.StdEncoding.DecodeString(signature)
-		if !ok || err != nil || c.server == nil || !hmac.Equal(got, c.server) {
+		decoded := ok && err == nil
+		if !decoded || c.server == nil || !hmac.Equal(got, c.server) {
 			return "", errors.New("the server's signature is wrong")
 		}
 		return "", nil
@@ -124,7 +125,9 @@ func (c *TokenConversation) prove(first string) (string, error) {
 // parseFirst reads "r=NONCE,s=SALT,i=ITERATIONS". Extensions may follow.
 func parseFirst(message string) (nonce string, f factors, err error) {
 	fields := strings.Split(message, ",")
-	if len(fields) < 3 || !strings.HasPrefix(fields[0], "r=") || !strings.HasPrefix(fields[1], "s=") || !strings.HasPrefix(fields[2], "i=") {
+	wellFormed := len(fields) >= 3 && strings.HasPrefix(fields[0], "r=") && strings.HasPrefix(fields[1], "s=") &&
+		strings.HasPrefix(fields[2], "i=")
+	if !wellFormed {
 		return "", f, errors.New("not a server-first message")
 	}
 	salt, err := base64.StdEncoding.DecodeString(fields[1][2:])

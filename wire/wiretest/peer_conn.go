@@ -194,7 +194,9 @@ func (p *Peer) Metadata(req *message.MetadataRequest) *message.MetadataResponse 
 
 func (p *Peer) topicFor(want message.MetadataRequestTopic) message.MetadataResponseTopic {
 	for _, t := range p.topics {
-		if (want.Name != nil && *t.Name == *want.Name) || (want.Name == nil && t.TopicId == want.TopicId) {
+		sameName := want.Name != nil && *t.Name == *want.Name
+		sameID := want.Name == nil && t.TopicId == want.TopicId
+		if sameName || sameID {
 			return t
 		}
 	}

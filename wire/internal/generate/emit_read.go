@@ -81,7 +81,8 @@ func (p *printer) resetField(m *message, f *field) {
 		p.line("%s = %s[:0]", x, x)
 	default:
 		p.line("%s = %s", x, f.defaultValue(m))
-		if f.structure != nil && !f.array && !f.hasDefault && !f.structure.defaultsAreZero() {
+		isStruct := f.structure != nil && !f.array
+		if isStruct && !f.hasDefault && !f.structure.defaultsAreZero() {
 			p.line("%s.SetDefaults()", x)
 		}
 	}

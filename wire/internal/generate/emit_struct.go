@@ -71,7 +71,8 @@ func (f *field) comment() string {
 	if f.entity != "" {
 		words = append(words, f.entity)
 	}
-	if f.hasDefault && f.def != "0" && f.def != "false" && f.def != "" {
+	isZero := f.def == "0" || f.def == "false" || f.def == ""
+	if f.hasDefault && !isZero {
 		words = append(words, "default "+f.def)
 	}
 	if len(words) == 0 {
@@ -152,13 +153,15 @@ func (p *printer) setDefaults(s *structure) {
 	p.line("func (m *%s) SetDefaults() {", s.goName)
 	var values []string
 	for _, f := range s.fields {
-		if !f.defaultIsZero(m) && (f.structure == nil || f.array || f.isPointer(m)) {
+		hasLiteral := f.structure == nil || f.array || f.isPointer(m)
+		if !f.defaultIsZero(m) && hasLiteral {
 			values = append(values, f.goName+": "+f.defaultValue(m))
 		}
 	}
 	p.line("*m = %s{%s}", s.goName, strings.Join(values, ", "))
 	for _, f := range s.fields {
-		if f.structure != nil && !f.array && !f.defaultIsZero(m) && (!f.isPointer(m) || !f.structure.defaultsAreZero()) {
+		hasDefaults := f.structure != nil && !f.array && !f.defaultIsZero(m)
+		if hasDefaults && (!f.isPointer(m) || !f.structure.defaultsAreZero()) {
 			p.line("m.%s.SetDefaults()", f.goName)
 		}
 	}

@@ -53,7 +53,9 @@ func (m *message) resolve() error {
 	for _, s := range append([]*structure{m.root}, m.structs...) {
 		tags := map[uint32]bool{}
 		for _, f := range s.fields {
-			if s == m.root && reserved[f.goName] && (f.goName != "Key" || m.kind == "request" || m.kind == "response") {
+			hasKeyMethod := m.kind == "request" || m.kind == "response"
+			clashes := reserved[f.goName] && (f.goName != "Key" || hasKeyMethod)
+			if s == m.root && clashes {
 				return fmt.Errorf("field %s has the name of a method, give it another one with as:NAME", f.name)
 			}
 			if f.structure == nil && !scalars[f.typ] {
@@ -138,8 +140,9 @@ func (s *structure) minSize(version int16) int {
 
 func (f *field) minSize(version int16, flexible bool) int {
 	flexible = flexible && !f.inflexible
+	hasLength := f.array || f.typ == "string" || f.isBytes()
 	switch {
-	case flexible && (f.array || f.typ == "string" || f.isBytes()):
+	case flexible && hasLength:
 		return 1
 	case f.array || f.isBytes():
 		return 4
