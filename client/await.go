@@ -52,7 +52,8 @@ func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, e
 		if code == errcode.LeaderNotAvailable && time.Since(began) >= c.cfg.RetryBackoffMax {
 			missing, code, waitable = firstMissing(top, slices.DeleteFunc(slices.Clone(names), top.hasLeader))
 		}
-		if missing != "" && !waitable && (top != cached || code != errcode.TopicAuthorizationFailed) { // a cached denial is checked again
+		cachedDenial := top == cached && code == errcode.TopicAuthorizationFailed
+		if missing != "" && !waitable && !cachedDenial { // a cached denial is checked again
 			return false, c.topicError(missing, code, 0, nil)
 		}
 		result = top

@@ -84,6 +84,7 @@ func (w *writer) next() (queue []*core.Call, timedOut *core.Call, cause error) {
 		l.mu.Lock()
 		expired := c.keepLoggedIn(now)
 		w.excuseArriving(now)
+		mayWrite := len(l.queue) > 0 && !l.moved && !l.muted.After(now)
 		switch {
 		case l.closed:
 			cause = ErrClosed
@@ -91,7 +92,7 @@ func (w *writer) next() (queue []*core.Call, timedOut *core.Call, cause error) {
 			cause = c.readErr
 		case expired != nil:
 			cause = expired
-		case len(l.queue) > 0 && !l.moved && !l.muted.After(now) && !c.heldBack(now) && !w.oldestExpired(now):
+		case mayWrite && !c.heldBack(now) && !w.oldestExpired(now):
 			queue, l.queue = l.queue, l.spare[:0]
 			l.spare = nil
 			l.muted = time.Time{}

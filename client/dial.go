@@ -107,7 +107,8 @@ func (c *Client) explain(ctx context.Context, stage, addr string, broker int32, 
 		}
 	}
 	var alert *net.OpError
-	if c.cfg.Security.UsesTLS() && !errors.Is(err, ErrTLS) && errors.As(err, &alert) && alert.Op == "remote error" {
+	alerted := errors.As(err, &alert) && alert.Op == "remote error"
+	if c.cfg.Security.UsesTLS() && !errors.Is(err, ErrTLS) && alerted {
 		err = fmt.Errorf("%w: %w", ErrTLS, err) // in TLS 1.3 a client certificate is refused after the handshake
 	}
 	e := &dialError{stage: stage, addr: addr, err: err}

@@ -147,7 +147,9 @@ func (m *metadata) selectTopics(now time.Time, all bool) selection {
 		if i.firstResponse.IsZero() || !i.missing.IsZero() {
 			missing = append(missing, name)
 		}
-		if t := top.Topic(name); m.c.cfg.AutoCreateTopics && i.mayCreate(now) && (t == nil || t.Err == errcode.UnknownTopicOrPartition) {
+		t := top.Topic(name)
+		unknown := t == nil || t.Err == errcode.UnknownTopicOrPartition
+		if m.c.cfg.AutoCreateTopics && i.mayCreate(now) && unknown {
 			wanted = append(wanted, name)
 		}
 	}
@@ -187,7 +189,8 @@ func (m *metadata) recordResult(now time.Time, top *Topology, s selection) (comp
 		}
 		if i.pollFast(now) {
 			complete = false
-			if !s.create && m.c.cfg.AutoCreateTopics && code == errcode.UnknownTopicOrPartition && i.mayCreate(now) {
+			creatable := m.c.cfg.AutoCreateTopics && code == errcode.UnknownTopicOrPartition && i.mayCreate(now)
+			if !s.create && creatable {
 				m.refresh.WantNew() // this request could not create it
 			}
 			continue

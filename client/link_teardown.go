@@ -77,7 +77,8 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 		cause = ErrClosed
 	}
 	hint := cmp.Or(sizeHint(calls, cause), l.endHint(c, cause))
-	if !normal && !closed && c.responses == 0 && hangUp(cause) { // no request succeeded, so count it as a failure to connect
+	unexpected := !normal && !closed
+	if unexpected && c.responses == 0 && hangUp(cause) { // no request succeeded, so count it as a failure to connect
 		l.cannotConnect(now, cause, hint)
 	}
 	for _, call := range calls {

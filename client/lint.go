@@ -14,7 +14,9 @@ func (c *Config) Lint() []string {
 			out = append(out, fmt.Sprintf("security.protocol=SASL_PLAINTEXT with sasl.mechanism=%s sends the %s unencrypted; use SASL_SSL outside of a trusted network", c.SASL.Name(), secret))
 		}
 	}
-	if c.Security.UsesTLS() && ((c.TLS != nil && c.TLS.InsecureSkipVerify && c.TLS.VerifyConnection == nil) || (c.TLS == nil && c.SSL.SkipHostCheck)) {
+	skippedByTLS := c.TLS != nil && c.TLS.InsecureSkipVerify && c.TLS.VerifyConnection == nil
+	skippedBySSL := c.TLS == nil && c.SSL.SkipHostCheck
+	if c.Security.UsesTLS() && (skippedByTLS || skippedBySSL) {
 		out = append(out, "the broker's certificate is not checked against its host name: anyone with a trusted certificate can pose as the broker")
 	}
 	out = append(out, c.lintUnusedSecurity()...)
@@ -28,7 +30,9 @@ func (c *Config) Lint() []string {
 	if c.MetadataMaxAge < time.Second {
 		out = append(out, fmt.Sprintf("metadata.max.age.ms is %s: that many requests are a load for the brokers", c.MetadataMaxAge))
 	}
-	if len(c.Seeds) == 1 && !strings.HasPrefix(c.Seeds[0], "127.") && !strings.HasPrefix(c.Seeds[0], "localhost") && !c.Rebootstrap {
+	oneRemoteSeed := len(c.Seeds) == 1 && !strings.HasPrefix(c.Seeds[0], "127.") &&
+		!strings.HasPrefix(c.Seeds[0], "localhost")
+	if oneRemoteSeed && !c.Rebootstrap {
 		out = append(out, "there is one bootstrap server and rebootstrap is off: the client cannot start while that broker is down")
 	}
 	return out

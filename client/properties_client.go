@@ -81,7 +81,10 @@ func (c *Config) setSeeds(addrs []string) {
 
 // lintUnusedSecurity reports protection that the settings mention and the connections do not get.
 func (c *Config) lintUnusedSecurity() (out []string) {
-	if s := c.seedSecurity; (s.UsesTLS() && !c.Security.UsesTLS()) || (s.UsesSASL() && !c.Security.UsesSASL()) {
+	s := c.seedSecurity
+	lacksTLS := s.UsesTLS() && !c.Security.UsesTLS()
+	lacksSASL := s.UsesSASL() && !c.Security.UsesSASL()
+	if lacksTLS || lacksSASL {
 		out = append(out,
 			fmt.Sprintf("bootstrap.servers begins with %s://, but security.protocol is %s, and only that counts: "+
 				"set security.protocol=%[1]s", s, c.Security))

@@ -32,12 +32,14 @@ func systemProperty(name string) string {
 // the properties ask for a login and nothing else gives credentials, so a stray variable cannot change a working
 // client.
 func (j *javaLogin) jaasFileFor(c *Config) string {
+	hasOwnMechanism := c.SASL != nil && !j.made
+	asksForLogin := c.Security.UsesSASL() && j.mechanism+j.service != ""
 	switch {
 	case j.module != "" || j.loose != nil:
 		return ""
 	case j.jaasFile != "":
 		return j.jaasFile
-	case !c.Security.UsesSASL() || (c.SASL != nil && !j.made) || j.mechanism+j.service == "" || j.hasCredentials("", nil):
+	case !asksForLogin || hasOwnMechanism || j.hasCredentials("", nil):
 		return ""
 	}
 	return systemProperty(jaasFileKey)

@@ -184,7 +184,8 @@ func (j *javaLogin) finish(c *Config) {
 			name = m.mechanism
 		}
 	}
-	if c.SASL != nil && !j.made && c.SASL.Name() == name && !j.hasCredentials(module, options) {
+	setByOption := c.SASL != nil && !j.made && c.SASL.Name() == name
+	if setByOption && !j.hasCredentials(module, options) {
 		return // the option SASL has the credentials
 	}
 	c.SASL, j.made = nil, true

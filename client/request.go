@@ -166,10 +166,12 @@ func (c *Client) issueAndWait(ctx context.Context, broker int32, p core.Purpose,
 func (c *Client) invalidate(to Target, broker int32, err error) {
 	var code errcode.Code
 	isCode := errors.As(err, &code)
-	if to.kind == toCoordinator && (!isCode || code == errcode.NotCoordinator || code == errcode.CoordinatorNotAvailable) {
+	coordinatorGone := code == errcode.NotCoordinator || code == errcode.CoordinatorNotAvailable
+	if to.kind == toCoordinator && (!isCode || coordinatorGone) {
 		c.forgetCoordinator(to.coord, to.key)
 	}
-	if !isCode || code.InvalidMetadata() || code == errcode.NotController || code == errcode.RebootstrapRequired {
+	staleMetadata := code.InvalidMetadata() || code == errcode.NotController || code == errcode.RebootstrapRequired
+	if !isCode || staleMetadata {
 		c.RefreshMetadata()
 	}
 }

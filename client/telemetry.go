@@ -185,7 +185,8 @@ func (t *telemetry) broker() (broker int32, to Target, ok bool) {
 		up, key := l.conn != nil && takesMetrics(l.conn.versions), linkKey{l.broker, l.purpose}
 		l.mu.Unlock()
 		quick := key.purpose == core.Metadata || key.purpose == core.Produce || key.purpose == core.Transactions
-		if up && quick && (key.purpose < best.purpose || (key.purpose == best.purpose && key.broker < best.broker)) {
+		better := key.purpose < best.purpose || (key.purpose == best.purpose && key.broker < best.broker)
+		if up && quick && better {
 			best, ok = key, true
 		}
 	}

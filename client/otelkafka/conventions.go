@@ -122,7 +122,8 @@ func (s *step) addServer(address []attribute.KeyValue) {
 
 // content adds the key and the tombstone flag of a record to the span.
 func (in *instruments) content(s *step, key, value []byte) {
-	if in.Keys && key != nil && s.span.IsRecording() && utf8.Valid(key) {
+	wantsKey := in.Keys && key != nil && s.span.IsRecording()
+	if wantsKey && utf8.Valid(key) {
 		s.span.SetAttributes(semconv.KafkaMessageKey(string(key)))
 	}
 	if value == nil {

@@ -159,8 +159,9 @@ func (s *scramSession) verify(last string) error {
 func parseFirst(message string) (scram.KeyFactors, error) {
 	var none scram.KeyFactors
 	fields := strings.Split(message, ",")
-	if len(message) > maxServerFirstBytes || len(fields) < 3 || !strings.HasPrefix(fields[0], "r=") ||
-		!strings.HasPrefix(fields[1], "s=") || !strings.HasPrefix(fields[2], "i=") {
+	wellFormed := len(fields) >= 3 && strings.HasPrefix(fields[0], "r=") && strings.HasPrefix(fields[1], "s=") &&
+		strings.HasPrefix(fields[2], "i=")
+	if len(message) > maxServerFirstBytes || !wellFormed {
 		return none, errors.New("the broker's answer is not a SCRAM message")
 	}
 	salt, err := base64.StdEncoding.DecodeString(fields[1][2:])

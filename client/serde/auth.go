@@ -31,8 +31,8 @@ func (r *Registry) parseEndpoints(c *config) error {
 	for text := range strings.SplitSeq(c.urls, ",") {
 		text = strings.TrimSpace(text)
 		u, err := url.Parse(text)
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || strings.ContainsAny(text, "?#") ||
-			strings.Contains(u.Path, "@") {
+		isWebURL := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+		if !isWebURL || strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
 			if strings.ContainsAny(c.urls, "@?#") {
 				return errors.New("must be http://USER:PASSWORD@HOST:PORT or https://..., with percent-encoding for , / ? # % in the password")
 			}

@@ -136,7 +136,9 @@ func refusal(address string, status int, body []byte, secrets []string) *Error {
 
 // checkRedirect refuses a redirect that would turn a POST into a GET, or send credentials without TLS.
 func checkRedirect(q *http.Request, via []*http.Request) error {
-	if first := via[0]; len(via) >= 10 || q.Method != first.Method || (first.URL.Scheme == "https" && q.URL.Scheme != "https") {
+	first := via[0]
+	losesTLS := first.URL.Scheme == "https" && q.URL.Scheme != "https"
+	if len(via) >= 10 || q.Method != first.Method || losesTLS {
 		return http.ErrUseLastResponse
 	}
 	return nil

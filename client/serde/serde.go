@@ -59,7 +59,8 @@ func (s *Serde[T]) init(r *Registry, f any, opts []Option) error {
 		return errors.New("the strategy of serde.Subject is nil: pass serde.TopicNameStrategy or another one")
 	}
 	for _, ref := range s.references {
-		if ref.Name == "" || ref.Subject == "" || (ref.Version < 1 && ref.Version != Latest) {
+		validVersion := ref.Version >= 1 || ref.Version == Latest
+		if ref.Name == "" || ref.Subject == "" || !validVersion {
 			return fmt.Errorf("the reference %+v needs a Name, a Subject, and a Version from 1 or serde.Latest", ref)
 		}
 	}

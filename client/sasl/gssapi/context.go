@@ -111,7 +111,8 @@ func unframe(token []byte) (kind, b []byte, err error) {
 	var outer asn1.RawValue
 	rest, err := asn1.Unmarshal(token, &outer)
 	b, ours := bytes.CutPrefix(outer.Bytes, kerberos)
-	if err != nil || len(rest) > 0 || outer.Class != asn1.ClassApplication || outer.Tag != 0 || !ours || len(b) < 2 {
+	framed := err == nil && len(rest) == 0 && outer.Class == asn1.ClassApplication && outer.Tag == 0
+	if !framed || !ours || len(b) < 2 {
 		return nil, nil, errors.New("the broker's answer is not a token of Kerberos")
 	}
 	return b[:2], b[2:], nil

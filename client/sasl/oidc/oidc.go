@@ -64,8 +64,9 @@ type provider struct {
 // validate reports a configuration that cannot work.
 func (p *provider) validate() error {
 	u, err := url.Parse(p.Endpoint)
+	isWebURL := err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http")
 	switch {
-	case err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http"):
+	case !isWebURL:
 		return errors.New("the token endpoint must be a URL, as in https://login.example.com/token")
 	case u.User != nil:
 		return errors.New("the token endpoint must not have a user or password: use ClientID and ClientSecret")

@@ -189,7 +189,9 @@ func parseResponse(status int, kind string, body []byte, sent time.Time, secrets
 				text += ": " + more
 			}
 		}
-		if status >= 400 && status < 500 && status != http.StatusRequestTimeout && status != http.StatusTooManyRequests {
+		clientError := status >= 400 && status < 500
+		temporary := status == http.StatusRequestTimeout || status == http.StatusTooManyRequests
+		if clientError && !temporary {
 			return sasl.Token{}, &refusal{errors.New(text)}
 		}
 		return sasl.Token{}, errors.New(text)
@@ -205,7 +207,9 @@ func parseResponse(status int, kind string, body []byte, sent time.Time, secrets
 		return sasl.Token{}, &refusal{errors.New("its answer has no access_token")}
 	}
 	t := sasl.Token{Value: sasl.Secret(response.Token)}
-	if seconds, err := response.Life.Float64(); err == nil && seconds > 0 && seconds < 1<<32 && jwt.Read(response.Token).Expires.IsZero() {
+	seconds, err := response.Life.Float64()
+	hasLifetime := err == nil && seconds > 0 && seconds < 1<<32
+	if hasLifetime && jwt.Read(response.Token).Expires.IsZero() {
 		t.Expires = sent.Add(time.Duration(seconds * float64(time.Second))) // only for a token without the claim exp
 	}
 	return t, nil

@@ -44,7 +44,8 @@ func plainJSON(schema string) string {
 // validName accepts a part of a name as Java does: with the letters and digits of any script.
 func validName(name string) error {
 	for i, r := range name {
-		if r != '_' && !unicode.IsLetter(r) && (i == 0 || !unicode.IsDigit(r)) {
+		laterDigit := i != 0 && unicode.IsDigit(r)
+		if r != '_' && !unicode.IsLetter(r) && !laterDigit {
 			return fmt.Errorf("invalid name %q: use letters, digits and _, and no digit first", name)
 		}
 	}
@@ -75,7 +76,8 @@ func relax(tree any) {
 			relax(item)
 		}
 	case map[string]any:
-		if t["logicalType"] == "decimal" && (t["type"] == "bytes" || t["type"] == "fixed") && !validDecimal(t) {
+		isDecimal := t["logicalType"] == "decimal" && (t["type"] == "bytes" || t["type"] == "fixed")
+		if isDecimal && !validDecimal(t) {
 			delete(t, "logicalType")
 		}
 		if order, ok := t["order"].(string); ok {
