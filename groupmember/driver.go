@@ -68,7 +68,8 @@ func (m *Member) apply(eff *machine.Effects) {
 	if eff.Ended {
 		m.finish(eff.Err)
 	}
-	if eff.Assigned != nil || eff.Ended || len(eff.Lost) > 0 || len(eff.Transitions) > 0 {
+	partitionsChanged := eff.Assigned != nil || len(eff.Lost) > 0
+	if partitionsChanged || eff.Ended || len(eff.Transitions) > 0 {
 		m.broadcast()
 	}
 }

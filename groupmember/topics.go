@@ -141,7 +141,9 @@ func (m *Member) discoverOnce() {
 	}
 	topics := []string{}
 	for _, t := range resp.(*message.MetadataResponse).Topics {
-		if t.Name != nil && t.ErrorCode == 0 && !(t.IsInternal && m.cfg.ExcludeInternal) && pattern.MatchString(*t.Name) {
+		exists := t.Name != nil && t.ErrorCode == 0
+		excluded := t.IsInternal && m.cfg.ExcludeInternal
+		if exists && !excluded && pattern.MatchString(*t.Name) {
 			topics = append(topics, *t.Name)
 		}
 	}

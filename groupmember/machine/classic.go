@@ -76,11 +76,12 @@ func (c *classic) advance(now time.Time, eff *Effects) {
 	if c.awaitsSecond() && !now.Before(c.leader.secondBy) {
 		c.rejoinReason = "a static member has not rejoined after it was told to revoke partitions"
 	}
-	if c.phase == stable && c.rejoinReason != "" && c.revoking == nil && !c.leaving {
+	free := c.revoking == nil && !c.leaving
+	if c.phase == stable && c.rejoinReason != "" && free {
 		c.phase, c.Member.reason = unjoined, c.rejoinReason
 		c.begin(now)
 	}
-	if c.phase == unjoined && c.revoking == nil && !c.leaving && c.resolved {
+	if c.readyToJoin() {
 		c.begin(now)
 		if parts := c.toRevoke(); len(parts) > 0 {
 			c.revoke(parts, eff)
@@ -92,6 +93,11 @@ func (c *classic) advance(now time.Time, eff *Effects) {
 		c.decide(now, eff)
 	}
 	c.heartbeat(now, eff)
+}
+
+// readyToJoin reports whether the member has to join, and nothing holds it back.
+func (c *classic) readyToJoin() bool {
+	return c.phase == unjoined && c.revoking == nil && !c.leaving && c.resolved
 }
 
 // toRevoke returns the partitions to revoke before joining: all of them (eager), or those of unsubscribed topics
@@ -165,7 +171,8 @@ func (c *classic) sync(now time.Time, assignments []message.SyncGroupRequestAssi
 // heartbeat sends a heartbeat if one is due. Heartbeats continue during a rebalance: they prove that the member is still in
 // the group while it keeps partitions.
 func (c *classic) heartbeat(now time.Time, eff *Effects) {
-	if !c.sendsHeartbeats() || c.inFlight[kindHeartbeat] != nil || now.Before(c.nextHeartbeat) || now.Before(c.retryAt) {
+	tooEarly := now.Before(c.nextHeartbeat) || now.Before(c.retryAt)
+	if !c.sendsHeartbeats() || c.inFlight[kindHeartbeat] != nil || tooEarly {
 		return
 	}
 	req := message.NewHeartbeatRequest()
@@ -193,7 +200,7 @@ func (c *classic) due(earliest func(time.Time)) {
 	if c.sendsHeartbeats() && c.inFlight[kindHeartbeat] == nil {
 		later(c.nextHeartbeat)
 	}
-	if c.phase == unjoined && c.revoking == nil && !c.leaving && c.resolved && c.inFlight[kindJoin] == nil {
+	if c.readyToJoin() && c.inFlight[kindJoin] == nil {
 		earliest(c.retryAt)
 	}
 	if c.phase == assigning {

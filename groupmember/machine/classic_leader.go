@@ -59,7 +59,8 @@ func (c *classic) lead(now time.Time, resp *message.JoinGroupResponse, eff *Effe
 // decide runs the assignor once the metadata of all topics is there, or metadataWait has passed.
 func (c *classic) decide(now time.Time, eff *Effects) {
 	l := c.leader
-	if now.Before(c.retryAt) || (!now.After(l.until) && now != l.until && !l.complete(c.view)) {
+	mayWait := !now.After(l.until) && now != l.until
+	if now.Before(c.retryAt) || (mayWait && !l.complete(c.view)) {
 		return
 	}
 	l.known = l.look(c.view)
@@ -180,7 +181,8 @@ func sameRacks(a, b []string) bool {
 
 // topology starts a rebalance if new metadata has made the leader's assignment outdated.
 func (c *classic) topology(*Effects) {
-	if c.leader != nil && c.phase == stable && c.rejoinReason == "" && c.leader.outdated(c.view) {
+	leadsStableGroup := c.leader != nil && c.phase == stable
+	if leadsStableGroup && c.rejoinReason == "" && c.leader.outdated(c.view) {
 		c.rejoinReason = "topics or partitions changed"
 	}
 }

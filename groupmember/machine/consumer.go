@@ -79,7 +79,9 @@ func (c *consumer) reconcile(now time.Time, eff *Effects) {
 		c.fresh = true // report the resulting assignment, even if it adds nothing
 		return
 	}
-	if (c.fresh && (len(want) > 0 || len(missing) == 0)) || len(without(want, c.owned)) > 0 { // do not report an assignment that has only unresolved topic ids
+	// Do not report an assignment that has only unresolved topic ids.
+	onlyUnresolved := len(want) == 0 && len(missing) != 0
+	if (c.fresh && !onlyUnresolved) || len(without(want, c.owned)) > 0 {
 		c.fresh = false
 		c.assign(want, eff)
 	}
@@ -126,7 +128,8 @@ func (c *consumer) name(id wire.UUID) (string, bool) {
 
 // heartbeat sends a heartbeat if one is due, or if there is a change to report.
 func (c *consumer) heartbeat(now time.Time, eff *Effects) {
-	if c.inFlight[kindHeartbeat] != nil || now.Before(c.retryAt) || (!c.now && now.Before(c.nextHeartbeat)) {
+	notDue := !c.now && now.Before(c.nextHeartbeat)
+	if c.inFlight[kindHeartbeat] != nil || now.Before(c.retryAt) || notDue {
 		return
 	}
 	if c.generation.ID == NoGeneration && (c.leaving || !c.resolved) {
@@ -278,14 +281,16 @@ func (c *consumer) due(earliest func(time.Time)) {
 		}
 		earliest(t)
 	}
-	if c.inFlight[kindHeartbeat] == nil && (c.generation.ID != NoGeneration || (!c.leaving && c.resolved)) {
+	mayJoin := !c.leaving && c.resolved
+	if c.inFlight[kindHeartbeat] == nil && (c.generation.ID != NoGeneration || mayJoin) {
 		if c.now {
 			earliest(c.retryAt)
 		} else {
 			later(c.nextHeartbeat)
 		}
 	}
-	if c.waiting && c.revoking == nil && !c.findAt.IsZero() && !c.leaving {
+	free := c.revoking == nil && !c.leaving
+	if c.waiting && free && !c.findAt.IsZero() {
 		earliest(c.findAt)
 	}
 }

@@ -29,8 +29,9 @@ func (m *Member) depart(now time.Time, eff *Effects) bool {
 	if m.leaveBy.IsZero() {
 		m.leaveBy = now.Add(min(leaveTimeout, m.cfg.heartbeatTimeout()))
 	}
+	worthLookup := m.generation.ID != NoGeneration && now.Before(m.leaveBy)
 	switch {
-	case req == nil || (m.coordinator < 0 && (m.generation.ID == NoGeneration || !now.Before(m.leaveBy))):
+	case req == nil || (m.coordinator < 0 && !worthLookup):
 		m.left(eff)
 	case m.coordinator < 0:
 		return false // the coordinator is being looked up

@@ -141,7 +141,8 @@ func (s *solver) even() {
 	for {
 		top := -1
 		for m := range s.members {
-			if !settled[m] && s.load[m] >= 2 && (top < 0 || s.load[m] > s.load[top]) {
+			mayGive := !settled[m] && s.load[m] >= 2
+			if mayGive && (top < 0 || s.load[m] > s.load[top]) {
 				top = m
 			}
 		}

@@ -98,7 +98,11 @@ func (s *solver) claims() {
 		for _, tp := range s.members[m].Owned {
 			p, exists := s.index[tp]
 			generation := s.members[m].Generation
-			if !exists || !s.may[m][s.parts[p].topic] || s.home(p, m) || (len(s.previous[p]) > 0 && generation < newest[p]) {
+			if !exists || !s.may[m][s.parts[p].topic] {
+				continue
+			}
+			outdated := len(s.previous[p]) > 0 && generation < newest[p]
+			if s.home(p, m) || outdated {
 				continue
 			}
 			if generation > newest[p] {
