@@ -299,7 +299,8 @@ func sameValue(x, y string) bool {
 	xs, ys := strings.Split(x, ","), strings.Split(y, ",")
 	return slices.EqualFunc(xs, ys, func(x, y string) bool {
 		x, y = strings.TrimSpace(x), strings.TrimSpace(y)
-		if x == y || (strings.EqualFold(x, y) && (strings.EqualFold(x, "true") || strings.EqualFold(x, "false"))) {
+		isBool := strings.EqualFold(x, "true") || strings.EqualFold(x, "false")
+		if x == y || (strings.EqualFold(x, y) && isBool) {
 			return true
 		}
 		if m, err := strconv.ParseInt(x, 10, 64); err == nil { // a float cannot hold every int64

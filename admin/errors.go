@@ -44,7 +44,8 @@ func rowError(op, what string, code int16, text *string) error {
 
 // topError adds the broker's message to the error of a whole request.
 func topError(err error, op, what string, code int16, text *string) error {
-	if err != nil && code != 0 && text != nil && *text != "" {
+	hasMessage := text != nil && *text != ""
+	if err != nil && code != 0 && hasMessage {
 		return rowError(op, what, code, text)
 	}
 	return err

@@ -81,7 +81,9 @@ func (a *Admin) RemoveMembers(ctx context.Context, group, reason string, members
 func removedError(group string, m MemberIdentity, results []message.MemberResponse) error {
 	const op = "remove from group"
 	for _, r := range results {
-		if (m.InstanceID != "" && text(r.GroupInstanceId) == m.InstanceID) || (m.InstanceID == "" && r.MemberId == m.ID) {
+		sameInstance := m.InstanceID != "" && text(r.GroupInstanceId) == m.InstanceID
+		sameMember := m.InstanceID == "" && r.MemberId == m.ID
+		if sameInstance || sameMember {
 			hint := ""
 			if c := errcode.Code(r.ErrorCode); c == errcode.UnknownMemberId || c == errcode.FencedInstanceId {
 				hint = "the group has no such member now: use DescribeGroups to see its members"

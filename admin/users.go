@@ -55,7 +55,8 @@ func (a *Admin) DescribeUsers(ctx context.Context, names ...string) ([]User, err
 		req.Users = append(req.Users, message.UserName{Name: n})
 	}
 	resp, err := request[*message.DescribeUserScramCredentialsResponse](ctx, a, client.AnyBroker(), req)
-	if err != nil && (resp == nil || len(resp.Results) == 0 || resp.ErrorCode != 0) {
+	hasRows := resp != nil && len(resp.Results) != 0 && resp.ErrorCode == 0
+	if err != nil && !hasRows {
 		if resp != nil {
 			err = topError(err, "describe", "users", resp.ErrorCode, resp.ErrorMessage)
 		}

@@ -29,7 +29,9 @@ var firstRelease = map[wire.Key]map[int16]string{
 // accepts.
 func tooOld(err error, key wire.Key, least int16) error {
 	var op *client.OpError
-	if from := firstRelease[key][least]; from != "" && unsupported(err) && errors.As(err, &op) && op.Hint == "" {
+	from := firstRelease[key][least]
+	lacksHint := errors.As(err, &op) && op.Hint == ""
+	if from != "" && unsupported(err) && lacksHint {
 		op.Hint = "this needs brokers from " + from + " on"
 	}
 	return err
