@@ -195,7 +195,8 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 		if !c.alive() {
 			continue
 		}
-		if all && c.cell != nil && c.work == nil && c.final == nil {
+		trackedByCell := c.cell != nil && c.work == nil && c.final == nil
+		if all && trackedByCell {
 			c.cell.Unhold()
 		}
 		if p, uncommitted := c.uncommitted(); uncommitted {

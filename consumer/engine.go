@@ -305,7 +305,8 @@ func (e *engine) accept(g *fetch.Reading, list []Record) {
 	e.g.mu.Lock()
 	defer e.g.mu.Unlock()
 	cl := e.g.claims[g.Cell.TopicPartition]
-	if cl == nil || cl.cell != g.Cell || !cl.reading() || g.Void() {
+	stillRead := cl != nil && cl.cell == g.Cell && cl.reading()
+	if !stillRead || g.Void() {
 		return // a revocation or seek has just made these records obsolete
 	}
 	first, last := list[0].Offset, list[len(list)-1].Offset

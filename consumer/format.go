@@ -81,7 +81,8 @@ func decodeBool(_ string, _ Headers, data []byte) (bool, error) {
 // decodeUUID decodes the text of a java.util.UUID (UUIDDeserializer).
 func decodeUUID(_ string, _ Headers, data []byte) (wire.UUID, error) {
 	var id wire.UUID
-	if len(data) != 36 || data[8] != '-' || data[13] != '-' || data[18] != '-' || data[23] != '-' {
+	shaped := len(data) == 36 && data[8] == '-' && data[13] == '-' && data[18] == '-' && data[23] == '-'
+	if !shaped {
 		return id, fmt.Errorf("%d bytes are not the text of a UUID", len(data))
 	}
 	n := 0

@@ -102,7 +102,8 @@ func (g *group) join() error {
 func (g *group) rejoin() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.memberErr == nil || errors.Is(g.memberErr, ErrFenced) || g.closing() || !g.c.driver.Recover() {
+	recoverable := g.memberErr != nil && !errors.Is(g.memberErr, ErrFenced)
+	if !recoverable || g.closing() || !g.c.driver.Recover() {
 		return nil
 	}
 	g.memberErr = nil

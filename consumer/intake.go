@@ -75,7 +75,9 @@ func (c *Consumer) Generation() groupmember.Generation {
 	c.group.mu.Lock()
 	defer c.group.mu.Unlock()
 	for _, cell := range c.delivered {
-		if cl := c.group.claims[cell.TopicPartition]; cell.Held() && (cl == nil || cl.cell != cell || !cl.committable()) {
+		cl := c.group.claims[cell.TopicPartition]
+		lost := cl == nil || cl.cell != cell || !cl.committable()
+		if cell.Held() && lost {
 			current.ID = -1
 		}
 	}
@@ -126,7 +128,8 @@ func (in *intake) Portion() (hooks.Portion, error) {
 		c.portionOffset = at.Offset
 		// A partition with delivered records always gets an offset, even one that is committed already. The coordinator
 		// checks the member's generation only if the transaction has offsets.
-		if at.Offset < 0 || c.outdated() || (!held && ((at.Offset == c.committed.Offset && !c.repeatDue()) || at.Offset == 0)) {
+		nothingNew := !held && ((at.Offset == c.committed.Offset && !c.repeatDue()) || at.Offset == 0)
+		if at.Offset < 0 || c.outdated() || nothingNew {
 			continue
 		}
 		c.txnOffset = at
@@ -194,7 +197,9 @@ func (in *intake) Pending() bool {
 			continue
 		}
 		c.followTopic()
-		if at := c.cell.Position().Offset; c.cell.Held() || (at > 0 && (at != c.committed.Offset || c.repeatDue()) && !c.outdated()) {
+		at := c.cell.Position().Offset
+		uncommitted := at > 0 && (at != c.committed.Offset || c.repeatDue()) && !c.outdated()
+		if c.cell.Held() || uncommitted {
 			return true
 		}
 	}

@@ -20,7 +20,9 @@ func (c *Config) Lint() []string {
 	if g := &c.Group; c.joins() && g.HeartbeatInterval > g.SessionTimeout/3 {
 		out = append(out, fmt.Sprintf("heartbeat.interval.ms (%s) is more than a third of session.timeout.ms (%s): one lost heartbeat may cost the membership", g.HeartbeatInterval, g.SessionTimeout))
 	}
-	if g := &c.Group; !c.joins() && (g.InstanceID != "" || g.OnAssigned != nil || g.OnRevoked != nil || g.OnLost != nil) {
+	g := &c.Group
+	hasMemberSettings := g.InstanceID != "" || g.OnAssigned != nil || g.OnRevoked != nil || g.OnLost != nil
+	if !c.joins() && hasMemberSettings {
 		out = append(out, "group.instance.id, OnAssigned, OnRevoked and OnLost are for members of a group; this consumer is none, so they have no effect")
 	}
 	if !c.CheckCRC {

@@ -21,7 +21,8 @@ type missed struct {
 // noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is held.
 func (c *claim) noteMissed(cause error) {
 	g := c.g
-	if c.cell == nil || c.missed || g.intake != nil || (c.work != nil && g.cfg.AutoCommit) {
+	commitsManually := g.intake == nil && (c.work == nil || !g.cfg.AutoCommit)
+	if c.cell == nil || c.missed || !commitsManually {
 		return // nothing was delivered, or the application does not commit manually
 	}
 	c.missed = true

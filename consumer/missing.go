@@ -83,7 +83,9 @@ func topicProblem(name string, code errcode.Code) string {
 func (c *Consumer) warnIfGone(before, now map[string]errcode.Code) {
 	for _, name := range slices.Sorted(maps.Keys(now)) {
 		was, known := before[name]
-		if code := now[name]; code != errcode.None && code != was && (known || code != errcode.UnknownTopicOrPartition) { // warnIfMissing covers topics that never existed
+		code := now[name]
+		neverExisted := !known && code == errcode.UnknownTopicOrPartition
+		if code != errcode.None && code != was && !neverExisted { // warnIfMissing covers topics that never existed
 			c.cl.Logger().Warn("kafka consumer: "+topicProblem(name, code), "topic", name, "group", c.cfg.Group.ID)
 		}
 	}

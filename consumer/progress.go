@@ -45,7 +45,8 @@ func (c *Consumer) watch() {
 		if c.driver.WaitsForLink(time.Now().Add(-progressEvery)) {
 			c.progress.excuse()
 		}
-		if samples%idleSamples == 0 && len(topics) > 0 && len(parts) == 0 && !c.fetchesQueue() {
+		noPartitions := len(topics) > 0 && len(parts) == 0
+		if samples%idleSamples == 0 && noPartitions && !c.fetchesQueue() {
 			c.cl.RefreshMetadata() // without fetches, nothing else would notice a deleted topic
 		}
 	}

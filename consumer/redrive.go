@@ -165,8 +165,9 @@ func (r *redrive) recordToSend(dead Record) (producer.Record, bool) {
 		return producer.Record{}, false
 	}
 	was, ok := original(dead)
+	lacksCopy := dead.Key == nil && dead.Value == nil && dead.Headers.Get(HeaderDeadTimestamp) == nil
 	switch {
-	case !ok || (dead.Key == nil && dead.Value == nil && dead.Headers.Get(HeaderDeadTimestamp) == nil):
+	case !ok || lacksCopy:
 		if !r.warned {
 			r.warned = true
 			r.c.cl.Logger().Warn("kafka consumer: Redrive skips records that lack the header "+HeaderDeadTopic+", or a copy of what has failed",

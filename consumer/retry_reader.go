@@ -30,8 +30,11 @@ const (
 func (c *Consumer) runWithRetries(ctx context.Context, p plan) error {
 	for _, t := range p.run.retries() {
 		s := c.subscribed.Load()
-		if (s != nil && (slices.Contains(s.topics, t.name) || (s.pattern != nil && s.pattern.MatchString(t.name)))) ||
-			(s == nil && slices.ContainsFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return tp.Topic == t.name })) {
+		subscribed := s != nil &&
+			(slices.Contains(s.topics, t.name) || (s.pattern != nil && s.pattern.MatchString(t.name)))
+		assigned := s == nil &&
+			slices.ContainsFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return tp.Topic == t.name })
+		if subscribed || assigned {
 			return fmt.Errorf("consumer: Run: the consumer reads the RetryTopic %s itself, so records would not wait: leave it out of Topics, Pattern and Assign", t.name)
 		}
 	}
@@ -155,7 +158,9 @@ func (c *Consumer) checkRetention(ctx context.Context, p *plan) error {
 				continue
 			}
 			t, value := p.run.retries()[i], *config.Value
-			if ms, err := strconv.ParseInt(value, 10, 64); config.Name == "retention.ms" && err == nil && ms >= 0 && ms <= t.delay.Milliseconds() {
+			ms, err := strconv.ParseInt(value, 10, 64)
+			tooShort := err == nil && ms >= 0 && ms <= t.delay.Milliseconds()
+			if config.Name == "retention.ms" && tooShort {
 				return fmt.Errorf("consumer: Run: RetryTopic %s has retention.ms=%d, so records are deleted before their delay of %s is over: raise retention.ms", t.name, ms, t.delay)
 			}
 			if config.Name == "cleanup.policy" && strings.Contains(value, "compact") {

@@ -70,7 +70,8 @@ type plan struct {
 func (c *Consumer) run(ctx context.Context, p plan) (err error) {
 	o := p.run
 	p.owner, p.letters = c, letterWriter{cl: c.cl, p: o.Producer}
-	if (o.DeadLetter != "" || o.retryTopics != nil) && o.Producer == nil && c.group != nil {
+	writesLetters := o.DeadLetter != "" || o.retryTopics != nil
+	if writesLetters && o.Producer == nil && c.group != nil {
 		p.letters.p, err = producer.New(c.cl)
 		if err != nil {
 			return err

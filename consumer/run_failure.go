@@ -47,7 +47,9 @@ func (e *engine) handleFailure(ctx context.Context, call []job, err error, o *ou
 		return
 	}
 	f := retry.Classify(err)
-	if len(call) > 1 && !f.Down && f.Delay == 0 && slices.ContainsFunc(call, func(j job) bool { return !e.retriesInPlace(&j, f) }) {
+	blamesRecord := !f.Down && f.Delay == 0
+	if len(call) > 1 && blamesRecord &&
+		slices.ContainsFunc(call, func(j job) bool { return !e.retriesInPlace(&j, f) }) {
 		call[(len(call)-1)/2].splitAfter = true // split the batch: one bad record must not send the others to the DLQ
 		return
 	}

@@ -101,7 +101,8 @@ func (e *engine) enqueue(cl *claim) {
 	if cl.work.Exposed() {
 		e.streaks.watch(cl)
 	}
-	if cl.work.Ready() && !cl.queued && (!e.delayed || e.dueOrSetAlarm(cl.work.Backlog().At)) {
+	joinsQueue := cl.work.Ready() && !cl.queued
+	if joinsQueue && (!e.delayed || e.dueOrSetAlarm(cl.work.Backlog().At)) {
 		cl.queued = true
 		e.runQueue = append(e.runQueue, cl)
 	}
@@ -167,7 +168,10 @@ func (e *engine) stopTimers() {
 
 // pending returns a lower bound of the handler calls that could start now.
 func (e *engine) pending() int {
-	if e.stopping || e.live.Err() != nil || (e.outage.On() && (e.probing || !e.dueOrSetAlarm(e.outage.Next()))) {
+	if e.stopping || e.live.Err() != nil {
+		return 0
+	}
+	if e.outage.On() && (e.probing || !e.dueOrSetAlarm(e.outage.Next())) {
 		return 0
 	}
 	n := len(e.parked) + len(e.retryQueue)

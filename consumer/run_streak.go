@@ -47,7 +47,8 @@ func (s *streaks) run(ctx context.Context, records *streak.Streak[Record], j *jo
 			return err
 		}
 		// These contexts end without g.mu. Each other reason to stop cuts the streak.
-		if ctx.Err() != nil || live.Err() != nil || ownership.Err() != nil || !records.Next() {
+		ended := ctx.Err() != nil || live.Err() != nil || ownership.Err() != nil
+		if ended || !records.Next() {
 			return nil
 		}
 	}

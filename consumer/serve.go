@@ -44,8 +44,9 @@ func (cl *Claim) next(ctx context.Context) (Record, error, bool) {
 	for {
 		g.mu.Lock()
 		cl.done()
+		stopped := cl.e.stopping && (len(c.errs) == 0 || cl.e.ctx.Err() != nil)
 		switch {
-		case !c.reading() || ctx.Err() != nil || (cl.e.stopping && (len(c.errs) == 0 || cl.e.ctx.Err() != nil)):
+		case !c.reading() || ctx.Err() != nil || stopped:
 			handling, over := c.handling, cl.e.ctx.Err() != nil
 			g.mu.Unlock()
 			if over && handling != nil {

@@ -56,7 +56,9 @@ func (q *queue) keepLock(now time.Time, l *acquisition) {
 		q.watchLocks(l.Until.Add(-q.lock / 2))
 	default:
 		// Buffered records are renewed too. Otherwise they would reach the delivery limit without ever being processed.
-		if l.State == machine.Held && ((r != nil && r.autoAck && !stalled) || (!l.Item.taken && len(q.readers) > 0 && now.Sub(q.taken) < limit)) {
+		inHandler := r != nil && r.autoAck && !stalled
+		awaitsReader := !l.Item.taken && len(q.readers) > 0 && now.Sub(q.taken) < limit
+		if l.State == machine.Held && (inHandler || awaitsReader) {
 			q.acknowledge(now, l, machine.Renew)
 		}
 		q.watchLocks(now.Add(min(left, q.lock/10)))

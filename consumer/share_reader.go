@@ -86,7 +86,8 @@ func (q *queue) finish(now time.Time, r *shareReader, kind machine.AnswerKind) {
 	if l == nil {
 		return
 	}
-	if r.autoAck && (l.Open() || (l.State == machine.Lapsed && kind != machine.Release)) {
+	needsAck := l.Open() || (l.State == machine.Lapsed && kind != machine.Release)
+	if r.autoAck && needsAck {
 		q.acknowledge(now, l, kind)
 	}
 	r.acquisition = nil

@@ -90,7 +90,8 @@ func (s *shareSession) results(resp message.Response) (all []shareResult, lock t
 // brokerError combines an error code with the broker's message. It returns nil for no error.
 func brokerError(number int16, text *string) error {
 	code := errcode.Code(number)
-	if code == errcode.None || text == nil || *text == "" || *text == code.Text() {
+	addsNothing := text == nil || *text == "" || *text == code.Text()
+	if code == errcode.None || addsNothing {
 		return code.Err()
 	}
 	return fmt.Errorf("%w: %s", code, *text)

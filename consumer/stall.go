@@ -146,7 +146,8 @@ func (w *stallWatch) loop(now time.Time) (*Stall, string) {
 func (e *engine) stalled(now time.Time, limit time.Duration) (*Stall, string) {
 	var slowest *worker
 	for w := range e.workers {
-		if w.claim != nil && !w.reported && now.Sub(w.since) >= limit && (slowest == nil || w.startedBefore(slowest)) {
+		overdue := w.claim != nil && !w.reported && now.Sub(w.since) >= limit
+		if overdue && (slowest == nil || w.startedBefore(slowest)) {
 			slowest = w
 		}
 	}

@@ -65,7 +65,8 @@ func (s *standalone) add(list []Assignment) {
 	g.mu.Lock()
 	for _, a := range list {
 		old := g.claims[a.TopicPartition]
-		if s.closed || s.next[a.TopicPartition] != nil || (old != nil && !old.revoked()) {
+		beingRead := old != nil && !old.revoked()
+		if s.closed || s.next[a.TopicPartition] != nil || beingRead {
 			continue
 		}
 		c := newClaim(g, a.TopicPartition, context.Background())

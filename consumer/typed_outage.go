@@ -57,7 +57,8 @@ func (d *decodeOutage) errAfterRewind(c *Consumer, r Record) error {
 	d.mu.Lock()
 	first := d.rewound[r.TopicPartition()]
 	d.mu.Unlock()
-	if first == nil || r.claim != first.Record.claim || r.Offset <= first.Record.Offset || c.isDelivered(r) {
+	afterRewind := first != nil && r.claim == first.Record.claim && r.Offset > first.Record.Offset
+	if !afterRewind || c.isDelivered(r) {
 		return nil
 	}
 	return &DecodeError{r, first.Part, first.Err}

@@ -157,7 +157,9 @@ func (c *Consumer) listReadable(ctx context.Context) (list []TopicPartition, top
 // topicIDsDiffer reports whether the client's metadata has a different id for one of the topics.
 func (c *Consumer) topicIDsDiffer(topics map[string]topicSnapshot) bool {
 	for name, now := range topics {
-		if t := c.cl.Topology().Topic(name); t != nil && !t.ID.IsZero() && !now.id.IsZero() && t.ID != now.id {
+		t := c.cl.Topology().Topic(name)
+		bothKnown := t != nil && !t.ID.IsZero() && !now.id.IsZero()
+		if bothKnown && t.ID != now.id {
 			return true
 		}
 	}

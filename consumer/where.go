@@ -70,7 +70,9 @@ func parseISODuration(text string) (time.Duration, error) {
 		unit := rest[n]
 		at := strings.IndexByte(order, unit)
 		value, err := strconv.ParseFloat(rest[:n], 64)
-		if err != nil || at < 0 || inTime == (unit == 'D') || strings.ContainsAny(rest[:n], "EXP_NI+-") || (unit != 'S' && strings.Contains(rest[:n], ".")) {
+		unitInPlace := at >= 0 && inTime != (unit == 'D')
+		badDigits := strings.ContainsAny(rest[:n], "EXP_NI+-") || (unit != 'S' && strings.Contains(rest[:n], "."))
+		if err != nil || !unitInPlace || badDigits {
 			return 0, bad
 		}
 		order = order[at+1:]

@@ -157,7 +157,8 @@ func (f *Fetcher) close(eff *Effects) {
 // has moved meanwhile.
 func (f *Fetcher) Rewind(tp TopicPartition, generation uint32, to Position, bytes, chunks int) bool {
 	p := f.byName[tp]
-	if p == nil || p.generation != generation || p.state != fetching || chunks > p.bufferedChunks {
+	moved := p == nil || p.generation != generation || p.state != fetching
+	if moved || chunks > p.bufferedChunks {
 		return false
 	}
 	p.next = to

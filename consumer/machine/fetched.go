@@ -220,7 +220,9 @@ func (p *partition) trackStandstill(now time.Time, highWatermark, lastStable int
 
 // standstillAt returns when to report that an open transaction blocks the partition, or zero for never.
 func (f *Fetcher) standstillAt(p *partition) time.Time {
-	if f.cfg.Standstill <= 0 || p.standing.IsZero() || p.standingReported || p.state != fetching || p.paused || p.next.Offset < p.lastStable {
+	toReport := f.cfg.Standstill > 0 && !p.standing.IsZero() && !p.standingReported
+	blocked := p.state == fetching && !p.paused && p.next.Offset >= p.lastStable
+	if !toReport || !blocked {
 		return time.Time{}
 	}
 	due := p.standing.Add(f.cfg.Standstill)

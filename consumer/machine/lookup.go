@@ -60,7 +60,8 @@ func (l *Lookup) with(f *Fetcher, p *partition, now time.Time) *Lookup {
 // awaiting returns the partition that waits for this part of a lookup, or nil if the lookup is obsolete.
 func (f *Fetcher) awaiting(part LookupPart, s state) *partition {
 	p := f.byName[part.TopicPartition]
-	if p == nil || p.generation != part.generation || p.replacedSince(part) || p.state != s || !p.busy {
+	obsolete := p == nil || p.generation != part.generation || p.replacedSince(part)
+	if obsolete || p.state != s || !p.busy {
 		return nil
 	}
 	p.busy = false
@@ -99,11 +100,12 @@ func (f *Fetcher) offsets(now time.Time, ev OffsetsReceived, eff *Effects) {
 // resolved moves a partition to the offset that was found, or goes on to look up the end of the log.
 func (f *Fetcher) resolved(p *partition, found FoundOffset, eff *Effects) {
 	p.clearFailures()
+	belowFound := p.nearFrom >= 0 && p.nearFrom < found.Offset
 	switch {
 	case p.nearest && p.where != Latest && p.nearFrom >= found.Offset:
 		p.where = Latest // the position is not below the log start, so it may be above the end
 		return
-	case p.nearest && p.where == Latest && p.nearFrom >= 0 && p.nearFrom < found.Offset:
+	case p.nearest && p.where == Latest && belowFound:
 		found = FoundOffset{Offset: p.nearFrom, Epoch: -1} // the log has grown past it
 	case found.Offset < 0:
 		p.where = Latest // no record has such a late timestamp, so start at the end
@@ -155,7 +157,9 @@ func (f *Fetcher) epochEnds(now time.Time, ev EpochEndsReceived, eff *Effects) {
 
 // validate compares a position with the leader's log (KIP-320), and handles a truncation.
 func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
-	if (end.End >= p.next.Offset && end.Epoch >= p.next.Epoch) || (end.End < 0 && p.foundIn >= 0) {
+	logAgrees := end.End >= p.next.Offset && end.Epoch >= p.next.Epoch
+	epochNeverUsed := end.End < 0 && p.foundIn >= 0
+	if logAgrees || epochNeverUsed {
 		return
 	}
 	to := Position{min(end.End, p.next.Offset), end.Epoch}
@@ -163,7 +167,8 @@ func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
 		to = Position{-1, -1}
 	}
 	seen := end.Consumed
-	if to.Offset >= 0 && seen.Offset >= 0 && seen.Offset <= to.Offset && seen.Epoch <= to.Epoch {
+	deliveredSurvives := seen.Offset >= 0 && seen.Offset <= to.Offset && seen.Epoch <= to.Epoch
+	if to.Offset >= 0 && deliveredSurvives {
 		// No truncated record was delivered. Drop the buffer and fetch again.
 		p.void(eff)
 		p.next = seen

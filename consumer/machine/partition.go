@@ -231,8 +231,9 @@ func (f *Fetcher) report(p *partition, now time.Time, broker int32, eff *Effects
 
 // reportAt returns when to report p's failures to the application, or zero if it is not failing.
 func (f *Fetcher) reportAt(p *partition) time.Time {
+	idle := p.state == halted || p.paused
 	switch {
-	case p.failing.IsZero() || p.state == halted || p.paused || f.receiving(p):
+	case p.failing.IsZero() || idle || f.receiving(p):
 		return time.Time{}
 	case p.reported.IsZero():
 		return p.failing.Add(f.cfg.APITimeout)

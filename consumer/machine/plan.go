@@ -172,7 +172,8 @@ func (f *Fetcher) source(p *partition, now time.Time, eff *Effects) int32 {
 // small responses. So it waits until half of them have buffer space, unless one has run empty.
 func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 	b := r.broker
-	if b.inFlight || len(r.want) == 0 || !(r.starving || len(r.want) >= r.held) {
+	worthFetching := r.starving || len(r.want) >= r.held
+	if b.inFlight || len(r.want) == 0 || !worthFetching {
 		return nil
 	}
 	// The partition that got data longest ago goes first, so that the size limit starves none. Within a fetch session

@@ -28,8 +28,9 @@ func (f *Fetcher) topology(v View, eff *Effects) {
 // applyMetadata updates one partition's topic id, leader and preferred replica from the current metadata.
 func (f *Fetcher) applyMetadata(p *partition, eff *Effects) {
 	id, code, known := f.view.Topic(p.Topic)
+	hasID := known && code == errcode.None && !id.IsZero()
 	switch {
-	case !known || code != errcode.None || id.IsZero() || id == p.topicID:
+	case !hasID || id == p.topicID:
 	case p.topicID.IsZero():
 		p.topicID = id
 	case p.state == halted:
@@ -46,14 +47,16 @@ func (f *Fetcher) applyMetadata(p *partition, eff *Effects) {
 	// Brokers learn of changes at different times, so ignore a lower leader epoch. Without topic ids it may belong to a
 	// new topic; then trust the client, which has accepted it.
 	l := f.view.Leader(p.TopicPartition)
-	if l.Broker < 0 || (l.Epoch >= 0 && l.Epoch < p.leaderEpoch && !p.topicID.IsZero()) {
+	olderEpoch := l.Epoch >= 0 && l.Epoch < p.leaderEpoch
+	if l.Broker < 0 || (olderEpoch && !p.topicID.IsZero()) {
 		return
 	}
 	elected := l.Epoch >= 0 && l.Epoch != p.leaderEpoch
 	if l.Broker != p.leader || elected {
 		p.retryAt = zeroTime // a new leader ends the backoff
 	}
-	if elected && p.leaderEpoch >= 0 && p.state == fetching && p.checkedEpoch() >= 0 {
+	replacedLeader := elected && p.leaderEpoch >= 0
+	if replacedLeader && p.state == fetching && p.checkedEpoch() >= 0 {
 		p.state = validating // KIP-320: check that the new leader has what was read from the old one
 	}
 	p.leader, p.leaderEpoch = l.Broker, l.Epoch

@@ -71,7 +71,9 @@ func (d *Driver) setEnd(c *Cell) {
 func (d *Driver) markReplacedEnds() (marked bool) {
 	topology := d.cl.Topology()
 	for tp, e := range d.ends {
-		if t := topology.Topic(tp.Topic); !e.replaced && t != nil && !t.ID.IsZero() && !e.TopicID.IsZero() && t.ID != e.TopicID {
+		t := topology.Topic(tp.Topic)
+		idChanged := t != nil && !t.ID.IsZero() && !e.TopicID.IsZero() && t.ID != e.TopicID
+		if !e.replaced && idChanged {
 			e.replaced, marked = true, true
 			d.ends[tp] = e
 			if d.cells[tp] != nil {
@@ -183,7 +185,10 @@ func (d *Driver) ReachedEnds() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for tp, e := range d.ends {
-		if c := d.cells[tp]; (c == nil && !d.gone[tp] && !e.replaced) || (c != nil && c.err == nil && !c.atEnd()) {
+		c := d.cells[tp]
+		notStarted := c == nil && !d.gone[tp] && !e.replaced
+		stillReading := c != nil && c.err == nil && !c.atEnd()
+		if notStarted || stillReading {
 			return false
 		}
 	}

@@ -277,7 +277,9 @@ func (r *Reader) openBatch() {
 func (r *Reader) closeBatch() {
 	g := r.cur
 	g.open = false
-	if b := g.It.Decompressed(); r.d.pool != nil && b != nil && cap(b) <= maxSpare && !g.kept() {
+	b := g.It.Decompressed()
+	worthKeeping := r.d.pool != nil && b != nil && cap(b) <= maxSpare
+	if worthKeeping && !g.kept() {
 		r.spare = b[:0]
 	}
 	if g.plain > 0 {

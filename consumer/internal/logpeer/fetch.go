@@ -57,7 +57,8 @@ func (c *Cluster) fetch(r *wiretest.Request, req *message.FetchRequest) message.
 	}
 	for {
 		resp, size, urgent := c.read(r, req, s, false)
-		if urgent || size >= int(req.MinBytes) || req.MaxWaitMs == 0 || c.closed {
+		ready := urgent || size >= int(req.MinBytes) || req.MaxWaitMs == 0
+		if ready || c.closed {
 			c.mu.Unlock()
 			return resp
 		}
@@ -146,8 +147,10 @@ func (c *Cluster) read(r *wiretest.Request, req *message.FetchRequest, s *sessio
 		if d.ErrorCode != 0 || d.DivergingEpoch.Epoch >= 0 || d.PreferredReadReplica >= 0 {
 			urgent = true
 		}
-		if full || len(d.Records) > 0 || d.ErrorCode != 0 || d.DivergingEpoch.Epoch >= 0 || d.PreferredReadReplica >= 0 ||
-			!q.sent || q.hw != d.HighWatermark || q.log != d.LogStartOffset {
+		hasNews := len(d.Records) > 0 || d.ErrorCode != 0 || d.DivergingEpoch.Epoch >= 0 ||
+			d.PreferredReadReplica >= 0
+		boundsChanged := !q.sent || q.hw != d.HighWatermark || q.log != d.LogStartOffset
+		if full || hasNews || boundsChanged {
 			resp.Responses = append(resp.Responses, message.FetchableTopicResponse{Topic: k.topic, TopicId: k.id,
 				Partitions: []message.FetchResponsePartitionData{d}})
 		}
@@ -157,7 +160,8 @@ func (c *Cluster) read(r *wiretest.Request, req *message.FetchRequest, s *sessio
 			rest = append(rest, k)
 		}
 	}
-	if urgent || size >= int(req.MinBytes) || last || req.MaxWaitMs == 0 {
+	ready := urgent || size >= int(req.MinBytes) || req.MaxWaitMs == 0
+	if ready || last {
 		s.order = append(rest, moved...)
 		for _, t := range resp.Responses {
 			d := &t.Partitions[0]

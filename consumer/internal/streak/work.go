@@ -62,7 +62,8 @@ func NewWork[T any](from machine.Position, serial bool, shared *Shared[T]) *Work
 
 // Add copies the next records of the partition, which have that size together. With quick, it keeps them for a streak.
 func (w *Work[T]) Add(items []T, bytes int, quick bool) {
-	if w.held == 0 && (!quick || (w.obstacle > 0 && w.Has(w.obstacle-1))) {
+	obstructed := w.obstacle > 0 && w.Has(w.obstacle-1)
+	if w.held == 0 && (!quick || obstructed) {
 		w.offer(items)
 		return
 	}
