@@ -90,8 +90,9 @@ func (m *Machine) blame(s *message.DescribeTransactionsResponseTransactionState,
 	moved := int(s.ProducerEpoch) - int(m.epoch)
 	sameID := s.ProducerId == m.producerID
 	aborted := s.TransactionState == "CompleteAbort" || s.TransactionState == "PrepareAbort" || s.TransactionState == "PrepareEpochFence"
+	abortedInPlace := sameID && aborted && moved == 1
 	switch {
-	case sameID && aborted && moved == 1 && late:
+	case abortedInPlace && late:
 		return Timeout
 	case s.TransactionState == "Empty" && time.Duration(s.TransactionTimeoutMs)*time.Millisecond != m.cfg.Timeout:
 		return Admin

@@ -194,7 +194,8 @@ func (m *Machine) checked(implicit bool) {
 	if m.state != Ready {
 		return
 	}
-	if implicit && !m.implicit && m.served && m.bumps {
+	upgraded := implicit && !m.implicit
+	if upgraded && m.served && m.bumps {
 		m.needEpoch = true
 	}
 	m.implicit = implicit
@@ -233,7 +234,8 @@ func (m *Machine) recall() {
 
 // abort starts to abort the transaction. It does nothing if a commit may have been applied already.
 func (m *Machine) abort(cause error) {
-	if m.state != InTransaction && m.state != Doomed && (m.state != Committing || m.InDoubt()) {
+	mayUndoCommit := m.state == Committing && !m.InDoubt()
+	if m.state != InTransaction && m.state != Doomed && !mayUndoCommit {
 		return
 	}
 	m.state = Aborting
@@ -321,10 +323,11 @@ func (m *Machine) batchFailed(now time.Time, e *BatchFailed) {
 		return
 	}
 	if !m.implicit && e.Sequenced {
+		lostSequence := v == bump && e.Code != 0 && sequenceLost[e.Code]
 		switch {
 		case m.bumps:
 			m.needEpoch = true
-		case e.InDoubt || (v == bump && e.Code != 0 && sequenceLost[e.Code]):
+		case e.InDoubt || lostSequence:
 			m.setFatal(&Error{Request: apiNames[produce], Err: e.Err,
 				Hint: "brokers before 2.5 cannot give the session another epoch (KIP-360), so it cannot go on after records that may be in the log; make a new session"})
 			return

@@ -105,7 +105,9 @@ func (m *Machine) offsetsRecalled(now time.Time, job *OffsetJob, err error) {
 // partition, and for the offsets, a broker contacts the transaction coordinator (KIP-890). If both happen at once,
 // Apache Kafka rejects one of them, which costs a backoff.
 func (m *Machine) nextForGroup(now time.Time) *Request {
-	if len(m.jobs) == 0 || !m.tx.flushed || m.tx.fence != nil || (m.state != InTransaction && m.state != Committing) {
+	open := m.state == InTransaction || m.state == Committing
+	recordsAcknowledged := m.tx.flushed && m.tx.fence == nil
+	if len(m.jobs) == 0 || !recordsAcknowledged || !open {
 		return nil
 	}
 	job := m.jobs[0]

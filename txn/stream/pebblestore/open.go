@@ -59,7 +59,9 @@ func prepare(dir string) (string, error) {
 	entries, _ := os.ReadDir(dir) // MkdirAll says what is wrong
 	for _, e := range entries {
 		// Volumes, file servers and file managers add entries of their own.
-		if name := e.Name(); name != database && name != "lost+found" && name != ".snapshot" && name != ".DS_Store" {
+		name := e.Name()
+		harmless := name == "lost+found" || name == ".snapshot" || name == ".DS_Store"
+		if name != database && !harmless {
 			return "", fmt.Errorf("the directory has other files, such as %q: use a new or empty one", name)
 		}
 	}

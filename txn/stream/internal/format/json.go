@@ -67,7 +67,8 @@ func fieldProblem(t reflect.Type, whole bool, seen map[reflect.Type]bool) string
 			hidden = f.Name
 		}
 	}
-	if hidden != "" && (whole || (visible == 0 && len(seen) == 1)) {
+	nothingVisible := visible == 0 && len(seen) == 1
+	if hidden != "" && (whole || nothingVisible) {
 		return fmt.Sprintf("the field %s of %v is not exported, and would be lost", hidden, t)
 	}
 	return ""

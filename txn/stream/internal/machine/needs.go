@@ -99,7 +99,8 @@ func (in *Input) watch(now int64, blocked bool) {
 	}
 	// While one task holds the time, the records of the others still come.
 	queued := len(in.queue) > 0 && (in.marks == nil || blocked)
-	if in.wanted > now || queued || in.stuck.since == 0 || progress != in.stuck.progress {
+	advanced := in.stuck.since == 0 || progress != in.stuck.progress
+	if in.wanted > now || queued || advanced {
 		in.stuck = standstill{now, progress}
 	}
 }
@@ -127,7 +128,9 @@ func (t *Task) Problems(now int64) (list []Problem) {
 	for _, p := range t.Parts {
 		for _, s := range p.schedules {
 			active := func(in *Input) bool { return in.lastCame > now-problemAfter || in.readAt < now-problemAfter }
-			if _, wall := s.wallDelay(); wall || s.Silent || s.next()+s.Delay > now-problemAfter || slices.ContainsFunc(s.Clock.inputs, active) {
+			_, wall := s.wallDelay()
+			exempt := wall || s.Silent
+			if exempt || s.next()+s.Delay > now-problemAfter || slices.ContainsFunc(s.Clock.inputs, active) {
 				continue
 			}
 			list = append(list, Problem{Kind: s.Node.Label, Once: true, Text: fmt.Sprintf("%s keeps results back, because no "+

@@ -162,7 +162,7 @@ func (p *Part) take(now int64) bool {
 		if !in.decoded {
 			in.decode()
 		}
-		if oldest == nil || in.headTime < oldest.headTime || (in.headTime == oldest.headTime && in.feed.table && !oldest.feed.table) {
+		if oldest == nil || in.goesBefore(oldest) {
 			oldest = in
 		}
 	}
@@ -173,6 +173,11 @@ func (p *Part) take(now int64) bool {
 		p.process(oldest, p.takeRecord)
 	}
 	return oldest != nil
+}
+
+// goesBefore reports whether the next record of in is processed before that of other. At the same time, a table's is.
+func (in *Input) goesBefore(other *Input) bool {
+	return in.headTime < other.headTime || (in.headTime == other.headTime && in.feed.table && !other.feed.table)
 }
 
 // inOrder returns the input to take a record from, given the one with the oldest. It returns nil while another input may

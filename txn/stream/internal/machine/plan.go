@@ -132,7 +132,8 @@ func (p *Plan) findFeeds() {
 	keyed := func(n *Node) bool { return n.Keyed }
 	shuffles := func(n *Node) bool { return n.Role == Repartition || n.Role == Rekey }
 	for _, n := range p.nodes {
-		if n.Role != Source && n.Role != Repartition && (n.Role != Rekey || !p.follows(n, keyed, shuffles)) {
+		readsTopic := n.Role == Source || n.Role == Repartition
+		if !readsTopic && (n.Role != Rekey || !p.follows(n, keyed, shuffles)) {
 			p.feeds[n.ID] = p.above(n)
 			continue
 		}

@@ -10,7 +10,8 @@ import (
 //	version (1) | partition time (8) | from version 2: count (4), and for each number: length (4) | name | value (8)
 func JavaMetadata(text string) (numbers map[string]int64, ok bool) {
 	b, err := base64.StdEncoding.DecodeString(text)
-	if err != nil || len(b) < 9 || (b[0] != 1 && b[0] != 2) {
+	knownVersion := len(b) >= 9 && (b[0] == 1 || b[0] == 2)
+	if err != nil || !knownVersion {
 		return nil, false
 	}
 	numbers = map[string]int64{}

@@ -124,7 +124,8 @@ func (t *tree) ascend(from, to string, yield func(*row) bool) bool {
 		i, _ := search(t.entries, prefix, from)
 		end := prefixOf(to)
 		for _, e := range t.entries[i:] {
-			if e.prefix > end || (e.prefix == end && e.row.key >= to) || !yield(e.row) {
+			pastEnd := e.prefix > end || (e.prefix == end && e.row.key >= to)
+			if pastEnd || !yield(e.row) {
 				return false
 			}
 		}

@@ -139,7 +139,8 @@ func (w *worker) report(t *task, needs machine.Needs, now int64) {
 	}
 	rows, bytes := t.state.Size()
 	w.board.update(t, func(e *entry) {
-		if !e.running || (lag == 0 && w.aborts == 0 && !t.outage.On()) {
+		caughtUp := lag == 0 && w.aborts == 0 && !t.outage.On()
+		if !e.running || caughtUp {
 			e.movedAt = now
 		}
 		e.running = true

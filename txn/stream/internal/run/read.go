@@ -40,7 +40,8 @@ func byPartition(records []consumer.Record) iter.Seq2[client.TopicPartition, []c
 // readError returns an error of Poll if no retry can help. Otherwise it logs the error.
 func (i *instance) readError(c *consumer.Consumer, err error) error {
 	op, ok := errors.AsType[*client.OpError](err)
-	if !ok || hooks.IsPermanent(err) || (op.Topic == "" && !client.Retriable(err)) {
+	retriable := ok && (op.Topic != "" || client.Retriable(err))
+	if !retriable || hooks.IsPermanent(err) {
 		return err
 	}
 	for _, p := range c.Partitions() {

@@ -146,7 +146,8 @@ func (w *worker) newSession() error {
 			w.session = s
 			return nil
 		}
-		if txn.Class(err) != txn.Abortable || hooks.IsPermanent(err) || errors.Is(err, client.ErrClosed) || sleep(w.ctx, time.Second) != nil {
+		final := txn.Class(err) != txn.Abortable || hooks.IsPermanent(err) || errors.Is(err, client.ErrClosed)
+		if final || sleep(w.ctx, time.Second) != nil {
 			return err
 		}
 		w.log.Warn("kafka streams: still waiting for a producer id", "error", err)
