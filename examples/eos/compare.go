@@ -44,7 +44,8 @@ func compare(ctx context.Context, k *cluster, lines []string) (v result, err err
 		for r := range b.Records() {
 			v.out++
 			i, err := strconv.Atoi(string(r.Key))
-			if err != nil || i < 0 || i >= len(lines) || string(r.Value) != string(expected(lines[i])) {
+			knownLine := err == nil && i >= 0 && i < len(lines)
+			if !knownLine || string(r.Value) != string(expected(lines[i])) {
 				v.wrong++
 				continue
 			}
