@@ -53,7 +53,8 @@ func declare(pkg *types.Package) string {
 func (d *declarations) behindAlias(obj types.Object) types.Object {
 	if alias, ok := obj.(*types.TypeName); ok && alias.IsAlias() {
 		named, ok := types.Unalias(alias.Type()).(*types.Named)
-		if ok && named.TypeArgs().Len() == 0 && isInternal(named.Obj().Pkg()) && d.names[named.Obj()] == "" {
+		isInternalType := ok && named.TypeArgs().Len() == 0 && isInternal(named.Obj().Pkg())
+		if isInternalType && d.names[named.Obj()] == "" {
 			return named.Obj()
 		}
 	}

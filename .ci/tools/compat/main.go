@@ -80,7 +80,8 @@ func walk(root string, visit func(path string, d fs.DirEntry) error) error {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && path != root && (d.Name() == "testdata" || strings.ContainsAny(d.Name()[:1], "._")) {
+		ignored := d.Name() == "testdata" || strings.ContainsAny(d.Name()[:1], "._")
+		if d.IsDir() && path != root && ignored {
 			return fs.SkipDir
 		}
 		return visit(path, d)
