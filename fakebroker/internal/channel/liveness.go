@@ -58,7 +58,8 @@ func (c *Channel) timedOut(k *call) {
 	now := time.Now()
 	c.mu.Lock()
 	cn, early := k.connection, now.Before(k.end)
-	if k.finished || (early && (cn == nil || now.Before(k.alarm) || cn.readCount.Load() != k.readCount)) {
+	keepsWaiting := early && (cn == nil || now.Before(k.alarm) || cn.readCount.Load() != k.readCount)
+	if k.finished || keepsWaiting {
 		if !k.finished {
 			k.armTimer(now)
 		}

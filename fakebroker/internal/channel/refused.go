@@ -28,7 +28,8 @@ func hasCode(v reflect.Value, code int64) bool {
 	case reflect.Struct:
 		for i := range v.NumField() {
 			f := v.Field(i)
-			if (f.Kind() == reflect.Int16 && f.Int() == code && v.Type().Field(i).Name == "ErrorCode") || hasCode(f, code) {
+			isCode := f.Kind() == reflect.Int16 && f.Int() == code && v.Type().Field(i).Name == "ErrorCode"
+			if isCode || hasCode(f, code) {
 				return true
 			}
 		}

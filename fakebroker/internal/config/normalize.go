@@ -91,14 +91,14 @@ func whyIgnored(name string, all map[string]string) string {
 	}
 	for _, group := range foreignKeys {
 		for _, key := range group.names {
-			if name == key || (strings.HasSuffix(key, ".") && strings.HasPrefix(name, key) &&
-				dottedKey().MatchString(name)) {
+			belowKey := strings.HasSuffix(key, ".") && strings.HasPrefix(name, key) && dottedKey().MatchString(name)
+			if name == key || belowKey {
 				return group.why
 			}
 		}
 	}
-	if dottedKey().MatchString(name) && !securityKey().MatchString(name) && absent(name) == "" &&
-		suggestProperty(name) == "" {
+	otherKey := dottedKey().MatchString(name) && !securityKey().MatchString(name)
+	if otherKey && absent(name) == "" && suggestProperty(name) == "" {
 		return unknownReason
 	}
 	return ""
@@ -142,7 +142,8 @@ func unknownProperties(names []string, all map[string]string) error {
 	var errs []error
 	for _, name := range names[:min(len(names), maxNamed)] {
 		e := &UnknownKeyError{Kind: "broker", Key: name, Suggest: suggestProperty(name)}
-		if e.Suggest == "" && (all[name] == "" || !dottedKey().MatchString(name) || len(name) > maxKeyLength) {
+		maybeSecret := all[name] == "" || !dottedKey().MatchString(name) || len(name) > maxKeyLength
+		if e.Suggest == "" && maybeSecret {
 			e.Key = fmt.Sprintf(`[%d bytes, hidden because they may be a secret; if they continue a value, `+
 				`end the line before with \]`, len(name))
 		}

@@ -123,11 +123,12 @@ var isoDuration = lazy.Regexp(`(?i)^P(?:\d+D)?(?:T(?:\d+H)?(?:\d+M)?(?:\d+(?:\.\
 
 func (resetPolicy) check(k *Key, v Value) string {
 	d, timed := strings.CutPrefix(v.Text, "by_duration:")
+	isDuration := timed && isoDuration().MatchString(d) && strings.ContainsAny(d, "0123456789") &&
+		!strings.HasSuffix(strings.ToUpper(d), "T")
 	switch {
 	case v.Text == "latest", v.Text == "earliest":
 		return ""
-	case timed && isoDuration().MatchString(d) && strings.ContainsAny(d, "0123456789") &&
-		!strings.HasSuffix(strings.ToUpper(d), "T"):
+	case isDuration:
 		return ""
 	}
 	return "Invalid value `" + v.Text + "` for configuration " + k.Name +

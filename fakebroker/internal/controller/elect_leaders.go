@@ -62,7 +62,9 @@ func electionResult(partition int32, err apiError) message.ElectLeadersResponseP
 }
 
 func (s *changes) electOne(t *image.Topic, p *image.Partition, kind int8) apiError {
-	if (kind == electPreferred && p.Leader == p.Replicas[0]) || (kind == electUnclean && p.Leader != image.NoLeader) {
+	hasPreferred := kind == electPreferred && p.Leader == p.Replicas[0]
+	hasLeader := kind == electUnclean && p.Leader != image.NoLeader
+	if hasPreferred || hasLeader {
 		return refuse(errcode.ElectionNotNeeded, "Leader election not needed for topic partition.")
 	}
 	change := s.of(t, p)
@@ -93,7 +95,8 @@ func (s *changes) electPreferred() {
 func (s *changes) electUncleanly() {
 	for _, t := range s.image.TopicsOn(image.NoLeader) {
 		for _, p := range t.Partitions {
-			if p != nil && p.Leader == image.NoLeader && s.of(t, p).uncleanAllowed && len(s.records) < maxElections {
+			leaderless := p != nil && p.Leader == image.NoLeader
+			if leaderless && s.of(t, p).uncleanAllowed && len(s.records) < maxElections {
 				s.electOne(t, p, electUnclean)
 			}
 		}

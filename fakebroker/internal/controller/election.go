@@ -33,7 +33,9 @@ func (p *partitionChange) elect(elr []int32) (leader int32, unclean bool) {
 	}
 	// A reassignment leaves its removed replicas in the ELR. Do not wait for those: they never come back.
 	awaited := slices.ContainsFunc(elr, func(id int32) bool { return slices.Contains(p.replicas, id) })
-	if last := p.old.LastKnownELR; p.elr && len(p.isr) == 0 && !awaited && len(last) == 1 && p.mayLead(last[0]) {
+	last := p.old.LastKnownELR
+	noCandidate := p.elr && len(p.isr) == 0 && !awaited
+	if noCandidate && len(last) == 1 && p.mayLead(last[0]) {
 		return last[0], true
 	}
 	if p.election == anyReplica {

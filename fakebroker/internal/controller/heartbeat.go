@@ -144,7 +144,9 @@ func (c *Controller) loseDirs(i *image.Image, b *image.Broker, offline []wire.UU
 
 // cordon returns a record if the broker's set of cordoned log dirs has changed.
 func cordon(b *image.Broker, dirs []wire.UUID) []image.Record {
-	if dirs == nil || (b.CordonedDirectories != nil && containsAll(dirs, b.CordonedDirectories) && containsAll(b.CordonedDirectories, dirs)) {
+	unchanged := b.CordonedDirectories != nil && containsAll(dirs, b.CordonedDirectories) &&
+		containsAll(b.CordonedDirectories, dirs)
+	if dirs == nil || unchanged {
 		return nil
 	}
 	change := registrationChange(b)

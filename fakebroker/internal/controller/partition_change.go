@@ -73,7 +73,8 @@ func (p *partitionChange) build() *logrecord.PartitionChangeRecord {
 	if r.Isr == nil && (len(p.isr) > 0 || p.elr) { // without ELR, the last in-sync replica stays in the ISR while offline
 		set(&r.Isr, p.old.ISR, p.isr)
 	}
-	if r.Leader == sameLeader && r.Isr != nil && p.version.ShrinkBumpsEpoch() && !containsAll(r.Isr, p.old.ISR) {
+	shrinks := r.Isr != nil && !containsAll(r.Isr, p.old.ISR)
+	if r.Leader == sameLeader && shrinks && p.version.ShrinkBumpsEpoch() {
 		r.Leader = p.old.Leader
 	}
 	set(&r.EligibleLeaderReplicas, p.old.ELR, elr)
@@ -133,7 +134,8 @@ func (p *partitionChange) eligible() (elr []int32) {
 	}
 	for _, id := range append(slices.Clone(p.old.ELR), p.old.ISR...) {
 		anew := slices.Contains(p.replicas, id) && !p.old.HasReplica(id)
-		if !slices.Contains(p.isr, id) && !slices.Contains(elr, id) && id != p.unclean && !anew {
+		listed := slices.Contains(p.isr, id) || slices.Contains(elr, id)
+		if !listed && id != p.unclean && !anew {
 			elr = append(elr, id)
 		}
 	}

@@ -95,8 +95,9 @@ func (s *sessions) expired(now time.Time, i *image.Image) *image.Broker {
 			continue
 		}
 		b := i.Broker(id)
+		obsolete := b == nil || b.Epoch != one.epoch || (b.Fenced && !one.again.IsZero())
 		switch {
-		case b == nil || b.Epoch != one.epoch || (b.Fenced && !one.again.IsZero()):
+		case obsolete:
 			delete(s.brokers, id)
 			continue
 		case b.Fenced:

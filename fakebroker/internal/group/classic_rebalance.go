@@ -176,7 +176,8 @@ func (c *classicGroup) onTimer(now time.Time, key timerKey, out *coordinator.Res
 		c.maybeEndJoin(now, out)
 	case sessionTimer:
 		x := c.member(key.member)
-		if x == nil || (!x.isNew && (x.joining != coordinator.NoTicket || x.syncing != coordinator.NoTicket)) {
+		waiting := x != nil && !x.isNew && (x.joining != coordinator.NoTicket || x.syncing != coordinator.NoTicket)
+		if x == nil || waiting {
 			return // a member with a waiting request is alive; the response restarts its session
 		}
 		c.removeMember(now, x, errcode.UnknownMemberId, Event{Cause: SessionTimeout, Member: x.id, Instance: deref(x.instance)}, out)

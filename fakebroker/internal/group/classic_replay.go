@@ -167,7 +167,8 @@ func javaUUID(u wire.UUID) string {
 	const digits = "0123456789abcdef"
 	b := make([]byte, 0, 36)
 	for i, x := range u {
-		if i == 4 || i == 6 || i == 8 || i == 10 {
+		startsGroup := i == 4 || i == 6 || i == 8 || i == 10
+		if startsGroup {
 			b = append(b, '-')
 		}
 		b = append(b, digits[x>>4], digits[x&15])

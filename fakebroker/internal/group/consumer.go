@@ -185,8 +185,8 @@ func (c *consumerGroup) validateCommit(_ time.Time, req *offsetCommit, commits [
 	if epoch < 0 && len(c.members) == 0 {
 		return errcode.None
 	}
-	if req.txn != nil && epoch == -1 && req.MemberId == "" && req.GroupInstanceId == nil {
-		return errcode.None // without a member, as before KIP-447
+	if commitsWithoutMember(req) {
+		return errcode.None
 	}
 	x := c.members[req.MemberId]
 	switch {
@@ -214,6 +214,11 @@ func (c *consumerGroup) validateCommit(_ time.Time, req *offsetCommit, commits [
 		}
 	}
 	return errcode.None
+}
+
+// commitsWithoutMember reports whether a transactional commit names no member, as before KIP-447.
+func commitsWithoutMember(req *offsetCommit) bool {
+	return req.txn != nil && req.GenerationIdOrMemberEpoch == -1 && req.MemberId == "" && req.GroupInstanceId == nil
 }
 
 // tombstones proposes the records that delete the group.

@@ -147,7 +147,9 @@ func (c *consumerGroup) syncClassic(now time.Time, r coordinator.Request, req *m
 		return
 	}
 	p := x.classic.SupportedProtocols[0]
-	if (req.ProtocolType != nil && *req.ProtocolType != consumerProtocol) || (req.ProtocolName != nil && *req.ProtocolName != p.Name) {
+	otherType := req.ProtocolType != nil && *req.ProtocolType != consumerProtocol
+	otherName := req.ProtocolName != nil && *req.ProtocolName != p.Name
+	if otherType || otherName {
 		refuseSync(r.Ticket, errcode.InconsistentGroupProtocol, out)
 		return
 	}
@@ -190,7 +192,8 @@ func (c *consumerGroup) heartbeatClassic(now time.Time, req *message.HeartbeatRe
 		return code
 	}
 	c.m.timers.set(timerKey{sessionTimer, c.g.id, x.id}, now.Add(c.session(x)))
-	if x.epoch < c.epoch || x.state == memberUnrevoked || (x.state == memberUnreleased && !c.awaitsRelease(x)) {
+	released := x.state == memberUnreleased && !c.awaitsRelease(x)
+	if x.epoch < c.epoch || x.state == memberUnrevoked || released {
 		c.awaitRejoin(now, x)
 		return errcode.RebalanceInProgress
 	}

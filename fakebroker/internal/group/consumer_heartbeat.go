@@ -130,7 +130,8 @@ func (c *consumerGroup) heartbeat(now time.Time, r coordinator.Request, req *mes
 	resp.MemberId = &id
 	resp.MemberEpoch = after.epoch
 	resp.HeartbeatIntervalMs = c.settings().heartbeatMs
-	if req.MemberEpoch == joinEpoch || full || old == nil || !sameParts(old.assigned, after.assigned) {
+	reassigned := old == nil || !sameParts(old.assigned, after.assigned)
+	if req.MemberEpoch == joinEpoch || full || reassigned {
 		resp.Assignment = responseAssignment(after.assigned)
 	}
 	if upgraded, ok := c.g.protocol.(*classicGroup); ok {

@@ -272,7 +272,8 @@ func (m *Machine) forget(g *group) { m.empty = append(m.empty, g) }
 // sweep removes the marked groups that are dead and have no offsets. It runs before every request and timer.
 func (m *Machine) sweep() {
 	for _, g := range m.empty {
-		if g.dead() && g.offsets.count == 0 && g.pending.empty() && m.groups[g.id] == g {
+		hasOffsets := g.offsets.count != 0 || !g.pending.empty()
+		if g.dead() && !hasOffsets && m.groups[g.id] == g {
 			delete(m.groups, g.id)
 		}
 	}

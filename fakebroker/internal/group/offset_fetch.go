@@ -63,7 +63,8 @@ func (g *group) fetched(topic string, id wire.UUID, partition int32, stable bool
 		return p
 	}
 	c, ok := g.offsets.get(topic, partition)
-	if !ok || (!id.IsZero() && !c.topicID.IsZero() && id != c.topicID) {
+	ofDeletedTopic := ok && !id.IsZero() && !c.topicID.IsZero() && id != c.topicID
+	if !ok || ofDeletedTopic {
 		return p
 	}
 	p.CommittedOffset = c.offset

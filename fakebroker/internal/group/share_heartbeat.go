@@ -76,6 +76,7 @@ func (m *Machine) shareOf(id string, create bool) (*shareGroup, *refusal) {
 // heartbeat handles a heartbeat of a member that joins or stays.
 func (s *shareGroup) heartbeat(now time.Time, r coordinator.Request, req *message.ShareGroupHeartbeatRequest, out *coordinator.Result) *refusal {
 	before := s.members[req.MemberId]
+	knownEpoch := before != nil && (req.MemberEpoch == before.epoch || req.MemberEpoch == before.previous)
 	switch {
 	case before == nil && req.MemberEpoch != joinEpoch:
 		return refuse(errcode.UnknownMemberId, "Member %s is not a member of group %s.", req.MemberId, req.GroupId)
@@ -83,7 +84,7 @@ func (s *shareGroup) heartbeat(now time.Time, r coordinator.Request, req *messag
 		return refuse(errcode.GroupMaxSizeReached, "Share group %s has %d members, as many as group.share.max.size allows.", req.GroupId, len(s.members))
 	case before != nil && req.MemberEpoch > before.epoch:
 		return refuse(errcode.FencedMemberEpoch, "Member %s has epoch %d, which is greater than %d, the newest one. It has to join again.", req.MemberId, req.MemberEpoch, before.epoch)
-	case before != nil && req.MemberEpoch != joinEpoch && req.MemberEpoch != before.epoch && req.MemberEpoch != before.previous:
+	case before != nil && req.MemberEpoch != joinEpoch && !knownEpoch:
 		return refuse(errcode.FencedMemberEpoch, "Member %s has epoch %d; its epoch is %d, and was %d. It has to join again.", req.MemberId, req.MemberEpoch, before.epoch, before.previous)
 	}
 	updated := &shareMember{id: req.MemberId}
@@ -204,7 +205,8 @@ func (c *shareChange) rehash() bool {
 // run proposes the records for a heartbeat, and returns the member as it will be once they are written.
 func (c *shareChange) run(now time.Time, before *shareMember, out *coordinator.Result) *shareMember {
 	x := c.updated
-	if before == nil || !sameText(before.rack, x.rack) || before.clientID != x.clientID || before.clientHost != x.clientHost || !slices.Equal(before.topics, x.topics) {
+	sameClient := before != nil && before.clientID == x.clientID && before.clientHost == x.clientHost
+	if !sameClient || !sameText(before.rack, x.rack) || !slices.Equal(before.topics, x.topics) {
 		recordShareMember(c.id, x, out)
 	}
 	bump := before == nil || !slices.Equal(before.topics, x.topics) || (c.targetEpoch >= c.epoch && c.unassigned())

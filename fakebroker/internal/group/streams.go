@@ -152,8 +152,8 @@ func (s *streamsGroup) validateCommit(_ time.Time, req *offsetCommit, commits []
 	if epoch < 0 && len(s.members) == 0 {
 		return errcode.None
 	}
-	if req.txn != nil && epoch == -1 && req.MemberId == "" && req.GroupInstanceId == nil {
-		return errcode.None // without a member, as before KIP-447
+	if commitsWithoutMember(req) {
+		return errcode.None
 	}
 	x := s.members[req.MemberId]
 	switch {

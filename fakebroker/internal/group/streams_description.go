@@ -49,7 +49,9 @@ func (b *streamsHeartbeatCall) wantsDescription(now time.Time) bool {
 	soft := &b.s.soft
 	epoch := b.topology.epoch
 	known := d.stored == epoch && soft.description != nil && soft.description.epoch == epoch
-	if b.r.Version < 1 || !b.m.set.keepsDescriptions() || known || d.failed == epoch || b.updated.topologyEpoch < epoch {
+	supported := b.r.Version >= 1 && b.m.set.keepsDescriptions()
+	settled := known || d.failed == epoch
+	if !supported || settled || b.updated.topologyEpoch < epoch {
 		return false
 	}
 	a := &soft.requested

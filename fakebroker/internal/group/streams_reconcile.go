@@ -79,7 +79,8 @@ func (r *taskReconciliation) next(epoch int32) *streamsMember {
 
 func (r *taskReconciliation) changed(x *streamsMember) *streamsMember {
 	old := r.member
-	if x.epoch == old.epoch && x.previous == old.previous && x.state == old.state && x.assigned.same(&old.assigned) && x.revoking.same(&old.revoking) {
+	sameState := x.epoch == old.epoch && x.previous == old.previous && x.state == old.state
+	if sameState && x.assigned.same(&old.assigned) && x.revoking.same(&old.revoking) {
 		return old
 	}
 	return x

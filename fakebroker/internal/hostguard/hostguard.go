@@ -29,7 +29,8 @@ func Handler(next http.Handler) http.Handler {
 // because a site cannot point one elsewhere. Requests from other machines are not checked.
 func Check(q *http.Request) error {
 	_, notIP := netip.ParseAddr(hostname(q.Host))
-	if notIP == nil || IsLocal(q.Host) || !IsLocal(q.RemoteAddr) || !fromBrowser(q.Header) {
+	safeHost := notIP == nil || IsLocal(q.Host)
+	if safeHost || !IsLocal(q.RemoteAddr) || !fromBrowser(q.Header) {
 		return nil
 	}
 	return fmt.Errorf("a browser on this machine must use localhost or an IP address, not %q: "+

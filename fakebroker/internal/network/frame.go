@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 const (
@@ -168,7 +169,7 @@ func hint(b []byte) string {
 		return "that is a TLS handshake, and this listener is not TLS"
 	case b[0] == 0x15 && b[1] == 3:
 		return "that is a TLS alert, and this listener is not TLS"
-	case string(b) == "GET " || string(b) == "POST" || string(b) == "HEAD" || string(b) == "PUT " || string(b) == "OPTI":
+	case slices.Contains([]string{"GET ", "POST", "HEAD", "PUT ", "OPTI"}, string(b)):
 		return "that is an HTTP request, and this is a Kafka port"
 	case string(b) == "SSH-":
 		return "that is SSH, and this is a Kafka port"

@@ -34,6 +34,7 @@ func (s *sender) kernelSend(r FileRegion) (done bool, err error) {
 			})
 			return failed != syscall.EAGAIN
 		})
+		unsupported := errors.Is(failed, syscall.EINVAL) || errors.Is(failed, syscall.ENOSYS)
 		switch {
 		case err != nil:
 			return true, err
@@ -41,7 +42,7 @@ func (s *sender) kernelSend(r FileRegion) (done bool, err error) {
 			return true, fmt.Errorf("send stored bytes: %w", control)
 		case failed == syscall.EINTR:
 			continue
-		case failed != nil && !sent && (errors.Is(failed, syscall.EINVAL) || errors.Is(failed, syscall.ENOSYS)):
+		case failed != nil && !sent && unsupported:
 			return false, nil
 		case failed != nil:
 			return true, fmt.Errorf("sendfile: %w", failed)

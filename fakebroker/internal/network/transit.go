@@ -48,7 +48,8 @@ func (p *pipe) advance() Condition {
 		p.send(min(p.unsent(), c.window()-p.unread), time.Now().Add(c.Delay))
 	}
 	// Without a delay or a limit, the end follows the bytes in the send buffer at once.
-	if p.writeEnded && !p.ended && (p.unsent() == 0 || !c.slows()) {
+	endPending := p.writeEnded && !p.ended
+	if endPending && (p.unsent() == 0 || !c.slows()) {
 		p.ended = true
 		p.endAt = time.Now().Add(c.Delay)
 		p.readable.Broadcast()

@@ -240,7 +240,8 @@ func (n *Node) dirWithPartitions() string {
 		all, _ := n.o.FS.List(dir) // opening the directory reports errors
 		for _, entry := range all {
 			_, err := strconv.Atoi(entry.Name[strings.LastIndexByte(entry.Name, '-')+1:])
-			if entry.Dir && err == nil && strings.Contains(entry.Name, "-") && !strings.HasPrefix(entry.Name, storage.MetadataTopic) {
+			isPartition := entry.Dir && err == nil && strings.Contains(entry.Name, "-")
+			if isPartition && !strings.HasPrefix(entry.Name, storage.MetadataTopic) {
 				return dir
 			}
 		}

@@ -71,7 +71,8 @@ func (l *discoveryServer) Handle(req message.Request, done func(message.Response
 }
 
 func (l *discoveryServer) note(kind *atomic.Pointer[caller], id int32, cluster *string) {
-	if cluster == nil || *cluster == "" || (l.wanted != "" && *cluster != l.wanted) {
+	named := cluster != nil && *cluster != ""
+	if !named || (l.wanted != "" && *cluster != l.wanted) {
 		return
 	}
 	if kind.Swap(&caller{id, *cluster}) == nil {

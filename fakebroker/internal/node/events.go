@@ -61,10 +61,11 @@ func (n *Node) brokerChanged(id int32, before, now *image.Broker) {
 		n.watch.Renew(id)
 	}
 	served := before != nil && !before.Fenced
+	runsHere := id == n.o.NodeID && !n.stopping.Load()
 	switch {
 	case now == nil:
 		n.notice("a broker is unregistered", "node", id)
-	case now.Fenced && served && id == n.o.NodeID && !n.stopping.Load():
+	case now.Fenced && served && runsHere:
 		n.o.Logger.Warn("this broker is fenced: the active controller has missed its heartbeats (broker.session.timeout.ms)")
 	case now.Fenced && served:
 		n.notice("a broker is fenced: it has stopped, or its heartbeats were missed", "node", id)
@@ -111,7 +112,9 @@ func (n *Node) logISRs(img *image.Image, delta *image.Delta) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(left)) {
 		args := []any{"node", id, "partitions", left[id].count, "first", left[id].first}
-		if b := img.Broker(id); b != nil && !b.Fenced && !b.InControlledShutdown && !slices.Contains(delta.Brokers(), id) {
+		b := img.Broker(id)
+		running := b != nil && !b.Fenced && !b.InControlledShutdown
+		if running && !slices.Contains(delta.Brokers(), id) {
 			n.o.Logger.Warn("a running broker has left the in-sync replicas: it lags (replica.lag.time.max.ms), or has lost a disk", args...)
 		} else {
 			n.notice("a broker has left the in-sync replicas", args...)

@@ -23,7 +23,9 @@ type inboundQuorum struct {
 
 // Handle implements server.Quorum.
 func (q inboundQuorum) Handle(req message.Request, done func(message.Response, error)) {
-	if r, ok := req.(*message.BeginQuorumEpochRequest); ok && r.ClusterId != nil && *r.ClusterId != q.n.o.ClusterID && r.VoterId == q.n.o.NodeID {
+	r, ok := req.(*message.BeginQuorumEpochRequest)
+	otherCluster := ok && r.ClusterId != nil && *r.ClusterId != q.n.o.ClusterID
+	if otherCluster && r.VoterId == q.n.o.NodeID {
 		q.n.calledByOtherCluster(*r.ClusterId)
 	}
 	q.Node.Handle(req, done)
@@ -38,7 +40,8 @@ func (n *Node) calledByOtherCluster(cluster string) {
 	q := d.Quorum()
 	ids := q.Voters().IDs()
 	alone := len(ids) == 1 && ids[0] == n.o.NodeID && q.Leader().LeaderID == n.o.NodeID && d.Read() >= q.EndOffset()
-	if n.dirWithPartitions() == "" && (q.EndOffset() == 0 || (alone && d.Image().TopicCount() == 0)) {
+	noTopics := q.EndOffset() == 0 || (alone && d.Image().TopicCount() == 0)
+	if n.dirWithPartitions() == "" && noTopics {
 		hint = "this directory has no topics: stop the node, check its mount and --data, or else empty it and start again"
 	}
 	n.o.Logger.Error("the active controller of another cluster has this node as a voter", "dir", n.metadataPath(), "cluster", n.o.ClusterID, "other", cluster, "hint", hint)

@@ -31,7 +31,8 @@ func voters(c *config.Layers) (raft.Voters, error) {
 		name, addr, ok := strings.Cut(text, "@")
 		id, err := strconv.ParseInt(name, 10, 32)
 		e, bad := endpoint(c, addr)
-		if !ok || err != nil || id < 0 || bad != nil {
+		validID := err == nil && id >= 0
+		if !ok || !validID || bad != nil {
 			return nil, fmt.Errorf("controller.quorum.voters: %q is not ID@HOST:PORT", text)
 		}
 		if slices.Contains(all.IDs(), int32(id)) {
@@ -107,8 +108,10 @@ func (n *Node) warnOfLoopback(static raft.Voters, controllers []raft.Endpoint) {
 		controllers = append(controllers, v.Endpoints...)
 	}
 	local := func(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
-	if len(n.o.Listeners) == 0 || slices.ContainsFunc(n.o.Listeners, func(l server.Listener) bool { return !local(l.Host) }) ||
-		slices.ContainsFunc(controllers, func(e raft.Endpoint) bool { return local(e.Host) }) || n.o.Peers.Private {
+	onlyLoopback := len(n.o.Listeners) != 0 &&
+		!slices.ContainsFunc(n.o.Listeners, func(l server.Listener) bool { return !local(l.Host) })
+	localController := slices.ContainsFunc(controllers, func(e raft.Endpoint) bool { return local(e.Host) })
+	if !onlyLoopback || localController || n.o.Peers.Private {
 		return
 	}
 	n.o.Logger.Warn("this broker advertises a loopback address, and its controllers have others: brokers and clients on other machines cannot reach it",

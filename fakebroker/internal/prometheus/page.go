@@ -71,7 +71,9 @@ func (p *Page) add(name, suffix, kind, help string, v float64, labels []string) 
 // suffix that Prometheus keeps for another type. They are untyped, which makes no difference to queries.
 func declared(name, kind string) string {
 	suffix := name[strings.LastIndexByte(name, '_')+1:]
-	if (kind == "counter" && suffix != "total") || (kind == "gauge" && slices.Contains([]string{"total", "sum", "count", "bucket"}, suffix)) {
+	badCounter := kind == "counter" && suffix != "total"
+	badGauge := kind == "gauge" && slices.Contains([]string{"total", "sum", "count", "bucket"}, suffix)
+	if badCounter || badGauge {
 		return "untyped"
 	}
 	return kind
@@ -110,7 +112,9 @@ func text(labels []string) string {
 // Name makes a name that Prometheus takes: other characters become underscores.
 func Name(s string) string {
 	name := strings.Map(func(r rune) rune {
-		if r == '_' || (r >= '0' && r <= '9') || (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') {
+		digit := r >= '0' && r <= '9'
+		letter := (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z')
+		if r == '_' || digit || letter {
 			return r
 		}
 		return '_'

@@ -27,7 +27,8 @@ type CheckpointFile struct {
 func parseCheckpointName(name string) (id CheckpointID, ok bool) {
 	stem, ok := strings.CutSuffix(name, checkpointSuffix)
 	offset, epoch, found := strings.Cut(stem, "-")
-	if !ok || !found || len(offset) != 20 || len(epoch) != 10 {
+	wellSized := len(offset) == 20 && len(epoch) == 10
+	if !ok || !found || !wellSized {
 		return id, false
 	}
 	o, err1 := strconv.ParseInt(offset, 10, 64)

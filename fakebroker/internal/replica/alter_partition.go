@@ -63,7 +63,8 @@ func (l *Alterations) Close() {
 
 // sendAndUnlock sends the queued proposals unless a request is in flight or a backoff is running. It unlocks mu.
 func (l *Alterations) sendAndUnlock() {
-	if l.closed || l.sent > 0 || l.paused != nil || len(l.waiting) == 0 {
+	busy := l.sent > 0 || l.paused != nil
+	if l.closed || busy || len(l.waiting) == 0 {
 		l.mu.Unlock()
 		return
 	}

@@ -33,13 +33,16 @@ func (c *Client) First() string {
 // Final takes the server-first message and returns the client-final message.
 func (c *Client) Final(response string) (string, error) {
 	fields := strings.Split(response, ",")
-	if len(fields) < 3 || !strings.HasPrefix(fields[0], "r="+c.Nonce) || len(fields[0]) == len("r="+c.Nonce) ||
-		!strings.HasPrefix(fields[1], "s=") || !strings.HasPrefix(fields[2], "i=") {
+	extendsNonce := strings.HasPrefix(fields[0], "r="+c.Nonce) && len(fields[0]) != len("r="+c.Nonce)
+	hasFactors := len(fields) >= 3 && strings.HasPrefix(fields[1], "s=") && strings.HasPrefix(fields[2], "i=")
+	if !extendsNonce || !hasFactors {
 		return "", errors.New("the answer is not a SCRAM message for this login")
 	}
 	salt, err := base64.StdEncoding.DecodeString(fields[1][2:])
 	n, notNumber := strconv.Atoi(fields[2][2:])
-	if err != nil || len(salt) == 0 || notNumber != nil || n < LeastIterations || n > maxServerIterations {
+	badSalt := err != nil || len(salt) == 0
+	badCount := notNumber != nil || n < LeastIterations || n > maxServerIterations
+	if badSalt || badCount {
 		return "", fmt.Errorf("the answer has a wrong salt, or asks for %.20q iterations: allowed are %d to %d", fields[2][2:], LeastIterations, maxServerIterations)
 	}
 	m, final := c.Mechanism, "c=biws,"+fields[0] // biws is the header "n,," in base64
@@ -57,7 +60,8 @@ func (c *Client) Final(response string) (string, error) {
 func (c *Client) Verify(response string) error {
 	text, ok := strings.CutPrefix(response, "v=")
 	given, err := base64.StdEncoding.DecodeString(text)
-	if !ok || err != nil || c.signature == nil || !hmac.Equal(given, c.signature) {
+	decoded := ok && err == nil
+	if !decoded || c.signature == nil || !hmac.Equal(given, c.signature) {
 		return errors.New("the other side has not proved that it knows the password")
 	}
 	return nil

@@ -65,7 +65,8 @@ func (c *Conversation) first(message string) (string, error) {
 	if strings.HasPrefix(attributes[0], "m=") { // reserved for extensions; Apache Kafka ignores it
 		attributes = attributes[1:]
 	}
-	if len(attributes) < 2 || !strings.HasPrefix(attributes[0], "n=") || len(attributes[1]) < len("r=x") || attributes[1][:2] != "r=" {
+	hasUser := len(attributes) >= 2 && strings.HasPrefix(attributes[0], "n=")
+	if !hasUser || len(attributes[1]) < len("r=x") || attributes[1][:2] != "r=" {
 		return "", fmt.Errorf("%w: the first message has no user or no nonce", ErrCredentials)
 	}
 	user, ok := unescaped(attributes[0][2:])
@@ -122,7 +123,8 @@ func (c *Conversation) final(message string) (string, error) {
 	without, proof, ok := cutLast(message, ",p=")
 	attributes := strings.Split(without, ",")
 	given, err := base64.StdEncoding.DecodeString(proof)
-	if !ok || err != nil || len(attributes) < 2 || attributes[1] != "r="+c.nonce {
+	hasProof := ok && err == nil
+	if !hasProof || len(attributes) < 2 || attributes[1] != "r="+c.nonce {
 		return "", fmt.Errorf("%w: the last message is not the answer to ours", ErrCredentials)
 	}
 	if attributes[0] != "c="+base64.StdEncoding.EncodeToString([]byte(c.header)) {

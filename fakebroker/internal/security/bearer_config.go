@@ -32,7 +32,9 @@ func (all *Authenticators) bearer(c config.Scope, options map[string]string, now
 	}
 	keys := &keyring{address: c.String("sasl.oauthbearer.jwks.endpoint.url"), refresh: time.Duration(c.Int("sasl.oauthbearer.jwks.endpoint.refresh.ms")) * time.Millisecond,
 		log: all.log, life: all.life, running: &all.running}
-	if u, err := url.Parse(keys.address); err == nil && u.Scheme == "http" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
+	u, err := url.Parse(keys.address)
+	unencrypted := err == nil && u.Scheme == "http"
+	if unencrypted && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
 		all.log.Warn("the keys of the identity provider come without encryption: "+
 			"whoever can change them on their way can log in as anybody", key, u.Redacted())
 	}

@@ -67,7 +67,8 @@ func number(text string) *big.Int {
 func rsaKey(n, e string) crypto.PublicKey {
 	exponent := number(e)
 	k := &rsa.PublicKey{N: number(n), E: int(exponent.Int64())}
-	if k.N.BitLen() < minRSABits || !exponent.IsInt64() || k.E < 3 || exponent.BitLen() > 31 {
+	badExponent := !exponent.IsInt64() || k.E < 3 || exponent.BitLen() > 31
+	if k.N.BitLen() < minRSABits || badExponent {
 		return nil
 	}
 	return k

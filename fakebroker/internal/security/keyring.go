@@ -85,7 +85,8 @@ func (k *keyring) find(id string, now time.Time) []Key {
 		found = slices.DeleteFunc(slices.Clone(k.keys), func(key Key) bool { return key.ID != id })
 	}
 	due := now.Sub(k.fetched) >= k.refresh || len(found) == 0
-	if due && !k.busy && now.Sub(k.tried) >= minRefreshInterval && k.life.Err() == nil {
+	mayFetch := !k.busy && now.Sub(k.tried) >= minRefreshInterval
+	if due && mayFetch && k.life.Err() == nil {
 		k.busy, k.tried = true, now
 		k.running.Go(func() { k.refreshKeys(now) }) // ends with the fetch, which has a time limit
 	}

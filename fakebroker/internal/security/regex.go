@@ -44,11 +44,12 @@ func parseReplacement(text string, re *regexp.Regexp, literal bool) (replacement
 			i += len(name) + 2
 		default:
 			group, n := groupNumber(text[i+1:], re.NumSubexp())
+			digitFollows := i+1 < len(text) && text[i+1] >= '0' && text[i+1] <= '9'
 			switch {
 			case n > 0:
 				all = append(all, part{group: group})
 				i += n
-			case literal && i+1 < len(text) && text[i+1] >= '0' && text[i+1] <= '9':
+			case literal && digitFollows:
 				add("$")
 			default:
 				return nil, fmt.Errorf("the replacement %q has a $ at character %d without a group of the expression: write \\$ for the character", text, i+1)

@@ -71,7 +71,9 @@ func sorted(batches []Batch) []Batch {
 func merge(a, b []Batch) []Batch {
 	out := make([]Batch, 0, len(a)+len(b))
 	add := func(x Batch) {
-		if n := len(out); n > 0 && out[n-1].Last+1 == x.First && out[n-1].State == x.State && out[n-1].Count == x.Count {
+		n := len(out)
+		adjacent := n > 0 && out[n-1].Last+1 == x.First
+		if adjacent && out[n-1].State == x.State && out[n-1].Count == x.Count {
 			out[n-1].Last = x.Last
 			return
 		}

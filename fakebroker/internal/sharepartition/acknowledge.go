@@ -25,11 +25,14 @@ type Acknowledgement struct {
 func Check(acks []Acknowledgement, renew bool) errcode.Code {
 	before := int64(-1)
 	for _, a := range acks {
-		if a.First > a.Last || a.First < before || len(a.Kinds) == 0 || (len(a.Kinds) > 1 && int64(len(a.Kinds)) != a.Last-a.First+1) {
+		badRange := a.First > a.Last || a.First < before
+		badKindCount := len(a.Kinds) == 0 || (len(a.Kinds) > 1 && int64(len(a.Kinds)) != a.Last-a.First+1)
+		if badRange || badKindCount {
 			return errcode.InvalidRequest
 		}
 		for _, k := range a.Kinds {
-			if k < Gap || k > Renew || (k == Renew && !renew) {
+			unknown := k < Gap || k > Renew
+			if unknown || (k == Renew && !renew) {
 				return errcode.InvalidRequest
 			}
 		}

@@ -12,7 +12,9 @@ import (
 func (p *Partition) Deadline() (next time.Time) {
 	for _, b := range p.batches {
 		for i := range b.runs {
-			if r := &b.runs[i]; r.state == Acquired && r.write == 0 && (next.IsZero() || r.until.Before(next)) {
+			r := &b.runs[i]
+			mayExpire := r.state == Acquired && r.write == 0
+			if mayExpire && (next.IsZero() || r.until.Before(next)) {
 				next = r.until
 			}
 		}

@@ -118,7 +118,9 @@ func (s *batchFilter) selectRecords(h *record.BatchHeader, it record.Iterator, e
 	s.keep = s.keep[:0]
 	for r := range it.All() {
 		keep := h.Control() || r.Offset >= s.mapped || (r.Key != nil && r.Offset >= s.keys.last(r.Key))
-		if keep && expired && !h.Control() && r.Value == nil && r.Offset >= s.start && r.Offset < s.clean {
+		expiredTombstone := expired && !h.Control() && r.Value == nil
+		alreadyCleaned := r.Offset >= s.start && r.Offset < s.clean
+		if keep && expiredTombstone && alreadyCleaned {
 			keep, s.purged = false, h.NextOffset()
 		}
 		s.keep = append(s.keep, keep)

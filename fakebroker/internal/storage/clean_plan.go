@@ -105,8 +105,8 @@ func countMergeable(segments []segmentSize, cfg *LogConfig) int {
 		sum.bytes = sum.bytes + s.bytes
 		sum.offsets = sum.offsets + s.offsets
 		sum.times = sum.times + s.times
-		if sum.bytes > cfg.segmentLimit() || max(sum.offsets, sum.times) > int64(cfg.SegmentIndexBytes) ||
-			(s.bytes > 0 && !fitsRelative(sum.base, s.next-1)) {
+		tooLarge := sum.bytes > cfg.segmentLimit() || max(sum.offsets, sum.times) > int64(cfg.SegmentIndexBytes)
+		if tooLarge || (s.bytes > 0 && !fitsRelative(sum.base, s.next-1)) {
 			return n + 1
 		}
 	}

@@ -12,10 +12,13 @@ import (
 func CopyDir(from, to string, pause func(func())) error {
 	return vfs.CopyDir(from, to, pause, func(name string) vfs.CopyKind {
 		base := filepath.Base(name)
-		switch ext := filepath.Ext(base); {
+		ext := filepath.Ext(base)
+		transient := base == LockFile || ext == ".tmp" || ext == deletedSuffix ||
+			strings.HasSuffix(base, deleteDirSuffix)
+		switch {
 		case ext == logSuffix, strings.HasSuffix(base, logSuffix+swapSuffix), strings.HasSuffix(base, logSuffix+cleanedSuffix):
 			return vfs.CopyLog
-		case name != from && (base == LockFile || ext == ".tmp" || ext == deletedSuffix || strings.HasSuffix(base, deleteDirSuffix)):
+		case name != from && transient:
 			return vfs.CopyNot
 		}
 		return vfs.CopyBytes

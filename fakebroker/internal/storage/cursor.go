@@ -113,7 +113,9 @@ func parseStored(b []byte, pos, end int64, h *record.BatchHeader) error {
 	if err != nil {
 		return fmt.Errorf("%w at position %d: %w", errBadBatch, pos, err)
 	}
-	if h.Magic != 2 || h.Size() < record.HeaderSize || int64(h.Size()) > end-pos || h.LastOffsetDelta < 0 || h.BaseOffset < 0 {
+	fits := h.Size() >= record.HeaderSize && int64(h.Size()) <= end-pos
+	validOffsets := h.LastOffsetDelta >= 0 && h.BaseOffset >= 0
+	if h.Magic != 2 || !fits || !validOffsets {
 		return fmt.Errorf("%w at position %d: magic %d, %d bytes where %d are left, offsets %d to %d",
 			errBadBatch, pos, h.Magic, h.Size(), end-pos, h.BaseOffset, h.LastOffset())
 	}

@@ -35,7 +35,9 @@ func (c *indexCache) get(of *place, suffix string, truncations, at int) []byte {
 	if c == nil {
 		return nil
 	}
-	if b := c.slot(of, suffix, at).Load(); b != nil && b.of == of && b.at == at && b.truncations == truncations && b.suffix == suffix {
+	b := c.slot(of, suffix, at).Load()
+	sameBlock := b != nil && b.of == of && b.at == at && b.suffix == suffix
+	if sameBlock && b.truncations == truncations {
 		return b.data
 	}
 	return nil

@@ -43,7 +43,9 @@ func (l *Log) Compact(ctx context.Context, c CleanerConfig, now time.Time) error
 			return err
 		}
 		more, err := l.clean(ctx, c, nil, now)
-		if (err != nil && !errors.Is(err, errHalted)) || (err == nil && !more) {
+		failed := err != nil && !errors.Is(err, errHalted)
+		finished := err == nil && !more
+		if failed || finished {
 			return err
 		}
 	}

@@ -199,7 +199,8 @@ func (l *Log) removeLeftovers(infos []vfs.Info, now time.Time) ([]int64, error) 
 	stale = stale[:0]
 	for _, info := range infos {
 		base, suffix, ok := parseFileName(info.Name)
-		if ok && !logs[base] && (suffix == indexSuffix || suffix == timeIndexSuffix || suffix == txnIndexSuffix) {
+		isIndex := suffix == indexSuffix || suffix == timeIndexSuffix || suffix == txnIndexSuffix
+		if ok && !logs[base] && isIndex {
 			stale = append(stale, info.Name)
 		}
 	}

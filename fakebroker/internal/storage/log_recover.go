@@ -207,7 +207,8 @@ func (l *Log) recoverSegment(s *segment, next int64, x *segmentIndex, pos int64)
 		if err == io.EOF {
 			break
 		}
-		if err == nil && h.Control() && h.HasProducer() && h.Count > 0 {
+		isMarker := err == nil && h.Control() && h.HasProducer() && h.Count > 0
+		if isMarker {
 			if _, e := readMarker(batch); e != nil {
 				err = fmt.Errorf("%w at position %d: %w", errBadBatch, pos, e) // the checksum is right, but this is no marker
 			}

@@ -62,7 +62,8 @@ func (l *Log) deletable(now time.Time) (int, error) {
 		below := p.segmentEnd(i) <= p.start && i < len(p.segments)-1
 		over := surplus >= 0 && surplus-size >= 0
 		old := false
-		if !below && !over && cfg.CleanupDelete && cfg.RetentionMs >= 0 {
+		deletesByAge := cfg.CleanupDelete && cfg.RetentionMs >= 0
+		if !below && !over && deletesByAge {
 			largest, err := s.largestTimestamp()
 			if err != nil {
 				return 0, err

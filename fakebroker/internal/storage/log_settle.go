@@ -21,9 +21,13 @@ import (
 // no recovery.
 func (s *segment) endsAt(recoveryPoint int64) bool {
 	x, err := openSegmentIndex(s.place, s.size.Load())
-	if err != nil || (x.offsets.len() > 0 && !s.matchesOffsetEntry(x.offsets.last)) ||
-		(x.times.len() > 0 && s.base+int64(x.times.last.RelativeOffset) >= recoveryPoint) || // an entry for truncated records
-		(x.txns.len() > 0 && x.txns.last.LastOffset >= recoveryPoint) {
+	if err != nil || (x.offsets.len() > 0 && !s.matchesOffsetEntry(x.offsets.last)) {
+		return false
+	}
+	// The indexes may have entries for truncated records.
+	timesBeyond := x.times.len() > 0 && s.base+int64(x.times.last.RelativeOffset) >= recoveryPoint
+	txnsBeyond := x.txns.len() > 0 && x.txns.last.LastOffset >= recoveryPoint
+	if timesBeyond || txnsBeyond {
 		return false
 	}
 	c := newCursor(s.log.file, int64(x.offsets.last.Position), s.size.Load())

@@ -62,7 +62,8 @@ func (m *Manager) claimDirtiest(d *logDir, threads int, now time.Time) *Log {
 	most := -1.0
 	for _, l := range m.logsIn(d) {
 		cfg := l.config.Load()
-		if !cfg.CleanupCompact || l.uncleanable.Load() || m.isBusy(l) || !l.mayNeedCleanup(now) {
+		compactable := cfg.CleanupCompact && !l.uncleanable.Load()
+		if !compactable || m.isBusy(l) || !l.mayNeedCleanup(now) {
 			continue
 		}
 		if x, err := l.measureDirty(now); err == nil && x.due(cfg) && x.ratio() > most {
@@ -71,7 +72,8 @@ func (m *Manager) claimDirtiest(d *logDir, threads int, now time.Time) *Log {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if dirtiest == nil || m.closed || d.cleaning >= threads || m.cleaners.busy[dirtiest] {
+	noFreeThread := m.closed || d.cleaning >= threads
+	if dirtiest == nil || noFreeThread || m.cleaners.busy[dirtiest] {
 		return nil
 	}
 	m.cleaners.busy[dirtiest] = true

@@ -66,11 +66,13 @@ func (m *Manager) takeDir(path string, now time.Time) error {
 	d := &logDir{path: path, previousEpoch: checkpoint.UnknownBrokerEpoch, written: make(map[string]string), space: space{logger: m.opts.Logger},
 		receiving: make(chan struct{}, 1), schedule: newSchedule(&m.opts, now)}
 	err := m.openDir(d)
-	if err == nil && d.blank && (first || m.dirs[0].blank) { // a new broker
+	newBroker := err == nil && d.blank && (first || m.dirs[0].blank)
+	if newBroker {
 		err = m.formatDir(d, now)
 	}
 	var wrong misuse
-	if err != nil && (first || vfs.IsOutOfFiles(err) || errors.Is(err, vfs.ErrLocked) || errors.As(err, &wrong)) {
+	fatal := err != nil && (first || vfs.IsOutOfFiles(err) || errors.Is(err, vfs.ErrLocked) || errors.As(err, &wrong))
+	if fatal {
 		return errors.Join(err, d.unlock())
 	}
 	m.dirs = append(m.dirs, d)

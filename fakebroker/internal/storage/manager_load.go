@@ -31,7 +31,8 @@ func (m *Manager) LoadLogs(config func(topic string) LogConfig, now time.Time) e
 			err = errors.Join(m.opts.FS.Remove(vfs.Join(d.path, checkpoint.CleanShutdownFile)), m.opts.FS.SyncDir(d.path))
 		}
 		var wrong misuse
-		if err != nil && (i == 0 || vfs.IsOutOfFiles(err) || errors.As(err, &wrong)) {
+		fatal := err != nil && (i == 0 || vfs.IsOutOfFiles(err) || errors.As(err, &wrong))
+		if fatal {
 			return fmt.Errorf("log dir %s: %w", d.path, err)
 		}
 		if err != nil {
@@ -92,7 +93,8 @@ func (m *Manager) loadDir(d *logDir, config func(topic string) LogConfig, moves 
 		opts.LogStartOffset = starts[p]
 		opts.Compacted = cleaned[p] > 0
 		var l *Log
-		if closed && (d.clean || m.opts.Copied) && !id.IsZero() {
+		opensLazily := closed && (d.clean || m.opts.Copied) && !id.IsZero()
+		if opensLazily {
 			l = unopenedLog(opts, watermarks[p], cleaned[p], now, m.openNew)
 		} else {
 			l, err = OpenLog(opts, now)

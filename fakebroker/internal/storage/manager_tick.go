@@ -100,7 +100,8 @@ func (m *Manager) TickDir(dir int, now time.Time) {
 	scarce := m.memoryPressure(d)
 	retention, expire := s.retention.due(ms) || scarce, s.producers.due(ms)
 	flush, removal := s.flush.due(ms), s.removal.due(ms)
-	if retention || expire || flush || removal {
+	anyDue := retention || expire || flush || removal
+	if anyDue {
 		shown := now
 		if m.opts.TimeOfDay != nil {
 			shown = m.opts.TimeOfDay(now)
@@ -184,7 +185,8 @@ func (m *Manager) Checkpoint() {
 
 // checkpoint writes the selected checkpoint files of a log dir. The caller holds d.schedule.busy.
 func (m *Manager) checkpoint(d *logDir, recovery, starts, watermarks, cleaned bool) error {
-	if !recovery && !starts && !watermarks && !cleaned {
+	anySelected := recovery || starts || watermarks || cleaned
+	if !anySelected {
 		return nil
 	}
 	if err := m.dirFailed(d); err != nil {
@@ -204,9 +206,10 @@ func (m *Manager) checkpoint(d *logDir, recovery, starts, watermarks, cleaned bo
 	if cleaned {
 		err = errors.Join(err, m.writeCheckpoint(d, checkpoint.CleanerFile, (*Log).cleanerEntry))
 	}
+	allSelected := recovery && starts && watermarks && cleaned
 	if err != nil {
 		m.failWrite(d, "checkpoint", err)
-	} else if recovery && starts && watermarks && cleaned {
+	} else if allSelected {
 		allWritten()
 	}
 	return err

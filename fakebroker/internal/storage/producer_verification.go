@@ -60,7 +60,8 @@ func (s *producerState) startVerification(id int64, sequence int32, epoch int16,
 // transaction of the next epoch that began before the marker arrived.
 func (s *producerState) verified(h *record.BatchHeader) {
 	v := s.verifying[h.ProducerID]
-	if v == nil || !h.Transactional() || (v.bumps && h.Control() && h.ProducerEpoch == v.epoch) {
+	guardsNext := v != nil && v.bumps && h.Control() && h.ProducerEpoch == v.epoch
+	if v == nil || !h.Transactional() || guardsNext {
 		return
 	}
 	delete(s.verifying, h.ProducerID)
@@ -96,7 +97,9 @@ func (s *producerState) checkFirst(h *record.BatchHeader) error {
 	if v == nil {
 		return nil
 	}
-	if e := s.entries[h.ProducerID]; v.bumps && h.BaseSequence != 0 && (e == nil || e.n == 0) {
+	e := s.entries[h.ProducerID]
+	firstBatch := e == nil || e.n == 0
+	if v.bumps && h.BaseSequence != 0 && firstBatch {
 		return refuse(errcode.OutOfOrderSequenceNumber, "producer %d epoch %d begins in partition %s at sequence %d instead of 0",
 			h.ProducerID, h.ProducerEpoch, s.partition, h.BaseSequence)
 	}

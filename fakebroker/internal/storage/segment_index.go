@@ -343,9 +343,10 @@ func (x *segmentIndex) saveAs(suffix string, durable bool) error {
 	if err == nil {
 		times, err = saveColumn(times, &x.in, suffix, durable)
 	}
-	if err == nil && txns.len() > 0 && txns.filed < 0 && suffix == "" {
+	hasTxns := err == nil && txns.len() > 0
+	if hasTxns && txns.filed < 0 && suffix == "" {
 		txns, err = replaceColumn(txns, &x.in, durable)
-	} else if err == nil && txns.len() > 0 {
+	} else if hasTxns {
 		txns, err = saveColumn(txns, &x.in, suffix, durable)
 	} else if err == nil && (txns.filed != 0 || txns.hasExcess) {
 		name := segmentFile(x.in.dir, x.in.base, txnIndexSuffix) + suffix

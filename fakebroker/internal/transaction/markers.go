@@ -46,8 +46,9 @@ func (m *Machine) sendMarkers(t txn, out *coordinator.Result) {
 // incarnation of the machine.
 func (m *Machine) markersWritten(now time.Time, ticket coordinator.Ticket, r MarkersWritten, out *coordinator.Result) {
 	t := m.txns[r.ID]
-	if t == nil || !t.state.preparing() || r.Incarnation != m.o.Incarnation ||
-		(Producer{t.producerID, t.epoch}) != r.Producer || (t.state == PrepareCommit) != r.Commit {
+	preparing := t != nil && t.state.preparing()
+	sameTxn := preparing && (Producer{t.producerID, t.epoch}) == r.Producer && (t.state == PrepareCommit) == r.Commit
+	if !sameTxn || r.Incarnation != m.o.Incarnation {
 		out.Refuse(ticket, errcode.NotCoordinator)
 		return
 	}

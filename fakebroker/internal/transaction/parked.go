@@ -35,7 +35,9 @@ const maxParked = 1000
 func (m *Machine) resume(now time.Time, id string, out *coordinator.Result) {
 	for {
 		i := slices.IndexFunc(m.parked, func(p parked) bool { return p.id == id })
-		if t := m.txns[id]; i < 0 || t == nil || t.state.preparing() || len(out.Records) > 0 {
+		t := m.txns[id]
+		idle := t != nil && !t.state.preparing()
+		if i < 0 || !idle || len(out.Records) > 0 {
 			return
 		}
 		p := m.parked[i]

@@ -69,7 +69,9 @@ func parseNumericTime(text, whole, fraction string, now time.Time) (time.Time, e
 	}
 	const compact = "20060102150405"
 	var date time.Time
-	if size := len(whole); size >= 8 && size <= len(compact) && size%2 == 0 && fraction == "" {
+	size := len(whole)
+	maybeDate := size >= 8 && size <= len(compact) && size%2 == 0
+	if maybeDate && fraction == "" {
 		date, _ = time.Parse(compact[:size], whole) // the zero time is not likely
 	}
 	for _, perSecond := range []int64{1, 1e3, 1e6, 1e9} {

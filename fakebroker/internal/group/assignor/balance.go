@@ -112,7 +112,8 @@ func (b *balancing) findPath(starts []int, load int) []step {
 		if cost[j] == unseen || len(b.held[j]) > load-2 {
 			continue
 		}
-		if best < 0 || cost[j] < cost[best] || (cost[j] == cost[best] && len(b.held[j]) < len(b.held[best])) {
+		better := best < 0 || cost[j] < cost[best] || (cost[j] == cost[best] && len(b.held[j]) < len(b.held[best]))
+		if better {
 			best = j
 		}
 	}

@@ -9,13 +9,14 @@ import (
 func (ck *Checker) elected(who machine.Replica, c *replicaLog, ev machine.Event, e machine.Election) {
 	old := c.election
 	c.election = e
+	wonOwnVote := e.Leader == who.ID && old.Voted == who
 	switch {
 	case e.Epoch < old.Epoch:
 		ck.fail(2, "replica %d goes back from epoch %d to %d", who.ID, old.Epoch, e.Epoch)
 	case e.Epoch > old.Epoch:
 	case old.Leader != machine.NoLeader && e.Leader != old.Leader:
 		ck.fail(2, "replica %d follows %d and then %d in epoch %d", who.ID, old.Leader, e.Leader, e.Epoch)
-	case old.Voted.ID != machine.NoVote && e.Voted != old.Voted && (e.Leader != who.ID || old.Voted != who):
+	case old.Voted.ID != machine.NoVote && e.Voted != old.Voted && !wonOwnVote:
 		ck.fail(2, "replica %d votes for %d and then for %d in epoch %d", who.ID, old.Voted.ID, e.Voted.ID, e.Epoch)
 	}
 	request, ok := ev.(machine.Requested)
@@ -29,7 +30,8 @@ func (ck *Checker) elected(who machine.Replica, c *replicaLog, ev machine.Event,
 	// The replica's own timeout may have expired in the same step. Then it begins the next epoch, perhaps with its own
 	// vote.
 	r := &req.Topics[0].Partitions[0]
-	if e.Epoch > max(old.Epoch+1, r.ReplicaEpoch) || (e.Voted.ID != machine.NoVote && e.Voted != who && e.Voted != old.Voted) {
+	votedForOther := e.Voted.ID != machine.NoVote && e.Voted != who && e.Voted != old.Voted
+	if e.Epoch > max(old.Epoch+1, r.ReplicaEpoch) || votedForOther {
 		ck.fail(10, "replica %d was asked whether it would vote for %d in epoch %d, and wrote %+v", who.ID, r.ReplicaId, r.ReplicaEpoch, e)
 	}
 }
@@ -56,7 +58,9 @@ func (ck *Checker) voted(who machine.Replica, m *machine.Machine, ev machine.Eve
 	}
 	for _, a := range e.Replies {
 		resp, ok := a.Response.(*message.VoteResponse)
-		if r := &req.Topics[0].Partitions[0]; ok && !r.PreVote && len(resp.Topics) > 0 && resp.Topics[0].Partitions[0].VoteGranted {
+		r := &req.Topics[0].Partitions[0]
+		realVote := ok && !r.PreVote
+		if realVote && len(resp.Topics) > 0 && resp.Topics[0].Partitions[0].VoteGranted {
 			ck.vote(who, r.ReplicaEpoch, machine.Replica{ID: r.ReplicaId, DirectoryID: r.ReplicaDirectoryId})
 		}
 	}

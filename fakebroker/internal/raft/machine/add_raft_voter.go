@@ -118,7 +118,8 @@ func (m *Machine) handleNewVoterVersions(call uint64, resp *message.ApiVersionsR
 }
 
 func (m *Machine) newVoterFailed(call uint64) {
-	if m.role == Leader && m.leading.change != nil && m.leading.change.call == call && m.leading.change.offset < 0 {
+	changing := m.role == Leader && m.leading.change != nil
+	if changing && m.leading.change.call == call && m.leading.change.offset < 0 {
 		m.endChange(errcode.RequestTimedOut, fmt.Sprintf("node %d does not answer", m.leading.change.add.ID))
 	}
 }

@@ -172,12 +172,13 @@ func (m *Machine) learnLeader(a leaderHint) (done, progress bool) {
 		}
 	}
 	mine := m.election.Epoch
+	learnsAddress := m.role == Unattached && len(a.at) > 0
 	switch {
 	case a.epoch < mine || a.code == errcode.UnknownLeaderEpoch:
 		return true, false
 	case a.epoch > mine || a.code == errcode.FencedLeaderEpoch || a.code == errcode.NotLeaderOrFollower:
 		return true, m.observeLeader(a)
-	case a.leader >= 0 && (m.election.Leader == NoLeader || (m.role == Unattached && len(a.at) > 0)):
+	case a.leader >= 0 && (m.election.Leader == NoLeader || learnsAddress):
 		progress = m.observeLeader(a)
 		return a.code != errcode.None || !progress, progress
 	case a.code != errcode.None && a.code != errcode.SnapshotNotFound:
@@ -192,22 +193,24 @@ func (m *Machine) learnLeader(a leaderHint) (done, progress bool) {
 // observeLeader follows the leader of the newest epoch. It reports whether anything changed.
 func (m *Machine) observeLeader(a leaderHint) bool {
 	mine := m.election
+	otherLeader := a.leader >= 0 && mine.Leader != NoLeader && mine.Leader != a.leader
 	switch {
 	case a.leader == m.o.Self.ID && m.role != Leader:
 		if a.epoch <= mine.Epoch {
 			return false // the sender does not know that this replica resigned
 		}
 		a.leader = NoLeader // this replica's directory has lost that epoch
-	case a.epoch == mine.Epoch && a.leader >= 0 && mine.Leader != NoLeader && mine.Leader != a.leader:
+	case a.epoch == mine.Epoch && otherLeader:
 		m.warn("two leaders in epoch %d: %d and %d", a.epoch, mine.Leader, a.leader)
 		return false
 	}
+	learnsMore := mine.Leader == NoLeader || len(a.at) > len(m.leaderAt)
 	switch {
 	case a.epoch > mine.Epoch && a.leader >= 0:
 		m.follower(a.epoch, a.leader, a.at)
 	case a.epoch > mine.Epoch:
 		m.unattached(a.epoch, NoLeader)
-	case a.leader >= 0 && m.role != Leader && (mine.Leader == NoLeader || len(a.at) > len(m.leaderAt)):
+	case a.leader >= 0 && m.role != Leader && learnsMore:
 		m.follower(a.epoch, a.leader, a.at)
 	default:
 		return false

@@ -11,7 +11,8 @@ import (
 func (m *Machine) describeQuorum(req *message.DescribeQuorumRequest) *message.DescribeQuorumResponse {
 	none := ""
 	resp := &message.DescribeQuorumResponse{ErrorMessage: &none}
-	if len(req.Topics) != 1 || req.Topics[0].TopicName != topic || len(req.Topics[0].Partitions) != 1 || req.Topics[0].Partitions[0].PartitionIndex != 0 {
+	oneTopic := len(req.Topics) == 1 && req.Topics[0].TopicName == topic
+	if !oneTopic || len(req.Topics[0].Partitions) != 1 || req.Topics[0].Partitions[0].PartitionIndex != 0 {
 		return refuseQuorum(req, resp)
 	}
 	p := message.DescribeQuorumResponsePartitionData{ErrorMessage: &none}

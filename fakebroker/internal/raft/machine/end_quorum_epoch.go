@@ -47,7 +47,8 @@ func (m *Machine) endQuorumEpoch(req *message.EndQuorumEpochRequest) *message.En
 		resp.ErrorCode = int16(errcode.InconsistentClusterId)
 		return resp
 	}
-	if len(req.Topics) != 1 || req.Topics[0].TopicName != topic || len(req.Topics[0].Partitions) != 1 || req.Topics[0].Partitions[0].PartitionIndex != 0 {
+	oneTopic := len(req.Topics) == 1 && req.Topics[0].TopicName == topic
+	if !oneTopic || len(req.Topics[0].Partitions) != 1 || req.Topics[0].Partitions[0].PartitionIndex != 0 {
 		resp.ErrorCode = int16(errcode.InvalidRequest)
 		return resp
 	}

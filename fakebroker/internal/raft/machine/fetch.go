@@ -23,14 +23,15 @@ func (m *Machine) fetch(ticket uint64, req *message.FetchRequest) {
 		m.reply(ticket, &message.FetchResponse{ErrorCode: int16(errcode.InconsistentClusterId)})
 		return
 	}
-	if len(req.Topics) != 1 || (req.Topics[0].Topic != topic && req.Topics[0].TopicId != topicID) || len(req.Topics[0].Partitions) != 1 ||
-		req.Topics[0].Partitions[0].Partition != 0 {
+	oneTopic := len(req.Topics) == 1 && (req.Topics[0].Topic == topic || req.Topics[0].TopicId == topicID)
+	if !oneTopic || len(req.Topics[0].Partitions) != 1 || req.Topics[0].Partitions[0].Partition != 0 {
 		m.reply(ticket, &message.FetchResponse{ErrorCode: int16(errcode.InvalidRequest)})
 		return
 	}
 	r := &req.Topics[0].Partitions[0]
 	who := Replica{max(req.ReplicaId, req.ReplicaState.ReplicaId), r.ReplicaDirectoryId}
-	if req.MaxWaitMs < 0 || r.FetchOffset < 0 || r.LastFetchedEpoch < 0 || r.LastFetchedEpoch > r.CurrentLeaderEpoch || who.ID == m.o.Self.ID {
+	badPosition := r.FetchOffset < 0 || r.LastFetchedEpoch < 0 || r.LastFetchedEpoch > r.CurrentLeaderEpoch
+	if req.MaxWaitMs < 0 || badPosition || who.ID == m.o.Self.ID {
 		m.reply(ticket, m.fetchResponse(errcode.InvalidRequest))
 		return
 	}
@@ -43,7 +44,8 @@ func (m *Machine) fetch(ticket uint64, req *message.FetchRequest) {
 	if how == matches {
 		m.progressed(who, r.FetchOffset)
 	}
-	if how != matches || r.FetchOffset < m.log.End || req.MaxWaitMs == 0 || r.HighWatermark < m.leading.high {
+	mustRespond := how != matches || r.FetchOffset < m.log.End || req.MaxWaitMs == 0
+	if mustRespond || r.HighWatermark < m.leading.high {
 		m.release(h)
 		return
 	}

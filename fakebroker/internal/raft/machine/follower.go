@@ -190,7 +190,9 @@ func (m *Machine) appendFetched(batches []byte) bool {
 		if err == nil {
 			err = record.Validate(one)
 		}
-		if err == nil && h.BaseOffset == m.log.End && h.PartitionLeaderEpoch >= m.log.lastEpoch() && h.PartitionLeaderEpoch <= m.election.Epoch {
+		continuesLog := err == nil && h.BaseOffset == m.log.End && h.PartitionLeaderEpoch >= m.log.lastEpoch() &&
+			h.PartitionLeaderEpoch <= m.election.Epoch
+		if continuesLog {
 			err = m.log.Note(one, &h)
 		} else if err == nil {
 			m.warn("leader %d sent offset %d of epoch %d, the log ends at %d in epoch %d", m.election.Leader, h.BaseOffset, h.PartitionLeaderEpoch, m.log.End, m.log.lastEpoch())

@@ -98,7 +98,8 @@ func (h *History) compare(offset int64, epoch int32) (match, CheckpointID) {
 	}
 	if n > 0 {
 		oldest := h.oldest()
-		if offset < h.Start || (offset == h.Start && epoch != oldest.Epoch) || epoch < oldest.Epoch {
+		beforeStart := offset < h.Start || (offset == h.Start && epoch != oldest.Epoch)
+		if beforeStart || epoch < oldest.Epoch {
 			return lacks, h.Checkpoints[n-1].ID
 		}
 	}

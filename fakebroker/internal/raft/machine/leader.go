@@ -93,7 +93,8 @@ func (m *Machine) pollLeader() {
 // remind sends BeginQuorumEpoch to the voters that have not fetched lately.
 func (m *Machine) remind() {
 	l, pause := m.leading, m.o.FetchTimeout/2
-	if len(l.voters) == 0 || (len(l.voters) == 1 && m.isVoter()) || !m.due(l.remindAt) {
+	alone := len(l.voters) == 0 || (len(l.voters) == 1 && m.isVoter())
+	if alone || !m.due(l.remindAt) {
 		return
 	}
 	for _, v := range m.others() {
@@ -203,7 +204,9 @@ func (m *Machine) endLeadership() {
 // not partitioned.
 func (m *Machine) quorumFetched(r Replica) {
 	l := m.leading
-	if v := l.voter(r.ID); v == nil || (!v.DirectoryID.IsZero() && v.DirectoryID != r.DirectoryID) || slices.Contains(l.fetched, r.ID) {
+	v := l.voter(r.ID)
+	isVoter := v != nil && (v.DirectoryID.IsZero() || v.DirectoryID == r.DirectoryID)
+	if !isVoter || slices.Contains(l.fetched, r.ID) {
 		return
 	}
 	l.fetched = append(l.fetched, r.ID)

@@ -59,7 +59,9 @@ func (m *Machine) tryUpdate(req *message.UpdateRaftVoterRequest) errcode.Code {
 		v.Endpoints = append(v.Endpoints, Endpoint{l.Name, l.Host, l.Port})
 	}
 	level := m.KRaftVersion()
-	if v.ID < 0 || v.DirectoryID.IsZero() || !m.reachable(v.Endpoints) || v.MinKRaftVersion < 0 || v.MinKRaftVersion > level || v.MaxKRaftVersion < level {
+	identified := v.ID >= 0 && !v.DirectoryID.IsZero()
+	supportsLevel := v.MinKRaftVersion >= 0 && v.MinKRaftVersion <= level && v.MaxKRaftVersion >= level
+	if !identified || !m.reachable(v.Endpoints) || !supportsLevel {
 		return errcode.InvalidRequest
 	}
 	who := Replica{v.ID, v.DirectoryID}

@@ -261,7 +261,8 @@ func (f *Fetcher) Responded(now time.Time, call uint64, resp message.Response) F
 func (f *Fetcher) finish(now time.Time) FetcherEffects {
 	f.now, f.wake = now, time.Time{}
 	f.writing = f.writing || len(f.out.Writes) > 0
-	if !f.writing && f.call == nil && f.due(f.retryAt) && !f.listOffsets() {
+	idle := !f.writing && f.call == nil
+	if idle && f.due(f.retryAt) && !f.listOffsets() {
 		f.fetch()
 	}
 	out := f.out

@@ -25,7 +25,9 @@ func (p *Partition) Position(broker int32) Position {
 // FetchedAgain records a Fetch that omitted the partition, and so had the same offset as the previous one. If that is
 // the log end, the follower was caught up when the Fetch arrived.
 func (p *Partition) FetchedAgain(at time.Time, broker int32) {
-	if f := p.follower(broker); f != nil && f.fetched && at.After(f.fetchedAt) && f.end == p.log.LogEndOffset() {
+	f := p.follower(broker)
+	fetchedBefore := f != nil && f.fetched && at.After(f.fetchedAt)
+	if fetchedBefore && f.end == p.log.LogEndOffset() {
 		f.fetchedAt, f.caughtUpAt = at, maxTime(f.caughtUpAt, at)
 	}
 }

@@ -203,7 +203,9 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchResult, e Effects) 
 	if a.Code != errcode.None || a.Diverging.Epoch >= 0 {
 		return a, e
 	}
-	if b := p.o.Broker(q.Replica); b.Known && !b.Fenced && q.BrokerEpoch != AnyEpoch && b.Epoch > q.BrokerEpoch {
+	b := p.o.Broker(q.Replica)
+	alive := b.Known && !b.Fenced
+	if alive && q.BrokerEpoch != AnyEpoch && b.Epoch > q.BrokerEpoch {
 		a.Code = errcode.NotLeaderOrFollower // sent before that broker restarted; its log may be shorter now
 		return a, e
 	}

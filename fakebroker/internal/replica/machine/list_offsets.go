@@ -57,7 +57,8 @@ func (f *Fetcher) handleListOffsets(resp *message.ListOffsetsResponse) {
 // findOutOfRange returns a partition that ListOffsets was sent for. There are few, so a linear search is fine.
 func (f *Fetcher) findOutOfRange(topic string, index int32) *fetchState {
 	for _, c := range f.pending {
-		if c.phase == outOfRange && c.Index == index && c.TopicName == topic && c.requested.CurrentLeaderEpoch == c.LeaderEpoch {
+		samePartition := c.Index == index && c.TopicName == topic
+		if c.phase == outOfRange && samePartition && c.requested.CurrentLeaderEpoch == c.LeaderEpoch {
 			return c
 		}
 	}

@@ -189,7 +189,9 @@ func (p *Partition) LowWatermark() int64 {
 	low := p.log.LogStartOffset()
 	for i := range p.followers {
 		f := &p.followers[i]
-		if b := p.o.Broker(f.id); (b.Known && !b.Fenced) || f.inSync || len(p.reg.ISR) < p.minimum() {
+		b := p.o.Broker(f.id)
+		alive := b.Known && !b.Fenced
+		if alive || f.inSync || len(p.reg.ISR) < p.minimum() {
 			low = min(low, f.start)
 		}
 	}
@@ -205,7 +207,9 @@ func (p *Partition) ReadReplica(rack string, offset int64) int32 {
 	var best *follower
 	for i := range p.followers {
 		f := &p.followers[i]
-		if f.inSync && f.start <= offset && offset <= f.end && p.o.Broker(f.id).Rack == rack && (best == nil || f.isAheadOf(best)) {
+		hasOffset := f.start <= offset && offset <= f.end
+		suitable := f.inSync && hasOffset && p.o.Broker(f.id).Rack == rack
+		if suitable && (best == nil || f.isAheadOf(best)) {
 			best = f
 		}
 	}

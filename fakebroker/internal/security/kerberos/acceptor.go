@@ -100,7 +100,9 @@ func (a *Acceptor) current() *keytab.Keytab {
 	a.mu.Lock()
 	keys, old := a.keys, a.stamp
 	a.mu.Unlock()
-	if now == nil || (old != nil && os.SameFile(now, old) && now.Size() == old.Size() && now.ModTime().Equal(old.ModTime())) {
+	unchanged := now != nil && old != nil && os.SameFile(now, old) && now.Size() == old.Size() &&
+		now.ModTime().Equal(old.ModTime())
+	if now == nil || unchanged {
 		return keys
 	}
 	fresh, err := readKeys(a.conf.KeyTab)

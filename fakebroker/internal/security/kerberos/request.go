@@ -39,7 +39,8 @@ func unframe(token []byte) ([]byte, error) {
 	rest, err := asn1.Unmarshal(token, &outer)
 	b, ours := bytes.CutPrefix(outer.Bytes, mechanism)
 	b, request := bytes.CutPrefix(b, isRequest)
-	if err != nil || len(rest) > 0 || outer.Class != asn1.ClassApplication || outer.Tag != 0 || !ours || !request {
+	framed := err == nil && len(rest) == 0 && outer.Class == asn1.ClassApplication && outer.Tag == 0
+	if !framed || !ours || !request {
 		return nil, errors.New("the first token is no request of Kerberos")
 	}
 	return b, nil

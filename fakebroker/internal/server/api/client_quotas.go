@@ -53,8 +53,12 @@ func quotaMatches(e quota.Entity, req *message.DescribeClientQuotasRequest) bool
 	for i := range req.Components {
 		c := &req.Components[i]
 		p := e.Part(c.EntityType)
-		if !p.Set || (c.MatchType == matchDefault && !p.Default) ||
-			(c.MatchType == matchExact && (p.Default || p.Value != *c.Match)) {
+		if !p.Set {
+			return false
+		}
+		notDefault := c.MatchType == matchDefault && !p.Default
+		notExact := c.MatchType == matchExact && (p.Default || p.Value != *c.Match)
+		if notDefault || notExact {
 			return false
 		}
 	}

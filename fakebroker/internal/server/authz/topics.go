@@ -33,7 +33,8 @@ func authorizeMetadata(c *checker, r *request.Request, next func()) {
 		name, known := nameOf(t)
 		return !known || describe(name)
 	})
-	if !all && !byID && req.AllowAutoTopicCreation && c.Config().Bool("auto.create.topics.enable") {
+	wantsCreation := !all && !byID && req.AllowAutoTopicCreation
+	if wantsCreation && c.Config().Bool("auto.create.topics.enable") {
 		var uncreated []message.MetadataRequestTopic
 		allowed, uncreated = c.creatable(r, allowed)
 		denied = append(denied, uncreated...)

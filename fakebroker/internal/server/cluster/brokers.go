@@ -27,7 +27,8 @@ func NewBrokers(meta *Metadata, c *channel.Channel) *Brokers {
 // named like security.inter.broker.protocol, or else the broker's first one.
 func (b *Brokers) Address(img *image.Image, id int32) (channel.Node, bool) {
 	other := img.Broker(id)
-	if b.channel == nil || other == nil || other.Fenced || len(other.Endpoints) == 0 {
+	reachable := other != nil && !other.Fenced && len(other.Endpoints) != 0
+	if b.channel == nil || !reachable {
 		return channel.Node{}, false
 	}
 	name := b.meta.Config().String("inter.broker.listener.name")

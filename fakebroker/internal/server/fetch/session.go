@@ -282,7 +282,8 @@ func (s *sessionCache) evict(size int, replica bool, now time.Time) *fetchSessio
 	if victim == nil {
 		for _, c := range s.byID {
 			weaker := (!c.replica && replica) || (c.replica == replica && len(c.parts) < size)
-			if weaker && now.Sub(c.created) > evictAfter && (victim == nil || len(c.parts) < len(victim.parts)) {
+			evictable := weaker && now.Sub(c.created) > evictAfter
+			if evictable && (victim == nil || len(c.parts) < len(victim.parts)) {
 				victim = c
 			}
 		}

@@ -57,7 +57,9 @@ func (m *Manager) setAsideLeftovers(img *image.Image) (found bool) {
 	for log := range m.storage.Logs() {
 		tp, id := log.Partition(), log.TopicID()
 		t := img.Topic(tp.Topic)
-		if p := t.Partition(tp.Partition); p != nil && p.HasReplica(m.meta.NodeID) && (id == t.ID || id.IsZero()) {
+		p := t.Partition(tp.Partition)
+		assigned := p != nil && p.HasReplica(m.meta.NodeID)
+		if assigned && (id == t.ID || id.IsZero()) {
 			continue
 		}
 		if err := m.storage.SetAside(tp); err != nil {

@@ -152,8 +152,9 @@ func (m *Manager) misplaced(t *image.Topic, d storage.DirState) (moved []message
 		if want == nil {
 			continue
 		}
-		if p := mine.Partition(want.ID); p != nil && p.Log != nil && want.Directory(m.meta.NodeID) != d.ID &&
-			p.Log.LogDir() == d.Path {
+		p := mine.Partition(want.ID)
+		hasLog := p != nil && p.Log != nil
+		if hasLog && want.Directory(m.meta.NodeID) != d.ID && p.Log.LogDir() == d.Path {
 			moved = append(moved, message.AssignReplicasToDirsRequestPartitionData{PartitionIndex: want.ID})
 		}
 	}

@@ -103,8 +103,9 @@ func (r *replication) release(changes []image.TopicChange, now time.Time) {
 			if p == nil || p.source == image.NoLeader {
 				continue
 			}
-			if want := c.New.Partition(int32(i)); want == nil || t.ID != c.New.ID || want.Leader != p.source ||
-				!want.HasReplica(r.m.meta.NodeID) {
+			want := c.New.Partition(int32(i))
+			deleted := want == nil || t.ID != c.New.ID
+			if deleted || want.Leader != p.source || !want.HasReplica(r.m.meta.NodeID) {
 				gone[p.source] = append(gone[p.source], p.Replica)
 				p.source = image.NoLeader
 			}

@@ -78,7 +78,8 @@ func (r *Request) Authorize(o acl.Operation, t acl.ResourceType, name string, ne
 	g := r.authorizer
 	rules := g.rules.Load()
 	last := &r.session.allowed[o&1]
-	if last.rules == rules && last.operation == o && last.kind == t && last.name == name {
+	sameAction := last.operation == o && last.kind == t && last.name == name
+	if last.rules == rules && sameAction {
 		return true
 	}
 	q := authorizer.Action{Principal: r.Principal, Host: r.session.host(r.RemoteAddr), Operation: o, Type: t,

@@ -152,8 +152,8 @@ func (s *session) step(c *network.Conn, token []byte, now time.Time) (challenge 
 
 // expired returns an error if the login has expired, unless the request starts a re-authentication.
 func (s *session) expired(k wire.Key, now time.Time) error {
-	if !s.limited || now.Before(s.ends) || (k == wire.KeySaslHandshake &&
-		(s.lastReauth.IsZero() || now.Sub(s.lastReauth) >= minReauthInterval)) {
+	logsInAgain := k == wire.KeySaslHandshake && (s.lastReauth.IsZero() || now.Sub(s.lastReauth) >= minReauthInterval)
+	if !s.limited || now.Before(s.ends) || logsInAgain {
 		return nil
 	}
 	return fmt.Errorf("the login of %s ended at %s, and the client has not logged in again (connections.max.reauth.ms, or the end of its token)", s.principal, s.ends.Format(time.TimeOnly))

@@ -20,7 +20,7 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 		resp.ErrorCode, resp.ErrorMessage = int16(code), new(code.Text())
 		r.Respond(resp)
 	}
-	if req.GroupId == nil || *req.GroupId == "" || req.MemberId == nil || *req.MemberId == "" {
+	if isEmpty(req.GroupId) || isEmpty(req.MemberId) {
 		refuse(errcode.InvalidRequest)
 		return
 	}
@@ -88,6 +88,9 @@ func (s *Manager) HandleAcknowledge(r *request.Request) {
 		r.Respond(resp)
 	})
 }
+
+// isEmpty reports whether a nullable string is null or has no text.
+func isEmpty(s *string) bool { return s == nil || *s == "" }
 
 // acknowledgementsOf lists the acknowledgements of each partition that has any.
 func acknowledgementsOf(req *message.ShareAcknowledgeRequest) (all [][]sharepartition.Acknowledgement) {

@@ -64,7 +64,7 @@ type shareFetch struct {
 // begin validates the request, finds or opens its session, and updates the session's partitions.
 func (f *shareFetch) begin() errcode.Code {
 	req, s := f.req, f.all
-	if req.GroupId == nil || *req.GroupId == "" || req.MemberId == nil || *req.MemberId == "" {
+	if isEmpty(req.GroupId) || isEmpty(req.MemberId) {
 		return errcode.InvalidRequest
 	}
 	if f.all.meta.Image().Feature(cluster.ShareFeature) < 1 {
@@ -76,8 +76,9 @@ func (f *shareFetch) begin() errcode.Code {
 			acks += len(req.Topics[i].Partitions[j].AcknowledgementBatches)
 		}
 	}
-	if (req.ShareSessionEpoch == firstShareEpoch && acks > 0) ||
-		(req.IsRenewAck && (req.MaxWaitMs != 0 || req.MinBytes != 0 || req.MaxBytes != 0 || req.MaxRecords != 0)) {
+	acksTooEarly := req.ShareSessionEpoch == firstShareEpoch && acks > 0
+	wantsRecords := req.MaxWaitMs != 0 || req.MinBytes != 0 || req.MaxBytes != 0 || req.MaxRecords != 0
+	if acksTooEarly || (req.IsRenewAck && wantsRecords) {
 		return errcode.InvalidRequest
 	}
 	who := shareMember{*req.GroupId, *req.MemberId}
@@ -241,7 +242,9 @@ func (f *shareFetch) acquire() {
 			}
 		}
 	}
-	if left := f.maxWait - time.Since(f.r.Received); !f.found && !f.lost && left > 0 && f.req.MaxRecords > 0 {
+	left := f.maxWait - time.Since(f.r.Received)
+	nothingToReport := !f.found && !f.lost
+	if nothingToReport && left > 0 && f.req.MaxRecords > 0 {
 		f.wait(left)
 		return
 	}

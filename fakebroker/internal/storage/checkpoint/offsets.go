@@ -60,7 +60,8 @@ func ParseOffsets[P Partition](b []byte) (map[P]int64, error) {
 	for _, f := range lines {
 		index, err1 := strconv.ParseInt(f[1], 10, 32)
 		offset, err2 := strconv.ParseInt(f[2], 10, 64)
-		if err1 != nil || err2 != nil || index < 0 || offset < 0 {
+		parsed := err1 == nil && err2 == nil
+		if !parsed || index < 0 || offset < 0 {
 			return nil, fmt.Errorf("%w: %q is no topic, partition and offset", ErrCorrupt, strings.Join(f, " "))
 		}
 		offsets[P{Topic: f[0], Partition: int32(index)}] = offset
@@ -95,7 +96,8 @@ func ParseEpochs(b []byte) ([]EpochEntry, error) {
 		epoch, err1 := strconv.ParseInt(f[0], 10, 32)
 		offset, err2 := strconv.ParseInt(f[1], 10, 64)
 		e := EpochEntry{Epoch: int32(epoch), StartOffset: offset}
-		if err1 != nil || err2 != nil || e.Epoch <= last.Epoch || e.StartOffset <= last.StartOffset {
+		parsed := err1 == nil && err2 == nil
+		if !parsed || e.Epoch <= last.Epoch || e.StartOffset <= last.StartOffset {
 			return nil, fmt.Errorf("%w: epoch line %q after (%d %d)", ErrCorrupt, strings.Join(f, " "), last.Epoch, last.StartOffset)
 		}
 		entries, last = append(entries, e), e
