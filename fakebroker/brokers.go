@@ -153,7 +153,9 @@ func (s *Settings) validateBrokers() (errs []error) {
 		return []error{fmt.Errorf("%d brokers: there can be 1 to %d", s.Brokers, node.MostBrokers)}
 	}
 	for id, own := range s.BrokerProperties {
-		if (!s.several() && s.Properties["node.id"] == "" && id != 1) || (s.several() && (id < 1 || int(id) > s.Brokers)) {
+		notTheSingle := !s.several() && s.Properties["node.id"] == "" && id != 1
+		outOfRange := s.several() && (id < 1 || int(id) > s.Brokers)
+		if notTheSingle || outOfRange {
 			errs = append(errs, fmt.Errorf("there are properties for broker %d: the brokers are 1 to %d", id, max(1, s.Brokers)))
 		}
 		for _, key := range slices.Sorted(maps.Keys(own)) {

@@ -70,8 +70,8 @@ func (b *broker) planTools() *bound {
 // warnOfOpenController warns if all client listeners require SASL, but the controller listener is open to anyone.
 func (b *broker) warnOfOpenController() {
 	s := b.k.settings
-	if s.controller == nil || s.controller.protocol != image.Plaintext || b.layers["authorizer.class.name"] != "" ||
-		slices.ContainsFunc(b.listeners, func(l *bound) bool { return !l.sasl && !l.peers }) {
+	open := s.controller != nil && s.controller.protocol == image.Plaintext && b.layers["authorizer.class.name"] == ""
+	if !open || slices.ContainsFunc(b.listeners, func(l *bound) bool { return !l.sasl && !l.peers }) {
 		return
 	}
 	s.Logger.Warn("clients have to log in, but at the controller anybody can delete topics and add users: secure it in listener.security.protocol.map, or remove it from listeners",

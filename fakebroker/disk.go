@@ -214,7 +214,9 @@ func (d *disk) match(broker int32, op vfs.Op) *DiskInjection {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, in := range d.faults {
-		if (in.fault.Broker != 0 && in.fault.Broker != broker) || !in.fault.matches(op) || (in.fault.Times > 0 && in.hits >= in.fault.Times) {
+		otherBroker := in.fault.Broker != 0 && in.fault.Broker != broker
+		usedUp := in.fault.Times > 0 && in.hits >= in.fault.Times
+		if otherBroker || !in.fault.matches(op) || usedUp {
 			continue
 		}
 		in.hits++

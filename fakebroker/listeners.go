@@ -204,7 +204,8 @@ func (b *broker) memoryAddr(addr string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, l := range append([]*bound{b.tools}, b.listeners...) {
-		if l != nil && l.memory != nil && (l.advertised == addr || l.addr == addr) {
+		inMemory := l != nil && l.memory != nil
+		if inMemory && (l.advertised == addr || l.addr == addr) {
 			return l.addr
 		}
 	}

@@ -71,7 +71,8 @@ func (n *Net) Split(side ...int32) *NetFault {
 // Drop blocks all traffic between two brokers, or between a broker and Clients, in both directions.
 func (n *Net) Drop(a, b int32) *NetFault {
 	return n.add("Drop", []int32{a, b}, func(from, to int32) network.Condition {
-		return network.Condition{Cut: (from == a && to == b) || (from == b && to == a)}
+		between := (from == a && to == b) || (from == b && to == a)
+		return network.Condition{Cut: between}
 	})
 }
 

@@ -126,13 +126,16 @@ func (s *Settings) adoptListeners() error {
 	var errs []error
 	for i, e := range endpoints {
 		l := Listener{Name: e.Name, Addr: e.Addr, Advertised: e.Advertised, protocol: e.Protocol, byProperties: true}
-		if host, _, _ := net.SplitHostPort(e.Addr); s.member != nil && l.Advertised == "" && host != "" && net.ParseIP(host) == nil {
+		host, _, _ := net.SplitHostPort(e.Addr)
+		isHostName := host != "" && net.ParseIP(host) == nil
+		if s.member != nil && l.Advertised == "" && isHostName {
 			l.Advertised = e.Addr // other machines may resolve the name to another address, and certificates have names
 		}
 		own := layers.Listener(e.Name)
 		_, stored := own.Key("ssl.keystore.location")
 		_, inline := own.Key("ssl.keystore.key")
-		if e.Protocol.TLS() && (s.TLS == nil || stored || inline) {
+		hasKeyStore := stored || inline
+		if e.Protocol.TLS() && (s.TLS == nil || hasKeyStore) {
 			l.keys, err = security.NewKeys(layers, e.Name, e.Protocol.SASL(), log)
 			if err != nil {
 				errs = append(errs, fmt.Errorf("listener %s: %w", e.Name, err))

@@ -175,7 +175,9 @@ func (k *Cluster) unfinished(ctx context.Context, s *sharepartition.Partition, t
 	pending := unsettled(log)
 	next, err := nextRecord(ctx, log, min(max(s.Start(), log.LogStartOffset()), log.HighWatermark()))
 	for _, r := range s.Ranges() {
-		if err == nil && r.First <= next && next <= r.Last && (r.State == sharepartition.Acknowledged || r.State == sharepartition.Archived) {
+		covers := r.First <= next && next <= r.Last
+		finished := r.State == sharepartition.Acknowledged || r.State == sharepartition.Archived
+		if err == nil && covers && finished {
 			next, err = nextRecord(ctx, log, r.Last+1)
 		}
 	}

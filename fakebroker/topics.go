@@ -55,7 +55,8 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 		t := &created.Topics[i]
 		code := errcode.Code(t.ErrorCode)
 		ours := attempts > 1 && before.Topic(t.Name) == nil // the previous controller created it but did not respond
-		if code == errcode.None || (code == errcode.TopicAlreadyExists && (mayExist || ours)) {
+		acceptable := code == errcode.TopicAlreadyExists && (mayExist || ours)
+		if code == errcode.None || acceptable {
 			continue
 		}
 		text := ""

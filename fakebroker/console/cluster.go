@@ -43,7 +43,8 @@ func (v *view) BrokerTable() []broker {
 	for _, b := range v.Brokers {
 		b.State = cmp.Or(states[b.ID], b.State)
 		delete(states, b.ID)
-		all = append(all, broker{b, v.Quorum.Nodes != nil && v.Quorum.Problem == "" && v.Quorum.Leader == b.ID && b.State == watch.Running})
+		leadsQuorum := v.Quorum.Nodes != nil && v.Quorum.Problem == "" && v.Quorum.Leader == b.ID
+		all = append(all, broker{b, leadsQuorum && b.State == watch.Running})
 	}
 	for id, state := range states { // brokers that were already down when the watcher started
 		all = append(all, broker{Broker: watch.Broker{ID: id, State: state}})

@@ -36,7 +36,9 @@ func (v *view) register() (actionResult, error) {
 	}
 	s, err := v.c.registry.Register(v.ctx(), subject,
 		serde.Schema{Type: serde.Type(v.form("type")), Text: v.form("schema"), References: references})
-	if e, ok := errors.AsType[*serde.Error](err); ok && (e.Status == http.StatusConflict || e.Status == http.StatusUnprocessableEntity) && e.Code != 0 {
+	e, ok := errors.AsType[*serde.Error](err)
+	refused := ok && (e.Status == http.StatusConflict || e.Status == http.StatusUnprocessableEntity)
+	if refused && e.Code != 0 {
 		return actionResult{}, &failure{e.Status, e.Message}
 	}
 	return actionResult{fmt.Sprintf("Registered as version %d of %s, id %d", s.Version, subject, s.ID), link("schemas", subject)}, err

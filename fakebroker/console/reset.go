@@ -64,7 +64,9 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 	}
 	var chosen []admin.TopicPartition
 	for _, p := range g.Positions {
-		if (topic == "" || topic == p.Topic) && (partition == "" || partition == fmt.Sprint(p.Partition)) {
+		inTopic := topic == "" || topic == p.Topic
+		inPartition := partition == "" || partition == fmt.Sprint(p.Partition)
+		if inTopic && inPartition {
 			chosen = append(chosen, admin.TopicPartition{Topic: p.Topic, Partition: p.Partition})
 		}
 	}

@@ -90,7 +90,9 @@ func (v *view) redrive() (actionResult, error) {
 		return actionResult{}, notFound("the dead letter is from partition %d, and %s has only %s", p, t.Name, count(len(t.Partitions), "partition"))
 	}
 	// A share group's dead letter may have only headers. Key and value then come from the original record.
-	if _, offset := records.Redrive(letter); r.Key == nil && r.Value == nil && chosen && offset >= 0 {
+	_, offset := records.Redrive(letter)
+	onlyHeaders := r.Key == nil && r.Value == nil
+	if onlyHeaders && chosen && offset >= 0 {
 		original, _, err := v.c.source.First(v.ctx(), client.TopicPartition{Topic: t.Name, Partition: p}, offset, offset+1)
 		if err != nil {
 			return actionResult{}, err

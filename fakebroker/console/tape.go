@@ -127,7 +127,8 @@ func (v *view) Watched() int { return max(0, 600-10*int(v.At.Sub(v.Since)/time.S
 func marks(events []watch.Event, now time.Time, window time.Duration) (all []mark) {
 	for _, e := range slices.Backward(events) {
 		x := min(100, 100-100*now.Sub(e.At).Seconds()/window.Seconds())
-		if e.Mark && x >= 0 && (all == nil || x-all[len(all)-1].X > 4) {
+		apart := all == nil || x-all[len(all)-1].X > 4
+		if e.Mark && x >= 0 && apart {
 			all = append(all, mark{x, e.Text, []string{"start", "middle", "middle", "middle", "middle", "middle", "end"}[int(x/14.3)]})
 		}
 	}

@@ -250,7 +250,9 @@ func (r *Rule) matches(p *Point) bool {
 	if (len(r.keys) > 0 && !slices.Contains(r.keys, p.Key)) || slices.Contains(r.except, p.Key) {
 		return false
 	}
-	if (r.client != "" && r.client != p.ClientID) || (r.broker != 0 && r.broker != p.Broker) {
+	otherClient := r.client != "" && r.client != p.ClientID
+	otherBroker := r.broker != 0 && r.broker != p.Broker
+	if otherClient || otherBroker {
 		return false
 	}
 	return oneOf(r.topics, p.Topics) && oneOf(r.groups, p.Groups) && oneOf(r.txns, p.TransactionalIDs)

@@ -160,7 +160,8 @@ const maxFindings = 5
 
 // Err returns nil if everything was processed exactly once, otherwise an error with the differences.
 func (r *Result) Err() error {
-	if r.Lost+r.Unexpected+r.Reordered+r.Open == 0 && (r.Duplicates == 0 || r.repeats) && r.Left == 0 {
+	duplicatesOK := r.Duplicates == 0 || r.repeats
+	if r.Lost+r.Unexpected+r.Reordered+r.Open == 0 && duplicatesOK && r.Left == 0 {
 		return nil
 	}
 	return fmt.Errorf("not exactly once: %s\n  %s", r, strings.Join(r.findings, "\n  "))

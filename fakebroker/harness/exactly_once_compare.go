@@ -99,7 +99,8 @@ func (in *inputs) compare(r *Result, s *settings, rec consumer.Record, o *orderi
 		return
 	}
 	w.got = append(w.got, place{rec.Partition, rec.Offset})
-	if s.ordered && w.times == 1 && len(w.got) == 1 && w.keyed {
+	firstAndOnly := w.times == 1 && len(w.got) == 1
+	if s.ordered && firstAndOnly && w.keyed {
 		o.check(r, in, id, w, rec.Topic)
 	}
 }

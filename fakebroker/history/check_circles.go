@@ -20,7 +20,8 @@ func (f *facts) checkCircles() {
 			continue
 		}
 		s := l.at[o.Offset]
-		if s == nil || s.by == nil || s.by.Txn == 0 || s.by.Txn == o.Txn || f.settled(s.by) == aborted {
+		inTxn := s != nil && s.by != nil && s.by.Txn != 0
+		if !inTxn || s.by.Txn == o.Txn || f.settled(s.by) == aborted {
 			continue
 		}
 		after[s.by.Txn] = append(after[s.by.Txn], o.Txn)

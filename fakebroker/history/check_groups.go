@@ -80,10 +80,12 @@ func (f *facts) note(g groupPartition, p *progress, offset int64, o *Op) {
 		return
 	}
 	before := p.done[offset]
+	twoTxns := before != nil && before.Txn > 0 && o.Txn > 0 && before.Txn != o.Txn
+	bothCommitted := twoTxns && f.settled(before) == committed && f.settled(o) == committed
 	switch {
 	case before == nil, f.settled(before) == open && f.settled(o) == committed:
 		p.done[offset] = o
-	case before.Txn > 0 && o.Txn > 0 && before.Txn != o.Txn && f.settled(before) == committed && f.settled(o) == committed && !f.resetSince(g, before, o):
+	case bothCommitted && !f.resetSince(g, before, o):
 		f.report.find(ProcessedTwice, []*Op{before, f.decided(before), o, f.decided(o)}, "group %s processed %s in T%d and in T%d, both were committed",
 			g.group, place(g.Topic, g.Partition, offset), before.Txn, o.Txn)
 	}
@@ -181,7 +183,8 @@ func unconfirmed(assigned *Op, g groupPartition, later []Op) bool {
 		if o.Process != assigned.Process || o.Group != g.group || !slices.ContainsFunc(o.Offsets, func(p Offset) bool { return p.TopicPartition == g.TopicPartition }) {
 			continue
 		}
-		if o.Kind == KindRevoked || o.Kind == KindLost || (o.Kind == KindCommitOffsets && o.Outcome == OutcomeOK) {
+		gaveUp := o.Kind == KindRevoked || o.Kind == KindLost
+		if gaveUp || (o.Kind == KindCommitOffsets && o.Outcome == OutcomeOK) {
 			return o.Kind != KindCommitOffsets
 		}
 	}

@@ -91,7 +91,8 @@ func (f *facts) checkRead(tp TopicPartition, offset int64, s *slot) (counts bool
 func mayLieAt(sends []*Op, partition int32) []*Op {
 	var may []*Op
 	for _, o := range sends {
-		if o.Outcome != OutcomeOK || (o.Offset < 0 && (o.Partition == partition || o.Partition < 0)) {
+		mayBeHere := o.Partition == partition || o.Partition < 0
+		if o.Outcome != OutcomeOK || (o.Offset < 0 && mayBeHere) {
 			may = append(may, o)
 		}
 	}

@@ -133,7 +133,8 @@ func (o Op) String() string {
 			fmt.Fprintf(&b, " %s", place(p.Topic, p.Partition, p.Offset))
 		}
 	}
-	if o.Outcome != OutcomeOK || o.Kind == KindCommit || o.Kind == KindAbort || o.Kind == KindSend {
+	writes := o.Kind == KindCommit || o.Kind == KindAbort || o.Kind == KindSend
+	if o.Outcome != OutcomeOK || writes {
 		fmt.Fprintf(&b, " %s", o.Outcome)
 	}
 	if o.Err != "" {

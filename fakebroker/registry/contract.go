@@ -21,7 +21,8 @@ func complete(e *catalog.Entry, cfg catalog.Config, before *catalog.Entry, reque
 		e.References = before.References
 	}
 	inheritContract(e, cfg, before)
-	if next > 0 && (requested != 0 || (e.Metadata != nil && e.Metadata.Properties[versionProperty] != "")) {
+	hasVersion := e.Metadata != nil && e.Metadata.Properties[versionProperty] != ""
+	if next > 0 && (requested != 0 || hasVersion) {
 		m := catalog.Metadata{}
 		if e.Metadata != nil {
 			m = *e.Metadata

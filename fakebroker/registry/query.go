@@ -71,8 +71,9 @@ func (r *Registry) followAlias(subject string) string {
 // validSubject returns s if a schema may be registered under it.
 func validSubject(s string) (string, error) {
 	context, name := catalog.Split(s)
-	if name == "" || name == "__GLOBAL" || name == "__EMPTY" || catalog.Join(context, "") == catalog.GlobalContext ||
-		strings.ContainsFunc(s, unicode.IsControl) || !utf8.ValidString(s) {
+	reserved := name == "__GLOBAL" || name == "__EMPTY" || catalog.Join(context, "") == catalog.GlobalContext
+	unprintable := strings.ContainsFunc(s, unicode.IsControl) || !utf8.ValidString(s)
+	if name == "" || reserved || unprintable {
 		return "", fail(invalidSubject, "The specified subject '%s' is not a valid subject.", s)
 	}
 	return s, nil
@@ -85,7 +86,8 @@ func (q *query) version() (int, error) {
 		return latest, nil
 	}
 	n, err := strconv.Atoi(text)
-	if err != nil || (n != latest && (n < 1 || n > math.MaxInt32)) {
+	inRange := n >= 1 && n <= math.MaxInt32
+	if err != nil || (n != latest && !inRange) {
 		return 0, fail(invalidVersion, "The specified version '%s' is not a valid version id. Allowed values are between [1, 2^31-1] and the string \"latest\"", text)
 	}
 	return n, nil

@@ -94,7 +94,9 @@ func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []c
 		return nil, nil, err
 	}
 	if q.Version == 0 {
-		if found := r.find(e, parsed, versions, false); found != nil && (q.ID == nil || *q.ID < 0 || *q.ID == found.ID) {
+		found := r.find(e, parsed, versions, false)
+		anyID := q.ID == nil || *q.ID < 0
+		if found != nil && (anyID || *q.ID == found.ID) {
 			return found, nil, nil
 		}
 	}
@@ -161,7 +163,8 @@ func (r *Registry) assignID(e *catalog.Entry, q registration, versions []*catalo
 		records = append(records, catalog.PutContext(context, 0))
 	}
 	for _, old := range versions { // registering a soft deleted schema again removes its old version
-		if old.Deleted && old.ID == e.ID && old.Version < e.Version && len(r.catalog.ReferencedBy(old.Subject, old.Version, true)) == 0 {
+		superseded := old.Deleted && old.ID == e.ID && old.Version < e.Version
+		if superseded && len(r.catalog.ReferencedBy(old.Subject, old.Version, true)) == 0 {
 			records = append(records, catalog.Remove(old.Subject, old.Version))
 		}
 	}
@@ -179,7 +182,7 @@ func (r *Registry) find(e *catalog.Entry, parsed schema.Schema, versions []*cata
 		if (old.Deleted && !deleted) || old.Type != e.Type {
 			continue
 		}
-		if old.GUID == e.GUID || (old.Schema == e.Schema && sameContract(old, e) && slices.Equal(r.pinned(old), e.References)) {
+		if old.GUID == e.GUID || r.sameContent(old, e) {
 			return old
 		}
 		if len(e.References) == 0 && len(old.References) > 0 && sameContract(old, e) { // the client may have inlined the references
@@ -189,4 +192,9 @@ func (r *Registry) find(e *catalog.Entry, parsed schema.Schema, versions []*cata
 		}
 	}
 	return nil
+}
+
+// sameContent reports whether a stored entry has the text, contract and references of e.
+func (r *Registry) sameContent(old, e *catalog.Entry) bool {
+	return old.Schema == e.Schema && sameContract(old, e) && slices.Equal(r.pinned(old), e.References)
 }

@@ -11,7 +11,8 @@ import (
 func (r *Registry) getConfig(q *query) (any, error) {
 	subject := q.subject()
 	own := r.catalog.Config(subject)
-	if own == nil && subject != "" && subject != catalog.GlobalContext && !q.flag("defaultToGlobal") {
+	named := subject != "" && subject != catalog.GlobalContext
+	if own == nil && named && !q.flag("defaultToGlobal") {
 		return nil, fail(noOwnConfig, "Subject '%s' does not have subject-level compatibility configured", subject)
 	}
 	return r.config(subject), nil
@@ -117,7 +118,8 @@ type modeBody struct {
 
 func (r *Registry) getMode(q *query) (any, error) {
 	subject := q.subject()
-	if r.catalog.Mode(subject) == "" && subject != "" && subject != catalog.GlobalContext && !q.flag("defaultToGlobal") {
+	named := subject != "" && subject != catalog.GlobalContext
+	if r.catalog.Mode(subject) == "" && named && !q.flag("defaultToGlobal") {
 		return nil, fail(noOwnMode, "Subject '%s' does not have subject-level mode configured", subject)
 	}
 	return modeBody{r.catalog.ModeFor(subject)}, nil

@@ -9,7 +9,9 @@ import (
 // pick returns one version of a list, or nil. deleted allows a soft deleted version, but never as the latest.
 func pick(versions []*catalog.Entry, version int, deleted bool) *catalog.Entry {
 	for _, e := range slices.Backward(versions) {
-		if (version == latest && !e.Deleted) || (e.Version == version && (deleted || !e.Deleted)) {
+		isLatest := version == latest && !e.Deleted
+		isWanted := e.Version == version && (deleted || !e.Deleted)
+		if isLatest || isWanted {
 			return e
 		}
 	}

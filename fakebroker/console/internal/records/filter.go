@@ -171,7 +171,8 @@ func number(s string) *big.Float {
 
 // dateOf parses a text that starts with a date. As texts, times in different zones would have the wrong order.
 func dateOf(s string) (time.Time, bool) {
-	if len(s) < len(time.DateOnly) || len(s) > 50 || s[4] != '-' || s[7] != '-' {
+	dashed := len(s) >= len(time.DateOnly) && s[4] == '-' && s[7] == '-'
+	if !dashed || len(s) > 50 {
 		return time.Time{}, false
 	}
 	t, err := when.Time(s, time.Time{})

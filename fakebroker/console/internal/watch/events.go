@@ -132,7 +132,8 @@ func groupEvents(old, next *Group, now time.Time) (all []Event) {
 	for _, id := range slices.Sorted(maps.Keys(before)) {
 		add("member left or timed out", id)
 	}
-	if len(all) == 0 && old.State == "Stable" && (next.State != old.State || next.epoch != old.epoch) {
+	rebalanced := next.State != old.State || next.epoch != old.epoch
+	if len(all) == 0 && old.State == "Stable" && rebalanced {
 		add("rebalance with the same members", "")
 	}
 	if next.State == "Stable" && (len(all) > 0 || old.State != next.State) {

@@ -94,7 +94,8 @@ func (old *Group) updated(row admin.GroupLag, cluster *State, now time.Time) *Gr
 		g.Members, g.Positions = members(d), []Position{}
 		for _, entry := range row.Partitions {
 			p := *cmp.Or(old.Position(entry.Topic, entry.Partition), &Position{Topic: entry.Topic, Partition: entry.Partition})
-			if entry.Committed < p.Committed || p.Records == 0 || (p.noRecords && entry.End > p.read) {
+			gotRecords := p.noRecords && entry.End > p.read
+			if entry.Committed < p.Committed || p.Records == 0 || gotRecords {
 				p.written = time.Time{}
 				p.exact = false
 				p.noRecords = false
@@ -158,7 +159,9 @@ func (w *Watcher) readTimestamps(ctx context.Context, groups []*Group) {
 		for i := range g.Positions {
 			// A lag of 1 may be only a transaction marker, which some consumers never commit. The offset must be read
 			// to know.
-			if p := &g.Positions[i]; p.Records > 0 && (!p.exact || (p.Records == 1 && p.read != p.End)) {
+			p := &g.Positions[i]
+			maybeMarker := p.Records == 1 && p.read != p.End
+			if p.Records > 0 && (!p.exact || maybeMarker) {
 				at := record{p.place(), p.Committed}
 				waiting[at] = append(waiting[at], p)
 			}

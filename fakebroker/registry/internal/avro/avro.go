@@ -109,7 +109,8 @@ func locate(text string, v *ordered.Value, err error) error {
 	var places []int
 	var walk func(v, parent *ordered.Value)
 	walk = func(v, parent *ordered.Value) {
-		if v.Kind == ordered.String && v.Text == name && (!strings.Contains(problem, "default") || parent.Get("default") != nil) {
+		isName := v.Kind == ordered.String && v.Text == name
+		if isName && (!strings.Contains(problem, "default") || parent.Get("default") != nil) {
 			places = append(places, v.Offset-len(v.Text)-1)
 		}
 		for _, i := range v.Items {

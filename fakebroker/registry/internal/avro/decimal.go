@@ -77,8 +77,9 @@ func splitNumber(text string) (unscaled *big.Int, scale int, ok bool) {
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	power, err := strconv.ParseInt(exponent, 10, 16)
 	scale = len(fraction) - int(power)
-	if (hasExponent && err != nil) || len(mantissa) > 2*maxDecimalDigits || max(scale, -scale) > maxDecimalDigits ||
-		strings.ContainsAny(fraction, "+-") {
+	badExponent := hasExponent && err != nil
+	tooLong := len(mantissa) > 2*maxDecimalDigits || max(scale, -scale) > maxDecimalDigits
+	if badExponent || tooLong || strings.ContainsAny(fraction, "+-") {
 		return nil, 0, false
 	}
 	unscaled, ok = new(big.Int).SetString(whole+fraction, 10)

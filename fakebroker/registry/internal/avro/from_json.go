@@ -170,7 +170,9 @@ func namedBranch(union *node, v *ordered.Value) (found *node) {
 		if b.tag() == name {
 			return b
 		}
-		if found == nil && ((b.named() && b.name == name) || (b.logical != "" && b.kind+"."+b.logical == name)) {
+		byName := b.named() && b.name == name
+		byLogicalType := b.logical != "" && b.kind+"."+b.logical == name
+		if found == nil && (byName || byLogicalType) {
 			found = b
 		}
 	}

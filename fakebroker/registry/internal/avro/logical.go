@@ -91,7 +91,8 @@ func showLogical(n *node, value any) (*ordered.Value, error) {
 	}
 	t := timeTypes[n.logical]
 	at := t.toTime(count)
-	if at.Year() < 1 || at.Year() > 9999 || (t.layout == timeOfDay && (count < 0 || count >= int64(day/t.unit))) {
+	outsideDay := t.layout == timeOfDay && (count < 0 || count >= int64(day/t.unit))
+	if at.Year() < 1 || at.Year() > 9999 || outsideDay {
 		return nil, nil
 	}
 	return jsonString(at.Format(t.layout)), nil

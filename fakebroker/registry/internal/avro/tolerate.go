@@ -50,7 +50,8 @@ func blankComments(text string) string {
 // validName accepts a part of a name as Java does: with the letters and digits of any script.
 func validName(name string) error {
 	for i, r := range name {
-		if r != '_' && !unicode.IsLetter(r) && (i == 0 || !unicode.IsDigit(r)) {
+		laterDigit := i != 0 && unicode.IsDigit(r)
+		if r != '_' && !unicode.IsLetter(r) && !laterDigit {
 			return fmt.Errorf("invalid name %q: use letters, digits and _, and no digit first", name)
 		}
 	}

@@ -190,7 +190,9 @@ func (c *Catalog) Subjects(prefix string) []string {
 	return slices.Sorted(func(yield func(string) bool) {
 		for s := range c.subjects {
 			context, name := Split(s)
-			if (all && strings.HasPrefix(name, rest)) || (!all && strings.HasPrefix(s, prefix) && (prefix != "" || context == ".")) {
+			inAnyContext := all && strings.HasPrefix(name, rest)
+			inOneContext := !all && strings.HasPrefix(s, prefix) && (prefix != "" || context == ".")
+			if inAnyContext || inOneContext {
 				if !yield(s) {
 					return
 				}

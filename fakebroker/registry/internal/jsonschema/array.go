@@ -26,7 +26,8 @@ func items(s *js.Schema) (first []*js.Schema, rest *js.Schema) {
 			rest = more
 		}
 	}
-	if rest == nil && s.UnevaluatedItems != nil && plainObject(s) && s.Contains == nil {
+	onlyUnevaluated := rest == nil && s.UnevaluatedItems != nil
+	if onlyUnevaluated && plainObject(s) && s.Contains == nil {
 		rest = s.UnevaluatedItems
 	}
 	return first, rest

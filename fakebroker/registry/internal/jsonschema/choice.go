@@ -82,7 +82,9 @@ func (j *comparison) coversWithOne(choices []*js.Schema, exclusive bool, a area,
 		j.depth--
 		return nearest
 	}
-	if (len(choices) > 1 && len(nearest) > 1) || (len(nearest) == 1 && nearest[0].Rule == "TYPE_NARROWED") {
+	manyProblems := len(choices) > 1 && len(nearest) > 1
+	narrowedType := len(nearest) == 1 && nearest[0].Rule == "TYPE_NARROWED"
+	if manyProblems || narrowedType {
 		return []schema.Problem{at.problem(rule, "%s can be "+a.kinds.String()+" in {writer}, and no choice of {reader} allows all of it", "keep the old choices, and add new ones", "use one of the choices")}
 	}
 	return nearest

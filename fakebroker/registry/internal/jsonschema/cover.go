@@ -97,7 +97,8 @@ func (j *comparison) key(s *js.Schema, a area) string {
 // covers returns the reasons why a reader's schema refuses values of a writer's area. There are none if it allows them
 // all.
 func (j *comparison) covers(s *js.Schema, a area, at place) []schema.Problem {
-	if a.kinds == 0 || s == nil || (s.Bool != nil && *s.Bool) || has(a, func(o *js.Schema) bool { return j.equal(o, s) }) {
+	allowsAll := s == nil || (s.Bool != nil && *s.Bool)
+	if a.kinds == 0 || allowsAll || has(a, func(o *js.Schema) bool { return j.equal(o, s) }) {
 		return nil
 	}
 	if !j.spend(1 + (len(a.all)+len(a.none))/16) {

@@ -50,7 +50,9 @@ func (l *Log) Update(ctx context.Context, decide func() ([]catalog.Record, error
 	for fresh := false; ; fresh = true {
 		before := l.count()
 		records, refusal := decide()
-		if (refusal == nil && len(records) == 0) || (refusal != nil && fresh) {
+		nothingToWrite := refusal == nil && len(records) == 0
+		refusedForGood := refusal != nil && fresh
+		if nothingToWrite || refusedForGood {
 			return refusal
 		}
 		if refusal != nil { // the state may be stale: catch up with other registries before refusing

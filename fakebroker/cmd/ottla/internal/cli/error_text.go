@@ -53,8 +53,8 @@ func forEachOneLiner(err error, yield func(string)) {
 // partitionLimit returns a line with the number that Kafka's errors about too many partitions leave out, or "".
 func partitionLimit(err error) string {
 	message := strings.ToLower(err.Error())
-	if !errors.Is(err, errcode.PolicyViolation) || !strings.Contains(message, "excessively large") ||
-		(!strings.Contains(message, "create topic") && !strings.Contains(message, "create partitions")) {
+	creates := strings.Contains(message, "create topic") || strings.Contains(message, "create partitions")
+	if !errors.Is(err, errcode.PolicyViolation) || !strings.Contains(message, "excessively large") || !creates {
 		return ""
 	}
 	return "\nottla: one request creates at most 10,000 partitions, topics and topic configs together: " +

@@ -141,8 +141,9 @@ func CellText(cell any) string {
 	if f, ok := cell.(float64); ok { // 1000000, not 1e+06
 		return strconv.FormatFloat(f, 'f', -1, 64)
 	}
+	empty := (v.Kind() == reflect.Slice && v.Len() == 0) || (v.Kind() == reflect.String && v.Len() == 0)
 	switch {
-	case cell == nil || (v.Kind() == reflect.Slice && v.Len() == 0) || (v.Kind() == reflect.String && v.Len() == 0):
+	case cell == nil || empty:
 		return "-"
 	case v.Kind() == reflect.Slice:
 		words := make([]string, v.Len())

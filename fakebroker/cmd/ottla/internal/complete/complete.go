@@ -35,8 +35,8 @@ func Print(ctx context.Context, w io.Writer, root *kong.Node, shell, line string
 		}
 	}
 	for _, candidate := range c.candidates(ctx, typed) {
-		if !strings.HasPrefix(candidate, typed) || text.Escape(candidate) != candidate ||
-			(strings.HasPrefix(candidate, "__") && typed == "") { // an internal topic
+		internalTopic := strings.HasPrefix(candidate, "__") && typed == ""
+		if !strings.HasPrefix(candidate, typed) || text.Escape(candidate) != candidate || internalTopic {
 			continue
 		}
 		if shell == "bash" {
@@ -85,8 +85,8 @@ func (c *cursor) advance(word string) {
 func (c *cursor) flagWithValue(spelling string) *kong.Flag {
 	name := strings.TrimLeft(spelling, "-")
 	for _, f := range c.node.Flags {
-		if (f.Name == name || (f.Short != 0 && string(f.Short) == name) || slices.Contains(f.Aliases, name)) &&
-			!f.IsBool() && !f.IsCounter() {
+		spelt := f.Name == name || (f.Short != 0 && string(f.Short) == name) || slices.Contains(f.Aliases, name)
+		if spelt && !f.IsBool() && !f.IsCounter() {
 			return f
 		}
 	}

@@ -87,7 +87,8 @@ func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) erro
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if (failed != nil && previous == nil && len(groups) == 0) || errors.Is(failed, client.ErrAuth) {
+		nothingToShow := failed != nil && previous == nil && len(groups) == 0
+		if nothingToShow || errors.Is(failed, client.ErrAuth) {
 			return failed
 		}
 		const afterLag = 6

@@ -81,6 +81,8 @@ func (c *ACLsCmd) check(on []resourceACLs) error {
 			actions++
 		}
 	}
+	byRole := c.Producer || c.Consumer
+	unfitForRole := len(c.Topic) == 0 || len(c.DenyPrincipal) > 0 || !slices.Equal(c.Operation, []string{"All"})
 	switch {
 	case actions != 1:
 		return errors.New("choose one of --add, --remove and --list")
@@ -88,7 +90,7 @@ func (c *ACLsCmd) check(on []resourceACLs) error {
 		return errors.New("say for what: --topic, --group, --cluster, --transactional-id, --delegation-token or --user-principal")
 	case c.Add && len(c.AllowPrincipal)+len(c.DenyPrincipal) == 0:
 		return errors.New("say for whom: --allow-principal or --deny-principal")
-	case (c.Producer || c.Consumer) && (len(c.Topic) == 0 || len(c.DenyPrincipal) > 0 || !slices.Equal(c.Operation, []string{"All"})):
+	case byRole && unfitForRole:
 		return errors.New("--producer and --consumer need a --topic and --allow-principal, and choose the operations themselves")
 	case c.Consumer && len(c.Group) == 0:
 		return errors.New("--consumer needs a --group")

@@ -133,7 +133,9 @@ func (c *ConfigsCmd) alter(ctx context.Context, out io.Writer, s *cli.Session, o
 			change.Remove = append(change.Remove, key)
 		}
 	}
-	if len(passwords)+len(req.Deletions) > 0 && (len(on) > 1 || on[0].kind != "users" || on[0].name == admin.DefaultQuota) {
+	setsPasswords := len(passwords)+len(req.Deletions) > 0
+	namesOneUser := setsPasswords && len(on) <= 1 && on[0].kind == "users" && on[0].name != admin.DefaultQuota
+	if setsPasswords && !namesOneUser {
 		return cli.UsageError(errors.New("kafka-configs: a password is for one user: --entity-type users --entity-name NAME"))
 	}
 	for _, d := range req.Deletions { // a request may name a user once

@@ -63,12 +63,13 @@ func (o *optionalWord) Decode(ctx *kong.DecodeContext) error {
 
 // run handles --list, or calls act with the groups of the command line. topics is whether the flags name any topic.
 func (c *kafkaGroups) run(ctx context.Context, std cli.Streams, kind admin.GroupType, topics bool, act func(context.Context, []admin.Group) error) error {
+	needsTopics := c.DeleteOffsets || (c.ResetOffsets && c.FromFile == "")
 	switch {
 	case !c.List && len(c.Group) == 0 && !c.AllGroups:
 		return cli.UsageError(errors.New("name the groups with --group or --all-groups"))
 	case c.DeleteOffsets && len(c.Group) != 1:
 		return cli.UsageError(errors.New("--delete-offsets takes one --group"))
-	case !topics && (c.DeleteOffsets || (c.ResetOffsets && c.FromFile == "")):
+	case !topics && needsTopics:
 		return cli.UsageError(errors.New("name the topics whose offsets are meant; --help has the flags"))
 	}
 	return c.WithSession(ctx, std, func(s *cli.Session) error {

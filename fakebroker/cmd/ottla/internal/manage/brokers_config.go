@@ -110,7 +110,8 @@ func (c *brokersConfigCmd) show(io cli.Streams, keys []string, described []admin
 	for _, r := range described {
 		id, _ := strconv.Atoi(r.Resource.Name) // BrokerConfigs wrote it
 		for _, e := range r.Entries {
-			if !slices.Contains(keys, e.Name) && (len(keys) > 0 || (e.IsDefault() && !c.All)) {
+			hidden := len(keys) > 0 || (e.IsDefault() && !c.All)
+			if !slices.Contains(keys, e.Name) && hidden {
 				continue
 			}
 			var value any

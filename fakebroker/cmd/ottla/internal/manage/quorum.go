@@ -43,7 +43,8 @@ func describeQuorum(ctx context.Context, s *cli.Session, io cli.Streams) (admin.
 	if !slow.Stop() {
 		<-printed
 	}
-	if err != nil && ctx.Err() == nil && (bounded.Err() != nil || errors.Is(err, client.ErrTimeout)) {
+	timedOut := bounded.Err() != nil || errors.Is(err, client.ErrTimeout)
+	if err != nil && ctx.Err() == nil && timedOut {
 		err = fmt.Errorf("no broker has reached an active controller within %s (default.api.timeout.ms): most of the voters have to run and reach each other; "+
 			"the logs of the nodes say which are unreachable", s.Timeout)
 	}

@@ -60,8 +60,9 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
 // check returns an error if the flags do not select exactly one way to abort.
 func (c *txnsAbortCmd) check(search admin.HangingSearch) error {
 	onOne := c.StartOffset != nil || c.ProducerID != nil
+	otherWay := c.Hanging || onOne || len(c.Topic) > 0
 	switch {
-	case len(c.IDs) > 0 && (c.Hanging || onOne || len(c.Topic) > 0):
+	case len(c.IDs) > 0 && otherWay:
 		return errors.New("use only one of: transactional ids, --hanging, or --topic NAME:P with --start-offset or --producer-id")
 	case len(c.IDs) == 0 && !c.Hanging && !onOne:
 		return errors.New("name transactional ids, or use --hanging, or --topic NAME:P with --start-offset or --producer-id")

@@ -71,7 +71,7 @@ type decoder struct {
 // records. It returns an error only if the registry is unreachable or refuses the request.
 func (d *decoder) decode(ctx context.Context, r *consumer.Record) (out decodedRecord, err error) {
 	out = decodedRecord{Record: r, key: decodedSide{data: r.Key}, value: decodedSide{data: r.Value}}
-	if d.suggest && len(r.Value) >= 5 && r.Value[0] == 0 && r.Value[1] == 0 && binary.BigEndian.Uint32(r.Value[1:]) > 0 {
+	if d.suggest && beginsWithSchemaID(r.Value) {
 		d.suggest = false
 		fmt.Fprintln(d.stderr, "ottla: this value seems to begin with a schema id: add --decode to print it as JSON")
 	}
@@ -82,6 +82,11 @@ func (d *decoder) decode(ctx context.Context, r *consumer.Record) (out decodedRe
 		err = d.decodeSide(ctx, r, schemajson.Value, &out.value)
 	}
 	return out, err
+}
+
+// beginsWithSchemaID reports whether data begins with the magic byte of a schema registry and a likely id.
+func beginsWithSchemaID(data []byte) bool {
+	return len(data) >= 5 && data[0] == 0 && data[1] == 0 && binary.BigEndian.Uint32(data[1:]) > 0
 }
 
 func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schemajson.Side, to *decodedSide) error {

@@ -35,7 +35,8 @@ func (c *ConsumeCmd) leave(ctx context.Context, r *consumer.Consumer, failed err
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
 	var err error
-	if c.Group != "" && r.Config().Group.AutoCommit && (failed == nil || errors.Is(failed, context.Canceled)) {
+	orderly := failed == nil || errors.Is(failed, context.Canceled)
+	if c.Group != "" && r.Config().Group.AutoCommit && orderly {
 		err = r.Commit(ctx)
 	}
 	if closed := r.Shutdown(ctx); err == nil {

@@ -63,7 +63,8 @@ func (c *ConsumeCmd) where(now time.Time) (p startPositions, err error) {
 		if partition, offset, ok := strings.Cut(v, ":"); ok && !strings.HasPrefix(v, "@") {
 			n, err1 := when.Int(partition, 32)
 			at, err2 := when.Int(offset, 64)
-			if err1 != nil || err2 != nil || n < 0 || at < 0 {
+			parsed := err1 == nil && err2 == nil
+			if !parsed || n < 0 || at < 0 {
 				return p, fmt.Errorf("-o %s: expected PARTITION:OFFSET, such as 0:42", v)
 			}
 			if p.single == nil {

@@ -46,7 +46,9 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 			return rec, fmt.Errorf("headers: %w", err)
 		}
 		// An encoded side has its schema id in front. Readers would prefer an old id in a header.
-		if (string(name) == "__key_schema_id" && p.key != nil) || (string(name) == "__value_schema_id" && p.value != nil) {
+		staleKeyID := string(name) == "__key_schema_id" && p.key != nil
+		staleValueID := string(name) == "__value_schema_id" && p.value != nil
+		if staleKeyID || staleValueID {
 			continue
 		}
 		rec.Headers = append(rec.Headers, producer.Header{Key: string(name), Value: value})

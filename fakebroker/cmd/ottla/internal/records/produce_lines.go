@@ -25,8 +25,11 @@ func decodeText(source io.Reader) (decoded io.Reader, converted bool) {
 	whole := io.MultiReader(bytes.NewReader(head), source)
 	switch {
 	case err != nil && err != io.EOF && err != bufio.ErrBufferFull:
-		if (bytes.Contains(head, []byte("\n\x00\x00\x00")) && bytes.HasPrefix(head, []byte("\xff\xfe\x00\x00"))) ||
-			(bytes.Contains(head, []byte("\x00\x00\x00\n")) && bytes.HasPrefix(head, []byte("\x00\x00\xfe\xff"))) {
+		littleEndian := bytes.Contains(head, []byte("\n\x00\x00\x00")) &&
+			bytes.HasPrefix(head, []byte("\xff\xfe\x00\x00"))
+		bigEndian := bytes.Contains(head, []byte("\x00\x00\x00\n")) &&
+			bytes.HasPrefix(head, []byte("\x00\x00\xfe\xff"))
+		if littleEndian || bigEndian {
 			return text.NewReader(whole), false // UTF-32, which it refuses by name
 		}
 		return whole, false
@@ -95,7 +98,8 @@ func textLines(line []byte, whole bool) [][]byte {
 	if rest, marked := bytes.CutPrefix(line, []byte(byteOrderMark)); marked && utf8.Valid(rest) {
 		line = rest
 	}
-	if whole && endsWithCR && utf8.Valid(line) && looksLikeText(line) {
+	usesCR := whole && endsWithCR
+	if usesCR && utf8.Valid(line) && looksLikeText(line) {
 		return bytes.Split(line, []byte("\r"))
 	}
 	return [][]byte{line}

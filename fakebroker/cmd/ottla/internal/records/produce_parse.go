@@ -148,7 +148,8 @@ type objectSplitter struct {
 
 func (s *objectSplitter) add(line []byte, n int, emit func(object []byte, line int) error) error {
 	line = bytes.TrimSpace(line)
-	if !s.inArray && s.start == 0 && len(line) > 1 && line[0] != '[' {
+	atTopLevel := !s.inArray && s.start == 0
+	if atTopLevel && len(line) > 1 && line[0] != '[' {
 		return emit(line, n)
 	}
 	inString, escaped := false, false

@@ -90,7 +90,8 @@ func (c *deleteCmd) delete(ctx context.Context, r *serde.Registry, versions []in
 		path += fmt.Sprint("/versions/", versions[0])
 	}
 	err := r.Request(ctx, "DELETE", path, nil, nil)
-	if c.Permanent && (err == nil || hasCode(err, subjectSoftDeleted) || hasCode(err, versionSoftDeleted)) {
+	softDeleted := err == nil || hasCode(err, subjectSoftDeleted) || hasCode(err, versionSoftDeleted)
+	if c.Permanent && softDeleted {
 		if err = r.Request(ctx, "DELETE", path+"?permanent=true", nil, nil); err != nil {
 			return fmt.Errorf("it is soft deleted, but the hard delete failed: %w", err)
 		}

@@ -55,7 +55,9 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 		}
 		return s.Add(r)
 	})
-	if err == nil && first < last && len(seeded) > 0 && (len(s.failures) == 0 || s.cmd.KeepGoing) {
+	moreSeeds := first < last && len(seeded) > 0
+	goesOn := len(s.failures) == 0 || s.cmd.KeepGoing
+	if err == nil && moreSeeds && goesOn {
 		err = seeds.Explore(ctx, seeded, first+1, last, s.cmd.Parallel, s.Add)
 	}
 	s.progress.Done()

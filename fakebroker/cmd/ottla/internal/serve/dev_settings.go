@@ -92,7 +92,9 @@ func (c *DevCmd) settleBrokers(m compose.Machine) error {
 	}
 	for _, key := range []string{"controller.quorum.voters", "controller.quorum.bootstrap.servers"} {
 		id, _, voter := strings.Cut(c.Config[key], "@")
-		if own := c.Config["node.id"]; strings.Contains(c.Config[key], ",") || (voter && own != "" && id != own) {
+		own := c.Config["node.id"]
+		otherVoter := voter && own != "" && id != own
+		if strings.Contains(c.Config[key], ",") || otherVoter {
 			return otherNodes(s.Source(key))
 		}
 		delete(c.Config, key)
@@ -128,7 +130,9 @@ func (c *DevCmd) checkDefaultListener() error {
 	} {
 		needsTLS, needsSASL := security.ListenersUse(
 			map[string]string{"listeners": asked.listener + "://", protocolMap: c.Config[protocolMap]})
-		if (needsTLS && c.TLS == "") || (needsSASL && strings.Join(c.Sasl, "") == "") {
+		lacksTLS := needsTLS && c.TLS == ""
+		lacksSASL := needsSASL && strings.Join(c.Sasl, "") == ""
+		if lacksTLS || lacksSASL {
 			return fmt.Errorf("%s asks for TLS or SASL, but no listener is set: add KAFKA_LISTENERS=%s://%s:%d",
 				c.Setup.Source(asked.key), asked.listener, c.host(), defaultPort)
 		}

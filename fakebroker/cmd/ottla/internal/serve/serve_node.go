@@ -97,7 +97,8 @@ func (c *Cmd) placeByFlags() error {
 		p["controller.quorum.bootstrap.servers"] = cmp.Or(c.Join, c.Controller)
 	}
 	host, port, err := net.SplitHostPort(controller)
-	if controller != "" && (err != nil || host == "" || port == "0") {
+	unusable := err != nil || host == "" || port == "0"
+	if controller != "" && unusable {
 		return fmt.Errorf("the address of this controller is %q: expected HOST:PORT that the others can reach, such as 127.0.0.1:9192", controller)
 	}
 	roles := "broker"
@@ -138,7 +139,8 @@ func (f *nodeFlags) namedHosts() []string {
 func (c *Cmd) isClusterNode() bool {
 	p := c.properties
 	controllers := config.SplitList(cmp.Or(p["controller.quorum.voters"], p["controller.quorum.bootstrap.servers"]))
-	if c.byFlags() || len(config.SplitList(p["process.roles"])) == 1 || len(controllers) > 1 || p["metadata.log.dir"] != "" {
+	hasPeers := len(config.SplitList(p["process.roles"])) == 1 || len(controllers) > 1
+	if c.byFlags() || hasPeers || p["metadata.log.dir"] != "" {
 		return true
 	}
 	if len(controllers) == 0 || p["listeners"] == "" {

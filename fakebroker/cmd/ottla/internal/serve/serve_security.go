@@ -50,7 +50,9 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	for _, u := range users {
 		*opts = append(*opts, fakebroker.User(u.name, u.Password))
 	}
-	if (len(users) == 0 && slices.Contains(c.given, "sasl")) || (s.TLS == "" && slices.Contains(c.given, "tls")) { // probably an unset variable in a script
+	emptySASL := len(users) == 0 && slices.Contains(c.given, "sasl")
+	emptyTLS := s.TLS == "" && slices.Contains(c.given, "tls")
+	if emptySASL || emptyTLS { // probably an unset variable in a script
 		return errors.New("--sasl or --tls is empty: give it a value, or leave out the flag for a broker without this protection")
 	}
 	if _, set := c.properties["sasl.enabled.mechanisms"]; set {
@@ -65,8 +67,9 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 		}
 		*opts = append(*opts, fakebroker.TLS(conf))
 	}
+	noSuperuser := len(s.Superuser) == 0 && c.properties["super.users"] == ""
 	switch {
-	case s.ACL && len(s.Superuser) == 0 && c.Data == nil && c.properties["super.users"] == "":
+	case s.ACL && noSuperuser && c.Data == nil:
 		return errors.New("--acl needs a --superuser: nobody else could add ACLs")
 	case !s.ACL && len(s.Superuser) > 0:
 		return errors.New("--superuser needs --acl: without it, everybody may do everything")

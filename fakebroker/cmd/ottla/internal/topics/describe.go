@@ -84,7 +84,8 @@ func (r rawJSON) MarshalJSON() ([]byte, error) { return r, nil }
 func (c *describeCmd) partitions(topic admin.Topic) *cli.Table {
 	t := cli.NewTable("partition", "leader", "leader_epoch", "replicas", "isr", "offline")
 	for _, p := range topic.Partitions {
-		if (c.UnderReplicated && !p.UnderReplicated()) || (c.Unavailable && p.Leader >= 0) {
+		filteredOut := (c.UnderReplicated && !p.UnderReplicated()) || (c.Unavailable && p.Leader >= 0)
+		if filteredOut {
 			continue
 		}
 		t.Add(p.ID, cli.NilIfNegative(p.Leader), cli.NilIfNegative(p.LeaderEpoch), p.Replicas, p.ISR, p.OfflineReplicas)

@@ -42,7 +42,9 @@ func checking(j Job, m *Meter, end outcome) Handler {
 		if j.Workers {
 			lane = customerOf(key)
 		}
-		if want := next[lane]; offset < want || (offset > want && !j.Workers) || len(value) != j.Size {
+		want := next[lane]
+		outOfOrder := offset < want || (offset > want && !j.Workers)
+		if outOfOrder || len(value) != j.Size {
 			end.set(fmt.Errorf("partition %d: got offset %d with %d bytes, expected offset %d with %d bytes",
 				partition, offset, len(value), want, j.Size))
 		}
