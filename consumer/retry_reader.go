@@ -108,7 +108,7 @@ func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 	cfg.Rack = of.Rack
 	g := &cfg.Group
 	*g = of.Group
-	g.ID = g.ID + retryGroupSuffix
+	g.ID += retryGroupSuffix
 	g.AutoCommit = true
 	g.CustomAssignors = nil
 	g.OnAssigned = nil

@@ -147,7 +147,7 @@ func (s *shareSession) addAcquired(p *sharedPart, r shareResult) {
 	seam.MeterOf(q.c.cl).FetchedRecords.Add(int64(len(r.acquisitions)))
 	s.empty = 0
 	q.ready = append(q.ready, r.fetchedSet)
-	q.waiting = q.waiting + len(r.acquisitions)
+	q.waiting += len(r.acquisitions)
 	q.watchLocks(r.acquisitions[0].Until.Add(-q.lock / 2))
 	q.broadcast()
 }

@@ -33,7 +33,7 @@ func (r *Round) Next(now time.Time, resting func(broker int32) bool) (broker int
 	i := max(0, slices.IndexFunc(r.candidates, func(id int32) bool { return !resting(id) }))
 	broker = r.candidates[i]
 	r.candidates = slices.Delete(r.candidates, i, i+1)
-	r.open = r.open + 1
+	r.open++
 	r.due = time.Time{}
 	if len(r.candidates) > 0 && r.candidates[0] >= 0 { // bootstrap servers are not tried in parallel
 		r.due = now.Add(slowMetadata)

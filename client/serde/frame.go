@@ -75,7 +75,7 @@ func chooseMessage[T any](all []format.Message[T], b []byte) (m *format.Message[
 		}
 		m = &all[i]
 		all = all[i].Nested
-		n = n + size
+		n += size
 	}
 	return m, n
 }

@@ -69,9 +69,9 @@ type totals struct {
 
 func (v *view) Totals() (sum totals) {
 	for _, t := range v.Topics {
-		sum.Partitions = sum.Partitions + len(t.Partitions)
-		sum.Lacking = sum.Lacking + t.Lacking
-		sum.Offline = sum.Offline + t.Offline
+		sum.Partitions += len(t.Partitions)
+		sum.Lacking += t.Lacking
+		sum.Offline += t.Offline
 		if !t.Internal() {
 			sum.In += t.Rate
 		}

@@ -34,8 +34,8 @@ func diff(left, right string) (rows []diffRow) {
 		}
 		if i < len(a) {
 			rows = append(rows, diffRow{Left: diffLine{i + 1, a[i]}, Right: diffLine{j + 1, b[j]}})
-			i = i + 1
-			j = j + 1
+			i++
+			j++
 		}
 	}
 	return rows
@@ -68,8 +68,8 @@ func common(a, b []string) (pairs [][2]int) {
 			switch {
 			case equal(i, j):
 				pairs = append(pairs, [2]int{i, j})
-				i = i + 1
-				j = j + 1
+				i++
+				j++
 			case *longest(i+1, j) >= *longest(i, j+1):
 				i++
 			default:

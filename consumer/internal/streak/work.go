@@ -100,8 +100,8 @@ func (w *Work[T]) cut() {
 	s := w.streak
 	s.last = s.at.Swap(isCut)
 	w.streak = nil
-	w.held = w.held - len(s.items)
-	w.bytes = w.bytes - s.bytes
+	w.held -= len(s.items)
+	w.bytes -= s.bytes
 	if s.last > 0 { // not Pass: after an offset reset the frontier moves back
 		w.offer(s.items[s.last-1 : s.last])
 		job, _ := w.Take()

@@ -102,9 +102,9 @@ type segmentSize struct {
 func countMergeable(segments []segmentSize, cfg *LogConfig) int {
 	sum := segments[0]
 	for n, s := range segments[1:] {
-		sum.bytes = sum.bytes + s.bytes
-		sum.offsets = sum.offsets + s.offsets
-		sum.times = sum.times + s.times
+		sum.bytes += s.bytes
+		sum.offsets += s.offsets
+		sum.times += s.times
 		tooLarge := sum.bytes > cfg.segmentLimit() || max(sum.offsets, sum.times) > int64(cfg.SegmentIndexBytes)
 		if tooLarge || (s.bytes > 0 && !fitsRelative(sum.base, s.next-1)) {
 			return n + 1

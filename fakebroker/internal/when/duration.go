@@ -19,8 +19,8 @@ func Duration(text string) (time.Duration, error) {
 	}
 	if iso, ok := strings.CutPrefix(strings.ToLower(s), "p"); ok {
 		date, clock, _ := strings.Cut(iso, "t")
-		// Before the T, M means months, which have no fixed length.
 		s = date + clock
+		// Before the T, M means months, which have no fixed length.
 		if strings.Trim(date, "0123456789dw") != "" || strings.ContainsAny(clock, "dw") ||
 			strings.TrimRight(date, "0123456789") != date {
 			s = ""

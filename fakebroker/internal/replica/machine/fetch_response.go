@@ -132,7 +132,7 @@ func (f *Fetcher) appendable(c *fetchState, records []byte) ([]byte, int64) {
 		if err != nil || h.PartitionLeaderEpoch > c.LeaderEpoch || h.NextOffset() <= next {
 			break
 		}
-		size = size + len(one)
+		size += len(one)
 		next = h.NextOffset()
 		rest = after
 	}

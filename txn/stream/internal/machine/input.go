@@ -106,7 +106,7 @@ func (in *Input) head() *consumer.Record { return &in.queue[0].records[0] }
 func (in *Input) pop() {
 	r := in.head()
 	in.next = consumer.Position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch}
-	in.records = in.records - 1
+	in.records--
 	in.bytes = in.bytes - len(r.Key) - len(r.Value)
 	in.decoded = false
 	if b := &in.queue[0]; len(b.records) > 1 {

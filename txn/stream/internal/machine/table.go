@@ -82,7 +82,7 @@ func (t *Table) Put(key, value []byte, time int64) {
 		t.count, t.bytes = t.count-1, t.bytes-int64(len(key)+len(r.value))
 	}
 	if value != nil {
-		t.count = t.count + 1
+		t.count++
 		t.bytes = t.bytes + int64(len(key)+len(value))
 		t.newest = max(t.newest, time)
 	}

@@ -37,7 +37,7 @@ func (t *tally) addResult(a producer.Ack, err error, at position) {
 		p = &partTally{first: a.Offset, last: a.Offset}
 		t.parts[a.Partition] = p
 	}
-	p.records = p.records + 1
+	p.records++
 	p.first = min(p.first, a.Offset)
 	p.last = max(p.last, a.Offset)
 }

@@ -94,8 +94,8 @@ func (c *Cluster) Usage() (cpu time.Duration, peak int64, err error) {
 	for _, node := range c.Nodes {
 		t, cpuErr := proc.CPU(node.PID())
 		bytes, memoryErr := proc.PeakMemory(node.PID())
-		cpu = cpu + t
-		peak = peak + bytes
+		cpu += t
+		peak += bytes
 		err = errors.Join(err, node.Err(), cpuErr, memoryErr)
 	}
 	return cpu, peak, err
