@@ -19,8 +19,9 @@ import (
 //	any                  that policy is Fail, the topic was replaced, a batch    halted
 //	                     is corrupt twice, or an error is not retriable
 //
-// Only a seek leaves halted. A partition is busy while a lookup for it is in flight, and waits until retryAt after a
-// failure. A pause or a full buffer only keeps it out of fetches; they are not states.
+// A seek leaves halted. So does a corrupt batch that was buffered before the halt, because it is fetched again. A
+// partition is busy while a lookup for it is in flight, and waits until retryAt after a failure. A pause or a full
+// buffer only keeps it out of fetches; they are not states.
 type state uint8
 
 const (
@@ -35,7 +36,17 @@ func (s state) String() string {
 	return [...]string{"resolving", "validating", "fetching", "halted"}[s]
 }
 
-// partition is the fetcher's state of one partition.
+// partition is the fetcher's state of one partition. These rules hold between two steps:
+//
+//   - The fetcher's partitionList has it at slot.
+//   - It is busy only while resolving or validating. A fetch in flight does not make it busy.
+//   - bufferedBytes and bufferedChunks count only chunks of the current generation, so they are never negative. With no
+//     chunks there are no bytes.
+//   - If attempts is above zero, failing is set. If failing is set, so is lastErr. A halted partition has no attempts.
+//   - standing is set exactly if 0 <= lastStable < highWatermark. standingReported is true only while it is set.
+//   - If fetchedAt is set, so is fetchedBy.
+//
+// checkPartitions in the tests checks them after each step.
 type partition struct {
 	TopicPartition
 	slot    int       // its index in partitionList

@@ -200,6 +200,7 @@ func (m *model) announce() {
 func (m *model) step(ev Event) {
 	for {
 		eff := m.f.Step(m.now, ev)
+		checkPartitions(m.t, m.f)
 		m.note("%T -> %d void %d deliver %d lookups %d fetches", ev, len(eff.Voided), len(eff.Deliver), len(eff.Lookups), len(eff.Fetches))
 		for _, v := range eff.Voided {
 			m.gen[v.TopicPartition] = v.Generation
