@@ -87,6 +87,7 @@ func (h *history) check() {
 	if start != h.start || hw != h.hw || end != h.end {
 		h.wrongf("the log has start %d, high watermark %d and end %d", start, hw, end)
 	}
+	h.checkFields()
 	if h.cfg.CleanupCompact {
 		h.checkLastValues()
 		h.checkCopies(50)
@@ -110,6 +111,30 @@ func (h *history) check() {
 	found, err := h.l.OffsetForTimestamp(ts, BoundLogEnd)
 	if want := h.firstAt(h.l.Segments(), ts); err != nil || found.Offset != want {
 		h.wrongf("the first record from %d on is at %d instead of %d: %v", ts, found.Offset, want, err)
+	}
+}
+
+// checkFields checks the rules that the comment of Log states.
+func (h *history) checkFields() {
+	p := h.l.view()
+	if p.ended != nil {
+		return
+	}
+	for _, rising := range [][]int64{
+		{p.segments[0].base, p.start, p.highWatermark, p.end},
+		{p.active().base, p.end},
+		{p.recoveryPoint, p.end},
+		{p.cleaned, p.end},
+	} {
+		if !slices.IsSorted(rising) {
+			h.wrongf("the offsets %v are out of order in %+v", rising, p)
+		}
+	}
+	if p.firstUnstable != noOffset && (p.firstUnstable < p.start || p.firstUnstable > p.end) {
+		h.wrongf("the first unstable offset %d is outside the log, from %d to %d", p.firstUnstable, p.start, p.end)
+	}
+	if n := h.l.pendingDeleteCount.Load(); n != int64(len(h.l.pendingDeletes)) {
+		h.wrongf("%d deletions are counted, and %d are pending", n, len(h.l.pendingDeletes))
 	}
 }
 

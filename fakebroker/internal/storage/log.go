@@ -20,6 +20,17 @@ import (
 // disk I/O. That lock is a channel of one element, because testing/synctest cannot advance time while a goroutine waits
 // for a mutex. Flushes have a lock of their own and do not block appends. Reads copy the published state under mu,
 // which is never held during I/O.
+//
+// These rules hold for an open and usable log while writeLock is free. A truncation breaks the first three for a
+// moment, because it lowers the end first.
+//
+//   - segments[0].base <= start <= highWatermark <= end, and the active segment does not begin after end.
+//   - recoveryPoint and cleaned are at most end. Both may be below start.
+//   - firstUnstable is noOffset, or lies between start and end. It may be above highWatermark; see lastStable.
+//   - pendingDeleteCount is len(pendingDeletes).
+//
+// In an open log, only a truncation lowers start, highWatermark, end or recoveryPoint. Once ended is set, it does not
+// change. While unopened is set, segments is empty, and the offsets come from the checkpoint files.
 type Log struct {
 	fs           vfs.FS
 	partition    TopicPartition
