@@ -59,6 +59,12 @@ type rules interface {
 
 // Member decides what a member of a group does. One owner calls Step, with a time that does not run backwards; it is
 // not safe for concurrent use.
+//
+// Between two steps:
+//
+//   - At most one revocation is open. Its partitions stay in owned until the owner confirms it.
+//   - owned is replaced and never changed in place, because effects refer to it.
+//   - leaving is never cleared. stay and leaveBy are set only while leaving, and stay only for a static member.
 type Member struct {
 	cfg     Config
 	rules   rules

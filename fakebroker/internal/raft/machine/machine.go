@@ -9,6 +9,13 @@ import (
 
 // Machine is one replica of the metadata log. It is not safe for concurrent use. Apply the effects of one step, in
 // order, before the next step.
+//
+// Between two steps:
+//
+//   - tally, leading and resigned are non-nil exactly in the roles named beside them. become clears them all.
+//   - A Leader has election.Leader set to its own id. A Candidate has voted for itself.
+//   - A Follower knows its leader, and leaderAt is not empty.
+//   - high never falls.
 type Machine struct {
 	o   Options
 	log History
