@@ -129,6 +129,60 @@ func TestPackedStatementsAreFound(t *testing.T) {
 	}
 }
 
+// terms counts the operands that && and || join in x.
+func terms(x ast.Expr) int {
+	switch x := ast.Unparen(x).(type) {
+	case *ast.BinaryExpr:
+		if x.Op == token.LAND || x.Op == token.LOR {
+			return terms(x.X) + terms(x.Y)
+		}
+	case *ast.UnaryExpr:
+		return terms(x.X)
+	}
+	return 1
+}
+
+// unnamedConditions counts the conditions of more than maxTerms terms. One that is assigned has the name of its
+// variable, and one that is returned has that of its function.
+func unnamedConditions(f *ast.File) int {
+	count := 0
+	ast.PreorderStack(f, nil, func(node ast.Node, above []ast.Node) bool {
+		x, ok := node.(ast.Expr)
+		if !ok || terms(x) <= maxTerms {
+			return true
+		}
+		switch above[len(above)-1].(type) {
+		case *ast.AssignStmt, *ast.ReturnStmt:
+		default:
+			count++
+		}
+		return false
+	})
+	return count
+}
+
+func TestUnnamedConditionsOnlyGetFewer(t *testing.T) {
+	counts := map[string]int{}
+	for _, f := range handWritten(t) {
+		counts[topPackage(f.dir)] += unnamedConditions(f.syntax)
+	}
+	limit{what: "conditions of four or more terms", remedy: "give a name to a part of the one that you added",
+		exceptions: longConditions, slack: 3}.check(t, counts)
+}
+
+func TestUnnamedConditionsAreCounted(t *testing.T) {
+	for sample, want := range map[string]int{
+		"if a && b && c {}":                            0,
+		"if a && !(b || c) && d {}":                    1,
+		"switch { case a || b || c || d || e: }":       1,
+		"for a && b && c && d { f(a || b || c || d) }": 2,
+		"ready := a && b && c && d":                    0,
+		"return a && b && c && d":                      0,
+	} {
+		assert.Equal(t, want, unnamedConditions(parseSample(t, sample)), sample)
+	}
+}
+
 // columns returns the width of a line, with four columns for a tab.
 func columns(line string) int {
 	line = strings.TrimRight(line, "\r\n")

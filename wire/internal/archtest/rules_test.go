@@ -101,6 +101,7 @@ const (
 	maxPackageLines = 7500
 	maxFileLines    = 500
 	maxColumns      = 120
+	maxTerms        = 3  // of a condition without a name
 	maxMethods      = 60 // unexported ones, of one type
 )
 
@@ -121,12 +122,16 @@ var longLines = map[string]int{
 	"client/serde": 90,
 	"consumer":     434,
 	"examples":     60,
-	"fakebroker":   2111,
+	"fakebroker":   2060,
 	"groupmember":  185,
 	"producer":     90,
 	"txn":          325,
 	"wire":         264,
 }
+
+// longConditions are the numbers of conditions over maxTerms that each top-level package still has. Add none, and raise
+// none.
+var longConditions = map[string]int{"consumer": 4, "fakebroker": 17, "producer": 11, "txn": 6, "wire": 3}
 
 // largeTypes are the exceptions to maxMethods. Add none, and raise none.
 var largeTypes = map[string]int{
