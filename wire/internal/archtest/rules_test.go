@@ -93,8 +93,8 @@ var forbiddenInBroker = append([]string{"net/http", modulePath + "/client", "git
 var schemas = []string{"github.com/twmb/avro", "github.com/bufbuild/protocompile", "google.golang.org/protobuf", "github.com/santhosh-tekuri/jsonschema"}
 
 // maxVersions are versions that go.mod may not exceed, because every importer of this module gets at least these.
-// protocompile needs this protobuf, and no newer one.
-var maxVersions = map[string]string{"google.golang.org/protobuf": "v1.34.2"}
+// Before you raise protobuf, compare the descriptors that protoserde registers: other bytes add a schema version.
+var maxVersions = map[string]string{"google.golang.org/protobuf": "v1.36.12"}
 
 // The limits for hand-written product code.
 const (
