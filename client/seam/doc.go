@@ -35,7 +35,7 @@
 //	}
 //
 // Validate begins with c.problems. Each key is also in client/internal/property/known.go. A test keeps the page KEYS.md of
-// the package; run it with OTTLA_UPDATE=1 after a change:
+// the package; run it with -update after a change:
 //
-//	func TestKeysPage(t *testing.T) { keypage.Test(t, os.Getenv("OTTLA_UPDATE") != "", keys) }
+//	func TestKeysPage(t *testing.T) { keypage.Test(t, *update, keys) }
 package seam

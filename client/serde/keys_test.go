@@ -4,7 +4,27 @@ import (
 	"os"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/ottla-kafka/ottla/client/seam/keypage"
 )
 
 func TestKeysPage(t *testing.T) { keypage.Test(t, os.Getenv("OTTLA_UPDATE") != "", keys) }
+
+// Users store such pages beside their own tests, so the page's text must stay.
+func TestAPageKeepsTheCommandThatWritesIt(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("mine.go", []byte("package mine\n"), 0o600))
+	for _, command := range []string{"go test -run Keys -update", "make pages"} {
+		page := "# Keys of Kafka's Java clients in package mine\n\n" +
+			"`mine.Properties` takes these keys. It ignores keys of the other packages, so one map serves them all.\n" +
+			"A test writes this page: `" + command + "`.\n\n" +
+			"| key | option or field | default | what it does |\n|---|---|---|---|\n"
+		require.NoError(t, os.WriteFile("KEYS.md", []byte(page), 0o600))
+		keypage.Test(t, false, keys[:0])
+		keypage.Test(t, true, keys[:0])
+		written, err := os.ReadFile("KEYS.md")
+		require.NoError(t, err)
+		require.Equal(t, page, string(written))
+	}
+}

@@ -18,12 +18,22 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/property"
 )
 
-// Test compares the file KEYS.md in the test's directory with Text. With update it writes the file.
+// Test compares the file KEYS.md in the test's directory with Text. With update it writes the file. The page names the
+// command that writes it. If the file names another command there, Test keeps that one.
 func Test[C any](t *testing.T, update bool, keys property.Table[C]) {
 	t.Helper()
 	text, err := Text(keys)
 	if err != nil {
 		t.Fatal(err)
+	}
+	have, err := os.ReadFile("KEYS.md")
+	if err != nil && !update {
+		t.Fatal(err)
+	}
+	command := fmt.Sprintf("go test -run %s -update", t.Name())
+	if own := commandLine.FindSubmatch(have); own != nil && string(own[1]) != usualCommand {
+		command = string(own[1])
+		text = strings.Replace(text, usualCommand, command, 1)
 	}
 	if update {
 		if err := os.WriteFile("KEYS.md", []byte(text), 0o644); err != nil {
@@ -31,14 +41,14 @@ func Test[C any](t *testing.T, update bool, keys property.Table[C]) {
 		}
 		return
 	}
-	have, err := os.ReadFile("KEYS.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	if !bytes.Equal(have, []byte(text)) {
-		t.Errorf("KEYS.md is not what the table of keys says; run: OTTLA_UPDATE=1 go test -run %s", t.Name())
+		t.Errorf("KEYS.md is not what the table of keys says; run: %s", command)
 	}
 }
+
+const usualCommand = "go test -run Keys -update"
+
+var commandLine = regexp.MustCompile("(?m)^A test writes this page: `(.+)`\\.$")
 
 // Text returns the page for a table. It reads the Go files of the current directory to find the options' names.
 func Text[C any](keys property.Table[C]) (string, error) {
@@ -76,7 +86,7 @@ func Text[C any](keys property.Table[C]) (string, error) {
 	}
 	text := fmt.Sprintf("# Keys of Kafka's Java clients in package %s\n\n"+
 		"`%[1]s.Properties` takes these keys. It ignores keys of the other packages, so one map serves them all.\n"+
-		"A test writes this page: `OTTLA_UPDATE=1 go test -run Keys`.\n\n"+
+		"A test writes this page: `"+usualCommand+"`.\n\n"+
 		"| key | option or field | default | what it does |\n|---|---|---|---|\n%s", pkg, taken.String())
 	if differing.Len() > 0 {
 		text += "\n## Defaults that differ from Kafka's\n\n" + differing.String()
