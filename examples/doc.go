@@ -36,5 +36,8 @@
 //	otel        one trace from an HTTP request through Kafka to the handler
 //	orders      an HTTP service whose orders are in a database and in Kafka, or in neither, while it is killed
 //
+// The tests of eos and the four tests to start from are part of "go test ./...". Most programs have tests too, which
+// need a tag, because each costs a test binary: go test -tags examples ./examples/shop.
+//
 // otel and orders are modules of their own: go run -C examples/otel .
 package examples

@@ -1,3 +1,5 @@
+//go:build explore || examples
+
 package main
 
 import (

@@ -52,7 +52,8 @@ package harness
 //	TestADay                       no tokens for hours; the size is the minutes of an hour
 //	ManyLogins                     SASL sessions that expire every second; the size is in records
 //
-// go test ./examples/pipeline -run TestEveryCrash -points 10000 -v runs EveryCrash as users do, with 10,000 crashes.
+// go test -tags examples ./examples/pipeline -run TestEveryCrash -points 10000 -v runs EveryCrash as users do, with
+// 10,000 crashes.
 //
 // With OTTLA_EFFORT=500, TestMutants tries 500 seeds from 0 for every mutant. By default it tries up to 500 from the
 // seed that is known to find the mutant, skips mutants that need dozens, and runs one in twelve unless
