@@ -19,7 +19,7 @@ import (
 // and hide their type behind an interface, like timeline.Map, or stop embedding a type with many methods in it.
 func TestUsersCompileFewFunctions(t *testing.T) {
 	function := regexp.MustCompile(`(?m)\s[0-9a-f]+ [Tt] `)
-	for dir, limit := range map[string]int{"./testdata/oneline": 650, "./shop": 4000} {
+	for dir, limit := range map[string]int{"./testdata/oneline": 100, "./shop": 4000} {
 		archive := goCommand(t, "list", "-export", "-f", "{{.Export}}", dir)
 		n := len(function.FindAllString(goCommand(t, "tool", "nm", archive), -1))
 		t.Logf("%s compiles %d functions", dir, n)

@@ -82,7 +82,7 @@ func (k *Cluster) createACLs(ctx context.Context) error {
 		req.Creations = append(req.Creations, message.AclCreation{ResourceType: int8(a.Type), ResourceName: a.Name, ResourcePatternType: int8(a.Pattern),
 			Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), PermissionType: int8(a.Permission)})
 	}
-	return k.atAny(ctx, func(ctx context.Context, b *server.Broker) error {
+	return atAny(ctx, k, func(ctx context.Context, b *server.Broker) error {
 		resp, err := b.Propose(ctx, req)
 		if err != nil {
 			return fmt.Errorf("create ACLs: %w", err)

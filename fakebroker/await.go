@@ -12,7 +12,7 @@ import (
 // AwaitTopic waits until a topic exists and all its partitions have leaders, and all brokers know it.
 func (k *Cluster) AwaitTopic(ctx context.Context, name string) error {
 	if !k.settings.several() {
-		return k.brokers[0].with(ctx, func(ctx context.Context, b *server.Broker) error { return b.AwaitTopic(ctx, name) })
+		return atBroker(ctx, k.brokers[0], func(ctx context.Context, b *server.Broker) error { return b.AwaitTopic(ctx, name) })
 	}
 	err := k.await(ctx, func() bool { return k.knownEverywhere(name) })
 	if err != nil {
@@ -23,13 +23,13 @@ func (k *Cluster) AwaitTopic(ctx context.Context, name string) error {
 
 // knownEverywhere reports whether all unfenced running brokers know a topic and its leaders.
 func (k *Cluster) knownEverywhere(topic string) bool {
-	newest := k.newest()
+	newest := newestImage(k)
 	want := newest.Topic(topic)
 	if !want.Led() {
 		return false
 	}
 	for _, b := range k.runners() { // by id: a broker may still know a deleted topic of that name
-		if s, err := b.running(); err == nil && newest.Alive(b.id) && !s.Image().TopicByID(want.ID).Led() {
+		if s, err := serverOf(b); err == nil && newest.Alive(b.id) && !s.Image().TopicByID(want.ID).Led() {
 			return false
 		}
 	}
@@ -66,24 +66,24 @@ func (k *Cluster) AwaitStopped(ctx context.Context, brokers ...int32) error {
 // AwaitRecords waits until consumers can read all records of a partition below an offset. AwaitRecords(ctx, "orders", 0,
 // 100) waits for the records 0 to 99. The topic need not exist yet.
 func (k *Cluster) AwaitRecords(ctx context.Context, topic string, partition int32, offset int64) error {
-	return k.atPartition(ctx, topic, partition, func(ctx context.Context, b *server.Broker) error { return b.AwaitOffset(ctx, topic, partition, offset) })
+	return atPartition(ctx, k, topic, partition, func(ctx context.Context, b *server.Broker) error { return b.AwaitOffset(ctx, topic, partition, offset) })
 }
 
 // AwaitRequests waits until the brokers together have responded to n requests of this API since they started.
 func (k *Cluster) AwaitRequests(ctx context.Context, key wire.Key, n int64) error {
 	if !k.settings.several() {
-		return k.brokers[0].with(ctx, func(ctx context.Context, b *server.Broker) error { return b.Metrics().Await(ctx, key, n) })
+		return atBroker(ctx, k.brokers[0], func(ctx context.Context, b *server.Broker) error { return b.Metrics().Await(ctx, key, n) })
 	}
 	for {
 		seen, total := make(map[*server.Broker]int64), int64(0)
-		k.each(nil, func(b *server.Broker) {
+		eachServer(k, nil, func(b *server.Broker) {
 			seen[b] = b.Metrics().API(key).Requests
 			total += seen[b]
 		})
 		if err := checkContext(ctx); total >= n || err != nil {
 			return err
 		}
-		err := k.race(ctx, func(ctx context.Context, b *server.Broker) error { return b.Metrics().Await(ctx, key, seen[b]+1) })
+		err := race(ctx, k, func(ctx context.Context, b *server.Broker) error { return b.Metrics().Await(ctx, key, seen[b]+1) })
 		if err != nil {
 			return fmt.Errorf("fakebroker: %d of %d %s requests were answered: %w", total, n, key, err)
 		}

@@ -48,7 +48,7 @@ func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error
 // something outside the group is pending: a leader, replication, or the end of a transaction.
 func (k *Cluster) uncommitted(ctx context.Context, g *Group, topic string) (left string, open bool) {
 	for p := int32(0); ; p++ {
-		log, err := k.log(topic, p)
+		log, err := partitionLog(k, topic, p)
 		switch {
 		case errors.Is(err, errNoLeader):
 			left, open = err.Error(), true // an election does not wake AwaitGroup either

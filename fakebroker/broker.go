@@ -35,9 +35,9 @@ type broker struct {
 	fs     vfs.FS
 	dirs   []string // log dirs
 
-	skew     atomic.Int64                  // clock skew, in ns
-	metadata atomic.Pointer[driver.Driver] // set while the node starts or runs
-	outage   chan struct{}                 // a lock, held by the Outage that has stopped or paused the broker
+	skew     atomic.Int64  // clock skew, in ns
+	metadata atomic.Value  // see metadataOf
+	outage   chan struct{} // a lock, held by the Outage that has stopped or paused the broker
 
 	life    chan struct{} // a lock that serializes starts and stops; it protects the fields below
 	process *vfs.Process  // the broker's access to fs
@@ -51,14 +51,14 @@ type broker struct {
 	mu        sync.Mutex
 	listeners []*bound
 	tools     *bound          // the controller's listener for admin tools, or nil
-	node      *node.Node      // nil while stopped
+	node      hidden          // a *node.Node; nil while stopped
 	up        context.Context // ends with the node, its cause matches ErrStopped
 	down      context.CancelCauseFunc
 }
 
 // ending is a node that is closing.
 type ending struct {
-	node *node.Node
+	node hidden        // a *node.Node
 	over chan struct{} // closed when the node has closed
 	err  error         // the error from closing
 }
@@ -196,15 +196,16 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	}
 	var watch hooks.Watchers
 	if s.lab.Watch != nil {
-		watch = s.lab.Watch(b.id)
+		watch = s.lab.Watch.(func(int32) hooks.Watchers)(b.id)
 	}
 	committed := func(img *image.Image, delta *image.Delta) {
-		b.k.journal.metadata(img, delta)
+		journalMetadata(&b.k.journal, img, delta)
 		if watch.Metadata != nil {
 			watch.Metadata(img)
 		}
 	}
-	n, err := node.Open(ctx, node.Options{Levels: levels, Peers: open.peers, Tools: open.tools, Joined: b.metadata.Store, Committed: committed, QuorumObserver: watch.Quorum, Options: server.Options{
+	joined := func(d *driver.Driver) { setMetadata(b, d) }
+	n, err := node.Open(ctx, node.Options{Levels: levels, Peers: open.peers, Tools: open.tools, Joined: joined, Committed: committed, QuorumObserver: watch.Quorum, Options: server.Options{
 		Config:          layers,
 		FS:              b.k.disk.attach(b.id, process),
 		Dirs:            b.dirs,
@@ -229,7 +230,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		FailedAuthDelay: time.Duration(layers.Int("connection.failed.authentication.delay.ms")) * time.Millisecond,
 	}})
 	if err != nil {
-		b.metadata.Store(nil)
+		setMetadata(b, nil)
 		return b.named(s.located(err))
 	}
 	b.copied, b.resumes = false, false
@@ -277,17 +278,18 @@ func random(n int64) int64 {
 	return v.Int64()
 }
 
-// running returns the server of the broker, or ErrStopped.
-func (b *broker) running() (*server.Broker, error) {
+// serverOf returns the server of the broker, or ErrStopped.
+func serverOf(b *broker) (*server.Broker, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.node == nil {
+	n := reveal[node.Node](b.node)
+	if n == nil {
 		return nil, b.whyStopped()
 	}
-	if b.node.Broker() == nil {
+	if n.Broker() == nil {
 		return nil, errNoBroker
 	}
-	return b.node.Broker(), nil
+	return n.Broker(), nil
 }
 
 // whyStopped returns ErrStopped, with the reason if the broker has stopped by itself. mu is held.
@@ -298,12 +300,12 @@ func (b *broker) whyStopped() error {
 	return context.Cause(b.up)
 }
 
-// with runs f on the running broker. The context of f ends with ctx, or with ErrStopped when the broker stops.
-func (b *broker) with(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
+// atBroker runs f on the running broker. The context of f ends with ctx, or with ErrStopped when the broker stops.
+func atBroker(ctx context.Context, b *broker, f serverCall) error {
 	if err := checkContext(ctx); err != nil {
 		return err
 	}
-	s, err := b.running()
+	s, err := serverOf(b)
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ type ClientMetric struct {
 // The result is sorted, and empty while all brokers are stopped.
 func (k *Cluster) ClientMetrics() []ClientMetric {
 	var all []ClientMetric
-	k.each(nil, func(b *server.Broker) {
+	eachServer(k, nil, func(b *server.Broker) {
 		for _, p := range b.ClientMetrics() {
 			for _, n := range p.Numbers {
 				all = append(all, ClientMetric{Client: p.Who.ClientID, Instance: p.ID, Name: n.Name, Labels: n.Labels, Value: n.Value, Time: p.At})

@@ -214,5 +214,5 @@ func (k *Cluster) Inject(r fault.Rule) *fault.Injection {
 // Disconnect closes the connections of clients to the named brokers, or to all. The brokers continue to accept new ones.
 func (k *Cluster) Disconnect(brokers ...int32) {
 	k.mustHave("Disconnect", brokers...)
-	k.each(brokers, func(s *server.Broker) { s.Disconnect() })
+	eachServer(k, brokers, func(s *server.Broker) { s.Disconnect() })
 }

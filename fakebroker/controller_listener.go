@@ -87,13 +87,13 @@ func (k *Cluster) awaitControllers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	_ = k.await(ctx, func() bool {
-		img := k.newest()
-		return !img.MetadataVersion().Controllers() || !slices.ContainsFunc(k.brokers, func(b *broker) bool { return b.unregistered(img) })
+		img := newestImage(k)
+		return !img.MetadataVersion().Controllers() || !slices.ContainsFunc(k.brokers, func(b *broker) bool { return unregistered(b, img) })
 	})
 }
 
 // unregistered reports whether a controller runs, and the metadata lacks its listener for tools.
-func (b *broker) unregistered(img *image.Image) bool {
+func unregistered(b *broker, img *image.Image) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.tools == nil || b.node == nil {

@@ -27,12 +27,12 @@ func (k *Cluster) DeadLetters(ctx context.Context, group string) ([]DeadLetter, 
 	if err != nil {
 		return nil, err
 	}
-	topic := k.newest().Configs(config.Resource{Type: config.GroupResource, Name: group})["errors.deadletterqueue.topic.name"]
+	topic := newestImage(k).Configs(config.Resource{Type: config.GroupResource, Name: group})["errors.deadletterqueue.topic.name"]
 	if topic == "" {
 		return nil, fmt.Errorf("fakebroker: group %s has no dead letter topic: set its errors.deadletterqueue.topic.name with GroupConfig", group)
 	}
 	var records []record.Record
-	if k.newest().Topic(topic) != nil { // the first dead letter may create it
+	if newestImage(k).Topic(topic) != nil { // the first dead letter may create it
 		records, err = k.TopicRecords(ctx, topic, 0)
 	}
 	var all []DeadLetter

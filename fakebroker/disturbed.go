@@ -5,7 +5,7 @@ import "slices"
 // Stopped returns the brokers that do not run, as after Stop or Kill.
 func (k *Cluster) Stopped() (brokers []int32) {
 	for _, b := range k.brokers {
-		if _, err := b.running(); err != nil {
+		if _, err := serverOf(b); err != nil {
 			brokers = append(brokers, b.id)
 		}
 	}

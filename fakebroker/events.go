@@ -70,8 +70,8 @@ type journal struct {
 	begun  bool // false during the cluster's start, which records no events
 	events []Event
 	counts [ISRExpanded + 1]int64
-	image  *image.Image // the newest
-	epoch  int32        // of the newest active controller
+	image  hidden // the newest *image.Image
+	epoch  int32  // of the newest active controller
 }
 
 func (j *journal) begin() {
@@ -102,7 +102,7 @@ func (j *journal) addLocked(e Event) {
 // newController is called when the broker learns of a new active controller.
 func (b *broker) newController() {
 	defer b.k.changes.notify()
-	d, j := b.metadata.Load(), &b.k.journal
+	d, j := metadataOf(b), &b.k.journal
 	if d == nil {
 		return
 	}
@@ -115,11 +115,11 @@ func (b *broker) newController() {
 	}
 }
 
-// metadata records the events between the newest known image and img.
-func (j *journal) metadata(img *image.Image, delta *image.Delta) {
+// journalMetadata records the events between the newest known image and img.
+func journalMetadata(j *journal, img *image.Image, delta *image.Delta) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	old := j.image
+	old := reveal[image.Image](j.image)
 	if old != nil && offsetOf(img) <= offsetOf(old) {
 		return
 	}

@@ -156,7 +156,7 @@ func GroupCommitted(topic string, partition int32, offset int64) GroupCheck {
 // Group returns a group. A group that does not exist has the State "Dead" and is no error. An error means that the broker is
 // stopped or still loads the group.
 func (k *Cluster) Group(ctx context.Context, id string) (g *Group, err error) {
-	err = k.atCoordinator(ctx, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
+	err = atCoordinator(ctx, k, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
 		v, err := b.Group(ctx, id)
 		g = groupOf(v)
 		return annotate("group", id, err)
@@ -166,7 +166,7 @@ func (k *Cluster) Group(ctx context.Context, id string) (g *Group, err error) {
 
 // Groups returns the ids of all groups, sorted.
 func (k *Cluster) Groups(ctx context.Context) (ids []string, err error) {
-	err = k.atAll(ctx, func(ctx context.Context, b *server.Broker) error {
+	err = atAll(ctx, k, func(ctx context.Context, b *server.Broker) error {
 		some, err := b.Groups(ctx)
 		ids = append(ids, some...)
 		return err
@@ -180,7 +180,7 @@ func (k *Cluster) Groups(ctx context.Context) (ids []string, err error) {
 //
 //	g, err := k.AwaitGroup(ctx, "billing", fakebroker.GroupHas(2), fakebroker.GroupIs("Stable"))
 func (k *Cluster) AwaitGroup(ctx context.Context, id string, checks ...GroupCheck) (g *Group, err error) {
-	err = k.atCoordinator(ctx, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
+	err = atCoordinator(ctx, k, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
 		v, err := b.AwaitGroup(ctx, id, func(v *group.View) bool {
 			g := groupOf(v)
 			for _, check := range checks {
@@ -214,7 +214,7 @@ func (k *Cluster) ExpireSession(ctx context.Context, id, member string) error {
 }
 
 func (k *Cluster) commandGroup(ctx context.Context, id string, body any) error {
-	return k.atCoordinator(ctx, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
+	return atCoordinator(ctx, k, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
 		return annotate("group", id, b.CommandGroup(ctx, id, body))
 	})
 }
@@ -223,5 +223,5 @@ func (k *Cluster) commandGroup(ctx context.Context, id string, body any) error {
 // change of leader. Requests that are waiting get NOT_COORDINATOR. A classic group in a rebalance returns to its last
 // generation. The history starts again.
 func (k *Cluster) ReloadCoordinator(ctx context.Context, id string) error {
-	return k.atCoordinator(ctx, groupsTopic, id, func(ctx context.Context, b *server.Broker) error { return b.ReloadCoordinator(ctx, id) })
+	return atCoordinator(ctx, k, groupsTopic, id, func(ctx context.Context, b *server.Broker) error { return b.ReloadCoordinator(ctx, id) })
 }

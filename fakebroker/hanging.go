@@ -23,7 +23,7 @@ type HangingTransaction struct {
 //
 // since is the timestamp of the record. Tools only report transactions that are older than transaction.max.timeout.ms.
 func (k *Cluster) HangTransaction(ctx context.Context, topic string, partition int32, since time.Time) (h HangingTransaction, err error) {
-	err = k.atPartition(ctx, topic, partition, func(ctx context.Context, b *server.Broker) error {
+	err = atPartition(ctx, k, topic, partition, func(ctx context.Context, b *server.Broker) error {
 		found, err := fromDisk(ctx, func() (server.HangingTransaction, error) { return b.HangTransaction(ctx, topic, partition, since) })
 		if err != nil {
 			return fmt.Errorf("fakebroker: %w", err)

@@ -34,13 +34,13 @@ type APIMetrics struct {
 // Inter-broker requests do not count, and a stopped broker counts 0.
 func (k *Cluster) Requests(key wire.Key, brokers ...int32) (n int64) {
 	k.mustHave("Requests", brokers...)
-	k.each(brokers, func(b *server.Broker) { n += b.Metrics().Responded(key) })
+	eachServer(k, brokers, func(b *server.Broker) { n += b.Metrics().Responded(key) })
 	return n
 }
 
 // apiMetrics adds up the requests of the named brokers, or of all.
 func (k *Cluster) apiMetrics(brokers []int32) (all []APIMetrics) {
-	k.each(brokers, func(b *server.Broker) {
+	eachServer(k, brokers, func(b *server.Broker) {
 		for _, m := range b.Metrics().All() {
 			i, known := slices.BinarySearchFunc(all, m.Key, func(a APIMetrics, key wire.Key) int { return cmp.Compare(a.Key, key) })
 			if !known {
@@ -70,7 +70,7 @@ func (a *APIMetrics) add(m APIMetrics) {
 // connections.
 func (k *Cluster) Connections(brokers ...int32) (n int) {
 	k.mustHave("Connections", brokers...)
-	k.each(brokers, func(b *server.Broker) { n += b.Connections() })
+	eachServer(k, brokers, func(b *server.Broker) { n += b.Connections() })
 	return n
 }
 
@@ -84,7 +84,7 @@ type Offsets struct {
 
 // Offsets returns the offsets of a partition.
 func (k *Cluster) Offsets(topic string, partition int32) (Offsets, error) {
-	log, err := k.log(topic, partition)
+	log, err := partitionLog(k, topic, partition)
 	if err != nil {
 		return Offsets{}, err
 	}
@@ -96,7 +96,7 @@ func (k *Cluster) Offsets(topic string, partition int32) (Offsets, error) {
 // Records returns the records of a partition from an offset on, without a consumer. It includes the records of open and
 // aborted transactions. All records are copied into memory.
 func (k *Cluster) Records(topic string, partition int32, from int64) ([]record.Record, error) {
-	log, err := k.log(topic, partition)
+	log, err := partitionLog(k, topic, partition)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +134,7 @@ func (k *Cluster) TopicRecords(ctx context.Context, topic string, n int) (all []
 	for {
 		seen := make(map[*server.Broker]int64)
 		found, err := fromDisk(ctx, func() ([]record.Record, error) {
-			k.each(nil, func(b *server.Broker) { seen[b] = b.Extent(topic) })
+			eachServer(k, nil, func(b *server.Broker) { seen[b] = b.Extent(topic) })
 			return k.ledRecords(topic)
 		})
 		if err == nil {
@@ -142,7 +142,7 @@ func (k *Cluster) TopicRecords(ctx context.Context, topic string, n int) (all []
 			if len(all) >= n {
 				return all, nil
 			}
-			err = k.race(ctx, func(ctx context.Context, b *server.Broker) error { return b.AwaitGrowth(ctx, topic, seen[b]) })
+			err = race(ctx, k, func(ctx context.Context, b *server.Broker) error { return b.AwaitGrowth(ctx, topic, seen[b]) })
 		}
 		if err != nil {
 			return all, fmt.Errorf("fakebroker: topic %s has %d of %d records: %w", topic, len(all), n, err)
@@ -152,7 +152,7 @@ func (k *Cluster) TopicRecords(ctx context.Context, topic string, n int) (all []
 
 // ledRecords returns the records of those partitions of a topic that have a leader.
 func (k *Cluster) ledRecords(topic string) (all []record.Record, err error) {
-	for p := range k.newest().Topic(topic).Count() {
+	for p := range newestImage(k).Topic(topic).Count() {
 		some, err := k.Records(topic, p, 0)
 		if err != nil && !errors.Is(err, errNoLeader) {
 			return nil, err
@@ -165,14 +165,14 @@ func (k *Cluster) ledRecords(topic string) (all []record.Record, err error) {
 // errNoLeader means that a partition exists, and no running broker leads it.
 var errNoLeader = errors.New("it has no leader that runs")
 
-// log returns the log of a partition at its leader.
-func (k *Cluster) log(topic string, partition int32) (*storage.Log, error) {
+// partitionLog returns the log of a partition at its leader.
+func partitionLog(k *Cluster, topic string, partition int32) (*storage.Log, error) {
 	b, err := k.running()
 	if err != nil {
 		return nil, err
 	}
 	if k.settings.several() {
-		if k.newest().Topic(topic).Partition(partition) == nil {
+		if newestImage(k).Topic(topic).Partition(partition) == nil {
 			return nil, fmt.Errorf("fakebroker: partition %s-%d does not exist", topic, partition)
 		}
 		b = k.leaderOf(topic, partition)
@@ -180,7 +180,7 @@ func (k *Cluster) log(topic string, partition int32) (*storage.Log, error) {
 			return nil, fmt.Errorf("fakebroker: partition %s-%d: %w", topic, partition, errNoLeader)
 		}
 	}
-	s, err := b.running()
+	s, err := serverOf(b)
 	if err != nil {
 		return nil, err
 	}

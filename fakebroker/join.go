@@ -170,7 +170,7 @@ func (k *Cluster) createFirstTopics(ctx context.Context) error {
 		return k.createTopics(ctx, k.settings.Topics, true)
 	}
 	for _, t := range k.settings.Topics {
-		err := k.atAny(ctx, func(ctx context.Context, s *server.Broker) error {
+		err := atAny(ctx, k, func(ctx context.Context, s *server.Broker) error {
 			t.Replicas = cmp.Or(t.Replicas, int(s.Config().Int("default.replication.factor")))
 			return s.AwaitMetadata(ctx, func() bool { return s.Image().Topic(t.Name) != nil || len(s.Image().Brokers()) >= t.Replicas })
 		})
@@ -180,7 +180,7 @@ func (k *Cluster) createFirstTopics(ctx context.Context) error {
 		if err := k.createTopics(ctx, []TopicSpec{t}, true); err != nil {
 			return err
 		}
-		if err := k.await(ctx, func() bool { return k.newest().Topic(t.Name) != nil }); err != nil {
+		if err := k.await(ctx, func() bool { return newestImage(k).Topic(t.Name) != nil }); err != nil {
 			return fmt.Errorf("create topic %q: %w", t.Name, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 )
 
@@ -24,10 +25,10 @@ func (k *Cluster) Kill(ctx context.Context, brokers ...int32) error {
 func (k *Cluster) kill(ctx context.Context, all []*broker, why error) error {
 	for _, b := range all {
 		b.mu.Lock()
-		n := b.node
+		n := reveal[node.Node](b.node)
 		b.mu.Unlock()
 		if n == nil && b.ending != nil {
-			n = b.ending.node // a Stop that takes too long
+			n = reveal[node.Node](b.ending.node) // a Stop that takes too long
 		}
 		if n != nil {
 			b.killed.Store(true)
@@ -53,7 +54,7 @@ func (b *broker) halt(p *vfs.Process, why error) {
 		all := []*broker{b}
 		release, _ := hold(context.Background(), all)
 		defer release()
-		if _, err := b.running(); !errors.Is(err, ErrStopped) && b.process == p {
+		if _, err := serverOf(b); !errors.Is(err, ErrStopped) && b.process == p {
 			_ = b.k.kill(context.Background(), all, haltError{why})
 		}
 	}()

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -15,7 +16,7 @@ import (
 // Controller returns the broker that is the active controller; 0 if there is none, or it does not run.
 func (k *Cluster) Controller() (id int32) {
 	if !k.settings.several() {
-		if _, err := k.brokers[0].running(); err != nil {
+		if _, err := serverOf(k.brokers[0]); err != nil {
 			return 0
 		}
 		return k.brokers[0].id
@@ -23,7 +24,7 @@ func (k *Cluster) Controller() (id int32) {
 	newest := int32(-1)
 	for _, b := range k.brokers {
 		b.mu.Lock()
-		n := b.node
+		n := reveal[node.Node](b.node)
 		b.mu.Unlock()
 		if n == nil {
 			continue
@@ -68,11 +69,11 @@ func (k *Cluster) readyLeader(topic string, partition int32) int32 {
 	if b == nil {
 		return 0
 	}
-	if s, err := b.running(); err == nil {
+	if s, err := serverOf(b); err == nil {
 		t := s.Image().Topic(topic)
 		if p := t.Partition(partition); p != nil && p.Leader == b.id {
 			// The epoch distinguishes this leadership from an earlier one of the same broker.
-			if now := k.newest().TopicByID(t.ID).Partition(partition); now != nil && now.LeaderEpoch == p.LeaderEpoch {
+			if now := newestImage(k).TopicByID(t.ID).Partition(partition); now != nil && now.LeaderEpoch == p.LeaderEpoch {
 				return b.id
 			}
 		}
@@ -82,7 +83,7 @@ func (k *Cluster) readyLeader(topic string, partition int32) int32 {
 
 // InSync returns the in-sync replicas (ISR) of a partition, including the leader.
 func (k *Cluster) InSync(topic string, partition int32) (brokers []int32) {
-	if p := k.newest().Topic(topic).Partition(partition); p != nil {
+	if p := newestImage(k).Topic(topic).Partition(partition); p != nil {
 		brokers = slices.Sorted(slices.Values(p.ISR))
 	}
 	return brokers
@@ -92,7 +93,7 @@ func (k *Cluster) InSync(topic string, partition int32) (brokers []int32) {
 // replicas, as after a Restart.
 func (k *Cluster) AwaitISR(ctx context.Context, topic string, partition int32, brokers ...int32) error {
 	err := k.await(ctx, func() bool {
-		p := k.newest().Topic(topic).Partition(partition)
+		p := newestImage(k).Topic(topic).Partition(partition)
 		if p == nil {
 			return false
 		}
@@ -113,7 +114,7 @@ func (k *Cluster) AwaitISR(ctx context.Context, topic string, partition int32, b
 func (k *Cluster) Reassign(ctx context.Context, topic string, partition int32, brokers ...int32) error {
 	req := message.NewAlterPartitionReassignmentsRequest()
 	req.Topics = []message.ReassignableTopic{{Name: topic, Partitions: []message.ReassignablePartition{{PartitionIndex: partition, Replicas: brokers}}}}
-	err := k.atAny(ctx, func(ctx context.Context, s *server.Broker) error {
+	err := atAny(ctx, k, func(ctx context.Context, s *server.Broker) error {
 		resp, err := s.Propose(ctx, req)
 		if err != nil {
 			return err
@@ -127,7 +128,7 @@ func (k *Cluster) Reassign(ctx context.Context, topic string, partition int32, b
 	})
 	if err == nil {
 		err = k.await(ctx, func() bool {
-			p := k.newest().Topic(topic).Partition(partition)
+			p := newestImage(k).Topic(topic).Partition(partition)
 			return p != nil && len(p.AddingReplicas)+len(p.RemovingReplicas) == 0 && slices.Equal(p.Replicas, brokers)
 		})
 	}
@@ -140,7 +141,7 @@ func (k *Cluster) Reassign(ctx context.Context, topic string, partition int32, b
 // MoveLeader makes an in-sync replica the leader and the preferred leader of a partition. Clients get
 // NOT_LEADER_OR_FOLLOWER from the old leader and continue at the new one.
 func (k *Cluster) MoveLeader(ctx context.Context, topic string, partition, broker int32) error {
-	p := k.newest().Topic(topic).Partition(partition)
+	p := newestImage(k).Topic(topic).Partition(partition)
 	if p == nil {
 		return fmt.Errorf("fakebroker: partition %s-%d does not exist", topic, partition)
 	}
@@ -152,7 +153,7 @@ func (k *Cluster) MoveLeader(ctx context.Context, topic string, partition, broke
 	}
 	req := message.NewElectLeadersRequest()
 	req.TopicPartitions = []message.ElectLeadersRequestTopicPartitions{{Topic: topic, Partitions: []int32{partition}}}
-	err := k.atAny(ctx, func(ctx context.Context, s *server.Broker) error {
+	err := atAny(ctx, k, func(ctx context.Context, s *server.Broker) error {
 		resp, err := s.Propose(ctx, req)
 		if err != nil {
 			return err
@@ -187,7 +188,7 @@ func coded(code int16, text *string) error {
 
 // leaderOf returns the broker that leads a partition; nil if there is none, or it does not run.
 func (k *Cluster) leaderOf(topic string, partition int32) *broker {
-	p := k.newest().Topic(topic).Partition(partition)
+	p := newestImage(k).Topic(topic).Partition(partition)
 	if p == nil || p.Leader == image.NoLeader {
 		return nil
 	}

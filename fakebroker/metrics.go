@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 )
@@ -28,7 +29,7 @@ func (k *Cluster) WriteMetrics(ctx context.Context, w io.Writer) error {
 	page.Counter("kafka_server_replicamanager_isrshrinks_total", "Replicas that have fallen out of sync.", float64(h.ISRShrinks))
 	page.Counter("kafka_server_replicamanager_isrexpands_total", "Replicas that have come in sync.", float64(h.ISRExpansions))
 	var all []*server.Broker
-	k.each(nil, func(b *server.Broker) { all = append(all, b) })
+	eachServer(k, nil, func(b *server.Broker) { all = append(all, b) })
 	for _, b := range all {
 		b.Report(ctx, &page, all)
 	}
@@ -40,7 +41,7 @@ func (k *Cluster) WriteMetrics(ctx context.Context, w io.Writer) error {
 func (b *broker) reportController(page *prometheus.Page) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if n := b.node; n != nil && n.Metadata() != nil {
+	if n := reveal[node.Node](b.node); n != nil && n.Metadata() != nil {
 		server.ReportQuorum(page, b.id, n.Metadata().Quorum(), n.Metadata().Image())
 	}
 }

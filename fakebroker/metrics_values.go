@@ -56,7 +56,7 @@ func (k *Cluster) Metrics(ctx context.Context, brokers ...int32) (Metrics, error
 		return Metrics{}, err
 	}
 	h := k.journal.counted()
-	err := k.atAny(ctx, func(ctx context.Context, s *server.Broker) error {
+	err := atAny(ctx, k, func(ctx context.Context, s *server.Broker) error {
 		h.Voters = nil
 		for _, v := range s.Voters(ctx) {
 			h.Voters = append(h.Voters, VoterMetrics(v))
@@ -67,8 +67,8 @@ func (k *Cluster) Metrics(ctx context.Context, brokers ...int32) (Metrics, error
 		return Metrics{}, err
 	}
 	h.Controller, h.Requests = k.Controller(), k.apiMetrics(brokers)
-	k.each(brokers, func(s *server.Broker) { h.Brokers = append(h.Brokers, BrokerMetrics(s.Load())) })
-	for t := range k.newest().Topics() {
+	eachServer(k, brokers, func(s *server.Broker) { h.Brokers = append(h.Brokers, BrokerMetrics(s.Load())) })
+	for t := range newestImage(k).Topics() {
 		for _, p := range t.Partitions {
 			h.Partitions++
 			if len(p.ISR) < len(p.Replicas) {

@@ -14,7 +14,7 @@ import (
 func (k *Cluster) Pause(ctx context.Context, brokers ...int32) error {
 	return k.exclusive(ctx, brokers, func(all []*broker) error {
 		for _, b := range all {
-			s, err := b.running()
+			s, err := serverOf(b)
 			if err != nil || b.asleep != nil {
 				continue
 			}

@@ -96,7 +96,7 @@ func (b *broker) runOutage(ctx context.Context, o Outage, began func()) error {
 		return b.revive(ctx)
 	case o.Is == FullDisk: // a controller stops by itself if it cannot write its vote
 		return b.withOutageLock(ctx, func() error {
-			if _, err := b.running(); errors.Is(err, syscall.ENOSPC) {
+			if _, err := serverOf(b); errors.Is(err, syscall.ENOSPC) {
 				return b.revive(ctx)
 			}
 			return nil

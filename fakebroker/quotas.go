@@ -73,7 +73,7 @@ func (q QuotaSpec) request() *message.AlterClientQuotasRequest {
 func (k *Cluster) createQuotas(ctx context.Context) error {
 	var errs []error
 	for _, q := range k.settings.Quotas {
-		errs = append(errs, k.atAny(ctx, func(ctx context.Context, b *server.Broker) error {
+		errs = append(errs, atAny(ctx, k, func(ctx context.Context, b *server.Broker) error {
 			resp, err := b.Propose(ctx, q.request())
 			if err != nil {
 				return fmt.Errorf("quota of %s: %w", q, err)

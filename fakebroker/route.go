@@ -54,7 +54,7 @@ func (k *Cluster) await(ctx context.Context, check func() bool) error {
 		return err
 	}
 	if !k.settings.several() { // a single broker does not use k.changes
-		return k.brokers[0].with(ctx, func(ctx context.Context, s *server.Broker) error { return s.AwaitMetadata(ctx, check) })
+		return atBroker(ctx, k.brokers[0], func(ctx context.Context, s *server.Broker) error { return s.AwaitMetadata(ctx, check) })
 	}
 	for {
 		next := k.changes.next()
@@ -79,7 +79,7 @@ func (k *Cluster) running() (*broker, error) {
 	}
 	var stopped error
 	for _, b := range k.brokers {
-		_, err := b.running()
+		_, err := serverOf(b)
 		if err == nil {
 			return b, nil
 		}
@@ -91,18 +91,18 @@ func (k *Cluster) running() (*broker, error) {
 // runningBroker returns a broker by its id; nil if it does not run.
 func (k *Cluster) runningBroker(id int32) *broker {
 	for _, b := range k.brokers {
-		if _, err := b.running(); b.id == id && err == nil {
+		if _, err := serverOf(b); b.id == id && err == nil {
 			return b
 		}
 	}
 	return nil
 }
 
-// newest returns the newest metadata that a running broker knows.
-func (k *Cluster) newest() *image.Image {
+// newestImage returns the newest metadata that a running broker knows.
+func newestImage(k *Cluster) *image.Image {
 	newest := image.Empty()
 	for _, b := range k.brokers {
-		if s, err := b.running(); err == nil {
+		if s, err := serverOf(b); err == nil {
 			now, _ := s.Image().Offset()
 			if before, _ := newest.Offset(); now > before {
 				newest = s.Image()
@@ -118,22 +118,25 @@ func (k *Cluster) awaitMetadataSync(ctx context.Context) error {
 	if !k.settings.several() {
 		return nil
 	}
-	want := offsetOf(k.newest())
+	want := offsetOf(newestImage(k))
 	return k.await(ctx, func() bool {
 		all := true
-		k.each(nil, func(s *server.Broker) { all = all && offsetOf(s.Image()) >= want })
+		eachServer(k, nil, func(s *server.Broker) { all = all && offsetOf(s.Image()) >= want })
 		return all
 	})
 }
 
+// serverCall is work to do at the server of a running broker.
+type serverCall func(ctx context.Context, s *server.Broker) error
+
 // atAny runs f at one running broker. That broker may be paused or partitioned, so f runs again at a newly elected
 // controller.
-func (k *Cluster) atAny(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
-	return k.atLeader(ctx, func() *broker { b, _ := k.running(); return b }, f)
+func atAny(ctx context.Context, k *Cluster, f serverCall) error {
+	return atLeader(ctx, k, func() *broker { b, _ := k.running(); return b }, f)
 }
 
 // atAll runs f at each running broker in turn, except those in but.
-func (k *Cluster) atAll(ctx context.Context, f func(ctx context.Context, s *server.Broker) error, but ...int32) error {
+func atAll(ctx context.Context, k *Cluster, f serverCall, but ...int32) error {
 	if err := checkContext(ctx); err != nil {
 		return err
 	}
@@ -144,18 +147,18 @@ func (k *Cluster) atAll(ctx context.Context, f func(ctx context.Context, s *serv
 		if slices.Contains(but, b.id) {
 			continue
 		}
-		if err := b.with(ctx, f); err != nil && (len(k.brokers) == 1 || !errors.Is(err, ErrStopped)) {
+		if err := atBroker(ctx, b, f); err != nil && (len(k.brokers) == 1 || !errors.Is(err, ErrStopped)) {
 			return err
 		}
 	}
 	return nil
 }
 
-// each runs f for the running brokers among the named ones, or for all.
-func (k *Cluster) each(ids []int32, f func(s *server.Broker)) {
+// eachServer runs f for the running brokers among the named ones, or for all.
+func eachServer(k *Cluster, ids []int32, f func(s *server.Broker)) {
 	all, _ := k.named(ids)
 	for _, b := range all {
-		if s, err := b.running(); err == nil {
+		if s, err := serverOf(b); err == nil {
 			f(s)
 		}
 	}
@@ -184,9 +187,9 @@ var errMoved = errors.New("another broker leads now")
 
 // atLeader runs f at the broker that leader returns. If the leader changes meanwhile, it cancels f and runs it at the
 // new one.
-func (k *Cluster) atLeader(ctx context.Context, leader func() *broker, f func(ctx context.Context, s *server.Broker) error) error {
+func atLeader(ctx context.Context, k *Cluster, leader func() *broker, f serverCall) error {
 	if !k.settings.several() {
-		return k.brokers[0].with(ctx, f)
+		return atBroker(ctx, k.brokers[0], f)
 	}
 	for {
 		var b *broker
@@ -200,7 +203,7 @@ func (k *Cluster) atLeader(ctx context.Context, leader func() *broker, f func(ct
 				cancel(errMoved)
 			}
 		})
-		err := b.with(there, f)
+		err := atBroker(there, b, f)
 		moved := errors.Is(context.Cause(there), errMoved)
 		cancel(nil)
 		watch.Wait()
@@ -220,8 +223,8 @@ func (k *Cluster) atLeader(ctx context.Context, leader func() *broker, f func(ct
 }
 
 // atPartition runs f at the leader of a partition.
-func (k *Cluster) atPartition(ctx context.Context, topic string, partition int32, f func(ctx context.Context, s *server.Broker) error) error {
-	return k.atLeader(ctx, func() *broker { return k.leaderOf(topic, partition) }, f)
+func atPartition(ctx context.Context, k *Cluster, topic string, partition int32, f serverCall) error {
+	return atLeader(ctx, k, func() *broker { return k.leaderOf(topic, partition) }, f)
 }
 
 // The topics where coordinators keep their state.
@@ -232,9 +235,9 @@ const (
 
 // atCoordinator runs f at the coordinator of a group or a transactional id. If the coordinator's topic does not exist
 // yet, it uses any broker.
-func (k *Cluster) atCoordinator(ctx context.Context, topic, key string, f func(ctx context.Context, s *server.Broker) error) error {
-	return k.atLeader(ctx, func() *broker {
-		t := k.newest().Topic(topic)
+func atCoordinator(ctx context.Context, k *Cluster, topic, key string, f serverCall) error {
+	return atLeader(ctx, k, func() *broker {
+		t := newestImage(k).Topic(topic)
 		if t == nil {
 			b, _ := k.running()
 			return b
@@ -245,9 +248,9 @@ func (k *Cluster) atCoordinator(ctx context.Context, topic, key string, f func(c
 
 // race runs f at all running brokers and returns the first result. It returns nil when a broker starts or stops, so
 // that the caller checks again.
-func (k *Cluster) race(ctx context.Context, f func(ctx context.Context, s *server.Broker) error) error {
+func race(ctx context.Context, k *Cluster, f serverCall) error {
 	if !k.settings.several() {
-		return k.brokers[0].with(ctx, f)
+		return atBroker(ctx, k.brokers[0], f)
 	}
 	if _, err := k.running(); err != nil {
 		return err
@@ -260,7 +263,7 @@ func (k *Cluster) race(ctx context.Context, f func(ctx context.Context, s *serve
 	defer work.Wait()
 	defer cancel(nil)
 	for _, b := range runners {
-		work.Go(func() { results <- b.with(there, f) }) // ends with the race
+		work.Go(func() { results <- atBroker(there, b, f) }) // ends with the race
 	}
 	work.Go(func() { results <- k.await(there, func() bool { return len(k.runners()) != len(runners) }) }) // likewise
 	for range len(runners) + 1 {
@@ -273,7 +276,7 @@ func (k *Cluster) race(ctx context.Context, f func(ctx context.Context, s *serve
 
 func (k *Cluster) runners() (all []*broker) {
 	for _, b := range k.brokers {
-		if _, err := b.running(); err == nil {
+		if _, err := serverOf(b); err == nil {
 			all = append(all, b)
 		}
 	}

@@ -57,7 +57,7 @@ type GroupSetting struct{ Group, Key, Value string }
 func (k *Cluster) configureGroups(ctx context.Context) error {
 	var errs []error
 	for _, g := range k.settings.GroupConfigs {
-		errs = append(errs, k.atAny(ctx, func(ctx context.Context, b *server.Broker) error {
+		errs = append(errs, atAny(ctx, k, func(ctx context.Context, b *server.Broker) error {
 			resp, err := b.Propose(ctx, &message.IncrementalAlterConfigsRequest{Resources: []message.IncrementalAlterConfigsRequestAlterConfigsResource{{
 				ResourceType: int8(config.GroupResource), ResourceName: g.Group, Configs: []message.IncrementalAlterConfigsRequestAlterableConfig{{Name: g.Key, Value: &g.Value}}}}})
 			if err != nil {
@@ -75,7 +75,7 @@ func (k *Cluster) configureGroups(ctx context.Context) error {
 // ShareGroup returns the state of each record that a share group is working on. A group that does not exist has no partitions.
 func (k *Cluster) ShareGroup(ctx context.Context, id string) (*ShareGroup, error) {
 	var topics map[wire.UUID][]int32
-	err := k.atCoordinator(ctx, groupsTopic, id, func(ctx context.Context, b *server.Broker) (err error) {
+	err := atCoordinator(ctx, k, groupsTopic, id, func(ctx context.Context, b *server.Broker) (err error) {
 		topics, err = b.SharedTopics(ctx, id)
 		return annotate("group", id, err)
 	})
@@ -83,7 +83,7 @@ func (k *Cluster) ShareGroup(ctx context.Context, id string) (*ShareGroup, error
 		return nil, err
 	}
 	g := &ShareGroup{ID: id}
-	for t := range k.newest().Topics() {
+	for t := range newestImage(k).Topics() {
 		for _, index := range topics[t.ID] {
 			p, err := k.sharePartition(ctx, t.Name, share.Key{Group: id, Topic: t.ID, Partition: index})
 			if err != nil {
@@ -95,7 +95,7 @@ func (k *Cluster) ShareGroup(ctx context.Context, id string) (*ShareGroup, error
 	slices.SortFunc(g.Partitions, func(a, b SharePartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	k.each(nil, func(b *server.Broker) { g.LostLetters = append(g.LostLetters, b.LostLetters(id)...) })
+	eachServer(k, nil, func(b *server.Broker) { g.LostLetters = append(g.LostLetters, b.LostLetters(id)...) })
 	return g, nil
 }
 
@@ -104,7 +104,7 @@ func (k *Cluster) sharePartition(ctx context.Context, topic string, key share.Ke
 	p := SharePartition{TopicPartition: TopicPartition{topic, key.Partition}}
 	var ranges []sharepartition.Range
 	look, led := func(s *sharepartition.Partition) { p.Start, ranges = s.Start(), s.Ranges() }, false
-	err := k.atPartition(ctx, topic, key.Partition, func(_ context.Context, b *server.Broker) error {
+	err := atPartition(ctx, k, topic, key.Partition, func(_ context.Context, b *server.Broker) error {
 		led = b.LookAtShare(key, look)
 		return nil
 	})
@@ -124,13 +124,13 @@ func (k *Cluster) awaitShare(ctx context.Context, key share.Key, check func(*sha
 	if err := k.AwaitTopic(ctx, sharesTopic); err != nil {
 		return err
 	}
-	return k.atCoordinator(ctx, sharesTopic, key.String(), func(ctx context.Context, b *server.Broker) error { return b.AwaitShare(ctx, key, check) })
+	return atCoordinator(ctx, k, sharesTopic, key.String(), func(ctx context.Context, b *server.Broker) error { return b.AwaitShare(ctx, key, check) })
 }
 
 // ExpireLocks expires all acquisition locks of a share group now, as if share.record.lock.duration.ms had passed. The
 // records go to the next member that fetches. The previous holders get an error when they acknowledge or renew them.
 func (k *Cluster) ExpireLocks(ctx context.Context, group string) error {
-	return k.atAll(ctx, func(_ context.Context, b *server.Broker) error {
+	return atAll(ctx, k, func(_ context.Context, b *server.Broker) error {
 		b.ExpireLocks(group)
 		return nil
 	})
@@ -143,7 +143,7 @@ func (k *Cluster) AwaitAccepted(ctx context.Context, group, topic string) error 
 	if err := k.AwaitTopic(ctx, topic); err != nil {
 		return err
 	}
-	t := k.newest().Topic(topic)
+	t := newestImage(k).Topic(topic)
 	for index := int32(0); t.Partition(index) != nil; index++ {
 		for left, open := "no member has joined", false; left != ""; {
 			err := k.awaitShare(ctx, share.Key{Group: group, Topic: t.ID, Partition: index}, func(s *sharepartition.Partition) bool {
@@ -168,7 +168,7 @@ func (k *Cluster) AwaitAccepted(ctx context.Context, group, topic string) error 
 // unfinished describes the first record that a share group has not finished, or returns "". open means that only
 // something outside the group is pending: a leader, replication, or the end of a transaction.
 func (k *Cluster) unfinished(ctx context.Context, s *sharepartition.Partition, topic string, index int32) (left string, open bool) {
-	log, err := k.log(topic, index)
+	log, err := partitionLog(k, topic, index)
 	if err != nil {
 		return err.Error(), errors.Is(err, errNoLeader)
 	}

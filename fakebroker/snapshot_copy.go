@@ -21,7 +21,7 @@ func (k *Cluster) copy(ctx context.Context, dir string) (*Snapshot, error) {
 			return errors.New("fakebroker: the cluster is closed and has no data: use Snapshot or Fork before Close")
 		}
 		for _, b := range all {
-			_, stopped := b.running()
+			_, stopped := serverOf(b)
 			s.brokers = append(s.brokers, &brokerData{single: true, more: b.dirs[1:], running: stopped == nil && len(all) > 1})
 		}
 		switch disk := all[0].fs.(type) {
@@ -57,16 +57,16 @@ func withWritesPaused(all []*broker, f func()) {
 
 // beforeCopy calls f for each broker that can write to its disk now. The copies of the others start with crash
 // recovery.
-func (k *Cluster) beforeCopy(f func(*server.Broker)) {
+func beforeCopy(k *Cluster, f func(*server.Broker)) {
 	for _, b := range k.brokers {
-		if running, err := b.running(); err == nil && b.asleep == nil && k.disk.healthy() {
+		if running, err := serverOf(b); err == nil && b.asleep == nil && k.disk.healthy() {
 			f(running)
 		}
 	}
 }
 
 func (k *Cluster) copyMemory(s *Snapshot) (err error) {
-	k.beforeCopy((*server.Broker).Settle)
+	beforeCopy(k, (*server.Broker).Settle)
 	withWritesPaused(k.brokers[1:], func() { // Clone is atomic, so the first broker need not pause
 		for i, b := range k.brokers {
 			s.brokers[i].disk = b.fs.(*vfs.MemFS).Clone()
@@ -103,7 +103,7 @@ func (k *Cluster) copyDataDirs(s *Snapshot, dir string) (err error) {
 	for _, b := range k.brokers {
 		from, to = append(from, b.dirs...), append(to, b.dirsIn(s.dirs)...)
 	}
-	k.beforeCopy((*server.Broker).Checkpoint)
+	beforeCopy(k, (*server.Broker).Checkpoint)
 	err = copyDirs(from, to, func(f func()) { withWritesPaused(k.brokers, f) })
 	for i := 0; i < len(s.brokers) && err == nil; i++ {
 		s.brokers[i].of, err = storage.ReadMetaProperties(vfs.OSFS{}, to[i*len(own)])

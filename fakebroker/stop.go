@@ -123,7 +123,7 @@ func (k *Cluster) stop(ctx context.Context, all []*broker, why error) error {
 	var endings []*ending
 	for _, b := range all {
 		b.wake()
-		if n := b.end(why); n != nil {
+		if n := endNode(b, why); n != nil {
 			b.ending = &ending{node: n, over: make(chan struct{})}
 			nodes, endings = append(nodes, n), append(endings, b.ending)
 		}
@@ -160,15 +160,15 @@ func (k *Cluster) stop(ctx context.Context, all []*broker, why error) error {
 	return errors.Join(errs...)
 }
 
-// end takes the node out of use, and returns it; nil if the broker is stopped.
-func (b *broker) end(why error) *node.Node {
+// endNode takes the node out of use, and returns it; nil if the broker is stopped.
+func endNode(b *broker, why error) *node.Node {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	n := b.node
+	n := reveal[node.Node](b.node)
 	b.node = nil
 	if n != nil {
 		b.down(why)
-		b.metadata.Store(nil)
+		setMetadata(b, nil)
 		halted, _ := why.(haltError)
 		b.k.journal.add(Event{Kind: BrokerEnded, Broker: b.id, Err: halted.why})
 	}
@@ -182,7 +182,7 @@ func (b *broker) endSession() {
 		return
 	}
 	for _, c := range b.k.brokers {
-		if d := c.metadata.Load(); d != nil {
+		if d := metadataOf(c); d != nil {
 			d.EndSession(b.id)
 		}
 	}
@@ -192,7 +192,7 @@ func (b *broker) endSession() {
 func (k *Cluster) quorate(starting []*broker) bool {
 	n, most := 0, k.settings.controllers()
 	for _, b := range k.brokers[:most] {
-		if _, err := b.running(); err == nil || slices.Contains(starting, b) {
+		if _, err := serverOf(b); err == nil || slices.Contains(starting, b) {
 			n++
 		}
 	}

@@ -37,8 +37,8 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 		req.Topics = append(req.Topics, ct)
 	}
 	var resp message.Response
-	before, attempts := k.newest(), 0
-	err := k.atAny(ctx, func(ctx context.Context, b *server.Broker) (err error) {
+	before, attempts := newestImage(k), 0
+	err := atAny(ctx, k, func(ctx context.Context, b *server.Broker) (err error) {
 		attempts++
 		resp, err = b.Propose(ctx, req)
 		return err

@@ -87,7 +87,7 @@ func TransactionAborts(n int) TransactionCheck {
 // Transaction returns a transactional id. An id that does not exist has the State TransactionDead and is no error. An error
 // means that the broker is stopped or still loads the id.
 func (k *Cluster) Transaction(ctx context.Context, id string) (t *Transaction, err error) {
-	err = k.atCoordinator(ctx, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error {
+	err = atCoordinator(ctx, k, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error {
 		v, err := b.Transaction(ctx, id)
 		t = transactionOf(v)
 		return annotate("transaction", id, err)
@@ -97,7 +97,7 @@ func (k *Cluster) Transaction(ctx context.Context, id string) (t *Transaction, e
 
 // Transactions returns all transactional ids, sorted by id.
 func (k *Cluster) Transactions(ctx context.Context) (all []*Transaction, err error) {
-	err = k.atAll(ctx, func(ctx context.Context, b *server.Broker) error {
+	err = atAll(ctx, k, func(ctx context.Context, b *server.Broker) error {
 		views, err := b.Transactions(ctx)
 		if err != nil {
 			return fmt.Errorf("fakebroker: transactions: %w", err)
@@ -113,7 +113,7 @@ func (k *Cluster) Transactions(ctx context.Context) (all []*Transaction, err err
 
 // AwaitTransaction waits until all checks are true at the same moment. It returns the transactional id as it was then.
 func (k *Cluster) AwaitTransaction(ctx context.Context, id string, checks ...TransactionCheck) (t *Transaction, err error) {
-	err = k.atCoordinator(ctx, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error {
+	err = atCoordinator(ctx, k, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error {
 		v, err := b.AwaitTransaction(ctx, id, func(v *transaction.View) bool {
 			t := transactionOf(v)
 			for _, check := range checks {
@@ -134,7 +134,7 @@ func (k *Cluster) AwaitTransaction(ctx context.Context, id string, checks ...Tra
 // AwaitTransaction with TransactionIs(TransactionCompleteAbort). Without an open transaction the error matches
 // errcode.InvalidTxnState.
 func (k *Cluster) ExpireTransaction(ctx context.Context, id string) error {
-	return k.atCoordinator(ctx, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error {
+	return atCoordinator(ctx, k, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error {
 		return annotate("expire the transaction of", id, b.TimeOutTransaction(ctx, id))
 	})
 }
@@ -142,5 +142,5 @@ func (k *Cluster) ExpireTransaction(ctx context.Context, id string) error {
 // ReloadTransactionCoordinator makes the coordinator of a transactional id resign and load the id again from
 // __transaction_state, as after a change of leader.
 func (k *Cluster) ReloadTransactionCoordinator(ctx context.Context, id string) error {
-	return k.atCoordinator(ctx, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error { return b.ReloadTransactions(ctx, id) })
+	return atCoordinator(ctx, k, transactionsTopic, id, func(ctx context.Context, b *server.Broker) error { return b.ReloadTransactions(ctx, id) })
 }

@@ -12,8 +12,9 @@ import (
 
 // Lab holds settings for tests of the broker itself.
 type Lab struct {
-	// Watch returns the observers for a broker that is starting.
-	Watch func(broker int32) Watchers
+	// Watch is nil, or a func(broker int32) Watchers that returns the observers for a broker that is starting. With that
+	// type, every user's test would compile the generic code that the observers reach.
+	Watch any
 	// Inside adds an in-memory listener to each broker, for the registry and the console of 'ottla dev'. Its clients
 	// need no authentication, and are authorized for everything.
 	Inside bool
