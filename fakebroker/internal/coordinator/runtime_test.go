@@ -28,7 +28,7 @@ type tally struct {
 	effects []string           // Committed, in order
 }
 
-type wait struct{}
+type park struct{}
 
 // inTxn adds a record in a producer's transaction.
 type inTxn struct {
@@ -64,7 +64,7 @@ func (s *tally) Handle(now time.Time, r Request, out *Result) {
 			next.Committed = append(next.Committed, func() { s.effects = append(s.effects, string(b)+" later") })
 		})
 		out.Reply(r.Ticket, "taken")
-	case wait:
+	case park:
 		s.waiting = append(s.waiting, r.Ticket)
 		s.due = now.Add(time.Minute)
 	default:
@@ -409,18 +409,18 @@ func TestTimersAndTheEndAnswerEverybody(t *testing.T) {
 		take := func(into *atomic.Pointer[Reply]) func(any, errcode.Code) {
 			return func(response any, code errcode.Code) { into.Store(&Reply{Response: response, Code: code}) }
 		}
-		r.Submit(0, Request{Body: wait{}}, take(&woken))
+		r.Submit(0, Request{Body: park{}}, take(&woken))
 		time.Sleep(59 * time.Second)
 		synctest.Wait()
 		require.Nil(t, woken.Load())
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		require.Equal(t, "woken", woken.Load().Response)
-		r.Submit(0, Request{Body: wait{}}, take(&dropped))
+		r.Submit(0, Request{Body: park{}}, take(&dropped))
 		r.Elect(0, 2)
 		synctest.Wait()
 		require.Equal(t, errcode.NotCoordinator, dropped.Load().Code)
-		r.Submit(0, Request{Body: wait{}}, take(&closed))
+		r.Submit(0, Request{Body: park{}}, take(&closed))
 		r.Close()
 		require.Equal(t, errcode.CoordinatorNotAvailable, closed.Load().Code)
 		require.Equal(t, errcode.CoordinatorNotAvailable, submit(r, 0, "a").Code)

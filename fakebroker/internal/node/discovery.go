@@ -139,13 +139,13 @@ func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discov
 		missing := slices.IndexFunc(errs, func(err error) bool { return !errors.Is(err, errNoCluster) })
 		switch {
 		case missing < 0 && reader != nil:
-			n.waitFor(wait{lostMetadata(reader), true})
+			n.waitFor(holdup{lostMetadata(reader), true})
 		case missing < 0 && mayFound:
 			return "", nil
 		case l != nil:
-			n.waitFor(wait{text: emptyVoter})
+			n.waitFor(holdup{text: emptyVoter})
 		default:
-			n.waitFor(wait{text: "its data directory is empty, and no controller has told it the cluster id yet"})
+			n.waitFor(holdup{text: "its data directory is empty, and no controller has told it the cluster id yet"})
 		}
 		select {
 		case <-time.After(pause):
@@ -216,7 +216,7 @@ func (n *Node) listenForCluster(ctx context.Context, l *discoveryServer) (string
 		if why == "" && over {
 			return l.wanted, nil
 		} else if why != "" {
-			n.waitFor(wait{why, true})
+			n.waitFor(holdup{why, true})
 		}
 		select {
 		case <-quiet:

@@ -35,7 +35,7 @@ type Node struct {
 	watch           *channel.Watch                // nil without other nodes
 	visible         atomic.Pointer[driver.Driver] // the metadata field, for goroutines other than the starting one
 	ready, stopping atomic.Bool
-	waitReason      atomic.Pointer[wait]
+	waitReason      atomic.Pointer[holdup]
 	duplicate       atomic.Pointer[rejections]
 	otherCluster    atomic.Pointer[string] // address of a controller that has another cluster id
 	announced       raft.LeaderAndEpoch

@@ -17,8 +17,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 )
 
-// A wait is the reason why a starting node is not ready.
-type wait struct {
+// A holdup is the reason why a starting node is not ready.
+type holdup struct {
 	text  string
 	fault bool // it will not end by itself, nor when the other nodes start
 }
@@ -32,7 +32,7 @@ const (
 )
 
 // waitFor records what the current step of the start is waiting for.
-func (n *Node) waitFor(w wait) { n.waitReason.Store(&w) }
+func (n *Node) waitFor(w holdup) { n.waitReason.Store(&w) }
 
 // explainWait logs why the start takes long, until stop is called.
 func (n *Node) explainWait() (stop func()) {
@@ -40,7 +40,7 @@ func (n *Node) explainWait() (stop func()) {
 	done := make(chan struct{})
 	go func() { // ends when stop is called
 		defer close(done)
-		var last wait
+		var last holdup
 		var at time.Time
 		for pause := firstReportAfter; ; pause = time.Second {
 			select {
@@ -67,15 +67,15 @@ func (n *Node) explainWait() (stop func()) {
 }
 
 // reason returns what is delaying the start now.
-func (n *Node) reason() wait {
-	var step wait
+func (n *Node) reason() holdup {
+	var step holdup
 	if w := n.waitReason.Load(); w != nil {
 		step = *w
 	}
 	d := n.visible.Load()
 	var stored raft.Voters
 	if d != nil {
-		step = wait{text: "there is no active controller: most of the voters have to run"}
+		step = holdup{text: "there is no active controller: most of the voters have to run"}
 		q := d.Quorum()
 		if q.CatchingUp() {
 			step.text = emptyVoter
@@ -87,10 +87,10 @@ func (n *Node) reason() wait {
 			return n.duplicateReason(d.Image().Broker(n.o.NodeID), r.first)
 		}
 		if addr := n.otherCluster.Load(); addr != nil && q.Leader().LeaderID < 0 {
-			return wait{fmt.Sprintf("the controller at %s belongs to another cluster than %s, which has the id %s", *addr, n.metadataPath(), n.o.ClusterID), true}
+			return holdup{fmt.Sprintf("the controller at %s belongs to another cluster than %s, which has the id %s", *addr, n.metadataPath(), n.o.ClusterID), true}
 		}
 		if leader := q.Leader().LeaderID; leader >= 0 {
-			step = wait{text: fmt.Sprintf("it copies the metadata from the active controller %d, opens its logs and registers", leader)}
+			step = holdup{text: fmt.Sprintf("it copies the metadata from the active controller %d, opens its logs and registers", leader)}
 			if !slices.ContainsFunc(n.watch.Troubles(), func(t channel.Trouble) bool { return t.Node.ID == leader }) && n.replicas.Rejection() == nil {
 				return step
 			}
@@ -98,7 +98,7 @@ func (n *Node) reason() wait {
 		}
 	}
 	if err := n.replicas.Rejection(); err != nil {
-		return wait{err.Error(), true}
+		return holdup{err.Error(), true}
 	}
 	parts := []string{step.text}
 	for _, t := range n.watch.Troubles() {
@@ -113,7 +113,7 @@ func (n *Node) reason() wait {
 }
 
 // troubleReason explains a failure to reach a controller. stored are the voters in the metadata log, if it has any.
-func (n *Node) troubleReason(t channel.Trouble, stored raft.Voters) wait {
+func (n *Node) troubleReason(t channel.Trouble, stored raft.Voters) holdup {
 	at := func(e raft.Endpoint) bool { return address(e) == t.Node.Addr }
 	named, _ := bootstrap(n.o.Config)
 	static, _ := voters(n.o.Config)
@@ -126,16 +126,16 @@ func (n *Node) troubleReason(t channel.Trouble, stored raft.Voters) wait {
 	// know.
 	case slices.ContainsFunc(stored, func(v raft.Voter) bool { return slices.ContainsFunc(v.Endpoints, at) }) && !slices.ContainsFunc(named, at) &&
 		slices.ContainsFunc(named, func(e raft.Endpoint) bool { return !isVoterAt(stored, e) && !n.listensAt(e) }):
-		return wait{fmt.Sprintf("the metadata log has %s, which is unreachable and not in --voters or --join: voters use the stored addresses, "+
+		return holdup{fmt.Sprintf("the metadata log has %s, which is unreachable and not in --voters or --join: voters use the stored addresses, "+
 			"so make the old one work until there is an active controller", t.Node), true}
 	case errors.As(t.Err, &name):
-		return wait{fmt.Sprintf("the host name of %s cannot be resolved (%s): check its spelling in --voters or --join", t.Node, name.Err), true}
+		return holdup{fmt.Sprintf("the host name of %s cannot be resolved (%s): check its spelling in --voters or --join", t.Node, name.Err), true}
 	case errno.Is(t.Err, syscall.ECONNREFUSED):
-		return wait{text: fmt.Sprintf("%s does not run yet (connection refused)", t.Node)}
+		return holdup{text: fmt.Sprintf("%s does not run yet (connection refused)", t.Node)}
 	case channel.Silent(t.Err):
-		return wait{fmt.Sprintf("%s does not respond: its machine is off, or a firewall drops the packets", t.Node), true}
+		return holdup{fmt.Sprintf("%s does not respond: its machine is off, or a firewall drops the packets", t.Node), true}
 	}
-	return wait{t.Err.Error(), true}
+	return holdup{t.Err.Error(), true}
 }
 
 func isVoterAt(all raft.Voters, e raft.Endpoint) bool {
@@ -155,7 +155,7 @@ func (n *Node) refusedAsDuplicate() {
 
 // duplicateReason explains a duplicate registration. If it outlasts the session timeout, another running broker has
 // this id. Otherwise it is probably this node's previous process.
-func (n *Node) duplicateReason(other *image.Broker, since time.Time) wait {
+func (n *Node) duplicateReason(other *image.Broker, since time.Time) holdup {
 	session := n.millis("broker.session.timeout.ms")
 	where, mine := "", true
 	if other != nil && len(other.Endpoints) > 0 && len(n.o.Listeners) > 0 {
@@ -165,9 +165,9 @@ func (n *Node) duplicateReason(other *image.Broker, since time.Time) wait {
 	}
 	switch {
 	case time.Since(since) > session+n.millis("controller.quorum.fetch.timeout.ms"):
-		return wait{fmt.Sprintf("a running broker%s has the node id %d, too: give each node its own --node-id", where, n.o.NodeID), true}
+		return holdup{fmt.Sprintf("a running broker%s has the node id %d, too: give each node its own --node-id", where, n.o.NodeID), true}
 	case !mine:
-		return wait{text: fmt.Sprintf("the node id %d is registered%s: if that broker has ended, its session ends within %s (broker.session.timeout.ms)", n.o.NodeID, where, session)}
+		return holdup{text: fmt.Sprintf("the node id %d is registered%s: if that broker has ended, its session ends within %s (broker.session.timeout.ms)", n.o.NodeID, where, session)}
 	}
-	return wait{text: fmt.Sprintf("its last process did not stop cleanly, and that one's session ends within %s (broker.session.timeout.ms)", session)}
+	return holdup{text: fmt.Sprintf("its last process did not stop cleanly, and that one's session ends within %s (broker.session.timeout.ms)", session)}
 }
