@@ -1,6 +1,9 @@
 package machine
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // Rand is a seeded source of randomness (splitmix64). It is a value: a copy draws the same numbers again.
 type Rand struct{ state uint64 }
@@ -39,16 +42,24 @@ func (b Backoff) After(failures int, r *Rand) time.Duration {
 	if failures <= 0 || b.First <= 0 {
 		return 0
 	}
-	d := b.Exact(failures)
-	varied := time.Duration(float64(d) * (1 - jitter + 2*jitter*r.Float64()))
-	return min(varied, max(b.Most, b.First))
+	most := max(b.Most, b.First)
+	varied := float64(b.Exact(failures)) * (1 - jitter + 2*jitter*r.Float64())
+	if varied >= math.MaxInt64 { // it does not fit a Duration
+		return most
+	}
+	return min(time.Duration(varied), most)
 }
 
-// Exact is the wait after so many failures without jitter.
+// Exact is the wait after so many failures without jitter. It is First for one failure or fewer, and also if Most is
+// below First. It is never negative.
 func (b Backoff) Exact(failures int) time.Duration {
-	d := b.First
-	for i := 1; i < failures && d < b.Most; i++ {
-		d *= 2
+	if b.First <= 0 {
+		return 0
 	}
-	return min(d, max(b.Most, b.First))
+	most := max(b.Most, b.First)
+	doublings := max(failures, 1) - 1
+	if b.First > most>>doublings { // compared this way round, it cannot overflow
+		return most
+	}
+	return b.First << doublings
 }

@@ -1,6 +1,7 @@
 package machine_test
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -30,6 +31,30 @@ func TestBackoffDoublesWithinJitterAndEndsAtMost(t *testing.T) {
 		}
 	}
 	require.Zero(t, machine.Backoff{}.After(5, &r))
+}
+
+func TestBackoffWithoutALimitDoesNotOverflow(t *testing.T) {
+	b := machine.Backoff{First: 100 * time.Millisecond, Most: math.MaxInt64}
+	r := machine.NewRand(7)
+	for failures := 2; failures < 200; failures++ {
+		require.GreaterOrEqual(t, b.Exact(failures), b.Exact(failures-1), "failure %d", failures)
+		require.GreaterOrEqual(t, b.After(failures, &r), b.Exact(failures)/4*3, "failure %d", failures)
+	}
+	require.Equal(t, b.Most, b.Exact(math.MaxInt))
+}
+
+func TestBackoffWithOddSettings(t *testing.T) {
+	for b, want := range map[machine.Backoff]time.Duration{
+		{}:                                       0,
+		{Most: time.Second}:                      0,
+		{First: -time.Second, Most: time.Second}: 0,
+		{First: time.Second}:                     time.Second,
+		{First: time.Second, Most: -time.Second}: time.Second,
+	} {
+		for _, failures := range []int{math.MinInt, 0, 1, 2, 64, 65, math.MaxInt} {
+			require.Equal(t, want, b.Exact(failures), "%+v after %d failures", b, failures)
+		}
+	}
 }
 
 func TestRandRepeatsFromItsSeed(t *testing.T) {
