@@ -25,7 +25,7 @@ var unrestricted = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/
 // brokerLayers are the packages below fakebroker/internal, lowest first. Each may import lower layers and its own
 // subpackages.
 var brokerLayers = [][]string{
-	{"heap", "lazy"},
+	{"heap", "lazy", "wait"},
 	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "mutants", "replay", "loggers", "prometheus", "when",
 		"errno", "profile", "hostguard", "leak"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
