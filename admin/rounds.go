@@ -7,10 +7,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -50,7 +50,7 @@ func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, rou
 			break
 		}
 		a.cl.RefreshMetadata() // the client's metadata may be old
-		if !sleep(ctx, backoff.After(round, &random)) {
+		if wait.Sleep(ctx, backoff.After(round, &random)) != nil {
 			interrupted(context.Cause(ctx), left, errs, errs)
 			break
 		}
@@ -88,18 +88,6 @@ func interrupted(cause error, left []int, errs, before []error) {
 		case !errors.Is(errs[i], cause):
 			errs[i] = fmt.Errorf("%w; the last attempt said: %w", cause, errs[i])
 		}
-	}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

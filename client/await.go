@@ -93,9 +93,8 @@ func (c *Client) awaitTopology(ctx context.Context, before int, ready func(*Topo
 	m := &c.meta
 	for {
 		m.mu.Lock()
-		changed := m.changed
-		lastErr := m.lastErr
-		failed := m.failed
+		changed := m.changed.Next()
+		lastErr, failed := m.lastErr, m.failed
 		m.mu.Unlock()
 		if c.ctx.Err() != nil {
 			return ErrClosed

@@ -8,6 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/hooks"
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 // metadata keeps the topology up to date. Its goroutine starts when metadata is first needed, and stops with Close. It
@@ -26,7 +27,7 @@ type metadata struct {
 	full    bool      // the next request names all tracked topics
 	running bool
 	subs    []*subscription
-	changed chan struct{}  // closed at the next change or failure
+	changed wait.Signal    // notified at each change or failure
 	lastErr error          // of the latest round; nil if it succeeded
 	source  int32          // the broker that sent the latest response
 	failed  int            // number of failed rounds
@@ -48,7 +49,7 @@ type metadataResult struct {
 
 func (m *metadata) init(c *Client) {
 	m.c = c
-	m.wake, m.changed = make(chan struct{}, 1), make(chan struct{})
+	m.wake = make(chan struct{}, 1)
 	m.topics, m.seen = make(map[string]*interest), make(map[int32]bool)
 	m.top.Store(newTopology())
 	m.refresh = machine.Refresh{
@@ -133,7 +134,7 @@ func (m *metadata) restart() {
 func (m *metadata) publish(top *Topology) {
 	m.top.Store(top)
 	m.recordBrokers(top)
-	m.announce()
+	m.changed.Notify()
 }
 
 // maxSeen bounds metadata.seen, which is cleared when it is full.
@@ -161,11 +162,6 @@ func (m *metadata) cameFrom(id int32) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.source == id
-}
-
-func (m *metadata) announce() {
-	close(m.changed)
-	m.changed = make(chan struct{})
 }
 
 // kick starts or wakes the metadata goroutine.
@@ -220,7 +216,7 @@ func (m *metadata) run() {
 			current = m.handleResult(current, a)
 		case <-m.c.closing():
 			m.mu.Lock()
-			m.announce() // wake the waiters, so that they see that the client is closed
+			m.changed.Notify() // wake the waiters, so that they see that the client is closed
 			m.mu.Unlock()
 			return
 		}

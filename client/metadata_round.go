@@ -120,7 +120,7 @@ func (m *metadata) sendNext(now time.Time, r *round) {
 		m.firstAsked.Store(m.c.existing(broker, core.Metadata))
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.announce()
+		m.changed.Notify()
 	}
 }
 
@@ -155,7 +155,7 @@ func (r *round) endedBy(err error, m *metadata) *round {
 	m.refresh.Failed(now)
 	m.lastErr = m.unresolved(now, err)
 	m.failed++
-	m.announce()
+	m.changed.Notify()
 	return nil
 }
 

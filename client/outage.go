@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/machine"
 )
 
 // The first warning about an outage comes after warnAfter. The intervals then double up to maxWarningGap.
@@ -24,8 +26,8 @@ type outages struct {
 	since time.Time
 	last  time.Time // newest failure
 	next  time.Time // no warning before
-	gap   time.Duration
-	kind  string // of the last warning
+	count int       // warnings about this outage
+	kind  string    // of the last warning
 }
 
 // failed records an attempt to connect that failed or is slow, and logs a warning if one is due.
@@ -36,7 +38,7 @@ func (o *outages) failed(broker int32, addr string, began time.Time, err error, 
 	if len(o.down) == 0 || now.Sub(o.last) > outageReset {
 		o.down = map[int32]bool{}
 		o.since = began
-		o.gap = 2 * warnAfter
+		o.count = 0
 		o.kind = ""
 		o.next = began.Add(warnAfter)
 	}
@@ -48,8 +50,9 @@ func (o *outages) failed(broker int32, addr string, began time.Time, err error, 
 	if now.Before(o.next) && (kind == "" || kind == o.kind) {
 		return
 	}
-	o.kind, o.next = kind, now.Add(o.gap)
-	o.gap = min(2*o.gap, maxWarningGap)
+	o.count++
+	gaps := machine.Backoff{First: 2 * warnAfter, Most: maxWarningGap}
+	o.kind, o.next = kind, now.Add(gaps.Exact(o.count))
 	args := []any{"addr", addr, "error", err}
 	if broker >= 0 {
 		args = append(args, "broker", broker)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 // relogin is the SASL re-authentication of a connection whose session expires (KIP-368). Its goroutine takes three
@@ -108,8 +109,9 @@ func (c *conn) renew(ctx context.Context, r *relogin) (login *login, session mac
 			break
 		}
 		// Retry while the old session lasts: the failure may be brief.
-		wait := cl.jittered(machine.Backoff{First: cl.cfg.RetryBackoff, Most: cl.cfg.RetryBackoffMax}, tries)
-		if c.session.Shut(time.Now().Add(wait)) || time.Since(began) > cl.cfg.SetupTimeout || !sleep(ctx, wait) {
+		pause := cl.jittered(machine.Backoff{First: cl.cfg.RetryBackoff, Most: cl.cfg.RetryBackoffMax}, tries)
+		tooLate := c.session.Shut(time.Now().Add(pause)) || time.Since(began) > cl.cfg.SetupTimeout
+		if tooLate || wait.Sleep(ctx, pause) != nil {
 			return nil, session, 0, err
 		}
 	}
@@ -149,17 +151,5 @@ func (c *conn) exchangeSASL(ctx context.Context, r *relogin, frame []byte) ([]by
 		return nil, fmt.Errorf("%w during a login", ErrDisconnected)
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
-	}
-}
-
-// sleep waits, and returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -29,7 +30,7 @@ func quotaOf(k wire.Key) string {
 type throttles struct {
 	mu     sync.Mutex
 	sums   map[string]time.Duration
-	warned map[string]time.Time
+	warned map[string]wait.Every
 }
 
 // add counts a throttle time, and reports whether a warning is due.
@@ -37,13 +38,12 @@ func (t *throttles) add(now time.Time, quota string, d time.Duration) (warn bool
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.sums == nil {
-		t.sums, t.warned = map[string]time.Duration{}, map[string]time.Time{}
+		t.sums, t.warned = map[string]time.Duration{}, map[string]wait.Every{}
 	}
 	t.sums[quota] += d
-	warn = now.Sub(t.warned[quota]) >= throttleWarningInterval
-	if warn {
-		t.warned[quota] = now
-	}
+	every := t.warned[quota]
+	warn = every.Due(now, throttleWarningInterval)
+	t.warned[quota] = every
 	return warn
 }
 

@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 const (
@@ -38,20 +40,18 @@ func (r *Registry) Request(ctx context.Context, method, path string, body, respo
 			return err
 		}
 	}
-	began, wait := time.Now(), min(r.backoff, r.backoffMax)
+	began := time.Now()
+	backoff := machine.Backoff{First: min(r.backoff, r.backoffMax), Most: r.backoffMax}
 	for retry := 0; ; retry++ {
 		failed := r.tryEndpoints(ctx, method, path, payload, response)
 		if failed == nil {
 			return nil
 		}
-		pause := wait - rand.N(wait/4+1)
-		if !failed.retriable() || retry == r.retries || time.Since(began)+pause >= r.timeout {
+		pause := wait.Backoff(backoff, retry+1, 0)
+		if !failed.retriable() || retry == r.retries || pause >= r.timeout-time.Since(began) {
 			return failed
 		}
-		select {
-		case <-time.After(pause):
-			wait = min(2*wait, r.backoffMax)
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pause) != nil {
 			if !errors.Is(failed, context.Cause(ctx)) {
 				return fmt.Errorf("%w; the last attempt: %w", context.Cause(ctx), failed)
 			}

@@ -15,7 +15,9 @@ import (
 	"unicode"
 
 	"github.com/ottla-kafka/ottla/client/internal/jwt"
+	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/sasl"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 // maxResponseBytes bounds the response of a provider.
@@ -26,13 +28,15 @@ func (p *provider) token(ctx context.Context) (sasl.Token, error) {
 	if err := p.validate(); err != nil {
 		return sasl.Token{}, &sasl.FinalError{Err: err}
 	}
-	connect, read, wait, most := p.times()
+	connect, read, first, most := p.times()
 	// One connection for each token: nothing is left open between them.
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connect}).DialContext,
 		TLSClientConfig: p.TLS.Clone(), TLSHandshakeTimeout: connect, ResponseHeaderTimeout: read, DisableKeepAlives: true, ForceAttemptHTTP2: true}
 	client := &http.Client{Transport: transport, Timeout: connect + read, CheckRedirect: checkRedirect}
 	began := time.Now()
-	for attempts := 0; ; wait *= 2 {
+	backoff := machine.Backoff{First: first, Most: most}
+	attempts := 0
+	for round := 1; ; round++ {
 		_, err := p.pause.left(time.Now())
 		if err == nil {
 			attempts++
@@ -43,25 +47,15 @@ func (p *provider) token(ctx context.Context) (sasl.Token, error) {
 				return t, nil
 			}
 		}
-		next := wait
+		next := backoff.Exact(round) // with shorter waits, the last attempt would come earlier
 		if left, paused := p.pause.left(time.Now()); paused != nil {
-			next, err = max(wait, left), paused
+			next, err = max(next, left), paused
 		}
-		if final := new(refusal); errors.As(err, &final) || time.Since(began)+next > most || !sleep(ctx, next) {
+		var final *refusal
+		if errors.As(err, &final) || next > most-time.Since(began) || wait.Sleep(ctx, next) != nil {
 			return sasl.Token{}, p.failure(err, attempts, time.Since(began))
 		}
 	}
-}
-
-// sleep waits, and returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // refusal is an error that a retry cannot fix.

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -46,11 +46,7 @@ func Committed(ctx context.Context, cl *client.Client, group string, parts ...cl
 		if len(parts) == 0 {
 			break
 		}
-		timer := time.NewTimer(cl.Config().RetryBackoff)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if wait.Sleep(ctx, cl.Config().RetryBackoff) != nil {
 			return nil, &client.OpError{Op: "OffsetFetch", Topic: parts[0].Topic, Partition: parts[0].Partition, Attempts: attempt,
 				Err: fmt.Errorf("%w: %w", again, context.Cause(ctx))}
 		}
