@@ -70,7 +70,7 @@ func (m *Member) CommitAsync(offsets map[TopicPartition]Offset, done func(error)
 	}
 	m.pending = append(m.pending, c)
 	m.mu.Unlock()
-	if !m.commits.add(m.commitPending) {
+	if !m.commits.Post(m.commitPending) {
 		m.commitPending() // the member has ended, so this only reports the error
 	}
 }
@@ -125,7 +125,7 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 	var last error // the last retriable error
 	for attempt := 1; len(rest) > 0; attempt++ {
 		m.mu.Lock()
-		generation, changed := m.machine.Generation(), m.changed
+		generation, changed := m.machine.Generation(), m.changed.Next()
 		for _, held := range inOrder(rest) {
 			switch {
 			case m.claims[held.TopicPartition] != held:

@@ -1,6 +1,7 @@
 package groupmember
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 )
 
@@ -48,7 +50,7 @@ func (m *Member) apply(eff *machine.Effects) {
 		r := m.revoking(rev, cause)
 		done := sync.OnceFunc(func() { m.countDown(r) })
 		if m.cfg.Listener == nil {
-			m.callbacks.add(done)
+			m.callbacks.Post(done)
 		} else {
 			m.notifyListener(func(to RebalanceListener) { to.Revoked(rev.Parts, done) })
 		}
@@ -59,7 +61,7 @@ func (m *Member) apply(eff *machine.Effects) {
 		given := Assignment{Generation: m.generationOf(a.Generation), Added: a.Added, All: a.All}
 		m.notifyListener(func(to RebalanceListener) { to.Assigned(given) })
 		if m.rounds == 1 {
-			m.callbacks.add(m.introduce)
+			m.callbacks.Post(m.introduce)
 		}
 	}
 	if eff.Rebalanced > 0 {
@@ -70,7 +72,7 @@ func (m *Member) apply(eff *machine.Effects) {
 	}
 	partitionsChanged := eff.Assigned != nil || len(eff.Lost) > 0
 	if partitionsChanged || eff.Ended || len(eff.Transitions) > 0 {
-		m.broadcast()
+		m.changed.Notify()
 	}
 }
 
@@ -79,19 +81,13 @@ func (m *Member) introduce() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.introduced = true
-	m.broadcast()
-}
-
-// broadcast wakes all goroutines that wait on m.changed. m.mu is held.
-func (m *Member) broadcast() {
-	close(m.changed)
-	m.changed = make(chan struct{})
+	m.changed.Notify()
 }
 
 // notifyListener queues a call of the Listener, if there is one.
 func (m *Member) notifyListener(f func(RebalanceListener)) {
 	if to := m.cfg.Listener; to != nil {
-		m.callbacks.add(func() { f(to) })
+		m.callbacks.Post(func() { f(to) })
 	}
 }
 
@@ -105,10 +101,10 @@ func (m *Member) finish(err error) {
 	}
 	m.cancel(cause)
 	if m.cfg.OnEnd != nil {
-		m.callbacks.add(func() { m.cfg.OnEnd(err) })
+		m.callbacks.Post(func() { m.cfg.OnEnd(err) })
 	}
-	m.callbacks.close()
-	m.commits.close()
+	m.callbacks.Close()
+	m.commits.Close()
 }
 
 // run is the member's main goroutine. It carries out the machine's effects in order, and wakes the machine at its
@@ -138,15 +134,15 @@ func (m *Member) run() {
 		if len(todo) > 0 {
 			continue // responses may have arrived already
 		}
-		wait := time.Hour
+		left := time.Hour
 		if !due.IsZero() {
-			wait = time.Until(due)
+			left = time.Until(due)
 		}
-		if wait <= 0 {
+		if left <= 0 {
 			m.step(machine.Woke{})
 			continue
 		}
-		timer.Reset(wait)
+		timer.Reset(left)
 		select {
 		case <-m.wake:
 		case <-timer.C:
@@ -243,4 +239,21 @@ func (m *Member) findCoordinator() {
 		return
 	}
 	m.step(machine.CoordinatorFound{Broker: broker})
+}
+
+// serve makes the calls of an inbox until it is closed.
+func serve(inbox *wait.Inbox) {
+	for inbox.Drain() {
+		idle, cancel := inbox.Waiting(context.Background())
+		<-idle.Done()
+		cancel()
+	}
+}
+
+// signal sends on a channel of capacity 1 without blocking.
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }

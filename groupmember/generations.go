@@ -28,9 +28,8 @@ func (m *Member) Generations(ctx context.Context) iter.Seq2[*Lifetime, error] {
 				return
 			}
 			m.mu.Lock()
-			rounds := m.rounds
-			ended := m.ended
-			changed := m.changed
+			rounds, ended := m.rounds, m.ended
+			changed := m.changed.Next()
 			var life *Lifetime
 			if rounds > seen {
 				life = m.lifetime()

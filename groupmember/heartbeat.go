@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -33,8 +34,8 @@ type heartbeater struct {
 
 	mu       sync.Mutex // also protects the state of protocol
 	schedule machine.Pulse
-	changed  chan struct{} // closed and replaced by change
-	leaving  int32         // the epoch to leave with; 0 before Close
+	changed  wait.Signal // notified by change
+	leaving  int32       // the epoch to leave with; 0 before Close
 	leaveErr error
 }
 
@@ -64,7 +65,7 @@ func newHeartbeater(cl *client.Client, cfg Config, kind string, b heartbeatProto
 	of := cl.Config()
 	cfg.Rack = cmp.Or(cfg.Rack, of.Rack)
 	h := &heartbeater{cfg: cfg, cl: cl, id: newMemberID(), kind: kind, protocol: b, coordinator: -1,
-		wake: make(chan struct{}, 1), done: make(chan struct{}), changed: make(chan struct{}),
+		wake: make(chan struct{}, 1), done: make(chan struct{}),
 		schedule: machine.Pulse{Session: cfg.SessionTimeout, RetryBackoff: of.RetryBackoff, RetryBackoffMax: of.RetryBackoffMax}}
 	h.ctx, h.cancel = context.WithCancelCause(context.Background())
 	return h
@@ -183,8 +184,7 @@ func (h *heartbeater) change(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	f()
-	close(h.changed)
-	h.changed = make(chan struct{})
+	h.changed.Notify()
 }
 
 // await waits until the condition is true, or ctx or the member ends. It checks the condition under the lock.
@@ -194,7 +194,7 @@ func (h *heartbeater) await(ctx context.Context, condition func() bool) error {
 			return err
 		}
 		h.mu.Lock()
-		so, changed := condition(), h.changed
+		so, changed := condition(), h.changed.Next()
 		h.mu.Unlock()
 		if so {
 			return nil

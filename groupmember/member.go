@@ -12,6 +12,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -24,7 +25,7 @@ type Member struct {
 	ctx       context.Context // ends when the member has ended
 	cancel    context.CancelCauseFunc
 	group     sync.WaitGroup // the member's goroutines, except the one that calls the Listener
-	callbacks inbox          // queued calls of the Listener
+	callbacks wait.Inbox     // queued calls of the Listener
 	called    chan struct{}  // closed when the Listener's goroutine has ended, which may take long
 	stop      func()         // stops the callbacks for metadata changes
 	wake      chan struct{}  // capacity 1: wakes the run goroutine
@@ -35,9 +36,9 @@ type Member struct {
 	claims     map[TopicPartition]*claim
 	loss       *atomic.Bool // backs Generation.Lost; set and replaced when partitions are lost
 	revoked    *revocation  // the revocation in progress, or nil
-	commits    inbox        // work for the goroutine that commits
+	commits    wait.Inbox   // work for the goroutine that commits
 	pending    []*commit    // commits that are not sent yet
-	changed    chan struct{}
+	changed    wait.Signal
 	rounds     int  // assignments so far
 	introduced bool // the Listener has returned from the first assignment
 	pattern    *regexp.Regexp
@@ -100,19 +101,17 @@ func Start(cl *client.Client, opts ...Option) (*Member, error) {
 		cl.Logger().Warn("kafka group member: "+line, "group", cfg.GroupID)
 	}
 	m := &Member{
-		cfg: cfg, cl: cl, called: make(chan struct{}), wake: make(chan struct{}, 1), look: make(chan struct{}, 1), changed: make(chan struct{}),
+		cfg: cfg, cl: cl, called: make(chan struct{}), wake: make(chan struct{}, 1), look: make(chan struct{}, 1),
 		machine: machine.New(cfg.machine(cl.Config())), claims: map[TopicPartition]*claim{}, tracked: map[string]bool{},
 		detach: func() {}, loss: new(atomic.Bool),
 	}
 	if cfg.Pattern != "" {
 		m.pattern = whole(cfg.Pattern)
 	}
-	m.callbacks.init()
-	m.commits.init()
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
 	m.group.Go(m.run) // these three end when the machine has ended
-	m.group.Go(m.commits.serve)
-	go func() { defer close(m.called); m.callbacks.serve() }() // also waits for the Listener to return
+	m.group.Go(func() { serve(&m.commits) })
+	go func() { defer close(m.called); serve(&m.callbacks) }() // also waits for the Listener to return
 	m.step(machine.Started{})
 	stop := seam.OnTopology(cl, func(t *client.Topology) { m.step(machine.TopologyChanged{View: view{t}}) })
 	m.mu.Lock()
@@ -175,9 +174,8 @@ func (m *Member) Await(ctx context.Context) error {
 	for {
 		m.mu.Lock()
 		introduced := m.introduced
-		ended := m.ended
-		err := m.err
-		changed := m.changed
+		ended, err := m.ended, m.err
+		changed := m.changed.Next()
 		m.mu.Unlock()
 		switch {
 		case ended && err != nil:

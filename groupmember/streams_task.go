@@ -8,10 +8,10 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/groupmember/machine"
 )
 
@@ -131,12 +131,10 @@ func (t *Task) Commit(ctx context.Context, byTopic map[string]Offset) error {
 		}
 		if again {
 			signal(h.wake) // the next heartbeat brings the new epoch, or ends the task
-			select {
-			case <-time.After(of.RetryBackoff):
+			if wait.Sleep(ctx, of.RetryBackoff) == nil {
 				continue
-			case <-ctx.Done():
-				err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
 			}
+			err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 		return fmt.Errorf("groupmember: group %q: commit of task %s: %w", h.cfg.GroupID, t.ID, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -17,9 +18,9 @@ type Pulse struct {
 	// Unsure says that a response may have been lost since the last one that arrived.
 	Unsure bool
 
-	heard        time.Time // send time of the last successful heartbeat
-	backoff      time.Duration
-	idleInterval time.Duration
+	heard    time.Time // send time of the last successful heartbeat
+	failures int       // heartbeats in a row that failed
+	idle     int       // successful heartbeats in a row without an assignment
 }
 
 // A Verdict is the member's next action after a failed heartbeat.
@@ -42,14 +43,14 @@ func (p *Pulse) Answered(sent time.Time, epoch int32, interval time.Duration, id
 	p.Epoch = epoch
 	p.Unsure = false
 	p.heard = sent
-	p.backoff = 0
+	p.failures = 0
 	interval = max(min(interval, p.Session/3), firstIdleInterval)
 	if !idle {
-		p.idleInterval = 0
+		p.idle = 0
 		return interval
 	}
-	p.idleInterval = min(max(2*p.idleInterval, firstIdleInterval), interval)
-	return p.idleInterval
+	p.idle++
+	return machine.Backoff{First: firstIdleInterval, Most: interval}.Exact(p.idle)
 }
 
 // Deadline returns until when the member waits for a response. After that, the group may reassign its work.
@@ -63,20 +64,21 @@ func (p *Pulse) Deadline(now time.Time) time.Time {
 // Failed records a failed heartbeat, and returns the next action and the wait before it. final says that a retry would
 // fail too.
 func (p *Pulse) Failed(now time.Time, err error, final bool) (Verdict, time.Duration) {
-	p.backoff = min(max(2*p.backoff, p.RetryBackoff), p.RetryBackoffMax)
+	p.failures++
+	backoff := machine.Backoff{First: min(p.RetryBackoff, p.RetryBackoffMax), Most: p.RetryBackoffMax}.Exact(p.failures)
 	left := p.Deadline(now).Sub(now)
 	switch {
 	case left <= 0, errors.Is(err, errcode.UnknownMemberId), errors.Is(err, errcode.FencedMemberEpoch),
 		errors.Is(err, errcode.GroupIdNotFound) && p.Epoch > 0:
 		p.Epoch, p.Unsure = 0, true
-		return JoinAgain, p.backoff
+		return JoinAgain, backoff
 	case errors.Is(err, errcode.UnreleasedInstanceId) && p.Unsure: // the member's own last session may still hold the id
 	case final:
 		return GiveUp, 0
 	}
 	var code errcode.Code
 	p.Unsure = p.Unsure || p.Epoch > 0 || !errors.As(err, &code)
-	return BeatAgain, min(p.backoff, left)
+	return BeatAgain, min(backoff, left)
 }
 
 // Hint says what to do about a code that ends a member. It may be empty.
