@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
@@ -27,12 +29,13 @@ func (c *Consumer) CaughtUp(ctx context.Context) error {
 	found, err := c.findEnds(ctx, ReadUncommitted)
 	w := &catchingUp{c: c, ends: found, checkedAt: time.Now(), polls: -1}
 	// Polling here keeps all cost out of the reading loops.
-	for wait := time.Millisecond; err == nil; wait = min(2*wait, 100*time.Millisecond) {
+	polls := clientmachine.Backoff{First: time.Millisecond, Most: 100 * time.Millisecond}
+	for round := 1; err == nil; round++ {
 		err = w.halted()
 		if err != nil || w.done() {
 			break
 		}
-		if err = sleep(ctx, wait); err != nil {
+		if err = wait.Sleep(ctx, polls.Exact(round)); err != nil {
 			return fmt.Errorf("consumer: not caught up, %s: %w", w.describeLag(), err)
 		}
 		err = w.checkEnds(ctx)

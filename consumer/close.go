@@ -136,7 +136,7 @@ func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 	} else if g.readerID == goroutineID() {
 		g.idle = true // called from inside the loop, which cannot request more before this returns
 	}
-	g.broadcast()
+	g.changed.Notify()
 	g.mu.Unlock()
 	defer g.limitDrains(ctx)()
 	if m != nil {
@@ -151,7 +151,7 @@ func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 	for _, c := range g.claims {
 		c.end(ErrClosed)
 	}
-	g.broadcast()
+	g.changed.Notify()
 	lost = errors.Join(lost, g.failure)
 	g.failure, g.closed = nil, true
 	g.mu.Unlock()

@@ -204,7 +204,7 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 		}
 	}
 	if all {
-		g.broadcast()
+		g.changed.Notify()
 	}
 	return offsets
 }

@@ -112,7 +112,7 @@ func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 	for _, cl := range g.claims {
 		cl.signal()
 	}
-	g.broadcast()
+	g.changed.Notify()
 	g.mu.Unlock()
 	e.stopOther(err)
 	e.wait(errors.Is(err, ErrStalled))
@@ -217,7 +217,7 @@ func (e *engine) detach() {
 	}
 	g.engine = nil
 	g.c.driver.SetBusy(false)
-	g.broadcast()
+	g.changed.Notify()
 }
 
 // fail ends the engine with an error. g.mu is held.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -150,9 +151,9 @@ const deadLetterWarnEvery = time.Minute
 // deadLetters limits the rate of warnings about dead letters. It needs a lock, because Close delivers the last
 // notices while the fetch driver's goroutine may still deliver earlier ones.
 type deadLetters struct {
-	mu       sync.Mutex
-	warnedAt time.Time
-	more     int // dead letters since the last warning
+	mu      sync.Mutex
+	warning wait.Every
+	more    int // dead letters since the last warning
 }
 
 // add counts a dead letter. It returns the number to warn about, or 0 if no warning is due.
@@ -160,10 +161,8 @@ func (d *deadLetters) add(now time.Time) (records int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.more++
-	if now.Sub(d.warnedAt) >= deadLetterWarnEvery {
-		records = d.more
-		d.warnedAt = now
-		d.more = 0
+	if d.warning.Due(now, deadLetterWarnEvery) {
+		records, d.more = d.more, 0
 	}
 	return records
 }

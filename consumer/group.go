@@ -13,6 +13,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/groupmember/seam"
@@ -35,7 +36,7 @@ type group struct {
 	endDrains context.CancelFunc
 	work      clientseam.Goroutines // refuses once Close waits for it, even if the member has not ended by then
 
-	draining  atomic.Int32 // partitions being drained; while positive, readers call broadcast
+	draining  atomic.Int32 // partitions being drained; while positive, readers notify changed
 	left      atomic.Bool  // the member left after a stall; the next read rejoins
 	ticks     atomic.Int64 // counts reads and finished records, for stall detection
 	anyMissed atomic.Bool  // missed is not empty
@@ -53,7 +54,7 @@ type group struct {
 	origins      origins                      // which partitions are younger than the group
 	intake       *intake                      // set while transactions commit the offsets
 	transacted   bool                         // the last read was for a transaction, so automatic commits are off
-	changed      chan struct{}                // closed and replaced by broadcast
+	changed      wait.Signal                  // wakes waitUntil
 	readerID     string                       // goroutineID of the reading loop
 	idle         bool                         // Close was called, and no loop will request more records
 	committing   bool                         // an automatic commit is in flight
@@ -63,7 +64,7 @@ type group struct {
 }
 
 func newGroup(c *Consumer) *group {
-	g := &group{c: c, cfg: &c.cfg.Group, claims: map[TopicPartition]*claim{}, missed: map[TopicPartition]missed{}, changed: make(chan struct{}),
+	g := &group{c: c, cfg: &c.cfg.Group, claims: map[TopicPartition]*claim{}, missed: map[TopicPartition]missed{},
 		lastRead: map[TopicPartition]wire.UUID{}}
 	g.origins.g = g
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
@@ -178,28 +179,17 @@ func (g *group) groupError(op string, err error) error {
 	return fmt.Errorf("consumer: group %q: %s: %w", g.cfg.ID, op, err)
 }
 
-// broadcast wakes all goroutines in waitUntil. g.mu is held.
-func (g *group) broadcast() {
-	close(g.changed)
-	g.changed = make(chan struct{})
-}
-
 // waitUntil waits until holds returns true, and returns false if ctx ends first. It calls holds under g.mu after each
-// broadcast.
+// notification of g.changed.
 func (g *group) waitUntil(ctx context.Context, holds func() bool) bool {
-	for {
-		g.mu.Lock()
-		ok, changed := holds(), g.changed
-		g.mu.Unlock()
-		if ok {
-			return true
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for !holds() {
+		if g.changed.Wait(ctx, &g.mu) != nil {
 			return false
 		}
 	}
+	return true
 }
 
 // sorted lists the claims by topic and partition. g.mu is held.

@@ -94,7 +94,7 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 			lost = append(lost, tp)
 		}
 	}
-	g.broadcast()
+	g.changed.Notify()
 	g.mu.Unlock()
 	for _, tp := range lost {
 		g.note(machine.NoticeLost, tp, "records in progress are not committed", cause)
@@ -241,7 +241,7 @@ func (g *group) commitFinal(claims []*claim, cause error) {
 	for _, c := range claims {
 		c.step(machine.ClaimCommitted, cause)
 	}
-	g.broadcast()
+	g.changed.Notify()
 	g.mu.Unlock()
 }
 

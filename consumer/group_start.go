@@ -8,15 +8,16 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // startClaims finds the start offsets of new claims and starts fetching. The target of a Seek wins, then the committed
 // offset, then Config.From. It retries until it succeeds or the claims are gone.
 func (g *group) startClaims(claims []*claim) {
-	pause := client.DefaultConfig().RetryBackoff
-	for tryResolve := 0; ; tryResolve++ {
+	for attempt := 1; ; attempt++ {
 		open := g.starting(claims)
 		if len(open) == 0 {
 			return
@@ -31,12 +32,15 @@ func (g *group) startClaims(claims []*claim) {
 		}
 		g.mu.Unlock()
 		g.c.driver.Report(g.groupError("finding where to start", err), false)
-		select {
-		case <-g.ctx.Done():
+		if wait.Sleep(g.ctx, startBackoff(attempt)) != nil {
 			return
-		case <-time.After(min(pause<<min(tryResolve, 10), time.Second)):
 		}
 	}
+}
+
+// startBackoff returns the wait after failed lookups of where to start.
+func startBackoff(failures int) time.Duration {
+	return clientmachine.Backoff{First: client.DefaultConfig().RetryBackoff, Most: time.Second}.Exact(failures)
 }
 
 // tryResolve calls resolve, and cancels it once none of the claims is starting any more.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -14,9 +15,9 @@ const (
 
 // head is the oldest unfinished record of a claim, as of the last check.
 type head struct {
-	seq      uint64
-	since    time.Time // when it was first seen; zero if there was none
-	warnedAt time.Time
+	seq     uint64
+	since   time.Time // when it was first seen; zero if there was none
+	warning wait.Every
 }
 
 // warnHeldBack warns about records that keep their partition from being committed. Such a record waits for a
@@ -48,9 +49,9 @@ func (e *engine) warnHeldBack(now time.Time) {
 			h.since = time.Time{}
 		case h.since.IsZero() || h.seq != first.Seq:
 			h.seq, h.since = first.Seq, now
-		case now.Sub(h.since) >= heldBackAfter && (h.warnedAt.IsZero() || now.Sub(h.warnedAt) >= heldBackAgain):
-			if why, err := cl.whyHeldBack(first.Seq, failed[cl], e.hangs(cl, first.Item.Offset, now)); why != "" {
-				h.warnedAt = now
+		case now.Sub(h.since) >= heldBackAfter:
+			why, err := cl.whyHeldBack(first.Seq, failed[cl], e.hangs(cl, first.Item.Offset, now))
+			if why != "" && h.warning.Due(now, heldBackAgain) {
 				text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing after it is committed; %s", first.Item.Offset, now.Sub(h.since).Round(time.Second), why)
 				e.owner.note(machine.NoticeHeldBack, cl.TopicPartition, text, err)
 			}

@@ -222,7 +222,7 @@ func (in *intake) Settle(p hooks.Portion) {
 	for _, c := range g.claims {
 		c.settle()
 	}
-	g.broadcast()
+	g.changed.Notify()
 }
 
 // settle marks the records up to the last Portion as done. Records delivered since then stay in progress. g.mu is held.
@@ -274,7 +274,7 @@ func (in *intake) Rewind(ctx context.Context) error {
 		c.takeBack(c.rewound(have[tp], have))
 	}
 	in.broken = nil
-	g.broadcast()
+	g.changed.Notify()
 	return nil
 }
 
@@ -329,7 +329,7 @@ func (in *intake) Watch(ctx context.Context) (reading, handling context.Context,
 	return reading, handling, func() {
 		g.mu.Lock()
 		in.watches = slices.DeleteFunc(in.watches, func(x *watch) bool { return x == w })
-		g.broadcast()
+		g.changed.Notify()
 		g.mu.Unlock()
 		w.handling(context.Canceled)
 	}
@@ -382,5 +382,5 @@ func (in *intake) Release() {
 	}
 	g.intake, g.transacted = nil, !g.c.reader.Entered() // a loop may have started while the last transaction's result was unknown
 	g.inTxn.Store(false)
-	g.broadcast()
+	g.changed.Notify()
 }

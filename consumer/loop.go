@@ -153,7 +153,7 @@ func (c *Consumer) markDone() {
 	if g.inTxn.Load() {
 		if g.draining.Load() > 0 {
 			g.mu.Lock()
-			g.broadcast() // a revocation may have withdrawn a record just before its delivery
+			g.changed.Notify() // a revocation may have withdrawn a record just before its delivery
 			g.mu.Unlock()
 		}
 		return
@@ -169,7 +169,7 @@ func (c *Consumer) markDone() {
 	}
 	c.delivered = c.delivered[:0]
 	if g.draining.Load() > 0 {
-		g.broadcast()
+		g.changed.Notify()
 	}
 }
 
@@ -196,6 +196,6 @@ func (g *group) rejoinAfterStall() {
 func (g *group) markIdle() {
 	g.mu.Lock()
 	g.idle = true
-	g.broadcast()
+	g.changed.Notify()
 	g.mu.Unlock()
 }

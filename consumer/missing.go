@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -20,7 +21,7 @@ func (c *Consumer) warnIfMissing(topics []string) {
 		return
 	}
 	c.watchers.Go(func() { // ends with c.life
-		for wait := missingAfter; sleep(c.life, wait) == nil; wait = 10 * time.Second {
+		for pause := missingAfter; wait.Sleep(c.life, pause) == nil; pause = 10 * time.Second {
 			missing, checked := c.missing(topics)
 			for _, name := range missing {
 				text := "kafka consumer: topic " + name + " does not exist"

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -126,7 +127,7 @@ func (c *Consumer) listOffsetsAt(ctx context.Context, op string, level Isolation
 		}
 		if ctx.Err() == nil && client.Retriable(err) {
 			c.cl.RefreshMetadata()
-			if sleep(ctx, c.cl.Config().RetryBackoff) == nil {
+			if wait.Sleep(ctx, c.cl.Config().RetryBackoff) == nil {
 				continue
 			}
 		}
@@ -176,17 +177,6 @@ func lookupFailed(ctx context.Context, op string, err error, attempts int, elaps
 		e.Err = fmt.Errorf("%w: %w", cause, e.Err)
 	}
 	return e
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 // queryLeaders sends one round of ListOffsets requests for the partitions that are not in found yet. again has the

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -97,12 +98,12 @@ func (g *group) subscribing(names []string) {
 
 // retryRequest retries a request with backoff until it succeeds or ctx ends.
 func retryRequest[T any](ctx context.Context, request func() (T, error)) (T, error) {
-	for wait := client.DefaultConfig().RetryBackoff; ; wait = min(2*wait, time.Second) {
+	for failures := 1; ; failures++ {
 		result, err := request()
 		if err == nil {
 			return result, nil
 		}
-		if ended := sleep(ctx, wait); ended != nil {
+		if ended := wait.Sleep(ctx, startBackoff(failures)); ended != nil {
 			return result, ended
 		}
 	}
@@ -152,14 +153,14 @@ func (o *origins) younger(ctx context.Context, parts []TopicPartition) (map[Topi
 func (o *origins) lookUp(ctx context.Context, names []string) (map[string]topicSnapshot, error) {
 	g := o.g
 	g.mu.Lock()
-	wait := fetch.GatherFor(len(g.claims))
-	if wait == 0 || names == nil || g.closed {
+	gather := fetch.GatherFor(len(g.claims))
+	if gather == 0 || names == nil || g.closed {
 		g.mu.Unlock()
 		return g.c.topicsNow(ctx, names)
 	}
 	if o.next == nil {
 		o.next = &sharedLookup{names: map[string]bool{}, done: make(chan struct{})}
-		g.work.Go(func() { o.sendNext(wait) }) // ends with one request, or with g.ctx
+		g.work.Go(func() { o.sendNext(gather) }) // ends with one request, or with g.ctx
 	}
 	l := o.next
 	for _, name := range names {
@@ -181,9 +182,9 @@ func (o *origins) lookUp(ctx context.Context, names []string) (map[string]topicS
 }
 
 // sendNext sends the shared request after it has gathered names for so long.
-func (o *origins) sendNext(wait time.Duration) {
+func (o *origins) sendNext(gather time.Duration) {
 	g := o.g
-	_ = sleep(g.ctx, wait) // if ctx has ended, the request fails at once
+	_ = wait.Sleep(g.ctx, gather) // if ctx has ended, the request fails at once
 	g.mu.Lock()
 	l := o.next
 	o.next = nil

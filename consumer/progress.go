@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -37,7 +38,7 @@ type endSample struct {
 // watch samples topics and partitions every progressEvery, until the consumer is closed.
 func (c *Consumer) watch() {
 	var topics map[string]errcode.Code
-	for samples := 1; sleep(c.life, progressEvery) == nil; samples++ {
+	for samples := 1; wait.Sleep(c.life, progressEvery) == nil; samples++ {
 		before, parts := topics, c.Partitions()
 		topics = c.topicCodes()
 		c.warnIfGone(before, topics)

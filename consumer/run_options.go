@@ -3,9 +3,10 @@ package consumer
 import (
 	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -109,10 +110,5 @@ func (o *RunOptions) validate() error {
 // backoff returns the wait after that many failed attempts. Jitter of up to a fifth keeps retries from running in
 // lockstep.
 func (o *RunOptions) backoff(attempts int) time.Duration {
-	d := o.RetryBackoff
-	for i := 1; i < attempts && d < o.RetryBackoffMax; i++ {
-		d *= 2
-	}
-	d = min(d, o.RetryBackoffMax)
-	return d - time.Duration(rand.Int64N(int64(d)/5+1))
+	return wait.Backoff(clientmachine.Backoff{First: o.RetryBackoff, Most: o.RetryBackoffMax}, attempts, 0)
 }

@@ -203,7 +203,7 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 	u.jobs = u.jobs[:0]
 	e.spawn()
 	if e.g.draining.Load() > 0 || e.stopping {
-		e.g.broadcast()
+		e.g.changed.Notify()
 	}
 	if e.g.c.cfg.UntilEnd {
 		e.g.c.driver.WakeReader()

@@ -163,5 +163,5 @@ func (e *engine) ended(cl *Claim, ctx context.Context, err error) {
 	} else if !e.stopping {
 		c.syncPause()
 	}
-	e.g.broadcast()
+	e.g.changed.Notify()
 }

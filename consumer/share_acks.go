@@ -99,7 +99,7 @@ func (q *queue) confirm(ctx context.Context) error {
 	}
 	for i, s := range sessions {
 		for s.settled < given[i] {
-			if err := q.wait(ctx); err != nil {
+			if err := q.changed.Wait(ctx, &q.mu); err != nil {
 				return fmt.Errorf("consumer: share group %s: acknowledgements are not confirmed yet: %w", q.group, err)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -133,7 +134,7 @@ const noRecordsWarnAfter = 10 * time.Second
 // warnIfAtEnd warns once if no record arrives and share.auto.offset.reset is latest.
 func (q *queue) warnIfAtEnd() {
 	for reading := false; !reading; {
-		if sleep(q.ctx, noRecordsWarnAfter) != nil {
+		if wait.Sleep(q.ctx, noRecordsWarnAfter) != nil {
 			return
 		}
 		q.mu.Lock()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
@@ -39,12 +40,12 @@ type queue struct {
 	free    func()
 	unwatch func() // stops the callbacks for metadata changes
 
-	mu          sync.Mutex    // also protects the sessions, acquired records and readers
-	changed     chan struct{} // closed and replaced by broadcast
-	closing     bool          // no more records are delivered
-	ending      bool          // the sessions send their last acknowledgements
-	err         error         // why nothing can be read any more; see recover
-	errReturned bool          // a reader has returned err to the application
+	mu          sync.Mutex // also protects the sessions, acquired records and readers
+	changed     wait.Signal
+	closing     bool  // no more records are delivered
+	ending      bool  // the sessions send their last acknowledgements
+	err         error // why nothing can be read any more; see recover
+	errReturned bool  // a reader has returned err to the application
 	sessions    []*shareSession
 	ready       []fetchedSet // acquired records that wait for a reader
 	spares      [][]Record
@@ -58,33 +59,14 @@ type queue struct {
 	watch       *time.Timer   // calls keepLocks
 	watchAt     time.Time     // when watch fires; zero if it is not set
 	refused     []error       // failed acknowledgements, for Confirm or Close
-	warned      time.Time     // time of the last warning about a failed handler
+	warning     wait.Every    // limits warnings about a failed handler
 }
 
 func newQueue(c *Consumer) *queue {
-	q := &queue{c: c, group: c.cfg.ShareGroup, changed: make(chan struct{}), lock: 30 * time.Second}
+	q := &queue{c: c, group: c.cfg.ShareGroup, lock: 30 * time.Second}
 	q.grows = c.cfg.Group.AcquireMode == "auto" && c.cfg.MaxPollRecords == DefaultConfig().MaxPollRecords
 	q.ctx, q.cancel = context.WithCancelCause(context.Background())
 	return q
-}
-
-// broadcast wakes all goroutines in wait. q.mu is held.
-func (q *queue) broadcast() {
-	close(q.changed)
-	q.changed = make(chan struct{})
-}
-
-// wait releases q.mu until the next broadcast, or until ctx ends.
-func (q *queue) wait(ctx context.Context) error {
-	changed := q.changed
-	q.mu.Unlock()
-	defer q.mu.Lock()
-	select {
-	case <-changed:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 // join joins the share group, unless it has joined already. q.mu is held.
@@ -170,7 +152,7 @@ func (q *queue) membership() Membership {
 // fail ends all readers with err. q.mu is held.
 func (q *queue) fail(err error) {
 	q.err = cmp.Or(q.err, fmt.Errorf("consumer: %w", err))
-	q.broadcast()
+	q.changed.Notify()
 }
 
 // assignSessions moves each assigned partition to the share session of its leader.
@@ -218,7 +200,7 @@ func (q *queue) close(ctx context.Context) error {
 	q.mu.Lock()
 	joined := q.member != nil && !q.closing
 	q.closing, q.refused = true, nil
-	q.broadcast()
+	q.changed.Notify()
 	if !joined {
 		q.mu.Unlock()
 		return nil
@@ -252,7 +234,8 @@ func (q *queue) awaitSessions(ctx context.Context) {
 		ctx, cancel = context.WithTimeout(ctx, min(time.Until(end)/2, finalAckTimeout))
 		defer cancel()
 	}
-	for slices.ContainsFunc(q.sessions, func(s *shareSession) bool { return !s.over }) && q.wait(ctx) == nil {
+	running := func(s *shareSession) bool { return !s.over }
+	for slices.ContainsFunc(q.sessions, running) && q.changed.Wait(ctx, &q.mu) == nil {
 	}
 }
 
@@ -267,7 +250,7 @@ func (q *queue) drain(ctx context.Context) error {
 	defer cancel()
 	self := goroutineID() // a loop may call Close
 	for slices.ContainsFunc(q.readers, func(r *shareReader) bool { return r.id != self && r.acquisition != nil }) {
-		if err := q.wait(ctx); err != nil {
+		if err := q.changed.Wait(ctx, &q.mu); err != nil {
 			return fmt.Errorf("consumer: a handler or loop has not returned, so its record is released: %w", err)
 		}
 	}

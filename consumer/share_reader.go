@@ -77,7 +77,7 @@ func (q *queue) leave(r *shareReader) {
 	if r.cancel != nil {
 		r.cancel(nil)
 	}
-	q.broadcast()
+	q.changed.Notify()
 }
 
 // finish acknowledges the reader's current record, unless the application does that itself. q.mu is held.
@@ -116,7 +116,7 @@ func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKin
 		}
 		q.idle++
 		q.wakeSessions()
-		_ = q.wait(ctx) // the switch above checks ctx
+		_ = q.changed.Wait(ctx, &q.mu) // the switch above checks ctx
 		q.idle--
 		now = time.Now()
 	}

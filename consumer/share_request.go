@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -85,7 +86,7 @@ func (s *shareSession) maxBytes() int32 {
 func (s *shareSession) maxWait(hasAcks bool) time.Duration {
 	most := min(s.q.c.cfg.MaxWait, s.q.lock/10)
 	if hasAcks || slices.ContainsFunc(s.parts, func(p *sharedPart) bool { return p.Len() > 0 }) {
-		return min(most, time.Millisecond<<min(s.empty, 20))
+		return clientmachine.Backoff{First: min(time.Millisecond, most), Most: most}.Exact(s.empty + 1)
 	}
 	return most
 }

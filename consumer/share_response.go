@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -149,7 +151,7 @@ func (s *shareSession) addAcquired(p *sharedPart, r shareResult) {
 	q.ready = append(q.ready, r.fetchedSet)
 	q.waiting += len(r.acquisitions)
 	q.watchLocks(r.acquisitions[0].Until.Add(-q.lock / 2))
-	q.broadcast()
+	q.changed.Notify()
 }
 
 // backOff delays the next fetch after a failure, or ends the loops if no retry can help.
@@ -165,13 +167,13 @@ func (s *shareSession) backOff(tp TopicPartition, err error) {
 	case errors.Is(err, errcode.GroupAuthorizationFailed):
 		q.fail(fmt.Errorf("share group %s: this principal needs READ on the group: %w", q.group, err))
 	}
-	s.rest = time.Now().Add(min(of.RetryBackoff<<min(s.failures, 10), of.RetryBackoffMax))
+	s.failures++
+	backoff := clientmachine.Backoff{First: of.RetryBackoff, Most: of.RetryBackoffMax}
+	s.rest = time.Now().Add(wait.Backoff(backoff, s.failures, of.Seed))
 	seam.MeterOf(q.c.cl).FetchErrors.Add(1)
 	q.c.note(machine.NoticeRetrying, tp, "share group "+q.group, err)
 	q.c.cl.RefreshMetadata() // the leader may have moved
-	s.failures++
-	if s.failures >= 10 && time.Since(s.warned) >= time.Minute {
-		s.warned = time.Now()
+	if s.failures >= 10 && s.warning.Due(time.Now(), time.Minute) {
 		q.work.Go(func() { // ends at once; a logger may block, and the lock is held here
 			q.c.cl.Logger().Warn("kafka consumer: cannot fetch for the share group; still retrying", "group", q.group, "broker", s.broker, "topic", tp.Topic, "error", err)
 		})

@@ -72,10 +72,7 @@ func (q *queue) failed(ctx context.Context, o *RunOptions, l *acquisition, f ret
 	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", l.Offset, l.Item.count, fate)
 	q.c.note(machine.NoticeFailed, l.Item.part.TopicPartition, text, err)
 	q.mu.Lock()
-	warn := time.Since(q.warned) >= deadLetterWarnEvery
-	if warn {
-		q.warned = time.Now()
-	}
+	warn := q.warning.Due(time.Now(), deadLetterWarnEvery)
 	q.mu.Unlock()
 	if warn {
 		q.c.cl.Logger().Warn("kafka consumer: "+text, "topic", l.Item.part.Topic, "partition", l.Item.part.Partition, "group", q.group, "error", err)
@@ -93,7 +90,7 @@ func (q *queue) failed(ctx context.Context, o *RunOptions, l *acquisition, f ret
 func (q *queue) sleep(ctx context.Context, d time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	for !q.closing && q.wait(ctx) == nil {
+	for !q.closing && q.changed.Wait(ctx, &q.mu) == nil {
 	}
 }
 
@@ -112,7 +109,7 @@ func (q *queue) waitOutOutage(ctx context.Context, o *sharedOutage, tp TopicPart
 		if now := time.Now(); o.Failed(now, probe, f.Delay) {
 			q.c.noteOutage(tp, o.Age(now), f.Err)
 		}
-		for o.probing && !probe && !q.closing && q.wait(ctx) == nil {
+		for o.probing && !probe && !q.closing && q.changed.Wait(ctx, &q.mu) == nil {
 		}
 		if o.On() && (probe || !o.probing) {
 			o.probing, probe = true, true
@@ -130,7 +127,7 @@ func (q *queue) waitOutOutage(ctx context.Context, o *sharedOutage, tp TopicPart
 				q.c.noteOutageEnded(tp, o.Age(time.Now()))
 				o.Outage = retry.Outage{}
 			}
-			q.broadcast()
+			q.changed.Notify()
 			q.mu.Unlock()
 		}
 		if over {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -30,7 +31,7 @@ type shareSession struct {
 	rest           time.Time // backoff: no fetch before this time
 	empty          int       // fetches in a row without records
 	failures       int       // requests in a row that failed
-	warned         time.Time
+	warning        wait.Every
 
 	window seam.Window // of the last response; used only by the session's goroutine
 }
@@ -101,7 +102,7 @@ func (s *shareSession) run() {
 		}
 		if covered > s.settled {
 			s.settled = covered
-			q.broadcast()
+			q.changed.Notify()
 		}
 	}
 	s.over = true
@@ -180,5 +181,5 @@ func (s *shareSession) reset(err error) {
 	s.epoch = 0
 	s.due = time.Time{}
 	s.settled = s.given
-	s.q.broadcast()
+	s.q.changed.Notify()
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -32,7 +33,7 @@ func (s *standalone) commit(done map[TopicPartition]Offset) error {
 		if err != nil {
 			return err
 		}
-		if len(rest) > 0 && sleep(ctx, s.g.c.cl.Config().RetryBackoff) != nil {
+		if len(rest) > 0 && wait.Sleep(ctx, s.g.c.cl.Config().RetryBackoff) != nil {
 			tp := slices.SortedFunc(maps.Keys(rest), compare)[0]
 			return &client.OpError{Op: "OffsetCommit", Topic: tp.Topic, Partition: tp.Partition, Attempts: attempt, Elapsed: time.Since(began),
 				Err: fmt.Errorf("%w: %w", context.Cause(ctx), again)}

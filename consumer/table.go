@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 // Table is a compacted topic in memory: the newest value of each key. It follows the topic until Close. A tombstone (a record with a
@@ -107,7 +108,7 @@ func (t *Table[K, V]) load(ctx context.Context) (*tableReader[K, V], error) {
 		}
 		outdated := errors.Is(context.Cause(r.life), errOutdated)
 		r.close()
-		if !outdated || sleep(ctx, time.Second) != nil {
+		if !outdated || wait.Sleep(ctx, time.Second) != nil {
 			return nil, err
 		}
 	}
@@ -136,7 +137,7 @@ func (t *Table[K, V]) follow() {
 			if why == nil {
 				t.current.Store(r)
 			} else {
-				_ = sleep(t.life, reloadTableAfter)
+				_ = wait.Sleep(t.life, reloadTableAfter)
 			}
 		}
 	}
@@ -174,7 +175,7 @@ func (t *Table[K, V]) CaughtUp(ctx context.Context) error {
 			return ErrClosed
 		case r.life.Err() == nil:
 			return err
-		case sleep(ctx, 100*time.Millisecond) != nil: // wait for the reload
+		case wait.Sleep(ctx, 100*time.Millisecond) != nil: // wait for the reload
 			return fmt.Errorf("%w: %w", context.Cause(ctx), t.Err())
 		}
 	}

@@ -8,6 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 // errOutdated ends a table's reader when the table must be reloaded: its rows may include records that are gone, or
@@ -88,9 +91,10 @@ func (r *tableReader[K, V]) apply(record Record) {
 		r.c.cl.Logger().Warn("kafka consumer: a table waits for its decoder", "topic", record.Topic, "error", change.err)
 		defer r.waits.Store(nil)
 	}
-	for wait := 100 * time.Millisecond; IsUnavailable(change.err); wait = min(2*wait, 5*time.Second) {
+	backoff := clientmachine.Backoff{First: 100 * time.Millisecond, Most: 5 * time.Second}
+	for failures := 1; IsUnavailable(change.err); failures++ {
 		r.waits.Store(new(change.err))
-		if sleep(r.life, wait) != nil {
+		if wait.Sleep(r.life, wait.Backoff(backoff, failures, r.c.cl.Config().Seed)) != nil {
 			return
 		}
 		change = r.decode(record)
@@ -123,7 +127,7 @@ func (r *tableReader[K, V]) load(ctx context.Context) error {
 	loading, loaded := context.WithCancel(ctx)
 	var progress sync.WaitGroup
 	progress.Go(func() { // ends before this function
-		for sleep(loading, loadingLogEvery) == nil {
+		for wait.Sleep(loading, loadingLogEvery) == nil {
 			var left int64
 			for _, p := range r.c.Partitions() {
 				left += max(p.HighWatermark-max(p.Position, 0), 0)

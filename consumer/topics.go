@@ -12,6 +12,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -240,7 +241,7 @@ func (c *Consumer) describe(ctx context.Context, s *subscription) (map[string]to
 		if time.Since(began) >= newTopicGrace {
 			return nil, &client.OpError{Op: "Metadata", Topic: missing, Partition: -1, Err: client.ErrUnknownTopic}
 		}
-		if err := sleep(ctx, c.cl.Config().RetryBackoff); err != nil {
+		if err := wait.Sleep(ctx, c.cl.Config().RetryBackoff); err != nil {
 			return nil, err
 		}
 	}

@@ -166,7 +166,7 @@ func (c *Consumer) rewindTo(r Record) bool {
 				done = to
 			}
 			cl.final = &done
-			g.broadcast()
+			g.changed.Notify()
 		}
 	case !c.isDelivered(r):
 		return false

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -112,7 +113,7 @@ func (c *Consumer) readablePartitions(ctx context.Context) (ends, error) {
 			return found, nil
 		}
 		c.cl.RefreshMetadata()
-		if err := sleep(ctx, c.cl.Config().RetryBackoff); err != nil {
+		if err := wait.Sleep(ctx, c.cl.Config().RetryBackoff); err != nil {
 			return nil, fmt.Errorf("consumer: finding the partitions to read: the brokers disagree about the id of a topic: %w", err)
 		}
 	}

@@ -3,6 +3,8 @@ package machine
 import (
 	"errors"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/machine"
 )
 
 // Fetching from followers (KIP-392). A leader redirects a fetch to the replica in the consumer's rack, and sends no
@@ -33,8 +35,9 @@ func (f *Fetcher) redirected(p *partition, now time.Time, to int32, eff *Effects
 
 // avoidReplica goes back to the leader, because the preferred replica has failed.
 func (f *Fetcher) avoidReplica(p *partition, now time.Time, eff *Effects) {
-	p.leaderOnlyUntil = now.Add(min(firstReplicaBackoff<<min(p.replicaFailures, 20), f.cfg.ReplicaExpiry))
 	p.replicaFailures++
+	backoff := machine.Backoff{First: min(firstReplicaBackoff, f.cfg.ReplicaExpiry), Most: f.cfg.ReplicaExpiry}
+	p.leaderOnlyUntil = now.Add(backoff.Exact(p.replicaFailures))
 	p.dropPreferred(eff)
 }
 

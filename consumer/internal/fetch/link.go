@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -38,7 +39,7 @@ func (d *Driver) measure(broker int32, r seam.Reply) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if s, ok := d.slow[broker]; ok && r.Err == nil { // responses come in order, so the slow one is complete
-		d.slow[broker] = slowResponse{warned: s.warned}
+		d.slow[broker] = slowResponse{warning: s.warning}
 	}
 	d.machine.Step(time.Now(), d.measured(broker, r.Window))
 }
@@ -51,7 +52,7 @@ type slowResponse struct {
 	since   time.Time // when the first fetch was sent
 	arrived time.Time // when bytes last arrived; zero once a response is complete
 	overdue bool      // the wait has exceeded request.timeout.ms
-	warned  time.Time
+	warning wait.Every
 }
 
 // arrivalPause is the longest time without bytes within one slowResponse. It covers a new connection.
@@ -88,10 +89,7 @@ func (d *Driver) arriving(f *machine.Fetch, sent time.Time, missing int, w seam.
 	}
 	s.arrived = now
 	s.overdue = now.Sub(s.since) > limit
-	warn := s.overdue && now.Sub(s.warned) >= slowWarningEvery
-	if warn {
-		s.warned = now
-	}
+	warn := s.overdue && s.warning.Due(now, slowWarningEvery)
 	d.slow[f.Broker] = s
 	d.mu.Unlock()
 	if warn {

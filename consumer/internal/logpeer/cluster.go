@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -27,7 +28,7 @@ type Cluster struct {
 	announced map[string]message.MetadataResponseTopic // what Metadata responses say; see Announce
 	sessions  map[int32]*session
 	lastID    int32
-	grown     chan struct{} // closed and replaced when data came or leaders moved
+	grown     wait.Signal // notified when data came or leaders moved
 	closed    bool
 	// hook, if set, sees each request first. It returns the response, or nil to let the cluster respond.
 	hook func(*wiretest.Request) message.Response
@@ -67,7 +68,7 @@ type epochStart struct {
 
 // New is a cluster of brokers 1 to n. It ends with the test.
 func New(t testing.TB, n int) *Cluster {
-	c := &Cluster{brokers: n, announced: map[string]message.MetadataResponseTopic{}, topics: map[string]*topic{}, sessions: map[int32]*session{}, grown: make(chan struct{})}
+	c := &Cluster{brokers: n, announced: map[string]message.MetadataResponseTopic{}, topics: map[string]*topic{}, sessions: map[int32]*session{}}
 	c.Peer = wiretest.NewCluster(n, c.serve)
 	if t != nil {
 		t.Cleanup(c.Close)
@@ -79,7 +80,7 @@ func New(t testing.TB, n int) *Cluster {
 func (c *Cluster) Close() {
 	c.mu.Lock()
 	c.closed = true
-	c.wakeAll()
+	c.grown.Notify()
 	c.mu.Unlock()
 	c.Peer.Close()
 }
@@ -118,11 +119,6 @@ func (c *Cluster) Respond(r *wiretest.Request) message.Response {
 	return nil
 }
 
-func (c *Cluster) wakeAll() {
-	close(c.grown)
-	c.grown = make(chan struct{})
-}
-
 // Topic makes a topic whose partitions 0, 1, ... have these leaders in epoch 1.
 func (c *Cluster) Topic(name string, leaders ...int32) {
 	t := &topic{name: name, id: wiretest.TopicID(name)}
@@ -140,7 +136,7 @@ func (c *Cluster) Change(name string, partition int32, f func(*Partition)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f(c.topics[name].parts[partition])
-	c.wakeAll()
+	c.grown.Notify()
 }
 
 // MoveLeader makes another broker lead, in the next epoch. Metadata does not know until Announce.
@@ -288,7 +284,7 @@ func (c *Cluster) put(p *Partition, bytes []byte, offsets int64) int64 {
 	h, _ := record.ParseHeader(bytes)
 	p.batches = append(p.batches, batch{base: base, next: base + offsets, maxTime: h.MaxTimestamp, bytes: bytes})
 	p.end += offsets
-	c.wakeAll()
+	c.grown.Notify()
 	return base
 }
 
@@ -326,7 +322,7 @@ func (c *Cluster) ReplaceTopic(name string, leaders ...int32) {
 	c.mu.Lock()
 	t := c.topics[name]
 	t.id[7]++
-	c.wakeAll()
+	c.grown.Notify()
 	c.mu.Unlock()
 	c.Announce(name)
 }

@@ -62,7 +62,7 @@ func (c *Cluster) fetch(r *wiretest.Request, req *message.FetchRequest) message.
 			c.mu.Unlock()
 			return resp
 		}
-		grown := c.grown
+		grown := c.grown.Next()
 		c.mu.Unlock()
 		select {
 		case <-grown:

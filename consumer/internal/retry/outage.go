@@ -1,6 +1,11 @@
 package retry
 
-import "time"
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+)
 
 // The wait between two probes doubles from firstProbe up to lastProbe. It does not follow RetryBackoff, which may be zero or an hour.
 const (
@@ -14,10 +19,10 @@ const warnEvery = time.Minute
 // Outage tracks how long another system has been down, and when to probe it. The zero value means no outage; assign it
 // to end one.
 type Outage struct {
-	since  time.Time
-	next   time.Time
-	warned time.Time
-	wait   time.Duration
+	since   time.Time
+	next    time.Time
+	warning wait.Every
+	probes  int // that have failed
 }
 
 // On reports whether the system is down.
@@ -36,17 +41,13 @@ func (o *Outage) Failed(now time.Time, probe bool, delay time.Duration) (warn bo
 		o.since, probe = now, true
 	}
 	if probe {
-		o.wait = min(max(2*o.wait, firstProbe), lastProbe)
+		o.probes++
 		if delay == 0 {
-			delay = o.wait
+			delay = machine.Backoff{First: firstProbe, Most: lastProbe}.Exact(o.probes)
 		}
 	}
 	if at := now.Add(delay); at.After(o.next) {
 		o.next = at
 	}
-	warn = o.warned.IsZero() || now.Sub(o.warned) >= warnEvery
-	if warn {
-		o.warned = now
-	}
-	return warn
+	return o.warning.Due(now, warnEvery)
 }
