@@ -76,8 +76,7 @@ func (s *Session) apply(eff *machine.Effects) {
 		r.Owner = new(attempt)
 	}
 	if len(eff.Transitions) > 0 || len(eff.Done) > 0 || eff.Finished != nil || eff.Doomed != nil {
-		close(s.changed)
-		s.changed = make(chan struct{})
+		s.changed.Notify()
 	}
 	if d := s.m.Deadline(); machine.Never(d) {
 		s.timer.Stop()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/txn/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -145,12 +146,8 @@ func (s *Session) whileTopicsLast(ctx context.Context, offsets []machine.Partiti
 
 // pause waits for the retry backoff.
 func (s *Session) pause(ctx context.Context) error {
-	timer := time.NewTimer(s.cl.Config().RetryBackoff)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("the group has another generation: %w", context.Cause(ctx))
+	if err := wait.Sleep(ctx, s.cl.Config().RetryBackoff); err != nil {
+		return fmt.Errorf("the group has another generation: %w", err)
 	}
+	return nil
 }

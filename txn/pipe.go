@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	intake "github.com/ottla-kafka/ottla/consumer/seam"
 )
@@ -112,7 +113,7 @@ type pipe struct {
 // wait returns how long a round waits for its first record. An idle pipe still commits positions that have moved past
 // markers and aborted records. It checks less and less often, down to once a second or once per CommitEvery.
 func (p *pipe) wait() time.Duration {
-	return max(p.o.commitEvery, min(p.o.commitEvery<<min(p.idle, 10), time.Second))
+	return machine.Backoff{First: p.o.commitEvery, Most: time.Second}.Exact(p.idle + 1)
 }
 
 // run runs transactions until ctx ends or an error is final.
@@ -175,12 +176,7 @@ func (p *pipe) ended(ctx context.Context, err error) error {
 func (p *pipe) pause(ctx context.Context, aborts int) {
 	cfg := p.s.cl.Config()
 	backoff := machine.Backoff{First: cfg.RetryBackoff, Most: cfg.RetryBackoffMax}
-	timer := time.NewTimer(backoff.After(aborts, &p.rand))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	_ = wait.Sleep(ctx, backoff.After(aborts, &p.rand)) // the next round checks ctx
 }
 
 // shouldRetry reports whether the pipe should retry the transaction after err.

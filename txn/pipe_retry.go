@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	intake "github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/wire"
@@ -26,8 +27,8 @@ type retries struct {
 	outage intake.Outage
 	resume time.Time // backoff: no record is read before this time
 
-	warned  time.Time // time of the last warning about dead letters
-	unheard int       // dead letters since then
+	warning wait.Every // limits warnings about dead letters
+	unheard int        // dead letters since the last warning
 }
 
 type recordID struct {
@@ -226,10 +227,10 @@ func (t *round) settled() {
 	if t.deadLetters > 0 {
 		seam.MeterOf(p.s.cl).DeadLetters.Add(int64(t.deadLetters))
 		x.unheard += t.deadLetters
-		if time.Since(x.warned) >= time.Minute {
+		if x.warning.Due(time.Now(), time.Minute) {
 			p.s.cl.Logger().Warn("kafka transactions: a record could not be processed and is in the dead-letter topic", "transactional.id", p.s.ID(),
 				"topic", t.firstDeadLetter.Topic, "partition", t.firstDeadLetter.Partition, "offset", t.firstDeadLetter.Offset, "error", t.firstDeadLetter.Err, "records", x.unheard)
-			x.warned, x.unheard = time.Now(), 0
+			x.unheard = 0
 		}
 	}
 	if len(x.notes) == 0 {

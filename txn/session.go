@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer/seam"
 	"github.com/ottla-kafka/ottla/txn/machine"
 )
@@ -30,7 +32,7 @@ type Session struct {
 	m       *machine.Machine
 	todo    []machine.Effects // effects of the steps made under the current lock; see unlock
 	tx      *Tx               // the newest transaction
-	changed chan struct{}     // closed at the next change
+	changed wait.Signal       // wakes await
 	timer   *time.Timer       // steps machine.Woke
 
 	fences     atomic.Bool // a group coordinator is known to fence by generation; see checkAge
@@ -83,7 +85,7 @@ func start(ctx context.Context, cl *client.Client, cfg Config, op string) (*Sess
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	s := &Session{cl: cl, cfg: cfg, changed: make(chan struct{}), closed: make(chan struct{}), detach: func() {}}
+	s := &Session{cl: cl, cfg: cfg, closed: make(chan struct{}), detach: func() {}}
 	s.m = machine.New(machine.Config{ID: cfg.ID, Timeout: cfg.Timeout, RetryBackoff: base.RetryBackoff, RetryBackoffMax: base.RetryBackoffMax, Seed: seed})
 	s.life, s.end = context.WithCancel(context.Background())
 	s.closeCtx, s.cancelClose = context.WithCancelCause(context.Background())
@@ -127,19 +129,20 @@ const (
 
 // warnUntilRegistered logs periodically why there is no producer id yet, until stop is called.
 func (s *Session) warnUntilRegistered() (stop func()) {
-	began, next := time.Now(), firstWarning
+	began, warnings := time.Now(), 0
+	gaps := clientmachine.Backoff{First: firstWarning, Most: maxWarningInterval}
 	var mu sync.Mutex // protects timer, which its own function resets
 	var timer *time.Timer
 	mu.Lock()
 	defer mu.Unlock()
-	timer = time.AfterFunc(next, func() {
+	timer = time.AfterFunc(firstWarning, func() {
 		s.cl.Logger().Warn("kafka transactions: no producer id yet", "transactional.id", s.cfg.ID, "bootstrap.servers", s.cl.Config().Seeds,
 			"after", time.Since(began).Round(time.Second), "error", s.lastError())
 		mu.Lock()
 		defer mu.Unlock()
-		next = min(2*next, maxWarningInterval)
+		warnings++
 		if timer != nil {
-			timer.Reset(next)
+			timer.Reset(gaps.Exact(warnings + 1))
 		}
 	})
 	return func() {
@@ -157,7 +160,7 @@ const implicitLevel = 2
 func (s *Session) await(ctx context.Context, ready func() bool) error {
 	for {
 		s.mu.Lock()
-		ok, changed := ready(), s.changed
+		ok, changed := ready(), s.changed.Next()
 		s.mu.Unlock()
 		if ok {
 			return nil
