@@ -4,7 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 // Do commits the changes of f in the database and the records of f in Kafka, both or neither; ErrPending means both,
@@ -132,7 +133,7 @@ func (w *waiting) lookUp(cause error) error {
 		}
 		switch {
 		case err != nil:
-			if sleep(s.j.life, maxPause) != nil {
+			if wait.Sleep(s.j.life, maxPause) != nil {
 				return fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause)
 			}
 		case there:
@@ -158,15 +159,13 @@ func (w *waiting) wait(ctx context.Context) error {
 		return s.pending(context.Cause(ctx))
 	case <-s.life.Done():
 	}
-	for pause := minPoll; ; pause = min(2*pause, maxPoll) { // the member is lost: poll until its new holder deletes the row
+	for round := 1; ; round++ { // the member is lost: poll until its new holder deletes the row
 		first, err := s.j.db.first(ctx, s.name, s.number)
 		if err == nil && (first == 0 || first > w.row.n) {
 			return nil
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return s.pending(context.Cause(ctx))
+		if err := wait.Sleep(ctx, polls.Exact(round)); err != nil {
+			return s.pending(err)
 		}
 	}
 }

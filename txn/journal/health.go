@@ -110,10 +110,7 @@ func (j *Journal) failed(work string, err error) bool {
 		return err != nil
 	}
 	j.mu.Lock()
-	due := time.Since(j.warned) >= time.Minute
-	if due {
-		j.warned = time.Now()
-	}
+	due := j.warning.Due(time.Now(), time.Minute)
 	j.mu.Unlock()
 	if due {
 		j.log.Warn("kafka journal: the database fails, and the journal retries", "name", j.name, "work", work, "error", err)

@@ -8,11 +8,11 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/txn"
 )
 
@@ -37,10 +37,10 @@ type Journal struct {
 
 	mu      sync.Mutex
 	own     *sender
-	changed chan struct{}   // closed when own changes
+	changed wait.Signal     // notified when own changes
 	adopts  map[int]*sender // senders for dead processes' members, by number; nil while being taken
 	closed  bool
-	warned  time.Time // time of the last warning about the database
+	warning wait.Every // limits warnings about the database
 
 	over     chan struct{} // closed when closeErr is set
 	closeErr error
@@ -59,6 +59,7 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 		}
 	}
 	cfg.closeTimeout, cfg.requestTimeout = cl.Config().CloseTimeout, cl.Config().RequestTimeout
+	cfg.seed = cl.Config().Seed
 	if err := cfg.validate(name); err != nil {
 		return nil, fmt.Errorf("journal %q: %w", name, err)
 	}
@@ -90,7 +91,7 @@ func Open(ctx context.Context, cl *client.Client, db Database, name string, opts
 }
 
 func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *slog.Logger, hasty bool) (*Journal, error) {
-	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, changed: make(chan struct{}), memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
+	j := &Journal{db: db, kafka: k, name: name, cfg: cfg, log: log, hasty: hasty, memberLost: make(chan struct{}, 1), adopts: map[int]*sender{}, over: make(chan struct{}), detach: func() {}}
 	p := cfg.producer()
 	j.maxRecord = int(min(int64(p.MaxRequestSize), p.BufferMemory))
 	j.life, j.end = context.WithCancelCause(context.Background())
@@ -114,19 +115,14 @@ func open(ctx context.Context, db store, k kafka, name string, cfg Config, log *
 // sender returns this process's sender. If another process has taken its member, it waits until the journal has joined
 // again.
 func (j *Journal) sender(ctx context.Context) (*sender, error) {
-	for {
-		j.mu.Lock()
-		s, changed := j.own, j.changed
-		j.mu.Unlock()
-		if s.life.Err() == nil {
-			return s, nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for j.own.life.Err() != nil {
+		if err := j.changed.Wait(ctx, &j.mu); err != nil {
+			return nil, err
 		}
 	}
+	return j.own, nil
 }
 
 func (j *Journal) enter() error {
@@ -195,7 +191,7 @@ func (j *Journal) shutDown(ctx context.Context) error {
 // await polls ready until it is true or ctx ends. Only shutdown uses it.
 func (j *Journal) await(ctx context.Context, ready func() bool) error {
 	for !ready() {
-		if err := sleep(ctx, minPoll); err != nil {
+		if err := wait.Sleep(ctx, polls.First); err != nil {
 			return err
 		}
 	}

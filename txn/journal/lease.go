@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 // join takes a released member, or creates a new one.
@@ -34,8 +36,7 @@ func (j *Journal) join(ctx context.Context) (*sender, error) {
 		context.AfterFunc(s.life, func() { poke(j.memberLost) })
 		j.mu.Lock()
 		j.own = s
-		close(j.changed)
-		j.changed = make(chan struct{})
+		j.changed.Notify()
 		j.mu.Unlock()
 		return s, nil
 	}
@@ -73,7 +74,7 @@ func (j *Journal) renewLeases() {
 			continue
 		}
 		j.log.Info("kafka journal: this process did not renew its lease in time, and joins again", "name", j.name, "member", lost.number, "lease", j.cfg.Lease)
-		if _, err := j.join(j.life); j.failed("join again", err) && sleep(j.life, maxPause) == nil {
+		if _, err := j.join(j.life); j.failed("join again", err) && wait.Sleep(j.life, maxPause) == nil {
 			poke(j.memberLost)
 		}
 	}

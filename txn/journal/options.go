@@ -18,6 +18,7 @@ type Config struct {
 	Producer []producer.Option
 
 	closeTimeout, requestTimeout time.Duration // the client's
+	seed                         uint64        // the client's
 }
 
 // Option changes a Config.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/txn"
@@ -75,7 +76,7 @@ func (in *input) process(ctx context.Context, r consumer.Record) error {
 		in.at.incarnation = id.String()
 	}
 	in.at.partition, in.at.next = r.Partition, r.Offset+1
-	for pause := minPause; ; pause = min(2*pause, maxPause) {
+	for attempt := 1; ; attempt++ {
 		err := in.attempt(ctx, r)
 		var failed *txn.HandlerError
 		switch {
@@ -86,14 +87,14 @@ func (in *input) process(ctx context.Context, r consumer.Record) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
-		warnAt := minPause // once for each record
+		warnAt := 1 // once for each record
 		if isConflict(err) {
-			warnAt *= 16 // a few conflicts are normal
+			warnAt = 5 // a few conflicts are normal
 		}
-		if pause == warnAt {
+		if attempt == warnAt {
 			j.log.Warn("kafka journal: the database fails, and the record is tried again", "name", j.name, "partition", r.TopicPartition(), "offset", r.Offset, "error", err)
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if err := wait.Sleep(ctx, j.backoff(attempt)); err != nil {
 			return err
 		}
 	}

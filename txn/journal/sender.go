@@ -8,9 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ottla-kafka/ottla/producer"
-
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/producer"
 )
 
 // sender sends the rows of one member that this process has: its own, or one that it has adopted.
@@ -31,7 +32,7 @@ type sender struct {
 	began   bool // a transactional session was started once
 	begun   chan struct{}
 	trouble error // why nothing is sent at the moment
-	warned  time.Time
+	warning wait.Every
 }
 
 // errLost: another process has taken the member.
@@ -52,7 +53,7 @@ func (j *Journal) newSender(m member, top int64, adopted bool) *sender {
 // run sends until the member is lost, or an adopted one has no rows left. After any error it starts a new session and
 // reads from Kafka which rows are missing. So lost responses, fencing and outages need no code of their own.
 func (s *sender) run() {
-	for pause := minPause; ; pause = min(2*pause, maxPause) {
+	for failures := 1; ; failures++ {
 		began := time.Now()
 		err := s.send()
 		if errors.Is(err, errLost) || errors.Is(err, errDrained) {
@@ -66,9 +67,9 @@ func (s *sender) run() {
 		}
 		s.reportError(err)
 		if time.Since(began) > maxPause {
-			pause = minPause
+			failures = 1
 		}
-		if sleep(s.life, pause) != nil {
+		if wait.Sleep(s.life, s.j.backoff(failures)) != nil {
 			return
 		}
 	}
@@ -78,6 +79,11 @@ const (
 	minPause = 10 * time.Millisecond
 	maxPause = time.Second
 )
+
+// backoff returns the wait after failures in a row. Its jitter separates processes whose transactions conflict.
+func (j *Journal) backoff(failures int) time.Duration {
+	return wait.Backoff(machine.Backoff{First: minPause, Most: maxPause}, failures, j.cfg.seed)
+}
 
 // send starts a transactional session, and sends rows until an error. It follows steps 2 to 4 in doc.go.
 func (s *sender) send() error {
@@ -235,23 +241,20 @@ func (s *sender) unblocked(rows []row) ([]row, error) {
 			rows[i].older = older[rows[i].n]
 		}
 	}
-	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
+	for round := 1; ; round++ {
 		left := map[int]int64{} // the lowest unsent row number of each other member
 		n, err := s.countFree(rows, left)
 		if err != nil || n > 0 {
 			return rows[:n], err
 		}
-		if err := sleep(s.life, pause); err != nil {
+		if err := wait.Sleep(s.life, polls.Exact(round)); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// The range of intervals at which a sender polls whether the rows that it waits for are gone.
-const (
-	minPoll = time.Millisecond
-	maxPoll = 50 * time.Millisecond
-)
+// polls are the intervals at which a sender checks whether the rows that it waits for are gone.
+var polls = machine.Backoff{First: time.Millisecond, Most: 50 * time.Millisecond}
 
 func (s *sender) countFree(rows []row, left map[int]int64) (int, error) {
 	for i, r := range rows {
@@ -297,7 +300,8 @@ func (s *sender) sweep() {
 		s.mu.Lock()
 		n := s.q.sent
 		s.mu.Unlock()
-		if err := s.j.db.clear(s.life, s.member, n); s.j.failed("delete sent rows", err) && sleep(s.life, maxPause) == nil {
+		err := s.j.db.clear(s.life, s.member, n)
+		if s.j.failed("delete sent rows", err) && wait.Sleep(s.life, maxPause) == nil {
 			poke(s.sweepDue)
 		}
 	}
@@ -307,12 +311,9 @@ func (s *sender) sweep() {
 func (s *sender) reportError(err error) {
 	s.mu.Lock()
 	s.trouble = err
-	quiet := time.Since(s.warned) < time.Minute
-	if !quiet {
-		s.warned = time.Now()
-	}
+	due := s.warning.Due(time.Now(), time.Minute)
 	s.mu.Unlock()
-	if !quiet {
+	if due {
 		s.j.log.Warn("kafka journal: records wait in the database", "name", s.name, "member", s.number, "error", err)
 	}
 }
@@ -359,16 +360,5 @@ func poke(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
 }
