@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 // Store is a stream.Store on disk, for stream.OnDisk. It is safe for concurrent use.
@@ -156,10 +158,7 @@ func (s *Store) awaitCompaction() {
 	})
 	defer warning.Stop()
 	for s.health.err() == nil && s.db.Metrics().Levels[0].Sublevels >= maxSublevels {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-s.health.working.Done():
-		}
+		_ = wait.Sleep(s.health.working, 10*time.Millisecond) // the loop checks the store's health
 	}
 }
 

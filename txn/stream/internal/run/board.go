@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
@@ -113,22 +115,25 @@ func (b *Board) repartitionOffsets(i *instance) map[client.TopicPartition]int64 
 // warnings limits how often a task repeats a warning.
 type warnings struct {
 	checkedAt int64
-	warnedAt  map[string]int64
+	byKind    map[string]*wait.Every
 }
 
-// warnEvery is how often a warning is repeated, and checkEvery how often problems are looked for, in milliseconds.
-const warnEvery, checkEvery = 60_000, 10_000
+const (
+	warnEvery  = time.Minute // how often a warning is repeated
+	checkEvery = 10_000      // how often problems are looked for, in milliseconds
+)
 
 // allow reports whether a kind of warning may be logged now.
 func (s *warnings) allow(kind string, once bool, now int64) bool {
-	if at, warned := s.warnedAt[kind]; warned && (once || now-at < warnEvery) {
+	if s.byKind == nil {
+		s.byKind = map[string]*wait.Every{}
+	}
+	if s.byKind[kind] == nil {
+		s.byKind[kind] = new(wait.Every)
+	} else if once {
 		return false
 	}
-	if s.warnedAt == nil {
-		s.warnedAt = map[string]int64{}
-	}
-	s.warnedAt[kind] = now
-	return true
+	return s.byKind[kind].Due(time.UnixMilli(now), warnEvery)
 }
 
 // report publishes the status of a running task, and logs what it has long been waiting for.

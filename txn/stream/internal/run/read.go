@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/internal/hooks"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
@@ -61,7 +62,7 @@ func (w *worker) poll(until int64) {
 			w.fail(setPaused(w.consumer, tp, full))
 		}
 	}
-	polling, cancel := w.inbox.waiting(w.ctx, time.Duration(max(until-clock(), 1))*time.Millisecond)
+	polling, cancel := pollContext(w.ctx, &w.inbox, time.Duration(max(until-clock(), 1))*time.Millisecond)
 	defer cancel()
 	records, err := w.consumer.Poll(polling, pollRecords)
 	if err != nil && polling.Err() == nil {
@@ -100,7 +101,7 @@ func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again i
 		ctx, cancel := context.WithTimeout(w.ctx, confirmLimit)
 		defer cancel()
 		ends, err := w.consumer.HighWatermarks(ctx, partitions...)
-		w.inbox.post(func() {
+		w.inbox.Post(func() {
 			w.confirming, w.confirmAfter = false, now+confirmEvery
 			if err != nil { // fetches report what is wrong
 				w.confirmAfter = now + idleTurn
@@ -113,4 +114,14 @@ func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again i
 		})
 	})
 	return now + idleTurn
+}
+
+// pollContext returns the context for a Poll. It ends after limit, or when a call is posted to the inbox.
+func pollContext(ctx context.Context, inbox *wait.Inbox, limit time.Duration) (context.Context, context.CancelFunc) {
+	ctx, endWait := inbox.Waiting(ctx)
+	ctx, stopTimer := context.WithTimeout(ctx, limit)
+	return ctx, func() {
+		stopTimer()
+		endWait()
+	}
 }

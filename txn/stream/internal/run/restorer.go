@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
@@ -17,7 +18,7 @@ import (
 // complete. With Warm it follows all tasks.
 type restorer struct {
 	*instance
-	inbox    inbox
+	inbox    wait.Inbox // the workers have a few calls for each task at most
 	consumer *consumer.Consumer
 	copies   []standby // by task
 	reading  map[client.TopicPartition]*reading
@@ -61,7 +62,7 @@ func noPartitions(c *consumer.Config) { c.Assigned = []consumer.Assignment{} }
 // acquire waits until the state of a task has all committed records below ends. Pass the result to release.
 func (r *restorer) acquire(ctx context.Context, task int32, ends map[client.TopicPartition]int64, progress func(int64)) (*machine.State, error) {
 	c := &claim{ends: ends, granted: make(chan *machine.State, 1), progress: progress, began: time.Now(), logged: time.Now()}
-	r.inbox.post(func() {
+	r.inbox.Post(func() {
 		s := &r.copies[task]
 		if s.claim != nil {
 			s.earlier = append(s.earlier, s.claim)
@@ -73,7 +74,7 @@ func (r *restorer) acquire(ctx context.Context, task int32, ends map[client.Topi
 		return state, nil
 	case <-ctx.Done():
 	}
-	r.inbox.post(func() {
+	r.inbox.Post(func() {
 		s := &r.copies[task]
 		s.earlier = slices.DeleteFunc(s.earlier, func(other *claim) bool { return other == c })
 		if s.claim == c {
@@ -95,7 +96,7 @@ func (s *standby) nextClaim() {
 
 // release gives a state back. It must have no uncommitted changes.
 func (r *restorer) release(task int32, state *machine.State) {
-	r.inbox.post(func() { r.takeBack(task, state) })
+	r.inbox.Post(func() { r.takeBack(task, state) })
 }
 
 func (r *restorer) takeBack(task int32, state *machine.State) {
@@ -122,16 +123,16 @@ const (
 func (r *restorer) run(ctx context.Context) error {
 	defer r.consumer.Close()
 	for ctx.Err() == nil && r.err == nil {
-		r.inbox.drain()
+		r.inbox.Drain()
 		r.observe()
-		wait := keepIdle
+		limit := keepIdle
 		for task := range r.copies {
 			if c := r.serve(int32(task)); c != nil {
-				wait = min(wait, max(positionEvery, min(time.Since(c.began)/10, 100*time.Millisecond)))
+				limit = min(limit, max(positionEvery, min(time.Since(c.began)/10, 100*time.Millisecond)))
 			}
 		}
 		r.putClaimsFirst()
-		polling, cancel := r.inbox.waiting(ctx, wait)
+		polling, cancel := pollContext(ctx, &r.inbox, limit)
 		records, err := r.consumer.Poll(polling, restoreBatch)
 		if err != nil && polling.Err() == nil && !r.startsOver(err) {
 			r.fail(r.readError(r.consumer, err))

@@ -33,7 +33,7 @@ func TestALateClaimOfAFormerOwnerDoesNotStallTheOwner(t *testing.T) {
 				lose()
 			}
 			synctest.Wait()
-			r.inbox.drain()
+			r.inbox.Drain()
 			for r.serve(0) != nil {
 			}
 			require.NoError(t, <-granted)

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
@@ -111,7 +112,7 @@ const watchEvery = 30 * time.Second
 // watch returns when the topics no longer fit the layout. sampled says whether the partitioners are known to agree.
 func (i *instance) watch(ctx context.Context, sampled bool) error {
 	deleted := map[client.TopicPartition]int64{}
-	for round := 1; sleep(ctx, watchEvery) == nil; round++ {
+	for round := 1; wait.Sleep(ctx, watchEvery) == nil; round++ {
 		err := i.checkTopics(ctx)
 		if err == nil && !sampled && round&(round-1) == 0 { // ever more rarely: the inputs may never have many keys
 			sampled, err = i.checkPartitioners(ctx)
@@ -149,20 +150,9 @@ func (i *instance) retry(ctx context.Context, what string, f func() error) error
 			return fmt.Errorf("%s: %w", what, err)
 		}
 		i.log.Warn("kafka streams: still "+what, "error", err)
-		if err := sleep(ctx, time.Second); err != nil {
+		if err := wait.Sleep(ctx, time.Second); err != nil {
 			return err
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
 }
 

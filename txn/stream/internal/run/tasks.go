@@ -35,7 +35,7 @@ type task struct {
 type listener struct{ w *worker }
 
 func (l listener) Assigned(a groupmember.Assignment) {
-	l.w.inbox.post(func() {
+	l.w.inbox.Post(func() {
 		for _, tp := range a.Added {
 			l.w.add(tp.Partition, a.Generation)
 		}
@@ -44,7 +44,7 @@ func (l listener) Assigned(a groupmember.Assignment) {
 
 func (l listener) Revoked(parts []client.TopicPartition, done func()) {
 	l.w.due.Store(true)
-	l.w.inbox.post(func() {
+	l.w.inbox.Post(func() {
 		l.w.finish()
 		for _, tp := range parts {
 			l.w.drop(tp.Partition)
@@ -55,7 +55,7 @@ func (l listener) Revoked(parts []client.TopicPartition, done func()) {
 
 func (l listener) Lost(parts []client.TopicPartition, cause error) {
 	l.w.interrupt(cause)
-	l.w.inbox.post(func() {
+	l.w.inbox.Post(func() {
 		l.w.log.Warn("kafka streams: a worker has lost its tasks", "tasks", parts, "error", cause)
 		l.w.undo()
 		for _, tp := range parts {
@@ -91,7 +91,7 @@ func (w *worker) add(number int32, g groupmember.Generation) {
 	go func() { // ends with stop
 		defer close(ended)
 		err := w.restore(ctx, t)
-		w.inbox.post(func() {
+		w.inbox.Post(func() {
 			switch {
 			case ctx.Err() != nil:
 			case err != nil:

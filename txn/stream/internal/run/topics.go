@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -154,7 +155,8 @@ func create(ctx context.Context, cl *client.Client, l *machine.Layout, found map
 			break
 		}
 		// A broker that restarts cannot take replicas for a moment.
-		if (!errors.Is(err, errcode.InvalidReplicationFactor) && seam.Final(err)) || sleep(ctx, time.Second) != nil {
+		final := !errors.Is(err, errcode.InvalidReplicationFactor) && seam.Final(err)
+		if final || wait.Sleep(ctx, time.Second) != nil {
 			return nil, fmt.Errorf("creating the internal topics (App.String lists them, if you must create them yourself): %w", err)
 		}
 	}
@@ -163,7 +165,7 @@ func create(ctx context.Context, cl *client.Client, l *machine.Layout, found map
 		if err == nil && len(found) == len(names) {
 			return found, nil
 		}
-		if waited := sleep(ctx, 50*time.Millisecond); waited != nil {
+		if waited := wait.Sleep(ctx, 50*time.Millisecond); waited != nil {
 			return nil, fmt.Errorf("waiting for the new internal topics: %w", errors.Join(err, waited))
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
@@ -288,7 +290,9 @@ func (w *worker) abort(cause error) {
 	} else {
 		w.log.Warn("kafka streams: a transaction was aborted, and its work is done again", "error", cause)
 	}
-	w.pausedUntil, w.aborts = clock()+min(int64(50)<<min(w.aborts, 10), 5000), w.aborts+1
+	w.aborts++
+	backoff := clientmachine.Backoff{First: 50 * time.Millisecond, Most: 5 * time.Second}
+	w.pausedUntil = clock() + wait.Backoff(backoff, w.aborts, w.cl.Config().Seed).Milliseconds()
 	w.rollBack(txn.Class(cause) != txn.Abortable)
 }
 

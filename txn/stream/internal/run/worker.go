@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -24,8 +25,8 @@ type worker struct {
 	ctx   context.Context // ends when the worker is to stop
 	life  context.Context // ends stopGrace later; it bounds the last commit
 	id    string          // transactional
-	inbox inbox
-	err   error // ends the worker
+	inbox wait.Inbox      // its senders have a few calls for each task at most
+	err   error           // ends the worker
 
 	member   *groupmember.Member
 	session  *txn.Session
@@ -58,7 +59,7 @@ func work(ctx context.Context, i *instance, n int) error {
 	w := &worker{instance: i, ctx: ctx, life: life, inputs: map[client.TopicPartition]*input{}}
 	defer context.AfterFunc(ctx, func() { // ends with the worker
 		w.due.Store(true)
-		_ = sleep(life, stopGrace)
+		_ = wait.Sleep(life, stopGrace)
 		end()
 	})()
 	group := w.groupOptions(n)
@@ -121,7 +122,7 @@ func (w *worker) groupOptions(n int) []groupmember.Option {
 	}
 	return append(options, groupmember.Group(app), groupmember.Listener(listener{w}), func(c *groupmember.Config) {
 		c.Topics, c.Pattern = []string{w.layout.Plan.TasksTopic()}, ""
-		c.OnEnd = func(err error) { w.inbox.post(func() { w.fail(w.unlessStopped(err)) }) }
+		c.OnEnd = func(err error) { w.inbox.Post(func() { w.fail(w.unlessStopped(err)) }) }
 	})
 }
 
@@ -147,7 +148,7 @@ func (w *worker) newSession() error {
 			return nil
 		}
 		final := txn.Class(err) != txn.Abortable || hooks.IsPermanent(err) || errors.Is(err, client.ErrClosed)
-		if final || sleep(w.ctx, time.Second) != nil {
+		if final || wait.Sleep(w.ctx, time.Second) != nil {
 			return err
 		}
 		w.log.Warn("kafka streams: still waiting for a producer id", "error", err)
@@ -156,7 +157,7 @@ func (w *worker) newSession() error {
 
 // turn processes what is queued, commits if it is time, and waits for more.
 func (w *worker) turn() {
-	w.inbox.drain()
+	w.inbox.Drain()
 	if w.err != nil {
 		return
 	}
@@ -262,11 +263,11 @@ func (w *worker) leave() {
 		}
 	})
 	for last := false; !last; {
-		waiting, cancel := w.inbox.waiting(left, time.Hour)
+		waiting, cancel := w.inbox.Waiting(left)
 		<-waiting.Done()
 		cancel()
 		last = left.Err() != nil
-		w.inbox.drain()
+		w.inbox.Drain()
 	}
 	for len(w.tasks) > 0 {
 		w.drop(w.tasks[0].number)
