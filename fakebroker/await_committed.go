@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -36,9 +37,7 @@ func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error
 		case err != nil || !open:
 			return err
 		}
-		select { // poll: the end of a transaction does not wake AwaitGroup
-		case <-time.After(time.Millisecond):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, time.Millisecond) != nil { // poll: the end of a transaction does not wake AwaitGroup
 			return fmt.Errorf("fakebroker: await group %s: %w: %s", group, context.Cause(ctx), left)
 		}
 	}

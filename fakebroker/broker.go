@@ -242,8 +242,8 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	if open.peers == nil || n.Metadata() == nil {
 		return nil
 	}
-	b.k.changes.notify()
-	return n.Metadata().Follow(func(*image.Image, *image.Delta) { b.k.changes.notify() })
+	b.k.changes.Notify()
+	return n.Metadata().Follow(func(*image.Image, *image.Delta) { b.k.changes.Notify() })
 }
 
 // rackOf returns broker.rack, or nil.

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // memoryDir is log.dirs of a broker in memory.
@@ -34,8 +35,8 @@ type Cluster struct {
 	net       Net
 	faults    fault.Set
 	disk      disk
-	audit     aclAudit // the authorizer's decisions
-	changes   changeSignal
+	audit     aclAudit    // the authorizer's decisions
+	changes   wait.Signal // new metadata, a new controller, or a broker that starts or stops
 	journal   journal
 	memory    *vfs.Quota   // counts the data in memory
 	progress  atomic.Int64 // counts shutdown steps; see whileProgressing

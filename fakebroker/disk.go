@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // DiskOp selects the disk operations that a DiskFault affects.
@@ -115,7 +116,7 @@ type DiskInjection struct {
 	disk    *disk
 	fault   DiskFault
 	hits    int
-	changed chan struct{} // closed and renewed at each hit
+	changed wait.Signal   // notified at each hit
 	healed  chan struct{} // closed by Heal
 }
 
@@ -130,7 +131,7 @@ func (in *DiskInjection) Hits() int {
 func (in *DiskInjection) Await(ctx context.Context, n int) error {
 	for {
 		in.disk.mu.Lock()
-		hits, changed := in.hits, in.changed
+		hits, changed := in.hits, in.changed.Next()
 		in.disk.mu.Unlock()
 		if hits >= n && ctx.Err() == nil {
 			return nil
@@ -220,15 +221,14 @@ func (d *disk) match(broker int32, op vfs.Op) *DiskInjection {
 			continue
 		}
 		in.hits++
-		close(in.changed)
-		in.changed = make(chan struct{})
+		in.changed.Notify()
 		return in
 	}
 	return nil
 }
 
 func (d *disk) add(f DiskFault) *DiskInjection {
-	in := &DiskInjection{disk: d, fault: f, changed: make(chan struct{}), healed: make(chan struct{})}
+	in := &DiskInjection{disk: d, fault: f, healed: make(chan struct{})}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.closed {

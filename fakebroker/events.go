@@ -101,7 +101,7 @@ func (j *journal) addLocked(e Event) {
 
 // newController is called when the broker learns of a new active controller.
 func (b *broker) newController() {
-	defer b.k.changes.notify()
+	defer b.k.changes.Notify()
 	d, j := metadataOf(b), &b.k.journal
 	if d == nil {
 		return

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -66,7 +67,7 @@ func (k *Cluster) validateOutage(o Outage) error {
 
 // scheduleOutage waits for the outage's start time and runs it.
 func (b *broker) scheduleOutage(ctx context.Context, o Outage, began func()) error {
-	if err := sleep(ctx, o.At); err != nil {
+	if err := wait.Sleep(ctx, o.At); err != nil {
 		return err
 	}
 	if o.Is.ends() || o.Is == Paused {
@@ -87,7 +88,7 @@ func (b *broker) runOutage(ctx context.Context, o Outage, began func()) error {
 		return err
 	}
 	began()
-	err = sleep(ctx, o.For)
+	err = wait.Sleep(ctx, o.For)
 	heal()
 	switch {
 	case err != nil:
@@ -168,16 +169,8 @@ func (b *broker) revive(ctx context.Context) error {
 			return b.k.launch(ctx, all)
 		})
 		passes = passes || errors.Is(err, syscall.ENOSPC) || errors.Is(err, errcode.KafkaStorageError) || errors.Is(err, errcode.RequestTimedOut)
-		if err == nil || !passes || sleep(ctx, time.Second) != nil {
+		if err == nil || !passes || wait.Sleep(ctx, time.Second) != nil {
 			return err
 		}
 	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return context.Cause(ctx)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
@@ -23,31 +24,6 @@ import (
 //
 // With a single broker, all of them call it directly.
 
-// changeSignal wakes goroutines that wait for a change in the cluster: new metadata, a new controller, or a broker that
-// starts or stops.
-type changeSignal struct {
-	mu      sync.Mutex
-	changed chan struct{} // closed by notify; nil while no goroutine waits
-}
-
-func (n *changeSignal) notify() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.changed != nil {
-		close(n.changed)
-		n.changed = nil
-	}
-}
-
-func (n *changeSignal) next() <-chan struct{} {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.changed == nil {
-		n.changed = make(chan struct{})
-	}
-	return n.changed
-}
-
 // await blocks until check returns true. It calls check after each change, and fails when no broker is running.
 func (k *Cluster) await(ctx context.Context, check func() bool) error {
 	if err := checkContext(ctx); err != nil {
@@ -57,7 +33,7 @@ func (k *Cluster) await(ctx context.Context, check func() bool) error {
 		return atBroker(ctx, k.brokers[0], func(ctx context.Context, s *server.Broker) error { return s.AwaitMetadata(ctx, check) })
 	}
 	for {
-		next := k.changes.next()
+		next := k.changes.Next()
 		if check() {
 			return nil
 		}
@@ -213,7 +189,7 @@ func atLeader(ctx context.Context, k *Cluster, leader func() *broker, f serverCa
 		case moved, errors.Is(err, ErrStopped):
 		case errors.Is(err, errcode.NotCoordinator), errors.Is(err, errcode.NotLeaderOrFollower):
 			// The broker's metadata is ahead or lagging, or its disk is full. No signal may follow, so poll.
-			if err := sleep(ctx, 10*time.Millisecond); err != nil {
+			if err := wait.Sleep(ctx, 10*time.Millisecond); err != nil {
 				return err
 			}
 		default:

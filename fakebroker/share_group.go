@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -155,7 +156,7 @@ func (k *Cluster) AwaitAccepted(ctx context.Context, group, topic string) error 
 				return left == "" || open
 			})
 			if err == nil && open {
-				err = sleep(ctx, time.Millisecond)
+				err = wait.Sleep(ctx, time.Millisecond)
 			}
 			if err != nil {
 				return fmt.Errorf("fakebroker: await share group %s: %w: %s", group, err, left)

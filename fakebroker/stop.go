@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/node"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // Stop shuts down the named brokers, or all, as SIGTERM does. Other brokers take over their partitions, connections
@@ -130,7 +131,7 @@ func (k *Cluster) stop(ctx context.Context, all []*broker, why error) error {
 	}
 	if len(nodes) > 0 {
 		done := k.settings.several() && !k.quorate(nil)
-		k.changes.notify()
+		k.changes.Notify()
 		go func() { // ends with the nodes
 			for i, err := range node.CloseTogether(nodes, done, lost) {
 				endings[i].err = err
@@ -231,7 +232,7 @@ func (k *Cluster) launch(ctx context.Context, all []*broker) error {
 	starting, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(k.closing, func() { // ends with the start
-		if sleep(starting, startGrace) == nil {
+		if wait.Sleep(starting, startGrace) == nil {
 			cancel(errClusterClosed)
 		}
 	})()

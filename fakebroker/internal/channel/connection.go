@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -88,15 +89,9 @@ func (cn *connection) open() error {
 	cn.c.mu.Lock()
 	pause := time.Until(cn.p.retry)
 	cn.c.mu.Unlock()
-	if pause > 0 {
-		t := time.NewTimer(pause)
-		defer t.Stop()
-		select {
-		case <-t.C:
-		case <-cn.ctx.Done():
-			cn.frames = nil
-			return ErrClosed
-		}
+	if pause > 0 && wait.Sleep(cn.ctx, pause) != nil {
+		cn.frames = nil
+		return ErrClosed
 	}
 	ctx, cancel := context.WithTimeout(cn.ctx, cn.c.o.DialTimeout)
 	defer cancel()

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -59,7 +60,7 @@ type Controller struct {
 	pending int               // requests that are not finished
 	target  Node              // the controller that was sent the last request
 	waiting []*controllerCall // requests that wait for a retry, oldest first
-	pause   time.Duration     // the current backoff
+	pauses  int               // since the last request that was finished
 	timer   *time.Timer
 }
 
@@ -198,7 +199,7 @@ func (c *Controller) handleResult(q *controllerCall, resp message.Response, err 
 func (c *Controller) finish(q *controllerCall, resp message.Response, err error) {
 	c.mu.Lock()
 	c.pending--
-	c.pause = 0
+	c.pauses = 0
 	c.mu.Unlock()
 	q.done(resp, err)
 }
@@ -219,8 +220,9 @@ func (c *Controller) retry(q *controllerCall, lastErr error) {
 	}
 	c.waiting = append(c.waiting, q)
 	if len(c.waiting) == 1 {
-		c.pause = min(max(2*c.pause, c.o.Pause/16), c.o.Pause)
-		c.timer = time.AfterFunc(c.pause, c.Changed) // until Close
+		c.pauses++
+		backoff := wait.Backoff{First: c.o.Pause / 16, Most: c.o.Pause}
+		c.timer = time.AfterFunc(backoff.After(c.pauses), c.Changed) // until Close
 	}
 	c.mu.Unlock()
 	if now, known := c.o.Active(); known && now != target { // Changed ran before q was queued

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -16,6 +17,9 @@ import (
 
 // grace is how long a connection may receive nothing after a response is due.
 const grace = 2 * time.Second
+
+// maxGrace is the most that grace grows to after dead connections.
+const maxGrace = 256 * grace
 
 // responseDue returns how long a healthy node takes to start its response to req. It returns false for requests that
 // may wait indefinitely or must not be sent twice.
@@ -35,9 +39,10 @@ func responseDue(req request) (time.Duration, bool) {
 // The Channel's lock must be held.
 func (k *call) armTimer(now time.Time) {
 	left := k.end.Sub(now)
-	if wait, ok := responseDue(k.req); ok && k.connection != nil {
+	if due, ok := responseDue(k.req); ok && k.connection != nil {
 		k.readCount = k.connection.readCount.Load()
-		left = min(left, wait+grace<<k.p.deadInRow+2*k.connection.roundTrip)
+		late := wait.Backoff{First: grace, Most: maxGrace}.After(k.p.deadInRow + 1)
+		left = min(left, due+late+2*k.connection.roundTrip)
 	}
 	k.alarm = now.Add(left)
 	k.timer.Reset(left)
@@ -46,7 +51,7 @@ func (k *call) armTimer(now time.Time) {
 // recordResponse resets the peer's count of dead connections if the response came in time. The Channel's lock must be
 // held.
 func (k *call) recordResponse() {
-	if wait, ok := responseDue(k.req); ok && k.p.deadInRow > 0 && time.Since(k.sent) < wait+grace {
+	if due, ok := responseDue(k.req); ok && k.p.deadInRow > 0 && time.Since(k.sent) < due+grace {
 		k.p.deadInRow = 0
 	}
 }
@@ -73,7 +78,7 @@ func (c *Channel) timedOut(k *call) {
 	}
 	waited, sent := k.timeout, k.sent
 	if early {
-		waited, k.p.deadInRow = now.Sub(sent).Round(100*time.Millisecond), min(k.p.deadInRow+1, 8)
+		waited, k.p.deadInRow = now.Sub(sent).Round(100*time.Millisecond), k.p.deadInRow+1
 	}
 	err := fmt.Errorf("%w: %s to %s, %v", ErrTimeout, k.req.Key(), k.p.node, waited)
 	silent := cn != nil && cn.readCount.Load() == k.readCount && now.Sub(sent) >= grace/2

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // A peer holds the queue and the connections for one node. The Channel's lock protects it.
@@ -62,11 +64,9 @@ func (p *peer) opened(err error) {
 		p.fails, p.retry = 0, time.Time{}
 		return
 	}
-	p.retry = time.Now().Add(p.c.o.Backoff << min(p.fails, 4))
-	if most := time.Now().Add(10 * p.c.o.Backoff); p.retry.After(most) {
-		p.retry = most
-	}
 	p.fails++
+	backoff := wait.Backoff{First: p.c.o.Backoff, Most: 10 * p.c.o.Backoff}
+	p.retry = time.Now().Add(backoff.After(p.fails))
 	for _, k := range p.waiting {
 		p.c.finish(k, nil, err)
 	}

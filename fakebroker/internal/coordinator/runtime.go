@@ -2,10 +2,12 @@ package coordinator
 
 import (
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -37,12 +39,10 @@ type Runtime struct {
 	lastTicket Ticket
 	waiting    map[Ticket]func(response any, code errcode.Code)
 
-	mu     sync.Mutex
-	queue  []func()
-	closed bool
-	wake   chan struct{} // capacity 1
-	stop   chan struct{} // closed by Close
-	done   chan struct{} // closed when the loop has ended
+	inbox   *wait.Inbox
+	closing sync.Once
+	stop    chan struct{} // closed by Close
+	done    chan struct{} // closed when the loop has ended
 
 	toLoad  []*shard       // big logs that wait for a loader
 	loading int            // loaders that run
@@ -78,7 +78,7 @@ func New(o Options) *Runtime {
 		encoder: newBatches(o.Log),
 		shards:  make(map[int32]*shard),
 		waiting: make(map[Ticket]func(any, errcode.Code)),
-		wake:    make(chan struct{}, 1),
+		inbox:   wait.NewInbox(math.MaxInt),
 		stop:    make(chan struct{}),
 		done:    make(chan struct{}),
 	}
@@ -151,40 +151,16 @@ func (r *Runtime) Committed(partition int32, highWatermark int64) {
 // Close stops the runtime. Waiting and later requests get COORDINATOR_NOT_AVAILABLE. It returns when every goroutine
 // has ended. Further calls do nothing.
 func (r *Runtime) Close() {
-	r.mu.Lock()
-	first := !r.closed
-	r.closed = true
-	r.mu.Unlock()
-	if first {
+	r.closing.Do(func() {
+		r.inbox.Close()
 		close(r.stop)
-	}
+	})
 	<-r.done
 	r.loaders.Wait()
 }
 
 // post adds work for the loop; false when the runtime is closed.
-func (r *Runtime) post(f func()) bool {
-	r.mu.Lock()
-	if r.closed {
-		r.mu.Unlock()
-		return false
-	}
-	r.queue = append(r.queue, f)
-	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-	return true
-}
-
-func (r *Runtime) take() []func() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	q := r.queue
-	r.queue = nil
-	return q
-}
+func (r *Runtime) post(f func()) bool { return r.inbox.Post(f) == nil }
 
 // run is the loop; it ends by Close.
 func (r *Runtime) run() {
@@ -197,10 +173,8 @@ func (r *Runtime) run() {
 			timer.Reset(time.Until(t))
 		}
 		select {
-		case <-r.wake:
-			for _, f := range r.take() {
-				f()
-			}
+		case <-r.inbox.Ready():
+			r.inbox.Drain()
 		case <-timer.C:
 			r.tick()
 		case <-r.stop:
@@ -215,9 +189,7 @@ func (r *Runtime) end() {
 	for partition := range r.shards {
 		r.drop(partition, errcode.CoordinatorNotAvailable)
 	}
-	for _, f := range r.take() {
-		f()
-	}
+	r.inbox.Drain()
 }
 
 func (r *Runtime) deadline() (next time.Time) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/coordinator"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -30,7 +31,7 @@ type description struct {
 type descriptionRequest struct {
 	epoch int32
 	again time.Time // earliest time of the next request
-	wait  time.Duration
+	count int       // requests so far
 }
 
 // The time that a member has to send the description. It doubles with each request.
@@ -61,8 +62,8 @@ func (b *streamsHeartbeatCall) wantsDescription(now time.Time) bool {
 	if now.Before(a.again) {
 		return false
 	}
-	a.wait = min(max(2*a.wait, firstDescriptionWait), maxDescriptionWait)
-	a.again = now.Add(a.wait)
+	a.count++
+	a.again = now.Add(wait.Backoff{First: firstDescriptionWait, Most: maxDescriptionWait}.After(a.count))
 	return true
 }
 

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // Notice is the level of normal events that an operator looks for, such as a new controller or a returning node. It is
@@ -23,8 +25,8 @@ func Text(w io.Writer, level slog.Level) *slog.Logger {
 
 // Seldom limits the rate of repeated log lines. The zero value is ready and safe for concurrent use.
 type Seldom struct {
-	mu   sync.Mutex
-	last map[string]time.Time
+	mu    sync.Mutex
+	lines map[string]wait.Every
 }
 
 // Due reports whether line should be logged now. It returns true at most once in 30 seconds for the same line.
@@ -32,12 +34,13 @@ func (s *Seldom) Due(line string, now time.Time) bool {
 	const pause, most = 30 * time.Second, 64
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if at, ok := s.last[line]; ok && now.Sub(at) < pause {
+	every := s.lines[line]
+	if !every.Due(now, pause) {
 		return false
 	}
-	if s.last == nil || len(s.last) >= most {
-		s.last = map[string]time.Time{}
+	if s.lines == nil || len(s.lines) >= most {
+		s.lines = map[string]wait.Every{}
 	}
-	s.last[line] = now
+	s.lines[line] = every
 	return true
 }

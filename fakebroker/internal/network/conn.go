@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // A Conn is one accepted connection. Its goroutine (serve) is the only one that reads, runs handlers and writes.
@@ -147,14 +148,10 @@ func (c *Conn) exchanges() error {
 
 // mute reads nothing from the connection for d (KIP-219), and returns the time afterwards.
 func (c *Conn) mute(d time.Duration) (time.Time, error) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case now := <-timer.C:
-		return now, nil
-	case <-c.stopped:
+	if !wait.Pause(c.stopped, d) {
 		return time.Time{}, errClosing
 	}
+	return time.Now(), nil
 }
 
 // exchange handles one request, writes its response, and returns the time afterwards. After an error another goroutine

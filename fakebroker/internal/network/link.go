@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // A Condition describes a network fault in one direction between two nodes. The zero value means no fault.
@@ -29,12 +31,12 @@ type Link struct {
 
 	mu      sync.Mutex
 	now     Condition
-	changed chan struct{} // closed and renewed by set
-	pipes   []*pipe       // to notify at the next change
+	changed wait.Signal // notified by set
+	pipes   []*pipe     // to notify at the next change
 }
 
 func newLink(c Condition) *Link {
-	l := &Link{now: c, changed: make(chan struct{})}
+	l := &Link{now: c}
 	l.disturbed.Store(c.Cut || c.slows())
 	return l
 }
@@ -47,8 +49,7 @@ func (l *Link) set(c Condition) {
 	}
 	l.now = c
 	l.disturbed.Store(c.Cut || c.slows())
-	close(l.changed)
-	l.changed = make(chan struct{})
+	l.changed.Notify()
 	pipes := l.pipes
 	l.pipes = nil
 	l.mu.Unlock()
@@ -89,7 +90,7 @@ func (l *Link) forget(p *pipe) {
 // Pass blocks until a packet sent now would arrive, whatever the limits. It returns false if done is closed first.
 func (l *Link) Pass(done <-chan struct{}) bool {
 	now, ok := l.connected(done)
-	return ok && (now.Delay == 0 || sleep(now.Delay, done))
+	return ok && (now.Delay == 0 || wait.Pause(done, now.Delay))
 }
 
 // connected waits until the link is not partitioned, and returns its condition. It returns false if done is closed
@@ -97,7 +98,7 @@ func (l *Link) Pass(done <-chan struct{}) bool {
 func (l *Link) connected(done <-chan struct{}) (Condition, bool) {
 	for l != nil && l.disturbed.Load() {
 		l.mu.Lock()
-		now, changed := l.now, l.changed
+		now, changed := l.now, l.changed.Next()
 		l.mu.Unlock()
 		if !now.Cut {
 			return now, true
@@ -109,15 +110,4 @@ func (l *Link) connected(done <-chan struct{}) (Condition, bool) {
 		}
 	}
 	return Condition{}, true
-}
-
-func sleep(d time.Duration, done <-chan struct{}) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-done:
-		return false
-	}
 }

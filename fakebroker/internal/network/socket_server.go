@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // A SocketServer owns listeners and connections, and passes their frames to one Handler.
@@ -65,12 +67,13 @@ func (s *SocketServer) Serve(l Listener) {
 func (s *SocketServer) accept(l Listener) {
 	defer s.wg.Done()
 	defer s.accepting.Add(-1)
-	pause := 5 * time.Millisecond
+	backoff := wait.Backoff{First: 5 * time.Millisecond, Most: time.Second}
+	failures := 0
 	for {
 		nc, err := l.Listener.Accept()
 		switch {
 		case err == nil:
-			pause = 5 * time.Millisecond
+			failures = 0
 			if !s.admitAtRate(l, nc) {
 				return
 			}
@@ -80,11 +83,10 @@ func (s *SocketServer) accept(l Listener) {
 			if errors.Is(err, syscall.EMFILE) {
 				err = fmt.Errorf("%w: raise the limit with ulimit -n", err)
 			}
+			failures++
+			pause := backoff.After(failures)
 			s.cfg.Logger.Warn("accept failed", "listener", l.Name, "err", err, "retry", pause)
-			select {
-			case <-time.After(pause):
-				pause = min(2*pause, time.Second)
-			case <-s.stop:
+			if !wait.Pause(s.stop, pause) {
 				return
 			}
 		}
@@ -104,15 +106,7 @@ func (s *SocketServer) admitAtRate(l Listener, nc net.Conn) bool {
 	} else {
 		s.admit(l, nc)
 	}
-	if pause == 0 {
-		return true
-	}
-	select {
-	case <-time.After(pause):
-		return true
-	case <-s.stop:
-		return false
-	}
+	return pause == 0 || wait.Pause(s.stop, pause)
 }
 
 // maxHeld limits the refused connections that are kept open. Further ones are closed at once.
@@ -125,10 +119,7 @@ func (s *SocketServer) hold(nc net.Conn, d time.Duration) {
 	}
 	s.wg.Go(func() { // ends after d, or at Close
 		defer s.held.Add(-1)
-		select {
-		case <-time.After(d):
-		case <-s.stop:
-		}
+		wait.Pause(s.stop, d)
 		_ = nc.Close()
 	})
 }

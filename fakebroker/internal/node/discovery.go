@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -124,7 +125,8 @@ func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discov
 	if l != nil {
 		called = l.called
 	}
-	for pause := pollInterval / 16; ; pause = min(2*pause, pollInterval) {
+	polls := wait.Backoff{First: pollInterval / 16, Most: pollInterval}
+	for round := 1; ; round++ {
 		id, errs := n.describeAll(all)
 		var reader *caller
 		if l != nil {
@@ -148,7 +150,7 @@ func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discov
 			n.waitFor(holdup{text: "its data directory is empty, and no controller has told it the cluster id yet"})
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(polls.After(round)):
 		case <-called:
 		case <-ctx.Done():
 			last := max(missing, 0)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // shutDownProcess stops a node whose peers are separate processes. When a whole cluster is stopped, the last nodes have
@@ -41,14 +42,9 @@ func (n *Node) whileQuorate(stays bool, work, giveUp func()) {
 		defer close(done)
 		work()
 	}()
-	for {
-		select {
-		case <-done:
-			return
-		case <-time.After(pollInterval):
-			if !n.majorityRuns(stays) {
-				giveUp()
-			}
+	for wait.Pause(done, pollInterval) {
+		if !n.majorityRuns(stays) {
+			giveUp()
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/errno"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // A holdup is the reason why a starting node is not ready.
@@ -42,12 +43,7 @@ func (n *Node) explainWait() (stop func()) {
 		defer close(done)
 		var last holdup
 		var at time.Time
-		for pause := firstReportAfter; ; pause = time.Second {
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-				return
-			}
+		for pause := firstReportAfter; wait.Sleep(ctx, pause) == nil; pause = time.Second {
 			w := n.reason()
 			if w == last && time.Since(at) < repeatAfter {
 				continue

@@ -76,11 +76,7 @@ func (p *Partition) shouldWarn(now time.Time, w *machine.Write) bool {
 	case errcode.None, errcode.KafkaStorageError, errcode.UnknownTopicOrPartition:
 		return false
 	}
-	if now.Sub(p.warnedAt) < warnEvery {
-		return false
-	}
-	p.warnedAt = now
-	return true
+	return p.warning.Due(now, warnEvery)
 }
 
 // syncLogStarts makes the log start offsets durable that the writes have raised. The next Fetch reports them, and the

@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loggers"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/replica/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -62,7 +63,7 @@ type Partition struct {
 	mu       sync.Mutex // never held during I/O
 	m        *machine.Partition
 	failed   bool          // Offline was called
-	warnedAt time.Time     // time of the last warning about a failed append
+	warning  wait.Every    // limits warnings about a failed append
 	writers  int           // number of log writes in progress
 	changing chan struct{} // non-nil during a role change, and closed at its end
 	idle     chan struct{} // closed when the last write ends, for a role change that waits

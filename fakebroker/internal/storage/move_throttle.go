@@ -5,6 +5,8 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // moveThrottle limits all moves between log dirs together to replica.alter.log.dirs.io.max.bytes.per.second. A new
@@ -26,10 +28,9 @@ func (p *moveThrottle) spend(ctx context.Context, n int) {
 		return
 	}
 	p.charge(float64(n))
-	for wait := p.charge(0); wait > 0 && ctx.Err() == nil; wait = p.charge(0) {
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(wait, paceCheck)):
+	for left := p.charge(0); left > 0; left = p.charge(0) {
+		if wait.Sleep(ctx, min(left, paceCheck)) != nil {
+			return
 		}
 	}
 }

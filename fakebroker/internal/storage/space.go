@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -26,10 +27,10 @@ type space struct {
 	logger *slog.Logger
 	full   atomic.Bool
 
-	mu       sync.Mutex // guards what follows
-	logged   bool       // the full disk was logged
-	loggedAt time.Time
-	ofDisk   bool // the disk is full, as opposed to memory or the limit of open files
+	mu     sync.Mutex // guards what follows
+	logged bool       // the full disk was logged
+	limit  wait.Every // limits the lines about a disk that fills again and again
+	ofDisk bool       // the disk is full, as opposed to memory or the limit of open files
 }
 
 // fullLogInterval limits the messages about a disk that alternates between full and not full.
@@ -40,11 +41,9 @@ func (s *space) refused(dir, what string, bytes int, err error) {
 	now := time.Now()
 	s.mu.Lock()
 	s.full.Store(true)
-	silent := s.logged || (!s.loggedAt.IsZero() && now.Sub(s.loggedAt) < fullLogInterval)
+	silent := s.logged || !s.limit.Due(now, fullLogInterval)
 	if !silent {
-		s.logged = true
-		s.loggedAt = now
-		s.ofDisk = vfs.Lack(err) == ""
+		s.logged, s.ofDisk = true, vfs.Lack(err) == ""
 	}
 	s.mu.Unlock()
 	if !silent {

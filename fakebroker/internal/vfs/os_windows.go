@@ -5,8 +5,11 @@ import (
 	"io"
 	"os"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/windows"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // systemFile is an open file of the real disk. It is no Descriptor, as its handle changes.
@@ -104,7 +107,9 @@ func isHeld(err error) bool { return isShared(err) || errors.Is(err, windows.ERR
 // retry repeats a call for two seconds. Virus scanners and the search index open new files for a moment.
 func retry(temporary func(error) bool, call func() error) error {
 	err := call()
-	for ms := uint32(1); ms <= 1024 && temporary(err); ms *= 2 {
+	backoff := wait.Backoff{First: time.Millisecond, Most: time.Second}
+	for failures := 1; failures <= 11 && temporary(err); failures++ {
+		ms := uint32(backoff.After(failures).Milliseconds())
 		windows.SleepEx(ms, false) // real time, also in a testing/synctest bubble
 		err = call()
 	}

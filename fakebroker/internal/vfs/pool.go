@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // A pool lets a process have more open Files than descriptors. It closes the descriptors of files that are not in use, and the
@@ -55,8 +57,10 @@ func (p *pool) open(name string, mode int) (*pooledFile, error) {
 
 // retry makes a call that needs a descriptor. If there is none, it frees one, or waits up to a second for other calls to end.
 func (p *pool) retry(call func() error) error {
-	for pause := time.Millisecond; ; {
+	backoff := wait.Backoff{First: time.Millisecond, Most: time.Second}
+	for failures := 1; ; {
 		err := call()
+		pause := backoff.After(failures)
 		switch {
 		case !IsOutOfFiles(err):
 			return err
@@ -65,7 +69,7 @@ func (p *pool) retry(call func() error) error {
 			return outOfFiles(err)
 		default:
 			time.Sleep(pause)
-			pause *= 2
+			failures++
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -58,7 +59,7 @@ type Driver struct {
 
 	commits, commitTime atomic.Int64 // see Load
 
-	inbox  inbox
+	inbox  *wait.Inbox   // also woken by changes in the quorum
 	stop   chan struct{} // closed by Close
 	done   chan struct{} // closed when the goroutine has ended
 	once   sync.Once
@@ -66,8 +67,7 @@ type Driver struct {
 
 	newest   atomic.Pointer[image.Image] // img, for other goroutines
 	position atomic.Int64                // see Read
-	mu       sync.Mutex
-	changed  chan struct{} // closed when newest or position changes; nil without a waiter
+	changed  wait.Signal                 // notified when newest or position changes
 }
 
 // Image returns the newest committed metadata that this node has read.
@@ -79,12 +79,7 @@ func (d *Driver) Read() int64 { return d.position.Load() }
 // Await blocks until check returns true. It calls check again whenever Image or Read changes.
 func (d *Driver) Await(ctx context.Context, check func() bool) error {
 	for {
-		d.mu.Lock()
-		if d.changed == nil {
-			d.changed = make(chan struct{})
-		}
-		changed := d.changed
-		d.mu.Unlock()
+		changed := d.changed.Next()
 		if check() {
 			return nil
 		}
@@ -101,12 +96,7 @@ func (d *Driver) Await(ctx context.Context, check func() bool) error {
 // reached records how far the log has been read, and wakes Await.
 func (d *Driver) reached(offset int64) {
 	d.position.Store(offset)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.changed != nil {
-		close(d.changed)
-		d.changed = nil
-	}
+	d.changed.Notify()
 }
 
 // Quorum is this node's replica of the metadata log. Requests of other nodes to it do not go through the driver.
@@ -121,7 +111,7 @@ func (d *Driver) KRaftVersion() int16 { return d.quorum.KRaftVersion() }
 func (d *Driver) Follow(publish func(*image.Image, *image.Delta)) error {
 	var failed error
 	began := make(chan struct{})
-	if err := d.inbox.post(func() {
+	if err := d.post(func() {
 		defer close(began)
 		if d.broken != nil {
 			failed = d.broken
@@ -148,7 +138,7 @@ func (d *Driver) Follow(publish func(*image.Image, *image.Delta)) error {
 // response once all effects are visible to the broker, or an error, for example if this node is not the active
 // controller.
 func (d *Driver) Submit(req message.Request, done func(resp message.Response, err error)) {
-	if err := d.inbox.post(func() { d.propose(req, done) }); errors.Is(err, ErrClosed) {
+	if err := d.post(func() { d.propose(req, done) }); errors.Is(err, ErrClosed) {
 		done(nil, d.ended())
 	} else if err != nil {
 		done(nil, err)
@@ -157,7 +147,7 @@ func (d *Driver) Submit(req message.Request, done func(resp message.Response, er
 
 // EndSession reports that a broker's process has stopped. It has an effect only on the active controller.
 func (d *Driver) EndSession(broker int32) {
-	_ = d.inbox.post(func() {
+	_ = d.post(func() {
 		if b := d.img.Broker(broker); b != nil && d.lead != nil {
 			d.machine.EndSession(time.Now(), b)
 		}
@@ -166,7 +156,7 @@ func (d *Driver) EndSession(broker int32) {
 
 // Do has the driver's goroutine run f between two changes, when nothing is being published; f must not wait for Submit.
 // After an error f will never run.
-func (d *Driver) Do(f func()) error { return d.inbox.post(f) }
+func (d *Driver) Do(f func()) error { return d.post(f) }
 
 func (d *Driver) run() {
 	defer close(d.done)
@@ -178,10 +168,8 @@ func (d *Driver) run() {
 			timer.Reset(time.Until(t))
 		}
 		select {
-		case <-d.inbox.wake:
-			for _, f := range d.inbox.take() {
-				f()
-			}
+		case <-d.inbox.Ready():
+			d.inbox.Drain()
 			d.follow(time.Now())
 		case <-timer.C:
 			d.tick(time.Now())
@@ -213,9 +201,8 @@ func (d *Driver) Close() error {
 			d.deactivate(d.ended())
 		}
 		d.broken = errors.Join(d.broken, d.ended())
-		for _, f := range d.inbox.close() {
-			f() // propose fails them with d.broken
-		}
+		d.inbox.Close()
+		d.inbox.Drain() // propose fails the requests with d.broken
 		if d.withAll.Load() {
 			d.result = d.quorum.CloseWithAll(time.Now())
 		} else {

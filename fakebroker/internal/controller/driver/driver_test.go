@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
@@ -284,15 +285,22 @@ func TestADamagedCheckpointDoesNotStopAStart(t *testing.T) {
 }
 
 func TestTheInboxHasABound(t *testing.T) {
-	b := newInbox()
+	n := start(t, options(t, vfs.NewMem(), nil), -1)
+	busy, release := make(chan struct{}), make(chan struct{})
+	require.NoError(t, n.Do(func() {
+		close(busy)
+		<-release
+	}))
+	<-busy
+	made := 0
 	for range maxQueued {
-		require.NoError(t, b.post(func() {}))
+		assert.NoError(t, n.Do(func() { made++ }))
 	}
-	require.ErrorIs(t, b.post(func() {}), ErrBusy)
-	require.Len(t, b.take(), maxQueued)
-	require.NoError(t, b.post(func() {}))
-	require.Len(t, b.close(), 1)
-	require.ErrorIs(t, b.post(func() {}), ErrClosed)
+	assert.ErrorIs(t, n.Do(func() {}), ErrBusy)
+	close(release)
+	require.NoError(t, n.Close())
+	require.Equal(t, maxQueued, made)
+	require.ErrorIs(t, n.Do(func() {}), ErrClosed)
 }
 
 func TestRequestsAreAnsweredAfterClose(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/raft/machine"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -38,7 +39,7 @@ func Open(o Options) (*Driver, error) {
 		o:      o,
 		loader: image.NewLoader(empty),
 		img:    empty,
-		inbox:  newInbox(),
+		inbox:  wait.NewInbox(maxQueued),
 		stop:   make(chan struct{}),
 		done:   make(chan struct{}),
 		machine: controller.New(controller.Options{NodeID: o.NodeID, ClusterID: o.ClusterID, Config: o.Config,
@@ -102,7 +103,7 @@ func (d *Driver) replica(dir string) raft.Options {
 		ro.Transport = q.Transport
 		ro.Voters = q.Voters
 		ro.Bootstrap = q.Bootstrap
-		ro.Changed = d.inbox.poke
+		ro.Changed = d.inbox.Wake
 		ro.Observer = q.Observer
 		if ro.Voters == nil {
 			ro.Voters = raft.Voters{} // an observer

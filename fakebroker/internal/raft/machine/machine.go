@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -45,8 +46,8 @@ type Machine struct {
 	out         Effects
 	spare       []byte // the buffer of the last append, for reuse
 
-	warned   string // the last warning's format
-	warnedAt time.Time
+	warned  string     // the last warning's format
+	repeats wait.Every // limits that warning
 }
 
 // New starts a replica. election is nil if the directory has no quorum-state yet.
@@ -174,10 +175,12 @@ func (m *Machine) note(format string, args ...any) {
 // warn adds a warning to the notes. The same warning appears at most once a second, because a rejected request is soon
 // retried.
 func (m *Machine) warn(format string, args ...any) {
-	if format == m.warned && m.now.Sub(m.warnedAt) < time.Second {
+	if format != m.warned {
+		m.warned, m.repeats = format, wait.Every{}
+	}
+	if !m.repeats.Due(m.now, time.Second) {
 		return
 	}
-	m.warned, m.warnedAt = format, m.now
 	m.out.Notes = append(m.out.Notes, Note{Text: fmt.Sprintf(format, args...), Warn: true})
 }
 

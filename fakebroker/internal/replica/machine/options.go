@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
 
 // NoBroker stands where a broker id could: a partition without a leader.
@@ -47,7 +48,7 @@ func DefaultOptions() Options {
 
 // backoff returns the exponential backoff after *fails consecutive errors, and counts this one.
 func (o *Options) backoff(fails *int) time.Duration {
-	pause := min(max(o.FirstBackoff, time.Millisecond)<<*fails, o.FetchBackoff)
+	pause := wait.Backoff{First: max(o.FirstBackoff, time.Millisecond), Most: o.FetchBackoff}.After(*fails + 1)
 	if pause < o.FetchBackoff {
 		*fails++
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/acl"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -174,12 +175,8 @@ func (q *verifier) verify(v *verification) {
 		if !concurrent || !q.adds() || !time.Now().Before(deadline) {
 			break
 		}
-		timer := time.NewTimer(backoff)
-		select {
-		case <-q.b.Tasks.Stopping():
-			timer.Stop()
+		if !wait.Pause(q.b.Tasks.Stopping(), backoff) {
 			return
-		case <-timer.C:
 		}
 		if !q.start(v) {
 			break

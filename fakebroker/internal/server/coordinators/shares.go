@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/logrecord"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/share"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -70,26 +71,25 @@ func (s *Shares) Submit(key share.Key, body any, done func(result any, code errc
 	img := s.opts.Metadata.Image()
 	if img.Topic(cluster.ShareStateTopic) == nil {
 		s.opts.Topics.Create([]string{cluster.ShareStateTopic}, func() {
-			s.submitWithRetry(key, body, minShareBackoff, done)
+			s.submitWithRetry(key, body, 1, done)
 		})
 		return
 	}
-	s.submitWithRetry(key, body, minShareBackoff, done)
+	s.submitWithRetry(key, body, 1, done)
 }
 
-// The backoff between attempts doubles from the first value to the second.
-const (
-	minShareBackoff = 10 * time.Millisecond
-	maxShareBackoff = 2 * time.Second
-)
+// shareBackoff and shareRetries make Submit retry for two and a half seconds.
+var shareBackoff = wait.Backoff{First: 10 * time.Millisecond, Most: 2 * time.Second}
 
-func (s *Shares) submitWithRetry(key share.Key, body any, pause time.Duration, done func(any, errcode.Code)) {
+const shareRetries = 8
+
+func (s *Shares) submitWithRetry(key share.Key, body any, attempt int, done func(any, errcode.Code)) {
 	s.submitOnce(key, body, func(result any, code errcode.Code) {
 		switch code {
 		case errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress,
 			errcode.BrokerNotAvailable:
-			if pause <= maxShareBackoff && !s.opts.Leaving() {
-				time.AfterFunc(pause, func() { s.submitWithRetry(key, body, 2*pause, done) }) // at most eight times
+			if attempt <= shareRetries && !s.opts.Leaving() {
+				time.AfterFunc(shareBackoff.After(attempt), func() { s.submitWithRetry(key, body, attempt+1, done) })
 				return
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -117,7 +118,7 @@ func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
 		if m.opts.Duplicate != nil {
 			m.opts.Duplicate()
 		}
-		if err := backoff(ctx); err != nil {
+		if err := wait.Sleep(ctx, retryBackoff); err != nil {
 			return 0, err
 		}
 	}
@@ -142,7 +143,7 @@ func (m *Manager) Register(ctx context.Context) (epoch int64, err error) {
 				return epoch, err
 			}
 		}
-		if err := backoff(ctx); err != nil { // still fenced
+		if err := wait.Sleep(ctx, retryBackoff); err != nil { // still fenced
 			return 0, err
 		}
 	}
@@ -173,17 +174,6 @@ func (m *Manager) backoffUntilChange(ctx context.Context, read int64) error {
 	defer cancel()
 	_ = m.driver.Await(changed, func() bool { return m.driver.Read() > read })
 	return context.Cause(ctx)
-}
-
-func backoff(ctx context.Context) error {
-	timer := time.NewTimer(retryBackoff)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 func (m *Manager) registration() *message.BrokerRegistrationRequest {

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -21,8 +21,7 @@ type Metrics struct {
 	handling, sending atomic.Int64 // in ns, including the requests of other nodes
 
 	waiters atomic.Int64
-	mu      sync.Mutex
-	changed chan struct{} // closed at the next request while Await is waiting; else nil
+	changed wait.Signal // notified at each request while there are waiters
 }
 
 // apiMetrics are the sums of one API's requests; times in nanoseconds.
@@ -72,12 +71,7 @@ func (m *Metrics) record(k wire.Key, t *network.Timing) {
 	for old := a.slowest.Load(); total > old && !a.slowest.CompareAndSwap(old, total); old = a.slowest.Load() {
 	}
 	if m.waiters.Load() > 0 {
-		m.mu.Lock()
-		if m.changed != nil {
-			close(m.changed)
-			m.changed = nil
-		}
-		m.mu.Unlock()
+		m.changed.Notify()
 	}
 }
 
@@ -89,12 +83,7 @@ func (m *Metrics) Await(ctx context.Context, k wire.Key, n int64) error {
 	m.waiters.Add(1)
 	defer m.waiters.Add(-1)
 	for {
-		m.mu.Lock()
-		if m.changed == nil {
-			m.changed = make(chan struct{})
-		}
-		changed := m.changed
-		m.mu.Unlock()
+		changed := m.changed.Next()
 		have := m.API(k).Requests
 		if have >= n {
 			return nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sharepartition"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -91,14 +92,15 @@ type lostLetter struct {
 func (l *shareLeader) writeWithRetry(d sharepartition.DeadLetter) {
 	s, end := l.all, time.Now().Add(deadLetterTimeout)
 	err := l.writeLetters(&d, time.Now())
-	for pause := minLetterBackoff; err != nil && !errors.Is(err, errLetterTopic) &&
-		!errors.Is(err, errcode.MessageTooLarge) && time.Now().Before(end); pause = min(2*pause, maxLetterBackoff) {
-		select {
-		case <-time.After(pause):
-			err = l.writeLetters(&d, time.Now())
-		case <-l.life.Done():
+	backoff := wait.Backoff{First: minLetterBackoff, Most: maxLetterBackoff}
+	for failures := 1; err != nil && time.Now().Before(end); failures++ {
+		if errors.Is(err, errLetterTopic) || errors.Is(err, errcode.MessageTooLarge) {
+			break
+		}
+		if wait.Sleep(l.life, backoff.After(failures)) != nil {
 			return
 		}
+		err = l.writeLetters(&d, time.Now())
 	}
 	if err == nil {
 		return

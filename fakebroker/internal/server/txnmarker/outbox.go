@@ -40,12 +40,12 @@ func (l *delivery) partitions() (all []transaction.TopicPartition) {
 //
 // The Sender's lock protects it.
 type outbox struct {
-	s       *Sender
-	broker  int32
-	waiting []*delivery // oldest first
-	busy    bool        // a request is in flight, or the backoff is running
-	backoff time.Duration
-	timer   *time.Timer // of the backoff
+	s        *Sender
+	broker   int32
+	waiting  []*delivery // oldest first
+	busy     bool        // a request is in flight, or the backoff is running
+	failures int         // requests in a row that failed
+	timer    *time.Timer // of the backoff
 }
 
 // enqueue adds a delivery to the outbox of its broker.
@@ -54,7 +54,7 @@ func (s *Sender) enqueue(l *delivery) {
 	defer s.mu.Unlock()
 	o := s.outboxes[l.to]
 	if o == nil {
-		o = &outbox{s: s, broker: l.to, backoff: minBackoff}
+		o = &outbox{s: s, broker: l.to}
 		s.outboxes[l.to] = o
 	}
 	o.waiting = append(o.waiting, l)
@@ -130,14 +130,14 @@ func (o *outbox) handleResponse(sent []*delivery, resp message.Response, err err
 			}
 			l.done <- l
 		}
-		o.busy, o.backoff = false, minBackoff
+		o.busy, o.failures = false, 0
 		o.send()
 		return
 	}
 	o.s.log.Debug("end markers come again", "broker", o.broker, "transactions", len(sent), "err", err)
 	o.waiting = append(sent, o.waiting...)
-	o.timer = time.AfterFunc(o.backoff, o.retry) // stop cancels it
-	o.backoff = min(2*o.backoff, maxBackoff)
+	o.failures++
+	o.timer = time.AfterFunc(backoff.After(o.failures), o.retry) // stop cancels it
 	o.returnMisrouted()
 }
 

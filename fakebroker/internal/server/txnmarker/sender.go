@@ -12,15 +12,13 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/transaction"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// The backoff between attempts to write markers doubles from the first value to the second.
-const (
-	minBackoff = 20 * time.Millisecond
-	maxBackoff = time.Second
-)
+// backoff is the wait between attempts to write markers.
+var backoff = wait.Backoff{First: 20 * time.Millisecond, Most: time.Second}
 
 // A Sender writes the markers of each decided transaction to all its partitions, and then notifies the coordinator. The
 // decision is final, so it retries without limit, after a backoff or when the metadata changes. It skips a partition
@@ -44,7 +42,7 @@ type Sender struct {
 	outboxes map[int32]*outbox      // by broker
 	closed   bool
 	work     sync.WaitGroup
-	changed  chan struct{} // closed and replaced by Retry
+	changed  wait.Signal // notified by Retry
 	stop     chan struct{}
 }
 
@@ -70,7 +68,7 @@ type Submit func(partition int32, r coordinator.Request, done func(any, errcode.
 func NewSender(w *Writer, brokers *cluster.Brokers, submit Submit) *Sender {
 	s := &Sender{meta: w.Metadata, brokers: brokers, writer: w, submit: submit, log: w.Logger,
 		pending: make(map[string]*pendingTxn), outboxes: make(map[int32]*outbox),
-		changed: make(chan struct{}), stop: make(chan struct{})}
+		stop: make(chan struct{})}
 	s.image.Store(s.meta.Image())
 	return s
 }
@@ -103,8 +101,7 @@ func (s *Sender) Retry(changes []image.TopicChange) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	close(s.changed)
-	s.changed = make(chan struct{})
+	s.changed.Notify()
 	for _, id := range slices.Sorted(maps.Keys(s.outboxes)) {
 		s.outboxes[id].returnMisrouted()
 	}
@@ -143,10 +140,8 @@ func (s *Sender) run(o *pendingTxn) {
 		o.replaces = nil
 	}
 	left := o.Partitions
-	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
-		s.mu.Lock()
-		changed := s.changed // read before the image, so that no change is missed
-		s.mu.Unlock()
+	for attempt := 1; ; attempt++ {
+		changed := s.changed.Next() // before the image is read, so that no change is missed
 		var fenced bool
 		left, fenced = s.write(o, left)
 		if fenced {
@@ -156,7 +151,7 @@ func (s *Sender) run(o *pendingTxn) {
 			s.forget(o)
 			return
 		}
-		timer := time.NewTimer(backoff)
+		timer := time.NewTimer(backoff.After(attempt))
 		select {
 		case <-timer.C:
 		case <-changed:
