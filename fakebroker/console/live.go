@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 )
 
@@ -96,7 +97,7 @@ func (s *stream) draw() error {
 // follow waits briefly, and sends the records that have arrived.
 func (s *stream) follow() error {
 	if s.tail == nil {
-		return s.wait(redraw)
+		return wait.Sleep(s.ctx(), redraw)
 	}
 	update, problem := s.tail.Next(s.ctx(), rowsInterval)
 	if update.Count > 0 {
@@ -114,15 +115,7 @@ func (s *stream) follow() error {
 	if err := s.event("problem", problem.Error()); err != nil {
 		return err
 	}
-	return s.wait(redraw)
-}
-
-func (s *stream) wait(d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-s.ctx().Done():
-	}
-	return s.ctx().Err()
+	return wait.Sleep(s.ctx(), redraw)
 }
 
 func (s *stream) event(name string, data any) error {

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
@@ -32,7 +33,7 @@ type Watcher struct {
 
 	mu      sync.Mutex // also guards the fields of each loop
 	state   *State
-	changed chan struct{} // closed at each change
+	changed wait.Signal
 	looked  time.Time
 }
 
@@ -50,7 +51,7 @@ type loop struct {
 // New returns a watcher. It sends no request before the first call of Look or Fresh.
 func New(source records.Source, fence *Fence, prefer func() int32) *Watcher {
 	ctx, stop := context.WithCancel(context.Background())
-	w := &Watcher{source: source, fence: fence, prefer: prefer, stop: stop, state: &State{}, changed: make(chan struct{})}
+	w := &Watcher{source: source, fence: fence, prefer: prefer, stop: stop, state: &State{}}
 	for _, poll := range []func(context.Context) time.Duration{w.pollCluster, w.pollQuorum, w.pollGroups, w.pollRegistry} {
 		l := &loop{poll: poll, wake: make(chan struct{}, 1), asleep: true}
 		w.loops = append(w.loops, l)
@@ -107,8 +108,8 @@ func (w *Watcher) update(change func(*State)) {
 	defer w.mu.Unlock()
 	next := *w.state
 	change(&next)
-	close(w.changed)
-	w.state, w.changed = &next, make(chan struct{})
+	w.state = &next
+	w.changed.Notify()
 }
 
 // known returns the state. Unlike Look, it does not keep the loops running.
@@ -147,7 +148,7 @@ func (w *Watcher) Fresh(ctx context.Context, timeout time.Duration) *State {
 	w.mu.Unlock()
 	for over := time.After(timeout); ; {
 		w.mu.Lock()
-		s, changed := w.state, w.changed
+		s, changed := w.state, w.changed.Next()
 		waiting := slices.ContainsFunc(w.loops, func(l *loop) bool { return l.done < wanted[l] })
 		w.mu.Unlock()
 		if !waiting && (!s.At.IsZero() || s.Problem != "") {

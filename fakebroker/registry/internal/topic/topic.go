@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
 	"github.com/ottla-kafka/ottla/txn"
@@ -45,10 +46,10 @@ type Log struct {
 	took    time.Duration // how long it last took to get the transactional id
 
 	mu      sync.Mutex
-	next    int64         // all records before this offset are applied
-	applied int           // how many records are applied
-	changed chan struct{} // closed when next or broken changes
-	broken  error         // why reading has ended, if it has
+	next    int64       // all records before this offset are applied
+	applied int         // how many records are applied
+	changed wait.Signal // notified when next or broken changes
+	broken  error       // why reading has ended, if it has
 }
 
 // Open creates the topic if it is missing, reads it, and keeps reading until Close. apply gets each record in order,
@@ -68,7 +69,7 @@ func Open(ctx context.Context, cl *client.Client, name string, apply func(r cata
 		return nil, errors.Join(err, reader.Close())
 	}
 	reading, stop := context.WithCancel(context.Background())
-	l := &Log{writer: writer, name: name, apply: apply, logger: logger, reader: reader, open: reading, stop: stop, done: make(chan struct{}), turn: make(chan struct{}, 1), changed: make(chan struct{})}
+	l := &Log{writer: writer, name: name, apply: apply, logger: logger, reader: reader, open: reading, stop: stop, done: make(chan struct{}), turn: make(chan struct{}, 1)}
 	l.turn <- struct{}{}
 	go l.read(reading) // Close stops it
 	if made {          // nothing to read yet; the first write takes the transactional id
@@ -103,27 +104,19 @@ func (l *Log) advance(next int64, broken error) {
 	defer l.mu.Unlock()
 	l.next, l.broken = max(l.next, next), broken
 	l.applied++
-	close(l.changed)
-	l.changed = make(chan struct{})
+	l.changed.Notify()
 }
 
 // await waits until all records before an offset are applied.
 func (l *Log) await(ctx context.Context, next int64) error {
-	for {
-		l.mu.Lock()
-		reached := l.next >= next
-		changed := l.changed
-		broken := l.broken
-		l.mu.Unlock()
-		if broken != nil || reached {
-			return broken
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return fmt.Errorf("the topic %s was not read up to offset %d: %w", l.name, next, context.Cause(ctx))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.broken == nil && l.next < next {
+		if err := l.changed.Wait(ctx, &l.mu); err != nil {
+			return fmt.Errorf("the topic %s was not read up to offset %d: %w", l.name, next, err)
 		}
 	}
+	return l.broken
 }
 
 // count returns how many records are applied.

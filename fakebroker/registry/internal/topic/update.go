@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
@@ -84,11 +86,11 @@ func (l *Log) Sync(ctx context.Context) error {
 func (l *Log) take(ctx context.Context) error {
 	for {
 		if l.losses > 0 {
-			pause := min(max(l.took, time.Millisecond)<<min(l.losses, 10), maxPause)
-			select {
-			case <-time.After(pause/2 + rand.N(pause)):
-			case <-ctx.Done():
-				return context.Cause(ctx)
+			first := min(max(l.took, time.Millisecond), maxPause)
+			pause := machine.Backoff{First: first, Most: maxPause}.Exact(min(l.losses, 10) + 1)
+			// The jitter is wide, because one registry must finish its write before the other fences it again.
+			if err := wait.Sleep(ctx, pause/2+rand.N(pause)); err != nil {
+				return err
 			}
 		}
 		start := time.Now()

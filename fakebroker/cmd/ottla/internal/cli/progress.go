@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"os"
@@ -95,14 +94,4 @@ func (d *delayedWriter) Write(p []byte) (int, error) {
 	}
 	d.widest = max(d.widest, utf8.RuneCount(bytes.Trim(p, "\r")))
 	return d.to.Write(p)
-}
-
-// Sleep waits between two polls. It returns the cause if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

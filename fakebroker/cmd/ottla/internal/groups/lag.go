@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
@@ -119,7 +120,7 @@ func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) erro
 		if failed != nil {
 			fmt.Fprintf(io.Err, "ottla: %v\n", failed)
 		}
-		if err := cli.Sleep(ctx, c.Interval); err != nil {
+		if err := wait.Sleep(ctx, c.Interval); err != nil {
 			return err
 		}
 	}

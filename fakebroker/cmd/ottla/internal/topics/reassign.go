@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
@@ -98,7 +99,7 @@ func (c *reassignCmd) await(ctx context.Context, io cli.Streams, s *cli.Session,
 			done += copied[r.TopicPartition]
 		}
 		progress.SetOrLog(int64(steps*done/float64(total)), cli.Count(len(moving), "partition")+" still moving")
-		if err := cli.Sleep(ctx, 250*time.Millisecond); err != nil {
+		if err := wait.Sleep(ctx, 250*time.Millisecond); err != nil {
 			return err
 		}
 	}
