@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -32,15 +33,21 @@ func (g *group) startClaims(claims []*claim) {
 		}
 		g.mu.Unlock()
 		g.c.driver.Report(g.groupError("finding where to start", err), false)
-		if wait.Sleep(g.ctx, startBackoff(attempt)) != nil {
+		if wait.Sleep(g.ctx, startBackoff(g.c.cl, attempt)) != nil {
 			return
 		}
 	}
 }
 
-// startBackoff returns the wait after failed lookups of where to start.
-func startBackoff(failures int) time.Duration {
-	return clientmachine.Backoff{First: client.DefaultConfig().RetryBackoff, Most: time.Second}.Exact(failures)
+// startBackoff returns the wait after failed lookups of where to start. They are retried without end, whatever the
+// error. So a configured backoff of zero still grows, or a missing ACL would cause a busy loop.
+func startBackoff(cl *client.Client, failures int) time.Duration {
+	cfg := cl.Config()
+	backoff := clientmachine.Backoff{
+		First: cmp.Or(cfg.RetryBackoff, time.Millisecond),
+		Most:  cmp.Or(cfg.RetryBackoffMax, time.Second),
+	}
+	return wait.Backoff(backoff, failures, cfg.Seed)
 }
 
 // tryResolve calls resolve, and cancels it once none of the claims is starting any more.

@@ -66,14 +66,14 @@ func (o *origins) snapshot(names []string) {
 	o.ready = done
 	o.g.work.Go(func() { // ends with g.ctx
 		defer close(done)
-		ctx := o.g.ctx
+		ctx, cl := o.g.ctx, o.g.c.cl
 		if first && o.g.standalone == nil {
-			offsets, _ := retryRequest(ctx, func() (map[string]map[int32]bool, error) { return o.g.offsets(ctx) })
+			offsets, _ := retryRequest(ctx, cl, func() (map[string]map[int32]bool, error) { return o.g.offsets(ctx) })
 			o.g.mu.Lock()
 			o.offsets = offsets
 			o.g.mu.Unlock()
 		}
-		topics, err := retryRequest(ctx, func() (map[string]topicSnapshot, error) { return o.lookUp(ctx, names) })
+		topics, err := retryRequest(ctx, cl, func() (map[string]topicSnapshot, error) { return o.lookUp(ctx, names) })
 		if err != nil {
 			return
 		}
@@ -97,13 +97,13 @@ func (g *group) subscribing(names []string) {
 }
 
 // retryRequest retries a request with backoff until it succeeds or ctx ends.
-func retryRequest[T any](ctx context.Context, request func() (T, error)) (T, error) {
+func retryRequest[T any](ctx context.Context, cl *client.Client, request func() (T, error)) (T, error) {
 	for failures := 1; ; failures++ {
 		result, err := request()
 		if err == nil {
 			return result, nil
 		}
-		if ended := wait.Sleep(ctx, startBackoff(failures)); ended != nil {
+		if ended := wait.Sleep(ctx, startBackoff(cl, failures)); ended != nil {
 			return result, ended
 		}
 	}

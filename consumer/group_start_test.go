@@ -1,0 +1,54 @@
+package consumer_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// refusedOffsetFetches returns how often a member requests its offsets in a minute in which the broker refuses them.
+func refusedOffsetFetches(t *testing.T, backoff client.Option, from consumer.Option) (hits int) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
+		refusal := k.Inject(fault.On(wire.KeyOffsetFetch).Error(errcode.GroupAuthorizationFailed))
+		cl, err := client.New(client.Cluster(k), backoff)
+		require.NoError(t, err)
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), from)
+		require.NoError(t, err)
+		for minute := within(t, time.Minute); minute.Err() == nil; {
+			_, _ = c.Poll(minute, 1) // it reports the refusals
+		}
+		hits = refusal.Hits()
+		require.NoError(t, cl.Shutdown(context.Background()))
+	})
+	return hits
+}
+
+func TestLookupsOfTheStartFollowTheConfiguredBackoff(t *testing.T) {
+	for _, c := range []struct {
+		first, most     time.Duration
+		atLeast, atMost int // requests of one retry loop
+	}{
+		{10 * time.Second, 10 * time.Second, 5, 8},
+		{10 * time.Millisecond, 100 * time.Millisecond, 500, 760},
+		{0, 0, 50, 90}, // no busy loop
+	} {
+		backoff := client.RetryBackoff(c.first, c.most)
+		// With Latest, a second loop records which partitions had offsets when the member subscribed.
+		for i, from := range []consumer.Option{consumer.From(consumer.Earliest), consumer.From(consumer.Latest)} {
+			hits := refusedOffsetFetches(t, backoff, from) / (i + 1)
+			require.GreaterOrEqual(t, hits, c.atLeast, "%+v, %d loops", c, i+1)
+			require.LessOrEqual(t, hits, c.atMost, "%+v, %d loops", c, i+1)
+		}
+	}
+}
