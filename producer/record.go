@@ -2,8 +2,8 @@ package producer
 
 import (
 	"time"
-	"unsafe"
 
+	"github.com/ottla-kafka/ottla/producer/internal/headers"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
@@ -27,13 +27,8 @@ func (h Headers) Get(key string) []byte {
 	return nil
 }
 
-// wire converts the headers for the encoder without a copy. The declaration below stops compiling if the two structs
-// differ.
-func (h Headers) wire() []record.Header {
-	return *(*[]record.Header)(unsafe.Pointer(&h))
-}
-
-var _ = record.Header(Header{})
+// wire converts the headers for the encoder.
+func (h Headers) wire() []record.Header { return headers.Wire(h) }
 
 // Record is a record to send. Once Submit or Send has returned, you may reuse its byte slices.
 type Record struct {

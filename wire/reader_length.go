@@ -1,7 +1,5 @@
 package wire
 
-import "unsafe"
-
 // length reads the length of a string, bytes field or array. -1 means null, which is an error unless nullable. Lower
 // values are always errors. The result is at most math.MaxInt32.
 func (r *Reader) length(flexible, nullable bool) int {
@@ -60,7 +58,7 @@ func (r *Reader) NullableStringIn(flexible, nullable bool) *string {
 		return nil
 	}
 	s := r.text(n)
-	if !r.Charge(int(unsafe.Sizeof(s))) {
+	if !r.Charge(sizeOf[string]()) {
 		return nil
 	}
 	return &s
@@ -122,8 +120,7 @@ func (r *Reader) ArrayLen(flexible, nullable bool, minElem, elemSize int) int {
 // ReadArray reads the count of an array and returns a slice of that length. It returns s again if s has the capacity. The caller
 // reads every element. Null gives nil; an empty array does not.
 func ReadArray[T any](r *Reader, s []T, flexible, nullable bool, minElem int) []T {
-	var zero T
-	n := r.ArrayLen(flexible, nullable, minElem, int(unsafe.Sizeof(zero)))
+	n := r.ArrayLen(flexible, nullable, minElem, sizeOf[T]())
 	switch {
 	case n < 0:
 		return nil
@@ -136,9 +133,8 @@ func ReadArray[T any](r *Reader, s []T, flexible, nullable bool, minElem int) []
 
 // NewStruct allocates a struct for a nullable field. The memory counts for the limit of the Reader.
 func NewStruct[T any](r *Reader) *T {
-	p := new(T)
-	r.Charge(int(unsafe.Sizeof(*p)))
-	return p
+	r.Charge(sizeOf[T]())
+	return new(T)
 }
 
 // Int8s reads an array into s, which is reused when large enough.

@@ -1,7 +1,5 @@
 package wire
 
-import "unsafe"
-
 // TagReader goes through the tagged fields at the end of a struct (KIP-482):
 //
 //	for tags := r.Tags(); tags.Next(); {
@@ -71,7 +69,7 @@ func (t *TagReader) Next() bool {
 
 // Keep appends the field, which the definition does not know, to tags. Its data points into the input.
 func (t *TagReader) Keep(tags Tags) Tags {
-	if !t.r.Charge(int(unsafe.Sizeof(Tag{}))) {
+	if !t.r.Charge(sizeOf[Tag]()) {
 		return tags
 	}
 	return append(tags, Tag{ID: t.ID, Data: t.r.Raw(t.r.Remaining())})

@@ -261,3 +261,13 @@ type defaulted struct {
 }
 
 func (d *defaulted) SetDefaults() { *d = defaulted{epoch: -1} }
+
+func TestSizeOfIsTheDistanceBetweenElements(t *testing.T) {
+	type padded struct {
+		Partition int32
+		Deleted   bool
+	}
+	require.Equal(t, 8, sizeOf[padded]())
+	require.Equal(t, 16, sizeOf[UUID]())
+	require.Equal(t, 2*sizeOf[int](), sizeOf[string]())
+}

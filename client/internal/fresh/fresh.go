@@ -1,5 +1,5 @@
-// Package fresh allocates the buffers of responses. A fetch response cannot be reused, because the application may keep
-// its records. So a fast consumer runs through much new memory, and zeroing it would be a tenth of its work.
+//go:build !purego
+
 package fresh
 
 import (

@@ -53,7 +53,7 @@ func TestSlowHugePagesAreTriedLessOften(t *testing.T) {
 
 func TestPrepareChangesNoByte(t *testing.T) {
 	if system == nil {
-		t.Skip("only Linux maps memory ahead")
+		t.Skip("memory is mapped ahead only on Linux, and not with the tag purego")
 	}
 	process.Store(&pager{system: system})
 	defer process.Store(nil)

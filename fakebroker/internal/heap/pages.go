@@ -1,10 +1,10 @@
 package heap
 
 import (
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
-	"unsafe"
 )
 
 const (
@@ -42,7 +42,7 @@ var process atomic.Pointer[pager] // nil until Tune
 // own. Blocks cut from one large object would keep each other in memory after their topic is deleted.
 func Prepare(block []byte) {
 	if p := process.Load(); p != nil {
-		at := uintptr(unsafe.Pointer(unsafe.SliceData(block)))
+		at := reflect.ValueOf(block).Pointer()
 		p.prepare(at, at+uintptr(cap(block)))
 	}
 }

@@ -2,8 +2,6 @@
 // ones, and then share an entry. That saves a write to memory for each record, and work for the garbage collector.
 package runs
 
-import "unsafe"
-
 // List has the callbacks and timestamps of one batch. A is what a callback gets. The zero value is empty.
 type List[A any] struct {
 	last  entry[A] // a copy of the last entry, which is likely in the cache
@@ -29,9 +27,7 @@ func (l *List[A]) Len() int { return l.count }
 
 // Extend adds a record to the last run if it belongs there. Otherwise it returns false, and the caller must call Add.
 func (l *List[A]) Extend(done func(A, error), timestamp int64) bool {
-	// Go cannot compare functions. A function value is a pointer to its code and captured variables.
-	if *(*unsafe.Pointer)(unsafe.Pointer(&done)) != *(*unsafe.Pointer)(unsafe.Pointer(&l.last.done)) ||
-		timestamp != l.last.timestamp || l.count == 0 {
+	if !same(done, l.last.done) || timestamp != l.last.timestamp || l.count == 0 {
 		return false
 	}
 	l.count++
