@@ -167,8 +167,9 @@ func (c *conn) arriving(recent window.Sample, missing int) error {
 		l.mu.Unlock()
 		return nil
 	}
-	l.gauge.Arriving(recent)
-	goOn, w := s.Value.Arriving, l.gauge.Window(l.timeoutOf(s.Value))
+	timeout := l.timeoutOf(s.Value)
+	l.gauge.Arriving(recent, timeout)
+	goOn, w := s.Value.Arriving, l.gauge.Window(timeout)
 	l.mu.Unlock()
 	if !goOn(missing, w) {
 		return errAbandoned

@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,7 +31,7 @@ func TestAGrownFetchIsDroppedWhenItsLinkBecomesThin(t *testing.T) {
 				last := time.Now()
 				readBy(t, "Records", fl.remote().reader(opts...), n, func(count int, r consumer.Record) {
 					require.EqualValues(t, count-1, r.Offset)
-					require.Less(t, time.Since(last), 15*time.Second, "without a record, at offset %d", r.Offset)
+					require.Less(t, time.Since(last), 45*time.Second, "one timeout and a fetch without a record, at offset %d", r.Offset)
 					last = time.Now()
 					if count == 5000 {
 						time.AfterFunc(200*time.Millisecond, func() {
@@ -132,4 +133,40 @@ func TestCloseLeavesAThinLinkToOthers(t *testing.T) {
 		require.Less(t, time.Since(began), 2*time.Second)
 		require.Less(t, readBy(t, "Records", r.reader(), 400, nil), time.Minute, "400 kB take 50 s of the whole link")
 	})
+}
+
+func TestALinkThatPausesCostsOnlyItsPauses(t *testing.T) {
+	for _, x := range []struct {
+		partitions, rate, low int
+		good, bad             time.Duration
+	}{
+		{12, 5 * mB, 2 * kB, time.Second, 3 * time.Second},
+		{1, 400 * kB, 1, 4 * time.Second, 3 * time.Second},
+		{12, mB, 100 * kB, 3 * time.Second, 12 * time.Second},
+	} {
+		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
+			withFleet(t, x.partitions, func(t *testing.T, fl *fleet) {
+				const size = 12 * mB
+				n := fl.fill(x.partitions, size, batchesOf(16*kB))
+				fl.link(50*time.Millisecond, x.rate)
+				done := make(chan struct{})
+				defer func() { done <- struct{}{} }()
+				go func() {
+					for {
+						select {
+						case <-done:
+							return
+						case <-time.After(x.good):
+						}
+						pause := fl.k.Net().Bandwidth(x.low, fakebroker.Clients)
+						time.Sleep(x.bad)
+						pause.Heal()
+					}
+				}()
+				cycles := size/(float64(x.rate)*x.good.Seconds()) + 2
+				took := readBy(t, "Records", fl.remote().reader(), n, nil)
+				require.Less(t, took.Seconds(), 1.25*cycles*(x.good+x.bad).Seconds())
+			})
+		})
+	}
 }

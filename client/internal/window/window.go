@@ -28,7 +28,9 @@ const (
 	// shows that the link carries at least that much.
 	slowShare = 30
 	// delayShare says how short the transfer must be, at most, if the size of a request does not change its time.
-	delayShare = 8
+	delayShare = 32
+	// proof is the size of an exchange that shows what a link can carry. Smaller ones mostly show the round trip.
+	proof = 2 * least
 	// mostExtensions limits Gauge.Extension, in timeouts.
 	mostExtensions = 3
 )
@@ -68,10 +70,22 @@ type Gauge struct {
 	delay time.Duration
 	// probe, if not zero, is the size of the next request. It differs from the last one, so that delay can show.
 	probe int
+	// proven is set once the link has carried an exchange of the size proof.
+	proven   bool
+	arriving slowResponse
+}
+
+// slowResponse is what has been seen of a response that is still arriving.
+type slowResponse struct {
+	took   time.Duration // so far
+	recent Sample        // its end, of up to half a timeout
 }
 
 // Connected notes the round trip of a new connection's handshake. The rate is kept, because the link is the same.
-func (g *Gauge) Connected(roundTrip time.Duration) { g.roundTrip = roundTrip }
+func (g *Gauge) Connected(roundTrip time.Duration) {
+	g.roundTrip = roundTrip
+	g.arriving = slowResponse{}
+}
 
 // Responded notes the time from a request to the first byte of its response.
 func (g *Gauge) Responded(latency time.Duration) { g.roundTrip = min(g.roundTrip, latency) }
@@ -85,18 +99,15 @@ func (g *Gauge) RoundTrip() time.Duration { return g.roundTrip }
 // Add notes a finished exchange. own has its bytes, and its time without the wait for earlier requests. all covers its
 // whole time, and the earlier requests that finished meanwhile.
 func (g *Gauge) Add(own, all Sample, timeout time.Duration) {
+	seenArriving := g.arriving.took > 0
+	g.arriving = slowResponse{}
+	g.proven = g.proven || own.Bytes >= proof
+	if seenArriving {
+		g.limitTo(own)
+		return
+	}
 	if own.Took >= timeout/slowShare && own.Took > 0 {
-		g.delay = g.delayOf(own)
-		g.slow = own
-		g.rate = own.rate()
-		g.fill = g.fillFor(own)
-		probed := g.probe > 0
-		g.probe = 0
-		if g.delay > 0 {
-			g.rate *= delayShare
-		} else if !probed {
-			g.probe = g.probeAfter(own, timeout)
-		}
+		g.addSlow(own, timeout)
 		return
 	}
 	g.delay, g.probe = 0, 0
@@ -107,12 +118,48 @@ func (g *Gauge) Add(own, all Sample, timeout time.Duration) {
 	}
 }
 
-// Arriving notes a part of a response that is still arriving. The link was busy all that time, so it shows its limit.
-func (g *Gauge) Arriving(part Sample) {
-	g.slow = part
-	g.rate = part.rate()
-	g.fill = g.fillFor(Sample{Bytes: part.Bytes, Took: part.Took + g.roundTrip})
+// addSlow notes an exchange that was slow because of the link or because of the broker.
+func (g *Gauge) addSlow(s Sample, timeout time.Duration) {
+	first, probed := !g.Slow(), g.probe > 0
+	delay := g.delayOf(s)
+	g.limitTo(s)
+	switch {
+	case delay > 0:
+		g.delay = delay
+		g.rate *= delayShare
+	case first:
+		g.probe = firstProbe(s, timeout)
+	case !probed:
+		g.probe = g.probeAfter(s, timeout)
+	}
+}
+
+// limitTo takes s for the limit of the link.
+func (g *Gauge) limitTo(s Sample) {
+	g.slow = s
+	g.rate = s.rate()
+	g.fill = g.fillFor(s)
 	g.delay, g.probe = 0, 0
+}
+
+// Arriving notes a part of a response that is still arriving. The link was busy all that time, so it shows its limit.
+//
+// But links pause and recover, and a smaller window may cost the response. So a link that has proven itself gets the
+// whole timeout first, and is then judged by half a timeout at a time.
+func (g *Gauge) Arriving(part Sample, timeout time.Duration) {
+	a := &g.arriving
+	a.took += part.Took
+	a.recent.Bytes += part.Bytes
+	a.recent.Took += part.Took
+	g.proven = g.proven || part.Bytes >= proof
+	if g.proven && a.recent.Took < timeout/2 {
+		return
+	}
+	recent := a.recent
+	a.recent = Sample{}
+	if !g.proven || a.took >= timeout {
+		g.limitTo(Sample{Bytes: recent.Bytes, Took: recent.Took + g.roundTrip})
+	}
 }
 
 // TimedOut notes a request without a response. The link may have become thin, so the measuring starts again.
@@ -132,6 +179,12 @@ func (g *Gauge) delayOf(s Sample) time.Duration {
 		return s.Took
 	}
 	return 0
+}
+
+// firstProbe returns a size that differs clearly from that of s. Each request costs a slow broker a whole delay, so the
+// second one should settle the question. On a thin link it takes two thirds of the timeout, or twice as long as s.
+func firstProbe(s Sample, timeout time.Duration) int {
+	return max(bytes(s.rate()*(timeout*2/3).Seconds()), 2*s.Bytes)
 }
 
 // probeAfter returns a third more than the size of s, if the window would stay about that size and the timeout allows.
@@ -167,13 +220,16 @@ func (g *Gauge) Window(timeout time.Duration) Window {
 }
 
 // Extension returns how much longer than the timeout a request may take that is too large for a thin link. Not every
-// request can be made smaller: it may have one large record.
+// request can be made smaller: it may have one large record, or be a probe.
 func (g *Gauge) Extension(size int, timeout time.Duration) time.Duration {
-	if !g.Slow() || size <= 2*g.Window(timeout).fit {
+	if !g.Slow() {
 		return 0
 	}
-	seconds := min(float64(size)/g.rate, mostExtensions*timeout.Seconds())
-	return time.Duration(seconds * float64(time.Second))
+	seconds := float64(size) / g.rate
+	if seconds <= timeout.Seconds()/2 {
+		return 0
+	}
+	return time.Duration(min(seconds, mostExtensions*timeout.Seconds()) * float64(time.Second))
 }
 
 func (s Sample) rate() float64 {

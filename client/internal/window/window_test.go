@@ -40,7 +40,7 @@ func (l *link) time() time.Duration {
 func (l *link) exchange(n int) (timeouts int) {
 	for range n {
 		s := window.Sample{Bytes: l.size, Took: l.time()}
-		if s.Took > timeout {
+		if s.Took > timeout+l.gauge.Extension(l.size, timeout) {
 			timeouts++
 			l.gauge.TimedOut(timeout)
 		} else {
@@ -116,7 +116,7 @@ func TestABrokerThatIsSlowFromTheStartSoonGetsLargeRequests(t *testing.T) {
 	for delay := time.Second; delay < 25*time.Second; delay += time.Second / 2 {
 		l := connect(1e9, 200*time.Microsecond)
 		l.delay = delay
-		require.Zero(t, l.exchange(4))
+		require.Zero(t, l.exchange(2))
 		require.Equal(t, usual, l.size, "delay %s", delay)
 	}
 }
