@@ -105,6 +105,9 @@ func sizesOf(cfg *Config, l *link, want []*partition, brokers int) sizes {
 	s.most = int(min(int64(cfg.MaxBytes), share))
 	s.usual = int(min(int64(s.most), int64(s.behind)*int64(cfg.MaxPartitionBytes)))
 	roomy := int(min(int64(s.most), int64(s.behind)*manyBatches*int64(l.batch)))
+	if s.behind == 1 && l.batch >= l.size(0) { // one batch hides the round trip, and more would delay live partitions
+		roomy = 0
+	}
 	s.window = min(l.size(max(s.usual, roomy)), s.most)
 	return s
 }
