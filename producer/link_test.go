@@ -1,6 +1,7 @@
 package producer_test
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -190,4 +191,34 @@ func TestABrokerThatKeepsRespondingCausesNoTimeout(t *testing.T) {
 		s.requireNoFailure()
 		require.Zero(t, s.p.Client().Metrics().SendRetries)
 	})
+}
+
+func TestAJobWithASlowBrokerIsDoneWhenCloseGivesUp(t *testing.T) {
+	for delay, records := range map[time.Duration]int{2 * time.Second: 5000, 5 * time.Second: 2000, 8 * time.Second: 500} {
+		synctest.Test(t, func(t *testing.T) {
+			k := distant(t, 1, 12, 0)
+			k.Inject(fault.Produce().Delay(delay))
+			s := newStream(t, k)
+			s.submit(records, 1000, nil)
+			require.NoError(t, s.p.Close(), "each request takes %s", delay)
+		})
+	}
+}
+
+// The batch is cut for the link, and its last piece has only the record of the Send.
+func TestFlushWaitsForThePiecesBeforeASendThatGivesUp(t *testing.T) {
+	for timeout := 5 * time.Second; timeout <= 25*time.Second; timeout += 5 * time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			k := distant(t, 1, 1, 20*time.Millisecond)
+			k.Net().Bandwidth(1000, fakebroker.Clients)
+			s := newStream(t, k)
+			s.submit(2, 100, func(_ int, r *producer.Record) { r.Value = make([]byte, 20_000) })
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			go s.p.Send(ctx, producer.Record{Topic: "orders", Value: make([]byte, 20_000)})
+			time.Sleep(time.Millisecond)
+			require.NoError(t, s.p.Flush(t.Context()))
+			require.Len(t, s.results, 2)
+		})
+	}
 }

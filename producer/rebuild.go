@@ -20,8 +20,9 @@ func (l *loop) divide(b *batch) machine.Event {
 	entry := b.EntryOfEachRecord()[n] // the first of the second piece
 	first := l.piece(b, func(i int) bool { return i < n }, func(i int) bool { return i < entry })
 	second := l.piece(b, func(i int) bool { return i >= n }, func(i int) bool { return i >= entry })
-	for _, f := range b.flushes { // the second piece completes last, so flushes wait for that one
-		f.left.Add(1)
+	for _, f := range b.flushes { // they wait for both, because the second piece ends first if its calls of Send give up
+		f.left.Add(2)
+		first.flushes = append(first.flushes, f)
 		second.flushes = append(second.flushes, f)
 	}
 	return machine.Event{Kind: machine.Divided, Batch: &b.m, Batches: []*machine.Batch{&first.m, &second.m}}
