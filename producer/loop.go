@@ -357,7 +357,10 @@ func (l *loop) release(b *batch) {
 	}
 	b.dropBuffer(l.p.mem)
 	l.p.unref(b)
-	l.p.signalReleased()
+	if l.p.txnID != nil {
+		l.p.stalled.Store(false)
+		l.p.signalReleased()
+	}
 }
 
 // discard frees a batch that has no callbacks to run, because it was split or emptied.

@@ -50,6 +50,7 @@ type Producer struct {
 	// For awaitLinks: the sum of backlogFor over all brokers, and a signal after a batch has freed its memory.
 	backlog  atomic.Int64
 	released chan struct{}
+	stalled  atomic.Bool // a wait has timed out, and no batch has freed its memory since
 
 	clock clock.Shared
 

@@ -121,7 +121,7 @@ func (p *Producer) backlogFor(link *sizing.Link) int64 {
 func (p *Producer) awaitLinks(ctx context.Context) {
 	congested := func() bool {
 		used, _ := p.mem.Used()
-		return int64(used) > max(p.backlog.Load(), leastBacklog)
+		return !p.stalled.Load() && int64(used) > max(p.backlog.Load(), leastBacklog)
 	}
 	if !congested() {
 		return
@@ -129,12 +129,13 @@ func (p *Producer) awaitLinks(ctx context.Context) {
 	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Pressed}) })
 	defer p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Eased}) })
 	defer p.signalReleased() // for the next caller that waits
-	timer := time.NewTimer(p.cfg.RequestTimeout / 2)
+	timer := time.NewTimer(min(p.cfg.RequestTimeout/2, p.cfg.MaxBlock))
 	defer timer.Stop()
 	for congested() {
 		select {
 		case <-p.released:
 		case <-timer.C:
+			p.stalled.Store(true)
 			return
 		case <-ctx.Done():
 			return

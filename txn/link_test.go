@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -84,5 +85,26 @@ func TestSubmitSlowsDownToTheLink(t *testing.T) {
 				return nil
 			}))
 		}
+	})
+}
+
+func TestSubmitWaitsOnceInAnOutageAndWithinMaxBlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("out", 1))
+		k.Inject(fault.Produce().Delay(20 * time.Second).Times(1))
+		cl, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer cl.Close()
+		const maxBlock = 5 * time.Second
+		s, err := txn.New(t.Context(), cl, "writer", txn.Producer(func(c *producer.Config) { c.MaxBlock = maxBlock }))
+		require.NoError(t, err)
+		require.NoError(t, s.Do(t.Context(), func(ctx context.Context, tx *txn.Tx) error {
+			began := time.Now()
+			for range 8000 {
+				require.NoError(t, tx.Submit(ctx, producer.Record{Topic: "out", Value: make([]byte, 1000)}, nil))
+			}
+			require.Less(t, time.Since(began), maxBlock+time.Second)
+			return nil
+		}))
 	})
 }
