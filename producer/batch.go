@@ -72,11 +72,16 @@ func (b *batch) beginAge(now int64) {
 	b.NextAge = now + b.part.p.ageStep
 }
 
+// backdatedAfter is half of the default producer.id.expiration.ms; see machine.Batch.Backdated.
+const backdatedAfter = 12 * time.Hour
+
 // describe tells the machine of a batch that takes no more records. It has count of them, in plainSize bytes.
-func (b *batch) describe(count int32, plainSize int) {
+// timestamp is that of the first record, in Unix ms.
+func (b *batch) describe(count int32, plainSize int, timestamp int64) {
 	b.plainSize = plainSize
 	b.m.Count, b.m.Size = count, b.size()
 	b.m.Grown = count > 1 && b.part.p.sizes.Grown(plainSize)
+	b.m.Backdated = timestamp < b.opened.Add(-backdatedAfter).UnixMilli()
 	b.describeAges()
 }
 

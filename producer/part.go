@@ -251,7 +251,7 @@ func (pt *part) hurry() addResult {
 // seal closes the open batch. The lock is held.
 func (pt *part) seal(b *batch) {
 	pt.hint = b.b.Size()
-	b.describe(b.b.Count(), pt.hint)
+	b.describe(b.b.Count(), pt.hint, b.b.BaseTimestamp())
 	pt.dropOpen()
 	pt.sealed = append(pt.sealed, b)
 	pt.countFilled(b)

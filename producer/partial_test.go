@@ -210,3 +210,25 @@ func TestSendLeavesABatchWithAnInvalidRecord(t *testing.T) {
 		})
 	}
 }
+
+// The restarted broker has expired the producer by its timestamps, so it accepts the second batch without the first.
+func TestABackdatedRecordIsNotTakenForWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := distant(t, 1, 1, 20*time.Millisecond)
+		s := newStream(t, k)
+		backdate := func(_ int, r *producer.Record) { r.Timestamp = time.Now().Add(-48 * time.Hour) }
+		s.submit(1, 100, backdate)
+		require.NoError(t, s.p.Flush(t.Context()))
+		require.NoError(t, k.Stop(t.Context()))
+		require.NoError(t, k.Restart(t.Context()))
+		time.Sleep(20 * time.Second)
+		k.Inject(fault.Produce().Error(errcode.RequestTimedOut).Times(1))
+		for range 2 {
+			s.submit(1, 100, backdate)
+			time.Sleep(10 * time.Millisecond)
+		}
+		failed := s.finish()
+		require.Len(t, failed, 1)
+		require.ErrorIs(t, failed[0].err, producer.ErrOutcomeUnknown)
+	})
+}

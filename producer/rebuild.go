@@ -65,9 +65,10 @@ func (l *loop) prepareHead(b *batch) {
 // store makes records the bytes of a batch that has none. They count against buffer.memory.
 func (l *loop) store(b *batch, records *record.Builder) {
 	count, plainSize := records.Count(), records.Size()
+	timestamp := records.BaseTimestamp()
 	encoded := l.p.recoder.Encode(records)
 	b.encoded = append(l.p.mem.Force(len(encoded))[:0], encoded...)
-	b.describe(count, plainSize)
+	b.describe(count, plainSize, timestamp)
 }
 
 // replaceRecords gives fewer records to a batch that the machine has, and returns the event that reports that.
@@ -164,6 +165,6 @@ func (l *loop) removeUngathered(b *batch, w *waiter) (empty bool) {
 	b.cap = cap(chunk)
 	b.b.Reset(chunk[:0])
 	l.p.recoder.Copy(&b.b, records.Seal(record.NoProducer()), func(int) bool { return true })
-	b.describe(b.b.Count(), b.b.Size())
+	b.describe(b.b.Count(), b.b.Size(), b.b.BaseTimestamp())
 	return false
 }

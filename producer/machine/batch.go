@@ -27,8 +27,8 @@ const (
 	resolved
 )
 
-// Batch is a record batch that is sealed: it takes no more records. The driver sets Owner, Count, Size, Created, Newest
-// and Grown, and may read all exported fields. Only the machine writes the others.
+// Batch is a record batch that is sealed: it takes no more records. The driver sets Owner, Count, Size, Created, Newest,
+// Grown and Backdated, and may read all exported fields. Only the machine writes the others.
 type Batch struct {
 	// Owner is the driver's own batch.
 	Owner any
@@ -42,6 +42,9 @@ type Batch struct {
 	// Grown is set if the driver has let the batch grow beyond batch.size, so the topic may refuse it. Once the
 	// partition has refused a batch for its size, none is sent behind a grown one until one of that size is accepted.
 	Grown bool
+	// Backdated is set if the records have old timestamps. A broker expires a producer by the timestamps of its last
+	// batch, so it may forget the producer at any time after this one.
+	Backdated bool
 	// Head, if not zero, limits the batch to its first records that have so many bytes: at least one, and not all. A
 	// request carries only those, and Effects.Split makes them the first piece. It needs Config.Window.
 	Head int

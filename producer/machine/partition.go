@@ -40,6 +40,8 @@ type Partition struct {
 	refused bool      // the broker has shown that all queued batches are after that gap
 	renewID bool      // the gap needs a new producer id, a higher epoch is not enough
 
+	ackedBackdated bool // Batch.Backdated of the last acknowledgement
+
 	size  sizeLimit
 	alone bool // goesAlone was true of the batch that was sent last
 

@@ -86,6 +86,7 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 		}
 		if b.ProducerID == p.producerID && b.Epoch == p.epoch {
 			p.known, p.ackedAt = true, now
+			p.ackedBackdated = b.Backdated
 			p.advance(addSequence(b.BaseSequence, b.Count))
 		}
 		if p.gap {

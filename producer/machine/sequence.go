@@ -2,6 +2,7 @@ package machine
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -97,11 +98,19 @@ func (m *Machine) assign(p *Partition, b *Batch) {
 	} else if m.cfg.Transactional {
 		m.adoptTxnEpoch(p)
 	}
-	b.sequenced, b.chained = true, p.known && b.Created.Sub(p.ackedAt) < producerStateTTL
+	b.sequenced = true
+	b.chained = p.isRememberedUntil(b)
 	b.ProducerID = p.producerID
 	b.Epoch = p.epoch
 	b.BaseSequence = p.sequence
 	p.sequence = addSequence(p.sequence, b.Count)
+}
+
+// isRememberedUntil reports whether the broker will still have the producer's state when it gets b.
+func (p *Partition) isRememberedUntil(b *Batch) bool {
+	recent := p.known && b.Created.Sub(p.ackedAt) < producerStateTTL
+	earlier := p.queue[:slices.Index(p.queue, b)]
+	return recent && !p.ackedBackdated && !slices.ContainsFunc(earlier, func(x *Batch) bool { return x.Backdated })
 }
 
 // addSequence adds n to a sequence number, wrapping from 2147483647 to 0.
