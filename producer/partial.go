@@ -22,8 +22,7 @@ func (l *loop) expireRecords(v *machine.Verdict, now time.Time) machine.Event {
 	young := b.FirstAddedAfter(now.Add(-l.p.cfg.DeliveryTimeout))
 	isYoung := func(i int) bool { return i >= young }
 
-	old := l.p.newBatch(b.part, nil, b.opened) // only for the callbacks
-	old.setLedger(b.Subset(b.opened, func(i int) bool { return i < young }))
+	old := l.takeEntries(b, func(i int) bool { return i < young }) // only for the callbacks
 	old.m.Attempts = b.m.Attempts
 	encoded := young - len(old.Refused)
 	l.p.unref(old) // it has no buffer

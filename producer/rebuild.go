@@ -20,20 +20,26 @@ func (l *loop) divide(b *batch) machine.Event {
 	entry := b.EntryOfEachRecord()[n] // the first of the second piece
 	first := l.piece(b, func(i int) bool { return i < n }, func(i int) bool { return i < entry })
 	second := l.piece(b, func(i int) bool { return i >= n }, func(i int) bool { return i >= entry })
-	for _, f := range b.flushes { // they wait for both, because the second piece ends first if its calls of Send give up
-		f.left.Add(2)
-		first.flushes = append(first.flushes, f)
-		second.flushes = append(second.flushes, f)
-	}
 	return machine.Event{Kind: machine.Divided, Batch: &b.m, Batches: []*machine.Batch{&first.m, &second.m}}
 }
 
 // piece returns a new batch with some records and entries of b.
 func (l *loop) piece(b *batch, keepRecord, keepEntry func(i int) bool) *batch {
-	x := l.p.newBatch(b.part, nil, b.opened)
-	x.setLedger(b.Subset(b.opened, keepEntry))
+	x := l.takeEntries(b, keepEntry)
 	x.Silent = countKept(b.Silent, keepRecord)
 	l.store(x, l.p.recoder.Filter(b.plain(), keepRecord))
+	return x
+}
+
+// takeEntries returns a new batch without records, for some entries of b. The flushes of b wait for it too: the other
+// entries may end first, because a Send that gives up leaves out of order.
+func (l *loop) takeEntries(b *batch, keep func(entry int) bool) *batch {
+	x := l.p.newBatch(b.part, nil, b.opened)
+	x.setLedger(b.Subset(b.opened, keep))
+	for _, f := range b.flushes {
+		f.left.Add(1)
+		x.flushes = append(x.flushes, f)
+	}
 	return x
 }
 
