@@ -43,6 +43,9 @@ type Consumer struct {
 	subscribed atomic.Pointer[subscription] // nil when partitions are assigned
 	dead       deadLetters
 	retries    atomic.Pointer[Consumer] // the consumer of the retry topics, while Run is running
+	// retriesLock has the capacity 1, and is held by the call of Run that may set retries. The next call can begin
+	// while an earlier one is still closing its second consumer.
+	retriesLock chan struct{}
 
 	life     context.Context // ends with Close
 	end      context.CancelFunc
@@ -80,7 +83,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	for _, line := range cfg.Lint() {
 		cl.Logger().Warn("kafka consumer: " + line)
 	}
-	c := &Consumer{cfg: cfg, cl: cl, createdAt: time.Now()}
+	c := &Consumer{cfg: cfg, cl: cl, createdAt: time.Now(), retriesLock: make(chan struct{}, 1)}
 	c.life, c.end = context.WithCancel(context.Background())
 	c.driver = fetch.New(fetch.Options{
 		Client: cl, Machine: cfg.machine(of), MinBytes: int32(cfg.MinBytes), ReadCommitted: cfg.Isolation == ReadCommitted,

@@ -70,6 +70,14 @@ func (p *plan) stopOther(err error) {
 
 // readRetries creates, runs and closes the consumer of the retry topics. lost is the error of its Close.
 func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
+	select {
+	case c.retriesLock <- struct{}{}:
+		defer func() { <-c.retriesLock }()
+	case <-ctx.Done():
+		return context.Cause(ctx), nil
+	case <-p.quit.Done():
+		return context.Cause(p.quit), nil
+	}
 	if err := c.checkRetention(ctx, &p); err != nil {
 		return err, nil
 	}
