@@ -52,9 +52,9 @@ func (t EnsuredTopic) String() string {
 	if len(t.Left) > 0 {
 		parts = append(parts, "left alone: "+differences(t.Left, func(d TopicDifference) string {
 			if d.Asked == "" {
-				return fmt.Sprintf("%s=%s (not asked for)", d.Name, d.Found)
+				return fmt.Sprintf("%s=%s (not requested)", d.Name, d.Found)
 			}
-			return fmt.Sprintf("%s=%s (asked for %s)", d.Name, d.Found, d.Asked)
+			return fmt.Sprintf("%s=%s (requested %s)", d.Name, d.Found, d.Asked)
 		}))
 	}
 	if t.Err != nil {

@@ -45,14 +45,14 @@ func lines(rows []admin.EnsuredTopic) (out []string) {
 func TestEnsuredTopicsAreCreatedGrownAndConfigured(t *testing.T) {
 	k := wantedCluster(t)
 	a := adminOf(t, k)
-	left := "left alone: replicas=1 (asked for 3), segment.bytes=2000000 (not asked for)"
+	left := "left alone: replicas=1 (requested 3), segment.bytes=2000000 (not requested)"
 
 	rows, err := a.EnsureTopics(t.Context(), wantedTopics, admin.DryRun(), nil)
 	require.NoError(t, err)
 	require.Equal(t, []string{
 		"new: would be created with partitions=3, replicas=1, cleanup.policy=compact",
 		"small: would change partitions from 1 to 4, retention.ms from 604800000 to 1000; " + left,
-		"large: nothing to change; left alone: partitions=5 (asked for 2)",
+		"large: nothing to change; left alone: partitions=5 (requested 2)",
 		"fine: nothing to change",
 	}, lines(rows))
 	topics, err := a.ListTopics(t.Context())
@@ -65,7 +65,7 @@ func TestEnsuredTopicsAreCreatedGrownAndConfigured(t *testing.T) {
 	require.Equal(t, []string{
 		"new: created with partitions=3, replicas=1, cleanup.policy=compact",
 		"small: changed partitions from 1 to 4, retention.ms from 604800000 to 1000; " + left,
-		"large: nothing to change; left alone: partitions=5 (asked for 2)",
+		"large: nothing to change; left alone: partitions=5 (requested 2)",
 		"fine: nothing to change",
 	}, lines(rows))
 	require.True(t, rows[0].Created)

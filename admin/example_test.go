@@ -146,7 +146,7 @@ func ExampleDryRun() {
 	}
 	fmt.Println(err)
 	// Output:
-	// orders: nothing to change; left alone: partitions=6 (asked for 3)
+	// orders: nothing to change; left alone: partitions=6 (requested 3)
 	// customers: would be created with partitions=3, replicas=1
 	// <nil>
 }

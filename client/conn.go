@@ -177,7 +177,7 @@ func (c *conn) arriving(recent window.Sample, missing int) error {
 	return nil
 }
 
-// measure tells the link's gauge of a response of n bytes, which arrived from began to now. The caller holds link.mu.
+// measure gives the link's gauge a response of n bytes, which arrived from began to now. The caller holds link.mu.
 func (l *link) measure(sent machine.Sent[*core.Call], n int, began, now time.Time) window.Window {
 	call := sent.Value
 	l.gauge.Responded(max(began.Sub(sent.At), 0))

@@ -50,7 +50,7 @@ func TestCallGivesTheMemoryOfItsAnswer(t *testing.T) {
 				}})
 			r := <-done
 			require.NoError(t, r.Err)
-			require.Equal(t, tc.requested, block != nil, "an answer of %d bytes, %d allowed", tc.size, tc.most)
+			require.Equal(t, tc.requested, block != nil, "a response of %d bytes, %d allowed", tc.size, tc.most)
 			if tc.requested {
 				require.Same(t, &block[len(block)-1], &r.Body[len(r.Body)-1])
 			}

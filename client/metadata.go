@@ -64,7 +64,7 @@ func (m *metadata) init(c *Client) {
 // Topology returns the latest metadata of the cluster. Before the first response it is empty, not nil.
 func (c *Client) Topology() *Topology { return c.meta.top.Load() }
 
-// RefreshMetadata makes the client ask for new metadata soon. It does not block.
+// RefreshMetadata makes the client request new metadata soon. It does not block.
 func (c *Client) RefreshMetadata() {
 	m := &c.meta
 	m.mu.Lock()

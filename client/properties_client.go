@@ -50,11 +50,11 @@ func networkKeys() property.Table[Config] {
 		{Key: "retry.backoff.max.ms", Default: "1000", Doc: "the most that this wait grows to", Field: func(c *Config) any { return &c.RetryBackoffMax }},
 		{Key: "connections.max.idle.ms", Default: "540000", Doc: "a connection without traffic is closed after this time", Field: func(c *Config) any { return &c.MaxIdle }},
 		{Key: "metadata.max.age.ms", Default: "300000", Doc: "metadata is fetched again after this time", Field: func(c *Config) any { return &c.MetadataMaxAge }},
-		{Key: "metadata.recovery.strategy", Default: "rebootstrap", Doc: "what to do when no known broker answers: rebootstrap (connect to the seeds again) or none", Option: "Config.Rebootstrap", Apply: applyRecovery},
+		{Key: "metadata.recovery.strategy", Default: "rebootstrap", Doc: "what to do when no known broker responds: rebootstrap (connect to the seeds again) or none", Option: "Config.Rebootstrap", Apply: applyRecovery},
 		{Key: "metadata.recovery.rebootstrap.trigger.ms", Default: "300000", Doc: "how long metadata requests may fail before the client connects to the seeds again", Field: func(c *Config) any { return &c.RebootstrapTrigger }},
 		{Key: "metadata.cluster.check.enable", Default: "true", Doc: "refuse brokers of another cluster", Field: func(c *Config) any { return &c.CheckCluster }},
 		{Key: "allow.auto.create.topics", Default: "true", Doc: "a request for a topic may create it, if the broker allows that too", Field: func(c *Config) any { return &c.AutoCreateTopics }},
-		{Key: "enable.metrics.push", Default: "true", Doc: "push the metrics to the cluster that it asks for", Field: func(c *Config) any { return &c.PushMetrics }},
+		{Key: "enable.metrics.push", Default: "true", Doc: "push the metrics to the cluster that it requests", Field: func(c *Config) any { return &c.PushMetrics }},
 		{Key: "send.buffer.bytes", Default: "131072", Doc: "size of the socket's send buffer", Differs: bufferNote, Field: func(c *Config) any { return &c.SendBuffer }},
 		{Key: "receive.buffer.bytes", Default: "65536", Doc: "size of the socket's receive buffer", Differs: bufferNote, Field: func(c *Config) any { return &c.ReceiveBuffer }},
 	}
@@ -121,7 +121,7 @@ func applyRecovery(c *Config, value string) error {
 }
 
 func tlsKeys() property.Table[Config] {
-	typeNote := "whatever the file is: its first bytes tell"
+	typeNote := "whatever the file is: its first bytes show the type"
 	return property.Table[Config]{
 		{Key: "security.protocol", Default: "PLAINTEXT", Doc: "encryption and login: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", Option: "Config.Security", Apply: func(c *Config, value string) error {
 			c.Security = Security(strings.ToUpper(value))

@@ -112,7 +112,7 @@ type GroupConfig struct {
 	// SessionTimeout is how long a member may be silent before the group drops it (session.timeout.ms, 45 s). With the consumer
 	// protocol, the broker's setting counts.
 	SessionTimeout time.Duration
-	// HeartbeatInterval is how often a member tells the group that it is alive (heartbeat.interval.ms, 3 s). With the consumer
+	// HeartbeatInterval is how often a member reports to the group that it is alive (heartbeat.interval.ms, 3 s). With the consumer
 	// protocol, the broker's setting counts.
 	HeartbeatInterval time.Duration
 

@@ -24,7 +24,7 @@ func Assignors(names ...string) Option { return func(c *Config) { c.Group.Assign
 // SessionTimeout sets how long a member may be silent before the group drops it (session.timeout.ms).
 func SessionTimeout(d time.Duration) Option { return func(c *Config) { c.Group.SessionTimeout = d } }
 
-// HeartbeatInterval sets how often a member tells the group that it is alive (heartbeat.interval.ms). Use less than a third of
+// HeartbeatInterval sets how often a member reports to the group that it is alive (heartbeat.interval.ms). Use less than a third of
 // SessionTimeout.
 func HeartbeatInterval(d time.Duration) Option {
 	return func(c *Config) { c.Group.HeartbeatInterval = d }

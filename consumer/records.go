@@ -13,7 +13,7 @@ import (
 // An error about one partition comes with a Record that names it. If the loop goes on, it gets the records of the other
 // partitions; see FailFast.
 //
-// With ShareGroup, a record is accepted when the loop asks for the next one. The record at which the loop ends is
+// With ShareGroup, a record is accepted when the loop requests the next one. The record at which the loop ends is
 // released.
 //
 // You may break out of the loop. The next loop, Batches or Poll continues after the last record.

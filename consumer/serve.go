@@ -25,7 +25,7 @@ func (cl *Claim) TopicPartition() TopicPartition { return cl.c.TopicPartition }
 func (cl *Claim) Ending() context.Context { return cl.c.ending }
 
 // Records yields the records of the partition in order. It ends by itself when the partition must be given up or is lost, or
-// ctx ends. A record is done when the loop asks for the next one. The last one is done when the handler returns nil. After an
+// ctx ends. A record is done when the loop requests the next one. The last one is done when the handler returns nil. After an
 // error the loop may go on.
 func (cl *Claim) Records(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {

@@ -67,7 +67,7 @@ func (d Delivery) acknowledge(kind machine.AnswerKind) {
 // once. Each delivery needs an acknowledgement. Close releases those that have none. Several loops may run at the same
 // time.
 //
-// With share.acknowledgement.mode=implicit, a delivery without an acknowledgement is accepted when the loop asks for
+// With share.acknowledgement.mode=implicit, a delivery without an acknowledgement is accepted when the loop requests
 // the next one.
 func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 	return func(yield func(Delivery, error) bool) {

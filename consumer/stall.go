@@ -20,7 +20,7 @@ const (
 	StallLeave StallAction = iota
 	// StallWarn stays in the group. The log, OnEvent and OnStall say what happened.
 	StallWarn
-	// StallPanic ends the program with a panic that has the stack of the slow goroutine. Nobody can recover it.
+	// StallPanic ends the program with a panic that has the stack of the slow goroutine. It cannot be recovered.
 	StallPanic
 )
 

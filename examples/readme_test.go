@@ -71,7 +71,7 @@ func TestRequestsPage(t *testing.T) {
 		served[r.Key] = fmt.Sprintf("%d–%d", r.Min, r.Max)
 	}
 	page := strings.Builder{}
-	fmt.Fprintf(&page, "# Requests\n\nThe broker answers %d kinds of requests:\n\n| request | versions |\n|---|---|\n", len(served))
+	fmt.Fprintf(&page, "# Requests\n\nThe broker handles %d kinds of requests:\n\n| request | versions |\n|---|---|\n", len(served))
 	var rest strings.Builder
 	for k := wire.Key(0); k < wire.Keys; k++ {
 		if served[k] != "" {
@@ -80,7 +80,7 @@ func TestRequestsPage(t *testing.T) {
 			fmt.Fprintf(&rest, "| %s | %d–%d |\n", k, first, last)
 		}
 	}
-	page.WriteString("\nPackage wire also encodes and decodes these, which only controller listeners answer:\n\n| request | versions |\n|---|---|\n" + rest.String())
+	page.WriteString("\nPackage wire also encodes and decodes these, which only controller listeners handle:\n\n| request | versions |\n|---|---|\n" + rest.String())
 	const file = "../fakebroker/REQUESTS.md"
 	if os.Getenv("OTTLA_UPDATE") != "" {
 		require.NoError(t, os.WriteFile(file, []byte(page.String()), 0o644))

@@ -85,7 +85,7 @@ func (k *Cluster) AwaitRequests(ctx context.Context, key wire.Key, n int64) erro
 		}
 		err := race(ctx, k, func(ctx context.Context, b *server.Broker) error { return b.Metrics().Await(ctx, key, seen[b]+1) })
 		if err != nil {
-			return fmt.Errorf("fakebroker: %d of %d %s requests were answered: %w", total, n, key, err)
+			return fmt.Errorf("fakebroker: %d of %d %s requests got a response: %w", total, n, key, err)
 		}
 	}
 }

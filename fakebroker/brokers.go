@@ -199,7 +199,7 @@ func (s *Settings) layout() (clusterID string, err error) {
 	if s.Dir != "" {
 		dir := s.path(s.Dir)
 		if _, err := os.Stat(filepath.Join(dir, "meta.properties")); s.several() && err == nil {
-			return "", fmt.Errorf("the folder %s has the data of a single broker, not of %d: start one, or use another folder", dir, s.Brokers)
+			return "", fmt.Errorf("the directory %s has the data of a single broker, not of %d: start one, or use another directory", dir, s.Brokers)
 		}
 		found, err := node.Survey(dir, int32(max(1, s.Brokers)), int32(s.controllers()))
 		if err != nil {

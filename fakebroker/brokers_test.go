@@ -237,7 +237,7 @@ func TestBrokersKeepTheirDataInFolders(t *testing.T) {
 		require.FileExists(t, filepath.Join(dir, "broker-3", "meta.properties"))
 	}
 	_, err := fakebroker.New(opts...)
-	require.ErrorContains(t, err, "has the data of 3 brokers, not of 1: start as many, or use another folder")
+	require.ErrorContains(t, err, "has the data of 3 brokers, not of 1: start as many, or use another directory")
 	opts[0] = fakebroker.Dir(t.TempDir())
 	fakebroker.Start(t, opts...)
 	_, err = fakebroker.New(append(opts, fakebroker.Brokers(2))...)
@@ -262,7 +262,7 @@ func startOnNewDisks(t *testing.T) {
 		if id <= 3 {
 			require.NoError(t, os.RemoveAll(dataDir(id)))
 			_, err := fakebroker.New(opts...)
-			require.ErrorContains(t, err, "make the empty folder "+dataDir(id))
+			require.ErrorContains(t, err, "make the empty directory "+dataDir(id))
 			require.NoError(t, os.Mkdir(dataDir(id), 0o755))
 		}
 	}

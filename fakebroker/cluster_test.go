@@ -211,7 +211,7 @@ func TestCloseEndsEveryGoroutine(t *testing.T) {
 
 func TestSettingsAreChecked(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
-	require.NoError(t, os.WriteFile(file, []byte("no folder"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte("no directory"), 0o600))
 	broken := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(broken, "meta.properties"), []byte("garbage"), 0o600))
 	listener := func(l fakebroker.Listener) fakebroker.Option { return fakebroker.AddListener(l) }

@@ -97,7 +97,7 @@ func TestControllersAreReachedWhereTheQuorumSays(t *testing.T) {
 					stranger := knock(first)
 					stranger.send(1, &message.DescribeClusterRequest{EndpointType: 2})
 					_, err := stranger.frame()
-					require.Error(t, err, "no answer without a login")
+					require.Error(t, err, "no response without a login")
 				}
 				original := k
 				k = k.Fork(t) // its metadata has the addresses of the original at first

@@ -24,7 +24,7 @@ func toLeader(t *testing.T, k *fakebroker.Cluster, topic string, partition int32
 func TestAForkOfThreeBrokersHasTheirLeaders(t *testing.T) {
 	for name, copyOf := range map[string]func(*testing.T, *fakebroker.Cluster) *fakebroker.Cluster{
 		"memory": func(t *testing.T, k *fakebroker.Cluster) *fakebroker.Cluster { return k.Fork(t) },
-		"folders": func(t *testing.T, k *fakebroker.Cluster) *fakebroker.Cluster {
+		"directories": func(t *testing.T, k *fakebroker.Cluster) *fakebroker.Cluster {
 			return k.Fork(t, fakebroker.Dir(t.TempDir())).Fork(t)
 		},
 		"file": func(t *testing.T, k *fakebroker.Cluster) *fakebroker.Cluster {

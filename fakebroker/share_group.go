@@ -190,7 +190,7 @@ func (k *Cluster) unfinished(ctx context.Context, s *sharepartition.Partition, t
 	case next < 0:
 		return "", false
 	case s.Start() < 0:
-		return fmt.Sprintf("no record of %s-%d has an answer; a new group starts at the end, unless its share.auto.offset.reset is earliest (GroupConfig)", topic, index), false
+		return fmt.Sprintf("no record of %s-%d is acknowledged; a new group starts at the end, unless its share.auto.offset.reset is earliest (GroupConfig)", topic, index), false
 	}
 	return fmt.Sprintf("the record at offset %d of %s-%d is not finished", next, topic, index), false
 }

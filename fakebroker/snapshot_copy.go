@@ -130,5 +130,5 @@ func vacant(dir string) error {
 	if errors.Is(err, os.ErrNotExist) || (err == nil && len(files) == 0) {
 		return nil
 	}
-	return errors.Join(fmt.Errorf("the folder %s is not empty: a copy of a cluster needs a new one", dir), err)
+	return errors.Join(fmt.Errorf("the directory %s is not empty: a copy of a cluster needs a new one", dir), err)
 }

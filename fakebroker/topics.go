@@ -48,7 +48,7 @@ func (k *Cluster) createTopics(ctx context.Context, topics []TopicSpec, mayExist
 	}
 	created, ok := resp.(*message.CreateTopicsResponse)
 	if !ok {
-		return fmt.Errorf("create topics: the controller answered with %T", resp)
+		return fmt.Errorf("create topics: the controller responded with %T", resp)
 	}
 	var errs []error
 	for i := range created.Topics {

@@ -98,7 +98,7 @@ func (t *Task) hold() { t.m.h.change(func() { t.holds++ }) }
 
 func (t *Task) release() { t.m.h.change(func() { t.holds--; t.m.reconcile() }) }
 
-// Report tells the group how far the state of the task is: the sum of its offsets in the changelogs, and the sum of their ends.
+// Report sends the group how far the state of the task is: the sum of its offsets in the changelogs, and the sum of their ends.
 // The member sends the newest numbers every streams.task.offset.interval.ms.
 func (t *Task) Report(offset, end int64) {
 	t.m.h.mu.Lock()

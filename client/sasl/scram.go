@@ -162,7 +162,7 @@ func parseFirst(message string) (scram.KeyFactors, error) {
 	wellFormed := len(fields) >= 3 && strings.HasPrefix(fields[0], "r=") && strings.HasPrefix(fields[1], "s=") &&
 		strings.HasPrefix(fields[2], "i=")
 	if len(message) > maxServerFirstBytes || !wellFormed {
-		return none, errors.New("the broker's answer is not a SCRAM message")
+		return none, errors.New("the broker's response is not a SCRAM message")
 	}
 	salt, err := base64.StdEncoding.DecodeString(fields[1][2:])
 	if err != nil || len(salt) == 0 {
@@ -173,7 +173,7 @@ func parseFirst(message string) (scram.KeyFactors, error) {
 		return none, errors.New("the broker's SCRAM message has no valid number of iterations")
 	}
 	if n < wirescram.LeastIterations || n > wirescram.MostIterations {
-		return none, fmt.Errorf("the broker asks for %d iterations; allowed are %d to %d", n, wirescram.LeastIterations, wirescram.MostIterations)
+		return none, fmt.Errorf("the broker requests %d iterations; allowed are %d to %d", n, wirescram.LeastIterations, wirescram.MostIterations)
 	}
 	return scram.KeyFactors{Salt: string(salt), Iters: n}, nil
 }

@@ -117,9 +117,9 @@ func TestBrokersThatAskForTooMuchOrTooLittleAreRefused(t *testing.T) {
 	m := SCRAM256(User("alice", "canary")).(scramMechanism)
 	m.keys.hash = func() hash.Hash { return counted{sha256.New(), &sums} }
 	for count, reason := range map[string]string{
-		"4095":                "the broker asks for 4095 iterations; allowed are 4096 to 1000000",
-		"1000001":             "the broker asks for 1000001 iterations; allowed are 4096 to 1000000",
-		"-1":                  "the broker asks for -1 iterations; allowed are 4096 to 1000000",
+		"4095":                "the broker requests 4095 iterations; allowed are 4096 to 1000000",
+		"1000001":             "the broker requests 1000001 iterations; allowed are 4096 to 1000000",
+		"-1":                  "the broker requests -1 iterations; allowed are 4096 to 1000000",
 		"many":                "the broker's SCRAM message has no valid number of iterations",
 		"9999999999999999999": "the broker's SCRAM message has no valid number of iterations",
 	} {
@@ -152,7 +152,7 @@ func TestDelegationTokensLogIn(t *testing.T) {
 	for range 2 {
 		require.NoError(t, scramBroker{"aG1hYw==", "salt", "4096"}.login(t, m))
 	}
-	require.ErrorContains(t, scramBroker{"aG1hYw==", "salt", "4095"}.login(t, m), "the broker asks for 4095 iterations")
+	require.ErrorContains(t, scramBroker{"aG1hYw==", "salt", "4095"}.login(t, m), "the broker requests 4095 iterations")
 	s, err := m.Start(t.Context(), Peer{})
 	require.NoError(t, err)
 	first, _, err := s.Next(nil)

@@ -132,7 +132,7 @@ func (f *Fetcher) fetchFailed(now time.Time, ev FetchFailed, eff *Effects) {
 	eff.Refresh = true
 	f.updateBackoff(now, b.id, ev.Err)
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeRetrying, Broker: b.id, Old: Position{-1, -1}, New: Position{-1, -1},
-		Reason: "no answer to a fetch", Err: ev.Err})
+		Reason: "no response to a fetch", Err: ev.Err})
 	f.failing(now, b, ev.Err)
 	for p := range f.parts.all {
 		if p.preferred == b.id {
@@ -239,7 +239,7 @@ func (p *partition) standstill(now time.Time, eff *Effects) {
 	p.standingReported = true
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeStandstill, TopicPartition: p.TopicPartition, Broker: p.leader,
 		Old: Position{p.lastStable, -1}, New: Position{p.highWatermark, -1},
-		Reason: fmt.Sprintf("an open transaction has kept the last stable offset at %d for %s; %d offsets behind it cannot be read", p.lastStable,
+		Reason: fmt.Sprintf("an open transaction has kept the last stable offset at %d for %s; %d offsets after it cannot be read", p.lastStable,
 			now.Sub(p.standing).Round(time.Millisecond), p.highWatermark-p.lastStable)})
 }
 

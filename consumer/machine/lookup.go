@@ -180,7 +180,7 @@ func (f *Fetcher) validate(p *partition, end EpochEnd, eff *Effects) {
 	}
 	p.void(eff)
 	eff.Notices = append(eff.Notices, Notice{Kind: NoticeTruncated, TopicPartition: p.TopicPartition, Broker: p.leader, Old: err.From,
-		New: to, Reason: "the log was cut below the position", Err: err})
+		New: to, Reason: "the log was truncated below the position", Err: err})
 	switch {
 	case f.cfg.Reset == Fail:
 		f.halt(p, err, eff)

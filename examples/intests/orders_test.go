@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-func TestOrdersSurviveALostAnswer(t *testing.T) {
+func TestOrdersSurviveALostResponse(t *testing.T) {
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1)) // a real broker, in memory, gone when the test ends
 	k.Inject(fault.Produce().Topic("orders").LoseResponse().Times(1))
 

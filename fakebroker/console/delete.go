@@ -125,7 +125,7 @@ func (v *view) confirmDeleteGroup() (any, error) {
 }
 
 func (v *view) deleteGroup() (actionResult, error) {
-	if v.form("confirm") != "yes" { // not the name: that of a group may have characters that nobody can type
+	if v.form("confirm") != "yes" { // not the name: that of a group may have characters that a user cannot type
 		return actionResult{}, badRequest("nothing was deleted: the form lacks confirm=yes")
 	}
 	_, err := v.c.admin.DeleteGroups(v.ctx(), v.Name)

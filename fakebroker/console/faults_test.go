@@ -62,7 +62,7 @@ func TestTheLastBrokerCanBeStartedAgain(t *testing.T) {
 		require.Contains(s, s.post(400, "/cluster", "do", "Split", "side", "1"), "not all")
 		s.post(303, "/cluster", "do", "Stop 1")
 		time.Sleep(10 * time.Second)
-		s.shows("/topics/orders", "The cluster does not answer", "1 stopped Start")
+		s.shows("/topics/orders", "The cluster does not respond", "1 stopped Start")
 		s.do(request("GET", "/api/topics", ""), 502)
 		s.post(303, "/cluster", "do", "Start 1")
 		time.Sleep(3 * time.Second)

@@ -49,10 +49,10 @@ func (c *Console) authorize(w http.ResponseWriter, q *http.Request) bool {
 // refusal returns the reason why a request is refused, or "".
 func (c *Console) refusal(q *http.Request) string {
 	if origin := q.Header.Get("Origin"); origin != "" && origin != "http://"+q.Host && origin != "https://"+q.Host {
-		return fmt.Sprintf("The request comes from a page of %q. The console only answers its own pages, at %q.", origin, q.Host)
+		return fmt.Sprintf("The request comes from a page of %q. The console only serves its own pages, at %q.", origin, q.Host)
 	}
 	if strings.HasSuffix(q.Header.Get("Sec-Fetch-Site"), "-site") && q.Header.Get("Sec-Fetch-Mode") != "navigate" {
-		return "The request comes from a page of another site. The console only answers its own pages."
+		return "The request comes from a page of another site. The console only serves its own pages."
 	}
 	if c.cfg.Token != "" {
 		want := c.cookie(q)
@@ -64,7 +64,7 @@ func (c *Console) refusal(q *http.Request) string {
 	// Any site can point its own name at 127.0.0.1 (DNS rebinding), so the Host header must be local, too.
 	for _, place := range []string{q.Host, q.RemoteAddr} {
 		if !hostguard.IsLocal(place) {
-			return fmt.Sprintf("Without a token the console only answers on localhost, and %q is not that. Start it with --token.", place)
+			return fmt.Sprintf("Without a token the console only responds on localhost, and %q is not that. Start it with --token.", place)
 		}
 	}
 	return ""

@@ -90,7 +90,7 @@ type handler func(http.ResponseWriter, *view) error
 
 func (c *Console) handle(h handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, q *http.Request) {
-		ctx, cancel := context.WithTimeoutCause(q.Context(), requestTimeout, fmt.Errorf("no answer within %v", requestTimeout))
+		ctx, cancel := context.WithTimeoutCause(q.Context(), requestTimeout, fmt.Errorf("no response within %v", requestTimeout))
 		defer cancel()
 		v := c.view(q.WithContext(ctx))
 		err := h(w, v)

@@ -113,7 +113,7 @@ func (v *view) records() (any, error) {
 	})
 	page, err := v.c.source.Page(v.ctx(), q)
 	if err == nil && away != nil {
-		page.Problem = strings.TrimSpace("Older records of these partitions are missing, because no leader answered: " + strings.Join(away, ", ") + ". " + page.Problem)
+		page.Problem = strings.TrimSpace("Older records of these partitions are missing, because no leader responded: " + strings.Join(away, ", ") + ". " + page.Problem)
 	}
 	return page, err
 }

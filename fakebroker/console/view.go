@@ -68,7 +68,7 @@ func (v *view) Trouble() string {
 	case v.Section == "schemas":
 		return v.RegistryProblem
 	case v.Problem != "":
-		return "The cluster does not answer: " + v.Problem
+		return "The cluster does not respond: " + v.Problem
 	case v.Section == "groups" && v.GroupsProblem != "":
 		return "Groups may be missing: " + v.GroupsProblem
 	}

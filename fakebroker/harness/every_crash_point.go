@@ -47,7 +47,7 @@ type crashKind struct {
 var crashKinds = []crashKind{
 	{name: "worker_killed_before", text: "the worker was killed before the broker applied %s", start: func(s *step) moment { return s.before }},
 	{name: "worker_killed_after", text: "the worker was killed after the broker had applied %s", start: func(s *step) moment { return s.after }},
-	{name: "answer_lost", text: "the answer to %s was lost", rule: func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule {
+	{name: "answer_lost", text: "the response to %s was lost", rule: func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule {
 		return at.LoseResponse()
 	}},
 	{name: "request_late", text: "%s arrived late, after the worker had connected again and continued", rule: func(_ *fakebroker.Cluster, at fault.Rule) fault.Rule {

@@ -151,7 +151,7 @@ func (o *ordering) check(r *Result, in *inputs, id string, w *want, out string) 
 	l, now := line{w.key, w.from.partition, w.got[0].partition}, placed{id, w.from, w.got[0]}
 	before, known := o.last[l]
 	if known && now.from.offset < before.from.offset {
-		r.finding(&r.Reordered, "order: key %q: %q (%s) is at %s, behind %q (%s) at %s", w.key, id, at(in.topic, now.from), at(out, now.to),
+		r.finding(&r.Reordered, "order: key %q: %q (%s) is at %s, after %q (%s) at %s", w.key, id, at(in.topic, now.from), at(out, now.to),
 			before.id, at(in.topic, before.from), at(out, before.to))
 		return
 	}

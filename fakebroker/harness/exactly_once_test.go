@@ -75,7 +75,7 @@ func TestExactlyOnceNamesWhatDiffers(t *testing.T) {
 	c.write("out", "0:k=a", "0:k=d", "0:k=c", "1:k=a", "1:x=y")
 	r := c.check()
 	require.EqualError(t, r.Err(), `not exactly once: in 4 · out 5 · duplicates 1 · lost 1 · unexpected 1 · reordered 1
-  order: key "k": "c" (in-0@1) is at out-0@2, behind "d" (in-0@2) at out-0@1
+  order: key "k": "c" (in-0@1) is at out-0@2, after "d" (in-0@2) at out-0@1
   unexpected: out-1@1 has "y" (key "x"), which does not come from a record of in
   duplicate: "a" (in-0@0, key "k") is at out-0@0 and out-1@0
   lost: "b" (in-1@0, key "l") is not in out`)

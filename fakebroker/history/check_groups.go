@@ -129,7 +129,7 @@ func (f *facts) checkBeyond(g groupPartition, p *progress, r *register) {
 			continue
 		}
 		s := l.at[offset]
-		f.report.find(BeyondProcessed, []*Op{s.by, s.read, done, commits[i].op, f.decided(commits[i].op)}, "group %s committed past %s, but nobody processed it",
+		f.report.find(BeyondProcessed, []*Op{s.by, s.read, done, commits[i].op, f.decided(commits[i].op)}, "group %s committed past %s, but no member processed it",
 			g.group, place(g.Topic, g.Partition, offset))
 	}
 }

@@ -77,7 +77,7 @@ func (f *facts) checkRead(tp TopicPartition, offset int64, s *slot) (counts bool
 	}
 	switch {
 	case len(all) == 0 && len(sent[s.value]) == 0:
-		f.report.find(Phantom, []*Op{reader}, "%q at %s was read, but nobody sent it", s.value, at)
+		f.report.find(Phantom, []*Op{reader}, "%q at %s was read, but no producer sent it", s.value, at)
 	case len(all) == 0: // acknowledged at another offset: checkReads reports the duplicate
 	case len(possible) == 0:
 		f.report.find(AbortedRead, []*Op{why, f.decided(why), reader}, "%q at %s was read, %s", s.value, at, f.because(why))
@@ -105,7 +105,7 @@ func (f *facts) checkUncommitted(at string, s *slot, sent, may []*Op) {
 	failed := func(o *Op) bool { return o.Outcome == OutcomeFail }
 	switch {
 	case len(sent) == 0:
-		f.report.find(Phantom, []*Op{s.dirty}, "%q at %s was read, but nobody sent it", s.value, at)
+		f.report.find(Phantom, []*Op{s.dirty}, "%q at %s was read, but no producer sent it", s.value, at)
 	case len(may) > 0 && !slices.ContainsFunc(may, func(o *Op) bool { return !failed(o) }):
 		f.report.find(AbortedRead, []*Op{may[0], s.dirty}, "%q at %s was read, but its send had failed", s.value, at)
 	}
@@ -147,7 +147,7 @@ func (f *facts) because(o *Op) string {
 	case o.Outcome == OutcomeFail:
 		return "its " + o.Kind.String() + " had failed"
 	case f.txns[o.Txn].end == nil:
-		return "its transaction was never told to commit"
+		return "its transaction was never sent a commit"
 	case f.txns[o.Txn].end.Kind == KindCommit:
 		return "the commit of its transaction had failed"
 	}

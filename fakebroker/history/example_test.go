@@ -38,7 +38,7 @@ func Example() {
 	fmt.Println(report, err)
 	// Output:
 	// 12 operations: 2 sends, 2 records read, 1 transactions committed, 1 aborted, 0 open
-	// committed beyond processed: group billing committed past orders-0@0, but nobody processed it
+	// committed beyond processed: group billing committed past orders-0@0, but no member processed it
 	//        0 12:00:00.000 shop send orders-0@0 "order-0" ok
 	//        3 12:00:00.000 worker poll read_committed orders-0@0="order-0"
 	//       10 12:00:00.000 worker commit offsets T2 group billing orders-0@2

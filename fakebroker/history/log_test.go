@@ -40,7 +40,7 @@ func TestLongValuesKeepTheirIdentity(t *testing.T) {
 func TestTheFirstCertainOutcomeStays(t *testing.T) {
 	l := New()
 	call := l.Process("w").Send("orders", "a")
-	call.Info(errors.New("no answer"))
+	call.Info(errors.New("no response"))
 	call.OK(0, 7)
 	call.Fail(errors.New("late"))
 	o := l.Ops()[0]

@@ -152,7 +152,7 @@ func (s *script) end(c *Call, outcome string) {
 	case "fail":
 		c.Fail(errors.New("refused"))
 	case "info":
-		c.Info(errors.New("no answer"))
+		c.Info(errors.New("no response"))
 	default:
 		require.Equal(s.t, "?", outcome)
 	}

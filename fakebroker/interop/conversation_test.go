@@ -165,7 +165,7 @@ func (c *conversation) send(frame []byte) []byte {
 	var size [4]byte
 	if _, err := io.ReadFull(c.conn, size[:]); err != nil {
 		var timeout net.Error
-		require.False(c.t, asTimeout(err, &timeout), "no answer and no close within %v", testTimeout)
+		require.False(c.t, asTimeout(err, &timeout), "no response and no close within %v", testTimeout)
 		c.dial()
 		return nil
 	}

@@ -3,10 +3,10 @@
 //
 // The tests read variables, which .ci/install prints:
 //
-//	OTTLA_KAFKA_LIBS   folder with Apache Kafka's jars (Java 17 on the PATH)
+//	OTTLA_KAFKA_LIBS   directory with Apache Kafka's jars (Java 17 on the PATH)
 //	OTTLA_PYTHON       python with confluent-kafka and kafka-python
-//	OTTLA_AVRO_LIBS    folder with Apache Avro's jars
-//	OTTLA_NODE_MODULES folder with packages for node
+//	OTTLA_AVRO_LIBS    directory with Apache Avro's jars
+//	OTTLA_NODE_MODULES directory with packages for node
 //
 // and run as  eval "$(bash .ci/install | sed 's/^/export /')"; cd fakebroker/interop && go test ./...
 //
@@ -29,14 +29,14 @@
 //	logins_test.go         SCRAM and tokens at Apache Kafka, and logins that fail
 //	node_logins_test.go    our nodes log in at Apache Kafka; controller_test.go has its broker log in at our controller
 //	acl_questions_test.go  both authorizers decide the same; peers/AclJudge.java asks Apache Kafka's
-//	who_may_come_test.go   a data folder with users, tokens, ACLs and quotas goes from Apache Kafka to ottla and back
+//	who_may_come_test.go   a data directory with users, tokens, ACLs and quotas goes from Apache Kafka to ottla and back
 //	dynamic_security_test.go  keys and logins that are altered while both brokers run; tokens_tool_test.go has delegation tokens there
 //	telemetry_test.go      metrics that clients push
 //	log_dirs_test.go       three log dirs, a log that moves, a disk that breaks
 //	identity_test.go       Kerberos, an identity provider and delegation tokens at both brokers; client_certificates_test.go has those
 //	login_ways_test.go     every mechanism, with and without TLS, by our client, Java's and kcat, at both brokers
 //	files_test.go          the quickstart, DumpLogSegments on every file, kill -9
-//	compaction_test.go     both brokers compact copies of one folder: what is left
+//	compaction_test.go     both brokers compact copies of one directory: what is left
 //	shared_dir_*_test.go   both brokers take turns on one data directory, and each goes on with what the other wrote
 //	transactions_*_test.go TransactionsCommand and DumpLogSegments, brokers that finish each other's transactions, and pipelines of
 //	                       seven makes whose processes are killed; transactions_workers_test.go has those in Go

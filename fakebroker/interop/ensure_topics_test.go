@@ -26,7 +26,7 @@ func TestTopicsAreEnsured(t *testing.T) {
 		}
 		const created = "created with partitions=3, replicas=1, cleanup.policy=compact, delete, min.cleanable.dirty.ratio=0.50, retention.ms= 1000, unclean.leader.election.enable=TRUE"
 		const changes = "partitions from 2 to 4, retention.ms from 604800000 to 1000"
-		const left = "; left alone: replicas=1 (asked for 3), segment.bytes=2000000 (not asked for)"
+		const left = "; left alone: replicas=1 (requested 3), segment.bytes=2000000 (not requested)"
 		ensure := func(opts ...admin.EnsureOption) string {
 			rows, err := a.EnsureTopics(t.Context(), topics, opts...)
 			require.NoError(t, err)

@@ -197,7 +197,7 @@ func formatKafka(dir string, format []string, at listeners, settings []string) (
 	args := append([]string{"format", "--standalone", "-t", cluster, "-c", conf}, format...)
 	r, err := execute(javaCommand(context.Background(), "kafka.tools.StorageTool", args...), "")
 	if err != nil || r.code != 0 {
-		return nil, fmt.Errorf("formatting Apache Kafka's folder: %w\n%s%s", err, r.stdout, r.stderr)
+		return nil, fmt.Errorf("formatting Apache Kafka's directory: %w\n%s%s", err, r.stdout, r.stderr)
 	}
 	return runKafka(conf, filepath.Join(dir, "data"), at)
 }

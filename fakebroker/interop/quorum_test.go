@@ -227,7 +227,7 @@ func oddities(t *testing.T, addr, cluster string, leader machine.Replica, epoch 
 	})
 	vote("without an id", func(_ *message.VoteRequest, p *message.VoteRequestPartitionData) { p.ReplicaId = -1 })
 	vote("to another voter", func(r *message.VoteRequest, _ *message.VoteRequestPartitionData) { r.VoterId = 77 })
-	vote("to another folder", func(_ *message.VoteRequest, p *message.VoteRequestPartitionData) { p.VoterDirectoryId = wire.UUID{7} })
+	vote("to another directory", func(_ *message.VoteRequest, p *message.VoteRequestPartitionData) { p.VoterDirectoryId = wire.UUID{7} })
 
 	fetch := func(what string, change func(r *message.FetchRequest, p *message.FetchRequestFetchPartition)) {
 		r := message.NewFetchRequest()
@@ -269,12 +269,12 @@ func oddities(t *testing.T, addr, cluster string, leader machine.Replica, epoch 
 	}
 	add("of another cluster", func(r *message.AddRaftVoterRequest) { r.ClusterId = &other })
 	add("that is one", func(r *message.AddRaftVoterRequest) { r.VoterId = leader.ID })
-	add("without a folder", func(r *message.AddRaftVoterRequest) { r.VoterDirectoryId = wire.UUID{} })
+	add("without a directory", func(r *message.AddRaftVoterRequest) { r.VoterDirectoryId = wire.UUID{} })
 	add("without a listener", func(r *message.AddRaftVoterRequest) { r.Listeners = r.Listeners[:0] })
 
 	remove := message.NewRemoveRaftVoterRequest()
 	remove.ClusterId, remove.VoterId, remove.VoterDirectoryId = &cluster, leader.ID, wire.UUID{9}
-	say("RemoveRaftVoter with another folder", remove, func(resp message.Response) string { return code(resp.(*message.RemoveRaftVoterResponse).ErrorCode) })
+	say("RemoveRaftVoter with another directory", remove, func(resp message.Response) string { return code(resp.(*message.RemoveRaftVoterResponse).ErrorCode) })
 
 	update := message.NewUpdateRaftVoterRequest()
 	update.ClusterId, update.CurrentLeaderEpoch, update.VoterId, update.VoterDirectoryId = &cluster, epoch, 9, wire.UUID{9}

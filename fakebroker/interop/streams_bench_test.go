@@ -26,7 +26,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-var streamProfile = flag.String("stream-profile", "", "a folder for the CPU profiles of our processes in BenchmarkStreams")
+var streamProfile = flag.String("stream-profile", "", "a directory for the CPU profiles of our processes in BenchmarkStreams")
 
 const (
 	streamKeys       = 100_000

@@ -43,11 +43,11 @@ func fetch(ctx context.Context, address string) ([]byte, error) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s", address, resp.Status)
+		return nil, fmt.Errorf("%s responds with %s", address, resp.Status)
 	}
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxBytes+1))
 	if len(text) > maxBytes {
-		return nil, errors.New("the answer has more than 1 MiB")
+		return nil, errors.New("the response has more than 1 MiB")
 	}
 	return text, err
 }

@@ -39,7 +39,7 @@ func (r *Registry) WriteMetrics(w io.Writer) error {
 	}
 	for status := range r.responseCounts {
 		if n := r.responseCounts[status].Load(); n > 0 || status == 200 || status == 409 {
-			p.Counter(name+"requests_total", "Requests, by the HTTP status of the answer.", float64(n), "code", strconv.Itoa(status))
+			p.Counter(name+"requests_total", "Requests, by the HTTP status of the response.", float64(n), "code", strconv.Itoa(status))
 		}
 	}
 	_, err := p.WriteTo(w)

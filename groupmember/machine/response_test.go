@@ -364,7 +364,7 @@ func TestFarewellFollowsTheCoordinator(t *testing.T) {
 		for began := s.now; !s.eff.Ended; s.wake() {
 			require.LessOrEqual(t, s.now.Sub(began), 5*time.Second, "nobody waits long for a cluster that is gone")
 			if s.eff.FindCoordinator {
-				s.step(machine.CoordinatorFailed{Err: errors.New("no answer")})
+				s.step(machine.CoordinatorFailed{Err: errors.New("no response")})
 			}
 		}
 		require.NoError(t, s.eff.Err, name)

@@ -197,7 +197,7 @@ func (n *node) step(ev machine.Event) {
 	if eff.FindCoordinator {
 		w.schedule(w.delay(), func() {
 			if n.disconnected || w.faulty && w.rand.IntN(20) == 0 {
-				n.step(machine.CoordinatorFailed{Err: errors.New("no answer")})
+				n.step(machine.CoordinatorFailed{Err: errors.New("no response")})
 				return
 			}
 			n.step(machine.CoordinatorFound{Broker: w.broker})

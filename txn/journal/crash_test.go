@@ -179,7 +179,7 @@ func (w *world) compare() string {
 
 var (
 	errDead       = errors.New("this process is dead")
-	errNoResponse = errors.New("the connection is gone, and no answer came")
+	errNoResponse = errors.New("the connection is gone, and no response came")
 )
 
 // process is one of those who share the name.

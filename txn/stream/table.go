@@ -124,7 +124,7 @@ func (t *Table[K, V]) Changes() *Stream[K, V] {
 }
 
 // View reads the committed rows of all tasks into memory, and follows them until you close it. It works in any process,
-// also without Run, so each instance can answer queries for any key. It lags by one transaction.
+// also without Run, so each instance can serve queries for any key. It lags by one transaction.
 //
 // If the changelog does not exist yet, View creates the internal topics, as Run does.
 func (t *Table[K, V]) View(ctx context.Context, cl *client.Client) (*consumer.Table[K, V], error) {

@@ -20,7 +20,7 @@ func sendHeartbeat(nc net.Conn, group string) string {
 	nc.Write(frame)
 	response, err := wiretest.ReadFrame(nc)
 	if err != nil {
-		return "no answer: " + err.Error()
+		return "no response: " + err.Error()
 	}
 	r := wire.NewReader(response)
 	wire.ReadResponseHeader(r, wire.KeyHeartbeat, 4)
@@ -71,7 +71,7 @@ func ExampleNewCluster() {
 	fmt.Println(err)
 	// Output:
 	// broker-1:9092 error code 0
-	// broker-2:9092 no answer: EOF
+	// broker-2:9092 no response: EOF
 	// dial tcp broker-1:9092: connection refused
 	// <nil>
 }
@@ -117,7 +117,7 @@ func ExampleBytes() {
 	defer peer.Close()
 	nc, _ := peer.DialContext(context.Background(), "tcp", "broker-1:9092")
 	fmt.Println(sendHeartbeat(nc, "g"))
-	// Output: no answer: unexpected EOF
+	// Output: no response: unexpected EOF
 }
 
 // Frames are made without a connection too: for golden files, or for a server of one's own.

@@ -16,7 +16,7 @@ func Bytes(n int) []byte {
 	if n < large {
 		return make([]byte, n)
 	}
-	// strings.Builder is the standard library's only way to memory that is not zeroed. Nobody else sees its string.
+	// strings.Builder is the standard library's only way to memory that is not zeroed. No other code sees its string.
 	var b strings.Builder
 	b.Grow(n)
 	b.WriteByte(0)

@@ -113,7 +113,7 @@ func unframe(token []byte) (kind, b []byte, err error) {
 	b, ours := bytes.CutPrefix(outer.Bytes, kerberos)
 	framed := err == nil && len(rest) == 0 && outer.Class == asn1.ClassApplication && outer.Tag == 0
 	if !framed || !ours || len(b) < 2 {
-		return nil, nil, errors.New("the broker's answer is not a token of Kerberos")
+		return nil, nil, errors.New("the broker's response is not a token of Kerberos")
 	}
 	return b[:2], b[2:], nil
 }

@@ -23,7 +23,7 @@ func (m *mechanism) explain(err error, realm, service string) error {
 		return &sasl.FinalError{Err: fmt.Errorf("the realm %s does not know the principal %s", realm, user)}
 	case errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN:
 		return &sasl.FinalError{Err: fmt.Errorf("the realm %s does not know the broker's principal %s@%s: the part before / is sasl.kerberos.service.name, "+
-			"the part behind it the host that the client connects to; connect by the name that the broker's keytab has", realm, service, realm)}
+			"the part after it the host that the client connects to; connect by the name that the broker's keytab has", realm, service, realm)}
 	case errorcode.KDC_ERR_PREAUTH_FAILED:
 		return &sasl.FinalError{Err: fmt.Errorf("the password or key of %s is wrong, or the keytab has an old one", user)}
 	case errorcode.KDC_ERR_KEY_EXPIRED:

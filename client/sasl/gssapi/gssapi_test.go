@@ -111,7 +111,7 @@ func TestSilentRealm(t *testing.T) {
 			defer cancel()
 			began := time.Now()
 			_, err = m.Start(ctx, sasl.Peer{Host: "broker"})
-			require.ErrorContains(t, err, "no server of the realm OTTLA.TEST answers: kdc.test:88")
+			require.ErrorContains(t, err, "no server of the realm OTTLA.TEST responds: kdc.test:88")
 			require.Equal(t, min(limit, kdcTimeout), time.Since(began))
 		}
 	})

@@ -66,7 +66,7 @@ func (m *mechanism) send(ctx context.Context, realm string, request []byte) ([]b
 		}
 		return response, nil
 	}
-	return nil, fmt.Errorf("no server of the realm %s answers: %w", realm, errors.Join(errs...))
+	return nil, fmt.Errorf("no server of the realm %s responds: %w", realm, errors.Join(errs...))
 }
 
 func (m *mechanism) sendToKDC(ctx context.Context, addr string, request []byte) ([]byte, error) {
@@ -87,7 +87,7 @@ func (m *mechanism) sendToKDC(ctx context.Context, addr string, request []byte) 
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if n > maxResponseBytes {
-		return nil, fmt.Errorf("%s: an answer of %d bytes is not Kerberos", addr, n)
+		return nil, fmt.Errorf("%s: a response of %d bytes is not Kerberos", addr, n)
 	}
 	response := make([]byte, n)
 	if _, err := io.ReadFull(nc, response); err != nil {

@@ -158,7 +158,7 @@ func (m *mechanism) firstTicket(ctx context.Context, creds *credentials.Credenti
 		}
 		var rep messages.ASRep
 		if err := rep.Unmarshal(b); err != nil {
-			return ticket{}, fmt.Errorf("the answer of the realm %s cannot be read: %w", realm, err)
+			return ticket{}, fmt.Errorf("the response of the realm %s cannot be read: %w", realm, err)
 		}
 		if ok, err := rep.Verify(m.conf, creds, req); !ok {
 			if at := rep.DecryptedEncPart.AuthTime; !at.IsZero() && time.Since(at).Abs() > m.conf.LibDefaults.Clockskew {

@@ -87,7 +87,7 @@ func TestProvidersThatGiveNoToken(t *testing.T) {
 		{func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "text/html; charset=utf-8")
 			fmt.Fprint(w, "<html>Please log in</html>")
-		}, true, []string{`its answer is no JSON, but "text/html": is this the address of the token endpoint?`}},
+		}, true, []string{`its response is not JSON, but "text/html": is this the address of the token endpoint?`}},
 		{func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, `{"token_type":"Bearer"}`) }, true, []string{"no access_token"}},
 		{func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, strings.Repeat(" ", 2<<20)) }, true, []string{"more than 1048576 bytes"}},
 		{func(w http.ResponseWriter, r *http.Request) {

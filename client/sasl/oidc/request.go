@@ -123,7 +123,7 @@ func (p *provider) requestToken(ctx context.Context, client *http.Client) (sasl.
 	case err != nil:
 		return sasl.Token{}, err
 	case len(body) > maxResponseBytes:
-		return sasl.Token{}, &refusal{fmt.Errorf("its answer has more than %d bytes", maxResponseBytes)}
+		return sasl.Token{}, &refusal{fmt.Errorf("its response has more than %d bytes", maxResponseBytes)}
 	}
 	t, err := parseResponse(resp.StatusCode, resp.Header.Get("Content-Type"), body, sent, string(p.ClientSecret), form.Get("assertion"), form.Get("client_assertion"))
 	if final := new(refusal); err != nil && !errors.As(err, &final) {
@@ -192,13 +192,13 @@ func parseResponse(status int, kind string, body []byte, sent time.Time, secrets
 	}
 	if notJSON != nil {
 		media, _, _ := mime.ParseMediaType(kind)
-		return sasl.Token{}, &refusal{fmt.Errorf("its answer is no JSON, but %q: is this the address of the token endpoint?", visible(media, nil))}
+		return sasl.Token{}, &refusal{fmt.Errorf("its response is not JSON, but %q: is this the address of the token endpoint?", visible(media, nil))}
 	}
 	if response.Token == "" {
 		response.Token = response.IDToken
 	}
 	if response.Token == "" {
-		return sasl.Token{}, &refusal{errors.New("its answer has no access_token")}
+		return sasl.Token{}, &refusal{errors.New("its response has no access_token")}
 	}
 	t := sasl.Token{Value: sasl.Secret(response.Token)}
 	seconds, err := response.Life.Float64()

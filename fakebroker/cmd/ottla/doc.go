@@ -43,9 +43,9 @@
 //	Console    http://localhost:8080             metrics: /metrics
 //	Data       in memory, gone at the end        keep it: --data DIR
 //
-// All parts answer when these lines appear. If a port is taken, nothing starts and the exit code is 1.
+// All parts respond when these lines appear. If a port is taken, nothing starts and the exit code is 1.
 //
-// With --listen 0.0.0.0 each client is told the address that it connected to, so advertised.listeners is not needed.
+// With --listen 0.0.0.0 each client is given the address that it connected to, so advertised.listeners is not needed.
 // Only behind a port mapping or a tunnel, set KAFKA_ADVERTISED_LISTENERS to the address that clients see.
 // 'ottla dev --help' lists the variables.
 //
@@ -64,12 +64,12 @@
 // line of each node. Kill a node, watch your clients, and start it again with that line. Ctrl-C stops the nodes that the command has started.
 // As at Apache Kafka, a node that was killed waits up to 9 s for its old session to end (broker.session.timeout.ms).
 //
-// To lose a disk, stop a node and empty its folder. With --brokers, a start is refused unless most controllers still
+// To lose a disk, stop a node and empty its directory. With --brokers, a start is refused unless most controllers still
 // have their data.
 //
 // # Several machines
 //
-// Start each node as running.md shows. No folder has to be formatted. A new cluster waits for all its voters, so that
+// Start each node as running.md shows. No directory needs formatting. A new cluster waits for all its voters, so that
 // two missing mounts cannot found a second one. --roles controller makes a node that is only a controller.
 //
 // --tls, --sasl and --acl also secure what nodes say to each other. They trust DIR/ca.pem, and a new certificate has
@@ -106,7 +106,7 @@
 //
 // # Coming from ZooKeeper
 //
-// Ottla has no ZooKeeper, like Apache Kafka 4. It refuses the data folders of such brokers, and zookeeper.connect
+// Ottla has no ZooKeeper, like Apache Kafka 4. It refuses the data directories of such brokers, and zookeeper.connect
 // without process.roles.
 //
 //  1. Upgrade the cluster to Apache Kafka 3.9, the last release with both ZooKeeper and KRaft.

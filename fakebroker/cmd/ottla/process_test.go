@@ -135,7 +135,7 @@ func TestServeRunsSeveralBrokers(t *testing.T) {
 	}
 	code, _, errs := command(t, "serve", "--port", "0", "--data", data)
 	require.Equal(t, cli.ExitFailed, code)
-	require.Contains(t, errs, "has the data of 3 brokers, not of 1: start as many, or use another folder")
+	require.Contains(t, errs, "has the data of 3 brokers, not of 1: start as many, or use another directory")
 }
 
 // A port that another program has is named, with the broker that was to listen there.
@@ -197,7 +197,7 @@ func TestWrongUsageEndsWithTwoAndSaysWhatToWrite(t *testing.T) {
 		{[]string{"serve", "--brokers", "3", "--port", "65534"}, `--port 65534 with --brokers 3: the last broker would listen on port 65536`},
 		{[]string{"serve", "--port", "-1"}, `--port -1: expected a TCP port up to 65535`},
 		{[]string{"serve", "--data", ""}, `--data is empty`},
-		{[]string{"serve", "--data", "/x,,/y"}, `--data /x,,/y: a folder between the commas has no name`},
+		{[]string{"serve", "--data", "/x,,/y"}, `--data /x,,/y: a directory between the commas has no name`},
 		{[]string{"serve", "--topic", "a", "--topic", "a:3"}, `--topic a is given twice`},
 		{[]string{"serve", "--topic", "a b"}, `'a b' contains one or more characters`},
 		{[]string{"serve", "--port", "9093", "--config", "listeners=PLAINTEXT://:9092"}, `--port and the property listeners are both given`},
@@ -216,7 +216,7 @@ func TestWrongUsageEndsWithTwoAndSaysWhatToWrite(t *testing.T) {
 		{[]string{"groups", "list", "--state", "Stabel"}, `--state Stabel: expected one of PreparingRebalance,`},
 		{[]string{"groups", "list", "--type", "classical"}, `--type classical: expected one of Classic,`},
 		{[]string{"serve", "--tls", "testdata"},
-			filepath.Join("testdata", "tls.crt") + ": " + saysNoSuchFile + "; name an empty folder"},
+			filepath.Join("testdata", "tls.crt") + ": " + saysNoSuchFile + "; name an empty directory"},
 		{[]string{"serve", "--sasl", "@no-such-file"}, `--sasl @no-such-file: open no-such-file`},
 		{[]string{"serve", "--acl"}, `--acl needs a --superuser`},
 		{[]string{"serve", "--superuser", "ann"}, `--superuser needs --acl`},
@@ -251,7 +251,7 @@ func TestFolderInUseEndsWithOne(t *testing.T) {
 	code, out, errs := command(t, "serve", "--port", "0", "--data", data)
 	require.Equal(t, cli.ExitFailed, code, errs)
 	require.Contains(t, errs, data)
-	require.Contains(t, errs, "\nottla: a broker is running on this data folder")
+	require.Contains(t, errs, "\nottla: a broker is running on this data directory")
 	require.Empty(t, out)
 	s.terminate(t)
 }
@@ -262,7 +262,7 @@ func TestADataFolderThatIsNoneEndsWithOne(t *testing.T) {
 	code, _, errs := command(t, "serve", "--port", "0", "--data", file)
 	require.Equal(t, cli.ExitFailed, code, errs)
 	require.Contains(t, errs, file)
-	require.Contains(t, errs, "\nottla: --data needs a folder")
+	require.Contains(t, errs, "\nottla: --data needs a directory")
 
 	if os.Getuid() == 0 || runtime.GOOS == "windows" {
 		return // root may do anything, and Windows has no modes
@@ -272,7 +272,7 @@ func TestADataFolderThatIsNoneEndsWithOne(t *testing.T) {
 	code, _, errs = command(t, "serve", "--port", "0", "--data", locked)
 	require.Equal(t, cli.ExitFailed, code, errs)
 	require.Contains(t, errs, locked)
-	require.Contains(t, errs, "\nottla: you may not read and write the data folder")
+	require.Contains(t, errs, "\nottla: you may not read and write the data directory")
 }
 
 func TestHelpAndVersionGoToStdout(t *testing.T) {

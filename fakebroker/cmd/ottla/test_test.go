@@ -22,7 +22,7 @@ func TestWrongTestCommandLines(t *testing.T) {
 		{"--seeds 0", "--seeds 0: expected a number above 0, or a range such as 1001-2000"},
 		{"--seeds 9-1", "--seeds 9-1: expected a number above 0"},
 		{"-v ./orders", "-v shows one run: name it with --seed N"},
-		{"./orders -race", "unknown flag --race: write flags of go test behind --, as in 'ottla test ./orders -- -race'"},
+		{"./orders -race", "unknown flag --race: write flags of go test after --, as in 'ottla test ./orders -- -race'"},
 		{"--paralel 2", `did you mean "--parallel"?`},
 	} {
 		code, _, stderr := command(t, append([]string{"test"}, strings.Fields(c.args)...)...)

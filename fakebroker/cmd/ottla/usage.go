@@ -67,7 +67,7 @@ func rewordParseError(text, command string, node *kong.Node, args []string) stri
 		}
 	}
 	if m := unknownFlag().FindStringSubmatch(text); m != nil && m[3] == "" && command == "ottla test" {
-		return fmt.Sprintf("unknown flag %s: write flags of go test behind --, as in 'ottla test ./orders -- -race'", m[1])
+		return fmt.Sprintf("unknown flag %s: write flags of go test after --, as in 'ottla test ./orders -- -race'", m[1])
 	}
 	if m := unknownFlag().FindStringSubmatch(text); m != nil && len(commands) > 0 {
 		if name := strings.TrimLeft(m[1], "-"); slices.Contains(commands, name) {

@@ -144,7 +144,7 @@ func nodesOf(files *vfs.MemFS) ([]Node, error) {
 func unpackFile(files vfs.FS, h *tar.Header, r io.Reader, buffer []byte) error {
 	name := path.Clean(h.Name)
 	if h.Typeflag != tar.TypeReg || !filepath.IsLocal(name) || strings.Count(name, "/") > 2 {
-		return fmt.Errorf("%q is no file of a data folder", h.Name)
+		return fmt.Errorf("%q is no file of a data directory", h.Name)
 	}
 	target := filepath.Join(Dir, name)
 	if err := files.MkdirAll(filepath.Dir(target)); err != nil {

@@ -17,9 +17,9 @@ var (
 	// ErrClosed is the error of requests that are pending when the Channel closes, and of all later ones.
 	ErrClosed = errors.New("channel: closed")
 	// ErrLost means that the connection ended between request and response. The request may have taken effect.
-	ErrLost = errors.New("channel: the connection ended before the answer")
+	ErrLost = errors.New("channel: the connection ended before the response")
 	// ErrTimeout means that no response came in time. The request may have taken effect.
-	ErrTimeout = errors.New("channel: no answer in time")
+	ErrTimeout = errors.New("channel: no response in time")
 	// ErrLogin means that authentication failed, or that the peer uses another security protocol. Nothing was sent.
 	ErrLogin = errors.New("channel: cannot log in")
 	// ErrFull means that the node's queue is full (Options.Queue). Nothing was sent.

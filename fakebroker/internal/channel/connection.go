@@ -116,7 +116,7 @@ func (cn *connection) open() error {
 	defer func() { cn.roundTrip = time.Since(began) }()
 	cn.versions, err = cn.negotiateVersions(ctx)
 	if errors.Is(err, ErrLost) {
-		return fmt.Errorf("%w at %s: it does not answer the first request: %s", ErrLogin, cn.p.node, cn.c.o.Login.mismatch())
+		return fmt.Errorf("%w at %s: it does not respond to the first request: %s", ErrLogin, cn.p.node, cn.c.o.Login.mismatch())
 	} else if err != nil {
 		return fmt.Errorf("greet %s: %w", cn.p.node, err)
 	}

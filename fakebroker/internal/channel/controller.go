@@ -165,7 +165,8 @@ func (c *Controller) try(q *controllerCall) {
 	case q.cancelled != nil && q.cancelled() != nil:
 		c.finish(q, nil, q.cancelled())
 	case left <= 0:
-		c.finish(q, nil, fmt.Errorf("%w: no answer from an active controller: %w", errcode.RequestTimedOut, q.lastErr))
+		err := fmt.Errorf("%w: no response from an active controller: %w", errcode.RequestTimedOut, q.lastErr)
+		c.finish(q, nil, err)
 	case !known:
 		c.retry(q, errors.New("there is none"))
 	case to.ID == c.o.NodeID && c.o.Local != nil:

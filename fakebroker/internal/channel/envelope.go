@@ -45,7 +45,7 @@ func (c Client) unwrap(req message.Request, e *message.EnvelopeResponse) (messag
 	}
 	resp, err := decode(e.ResponseData, req, c.Version, c.CorrelationID)
 	if err != nil {
-		return nil, fmt.Errorf("%w: answer of the active controller to %s: %w", errcode.UnknownServerError, req.Key(), err)
+		return nil, fmt.Errorf("%w: response of the active controller to %s: %w", errcode.UnknownServerError, req.Key(), err)
 	}
 	return resp, nil
 }

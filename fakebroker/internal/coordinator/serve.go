@@ -287,7 +287,7 @@ func (r *Runtime) expire(s *shard, now time.Time) {
 		late = append(late, h)
 		return true
 	})
-	r.o.Logger.Warn("a coordinator's replicas do not follow: clients are told to try again", "topic", r.o.Log, "partition", s.partition,
+	r.o.Logger.Warn("a coordinator's replicas do not follow: clients have to try again", "topic", r.o.Log, "partition", s.partition,
 		"end", s.end, "committed", s.committed, "requests", len(late))
 	for _, h := range late {
 		if h.marker != nil {
@@ -303,7 +303,7 @@ func (r *Runtime) expire(s *shard, now time.Time) {
 func (r *Runtime) respond(reply Reply) {
 	done, ok := r.waiting[reply.Ticket]
 	if !ok {
-		panic("coordinator: a request was answered twice")
+		panic("coordinator: a request got two responses")
 	}
 	delete(r.waiting, reply.Ticket)
 	done(reply.Response, reply.Code)

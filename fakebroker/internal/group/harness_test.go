@@ -178,7 +178,7 @@ func (b *bench) take(ticket coordinator.Ticket) any {
 func now[R any](b *bench, version int16, body any) R {
 	b.t.Helper()
 	r, ok := b.take(b.send(version, body)).(R)
-	require.True(b.t, ok, "no answer to %T", body)
+	require.True(b.t, ok, "no response to %T", body)
 	return r
 }
 

@@ -28,7 +28,7 @@ type pager struct {
 
 	mapped atomic.Uintptr // the end of the last range
 
-	mu      sync.Mutex // nobody waits for it
+	mu      sync.Mutex // no goroutine waits for it
 	skip    int        // huge pages to leave out before the next one is tried
 	backoff int        // the last value of skip; 0 after a fast huge page
 }

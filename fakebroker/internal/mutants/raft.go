@@ -34,11 +34,11 @@ var raft = []mutant{
 	define("raft: ignores divergence", before(`return m.log.compare(h.offset, h.epoch)`,
 		`if $on && h.offset >= m.log.Start && h.offset <= m.log.End { return matches, CheckpointID{} }`)),
 	// Truncation leaves one record that the leader does not have.
-	define("raft: cuts too little", before(`if to < m.high {`, `if $on { to = min(to+1, m.log.End) }`)),
+	define("raft: truncates too little", before(`if to < m.high {`, `if $on { to = min(to+1, m.log.End) }`)),
 	// A follower's fetch acknowledges records that are not flushed.
 	define("raft: fetches unflushed", after(`batches[:end:end], true`, ` && !$on`)),
 	// A voter set stays in force although its record was truncated.
-	define("raft: keeps voters on a cut",
+	define("raft: keeps voters on a truncation",
 		before(`m.log.truncate(to)`, `voters := m.log.Voters`),
 		after(`m.log.truncate(to)`, `; if $on { m.log.Voters = voters }`)),
 	// The voters change before a record of the leader's epoch is committed.

@@ -46,19 +46,19 @@ var replica = []mutant{
 	// A produce with acks=all succeeds before the in-sync replicas have the records.
 	define("replica: acknowledges at once", after(`case p.log.HighWatermark() < end`, ` && !$on`)),
 	// A new follower truncates to its own high watermark, as Kafka did before KIP-101.
-	define("replica: cuts at the watermark", after(`f.touch(c) c.readLogEnd()`,
+	define("replica: truncates at the watermark", after(`f.touch(c) c.readLogEnd()`,
 		`; if high := p.Log.HighWatermark(); $on && high < c.end {
 			f.write(Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, Truncation: TruncateTo, Offset: high, LogStart: -1, Watermark: -1}) }`)),
 	// Truncation leaves one record that the leader does not have.
-	define("replica: cuts too little",
+	define("replica: truncates too little",
 		after(`to = min(c.end, mine.EndOffset) }`, `; if $on { to = min(to+1, c.end) }`)),
 	// A diverged follower does not truncate, and fetches from its own log end.
-	define("replica: cuts nothing", before(truncation, `if $on { c.lastEpoch = -1; return }`)),
+	define("replica: truncates nothing", before(truncation, `if $on { c.lastEpoch = -1; return }`)),
 	// A diverged follower takes the leader's high watermark before it truncates.
-	define("replica: raises the watermark before a cut", before(truncation,
+	define("replica: raises the watermark before a truncation", before(truncation,
 		`if $on { f.write(Write{Key: c.Key, LeaderEpoch: c.LeaderEpoch, LogStart: -1, Watermark: p.HighWatermark}) }`)),
 	// A follower appends the response to a fetch that it sent in an older leader epoch.
-	define("replica: takes old answers",
+	define("replica: takes old responses",
 		after(`c.LeaderEpoch != c.requested.CurrentLeaderEpoch`, ` && !$on`),
 		after(`h.PartitionLeaderEpoch > c.LeaderEpoch`, ` && !$on`)),
 }

@@ -68,7 +68,7 @@ func TestNobodyHearsOfAnEndBehindACut(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		_, err = Place{m, 1}.Dial(ctx, "", "two:1")
-		require.ErrorContains(t, err, "no answer")
+		require.ErrorContains(t, err, "no response")
 		m.SetConditions(func(int32, int32) Condition { return Condition{} })
 		_, err = one.Read(make([]byte, 1))
 		require.ErrorIs(t, err, io.EOF)

@@ -49,7 +49,7 @@ func (m *Mesh) at(addr string) (meshListener, error) {
 	defer m.mu.Unlock()
 	l, ok := m.listeners[addr]
 	if !ok {
-		return l, refused(MemoryAddr(addr), "nobody listens there")
+		return l, refused(MemoryAddr(addr), "nothing listens there")
 	}
 	return l, nil
 }
@@ -113,7 +113,7 @@ func (p Place) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 // noResponse is the error of a dial across a network partition.
 type noResponse struct{ cause error }
 
-func (e noResponse) Error() string { return "no answer: " + e.cause.Error() }
+func (e noResponse) Error() string { return "no response: " + e.cause.Error() }
 func (e noResponse) Unwrap() error { return e.cause }
 
 // Timeout is for net.OpError, which does not unwrap.

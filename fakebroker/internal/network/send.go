@@ -64,7 +64,7 @@ func (s *sender) send(a Response, now time.Time) (int, error) {
 	}
 	buf, splices, err := a.AppendTo(append(s.buf[:0], 0, 0, 0, 0))
 	if err != nil {
-		return 0, fmt.Errorf("encode answer: %w", err)
+		return 0, fmt.Errorf("encode response: %w", err)
 	}
 	total := len(buf)
 	for _, sp := range splices {
@@ -74,7 +74,7 @@ func (s *sender) send(a Response, now time.Time) (int, error) {
 		}
 	}
 	if total-4 > math.MaxInt32 {
-		return 0, fmt.Errorf("answer of %d bytes does not fit a frame", total)
+		return 0, fmt.Errorf("response of %d bytes does not fit a frame", total)
 	}
 	binary.BigEndian.PutUint32(buf, uint32(total-4))
 	err = s.write(buf, splices)
@@ -217,7 +217,7 @@ func (s *sender) sendFile(r FileRegion) error {
 	for r.N > 0 {
 		n, err := r.File.ReadAt(s.copyBuf[:min(len(s.copyBuf), r.N)], r.Pos)
 		if n == 0 {
-			return fmt.Errorf("read stored bytes at %d for an answer: %w", r.Pos, err)
+			return fmt.Errorf("read stored bytes at %d for a response: %w", r.Pos, err)
 		}
 		if err := s.writeVector([][]byte{s.copyBuf[:n]}); err != nil {
 			return err

@@ -111,7 +111,7 @@ func nodesOf(all raft.Voters, but int32) (nodes []channel.Node) {
 // withRegistrationTimeout limits a search to initial.broker.registration.timeout.ms.
 func (n *Node) withRegistrationTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	const key = "initial.broker.registration.timeout.ms"
-	return context.WithTimeoutCause(ctx, n.millis(key), fmt.Errorf("no answer within %s (%s): most of the controllers have to run, and all of them "+
+	return context.WithTimeoutCause(ctx, n.millis(key), fmt.Errorf("no response within %s (%s): most of the controllers have to run, and all of them "+
 		"for a new cluster", n.millis(key), key))
 }
 
@@ -147,7 +147,7 @@ func (n *Node) fetchClusterID(ctx context.Context, all []channel.Node, l *discov
 		case l != nil:
 			n.waitFor(holdup{text: emptyVoter})
 		default:
-			n.waitFor(holdup{text: "its data directory is empty, and no controller has told it the cluster id yet"})
+			n.waitFor(holdup{text: "its data directory is empty, and no controller has sent it the cluster id yet"})
 		}
 		select {
 		case <-time.After(polls.After(round)):

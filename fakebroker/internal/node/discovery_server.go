@@ -15,7 +15,7 @@ import (
 )
 
 // A discoveryServer serves the controller listener of a node that belongs to no cluster yet and has written nothing. It
-// tells other nodes so. It also records nodes that treat this address as a member of their cluster.
+// reports that to other nodes. It also records nodes that treat this address as a member of their cluster.
 type discoveryServer struct {
 	server *server.ControllerServer
 	wanted string // the configured cluster id, if any; nodes of other clusters are ignored

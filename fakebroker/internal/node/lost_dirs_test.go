@@ -44,7 +44,7 @@ func TestTrialsOfLostDirectories(t *testing.T) {
 				if h.disk != old[h] {
 					continue
 				}
-				require.NotRegexp(t, `empty (folder|it|its)`, h.log.String(), "%s is advised to destroy good data", h.name)
+				require.NotRegexp(t, `empty (directory|it|its)`, h.log.String(), "%s is advised to destroy good data", h.name)
 				if n := h.node.Load(); n != nil {
 					orders := n.Metadata().Image().Topic("orders")
 					require.True(t, orders != nil && orders.ID == id, "%s follows a history that was founded without it", h.name)

@@ -34,7 +34,7 @@ func (n *Node) hasMetadata() bool {
 // partitions aside.
 func (n *Node) checkNotZooKeeper() error {
 	if dir := n.metadataPath(); storage.OfZooKeeper(n.o.FS, dir) {
-		return fmt.Errorf("%s belongs to a broker with ZooKeeper: migrate it to KRaft with Apache Kafka 3.9 first, or use another folder", dir)
+		return fmt.Errorf("%s belongs to a broker with ZooKeeper: migrate it to KRaft with Apache Kafka 3.9 first, or use another directory", dir)
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (n *Node) openMetadataDir(path, clusterID string) (err error) {
 		Logger:       loggers.Named(o.Logger, loggers.Logs),
 		OnDirFailure: func(dir string, err error) { n.halt(fmt.Errorf("log dir %s has failed: %w", dir, err)) }}, time.Now())
 	if err != nil {
-		return fmt.Errorf("open the folder of the metadata: %w", err)
+		return fmt.Errorf("open the directory of the metadata: %w", err)
 	}
 	return nil
 }

@@ -44,13 +44,14 @@ func Survey(dir string, brokers, controllers int32) (clusterID string, err error
 	switch {
 	case last == 0:
 	case last > brokers:
-		return "", fmt.Errorf("the folder %s has the data of %d brokers, not of %d: start as many, or use another folder", dir, last, brokers)
+		return "", fmt.Errorf("the directory %s has the data of %d brokers, not of %d: start as many, or use another directory", dir, last, brokers)
 	case informed <= controllers/2:
-		return "", fmt.Errorf("the folder %s has the data of %d of the %d controllers, and a start could lose all topics: "+
-			"start as many brokers as before, restore their folders, or use another folder", dir, informed, controllers)
+		return "", fmt.Errorf("the directory %s has the data of %d of the %d controllers, and a start could lose all topics: "+
+			"start as many brokers as before, restore their directories, or use another directory",
+			dir, informed, controllers)
 	case missing != 0:
-		return "", fmt.Errorf("the folder %s has no data of broker %d: start as many brokers as before, or use another folder; "+
-			"if its data is lost, make the empty folder %s, and it copies from the others", dir, missing, DirOf(dir, missing))
+		return "", fmt.Errorf("the directory %s has no data of broker %d: start as many brokers as before, or use another directory; "+
+			"if its data is lost, make the empty directory %s, and it copies from the others", dir, missing, DirOf(dir, missing))
 	}
 	return clusterID, nil
 }

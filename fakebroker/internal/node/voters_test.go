@@ -28,7 +28,7 @@ func TestKRaftVersionIsRaisedWhenAllVotersRun(t *testing.T) {
 		c := start(t, bothRoles, bothRoles, controllerRole)
 		c.kill(2)
 		time.Sleep(5 * time.Second)
-		require.Contains(t, c.raise(false), "Controller 3 has not told its directory id yet")
+		require.Contains(t, c.raise(false), "Controller 3 has not reported its directory id yet")
 		c.open(2)
 		time.Sleep(5 * time.Second)
 		require.Empty(t, c.raise(true))

@@ -110,7 +110,7 @@ func (n *Node) checkStart(now time.Time) error {
 	if n.o.Transport == nil {
 		return fmt.Errorf("raft: checkpoint %s is ahead of the log, which ends at %d: was the log removed?", newest, log.EndOffset())
 	}
-	n.o.Logger.Info("the metadata log begins behind a fetched checkpoint", "checkpoint", newest.String())
+	n.o.Logger.Info("the metadata log begins after a fetched checkpoint", "checkpoint", newest.String())
 	return log.RestartAt(newest.Offset, now)
 }
 
@@ -150,11 +150,11 @@ func (n *Node) checkVoters(state *QuorumState, found bool) error {
 			return nil
 		}
 		if len(voters) > 1 || voters[0].ID != me.ID {
-			return fmt.Errorf("raft: %s: this folder belongs to a quorum of the voters %s (KRaftVoters in the metadata log), and node %d runs a quorum of its own: "+
+			return fmt.Errorf("raft: %s: this directory belongs to a quorum of the voters %s (KRaftVoters in the metadata log), and node %d runs a quorum of its own: "+
 				"name the others in controller.quorum.bootstrap.servers, or name another data directory", o.path(""), numbers(voters.IDs()), me.ID)
 		}
 		if !voters.Has(machine.Replica{ID: me.ID, DirectoryID: me.DirectoryID}) {
-			return fmt.Errorf("raft: %s: the voter of this folder is node %d with directory id %s, and meta.properties has directory.id %s: restore meta.properties",
+			return fmt.Errorf("raft: %s: the voter of this directory is node %d with directory id %s, and meta.properties has directory.id %s: restore meta.properties",
 				o.path(""), me.ID, voters[0].DirectoryID, me.DirectoryID)
 		}
 		return nil
@@ -166,7 +166,7 @@ func (n *Node) checkVoters(state *QuorumState, found bool) error {
 		} else if len(o.Voters) > 1 || o.Voters[0].ID != me.ID {
 			mine = fmt.Sprintf("node %d is configured with the voters %s: correct controller.quorum.voters, or name another data directory", me.ID, numbers(o.Voters.IDs()))
 		}
-		return fmt.Errorf("raft: %s: this folder belongs to a quorum of the voters %s (controller.quorum.voters), and %s", o.path(stateFile), numbers(ids), mine)
+		return fmt.Errorf("raft: %s: this directory belongs to a quorum of the voters %s (controller.quorum.voters), and %s", o.path(stateFile), numbers(ids), mine)
 	}
 	return nil
 }

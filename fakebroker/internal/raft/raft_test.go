@@ -403,11 +403,11 @@ func TestADirectoryOfAnotherQuorumIsNotTakenOver(t *testing.T) {
 		want   string
 	}{
 		"one of three static voters": {state: QuorumState{LeaderID: 2, LeaderEpoch: 5, VotedID: NoVote, CurrentVoters: []int32{1, 2, 3}},
-			want: "/m/quorum-state: this folder belongs to a quorum of the voters 1, 2, 3 (controller.quorum.voters), and node 1 runs a quorum of its own"},
+			want: "/m/quorum-state: this directory belongs to a quorum of the voters 1, 2, 3 (controller.quorum.voters), and node 1 runs a quorum of its own"},
 		"an observer of a static voter": {state: QuorumState{LeaderID: 7, LeaderEpoch: 5, VotedID: NoVote, CurrentVoters: []int32{7}},
 			want: "quorum of the voters 7 (controller.quorum.voters)"},
 		"one of two dynamic voters": {state: QuorumState{LeaderID: 2, LeaderEpoch: 5, VotedID: NoVote, Version: 1}, voters: []Voter{{ID: 1}, {ID: 2}},
-			want: "/m: this folder belongs to a quorum of the voters 1, 2 (KRaftVoters in the metadata log), and node 1 runs a quorum of its own"},
+			want: "/m: this directory belongs to a quorum of the voters 1, 2 (KRaftVoters in the metadata log), and node 1 runs a quorum of its own"},
 		"an observer of a dynamic voter": {state: QuorumState{LeaderID: 7, LeaderEpoch: 5, VotedID: NoVote, Version: 1}, voters: []Voter{{ID: 7}},
 			want: "quorum of the voters 7 (KRaftVoters in the metadata log)"},
 	} {

@@ -11,18 +11,18 @@
 //	crypto/...           crypto/rand, and so UUIDs
 //
 // And some things are made independent of real time and of memory addresses: how long a goroutine may run, when a mutex or the garbage
-// collector loses its patience, in which order a select starts its timers, and the order of maps with pointers or channels in their keys.
+// collector times out, in which order a select starts its timers, and the order of maps with pointers or channels in their keys.
 // Addresses change with every environment variable, so a seed of one shell would otherwise do something else in the next.
 //
-// Two weaknesses are known. The collector comes after 256 MB, and the order of goroutines behind it can differ. And a pointer in a key still
+// Two weaknesses are known. The collector comes after 256 MB, and the order of goroutines after it can differ. And a pointer in a key still
 // counts by its address if it leads to a global variable, on 32-bit processors, and after about 100,000 others.
 //
 // All this needs GOMAXPROCS=1, GOGC=off and GODEBUG=gcstoptheworld=2, and does nothing without the environment variable OTTLA_SEED. Package
-// seeds, below this folder, takes care of that.
+// seeds, below this directory, takes care of that.
 //
 // # For maintainers
 //
-// The folder _std holds the files that are added to the standard library, edits.go the calls into them. Each edit must find its text exactly
+// The directory _std holds the files that are added to the standard library, edits.go the calls into them. Each edit must find its text exactly
 // once, otherwise Patch refuses that version of Go. For a new version of Go:
 //
 //	go test ./fakebroker/internal/replay                         do the edits still fit?

@@ -30,7 +30,7 @@ var edits = map[string][]edit{
 	"runtime/proc.go": {
 		{"	finishDebugVarsSetup()\n", "	finishDebugVarsSetup()\n	replayInit()\n"},
 		// A goroutine that is bound to a thread, as the first one is until main begins, makes other threads come and go in no order. They
-		// take memory, so all addresses behind it would differ.
+		// take memory, so all addresses after it would differ.
 		{"	needUnlock := true\n", "	needUnlock := !replay.seeded\n	if replay.seeded {\n		unlockOSThread()\n	}\n"},
 		{"	needUnlock = false\n	unlockOSThread()\n", "	needUnlock = false\n	if replay.seeded {\n		lockOSThread()\n	}\n	unlockOSThread()\n"},
 		// Which goroutine runs next.

@@ -40,7 +40,7 @@ func (p *Partition) watching() []Watcher {
 	return nil
 }
 
-// Notify tells the watchers of a change. Options.Changed must call it. The partition calls it itself for changes that
+// Notify informs the watchers of a change. Options.Changed must call it. The partition calls it itself for changes that
 // concern only watchers.
 func (p *Partition) Notify() {
 	for _, w := range p.watching() {

@@ -36,14 +36,14 @@ func (c *Client) Final(response string) (string, error) {
 	extendsNonce := strings.HasPrefix(fields[0], "r="+c.Nonce) && len(fields[0]) != len("r="+c.Nonce)
 	hasFactors := len(fields) >= 3 && strings.HasPrefix(fields[1], "s=") && strings.HasPrefix(fields[2], "i=")
 	if !extendsNonce || !hasFactors {
-		return "", errors.New("the answer is not a SCRAM message for this login")
+		return "", errors.New("the response is not a SCRAM message for this login")
 	}
 	salt, err := base64.StdEncoding.DecodeString(fields[1][2:])
 	n, notNumber := strconv.Atoi(fields[2][2:])
 	badSalt := err != nil || len(salt) == 0
 	badCount := notNumber != nil || n < LeastIterations || n > maxServerIterations
 	if badSalt || badCount {
-		return "", fmt.Errorf("the answer has a wrong salt, or asks for %.20q iterations: allowed are %d to %d", fields[2][2:], LeastIterations, maxServerIterations)
+		return "", fmt.Errorf("the response has a wrong salt, or requests %.20q iterations: allowed are %d to %d", fields[2][2:], LeastIterations, maxServerIterations)
 	}
 	m, final := c.Mechanism, "c=biws,"+fields[0] // biws is the header "n,," in base64
 	salted, authMessage := m.Salted(c.Password, salt, int32(n)), c.bare+","+response+","+final

@@ -125,7 +125,7 @@ func (c *Conversation) final(message string) (string, error) {
 	given, err := base64.StdEncoding.DecodeString(proof)
 	hasProof := ok && err == nil
 	if !hasProof || len(attributes) < 2 || attributes[1] != "r="+c.nonce {
-		return "", fmt.Errorf("%w: the last message is not the answer to ours", ErrCredentials)
+		return "", fmt.Errorf("%w: the last message is not the response to ours", ErrCredentials)
 	}
 	if attributes[0] != "c="+base64.StdEncoding.EncodeToString([]byte(c.header)) {
 		return "", fmt.Errorf("%w: c= does not repeat the header of the first message", ErrCredentials)

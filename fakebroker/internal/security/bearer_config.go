@@ -36,7 +36,7 @@ func (all *Authenticators) bearer(c config.Scope, options map[string]string, now
 	unencrypted := err == nil && u.Scheme == "http"
 	if unencrypted && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
 		all.log.Warn("the keys of the identity provider come without encryption: "+
-			"whoever can change them on their way can log in as anybody", key, u.Redacted())
+			"an attacker who changes them on their way can log in as any user", key, u.Redacted())
 	}
 	if err := keys.load(now); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)

@@ -81,7 +81,7 @@ func (b *Broker) reportLoad(ctx context.Context, p *prometheus.Page) {
 	p.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent",
 		"Share of the time since the start that handlers were idle.", l.HandlerIdle, own...)
 	p.Gauge("kafka_network_socketserver_networkprocessoravgidlepercent",
-		"Share of the time since the start that no answers were written.", l.NetworkIdle, own...)
+		"Share of the time since the start that no responses were written.", l.NetworkIdle, own...)
 	p.Gauge("kafka_network_requestchannel_requestqueuesize", "Requests that wait for a handler.",
 		float64(l.RequestQueue), own...)
 	p.Gauge("kafka_controller_controllereventmanager_eventqueuesize", "Requests that wait for the controller.",

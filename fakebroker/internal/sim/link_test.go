@@ -14,7 +14,7 @@ import (
 
 var (
 	errBroken  = errors.New("connection ended")
-	errTimeout = errors.New("no answer in time")
+	errTimeout = errors.New("no response in time")
 )
 
 // call is a request under way.

@@ -26,7 +26,7 @@ func newCodecs() *codecs {
 	return &codecs{indexes: new(indexCache), decompressor: compress.NewDecompressor(), compressors: make(map[codecLevel]*compress.Compressor)}
 }
 
-// shared returns a copy of cfg that nobody may change. Equal configs in a row, as of the partitions of one topic, get
+// shared returns a copy of cfg that must not change. Equal configs in a row, as of the partitions of one topic, get
 // the same copy. It then stays in the processor's cache during a request for all of them.
 func (c *codecs) shared(cfg LogConfig) *LogConfig {
 	last := c.config.Load()

@@ -205,7 +205,7 @@ func (l *Log) mayNeedCleanup(now time.Time) bool {
 // openNow opens the log as startup would have.
 func (s *lazyOpen) openNow() (*Log, error) {
 	if _, err := s.opts.FS.Stat(s.opts.Dir); err != nil { // else OpenLog would create an empty log
-		return nil, fmt.Errorf("its folder was there at the start: %w", err)
+		return nil, fmt.Errorf("its directory was there at the start: %w", err)
 	}
 	return s.open(s.opts, s.at)
 }

@@ -52,7 +52,7 @@ func TestALogIsOpenedWhenItIsUsed(t *testing.T) {
 	m.Tick(t0.Add(time.Minute))
 	require.Zero(t, counted.Count(vfs.OpOpen, logSuffix).Calls, "nobody needs a log")
 	size := logOf(m, 3).Size()
-	require.Zero(t, counted.Count(vfs.OpOpen, logSuffix).Calls, "the folder says how large it is")
+	require.Zero(t, counted.Count(vfs.OpOpen, logSuffix).Calls, "the directory says how large it is")
 
 	l := logOf(m, 3)
 	var readers sync.WaitGroup

@@ -50,7 +50,7 @@ func (l *Log) load(opts LogOptions, snapshots []int64, now time.Time) (err error
 	l.start = max(opts.LogStartOffset, l.segments[0].base)
 	if l.start > l.end && opts.Clean && opts.RecoveryPoint == l.end {
 		// The log ends where it ended at shutdown, so the checkpoint is wrong and the log is right.
-		l.logger.Warn("log start offset is behind the log end and not believed", "partition", l.partition.String(), "start", l.start, "end", l.end)
+		l.logger.Warn("log start offset is after the log end and not believed", "partition", l.partition.String(), "start", l.start, "end", l.end)
 		l.start = l.segments[0].base
 	}
 	if l.start > l.end {
@@ -179,7 +179,7 @@ func (l *Log) recover(recoveryPoint int64, compacted bool, snapshots []int64) ([
 // dropFrom deletes segment i and all later ones. truncated is the number of bytes removed from the segment before it,
 // for the warning.
 func (l *Log) dropFrom(i int, truncated int64) error {
-	l.logger.Warn("log was cut", "partition", l.partition.String(), "segment", l.segments[i-1].base, "bytes", truncated, "later segments", len(l.segments)-i)
+	l.logger.Warn("log was truncated", "partition", l.partition.String(), "segment", l.segments[i-1].base, "bytes", truncated, "later segments", len(l.segments)-i)
 	if err := l.removeSegments(l.segments[i:]); err != nil {
 		return err
 	}

@@ -195,5 +195,5 @@ func (m *Manager) chooseCopy(stays, goes *Log) (*Log, error) {
 	}
 	goes.finish(errDeleted(p))
 	goes.releaseFiles()
-	return stays, m.setAsideAs(goes.Dir(), p, "a log was in two log dirs after a crash, and the one that the metadata does not name was set aside; remove the folder")
+	return stays, m.setAsideAs(goes.Dir(), p, "a log was in two log dirs after a crash, and the one that the metadata does not name was set aside; remove the directory")
 }

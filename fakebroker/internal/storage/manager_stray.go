@@ -35,14 +35,14 @@ func (m *Manager) SetAside(p TopicPartition) error {
 		if m.dropStray(p, path) {
 			return
 		}
-		m.opts.Logger.Warn("a replica was moved or deleted while this broker was away, and is set aside; remove the folder if its records are not needed",
+		m.opts.Logger.Warn("a replica was moved or deleted while this broker was away, and is set aside; remove the directory if its records are not needed",
 			"partition", p.String(), "dir", path)
 	})
 }
 
 // setAside renames a directory to -stray, durably.
 func (m *Manager) setAside(dir string, p TopicPartition) error {
-	return m.setAsideAs(dir, p, "a log of a deleted topic was found and set aside; remove the folder if its records are not needed")
+	return m.setAsideAs(dir, p, "a log of a deleted topic was found and set aside; remove the directory if its records are not needed")
 }
 
 func (m *Manager) setAsideAs(dir string, p TopicPartition, why string) error {

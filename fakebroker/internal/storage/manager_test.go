@@ -49,7 +49,7 @@ func TestAStartSaysWhetherItRecovers(t *testing.T) {
 		return m, log.String()
 	}
 	m, said := start()
-	require.Empty(t, said, "a new folder")
+	require.Empty(t, said, "a new directory")
 	create(t, m, "orders", 0)
 	require.NoError(t, m.Close(1, t0))
 	m, said = start()

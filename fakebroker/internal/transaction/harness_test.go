@@ -125,7 +125,7 @@ func (b *bench) printReply(r coordinator.Reply) {
 	case *View, []*View:
 		b.printf("= %+v", a)
 	default:
-		b.t.Fatalf("%T is no answer", a)
+		b.t.Fatalf("%T is no response", a)
 	}
 }
 

@@ -15,9 +15,9 @@ import (
 
 var (
 	errReadOnly = errors.New("vfs: file is opened read-only")
-	errNotDir   = errors.New("not a folder")
-	errIsDir    = errors.New("is a folder")
-	errNotEmpty = errors.New("folder not empty")
+	errNotDir   = errors.New("not a directory")
+	errIsDir    = errors.New("is a directory")
+	errNotEmpty = errors.New("directory not empty")
 )
 
 // MemFS is an in-memory file system with the semantics of OSFS. One from NewCrash also tracks which data was synced.

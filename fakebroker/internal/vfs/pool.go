@@ -17,13 +17,13 @@ import (
 // next call on such a file opens it again:
 //
 //	over the budget     the file that was used longest ago gives its descriptor up
-//	CloseIdle           so do files that nobody has used since the last call
+//	CloseIdle           so do files that no caller has used since the last call
 //	too many open files the call takes the descriptor of an idle file, or a spare one, and tries again
 //	rename              files follow their names
 //	remove, replace     a file keeps its descriptor until it is closed
 //
 // Written bytes stay in the system's cache for the file, so a Sync of the next descriptor covers them. A weakness: the system may
-// forget a failed write of a file that nobody has open.
+// forget a failed write of a file that no process has open.
 //
 // The lock of a file is taken before that of the pool.
 type pool struct {

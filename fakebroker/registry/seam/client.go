@@ -51,12 +51,12 @@ func Wrap(r *serde.Registry) *Client { return &Client{registry: r} }
 func (c *Client) Disconnect() { _ = c.registry.Close() }
 
 // Get requests a path and decodes the response. An error response is a *registry.Error.
-func (c *Client) Get(ctx context.Context, answer any, query string, path ...string) error {
+func (c *Client) Get(ctx context.Context, result any, query string, path ...string) error {
 	escaped := make([]string, len(path))
 	for i, part := range path {
 		escaped[i] = url.PathEscape(part)
 	}
-	return translate(c.registry.Request(ctx, "GET", "/"+strings.Join(escaped, "/")+query, nil, answer))
+	return translate(c.registry.Request(ctx, "GET", "/"+strings.Join(escaped, "/")+query, nil, result))
 }
 
 // translate turns an error of package serde into ErrUnreachable or a *registry.Error, where one of them fits.

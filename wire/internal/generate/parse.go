@@ -19,7 +19,7 @@ import (
 //
 // Further words of a field: ignorable (dropped silently in versions without it), mapKey (the elements of the array are
 // told apart by it), inflexible (keeps fixed size lengths in flexible versions), as:GoName (where Kafka's name cannot be
-// a Go field). A message has, behind its versions, "in SOURCE" for records, and unstable when its latest version is.
+// a Go field). A message has, after its versions, "in SOURCE" for records, and unstable when its latest version is.
 // Lines that start with # are comments.
 
 type parser struct {

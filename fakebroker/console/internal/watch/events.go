@@ -54,7 +54,7 @@ func clusterEvents(old, next *State) (all []Event) {
 	if old.Since != next.Since {
 		return nil // polling was interrupted, so the time of a change is unknown
 	}
-	words := map[string]string{Running: "is in the cluster", Silent: "does not answer", Absent: "left the cluster"}
+	words := map[string]string{Running: "is in the cluster", Silent: "does not respond", Absent: "left the cluster"}
 	for _, b := range next.Brokers {
 		if before := old.Broker(b.ID); before == nil || before.State != b.State {
 			all = append(all, Event{At: next.At, Text: fmt.Sprintf("broker %d %s", b.ID, words[b.State]), Mark: b.State != Silent})

@@ -36,7 +36,7 @@ func (w *Watcher) pollQuorum(ctx context.Context) time.Duration {
 
 func quorumOf(resp *message.DescribeQuorumResponse) (Quorum, error) {
 	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
-		return Quorum{}, errors.New("the answer to DescribeQuorum is empty")
+		return Quorum{}, errors.New("the response to DescribeQuorum is empty")
 	}
 	p := resp.Topics[0].Partitions[0]
 	if p.ErrorCode != 0 {

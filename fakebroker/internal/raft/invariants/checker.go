@@ -91,7 +91,7 @@ func (ck *Checker) Started(who machine.Replica, e *machine.Election, log *machin
 	c.life++
 	if (log.Start > c.start && log.Start == log.End) || log.Start > c.end() {
 		if log.Start > ck.high {
-			ck.fail(8, "replica %d begins behind a checkpoint of offsets below %d, committed are %d", who.ID, log.Start, ck.high)
+			ck.fail(8, "replica %d begins after a checkpoint of offsets below %d, committed are %d", who.ID, log.Start, ck.high)
 		}
 		// It had fetched a snapshot just before it died.
 		c.start = log.Start
@@ -194,10 +194,10 @@ func (ck *Checker) Stepped(who machine.Replica, m *machine.Machine, ev machine.E
 	ck.voted(who, m, ev, e)
 	if e.Truncate != nil {
 		if *e.Truncate < c.high {
-			ck.fail(4, "replica %d cuts its log at %d, committed are %d", who.ID, *e.Truncate, c.high)
+			ck.fail(4, "replica %d truncates its log at %d, committed are %d", who.ID, *e.Truncate, c.high)
 		}
 		if sets := m.Log().Voters; len(sets) > 0 && sets[len(sets)-1].Offset >= *e.Truncate {
-			ck.fail(7, "replica %d cuts its log at %d, and goes on with the voters of offset %d", who.ID, *e.Truncate, sets[len(sets)-1].Offset)
+			ck.fail(7, "replica %d truncates its log at %d, and goes on with the voters of offset %d", who.ID, *e.Truncate, sets[len(sets)-1].Offset)
 		}
 		c.truncate(*e.Truncate)
 	}

@@ -85,7 +85,7 @@ func (m *Machine) handleNewVoterVersions(call uint64, resp *message.ApiVersionsR
 	}
 	c := m.leading.change
 	if resp.ErrorCode != 0 {
-		m.endChange(errcode.RequestTimedOut, fmt.Sprintf("node %d answers ApiVersions with %s", c.add.ID, errcode.Code(resp.ErrorCode)))
+		m.endChange(errcode.RequestTimedOut, fmt.Sprintf("node %d responds to ApiVersions with %s", c.add.ID, errcode.Code(resp.ErrorCode)))
 		return false
 	}
 	for _, f := range resp.SupportedFeatures {
@@ -120,6 +120,6 @@ func (m *Machine) handleNewVoterVersions(call uint64, resp *message.ApiVersionsR
 func (m *Machine) newVoterFailed(call uint64) {
 	changing := m.role == Leader && m.leading.change != nil
 	if changing && m.leading.change.call == call && m.leading.change.offset < 0 {
-		m.endChange(errcode.RequestTimedOut, fmt.Sprintf("node %d does not answer", m.leading.change.add.ID))
+		m.endChange(errcode.RequestTimedOut, fmt.Sprintf("node %d does not respond", m.leading.change.add.ID))
 	}
 }

@@ -117,5 +117,5 @@ func (m *Machine) fetchedCheckpoint(ev Fetched) {
 	}
 	m.log.restart(Checkpoint{ev.ID, c.Size}, ev.Voters)
 	m.commitTo(ev.ID.Offset)
-	m.note("the log begins behind checkpoint %s", ev.ID)
+	m.note("the log begins after checkpoint %s", ev.ID)
 }

@@ -33,7 +33,7 @@ func (m *Machine) pollFollower() {
 	case m.stopping || m.following.storing || m.writing != nil:
 	case m.isVoter() && m.due(m.timeout):
 		if !m.following.over {
-			m.note("no answer from leader %d in time", m.election.Leader)
+			m.note("no response from leader %d in time", m.election.Leader)
 		}
 		m.prospective()
 	case m.isVoter() && m.due(m.following.reviewAt) && m.introduce():
@@ -172,7 +172,7 @@ func (m *Machine) truncateToLeader(end CheckpointID) bool {
 		m.warn("leader %d of epoch %d lacks committed records: its log agrees up to %d, committed are %d", m.election.Leader, m.election.Epoch, to, m.high)
 		return false
 	}
-	m.note("log cut from %d to %d, to agree with leader %d", m.log.End, to, m.election.Leader)
+	m.note("log truncated from %d to %d, to agree with leader %d", m.log.End, to, m.election.Leader)
 	m.log.truncate(to)
 	m.out.Truncate = &to
 	return true

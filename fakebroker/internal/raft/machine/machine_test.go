@@ -90,7 +90,7 @@ func TestFetchSnapshotResponses(t *testing.T) {
 		{"the rest", func(_ *request, p *part) { p.Position = 450 }, errcode.None, &Read{450, 100, &id}},
 		{"behind the end", func(_ *request, p *part) { p.Position = 500 }, errcode.PositionOutOfRange, nil},
 		{"one that is gone", func(_ *request, p *part) { p.SnapshotId.EndOffset = 4 }, errcode.SnapshotNotFound, nil},
-		{"what the folder was formatted with", func(_ *request, p *part) { p.SnapshotId = message.FetchSnapshotRequestSnapshotId{} }, errcode.SnapshotNotFound, nil},
+		{"what the directory was formatted with", func(_ *request, p *part) { p.SnapshotId = message.FetchSnapshotRequestSnapshotId{} }, errcode.SnapshotNotFound, nil},
 		{"an old epoch", func(_ *request, p *part) { p.CurrentLeaderEpoch-- }, errcode.FencedLeaderEpoch, nil},
 		{"a new epoch", func(_ *request, p *part) { p.CurrentLeaderEpoch++ }, errcode.UnknownLeaderEpoch, nil},
 		{"another topic", func(r *request, _ *part) { r.Topics[0].Name = "orders" }, errcode.UnknownTopicOrPartition, nil},

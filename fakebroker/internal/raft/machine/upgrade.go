@@ -20,7 +20,7 @@ func (m *Machine) Upgrade(now time.Time, epoch int32, validateOnly bool) (Effect
 	for _, id := range m.Voters().IDs() {
 		switch v := voters.find(id); {
 		case v == nil:
-			return Effects{}, &UpgradeError{id, "has not told its directory id yet: start it, wait a few seconds, and try again"}
+			return Effects{}, &UpgradeError{id, "has not reported its directory id yet: start it, wait a few seconds, and try again"}
 		case v.MaxKRaftVersion < 1:
 			return Effects{}, &UpgradeError{id, "supports only level 0"}
 		}

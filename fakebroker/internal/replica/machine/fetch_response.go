@@ -60,7 +60,7 @@ func (f *Fetcher) handlePartition(c *fetchState, p *message.FetchResponsePartiti
 		pause := f.o.backoff(&c.fails)
 		c.retryAt = f.now.Add(pause)
 		if pause == f.o.FetchBackoff {
-			f.note("partition %d of %s: broker %d answers %s, next try in %s", c.Index, c.TopicName, f.leader, code.Name(), pause)
+			f.note("partition %d of %s: broker %d responds with %s, next try in %s", c.Index, c.TopicName, f.leader, code.Name(), pause)
 		}
 		return
 	}

@@ -232,7 +232,7 @@ func (f *Fetcher) Failed(now time.Time, call uint64) FetcherEffects {
 		pause := f.o.backoff(&f.fails)
 		f.retryAt = now.Add(pause)
 		if pause == f.o.FetchBackoff {
-			f.note("no answer from broker %d, next try in %s", f.leader, pause)
+			f.note("no response from broker %d, next try in %s", f.leader, pause)
 		}
 	}
 	return f.finish(now)
@@ -252,7 +252,7 @@ func (f *Fetcher) Responded(now time.Time, call uint64, resp message.Response) F
 	case *message.ListOffsetsResponse:
 		f.handleListOffsets(resp)
 	default:
-		panic(fmt.Sprintf("replica: answer %T to a fetcher", resp))
+		panic(fmt.Sprintf("replica: response %T to a fetcher", resp))
 	}
 	return f.finish(now)
 }

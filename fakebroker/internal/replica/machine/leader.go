@@ -212,7 +212,7 @@ func (p *Partition) Fetched(now time.Time, q *Fetch) (a FetchResult, e Effects) 
 	intact := p.intact(f, q)
 	if !intact && !f.inSync { // an in-sync replica could be elected, so it keeps its log until it leaves the ISR
 		a.Diverging, e.Notable = p.startOver(q), true
-		e.Note = fmt.Sprintf("is copied again by broker %d: compaction has removed tombstones or markers behind its offset %d", f.id, q.Offset)
+		e.Note = fmt.Sprintf("is copied again by broker %d: compaction has removed tombstones or markers after its offset %d", f.id, q.Offset)
 		return a, e
 	}
 	e.Recheck = q.LogStart > f.start

@@ -96,7 +96,7 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied
 	case req.Acks == 0 && r.Profile() != nil && r.Profile().RespondsToAcksZero:
 		r.Respond(resp)
 	case req.Acks == 0 && failed != errcode.None:
-		r.Close(fmt.Errorf("acks=0 and %s: closing is the only way to tell the producer", failed.Name()))
+		r.Close(fmt.Errorf("acks=0 and %s: closing is the only way to notify the producer", failed.Name()))
 	case req.Acks == 0:
 		r.NoResponse()
 	case len(waits) == 0: // always so with one replica

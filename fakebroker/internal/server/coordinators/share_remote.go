@@ -14,7 +14,7 @@ func (s *Shares) submitRemote(img *image.Image, broker int32, body any, done fun
 	req, read := shareMessage(body)
 	s.opts.Brokers.Send(img, broker, req, func(resp message.Response, err error) {
 		if err != nil {
-			s.opts.Logger.Debug("share coordinator does not answer", "broker", broker, "err", err)
+			s.opts.Logger.Debug("share coordinator does not respond", "broker", broker, "err", err)
 			done(nil, errcode.CoordinatorNotAvailable)
 			return
 		}

@@ -89,7 +89,7 @@ func (c *Transactions) Verify(id string, producerID int64, epoch int16, topics [
 		req.Transactions = []message.AddPartitionsToTxnTransaction{*t}
 		c.opts.Brokers.Send(img, leader, req, func(resp message.Response, err error) {
 			if err != nil {
-				c.opts.Logger.Debug("the coordinator of a transaction does not answer", "id", id, "broker", leader,
+				c.opts.Logger.Debug("the coordinator of a transaction does not respond", "id", id, "broker", leader,
 					"err", err)
 				all(errcode.NetworkException)
 				return

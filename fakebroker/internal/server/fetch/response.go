@@ -33,7 +33,7 @@ func (a *response) Release() {
 	a.ctx.done()
 }
 
-// AppendTo implements network.Answer.
+// AppendTo implements network.Response.
 func (a *response) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 	r := a.request
 	dst = wire.AppendResponseHeader(dst, wire.KeyFetch, r.Version, r.CorrelationID)

@@ -67,7 +67,7 @@ func (m *Manager) CatchUp(ctx context.Context) error {
 		Partitions: []message.DescribeQuorumRequestPartitionData{{}}}}
 	const key = "initial.broker.registration.timeout.ms"
 	ctx, cancel := context.WithTimeoutCause(ctx, m.meta.Millis(key),
-		fmt.Errorf("%w: no answer from an active controller within %s (%s): most of the controllers have to run",
+		fmt.Errorf("%w: no response from an active controller within %s (%s): most of the controllers have to run",
 			errcode.RequestTimedOut, m.meta.Millis(key), key))
 	defer cancel()
 	for {

@@ -121,7 +121,7 @@ func (m *Manager) applyTopic(img *image.Image, now *image.Topic, changed []int32
 	}
 	m.table.put(t)
 	if len(stranded) > 0 {
-		m.log.Warn("partitions stay offline: min.insync.replicas was changed while they had no leader, so nobody knows which replica has all records",
+		m.log.Warn("partitions stay offline: min.insync.replicas was changed while they had no leader, so it is unknown which replica has all records",
 			"topic", t.Name, "partitions", stranded, "hint", "ottla topics elect-leaders --unclean lets the first running replica lead; records that it lacks are lost")
 	}
 	for _, p := range moved {

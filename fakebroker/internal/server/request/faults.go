@@ -73,7 +73,7 @@ func (srv *Server) applyFault(r *Request) {
 			r.Respond(resp)
 			return
 		}
-		r.Close(fmt.Errorf("fault rule for %s: error %s has no place in this API's answer", r.Key, o.Code.Name()))
+		r.Close(fmt.Errorf("fault rule for %s: error %s has no place in this API's response", r.Key, o.Code.Name()))
 	}
 }
 

@@ -91,7 +91,7 @@ func (m *Metrics) Await(ctx context.Context, k wire.Key, n int64) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("%d of %d %s requests were answered: %w", have, n, k, context.Cause(ctx))
+			return fmt.Errorf("%d of %d %s requests got a response: %w", have, n, k, context.Cause(ctx))
 		}
 	}
 }
@@ -177,18 +177,18 @@ func (srv *Server) ReportRequests(p *prometheus.Page) {
 			{"localtimems", "Time that requests have spent in their handler.", m.Local},
 			{"remotetimems", "Time that requests have waited for more data, replicas or the controller.", m.Remote},
 			{"throttletimems", "Time by which quotas have delayed requests.", m.Throttle},
-			{"responsequeuetimems", "Time that answers have waited for their connection.", m.ResponseQueue},
-			{"responsesendtimems", "Time that answers have taken to be encoded and written.", m.Send},
+			{"responsequeuetimems", "Time that responses have waited for their connection.", m.ResponseQueue},
+			{"responsesendtimems", "Time that responses have taken to be encoded and written.", m.Send},
 		} {
 			p.Summary(name+phase.name, phase.help, m.Requests, inMilliseconds(phase.took), labels...)
 			total += phase.took
 		}
-		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its answer. Quantiles are of the last 256.", m.Requests, inMilliseconds(total), labels...)
+		p.Summary(name+"totaltimems", "Time from the last byte of a request to the last byte of its response. Quantiles are of the last 256.", m.Requests, inMilliseconds(total), labels...)
 		p.Quantiles(name+"totaltimems", srv.metrics.apis[m.Key].recent.sorted(m.Requests), labels...)
 		p.Gauge(name+"totaltimems_max", "The longest time of one request since the broker started.",
 			inMilliseconds(m.Slowest), labels...)
 		p.Summary(name+"requestbytes", "Size of requests.", m.Requests, float64(m.RequestBytes), labels...)
-		p.Summary(name+"responsebytes", "Size of answers.", m.Requests, float64(m.ResponseBytes), labels...)
+		p.Summary(name+"responsebytes", "Size of responses.", m.Requests, float64(m.ResponseBytes), labels...)
 	}
 }
 

@@ -106,7 +106,7 @@ type meteredResponse struct {
 	request *Request
 }
 
-// AppendTo implements network.Answer.
+// AppendTo implements network.Response.
 func (a *meteredResponse) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 	r := a.request
 	r.consumeTime()

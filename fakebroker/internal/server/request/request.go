@@ -96,10 +96,10 @@ func (r *Request) Close(reason error) {
 // NeverRespond leaves a request without a response, as Kafka does when a handler fails in certain ways. The connection
 // is closed after connections.max.idle.ms.
 func (srv *Server) NeverRespond(r *Request, reason error) {
-	srv.log.Warn("request is never answered", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
+	srv.log.Warn("request never gets a response", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
 	idle := time.Duration(srv.meta.Config().Int("connections.max.idle.ms")) * time.Millisecond
 	x := r.x
-	time.AfterFunc(idle, func() { x.Fail(errors.New("idle: its last request was never answered")) })
+	time.AfterFunc(idle, func() { x.Fail(errors.New("idle: its last request never got a response")) })
 }
 
 // Reject responds with one error code for the whole request. It panics for an API that errresp.ForController cannot

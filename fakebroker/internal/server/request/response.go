@@ -14,7 +14,7 @@ type messageResponse struct {
 	body          message.Response
 }
 
-// AppendTo implements network.Answer.
+// AppendTo implements network.Response.
 func (a *messageResponse) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 	dst = wire.AppendResponseHeader(dst, a.key, a.version, a.correlationID)
 	dst, err := a.body.AppendTo(dst, a.version)
@@ -24,7 +24,7 @@ func (a *messageResponse) AppendTo(dst []byte) ([]byte, []network.Splice, error)
 // A rawResponse is a frame without a header: a SASL token after SaslHandshake version 0.
 type rawResponse []byte
 
-// AppendTo implements network.Answer.
+// AppendTo implements network.Response.
 func (a rawResponse) AppendTo(dst []byte) ([]byte, []network.Splice, error) {
 	return append(dst, a...), nil, nil
 }

@@ -262,7 +262,7 @@ func (s *Sender) classify(o *pendingTxn, l *delivery) (left []transaction.TopicP
 	return left, fenced
 }
 
-// report tells the coordinator that all markers are written. It returns false if the report must be repeated.
+// report notifies the coordinator that all markers are written. It returns false if the report must be repeated.
 func (s *Sender) report(o *pendingTxn) bool {
 	done := make(chan errcode.Code, 1)
 	s.submit(o.partition, coordinator.Request{Body: o.Written()}, func(_ any, code errcode.Code) { done <- code })

@@ -129,8 +129,8 @@ func (n *node) carryOut(ev machine.Event, e machine.Effects) {
 		if change, _, ok := strings.Cut(note.Text, " in epoch"); ok && strings.Contains(change, " -> ") {
 			w.Sometimes(change)
 		}
-		if strings.HasPrefix(note.Text, "log cut") {
-			w.Sometimes("log cut")
+		if strings.HasPrefix(note.Text, "log truncated") {
+			w.Sometimes("log truncated")
 		}
 		if note.Warn {
 			w.Sometimes("warned")

@@ -71,7 +71,7 @@ var wanted = []string{
 	"Follower -> Unattached", "Follower -> Prospective", "Follower -> Follower",
 	"Resigned -> Unattached", "Resigned -> Prospective", "Resigned -> Follower",
 	"a crash lost records", "crash in the middle of a step", "crash soon after a vote or a new epoch", "slow disk", "disk full",
-	"request lost", "answer lost", "packet delivered twice", "packet cut off", "log cut", "log cleaned", "checkpoint written", "checkpoint fetched",
+	"request lost", "answer lost", "packet delivered twice", "packet cut off", "log truncated", "log cleaned", "checkpoint written", "checkpoint fetched",
 	"add voter: NONE", "remove voter: NONE", "add voter: REQUEST_TIMED_OUT", "remove voter: NOT_LEADER_OR_FOLLOWER",
 	"fault: new disk", "fault: clock jumps", "fault: move", "fault: leave office", "fault: split", "fault: cut", "fault: pause", "fault: crash",
 }

@@ -20,7 +20,7 @@ const (
 
 var (
 	errBroken  = errors.New("connection ended")
-	errTimeout = errors.New("no answer in time")
+	errTimeout = errors.New("no response in time")
 )
 
 // world is one run: two brokers, of which one coordinates transactions and each leads a partition of out, and one after the

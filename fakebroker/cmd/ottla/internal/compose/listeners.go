@@ -50,7 +50,7 @@ func (s *Setup) Place(m Machine) error {
 			problem = "does not lead to " + l.host
 		}
 		if problem != "" {
-			s.warn("listener %s: the advertised host %s %s; each client is told the address that it connected to", l.name, l.advertisedHost, problem)
+			s.warn("listener %s: the advertised host %s %s; each client is given the address that it connected to", l.name, l.advertisedHost, problem)
 			l.advertisedHost, l.advertisedPort = "", l.port
 		}
 		if m.Port == "0" || (m.Port != "" && i == 0) {

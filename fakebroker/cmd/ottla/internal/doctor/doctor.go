@@ -180,5 +180,5 @@ func (v *checker) checkAdvertised(ctx context.Context, n client.Node) error {
 	if err != nil {
 		return v.failed(step, err)
 	}
-	return v.ok(step, "clients are sent to %s, which answers (%s)", n.Addr(), formatDuration(d.Connect+d.Encrypt+d.Login+d.Metadata))
+	return v.ok(step, "clients are sent to %s, which responds (%s)", n.Addr(), formatDuration(d.Connect+d.Encrypt+d.Login+d.Metadata))
 }

@@ -52,7 +52,7 @@ func (v *checker) checkTopic(ctx context.Context, s *cli.Session, o acl.Operatio
 	req.AllowAutoTopicCreation, req.IncludeTopicAuthorizedOperations = false, true
 	resp, err := v.cl.Request(ctx, client.AnyBroker().Versions(8, 0), req)
 	if errors.Is(err, client.ErrUnsupportedVersion) {
-		return v.ok("permission", "brokers before 2.3 do not tell who may %s topic %s", o, topic)
+		return v.ok("permission", "brokers before 2.3 do not report who may %s topic %s", o, topic)
 	}
 	if err != nil {
 		return v.failed("permission", err)

@@ -124,17 +124,17 @@ func (c *DevCmd) settleBrokers(m compose.Machine) error {
 // only what --tls and --sasl give it, so the broker would let everybody in.
 func (c *DevCmd) checkDefaultListener() error {
 	const protocolMap, interBroker = "listener.security.protocol.map", "security.inter.broker.protocol"
-	for _, asked := range []struct{ key, listener string }{
+	for _, wanted := range []struct{ key, listener string }{
 		{protocolMap, "PLAINTEXT"}, // the name of Kafka's default listener
 		{interBroker, c.Config[interBroker]},
 	} {
 		needsTLS, needsSASL := security.ListenersUse(
-			map[string]string{"listeners": asked.listener + "://", protocolMap: c.Config[protocolMap]})
+			map[string]string{"listeners": wanted.listener + "://", protocolMap: c.Config[protocolMap]})
 		lacksTLS := needsTLS && c.TLS == ""
 		lacksSASL := needsSASL && strings.Join(c.Sasl, "") == ""
 		if lacksTLS || lacksSASL {
 			return fmt.Errorf("%s asks for TLS or SASL, but no listener is set: add KAFKA_LISTENERS=%s://%s:%d",
-				c.Setup.Source(asked.key), asked.listener, c.host(), defaultPort)
+				c.Setup.Source(wanted.key), wanted.listener, c.host(), defaultPort)
 		}
 	}
 	return nil

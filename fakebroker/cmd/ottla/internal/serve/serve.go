@@ -123,11 +123,11 @@ func (c *Cmd) advice(err error) string {
 	case runtime.GOOS == "windows" && errno.Is(err, syscall.EACCES):
 		line = "Windows or another program has reserved this port: use another --port (0 takes a free one)"
 	case errors.Is(err, vfs.ErrLocked):
-		line = "a broker is running on this data folder: stop it, or use another folder with --data"
+		line = "a broker is running on this data directory: stop it, or use another directory with --data"
 	case c.Data != nil && errors.Is(err, fs.ErrPermission):
-		line = "you may not read and write the data folder: check its owner and mode, or use another folder with --data"
+		line = "you may not read and write the data directory: check its owner and mode, or use another with --data"
 	case c.Data != nil && errors.Is(err, syscall.ENOTDIR):
-		line = "--data needs a folder, which may be new"
+		line = "--data needs a directory, which may be new"
 	case errors.Is(err, fs.ErrPermission):
 		line = "you may not listen on this port: use a --port from 1024 on"
 	}
@@ -155,11 +155,11 @@ func (c *Cmd) options(io cli.Streams) ([]fakebroker.Option, error) {
 	opts := []fakebroker.Option{listen, fakebroker.Brokers(c.Brokers), fakebroker.Properties(c.properties), fakebroker.Logger(c.logger(io))}
 	if c.Data != nil {
 		if *c.Data == "" { // probably an unset variable in a script; the data would be lost at the end
-			return nil, errors.New("--data is empty: name a folder, or leave out the flag to keep the data in memory")
+			return nil, errors.New("--data is empty: name a directory, or omit the flag to keep the data in memory")
 		}
 		dirs := strings.Split(*c.Data, ",")
 		if slices.Contains(dirs, "") {
-			return nil, fmt.Errorf("--data %s: a folder between the commas has no name", *c.Data)
+			return nil, fmt.Errorf("--data %s: a directory between the commas has no name", *c.Data)
 		}
 		opts = append(opts, fakebroker.Dir(dirs[0]))
 		for _, dir := range dirs[1:] {

@@ -112,7 +112,7 @@ func (c *Cmd) controllers() int { return min(5, c.Brokers-(c.Brokers+1)%2) }
 func (c *Cmd) adoptData() error {
 	dir, _, _ := strings.Cut(*c.Data, ",")
 	if _, err := storage.ReadMetaProperties(vfs.OSFS{}, dir); err == nil {
-		return fmt.Errorf("the folder %s has the data of a single broker: leave out --procs, or use another folder", dir)
+		return fmt.Errorf("the directory %s has the data of a single broker: leave out --procs, or use another directory", dir)
 	}
 	found, err := node.Survey(absolute(dir), int32(c.Brokers), int32(c.controllers()))
 	c.ClusterID = cmp.Or(c.ClusterID, found)

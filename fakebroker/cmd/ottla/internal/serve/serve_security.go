@@ -70,7 +70,7 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	noSuperuser := len(s.Superuser) == 0 && c.properties["super.users"] == ""
 	switch {
 	case s.ACL && noSuperuser && c.Data == nil:
-		return errors.New("--acl needs a --superuser: nobody else could add ACLs")
+		return errors.New("--acl needs a --superuser: no other user could add ACLs")
 	case !s.ACL && len(s.Superuser) > 0:
 		return errors.New("--superuser needs --acl: without it, everybody may do everything")
 	case s.ACL:
@@ -100,7 +100,7 @@ func (s *Security) certificate(hosts ...string) (*tls.Config, error) {
 	}
 	key, chain, err := s.readKeyPair()
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w; name an empty folder to get certificates for tests", err)
+		return nil, fmt.Errorf("%w; name an empty directory to get certificates for tests", err)
 	} else if err != nil {
 		return nil, err
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/interop/bench/internal/proc"
 )
 
-// patience is how long a cluster may take to start, or to create a topic.
-const patience = 3 * time.Minute
+// startTimeout is how long a cluster may take to start, or to create a topic.
+const startTimeout = 3 * time.Minute
 
 // Cluster is one or more running nodes.
 type Cluster struct {
@@ -68,9 +68,9 @@ func (c *Cluster) AwaitPort(ctx context.Context) error {
 	})
 }
 
-// retry calls try until it succeeds, a node ends or patience is over.
+// retry calls try until it succeeds, a node ends or startTimeout is over.
 func (c *Cluster) retry(ctx context.Context, pause func() time.Duration, try func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
 		err := try(ctx)
@@ -102,7 +102,7 @@ func (c *Cluster) Usage() (cpu time.Duration, peak int64, err error) {
 }
 
 // Settle waits until the nodes use less than a quarter of a core, but no longer than limit. A broker goes on working
-// after it has answered: it deletes files, collects garbage, or compiles.
+// after it has responded: it deletes files, collects garbage, or compiles.
 func (c *Cluster) Settle(ctx context.Context, limit time.Duration) {
 	const step = 10 * time.Millisecond
 	for end := time.Now().Add(limit); time.Now().Before(end) && ctx.Err() == nil; {

@@ -102,7 +102,7 @@ func (d OnDisk) properties(i int, ports []int, data string) string {
 		"process.roles=broker,controller", fmt.Sprint("node.id=", i+1), "log.dirs=" + data, listeners,
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
 		"controller.listener.names=CONTROLLER", "controller.quorum.voters=" + strings.Join(voters, ","),
-		fmt.Sprint("initial.broker.registration.timeout.ms=", patience.Milliseconds()),
+		fmt.Sprint("initial.broker.registration.timeout.ms=", startTimeout.Milliseconds()),
 		fmt.Sprint("default.replication.factor=", d.Nodes), fmt.Sprint("min.insync.replicas=", d.Nodes/2+1),
 		fmt.Sprint("offsets.topic.replication.factor=", d.Nodes), "offsets.topic.num.partitions=4",
 		fmt.Sprint("transaction.state.log.replication.factor=", d.Nodes), "transaction.state.log.num.partitions=4",

@@ -12,15 +12,15 @@ import (
 // Profile calls f while each node writes a CPU profile, and then has it write a heap profile. The names of the files
 // begin with path. The nodes must be built with testdata/profile.go.
 func (c *Cluster) Profile(ctx context.Context, path string, f func() error) error {
-	if err := c.tell(ctx, path, ".cpu.pprof"); err != nil {
+	if err := c.requestProfile(ctx, path, ".cpu.pprof"); err != nil {
 		return err
 	}
 	err := f()
-	return errors.Join(err, c.tell(ctx, path, ".heap.pprof"))
+	return errors.Join(err, c.requestProfile(ctx, path, ".heap.pprof"))
 }
 
-// tell sends each node the path of its profiles, and waits for the file with an ending.
-func (c *Cluster) tell(ctx context.Context, path, ending string) error {
+// requestProfile sends each node the path of its profiles, and waits for the file with an ending.
+func (c *Cluster) requestProfile(ctx context.Context, path, ending string) error {
 	for i, node := range c.Nodes {
 		name := fmt.Sprintf("%s-node%d", path, i+1)
 		if err := os.Remove(name + ending); err != nil && !errors.Is(err, fs.ErrNotExist) {

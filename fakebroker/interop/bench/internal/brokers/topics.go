@@ -54,7 +54,7 @@ func (t *Topics) retry(ctx context.Context, try func(context.Context) error) err
 	return t.cluster.retry(ctx, func() time.Duration { return 10 * time.Millisecond }, try)
 }
 
-// Create makes a topic with a replica on each node, and waits until each partition answers.
+// Create makes a topic with a replica on each node, and waits until each partition responds.
 func (t *Topics) Create(ctx context.Context, name string, partitions int) error {
 	topic := admin.NewTopic{Name: name, Partitions: partitions, Replicas: max(1, len(t.cluster.Nodes))}
 	if _, err := t.adm.CreateTopics(ctx, topic); err != nil {
