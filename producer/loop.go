@@ -42,7 +42,7 @@ type loop struct {
 	events    []machine.Event
 	gathered  []*machine.Batch
 	extra     []machine.Event    // from effects, for the next step
-	inFlight  []*request         // issued and without a response
+	inFlight  requests           // issued and without a response
 	cancelled []*machine.Request // cancelled requests, to be recycled after the step
 	implicit  bool               // leaders add partitions to the open transaction (KIP-890)
 	response  response
@@ -192,7 +192,7 @@ func (l *loop) processInbox() {
 	// have reused r.m.
 	l.doing.replies = slices.DeleteFunc(l.doing.replies, func(r *request) bool { return r.written.Load() == revoked })
 	for _, r := range l.doing.replies {
-		l.removeInFlight(r)
+		l.inFlight.remove(r)
 		r.decode(&l.response)
 		link := l.linkTo(r.m.Broker)
 		before := l.p.backlogFor(link)

@@ -111,7 +111,7 @@ func (l *loop) removeIfUnsent(w *waiter) machine.Outcome {
 	if w.batch == nil {
 		return machine.Unknown
 	}
-	if r := l.requestOf(&w.batch.m); r != nil && l.revoke(r) {
+	if r := l.inFlight.containing(&w.batch.m); r != nil && l.revoke(r) {
 		l.stepNow() // the machine puts the batch back into the queue. It may also split or fail it
 	}
 	b := w.batch

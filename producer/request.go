@@ -178,7 +178,7 @@ func (l *loop) revoke(r *request) bool {
 	m := r.m
 	m.Owner = nil // r cannot be reused: the client holds it until its call ends
 	m.Err, m.Recalled = errRevoked, true
-	l.removeInFlight(r)
+	l.inFlight.remove(r)
 	l.cancelled = append(l.cancelled, m)
 	l.event(machine.Event{Kind: machine.Replied, Request: m})
 	return true
@@ -197,9 +197,12 @@ func (l *loop) revokeExpired(now time.Time) {
 	}
 }
 
-// requestOf returns the request in flight that contains a batch, or nil.
-func (l *loop) requestOf(mb *machine.Batch) *request {
-	for _, r := range l.inFlight {
+// requests are in the order in which they were issued.
+type requests []*request
+
+// containing returns the request that has a batch, or nil.
+func (list requests) containing(mb *machine.Batch) *request {
+	for _, r := range list {
 		if slices.Contains(r.m.Batches, mb) {
 			return r
 		}
@@ -207,9 +210,9 @@ func (l *loop) requestOf(mb *machine.Batch) *request {
 	return nil
 }
 
-func (l *loop) removeInFlight(r *request) {
-	if i := slices.Index(l.inFlight, r); i >= 0 {
-		l.inFlight = slices.Delete(l.inFlight, i, i+1)
+func (list *requests) remove(r *request) {
+	if i := slices.Index(*list, r); i >= 0 {
+		*list = slices.Delete(*list, i, i+1)
 	}
 }
 

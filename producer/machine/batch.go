@@ -27,8 +27,8 @@ const (
 	resolved
 )
 
-// Batch is a record batch that is sealed: it takes no more records. The driver sets Owner, Count, Size, Created, Newest,
-// Grown and Backdated, and may read all exported fields. Only the machine writes the others.
+// Batch is a record batch that is sealed: it takes no more records. The driver sets Owner, Count, Size, Created,
+// Newest, Grown and Backdated, and may read all exported fields. Only the machine writes the others.
 type Batch struct {
 	// Owner is the driver's own batch.
 	Owner any
