@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/mutants"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -14,6 +13,9 @@ import (
 type Bank struct {
 	Scenario Scenario // the one without a bug, in which the mutants run
 	Bugs     []Bug
+	// Enable switches a mutant on until restore is called. It is a field, because only test files may import
+	// package mutants.
+	Enable func(t *testing.T, name string) (restore func())
 }
 
 // A Bug is a planted bug, the invariant that it violates first, and a seed that shows it.
@@ -36,7 +38,7 @@ func (b Bank) play(t *testing.T, bug Bug, c *Clock) *Failure {
 	if bug.scenario != nil {
 		return c.Play(bug.scenario)
 	}
-	defer mutants.Enable(t, bug.name)()
+	defer b.Enable(t, bug.name)()
 	return c.Play(b.Scenario)
 }
 

@@ -9,8 +9,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 )
 
+func enable(t *testing.T, name string) (restore func()) { return mutants.Enable(t, name) }
+
 // A bug without an invariant shows as a run that makes no progress, or fails in another way.
-var bank = clockwork.Bank{Scenario: scenario(nil), Bugs: []clockwork.Bug{
+var bank = clockwork.Bank{Scenario: scenario(nil), Enable: enable, Bugs: []clockwork.Bug{
 	clockwork.Mutant("raft: votes twice", "R2", 33),
 	clockwork.Mutant("raft: votes for a shorter log", "R5", 0),
 	clockwork.Mutant("raft: votes in memory", "R2", 230),

@@ -12,8 +12,10 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/clockwork"
 )
 
+func enable(t *testing.T, name string) (restore func()) { return mutants.Enable(t, name) }
+
 // A bug without an invariant shows as a run that makes no progress, or fails in another way.
-var bank = clockwork.Bank{Scenario: scenario(nil), Bugs: []clockwork.Bug{
+var bank = clockwork.Bank{Scenario: scenario(nil), Enable: enable, Bugs: []clockwork.Bug{
 	clockwork.Mutant("replica: commits alone", "P3", 0),
 	clockwork.Mutant("replica: commits below the minimum", "P7", 0),
 	clockwork.Mutant("replica: ignores who joins the ISR", "P3", 35),
