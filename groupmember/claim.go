@@ -12,6 +12,7 @@ type claim struct {
 	ctx        context.Context
 	cancel     context.CancelCauseFunc
 	holds      int         // running functions of Lifetime.Go, and commits in flight
+	commits    int         // those of holds that are commits
 	yielded    bool        // Generations has yielded it
 	revocation *revocation // set while it is being revoked
 }
@@ -19,8 +20,12 @@ type claim struct {
 // revocation counts what must finish before partitions are released: the Listener's done, the functions that work on
 // them, and their commits.
 type revocation struct {
-	serial uint64
-	waits  int
+	serial  uint64
+	waits   int
+	commits int // those of waits that are commits
+	// closed: a commit ended when only commits were left. No more are accepted, or callers whose commits overlap
+	// would keep the partitions for ever.
+	closed bool
 }
 
 // addClaims creates the claims of newly assigned partitions. m.mu is held.
@@ -39,6 +44,7 @@ func (m *Member) revoking(rev *machine.Revocation, cause error) *revocation {
 		c := m.claims[tp]
 		c.revocation = r
 		r.waits += c.holds
+		r.commits += c.commits
 		c.cancel(cause)
 	}
 	m.revoked = r
@@ -70,6 +76,35 @@ func (m *Member) release(c *claim) {
 	m.mu.Lock()
 	c.holds--
 	r := c.revocation
+	m.mu.Unlock()
+	if r != nil {
+		m.countDown(r)
+	}
+}
+
+// holdForCommit is hold for a commit. It reports false if it is too late for one. m.mu is held.
+func (m *Member) holdForCommit(c *claim) bool {
+	if r := c.revocation; r != nil {
+		if r.closed {
+			return false
+		}
+		r.commits++
+	}
+	c.commits++
+	m.hold(c)
+	return true
+}
+
+// releaseCommit undoes holdForCommit.
+func (m *Member) releaseCommit(c *claim) {
+	m.mu.Lock()
+	c.holds--
+	c.commits--
+	r := c.revocation
+	if r != nil {
+		r.closed = r.closed || r.waits == r.commits
+		r.commits--
+	}
 	m.mu.Unlock()
 	if r != nil {
 		m.countDown(r)

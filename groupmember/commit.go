@@ -49,7 +49,8 @@ func (m *Member) Commit(ctx context.Context, offsets map[TopicPartition]Offset) 
 }
 
 // CommitAsync is Commit without waiting. done gets the result; it may be nil, and must not block. Queued commits are
-// merged into one request. A revoked partition is released only after its commits have finished.
+// merged into one request. A revoked partition is released only after its commits have finished. Once the work on
+// it has stopped, commits that keep coming fail with ErrNotOwned.
 func (m *Member) CommitAsync(offsets map[TopicPartition]Offset, done func(error)) {
 	if done == nil {
 		done = func(error) {}
@@ -63,9 +64,8 @@ func (m *Member) CommitAsync(offsets map[TopicPartition]Offset, done func(error)
 	}
 	m.mu.Lock()
 	for tp := range offsets {
-		if held := m.claims[tp]; held != nil {
+		if held := m.claims[tp]; held != nil && m.holdForCommit(held) {
 			c.claims[tp] = held
-			m.hold(held)
 		}
 	}
 	m.pending = append(m.pending, c)
@@ -105,7 +105,7 @@ func (m *Member) commitPending() {
 		}
 		c.done(err)
 		for _, held := range c.claims {
-			m.release(held)
+			m.releaseCommit(held)
 		}
 	}
 }

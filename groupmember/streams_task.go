@@ -52,6 +52,7 @@ type Task struct {
 
 	// Protected by h.mu.
 	holds         int  // running functions of Go, commits in flight, and the body of the Tasks loop
+	commits       int  // those of holds that are commits
 	yielded, gone bool // Tasks has yielded it; the member no longer owns it
 	reported      bool
 	offset, end   int64
@@ -98,7 +99,28 @@ func (t *Task) hold() { t.m.h.change(func() { t.holds++ }) }
 
 func (t *Task) release() { t.m.h.change(func() { t.holds--; t.m.reconcile() }) }
 
-// Report sends the group how far the state of the task is: the sum of its offsets in the changelogs, and the sum of their ends.
+// holdForCommit reports false if the task has ended and its work has stopped. Otherwise callers whose commits overlap
+// would keep the task for ever.
+func (t *Task) holdForCommit() (held bool) {
+	t.m.h.change(func() {
+		held = t.ctx.Err() == nil || t.holds > t.commits
+		if held {
+			t.holds++
+			t.commits++
+		}
+	})
+	return held
+}
+
+func (t *Task) releaseCommit() {
+	t.m.h.change(func() {
+		t.holds--
+		t.commits--
+		t.m.reconcile()
+	})
+}
+
+// Report gives the group the progress of the task: the sum of its offsets in the changelogs, and the sum of their ends.
 // The member sends the newest numbers every streams.task.offset.interval.ms.
 func (t *Task) Report(offset, end int64) {
 	t.m.h.mu.Lock()
@@ -119,8 +141,11 @@ func (t *Task) Commit(ctx context.Context, byTopic map[string]Offset) error {
 		}
 		list[TopicPartition{Topic: topic, Partition: t.ID.Partition}] = offsets.Offset{At: o.At, Epoch: o.Epoch(), Metadata: o.Metadata, TopicID: o.topic}
 	}
-	t.hold()
-	defer t.release()
+	if !t.holdForCommit() {
+		return fmt.Errorf("groupmember: group %q: commit of task %s: %w: %w",
+			h.cfg.GroupID, t.ID, ErrNotOwned, context.Cause(t.ctx))
+	}
+	defer t.releaseCommit()
 	of := h.cl.Config()
 	ctx, cancel := context.WithTimeoutCause(ctx, of.APITimeout, fmt.Errorf("%w within default.api.timeout.ms (%s)", client.ErrTimeout, of.APITimeout))
 	defer cancel()
