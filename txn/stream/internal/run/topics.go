@@ -165,6 +165,9 @@ func create(ctx context.Context, cl *client.Client, l *machine.Layout, found map
 		if err == nil && len(found) == len(names) {
 			return found, nil
 		}
+		if err != nil && seam.Final(err) {
+			return nil, fmt.Errorf("waiting for the new internal topics: %w", err)
+		}
 		if waited := wait.Sleep(ctx, 50*time.Millisecond); waited != nil {
 			return nil, fmt.Errorf("waiting for the new internal topics: %w", errors.Join(err, waited))
 		}
