@@ -183,24 +183,24 @@ func (c *Client) awaitMetadata(ctx context.Context, ready func(*Topology) bool, 
 	return result, err
 }
 
-// askWithFirst sends a call right after a new client's first Metadata request, on the same connection, so that
+// sendWithFirst sends a call right after a new client's first Metadata request, on the same connection, so that
 // both share a round trip. The call must be safe to repeat. The reply is nil if the client has metadata already, if
 // another bootstrap server responds first, or if the call fails: the caller then sends it in the usual way.
-func (m *metadata) askWithFirst(ctx context.Context, call *core.Call) (*core.Reply, error) {
+func (m *metadata) sendWithFirst(ctx context.Context, call *core.Call) (*core.Reply, error) {
 	c := m.c
 	const missing = "no broker has responded"
-	var asked *link
+	var first *link
 	top, err := c.awaitMetadata(ctx, func(t *Topology) bool {
-		asked = m.firstAsked.Load()
-		return asked != nil || !t.At.IsZero()
+		first = m.firstLink.Load()
+		return first != nil || !t.At.IsZero()
 	}, missing)
 	if err != nil || !top.At.IsZero() {
 		return nil, err
 	}
-	seed := asked.id()
+	seed := first.id()
 	done := make(chan core.Reply, 1)
 	call.Done = func(r core.Reply) { done <- r }
-	asked.issue(call)
+	first.issue(call)
 	_, err = c.awaitMetadata(ctx, func(t *Topology) bool { return !t.At.IsZero() }, missing)
 	if err != nil || !m.cameFrom(seed) {
 		return nil, err

@@ -48,10 +48,10 @@ type Client struct {
 	features atomic.Pointer[machine.Features] // nil until a broker has reported feature levels
 	loggedIn atomic.Bool                      // authentication has succeeded at least once
 
-	linksMu sync.RWMutex
-	links   map[linkKey]*link
-	working map[*link]int // links with a running goroutine; see countWorker
-	lanes   atomic.Uint32 // number of lanes created
+	linksMu     sync.RWMutex
+	links       map[linkKey]*link
+	working     map[*link]int // links with a running goroutine; see countWorker
+	connClasses atomic.Uint32 // number of connection classes created
 
 	randMu sync.Mutex
 	rand   machine.Rand
@@ -130,7 +130,7 @@ func (c *Client) Shutdown(ctx context.Context) error {
 }
 
 // countWorker adds by to the number of goroutines of a link. A goroutine registers before it checks c.ctx, so Shutdown
-// cannot miss it. This is the only way to find the link of a freed lane that still waits for a response.
+// cannot miss it. This is the only way to find the link of a freed connection class that still waits for a response.
 func (c *Client) countWorker(l *link, by int) {
 	c.linksMu.Lock()
 	defer c.linksMu.Unlock()

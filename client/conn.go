@@ -185,10 +185,10 @@ func (l *link) measure(sent machine.Sent[*core.Call], n int, began, now time.Tim
 	own := window.Sample{Bytes: n, Took: now.Sub(began) + l.gauge.RoundTrip()}
 	all := own
 	if l.purpose.Base() == core.Produce {
-		l.answered += int64(call.State.Size)
-		all = window.Sample{Bytes: int(l.answered - call.State.Answered), Took: now.Sub(sent.At)}
-		own = window.Sample{Bytes: call.State.Size, Took: min(all.Took, now.Sub(l.answeredAt))}
-		l.answeredAt = now
+		l.responded += int64(call.State.Size)
+		all = window.Sample{Bytes: int(l.responded - call.State.Responded), Took: now.Sub(sent.At)}
+		own = window.Sample{Bytes: call.State.Size, Took: min(all.Took, now.Sub(l.respondedAt))}
+		l.respondedAt = now
 	}
 	l.gauge.Add(own, all, l.timeoutOf(call))
 	return l.gauge.Window(l.timeoutOf(call))

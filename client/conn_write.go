@@ -306,7 +306,7 @@ func (w *writer) flush() error {
 	}
 	for _, call := range w.batch {
 		call.State.Write = w.writes
-		call.State.Answered = l.answered
+		call.State.Responded = l.responded
 		if call.NoResponse {
 			c.unsolicited.sent(call.State.Correlation)
 			continue

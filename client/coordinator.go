@@ -183,7 +183,7 @@ const (
 // findCoordinators looks up the coordinators of keys at a broker. An old broker takes one key in a request. It gets the
 // requests for the other keys together, once its first response has shown that.
 func (c *Client) findCoordinators(ctx context.Context, kind CoordinatorKind, keys []string) ([]message.Coordinator, error) {
-	early, err := c.meta.askWithFirst(ctx, lookupCall(kind, keys))
+	early, err := c.meta.sendWithFirst(ctx, lookupCall(kind, keys))
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,9 @@ func (c internalAPI) Connect(broker int32, p core.Purpose) {
 	}
 }
 
-func (c internalAPI) Lane(base core.Purpose) (lane core.Purpose, free func()) { return c.lane(base) }
+func (c internalAPI) Lane(base core.Purpose) (class core.Purpose, free func()) {
+	return c.newConnClass(base)
+}
 
 func (c internalAPI) Throttle(broker int32, p core.Purpose, key wire.Key, d time.Duration) {
 	c.throttle(broker, p, key, d)

@@ -2,16 +2,16 @@ package client
 
 import "github.com/ottla-kafka/ottla/client/internal/core"
 
-// lane returns a new purpose, whose calls get their own connections. It is for requests that a broker may hold for
-// long, such as JoinGroup, so that they delay no others. base names the lane in logs and events. free closes the lane's
-// connections once they are idle. A later call on the lane opens new ones.
-func (c *Client) lane(base core.Purpose) (lane core.Purpose, free func()) {
-	lane = core.Purpose(c.lanes.Add(1))<<core.LaneShift | base
-	return lane, func() {
+// newConnClass returns a new purpose, whose calls get their own connections. It is for requests that a broker may hold
+// for long, such as JoinGroup, so that they delay no others. base names the class in logs and events. free closes the
+// class's connections once they are idle. A later call on the class opens new ones.
+func (c *Client) newConnClass(base core.Purpose) (class core.Purpose, free func()) {
+	class = core.Purpose(c.connClasses.Add(1))<<core.ClassShift | base
+	return class, func() {
 		var own []*link
 		c.linksMu.Lock()
 		for k, l := range c.links {
-			if k.purpose == lane {
+			if k.purpose == class {
 				own = append(own, l)
 				delete(c.links, k)
 			}

@@ -48,9 +48,9 @@ type link struct {
 	failures int
 	lastErr  error // of the newest attempt to connect
 
-	gauge      window.Gauge
-	answered   int64 // bytes of the Produce requests that have had a response
-	answeredAt time.Time
+	gauge       window.Gauge
+	responded   int64 // bytes of the Produce requests that have had a response
+	respondedAt time.Time
 }
 
 func (c *Client) newLink(broker int32, p core.Purpose) *link {

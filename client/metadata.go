@@ -18,7 +18,7 @@ type metadata struct {
 	top  atomic.Pointer[Topology]
 	wake chan struct{} // wakes the goroutine; capacity 1
 
-	firstAsked atomic.Pointer[link] // has the Metadata request of a client without metadata; nil between rounds
+	firstLink atomic.Pointer[link] // has the Metadata request of a client without metadata; nil between rounds
 
 	mu      sync.Mutex
 	refresh machine.Refresh

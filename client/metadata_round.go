@@ -117,7 +117,7 @@ func (m *metadata) sendNext(now time.Time, r *round) {
 	call.Done = func(reply core.Reply) { r.results <- metadataResult{broker, reply} }
 	m.c.issue(broker, core.Metadata, call)
 	if m.top.Load().At.IsZero() {
-		m.firstAsked.Store(m.c.existing(broker, core.Metadata))
+		m.firstLink.Store(m.c.existing(broker, core.Metadata))
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.changed.Notify()
@@ -151,7 +151,7 @@ func (r *round) endedBy(err error, m *metadata) *round {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.full = true
-	m.firstAsked.Store(nil)
+	m.firstLink.Store(nil)
 	m.refresh.Failed(now)
 	m.lastErr = m.unresolved(now, err)
 	m.failed++
@@ -241,7 +241,7 @@ func (m *metadata) merge(now time.Time, broker int32, resp *message.MetadataResp
 	m.source = broker
 	m.c.adoptSeeds(next)
 	m.publish(next)
-	m.firstAsked.Store(nil)
+	m.firstLink.Store(nil)
 	return next, nil
 }
 

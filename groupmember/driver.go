@@ -125,8 +125,8 @@ func (m *Member) run() {
 		}
 		if ended {
 			m.untrack()
-			if m.freeLane != nil {
-				m.freeLane()
+			if m.freeConnClass != nil {
+				m.freeConnClass()
 			}
 			detach()
 			return
@@ -189,7 +189,7 @@ func (m *Member) note(t machine.Transition) {
 func (m *Member) issue(req *machine.Request) {
 	purpose := seam.Group
 	if req.Held {
-		purpose = m.laneFor()
+		purpose = m.joinConnClass()
 	}
 	seam.Issue(m.cl, req.Broker, purpose, &seam.Call{
 		Key: req.Body.Key(), MinVersion: req.MinVersion, Timeout: req.Timeout, Append: req.Append,
@@ -202,18 +202,18 @@ func (m *Member) issue(req *machine.Request) {
 	})
 }
 
-// laneFor returns the member's dedicated connection for JoinGroup and SyncGroup. It opens a new one if an abandoned
-// request still blocks the old one.
-func (m *Member) laneFor() seam.Purpose {
-	if m.freeLane != nil && m.held.Load() > 0 {
-		m.freeLane()
-		m.freeLane = nil
+// joinConnClass returns the member's dedicated connection for JoinGroup and SyncGroup. It opens a new one if an
+// abandoned request still blocks the old one.
+func (m *Member) joinConnClass() seam.Purpose {
+	if m.freeConnClass != nil && m.held.Load() > 0 {
+		m.freeConnClass()
+		m.freeConnClass = nil
 	}
-	if m.freeLane == nil {
-		m.lane, m.freeLane = seam.Lane(m.cl, seam.Group)
+	if m.freeConnClass == nil {
+		m.connClass, m.freeConnClass = seam.Lane(m.cl, seam.Group)
 	}
 	m.held.Add(1)
-	return m.lane
+	return m.connClass
 }
 
 // onResponse decodes a response and passes it to the machine. It runs on the connection's goroutine.

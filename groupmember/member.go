@@ -52,12 +52,12 @@ type Member struct {
 	leaveErr   error  // set if close timed out before the group was left
 	detach     func() // unregisters the member from the client
 
-	held atomic.Int32 // requests in flight on lane
+	held atomic.Int32 // requests in flight on connClass
 
 	// Owned by the run goroutine.
-	tracked  map[string]bool // topics
-	lane     seam.Purpose    // the dedicated connection for JoinGroup and SyncGroup
-	freeLane func()
+	tracked       map[string]bool // topics
+	connClass     seam.Purpose    // the dedicated connection for JoinGroup and SyncGroup
+	freeConnClass func()
 }
 
 // Join joins a group and waits for the first assignment, which may be empty. It fails if the configuration is wrong, if the

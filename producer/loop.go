@@ -292,11 +292,11 @@ func (l *loop) step() {
 const maxHold = 500 * time.Microsecond
 
 // countReturning counts the calls of Send that a response is about to wake, if there are several.
-func (l *loop) countReturning(verdicts []machine.Verdict, now time.Time) {
+func (l *loop) countReturning(results []machine.Verdict, now time.Time) {
 	n := 0
-	for i := range verdicts {
-		b := verdicts[i].Batch.Owner.(*batch)
-		if verdicts[i].Outcome != machine.Acked || b.Async > 0 {
+	for i := range results {
+		b := results[i].Batch.Owner.(*batch)
+		if results[i].Outcome != machine.Acked || b.Async > 0 {
 			return
 		}
 		n += len(b.Waiters)
@@ -304,8 +304,8 @@ func (l *loop) countReturning(verdicts []machine.Verdict, now time.Time) {
 	if n < 2 {
 		return
 	}
-	for i := range verdicts {
-		for _, w := range verdicts[i].Batch.Owner.(*batch).Waiters {
+	for i := range results {
+		for _, w := range results[i].Batch.Owner.(*batch).Waiters {
 			if w.Send.withdrawn {
 				n--
 			} else {

@@ -7,7 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
-// failRecords carries out a partial verdict, and returns the event for the machine's next step. now is the time of the
+// failRecords carries out a partial result, and returns the event for the machine's next step. now is the time of the
 // step that made it.
 func (l *loop) failRecords(v *machine.Verdict, now time.Time) machine.Event {
 	if v.Expired {
@@ -26,9 +26,9 @@ func (l *loop) expireRecords(v *machine.Verdict, now time.Time) machine.Event {
 	old.m.Attempts = b.m.Attempts
 	encoded := young - len(old.Refused)
 	l.p.unref(old) // it has no buffer
-	verdict := *v
-	verdict.Batch = &old.m
-	l.completeBatch(&verdict)
+	result := *v
+	result.Batch = &old.m
+	l.completeBatch(&result)
 
 	if v.Outcome == machine.NotWritten {
 		return l.replaceRecords(b, l.dropEntries(b, isYoung))

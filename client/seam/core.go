@@ -55,10 +55,10 @@ func Issue(cl *client.Client, broker int32, p Purpose, call *Call) {
 // and does not block.
 func Connect(cl *client.Client, broker int32, p Purpose) { hooks.Of(cl).Connect(broker, p) }
 
-// Lane returns a new purpose, whose calls get their own connections. It is for requests that a broker may hold for
-// long, such as JoinGroup. base names the lane in events. free closes the lane's connections when their last call has
-// ended.
-func Lane(cl *client.Client, base Purpose) (lane Purpose, free func()) {
+// Lane returns a new connection class: a purpose whose calls get their own connections. It is for requests that a
+// broker may hold for long, such as JoinGroup. base names the class in events. free closes its connections when their
+// last call has ended.
+func Lane(cl *client.Client, base Purpose) (class Purpose, free func()) {
 	return hooks.Of(cl).Lane(base)
 }
 

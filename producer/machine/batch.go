@@ -79,7 +79,7 @@ type Batch struct {
 	completed   bool
 	rewriting   bool
 	requestRefs int
-	verdict     Verdict
+	result      Verdict
 	lastCode    errcode.Code
 	lastErr     error
 	lastText    string // the broker's error message for lastCode

@@ -23,7 +23,7 @@ const (
 	// Divided: Batch was split into Batches, as Effects.Split required.
 	Divided
 	// Withdrawn: records were taken out of Batch, whose Count and Size are new;
-	// Count 0 drops it. Allowed while Batch.Withdrawable, and after a Partial verdict.
+	// Count 0 drops it. Allowed while Batch.Withdrawable, and after a Partial result.
 	Withdrawn
 	// Hurried: a flush has begun. Batches ignore linger.ms until Relaxed.
 	Hurried

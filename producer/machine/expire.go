@@ -84,7 +84,7 @@ func (m *Machine) abandonBatch(p *Partition, b *Batch, v Verdict) {
 func (m *Machine) onWithdrawn(now time.Time, e *Event) {
 	b := e.Batch
 	p := b.part
-	b.rewriting = false // after a Partial verdict
+	b.rewriting = false // after a Partial result
 	if b.completed {
 		b.release(&m.eff)
 		return

@@ -123,9 +123,9 @@ func (p *Partition) laterWrittenBatch(b *Batch) (found *Batch) {
 	for _, x := range p.queue[slices.Index(p.queue, b)+1:] {
 		switch {
 		case x.ProducerID != b.ProducerID || x.Epoch != b.Epoch:
-		case x.state == resolved && x.verdict.Outcome == Acked:
+		case x.state == resolved && x.result.Outcome == Acked:
 			return x
-		case (x.maybeWritten || x.verdict.Outcome == Unknown) && (found == nil || x.state != resolved):
+		case (x.maybeWritten || x.result.Outcome == Unknown) && (found == nil || x.state != resolved):
 			found = x
 		}
 	}
@@ -162,7 +162,7 @@ func (m *Machine) onBatchNotFound(now time.Time, b *Batch, res *Result) {
 	switch later := b.part.laterWrittenBatch(b); {
 	case later.state != resolved:
 		m.retry(now, b, res.Code, nil)
-	case later.verdict.Outcome == Acked && b.chained:
+	case later.result.Outcome == Acked && b.chained:
 		b.resolve(Verdict{Result: Result{BaseOffset: -1, AppendTime: -1}})
 	default:
 		m.fail(b, Verdict{Code: res.Code, Result: *res})
@@ -258,14 +258,14 @@ func (m *Machine) fail(b *Batch, v Verdict) {
 // resolve stores the final result of a batch. deliver reports it when the batch reaches the head of the queue.
 func (b *Batch) resolve(v Verdict) {
 	b.state = resolved
-	b.verdict = v
+	b.result = v
 }
 
 // deliver completes the resolved batches at the head of the queue.
 func (m *Machine) deliver(p *Partition) {
 	n := 0
 	for n < len(p.queue) && p.queue[n].state == resolved {
-		m.complete(p.queue[n], p.queue[n].verdict)
+		m.complete(p.queue[n], p.queue[n].result)
 		n++
 	}
 	if n > 0 {
@@ -279,7 +279,7 @@ func (m *Machine) deliver(p *Partition) {
 func (m *Machine) complete(b *Batch, v Verdict) {
 	v.Batch = b
 	b.completed = true
-	b.verdict = Verdict{}
+	b.result = Verdict{}
 	m.eff.Verdicts = append(m.eff.Verdicts, v)
 	b.release(&m.eff)
 }

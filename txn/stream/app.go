@@ -18,9 +18,9 @@ import (
 type App struct {
 	name string
 	config
-	nodes   []*machine.Node
-	board   run.Board
-	running atomic.Int32
+	nodes    []*machine.Node
+	statuses run.Statuses
+	running  atomic.Int32
 }
 
 // New makes an empty App. Its name is that of its consumer group, and begins the names of its internal topics. Run
@@ -50,7 +50,7 @@ func (a *App) runWith(ctx context.Context, cl *client.Client, cfg run.Config) er
 		err = errors.Join(err, errors.New("Run is running already, and two cannot share a Store: use Workers"))
 	}
 	if err == nil {
-		err = run.Run(ctx, cl, plan, cfg, &a.board)
+		err = run.Run(ctx, cl, plan, cfg, &a.statuses)
 	}
 	if ctx.Err() != nil && (err == context.Cause(ctx) || err == ctx.Err()) {
 		return err
@@ -98,7 +98,7 @@ type Status struct {
 // Status describes the tasks that this process has, in order. It sends no request. client.Metrics has the same figures,
 // so the adapters for Prometheus and OpenTelemetry export them.
 func (a *App) Status() (list []Status) {
-	for _, s := range a.board.Tasks() {
+	for _, s := range a.statuses.Tasks() {
 		list = append(list, Status(s))
 	}
 	return list

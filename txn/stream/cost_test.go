@@ -74,7 +74,7 @@ func (m *treadmill) transaction(t testing.TB) {
 		in.Add(m.records[i], 0)
 		in.Confirm(m.next, 1) // so that no input waits for another one, and the clock fires no timer
 	}
-	if _, failure := m.task.Parts[0].Step(0); failure != nil {
+	if _, failure := m.task.StageTasks[0].Step(0); failure != nil {
 		t.Fatal(failure)
 	}
 	for _, table := range m.state.Tables {

@@ -75,7 +75,7 @@ func FuzzChangelogRecord(f *testing.F) {
 		for range 3 {
 			r.now += 1000
 			k.poll()
-			for _, part := range k.core.Parts {
+			for _, part := range k.core.StageTasks {
 				more, failure := part.Step(r.now)
 				if failure != nil {
 					require.Regexp(t, "decoding a row|is no delayed record", failure.Error())

@@ -27,12 +27,12 @@ func (s *Stream[K, V]) Delay(name string, until func(Record[K, V]) time.Time) *S
 	out := newStream[K, V](s.app, after("Delay "+name, s.node))
 	store := newStore[K, V](s.app, out.node, name, machine.Store{Kind: "delay", Suffix: delaySuffix, Due: dueAtSuffix})
 	out.node.Keyed = false // any task can hold a record
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		d := &delay[K, V]{rows: store.open(p), clock: p.Clock(out.node), next: out.out.open(p)}
-		p.Keep(store.Store, &d.clock.Seen, &d.clock.Now, &d.sequence)
-		p.Schedule(machine.Schedule{Node: out.node, Table: d.table, Clock: d.clock, Timers: true, Fire: d.release,
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+		d := &delay[K, V]{rows: store.open(st), clock: st.Clock(out.node), next: out.out.open(st)}
+		st.Keep(store.Store, &d.clock.Seen, &d.clock.Now, &d.sequence)
+		st.Schedule(machine.Schedule{Node: out.node, Table: d.table, Clock: d.clock, Timers: true, Fire: d.release,
 			Letter: func(r *consumer.Record) { _ = parseDelayed(r, r.Value) }})
-		return func(e event[K, V]) { d.hold(&e, max(indexTime(until(e.record(p))), e.time)) }
+		return func(e event[K, V]) { d.hold(&e, max(indexTime(until(e.record(st))), e.time)) }
 	})
 	return out
 }
@@ -47,8 +47,8 @@ type delay[K comparable, V any] struct {
 }
 
 func (d *delay[K, V]) hold(e *event[K, V], due int64) {
-	key, value := d.encode(d.part, e)
-	if d.part.Failed() {
+	key, value := d.encode(d.stageTask, e)
+	if d.stageTask.Failed() {
 		return
 	}
 	d.row = appendField(appendField(d.row[:0], key), value)
@@ -64,16 +64,17 @@ func (d *delay[K, V]) release(key []byte, due int64) {
 	row, time := d.table.Get(key)
 	var r consumer.Record
 	if err := parseDelayed(&r, slices.Clone(row)); err != nil {
-		d.part.Fail(consumer.Permanent(fmt.Errorf("a row of %s is no delayed record: %w", d.table.TopicPartition, err)))
+		err = fmt.Errorf("a row of %s is no delayed record: %w", d.table.TopicPartition, err)
+		d.stageTask.Fail(consumer.Permanent(err))
 		return
 	}
 	e := event[K, V]{stamp: stamp{due, r.Headers, r.Key == nil, r.Value == nil}}
 	e.key, _ = d.decodeKey(r.Key)
 	e.value, _ = d.decodeValue(r.Value)
-	if !d.part.Failed() {
+	if !d.stageTask.Failed() {
 		d.next(e)
 	}
-	if !d.part.Failed() {
+	if !d.stageTask.Failed() {
 		d.table.Put(key, nil, time)
 	}
 }

@@ -12,13 +12,13 @@ func Join[K comparable, V, T, R any](s *Stream[K, V], t *Table[K, T], f func(V, 
 	s.app.check(f != nil, "Join with %s: the function is nil", t.store.Name)
 	out := newStream[K, R](s.app, after("Join with "+t.store.Name, s.node, t.node))
 	out.node.Keyed, out.node.Lookup = true, t.node
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		table, next := t.store.open(p), out.out.open(p)
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+		table, next := t.store.open(st), out.out.open(st)
 		return func(e event[K, V]) {
 			if e.null {
 				return
 			}
-			if row, _ := table.lookUp(e.key, e.noKey); !p.Failed() {
+			if row, _ := table.lookUp(e.key, e.noKey); !st.Failed() {
 				if result, ok := f(e.value, row); ok {
 					next(event[K, R]{e.key, result, e.stamp})
 				}
@@ -40,8 +40,8 @@ func JoinTables[K comparable, A, B, R any](a *Table[K, A], b *Table[K, B], name 
 
 // joinSide updates out when this changes.
 func joinSide[K comparable, A, B, R any](this *Table[K, A], other *Table[K, B], out *Table[K, R], f func(*A, *B) (R, bool)) {
-	this.out.subscribe(func(p *machine.Part) func(change[K, A]) {
-		others, w := other.store.open(p), out.writer(p)
+	this.out.subscribe(func(st *machine.StageTask) func(change[K, A]) {
+		others, w := other.store.open(st), out.writer(st)
 		return func(c change[K, A]) {
 			var mine *A
 			if !c.null {
@@ -49,7 +49,7 @@ func joinSide[K comparable, A, B, R any](this *Table[K, A], other *Table[K, B], 
 			}
 			theirs, time := others.lookUp(c.key, false)
 			key := w.keyOf(c.key, false)
-			if key == nil || p.Failed() {
+			if key == nil || st.Failed() {
 				return
 			}
 			e := event[K, R]{key: c.key, stamp: stamp{time: max(c.time, time), headers: c.headers, null: true}}

@@ -11,18 +11,18 @@ import (
 //	key    record's key | side (1) | time (8) | sequence number (8)
 //	value  alone (1) | record's value
 //
-// alone is 1 while the record has had no partner, and f has not got it with nil. Those rows are in lane 0 of the index.
-// The others wait to be deleted, in a lane for each side.
+// alone is 1 while the record has had no partner, and f has not got it with nil. Those rows are in section 0 of the
+// index. The others wait to be deleted, in a section for each side.
 const joinSuffix = 17
 
-func dueInJoin(suffix, value []byte) (lane int, time int64, ok bool) {
+func dueInJoin(suffix, value []byte) (section int, time int64, ok bool) {
 	if len(value) == 0 || value[0] > 1 || suffix[0] > 1 {
 		return 0, 0, false
 	}
 	if value[0] == 0 {
-		lane = 1 + int(suffix[0])
+		section = 1 + int(suffix[0])
 	}
-	return lane, number(suffix[1:]), true
+	return section, number(suffix[1:]), true
 }
 
 // JoinWithin pairs the records of two streams that have the same key, and are at most w.Size apart in time. A pair has the
@@ -42,15 +42,15 @@ func JoinWithin[K comparable, A, B, R any](a *Stream[K, A], b *Stream[K, B], nam
 	err := right.Check(true)
 	app.check(err == nil, "%s: %w", label, err)
 	left.Formats += " and " + right.Name
-	open := func(p *machine.Part) *streamJoin[K, A, B, R] {
-		return machine.Once(p, out, func() *streamJoin[K, A, B, R] {
-			j := &streamJoin[K, A, B, R]{rows: left.open(p), span: span, right: right, f: f, next: out.out.open(p)}
+	open := func(st *machine.StageTask) *streamJoin[K, A, B, R] {
+		return machine.Once(st, out, func() *streamJoin[K, A, B, R] {
+			j := &streamJoin[K, A, B, R]{rows: left.open(st), span: span, right: right, f: f, next: out.out.open(st)}
 			j.schedule(out.node, left.Store)
 			return j
 		})
 	}
-	a.out.subscribe(func(p *machine.Part) func(event[K, A]) {
-		j := open(p)
+	a.out.subscribe(func(st *machine.StageTask) func(event[K, A]) {
+		j := open(st)
 		return func(e event[K, A]) {
 			j.clock.Observe(e.time)
 			if !e.null {
@@ -58,12 +58,12 @@ func JoinWithin[K comparable, A, B, R any](a *Stream[K, A], b *Stream[K, B], nam
 			}
 		}
 	})
-	b.out.subscribe(func(p *machine.Part) func(event[K, B]) {
-		j := open(p)
+	b.out.subscribe(func(st *machine.StageTask) func(event[K, B]) {
+		j := open(st)
 		return func(e event[K, B]) {
 			j.clock.Observe(e.time)
 			if !e.null {
-				j.add(1, e.key, e.stamp, pair[A, B]{b: new(e.value)}, encode(p, &j.right, &j.valueBuf, e.value))
+				j.add(1, e.key, e.stamp, pair[A, B]{b: new(e.value)}, encode(st, &j.right, &j.valueBuf, e.value))
 			}
 		}
 	})
@@ -98,14 +98,15 @@ func (j *streamJoin[K, A, B, R]) keepFor() int64 { return 2*j.size + j.grace }
 func (j *streamJoin[K, A, B, R]) waitFor() int64 { return j.size + j.grace + 1 }
 
 func (j *streamJoin[K, A, B, R]) schedule(n *machine.Node, s *machine.Store) {
-	p := j.part
-	j.clock, j.sides = p.Clock(n), [2]*machine.Clock{p.Clock(n), p.Clock(n)}
-	p.Keep(s, &j.clock.Seen, &j.clock.Now, &j.sides[0].Seen, &j.sides[0].Now, &j.sides[1].Seen, &j.sides[1].Now, &j.sequence)
-	p.Schedule(machine.Schedule{Node: n, Table: j.table, Clock: j.clock, Delay: j.waitFor(), Idle: j.idle,
+	st := j.stageTask
+	j.clock, j.sides = st.Clock(n), [2]*machine.Clock{st.Clock(n), st.Clock(n)}
+	st.Keep(s, &j.clock.Seen, &j.clock.Now, &j.sides[0].Seen, &j.sides[0].Now,
+		&j.sides[1].Seen, &j.sides[1].Now, &j.sequence)
+	st.Schedule(machine.Schedule{Node: n, Table: j.table, Clock: j.clock, Delay: j.waitFor(), Idle: j.idle,
 		Fire:   j.staysAlone,
 		Letter: func(r *consumer.Record) { r.Value = r.Value[1:] }})
 	for side, clock := range j.sides {
-		p.Schedule(machine.Schedule{Node: n, Table: j.table, Lane: 1 + side, Clock: clock, Delay: j.keepFor(),
+		st.Schedule(machine.Schedule{Node: n, Table: j.table, Section: 1 + side, Clock: clock, Delay: j.keepFor(),
 			Idle: j.idle, Silent: true,
 			Fire: func(key []byte, time int64) { j.table.Put(key, nil, time) }})
 	}
@@ -113,7 +114,7 @@ func (j *streamJoin[K, A, B, R]) schedule(n *machine.Node, s *machine.Store) {
 
 // send calls f, and passes its result on.
 func (j *streamJoin[K, A, B, R]) send(key K, s stamp, both pair[A, B]) {
-	if j.part.Failed() {
+	if j.stageTask.Failed() {
 		return
 	}
 	if result, ok := j.f(both.a, both.b); ok {
@@ -127,7 +128,7 @@ func (j *streamJoin[K, A, B, R]) with(both pair[A, B], side byte, stored []byte)
 		v, _ := j.decodeValue(stored[1:])
 		both.a = &v
 	} else {
-		v, _ := load(j.part, &j.right, stored[1:])
+		v, _ := load(j.stageTask, &j.right, stored[1:])
 		both.b = &v
 	}
 	return both
@@ -138,7 +139,7 @@ func (j *streamJoin[K, A, B, R]) put(key []byte, alone bool, value []byte, time 
 	if alone {
 		j.row[0] = 1
 	}
-	if !j.part.Failed() {
+	if !j.stageTask.Failed() {
 		j.table.Put(key, j.row, time)
 	}
 }

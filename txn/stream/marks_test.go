@@ -285,7 +285,7 @@ func (x *trial) run(millis int64, away ...int32) {
 				pausedUntil[n] = x.now + x.rand.Int64N(5000)
 			}
 			if x.now >= pausedUntil[n] && !slices.Contains(away, k.number) && k.hasWorkBy(x.now) {
-				k.turn()
+				k.iterate()
 			}
 		}
 	}

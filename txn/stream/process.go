@@ -34,12 +34,13 @@ func Process[K comparable, V, S, R any](s *Stream[K, V], name string, f func(r R
 	timers := &machine.Store{Name: name + "-timers", Topic: machine.ChangelogOf(a.name, name+"-timers"), Kind: "timers",
 		Formats: values.formats.key.Name + ", int64", Due: dueAtValue}
 	out.node.Stores, out.node.Timed = append(out.node.Stores, timers), true
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		o := &process[K, V, S, R]{rows: values.open(p), timers: p.Table(timers), clock: p.Clock(out.node), f: f}
-		o.emitter, o.empty = emitter[K, R]{part: p, next: out.out.open(p)}, o.value.Empty()
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+		o := &process[K, V, S, R]{rows: values.open(st), timers: st.Table(timers), clock: st.Clock(out.node), f: f}
+		o.emitter, o.empty = emitter[K, R]{stageTask: st, next: out.out.open(st)}, o.value.Empty()
 		o.emit = o.emitter.emit
-		p.Keep(timers, &o.clock.Seen, &o.clock.Now)
-		o.schedule = p.Schedule(machine.Schedule{Node: out.node, Table: o.timers, Clock: o.clock, Timers: true, Fire: o.wake,
+		st.Keep(timers, &o.clock.Seen, &o.clock.Now)
+		o.schedule = st.Schedule(machine.Schedule{Node: out.node, Table: o.timers, Clock: o.clock, Timers: true,
+			Fire:   o.wake,
 			Letter: func(r *consumer.Record) { r.Value, _ = o.table.Get(r.Key) }})
 		return o.receive
 	})
@@ -47,7 +48,7 @@ func Process[K comparable, V, S, R any](s *Stream[K, V], name string, f func(r R
 }
 
 // dueAtValue orders rows by their value, which is a time.
-func dueAtValue(_, value []byte) (lane int, time int64, ok bool) {
+func dueAtValue(_, value []byte) (section int, time int64, ok bool) {
 	if len(value) != 8 {
 		return 0, 0, false
 	}
@@ -86,7 +87,7 @@ func (o *process[K, V, S, R]) receive(e event[K, V]) {
 	o.schedule.FireDue()
 	// The key's own timer comes first in any case: also if time waits for another task, or other timers for a commit.
 	timer := o.timerOf(key)
-	for ; timer >= 0 && timer <= e.time && !o.part.Failed(); timer = o.timerOf(key) {
+	for ; timer >= 0 && timer <= e.time && !o.stageTask.Failed(); timer = o.timerOf(key) {
 		o.schedule.FireRow(key, timer)
 	}
 	o.call(key, &e, timer, false)
@@ -112,13 +113,13 @@ func (o *process[K, V, S, R]) call(key []byte, e *event[K, V], timer int64, woke
 	o.emitter.key = e.key
 	o.emitter.stamp = e.withValue()
 	o.emitter.active = true
-	o.part.Fail(o.f(e.record(o.part), &o.state, o.emit))
+	o.stageTask.Fail(o.f(e.record(o.stageTask), &o.state, o.emit))
 	o.emitter.active = false
-	if o.part.Failed() {
+	if o.stageTask.Failed() {
 		return
 	}
 	value := o.encodeValue(o.state.Value)
-	if o.part.Failed() {
+	if o.stageTask.Failed() {
 		return
 	}
 	if slices.ContainsFunc(o.empty, func(empty []byte) bool { return bytes.Equal(empty, value) }) {

@@ -27,12 +27,12 @@ func Regroup[K, N comparable, V, A any](t *Table[K, V], name string, key func(V)
 	f := formatsOf[N, V](a, topic)
 	node := a.add(f.describe(after(label, t.node), machine.Repartition, topic))
 	out := newTable[N, A](a, after(label, node), name)
-	node.Read = func(p *machine.Part) machine.Reader {
-		return &moveReader[N, V, A]{formats: f, out: out.writer(p), add: add, remove: remove}
+	node.Read = func(st *machine.StageTask) machine.Reader {
+		return &moveReader[N, V, A]{formats: f, out: out.writer(st), add: add, remove: remove}
 	}
 	t.wantsOld = true
-	t.out.subscribe(func(p *machine.Part) func(change[K, V]) {
-		w := &moveWriter[N, V]{from: f, to: f, part: p, shuffle: p.Shuffle(node), key: key}
+	t.out.subscribe(func(st *machine.StageTask) func(change[K, V]) {
+		w := &moveWriter[N, V]{from: f, to: f, stageTask: st, shuffle: st.Shuffle(node), key: key}
 		return func(c change[K, V]) {
 			if c.null {
 				w.write(c.old, nil, c.stamp)
@@ -46,18 +46,18 @@ func Regroup[K, N comparable, V, A any](t *Table[K, V], name string, key func(V)
 
 // moveWriter sends a row's old value to its old group, and the new value to the new one.
 type moveWriter[N comparable, V any] struct {
-	from, to formats[N, V]
-	part     *machine.Part
-	shuffle  *machine.Shuffle
-	key      func(V) N
-	buf      []byte
+	from, to  formats[N, V]
+	stageTask *machine.StageTask
+	shuffle   *machine.Shuffle
+	key       func(V) N
+	buf       []byte
 }
 
 func (w *moveWriter[N, V]) encode(f *formats[N, V], v *V) (key, value []byte) {
 	if v == nil {
 		return nil, nil
 	}
-	return f.encode(w.part, &event[N, V]{key: w.key(*v), value: *v})
+	return f.encode(w.stageTask, &event[N, V]{key: w.key(*v), value: *v})
 }
 
 func (w *moveWriter[N, V]) write(old, next *V, s stamp) {

@@ -92,11 +92,11 @@ func writeSample(t *testing.T) []byte {
 	r.settle()
 	r.sendText("a", "k", "x3", 300)
 	k := r.tasks[0]
-	k.turn() // the record waits until b is caught up
+	k.iterate() // the record waits until b is caught up
 	r.sendText("t", "k", "p3", 300)
 	r.sendText("t", "l", "q4", 300)
 	r.now += 1000
-	k.turn()
+	k.iterate()
 
 	s := storedApp{map[string][]*storedRecord{}, map[string]storedOffset{}, map[string]string{}}
 	for tp, log := range r.logs {

@@ -123,7 +123,7 @@ func (r *rig) settle() {
 		for _, k := range r.tasks {
 			if k.hasWorkBy(r.now + time.Hour.Milliseconds()) {
 				busy = true
-				k.turn()
+				k.iterate()
 			}
 		}
 		if !busy {
@@ -171,7 +171,7 @@ func (k *rigTask) Write(r producer.Record) error {
 }
 
 // turn fetches, steps, and ends the transaction in one of the ways that the faults allow.
-func (k *rigTask) turn() {
+func (k *rigTask) iterate() {
 	if k.core == nil {
 		k.takeOver()
 	}
@@ -200,10 +200,10 @@ func (k *rigTask) turn() {
 }
 
 func (k *rigTask) step() (more, aborts bool) {
-	for i := range k.core.Parts {
+	for i := range k.core.StageTasks {
 		k.steps = 0
-		at := (k.first + i) % len(k.core.Parts)
-		more, failure := k.core.Parts[at].Step(k.now)
+		at := (k.first + i) % len(k.core.StageTasks)
+		more, failure := k.core.StageTasks[at].Step(k.now)
 		if failure != nil && !failure.Diverted {
 			k.t.Fatalf("task %d: %v", k.number, failure)
 		}

@@ -27,16 +27,16 @@ func newStore[K comparable, V any](a *App, n *machine.Node, name string, spec ma
 	return store[K, V]{&spec, f}
 }
 
-// rows is an operator's access to the partition of a store. After an error, the part has failed.
+// rows is an operator's access to the partition of a store. After an error, the stage task has failed.
 type rows[K comparable, V any] struct {
 	formats[K, V]
-	table  *machine.Table // not embedded: Go would compile its methods again for each K and V, in each operator
-	part   *machine.Part
-	rowKey []byte
+	table     *machine.Table // not embedded: Go would compile its methods again for each K and V, in each operator
+	stageTask *machine.StageTask
+	rowKey    []byte
 }
 
-func (s store[K, V]) open(p *machine.Part) *rows[K, V] {
-	return &rows[K, V]{table: p.Table(s.Store), formats: s.formats, part: p}
+func (s store[K, V]) open(st *machine.StageTask) *rows[K, V] {
+	return &rows[K, V]{table: st.Table(s.Store), formats: s.formats, stageTask: st}
 }
 
 // encodeKey returns the bytes of a key, valid until the next call. It returns nil for a null key.
@@ -44,14 +44,14 @@ func (r *rows[K, V]) encodeKey(key K, null bool) []byte {
 	if null {
 		return nil
 	}
-	return encode(r.part, &r.key, &r.keyBuf, key)
+	return encode(r.stageTask, &r.key, &r.keyBuf, key)
 }
 
 // keyOf is encodeKey, and counts a null key.
 func (r *rows[K, V]) keyOf(key K, null bool) []byte {
 	b := r.encodeKey(key, null)
-	if b == nil && !r.part.Failed() {
-		r.part.NoKey()
+	if b == nil && !r.stageTask.Failed() {
+		r.stageTask.NoKey()
 	}
 	return b
 }
@@ -77,20 +77,20 @@ func number[T string | []byte](b T) (n int64) {
 	return n
 }
 
-func (r *rows[K, V]) encodeValue(v V) []byte { return encode(r.part, &r.value, &r.valueBuf, v) }
+func (r *rows[K, V]) encodeValue(v V) []byte { return encode(r.stageTask, &r.value, &r.valueBuf, v) }
 
 // load decodes what was stored. nil is the zero T.
-func load[T any](p *machine.Part, c *format.Codec[T], data []byte) (v T, ok bool) {
+func load[T any](st *machine.StageTask, c *format.Codec[T], data []byte) (v T, ok bool) {
 	if data == nil {
-		return v, !p.Failed()
+		return v, !st.Failed()
 	}
 	v, err := c.Load(data)
-	p.Fail(err)
-	return v, !p.Failed()
+	st.Fail(err)
+	return v, !st.Failed()
 }
 
-func (r *rows[K, V]) decodeValue(data []byte) (V, bool) { return load(r.part, &r.value, data) }
-func (r *rows[K, V]) decodeKey(data []byte) (K, bool)   { return load(r.part, &r.key, data) }
+func (r *rows[K, V]) decodeValue(data []byte) (V, bool) { return load(r.stageTask, &r.value, data) }
+func (r *rows[K, V]) decodeKey(data []byte) (K, bool)   { return load(r.stageTask, &r.key, data) }
 
 // lookUp returns the row of a key and its time, or nil.
 func (r *rows[K, V]) lookUp(key K, null bool) (*V, int64) {

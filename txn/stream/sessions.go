@@ -22,9 +22,10 @@ func Sessions[K comparable, V, A any](s *Stream[K, V], name string, w Windows, a
 	a.check(w.Step == 0, "%s: Step is only for Window", label)
 	out := newStream[K, Windowed[A]](a, after(label, s.node))
 	store := newStore[K, A](a, out.node, name, machine.Store{Kind: "sessions", Suffix: sessionSuffix, Scanned: true, Due: dueAtSuffix})
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		wait := span.size + span.grace
-		r := &sessionRows[K, A]{windowRows: openWindows(p, out, store, span, wait+1, wait, sessionBounds[[]byte]), merge: merge}
+		r := &sessionRows[K, A]{windowRows: openWindows(st, out, store, span, wait+1, wait, sessionBounds[[]byte]),
+			merge: merge}
 		return func(e event[K, V]) {
 			if !e.null {
 				r.addToSession(e.key, e.stamp, func(sum A) A { return add(sum, e.value) })
@@ -61,7 +62,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 		return start > s.time+r.size
 	})
 	if len(r.near) == 0 && s.time < oldestOpen {
-		r.part.Late(r.node, s.time, r.clock.Now)
+		r.stageTask.Late(r.node, s.time, r.clock.Now)
 		return
 	}
 	var sum A
@@ -83,7 +84,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 	value := r.encodeValue(sum)
 	for _, row := range r.near {
 		first, last := sessionBounds(row.Suffix)
-		if r.part.Failed() || start == end { // a single instant is simply replaced
+		if r.stageTask.Failed() || start == end { // a single instant is simply replaced
 			break
 		}
 		r.table.Put(r.withSuffix(key, last, first), nil, last)
@@ -91,7 +92,7 @@ func (r *sessionRows[K, A]) addToSession(k K, s stamp, add func(A) A) {
 			r.next(event[K, Windowed[A]]{k, windowed(first, last, *new(A)), stamp{time: last, headers: s.headers, null: true}})
 		}
 	}
-	if r.part.Failed() {
+	if r.stageTask.Failed() {
 		return
 	}
 	r.table.Put(r.withSuffix(key, end, start), value, s.time)

@@ -16,16 +16,16 @@ type Record[K comparable, V any] struct {
 	Time    time.Time
 	Headers consumer.Headers
 
-	part *machine.Part
+	stageTask *machine.StageTask
 }
 
 // Context returns the context for calls to other systems. It ends with that of Run, and when the transaction can only
 // be aborted. Call Context before the handler returns, from its goroutine.
 func (r Record[K, V]) Context() context.Context {
-	if r.part == nil {
+	if r.stageTask == nil {
 		return context.Background()
 	}
-	return r.part.Env().(interface{ Context() context.Context }).Context()
+	return r.stageTask.Env().(interface{ Context() context.Context }).Context()
 }
 
 // event is a record on its way through the operators of a task.
@@ -42,8 +42,8 @@ type stamp struct {
 	noKey, null bool
 }
 
-func (e *event[K, V]) record(p *machine.Part) Record[K, V] {
-	return Record[K, V]{e.key, e.value, e.null, time.UnixMilli(e.time), e.headers, p}
+func (e *event[K, V]) record(st *machine.StageTask) Record[K, V] {
+	return Record[K, V]{e.key, e.value, e.null, time.UnixMilli(e.time), e.headers, st}
 }
 
 // withValue returns the stamp of a result that is not null.
@@ -54,25 +54,25 @@ func (s stamp) withValue() stamp {
 
 // outlet is the operators that follow a node. They are built anew for each task.
 type outlet[E any] struct {
-	builders []func(*machine.Part) func(E)
+	builders []func(*machine.StageTask) func(E)
 }
 
-func (o *outlet[E]) subscribe(build func(*machine.Part) func(E)) {
+func (o *outlet[E]) subscribe(build func(*machine.StageTask) func(E)) {
 	o.builders = append(o.builders, build)
 }
 
 // open returns the function that passes an event to all of them.
-func (o *outlet[E]) open(p *machine.Part) func(E) {
-	return machine.Once(p, o, func() func(E) {
+func (o *outlet[E]) open(st *machine.StageTask) func(E) {
+	return machine.Once(st, o, func() func(E) {
 		var next []func(E)
 		for _, build := range o.builders {
-			next = append(next, build(p))
+			next = append(next, build(st))
 		}
 		if len(next) == 1 {
 			return next[0]
 		}
 		return func(e E) {
-			for i := 0; i < len(next) && !p.Failed(); i++ {
+			for i := 0; i < len(next) && !st.Failed(); i++ {
 				next[i](e)
 			}
 		}
@@ -96,18 +96,18 @@ func after(label string, parents ...*machine.Node) *machine.Node {
 
 // emitter gives results the key, time and headers of a record.
 type emitter[K comparable, R any] struct {
-	part   *machine.Part
-	next   func(event[K, R])
-	key    K
-	stamp  stamp
-	active bool
+	stageTask *machine.StageTask
+	next      func(event[K, R])
+	key       K
+	stamp     stamp
+	active    bool
 }
 
 func (m *emitter[K, R]) emit(v R) {
 	if !m.active {
 		panic("stream: emit was called after its handler had returned")
 	}
-	if !m.part.Failed() {
+	if !m.stageTask.Failed() {
 		m.next(event[K, R]{m.key, v, m.stamp})
 	}
 }
@@ -117,14 +117,14 @@ func (m *emitter[K, R]) emit(v R) {
 func Map[K comparable, V, R any](s *Stream[K, V], f func(r Record[K, V], emit func(R)) error) *Stream[K, R] {
 	s.app.check(f != nil, "Map: the function is nil")
 	out := newStream[K, R](s.app, after("Map", s.node))
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		m := &emitter[K, R]{part: p, next: out.out.open(p)}
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+		m := &emitter[K, R]{stageTask: st, next: out.out.open(st)}
 		emit := m.emit
 		return func(e event[K, V]) {
 			m.key = e.key
 			m.stamp = e.withValue()
 			m.active = true
-			p.Fail(f(e.record(p), emit))
+			st.Fail(f(e.record(st), emit))
 			m.active = false
 		}
 	})
@@ -135,8 +135,8 @@ func Map[K comparable, V, R any](s *Stream[K, V], f func(r Record[K, V], emit fu
 func (s *Stream[K, V]) Filter(f func(V) bool) *Stream[K, V] {
 	s.app.check(f != nil, "Filter: the function is nil")
 	out := newStream[K, V](s.app, after("Filter", s.node))
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		next := out.out.open(p)
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+		next := out.out.open(st)
 		return func(e event[K, V]) {
 			if e.null || f(e.value) {
 				next(e)

@@ -36,8 +36,8 @@ type tableWriter[K comparable, V any] struct {
 	next     func(change[K, V])
 }
 
-func (t *Table[K, V]) writer(p *machine.Part) *tableWriter[K, V] {
-	return &tableWriter[K, V]{t.store.open(p), t.wantsOld, t.out.open(p)}
+func (t *Table[K, V]) writer(st *machine.StageTask) *tableWriter[K, V] {
+	return &tableWriter[K, V]{t.store.open(st), t.wantsOld, t.out.open(st)}
 }
 
 // set replaces the row of key, whose value was old, and passes the change on.
@@ -55,7 +55,7 @@ func (w *tableWriter[K, V]) set(key, old []byte, e event[K, V]) {
 		v, _ := w.decodeValue(old)
 		c.old = &v
 	}
-	if !w.part.Failed() {
+	if !w.stageTask.Failed() {
 		w.table.Put(key, value, e.time)
 		w.next(c)
 	}
@@ -76,8 +76,8 @@ func (w *tableWriter[K, V]) update(k K, s stamp, f func(V) V) {
 // Table keeps the newest value of each key: that of the last record, whatever its time. A null value deletes the row.
 func (s *Stream[K, V]) Table(name string) *Table[K, V] {
 	t := newTable[K, V](s.app, after("Table "+name, s.node), name)
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		w := t.writer(p)
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+		w := t.writer(st)
 		return func(e event[K, V]) {
 			if key := w.keyOf(e.key, e.noKey); key != nil {
 				old, _ := w.table.Get(key)
@@ -102,8 +102,8 @@ func (s *Stream[K, V]) Count(name string) *Table[K, int64] {
 
 func fold[K comparable, V, A any](s *Stream[K, V], operator, name string, add func(A, V) A) *Table[K, A] {
 	t := newTable[K, A](s.app, after(operator+" "+name, s.node), name)
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		w := t.writer(p)
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+		w := t.writer(st)
 		return func(e event[K, V]) {
 			if !e.null {
 				w.update(e.key, e.stamp, func(a A) A { return add(a, e.value) })
@@ -116,8 +116,8 @@ func fold[K comparable, V, A any](s *Stream[K, V], operator, name string, add fu
 // Changes has a record for each change of a row. It is null when the row is deleted.
 func (t *Table[K, V]) Changes() *Stream[K, V] {
 	s := newStream[K, V](t.app, after("Changes", t.node))
-	t.out.subscribe(func(p *machine.Part) func(change[K, V]) {
-		next := s.out.open(p)
+	t.out.subscribe(func(st *machine.StageTask) func(change[K, V]) {
+		next := s.out.open(st)
 		return func(c change[K, V]) { next(c.event) }
 	})
 	return s

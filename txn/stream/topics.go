@@ -40,22 +40,22 @@ func (f *formats[K, V]) describe(n *machine.Node, role machine.Role, topic strin
 	return n
 }
 
-// encode returns the key and value of an event, valid until the next call. After an error, the part has failed.
-func (f *formats[K, V]) encode(p *machine.Part, e *event[K, V]) (key, value []byte) {
+// encode returns the key and value of an event, valid until the next call. After an error, the stage task has failed.
+func (f *formats[K, V]) encode(st *machine.StageTask, e *event[K, V]) (key, value []byte) {
 	if !e.noKey {
-		key = encode(p, &f.key, &f.keyBuf, e.key)
+		key = encode(st, &f.key, &f.keyBuf, e.key)
 	}
 	if !e.null {
-		value = encode(p, &f.value, &f.valueBuf, e.value)
+		value = encode(st, &f.value, &f.valueBuf, e.value)
 	}
 	return key, value
 }
 
 // encode returns nil for null, and if it fails.
-func encode[T any](p *machine.Part, c *format.Codec[T], buf *[]byte, v T) []byte {
+func encode[T any](st *machine.StageTask, c *format.Codec[T], buf *[]byte, v T) []byte {
 	b, err := c.Encode(buf, v)
 	if err != nil {
-		p.Fail(consumer.Permanent(err))
+		st.Fail(consumer.Permanent(err))
 	}
 	return b
 }
@@ -63,10 +63,10 @@ func encode[T any](p *machine.Part, c *format.Codec[T], buf *[]byte, v T) []byte
 // reader is a machine.Reader for a stream.
 type reader[K comparable, V any] struct {
 	formats[K, V]
-	part  *machine.Part
-	time  func(V) time.Time // may be nil
-	next  func(event[K, V])
-	event event[K, V]
+	stageTask *machine.StageTask
+	time      func(V) time.Time // may be nil
+	next      func(event[K, V])
+	event     event[K, V]
 }
 
 // maxAhead is how far an event time may be ahead of the clock. It is the default of message.timestamp.after.max.ms.
@@ -91,9 +91,10 @@ func (r *reader[K, V]) Decode(in *consumer.Record) (int64, error) {
 	if r.time != nil && !e.null {
 		at := r.time(e.value)
 		e.time = at.UnixMilli()
-		if e.time < 0 || e.time > r.part.Now()+maxAhead.Milliseconds() {
+		if e.time < 0 || e.time > r.stageTask.Now()+maxAhead.Milliseconds() {
 			return 0, consumer.Permanent(fmt.Errorf("its EventTime is %s, and must be between 1970 and an hour from now, %s",
-				at.UTC().Format(time.RFC3339), time.UnixMilli(r.part.Now()).Add(maxAhead).UTC().Format(time.RFC3339)))
+				at.UTC().Format(time.RFC3339),
+				time.UnixMilli(r.stageTask.Now()).Add(maxAhead).UTC().Format(time.RFC3339)))
 		}
 	}
 	if e.time < 0 || e.time > machine.MaxTime {
@@ -114,8 +115,8 @@ func From[K comparable, V any](a *App, topic string) *Stream[K, V] {
 			timeOf, a.times[i].used = t.f.(func(V) time.Time), true
 		}
 	}
-	s.node.Read = func(p *machine.Part) machine.Reader {
-		return &reader[K, V]{formats: f, part: p, time: timeOf, next: s.out.open(p)}
+	s.node.Read = func(st *machine.StageTask) machine.Reader {
+		return &reader[K, V]{formats: f, stageTask: st, time: timeOf, next: s.out.open(st)}
 	}
 	return s
 }
@@ -124,31 +125,35 @@ func From[K comparable, V any](a *App, topic string) *Stream[K, V] {
 func (s *Stream[K, V]) To(topic string) {
 	f := formatsOf[K, V](s.app, topic)
 	s.app.add(f.describe(after("To "+topic, s.node), machine.Sink, topic))
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		f := f
 		return func(e event[K, V]) {
-			key, value := f.encode(p, &e)
-			p.Write(producer.Record{Topic: topic, Key: key, Value: value, Headers: e.headers, Timestamp: time.UnixMilli(e.time)})
+			key, value := f.encode(st, &e)
+			st.Write(producer.Record{Topic: topic, Key: key, Value: value, Headers: e.headers,
+				Timestamp: time.UnixMilli(e.time)})
 		}
 	})
 }
 
 func (a *App) repartitionTopic(name string) string { return a.name + "-" + name + "-repartition" }
 
-// shuffled returns a stream behind the repartition topic of a name, and the builder of what writes to it.
-func shuffled[K comparable, V any](a *App, n *machine.Node, role machine.Role, name string) (*Stream[K, V], func(*machine.Part) func(event[K, V])) {
+// shuffled returns a stream after the repartition topic of a name, and the builder of what writes to it.
+func shuffled[K comparable, V any](a *App, n *machine.Node, role machine.Role,
+	name string) (*Stream[K, V], func(*machine.StageTask) func(event[K, V])) {
 	a.check(name != "", "%s: the name is empty", n.Label)
 	topic := a.repartitionTopic(name)
 	f := formatsOf[K, V](a, topic)
 	s := newStream[K, V](a, f.describe(n, role, topic))
-	n.Read = func(p *machine.Part) machine.Reader { return &reader[K, V]{formats: f, part: p, next: s.out.open(p)} }
-	return s, func(p *machine.Part) func(event[K, V]) {
-		f, shuffle := f, p.Shuffle(n)
+	n.Read = func(st *machine.StageTask) machine.Reader {
+		return &reader[K, V]{formats: f, stageTask: st, next: s.out.open(st)}
+	}
+	return s, func(st *machine.StageTask) func(event[K, V]) {
+		f, shuffle := f, st.Shuffle(n)
 		if shuffle == nil {
-			return s.out.open(p)
+			return s.out.open(st)
 		}
 		return func(e event[K, V]) {
-			key, value := f.encode(p, &e)
+			key, value := f.encode(st, &e)
 			shuffle.Write(key, value, e.headers, e.time)
 		}
 	}
@@ -159,8 +164,8 @@ func shuffled[K comparable, V any](a *App, n *machine.Node, role machine.Role, n
 func KeyBy[K, N comparable, V any](s *Stream[K, V], name string, key func(V) N) *Stream[N, V] {
 	s.app.check(key != nil, "KeyBy %s: the function is nil", name)
 	out, writer := shuffled[N, V](s.app, after("KeyBy "+name, s.node), machine.Rekey, name)
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		write := writer(p)
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+		write := writer(st)
 		return func(e event[K, V]) {
 			if !e.null {
 				write(event[N, V]{key(e.value), e.value, stamp{time: e.time, headers: e.headers}})

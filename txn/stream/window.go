@@ -72,18 +72,19 @@ type windowRows[K comparable, A any] struct {
 
 // openWindows schedules the closing of windows, delay after the time of their rows. The close time of Kafka Streams is
 // javaLag behind the clock. bounds reads the suffix of a row's key.
-func openWindows[K comparable, A any](p *machine.Part, out *Stream[K, Windowed[A]], s store[K, A], w span, delay, javaLag int64,
+func openWindows[K comparable, A any](st *machine.StageTask, out *Stream[K, Windowed[A]], s store[K, A], w span,
+	delay, javaLag int64,
 	bounds func(suffix []byte) (start, end int64)) *windowRows[K, A] {
-	r := &windowRows[K, A]{rows: s.open(p), span: w, node: out.node, clock: p.Clock(out.node), next: out.out.open(p)}
-	if !p.Keep(s.Store, &r.clock.Seen, &r.clock.Now, &r.sent) {
+	r := &windowRows[K, A]{rows: s.open(st), span: w, node: out.node, clock: st.Clock(out.node), next: out.out.open(st)}
+	if !st.Keep(s.Store, &r.clock.Seen, &r.clock.Now, &r.sent) {
 		r.clock.Seen = r.table.Newest()
 		r.clock.Now = r.table.Newest()
 		r.sent = r.table.Newest()
-		if closeTime, ok := p.SentByJava(s.Store); ok {
+		if closeTime, ok := st.SentByJava(s.Store); ok {
 			r.sent = closeTime + javaLag
 		}
 	}
-	p.Schedule(machine.Schedule{Node: out.node, Table: r.table, Clock: r.clock, Delay: delay, Idle: w.idle,
+	st.Schedule(machine.Schedule{Node: out.node, Table: r.table, Clock: r.clock, Delay: delay, Idle: w.idle,
 		Silent: w.updates,
 		Fire: func(key []byte, due int64) {
 			data, time := r.table.Get(key)
@@ -96,7 +97,7 @@ func openWindows[K comparable, A any](p *machine.Part, out *Stream[K, Windowed[A
 					r.next(event[K, Windowed[A]]{k, windowed(start, end, v), stamp{time: max(time, due)}})
 				}
 			}
-			if !p.Failed() {
+			if !st.Failed() {
 				r.table.Put(key, nil, time)
 			}
 		}})
@@ -107,7 +108,7 @@ func openWindows[K comparable, A any](p *machine.Part, out *Stream[K, Windowed[A
 const windowSuffix = 12
 
 // dueAtSuffix orders rows by the number with which their suffix begins.
-func dueAtSuffix(suffix, _ []byte) (lane int, time int64, ok bool) { return 0, number(suffix), true }
+func dueAtSuffix(suffix, _ []byte) (section int, time int64, ok bool) { return 0, number(suffix), true }
 
 // Window is Fold for each window of time. Windows start at multiples of Step since 1970. A window closes when the
 // operator's time reaches its end plus Grace, and then sends its result, with the time of its newest record. A window
@@ -125,8 +126,9 @@ func Window[K comparable, V, A any](s *Stream[K, V], name string, w Windows, add
 	out := newStream[K, Windowed[A]](a, after(label, s.node))
 	store := newStore[K, A](a, out.node, name,
 		machine.Store{Kind: fmt.Sprintf("window/%d/%d", span.size, span.step), Suffix: windowSuffix, Due: dueAtSuffix})
-	s.out.subscribe(func(p *machine.Part) func(event[K, V]) {
-		r := openWindows(p, out, store, span, span.size+span.grace, span.grace, func(suffix []byte) (start, end int64) {
+	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
+		delay := span.size + span.grace
+		r := openWindows(st, out, store, span, delay, span.grace, func(suffix []byte) (start, end int64) {
 			return number(suffix), number(suffix) + span.size
 		})
 		return func(e event[K, V]) {
@@ -158,7 +160,7 @@ func (r *windowRows[K, A]) addToWindows(k K, s stamp, add func(A) A) {
 		}
 		sum, time = add(sum), max(time, s.time)
 		value := r.encodeValue(sum)
-		if r.part.Failed() {
+		if r.stageTask.Failed() {
 			return
 		}
 		r.table.Put(r.rowKey, value, time)
@@ -167,6 +169,6 @@ func (r *windowRows[K, A]) addToWindows(k K, s stamp, add func(A) A) {
 		}
 	}
 	if late {
-		r.part.Late(r.node, s.time, r.clock.Now)
+		r.stageTask.Late(r.node, s.time, r.clock.Now)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // Purpose separates the connections to one broker. A broker handles the requests of a connection one at a time, and a
-// heartbeat must not wait for a fetch. There is at most one connection for each broker and purpose. Lane creates
+// heartbeat must not wait for a fetch. There is at most one connection for each broker and purpose. seam.Lane creates
 // further purposes.
 type Purpose uint32
 
@@ -23,20 +23,20 @@ const (
 	Purposes                    // their number
 )
 
-// LaneShift is the number of low bits of a Purpose that hold the shared purpose. The bits above hold the lane's number.
-const LaneShift = 8
+// ClassShift is the number of low bits of a Purpose that hold the shared purpose. The bits above hold a class's number.
+const ClassShift = 8
 
-// Base returns the shared purpose from which a lane was created.
-func (p Purpose) Base() Purpose { return p & (1<<LaneShift - 1) }
+// Base returns the shared purpose from which a connection class was created.
+func (p Purpose) Base() Purpose { return p & (1<<ClassShift - 1) }
 
-// String returns the purpose's name in lower case, followed by the number if it is a lane.
+// String returns the purpose's name in lower case, followed by the number if it is a connection class.
 func (p Purpose) String() string {
-	base, lane := p.Base(), p>>LaneShift
+	base, class := p.Base(), p>>ClassShift
 	switch {
 	case int(base) >= len(purposeNames):
 		return "unknown"
-	case lane > 0:
-		return purposeNames[base] + "-" + strconv.Itoa(int(lane))
+	case class > 0:
+		return purposeNames[base] + "-" + strconv.Itoa(int(class))
 	}
 	return purposeNames[base]
 }
@@ -96,7 +96,7 @@ type CallState struct {
 	Size        int    // on the wire
 	Write       uint64 // number of the socket write that contained it
 	Start       int64  // its offset in that write
-	Answered    int64  // bytes of the link's requests that had their responses when it was written
+	Responded   int64  // bytes of the link's requests that had their responses when it was written
 }
 
 // Reply is the outcome of a Call.

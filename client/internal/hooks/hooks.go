@@ -19,7 +19,7 @@ type Core interface {
 	Attach(o Order, shutdown func(context.Context) error) (detach func())
 	Issue(broker int32, p core.Purpose, call *core.Call)
 	Connect(broker int32, p core.Purpose)
-	Lane(base core.Purpose) (lane core.Purpose, free func())
+	Lane(base core.Purpose) (class core.Purpose, free func())
 	Throttle(broker int32, p core.Purpose, key wire.Key, d time.Duration)
 	Meter() *core.Meter
 	Budget() *core.Budget

@@ -33,7 +33,7 @@ func Run(ctx context.Context, a *stream.App, cl *client.Client, workers int) err
 // Settled reports whether this process has all tasks, and they have processed and committed all that was written before
 // a time, through all stages.
 func Settled(a *stream.App, since time.Time) bool {
-	return hooks.Of(a).Board.Settled(since.UnixMilli())
+	return hooks.Of(a).Statuses.Settled(since.UnixMilli())
 }
 
 // Encode encodes a key or value in the format that its type has in a topic. The result is nil for null.

@@ -9,8 +9,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// A Bank lists the planted bugs that a simulation must find. Its tests need the overlay of package mutants.
-type Bank struct {
+// Mutants lists the planted bugs that a simulation must find. Its tests need the overlay of package mutants.
+type Mutants struct {
 	Scenario Scenario // the one without a bug, in which the mutants run
 	Bugs     []Bug
 	// Enable switches a mutant on until restore is called. It is a field, because only test files may import
@@ -34,23 +34,23 @@ func Planted(name, invariant string, seed uint64, s Scenario) Bug {
 	return Bug{name, invariant, seed, s}
 }
 
-func (b Bank) play(t *testing.T, bug Bug, c *Clock) *Failure {
+func (m Mutants) play(t *testing.T, bug Bug, c *Clock) *Failure {
 	if bug.scenario != nil {
 		return c.Play(bug.scenario)
 	}
-	defer b.Enable(t, bug.name)()
-	return c.Play(b.Scenario)
+	defer m.Enable(t, bug.name)()
+	return c.Play(m.Scenario)
 }
 
 // Find requires that each bug's seed shows it. If OTTLA_EFFORT selects seeds, Find searches those instead.
-func (b Bank) Find(t *testing.T) {
-	for _, bug := range b.Bugs {
+func (m Mutants) Find(t *testing.T) {
+	for _, bug := range m.Bugs {
 		t.Run(bug.name, func(t *testing.T) {
 			if seeds := wiretest.Seeds(t, 0); len(seeds) > 0 {
-				b.search(t, bug, seeds)
+				m.search(t, bug, seeds)
 				return
 			}
-			failure := b.play(t, bug, New(bug.seed))
+			failure := m.play(t, bug, New(bug.seed))
 			require.NotNil(t, failure, "seed %d no longer finds it: OTTLA_EFFORT=500 with -v lists others", bug.seed)
 			require.Equal(t, bug.invariant, failure.Invariant, failure.Text)
 		})
@@ -58,11 +58,11 @@ func (b Bank) Find(t *testing.T) {
 }
 
 // search logs the first few seeds that show a bug.
-func (b Bank) search(t *testing.T, bug Bug, seeds []uint64) {
+func (m Mutants) search(t *testing.T, bug Bug, seeds []uint64) {
 	const few = 4
 	found := 0
 	for _, seed := range seeds {
-		if failure := b.play(t, bug, New(seed)); failure != nil {
+		if failure := m.play(t, bug, New(seed)); failure != nil {
 			t.Logf("seed %3d: %s", seed, failure)
 			found++
 		}
@@ -75,16 +75,16 @@ func (b Bank) search(t *testing.T, bug Bug, seeds []uint64) {
 
 // NeedsEveryCheck requires that each invariant is the first one that some bug violates. Then Find fails if its check
 // accepts everything. The invariants are named from prefix+1 to prefix+count, such as R1 to R10.
-func (b Bank) NeedsEveryCheck(t *testing.T, prefix string, count int) {
+func (m Mutants) NeedsEveryCheck(t *testing.T, prefix string, count int) {
 	for i := range count {
 		invariant, needed := fmt.Sprint(prefix, i+1), false
-		for _, bug := range b.Bugs {
+		for _, bug := range m.Bugs {
 			if bug.invariant != invariant {
 				continue
 			}
 			c := New(bug.seed)
 			c.ignored = invariant
-			failure := b.play(t, bug, c)
+			failure := m.play(t, bug, c)
 			needed = needed || failure == nil || failure.Invariant != invariant
 		}
 		require.True(t, needed, "no bug depends on the check of %s", invariant)

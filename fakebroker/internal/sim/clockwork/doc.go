@@ -5,8 +5,8 @@
 //	Network      delays, lost and duplicated packets, and cut routes; a Connection keeps packets in order
 //	Fault        the table from which a seed draws what goes wrong
 //	Search       plays many seeds, and checks that they reach the wanted situations
-//	Bank         planted bugs, each with a seed that finds it
+//	Mutants      planted bugs, each with a seed that finds it
 //
 // Two runs of a seed must have the same trace. A new draw from a stream changes what every seed does. After such a
-// change, Bank.Find searches new seeds for the planted bugs.
+// change, Mutants.Find searches new seeds for the planted bugs.
 package clockwork

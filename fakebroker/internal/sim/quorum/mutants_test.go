@@ -12,7 +12,7 @@ import (
 func enable(t *testing.T, name string) (restore func()) { return mutants.Enable(t, name) }
 
 // A bug without an invariant shows as a run that makes no progress, or fails in another way.
-var bank = clockwork.Bank{Scenario: scenario(nil), Enable: enable, Bugs: []clockwork.Bug{
+var planted = clockwork.Mutants{Scenario: scenario(nil), Enable: enable, Bugs: []clockwork.Bug{
 	clockwork.Mutant("raft: votes twice", "R2", 33),
 	clockwork.Mutant("raft: votes for a shorter log", "R5", 0),
 	clockwork.Mutant("raft: votes in memory", "R2", 230),
@@ -42,10 +42,10 @@ var bank = clockwork.Bank{Scenario: scenario(nil), Enable: enable, Bugs: []clock
 // TestMutantsAreFound holds every check to what it is there for.
 func TestMutantsAreFound(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	bank.Find(t)
+	planted.Find(t)
 }
 
 func TestMutantsNeedEveryCheck(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	bank.NeedsEveryCheck(t, "R", 10)
+	planted.NeedsEveryCheck(t, "R", 10)
 }

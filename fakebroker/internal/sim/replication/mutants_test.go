@@ -15,7 +15,7 @@ import (
 func enable(t *testing.T, name string) (restore func()) { return mutants.Enable(t, name) }
 
 // A bug without an invariant shows as a run that makes no progress, or fails in another way.
-var bank = clockwork.Bank{Scenario: scenario(nil), Enable: enable, Bugs: []clockwork.Bug{
+var planted = clockwork.Mutants{Scenario: scenario(nil), Enable: enable, Bugs: []clockwork.Bug{
 	clockwork.Mutant("replica: commits alone", "P3", 0),
 	clockwork.Mutant("replica: commits below the minimum", "P7", 0),
 	clockwork.Mutant("replica: ignores who joins the ISR", "P3", 35),
@@ -48,7 +48,7 @@ var bank = clockwork.Bank{Scenario: scenario(nil), Enable: enable, Bugs: []clock
 // TestMutantsAreFound holds every check to what it is there for.
 func TestMutantsAreFound(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	bank.Find(t)
+	planted.Find(t)
 }
 
 // Random seeds hardly ever find these mutants, so each has a script.
@@ -75,5 +75,5 @@ func TestScriptsFindMutants(t *testing.T) {
 
 func TestMutantsNeedEveryCheck(t *testing.T) {
 	mutants.SkipWithoutOverlay(t)
-	bank.NeedsEveryCheck(t, "P", 10)
+	planted.NeedsEveryCheck(t, "P", 10)
 }

@@ -12,10 +12,10 @@ import (
 
 // App is the inside of a stream.App.
 type App struct {
-	Formats *format.Set
-	Plan    func() (*machine.Plan, error)
-	Board   *run.Board
-	Run     func(ctx context.Context, cl *client.Client, leastWorkers int) error
+	Formats  *format.Set
+	Plan     func() (*machine.Plan, error)
+	Statuses *run.Statuses
+	Run      func(ctx context.Context, cl *client.Client, leastWorkers int) error
 }
 
 // Of opens a *stream.App. Package stream sets it when it is initialised.

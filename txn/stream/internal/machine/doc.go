@@ -2,8 +2,8 @@
 // milliseconds since 1970.
 //
 // A Plan cuts the graph of operators into stages, at the repartition topics. A Task is one partition of all stages, and
-// has a Part for each stage. Its driver gives it fetched records and high watermarks, and calls Part.Step. The Part
-// takes the records in the order of their times, and fires what is due.
+// has a StageTask for each stage. Its driver gives it fetched records and high watermarks, and calls StageTask.Step.
+// The StageTask takes the records in the order of their times, and fires what is due.
 //
 // Invariants:
 //

@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/seam"
 )
 
-// item is what a part is processing: the first record of an input, or a row that is due.
+// item is what a stage task is processing: the first record of an input, or a row that is due.
 type item struct {
 	input *Input
 	sent  bool // to the dead-letter topic
@@ -64,79 +64,81 @@ func (f *Failure) Error() string {
 func (f *Failure) Unwrap() error { return f.Err }
 
 // Failed reports whether the current item has failed. Operators then do nothing more.
-func (p *Part) Failed() bool { return p.failure != nil }
+func (st *StageTask) Failed() bool { return st.failure != nil }
 
 // Fail fails the current item, unless err is nil. The first error counts.
-func (p *Part) Fail(err error) {
-	if err == nil || p.failure != nil {
+func (st *StageTask) Fail(err error) {
+	if err == nil || st.failure != nil {
 		return
 	}
 	class, _, _ := seam.Classify(err, 0)
-	f := &Failure{Err: err, Clean: p.task.effects() == p.effectsBefore, Down: class.Down, Delay: class.Delay, cause: err}
-	p.failure = f
+	f := &Failure{Err: err, Clean: st.task.effects() == st.effectsBefore,
+		Down: class.Down, Delay: class.Delay, cause: err}
+	st.failure = f
 	switch {
-	case p.current.input != nil && p.current.input.headErr != nil && errors.As(err, new(*consumer.DecodeError)):
+	case st.current.input != nil && st.current.input.headErr != nil && errors.As(err, new(*consumer.DecodeError)):
 		// It names the record.
-	case p.current.input != nil:
-		r := p.current.input.head()
+	case st.current.input != nil:
+		r := st.current.input.head()
 		f.Err = fmt.Errorf("the record at offset %d of %s: %w", r.Offset, r.TopicPartition(), err)
-	case p.current.schedule != nil:
-		f.Err = fmt.Errorf("%s, at its time %s: %w", p.current.schedule.Node.Label, timeText(p.current.time), err)
+	case st.current.schedule != nil:
+		f.Err = fmt.Errorf("%s, at its time %s: %w", st.current.schedule.Node.Label, timeText(st.current.time), err)
 		f.cause = f.Err
 	default:
 		f.Clean = false
 		return
 	}
 	f.permanent = class.Permanent
-	if f.permanent && p.task.layout.Plan.DeadLetter != "" {
-		f.Diverted, p.task.poison[p.current.id()] = true, f
+	if f.permanent && st.task.layout.Plan.DeadLetter != "" {
+		f.Diverted, st.task.poison[st.current.id()] = true, f
 	}
 }
 
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
 // divert writes the dead letter of the current item, if that has failed before. A row is deleted.
-func (p *Part) divert() bool {
-	if len(p.task.poison) == 0 {
+func (st *StageTask) divert() bool {
+	if len(st.task.poison) == 0 {
 		return false
 	}
-	id := p.current.id()
-	f := p.task.poison[id]
-	if f == nil || p.task.diverted[id] {
+	id := st.current.id()
+	f := st.task.poison[id]
+	if f == nil || st.task.diverted[id] {
 		return false
 	}
-	p.task.diverted[id] = true
+	st.task.diverted[id] = true
 	// Each abort repeats all that is not committed. A commit now keeps many failures from taking quadratic time.
-	p.task.Urgent = p.task.Urgent || !f.Clean
-	p.task.Counts.Failed++
-	p.task.Counts.LastFailure = f.Err
-	if s := p.current.schedule; s != nil {
-		key := p.current.key
+	st.task.Urgent = st.task.Urgent || !f.Clean
+	st.task.Counts.Failed++
+	st.task.Counts.LastFailure = f.Err
+	if s := st.current.schedule; s != nil {
+		key := st.current.key
 		value, _ := s.Table.Get(key)
 		// It names no topic, so that Redrive does not write it to a changelog.
-		r := consumer.Record{Partition: p.task.Number, Offset: -1, Key: key[:len(key)-s.Table.store.Suffix], Value: value,
-			Timestamp: time.UnixMilli(p.current.time)}
+		r := consumer.Record{Partition: st.task.Number, Offset: -1, Key: key[:len(key)-s.Table.store.Suffix],
+			Value:     value,
+			Timestamp: time.UnixMilli(st.current.time)}
 		if s.Letter != nil {
 			s.Letter(&r)
 		}
-		p.deadLetter(r, f.cause)
-		s.Table.Put(key, nil, p.current.time)
+		st.deadLetter(r, f.cause)
+		s.Table.Put(key, nil, st.current.time)
 	} else {
-		p.deadLetter(*p.current.input.head(), f.cause)
+		st.deadLetter(*st.current.input.head(), f.cause)
 	}
 	return true
 }
 
-func (p *Part) deadLetter(r consumer.Record, cause error) {
-	plan := p.task.layout.Plan
-	p.current.sent = true
-	p.task.Counts.DeadLetters++
-	p.task.written++
-	if err := p.task.env.Write(seam.DeadLetter(r, plan.DeadLetter, plan.App, 1, cause)); err != nil {
-		p.Fail(fmt.Errorf("writing its dead letter: %w", err))
-		if p.failure.Diverted { // that would fail again
-			delete(p.task.poison, p.current.id())
-			p.failure.Diverted, p.failure.permanent = false, false
+func (st *StageTask) deadLetter(r consumer.Record, cause error) {
+	plan := st.task.layout.Plan
+	st.current.sent = true
+	st.task.Counts.DeadLetters++
+	st.task.written++
+	if err := st.task.env.Write(seam.DeadLetter(r, plan.DeadLetter, plan.App, 1, cause)); err != nil {
+		st.Fail(fmt.Errorf("writing its dead letter: %w", err))
+		if st.failure.Diverted { // that would fail again
+			delete(st.task.poison, st.current.id())
+			st.failure.Diverted, st.failure.permanent = false, false
 		}
 	}
 }
@@ -145,17 +147,17 @@ func (p *Part) deadLetter(r consumer.Record, cause error) {
 var errLate = errors.New("the record came late")
 
 // Late drops a record whose windows are closed. The input record that it stems from goes to the dead-letter topic.
-func (p *Part) Late(n *Node, time, now int64) {
+func (st *StageTask) Late(n *Node, time, now int64) {
 	err := fmt.Errorf("%w for %s: its time is %s, and that of the task %s", errLate, n.Label, timeText(time), timeText(now))
-	p.task.Counts.Late++
-	p.task.Counts.LastLate = err
-	if it := p.current; it.input != nil && !it.sent && p.task.layout.Plan.DeadLetter != "" {
-		p.deadLetter(*it.input.head(), err)
+	st.task.Counts.Late++
+	st.task.Counts.LastLate = err
+	if it := st.current; it.input != nil && !it.sent && st.task.layout.Plan.DeadLetter != "" {
+		st.deadLetter(*it.input.head(), err)
 	}
 }
 
 // NoKey counts a record that state has skipped because its key is null.
-func (p *Part) NoKey() { p.task.Counts.NoKey++ }
+func (st *StageTask) NoKey() { st.task.Counts.NoKey++ }
 
 // Counts are the records of a transaction that had no result.
 type Counts struct {

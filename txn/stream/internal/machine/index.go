@@ -5,28 +5,28 @@ import "encoding/binary"
 // index orders the rows of a Table by the time at which their operator must look at them again. It is derived from the
 // rows, so it has no changelog. A key is
 //
-//	lane (1) | time (7) | suffix of the row's key | record's key
+//	section (1) | time (7) | suffix of the row's key | record's key
 //
-// Each lane is a queue of its own.
+// Each section is a queue of its own.
 type index struct {
 	rows   rows
-	floors [lanes]floor
+	floors [sections]floor
 	key    []byte
 	found  []*row
 }
 
-const lanes = 3
+const sections = 3
 
-// floor is a lower bound of the keys of a lane. It saves most scans, and lets the others skip deleted keys.
+// floor is a lower bound of the keys of a section. It saves most scans, and lets the others skip deleted keys.
 type floor struct {
 	key   string
-	time  int64 // never if the lane is empty
-	exact bool  // key is the lane's first
+	time  int64 // never if the section is empty
+	exact bool  // key is the section's first
 }
 
 func (x *index) forgetFloors() {
-	for lane := range x.floors {
-		x.floors[lane] = floor{key: string(rune(lane))}
+	for section := range x.floors {
+		x.floors[section] = floor{key: string(rune(section))}
 	}
 }
 
@@ -37,8 +37,8 @@ func (x *index) update(s *Store, key, old, value []byte) {
 		if value == nil {
 			return never
 		}
-		lane, time, _ := s.Due(key[cut:], value)
-		return uint64(lane)<<56 | uint64(time)
+		section, time, _ := s.Due(key[cut:], value)
+		return uint64(section)<<56 | uint64(time)
 	}
 	from, to := place(old), place(value)
 	if from == to {
@@ -75,11 +75,11 @@ func (x *index) set(value []byte) *row {
 	return r
 }
 
-// first returns the first key of a lane and its time, if that is at most upTo.
-func (x *index) first(lane int, upTo int64) (key string, time int64, ok bool) {
-	f := &x.floors[lane]
+// first returns the first key of a section and its time, if that is at most upTo.
+func (x *index) first(section int, upTo int64) (key string, time int64, ok bool) {
+	f := &x.floors[section]
 	if f.time <= upTo && !f.exact {
-		end := string(rune(lane + 1))
+		end := string(rune(section + 1))
 		x.found = x.rows.scan(x.found[:0], f.key, end, 1)
 		*f = (floor{end, never, true})
 		if len(x.found) > 0 {

@@ -107,8 +107,8 @@ func (m *marks) aim(highest, now int64) (wanted int64) {
 	return m.goalAt
 }
 
-// asked returns the earliest time that a task waits for.
-func (m *marks) asked() int64 {
+// awaited returns the earliest time that a task waits for.
+func (m *marks) awaited() int64 {
 	at := int64(never)
 	for _, from := range m.from {
 		if from.wanted > 0 {
@@ -127,8 +127,8 @@ func (m *marks) responded(caughtUp int64) {
 	}
 }
 
-// behind returns the tasks that are not caught up at a time.
-func (m *marks) behind(at int64) (tasks []int32) {
+// lagging returns the tasks that are not caught up at a time.
+func (m *marks) lagging(at int64) (tasks []int32) {
 	for _, from := range m.from {
 		if from.caughtUp < at {
 			tasks = append(tasks, from.task)

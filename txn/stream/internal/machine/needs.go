@@ -26,8 +26,8 @@ func (t *Task) Plan(now int64) Needs {
 	for _, in := range t.Inputs {
 		in.wanted = never
 	}
-	for _, p := range t.Parts {
-		p.want(now)
+	for _, st := range t.StageTasks {
+		st.want(now)
 	}
 	for _, s := range slices.Backward(t.shuffles) { // the wishes of a reader pass on to the inputs of its writer
 		s.inputs.want(s.wanted())
@@ -39,9 +39,9 @@ func (t *Task) Plan(now int64) Needs {
 			needs.Quiet = 0
 		}
 	}
-	for _, p := range t.Parts {
-		for _, in := range p.inputs {
-			in.watch(now, p.blockedOn != nil)
+	for _, st := range t.StageTasks {
+		for _, in := range st.inputs {
+			in.watch(now, st.blockedOn != nil)
 		}
 	}
 	for _, in := range t.Inputs {
@@ -65,22 +65,22 @@ func (t *Task) Plan(now int64) Needs {
 	return needs
 }
 
-func (p *Part) want(now int64) {
-	if p.blockedOn != nil {
-		for _, in := range p.inputs { // the record may wait for the others next
+func (st *StageTask) want(now int64) {
+	if st.blockedOn != nil {
+		for _, in := range st.inputs { // the record may wait for the others next
 			if len(in.queue) == 0 && !in.feed.loop {
-				inputs{in}.want(p.blockedTill)
+				inputs{in}.want(st.blockedTill)
 			}
 		}
 	}
-	for _, s := range p.schedules {
+	for _, s := range st.schedules {
 		if delay, ok := s.wallDelay(); ok && s.next() != never {
 			s.Clock.inputs.want(s.next() + delay)
 		}
 	}
-	for _, in := range p.inputs {
+	for _, in := range st.inputs {
 		if in.marks != nil {
-			in.wanted = min(in.wanted, in.marks.aim(p.highest, now))
+			in.wanted = min(in.wanted, in.marks.aim(st.highest, now))
 		}
 	}
 }
@@ -91,7 +91,7 @@ const problemAfter = 60_000
 // standstill says since when an input has been waited for without any progress.
 type standstill struct{ since, progress int64 }
 
-// watch notes progress. blocked means that the part waits for one of its inputs.
+// watch notes progress. blocked means that the stage task waits for one of its inputs.
 func (in *Input) watch(now int64, blocked bool) {
 	progress := in.readAt + in.next.Offset // it changes whenever one of them does
 	if in.marks != nil {
@@ -120,13 +120,14 @@ func (t *Task) Problems(now int64) (list []Problem) {
 		}
 		why := "its leader does not respond, or a transaction is open in it"
 		if in.marks != nil {
-			why = fmt.Sprintf("the tasks %v have a backlog, are being restored, or have no worker", in.marks.behind(in.wanted))
+			why = fmt.Sprintf("the tasks %v have a backlog, are being restored, or have no worker",
+				in.marks.lagging(in.wanted))
 		}
 		list = append(list, Problem{Kind: in.TopicPartition.String(),
 			Text: fmt.Sprintf("records, windows or timers wait until %s is caught up: %s", in.TopicPartition, why)})
 	}
-	for _, p := range t.Parts {
-		for _, s := range p.schedules {
+	for _, st := range t.StageTasks {
+		for _, s := range st.schedules {
 			active := func(in *Input) bool { return in.lastCame > now-problemAfter || in.readAt < now-problemAfter }
 			_, wall := s.wallDelay()
 			exempt := wall || s.Silent

@@ -33,7 +33,7 @@ type Node struct {
 	// Problem is a mistake that matters only if Topic is used.
 	Problem error
 	// Read returns the reader of one partition of Topic.
-	Read func(*Part) Reader
+	Read func(*StageTask) Reader
 
 	Stores []*Store
 	Keyed  bool  // it needs all records of a key in one task

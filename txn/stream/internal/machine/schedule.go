@@ -8,8 +8,8 @@ type Clock struct {
 	// allow. Both are -1 at first.
 	Seen, Now int64
 
-	part   *Part
-	inputs inputs
+	stageTask *StageTask
+	inputs    inputs
 }
 
 // Observe moves the clock for a record.
@@ -20,19 +20,19 @@ func (c *Clock) Observe(time int64) {
 
 func (c *Clock) refresh() {
 	if c.Now < c.Seen {
-		c.part.highest = max(c.part.highest, c.Seen)
-		c.Now = max(c.Now, min(c.Seen, c.inputs.limit(), c.part.hold))
+		c.stageTask.highest = max(c.stageTask.highest, c.Seen)
+		c.Now = max(c.Now, min(c.Seen, c.inputs.limit(), c.stageTask.hold))
 	}
 }
 
-// Schedule fires the rows of one lane of a table's index, in order. A row is due when the clock has reached its time
+// Schedule fires the rows of one section of a table's index, in order. A row is due when the clock has reached its time
 // plus Delay.
 type Schedule struct {
-	Node  *Node
-	Table *Table
-	Lane  int
-	Clock *Clock
-	Delay int64
+	Node    *Node
+	Table   *Table
+	Section int
+	Clock   *Clock
+	Delay   int64
 	// Timers are also due by the wall clock, when the inputs are caught up.
 	Timers bool
 	// Idle, if positive, moves the clock to that much before the time at which the inputs are caught up.
@@ -54,18 +54,18 @@ func (s *Schedule) wallDelay() (delay int64, ok bool) {
 
 // FireDue fires the rows that are due. It returns false if it has stopped early, for a commit or a failure.
 func (s *Schedule) FireDue() bool {
-	c, p := s.Clock, s.Clock.part
+	c, st := s.Clock, s.Clock.stageTask
 	for c.refresh(); ; {
 		upTo := c.Now - s.Delay
 		if delay, ok := s.wallDelay(); ok {
 			upTo = max(upTo, c.inputs.caughtUp()-delay)
 		}
-		first, time, ok := s.Table.index.first(s.Lane, upTo)
+		first, time, ok := s.Table.index.first(s.Section, upTo)
 		if !ok {
 			return true
 		}
-		if p.Failed() || p.task.yield() {
-			p.hold = min(p.hold, time)
+		if st.Failed() || st.task.yield() {
+			st.hold = min(st.hold, time)
 			return false
 		}
 		if s.Idle > 0 && time > c.Now-s.Delay {
@@ -81,21 +81,21 @@ func (s *Schedule) FireDue() bool {
 
 // FireRow fires one row now.
 func (s *Schedule) FireRow(key []byte, time int64) {
-	p := s.Clock.part
-	outer, hold := p.current, p.hold
+	st := s.Clock.stageTask
+	outer, hold := st.current, st.hold
 	// The rows after this one have results from its time on. Later operators must not be past them by then.
-	p.current, p.hold = item{schedule: s, key: key, time: time}, min(hold, time)
+	st.current, st.hold = item{schedule: s, key: key, time: time}, min(hold, time)
 	if outer.input == nil && outer.schedule == nil {
-		p.effectsBefore = p.task.effects()
+		st.effectsBefore = st.task.effects()
 	}
-	if !p.divert() {
+	if !st.divert() {
 		s.Fire(key, time)
 	}
-	p.current, p.hold = outer, hold
+	st.current, st.hold = outer, hold
 }
 
 // next returns the time of the first row, or never.
 func (s *Schedule) next() int64 {
-	_, time, _ := s.Table.index.first(s.Lane, never)
+	_, time, _ := s.Table.index.first(s.Section, never)
 	return time
 }

@@ -9,7 +9,7 @@ import (
 
 // Shuffle writes the records and marks of one task to a repartition topic.
 type Shuffle struct {
-	part       *Part
+	stageTask  *StageTask
 	feed       *Feed
 	partitions int32
 	inputs     inputs
@@ -22,15 +22,15 @@ type Shuffle struct {
 
 // Write writes a record to the partition of its key.
 func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
-	partition := s.part.task.Number % s.partitions
+	partition := s.stageTask.task.Number % s.partitions
 	if key != nil {
 		partition = hash.Partition(key, s.partitions)
 	}
 	r := producer.Record{Topic: s.feed.Topic, Key: key, Value: value, Headers: headers, Timestamp: time.UnixMilli(at)}
-	s.part.Write(r.To(partition))
+	s.stageTask.Write(r.To(partition))
 	s.highest = max(s.highest, at)
 	s.unmarked = s.feed.marked
-	s.part.highest = max(s.part.highest, at)
+	s.stageTask.highest = max(s.stageTask.highest, at)
 }
 
 // wanted returns the earliest time at which some reader of the topic needs this task to be caught up.
@@ -38,7 +38,7 @@ func (s *Shuffle) wanted() int64 {
 	if s.reader == nil {
 		return never
 	}
-	return min(s.reader.wanted, s.reader.marks.asked())
+	return min(s.reader.wanted, s.reader.marks.awaited())
 }
 
 // deaf reports whether the task may miss requests, because its reader is not at the end. Two tasks could then wait for
@@ -58,12 +58,13 @@ func (s *Shuffle) nextMark(now int64) int64 {
 	return s.markedAt + markEvery
 }
 
-// mark writes a mark if one is due. The operators of the part must have fired all that is due.
+// mark writes a mark if one is due. The operators of the stage task must have fired all that is due.
 func (s *Shuffle) mark(now int64) {
 	if s.nextMark(now) > now {
 		return
 	}
-	m := mark{task: s.part.task.Number, time: min(s.highest, s.inputs.limit()), caughtUp: min(s.inputs.caughtUp(), now)}
+	m := mark{task: s.stageTask.task.Number, time: min(s.highest, s.inputs.limit()),
+		caughtUp: min(s.inputs.caughtUp(), now)}
 	if s.reader != nil {
 		s.reader.marks.responded(m.caughtUp)
 		if s.reader.wanted <= now {
@@ -72,7 +73,7 @@ func (s *Shuffle) mark(now int64) {
 	}
 	r := m.record(s.feed.Topic)
 	for partition := range s.partitions {
-		s.part.Write(r.To(partition))
+		s.stageTask.Write(r.To(partition))
 	}
 	s.unmarked, s.markedAt = false, now
 }

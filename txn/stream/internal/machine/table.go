@@ -22,7 +22,7 @@ type Store struct {
 	// Scanned means that the operator needs Table.Scan.
 	Scanned bool
 	// Due returns the place of a row in the index. It is nil for a store without one. ok is false for a malformed row.
-	Due func(suffix, value []byte) (lane int, time int64, ok bool)
+	Due func(suffix, value []byte) (section int, time int64, ok bool)
 }
 
 // Table is one partition of a Store. Its keys are those of the changelog.

@@ -93,7 +93,9 @@ func (d *mapDisk) Apply(rows map[string][]byte) error {
 func oneStore(t *testing.T, scanned bool) *Layout {
 	g := new(graph)
 	g.state(g.from("a")).Stores[0] = &Store{Name: "s", Topic: "s", Suffix: 1, Scanned: scanned,
-		Due: func(_, value []byte) (int, int64, bool) { return len(value) % lanes, int64(len(value) / lanes), true }}
+		Due: func(_, value []byte) (int, int64, bool) {
+			return len(value) % sections, int64(len(value) / sections), true
+		}}
 	l, err := NewLayout(g.plan(t), map[string]Topic{"a": {Partitions: 2},
 		"s": {Partitions: 2, ID: wire.UUID{1}, DeleteRetention: 1000}})
 	require.NoError(t, err)
@@ -134,7 +136,7 @@ func TestTableIsAMapWithTransactionsAndAnIndex(t *testing.T) {
 				want, exists := model[key]
 				require.True(t, exists == (value != nil) && want == modelRow{string(value), time}, "seed %d: %q", seed, key)
 			case n < 80:
-				checkFirst(t, table, model, random.IntN(lanes), random.Int64N(30))
+				checkFirst(t, table, model, random.IntN(sections), random.Int64N(30))
 			case n < 88 && table.store.Scanned:
 				checkScan(t, table, model, record, "1", "4")
 			case n < 88:
@@ -161,9 +163,9 @@ func TestTableIsAMapWithTransactionsAndAnIndex(t *testing.T) {
 }
 
 func checkFirst(t *testing.T, table *Table, model map[string]modelRow, lane int, upTo int64) {
-	due := func(key string) int64 { return int64(len(model[key].value) / lanes) }
+	due := func(key string) int64 { return int64(len(model[key].value) / sections) }
 	keys := slices.DeleteFunc(slices.Collect(maps.Keys(model)), func(key string) bool {
-		return len(model[key].value)%lanes != lane || due(key) > upTo
+		return len(model[key].value)%sections != lane || due(key) > upTo
 	})
 	first, time, ok := table.index.first(lane, upTo)
 	if require.Equal(t, len(keys) > 0, ok); ok {

@@ -27,8 +27,8 @@ func JavaMetadata(text string) (numbers map[string]int64, ok bool) {
 
 // SentByJava returns the close time up to which Kafka Streams has sent the windows of a store. It has one only with
 // EmitStrategy.onWindowClose. That sends once a second, so it stops with windows that are closed and not sent.
-func (p *Part) SentByJava(s *Store) (closeTime int64, ok bool) {
-	for _, in := range p.inputs {
+func (st *StageTask) SentByJava(s *Store) (closeTime int64, ok bool) {
+	for _, in := range st.inputs {
 		numbers, _ := JavaMetadata(in.metadata)
 		if n, found := numbers[s.Name]; found {
 			closeTime, ok = max(closeTime, n), true

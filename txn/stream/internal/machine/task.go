@@ -25,9 +25,9 @@ type Offsets = map[client.TopicPartition]groupmember.Offset
 
 // Task is one partition of all stages of an application.
 type Task struct {
-	Number int32
-	Parts  []*Part
-	Inputs []*Input
+	Number     int32
+	StageTasks []*StageTask
+	Inputs     []*Input
 	// Counts are those of the open transaction. Urgent means that it should be committed at once.
 	Counts Counts
 	Urgent bool
@@ -75,23 +75,23 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 			"or set the group's offsets to where it has stopped", rows, l.Plan.App, l.Plan.ResetCommand())
 	}
 	for _, stage := range l.Plan.Stages {
-		p := &Part{task: t, ordered: stage.Ordered, built: map[any]any{}, highest: -1, hold: never}
+		st := &StageTask{task: t, ordered: stage.Ordered, built: map[any]any{}, highest: -1, hold: never}
 		for _, f := range stage.Inputs {
 			for _, tp := range partitions {
 				if tp.Topic == f.Topic {
-					p.inputs = append(p.inputs, newInput(tp, f, committed, l.Tasks))
+					st.inputs = append(st.inputs, newInput(tp, f, committed, l.Tasks))
 				}
 			}
 		}
-		t.Parts, t.Inputs = append(t.Parts, p), append(t.Inputs, p.inputs...)
+		t.StageTasks, t.Inputs = append(t.StageTasks, st), append(t.Inputs, st.inputs...)
 	}
-	for _, p := range t.Parts {
-		for _, in := range p.inputs {
+	for _, st := range t.StageTasks {
+		for _, in := range st.inputs {
 			for _, n := range in.feed.readers {
-				in.readers = append(in.readers, n.Read(p))
+				in.readers = append(in.readers, n.Read(st))
 			}
 		}
-		slices.SortStableFunc(p.schedules, func(a, b *Schedule) int { return cmp.Compare(a.Node.ID, b.Node.ID) })
+		slices.SortStableFunc(st.schedules, func(a, b *Schedule) int { return cmp.Compare(a.Node.ID, b.Node.ID) })
 	}
 	t.connectShuffles()
 	return t, nil
@@ -116,14 +116,14 @@ func (t *Task) connectShuffles() {
 		if !f.marked {
 			continue
 		}
-		p := t.Parts[slices.Index(plan.Stages, plan.writerOf(f))]
-		s := p.Shuffle(f.Writer)
+		st := t.StageTasks[slices.Index(plan.Stages, plan.writerOf(f))]
+		s := st.Shuffle(f.Writer)
 		if i := slices.IndexFunc(t.Inputs, func(in *Input) bool { return in.feed == f }); i >= 0 {
 			s.reader = t.Inputs[i]
 		}
 		// A mark has one time for all inputs. Those may be partitions of one topic, if it has more than there are tasks.
-		p.ordered = p.ordered || len(s.inputs) > 1
-		p.shuffles, t.shuffles = append(p.shuffles, s), append(t.shuffles, s)
+		st.ordered = st.ordered || len(s.inputs) > 1
+		st.shuffles, t.shuffles = append(st.shuffles, s), append(t.shuffles, s)
 	}
 }
 

@@ -22,8 +22,8 @@ type Status struct {
 	Bytes     int64
 }
 
-// Board has what the workers of an application publish about their tasks. It is safe for concurrent use.
-type Board struct {
+// Statuses has what the workers of an application publish about their tasks. It is safe for concurrent use.
+type Statuses struct {
 	mu          sync.Mutex
 	tasks       map[*task]*entry
 	dropped     map[int32]int64 // by task; it outlasts the assignment
@@ -40,20 +40,20 @@ type entry struct {
 }
 
 // Tasks returns the status of each task, sorted.
-func (b *Board) Tasks() (list []Status) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, e := range b.tasks {
-		list = append(list, b.status(e))
+func (ss *Statuses) Tasks() (list []Status) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	for _, e := range ss.tasks {
+		list = append(list, ss.status(e))
 	}
 	slices.SortFunc(list, func(a, b Status) int { return cmp.Compare(a.Task, b.Task) })
 	return list
 }
 
 // status completes the Status of an entry. The caller holds mu.
-func (b *Board) status(e *entry) Status {
+func (ss *Statuses) status(e *entry) Status {
 	s := e.Status
-	s.Dropped = b.dropped[s.Task]
+	s.Dropped = ss.dropped[s.Task]
 	if !e.running {
 		s.Restoring = max(s.Restoring, 1)
 	}
@@ -61,48 +61,50 @@ func (b *Board) status(e *entry) Status {
 }
 
 // Settled reports whether this process has all tasks, and they have had nothing to do since a time.
-func (b *Board) Settled(since int64) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, e := range b.tasks {
-		if len(b.tasks) != int(e.instance.layout.Tasks) || e.quiet <= max(since, b.committedAt) {
+func (ss *Statuses) Settled(since int64) bool {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	for _, e := range ss.tasks {
+		if len(ss.tasks) != int(e.instance.layout.Tasks) || e.quiet <= max(since, ss.committedAt) {
 			return false
 		}
 	}
-	return len(b.tasks) > 0
+	return len(ss.tasks) > 0
 }
 
-func (b *Board) add(t *task, i *instance) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.tasks == nil {
-		b.tasks, b.dropped = map[*task]*entry{}, map[int32]int64{}
+func (ss *Statuses) add(t *task, i *instance) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if ss.tasks == nil {
+		ss.tasks, ss.dropped = map[*task]*entry{}, map[int32]int64{}
 	}
-	b.tasks[t] = &entry{Status: Status{Task: t.number}, instance: i, committed: map[client.TopicPartition]int64{}}
+	ss.tasks[t] = &entry{Status: Status{Task: t.number}, instance: i, committed: map[client.TopicPartition]int64{}}
 }
 
-func (b *Board) remove(t *task) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	delete(b.tasks, t)
+func (ss *Statuses) remove(t *task) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	delete(ss.tasks, t)
 }
 
-func (b *Board) update(t *task, f func(*entry)) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if e := b.tasks[t]; e != nil {
+func (ss *Statuses) update(t *task, f func(*entry)) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if e := ss.tasks[t]; e != nil {
 		f(e)
 	}
 }
 
-func (b *Board) restoring(t *task, left int64) { b.update(t, func(e *entry) { e.Restoring = left }) }
+func (ss *Statuses) restoring(t *task, left int64) {
+	ss.update(t, func(e *entry) { e.Restoring = left })
+}
 
 // repartitionOffsets returns the committed offsets in the repartition topics of one Run.
-func (b *Board) repartitionOffsets(i *instance) map[client.TopicPartition]int64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (ss *Statuses) repartitionOffsets(i *instance) map[client.TopicPartition]int64 {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
 	offsets := map[client.TopicPartition]int64{}
-	for _, e := range b.tasks {
+	for _, e := range ss.tasks {
 		for tp, offset := range e.committed {
 			if e.instance == i {
 				offsets[tp] = offset
@@ -143,7 +145,7 @@ func (w *worker) report(t *task, needs machine.Needs, now int64) {
 		lag += in.Lag()
 	}
 	rows, bytes := t.state.Size()
-	w.board.update(t, func(e *entry) {
+	w.statuses.update(t, func(e *entry) {
 		caughtUp := lag == 0 && w.aborts == 0 && !t.outage.On()
 		if !e.running || caughtUp {
 			e.movedAt = now
@@ -169,9 +171,9 @@ func (w *worker) report(t *task, needs machine.Needs, now int64) {
 // count publishes and logs what a task has just committed.
 func (w *worker) count(t *task) {
 	c, now := t.core.Counts, clock()
-	w.board.update(t, func(e *entry) {
-		w.board.dropped[t.number] += c.Late + c.NoKey + c.Failed
-		w.board.committedAt = now
+	w.statuses.update(t, func(e *entry) {
+		w.statuses.dropped[t.number] += c.Late + c.NoKey + c.Failed
+		w.statuses.committedAt = now
 		if t.core.Changed() && !t.outage.On() {
 			e.movedAt = now
 		}

@@ -10,10 +10,10 @@ import (
 
 // metrics lists the tasks of this Run for client.Metrics.
 func (i *instance) metrics() (list []seam.StreamTask) {
-	i.board.mu.Lock()
-	defer i.board.mu.Unlock()
-	for _, e := range i.board.tasks {
-		if s := i.board.status(e); e.instance == i {
+	i.statuses.mu.Lock()
+	defer i.statuses.mu.Unlock()
+	for _, e := range i.statuses.tasks {
+		if s := i.statuses.status(e); e.instance == i {
 			list = append(list, seam.StreamTask{Application: i.layout.Plan.App, Task: s.Task, Restoring: s.Restoring,
 				Lag: s.Lag, Dropped: s.Dropped, Rows: s.Rows, Bytes: s.Bytes})
 		}
@@ -26,9 +26,9 @@ const unhealthyAfter = 5 * time.Minute
 
 // problems lists the stuck tasks of this Run for client.Health. A restore is no problem, however long it takes.
 func (i *instance) problems() (list []string) {
-	i.board.mu.Lock()
-	defer i.board.mu.Unlock()
-	for _, e := range i.board.tasks {
+	i.statuses.mu.Lock()
+	defer i.statuses.mu.Unlock()
+	for _, e := range i.statuses.tasks {
 		if stuck := time.Since(time.UnixMilli(e.movedAt)); e.instance == i && e.running && stuck >= unhealthyAfter {
 			list = append(list, fmt.Sprintf("task %d of the stream application %q has made no progress for %s: "+
 				"the log's warnings say why", e.Task, i.layout.Plan.App, stuck.Round(time.Second)))

@@ -35,7 +35,7 @@ type instance struct {
 	adm      *admin.Admin
 	log      *slog.Logger
 	layout   *machine.Layout
-	board    *Board
+	statuses *Statuses
 	restorer *restorer
 }
 
@@ -43,7 +43,7 @@ type instance struct {
 var errGrown = errors.New("an input has more partitions")
 
 // Run works until ctx ends, the client is closed, or something fails that no retry can fix.
-func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config, board *Board) error {
+func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config, statuses *Statuses) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	ended := make(chan struct{})
@@ -57,7 +57,8 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 		return nil
 	})()
 	for {
-		i := &instance{Config: cfg, cl: cl, adm: admin.New(cl), log: cl.Logger().With("application", plan.App), board: board}
+		i := &instance{Config: cfg, cl: cl, adm: admin.New(cl), log: cl.Logger().With("application", plan.App),
+			statuses: statuses}
 		var err error
 		i.layout, err = Prepare(ctx, cl, plan)
 		if err == nil {
@@ -127,7 +128,7 @@ func (i *instance) watch(ctx context.Context, sampled bool) error {
 
 // trim deletes the committed records of repartition topics. deleted has how far that was done.
 func (i *instance) trim(ctx context.Context, deleted map[client.TopicPartition]int64) {
-	before := i.board.repartitionOffsets(i)
+	before := i.statuses.repartitionOffsets(i)
 	maps.DeleteFunc(before, func(tp client.TopicPartition, offset int64) bool { return offset <= deleted[tp] })
 	if len(before) == 0 {
 		return

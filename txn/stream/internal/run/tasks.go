@@ -87,7 +87,7 @@ func (w *worker) add(number int32, g groupmember.Generation) {
 	t := &task{number: number, generation: g, poison: machine.Poison{}, stop: func() { cancel(); <-ended }}
 	i, _ := w.find(number)
 	w.tasks = slices.Insert(w.tasks, i, t)
-	w.board.add(t, w.instance)
+	w.statuses.add(t, w.instance)
 	go func() { // ends with stop
 		defer close(ended)
 		err := w.restore(ctx, t)
@@ -124,7 +124,7 @@ func (w *worker) restore(ctx context.Context, t *task) (err error) {
 		})
 	}
 	if err == nil {
-		t.state, err = w.restorer.acquire(ctx, t.number, ends, func(left int64) { w.board.restoring(t, left) })
+		t.state, err = w.restorer.acquire(ctx, t.number, ends, func(left int64) { w.statuses.restoring(t, left) })
 	}
 	return err
 }
@@ -167,7 +167,7 @@ func (w *worker) drop(number int32) {
 		t.state.RollBack()
 		w.restorer.release(number, t.state)
 	}
-	w.board.remove(t)
+	w.statuses.remove(t)
 }
 
 // restoreAgain restores tasks anew, if the member still has them.

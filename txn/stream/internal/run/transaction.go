@@ -85,7 +85,7 @@ func (e env) Context() context.Context {
 		if tx := w.begin(); tx != nil {
 			context.AfterFunc(tx.Context(), func() { cancel(context.Cause(tx.Context())) }) // it ends with the transaction
 		}
-		if err := w.doomed(); err != nil {
+		if err := w.abortableError(); err != nil {
 			cancel(err)
 		}
 	}
@@ -178,8 +178,8 @@ func (w *worker) write(r producer.Record, done func(producer.Ack, error)) error 
 	return err
 }
 
-// doomed returns why the transaction cannot be committed, or nil.
-func (w *worker) doomed() error {
+// abortableError returns why the transaction cannot be committed, or nil.
+func (w *worker) abortableError() error {
 	switch {
 	case w.writeErr != nil:
 		return w.writeErr
@@ -212,8 +212,8 @@ func (w *worker) finish() {
 
 func (w *worker) commit(tasks []*task) error {
 	w.begin()
-	if w.doomed() != nil {
-		return w.doomed()
+	if w.abortableError() != nil {
+		return w.abortableError()
 	}
 	now, offsets := clock(), machine.Offsets{}
 	positions := map[*machine.Table]*atomic.Int64{}
@@ -231,10 +231,10 @@ func (w *worker) commit(tasks []*task) error {
 		if g.ID < 0 {              // the broker would take the commit as that of no member, and check nothing
 			return "", g, nil, groupmember.ErrLost
 		}
-		return w.layout.Plan.App, g, offsets, w.doomed()
+		return w.layout.Plan.App, g, offsets, w.abortableError()
 	})
 	if err == nil {
-		err = w.doomed() // the member may have joined again meanwhile, and fetched the older offsets
+		err = w.abortableError() // the member may have joined again meanwhile, and fetched the older offsets
 	}
 	if err == nil {
 		err = w.tx.Commit(w.life)

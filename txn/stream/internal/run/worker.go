@@ -36,7 +36,7 @@ type worker struct {
 
 	tasks  []*task // sorted
 	inputs map[client.TopicPartition]*input
-	first  int // the part that goes first in the next turn
+	first  int // the stage task that goes first in the next iteration
 
 	transaction
 	confirming   bool
@@ -82,7 +82,7 @@ func work(ctx context.Context, i *instance, n int) error {
 	}
 	defer w.leave()
 	for ctx.Err() == nil && w.err == nil {
-		w.turn()
+		w.iterate()
 	}
 	w.finish()
 	return w.err
@@ -155,8 +155,8 @@ func (w *worker) newSession() error {
 	}
 }
 
-// turn processes what is queued, commits if it is time, and waits for more.
-func (w *worker) turn() {
+// iterate processes what is queued, commits if it is time, and waits for more.
+func (w *worker) iterate() {
 	w.inbox.Drain()
 	if w.err != nil {
 		return
@@ -177,28 +177,28 @@ func (w *worker) turn() {
 	}
 }
 
-// step lets each part work. It reports whether work may be left.
+// step lets each stage task work. It reports whether work may be left.
 func (w *worker) step(now int64) (more bool) {
 	stages := len(w.layout.Plan.Stages)
-	parts, first := len(w.tasks)*stages, w.first
+	count, first := len(w.tasks)*stages, w.first
 	if now < w.pausedUntil {
 		return false
 	}
 	defer w.rest()
-	for i := range parts {
-		at := (first + i) % parts
+	for i := range count {
+		at := (first + i) % count
 		t := w.tasks[at/stages]
 		if t.core == nil || (t.outage.On() && time.Now().Before(t.outage.Next())) {
 			continue
 		}
-		part := t.core.Parts[at%stages]
-		w.watch(part)
-		more, failure := part.Step(now)
+		st := t.core.StageTasks[at%stages]
+		w.watch(st)
+		more, failure := st.Step(now)
 		if failure != nil && !w.failed(t, failure) {
 			return true
 		}
 		if more && failure == nil {
-			w.first = at + 1 // a backlog must not starve the other parts
+			w.first = at + 1 // a backlog must not starve the other stage tasks
 			return true
 		}
 	}
@@ -207,7 +207,7 @@ func (w *worker) step(now int64) (more bool) {
 
 // failed handles a failure of a task. It reports whether the transaction goes on.
 func (w *worker) failed(t *task, f *machine.Failure) bool {
-	cause := w.doomed()
+	cause := w.abortableError()
 	switch {
 	case cause != nil:
 		w.abort(cause)
