@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
 )
 
 // chart is an SVG chart of a group's lag over time. It is 600 units wide and 100 high.
@@ -25,7 +26,7 @@ type axis struct {
 }
 
 var (
-	recordAxis = axis{func(l watch.Lag) float64 { return float64(l.Records) }, rounded, []float64{1}}
+	recordAxis = axis{func(l watch.Lag) float64 { return float64(l.Records) }, shown.Rounded, []float64{1}}
 	timeAxis   = axis{func(l watch.Lag) float64 { return l.Seconds }, seconds, []float64{24 * 3600, 3600, 60, 1}}
 )
 

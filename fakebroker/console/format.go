@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
 )
 
 // formats are the functions that templates can call.
@@ -20,57 +22,19 @@ var formats = template.FuncMap{
 	"minus":  func(a, b int64) int64 { return a - b },
 }
 
-// unknown is shown in place of a negative number, which means that the value is not known.
-const unknown = "–"
-
-// number formats an integer with commas between thousands.
-func number(n any) string {
-	s := fmt.Sprint(n)
-	if s[0] == '-' {
-		return unknown
-	}
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
-
-func count(n any, noun string) string {
-	if number(n) != "1" {
-		noun += "s"
-	}
-	return number(n) + " " + noun
-}
-
-// rounded formats a number with one decimal place below 10, and with none above.
-func rounded(n float64) string {
-	if n < 10 {
-		return strings.TrimSuffix(fmt.Sprintf("%.1f", n), ".0")
-	}
-	return number(int64(n + .5))
-}
+// These have the names that the templates use.
+var (
+	number   = shown.Number
+	count    = shown.Count
+	seconds  = shown.Seconds
+	byteSize = shown.Bytes
+)
 
 func rate(n float64) string {
 	if n < .05 {
 		return "idle"
 	}
-	return rounded(n) + "/s"
-}
-
-func seconds(s float64) string {
-	switch {
-	case s < 0:
-		return unknown
-	case s > 0 && s < 1:
-		return rounded(s*1000) + " ms"
-	case s < 120:
-		return rounded(s) + " s"
-	case s < 3600:
-		return rounded(s/60) + " min"
-	case s < 48*3600:
-		return rounded(s/3600) + " h"
-	}
-	return rounded(s/(24*3600)) + " days"
+	return shown.Rounded(n) + "/s"
 }
 
 // lagTime formats a lag in seconds. It shows no fractions, because the cluster is polled once a second.
@@ -86,24 +50,12 @@ func late(seconds float64) bool { return seconds > 10 }
 
 func size(n int) string { return byteSize(int64(n)) }
 
-func byteSize(n int64) string {
-	if n < 0 {
-		return unknown
-	}
-	for i, unit := range slices.Backward([]string{"KiB", "MiB", "GiB", "TiB"}) {
-		if one := int64(1) << (10 * (i + 1)); n >= one {
-			return rounded(float64(n)/float64(one)) + " " + unit
-		}
-	}
-	return count(n, "byte")
-}
-
 // clock formats a time in UTC, in at most 12 characters.
 func clock(t time.Time) string {
 	t, now := t.UTC(), time.Now().UTC()
 	switch {
 	case t.IsZero():
-		return unknown
+		return shown.Unknown
 	case t.Year() != now.Year():
 		return t.Format(time.DateOnly)
 	case t.YearDay() != now.YearDay():

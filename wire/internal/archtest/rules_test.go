@@ -27,7 +27,7 @@ var unrestricted = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/
 var brokerLayers = [][]string{
 	{"heap", "lazy", "wait"},
 	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "mutants", "replay", "loggers", "prometheus", "when",
-		"errno", "profile", "hostguard", "leak"},
+		"errno", "profile", "hostguard", "leak", "shown"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
 	{"controller", "group", "transaction", "share", "security", "replica", "telemetry"},
 	{"sharepartition"},  // it uses the record states of share
