@@ -91,7 +91,7 @@ func TestANameCannotControlTheTerminal(t *testing.T) {
 	var listed []struct{ Group string }
 	require.NoError(t, json.Unmarshal([]byte(onTerminal(t, "groups", "list", "-o", "json")), &listed))
 	require.Equal(t, group, listed[0].Group, "JSON loses nothing")
-	require.Equal(t, "\x1b[31mred\n", onTerminal(t, "consume", "orders", "-e"), "record data is not a name")
+	require.Equal(t, `\x1b[31mred`+"\n", onTerminal(t, "consume", "orders", "-e"))
 }
 
 func TestALineEndInANameDoesNotBreakAnError(t *testing.T) {

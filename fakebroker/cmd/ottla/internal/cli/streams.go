@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
@@ -31,7 +32,17 @@ func (s Streams) Escaped() Streams {
 	return s
 }
 
-// Unescaped returns the stream below one of Escaped. It is for record data and for the command's own control codes.
+// RecordData returns a key, a value or a header as it is printed to out. A terminal gets control characters as escapes,
+// and a file or a pipe gets the bytes. Write the result to Unescaped(out).
+func RecordData(out io.Writer, data []byte) []byte {
+	if _, terminal := out.(escapingWriter); terminal {
+		return []byte(shown.Text(string(data)))
+	}
+	return data
+}
+
+// Unescaped returns the stream below one of Escaped. It is for RecordData, and for control codes of the command or of
+// a format that the user has typed.
 func Unescaped(w io.Writer) io.Writer {
 	if e, ok := w.(escapingWriter); ok {
 		return e.to
@@ -58,14 +69,7 @@ type escapingWriter struct{ to io.Writer }
 func (e escapingWriter) Write(p []byte) (int, error) {
 	start, end := wholeRunes(p)
 	out := append(make([]byte, 0, len(p)), p[:start]...)
-	for rest := strings.ReplaceAll(string(p[start:end]), "\r\n", "\n"); rest != ""; {
-		i := strings.IndexAny(rest, "\t\n")
-		if i < 0 {
-			out = append(out, text.Escape(rest)...)
-			break
-		}
-		out, rest = append(append(out, text.Escape(rest[:i])...), rest[i]), rest[i+1:]
-	}
+	out = append(out, shown.Text(strings.ReplaceAll(string(p[start:end]), "\r\n", "\n"))...)
 	if _, err := e.to.Write(append(out, p[end:]...)); err != nil {
 		return 0, err
 	}

@@ -3,14 +3,15 @@ package kafkacli
 import (
 	"cmp"
 	"context"
-	"encoding/csv"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
 )
 
 // reset moves the offsets of groups in topics. Without topics it moves all committed offsets.
@@ -29,7 +30,7 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 			}
 		}
 		for _, r := range plan.Rows {
-			line := []string{plan.Group, r.Topic, fmt.Sprint(r.Partition), fmt.Sprint(r.Offset)}
+			line := []string{shown.Cell(plan.Group), shown.Cell(r.Topic), fmt.Sprint(r.Partition), fmt.Sprint(r.Offset)}
 			if len(c.Group) == 1 {
 				line = line[1:]
 			}
@@ -37,7 +38,12 @@ func (c *kafkaGroups) reset(ctx context.Context, groups []admin.Group, topics []
 		}
 	}
 	if c.Export {
-		return csv.NewWriter(c.out).WriteAll(lines)
+		var file strings.Builder
+		for _, line := range lines {
+			file.WriteString(strings.Join(line, ",") + "\n")
+		}
+		_, err := fmt.Fprint(c.out, file.String())
+		return err
 	}
 	fmt.Fprintln(c.out)
 	c.table(heads, rows)

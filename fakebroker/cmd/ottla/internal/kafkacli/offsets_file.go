@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
@@ -88,7 +89,7 @@ func delimiter(content string) rune {
 
 func (f offsetsFile) add(cells []string) error {
 	for i := range cells {
-		cells[i] = strings.TrimSpace(cells[i])
+		cells[i] = strings.TrimSpace(shown.FromCell(strings.TrimSpace(cells[i])))
 	}
 	for len(cells) > 0 && cells[len(cells)-1] == "" {
 		cells = cells[:len(cells)-1]

@@ -84,7 +84,7 @@ func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 		defer timer.Stop()
 		n, err := records.ConsumeShared(ctx, s, cmp.Or(c.Group, s.Consumer.Group.ID, "console-share-consumer"), []string{c.Topic}, c.MaxMessages, ack, func(d consumer.Delivery) error {
 			timer.Reset(quiet)
-			_, err := io.WriteString(cli.Unescaped(std.Out), consoleLine(format, d))
+			_, err := io.WriteString(cli.Unescaped(std.Out), consoleLine(std.Out, format, d))
 			return err
 		})
 		fmt.Fprintf(std.Err, "Processed a total of %d messages\n", n)
@@ -99,16 +99,16 @@ func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 }
 
 // consoleLine formats a record as Kafka's console share consumer does. That tool never prints a leader epoch.
-func consoleLine(format map[string]string, d consumer.Delivery) string {
+func consoleLine(out io.Writer, format map[string]string, d consumer.Delivery) string {
 	text := func(b []byte) string {
 		if b == nil {
 			return format["null.literal"]
 		}
-		return string(b)
+		return string(cli.RecordData(out, b))
 	}
 	var headers, fields []string
 	for _, h := range d.Headers {
-		headers = append(headers, h.Key+":"+text(h.Value))
+		headers = append(headers, string(cli.RecordData(out, []byte(h.Key)))+":"+text(h.Value))
 	}
 	for _, f := range [][2]string{
 		{"timestamp", fmt.Sprintf("%s:%d", d.TimestampType, records.TimestampMs(&d.Record))}, {"partition", fmt.Sprint("Partition:", d.Partition)},

@@ -72,7 +72,7 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 }
 
 func (c *ConsumeCmd) newPrinter(std cli.Streams) (p *printer, err error) {
-	p = &printer{w: bufio.NewWriterSize(cli.Unescaped(std.Out), 1<<16), form: c.Output}
+	p = &printer{w: bufio.NewWriterSize(cli.Unescaped(std.Out), 1<<16), out: std.Out, form: c.Output}
 	format := cmp.Or(c.Format, `%s\n`)
 	switch {
 	case c.Format != "" && c.Output != "text":

@@ -6,16 +6,19 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 // printer writes records as text, json or jsonl.
 type printer struct {
 	w       *bufio.Writer
+	out     io.Writer // the stream that w fills
 	form    string
 	pieces  []piece
 	n       int64
@@ -107,7 +110,7 @@ func (p *printer) record(ctx context.Context, original *consumer.Record) error {
 		if piece.letter == 0 {
 			_, err = p.w.WriteString(piece.text)
 		} else {
-			_, err = p.w.Write(field(r, piece.letter))
+			_, err = p.w.Write(cli.RecordData(p.out, field(r, piece.letter)))
 		}
 	}
 	return err
