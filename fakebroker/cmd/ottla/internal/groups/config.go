@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 )
 
 // configCmd shows and changes the configs of a group.
@@ -26,6 +27,7 @@ func (c *configCmd) Run(ctx context.Context, io cli.Streams) error {
 		if !ok {
 			return cli.UsageError(fmt.Errorf("groups config: %s: expected KEY=VALUE", arg))
 		}
+		value = loss.Value(key, value)
 		change := admin.ConfigChange{Resource: admin.GroupConfigs(c.Group), Name: key, Value: value}
 		if value == "" {
 			change.Op = admin.DeleteConfig

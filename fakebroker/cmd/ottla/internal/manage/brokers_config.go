@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 )
 
@@ -20,7 +21,7 @@ type brokersConfigCmd struct {
 	cli.OutputFlag
 	Args   []string `arg:"" optional:"" name:"broker|key|key=value" help:"A broker id, then configs to show or to set. Without an id: all brokers. KEY= removes a dynamic value."`
 	All    bool     `help:"Also show configs that have their default value."`
-	DryRun bool     `help:"Change nothing. Only check whether it would succeed."`
+	DryRun bool     `help:"Change nothing. Only check whether it would succeed, and what it would delete."`
 }
 
 // Help is the long text of --help.
@@ -29,7 +30,7 @@ func (*brokersConfigCmd) Help() string {
 
     ottla brokers config 1                            what differs from the defaults
     ottla brokers config message.max.bytes            one config, on each broker
-    ottla brokers config log.retention.ms=86400000    set it for all brokers`
+    ottla brokers config log.retention.ms=30d         set it for all brokers`
 }
 
 const hiddenValue = "(hidden)"
@@ -139,6 +140,7 @@ func (c *brokersConfigCmd) change(ctx context.Context, io cli.Streams, s *cli.Se
 	for _, arg := range args {
 		key, value, _ := strings.Cut(arg, "=")
 		key = strings.TrimSpace(key)
+		value = loss.Value(key, value)
 		entry, isKnown := known.Entry(key)
 		isKnown = isKnown || slices.Contains(dynamicOnly, key)
 		if !isKnown && value != "" && !strings.HasPrefix(key, "listener.name.") {
@@ -157,6 +159,7 @@ func (c *brokersConfigCmd) change(ctx context.Context, io cli.Streams, s *cli.Se
 		changes = append(changes, change)
 		t.Add(label, key, cli.NilIfEmpty(value), !c.DryRun)
 	}
+	s.WarnOf(ctx, io, loss.Change{Configs: changes})
 	alter := s.Admin.AlterConfigs
 	if c.DryRun {
 		alter = s.Admin.ValidateConfigs

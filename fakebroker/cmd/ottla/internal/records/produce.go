@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -57,6 +58,7 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := s.TopicErrors(ctx, topics); err != nil {
 			return err
 		}
+		s.WarnOf(ctx, io, loss.Change{Writes: []string{c.Topic}})
 		parser.key, parser.value, err = c.frames(ctx, &c.Connection, c.Topic)
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 )
 
 // RedriveCmd sends the records of a dead letter queue (DLQ) back to their topics.
@@ -46,6 +47,7 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 		if topics, _ := s.Admin.DescribeTopics(ctx, c.Topic); topics[0].Err != nil {
 			return s.TopicErrors(ctx, topics)
 		}
+		s.WarnOf(ctx, io, loss.Change{Writes: []string{c.To}})
 		result, failed := consumer.Redrive(ctx, s.Client, c.Topic, opts...)
 		t := cli.NewTable("topic", "records", "sent")
 		for _, topic := range slices.Sorted(maps.Keys(result.Sent)) {

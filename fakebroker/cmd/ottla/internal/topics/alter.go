@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -17,9 +18,9 @@ type alterCmd struct {
 	cli.Connection
 	Topic        string            `arg:"" help:"Topic name."`
 	Partitions   int               `short:"p" help:"New total number of partitions. Adding partitions moves keys to other partitions."`
-	Config       map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic config, such as retention.ms=86400000 (may be repeated)."`
+	Config       map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic config, such as retention.ms=7d (may be repeated)."`
 	DeleteConfig []string          `placeholder:"KEY" help:"Reset a topic config to its default (may be repeated)."`
-	DryRun       bool              `help:"Change nothing. Only check whether it would succeed."`
+	DryRun       bool              `help:"Change nothing. Only check whether it would succeed, and what it would delete."`
 }
 
 // Run changes the configs before it adds partitions, because only configs can be changed back.
@@ -29,7 +30,8 @@ func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 	}
 	var changes []admin.ConfigChange
 	for _, k := range sortedKeys(c.Config) {
-		changes = append(changes, admin.ConfigChange{Resource: admin.TopicConfigs(c.Topic), Name: k, Value: c.Config[k]})
+		value := loss.Value(k, c.Config[k])
+		changes = append(changes, admin.ConfigChange{Resource: admin.TopicConfigs(c.Topic), Name: k, Value: value})
 	}
 	for _, k := range c.DeleteConfig {
 		changes = append(changes, admin.ConfigChange{Resource: admin.TopicConfigs(c.Topic), Op: admin.DeleteConfig, Name: k})
@@ -38,6 +40,11 @@ func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := c.checkConfigsExist(ctx, s); err != nil {
 			return err
 		}
+		change := loss.Change{Configs: changes}
+		if c.Partitions != 0 {
+			change.Partitions = []admin.MorePartitions{{Topic: c.Topic, Total: c.Partitions}}
+		}
+		s.WarnOf(ctx, io, change)
 		alter := s.Admin.AlterConfigs
 		grow := s.Admin.CreatePartitions
 		done := "altered"
@@ -52,7 +59,7 @@ func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 		}
 		if c.Partitions != 0 {
-			if _, err := grow(ctx, admin.MorePartitions{Topic: c.Topic, Total: c.Partitions}); err != nil {
+			if _, err := grow(ctx, change.Partitions...); err != nil {
 				return s.TopicError(ctx, c.Topic, err)
 			}
 		}

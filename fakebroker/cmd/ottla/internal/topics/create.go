@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -19,7 +20,7 @@ type createCmd struct {
 	Topics      []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
 	Partitions  int               `short:"p" help:"Number of partitions (default: the broker's num.partitions)."`
 	Replicas    int               `short:"r" name:"replication-factor" aliases:"replicas" help:"Replicas of each partition (default: the broker's default.replication.factor)."`
-	Config      map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic config, such as retention.ms=86400000 (may be repeated)."`
+	Config      map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic config, such as retention.ms=7d (may be repeated)."`
 	IfNotExists bool              `help:"Ignore topics that exist. To change them, use 'ottla topics ensure'."`
 	DryRun      bool              `help:"Change nothing. Only check whether it would succeed."`
 }
@@ -31,6 +32,11 @@ func (c *createCmd) Run(ctx context.Context, io cli.Streams) error {
 		return cli.UsageError(err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		var change loss.Change
+		for _, t := range topics {
+			change.Writes = append(change.Writes, t.Name)
+		}
+		s.WarnOf(ctx, io, change)
 		create := s.Admin.CreateTopics
 		if c.DryRun {
 			create = s.Admin.ValidateTopics
@@ -60,6 +66,7 @@ func (c *createCmd) Run(ctx context.Context, io cli.Streams) error {
 
 // newTopics returns a topic for each argument, NAME or NAME:PARTITIONS, with the settings of common.
 func newTopics(args []string, common admin.NewTopic) (topics []admin.NewTopic, err error) {
+	common.Configs = loss.Values(common.Configs)
 	for _, arg := range args {
 		t := common
 		name, partitions, given := strings.Cut(arg, ":")

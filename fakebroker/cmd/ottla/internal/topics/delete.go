@@ -6,6 +6,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 )
 
 // deleteCmd deletes topics, after it has shown how much they hold.
@@ -39,6 +40,7 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 				count[ends[i].Topic] += ends[i].Offset - starts[i].Offset
 			}
 		}
+		s.WarnOf(ctx, io, loss.Change{Deletes: names})
 		t := cli.NewTable("name", "partitions", "offsets", "deleted")
 		deleted := map[string]bool{}
 		if c.Yes && len(names) > 0 {

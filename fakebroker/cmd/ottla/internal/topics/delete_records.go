@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -41,11 +42,14 @@ func (c *deleteRecordsCmd) Run(ctx context.Context, io cli.Streams) error {
 			return err
 		}
 		offsets := map[admin.TopicPartition]int64{}
+		var change loss.Change
 		for _, d := range plan {
 			if d.newStart > d.start {
 				offsets[d.TopicPartition] = d.newStart
+				change.Deletes = append(change.Deletes, d.Topic)
 			}
 		}
+		s.WarnOf(ctx, io, change)
 		deleted := map[admin.TopicPartition]bool{}
 		if c.Yes && len(offsets) > 0 {
 			var rows []admin.DeletedRecords

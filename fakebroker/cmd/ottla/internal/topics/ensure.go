@@ -6,6 +6,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 )
 
 // ensureCmd creates or changes topics until they have the given settings.
@@ -15,7 +16,7 @@ type ensureCmd struct {
 	Topics     []string          `arg:"" name:"topic" help:"Topic names. NAME:PARTITIONS sets the number of partitions of one topic."`
 	Partitions int               `short:"p" help:"Have at least this many partitions. Adding partitions moves keys to other partitions. (Default: what an existing topic has, or the broker's num.partitions.)"`
 	Replicas   int               `short:"r" name:"replication-factor" aliases:"replicas" help:"Replicas of each partition of a new topic. An existing topic keeps its own. (Default: the broker's default.replication.factor.)"`
-	Config     map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic config, such as retention.ms=86400000 (may be repeated)."`
+	Config     map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic config, such as retention.ms=7d (may be repeated)."`
 	DryRun     bool              `help:"Change nothing. Print what would change."`
 }
 
@@ -25,7 +26,7 @@ func (*ensureCmd) Help() string {
 
 It never removes partitions, never moves replicas and never resets a config that you do not name. It prints these differences under LEFT-ALONE.
 
-Example: ottla topics ensure orders:6 payments:3 --config retention.ms=86400000 --dry-run`
+Example: ottla topics ensure orders:6 payments:3 --config retention.ms=7d --dry-run`
 }
 
 // Run prints a row for each topic. Errors go to stderr.
@@ -35,6 +36,7 @@ func (c *ensureCmd) Run(ctx context.Context, io cli.Streams) error {
 		return cli.UsageError(err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		s.WarnOf(ctx, io, changeOf(topics))
 		var opts []admin.EnsureOption
 		if c.DryRun {
 			opts = append(opts, admin.DryRun())
@@ -64,6 +66,21 @@ func (c *ensureCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		return cli.WorkOrPrintError(err, cli.JoinErrors(errs))
 	})
+}
+
+// changeOf returns the change that gives existing topics these settings.
+func changeOf(topics []admin.NewTopic) (change loss.Change) {
+	for _, t := range topics {
+		change.Writes = append(change.Writes, t.Name)
+		for _, k := range sortedKeys(t.Configs) {
+			set := admin.ConfigChange{Resource: admin.TopicConfigs(t.Name), Name: k, Value: t.Configs[k]}
+			change.Configs = append(change.Configs, set)
+		}
+		if t.Partitions > 0 {
+			change.Partitions = append(change.Partitions, admin.MorePartitions{Topic: t.Name, Total: t.Partitions})
+		}
+	}
+	return change
 }
 
 // setting is a difference between a topic's current value and the requested one.

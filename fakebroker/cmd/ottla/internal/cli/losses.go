@@ -1,0 +1,16 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
+)
+
+// WarnOf prints what a change would destroy. Every command that changes topics or the configs of brokers calls it
+// first, also for a plan or a dry run. It never stops the command, because scripts rely on it.
+func (s *Session) WarnOf(ctx context.Context, io Streams, change loss.Change) {
+	for _, l := range change.Losses(ctx, s.Admin) {
+		fmt.Fprintf(io.Err, "ottla: warning: %s\n", l.Text)
+	}
+}
