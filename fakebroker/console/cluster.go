@@ -7,36 +7,43 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 )
 
-// broker is a row of the cluster page. With the option Faults, its State may also be stopped or paused.
+// broker is a row of the cluster page. With the option Faults, its State may also be stopped, starting or paused.
 type broker struct {
 	watch.Broker
 	Controller bool `json:"controller"`
+	starts     bool // it may run already, but Pause has to wait for those that start with it
 }
 
 const (
-	stopped = "stopped"
-	paused  = "paused"
+	stopped  = "stopped"
+	starting = "starting"
+	paused   = "paused"
 )
 
 // Switches returns the labels of the broker's fault buttons, the most common first.
 func (b broker) Switches() []string {
-	switch b.State {
-	case stopped:
+	switch {
+	case b.State == stopped:
 		return []string{"Start"}
-	case paused:
+	case b.State == paused:
 		return []string{"Resume", "Kill"}
+	case b.starts:
+		return []string{"Stop", "Kill"}
 	}
 	return []string{"Stop", "Pause", "Kill"}
 }
 
 func (v *view) BrokerTable() []broker {
-	states := map[int32]string{}
+	states, starts := map[int32]string{}, v.c.starter.starting()
 	if k := v.c.cfg.Faults; k != nil {
 		for _, id := range k.Paused() {
 			states[id] = paused
 		}
 		for _, id := range k.Stopped() {
 			states[id] = stopped
+			if slices.Contains(starts, id) {
+				states[id] = starting
+			}
 		}
 	}
 	all := []broker{}
@@ -44,10 +51,10 @@ func (v *view) BrokerTable() []broker {
 		b.State = cmp.Or(states[b.ID], b.State)
 		delete(states, b.ID)
 		leadsQuorum := v.Quorum.Nodes != nil && v.Quorum.Problem == "" && v.Quorum.Leader == b.ID
-		all = append(all, broker{b, leadsQuorum && b.State == watch.Running})
+		all = append(all, broker{b, leadsQuorum && b.State == watch.Running, slices.Contains(starts, b.ID)})
 	}
 	for id, state := range states { // brokers that were already down when the watcher started
-		all = append(all, broker{Broker: watch.Broker{ID: id, State: state}})
+		all = append(all, broker{Broker: watch.Broker{ID: id, State: state}, starts: slices.Contains(starts, id)})
 	}
 	slices.SortFunc(all, func(a, b broker) int { return cmp.Compare(a.ID, b.ID) })
 	if k := v.c.cfg.Faults; k != nil && len(k.Addrs()) == len(all) {

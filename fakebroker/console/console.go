@@ -32,6 +32,8 @@ type Console struct {
 	run      string        // random; lets a page notice that the console was restarted
 	streams  chan struct{} // a semaphore that limits the open streams
 	clicks   clicks
+	starter  starter
+	sentBack sentBack
 
 	mu       sync.Mutex // keeps a request from beginning while Close cancels life
 	life     context.Context
@@ -76,6 +78,7 @@ func New(cl *client.Client, opts ...Option) (*Console, error) {
 	}
 	c.source.Client, c.admin = own, admin.New(own)
 	c.life, c.end = context.WithCancel(context.Background())
+	c.starter = starter{k: c.cfg.Faults, life: c.life, ended: c.noteStart, turn: make(chan struct{}, 1)}
 	c.watcher, c.mux = watch.New(c.source, fence, c.preferredBroker), c.routes()
 	return c, nil
 }
@@ -124,6 +127,7 @@ func (c *Console) Close() error {
 	c.end()
 	c.mu.Unlock()
 	c.requests.Wait()
+	c.starter.stop()
 	c.watcher.Stop()
 	if c.source.Registry != nil {
 		c.source.Registry.Disconnect()

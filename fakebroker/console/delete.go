@@ -13,12 +13,6 @@ import (
 
 // Each deletion has two requests. GET shows a confirmation with what would be lost. POST needs the field "confirm".
 
-// protectedTopics hold the state of the cluster or of the registry. The console neither deletes nor empties them.
-var protectedTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state", "_schemas"}
-
-// Protected reports whether the page's topic is one of protectedTopics.
-func (v *view) Protected() bool { return slices.Contains(protectedTopics, v.Name) }
-
 // topicLoss is the confirmation for deleting or emptying a topic.
 type topicLoss struct {
 	*watch.Topic
@@ -33,9 +27,8 @@ func (v *view) deletableTopic() (*watch.Topic, error) {
 	if !v.Writable() {
 		return nil, errReadOnly
 	}
-	if v.Protected() {
-		return nil, &failure{http.StatusForbidden, v.Name + " holds the state of the cluster or of the registry, " +
-			"so the console does not delete it or its records"}
+	if err := refuseInternal(v.Name); err != nil {
+		return nil, err
 	}
 	v.refresh(apiWait)
 	return v.needTopic()

@@ -51,7 +51,7 @@ func TestEmptyingATopicKeepsRecordsThatCameAfterTheConfirmation(t *testing.T) {
 			require.Equal(s, []string{"later"}, s.values(""))
 		}
 
-		s.post(303, "/topics/orders/settings", "setting", "cleanup.policy", "value", "compact")
+		s.post(303, "/topics/orders/settings", "setting", "cleanup.policy", "value", "compact", "confirm", "orders")
 		s.shows("/topics/orders/empty", "cleanup.policy=compact")
 		require.NotContains(s, s.get("/topics/orders/empty"), "Delete the records")
 		require.Contains(s, s.post(502, "/topics/orders/empty", "before", "2.1.0", "confirm", "orders"), "0 of 1 partition")

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 )
 
 // diskData is the page of sizes on disk.
@@ -58,7 +60,7 @@ func (v *view) disks() (any, error) {
 		}
 	}
 	if err != nil {
-		d.Problem = "Some replicas are not counted: " + err.Error()
+		d.Problem = "Some replicas are not counted: " + records.ErrorText(err)
 	}
 	bySize := slices.SortedFunc(maps.Values(topics), func(a, b topicSize) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Name, b.Name))

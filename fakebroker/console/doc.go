@@ -23,5 +23,5 @@ package console
 
 // For maintainers: only the server makes HTML, from the templates in pages/. A stream sends the parts of a page again
 // when they change, and a script puts them in place. So the console also works without JavaScript. Package watch polls
-// the cluster for all pages, and package records reads and builds records. Every change goes through action. The tests
-// with a browser are in fakebroker/interop/console.
+// the cluster for all pages, and package records reads and builds records. Every change goes through action, and all
+// HTML through visible. The tests with a browser are in fakebroker/interop/console.

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,19 +11,31 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
 )
 
-// switches are the fault buttons of a broker, by label.
+// switches are the fault buttons of brokers, by label, except Start.
 var switches = map[string]struct {
-	do           func(*fakebroker.Cluster, context.Context, ...int32) error
-	method, past string
+	do   func(*fakebroker.Cluster, context.Context, ...int32) error
+	past string
 }{
-	"Stop":   {(*fakebroker.Cluster).Stop, "Stop", "stopped"},
-	"Kill":   {(*fakebroker.Cluster).Kill, "Kill", "killed"},
-	"Pause":  {(*fakebroker.Cluster).Pause, "Pause", "paused"},
-	"Resume": {(*fakebroker.Cluster).Resume, "Resume", "resumed"},
-	"Start":  {(*fakebroker.Cluster).Restart, "Restart", "started"},
+	"Stop":   {(*fakebroker.Cluster).Stop, "stopped"},
+	"Kill":   {(*fakebroker.Cluster).Kill, "killed"},
+	"Pause":  {(*fakebroker.Cluster).Pause, "paused"},
+	"Resume": {(*fakebroker.Cluster).Resume, "resumed"},
+}
+
+// AllSwitches returns the labels of the buttons that would change some broker, if there are several brokers.
+func (v *view) AllSwitches() (labels []string) {
+	brokers := v.BrokerTable()
+	for _, label := range []string{"Start", "Resume", "Stop"} {
+		offers := func(b broker) bool { return slices.Contains(b.Switches(), label) }
+		if len(brokers) > 1 && slices.ContainsFunc(brokers, offers) {
+			labels = append(labels, label)
+		}
+	}
+	return labels
 }
 
 // Switchable reports whether the page has fault buttons.
@@ -33,6 +46,22 @@ func (v *view) NetFaults() []*fakebroker.NetFault {
 		return nil
 	}
 	return v.c.cfg.Faults.Net().Faults()
+}
+
+// outage names the brokers that are stopped or paused, or returns "". That explains more than an error of the client.
+func (c *Console) outage() string {
+	k := c.cfg.Faults
+	if k == nil {
+		return ""
+	}
+	var parts []string
+	if ids := k.Stopped(); ids != nil {
+		parts = append(parts, brokerNames(ids)+" "+stopped)
+	}
+	if ids := k.Paused(); ids != nil {
+		parts = append(parts, brokerNames(ids)+" "+paused)
+	}
+	return strings.Join(parts, "; ")
 }
 
 // preferredBroker returns the broker with the newest metadata, or 0. A broker on the minority side of a network split
@@ -46,8 +75,8 @@ func (c *Console) preferredBroker() int32 {
 	return 0
 }
 
-// applySwitch runs the fault button in the form field "do": "Stop 2", "Split" with the brokers of one side, or "Heal".
-// "Forget" clears the recorded clicks.
+// applySwitch runs the fault button in the form field "do": "Stop 2", "Start 1 3", "Stop all", "Split" with the brokers
+// of one side, or "Heal". "Forget" clears the recorded clicks.
 func (v *view) applySwitch() (actionResult, error) {
 	k := v.c.cfg.Faults
 	if k == nil {
@@ -58,36 +87,117 @@ func (v *view) applySwitch() (actionResult, error) {
 	if err != nil {
 		return actionResult{}, err
 	}
-	var text, code string
+	var text string
 	at := time.Now()
-	switch s, ok := switches[verb]; {
-	case ok && len(ids) == 1:
-		text, code = fmt.Sprintf("broker %d %s", ids[0], s.past), fmt.Sprintf("must(k.%s(ctx, %d))", s.method, ids[0])
-		if err := s.do(k, v.ctx(), ids[0]); err != nil {
-			return actionResult{}, err
-		}
+	switch _, known := switches[verb]; {
+	case verb == "Start" && len(ids) > 0:
+		text, err = v.c.start(v.ctx(), ids)
+	case known && len(ids) > 0:
+		text, err = v.c.disturb(v.ctx(), verb, ids)
 	case verb == "Split":
 		if len(ids) == 0 || len(ids) == len(v.BrokerTable()) {
 			return actionResult{}, badRequest("choose the brokers of one side: at least one, and not all")
 		}
-		text, code = "network split: "+joined(ids)+" cut off", k.Net().Split(ids...).String()
+		text = "network split: " + joined(ids) + " cut off"
+		v.c.noteClick(at, text, k.Net().Split(ids...).String())
 	case verb == "Heal":
 		k.Net().Heal()
-		text, code = "network healed", "k.Net().Heal()"
+		text = "network healed"
+		v.c.noteClick(at, text, "k.Net().Heal()")
 	case verb == "Forget":
 		v.c.clicks.change(func([]click) []click { return nil })
-		return actionResult{"The test is empty again", "/cluster"}, nil
+		text = "the test is empty again"
 	default:
-		return actionResult{}, badRequest(`%q is no switch: use Stop, Kill, Pause, Resume or Start with a broker, as in "Stop 2", or Split or Heal`, v.form("do"))
+		err = badRequest(`%q is no switch: use Stop, Kill, Pause, Resume or Start with brokers, as in "Stop 2" or `+
+			`"Stop all", or Split or Heal`, v.form("do"))
 	}
-	v.c.clicks.change(func(all []click) []click { return append(all[max(0, len(all)+1-maxClicks):], click{at, code}) })
-	v.c.watcher.Note(watch.Event{At: at, Text: text, Detail: "by a switch", Mark: true})
-	return actionResult{capital(text), "/cluster"}, nil
+	return actionResult{capital(text), "/cluster"}, err
+}
+
+// start waits briefly for brokers to start. Those that cannot start yet go on waiting in the background.
+func (c *Console) start(ctx context.Context, ids []int32) (text string, err error) {
+	a, err := c.starter.change(ctx, among(ids, c.cfg.Faults.Stopped()), nil)
+	if a == nil {
+		return brokerNames(ids) + " started", err
+	}
+	late := time.NewTimer(apiWait)
+	defer late.Stop()
+	select {
+	case <-a.over:
+		return brokerNames(a.brokers) + " started", a.err
+	case <-a.short:
+	case <-late.C:
+	case <-ctx.Done():
+	}
+	waiting := among(a.brokers, c.cfg.Faults.Stopped())
+	if len(waiting) == 0 {
+		return brokerNames(a.brokers) + " started", nil
+	}
+	text = brokerNames(waiting) + " will start when a majority of the controllers responds"
+	c.watcher.Note(watch.Event{At: time.Now(), Text: text, Detail: "by a switch"})
+	return text, nil
+}
+
+// disturb presses one of switches. It takes brokers that are still starting out of that start.
+func (c *Console) disturb(ctx context.Context, verb string, ids []int32) (text string, err error) {
+	k, at := c.cfg.Faults, time.Now()
+	text = brokerNames(ids) + " " + switches[verb].past
+	switch starts := among(ids, c.starter.starting()); {
+	case verb == "Resume":
+		ids = among(ids, k.Paused())
+	case verb == "Pause" && len(starts) > 0:
+		return "", &failure{http.StatusConflict, brokerNames(starts) + " cannot be paused during the start"}
+	default:
+		_, err = c.starter.change(ctx, nil, ids)
+	}
+	if err != nil || len(ids) == 0 { // the cluster would take no ids for all brokers
+		return text, err
+	}
+	brief, cancel := context.WithTimeout(ctx, apiWait)
+	defer cancel()
+	err = switches[verb].do(k, brief, ids...)
+	// A broker that reaches no controller needs long to hand over its partitions. Its shutdown goes on.
+	if verb == "Stop" && brief.Err() != nil && slices.Equal(among(ids, k.Stopped()), ids) {
+		err = nil
+	}
+	if err == nil {
+		c.noteClick(at, text, fmt.Sprintf("must(k.%s(ctx, %s))", verb, joined(ids)))
+	}
+	return text, err
+}
+
+// noteStart records the end of a start. The test gets one call for all brokers that had to start together.
+func (c *Console) noteStart(ids []int32, began time.Time, err error) {
+	if err != nil {
+		why := records.ErrorText(err)
+		c.watcher.Note(watch.Event{At: time.Now(), Text: brokerNames(ids) + " did not start", Detail: why})
+		return
+	}
+	c.noteClick(began, brokerNames(ids)+" started", fmt.Sprintf("must(k.Restart(ctx, %s))", joined(ids)))
+}
+
+// noteClick adds a line to the events, and one to the test.
+func (c *Console) noteClick(at time.Time, text, code string) {
+	c.clicks.change(func(all []click) []click { return append(all[max(0, len(all)+1-maxClicks):], click{at, code}) })
+	c.watcher.Note(watch.Event{At: at, Text: text, Detail: "by a switch", Mark: true})
+}
+
+func brokerNames(ids []int32) string {
+	if len(ids) == 1 {
+		return "broker " + joined(ids)
+	}
+	return "brokers " + joined(ids)
 }
 
 func (v *view) brokerIDs(texts []string) (ids []int32, err error) {
 	if v.At.IsZero() {
 		v.refresh(apiWait)
+	}
+	if slices.Equal(texts, []string{"all"}) {
+		for _, b := range v.BrokerTable() {
+			ids = append(ids, b.ID)
+		}
+		return ids, nil
 	}
 	for _, text := range texts {
 		id, err := strconv.ParseInt(text, 10, 32)

@@ -112,7 +112,7 @@ func (s *stream) follow() error {
 	if problem == nil {
 		return s.ctx().Err()
 	}
-	if err := s.event("problem", problem.Error()); err != nil {
+	if err := s.event("problem", records.ErrorText(problem)); err != nil {
 		return err
 	}
 	return wait.Sleep(s.ctx(), redraw)

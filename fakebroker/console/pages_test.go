@@ -65,12 +65,12 @@ func TestATopicIsCreatedAndChanged(t *testing.T) {
 		s.post(303, "/create", "topic", "users", "partitions", "2", "compact", "on")
 		s.shows("/topics/users", "2 partitions, 1 replica, compacted", "No records yet")
 		require.Contains(s, s.post(502, "/create", "topic", "users"), "already exists")
-		s.post(303, "/topics/orders/settings", "setting", "retention.ms", "value", "3600000")
+		s.post(303, "/topics/orders/settings", "setting", "retention.ms", "value", "3600000", "confirm", "orders")
 		s.shows("/topics/orders", "kept 1 h")
 		s.post(303, "/topics/orders/settings", "setting", "retention.ms", "default", "1")
 		s.shows("/topics/orders", "kept 7 days")
 		for typed, kept := range map[string]string{"3d": "kept 3 days", "60,000": "kept 60 s"} {
-			s.post(303, "/topics/orders/settings", "setting", "retention.ms", "value", typed)
+			s.post(303, "/topics/orders/settings", "setting", "retention.ms", "value", typed, "confirm", "orders")
 			s.shows("/topics/orders", kept)
 		}
 		require.Contains(s, s.post(400, "/create", "topic", "many", "partitions", "1,5"), "only between thousands")

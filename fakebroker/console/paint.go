@@ -75,9 +75,9 @@ func (p *painter) json(text string, wide bool) {
 		case c == ':':
 			p.span("", ": ")
 		case c == '"' && strings.HasPrefix(rest, ":"):
-			p.span("", token[1:len(token)-1])
+			p.span("", records.Readable(token[1:len(token)-1]))
 		case c == '"':
-			p.span("text", token)
+			p.span("text", records.Readable(token))
 		case token == "null":
 			p.span("late", token)
 		default:

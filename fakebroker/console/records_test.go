@@ -137,6 +137,11 @@ func TestADeadLetterGoesBackToItsSource(t *testing.T) {
 			require.Equal(s, "book", string(back.Value))
 			require.Equal(s, producer.Headers{own}, back.Headers)
 		}
+		again := recordLink("dead", 0, 0) + "/revive"
+		require.Contains(s, s.post(409, again), "was sent back before")
+		require.Len(s, s.values(""), 3)
+		s.post(303, again, "confirm", "yes")
+		require.Len(s, s.values(""), 4)
 		require.Contains(s, s.post(400, "/topics/orders/records/2/0/revive"), "no dead letter")
 	}, fakebroker.Topic("dead", 1))
 }

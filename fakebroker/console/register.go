@@ -31,6 +31,8 @@ func (v *view) register() (actionResult, error) {
 		return actionResult{}, errNoRegistry
 	case subject == "":
 		return actionResult{}, badRequest("the subject is missing: for the values of a topic it is TOPIC-value")
+	case strings.TrimSpace(v.form("schema")) == "":
+		return actionResult{}, badRequest("the schema is missing")
 	case err != nil:
 		return actionResult{}, err
 	}

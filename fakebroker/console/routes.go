@@ -52,8 +52,16 @@ func (c *Console) routes() *http.ServeMux {
 		mux.Handle("GET /api"+p.path, c.handle(p.json))
 		mux.HandleFunc("GET /live"+p.path, func(w http.ResponseWriter, q *http.Request) { c.stream(w, q, p) })
 	}
+	for pattern, h := range otherRoutes() {
+		mux.Handle(pattern, c.handle(h))
+	}
+	return mux
+}
+
+// otherRoutes returns the handlers of panels, forms and files, by their patterns.
+func otherRoutes() map[string]handler {
 	record := page{"/topics/{name}/records/{partition}/{offset}", "record", (*view).record}
-	for pattern, h := range map[string]handler{
+	return map[string]handler{
 		"GET /{$}":                        topicsPage.html,
 		"GET /create":                     page{template: "create", load: func(*view) (any, error) { return nil, nil }}.inPanelOf(topicsPage),
 		"GET /topics/{name}/send":         page{template: "send", load: (*view).draft}.inPanelOf(recordsPage),
@@ -79,10 +87,7 @@ func (c *Console) routes() *http.ServeMux {
 		"POST /cluster":                   action((*view).applySwitch),
 		"GET /static/{name}":              static,
 		"/":                               func(_ http.ResponseWriter, v *view) error { return notFound("there is no page %s", v.q.URL.Path) },
-	} {
-		mux.Handle(pattern, c.handle(h))
 	}
-	return mux
 }
 
 // handler writes a response, unless it returns an error.
@@ -94,16 +99,19 @@ func (c *Console) handle(h handler) http.HandlerFunc {
 		defer cancel()
 		v := c.view(q.WithContext(ctx))
 		err := h(w, v)
+		if err == nil {
+			return
+		}
+		message := records.ErrorText(err)
 		switch {
-		case err == nil:
 		case v.scripted() || strings.HasPrefix(q.URL.Path, "/api/"):
-			_ = writeJSON(w, statusOf(err), map[string]string{"error": err.Error()}) // a map of strings always encodes
+			_ = writeJSON(w, statusOf(err), map[string]string{"error": message}) // a map of strings always encodes
 		default:
 			v.Page = "error"
 			v.Panel = ""
-			v.Data = err.Error()
+			v.Data = message
 			if v.write(w, statusOf(err), "frame") != nil {
-				http.Error(w, err.Error(), statusOf(err))
+				http.Error(w, message, statusOf(err))
 			}
 		}
 	}
@@ -154,17 +162,25 @@ type actionResult struct {
 	Location string `json:"location"`
 }
 
-// action wraps every handler that changes something. It refuses in read-only mode, and logs each change.
+// action wraps every handler that changes something. It refuses in read-only mode and for internal topics, shows
+// the handler's question, and logs each change.
 func action(do func(*view) (actionResult, error)) handler {
 	return func(w http.ResponseWriter, v *view) error {
 		if !v.Writable() {
 			return errReadOnly
 		}
+		if err := refuseInternal(v.Name); err != nil && strings.HasPrefix(v.q.URL.Path, "/topics/") {
+			return err
+		}
 		result, err := do(v)
+		if q, ok := errors.AsType[*question](err); ok {
+			return q.write(w, v)
+		}
 		if err != nil {
 			return err
 		}
-		v.c.cfg.Logger.Info("console: "+text.Escape(result.Message), "from", v.q.RemoteAddr)
+		result.Message = text.Escape(result.Message)
+		v.c.cfg.Logger.Info("console: "+result.Message, "from", v.q.RemoteAddr)
 		v.refresh(pageWait)
 		if v.scripted() {
 			return writeJSON(w, http.StatusOK, result)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
@@ -24,6 +25,9 @@ type sendField struct {
 }
 
 func (v *view) draft() (any, error) {
+	if err := refuseInternal(v.Name); err != nil {
+		return nil, err
+	}
 	original, _, err := v.raw()
 	if err != nil {
 		return nil, err
@@ -70,12 +74,27 @@ func (v *view) send() (actionResult, error) {
 	return v.produce(r)
 }
 
-// redrive sends a dead letter back to its source topic.
+// redrive sends a dead letter back to its source topic. It asks before it sends one a second time.
 func (v *view) redrive() (actionResult, error) {
 	letter, _, err := v.raw()
 	if err != nil {
 		return actionResult{}, err
 	}
+	id := letterID{letter.Topic, v.Topic(v.Name).ID, letter.Partition, letter.Offset}
+	first := v.c.sentBack.add(id)
+	again := question{Title: "Send it back again?", Button: "Send a duplicate", Answer: "yes", behind: recordsPage,
+		Effects: []string{"This dead letter was sent back before, so its consumers would get it twice"}}
+	if err := v.ask(again); err != nil && !first {
+		return actionResult{}, err
+	}
+	result, err := v.sendBack(letter)
+	if err != nil && first {
+		v.c.sentBack.remove(id)
+	}
+	return result, err
+}
+
+func (v *view) sendBack(letter consumer.Record) (actionResult, error) {
 	r, _ := records.Redrive(letter)
 	if r.Topic == "" {
 		return actionResult{}, badRequest("the record is no dead letter: no header names its source")
@@ -108,6 +127,9 @@ func (v *view) redrive() (actionResult, error) {
 const maxRecord = 30 << 20
 
 func (v *view) produce(r producer.Record) (actionResult, error) {
+	if err := refuseInternal(r.Topic); err != nil {
+		return actionResult{}, err
+	}
 	p, err := producer.New(v.c.source.Client, producer.Linger(0), producer.MaxRequestSize(maxRecord))
 	if err != nil {
 		return actionResult{}, err

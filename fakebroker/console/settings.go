@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -94,25 +94,29 @@ func isSecret(e admin.ConfigEntry) bool {
 		func(end string) bool { return strings.HasSuffix(name, end) })
 }
 
-// configValue also takes a number with commas for a config in bytes or milliseconds, and a duration such as 7d for
-// the latter. The broker validates everything else.
-func configValue(name, typed string) string {
-	inMillis := strings.HasSuffix(name, ".ms")
-	if n, err := when.Int(typed, 64); err == nil && (inMillis || strings.HasSuffix(name, ".bytes")) {
-		return strconv.FormatInt(n, 10)
-	}
-	if d, err := when.Duration(typed); err == nil && inMillis && d%time.Millisecond == 0 {
-		return strconv.FormatInt(d.Milliseconds(), 10)
-	}
-	return strings.TrimSpace(typed)
-}
-
+// configure sets a config of a topic, or resets it. It asks first if the topic would keep less.
 func (v *view) configure() (actionResult, error) {
-	name := v.form("setting")
-	change := admin.ConfigChange{Resource: admin.TopicConfigs(v.Name), Name: name, Value: configValue(name, v.form("value"))}
-	message := fmt.Sprintf("%s of %s is %s", change.Name, v.Name, change.Value)
-	if v.form("default") != "" {
-		change.Op, message = admin.DeleteConfig, fmt.Sprintf("%s of %s has its default", change.Name, v.Name)
+	name, value := strings.TrimSpace(v.form("setting")), strings.TrimSpace(v.form("value"))
+	change := admin.ConfigChange{Resource: admin.TopicConfigs(v.Name), Name: name, Value: loss.Value(name, value)}
+	message := fmt.Sprintf("%s of %s is %s", name, v.Name, change.Value)
+	q := question{Title: "Set " + name + " to " + value + "?", Button: "Change the setting", Answer: v.Name,
+		behind: settingsPage}
+	switch {
+	case name == "":
+		return actionResult{}, badRequest("nothing was changed: the form names no setting")
+	case strings.TrimSpace(v.form("default")) != "":
+		change.Op = admin.DeleteConfig
+		message = fmt.Sprintf("%s of %s has its default", name, v.Name)
+		q.Title = "Use the default of " + name + "?"
+	case value == "":
+		return actionResult{}, badRequest(`nothing was changed: type a value for %s, or click "Use the default"`, name)
+	}
+	for _, l := range (loss.Change{Configs: []admin.ConfigChange{change}}).Losses(v.ctx(), v.c.admin) {
+		q.Effects = append(q.Effects, l.Text)
+		q.Typed = q.Typed || l.Records
+	}
+	if err := v.ask(q); err != nil && q.Effects != nil {
+		return actionResult{}, err
 	}
 	_, err := v.c.admin.AlterConfigs(v.ctx(), change)
 	return actionResult{message, link("topics", v.Name) + "/settings"}, err
@@ -125,6 +129,12 @@ func (v *view) create() (actionResult, error) {
 		return actionResult{}, err
 	}
 	t := admin.NewTopic{Name: strings.TrimSpace(v.form("topic")), Partitions: int(partitions), Replicas: int(replicas)}
+	if t.Name == "" {
+		return actionResult{}, badRequest("the name of the topic is missing")
+	}
+	if err := refuseInternal(t.Name); err != nil {
+		return actionResult{}, err
+	}
 	if v.form("compact") != "" {
 		t.Configs = map[string]string{"cleanup.policy": "compact"}
 	}

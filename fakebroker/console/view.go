@@ -68,7 +68,7 @@ func (v *view) Trouble() string {
 	case v.Section == "schemas":
 		return v.RegistryProblem
 	case v.Problem != "":
-		return "The cluster does not respond: " + v.Problem
+		return "The cluster does not respond: " + cmp.Or(v.c.outage(), v.Problem)
 	case v.Section == "groups" && v.GroupsProblem != "":
 		return "Groups may be missing: " + v.GroupsProblem
 	}
@@ -125,7 +125,7 @@ func (v *view) Render(name string, data any) (template.HTML, error) {
 		v.c.cfg.Logger.Error("console: a page cannot be shown", "path", v.q.URL.Path, "error", err)
 		return "", &failure{http.StatusInternalServerError, err.Error()}
 	}
-	return template.HTML(b.String()), nil
+	return template.HTML(visible(b.String())), nil
 }
 
 func (v *view) write(w http.ResponseWriter, status int, name string) error {

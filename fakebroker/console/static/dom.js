@@ -36,15 +36,19 @@ export async function ask(url, { purpose, ...options } = {}) {
   const answer = await fetch(url, { ...options, signal: abort.signal, headers: { 'X-Requested-With': 'fetch' } });
   const text = await answer.text();
   if (answer.ok) return text;
-  const reason = text.startsWith('{') ? JSON.parse(text).error : text;
-  throw new Error(reason.charAt(0).toUpperCase() + reason.slice(1));
+  const { error: reason, panel } = text.startsWith('{') ? JSON.parse(text) : { error: text };
+  throw Object.assign(new Error(reason.charAt(0).toUpperCase() + reason.slice(1)), { panel });
 }
 
 export const cancel = purpose => running.get(purpose)?.abort();
 
-// complain shows an error in its form, if that has a place for it.
+// complain shows an error in its form, if that has a place for it. A question opens in the panel.
 export function complain(error, form) {
   if (error.name === 'AbortError') return;
+  if (error.panel) {
+    $('#panel').replaceWith(parse(error.panel));
+    return ($('#panel [data-first]') ?? $('#panel')).focus(); // not the button, which a second Enter would press
+  }
   const place = form && $('[role=alert]', form);
   if (place) place.textContent = error.message;
   else toast(error.message, true);

@@ -113,7 +113,7 @@ func (f Filter) Matches(r *Record) bool {
 }
 
 func contains(place, part string) func(*Record) bool {
-	has := func(s string) bool { return strings.Contains(strings.ToLower(s), part) }
+	has := func(s string) bool { return hasText(s, part) }
 	return func(r *Record) bool {
 		return (place != "header" && has(r.Key.Text)) || (place == "" && has(r.Value.Text)) ||
 			(place != "key" && slices.ContainsFunc(r.Headers, func(h Header) bool { return has(h.Key + "=" + h.Value.Text) }))

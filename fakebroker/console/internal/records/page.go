@@ -57,7 +57,7 @@ func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
 		return nil, err
 	}
 	if err := s.search(ctx, q, scans, page); err != nil {
-		page.Problem = err.Error()
+		page.Problem = ErrorText(err)
 	}
 	lists := make([][]Record, len(q.Ends))
 	for p, l := range scans {

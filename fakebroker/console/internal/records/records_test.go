@@ -106,3 +106,35 @@ func FuzzFilter(f *testing.F) {
 		require.Equal(t, have > limit, above.Matches(&r))
 	})
 }
+
+func TestAFilterFindsTextHoweverJSONHasEscapedIt(t *testing.T) {
+	for _, c := range [][2]string{
+		{`{"city":"K\u00f6ln"}`, "köln"}, {`{"city":"K\u00D6LN"}`, "köln"}, {`{"city":"K\u00f6ln"}`, `k\u00f6ln`},
+		{`{"team":"R\u0026D"}`, "R&D"}, {`{"url":"a\/b"}`, "a/b"}, {`["\ud83d\ude00"]`, "😀"}, {`"K\u00f6ln"`, "köln"},
+		{`{"say":"a \"b\""}`, `'a "b"'`}, {`{"dir":"C:\\new"}`, `c:\new`}, {`{"body":"{\"city\":\"K\\u00f6ln\"}"}`, "köln"},
+		{`INFO got {"city":"K\u00f6ln"}`, "köln"}, {"a\u202eb", `\u202e`}, {`\ud83d\u00f6 \u12`, "ö"},
+	} {
+		data := []byte(c[0])
+		for prefix, raw := range map[string]consumer.Record{"": {Value: data}, "key:": {Key: data},
+			"header:": {Headers: consumer.Headers{{Key: "h", Value: data}}}} {
+			r := Source{}.Decode(t.Context(), raw)
+			for text, want := range map[string]bool{c[1]: true, "zürich": false} {
+				f, err := ParseFilter(prefix + text)
+				require.NoError(t, err)
+				require.Equal(t, want, f.Matches(&r), "%s%s in %s", prefix, text, data)
+			}
+		}
+	}
+}
+
+func FuzzReadableJSONHasTheSameValue(f *testing.F) {
+	f.Add(`K\u00f6ln \u0026 \/ \ud83d\ude00 \u0022 \u005c \\u00f6 \n \u202e \ud83d`)
+	f.Fuzz(func(t *testing.T, inner string) {
+		var want, got string
+		readable := Readable(`"` + inner + `"`)
+		if json.Unmarshal([]byte(`"`+inner+`"`), &want) == nil {
+			require.NoError(t, json.Unmarshal([]byte(readable), &got))
+			require.Equal(t, want, got)
+		}
+	})
+}

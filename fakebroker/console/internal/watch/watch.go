@@ -199,6 +199,6 @@ func problem(err error) string {
 	if err == nil {
 		return ""
 	}
-	line, _, _ := strings.Cut(err.Error(), "\n")
+	line, _, _ := strings.Cut(records.ErrorText(err), "\n")
 	return line
 }

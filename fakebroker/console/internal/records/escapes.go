@@ -1,0 +1,93 @@
+package records
+
+import (
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/ottla-kafka/ottla/wire/text"
+)
+
+// Readable returns JSON without the escapes that it does not need, such as Python's \u00f6 and Go's \u0026. Quotes,
+// backslashes and characters that cannot be seen keep theirs.
+func Readable(json string) string {
+	return unescape(json, func(r rune) bool { return r == '"' || r == '\\' || text.Escape(string(r)) != string(r) })
+}
+
+// unescape replaces JSON's escapes with their characters, unless keep is true for one. The text need not be JSON, and
+// may be truncated anywhere.
+func unescape(s string, keep func(rune) bool) string {
+	var b strings.Builder
+	for {
+		i := strings.IndexByte(s, '\\')
+		if i < 0 {
+			break
+		}
+		b.WriteString(s[:i])
+		r, size := escapeAt(s[i:])
+		if r < 0 || keep(r) {
+			b.WriteString(s[i : i+size])
+		} else {
+			b.WriteRune(r)
+		}
+		s = s[i+size:]
+	}
+	if b.Len() == 0 {
+		return s
+	}
+	return b.String() + s
+}
+
+// escapeAt decodes the escape at the start of s. The rune is negative if the backslash begins none.
+func escapeAt(s string) (r rune, size int) {
+	if len(s) > 1 {
+		if i := strings.IndexByte(`"\/bfnrt`, s[1]); i >= 0 {
+			return rune("\"\\/\b\f\n\r\t"[i]), 2
+		}
+	}
+	const unit = len(`\u0000`)
+	code := func(s string) rune {
+		if len(s) < unit || !strings.HasPrefix(s, `\u`) {
+			return -1
+		}
+		n, err := strconv.ParseUint(s[2:unit], 16, 16)
+		if err != nil {
+			return -1
+		}
+		return rune(n)
+	}
+	r = code(s)
+	switch {
+	case r < 0:
+		return -1, 1
+	case !utf16.IsSurrogate(r):
+		return r, unit
+	}
+	r = utf16.DecodeRune(r, code(s[unit:]))
+	if r == utf8.RuneError {
+		return -1, 1
+	}
+	return r, 2 * unit
+}
+
+// maxNesting is how often a filter removes escapes. A string in JSON often holds JSON itself.
+const maxNesting = 3
+
+// hasText reports whether s has part, which is in lower case, however JSON has escaped it.
+func hasText(s, part string) bool {
+	if strings.Contains(part, `\`) && strings.Contains(strings.ToLower(text.Escape(s)), part) {
+		return true // as the page shows it
+	}
+	for range maxNesting + 1 {
+		if strings.Contains(strings.ToLower(s), part) {
+			return true
+		}
+		plainer := unescape(s, func(rune) bool { return false })
+		if len(plainer) == len(s) {
+			break
+		}
+		s = plainer
+	}
+	return false
+}
