@@ -153,7 +153,7 @@ var mutantTable = []mutant{
 	brokenReplicas("commits below the minimum"),
 	brokenReplicas("acknowledges at once"),
 	brokenReplicas("ignores divergence"),
-	brokenReplicas("cuts at the watermark"),
+	brokenReplicas("truncates at the watermark"),
 }
 
 // Every mutant of the broker must be in mutantTable exactly once. One that no test looks for proves nothing.
