@@ -136,7 +136,7 @@ func (a *Admin) committedAt(ctx context.Context, broker int32, groups []string) 
 	}
 	again := slices.DeleteFunc(slices.Clone(groups), func(group string) bool {
 		err := results[group].err
-		refused := errors.As(err, new(errcode.Code)) && !errors.Is(err, errcode.GroupIdNotFound)
+		refused := errors.As(err, new(errcode.Code))
 		tooLarge := errors.Is(err, client.ErrProtocol) || errors.Is(err, client.ErrDisconnected)
 		return !refused && !tooLarge && !unsupported(err)
 	})
@@ -167,6 +167,9 @@ func (a *Admin) fetchBatches(ctx context.Context, broker int32, groups []string,
 }
 
 func offsetsOf(g message.OffsetFetchResponseGroup) groupOffsets {
+	if errcode.Code(g.ErrorCode) == errcode.GroupIdNotFound { // Apache Kafka responds with no offsets instead
+		return groupOffsets{}
+	}
 	if g.ErrorCode != 0 {
 		cause := fmt.Errorf("group %q: %w", g.GroupId, errcode.FromCode(g.ErrorCode))
 		return groupOffsets{err: &client.OpError{Op: "OffsetFetch", Partition: -1, Attempts: 1, Err: cause}}

@@ -61,12 +61,16 @@ func networkKeys() property.Table[Config] {
 }
 
 func applySeeds(c *Config, value string) error {
-	c.setSeeds(strings.FieldsFunc(value, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }))
+	c.setSeeds(splitSeeds(value))
 	return nil
 }
 
 // listenerPrefix matches the name in front of an address that was copied from a broker's listeners.
 var listenerPrefix = regexp.MustCompile(`^([A-Z][A-Z0-9_-]*|(?i:plaintext|ssl|sasl_plaintext|sasl_ssl))://`)
+
+func splitSeeds(list string) []string {
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+}
 
 // setSeeds drops the names of listeners, as Java does. Such a name does not choose the protocol.
 func (c *Config) setSeeds(addrs []string) {

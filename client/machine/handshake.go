@@ -170,11 +170,14 @@ func (h *Handshake) onVersionsResponse(body []byte) HandshakeEffects {
 		version = 0 // a broker that does not know the version responds in version 0 (KIP-511)
 	}
 	var resp message.ApiVersionsResponse
-	if err := resp.ReadFrom(wire.NewReader(body), version); err != nil {
-		return h.fail("ApiVersions response in version %d: %w", version, err)
-	}
-	if unsupported {
+	err := resp.ReadFrom(wire.NewReader(body), version)
+	switch {
+	case unsupported && err != nil: // librdkafka's mock cluster uses another version for the rest
+		return h.fallBack(&message.ApiVersionsResponse{})
+	case unsupported:
 		return h.fallBack(&resp)
+	case err != nil:
+		return h.fail("ApiVersions response in version %d: %w", version, err)
 	}
 	if code := errcode.Code(resp.ErrorCode); code != errcode.None {
 		return h.fail("ApiVersions: %w", code)

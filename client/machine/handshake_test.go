@@ -87,6 +87,17 @@ func TestHandshakeFallsBackToAVersionTheBrokerNames(t *testing.T) {
 	}
 }
 
+// librdkafka's mock cluster sends the error code, and then a body that no version has.
+func TestHandshakeFallsBackWhateverFollowsTheErrorCode(t *testing.T) {
+	h := machine.NewHandshake(hello(""))
+	head, _ := sentRequest(t, h.Start())
+	frame := wire.AppendResponseHeader(nil, head.Key, head.Version, head.CorrelationID)
+	frame = append(frame, 0, byte(errcode.UnsupportedVersion), 2, 0, 18, 0, 0, 0, 2)
+	head, _ = sentRequest(t, h.Received(frame))
+	require.Zero(t, head.Version)
+	require.True(t, h.Received(responseFrame(t, head, 0, versions(2))).Up)
+}
+
 func TestHandshakeAsksTwiceAtMost(t *testing.T) {
 	h := machine.NewHandshake(hello(""))
 	e := h.Start()

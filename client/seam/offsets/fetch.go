@@ -106,6 +106,9 @@ func Fetch(ctx context.Context, cl *client.Client, q Query) (map[client.TopicPar
 	}
 	req.Groups = []message.OffsetFetchRequestGroup{g}
 	resp, err := cl.Request(ctx, client.Coordinator(client.GroupCoordinator, q.Group).Versions(1, most), req)
+	if errors.Is(err, errcode.GroupIdNotFound) {
+		return uncommitted(out), nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -121,6 +124,9 @@ func Fetch(ctx context.Context, cl *client.Client, q Query) (map[client.TopicPar
 		}
 	}
 	for _, g := range response.Groups {
+		if errcode.Code(g.ErrorCode) == errcode.GroupIdNotFound {
+			return uncommitted(out), nil
+		}
 		if err := outcome(g.ErrorCode); err != nil {
 			return nil, &client.OpError{Op: "OffsetFetch", Partition: -1, Attempts: 1, Err: fmt.Errorf("group %q: %w", g.GroupId, err)}
 		}
@@ -134,6 +140,15 @@ func Fetch(ctx context.Context, cl *client.Client, q Query) (map[client.TopicPar
 		}
 	}
 	return out, nil
+}
+
+// uncommitted gives each partition the result of a group without offsets. That is how Apache Kafka responds for a group
+// that does not exist. Other brokers, such as kfake, respond with GROUP_ID_NOT_FOUND.
+func uncommitted(results map[client.TopicPartition]Fetched) map[client.TopicPartition]Fetched {
+	for tp := range results {
+		results[tp] = Fetched{Offset: Offset{At: -1, Epoch: -1}}
+	}
+	return results
 }
 
 // fetch is an OffsetFetch request that adapts its fields to the version in which it is encoded.
