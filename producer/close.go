@@ -110,6 +110,16 @@ func (p *Producer) awaitCallbacks(ctx context.Context) bool {
 	}
 }
 
+// beginFlush makes batches ignore linger.ms until end is called.
+func (p *Producer) beginFlush() (f *flush, end func()) {
+	f = &flush{done: make(chan struct{})}
+	f.left.Store(1) // keeps the flush from finishing while its batches are being counted
+	p.loop.control(func() { p.loop.flush(f) })
+	return f, func() {
+		p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Relaxed}) })
+	}
+}
+
 // Flush sends all buffered records at once, and waits until each has its result and its callback has run. Flush does
 // not report failed records; their callbacks do. If ctx ends first, Flush returns its cause, and the records are still
 // sent. If ctx has already ended, Flush does nothing.
@@ -122,15 +132,13 @@ func (p *Producer) Flush(ctx context.Context) error {
 		return ErrClosed
 	default:
 	}
-	f := &flush{done: make(chan struct{})}
-	f.left.Store(1) // keeps the flush from finishing while its batches are being counted
-	p.loop.control(func() { p.loop.flush(f) })
+	f, end := p.beginFlush()
 	select {
 	case <-f.done:
 	case <-ctx.Done():
 	case <-p.closeDone:
 	}
-	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Relaxed}) })
+	end()
 	select {
 	case <-f.done: // success wins if ctx ended at the same moment
 		return nil

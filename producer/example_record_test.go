@@ -2,6 +2,7 @@ package producer_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -29,6 +30,35 @@ func ExampleHeaders_Get() {
 	h := producer.Headers{{Key: "trace", Value: []byte("a1")}, {Key: "shop", Value: []byte("7")}}
 	fmt.Printf("%s %v\n", h.Get("shop"), h.Get("user") == nil)
 	// Output: 7 true
+}
+
+func ExampleHeaders_Set() {
+	read := producer.Headers{{Key: "trace", Value: []byte("a1")}, {Key: "shop", Value: []byte("7")}}
+	r := producer.Record{Topic: "orders", Headers: read}
+	r.Headers.Set("trace", []byte("b2"))
+	fmt.Printf("%s\n%s\n", r.Headers, read)
+	// Output:
+	// [{shop 7} {trace b2}]
+	// [{trace a1} {shop 7}]
+}
+
+func ExampleProducer_SendEach() {
+	cl, stop := connect()
+	defer stop()
+	p, _ := producer.New(cl)
+	defer p.Close()
+	results, _ := p.SendEach(context.Background(), []producer.Record{
+		{Topic: "orders", Key: []byte("42"), Value: []byte("book")},
+		{Topic: "orders", Key: []byte("42"), Value: make([]byte, 2<<20)},
+		{Topic: "orders", Key: []byte("42"), Value: []byte("pen")},
+	})
+	for _, r := range results {
+		fmt.Println(r.Offset, errors.Is(r.Err, producer.ErrRecordTooLarge))
+	}
+	// Output:
+	// 0 false
+	// -1 true
+	// 1 false
 }
 
 // A record without a callback costs nothing extra. If it is lost, the log and the error of Close say so.

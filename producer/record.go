@@ -27,6 +27,18 @@ func (h Headers) Get(key string) []byte {
 	return nil
 }
 
+// Set replaces all headers with that key by one at the end. It makes a new slice, so it is safe on the headers of a
+// record that was read, and on headers that several records share.
+func (h *Headers) Set(key string, value []byte) {
+	out := make(Headers, 0, len(*h)+1)
+	for _, header := range *h {
+		if header.Key != key {
+			out = append(out, header)
+		}
+	}
+	*h = append(out, Header{Key: key, Value: value})
+}
+
 // wire converts the headers for the encoder.
 func (h Headers) wire() []record.Header { return headers.Wire(h) }
 

@@ -2,6 +2,7 @@ package crowd
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer"
@@ -51,6 +52,14 @@ var producerCalls = table[*producer.Producer]{
 		},
 		"SendAll": func(l *life, p *producer.Producer) error {
 			_, err := p.SendAll(l.ctx(), l.records)
+			return err
+		},
+		"SendEach": func(l *life, p *producer.Producer) error {
+			records := slices.Collect(l.records)
+			results, err := p.SendEach(l.ctx(), records)
+			for i, result := range results {
+				_ = l.result(records[i], result.Err)
+			}
 			return err
 		},
 		"Submit": func(l *life, p *producer.Producer) error {

@@ -1,0 +1,112 @@
+package producer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/producer/machine"
+)
+
+// Result is the outcome of one record of SendEach. If Err is nil, Ack says where the record is.
+type Result struct {
+	Ack
+	Err error
+}
+
+// SendEach sends the records together, and waits for their results. results[i] belongs to records[i]. A record that
+// fails does not stop the others. err is nil if all were acknowledged; otherwise it counts the failed ones, and wraps
+// the error of the first.
+//
+// If ctx ends first, records that are buffered or in flight are still sent, and their error is ErrOutcomeUnknown.
+func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Result, err error) {
+	c := newCollector(records)
+	refused := map[string]error{} // topics for which a record has waited in vain; the others would wait as long, each
+	for i, r := range records {
+		err := refused[r.Topic]
+		if err == nil {
+			began := time.Now()
+			err = p.submit(ctx, &r, c.callback(i), 0)
+			if time.Since(began) >= p.cfg.MaxBlock && p.cfg.MaxBlock > 0 {
+				refused[r.Topic] = err
+			}
+		}
+		if err != nil {
+			c.callback(i)(c.results[i].Ack, err)
+		}
+	}
+	_, end := p.beginFlush()
+	defer end()
+	c.await(ctx)
+	return c.results, c.summary()
+}
+
+// A collector gathers the results of SendEach. Callbacks that come after the call has returned only fill its channel.
+type collector struct {
+	results []Result
+	arrived chan indexedResult // has room for all
+}
+
+type indexedResult struct {
+	index int
+	Result
+}
+
+// errNoResult marks the records that await still waits for.
+var errNoResult = errors.New("no result yet")
+
+func newCollector(records []Record) *collector {
+	c := &collector{results: make([]Result, len(records)), arrived: make(chan indexedResult, len(records))}
+	for i, r := range records {
+		c.results[i] = Result{Ack{Topic: r.Topic, Partition: -1, Offset: -1}, errNoResult}
+	}
+	return c
+}
+
+func (c *collector) callback(index int) func(Ack, error) {
+	return func(ack Ack, err error) { c.arrived <- indexedResult{index, Result{ack, err}} }
+}
+
+func (c *collector) await(ctx context.Context) {
+	for range c.results {
+		select {
+		case r := <-c.arrived:
+			c.results[r.index] = r.Result
+		case <-ctx.Done():
+			c.giveUp(context.Cause(ctx))
+			return
+		}
+	}
+}
+
+// giveUp takes the results that have arrived, and gives the other records an unknown outcome.
+func (c *collector) giveUp(cause error) {
+	for range len(c.arrived) {
+		r := <-c.arrived
+		c.results[r.index] = r.Result
+	}
+	for i := range c.results {
+		if r := &c.results[i]; r.Err == errNoResult {
+			r.Err = failed(machine.Unknown, fmt.Errorf("send to %s: ctx ended: %w", r.Topic, cause))
+		}
+	}
+}
+
+func (c *collector) summary() error {
+	first, count := 0, 0
+	for i, r := range c.results {
+		if r.Err == nil {
+			continue
+		}
+		if count == 0 {
+			first = i
+		}
+		count++
+	}
+	if count == 0 {
+		return nil
+	}
+	return fmt.Errorf("%d of %d records failed, the first at index %d: %w",
+		count, len(c.results), first, c.results[first].Err)
+}
