@@ -10,6 +10,7 @@ import (
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
+	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -25,6 +26,17 @@ func Consumer(cl *client.Client, opts ...Option) consumer.Option {
 		cfg.Middleware = append(cfg.Middleware, c.surround)
 		cfg.OnCommit = append(cfg.OnCommit, c.committed)
 	}
+}
+
+// Extract returns ctx with the trace context that the sender put into a record. Consumer does that for the handlers of
+// single records. Use Extract in RunBatches and in loops, as the parent of a span or for trace.LinkFromContext. If the
+// record has no trace context, the result has no span. Of the options, only Propagator counts.
+func Extract(ctx context.Context, r consumer.Record, opts ...Option) context.Context {
+	return extract(ctx, newConfig(opts).Propagator, r.Headers)
+}
+
+func extract(ctx context.Context, p propagation.TextMapPropagator, headers consumer.Headers) context.Context {
+	return p.Extract(trace.ContextWithSpanContext(ctx, trace.SpanContext{}), (*carrier)(&headers))
 }
 
 // consuming has the tracing state of one consumer.
@@ -66,7 +78,7 @@ var errNoReturn = errors.New("the handler did not return")
 func (c *consuming) surround(next consumer.Handler) consumer.Handler {
 	return func(ctx context.Context, r consumer.Record) (err error) {
 		outer := trace.SpanFromContext(ctx)
-		ctx = c.Propagator.Extract(trace.ContextWithSpanContext(ctx, trace.SpanContext{}), (*carrier)(&r.Headers))
+		ctx = extract(ctx, c.Propagator, r.Headers)
 		sent := trace.SpanContextFromContext(ctx)
 		if c.NewTraces || outer.SpanContext().IsValid() {
 			ctx = trace.ContextWithSpan(ctx, outer)

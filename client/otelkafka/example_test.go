@@ -38,6 +38,22 @@ func Example() {
 	// Output: in the trace of the checkout: true
 }
 
+func ExampleExtract() {
+	sent := []byte("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")
+	batch := []consumer.Record{{Headers: consumer.Headers{{Key: "traceparent", Value: sent}}}, {}}
+
+	ctx, write := sdktrace.NewTracerProvider().Tracer("sink").Start(context.Background(), "write")
+	defer write.End()
+	for _, r := range batch {
+		link := trace.LinkFromContext(otelkafka.Extract(ctx, r))
+		write.AddLink(link)
+		fmt.Println(link.SpanContext.IsValid(), link.SpanContext.SpanID())
+	}
+	// Output:
+	// true 00f067aa0ba902b7
+	// false 0000000000000000
+}
+
 func ExampleStreams() {
 	k, _ := fakebroker.New()
 	defer k.Close()

@@ -65,6 +65,7 @@ type carrier producer.Headers
 
 func (c *carrier) Get(key string) string { return string(producer.Headers(*c).Get(key)) }
 
+// Set appends, because OnSend has copied the headers and removed the old ones.
 func (c *carrier) Set(key, value string) {
 	*c = append(*c, producer.Header{Key: key, Value: []byte(value)})
 }
