@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/sasl"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Config is the configuration of a client. DefaultConfig fills it, options change it. Sizes are in bytes. Zero means zero, not
@@ -86,6 +87,8 @@ type Config struct {
 	// MaxQueued is how many requests may be queued or in flight on one connection (4096). Further ones fail with
 	// ErrQueueFull.
 	MaxQueued int
+	// MaxVersions are the latest versions of requests that the client may use; see MaxVersion.
+	MaxVersions map[wire.Key]int16
 	// MemoryBudget limits the bytes that all producers and consumers of this client hold together. With zero, the
 	// default, only buffer.memory and the fetch sizes apply. Fetching leaves a quarter of the budget to producers, so
 	// that handlers can always send.
@@ -97,6 +100,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Observers are notified of connections, requests and metadata.
 	Observers []Observer
+	// OnBatch are called for each record batch that is written or read.
+	OnBatch []func(BatchEvent)
 	// Seed is the random seed for back-off jitter, to make tests repeatable. Zero means a random one. For the bootstrap
 	// servers, see Seeds.
 	Seed uint64

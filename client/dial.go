@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // dialError is a failed attempt to connect, with the stage that failed and a hint for the user.
@@ -236,6 +237,9 @@ func (c *conn) handshake(ctx context.Context, broker int32, version int16) (h *m
 	stop := context.AfterFunc(ctx, func() { c.nc.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	hello := cl.hello(broker)
+	if limit, ok := cl.cfg.MaxVersions[wire.KeyApiVersions]; ok {
+		version = min(version, limit)
+	}
 	hello.APIVersionsBelow = version + 1
 	h = machine.NewHandshake(hello)
 	stopDetect := c.detectHTTP(ctx, broker < 0)
@@ -253,7 +257,7 @@ func (c *conn) handshake(ctx context.Context, broker int32, version int16) (h *m
 	if err != nil {
 		return h, stage, err
 	}
-	c.versions, c.nextCorr = h.Versions(), h.NextCorrelation()
+	c.versions, c.nextCorr = limitVersions(h.Versions(), cl.cfg.MaxVersions), h.NextCorrelation()
 	c.session = machine.NewSession(sent, time.Now(), h.SessionLifetime(), false, cl.randomFraction())
 	cl.learnFeatures(h.Features())
 	if hello.Mechanism != "" {

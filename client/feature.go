@@ -4,13 +4,13 @@ import "github.com/ottla-kafka/ottla/client/machine"
 
 // Feature returns the level of a feature of the cluster, such as "transaction.version" (KIP-584). Level 0 means that it is off
 // or unknown. The epoch grows with each change of any feature. ok is false before the first connection, and with brokers
-// older than 2.7.
+// older than 2.7. MaxVersion can lower the level of transaction.version.
 func (c *Client) Feature(name string) (level int16, epoch int64, ok bool) {
 	f := c.features.Load()
 	if f == nil {
 		return 0, -1, false
 	}
-	return f.Level(name), f.Epoch, true
+	return limitFeature(name, f.Level(name), c.cfg.MaxVersions), f.Epoch, true
 }
 
 // learnFeatures stores the feature levels from a new connection, unless newer ones are known.

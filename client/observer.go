@@ -11,7 +11,7 @@ import (
 // call it at once. Its methods must not block and must not call the client. Embed NopObserver, so that your type still compiles when
 // the interface gets more methods.
 //
-// Observers see requests, not records. For records use an interceptor of the producer or consumer.
+// Observers see requests, not records. For batches use OnBatch, and for records an interceptor.
 type Observer interface {
 	// Connected is called after an attempt to connect, successful or not.
 	Connected(ConnectEvent)
@@ -87,6 +87,18 @@ type NoteEvent struct {
 	Partition int32
 	Text      string
 	Err       errcode.Code
+}
+
+// BatchEvent is a record batch that was written or read; see OnBatch. A batch that is read again, as after a seek,
+// counts again. Transaction markers and batches that read_committed skips do not count.
+type BatchEvent struct {
+	Role      string // "producer" or "consumer"
+	Topic     string
+	Partition int32
+	Records   int // all of the batch, also if a consumer begins in its middle
+	// Bytes is the size on the wire, and UncompressedBytes what that would be without compression.
+	Bytes, UncompressedBytes int
+	Compression              string // "none", "gzip", "snappy", "lz4" or "zstd"
 }
 
 // NopObserver does nothing. Embed it.

@@ -4,19 +4,32 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
+	"maps"
 	"net"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/sasl"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Option changes a Config. Options run in order, so a later one wins.
 type Option func(*Config)
 
 // Seeds sets the bootstrap servers, as host:port (bootstrap.servers). The client learns the other brokers from them.
-// The name of a listener in front, as in PLAINTEXT://broker:9092, is ignored.
+// An argument may be a list with commas, as in "a:9092,b:9092". The name of a listener in front, as in
+// PLAINTEXT://broker:9092, is ignored.
 func Seeds(addrs ...string) Option {
-	return func(c *Config) { c.setSeeds(addrs) }
+	return func(c *Config) {
+		var all []string
+		for _, list := range addrs {
+			seeds := splitSeeds(list)
+			if len(seeds) == 0 {
+				seeds = []string{list} // Validate reports it; a variable is probably unset
+			}
+			all = append(all, seeds...)
+		}
+		c.setSeeds(all)
+	}
 }
 
 // ClusterSource is a cluster with its own way to connect: a broker in the same process, a proxy, a tunnel.
@@ -114,6 +127,29 @@ func Logger(l *slog.Logger) Option {
 		l = slog.New(slog.DiscardHandler)
 	}
 	return func(c *Config) { c.Logger = l }
+}
+
+// OnBatch adds a function that is called for each record batch that a broker has acknowledged, and for each that a
+// consumer begins to read. Use it for metrics by topic. Several goroutines may call f at once. It must not block, and
+// must not call the client or anything that uses the client.
+func OnBatch(f func(BatchEvent)) Option {
+	return func(c *Config) {
+		if f != nil {
+			c.OnBatch = append(c.OnBatch, f)
+		}
+	}
+}
+
+// MaxVersion limits the version of one kind of request, for a broker that claims more than it implements. The client
+// then acts as if the brokers knew no later version. With -1 it acts as if they did not know the request.
+// Groups and transactions fall back to their older protocols if the limit requires that.
+func MaxVersion(key wire.Key, version int16) Option {
+	return func(c *Config) {
+		limits := map[wire.Key]int16{}
+		maps.Copy(limits, c.MaxVersions) // a Config that this one was copied from keeps its own
+		limits[key] = version
+		c.MaxVersions = limits
+	}
 }
 
 // Observe adds an observer; nil adds none. Several may be added; each is called in turn.

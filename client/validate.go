@@ -50,6 +50,7 @@ func (c *Config) Validate() error {
 	c.validateTimes(bad)
 	c.validateSizes(bad)
 	c.validateSecurity(bad)
+	c.validateMaxVersions(bad)
 	return errors.Join(errs...)
 }
 

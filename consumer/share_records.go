@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -72,6 +73,9 @@ func (w *walk) read(batch []byte) error {
 	it, err := record.Open(batch, record.ReadOptions{Decompressor: w.part.s.codecs, Limit: c.cfg.MaxDecompressed, SkipCRC: !c.cfg.CheckCRC})
 	if err != nil {
 		return err
+	}
+	if !h.Control() {
+		fetch.ReportBatch(c.cl.Config().OnBatch, w.part.TopicPartition, &it, len(batch))
 	}
 	shared := newTemplate(w.part.Topic, w.part.Partition, h.PartitionLeaderEpoch, timestampType(&h), nil)
 	for !h.Control() && !w.finished() && it.Advance() {

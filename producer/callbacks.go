@@ -34,10 +34,25 @@ func (l *loop) completeBatch(v *machine.Verdict) {
 	if v.Outcome == machine.Acked {
 		p.meter.SentRecords.Add(int64(b.Entries.Len() - len(b.Refused)))
 		p.meter.SentBytes.Add(int64(v.Batch.Size))
+		p.reportBatch(b)
 	} else {
 		l.failBatch(b, v)
 	}
 	p.callbacks.add(b)
+}
+
+// reportBatch passes an acknowledged batch to the functions of client.OnBatch.
+func (p *Producer) reportBatch(b *batch) {
+	if len(p.onBatch) == 0 {
+		return
+	}
+	e := client.BatchEvent{
+		Role: "producer", Topic: b.part.topic.name, Partition: b.part.index, Records: int(b.m.Count),
+		Bytes: b.m.Size, UncompressedBytes: b.plainSize, Compression: string(p.cfg.Compression),
+	}
+	for _, f := range p.onBatch {
+		f(e)
+	}
 }
 
 // failBatch gives each entry of a batch an error, unless it has one.

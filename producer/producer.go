@@ -26,6 +26,7 @@ type Producer struct {
 	cl           *client.Client
 	cfg          Config
 	meter        *seam.Meter
+	onBatch      []func(client.BatchEvent)
 	mem          *buffer.Memory
 	sizes        *sizing.Policy
 	ageStep      int64 // ms; see ledger.AgeSteps
@@ -116,6 +117,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		mem:       buffer.New(int(cfg.BufferMemory)),
 		wanted:    make(map[string]*interest),
 		missing:   make(map[string]bool),
+		onBatch:   cl.Config().OnBatch,
 		released:  make(chan struct{}, 1),
 		closeDone: make(chan struct{}),
 		ageStep:   max(cfg.DeliveryTimeout.Milliseconds()/ledger.AgeSteps, 1),

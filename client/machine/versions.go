@@ -68,5 +68,9 @@ func (e *VersionError) Error() string {
 	if e.BrokerMax < 0 {
 		return fmt.Sprintf("the broker does not know %v requests", e.Key)
 	}
+	if e.BrokerMax < e.BrokerMin {
+		return fmt.Sprintf("the broker speaks %v from version %d, but client.MaxVersion allows at most %d",
+			e.Key, e.BrokerMin, e.BrokerMax)
+	}
 	return fmt.Sprintf("%v is needed in version %d to %d, the broker speaks %d to %d", e.Key, e.WantMin, e.WantMax, e.BrokerMin, e.BrokerMax)
 }

@@ -13,6 +13,7 @@ type cursor struct {
 	filter    machine.AbortedFilter
 	committed bool // read_committed: skip aborted transactions
 	options   record.ReadOptions
+	size      int   // of the open batch, in bytes
 	finished  int64 // offset after the last finished batch; -1 if none
 	opened    int64 // offset after the open batch; -1 if unknown
 }
@@ -51,6 +52,7 @@ func (c *cursor) next(it *record.Iterator, from int64) (ok bool, err error) {
 		if err := it.Reset(batch, c.options); err != nil {
 			return false, wrap(err)
 		}
+		c.size = len(batch)
 		return true, nil
 	}
 	return false, nil

@@ -35,6 +35,7 @@ type Driver struct {
 	opts     Options
 	cl       *client.Client
 	budget   *seam.Budget // the part of the client's memory budget that fetching may use
+	onBatch  []func(client.BatchEvent)
 	prefetch prefetch
 	maxGrown int             // the most that a window may grow a fetch to
 	ctx      context.Context // ends with Close
@@ -83,6 +84,7 @@ func New(o Options) *Driver {
 		opts: o, cl: o.Client, budget: seam.BudgetOf(o.Client).ForFetching(), ctx: ctx, cancel: cancel,
 		wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), ready: make(chan struct{}, 1),
 		machine: machine.New(o.Machine), cells: map[machine.TopicPartition]*Cell{}, evicted: map[*Cell]bool{},
+		onBatch: o.Client.Config().OnBatch,
 	}
 	d.prefetch.limit = 2 * int64(max(o.Machine.MaxBytes, o.Machine.MaxPartitionBytes))
 	d.maxGrown = o.Client.Config().MaxResponseBytes / 2

@@ -265,6 +265,7 @@ func (r *Reader) openBatch() {
 	g.Cell.epoch.Store(g.Header.PartitionLeaderEpoch)
 	g.Cell.setTopic(g.Chunk.TopicID)
 	seam.MeterOf(r.d.cl).FetchedRecords.Add(int64(g.Header.Count))
+	ReportBatch(r.d.onBatch, g.Cell.TopicPartition, &g.It, g.cursor.size)
 	// The application's goroutine must not wait for memory that only it can free. So a decompressed batch may overdraw
 	// the budget, by up to max.decompressed.batch.bytes, and fetches wait longer instead.
 	if n := int64(cap(g.It.Decompressed())); n > 0 {
