@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -19,57 +18,35 @@ type claim struct {
 	lifetime context.Context // ends, with the cause, when the claim ends or its drain times out
 	end      context.CancelCauseFunc
 
-	ownership     context.Context // from the member: ends when the partition is revoked or lost
-	state         machine.Claim
-	cell          *fetch.Cell // nil until fetching starts
-	start         where       // target of a Seek that came before fetching started
-	startErr      error       // error of the last attempt to find the start offset
-	committed     position    // the group's offset, as far as known; Offset is -1 if none
-	repeatAt      time.Time   // when to send that commit again (see repeatAfter); zero: never
-	txnOffset     position    // offset that the open transaction has sent; Offset is -1 if none
-	portionOffset int64       // position at the last call of intake.Portion; -1 if none
-	beforeSeek    *span       // the open transaction's records at the time of the last Seek
-	final         *position   // last offset to commit, once processing has ended in a revocation
-	first         int64       // first offset that was delivered; -1 if none
-	deliveredEnd  int64       // offset after the last record that may have been delivered, or -1
-	overdue       bool        // the drain timed out with records in progress
-	missed        bool        // noteMissed has run
+	ownership    context.Context // from the member: ends when the partition is revoked or lost
+	state        machine.Claim
+	cell         *fetch.Cell // nil until fetching starts
+	start        where       // target of a Seek that came before fetching started
+	startErr     error       // error of the last attempt to find the start offset
+	committed    position    // the group's offset, as far as known; Offset is -1 if none
+	repeatAt     time.Time   // when to send that commit again (see repeatAfter); zero: never
+	first        int64       // first offset that was delivered; -1 if none
+	deliveredEnd int64       // offset after the last record that may have been delivered, or -1
+	overdue      bool        // the drain timed out with records in progress
+	missed       bool        // noteMissed has run
 
 	paused      bool         // by the application
 	incarnation *incarnation // never nil
 	ending      context.Context
 	beginEnding context.CancelCauseFunc // cancels ending when the revocation begins
-	more        chan struct{}           // capacity 1: wakes the handler of Serve
-	engineState
-}
 
-// engineState is the state that one call of Run or Serve keeps for a claim. It is zero outside such a call.
-type engineState struct {
-	work           *streak.Work[Record]
-	handling       context.Context // passed to handlers; ends with the claim, or with Run or Serve
-	cancelHandling context.CancelCauseFunc
-	buffer         int // see engine.bufferLimits
-	bufferBytes    int
-	charged        int                  // bytes of work that are charged to the memory budget
-	calls          int                  // records that are inside a handler of Run right now
-	head           head                 // see warnHeldBack
-	queued         bool                 // the claim is in engine.runQueue
-	watched        bool                 // the claim is in streaks.watched
-	throttled      bool                 // paused because its buffer is full; see updateThrottle
-	serving        bool                 // the handler of Serve is running
-	served         bool                 // the handler of Serve has returned
-	current        *machine.Job[Record] // the record that the handler of Serve is processing; nil or &taken
-	taken          machine.Job[Record]
-	currentSince   time.Time
-	goroutine      string  // id of the goroutine that runs the handler of Serve
-	errs           []error // partition errors that the handler of Serve has yet to get
+	tracker   tracker     // never nil
+	loop      loopTracker // the tracker while no pump runs
+	throttled bool        // the tracker wants no more records for now
 }
 
 func newClaim(g *group, tp TopicPartition, ownership context.Context) *claim {
-	c := &claim{TopicPartition: tp, g: g, ownership: ownership, committed: nowhere, txnOffset: nowhere, portionOffset: -1, first: -1, deliveredEnd: -1, more: make(chan struct{}, 1)}
+	c := &claim{TopicPartition: tp, g: g, ownership: ownership, committed: nowhere, first: -1, deliveredEnd: -1}
 	c.incarnation = &incarnation{claim: c}
 	c.lifetime, c.end = context.WithCancelCause(context.Background())
 	c.ending, c.beginEnding = context.WithCancelCause(context.Background())
+	c.loop = loopTracker{cl: c, committed: -1, txnOffset: nowhere, portionOffset: -1}
+	c.tracker = &c.loop
 	return c
 }
 
@@ -95,46 +72,37 @@ func (c *claim) lost() bool {
 // done returns the position below which all records are processed. Its offset is -1 if there is nothing to commit. g.mu
 // is held.
 func (c *claim) done() position {
-	switch {
-	case c.final != nil:
-		return *c.final
-	case c.cell == nil:
-		return nowhere
+	if c.cell != nil {
+		c.followTopic()
 	}
-	c.followTopic()
-	if c.work == nil {
-		return c.cell.Done()
-	}
-	if c.reading() {
-		c.advanceFrontier()
-	}
-	return c.work.Frontier()
-}
-
-// advanceFrontier moves the committable position up to the reader's position when no record is outstanding. That skips transaction
-// markers and compacted records. It is safe because fetched records are offered to the handlers under g.mu. Do not call
-// it after a drain has dropped offered records. g.mu is held.
-func (c *claim) advanceFrontier() {
-	if c.work.Len() == 0 {
-		c.work.Pass(c.cell.Position())
-	}
+	return c.tracker.frontier()
 }
 
 // inUse reports whether the application is still processing records of the partition. g.mu is held.
-func (c *claim) inUse() bool {
-	switch {
-	case c.cell == nil || c.final != nil:
-		return false
-	case c.work == nil:
-		return c.cell.Held() && (!c.g.idle || (c.g.intake != nil && len(c.g.intake.watches) > 0))
-	case c.serving:
-		return true
-	case c.served:
-		return false
-	case c.g.engine != nil && c.g.engine.stopping:
-		return c.calls > 0
+func (c *claim) inUse() bool { return c.tracker.busy() }
+
+// track replaces the claim's tracker. The contexts of the old one's handlers end with cause. g.mu is held.
+func (c *claim) track(t tracker, cause error) {
+	c.tracker.close(cause)
+	c.tracker = t
+	c.throttle(false)
+}
+
+// freeze makes at the last offset to commit. g.mu is held, and the claim is revoked.
+func (c *claim) freeze(at position, cause error) { c.track(finalTracker{at, c.pumped()}, cause) }
+
+// frozen reports whether freeze was called. g.mu is held.
+func (c *claim) frozen() bool {
+	_, frozen := c.tracker.(finalTracker)
+	return frozen
+}
+
+// pumped reports whether the records have gone through a pump, and not straight to a loop. g.mu is held.
+func (c *claim) pumped() bool {
+	if t, frozen := c.tracker.(finalTracker); frozen {
+		return t.pumped
 	}
-	return c.work.Len() > 0 && !c.g.engine.blocked(c)
+	return c.tracker != &c.loop
 }
 
 // stop stops fetching the partition and delivering its records. g.mu is held.
@@ -142,61 +110,25 @@ func (c *claim) stop(cause error) {
 	c.beginEnding(cause)
 	c.rememberTopic()
 	c.g.c.driver.Step(machine.Removed{TopicPartition: c.TopicPartition})
-	if c.work != nil {
+	if c.pumped() {
 		c.followTopic()
-		c.advanceFrontier()
-		c.g.engine.drain(c)
-		c.updateThrottle()
 	}
-	c.signal()
+	c.tracker.drain()
 }
 
-// dropWork drops the records that wait for handlers, after the position has moved. g.mu is held.
-func (c *claim) dropWork() {
-	if c.work != nil {
-		c.work.Restart()
-		c.errs = nil
-		c.updateThrottle()
-		c.signal()
-	}
-}
-
-// updateThrottle applies backpressure after each change of c.work. It pauses the partition when its buffer is full, and resumes
-// it when half of the buffer is free. g.mu is held.
-func (c *claim) updateThrottle() {
-	if n := c.work.Bytes(); n > c.charged || n <= c.charged-c.charged/16 { // not for each record: the budget has a lock
-		c.charge(n)
-	}
-	records, bytes := c.buffer, c.bufferBytes
-	full := c.work.Len() >= records || c.work.Bytes() >= bytes
-	if now := full || (c.throttled && (c.work.Len() > records/2 || c.work.Bytes() > bytes/2)); now != c.throttled {
-		c.throttled = now
-		c.syncPause()
-	}
-}
-
-// charge sets how many bytes of the memory budget the claim's unfinished records take. They count in place of the fetch
-// responses that they came in. g.mu is held.
-func (c *claim) charge(bytes int) {
-	c.g.c.driver.Charge(int64(bytes - c.charged))
-	c.charged = bytes
+// throttle stops or resumes fetching for the tracker. g.mu is held.
+func (c *claim) throttle(on bool) {
+	c.throttled = on
+	c.syncPause()
 }
 
 // syncPause pauses the partition if the application or backpressure requires it, and resumes it otherwise. g.mu is held.
 func (c *claim) syncPause() {
 	switch {
 	case !c.reading():
-	case c.paused || c.throttled || c.served:
+	case c.paused || c.throttled:
 		c.g.c.driver.Step(machine.Paused{TopicPartition: c.TopicPartition})
 	default:
 		c.g.c.driver.Step(machine.Resumed{TopicPartition: c.TopicPartition})
-	}
-}
-
-// signal wakes the partition's handler of Serve.
-func (c *claim) signal() {
-	select {
-	case c.more <- struct{}{}:
-	default:
 	}
 }

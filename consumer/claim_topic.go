@@ -27,18 +27,16 @@ func init() {
 // that wait for a handler are dropped. g.mu is held, and c.cell is not nil.
 func (c *claim) followTopic() {
 	switch id := c.cell.TopicID(); {
-	case id == c.incarnation.topic || c.final != nil:
+	case id == c.incarnation.topic || c.frozen():
 	case c.incarnation.topic.IsZero():
 		c.incarnation.topic = id
 	default:
 		c.incarnation = &incarnation{c, id}
 		c.committed = nowhere
-		c.txnOffset = nowhere
-		c.beforeSeek = nil
-		c.portionOffset = -1
+		c.loop.forgetTransaction()
 		c.first = -1
 		c.deliveredEnd = -1
-		c.dropWork()
+		c.tracker.reset()
 	}
 }
 

@@ -98,7 +98,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	}
 	left = errors.Join(left, c.driver.Close(ctx))
 	c.reader.Abandon()
-	if c.group != nil && !c.group.waitUntil(ctx, func() bool { return c.group.engine == nil }) { // the contexts of handlers have ended
+	if c.group != nil && !c.group.waitUntil(ctx, func() bool { return c.group.pump == nil }) { // the contexts of handlers have ended
 		left = errors.Join(left, context.Cause(ctx))
 	}
 	lost = errors.Join(lost, retriesClosed())

@@ -79,10 +79,18 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 	if err := c.checkContext(ctx, "commit"); err != nil {
 		return err
 	}
-	g, m, err := c.joined()
+	g, _, err := c.joined()
 	if err != nil {
 		return err
 	}
+	for tp, o := range offsets {
+		g.warnIfOvertaken(tp, o.At)
+	}
+	return g.commitOffsets(ctx, offsets)
+}
+
+// commitOffsets commits offsets that the application has chosen. That finishes the records below them.
+func (g *group) commitOffsets(ctx context.Context, offsets map[TopicPartition]Offset) (err error) {
 	if g.inTxn.Load() {
 		return g.groupError("commit", ErrInTransaction)
 	}
@@ -96,16 +104,49 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 	if err != nil {
 		return err
 	}
-	if err := m.Commit(ctx, offsets); err != nil {
+	if err := g.current().Commit(ctx, offsets); err != nil {
 		return g.groupError("commit", err)
 	}
 	g.noteCommitted(offsets)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for tp, o := range offsets {
+		if c := g.claims[tp]; c != nil {
+			c.loop.committed = o.At
+		}
+	}
+	g.changed.Notify()
 	return nil
+}
+
+// overtakenEvery is the interval between the warnings of warnIfOvertaken.
+const overtakenEvery = 5 * time.Minute
+
+// warnIfOvertaken warns if automatic commits count an offset as done that the application commits only now.
+func (g *group) warnIfOvertaken(tp TopicPartition, offset int64) {
+	if !g.cfg.AutoCommit {
+		return
+	}
+	g.mu.Lock()
+	done := int64(-1)
+	if c := g.claims[tp]; c != nil && c.deliveredEnd >= 0 {
+		done = min(c.done().Offset, c.deliveredEnd) // markers after the last record do not count
+	}
+	warn := offset < done && g.overtaken.Due(time.Now(), overtakenEvery)
+	g.mu.Unlock()
+	if warn {
+		g.c.cl.Logger().Warn("kafka consumer: automatic commits run ahead of yours, so a stop can lose records; "+
+			"set ManualCommit, or use Run or Deliveries", "group", g.cfg.ID, "topic", tp.Topic, "partition", tp.Partition,
+			"yours", offset, "automatic", done)
+	}
 }
 
 // CommitRecords commits the offsets after these records. If a partition was lost since the consumer returned the
 // record, the error matches ErrLost or ErrRevoked, and nothing is committed. For a record of a deleted topic it matches
 // ErrTopicReplaced.
+//
+// Set ManualCommit if you process records after the loop has requested more. Otherwise automatic commits run ahead of
+// yours, and the log warns.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	if err := c.checkContext(ctx, "commit"); err != nil {
 		return err
@@ -114,7 +155,7 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	if err != nil {
 		return err
 	}
-	offsets := map[TopicPartition]Offset{}
+	offsets, lowest := map[TopicPartition]Offset{}, map[TopicPartition]int64{}
 	for i := range list {
 		r := &list[i]
 		tp := r.TopicPartition()
@@ -127,8 +168,14 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 		if o, ok := offsets[tp]; !ok || r.Offset >= o.At {
 			offsets[tp] = r.claim.offset(position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch})
 		}
+		if first, ok := lowest[tp]; !ok || r.Offset < first {
+			lowest[tp] = r.Offset
+		}
 	}
-	return c.CommitOffsets(ctx, offsets)
+	for tp, offset := range lowest {
+		g.warnIfOvertaken(tp, offset)
+	}
+	return g.commitOffsets(ctx, offsets)
 }
 
 // goneErr returns why the claim can no longer commit, or nil if it can.
@@ -195,8 +242,7 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 		if !c.alive() {
 			continue
 		}
-		trackedByCell := c.cell != nil && c.work == nil && c.final == nil
-		if all && trackedByCell {
+		if all && c.cell != nil && c.tracker == &c.loop {
 			c.cell.Unhold()
 		}
 		if p, uncommitted := c.uncommitted(); uncommitted {
@@ -289,4 +335,20 @@ func (g *group) send(m membership, offsets map[TopicPartition]Offset, done func(
 			callIsolated(func() { done(err) })
 		}
 	})
+}
+
+// commitLast makes the final commit of Run or Serve. It has its own timeout, because ctx may have ended already.
+func (g *group) commitLast(ctx context.Context) error {
+	offsets := g.doneOffsets(false)
+	if len(offsets) == 0 || g.closing() {
+		return nil // Close commits, or has done so
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(closeDrain, g.c.cfg.APITimeout))
+	defer cancel()
+	if err := g.current().Commit(ctx, offsets); err != nil {
+		g.commitFailed(offsets, err)
+		return g.groupError("commit", err)
+	}
+	g.noteCommitted(offsets)
+	return nil
 }

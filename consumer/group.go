@@ -47,7 +47,7 @@ type group struct {
 	member       membership  // nil until the consumer joins
 	standalone   *standalone // set once, for manually assigned partitions; member is then the same
 	claims       map[TopicPartition]*claim
-	engine       *engine                      // the running call of Run or Serve, or nil
+	pump         *pump                        // set while Run or Serve is running
 	lastRead     map[TopicPartition]wire.UUID // see rememberTopic
 	runErr       error                        // the error of the last Run or Serve, until the next call that reads
 	memberErr    error                        // the error that ended the member; see rejoin
@@ -58,6 +58,7 @@ type group struct {
 	readerID     string                       // goroutineID of the reading loop
 	idle         bool                         // Close was called, and no loop will request more records
 	committing   bool                         // an automatic commit is in flight
+	overtaken    wait.Every                   // limits the warnings of warnIfOvertaken
 	failure      error                        // errors of the final commits, for Close to return
 	missed       map[TopicPartition]missed
 	closed       bool // Close has ended all claims, and nothing can be committed any more

@@ -120,9 +120,6 @@ func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 	if eff.Abandon {
 		c.beginEnding(cause)
 		c.end(cause)
-		if c.cancelHandling != nil {
-			c.cancelHandling(cause)
-		}
 	}
 	if c.state.State() == machine.ClaimEnded && c.g.claims[c.TopicPartition] == c {
 		if ev == machine.ClaimLost || c.overdue || cause == ErrClosed {
@@ -132,7 +129,7 @@ func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 		if in := c.g.intake; in != nil && c.cell != nil && c.cell.Held() {
 			in.lose(c)
 		}
-		c.charge(0)
+		c.tracker.close(cause)
 	}
 	return eff
 }
@@ -161,8 +158,7 @@ func (g *group) releaseClaims(claims []*claim, cause error) {
 		if c.alive() && c.inUse() {
 			ev, late = machine.ClaimOverdue, late+1
 			c.overdue = true
-			done := c.done() // records that finish later are not committed
-			c.final = &done
+			c.freeze(c.done(), cause)
 		}
 		c.step(ev, cause)
 		if ev == machine.ClaimOverdue && g.intake != nil {

@@ -211,7 +211,7 @@ func (g *group) startReading(c *claim, from where, committed position) {
 	g.c.driver.Step(machine.Added{TopicPartition: c.TopicPartition, Start: from, Paused: c.paused, TopicID: g.lastRead[c.TopicPartition]})
 	delete(g.lastRead, c.TopicPartition)
 	c.cell = g.c.driver.Cell(c.TopicPartition) // nil if the consumer is closed
-	if g.engine != nil {
-		g.engine.attach(c)
+	if g.pump != nil {
+		g.pump.attach(c)
 	}
 }

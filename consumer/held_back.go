@@ -26,7 +26,7 @@ func (e *engine) warnHeldBack(now time.Time) {
 	if e.stopping {
 		return
 	}
-	failed := map[*claim]*job{} // the oldest record in backoff, for each claim
+	failed := map[*runTracker]*job{} // the oldest record in backoff, for each claim
 	for u, timer := range e.waiting {
 		if !u.prune() {
 			timer.Stop()
@@ -38,57 +38,70 @@ func (e *engine) warnHeldBack(now time.Time) {
 			}
 		}
 	}
-	for _, cl := range e.g.sorted() {
-		if cl.work == nil {
+	for _, t := range e.trackers() {
+		if e.outage.On() || t.resting() {
+			t.head.since = time.Time{}
 			continue
 		}
-		first, ok := cl.work.First()
-		h := &cl.head
-		switch {
-		case !ok || e.outage.On() || cl.asleep():
-			h.since = time.Time{}
-		case h.since.IsZero() || h.seq != first.Seq:
-			h.seq, h.since = first.Seq, now
-		case now.Sub(h.since) >= heldBackAfter:
-			why, err := cl.whyHeldBack(first.Seq, failed[cl], e.hangs(cl, first.Item.Offset, now))
-			if why != "" && h.warning.Due(now, heldBackAgain) {
-				text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing after it is committed; %s", first.Item.Offset, now.Sub(h.since).Round(time.Second), why)
-				e.owner.note(machine.NoticeHeldBack, cl.TopicPartition, text, err)
-			}
-		}
+		t.warnHeldBack(e.owner, now, func(first machine.Job[Record]) (string, error) {
+			return t.whyHeldBack(first.Seq, failed[t], e.hangs(t, first.Item.Offset, now))
+		})
 	}
 }
 
-// hangs reports whether one handler call has had the record at offset for heldBackAfter. Handlers that often take that
-// long are merely slow, so the call must also have lasted twice as long as any that has succeeded. g.mu is held.
-func (e *engine) hangs(cl *claim, offset int64, now time.Time) bool {
-	limit := max(heldBackAfter, 2*e.longest)
-	if cl.current != nil {
-		return cl.current.Item.Offset == offset && now.Sub(cl.currentSince) >= limit
+// warnHeldBack follows the oldest unfinished record. If it stays the same for heldBackAfter, c gets an event with the
+// text and the error of why. An empty text means that the partition is merely slow. g.mu is held.
+func (b *buffer) warnHeldBack(c *Consumer, now time.Time, why func(first machine.Job[Record]) (string, error)) {
+	first, ok := b.work.First()
+	h := &b.head
+	switch {
+	case !ok:
+		h.since = time.Time{}
+	case h.since.IsZero() || h.seq != first.Seq:
+		h.seq, h.since = first.Seq, now
+	case now.Sub(h.since) >= heldBackAfter:
+		reason, err := why(first)
+		if reason == "" || !h.warning.Due(now, heldBackAgain) {
+			return
+		}
+		if b.full {
+			reason = "the buffer is full, so no more is read; " + reason
+		}
+		text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing after it is committed; %s",
+			first.Item.Offset, now.Sub(h.since).Round(time.Second), reason)
+		c.note(machine.NoticeHeldBack, b.TopicPartition, text, err)
 	}
+}
+
+// hangsAfter returns how long a handler call has lasted when it counts as hanging. Handlers that often take
+// heldBackAfter are merely slow, so it is twice as long as any call that has succeeded. g.mu is held.
+func (p *pump) hangsAfter() time.Duration { return max(heldBackAfter, 2*p.longest) }
+
+// hangs reports whether the handler call with the record at offset hangs. g.mu is held.
+func (e *engine) hangs(t *runTracker, offset int64, now time.Time) bool {
 	for w := range e.workers {
-		if w.claim != nil && now.Sub(w.since) >= limit && w.has(cl, offset) {
+		if w.claim != nil && now.Sub(w.since) >= e.hangsAfter() && w.has(t, offset) {
 			return true
 		}
 	}
 	return false
 }
 
-// whyHeldBack describes why the claim's oldest record is unfinished, and what helps. It returns "" if the partition is
-// merely slow.
-func (c *claim) whyHeldBack(first uint64, failed *job, hangs bool) (string, error) {
-	full := ""
-	if c.throttled {
-		full = "the buffer is full, so no more is read; "
-	}
-	finished := c.work.Len() - c.work.Running() - c.work.Backlog().Offered
+const handlerHangs = "its handler has not returned; give the handler a time limit"
+
+// whyHeldBack describes why the claim's oldest record is unfinished, and what helps.
+func (t *runTracker) whyHeldBack(first uint64, failed *job, hangs bool) (string, error) {
+	finished := t.work.Len() - t.work.Running() - t.work.Backlog().Offered
 	switch {
 	case failed != nil && failed.seq == first:
-		return fmt.Sprintf("%sit waits for attempt %d; use RetryTopic for long waits, or Unavailable if another system is down", full, failed.attempts+1), failed.err
-	case c.throttled && finished > 0 && !c.work.Ready():
-		return full + "its handler has not returned; give the handler a time limit, or raise Buffer", nil
+		const advice = "use RetryTopic for long waits, or Unavailable if another system is down"
+		return fmt.Sprintf("it waits for attempt %d; %s", failed.attempts+1, advice), failed.err
+	case t.obsolete:
+		return "it waits for a call from before the last Seek; give the handler a time limit", nil
+	case t.full && finished > 0 && !t.work.Ready():
+		return handlerHangs + ", or raise Buffer", nil
 	case hangs:
-		return full + "its handler has not returned; give the handler a time limit", nil
+		return handlerHangs, nil
 	}
 	return "", nil
 }

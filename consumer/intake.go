@@ -51,7 +51,7 @@ func (c *Consumer) beginIntake() (any, error) {
 	g.autoCommitMu.Lock() // lets an automatic commit that has begun be queued first
 	defer g.autoCommitMu.Unlock()
 	g.mu.Lock()
-	busy := g.intake != nil || g.engine != nil
+	busy := g.intake != nil || g.pump != nil
 	if !busy {
 		g.intake, g.transacted = in, true
 		g.inTxn.Store(true)
@@ -125,14 +125,14 @@ func (in *intake) Portion() (hooks.Portion, error) {
 			continue
 		}
 		at := c.txnSpan().to
-		c.portionOffset = at.Offset
+		c.loop.portionOffset = at.Offset
 		// A partition with delivered records always gets an offset, even one that is committed already. The coordinator
 		// checks the member's generation only if the transaction has offsets.
 		nothingNew := !held && ((at.Offset == c.committed.Offset && !c.repeatDue()) || at.Offset == 0)
 		if at.Offset < 0 || c.outdated() || nothingNew {
 			continue
 		}
-		c.txnOffset = at
+		c.loop.txnOffset = at
 		p.Offsets[tp] = c.incarnation.offset(at)
 	}
 	return p, nil
@@ -162,8 +162,8 @@ type span struct{ from, to position }
 func (c *claim) txnSpan() span {
 	c.followTopic()
 	s := span{c.cell.Done(), c.cell.Position()}
-	if min(s.from.Offset, s.to.Offset) < 0 && c.beforeSeek != nil {
-		return *c.beforeSeek
+	if min(s.from.Offset, s.to.Offset) < 0 && c.loop.beforeSeek != nil {
+		return *c.loop.beforeSeek
 	}
 	return s
 }
@@ -172,7 +172,7 @@ func (c *claim) txnSpan() span {
 // its revocation waits for that transaction. g.mu is held.
 func (c *claim) committable() bool {
 	s := c.state.State()
-	return c.alive() && c.final == nil && (s == machine.ClaimReading || s == machine.ClaimDraining)
+	return c.alive() && !c.frozen() && (s == machine.ClaimReading || s == machine.ClaimDraining)
 }
 
 // whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.mu is held.
@@ -212,8 +212,8 @@ func (in *intake) Settle(p hooks.Portion) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for tp, o := range p.Offsets {
-		if c := g.claims[tp]; c != nil && c.cell != nil && c.txnOffset.Offset == o.At {
-			c.committed = c.txnOffset
+		if c := g.claims[tp]; c != nil && c.cell != nil && c.loop.txnOffset.Offset == o.At {
+			c.committed = c.loop.txnOffset
 			if c.repeatDue() {
 				c.repeatAt = time.Time{}
 			}
@@ -228,15 +228,15 @@ func (in *intake) Settle(p hooks.Portion) {
 // settle marks the records up to the last Portion as done. Records delivered since then stay in progress. g.mu is held.
 func (c *claim) settle() {
 	switch {
-	case c.cell == nil || !c.cell.Held() || c.portionOffset < 0:
-	case c.portionOffset >= c.cell.Position().Offset:
+	case c.cell == nil || !c.cell.Held() || c.loop.portionOffset < 0:
+	case c.loop.portionOffset >= c.cell.Position().Offset:
 		c.cell.Unhold()
-		c.beforeSeek = nil
-	case c.portionOffset > c.cell.Done().Offset:
-		c.cell.Hold(c.portionOffset)
-		c.beforeSeek = nil
+		c.loop.beforeSeek = nil
+	case c.loop.portionOffset > c.cell.Done().Offset:
+		c.cell.Hold(c.loop.portionOffset)
+		c.loop.beforeSeek = nil
 	}
-	c.txnOffset, c.portionOffset = nowhere, -1
+	c.loop.txnOffset, c.loop.portionOffset = nowhere, -1
 }
 
 // nowhere is the unknown position.
@@ -251,7 +251,7 @@ func (in *intake) Rewind(ctx context.Context) error {
 	var sent []TopicPartition
 	g.mu.Lock()
 	for tp, c := range g.claims {
-		if c.txnOffset.Offset >= 0 && c.alive() {
+		if c.loop.txnOffset.Offset >= 0 && c.alive() {
 			sent = append(sent, tp)
 		}
 	}
@@ -282,15 +282,13 @@ func (in *intake) Rewind(ctx context.Context) error {
 // held.
 func (c *claim) takeBack(to position) {
 	switch {
-	case !c.reading() && c.final == nil:
-		c.final = &to // a revoked partition cannot seek, and the final commit must not use the reader's position
+	case !c.reading() && !c.frozen():
+		c.freeze(to, nil) // a revoked partition cannot seek, and the final commit must not use the reader's position
 	case c.reading() && to.Offset >= 0 && to.Offset != c.cell.Position().Offset:
 		c.rewind(to)
 	}
 	c.cell.Unhold()
-	c.txnOffset = nowhere
-	c.portionOffset = -1
-	c.beforeSeek = nil
+	c.loop.forgetTransaction()
 }
 
 // rewound returns where a claim continues after an abort: at the transaction's first record, unless the committed
@@ -303,7 +301,7 @@ func (c *claim) rewound(o Offset, have map[TopicPartition]Offset) position {
 	at := position{Offset: o.At, Epoch: o.Epoch()}
 	before := c.committed.Offset
 	c.committed = at
-	if o.At == before || (before < 0 && o.At != c.txnOffset.Offset) {
+	if o.At == before || (before < 0 && o.At != c.loop.txnOffset.Offset) {
 		return to // the committed offset is unchanged, and the application may have called Seek since
 	}
 	return at
@@ -375,9 +373,7 @@ func (in *intake) Release() {
 		case c.cell.Held():
 			c.takeBack(c.txnSpan().from)
 		default:
-			c.txnOffset = nowhere
-			c.portionOffset = -1
-			c.beforeSeek = nil
+			c.loop.forgetTransaction()
 		}
 	}
 	g.intake, g.transacted = nil, !g.c.reader.Entered() // a loop may have started while the last transaction's result was unknown

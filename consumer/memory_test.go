@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"testing"
 	"time"
 
@@ -138,4 +139,49 @@ func TestAnIdlePartitionDoesNotSlowABusyOneDown(t *testing.T) {
 			require.Less(t, time.Since(began), 600*time.Millisecond, "%s: the records alone take 500 ms", way)
 		})
 	}
+}
+
+// Each response has a few bytes for a key whose handler is stuck, and half a MiB for handlers that are quick.
+func TestWaitingRecordsDoNotKeepTheirResponsesInMemory(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		const responses = 200
+		p, err := producer.New(fl.cl, producer.Compression(producer.None))
+		require.NoError(t, err)
+		c, wake := fl.budgeted(16<<20), make(chan struct{})
+		var late tally
+		running(t, c, func(_ context.Context, r consumer.Record) error {
+			if r.Partition == 0 {
+				<-wake
+				late.add(r)
+			}
+			return nil
+		})
+		time.Sleep(10 * time.Second)
+		heap := func() int64 {
+			var stats runtime.MemStats
+			runtime.GC()
+			runtime.ReadMemStats(&stats)
+			return int64(stats.HeapAlloc)
+		}
+		both := []consumer.TopicPartition{tp("orders", 0), tp("orders", 1)}
+		large := make([]byte, 500<<10)
+		for i := range responses {
+			require.NoError(t, c.Pause(both...))
+			time.Sleep(600 * time.Millisecond) // the fetch in flight ends
+			small := producer.Record{Topic: "orders", Key: []byte("k"), Value: fmt.Append(nil, i)}
+			require.NoError(t, p.Submit(t.Context(), small.To(0), nil))
+			require.NoError(t, p.Submit(t.Context(), producer.Record{Topic: "orders", Value: large}.To(1), nil))
+			require.NoError(t, p.Flush(t.Context()))
+			require.NoError(t, c.Resume(both...))
+			time.Sleep(10 * time.Millisecond)
+		}
+		waiting := heap()
+		close(wake)
+		time.Sleep(time.Second)
+		held := waiting - heap() // the broker's log is in both figures
+		t.Logf("the waiting records held %.1f MiB", float64(held)/(1<<20))
+		late.once(t, responses)
+		require.Less(t, held, int64(16<<20))
+		require.NoError(t, p.Close())
+	})
 }

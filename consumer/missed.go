@@ -21,13 +21,13 @@ type missed struct {
 // noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is held.
 func (c *claim) noteMissed(cause error) {
 	g := c.g
-	commitsManually := g.intake == nil && (c.work == nil || !g.cfg.AutoCommit)
+	commitsManually := g.intake == nil && (!c.pumped() || !g.cfg.AutoCommit)
 	if c.cell == nil || c.missed || !commitsManually {
 		return // nothing was delivered, or the application does not commit manually
 	}
 	c.missed = true
 	end := c.cell.Position().Offset
-	if c.work != nil {
+	if c.pumped() {
 		end = c.done().Offset
 	}
 	end = min(end, c.deliveredEnd) // transaction markers after the last record need no commit
@@ -44,6 +44,7 @@ func (c *claim) noteDelivered(from, last int64) {
 		c.first = from
 	}
 	c.deliveredEnd = last + 1
+	c.loop.committed = -1
 }
 
 // takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is

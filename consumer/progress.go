@@ -80,7 +80,7 @@ func (c *Consumer) pausedByProgram(p PartitionState) bool {
 	c.group.mu.Lock()
 	defer c.group.mu.Unlock()
 	cl := c.group.claims[p.TopicPartition]
-	return (p.Paused && (cl == nil || cl.paused || cl.served)) || (cl != nil && cl.asleep())
+	return (p.Paused && (cl == nil || cl.paused)) || (cl != nil && cl.tracker.resting())
 }
 
 func (w *progress) sample(parts []PartitionState, paused func(PartitionState) bool, now time.Time) {

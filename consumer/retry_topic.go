@@ -167,9 +167,3 @@ func (o *RunOptions) topicFor(wait time.Duration) string {
 	}
 	return best.name
 }
-
-// asleep reports whether the claim is of a retry topic, and only waits for its next record to be due. g.mu is held.
-func (c *claim) asleep() bool {
-	e := c.g.engine
-	return e != nil && e.delayed && c.work != nil && c.work.Running() == 0 && c.work.Backlog().At.After(time.Now())
-}

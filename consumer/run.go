@@ -56,7 +56,7 @@ func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record)
 
 // plan holds the handler and options of one call of Run or RunBatches. The engine of the retry topics has a copy.
 type plan struct {
-	run     *RunOptions                           // nil with Serve
+	run     *RunOptions
 	each    Handler                               // the handler of Run
 	batch   func(context.Context, []Record) error // the handler of RunBatches
 	owner   *Consumer                             // the application's consumer, which gets the events

@@ -108,8 +108,8 @@ func (e *engine) flushes() bool {
 	}
 	records := 0
 	for _, cl := range e.g.claims {
-		if cl.work != nil {
-			records += cl.work.Backlog().Offered
+		if b := bufferOf(cl); b != nil {
+			records += b.work.Backlog().Offered
 		}
 	}
 	return records <= e.run.BatchRecords

@@ -64,7 +64,7 @@ func (e *engine) retriesInPlace(j *job, f retry.Failure) bool {
 
 // claimKey is a record key within one partition.
 type claimKey struct {
-	cl  *claim
+	cl  *runTracker
 	key string
 }
 

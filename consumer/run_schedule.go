@@ -31,7 +31,7 @@ type unit struct {
 
 // job is one record of a unit.
 type job struct {
-	cl         *claim
+	cl         *runTracker
 	seq        uint64
 	offset     int64  // in the claim's partition
 	rec        Record // as the handler gets it
@@ -45,7 +45,7 @@ type job struct {
 }
 
 // add appends a record that was taken from a claim's work to u.
-func (e *engine) add(u *unit, cl *claim, taken *machine.Job[Record]) {
+func (e *engine) add(u *unit, cl *runTracker, taken *machine.Job[Record]) {
 	u.jobs = append(u.jobs, job{})
 	j := &u.jobs[len(u.jobs)-1]
 	j.cl = cl
@@ -81,34 +81,19 @@ func (u *unit) resume(queue *[]*unit) {
 	u.prune()
 }
 
-// startable reports whether a handler may get records of the claim.
-func (c *claim) startable() bool {
-	return c.work != nil && c.alive() && c.state.State() <= machine.ClaimDraining && c.handling.Err() == nil
-}
-
-// schedule queues a claim that has runnable records, and starts workers for it. With Serve it wakes the claim's handler.
-func (e *engine) schedule(cl *claim) {
-	if e.serve != nil {
-		cl.signal()
-		return
-	}
-	e.enqueue(cl)
-	e.spawn()
-}
-
 // enqueue appends a claim to runQueue if it has a runnable record. Call it after each change of the claim's work.
-func (e *engine) enqueue(cl *claim) {
+func (e *engine) enqueue(cl *runTracker) {
 	if cl.work.Exposed() {
 		e.streaks.watch(cl)
 	}
-	joinsQueue := cl.work.Ready() && !cl.queued
+	joinsQueue := cl.work.Ready() && !cl.queued && !cl.obsolete
 	if joinsQueue && (!e.delayed || e.dueOrSetAlarm(cl.work.Backlog().At)) {
 		cl.queued = true
 		e.runQueue = append(e.runQueue, cl)
 	}
 }
 
-func (e *engine) dequeue() *claim {
+func (e *engine) dequeue() *runTracker {
 	cl := e.runQueue[0]
 	if len(e.runQueue) <= 16 { // copying a few is cheaper than the allocation that the next append would need
 		e.runQueue = e.runQueue[:copy(e.runQueue, e.runQueue[1:])]
@@ -145,7 +130,7 @@ func (e *engine) onAlarm() {
 		return
 	}
 	if e.delayed {
-		for _, cl := range e.g.sorted() {
+		for _, cl := range e.trackers() {
 			if cl.startable() {
 				e.enqueue(cl)
 			}
@@ -285,22 +270,10 @@ func (c *Consumer) noteOutageEnded(tp TopicPartition, age time.Duration) {
 	c.note(machine.NoticeOutageEnded, tp, fmt.Sprintf("it was down for %s", age.Round(time.Millisecond)), nil)
 }
 
-// drain is called when a partition is revoked. It drops the buffered records that the next owner will process.
-func (e *engine) drain(cl *claim) {
-	if !e.flushes() {
-		cl.work.Drain()
-	}
-	if e.batch != nil {
-		e.spawn()
-	}
-}
-
 // blocked reports whether a rebalance should not wait for a claim, because its records wait for an outage or a long
 // backoff.
-func (e *engine) blocked(cl *claim) bool {
+func (e *engine) blocked(cl *runTracker) bool {
 	switch {
-	case cl.calls > 0:
-		return false
 	case e.outage.On():
 		return true
 	case cl.work.Ready():

@@ -17,13 +17,9 @@ type streaks struct {
 	e        *engine
 	pace     streak.Pace
 	shared   streak.Shared[Record]
-	watched  []*claim    // claims whose work may be Exposed
-	timer    *time.Timer // calls check
+	watched  []*runTracker // claims whose work may be Exposed
+	timer    *time.Timer   // calls check
 	timerSet bool
-}
-
-func describeRecord(r *Record) (key []byte, size int, next position) {
-	return r.Key, len(r.Key) + len(r.Value), position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch}
 }
 
 // possible reports whether the engine can have streaks at all. Records of retry topics are due one by one. It needs no
@@ -68,15 +64,15 @@ func (s *streaks) returned(u *unit, took time.Duration) {
 }
 
 // afterCut frees the buffer of the records that a streak has finished, and queues those that it has left.
-func (s *streaks) afterCut(cl *claim) {
-	if cl.alive() && cl.final == nil {
+func (s *streaks) afterCut(cl *runTracker) {
+	if cl.active() {
 		cl.updateThrottle()
 		s.e.enqueue(cl)
 	}
 }
 
 // watch makes sure that a slow call holds up no records of cl but those of its key.
-func (s *streaks) watch(cl *claim) {
+func (s *streaks) watch(cl *runTracker) {
 	if !cl.watched {
 		cl.watched = true
 		s.watched = append(s.watched, cl)
@@ -105,7 +101,7 @@ func (s *streaks) check() {
 	if e.stopping {
 		return
 	}
-	s.watched = slices.DeleteFunc(s.watched, func(cl *claim) bool {
+	s.watched = slices.DeleteFunc(s.watched, func(cl *runTracker) bool {
 		cl.work.Check()
 		cl.watched = cl.work.Exposed()
 		if !cl.watched {
@@ -213,7 +209,7 @@ func (l *loan) read() (more bool, err error) {
 			e.g.c.reader.PutBack(failed)
 			return false, err
 		}
-		n += max(e.offer(g), 1)
+		n += max(e.offer(g, most), 1)
 	}
 	return true, nil
 }

@@ -12,7 +12,7 @@ import (
 // worker is what stall detection knows of one goroutine of Run.
 type worker struct {
 	id       string // of the goroutine
-	claim    *claim
+	claim    *runTracker
 	offset   int64                  // of its record, or the first of its batch
 	streak   *streak.Streak[Record] // if set, it knows the record in place of offset
 	batch    []job                  // after the first record; others than the worker may read only cl and offset
@@ -29,7 +29,7 @@ func (w *worker) current() int64 {
 }
 
 // has reports whether the worker's handler call has a certain record.
-func (w *worker) has(cl *claim, offset int64) bool {
+func (w *worker) has(cl *runTracker, offset int64) bool {
 	for i := range w.batch {
 		if w.batch[i].cl == cl && w.batch[i].offset == offset {
 			return true
@@ -168,7 +168,7 @@ func (e *engine) invoke(ctx context.Context, u *unit, call []job) error {
 // finished applies the outcome of a handler call, and leaves u empty. g.mu is held.
 func (e *engine) finished(u *unit, call []job, o *outcome) {
 	e.g.ticks.Add(1)
-	if e.g.engine != e { // Run has returned without waiting for this stalled handler
+	if e.g.engine() != e { // Run has returned without waiting for this stalled handler
 		u.jobs, u.streak = nil, nil
 		return
 	}
@@ -179,11 +179,11 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 	last := -1 // index of the last unfinished record
 	for i := range call {
 		j := &call[i]
-		j.cl.calls--
+		j.cl.returned()
 		switch cl := j.cl; {
 		case !j.done:
 			last = i
-		case cl.work != nil && cl.alive() && cl.final == nil: // otherwise the partition is lost, or its drain has timed out
+		case cl.active(): // otherwise the partition is lost, or its drain has timed out
 			cl.work.Finish(j.seq)
 			cl.updateThrottle()
 			e.enqueue(cl)

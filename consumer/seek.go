@@ -8,7 +8,7 @@ import (
 
 // Seek moves the position of a partition. Inside a loop, the next record comes from there; from another goroutine, one
 // record from before may still come. Seek also restarts a halted partition. With Run and Serve, unfinished records from
-// before the Seek are dropped.
+// before the Seek are dropped, and the partition goes on when its running calls have returned.
 //
 // Seek does not block. The consumer looks up a place such as Earliest or a time later. If the consumer does not read
 // the partition, the error matches ErrNotAssigned.
@@ -66,7 +66,7 @@ func (c *Consumer) Position(tp TopicPartition) (p Position, ok bool) {
 func (g *group) position(tp TopicPartition) (p position, engaged bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if c := g.claims[tp]; c != nil && c.work != nil {
+	if c := g.claims[tp]; c != nil && c.pumped() {
 		return c.done(), true
 	}
 	return p, false
@@ -110,12 +110,12 @@ func (g *group) applyToEach(list []TopicPartition, event func(TopicPartition) ma
 			c.start = ev.To
 			if g.intake != nil && c.cell != nil && c.cell.Held() {
 				before := c.txnSpan()
-				c.beforeSeek = &before
+				c.loop.beforeSeek = &before
 			}
 			if c.reading() {
 				g.c.driver.Step(ev)
 			}
-			c.dropWork()
+			c.tracker.reset()
 		default:
 			_, c.paused = ev.(machine.Paused)
 			c.syncPause()

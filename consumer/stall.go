@@ -85,16 +85,13 @@ func newStallWatch(g *group) *stallWatch {
 func (w *stallWatch) check(now time.Time) {
 	g := w.g
 	g.mu.Lock()
-	e := g.engine
 	var s *Stall
 	var id string
 	switch {
 	case len(g.claims) == 0 || g.left.Load() || g.closing():
 		w.since = time.Time{}
-	case e != nil:
-		w.since = time.Time{}
-		s, id = e.stalled(now, w.limit)
-		e.warnHeldBack(now)
+	case g.pump != nil:
+		s, id = g.pump.sink.check(w, now)
 	default:
 		s, id = w.loop(now)
 	}
@@ -141,12 +138,13 @@ func (w *stallWatch) loop(now time.Time) (*Stall, string) {
 	return s, g.readerID
 }
 
-// stalled checks the handlers of Run and Serve for a stall. It also returns the id of the stalled goroutine. g.mu is
-// held.
-func (e *engine) stalled(now time.Time, limit time.Duration) (*Stall, string) {
+// check implements sink.
+func (e *engine) check(watch *stallWatch, now time.Time) (*Stall, string) {
+	watch.since = time.Time{}
+	e.warnHeldBack(now)
 	var slowest *worker
 	for w := range e.workers {
-		overdue := w.claim != nil && !w.reported && now.Sub(w.since) >= limit
+		overdue := w.claim != nil && !w.reported && now.Sub(w.since) >= watch.limit
 		if overdue && (slowest == nil || w.startedBefore(slowest)) {
 			slowest = w
 		}
@@ -154,13 +152,6 @@ func (e *engine) stalled(now time.Time, limit time.Duration) (*Stall, string) {
 	if w := slowest; w != nil {
 		w.reported = true
 		return &Stall{TopicPartition: w.claim.TopicPartition, Offset: w.current(), For: now.Sub(w.since)}, w.id
-	}
-	for _, c := range e.g.sorted() {
-		if c.current != nil && now.Sub(c.currentSince) >= limit {
-			s := &Stall{TopicPartition: c.TopicPartition, Offset: c.current.Item.Offset, For: now.Sub(c.currentSince)}
-			c.currentSince = now // report it again only after another limit
-			return s, c.goroutine
-		}
 	}
 	return nil, ""
 }

@@ -114,12 +114,11 @@ func (c *Consumer) Membership() Membership {
 	m := g.member
 	for _, cl := range g.sorted() {
 		info := ClaimInfo{TopicPartition: cl.TopicPartition, State: cl.state.State().String(), Done: cl.done().Offset, Committed: cl.committed.Offset,
-			Paused: cl.paused, Throttled: cl.throttled}
-		if cl.work != nil {
-			info.Waiting = cl.work.Len()
-		}
-		if cl.current != nil {
-			info.InHand = cl.currentSince
+			Paused: cl.paused}
+		if t, ok := cl.tracker.(bufferTracker); ok {
+			info.Waiting = t.base().work.Len()
+			info.Throttled = t.base().full
+			info.InHand = t.inHand()
 		}
 		out.Claims = append(out.Claims, info)
 	}

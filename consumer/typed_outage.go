@@ -116,7 +116,7 @@ func (c *Consumer) handlerRetries() bool {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return (g.engine != nil && g.engine.run != nil) || (g.intake != nil && len(g.intake.watches) > 0)
+	return g.engine() != nil || (g.intake != nil && len(g.intake.watches) > 0)
 }
 
 // waitWith waits for d while r is in progress. It returns false if ctx ends, the consumer is closed, or the partition
@@ -161,21 +161,21 @@ func (c *Consumer) rewindTo(r Record) bool {
 	}
 	switch cl := r.claim.claim; {
 	case !cl.reading():
-		if done := cl.done(); cl.final == nil { // otherwise the next read would mark the record as done
+		if done := cl.done(); !cl.frozen() { // otherwise the next read would mark the record as done
 			if done.Offset > to.Offset {
 				done = to
 			}
-			cl.final = &done
+			cl.freeze(done, nil)
 			g.changed.Notify()
 		}
 	case !c.isDelivered(r):
 		return false
 	default:
 		if g.intake != nil {
-			cl.beforeSeek = &span{cl.txnSpan().from, to}
+			cl.loop.beforeSeek = &span{cl.txnSpan().from, to}
 		}
 		cl.rewind(to)
-		cl.dropWork()
+		cl.tracker.reset()
 	}
 	return true
 }

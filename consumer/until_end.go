@@ -173,7 +173,7 @@ func (g *group) doneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	g.mu.Lock()
 	m, n := g.member, len(g.claims)
 	for tp, c := range g.claims {
-		if !c.reading() || (c.done().Offset < end(c.cell) && g.c.driver.Halted(tp) == nil && !c.asleep()) {
+		if !c.reading() || (c.done().Offset < end(c.cell) && g.c.driver.Halted(tp) == nil && !asleep(c)) {
 			g.mu.Unlock()
 			return false
 		}

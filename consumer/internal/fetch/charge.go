@@ -8,6 +8,7 @@ type charge struct {
 	d     *Driver
 	bytes int64
 	users atomic.Int32
+	pins  atomic.Int32 // partitions whose waiting records refer to it; see Pins
 
 	pool  *pool       // gets block back after the last reference; may be nil
 	block []byte      // the buffer of the response

@@ -10,10 +10,12 @@ import (
 // are parked until the application catches up. Paused partitions and stuck handlers may hold all of those bytes, so an
 // idle application still gets small fetches.
 type prefetch struct {
-	limit  int64
-	bytes  atomic.Int64     // responses, decompressed batches, and records that wait for handlers
-	busy   atomic.Bool      // see Driver.SetBusy
-	parked []*machine.Fetch // at most one for each broker; protected by Driver.mu
+	limit   int64
+	bytes   atomic.Int64     // responses, decompressed batches, and records that wait for handlers
+	busy    atomic.Bool      // see Driver.SetBusy
+	pinned  atomic.Int64     // bytes of the responses that waiting records refer to; see Pins
+	readers atomic.Int64     // see Driver.SetReaders
+	parked  []*machine.Fetch // at most one for each broker; protected by Driver.mu
 }
 
 // Charge accounts for the memory of fetched records; a negative value releases it. It never waits, so it may exceed the
@@ -34,6 +36,16 @@ func (d *Driver) SetBusy(busy bool) {
 	if a := &d.prefetch; a.busy.Load() != busy && a.busy.Swap(busy) && a.bytes.Load() >= a.limit {
 		signal(d.wake)
 	}
+}
+
+// SetReaders says how many handlers have a partition of their own. None of them may wait for another, so each gets
+// small fetches above the limit.
+func (d *Driver) SetReaders(n int) { d.prefetch.readers.Store(int64(n)) }
+
+// Share returns how many bytes one reader may hold of a partition.
+func (d *Driver) Share() int {
+	each := d.prefetch.limit / max(d.prefetch.readers.Load(), 1)
+	return int(max(min(each, int64(d.opts.Machine.MaxPartitionBytes)), 1))
 }
 
 // applicationIdle reports whether the application has run out of records. d.mu is held.
@@ -60,7 +72,7 @@ func (d *Driver) admit(planned []*machine.Fetch) []*machine.Fetch {
 	}
 	if a.bytes.Load() >= a.limit {
 		for _, f := range out {
-			f.MaxBytes = min(f.MaxBytes, d.opts.Machine.MaxPartitionBytes)
+			f.MaxBytes = min(f.MaxBytes, int32(d.Share()))
 		}
 	}
 	return out

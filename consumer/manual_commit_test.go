@@ -1,0 +1,91 @@
+package consumer_test
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// logged makes a member of group "g", and returns its warnings too.
+func (fl *fleet) logged(opts ...consumer.Option) (*consumer.Consumer, *wiretest.Log) {
+	cl, log := logging(fl.t, fl.k, slog.LevelWarn)
+	first := []consumer.Option{consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest)}
+	c, err := consumer.New(cl, append(first, opts...)...)
+	require.NoError(fl.t, err)
+	fl.t.Cleanup(func() {
+		end(fl.t, c)
+		require.NoError(fl.t, cl.Close())
+	})
+	return c, log
+}
+
+func TestAManualCommitThatTheAutomaticOneHasOvertakenWarns(t *testing.T) {
+	for way, read := range waysToRead {
+		for name, tc := range map[string]struct {
+			gather, warnings int
+			option           consumer.Option
+		}{
+			"later":        {gather: 3, warnings: 1},
+			"at once":      {gather: 1},
+			"ManualCommit": {gather: 3, option: consumer.ManualCommit()},
+		} {
+			t.Run(way+"/"+name, func(t *testing.T) {
+				withFleet(t, 1, func(t *testing.T, fl *fleet) {
+					for range 9 {
+						fl.put(row("a", "1"))
+					}
+					c, log := fl.logged(tc.option)
+					var gathered []consumer.Record
+					err := read(within(t, time.Minute), c, func(ctx context.Context, r consumer.Record) error {
+						gathered = append(gathered, r)
+						if len(gathered) < tc.gather {
+							return nil
+						}
+						defer func() { gathered = nil }()
+						return c.CommitRecords(ctx, gathered...)
+					})
+					require.ErrorIs(t, err, context.DeadlineExceeded)
+					require.Len(t, log.Lines("ManualCommit"), tc.warnings, log.String())
+				})
+			})
+		}
+	}
+}
+
+func TestCommittedRecordsDoNotHoldUpARebalance(t *testing.T) {
+	for name, tc := range map[string]struct {
+		commit func(context.Context, *consumer.Consumer, []consumer.Record) error
+		waits  bool
+	}{
+		"CommitRecords": {commit: func(ctx context.Context, c *consumer.Consumer, list []consumer.Record) error {
+			return c.CommitRecords(ctx, list...)
+		}},
+		"CommitOffsets": {commit: func(ctx context.Context, c *consumer.Consumer, list []consumer.Record) error {
+			after := consumer.OffsetAt(list[len(list)-1].Offset + 1)
+			return c.CommitOffsets(ctx, map[consumer.TopicPartition]consumer.Offset{tp("orders", 0): after})
+		}},
+		"all but the last": {waits: true, commit: func(ctx context.Context, c *consumer.Consumer, list []consumer.Record) error {
+			return c.CommitRecords(ctx, list[:len(list)-1]...)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 2, func(t *testing.T, fl *fleet) {
+				fl.writeTo("orders", 0, 10)
+				a := fl.member(consumer.ManualCommit())
+				list, err := a.Poll(within(t, time.Minute), 5)
+				require.NoError(t, err)
+				require.NoError(t, tc.commit(t.Context(), a, list))
+				b := fl.member()
+				idle(t, b)
+				time.Sleep(30 * time.Second)
+				require.Equal(t, tc.waits, len(b.Membership().Claims) == 0)
+			})
+		})
+	}
+}

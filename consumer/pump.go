@@ -1,0 +1,267 @@
+package consumer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+)
+
+// A pump takes records from the fetch reader, and adds them to the buffer of their claim. Its sink takes them from
+// there. A partition whose buffer is full is paused; the others go on. All fields are protected by group.mu, which is
+// never held while a handler runs.
+type pump struct {
+	g      *group
+	sink   sink
+	ctx    context.Context // the caller's
+	live   context.Context // ends with ctx, or when no more handlers may start
+	cancel context.CancelCauseFunc
+
+	stopping bool
+	failure  error
+	handlers sync.WaitGroup
+	longest  time.Duration // of the handler calls that have succeeded; see hangsAfter
+
+	decoded [pumpRecords]Record // for offer; belongs to the goroutine that has the reader
+}
+
+// A sink is the way of reading that a pump serves. group.mu is held in its methods.
+type sink interface {
+	// track makes the tracker of a claim. The pump sets the fields of its buffer, except work.
+	track(cl *claim) bufferTracker
+	// bufferLimits returns how many unfinished records and bytes one claim may have.
+	bufferLimits() (records, bytes int)
+	// check runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
+	check(w *stallWatch, now time.Time) (*Stall, string)
+}
+
+// errStopped ends the pump after a handler's failure.
+var errStopped = errors.New("stopped by a handler's failure")
+
+// pumpRecords is how many records the pump decodes before it offers them.
+const pumpRecords = 128
+
+// start takes the consumer's reader, and routes the records of all claims to s. Call leave after finish.
+func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), err error) {
+	g, _, err := c.joined()
+	if err != nil {
+		return nil, err
+	}
+	p.ctx = ctx
+	p.live, p.cancel = context.WithCancelCause(ctx)
+	leaveReader, err := c.enter(p.live, false)
+	if err != nil {
+		p.cancel(nil)
+		return nil, err
+	}
+	leave = func() {
+		leaveReader()
+		p.cancel(nil)
+	}
+	if err := p.install(g, s); err != nil {
+		leave()
+		return nil, err
+	}
+	c.warnIfHalted()
+	return leave, nil
+}
+
+// install makes p the pump of the group. The caller has the reader.
+func (p *pump) install(g *group, s sink) error {
+	p.g, p.sink = g, s
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.intake != nil {
+		return g.groupError("Run or Serve", ErrInTransaction)
+	}
+	g.pump = p
+	for _, cl := range g.sorted() {
+		if cl.reading() {
+			p.attach(cl)
+		}
+	}
+	return nil
+}
+
+// attach routes a claim's records to the sink. g.mu is held, and the claim is being read.
+func (p *pump) attach(cl *claim) {
+	if cl.pumped() || cl.cell == nil || p.stopping {
+		return
+	}
+	t := p.sink.track(cl)
+	b := t.base()
+	b.claim = cl
+	b.maxRecords, b.maxBytes = p.sink.bufferLimits()
+	cl.tracker = t
+}
+
+// detach disconnects the claims after the handlers have returned. It rewinds each partition to its frontier, so that
+// the next reader misses nothing. g.mu is held.
+func (p *pump) detach() {
+	g := p.g
+	for _, cl := range g.claims {
+		if bufferOf(cl) == nil {
+			continue
+		}
+		done := cl.done()
+		if !cl.reading() {
+			cl.freeze(done, context.Canceled) // the partition is being revoked
+			continue
+		}
+		if done.Offset >= 0 && done.Offset != cl.cell.Position().Offset {
+			cl.rewind(done)
+		}
+		cl.track(&cl.loop, context.Canceled)
+	}
+	g.pump = nil
+	g.c.driver.SetBusy(false)
+	g.c.driver.SetReaders(1)
+	g.changed.Notify()
+}
+
+// fail ends the pump with an error. g.mu is held.
+func (p *pump) fail(err error) {
+	p.failure = cmp.Or(p.failure, err)
+	p.stopping = true
+	p.cancel(errStopped)
+}
+
+// stop lets no more handlers start, after the reader has returned err. It calls wake under g.mu, and returns the reason
+// for the end.
+func (p *pump) stop(err error, wake func()) error {
+	if err == fetch.ErrEnd {
+		err = nil // UntilEnd: all records are processed
+	}
+	p.g.mu.Lock()
+	defer p.g.mu.Unlock()
+	p.stopping = true
+	wake()
+	p.g.changed.Notify()
+	return cmp.Or(p.failure, err)
+}
+
+// finish waits for the handlers after stop, commits what they have finished, and detaches the claims.
+func (p *pump) finish(err error) error {
+	g := p.g
+	p.wait(errors.Is(err, ErrStalled))
+	g.mu.Lock()
+	err = cmp.Or(err, p.failure) // with UntilEnd, a handler of Serve may fail after the end was reached
+	if p.ctx.Err() == nil {
+		g.runErr = err
+	}
+	g.mu.Unlock()
+	if g.cfg.AutoCommit {
+		err = errors.Join(err, g.commitLast(p.ctx))
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	p.detach()
+	return err
+}
+
+// stallWait is how long Run waits for a stalled handler after its context has ended. If the handler still does not
+// return, Run returns the StallError and leaves it running.
+const stallWait = 5 * time.Second
+
+// wait waits until the handlers have returned.
+func (p *pump) wait(stalled bool) {
+	if !stalled {
+		p.handlers.Wait()
+		return
+	}
+	done := make(chan struct{})
+	go func() { p.handlers.Wait(); close(done) }() // ends with the handlers
+	select {
+	case <-done:
+	case <-time.After(stallWait):
+	}
+}
+
+// logOrEnd logs an error of the reader. It returns the error instead if the partition is halted, the member has
+// stalled, or FailFast is set.
+func (p *pump) logOrEnd(f *fetch.Failed) error {
+	c := p.g.c
+	err := c.partitionError(f)
+	if f.Halted || c.cfg.FailFast || errors.Is(err, ErrStalled) {
+		return err
+	}
+	c.cl.Logger().Warn("kafka consumer: "+err.Error(), "group", p.g.cfg.ID)
+	return nil
+}
+
+// offer decodes up to most records of the open batch, and adds them to their claim. It returns their number.
+func (p *pump) offer(g *fetch.Reading, most int) int {
+	c := p.g.c
+	g.Keep() // handlers may keep the records, so their memory must not be reused
+	shared := templateOf(g, nil)
+	pin := g.MayPin()
+	n := 0
+	for n < min(pumpRecords, most) && g.It.Advance() {
+		if g.It.Offset() < g.From {
+			continue
+		}
+		shared.Key, shared.Value = g.It.KeyValue()
+		shared.Timestamp, shared.Headers = shared.rest(&g.It)
+		p.decoded[n] = shared.Record
+		if !pin {
+			copyBytes(&p.decoded[n])
+		}
+		if len(c.cfg.Interceptors) > 0 {
+			p.decoded[n] = c.intercept(p.decoded[n])
+		}
+		n++
+	}
+	if n > 0 {
+		p.accept(g, p.decoded[:n], pin)
+		clear(p.decoded[:n])
+	}
+	return n
+}
+
+// copyBytes gives a record memory of its own, so that it does not keep its fetch response.
+func copyBytes(r *Record) {
+	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i].Value = bytes.Clone(h.Value)
+	}
+}
+
+// accept adds decoded records to their claim. pin says that they refer to their fetch response.
+func (p *pump) accept(g *fetch.Reading, list []Record, pin bool) {
+	p.g.mu.Lock()
+	defer p.g.mu.Unlock()
+	cl := p.g.claims[g.Cell.TopicPartition]
+	stillRead := cl != nil && cl.cell == g.Cell && cl.reading()
+	if !stillRead || g.Void() {
+		return // a revocation or seek has just made these records obsolete
+	}
+	first, last := list[0].Offset, list[len(list)-1].Offset
+	cl.followTopic()
+	t, attached := cl.tracker.(bufferTracker)
+	if !attached { // assigned while the pump was stopping: the next reader gets them
+		cl.rewind(position{Offset: first, Epoch: -1})
+		return
+	}
+	b := t.base()
+	if b.work.Frontier().Offset < 0 {
+		b.work.Pass(position{Offset: first, Epoch: -1}) // the start offset was unknown until now
+	}
+	size := 0
+	for i := range list {
+		list[i].claim = cl.incarnation
+		size += sizeOf(&list[i])
+	}
+	if pin {
+		b.pins.Add(g, last+1)
+	}
+	t.add(list, size, g.Expect())
+	cl.noteDelivered(first, last)
+	g.Took(last)
+	b.updateThrottle()
+}

@@ -1,0 +1,113 @@
+package consumer
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// runTracker is a claim as Run and RunBatches see it. A record is done when its handler has succeeded, or when it is in
+// a retry or dead-letter topic.
+type runTracker struct {
+	buffer
+	e              *engine
+	handling       context.Context // passed to handlers; ends with the claim, or with Run
+	cancelHandling context.CancelCauseFunc
+
+	calls    int  // records that are inside a handler right now
+	obsolete bool // those are from before a reset; their keys are unknown, so all new records wait for them
+	queued   bool // the claim is in engine.runQueue
+	watched  bool // the claim is in streaks.watched
+}
+
+func (e *engine) track(cl *claim) bufferTracker {
+	t := &runTracker{e: e}
+	t.work = streak.NewWork(cl.done(), false, &e.streaks.shared)
+	t.handling, t.cancelHandling = context.WithCancelCause(e.ctx)
+	return t
+}
+
+// trackers returns the claims that the engine reads, sorted.
+func (e *engine) trackers() []*runTracker { return trackersOf[*runTracker](e.g) }
+
+func (t *runTracker) add(list []Record, bytes, more int) {
+	e := t.e
+	if e.batch != nil || e.delayed {
+		t.addTimed(list)
+	} else {
+		t.work.Add(list, bytes, e.streaks.allowed() && len(list)+more >= streak.Worth)
+	}
+	e.enqueue(t)
+	e.spawn()
+}
+
+// addTimed adds records with the time of their arrival, or in a retry topic with the time when they are due.
+func (t *runTracker) addTimed(list []Record) {
+	now := time.Now()
+	for i := range list {
+		r, at := &list[i], now
+		if t.e.delayed {
+			at = t.e.wakeTime(r, now)
+		}
+		key, size, next := describeRecord(r)
+		t.work.OfferAt(at, key, *r, size, next)
+	}
+}
+
+// startable reports whether a handler may get records of the claim.
+func (t *runTracker) startable() bool {
+	return t.active() && t.state.State() <= machine.ClaimDraining && t.handling.Err() == nil
+}
+
+// returned counts a record as having left its handler.
+func (t *runTracker) returned() {
+	t.calls--
+	if t.calls == 0 && t.obsolete {
+		t.obsolete = false
+		t.e.enqueue(t)
+	}
+}
+
+func (t *runTracker) busy() bool {
+	return t.calls > 0 || (!t.e.stopping && t.work.Len() > 0 && !t.e.blocked(t))
+}
+
+func (t *runTracker) resting() bool { return t.asleep() }
+
+// asleep reports whether the claim is of a retry topic, and only waits for its next record to be due.
+func (t *runTracker) asleep() bool {
+	return t.e.delayed && t.work.Running() == 0 && t.work.Backlog().At.After(time.Now())
+}
+
+func asleep(cl *claim) bool {
+	t, ok := cl.tracker.(*runTracker)
+	return ok && t.asleep()
+}
+
+func (t *runTracker) drain() {
+	if t.e.flushes() {
+		t.advanceFrontier()
+	} else {
+		t.buffer.drain()
+	}
+	if t.e.batch != nil {
+		t.e.spawn()
+	}
+}
+
+func (t *runTracker) reset() {
+	t.buffer.reset()
+	t.obsolete = t.calls > 0
+	if t.obsolete && t.queued {
+		t.queued = false
+		t.e.runQueue = slices.DeleteFunc(t.e.runQueue, func(other *runTracker) bool { return other == t })
+	}
+}
+
+func (t *runTracker) close(cause error) {
+	t.buffer.close(cause)
+	t.cancelHandling(cause)
+}

@@ -1,0 +1,78 @@
+package consumer_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+)
+
+// Handlers that were written for sarama return nil when they see the end, with a record in hand.
+func TestServeDoesNotCommitTheRecordAtWhichAHandlerGivesUp(t *testing.T) {
+	for name, tc := range map[string]struct {
+		stop      func(context.CancelFunc, context.CancelFunc, *consumer.Consumer)
+		committed int64
+	}{
+		"ctx":      {func(all, _ context.CancelFunc, _ *consumer.Consumer) { all() }, 3},
+		"loop ctx": {func(_, loop context.CancelFunc, _ *consumer.Consumer) { loop() }, 3},
+		"Ending":   {func(_, _ context.CancelFunc, c *consumer.Consumer) { _ = c.Close() }, 3},
+		"nothing":  {func(_, _ context.CancelFunc, _ *consumer.Consumer) {}, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				fl.writeTo("orders", 0, 10)
+				c := fl.member()
+				all, stopAll := context.WithTimeout(t.Context(), 2*time.Minute)
+				defer stopAll()
+				loop, stopLoop := context.WithCancel(t.Context())
+				defer stopLoop()
+				time.AfterFunc(30*time.Second, func() { tc.stop(stopAll, stopLoop, c) })
+				_ = c.Serve(all, func(ctx context.Context, claim *consumer.Claim) error {
+					for r := range claim.Records(loop) {
+						if r.Offset < 3 {
+							continue
+						}
+						select {
+						case <-ctx.Done():
+						case <-loop.Done():
+						case <-claim.Ending().Done():
+						case <-time.After(time.Minute):
+						}
+						break
+					}
+					return nil
+				})
+				require.NoError(t, c.Close())
+				require.Equal(t, map[int32]int64{0: tc.committed}, fl.committed(0))
+			})
+		})
+	}
+}
+
+func TestServeBoundsFetchingAheadAndStarvesNoHandler(t *testing.T) {
+	const partitions, records, maxBytes = 50, 128, 256 << 10
+	withFleet(t, partitions, func(t *testing.T, fl *fleet) {
+		fl.backlog(partitions, records, 1000)
+		c := fl.member(consumer.MaxBytes(maxBytes), consumer.MaxPartitionBytes(64<<10))
+		var began, finished tally
+		wake, done := make(chan struct{}), make(chan error)
+		go func() {
+			done <- waysToRead["Serve"](within(t, 2*time.Minute), c, func(_ context.Context, r consumer.Record) error {
+				began.add(r)
+				<-wake
+				finished.add(r)
+				return nil
+			})
+		}()
+		time.Sleep(time.Minute)
+		fetched, handlers := c.Client().Metrics().FetchedBytes, began.len()
+		close(wake)
+		<-done
+		require.Equal(t, partitions, handlers, "each handler has its first record")
+		require.LessOrEqual(t, fetched, int64(6*maxBytes))
+		finished.once(t, partitions*records)
+	})
+}

@@ -1,0 +1,245 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// server is the state of one call of Serve. It is the sink of its pump, and has one goroutine for each claim.
+type server struct {
+	pump
+	handle func(context.Context, *Claim) error
+	shared streak.Shared[Record]
+}
+
+const (
+	serveBuffer = 1000 // records that may wait for one handler
+	maxErrors   = 16   // errors of its partition that may wait for one handler
+)
+
+// feed moves records from the reader to their claims until the reader returns an error.
+func (s *server) feed() error {
+	for {
+		g, failed, err := s.g.c.reader.Next(s.live, true)
+		switch {
+		case err != nil:
+		case failed == nil:
+			s.g.ticks.Add(1)
+			s.offer(g, serveBuffer)
+		case failed.Topic == "":
+			err = s.logOrEnd(failed)
+		default:
+			s.passOn(failed)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// passOn gives the error of a partition to its handler.
+func (s *server) passOn(f *fetch.Failed) {
+	err := s.g.c.partitionError(f)
+	s.g.mu.Lock()
+	defer s.g.mu.Unlock()
+	cl := s.g.claims[f.TopicPartition]
+	if cl == nil {
+		return
+	}
+	if t, ok := cl.tracker.(*serveTracker); ok && len(t.errs) < maxErrors {
+		t.errs = append(t.errs, err)
+		t.wake()
+	}
+}
+
+func (s *server) wakeAll() {
+	for _, t := range trackersOf[*serveTracker](s.g) {
+		t.wake()
+	}
+}
+
+func (s *server) track(cl *claim) bufferTracker {
+	t := &serveTracker{s: s, more: make(chan struct{}, 1)}
+	s.shared.Describe = describeRecord
+	t.work = streak.NewWork(cl.done(), true, &s.shared)
+	t.handling, t.cancelHandling = context.WithCancelCause(s.ctx)
+	s.handlers.Go(t.serve) // ends with the handler, which t.handling and cl.ending signal
+	return t
+}
+
+// bufferLimits divides the limit of fetching ahead among the handlers, since each of them needs records of its own.
+func (s *server) bufferLimits() (records, bytes int) {
+	s.g.c.driver.SetReaders(len(s.g.claims))
+	return serveBuffer, s.g.c.driver.Share()
+}
+
+func (s *server) check(w *stallWatch, now time.Time) (stall *Stall, goroutine string) {
+	w.since = time.Time{}
+	for _, t := range trackersOf[*serveTracker](s.g) {
+		if !s.stopping {
+			t.warnHeldBack(s.g.c, now, func(machine.Job[Record]) (string, error) { return t.whyHeldBack(now), nil })
+		}
+		if stall == nil && t.hasRecord() && now.Sub(t.since) >= w.limit {
+			stall = &Stall{TopicPartition: t.TopicPartition, Offset: t.offset, For: now.Sub(t.since)}
+			goroutine = t.goroutine
+			t.since = now // report it again only after another limit
+		}
+	}
+	return stall, goroutine
+}
+
+// serveTracker is a claim as Serve sees it. A record is done when the handler requests the next one.
+type serveTracker struct {
+	buffer
+	s              *server
+	handling       context.Context // passed to the handler; ends with the claim, or with Serve
+	cancelHandling context.CancelCauseFunc
+	more           chan struct{} // capacity 1: wakes the handler
+	interrupted    bool          // the handler has left a loop whose ctx had ended; only its goroutine uses this
+
+	goroutine string    // id of the handler's goroutine
+	returned  bool      // the handler has returned
+	errs      []error   // errors of the partition that the handler has yet to get
+	since     time.Time // when the handler got its record; zero if it has none
+	seq       uint64    // of that record
+	offset    int64
+}
+
+func (t *serveTracker) hasRecord() bool   { return !t.since.IsZero() }
+func (t *serveTracker) inHand() time.Time { return t.since }
+func (t *serveTracker) busy() bool        { return !t.returned }
+func (t *serveTracker) resting() bool     { return t.returned }
+
+func (t *serveTracker) add(list []Record, bytes, _ int) {
+	t.maxRecords, t.maxBytes = t.s.bufferLimits() // the number of claims may have changed
+	t.work.Add(list, bytes, false)
+	t.wake()
+}
+
+func (t *serveTracker) drain() {
+	t.buffer.drain()
+	t.wake()
+}
+
+func (t *serveTracker) reset() {
+	t.buffer.reset()
+	t.errs = nil
+	t.wake()
+}
+
+func (t *serveTracker) close(cause error) {
+	t.buffer.close(cause)
+	t.cancelHandling(cause)
+}
+
+func (t *serveTracker) wake() {
+	select {
+	case t.more <- struct{}{}:
+	default:
+	}
+}
+
+func (t *serveTracker) whyHeldBack(now time.Time) string {
+	if t.hasRecord() && now.Sub(t.since) >= t.s.hangsAfter() {
+		return handlerHangs
+	}
+	return ""
+}
+
+// serve is the goroutine of the handler.
+func (t *serveTracker) serve() {
+	g := t.s.g
+	g.mu.Lock() // also waits until the pump has attached t
+	t.goroutine = goroutineID()
+	g.mu.Unlock()
+	err := fmt.Errorf("consumer: %s: %w", t.TopicPartition, errNoReturn) // kept if the handler calls runtime.Goexit
+	defer func() { t.ended(err) }()
+	err = t.s.handle(t.handling, &Claim{t})
+}
+
+// ended applies the result of the handler.
+func (t *serveTracker) ended(err error) {
+	t.g.mu.Lock()
+	defer t.g.mu.Unlock()
+	wanted := t.reading() && t.handling.Err() == nil
+	if err == nil && wanted && !t.interrupted {
+		t.finish()
+	}
+	t.returned = true
+	t.since = time.Time{}
+	if err != nil && wanted {
+		t.s.fail(err)
+	} else if wanted && !t.s.stopping {
+		t.refuse()
+	}
+	t.g.changed.Notify()
+}
+
+// next waits for the partition's next record or error. It returns false when the loop must end. No lock is held.
+func (t *serveTracker) next(ctx context.Context) (Record, error, bool) {
+	g, s := t.g, t.s
+	for {
+		g.mu.Lock()
+		t.finish()
+		over := s.ctx.Err() != nil
+		stopped := s.stopping && (len(t.errs) == 0 || over)
+		switch {
+		case !t.reading() || ctx.Err() != nil || stopped:
+			g.mu.Unlock()
+			if over {
+				<-t.handling.Done() // so that the handler finds the cause in its ctx after the loop
+			}
+			return Record{}, nil, false
+		case len(t.errs) > 0:
+			err := t.errs[0]
+			t.errs = t.errs[1:]
+			g.mu.Unlock()
+			return noRecord(t.TopicPartition), err, true
+		}
+		if job, ok := t.work.Take(); ok {
+			t.seq, t.offset = job.Seq, job.Item.Offset
+			t.since = time.Now()
+			g.mu.Unlock()
+			return job.Item, nil, true
+		}
+		g.mu.Unlock()
+		select {
+		case <-t.more:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// finish marks the handler's record as done.
+func (t *serveTracker) finish() {
+	if !t.hasRecord() {
+		return
+	}
+	t.g.ticks.Add(1)
+	if !t.head.since.IsZero() && t.head.seq == t.seq { // only a record that a check has seen can have been slow
+		t.s.longest = max(t.s.longest, time.Since(t.since))
+	}
+	if t.active() {
+		t.work.Finish(t.seq)
+		t.updateThrottle()
+	}
+	t.since = time.Time{}
+	if t.g.c.cfg.UntilEnd {
+		t.g.c.driver.WakeReader()
+	}
+}
+
+// finishAndLocate marks the handler's record as done, and returns the offset to commit. No lock is held.
+func (t *serveTracker) finishAndLocate() (Offset, error) {
+	t.g.mu.Lock()
+	t.finish()
+	at := t.done()
+	offset := t.incarnation.offset(at)
+	t.g.mu.Unlock()
+	return offset, t.goneErr()
+}
