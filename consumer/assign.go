@@ -155,3 +155,5 @@ func (c *Consumer) Partitions() []PartitionState {
 	}
 	return out
 }
+
+var errWholeTopics = errors.New("consumer: this consumer reads whole topics: change them with Subscribe, or use Assign in place of Topics to name partitions")

@@ -94,7 +94,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 		lost = c.queue.close(ctx)
 	}
 	if c.topics != nil {
-		c.topics.close()
+		c.topics.Close()
 	}
 	left = errors.Join(left, c.driver.Close(ctx))
 	c.reader.Abandon()

@@ -2,10 +2,10 @@ package consumer
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
@@ -177,11 +177,12 @@ func (c *Config) names() []string {
 }
 
 // subscription returns Topics or Pattern as a subscription. Pattern must be valid.
-func (c *Config) subscription() *subscription {
+func (c *Config) subscription() *topics.Subscription {
 	if c.Pattern == "" {
-		return &subscription{topics: c.Topics}
+		return &topics.Subscription{Topics: c.Topics}
 	}
-	return &subscription{pattern: regexp.MustCompile("^(?:" + c.Pattern + ")$"), re2: c.Pattern}
+	s, _ := topics.Matching(c.Pattern, c.ExcludeInternal)
+	return s
 }
 
 // joins reports whether the consumer is to be a member of a group.

@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
@@ -27,11 +28,11 @@ type Consumer struct {
 	group       *group // nil without a group.id
 	queue       *queue // set in a share group, which does not fetch through driver and reader
 	progress    progress
-	stopReports func()        // stops reporting lag and health to the client
-	topics      *follower     // set when whole topics are read without a group
-	untilEnd    untilEndState // state of UntilEnd
-	delivered   []*fetch.Cell // with a group: partitions of the last delivered records; under group.mu
-	polls       atomic.Int64  // without a group: how often the application has requested records
+	stopReports func()           // stops reporting lag and health to the client
+	topics      *topics.Follower // set when whole topics are read without a group
+	untilEnd    untilEndState    // state of UntilEnd
+	delivered   []*fetch.Cell    // with a group: partitions of the last delivered records; under group.mu
+	polls       atomic.Int64     // without a group: how often the application has requested records
 	closing     atomic.Bool
 
 	closeLock chan struct{} // capacity 1: held by the call that is closing
@@ -40,7 +41,7 @@ type Consumer struct {
 	kill      context.CancelCauseFunc // called by Abandon
 	detach    func()                  // unregisters the consumer from the client
 
-	subscribed atomic.Pointer[subscription] // nil when partitions are assigned
+	subscribed atomic.Pointer[topics.Subscription] // nil when partitions are assigned
 	dead       deadLetters
 	retries    atomic.Pointer[Consumer] // the consumer of the retry topics, while Run is running
 	// retriesLock has the capacity 1, and is held by the call of Run that may set retries. The next call can begin
@@ -106,7 +107,8 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 		c.subscribed.Store(cfg.subscription())
 	}
 	if cfg.subscribes() && !cfg.joins() {
-		c.topics = follow(c)
+		c.topics = topics.Follow(topics.Options{Client: cl, Driver: c.driver, Start: cfg.start(),
+			Adopt: cfg.OnTopicReplaced == ReplacedAdopt, DiscoverEvery: cfg.DiscoverEvery}, c.subscribed.Load())
 	}
 	if !cfg.joins() {
 		c.warnIfMissing(cfg.names())

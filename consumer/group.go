@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -51,7 +53,7 @@ type group struct {
 	lastRead     map[TopicPartition]wire.UUID // see rememberTopic
 	runErr       error                        // the error of the last Run or Serve, until the next call that reads
 	memberErr    error                        // the error that ended the member; see rejoin
-	origins      origins                      // which partitions are younger than the group
+	origins      *topics.Origins              // which partitions are younger than the group
 	intake       *intake                      // set while transactions commit the offsets
 	transacted   bool                         // the last read was for a transaction, so automatic commits are off
 	changed      wait.Signal                  // wakes waitUntil
@@ -67,15 +69,30 @@ type group struct {
 func newGroup(c *Consumer) *group {
 	g := &group{c: c, cfg: &c.cfg.Group, claims: map[TopicPartition]*claim{}, missed: map[TopicPartition]missed{},
 		lastRead: map[TopicPartition]wire.UUID{}}
-	g.origins.g = g
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	g.drainCtx, g.endDrains = context.WithCancel(g.ctx)
-	if !c.cfg.joins() {
+	g.origins = &topics.Origins{Client: c.cl, Ctx: g.ctx, Go: g.work.Go, Claims: g.countClaims}
+	if c.cfg.joins() {
+		g.origins.Group = g.cfg.ID
+	} else {
 		g.standalone = &standalone{g: g, next: map[TopicPartition]*claim{}}
 		g.member = g.c.observed(g.standalone)
 		g.work.Go(g.runTimers) // ends with g.ctx
 	}
 	return g
+}
+
+func (g *group) countClaims() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.claims)
+}
+
+// subscribing records the metadata of topics before the consumer reads them; nil means all topics.
+func (g *group) subscribing(names []string) {
+	if g.c.cfg.From.Relative() { // otherwise the start does not depend on when it is looked up
+		g.origins.Record(names)
+	}
 }
 
 // join starts the membership, unless it has started already.
@@ -86,9 +103,9 @@ func (g *group) join() error {
 		return nil
 	}
 	if g.c.cfg.Pattern != "" {
-		g.origins.snapshot(nil)
+		g.subscribing(nil)
 	} else {
-		g.origins.snapshot(g.c.cfg.Topics)
+		g.subscribing(g.c.cfg.Topics)
 	}
 	if err := g.start(); err != nil {
 		return err
@@ -117,7 +134,7 @@ func (g *group) rejoin() error {
 func (g *group) start() error {
 	cfg := g.c.cfg.member()
 	if s := g.c.subscribed.Load(); s != nil {
-		cfg.Topics, cfg.Pattern = s.topics, s.re2
+		cfg.Topics, cfg.Pattern = s.Topics, s.RE2
 	}
 	cfg.Listener = listener{g}
 	cfg.OnEnd = g.onMemberEnd

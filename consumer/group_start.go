@@ -1,17 +1,15 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -33,21 +31,10 @@ func (g *group) startClaims(claims []*claim) {
 		}
 		g.mu.Unlock()
 		g.c.driver.Report(g.groupError("finding where to start", err), false)
-		if wait.Sleep(g.ctx, startBackoff(g.c.cl, attempt)) != nil {
+		if wait.Sleep(g.ctx, topics.StartBackoff(g.c.cl, attempt)) != nil {
 			return
 		}
 	}
-}
-
-// startBackoff returns the wait after failed lookups of where to start. They are retried without end, whatever the
-// error. So a configured backoff of zero still grows, or a missing ACL would cause a busy loop.
-func startBackoff(cl *client.Client, failures int) time.Duration {
-	cfg := cl.Config()
-	backoff := clientmachine.Backoff{
-		First: cmp.Or(cfg.RetryBackoff, time.Millisecond),
-		Most:  cmp.Or(cfg.RetryBackoffMax, time.Second),
-	}
-	return wait.Backoff(backoff, failures, cfg.Seed)
 }
 
 // tryResolve calls resolve, and cancels it once none of the claims is starting any more.
@@ -141,7 +128,7 @@ func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
 	for _, c := range claims {
 		timestamps[c.TopicPartition] = timestamp
 	}
-	young, err := g.origins.younger(ctx, slices.Collect(maps.Keys(timestamps)))
+	young, err := g.origins.Younger(ctx, slices.Collect(maps.Keys(timestamps)))
 	if err != nil {
 		return err
 	}
@@ -186,7 +173,7 @@ func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
 func (g *group) firstOffsets(ctx context.Context, timestamps map[TopicPartition]int64) (map[TopicPartition]int64, error) {
 	out := map[TopicPartition]int64{}
 	for len(timestamps) > 0 {
-		found, err := g.c.listOffsets(ctx, "finding where to start", timestamps)
+		found, err := g.c.listOffsets(ctx, "finding where to start", g.c.cfg.Isolation, timestamps)
 		if err != nil {
 			return nil, err
 		}

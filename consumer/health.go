@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -54,10 +55,10 @@ func (c *Consumer) Health() Health {
 	if ended != nil {
 		h.Problems = append(h.Problems, "reading has ended: "+ended.Error())
 	}
-	topics := c.topicCodes()
-	for _, name := range slices.Sorted(maps.Keys(topics)) {
-		if code := topics[name]; code != errcode.None {
-			h.Problems = append(h.Problems, topicProblem(name, code))
+	codes := c.subscribed.Load().Codes(c.cl.Topology())
+	for _, name := range slices.Sorted(maps.Keys(codes)) {
+		if code := codes[name]; code != errcode.None {
+			h.Problems = append(h.Problems, topics.Problem(name, code))
 		}
 	}
 	for _, p := range c.driver.Partitions() {

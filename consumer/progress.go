@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -37,16 +38,16 @@ type endSample struct {
 
 // watch samples topics and partitions every progressEvery, until the consumer is closed.
 func (c *Consumer) watch() {
-	var topics map[string]errcode.Code
+	var codes map[string]errcode.Code
 	for samples := 1; wait.Sleep(c.life, progressEvery) == nil; samples++ {
-		before, parts := topics, c.Partitions()
-		topics = c.topicCodes()
-		c.warnIfGone(before, topics)
+		before, parts := codes, c.Partitions()
+		codes = c.subscribed.Load().Codes(c.cl.Topology())
+		topics.WarnIfGone(c.cl, c.cfg.Group.ID, before, codes)
 		c.progress.sample(parts, c.pausedByProgram, time.Now())
 		if c.driver.WaitsForLink(time.Now().Add(-progressEvery)) {
 			c.progress.excuse()
 		}
-		noPartitions := len(topics) > 0 && len(parts) == 0
+		noPartitions := len(codes) > 0 && len(parts) == 0
 		if samples%idleSamples == 0 && noPartitions && !c.fetchesQueue() {
 			c.cl.RefreshMetadata() // without fetches, nothing else would notice a deleted topic
 		}

@@ -120,8 +120,8 @@ func (r *redrive) open(ctx context.Context, cl *client.Client, topic string) (er
 	if r.to != "" {
 		topics = append(topics, r.to) // check that it exists: a broker could auto-create a mistyped name
 	}
-	found, err := r.c.describe(ctx, &subscription{topics: topics})
-	for p := int32(0); p < found[topic].partitions && err == nil; p++ {
+	found, err := r.c.describe(ctx, topics...)
+	for p := int32(0); p < found[topic].Partitions && err == nil; p++ {
 		err = r.c.Add(Assignment{TopicPartition: TopicPartition{Topic: topic, Partition: p}})
 	}
 	if err != nil {

@@ -30,8 +30,7 @@ const (
 func (c *Consumer) runWithRetries(ctx context.Context, p plan) error {
 	for _, t := range p.run.retries() {
 		s := c.subscribed.Load()
-		subscribed := s != nil &&
-			(slices.Contains(s.topics, t.name) || (s.pattern != nil && s.pattern.MatchString(t.name)))
+		subscribed := s != nil && s.Has(t.name)
 		assigned := s == nil &&
 			slices.ContainsFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return tp.Topic == t.name })
 		if subscribed || assigned {

@@ -88,7 +88,7 @@ func (q *queue) join() error {
 
 // start starts a member. q.mu is held.
 func (q *queue) start() error {
-	topics := q.c.subscribed.Load().topics
+	topics := q.c.subscribed.Load().Topics
 	m, err := groupmember.StartShare(q.c.cl, groupmember.Group(q.group), groupmember.Topics(topics...), groupmember.Rack(q.c.cfg.Rack), memberseam.Owned)
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func (q *queue) subscribe(topics []string) error {
 	q.c.warnIfMissing(topics)
 	err := q.member.Subscribe(topics...)
 	if err == nil {
-		q.c.subscribed.Store(&subscription{topics: slices.Clone(topics)})
+		q.c.subscribed.Store(listing(slices.Clone(topics)))
 	}
 	return err
 }

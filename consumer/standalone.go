@@ -71,7 +71,7 @@ func (s *standalone) add(list []Assignment) {
 		}
 		c := newClaim(g, a.TopicPartition, context.Background())
 		c.start = a.Start.where
-		if _, known := g.origins.topics[a.Topic]; !known && a.Start.IsZero() {
+		if !g.origins.Knows(a.Topic) && a.Start.IsZero() {
 			names = append(names, a.Topic)
 		}
 		if old != nil {
@@ -82,7 +82,7 @@ func (s *standalone) add(list []Assignment) {
 		begun = append(begun, c)
 	}
 	if len(names) > 0 {
-		g.origins.snapshot(names)
+		g.subscribing(names)
 	}
 	g.mu.Unlock()
 	if len(begun) > 0 {

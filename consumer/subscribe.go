@@ -1,10 +1,11 @@
 package consumer
 
 import (
+	"context"
 	"fmt"
-	"regexp"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
@@ -20,8 +21,8 @@ func (c *Consumer) Subscribe(topics ...string) error {
 				return fmt.Errorf("consumer: topic %q %w", t, err)
 			}
 		}
-		c.subscribed.Store(&subscription{topics: topics})
-		c.topics.subscribe(topics, nil)
+		c.subscribed.Store(listing(topics))
+		c.topics.Subscribe(listing(topics))
 		c.warnIfMissing(topics)
 		return nil
 	}
@@ -33,7 +34,7 @@ func (c *Consumer) Subscribe(topics ...string) error {
 	if err := m.Subscribe(topics...); err != nil {
 		return err
 	}
-	c.subscribed.Store(&subscription{topics: topics})
+	c.subscribed.Store(listing(topics))
 	c.warnIfMissing(topics)
 	return nil
 }
@@ -53,13 +54,13 @@ func (c *Consumer) subscriber() (*groupmember.Member, error) {
 
 // SubscribePattern makes the consumer read all topics whose whole name matches an RE2 expression. It does not block.
 func (c *Consumer) SubscribePattern(re2 string) error {
-	pattern, err := regexp.Compile("^(?:" + re2 + ")$")
+	pattern, err := topics.Matching(re2, c.cfg.ExcludeInternal)
 	if err != nil {
 		return fmt.Errorf("consumer: pattern %q: %w", re2, err)
 	}
 	if c.topics != nil {
-		c.subscribed.Store(&subscription{pattern: pattern, re2: re2})
-		c.topics.subscribe(nil, pattern)
+		c.subscribed.Store(pattern)
+		c.topics.Subscribe(pattern)
 		return nil
 	}
 	m, err := c.subscriber()
@@ -70,7 +71,7 @@ func (c *Consumer) SubscribePattern(re2 string) error {
 	if err := m.SubscribePattern(re2); err != nil {
 		return err
 	}
-	c.subscribed.Store(&subscription{pattern: pattern, re2: re2})
+	c.subscribed.Store(pattern)
 	return nil
 }
 
@@ -127,4 +128,18 @@ func (c *Consumer) Membership() Membership {
 		out.State, out.Generation = m.State(), m.Generation()
 	}
 	return out
+}
+
+// warnIfMissing warns, once, of topics that the consumer is to read and that do not exist. It does not wait.
+func (c *Consumer) warnIfMissing(names []string) {
+	if len(names) > 0 {
+		c.watchers.Go(func() { topics.WarnIfMissing(c.life, c.cl, c.cfg.Group.ID, names) }) // ends with c.life
+	}
+}
+
+func listing(names []string) *topics.Subscription { return &topics.Subscription{Topics: names} }
+
+// describe returns the id and partition count of topics.
+func (c *Consumer) describe(ctx context.Context, names ...string) (map[string]topics.Snapshot, error) {
+	return topics.Describe(ctx, c.cl, listing(names))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
@@ -84,7 +85,7 @@ func (c *Consumer) findEnds(ctx context.Context, level IsolationLevel) (ends, er
 	for tp := range found {
 		timestamps[tp] = offsets.Latest
 	}
-	listed, err := c.listOffsetsAt(ctx, "EndOffsets", level, timestamps)
+	listed, err := c.listOffsets(ctx, "EndOffsets", level, timestamps)
 	for tp, o := range listed {
 		found[tp] = fetch.End{Offset: o.Offset, TopicID: found[tp].TopicID}
 	}
@@ -97,18 +98,18 @@ func (c *Consumer) readablePartitions(ctx context.Context) (ends, error) {
 	ctx, cancel := c.withAPITimeout(ctx)
 	defer cancel()
 	for {
-		list, topics, err := c.listReadable(ctx)
+		list, known, err := c.listReadable(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if !c.topicIDsDiffer(topics) {
+		if !c.topicIDsDiffer(known) {
 			found := make(ends, len(list))
 			for _, tp := range list {
-				found[tp] = fetch.End{TopicID: topics[tp.Topic].id}
+				found[tp] = fetch.End{TopicID: known[tp.Topic].ID}
 			}
 			if c.topics != nil && slices.ContainsFunc(list, func(tp TopicPartition) bool { return c.driver.Cell(tp) == nil }) {
 				c.cl.RefreshMetadata()
-				c.topics.discoverNow()
+				c.topics.DiscoverNow()
 			}
 			return found, nil
 		}
@@ -120,16 +121,16 @@ func (c *Consumer) readablePartitions(ctx context.Context) (ends, error) {
 }
 
 // listReadable lists the readable partitions and their topics once, without comparing topic ids.
-func (c *Consumer) listReadable(ctx context.Context) (list []TopicPartition, topics map[string]topicSnapshot, err error) {
+func (c *Consumer) listReadable(ctx context.Context) (list []TopicPartition, known map[string]topics.Snapshot, err error) {
 	s := c.subscribed.Load()
 	if s != nil {
-		topics, err = c.describe(ctx, s)
-		for name, t := range topics {
-			for p := range t.partitions {
+		known, err = topics.Describe(ctx, c.cl, s)
+		for name, t := range known {
+			for p := range t.Partitions {
 				list = append(list, TopicPartition{Topic: name, Partition: p})
 			}
 		}
-		return list, topics, err
+		return list, known, err
 	}
 	var names []string
 	list = c.orAllPartitions(nil)
@@ -137,30 +138,30 @@ func (c *Consumer) listReadable(ctx context.Context) (list []TopicPartition, top
 		names = append(names, tp.Topic)
 	}
 	slices.Sort(names)
-	names, topics = slices.Compact(names), map[string]topicSnapshot{}
+	names, known = slices.Compact(names), map[string]topics.Snapshot{}
 	for _, name := range names {
 		if t := c.cl.Topology().Topic(name); t != nil && len(t.Partitions) > 0 {
-			topics[name] = topicSnapshot{id: t.ID}
+			known[name] = topics.Snapshot{ID: t.ID}
 		}
 	}
 	// A new consumer can use the cached ids, because its first fetch reveals a replaced topic. So it does not depend on
 	// a broker that leads none of its partitions.
-	if len(names) == 0 || (len(topics) == len(names) && time.Since(c.createdAt) < c.cl.Config().RetryBackoff) {
-		return list, topics, nil
+	if len(names) == 0 || (len(known) == len(names) && time.Since(c.createdAt) < c.cl.Config().RetryBackoff) {
+		return list, known, nil
 	}
-	topics, err = c.topicsNow(ctx, names)
+	known, err = topics.Now(ctx, c.cl, names)
 	if err != nil {
 		err = fmt.Errorf("consumer: finding the partitions to read: %w", err)
 	}
-	return list, topics, err
+	return list, known, err
 }
 
 // topicIDsDiffer reports whether the client's metadata has a different id for one of the topics.
-func (c *Consumer) topicIDsDiffer(topics map[string]topicSnapshot) bool {
-	for name, now := range topics {
+func (c *Consumer) topicIDsDiffer(known map[string]topics.Snapshot) bool {
+	for name, now := range known {
 		t := c.cl.Topology().Topic(name)
-		bothKnown := t != nil && !t.ID.IsZero() && !now.id.IsZero()
-		if bothKnown && t.ID != now.id {
+		bothKnown := t != nil && !t.ID.IsZero() && !now.ID.IsZero()
+		if bothKnown && t.ID != now.ID {
 			return true
 		}
 	}

@@ -1,0 +1,98 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// newTopicGrace is how long a topic may be unknown to brokers when it has just been created.
+const newTopicGrace = 3 * time.Second
+
+// Describe returns the id and partition count of each subscribed topic. It waits up to newTopicGrace for topics that
+// do not exist.
+func Describe(ctx context.Context, cl *client.Client, s *Subscription) (map[string]Snapshot, error) {
+	if len(s.Topics) == 0 && s.Pattern == nil {
+		return nil, nil
+	}
+	for began := time.Now(); ; {
+		all, err := list(ctx, cl, s.Topics)
+		if err != nil {
+			return nil, fmt.Errorf("consumer: finding the partitions to read: %w", err)
+		}
+		found, missing := map[string]Snapshot{}, ""
+		for _, t := range all {
+			switch code := errcode.Code(t.ErrorCode); {
+			case t.Name == nil || (s.Pattern != nil && !s.matches(&t)):
+			case code == errcode.None:
+				found[*t.Name] = Snapshot{t.TopicId, int32(len(t.Partitions))}
+			case code == errcode.UnknownTopicOrPartition || code == errcode.LeaderNotAvailable:
+				missing = *t.Name
+			default:
+				return nil, &client.OpError{Op: "Metadata", Topic: *t.Name, Partition: -1, Err: code}
+			}
+		}
+		if missing == "" {
+			return found, nil
+		}
+		if time.Since(began) >= newTopicGrace {
+			return nil, &client.OpError{Op: "Metadata", Topic: missing, Partition: -1, Err: client.ErrUnknownTopic}
+		}
+		if err := wait.Sleep(ctx, cl.Config().RetryBackoff); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// list requests the metadata of topics; nil means all.
+func list(ctx context.Context, cl *client.Client, names []string) ([]message.MetadataResponseTopic, error) {
+	req := message.NewMetadataRequest()
+	req.AllowAutoTopicCreation, req.Topics = false, nil
+	for _, name := range names {
+		req.Topics = append(req.Topics, message.MetadataRequestTopic{Name: &name})
+	}
+	resp, err := cl.Request(ctx, client.AnyBroker().Versions(1, 0), req)
+	if err != nil {
+		return nil, err
+	}
+	return resp.(*message.MetadataResponse).Topics, nil
+}
+
+// Snapshot is a topic's id and partition count at one time. A topic that did not exist has no partitions.
+type Snapshot struct {
+	ID         wire.UUID
+	Partitions int32
+}
+
+// Now requests the metadata of topics; nil means all. It leaves out topics with errors such as a failed
+// authorization.
+func Now(ctx context.Context, cl *client.Client, names []string) (map[string]Snapshot, error) {
+	req := message.NewMetadataRequest()
+	req.AllowAutoTopicCreation = false
+	req.Topics = nil
+	if names != nil {
+		req.Topics = []message.MetadataRequestTopic{}
+	}
+	for _, name := range names {
+		req.Topics = append(req.Topics, message.MetadataRequestTopic{Name: &name})
+	}
+	resp, err := cl.Request(ctx, client.AnyBroker().Versions(4, 0), req)
+	if err != nil {
+		return nil, err
+	}
+	out := map[string]Snapshot{}
+	for _, t := range resp.(*message.MetadataResponse).Topics {
+		switch code := errcode.Code(t.ErrorCode); {
+		case t.Name == nil:
+		case code == errcode.None, code == errcode.UnknownTopicOrPartition, code == errcode.LeaderNotAvailable:
+			out[*t.Name] = Snapshot{t.TopicId, int32(len(t.Partitions))}
+		}
+	}
+	return out, nil
+}

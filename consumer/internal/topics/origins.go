@@ -1,0 +1,226 @@
+package topics
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+)
+
+// Origins finds the partitions that were created after the group subscribed to their topic.
+//
+// Config.From says where a group starts in a topic. A partition that was created later has only new records, so the
+// group reads it from its first record. Kafka's consumer instead skips what was written before it noticed the partition
+// (KAFKA-20539).
+//
+// Brokers do not report the age of a group or a partition. The consumer uses two clues:
+//
+//   - The partitions and ids of its topics when it subscribed. Anything new since then is younger than the group.
+//   - The group's offsets when this consumer joined. A group commits its start offsets for all partitions of a topic.
+//     So a partition without an offset, next to others with one, was created while the group had no members.
+//
+// It cannot detect a topic that was deleted and created again while the group had no members. The brokers have deleted
+// the offsets then, so the group looks new, and From decides.
+type Origins struct {
+	Client *client.Client
+	Ctx    context.Context   // ends all lookups
+	Go     func(func()) bool // starts a goroutine, unless the consumer is closed
+	Group  string            // whose offsets are a clue; empty if the consumer is no member
+	Claims func() int        // how many partitions the consumer has; called without a lock
+
+	mu      sync.Mutex
+	ready   chan struct{} // closed when the fields below are filled; nil before the first lookup
+	topics  map[string]Snapshot
+	listed  bool                      // topics has every topic that the cluster had
+	offsets map[string]map[int32]bool // partitions for which the group had an offset, by topic
+	next    *sharedLookup             // the request that is still gathering names, or nil
+}
+
+// sharedLookup is one metadata request for several callers.
+type sharedLookup struct {
+	names map[string]bool // protected by Origins.mu until it is sent
+	done  chan struct{}   // closed when the fields below are set
+	found map[string]Snapshot
+	err   error
+}
+
+// Record records the current metadata of the named topics in the background; nil means all topics. Topics keep their
+// oldest snapshot. The first call also fetches the group's offsets.
+func (o *Origins) Record(names []string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	first := o.ready == nil
+	before := o.ready
+	done := make(chan struct{})
+	started := o.Go(func() { // ends with o.Ctx
+		defer close(done)
+		ctx, cl := o.Ctx, o.Client
+		if first && o.Group != "" {
+			offsets, _ := retryRequest(ctx, cl, func() (map[string]map[int32]bool, error) { return o.committed(ctx) })
+			o.mu.Lock()
+			o.offsets = offsets
+			o.mu.Unlock()
+		}
+		topics, err := retryRequest(ctx, cl, func() (map[string]Snapshot, error) { return o.lookUp(ctx, names) })
+		if err != nil {
+			return
+		}
+		if before != nil {
+			<-before // the previous lookup also ends with o.Ctx
+		}
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		maps.Copy(topics, o.topics) // the oldest snapshot of a topic wins
+		o.topics = topics
+		o.listed = o.listed || names == nil
+	})
+	if started {
+		o.ready = done
+	}
+}
+
+// Knows reports whether a topic has a snapshot.
+func (o *Origins) Knows(topic string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	_, known := o.topics[topic]
+	return known
+}
+
+// retryRequest retries a request with backoff until it succeeds or ctx ends.
+func retryRequest[T any](ctx context.Context, cl *client.Client, request func() (T, error)) (T, error) {
+	for failures := 1; ; failures++ {
+		result, err := request()
+		if err == nil {
+			return result, nil
+		}
+		if ended := wait.Sleep(ctx, StartBackoff(cl, failures)); ended != nil {
+			return result, ended
+		}
+	}
+}
+
+// Younger reports which of the partitions were created after the group subscribed. None of them has a committed offset.
+func (o *Origins) Younger(ctx context.Context, parts []topicPartition) (map[topicPartition]bool, error) {
+	o.mu.Lock()
+	ready := o.ready
+	o.mu.Unlock()
+	if ready == nil {
+		return nil, nil
+	}
+	select {
+	case <-ready:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	var names []string
+	for _, tp := range parts {
+		names = append(names, tp.Topic)
+	}
+	slices.Sort(names)
+	now, err := o.lookUp(ctx, slices.Compact(names))
+	if err != nil {
+		return nil, err
+	}
+	out := map[topicPartition]bool{}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, tp := range parts {
+		then, known := o.topics[tp.Topic]
+		id, had := now[tp.Topic].ID, o.offsets[tp.Topic]
+		switch {
+		case !known:
+			out[tp] = o.listed
+		case tp.Partition >= then.Partitions, !id.IsZero() && id != then.ID:
+			out[tp] = true
+		}
+		out[tp] = out[tp] || (len(had) > 0 && !had[tp.Partition])
+	}
+	return out, nil
+}
+
+// lookUp is Now. A response lists all partitions of a topic, so with many of them, calls in quick succession
+// share a request. It is always sent after the call has begun.
+func (o *Origins) lookUp(ctx context.Context, names []string) (map[string]Snapshot, error) {
+	gather := fetch.GatherFor(o.Claims())
+	if gather == 0 || names == nil {
+		return Now(ctx, o.Client, names)
+	}
+	o.mu.Lock()
+	if o.next == nil {
+		started := o.Go(func() { o.sendNext(gather) }) // ends with one request, or with o.Ctx
+		if !started {
+			o.mu.Unlock()
+			return Now(ctx, o.Client, names)
+		}
+		o.next = &sharedLookup{names: map[string]bool{}, done: make(chan struct{})}
+	}
+	l := o.next
+	for _, name := range names {
+		l.names[name] = true
+	}
+	o.mu.Unlock()
+	select {
+	case <-l.done:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	found := map[string]Snapshot{}
+	for _, name := range names {
+		if t, ok := l.found[name]; ok {
+			found[name] = t
+		}
+	}
+	return found, l.err
+}
+
+// sendNext sends the shared request after it has gathered names for so long.
+func (o *Origins) sendNext(gather time.Duration) {
+	_ = wait.Sleep(o.Ctx, gather) // if ctx has ended, the request fails at once
+	o.mu.Lock()
+	l := o.next
+	o.next = nil
+	o.mu.Unlock()
+	l.found, l.err = Now(o.Ctx, o.Client, slices.Sorted(maps.Keys(l.names)))
+	close(l.done)
+}
+
+// committed returns the partitions for which the group has a committed offset.
+func (o *Origins) committed(ctx context.Context) (map[string]map[int32]bool, error) {
+	found, err := offsets.Fetch(ctx, o.Client, offsets.Query{Group: o.Group})
+	if err != nil {
+		return nil, err
+	}
+	out := map[string]map[int32]bool{}
+	for tp, p := range found {
+		if p.Err != nil {
+			return nil, p.Err
+		}
+		if p.At >= 0 {
+			if out[tp.Topic] == nil {
+				out[tp.Topic] = map[int32]bool{}
+			}
+			out[tp.Topic][tp.Partition] = true
+		}
+	}
+	return out, nil
+}
+
+// StartBackoff returns the wait after failed lookups of where to start. They are retried without end, whatever the
+// error. So a configured backoff of zero still grows, or a missing ACL would cause a busy loop.
+func StartBackoff(cl *client.Client, failures int) time.Duration {
+	cfg := cl.Config()
+	backoff := clientmachine.Backoff{
+		First: cmp.Or(cfg.RetryBackoff, time.Millisecond),
+		Most:  cmp.Or(cfg.RetryBackoffMax, time.Second),
+	}
+	return wait.Backoff(backoff, failures, cfg.Seed)
+}
