@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -45,7 +45,7 @@ type redrive struct {
 	dryRun    bool
 
 	c       *Consumer
-	letters letterWriter
+	letters letter.Writer
 	result  Redriven
 	warned  bool
 }
@@ -84,12 +84,11 @@ func (r *redrive) run(ctx context.Context, cl *client.Client, topic string) (err
 		return err
 	}
 	defer func() { err = errors.Join(err, r.c.Close()) }()
-	p, err := producer.New(cl)
+	r.letters, err = letter.NewWriter(cl, nil)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = p.Shutdown(ctx) }() // each record's own error was checked already
-	r.letters = letterWriter{cl: cl, p: p, own: true}
+	defer r.letters.Close()
 	for {
 		list, err := r.c.Poll(ctx, 0)
 		if err == io.EOF {
@@ -143,7 +142,7 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 	}
 	errs := make([]error, len(out))
 	if !r.dryRun {
-		errs = r.letters.write(ctx, out)
+		errs = r.letters.Write(ctx, out)
 	}
 	var first error
 	for i, err := range errs {
@@ -164,22 +163,11 @@ func (r *redrive) recordToSend(dead Record) (producer.Record, bool) {
 	if r.wanted != nil && !r.wanted(dead) {
 		return producer.Record{}, false
 	}
-	was, ok := original(dead)
-	lacksCopy := dead.Key == nil && dead.Value == nil && dead.Headers.Get(HeaderDeadTimestamp) == nil
-	switch {
-	case !ok || lacksCopy:
-		if !r.warned {
-			r.warned = true
-			r.c.cl.Logger().Warn("kafka consumer: Redrive skips records that lack the header "+HeaderDeadTopic+", or a copy of what has failed",
-				"topic", dead.Topic, "partition", dead.Partition, "first", dead.Offset)
-		}
-		return producer.Record{}, false
-	case r.to != "":
-		return producer.Record{Topic: r.to, Key: dead.Key, Value: dead.Value, Headers: append(slices.Clip(dead.Headers), numberHeader(headerRetryAt, 0))}, true
+	back, ok := letter.Back(forLetter(&dead), r.to)
+	if !ok && !r.warned {
+		r.warned = true
+		r.c.cl.Logger().Warn("kafka consumer: Redrive skips records that lack the header "+HeaderDeadTopic+
+			", or a copy of what has failed", "topic", dead.Topic, "partition", dead.Partition, "first", dead.Offset)
 	}
-	recordToSend := producer.Record{Topic: was.Topic, Key: was.Key, Value: was.Value, Headers: was.Headers}
-	if was.Partition >= 0 {
-		recordToSend = recordToSend.To(was.Partition)
-	}
-	return recordToSend, true
+	return back, ok
 }

@@ -3,12 +3,11 @@ package consumer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -37,12 +36,6 @@ func RetryTopic(topic string, delay time.Duration) RunOption {
 		o.retryTopics = new(append(slices.Clip(o.retries()), retryTopic{topic, delay}))
 	}
 }
-
-// A record in a retry topic has the headers of a dead letter, and then these. They are a stored format.
-const (
-	headerRetryAt    = letterPrefix + "retry.at"    // not before this time, in milliseconds since 1970
-	headerRetryCount = letterPrefix + "retry.count" // number of its RetryTopic option, starting at 1
-)
 
 type retryTopic struct {
 	name  string
@@ -79,56 +72,25 @@ func (o *RunOptions) validateRetryTopics() error {
 
 // retryLetter builds the record for a retry topic, with its due time and stage in headers.
 func (e *engine) retryLetter(j *job, topic string, stage int, due time.Time) producer.Record {
-	l := letter(&j.rec, topic, e.owner.cfg.Group.ID, j.attempts, j.err)
-	at := due.Add(time.Millisecond - 1).UnixMilli() // rounded up, so that the retry is never early
-	l.Headers = append(l.Headers, numberHeader(headerRetryAt, at), numberHeader(headerRetryCount, int64(stage)))
-	return l
+	return letter.Retry(letter.Dead(forLetter(&j.rec), topic, e.owner.cfg.Group.ID, j.attempts, j.err), stage, due)
 }
 
-// dueOf returns when a record of a retry topic may be handled, and the delay of that topic. A record without the header
-// is due that delay after its timestamp.
-func (e *engine) dueOf(r *Record) (due time.Time, delay time.Duration) {
-	delay = e.run.retries()[e.run.stageOf(r.Topic)].delay
-	if ms := headerNumber(failureHeaders(r.Headers), headerRetryAt); ms >= 0 {
-		return time.UnixMilli(ms), delay
-	}
-	return r.Timestamp.Add(delay), delay
-}
-
-// clockSlack is how much later than its topic's delay a record may be due without being written again. It absorbs clock
-// skew.
-const clockSlack = time.Second
-
-// wakeTime returns when a record of a retry topic is scheduled. It never waits longer than the topic's delay, because
-// it blocks the records after it. If RetryAfter set a longer wait, divertRetries writes the record again then.
+// wakeTime returns when a record of a retry topic is scheduled.
 func (e *engine) wakeTime(r *Record, now time.Time) time.Time {
-	if e.isForeign(r) {
+	f := letter.FailureOf(r.Headers)
+	if f.IsForeign(e.owner.cfg.Group.ID) {
 		return now
 	}
-	due, delay := e.dueOf(r)
-	written := r.Timestamp
-	if written.IsZero() || written.After(now) {
-		written = now
-	}
-	if last := written.Add(delay); due.After(last.Add(clockSlack)) {
-		return last
-	}
-	return due
-}
-
-func (e *engine) isForeign(r *Record) bool {
-	group := failureHeaders(r.Headers).Get(HeaderDeadGroup)
-	return group != nil && string(group) != e.owner.cfg.Group.ID
+	return f.Wake(now, r.Timestamp, e.run.retries()[e.run.stageOf(r.Topic)].delay)
 }
 
 // unwrap replaces a job's record from a retry topic by the original record, and restores its attempts and stage.
 func (e *engine) unwrap(j *job) {
-	about := failureHeaders(j.rec.Headers)
-	count := func(key string) int { return int(min(max(headerNumber(about, key), 0), math.MaxInt32-1)) }
-	j.due, _ = e.dueOf(&j.rec)
-	j.foreign = e.isForeign(&j.rec)
-	j.attempts, j.err = count(HeaderDeadCount), errors.New(string(about.Get(HeaderDeadMessage)))
-	j.stage = cmp.Or(count(headerRetryCount), e.run.stageOf(j.rec.Topic)+1)
+	f, at := letter.FailureOf(j.rec.Headers), e.run.stageOf(j.rec.Topic)
+	j.due = f.Due(j.rec.Timestamp, e.run.retries()[at].delay)
+	j.foreign = f.IsForeign(e.owner.cfg.Group.ID)
+	j.attempts, j.err = f.Attempts(), f.Err()
+	j.stage = cmp.Or(f.Stage(), at+1)
 	j.rec, _ = original(j.rec)
 }
 

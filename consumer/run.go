@@ -3,9 +3,8 @@ package consumer
 import (
 	"context"
 	"errors"
-	"time"
 
-	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 )
 
 // Run calls handle for each record. Several calls run at the same time, but records with the same key are processed in
@@ -60,7 +59,7 @@ type plan struct {
 	each    Handler                               // the handler of Run
 	batch   func(context.Context, []Record) error // the handler of RunBatches
 	owner   *Consumer                             // the application's consumer, which gets the events
-	letters letterWriter
+	letters letter.Writer
 	slots   chan struct{}           // with retry topics: limits running handlers across both engines
 	quit    context.Context         // with retry topics: ends when one of the engines has failed
 	giveUp  context.CancelCauseFunc // cancels quit
@@ -69,20 +68,14 @@ type plan struct {
 // run executes Run or RunBatches. It creates the producer for dead letters and retries if the options have none.
 func (c *Consumer) run(ctx context.Context, p plan) (err error) {
 	o := p.run
-	p.owner, p.letters = c, letterWriter{cl: c.cl, p: o.Producer}
+	p.owner = c
 	writesLetters := o.DeadLetter != "" || o.retryTopics != nil
-	if writesLetters && o.Producer == nil && c.group != nil {
-		p.letters.p, err = producer.New(c.cl)
+	if writesLetters && c.group != nil {
+		p.letters, err = letter.NewWriter(c.cl, o.Producer)
 		if err != nil {
 			return err
 		}
-		p.letters.own = true
-		defer func() {
-			// A dead letter that is still in flight was abandoned. Its record is not committed, and will be read again.
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-			defer cancel()
-			_ = p.letters.p.Shutdown(ctx)
-		}()
+		defer p.letters.Close()
 	}
 	if o.retryTopics != nil {
 		return c.runWithRetries(ctx, p)

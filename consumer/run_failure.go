@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/producer"
@@ -137,13 +138,13 @@ func (e *engine) letterFor(j *job, f retry.Failure) (l producer.Record, ok bool)
 		t := topics[j.stage]
 		return e.retryLetter(j, t.name, j.stage+1, time.Now().Add(cmp.Or(f.Delay, t.delay))), true
 	}
-	return letter(&j.rec, e.run.DeadLetter, e.owner.cfg.Group.ID, j.attempts, j.err), e.run.DeadLetter != ""
+	return letter.Dead(forLetter(&j.rec), e.run.DeadLetter, e.owner.cfg.Group.ID, j.attempts, j.err), e.run.DeadLetter != ""
 }
 
 // writeLetters produces the retry records or dead letters of jobs, and marks the acknowledged ones as done. A failed write ends
 // Run.
 func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []producer.Record, o *outcome) {
-	for i, lost := range e.letters.write(ctx, letters) {
+	for i, lost := range e.letters.Write(ctx, letters) {
 		j := jobs[i]
 		j.done = lost == nil
 		if !j.done && ctx.Err() == nil {
