@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -43,7 +44,8 @@ type Consumer struct {
 
 	subscribed atomic.Pointer[topics.Subscription] // nil when partitions are assigned
 	dead       deadLetters
-	retries    atomic.Pointer[Consumer] // the consumer of the retry topics, while Run is running
+	retrier    atomic.Pointer[retrier.Retrier] // of the running Run or pipe
+	retries    atomic.Pointer[Consumer]        // the consumer of the retry topics, while Run is running
 	// retriesLock has the capacity 1, and is held by the call of Run that may set retries. The next call can begin
 	// while an earlier one is still closing its second consumer.
 	retriesLock chan struct{}

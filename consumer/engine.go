@@ -23,14 +23,15 @@ type engine struct {
 	fresh    int                  // workers that have not taken a record yet
 	runQueue []*runTracker        // claims with runnable records, served round robin
 
-	retryQueue  []*unit               // ready for their next attempt
-	waiting     map[*unit]*time.Timer // in backoff before their next attempt
-	parked      []*unit               // waiting for the end of the outage
-	outage      retry.Outage
-	probing     bool        // a handler call is testing whether the outage is over
-	warnForeign sync.Once   // see divertRetries
-	alarm       *time.Timer // see dueOrSetAlarm
-	alarmAt     time.Time   // zero if the alarm is not set
+	retryQueue []*unit               // ready for their next attempt
+	waiting    map[*unit]*time.Timer // in backoff before their next attempt
+	parked     []*unit               // waiting for the end of the outage
+	outage     retry.Outage
+	probing    bool        // a handler call is testing whether the outage is over
+	suspected  bool        // only OutageAfter has made it an outage
+	warned     sync.Map    // see warnOnce
+	alarm      *time.Timer // see dueOrSetAlarm
+	alarmAt    time.Time   // zero if the alarm is not set
 
 	streaks streaks
 	loan    loan

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
@@ -37,6 +36,9 @@ func Permanent(err error) error {
 	return retry.Permanent{Err: err}
 }
 
+// IsPermanent reports whether err is marked with Permanent, and not with Unavailable. It is for unit tests of handlers.
+func IsPermanent(err error) bool { return retry.Classify(err).Permanent }
+
 // Unavailable marks an error of a handler or decoder that means "the other system is down". The record is not at fault,
 // so the call counts as no attempt and leads to no dead letter.
 //
@@ -55,8 +57,9 @@ func Unavailable(err error) error {
 // "Unavailable() bool" that returns true. The errors of Unavailable have it, and your own types may. It wins over Permanent.
 func IsUnavailable(err error) bool { return retry.IsDown(err) }
 
-// RetryAfter marks an error of a handler with the delay before the next attempt, as HTTP's Retry-After does. The delay replaces
-// RetryBackoff, unless it is zero. If it is longer than RetryBackoffMax, the record waits in the next RetryTopic, if there is one.
+// RetryAfter marks an error of a handler with the delay before the next attempt, as HTTP's Retry-After does. The delay
+// replaces RetryBackoff and that of a RetryTopic, unless it is zero. If it is longer than RetryBackoffMax, the record
+// waits in a RetryTopic, if there is one.
 //
 // Together with Unavailable it sets when the next probe is, so all records wait.
 func RetryAfter(err error, delay time.Duration) error {
@@ -66,8 +69,17 @@ func RetryAfter(err error, delay time.Duration) error {
 	return retry.Later{Err: err, Delay: delay}
 }
 
-// BatchErrors is the error with which a handler of RunBatches says which records have failed, by their index in the batch. All
-// other records are done. So an empty BatchErrors is a success. Each error may be marked with Permanent, RetryAfter or Unavailable.
+// RetryDelay returns the delay that RetryAfter has given to err. It is zero if there is none, or if err is permanent. It
+// is for unit tests of handlers.
+func RetryDelay(err error) time.Duration { return retry.Classify(err).Delay }
+
+// ErrNotTried marks a record in a BatchErrors that the handler has left out, for example because an earlier record with
+// its key has failed. The record comes again, and no attempt is counted. A call that tries no record at all has failed.
+var ErrNotTried = retry.ErrNotTried
+
+// BatchErrors is the error with which a handler of RunBatches says which records have failed, by their index in the
+// batch. If the handler has sorted the slice, that is the new index. All other records are done. So an empty
+// BatchErrors is a success. Each error may be ErrNotTried, or marked with Permanent, RetryAfter or Unavailable.
 type BatchErrors map[int]error
 
 // Error returns the number of errors, and the first one.
@@ -89,12 +101,15 @@ func Attempt(ctx context.Context) int {
 	return max(n, 1)
 }
 
-// withAttempt stores the attempt number in ctx. It does not allocate for the first attempt.
+// WithAttempt returns a ctx for which Attempt is n. It is for unit tests of handlers.
+func WithAttempt(ctx context.Context, n int) context.Context {
+	return context.WithValue(ctx, attemptKey{}, n)
+}
+
+// withAttempt is WithAttempt for a ctx that has no attempt yet. It does not allocate for the first attempt.
 func withAttempt(ctx context.Context, n int) context.Context {
 	if n <= 1 {
 		return ctx
 	}
-	return context.WithValue(ctx, attemptKey{}, n)
+	return WithAttempt(ctx, n)
 }
-
-func init() { hooks.WithAttempt = withAttempt }

@@ -31,6 +31,7 @@ type Health struct {
 	// are:
 	//   - The group has rejected the member, or Run or Serve has failed.
 	//   - A topic does not exist, or may not be read.
+	//   - The dead-letter topic does not exist, or the handler has failed for 50 records in a row; see OutageAfter.
 	//   - A partition is halted, or cannot find its start offset.
 	//   - Fetches have failed for default.api.timeout.ms.
 	//   - A response has been arriving for longer than request.timeout.ms, on a thin link.
@@ -55,6 +56,7 @@ func (c *Consumer) Health() Health {
 	if ended != nil {
 		h.Problems = append(h.Problems, "reading has ended: "+ended.Error())
 	}
+	h.Problems = append(h.Problems, c.retrier.Load().Problems()...)
 	codes := c.subscribed.Load().Codes(c.cl.Topology())
 	for _, name := range slices.Sorted(maps.Keys(codes)) {
 		if code := codes[name]; code != errcode.None {

@@ -44,6 +44,9 @@ func (e *engine) warnHeldBack(now time.Time) {
 			continue
 		}
 		t.warnHeldBack(e.owner, now, func(first machine.Job[Record]) (string, error) {
+			if topic := e.letterTopic(t, first.Item.Offset); topic != "" {
+				return "it has failed, and topic " + topic + " has not taken it yet; check that the topic exists", nil
+			}
 			return t.whyHeldBack(first.Seq, failed[t], e.hangs(t, first.Item.Offset, now))
 		})
 	}

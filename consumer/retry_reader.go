@@ -30,11 +30,11 @@ const (
 func (c *Consumer) runWithRetries(ctx context.Context, p plan) error {
 	for _, t := range p.run.retries() {
 		s := c.subscribed.Load()
-		subscribed := s != nil && s.Has(t.name)
+		subscribed := s != nil && s.Has(t.Name)
 		assigned := s == nil &&
-			slices.ContainsFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return tp.Topic == t.name })
+			slices.ContainsFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return tp.Topic == t.Name })
 		if subscribed || assigned {
-			return fmt.Errorf("consumer: Run: the consumer reads the RetryTopic %s itself, so records would not wait: leave it out of Topics, Pattern and Assign", t.name)
+			return fmt.Errorf("consumer: Run: the consumer reads the RetryTopic %s itself, so records would not wait: leave it out of Topics, Pattern and Assign", t.Name)
 		}
 	}
 	p.slots = make(chan struct{}, p.run.Concurrency)
@@ -96,8 +96,8 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 // configureRetries turns the default Config into that of the retry topics' consumer.
 func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 	for i, t := range o.retries() {
-		if o.stageOf(t.name) == i {
-			cfg.Topics = append(cfg.Topics, t.name)
+		if o.stageOf(t.Name) == i {
+			cfg.Topics = append(cfg.Topics, t.Name)
 		}
 	}
 	of := &c.cfg
@@ -149,8 +149,8 @@ func (c *Consumer) checkRetention(ctx context.Context, p *plan) error {
 	const topicResource = 2
 	req := message.NewDescribeConfigsRequest()
 	for i, t := range p.run.retries() {
-		if p.run.stageOf(t.name) == i {
-			req.Resources = append(req.Resources, message.DescribeConfigsResource{ResourceType: topicResource, ResourceName: t.name,
+		if p.run.stageOf(t.Name) == i {
+			req.Resources = append(req.Resources, message.DescribeConfigsResource{ResourceType: topicResource, ResourceName: t.Name,
 				ConfigurationKeys: []string{"retention.ms", "cleanup.policy"}})
 		}
 	}
@@ -166,12 +166,12 @@ func (c *Consumer) checkRetention(ctx context.Context, p *plan) error {
 			}
 			t, value := p.run.retries()[i], *config.Value
 			ms, err := strconv.ParseInt(value, 10, 64)
-			tooShort := err == nil && ms >= 0 && ms <= t.delay.Milliseconds()
+			tooShort := err == nil && ms >= 0 && ms <= t.Delay.Milliseconds()
 			if config.Name == "retention.ms" && tooShort {
-				return fmt.Errorf("consumer: Run: RetryTopic %s has retention.ms=%d, so records are deleted before their delay of %s is over: raise retention.ms", t.name, ms, t.delay)
+				return fmt.Errorf("consumer: Run: RetryTopic %s has retention.ms=%d, so records are deleted before their delay of %s is over: raise retention.ms", t.Name, ms, t.Delay)
 			}
 			if config.Name == "cleanup.policy" && strings.Contains(value, "compact") {
-				return fmt.Errorf("consumer: Run: RetryTopic %s has cleanup.policy=%s, so a waiting record is deleted by the next one with its key: set cleanup.policy=delete", t.name, value)
+				return fmt.Errorf("consumer: Run: RetryTopic %s has cleanup.policy=%s, so a waiting record is deleted by the next one with its key: set cleanup.policy=delete", t.Name, value)
 			}
 		}
 	}

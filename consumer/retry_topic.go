@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -33,16 +34,11 @@ func RetryTopic(topic string, delay time.Duration) RunOption {
 		if !o.attemptsSet && o.Attempts == DefaultRunOptions().Attempts {
 			o.Attempts = 1
 		}
-		o.retryTopics = new(append(slices.Clip(o.retries()), retryTopic{topic, delay}))
+		o.retryTopics = new(append(slices.Clip(o.retries()), retry.Topic{Name: topic, Delay: delay}))
 	}
 }
 
-type retryTopic struct {
-	name  string
-	delay time.Duration
-}
-
-func (o *RunOptions) retries() []retryTopic {
+func (o *RunOptions) retries() []retry.Topic {
 	if o.retryTopics == nil {
 		return nil
 	}
@@ -51,20 +47,20 @@ func (o *RunOptions) retries() []retryTopic {
 
 // stageOf returns the index of the first RetryTopic with that name, or -1.
 func (o *RunOptions) stageOf(topic string) int {
-	return slices.IndexFunc(o.retries(), func(t retryTopic) bool { return t.name == topic })
+	return slices.IndexFunc(o.retries(), func(t retry.Topic) bool { return t.Name == topic })
 }
 
 func (o *RunOptions) validateRetryTopics() error {
 	for _, t := range o.retries() {
-		switch first := o.retries()[o.stageOf(t.name)]; {
-		case !wire.ValidTopicName(t.name):
-			return fmt.Errorf("consumer: Run: RetryTopic %q is not a legal topic name: up to 249 of [a-zA-Z0-9._-]", t.name)
-		case t.delay <= 0:
-			return fmt.Errorf("consumer: Run: RetryTopic %s has the delay %s, must be positive", t.name, t.delay)
-		case t.name == o.DeadLetter:
-			return fmt.Errorf("consumer: Run: %s is both a RetryTopic and the DeadLetter topic: use two topics", t.name)
-		case t.delay != first.delay:
-			return fmt.Errorf("consumer: Run: RetryTopic %s has the delays %s and %s: use one topic for each delay, or short waits queue behind long ones", t.name, first.delay, t.delay)
+		switch first := o.retries()[o.stageOf(t.Name)]; {
+		case !wire.ValidTopicName(t.Name):
+			return fmt.Errorf("consumer: Run: RetryTopic %q is not a legal topic name: up to 249 of [a-zA-Z0-9._-]", t.Name)
+		case t.Delay <= 0:
+			return fmt.Errorf("consumer: Run: RetryTopic %s has the delay %s, must be positive", t.Name, t.Delay)
+		case t.Name == o.DeadLetter:
+			return fmt.Errorf("consumer: Run: %s is both a RetryTopic and the DeadLetter topic: use two topics", t.Name)
+		case t.Delay != first.Delay:
+			return fmt.Errorf("consumer: Run: RetryTopic %s has the delays %s and %s: use one topic for each delay, or short waits queue behind long ones", t.Name, first.Delay, t.Delay)
 		}
 	}
 	return nil
@@ -72,7 +68,7 @@ func (o *RunOptions) validateRetryTopics() error {
 
 // retryLetter builds the record for a retry topic, with its due time and stage in headers.
 func (e *engine) retryLetter(j *job, topic string, stage int, due time.Time) producer.Record {
-	return letter.Retry(letter.Dead(forLetter(&j.rec), topic, e.owner.cfg.Group.ID, j.attempts, j.err), stage, due)
+	return letter.Retry(e.deadLetter(j, topic), stage, due)
 }
 
 // wakeTime returns when a record of a retry topic is scheduled.
@@ -81,13 +77,13 @@ func (e *engine) wakeTime(r *Record, now time.Time) time.Time {
 	if f.IsForeign(e.owner.cfg.Group.ID) {
 		return now
 	}
-	return f.Wake(now, r.Timestamp, e.run.retries()[e.run.stageOf(r.Topic)].delay)
+	return f.Wake(now, r.Timestamp, e.run.retries()[e.run.stageOf(r.Topic)].Delay)
 }
 
 // unwrap replaces a job's record from a retry topic by the original record, and restores its attempts and stage.
 func (e *engine) unwrap(j *job) {
 	f, at := letter.FailureOf(j.rec.Headers), e.run.stageOf(j.rec.Topic)
-	j.due = f.Due(j.rec.Timestamp, e.run.retries()[at].delay)
+	j.due = f.Due(j.rec.Timestamp, e.run.retries()[at].Delay)
 	j.foreign = f.IsForeign(e.owner.cfg.Group.ID)
 	j.attempts, j.err = f.Attempts(), f.Err()
 	j.stage = cmp.Or(f.Stage(), at+1)
@@ -104,28 +100,14 @@ func (e *engine) divertRetries(ctx context.Context, call []job, o *outcome) (som
 		j := &call[i]
 		if left := time.Until(j.due); j.foreign {
 			j.done, some = true, true
-			e.warnForeign.Do(func() {
-				e.g.c.cl.Logger().Warn("kafka consumer: a retry topic has records of another group, which are skipped; give each group its own retry topics",
-					"topic", j.cl.Topic, "partition", j.cl.Partition, "offset", j.offset, "group", e.owner.cfg.Group.ID)
-			})
+			e.warnOnce("a retry topic has records of another group, which are skipped; "+
+				"give each group its own retry topics", j.cl.Topic)
 		} else if left > 0 {
 			early = append(early, j)
-			letters = append(letters, e.retryLetter(j, e.run.topicFor(left), j.stage, j.due))
+			letters = append(letters, e.retryLetter(j, retry.TopicFor(e.run.retries(), left).Name, j.stage, j.due))
 			some = true
 		}
 	}
 	e.writeLetters(ctx, early, letters, o)
 	return some
-}
-
-// topicFor returns the retry topic with the longest delay that fits into wait, or else the one with the shortest delay.
-func (o *RunOptions) topicFor(wait time.Duration) string {
-	topics := slices.SortedFunc(slices.Values(o.retries()), func(a, b retryTopic) int { return cmp.Compare(a.delay, b.delay) })
-	best := topics[0]
-	for _, t := range topics {
-		if t.delay <= wait {
-			best = t
-		}
-	}
-	return best.name
 }

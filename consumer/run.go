@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 )
 
 // Run calls handle for each record. Several calls run at the same time, but records with the same key are processed in
@@ -59,6 +60,7 @@ type plan struct {
 	each    Handler                               // the handler of Run
 	batch   func(context.Context, []Record) error // the handler of RunBatches
 	owner   *Consumer                             // the application's consumer, which gets the events
+	retrier *retrier.Retrier
 	letters letter.Writer
 	slots   chan struct{}           // with retry topics: limits running handlers across both engines
 	quit    context.Context         // with retry topics: ends when one of the engines has failed
@@ -68,7 +70,8 @@ type plan struct {
 // run executes Run or RunBatches. It creates the producer for dead letters and retries if the options have none.
 func (c *Consumer) run(ctx context.Context, p plan) (err error) {
 	o := p.run
-	p.owner = c
+	p.owner, p.retrier = c, &retrier.Retrier{Policy: o.policy()}
+	defer attachRetrier(c, p.retrier, o.DeadLetter)()
 	writesLetters := o.DeadLetter != "" || o.retryTopics != nil
 	if writesLetters && c.group != nil {
 		p.letters, err = letter.NewWriter(c.cl, o.Producer)

@@ -16,11 +16,11 @@ import (
 //	}, consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"))
 //
 // handle is called when BatchRecords or BatchBytes are reached, or when a record has waited for BatchWait. It is also
-// called before a partition is given up, and at Close. When ctx ends, records that still wait are not committed, so
-// they come again.
+// called before a partition is given up, at Close, and at the end of UntilEnd. When ctx ends, records that still wait
+// are not committed, so they come again.
 //
-// A batch has records of any partitions. Those of one partition are in order. handle may keep the slice. One batch is
-// processed at a time, unless you set Concurrency. A key is never in two batches at once.
+// A batch has records of any partitions. Those of one partition are in order. handle may keep or sort the slice. One
+// batch is processed at a time, unless you set Concurrency. A key is never in two batches at once.
 //
 // The records are done when handle returns nil. Otherwise the error decides:
 //
@@ -75,7 +75,29 @@ func (e *engine) batchDue() bool {
 			oldest = b.At
 		}
 	}
-	return !oldest.IsZero() && e.dueOrSetAlarm(oldest.Add(e.run.BatchWait))
+	if oldest.IsZero() {
+		return false
+	}
+	if e.g.c.cfg.UntilEnd {
+		if e.hasAll() {
+			return true
+		}
+		e.dueOrSetAlarm(time.Now().Add(endCheckEvery))
+	}
+	return e.dueOrSetAlarm(oldest.Add(e.run.BatchWait))
+}
+
+// endCheckEvery is how often a batch that waits checks hasAll. A partition may end in markers, which nothing announces.
+const endCheckEvery = time.Second
+
+// hasAll reports whether UntilEnd lets no more records arrive. g.mu is held.
+func (e *engine) hasAll() bool {
+	for tp, cl := range e.g.claims {
+		if cl.cell == nil || (cl.cell.Position().Offset < cl.cell.Until() && e.g.c.driver.Halted(tp) == nil) {
+			return false
+		}
+	}
+	return true
 }
 
 // gather fills a batch from the queued partitions, round robin. g.mu is held.

@@ -3,9 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -15,52 +13,29 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// This file decides what happens to records whose handler has failed. No lock is held here: the worker owns its
-// records.
+// This file carries out what package retry decides about records whose handler has failed. No lock is held here: the
+// worker owns its records.
 
 // outcome says what to do with the unfinished records of one handler call.
 type outcome struct {
-	conclusive bool          // the result shows whether the other system is up
-	wait       time.Duration // backoff before the next call
-	down       error         // set if the handler reported Unavailable
-	delay      time.Duration // the delay of RetryAfter
-	end        error         // if set, Run ends with this error
-	took       time.Duration // how long the handler ran
+	retry.Summary
+	by   *worker
+	end  error         // if set, Run ends with this error
+	took time.Duration // how long the handler ran
 }
 
-// errUntried marks records in a BatchErrors that the application's handler did not get. They are rescheduled at once.
-var errUntried = errors.New("not tried")
+// failedCall is the retry.Call of some jobs.
+type failedCall []job
 
-// handleFailure decides what happens to the records of a handler call that returned err.
-func (e *engine) handleFailure(ctx context.Context, call []job, err error, o *outcome) {
-	o.conclusive = true
-	var each []retry.Failure
-	if e.batch != nil {
-		var wrong error
-		each, wrong = retry.Split[BatchErrors](err, len(call))
-		if wrong != nil {
-			o.end = fmt.Errorf("consumer: RunBatches: %w", wrong)
-			return
-		}
-	}
-	if each != nil {
-		e.routeRecords(ctx, call, each, true, o)
-		return
-	}
-	f := retry.Classify(err)
-	blamesRecord := !f.Down && f.Delay == 0
-	if len(call) > 1 && blamesRecord &&
-		slices.ContainsFunc(call, func(j job) bool { return !e.retriesInPlace(&j, f) }) {
-		call[(len(call)-1)/2].splitAfter = true // split the batch: one bad record must not send the others to the DLQ
-		return
-	}
-	e.routeRecords(ctx, call, slices.Repeat([]retry.Failure{f}, len(call)), false, o)
-}
+func (c failedCall) Len() int { return len(c) }
 
-// retriesInPlace reports whether a failed record is retried in memory, instead of going to a retry or dead-letter topic.
-func (e *engine) retriesInPlace(j *job, f retry.Failure) bool {
-	distant := f.Delay > e.run.RetryBackoffMax && e.run.retryTopics != nil
-	return !f.Permanent && !e.delayed && !distant && j.attempts+1 < e.run.Attempts
+func (c failedCall) History(i int) (attempts, stage int) { return c[i].attempts, c[i].stage }
+
+func (c failedCall) Key(i int) any {
+	if c[i].rec.Key == nil {
+		return nil
+	}
+	return c[i].key()
 }
 
 // claimKey is a record key within one partition.
@@ -69,52 +44,77 @@ type claimKey struct {
 	key string
 }
 
-// routeRecords routes each record of a call: done, another attempt, a retry topic, the dead-letter topic, or the end of Run.
-// named is true if the handler returned BatchErrors, with a result for each record.
-func (e *engine) routeRecords(ctx context.Context, call []job, each []retry.Failure, named bool, o *outcome) {
-	var leaving []*job
-	var letters []producer.Record
-	var retried []*job
-	open := map[claimKey]bool{} // keys with a record that will be retried in memory
-	for i, f := range each {
-		j := &call[i]
-		key := claimKey{j.cl, string(j.rec.Key)}
-		switch {
-		case f.Err == errUntried:
-			o.conclusive = false
-			continue
-		case open[key] && (named || !e.retriesInPlace(j, f)): // to keep the key's order, it runs again after the failed record
-		case f.Err == nil:
-			j.done = true
-			continue
-		case f.Down:
-			o.down, o.delay = cmp.Or(o.down, f.Err), max(o.delay, f.Delay)
-		case e.retriesInPlace(j, f):
-			j.attempts, j.err = j.attempts+1, f.Err
-			o.wait, o.delay = max(o.wait, cmp.Or(f.Delay, e.run.backoff(j.attempts))), max(o.delay, f.Delay)
-			retried = append(retried, j)
-		default:
-			j.attempts, j.err = j.attempts+1, f.Err
-			if l, ok := e.letterFor(j, f); ok {
-				leaving, letters = append(leaving, j), append(letters, l)
-				continue
-			}
-			o.end = cmp.Or[error](o.end, &RecordError{j.rec, j.attempts, f.Err})
+func (j *job) key() claimKey { return claimKey{j.cl, string(j.rec.Key)} }
+
+// identity finds a record again in a batch that the handler has reordered.
+func identity(r *Record) any {
+	return struct {
+		TopicPartition
+		offset int64
+	}{r.TopicPartition(), r.Offset}
+}
+
+// handleFailure handles a call that has returned err. left is the batch as the handler has left it, or nil with Run.
+func (e *engine) handleFailure(ctx context.Context, call []job, left []Record, err error, o *outcome) {
+	var each []retry.Failure
+	if left != nil {
+		var wrong error
+		each, wrong = retry.Split[BatchErrors](err, len(call))
+		if wrong == nil {
+			each, wrong = retry.Realign(each,
+				func(i int) any { return identity(&call[i].rec) }, func(i int) any { return identity(&left[i]) })
 		}
-		if j.rec.Key != nil {
-			open[key] = true
+		if wrong != nil {
+			o.end = fmt.Errorf("consumer: RunBatches: %w", wrong)
+			return
+		}
+	}
+	decisions := e.retrier.Decide(retry.Classify(err), each, failedCall(call))
+	o.Summary = retry.Summarize(decisions)
+	if decisions[0].Action == retry.SplitBatch {
+		call[(len(call)-1)/2].splitAfter = true
+		return
+	}
+	e.carryOut(ctx, call, decisions, o)
+}
+
+// carryOut finishes records, writes their letters, or leaves them for another call.
+func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Decision, o *outcome) {
+	var retried, leaving []*job
+	var letters []producer.Record
+	for i, d := range decisions {
+		j := &call[i]
+		if d.Attempts > j.attempts {
+			j.attempts, j.err = d.Attempts, d.Err
+		}
+		switch d.Action {
+		case retry.Done:
+			j.done = true
+		case retry.RetryAt:
+			j.stage, retried = d.Stage, append(retried, j)
+		case retry.ToRetryTopic:
+			leaving, letters = append(leaving, j), append(letters, e.retryLetter(j, d.Topic, d.Stage, time.Now().Add(d.Wait)))
+			if d.Late {
+				e.warnOnce("RetryAfter is shorter than the delay of each RetryTopic, so the retry may be late; "+
+					"add a topic with a shorter delay, or raise RetryBackoffMax", d.Topic)
+			}
+		case retry.ToDeadLetter:
+			leaving, letters = append(leaving, j), append(letters, e.deadLetter(j, e.run.DeadLetter))
+		case retry.Stop:
+			o.end = cmp.Or[error](o.end, &RecordError{j.rec, j.attempts, j.err})
 		}
 	}
 	if len(retried) > 0 {
-		e.noteFailed(retried[0], len(retried), fmt.Sprintf("of %d", e.run.Attempts))
+		e.noteFailed(retried[0], len(retried), fmt.Sprintf("of %d", e.run.Attempts+len(e.run.retries())))
 	}
 	e.writeLetters(ctx, leaving, letters, o)
 	for i, j := range leaving {
 		switch topic := letters[i].Topic; {
 		case !j.done:
 		case topic == e.run.DeadLetter:
-			seam.MeterOf(e.g.c.cl).DeadLetters.Add(1)
-			e.owner.note(machine.NoticeDeadLetter, j.rec.TopicPartition(), fmt.Sprintf("offset %d failed in %d attempts and is in topic %s", j.rec.Offset, j.attempts, topic), j.err)
+			seam.MeterOf(e.owner.cl).DeadLetters.Add(1)
+			text := fmt.Sprintf("offset %d failed in %d attempts and is in topic %s", j.rec.Offset, j.attempts, topic)
+			e.owner.note(machine.NoticeDeadLetter, j.rec.TopicPartition(), text, j.err)
 		default:
 			e.noteFailed(j, 1, "and waits in topic "+topic)
 		}
@@ -123,7 +123,7 @@ func (e *engine) routeRecords(ctx context.Context, call []job, each []retry.Fail
 
 // noteFailed reports n records that will be retried, of which j is the first.
 func (e *engine) noteFailed(j *job, n int, more string) {
-	seam.MeterOf(e.g.c.cl).RecordRetries.Add(int64(n))
+	seam.MeterOf(e.owner.cl).RecordRetries.Add(int64(n))
 	text := fmt.Sprintf("offset %d failed in attempt %d %s", j.rec.Offset, j.attempts, more)
 	if n > 1 {
 		text += fmt.Sprintf(", with %d more records", n-1)
@@ -131,24 +131,68 @@ func (e *engine) noteFailed(j *job, n int, more string) {
 	e.owner.note(machine.NoticeFailed, j.rec.TopicPartition(), text, j.err)
 }
 
-// letterFor builds the record for the next retry topic, or else for the dead-letter topic. ok is false if there is
-// neither.
-func (e *engine) letterFor(j *job, f retry.Failure) (l producer.Record, ok bool) {
-	if topics := e.run.retries(); !f.Permanent && j.stage < len(topics) {
-		t := topics[j.stage]
-		return e.retryLetter(j, t.name, j.stage+1, time.Now().Add(cmp.Or(f.Delay, t.delay))), true
+// warnOnce logs a warning about a topic, once for each call of Run.
+func (e *engine) warnOnce(text, topic string) {
+	if _, warned := e.warned.LoadOrStore(text, true); !warned {
+		e.owner.cl.Logger().Warn("kafka consumer: "+text, "topic", topic, "group", e.owner.cfg.Group.ID)
 	}
-	return letter.Dead(forLetter(&j.rec), e.run.DeadLetter, e.owner.cfg.Group.ID, j.attempts, j.err), e.run.DeadLetter != ""
 }
 
-// writeLetters produces the retry records or dead letters of jobs, and marks the acknowledged ones as done. A failed write ends
-// Run.
+func (e *engine) deadLetter(j *job, topic string) producer.Record {
+	return letter.Dead(forLetter(&j.rec), topic, e.owner.cfg.Group.ID, j.attempts, j.err)
+}
+
+// writeLetters produces the retry records or dead letters of jobs, and marks the acknowledged ones as done. A failed
+// write ends Run.
 func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []producer.Record, o *outcome) {
+	if len(letters) == 0 {
+		return
+	}
+	o.by.writing.Store(&letters[0].Topic)
+	defer o.by.writing.Store(nil)
 	for i, lost := range e.letters.Write(ctx, letters) {
 		j := jobs[i]
 		j.done = lost == nil
 		if !j.done && ctx.Err() == nil {
-			o.end = cmp.Or[error](o.end, &RecordError{j.rec, j.attempts, fmt.Errorf("%w; writing it to %s: %w", j.err, letters[i].Topic, lost)})
+			err := fmt.Errorf("%w; writing it to %s: %w", j.err, letters[i].Topic, lost)
+			o.end = cmp.Or[error](o.end, &RecordError{j.rec, j.attempts, err})
 		}
 	}
+}
+
+// letterTopic returns the topic that a record is being written to, or "". g.mu is held.
+func (e *engine) letterTopic(cl *runTracker, offset int64) string {
+	for w := range e.workers {
+		if topic := w.writing.Load(); topic != nil && w.claim != nil && w.has(cl, offset) {
+			return *topic
+		}
+	}
+	return ""
+}
+
+// skipOwnLetters finishes the records that were read from the topics of Run's own letters by accident. If it finds any,
+// it returns true, and the call's other records are rescheduled at once.
+func (e *engine) skipOwnLetters(call []job) (some bool) {
+	for i := range call {
+		if j := &call[i]; j.stage == 0 && e.retrier.LeavesOut(j.cl.Topic) {
+			j.done, some = true, true
+		}
+	}
+	return some
+}
+
+// splitOffFirstKey moves the first record of u, and those with its key, into a unit of their own. So in a suspected
+// outage, one bad record cannot keep the others of its batch from probing.
+func (u *unit) splitOffFirstKey() *unit {
+	var first, rest []job
+	for i, j := range u.jobs {
+		if i == 0 || (j.rec.Key != nil && j.key() == first[0].key()) {
+			j.splitAfter = true
+			first = append(first, j)
+		} else {
+			rest = append(rest, j)
+		}
+	}
+	u.jobs = rest
+	return &unit{jobs: first}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
-	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -35,8 +35,9 @@ type RunOptions struct {
 	// BatchWait is how long a record waits for its batch to fill (1 s).
 	BatchWait time.Duration
 
-	retryTopics *[]retryTopic // a pointer keeps RunOptions comparable
-	attemptsSet bool          // the option Attempts was used
+	retryTopics *[]retry.Topic // a pointer keeps RunOptions comparable
+	attemptsSet bool           // the option Attempts was used
+	outageAfter int
 }
 
 // RunOption changes RunOptions.
@@ -44,7 +45,8 @@ type RunOption func(*RunOptions)
 
 // DefaultRunOptions returns the defaults.
 func DefaultRunOptions() RunOptions {
-	return RunOptions{Concurrency: 16, Buffer: 1000, Attempts: 10, RetryBackoff: 100 * time.Millisecond, RetryBackoffMax: 10 * time.Second,
+	return RunOptions{Concurrency: 16, Buffer: 1000, Attempts: retry.DefaultAttempts,
+		RetryBackoff: retry.DefaultBackoff, RetryBackoffMax: retry.DefaultBackoffMax,
 		BatchRecords: 500, BatchBytes: 4 << 20, BatchWait: time.Second}
 }
 
@@ -74,6 +76,14 @@ func RetryBackoffMax(d time.Duration) RunOption {
 // and why it failed. Without a dead-letter topic, Run ends at such a record.
 func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLetter = topic } }
 
+// OutageAfter keeps an outage that the handler does not recognize from emptying the topic into the dead-letter topic.
+// When n records in a row have gone to a retry topic or the dead-letter topic, without a success, each further error
+// counts as Unavailable. That lasts until a record succeeds. In a share group, it counts the records that are released.
+//
+// Permanent errors do not count, and still make dead letters. If more than n bad records in a row have other errors,
+// they wait until a later record succeeds. Health and the log say so. The default, 0, never waits.
+func OutageAfter(n int) RunOption { return func(o *RunOptions) { o.outageAfter = n } }
+
 // BatchRecords sets how many records a batch of RunBatches has at most (500).
 func BatchRecords(n int) RunOption { return func(o *RunOptions) { o.BatchRecords = n } }
 
@@ -101,14 +111,16 @@ func (o *RunOptions) validate() error {
 		return fmt.Errorf("consumer: Run: Buffer is %d records, must be at least 1", o.Buffer)
 	case o.Attempts < 1:
 		return fmt.Errorf("consumer: Run: Attempts is %d, must be at least 1", o.Attempts)
+	case o.outageAfter < 0:
+		return fmt.Errorf("consumer: Run: OutageAfter is %d records, must not be negative", o.outageAfter)
 	case o.RetryBackoff < 0 || o.RetryBackoffMax < o.RetryBackoff:
 		return fmt.Errorf("consumer: Run: RetryBackoff is %s and RetryBackoffMax %s: the first must not be negative nor more than the second", o.RetryBackoff, o.RetryBackoffMax)
 	}
 	return nil
 }
 
-// backoff returns the wait after that many failed attempts. Jitter of up to a fifth keeps retries from running in
-// lockstep.
-func (o *RunOptions) backoff(attempts int) time.Duration {
-	return wait.Backoff(clientmachine.Backoff{First: o.RetryBackoff, Most: o.RetryBackoffMax}, attempts, 0)
+// policy returns the options as package retry needs them.
+func (o *RunOptions) policy() retry.Policy {
+	return retry.Policy{Attempts: o.Attempts, Topics: o.retries(), DeadLetter: o.DeadLetter != "", Halve: true,
+		Backoff: clientmachine.Backoff{First: o.RetryBackoff, Most: o.RetryBackoffMax}, OutageAfter: o.outageAfter}
 }

@@ -186,7 +186,7 @@ func (e *engine) spawn() {
 func (e *engine) take(u *unit) bool {
 	for len(u.jobs) == 0 && e.pending() > 0 {
 		switch {
-		case len(e.parked) > 0: // only a record that failed in the outage can show that it is over
+		case len(e.parked) > 0 && !e.triesOthers(): // only a record that failed in the outage can show that it is over
 			u.resume(&e.parked)
 		case len(e.retryQueue) > 0:
 			u.resume(&e.retryQueue)
@@ -202,6 +202,20 @@ func (e *engine) take(u *unit) bool {
 	}
 	e.spawn()
 	return len(u.jobs) > 0
+}
+
+// triesOthers reports whether a record that has not failed yet should probe. In a suspected outage, those that have
+// failed may all be bad.
+func (e *engine) triesOthers() bool {
+	switch {
+	case !e.suspected:
+		return false
+	case len(e.retryQueue) > 0:
+		return true
+	case e.batch != nil:
+		return e.batchDue()
+	}
+	return len(e.runQueue) > 0
 }
 
 // takeOne takes one record, or a streak, from the next partition in runQueue.
@@ -225,13 +239,16 @@ func (e *engine) takeOne(u *unit) {
 // requeue schedules the next attempt of unfinished records: at once, after a backoff, or after the outage.
 func (e *engine) requeue(u *unit, o *outcome) {
 	switch {
-	case o.down != nil:
+	case o.Suspected && len(u.jobs) > 1:
+		first := u.splitOffFirstKey()
+		e.parked = append(e.parked, u, first)
+	case o.Down != nil:
 		e.parked = append(e.parked, u)
-	case o.wait == 0:
+	case o.Wait == 0:
 		e.retryQueue = append(e.retryQueue, u)
 	default:
-		u.long = o.wait > min(e.run.RetryBackoffMax, e.g.cfg.drain())
-		e.waiting[u] = time.AfterFunc(o.wait, func() {
+		u.long = o.Wait > min(e.run.RetryBackoffMax, e.g.cfg.drain())
+		e.waiting[u] = time.AfterFunc(o.Wait, func() {
 			e.g.mu.Lock()
 			defer e.g.mu.Unlock()
 			delete(e.waiting, u)
@@ -249,12 +266,13 @@ func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
 		e.probing = false
 	}
 	switch {
-	case o.down != nil:
+	case o.Down != nil:
 		e.streaks.cutAll()
-		if now := time.Now(); e.outage.Failed(now, probe, o.delay) {
-			e.owner.noteOutage(tp, e.outage.Age(now), o.down)
+		e.suspected = o.Suspected
+		if now := time.Now(); e.outage.Failed(now, probe, o.Delay) {
+			e.owner.noteOutage(tp, e.outage.Age(now), o.Down)
 		}
-	case probe && o.conclusive:
+	case probe && o.Conclusive:
 		e.owner.noteOutageEnded(tp, e.outage.Age(time.Now()))
 		e.outage = retry.Outage{}
 		e.retryQueue = append(e.retryQueue, e.parked...)

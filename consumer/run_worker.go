@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
@@ -18,6 +19,7 @@ type worker struct {
 	batch    []job                  // after the first record; others than the worker may read only cl and offset
 	since    time.Time
 	reported bool
+	writing  atomic.Pointer[string] // the topic that it writes letters to, after its handler has returned
 }
 
 // current returns the offset of the worker's record, or the first of its batch.
@@ -126,43 +128,51 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 		e.leave(w)
 		e.finished(u, call, &o) // starts another worker in place of this one
 	}()
-	if e.delayed && e.divertRetries(ctx, call, &o) {
+	o.by = w
+	if (e.delayed && e.divertRetries(ctx, call, &o)) || e.skipOwnLetters(call) {
 		returned = true
 		return o
 	}
 	began := time.Since(e.g.c.createdAt) // cheaper than time.Now, which reads two clocks
-	err := e.invoke(ctx, u, call)
+	left, err := e.invoke(ctx, u, call)
 	o.took = time.Since(e.g.c.createdAt) - began
 	switch {
 	case err == nil:
 		for i := range call {
 			call[i].done = true
 		}
-		o.conclusive = true
+		o.Conclusive = true
+		e.retrier.Succeeded()
 	case ctx.Err() == nil:
-		e.handleFailure(ctx, call, err, &o)
+		e.handleFailure(ctx, call, left, err, &o)
 	}
 	returned = true
 	return o
 }
 
-// invoke calls the application's handler, with the attempt number in ctx.
-func (e *engine) invoke(ctx context.Context, u *unit, call []job) error {
+// invoke calls the application's handler, with the attempt number in ctx. left is the batch as a handler of RunBatches
+// has left it.
+func (e *engine) invoke(ctx context.Context, u *unit, call []job) (left []Record, err error) {
 	if u.streak != nil {
-		return e.streaks.run(ctx, u.streak, &call[0])
+		first := u.streak.Item().Offset
+		err = e.streaks.run(ctx, u.streak, &call[0])
+		if call[0].offset != first {
+			e.retrier.Succeeded()
+		}
+		return nil, err
 	}
 	if e.batch == nil {
-		return e.each(withAttempt(ctx, call[0].attempts+1), call[0].rec)
+		return nil, e.each(withAttempt(ctx, call[0].attempts+1), call[0].rec)
 	}
 	batch, attempts := make([]Record, len(call)), 0
 	for i := range call {
 		batch[i], attempts = call[i].rec, max(attempts, call[i].attempts)
 	}
-	err := e.batch(withAttempt(ctx, attempts+1), batch)
+	err = e.batch(withAttempt(ctx, attempts+1), batch)
 	if list, ok := err.(BatchErrors); ok && len(list) == 0 {
-		return nil
+		return batch, nil
 	}
-	return err
+	return batch, err
 }
 
 // finished applies the outcome of a handler call, and leaves u empty. g.mu is held.

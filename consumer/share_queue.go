@@ -59,7 +59,6 @@ type queue struct {
 	watch       *time.Timer   // calls keepLocks
 	watchAt     time.Time     // when watch fires; zero if it is not set
 	refused     []error       // failed acknowledgements, for Confirm or Close
-	warning     wait.Every    // limits warnings about a failed handler
 }
 
 func newQueue(c *Consumer) *queue {

@@ -1,14 +1,16 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
@@ -34,24 +36,19 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 	defer c.queue.runs.Add(-1)
 	inner, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	s := &sharedRun{c: c, handle: handle}
+	s.retrier.Policy = o.policy()
+	s.retrier.Policy.Attempts = math.MaxInt // the broker counts, and a rejection is its dead letter
+	s.retrier.Policy.DeadLetter, s.retrier.Policy.Released = true, true
+	defer attachRetrier(c, &s.retrier, "")()
 	var workers sync.WaitGroup
-	var outage sharedOutage
 	for range o.Concurrency {
 		workers.Go(func() { // ends with inner
 			err := fmt.Errorf("consumer: Run: %w", errNoReturn)
 			defer func() { stop(err) }()
 			r := &shareReader{autoAck: true, most: o.Buffer, parent: ctx}
 			err = c.queue.read(inner, r, func(l *acquisition, rec *Record) (machine.AnswerKind, bool) {
-				ctx := withAttempt(r.ctx, int(l.Item.count))
-				err := handle(ctx, *rec)
-				if err == nil {
-					return machine.Accept, true
-				}
-				f := c.queue.waitOutOutage(ctx, &outage, rec.TopicPartition(), retry.Classify(err), func() error { return handle(ctx, *rec) })
-				if f.Err != nil {
-					return c.queue.failed(ctx, o, l, f), true
-				}
-				return machine.Accept, true
+				return s.process(r.ctx, rec, int(l.Item.count)), true
 			})
 		})
 	}
@@ -59,80 +56,69 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 	return context.Cause(inner)
 }
 
-// failed chooses the acknowledgement for a record whose handler returned an error. It backs off before a release.
-// Otherwise a short outage of a database would drive all records to the delivery limit.
-func (q *queue) failed(ctx context.Context, o *RunOptions, l *acquisition, f retry.Failure) machine.AnswerKind {
-	err := f.Err
-	kind, fate := machine.Release, "released; the group gives it up at share.delivery.count.limit"
-	if f.Permanent {
-		kind, fate = machine.Reject, "rejected"
-	} else if ctx.Err() != nil || f.Down {
-		return kind
-	}
-	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", l.Offset, l.Item.count, fate)
-	q.c.note(machine.NoticeFailed, l.Item.part.TopicPartition, text, err)
+// awaitClosing waits until the consumer begins to close, or ctx ends.
+func (q *queue) awaitClosing(ctx context.Context) {
 	q.mu.Lock()
-	warn := q.warning.Due(time.Now(), deadLetterWarnEvery)
-	q.mu.Unlock()
-	if warn {
-		q.c.cl.Logger().Warn("kafka consumer: "+text, "topic", l.Item.part.Topic, "partition", l.Item.part.Partition, "group", q.group, "error", err)
-	}
-	if kind == machine.Release {
-		seam.MeterOf(q.c.cl).RecordRetries.Add(1)
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		q.sleep(ctx, cmp.Or(f.Delay, o.backoff(int(l.Item.count))))
-	}
-	return kind
-}
-
-// sleep waits for d, or until ctx ends or the consumer closes. q.mu is held.
-func (q *queue) sleep(ctx context.Context, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
+	defer q.mu.Unlock()
 	for !q.closing && q.changed.Wait(ctx, &q.mu) == nil {
 	}
 }
 
-// sharedOutage is the outage state that the workers of one Run share. queue.mu protects it.
-type sharedOutage struct {
-	retry.Outage
-	probing bool // one worker probes; the others wait
+// sharedRun is what the workers of one Run in a share group have in common.
+type sharedRun struct {
+	c       *Consumer
+	handle  Handler
+	retrier retrier.Retrier
+	gate    retrier.Gate
+	failed  deadLetters // limits the warnings
 }
 
-// waitOutOutage keeps a record and retries call until the outage ends, because a release would raise the delivery count. It
-// returns the first result that is not an outage. If the lock is lost or the consumer closes first, it returns the last
-// result.
-func (q *queue) waitOutOutage(ctx context.Context, o *sharedOutage, tp TopicPartition, f retry.Failure, call func() error) retry.Failure {
-	for probe := false; f.Down; {
-		q.mu.Lock()
-		if now := time.Now(); o.Failed(now, probe, f.Delay) {
-			q.c.noteOutage(tp, o.Age(now), f.Err)
+// process calls the handler for a delivery, and returns the acknowledgement. In an outage it keeps the record, because a
+// release would raise the delivery count. It also backs off before a release, so that the count rises slowly.
+func (s *sharedRun) process(ctx context.Context, r *Record, delivery int) machine.AnswerKind {
+	ctx = withAttempt(ctx, delivery)
+	call := func() retry.Decision {
+		err := s.handle(ctx, *r)
+		if err != nil && ctx.Err() != nil && !IsPermanent(err) { // the record is not to blame
+			return retry.Decision{Action: retry.Again, Err: err}
 		}
-		for o.probing && !probe && !q.closing && q.changed.Wait(ctx, &q.mu) == nil {
-		}
-		if o.On() && (probe || !o.probing) {
-			o.probing, probe = true, true
-			q.sleep(ctx, time.Until(o.Next()))
-		}
-		over := q.closing || ctx.Err() != nil
-		q.mu.Unlock()
-		if !over {
-			f = retry.Classify(call())
-		}
-		if probe && (over || !f.Down) {
-			q.mu.Lock()
-			o.probing = false
-			if f.Err == nil || (!f.Down && ctx.Err() == nil) {
-				q.c.noteOutageEnded(tp, o.Age(time.Now()))
-				o.Outage = retry.Outage{}
-			}
-			q.changed.Notify()
-			q.mu.Unlock()
-		}
-		if over {
-			break
-		}
+		return s.retrier.DecideOne(err, delivery-1)
 	}
-	return f
+	d := call()
+	if d.Action == retry.Done {
+		return machine.Accept
+	}
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() { // ends with this call
+		defer cancel()
+		s.c.queue.awaitClosing(waiting)
+	}()
+	d = s.gate.WaitOut(waiting, d, call, func(age time.Duration, err error) {
+		if err != nil {
+			s.c.noteOutage(r.TopicPartition(), age, err)
+		} else {
+			s.c.noteOutageEnded(r.TopicPartition(), age)
+		}
+	})
+	switch d.Action {
+	case retry.Done:
+		return machine.Accept
+	case retry.ToDeadLetter:
+		s.report(r, d, "rejected")
+		return machine.Reject
+	case retry.RetryAt:
+		s.report(r, d, "released; the group gives it up at share.delivery.count.limit")
+		seam.MeterOf(s.c.cl).RecordRetries.Add(1)
+		_ = wait.Sleep(waiting, d.Wait)
+	}
+	return machine.Release
+}
+
+func (s *sharedRun) report(r *Record, d retry.Decision, fate string) {
+	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", r.Offset, d.Attempts, fate)
+	s.c.note(machine.NoticeFailed, r.TopicPartition(), text, d.Err)
+	if s.failed.add(time.Now()) > 0 {
+		s.retrier.Log.Warn("kafka consumer: "+text, "topic", r.Topic, "partition", r.Partition, "error", d.Err)
+	}
 }

@@ -65,11 +65,15 @@ func (t *Typed[K, V]) RunBatches(ctx context.Context, handle func(context.Contex
 			}
 		}
 		if len(failed) == 0 {
-			return handle(ctx, typed)
+			err = handle(ctx, typed)
+			for i := range typed { // the indexes of a BatchErrors follow the order in which handle has left the records
+				batch[i] = typed[i].Raw
+			}
+			return err
 		}
 		for i := range batch {
 			if failed[i] == nil {
-				failed[i] = errUntried
+				failed[i] = ErrNotTried
 			}
 		}
 		return failed

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -15,6 +16,19 @@ type Failure = retry.Failure
 // Outage schedules the probes of a system that is down.
 type Outage = retry.Outage
 
+// Retrier decides what follows the error of a handler, by the same rules as consumer.Run. Its Gate is for goroutines
+// that keep their record during an outage.
+type Retrier struct {
+	retrier.Retrier
+	retrier.Gate
+}
+
+// Attach connects r to the consumer that its handler reads from, until detach is called. That sets Log and LeavesOut,
+// checks the dead-letter topic if there is one, and reports problems in the consumer's Health.
+func (r *Retrier) Attach(c *consumer.Consumer, deadLetter string) (detach func()) {
+	return hooks.Attach(c, &r.Retrier, deadLetter)
+}
+
 // Classify classifies a handler's error. If it is a consumer.BatchErrors, each has one Failure for each of the n
 // records of the batch. err says that an index is out of range.
 func Classify(failure error, n int) (whole Failure, each []Failure, err error) {
@@ -23,7 +37,7 @@ func Classify(failure error, n int) (whole Failure, each []Failure, err error) {
 }
 
 // WithAttempt returns a ctx for which consumer.Attempt is n.
-func WithAttempt(ctx context.Context, n int) context.Context { return hooks.WithAttempt(ctx, n) }
+func WithAttempt(ctx context.Context, n int) context.Context { return consumer.WithAttempt(ctx, n) }
 
 // DeadLetter is the record that consumer.Run would write to a dead-letter topic.
 func DeadLetter(r consumer.Record, topic, group string, attempts int, cause error) producer.Record {

@@ -20,8 +20,8 @@ var AwaitCommits func(ctx context.Context, intake any) error
 // TopicID implements seam.TopicIDOf. r is a *consumer.Record.
 var TopicID func(r any) wire.UUID
 
-// WithAttempt implements seam.WithAttempt.
-var WithAttempt func(ctx context.Context, n int) context.Context
+// Attach implements seam.Retrier.Attach. c is a *consumer.Consumer, and r a *retrier.Retrier.
+var Attach func(c, r any, deadLetter string) (detach func())
 
 // Letter implements seam.DeadLetter. r is a *consumer.Record.
 var Letter func(r any, topic, group string, attempts int, cause error) producer.Record

@@ -1,3 +1,5 @@
-// Package retry classifies the errors of handlers, and schedules the probes during an outage of another system. Run,
-// typed consumers and txn.Session.Pipe share it. It never reads the clock.
+// Package retry decides what follows the error of a handler. Run, RunBatches, share groups, typed consumers, tables,
+// pipes, the journal and streams all ask it, and only carry its decisions out.
+//
+// It is a pure machine: time is an argument, and it has no lock. Package retrier is its driver.
 package retry

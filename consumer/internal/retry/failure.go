@@ -2,7 +2,6 @@ package retry
 
 import (
 	"errors"
-	"fmt"
 	"time"
 )
 
@@ -72,30 +71,4 @@ func Classify(err error) Failure {
 		f.Delay = max(l.Delay, 0)
 	}
 	return f
-}
-
-// Split returns one Failure for each of n records if err is a List, which has errors by index, or wraps one. Otherwise it returns
-// nil. A List that is joined with other errors does not count: those may be about the records that it leaves out.
-func Split[List ~map[int]error](err error, n int) ([]Failure, error) {
-	outer := Classify(err)
-	for wrapped := false; err != nil; err, wrapped = errors.Unwrap(err), true {
-		list, ok := any(err).(List)
-		if !ok || (wrapped && len(list) == 0) {
-			continue
-		}
-		each := make([]Failure, n)
-		for i, err := range list {
-			if i < 0 || i >= n {
-				return nil, fmt.Errorf("BatchErrors has the index %d, but the batch has %d records: use indexes of the slice, not offsets", i, n)
-			}
-			if f := Classify(err); err != nil {
-				f.Down = f.Down || outer.Down
-				f.Permanent = (f.Permanent || outer.Permanent) && !f.Down
-				f.Delay = max(f.Delay, outer.Delay)
-				each[i] = f
-			}
-		}
-		return each, nil
-	}
-	return nil, nil
 }

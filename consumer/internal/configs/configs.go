@@ -1,0 +1,49 @@
+// Package configs reads a few configs of a topic or a broker, without linking package admin.
+package configs
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// The resource types of DescribeConfigs.
+const (
+	topicResource  = 2
+	brokerResource = 4
+)
+
+// OfTopic returns configs of a topic. If the broker refuses, the error is an errcode.Code.
+func OfTopic(ctx context.Context, cl *client.Client, topic string, keys ...string) (map[string]string, error) {
+	return describe(ctx, cl, client.AnyBroker(), topicResource, topic, keys)
+}
+
+// OfBroker is OfTopic for a broker.
+func OfBroker(ctx context.Context, cl *client.Client, id int32, keys ...string) (map[string]string, error) {
+	return describe(ctx, cl, client.Broker(id), brokerResource, strconv.Itoa(int(id)), keys)
+}
+
+func describe(ctx context.Context, cl *client.Client, to client.Target, kind int8, name string,
+	keys []string) (map[string]string, error) {
+	req := message.NewDescribeConfigsRequest()
+	req.Resources = []message.DescribeConfigsResource{{ResourceType: kind, ResourceName: name, ConfigurationKeys: keys}}
+	resp, err := cl.Request(ctx, to, req)
+	if err != nil {
+		return nil, err
+	}
+	values := map[string]string{}
+	for _, result := range resp.(*message.DescribeConfigsResponse).Results {
+		if code := errcode.Code(result.ErrorCode); code != errcode.None {
+			return nil, code
+		}
+		for _, config := range result.Configs {
+			if config.Value != nil {
+				values[config.Name] = *config.Value
+			}
+		}
+	}
+	return values, nil
+}

@@ -1,0 +1,3 @@
+// Package retrier is the driver of package retry. It adds what all forms of handler need around the decisions: a lock,
+// the clock, the log, the problems for Health, and a wait for the end of an outage.
+package retrier

@@ -1,0 +1,97 @@
+package retrier
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+)
+
+// Gate holds goroutines that each keep their record during an outage. One of them probes the other system, and the
+// others wait for its result. The zero value is ready to use.
+type Gate struct {
+	mu      sync.Mutex
+	outage  retry.Outage
+	probing bool
+	changed wait.Signal
+}
+
+// WaitOut repeats a call while it reports an outage. d is its first result, and again makes it once more. WaitOut
+// returns the first other result. If ctx ends, it returns the last one.
+//
+// report gets the age of the outage at its start and once a minute, with the error. At its end the error is nil.
+func (g *Gate) WaitOut(ctx context.Context, d retry.Decision, again func() retry.Decision,
+	report func(age time.Duration, err error)) retry.Decision {
+	probe := false
+	defer func() { // also if the handler does not return
+		if probe {
+			g.endProbe(d.Action != retry.AwaitOutage && (d.Err == nil || ctx.Err() == nil), report)
+		}
+	}()
+	for d.Action == retry.AwaitOutage {
+		if age, warn := g.failed(d, probe); warn {
+			report(age, d.Err)
+		}
+		var next time.Time
+		probe, next = g.awaitTurn(ctx, probe, d.Suspected)
+		if wait.Sleep(ctx, time.Until(next)) != nil || ctx.Err() != nil {
+			break
+		}
+		d = again()
+	}
+	return d
+}
+
+// Age returns how long the other system has been down, or zero.
+func (g *Gate) Age(now time.Time) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.outage.On() {
+		return 0
+	}
+	return g.outage.Age(now)
+}
+
+func (g *Gate) failed(d retry.Decision, probe bool) (age time.Duration, warn bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	now := time.Now()
+	warn = g.outage.Failed(now, probe, d.Wait)
+	return g.outage.Age(now), warn
+}
+
+// awaitTurn waits until the outage is over, or the caller is the one to probe, at the time next. In a suspected
+// outage it does not wait long, because the record that probes may be a bad one.
+func (g *Gate) awaitTurn(ctx context.Context, probing, suspected bool) (probe bool, next time.Time) {
+	if suspected {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, retry.DefaultBackoffMax)
+		defer cancel()
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for g.probing && !probing {
+		if g.changed.Wait(ctx, &g.mu) != nil {
+			return false, next
+		}
+	}
+	g.probing = g.outage.On()
+	return g.probing, g.outage.Next()
+}
+
+// endProbe lets another goroutine probe, or all go on if the system is back.
+func (g *Gate) endProbe(back bool, report func(time.Duration, error)) {
+	g.mu.Lock()
+	age := g.outage.Age(time.Now())
+	g.probing = false
+	if back {
+		g.outage = retry.Outage{}
+	}
+	g.mu.Unlock()
+	g.changed.Notify()
+	if back {
+		report(age, nil)
+	}
+}

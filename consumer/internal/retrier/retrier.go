@@ -1,0 +1,104 @@
+package retrier
+
+import (
+	"log/slog"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+)
+
+// Retrier applies one policy for one call of Run, one pipe, or one task. Set its fields before the first use. Then it
+// is safe for concurrent use.
+type Retrier struct {
+	Policy retry.Policy
+	// Log gets the error about a series of records that were given up.
+	Log *slog.Logger
+	// LeavesOut reports whether the form reads a topic of its own letters by accident. Its records are skipped.
+	LeavesOut func(topic string) bool
+
+	failing atomic.Bool // state.Failing, so that a success needs no lock
+	missing atomic.Pointer[string]
+
+	mu    sync.Mutex
+	state retry.State
+}
+
+// UseDefaults sets the policy of the forms that retry a plain error only on request.
+func (r *Retrier) UseDefaults() {
+	r.Policy.Attempts, r.Policy.LaterAttempts = 1, retry.DefaultAttempts
+	r.Policy.Backoff = machine.Backoff{First: retry.DefaultBackoff, Most: retry.DefaultBackoffMax}
+}
+
+// Decide is retry.State.Decide.
+func (r *Retrier) Decide(whole retry.Failure, each []retry.Failure, call retry.Call) (all []retry.Decision) {
+	r.step(func(now time.Time) { all = r.state.Decide(now, &r.Policy, whole, each, call) })
+	return all
+}
+
+// DecideOne decides for the result of a call with one record, which had failed that often before. err may be nil.
+func (r *Retrier) DecideOne(err error, attempts int) (d retry.Decision) {
+	if err == nil {
+		r.Succeeded()
+		return d
+	}
+	f := retry.Classify(err)
+	r.step(func(now time.Time) { d = r.state.DecideOne(now, &r.Policy, f, attempts, 0) })
+	return d
+}
+
+// Succeeded records that the handler has finished a record.
+func (r *Retrier) Succeeded() {
+	if r.failing.Load() {
+		r.step(func(time.Time) { r.state.Succeeded() })
+	}
+}
+
+// step changes the state, and logs if an alarm is due.
+func (r *Retrier) step(change func(now time.Time)) {
+	now := time.Now()
+	r.mu.Lock()
+	if r.state.Rand == (machine.Rand{}) {
+		r.state.Rand = machine.NewRand(rand.Uint64())
+	}
+	change(now)
+	r.failing.Store(r.state.Failing())
+	alarm := r.state.Alarm(now)
+	r.mu.Unlock()
+	if alarm != "" {
+		r.Log.Error("kafka consumer: no record succeeds; if another system is down, return consumer.Unavailable",
+			"text", alarm)
+	}
+}
+
+// SetMissing records why no dead letter can be written, or with "" that one can.
+func (r *Retrier) SetMissing(problem string) { r.missing.Store(&problem) }
+
+// Problems returns the sentences for Health. r may be nil.
+func (r *Retrier) Problems() (list []string) {
+	if r == nil {
+		return nil
+	}
+	if missing := r.missing.Load(); missing != nil && *missing != "" {
+		list = append(list, *missing)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if problem := r.state.Problem(time.Now()); problem != "" {
+		list = append(list, problem)
+	}
+	return list
+}
+
+// Realign is retry.Realign, for package txn.
+func (*Retrier) Realign(each []retry.Failure, given, left func(i int) any) ([]retry.Failure, error) {
+	return retry.Realign(each, given, left)
+}
+
+// Summarize is retry.Summarize, for package txn.
+func (*Retrier) Summarize(decisions []retry.Decision) retry.Summary {
+	return retry.Summarize(decisions)
+}

@@ -1,0 +1,149 @@
+package retry
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/machine"
+)
+
+// Policy is all that differs between the forms of handler, and between their options.
+type Policy struct {
+	// Attempts is how often a record is tried in place, the first time included.
+	Attempts int
+	// LaterAttempts replaces Attempts for errors with a delay, if it is higher.
+	LaterAttempts int
+	// Backoff is the wait between attempts in place. Longer delays belong into retry topics, if there are any.
+	Backoff machine.Backoff
+	// Topics each add one attempt after those in place.
+	Topics []Topic
+	// DeadLetter means that a record without attempts left has somewhere to go. Otherwise its form stops.
+	DeadLetter bool
+	// StopAtPlain stops at an error without a mark, although there is a DeadLetter.
+	StopAtPlain bool
+	// Halve means that a batch which has failed as a whole is split, to find its bad records.
+	Halve bool
+	// Released means that a retry goes through the broker, which counts it and gives the record up in the end.
+	Released bool
+	// OutageAfter, if positive, is how many records in a row may be given up. Further failures count as an outage.
+	OutageAfter int
+}
+
+// Topic is a retry topic.
+type Topic struct {
+	Name  string
+	Delay time.Duration
+}
+
+// The defaults of all forms.
+const (
+	DefaultAttempts   = 10
+	DefaultBackoff    = 100 * time.Millisecond
+	DefaultBackoffMax = 10 * time.Second
+)
+
+// Action is what a form does with one record.
+type Action uint8
+
+// The actions.
+const (
+	Done         Action = iota // the record has not failed
+	Again                      // it comes again with the failed records of its call; no attempt is counted
+	SplitBatch                 // it comes again in a batch of half the size; no attempt is counted
+	AwaitOutage                // it comes again when the other system is probed; no attempt is counted
+	RetryAt                    // it comes again after Wait
+	ToRetryTopic               // it is written to Topic, and is due after Wait
+	ToDeadLetter               // it is written to the dead-letter topic
+	Stop                       // the form ends, and the record is not committed
+)
+
+// Decision says what happens to one record.
+type Decision struct {
+	Action Action
+	Err    error
+	// Attempts and Stage are the record's new counts: of failed attempts, and of retry topics that it has used up.
+	Attempts, Stage int
+	// Wait is the time until the next attempt. In an outage it is zero unless the error has a delay; see Outage.
+	Wait  time.Duration
+	Topic string
+	// Late means that Topic has a longer delay than Wait. So the records before this one may hold it up.
+	Late bool
+	// Suspected means that only OutageAfter has made this an outage. The record may be at fault after all.
+	Suspected bool
+}
+
+// The methods are for package txn, which cannot name the actions.
+
+// Splits reports whether the batch is halved.
+func (d Decision) Splits() bool { return d.Action == SplitBatch }
+
+// AwaitsOutage reports whether the record waits for another system.
+func (d Decision) AwaitsOutage() bool { return d.Action == AwaitOutage }
+
+// Retries reports whether the record gets another attempt in place, after Wait.
+func (d Decision) Retries() bool { return d.Action == RetryAt }
+
+// IsDead reports whether the record becomes a dead letter.
+func (d Decision) IsDead() bool { return d.Action == ToDeadLetter }
+
+// Stops reports whether the form ends.
+func (d Decision) Stops() bool { return d.Action == Stop }
+
+// inPlace reports whether a record has one of its Attempts left.
+func (p *Policy) inPlace(f Failure, attempts, stage int) bool {
+	limit := p.Attempts
+	if f.Delay > 0 {
+		limit = max(limit, p.LaterAttempts)
+	}
+	distant := f.Delay > p.Backoff.Most && len(p.Topics) > 0
+	mayWait := stage == 0 && !distant
+	return !f.Permanent && mayWait && attempts+1 < limit
+}
+
+// route decides for a record that is blamed for its failure. attempts does not count that failure yet. The Wait of a
+// retry in place is left zero if the backoff applies.
+func (p *Policy) route(f Failure, attempts, stage int) Decision {
+	d := Decision{Err: f.Err, Attempts: attempts + 1, Stage: stage}
+	plain := !f.Permanent && f.Delay == 0
+	switch {
+	case p.inPlace(f, attempts, stage):
+		d.Action, d.Wait = RetryAt, f.Delay
+	case !f.Permanent && stage < len(p.Topics):
+		p.nextStage(&d, f.Delay)
+	case p.DeadLetter && !(plain && p.StopAtPlain):
+		d.Action = ToDeadLetter
+	default:
+		d.Action = Stop
+	}
+	return d
+}
+
+// nextStage uses the attempt that the record's next retry topic adds. A topic is read in order, so a record with a
+// shorter delay than the topic's would be late there. It waits in place, or in a topic that fits.
+func (p *Policy) nextStage(d *Decision, delay time.Duration) {
+	t := p.Topics[d.Stage]
+	d.Stage++
+	d.Wait = cmp.Or(delay, t.Delay)
+	if d.Wait < t.Delay {
+		if d.Wait <= p.Backoff.Most {
+			d.Action = RetryAt
+			return
+		}
+		t = TopicFor(p.Topics, d.Wait)
+	}
+	d.Action, d.Topic = ToRetryTopic, t.Name
+	d.Late = d.Wait < t.Delay
+}
+
+// TopicFor returns the retry topic with the longest delay that fits into wait, or else the one with the shortest delay.
+func TopicFor(topics []Topic, wait time.Duration) Topic {
+	topics = slices.SortedFunc(slices.Values(topics), func(a, b Topic) int { return cmp.Compare(a.Delay, b.Delay) })
+	best := topics[0]
+	for _, t := range topics {
+		if t.Delay <= wait {
+			best = t
+		}
+	}
+	return best
+}

@@ -1,0 +1,199 @@
+package retry
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+)
+
+const (
+	// alarmAfter is how many records in a row must be given up before that is reported as a problem.
+	alarmAfter = 50
+	// problemFor is how long that problem lasts after the last failure, or after the last retry is due. Without a limit,
+	// a service that is not ready might never get the record that succeeds.
+	problemFor = 10 * time.Minute
+	// jitter is the share by which a backoff may be shorter, so that retries do not run in lockstep.
+	jitter = 0.2
+)
+
+// State is what one Run, pipe or task knows beyond single records: how many it has given up since its last success.
+// A record is given up when it goes to a retry topic, to the dead-letter topic, or back to the broker.
+type State struct {
+	Rand machine.Rand
+	lost series
+}
+
+// series counts the records that were given up in a row.
+type series struct {
+	records int
+	blind   int  // those whose error was not Permanent: the records may have been good
+	held    bool // OutageAfter has kept a record
+	last    error
+	until   time.Time // when it is no problem any more
+	alarm   wait.Every
+}
+
+// Call is the records of one handler call.
+type Call interface {
+	Len() int
+	// History returns how often a record has failed before, and how many retry topics it has used up.
+	History(i int) (attempts, stage int)
+	// Key returns a comparable value that is equal for records whose order the form must keep itself, or nil.
+	Key(i int) any
+}
+
+// Decide returns a decision for each record of a call that has failed. whole is the handler's error. each is nil, or
+// has the errors that the handler has named for its records.
+func (s *State) Decide(now time.Time, p *Policy, whole Failure, each []Failure, call Call) []Decision {
+	n, named := call.Len(), each != nil
+	if !named {
+		if s.splits(p, whole, call) {
+			return slices.Repeat([]Decision{{Action: SplitBatch, Err: whole.Err}}, n)
+		}
+		each = slices.Repeat([]Failure{whole}, n)
+	}
+	someDone := slices.ContainsFunc(each, func(f Failure) bool { return f.Err == nil })
+	decisions := make([]Decision, n)
+	open := map[any]bool{} // keys with a record that comes again
+	for i, f := range each {
+		attempts, stage := call.History(i)
+		d, key := Decision{Attempts: attempts, Stage: stage}, call.Key(i)
+		if someDone {
+			s.Succeeded()
+		}
+		switch {
+		case named && !f.Down && errors.Is(f.Err, ErrNotTried):
+			d.Action = Again
+		case open[key] && (named || !p.inPlace(f, attempts, stage)): // to keep its order, it runs after the failed one
+			d.Action = Again
+		case f.Err != nil:
+			d = s.DecideOne(now, p, f, attempts, stage)
+			if key != nil && d.Action != ToRetryTopic && d.Action != ToDeadLetter {
+				open[key] = true
+			}
+		}
+		decisions[i] = d
+	}
+	if someDone {
+		s.Succeeded()
+	}
+	return decisions
+}
+
+// splits reports whether a batch that has failed as a whole is halved. One bad record must not take the others along.
+func (s *State) splits(p *Policy, f Failure, call Call) bool {
+	blamesRecord := !f.Down && f.Delay == 0 && !s.holds(p, f)
+	if !p.Halve || !blamesRecord || call.Len() == 1 {
+		return false
+	}
+	for i := range call.Len() {
+		if attempts, stage := call.History(i); !p.inPlace(f, attempts, stage) {
+			return true
+		}
+	}
+	return false
+}
+
+// holds reports whether OutageAfter turns a failure into an outage.
+func (s *State) holds(p *Policy, f Failure) bool {
+	return p.OutageAfter > 0 && s.lost.blind >= p.OutageAfter && !f.Permanent
+}
+
+// DecideOne decides for one record that has failed. attempts and stage are as in Call.History.
+func (s *State) DecideOne(now time.Time, p *Policy, f Failure, attempts, stage int) Decision {
+	if f.Down || s.holds(p, f) {
+		if !f.Down {
+			s.lost.held = true
+			s.lost.note(now.Add(f.Delay), f.Err)
+		}
+		return Decision{Action: AwaitOutage, Err: f.Err, Attempts: attempts, Stage: stage, Wait: f.Delay, Suspected: !f.Down}
+	}
+	d := p.route(f, attempts, stage)
+	if d.Action == RetryAt && d.Wait == 0 {
+		exact := p.Backoff.Exact(d.Attempts)
+		d.Wait = exact - time.Duration(float64(exact)*jitter*s.Rand.Float64())
+	}
+	released := d.Action == RetryAt && p.Released
+	if released || d.Action == ToRetryTopic || d.Action == ToDeadLetter {
+		s.lost.records++
+		if !f.Permanent {
+			s.lost.blind++
+		}
+		s.lost.note(now.Add(d.Wait), f.Err)
+	}
+	return d
+}
+
+func (l *series) note(next time.Time, err error) {
+	l.last = err
+	if until := next.Add(problemFor); until.After(l.until) {
+		l.until = until
+	}
+}
+
+// Succeeded records that the handler has finished a record.
+func (s *State) Succeeded() { s.lost = series{} }
+
+// Failing reports whether Succeeded would change anything.
+func (s *State) Failing() bool { return s.lost.records > 0 }
+
+// Problem describes a long series of records that were given up. It returns "" if there is none.
+func (s *State) Problem(now time.Time) string {
+	l := &s.lost
+	const text = "the handler has failed for %d records in a row, without a success; %s; the last error: %v"
+	switch {
+	case now.After(l.until):
+	case l.held:
+		return fmt.Sprintf(text, l.records, "further records wait as in an outage (OutageAfter)", l.last)
+	case l.records >= alarmAfter:
+		return fmt.Sprintf(text, l.records, "they are dead letters, or wait for a retry", l.last)
+	}
+	return ""
+}
+
+// Alarm returns the Problem when it begins, and then once a minute. Otherwise it returns "".
+func (s *State) Alarm(now time.Time) string {
+	long := s.lost.held || s.lost.records >= alarmAfter
+	if long && s.lost.alarm.Due(now, warnEvery) {
+		return s.Problem(now)
+	}
+	return ""
+}
+
+// Summary is what the decisions about the records of one call mean for the call as a whole.
+type Summary struct {
+	// Wait is the backoff before the unfinished records come again.
+	Wait time.Duration
+	// Down is set if they wait for another system instead. Delay and Suspected are as in Decision.
+	Down      error
+	Delay     time.Duration
+	Suspected bool
+	// Conclusive means that the call shows whether the other system is up. It does not if no record was tried.
+	Conclusive bool
+}
+
+// Summarize folds the decisions about one call.
+func Summarize(decisions []Decision) (s Summary) {
+	skipped := false
+	for _, d := range decisions {
+		switch d.Action {
+		case Again:
+			skipped = true
+		case AwaitOutage:
+			if s.Down == nil {
+				s.Down, s.Suspected = d.Err, d.Suspected
+			}
+			s.Delay = max(s.Delay, d.Wait)
+		case RetryAt:
+			s.Wait, s.Conclusive = max(s.Wait, d.Wait), true
+		case Done:
+			s.Conclusive = true
+		}
+	}
+	s.Conclusive = s.Conclusive || !skipped
+	return s
+}

@@ -1,0 +1,66 @@
+package consumer
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+)
+
+func init() {
+	hooks.Attach = func(c, r any, deadLetter string) func() {
+		return attachRetrier(c.(*Consumer), r.(*retrier.Retrier), deadLetter)
+	}
+}
+
+// attachRetrier connects the retrier of a Run or a pipe to the consumer that it reads from, until detach is called.
+// Meanwhile Health has its problems. deadLetter is the dead-letter topic, or "".
+func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach func()) {
+	r.Log = c.cl.Logger().With("group", c.cfg.Group.ID+c.cfg.ShareGroup)
+	var warned sync.Once
+	r.LeavesOut = func(topic string) bool {
+		isRetryTopic := slices.ContainsFunc(r.Policy.Topics, func(t retry.Topic) bool { return t.Name == topic })
+		if !isRetryTopic && (topic != deadLetter || !byPattern(c, topic)) {
+			return false
+		}
+		warned.Do(func() {
+			r.Log.Warn("kafka consumer: the subscription includes a topic that failed records are written to; "+
+				"its records are skipped", "topic", topic)
+		})
+		return true
+	}
+	if slices.Contains(c.cfg.names(), deadLetter) && !c.cfg.UntilEnd {
+		r.Log.Warn("kafka consumer: the dead-letter topic is also an input, so a bad record goes round for ever",
+			"topic", deadLetter)
+	}
+	attached := c.retrier.CompareAndSwap(nil, r) // otherwise another call is reading, and this one gets ErrBusy
+	ctx, cancel := context.WithCancel(c.life)
+	var check sync.WaitGroup
+	if deadLetter != "" {
+		check.Go(func() { // ends with ctx
+			letter.AwaitTopic(ctx, c.cl, deadLetter, func(problem string) {
+				r.SetMissing(problem)
+				if problem != "" {
+					r.Log.Warn("kafka consumer: "+problem, "topic", deadLetter)
+				}
+			})
+		})
+	}
+	return func() {
+		cancel()
+		check.Wait()
+		if attached {
+			c.retrier.Store(nil)
+		}
+	}
+}
+
+// byPattern reports whether the consumer reads a topic only because a pattern matches it.
+func byPattern(c *Consumer, topic string) bool {
+	s := c.subscribed.Load()
+	return s != nil && s.Pattern != nil && !slices.Contains(s.Topics, topic)
+}
