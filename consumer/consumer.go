@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,8 @@ type Consumer struct {
 	delivered   []*fetch.Cell    // with a group: partitions of the last delivered records; under group.mu
 	polls       atomic.Int64     // without a group: how often the application has requested records
 	closing     atomic.Bool
+
+	intercepting sync.Mutex // the workers of Run intercept retries, and interceptors need not be safe for concurrent use
 
 	closeLock chan struct{} // capacity 1: held by the call that is closing
 	closeErr  error         // first error of Close; protected by closeLock

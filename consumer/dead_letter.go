@@ -27,8 +27,11 @@ func init() {
 	}
 }
 
-// forLetter converts a record for package letter.
+// forLetter converts a record for package letter. It undoes the interceptors.
 func forLetter(r *Record) letter.Record {
+	if r.raw != nil {
+		return *r.raw
+	}
 	return letter.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp,
 		Key: r.Key, Value: r.Value, Headers: r.Headers}
 }
@@ -43,6 +46,9 @@ func original(r Record) (was Record, ok bool) {
 	was.Topic, was.Partition = o.Topic, o.Partition
 	was.Offset, was.Timestamp = o.Offset, o.Timestamp
 	was.Headers = o.Headers
+	if o.Raw {
+		was.raw = new(o)
+	}
 	was.LeaderEpoch = -1
 	was.claim = nil
 	return was, true

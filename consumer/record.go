@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -39,7 +40,8 @@ type Record struct {
 	Key, Value    []byte
 	Headers       Headers
 
-	claim *incarnation // set in a group: the record can be committed only while this claim lasts
+	claim *incarnation   // set in a group: the record can be committed only while this claim lasts
+	raw   *letter.Record // set in a group with interceptors: the record before them
 }
 
 // TopicPartition names the partition that the record was read from.

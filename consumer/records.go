@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
@@ -116,6 +117,12 @@ func noRecord(tp TopicPartition) Record {
 // intercept passes a record through the interceptors. They get a pointer to a copy, so that records of loops without
 // interceptors need not be on the heap.
 func (c *Consumer) intercept(r Record) Record {
+	if c.cfg.Group.ID != "" { // the record may become a letter
+		r.raw = new(forLetter(&r))
+		r.raw.Raw, r.Headers = true, slices.Clone(r.Headers)
+		c.intercepting.Lock()
+		defer c.intercepting.Unlock()
+	}
 	p := &r
 	for _, f := range c.cfg.Interceptors {
 		f(p)

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ type RedriveOption func(*redrive)
 
 // RedriveTo sends the records to a RetryTopic of the group in which they have failed. Then other readers of their topic
 // do not get them again. They wait only for the retries before them, so choose the topic with the shortest delay.
+//
+// Only one group reads a retry topic, so Redrive refuses if the dead letters are of several groups. Then choose those of
+// one group with RedriveIf, by HeaderDeadGroup.
 func RedriveTo(retryTopic string) RedriveOption { return func(r *redrive) { r.to = retryTopic } }
 
 // RedriveGroup names the group that remembers how far the dead letters were sent back. The default is the name of the topic with
@@ -44,10 +48,11 @@ type redrive struct {
 	wanted    func(Record) bool
 	dryRun    bool
 
-	c       *Consumer
-	letters letter.Writer
-	result  Redriven
-	warned  bool
+	c        *Consumer
+	letters  letter.Writer
+	result   Redriven
+	warned   bool
+	failedIn string // the group of the dead letters so far
 }
 
 // Redrive sends the records of a dead-letter topic back to the partitions that they came from. They keep key, value and headers,
@@ -79,6 +84,12 @@ func (r *redrive) run(ctx context.Context, cl *client.Client, topic string) (err
 		return errors.New("RedriveTo names the dead-letter topic itself: name a RetryTopic")
 	case r.group == "":
 		r.group = topic + "-redrive"
+	}
+	if r.forOneGroup() && !r.dryRun { // refuse before anything is sent
+		check := redrive{to: r.to, group: r.group, dryRun: true, warned: true, result: Redriven{Sent: map[string]int{}}}
+		if err := check.run(ctx, cl, topic); err != nil {
+			return err
+		}
 	}
 	if err := r.open(ctx, cl, topic); err != nil {
 		return err
@@ -134,11 +145,15 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 	var from []Record
 	var out []producer.Record
 	for _, dead := range list {
-		if recordToSend, ok := r.recordToSend(dead); ok {
-			from, out = append(from, dead), append(out, recordToSend)
-		} else {
+		back, ok := r.recordToSend(dead)
+		if !ok {
 			r.result.Skipped++
+			continue
 		}
+		if err := r.checkGroup(dead); err != nil {
+			return err
+		}
+		from, out = append(from, dead), append(out, back)
 	}
 	errs := make([]error, len(out))
 	if !r.dryRun {
@@ -156,6 +171,21 @@ func (r *redrive) send(ctx context.Context, list []Record) error {
 		return first
 	}
 	return r.c.Commit(ctx)
+}
+
+// forOneGroup reports whether all dead letters must be of one group. With RedriveIf they stay for the other groups,
+// because the call has a RedriveGroup of its own.
+func (r *redrive) forOneGroup() bool { return r.to != "" && r.wanted == nil }
+
+// checkGroup refuses a dead letter that the reader of the retry topic would not handle.
+func (r *redrive) checkGroup(dead Record) error {
+	group := letter.FailureOf(dead.Headers).Group()
+	r.failedIn = cmp.Or(r.failedIn, group)
+	if !r.forOneGroup() || group == "" || group == r.failedIn {
+		return nil
+	}
+	return fmt.Errorf("the dead letters are of the groups %q and %q, but only one group reads %s: send them to their "+
+		"own topics, or choose those of one group with RedriveIf (ottla redrive: --failed-in)", r.failedIn, group, r.to)
 }
 
 // recordToSend returns the record to send for a dead letter, or false to skip it.

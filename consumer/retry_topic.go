@@ -87,27 +87,38 @@ func (e *engine) unwrap(j *job) {
 	j.foreign = f.IsForeign(e.owner.cfg.Group.ID)
 	j.attempts, j.err = f.Attempts(), f.Err()
 	j.stage = cmp.Or(f.Stage(), at+1)
+	if j.foreign && f.IsSentBack() {
+		j.sentBackBy = f.Group()
+	}
 	j.rec, _ = original(j.rec)
+	j.raw = j.rec.raw != nil
 }
 
-// divertRetries handles records of a retry topic that the handler must not get. It skips those of another group, and writes
-// those that are not due yet to a retry topic again. If it finds any, it returns true, and the call's other records are
-// rescheduled at once. No lock is held.
+// divertRetries handles records of a retry topic that the handler must not get. It skips those of another group, and
+// writes those that are not due yet to a retry topic again. If it finds any, it returns true, and the call's other
+// records are rescheduled at once. Those pass the interceptors here. No lock is held.
 func (e *engine) divertRetries(ctx context.Context, call []job, o *outcome) (some bool) {
-	var early []*job
+	var leaving []*job
 	var letters []producer.Record
 	for i := range call {
 		j := &call[i]
-		if left := time.Until(j.due); j.foreign {
+		switch left := time.Until(j.due); {
+		case j.sentBackBy != "" && e.run.DeadLetter != "": // Redrive has committed it, so this is its only copy
+			leaving = append(leaving, j)
+			letters = append(letters, letter.Dead(forLetter(&j.rec), e.run.DeadLetter, j.sentBackBy, j.attempts, j.err))
+			e.warnOnce("Redrive has sent dead letters of another group to a retry topic; "+
+				"they go back to the dead-letter topic", j.cl.Topic)
+		case j.foreign:
 			j.done, some = true, true
 			e.warnOnce("a retry topic has records of another group, which are skipped; "+
 				"give each group its own retry topics", j.cl.Topic)
-		} else if left > 0 {
-			early = append(early, j)
+		case left > 0:
+			leaving = append(leaving, j)
 			letters = append(letters, e.retryLetter(j, retry.TopicFor(e.run.retries(), left).Name, j.stage, j.due))
-			some = true
+		case j.raw:
+			j.rec, j.raw = e.owner.intercept(j.rec), false
 		}
 	}
-	e.writeLetters(ctx, early, letters, o)
-	return some
+	e.writeLetters(ctx, leaving, letters, o)
+	return some || len(leaving) > 0
 }

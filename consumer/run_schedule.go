@@ -39,9 +39,11 @@ type job struct {
 	err        error  // error of the last attempt
 	stage      int    // how many retry topics it has been written to
 	due        time.Time
-	foreign    bool // another group wrote it to the retry topic
-	splitAfter bool // the batch is split after this record
-	done       bool // finished in the last handler call
+	foreign    bool   // another group wrote it to the retry topic
+	sentBackBy string // the group of a foreign record that Redrive has sent, or ""
+	raw        bool   // it is a retry that has yet to pass the interceptors
+	splitAfter bool   // the batch is split after this record
+	done       bool   // finished in the last handler call
 }
 
 // add appends a record that was taken from a claim's work to u.

@@ -23,6 +23,10 @@ const (
 	headerMessage   = prefix + "message"
 	headerTimestamp = prefix + "timestamp"
 
+	// headerRaw says that the record has not passed the consumer's interceptors, although the failed one had. Earlier
+	// releases wrote what the interceptors had made, without this header.
+	headerRaw = prefix + "raw"
+
 	headerRetryAt    = prefix + "retry.at"    // not before this time, in milliseconds since 1970
 	headerRetryCount = prefix + "retry.count" // number of its RetryTopic option, starting at 1
 )
@@ -38,6 +42,7 @@ type Record struct {
 	Timestamp  time.Time
 	Key, Value []byte
 	Headers    producer.Headers
+	Raw        bool // the handler got what interceptors have made of it
 }
 
 // Dead builds the dead letter of a record. It keeps key, value and headers, and appends headers that describe the
@@ -53,6 +58,9 @@ func Dead(r Record, topic, group string, attempts int, cause error) producer.Rec
 		textHeader(headerMessage, text[:min(len(text), maxMessage)]))
 	if !r.Timestamp.IsZero() {
 		headers = append(headers, numberHeader(headerTimestamp, r.Timestamp.UnixMilli()))
+	}
+	if r.Raw {
+		headers = append(headers, textHeader(headerRaw, "true"))
 	}
 	return producer.Record{Topic: topic, Key: r.Key, Value: r.Value, Headers: headers}
 }
@@ -92,7 +100,7 @@ func Original(r Record) (was Record, ok bool) {
 		return r, false
 	}
 	was = r
-	was.Topic = topic
+	was.Topic, was.Raw = topic, f.headers.Get(headerRaw) != nil
 	was.Partition = int32(min(f.number(headerPartition), math.MaxInt32-1))
 	was.Offset = f.number(headerOffset)
 	if ms := f.number(headerTimestamp); ms >= 0 {

@@ -17,23 +17,26 @@ import (
 type RedriveCmd struct {
 	cli.Connection
 	cli.OutputFlag
-	Topic   string `arg:"" help:"The dead-letter topic. Nothing is deleted from it."`
-	To      string `placeholder:"TOPIC" help:"Send the records to this retry topic of the group that failed on them. Other groups then do not get them twice."`
-	Group   string `short:"g" placeholder:"ID" help:"Consumer group that stores the progress, so that the next run continues there (default: TOPIC-redrive)."`
-	Error   string `placeholder:"TEXT" help:"Send only records whose error contains TEXT. The group skips the others for good, so name a new one with --group."`
-	Execute bool   `short:"y" aliases:"yes" help:"Send the records. Without this flag, the command only counts them."`
+	Topic    string `arg:"" help:"The dead-letter topic. Nothing is deleted from it."`
+	To       string `placeholder:"TOPIC" help:"Send the records to this retry topic of the group that failed on them. Other groups then do not get them twice."`
+	Group    string `short:"g" placeholder:"ID" help:"Consumer group that stores the progress, so that the next run continues there (default: TOPIC-redrive)."`
+	Error    string `placeholder:"TEXT" help:"Send only records whose error contains TEXT. The group skips the others for good, so name a new one with --group."`
+	FailedIn string `placeholder:"ID" help:"Send only records that have failed in this consumer group. Needs --group, too."`
+	Execute  bool   `short:"y" aliases:"yes" help:"Send the records. Without this flag, the command only counts them."`
 }
 
 // Run prints how many records go to each topic, also after an error.
 func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 	opts := []consumer.RedriveOption{consumer.RedriveTo(c.To), consumer.RedriveGroup(c.Group)}
 	others := 0
-	if c.Error != "" {
+	if c.Error != "" || c.FailedIn != "" {
 		if c.Group == "" {
-			return cli.UsageError(errors.New("redrive: --error needs --group: otherwise a later run would miss the records that this one skips"))
+			return cli.UsageError(errors.New("redrive: --failed-in or --error needs --group: " +
+				"otherwise a later run would miss the records that this one skips"))
 		}
 		opts = append(opts, consumer.RedriveIf(func(r consumer.Record) bool {
-			wanted := strings.Contains(string(r.Headers.Get(consumer.HeaderDeadMessage)), c.Error)
+			wanted := strings.Contains(string(r.Headers.Get(consumer.HeaderDeadMessage)), c.Error) &&
+				(c.FailedIn == "" || string(r.Headers.Get(consumer.HeaderDeadGroup)) == c.FailedIn)
 			if !wanted {
 				others++
 			}

@@ -1,0 +1,353 @@
+package consumer_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// logged is a member of group "g" whose warnings and errors the test reads. topics is its subscription.
+func (fl *fleet) logged(topics consumer.Option) (*consumer.Consumer, *wiretest.Log) {
+	cl, log := logging(fl.t, fl.k, slog.LevelWarn)
+	fl.t.Cleanup(func() { cl.Close() })
+	c, err := consumer.New(cl, consumer.Group("g"), topics, consumer.From(consumer.Earliest), quiet)
+	require.NoError(fl.t, err)
+	return c, log
+}
+
+func problemsOf(c *consumer.Consumer) string { return strings.Join(c.Health().Problems, "\n") }
+
+func failAll(context.Context, consumer.Record) error { return errWrite }
+
+func TestBatchErrorsFollowABatchThatTheHandlerHasChanged(t *testing.T) {
+	bad := func(i int) error { return consumer.BatchErrors{i: consumer.Permanent(errWrite)} }
+	plain := func(f func([]consumer.Record) error) func(*consumer.Consumer) error {
+		return func(c *consumer.Consumer) error {
+			return c.RunBatches(context.Background(), func(_ context.Context, b []consumer.Record) error { return f(b) },
+				consumer.DeadLetter("dead"))
+		}
+	}
+	for name, of := range map[string]struct {
+		run  func(*consumer.Consumer) error
+		want string
+	}{
+		"sorted":  {run: plain(func(b []consumer.Record) error { slices.Reverse(b); return bad(2) })},
+		"cleared": {run: plain(func(b []consumer.Record) error { clear(b); return bad(0) })},
+		"shortened": {want: "has reordered the batch",
+			run: plain(func(b []consumer.Record) error { _ = slices.Delete(b, 0, 1); return bad(2) })},
+		"typed": {run: func(c *consumer.Consumer) error {
+			return consumer.NewTyped(c, consumer.String, consumer.String).RunBatches(context.Background(),
+				func(_ context.Context, b []consumer.TypedRecord[string, string]) error {
+					slices.Reverse(b)
+					return bad(2)
+				}, consumer.DeadLetter("dead"))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 3)
+				err := of.run(fl.member(consumer.UntilEnd()))
+				if of.want != "" {
+					require.ErrorContains(t, err, of.want)
+					require.Zero(t, fl.committed(0)[0])
+					return
+				}
+				require.NoError(t, err)
+				require.Equal(t, []string{"0"}, valuesOf(fl.all("dead")))
+			}, fakebroker.Topic("dead", 1))
+		})
+	}
+}
+
+func TestLettersHaveTheBytesThatWereRead(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 1)
+		decrypt := consumer.Intercept(func(r *consumer.Record) { r.Value = append([]byte("plain "), r.Value...) })
+		var x tries
+		running(t, fl.member(decrypt), func(ctx context.Context, r consumer.Record) error {
+			if x.add(ctx, r) == 1 {
+				return consumer.RetryAfter(errWrite, 25*time.Second) // it is written twice
+			}
+			return errWrite
+		}, consumer.RetryTopic("retry", 15*time.Second), consumer.DeadLetter("dead"))
+		for n, to := range []string{"retry", ""} {
+			require.NoError(t, fl.k.AwaitRecords(within(t, time.Minute), "dead", 0, int64(n+1)))
+			_, err := consumer.Redrive(t.Context(), fl.cl, "dead", consumer.RedriveTo(to))
+			require.NoError(t, err)
+		}
+		require.NoError(t, fl.k.AwaitRecords(within(t, time.Minute), "dead", 0, 3))
+		for _, topic := range []string{"orders", "retry", "dead"} {
+			require.Equal(t, []string{"0"}, slices.Compact(valuesOf(fl.all(topic))), topic)
+		}
+		require.Equal(t, slices.Repeat([]string{"plain 0"}, 5), valuesOf(x.records))
+	}, fakebroker.Topic("retry", 1), fakebroker.Topic("dead", 1))
+}
+
+// Earlier releases wrote what the interceptors had made, and had no header about it.
+func TestARetryThatWasStoredInterceptedIsNotInterceptedAgain(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 1)
+		retry := consumer.RetryTopic("retry", time.Minute)
+		old := fl.member(consumer.UntilEnd())
+		require.NoError(t, old.Run(t.Context(), failAll, retry))
+		require.NoError(t, old.Close())
+		time.Sleep(time.Minute)
+		var x tries
+		c := fl.member(consumer.UntilEnd(), consumer.Intercept(func(r *consumer.Record) { r.Value = nil }))
+		require.NoError(t, c.Run(t.Context(), func(ctx context.Context, r consumer.Record) error {
+			x.add(ctx, r)
+			return nil
+		}, retry))
+		require.Equal(t, []string{"0"}, valuesOf(x.records))
+	}, fakebroker.Topic("retry", 1))
+}
+
+func TestRedriveToLosesNoDeadLetterOfAnotherGroup(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 10)
+		run := func(group string, err error) (calls int64) {
+			var n atomic.Int64
+			c := fl.member(consumer.Group(group), consumer.UntilEnd())
+			require.NoError(t, c.Run(t.Context(), func(context.Context, consumer.Record) error { n.Add(1); return err },
+				consumer.RetryTopic(group+"-again", time.Hour), consumer.DeadLetter("dead")))
+			require.NoError(t, c.Close())
+			return n.Load()
+		}
+		redrive := func(to string, opts ...consumer.RedriveOption) (int, error) {
+			got, err := consumer.Redrive(t.Context(), fl.cl, "dead", append(opts, consumer.RedriveTo(to))...)
+			return got.Sent[to], err
+		}
+		run("h", consumer.Permanent(errWrite))
+		_, err := redrive("g-again") // the wrong topic, which Redrive cannot know
+		require.NoError(t, err)
+		require.EqualValues(t, 10, run("g", consumer.Permanent(errWrite)))
+
+		sent, err := redrive("g-again")
+		require.ErrorContains(t, err, "only one group reads g-again")
+		require.Zero(t, sent)
+		require.Len(t, fl.all("dead"), 30, "those of h are back")
+		ofG := consumer.RedriveIf(func(r consumer.Record) bool {
+			return string(r.Headers.Get(consumer.HeaderDeadGroup)) == "g"
+		})
+		_, err = redrive("g-again", ofG, consumer.RedriveGroup("for-g"))
+		require.NoError(t, err)
+		require.EqualValues(t, 10, run("g", nil))
+	}, fakebroker.Topic("g-again", 1), fakebroker.Topic("h-again", 1), fakebroker.Topic("dead", 1))
+}
+
+func TestRunDoesNotReadItsOwnLetters(t *testing.T) {
+	for _, batches := range []bool{false, true} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 1)
+			c, log := fl.logged(consumer.Pattern("orders"))
+			opts := []consumer.RunOption{consumer.RetryTopic("orders-again", time.Second), consumer.DeadLetter("orders-dead")}
+			var calls atomic.Int64
+			fail := func() error { calls.Add(1); time.Sleep(100 * time.Millisecond); return errWrite }
+			if batches {
+				batching(t, c, func(context.Context, []consumer.Record) error { return fail() }, opts...)
+			} else {
+				running(t, c, func(context.Context, consumer.Record) error { return fail() }, opts...)
+			}
+			time.Sleep(10 * time.Second)
+			require.NoError(t, c.SubscribePattern("orders.*"))
+			time.Sleep(30 * time.Second)
+			require.Len(t, c.Partitions(), 3)
+			require.Len(t, fl.all("orders-dead"), 1)
+			require.EqualValues(t, 2, calls.Load())
+			require.Len(t, log.Lines("its records are skipped"), 1)
+		}, fakebroker.Topic("orders-again", 1), fakebroker.Topic("orders-dead", 1))
+	}
+}
+
+func TestAShortRetryAfterDoesNotWaitBehindLongRetries(t *testing.T) {
+	for _, delay := range []time.Duration{5 * time.Second, 30 * time.Second} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 2)
+			var x tries
+			running(t, fl.member(quiet), func(ctx context.Context, r consumer.Record) error {
+				if r.Offset == 0 {
+					return errWrite
+				}
+				x.add(ctx, r)
+				return consumer.RetryAfter(errWrite, delay)
+			}, consumer.Concurrency(1), consumer.RetryTopic("hour", time.Hour), consumer.RetryTopic("soon", 30*time.Second),
+				consumer.DeadLetter("dead"))
+			time.Sleep(2 * time.Minute)
+			x.waited(t, delay, delay)
+			require.Equal(t, []string{"1"}, valuesOf(fl.all("dead")), "each topic adds one attempt")
+		}, fakebroker.Topic("hour", 1), fakebroker.Topic("soon", 1), fakebroker.Topic("dead", 1))
+	}
+}
+
+func TestTheLastBatchOfUntilEndDoesNotWait(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 10)
+		last := row("k", "v")
+		require.NoError(t, fl.begin("marker", last).Commit(t.Context()))
+		time.Sleep(time.Second)
+		s := &sink{}
+		c := fl.member(consumer.UntilEnd())
+		require.NoError(t, c.RunBatches(within(t, 5*time.Second), s.write, consumer.BatchWait(10*time.Minute)))
+		require.Equal(t, []int{11}, s.written())
+	})
+}
+
+func TestASeriesOfFailuresIsAnErrorAndAProblem(t *testing.T) {
+	for name, opt := range map[string]consumer.RunOption{
+		"retries": consumer.RetryTopic("out", time.Hour), "dead letters": consumer.DeadLetter("out"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 500)
+				c, log := fl.logged(consumer.Topics("orders"))
+				running(t, c, func(_ context.Context, r consumer.Record) error {
+					if r.Offset < 500 {
+						return errWrite
+					}
+					return nil
+				}, opt, consumer.Attempts(1))
+				time.Sleep(5 * time.Minute)
+				require.Len(t, fl.all("out"), 500)
+				require.Len(t, log.Lines("ERROR", "records in a row", errWrite.Error()), 1)
+				require.Contains(t, problemsOf(c), "500 records in a row")
+				write(t, fl.cl, "orders", 500, 1)
+				time.Sleep(time.Second)
+				require.Empty(t, problemsOf(c))
+			}, fakebroker.Topic("out", 1))
+		})
+	}
+}
+
+func TestAMissingDeadLetterTopicIsAProblemFromTheStart(t *testing.T) {
+	for _, creates := range []bool{false, true} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			c, log := fl.logged(consumer.Topics("orders"))
+			running(t, c, failAll, consumer.DeadLetter("dead"), consumer.Attempts(1))
+			time.Sleep(10 * time.Second)
+			if creates {
+				require.Empty(t, problemsOf(c))
+				require.Empty(t, log.Lines("WARN"))
+				return
+			}
+			require.Contains(t, problemsOf(c), "the dead-letter topic dead does not exist")
+			write(t, fl.cl, "orders", 0, 1)
+			time.Sleep(45 * time.Second)
+			require.Len(t, log.Lines("the dead-letter topic dead does not exist"), 1)
+			require.Len(t, log.Lines("holds a partition back", "topic dead has not taken it"), 1)
+			require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "dead", Partitions: 1}))
+			time.Sleep(12 * time.Second)
+			require.Empty(t, problemsOf(c))
+			require.Len(t, fl.all("dead"), 1)
+		}, fakebroker.Config("auto.create.topics.enable", strconv.FormatBool(creates)))
+	}
+}
+
+func TestOutageAfterKeepsAnOutageFromEmptyingTheTopic(t *testing.T) {
+	for _, batches := range []bool{false, true} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 1500)
+			up := time.Now().Add(10 * time.Minute)
+			s := &sink{fails: func(_ int, batch []consumer.Record) error {
+				if time.Now().Before(up) || hasValue(batch, "10") { // the first batch probes with this record
+					return errWrite
+				}
+				return nil
+			}}
+			c, log := fl.logged(consumer.Topics("orders"))
+			opts := []consumer.RunOption{consumer.DeadLetter("dead"), consumer.OutageAfter(10)}
+			if batches {
+				batching(t, c, s.write, opts...)
+			} else {
+				running(t, c, func(ctx context.Context, r consumer.Record) error {
+					return s.write(ctx, []consumer.Record{r})
+				}, opts...)
+			}
+			time.Sleep(9 * time.Minute)
+			require.Len(t, fl.all("dead"), 10)
+			require.Contains(t, problemsOf(c), "wait as in an outage")
+			require.NotEmpty(t, log.Lines("ERROR", "OutageAfter"))
+			require.NoError(t, fl.k.AwaitCommitted(within(t, 5*time.Minute), "g", "orders"))
+			dead := valuesOf(fl.all("dead"))
+			require.Contains(t, dead, "10")
+			require.LessOrEqual(t, len(dead), 11)
+			s.once(t, 1500-len(dead))
+			require.Empty(t, problemsOf(c))
+		}, fakebroker.Topic("dead", 1))
+	}
+}
+
+func TestBadRecordsThatLookLikeAnOutageGoOnAfterASuccess(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 5)
+		running(t, fl.member(quiet), func(_ context.Context, r consumer.Record) error {
+			if bytes.HasPrefix(r.Key, []byte("key-")) {
+				return errWrite
+			}
+			return nil
+		}, consumer.Attempts(1), consumer.DeadLetter("dead"), consumer.OutageAfter(3))
+		time.Sleep(time.Minute)
+		require.Len(t, fl.all("dead"), 3)
+		good := row("good", "1")
+		fl.put(good)
+		require.NoError(t, fl.k.AwaitCommitted(within(t, 20*time.Second), "g", "orders"))
+		require.Len(t, fl.all("dead"), 5)
+	}, fakebroker.Topic("dead", 1))
+}
+
+func TestARecordThatWasNotTriedLosesNoAttempt(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 5)
+		var l tally
+		c := fl.member(consumer.UntilEnd())
+		err := c.RunBatches(within(t, time.Minute), func(ctx context.Context, b []consumer.Record) error {
+			failed := consumer.BatchErrors{}
+			if b[0].Offset == 1 {
+				failed[0] = errWrite
+			} else {
+				l.add(b[0])
+			}
+			for i := 1; i < len(b); i++ {
+				failed[i] = fmt.Errorf("skipped: %w", consumer.ErrNotTried)
+			}
+			assert.Equal(t, 1, consumer.Attempt(ctx))
+			return failed
+		}, consumer.RetryTopic("retry", time.Hour))
+		require.NoError(t, err)
+		l.once(t, 4)
+		require.Equal(t, []string{"1"}, valuesOf(fl.all("retry")))
+
+		write(t, fl.cl, "orders", 5, 1)
+		err = fl.member(consumer.UntilEnd(), consumer.Group("lazy")).RunBatches(within(t, time.Hour),
+			func(context.Context, []consumer.Record) error { return consumer.BatchErrors{0: consumer.ErrNotTried} },
+			consumer.BatchRecords(1))
+		require.ErrorAs(t, err, new(*consumer.RecordError), "a call that tries nothing has failed")
+	}, fakebroker.Topic("retry", 1))
+}
+
+func TestAUnitTestCanAskWhatAHandlerHasDecided(t *testing.T) {
+	wrap := func(err error) error { return fmt.Errorf("charging: %w", err) }
+	require.True(t, consumer.IsPermanent(wrap(consumer.Permanent(errWrite))))
+	for _, err := range []error{nil, errWrite, consumer.Permanent(consumer.Unavailable(errors.New("down")))} {
+		require.False(t, consumer.IsPermanent(err))
+		require.Zero(t, consumer.RetryDelay(err))
+	}
+	require.Equal(t, time.Minute, consumer.RetryDelay(wrap(consumer.RetryAfter(errWrite, time.Minute))))
+	third := consumer.WithAttempt(t.Context(), 3)
+	require.Equal(t, 3, consumer.Attempt(third))
+	require.Equal(t, 1, consumer.Attempt(consumer.WithAttempt(third, 1)))
+}
