@@ -58,7 +58,7 @@ func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic
 	t := &Table[K, V]{cl: cl, cfg: cfg, key: key, value: value, closed: make(chan struct{})}
 	r, err := t.load(ctx)
 	if err == nil {
-		if err = r.rows.undecodable(); err != nil {
+		if err = r.rows.Undecodable(); err != nil {
 			r.close()
 		}
 	}
@@ -147,15 +147,15 @@ func (t *Table[K, V]) follow() {
 const reloadTableAfter = 10 * time.Second
 
 // Get returns the value of a key.
-func (t *Table[K, V]) Get(key K) (value V, ok bool) { return t.current.Load().rows.get(key) }
+func (t *Table[K, V]) Get(key K) (value V, ok bool) { return t.current.Load().rows.Get(key) }
 
 // Len returns the number of keys.
-func (t *Table[K, V]) Len() int { return t.current.Load().rows.len() }
+func (t *Table[K, V]) Len() int { return t.current.Load().rows.Len() }
 
 // All yields the rows that the table has when the loop begins, in no order. It copies them first, so a slow loop holds nothing back.
 func (t *Table[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
-		keys, values := t.current.Load().rows.all()
+		keys, values := t.current.Load().rows.All()
 		for i, key := range keys {
 			if !yield(key, values[i]) {
 				return

@@ -11,6 +11,7 @@ import (
 
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/table"
 )
 
 // errOutdated ends a table's reader when the table must be reloaded: its rows may include records that are gone, or
@@ -22,7 +23,7 @@ type tableReader[K comparable, V any] struct {
 	c     *Consumer // not a Typed, whose promoted methods would be compiled for each K and V
 	key   Decoder[K]
 	value Decoder[V]
-	rows  tableRows[K, V]
+	rows  table.Rows[K, V]
 	waits atomic.Pointer[error] // set while a decoder reports Unavailable
 
 	life context.Context // its cause says why the rows do not follow the topic any more
@@ -33,7 +34,7 @@ type tableReader[K comparable, V any] struct {
 }
 
 func newTableReader[K comparable, V any](t *Table[K, V]) (*tableReader[K, V], error) {
-	r := &tableReader[K, V]{key: t.key, value: t.value, rows: newTableRows[K, V]()}
+	r := &tableReader[K, V]{key: t.key, value: t.value, rows: table.NewRows[K, V]()}
 	r.life, r.end = context.WithCancelCause(context.Background())
 	c, err := New(t.cl, func(cfg *Config) {
 		*cfg = t.cfg
@@ -87,33 +88,34 @@ func (r *tableReader[K, V]) apply(record Record) {
 	// A row may point into its bytes, and must not keep a whole response in memory.
 	record.Key, record.Value = bytes.Clone(record.Key), bytes.Clone(record.Value)
 	change := r.decode(record)
-	if IsUnavailable(change.err) {
-		r.c.cl.Logger().Warn("kafka consumer: a table waits for its decoder", "topic", record.Topic, "error", change.err)
+	if IsUnavailable(change.Err) {
+		r.c.cl.Logger().Warn("kafka consumer: a table waits for its decoder", "topic", record.Topic, "error", change.Err)
 		defer r.waits.Store(nil)
 	}
 	backoff := clientmachine.Backoff{First: 100 * time.Millisecond, Most: 5 * time.Second}
-	for failures := 1; IsUnavailable(change.err); failures++ {
-		r.waits.Store(new(change.err))
+	for failures := 1; IsUnavailable(change.Err); failures++ {
+		r.waits.Store(new(change.Err))
 		if wait.Sleep(r.life, wait.Backoff(backoff, failures, r.c.cl.Config().Seed)) != nil {
 			return
 		}
 		change = r.decode(record)
 	}
-	if r.rows.apply(change) {
-		r.c.cl.Logger().Warn("kafka consumer: a table lacks a row", "topic", record.Topic, "error", change.err)
+	if r.rows.Apply(change) {
+		r.c.cl.Logger().Warn("kafka consumer: a table lacks a row", "topic", record.Topic, "error", change.Err)
 	}
 }
 
-func (r *tableReader[K, V]) decode(record Record) rowChange[K, V] {
-	c := rowChange[K, V]{rawKey: record.Key, from: rowOrigin{record.Timestamp.UnixMilli(), record.Partition}, tombstone: record.Value == nil}
+func (r *tableReader[K, V]) decode(record Record) table.Change[K, V] {
+	c := table.Change[K, V]{RawKey: record.Key, Tombstone: record.Value == nil,
+		From: table.Origin{Timestamp: record.Timestamp.UnixMilli(), Partition: record.Partition}}
 	var err error
-	c.key, err = r.key(record.Topic, record.Headers, record.Key)
+	c.Key, err = r.key(record.Topic, record.Headers, record.Key)
 	if err != nil {
-		c.noKey, c.err = true, &DecodeError{record, "key", err}
-	} else if !c.tombstone {
-		c.value, err = r.value(record.Topic, record.Headers, record.Value)
+		c.NoKey, c.Err = true, &DecodeError{record, "key", err}
+	} else if !c.Tombstone {
+		c.Value, err = r.value(record.Topic, record.Headers, record.Value)
 		if err != nil {
-			c.err = &DecodeError{record, "value", err}
+			c.Err = &DecodeError{record, "value", err}
 		}
 	}
 	return c
@@ -132,7 +134,7 @@ func (r *tableReader[K, V]) load(ctx context.Context) error {
 			for _, p := range r.c.Partitions() {
 				left += max(p.HighWatermark-max(p.Position, 0), 0)
 			}
-			r.c.cl.Logger().Info("kafka consumer: a table is being loaded", "topic", r.c.cfg.Topics[0], "rows", r.rows.len(), "offsets left", left)
+			r.c.cl.Logger().Info("kafka consumer: a table is being loaded", "topic", r.c.cfg.Topics[0], "rows", r.rows.Len(), "offsets left", left)
 		}
 	})
 	err := r.caughtUp(ctx)
@@ -141,7 +143,7 @@ func (r *tableReader[K, V]) load(ctx context.Context) error {
 	if waits := r.waits.Load(); err != nil && waits != nil {
 		return fmt.Errorf("%w: %w", err, *waits)
 	}
-	r.rows.loaded()
+	r.rows.Loaded()
 	return err
 }
 
@@ -162,7 +164,7 @@ func (r *tableReader[K, V]) caughtUp(ctx context.Context) error {
 
 // err returns what is wrong with the rows. It leaves out the problems in the consumer's Health.
 func (r *tableReader[K, V]) err() error {
-	errs := []error{context.Cause(r.life), r.rows.undecodable()}
+	errs := []error{context.Cause(r.life), r.rows.Undecodable()}
 	if waits := r.waits.Load(); waits != nil {
 		errs = append(errs, *waits)
 	}

@@ -1,0 +1,2 @@
+// Package table has the rows of a consumer.Table.
+package table
