@@ -21,8 +21,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// logged is a member of group "g" whose warnings and errors the test reads. topics is its subscription.
-func (fl *fleet) logged(topics consumer.Option) (*consumer.Consumer, *wiretest.Log) {
+// observed is a member of group "g" whose warnings and errors the test reads. topics is its subscription.
+func (fl *fleet) observed(topics consumer.Option) (*consumer.Consumer, *wiretest.Log) {
 	cl, log := logging(fl.t, fl.k, slog.LevelWarn)
 	fl.t.Cleanup(func() { cl.Close() })
 	c, err := consumer.New(cl, consumer.Group("g"), topics, consumer.From(consumer.Earliest), quiet)
@@ -154,7 +154,7 @@ func TestRunDoesNotReadItsOwnLetters(t *testing.T) {
 	for _, batches := range []bool{false, true} {
 		withFleet(t, 1, func(t *testing.T, fl *fleet) {
 			write(t, fl.cl, "orders", 0, 1)
-			c, log := fl.logged(consumer.Pattern("orders"))
+			c, log := fl.observed(consumer.Pattern("orders"))
 			opts := []consumer.RunOption{consumer.RetryTopic("orders-again", time.Second), consumer.DeadLetter("orders-dead")}
 			var calls atomic.Int64
 			fail := func() error { calls.Add(1); time.Sleep(100 * time.Millisecond); return errWrite }
@@ -214,7 +214,7 @@ func TestASeriesOfFailuresIsAnErrorAndAProblem(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				write(t, fl.cl, "orders", 0, 500)
-				c, log := fl.logged(consumer.Topics("orders"))
+				c, log := fl.observed(consumer.Topics("orders"))
 				running(t, c, func(_ context.Context, r consumer.Record) error {
 					if r.Offset < 500 {
 						return errWrite
@@ -236,7 +236,7 @@ func TestASeriesOfFailuresIsAnErrorAndAProblem(t *testing.T) {
 func TestAMissingDeadLetterTopicIsAProblemFromTheStart(t *testing.T) {
 	for _, creates := range []bool{false, true} {
 		withFleet(t, 1, func(t *testing.T, fl *fleet) {
-			c, log := fl.logged(consumer.Topics("orders"))
+			c, log := fl.observed(consumer.Topics("orders"))
 			running(t, c, failAll, consumer.DeadLetter("dead"), consumer.Attempts(1))
 			time.Sleep(10 * time.Second)
 			if creates {
@@ -268,7 +268,7 @@ func TestOutageAfterKeepsAnOutageFromEmptyingTheTopic(t *testing.T) {
 				}
 				return nil
 			}}
-			c, log := fl.logged(consumer.Topics("orders"))
+			c, log := fl.observed(consumer.Topics("orders"))
 			opts := []consumer.RunOption{consumer.DeadLetter("dead"), consumer.OutageAfter(10)}
 			if batches {
 				batching(t, c, s.write, opts...)
