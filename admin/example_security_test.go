@@ -35,12 +35,14 @@ func ExampleAdmin_CreateACLs() {
 func ExampleAdmin_SetPassword() {
 	adm, stop := cluster()
 	defer stop()
+	fmt.Println(adm.SetPassword(ctx, "alice", ""))
 	fmt.Println(adm.SetPassword(ctx, "alice", "a long password"))
 	users, err := adm.DescribeUsers(ctx)
 	fmt.Println(users[0].Name, users[0].Mechanisms, err)
 	_, err = adm.DeleteUsers(ctx, "alice")
 	fmt.Println(err)
 	// Output:
+	// set password of alice: the password is empty, and clients refuse to log in with that
 	// <nil>
 	// alice [SCRAM-SHA-256 SCRAM-SHA-512] <nil>
 	// <nil>

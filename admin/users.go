@@ -79,6 +79,9 @@ func (a *Admin) DescribeUsers(ctx context.Context, names ...string) ([]User, err
 // SetPassword creates a SCRAM user, or gives it a new password. Without mechanisms it is for ScramSHA256 and ScramSHA512. The password
 // does not leave this process. It needs brokers from 2.7 on.
 func (a *Admin) SetPassword(ctx context.Context, user, password string, mechanisms ...ScramMechanism) error {
+	if password == "" { // the broker gets only a hash, and cannot notice
+		return fmt.Errorf("set password of %s: the password is empty, and clients refuse to log in with that", user)
+	}
 	if len(mechanisms) == 0 {
 		mechanisms = []ScramMechanism{ScramSHA256, ScramSHA512}
 	}
