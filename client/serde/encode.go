@@ -144,7 +144,7 @@ func (s *Serde[T]) identify(ctx context.Context, subject string, f format.File, 
 		// An upgrade of the Protobuf library must not add a version to the subject.
 		for _, text := range []string{f.Text, f.OlderText} {
 			found, err := s.registry.lookup(ctx, subject, Schema{Type: schema.Type, Text: text, References: refs}, query)
-			if e, ok := errors.AsType[*Error](err); !ok || e.Status/100 != 4 {
+			if e, ok := errors.AsType[*Error](err); !ok || e.retriable() {
 				return found, err
 			}
 		}

@@ -2,6 +2,7 @@ package serde_test
 
 import (
 	"context"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -86,6 +87,14 @@ func TestProtobufKeepsTheVersionThatAnOlderLibraryRegistered(t *testing.T) {
 			data := encode(t, must(protoserde.New(s.Registry, m, serde.AutoRegister(register))), "old", m)
 			require.Equal(t, "\x00\x00\x00\x00\x01\x00", string(data))
 		}
+		throttled := scripted(func(q *http.Request) (*http.Response, error) {
+			if strings.HasSuffix(q.URL.Path, "/old-value") {
+				return respond(http.StatusTooManyRequests, "")
+			}
+			return s.server.RoundTrip(q)
+		})
+		_, err := must(protoserde.New(throttled, m)).Encoder(t.Context(), "old")
+		require.True(t, unavailable(err), "%v", err)
 		require.Equal(t, 1, must(s.Version(t.Context(), "old-value", serde.Latest)).Version)
 
 		encode(t, must(protoserde.New(s.Registry, m)), "new", m)
