@@ -309,7 +309,8 @@ func (m *Manager) retire(p TopicPartition, suffix string, renamed func(d *logDir
 	delete(m.logs, p)
 	d.count--
 	d.unsynced = true
-	if l.listing.Swap(retired) == listed {
+	inCheckpoints := l.listing.Swap(retired) == listed
+	if inCheckpoints { // a new log of this partition must not inherit the offsets there
 		m.noteRetired(p)
 	}
 	m.reorder()

@@ -17,7 +17,7 @@ type Quota struct {
 	limit   int64  // 0 for the quota of the process
 	parent  *Quota // which counts these bytes, too
 	used    atomic.Int64
-	pressed atomic.Int64
+	pressed atomic.Int64 // calls of Admit near the limit; a rise tells the broker to free memory early
 }
 
 // ProcessQuota is shared by all file systems that have no other. Its limit is a third of the memory that the process may use:
@@ -26,8 +26,7 @@ var ProcessQuota = new(Quota)
 
 var processLimit = sync.OnceValue(func() int64 { return max(usableMemory()/3, leastProcessLimit) })
 
-// leastProcessLimit is the minimum of the process's limit. While less than half of it is used, Admit does not look up
-// the real limit, so small tests make no system calls for it.
+// leastProcessLimit is the minimum of the process's limit.
 const leastProcessLimit = 16 << 20
 
 // NewQuota returns a quota with a limit of its own, in bytes.
@@ -59,11 +58,13 @@ const leastReserve = 4 << 20
 // Admit returns an error if more bytes would exceed the limit; IsFull is true for it. With reserve, a quarter more is allowed.
 func (q *Quota) Admit(bytes int, reserve bool) error {
 	want := q.used.Load() + int64(bytes)
-	if q.limit == 0 && want < leastProcessLimit/2 {
+	farBelowAnyLimit := q.limit == 0 && want < leastProcessLimit/2
+	if farBelowAnyLimit { // saves the system calls that find the limit
 		return nil
 	}
 	limit := q.Limit()
-	if want > limit-limit/4 {
+	nearLimit := want > limit-limit/4
+	if nearLimit {
 		q.pressed.Add(1)
 	}
 	if over := want - limit; over <= 0 || (reserve && over <= max(limit/4, leastReserve)) {

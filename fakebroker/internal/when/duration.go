@@ -21,9 +21,10 @@ func Duration(text string) (time.Duration, error) {
 		date, clock, _ := strings.Cut(iso, "t")
 		s = date + clock
 		// Before the T, M means months, which have no fixed length.
-		if strings.Trim(date, "0123456789dw") != "" || strings.ContainsAny(clock, "dw") ||
-			strings.TrimRight(date, "0123456789") != date {
-			s = ""
+		otherUnits := strings.Trim(date, "0123456789dw") != "" || strings.ContainsAny(clock, "dw")
+		unitMissing := strings.TrimRight(date, "0123456789") != date
+		if otherUnits || unitMissing {
+			s = "" // sumUnits refuses that
 		}
 	}
 	if d, ok := sumUnits(s); ok {
