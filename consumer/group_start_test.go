@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // refusedOffsetFetches returns how often a member requests its offsets in a minute in which the broker refuses them.
@@ -40,7 +41,7 @@ func TestLookupsOfTheStartFollowTheConfiguredBackoff(t *testing.T) {
 		atLeast, atMost int // requests of one retry loop
 	}{
 		{10 * time.Second, 10 * time.Second, 5, 8},
-		{10 * time.Millisecond, 100 * time.Millisecond, 500, 760},
+		{10 * time.Millisecond, 100 * time.Millisecond, 50, 90}, // no flood
 		{0, 0, 50, 90}, // no busy loop
 	} {
 		backoff := client.RetryBackoff(c.first, c.most)
@@ -50,5 +51,40 @@ func TestLookupsOfTheStartFollowTheConfiguredBackoff(t *testing.T) {
 			require.GreaterOrEqual(t, hits, c.atLeast, "%+v, %d loops", c, i+1)
 			require.LessOrEqual(t, hits, c.atMost, "%+v, %d loops", c, i+1)
 		}
+	}
+}
+
+// readNewTopic subscribes to a missing topic, writes ten records to it two seconds later, and requires them all.
+func readNewTopic(t *testing.T, k *fakebroker.Cluster, opts ...client.Option) {
+	cl, err := client.New(append(opts, client.Cluster(k))...)
+	require.NoError(t, err)
+	defer cl.Close()
+	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("new"))
+	require.NoError(t, err)
+	other, err := client.New(client.Cluster(k))
+	require.NoError(t, err)
+	defer other.Close()
+	time.AfterFunc(2*time.Second, func() { write(t, other, "new", 0, 10) })
+	read := 0
+	for limit := within(t, 2*time.Minute); read < 10 && limit.Err() == nil; {
+		records, _ := c.Poll(limit, 10) // it reports refusals
+		read += len(records)
+	}
+	require.Equal(t, 10, read)
+}
+
+func TestATopicThatIsCreatedDuringABackoffIsReadFromItsStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t)
+		k.Inject(fault.On(wire.KeyOffsetFetch).Error(errcode.GroupAuthorizationFailed).Times(1))
+		readNewTopic(t, k, client.RetryBackoff(5*time.Second, time.Minute), client.AutoCreateTopics(false))
+	})
+}
+
+// The consumer's own request creates the topic. Whether that is before or after it has joined depends on the order of
+// goroutines.
+func TestAnAutoCreatedTopicIsReadFromItsStart(t *testing.T) {
+	for range wiretest.Amount(t, 30) {
+		synctest.Test(t, func(t *testing.T) { readNewTopic(t, fakebroker.Start(t)) })
 	}
 }

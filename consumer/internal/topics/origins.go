@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -62,16 +63,15 @@ func (o *Origins) Record(names []string) {
 	done := make(chan struct{})
 	started := o.Go(func() { // ends with o.Ctx
 		defer close(done)
-		ctx, cl := o.Ctx, o.Client
-		if first && o.Group != "" {
-			offsets, _ := retryRequest(ctx, cl, func() (map[string]map[int32]bool, error) { return o.committed(ctx) })
-			o.mu.Lock()
-			o.offsets = offsets
-			o.mu.Unlock()
-		}
-		topics, err := retryRequest(ctx, cl, func() (map[string]Snapshot, error) { return o.lookUp(ctx, names) })
+		// A topic that is created before this lookup counts as old. So it goes first, and has no long backoff.
+		ctx := o.Ctx
+		soon := func(failures int) time.Duration { return min(StartBackoff(o.Client, failures), time.Second) }
+		topics, err := retryRequest(ctx, soon, func() (map[string]Snapshot, error) { return o.lookUp(ctx, names) })
 		if err != nil {
 			return
+		}
+		if first && o.Group != "" {
+			o.recordOffsets()
 		}
 		if before != nil {
 			<-before // the previous lookup also ends with o.Ctx
@@ -84,7 +84,52 @@ func (o *Origins) Record(names []string) {
 	})
 	if started {
 		o.ready = done
+		o.watchCreation(names)
 	}
+}
+
+func (o *Origins) recordOffsets() {
+	backoff := func(failures int) time.Duration { return StartBackoff(o.Client, failures) }
+	offsets, _ := retryRequest(o.Ctx, backoff, func() (map[string]map[int32]bool, error) { return o.committed(o.Ctx) })
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.offsets = offsets
+}
+
+// watchCreation records the topics that the client's own first request finds missing. That request may auto-create
+// them before the lookup of Record arrives.
+func (o *Origins) watchCreation(names []string) {
+	known := o.Client.Topology()
+	unseen := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return known.Topic(name) != nil })
+	if len(unseen) == 0 {
+		return
+	}
+	watching, done := context.WithCancel(o.Ctx)
+	stop := seam.OnTopology(o.Client, func(now *client.Topology) {
+		unseen = slices.DeleteFunc(unseen, func(name string) bool {
+			t := now.Topic(name)
+			if t != nil && len(t.Partitions) == 0 && t.Err.Retriable() {
+				o.recordMissing(name)
+			}
+			return t != nil
+		})
+		if len(unseen) == 0 {
+			done()
+		}
+	})
+	context.AfterFunc(watching, func() {
+		done()
+		stop()
+	})
+}
+
+func (o *Origins) recordMissing(name string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.topics == nil {
+		o.topics = map[string]Snapshot{}
+	}
+	o.topics[name] = Snapshot{}
 }
 
 // Knows reports whether a topic has a snapshot.
@@ -96,13 +141,13 @@ func (o *Origins) Knows(topic string) bool {
 }
 
 // retryRequest retries a request with backoff until it succeeds or ctx ends.
-func retryRequest[T any](ctx context.Context, cl *client.Client, request func() (T, error)) (T, error) {
+func retryRequest[T any](ctx context.Context, backoff func(int) time.Duration, request func() (T, error)) (T, error) {
 	for failures := 1; ; failures++ {
 		result, err := request()
 		if err == nil {
 			return result, nil
 		}
-		if ended := wait.Sleep(ctx, StartBackoff(cl, failures)); ended != nil {
+		if ended := wait.Sleep(ctx, backoff(failures)); ended != nil {
 			return result, ended
 		}
 	}
@@ -215,12 +260,12 @@ func (o *Origins) committed(ctx context.Context) (map[string]map[int32]bool, err
 }
 
 // StartBackoff returns the wait after failed lookups of where to start. They are retried without end, whatever the
-// error. So a configured backoff of zero still grows, or a missing ACL would cause a busy loop.
+// error. So even the shortest configured backoff grows to a second, or a missing ACL would cause a busy loop.
 func StartBackoff(cl *client.Client, failures int) time.Duration {
 	cfg := cl.Config()
 	backoff := clientmachine.Backoff{
 		First: cmp.Or(cfg.RetryBackoff, time.Millisecond),
-		Most:  cmp.Or(cfg.RetryBackoffMax, time.Second),
+		Most:  max(cfg.RetryBackoffMax, time.Second),
 	}
 	return wait.Backoff(backoff, failures, cfg.Seed)
 }
