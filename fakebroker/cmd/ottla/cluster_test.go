@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -86,15 +87,37 @@ func (b broker) join(t *testing.T, group, instance, topic string, partitions ...
 	require.NoError(t, err)
 }
 
-// typed runs one command line with something on stdin.
+// announcement is the line with which every plan and change names its cluster or registry.
+var announcement = regexp.MustCompile(`(?m)^ottla: (cluster|registry) \S+ \([^)]*\)\n`)
+
+// typed runs one command line with something on stdin. It leaves out the announcement, which has its own test.
 func typed(t *testing.T, stdin string, args ...string) (code int, stdout, stderr string) {
+	t.Helper()
+	code, stdout, stderr = typedRaw(t, stdin, args...)
+	return code, stdout, announcement.ReplaceAllString(stderr, "")
+}
+
+func typedRaw(t *testing.T, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out, errs bytes.Buffer
-	code = run(ctx, args, cli.Streams{In: strings.NewReader(stdin), Out: &out, Err: &errs})
+	code = run(ctx, args, cli.Streams{In: strings.NewReader(stdin), Out: &out, Err: &errs,
+		Dial: dialNoDefault, Transport: noDefaultTransport})
 	return code, out.String(), errs.String()
 }
+
+var errDefaultAddress = errors.New("a test does not dial a default address")
+
+// dialNoDefault keeps commands away from what the developer may be running at the default addresses.
+func dialNoDefault(ctx context.Context, network, addr string) (net.Conn, error) {
+	if _, port := cli.SplitPort(addr); port == 9092 || port == 8081 {
+		return nil, errDefaultAddress
+	}
+	return new(net.Dialer).DialContext(ctx, network, addr)
+}
+
+var noDefaultTransport = &http.Transport{DialContext: dialNoDefault, DisableKeepAlives: true}
 
 // succeeds runs one that must end with 0 and returns what it printed.
 func succeeds(t *testing.T, args ...string) string {

@@ -93,7 +93,7 @@ func main() {
 // run executes one command line and returns the exit code. Tests call it in place of main.
 func run(ctx context.Context, args []string, io cli.Streams) int {
 	if len(args) == 3 && args[0] == complete.Command {
-		complete.Print(ctx, io.Out, newParser("").Model.Node, args[1], args[2])
+		complete.Print(ctx, io, newParser("").Model.Node, args[1], args[2])
 		return cli.ExitOK
 	}
 	args, io = habits.Rewrite(args), io.Escaped()
@@ -110,6 +110,13 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 	).Parse(args)
 	if helpCode >= 0 { // --help was printed
 		return helpCode
+	}
+	if failed, ok := errors.AsType[*kong.ParseError](err); ok {
+		parsed = failed.Context
+	}
+	if empty := cli.RefuseEmpty(parsed); empty != nil {
+		fmt.Fprintf(io.Err, "ottla: %v\n", empty)
+		return cli.ExitUsage
 	}
 	if err != nil {
 		fmt.Fprint(io.Err, usage(err, args))

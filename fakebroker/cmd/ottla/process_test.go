@@ -42,6 +42,8 @@ func TestMain(m *testing.M) {
 	os.Setenv("OTTLA_CONFIG_DIR", filepath.Join("testdata", "no-such-directory"))
 	os.Unsetenv("OTTLA_PROFILE")
 	os.Unsetenv("KAFKA_BOOTSTRAP_SERVERS")
+	os.Unsetenv("OTTLA_BOOTSTRAP")
+	os.Unsetenv("SCHEMA_REGISTRY_URL")
 	os.Exit(m.Run())
 }
 

@@ -8,9 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
+	"time"
 
-	"github.com/alecthomas/kong"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -118,26 +119,81 @@ func TestAProfilesLoginGoesOnlyToItsRegistry(t *testing.T) {
 	require.Contains(t, fails(t, cli.ExitUsage, "registry", "delete", "s", "--profile", ""), "--profile is empty")
 	for _, variable := range []string{"OTTLA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS"} {
 		t.Setenv(variable, "127.0.0.1:2")
-		r, err := new(cli.Connection).RegistryClient("", "")
-		require.NoError(t, err)
-		require.Nil(t, r, "%s names another cluster than the profile's", variable)
+		require.Contains(t, fails(t, cli.ExitConnect, "registry", "subjects", "-X", "max.retries=0"),
+			errDefaultAddress.Error(), "%s names another cluster than the profile's", variable)
 		t.Setenv(variable, "")
 	}
 	t.Setenv("SCHEMA_REGISTRY_URL", other)
-	require.Contains(t, succeeds(t, "registry", "subjects", "--profile", "prod", "-r", other), "other/ann/")
+	require.Contains(t, succeeds(t, "registry", "subjects", "--profile", "prod", "-r", other, "--reuse-login"),
+		"other/ann/")
 	require.Contains(t, succeeds(t, "registry", "subjects"), "other//")
 	require.Contains(t, succeeds(t, "registry", "subjects", "--profile", "prod"), "own/ann/")
 }
 
-func TestAnEmptyBootstrapFlagDoesNotChooseTheCurrentProfile(t *testing.T) {
+func TestAProfileKeepsItsLoginFromNewAddresses(t *testing.T) {
 	t.Setenv("OTTLA_CONFIG_DIR", t.TempDir())
-	t.Setenv("OTTLA_BOOTSTRAP", "")
-	succeeds(t, "profiles", "set", "prod", "-b", "127.0.0.1:1", "-r", "http://127.0.0.1:2")
+	old := fileWith(t, "bootstrap.servers=a.invalid:1,b.invalid:1\n"+brokerLogin("old")+
+		"schema.registry.url=http://a.invalid\nbasic.auth.user.info=old:secret\n")
+	succeeds(t, "profiles", "create", "prod", "--command-config", old)
+	succeeds(t, "profiles", "create", "prod", "--command-config", old)
+	before, err := cli.LoadProfile("prod")
+	require.NoError(t, err)
+	moved := fileWith(t, "bootstrap.servers=c.invalid:1\n")
+	for _, c := range [][]string{
+		{"profile prod exists", "create", "prod", "--command-config", moved},
+		{"profile prod exists", "add", "prod", "-X", "client.id=x"},
+		{"would go to c.invalid:1", "set", "prod", "--command-config", moved},
+		{"--unset sasl.jaas.config,sasl.mechanism", "set", "prod", "-b", "a.invalid:1,c.invalid:1"},
+		{"would go to http://c.invalid", "set", "prod", "-r", "http://c.invalid"},
+	} {
+		require.Contains(t, fails(t, cli.ExitUsage, append([]string{"profiles"}, c[1:]...)...), c[0])
+		after, err := cli.LoadProfile("prod")
+		require.NoError(t, err)
+		require.Equal(t, before, after)
+	}
+	succeeds(t, "profiles", "set", "prod", "-b", "b.invalid:1")
+	succeeds(t, "profiles", "set", "prod", "-b", "c.invalid:1", "--reuse-login")
+	succeeds(t, "profiles", "set", "prod", "-r", "http://c.invalid", "--unset", "basic.auth.user.info")
+	succeeds(t, "profiles", "set", "prod", "--command-config",
+		fileWith(t, "bootstrap.servers=d.invalid:1\n"+brokerLogin("new")))
+	content, err := os.ReadFile(before.File)
+	require.NoError(t, err)
+	require.NotContains(t, string(content), "old")
+}
+
+func TestAProfileKeepsItsComments(t *testing.T) {
+	t.Setenv("OTTLA_CONFIG_DIR", t.TempDir())
+	succeeds(t, "profiles", "set", "p", "-b", "a.invalid:1")
+	p, err := cli.LoadProfile("p")
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(p.File, []byte("# ask Ann\\\r\nclient.id=a\\\n  #b\n\n! the EU\n"+
+		"bootstrap.servers=a.invalid:1\nacks=1"), 0o600))
+	succeeds(t, "profiles", "set", "p", "-X", "linger.ms=1", "--unset", "acks")
+	content, err := os.ReadFile(p.File)
+	require.NoError(t, err)
+	require.Equal(t, "# ask Ann\\\nclient.id=a#b\n\n! the EU\nbootstrap.servers=a.invalid:1\nlinger.ms=1\n",
+		string(content))
+}
+
+func TestAFileOfRpkOrKafIsCalledYAML(t *testing.T) {
+	t.Setenv("OTTLA_CONFIG_DIR", t.TempDir())
+	for _, content := range []string{
+		"name: prod\nkafka_api:\n    brokers:\n        - a.invalid:1\n",
+		"current-cluster: prod\r\nclusters:\r\n- name: prod\r\n",
+	} {
+		file := fileWith(t, content)
+		require.Contains(t, fails(t, cli.ExitUsage, "profiles", "set", "p", "--command-config", file), "is YAML")
+		require.Contains(t, fails(t, cli.ExitUsage, "topics", "list", "--command-config", file), "is YAML")
+	}
+	succeeds(t, "profiles", "set", "p", "--command-config", fileWith(t, "client.rack:\nbootstrap.servers: a.invalid:1"))
+}
+
+func TestDevWarnsOfTheCurrentProfile(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("OTTLA_CONFIG_DIR", dir)
+	succeeds(t, "profiles", "set", "prod", "-b", "a.invalid:1")
 	succeeds(t, "profiles", "use", "prod")
-	var flags cli.Connection
-	_, err := kong.Must(&flags).Parse([]string{"-b", ""})
-	require.NoError(t, err)
-	r, err := flags.RegistryClient("", "") // it does not connect
-	require.NoError(t, err)
-	require.Nil(t, r)
+	d := dev(t, []string{"OTTLA_CONFIG_DIR=" + dir}, "--brokers", "1", "--no-registry", "--no-console")
+	require.Eventually(t, func() bool { return strings.Contains(d.errs.String(), "use profile prod, and not this") },
+		time.Minute, 10*time.Millisecond)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
@@ -125,7 +126,7 @@ func TestSchemasAreRegisteredAndDeleted(t *testing.T) {
 	require.Equal(t, cli.ExitOK, code)
 	require.Contains(t, out, `"version":2`)
 
-	r, err := new(cli.Connection).RegistryClient(url, "")
+	r, err := serde.NewRegistry(serde.URL(url))
 	require.NoError(t, err)
 	defer r.Close()
 	require.NoError(t, r.Request(t.Context(), "PUT", "/config/short", map[string]string{"alias": "orders-value"}, nil))

@@ -86,7 +86,7 @@ func TestServeKeepsTheMechanismsOfItsProperties(t *testing.T) {
 
 func TestServeRefusesEmptySecurity(t *testing.T) {
 	for _, flag := range []string{"--sasl", "--tls"} {
-		require.Contains(t, fails(t, cli.ExitUsage, "serve", "--port", "0", flag, ""), "is empty: give it a value")
+		require.Contains(t, fails(t, cli.ExitUsage, "serve", "--port", "0", flag, ""), "is empty")
 	}
 	require.Contains(t, fails(t, cli.ExitUsage, "serve", "--port", "0", "--sasl", "@"+os.DevNull), "the file is empty")
 	require.Contains(t, fails(t, cli.ExitUsage, "serve", "--sasl", "ann:a", "--config", "listeners=PLAINTEXT://127.0.0.1:0"), "none of the listeners asks for a login")

@@ -10,9 +10,8 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
-	"unicode"
 
 	"github.com/alecthomas/kong"
 
@@ -27,32 +26,91 @@ import (
 
 // Connection holds the flags of every command that connects to a cluster.
 type Connection struct {
-	Bootstrap     string            `name:"bootstrap-server" short:"b" aliases:"brokers,bootstrap-servers,broker-list" env:"OTTLA_BOOTSTRAP" placeholder:"HOST:PORT,..." help:"Brokers to connect to. Default: bootstrap.servers of the properties, KAFKA_BOOTSTRAP_SERVERS, or localhost:9092"`
+	Bootstrap     string            `name:"bootstrap-server" short:"b" aliases:"brokers,bootstrap-servers,broker-list" env:"OTTLA_BOOTSTRAP" placeholder:"HOST:PORT,..." help:"Brokers to connect to. Default: those of the file or the profile, OTTLA_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS, or localhost:9092"`
 	CommandConfig string            `name:"command-config" aliases:"F,consumer.config,producer.config" placeholder:"FILE" help:"Properties file of a Java or librdkafka client, for example with TLS and authentication."`
 	Property      map[string]string `name:"property" short:"X" aliases:"command-property,consumer-property,producer-property" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a client property. It wins over the file (may be repeated)."`
 	Profile       string            `placeholder:"NAME" help:"Use the settings saved with 'ottla profiles set'. Default: OTTLA_PROFILE, or the current profile."`
+	ReuseFlag
 
-	Logger *slog.Logger `kong:"-"` // for the client; nil discards its log
+	Logger     *slog.Logger `kong:"-"` // for the client; nil discards its log
+	Unfinished bool         `kong:"-"` // the user is still typing the line
 
-	noProfile      bool // use only the fields above, and not OTTLA_PROFILE or the current profile
-	bootstrapTyped bool // -b is on the command line, not only in the environment
-	registryTyped  bool // the same for -r
+	registry     string    // the value of -r
+	emptyFlags   []string  // the addressFlags that are on the line without a value
+	registryOnly bool      // the command uses no brokers
+	lineOnly     bool      // no variable and no profile is used
+	changes      bool      // the command plans or makes a change
+	read         []*source // nil before the first call of sources
 }
 
-// AfterApply is called by kong after parsing.
+// ReuseFlag is the flag that lets a login go to other addresses than its own.
+type ReuseFlag struct {
+	ReuseLogin bool `help:"Use the logins and the registry of the profile or file for other addresses, too."`
+}
+
+// AfterApply is called by kong after parsing. It takes the flags that are on the line, and not their variables, which
+// rank lower. A command with flags of its own for the connection calls it, too.
 func (c *Connection) AfterApply(line *kong.Context) error {
-	typed := func(flag string) bool {
-		return slices.ContainsFunc(line.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == flag })
+	command := line.Selected()
+	typed := NewConnection(command)
+	typed.changes = !onlyReads(line)
+	for _, step := range line.Path {
+		if step.Flag == nil {
+			continue
+		}
+		switch value := step.Flag.Target.Interface().(type) {
+		case string:
+			typed.Set(command, step.Flag.Name, value)
+		case map[string]string:
+			for key, v := range value {
+				typed.Set(command, step.Flag.Name, key+"="+v)
+			}
+		case bool:
+			typed.ReuseLogin = typed.ReuseLogin || (value && step.Flag.Name == "reuse-login")
+		}
 	}
-	c.bootstrapTyped, c.registryTyped = typed("bootstrap-server"), typed("registry")
-	if c.Profile == "" && typed("profile") { // an unset variable of a script must not choose the current profile
-		return errors.New("--profile is empty: name a profile, or leave out the flag")
-	}
+	*c = *typed // last, because the targets of the flags are fields of c
 	return nil
 }
 
+// NewConnection returns the connection of a command without flags.
+func NewConnection(command *kong.Node) *Connection {
+	return &Connection{registryOnly: !HasBrokers(command)}
+}
+
+// HasBrokers reports whether a command has the flag -b.
+func HasBrokers(command *kong.Node) bool {
+	return slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return f.Name == "bootstrap-server" })
+}
+
+// Set takes one flag of a command. It ignores flags that are not about the connection.
+func (c *Connection) Set(command *kong.Node, flag, value string) {
+	if command.Name == "doctor" && flag == "config" {
+		flag = "command-config"
+	}
+	canNameAddress := flag == "profile" || slices.Contains(addressFlags, flag)
+	if canNameAddress && strings.TrimSpace(value) == "" {
+		c.emptyFlags, value = append(c.emptyFlags, flag), ""
+	}
+	switch flag {
+	case "bootstrap-server":
+		c.Bootstrap = value
+	case "command-config":
+		c.CommandConfig = value
+	case "registry":
+		c.registry = value
+	case "profile":
+		c.Profile = value
+	case "property", "command-property":
+		if c.Property == nil {
+			c.Property = map[string]string{}
+		}
+		key, v, _ := strings.Cut(value, "=")
+		c.Property[key] = v
+	}
+}
+
 const (
-	defaultBootstrap = "localhost:9092"
 	// connectTimeout is how long a command tries to reach a broker, unless default.api.timeout.ms is set.
 	connectTimeout = 10 * time.Second
 	// NoticeDelay is how long a command waits for a cluster before it says why it is waiting.
@@ -68,25 +126,33 @@ type Session struct {
 	Consumer consumer.Config
 	Timeout  time.Duration // how long to wait for a cluster that does not respond
 
+	route     route
+	traffic   *trafficWatch
+	ownReason atomic.Pointer[func() string]
+
 	topicNames, groupNames []string // for suggestions; nil before the first name that does not exist
 }
 
 // open connects. It fails with ExitUsage for wrong properties, and with ExitConnect if no broker responds or
 // authentication fails.
 func (c *Connection) open(ctx context.Context, io Streams) (*Session, error) {
-	watch := &dialWatch{}
+	watch := &trafficWatch{}
 	s, properties, err := c.Prepare(io, watch)
 	if err != nil {
 		return nil, err
 	}
-	s.Timeout = connectTimeout
+	s.Timeout, s.traffic = connectTimeout, watch
 	if _, set := properties["default.api.timeout.ms"]; set {
 		s.Timeout = s.Client.Config().APITimeout
 	}
-	if err := s.awaitBroker(ctx, io, s.Timeout, watch); err != nil {
+	if err := s.awaitBroker(ctx, io, s.Timeout); err != nil {
 		s.Close(ctx)
 		return nil, err
 	}
+	if p := s.route.from.profile; p != nil && !c.Unfinished {
+		p.saveBrokers(s.Client.Topology().Nodes())
+	}
+	c.announce(io.Err, s.route)
 	return s, nil
 }
 
@@ -96,19 +162,13 @@ func (c *Connection) Prepare(io Streams, watch client.Observer) (*Session, map[s
 	cfg := client.DefaultConfig()
 	cfg.AutoCreateTopics = false // a misspelt name must not become a topic
 	cfg.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
-	profile, err := c.profile()
+	to, err := c.brokerRoute()
 	if err != nil {
 		return nil, nil, UsageError(err)
 	}
-	properties, err := c.properties(profile)
-	if err != nil {
-		return nil, nil, UsageError(err)
-	}
-	if err := s.configure(&cfg, properties); err != nil {
-		return nil, nil, c.propertiesError(err, profile)
-	}
-	if seeds := c.bootstrap(profile, len(cfg.Seeds) > 0); seeds != "" {
-		client.Seeds(strings.FieldsFunc(seeds, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })...)(&cfg)
+	s.route = to
+	if err := s.configure(&cfg, to.properties); err != nil {
+		return nil, nil, c.propertiesError(err)
 	}
 	if io.Dial != nil {
 		client.Dialer(io.Dial)(&cfg)
@@ -116,33 +176,33 @@ func (c *Connection) Prepare(io Streams, watch client.Observer) (*Session, map[s
 	cfg.Observers = append(cfg.Observers, watch)
 	s.Client, err = client.New(func(out *client.Config) { *out = cfg })
 	if err != nil {
-		return nil, nil, c.propertiesError(err, profile)
+		return nil, nil, c.propertiesError(err)
 	}
-	profile.warnIfPublic(io.Err)
+	c.warnOfSources(io.Err, to)
 	if c.Logger == nil { // otherwise the client has logged them
 		warnOfUnusedSettings(io.Err, s.Client.Config())
 	}
 	s.Admin = admin.New(s.Client)
-	return s, properties, nil
+	return s, to.properties, nil
 }
 
-// bootstrap returns the addresses to use, or "" for those of the properties.
-func (c *Connection) bootstrap(profile *Profile, inProperties bool) string {
-	fromVariable := !c.bootstrapTyped && c.Bootstrap == os.Getenv("OTTLA_BOOTSTRAP")
-	switch {
-	case profile != nil && inProperties && fromVariable: // the profile was named, so it wins
-		return ""
-	case c.Bootstrap != "" || inProperties:
-		return c.Bootstrap
+// warnOfSources warns of a profile that others can read, and of an OTTLA_BOOTSTRAP that loses to a file.
+func (c *Connection) warnOfSources(stderr io.Writer, to route) {
+	for _, s := range c.read {
+		s.profile.warnIfPublic(stderr)
 	}
-	return cmp.Or(strings.TrimSpace(os.Getenv("KAFKA_BOOTSTRAP_SERVERS")), defaultBootstrap)
+	variable := os.Getenv("OTTLA_BOOTSTRAP")
+	if to.from.origin == fromFile && !to.from.has(brokerSide, variable) {
+		fmt.Fprintf(stderr, "ottla: OTTLA_BOOTSTRAP is not used: %s names the cluster %s\n",
+			to.from.name, brokerSide.shown(to.address))
+	}
 }
 
 const connectAdvice = "is a broker running there? 'ottla doctor' checks each step. Use -b HOST:PORT or --profile NAME " +
 	"for another cluster, and --command-config FILE or -X key=value for TLS and authentication"
 
 // awaitBroker waits until a broker responds. Meanwhile it prints why the last attempt to connect failed.
-func (s *Session) awaitBroker(ctx context.Context, io Streams, timeout time.Duration, watch *dialWatch) error {
+func (s *Session) awaitBroker(ctx context.Context, io Streams, timeout time.Duration) error {
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	done := make(chan error, 1)
@@ -155,8 +215,8 @@ func (s *Session) awaitBroker(ctx context.Context, io Streams, timeout time.Dura
 	for {
 		select {
 		case <-ticker.C:
-			if addr, err := watch.last(); err != nil {
-				fmt.Fprintf(io.Err, "ottla: still trying %s: %v\n", addr, err)
+			if addr, err := s.traffic.last(); err != nil {
+				fmt.Fprintf(io.Err, "ottla: still trying %s: %s\n", addr, WithoutGo(err.Error()))
 			}
 			continue
 		case err := <-done:
@@ -167,7 +227,7 @@ func (s *Session) awaitBroker(ctx context.Context, io Streams, timeout time.Dura
 				return context.Cause(ctx)
 			}
 			seeds := strings.Join(s.Client.Config().Seeds, ",")
-			if _, cause := watch.last(); cause != nil && errors.Is(err, context.DeadlineExceeded) {
+			if _, cause := s.traffic.last(); cause != nil && errors.Is(err, context.DeadlineExceeded) {
 				err = cause // more useful than "deadline exceeded"
 			}
 			if errors.Is(err, client.ErrAuth) { // the error has its own hint
@@ -185,27 +245,6 @@ func (s *Session) Close(ctx context.Context) {
 	s.Client.Shutdown(ctx)
 }
 
-// dialWatch is a client.Observer that records the result of the last attempt to connect.
-type dialWatch struct {
-	client.NopObserver
-	mu   sync.Mutex
-	addr string
-	err  error
-}
-
-// Connected implements client.Observer.
-func (w *dialWatch) Connected(e client.ConnectEvent) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.addr, w.err = e.Addr, e.Err
-}
-
-func (w *dialWatch) last() (addr string, err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.addr, w.err
-}
-
 // WithSession connects, calls work, and disconnects. An authentication error gets the exit code ExitConnect.
 func (c *Connection) WithSession(ctx context.Context, io Streams, work func(s *Session) error) error {
 	s, err := c.open(ctx, io)
@@ -213,6 +252,7 @@ func (c *Connection) WithSession(ctx context.Context, io Streams, work func(s *S
 		return err
 	}
 	defer s.Close(ctx)
+	defer s.reportWaits(ctx, io.Err)()
 	err = work(s)
 	if errors.Is(err, client.ErrAuth) {
 		return WithExitCode(ExitConnect, err)

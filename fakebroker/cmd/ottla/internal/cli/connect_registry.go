@@ -1,47 +1,54 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
-// RegistryClient returns a client of the schema registry, with the login and TLS settings of the properties.
-// Its URL is flag, schema.registry.url or fallback, in this order. It returns nil if all are empty.
-//
-// flag may come from SCHEMA_REGISTRY_URL. A profile that was named wins over that variable. The current profile is not
-// used for another registry than its own.
-func (c *Connection) RegistryClient(flag, fallback string) (*serde.Registry, error) {
-	const urlKey = "schema.registry.url"
-	profile, err := c.profile()
+// RegistryClient returns a client of the connection's schema registry. It does not connect.
+func (c *Connection) RegistryClient(io Streams) (*serde.Registry, error) {
+	to, err := c.registryRoute()
 	if err != nil {
 		return nil, UsageError(err)
 	}
-	switch chosen := cmp.Or(flag, c.Property[urlKey]); {
-	case profile == nil || chosen == "":
-	case profile.isDefault && chosen != profile.Properties[urlKey]:
-		profile = nil
-	case profile.Properties[urlKey] != "" && !c.registryTyped && flag == os.Getenv("SCHEMA_REGISTRY_URL"):
-		flag = ""
-	}
-	properties, err := c.properties(profile)
-	if err != nil {
-		return nil, UsageError(err)
-	}
-	address := cmp.Or(flag, properties[urlKey], fallback)
-	if address == "" {
+	return c.registryAt(io, to)
+}
+
+// NamedRegistryClient is like RegistryClient, but returns nil unless a source names a registry for the cluster.
+func (c *Connection) NamedRegistryClient(io Streams) (*serde.Registry, error) {
+	to, err := c.registryRoute()
+	switch {
+	case errors.Is(err, errNoRegistry):
+		if !c.lineOnly && registrySide.addressIn(variableSource().properties) != "" {
+			fmt.Fprintf(io.Err, "ottla: %v\n", err)
+		}
 		return nil, nil
+	case to.from != nil && to.from.origin == fromDefaults:
+		return nil, nil
+	case err != nil:
+		return nil, UsageError(err)
 	}
-	r, err := seam.Connect(serde.Properties(properties), serde.URL(address))
-	if wrong, ok := errors.AsType[*client.FieldError](err); ok && flag != "" && wrong.Key == urlKey {
+	return c.registryAt(io, to)
+}
+
+func (c *Connection) registryAt(io Streams, to route) (*serde.Registry, error) {
+	opts := []serde.RegistryOption{serde.Properties(to.properties)}
+	if io.Transport != nil {
+		opts = append(opts, serde.Transport(io.Transport))
+	}
+	r, err := seam.Connect(opts...)
+	wrong, isField := errors.AsType[*client.FieldError](err)
+	byFlag := c.registry != "" || to.from.origin == fromVariables
+	switch {
+	case isField && byFlag && wrong.Key == registrySide.keys[0]:
 		return nil, UsageError(fmt.Errorf("--registry %s", wrong.Reason))
-	} else if err != nil {
-		return nil, c.propertiesError(err, profile)
+	case err != nil:
+		return nil, c.propertiesError(err)
 	}
+	c.announce(io.Err, to)
 	return r, nil
 }

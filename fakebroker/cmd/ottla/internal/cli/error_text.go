@@ -27,7 +27,7 @@ func ErrorText(err error, args []string) string {
 		}
 		escape(arg)
 	}
-	return message + partitionLimit(err)
+	return WithoutGo(message) + partitionLimit(err)
 }
 
 // forEachOneLiner calls yield with the parts of an error's text that are meant as one line: the errors of package

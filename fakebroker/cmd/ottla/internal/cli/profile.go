@@ -13,6 +13,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
@@ -20,14 +21,13 @@ import (
 // Profile is a named set of client properties. It is stored as a properties file that only its owner can read:
 //
 //	ottla/profiles/NAME.properties
+//	ottla/profiles/NAME.brokers       the addresses that its cluster has advertised
 //	ottla/profiles/current            the name of the current profile
 //
 // The directory ottla is in os.UserConfigDir. OTTLA_CONFIG_DIR names another one.
 type Profile struct {
 	Name, File string
 	Properties map[string]string
-
-	isDefault bool // it is in use because it is the current one, not because it was named
 }
 
 const (
@@ -122,14 +122,40 @@ func SetCurrentProfile(name string) error {
 	return writePrivate(filepath.Join(dir, currentFile), []byte(name+"\n"))
 }
 
-// Save writes the profile's file.
+// Save writes the profile's file. The comments and the order of an existing file stay.
 func (p *Profile) Save() error {
 	var content []byte
-	for _, key := range slices.Sorted(maps.Keys(p.Properties)) {
-		content = fmt.Appendf(content, "%s=%s\n", escapeProperty(key, true), escapeProperty(p.Properties[key], false))
+	unwritten := maps.Clone(p.Properties)
+	write := func(key string) {
+		if value, ok := unwritten[key]; ok {
+			content = fmt.Appendf(content, "%s=%s\n", escapeProperty(key, true), escapeProperty(value, false))
+			delete(unwritten, key)
+		}
+	}
+	old, _ := text.ReadFile(p.File) // a new profile has no file
+	entry := ""
+	for line := range strings.Lines(string(old)) {
+		line = strings.TrimRight(line, "\r\n")
+		if entry == "" && commentLine().MatchString(line) {
+			content = append(content, line+"\n"...)
+			continue
+		}
+		entry += line + "\n"
+		if backslashes := len(line) - len(strings.TrimRight(line, `\`)); backslashes%2 == 0 { // the entry ends here
+			keys, _ := client.ReadProperties(strings.NewReader(entry)) // otherwise the key is written below
+			for key := range keys {
+				write(key)
+			}
+			entry = ""
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(unwritten)) {
+		write(key)
 	}
 	return writePrivate(p.File, content)
 }
+
+var commentLine = lazy.Regexp(`^\s*([#!]|$)`)
 
 // Delete removes the profile's file. It is no longer the current profile afterwards.
 func (p *Profile) Delete() error {
@@ -138,6 +164,7 @@ func (p *Profile) Delete() error {
 			return err
 		}
 	}
+	_ = os.Remove(p.brokersFile()) // there may be none, and it holds no secret
 	return p.explainMissing(os.Remove(p.File))
 }
 

@@ -1,16 +1,17 @@
 package cli
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 )
@@ -26,67 +27,6 @@ func (s *Session) configure(cfg *client.Config, properties map[string]string) er
 	}
 	producer.Properties(properties)(&s.Producer)
 	return s.Producer.Validate()
-}
-
-// profile returns the profile in use, or nil. The current profile applies only if nothing else names a cluster, so
-// that its credentials never go to another one.
-func (c *Connection) profile() (*Profile, error) {
-	if c.noProfile {
-		return nil, nil
-	}
-	name, isDefault := cmp.Or(c.Profile, os.Getenv("OTTLA_PROFILE")), false
-	if name == "" {
-		if c.namesCluster() {
-			return nil, nil
-		}
-		var err error
-		name, err = CurrentProfile()
-		if name == "" {
-			return nil, err
-		}
-		isDefault = true
-	}
-	p, err := LoadProfile(name)
-	if err != nil {
-		return nil, err
-	}
-	p.isDefault = isDefault
-	return p, nil
-}
-
-// namesCluster reports whether a flag or a variable chooses a cluster. An empty -b counts: it is an unset variable of
-// a script. The variables are read here, because the commands for a registry have no -b.
-func (c *Connection) namesCluster() bool {
-	for key := range c.Property {
-		key = strings.TrimSpace(key)
-		if key == "bootstrap.servers" || key == "metadata.broker.list" {
-			return true
-		}
-	}
-	return c.bootstrapTyped ||
-		c.Bootstrap+c.CommandConfig+os.Getenv("OTTLA_BOOTSTRAP")+os.Getenv("KAFKA_BOOTSTRAP_SERVERS") != ""
-}
-
-// properties merges those of the profile, the file and -X. The later ones win.
-func (c *Connection) properties(profile *Profile) (map[string]string, error) {
-	properties := map[string]string{}
-	if profile != nil {
-		maps.Copy(properties, profile.Properties)
-	}
-	if c.CommandConfig != "" {
-		file, err := ReadProperties(c.CommandConfig)
-		if err != nil {
-			return nil, fmt.Errorf("--command-config: %w", err)
-		}
-		maps.Copy(properties, file)
-	}
-	for _, key := range slices.Sorted(maps.Keys(c.Property)) {
-		if hint := foreignProperties[key]; hint != "" {
-			return nil, fmt.Errorf("%s is not a client property: %s", key, hint)
-		}
-		properties[strings.TrimSpace(key)] = c.Property[key]
-	}
-	return properties, nil
 }
 
 // foreignProperties have hints for what Kafka's console tools take as --property, and rpk as -X. Ignoring them would
@@ -112,6 +52,9 @@ var foreignProperties = map[string]string{
 	"pass":            "use -X sasl.password=SECRET, with security.protocol and sasl.mechanism",
 }
 
+// yamlBlock matches a key without a value, followed by an item of a list or by an indented key.
+var yamlBlock = lazy.Regexp(`(?m)^[\w-]+:[ \r]*\n( *- | +[\w-]+:\s)`)
+
 // ReadProperties reads a properties file. Its errors name the file.
 func ReadProperties(file string) (map[string]string, error) {
 	f, err := os.Open(file)
@@ -119,7 +62,12 @@ func ReadProperties(file string) (map[string]string, error) {
 		return nil, err
 	}
 	defer f.Close()
-	properties, err := client.ReadProperties(f)
+	var content bytes.Buffer
+	properties, err := client.ReadProperties(io.TeeReader(f, &content))
+	if yamlBlock().Match(content.Bytes()) {
+		return nil, fmt.Errorf("%s is YAML, as rpk and kaf write it: expected a properties file, "+
+			"with lines such as bootstrap.servers=HOST:PORT", file)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
@@ -127,10 +75,12 @@ func ReadProperties(file string) (map[string]string, error) {
 }
 
 // propertiesError adds to an error about properties which files they come from.
-func (c *Connection) propertiesError(err error, profile *Profile) error {
+func (c *Connection) propertiesError(err error) error {
 	var files []string
-	if profile != nil {
-		files = append(files, profile.File)
+	for _, s := range c.read {
+		if s.profile != nil {
+			files = append(files, s.profile.File)
+		}
 	}
 	if c.CommandConfig != "" {
 		files = append(files, c.CommandConfig)
@@ -143,13 +93,13 @@ func (c *Connection) propertiesError(err error, profile *Profile) error {
 
 // CheckProperties returns the error that a command would report for these properties. It does not connect.
 func CheckProperties(io Streams, properties map[string]string) error {
-	c := Connection{Property: properties, noProfile: true}
+	c := Connection{Property: properties, lineOnly: true}
 	s, _, err := c.Prepare(io, client.NopObserver{})
 	if err != nil {
 		return err
 	}
 	s.Close(context.Background())
-	r, err := c.RegistryClient("", "")
+	r, err := c.NamedRegistryClient(io)
 	if r != nil {
 		return r.Close()
 	}

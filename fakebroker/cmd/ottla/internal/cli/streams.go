@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"net"
+	"net/http"
 	"strings"
 	"unicode/utf8"
 
@@ -20,6 +21,8 @@ type Streams struct {
 
 	// Dial replaces the network to the brokers, if it is not nil. Tests in virtual time set it.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Transport does the same for the schema registry.
+	Transport http.RoundTripper
 }
 
 // Escaped returns streams that pass all text through text.Escape, so that a name cannot control the terminal.

@@ -16,7 +16,7 @@ var unusedSetting = lazy.Regexp(`ignored|left out|does not encrypt|only that cou
 func warnOfUnusedSettings(w io.Writer, cfg client.Config) {
 	for _, line := range cfg.Lint() {
 		if unusedSetting().MatchString(line) {
-			fmt.Fprintf(w, "ottla: %s\n", line)
+			fmt.Fprintf(w, "ottla: %s\n", WithoutGo(line))
 		}
 	}
 }

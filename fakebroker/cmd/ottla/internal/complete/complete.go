@@ -1,11 +1,9 @@
 package complete
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -23,12 +21,13 @@ const lookupTimeout = 2 * time.Second
 
 // Print writes the candidates for the last word of line, one on each line. It reports no errors, because they would
 // land in the middle of the user's command line.
-func Print(ctx context.Context, w io.Writer, root *kong.Node, shell, line string) {
+func Print(ctx context.Context, std cli.Streams, root *kong.Node, shell, line string) {
 	l := split(line)
 	if len(l.words) < 2 {
 		return
 	}
 	typed, c := l.words[len(l.words)-1], cursor{node: root, values: map[string][]string{}}
+	c.silent = cli.Streams{Out: io.Discard, Err: io.Discard, Dial: std.Dial, Transport: std.Transport}
 	if before := l.words[1 : len(l.words)-1]; len(before) > 0 {
 		for _, word := range habits.Rewrite(before) {
 			c.advance(word)
@@ -42,7 +41,7 @@ func Print(ctx context.Context, w io.Writer, root *kong.Node, shell, line string
 		if shell == "bash" {
 			candidate = l.forBash(candidate)
 		}
-		fmt.Fprintln(w, candidate)
+		fmt.Fprintln(std.Out, candidate)
 	}
 }
 
@@ -52,6 +51,7 @@ type cursor struct {
 	arguments int                 // positional arguments so far
 	pending   *kong.Flag          // its value comes next
 	values    map[string][]string // of the flags so far, by name
+	silent    cli.Streams         // for look-ups
 }
 
 func (c *cursor) advance(word string) {
@@ -134,7 +134,9 @@ func (c *cursor) valuesOf(ctx context.Context, v *kong.Value) []string {
 	case v.Name == "profile" && (v.Flag == nil || c.flagWithValue("command-config") != nil): // not that of serve
 		names, _ := cli.ProfileNames()
 		return names
-	case c.flagWithValue("bootstrap-server") == nil || c.node.Name == "create":
+	case v.Name == "subject":
+		return c.subjects(ctx)
+	case !cli.HasBrokers(c.node) || c.node.Name == "create":
 		return nil
 	case slices.Contains([]string{"topic", "input-topic", "delete-topic", "keep-topic", "read", "write"}, v.Name),
 		v.Name == "partition" && v.Flag == nil:
@@ -147,23 +149,36 @@ func (c *cursor) valuesOf(ctx context.Context, v *kong.Value) []string {
 	return nil
 }
 
-// lookUp gets names from the cluster that the command would connect to.
-func (c *cursor) lookUp(ctx context.Context, list func(context.Context, *admin.Admin) []string) (names []string) {
-	last := func(flag string) string {
-		if values := c.values[flag]; len(values) > 0 {
-			return values[len(values)-1]
+// connection returns the connection of the line so far. It ignores --reuse-login: the address may still be edited.
+func (c *cursor) connection() *cli.Connection {
+	to := cli.NewConnection(c.node)
+	to.Unfinished = true
+	for _, flag := range c.node.Flags {
+		for _, value := range c.values[flag.Name] {
+			to.Set(c.node, flag.Name, value)
 		}
-		return ""
 	}
-	to := cli.Connection{Bootstrap: cmp.Or(last("bootstrap-server"), os.Getenv("OTTLA_BOOTSTRAP")),
-		CommandConfig: last("command-config"), Profile: last("profile"), Property: map[string]string{}}
-	for _, property := range c.values["property"] {
-		key, value, _ := strings.Cut(property, "=")
-		to.Property[key] = value
+	return to
+}
+
+// subjects gets names from the registry that the command would use.
+func (c *cursor) subjects(ctx context.Context) []string {
+	r, err := c.connection().RegistryClient(c.silent)
+	if err != nil {
+		return nil // see Print
 	}
+	defer r.Close()
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	_ = to.WithSession(ctx, cli.Streams{Out: io.Discard, Err: io.Discard}, func(s *cli.Session) error { // see Print
+	names, _ := r.Subjects(ctx) // see Print
+	return names
+}
+
+// lookUp gets names from the cluster that the command would connect to.
+func (c *cursor) lookUp(ctx context.Context, list func(context.Context, *admin.Admin) []string) (names []string) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	_ = c.connection().WithSession(ctx, c.silent, func(s *cli.Session) error { // see Print
 		names = list(ctx, s.Admin)
 		return nil
 	})

@@ -42,9 +42,6 @@ type checker struct {
 
 // Run checks each bootstrap address, then each broker's advertised address, then the permissions.
 func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
-	if c.Config != "" {
-		c.CommandConfig = c.Config
-	}
 	s, _, err := c.Prepare(io, client.NopObserver{})
 	if err != nil {
 		return err
@@ -79,10 +76,11 @@ func (v *checker) checkAll(ctx context.Context, s *cli.Session) error {
 // report prints a finding. If the check failed, it returns the error that ends the command.
 func (v *checker) report(f finding) error {
 	failed := f.err != nil
+	advice := cli.WithoutGo(f.advice)
 	if failed {
-		f.found = strings.ReplaceAll(f.err.Error(), "; hint: "+f.advice, "")
+		f.found = cli.WithoutGo(strings.ReplaceAll(f.err.Error(), "; hint: "+f.advice, ""))
 	}
-	v.rows.Add(f.step, !failed, f.found, cli.NilIfEmpty(f.advice))
+	v.rows.Add(f.step, !failed, f.found, cli.NilIfEmpty(advice))
 	if v.cmd.Output == "table" {
 		word := "ok"
 		if failed {

@@ -179,7 +179,9 @@ func (c *ACLsCmd) list(ctx context.Context, io cli.Streams, s *cli.Session, on [
 	if len(on) > 0 {
 		filters = nil
 		for _, r := range on {
-			filters = append(filters, r.filter())
+			if r.Name != "" { // in a filter it would match every name; for Apache Kafka it matches none
+				filters = append(filters, r.filter())
+			}
 		}
 	}
 	found, errs := cli.SideBySide(filters, func(f acl.Filter) (acl.Rules, error) { return s.Admin.DescribeACLs(ctx, f) })

@@ -1,6 +1,7 @@
 package kafkacli
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -20,7 +21,7 @@ type ClientMetricsCmd struct {
 	Describe bool `help:"Show subscriptions."`
 	List     bool `help:"List the names of subscriptions."`
 
-	Name         string  `placeholder:"NAME" help:"Name of the subscription."`
+	Name         *string `placeholder:"NAME" help:"Name of the subscription."`
 	GenerateName bool    `help:"Generate a random name."`
 	Interval     *string `placeholder:"MS" help:"Time from one push to the next, in ms. An empty value is the default."`
 	Metrics      *string `placeholder:"M1,M2" help:"Prefixes of metric names."`
@@ -40,13 +41,13 @@ func (c *ClientMetricsCmd) check() error {
 		return errors.New("choose one of --alter, --delete, --describe and --list")
 	case !c.Alter && (values || c.GenerateName):
 		return errors.New("--generate-name, --interval, --metrics and --match belong to --alter")
-	case c.List && c.Name != "":
+	case c.List && c.Name != nil:
 		return errors.New("--list takes no --name; --describe does")
-	case c.Alter && (c.Name != "") == c.GenerateName:
+	case c.Alter && (c.Name != nil) == c.GenerateName:
 		return errors.New("--alter needs either --name or --generate-name")
 	case c.Alter && !values:
 		return errors.New("--alter needs --interval, --metrics or --match")
-	case c.Delete && c.Name == "":
+	case c.Delete && c.Name == nil:
 		return errors.New("--delete needs the --name")
 	}
 	return nil
@@ -62,18 +63,18 @@ func (c *ClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 		case c.Alter:
 			return c.alter(ctx, io, s)
 		case c.Delete:
-			if _, err := s.Admin.DeleteClientMetrics(ctx, c.Name); err != nil {
+			if _, err := s.Admin.DeleteClientMetrics(ctx, *c.Name); err != nil {
 				return err
 			}
-			fmt.Fprintf(io.Out, "Deleted client metrics config for %s.\n", c.Name)
+			fmt.Fprintf(io.Out, "Deleted client metrics config for %s.\n", *c.Name)
 			return nil
 		}
 		all, err := s.Admin.ListConfigResources(ctx, admin.ClientMetricsResource)
 		if err != nil {
 			return err
 		}
-		if c.Name != "" {
-			all = slices.DeleteFunc(all, func(r admin.Resource) bool { return r.Name != c.Name })
+		if c.Name != nil {
+			all = slices.DeleteFunc(all, func(r admin.Resource) bool { return r.Name != *c.Name })
 		}
 		if c.List {
 			for _, r := range all {
@@ -84,8 +85,8 @@ func (c *ClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 			return nil
 		}
-		if c.Name != "" && len(all) == 0 {
-			fmt.Fprintf(io.Out, "The client metric resource %s doesn't exist and doesn't have dynamic config.\n", c.Name)
+		if c.Name != nil && len(all) == 0 {
+			fmt.Fprintf(io.Out, "The client metric resource %s doesn't exist and doesn't have dynamic config.\n", *c.Name)
 			return nil
 		}
 		rows, err := s.Admin.DescribeConfigs(ctx, all...)
@@ -101,7 +102,7 @@ func (c *ClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 }
 
 func (c *ClientMetricsCmd) alter(ctx context.Context, io cli.Streams, s *cli.Session) error {
-	name := c.Name
+	name := *cmp.Or(c.Name, new(""))
 	if c.GenerateName {
 		id, err := wire.RandomUUID(rand.Reader)
 		if err != nil {

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -90,8 +92,19 @@ func (c *ConfigsCmd) entities() (all []configEntity, err error) {
 	return all, nil
 }
 
+// namesNothing reports whether the line has an empty name, which configEntity would take for all names.
+func (c *ConfigsCmd) namesNothing(line *kong.Context) bool {
+	return slices.Contains(c.EntityName, "") || slices.ContainsFunc(line.Path, func(step *kong.Path) bool {
+		isName := step.Flag != nil && slices.Contains([]string{"user", "client", "ip"}, step.Flag.Name)
+		return isName && step.Flag.Target.IsZero()
+	})
+}
+
 // Run alters or describes quotas and SCRAM credentials.
-func (c *ConfigsCmd) Run(ctx context.Context, io cli.Streams) error {
+func (c *ConfigsCmd) Run(ctx context.Context, io cli.Streams, line *kong.Context) error {
+	if c.namesNothing(line) { // Apache Kafka finds no such entity
+		return c.WithSession(ctx, io, func(*cli.Session) error { return nil })
+	}
 	on, err := c.entities()
 	var set map[string]float64
 	var passwords []scramPassword

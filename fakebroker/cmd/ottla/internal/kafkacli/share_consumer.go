@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/records"
@@ -22,6 +24,8 @@ type ShareConsumerCmd struct {
 	CommandConfig   string            `aliases:"consumer-config" placeholder:"FILE" help:"A properties file of a Java consumer."`
 	CommandProperty map[string]string `aliases:"consumer-property" mapsep:"none" placeholder:"KEY=VALUE" help:"One property of the consumer (may be repeated)."`
 	Profile         string            `placeholder:"NAME" help:"Use the settings saved with 'ottla profiles set'."`
+	cli.ReuseFlag
+	connection cli.Connection
 
 	Topic       string `required:"" help:"The topic to read."`
 	Group       string `help:"The share group (default: group.id of the properties, or console-share-consumer)."`
@@ -39,6 +43,9 @@ type ShareConsumerCmd struct {
 	RejectMessageOnError bool   `hidden:""` // no effect: printing bytes cannot fail
 	EnableSystestEvents  bool   `hidden:""`
 }
+
+// AfterApply is called by kong after parsing.
+func (c *ShareConsumerCmd) AfterApply(line *kong.Context) error { return c.connection.AfterApply(line) }
 
 // format returns the properties of the formatter.
 func (c *ShareConsumerCmd) format() (map[string]string, error) {
@@ -75,8 +82,8 @@ func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 	if c.TimeoutMs > 0 {
 		quiet = time.Duration(c.TimeoutMs) * time.Millisecond
 	}
-	to := cli.Connection{Bootstrap: c.BootstrapServer, CommandConfig: c.CommandConfig, Property: c.CommandProperty,
-		Profile: c.Profile, Logger: cli.WarningLogger(std.Err)}
+	to := &c.connection
+	to.Logger = cli.WarningLogger(std.Err)
 	return to.WithSession(ctx, std, func(s *cli.Session) error {
 		ctx, stop := context.WithCancelCause(ctx)
 		defer stop(nil)

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
@@ -33,7 +35,8 @@ func (*Cmd) Help() string {
     ottla profiles use prod
 
 Commands use the current profile only if nothing else names a cluster:
--b, --command-config, OTTLA_BOOTSTRAP or KAFKA_BOOTSTRAP_SERVERS.`
+-b, --command-config, OTTLA_BOOTSTRAP or KAFKA_BOOTSTRAP_SERVERS.
+A profile's login goes only to its own addresses, unless you add --reuse-login.`
 }
 
 type listCmd struct{ cli.OutputFlag }
@@ -63,16 +66,18 @@ type setCmd struct {
 	Property      map[string]string `short:"X" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a client property (may be repeated)."`
 	Registry      string            `short:"r" placeholder:"URL" help:"Schema registry."`
 	Unset         []string          `placeholder:"KEY" help:"Remove a property (may be repeated)."`
+	cli.ReuseFlag
 }
 
 // Run merges the flags into the profile. It saves only settings that a client accepts.
-func (c *setCmd) Run(io cli.Streams) error {
+func (c *setCmd) Run(io cli.Streams, line *kong.Context) error {
 	p, err := cli.LoadProfile(c.Name)
 	if errors.Is(err, fs.ErrNotExist) {
 		p, err = cli.NewProfile(c.Name)
 	}
 	if err == nil {
-		err = c.apply(p.Properties)
+		isCreate := !slices.Contains(line.Args[:2], "set")
+		err = c.change(p, isCreate)
 	}
 	if err == nil {
 		err = cli.CheckProperties(io, p.Properties)
@@ -87,21 +92,39 @@ func (c *setCmd) Run(io cli.Streams) error {
 	return nil
 }
 
-func (c *setCmd) apply(properties map[string]string) error {
+// change applies the flags to p. The aliases create and add leave an existing profile as it is.
+func (c *setCmd) change(p *cli.Profile, isCreate bool) error {
+	typed := map[string]string{}
+	if c.CommandConfig != "" {
+		file, err := cli.ReadProperties(c.CommandConfig)
+		if err != nil {
+			return fmt.Errorf("--command-config: %w", err)
+		}
+		maps.Copy(typed, file)
+	}
+	maps.Copy(typed, c.Property)
+	changed := maps.Clone(p.Properties)
+	if err := c.apply(changed, typed); err != nil {
+		return err
+	}
+	if isCreate && len(p.Properties) > 0 && !maps.Equal(changed, p.Properties) {
+		return fmt.Errorf("profile %s exists: change it with 'ottla profiles set', or delete it first", p.Name)
+	}
+	if err := p.CheckMove(changed, typed); err != nil && !c.ReuseLogin {
+		return err
+	}
+	p.Properties = changed
+	return nil
+}
+
+func (c *setCmd) apply(properties, typed map[string]string) error {
 	for _, key := range c.Unset {
 		if _, ok := properties[key]; !ok {
 			return cli.NotFound("property", key, slices.Sorted(maps.Keys(properties)), "", nil)
 		}
 		delete(properties, key)
 	}
-	if c.CommandConfig != "" {
-		file, err := cli.ReadProperties(c.CommandConfig)
-		if err != nil {
-			return fmt.Errorf("--command-config: %w", err)
-		}
-		maps.Copy(properties, file)
-	}
-	maps.Copy(properties, c.Property)
+	maps.Copy(properties, typed)
 	if c.Registry != "" {
 		properties["schema.registry.url"] = c.Registry
 	}
@@ -143,7 +166,11 @@ func (c *useCmd) Run(io cli.Streams) error {
 	if _, err := cli.LoadProfile(c.Name); err != nil {
 		return err
 	}
-	variables := []string{"OTTLA_PROFILE", "OTTLA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS", "SCHEMA_REGISTRY_URL"}
+	if os.Getenv("SCHEMA_REGISTRY_URL") != "" {
+		fmt.Fprintln(io.Err, "ottla: SCHEMA_REGISTRY_URL is set, and wins over the current profile "+
+			"in 'ottla registry': unset it")
+	}
+	variables := []string{"OTTLA_PROFILE", "OTTLA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS"}
 	for _, variable := range variables {
 		if os.Getenv(variable) != "" {
 			fmt.Fprintf(io.Err, "ottla: %s is set, and wins over the current profile: unset it\n", variable)

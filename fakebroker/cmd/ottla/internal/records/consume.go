@@ -56,7 +56,7 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 		return cli.UsageError(fmt.Errorf("consume: %w", err))
 	}
 	if show.decoder.sides != (decodeFlag{}) {
-		schemas, connection, err := c.connect(&c.Connection)
+		schemas, connection, err := connectRegistry(&c.Connection, std)
 		if err != nil {
 			return err
 		}
@@ -117,12 +117,21 @@ func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where startPo
 		if err != nil {
 			return cli.UsageError(err)
 		}
+		s.ExplainWait(func() string { return c.waitReason(r.Health()) })
 		err = c.read(ctx, r, show)
 		if ended := show.end(); err == nil {
 			err = ended
 		}
 		return cli.WorkOrPrintError(c.leave(ctx, r, err), err) // commits, so it comes after the last write
 	})
+}
+
+// waitReason returns why the consumer gets no records, or "".
+func (c *ConsumeCmd) waitReason(h consumer.Health) string {
+	if len(h.Problems) == 0 && !h.Joined {
+		return fmt.Sprintf("still waiting to join group %s; 'ottla groups describe' shows its state", c.Group)
+	}
+	return strings.Join(h.Problems, "; ")
 }
 
 // assign configures the consumer to read partitions without a group.

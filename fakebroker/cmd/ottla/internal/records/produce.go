@@ -59,7 +59,7 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 			return err
 		}
 		s.WarnOf(ctx, io, loss.Change{Writes: []string{c.Topic}})
-		parser.key, parser.value, err = c.frames(ctx, &c.Connection, c.Topic)
+		parser.key, parser.value, err = c.frames(ctx, &c.Connection, io, c.Topic)
 		if err != nil {
 			return err
 		}

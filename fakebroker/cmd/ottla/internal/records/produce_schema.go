@@ -1,12 +1,10 @@
 package records
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/client/serde"
@@ -29,12 +27,12 @@ type schemaFlags struct {
 
 // registryFlag names the registry. Kong does not read the variable, because only the flag asks to use schemas.
 type registryFlag struct {
-	Registry string `short:"r" placeholder:"URL" help:"Schema registry. Default: SCHEMA_REGISTRY_URL, schema.registry.url of the properties, or http://localhost:8081."`
+	Registry string `short:"r" placeholder:"URL" help:"Schema registry. Default: that of the file, profile or environment that names the brokers."`
 }
 
-// connect returns a client of the registry. The caller closes the second result.
-func (f registryFlag) connect(c *cli.Connection) (*seam.Client, *serde.Registry, error) {
-	r, err := c.RegistryClient(cmp.Or(f.Registry, os.Getenv("SCHEMA_REGISTRY_URL")), "http://localhost:8081")
+// connectRegistry returns a client of the registry. The caller closes the second result.
+func connectRegistry(c *cli.Connection, io cli.Streams) (*seam.Client, *serde.Registry, error) {
+	r, err := c.RegistryClient(io)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -79,11 +77,12 @@ func (f *schemaFlags) check() error {
 }
 
 // frames looks up the schemas once, so that all records have the same version. A side without a schema gets nil.
-func (f *schemaFlags) frames(ctx context.Context, c *cli.Connection, topic string) (key, value *seam.Frame, err error) {
+func (f *schemaFlags) frames(ctx context.Context, c *cli.Connection, io cli.Streams,
+	topic string) (key, value *seam.Frame, err error) {
 	if *f == (schemaFlags{}) {
 		return nil, nil, nil
 	}
-	schemas, connection, err := f.connect(c)
+	schemas, connection, err := connectRegistry(c, io)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -23,7 +23,7 @@ func (c *checkCmd) Run(ctx context.Context, io cli.Streams) error {
 	if err != nil {
 		return err
 	}
-	return c.withRegistry(func(r *serde.Registry) error {
+	return c.withRegistry(io, func(r *serde.Registry) error {
 		refused := 0
 		for _, f := range files {
 			accepted, err := c.check(ctx, r, f, io.Out)

@@ -11,21 +11,19 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
-const defaultRegistry = "http://localhost:8081"
-
 // registryAddress are the flags of commands that send requests to a registry.
 type registryAddress struct {
 	Registry      string            `name:"registry" short:"r" env:"SCHEMA_REGISTRY_URL" placeholder:"URL" help:"The registry: Confluent's, or that of 'ottla registry serve' (default: schema.registry.url of the properties, or http://localhost:8081). Credentials may be in the URL: http://USER:PASSWORD@HOST."`
 	CommandConfig string            `name:"command-config" placeholder:"FILE" help:"A properties file of a Java client, with keys such as schema.registry.url and basic.auth.user.info."`
 	Property      map[string]string `name:"property" short:"X" placeholder:"KEY=VALUE" mapsep:"none" help:"Set one property. It wins over the file (may be repeated)."`
 	Profile       string            `placeholder:"NAME" help:"Use the settings saved with 'ottla profiles set'. Default: OTTLA_PROFILE, or the current profile."`
+	cli.ReuseFlag
 
 	connection cli.Connection
 }
 
 // AfterApply is called by kong after parsing.
 func (a *registryAddress) AfterApply(line *kong.Context) error {
-	a.connection = cli.Connection{CommandConfig: a.CommandConfig, Property: a.Property, Profile: a.Profile}
 	return a.connection.AfterApply(line)
 }
 
@@ -42,8 +40,8 @@ func hasCode(err error, code int) bool {
 }
 
 // withRegistry calls work with a client of the registry. It adds a hint if the registry cannot be reached.
-func (a *registryAddress) withRegistry(work func(*serde.Registry) error) error {
-	r, err := a.connection.RegistryClient(a.Registry, defaultRegistry)
+func (a *registryAddress) withRegistry(io cli.Streams, work func(*serde.Registry) error) error {
+	r, err := a.connection.RegistryClient(io)
 	if err != nil {
 		return err
 	}

@@ -22,15 +22,15 @@ type deleteCmd struct {
 
 // Run prints the versions, and deletes them if --yes is given.
 func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
-	wanted := 0           // all
-	if c.Version != nil { // an empty variable of a script must not mean all versions
+	wanted := 0 // all
+	if c.Version != nil {
 		var err error
 		wanted, err = parseVersion(*c.Version)
 		if err != nil {
 			return cli.UsageError(err)
 		}
 	}
-	return c.withRegistry(func(r *serde.Registry) error {
+	return c.withRegistry(io, func(r *serde.Registry) error {
 		if target := c.aliasFor(ctx, r); target != "" {
 			return fmt.Errorf("%q is an alias, so the registry would delete the schemas of %q: name that subject "+
 				"to delete them. Nothing was deleted", c.Subject, target)

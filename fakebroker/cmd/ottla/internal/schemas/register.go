@@ -22,7 +22,7 @@ func (c *registerCmd) Run(ctx context.Context, io cli.Streams) error {
 		return err
 	}
 	t := cli.NewTable("subject", "version", "id", "type", "file")
-	err = c.withRegistry(func(r *serde.Registry) error {
+	err = c.withRegistry(io, func(r *serde.Registry) error {
 		for _, f := range files {
 			s, err := r.Register(ctx, f.Subject, f.Schema)
 			if err != nil {

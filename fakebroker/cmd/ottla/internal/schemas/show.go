@@ -18,7 +18,11 @@ type subjectsCmd struct {
 // Run lists subjects by name.
 func (c *subjectsCmd) Run(ctx context.Context, io cli.Streams) error {
 	var all []seam.Version
-	if err := c.withRegistry(func(r *serde.Registry) (err error) { all, err = seam.Wrap(r).Subjects(ctx); return err }); err != nil {
+	err := c.withRegistry(io, func(r *serde.Registry) (err error) {
+		all, err = seam.Wrap(r).Subjects(ctx)
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	t := cli.NewTable("subject", "version", "id", "type")
@@ -39,7 +43,7 @@ type schemaCmd struct {
 // Run prints the schema in a form that can be saved as a file.
 func (c *schemaCmd) Run(ctx context.Context, io cli.Streams) error {
 	var v seam.Version
-	if err := c.withRegistry(func(r *serde.Registry) (err error) {
+	if err := c.withRegistry(io, func(r *serde.Registry) (err error) {
 		v, err = seam.Wrap(r).Version(ctx, c.Subject, c.Version)
 		return err
 	}); err != nil {

@@ -36,7 +36,7 @@ func (c *ConsoleCmd) Help() string {
 
 // Run serves until ctx ends. Each change is logged to stderr.
 func (c *ConsoleCmd) Run(ctx context.Context, io cli.Streams) error {
-	schemas, err := c.RegistryClient(c.Registry, "")
+	schemas, err := c.NamedRegistryClient(io)
 	if err != nil {
 		return err
 	}

@@ -59,6 +59,7 @@ func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
 	if err != nil {
 		return cli.UsageError(err)
 	}
+	warnOfProfile(io)
 	defer c.registry.close()
 	if err := c.registry.listen(); err != nil {
 		return cannotListen(err, "the registry", "--registry-port 0 or --no-registry")
@@ -76,6 +77,18 @@ func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
 		return c.withSources(err)
 	}
 	return nil
+}
+
+// warnOfProfile warns if commands without flags would go to a profile's cluster, and not to the one that starts.
+func warnOfProfile(io cli.Streams) {
+	name, remedy := os.Getenv("OTTLA_PROFILE"), "unset OTTLA_PROFILE"
+	if name == "" {
+		name, _ = cli.CurrentProfile() // the commands report an unreadable name
+		remedy = "run 'ottla profiles use --none', or export KAFKA_BOOTSTRAP_SERVERS"
+	}
+	if name != "" {
+		fmt.Fprintf(io.Err, "ottla: other ottla commands use profile %s, and not this cluster: %s\n", name, remedy)
+	}
 }
 
 // cannotListen returns the error for a port that Kafka, the registry or the console cannot bind.

@@ -154,9 +154,6 @@ func (c *Cmd) options(io cli.Streams) ([]fakebroker.Option, error) {
 	}
 	opts := []fakebroker.Option{listen, fakebroker.Brokers(c.Brokers), fakebroker.Properties(c.properties), fakebroker.Logger(c.logger(io))}
 	if c.Data != nil {
-		if *c.Data == "" { // probably an unset variable in a script; the data would be lost at the end
-			return nil, errors.New("--data is empty: name a directory, or omit the flag to keep the data in memory")
-		}
 		dirs := strings.Split(*c.Data, ",")
 		if slices.Contains(dirs, "") {
 			return nil, fmt.Errorf("--data %s: a directory between the commas has no name", *c.Data)

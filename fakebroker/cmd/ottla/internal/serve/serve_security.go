@@ -50,10 +50,8 @@ func (s *Security) options(opts *[]fakebroker.Option, c *Cmd) error {
 	for _, u := range users {
 		*opts = append(*opts, fakebroker.User(u.name, u.Password))
 	}
-	emptySASL := len(users) == 0 && slices.Contains(c.given, "sasl")
-	emptyTLS := s.TLS == "" && slices.Contains(c.given, "tls")
-	if emptySASL || emptyTLS { // probably an unset variable in a script
-		return errors.New("--sasl or --tls is empty: give it a value, or leave out the flag for a broker without this protection")
+	if len(users) == 0 && slices.Contains(c.given, "sasl") {
+		return errors.New("--sasl is empty: name a user, or leave out the flag for a broker without this protection")
 	}
 	if _, set := c.properties["sasl.enabled.mechanisms"]; set {
 		s.mechanisms = config.SplitList(c.properties["sasl.enabled.mechanisms"])

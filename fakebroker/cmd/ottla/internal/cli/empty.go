@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// mayBeEmpty lists, by command, the flags that take an empty value. Everywhere else an empty value is refused: it is
+// usually an unset variable of a script, and most filters would read it as "all".
+//
+// A key that ends with a flag applies only if the line has that flag.
+var mayBeEmpty = map[string]string{
+	// Empty is a value, or means "not set" without harm.
+	"produce":      "key acks compression",
+	"consume":      "format key-separator isolation ack",
+	"groups list":  "state type protocol",
+	"txns list":    "state producer-id longer-than pattern",
+	"profiles set": "registry",
+	"test":         "run",
+	"console":      "token",
+	"serve":        "topic profile metrics cluster-id",
+	"dev":          "topic profile metrics cluster-id token listen secrets",
+
+	// Apache Kafka's tools take these.
+	"kafka-acls --list":               "topic group transactional-id delegation-token user-principal",
+	"kafka-configs --describe":        "entity-name user client ip",
+	"kafka-client-metrics":            "interval metrics match",
+	"kafka-client-metrics --describe": "name",
+	"kafka-share-groups":              "state",
+	"kafka-streams-groups":            "state",
+}
+
+// addressFlags may be empty if another flag names the address. Connection decides that.
+var addressFlags = []string{"bootstrap-server", "command-config", "registry"}
+
+// RefuseEmpty returns an error for the first empty argument or flag value that mayBeEmpty does not list.
+// line may be parsed only in part.
+func RefuseEmpty(line *kong.Context) error {
+	start := 0
+	for _, step := range line.Path {
+		end := max(start, len(line.Args)-len(step.Remainder()))
+		words := line.Args[start:end]
+		start = end
+		switch {
+		case step.Positional != nil && slices.Contains(words, ""):
+			return emptyError("<" + step.Positional.Name + ">")
+		case step.Flag != nil && hasEmptyValue(step.Flag, words) && !takesEmpty(line, step.Flag.Name):
+			return emptyError("--" + step.Flag.Name)
+		}
+	}
+	return nil
+}
+
+func emptyError(name string) error {
+	return fmt.Errorf("%s is empty: is a variable not set? Give it a value, or leave it out", name)
+}
+
+// hasEmptyValue reports whether the words of one flag give it no value. A list of only commas has none either.
+func hasEmptyValue(flag *kong.Flag, words []string) bool {
+	var value string
+	switch {
+	case len(words) > 1:
+		value = words[len(words)-1]
+	case len(words) == 1 && strings.HasPrefix(words[0], "--") && strings.Contains(words[0], "="):
+		_, value, _ = strings.Cut(words[0], "=")
+	default: // a switch, or a letter with its value attached
+		return false
+	}
+	return value == "" || (flag.IsSlice() && strings.Trim(value, ", \t") == "")
+}
+
+func takesEmpty(line *kong.Context, flag string) bool {
+	command := commandOf(line)
+	if slices.Contains(addressFlags, flag) && command != "profiles set" {
+		return true
+	}
+	listed := mayBeEmpty[command]
+	for _, step := range line.Path {
+		if step.Flag != nil {
+			listed += " " + mayBeEmpty[command+" --"+step.Flag.Name]
+		}
+	}
+	return slices.Contains(strings.Fields(listed), flag)
+}
+
+// commandOf returns the name of the command, such as "topics list".
+func commandOf(line *kong.Context) string {
+	var words []string
+	for _, step := range line.Path {
+		if step.Command != nil {
+			words = append(words, step.Command.Name)
+		}
+	}
+	return strings.Join(words, " ")
+}

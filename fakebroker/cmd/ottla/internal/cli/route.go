@@ -1,0 +1,179 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// route is the address of one side, with the properties that may be used there.
+//
+// This file has the rule for all commands and for completion: a login goes only to the addresses of its own source,
+// and a registry serves only the cluster of its own source. --reuse-login lifts both.
+type route struct {
+	side       *side
+	address    string
+	from       *source // of the address
+	properties map[string]string
+	profile    string // the name of the profile in use, or ""
+}
+
+// errNoRegistry is wrapped by the error for a cluster that has no registry in its source.
+var errNoRegistry = errors.New("has no schema registry")
+
+// brokerRoute returns where the brokers are.
+func (c *Connection) brokerRoute() (route, error) {
+	all, err := c.sources()
+	if err != nil {
+		return route{}, err
+	}
+	return c.routeTo(brokerSide, brokersSource(all), all)
+}
+
+// brokersSource returns the strongest source that names brokers. The defaults do.
+func brokersSource(all []*source) *source {
+	return all[slices.IndexFunc(all, func(s *source) bool { return brokerSide.addressIn(s.properties) != "" })]
+}
+
+// registryRoute returns where the registry is.
+func (c *Connection) registryRoute() (route, error) {
+	all, err := c.sources()
+	if err != nil {
+		return route{}, err
+	}
+	brokers := brokersSource(all)
+	for _, s := range all[1:] { // -b may only choose a broker of a file or a profile
+		isSaved := s.origin < fromVariables
+		if brokers.origin == fromLine && isSaved && s.has(brokerSide, brokerSide.addressIn(brokers.properties)) {
+			brokers = s
+		}
+	}
+	for _, s := range all {
+		if registrySide.addressIn(s.properties) != "" && c.registryFits(s, brokers) {
+			return c.routeTo(registrySide, s, all)
+		}
+	}
+	advice := "add -r URL"
+	if brokers.profile != nil {
+		advice += fmt.Sprintf(", or save it with 'ottla profiles set %s -r URL'", brokers.profile.Name)
+	}
+	return route{}, fmt.Errorf("cluster %s (%s) %w: %s\nottla: the registry of another source is not used for it, "+
+		"because there the same id is another schema",
+		brokerSide.shown(brokerSide.addressIn(brokers.properties)), brokers.name, errNoRegistry, advice)
+}
+
+// registryFits reports whether the registry of s belongs to the brokers in use.
+func (c *Connection) registryFits(s, brokers *source) bool {
+	namesBrokers := len(s.addresses(brokerSide)) > 0
+	switch {
+	case s.origin == fromLine, s.sharesBroker(brokers):
+		return true
+	case s.origin == fromDefaults:
+		return c.registryOnly && brokers.origin == fromVariables
+	case s.origin == fromVariables && c.registryOnly && brokers.origin == fromCurrentProfile:
+		return true
+	case s.origin == fromVariables:
+		return !namesBrokers && (brokers.origin == fromLine || defaults().sharesBroker(brokers))
+	}
+	return !namesBrokers || c.ReuseLogin
+}
+
+// routeTo merges the properties for the address that from has. It fails if that would send a login to a stranger.
+func (c *Connection) routeTo(of *side, from *source, all []*source) (route, error) {
+	to := route{side: of, address: of.addressIn(from.properties), from: from, properties: map[string]string{}}
+	if empty := c.emptyFlag(of); empty != "" && !c.isOnLine(from) {
+		return to, emptyError(empty)
+	}
+	for _, s := range all {
+		own := maps.Clone(s.properties)
+		maps.DeleteFunc(own, func(key, _ string) bool {
+			_, overridden := to.properties[key]
+			return overridden || slices.Contains(of.keys, key)
+		})
+		login := of.loginKeys(own)
+		urlHasLogin := of == registrySide && strings.Contains(to.address, "@")
+		switch {
+		case s.origin == fromCurrentProfile && !c.mayLogIn(s, to): // the user has not asked for it
+			continue
+		case len(login) == 0:
+		case urlHasLogin && s.origin > from.origin && !c.ReuseLogin:
+			dropLogin(own, of, c.mayLogIn(s, to))
+		case !c.mayLogIn(s, to):
+			return to, strangerError(s, to, login)
+		}
+		maps.Copy(to.properties, own)
+		if s.profile != nil {
+			to.profile = s.profile.Name
+		}
+	}
+	to.properties[of.keys[0]] = to.address
+	return to, nil
+}
+
+// dropLogin removes the properties of a login. A client certificate can stay, because it does not replace a password.
+func dropLogin(properties map[string]string, of *side, keepCertificate bool) {
+	maps.DeleteFunc(properties, func(key, _ string) bool {
+		return of.isLogin(key) && !(keepCertificate && strings.Contains(key, ".ssl."))
+	})
+}
+
+// mayLogIn reports whether the login of s may go to an address.
+func (c *Connection) mayLogIn(s *source, to route) bool {
+	if c.ReuseLogin || s.has(to.side, to.address) {
+		return true
+	}
+	// Such a login is typed for whichever address the command uses. Before Tab, that address may still be missing.
+	isLoose := s.origin == fromLine || (s.origin == fromFile && len(s.addresses(to.side)) == 0)
+	return isLoose && (!c.Unfinished || c.isOnLine(to.from))
+}
+
+// isOnLine reports whether the command line itself names the source.
+func (c *Connection) isOnLine(s *source) bool {
+	return s.origin <= fromFile || (s.origin == fromNamedProfile && c.Profile != "")
+}
+
+// emptyFlag returns a flag that could have named the side's address, and is empty. It returns "" if there is none.
+func (c *Connection) emptyFlag(of *side) string {
+	for key, value := range c.Property {
+		if slices.Contains(of.keys, strings.TrimSpace(key)) && strings.TrimSpace(value) == "" {
+			return "-X " + key
+		}
+	}
+	for _, flag := range c.emptyFlags {
+		if c.registryOnly || (flag == "registry") == (of == registrySide) {
+			return "--" + flag
+		}
+	}
+	return ""
+}
+
+func strangerError(s *source, to route, login []string) error {
+	own := "names no " + to.side.noun
+	if address := to.side.addressIn(s.properties); address != "" {
+		own = "is for " + to.side.shown(address)
+	}
+	return fmt.Errorf("%s has a login (%s) and %s, but the %s is %s (%s). Nothing was sent\n"+
+		"ottla: use only one of them, or add --reuse-login to send that login there",
+		s.name, strings.Join(login, ", "), own, to.side.noun, to.side.shown(to.address), to.from.name)
+}
+
+// CheckMove returns an error if changed has other addresses than the profile, and keeps a part of its login.
+// typed has the keys that the user has set again.
+func (p *Profile) CheckMove(changed, typed map[string]string) error {
+	old := p.source(fromNamedProfile)
+	for _, of := range []*side{brokerSide, registrySide} {
+		address := of.addressIn(changed)
+		kept := slices.DeleteFunc(of.loginKeys(p.Properties), func(key string) bool {
+			_, again := typed[key]
+			return again || changed[key] == ""
+		})
+		if len(kept) > 0 && len(old.addresses(of)) > 0 && !old.has(of, address) {
+			return fmt.Errorf("the login of profile %s is for the %s %s, and would go to %s\n"+
+				"ottla: add --reuse-login to keep it, set it again, or remove it with --unset %s", p.Name, of.noun,
+				of.shown(of.addressIn(p.Properties)), of.shown(address), strings.Join(kept, ","))
+		}
+	}
+	return nil
+}

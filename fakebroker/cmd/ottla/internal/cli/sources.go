@@ -1,0 +1,141 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+)
+
+// origin is the kind of a source. A lower one wins.
+type origin int
+
+const (
+	fromLine origin = iota // -b, -r and -X
+	fromFile
+	fromNamedProfile // --profile or OTTLA_PROFILE
+	fromVariables
+	fromCurrentProfile
+	fromDefaults
+)
+
+// source is one place with addresses and logins, which belong together.
+type source struct {
+	origin
+	name       string // for messages
+	properties map[string]string
+	profile    *Profile // nil for other origins
+}
+
+func defaults() *source {
+	return &source{origin: fromDefaults, name: "default", properties: map[string]string{
+		"bootstrap.servers": "localhost:9092", "schema.registry.url": "http://localhost:8081"}}
+}
+
+// addresses returns the normalized addresses that the source has for a side.
+func (s *source) addresses(of *side) []string {
+	all := of.normalize(of.addressIn(s.properties))
+	switch {
+	case of != brokerSide:
+	case s.profile != nil:
+		all = append(all, s.profile.seenBrokers()...)
+	case s.origin == fromDefaults: // the other brokers of 'ottla dev'
+		all = append(all, "localhost:9093", "localhost:9094")
+	}
+	return all
+}
+
+// has reports whether the source names every address of a list.
+func (s *source) has(of *side, list string) bool {
+	own := s.addresses(of)
+	return !slices.ContainsFunc(of.normalize(list), func(address string) bool { return !slices.Contains(own, address) })
+}
+
+// sharesBroker reports whether the source names one of the bootstrap servers of another one.
+func (s *source) sharesBroker(other *source) bool {
+	servers := splitAddresses(brokerSide.addressIn(other.properties))
+	return slices.ContainsFunc(servers, func(address string) bool { return s.has(brokerSide, address) })
+}
+
+// sources returns the sources of the connection, the strongest first. It reads them once: a file may be a pipe.
+func (c *Connection) sources() ([]*source, error) {
+	if c.read != nil {
+		return c.read, nil
+	}
+	line, err := c.lineSource()
+	if err != nil {
+		return nil, err
+	}
+	all := []*source{line}
+	if c.CommandConfig != "" {
+		file, err := ReadProperties(c.CommandConfig)
+		if err != nil {
+			return nil, fmt.Errorf("--command-config: %w", err)
+		}
+		all = append(all, &source{origin: fromFile, name: "file " + c.CommandConfig, properties: file})
+	}
+	if !c.lineOnly {
+		variables := variableSource()
+		namesCluster := brokerSide.addressIn(line.properties)+brokerSide.addressIn(variables.properties) != ""
+		profile, err := c.profileSource(namesCluster || c.CommandConfig != "")
+		if err != nil {
+			return nil, err
+		}
+		all = append(append(all, variables), profile...)
+	}
+	all = append(all, defaults())
+	slices.SortFunc(all, func(a, b *source) int { return cmp.Compare(a.origin, b.origin) })
+	c.read = all
+	return all, nil
+}
+
+func (c *Connection) lineSource() (*source, error) {
+	properties := map[string]string{}
+	for _, key := range slices.Sorted(maps.Keys(c.Property)) {
+		if hint := foreignProperties[key]; hint != "" {
+			return nil, fmt.Errorf("%s is not a client property: %s", key, hint)
+		}
+		properties[strings.TrimSpace(key)] = c.Property[key]
+	}
+	if c.Bootstrap != "" {
+		properties["bootstrap.servers"] = c.Bootstrap
+	}
+	if c.registry != "" {
+		properties["schema.registry.url"] = c.registry
+	}
+	return &source{origin: fromLine, name: "command line", properties: properties}, nil
+}
+
+func variableSource() *source {
+	return &source{origin: fromVariables, name: "environment", properties: map[string]string{
+		"bootstrap.servers": cmp.Or(strings.TrimSpace(os.Getenv("OTTLA_BOOTSTRAP")),
+			os.Getenv("KAFKA_BOOTSTRAP_SERVERS")),
+		"schema.registry.url": os.Getenv("SCHEMA_REGISTRY_URL"),
+	}}
+}
+
+// profileSource returns the profile in use, or nothing. The current one applies only if nothing else names a cluster.
+func (c *Connection) profileSource(clusterIsNamed bool) ([]*source, error) {
+	name, kind := cmp.Or(c.Profile, os.Getenv("OTTLA_PROFILE")), fromNamedProfile
+	if name == "" && !clusterIsNamed {
+		current, err := CurrentProfile()
+		if err != nil {
+			return nil, err
+		}
+		name, kind = current, fromCurrentProfile
+	}
+	if name == "" {
+		return nil, nil
+	}
+	p, err := LoadProfile(name)
+	if err != nil {
+		return nil, err
+	}
+	return []*source{p.source(kind)}, nil
+}
+
+func (p *Profile) source(kind origin) *source {
+	return &source{origin: kind, name: "profile " + p.Name, properties: p.Properties, profile: p}
+}

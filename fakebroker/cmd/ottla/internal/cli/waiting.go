@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+const (
+	// waitInterval is the time over which a session looks for a reason to wait. It is longer than the first rebalance
+	// of a group takes by default.
+	waitInterval = 5 * time.Second
+	// waitReminder is the time after which the same reason is printed again.
+	waitReminder = 30 * time.Second
+)
+
+// traffic is what a client has done since the last look.
+type traffic struct {
+	failedAddr  string
+	failure     error // of the last attempt to connect
+	coordinator int   // searches for a coordinator
+	work        int   // responses to requests that do the command's work
+}
+
+// trafficWatch is a client.Observer from which a command learns why it waits.
+type trafficWatch struct {
+	client.NopObserver
+	mu   sync.Mutex
+	seen traffic
+}
+
+// Connected implements client.Observer.
+func (w *trafficWatch) Connected(e client.ConnectEvent) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.seen.failedAddr, w.seen.failure = e.Addr, e.Err
+}
+
+// Requested implements client.Observer.
+func (w *trafficWatch) Requested(e client.RequestEvent) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case e.Key == new(message.FindCoordinatorRequest).Key():
+		w.seen.coordinator++
+	case e.Err == nil && e.Key != new(message.MetadataRequest).Key():
+		w.seen.work++
+	}
+}
+
+func (w *trafficWatch) last() (addr string, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.seen.failedAddr, w.seen.failure
+}
+
+func (w *trafficWatch) take() traffic {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	seen := w.seen
+	w.seen = traffic{}
+	return seen
+}
+
+// ExplainWait sets a function that returns what the command waits for, or "". The session calls it from another
+// goroutine, if it knows no reason itself.
+func (s *Session) ExplainWait(reason func() string) { s.ownReason.Store(&reason) }
+
+// waitReason returns why the work does not go on, or "".
+func (s *Session) waitReason(seen traffic) string {
+	switch {
+	case seen.failure != nil:
+		return fmt.Sprintf("still trying %s: %v", seen.failedAddr, seen.failure)
+	case seen.coordinator >= 3 && seen.work < seen.coordinator:
+		return "still waiting for a coordinator: the cluster names none. Its broker may be down, or fewer brokers " +
+			"run than offsets.topic.replication.factor or transaction.state.log.replication.factor asks for"
+	}
+	for _, t := range s.Client.Topology().Topics() {
+		for _, p := range t.Partitions {
+			if p.Leader < 0 && seen.work == 0 {
+				return fmt.Sprintf("partition %s-%d has no leader; see 'ottla topics describe'", t.Name, p.ID)
+			}
+		}
+	}
+	if own := s.ownReason.Load(); own != nil {
+		return (*own)()
+	}
+	return ""
+}
+
+// reportWaits prints why the session waits, until stop is called.
+func (s *Session) reportWaits(ctx context.Context, stderr io.Writer) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	s.traffic.take()
+	var running sync.WaitGroup
+	running.Go(func() { // ends with stop
+		ticker := time.NewTicker(waitInterval)
+		defer ticker.Stop()
+		printed, at := "", time.Time{}
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case now := <-ticker.C:
+				reason := s.waitReason(s.traffic.take())
+				isDue := reason != printed || now.Sub(at) >= waitReminder
+				if reason != "" && isDue {
+					fmt.Fprintf(stderr, "ottla: %s\n", WithoutGo(reason))
+					printed, at = reason, now
+				}
+			}
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
