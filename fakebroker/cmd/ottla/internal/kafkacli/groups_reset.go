@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/groups"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
 )
 
@@ -69,37 +68,10 @@ func (c *kafkaGroups) plan(ctx context.Context, groups []admin.Group, topics []s
 	return plans, cmp.Or(errs...)
 }
 
-func (c *kafkaGroups) planFromFile(ctx context.Context, groups []admin.Group) (plans []admin.ResetPlan, err error) {
-	file, err := readOffsetsFile(c.FromFile)
-	if err != nil {
-		return nil, cli.UsageError(fmt.Errorf("--from-file: %w", err))
+func (c *kafkaGroups) planFromFile(ctx context.Context, all []admin.Group) ([]admin.ResetPlan, error) {
+	var names []string
+	for _, g := range all {
+		names = append(names, g.ID)
 	}
-	for _, g := range groups {
-		offsets := file.take(g.ID)
-		if len(offsets) == 0 {
-			return nil, cli.UsageError(fmt.Errorf("--from-file: %s has no offsets of group %s", c.FromFile, g.ID))
-		}
-		partitions := slices.SortedFunc(maps.Keys(offsets), func(a, b admin.TopicPartition) int {
-			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-		})
-		plan, err := c.s.Admin.PlanReset(ctx, g.ID, admin.Latest, partitions...)
-		if err != nil {
-			return nil, err
-		}
-		for i, r := range plan.Rows {
-			wanted := offsets[r.TopicPartition]
-			plan.Rows[i].Offset = min(max(wanted, r.Start), r.End)
-			if plan.Rows[i].Offset != wanted {
-				fmt.Fprintf(c.err, "ottla: %v has offsets %d to %d: it moves to %d, not to %d\n",
-					r.TopicPartition, r.Start, r.End, plan.Rows[i].Offset, wanted)
-			}
-		}
-		plans = append(plans, plan)
-	}
-	delete(file, anyGroup)
-	for _, group := range slices.Sorted(maps.Keys(file)) {
-		fmt.Fprintf(c.err, "ottla: --from-file: skipped %s of group %q, which this command does not reset\n",
-			cli.Count(len(file[group]), "row"), group)
-	}
-	return plans, nil
+	return groups.PlanFromFile(ctx, c.s, c.err, c.FromFile, names)
 }

@@ -1,4 +1,4 @@
-package kafkacli
+package groups
 
 import (
 	"cmp"
