@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -102,8 +103,11 @@ func typedRaw(t *testing.T, stdin string, args ...string) (code int, stdout, std
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out, errs bytes.Buffer
-	code = run(ctx, args, cli.Streams{In: strings.NewReader(stdin), Out: &out, Err: &errs,
-		Dial: dialNoDefault, Transport: noDefaultTransport})
+	std := cli.Streams{In: strings.NewReader(stdin), Out: &out, Err: &errs, Transport: noDefaultTransport}
+	if !slices.Contains(args, "doctor") || !slices.Contains(args, "-b") { // doctor checks the client's own dialer
+		std.Dial = dialNoDefault
+	}
+	code = run(ctx, args, std)
 	return code, out.String(), errs.String()
 }
 

@@ -71,7 +71,7 @@ func TestDoctorNamesTheRightProtocol(t *testing.T) {
 				continue
 			}
 			_, advice := sick(t, cli.ExitConnect, k.Addrs()[0], properties)
-			require.Contains(t, advice, "set security.protocol="+port+" ", "%s at %s", protocol, port)
+			require.Contains(t, advice, "set security.protocol="+port+"\n", "%s at %s", protocol, port)
 			if strings.HasPrefix(port, "SASL") {
 				require.Contains(t, advice, "wants a SASL login (PLAIN, SCRAM-SHA-256, SCRAM-SHA-512)")
 			}

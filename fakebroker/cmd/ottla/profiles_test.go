@@ -154,8 +154,10 @@ func TestAProfileKeepsItsLoginFromNewAddresses(t *testing.T) {
 	succeeds(t, "profiles", "set", "prod", "-b", "b.invalid:1")
 	succeeds(t, "profiles", "set", "prod", "-b", "c.invalid:1", "--reuse-login")
 	succeeds(t, "profiles", "set", "prod", "-r", "http://c.invalid", "--unset", "basic.auth.user.info")
-	succeeds(t, "profiles", "set", "prod", "--command-config",
-		fileWith(t, "bootstrap.servers=d.invalid:1\n"+brokerLogin("new")))
+	another := []string{"profiles", "set", "prod", "--command-config",
+		fileWith(t, "bootstrap.servers=d.invalid:1\n"+brokerLogin("new"))}
+	require.Contains(t, fails(t, cli.ExitUsage, another...), "is for its old brokers")
+	succeeds(t, append(another, "-r", "http://d.invalid")...)
 	content, err := os.ReadFile(before.File)
 	require.NoError(t, err)
 	require.NotContains(t, string(content), "old")

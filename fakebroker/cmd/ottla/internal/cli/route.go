@@ -159,7 +159,7 @@ func strangerError(s *source, to route, login []string) error {
 		s.name, strings.Join(login, ", "), own, to.side.noun, to.side.shown(to.address), to.from.name)
 }
 
-// CheckMove returns an error if changed has other addresses than the profile, and keeps a part of its login.
+// CheckMove returns an error if changed has other addresses than the profile, and keeps its login or registry.
 // typed has the keys that the user has set again.
 func (p *Profile) CheckMove(changed, typed map[string]string) error {
 	old := p.source(fromNamedProfile)
@@ -174,6 +174,12 @@ func (p *Profile) CheckMove(changed, typed map[string]string) error {
 				"ottla: add --reuse-login to keep it, set it again, or remove it with --unset %s", p.Name, of.noun,
 				of.shown(of.addressIn(p.Properties)), of.shown(address), strings.Join(kept, ","))
 		}
+	}
+	registry := registrySide.addressIn(p.Properties)
+	keepsRegistry := registry != "" && registry == registrySide.addressIn(changed) && registrySide.addressIn(typed) == ""
+	if keepsRegistry && !old.sharesBroker(&source{properties: changed}) {
+		return fmt.Errorf("the registry %s of profile %s is for its old brokers\nottla: name the registry with -r URL, "+
+			"or remove it with --unset schema.registry.url", registrySide.shown(registry), p.Name)
 	}
 	return nil
 }

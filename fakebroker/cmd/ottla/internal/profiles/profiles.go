@@ -103,6 +103,9 @@ func (c *setCmd) change(p *cli.Profile, isCreate bool) error {
 		maps.Copy(typed, file)
 	}
 	maps.Copy(typed, c.Property)
+	if c.Registry != "" {
+		typed["schema.registry.url"] = c.Registry
+	}
 	changed := maps.Clone(p.Properties)
 	if err := c.apply(changed, typed); err != nil {
 		return err
@@ -125,9 +128,6 @@ func (c *setCmd) apply(properties, typed map[string]string) error {
 		delete(properties, key)
 	}
 	maps.Copy(properties, typed)
-	if c.Registry != "" {
-		properties["schema.registry.url"] = c.Registry
-	}
 	brokers := cmp.Or(c.Bootstrap, c.Property["bootstrap.servers"], properties["metadata.broker.list"],
 		properties["bootstrap.servers"])
 	if brokers == "" {
