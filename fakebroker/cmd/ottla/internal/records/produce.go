@@ -69,20 +69,27 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 			return err
 		}
 		defer inputs.close()
-		if err := inputs.checkFiles(ctx); err != nil {
+		topic := c.newTarget(s, topics[0], io.Err)
+		if len(inputs.files()) > 0 {
+			topic.learnConfigs(ctx, s)
+		}
+		if err := inputs.checkFiles(ctx, topic.check); err != nil {
 			return err
 		}
-		return c.write(ctx, io, s, inputs)
+		return c.write(ctx, io, s, inputs, topic)
 	})
 }
 
-func (c *ProduceCmd) write(ctx context.Context, io cli.Streams, s *cli.Session, inputs *inputs) error {
+func (c *ProduceCmd) write(ctx context.Context, io cli.Streams, s *cli.Session, inputs *inputs, topic *target) error {
 	to, err := c.sink(ctx, s)
 	if err != nil {
 		return err
 	}
 	t := &tally{topic: c.Topic, show: c.MaxFailedShow}
 	failed := inputs.read(ctx, func(rec producer.Record, at position) error {
+		if err := topic.checkPartition(rec, at); err != nil { // a pipe is not checked before
+			return err
+		}
 		return to.submit(ctx, rec, func(a producer.Ack, err error) { t.addResult(a, err, at) })
 	})
 	ending, release := withGracePeriod(ctx, io.Err)

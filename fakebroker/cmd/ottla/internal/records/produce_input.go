@@ -71,15 +71,20 @@ func (s *inputs) close() {
 	}
 }
 
+// files returns the inputs that can be read twice.
+func (s *inputs) files() []*input {
+	return slices.DeleteFunc(slices.Clone(s.all), func(in *input) bool { return in.size < 0 })
+}
+
 // checkFiles parses the regular files without writing, and rewinds them. After a mistake the user can then run the
 // same command again without duplicates. Stdin may be such a file. A pipe cannot be read twice.
-func (s *inputs) checkFiles(ctx context.Context) error {
-	files := slices.DeleteFunc(slices.Clone(s.all), func(in *input) bool { return in.size < 0 })
+func (s *inputs) checkFiles(ctx context.Context, check func(producer.Record, position) error) error {
+	files := s.files()
 	starts := make([]int64, len(files))
 	for i, in := range files {
 		starts[i], _ = in.reader.(io.Seeker).Seek(0, io.SeekCurrent) // stdin may be partly read; errors come below
 	}
-	if err := s.parse(ctx, files, "checking", func(producer.Record, position) error { return nil }); err != nil {
+	if err := s.parse(ctx, files, "checking", check); err != nil {
 		return fmt.Errorf("%w\nottla: nothing was written", err)
 	}
 	for i, in := range files {

@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -54,7 +56,7 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 		rec.Headers = append(rec.Headers, producer.Header{Key: string(name), Value: value})
 	}
 	if in.Timestamp != nil {
-		rec.Timestamp = time.UnixMilli(int64(*in.Timestamp))
+		rec.Timestamp = timestampOf(int64(*in.Timestamp), in.Offset != nil)
 	}
 	if in.Partition != nil && !p.cmd.Repartition {
 		if *in.Partition != wholeNumber(int32(*in.Partition)) {
@@ -63,6 +65,18 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 		rec = rec.To(int32(*in.Partition))
 	}
 	return rec, nil
+}
+
+// timestampOf reads a number as the flags for times do, so it may be seconds. A record with an offset comes from
+// consume, and keeps its milliseconds however odd they are. So does a number that gives no likely year.
+func timestampOf(n int64, consumed bool) time.Time {
+	plainMilliseconds := n >= 1e12 && n < 1e13
+	if !consumed && !plainMilliseconds {
+		if t, err := when.Time(strconv.FormatInt(n, 10), time.Now()); err == nil {
+			return t
+		}
+	}
+	return time.UnixMilli(n)
 }
 
 func parseRecordJSON(object []byte) (in recordJSON, err error) {

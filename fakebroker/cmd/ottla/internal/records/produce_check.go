@@ -1,0 +1,146 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/producer/partition"
+	"github.com/ottla-kafka/ottla/wire/record"
+)
+
+// target is the topic of a produce. It knows which records the producer or the broker would refuse.
+type target struct {
+	topic    partition.Topic
+	producer producer.Config
+	configs  map[string]string // of the topic; empty if the user may not describe them
+	stderr   io.Writer
+
+	placedByFlag             bool // -p names the partition
+	warnedOfKey, warnedOfAge bool
+}
+
+func (c *ProduceCmd) newTarget(s *cli.Session, topic admin.Topic, stderr io.Writer) *target {
+	return &target{topic: partition.Topic{Name: topic.Name, Partitions: int32(len(topic.Partitions))},
+		producer: s.Producer, stderr: stderr, placedByFlag: c.Partition >= 0}
+}
+
+// learnConfigs reads the topic's limits. Without them, only the broker checks them.
+func (t *target) learnConfigs(ctx context.Context, s *cli.Session) {
+	rows, err := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(t.topic.Name))
+	if err != nil {
+		return
+	}
+	t.configs = map[string]string{}
+	for _, e := range rows[0].Entries {
+		t.configs[e.Name], _ = rows[0].Get(e.Name)
+	}
+}
+
+// limit returns a numeric config of the topic, or the largest number if it sets no limit.
+func (t *target) limit(key string) int64 {
+	n, err := strconv.ParseInt(t.configs[key], 10, 64)
+	if err != nil || n < 0 {
+		return math.MaxInt64
+	}
+	return n
+}
+
+// check returns an error for a record of a file that cannot be written.
+func (t *target) check(rec producer.Record, at position) error {
+	if err := t.checkPartition(rec, at); err != nil {
+		return err
+	}
+	if err := t.checkSize(rec); err != nil {
+		return err
+	}
+	if rec.Key == nil && strings.Contains(t.configs["cleanup.policy"], "compact") {
+		return errors.New("the topic is compacted, so each record needs a key: add -k SEP or --key, or a key in JSON")
+	}
+	return t.checkTime(rec.Timestamp, at)
+}
+
+// checkPartition also warns, once, of a key that the partitioner would send elsewhere.
+func (t *target) checkPartition(rec producer.Record, at position) error {
+	p, named := rec.Partition()
+	switch {
+	case !named:
+		return nil
+	case p < 0 || p >= t.topic.Partitions:
+		advice := "add --repartition to let the keys decide"
+		if t.placedByFlag {
+			advice = "change -p"
+		}
+		return fmt.Errorf("topic %s has no partition %d, only 0 to %d: %s",
+			t.topic.Name, p, t.topic.Partitions-1, advice)
+	case rec.Key == nil || t.placedByFlag || t.warnedOfKey:
+		return nil
+	}
+	if usual := t.producer.Partitioner.Partition(&t.topic, rec.Key, rec.Value); usual >= 0 && usual != p {
+		t.warnedOfKey = true
+		fmt.Fprintf(t.stderr, "ottla: %v: the record keeps its partition %d, but new records with its key go to "+
+			"partition %d; --repartition lets the keys decide\n", at, p, usual)
+	}
+	return nil
+}
+
+// checkSize measures a batch with only this record, as producer and broker do.
+func (t *target) checkSize(rec producer.Record) error {
+	headers := make([]record.Header, len(rec.Headers))
+	for i, h := range rec.Headers {
+		headers[i] = record.Header{Key: h.Key, Value: h.Value}
+	}
+	var batch record.Builder
+	batch.Reset(nil)
+	size := int64(batch.Size() + batch.SizeOf(0, rec.Key, rec.Value, headers))
+	tooLarge := func(limit int64, advice string) error {
+		return fmt.Errorf("the record has %d bytes with its overhead, and the limit is %d: %s", size, limit, advice)
+	}
+	compressed := t.producer.Compression != "" && t.producer.Compression != "none" // the broker measures the result
+	switch topicLimit := t.limit("max.message.bytes"); {
+	case size > int64(t.producer.MaxRequestSize):
+		return tooLarge(int64(t.producer.MaxRequestSize),
+			"raise -X max.request.size=N and the topic's max.message.bytes")
+	case size > t.producer.BufferMemory:
+		return tooLarge(t.producer.BufferMemory, "raise -X buffer.memory=N")
+	case size > topicLimit && !compressed:
+		return tooLarge(topicLimit, "raise the topic's max.message.bytes, or compress with -z")
+	}
+	return nil
+}
+
+// checkTime also warns, once, of a record that retention may delete at once.
+func (t *target) checkTime(timestamp time.Time, at position) error {
+	if timestamp.IsZero() || t.configs["message.timestamp.type"] == "LogAppendTime" {
+		return nil
+	}
+	age := time.Now().UnixMilli() - timestamp.UnixMilli()
+	text := func() string { return timestamp.UTC().Format(time.RFC3339) }
+	for _, rule := range []struct {
+		key      string
+		distance int64
+	}{
+		{"message.timestamp.before.max.ms", age},
+		{"message.timestamp.after.max.ms", -age},
+		{"message.timestamp.difference.max.ms", max(age, -age)}, // before Apache Kafka 4
+	} {
+		if limit := t.limit(rule.key); rule.distance > limit {
+			return fmt.Errorf("the timestamp %s is too far from now: the topic has %s=%d", text(), rule.key, limit)
+		}
+	}
+	expires := strings.Contains(t.configs["cleanup.policy"], "delete") && age > t.limit("retention.ms")
+	if expires && !t.warnedOfAge {
+		t.warnedOfAge = true
+		fmt.Fprintf(t.stderr, "ottla: %v: the timestamp %s is older than the topic's retention.ms=%s, "+
+			"so the record may be deleted at once\n", at, text(), t.configs["retention.ms"])
+	}
+	return nil
+}
