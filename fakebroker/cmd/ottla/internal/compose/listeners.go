@@ -56,6 +56,11 @@ func (s *Setup) Place(m Machine) error {
 		if m.Port == "0" || (m.Port != "" && i == 0) {
 			l.port, l.advertisedPort = m.Port, m.Port
 		}
+		if l.advertisedPort != l.port && m.Locate(l.advertisedHost) == Loopback {
+			s.warn("listener %s: it listens on port %s, but sends clients to port %s, which works only through a "+
+				"port mapping or a tunnel; without one, set the same port in %s",
+				l.name, l.port, l.advertisedPort, s.Source(advertised))
+		}
 		bound = append(bound, l.name+"://"+net.JoinHostPort(l.host, l.port))
 		public = append(public, l.name+"://"+net.JoinHostPort(l.advertisedHost, l.advertisedPort))
 	}

@@ -152,6 +152,7 @@ func (c *Cmd) options(io cli.Streams) ([]fakebroker.Option, error) {
 	if c.Brokers < 1 {
 		return nil, fmt.Errorf("--brokers %d: expected at least 1", c.Brokers)
 	}
+	c.fitReplication(io.Err)
 	opts := []fakebroker.Option{listen, fakebroker.Brokers(c.Brokers), fakebroker.Properties(c.properties), fakebroker.Logger(c.logger(io))}
 	if c.Data != nil {
 		dirs := strings.Split(*c.Data, ",")

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -102,5 +103,20 @@ func (c *Cmd) listen() (fakebroker.Option, error) {
 	case c.Port > 0 && c.Port+c.Brokers-1 > 65535:
 		return nil, fmt.Errorf("--port %d with --brokers %d: the last broker would listen on port %d, and there are 65535", c.Port, c.Brokers, c.Port+c.Brokers-1)
 	}
-	return fakebroker.Listen(net.JoinHostPort(c.dev.host(), strconv.Itoa(c.Port))), nil
+	address := net.JoinHostPort(c.dev.host(), strconv.Itoa(c.Port))
+	if c.advertisesPlainListener() { // the broker takes advertised.listeners only together with listeners
+		c.properties["listeners"] = "PLAINTEXT://" + address
+		return nil, nil
+	}
+	return fakebroker.Listen(address), nil
+}
+
+// advertisesPlainListener reports whether advertised.listeners is only for the listener of --port, without security.
+func (c *Cmd) advertisesPlainListener() bool {
+	advertised := config.SplitList(c.properties["advertised.listeners"])
+	secured := c.TLS+strings.Join(c.Sasl, "") != ""
+	if len(advertised) != 1 || secured || c.Procs {
+		return false
+	}
+	return strings.HasPrefix(advertised[0], "PLAINTEXT://")
 }

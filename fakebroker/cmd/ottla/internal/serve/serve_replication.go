@@ -1,0 +1,36 @@
+package serve
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+)
+
+// replicaCounts are the configs with which nothing works in a cluster that has fewer brokers.
+var replicaCounts = []string{
+	"offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",
+	"share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr",
+	"default.replication.factor", "min.insync.replicas",
+}
+
+// fitReplication warns of replicaCounts above the number of brokers. 'ottla dev' also lowers them, because its
+// settings often come from one service of a larger cluster.
+func (c *Cmd) fitReplication(stderr io.Writer) {
+	if c.isClusterNode() {
+		return
+	}
+	for _, key := range replicaCounts {
+		n, err := strconv.Atoi(c.properties[key])
+		switch {
+		case err != nil || n <= c.Brokers: // the broker reports a wrong value
+		case c.dev == nil:
+			fmt.Fprintf(stderr, "ottla: %s=%d is more than --brokers %d, so requests that depend on it may "+
+				"never succeed: lower it\n", key, n, c.Brokers)
+		default:
+			fmt.Fprintf(stderr, "ottla: %s is lowered from %d to %d, the number of brokers\n",
+				c.dev.Setup.Source(key), n, c.Brokers)
+			c.properties[key] = strconv.Itoa(c.Brokers)
+			c.Config[key] = c.properties[key] // for the nodes of --procs
+		}
+	}
+}
