@@ -31,7 +31,8 @@ var changingLines = map[string]string{
 	"users set": "bob", "users delete": "ann -y", "tokens create": "", "tokens renew": "id", "tokens expire": "id -y",
 	"quotas set": "--user bob producer_byte_rate=1", "quotas delete": "--user ann producer_byte_rate",
 	"registry register": "orders-value.avsc", "registry delete": "orders-value 1 -y",
-	"client-metrics set": "m --metrics a", "client-metrics delete": "m",
+	"registry compatibility": "orders-value FULL",
+	"client-metrics set":     "m --metrics a", "client-metrics delete": "m",
 	"kafka-acls":                   "--remove --topic orders --force",
 	"kafka-configs":                "--alter --user ann --add-config consumer_byte_rate=1",
 	"kafka-delegation-tokens":      "--create --max-life-time-period=-1",
@@ -51,7 +52,7 @@ var harmlessLines = map[string]string{
 	"quorum describe": "", "quorum replication": "", "features list": "", "acls list": "",
 	"acls check": "ann read topic:orders", "users list": "", "tokens list": "", "quotas list": "",
 	"registry subjects": "", "registry schema": "orders-value 1", "registry check": "orders-value.avsc",
-	"client-metrics list": "", "doctor": "",
+	"client-metrics list": "", "doctor": "", "groups offsets": "billing", "registry versions": "orders-value",
 }
 
 // takesEmpty are the flags that the manual lists. 'dev' also takes those of 'serve'.

@@ -18,7 +18,8 @@ type resetCmd struct {
 	Group string   `arg:"" help:"Group name. If the group does not exist, it is created."`
 	Topic []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Move only these topics or partitions, such as orders or orders:0,3 (may be repeated). Default: all with a committed offset."`
 	ResetTarget
-	Execute bool `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
+	FromFile string `xor:"to" placeholder:"FILE" help:"Move to the offsets that 'ottla groups offsets' has saved."`
+	Execute  bool   `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
 // ResetTarget holds the flags that say where offsets move to.
@@ -35,15 +36,14 @@ type ResetTarget struct {
 // Run prints the plan, and commits it with --execute. It fails if the plan cannot be executed, even without --execute.
 func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 	to, err := c.Where(time.Now())
-	if err != nil {
+	switch {
+	case c.FromFile != "" && len(c.Topic) > 0:
+		return cli.UsageError(errors.New("groups reset-offsets: --from-file names the partitions: leave out --topic"))
+	case c.FromFile == "" && err != nil:
 		return cli.UsageError(fmt.Errorf("groups reset-offsets: %w", err))
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		partitions, err := s.ResolvePartitions(ctx, c.Topic)
-		if err != nil {
-			return err
-		}
-		plan, planErr := s.Admin.PlanReset(ctx, c.Group, to, partitions...)
+		plan, planErr := c.plan(ctx, s, io, to)
 		executed := false
 		if c.Execute && planErr == nil {
 			_, planErr = plan.Execute(ctx, s.Admin)
@@ -56,6 +56,7 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 				fmt.Fprintf(io.Err, "ottla: %v has offsets %d to %d: it moves to %d\n", r.TopicPartition, r.Start, r.End, r.Offset)
 			}
 		}
+		var err error
 		if len(plan.Rows) > 0 {
 			err = t.Print(io.Out, c.Output)
 		}
@@ -64,6 +65,21 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		return cli.WorkOrPrintError(err, planErr)
 	})
+}
+
+func (c *resetCmd) plan(ctx context.Context, s *cli.Session, io cli.Streams, to admin.Where) (admin.ResetPlan, error) {
+	if c.FromFile != "" {
+		plans, err := PlanFromFile(ctx, s, io.Err, c.FromFile, []string{c.Group})
+		if err != nil {
+			return admin.ResetPlan{}, err
+		}
+		return plans[0], nil
+	}
+	partitions, err := s.ResolvePartitions(ctx, c.Topic)
+	if err != nil {
+		return admin.ResetPlan{}, err
+	}
+	return s.Admin.PlanReset(ctx, c.Group, to, partitions...)
 }
 
 // Where returns the position that the flags name.

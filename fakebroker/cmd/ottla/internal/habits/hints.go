@@ -43,6 +43,7 @@ var flagHints = map[string]string{
 	"produce --schema-id":               "use --value-schema-id ID, or --value-schema latest",
 	"produce --schema-key-id":           "use --key-schema-id ID, or --key-schema latest",
 	"produce --schema-type":             "use --value-message NAME",
+	"groups reset-offsets --export":     "use 'ottla groups offsets GROUP' to save the committed offsets",
 	"groups reset-offsets --to":         "use --to-earliest, --to-latest or --to-datetime TIME",
 	"groups reset-offsets --dry-run":    "leave it out: nothing changes without --execute",
 	"groups reset-offsets --all-topics": "leave it out: without --topic, all topics with a committed offset move",

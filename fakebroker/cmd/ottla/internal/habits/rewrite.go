@@ -63,6 +63,8 @@ func Plural(word string) string {
 		return word + "s"
 	case "transaction", "transactions":
 		return "txns"
+	case "schema", "schemas":
+		return "registry"
 	}
 	return word
 }

@@ -21,7 +21,7 @@ var otherTools = map[string]string{
 	"kafka-leader-election":     "'ottla topics elect-leaders'",
 	"kafka-log-dirs":            "'ottla log-dirs describe'",
 	"kafka-metadata-quorum":     "'ottla quorum describe' or 'ottla quorum replication'",
-	"kafka-reassign-partitions": "'ottla topics reassign TOPIC:PARTITION --to BROKER,BROKER'",
+	"kafka-reassign-partitions": "'ottla topics reassign --from-file FILE', or TOPIC --to BROKER,BROKER",
 	"kafka-server-start":        "'ottla serve server.properties'",
 	"kafka-storage":             "'ottla serve --data DIR', which formats the directory itself",
 	"kafka-transactions":        "'ottla txns list', 'ottla txns hanging' or 'ottla txns abort'",
@@ -183,7 +183,7 @@ func (c *call) groups() []string {
 		c.take("--dry-run")
 		return slices.Concat([]string{"groups", "reset-offsets"}, c.names("--group", "GROUP"), c.carry("--topic",
 			"--to-earliest", "--to-latest", "--to-current", "--to-datetime", "--by-duration",
-			"--shift-by", "--to-offset", "--execute"))
+			"--shift-by", "--to-offset", "--from-file", "--execute"))
 	case c.has("--delete"):
 		return slices.Concat([]string{"groups", "delete"}, c.names("--group", "GROUP"), []string{"--yes"})
 	case c.has("--describe"):

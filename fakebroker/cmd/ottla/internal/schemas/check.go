@@ -28,7 +28,7 @@ func (c *checkCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, f := range files {
 			accepted, err := c.check(ctx, r, f, io.Out)
 			if err != nil {
-				return fmt.Errorf("%s: %w", f.name, err)
+				return f.explain(err)
 			}
 			if !accepted {
 				refused++

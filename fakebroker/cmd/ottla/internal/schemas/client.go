@@ -56,9 +56,12 @@ func (a *registryAddress) withRegistry(io cli.Streams, work func(*serde.Registry
 
 // Commands are the commands that send requests to a registry.
 type Commands struct {
-	Subjects subjectsCmd `cmd:"" help:"List subjects with their latest versions."`
+	Subjects subjectsCmd `cmd:"" aliases:"list" help:"List subjects with their latest versions."`
+	Versions versionsCmd `cmd:"" help:"List the versions of a subject."`
 	Schema   schemaCmd   `cmd:"" help:"Print the schema of a subject."`
 	Check    checkCmd    `cmd:"" help:"Check whether schemas are valid and compatible, without registering them."`
 	Register registerCmd `cmd:"" help:"Register schemas from files."`
 	Delete   deleteCmd   `cmd:"" help:"Delete a subject or one of its versions."`
+
+	Compatibility compatibilityCmd `cmd:"" help:"Show or set the compatibility level of a subject."`
 }

@@ -31,7 +31,7 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 	}
 	return c.withRegistry(io, func(r *serde.Registry) error {
-		if target := c.aliasFor(ctx, r); target != "" {
+		if target := aliasFor(ctx, r, c.Subject); target != "" {
 			return fmt.Errorf("%q is an alias, so the registry would delete the schemas of %q: name that subject "+
 				"to delete them. Nothing was deleted", c.Subject, target)
 		}
@@ -56,11 +56,11 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 
 func (c *deleteCmd) path() string { return "/subjects/" + url.PathEscape(c.Subject) }
 
-// aliasFor returns the subject for which c.Subject is an alias, or "". Most subjects have no config, and a user may
+// aliasFor returns the subject for which name is an alias, or "". Most subjects have no config, and a user may
 // lack the right to read it, so an error counts as no alias.
-func (c *deleteCmd) aliasFor(ctx context.Context, r *serde.Registry) string {
+func aliasFor(ctx context.Context, r *serde.Registry, name string) string {
 	var config struct{ Alias string }
-	if r.Request(ctx, "GET", "/config/"+url.PathEscape(c.Subject), nil, &config) != nil || config.Alias == c.Subject {
+	if r.Request(ctx, "GET", "/config/"+url.PathEscape(name), nil, &config) != nil || config.Alias == name {
 		return ""
 	}
 	return config.Alias

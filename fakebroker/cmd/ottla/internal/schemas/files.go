@@ -32,6 +32,15 @@ type schemaFile struct {
 	serde.Schema
 }
 
+// explain adds the file's name to an error of the registry, and the flag for what the registry calls references.
+func (f schemaFile) explain(err error) error {
+	if strings.Contains(err.Error(), "references") {
+		return fmt.Errorf("%s: %w\nottla: register each file that it uses first, and name it with "+
+			"--reference NAME=SUBJECT:VERSION, as in --reference money.proto=money:latest", f.name, err)
+	}
+	return fmt.Errorf("%s: %w", f.name, err)
+}
+
 var schemaTypes = map[string]serde.Type{".avsc": serde.Avro, ".avro": serde.Avro, ".json": serde.JSON, ".proto": serde.Protobuf}
 
 // read reads all files first, so that nothing is registered if one cannot be read.

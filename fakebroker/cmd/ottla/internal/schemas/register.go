@@ -2,7 +2,6 @@ package schemas
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -26,7 +25,7 @@ func (c *registerCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, f := range files {
 			s, err := r.Register(ctx, f.Subject, f.Schema)
 			if err != nil {
-				return fmt.Errorf("%s: %w", f.name, err)
+				return f.explain(err)
 			}
 			t.Add(f.Subject, s.Version, s.ID, string(f.Type), f.name)
 		}

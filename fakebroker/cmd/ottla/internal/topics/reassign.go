@@ -18,51 +18,106 @@ type reassignCmd struct {
 	cli.OutputFlag
 	Partitions []string `arg:"" optional:"" name:"partition" placeholder:"NAME[:P,P...]" help:"Topics or partitions, such as orders:0,3."`
 	To         []int32  `placeholder:"ID" xor:"to" help:"The brokers that get the replicas. The first one is the preferred leader."`
-	Cancel     bool     `xor:"to,wait" help:"Cancel the reassignments, and keep the old replicas."`
+	FromFile   string   `xor:"to" placeholder:"FILE" help:"Move as the JSON of kafka-reassign-partitions says. - is stdin."`
+	Spread     bool     `xor:"spread" help:"Rotate the replicas, so that the preferred leaders are spread evenly."`
+	Export     bool     `xor:"to,spread,wait" help:"Print the current replicas as JSON for --from-file."`
+	Cancel     bool     `xor:"to,spread,wait" help:"Cancel the reassignments, and keep the old replicas."`
 	Wait       bool     `xor:"wait" help:"Wait until the reassignments are complete, and show the progress."`
 	Execute    bool     `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
 // Run starts or cancels reassignments. Without partitions it lists the running ones.
 func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
-	if (len(c.Partitions) > 0) != (len(c.To) > 0 || c.Cancel) {
-		return cli.UsageError(errors.New("topics reassign: name partitions together with --to or --cancel, such as orders:0 --to 2,3"))
+	needsPartitions := len(c.To) > 0 || c.Cancel || c.Export
+	if (len(c.Partitions) > 0) != needsPartitions {
+		return cli.UsageError(errors.New("topics reassign: name partitions together with --to, --cancel or --export, " +
+			"such as orders:0 --to 2,3, or use --from-file alone"))
+	}
+	if c.Spread && len(c.To) == 0 && c.FromFile == "" {
+		return cli.UsageError(errors.New("topics reassign: --spread needs --to or --from-file"))
+	}
+	var fromFile []move
+	if c.FromFile != "" {
+		var err error
+		fromFile, err = readMoves(c.FromFile, io.In)
+		if err != nil {
+			return cli.UsageError(fmt.Errorf("--from-file: %w", err))
+		}
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		if len(c.Partitions) == 0 {
+		if len(c.Partitions)+len(fromFile) == 0 {
 			return c.list(ctx, io, s)
 		}
-		chosen, now, err := choosePartitions(ctx, s, c.Partitions)
+		moves, now, err := c.plan(ctx, s, fromFile)
 		if err != nil {
 			return err
 		}
-		if c.Execute {
-			chosen, err = c.change(ctx, s, chosen)
-		} else {
-			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to change these partitions")
-		}
-		t := cli.NewTable("topic", "partition", "from", "to")
-		for _, tp := range chosen {
-			t.Add(tp.Topic, tp.Partition, now[tp].Replicas, c.To)
-		}
-		if err := cli.WorkOrPrintError(t.Print(io.Out, c.Output), err); err != nil || !c.Execute {
+		if c.Export {
+			_, err := fmt.Fprintf(io.Out, "%s\n", cli.JSON(fileOf(moves)))
 			return err
 		}
-		return c.await(ctx, io, s, func(r admin.Reassignment) bool { return slices.Contains(chosen, r.TopicPartition) })
+		return c.apply(ctx, io, s, moves, now)
 	})
 }
 
-func (c *reassignCmd) change(ctx context.Context, s *cli.Session, chosen []admin.TopicPartition) ([]admin.TopicPartition, error) {
-	if c.Cancel {
-		rows, err := s.Admin.CancelReassignments(ctx, chosen...)
-		return changedPartitions(rows), err
+// plan returns the moves, and the state of all partitions.
+func (c *reassignCmd) plan(ctx context.Context, s *cli.Session,
+	moves []move) ([]move, map[admin.TopicPartition]admin.Partition, error) {
+	names := c.Partitions
+	for _, m := range moves {
+		names = append(names, fmt.Sprintf("%s:%d", m.Topic, m.Partition))
 	}
+	chosen, now, err := choosePartitions(ctx, s, names)
+	if err != nil {
+		return nil, nil, err
+	}
+	if moves == nil {
+		for _, tp := range chosen {
+			m := move{tp, c.To}
+			if c.Export {
+				m.replicas = now[tp].Replicas
+			}
+			moves = append(moves, m)
+		}
+	}
+	if c.Spread {
+		spreadLeaders(moves)
+	}
+	return moves, now, nil
+}
+
+// apply prints the moves, and starts or cancels them with --execute.
+func (c *reassignCmd) apply(ctx context.Context, io cli.Streams, s *cli.Session, moves []move,
+	now map[admin.TopicPartition]admin.Partition) (err error) {
+	if len(moves) > 1 && len(c.To) > 1 && !c.Spread {
+		fmt.Fprintf(io.Err, "ottla: broker %d is the preferred leader of all %d partitions; --spread spreads them\n",
+			c.To[0], len(moves))
+	}
+	var chosen []admin.TopicPartition
 	replicas := map[admin.TopicPartition][]int32{}
-	for _, tp := range chosen {
-		replicas[tp] = c.To
+	for _, m := range moves {
+		chosen, replicas[m.TopicPartition] = append(chosen, m.TopicPartition), m.replicas
 	}
-	rows, err := s.Admin.Reassign(ctx, replicas)
-	return changedPartitions(rows), err
+	var rows []admin.ChangedPartition
+	switch {
+	case !c.Execute:
+		fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to change these partitions")
+	case c.Cancel:
+		rows, err = s.Admin.CancelReassignments(ctx, chosen...)
+	default:
+		rows, err = s.Admin.Reassign(ctx, replicas)
+	}
+	if c.Execute {
+		chosen = changedPartitions(rows)
+	}
+	t := cli.NewTable("topic", "partition", "from", "to")
+	for _, tp := range chosen {
+		t.Add(tp.Topic, tp.Partition, now[tp].Replicas, replicas[tp])
+	}
+	if err := cli.WorkOrPrintError(t.Print(io.Out, c.Output), err); err != nil || !c.Execute {
+		return err
+	}
+	return c.await(ctx, io, s, func(r admin.Reassignment) bool { return slices.Contains(chosen, r.TopicPartition) })
 }
 
 func (c *reassignCmd) list(ctx context.Context, io cli.Streams, s *cli.Session) error {

@@ -1,0 +1,53 @@
+package groups
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
+)
+
+// offsetsCmd prints the committed offsets of a group in the form of Apache Kafka's --export.
+type offsetsCmd struct {
+	cli.Connection
+	Group string `arg:"" help:"Group name. The group may be running."`
+}
+
+// Run prints TOPIC,PARTITION,OFFSET for each partition. After an error it prints nothing, so that no file is partial.
+func (c *offsetsCmd) Run(ctx context.Context, io cli.Streams) error {
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		offsets, err := c.committed(ctx, s)
+		if err != nil {
+			return err
+		}
+		var file strings.Builder
+		for _, o := range offsets {
+			if o.Offset >= 0 {
+				fmt.Fprintf(&file, "%s,%d,%d\n", shown.Cell(o.Topic), o.Partition, o.Offset)
+			}
+		}
+		if file.Len() == 0 {
+			return fmt.Errorf("group %s has no committed offsets", c.Group)
+		}
+		_, err = fmt.Fprint(io.Out, file.String())
+		return err
+	})
+}
+
+func (c *offsetsCmd) committed(ctx context.Context, s *cli.Session) (all []admin.GroupOffset, err error) {
+	groups, err := describeGroups(ctx, s, []string{c.Group})
+	if err != nil {
+		return nil, err
+	}
+	if groups[0].Type != admin.ShareGroup {
+		return s.Admin.ListGroupOffsetsNow(ctx, c.Group)
+	}
+	starts, err := s.Admin.ListShareGroupOffsets(ctx, c.Group)
+	for _, o := range starts {
+		all = append(all, admin.GroupOffset{TopicPartition: o.TopicPartition, Offset: o.Start})
+	}
+	return all, err
+}

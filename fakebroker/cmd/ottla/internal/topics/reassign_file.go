@@ -1,0 +1,109 @@
+package topics
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/wire/text"
+)
+
+// assignmentFile is the JSON of Apache Kafka's kafka-reassign-partitions.
+type assignmentFile struct {
+	Version    int             `json:"version"`
+	Partitions []assignmentRow `json:"partitions"`
+}
+
+type assignmentRow struct {
+	Topic     string   `json:"topic"`
+	Partition *int32   `json:"partition"`
+	Replicas  []*int32 `json:"replicas"` // pointers, because null would become broker 0
+	LogDirs   []string `json:"log_dirs,omitempty"`
+}
+
+const exampleAssignment = `{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[2,3]}]}`
+
+// move is the new replicas of one partition. The first one is the preferred leader.
+type move struct {
+	admin.TopicPartition
+	replicas []int32
+}
+
+// readMoves reads an assignmentFile. The name - is stdin.
+func readMoves(name string, stdin io.Reader) (moves []move, err error) {
+	var data []byte
+	if name == "-" {
+		data, err = text.Read(stdin)
+	} else {
+		data, err = text.ReadFile(name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var file assignmentFile
+	switch err := json.Unmarshal(data, &file); {
+	case bytes.Contains(data, []byte("Proposed partition reassignment")):
+		return nil, fmt.Errorf("%s has the whole output of --generate: keep only the JSON that you want", name)
+	case err != nil && !json.Valid(data):
+		return nil, fmt.Errorf("%s is not JSON: %w", name, err)
+	case err != nil || len(file.Partitions) == 0 || file.Version > 1:
+		return nil, fmt.Errorf("%s is no list of partitions: expected %s", name, exampleAssignment)
+	}
+	seen := map[admin.TopicPartition]bool{}
+	for i, row := range file.Partitions {
+		m, err := row.move()
+		if err == nil && seen[m.TopicPartition] {
+			err = fmt.Errorf("%v is there twice", m.TopicPartition)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: entry %d: %w", name, i+1, err)
+		}
+		moves, seen[m.TopicPartition] = append(moves, m), true
+	}
+	return moves, nil
+}
+
+func (r assignmentRow) move() (move, error) {
+	if r.Topic == "" || r.Partition == nil || len(r.Replicas) == 0 { // no replicas would cancel a reassignment
+		return move{}, errors.New("expected a topic, a partition and replicas, as in " + exampleAssignment)
+	}
+	if slices.ContainsFunc(r.LogDirs, func(dir string) bool { return dir != "any" }) {
+		return move{}, errors.New(`log_dirs can only be "any": use 'ottla log-dirs move' afterwards`)
+	}
+	m := move{TopicPartition: admin.TopicPartition{Topic: r.Topic, Partition: *r.Partition}}
+	for _, id := range r.Replicas {
+		if id == nil || slices.Contains(m.replicas, *id) {
+			return m, fmt.Errorf("the replicas of %v must be different broker ids", m.TopicPartition)
+		}
+		m.replicas = append(m.replicas, *id)
+	}
+	return m, nil
+}
+
+// fileOf returns the file that readMoves reads as these moves.
+func fileOf(moves []move) assignmentFile {
+	file := assignmentFile{Version: 1}
+	for _, m := range moves {
+		row := assignmentRow{Topic: m.Topic, Partition: &m.Partition}
+		for _, id := range m.replicas {
+			row.Replicas = append(row.Replicas, &id)
+		}
+		file.Partitions = append(file.Partitions, row)
+	}
+	return file
+}
+
+// spreadLeaders rotates the replicas of each move, so that the one that leads the fewest partitions so far comes first.
+func spreadLeaders(moves []move) {
+	leads := map[int32]int{}
+	for i, m := range moves {
+		leader := slices.MinFunc(m.replicas, func(a, b int32) int { return leads[a] - leads[b] })
+		first := slices.Index(m.replicas, leader)
+		moves[i].replicas = slices.Concat(m.replicas[first:], m.replicas[:first])
+		leads[leader]++
+	}
+}
