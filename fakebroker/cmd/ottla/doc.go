@@ -6,7 +6,7 @@
 //	ottla produce TOPIC [FILE...] [-k SEP] [--input jsonl] [--value-schema latest] [--txn-id ID]
 //	ottla consume TOPIC... [-g GROUP] [-o start|end|-N|@TIME|P:N] [-n N] [-e] [-f FORMAT] [-o jsonl] [--decode]
 //	ottla consume TOPIC... --share-group GROUP [--ack accept|release|reject] [-n N]
-//	ottla groups list | describe | members | lag | reset-offsets | config | delete
+//	ottla groups list | describe | members | lag | offsets | reset-offsets | config | delete
 //	ottla redrive DEAD-LETTER-TOPIC [--to RETRY-TOPIC] [--error TEXT -g GROUP] [--execute]
 //	ottla streams reset APPLICATION [--yes]
 //	ottla txns list | describe | hanging | abort
@@ -20,7 +20,7 @@
 //	ottla client-metrics list | set | delete
 //	ottla tokens list | create | renew | expire
 //	ottla quotas list | set | delete
-//	ottla registry serve | subjects | schema | check | register | delete
+//	ottla registry serve | subjects | versions | schema | compatibility | check | register | delete
 //	ottla console [--registry URL] [--read-only] [--listen HOST] [--port 8080]
 //	ottla profiles list | set | use | describe | delete
 //	ottla doctor [--config FILE] [--read TOPIC] [--write TOPIC] [-g ID]
@@ -31,7 +31,8 @@
 //
 // Each command has --help. The manual is in fakebroker/docs:
 //
-//   - cli.md: connecting, authentication, profiles, daily jobs, output, exit codes, and the habits of other tools
+//   - connecting.md: addresses, logins, profiles and empty values
+//   - cli.md: daily jobs, output, exit codes, and the habits of other tools
 //   - running.md and configuration.md: brokers on one machine or several, compose files, TLS, SASL and ACLs
 //   - registry.md, console.md and limits.md
 //
