@@ -48,7 +48,7 @@ func TestDoctorAtApacheKafka(t *testing.T) {
 				continue
 			}
 			_, advice := doctor(t, 3, kafkaListeners[port], properties)
-			require.Contains(t, advice, "set security.protocol="+port+" ", "%s at %s", protocol, port)
+			require.Contains(t, advice, "set security.protocol="+port+"\n", "%s at %s", protocol, port)
 		}
 	}
 	plaintext := "security.protocol=SASL_PLAINTEXT"
