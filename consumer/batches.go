@@ -88,7 +88,7 @@ func (b Batch) Err() error {
 // or Poll has read in part comes first.
 func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
-		leave, err := c.enter(ctx, false)
+		leave, err := c.enter(ctx, way{})
 		if err != nil {
 			yield(Batch{}, err)
 			return

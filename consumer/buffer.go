@@ -42,6 +42,7 @@ func bufferOf(cl *claim) *buffer {
 func (b *buffer) base() *buffer     { return b }
 func (b *buffer) inHand() time.Time { return time.Time{} }
 func (b *buffer) resting() bool     { return false }
+func (b *buffer) resumed()          {}
 
 // active reports whether results still count. They do not once the partition is lost, its drain has timed out, or
 // the pump has ended.

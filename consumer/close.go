@@ -154,6 +154,7 @@ func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 	g.changed.Notify()
 	lost = errors.Join(lost, g.failure)
 	g.failure, g.closed = nil, true
+	g.deliveries.remove()
 	g.mu.Unlock()
 	return lost, g.work.Wait(ctx) // g.cancel has told those goroutines to end
 }

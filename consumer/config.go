@@ -49,6 +49,8 @@ type Config struct {
 	MaxPartitionBytes int
 	// MaxPollRecords is how many records Poll returns at most if n is not positive (max.poll.records, 500).
 	MaxPollRecords int
+	// MaxUnacknowledged is how far Deliveries may get ahead of the oldest open delivery of a partition (1000 records).
+	MaxUnacknowledged int
 	// Isolation says whether the consumer reads records of transactions that are not committed (isolation.level,
 	// read_uncommitted).
 	Isolation IsolationLevel
@@ -221,6 +223,7 @@ func DefaultConfig() Config {
 		MaxBytes:          defaultMaxBytes,
 		MaxPartitionBytes: defaultPartitionBytes,
 		MaxPollRecords:    500,
+		MaxUnacknowledged: defaultUnacknowledged,
 		Standstill:        60 * time.Second,
 		CheckCRC:          true,
 		MaxDecompressed:   compress.ClientLimit,

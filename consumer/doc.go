@@ -19,6 +19,7 @@
 //	Run           concurrent handlers that keep the order of each key; retries, dead-letter topic (DLQ)
 //	RunBatches    the same for many records at once, for example to write them to a database
 //	Serve         one goroutine for each partition
+//	Deliveries    records that you acknowledge later, from any goroutine: for pools, channels and frameworks
 //	Records       a plain loop; also Batches and Poll
 //	NewTable      a compacted topic in memory, as a map with tombstones applied
 //	ShareGroup    a queue: members acknowledge single records (Apache Kafka 4.2)
@@ -31,7 +32,7 @@
 //   - A new group starts at the end of the log, as in Kafka. To read older records, set From(Earliest).
 //   - The consumer commits only records that are done. In Run, a record is done when the handler returns nil, or when
 //     the record is in a retry topic or the dead-letter topic. In a loop, it is done when the loop requests the next
-//     one.
+//     one. With Deliveries, it is done when you accept it.
 //   - So do not collect records over several calls of Poll: they are committed before you have written them. Use
 //     RunBatches.
 //   - When you break out of a loop, call Commit if the last record is done.

@@ -30,13 +30,14 @@ import (
 // one for each set of partitions that is being started or revoked; and, with manual assignment, one for commits. Close
 // ends them all.
 type group struct {
-	c         *Consumer
-	cfg       *GroupConfig
-	ctx       context.Context // ends after the last commit of Close
-	cancel    context.CancelCauseFunc
-	drainCtx  context.Context // ends when Close can no longer wait for records in progress
-	endDrains context.CancelFunc
-	work      clientseam.Goroutines // refuses once Close waits for it, even if the member has not ended by then
+	c          *Consumer
+	cfg        *GroupConfig
+	ctx        context.Context // ends after the last commit of Close
+	cancel     context.CancelCauseFunc
+	drainCtx   context.Context // ends when Close can no longer wait for records in progress
+	endDrains  context.CancelFunc
+	work       clientseam.Goroutines // refuses once Close waits for it, even if the member has not ended by then
+	deliveries *deliverer
 
 	draining  atomic.Int32 // partitions being drained; while positive, readers notify changed
 	left      atomic.Bool  // the member left after a stall; the next read rejoins
@@ -49,7 +50,7 @@ type group struct {
 	member       membership  // nil until the consumer joins
 	standalone   *standalone // set once, for manually assigned partitions; member is then the same
 	claims       map[TopicPartition]*claim
-	pump         *pump                        // set while Run or Serve is running
+	pump         *pump                        // set while Run or Serve is running, and from a call of Deliveries on
 	lastRead     map[TopicPartition]wire.UUID // see rememberTopic
 	runErr       error                        // the error of the last Run or Serve, until the next call that reads
 	memberErr    error                        // the error that ended the member; see rejoin
@@ -71,6 +72,7 @@ func newGroup(c *Consumer) *group {
 		lastRead: map[TopicPartition]wire.UUID{}}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	g.drainCtx, g.endDrains = context.WithCancel(g.ctx)
+	g.deliveries = newDeliverer(g)
 	g.origins = &topics.Origins{Client: c.cl, Ctx: g.ctx, Go: g.work.Go, Claims: g.countClaims}
 	if c.cfg.joins() {
 		g.origins.Group = g.cfg.ID

@@ -51,6 +51,9 @@ func (c *Consumer) beginIntake() (any, error) {
 	g.autoCommitMu.Lock() // lets an automatic commit that has begun be queued first
 	defer g.autoCommitMu.Unlock()
 	g.mu.Lock()
+	if !c.reader.Entered() {
+		g.deliveries.remove()
+	}
 	busy := g.intake != nil || g.pump != nil
 	if !busy {
 		g.intake, g.transacted = in, true

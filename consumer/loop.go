@@ -35,13 +35,19 @@ func (c *Consumer) checkContext(ctx context.Context, op string) error {
 	return fmt.Errorf("consumer: %s: %w", op, context.Cause(ctx))
 }
 
-// enter acquires the reader and, with UntilEnd, looks up the end offsets. poll is true for a call of Poll.
-func (c *Consumer) enter(ctx context.Context, poll bool) (leave func(), err error) {
-	leave, err = c.takeReader(ctx)
+// way says what kind of call reads.
+type way struct {
+	poll       bool // it returns a slice, so the next call goes on towards the same end
+	deliveries bool // it keeps the open deliveries of earlier calls
+}
+
+// enter acquires the reader and, with UntilEnd, looks up the end offsets.
+func (c *Consumer) enter(ctx context.Context, w way) (leave func(), err error) {
+	leave, err = c.takeReader(ctx, w)
 	if err != nil {
 		return nil, err
 	}
-	if c.cfg.UntilEnd && !(poll && c.untilEnd.polling) {
+	if c.cfg.UntilEnd && !(w.poll && c.untilEnd.polling) {
 		if err := c.stopAtLogEnd(ctx); err != nil {
 			leave()
 			if c.closing.Load() {
@@ -49,13 +55,13 @@ func (c *Consumer) enter(ctx context.Context, poll bool) (leave func(), err erro
 			}
 			return nil, err
 		}
-		c.untilEnd.polling = poll
+		c.untilEnd.polling = w.poll
 	}
 	return leave, nil
 }
 
 // takeReader acquires the reader for one loop or Poll, and joins the group if necessary.
-func (c *Consumer) takeReader(ctx context.Context) (leave func(), err error) {
+func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err error) {
 	if err := c.checkReadContext(ctx); err != nil {
 		return nil, err
 	}
@@ -76,7 +82,7 @@ func (c *Consumer) takeReader(ctx context.Context) (leave func(), err error) {
 	stop := c.reader.Watch(ctx)
 	if c.group != nil {
 		c.markDoneAndRejoin()
-		c.group.noteReader()
+		c.group.noteReader(w)
 	} else {
 		c.polls.Add(1)
 	}
@@ -174,9 +180,12 @@ func (c *Consumer) markDone() {
 }
 
 // noteReader records that the calling goroutine has started to read.
-func (g *group) noteReader() {
+func (g *group) noteReader(w way) {
 	id := goroutineID()
 	g.mu.Lock()
+	if !w.deliveries {
+		g.deliveries.remove()
+	}
 	g.readerID = id
 	g.runErr = nil
 	g.transacted = g.intake != nil

@@ -15,7 +15,7 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	if n <= 0 {
 		n = c.cfg.MaxPollRecords
 	}
-	leave, err := c.enter(ctx, true)
+	leave, err := c.enter(ctx, way{poll: true})
 	if err != nil {
 		return nil, err
 	}

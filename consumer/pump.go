@@ -54,7 +54,7 @@ func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), er
 	}
 	p.ctx = ctx
 	p.live, p.cancel = context.WithCancelCause(ctx)
-	leaveReader, err := c.enter(p.live, false)
+	leaveReader, err := c.enter(p.live, way{})
 	if err != nil {
 		p.cancel(nil)
 		return nil, err
@@ -63,7 +63,10 @@ func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), er
 		leaveReader()
 		p.cancel(nil)
 	}
-	if err := p.install(g, s); err != nil {
+	g.mu.Lock()
+	err = p.install(g, s)
+	g.mu.Unlock()
+	if err != nil {
 		leave()
 		return nil, err
 	}
@@ -71,13 +74,11 @@ func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), er
 	return leave, nil
 }
 
-// install makes p the pump of the group. The caller has the reader.
+// install makes p the pump of the group. The caller has the reader, and g.mu is held.
 func (p *pump) install(g *group, s sink) error {
 	p.g, p.sink = g, s
-	g.mu.Lock()
-	defer g.mu.Unlock()
 	if g.intake != nil {
-		return g.groupError("Run or Serve", ErrInTransaction)
+		return g.groupError("Run, Serve or Deliveries", ErrInTransaction)
 	}
 	g.pump = p
 	for _, cl := range g.sorted() {

@@ -24,7 +24,7 @@ func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 			c.sharedRecords(ctx, yield)
 			return
 		}
-		leave, err := c.enter(ctx, false)
+		leave, err := c.enter(ctx, way{})
 		if err != nil {
 			yield(Record{}, err)
 			return
@@ -47,7 +47,7 @@ func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 // it has.
 func (c *Consumer) RecordsUntil(ctx context.Context, offsets map[TopicPartition]int64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		leave, err := c.takeReader(ctx)
+		leave, err := c.takeReader(ctx, way{})
 		if err != nil {
 			yield(Record{}, err)
 			return

@@ -119,6 +119,9 @@ func (g *group) applyToEach(list []TopicPartition, event func(TopicPartition) ma
 		default:
 			_, c.paused = ev.(machine.Paused)
 			c.syncPause()
+			if !c.paused {
+				c.tracker.resumed()
+			}
 		}
 	}
 	return nil

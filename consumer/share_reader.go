@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -32,8 +33,9 @@ const maxSpares = 8
 
 // A shareReader is one loop, or one worker of Run, in a share group. queue.mu protects it.
 type shareReader struct {
-	autoAck bool // it acknowledges records and renews their locks for the application
-	most    int  // records to fetch at a time; zero for max.poll.records
+	autoAck   bool // it acknowledges records and renews their locks for the application
+	most      int  // records to fetch at a time; zero for max.poll.records
+	waitsOnce bool // after its first record, it ends with errNoneReady instead of waiting
 
 	// These are only set for Run. A worker uses one context for all its records, until a lock is lost.
 	parent, ctx context.Context
@@ -44,6 +46,8 @@ type shareReader struct {
 	record      Record       // its content
 	since       time.Time
 }
+
+var errNoneReady = errors.New("no more records are ready")
 
 // read calls use for each record, and returns nil when use asks to stop. Otherwise the error says why it ended.
 func (q *queue) read(ctx context.Context, r *shareReader, use func(*acquisition, *Record) (kind machine.AnswerKind, more bool)) error {
@@ -113,6 +117,9 @@ func (q *queue) take(ctx context.Context, r *shareReader, kind machine.AnswerKin
 		r.acquisition = q.pop(now, &r.record)
 		if r.acquisition != nil {
 			break
+		}
+		if r.waitsOnce && !r.since.IsZero() {
+			return errNoneReady
 		}
 		q.idle++
 		q.wakeSessions()

@@ -5,6 +5,7 @@ package consumer
 //	loopTracker       Records, Batches and Poll, also in a transaction; the one that a claim begins with
 //	runTracker        Run and RunBatches
 //	serveTracker      Serve
+//	deliveryTracker   Deliveries and PollDeliveries
 //	finalTracker      processing has ended in a revocation, and nothing moves any more
 //
 // group.mu is held in all methods, and none of them blocks.
@@ -19,6 +20,8 @@ type tracker interface {
 	drain()
 	// reset forgets all records, after a seek or when the topic was replaced.
 	reset()
+	// resumed is called when the application has resumed the partition.
+	resumed()
 	// close frees what the tracker holds, and ends the contexts of its handlers. It is the last call.
 	close(cause error)
 }
@@ -56,6 +59,7 @@ func (t *loopTracker) busy() bool {
 func (t *loopTracker) resting() bool { return false }
 func (t *loopTracker) drain()        {}
 func (t *loopTracker) reset()        {}
+func (t *loopTracker) resumed()      {}
 func (t *loopTracker) close(error)   {}
 
 // forgetTransaction clears what the tracker knows of the open transaction.
@@ -76,6 +80,7 @@ func (t finalTracker) busy() bool         { return false }
 func (t finalTracker) resting() bool      { return false }
 func (t finalTracker) drain()             {}
 func (t finalTracker) reset()             {}
+func (t finalTracker) resumed()           {}
 func (t finalTracker) close(error)        {}
 
 // trackersOf returns the trackers of one kind, sorted by partition. g.mu is held.

@@ -18,6 +18,7 @@ func (c *Config) Validate() error {
 	v.size("fetch.max.bytes", c.MaxBytes, 0)
 	v.size("max.partition.fetch.bytes", c.MaxPartitionBytes, 0)
 	v.size("max.poll.records", c.MaxPollRecords, 1)
+	v.size("MaxUnacknowledged", c.MaxUnacknowledged, 0) // zero is the default
 	v.size("max.decompressed.batch.bytes", c.MaxDecompressed, 1)
 	v.check(c.MaxWait >= 0 && c.MaxWait.Milliseconds() <= math.MaxInt32, "fetch.max.wait.ms", c.MaxWait.String(), "must be from 0 to 2147483647 ms")
 	v.check(c.Standstill >= 0, "Standstill", c.Standstill.String(), "must not be negative; zero turns the warning off")

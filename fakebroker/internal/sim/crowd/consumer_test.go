@@ -181,6 +181,15 @@ func (r *reading) consumerCalls() table[*consumer.Consumer] {
 					r.delivery.set(d)
 				})
 			},
+			"PollDeliveries": func(l *life, c *consumer.Consumer) error {
+				list, err := c.PollDeliveries(l.ctx(), oneOf(1, 50))
+				for _, d := range list {
+					r.got(d.Record)
+					r.delivery.set(d)
+					oneOf(d.Accept, d.Accept, d.Release, d.Renew)()
+				}
+				return err
+			},
 			"Run": func(l *life, c *consumer.Consumer) error { return c.Run(l.ctx(), r.handle, runOptions()...) },
 			"RunBatches": func(l *life, c *consumer.Consumer) error {
 				return c.RunBatches(l.ctx(), func(ctx context.Context, records []consumer.Record) error {
@@ -233,4 +242,4 @@ var claimCalls = table[*consumer.Claim]{
 	except: map[string]string{"Records": "only the handler of Serve may read its claim, and it does"},
 }
 
-var deliveryCalls = table[consumer.Delivery]{plain: "Accept Forward Reject Release Renew TopicPartition"}
+var deliveryCalls = table[consumer.Delivery]{plain: "Accept Context Forward Reject Release Renew TopicPartition"}

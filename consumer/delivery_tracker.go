@@ -1,0 +1,143 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// deliveryTracker is a claim as Deliveries sees it. A record is done when it is accepted or rejected. In its work, an
+// open delivery is a running record, and a released one has failed. Keys play no part.
+type deliveryTracker struct {
+	buffer
+	d        *deliverer
+	releases map[uint64]int // how often an unfinished record was released, by its sequence; most have no entry
+	queued   bool           // the claim is in deliverer.ready
+	taken    uint64         // one more than the highest sequence that was delivered
+
+	oldest ticket    // the oldest record at the last check
+	since  time.Time // since when that delivery has been open; zero if there was none
+}
+
+func (t *deliveryTracker) add(list []Record, _, _ int) {
+	for i := range list {
+		_, size, next := describeRecord(&list[i])
+		t.work.Offer(nil, list[i], size, next)
+	}
+	t.d.schedule(t)
+}
+
+func (t *deliveryTracker) busy() bool    { return t.work.Running() > 0 && !t.g.idle }
+func (t *deliveryTracker) resting() bool { return t.paused && t.work.Running() == 0 }
+func (t *deliveryTracker) resumed()      { t.d.schedule(t) }
+
+func (t *deliveryTracker) reset() {
+	t.buffer.reset()
+	clear(t.releases)
+}
+
+func (t *deliveryTracker) deliverable() bool {
+	return t.work.Ready() && !t.paused && t.reading() && t.active()
+}
+
+// deliver opens the oldest record that waits. The tracker is deliverable.
+func (t *deliveryTracker) deliver() Delivery {
+	job, _ := t.work.Take()
+	t.taken = max(t.taken, job.Seq+1)
+	at := ticket{seq: job.Seq, releases: t.releases[job.Seq], offset: job.Item.Offset}
+	return Delivery{Record: job.Item, Count: at.releases + 1, from: t, ticket: at}
+}
+
+func (t *deliveryTracker) context() context.Context { return t.ending }
+
+// acknowledge implements acknowledger. No lock is held.
+func (t *deliveryTracker) acknowledge(at ticket, kind machine.AnswerKind) {
+	g := t.g
+	g.ticks.Add(1)
+	g.mu.Lock()
+	counted := t.active() && t.releases[at.seq] == at.releases && t.apply(at, kind)
+	warn := counted && kind == machine.Reject && t.d.rejected.Due(time.Now(), time.Minute)
+	g.mu.Unlock()
+	if warn {
+		g.c.cl.Logger().Warn("kafka consumer: a record was rejected and is skipped; this is logged once a minute",
+			"group", g.cfg.ID, "topic", t.Topic, "partition", t.Partition, "offset", at.offset)
+	}
+	if counted && g.c.cfg.UntilEnd {
+		g.c.driver.WakeReader()
+	}
+}
+
+// apply applies an acknowledgement, and reports whether it has closed an open delivery.
+func (t *deliveryTracker) apply(at ticket, kind machine.AnswerKind) bool {
+	open := t.work.Running()
+	switch kind {
+	case machine.Renew:
+		if at == t.oldest {
+			t.since, t.head.since = time.Time{}, time.Time{}
+		}
+	case machine.Release:
+		t.work.Fail(at.seq)
+	default:
+		t.work.Finish(at.seq)
+	}
+	if t.work.Running() == open {
+		return false
+	}
+	if kind == machine.Release {
+		t.deliverAgain(at.seq)
+	} else {
+		delete(t.releases, at.seq)
+		t.updateThrottle()
+	}
+	if !t.reading() {
+		t.g.changed.Notify()
+	}
+	return true
+}
+
+// deliverAgain makes a released record deliverable after the default backoff of Run.
+func (t *deliveryTracker) deliverAgain(seq uint64) {
+	t.releases[seq]++
+	seam.MeterOf(t.g.c.cl).RecordRetries.Add(1)
+	o := DefaultRunOptions()
+	backoff := clientmachine.Backoff{First: o.RetryBackoff, Most: o.RetryBackoffMax}
+	time.AfterFunc(wait.Backoff(backoff, t.releases[seq], 0), func() {
+		t.g.mu.Lock()
+		defer t.g.mu.Unlock()
+		t.work.Again(seq)
+		t.d.schedule(t)
+	})
+}
+
+// stalled reports the oldest delivery if it has been open for limit.
+func (t *deliveryTracker) stalled(now time.Time, limit time.Duration) *Stall {
+	first, ok := t.work.First()
+	at := ticket{seq: first.Seq, releases: t.releases[first.Seq], offset: first.Item.Offset}
+	switch {
+	case !ok || t.work.Running() == 0:
+		t.since = time.Time{}
+	case t.since.IsZero() || at != t.oldest:
+		t.since = now
+	case now.Sub(t.since) >= limit:
+		stall := &Stall{TopicPartition: t.TopicPartition, Offset: at.offset, For: now.Sub(t.since)}
+		t.since = now // report it again only after another limit
+		return stall
+	}
+	t.oldest = at
+	return nil
+}
+
+func (t *deliveryTracker) whyHeldBack(first uint64) string {
+	switch releases := t.releases[first]; {
+	case first >= t.taken:
+		return "" // the application has not requested it yet
+	case releases > 0:
+		return fmt.Sprintf("it was released %d times; Reject it if it cannot be processed", releases)
+	}
+	return "its delivery is not acknowledged; call Accept, Release or Reject for each delivery"
+}
