@@ -16,7 +16,7 @@ type incarnation struct {
 
 func init() {
 	hooks.TopicID = func(r any) (id wire.UUID) {
-		if l := r.(*Record).claim; l != nil {
+		if l := r.(*Record).claim; l != nil && l.g.c.cfg.retriesOf == nil {
 			id = l.topic
 		}
 		return id

@@ -116,7 +116,10 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 func (c *Consumer) attach() {
 	c.watchers.Go(c.watch) // ends with c.life
 	meter := seam.MeterOf(c.cl)
-	unlag, unreport := meter.LagFrom(c.lag), meter.ProblemsFrom(func() []string { return c.Health().Problems })
+	unlag, unreport := meter.LagFrom(c.lag), func() {}
+	if c.cfg.retriesOf == nil { // otherwise that consumer reports them
+		unreport = meter.ProblemsFrom(func() []string { return c.Health().Problems })
+	}
 	c.stopReports = func() { unlag(); unreport() }
 	c.closeLock = make(chan struct{}, 1)
 	c.killed, c.kill = context.WithCancelCause(context.Background())

@@ -146,7 +146,7 @@ func (g *group) warnIfOvertaken(tp TopicPartition, offset int64) {
 // ErrTopicReplaced.
 //
 // Set ManualCommit if you process records after the loop has requested more. Otherwise automatic commits run ahead of
-// yours, and the log warns.
+// yours, and the log warns. A record from a retry topic needs no commit, and moves no offset.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	if err := c.checkContext(ctx, "commit"); err != nil {
 		return err
@@ -159,6 +159,9 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	for i := range list {
 		r := &list[i]
 		tp := r.TopicPartition()
+		if r.claim != nil && r.claim.g.c.cfg.retriesOf == c {
+			continue // Run commits it in the retry topic, and its own partition has long gone on
+		}
 		if r.claim == nil || r.claim.g != g {
 			return fmt.Errorf("consumer: committing %s offset %d: %w", tp, r.Offset, ErrNotOwned)
 		}
@@ -171,6 +174,9 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 		if first, ok := lowest[tp]; !ok || r.Offset < first {
 			lowest[tp] = r.Offset
 		}
+	}
+	if len(offsets) == 0 && len(list) > 0 {
+		return nil
 	}
 	for tp, offset := range lowest {
 		g.warnIfOvertaken(tp, offset)

@@ -16,8 +16,10 @@ type Config struct {
 	// Topics are the topics to read. With Group.ID, the members of the group share the partitions. Without a group, the
 	// consumer reads all partitions, also new ones.
 	Topics []string
-	// Pattern replaces Topics: all topics, also new ones, whose whole name matches this RE2 expression.
+	// Pattern adds all topics, also new ones, whose whole name matches this RE2 expression.
 	Pattern string
+	// Except are RE2 expressions for whole names that Pattern leaves out.
+	Except []string
 	// DiscoverEvery is how often the consumer looks for new topics that match Pattern (10 s).
 	DiscoverEvery time.Duration
 	// ExcludeInternal leaves internal topics out of Pattern (exclude.internal.topics, true).
@@ -84,6 +86,8 @@ type Config struct {
 	keyFormat, valueFormat format // how Any decodes (key.deserializer, value.deserializer)
 
 	maxBytesSet, partitionBytesSet bool // by the option or the property, perhaps to the default
+
+	retriesOf *Consumer // set in the consumer of the retry topics: the application's consumer
 
 	unassigned []string // topics that Assign named without a partition, for Validate
 	problems   []error  // errors of options, for Validate
@@ -178,12 +182,13 @@ func (c *Config) names() []string {
 	return slices.Compact(names)
 }
 
-// subscription returns Topics or Pattern as a subscription. Pattern must be valid.
+// subscription returns Topics, Pattern and Except as a subscription. They must be valid.
 func (c *Config) subscription() *topics.Subscription {
 	if c.Pattern == "" {
 		return &topics.Subscription{Topics: c.Topics}
 	}
-	s, _ := topics.Matching(c.Pattern, c.ExcludeInternal)
+	s, _ := topics.Matching(c.Pattern, c.Except, c.ExcludeInternal)
+	s.Topics = c.Topics
 	return s
 }
 

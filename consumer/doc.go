@@ -54,8 +54,8 @@
 //
 // # Manual
 //
-// The directory client/docs of the repository has consuming.md (offsets, rebalances, backpressure, share groups),
-// retries.md, errors.md, and production.md (probes, lag).
+// The directory client/docs of the repository has consuming.md (offsets, rebalances, backpressure, pools),
+// retries.md, queues.md, errors.md, and production.md (probes, lag).
 package consumer
 
 // For maintainers. Package machine decides and does no I/O. Package internal/fetch carries out its decisions about

@@ -26,6 +26,7 @@ type engine struct {
 	retryQueue []*unit               // ready for their next attempt
 	waiting    map[*unit]*time.Timer // in backoff before their next attempt
 	parked     []*unit               // waiting for the end of the outage
+	held       []*unit               // retries that wait for Resume
 	outage     retry.Outage
 	probing    bool        // a handler call is testing whether the outage is over
 	suspected  bool        // only OutageAfter has made it an outage

@@ -95,6 +95,10 @@ func (c *Consumer) notice(n machine.Notice) {
 		c.findHolder(n) // calls notice again when it knows the producer
 		return
 	}
+	if owner := c.cfg.retriesOf; owner != nil && !aboutOwnership(n.Kind) && !owner.closing.Load() {
+		owner.driver.Notify(n) // so that one goroutine calls OnEvent
+		return
+	}
 	e := Event{Kind: EventKind(n.Kind), TopicPartition: n.TopicPartition, Broker: n.Broker, Old: Position(n.Old), New: Position(n.New), Where: Where{n.Where},
 		Reason: n.Reason, Err: publicError(n.Err)}
 	if n.Open != nil {
@@ -118,6 +122,16 @@ func (c *Consumer) notice(n machine.Notice) {
 	if c.cfg.OnEvent != nil {
 		callIsolated(func() { c.cfg.OnEvent(e) })
 	}
+}
+
+// aboutOwnership reports whether an event only says which partitions a member reads. Like OnAssigned and OnRevoked,
+// OnEvent does not get these for retry topics.
+func aboutOwnership(kind machine.NoticeKind) bool {
+	switch kind {
+	case machine.NoticeStarted, machine.NoticeAssigned, machine.NoticeRevoked, machine.NoticeLost:
+		return true
+	}
+	return false
 }
 
 // warnIfHalted logs the partitions that are still halted from an earlier call.

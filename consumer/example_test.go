@@ -372,7 +372,7 @@ func ExampleConsumer_Health() {
 	c, _ := consumer.New(cl, consumer.Assign("fruit", 0), consumer.From(consumer.Earliest))
 	c.Poll(context.Background(), 1)
 	h := c.Health()
-	fmt.Println("ready:", h.OK && h.Joined, "live:", h.Stuck < 10*time.Minute)
+	fmt.Println("ready:", h.OK && h.Joined, "live:", h.Stuck < 10*time.Minute || h.Outage > 0)
 	c.Close()
 	fmt.Println(c.Health().Problems)
 	// Output:

@@ -38,6 +38,7 @@ type group struct {
 	endDrains  context.CancelFunc
 	work       clientseam.Goroutines // refuses once Close waits for it, even if the member has not ended by then
 	deliveries *deliverer
+	matcher    *topics.Matcher // nil with manual assignment
 
 	draining  atomic.Int32 // partitions being drained; while positive, readers notify changed
 	left      atomic.Bool  // the member left after a stall; the next read rejoins
@@ -53,6 +54,7 @@ type group struct {
 	pump         *pump                        // set while Run or Serve is running, and from a call of Deliveries on
 	lastRead     map[TopicPartition]wire.UUID // see rememberTopic
 	runErr       error                        // the error of the last Run or Serve, until the next call that reads
+	matched      []string                     // the topics of a mixed subscription; nil until they are known
 	memberErr    error                        // the error that ended the member; see rejoin
 	origins      *topics.Origins              // which partitions are younger than the group
 	intake       *intake                      // set while transactions commit the offsets
@@ -76,6 +78,7 @@ func newGroup(c *Consumer) *group {
 	g.origins = &topics.Origins{Client: c.cl, Ctx: g.ctx, Go: g.work.Go, Claims: g.countClaims}
 	if c.cfg.joins() {
 		g.origins.Group = g.cfg.ID
+		g.startMatching()
 	} else {
 		g.standalone = &standalone{g: g, next: map[TopicPartition]*claim{}}
 		g.member = g.c.observed(g.standalone)
@@ -135,9 +138,7 @@ func (g *group) rejoin() error {
 // start starts a member with the present subscription. g.mu is held.
 func (g *group) start() error {
 	cfg := g.c.cfg.member()
-	if s := g.c.subscribed.Load(); s != nil {
-		cfg.Topics, cfg.Pattern = s.Topics, s.RE2
-	}
+	cfg.Topics, cfg.Pattern = g.memberTopics()
 	cfg.Listener = listener{g}
 	cfg.OnEnd = g.onMemberEnd
 	seam.Owned(&cfg)

@@ -91,7 +91,9 @@ func assignorNamed(name string) groupmember.Assignor {
 func (c *Config) member() groupmember.Config {
 	g, m := &c.Group, groupmember.DefaultConfig()
 	m.GroupID = g.ID
-	m.Topics = c.Topics
+	if c.Pattern == "" { // with both, the group gets the names that match
+		m.Topics = c.Topics
+	}
 	m.Pattern = c.Pattern
 	m.InstanceID = g.InstanceID
 	m.RemoteAssignor = g.RemoteAssignor

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -21,28 +22,33 @@ type Health struct {
 	Joined bool
 	// Reading means that a loop, Poll, Run or Serve is running.
 	Reading bool
-	// Stuck is how long records have been waiting without any of them being finished, to within 5 s. Partitions that
-	// you have paused do not count, nor does the wait for a response that is arriving on a slow link. It is zero in a
-	// share group, whose members do not know what is waiting.
+	// Stuck is how long records have been waiting without any of them being finished, to within 5 s. Waits that you
+	// chose do not count: Pause, BatchWait, and the delay of a retry topic. Nor does a response that is arriving on a
+	// slow link. It is zero in a share group, whose members do not know what is waiting.
 	Stuck time.Duration
+	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Stuck grows
+	// meanwhile, but a restart does not help. So a liveness probe should pass while Outage is positive.
+	Outage time.Duration
 	// Halted are the partitions that are not read until Seek.
 	Halted []TopicPartition
 	// Problems say why records are not being processed, one sentence each. The Health of the client has them too. They
 	// are:
 	//   - The group has rejected the member, or Run or Serve has failed.
-	//   - A topic does not exist, or may not be read.
+	//   - A topic does not exist or may not be read, or no topic matches the Pattern.
+	//   - A handler of Serve has returned, so its partition is not read.
 	//   - The dead-letter topic does not exist, or the handler has failed for 50 records in a row; see OutageAfter.
 	//   - A partition is halted, or cannot find its start offset.
 	//   - Fetches have failed for default.api.timeout.ms.
 	//   - A response has been arriving for longer than request.timeout.ms, on a thin link.
-	//   - Stuck has reached MaxPollInterval.
+	//   - Stuck has reached MaxPollInterval. Without a membership, the time between two calls that read does not count.
 	Problems []string
 }
 
-// Health returns the state of the consumer. It sends no request and does not block.
+// Health returns the state of the consumer. It covers the retry topics, sends no request and does not block.
 func (c *Consumer) Health() Health {
 	now := time.Now()
 	h := Health{Joined: !c.cfg.joins(), Reading: c.reader.Entered(), Stuck: c.progress.stuck(now)}
+	h.Outage = max(c.progress.outage(now), retrier.OutageOf(c.retrier.Load(), now))
 	var ended error
 	switch {
 	case c.closing.Load():
@@ -51,7 +57,7 @@ func (c *Consumer) Health() Health {
 		h.Joined, h.Reading, ended = c.queue.health()
 	case c.group != nil:
 		h.Joined, ended = c.group.health()
-		h.Problems = c.group.cannotStart()
+		h.Problems = c.group.problems()
 	}
 	if ended != nil {
 		h.Problems = append(h.Problems, "reading has ended: "+ended.Error())
@@ -62,6 +68,9 @@ func (c *Consumer) Health() Health {
 		if code := codes[name]; code != errcode.None {
 			h.Problems = append(h.Problems, topics.Problem(name, code))
 		}
+	}
+	if s := c.unmatched.Load(); s != nil && s == c.subscribed.Load() {
+		h.Problems = append(h.Problems, s.NoMatch())
 	}
 	for _, p := range c.driver.Partitions() {
 		if p.Halted != nil {
@@ -76,11 +85,31 @@ func (c *Consumer) Health() Health {
 		took := now.Sub(overdue[broker]).Round(time.Second)
 		h.Problems = append(h.Problems, fmt.Sprintf("the link is slow: a response of broker %d has been arriving for %s", broker, took))
 	}
-	if limit := c.cfg.Group.MaxPollInterval; limit > 0 && h.Stuck >= limit {
-		h.Problems = append(h.Problems, fmt.Sprintf("records are waiting, and none was done for %s", h.Stuck.Round(time.Second)))
+	mustRead := h.Reading || c.cfg.joins()
+	if limit := c.cfg.Group.MaxPollInterval; mustRead && limit > 0 && h.Stuck >= limit {
+		text := fmt.Sprintf("records are waiting, and none was done for %s", h.Stuck.Round(time.Second))
+		if h.Outage > 0 {
+			text += "; another system is down"
+		}
+		h.Problems = append(h.Problems, text)
+	}
+	if r := c.retries.Load(); r != nil {
+		h.addRetries(r)
 	}
 	h.OK = len(h.Problems) == 0
 	return h
+}
+
+// addRetries adds the state of the consumer of the retry topics.
+func (h *Health) addRetries(r *Consumer) {
+	of := r.Health()
+	if r.closing.Load() {
+		return
+	}
+	h.Stuck = max(h.Stuck, of.Stuck)
+	for _, problem := range of.Problems {
+		h.Problems = append(h.Problems, "retry topics: "+problem)
+	}
 }
 
 func (g *group) health() (joined bool, ended error) {
@@ -92,13 +121,16 @@ func (g *group) health() (joined bool, ended error) {
 	return g.standalone != nil || (m != nil && refusal == nil && m.Generation().ID >= 0), cmp.Or(refusal, gaveUp)
 }
 
-// cannotStart describes the partitions whose committed offset or start offset could not be found.
-func (g *group) cannotStart() (problems []string) {
+// problems describes the partitions that this member has and does not read.
+func (g *group) problems() (problems []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for tp, c := range g.claims {
 		if c.startErr != nil && c.state.State() == machine.ClaimStarting {
 			problems = append(problems, fmt.Sprintf("%s cannot start: %v", tp, c.startErr))
+		}
+		if t, ok := c.tracker.(*serveTracker); ok && t.refusing && c.reading() {
+			problems = append(problems, fmt.Sprintf("%s is not read: its handler of Serve has returned", tp))
 		}
 	}
 	slices.Sort(problems)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
@@ -132,4 +133,74 @@ func TestHealthKnowsOfPartitionsThatCannotStart(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.True(t, c.Health().OK)
 	}, fakebroker.Config("auto.create.topics.enable", "false"))
+}
+
+func TestAWaitThatTheProgramChoseIsHealthy(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		sink := fl.member(quiet)
+		hang := func(ctx context.Context, _ []consumer.Record) error { <-ctx.Done(); return nil }
+		stop := batching(t, sink, hang, consumer.BatchWait(10*time.Minute))
+		poller, err := consumer.New(fl.cl, consumer.Topics("orders"), quiet)
+		require.NoError(t, err)
+		nothing(t, poller, 10*time.Second)
+		fl.writeTo("orders", 0, 1)
+		time.Sleep(7 * time.Minute)
+		require.Equal(t, consumer.Health{OK: true, Joined: true, Reading: true}, sink.Health())
+		require.True(t, fl.cl.Health(t.Context()).OK)
+		time.Sleep(6 * time.Minute)
+		require.InDelta(t, 180, sink.Health().Stuck.Seconds(), 10, "the write hangs")
+		require.ErrorIs(t, stop(), context.Canceled)
+	})
+}
+
+func TestHealthKnowsOfAHandlerOfServeThatHasReturned(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c, log := fl.logged()
+		time.AfterFunc(30*time.Second, func() { assert.Contains(t, problemsOf(c), "orders-0 is not read") })
+		err := c.Serve(within(t, time.Minute), func(context.Context, *consumer.Claim) error { return nil })
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Len(t, log.Lines("handler of Serve has returned"), 1)
+		require.True(t, c.Health().OK)
+	})
+}
+
+func TestHealthKnowsOfAPatternThatMatchesNothing(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c, log := fl.observed(consumer.Pattern("^ord"))
+		idle(t, c)
+		time.Sleep(time.Minute)
+		requireProblem(t, c, `no topic matches the pattern "^ord"`)
+		require.Len(t, log.Lines("no topic matches"), 1)
+		other := fl.member()
+		idle(t, other)
+		time.Sleep(time.Minute)
+		require.NoError(t, c.SubscribePattern("ord.*"))
+		time.Sleep(time.Minute)
+		require.True(t, c.Health().OK, "also if another member has the only partition")
+	})
+}
+
+func TestHealthTellsAnOutageFromAHandlerThatHangs(t *testing.T) {
+	for name, run := range map[string]func(context.Context, *consumer.Consumer, consumer.Handler) error{
+		"Run":        waysToRead["Run"],
+		"RunBatches": runInBatches,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				fl.writeTo("orders", 0, 3)
+				c, up := fl.member(quiet, consumer.Isolation(consumer.ReadCommitted)), time.Now().Add(4*time.Minute)
+				time.AfterFunc(3*time.Minute, func() { assert.InDelta(t, 175, c.Health().Outage.Seconds(), 6) })
+				time.AfterFunc(5*time.Minute, func() {
+					assert.Equal(t, consumer.Health{OK: true, Joined: true, Reading: c.Health().Reading}, c.Health())
+				})
+				err := run(within(t, 6*time.Minute), c, func(context.Context, consumer.Record) error {
+					if time.Now().Before(up) {
+						return consumer.Unavailable(errWrite)
+					}
+					return nil
+				})
+				require.ErrorIs(t, err, context.DeadlineExceeded)
+			})
+		})
+	}
 }

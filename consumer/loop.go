@@ -69,6 +69,9 @@ func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err err
 		return nil, ErrSharing
 	}
 	if c.group != nil {
+		if err := c.group.awaitMatched(ctx); err != nil {
+			return nil, err
+		}
 		if err := cmp.Or(c.group.join(), c.group.rejoin()); err != nil {
 			return nil, err
 		}

@@ -11,8 +11,14 @@ func Topics(names ...string) Option {
 	return func(c *Config) { c.Topics = append(c.Topics, names...) }
 }
 
-// Pattern reads all topics, present and future, whose whole name matches an RE2 expression. It is used in place of Topics.
+// Pattern reads all topics, present and future, whose whole name matches an RE2 expression. Topics may name more.
 func Pattern(re2 string) Option { return func(c *Config) { c.Pattern = re2 } }
+
+// Except leaves topics out of Pattern and SubscribePattern: those whose whole name matches one of these RE2
+// expressions. A topic that Topics names is read anyway.
+func Except(re2 ...string) Option {
+	return func(c *Config) { c.Except = append(c.Except, re2...) }
+}
 
 // Assign names the partitions of a topic to read. Use it in place of Topics to choose partitions manually. With Group
 // it keeps offsets in the group, but does not join it, so there are no rebalances.

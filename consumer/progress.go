@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"time"
@@ -22,6 +23,7 @@ type progress struct {
 	mu    sync.Mutex
 	parts map[TopicPartition]sampleHistory
 	still time.Time // since when there is lag and no position has moved; otherwise zero
+	down  time.Time // since when another system is down; otherwise zero
 }
 
 // sampleHistory is the history of one partition's samples.
@@ -47,10 +49,33 @@ func (c *Consumer) watch() {
 		if c.driver.WaitsForLink(time.Now().Add(-progressEvery)) {
 			c.progress.excuse()
 		}
+		if len(parts) > 0 {
+			c.unmatched.Store(nil)
+		} else if samples%idleSamples == 1 {
+			checkPattern(c)
+		}
 		noPartitions := len(codes) > 0 && len(parts) == 0
 		if samples%idleSamples == 0 && noPartitions && !c.fetchesQueue() {
 			c.cl.RefreshMetadata() // without fetches, nothing else would notice a deleted topic
 		}
+	}
+}
+
+// checkPattern finds out whether the consumer has no partitions because its pattern matches no topic.
+func checkPattern(c *Consumer) {
+	s := c.subscribed.Load()
+	if s == nil || s.Pattern == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(c.life, progressEvery)
+	defer cancel()
+	found, err := topics.Describe(ctx, c.cl, s)
+	switch {
+	case err != nil:
+	case len(found) > 0:
+		c.unmatched.Store(nil)
+	case c.unmatched.Swap(s) != s:
+		c.cl.Logger().Warn("kafka consumer: "+s.NoMatch(), "group", c.cfg.Group.ID)
 	}
 }
 
@@ -72,8 +97,8 @@ func (c *Consumer) fetchesQueue() bool {
 	return false
 }
 
-// pausedByProgram reports whether a partition is paused on purpose: by Pause, by a finished handler of Serve, or until
-// its next retry is due. A pause for backpressure does not count.
+// pausedByProgram reports whether a partition waits on purpose: for Resume, for its batch to fill, or until its next
+// retry is due. A pause for backpressure does not count.
 func (c *Consumer) pausedByProgram(p PartitionState) bool {
 	if c.group == nil {
 		return p.Paused
@@ -142,4 +167,28 @@ func (w *progress) stuck(now time.Time) time.Duration {
 		return 0
 	}
 	return now.Sub(w.still)
+}
+
+func (w *progress) beginOutage(since time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.down = since
+}
+
+// endOutage also forgets the time without progress, which the outage explains.
+func (w *progress) endOutage() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.down.IsZero() {
+		w.down, w.still = time.Time{}, time.Time{}
+	}
+}
+
+func (w *progress) outage(now time.Time) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.down.IsZero() {
+		return 0
+	}
+	return now.Sub(w.down)
 }

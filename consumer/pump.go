@@ -48,6 +48,11 @@ const pumpRecords = 128
 
 // start takes the consumer's reader, and routes the records of all claims to s. Call leave after finish.
 func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), err error) {
+	if c.group != nil {
+		if err := c.group.awaitMatched(ctx); err != nil {
+			return nil, err
+		}
+	}
 	g, _, err := c.joined()
 	if err != nil {
 		return nil, err

@@ -55,6 +55,7 @@ func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach f
 		check.Wait()
 		if attached {
 			c.retrier.Store(nil)
+			c.progress.endOutage()
 		}
 	}
 }

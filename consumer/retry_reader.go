@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // A second consumer, in its own group, reads the retry topics. So they do not affect the application's subscription,
-// callbacks, seeks, From, or the lag of its group.
+// callbacks, seeks, From, or the lag of its group. It serves the first one: Pause, CommitRecords, Health, OnEvent
+// and all ways to close cover it.
 
 const (
 	retryGroupSuffix = "-retry"
@@ -85,6 +87,7 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 		return err, nil
 	}
 	c.retries.Store(r)
+	c.staticRetries.Store(r.cfg.Group.InstanceID != "")
 	defer c.retries.CompareAndSwap(r, nil)
 	if c.closing.Load() || c.killed.Err() != nil { // Close may have run before r was stored
 		return ErrClosed, r.Close()
@@ -101,6 +104,7 @@ func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 		}
 	}
 	of := &c.cfg
+	cfg.retriesOf = c
 	cfg.From = Earliest
 	cfg.OnTopicReplaced = ReplacedAdopt
 	cfg.UntilEnd = of.UntilEnd
@@ -113,6 +117,7 @@ func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 	cfg.MaxDecompressed = of.MaxDecompressed
 	cfg.APITimeout = of.APITimeout
 	cfg.Rack = of.Rack
+	cfg.CheckCRC = of.CheckCRC
 	g := &cfg.Group
 	*g = of.Group
 	g.ID += retryGroupSuffix
@@ -129,12 +134,39 @@ func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
 // closeRetries starts closing the consumer of the retry topics, if there is one. The returned function waits for it.
 func (c *Consumer) closeRetries(ctx context.Context, leave bool) (wait func() error) {
 	r := c.retries.Load()
-	if r == nil {
-		return func() error { return nil }
-	}
 	done := make(chan error, 1)
-	go func() { done <- r.close(ctx, leave) }() // ends with ctx
+	go func() { // ends with ctx
+		var err error
+		if r != nil {
+			err = r.close(ctx, leave)
+		}
+		if leave && c.staticRetries.Swap(false) { // the end of Run has closed its member, and has not left
+			id, instance := c.cfg.Group.ID+retryGroupSuffix, c.cfg.Group.InstanceID
+			err = errors.Join(err, removeStaticMember(ctx, c.cl, id, instance))
+		}
+		done <- err
+	}()
 	return func() error { return <-done }
+}
+
+// removeStaticMember removes a static member from a group, if it is in it.
+func removeStaticMember(ctx context.Context, cl *client.Client, group, instance string) error {
+	req := message.NewLeaveGroupRequest()
+	req.GroupId = group
+	req.Members = []message.MemberIdentity{{GroupInstanceId: &instance}}
+	resp, err := cl.Request(ctx, client.Coordinator(client.GroupCoordinator, group).Versions(3, 0), req)
+	if err == nil {
+		left := resp.(*message.LeaveGroupResponse)
+		code := errcode.Code(left.ErrorCode)
+		for _, m := range left.Members {
+			code = cmp.Or(code, errcode.Code(m.ErrorCode))
+		}
+		if code == errcode.None || code == errcode.UnknownMemberId || code == errcode.GroupIdNotFound {
+			return nil
+		}
+		err = code
+	}
+	return fmt.Errorf("consumer: leaving group %q: %w", group, err)
 }
 
 // retentionCheck is how long Run waits for the configs of its retry topics.

@@ -56,6 +56,7 @@ func (e *engine) add(u *unit, cl *runTracker, taken *machine.Job[Record]) {
 	j.rec = taken.Item
 	if e.delayed {
 		e.unwrap(j)
+		j.rec.claim = cl.incarnation // CommitRecords knows a retry by it
 	}
 }
 
@@ -197,6 +198,9 @@ func (e *engine) take(u *unit) bool {
 		default:
 			e.takeOne(u)
 		}
+		if e.delayed {
+			e.holdPaused(u)
+		}
 	}
 	u.probe = len(u.jobs) > 0 && e.outage.On()
 	if u.probe {
@@ -283,21 +287,25 @@ func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
 }
 
 func (c *Consumer) noteOutage(tp TopicPartition, age time.Duration, err error) {
+	c.progress.beginOutage(time.Now().Add(-age))
 	c.note(machine.NoticeOutage, tp, fmt.Sprintf("down for %s; no attempt is counted", age.Round(time.Second)), err)
 }
 
 func (c *Consumer) noteOutageEnded(tp TopicPartition, age time.Duration) {
+	c.progress.endOutage()
 	c.note(machine.NoticeOutageEnded, tp, fmt.Sprintf("it was down for %s", age.Round(time.Millisecond)), nil)
 }
 
-// blocked reports whether a rebalance should not wait for a claim, because its records wait for an outage or a long
-// backoff.
+// blocked reports whether a rebalance should not wait for a claim, because its records wait for an outage, a long
+// backoff or Resume.
 func (e *engine) blocked(cl *runTracker) bool {
 	switch {
 	case e.outage.On():
 		return true
 	case cl.work.Ready():
 		return false
+	case cl.heldRecords() > 0:
+		return true
 	}
 	for u := range e.waiting {
 		if u.long && slices.ContainsFunc(u.jobs, func(j job) bool { return j.cl == cl && cl.work.Has(j.seq) }) {

@@ -75,11 +75,22 @@ func (t *runTracker) busy() bool {
 	return t.calls > 0 || (!t.e.stopping && t.work.Len() > 0 && !t.e.blocked(t))
 }
 
-func (t *runTracker) resting() bool { return t.asleep() }
+func (t *runTracker) resting() bool { return t.asleep() || t.gathering() }
 
-// asleep reports whether the claim is of a retry topic, and only waits for its next record to be due.
+// asleep reports whether the claim is of a retry topic, and its records only wait until they are due, or for Resume.
 func (t *runTracker) asleep() bool {
-	return t.e.delayed && t.work.Running() == 0 && t.work.Backlog().At.After(time.Now())
+	if !t.e.delayed {
+		return false
+	}
+	held := t.heldRecords()
+	nothingDue := t.work.Backlog().At.After(time.Now()) || (held > 0 && !t.work.Ready())
+	return t.work.Running() == held && nothingDue
+}
+
+// gathering reports whether the claim's records only wait for their batch to fill.
+func (t *runTracker) gathering() bool {
+	waits := t.e.batch != nil && t.work.Running() == 0 && t.work.Ready()
+	return waits && time.Since(t.work.Backlog().At) < t.e.run.BatchWait
 }
 
 func asleep(cl *claim) bool {

@@ -37,9 +37,11 @@ func (c *Consumer) SeekToEnd(list ...TopicPartition) error {
 }
 
 // Pause stops reading partitions. Positions stay. Inside a loop Pause works at once; from another goroutine, one more
-// record may come. Handlers of Run and Serve still get the records that are buffered for them. If the consumer does not
-// read one of the partitions, the error matches ErrNotAssigned, and nothing changes. A partition that the group takes
-// away and gives back is not paused any more.
+// record may come. Handlers of Run and Serve still get the records that are buffered for them. The partition's records
+// in retry topics wait on this member, until up to 5 s after Resume.
+//
+// If the consumer does not read one of the partitions, the error matches ErrNotAssigned, and nothing changes. A
+// partition that the group takes away and gives back is not paused any more.
 func (c *Consumer) Pause(list ...TopicPartition) error {
 	return c.applyToEach(list, func(tp TopicPartition) machine.Event { return machine.Paused{TopicPartition: tp} })
 }
@@ -70,6 +72,14 @@ func (g *group) position(tp TopicPartition) (p position, engaged bool) {
 		return c.done(), true
 	}
 	return p, false
+}
+
+// paused reports whether the application has paused a partition.
+func (g *group) paused(tp TopicPartition) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	c := g.claims[tp]
+	return c != nil && c.paused
 }
 
 // assigned returns the partitions of this consumer, sorted. With manual assignment it leaves out those that are being

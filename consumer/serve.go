@@ -62,8 +62,8 @@ func (cl *Claim) Commit(ctx context.Context) error {
 // returned, and then the partition goes to its next owner. The ctx of handle ends if that takes longer than DrainTimeout, when the
 // partition is lost, and with Serve's ctx. context.Cause says why: ErrRevoked, ErrLost, ErrFenced or ErrClosed.
 //
-// If handle returns an error while it has the partition, Serve ends. If it returns nil, the member reads no more of the partition.
-// Serve returns for the same reasons as Run.
+// If handle returns an error while it has the partition, Serve ends. If it returns nil, the member reads no more of the
+// partition; the log and Health say so. Serve returns for the same reasons as Run.
 func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Claim) error) error {
 	if err := c.checkReadContext(ctx); err != nil {
 		return err

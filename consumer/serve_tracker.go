@@ -158,15 +158,20 @@ func (t *serveTracker) serve() {
 	t.goroutine = goroutineID()
 	g.mu.Unlock()
 	err := fmt.Errorf("consumer: %s: %w", t.TopicPartition, errNoReturn) // kept if the handler calls runtime.Goexit
-	defer func() { t.ended(err) }()
+	defer func() {
+		if t.ended(err) {
+			g.c.cl.Logger().Warn("kafka consumer: a handler of Serve has returned nil, so its partition is not read "+
+				"until it is assigned again", "group", g.cfg.ID, "topic", t.Topic, "partition", t.Partition)
+		}
+	}()
 	err = t.s.handle(t.handling, &Claim{t})
 }
 
-// ended applies the result of the handler.
-func (t *serveTracker) ended(err error) {
+// ended applies the result of the handler, and reports whether that leaves the partition unread.
+func (t *serveTracker) ended(err error) (unread bool) {
 	t.g.mu.Lock()
 	defer t.g.mu.Unlock()
-	wanted := t.reading() && t.handling.Err() == nil
+	wanted := t.reading() && t.handling.Err() == nil && t.s.ctx.Err() == nil // a parent ends before its children
 	if err == nil && wanted && !t.interrupted {
 		t.finish()
 	}
@@ -178,6 +183,7 @@ func (t *serveTracker) ended(err error) {
 		t.refuse()
 	}
 	t.g.changed.Notify()
+	return t.refusing
 }
 
 // next waits for the partition's next record or error. It returns false when the loop must end. No lock is held.

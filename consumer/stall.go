@@ -141,6 +141,7 @@ func (w *stallWatch) loop(now time.Time) (*Stall, string) {
 // check implements sink.
 func (e *engine) check(watch *stallWatch, now time.Time) (*Stall, string) {
 	watch.since = time.Time{}
+	e.releaseResumed()
 	e.warnHeldBack(now)
 	var slowest *worker
 	for w := range e.workers {

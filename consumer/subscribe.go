@@ -9,69 +9,63 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// Subscribe changes the topics that the consumer reads. In a group, a rebalance follows. It does not block. If the consumer was
-// made with Assign, the error matches ErrNoGroup.
+// Subscribe changes the topics that the consumer reads, and drops its pattern. In a group, a rebalance follows. It does
+// not block. If the consumer was made with Assign, the error matches ErrNoGroup.
 func (c *Consumer) Subscribe(topics ...string) error {
 	if c.queue != nil {
 		return c.queue.subscribe(topics)
 	}
-	if c.topics != nil {
-		for _, t := range topics {
-			if err := (Assignment{TopicPartition: TopicPartition{Topic: t}}).valid(); err != nil {
-				return fmt.Errorf("consumer: topic %q %w", t, err)
-			}
+	for _, t := range topics {
+		if err := (Assignment{TopicPartition: TopicPartition{Topic: t}}).valid(); err != nil && c.topics != nil {
+			return fmt.Errorf("consumer: topic %q %w", t, err)
 		}
-		c.subscribed.Store(listing(topics))
-		c.topics.Subscribe(listing(topics))
-		c.warnIfMissing(topics)
-		return nil
 	}
-	m, err := c.subscriber()
-	if err != nil {
-		return err
-	}
-	c.group.subscribing(topics)
-	if err := m.Subscribe(topics...); err != nil {
-		return err
-	}
-	c.subscribed.Store(listing(topics))
-	c.warnIfMissing(topics)
-	return nil
+	return c.subscribe(listing(topics))
 }
 
-// subscriber returns the group member. It fails if the partitions are assigned manually.
-func (c *Consumer) subscriber() (*groupmember.Member, error) {
-	_, m, err := c.joined()
-	if err != nil {
-		return nil, err
-	}
-	member, ok := unobserved(m).(*groupmember.Member)
-	if !ok {
-		return nil, fmt.Errorf("%w: the partitions of this one are assigned", ErrNoGroup)
-	}
-	return member, nil
-}
-
-// SubscribePattern makes the consumer read all topics whose whole name matches an RE2 expression. It does not block.
+// SubscribePattern makes the consumer read the topics whose whole name matches an RE2 expression, and no others. The
+// option Except applies. It does not block.
 func (c *Consumer) SubscribePattern(re2 string) error {
-	pattern, err := topics.Matching(re2, c.cfg.ExcludeInternal)
+	s, err := topics.Matching(re2, c.cfg.Except, c.cfg.ExcludeInternal)
 	if err != nil {
 		return fmt.Errorf("consumer: pattern %q: %w", re2, err)
 	}
+	return c.subscribe(s)
+}
+
+func (c *Consumer) subscribe(s *topics.Subscription) error {
 	if c.topics != nil {
-		c.subscribed.Store(pattern)
-		c.topics.Subscribe(pattern)
-		return nil
+		c.subscribed.Store(s)
+		c.topics.Subscribe(s)
+	} else {
+		g, _, err := c.joined()
+		if err == nil {
+			err = g.subscribe(s)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	m, err := c.subscriber()
+	c.warnIfMissing(s.Topics)
+	return nil
+}
+
+// Rejoin asks the group for a rebalance, for example when a custom assignor would now decide otherwise. The reason
+// appears in the broker's log. It does not block. With the protocol of KIP-848 the broker assigns, so nothing moves.
+// If the consumer is no member of a group, the error matches ErrNoGroup.
+func (c *Consumer) Rejoin(reason string) error {
+	g, _, err := c.joined()
 	if err != nil {
 		return err
 	}
-	c.group.subscribing(nil)
-	if err := m.SubscribePattern(re2); err != nil {
+	member, err := g.subscriber()
+	switch {
+	case err != nil:
 		return err
+	case g.closing():
+		return ErrClosed
 	}
-	c.subscribed.Store(pattern)
+	member.Rejoin(reason)
 	return nil
 }
 

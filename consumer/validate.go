@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/wire"
@@ -64,7 +65,11 @@ func (c *Config) validateTopics(v *validator) {
 	nothing := !c.subscribes() && c.Assigned == nil && len(c.unassigned) == 0
 	v.check(!nothing, "Topics", "", "is empty, so there is nothing to read: set Topics, Pattern or Assign")
 	v.check(len(c.Assigned) == 0 || !c.subscribes(), "Assigned", "", "cannot be combined with Topics or Pattern: use one of them")
-	v.check(len(c.Topics) == 0 || c.Pattern == "", "Pattern", c.Pattern, "cannot be combined with Topics: use one of them")
+	v.check(len(c.Except) == 0 || c.Pattern != "", "Except", strings.Join(c.Except, ", "), "needs a Pattern")
+	for _, re2 := range c.Except {
+		_, err := regexp.Compile(re2)
+		v.err("Except", re2, err)
+	}
 	v.check(c.Pattern == "" || c.DiscoverEvery > 0, "DiscoverEvery", c.DiscoverEvery.String(), "must be positive")
 	for _, t := range c.Topics {
 		v.err("Topics", t, Assignment{TopicPartition: TopicPartition{Topic: t}}.valid())
@@ -81,7 +86,8 @@ func (c *Config) validateShare(v *validator) {
 	d := DefaultConfig()
 	v.check(c.Group.ID == "", "group.id", c.Group.ID, "cannot be combined with ShareGroup: a consumer is in one group")
 	v.check(c.Group.InstanceID == "", "group.instance.id", c.Group.InstanceID, "cannot be combined with ShareGroup: its members are all alike")
-	v.check(len(c.Topics) > 0, "Topics", "", "must be set with ShareGroup, which takes neither Pattern nor Assign")
+	v.check(len(c.Topics) > 0 && c.Pattern == "", "Topics", "",
+		"must be set with ShareGroup, which takes neither Pattern nor Assign")
 	v.check(c.From == d.From, "auto.offset.reset", c.From.String(), "cannot be combined with ShareGroup: set the config share.auto.offset.reset of the group")
 	v.check(c.Isolation == d.Isolation, "isolation.level", "read_committed", "cannot be combined with ShareGroup: set the config share.isolation.level of the group")
 	v.check(!c.UntilEnd, "UntilEnd", "true", "cannot be combined with ShareGroup: a queue has no end")

@@ -19,10 +19,10 @@ func ready(c *consumer.Consumer) http.HandlerFunc {
 }
 
 // live fails for what a restart may cure: records wait, and no handler has finished one for two minutes. It sends no
-// request, so an outage of Kafka restarts no idle instance.
+// request, so an outage of Kafka restarts no idle instance. Nor does an outage that the handler reports as Unavailable.
 func live(c *consumer.Consumer) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
-		if h := c.Health(); h.Stuck > 2*time.Minute {
+		if h := c.Health(); h.Stuck > 2*time.Minute && h.Outage == 0 {
 			http.Error(w, fmt.Sprint("no record was done for ", h.Stuck), http.StatusServiceUnavailable)
 		}
 	}

@@ -21,8 +21,12 @@ func Describe(ctx context.Context, cl *client.Client, s *Subscription) (map[stri
 	if len(s.Topics) == 0 && s.Pattern == nil {
 		return nil, nil
 	}
+	names := s.Topics
+	if s.Pattern != nil {
+		names = nil
+	}
 	for began := time.Now(); ; {
-		all, err := list(ctx, cl, s.Topics)
+		all, err := list(ctx, cl, names)
 		if err != nil {
 			return nil, fmt.Errorf("consumer: finding the partitions to read: %w", err)
 		}

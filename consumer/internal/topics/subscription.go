@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 
@@ -8,30 +9,45 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Subscription is a list of topics or a pattern. It does not change.
+// Subscription is a list of topics, a pattern, or both. It does not change.
 type Subscription struct {
-	Topics          []string
-	Pattern         *regexp.Regexp // in place of Topics; it matches whole names
-	RE2             string         // Pattern as it was given
+	Topics  []string
+	Pattern *regexp.Regexp // matches whole names; nil if there is none
+	RE2     string         // Pattern as it was given
+
+	except          []*regexp.Regexp // names that Pattern does not cover
 	excludeInternal bool
 }
 
-// Matching returns the subscription to all topics whose whole name matches an expression.
-func Matching(re2 string, excludeInternal bool) (*Subscription, error) {
-	pattern, err := regexp.Compile("^(?:" + re2 + ")$")
-	if err != nil {
-		return nil, err
+// Matching returns the subscription to all topics whose whole name matches re2, and none of except.
+func Matching(re2 string, except []string, excludeInternal bool) (*Subscription, error) {
+	var all []*regexp.Regexp
+	for _, text := range append([]string{re2}, except...) {
+		whole, err := regexp.Compile("^(?:" + text + ")$")
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, whole)
 	}
-	return &Subscription{Pattern: pattern, RE2: re2, excludeInternal: excludeInternal}, nil
+	return &Subscription{Pattern: all[0], RE2: re2, except: all[1:], excludeInternal: excludeInternal}, nil
 }
+
+// Mixed reports whether the subscription is more than a list, and more than one expression.
+func (s *Subscription) Mixed() bool { return s.Pattern != nil && len(s.Topics)+len(s.except) > 0 }
 
 // Has reports whether the subscription covers a topic.
 func (s *Subscription) Has(name string) bool {
-	return slices.Contains(s.Topics, name) || (s.Pattern != nil && s.Pattern.MatchString(name))
+	matches := func(r *regexp.Regexp) bool { return r != nil && r.MatchString(name) }
+	return slices.Contains(s.Topics, name) || (matches(s.Pattern) && !slices.ContainsFunc(s.except, matches))
+}
+
+// NoMatch is the sentence for a pattern without topics.
+func (s *Subscription) NoMatch() string {
+	return fmt.Sprintf("no topic matches the pattern %q; it must match the whole name, as logs-.* does", s.RE2)
 }
 
 // matches reports whether a topic of a Metadata response is one to read. The topic has a name.
 func (s *Subscription) matches(t *message.MetadataResponseTopic) bool {
-	hidden := t.IsInternal && s.excludeInternal
+	hidden := t.IsInternal && s.excludeInternal && !slices.Contains(s.Topics, *t.Name)
 	return errcode.Code(t.ErrorCode) == errcode.None && !hidden && s.Has(*t.Name)
 }

@@ -1,0 +1,49 @@
+package consumer
+
+import "slices"
+
+// Pause holds the retries of its partitions, too. A partition of a retry topic has records of many partitions, so the
+// engine of the retry topics takes them as usual, and sets them aside. The caller holds that engine's g.mu; the
+// application's consumer never takes it while it holds its own.
+
+// holdPaused moves the records of paused partitions from u to e.held.
+func (e *engine) holdPaused(u *unit) {
+	held := &unit{}
+	u.jobs = slices.DeleteFunc(u.jobs, func(j job) bool {
+		paused := e.isPaused(j)
+		if paused {
+			held.jobs = append(held.jobs, j)
+		}
+		return paused
+	})
+	if len(held.jobs) > 0 {
+		e.held = append(e.held, held)
+		e.g.changed.Notify() // a revocation does not wait for them
+	}
+}
+
+func (e *engine) isPaused(j job) bool { return e.owner.group.paused(j.rec.TopicPartition()) }
+
+// releaseResumed schedules the held records whose partition was resumed or has gone to another member.
+func (e *engine) releaseResumed() {
+	e.held = slices.DeleteFunc(e.held, func(u *unit) bool {
+		resumed := slices.ContainsFunc(u.jobs, func(j job) bool { return !e.isPaused(j) })
+		if resumed {
+			e.retryQueue = append(e.retryQueue, u)
+		}
+		return resumed || !u.prune()
+	})
+	e.spawn()
+}
+
+// heldRecords returns how many records of the claim wait for Resume.
+func (t *runTracker) heldRecords() (n int) {
+	for _, u := range t.e.held {
+		for i := range u.jobs {
+			if u.jobs[i].cl == t {
+				n++
+			}
+		}
+	}
+	return n
+}
