@@ -20,7 +20,7 @@ func (c *Consumer) checkManualAssignment() error {
 		return ErrSharing
 	case c.topics != nil:
 		return errWholeTopics
-	case c.group != nil && c.group.standalone == nil:
+	case c.group != nil && !c.group.manual():
 		return errGroupAssigns
 	}
 	return nil
@@ -55,7 +55,7 @@ func (c *Consumer) Remove(list ...TopicPartition) error {
 		return ErrClosed
 	}
 	if c.group != nil {
-		c.group.standalone.remove(list)
+		c.group.remove(list)
 		return nil
 	}
 	for _, tp := range list {

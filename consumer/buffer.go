@@ -1,8 +1,6 @@
 package consumer
 
 import (
-	"time"
-
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
@@ -13,14 +11,13 @@ type bufferTracker interface {
 	base() *buffer
 	// add adds the next records of the partition, which have that size together. About more others follow at once.
 	add(list []Record, bytes, more int)
-	// inHand returns since when the handler of Serve has had its record, or the zero time.
-	inHand() time.Time
 }
 
 // buffer holds the unfinished records of one claim, and applies backpressure. It is the common part of the
 // bufferTrackers, and is protected by group.mu.
 type buffer struct {
 	*claim
+	c    *Consumer
 	work *streak.Work[Record]
 
 	maxRecords, maxBytes int        // see sink.bufferLimits
@@ -39,16 +36,16 @@ func bufferOf(cl *claim) *buffer {
 	return nil
 }
 
-func (b *buffer) base() *buffer     { return b }
-func (b *buffer) inHand() time.Time { return time.Time{} }
-func (b *buffer) resting() bool     { return false }
-func (b *buffer) resumed()          {}
+func (b *buffer) base() *buffer { return b }
+func (b *buffer) Resumed()      {}
+
+func (b *buffer) Status() trackerStatus { return trackerStatus{Waiting: b.work.Len(), Full: b.full} }
 
 // active reports whether results still count. They do not once the partition is lost, its drain has timed out, or
 // the pump has ended.
 func (b *buffer) active() bool { return bufferOf(b.claim) == b && b.alive() }
 
-func (b *buffer) frontier() position {
+func (b *buffer) Frontier() position {
 	if b.reading() {
 		b.advanceFrontier()
 	}
@@ -64,18 +61,18 @@ func (b *buffer) advanceFrontier() {
 	}
 }
 
-func (b *buffer) drain() {
+func (b *buffer) Drain() {
 	b.advanceFrontier()
 	b.work.Drain()
 	b.updateThrottle()
 }
 
-func (b *buffer) reset() {
+func (b *buffer) Reset() {
 	b.work.Restart()
 	b.updateThrottle()
 }
 
-func (b *buffer) close(error) {
+func (b *buffer) Close(error) {
 	b.charge(0)
 	b.pins.Clear()
 }
@@ -104,7 +101,7 @@ func (b *buffer) refuse() {
 
 // charge sets how many bytes of the memory budget the unfinished records take.
 func (b *buffer) charge(bytes int) {
-	b.g.c.driver.Charge(int64(bytes - b.charged))
+	b.c.driver.Charge(int64(bytes - b.charged))
 	b.charged = bytes
 }
 
@@ -129,4 +126,14 @@ func sizeOf(r *Record) int {
 		size += len(r.Headers[i].Key) + len(r.Headers[i].Value)
 	}
 	return size
+}
+
+// trackersOf returns the trackers of one kind, sorted by partition. g.mu is held.
+func trackersOf[T tracker](g *group) (list []T) {
+	for _, cl := range g.sorted() {
+		if t, ok := cl.tracker.(T); ok {
+			list = append(list, t)
+		}
+	}
+	return list
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -114,7 +116,7 @@ func (w *catchingUp) describeLag() string {
 		}
 	}
 	if len(parts) == 0 && len(w.ends) > 0 {
-		return "it reads none of " + formatPartitions(slices.SortedFunc(maps.Keys(w.ends), compare)) + " yet"
+		return "it reads none of " + topics.Format(slices.SortedFunc(maps.Keys(w.ends), topics.Compare)) + " yet"
 	}
 	return "the last records are not done"
 }

@@ -75,17 +75,19 @@ func (c *claim) done() position {
 	if c.cell != nil {
 		c.followTopic()
 	}
-	return c.tracker.frontier()
+	return c.tracker.Frontier()
 }
 
 // inUse reports whether the application is still processing records of the partition. g.mu is held.
-func (c *claim) inUse() bool { return c.tracker.busy() }
+func (c *claim) inUse() bool { return c.tracker.Busy() }
 
 // track replaces the claim's tracker. The contexts of the old one's handlers end with cause. g.mu is held.
 func (c *claim) track(t tracker, cause error) {
-	c.tracker.close(cause)
+	c.tracker.Close(cause)
 	c.tracker = t
-	c.throttle(false)
+	if c.throttled {
+		c.throttle(false)
+	}
 }
 
 // freeze makes at the last offset to commit. g.mu is held, and the claim is revoked.
@@ -109,11 +111,11 @@ func (c *claim) pumped() bool {
 func (c *claim) stop(cause error) {
 	c.beginEnding(cause)
 	c.rememberTopic()
-	c.g.c.driver.Step(machine.Removed{TopicPartition: c.TopicPartition})
+	c.g.cfg.Driver.Step(machine.Removed{TopicPartition: c.TopicPartition})
 	if c.pumped() {
 		c.followTopic()
 	}
-	c.tracker.drain()
+	c.tracker.Drain()
 }
 
 // throttle stops or resumes fetching for the tracker. g.mu is held.
@@ -127,8 +129,8 @@ func (c *claim) syncPause() {
 	switch {
 	case !c.reading():
 	case c.paused || c.throttled:
-		c.g.c.driver.Step(machine.Paused{TopicPartition: c.TopicPartition})
+		c.g.cfg.Driver.Step(machine.Paused{TopicPartition: c.TopicPartition})
 	default:
-		c.g.c.driver.Step(machine.Resumed{TopicPartition: c.TopicPartition})
+		c.g.cfg.Driver.Step(machine.Resumed{TopicPartition: c.TopicPartition})
 	}
 }

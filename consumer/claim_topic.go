@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -12,15 +11,6 @@ import (
 type incarnation struct {
 	*claim
 	topic wire.UUID // zero if not known yet, or if the broker has no topic ids
-}
-
-func init() {
-	hooks.TopicID = func(r any) (id wire.UUID) {
-		if l := r.(*Record).claim; l != nil && l.g.c.cfg.retriesOf == nil {
-			id = l.topic
-		}
-		return id
-	}
 }
 
 // followTopic resets the claim if the reader has moved to a new topic of the same name. Records of the deleted topic
@@ -36,7 +26,7 @@ func (c *claim) followTopic() {
 		c.loop.forgetTransaction()
 		c.first = -1
 		c.deliveredEnd = -1
-		c.tracker.reset()
+		c.tracker.Reset()
 	}
 }
 
@@ -46,20 +36,20 @@ func (l *incarnation) offset(p position) Offset { return offsetOf(p).WithTopicID
 
 // rewind seeks back, so that the records from the given position on are delivered again. g.mu is held.
 func (c *claim) rewind(to position) {
-	c.g.c.driver.Step(machine.Sought{TopicPartition: c.TopicPartition, To: machine.AtPosition(to), TopicID: c.incarnation.topic})
+	c.g.cfg.Driver.Step(machine.Sought{TopicPartition: c.TopicPartition, To: machine.AtPosition(to), TopicID: c.incarnation.topic})
 }
 
 // outdated reports whether the claim's topic was deleted and created again, according to the client's metadata. g.mu is
 // held.
 func (c *claim) outdated() bool {
-	now := c.g.c.cl.Topology().Topic(c.Topic)
+	now := c.g.cfg.Client.Topology().Topic(c.Topic)
 	return now != nil && !now.ID.IsZero() && !c.incarnation.topic.IsZero() && now.ID != c.incarnation.topic
 }
 
 // rememberTopic saves the id of the topic that the claim has read, before it stops. A group revokes the partitions of a
 // deleted topic, so it is the next claim that has to notice the replacement. g.mu is held.
 func (c *claim) rememberTopic() {
-	if id := c.g.c.driver.Of(c.TopicPartition).TopicID; c.g.standalone == nil && !id.IsZero() {
+	if id := c.g.cfg.Driver.Of(c.TopicPartition).TopicID; c.g.standalone == nil && !id.IsZero() {
 		c.g.lastRead[c.TopicPartition] = id
 	}
 }

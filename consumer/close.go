@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
 )
@@ -51,11 +50,8 @@ func (c *Consumer) abandon() {
 	if c.queue != nil {
 		c.queue.cancel(errAbandoned)
 	}
-	if g := c.group; g != nil {
-		m := g.current()
-		if m != nil {
-			m.Abandon()
-		}
+	if c.group != nil {
+		c.group.abandon()
 	}
 }
 
@@ -98,7 +94,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	}
 	left = errors.Join(left, c.driver.Close(ctx))
 	c.reader.Abandon()
-	if c.group != nil && !c.group.waitUntil(ctx, func() bool { return c.group.pump == nil }) { // the contexts of handlers have ended
+	if c.group != nil && !c.group.awaitFeeder(ctx) { // the contexts of handlers have ended
 		left = errors.Join(left, context.Cause(ctx))
 	}
 	lost = errors.Join(lost, retriesClosed())
@@ -126,51 +122,4 @@ func (c *Consumer) attach() {
 	c.closeLock <- struct{}{} // a concurrent Close of the client must wait until detach is set
 	c.detach = seam.Attach(c.cl, seam.Consumer, c.Shutdown)
 	<-c.closeLock
-}
-
-// close ends the membership in order: stop fetching, drain, commit, leave. lost reports a failed commit or a failure to
-// leave the group. left says why goroutines are still running.
-func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
-	g.mu.Lock()
-	m := g.member
-	if g.c.reader.Enter() { // no loop is running, so no more records will be requested
-		g.idle = true
-		defer g.c.reader.Leave()
-	} else if g.readerID == goroutineID() {
-		g.idle = true // called from inside the loop, which cannot request more before this returns
-	}
-	g.changed.Notify()
-	g.mu.Unlock()
-	defer g.limitDrains(ctx)()
-	if m != nil {
-		if leave {
-			lost = m.Leave(ctx)
-		} else {
-			lost = m.Shutdown(ctx)
-		}
-	}
-	g.cancel(ErrClosed)
-	g.mu.Lock()
-	for _, c := range g.claims {
-		c.end(ErrClosed)
-	}
-	g.changed.Notify()
-	lost = errors.Join(lost, g.failure)
-	g.failure, g.closed = nil, true
-	g.deliveries.remove()
-	g.mu.Unlock()
-	return lost, g.work.Wait(ctx) // g.cancel has told those goroutines to end
-}
-
-// closeDrain bounds how long Close waits for records that are being processed; Kafka's consumer has the same.
-const closeDrain = 30 * time.Second
-
-// limitDrains ends all drains after nine tenths of the time that ctx has. The rest is for the last commit and for
-// leaving the group.
-func (g *group) limitDrains(ctx context.Context) (stop func() bool) {
-	limit := closeDrain
-	if end, ok := ctx.Deadline(); ok {
-		limit = min(limit, time.Until(end)/10*9)
-	}
-	return time.AfterFunc(limit, g.endDrains).Stop
 }

@@ -3,9 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -16,9 +14,6 @@ type Offset = groupmember.Offset
 // OffsetAt returns an Offset without metadata.
 func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 
-// offsetOf converts a position to the Offset to commit.
-func offsetOf(p position) Offset { return groupmember.Offset{At: p.Offset}.WithEpoch(p.Epoch) }
-
 // Commit marks everything that Records, Batches or Poll returned so far as done, also the record that you are looking at, and
 // commits it. With Run and Serve it commits what their handlers have finished.
 //
@@ -28,58 +23,33 @@ func offsetOf(p position) Offset { return groupmember.Offset{At: p.Offset}.WithE
 // If a partition was lost before its records were committed, the error matches ErrLost, ErrFenced, ErrRevoked or ErrClosed.
 // Another member reads these records again. The other partitions are committed, and the loop can go on.
 func (c *Consumer) Commit(ctx context.Context) error {
-	if err := c.checkContext(ctx, "commit"); err != nil {
-		if c.group != nil && !c.group.inTxn.Load() {
-			c.group.doneOffsets(true)
-		}
-		return err
+	g, err := c.joinedFor(ctx, "commit")
+	if err == nil {
+		return g.commit(ctx)
 	}
-	g, m, err := c.joined()
-	if err != nil {
-		return err
+	if ctx.Err() != nil && c.group != nil {
+		c.group.markAllDone()
 	}
-	if g.inTxn.Load() {
-		return g.groupError("commit", ErrInTransaction)
-	}
-	offsets := g.doneOffsets(true)
-	if len(offsets) == 0 {
-		return g.takeMissed()
-	}
-	if err := m.Commit(ctx, offsets); err != nil {
-		return errors.Join(g.groupError("commit", err), g.takeMissed())
-	}
-	g.noteCommitted(offsets)
-	return g.takeMissed()
+	return err
 }
 
 // CommitAsync is Commit without waiting. It calls done, which may be nil, with the result. done must not block. It may run
 // before CommitAsync returns, if there is nothing to commit or no group.
 func (c *Consumer) CommitAsync(done func(error)) {
-	g, m, err := c.joined()
-	if err == nil && g.inTxn.Load() {
-		err = g.groupError("commit", ErrInTransaction)
+	if done == nil {
+		done = func(error) {}
 	}
-	if err != nil {
-		if done != nil {
-			done(err)
-		}
-		return
+	if g, err := c.joined(); err != nil {
+		done(err)
+	} else {
+		g.commitAsync(done)
 	}
-	g.send(m, g.doneOffsets(true), func(err error) {
-		err = errors.Join(err, g.takeMissed())
-		if done != nil {
-			done(err)
-		}
-	})
 }
 
 // CommitOffsets commits the offsets that you give, with optional metadata (Offset.Metadata). It waits like Commit. A
 // member can commit only for its own partitions. Otherwise the error matches ErrNotOwned, and nothing is committed.
 func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Offset) error {
-	if err := c.checkContext(ctx, "commit"); err != nil {
-		return err
-	}
-	g, _, err := c.joined()
+	g, err := c.joinedFor(ctx, "commit")
 	if err != nil {
 		return err
 	}
@@ -89,58 +59,6 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 	return g.commitOffsets(ctx, offsets)
 }
 
-// commitOffsets commits offsets that the application has chosen. That finishes the records below them.
-func (g *group) commitOffsets(ctx context.Context, offsets map[TopicPartition]Offset) (err error) {
-	if g.inTxn.Load() {
-		return g.groupError("commit", ErrInTransaction)
-	}
-	g.mu.Lock()
-	for tp, o := range offsets {
-		if err == nil && g.claims[tp] == nil && g.standalone == nil {
-			err = fmt.Errorf("consumer: committing offset %d of %s for group %q: %w", o.At, tp, g.cfg.ID, ErrNotOwned)
-		}
-	}
-	g.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	if err := g.current().Commit(ctx, offsets); err != nil {
-		return g.groupError("commit", err)
-	}
-	g.noteCommitted(offsets)
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for tp, o := range offsets {
-		if c := g.claims[tp]; c != nil {
-			c.loop.committed = o.At
-		}
-	}
-	g.changed.Notify()
-	return nil
-}
-
-// overtakenEvery is the interval between the warnings of warnIfOvertaken.
-const overtakenEvery = 5 * time.Minute
-
-// warnIfOvertaken warns if automatic commits count an offset as done that the application commits only now.
-func (g *group) warnIfOvertaken(tp TopicPartition, offset int64) {
-	if !g.cfg.AutoCommit {
-		return
-	}
-	g.mu.Lock()
-	done := int64(-1)
-	if c := g.claims[tp]; c != nil && c.deliveredEnd >= 0 {
-		done = min(c.done().Offset, c.deliveredEnd) // markers after the last record do not count
-	}
-	warn := offset < done && g.overtaken.Due(time.Now(), overtakenEvery)
-	g.mu.Unlock()
-	if warn {
-		g.c.cl.Logger().Warn("kafka consumer: automatic commits run ahead of yours, so a stop can lose records; "+
-			"set ManualCommit, or use Run or Deliveries", "group", g.cfg.ID, "topic", tp.Topic, "partition", tp.Partition,
-			"yours", offset, "automatic", done)
-	}
-}
-
 // CommitRecords commits the offsets after these records. If a partition was lost since the consumer returned the
 // record, the error matches ErrLost or ErrRevoked, and nothing is committed. For a record of a deleted topic it matches
 // ErrTopicReplaced.
@@ -148,10 +66,7 @@ func (g *group) warnIfOvertaken(tp TopicPartition, offset int64) {
 // Set ManualCommit if you process records after the loop has requested more. Otherwise automatic commits run ahead of
 // yours, and the log warns. A record from a retry topic needs no commit, and moves no offset.
 func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
-	if err := c.checkContext(ctx, "commit"); err != nil {
-		return err
-	}
-	g, _, err := c.joined()
+	g, err := c.joinedFor(ctx, "commit")
 	if err != nil {
 		return err
 	}
@@ -159,14 +74,14 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	for i := range list {
 		r := &list[i]
 		tp := r.TopicPartition()
-		if r.claim != nil && r.claim.g.c.cfg.retriesOf == c {
+		if r.claim != nil && r.claim.g.cfg.Serves == g {
 			continue // Run commits it in the retry topic, and its own partition has long gone on
 		}
 		if r.claim == nil || r.claim.g != g {
 			return fmt.Errorf("consumer: committing %s offset %d: %w", tp, r.Offset, ErrNotOwned)
 		}
 		if err := cmp.Or(r.claim.goneErr(), r.claim.replaced()); err != nil {
-			return fmt.Errorf("consumer: committing %s offset %d for group %q: %w", tp, r.Offset, g.cfg.ID, err)
+			return fmt.Errorf("consumer: committing %s offset %d for group %q: %w", tp, r.Offset, c.cfg.Group.ID, err)
 		}
 		if o, ok := offsets[tp]; !ok || r.Offset >= o.At {
 			offsets[tp] = r.claim.offset(position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch})
@@ -184,177 +99,13 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	return g.commitOffsets(ctx, offsets)
 }
 
-// goneErr returns why the claim can no longer commit, or nil if it can.
-func (c *claim) goneErr() error {
-	c.g.mu.Lock()
-	defer c.g.mu.Unlock()
-	switch {
-	case c.alive():
-		return nil
-	case c.lost():
-		return context.Cause(c.ownership)
-	}
-	return context.Cause(c.lifetime)
-}
-
-// replaced returns ErrTopicReplaced if the claim has moved on to a newer topic of the same name.
-func (l *incarnation) replaced() error {
-	l.g.mu.Lock()
-	defer l.g.mu.Unlock()
-	if l.cell != nil {
-		l.followTopic()
-	}
-	if l.incarnation != l {
-		return ErrTopicReplaced
-	}
-	return nil
-}
-
 // Committed returns the committed offsets of some partitions, or of all partitions of this consumer. The result lacks
 // partitions without one. It retries, and waits for open transactions that may change an offset, until ctx ends or
 // default.api.timeout.ms has passed.
 func (c *Consumer) Committed(ctx context.Context, list ...TopicPartition) (map[TopicPartition]Offset, error) {
-	if err := c.checkContext(ctx, "committed offsets"); err != nil {
-		return nil, err
-	}
-	g, m, err := c.joined()
+	g, err := c.joinedFor(ctx, "committed offsets")
 	if err != nil {
 		return nil, err
 	}
-	if len(list) == 0 {
-		g.mu.Lock()
-		for _, cl := range g.sorted() {
-			list = append(list, cl.TopicPartition)
-		}
-		g.mu.Unlock()
-	}
-	if len(list) == 0 {
-		return map[TopicPartition]Offset{}, nil
-	}
-	out, err := m.Committed(ctx, list...)
-	if err != nil {
-		return nil, g.groupError("committed offsets", err)
-	}
-	return out, nil
-}
-
-// doneOffsets returns the offsets that are processed and not yet committed. If all is set, everything that loops and
-// Poll have delivered is first marked as done.
-func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
-	offsets := map[TopicPartition]Offset{}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for tp, c := range g.claims {
-		if !c.alive() {
-			continue
-		}
-		if all && c.cell != nil && c.tracker == &c.loop {
-			c.cell.Unhold()
-		}
-		if p, uncommitted := c.uncommitted(); uncommitted {
-			offsets[tp] = c.incarnation.offset(p)
-		}
-	}
-	if all {
-		g.changed.Notify()
-	}
-	return offsets
-}
-
-// uncommitted returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a manual
-// commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.mu is held.
-func (c *claim) uncommitted() (p position, uncommitted bool) {
-	p = c.done()
-	if p.Offset < 0 || p.Offset == c.committed.Offset {
-		mine := c.g.standalone == nil || c.g.c.reader.Entered() // without membership, another consumer may have committed since
-		return p, mine && p.Offset >= 0 && c.repeatDue()
-	}
-	return p, p.Offset > c.committed.Offset || c.cell.Position().Offset < c.committed.Offset
-}
-
-// repeatAfter is when the last offset of an idle partition is committed a second time. A broker may apply a timed-out
-// commit after newer ones, and nothing else would correct that. An offset with metadata is not repeated, because that
-// would drop the metadata.
-const repeatAfter = 90 * time.Second
-
-// repeatDue reports whether the last commit is due to be repeated; see repeatAfter. g.mu is held.
-func (c *claim) repeatDue() bool { return !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt) }
-
-// noteCommitted records that the offsets were committed.
-func (g *group) noteCommitted(offsets map[TopicPartition]Offset) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for tp, o := range offsets {
-		if c := g.claims[tp]; c != nil {
-			c.repeatAt = (time.Time{})
-			if o.At != c.committed.Offset && o.Metadata == "" {
-				c.repeatAt = time.Now().Add(repeatAfter)
-			}
-			c.committed = position{Offset: o.At, Epoch: o.Epoch()}
-		}
-		if m, ok := g.missed[tp]; ok && o.At >= m.to {
-			delete(g.missed, tp) // the commit was in flight when the claim ended
-		}
-	}
-}
-
-// commitAsync makes one automatic commit, unless the previous one is still in flight.
-func (g *group) commitAsync() {
-	g.autoCommitMu.Lock()
-	defer g.autoCommitMu.Unlock()
-	g.mu.Lock()
-	busy, m := g.committing || g.transacted, g.member
-	g.mu.Unlock()
-	if busy || m == nil {
-		return
-	}
-	offsets := g.doneOffsets(false)
-	if len(offsets) == 0 {
-		return
-	}
-	g.mu.Lock()
-	g.committing = true
-	g.mu.Unlock()
-	g.send(m, offsets, func(error) {
-		g.mu.Lock()
-		g.committing = false
-		g.mu.Unlock()
-	})
-}
-
-// send commits offsets without waiting, records the result, and calls done with it.
-func (g *group) send(m membership, offsets map[TopicPartition]Offset, done func(error)) {
-	if len(offsets) == 0 {
-		if done != nil {
-			done(nil)
-		}
-		return
-	}
-	m.CommitAsync(offsets, func(err error) {
-		if err != nil {
-			g.commitFailed(offsets, err)
-			err = g.groupError("commit", err)
-		} else {
-			g.noteCommitted(offsets)
-		}
-		if done != nil {
-			callIsolated(func() { done(err) })
-		}
-	})
-}
-
-// commitLast makes the final commit of Run or Serve. It has its own timeout, because ctx may have ended already.
-func (g *group) commitLast(ctx context.Context) error {
-	offsets := g.doneOffsets(false)
-	if len(offsets) == 0 || g.closing() {
-		return nil // Close commits, or has done so
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(closeDrain, g.c.cfg.APITimeout))
-	defer cancel()
-	if err := g.current().Commit(ctx, offsets); err != nil {
-		g.commitFailed(offsets, err)
-		return g.groupError("commit", err)
-	}
-	g.noteCommitted(offsets)
-	return nil
+	return g.committedOffsets(ctx, list)
 }

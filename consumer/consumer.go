@@ -33,7 +33,7 @@ type Consumer struct {
 	stopReports func()           // stops reporting lag and health to the client
 	topics      *topics.Follower // set when whole topics are read without a group
 	untilEnd    untilEndState    // state of UntilEnd
-	delivered   []*fetch.Cell    // with a group: partitions of the last delivered records; under group.mu
+	deliveries  *deliverer       // set with group
 	polls       atomic.Int64     // without a group: how often the application has requested records
 	closing     atomic.Bool
 
@@ -99,20 +99,20 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 		Reuse: cfg.ReuseMemory, Notice: c.notice,
 	})
 	c.reader = fetch.NewReader(c.driver)
+	if cfg.subscribes() {
+		c.subscribed.Store(cfg.subscription())
+	}
 	if cfg.Group.ID != "" {
-		c.group = newGroup(c)
+		c.group = groupOf(c)
+		c.deliveries = newDeliverer(c)
 	}
 	if cfg.ShareGroup != "" {
 		c.queue = newQueue(c)
-		c.subscribed.Store(cfg.subscription())
 		c.warnIfMissing(cfg.names())
 		c.attach()
 		return c, nil
 	}
 	c.add(cfg.Assigned)
-	if cfg.subscribes() {
-		c.subscribed.Store(cfg.subscription())
-	}
 	if cfg.subscribes() && !cfg.joins() {
 		c.topics = topics.Follow(topics.Options{Client: cl, Driver: c.driver, Start: cfg.start(),
 			Adopt: cfg.OnTopicReplaced == ReplacedAdopt, DiscoverEvery: cfg.DiscoverEvery}, c.subscribed.Load())
@@ -149,7 +149,11 @@ func (c *Config) machine(of client.Config) machine.Config {
 // add starts reading partitions.
 func (c *Consumer) add(list []Assignment) {
 	if c.group != nil && len(list) > 0 {
-		c.group.standalone.add(list)
+		starts := make([]machine.Added, len(list))
+		for i, a := range list {
+			starts[i] = machine.Added{TopicPartition: a.TopicPartition, Start: a.Start.where}
+		}
+		c.group.add(starts)
 		return
 	}
 	for _, a := range list {

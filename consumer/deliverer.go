@@ -16,6 +16,7 @@ import (
 // record works the pump, and the others wait for it. The pump stays installed between calls, since deliveries outlive
 // them. Another way to read removes it, and so does Close.
 type deliverer struct {
+	c *Consumer
 	g *group
 
 	gate        chan struct{} // capacity 1: held while a call begins or ends; protects the next two
@@ -32,8 +33,9 @@ type deliverer struct {
 	rejected  wait.Every         // limits the warnings about rejected records
 }
 
-func newDeliverer(g *group) *deliverer {
-	return &deliverer{g: g, gate: make(chan struct{}, 1), shared: streak.Shared[Record]{Describe: describeRecord}}
+func newDeliverer(c *Consumer) *deliverer {
+	return &deliverer{c: c, g: c.group, gate: make(chan struct{}, 1),
+		shared: streak.Shared[Record]{Describe: describeRecord}}
 }
 
 // begin registers a call. The first one takes the reader, and installs the pump unless that is done.
@@ -45,7 +47,7 @@ func (d *deliverer) begin(ctx context.Context, poll bool) error {
 		return context.Cause(ctx)
 	}
 	if d.calls == 0 {
-		leave, err := d.g.c.enter(ctx, way{poll: poll, deliveries: true})
+		leave, err := d.c.enter(ctx, way{poll: poll, deliveries: true})
 		if err != nil {
 			return err
 		}
@@ -77,8 +79,8 @@ func (d *deliverer) install() error {
 	case d.pump != nil:
 		return nil
 	}
-	p := &pump{}
-	if err := p.install(d.g, d); err != nil {
+	p := &pump{c: d.c, g: d.g, sink: d}
+	if err := d.g.install(p); err != nil {
 		return err
 	}
 	d.pump = p
@@ -88,7 +90,7 @@ func (d *deliverer) install() error {
 // remove voids the open deliveries, so that their records are read again. g.mu is held.
 func (d *deliverer) remove() {
 	if d.pump != nil {
-		d.pump.detach()
+		d.g.uninstall()
 		d.pump, d.ready = nil, nil
 	}
 }
@@ -99,7 +101,7 @@ func (d *deliverer) loop(ctx context.Context, yield func(Delivery, error) bool) 
 		return err
 	}
 	defer d.end()
-	c := d.g.c
+	c := d.c
 	var one [1]Delivery
 	for {
 		list, failed, err := d.take(ctx, one[:0], 1)
@@ -123,7 +125,7 @@ func (d *deliverer) poll(ctx context.Context, n int) ([]Delivery, error) {
 	defer d.end()
 	list, failed, err := d.take(ctx, nil, n)
 	if failed != nil {
-		err = d.g.c.partitionError(failed)
+		err = d.c.partitionError(failed)
 	}
 	return list, err
 }
@@ -185,20 +187,20 @@ func (d *deliverer) read(ctx context.Context, block bool) (dry bool, failed *fet
 	g.mu.Unlock()
 	func() {
 		defer d.stopReading()
-		g.c.markDoneAndRejoin()
+		g.markDoneAndRejoin()
 		var batch *fetch.Reading
-		batch, failed, err = g.c.reader.Next(waiting, block)
+		batch, failed, err = d.c.reader.Next(waiting, block)
 		dry = batch == nil
 		switch {
 		case !dry:
 			p.offer(batch, d.room(batch))
 		case !block:
 			if failed != nil {
-				g.c.reader.PutBack(failed)
+				d.c.reader.PutBack(failed)
 			}
 			failed, err = nil, nil
 		case err == fetch.ErrEnd:
-			g.c.untilEnd.polling = false
+			d.c.untilEnd.polling = false
 		case err == context.Canceled && ctx.Err() == nil:
 			err = nil
 		}
@@ -245,24 +247,24 @@ func (d *deliverer) track(cl *claim) bufferTracker {
 }
 
 func (d *deliverer) bufferLimits() (records, bytes int) {
-	cfg := &d.g.c.cfg
+	cfg := &d.c.cfg
 	return cmp.Or(cfg.MaxUnacknowledged, defaultUnacknowledged), cfg.MaxPartitionBytes
 }
 
-func (d *deliverer) check(w *stallWatch, now time.Time) (*Stall, string) {
-	var stall *Stall
+func (d *deliverer) check(w *stallWatch, now time.Time) (*stall, string) {
+	var found *stall
 	for _, t := range trackersOf[*deliveryTracker](d.g) {
 		if t.resting() {
 			t.head.since = time.Time{}
 			continue
 		}
-		t.warnHeldBack(d.g.c, now, func(first machine.Job[Record]) (string, error) { return t.whyHeldBack(first.Seq), nil })
-		if stall == nil {
-			stall = t.stalled(now, w.limit)
+		t.warnHeldBack(d.c, now, func(first machine.Job[Record]) (string, error) { return t.whyHeldBack(first.Seq), nil })
+		if found == nil {
+			found = t.stalled(now, w.limit)
 		}
 	}
-	if stall != nil {
-		return stall, ""
+	if found != nil {
+		return found, ""
 	}
 	return w.loop(now)
 }

@@ -101,7 +101,7 @@ func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 		case c.queue != nil:
 			err = sharedDeliveries(ctx, c, yield)
 		case c.group != nil:
-			err = c.group.deliveries.loop(ctx, yield)
+			err = c.deliveries.loop(ctx, yield)
 		default:
 			err = errNoDeliveries
 		}
@@ -124,7 +124,7 @@ func (c *Consumer) PollDeliveries(ctx context.Context, n int) ([]Delivery, error
 	case c.group == nil:
 		return nil, errNoDeliveries
 	}
-	list, err := c.group.deliveries.poll(ctx, n)
+	list, err := c.deliveries.poll(ctx, n)
 	if err == fetch.ErrEnd {
 		err = io.EOF
 	}

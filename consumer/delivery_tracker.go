@@ -32,12 +32,18 @@ func (t *deliveryTracker) add(list []Record, _, _ int) {
 	t.d.schedule(t)
 }
 
-func (t *deliveryTracker) busy() bool    { return t.work.Running() > 0 && !t.g.idle }
+func (t *deliveryTracker) Busy() bool    { return t.work.Running() > 0 && !t.g.idle }
 func (t *deliveryTracker) resting() bool { return t.paused && t.work.Running() == 0 }
-func (t *deliveryTracker) resumed()      { t.d.schedule(t) }
+func (t *deliveryTracker) Resumed()      { t.d.schedule(t) }
 
-func (t *deliveryTracker) reset() {
-	t.buffer.reset()
+func (t *deliveryTracker) Status() trackerStatus {
+	s := t.buffer.Status()
+	s.Resting = t.resting()
+	return s
+}
+
+func (t *deliveryTracker) Reset() {
+	t.buffer.Reset()
 	clear(t.releases)
 }
 
@@ -64,11 +70,11 @@ func (t *deliveryTracker) acknowledge(at ticket, kind machine.AnswerKind) {
 	warn := counted && kind == machine.Reject && t.d.rejected.Due(time.Now(), time.Minute)
 	g.mu.Unlock()
 	if warn {
-		g.c.cl.Logger().Warn("kafka consumer: a record was rejected and is skipped; this is logged once a minute",
+		t.c.cl.Logger().Warn("kafka consumer: a record was rejected and is skipped; this is logged once a minute",
 			"group", g.cfg.ID, "topic", t.Topic, "partition", t.Partition, "offset", at.offset)
 	}
-	if counted && g.c.cfg.UntilEnd {
-		g.c.driver.WakeReader()
+	if counted && t.c.cfg.UntilEnd {
+		t.c.driver.WakeReader()
 	}
 }
 
@@ -103,7 +109,7 @@ func (t *deliveryTracker) apply(at ticket, kind machine.AnswerKind) bool {
 // deliverAgain makes a released record deliverable after the default backoff of Run.
 func (t *deliveryTracker) deliverAgain(seq uint64) {
 	t.releases[seq]++
-	seam.MeterOf(t.g.c.cl).RecordRetries.Add(1)
+	seam.MeterOf(t.c.cl).RecordRetries.Add(1)
 	o := DefaultRunOptions()
 	backoff := clientmachine.Backoff{First: o.RetryBackoff, Most: o.RetryBackoffMax}
 	time.AfterFunc(wait.Backoff(backoff, t.releases[seq], 0), func() {
@@ -115,7 +121,7 @@ func (t *deliveryTracker) deliverAgain(seq uint64) {
 }
 
 // stalled reports the oldest delivery if it has been open for limit.
-func (t *deliveryTracker) stalled(now time.Time, limit time.Duration) *Stall {
+func (t *deliveryTracker) stalled(now time.Time, limit time.Duration) *stall {
 	first, ok := t.work.First()
 	at := ticket{seq: first.Seq, releases: t.releases[first.Seq], offset: first.Item.Offset}
 	switch {
@@ -124,9 +130,9 @@ func (t *deliveryTracker) stalled(now time.Time, limit time.Duration) *Stall {
 	case t.since.IsZero() || at != t.oldest:
 		t.since = now
 	case now.Sub(t.since) >= limit:
-		stall := &Stall{TopicPartition: t.TopicPartition, Offset: at.offset, For: now.Sub(t.since)}
+		found := &stall{TopicPartition: t.TopicPartition, Offset: at.offset, For: now.Sub(t.since)}
 		t.since = now // report it again only after another limit
-		return stall
+		return found
 	}
 	t.oldest = at
 	return nil

@@ -38,15 +38,6 @@ type engine struct {
 	loan    loan
 }
 
-// engine returns the running call of Run or RunBatches, or nil. g.mu is held.
-func (g *group) engine() *engine {
-	if g.pump == nil {
-		return nil
-	}
-	e, _ := g.pump.sink.(*engine)
-	return e
-}
-
 // runEngine runs an engine until ctx ends, the consumer is closed, or a handler fails permanently. It then waits for the
 // handlers and commits what they have finished.
 func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
@@ -76,7 +67,7 @@ func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 func (e *engine) feed() error {
 	most, _ := e.bufferLimits()
 	for {
-		g, failed, err := e.g.c.reader.Next(e.live, true)
+		g, failed, err := e.c.reader.Next(e.live, true)
 		switch {
 		case err != nil:
 		case failed != nil:
@@ -102,7 +93,7 @@ func (e *engine) fail(err error) {
 
 // bufferLimits implements sink, and needs no lock. RunBatches needs space for all running batches and one more.
 func (e *engine) bufferLimits() (records, bytes int) {
-	o, bytes := e.run, e.g.c.cfg.MaxPartitionBytes
+	o, bytes := e.run, e.c.cfg.MaxPartitionBytes
 	if e.batch == nil {
 		return o.Buffer, bytes
 	}

@@ -16,18 +16,18 @@ var (
 	// ErrClosed ends every loop and call of a consumer that was closed.
 	ErrClosed = fetch.ErrClosed
 	// ErrBusy means that another goroutine already reads from this consumer.
-	ErrBusy = errors.New("another loop or Poll is reading from this consumer")
+	ErrBusy = errBusy
 	// ErrNotAssigned is returned by Seek, Pause and Resume for a partition that the consumer does not read.
-	ErrNotAssigned = errors.New("the partition is not assigned to this consumer")
+	ErrNotAssigned = errNotAssigned
 
 	// ErrNoGroup is returned by Run, Serve and commits if the consumer has no group, and by Subscribe if its partitions are
 	// assigned.
-	ErrNoGroup = errors.New("consumer has no group: set Group with Topics, or with Assign to store offsets only")
+	ErrNoGroup = errNoGroup
 	// ErrInTransaction is returned by commits, Run and Serve while txn.Session.Pipe or Consume commits the offsets of the consumer.
 	// If the outcome of the last transaction is unknown, that lasts until the session learns it, or is closed.
-	ErrInTransaction = errors.New("transactions commit the offsets of this consumer; end Pipe or Consume, and close the session if its last transaction has no known outcome")
+	ErrInTransaction = errInTransaction
 	// ErrGroupInUse is returned by commits of a consumer with Assign while its group has members (UNKNOWN_MEMBER_ID).
-	ErrGroupInUse = errors.New("cannot commit: the group has active members")
+	ErrGroupInUse = errGroupInUse
 	// ErrRevoked is the cause when a rebalance or Remove took a partition away.
 	ErrRevoked = groupmember.ErrRevoked
 	// ErrLost means that a partition was lost before the member could give it up. Another member may read it already.

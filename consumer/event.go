@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -120,7 +121,7 @@ func (c *Consumer) notice(n machine.Notice) {
 		c.cl.Logger().Info("kafka consumer: the other system is back", "text", text)
 	}
 	if c.cfg.OnEvent != nil {
-		callIsolated(func() { c.cfg.OnEvent(e) })
+		goroutine.Isolate(func() { c.cfg.OnEvent(e) })
 	}
 }
 
@@ -188,17 +189,4 @@ func (c *Consumer) warnDeadLetter(e *Event) {
 	}
 	c.cl.Logger().Warn("kafka consumer: a record could not be processed and is in the dead-letter topic", "topic", e.Topic, "partition", e.Partition,
 		"text", e.text(), "records", records)
-}
-
-// formatPartitions formats up to ten partitions for the log.
-func formatPartitions(parts []TopicPartition) string {
-	const most = 10
-	var names []string
-	for _, tp := range parts[:min(len(parts), most)] {
-		names = append(names, tp.String())
-	}
-	if more := len(parts) - most; more > 0 {
-		names = append(names, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(names, ", ")
 }

@@ -1,17 +1,17 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
@@ -30,15 +30,13 @@ import (
 // one for each set of partitions that is being started or revoked; and, with manual assignment, one for commits. Close
 // ends them all.
 type group struct {
-	c          *Consumer
-	cfg        *GroupConfig
-	ctx        context.Context // ends after the last commit of Close
-	cancel     context.CancelCauseFunc
-	drainCtx   context.Context // ends when Close can no longer wait for records in progress
-	endDrains  context.CancelFunc
-	work       clientseam.Goroutines // refuses once Close waits for it, even if the member has not ended by then
-	deliveries *deliverer
-	matcher    *topics.Matcher // nil with manual assignment
+	cfg       groupConfig
+	ctx       context.Context // ends after the last commit of Close
+	cancel    context.CancelCauseFunc
+	drainCtx  context.Context // ends when Close can no longer wait for records in progress
+	endDrains context.CancelFunc
+	work      clientseam.Goroutines // refuses once Close waits for it, even if the member has not ended by then
+	matcher   *topics.Matcher       // nil with manual assignment
 
 	draining  atomic.Int32 // partitions being drained; while positive, readers notify changed
 	left      atomic.Bool  // the member left after a stall; the next read rejoins
@@ -51,7 +49,7 @@ type group struct {
 	member       membership  // nil until the consumer joins
 	standalone   *standalone // set once, for manually assigned partitions; member is then the same
 	claims       map[TopicPartition]*claim
-	pump         *pump                        // set while Run or Serve is running, and from a call of Deliveries on
+	feeder       feeder                       // set while Run or Serve is running, and from a call of Deliveries on
 	lastRead     map[TopicPartition]wire.UUID // see rememberTopic
 	runErr       error                        // the error of the last Run or Serve, until the next call that reads
 	matched      []string                     // the topics of a mixed subscription; nil until they are known
@@ -60,31 +58,60 @@ type group struct {
 	intake       *intake                      // set while transactions commit the offsets
 	transacted   bool                         // the last read was for a transaction, so automatic commits are off
 	changed      wait.Signal                  // wakes waitUntil
-	readerID     string                       // goroutineID of the reading loop
+	readerID     string                       // goroutine.ID of the reading loop
 	idle         bool                         // Close was called, and no loop will request more records
 	committing   bool                         // an automatic commit is in flight
 	overtaken    wait.Every                   // limits the warnings of warnIfOvertaken
 	failure      error                        // errors of the final commits, for Close to return
+	delivered    []*fetch.Cell                // partitions of the records that a loop has delivered last
 	missed       map[TopicPartition]missed
 	closed       bool // Close has ended all claims, and nothing can be committed any more
 }
 
-func newGroup(c *Consumer) *group {
-	g := &group{c: c, cfg: &c.cfg.Group, claims: map[TopicPartition]*claim{}, missed: map[TopicPartition]missed{},
+// newGroup makes a group. It joins with the first call that needs a member.
+func newGroup(cfg groupConfig) *group {
+	g := &group{cfg: cfg, claims: map[TopicPartition]*claim{}, missed: map[TopicPartition]missed{},
 		lastRead: map[TopicPartition]wire.UUID{}}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	g.drainCtx, g.endDrains = context.WithCancel(g.ctx)
-	g.deliveries = newDeliverer(g)
-	g.origins = &topics.Origins{Client: c.cl, Ctx: g.ctx, Go: g.work.Go, Claims: g.countClaims}
-	if c.cfg.joins() {
-		g.origins.Group = g.cfg.ID
+	g.origins = &topics.Origins{Client: cfg.Client, Ctx: g.ctx, Go: g.work.Go, Claims: g.countClaims}
+	if cfg.Member != nil {
+		g.origins.Group = cfg.ID
 		g.startMatching()
 	} else {
 		g.standalone = &standalone{g: g, next: map[TopicPartition]*claim{}}
-		g.member = g.c.observed(g.standalone)
+		g.member = g.observed(g.standalone)
 		g.work.Go(g.runTimers) // ends with g.ctx
 	}
 	return g
+}
+
+// manual reports whether the application assigns the partitions.
+func (g *group) manual() bool { return g.standalone != nil }
+
+// joined joins the group if necessary. After it has succeeded, g.current is not nil.
+func (g *group) joined() error {
+	if err := g.join(); err != nil {
+		return err
+	}
+	if g.current() == nil {
+		return ErrClosed
+	}
+	return nil
+}
+
+// prepare joins the group for a call that reads, or joins again after an error.
+func (g *group) prepare(ctx context.Context) error {
+	if err := g.awaitMatched(ctx); err != nil {
+		return err
+	}
+	return cmp.Or(g.join(), g.rejoin())
+}
+
+// note reports an event of the membership to observers, the logger and OnEvent.
+func (g *group) note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
+	g.cfg.Driver.Notify(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere,
+		Reason: reason, Err: err})
 }
 
 func (g *group) countClaims() int {
@@ -95,7 +122,7 @@ func (g *group) countClaims() int {
 
 // subscribing records the metadata of topics before the consumer reads them; nil means all topics.
 func (g *group) subscribing(names []string) {
-	if g.c.cfg.From.Relative() { // otherwise the start does not depend on when it is looked up
+	if g.cfg.From.Relative() { // otherwise the start does not depend on when it is looked up
 		g.origins.Record(names)
 	}
 }
@@ -107,16 +134,12 @@ func (g *group) join() error {
 	if g.member != nil || g.closing() { // Close would not see a member that starts now
 		return nil
 	}
-	if g.c.cfg.Pattern != "" {
-		g.subscribing(nil)
-	} else {
-		g.subscribing(g.c.cfg.Topics)
-	}
+	g.subscribing(g.cfg.Member.Topics) // nil with a pattern
 	if err := g.start(); err != nil {
 		return err
 	}
 	g.work.Go(g.runTimers) // ends with g.ctx
-	g.c.warnIfMissing(g.c.cfg.Topics)
+	g.cfg.OnJoin()
 	return nil
 }
 
@@ -127,7 +150,7 @@ func (g *group) rejoin() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	recoverable := g.memberErr != nil && !errors.Is(g.memberErr, ErrFenced)
-	if !recoverable || g.closing() || !g.c.driver.Recover() {
+	if !recoverable || g.closing() || !g.cfg.Driver.Recover() {
 		return nil
 	}
 	g.memberErr = nil
@@ -137,16 +160,16 @@ func (g *group) rejoin() error {
 
 // start starts a member with the present subscription. g.mu is held.
 func (g *group) start() error {
-	cfg := g.c.cfg.member()
+	cfg := *g.cfg.Member
 	cfg.Topics, cfg.Pattern = g.memberTopics()
 	cfg.Listener = listener{g}
 	cfg.OnEnd = g.onMemberEnd
 	seam.Owned(&cfg)
-	m, err := groupmember.Start(g.c.cl, func(c *groupmember.Config) { *c = cfg })
+	m, err := groupmember.Start(g.cfg.Client, func(c *groupmember.Config) { *c = cfg })
 	if err != nil {
 		return fmt.Errorf("consumer: %w", err)
 	}
-	g.member = g.c.observed(m)
+	g.member = g.observed(m)
 	return nil
 }
 
@@ -157,25 +180,6 @@ func (g *group) current() membership {
 	return g.member
 }
 
-// joined returns the group and its membership, and joins first if necessary.
-func (c *Consumer) joined() (*group, membership, error) {
-	if c.queue != nil {
-		return nil, nil, ErrSharing
-	}
-	if c.group == nil {
-		return nil, nil, ErrNoGroup
-	}
-	if err := c.group.join(); err != nil {
-		return nil, nil, err
-	}
-	c.group.mu.Lock()
-	defer c.group.mu.Unlock()
-	if c.group.member == nil {
-		return nil, nil, ErrClosed
-	}
-	return c.group, c.group.member, nil
-}
-
 // onMemberEnd is called when the member ends. A non-nil error ends the current or next reading loop.
 func (g *group) onMemberEnd(err error) {
 	if err == nil {
@@ -183,21 +187,12 @@ func (g *group) onMemberEnd(err error) {
 	}
 	err = g.groupError("Join", err)
 	if !errors.Is(err, errcode.SaslAuthenticationFailed) { // the client has already logged the failed authentication
-		g.c.cl.Logger().Warn("kafka consumer: the membership has ended", "group", g.cfg.ID, "error", err)
+		g.cfg.Client.Logger().Warn("kafka consumer: the membership has ended", "group", g.cfg.ID, "error", err)
 	}
 	g.mu.Lock()
 	g.memberErr = err
 	g.mu.Unlock()
-	g.c.driver.Report(err, true)
-}
-
-// groupError adds the group id and the operation to err, unless it is a *client.OpError already.
-func (g *group) groupError(op string, err error) error {
-	var e *client.OpError
-	if errors.As(err, &e) {
-		return err
-	}
-	return fmt.Errorf("consumer: group %q: %s: %w", g.cfg.ID, op, err)
+	g.cfg.Driver.Report(err, true)
 }
 
 // waitUntil waits until holds returns true, and returns false if ctx ends first. It calls holds under g.mu after each
@@ -215,19 +210,7 @@ func (g *group) waitUntil(ctx context.Context, holds func() bool) bool {
 
 // sorted lists the claims by topic and partition. g.mu is held.
 func (g *group) sorted() []*claim {
-	return slices.SortedFunc(maps.Values(g.claims), func(a, b *claim) int { return compare(a.TopicPartition, b.TopicPartition) })
-}
-
-func compare(a, b TopicPartition) int {
-	if n := strings.Compare(a.Topic, b.Topic); n != 0 {
-		return n
-	}
-	return int(a.Partition) - int(b.Partition)
-}
-
-// note reports an event of the membership to observers, the logger and OnEvent.
-func (g *group) note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
-	g.c.note(kind, tp, reason, err)
+	return slices.SortedFunc(maps.Values(g.claims), func(a, b *claim) int { return topics.Compare(a.TopicPartition, b.TopicPartition) })
 }
 
 // runTimers runs automatic commits and stall detection until the consumer is closed.
@@ -247,7 +230,7 @@ func (g *group) runTimers() {
 			return
 		case <-commit.C:
 			if g.cfg.AutoCommit {
-				g.commitAsync()
+				g.autoCommit()
 			}
 		case now := <-look.C:
 			watch.check(now)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -19,9 +21,9 @@ func (l listener) Assigned(a groupmember.Assignment) {
 	g := l.g
 	switch {
 	case len(a.Added) > 0:
-		g.c.cl.Logger().Info("kafka consumer: got partitions", "group", g.cfg.ID, "partitions", formatPartitions(a.Added), "all", len(a.All))
+		g.cfg.Client.Logger().Info("kafka consumer: got partitions", "group", g.cfg.ID, "partitions", topics.Format(a.Added), "all", len(a.All))
 	case len(a.All) == 0:
-		g.c.cl.Logger().Info("kafka consumer: in the group, without partitions for now", "group", g.cfg.ID)
+		g.cfg.Client.Logger().Info("kafka consumer: in the group, without partitions for now", "group", g.cfg.ID)
 		return
 	default:
 		return
@@ -43,7 +45,7 @@ func (l listener) Assigned(a groupmember.Assignment) {
 		g.note(machine.NoticeAssigned, tp, fmt.Sprintf("generation %d", a.Generation.ID), nil)
 	}
 	if f := g.cfg.OnAssigned; f != nil {
-		callIsolated(func() { f(g.ctx, a.Added) })
+		goroutine.Isolate(func() { f(g.ctx, a.Added) })
 	}
 	g.work.Go(func() { g.startClaims(claims) }) // ends when they are started, lost or revoked, or with g.ctx
 }
@@ -54,7 +56,7 @@ func (l listener) Revoked(parts []TopicPartition, done func()) {
 	if l.g.closing() {
 		cause = ErrClosed
 	} else {
-		l.g.c.cl.RefreshMetadata() // the topic may have been deleted, and no fetch will report that now
+		l.g.cfg.Client.RefreshMetadata() // the topic may have been deleted, and no fetch will report that now
 	}
 	l.g.revoke(parts, cause, done)
 }
@@ -100,15 +102,15 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 		g.note(machine.NoticeLost, tp, "records in progress are not committed", cause)
 	}
 	if len(lost) > 0 {
-		g.c.cl.Logger().Warn("kafka consumer: partitions are lost; records in progress will be processed again", "group", g.cfg.ID, "partitions", formatPartitions(lost), "cause", cause)
+		g.cfg.Client.Logger().Warn("kafka consumer: partitions are lost; records in progress will be processed again", "group", g.cfg.ID, "partitions", topics.Format(lost), "cause", cause)
 	}
 	if f := g.cfg.OnLost; f != nil && len(lost) > 0 {
-		callIsolated(func() { f(g.ctx, lost, cause) })
+		goroutine.Isolate(func() { f(g.ctx, lost, cause) })
 	}
 }
 
 // closing reports whether Close was called.
-func (g *group) closing() bool { return g.c.closing.Load() }
+func (g *group) closing() bool { return g.cfg.Closing.Load() }
 
 // step passes an event to the claim's state machine, and applies the effects that concern only this claim. The caller
 // applies the others, in the order of machine.ClaimEffects. g.mu is held.
@@ -129,7 +131,7 @@ func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 		if in := c.g.intake; in != nil && c.cell != nil && c.cell.Held() {
 			in.lose(c)
 		}
-		c.tracker.close(cause)
+		c.tracker.Close(cause)
 	}
 	return eff
 }
@@ -138,7 +140,7 @@ func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 // owner.
 func (g *group) releaseClaims(claims []*claim, cause error) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(g.drainCtx, g.cfg.drain())
+	ctx, cancel := context.WithTimeout(g.drainCtx, g.cfg.DrainTimeout)
 	next := 0 // each check begins at the claim that was in use last time, and not at those that have drained
 	g.waitUntil(ctx, func() bool {
 		for range claims {
@@ -170,7 +172,7 @@ func (g *group) releaseClaims(claims []*claim, cause error) {
 	}
 	g.mu.Unlock()
 	if late > 0 {
-		g.c.cl.Logger().Warn("kafka consumer: partitions are given up with records in progress, which will be processed again",
+		g.cfg.Client.Logger().Warn("kafka consumer: partitions are given up with records in progress, which will be processed again",
 			"group", g.cfg.ID, "partitions", late, "waited", time.Since(began).Round(time.Millisecond))
 	}
 	if g.standalone == nil {
@@ -185,22 +187,11 @@ func (g *group) notifyRevoked(parts []TopicPartition) {
 		g.note(machine.NoticeRevoked, tp, "", nil)
 	}
 	if len(parts) > 0 {
-		g.c.cl.Logger().Info("kafka consumer: gives partitions up", "group", g.cfg.ID, "partitions", formatPartitions(parts))
+		g.cfg.Client.Logger().Info("kafka consumer: gives partitions up", "group", g.cfg.ID, "partitions", topics.Format(parts))
 	}
 	if f := g.cfg.OnRevoked; f != nil && len(parts) > 0 {
-		callIsolated(func() { f(g.ctx, parts) })
+		goroutine.Isolate(func() { f(g.ctx, parts) })
 	}
-}
-
-// callIsolated calls an application's function in its own goroutine and waits for it. If the function calls runtime.Goexit, as
-// t.FailNow does, it does not end a goroutine of the consumer.
-func callIsolated(f func()) {
-	done := make(chan struct{})
-	go func() { // ends with f
-		defer close(done)
-		f()
-	}()
-	<-done
 }
 
 // commitFinal makes the final commit for revoked claims, and ends them.
@@ -219,7 +210,7 @@ func (g *group) commitFinal(claims []*claim, cause error) {
 	g.mu.Unlock()
 	g.autoCommitMu.Unlock()
 	if len(offsets) > 0 {
-		ctx, cancel := context.WithTimeout(g.ctx, max(g.cfg.MaxPollInterval-g.cfg.drain(), time.Second))
+		ctx, cancel := context.WithTimeout(g.ctx, max(g.cfg.MaxPollInterval-g.cfg.DrainTimeout, time.Second))
 		err := g.current().Commit(ctx, offsets)
 		cancel()
 		if err == nil {

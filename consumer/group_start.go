@@ -30,8 +30,8 @@ func (g *group) startClaims(claims []*claim) {
 			c.startErr = err
 		}
 		g.mu.Unlock()
-		g.c.driver.Report(g.groupError("finding where to start", err), false)
-		if wait.Sleep(g.ctx, topics.StartBackoff(g.c.cl, attempt)) != nil {
+		g.cfg.Driver.Report(g.groupError("finding where to start", err), false)
+		if wait.Sleep(g.ctx, topics.StartBackoff(g.cfg.Client, attempt)) != nil {
 			return
 		}
 	}
@@ -90,7 +90,7 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	if len(unknown) == 0 {
 		return nil
 	}
-	g.c.driver.Connect(unknown)
+	g.cfg.Driver.Connect(unknown)
 	committed, err := g.current().Committed(ctx, unknown...)
 	if err != nil {
 		return err
@@ -114,13 +114,12 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 // offset is committed before the first fetch. Otherwise a crash before the first commit would restart at a later
 // offset, and skip the records in between.
 func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
-	where := g.c.cfg.From
-	timestamp, moves := where.Moves(time.Now())
+	timestamp, moves := g.cfg.From.Moves(time.Now())
 	if !moves || len(claims) == 0 {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		for _, c := range claims {
-			g.startReading(c, g.c.cfg.start(), position{Offset: -1, Epoch: -1})
+			g.startReading(c, g.cfg.Start, position{Offset: -1, Epoch: -1})
 		}
 		return nil
 	}
@@ -162,7 +161,7 @@ func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
 		}
 		g.startReading(c, machine.AtPosition(p), committed)
 		if young[c.TopicPartition] {
-			g.c.driver.Notify(machine.Notice{Kind: machine.NoticeStarted, TopicPartition: c.TopicPartition, Broker: -1, Old: nowhere, New: p, Where: machine.Earliest,
+			g.cfg.Driver.Notify(machine.Notice{Kind: machine.NoticeStarted, TopicPartition: c.TopicPartition, Broker: -1, Old: nowhere, New: p, Where: machine.Earliest,
 				Reason: "the partition is younger than the group"})
 		}
 	}
@@ -173,7 +172,7 @@ func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
 func (g *group) firstOffsets(ctx context.Context, timestamps map[TopicPartition]int64) (map[TopicPartition]int64, error) {
 	out := map[TopicPartition]int64{}
 	for len(timestamps) > 0 {
-		found, err := g.c.listOffsets(ctx, "finding where to start", g.c.cfg.Isolation, timestamps)
+		found, err := g.cfg.ListOffsets(ctx, timestamps)
 		if err != nil {
 			return nil, err
 		}
@@ -195,10 +194,8 @@ func (g *group) startReading(c *claim, from where, committed position) {
 		return
 	}
 	c.committed = committed
-	g.c.driver.Step(machine.Added{TopicPartition: c.TopicPartition, Start: from, Paused: c.paused, TopicID: g.lastRead[c.TopicPartition]})
+	g.cfg.Driver.Step(machine.Added{TopicPartition: c.TopicPartition, Start: from, Paused: c.paused, TopicID: g.lastRead[c.TopicPartition]})
 	delete(g.lastRead, c.TopicPartition)
-	c.cell = g.c.driver.Cell(c.TopicPartition) // nil if the consumer is closed
-	if g.pump != nil {
-		g.pump.attach(c)
-	}
+	c.cell = g.cfg.Driver.Cell(c.TopicPartition) // nil if the consumer is closed
+	g.attach(c)
 }

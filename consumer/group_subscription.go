@@ -14,11 +14,10 @@ const noTopic = "no topic matches yet"
 
 // startMatching starts to look for the topics of mixed subscriptions, if the configuration allows any.
 func (g *group) startMatching() {
-	cfg := &g.c.cfg
-	s := cfg.subscription()
+	s, every := g.cfg.Subscribed.Load(), g.cfg.Member.DiscoverEvery
 	g.matcher = topics.NewMatcher(s)
 	if s.Mixed() {
-		g.work.Go(func() { g.matcher.Run(g.ctx, g.c.cl, cfg.DiscoverEvery, g.onMatched) }) // ends with g.ctx
+		g.work.Go(func() { g.matcher.Run(g.ctx, g.cfg.Client, every, g.onMatched) }) // ends with g.ctx
 	}
 }
 
@@ -41,7 +40,7 @@ func (g *group) onMatched(names []string) {
 
 // awaitMatched waits for the first topics of a mixed subscription, so that the member joins only once.
 func (g *group) awaitMatched(ctx context.Context) error {
-	if s := g.c.subscribed.Load(); s == nil || !s.Mixed() {
+	if s := g.cfg.Subscribed.Load(); s == nil || !s.Mixed() {
 		return nil
 	}
 	if g.waitUntil(ctx, func() bool { return g.matched != nil || g.member != nil || g.closed }) {
@@ -52,7 +51,7 @@ func (g *group) awaitMatched(ctx context.Context) error {
 
 // memberTopics returns what a new member subscribes to. g.mu is held.
 func (g *group) memberTopics() (names []string, re2 string) {
-	switch s := g.c.subscribed.Load(); {
+	switch s := g.cfg.Subscribed.Load(); {
 	case !s.Mixed():
 		return s.Topics, s.RE2
 	case len(g.matched) == 0:
@@ -68,7 +67,7 @@ func (g *group) subscribe(s *topics.Subscription) error {
 		return err
 	}
 	g.subscribing(s.Topics)
-	before := g.c.subscribed.Load()
+	before := g.cfg.Subscribed.Load()
 	g.matcher.Set(s)
 	g.mu.Lock()
 	g.matched = nil // the member may no longer have these names
@@ -84,19 +83,18 @@ func (g *group) subscribe(s *topics.Subscription) error {
 		g.matcher.Set(before)
 		return err
 	}
-	g.c.subscribed.Store(s)
+	g.cfg.Subscribed.Store(s)
 	return nil
 }
 
 // subscriber returns the group member, and joins first if necessary. It fails if the partitions are assigned manually.
 func (g *group) subscriber() (*groupmember.Member, error) {
-	_, m, err := g.c.joined()
-	if err != nil {
+	if err := g.joined(); err != nil {
 		return nil, err
 	}
-	member, ok := unobserved(m).(*groupmember.Member)
+	member, ok := unobserved(g.current()).(*groupmember.Member)
 	if !ok {
-		return nil, fmt.Errorf("%w: the partitions of this one are assigned", ErrNoGroup)
+		return nil, fmt.Errorf("%w: the partitions of this one are assigned", errNoGroup)
 	}
 	return member, nil
 }

@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -110,31 +108,6 @@ func (h *Health) addRetries(r *Consumer) {
 	for _, problem := range of.Problems {
 		h.Problems = append(h.Problems, "retry topics: "+problem)
 	}
-}
-
-func (g *group) health() (joined bool, ended error) {
-	g.mu.Lock()
-	m := g.member
-	refusal := g.memberErr
-	gaveUp := g.runErr
-	g.mu.Unlock()
-	return g.standalone != nil || (m != nil && refusal == nil && m.Generation().ID >= 0), cmp.Or(refusal, gaveUp)
-}
-
-// problems describes the partitions that this member has and does not read.
-func (g *group) problems() (problems []string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for tp, c := range g.claims {
-		if c.startErr != nil && c.state.State() == machine.ClaimStarting {
-			problems = append(problems, fmt.Sprintf("%s cannot start: %v", tp, c.startErr))
-		}
-		if t, ok := c.tracker.(*serveTracker); ok && t.refusing && c.reading() {
-			problems = append(problems, fmt.Sprintf("%s is not read: its handler of Serve has returned", tp))
-		}
-	}
-	slices.Sort(problems)
-	return problems
 }
 
 func (q *queue) health() (joined, reading bool, ended error) {

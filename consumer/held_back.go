@@ -108,3 +108,22 @@ func (t *runTracker) whyHeldBack(first uint64, failed *job, hangs bool) (string,
 	}
 	return "", nil
 }
+
+// check implements sink.
+func (e *engine) check(watch *stallWatch, now time.Time) (*stall, string) {
+	watch.forgetLoop()
+	e.releaseResumed()
+	e.warnHeldBack(now)
+	var slowest *worker
+	for w := range e.workers {
+		overdue := w.claim != nil && !w.reported && now.Sub(w.since) >= watch.limit
+		if overdue && (slowest == nil || w.startedBefore(slowest)) {
+			slowest = w
+		}
+	}
+	if w := slowest; w != nil {
+		w.reported = true
+		return &stall{TopicPartition: w.claim.TopicPartition, Offset: w.current(), For: now.Sub(w.since)}, w.id
+	}
+	return nil, ""
+}

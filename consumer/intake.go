@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -26,59 +25,49 @@ type intake struct {
 // watch cancels the contexts of one call of Watch.
 type watch struct{ reading, handling context.CancelCauseFunc }
 
-func init() {
-	hooks.Intake = func(c any) (any, error) { return c.(*Consumer).beginIntake() }
-	hooks.AwaitCommits = func(ctx context.Context, in any) error {
-		select {
-		case <-in.(*intake).clear:
-			return nil
-		case <-ctx.Done():
-			return fmt.Errorf("consumer: a commit from before the transaction has no outcome yet: %w", context.Cause(ctx))
-		}
-	}
-}
-
-// beginIntake implements seam.IntakeOf.
-func (c *Consumer) beginIntake() (any, error) {
-	if c.cfg.UntilEnd {
-		return nil, errors.New("consumer: UntilEnd does not work with transactions: make the consumer without it, and end ctx when there is enough")
-	}
-	g, m, err := c.joined()
-	if err != nil {
-		return nil, err
-	}
+// beginIntake lets transactions commit the offsets, until Release. The group is joined.
+func (g *group) beginIntake() (*intake, error) {
 	in := &intake{g: g, clear: make(chan struct{})}
 	g.autoCommitMu.Lock() // lets an automatic commit that has begun be queued first
 	defer g.autoCommitMu.Unlock()
 	g.mu.Lock()
-	if !c.reader.Entered() {
-		g.deliveries.remove()
+	if !g.cfg.Reader.Entered() {
+		g.yield()
 	}
-	busy := g.intake != nil || g.pump != nil
+	busy := g.intake != nil || g.feeder != nil
 	if !busy {
 		g.intake, g.transacted = in, true
 		g.inTxn.Store(true)
 	}
 	g.mu.Unlock()
 	if busy {
-		return nil, ErrBusy
+		return nil, errBusy
 	}
-	unobserved(m).CommitAsync(nil, func(error) { close(in.clear) }) // commits finish in order, and an empty one sends nothing
+	unobserved(g.current()).CommitAsync(nil, func(error) { close(in.clear) }) // commits finish in order, and an empty one sends nothing
 	return in, nil
 }
 
-// Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member. If a partition is
-// lost while you process its records, the ID is -1 until you request more. Then txn.Tx.SendOffsets rejects their
-// offsets.
-func (c *Consumer) Generation() groupmember.Generation {
-	current := c.generation() // read before the claims, for the reason given in Portion
+// awaitCommits waits for the commits that began before beginIntake.
+func (in *intake) awaitCommits(ctx context.Context) error {
+	select {
+	case <-in.clear:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("consumer: a commit from before the transaction has no outcome yet: %w", context.Cause(ctx))
+	}
+}
+
+// deliveredIn returns the generation in which the records in progress were delivered. Its ID is -1 if one of their
+// partitions is lost.
+func (g *group) deliveredIn() groupmember.Generation {
+	current := g.generation() // read before the claims, for the reason given in Portion
 	if current.ID < 0 {
 		return current
 	}
-	c.group.mu.Lock()
-	defer c.group.mu.Unlock()
-	for _, cell := range c.delivered {
-		cl := c.group.claims[cell.TopicPartition]
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, cell := range g.delivered {
+		cl := g.claims[cell.TopicPartition]
 		lost := cl == nil || cl.cell != cell || !cl.committable()
 		if cell.Held() && lost {
 			current.ID = -1
@@ -87,17 +76,11 @@ func (c *Consumer) Generation() groupmember.Generation {
 	return current
 }
 
-func (c *Consumer) generation() groupmember.Generation {
-	if c.group == nil {
-		return groupmember.Generation{ID: -1}
+func (g *group) generation() groupmember.Generation {
+	if m := g.current(); m != nil {
+		return m.Generation()
 	}
-	c.group.mu.Lock()
-	m := c.group.member
-	c.group.mu.Unlock()
-	if m == nil {
-		return groupmember.Generation{ID: -1}
-	}
-	return m.Generation()
+	return groupmember.Generation{ID: -1}
 }
 
 // Portion returns the offsets that the transaction has to commit.
@@ -106,7 +89,7 @@ func (in *intake) Portion() (hooks.Portion, error) {
 	// Read the generation first. A claim never comes back, so partitions that are still owned afterwards were owned in
 	// that generation. In the other order, a member that was expelled and rejoined in between would commit its old
 	// offsets under its new generation.
-	p := hooks.Portion{Group: g.cfg.ID, Generation: g.c.generation(), Offsets: map[TopicPartition]Offset{}}
+	p := hooks.Portion{Group: g.cfg.ID, Generation: g.generation(), Offsets: map[TopicPartition]Offset{}}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if in.broken != nil {
@@ -242,14 +225,11 @@ func (c *claim) settle() {
 	c.loop.txnOffset, c.loop.portionOffset = nowhere, -1
 }
 
-// nowhere is the unknown position.
-var nowhere = position{Offset: -1, Epoch: -1}
-
 // Rewind seeks back to the committed offsets after an aborted transaction.
 func (in *intake) Rewind(ctx context.Context) error {
 	g := in.g
-	if err := g.c.checkContext(ctx, "going back to the committed offsets"); err != nil {
-		return err
+	if ctx.Err() != nil {
+		return g.groupError("going back to the committed offsets", context.Cause(ctx))
 	}
 	var sent []TopicPartition
 	g.mu.Lock()
@@ -379,7 +359,7 @@ func (in *intake) Release() {
 			c.loop.forgetTransaction()
 		}
 	}
-	g.intake, g.transacted = nil, !g.c.reader.Entered() // a loop may have started while the last transaction's result was unknown
+	g.intake, g.transacted = nil, !g.cfg.Reader.Entered() // a loop may have started while the last transaction's result was unknown
 	g.inTxn.Store(false)
 	g.changed.Notify()
 }

@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -18,7 +17,7 @@ func (c *Consumer) checkReadContext(ctx context.Context) error {
 		return nil
 	}
 	if c.group != nil && c.reader.Enter() {
-		c.markDone()
+		c.group.markDone()
 		c.reader.Leave()
 	}
 	return context.Cause(ctx)
@@ -69,10 +68,7 @@ func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err err
 		return nil, ErrSharing
 	}
 	if c.group != nil {
-		if err := c.group.awaitMatched(ctx); err != nil {
-			return nil, err
-		}
-		if err := cmp.Or(c.group.join(), c.group.rejoin()); err != nil {
+		if err := c.group.prepare(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -84,8 +80,8 @@ func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err err
 	}
 	stop := c.reader.Watch(ctx)
 	if c.group != nil {
-		c.markDoneAndRejoin()
-		c.group.noteReader(w)
+		c.group.markDoneAndRejoin()
+		c.group.noteReader(w.deliveries)
 	} else {
 		c.polls.Add(1)
 	}
@@ -101,7 +97,7 @@ func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err err
 // next marks the delivered records as done, and returns the next batch for a loop.
 func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
 	if c.group != nil {
-		c.markDoneAndRejoin()
+		c.group.markDoneAndRejoin()
 	} else {
 		c.polls.Add(1)
 	}
@@ -113,101 +109,10 @@ func (c *Consumer) nextInPoll(ctx context.Context, wait bool) (*fetch.Reading, *
 	return c.reader.Next(ctx, wait)
 }
 
-// trackDelivery records that a batch is about to be delivered; how says which of its records then count as in progress. While
-// transactions commit the offsets, all of them do, until their transaction ends.
-func (c *Consumer) trackDelivery(g *fetch.Reading, how fetch.Holds) *incarnation {
+// trackDelivery is group.trackDelivery. Without a group, no record counts as in progress.
+func (c *Consumer) trackDelivery(batch *fetch.Reading, how fetch.Holds) *incarnation {
 	if c.group == nil {
 		return nil
 	}
-	keep := c.group.inTxn.Load()
-	g.Holds = how
-	if keep {
-		g.Holds = fetch.HoldAll
-		g.Keep()
-	}
-	c.group.mu.Lock()
-	defer c.group.mu.Unlock()
-	if n := len(c.delivered); !keep && (n == 0 || c.delivered[n-1] != g.Cell) {
-		c.delivered = append(c.delivered, g.Cell)
-	}
-	c.group.ticks.Add(1)
-	cl := c.group.claims[g.Cell.TopicPartition]
-	if cl == nil {
-		return nil
-	}
-	if cl.cell == g.Cell {
-		cl.followTopic()
-		cl.noteDelivered(max(g.From, g.Header.BaseOffset), g.Header.LastOffset())
-	}
-	return cl.incarnation
-}
-
-// markDoneAndRejoin marks all delivered records as done, and rejoins the group after a stall. The caller has the reader.
-func (c *Consumer) markDoneAndRejoin() {
-	if c.group.left.Load() {
-		c.group.rejoinAfterStall()
-	}
-	c.markDone()
-}
-
-// markDone marks all delivered records as done. The caller has the reader.
-func (c *Consumer) markDone() {
-	g := c.group
-	g.ticks.Add(1)
-	if g.cfg.AutoCommit && g.anyMissed.Load() {
-		g.mu.Lock()
-		g.forgetMissed() // events have reported them already
-		g.mu.Unlock()
-	}
-	if g.inTxn.Load() {
-		if g.draining.Load() > 0 {
-			g.mu.Lock()
-			g.changed.Notify() // a revocation may have withdrawn a record just before its delivery
-			g.mu.Unlock()
-		}
-		return
-	}
-	if len(c.delivered) == 0 {
-		return
-	}
-	g.mu.Lock() // Generation reads c.delivered
-	defer g.mu.Unlock()
-	for i, cell := range c.delivered {
-		cell.Unhold()
-		c.delivered[i] = nil
-	}
-	c.delivered = c.delivered[:0]
-	if g.draining.Load() > 0 {
-		g.changed.Notify()
-	}
-}
-
-// noteReader records that the calling goroutine has started to read.
-func (g *group) noteReader(w way) {
-	id := goroutineID()
-	g.mu.Lock()
-	if !w.deliveries {
-		g.deliveries.remove()
-	}
-	g.readerID = id
-	g.runErr = nil
-	g.transacted = g.intake != nil
-	g.mu.Unlock()
-}
-
-// rejoinAfterStall rejoins the group if the member left it because of a stall.
-func (g *group) rejoinAfterStall() {
-	if g.left.CompareAndSwap(true, false) {
-		m := g.current()
-		m.Resume()
-	}
-}
-
-// markIdle records that the last loop has ended during Close. Its last record stays unfinished, and Close need not
-// wait for it.
-func (g *group) markIdle() {
-	g.mu.Lock()
-	g.idle = true
-	g.changed.Notify()
-	g.mu.Unlock()
+	return c.group.trackDelivery(batch, how)
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
 // missed is a range of delivered records that can no longer be committed, because their partition is gone. The next
@@ -62,7 +64,7 @@ func (g *group) takeMissed() error {
 	if len(list) == 0 {
 		return nil
 	}
-	tp := slices.MinFunc(slices.Collect(maps.Keys(list)), compare)
+	tp := slices.MinFunc(slices.Collect(maps.Keys(list)), topics.Compare)
 	m, others := list[tp], ""
 	if len(list) > 1 {
 		others = fmt.Sprintf(", and of %d more partitions", len(list)-1)

@@ -103,10 +103,7 @@ func (c *Consumer) pausedByProgram(p PartitionState) bool {
 	if c.group == nil {
 		return p.Paused
 	}
-	c.group.mu.Lock()
-	defer c.group.mu.Unlock()
-	cl := c.group.claims[p.TopicPartition]
-	return (p.Paused && (cl == nil || cl.paused)) || (cl != nil && cl.tracker.resting())
+	return c.group.waitsOnPurpose(p.TopicPartition, p.Paused)
 }
 
 func (w *progress) sample(parts []PartitionState, paused func(PartitionState) bool, now time.Time) {

@@ -16,6 +16,7 @@ import (
 // there. A partition whose buffer is full is paused; the others go on. All fields are protected by group.mu, which is
 // never held while a handler runs.
 type pump struct {
+	c      *Consumer
 	g      *group
 	sink   sink
 	ctx    context.Context // the caller's
@@ -37,7 +38,7 @@ type sink interface {
 	// bufferLimits returns how many unfinished records and bytes one claim may have.
 	bufferLimits() (records, bytes int)
 	// check runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
-	check(w *stallWatch, now time.Time) (*Stall, string)
+	check(w *stallWatch, now time.Time) (*stall, string)
 }
 
 // errStopped ends the pump after a handler's failure.
@@ -53,11 +54,12 @@ func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), er
 			return nil, err
 		}
 	}
-	g, _, err := c.joined()
+	g, err := c.joined()
 	if err != nil {
 		return nil, err
 	}
-	p.ctx = ctx
+	p.c, p.g = c, g
+	p.sink, p.ctx = s, ctx
 	p.live, p.cancel = context.WithCancelCause(ctx)
 	leaveReader, err := c.enter(p.live, way{})
 	if err != nil {
@@ -69,7 +71,7 @@ func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), er
 		p.cancel(nil)
 	}
 	g.mu.Lock()
-	err = p.install(g, s)
+	err = g.install(p)
 	g.mu.Unlock()
 	if err != nil {
 		leave()
@@ -79,55 +81,28 @@ func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), er
 	return leave, nil
 }
 
-// install makes p the pump of the group. The caller has the reader, and g.mu is held.
-func (p *pump) install(g *group, s sink) error {
-	p.g, p.sink = g, s
-	if g.intake != nil {
-		return g.groupError("Run, Serve or Deliveries", ErrInTransaction)
-	}
-	g.pump = p
-	for _, cl := range g.sorted() {
-		if cl.reading() {
-			p.attach(cl)
-		}
-	}
-	return nil
-}
-
-// attach routes a claim's records to the sink. g.mu is held, and the claim is being read.
-func (p *pump) attach(cl *claim) {
-	if cl.pumped() || cl.cell == nil || p.stopping {
+func (p *pump) Attach(cl *claim) {
+	if p.stopping {
 		return
 	}
 	t := p.sink.track(cl)
 	b := t.base()
-	b.claim = cl
+	b.claim, b.c = cl, p.c
 	b.maxRecords, b.maxBytes = p.sink.bufferLimits()
-	cl.tracker = t
+	cl.track(t, nil)
 }
 
-// detach disconnects the claims after the handlers have returned. It rewinds each partition to its frontier, so that
-// the next reader misses nothing. g.mu is held.
-func (p *pump) detach() {
-	g := p.g
-	for _, cl := range g.claims {
-		if bufferOf(cl) == nil {
-			continue
-		}
-		done := cl.done()
-		if !cl.reading() {
-			cl.freeze(done, context.Canceled) // the partition is being revoked
-			continue
-		}
-		if done.Offset >= 0 && done.Offset != cl.cell.Position().Offset {
-			cl.rewind(done)
-		}
-		cl.track(&cl.loop, context.Canceled)
+func (p *pump) Check(w *stallWatch, now time.Time) (*stall, string) { return p.sink.check(w, now) }
+
+func (p *pump) Yield() {
+	if d, ok := p.sink.(*deliverer); ok {
+		d.remove()
 	}
-	g.pump = nil
-	g.c.driver.SetBusy(false)
-	g.c.driver.SetReaders(1)
-	g.changed.Notify()
+}
+
+func (p *pump) Retries() bool {
+	_, ok := p.sink.(*engine)
+	return ok
 }
 
 // fail ends the pump with an error. g.mu is held.
@@ -166,7 +141,7 @@ func (p *pump) finish(err error) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p.detach()
+	g.uninstall()
 	return err
 }
 
@@ -191,7 +166,7 @@ func (p *pump) wait(stalled bool) {
 // logOrEnd logs an error of the reader. It returns the error instead if the partition is halted, the member has
 // stalled, or FailFast is set.
 func (p *pump) logOrEnd(f *fetch.Failed) error {
-	c := p.g.c
+	c := p.c
 	err := c.partitionError(f)
 	if f.Halted || c.cfg.FailFast || errors.Is(err, ErrStalled) {
 		return err
@@ -202,7 +177,7 @@ func (p *pump) logOrEnd(f *fetch.Failed) error {
 
 // offer decodes up to most records of the open batch, and adds them to their claim. It returns their number.
 func (p *pump) offer(g *fetch.Reading, most int) int {
-	c := p.g.c
+	c := p.c
 	g.Keep() // handlers may keep the records, so their memory must not be reused
 	shared := templateOf(g, nil)
 	pin := g.MayPin()
@@ -242,18 +217,12 @@ func copyBytes(r *Record) {
 func (p *pump) accept(g *fetch.Reading, list []Record, pin bool) {
 	p.g.mu.Lock()
 	defer p.g.mu.Unlock()
-	cl := p.g.claims[g.Cell.TopicPartition]
-	stillRead := cl != nil && cl.cell == g.Cell && cl.reading()
-	if !stillRead || g.Void() {
-		return // a revocation or seek has just made these records obsolete
-	}
 	first, last := list[0].Offset, list[len(list)-1].Offset
-	cl.followTopic()
-	t, attached := cl.tracker.(bufferTracker)
-	if !attached { // assigned while the pump was stopping: the next reader gets them
-		cl.rewind(position{Offset: first, Epoch: -1})
+	cl := p.g.receiver(g, first, last)
+	if cl == nil {
 		return
 	}
+	t := cl.tracker.(bufferTracker)
 	b := t.base()
 	if b.work.Frontier().Offset < 0 {
 		b.work.Pass(position{Offset: first, Epoch: -1}) // the start offset was unknown until now
@@ -267,7 +236,6 @@ func (p *pump) accept(g *fetch.Reading, list []Record, pin bool) {
 		b.pins.Add(g, last+1)
 	}
 	t.add(list, size, g.Expect())
-	cl.noteDelivered(first, last)
 	g.Took(last)
 	b.updateThrottle()
 }

@@ -78,7 +78,7 @@ func (e *engine) batchDue() bool {
 	if oldest.IsZero() {
 		return false
 	}
-	if e.g.c.cfg.UntilEnd {
+	if e.c.cfg.UntilEnd {
 		if e.hasAll() {
 			return true
 		}
@@ -93,7 +93,7 @@ const endCheckEvery = time.Second
 // hasAll reports whether UntilEnd lets no more records arrive. g.mu is held.
 func (e *engine) hasAll() bool {
 	for tp, cl := range e.g.claims {
-		if cl.cell == nil || (cl.cell.Position().Offset < cl.cell.Until() && e.g.c.driver.Halted(tp) == nil) {
+		if cl.cell == nil || (cl.cell.Position().Offset < cl.cell.Until() && e.c.driver.Halted(tp) == nil) {
 			return false
 		}
 	}

@@ -182,7 +182,7 @@ func (e *engine) spawn() {
 		e.fresh++
 		e.handlers.Go(e.process) // ends when nothing is left to start
 	}
-	e.g.c.driver.SetBusy(n > e.fresh || (e.outage.On() && !e.stopping))
+	e.c.driver.SetBusy(n > e.fresh || (e.outage.On() && !e.stopping))
 }
 
 // take fills u with a worker's next records. It returns false if there are none.
@@ -253,7 +253,7 @@ func (e *engine) requeue(u *unit, o *outcome) {
 	case o.Wait == 0:
 		e.retryQueue = append(e.retryQueue, u)
 	default:
-		u.long = o.Wait > min(e.run.RetryBackoffMax, e.g.cfg.drain())
+		u.long = o.Wait > min(e.run.RetryBackoffMax, e.g.cfg.DrainTimeout)
 		e.waiting[u] = time.AfterFunc(o.Wait, func() {
 			e.g.mu.Lock()
 			defer e.g.mu.Unlock()

@@ -139,7 +139,7 @@ type loan struct {
 // pays reports whether workers should read for themselves. Interceptors stay in the goroutine that called Run.
 func (l *loan) pays() bool {
 	e := l.e
-	return e.running > 0 && e.streaks.pace.Instant() && e.streaks.allowed() && len(e.g.c.cfg.Interceptors) == 0
+	return e.running > 0 && e.streaks.pace.Instant() && e.streaks.allowed() && len(e.c.cfg.Interceptors) == 0
 }
 
 // lend lends the reader if that pays, and waits until it is back. The pump calls it, without a lock.
@@ -204,9 +204,9 @@ func (l *loan) read() (more bool, err error) {
 	e := l.e
 	most, _ := e.bufferLimits()
 	for n := 0; n < min(pumpRecords, most); {
-		g, failed, err := e.g.c.reader.Next(e.live, false)
+		g, failed, err := e.c.reader.Next(e.live, false)
 		if g == nil {
-			e.g.c.reader.PutBack(failed)
+			e.c.reader.PutBack(failed)
 			return false, err
 		}
 		n += max(e.offer(g, most), 1)

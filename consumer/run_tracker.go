@@ -71,7 +71,7 @@ func (t *runTracker) returned() {
 	}
 }
 
-func (t *runTracker) busy() bool {
+func (t *runTracker) Busy() bool {
 	return t.calls > 0 || (!t.e.stopping && t.work.Len() > 0 && !t.e.blocked(t))
 }
 
@@ -93,24 +93,26 @@ func (t *runTracker) gathering() bool {
 	return waits && time.Since(t.work.Backlog().At) < t.e.run.BatchWait
 }
 
-func asleep(cl *claim) bool {
-	t, ok := cl.tracker.(*runTracker)
-	return ok && t.asleep()
-}
-
-func (t *runTracker) drain() {
+func (t *runTracker) Drain() {
 	if t.e.flushes() {
 		t.advanceFrontier()
 	} else {
-		t.buffer.drain()
+		t.buffer.Drain()
 	}
 	if t.e.batch != nil {
 		t.e.spawn()
 	}
 }
 
-func (t *runTracker) reset() {
-	t.buffer.reset()
+func (t *runTracker) Status() trackerStatus {
+	s := t.buffer.Status()
+	s.Resting = t.resting()
+	s.Asleep = t.asleep()
+	return s
+}
+
+func (t *runTracker) Reset() {
+	t.buffer.Reset()
 	t.obsolete = t.calls > 0
 	if t.obsolete && t.queued {
 		t.queued = false
@@ -118,7 +120,7 @@ func (t *runTracker) reset() {
 	}
 }
 
-func (t *runTracker) close(cause error) {
-	t.buffer.close(cause)
+func (t *runTracker) Close(cause error) {
+	t.buffer.Close(cause)
 	t.cancelHandling(cause)
 }

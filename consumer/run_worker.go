@@ -7,7 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
 // worker is what stall detection knows of one goroutine of Run.
@@ -45,7 +47,7 @@ func (w *worker) startedBefore(other *worker) bool {
 	if c := w.since.Compare(other.since); c != 0 {
 		return c < 0
 	}
-	if c := compare(w.claim.TopicPartition, other.claim.TopicPartition); c != 0 {
+	if c := topics.Compare(w.claim.TopicPartition, other.claim.TopicPartition); c != 0 {
 		return c < 0
 	}
 	return w.current() < other.current()
@@ -53,7 +55,7 @@ func (w *worker) startedBefore(other *worker) bool {
 
 // process is a worker's goroutine. It calls the handler until no record is runnable.
 func (e *engine) process() {
-	w, u := &worker{id: goroutineID()}, &unit{}
+	w, u := &worker{id: goroutine.ID()}, &unit{}
 	g := e.g
 	g.mu.Lock()
 	e.fresh--
@@ -133,9 +135,9 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 		returned = true
 		return o
 	}
-	began := time.Since(e.g.c.createdAt) // cheaper than time.Now, which reads two clocks
+	began := time.Since(e.c.createdAt) // cheaper than time.Now, which reads two clocks
 	left, err := e.invoke(ctx, u, call)
-	o.took = time.Since(e.g.c.createdAt) - began
+	o.took = time.Since(e.c.createdAt) - began
 	switch {
 	case err == nil:
 		for i := range call {
@@ -178,7 +180,7 @@ func (e *engine) invoke(ctx context.Context, u *unit, call []job) (left []Record
 // finished applies the outcome of a handler call, and leaves u empty. g.mu is held.
 func (e *engine) finished(u *unit, call []job, o *outcome) {
 	e.g.ticks.Add(1)
-	if e.g.engine() != e { // Run has returned without waiting for this stalled handler
+	if e.g.feeder != &e.pump { // Run has returned without waiting for this stalled handler
 		u.jobs, u.streak = nil, nil
 		return
 	}
@@ -215,7 +217,7 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 	if e.g.draining.Load() > 0 || e.stopping {
 		e.g.changed.Notify()
 	}
-	if e.g.c.cfg.UntilEnd {
-		e.g.c.driver.WakeReader()
+	if e.c.cfg.UntilEnd {
+		e.c.driver.WakeReader()
 	}
 }

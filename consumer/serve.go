@@ -46,7 +46,7 @@ func (cl *Claim) Commit(ctx context.Context) error {
 	if err != nil || offset.At < 0 {
 		return err
 	}
-	return t.g.c.CommitOffsets(ctx, map[TopicPartition]Offset{t.TopicPartition: offset})
+	return t.c.CommitOffsets(ctx, map[TopicPartition]Offset{t.TopicPartition: offset})
 }
 
 // Serve calls handle once for each partition that the group gives this member. Each call has a goroutine of its own:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
@@ -25,7 +26,7 @@ const (
 // feed moves records from the reader to their claims until the reader returns an error.
 func (s *server) feed() error {
 	for {
-		g, failed, err := s.g.c.reader.Next(s.live, true)
+		g, failed, err := s.c.reader.Next(s.live, true)
 		switch {
 		case err != nil:
 		case failed == nil:
@@ -44,7 +45,7 @@ func (s *server) feed() error {
 
 // passOn gives the error of a partition to its handler.
 func (s *server) passOn(f *fetch.Failed) {
-	err := s.g.c.partitionError(f)
+	err := s.c.partitionError(f)
 	s.g.mu.Lock()
 	defer s.g.mu.Unlock()
 	cl := s.g.claims[f.TopicPartition]
@@ -74,23 +75,23 @@ func (s *server) track(cl *claim) bufferTracker {
 
 // bufferLimits divides the limit of fetching ahead among the handlers, since each of them needs records of its own.
 func (s *server) bufferLimits() (records, bytes int) {
-	s.g.c.driver.SetReaders(len(s.g.claims))
-	return serveBuffer, s.g.c.driver.Share()
+	s.c.driver.SetReaders(len(s.g.claims))
+	return serveBuffer, s.c.driver.Share()
 }
 
-func (s *server) check(w *stallWatch, now time.Time) (stall *Stall, goroutine string) {
-	w.since = time.Time{}
+func (s *server) check(w *stallWatch, now time.Time) (found *stall, id string) {
+	w.forgetLoop()
 	for _, t := range trackersOf[*serveTracker](s.g) {
 		if !s.stopping {
-			t.warnHeldBack(s.g.c, now, func(machine.Job[Record]) (string, error) { return t.whyHeldBack(now), nil })
+			t.warnHeldBack(s.c, now, func(machine.Job[Record]) (string, error) { return t.whyHeldBack(now), nil })
 		}
-		if stall == nil && t.hasRecord() && now.Sub(t.since) >= w.limit {
-			stall = &Stall{TopicPartition: t.TopicPartition, Offset: t.offset, For: now.Sub(t.since)}
-			goroutine = t.goroutine
+		if found == nil && t.hasRecord() && now.Sub(t.since) >= w.limit {
+			found = &stall{TopicPartition: t.TopicPartition, Offset: t.offset, For: now.Sub(t.since)}
+			id = t.id
 			t.since = now // report it again only after another limit
 		}
 	}
-	return stall, goroutine
+	return found, id
 }
 
 // serveTracker is a claim as Serve sees it. A record is done when the handler requests the next one.
@@ -102,38 +103,43 @@ type serveTracker struct {
 	more           chan struct{} // capacity 1: wakes the handler
 	interrupted    bool          // the handler has left a loop whose ctx had ended; only its goroutine uses this
 
-	goroutine string    // id of the handler's goroutine
-	returned  bool      // the handler has returned
-	errs      []error   // errors of the partition that the handler has yet to get
-	since     time.Time // when the handler got its record; zero if it has none
-	seq       uint64    // of that record
-	offset    int64
+	id       string    // id of the handler's goroutine
+	returned bool      // the handler has returned
+	errs     []error   // errors of the partition that the handler has yet to get
+	since    time.Time // when the handler got its record; zero if it has none
+	seq      uint64    // of that record
+	offset   int64
 }
 
-func (t *serveTracker) hasRecord() bool   { return !t.since.IsZero() }
-func (t *serveTracker) inHand() time.Time { return t.since }
-func (t *serveTracker) busy() bool        { return !t.returned }
-func (t *serveTracker) resting() bool     { return t.returned }
-
+func (t *serveTracker) hasRecord() bool { return !t.since.IsZero() }
+func (t *serveTracker) Busy() bool      { return !t.returned }
 func (t *serveTracker) add(list []Record, bytes, _ int) {
 	t.maxRecords, t.maxBytes = t.s.bufferLimits() // the number of claims may have changed
 	t.work.Add(list, bytes, false)
 	t.wake()
 }
 
-func (t *serveTracker) drain() {
-	t.buffer.drain()
+func (t *serveTracker) Drain() {
+	t.buffer.Drain()
 	t.wake()
 }
 
-func (t *serveTracker) reset() {
-	t.buffer.reset()
+func (t *serveTracker) Status() trackerStatus {
+	s := t.buffer.Status()
+	s.InHand = t.since
+	s.Resting = t.returned
+	s.Unread = t.refusing
+	return s
+}
+
+func (t *serveTracker) Reset() {
+	t.buffer.Reset()
 	t.errs = nil
 	t.wake()
 }
 
-func (t *serveTracker) close(cause error) {
-	t.buffer.close(cause)
+func (t *serveTracker) Close(cause error) {
+	t.buffer.Close(cause)
 	t.cancelHandling(cause)
 }
 
@@ -155,12 +161,12 @@ func (t *serveTracker) whyHeldBack(now time.Time) string {
 func (t *serveTracker) serve() {
 	g := t.s.g
 	g.mu.Lock() // also waits until the pump has attached t
-	t.goroutine = goroutineID()
+	t.id = goroutine.ID()
 	g.mu.Unlock()
 	err := fmt.Errorf("consumer: %s: %w", t.TopicPartition, errNoReturn) // kept if the handler calls runtime.Goexit
 	defer func() {
 		if t.ended(err) {
-			g.c.cl.Logger().Warn("kafka consumer: a handler of Serve has returned nil, so its partition is not read "+
+			t.c.cl.Logger().Warn("kafka consumer: a handler of Serve has returned nil, so its partition is not read "+
 				"until it is assigned again", "group", g.cfg.ID, "topic", t.Topic, "partition", t.Partition)
 		}
 	}()
@@ -235,8 +241,8 @@ func (t *serveTracker) finish() {
 		t.updateThrottle()
 	}
 	t.since = time.Time{}
-	if t.g.c.cfg.UntilEnd {
-		t.g.c.driver.WakeReader()
+	if t.c.cfg.UntilEnd {
+		t.c.driver.WakeReader()
 	}
 }
 

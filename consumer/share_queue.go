@@ -13,8 +13,10 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
+
 	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
@@ -247,7 +249,7 @@ func (q *queue) drain(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	self := goroutineID() // a loop may call Close
+	self := goroutine.ID() // a loop may call Close
 	for slices.ContainsFunc(q.readers, func(r *shareReader) bool { return r.id != self && r.acquisition != nil }) {
 		if err := q.changed.Wait(ctx, &q.mu); err != nil {
 			return fmt.Errorf("consumer: a handler or loop has not returned, so its record is released: %w", err)

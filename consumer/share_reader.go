@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -54,7 +55,7 @@ func (q *queue) read(ctx context.Context, r *shareReader, use func(*acquisition,
 	if err := q.c.checkReadContext(ctx); err != nil {
 		return err
 	}
-	r.id = goroutineID()
+	r.id = goroutine.ID()
 	q.mu.Lock()
 	err := q.join()
 	if err == nil {

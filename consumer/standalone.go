@@ -8,24 +8,9 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
-
-// membership assigns partitions to the consumer and commits its offsets. It is a *groupmember.Member, whose comments
-// describe the methods, or a *standalone. All methods are safe for concurrent use.
-type membership interface {
-	Claim(tp TopicPartition) context.Context
-	Commit(ctx context.Context, offsets map[TopicPartition]Offset) error
-	CommitAsync(offsets map[TopicPartition]Offset, done func(error))
-	Committed(ctx context.Context, parts ...TopicPartition) (map[TopicPartition]Offset, error)
-	State() groupmember.State
-	Generation() groupmember.Generation
-	Stall()
-	Resume()
-	Shutdown(ctx context.Context) error
-	Leave(ctx context.Context) error
-	Abandon()
-}
 
 // standalone is the membership of a consumer with manually assigned partitions and a group.id. It commits offsets
 // without joining the group. Add and Remove start and end claims in the same steps as a rebalance.
@@ -57,9 +42,9 @@ func (removedError) Error() string { return "the partition was removed from this
 // Is matches ErrRevoked, because handlers must react as they do to a revocation.
 func (removedError) Is(target error) bool { return target == ErrRevoked }
 
-// add starts claims for the partitions that are not being read yet.
-func (s *standalone) add(list []Assignment) {
-	g := s.g
+// add starts claims for the partitions that are not being read yet. They are assigned manually.
+func (g *group) add(list []machine.Added) {
+	s := g.standalone
 	var begun []*claim
 	var names []string
 	g.mu.Lock()
@@ -70,7 +55,7 @@ func (s *standalone) add(list []Assignment) {
 			continue
 		}
 		c := newClaim(g, a.TopicPartition, context.Background())
-		c.start = a.Start.where
+		c.start = a.Start
 		if !g.origins.Knows(a.Topic) && a.Start.IsZero() {
 			names = append(names, a.Topic)
 		}
@@ -90,9 +75,9 @@ func (s *standalone) add(list []Assignment) {
 	}
 }
 
-// remove drains, commits and ends claims in the background.
-func (s *standalone) remove(list []TopicPartition) {
-	g := s.g
+// remove drains, commits and ends claims in the background. They are assigned manually.
+func (g *group) remove(list []TopicPartition) {
+	s := g.standalone
 	var parts []TopicPartition
 	g.mu.Lock()
 	for _, tp := range list {
@@ -219,7 +204,7 @@ func (s *standalone) take() (c queuedCommit, ok bool) {
 
 // commits sends the queued commits in order.
 func (s *standalone) commits() {
-	meter := seam.MeterOf(s.g.c.cl)
+	meter := seam.MeterOf(s.g.cfg.Client)
 	for c, ok := s.take(); ok; c, ok = s.take() {
 		began := time.Now()
 		err := s.commit(c.offsets)

@@ -38,7 +38,7 @@ func (c *Consumer) subscribe(s *topics.Subscription) error {
 		c.subscribed.Store(s)
 		c.topics.Subscribe(s)
 	} else {
-		g, _, err := c.joined()
+		g, err := c.joined()
 		if err == nil {
 			err = g.subscribe(s)
 		}
@@ -54,7 +54,7 @@ func (c *Consumer) subscribe(s *topics.Subscription) error {
 // appears in the broker's log. It does not block. With the protocol of KIP-848 the broker assigns, so nothing moves.
 // If the consumer is no member of a group, the error matches ErrNoGroup.
 func (c *Consumer) Rejoin(reason string) error {
-	g, _, err := c.joined()
+	g, err := c.joined()
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (c *Consumer) Rejoin(reason string) error {
 	switch {
 	case err != nil:
 		return err
-	case g.closing():
+	case c.closing.Load():
 		return ErrClosed
 	}
 	member.Rejoin(reason)
@@ -97,29 +97,16 @@ func (c ClaimInfo) String() string {
 // Membership returns the consumer's state in its group, for health checks. It sends no request. A consumer joins with
 // its first call that reads. In a share group it has only the group and the member id.
 func (c *Consumer) Membership() Membership {
-	if c.queue != nil {
+	switch {
+	case c.queue != nil:
 		return c.queue.membership()
-	}
-	g := c.group
-	if g == nil {
+	case c.group == nil:
 		return Membership{}
 	}
-	out := Membership{Group: g.cfg.ID, Generation: groupmember.Generation{ID: -1}}
-	g.mu.Lock()
-	m := g.member
-	for _, cl := range g.sorted() {
-		info := ClaimInfo{TopicPartition: cl.TopicPartition, State: cl.state.State().String(), Done: cl.done().Offset, Committed: cl.committed.Offset,
-			Paused: cl.paused}
-		if t, ok := cl.tracker.(bufferTracker); ok {
-			info.Waiting = t.base().work.Len()
-			info.Throttled = t.base().full
-			info.InHand = t.inHand()
-		}
-		out.Claims = append(out.Claims, info)
-	}
-	g.mu.Unlock()
-	if m != nil {
-		out.State, out.Generation = m.State(), m.Generation()
+	state, generation, list := c.group.describe()
+	out := Membership{Group: c.cfg.Group.ID, State: state, Generation: generation}
+	for _, info := range list {
+		out.Claims = append(out.Claims, ClaimInfo(info))
 	}
 	return out
 }

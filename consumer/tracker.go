@@ -1,5 +1,7 @@
 package consumer
 
+import "time"
+
 // A tracker knows which delivered records of one partition are done. A claim has exactly one:
 //
 //	loopTracker       Records, Batches and Poll, also in a transaction; the one that a claim begins with
@@ -10,20 +12,30 @@ package consumer
 //
 // group.mu is held in all methods, and none of them blocks.
 type tracker interface {
-	// frontier returns the position below which all records are done. Its offset is -1 if it is unknown.
-	frontier() position
-	// busy reports whether a revocation has to wait for records in progress.
-	busy() bool
-	// resting reports whether records wait because the application wants them to.
-	resting() bool
-	// drain drops the records that need not be delivered, when the revocation begins.
-	drain()
-	// reset forgets all records, after a seek or when the topic was replaced.
-	reset()
-	// resumed is called when the application has resumed the partition.
-	resumed()
-	// close frees what the tracker holds, and ends the contexts of its handlers. It is the last call.
-	close(cause error)
+	// Frontier returns the position below which all records are done. Its offset is -1 if it is unknown.
+	Frontier() position
+	// Busy reports whether a revocation has to wait for records in progress.
+	Busy() bool
+	// Status describes the records that wait.
+	Status() trackerStatus
+	// Drain drops the records that need not be delivered, when the revocation begins.
+	Drain()
+	// Reset forgets all records, after a seek or when the topic was replaced.
+	Reset()
+	// Resumed is called when the application has resumed the partition.
+	Resumed()
+	// Close frees what the tracker holds, and ends the contexts of its handlers. It is the last call.
+	Close(cause error)
+}
+
+// trackerStatus describes the records that a tracker holds.
+type trackerStatus struct {
+	Waiting int       // records that are not done
+	Full    bool      // so no more are fetched
+	InHand  time.Time // when the handler of Serve got its record; zero if it has none
+	Resting bool      // they wait because the application wants them to
+	Asleep  bool      // they wait until they are due, or for Resume; a loop with an end leaves them
+	Unread  bool      // the handler of Serve has returned
 }
 
 // loopTracker follows the reader's cell, in which loops mark the records in progress without a lock.
@@ -36,14 +48,14 @@ type loopTracker struct {
 	beforeSeek    *span    // the open transaction's records at the time of the last Seek
 }
 
-func (t *loopTracker) frontier() position {
+func (t *loopTracker) Frontier() position {
 	if t.cl.cell == nil {
 		return nowhere
 	}
 	return t.cl.cell.Done()
 }
 
-func (t *loopTracker) busy() bool {
+func (t *loopTracker) Busy() bool {
 	g, cell := t.cl.g, t.cl.cell
 	if cell == nil || !cell.Held() {
 		return false
@@ -56,11 +68,12 @@ func (t *loopTracker) busy() bool {
 	return !g.idle && !allCommitted
 }
 
-func (t *loopTracker) resting() bool { return false }
-func (t *loopTracker) drain()        {}
-func (t *loopTracker) reset()        {}
-func (t *loopTracker) resumed()      {}
-func (t *loopTracker) close(error)   {}
+func (t *loopTracker) Drain()      {}
+func (t *loopTracker) Reset()      {}
+func (t *loopTracker) Resumed()    {}
+func (t *loopTracker) Close(error) {}
+
+func (t *loopTracker) Status() trackerStatus { return trackerStatus{} }
 
 // forgetTransaction clears what the tracker knows of the open transaction.
 func (t *loopTracker) forgetTransaction() {
@@ -75,20 +88,11 @@ type finalTracker struct {
 	pumped bool // see claim.pumped
 }
 
-func (t finalTracker) frontier() position { return t.at }
-func (t finalTracker) busy() bool         { return false }
-func (t finalTracker) resting() bool      { return false }
-func (t finalTracker) drain()             {}
-func (t finalTracker) reset()             {}
-func (t finalTracker) resumed()           {}
-func (t finalTracker) close(error)        {}
+func (t finalTracker) Frontier() position { return t.at }
+func (t finalTracker) Busy() bool         { return false }
+func (t finalTracker) Drain()             {}
+func (t finalTracker) Reset()             {}
+func (t finalTracker) Resumed()           {}
+func (t finalTracker) Close(error)        {}
 
-// trackersOf returns the trackers of one kind, sorted by partition. g.mu is held.
-func trackersOf[T tracker](g *group) (list []T) {
-	for _, cl := range g.sorted() {
-		if t, ok := cl.tracker.(T); ok {
-			list = append(list, t)
-		}
-	}
-	return list
-}
+func (t finalTracker) Status() trackerStatus { return trackerStatus{} }

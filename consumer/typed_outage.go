@@ -110,13 +110,7 @@ func (c *Consumer) handlerRetries() bool {
 	if c.queue != nil {
 		return c.queue.runs.Load() > 0
 	}
-	g := c.group
-	if g == nil {
-		return false
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.engine() != nil || (g.intake != nil && len(g.intake.watches) > 0)
+	return c.group != nil && c.group.retriesHandlers()
 }
 
 // waitWith waits for d while r is in progress. It returns false if ctx ends, the consumer is closed, or the partition
@@ -146,36 +140,12 @@ func (c *Consumer) isDelivered(r Record) bool {
 // rewindTo rewinds the partition, so that this member or the next owner reads r again. It reports whether it could.
 func (c *Consumer) rewindTo(r Record) bool {
 	to := position{Offset: r.Offset, Epoch: -1}
-	if c.group == nil {
-		out := c.queue == nil && c.isDelivered(r)
-		if out {
-			c.driver.Step(machine.Sought{TopicPartition: r.TopicPartition(), To: machine.AtPosition(to)})
-		}
-		return out
+	if c.group != nil {
+		return r.claim != nil && r.claim.g == c.group && r.claim.rewindTo(to)
 	}
-	g := c.group
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if r.claim == nil || r.claim.g != g || r.claim.incarnation != r.claim {
-		return false
+	out := c.queue == nil && c.isDelivered(r)
+	if out {
+		c.driver.Step(machine.Sought{TopicPartition: r.TopicPartition(), To: machine.AtPosition(to)})
 	}
-	switch cl := r.claim.claim; {
-	case !cl.reading():
-		if done := cl.done(); !cl.frozen() { // otherwise the next read would mark the record as done
-			if done.Offset > to.Offset {
-				done = to
-			}
-			cl.freeze(done, nil)
-			g.changed.Notify()
-		}
-	case !c.isDelivered(r):
-		return false
-	default:
-		if g.intake != nil {
-			cl.loop.beforeSeek = &span{cl.txnSpan().from, to}
-		}
-		cl.rewind(to)
-		cl.tracker.reset()
-	}
-	return true
+	return out
 }

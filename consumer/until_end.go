@@ -10,7 +10,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
-	"github.com/ottla-kafka/ottla/groupmember"
 )
 
 // untilEndState is the state of UntilEnd between calls. Only the goroutine that has the reader uses it.
@@ -166,37 +165,4 @@ func (c *Consumer) topicIDsDiffer(known map[string]topics.Snapshot) bool {
 		}
 	}
 	return false
-}
-
-// doneUpTo reports whether this member has processed all its partitions up to their ends. It uses *empty to remember
-// since when the member has been stable without partitions.
-func (g *group) doneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
-	g.mu.Lock()
-	m, n := g.member, len(g.claims)
-	for tp, c := range g.claims {
-		if !c.reading() || (c.done().Offset < end(c.cell) && g.c.driver.Halted(tp) == nil && !asleep(c)) {
-			g.mu.Unlock()
-			return false
-		}
-	}
-	g.mu.Unlock()
-	switch {
-	case g.standalone != nil:
-		return true
-	case m == nil || m.State() != groupmember.StateStable || n > 0:
-		*empty = time.Time{}
-		return n > 0 && m.State() == groupmember.StateStable
-	case empty.IsZero():
-		*empty = time.Now()
-	}
-	return time.Since(*empty) >= g.assignmentWait()
-}
-
-// assignmentWait returns how long a member waits for partitions before it assumes that others have them all. With KIP-848,
-// a new member may get its partitions only with its next heartbeat, by default after 5 s.
-func (g *group) assignmentWait() time.Duration {
-	if g.cfg.Protocol != "classic" {
-		return 7 * time.Second
-	}
-	return 2 * time.Second
 }

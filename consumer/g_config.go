@@ -1,0 +1,45 @@
+package consumer
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+	"github.com/ottla-kafka/ottla/groupmember"
+)
+
+// groupConfig is what the group needs of its consumer.
+type groupConfig struct {
+	ID string
+	// Member has the settings of the member. It is nil if the partitions are assigned manually.
+	Member *groupmember.Config
+	// Serves is set in the group of the retry topics: the group of the application's consumer.
+	Serves *group
+
+	Client     *client.Client
+	Driver     *fetch.Driver
+	Reader     *fetch.Reader
+	Closing    *atomic.Bool                         // Close was called
+	Subscribed *atomic.Pointer[topics.Subscription] // nil if the partitions are assigned manually
+
+	// From is the consumer's setting, and Start the same as a start position; it is unset if only a reset can apply it.
+	From, Start where
+
+	AutoCommit                                                    bool
+	AutoCommitInterval, MaxPollInterval, DrainTimeout, APITimeout time.Duration
+
+	// These are the application's, and may be nil.
+	OnAssigned, OnRevoked func(ctx context.Context, parts []TopicPartition)
+	OnLost                func(ctx context.Context, parts []TopicPartition, cause error)
+	OnCommit              func(offsets map[TopicPartition]Offset, began time.Time, err error)
+
+	// OnJoin is called when the first member has started. It must not block.
+	OnJoin func()
+	// OnStall reports a stall. If it returns an error, the member leaves the group, and the reader gets that error.
+	OnStall func(stall) error
+	// ListOffsets looks up offsets by timestamp, with the consumer's isolation level and time limit.
+	ListOffsets func(ctx context.Context, timestamps map[TopicPartition]int64) (map[TopicPartition]topics.Found, error)
+}
