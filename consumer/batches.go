@@ -95,7 +95,7 @@ func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 		}
 		defer leave()
 		for {
-			g, failed, err := c.next(ctx, true)
+			rd, failed, err := c.next(ctx, true)
 			if err == fetch.ErrEnd {
 				return
 			}
@@ -110,18 +110,18 @@ func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 				}
 				continue
 			}
-			h := &g.Header
-			b := Batch{Topic: g.Cell.Topic, Partition: g.Cell.Partition, LeaderEpoch: h.PartitionLeaderEpoch, FirstOffset: h.BaseOffset,
+			h := &rd.Header
+			b := Batch{Topic: rd.Cell.Topic, Partition: rd.Cell.Partition, LeaderEpoch: h.PartitionLeaderEpoch, FirstOffset: h.BaseOffset,
 				LastOffset: h.LastOffset(), Count: int(h.Count), ProducerID: h.ProducerID, ProducerEpoch: h.ProducerEpoch, Transactional: h.Transactional(), Codec: h.Codec(),
-				HighWatermark: g.Chunk.HighWatermark, TimestampType: timestampType(h), MaxTimestamp: timestamp(h.MaxTimestamp, timestampType(h)),
-				state: &batchState{it: g.It, from: g.From, interceptor: c.cfg.Interceptors}}
-			b.state.claim = c.trackDelivery(g, fetch.HoldLast)
-			if !g.TakeAll() {
+				HighWatermark: rd.Chunk.HighWatermark, TimestampType: timestampType(h), MaxTimestamp: timestamp(h.MaxTimestamp, timestampType(h)),
+				state: &batchState{it: rd.It, from: rd.From, interceptor: c.cfg.Interceptors}}
+			b.state.claim = c.trackDelivery(rd, fetch.HoldLast)
+			if !rd.TakeAll() {
 				continue
 			}
 			more := yield(b, nil)
 			if b.state.err != nil {
-				c.reader.Broken(g, b.state.next, b.state.err)
+				c.reader.Broken(rd, b.state.next, b.state.err)
 			}
 			if !more {
 				return

@@ -41,96 +41,96 @@ type claim struct {
 }
 
 func newClaim(g *group, tp TopicPartition, ownership context.Context) *claim {
-	c := &claim{TopicPartition: tp, g: g, ownership: ownership, committed: nowhere, first: -1, deliveredEnd: -1}
-	c.incarnation = &incarnation{claim: c}
-	c.lifetime, c.end = context.WithCancelCause(context.Background())
-	c.ending, c.beginEnding = context.WithCancelCause(context.Background())
-	c.loop = loopTracker{cl: c, committed: -1, txnOffset: nowhere, portionOffset: -1}
-	c.tracker = &c.loop
-	return c
+	cl := &claim{TopicPartition: tp, g: g, ownership: ownership, committed: nowhere, first: -1, deliveredEnd: -1}
+	cl.incarnation = &incarnation{claim: cl}
+	cl.lifetime, cl.end = context.WithCancelCause(context.Background())
+	cl.ending, cl.beginEnding = context.WithCancelCause(context.Background())
+	cl.loop = loopTracker{cl: cl, committed: -1, txnOffset: nowhere, portionOffset: -1}
+	cl.tracker = &cl.loop
+	return cl
 }
 
 // reading reports whether records of the partition may be delivered. g.mu is held.
-func (c *claim) reading() bool { return c.state.State() == machine.ClaimReading }
+func (cl *claim) reading() bool { return cl.state.State() == machine.ClaimReading }
 
 // revoked reports whether the partition is being revoked, or the claim has ended. g.mu is held.
-func (c *claim) revoked() bool { return c.state.State() > machine.ClaimReading }
+func (cl *claim) revoked() bool { return cl.state.State() > machine.ClaimReading }
 
 // alive reports whether offsets of the partition may still be committed. It also checks the member's context, which
 // ends before the rebalance listener hears of a loss. g.mu is held.
-func (c *claim) alive() bool { return c.state.State() != machine.ClaimEnded && !c.lost() }
+func (cl *claim) alive() bool { return cl.state.State() != machine.ClaimEnded && !cl.lost() }
 
 // lost reports whether the member has lost the partition without an orderly revocation.
-func (c *claim) lost() bool {
-	if c.ownership.Err() == nil {
+func (cl *claim) lost() bool {
+	if cl.ownership.Err() == nil {
 		return false
 	}
-	cause := context.Cause(c.ownership)
+	cause := context.Cause(cl.ownership)
 	return !errors.Is(cause, ErrRevoked) && !errors.Is(cause, groupmember.ErrClosed)
 }
 
 // done returns the position below which all records are processed. Its offset is -1 if there is nothing to commit. g.mu
 // is held.
-func (c *claim) done() position {
-	if c.cell != nil {
-		c.followTopic()
+func (cl *claim) done() position {
+	if cl.cell != nil {
+		cl.followTopic()
 	}
-	return c.tracker.Frontier()
+	return cl.tracker.Frontier()
 }
 
 // inUse reports whether the application is still processing records of the partition. g.mu is held.
-func (c *claim) inUse() bool { return c.tracker.Busy() }
+func (cl *claim) inUse() bool { return cl.tracker.Busy() }
 
 // track replaces the claim's tracker. The contexts of the old one's handlers end with cause. g.mu is held.
-func (c *claim) track(t tracker, cause error) {
-	c.tracker.Close(cause)
-	c.tracker = t
-	if c.throttled {
-		c.throttle(false)
+func (cl *claim) track(t tracker, cause error) {
+	cl.tracker.Close(cause)
+	cl.tracker = t
+	if cl.throttled {
+		cl.throttle(false)
 	}
 }
 
 // freeze makes at the last offset to commit. g.mu is held, and the claim is revoked.
-func (c *claim) freeze(at position, cause error) { c.track(finalTracker{at, c.pumped()}, cause) }
+func (cl *claim) freeze(at position, cause error) { cl.track(finalTracker{at, cl.pumped()}, cause) }
 
 // frozen reports whether freeze was called. g.mu is held.
-func (c *claim) frozen() bool {
-	_, frozen := c.tracker.(finalTracker)
+func (cl *claim) frozen() bool {
+	_, frozen := cl.tracker.(finalTracker)
 	return frozen
 }
 
 // pumped reports whether the records have gone through a pump, and not straight to a loop. g.mu is held.
-func (c *claim) pumped() bool {
-	if t, frozen := c.tracker.(finalTracker); frozen {
+func (cl *claim) pumped() bool {
+	if t, frozen := cl.tracker.(finalTracker); frozen {
 		return t.pumped
 	}
-	return c.tracker != &c.loop
+	return cl.tracker != &cl.loop
 }
 
 // stop stops fetching the partition and delivering its records. g.mu is held.
-func (c *claim) stop(cause error) {
-	c.beginEnding(cause)
-	c.rememberTopic()
-	c.g.cfg.Driver.Step(machine.Removed{TopicPartition: c.TopicPartition})
-	if c.pumped() {
-		c.followTopic()
+func (cl *claim) stop(cause error) {
+	cl.beginEnding(cause)
+	cl.rememberTopic()
+	cl.g.cfg.Driver.Step(machine.Removed{TopicPartition: cl.TopicPartition})
+	if cl.pumped() {
+		cl.followTopic()
 	}
-	c.tracker.Drain()
+	cl.tracker.Drain()
 }
 
 // throttle stops or resumes fetching for the tracker. g.mu is held.
-func (c *claim) throttle(on bool) {
-	c.throttled = on
-	c.syncPause()
+func (cl *claim) throttle(on bool) {
+	cl.throttled = on
+	cl.syncPause()
 }
 
 // syncPause pauses the partition if the application or backpressure requires it, and resumes it otherwise. g.mu is held.
-func (c *claim) syncPause() {
+func (cl *claim) syncPause() {
 	switch {
-	case !c.reading():
-	case c.paused || c.throttled:
-		c.g.cfg.Driver.Step(machine.Paused{TopicPartition: c.TopicPartition})
+	case !cl.reading():
+	case cl.paused || cl.throttled:
+		cl.g.cfg.Driver.Step(machine.Paused{TopicPartition: cl.TopicPartition})
 	default:
-		c.g.cfg.Driver.Step(machine.Resumed{TopicPartition: c.TopicPartition})
+		cl.g.cfg.Driver.Step(machine.Resumed{TopicPartition: cl.TopicPartition})
 	}
 }

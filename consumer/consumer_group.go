@@ -64,11 +64,11 @@ func (c *Consumer) joinedFor(ctx context.Context, op string) (*group, error) {
 func init() {
 	hooks.Intake = func(c any) (any, error) { return c.(*Consumer).beginIntake() }
 	hooks.AwaitCommits = func(ctx context.Context, in any) error {
-		return in.(*intake).awaitCommits(ctx)
+		return in.(*txnOffsets).awaitCommits(ctx)
 	}
 }
 
-// beginIntake implements seam.IntakeOf.
+// beginTransactions implements seam.IntakeOf.
 func (c *Consumer) beginIntake() (any, error) {
 	if c.cfg.UntilEnd {
 		return nil, errors.New("consumer: UntilEnd does not work with transactions: make the consumer without it, " +
@@ -78,7 +78,7 @@ func (c *Consumer) beginIntake() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return g.beginIntake()
+	return g.beginTransactions()
 }
 
 // Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member. If a partition is
@@ -93,8 +93,8 @@ func (c *Consumer) Generation() groupmember.Generation {
 
 func init() {
 	hooks.TopicID = func(r any) (id wire.UUID) {
-		if l := r.(*Record).claim; l != nil && l.g.cfg.Serves == nil {
-			id = l.topic
+		if in := r.(*Record).claim; in != nil && in.g.cfg.Serves == nil {
+			id = in.topic
 		}
 		return id
 	}

@@ -34,8 +34,8 @@ type engine struct {
 	alarm      *time.Timer // see dueOrSetAlarm
 	alarmAt    time.Time   // zero if the alarm is not set
 
-	streaks streaks
-	loan    loan
+	streaks  streaks
+	borrowed borrowedReader
 }
 
 // runEngine runs an engine until ctx ends, the consumer is closed, or a handler fails permanently. It then waits for the
@@ -43,7 +43,7 @@ type engine struct {
 func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 	e.workers, e.waiting = map[*worker]struct{}{}, map[*unit]*time.Timer{}
 	e.streaks = streaks{e: e, shared: streak.Shared[Record]{Describe: describeRecord}}
-	e.loan = loan{e: e, returned: make(chan error, 1)}
+	e.borrowed = borrowedReader{e: e, returned: make(chan error, 1)}
 	leave, err := e.start(ctx, c, e)
 	if err != nil {
 		return err
@@ -67,16 +67,16 @@ func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 func (e *engine) feed() error {
 	most, _ := e.bufferLimits()
 	for {
-		g, failed, err := e.c.reader.Next(e.live, true)
+		rd, failed, err := e.c.reader.Next(e.live, true)
 		switch {
 		case err != nil:
 		case failed != nil:
 			err = e.logOrEnd(failed)
 		default:
 			e.g.ticks.Add(1)
-			e.offer(g, most)
-			if e.streaks.possible() && g.Expect() >= streak.Worth {
-				err = e.loan.lend()
+			e.offer(rd, most)
+			if e.streaks.possible() && rd.Expect() >= streak.Worth {
+				err = e.borrowed.lend()
 			}
 		}
 		if err != nil {
@@ -88,7 +88,7 @@ func (e *engine) feed() error {
 // fail ends the engine with an error. g.mu is held.
 func (e *engine) fail(err error) {
 	e.pump.fail(err)
-	e.loan.end()
+	e.borrowed.end()
 }
 
 // bufferLimits implements sink, and needs no lock. RunBatches needs space for all running batches and one more.

@@ -31,8 +31,8 @@ func (g *group) close(ctx context.Context, leave bool) (lost, left error) {
 	}
 	g.cancel(ErrClosed)
 	g.mu.Lock()
-	for _, c := range g.claims {
-		c.end(ErrClosed)
+	for _, cl := range g.claims {
+		cl.end(ErrClosed)
 	}
 	g.changed.Notify()
 	lost = errors.Join(lost, g.failure)

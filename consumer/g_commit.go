@@ -86,8 +86,8 @@ func (g *group) commitOffsets(ctx context.Context, offsets map[TopicPartition]Of
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for tp, o := range offsets {
-		if c := g.claims[tp]; c != nil {
-			c.loop.committed = o.At
+		if cl := g.claims[tp]; cl != nil {
+			cl.loop.committed = o.At
 		}
 	}
 	g.changed.Notify()
@@ -104,8 +104,8 @@ func (g *group) warnIfOvertaken(tp TopicPartition, offset int64) {
 	}
 	g.mu.Lock()
 	done := int64(-1)
-	if c := g.claims[tp]; c != nil && c.deliveredEnd >= 0 {
-		done = min(c.done().Offset, c.deliveredEnd) // markers after the last record do not count
+	if cl := g.claims[tp]; cl != nil && cl.deliveredEnd >= 0 {
+		done = min(cl.done().Offset, cl.deliveredEnd) // markers after the last record do not count
 	}
 	warn := offset < done && g.overtaken.Due(time.Now(), overtakenEvery)
 	g.mu.Unlock()
@@ -117,26 +117,26 @@ func (g *group) warnIfOvertaken(tp TopicPartition, offset int64) {
 }
 
 // goneErr returns why the claim can no longer commit, or nil if it can.
-func (c *claim) goneErr() error {
-	c.g.mu.Lock()
-	defer c.g.mu.Unlock()
+func (cl *claim) goneErr() error {
+	cl.g.mu.Lock()
+	defer cl.g.mu.Unlock()
 	switch {
-	case c.alive():
+	case cl.alive():
 		return nil
-	case c.lost():
-		return context.Cause(c.ownership)
+	case cl.lost():
+		return context.Cause(cl.ownership)
 	}
-	return context.Cause(c.lifetime)
+	return context.Cause(cl.lifetime)
 }
 
 // replaced returns ErrTopicReplaced if the claim has moved on to a newer topic of the same name.
-func (l *incarnation) replaced() error {
-	l.g.mu.Lock()
-	defer l.g.mu.Unlock()
-	if l.cell != nil {
-		l.followTopic()
+func (in *incarnation) replaced() error {
+	in.g.mu.Lock()
+	defer in.g.mu.Unlock()
+	if in.cell != nil {
+		in.followTopic()
 	}
-	if l.incarnation != l {
+	if in.incarnation != in {
 		return ErrTopicReplaced
 	}
 	return nil
@@ -148,15 +148,15 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 	offsets := map[TopicPartition]Offset{}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for tp, c := range g.claims {
-		if !c.alive() {
+	for tp, cl := range g.claims {
+		if !cl.alive() {
 			continue
 		}
-		if all && c.cell != nil && c.tracker == &c.loop {
-			c.cell.Unhold()
+		if all && cl.cell != nil && cl.tracker == &cl.loop {
+			cl.cell.Unhold()
 		}
-		if p, uncommitted := c.uncommitted(); uncommitted {
-			offsets[tp] = c.incarnation.offset(p)
+		if p, uncommitted := cl.uncommitted(); uncommitted {
+			offsets[tp] = cl.incarnation.offset(p)
 		}
 	}
 	if all {
@@ -167,13 +167,13 @@ func (g *group) doneOffsets(all bool) map[TopicPartition]Offset {
 
 // uncommitted returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a manual
 // commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.mu is held.
-func (c *claim) uncommitted() (p position, uncommitted bool) {
-	p = c.done()
-	if p.Offset < 0 || p.Offset == c.committed.Offset {
-		mine := c.g.standalone == nil || c.g.cfg.Reader.Entered() // without membership, another consumer may have committed since
-		return p, mine && p.Offset >= 0 && c.repeatDue()
+func (cl *claim) uncommitted() (p position, uncommitted bool) {
+	p = cl.done()
+	if p.Offset < 0 || p.Offset == cl.committed.Offset {
+		mine := cl.g.standalone == nil || cl.g.cfg.Reader.Entered() // without membership, another consumer may have committed since
+		return p, mine && p.Offset >= 0 && cl.repeatDue()
 	}
-	return p, p.Offset > c.committed.Offset || c.cell.Position().Offset < c.committed.Offset
+	return p, p.Offset > cl.committed.Offset || cl.cell.Position().Offset < cl.committed.Offset
 }
 
 // repeatAfter is when the last offset of an idle partition is committed a second time. A broker may apply a timed-out
@@ -182,19 +182,19 @@ func (c *claim) uncommitted() (p position, uncommitted bool) {
 const repeatAfter = 90 * time.Second
 
 // repeatDue reports whether the last commit is due to be repeated; see repeatAfter. g.mu is held.
-func (c *claim) repeatDue() bool { return !c.repeatAt.IsZero() && !time.Now().Before(c.repeatAt) }
+func (cl *claim) repeatDue() bool { return !cl.repeatAt.IsZero() && !time.Now().Before(cl.repeatAt) }
 
 // noteCommitted records that the offsets were committed.
 func (g *group) noteCommitted(offsets map[TopicPartition]Offset) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for tp, o := range offsets {
-		if c := g.claims[tp]; c != nil {
-			c.repeatAt = (time.Time{})
-			if o.At != c.committed.Offset && o.Metadata == "" {
-				c.repeatAt = time.Now().Add(repeatAfter)
+		if cl := g.claims[tp]; cl != nil {
+			cl.repeatAt = (time.Time{})
+			if o.At != cl.committed.Offset && o.Metadata == "" {
+				cl.repeatAt = time.Now().Add(repeatAfter)
 			}
-			c.committed = position{Offset: o.At, Epoch: o.Epoch()}
+			cl.committed = position{Offset: o.At, Epoch: o.Epoch()}
 		}
 		if m, ok := g.missed[tp]; ok && o.At >= m.to {
 			delete(g.missed, tp) // the commit was in flight when the claim ended

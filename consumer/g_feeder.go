@@ -21,7 +21,7 @@ type feeder interface {
 
 // install lets f deliver the records. The caller has the reader, and g.mu is held.
 func (g *group) install(f feeder) error {
-	if g.intake != nil {
+	if g.txn != nil {
 		return g.groupError("Run, Serve or Deliveries", errInTransaction)
 	}
 	g.feeder = f
@@ -91,5 +91,5 @@ func (g *group) receiver(batch *fetch.Reading, first, last int64) *claim {
 func (g *group) retriesHandlers() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return (g.feeder != nil && g.feeder.Retries()) || (g.intake != nil && len(g.intake.watches) > 0)
+	return (g.feeder != nil && g.feeder.Retries()) || (g.txn != nil && len(g.txn.watches) > 0)
 }

@@ -79,7 +79,7 @@ func (g *group) noteReader(keepFeeder bool) {
 	}
 	g.readerID = id
 	g.runErr = nil
-	g.transacted = g.intake != nil
+	g.transacted = g.txn != nil
 	g.mu.Unlock()
 }
 
@@ -101,14 +101,14 @@ func (g *group) markIdle() {
 }
 
 // rewindTo makes this member or the next owner read a delivered record again. It reports whether it could.
-func (l *incarnation) rewindTo(to position) bool {
-	g := l.g
+func (in *incarnation) rewindTo(to position) bool {
+	g := in.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if l.incarnation != l {
+	if in.incarnation != in {
 		return false
 	}
-	switch cl := l.claim; {
+	switch cl := in.claim; {
 	case !cl.reading():
 		if done := cl.done(); !cl.frozen() { // otherwise the next read would mark the record as done
 			if done.Offset > to.Offset {
@@ -120,7 +120,7 @@ func (l *incarnation) rewindTo(to position) bool {
 	case cl.cell == nil || cl.cell.Position().Offset <= to.Offset:
 		return false
 	default:
-		if g.intake != nil {
+		if g.txn != nil {
 			cl.loop.beforeSeek = &span{cl.txnSpan().from, to}
 		}
 		cl.rewind(to)

@@ -11,9 +11,9 @@ import (
 func (g *group) assigned() (list []TopicPartition) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, c := range g.sorted() {
-		if g.seekTarget(c.TopicPartition) != nil {
-			list = append(list, c.TopicPartition)
+	for _, cl := range g.sorted() {
+		if g.seekTarget(cl.TopicPartition) != nil {
+			list = append(list, cl.TopicPartition)
 		}
 	}
 	return list
@@ -21,11 +21,11 @@ func (g *group) assigned() (list []TopicPartition) {
 
 // seekTarget returns the claim that a Seek, Pause or Resume of tp applies to, or nil. g.mu is held.
 func (g *group) seekTarget(tp TopicPartition) *claim {
-	c := g.claims[tp]
-	if g.standalone != nil && c != nil && c.revoked() {
+	cl := g.claims[tp]
+	if g.standalone != nil && cl != nil && cl.revoked() {
 		return g.standalone.next[tp]
 	}
-	return c
+	return cl
 }
 
 // applyToEach applies a seek, pause or resume to the listed claims. A claim that has not started yet keeps it until it does.
@@ -38,23 +38,23 @@ func (g *group) applyToEach(list []TopicPartition, event func(TopicPartition) ma
 		}
 	}
 	for _, tp := range list {
-		c, ev := g.seekTarget(tp), event(tp)
+		cl, ev := g.seekTarget(tp), event(tp)
 		switch ev := ev.(type) {
 		case machine.Sought:
-			c.start = ev.To
-			if g.intake != nil && c.cell != nil && c.cell.Held() {
-				before := c.txnSpan()
-				c.loop.beforeSeek = &before
+			cl.start = ev.To
+			if g.txn != nil && cl.cell != nil && cl.cell.Held() {
+				before := cl.txnSpan()
+				cl.loop.beforeSeek = &before
 			}
-			if c.reading() {
+			if cl.reading() {
 				g.cfg.Driver.Step(ev)
 			}
-			c.tracker.Reset()
+			cl.tracker.Reset()
 		default:
-			_, c.paused = ev.(machine.Paused)
-			c.syncPause()
-			if !c.paused {
-				c.tracker.Resumed()
+			_, cl.paused = ev.(machine.Paused)
+			cl.syncPause()
+			if !cl.paused {
+				cl.tracker.Resumed()
 			}
 		}
 	}

@@ -62,11 +62,11 @@ func (w *stallWatch) loop(now time.Time) (*stall, string) {
 	g := w.g
 	at := activity{ticks: g.ticks.Load()}
 	var held *claim
-	for _, c := range g.sorted() {
-		if c.cell != nil && c.cell.Held() {
-			at.held += c.cell.Position().Offset
+	for _, cl := range g.sorted() {
+		if cl.cell != nil && cl.cell.Held() {
+			at.held += cl.cell.Position().Offset
 			if held == nil {
-				held = c
+				held = cl
 			}
 		}
 	}

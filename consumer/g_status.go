@@ -15,8 +15,8 @@ import (
 func (g *group) position(tp TopicPartition) (p position, engaged bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if c := g.claims[tp]; c != nil && c.pumped() {
-		return c.done(), true
+	if cl := g.claims[tp]; cl != nil && cl.pumped() {
+		return cl.done(), true
 	}
 	return p, false
 }
@@ -25,8 +25,8 @@ func (g *group) position(tp TopicPartition) (p position, engaged bool) {
 func (g *group) paused(tp TopicPartition) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	c := g.claims[tp]
-	return c != nil && c.paused
+	cl := g.claims[tp]
+	return cl != nil && cl.paused
 }
 
 // health reports whether the consumer is in its group, and the error that has ended the member or the last Run.
@@ -43,11 +43,11 @@ func (g *group) health() (joined bool, ended error) {
 func (g *group) problems() (problems []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for tp, c := range g.claims {
-		if c.startErr != nil && c.state.State() == machine.ClaimStarting {
-			problems = append(problems, fmt.Sprintf("%s cannot start: %v", tp, c.startErr))
+	for tp, cl := range g.claims {
+		if cl.startErr != nil && cl.state.State() == machine.ClaimStarting {
+			problems = append(problems, fmt.Sprintf("%s cannot start: %v", tp, cl.startErr))
 		}
-		if c.tracker.Status().Unread && c.reading() {
+		if cl.tracker.Status().Unread && cl.reading() {
 			problems = append(problems, fmt.Sprintf("%s is not read: its handler of Serve has returned", tp))
 		}
 	}
@@ -60,8 +60,8 @@ func (g *group) problems() (problems []string) {
 func (g *group) doneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	g.mu.Lock()
 	m, n := g.member, len(g.claims)
-	for tp, c := range g.claims {
-		if !c.reading() || (c.done().Offset < end(c.cell) && g.cfg.Driver.Halted(tp) == nil && !c.tracker.Status().Asleep) {
+	for tp, cl := range g.claims {
+		if !cl.reading() || (cl.done().Offset < end(cl.cell) && g.cfg.Driver.Halted(tp) == nil && !cl.tracker.Status().Asleep) {
 			g.mu.Unlock()
 			return false
 		}

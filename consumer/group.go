@@ -42,7 +42,7 @@ type group struct {
 	left      atomic.Bool  // the member left after a stall; the next read rejoins
 	ticks     atomic.Int64 // counts reads and finished records, for stall detection
 	anyMissed atomic.Bool  // missed is not empty
-	inTxn     atomic.Bool  // intake is set: delivered records stay unfinished until their transaction ends
+	inTxn     atomic.Bool  // txn is set: delivered records stay unfinished until their transaction ends
 
 	autoCommitMu sync.Mutex  // held from reading the offsets of an automatic commit until it is queued
 	mu           sync.Mutex  // never held while waiting, nor while calling the member
@@ -55,7 +55,7 @@ type group struct {
 	matched      []string                     // the topics of a mixed subscription; nil until they are known
 	memberErr    error                        // the error that ended the member; see rejoin
 	origins      *topics.Origins              // which partitions are younger than the group
-	intake       *intake                      // set while transactions commit the offsets
+	txn          *txnOffsets                  // set while transactions commit the offsets
 	transacted   bool                         // the last read was for a transaction, so automatic commits are off
 	changed      wait.Signal                  // wakes waitUntil
 	readerID     string                       // goroutine.ID of the reading loop
@@ -210,7 +210,7 @@ func (g *group) waitUntil(ctx context.Context, holds func() bool) bool {
 
 // sorted lists the claims by topic and partition. g.mu is held.
 func (g *group) sorted() []*claim {
-	return slices.SortedFunc(maps.Values(g.claims), func(a, b *claim) int { return topics.Compare(a.TopicPartition, b.TopicPartition) })
+	return slices.SortedFunc(maps.Values(g.claims), func(cl, b *claim) int { return topics.Compare(cl.TopicPartition, b.TopicPartition) })
 }
 
 // runTimers runs automatic commits and stall detection until the consumer is closed.

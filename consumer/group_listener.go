@@ -36,9 +36,9 @@ func (l listener) Assigned(a groupmember.Assignment) {
 	}
 	g.mu.Lock()
 	for _, tp := range a.Added {
-		c := newClaim(g, tp, held[tp])
-		g.claims[tp] = c
-		claims = append(claims, c)
+		cl := newClaim(g, tp, held[tp])
+		g.claims[tp] = cl
+		claims = append(claims, cl)
 	}
 	g.mu.Unlock()
 	for _, tp := range a.Added {
@@ -67,13 +67,13 @@ func (g *group) revoke(parts []TopicPartition, cause error, done func()) {
 	var claims []*claim
 	g.mu.Lock()
 	for _, tp := range parts {
-		if c := g.claims[tp]; c != nil {
-			c.step(machine.ClaimRevoking, cause)
-			claims = append(claims, c)
+		if cl := g.claims[tp]; cl != nil {
+			cl.step(machine.ClaimRevoking, cause)
+			claims = append(claims, cl)
 		}
 	}
-	if g.intake != nil && slices.ContainsFunc(claims, (*claim).inUse) {
-		g.intake.revoking(cause)
+	if g.txn != nil && slices.ContainsFunc(claims, (*claim).inUse) {
+		g.txn.revoking(cause)
 	}
 	g.draining.Add(int32(len(claims)))
 	g.mu.Unlock()
@@ -92,7 +92,7 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 	var lost []TopicPartition
 	g.mu.Lock()
 	for _, tp := range parts {
-		if c := g.claims[tp]; c != nil && c.step(machine.ClaimLost, cause).Report {
+		if cl := g.claims[tp]; cl != nil && cl.step(machine.ClaimLost, cause).Report {
 			lost = append(lost, tp)
 		}
 	}
@@ -114,24 +114,24 @@ func (g *group) closing() bool { return g.cfg.Closing.Load() }
 
 // step passes an event to the claim's state machine, and applies the effects that concern only this claim. The caller
 // applies the others, in the order of machine.ClaimEffects. g.mu is held.
-func (c *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
-	eff := c.state.Step(ev)
+func (cl *claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
+	eff := cl.state.Step(ev)
 	if eff.Stop {
-		c.stop(cause)
+		cl.stop(cause)
 	}
 	if eff.Abandon {
-		c.beginEnding(cause)
-		c.end(cause)
+		cl.beginEnding(cause)
+		cl.end(cause)
 	}
-	if c.state.State() == machine.ClaimEnded && c.g.claims[c.TopicPartition] == c {
-		if ev == machine.ClaimLost || c.overdue || cause == ErrClosed {
-			c.noteMissed(cause)
+	if cl.state.State() == machine.ClaimEnded && cl.g.claims[cl.TopicPartition] == cl {
+		if ev == machine.ClaimLost || cl.overdue || cause == ErrClosed {
+			cl.noteMissed(cause)
 		}
-		delete(c.g.claims, c.TopicPartition)
-		if in := c.g.intake; in != nil && c.cell != nil && c.cell.Held() {
-			in.lose(c)
+		delete(cl.g.claims, cl.TopicPartition)
+		if x := cl.g.txn; x != nil && cl.cell != nil && cl.cell.Held() {
+			x.lose(cl)
 		}
-		c.tracker.Close(cause)
+		cl.tracker.Close(cause)
 	}
 	return eff
 }
@@ -144,7 +144,7 @@ func (g *group) releaseClaims(claims []*claim, cause error) {
 	next := 0 // each check begins at the claim that was in use last time, and not at those that have drained
 	g.waitUntil(ctx, func() bool {
 		for range claims {
-			if c := claims[next]; c.alive() && c.inUse() {
+			if cl := claims[next]; cl.alive() && cl.inUse() {
 				return false
 			}
 			next = (next + 1) % len(claims)
@@ -155,19 +155,19 @@ func (g *group) releaseClaims(claims []*claim, cause error) {
 	var parts []TopicPartition
 	var late int
 	g.mu.Lock()
-	for _, c := range claims {
+	for _, cl := range claims {
 		ev := machine.ClaimDrained
-		if c.alive() && c.inUse() {
+		if cl.alive() && cl.inUse() {
 			ev, late = machine.ClaimOverdue, late+1
-			c.overdue = true
-			c.freeze(c.done(), cause)
+			cl.overdue = true
+			cl.freeze(cl.done(), cause)
 		}
-		c.step(ev, cause)
-		if ev == machine.ClaimOverdue && g.intake != nil {
-			g.intake.lose(c)
+		cl.step(ev, cause)
+		if ev == machine.ClaimOverdue && g.txn != nil {
+			g.txn.lose(cl)
 		}
-		if c.alive() {
-			parts = append(parts, c.TopicPartition)
+		if cl.alive() {
+			parts = append(parts, cl.TopicPartition)
 		}
 	}
 	g.mu.Unlock()
@@ -199,12 +199,12 @@ func (g *group) commitFinal(claims []*claim, cause error) {
 	offsets := map[TopicPartition]Offset{}
 	g.autoCommitMu.Lock() // lets an automatic commit with older offsets be queued first
 	g.mu.Lock()
-	for _, c := range claims {
-		if !c.step(machine.ClaimReleased, cause).Commit || !g.cfg.AutoCommit || g.intake != nil {
+	for _, cl := range claims {
+		if !cl.step(machine.ClaimReleased, cause).Commit || !g.cfg.AutoCommit || g.txn != nil {
 			continue
 		}
-		if p, uncommitted := c.uncommitted(); uncommitted {
-			offsets[c.TopicPartition] = c.incarnation.offset(p)
+		if p, uncommitted := cl.uncommitted(); uncommitted {
+			offsets[cl.TopicPartition] = cl.incarnation.offset(p)
 		}
 	}
 	g.mu.Unlock()
@@ -225,8 +225,8 @@ func (g *group) commitFinal(claims []*claim, cause error) {
 		}
 	}
 	g.mu.Lock()
-	for _, c := range claims {
-		c.step(machine.ClaimCommitted, cause)
+	for _, cl := range claims {
+		cl.step(machine.ClaimCommitted, cause)
 	}
 	g.changed.Notify()
 	g.mu.Unlock()

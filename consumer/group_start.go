@@ -26,8 +26,8 @@ func (g *group) startClaims(claims []*claim) {
 			continue
 		}
 		g.mu.Lock()
-		for _, c := range open {
-			c.startErr = err
+		for _, cl := range open {
+			cl.startErr = err
 		}
 		g.mu.Unlock()
 		g.cfg.Driver.Report(g.groupError("finding where to start", err), false)
@@ -52,8 +52,8 @@ func (g *group) tryResolve(claims []*claim) (err error, stopped bool) {
 			cancel()
 		}
 	}
-	for _, c := range claims {
-		defer context.AfterFunc(c.ending, cancelIfNoneStarts)()
+	for _, cl := range claims {
+		defer context.AfterFunc(cl.ending, cancelIfNoneStarts)()
 	}
 	err = g.resolve(ctx, claims)
 	return err, ctx.Err() != nil
@@ -66,9 +66,9 @@ func (g *group) starting(claims []*claim) (out []*claim) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, c := range claims {
-		if c.state.State() == machine.ClaimStarting {
-			out = append(out, c)
+	for _, cl := range claims {
+		if cl.state.State() == machine.ClaimStarting {
+			out = append(out, cl)
 		}
 	}
 	return out
@@ -78,12 +78,12 @@ func (g *group) starting(claims []*claim) (out []*claim) {
 func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	var unknown []TopicPartition
 	g.mu.Lock()
-	for _, c := range claims {
-		if !c.start.IsZero() {
-			delete(g.lastRead, c.TopicPartition)
-			g.startReading(c, c.start, position{Offset: -1, Epoch: -1})
+	for _, cl := range claims {
+		if !cl.start.IsZero() {
+			delete(g.lastRead, cl.TopicPartition)
+			g.startReading(cl, cl.start, position{Offset: -1, Epoch: -1})
 		} else {
-			unknown = append(unknown, c.TopicPartition)
+			unknown = append(unknown, cl.TopicPartition)
 		}
 	}
 	g.mu.Unlock()
@@ -97,13 +97,13 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 	}
 	var fresh []*claim
 	g.mu.Lock()
-	for _, c := range claims {
-		if o, ok := committed[c.TopicPartition]; ok {
-			delete(g.lastRead, c.TopicPartition) // offsets are deleted with their topic, so this one is of the current topic
+	for _, cl := range claims {
+		if o, ok := committed[cl.TopicPartition]; ok {
+			delete(g.lastRead, cl.TopicPartition) // offsets are deleted with their topic, so this one is of the current topic
 			p := position{Offset: o.At, Epoch: o.Epoch()}
-			g.startReading(c, machine.AtPosition(p), p)
-		} else if c.state.State() == machine.ClaimStarting {
-			fresh = append(fresh, c)
+			g.startReading(cl, machine.AtPosition(p), p)
+		} else if cl.state.State() == machine.ClaimStarting {
+			fresh = append(fresh, cl)
 		}
 	}
 	g.mu.Unlock()
@@ -118,14 +118,14 @@ func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
 	if !moves || len(claims) == 0 {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		for _, c := range claims {
-			g.startReading(c, g.cfg.Start, position{Offset: -1, Epoch: -1})
+		for _, cl := range claims {
+			g.startReading(cl, g.cfg.Start, position{Offset: -1, Epoch: -1})
 		}
 		return nil
 	}
 	timestamps := map[TopicPartition]int64{}
-	for _, c := range claims {
-		timestamps[c.TopicPartition] = timestamp
+	for _, cl := range claims {
+		timestamps[cl.TopicPartition] = timestamp
 	}
 	young, err := g.origins.Younger(ctx, slices.Collect(maps.Keys(timestamps)))
 	if err != nil {
@@ -153,15 +153,15 @@ func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, c := range claims {
-		p := position{Offset: found[c.TopicPartition], Epoch: -1}
+	for _, cl := range claims {
+		p := position{Offset: found[cl.TopicPartition], Epoch: -1}
 		committed := nowhere
 		if commits {
 			committed = p
 		}
-		g.startReading(c, machine.AtPosition(p), committed)
-		if young[c.TopicPartition] {
-			g.cfg.Driver.Notify(machine.Notice{Kind: machine.NoticeStarted, TopicPartition: c.TopicPartition, Broker: -1, Old: nowhere, New: p, Where: machine.Earliest,
+		g.startReading(cl, machine.AtPosition(p), committed)
+		if young[cl.TopicPartition] {
+			g.cfg.Driver.Notify(machine.Notice{Kind: machine.NoticeStarted, TopicPartition: cl.TopicPartition, Broker: -1, Old: nowhere, New: p, Where: machine.Earliest,
 				Reason: "the partition is younger than the group"})
 		}
 	}
@@ -189,13 +189,13 @@ func (g *group) firstOffsets(ctx context.Context, timestamps map[TopicPartition]
 }
 
 // startReading starts fetching a claim's partition. g.mu is held.
-func (g *group) startReading(c *claim, from where, committed position) {
-	if !c.state.Step(machine.ClaimResolved).Read {
+func (g *group) startReading(cl *claim, from where, committed position) {
+	if !cl.state.Step(machine.ClaimResolved).Read {
 		return
 	}
-	c.committed = committed
-	g.cfg.Driver.Step(machine.Added{TopicPartition: c.TopicPartition, Start: from, Paused: c.paused, TopicID: g.lastRead[c.TopicPartition]})
-	delete(g.lastRead, c.TopicPartition)
-	c.cell = g.cfg.Driver.Cell(c.TopicPartition) // nil if the consumer is closed
-	g.attach(c)
+	cl.committed = committed
+	g.cfg.Driver.Step(machine.Added{TopicPartition: cl.TopicPartition, Start: from, Paused: cl.paused, TopicID: g.lastRead[cl.TopicPartition]})
+	delete(g.lastRead, cl.TopicPartition)
+	cl.cell = g.cfg.Driver.Cell(cl.TopicPartition) // nil if the consumer is closed
+	g.attach(cl)
 }

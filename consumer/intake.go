@@ -11,9 +11,9 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// intake implements seam.Intake, whose comments describe the methods. It lets transactions commit the consumer's
+// txnOffsets implements seam.Intake, whose comments describe the methods. It lets transactions commit the consumer's
 // offsets.
-type intake struct {
+type txnOffsets struct {
 	g     *group
 	clear chan struct{} // closed when all earlier non-transactional commits have finished
 
@@ -25,32 +25,32 @@ type intake struct {
 // watch cancels the contexts of one call of Watch.
 type watch struct{ reading, handling context.CancelCauseFunc }
 
-// beginIntake lets transactions commit the offsets, until Release. The group is joined.
-func (g *group) beginIntake() (*intake, error) {
-	in := &intake{g: g, clear: make(chan struct{})}
+// beginTransactions lets transactions commit the offsets, until Release. The group is joined.
+func (g *group) beginTransactions() (*txnOffsets, error) {
+	x := &txnOffsets{g: g, clear: make(chan struct{})}
 	g.autoCommitMu.Lock() // lets an automatic commit that has begun be queued first
 	defer g.autoCommitMu.Unlock()
 	g.mu.Lock()
 	if !g.cfg.Reader.Entered() {
 		g.yield()
 	}
-	busy := g.intake != nil || g.feeder != nil
+	busy := g.txn != nil || g.feeder != nil
 	if !busy {
-		g.intake, g.transacted = in, true
+		g.txn, g.transacted = x, true
 		g.inTxn.Store(true)
 	}
 	g.mu.Unlock()
 	if busy {
 		return nil, errBusy
 	}
-	unobserved(g.current()).CommitAsync(nil, func(error) { close(in.clear) }) // commits finish in order, and an empty one sends nothing
-	return in, nil
+	unobserved(g.current()).CommitAsync(nil, func(error) { close(x.clear) }) // commits finish in order, and an empty one sends nothing
+	return x, nil
 }
 
-// awaitCommits waits for the commits that began before beginIntake.
-func (in *intake) awaitCommits(ctx context.Context) error {
+// awaitCommits waits for the commits that began before beginTransactions.
+func (x *txnOffsets) awaitCommits(ctx context.Context) error {
 	select {
-	case <-in.clear:
+	case <-x.clear:
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("consumer: a commit from before the transaction has no outcome yet: %w", context.Cause(ctx))
@@ -84,57 +84,57 @@ func (g *group) generation() groupmember.Generation {
 }
 
 // Portion returns the offsets that the transaction has to commit.
-func (in *intake) Portion() (hooks.Portion, error) {
-	g := in.g
+func (x *txnOffsets) Portion() (hooks.Portion, error) {
+	g := x.g
 	// Read the generation first. A claim never comes back, so partitions that are still owned afterwards were owned in
 	// that generation. In the other order, a member that was expelled and rejoined in between would commit its old
 	// offsets under its new generation.
 	p := hooks.Portion{Group: g.cfg.ID, Generation: g.generation(), Offsets: map[TopicPartition]Offset{}}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if in.broken != nil {
-		return p, in.broken
+	if x.broken != nil {
+		return p, x.broken
 	}
-	for tp, c := range g.claims {
-		if c.cell == nil {
+	for tp, cl := range g.claims {
+		if cl.cell == nil {
 			continue
 		}
-		c.followTopic()
-		held := c.cell.Held()
-		if held && c.outdated() {
+		cl.followTopic()
+		held := cl.cell.Held()
+		if held && cl.outdated() {
 			return p, fmt.Errorf("consumer: records of %s are in progress: %w", tp, ErrTopicReplaced)
 		}
-		if !c.committable() {
+		if !cl.committable() {
 			if held {
-				return p, c.whyGone()
+				return p, cl.whyGone()
 			}
 			continue
 		}
-		at := c.txnSpan().to
-		c.loop.portionOffset = at.Offset
+		at := cl.txnSpan().to
+		cl.loop.portionOffset = at.Offset
 		// A partition with delivered records always gets an offset, even one that is committed already. The coordinator
 		// checks the member's generation only if the transaction has offsets.
-		nothingNew := !held && ((at.Offset == c.committed.Offset && !c.repeatDue()) || at.Offset == 0)
-		if at.Offset < 0 || c.outdated() || nothingNew {
+		nothingNew := !held && ((at.Offset == cl.committed.Offset && !cl.repeatDue()) || at.Offset == 0)
+		if at.Offset < 0 || cl.outdated() || nothingNew {
 			continue
 		}
-		c.loop.txnOffset = at
-		p.Offsets[tp] = c.incarnation.offset(at)
+		cl.loop.txnOffset = at
+		p.Offsets[tp] = cl.incarnation.offset(at)
 	}
 	return p, nil
 }
 
 // Err returns why the delivered records can no longer be committed, or nil.
-func (in *intake) Err() error {
-	g := in.g
+func (x *txnOffsets) Err() error {
+	g := x.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if in.broken != nil {
-		return in.broken
+	if x.broken != nil {
+		return x.broken
 	}
-	for _, c := range g.claims {
-		if c.cell != nil && c.cell.Held() && !c.committable() {
-			return c.whyGone()
+	for _, cl := range g.claims {
+		if cl.cell != nil && cl.cell.Held() && !cl.committable() {
+			return cl.whyGone()
 		}
 	}
 	return nil
@@ -145,96 +145,96 @@ type span struct{ from, to position }
 
 // txnSpan returns the range of records that the open transaction has consumed. While the target of a Seek is being looked
 // up there is no position, so it returns the range from before the Seek. g.mu is held.
-func (c *claim) txnSpan() span {
-	c.followTopic()
-	s := span{c.cell.Done(), c.cell.Position()}
-	if min(s.from.Offset, s.to.Offset) < 0 && c.loop.beforeSeek != nil {
-		return *c.loop.beforeSeek
+func (cl *claim) txnSpan() span {
+	cl.followTopic()
+	s := span{cl.cell.Done(), cl.cell.Position()}
+	if min(s.from.Offset, s.to.Offset) < 0 && cl.loop.beforeSeek != nil {
+		return *cl.loop.beforeSeek
 	}
 	return s
 }
 
 // committable reports whether a transaction may still commit the claim's delivered records: the partition is being read, or
 // its revocation waits for that transaction. g.mu is held.
-func (c *claim) committable() bool {
-	s := c.state.State()
-	return c.alive() && !c.frozen() && (s == machine.ClaimReading || s == machine.ClaimDraining)
+func (cl *claim) committable() bool {
+	s := cl.state.State()
+	return cl.alive() && !cl.frozen() && (s == machine.ClaimReading || s == machine.ClaimDraining)
 }
 
 // whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.mu is held.
-func (c *claim) whyGone() error {
-	cause := context.Cause(c.lifetime)
+func (cl *claim) whyGone() error {
+	cause := context.Cause(cl.lifetime)
 	if cause == nil {
-		cause = context.Cause(c.ownership)
+		cause = context.Cause(cl.ownership)
 	}
 	if cause == nil {
 		cause = ErrLost
 	}
-	return fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w", c.TopicPartition, c.cell.Done().Offset, c.g.cfg.ID, cause)
+	return fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w", cl.TopicPartition, cl.cell.Done().Offset, cl.g.cfg.ID, cause)
 }
 
 // Pending reports whether a Portion would have offsets.
-func (in *intake) Pending() bool {
-	g := in.g
+func (x *txnOffsets) Pending() bool {
+	g := x.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, c := range g.claims {
-		if c.cell == nil || !c.committable() {
+	for _, cl := range g.claims {
+		if cl.cell == nil || !cl.committable() {
 			continue
 		}
-		c.followTopic()
-		at := c.cell.Position().Offset
-		uncommitted := at > 0 && (at != c.committed.Offset || c.repeatDue()) && !c.outdated()
-		if c.cell.Held() || uncommitted {
+		cl.followTopic()
+		at := cl.cell.Position().Offset
+		uncommitted := at > 0 && (at != cl.committed.Offset || cl.repeatDue()) && !cl.outdated()
+		if cl.cell.Held() || uncommitted {
 			return true
 		}
 	}
-	return in.broken != nil
+	return x.broken != nil
 }
 
 // Settle marks the records of a committed Portion as done.
-func (in *intake) Settle(p hooks.Portion) {
-	g := in.g
+func (x *txnOffsets) Settle(p hooks.Portion) {
+	g := x.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for tp, o := range p.Offsets {
-		if c := g.claims[tp]; c != nil && c.cell != nil && c.loop.txnOffset.Offset == o.At {
-			c.committed = c.loop.txnOffset
-			if c.repeatDue() {
-				c.repeatAt = time.Time{}
+		if cl := g.claims[tp]; cl != nil && cl.cell != nil && cl.loop.txnOffset.Offset == o.At {
+			cl.committed = cl.loop.txnOffset
+			if cl.repeatDue() {
+				cl.repeatAt = time.Time{}
 			}
 		}
 	}
-	for _, c := range g.claims {
-		c.settle()
+	for _, cl := range g.claims {
+		cl.settle()
 	}
 	g.changed.Notify()
 }
 
 // settle marks the records up to the last Portion as done. Records delivered since then stay in progress. g.mu is held.
-func (c *claim) settle() {
+func (cl *claim) settle() {
 	switch {
-	case c.cell == nil || !c.cell.Held() || c.loop.portionOffset < 0:
-	case c.loop.portionOffset >= c.cell.Position().Offset:
-		c.cell.Unhold()
-		c.loop.beforeSeek = nil
-	case c.loop.portionOffset > c.cell.Done().Offset:
-		c.cell.Hold(c.loop.portionOffset)
-		c.loop.beforeSeek = nil
+	case cl.cell == nil || !cl.cell.Held() || cl.loop.portionOffset < 0:
+	case cl.loop.portionOffset >= cl.cell.Position().Offset:
+		cl.cell.Unhold()
+		cl.loop.beforeSeek = nil
+	case cl.loop.portionOffset > cl.cell.Done().Offset:
+		cl.cell.Hold(cl.loop.portionOffset)
+		cl.loop.beforeSeek = nil
 	}
-	c.loop.txnOffset, c.loop.portionOffset = nowhere, -1
+	cl.loop.txnOffset, cl.loop.portionOffset = nowhere, -1
 }
 
 // Rewind seeks back to the committed offsets after an aborted transaction.
-func (in *intake) Rewind(ctx context.Context) error {
-	g := in.g
+func (x *txnOffsets) Rewind(ctx context.Context) error {
+	g := x.g
 	if ctx.Err() != nil {
 		return g.groupError("going back to the committed offsets", context.Cause(ctx))
 	}
 	var sent []TopicPartition
 	g.mu.Lock()
-	for tp, c := range g.claims {
-		if c.loop.txnOffset.Offset >= 0 && c.alive() {
+	for tp, cl := range g.claims {
+		if cl.loop.txnOffset.Offset >= 0 && cl.alive() {
 			sent = append(sent, tp)
 		}
 	}
@@ -250,57 +250,57 @@ func (in *intake) Rewind(ctx context.Context) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for tp, c := range g.claims {
-		if c.cell == nil {
+	for tp, cl := range g.claims {
+		if cl.cell == nil {
 			continue
 		}
-		c.takeBack(c.rewound(have[tp], have))
+		cl.takeBack(cl.rewound(have[tp], have))
 	}
-	in.broken = nil
+	x.broken = nil
 	g.changed.Notify()
 	return nil
 }
 
 // takeBack marks the delivered records from the given position on as unprocessed, so that they are read again. g.mu is
 // held.
-func (c *claim) takeBack(to position) {
+func (cl *claim) takeBack(to position) {
 	switch {
-	case !c.reading() && !c.frozen():
-		c.freeze(to, nil) // a revoked partition cannot seek, and the final commit must not use the reader's position
-	case c.reading() && to.Offset >= 0 && to.Offset != c.cell.Position().Offset:
-		c.rewind(to)
+	case !cl.reading() && !cl.frozen():
+		cl.freeze(to, nil) // a revoked partition cannot seek, and the final commit must not use the reader's position
+	case cl.reading() && to.Offset >= 0 && to.Offset != cl.cell.Position().Offset:
+		cl.rewind(to)
 	}
-	c.cell.Unhold()
-	c.loop.forgetTransaction()
+	cl.cell.Unhold()
+	cl.loop.forgetTransaction()
 }
 
 // rewound returns where a claim continues after an abort: at the transaction's first record, unless the committed
 // offset has changed. It changes when the commit succeeded but its response was lost. g.mu is held.
-func (c *claim) rewound(o Offset, have map[TopicPartition]Offset) position {
-	to := c.txnSpan().from
-	if _, ok := have[c.TopicPartition]; !ok {
+func (cl *claim) rewound(o Offset, have map[TopicPartition]Offset) position {
+	to := cl.txnSpan().from
+	if _, ok := have[cl.TopicPartition]; !ok {
 		return to
 	}
 	at := position{Offset: o.At, Epoch: o.Epoch()}
-	before := c.committed.Offset
-	c.committed = at
-	if o.At == before || (before < 0 && o.At != c.loop.txnOffset.Offset) {
+	before := cl.committed.Offset
+	cl.committed = at
+	if o.At == before || (before < 0 && o.At != cl.loop.txnOffset.Offset) {
 		return to // the committed offset is unchanged, and the application may have called Seek since
 	}
 	return at
 }
 
 // Watch returns contexts that end when a partition of the transaction is revoked or lost.
-func (in *intake) Watch(ctx context.Context) (reading, handling context.Context, stop func()) {
+func (in *txnOffsets) Watch(ctx context.Context) (reading, handling context.Context, stop func()) {
 	w := &watch{}
 	handling, w.handling = context.WithCancelCause(ctx)
 	reading, w.reading = context.WithCancelCause(handling)
 	g := in.g
 	g.mu.Lock()
 	in.watches = append(in.watches, w)
-	for _, c := range g.claims {
-		if c.state.State() == machine.ClaimDraining && c.cell != nil && c.cell.Held() {
-			w.reading(c.endingCause())
+	for _, cl := range g.claims {
+		if cl.state.State() == machine.ClaimDraining && cl.cell != nil && cl.cell.Held() {
+			w.reading(cl.endingCause())
 		}
 	}
 	if in.broken != nil {
@@ -317,8 +317,8 @@ func (in *intake) Watch(ctx context.Context) (reading, handling context.Context,
 }
 
 // endingCause returns why the claim is being revoked.
-func (c *claim) endingCause() error {
-	if cause := context.Cause(c.ending); cause != nil {
+func (cl *claim) endingCause() error {
+	if cause := context.Cause(cl.ending); cause != nil {
 		return cause
 	}
 	return ErrRevoked
@@ -326,40 +326,40 @@ func (c *claim) endingCause() error {
 
 // revoking ends the reading context of each Watch, because a partition with delivered records is being revoked. g.mu is
 // held.
-func (in *intake) revoking(cause error) {
-	for _, w := range in.watches {
+func (x *txnOffsets) revoking(cause error) {
+	for _, w := range x.watches {
 		w.reading(cause)
 	}
 }
 
 // lose fails the open transaction, because a partition with delivered records is gone. g.mu is held.
-func (in *intake) lose(c *claim) {
-	if in.broken == nil {
-		in.broken = c.whyGone()
+func (x *txnOffsets) lose(cl *claim) {
+	if x.broken == nil {
+		x.broken = cl.whyGone()
 	}
-	for _, w := range in.watches {
-		w.handling(in.broken)
+	for _, w := range x.watches {
+		w.handling(x.broken)
 	}
 }
 
 // Release returns the offsets to the consumer's own commits. Uncommitted records are delivered again.
-func (in *intake) Release() {
-	g := in.g
+func (x *txnOffsets) Release() {
+	g := x.g
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.intake != in {
+	if g.txn != x {
 		return
 	}
-	for _, c := range g.claims {
+	for _, cl := range g.claims {
 		switch {
-		case c.cell == nil:
-		case c.cell.Held():
-			c.takeBack(c.txnSpan().from)
+		case cl.cell == nil:
+		case cl.cell.Held():
+			cl.takeBack(cl.txnSpan().from)
 		default:
-			c.loop.forgetTransaction()
+			cl.loop.forgetTransaction()
 		}
 	}
-	g.intake, g.transacted = nil, !g.cfg.Reader.Entered() // a loop may have started while the last transaction's result was unknown
+	g.txn, g.transacted = nil, !g.cfg.Reader.Entered() // a loop may have started while the last transaction's result was unknown
 	g.inTxn.Store(false)
 	g.changed.Notify()
 }

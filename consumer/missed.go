@@ -21,32 +21,32 @@ type missed struct {
 }
 
 // noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is held.
-func (c *claim) noteMissed(cause error) {
-	g := c.g
-	commitsManually := g.intake == nil && (!c.pumped() || !g.cfg.AutoCommit)
-	if c.cell == nil || c.missed || !commitsManually {
+func (cl *claim) noteMissed(cause error) {
+	g := cl.g
+	commitsManually := g.txn == nil && (!cl.pumped() || !g.cfg.AutoCommit)
+	if cl.cell == nil || cl.missed || !commitsManually {
 		return // nothing was delivered, or the application does not commit manually
 	}
-	c.missed = true
-	end := c.cell.Position().Offset
-	if c.pumped() {
-		end = c.done().Offset
+	cl.missed = true
+	end := cl.cell.Position().Offset
+	if cl.pumped() {
+		end = cl.done().Offset
 	}
-	end = min(end, c.deliveredEnd) // transaction markers after the last record need no commit
-	if end <= c.committed.Offset {
+	end = min(end, cl.deliveredEnd) // transaction markers after the last record need no commit
+	if end <= cl.committed.Offset {
 		return
 	}
-	g.missed[c.TopicPartition] = missed{max(c.committed.Offset, c.first), end, cause}
+	g.missed[cl.TopicPartition] = missed{max(cl.committed.Offset, cl.first), end, cause}
 	g.anyMissed.Store(true)
 }
 
 // noteDelivered records the range of offsets that is about to be delivered. g.mu is held.
-func (c *claim) noteDelivered(from, last int64) {
-	if c.first < 0 {
-		c.first = from
+func (cl *claim) noteDelivered(from, last int64) {
+	if cl.first < 0 {
+		cl.first = from
 	}
-	c.deliveredEnd = last + 1
-	c.loop.committed = -1
+	cl.deliveredEnd = last + 1
+	cl.loop.committed = -1
 }
 
 // takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is
@@ -54,9 +54,9 @@ func (c *claim) noteDelivered(from, last int64) {
 func (g *group) takeMissed() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, c := range g.claims {
-		if c.lost() { // the rebalance listener has not been called yet
-			c.noteMissed(context.Cause(c.ownership))
+	for _, cl := range g.claims {
+		if cl.lost() { // the rebalance listener has not been called yet
+			cl.noteMissed(context.Cause(cl.ownership))
 		}
 	}
 	list := g.missed

@@ -22,7 +22,7 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	defer leave()
 	var out []Record
 	for len(out) < n {
-		g, failed, err := c.nextInPoll(ctx, len(out) == 0)
+		rd, failed, err := c.nextInPoll(ctx, len(out) == 0)
 		switch {
 		case err == fetch.ErrEnd: // only a waiting call returns ErrEnd, so out is empty
 			c.untilEnd.polling = false
@@ -34,23 +34,23 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 		case failed != nil:
 			c.reader.PutBack(failed)
 			return out, nil
-		case err != nil, g == nil:
+		case err != nil, rd == nil:
 			return out, nil
 		}
-		g.Keep()
+		rd.Keep()
 		if out == nil {
-			out = make([]Record, 0, min(n, g.Expect()))
+			out = make([]Record, 0, min(n, rd.Expect()))
 		}
-		shared := templateOf(g, c.trackDelivery(g, fetch.HoldAll))
-		for len(out) < n && g.Take() {
-			shared.Key, shared.Value = g.It.KeyValue()
-			shared.Timestamp, shared.Headers = shared.rest(&g.It)
+		shared := templateOf(rd, c.trackDelivery(rd, fetch.HoldAll))
+		for len(out) < n && rd.Take() {
+			shared.Key, shared.Value = rd.It.KeyValue()
+			shared.Timestamp, shared.Headers = shared.rest(&rd.It)
 			if len(c.cfg.Interceptors) > 0 {
 				out = append(out, c.intercept(shared.Record))
 			} else {
 				out = append(out, shared.Record)
 			}
-			if c.reader.Stopped(g) {
+			if c.reader.Stopped(rd) {
 				break
 			}
 		}

@@ -176,18 +176,18 @@ func (p *pump) logOrEnd(f *fetch.Failed) error {
 }
 
 // offer decodes up to most records of the open batch, and adds them to their claim. It returns their number.
-func (p *pump) offer(g *fetch.Reading, most int) int {
+func (p *pump) offer(rd *fetch.Reading, most int) int {
 	c := p.c
-	g.Keep() // handlers may keep the records, so their memory must not be reused
-	shared := templateOf(g, nil)
-	pin := g.MayPin()
+	rd.Keep() // handlers may keep the records, so their memory must not be reused
+	shared := templateOf(rd, nil)
+	pin := rd.MayPin()
 	n := 0
-	for n < min(pumpRecords, most) && g.It.Advance() {
-		if g.It.Offset() < g.From {
+	for n < min(pumpRecords, most) && rd.It.Advance() {
+		if rd.It.Offset() < rd.From {
 			continue
 		}
-		shared.Key, shared.Value = g.It.KeyValue()
-		shared.Timestamp, shared.Headers = shared.rest(&g.It)
+		shared.Key, shared.Value = rd.It.KeyValue()
+		shared.Timestamp, shared.Headers = shared.rest(&rd.It)
 		p.decoded[n] = shared.Record
 		if !pin {
 			copyBytes(&p.decoded[n])
@@ -198,7 +198,7 @@ func (p *pump) offer(g *fetch.Reading, most int) int {
 		n++
 	}
 	if n > 0 {
-		p.accept(g, p.decoded[:n], pin)
+		p.accept(rd, p.decoded[:n], pin)
 		clear(p.decoded[:n])
 	}
 	return n
@@ -214,11 +214,11 @@ func copyBytes(r *Record) {
 }
 
 // accept adds decoded records to their claim. pin says that they refer to their fetch response.
-func (p *pump) accept(g *fetch.Reading, list []Record, pin bool) {
+func (p *pump) accept(rd *fetch.Reading, list []Record, pin bool) {
 	p.g.mu.Lock()
 	defer p.g.mu.Unlock()
 	first, last := list[0].Offset, list[len(list)-1].Offset
-	cl := p.g.receiver(g, first, last)
+	cl := p.g.receiver(rd, first, last)
 	if cl == nil {
 		return
 	}
@@ -233,9 +233,9 @@ func (p *pump) accept(g *fetch.Reading, list []Record, pin bool) {
 		size += sizeOf(&list[i])
 	}
 	if pin {
-		b.pins.Add(g, last+1)
+		b.pins.Add(rd, last+1)
 	}
-	t.add(list, size, g.Expect())
-	g.Took(last)
+	t.add(list, size, rd.Expect())
+	rd.Took(last)
 	b.updateThrottle()
 }

@@ -113,8 +113,8 @@ type template struct {
 	space Headers         // preallocated space for the headers of the next records
 }
 
-func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, c *incarnation) template {
-	return template{Record: Record{Topic: topic, Partition: partition, LeaderEpoch: leaderEpoch, TimestampType: t, claim: c}}
+func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, in *incarnation) template {
+	return template{Record: Record{Topic: topic, Partition: partition, LeaderEpoch: leaderEpoch, TimestampType: t, claim: in}}
 }
 
 // rest sets the offset, and returns the decoded timestamp and headers.

@@ -65,7 +65,7 @@ func (c *Consumer) RecordsUntil(ctx context.Context, offsets map[TopicPartition]
 // yieldRecords is the loop of Records and RecordsUntil. The caller has the reader.
 func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) bool) {
 	for {
-		g, failed, err := c.next(ctx, true)
+		rd, failed, err := c.next(ctx, true)
 		switch {
 		case err == fetch.ErrEnd:
 			return
@@ -77,7 +77,7 @@ func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) b
 			if !yield(r, c.partitionError(failed)) || c.cfg.FailFast {
 				return
 			}
-		case !c.yieldBatch(g, yield):
+		case !c.yieldBatch(rd, yield):
 			return
 		}
 	}
@@ -85,11 +85,11 @@ func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) b
 
 // yieldBatch delivers the rest of a batch. It returns false if the application has left the loop. It stops early, with
 // true, after a seek, pause or cancellation.
-func (c *Consumer) yieldBatch(g *fetch.Reading, yield func(Record, error) bool) bool {
-	out := templateOf(g, c.trackDelivery(g, fetch.HoldLast))
-	for crosses := g.CrossesEnd(); !(crosses && c.reader.AtEnd(g)) && g.Take(); {
-		out.Key, out.Value = g.It.KeyValue()
-		out.Timestamp, out.Headers = out.rest(&g.It)
+func (c *Consumer) yieldBatch(rd *fetch.Reading, yield func(Record, error) bool) bool {
+	out := templateOf(rd, c.trackDelivery(rd, fetch.HoldLast))
+	for crosses := rd.CrossesEnd(); !(crosses && c.reader.AtEnd(rd)) && rd.Take(); {
+		out.Key, out.Value = rd.It.KeyValue()
+		out.Timestamp, out.Headers = out.rest(&rd.It)
 		if len(c.cfg.Interceptors) == 0 {
 			if !yield(out.Record, nil) {
 				return false
@@ -97,7 +97,7 @@ func (c *Consumer) yieldBatch(g *fetch.Reading, yield func(Record, error) bool) 
 		} else if !yield(c.intercept(out.Record), nil) {
 			return false
 		}
-		if c.reader.Stopped(g) {
+		if c.reader.Stopped(rd) {
 			return true
 		}
 	}
@@ -105,8 +105,8 @@ func (c *Consumer) yieldBatch(g *fetch.Reading, yield func(Record, error) bool) 
 }
 
 // templateOf returns the template for the records of an open batch.
-func templateOf(g *fetch.Reading, c *incarnation) template {
-	return newTemplate(g.Cell.Topic, g.Cell.Partition, g.Header.PartitionLeaderEpoch, timestampType(&g.Header), c)
+func templateOf(rd *fetch.Reading, in *incarnation) template {
+	return newTemplate(rd.Cell.Topic, rd.Cell.Partition, rd.Header.PartitionLeaderEpoch, timestampType(&rd.Header), in)
 }
 
 // noRecord returns the placeholder Record that names the partition of an error.

@@ -60,15 +60,15 @@ func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, 
 func (e *engine) batchDue() bool {
 	records, bytes := 0, 0
 	var oldest time.Time
-	for _, cl := range e.runQueue {
-		if !cl.startable() || !cl.work.Ready() {
+	for _, t := range e.runQueue {
+		if !t.startable() || !t.work.Ready() {
 			continue
 		}
-		b := cl.work.Backlog()
+		b := t.work.Backlog()
 		if !e.delayed { // in retry topics, most of the backlog may not be due
 			records, bytes = records+b.Free, bytes+b.FreeBytes
 		}
-		if !cl.reading() || records >= e.run.BatchRecords || bytes >= e.run.BatchBytes {
+		if !t.reading() || records >= e.run.BatchRecords || bytes >= e.run.BatchBytes {
 			return true
 		}
 		if oldest.IsZero() || b.At.Before(oldest) {
@@ -106,19 +106,19 @@ func (e *engine) gather(u *unit) {
 	bytes := 0
 	full := false
 	for n := len(e.runQueue); n > 0 && !full; n-- {
-		cl := e.dequeue()
-		if !cl.startable() {
+		t := e.dequeue()
+		if !t.startable() {
 			continue
 		}
-		cl.work.TakeBatch(now, func(j machine.Job[Record], size int) bool {
+		t.work.TakeBatch(now, func(j machine.Job[Record], size int) bool {
 			full = len(u.jobs) == e.run.BatchRecords || (len(u.jobs) > 0 && size > e.run.BatchBytes-bytes)
 			if !full {
-				e.add(u, cl, &j)
+				e.add(u, t, &j)
 				bytes += size
 			}
 			return !full
 		})
-		e.enqueue(cl)
+		e.enqueue(t)
 	}
 }
 

@@ -161,9 +161,9 @@ func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []produc
 }
 
 // letterTopic returns the topic that a record is being written to, or "". g.mu is held.
-func (e *engine) letterTopic(cl *runTracker, offset int64) string {
+func (e *engine) letterTopic(t *runTracker, offset int64) string {
 	for w := range e.workers {
-		if topic := w.writing.Load(); topic != nil && w.claim != nil && w.has(cl, offset) {
+		if topic := w.writing.Load(); topic != nil && w.claim != nil && w.has(t, offset) {
 			return *topic
 		}
 	}

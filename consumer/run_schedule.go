@@ -47,16 +47,16 @@ type job struct {
 }
 
 // add appends a record that was taken from a claim's work to u.
-func (e *engine) add(u *unit, cl *runTracker, taken *machine.Job[Record]) {
+func (e *engine) add(u *unit, t *runTracker, taken *machine.Job[Record]) {
 	u.jobs = append(u.jobs, job{})
 	j := &u.jobs[len(u.jobs)-1]
-	j.cl = cl
+	j.cl = t
 	j.seq = taken.Seq
 	j.offset = taken.Item.Offset
 	j.rec = taken.Item
 	if e.delayed {
 		e.unwrap(j)
-		j.rec.claim = cl.incarnation // CommitRecords knows a retry by it
+		j.rec.claim = t.incarnation // CommitRecords knows a retry by it
 	}
 }
 
@@ -85,26 +85,26 @@ func (u *unit) resume(queue *[]*unit) {
 }
 
 // enqueue appends a claim to runQueue if it has a runnable record. Call it after each change of the claim's work.
-func (e *engine) enqueue(cl *runTracker) {
-	if cl.work.Exposed() {
-		e.streaks.watch(cl)
+func (e *engine) enqueue(t *runTracker) {
+	if t.work.Exposed() {
+		e.streaks.watch(t)
 	}
-	joinsQueue := cl.work.Ready() && !cl.queued && !cl.obsolete
-	if joinsQueue && (!e.delayed || e.dueOrSetAlarm(cl.work.Backlog().At)) {
-		cl.queued = true
-		e.runQueue = append(e.runQueue, cl)
+	joinsQueue := t.work.Ready() && !t.queued && !t.obsolete
+	if joinsQueue && (!e.delayed || e.dueOrSetAlarm(t.work.Backlog().At)) {
+		t.queued = true
+		e.runQueue = append(e.runQueue, t)
 	}
 }
 
 func (e *engine) dequeue() *runTracker {
-	cl := e.runQueue[0]
+	t := e.runQueue[0]
 	if len(e.runQueue) <= 16 { // copying a few is cheaper than the allocation that the next append would need
 		e.runQueue = e.runQueue[:copy(e.runQueue, e.runQueue[1:])]
 	} else {
 		e.runQueue = e.runQueue[1:]
 	}
-	cl.queued = false
-	return cl
+	t.queued = false
+	return t
 }
 
 // dueOrSetAlarm reports whether at has passed. If not, it sets the alarm for that time.
@@ -133,9 +133,9 @@ func (e *engine) onAlarm() {
 		return
 	}
 	if e.delayed {
-		for _, cl := range e.trackers() {
-			if cl.startable() {
-				e.enqueue(cl)
+		for _, t := range e.trackers() {
+			if t.startable() {
+				e.enqueue(t)
 			}
 		}
 	}
@@ -226,20 +226,20 @@ func (e *engine) triesOthers() bool {
 
 // takeOne takes one record, or a streak, from the next partition in runQueue.
 func (e *engine) takeOne(u *unit) {
-	cl := e.dequeue()
-	if !cl.startable() || (e.delayed && !e.dueOrSetAlarm(cl.work.Backlog().At)) {
+	t := e.dequeue()
+	if !t.startable() || (e.delayed && !e.dueOrSetAlarm(t.work.Backlog().At)) {
 		return
 	}
 	if !e.streaks.allowed() {
-		cl.work.Spread()
+		t.work.Spread()
 	}
-	u.streak = cl.work.Begin()
+	u.streak = t.work.Begin()
 	if u.streak != nil {
-		e.add(u, cl, &machine.Job[Record]{Item: *u.streak.Item()}) // it gets its sequence when the streak ends
-	} else if j, ok := cl.work.Take(); ok {
-		e.add(u, cl, &j)
+		e.add(u, t, &machine.Job[Record]{Item: *u.streak.Item()}) // it gets its sequence when the streak ends
+	} else if j, ok := t.work.Take(); ok {
+		e.add(u, t, &j)
 	}
-	e.enqueue(cl)
+	e.enqueue(t)
 }
 
 // requeue schedules the next attempt of unfinished records: at once, after a backoff, or after the outage.
@@ -298,17 +298,17 @@ func (c *Consumer) noteOutageEnded(tp TopicPartition, age time.Duration) {
 
 // blocked reports whether a rebalance should not wait for a claim, because its records wait for an outage, a long
 // backoff or Resume.
-func (e *engine) blocked(cl *runTracker) bool {
+func (e *engine) blocked(t *runTracker) bool {
 	switch {
 	case e.outage.On():
 		return true
-	case cl.work.Ready():
+	case t.work.Ready():
 		return false
-	case cl.heldRecords() > 0:
+	case t.heldRecords() > 0:
 		return true
 	}
 	for u := range e.waiting {
-		if u.long && slices.ContainsFunc(u.jobs, func(j job) bool { return j.cl == cl && cl.work.Has(j.seq) }) {
+		if u.long && slices.ContainsFunc(u.jobs, func(j job) bool { return j.cl == t && t.work.Has(j.seq) }) {
 			return true
 		}
 	}

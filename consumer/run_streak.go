@@ -64,18 +64,18 @@ func (s *streaks) returned(u *unit, took time.Duration) {
 }
 
 // afterCut frees the buffer of the records that a streak has finished, and queues those that it has left.
-func (s *streaks) afterCut(cl *runTracker) {
-	if cl.active() {
-		cl.updateThrottle()
-		s.e.enqueue(cl)
+func (s *streaks) afterCut(t *runTracker) {
+	if t.active() {
+		t.updateThrottle()
+		s.e.enqueue(t)
 	}
 }
 
 // watch makes sure that a slow call holds up no records of cl but those of its key.
-func (s *streaks) watch(cl *runTracker) {
-	if !cl.watched {
-		cl.watched = true
-		s.watched = append(s.watched, cl)
+func (s *streaks) watch(t *runTracker) {
+	if !t.watched {
+		t.watched = true
+		s.watched = append(s.watched, t)
 	}
 	s.setTimer()
 }
@@ -101,17 +101,17 @@ func (s *streaks) check() {
 	if e.stopping {
 		return
 	}
-	s.watched = slices.DeleteFunc(s.watched, func(cl *runTracker) bool {
-		cl.work.Check()
-		cl.watched = cl.work.Exposed()
-		if !cl.watched {
-			s.afterCut(cl)
+	s.watched = slices.DeleteFunc(s.watched, func(t *runTracker) bool {
+		t.work.Check()
+		t.watched = t.work.Exposed()
+		if !t.watched {
+			s.afterCut(t)
 		}
-		return !cl.watched
+		return !t.watched
 	})
-	e.loan.endIfUnused()
+	e.borrowed.endIfUnused()
 	s.timerSet = false
-	if len(s.watched) > 0 || e.loan.on {
+	if len(s.watched) > 0 || e.borrowed.on {
 		s.setTimer()
 	}
 	e.spawn()
@@ -119,16 +119,16 @@ func (s *streaks) check() {
 
 // cutAll makes each streak end with its current record.
 func (s *streaks) cutAll() {
-	for _, cl := range s.watched {
-		cl.work.Spread()
-		s.afterCut(cl)
+	for _, t := range s.watched {
+		t.work.Spread()
+		s.afterCut(t)
 	}
-	s.e.loan.end()
+	s.e.borrowed.end()
 }
 
-// loan lends the reader to the workers. Handlers may be so quick that waking a worker costs more than they do. Then the
+// borrowedReader lends the reader to the workers. Handlers may be so quick that waking a worker costs more than they do. Then the
 // pump sleeps, and one goroutine decodes and handles the records in turn.
-type loan struct {
+type borrowedReader struct {
 	e        *engine
 	on       bool       // workers may use the reader
 	reading  bool       // a worker is using it
@@ -137,59 +137,59 @@ type loan struct {
 }
 
 // pays reports whether workers should read for themselves. Interceptors stay in the goroutine that called Run.
-func (l *loan) pays() bool {
-	e := l.e
+func (br *borrowedReader) pays() bool {
+	e := br.e
 	return e.running > 0 && e.streaks.pace.Instant() && e.streaks.allowed() && len(e.c.cfg.Interceptors) == 0
 }
 
 // lend lends the reader if that pays, and waits until it is back. The pump calls it, without a lock.
-func (l *loan) lend() error {
-	l.e.g.mu.Lock()
-	on := l.pays()
+func (br *borrowedReader) lend() error {
+	br.e.g.mu.Lock()
+	on := br.pays()
 	if on {
-		l.on, l.used = true, true
-		l.e.streaks.setTimer()
+		br.on, br.used = true, true
+		br.e.streaks.setTimer()
 	}
-	l.e.g.mu.Unlock()
+	br.e.g.mu.Unlock()
 	if !on {
 		return nil
 	}
-	return <-l.returned
+	return <-br.returned
 }
 
 // end gives a lent reader back to the pump, at once or when the worker has finished reading.
-func (l *loan) end() {
-	if l.on && !l.reading {
-		l.returned <- nil
+func (br *borrowedReader) end() {
+	if br.on && !br.reading {
+		br.returned <- nil
 	}
-	l.on = false
+	br.on = false
 }
 
-func (l *loan) endIfUnused() {
-	if !l.used {
-		l.end()
+func (br *borrowedReader) endIfUnused() {
+	if !br.used {
+		br.end()
 	}
-	l.used = false
+	br.used = false
 }
 
 // take is engine.take for a worker that has found no records. It reads more while the reader is lent. g.mu is held,
 // except while it reads.
-func (l *loan) take(u *unit) bool {
-	e := l.e
-	for l.on && !l.reading {
-		if !l.pays() {
-			l.end()
+func (br *borrowedReader) take(u *unit) bool {
+	e := br.e
+	for br.on && !br.reading {
+		if !br.pays() {
+			br.end()
 			break
 		}
-		l.reading, l.used = true, true
+		br.reading, br.used = true, true
 		e.fresh++ // so that the records start no other worker
 		e.g.mu.Unlock()
-		more, err := l.read()
+		more, err := br.read()
 		e.g.mu.Lock()
 		e.fresh--
-		l.reading, l.on = false, l.on && more
-		if !l.on {
-			l.returned <- err
+		br.reading, br.on = false, br.on && more
+		if !br.on {
+			br.returned <- err
 		}
 		if e.take(u) {
 			return true
@@ -200,16 +200,16 @@ func (l *loan) take(u *unit) bool {
 
 // read offers about pumpRecords records. more is false if the reader has run dry, or has something else than records
 // for the pump. No lock is held.
-func (l *loan) read() (more bool, err error) {
-	e := l.e
+func (br *borrowedReader) read() (more bool, err error) {
+	e := br.e
 	most, _ := e.bufferLimits()
 	for n := 0; n < min(pumpRecords, most); {
-		g, failed, err := e.c.reader.Next(e.live, false)
-		if g == nil {
+		rd, failed, err := e.c.reader.Next(e.live, false)
+		if rd == nil {
 			e.c.reader.PutBack(failed)
 			return false, err
 		}
-		n += max(e.offer(g, most), 1)
+		n += max(e.offer(rd, most), 1)
 	}
 	return true, nil
 }

@@ -33,13 +33,13 @@ func (w *worker) current() int64 {
 }
 
 // has reports whether the worker's handler call has a certain record.
-func (w *worker) has(cl *runTracker, offset int64) bool {
+func (w *worker) has(t *runTracker, offset int64) bool {
 	for i := range w.batch {
-		if w.batch[i].cl == cl && w.batch[i].offset == offset {
+		if w.batch[i].cl == t && w.batch[i].offset == offset {
 			return true
 		}
 	}
-	return w.claim == cl && w.current() == offset
+	return w.claim == t && w.current() == offset
 }
 
 // startedBefore reports whether w started its record before other did. Partition and offset break ties.
@@ -60,7 +60,7 @@ func (e *engine) process() {
 	g.mu.Lock()
 	e.fresh--
 	e.workers[w] = struct{}{}
-	for e.take(u) || e.loan.take(u) {
+	for e.take(u) || e.borrowed.take(u) {
 		call := u.next()
 		for i := range call {
 			call[i].cl.calls++
@@ -192,13 +192,13 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 	for i := range call {
 		j := &call[i]
 		j.cl.returned()
-		switch cl := j.cl; {
+		switch t := j.cl; {
 		case !j.done:
 			last = i
-		case cl.active(): // otherwise the partition is lost, or its drain has timed out
-			cl.work.Finish(j.seq)
-			cl.updateThrottle()
-			e.enqueue(cl)
+		case t.active(): // otherwise the partition is lost, or its drain has timed out
+			t.work.Finish(j.seq)
+			t.updateThrottle()
+			e.enqueue(t)
 		}
 	}
 	if o.end != nil && slices.ContainsFunc(call, func(j job) bool { return j.cl.startable() }) {

@@ -26,12 +26,12 @@ const (
 // feed moves records from the reader to their claims until the reader returns an error.
 func (s *server) feed() error {
 	for {
-		g, failed, err := s.c.reader.Next(s.live, true)
+		rd, failed, err := s.c.reader.Next(s.live, true)
 		switch {
 		case err != nil:
 		case failed == nil:
 			s.g.ticks.Add(1)
-			s.offer(g, serveBuffer)
+			s.offer(rd, serveBuffer)
 		case failed.Topic == "":
 			err = s.logOrEnd(failed)
 		default:

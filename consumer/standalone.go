@@ -54,17 +54,17 @@ func (g *group) add(list []machine.Added) {
 		if s.closed || s.next[a.TopicPartition] != nil || beingRead {
 			continue
 		}
-		c := newClaim(g, a.TopicPartition, context.Background())
-		c.start = a.Start
+		cl := newClaim(g, a.TopicPartition, context.Background())
+		cl.start = a.Start
 		if !g.origins.Knows(a.Topic) && a.Start.IsZero() {
 			names = append(names, a.Topic)
 		}
 		if old != nil {
-			s.next[a.TopicPartition] = c
+			s.next[a.TopicPartition] = cl
 			continue
 		}
-		g.claims[a.TopicPartition] = c
-		begun = append(begun, c)
+		g.claims[a.TopicPartition] = cl
+		begun = append(begun, cl)
 	}
 	if len(names) > 0 {
 		g.subscribing(names)
@@ -82,7 +82,7 @@ func (g *group) remove(list []TopicPartition) {
 	g.mu.Lock()
 	for _, tp := range list {
 		delete(s.next, tp)
-		if c := g.claims[tp]; c != nil && !c.revoked() {
+		if cl := g.claims[tp]; cl != nil && !cl.revoked() {
 			parts = append(parts, tp)
 		}
 	}
@@ -98,10 +98,10 @@ func (s *standalone) follow(parts []TopicPartition) {
 	var begun []*claim
 	g.mu.Lock()
 	for _, tp := range parts {
-		if c := s.next[tp]; c != nil && g.claims[tp] == nil {
+		if cl := s.next[tp]; cl != nil && g.claims[tp] == nil {
 			delete(s.next, tp)
-			g.claims[tp] = c
-			begun = append(begun, c)
+			g.claims[tp] = cl
+			begun = append(begun, cl)
 		}
 	}
 	g.mu.Unlock()
@@ -117,8 +117,8 @@ func (s *standalone) Shutdown(ctx context.Context) error {
 	g.mu.Lock()
 	s.closed = true
 	clear(s.next)
-	for tp, c := range g.claims {
-		if !c.revoked() {
+	for tp, cl := range g.claims {
+		if !cl.revoked() {
 			parts = append(parts, tp)
 		}
 	}

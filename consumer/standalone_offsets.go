@@ -89,8 +89,8 @@ func (s *standalone) topicIDs(rest map[TopicPartition]Offset, failed map[TopicPa
 			now = t.ID
 		}
 		read := o.TopicID()
-		if c := s.g.claims[tp]; read.IsZero() && c != nil && c.cell != nil {
-			read = c.cell.TopicID()
+		if cl := s.g.claims[tp]; read.IsZero() && cl != nil && cl.cell != nil {
+			read = cl.cell.TopicID()
 		}
 		if !now.IsZero() && !read.IsZero() && now != read {
 			failed[tp] = s.refused(tp, fmt.Errorf("%w: the topic was deleted and created again since the offset was reached", errcode.UnknownTopicId))

@@ -44,7 +44,7 @@ type loopTracker struct {
 	committed int64 // offset of the last manual commit since the last delivery; -1 if none
 
 	txnOffset     position // offset that the open transaction has sent; Offset is -1 if none
-	portionOffset int64    // position at the last call of intake.Portion; -1 if none
+	portionOffset int64    // position at the last call of txnOffsets.Portion; -1 if none
 	beforeSeek    *span    // the open transaction's records at the time of the last Seek
 }
 
@@ -60,8 +60,8 @@ func (t *loopTracker) Busy() bool {
 	if cell == nil || !cell.Held() {
 		return false
 	}
-	if g.intake != nil {
-		return !g.idle || len(g.intake.watches) > 0
+	if g.txn != nil {
+		return !g.idle || len(g.txn.watches) > 0
 	}
 	end := min(cell.Position().Offset, t.cl.deliveredEnd) // markers may follow the last record
 	allCommitted := end >= 0 && t.committed >= end

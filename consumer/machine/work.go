@@ -25,9 +25,9 @@ type Work[T any] struct {
 	serial   bool
 	tasks    fifo[task[T]] // in the order of the log; the first one is not finished
 	first    uint64        // sequence number of the first task
-	lanes    map[uint32]*lane
-	spare    []*lane // empty lanes, for reuse
-	ready    oldest  // the runnable record of each lane; the oldest goes first, so that the frontier keeps up
+	queues   map[uint32]*keyQueue
+	spare    []*keyQueue // empty queues, for reuse
+	ready    oldest      // the runnable record of each queue; the oldest goes first, so that the frontier keeps up
 	frontier Position
 	running  int
 	failed   int
@@ -50,15 +50,15 @@ type task[T any] struct {
 	size  int
 	at    time.Time
 	next  Position
-	lane  *lane
-	later uint64 // the next record of the lane, if it has one
+	queue *keyQueue
+	later uint64 // the next record of the queue, if it has one
 	state taskState
 }
 
-// lane is the queue of unfinished records with one key hash. The first ones may be running.
-type lane struct {
+// keyQueue is the queue of unfinished records with one key hash. The first ones may be running.
+type keyQueue struct {
 	key   uint32
-	named bool   // it is in Work.lanes; false for a record without a key
+	named bool   // it is in Work.queues; false for a record without a key
 	count int    // of its records
 	last  uint64 // its newest record
 	next  uint64 // its first record that is not taken, if taken < count
@@ -75,7 +75,7 @@ type Job[T any] struct {
 
 // NewWork starts at a position. With serial, all records count as having the same key.
 func NewWork[T any](from Position, serial bool) *Work[T] {
-	return &Work[T]{serial: serial, frontier: from, lanes: map[uint32]*lane{}}
+	return &Work[T]{serial: serial, frontier: from, queues: map[uint32]*keyQueue{}}
 }
 
 // Offer adds the next record of the partition, with its size in bytes. next is the position after it.
@@ -85,65 +85,65 @@ func (w *Work[T]) Offer(key []byte, item T, size int, next Position) {
 
 // OfferAt is Offer with a time, for Backlog and TakeBatch. A time before that of the previous record is raised to it.
 func (w *Work[T]) OfferAt(at time.Time, key []byte, item T, size int, next Position) {
-	l, n := w.lane(key), w.tasks.len()
+	q, n := w.queueOf(key), w.tasks.len()
 	if n > 0 && w.tasks.at(n-1).at.After(at) {
 		at = w.tasks.at(n - 1).at
 	}
-	w.tasks.push(task[T]{item: item, size: size, at: at, next: next, lane: l})
+	w.tasks.push(task[T]{item: item, size: size, at: at, next: next, queue: q})
 	w.bytes += size
 	w.backlog.Offered++
-	l.bytes += size
+	q.bytes += size
 	seq := w.first + uint64(n)
-	if l.taken == l.count {
-		l.next = seq
+	if q.taken == q.count {
+		q.next = seq
 	}
-	if t := w.task(l.last); l.count > 0 && t != nil {
+	if t := w.task(q.last); q.count > 0 && t != nil {
 		t.later = seq
 	}
-	l.last = seq
-	l.count++
-	if l.count == 1 {
-		w.admit(l)
-	} else if l.taken == 0 {
+	q.last = seq
+	q.count++
+	if q.count == 1 {
+		w.admit(q)
+	} else if q.taken == 0 {
 		w.backlog.Free++
 		w.backlog.FreeBytes += size
 	}
 }
 
-// admit makes a lane's records runnable, from l.next on.
-func (w *Work[T]) admit(l *lane) {
-	l.taken, l.open = 0, 0
-	w.backlog.Free += l.count
-	w.backlog.FreeBytes += l.bytes
-	w.ready.push(l.next)
+// admit makes a queue's records runnable, from q.next on.
+func (w *Work[T]) admit(q *keyQueue) {
+	q.taken, q.open = 0, 0
+	w.backlog.Free += q.count
+	w.backlog.FreeBytes += q.bytes
+	w.ready.push(q.next)
 }
 
-// lane returns the lane for a key. Keys with the same hash share a lane, which costs only concurrency.
-func (w *Work[T]) lane(key []byte) *lane {
+// queueOf returns the queue for a key. Keys with the same hash share a queue, which costs only concurrency.
+func (w *Work[T]) queueOf(key []byte) *keyQueue {
 	if key == nil && !w.serial {
-		return w.newLane(lane{})
+		return w.newQueue(keyQueue{})
 	}
 	var h uint32
 	if !w.serial {
 		h = hash.Murmur2(key)
 	}
-	l := w.lanes[h]
-	if l == nil {
-		l = w.newLane(lane{key: h, named: true})
-		w.lanes[h] = l
+	q := w.queues[h]
+	if q == nil {
+		q = w.newQueue(keyQueue{key: h, named: true})
+		w.queues[h] = q
 	}
-	return l
+	return q
 }
 
-// maxSpare limits the empty lanes that are kept for reuse. It covers a full buffer of Run with distinct keys.
+// maxSpare limits the empty queues that are kept for reuse. It covers a full buffer of Run with distinct keys.
 const maxSpare = 2048
 
-func (w *Work[T]) newLane(as lane) *lane {
+func (w *Work[T]) newQueue(as keyQueue) *keyQueue {
 	n := len(w.spare)
 	if n == 0 {
-		l := new(lane)
-		*l = as
-		return l
+		q := new(keyQueue)
+		*q = as
+		return q
 	}
 	l := w.spare[n-1]
 	w.spare = w.spare[:n-1]
@@ -151,13 +151,13 @@ func (w *Work[T]) newLane(as lane) *lane {
 	return l
 }
 
-// free recycles an empty lane.
-func (w *Work[T]) free(l *lane) {
-	if l.named {
-		delete(w.lanes, l.key)
+// free recycles an empty queue.
+func (w *Work[T]) free(q *keyQueue) {
+	if q.named {
+		delete(w.queues, q.key)
 	}
 	if len(w.spare) < maxSpare {
-		w.spare = append(w.spare, l)
+		w.spare = append(w.spare, q)
 	}
 }
 
@@ -174,15 +174,15 @@ func (w *Work[T]) Take() (job Job[T], ok bool) {
 func (w *Work[T]) start(seq uint64) *task[T] {
 	w.ready.pop()
 	t := w.task(seq)
-	l := t.lane
-	if l.taken == 0 {
-		w.backlog.Free -= l.count
-		w.backlog.FreeBytes -= l.bytes
+	q := t.queue
+	if q.taken == 0 {
+		w.backlog.Free -= q.count
+		w.backlog.FreeBytes -= q.bytes
 	}
 	t.state = running
-	l.next = t.later
-	l.taken++
-	l.open++
+	q.next = t.later
+	q.taken++
+	q.open++
 	w.running++
 	w.backlog.Offered--
 	w.started = max(w.started, seq+1)
@@ -192,25 +192,25 @@ func (w *Work[T]) start(seq uint64) *task[T] {
 // TakeBatch starts records in the order of the log, while accept returns true and their time is not after now. It skips
 // keys that have a running record. Do not call Again for these records.
 func (w *Work[T]) TakeBatch(now time.Time, accept func(job Job[T], size int) bool) {
-	begun := 0 // lanes that are ready although some of their records are taken
+	begun := 0 // queues that are ready although some of their records are taken
 	for w.ready.len() > 0 {
 		seq := w.ready.peek()
 		t := w.task(seq)
 		if t.at.After(now) || !accept(Job[T]{seq, t.item}, t.size) {
 			break
 		}
-		l := t.lane
-		if l.taken > 0 {
+		q := t.queue
+		if q.taken > 0 {
 			begun--
 		}
 		w.start(seq)
-		if l.taken < l.count {
-			w.ready.push(l.next)
+		if q.taken < q.count {
+			w.ready.push(q.next)
 			begun++
 		}
 	}
 	if begun > 0 {
-		w.ready.deleteFunc(func(seq uint64) bool { return w.task(seq).lane.taken > 0 })
+		w.ready.deleteFunc(func(seq uint64) bool { return w.task(seq).queue.taken > 0 })
 	}
 }
 
@@ -230,15 +230,15 @@ func (w *Work[T]) Finish(seq uint64) (moved bool) {
 	}
 	t.state = finished
 	w.running--
-	l := t.lane
-	l.bytes -= t.size
-	l.open--
-	if l.open == 0 {
-		l.count -= l.taken
-		if l.count > 0 {
-			w.admit(l)
+	q := t.queue
+	q.bytes -= t.size
+	q.open--
+	if q.open == 0 {
+		q.count -= q.taken
+		if q.count > 0 {
+			w.admit(q)
 		} else {
-			w.free(l)
+			w.free(q)
 		}
 	}
 	n := 0
@@ -266,8 +266,8 @@ func (w *Work[T]) Again(seq uint64) {
 		t.state = offered
 		w.failed--
 		w.backlog.Offered++
-		t.lane.next = seq
-		w.admit(t.lane)
+		t.queue.next = seq
+		w.admit(t.queue)
 	}
 }
 
@@ -279,9 +279,9 @@ func (w *Work[T]) Drain() {
 		t := w.tasks.at(i)
 		w.bytes -= t.size
 		w.backlog.Offered--
-		t.lane.bytes -= t.size
-		t.lane.count--
-		if t.lane.taken == 0 {
+		t.queue.bytes -= t.size
+		t.queue.count--
+		if t.queue.taken == 0 {
 			w.backlog.Free--
 			w.backlog.FreeBytes -= t.size
 		}
@@ -289,17 +289,17 @@ func (w *Work[T]) Drain() {
 	w.tasks.truncate(min(keep, w.tasks.len()))
 	for i := range w.tasks.len() {
 		if t := w.tasks.at(i); t.state != finished {
-			t.lane.last = w.first + uint64(i)
+			t.queue.last = w.first + uint64(i)
 		}
 	}
 	w.ready.deleteFunc(func(seq uint64) bool { return !w.Has(seq) })
-	maps.DeleteFunc(w.lanes, func(_ uint32, l *lane) bool { return l.count == 0 })
+	maps.DeleteFunc(w.queues, func(_ uint32, q *keyQueue) bool { return q.count == 0 })
 }
 
 // Restart drops all records after a seek. Running records are ignored when they finish. The frontier is unknown (-1)
 // until a new record is finished.
 func (w *Work[T]) Restart() {
-	*w = Work[T]{serial: w.serial, first: w.first + uint64(w.tasks.len()), started: w.started, lanes: map[uint32]*lane{}, frontier: Position{-1, -1}}
+	*w = Work[T]{serial: w.serial, first: w.first + uint64(w.tasks.len()), started: w.started, queues: map[uint32]*keyQueue{}, frontier: Position{-1, -1}}
 }
 
 // Pass advances the frontier over offsets without records for the application, such as transaction markers. It does

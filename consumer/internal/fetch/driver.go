@@ -41,8 +41,8 @@ type Driver struct {
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	stop     func()         // stops the callbacks for metadata changes
-	lane     seam.Purpose   // dedicated connections, so that long-polling fetches delay no other requests
-	free     func()         // releases lane
+	class    seam.Purpose   // dedicated connections, so that long-polling fetches delay no other requests
+	free     func()         // releases class
 	pool     *pool          // recycled response buffers; nil without Options.Reuse
 	group    sync.WaitGroup // the planning goroutine, and one for each fetch that waits for memory
 
@@ -96,7 +96,7 @@ func New(o Options) *Driver {
 	if o.Reuse {
 		d.pool = &pool{}
 	}
-	d.lane, d.free = seam.Lane(d.cl, seam.Fetch)
+	d.class, d.free = seam.Lane(d.cl, seam.Fetch)
 	d.group.Go(d.run) // ends with d.ctx
 	d.stop = seam.OnTopology(d.cl, func(t *client.Topology) { d.Step(machine.TopologyChanged{View: view{t}}) })
 	return d

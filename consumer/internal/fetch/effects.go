@@ -67,7 +67,7 @@ func (d *Driver) carryOut(e *machine.Effects) {
 // goroutine waits if the budget is exhausted. There is at most one for each broker, since each has one fetch in flight.
 func (d *Driver) fetch(f *machine.Fetch) {
 	if f.Final {
-		seam.Issue(d.cl, f.Broker, d.lane, &seam.Call{Key: wire.KeyFetch, MinVersion: 7, Append: d.appendFetch(f), Done: func(seam.Reply) {}})
+		seam.Issue(d.cl, f.Broker, d.class, &seam.Call{Key: wire.KeyFetch, MinVersion: 7, Append: d.appendFetch(f), Done: func(seam.Reply) {}})
 		return
 	}
 	reserve := int64(f.MaxBytes)
@@ -111,7 +111,7 @@ func (d *Driver) issue(f *machine.Fetch, reserve int64) {
 			return block
 		}
 	}
-	seam.Issue(d.cl, f.Broker, d.lane, call)
+	seam.Issue(d.cl, f.Broker, d.class, call)
 }
 
 // onFetchResponse handles the response or error of a fetch. It runs in the connection's goroutine.
@@ -169,5 +169,5 @@ func (d *Driver) lookUp(l *machine.Lookup) {
 		// It may have to wait for a long-polling fetch on the same connection.
 		call.Timeout = d.cl.Config().RequestTimeout + wait + time.Second
 	}
-	seam.Issue(d.cl, l.Broker, d.lane, call)
+	seam.Issue(d.cl, l.Broker, d.class, call)
 }

@@ -113,12 +113,12 @@ func (r *Reader) stopIfPastEnd() bool { return r.stopAt(r.cur.Header.BaseOffset)
 
 // CrossesEnd reports whether the open batch may have records at or after the loop's end offset. If so, call AtEnd
 // before each Take.
-func (g *Reading) CrossesEnd() bool { return g.Header.LastOffset() >= g.Cell.Until() }
+func (rd *Reading) CrossesEnd() bool { return rd.Header.LastOffset() >= rd.Cell.Until() }
 
 // AtEnd puts the open batch back, and returns true, if its next record is at or after the loop's end offset.
-func (r *Reader) AtEnd(g *Reading) bool {
-	for ahead := g.It; ahead.Advance(); {
-		if ahead.Offset() >= g.From {
+func (r *Reader) AtEnd(rd *Reading) bool {
+	for ahead := rd.It; ahead.Advance(); {
+		if ahead.Offset() >= rd.From {
 			return r.stopAt(ahead.Offset())
 		}
 	}
@@ -128,15 +128,15 @@ func (r *Reader) AtEnd(g *Reading) bool {
 // stopAt puts the current chunk back if next is at or after the loop's end offset. It moves the position to that end,
 // because compaction may have removed the records just before it.
 func (r *Reader) stopAt(next int64) bool {
-	g := r.cur
-	until := g.Cell.Until()
+	rd := r.cur
+	until := rd.Cell.Until()
 	if next < until {
 		return false
 	}
 	r.d.mu.Lock()
-	g.From = max(g.From, until)
-	if g.Cell.state.Load()&^pausedBit == g.expect {
-		g.Cell.offset.Store(g.From)
+	rd.From = max(rd.From, until)
+	if rd.Cell.state.Load()&^pausedBit == rd.expect {
+		rd.Cell.offset.Store(rd.From)
 	}
 	r.d.mu.Unlock()
 	r.giveBack()

@@ -96,8 +96,8 @@ func (d *Driver) evictCell(c *Cell, begun bool) {
 		return
 	}
 	from := first.Chunk.From
-	if g := first.reading; g != nil && g.From > from.Offset {
-		from = machine.Position{Offset: g.From, Epoch: -1} // the cell may have the epoch of the next batch already
+	if rd := first.reading; rd != nil && rd.From > from.Offset {
+		from = machine.Position{Offset: rd.From, Epoch: -1} // the cell may have the epoch of the next batch already
 	}
 	if first.Chunk.TopicID == d.machine.Of(c.TopicPartition).TopicID && d.machine.Rewind(c.TopicPartition, first.Generation, from, bytes, chunks) {
 		d.dropItems(c, goes)

@@ -129,7 +129,7 @@ func (d *Driver) Connect(parts []machine.TopicPartition) {
 
 // connect sends a broker the cheapest request. Later ones do not wait for its response, which measures the link.
 func (d *Driver) connect(broker int32) {
-	seam.Issue(d.cl, broker, d.lane, &seam.Call{
+	seam.Issue(d.cl, broker, d.class, &seam.Call{
 		Key: wire.KeyApiVersions, MaxVersion: 1, Append: message.NewApiVersionsRequest().AppendTo,
 		Done: func(r seam.Reply) { d.measure(broker, r) },
 	})

@@ -13,18 +13,18 @@ type pin struct {
 }
 
 // MayPin reports whether records of the open batch may wait without being copied.
-func (g *Reading) MayPin() bool {
-	c := g.Chunk.Owner.(*charge)
+func (rd *Reading) MayPin() bool {
+	c := rd.Chunk.Owner.(*charge)
 	pinned := c.d.prefetch.pinned.Load()
-	return g.plain > 0 || c.pins.Load() > 0 || pinned < c.d.prefetch.limit
+	return rd.plain > 0 || c.pins.Load() > 0 || pinned < c.d.prefetch.limit
 }
 
 // Add notes that records of the open batch wait, up to the offset end.
-func (p *Pins) Add(g *Reading, end int64) {
-	if g.plain > 0 {
+func (p *Pins) Add(rd *Reading, end int64) {
+	if rd.plain > 0 {
 		return // the records are in the memory of their decompressed batch
 	}
-	c := g.Chunk.Owner.(*charge)
+	c := rd.Chunk.Owner.(*charge)
 	if n := len(p.list); n > 0 && p.list[n-1].response == c {
 		p.list[n-1].end = end
 		return

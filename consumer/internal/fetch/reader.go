@@ -93,41 +93,41 @@ const (
 
 // Take advances It to the next record to deliver. It returns false at the end of the batch, or if the partition was
 // just revoked. Call Next then.
-func (g *Reading) Take() bool {
-	for g.It.Advance() {
-		offset := g.It.Offset()
+func (rd *Reading) Take() bool {
+	for rd.It.Advance() {
+		offset := rd.It.Offset()
 		switch {
-		case offset < g.From:
+		case offset < rd.From:
 			continue
-		case g.Holds != HoldNothing:
-			return g.hold(offset, offset+1)
+		case rd.Holds != HoldNothing:
+			return rd.hold(offset, offset+1)
 		}
-		g.Took(offset)
+		rd.Took(offset)
 		return true
 	}
 	return false
 }
 
 // TakeAll is like Take, but delivers the whole rest of the open batch.
-func (g *Reading) TakeAll() bool {
-	g.It = record.Iterator{}
-	if g.Holds != HoldNothing {
-		return g.hold(max(g.From, g.Header.BaseOffset), g.Header.LastOffset()+1)
+func (rd *Reading) TakeAll() bool {
+	rd.It = record.Iterator{}
+	if rd.Holds != HoldNothing {
+		return rd.hold(max(rd.From, rd.Header.BaseOffset), rd.Header.LastOffset()+1)
 	}
-	g.Took(g.Header.LastOffset())
+	rd.Took(rd.Header.LastOffset())
 	return true
 }
 
 // hold marks the offsets in [from, end) as delivered and in progress. If the partition was just revoked, it undoes that
 // and returns false, so that the drain sees no record in progress.
-func (g *Reading) hold(from, end int64) bool {
-	if g.Holds == HoldLast || !g.Cell.Held() {
-		g.Cell.Hold(from)
+func (rd *Reading) hold(from, end int64) bool {
+	if rd.Holds == HoldLast || !rd.Cell.Held() {
+		rd.Cell.Hold(from)
 	}
-	g.Took(end - 1)
-	if g.Void() {
-		g.Cell.offset.CompareAndSwap(end, from)
-		g.Cell.UnholdAt(from)
+	rd.Took(end - 1)
+	if rd.Void() {
+		rd.Cell.offset.CompareAndSwap(end, from)
+		rd.Cell.UnholdAt(from)
 		return false
 	}
 	return true
@@ -135,33 +135,33 @@ func (g *Reading) hold(from, end int64) bool {
 
 // Took advances the position past offset. Call it before the application gets the record, so that it cannot undo the
 // application's Seek.
-func (g *Reading) Took(offset int64) {
-	g.From = offset + 1
-	g.Cell.offset.Store(offset + 1)
+func (rd *Reading) Took(offset int64) {
+	rd.From = offset + 1
+	rd.Cell.offset.Store(offset + 1)
 }
 
 // Keep says that the application may keep records of this response, so that its buffer is not reused.
-func (g *Reading) Keep() { g.Chunk.Owner.(*charge).kept.Store(true) }
+func (rd *Reading) Keep() { rd.Chunk.Owner.(*charge).kept.Store(true) }
 
-func (g *Reading) kept() bool { return g.Chunk.Owner.(*charge).kept.Load() }
+func (rd *Reading) kept() bool { return rd.Chunk.Owner.(*charge).kept.Load() }
 
 // Void reports whether a seek or a removal has made this chunk obsolete.
-func (g *Reading) Void() bool { return g.Cell.state.Load()>>1 != g.expect>>1 }
+func (rd *Reading) Void() bool { return rd.Cell.state.Load()>>1 != rd.expect>>1 }
 
 // at returns the position from which to fetch again if the rest of the chunk is unreadable.
-func (g *Reading) at() machine.Position {
-	return machine.Position{Offset: max(g.From, g.cursor.finished), Epoch: g.Cell.epoch.Load()}
+func (rd *Reading) at() machine.Position {
+	return machine.Position{Offset: max(rd.From, rd.cursor.finished), Epoch: rd.Cell.epoch.Load()}
 }
 
 // Expect estimates how many records are left in the chunk, from the size and count of the open batch.
-func (g *Reading) Expect() int {
-	rest := int64(len(g.cursor.rest)) * int64(g.Header.Count) / int64(max(g.Header.Size(), 1))
-	return g.It.Left() + int(min(rest, int64(len(g.cursor.rest)/record.MinRecordSize)))
+func (rd *Reading) Expect() int {
+	rest := int64(len(rd.cursor.rest)) * int64(rd.Header.Count) / int64(max(rd.Header.Size(), 1))
+	return rd.It.Left() + int(min(rest, int64(len(rd.cursor.rest)/record.MinRecordSize)))
 }
 
 // Stopped reports whether the caller must call Next before it delivers another record: the partition was sought, paused
 // or removed, or ctx has ended.
-func (r *Reader) Stopped(g *Reading) bool { return g.Cell.state.Load() != g.expect || r.halt.Load() }
+func (r *Reader) Stopped(rd *Reading) bool { return rd.Cell.state.Load() != rd.expect || r.halt.Load() }
 
 // Next returns the next batch, or the error of a partition. If there is none, it waits if wait is set, and otherwise
 // returns three nils. The error is ErrClosed, the cause of ctx, a final error of Report, or ErrEnd (see Until).
@@ -221,9 +221,9 @@ func (r *Reader) PutBack(f *Failed) { r.failed = f }
 // advance opens batches of the current chunk until one has records. It returns false if the chunk is finished or put
 // back.
 func (r *Reader) advance() bool {
-	g := r.cur
-	if s := g.Cell.state.Load(); s != g.expect {
-		if s == g.expect|pausedBit {
+	rd := r.cur
+	if s := rd.Cell.state.Load(); s != rd.expect {
+		if s == rd.expect|pausedBit {
 			r.giveBack()
 		} else {
 			r.finish()
@@ -231,18 +231,18 @@ func (r *Reader) advance() bool {
 		return false
 	}
 	for {
-		if g.open && g.It.Left() > 0 {
+		if rd.open && rd.It.Left() > 0 {
 			return true
 		}
-		if g.open {
+		if rd.open {
 			r.closeBatch()
-			if err := g.It.Err(); err != nil {
+			if err := rd.It.Err(); err != nil {
 				r.broken(wrap(err))
 				return false
 			}
 		}
-		g.cursor.options.Buffer = r.spare
-		ok, err := g.cursor.next(&g.It, g.From)
+		rd.cursor.options.Buffer = r.spare
+		ok, err := rd.cursor.next(&rd.It, rd.From)
 		if err != nil {
 			r.broken(err)
 			return false
@@ -260,42 +260,42 @@ func (r *Reader) advance() bool {
 
 // openBatch accounts for a batch that was just opened.
 func (r *Reader) openBatch() {
-	g := r.cur
-	g.open, g.Header = true, g.It.Header()
-	g.Cell.epoch.Store(g.Header.PartitionLeaderEpoch)
-	g.Cell.setTopic(g.Chunk.TopicID)
-	seam.MeterOf(r.d.cl).FetchedRecords.Add(int64(g.Header.Count))
-	ReportBatch(r.d.onBatch, g.Cell.TopicPartition, &g.It, g.cursor.size)
+	rd := r.cur
+	rd.open, rd.Header = true, rd.It.Header()
+	rd.Cell.epoch.Store(rd.Header.PartitionLeaderEpoch)
+	rd.Cell.setTopic(rd.Chunk.TopicID)
+	seam.MeterOf(r.d.cl).FetchedRecords.Add(int64(rd.Header.Count))
+	ReportBatch(r.d.onBatch, rd.Cell.TopicPartition, &rd.It, rd.cursor.size)
 	// The application's goroutine must not wait for memory that only it can free. So a decompressed batch may overdraw
 	// the budget, by up to max.decompressed.batch.bytes, and fetches wait longer instead.
-	if n := int64(cap(g.It.Decompressed())); n > 0 {
+	if n := int64(cap(rd.It.Decompressed())); n > 0 {
 		r.spare = nil
 		r.d.Charge(n)
-		g.plain = n
+		rd.plain = n
 	}
 }
 
 func (r *Reader) closeBatch() {
-	g := r.cur
-	g.open = false
-	b := g.It.Decompressed()
+	rd := r.cur
+	rd.open = false
+	b := rd.It.Decompressed()
 	worthKeeping := r.d.pool != nil && b != nil && cap(b) <= maxSpare
-	if worthKeeping && !g.kept() {
+	if worthKeeping && !rd.kept() {
 		r.spare = b[:0]
 	}
-	if g.plain > 0 {
-		r.d.Charge(-g.plain)
-		g.plain = 0
+	if rd.plain > 0 {
+		r.d.Charge(-rd.plain)
+		rd.plain = 0
 	}
 }
 
 // end finishes a fully read chunk. The position moves past trailing markers and aborted records.
 func (r *Reader) end() {
-	g := r.cur
+	rd := r.cur
 	d := r.d
 	d.mu.Lock()
-	if g.Cell.state.Load()&^pausedBit == g.expect && g.Cell.offset.Load() < g.Chunk.Next.Offset {
-		g.Cell.setPosition(g.Chunk.Next)
+	if rd.Cell.state.Load()&^pausedBit == rd.expect && rd.Cell.offset.Load() < rd.Chunk.Next.Offset {
+		rd.Cell.setPosition(rd.Chunk.Next)
 	}
 	d.mu.Unlock()
 	r.finish()
@@ -303,48 +303,48 @@ func (r *Reader) end() {
 
 // finish frees the current chunk, and reports the free buffer space to the machine.
 func (r *Reader) finish() {
-	g := r.release()
-	r.d.Step(machine.Drained{TopicPartition: g.Cell.TopicPartition, Generation: uint32(g.expect >> 1), Bytes: len(g.Chunk.Records)})
+	rd := r.release()
+	r.d.Step(machine.Drained{TopicPartition: rd.Cell.TopicPartition, Generation: uint32(rd.expect >> 1), Bytes: len(rd.Chunk.Records)})
 }
 
 // release frees the current chunk without stepping the machine.
 func (r *Reader) release() *Reading {
-	g := r.cur
-	if g == nil {
+	rd := r.cur
+	if rd == nil {
 		return nil
 	}
-	if g.open {
+	if rd.open {
 		r.closeBatch()
 	}
 	r.cur = nil
-	g.Chunk.Owner.(*charge).leave()
+	rd.Chunk.Owner.(*charge).leave()
 	r.d.mu.Lock()
-	g.Cell.leave(uint32(g.expect >> 1))
+	rd.Cell.leave(uint32(rd.expect >> 1))
 	r.d.mu.Unlock()
-	return g
+	return rd
 }
 
 // broken frees the current chunk, and reports to the machine that it is corrupt.
 func (r *Reader) broken(err error) {
 	at, after := r.cur.at(), r.cur.cursor.nextBatchOffset()
-	g := r.release()
-	if after <= at.Offset || after > max(g.Chunk.HighWatermark, at.Offset+1) {
+	rd := r.release()
+	if after <= at.Offset || after > max(rd.Chunk.HighWatermark, at.Offset+1) {
 		after = -1 // implausible, so the header that it came from is corrupt too
 	}
 	err = &machine.Damage{Offset: at.Offset, Next: after, Err: err}
-	r.d.Step(machine.Broken{TopicPartition: g.Cell.TopicPartition, Generation: uint32(g.expect >> 1), Position: at, Err: err})
+	r.d.Step(machine.Broken{TopicPartition: rd.Cell.TopicPartition, Generation: uint32(rd.expect >> 1), Position: at, Err: err})
 }
 
 // giveBack puts the partly read chunk back at the head of the queue.
 func (r *Reader) giveBack() {
-	g := r.cur
+	rd := r.cur
 	r.cur = nil
 	d := r.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	back := &item{cell: g.Cell, reading: g, Delivery: machine.Delivery{TopicPartition: g.Cell.TopicPartition,
-		Generation: uint32(g.expect >> 1), Chunk: g.Chunk}}
-	if d.closed || g.Void() {
+	back := &item{cell: rd.Cell, reading: rd, Delivery: machine.Delivery{TopicPartition: rd.Cell.TopicPartition,
+		Generation: uint32(rd.expect >> 1), Chunk: rd.Chunk}}
+	if d.closed || rd.Void() {
 		d.drop(back)
 		return
 	}
@@ -378,13 +378,13 @@ func (r *Reader) take() bool {
 }
 
 // Broken reports that a batch from TakeAll has turned out to be corrupt, from the given offset on.
-func (r *Reader) Broken(g *Reading, from int64, err error) {
-	if r.cur != g {
+func (r *Reader) Broken(rd *Reading, from int64, err error) {
+	if r.cur != rd {
 		return
 	}
-	if g.Cell.state.Load() == g.expect {
-		g.Cell.offset.Store(from)
+	if rd.Cell.state.Load() == rd.expect {
+		rd.Cell.offset.Store(from)
 	}
-	g.From, g.cursor.finished = from, -1
+	rd.From, rd.cursor.finished = from, -1
 	r.broken(wrap(err))
 }
