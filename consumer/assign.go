@@ -20,7 +20,7 @@ func (c *Consumer) checkManualAssignment() error {
 		return ErrSharing
 	case c.topics != nil:
 		return errWholeTopics
-	case c.group != nil && !c.group.manual():
+	case c.group != nil && !c.group.Manual():
 		return errGroupAssigns
 	}
 	return nil
@@ -55,7 +55,7 @@ func (c *Consumer) Remove(list ...TopicPartition) error {
 		return ErrClosed
 	}
 	if c.group != nil {
-		c.group.remove(list)
+		c.group.Remove(list)
 		return nil
 	}
 	for _, tp := range list {
@@ -148,7 +148,7 @@ func (c *Consumer) Partitions() []PartitionState {
 			Leader: p.Leader, Paused: p.Paused, Halted: publicError(p.Halted), BufferedBytes: p.Buffered,
 			HighWatermark: p.HighWatermark, HighWatermarkAt: p.HighWatermarkAt}
 		if c.group != nil {
-			if done, engaged := c.group.position(p.TopicPartition); engaged {
+			if done, engaged := c.group.Position(p.TopicPartition); engaged {
 				out[i].Position = done.Offset
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -37,7 +38,7 @@ type batchState struct {
 	interceptor []Interceptor
 	err         error
 	next        int64 // offset after the last record that could be decoded
-	claim       *incarnation
+	claim       *claims.Incarnation
 }
 
 // Records yields the records of the batch. You may call it more than once. It ends early if the batch is damaged; see Err.

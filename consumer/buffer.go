@@ -1,22 +1,23 @@
 package consumer
 
 import (
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
 // A bufferTracker is a tracker that a pump fills with records.
 type bufferTracker interface {
-	tracker
+	claims.Tracker
 	base() *buffer
 	// add adds the next records of the partition, which have that size together. About more others follow at once.
 	add(list []Record, bytes, more int)
 }
 
 // buffer holds the unfinished records of one claim, and applies backpressure. It is the common part of the
-// bufferTrackers, and is protected by group.mu.
+// bufferTrackers, and is protected by Group.Mu.
 type buffer struct {
-	*claim
+	*claims.Claim
 	c    *Consumer
 	work *streak.Work[Record]
 
@@ -29,8 +30,8 @@ type buffer struct {
 }
 
 // bufferOf returns the buffer of a claim, or nil if no pump fills it.
-func bufferOf(cl *claim) *buffer {
-	if t, ok := cl.tracker.(bufferTracker); ok {
+func bufferOf(cl *claims.Claim) *buffer {
+	if t, ok := cl.Tracker.(bufferTracker); ok {
 		return t.base()
 	}
 	return nil
@@ -39,25 +40,25 @@ func bufferOf(cl *claim) *buffer {
 func (b *buffer) base() *buffer { return b }
 func (b *buffer) Resumed()      {}
 
-func (b *buffer) Status() trackerStatus { return trackerStatus{Waiting: b.work.Len(), Full: b.full} }
+func (b *buffer) Status() claims.Status { return claims.Status{Waiting: b.work.Len(), Full: b.full} }
 
 // active reports whether results still count. They do not once the partition is lost, its drain has timed out, or
 // the pump has ended.
-func (b *buffer) active() bool { return bufferOf(b.claim) == b && b.alive() }
+func (b *buffer) active() bool { return bufferOf(b.Claim) == b && b.Alive() }
 
 func (b *buffer) Frontier() position {
-	if b.reading() {
+	if b.Reading() {
 		b.advanceFrontier()
 	}
 	return b.work.Frontier()
 }
 
 // advanceFrontier moves the frontier up to the reader's position when no record is outstanding. That skips transaction
-// markers and compacted records. It is safe because fetched records are added under group.mu. Do not call it after a
+// markers and compacted records. It is safe because fetched records are added under group.Mu. Do not call it after a
 // drain has dropped records.
 func (b *buffer) advanceFrontier() {
 	if b.work.Len() == 0 {
-		b.work.Pass(b.cell.Position())
+		b.work.Pass(b.Cell.Position())
 	}
 }
 
@@ -89,14 +90,14 @@ func (b *buffer) updateThrottle() {
 	full := records >= b.maxRecords || bytes >= b.maxBytes
 	if now := full || (b.full && overHalf); now != b.full {
 		b.full = now
-		b.throttle(now || b.refusing)
+		b.Throttle(now || b.refusing)
 	}
 }
 
 // refuse pauses the partition for as long as this buffer lasts.
 func (b *buffer) refuse() {
 	b.refusing = true
-	b.throttle(true)
+	b.Throttle(true)
 }
 
 // charge sets how many bytes of the memory budget the unfinished records take.
@@ -128,10 +129,10 @@ func sizeOf(r *Record) int {
 	return size
 }
 
-// trackersOf returns the trackers of one kind, sorted by partition. g.mu is held.
-func trackersOf[T tracker](g *group) (list []T) {
-	for _, cl := range g.sorted() {
-		if t, ok := cl.tracker.(T); ok {
+// trackersOf returns the trackers of one kind, sorted by partition. g.Mu is held.
+func trackersOf[T claims.Tracker](g *claims.Group) (list []T) {
+	for _, cl := range g.Sorted() {
+		if t, ok := cl.Tracker.(T); ok {
 			list = append(list, t)
 		}
 	}

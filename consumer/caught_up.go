@@ -50,7 +50,7 @@ type catchingUp struct {
 	c         *Consumer
 	ends      ends
 	checkedAt time.Time
-	empty     time.Time // since when the member has had no partitions; see group.doneUpTo
+	empty     time.Time // since when the member has had no partitions; see group.DoneUpTo
 	polls     int64     // Consumer.polls when all records had been delivered; -1 until then
 }
 
@@ -71,7 +71,7 @@ func (w *catchingUp) halted() error {
 func (w *catchingUp) done() bool {
 	c := w.c
 	if c.group != nil {
-		return c.group.doneUpTo(w.end, &w.empty)
+		return c.group.DoneUpTo(w.end, &w.empty)
 	}
 	if w.polls < 0 {
 		for tp := range w.ends {

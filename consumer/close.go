@@ -51,7 +51,7 @@ func (c *Consumer) abandon() {
 		c.queue.cancel(errAbandoned)
 	}
 	if c.group != nil {
-		c.group.abandon()
+		c.group.Abandon()
 	}
 }
 
@@ -84,7 +84,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	var lost, left error
 	retriesClosed := c.closeRetries(ctx, leave)
 	if c.group != nil {
-		lost, left = c.group.close(ctx, leave)
+		lost, left = c.group.Close(ctx, leave)
 	}
 	if c.queue != nil {
 		lost = c.queue.close(ctx)
@@ -94,7 +94,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	}
 	left = errors.Join(left, c.driver.Close(ctx))
 	c.reader.Abandon()
-	if c.group != nil && !c.group.awaitFeeder(ctx) { // the contexts of handlers have ended
+	if c.group != nil && !c.group.AwaitFeeder(ctx) { // the contexts of handlers have ended
 		left = errors.Join(left, context.Cause(ctx))
 	}
 	lost = errors.Join(lost, retriesClosed())

@@ -25,10 +25,10 @@ func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 func (c *Consumer) Commit(ctx context.Context) error {
 	g, err := c.joinedFor(ctx, "commit")
 	if err == nil {
-		return g.commit(ctx)
+		return g.Commit(ctx)
 	}
 	if ctx.Err() != nil && c.group != nil {
-		c.group.markAllDone()
+		c.group.MarkAllDone()
 	}
 	return err
 }
@@ -42,7 +42,7 @@ func (c *Consumer) CommitAsync(done func(error)) {
 	if g, err := c.joined(); err != nil {
 		done(err)
 	} else {
-		g.commitAsync(done)
+		g.CommitAsync(done)
 	}
 }
 
@@ -54,9 +54,9 @@ func (c *Consumer) CommitOffsets(ctx context.Context, offsets map[TopicPartition
 		return err
 	}
 	for tp, o := range offsets {
-		g.warnIfOvertaken(tp, o.At)
+		g.WarnIfOvertaken(tp, o.At)
 	}
-	return g.commitOffsets(ctx, offsets)
+	return g.CommitOffsets(ctx, offsets)
 }
 
 // CommitRecords commits the offsets after these records. If a partition was lost since the consumer returned the
@@ -74,17 +74,17 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 	for i := range list {
 		r := &list[i]
 		tp := r.TopicPartition()
-		if r.claim != nil && r.claim.g.cfg.Serves == g {
+		if r.claim != nil && r.claim.Group.Config.Serves == g {
 			continue // Run commits it in the retry topic, and its own partition has long gone on
 		}
-		if r.claim == nil || r.claim.g != g {
+		if r.claim == nil || r.claim.Group != g {
 			return fmt.Errorf("consumer: committing %s offset %d: %w", tp, r.Offset, ErrNotOwned)
 		}
-		if err := cmp.Or(r.claim.goneErr(), r.claim.replaced()); err != nil {
+		if err := cmp.Or(r.claim.GoneErr(), r.claim.Replaced()); err != nil {
 			return fmt.Errorf("consumer: committing %s offset %d for group %q: %w", tp, r.Offset, c.cfg.Group.ID, err)
 		}
 		if o, ok := offsets[tp]; !ok || r.Offset >= o.At {
-			offsets[tp] = r.claim.offset(position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch})
+			offsets[tp] = r.claim.Offset(position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch})
 		}
 		if first, ok := lowest[tp]; !ok || r.Offset < first {
 			lowest[tp] = r.Offset
@@ -94,9 +94,9 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 		return nil
 	}
 	for tp, offset := range lowest {
-		g.warnIfOvertaken(tp, offset)
+		g.WarnIfOvertaken(tp, offset)
 	}
-	return g.commitOffsets(ctx, offsets)
+	return g.CommitOffsets(ctx, offsets)
 }
 
 // Committed returns the committed offsets of some partitions, or of all partitions of this consumer. The result lacks
@@ -107,5 +107,5 @@ func (c *Consumer) Committed(ctx context.Context, list ...TopicPartition) (map[T
 	if err != nil {
 		return nil, err
 	}
-	return g.committedOffsets(ctx, list)
+	return g.CommittedOffsets(ctx, list)
 }

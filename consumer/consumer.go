@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
@@ -27,8 +28,8 @@ type Consumer struct {
 	driver    *fetch.Driver
 	reader    *fetch.Reader
 
-	group       *group // nil without a group.id
-	queue       *queue // set in a share group, which does not fetch through driver and reader
+	group       *claims.Group // nil without a group.id
+	queue       *queue        // set in a share group, which does not fetch through driver and reader
 	progress    progress
 	stopReports func()           // stops reporting lag and health to the client
 	topics      *topics.Follower // set when whole topics are read without a group
@@ -153,7 +154,7 @@ func (c *Consumer) add(list []Assignment) {
 		for i, a := range list {
 			starts[i] = machine.Added{TopicPartition: a.TopicPartition, Start: a.Start.where}
 		}
-		c.group.add(starts)
+		c.group.Add(starts)
 		return
 	}
 	for _, a := range list {

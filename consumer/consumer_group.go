@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
@@ -13,15 +14,15 @@ import (
 )
 
 // groupOf makes the group of a consumer with a group.id.
-func groupOf(c *Consumer) *group {
+func groupOf(c *Consumer) *claims.Group {
 	of := &c.cfg.Group
-	cfg := groupConfig{
+	cfg := claims.Config{
 		ID: of.ID, Client: c.cl, Driver: c.driver, Reader: c.reader, Closing: &c.closing, Subscribed: &c.subscribed,
 		From: c.cfg.From.where, Start: c.cfg.start(), AutoCommit: of.AutoCommit, AutoCommitInterval: of.AutoCommitInterval,
 		MaxPollInterval: of.MaxPollInterval, DrainTimeout: of.drain(), APITimeout: c.cfg.APITimeout,
 		OnAssigned: of.OnAssigned, OnRevoked: of.OnRevoked, OnLost: of.OnLost,
 		OnJoin:  func() { c.warnIfMissing(c.cfg.Topics) },
-		OnStall: func(s stall) error { return reportStall(c, Stall(s)) },
+		OnStall: func(s claims.Stall) error { return reportStall(c, Stall(s)) },
 		ListOffsets: func(ctx context.Context, at map[TopicPartition]int64) (map[TopicPartition]topics.Found, error) {
 			return c.listOffsets(ctx, "finding where to start", c.cfg.Isolation, at)
 		},
@@ -39,22 +40,22 @@ func groupOf(c *Consumer) *group {
 			}
 		}
 	}
-	return newGroup(cfg)
+	return claims.New(cfg)
 }
 
 // joined returns the group, and joins it first if necessary.
-func (c *Consumer) joined() (*group, error) {
+func (c *Consumer) joined() (*claims.Group, error) {
 	switch {
 	case c.queue != nil:
 		return nil, ErrSharing
 	case c.group == nil:
 		return nil, ErrNoGroup
 	}
-	return c.group, c.group.joined()
+	return c.group, c.group.Joined()
 }
 
 // joinedFor is joined for an operation that must not begin once ctx has ended.
-func (c *Consumer) joinedFor(ctx context.Context, op string) (*group, error) {
+func (c *Consumer) joinedFor(ctx context.Context, op string) (*claims.Group, error) {
 	if err := c.checkContext(ctx, op); err != nil {
 		return nil, err
 	}
@@ -64,11 +65,11 @@ func (c *Consumer) joinedFor(ctx context.Context, op string) (*group, error) {
 func init() {
 	hooks.Intake = func(c any) (any, error) { return c.(*Consumer).beginIntake() }
 	hooks.AwaitCommits = func(ctx context.Context, in any) error {
-		return in.(*txnOffsets).awaitCommits(ctx)
+		return in.(*claims.TxnOffsets).AwaitCommits(ctx)
 	}
 }
 
-// beginTransactions implements seam.IntakeOf.
+// BeginTransactions implements seam.IntakeOf.
 func (c *Consumer) beginIntake() (any, error) {
 	if c.cfg.UntilEnd {
 		return nil, errors.New("consumer: UntilEnd does not work with transactions: make the consumer without it, " +
@@ -78,7 +79,7 @@ func (c *Consumer) beginIntake() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return g.beginTransactions()
+	return g.BeginTransactions()
 }
 
 // Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member. If a partition is
@@ -88,13 +89,13 @@ func (c *Consumer) Generation() groupmember.Generation {
 	if c.group == nil {
 		return groupmember.Generation{ID: -1}
 	}
-	return c.group.deliveredIn()
+	return c.group.DeliveredIn()
 }
 
 func init() {
 	hooks.TopicID = func(r any) (id wire.UUID) {
-		if in := r.(*Record).claim; in != nil && in.g.cfg.Serves == nil {
-			id = in.topic
+		if in := r.(*Record).claim; in != nil && in.Group.Config.Serves == nil {
+			id = in.TopicID
 		}
 		return id
 	}

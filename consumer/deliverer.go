@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -17,13 +18,13 @@ import (
 // them. Another way to read removes it, and so does Close.
 type deliverer struct {
 	c *Consumer
-	g *group
+	g *claims.Group
 
 	gate        chan struct{} // capacity 1: held while a call begins or ends; protects the next two
 	calls       int           // together they hold the consumer's reader
 	leaveReader func()
 
-	// These are protected by group.mu.
+	// These are protected by Group.Mu.
 	pump      *pump
 	shared    streak.Shared[Record]
 	ready     []*deliveryTracker // may have a record to deliver; served round robin
@@ -71,26 +72,26 @@ func (d *deliverer) end() {
 }
 
 func (d *deliverer) install() error {
-	d.g.mu.Lock()
-	defer d.g.mu.Unlock()
+	d.g.Mu.Lock()
+	defer d.g.Mu.Unlock()
 	switch {
-	case d.g.closed:
+	case d.g.Closed:
 		return ErrClosed
 	case d.pump != nil:
 		return nil
 	}
 	p := &pump{c: d.c, g: d.g, sink: d}
-	if err := d.g.install(p); err != nil {
+	if err := d.g.Install(p); err != nil {
 		return err
 	}
 	d.pump = p
 	return nil
 }
 
-// remove voids the open deliveries, so that their records are read again. g.mu is held.
+// remove voids the open deliveries, so that their records are read again. g.Mu is held.
 func (d *deliverer) remove() {
 	if d.pump != nil {
-		d.g.uninstall()
+		d.g.Uninstall()
 		d.pump, d.ready = nil, nil
 	}
 }
@@ -133,8 +134,8 @@ func (d *deliverer) poll(ctx context.Context, n int) ([]Delivery, error) {
 // take waits for records, and appends up to n deliveries to the empty list. Like Reader.Next, it returns one of three.
 func (d *deliverer) take(ctx context.Context, list []Delivery, n int) ([]Delivery, *fetch.Failed, error) {
 	g := d.g
-	g.ticks.Add(1)
-	g.mu.Lock() // not deferred: the lock is not held when an interceptor panics
+	g.Ticks.Add(1)
+	g.Mu.Lock() // not deferred: the lock is not held when an interceptor panics
 	for dry := false; ; {
 		var failed *fetch.Failed
 		var err error
@@ -143,7 +144,7 @@ func (d *deliverer) take(ctx context.Context, list []Delivery, n int) ([]Deliver
 		}
 		switch some := len(list) > 0; {
 		case some && (len(list) == n || dry || d.reading || ctx.Err() != nil):
-			g.mu.Unlock()
+			g.Mu.Unlock()
 			return list, nil, nil
 		case ctx.Err() != nil:
 			err = context.Cause(ctx)
@@ -152,12 +153,12 @@ func (d *deliverer) take(ctx context.Context, list []Delivery, n int) ([]Deliver
 		case d.pump == nil:
 			dry = true
 		case d.reading:
-			_ = d.changed.Wait(ctx, &g.mu) // the next round checks ctx
+			_ = d.changed.Wait(ctx, &g.Mu) // the next round checks ctx
 		default:
 			dry, failed, err = d.read(ctx, !some)
 		}
 		if failed != nil || err != nil {
-			g.mu.Unlock()
+			g.Mu.Unlock()
 			return nil, failed, err
 		}
 	}
@@ -178,16 +179,16 @@ func (d *deliverer) collect(list []Delivery, n int) []Delivery {
 }
 
 // read works the pump once. With block it waits for records, or until one comes again; without it, it leaves errors for
-// the next call. dry means that it has found no records. g.mu is held, except while it reads.
+// the next call. dry means that it has found no records. g.Mu is held, except while it reads.
 func (d *deliverer) read(ctx context.Context, block bool) (dry bool, failed *fetch.Failed, err error) {
 	g, p := d.g, d.pump
 	waiting, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	d.reading, d.interrupt = true, interrupt
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	func() {
 		defer d.stopReading()
-		g.markDoneAndRejoin()
+		g.MarkDoneAndRejoin()
 		var batch *fetch.Reading
 		batch, failed, err = d.c.reader.Next(waiting, block)
 		dry = batch == nil
@@ -205,23 +206,23 @@ func (d *deliverer) read(ctx context.Context, block bool) (dry bool, failed *fet
 			err = nil
 		}
 	}()
-	g.mu.Lock()
+	g.Mu.Lock()
 	return dry, failed, err
 }
 
 func (d *deliverer) stopReading() {
-	d.g.mu.Lock()
-	defer d.g.mu.Unlock()
+	d.g.Mu.Lock()
+	defer d.g.Mu.Unlock()
 	d.reading, d.interrupt = false, nil
 	d.changed.Notify()
 }
 
 // room returns how many records of a batch fit into their buffer. No lock is held.
 func (d *deliverer) room(batch *fetch.Reading) int {
-	d.g.mu.Lock()
-	defer d.g.mu.Unlock()
+	d.g.Mu.Lock()
+	defer d.g.Mu.Unlock()
 	room, _ := d.bufferLimits()
-	if cl := d.g.claims[batch.Cell.TopicPartition]; cl != nil && bufferOf(cl) != nil {
+	if cl := d.g.Claims[batch.Cell.TopicPartition]; cl != nil && bufferOf(cl) != nil {
 		room -= bufferOf(cl).work.Len()
 	}
 	return max(room, 1)
@@ -240,9 +241,9 @@ func (d *deliverer) schedule(t *deliveryTracker) {
 	}
 }
 
-func (d *deliverer) track(cl *claim) bufferTracker {
+func (d *deliverer) track(cl *claims.Claim) bufferTracker {
 	t := &deliveryTracker{d: d, releases: map[uint64]int{}}
-	t.work = streak.NewWork(cl.done(), false, &d.shared)
+	t.work = streak.NewWork(cl.Done(), false, &d.shared)
 	return t
 }
 
@@ -251,8 +252,8 @@ func (d *deliverer) bufferLimits() (records, bytes int) {
 	return cmp.Or(cfg.MaxUnacknowledged, defaultUnacknowledged), cfg.MaxPartitionBytes
 }
 
-func (d *deliverer) check(w *stallWatch, now time.Time) (*stall, string) {
-	var found *stall
+func (d *deliverer) check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
+	var found *claims.Stall
 	for _, t := range trackersOf[*deliveryTracker](d.g) {
 		if t.resting() {
 			t.head.since = time.Time{}
@@ -260,11 +261,11 @@ func (d *deliverer) check(w *stallWatch, now time.Time) (*stall, string) {
 		}
 		t.warnHeldBack(d.c, now, func(first machine.Job[Record]) (string, error) { return t.whyHeldBack(first.Seq), nil })
 		if found == nil {
-			found = t.stalled(now, w.limit)
+			found = t.stalled(now, w.Limit)
 		}
 	}
 	if found != nil {
 		return found, ""
 	}
-	return w.loop(now)
+	return w.Loop(now)
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
@@ -32,11 +34,11 @@ func (t *deliveryTracker) add(list []Record, _, _ int) {
 	t.d.schedule(t)
 }
 
-func (t *deliveryTracker) Busy() bool    { return t.work.Running() > 0 && !t.g.idle }
-func (t *deliveryTracker) resting() bool { return t.paused && t.work.Running() == 0 }
+func (t *deliveryTracker) Busy() bool    { return t.work.Running() > 0 && !t.Group.Idle }
+func (t *deliveryTracker) resting() bool { return t.Paused && t.work.Running() == 0 }
 func (t *deliveryTracker) Resumed()      { t.d.schedule(t) }
 
-func (t *deliveryTracker) Status() trackerStatus {
+func (t *deliveryTracker) Status() claims.Status {
 	s := t.buffer.Status()
 	s.Resting = t.resting()
 	return s
@@ -48,7 +50,7 @@ func (t *deliveryTracker) Reset() {
 }
 
 func (t *deliveryTracker) deliverable() bool {
-	return t.work.Ready() && !t.paused && t.reading() && t.active()
+	return t.work.Ready() && !t.Paused && t.Reading() && t.active()
 }
 
 // deliver opens the oldest record that waits. The tracker is deliverable.
@@ -59,19 +61,19 @@ func (t *deliveryTracker) deliver() Delivery {
 	return Delivery{Record: job.Item, Count: at.releases + 1, from: t, ticket: at}
 }
 
-func (t *deliveryTracker) context() context.Context { return t.ending }
+func (t *deliveryTracker) context() context.Context { return t.Ending }
 
 // acknowledge implements acknowledger. No lock is held.
 func (t *deliveryTracker) acknowledge(at ticket, kind machine.AnswerKind) {
-	g := t.g
-	g.ticks.Add(1)
-	g.mu.Lock()
+	g := t.Group
+	g.Ticks.Add(1)
+	g.Mu.Lock()
 	counted := t.active() && t.releases[at.seq] == at.releases && t.apply(at, kind)
 	warn := counted && kind == machine.Reject && t.d.rejected.Due(time.Now(), time.Minute)
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	if warn {
 		t.c.cl.Logger().Warn("kafka consumer: a record was rejected and is skipped; this is logged once a minute",
-			"group", g.cfg.ID, "topic", t.Topic, "partition", t.Partition, "offset", at.offset)
+			"group", g.Config.ID, "topic", t.Topic, "partition", t.Partition, "offset", at.offset)
 	}
 	if counted && t.c.cfg.UntilEnd {
 		t.c.driver.WakeReader()
@@ -100,8 +102,8 @@ func (t *deliveryTracker) apply(at ticket, kind machine.AnswerKind) bool {
 		delete(t.releases, at.seq)
 		t.updateThrottle()
 	}
-	if !t.reading() {
-		t.g.changed.Notify()
+	if !t.Reading() {
+		t.Group.Changed.Notify()
 	}
 	return true
 }
@@ -113,15 +115,15 @@ func (t *deliveryTracker) deliverAgain(seq uint64) {
 	o := DefaultRunOptions()
 	backoff := clientmachine.Backoff{First: o.RetryBackoff, Most: o.RetryBackoffMax}
 	time.AfterFunc(wait.Backoff(backoff, t.releases[seq], 0), func() {
-		t.g.mu.Lock()
-		defer t.g.mu.Unlock()
+		t.Group.Mu.Lock()
+		defer t.Group.Mu.Unlock()
 		t.work.Again(seq)
 		t.d.schedule(t)
 	})
 }
 
 // stalled reports the oldest delivery if it has been open for limit.
-func (t *deliveryTracker) stalled(now time.Time, limit time.Duration) *stall {
+func (t *deliveryTracker) stalled(now time.Time, limit time.Duration) *claims.Stall {
 	first, ok := t.work.First()
 	at := ticket{seq: first.Seq, releases: t.releases[first.Seq], offset: first.Item.Offset}
 	switch {
@@ -130,7 +132,7 @@ func (t *deliveryTracker) stalled(now time.Time, limit time.Duration) *stall {
 	case t.since.IsZero() || at != t.oldest:
 		t.since = now
 	case now.Sub(t.since) >= limit:
-		found := &stall{TopicPartition: t.TopicPartition, Offset: at.offset, For: now.Sub(t.since)}
+		found := &claims.Stall{TopicPartition: t.TopicPartition, Offset: at.offset, For: now.Sub(t.since)}
 		t.since = now // report it again only after another limit
 		return found
 	}

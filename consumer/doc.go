@@ -70,4 +70,4 @@ package consumer
 //   - A queue is the consumer of a share group. It has no claims and no engine.
 //
 // Invariants: a commit never passes a record that is not done. A partition is released only after its drain and its
-// final commit. group.mu is never held while the application's code runs.
+// final commit. Group.Mu is never held while the application's code runs.

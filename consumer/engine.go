@@ -11,7 +11,7 @@ import (
 )
 
 // engine is the state of one call of Run or RunBatches. It is the sink of its pump: workers take the records from the
-// buffers, in the order of each key. All fields are protected by group.mu.
+// buffers, in the order of each key. All fields are protected by Group.Mu.
 type engine struct {
 	pump
 	plan
@@ -73,7 +73,7 @@ func (e *engine) feed() error {
 		case failed != nil:
 			err = e.logOrEnd(failed)
 		default:
-			e.g.ticks.Add(1)
+			e.g.Ticks.Add(1)
 			e.offer(rd, most)
 			if e.streaks.possible() && rd.Expect() >= streak.Worth {
 				err = e.borrowed.lend()
@@ -85,7 +85,7 @@ func (e *engine) feed() error {
 	}
 }
 
-// fail ends the engine with an error. g.mu is held.
+// fail ends the engine with an error. g.Mu is held.
 func (e *engine) fail(err error) {
 	e.pump.fail(err)
 	e.borrowed.end()

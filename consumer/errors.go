@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -16,18 +17,18 @@ var (
 	// ErrClosed ends every loop and call of a consumer that was closed.
 	ErrClosed = fetch.ErrClosed
 	// ErrBusy means that another goroutine already reads from this consumer.
-	ErrBusy = errBusy
+	ErrBusy = claims.ErrBusy
 	// ErrNotAssigned is returned by Seek, Pause and Resume for a partition that the consumer does not read.
-	ErrNotAssigned = errNotAssigned
+	ErrNotAssigned = claims.ErrNotAssigned
 
 	// ErrNoGroup is returned by Run, Serve and commits if the consumer has no group, and by Subscribe if its partitions are
 	// assigned.
-	ErrNoGroup = errNoGroup
+	ErrNoGroup = claims.ErrNoGroup
 	// ErrInTransaction is returned by commits, Run and Serve while txn.Session.Pipe or Consume commits the offsets of the consumer.
 	// If the outcome of the last transaction is unknown, that lasts until the session learns it, or is closed.
-	ErrInTransaction = errInTransaction
+	ErrInTransaction = claims.ErrInTransaction
 	// ErrGroupInUse is returned by commits of a consumer with Assign while its group has members (UNKNOWN_MEMBER_ID).
-	ErrGroupInUse = errGroupInUse
+	ErrGroupInUse = claims.ErrGroupInUse
 	// ErrRevoked is the cause when a rebalance or Remove took a partition away.
 	ErrRevoked = groupmember.ErrRevoked
 	// ErrLost means that a partition was lost before the member could give it up. Another member may read it already.

@@ -54,8 +54,8 @@ func (c *Consumer) Health() Health {
 	case c.queue != nil:
 		h.Joined, h.Reading, ended = c.queue.health()
 	case c.group != nil:
-		h.Joined, ended = c.group.health()
-		h.Problems = c.group.problems()
+		h.Joined, ended = c.group.Health()
+		h.Problems = c.group.Problems()
 	}
 	if ended != nil {
 		h.Problems = append(h.Problems, "reading has ended: "+ended.Error())

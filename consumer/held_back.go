@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -21,7 +22,7 @@ type head struct {
 }
 
 // warnHeldBack warns about records that keep their partition from being committed. Such a record waits for a
-// retry, or its handler does not return. It also cancels retries for partitions that are gone. g.mu is held.
+// retry, or its handler does not return. It also cancels retries for partitions that are gone. g.Mu is held.
 func (e *engine) warnHeldBack(now time.Time) {
 	if e.stopping {
 		return
@@ -53,7 +54,7 @@ func (e *engine) warnHeldBack(now time.Time) {
 }
 
 // warnHeldBack follows the oldest unfinished record. If it stays the same for heldBackAfter, c gets an event with the
-// text and the error of why. An empty text means that the partition is merely slow. g.mu is held.
+// text and the error of why. An empty text means that the partition is merely slow. g.Mu is held.
 func (b *buffer) warnHeldBack(c *Consumer, now time.Time, why func(first machine.Job[Record]) (string, error)) {
 	first, ok := b.work.First()
 	h := &b.head
@@ -77,10 +78,10 @@ func (b *buffer) warnHeldBack(c *Consumer, now time.Time, why func(first machine
 }
 
 // hangsAfter returns how long a handler call has lasted when it counts as hanging. Handlers that often take
-// heldBackAfter are merely slow, so it is twice as long as any call that has succeeded. g.mu is held.
+// heldBackAfter are merely slow, so it is twice as long as any call that has succeeded. g.Mu is held.
 func (p *pump) hangsAfter() time.Duration { return max(heldBackAfter, 2*p.longest) }
 
-// hangs reports whether the handler call with the record at offset hangs. g.mu is held.
+// hangs reports whether the handler call with the record at offset hangs. g.Mu is held.
 func (e *engine) hangs(t *runTracker, offset int64, now time.Time) bool {
 	for w := range e.workers {
 		if w.claim != nil && now.Sub(w.since) >= e.hangsAfter() && w.has(t, offset) {
@@ -110,20 +111,20 @@ func (t *runTracker) whyHeldBack(first uint64, failed *job, hangs bool) (string,
 }
 
 // check implements sink.
-func (e *engine) check(watch *stallWatch, now time.Time) (*stall, string) {
-	watch.forgetLoop()
+func (e *engine) check(watch *claims.StallWatch, now time.Time) (*claims.Stall, string) {
+	watch.ForgetLoop()
 	e.releaseResumed()
 	e.warnHeldBack(now)
 	var slowest *worker
 	for w := range e.workers {
-		overdue := w.claim != nil && !w.reported && now.Sub(w.since) >= watch.limit
+		overdue := w.claim != nil && !w.reported && now.Sub(w.since) >= watch.Limit
 		if overdue && (slowest == nil || w.startedBefore(slowest)) {
 			slowest = w
 		}
 	}
 	if w := slowest; w != nil {
 		w.reported = true
-		return &stall{TopicPartition: w.claim.TopicPartition, Offset: w.current(), For: now.Sub(w.since)}, w.id
+		return &claims.Stall{TopicPartition: w.claim.TopicPartition, Offset: w.current(), For: now.Sub(w.since)}, w.id
 	}
 	return nil, ""
 }

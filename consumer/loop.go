@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
@@ -17,7 +18,7 @@ func (c *Consumer) checkReadContext(ctx context.Context) error {
 		return nil
 	}
 	if c.group != nil && c.reader.Enter() {
-		c.group.markDone()
+		c.group.MarkDone()
 		c.reader.Leave()
 	}
 	return context.Cause(ctx)
@@ -29,7 +30,7 @@ func (c *Consumer) checkContext(ctx context.Context, op string) error {
 	case ctx.Err() == nil:
 		return nil
 	case c.group != nil:
-		return c.group.groupError(op, context.Cause(ctx))
+		return c.group.WrapError(op, context.Cause(ctx))
 	}
 	return fmt.Errorf("consumer: %s: %w", op, context.Cause(ctx))
 }
@@ -68,7 +69,7 @@ func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err err
 		return nil, ErrSharing
 	}
 	if c.group != nil {
-		if err := c.group.prepare(ctx); err != nil {
+		if err := c.group.Prepare(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -80,8 +81,8 @@ func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err err
 	}
 	stop := c.reader.Watch(ctx)
 	if c.group != nil {
-		c.group.markDoneAndRejoin()
-		c.group.noteReader(w.deliveries)
+		c.group.MarkDoneAndRejoin()
+		c.group.NoteReader(w.deliveries)
 	} else {
 		c.polls.Add(1)
 	}
@@ -89,7 +90,7 @@ func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err err
 		stop()
 		c.reader.Leave()
 		if c.group != nil && c.closing.Load() {
-			c.group.markIdle()
+			c.group.MarkIdle()
 		}
 	}, nil
 }
@@ -97,7 +98,7 @@ func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err err
 // next marks the delivered records as done, and returns the next batch for a loop.
 func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
 	if c.group != nil {
-		c.group.markDoneAndRejoin()
+		c.group.MarkDoneAndRejoin()
 	} else {
 		c.polls.Add(1)
 	}
@@ -109,10 +110,10 @@ func (c *Consumer) nextInPoll(ctx context.Context, wait bool) (*fetch.Reading, *
 	return c.reader.Next(ctx, wait)
 }
 
-// trackDelivery is group.trackDelivery. Without a group, no record counts as in progress.
-func (c *Consumer) trackDelivery(batch *fetch.Reading, how fetch.Holds) *incarnation {
+// TrackDelivery is group.TrackDelivery. Without a group, no record counts as in progress.
+func (c *Consumer) trackDelivery(batch *fetch.Reading, how fetch.Holds) *claims.Incarnation {
 	if c.group == nil {
 		return nil
 	}
-	return c.group.trackDelivery(batch, how)
+	return c.group.TrackDelivery(batch, how)
 }

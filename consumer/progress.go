@@ -103,7 +103,7 @@ func (c *Consumer) pausedByProgram(p PartitionState) bool {
 	if c.group == nil {
 		return p.Paused
 	}
-	return c.group.waitsOnPurpose(p.TopicPartition, p.Paused)
+	return c.group.WaitsOnPurpose(p.TopicPartition, p.Paused)
 }
 
 func (w *progress) sample(parts []PartitionState, paused func(PartitionState) bool, now time.Time) {

@@ -9,15 +9,16 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
 // A pump takes records from the fetch reader, and adds them to the buffer of their claim. Its sink takes them from
-// there. A partition whose buffer is full is paused; the others go on. All fields are protected by group.mu, which is
+// there. A partition whose buffer is full is paused; the others go on. All fields are protected by Group.Mu, which is
 // never held while a handler runs.
 type pump struct {
 	c      *Consumer
-	g      *group
+	g      *claims.Group
 	sink   sink
 	ctx    context.Context // the caller's
 	live   context.Context // ends with ctx, or when no more handlers may start
@@ -31,14 +32,14 @@ type pump struct {
 	decoded [pumpRecords]Record // for offer; belongs to the goroutine that has the reader
 }
 
-// A sink is the way of reading that a pump serves. group.mu is held in its methods.
+// A sink is the way of reading that a pump serves. Group.Mu is held in its methods.
 type sink interface {
 	// track makes the tracker of a claim. The pump sets the fields of its buffer, except work.
-	track(cl *claim) bufferTracker
+	track(cl *claims.Claim) bufferTracker
 	// bufferLimits returns how many unfinished records and bytes one claim may have.
 	bufferLimits() (records, bytes int)
 	// check runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
-	check(w *stallWatch, now time.Time) (*stall, string)
+	check(w *claims.StallWatch, now time.Time) (*claims.Stall, string)
 }
 
 // errStopped ends the pump after a handler's failure.
@@ -50,7 +51,7 @@ const pumpRecords = 128
 // start takes the consumer's reader, and routes the records of all claims to s. Call leave after finish.
 func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), err error) {
 	if c.group != nil {
-		if err := c.group.awaitMatched(ctx); err != nil {
+		if err := c.group.AwaitMatched(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -70,9 +71,9 @@ func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), er
 		leaveReader()
 		p.cancel(nil)
 	}
-	g.mu.Lock()
-	err = g.install(p)
-	g.mu.Unlock()
+	g.Mu.Lock()
+	err = g.Install(p)
+	g.Mu.Unlock()
 	if err != nil {
 		leave()
 		return nil, err
@@ -81,18 +82,20 @@ func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), er
 	return leave, nil
 }
 
-func (p *pump) Attach(cl *claim) {
+func (p *pump) Attach(cl *claims.Claim) {
 	if p.stopping {
 		return
 	}
 	t := p.sink.track(cl)
 	b := t.base()
-	b.claim, b.c = cl, p.c
+	b.Claim, b.c = cl, p.c
 	b.maxRecords, b.maxBytes = p.sink.bufferLimits()
-	cl.track(t, nil)
+	cl.Track(t, nil)
 }
 
-func (p *pump) Check(w *stallWatch, now time.Time) (*stall, string) { return p.sink.check(w, now) }
+func (p *pump) Check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
+	return p.sink.check(w, now)
+}
 
 func (p *pump) Yield() {
 	if d, ok := p.sink.(*deliverer); ok {
@@ -105,24 +108,24 @@ func (p *pump) Retries() bool {
 	return ok
 }
 
-// fail ends the pump with an error. g.mu is held.
+// fail ends the pump with an error. g.Mu is held.
 func (p *pump) fail(err error) {
 	p.failure = cmp.Or(p.failure, err)
 	p.stopping = true
 	p.cancel(errStopped)
 }
 
-// stop lets no more handlers start, after the reader has returned err. It calls wake under g.mu, and returns the reason
+// stop lets no more handlers start, after the reader has returned err. It calls wake under g.Mu, and returns the reason
 // for the end.
 func (p *pump) stop(err error, wake func()) error {
 	if err == fetch.ErrEnd {
 		err = nil // UntilEnd: all records are processed
 	}
-	p.g.mu.Lock()
-	defer p.g.mu.Unlock()
+	p.g.Mu.Lock()
+	defer p.g.Mu.Unlock()
 	p.stopping = true
 	wake()
-	p.g.changed.Notify()
+	p.g.Changed.Notify()
 	return cmp.Or(p.failure, err)
 }
 
@@ -130,18 +133,18 @@ func (p *pump) stop(err error, wake func()) error {
 func (p *pump) finish(err error) error {
 	g := p.g
 	p.wait(errors.Is(err, ErrStalled))
-	g.mu.Lock()
+	g.Mu.Lock()
 	err = cmp.Or(err, p.failure) // with UntilEnd, a handler of Serve may fail after the end was reached
 	if p.ctx.Err() == nil {
-		g.runErr = err
+		g.RunErr = err
 	}
-	g.mu.Unlock()
-	if g.cfg.AutoCommit {
-		err = errors.Join(err, g.commitLast(p.ctx))
+	g.Mu.Unlock()
+	if g.Config.AutoCommit {
+		err = errors.Join(err, g.CommitLast(p.ctx))
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.uninstall()
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	g.Uninstall()
 	return err
 }
 
@@ -171,7 +174,7 @@ func (p *pump) logOrEnd(f *fetch.Failed) error {
 	if f.Halted || c.cfg.FailFast || errors.Is(err, ErrStalled) {
 		return err
 	}
-	c.cl.Logger().Warn("kafka consumer: "+err.Error(), "group", p.g.cfg.ID)
+	c.cl.Logger().Warn("kafka consumer: "+err.Error(), "group", p.g.Config.ID)
 	return nil
 }
 
@@ -215,21 +218,21 @@ func copyBytes(r *Record) {
 
 // accept adds decoded records to their claim. pin says that they refer to their fetch response.
 func (p *pump) accept(rd *fetch.Reading, list []Record, pin bool) {
-	p.g.mu.Lock()
-	defer p.g.mu.Unlock()
+	p.g.Mu.Lock()
+	defer p.g.Mu.Unlock()
 	first, last := list[0].Offset, list[len(list)-1].Offset
-	cl := p.g.receiver(rd, first, last)
+	cl := p.g.Receiver(rd, first, last)
 	if cl == nil {
 		return
 	}
-	t := cl.tracker.(bufferTracker)
+	t := cl.Tracker.(bufferTracker)
 	b := t.base()
 	if b.work.Frontier().Offset < 0 {
 		b.work.Pass(position{Offset: first, Epoch: -1}) // the start offset was unknown until now
 	}
 	size := 0
 	for i := range list {
-		list[i].claim = cl.incarnation
+		list[i].claim = cl.Incarnation
 		size += sizeOf(&list[i])
 	}
 	if pin {

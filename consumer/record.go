@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/producer"
@@ -40,8 +41,8 @@ type Record struct {
 	Key, Value    []byte
 	Headers       Headers
 
-	claim *incarnation   // set in a group: the record can be committed only while this claim lasts
-	raw   *letter.Record // set in a group with interceptors: the record before them
+	claim *claims.Incarnation // set in a group: the record can be committed only while this claim lasts
+	raw   *letter.Record      // set in a group with interceptors: the record before them
 }
 
 // TopicPartition names the partition that the record was read from.
@@ -113,7 +114,7 @@ type template struct {
 	space Headers         // preallocated space for the headers of the next records
 }
 
-func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, in *incarnation) template {
+func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, in *claims.Incarnation) template {
 	return template{Record: Record{Topic: topic, Partition: partition, LeaderEpoch: leaderEpoch, TimestampType: t, claim: in}}
 }
 

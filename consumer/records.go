@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
@@ -105,7 +106,7 @@ func (c *Consumer) yieldBatch(rd *fetch.Reading, yield func(Record, error) bool)
 }
 
 // templateOf returns the template for the records of an open batch.
-func templateOf(rd *fetch.Reading, in *incarnation) template {
+func templateOf(rd *fetch.Reading, in *claims.Incarnation) template {
 	return newTemplate(rd.Cell.Topic, rd.Cell.Partition, rd.Header.PartitionLeaderEpoch, timestampType(&rd.Header), in)
 }
 

@@ -3,7 +3,7 @@ package consumer
 import "slices"
 
 // Pause holds the retries of its partitions, too. A partition of a retry topic has records of many partitions, so the
-// engine of the retry topics takes them as usual, and sets them aside. The caller holds that engine's g.mu; the
+// engine of the retry topics takes them as usual, and sets them aside. The caller holds that engine's g.Mu; the
 // application's consumer never takes it while it holds its own.
 
 // holdPaused moves the records of paused partitions from u to e.held.
@@ -18,11 +18,11 @@ func (e *engine) holdPaused(u *unit) {
 	})
 	if len(held.jobs) > 0 {
 		e.held = append(e.held, held)
-		e.g.changed.Notify() // a revocation does not wait for them
+		e.g.Changed.Notify() // a revocation does not wait for them
 	}
 }
 
-func (e *engine) isPaused(j job) bool { return e.owner.group.paused(j.rec.TopicPartition()) }
+func (e *engine) isPaused(j job) bool { return e.owner.group.Paused(j.rec.TopicPartition()) }
 
 // releaseResumed schedules the held records whose partition was resumed or has gone to another member.
 func (e *engine) releaseResumed() {

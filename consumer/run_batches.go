@@ -56,7 +56,7 @@ func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, 
 }
 
 // batchDue reports whether a batch should start now: it is full, has waited for BatchWait, or a partition is being revoked.
-// Otherwise it sets the alarm. g.mu is held.
+// Otherwise it sets the alarm. g.Mu is held.
 func (e *engine) batchDue() bool {
 	records, bytes := 0, 0
 	var oldest time.Time
@@ -68,7 +68,7 @@ func (e *engine) batchDue() bool {
 		if !e.delayed { // in retry topics, most of the backlog may not be due
 			records, bytes = records+b.Free, bytes+b.FreeBytes
 		}
-		if !t.reading() || records >= e.run.BatchRecords || bytes >= e.run.BatchBytes {
+		if !t.Reading() || records >= e.run.BatchRecords || bytes >= e.run.BatchBytes {
 			return true
 		}
 		if oldest.IsZero() || b.At.Before(oldest) {
@@ -90,17 +90,17 @@ func (e *engine) batchDue() bool {
 // endCheckEvery is how often a batch that waits checks hasAll. A partition may end in markers, which nothing announces.
 const endCheckEvery = time.Second
 
-// hasAll reports whether UntilEnd lets no more records arrive. g.mu is held.
+// hasAll reports whether UntilEnd lets no more records arrive. g.Mu is held.
 func (e *engine) hasAll() bool {
-	for tp, cl := range e.g.claims {
-		if cl.cell == nil || (cl.cell.Position().Offset < cl.cell.Until() && e.c.driver.Halted(tp) == nil) {
+	for tp, cl := range e.g.Claims {
+		if cl.Cell == nil || (cl.Cell.Position().Offset < cl.Cell.Until() && e.c.driver.Halted(tp) == nil) {
 			return false
 		}
 	}
 	return true
 }
 
-// gather fills a batch from the queued partitions, round robin. g.mu is held.
+// gather fills a batch from the queued partitions, round robin. g.Mu is held.
 func (e *engine) gather(u *unit) {
 	now := time.Now()
 	bytes := 0
@@ -123,13 +123,13 @@ func (e *engine) gather(u *unit) {
 }
 
 // flushes reports whether the waiting records fit into one batch. If so, they are processed before their partition is
-// released. A larger backlog is left to the next owner, so that it does not delay the rebalance. g.mu is held.
+// released. A larger backlog is left to the next owner, so that it does not delay the rebalance. g.Mu is held.
 func (e *engine) flushes() bool {
 	if e.batch == nil || e.delayed {
 		return false
 	}
 	records := 0
-	for _, cl := range e.g.claims {
+	for _, cl := range e.g.Claims {
 		if b := bufferOf(cl); b != nil {
 			records += b.work.Backlog().Offered
 		}
@@ -138,7 +138,7 @@ func (e *engine) flushes() bool {
 }
 
 // batchContext returns the ctx for a batch's handler. It ends when the handler context of any of its partitions ends.
-// g.mu is held.
+// g.Mu is held.
 func (e *engine) batchContext(jobs []job) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(jobs[0].cl.handling)
 	var stops []func() bool

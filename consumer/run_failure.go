@@ -160,7 +160,7 @@ func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []produc
 	}
 }
 
-// letterTopic returns the topic that a record is being written to, or "". g.mu is held.
+// letterTopic returns the topic that a record is being written to, or "". g.Mu is held.
 func (e *engine) letterTopic(t *runTracker, offset int64) string {
 	for w := range e.workers {
 		if topic := w.writing.Load(); topic != nil && w.claim != nil && w.has(t, offset) {

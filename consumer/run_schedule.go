@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// This file decides which records Run and RunBatches start, and when. The caller holds g.mu, except in timer callbacks.
+// This file decides which records Run and RunBatches start, and when. The caller holds g.Mu, except in timer callbacks.
 //
 //	claim's Work ──take──▶ handler ──▶ finished
 //	                        ▲   ├──failed──▶ waiting ──backoff──┐
@@ -56,7 +56,7 @@ func (e *engine) add(u *unit, t *runTracker, taken *machine.Job[Record]) {
 	j.rec = taken.Item
 	if e.delayed {
 		e.unwrap(j)
-		j.rec.claim = t.incarnation // CommitRecords knows a retry by it
+		j.rec.claim = t.Incarnation // CommitRecords knows a retry by it
 	}
 }
 
@@ -126,8 +126,8 @@ func (e *engine) dueOrSetAlarm(at time.Time) bool {
 
 // onAlarm is the alarm's callback. It schedules the records that have become due.
 func (e *engine) onAlarm() {
-	e.g.mu.Lock()
-	defer e.g.mu.Unlock()
+	e.g.Mu.Lock()
+	defer e.g.Mu.Unlock()
 	e.alarmAt = (time.Time{})
 	if e.stopping {
 		return
@@ -253,10 +253,10 @@ func (e *engine) requeue(u *unit, o *outcome) {
 	case o.Wait == 0:
 		e.retryQueue = append(e.retryQueue, u)
 	default:
-		u.long = o.Wait > min(e.run.RetryBackoffMax, e.g.cfg.DrainTimeout)
+		u.long = o.Wait > min(e.run.RetryBackoffMax, e.g.Config.DrainTimeout)
 		e.waiting[u] = time.AfterFunc(o.Wait, func() {
-			e.g.mu.Lock()
-			defer e.g.mu.Unlock()
+			e.g.Mu.Lock()
+			defer e.g.Mu.Unlock()
 			delete(e.waiting, u)
 			if !e.stopping {
 				e.retryQueue = append(e.retryQueue, u)

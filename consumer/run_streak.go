@@ -9,7 +9,7 @@ import (
 )
 
 // This file is the fast path of Run for quick handlers; package streak has its decisions. To the rest of the engine a
-// streak is one handler call, and the streak's last record is the record of that call. The caller holds g.mu, unless a
+// streak is one handler call, and the streak's last record is the record of that call. The caller holds g.Mu, unless a
 // comment says otherwise.
 
 // streaks runs an engine's streaks, and watches over them.
@@ -37,12 +37,12 @@ func (s *streaks) run(ctx context.Context, records *streak.Streak[Record], j *jo
 	defer func() { j.rec, j.offset = *records.Item(), records.Item().Offset }()
 	handle := s.e.each
 	live := s.e.live
-	ownership := j.cl.ownership
+	ownership := j.cl.Ownership
 	for {
 		if err := handle(ctx, *records.Item()); err != nil {
 			return err
 		}
-		// These contexts end without g.mu. Each other reason to stop cuts the streak.
+		// These contexts end without g.Mu. Each other reason to stop cuts the streak.
 		ended := ctx.Err() != nil || live.Err() != nil || ownership.Err() != nil
 		if ended || !records.Next() {
 			return nil
@@ -92,12 +92,12 @@ func (s *streaks) setTimer() {
 	s.timerSet = true
 }
 
-// check is the timer's callback, and takes g.mu. It gives the records behind slow calls to other workers, and the
+// check is the timer's callback, and takes g.Mu. It gives the records behind slow calls to other workers, and the
 // reader back to the pump if no worker uses it.
 func (s *streaks) check() {
 	e := s.e
-	e.g.mu.Lock()
-	defer e.g.mu.Unlock()
+	e.g.Mu.Lock()
+	defer e.g.Mu.Unlock()
 	if e.stopping {
 		return
 	}
@@ -144,13 +144,13 @@ func (br *borrowedReader) pays() bool {
 
 // lend lends the reader if that pays, and waits until it is back. The pump calls it, without a lock.
 func (br *borrowedReader) lend() error {
-	br.e.g.mu.Lock()
+	br.e.g.Mu.Lock()
 	on := br.pays()
 	if on {
 		br.on, br.used = true, true
 		br.e.streaks.setTimer()
 	}
-	br.e.g.mu.Unlock()
+	br.e.g.Mu.Unlock()
 	if !on {
 		return nil
 	}
@@ -172,7 +172,7 @@ func (br *borrowedReader) endIfUnused() {
 	br.used = false
 }
 
-// take is engine.take for a worker that has found no records. It reads more while the reader is lent. g.mu is held,
+// take is engine.take for a worker that has found no records. It reads more while the reader is lent. g.Mu is held,
 // except while it reads.
 func (br *borrowedReader) take(u *unit) bool {
 	e := br.e
@@ -183,9 +183,9 @@ func (br *borrowedReader) take(u *unit) bool {
 		}
 		br.reading, br.used = true, true
 		e.fresh++ // so that the records start no other worker
-		e.g.mu.Unlock()
+		e.g.Mu.Unlock()
 		more, err := br.read()
-		e.g.mu.Lock()
+		e.g.Mu.Lock()
 		e.fresh--
 		br.reading, br.on = false, br.on && more
 		if !br.on {

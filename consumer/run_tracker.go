@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
@@ -23,9 +24,9 @@ type runTracker struct {
 	watched  bool // the claim is in streaks.watched
 }
 
-func (e *engine) track(cl *claim) bufferTracker {
+func (e *engine) track(cl *claims.Claim) bufferTracker {
 	t := &runTracker{e: e}
-	t.work = streak.NewWork(cl.done(), false, &e.streaks.shared)
+	t.work = streak.NewWork(cl.Done(), false, &e.streaks.shared)
 	t.handling, t.cancelHandling = context.WithCancelCause(e.ctx)
 	return t
 }
@@ -59,7 +60,7 @@ func (t *runTracker) addTimed(list []Record) {
 
 // startable reports whether a handler may get records of the claim.
 func (t *runTracker) startable() bool {
-	return t.active() && t.state.State() <= machine.ClaimDraining && t.handling.Err() == nil
+	return t.active() && t.Machine.State() <= machine.ClaimDraining && t.handling.Err() == nil
 }
 
 // returned counts a record as having left its handler.
@@ -104,7 +105,7 @@ func (t *runTracker) Drain() {
 	}
 }
 
-func (t *runTracker) Status() trackerStatus {
+func (t *runTracker) Status() claims.Status {
 	s := t.buffer.Status()
 	s.Resting = t.resting()
 	s.Asleep = t.asleep()

@@ -57,7 +57,7 @@ func (w *worker) startedBefore(other *worker) bool {
 func (e *engine) process() {
 	w, u := &worker{id: goroutine.ID()}, &unit{}
 	g := e.g
-	g.mu.Lock()
+	g.Mu.Lock()
 	e.fresh--
 	e.workers[w] = struct{}{}
 	for e.take(u) || e.borrowed.take(u) {
@@ -76,23 +76,23 @@ func (e *engine) process() {
 			w.streak = u.streak
 			w.batch = call[1:]
 			w.since, w.reported = time.Now(), false
-			g.mu.Unlock()
+			g.Mu.Unlock()
 			o = e.handle(ctx, w, u, call)
-			g.mu.Lock()
+			g.Mu.Lock()
 			w.claim, w.batch = nil, nil
 		}
 		release()
 		e.finished(u, call, &o)
 	}
 	e.leave(w)
-	g.mu.Unlock() // not deferred: the lock is not held when a handler panics
+	g.Mu.Unlock() // not deferred: the lock is not held when a handler panics
 }
 
-// awaitSlot waits until fewer than Concurrency handlers run, counting those of the retry topics. g.mu is held, except
+// awaitSlot waits until fewer than Concurrency handlers run, counting those of the retry topics. g.Mu is held, except
 // while it waits.
 func (e *engine) awaitSlot(ctx context.Context) bool {
-	e.g.mu.Unlock()
-	defer e.g.mu.Lock()
+	e.g.Mu.Unlock()
+	defer e.g.Mu.Lock()
 	select {
 	case e.slots <- struct{}{}:
 		return true
@@ -102,7 +102,7 @@ func (e *engine) awaitSlot(ctx context.Context) bool {
 	return false
 }
 
-// leave unregisters a worker. g.mu is held.
+// leave unregisters a worker. g.Mu is held.
 func (e *engine) leave(w *worker) {
 	delete(e.workers, w)
 	e.running--
@@ -122,8 +122,8 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 		if returned {
 			return
 		}
-		e.g.mu.Lock()
-		defer e.g.mu.Unlock()
+		e.g.Mu.Lock()
+		defer e.g.Mu.Unlock()
 		if ctx.Err() == nil {
 			o.end = &RecordError{call[0].rec, call[0].attempts + 1, errNoReturn}
 		}
@@ -177,10 +177,10 @@ func (e *engine) invoke(ctx context.Context, u *unit, call []job) (left []Record
 	return batch, err
 }
 
-// finished applies the outcome of a handler call, and leaves u empty. g.mu is held.
+// finished applies the outcome of a handler call, and leaves u empty. g.Mu is held.
 func (e *engine) finished(u *unit, call []job, o *outcome) {
-	e.g.ticks.Add(1)
-	if e.g.feeder != &e.pump { // Run has returned without waiting for this stalled handler
+	e.g.Ticks.Add(1)
+	if e.g.Feeder != &e.pump { // Run has returned without waiting for this stalled handler
 		u.jobs, u.streak = nil, nil
 		return
 	}
@@ -214,8 +214,8 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 	}
 	u.jobs = u.jobs[:0]
 	e.spawn()
-	if e.g.draining.Load() > 0 || e.stopping {
-		e.g.changed.Notify()
+	if e.g.Draining.Load() > 0 || e.stopping {
+		e.g.Changed.Notify()
 	}
 	if e.c.cfg.UntilEnd {
 		e.c.driver.WakeReader()

@@ -56,7 +56,7 @@ func (c *Consumer) Resume(list ...TopicPartition) error {
 // position is not known yet, or the consumer does not read the partition.
 func (c *Consumer) Position(tp TopicPartition) (p Position, ok bool) {
 	if c.group != nil {
-		if p, engaged := c.group.position(tp); engaged {
+		if p, engaged := c.group.Position(tp); engaged {
 			return Position(p), p.Offset >= 0
 		}
 	}
@@ -64,7 +64,7 @@ func (c *Consumer) Position(tp TopicPartition) (p Position, ok bool) {
 	return Position(at), ok && at.Offset >= 0
 }
 
-// applyToEach applies a seek, pause or resume to the listed partitions. If one of them is not assigned, it changes nothing.
+// ApplyToEach applies a seek, pause or resume to the listed partitions. If one of them is not assigned, it changes nothing.
 func (c *Consumer) applyToEach(list []TopicPartition, event func(TopicPartition) machine.Event) error {
 	if c.driver.Closed() {
 		return ErrClosed
@@ -73,7 +73,7 @@ func (c *Consumer) applyToEach(list []TopicPartition, event func(TopicPartition)
 		return ErrSharing
 	}
 	if c.group != nil {
-		return c.group.applyToEach(list, event)
+		return c.group.ApplyToEach(list, event)
 	}
 	for _, tp := range list {
 		if _, ok := c.driver.Position(tp); !ok {
@@ -91,7 +91,7 @@ func (c *Consumer) orAllPartitions(list []TopicPartition) []TopicPartition {
 		return list
 	}
 	if c.group != nil {
-		return c.group.assigned()
+		return c.group.Assigned()
 	}
 	for _, p := range c.driver.Partitions() {
 		list = append(list, p.TopicPartition)

@@ -16,7 +16,7 @@ func (cl *Claim) TopicPartition() TopicPartition { return cl.t.TopicPartition }
 // Ending returns a context that ends as soon as the partition must be given up. Its cause is ErrRevoked, ErrLost,
 // ErrFenced or ErrClosed. The handler's own ctx goes on for a while, so that the handler can finish. Any goroutine may
 // call Ending.
-func (cl *Claim) Ending() context.Context { return cl.t.ending }
+func (cl *Claim) Ending() context.Context { return cl.t.Ending }
 
 // Records yields the records of the partition in order. It ends by itself when the partition must be given up or is
 // lost, or ctx ends. After an error the loop may go on.

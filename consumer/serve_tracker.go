@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
@@ -30,7 +31,7 @@ func (s *server) feed() error {
 		switch {
 		case err != nil:
 		case failed == nil:
-			s.g.ticks.Add(1)
+			s.g.Ticks.Add(1)
 			s.offer(rd, serveBuffer)
 		case failed.Topic == "":
 			err = s.logOrEnd(failed)
@@ -46,13 +47,13 @@ func (s *server) feed() error {
 // passOn gives the error of a partition to its handler.
 func (s *server) passOn(f *fetch.Failed) {
 	err := s.c.partitionError(f)
-	s.g.mu.Lock()
-	defer s.g.mu.Unlock()
-	cl := s.g.claims[f.TopicPartition]
+	s.g.Mu.Lock()
+	defer s.g.Mu.Unlock()
+	cl := s.g.Claims[f.TopicPartition]
 	if cl == nil {
 		return
 	}
-	if t, ok := cl.tracker.(*serveTracker); ok && len(t.errs) < maxErrors {
+	if t, ok := cl.Tracker.(*serveTracker); ok && len(t.errs) < maxErrors {
 		t.errs = append(t.errs, err)
 		t.wake()
 	}
@@ -64,10 +65,10 @@ func (s *server) wakeAll() {
 	}
 }
 
-func (s *server) track(cl *claim) bufferTracker {
+func (s *server) track(cl *claims.Claim) bufferTracker {
 	t := &serveTracker{s: s, more: make(chan struct{}, 1)}
 	s.shared.Describe = describeRecord
-	t.work = streak.NewWork(cl.done(), true, &s.shared)
+	t.work = streak.NewWork(cl.Done(), true, &s.shared)
 	t.handling, t.cancelHandling = context.WithCancelCause(s.ctx)
 	s.handlers.Go(t.serve) // ends with the handler, which t.handling and cl.ending signal
 	return t
@@ -75,18 +76,18 @@ func (s *server) track(cl *claim) bufferTracker {
 
 // bufferLimits divides the limit of fetching ahead among the handlers, since each of them needs records of its own.
 func (s *server) bufferLimits() (records, bytes int) {
-	s.c.driver.SetReaders(len(s.g.claims))
+	s.c.driver.SetReaders(len(s.g.Claims))
 	return serveBuffer, s.c.driver.Share()
 }
 
-func (s *server) check(w *stallWatch, now time.Time) (found *stall, id string) {
-	w.forgetLoop()
+func (s *server) check(w *claims.StallWatch, now time.Time) (found *claims.Stall, id string) {
+	w.ForgetLoop()
 	for _, t := range trackersOf[*serveTracker](s.g) {
 		if !s.stopping {
 			t.warnHeldBack(s.c, now, func(machine.Job[Record]) (string, error) { return t.whyHeldBack(now), nil })
 		}
-		if found == nil && t.hasRecord() && now.Sub(t.since) >= w.limit {
-			found = &stall{TopicPartition: t.TopicPartition, Offset: t.offset, For: now.Sub(t.since)}
+		if found == nil && t.hasRecord() && now.Sub(t.since) >= w.Limit {
+			found = &claims.Stall{TopicPartition: t.TopicPartition, Offset: t.offset, For: now.Sub(t.since)}
 			id = t.id
 			t.since = now // report it again only after another limit
 		}
@@ -124,7 +125,7 @@ func (t *serveTracker) Drain() {
 	t.wake()
 }
 
-func (t *serveTracker) Status() trackerStatus {
+func (t *serveTracker) Status() claims.Status {
 	s := t.buffer.Status()
 	s.InHand = t.since
 	s.Resting = t.returned
@@ -160,14 +161,14 @@ func (t *serveTracker) whyHeldBack(now time.Time) string {
 // serve is the goroutine of the handler.
 func (t *serveTracker) serve() {
 	g := t.s.g
-	g.mu.Lock() // also waits until the pump has attached t
+	g.Mu.Lock() // also waits until the pump has attached t
 	t.id = goroutine.ID()
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	err := fmt.Errorf("consumer: %s: %w", t.TopicPartition, errNoReturn) // kept if the handler calls runtime.Goexit
 	defer func() {
 		if t.ended(err) {
 			t.c.cl.Logger().Warn("kafka consumer: a handler of Serve has returned nil, so its partition is not read "+
-				"until it is assigned again", "group", g.cfg.ID, "topic", t.Topic, "partition", t.Partition)
+				"until it is assigned again", "group", g.Config.ID, "topic", t.Topic, "partition", t.Partition)
 		}
 	}()
 	err = t.s.handle(t.handling, &Claim{t})
@@ -175,9 +176,9 @@ func (t *serveTracker) serve() {
 
 // ended applies the result of the handler, and reports whether that leaves the partition unread.
 func (t *serveTracker) ended(err error) (unread bool) {
-	t.g.mu.Lock()
-	defer t.g.mu.Unlock()
-	wanted := t.reading() && t.handling.Err() == nil && t.s.ctx.Err() == nil // a parent ends before its children
+	t.Group.Mu.Lock()
+	defer t.Group.Mu.Unlock()
+	wanted := t.Reading() && t.handling.Err() == nil && t.s.ctx.Err() == nil // a parent ends before its children
 	if err == nil && wanted && !t.interrupted {
 		t.finish()
 	}
@@ -188,21 +189,21 @@ func (t *serveTracker) ended(err error) (unread bool) {
 	} else if wanted && !t.s.stopping {
 		t.refuse()
 	}
-	t.g.changed.Notify()
+	t.Group.Changed.Notify()
 	return t.refusing
 }
 
 // next waits for the partition's next record or error. It returns false when the loop must end. No lock is held.
 func (t *serveTracker) next(ctx context.Context) (Record, error, bool) {
-	g, s := t.g, t.s
+	g, s := t.Group, t.s
 	for {
-		g.mu.Lock()
+		g.Mu.Lock()
 		t.finish()
 		over := s.ctx.Err() != nil
 		stopped := s.stopping && (len(t.errs) == 0 || over)
 		switch {
-		case !t.reading() || ctx.Err() != nil || stopped:
-			g.mu.Unlock()
+		case !t.Reading() || ctx.Err() != nil || stopped:
+			g.Mu.Unlock()
 			if over {
 				<-t.handling.Done() // so that the handler finds the cause in its ctx after the loop
 			}
@@ -210,16 +211,16 @@ func (t *serveTracker) next(ctx context.Context) (Record, error, bool) {
 		case len(t.errs) > 0:
 			err := t.errs[0]
 			t.errs = t.errs[1:]
-			g.mu.Unlock()
+			g.Mu.Unlock()
 			return noRecord(t.TopicPartition), err, true
 		}
 		if job, ok := t.work.Take(); ok {
 			t.seq, t.offset = job.Seq, job.Item.Offset
 			t.since = time.Now()
-			g.mu.Unlock()
+			g.Mu.Unlock()
 			return job.Item, nil, true
 		}
-		g.mu.Unlock()
+		g.Mu.Unlock()
 		select {
 		case <-t.more:
 		case <-ctx.Done():
@@ -232,7 +233,7 @@ func (t *serveTracker) finish() {
 	if !t.hasRecord() {
 		return
 	}
-	t.g.ticks.Add(1)
+	t.Group.Ticks.Add(1)
 	if !t.head.since.IsZero() && t.head.seq == t.seq { // only a record that a check has seen can have been slow
 		t.s.longest = max(t.s.longest, time.Since(t.since))
 	}
@@ -248,10 +249,10 @@ func (t *serveTracker) finish() {
 
 // finishAndLocate marks the handler's record as done, and returns the offset to commit. No lock is held.
 func (t *serveTracker) finishAndLocate() (Offset, error) {
-	t.g.mu.Lock()
+	t.Group.Mu.Lock()
 	t.finish()
-	at := t.done()
-	offset := t.incarnation.offset(at)
-	t.g.mu.Unlock()
-	return offset, t.goneErr()
+	at := t.Done()
+	offset := t.Incarnation.Offset(at)
+	t.Group.Mu.Unlock()
+	return offset, t.GoneErr()
 }

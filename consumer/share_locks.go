@@ -108,7 +108,7 @@ func (q *queue) notRenewed(acquisitions []*acquisition, refusal error) {
 	q.unconfirmed(first.Item.part, []machine.Answer{{First: first.Offset, Last: first.Offset, Kind: machine.Renew}}, refusal)
 }
 
-// groupConfig returns a config of the share group, or "" if it cannot be read.
+// Config returns a config of the share group, or "" if it cannot be read.
 func (q *queue) groupConfig(key string) string {
 	const groupResource = 32
 	ctx, cancel := context.WithTimeout(q.ctx, 5*time.Second)

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -243,7 +244,7 @@ func (q *queue) awaitSessions(ctx context.Context) {
 // drain waits until the readers have finished their records. It leaves a tenth of the time for the last
 // acknowledgements. q.mu is held.
 func (q *queue) drain(ctx context.Context) error {
-	limit := closeDrain
+	limit := claims.CloseDrain
 	if end, ok := ctx.Deadline(); ok {
 		limit = time.Until(end) / 10 * 9
 	}

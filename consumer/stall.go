@@ -56,7 +56,7 @@ func init() {
 		if c.closing.Load() {
 			return ErrClosed
 		}
-		c.group.ticks.Add(1)
+		c.group.Ticks.Add(1)
 		return nil
 	}
 }

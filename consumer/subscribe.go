@@ -40,7 +40,7 @@ func (c *Consumer) subscribe(s *topics.Subscription) error {
 	} else {
 		g, err := c.joined()
 		if err == nil {
-			err = g.subscribe(s)
+			err = g.Subscribe(s)
 		}
 		if err != nil {
 			return err
@@ -58,7 +58,7 @@ func (c *Consumer) Rejoin(reason string) error {
 	if err != nil {
 		return err
 	}
-	member, err := g.subscriber()
+	member, err := g.Subscriber()
 	switch {
 	case err != nil:
 		return err
@@ -103,7 +103,7 @@ func (c *Consumer) Membership() Membership {
 	case c.group == nil:
 		return Membership{}
 	}
-	state, generation, list := c.group.describe()
+	state, generation, list := c.group.Describe()
 	out := Membership{Group: c.cfg.Group.ID, State: state, Generation: generation}
 	for _, info := range list {
 		out.Claims = append(out.Claims, ClaimInfo(info))

@@ -96,7 +96,7 @@ func (d *decodeOutage) decoded(c *Consumer, r Record) {
 	first := d.rewound[r.TopicPartition()]
 	again := first != nil && r.Offset >= first.Record.Offset
 	maps.DeleteFunc(d.rewound, func(_ TopicPartition, e *DecodeError) bool {
-		return (again && e == first) || (e.Record.claim != nil && e.Record.claim.lifetime.Err() != nil)
+		return (again && e == first) || (e.Record.claim != nil && e.Record.claim.Lifetime.Err() != nil)
 	})
 	if d.outage.On() && (again || len(d.rewound) == 0) {
 		c.noteOutageEnded(r.TopicPartition(), d.outage.Age(time.Now()))
@@ -110,7 +110,7 @@ func (c *Consumer) handlerRetries() bool {
 	if c.queue != nil {
 		return c.queue.runs.Load() > 0
 	}
-	return c.group != nil && c.group.retriesHandlers()
+	return c.group != nil && c.group.RetriesHandlers()
 }
 
 // waitWith waits for d while r is in progress. It returns false if ctx ends, the consumer is closed, or the partition
@@ -118,7 +118,7 @@ func (c *Consumer) handlerRetries() bool {
 func (c *Consumer) waitWith(ctx context.Context, r Record, d time.Duration) bool {
 	wanted := c.life
 	if r.claim != nil {
-		wanted = r.claim.ending
+		wanted = r.claim.Ending
 	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -137,11 +137,11 @@ func (c *Consumer) isDelivered(r Record) bool {
 	return ok && at.Offset > r.Offset
 }
 
-// rewindTo rewinds the partition, so that this member or the next owner reads r again. It reports whether it could.
+// RewindTo rewinds the partition, so that this member or the next owner reads r again. It reports whether it could.
 func (c *Consumer) rewindTo(r Record) bool {
 	to := position{Offset: r.Offset, Epoch: -1}
 	if c.group != nil {
-		return r.claim != nil && r.claim.g == c.group && r.claim.rewindTo(to)
+		return r.claim != nil && r.claim.Group == c.group && r.claim.RewindTo(to)
 	}
 	out := c.queue == nil && c.isDelivered(r)
 	if out {

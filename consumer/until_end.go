@@ -68,7 +68,7 @@ func (c *Consumer) readUntil(found ends) (reached func() bool) {
 	reached = c.driver.ReachedEnds
 	if c.group != nil {
 		var empty time.Time
-		reached = func() bool { return c.group.doneUpTo((*fetch.Cell).Until, &empty) }
+		reached = func() bool { return c.group.DoneUpTo((*fetch.Cell).Until, &empty) }
 	}
 	c.reader.Until(found, reached)
 	return reached

@@ -1,4 +1,4 @@
-package consumer
+package claims
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 
 // startClaims finds the start offsets of new claims and starts fetching. The target of a Seek wins, then the committed
 // offset, then Config.From. It retries until it succeeds or the claims are gone.
-func (g *group) startClaims(claims []*claim) {
+func (g *Group) startClaims(claims []*Claim) {
 	for attempt := 1; ; attempt++ {
 		open := g.starting(claims)
 		if len(open) == 0 {
@@ -25,27 +25,27 @@ func (g *group) startClaims(claims []*claim) {
 		if err == nil || stopped {
 			continue
 		}
-		g.mu.Lock()
+		g.Mu.Lock()
 		for _, cl := range open {
 			cl.startErr = err
 		}
-		g.mu.Unlock()
-		g.cfg.Driver.Report(g.groupError("finding where to start", err), false)
-		if wait.Sleep(g.ctx, topics.StartBackoff(g.cfg.Client, attempt)) != nil {
+		g.Mu.Unlock()
+		g.Config.Driver.Report(g.WrapError("finding where to start", err), false)
+		if wait.Sleep(g.ctx, topics.StartBackoff(g.Config.Client, attempt)) != nil {
 			return
 		}
 	}
 }
 
 // tryResolve calls resolve, and cancels it once none of the claims is starting any more.
-func (g *group) tryResolve(claims []*claim) (err error, stopped bool) {
+func (g *Group) tryResolve(claims []*Claim) (err error, stopped bool) {
 	ctx, cancel := context.WithCancel(g.ctx)
 	defer cancel()
-	rest := claims // protected by g.mu; a claim never starts again, so each is passed only once
+	rest := claims // protected by g.Mu; a claim never starts again, so each is passed only once
 	cancelIfNoneStarts := func() {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		for len(rest) > 0 && rest[0].state.State() != machine.ClaimStarting {
+		g.Mu.Lock()
+		defer g.Mu.Unlock()
+		for len(rest) > 0 && rest[0].Machine.State() != machine.ClaimStarting {
 			rest = rest[1:]
 		}
 		if len(rest) == 0 {
@@ -53,21 +53,21 @@ func (g *group) tryResolve(claims []*claim) (err error, stopped bool) {
 		}
 	}
 	for _, cl := range claims {
-		defer context.AfterFunc(cl.ending, cancelIfNoneStarts)()
+		defer context.AfterFunc(cl.Ending, cancelIfNoneStarts)()
 	}
 	err = g.resolve(ctx, claims)
 	return err, ctx.Err() != nil
 }
 
 // starting returns the claims whose start offset is not known yet.
-func (g *group) starting(claims []*claim) (out []*claim) {
+func (g *Group) starting(claims []*Claim) (out []*Claim) {
 	if g.ctx.Err() != nil {
 		return nil
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
 	for _, cl := range claims {
-		if cl.state.State() == machine.ClaimStarting {
+		if cl.Machine.State() == machine.ClaimStarting {
 			out = append(out, cl)
 		}
 	}
@@ -75,9 +75,9 @@ func (g *group) starting(claims []*claim) (out []*claim) {
 }
 
 // resolve makes one attempt to find the start offsets. Claims whose offset it finds start even if the others fail.
-func (g *group) resolve(ctx context.Context, claims []*claim) error {
+func (g *Group) resolve(ctx context.Context, claims []*Claim) error {
 	var unknown []TopicPartition
-	g.mu.Lock()
+	g.Mu.Lock()
 	for _, cl := range claims {
 		if !cl.start.IsZero() {
 			delete(g.lastRead, cl.TopicPartition)
@@ -86,40 +86,40 @@ func (g *group) resolve(ctx context.Context, claims []*claim) error {
 			unknown = append(unknown, cl.TopicPartition)
 		}
 	}
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	if len(unknown) == 0 {
 		return nil
 	}
-	g.cfg.Driver.Connect(unknown)
+	g.Config.Driver.Connect(unknown)
 	committed, err := g.current().Committed(ctx, unknown...)
 	if err != nil {
 		return err
 	}
-	var fresh []*claim
-	g.mu.Lock()
+	var fresh []*Claim
+	g.Mu.Lock()
 	for _, cl := range claims {
 		if o, ok := committed[cl.TopicPartition]; ok {
 			delete(g.lastRead, cl.TopicPartition) // offsets are deleted with their topic, so this one is of the current topic
 			p := position{Offset: o.At, Epoch: o.Epoch()}
 			g.startReading(cl, machine.AtPosition(p), p)
-		} else if cl.state.State() == machine.ClaimStarting {
+		} else if cl.Machine.State() == machine.ClaimStarting {
 			fresh = append(fresh, cl)
 		}
 	}
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	return g.startWithoutOffset(ctx, fresh)
 }
 
 // startWithoutOffset starts claims that have no committed offset. If From depends on the time of the lookup (Latest, or a time), the
 // offset is committed before the first fetch. Otherwise a crash before the first commit would restart at a later
 // offset, and skip the records in between.
-func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
-	timestamp, moves := g.cfg.From.Moves(time.Now())
+func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim) error {
+	timestamp, moves := g.Config.From.Moves(time.Now())
 	if !moves || len(claims) == 0 {
-		g.mu.Lock()
-		defer g.mu.Unlock()
+		g.Mu.Lock()
+		defer g.Mu.Unlock()
 		for _, cl := range claims {
-			g.startReading(cl, g.cfg.Start, position{Offset: -1, Epoch: -1})
+			g.startReading(cl, g.Config.Start, position{Offset: -1, Epoch: -1})
 		}
 		return nil
 	}
@@ -145,14 +145,14 @@ func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
 		offsets[tp] = Offset{At: at}
 	}
 	// With manual assignment and manual commits, the application may not want to write to the group at all.
-	commits := g.standalone == nil || g.cfg.AutoCommit
+	commits := g.standalone == nil || g.Config.AutoCommit
 	if commits {
 		if err := g.current().Commit(ctx, offsets); err != nil {
 			return fmt.Errorf("committing the start before the first fetch: %w", err)
 		}
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
 	for _, cl := range claims {
 		p := position{Offset: found[cl.TopicPartition], Epoch: -1}
 		committed := nowhere
@@ -161,7 +161,7 @@ func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
 		}
 		g.startReading(cl, machine.AtPosition(p), committed)
 		if young[cl.TopicPartition] {
-			g.cfg.Driver.Notify(machine.Notice{Kind: machine.NoticeStarted, TopicPartition: cl.TopicPartition, Broker: -1, Old: nowhere, New: p, Where: machine.Earliest,
+			g.Config.Driver.Notify(machine.Notice{Kind: machine.NoticeStarted, TopicPartition: cl.TopicPartition, Broker: -1, Old: nowhere, New: p, Where: machine.Earliest,
 				Reason: "the partition is younger than the group"})
 		}
 	}
@@ -169,10 +169,10 @@ func (g *group) startWithoutOffset(ctx context.Context, claims []*claim) error {
 }
 
 // firstOffsets looks up start offsets by timestamp. A time after the last record gives the end offset.
-func (g *group) firstOffsets(ctx context.Context, timestamps map[TopicPartition]int64) (map[TopicPartition]int64, error) {
+func (g *Group) firstOffsets(ctx context.Context, timestamps map[TopicPartition]int64) (map[TopicPartition]int64, error) {
 	out := map[TopicPartition]int64{}
 	for len(timestamps) > 0 {
-		found, err := g.cfg.ListOffsets(ctx, timestamps)
+		found, err := g.Config.ListOffsets(ctx, timestamps)
 		if err != nil {
 			return nil, err
 		}
@@ -188,14 +188,14 @@ func (g *group) firstOffsets(ctx context.Context, timestamps map[TopicPartition]
 	return out, nil
 }
 
-// startReading starts fetching a claim's partition. g.mu is held.
-func (g *group) startReading(cl *claim, from where, committed position) {
-	if !cl.state.Step(machine.ClaimResolved).Read {
+// startReading starts fetching a claim's partition. g.Mu is held.
+func (g *Group) startReading(cl *Claim, from where, committed position) {
+	if !cl.Machine.Step(machine.ClaimResolved).Read {
 		return
 	}
 	cl.committed = committed
-	g.cfg.Driver.Step(machine.Added{TopicPartition: cl.TopicPartition, Start: from, Paused: cl.paused, TopicID: g.lastRead[cl.TopicPartition]})
+	g.Config.Driver.Step(machine.Added{TopicPartition: cl.TopicPartition, Start: from, Paused: cl.Paused, TopicID: g.lastRead[cl.TopicPartition]})
 	delete(g.lastRead, cl.TopicPartition)
-	cl.cell = g.cfg.Driver.Cell(cl.TopicPartition) // nil if the consumer is closed
+	cl.Cell = g.Config.Driver.Cell(cl.TopicPartition) // nil if the consumer is closed
 	g.attach(cl)
 }

@@ -1,4 +1,4 @@
-package consumer
+package claims
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -15,10 +16,10 @@ import (
 // standalone is the membership of a consumer with manually assigned partitions and a group.id. It commits offsets
 // without joining the group. Add and Remove start and end claims in the same steps as a rebalance.
 type standalone struct {
-	g *group
+	g *Group
 
-	// These are protected by group.mu.
-	next   map[TopicPartition]*claim // partitions that were added again while being removed
+	// These are protected by Group.Mu.
+	next   map[TopicPartition]*Claim // partitions that were added again while being removed
 	closed bool                      // no more claims may start
 
 	mu    sync.Mutex
@@ -40,16 +41,16 @@ type removedError struct{}
 func (removedError) Error() string { return "the partition was removed from this consumer" }
 
 // Is matches ErrRevoked, because handlers must react as they do to a revocation.
-func (removedError) Is(target error) bool { return target == ErrRevoked }
+func (removedError) Is(target error) bool { return target == groupmember.ErrRevoked }
 
-// add starts claims for the partitions that are not being read yet. They are assigned manually.
-func (g *group) add(list []machine.Added) {
+// Add starts claims for the partitions that are not being read yet. They are assigned manually.
+func (g *Group) Add(list []machine.Added) {
 	s := g.standalone
-	var begun []*claim
+	var begun []*Claim
 	var names []string
-	g.mu.Lock()
+	g.Mu.Lock()
 	for _, a := range list {
-		old := g.claims[a.TopicPartition]
+		old := g.Claims[a.TopicPartition]
 		beingRead := old != nil && !old.revoked()
 		if s.closed || s.next[a.TopicPartition] != nil || beingRead {
 			continue
@@ -63,30 +64,30 @@ func (g *group) add(list []machine.Added) {
 			s.next[a.TopicPartition] = cl
 			continue
 		}
-		g.claims[a.TopicPartition] = cl
+		g.Claims[a.TopicPartition] = cl
 		begun = append(begun, cl)
 	}
 	if len(names) > 0 {
 		g.subscribing(names)
 	}
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	if len(begun) > 0 {
 		g.work.Go(func() { g.startClaims(begun) }) // ends when they are read or removed, or with g.ctx
 	}
 }
 
-// remove drains, commits and ends claims in the background. They are assigned manually.
-func (g *group) remove(list []TopicPartition) {
+// Remove drains, commits and ends claims in the background. They are assigned manually.
+func (g *Group) Remove(list []TopicPartition) {
 	s := g.standalone
 	var parts []TopicPartition
-	g.mu.Lock()
+	g.Mu.Lock()
 	for _, tp := range list {
 		delete(s.next, tp)
-		if cl := g.claims[tp]; cl != nil && !cl.revoked() {
+		if cl := g.Claims[tp]; cl != nil && !cl.revoked() {
 			parts = append(parts, tp)
 		}
 	}
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	if len(parts) > 0 {
 		g.revoke(parts, errRemoved, func() { s.follow(parts) })
 	}
@@ -95,16 +96,16 @@ func (g *group) remove(list []TopicPartition) {
 // follow starts the claims that were added again while their partition was being removed.
 func (s *standalone) follow(parts []TopicPartition) {
 	g := s.g
-	var begun []*claim
-	g.mu.Lock()
+	var begun []*Claim
+	g.Mu.Lock()
 	for _, tp := range parts {
-		if cl := s.next[tp]; cl != nil && g.claims[tp] == nil {
+		if cl := s.next[tp]; cl != nil && g.Claims[tp] == nil {
 			delete(s.next, tp)
-			g.claims[tp] = cl
+			g.Claims[tp] = cl
 			begun = append(begun, cl)
 		}
 	}
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	if len(begun) > 0 {
 		g.work.Go(func() { g.startClaims(begun) }) // ends when they are started or removed, or with g.ctx
 	}
@@ -114,25 +115,25 @@ func (s *standalone) follow(parts []TopicPartition) {
 func (s *standalone) Shutdown(ctx context.Context) error {
 	g := s.g
 	var parts []TopicPartition
-	g.mu.Lock()
+	g.Mu.Lock()
 	s.closed = true
 	clear(s.next)
-	for tp, cl := range g.claims {
+	for tp, cl := range g.Claims {
 		if !cl.revoked() {
 			parts = append(parts, tp)
 		}
 	}
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	if len(parts) > 0 && ctx.Err() == nil {
-		g.revoke(parts, ErrClosed, func() {})
+		g.revoke(parts, fetch.ErrClosed, func() {})
 	}
-	if g.waitUntil(ctx, func() bool { return len(g.claims) == 0 || g.closed }) {
+	if g.waitUntil(ctx, func() bool { return len(g.Claims) == 0 || g.Closed }) {
 		return nil
 	}
-	g.mu.Lock()
-	left := len(g.claims)
-	g.mu.Unlock()
-	return fmt.Errorf("consumer: group %q: closed with %d partitions not given up: %w", g.cfg.ID, left, context.Cause(ctx))
+	g.Mu.Lock()
+	left := len(g.Claims)
+	g.Mu.Unlock()
+	return fmt.Errorf("consumer: group %q: closed with %d partitions not given up: %w", g.Config.ID, left, context.Cause(ctx))
 }
 
 // Leave is Shutdown, since there is no group to leave.
@@ -185,7 +186,7 @@ func (s *standalone) CommitAsync(offsets map[TopicPartition]Offset, done func(er
 	s.mu.Unlock()
 	if start && !s.g.work.Go(s.commits) { // ends when the queue is empty; g.ctx cancels its requests
 		for c, ok := s.take(); ok; c, ok = s.take() {
-			c.done(ErrClosed)
+			c.done(fetch.ErrClosed)
 		}
 	}
 }
@@ -204,7 +205,7 @@ func (s *standalone) take() (c queuedCommit, ok bool) {
 
 // commits sends the queued commits in order.
 func (s *standalone) commits() {
-	meter := seam.MeterOf(s.g.cfg.Client)
+	meter := seam.MeterOf(s.g.Config.Client)
 	for c, ok := s.take(); ok; c, ok = s.take() {
 		began := time.Now()
 		err := s.commit(c.offsets)

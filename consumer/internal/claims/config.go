@@ -1,4 +1,4 @@
-package consumer
+package claims
 
 import (
 	"context"
@@ -11,13 +11,13 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// groupConfig is what the group needs of its consumer.
-type groupConfig struct {
+// Config is what the group needs of its consumer.
+type Config struct {
 	ID string
 	// Member has the settings of the member. It is nil if the partitions are assigned manually.
 	Member *groupmember.Config
 	// Serves is set in the group of the retry topics: the group of the application's consumer.
-	Serves *group
+	Serves *Group
 
 	Client     *client.Client
 	Driver     *fetch.Driver
@@ -39,7 +39,7 @@ type groupConfig struct {
 	// OnJoin is called when the first member has started. It must not block.
 	OnJoin func()
 	// OnStall reports a stall. If it returns an error, the member leaves the group, and the reader gets that error.
-	OnStall func(stall) error
+	OnStall func(Stall) error
 	// ListOffsets looks up offsets by timestamp, with the consumer's isolation level and time limit.
 	ListOffsets func(ctx context.Context, timestamps map[TopicPartition]int64) (map[TopicPartition]topics.Found, error)
 }

@@ -1,4 +1,4 @@
-package consumer
+package claims
 
 import (
 	"context"
@@ -11,13 +11,13 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// txnOffsets implements seam.Intake, whose comments describe the methods. It lets transactions commit the consumer's
+// TxnOffsets implements seam.Intake, whose comments describe the methods. It lets transactions commit the consumer's
 // offsets.
-type txnOffsets struct {
-	g     *group
+type TxnOffsets struct {
+	g     *Group
 	clear chan struct{} // closed when all earlier non-transactional commits have finished
 
-	// These are protected by group.mu.
+	// These are protected by Group.Mu.
 	watches []*watch
 	broken  error // why the delivered records can no longer be committed
 }
@@ -25,30 +25,30 @@ type txnOffsets struct {
 // watch cancels the contexts of one call of Watch.
 type watch struct{ reading, handling context.CancelCauseFunc }
 
-// beginTransactions lets transactions commit the offsets, until Release. The group is joined.
-func (g *group) beginTransactions() (*txnOffsets, error) {
-	x := &txnOffsets{g: g, clear: make(chan struct{})}
+// BeginTransactions lets transactions commit the offsets, until Release. The group is joined.
+func (g *Group) BeginTransactions() (*TxnOffsets, error) {
+	x := &TxnOffsets{g: g, clear: make(chan struct{})}
 	g.autoCommitMu.Lock() // lets an automatic commit that has begun be queued first
 	defer g.autoCommitMu.Unlock()
-	g.mu.Lock()
-	if !g.cfg.Reader.Entered() {
+	g.Mu.Lock()
+	if !g.Config.Reader.Entered() {
 		g.yield()
 	}
-	busy := g.txn != nil || g.feeder != nil
+	busy := g.txn != nil || g.Feeder != nil
 	if !busy {
 		g.txn, g.transacted = x, true
 		g.inTxn.Store(true)
 	}
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	if busy {
-		return nil, errBusy
+		return nil, ErrBusy
 	}
 	unobserved(g.current()).CommitAsync(nil, func(error) { close(x.clear) }) // commits finish in order, and an empty one sends nothing
 	return x, nil
 }
 
-// awaitCommits waits for the commits that began before beginTransactions.
-func (x *txnOffsets) awaitCommits(ctx context.Context) error {
+// AwaitCommits waits for the commits that began before BeginTransactions.
+func (x *TxnOffsets) AwaitCommits(ctx context.Context) error {
 	select {
 	case <-x.clear:
 		return nil
@@ -57,18 +57,18 @@ func (x *txnOffsets) awaitCommits(ctx context.Context) error {
 	}
 }
 
-// deliveredIn returns the generation in which the records in progress were delivered. Its ID is -1 if one of their
+// DeliveredIn returns the generation in which the records in progress were delivered. Its ID is -1 if one of their
 // partitions is lost.
-func (g *group) deliveredIn() groupmember.Generation {
+func (g *Group) DeliveredIn() groupmember.Generation {
 	current := g.generation() // read before the claims, for the reason given in Portion
 	if current.ID < 0 {
 		return current
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
 	for _, cell := range g.delivered {
-		cl := g.claims[cell.TopicPartition]
-		lost := cl == nil || cl.cell != cell || !cl.committable()
+		cl := g.Claims[cell.TopicPartition]
+		lost := cl == nil || cl.Cell != cell || !cl.committable()
 		if cell.Held() && lost {
 			current.ID = -1
 		}
@@ -76,7 +76,7 @@ func (g *group) deliveredIn() groupmember.Generation {
 	return current
 }
 
-func (g *group) generation() groupmember.Generation {
+func (g *Group) generation() groupmember.Generation {
 	if m := g.current(); m != nil {
 		return m.Generation()
 	}
@@ -84,25 +84,25 @@ func (g *group) generation() groupmember.Generation {
 }
 
 // Portion returns the offsets that the transaction has to commit.
-func (x *txnOffsets) Portion() (hooks.Portion, error) {
+func (x *TxnOffsets) Portion() (hooks.Portion, error) {
 	g := x.g
 	// Read the generation first. A claim never comes back, so partitions that are still owned afterwards were owned in
 	// that generation. In the other order, a member that was expelled and rejoined in between would commit its old
 	// offsets under its new generation.
-	p := hooks.Portion{Group: g.cfg.ID, Generation: g.generation(), Offsets: map[TopicPartition]Offset{}}
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	p := hooks.Portion{Group: g.Config.ID, Generation: g.generation(), Offsets: map[TopicPartition]Offset{}}
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
 	if x.broken != nil {
 		return p, x.broken
 	}
-	for tp, cl := range g.claims {
-		if cl.cell == nil {
+	for tp, cl := range g.Claims {
+		if cl.Cell == nil {
 			continue
 		}
 		cl.followTopic()
-		held := cl.cell.Held()
+		held := cl.Cell.Held()
 		if held && cl.outdated() {
-			return p, fmt.Errorf("consumer: records of %s are in progress: %w", tp, ErrTopicReplaced)
+			return p, fmt.Errorf("consumer: records of %s are in progress: %w", tp, machine.ErrTopicReplaced)
 		}
 		if !cl.committable() {
 			if held {
@@ -119,21 +119,21 @@ func (x *txnOffsets) Portion() (hooks.Portion, error) {
 			continue
 		}
 		cl.loop.txnOffset = at
-		p.Offsets[tp] = cl.incarnation.offset(at)
+		p.Offsets[tp] = cl.Incarnation.Offset(at)
 	}
 	return p, nil
 }
 
 // Err returns why the delivered records can no longer be committed, or nil.
-func (x *txnOffsets) Err() error {
+func (x *TxnOffsets) Err() error {
 	g := x.g
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
 	if x.broken != nil {
 		return x.broken
 	}
-	for _, cl := range g.claims {
-		if cl.cell != nil && cl.cell.Held() && !cl.committable() {
+	for _, cl := range g.Claims {
+		if cl.Cell != nil && cl.Cell.Held() && !cl.committable() {
 			return cl.whyGone()
 		}
 	}
@@ -144,10 +144,10 @@ func (x *txnOffsets) Err() error {
 type span struct{ from, to position }
 
 // txnSpan returns the range of records that the open transaction has consumed. While the target of a Seek is being looked
-// up there is no position, so it returns the range from before the Seek. g.mu is held.
-func (cl *claim) txnSpan() span {
+// up there is no position, so it returns the range from before the Seek. g.Mu is held.
+func (cl *Claim) txnSpan() span {
 	cl.followTopic()
-	s := span{cl.cell.Done(), cl.cell.Position()}
+	s := span{cl.Cell.Done(), cl.Cell.Position()}
 	if min(s.from.Offset, s.to.Offset) < 0 && cl.loop.beforeSeek != nil {
 		return *cl.loop.beforeSeek
 	}
@@ -155,37 +155,37 @@ func (cl *claim) txnSpan() span {
 }
 
 // committable reports whether a transaction may still commit the claim's delivered records: the partition is being read, or
-// its revocation waits for that transaction. g.mu is held.
-func (cl *claim) committable() bool {
-	s := cl.state.State()
-	return cl.alive() && !cl.frozen() && (s == machine.ClaimReading || s == machine.ClaimDraining)
+// its revocation waits for that transaction. g.Mu is held.
+func (cl *Claim) committable() bool {
+	s := cl.Machine.State()
+	return cl.Alive() && !cl.frozen() && (s == machine.ClaimReading || s == machine.ClaimDraining)
 }
 
-// whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.mu is held.
-func (cl *claim) whyGone() error {
-	cause := context.Cause(cl.lifetime)
+// whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.Mu is held.
+func (cl *Claim) whyGone() error {
+	cause := context.Cause(cl.Lifetime)
 	if cause == nil {
-		cause = context.Cause(cl.ownership)
+		cause = context.Cause(cl.Ownership)
 	}
 	if cause == nil {
-		cause = ErrLost
+		cause = groupmember.ErrLost
 	}
-	return fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w", cl.TopicPartition, cl.cell.Done().Offset, cl.g.cfg.ID, cause)
+	return fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w", cl.TopicPartition, cl.Cell.Done().Offset, cl.Group.Config.ID, cause)
 }
 
 // Pending reports whether a Portion would have offsets.
-func (x *txnOffsets) Pending() bool {
+func (x *TxnOffsets) Pending() bool {
 	g := x.g
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, cl := range g.claims {
-		if cl.cell == nil || !cl.committable() {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	for _, cl := range g.Claims {
+		if cl.Cell == nil || !cl.committable() {
 			continue
 		}
 		cl.followTopic()
-		at := cl.cell.Position().Offset
+		at := cl.Cell.Position().Offset
 		uncommitted := at > 0 && (at != cl.committed.Offset || cl.repeatDue()) && !cl.outdated()
-		if cl.cell.Held() || uncommitted {
+		if cl.Cell.Held() || uncommitted {
 			return true
 		}
 	}
@@ -193,90 +193,90 @@ func (x *txnOffsets) Pending() bool {
 }
 
 // Settle marks the records of a committed Portion as done.
-func (x *txnOffsets) Settle(p hooks.Portion) {
+func (x *TxnOffsets) Settle(p hooks.Portion) {
 	g := x.g
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
 	for tp, o := range p.Offsets {
-		if cl := g.claims[tp]; cl != nil && cl.cell != nil && cl.loop.txnOffset.Offset == o.At {
+		if cl := g.Claims[tp]; cl != nil && cl.Cell != nil && cl.loop.txnOffset.Offset == o.At {
 			cl.committed = cl.loop.txnOffset
 			if cl.repeatDue() {
 				cl.repeatAt = time.Time{}
 			}
 		}
 	}
-	for _, cl := range g.claims {
+	for _, cl := range g.Claims {
 		cl.settle()
 	}
-	g.changed.Notify()
+	g.Changed.Notify()
 }
 
-// settle marks the records up to the last Portion as done. Records delivered since then stay in progress. g.mu is held.
-func (cl *claim) settle() {
+// settle marks the records up to the last Portion as done. Records delivered since then stay in progress. g.Mu is held.
+func (cl *Claim) settle() {
 	switch {
-	case cl.cell == nil || !cl.cell.Held() || cl.loop.portionOffset < 0:
-	case cl.loop.portionOffset >= cl.cell.Position().Offset:
-		cl.cell.Unhold()
+	case cl.Cell == nil || !cl.Cell.Held() || cl.loop.portionOffset < 0:
+	case cl.loop.portionOffset >= cl.Cell.Position().Offset:
+		cl.Cell.Unhold()
 		cl.loop.beforeSeek = nil
-	case cl.loop.portionOffset > cl.cell.Done().Offset:
-		cl.cell.Hold(cl.loop.portionOffset)
+	case cl.loop.portionOffset > cl.Cell.Done().Offset:
+		cl.Cell.Hold(cl.loop.portionOffset)
 		cl.loop.beforeSeek = nil
 	}
 	cl.loop.txnOffset, cl.loop.portionOffset = nowhere, -1
 }
 
 // Rewind seeks back to the committed offsets after an aborted transaction.
-func (x *txnOffsets) Rewind(ctx context.Context) error {
+func (x *TxnOffsets) Rewind(ctx context.Context) error {
 	g := x.g
 	if ctx.Err() != nil {
-		return g.groupError("going back to the committed offsets", context.Cause(ctx))
+		return g.WrapError("going back to the committed offsets", context.Cause(ctx))
 	}
 	var sent []TopicPartition
-	g.mu.Lock()
-	for tp, cl := range g.claims {
-		if cl.loop.txnOffset.Offset >= 0 && cl.alive() {
+	g.Mu.Lock()
+	for tp, cl := range g.Claims {
+		if cl.loop.txnOffset.Offset >= 0 && cl.Alive() {
 			sent = append(sent, tp)
 		}
 	}
 	m := g.member
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	var have map[TopicPartition]Offset
 	if len(sent) > 0 {
 		var err error
 		have, err = m.Committed(ctx, sent...)
 		if err != nil {
-			return g.groupError("finding the committed offsets after an aborted transaction", err)
+			return g.WrapError("finding the committed offsets after an aborted transaction", err)
 		}
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for tp, cl := range g.claims {
-		if cl.cell == nil {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	for tp, cl := range g.Claims {
+		if cl.Cell == nil {
 			continue
 		}
 		cl.takeBack(cl.rewound(have[tp], have))
 	}
 	x.broken = nil
-	g.changed.Notify()
+	g.Changed.Notify()
 	return nil
 }
 
-// takeBack marks the delivered records from the given position on as unprocessed, so that they are read again. g.mu is
+// takeBack marks the delivered records from the given position on as unprocessed, so that they are read again. g.Mu is
 // held.
-func (cl *claim) takeBack(to position) {
+func (cl *Claim) takeBack(to position) {
 	switch {
-	case !cl.reading() && !cl.frozen():
+	case !cl.Reading() && !cl.frozen():
 		cl.freeze(to, nil) // a revoked partition cannot seek, and the final commit must not use the reader's position
-	case cl.reading() && to.Offset >= 0 && to.Offset != cl.cell.Position().Offset:
+	case cl.Reading() && to.Offset >= 0 && to.Offset != cl.Cell.Position().Offset:
 		cl.rewind(to)
 	}
-	cl.cell.Unhold()
+	cl.Cell.Unhold()
 	cl.loop.forgetTransaction()
 }
 
 // rewound returns where a claim continues after an abort: at the transaction's first record, unless the committed
-// offset has changed. It changes when the commit succeeded but its response was lost. g.mu is held.
-func (cl *claim) rewound(o Offset, have map[TopicPartition]Offset) position {
+// offset has changed. It changes when the commit succeeded but its response was lost. g.Mu is held.
+func (cl *Claim) rewound(o Offset, have map[TopicPartition]Offset) position {
 	to := cl.txnSpan().from
 	if _, ok := have[cl.TopicPartition]; !ok {
 		return to
@@ -291,49 +291,49 @@ func (cl *claim) rewound(o Offset, have map[TopicPartition]Offset) position {
 }
 
 // Watch returns contexts that end when a partition of the transaction is revoked or lost.
-func (in *txnOffsets) Watch(ctx context.Context) (reading, handling context.Context, stop func()) {
+func (in *TxnOffsets) Watch(ctx context.Context) (reading, handling context.Context, stop func()) {
 	w := &watch{}
 	handling, w.handling = context.WithCancelCause(ctx)
 	reading, w.reading = context.WithCancelCause(handling)
 	g := in.g
-	g.mu.Lock()
+	g.Mu.Lock()
 	in.watches = append(in.watches, w)
-	for _, cl := range g.claims {
-		if cl.state.State() == machine.ClaimDraining && cl.cell != nil && cl.cell.Held() {
+	for _, cl := range g.Claims {
+		if cl.Machine.State() == machine.ClaimDraining && cl.Cell != nil && cl.Cell.Held() {
 			w.reading(cl.endingCause())
 		}
 	}
 	if in.broken != nil {
 		w.handling(in.broken)
 	}
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	return reading, handling, func() {
-		g.mu.Lock()
+		g.Mu.Lock()
 		in.watches = slices.DeleteFunc(in.watches, func(x *watch) bool { return x == w })
-		g.changed.Notify()
-		g.mu.Unlock()
+		g.Changed.Notify()
+		g.Mu.Unlock()
 		w.handling(context.Canceled)
 	}
 }
 
 // endingCause returns why the claim is being revoked.
-func (cl *claim) endingCause() error {
-	if cause := context.Cause(cl.ending); cause != nil {
+func (cl *Claim) endingCause() error {
+	if cause := context.Cause(cl.Ending); cause != nil {
 		return cause
 	}
-	return ErrRevoked
+	return groupmember.ErrRevoked
 }
 
-// revoking ends the reading context of each Watch, because a partition with delivered records is being revoked. g.mu is
+// revoking ends the reading context of each Watch, because a partition with delivered records is being revoked. g.Mu is
 // held.
-func (x *txnOffsets) revoking(cause error) {
+func (x *TxnOffsets) revoking(cause error) {
 	for _, w := range x.watches {
 		w.reading(cause)
 	}
 }
 
-// lose fails the open transaction, because a partition with delivered records is gone. g.mu is held.
-func (x *txnOffsets) lose(cl *claim) {
+// lose fails the open transaction, because a partition with delivered records is gone. g.Mu is held.
+func (x *TxnOffsets) lose(cl *Claim) {
 	if x.broken == nil {
 		x.broken = cl.whyGone()
 	}
@@ -343,23 +343,23 @@ func (x *txnOffsets) lose(cl *claim) {
 }
 
 // Release returns the offsets to the consumer's own commits. Uncommitted records are delivered again.
-func (x *txnOffsets) Release() {
+func (x *TxnOffsets) Release() {
 	g := x.g
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
 	if g.txn != x {
 		return
 	}
-	for _, cl := range g.claims {
+	for _, cl := range g.Claims {
 		switch {
-		case cl.cell == nil:
-		case cl.cell.Held():
+		case cl.Cell == nil:
+		case cl.Cell.Held():
 			cl.takeBack(cl.txnSpan().from)
 		default:
 			cl.loop.forgetTransaction()
 		}
 	}
-	g.txn, g.transacted = nil, !g.cfg.Reader.Entered() // a loop may have started while the last transaction's result was unknown
+	g.txn, g.transacted = nil, !g.Config.Reader.Entered() // a loop may have started while the last transaction's result was unknown
 	g.inTxn.Store(false)
-	g.changed.Notify()
+	g.Changed.Notify()
 }

@@ -1,4 +1,4 @@
-package consumer
+package claims
 
 import (
 	"context"
@@ -29,11 +29,11 @@ type observed struct {
 	onCommit func(offsets map[TopicPartition]Offset, began time.Time, err error)
 }
 
-func (g *group) observed(m membership) membership {
-	if g.cfg.OnCommit == nil {
+func (g *Group) observed(m membership) membership {
+	if g.Config.OnCommit == nil {
 		return m
 	}
-	return &observed{m, g.cfg.OnCommit}
+	return &observed{m, g.Config.OnCommit}
 }
 
 func unobserved(m membership) membership {

@@ -1,4 +1,4 @@
-package consumer
+package claims
 
 import (
 	"context"
@@ -20,17 +20,17 @@ type missed struct {
 	cause    error
 }
 
-// noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is held.
-func (cl *claim) noteMissed(cause error) {
-	g := cl.g
-	commitsManually := g.txn == nil && (!cl.pumped() || !g.cfg.AutoCommit)
-	if cl.cell == nil || cl.missed || !commitsManually {
+// noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.Mu is held.
+func (cl *Claim) noteMissed(cause error) {
+	g := cl.Group
+	commitsManually := g.txn == nil && (!cl.pumped() || !g.Config.AutoCommit)
+	if cl.Cell == nil || cl.missed || !commitsManually {
 		return // nothing was delivered, or the application does not commit manually
 	}
 	cl.missed = true
-	end := cl.cell.Position().Offset
+	end := cl.Cell.Position().Offset
 	if cl.pumped() {
-		end = cl.done().Offset
+		end = cl.Done().Offset
 	}
 	end = min(end, cl.deliveredEnd) // transaction markers after the last record need no commit
 	if end <= cl.committed.Offset {
@@ -40,8 +40,8 @@ func (cl *claim) noteMissed(cause error) {
 	g.anyMissed.Store(true)
 }
 
-// noteDelivered records the range of offsets that is about to be delivered. g.mu is held.
-func (cl *claim) noteDelivered(from, last int64) {
+// noteDelivered records the range of offsets that is about to be delivered. g.Mu is held.
+func (cl *Claim) noteDelivered(from, last int64) {
 	if cl.first < 0 {
 		cl.first = from
 	}
@@ -49,14 +49,14 @@ func (cl *claim) noteDelivered(from, last int64) {
 	cl.loop.committed = -1
 }
 
-// takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is
+// takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.Mu is
 // not held.
-func (g *group) takeMissed() error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, cl := range g.claims {
+func (g *Group) takeMissed() error {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	for _, cl := range g.Claims {
 		if cl.lost() { // the rebalance listener has not been called yet
-			cl.noteMissed(context.Cause(cl.ownership))
+			cl.noteMissed(context.Cause(cl.Ownership))
 		}
 	}
 	list := g.missed
@@ -70,11 +70,11 @@ func (g *group) takeMissed() error {
 		others = fmt.Sprintf(", and of %d more partitions", len(list)-1)
 	}
 	return fmt.Errorf("consumer: group %q: offsets %d to %d of %s%s are not committed and will be read again: %w",
-		g.cfg.ID, m.from, m.to-1, tp, others, m.cause)
+		g.Config.ID, m.from, m.to-1, tp, others, m.cause)
 }
 
-// forgetMissed clears g.missed. g.mu is held.
-func (g *group) forgetMissed() {
+// forgetMissed clears g.missed. g.Mu is held.
+func (g *Group) forgetMissed() {
 	g.missed = map[TopicPartition]missed{}
 	g.anyMissed.Store(false)
 }

@@ -1,4 +1,4 @@
-package consumer
+package claims
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ import (
 
 // limited bounds a call by default.api.timeout.ms.
 func (s *standalone) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	limit := s.g.cfg.APITimeout
+	limit := s.g.Config.APITimeout
 	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within default.api.timeout.ms (%s)", client.ErrTimeout, limit))
 }
 
@@ -34,7 +34,7 @@ func (s *standalone) commit(done map[TopicPartition]Offset) error {
 		if err != nil {
 			return err
 		}
-		if len(rest) > 0 && wait.Sleep(ctx, s.g.cfg.Client.Config().RetryBackoff) != nil {
+		if len(rest) > 0 && wait.Sleep(ctx, s.g.Config.Client.Config().RetryBackoff) != nil {
 			tp := slices.SortedFunc(maps.Keys(rest), topics.Compare)[0]
 			return &client.OpError{Op: "OffsetCommit", Topic: tp.Topic, Partition: tp.Partition, Attempts: attempt, Elapsed: time.Since(began),
 				Err: fmt.Errorf("%w: %w", context.Cause(ctx), again)}
@@ -43,7 +43,7 @@ func (s *standalone) commit(done map[TopicPartition]Offset) error {
 	var errs []error
 	for _, tp := range slices.SortedFunc(maps.Keys(failed), topics.Compare) {
 		errs = append(errs, failed[tp])
-		if errors.Is(failed[tp], errGroupInUse) {
+		if errors.Is(failed[tp], ErrGroupInUse) {
 			break // the other partitions have the same error
 		}
 	}
@@ -60,7 +60,7 @@ func (s *standalone) commitOnce(ctx context.Context, rest map[TopicPartition]Off
 	for tp, o := range rest {
 		send[tp] = offsets.Offset{At: o.At, Epoch: o.Epoch(), Metadata: o.Metadata, TopicID: ids[tp.Topic]}
 	}
-	outcome, err := offsets.Commit(ctx, s.g.cfg.Client, s.g.cfg.ID, offsets.Nobody, send)
+	outcome, err := offsets.Commit(ctx, s.g.Config.Client, s.g.Config.ID, offsets.Nobody, send)
 	if err != nil {
 		return nil, err
 	}
@@ -80,17 +80,17 @@ func (s *standalone) commitOnce(ctx context.Context, rest map[TopicPartition]Off
 // topicIDs returns the topic ids for a commit. If a topic was deleted and created again since its offset was read, that
 // offset moves from rest to failed.
 func (s *standalone) topicIDs(rest map[TopicPartition]Offset, failed map[TopicPartition]error) map[string]wire.UUID {
-	topology, ids := s.g.cfg.Client.Topology(), map[string]wire.UUID{}
-	s.g.mu.Lock()
-	defer s.g.mu.Unlock()
+	topology, ids := s.g.Config.Client.Topology(), map[string]wire.UUID{}
+	s.g.Mu.Lock()
+	defer s.g.Mu.Unlock()
 	for tp, o := range rest {
 		var now wire.UUID
 		if t := topology.Topic(tp.Topic); t != nil {
 			now = t.ID
 		}
 		read := o.TopicID()
-		if cl := s.g.claims[tp]; read.IsZero() && cl != nil && cl.cell != nil {
-			read = cl.cell.TopicID()
+		if cl := s.g.Claims[tp]; read.IsZero() && cl != nil && cl.Cell != nil {
+			read = cl.Cell.TopicID()
 		}
 		if !now.IsZero() && !read.IsZero() && now != read {
 			failed[tp] = s.refused(tp, fmt.Errorf("%w: the topic was deleted and created again since the offset was reached", errcode.UnknownTopicId))
@@ -108,8 +108,8 @@ func (s *standalone) topicIDs(rest map[TopicPartition]Offset, failed map[TopicPa
 func (s *standalone) refused(tp TopicPartition, err error) error {
 	e := &client.OpError{Op: "OffsetCommit", Topic: tp.Topic, Partition: tp.Partition, Attempts: 1, Err: err}
 	if errors.Is(err, errcode.UnknownMemberId) {
-		e.Err = fmt.Errorf("%w: %w", errGroupInUse, err)
-		e.Hint = fmt.Sprintf("members of group %q commit for it; give consumers that are assigned their partitions a group.id of their own, or use Topics", s.g.cfg.ID)
+		e.Err = fmt.Errorf("%w: %w", ErrGroupInUse, err)
+		e.Hint = fmt.Sprintf("members of group %q commit for it; give consumers that are assigned their partitions a group.id of their own, or use Topics", s.g.Config.ID)
 	}
 	return e
 }
@@ -119,7 +119,7 @@ func (s *standalone) refused(tp TopicPartition, err error) error {
 func (s *standalone) Committed(ctx context.Context, parts ...TopicPartition) (map[TopicPartition]Offset, error) {
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
-	found, err := offsets.Committed(ctx, s.g.cfg.Client, s.g.cfg.ID, parts...)
+	found, err := offsets.Committed(ctx, s.g.Config.Client, s.g.Config.ID, parts...)
 	if err != nil {
 		return nil, err
 	}

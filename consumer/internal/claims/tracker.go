@@ -1,8 +1,8 @@
-package consumer
+package claims
 
 import "time"
 
-// A tracker knows which delivered records of one partition are done. A claim has exactly one:
+// A Tracker knows which delivered records of one partition are done. A claim has exactly one:
 //
 //	loopTracker       Records, Batches and Poll, also in a transaction; the one that a claim begins with
 //	runTracker        Run and RunBatches
@@ -10,14 +10,14 @@ import "time"
 //	deliveryTracker   Deliveries and PollDeliveries
 //	finalTracker      processing has ended in a revocation, and nothing moves any more
 //
-// group.mu is held in all methods, and none of them blocks.
-type tracker interface {
+// Group.Mu is held in all methods, and none of them blocks.
+type Tracker interface {
 	// Frontier returns the position below which all records are done. Its offset is -1 if it is unknown.
 	Frontier() position
 	// Busy reports whether a revocation has to wait for records in progress.
 	Busy() bool
 	// Status describes the records that wait.
-	Status() trackerStatus
+	Status() Status
 	// Drain drops the records that need not be delivered, when the revocation begins.
 	Drain()
 	// Reset forgets all records, after a seek or when the topic was replaced.
@@ -28,8 +28,8 @@ type tracker interface {
 	Close(cause error)
 }
 
-// trackerStatus describes the records that a tracker holds.
-type trackerStatus struct {
+// Status describes the records that a tracker holds.
+type Status struct {
 	Waiting int       // records that are not done
 	Full    bool      // so no more are fetched
 	InHand  time.Time // when the handler of Serve got its record; zero if it has none
@@ -40,32 +40,32 @@ type trackerStatus struct {
 
 // loopTracker follows the reader's cell, in which loops mark the records in progress without a lock.
 type loopTracker struct {
-	cl        *claim
+	cl        *Claim
 	committed int64 // offset of the last manual commit since the last delivery; -1 if none
 
 	txnOffset     position // offset that the open transaction has sent; Offset is -1 if none
-	portionOffset int64    // position at the last call of txnOffsets.Portion; -1 if none
+	portionOffset int64    // position at the last call of TxnOffsets.Portion; -1 if none
 	beforeSeek    *span    // the open transaction's records at the time of the last Seek
 }
 
 func (t *loopTracker) Frontier() position {
-	if t.cl.cell == nil {
+	if t.cl.Cell == nil {
 		return nowhere
 	}
-	return t.cl.cell.Done()
+	return t.cl.Cell.Done()
 }
 
 func (t *loopTracker) Busy() bool {
-	g, cell := t.cl.g, t.cl.cell
+	g, cell := t.cl.Group, t.cl.Cell
 	if cell == nil || !cell.Held() {
 		return false
 	}
 	if g.txn != nil {
-		return !g.idle || len(g.txn.watches) > 0
+		return !g.Idle || len(g.txn.watches) > 0
 	}
 	end := min(cell.Position().Offset, t.cl.deliveredEnd) // markers may follow the last record
 	allCommitted := end >= 0 && t.committed >= end
-	return !g.idle && !allCommitted
+	return !g.Idle && !allCommitted
 }
 
 func (t *loopTracker) Drain()      {}
@@ -73,7 +73,7 @@ func (t *loopTracker) Reset()      {}
 func (t *loopTracker) Resumed()    {}
 func (t *loopTracker) Close(error) {}
 
-func (t *loopTracker) Status() trackerStatus { return trackerStatus{} }
+func (t *loopTracker) Status() Status { return Status{} }
 
 // forgetTransaction clears what the tracker knows of the open transaction.
 func (t *loopTracker) forgetTransaction() {
@@ -95,4 +95,4 @@ func (t finalTracker) Reset()             {}
 func (t finalTracker) Resumed()           {}
 func (t finalTracker) Close(error)        {}
 
-func (t finalTracker) Status() trackerStatus { return trackerStatus{} }
+func (t finalTracker) Status() Status { return Status{} }

@@ -1,4 +1,4 @@
-package consumer
+package claims
 
 import (
 	"context"
@@ -13,22 +13,22 @@ import (
 const noTopic = "no topic matches yet"
 
 // startMatching starts to look for the topics of mixed subscriptions, if the configuration allows any.
-func (g *group) startMatching() {
-	s, every := g.cfg.Subscribed.Load(), g.cfg.Member.DiscoverEvery
+func (g *Group) startMatching() {
+	s, every := g.Config.Subscribed.Load(), g.Config.Member.DiscoverEvery
 	g.matcher = topics.NewMatcher(s)
 	if s.Mixed() {
-		g.work.Go(func() { g.matcher.Run(g.ctx, g.cfg.Client, every, g.onMatched) }) // ends with g.ctx
+		g.work.Go(func() { g.matcher.Run(g.ctx, g.Config.Client, every, g.onMatched) }) // ends with g.ctx
 	}
 }
 
 // onMatched subscribes to the topics of a mixed subscription, if they have changed.
-func (g *group) onMatched(names []string) {
-	g.mu.Lock()
+func (g *Group) onMatched(names []string) {
+	g.Mu.Lock()
 	changed := g.matched == nil || !slices.Equal(names, g.matched)
 	g.matched = names
 	member, _ := unobserved(g.member).(*groupmember.Member)
-	g.changed.Notify()
-	g.mu.Unlock()
+	g.Changed.Notify()
+	g.Mu.Unlock()
 	switch { // an error means that the member has ended; the next one starts with g.matched
 	case !changed || member == nil:
 	case len(names) == 0:
@@ -38,20 +38,20 @@ func (g *group) onMatched(names []string) {
 	}
 }
 
-// awaitMatched waits for the first topics of a mixed subscription, so that the member joins only once.
-func (g *group) awaitMatched(ctx context.Context) error {
-	if s := g.cfg.Subscribed.Load(); s == nil || !s.Mixed() {
+// AwaitMatched waits for the first topics of a mixed subscription, so that the member joins only once.
+func (g *Group) AwaitMatched(ctx context.Context) error {
+	if s := g.Config.Subscribed.Load(); s == nil || !s.Mixed() {
 		return nil
 	}
-	if g.waitUntil(ctx, func() bool { return g.matched != nil || g.member != nil || g.closed }) {
+	if g.waitUntil(ctx, func() bool { return g.matched != nil || g.member != nil || g.Closed }) {
 		return nil
 	}
 	return context.Cause(ctx)
 }
 
-// memberTopics returns what a new member subscribes to. g.mu is held.
-func (g *group) memberTopics() (names []string, re2 string) {
-	switch s := g.cfg.Subscribed.Load(); {
+// memberTopics returns what a new member subscribes to. g.Mu is held.
+func (g *Group) memberTopics() (names []string, re2 string) {
+	switch s := g.Config.Subscribed.Load(); {
 	case !s.Mixed():
 		return s.Topics, s.RE2
 	case len(g.matched) == 0:
@@ -60,18 +60,18 @@ func (g *group) memberTopics() (names []string, re2 string) {
 	return g.matched, ""
 }
 
-// subscribe changes the subscription of a member.
-func (g *group) subscribe(s *topics.Subscription) error {
-	member, err := g.subscriber()
+// Subscribe changes the subscription of a member.
+func (g *Group) Subscribe(s *topics.Subscription) error {
+	member, err := g.Subscriber()
 	if err != nil {
 		return err
 	}
 	g.subscribing(s.Topics)
-	before := g.cfg.Subscribed.Load()
+	before := g.Config.Subscribed.Load()
 	g.matcher.Set(s)
-	g.mu.Lock()
+	g.Mu.Lock()
 	g.matched = nil // the member may no longer have these names
-	g.mu.Unlock()
+	g.Mu.Unlock()
 	switch {
 	case s.Mixed():
 	case s.Pattern != nil:
@@ -83,18 +83,18 @@ func (g *group) subscribe(s *topics.Subscription) error {
 		g.matcher.Set(before)
 		return err
 	}
-	g.cfg.Subscribed.Store(s)
+	g.Config.Subscribed.Store(s)
 	return nil
 }
 
-// subscriber returns the group member, and joins first if necessary. It fails if the partitions are assigned manually.
-func (g *group) subscriber() (*groupmember.Member, error) {
-	if err := g.joined(); err != nil {
+// Subscriber returns the group member, and joins first if necessary. It fails if the partitions are assigned manually.
+func (g *Group) Subscriber() (*groupmember.Member, error) {
+	if err := g.Joined(); err != nil {
 		return nil, err
 	}
 	member, ok := unobserved(g.current()).(*groupmember.Member)
 	if !ok {
-		return nil, fmt.Errorf("%w: the partitions of this one are assigned", errNoGroup)
+		return nil, fmt.Errorf("%w: the partitions of this one are assigned", ErrNoGroup)
 	}
 	return member, nil
 }

@@ -1,0 +1,55 @@
+package claims
+
+import (
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+// Incarnation is the part of a claim's lifetime that belongs to one topic id. A topic that is deleted and created again starts
+// a new one. All offsets of the claim, and the records that point here, belong to that id. topic is set at most once,
+// under group.Mu, before any record points here.
+type Incarnation struct {
+	*Claim
+	TopicID wire.UUID // zero if not known yet, or if the broker has no topic ids
+}
+
+// followTopic resets the claim if the reader has moved to a new topic of the same name. Records of the deleted topic
+// that wait for a handler are dropped. g.Mu is held, and c.cell is not nil.
+func (cl *Claim) followTopic() {
+	switch id := cl.Cell.TopicID(); {
+	case id == cl.Incarnation.TopicID || cl.frozen():
+	case cl.Incarnation.TopicID.IsZero():
+		cl.Incarnation.TopicID = id
+	default:
+		cl.Incarnation = &Incarnation{cl, id}
+		cl.committed = nowhere
+		cl.loop.forgetTransaction()
+		cl.first = -1
+		cl.deliveredEnd = -1
+		cl.Tracker.Reset()
+	}
+}
+
+// Offset converts a position to an Offset with this topic's id, so that it is never committed for a newer topic of the
+// same name.
+func (in *Incarnation) Offset(p position) Offset { return offsetOf(p).WithTopicID(in.TopicID) }
+
+// rewind seeks back, so that the records from the given position on are delivered again. g.Mu is held.
+func (cl *Claim) rewind(to position) {
+	cl.Group.Config.Driver.Step(machine.Sought{TopicPartition: cl.TopicPartition, To: machine.AtPosition(to), TopicID: cl.Incarnation.TopicID})
+}
+
+// outdated reports whether the claim's topic was deleted and created again, according to the client's metadata. g.Mu is
+// held.
+func (cl *Claim) outdated() bool {
+	now := cl.Group.Config.Client.Topology().Topic(cl.Topic)
+	return now != nil && !now.ID.IsZero() && !cl.Incarnation.TopicID.IsZero() && now.ID != cl.Incarnation.TopicID
+}
+
+// rememberTopic saves the id of the topic that the claim has read, before it stops. A group revokes the partitions of a
+// deleted topic, so it is the next claim that has to notice the replacement. g.Mu is held.
+func (cl *Claim) rememberTopic() {
+	if id := cl.Group.Config.Driver.Of(cl.TopicPartition).TopicID; cl.Group.standalone == nil && !id.IsZero() {
+		cl.Group.lastRead[cl.TopicPartition] = id
+	}
+}

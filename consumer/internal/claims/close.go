@@ -1,0 +1,69 @@
+package claims
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+)
+
+// Close ends the membership in order: stop fetching, drain, commit, leave. lost reports a failed commit or a failure to
+// leave the group. left says why goroutines are still running.
+func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
+	g.Mu.Lock()
+	m := g.member
+	if g.Config.Reader.Enter() { // no loop is running, so no more records will be requested
+		g.Idle = true
+		defer g.Config.Reader.Leave()
+	} else if g.readerID == goroutine.ID() {
+		g.Idle = true // called from inside the loop, which cannot request more before this returns
+	}
+	g.Changed.Notify()
+	g.Mu.Unlock()
+	defer g.limitDrains(ctx)()
+	if m != nil {
+		if leave {
+			lost = m.Leave(ctx)
+		} else {
+			lost = m.Shutdown(ctx)
+		}
+	}
+	g.cancel(fetch.ErrClosed)
+	g.Mu.Lock()
+	for _, cl := range g.Claims {
+		cl.end(fetch.ErrClosed)
+	}
+	g.Changed.Notify()
+	lost = errors.Join(lost, g.failure)
+	g.failure, g.Closed = nil, true
+	g.yield()
+	g.Mu.Unlock()
+	return lost, g.work.Wait(ctx) // g.cancel has told those goroutines to end
+}
+
+// CloseDrain bounds how long Close waits for records that are being processed; Kafka's consumer has the same.
+const CloseDrain = 30 * time.Second
+
+// limitDrains ends all drains after nine tenths of the time that ctx has. The rest is for the last commit and for
+// leaving the group.
+func (g *Group) limitDrains(ctx context.Context) (stop func() bool) {
+	limit := CloseDrain
+	if end, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(end)/10*9)
+	}
+	return time.AfterFunc(limit, g.endDrains).Stop
+}
+
+// Abandon ends the membership without sending any request.
+func (g *Group) Abandon() {
+	if m := g.current(); m != nil {
+		m.Abandon()
+	}
+}
+
+// AwaitFeeder waits until Run or Serve has returned, and reports whether that was before the end of ctx.
+func (g *Group) AwaitFeeder(ctx context.Context) bool {
+	return g.waitUntil(ctx, func() bool { return g.Feeder == nil })
+}

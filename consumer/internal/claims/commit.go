@@ -1,0 +1,265 @@
+package claims
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/groupmember"
+)
+
+// offsetOf converts a position to the Offset to commit.
+func offsetOf(p position) Offset { return groupmember.Offset{At: p.Offset}.WithEpoch(p.Epoch) }
+
+// Commit marks all records of loops as done, and commits what is done. The group is joined.
+func (g *Group) Commit(ctx context.Context) error {
+	if g.inTxn.Load() {
+		return g.WrapError("commit", ErrInTransaction)
+	}
+	offsets := g.doneOffsets(true)
+	if len(offsets) == 0 {
+		return g.takeMissed()
+	}
+	if err := g.current().Commit(ctx, offsets); err != nil {
+		return errors.Join(g.WrapError("commit", err), g.takeMissed())
+	}
+	g.noteCommitted(offsets)
+	return g.takeMissed()
+}
+
+// CommitAsync is commit without waiting.
+func (g *Group) CommitAsync(done func(error)) {
+	if g.inTxn.Load() {
+		done(g.WrapError("commit", ErrInTransaction))
+		return
+	}
+	g.send(g.current(), g.doneOffsets(true), func(err error) { done(errors.Join(err, g.takeMissed())) })
+}
+
+// MarkAllDone is the part of commit that needs no request.
+func (g *Group) MarkAllDone() {
+	if !g.inTxn.Load() {
+		g.doneOffsets(true)
+	}
+}
+
+// CommittedOffsets fetches the offsets of some partitions, or of all that are claimed. The group is joined.
+func (g *Group) CommittedOffsets(ctx context.Context, list []TopicPartition) (map[TopicPartition]Offset, error) {
+	if len(list) == 0 {
+		g.Mu.Lock()
+		for _, cl := range g.Sorted() {
+			list = append(list, cl.TopicPartition)
+		}
+		g.Mu.Unlock()
+	}
+	if len(list) == 0 {
+		return map[TopicPartition]Offset{}, nil
+	}
+	out, err := g.current().Committed(ctx, list...)
+	if err != nil {
+		return nil, g.WrapError("committed offsets", err)
+	}
+	return out, nil
+}
+
+// CommitOffsets commits offsets that the application has chosen. That finishes the records below them.
+func (g *Group) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Offset) (err error) {
+	if g.inTxn.Load() {
+		return g.WrapError("commit", ErrInTransaction)
+	}
+	g.Mu.Lock()
+	for tp, o := range offsets {
+		if err == nil && g.Claims[tp] == nil && g.standalone == nil {
+			err = fmt.Errorf("consumer: committing offset %d of %s for group %q: %w", o.At, tp, g.Config.ID, groupmember.ErrNotOwned)
+		}
+	}
+	g.Mu.Unlock()
+	if err != nil {
+		return err
+	}
+	if err := g.current().Commit(ctx, offsets); err != nil {
+		return g.WrapError("commit", err)
+	}
+	g.noteCommitted(offsets)
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	for tp, o := range offsets {
+		if cl := g.Claims[tp]; cl != nil {
+			cl.loop.committed = o.At
+		}
+	}
+	g.Changed.Notify()
+	return nil
+}
+
+// overtakenEvery is the interval between the warnings of WarnIfOvertaken.
+const overtakenEvery = 5 * time.Minute
+
+// WarnIfOvertaken warns if automatic commits count an offset as done that the application commits only now.
+func (g *Group) WarnIfOvertaken(tp TopicPartition, offset int64) {
+	if !g.Config.AutoCommit {
+		return
+	}
+	g.Mu.Lock()
+	done := int64(-1)
+	if cl := g.Claims[tp]; cl != nil && cl.deliveredEnd >= 0 {
+		done = min(cl.Done().Offset, cl.deliveredEnd) // markers after the last record do not count
+	}
+	warn := offset < done && g.overtaken.Due(time.Now(), overtakenEvery)
+	g.Mu.Unlock()
+	if warn {
+		g.Config.Client.Logger().Warn("kafka consumer: automatic commits run ahead of yours, so a stop can lose records; "+
+			"set ManualCommit, or use Run or Deliveries", "group", g.Config.ID, "topic", tp.Topic, "partition", tp.Partition,
+			"yours", offset, "automatic", done)
+	}
+}
+
+// GoneErr returns why the claim can no longer commit, or nil if it can.
+func (cl *Claim) GoneErr() error {
+	cl.Group.Mu.Lock()
+	defer cl.Group.Mu.Unlock()
+	switch {
+	case cl.Alive():
+		return nil
+	case cl.lost():
+		return context.Cause(cl.Ownership)
+	}
+	return context.Cause(cl.Lifetime)
+}
+
+// Replaced returns ErrTopicReplaced if the claim has moved on to a newer topic of the same name.
+func (in *Incarnation) Replaced() error {
+	in.Group.Mu.Lock()
+	defer in.Group.Mu.Unlock()
+	if in.Cell != nil {
+		in.followTopic()
+	}
+	if in.Incarnation != in {
+		return machine.ErrTopicReplaced
+	}
+	return nil
+}
+
+// doneOffsets returns the offsets that are processed and not yet committed. If all is set, everything that loops and
+// Poll have delivered is first marked as done.
+func (g *Group) doneOffsets(all bool) map[TopicPartition]Offset {
+	offsets := map[TopicPartition]Offset{}
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	for tp, cl := range g.Claims {
+		if !cl.Alive() {
+			continue
+		}
+		if all && cl.Cell != nil && cl.Tracker == &cl.loop {
+			cl.Cell.Unhold()
+		}
+		if p, uncommitted := cl.uncommitted(); uncommitted {
+			offsets[tp] = cl.Incarnation.Offset(p)
+		}
+	}
+	if all {
+		g.Changed.Notify()
+	}
+	return offsets
+}
+
+// uncommitted returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a manual
+// commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.Mu is held.
+func (cl *Claim) uncommitted() (p position, uncommitted bool) {
+	p = cl.Done()
+	if p.Offset < 0 || p.Offset == cl.committed.Offset {
+		mine := cl.Group.standalone == nil || cl.Group.Config.Reader.Entered() // without membership, another consumer may have committed since
+		return p, mine && p.Offset >= 0 && cl.repeatDue()
+	}
+	return p, p.Offset > cl.committed.Offset || cl.Cell.Position().Offset < cl.committed.Offset
+}
+
+// repeatAfter is when the last offset of an idle partition is committed a second time. A broker may apply a timed-out
+// commit after newer ones, and nothing else would correct that. An offset with metadata is not repeated, because that
+// would drop the metadata.
+const repeatAfter = 90 * time.Second
+
+// repeatDue reports whether the last commit is due to be repeated; see repeatAfter. g.Mu is held.
+func (cl *Claim) repeatDue() bool { return !cl.repeatAt.IsZero() && !time.Now().Before(cl.repeatAt) }
+
+// noteCommitted records that the offsets were committed.
+func (g *Group) noteCommitted(offsets map[TopicPartition]Offset) {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	for tp, o := range offsets {
+		if cl := g.Claims[tp]; cl != nil {
+			cl.repeatAt = (time.Time{})
+			if o.At != cl.committed.Offset && o.Metadata == "" {
+				cl.repeatAt = time.Now().Add(repeatAfter)
+			}
+			cl.committed = position{Offset: o.At, Epoch: o.Epoch()}
+		}
+		if m, ok := g.missed[tp]; ok && o.At >= m.to {
+			delete(g.missed, tp) // the commit was in flight when the claim ended
+		}
+	}
+}
+
+// autoCommit makes one automatic commit, unless the previous one is still in flight.
+func (g *Group) autoCommit() {
+	g.autoCommitMu.Lock()
+	defer g.autoCommitMu.Unlock()
+	g.Mu.Lock()
+	busy, m := g.committing || g.transacted, g.member
+	g.Mu.Unlock()
+	if busy || m == nil {
+		return
+	}
+	offsets := g.doneOffsets(false)
+	if len(offsets) == 0 {
+		return
+	}
+	g.Mu.Lock()
+	g.committing = true
+	g.Mu.Unlock()
+	g.send(m, offsets, func(error) {
+		g.Mu.Lock()
+		g.committing = false
+		g.Mu.Unlock()
+	})
+}
+
+// send commits offsets without waiting, records the result, and calls done with it.
+func (g *Group) send(m membership, offsets map[TopicPartition]Offset, done func(error)) {
+	if len(offsets) == 0 {
+		if done != nil {
+			done(nil)
+		}
+		return
+	}
+	m.CommitAsync(offsets, func(err error) {
+		if err != nil {
+			g.commitFailed(offsets, err)
+			err = g.WrapError("commit", err)
+		} else {
+			g.noteCommitted(offsets)
+		}
+		if done != nil {
+			goroutine.Isolate(func() { done(err) })
+		}
+	})
+}
+
+// CommitLast makes the final commit of Run or Serve. It has its own timeout, because ctx may have ended already.
+func (g *Group) CommitLast(ctx context.Context) error {
+	offsets := g.doneOffsets(false)
+	if len(offsets) == 0 || g.closing() {
+		return nil // Close commits, or has done so
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(CloseDrain, g.Config.APITimeout))
+	defer cancel()
+	if err := g.current().Commit(ctx, offsets); err != nil {
+		g.commitFailed(offsets, err)
+		return g.WrapError("commit", err)
+	}
+	g.noteCommitted(offsets)
+	return nil
+}

@@ -1,0 +1,33 @@
+// Package claims keeps the partitions of a consumer with a group.id: who owns them, where they start, when they are
+// drained, and what is committed. It drives machine.Claim, and knows no record.
+//
+//   - A Claim is a partition from its assignment until its revocation or loss. Its Tracker knows what is done.
+//   - A record is delivered when the application gets it, in progress until it is done, and done when it may be
+//     committed.
+//   - To drain a claim is to stop delivering its records, and to wait for those in progress.
+//   - A Feeder gives the claims trackers of its own. Without one, loops read straight from the reader.
+//
+// Invariants: a commit never passes a record that is not done. A partition is released only after its drain and its
+// final commit. Group.Mu also protects the feeder and the trackers, and is never held while the application's code
+// runs.
+package claims
+
+import (
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/groupmember"
+)
+
+// TopicPartition names one partition of one topic.
+type TopicPartition = client.TopicPartition
+
+// Offset is a committed position.
+type Offset = groupmember.Offset
+
+type (
+	position = machine.Position
+	where    = machine.Where
+)
+
+// nowhere is the unknown position.
+var nowhere = position{Offset: -1, Epoch: -1}

@@ -1,0 +1,27 @@
+package claims
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/client"
+)
+
+// The consumer's errors of these names; it documents them.
+var (
+	ErrBusy          = errors.New("another loop or Poll is reading from this consumer")
+	ErrNotAssigned   = errors.New("the partition is not assigned to this consumer")
+	ErrGroupInUse    = errors.New("cannot commit: the group has active members")
+	ErrNoGroup       = errors.New("consumer has no group: set Group with Topics, or with Assign to store offsets only")
+	ErrInTransaction = errors.New("transactions commit the offsets of this consumer; end Pipe or Consume, and close " +
+		"the session if its last transaction has no known outcome")
+)
+
+// WrapError adds the group id and the operation to err, unless it is a *client.OpError already.
+func (g *Group) WrapError(op string, err error) error {
+	var e *client.OpError
+	if errors.As(err, &e) {
+		return err
+	}
+	return fmt.Errorf("consumer: group %q: %s: %w", g.Config.ID, op, err)
+}

@@ -1,0 +1,95 @@
+package claims
+
+import (
+	"context"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+)
+
+// A Feeder moves records from the reader to the trackers that it gives to the claims. Group.Mu is held in its methods.
+type Feeder interface {
+	// Attach gives a claim that is being read its tracker.
+	Attach(cl *Claim)
+	// Check runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
+	Check(w *StallWatch, now time.Time) (*Stall, string)
+	// Yield removes a feeder that stays installed between the calls that read. Others do nothing.
+	Yield()
+	// Retries reports whether the errors of its handlers are retried.
+	Retries() bool
+}
+
+// Install lets f deliver the records. The caller has the reader, and g.Mu is held.
+func (g *Group) Install(f Feeder) error {
+	if g.txn != nil {
+		return g.WrapError("Run, Serve or Deliveries", ErrInTransaction)
+	}
+	g.Feeder = f
+	for _, cl := range g.Sorted() {
+		if cl.Reading() {
+			g.attach(cl)
+		}
+	}
+	return nil
+}
+
+// attach passes a claim that is being read to the feeder, if there is one. g.Mu is held.
+func (g *Group) attach(cl *Claim) {
+	if g.Feeder != nil && !cl.pumped() && cl.Cell != nil {
+		g.Feeder.Attach(cl)
+	}
+}
+
+// yield ends the open deliveries of a feeder that no call uses. g.Mu is held.
+func (g *Group) yield() {
+	if g.Feeder != nil {
+		g.Feeder.Yield()
+	}
+}
+
+// Uninstall removes the feeder after its handlers have returned. It rewinds each partition to its frontier, so that
+// the next reader misses nothing. g.Mu is held.
+func (g *Group) Uninstall() {
+	for _, cl := range g.Claims {
+		if !cl.pumped() || cl.frozen() {
+			continue
+		}
+		done := cl.Done()
+		if !cl.Reading() {
+			cl.freeze(done, context.Canceled) // the partition is being revoked
+			continue
+		}
+		if done.Offset >= 0 && done.Offset != cl.Cell.Position().Offset {
+			cl.rewind(done)
+		}
+		cl.Track(&cl.loop, context.Canceled)
+	}
+	g.Feeder = nil
+	g.Config.Driver.SetBusy(false)
+	g.Config.Driver.SetReaders(1)
+	g.Changed.Notify()
+}
+
+// Receiver returns the claim to which a feeder adds the records of a batch from first to last, or nil if they are not
+// wanted. g.Mu is held until the feeder has added them and has called Took.
+func (g *Group) Receiver(batch *fetch.Reading, first, last int64) *Claim {
+	cl := g.Claims[batch.Cell.TopicPartition]
+	stillRead := cl != nil && cl.Cell == batch.Cell && cl.Reading()
+	if !stillRead || batch.Void() {
+		return nil // a revocation or seek has just made these records obsolete
+	}
+	cl.followTopic()
+	if !cl.pumped() { // assigned while the feeder was stopping: the next reader gets them
+		cl.rewind(position{Offset: first, Epoch: -1})
+		return nil
+	}
+	cl.noteDelivered(first, last)
+	return cl
+}
+
+// RetriesHandlers reports whether records go to a handler whose errors are retried: that of Run or of a pipe.
+func (g *Group) RetriesHandlers() bool {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	return (g.Feeder != nil && g.Feeder.Retries()) || (g.txn != nil && len(g.txn.watches) > 0)
+}

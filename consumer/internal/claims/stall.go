@@ -1,0 +1,105 @@
+package claims
+
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+)
+
+// Stall is the consumer's Stall, which documents it.
+type Stall struct {
+	TopicPartition
+	Offset  int64
+	For     time.Duration
+	Stack   string
+	Claimed int
+}
+
+// StallWatch checks periodically whether the application exceeds max.poll.interval.ms.
+type StallWatch struct {
+	g        *Group
+	Limit    time.Duration
+	every    time.Duration
+	seen     activity  // the loop's activity at the last check
+	since    time.Time // when seen last changed; zero while the loop waits for data
+	reported bool
+}
+
+// activity is a fingerprint that changes whenever the reading loop makes progress.
+type activity struct{ ticks, held int64 }
+
+func newStallWatch(g *Group) *StallWatch {
+	limit := g.Config.MaxPollInterval
+	return &StallWatch{g: g, Limit: limit, every: min(max(limit/20, time.Millisecond), 5*time.Second)}
+}
+
+// check checks for a record that has been in progress for too long, and applies the StallPolicy.
+func (w *StallWatch) check(now time.Time) {
+	g := w.g
+	g.Mu.Lock()
+	var s *Stall
+	var id string
+	switch {
+	case len(g.Claims) == 0 || g.left.Load() || g.closing():
+		w.since = time.Time{}
+	case g.Feeder != nil:
+		s, id = g.Feeder.Check(w, now)
+	default:
+		s, id = w.Loop(now)
+	}
+	if s != nil {
+		s.Claimed = len(g.Claims)
+	}
+	g.Mu.Unlock()
+	if s != nil {
+		s.Stack = goroutine.Stack(id)
+		g.onStall(*s)
+	}
+}
+
+// Loop checks Records, Batches and Poll for a stall. It also returns the id of the stalled goroutine. g.Mu is held.
+func (w *StallWatch) Loop(now time.Time) (*Stall, string) {
+	g := w.g
+	at := activity{ticks: g.Ticks.Load()}
+	var held *Claim
+	for _, cl := range g.Sorted() {
+		if cl.Cell != nil && cl.Cell.Held() {
+			at.held += cl.Cell.Position().Offset
+			if held == nil {
+				held = cl
+			}
+		}
+	}
+	switch {
+	case g.Config.Reader.Waiting():
+		w.since = time.Time{}
+		return nil, ""
+	case at != w.seen || w.since.IsZero():
+		w.seen = at
+		w.since = now
+		w.reported = false
+		return nil, ""
+	case w.reported || now.Sub(w.since) < w.Limit:
+		return nil, ""
+	}
+	w.reported = true
+	s := &Stall{Offset: -1, For: now.Sub(w.since)}
+	if held != nil {
+		s.TopicPartition, s.Offset = held.TopicPartition, held.Cell.Done().Offset
+	}
+	return s, g.readerID
+}
+
+// ForgetLoop makes the next call of loop begin anew.
+func (w *StallWatch) ForgetLoop() { w.since = time.Time{} }
+
+// onStall reports a stall, and leaves the group if the policy says so.
+func (g *Group) onStall(s Stall) {
+	err := g.Config.OnStall(s)
+	if err == nil || g.Manual() { // with manual assignment there is no group to leave
+		return
+	}
+	g.current().Stall()
+	g.left.Store(true)
+	g.Config.Driver.Report(err, false)
+}

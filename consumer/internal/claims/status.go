@@ -1,0 +1,129 @@
+package claims
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/groupmember"
+)
+
+// Position returns the processed position of a partition. engaged is false unless Run or Serve reads it.
+func (g *Group) Position(tp TopicPartition) (p position, engaged bool) {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	if cl := g.Claims[tp]; cl != nil && cl.pumped() {
+		return cl.Done(), true
+	}
+	return p, false
+}
+
+// Paused reports whether the application has paused a partition.
+func (g *Group) Paused(tp TopicPartition) bool {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	cl := g.Claims[tp]
+	return cl != nil && cl.Paused
+}
+
+// Health reports whether the consumer is in its group, and the error that has ended the member or the last Run.
+func (g *Group) Health() (joined bool, ended error) {
+	g.Mu.Lock()
+	m := g.member
+	refusal := g.memberErr
+	gaveUp := g.RunErr
+	g.Mu.Unlock()
+	return g.standalone != nil || (m != nil && refusal == nil && m.Generation().ID >= 0), cmp.Or(refusal, gaveUp)
+}
+
+// Problems describes the partitions that this member has and does not read.
+func (g *Group) Problems() (problems []string) {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	for tp, cl := range g.Claims {
+		if cl.startErr != nil && cl.Machine.State() == machine.ClaimStarting {
+			problems = append(problems, fmt.Sprintf("%s cannot start: %v", tp, cl.startErr))
+		}
+		if cl.Tracker.Status().Unread && cl.Reading() {
+			problems = append(problems, fmt.Sprintf("%s is not read: its handler of Serve has returned", tp))
+		}
+	}
+	slices.Sort(problems)
+	return problems
+}
+
+// DoneUpTo reports whether this member has processed all its partitions up to their ends. It uses *empty to remember
+// since when the member has been stable without partitions.
+func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
+	g.Mu.Lock()
+	m, n := g.member, len(g.Claims)
+	for tp, cl := range g.Claims {
+		if !cl.Reading() || (cl.Done().Offset < end(cl.Cell) && g.Config.Driver.Halted(tp) == nil && !cl.Tracker.Status().Asleep) {
+			g.Mu.Unlock()
+			return false
+		}
+	}
+	g.Mu.Unlock()
+	switch {
+	case g.standalone != nil:
+		return true
+	case m == nil || m.State() != groupmember.StateStable || n > 0:
+		*empty = time.Time{}
+		return n > 0 && m.State() == groupmember.StateStable
+	case empty.IsZero():
+		*empty = time.Now()
+	}
+	return time.Since(*empty) >= g.assignmentWait()
+}
+
+// assignmentWait returns how long a member waits for partitions before it assumes that others have them all. With KIP-848,
+// a new member may get its partitions only with its next heartbeat, by default after 5 s.
+func (g *Group) assignmentWait() time.Duration {
+	if g.Config.Member.Protocol != "classic" {
+		return 7 * time.Second
+	}
+	return 2 * time.Second
+}
+
+// WaitsOnPurpose reports whether the application wants a partition's records to wait. paused is the driver's state.
+func (g *Group) WaitsOnPurpose(tp TopicPartition, paused bool) bool {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	cl := g.Claims[tp]
+	if cl == nil {
+		return paused
+	}
+	return (paused && cl.Paused) || cl.Tracker.Status().Resting
+}
+
+// claimInfo is the consumer's ClaimInfo, which documents it.
+type claimInfo struct {
+	TopicPartition
+	State           string
+	Done, Committed int64
+	Waiting         int
+	Paused          bool
+	Throttled       bool
+	InHand          time.Time
+}
+
+// Describe returns the state of the member, and its claims in order.
+func (g *Group) Describe() (groupmember.State, groupmember.Generation, []claimInfo) {
+	var list []claimInfo
+	g.Mu.Lock()
+	m := g.member
+	for _, cl := range g.Sorted() {
+		done, s := cl.Done(), cl.Tracker.Status()
+		list = append(list, claimInfo{TopicPartition: cl.TopicPartition, State: cl.Machine.State().String(),
+			Done: done.Offset, Committed: cl.committed.Offset, Waiting: s.Waiting, Paused: cl.Paused, Throttled: s.Full,
+			InHand: s.InHand})
+	}
+	g.Mu.Unlock()
+	if m == nil {
+		return "", groupmember.Generation{ID: -1}, list
+	}
+	return m.State(), m.Generation(), list
+}
