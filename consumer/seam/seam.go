@@ -6,12 +6,13 @@ import (
 	"context"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
 // Portion is the consumed offsets that one transaction commits, with the group id and generation.
-type Portion = hooks.Portion
+type Portion = claims.Portion
 
 // Intake is the consuming side of transactions. While one exists, only transactions commit the consumer's offsets, and
 // automatic commits are off. Records from Records, Batches and Poll stay in progress until Settle or Rewind, however

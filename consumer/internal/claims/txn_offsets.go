@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -20,6 +19,16 @@ type TxnOffsets struct {
 	// These are protected by Group.Mu.
 	watches []*watch
 	broken  error // why the delivered records can no longer be committed
+}
+
+// Portion is what a consumer has delivered or skipped since the last Settle or Rewind.
+type Portion struct {
+	// Group is the group.id, and Generation the membership under which the records were delivered.
+	Group      string
+	Generation groupmember.Generation
+	// Offsets are the positions to commit. Each is after the last delivered record, and after any markers and aborted
+	// records that follow it, so that the group's lag can reach zero. Unchanged partitions are left out.
+	Offsets map[TopicPartition]Offset
 }
 
 // watch cancels the contexts of one call of Watch.
@@ -84,12 +93,12 @@ func (g *Group) generation() groupmember.Generation {
 }
 
 // Portion returns the offsets that the transaction has to commit.
-func (x *TxnOffsets) Portion() (hooks.Portion, error) {
+func (x *TxnOffsets) Portion() (Portion, error) {
 	g := x.g
 	// Read the generation first. A claim never comes back, so partitions that are still owned afterwards were owned in
 	// that generation. In the other order, a member that was expelled and rejoined in between would commit its old
 	// offsets under its new generation.
-	p := hooks.Portion{Group: g.Config.ID, Generation: g.generation(), Offsets: map[TopicPartition]Offset{}}
+	p := Portion{Group: g.Config.ID, Generation: g.generation(), Offsets: map[TopicPartition]Offset{}}
 	g.Mu.Lock()
 	defer g.Mu.Unlock()
 	if x.broken != nil {
@@ -193,7 +202,7 @@ func (x *TxnOffsets) Pending() bool {
 }
 
 // Settle marks the records of a committed Portion as done.
-func (x *TxnOffsets) Settle(p hooks.Portion) {
+func (x *TxnOffsets) Settle(p Portion) {
 	g := x.g
 	g.Mu.Lock()
 	defer g.Mu.Unlock()

@@ -5,7 +5,6 @@ package hooks
 import (
 	"context"
 
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
@@ -36,13 +35,3 @@ var (
 	Keys         any
 	MemberConfig func(cfg any) groupmember.Config
 )
-
-// Portion is what a consumer has delivered or skipped since the last Settle or Rewind.
-type Portion struct {
-	// Group is the group.id, and Generation the membership under which the records were delivered.
-	Group      string
-	Generation groupmember.Generation
-	// Offsets are the positions to commit. Each is after the last delivered record, and after any markers and aborted
-	// records that follow it, so that the group's lag can reach zero. Unchanged partitions are left out.
-	Offsets map[client.TopicPartition]groupmember.Offset
-}

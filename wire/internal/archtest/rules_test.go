@@ -109,7 +109,7 @@ const (
 var largePackages = map[string]int{
 	// Splitting a public package needs aliases, which spoil its reference page.
 	"client":   8700,
-	"consumer": 11900,
+	"consumer": 10200,
 	// Subpackages would have to export the state and the locking that these hide.
 	"fakebroker/internal/group":   9100,
 	"fakebroker/internal/storage": 11000,
@@ -120,7 +120,7 @@ var longLines = map[string]int{
 	"admin":        225,
 	"client":       370,
 	"client/serde": 90,
-	"consumer":     434,
+	"consumer":     372,
 	"examples":     60,
 	"fakebroker":   2060,
 	"groupmember":  185,
@@ -135,5 +135,5 @@ var longConditions = map[string]int{"consumer": 4, "fakebroker": 17, "producer":
 
 // largeTypes are the exceptions to maxMethods. Add none, and raise none.
 var largeTypes = map[string]int{
-	"consumer.Consumer": 63, "fakebroker/internal/raft/machine.Machine": 117, "fakebroker/internal/storage.Log": 136,
+	"fakebroker/internal/raft/machine.Machine": 117, "fakebroker/internal/storage.Log": 136,
 }
