@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/claims"
-
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 

@@ -17,7 +17,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
-
 	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
