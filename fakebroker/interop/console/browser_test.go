@@ -5,6 +5,8 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -46,16 +48,23 @@ type tab struct {
 	*testing.T
 	ctx context.Context
 	url string
+
+	refusals *atomic.Int32 // responses with the status 400 or 409 that the test still expects
 }
 
 func newTab(t *testing.T, url string) *tab {
 	ctx, cancel := chromedp.NewContext(browser)
 	messages, ended := chromedp.Console(ctx), make(chan struct{})
+	refusals := new(atomic.Int32)
 	go func() { // the cleanup stops it
 		defer close(ended)
 		for m, err := range messages {
 			if err != nil {
 				return
+			}
+			refused := strings.Contains(fmt.Sprint(m), "status of 400") || strings.Contains(fmt.Sprint(m), "status of 409")
+			if refused && refusals.Add(-1) >= 0 {
+				continue
 			}
 			if m.IsException() || m.Type == "error" || m.Type == "warning" {
 				t.Errorf("the browser reports: %v", m)
@@ -63,7 +72,7 @@ func newTab(t *testing.T, url string) *tab {
 		}
 	}()
 	t.Cleanup(func() { cancel(); <-ended })
-	b := &tab{t, ctx, url}
+	b := &tab{t, ctx, url, refusals}
 	b.do(chromedp.EmulateViewport(1440, 900))
 	return b
 }

@@ -15,10 +15,10 @@ import (
 )
 
 // atEachWidth calls test with a function that keeps a picture.
-func (s *shop) atEachWidth(test func(width int64, picture func(name string))) {
+func (s *shop) atEachWidth(test func(picture func(name string))) {
 	for _, width := range widths() {
 		s.do(chromedp.EmulateViewport(width, 800))
-		test(width, func(name string) {
+		test(func(name string) {
 			if !testing.Short() {
 				s.picture(fmt.Sprint(name, "-", width))
 			}
@@ -41,7 +41,8 @@ func TestTheConsoleAsksFirst(t *testing.T) {
 		s.fill(field, value)
 		s.press(kb.Enter)
 	}
-	s.atEachWidth(func(_ int64, picture func(string)) {
+	s.atEachWidth(func(picture func(string)) {
+		s.refusals.Add(4) // three questions and a wrong name
 		s.open("/topics/orders/settings")
 		enter("30")
 		s.sees("#panel", "30 ms instead of 7 days: deletes all")
@@ -81,6 +82,7 @@ func TestTheConsoleAsksFirst(t *testing.T) {
 		s.click("#panel .go")
 		s.sees(".title", "orders")
 	})
+	s.refusals.Add(1)
 	s.open("/topics/orders/settings")
 	enter("30")
 	s.until(`$('[name=confirm]:focus')`)
@@ -92,7 +94,7 @@ func TestTheConsoleAsksFirst(t *testing.T) {
 func TestAllBrokersStopAndStartByButtons(t *testing.T) {
 	s := newShop(t, fakebroker.Brokers(3))
 	s.write(3, "order #")
-	s.atEachWidth(func(_ int64, picture func(string)) {
+	s.atEachWidth(func(picture func(string)) {
 		s.open("/cluster")
 		s.click(`[value="Stop all"]`)
 		s.click(`#broker-3 [value="Start 3"]`)
