@@ -202,9 +202,9 @@ func (k *Cluster) quorate(starting []*broker) bool {
 
 // start starts stopped brokers concurrently. After an error none of them runs. The caller must hold their life locks.
 func (k *Cluster) start(ctx context.Context, all []*broker) error {
-	if most := k.settings.controllers(); !k.quorate(all) {
-		return fmt.Errorf("%w: at least %d of the brokers 1 to %d have to start, or run already: "+
-			"start them with one call of Restart", node.ErrTooFewControllers, most/2+1, most)
+	if most := k.settings.controllers(); !k.quorate(all) && !node.AwaitsMajority(ctx) {
+		return fmt.Errorf("too few controllers would run: at least %d of the brokers 1 to %d have to start, "+
+			"or run already: start them with one call of Restart", most/2+1, most)
 	}
 	return k.launch(ctx, all)
 }

@@ -11,7 +11,6 @@ import (
 type broker struct {
 	watch.Broker
 	Controller bool `json:"controller"`
-	starts     bool // it may run already, but Pause has to wait for those that start with it
 }
 
 const (
@@ -22,12 +21,12 @@ const (
 
 // Switches returns the labels of the broker's fault buttons, the most common first.
 func (b broker) Switches() []string {
-	switch {
-	case b.State == stopped:
+	switch b.State {
+	case stopped:
 		return []string{"Start"}
-	case b.State == paused:
+	case paused:
 		return []string{"Resume", "Kill"}
-	case b.starts:
+	case starting:
 		return []string{"Stop", "Kill"}
 	}
 	return []string{"Stop", "Pause", "Kill"}
@@ -51,10 +50,10 @@ func (v *view) BrokerTable() []broker {
 		b.State = cmp.Or(states[b.ID], b.State)
 		delete(states, b.ID)
 		leadsQuorum := v.Quorum.Nodes != nil && v.Quorum.Problem == "" && v.Quorum.Leader == b.ID
-		all = append(all, broker{b, leadsQuorum && b.State == watch.Running, slices.Contains(starts, b.ID)})
+		all = append(all, broker{b, leadsQuorum && b.State == watch.Running})
 	}
 	for id, state := range states { // brokers that were already down when the watcher started
-		all = append(all, broker{Broker: watch.Broker{ID: id, State: state}, starts: slices.Contains(starts, id)})
+		all = append(all, broker{Broker: watch.Broker{ID: id, State: state}})
 	}
 	slices.SortFunc(all, func(a, b broker) int { return cmp.Compare(a.ID, b.ID) })
 	if k := v.c.cfg.Faults; k != nil && len(k.Addrs()) == len(all) {

@@ -78,7 +78,7 @@ func New(cl *client.Client, opts ...Option) (*Console, error) {
 	}
 	c.source.Client, c.admin = own, admin.New(own)
 	c.life, c.end = context.WithCancel(context.Background())
-	c.starter = starter{k: c.cfg.Faults, life: c.life, ended: c.noteStart, turn: make(chan struct{}, 1)}
+	c.starter = starter{k: c.cfg.Faults, life: c.life, ended: c.noteStart, starts: map[int32]*start{}}
 	c.watcher, c.mux = watch.New(c.source, fence, c.preferredBroker), c.routes()
 	return c, nil
 }
@@ -127,7 +127,7 @@ func (c *Console) Close() error {
 	c.end()
 	c.mu.Unlock()
 	c.requests.Wait()
-	c.starter.stop()
+	c.starter.abort(c.starter.starting())
 	c.watcher.Stop()
 	if c.source.Registry != nil {
 		c.source.Registry.Disconnect()

@@ -1,9 +1,9 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -114,50 +114,50 @@ func (v *view) applySwitch() (actionResult, error) {
 	return actionResult{capital(text), "/cluster"}, err
 }
 
-// start waits briefly for brokers to start. Those that cannot start yet go on waiting in the background.
+// startWait is how long a click on Start waits for its brokers. Slower ones go on starting in the background.
+const startWait = 2 * time.Second
+
 func (c *Console) start(ctx context.Context, ids []int32) (text string, err error) {
-	a, err := c.starter.change(ctx, among(ids, c.cfg.Faults.Stopped()), nil)
-	if a == nil {
+	ctx, cancel := context.WithTimeout(ctx, startWait)
+	defer cancel()
+	for _, st := range c.starter.begin(ids) {
+		select {
+		case <-st.over:
+			err = cmp.Or(err, st.err)
+		case <-ctx.Done():
+		}
+	}
+	waiting := among(ids, c.starter.starting())
+	if len(waiting) == 0 || err != nil {
 		return brokerNames(ids) + " started", err
-	}
-	late := time.NewTimer(apiWait)
-	defer late.Stop()
-	select {
-	case <-a.over:
-		return brokerNames(a.brokers) + " started", a.err
-	case <-a.short:
-	case <-late.C:
-	case <-ctx.Done():
-	}
-	waiting := among(a.brokers, c.cfg.Faults.Stopped())
-	if len(waiting) == 0 {
-		return brokerNames(a.brokers) + " started", nil
 	}
 	text = brokerNames(waiting) + " will start when a majority of the controllers responds"
 	c.watcher.Note(watch.Event{At: time.Now(), Text: text, Detail: "by a switch"})
 	return text, nil
 }
 
-// disturb presses one of switches. It takes brokers that are still starting out of that start.
+// disturb presses one of switches. Stop and Kill also end a start that is waiting.
 func (c *Console) disturb(ctx context.Context, verb string, ids []int32) (text string, err error) {
 	k, at := c.cfg.Faults, time.Now()
 	text = brokerNames(ids) + " " + switches[verb].past
-	switch starts := among(ids, c.starter.starting()); {
-	case verb == "Resume":
+	switch verb {
+	case "Resume":
 		ids = among(ids, k.Paused())
-	case verb == "Pause" && len(starts) > 0:
-		return "", &failure{http.StatusConflict, brokerNames(starts) + " cannot be paused during the start"}
+	case "Pause":
+		stopped := k.Stopped()
+		ids = slices.DeleteFunc(ids, func(id int32) bool { return slices.Contains(stopped, id) })
 	default:
-		_, err = c.starter.change(ctx, nil, ids)
+		c.starter.abort(ids)
 	}
-	if err != nil || len(ids) == 0 { // the cluster would take no ids for all brokers
-		return text, err
+	if len(ids) == 0 { // the cluster would take no ids for all brokers
+		return "no broker was " + switches[verb].past, nil
 	}
 	brief, cancel := context.WithTimeout(ctx, apiWait)
 	defer cancel()
 	err = switches[verb].do(k, brief, ids...)
 	// A broker that reaches no controller needs long to hand over its partitions. Its shutdown goes on.
-	if verb == "Stop" && brief.Err() != nil && slices.Equal(among(ids, k.Stopped()), ids) {
+	ends := verb == "Stop" || verb == "Kill"
+	if ends && brief.Err() != nil && slices.Equal(among(ids, k.Stopped()), ids) {
 		err = nil
 	}
 	if err == nil {
@@ -166,19 +166,21 @@ func (c *Console) disturb(ctx context.Context, verb string, ids []int32) (text s
 	return text, err
 }
 
-// noteStart records the end of a start. The test gets one call for all brokers that had to start together.
-func (c *Console) noteStart(ids []int32, began time.Time, err error) {
+// noteStart records the end of a start.
+func (c *Console) noteStart(id int32, began time.Time, err error) {
+	event := watch.Event{At: time.Now(), Text: fmt.Sprintf("broker %d started", id), Detail: "by a switch", Mark: true}
 	if err != nil {
-		why := records.ErrorText(err)
-		c.watcher.Note(watch.Event{At: time.Now(), Text: brokerNames(ids) + " did not start", Detail: why})
-		return
+		event.Text = fmt.Sprintf("broker %d did not start", id)
+		event.Detail = records.ErrorText(err)
+	} else {
+		c.clicks.addStart(id, began, event.At)
 	}
-	c.noteClick(began, brokerNames(ids)+" started", fmt.Sprintf("must(k.Restart(ctx, %s))", joined(ids)))
+	c.watcher.Note(event)
 }
 
 // noteClick adds a line to the events, and one to the test.
 func (c *Console) noteClick(at time.Time, text, code string) {
-	c.clicks.change(func(all []click) []click { return append(all[max(0, len(all)+1-maxClicks):], click{at, code}) })
+	c.clicks.change(func(all []click) []click { return appendClick(all, click{at: at, code: code}) })
 	c.watcher.Note(watch.Event{At: at, Text: text, Detail: "by a switch", Mark: true})
 }
 
@@ -215,12 +217,37 @@ const maxClicks = 200
 // clicks records the fault buttons that were used, as Go code.
 type clicks struct {
 	mu  sync.Mutex
-	all []click // only appended to
+	all []click // its elements never change
 }
 
 type click struct {
 	at   time.Time
 	code string
+
+	started []int32   // the brokers, if code starts some
+	ended   time.Time // when the last of them was running
+}
+
+func appendClick(all []click, c click) []click { return append(all[max(0, len(all)+1-maxClicks):], c) }
+
+// addStart records that a broker has started. Starts that overlap become one call, because they may have waited for
+// each other, and Restart refuses to wait.
+func (c *clicks) addStart(id int32, began, ended time.Time) {
+	c.change(func(all []click) []click {
+		next := click{at: began, started: []int32{id}, ended: ended}
+		if n := len(all); n > 0 {
+			last := all[n-1]
+			if last.at.After(began) {
+				next.at = last.at
+			}
+			if last.started != nil && !began.After(last.ended) {
+				next.started = slices.Sorted(slices.Values(append(next.started, last.started...)))
+				all = slices.Clone(all[:n-1])
+			}
+		}
+		next.code = fmt.Sprintf("must(k.Restart(ctx, %s))", joined(next.started))
+		return appendClick(all, next)
+	})
 }
 
 func (c *clicks) change(to func([]click) []click) []click {

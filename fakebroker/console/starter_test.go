@@ -62,9 +62,10 @@ func TestBrokersStartInAnyOrder(t *testing.T) {
 				}
 				ids := strings.Fields(order)
 				require.Contains(s, s.press("Start "+ids[0]), "Broker "+ids[0]+" will start when a majority")
-				time.Sleep(time.Minute)
+				time.Sleep(2 * time.Minute) // longer than initial.broker.registration.timeout.ms
 				s.shows("/cluster", "Broker "+ids[0]+" starting", "Waits for a majority of the controllers")
 				s.press("Start " + ids[1])
+				time.Sleep(10 * time.Second)
 				s.press("Start " + ids[2])
 				s.healthy(6)
 				together := strings.Join(slices.Sorted(slices.Values(ids[:2])), ", ")
@@ -90,6 +91,23 @@ func TestAWaitingBrokerEndsWithStopOrWithTheConsole(t *testing.T) {
 		require.Contains(s, s.press("Start 3"), "will start")
 		require.NoError(s, s.c.Close())
 		require.Equal(s, []int32{3}, s.k.Stopped())
+	}, fakebroker.Brokers(3))
+}
+
+func TestABrokerThatIsCutOffDoesNotHoldUpTheOthers(t *testing.T) {
+	bubble(t, func(s *site) {
+		s.write(orders(6)...)
+		s.press("Stop all")
+		s.press("Split", "3")
+		s.press("Start all")
+		time.Sleep(10 * time.Second)
+		s.press("Pause 1")
+		require.Equal(s, []int32{1}, s.k.Paused())
+		s.press("Kill 1")
+		require.Equal(s, []int32{1, 3}, s.k.Stopped())
+		s.press("Heal")
+		s.press("Start 1")
+		s.healthy(6)
 	}, fakebroker.Brokers(3))
 }
 
