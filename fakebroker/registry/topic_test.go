@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
@@ -113,4 +114,65 @@ func TestCloseEndsAWriteThatWaitsForTheCluster(t *testing.T) {
 			require.Equal(t, 500, status)
 		})
 	}
+}
+
+func TestARegistryWorksAgainAfterALongOutage(t *testing.T) {
+	for fault, brokers := range map[string][]int32{"kill all": nil, "pause all": nil, "kill two": {1, 2}} {
+		t.Run(fault, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k, quiet := fakebroker.Start(t, fakebroker.Brokers(3),
+					fakebroker.Config("transaction.state.log.num.partitions", "1")), slog.New(slog.DiscardHandler)
+				cl, err := client.New(client.Cluster(k), client.Logger(quiet))
+				require.NoError(t, err)
+				defer cl.Close()
+				r, err := registry.New(t.Context(), cl, registry.Logger(quiet))
+				require.NoError(t, err)
+				defer r.Close()
+				call(r, "POST", "/subjects/a/versions", `{"schema":"\"string\""}`)
+				down, up := k.Kill, k.Restart
+				if fault == "pause all" {
+					down, up = k.Pause, k.Resume
+				}
+				require.NoError(t, down(t.Context(), brokers...))
+				time.Sleep(3 * time.Minute)
+				status, body := call(r, "GET", "/schemas/ids/1", "")
+				require.Equal(t, 200, status, body)
+				require.NoError(t, up(t.Context(), brokers...))
+				time.Sleep(20 * time.Second)
+				status, body = call(r, "POST", "/subjects/b/versions", `{"schema":"\"int\""}`)
+				require.Equal(t, 200, status, body)
+				require.Contains(t, body, `"id":2`)
+			})
+		})
+	}
+}
+
+// A registry that waited for a deleted topic would go on with the offsets of the old one.
+func TestADeletedTopicIsNoOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, quiet := fakebroker.Start(t), slog.New(slog.DiscardHandler)
+		cl, err := client.New(client.Cluster(k), client.Logger(quiet))
+		require.NoError(t, err)
+		defer cl.Close()
+		r, err := registry.New(t.Context(), cl, registry.Logger(quiet))
+		require.NoError(t, err)
+		defer r.Close()
+		call(r, "POST", "/subjects/a/versions", `{"schema":"\"string\""}`)
+		_, err = admin.New(cl).DeleteTopics(t.Context(), "_schemas")
+		require.NoError(t, err)
+		time.Sleep(3 * time.Minute)
+		status, body := call(r, "GET", "/subjects", "")
+		require.Equal(t, 500, status, body)
+
+		r, err = registry.New(t.Context(), cl, registry.Logger(quiet))
+		require.NoError(t, err)
+		defer r.Close()
+		call(r, "POST", "/subjects/a/versions", `{"schema":"\"string\""}`)
+		_, err = admin.New(cl).DeleteTopics(t.Context(), "_schemas")
+		require.NoError(t, err)
+		require.NoError(t, k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "_schemas", Partitions: 1}))
+		time.Sleep(3 * time.Minute)
+		_, body = call(r, "GET", "/subjects", "")
+		require.Contains(t, body, "deleted and created again: restart the registry")
+	})
 }

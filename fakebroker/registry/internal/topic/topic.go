@@ -27,6 +27,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/catalog"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Log reads and writes the registry's topic.
@@ -85,7 +86,14 @@ func Open(ctx context.Context, cl *client.Client, name string, apply func(r cata
 func (l *Log) read(ctx context.Context) {
 	defer close(l.done)
 	for r, err := range l.reader.Records(ctx) {
+		if ctx.Err() == nil && isOutage(err) {
+			l.logger.Warn("the registry cannot reach its topic, and keeps trying", "topic", l.name, "error", err)
+			continue
+		}
 		if err != nil {
+			if errors.Is(err, consumer.ErrTopicReplaced) { // the consumer's advice is for programmers
+				err = errors.New("it was deleted and created again: restart the registry")
+			}
 			if ctx.Err() == nil {
 				l.logger.Error("the registry cannot read its topic", "topic", l.name, "error", err)
 				l.advance(0, fmt.Errorf("the topic %s cannot be read: %w", l.name, err))
@@ -97,6 +105,14 @@ func (l *Log) read(ctx context.Context) {
 		}
 		l.advance(r.Offset+1, nil)
 	}
+}
+
+// isOutage reports whether the reader goes on by itself when the brokers are back. A deleted topic is no outage.
+func isOutage(err error) bool {
+	if err == nil || errors.Is(err, errcode.UnknownTopicOrPartition) || errors.Is(err, errcode.UnknownTopicId) {
+		return false
+	}
+	return client.Retriable(err) || errors.Is(err, consumer.ErrNoLeader)
 }
 
 func (l *Log) advance(next int64, broken error) {
