@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
@@ -21,6 +22,13 @@ func init() {
 // Meanwhile Health has its problems. deadLetter is the dead-letter topic, or "".
 func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach func()) {
 	r.Log = c.cl.Logger().With("group", c.cfg.Group.ID+c.cfg.ShareGroup)
+	r.ReportOutage = func(tp TopicPartition, age time.Duration, err error) {
+		if err != nil {
+			c.noteOutage(tp, age, err)
+		} else {
+			c.noteOutageEnded(tp, age)
+		}
+	}
 	var warned sync.Once
 	r.LeavesOut = func(topic string) bool {
 		isRetryTopic := slices.ContainsFunc(r.Policy.Topics, func(t retry.Topic) bool { return t.Name == topic })

@@ -95,6 +95,17 @@ func (s *server) check(w *claims.StallWatch, now time.Time) (found *claims.Stall
 	return found, id
 }
 
+// restHandlers resets the stall detection of the handlers of Serve. No lock is held.
+func restHandlers(g *claims.Group) {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	for _, t := range trackersOf[*serveTracker](g) {
+		if t.hasRecord() {
+			t.since = time.Now()
+		}
+	}
+}
+
 // serveTracker is a claim as Serve sees it. A record is done when the handler requests the next one.
 type serveTracker struct {
 	buffer

@@ -69,7 +69,6 @@ type sharedRun struct {
 	c       *Consumer
 	handle  Handler
 	retrier retrier.Retrier
-	gate    retrier.Gate
 	failed  deadLetters // limits the warnings
 }
 
@@ -94,13 +93,7 @@ func (s *sharedRun) process(ctx context.Context, r *Record, delivery int) machin
 		defer cancel()
 		s.c.queue.awaitClosing(waiting)
 	}()
-	d = s.gate.WaitOut(waiting, d, call, func(age time.Duration, err error) {
-		if err != nil {
-			s.c.noteOutage(r.TopicPartition(), age, err)
-		} else {
-			s.c.noteOutageEnded(r.TopicPartition(), age)
-		}
-	})
+	d = s.retrier.WaitOut(waiting, d, call, r.TopicPartition())
 	switch d.Action {
 	case retry.Done:
 		return machine.Accept

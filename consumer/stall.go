@@ -57,6 +57,7 @@ func init() {
 			return ErrClosed
 		}
 		c.group.Ticks.Add(1)
+		restHandlers(c.group)
 		return nil
 	}
 }

@@ -78,8 +78,8 @@ func wrapped(c *consumer.Consumer, handle func(context.Context, *Tx, consumer.Re
 }
 
 // PipeBatches is Pipe for handlers that process many records at once, for example with one query to a database. handle gets the
-// records that have arrived, at most max.poll.records, of all partitions, in the order of each partition. It may keep the
-// slice.
+// records that have arrived, at most max.poll.records, of all partitions, in the order of each partition. It may keep or sort
+// the slice.
 //
 // With DeadLetter, handle may name the failed records in a consumer.BatchErrors. Otherwise they are found by halving the batch. Each
 // failure aborts the transaction, so handle gets the other records again in both cases.
@@ -130,6 +130,8 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 		return err
 	}
 	defer stop()
+	p.o.configure(&p.retries.retrier)
+	defer p.retries.retrier.Attach(p.c, p.o.deadLetter)()
 	p.in, p.rand = in, machine.NewRand(rand.Uint64())
 	p.unclear = p.s.unsettled()
 	defer p.bound(ctx)()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	intake "github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -20,7 +21,8 @@ type pipeOptions struct {
 	onCommit      []func(records int)
 	onAbort       []func(cause error)
 	deadLetter    string
-	attempts      *int // nil for the default; see isLast
+	attempts      *int // nil for the default
+	outageAfter   int
 }
 
 // CommitEvery sets how long after its first record a transaction is committed (100 ms, as in Kafka Streams). Readers see the
@@ -47,6 +49,14 @@ func DeadLetter(topic string) PipeOption { return func(o *pipeOptions) { o.deadL
 // for errors of consumer.RetryAfter, and otherwise 1. The wait between attempts doubles from 100 ms to 10 s. All records wait meanwhile,
 // so they keep their order.
 func Attempts(n int) PipeOption { return func(o *pipeOptions) { o.attempts = &n } }
+
+// OutageAfter keeps an outage that the handler does not recognize from emptying the topic into the dead-letter topic.
+// After n dead letters in a row, each further error counts as consumer.Unavailable, until a record succeeds. Errors of
+// consumer.Permanent do not count, and still make dead letters. The default, 0, never waits.
+//
+// A pipe keeps the order of its records, so more than n bad records in a row stop it. Health and the log say so. The
+// next call of Pipe counts from zero.
+func OutageAfter(n int) PipeOption { return func(o *pipeOptions) { o.outageAfter = n } }
 
 // OnCommit calls f after each commit, with the number of input records in the transaction. The number is 0 if only offsets
 // moved. Pipe waits for f. Several OnCommit are called in order.
@@ -90,10 +100,26 @@ func (o *pipeOptions) validate(timeout time.Duration) error {
 	if o.attempts != nil && *o.attempts < 1 {
 		errs = append(errs, fmt.Errorf("the option Attempts is %d, must be at least 1", *o.attempts))
 	}
+	if o.outageAfter < 0 {
+		errs = append(errs, fmt.Errorf("OutageAfter is %d records, must not be negative", o.outageAfter))
+	}
 	if o.deadLetter != "" && !wire.ValidTopicName(o.deadLetter) {
 		errs = append(errs, fmt.Errorf("DeadLetter %q is not a legal topic name: up to 249 of [a-zA-Z0-9._-]", o.deadLetter))
 	}
 	return errors.Join(errs...)
+}
+
+// configure sets the policy for a handler that fails.
+func (o *pipeOptions) configure(r *intake.Retrier) {
+	r.UseDefaults()
+	p := &r.Policy
+	p.DeadLetter, p.Halve = o.deadLetter != "", o.deadLetter != ""
+	p.OutageAfter = o.outageAfter
+	if o.attempts != nil {
+		p.Attempts, p.LaterAttempts = *o.attempts, 0
+	} else if p.DeadLetter {
+		p.Attempts = p.LaterAttempts
+	}
 }
 
 // HandlerError is the error of Pipe when the handler fails. The transaction was aborted. The next Pipe begins with the same

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -23,9 +22,12 @@ import (
 
 // retries is what a pipe remembers of failures from one transaction to the next.
 type retries struct {
-	notes  map[recordID]*note
-	outage intake.Outage
-	resume time.Time // backoff: no record is read before this time
+	retrier intake.Retrier
+	notes   map[recordID]*note
+	halving bool // some note limits the size of a batch
+	outage  intake.Outage
+	downAt  consumer.TopicPartition // where the outage was last seen
+	resume  time.Time               // backoff: no record is read before this time
 
 	warning wait.Every // limits warnings about dead letters
 	unheard int        // dead letters since the last warning
@@ -77,10 +79,43 @@ func (r retried) Unwrap() error { return r.HandlerError }
 // call gives one or more records to the handler.
 type call func(ctx context.Context, rs []consumer.Record) error
 
+// gatherFor is how long a part of a halved batch waits for records that have yet to be fetched again.
+const gatherFor = 20 * time.Millisecond
+
+// poll returns up to most records for PipeBatches, perhaps with an error that came after them. While a batch is being
+// halved, it returns only one part. A transaction commits all that was read, so with more parts, the failure of one
+// would undo those before it, again and again.
+func (t *round) poll(most int) ([]consumer.Record, error) {
+	c, x := t.p.c, &t.p.retries
+	if !x.halving {
+		return c.Poll(t.reading, most)
+	}
+	rs, err := c.Poll(t.reading, 1)
+	ctx, cancel := context.WithTimeout(t.reading, gatherFor)
+	defer cancel()
+	for err == nil {
+		most = min(most, cmp.Or(x.noteOf(&rs[len(rs)-1]).most, most))
+		if len(rs) >= most {
+			break
+		}
+		var next []consumer.Record
+		next, err = c.Poll(ctx, 1)
+		rs = append(rs, next...)
+	}
+	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
+		err = nil
+	}
+	return rs, err
+}
+
 // process passes records to the handler, and writes those without attempts left to the dead-letter topic. batch says
 // that the handler may return BatchErrors.
 func (t *round) process(rs []consumer.Record, batch bool, handle call) error {
 	x := &t.p.retries
+	rs = slices.DeleteFunc(rs, func(r consumer.Record) bool { return x.retrier.LeavesOut(r.Topic) })
+	if len(rs) == 0 {
+		return nil
+	}
 	if len(x.notes) == 0 {
 		return t.attempt(t.handling, rs, batch, handle)
 	}
@@ -121,20 +156,27 @@ func (t *round) process(rs []consumer.Record, batch bool, handle call) error {
 
 // attempt calls the handler once. An error means that the transaction is to be aborted.
 func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, handle call) error {
-	given := rs
+	x, given := &t.p.retries, rs
 	if batch {
 		given = slices.Clone(rs) // the handler may reorder it
 	}
 	err := handle(ctx, given)
 	if err == nil {
+		x.retrier.Succeeded()
 		return nil
 	}
 	whole, each, wrong := intake.Classify(err, len(rs))
 	if !batch {
 		each, wrong = nil, nil
+	} else if wrong == nil {
+		each, wrong = x.retrier.Realign(each,
+			func(i int) any { return idOf(&rs[i]) }, func(i int) any { return idOf(&given[i]) })
 	}
-	first := slices.IndexFunc(each, func(f intake.Failure) bool { return f.Err != nil })
-	if each != nil && first < 0 {
+	first := slices.IndexFunc(each, func(f intake.Failure) bool {
+		return f.Err != nil && !errors.Is(f.Err, consumer.ErrNotTried)
+	})
+	if each != nil && !slices.ContainsFunc(each, func(f intake.Failure) bool { return f.Err != nil }) {
+		x.retrier.Succeeded()
 		return nil
 	}
 	cause := t.failed(&rs[max(first, 0)], cmp.Or(wrong, err))
@@ -142,71 +184,56 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 	if !ok || wrong != nil {
 		return cause
 	}
-	if errors.As(err, new(undecoded)) && !whole.Down && t.p.o.deadLetter != "" {
-		return t.writeDeadLetter(&rs[0], 1, whole.Err)
+	decisions := x.retrier.Decide(whole, each, failedCall{x, rs})
+	if d := decisions[0]; d.IsDead() && errors.As(err, new(undecoded)) {
+		return t.writeDeadLetter(&rs[0], d.Attempts, d.Err)
 	}
-	if !t.p.noteFailure(rs, whole, each) {
-		return failure
+	for i, d := range decisions {
+		switch {
+		case d.Stops():
+			return failure
+		case d.Splits():
+			x.limit(&rs[i], (len(rs)+1)/2)
+		case d.AwaitsOutage():
+			x.change(&rs[i]).down = true
+		case d.Retries() || d.IsDead():
+			n := x.change(&rs[i])
+			n.attempts, n.err = d.Attempts, d.Err
+			n.dead, n.down = d.IsDead(), false
+			if d.Retries() {
+				seam.MeterOf(t.p.s.cl).RecordRetries.Add(1)
+			}
+		case each != nil && first < 0: // none has failed, but some were not tried: the same batch would end the same way
+			x.limit(&rs[i], (len(rs)+1)/2)
+		}
+	}
+	summary, now := x.retrier.Summarize(decisions), time.Now()
+	x.resume = now.Add(summary.Wait)
+	if summary.Down != nil {
+		x.downAt = failure.TopicPartition
+		if x.outage.Failed(now, true, summary.Delay) {
+			x.retrier.ReportOutage(x.downAt, x.outage.Age(now), summary.Down)
+		}
+		x.resume = now.Add(max(summary.Wait, x.outage.Next().Sub(now)))
 	}
 	return retried{failure}
 }
 
-// noteFailure records what to do with the records of a failed call when they are delivered again. It returns false if
-// the pipe must end.
-func (p *pipe) noteFailure(rs []consumer.Record, whole intake.Failure, each []intake.Failure) bool {
-	x, now := &p.retries, time.Now()
-	if each == nil {
-		spent := func(r consumer.Record) bool { return p.isLast(x.noteOf(&r).attempts+1, whole) }
-		if len(rs) > 1 && !whole.Down && whole.Delay == 0 && p.o.deadLetter != "" && slices.ContainsFunc(rs, spent) {
-			for i := range rs { // halve the batch: one bad record must not send the others to the DLQ
-				x.change(&rs[i]).most = (len(rs) + 1) / 2
-			}
-			return true
-		}
-		each = slices.Repeat([]intake.Failure{whole}, len(rs))
-	}
-	var wait, delay time.Duration
-	down := false
-	for i, f := range each {
-		if f.Err == nil {
-			continue
-		}
-		n := x.change(&rs[i])
-		n.down = f.Down
-		if f.Down {
-			down, delay = true, max(delay, f.Delay)
-			continue
-		}
-		n.attempts, n.err = n.attempts+1, f.Err
-		n.dead = p.isLast(n.attempts, f)
-		if !n.dead {
-			seam.MeterOf(p.s.cl).RecordRetries.Add(1)
-			wait = max(wait, cmp.Or(f.Delay, handlerBackoff.After(n.attempts, &p.rand)))
-		} else if p.o.deadLetter == "" {
-			return false
-		}
-	}
-	if down {
-		x.outage.Failed(now, true, delay) // no warning here, since each abort logs one
-		wait = max(wait, x.outage.Next().Sub(now))
-	}
-	x.resume = now.Add(wait)
-	return true
+// limit makes a record come again in a batch of at most that size.
+func (x *retries) limit(r *consumer.Record, most int) { x.change(r).most, x.halving = most, true }
+
+// failedCall describes the records of a call to the retrier.
+type failedCall struct {
+	x  *retries
+	rs []consumer.Record
 }
 
-// handlerBackoff equals the default backoff of consumer.Run.
-var handlerBackoff = machine.Backoff{First: 100 * time.Millisecond, Most: 10 * time.Second}
+func (c failedCall) Len() int { return len(c.rs) }
 
-// isLast reports whether a record gets no attempt after this one.
-func (p *pipe) isLast(attempt int, f intake.Failure) bool {
-	limit := 1
-	if p.o.attempts != nil {
-		limit = *p.o.attempts
-	} else if p.o.deadLetter != "" || f.Delay > 0 {
-		limit = consumer.DefaultRunOptions().Attempts
-	}
-	return f.Permanent || attempt >= limit
-}
+func (c failedCall) History(i int) (attempts, stage int) { return c.x.noteOf(&c.rs[i]).attempts, 0 }
+
+// Key returns nil: after the abort all records come again, in order.
+func (c failedCall) Key(int) any { return nil }
 
 // writeDeadLetter writes a dead letter in the transaction.
 func (t *round) writeDeadLetter(r *consumer.Record, attempts int, cause error) error {
@@ -241,13 +268,16 @@ func (t *round) settled() {
 		positions[part.TopicPartition] = part.Position
 	}
 	down := false
+	x.halving = false
 	maps.DeleteFunc(x.notes, func(id recordID, n *note) bool {
 		at, read := positions[id.TopicPartition]
 		gone := !read || at > id.offset
 		down = down || (n.down && !gone)
+		x.halving = x.halving || (n.most > 0 && !gone)
 		return gone
 	})
-	if !down {
+	if !down && x.outage.On() {
+		x.retrier.ReportOutage(x.downAt, x.outage.Age(time.Now()), nil)
 		x.outage = intake.Outage{}
 	}
 }

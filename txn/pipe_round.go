@@ -120,17 +120,8 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 		if t.p.o.commitRecords > 0 {
 			take = min(most, t.p.o.commitRecords-n)
 		}
-		rs, err := t.p.c.Poll(t.reading, take)
-		if err != nil {
-			if err := t.handleReadError(err); err != nil {
-				return n, err
-			}
-			continue
-		}
-		if len(rs) == 0 {
-			continue
-		}
-		if t.tx == nil {
+		rs, readErr := t.poll(take)
+		if len(rs) > 0 && t.tx == nil {
 			if err := t.begin(); err != nil {
 				return n, err
 			}
@@ -139,7 +130,13 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 		if err := t.process(rs, true, call); err != nil {
 			return n, err
 		}
-		if n == t.p.o.commitRecords {
+		if readErr != nil {
+			if err := t.handleReadError(readErr); err != nil {
+				return n, err
+			}
+			continue
+		}
+		if n > 0 && n == t.p.o.commitRecords {
 			break
 		}
 	}

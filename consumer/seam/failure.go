@@ -16,15 +16,11 @@ type Failure = retry.Failure
 // Outage schedules the probes of a system that is down.
 type Outage = retry.Outage
 
-// Retrier decides what follows the error of a handler, by the same rules as consumer.Run. Its Gate is for goroutines
-// that keep their record during an outage.
-type Retrier struct {
-	retrier.Retrier
-	retrier.Gate
-}
+// Retrier decides what follows the error of a handler, by the same rules as consumer.Run.
+type Retrier struct{ retrier.Retrier }
 
-// Attach connects r to the consumer that its handler reads from, until detach is called. That sets Log and LeavesOut,
-// checks the dead-letter topic if there is one, and reports problems in the consumer's Health.
+// Attach connects r to the consumer that its handler reads from, until detach is called. That sets its functions and
+// Log, checks the dead-letter topic if there is one, and reports problems in the consumer's Health.
 func (r *Retrier) Attach(c *consumer.Consumer, deadLetter string) (detach func()) {
 	return hooks.Attach(c, &r.Retrier, deadLetter)
 }

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -30,14 +33,22 @@ var errDone = errors.New("journal: the record is done already")
 //
 // Pipe repeats a record when the database fails to begin or commit, and when handle returns a serialization failure or
 // a deadlock (SQLSTATE 40001, 40P01). It logs a failure of Kafka that the consumer still retries, unless that has
-// FailFast. It returns
+// FailFast.
+//
+// The middleware of the consumer wraps handle. After consumer.Unavailable, Pipe waits until the other system is back.
+// After consumer.RetryAfter, it tries the record up to 10 times. It returns
 //
 //   - when ctx ends, and when the journal or the consumer is closed;
-//   - when handle fails, with a *txn.HandlerError. The next Pipe begins with that record;
+//   - when handle fails otherwise, with a *txn.HandlerError. The next Pipe begins with that record;
 //   - when the consumer cannot read a partition any more, and for the other reasons of Consumer.Serve.
 func (j *Journal) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ctx context.Context, tx *Tx, r consumer.Record) error) error {
+	retries := &retries{}
+	retries.UseDefaults()
+	defer retries.Attach(c, "")()
+	defer retries.excuse(c)()
 	return c.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
-		in := &input{j: j, group: c.Config().Group.ID, handle: handle}
+		in := &input{j: j, group: c.Config().Group.ID, retries: retries, ending: claim.Ending()}
+		in.handle = c.Wrap(func(ctx context.Context, r consumer.Record) error { return handle(ctx, in.tx, r) })
 		for r, err := range claim.Records(ctx) {
 			switch {
 			case err == nil:
@@ -63,14 +74,63 @@ func isHalted(c *consumer.Consumer, tp consumer.TopicPartition) bool {
 
 // input is one partition that Pipe reads.
 type input struct {
-	j      *Journal
-	group  string
-	handle func(ctx context.Context, tx *Tx, r consumer.Record) error
-	at     position // the position after the current record
+	j       *Journal
+	group   string
+	retries *retries
+	ending  context.Context // ends when the partition must be given up
+	handle  consumer.Handler
+	tx      *Tx      // of the current call of handle
+	at      position // the position after the current record
 }
 
-// process tries until the record is done, or handle fails.
+// retries is the policy for the failures of one Pipe's handler.
+type retries struct {
+	seam.Retrier
+	waiting atomic.Int64 // partitions that wait for another attempt
+}
+
+// excuse keeps the consumer from taking those waits for a stall, until stop is called.
+func (x *retries) excuse(c *consumer.Consumer) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	every := min(time.Second, c.Config().Group.MaxPollInterval/4+time.Millisecond)
+	var running sync.WaitGroup
+	running.Go(func() { // ends with stop
+		for wait.Sleep(ctx, every) == nil {
+			if x.waiting.Load() > 0 {
+				_ = seam.Rest(c) // Serve reports a closed consumer
+			}
+		}
+	})
+	return func() { cancel(); running.Wait() }
+}
+
+// process calls handle until the record is done, or gets no more attempts.
 func (in *input) process(ctx context.Context, r consumer.Record) error {
+	x := in.retries
+	err := in.transact(ctx, r)
+	if _, failed := errors.AsType[*txn.HandlerError](err); !failed {
+		return err
+	}
+	waiting, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(in.ending, func() { cancel(context.Cause(in.ending)) })()
+	defer context.AfterFunc(in.j.life, func() { cancel(ErrClosed) })()
+	x.waiting.Add(1)
+	defer x.waiting.Add(-1)
+	d := x.Persist(waiting, err, func(attempt int) error {
+		x.waiting.Add(-1)
+		defer x.waiting.Add(1)
+		err = in.transact(consumer.WithAttempt(ctx, attempt), r)
+		return err
+	}, r.TopicPartition())
+	if d.Retries() || d.AwaitsOutage() {
+		return context.Cause(waiting)
+	}
+	return err
+}
+
+// transact repeats the transaction until the record is done, or handle fails.
+func (in *input) transact(ctx context.Context, r consumer.Record) error {
 	j := in.j
 	if id := seam.TopicIDOf(r); !id.IsZero() { // not from metadata, which may already have a newer topic of this name
 		in.at.incarnation = id.String()
@@ -120,7 +180,8 @@ func (in *input) attempt(ctx context.Context, r consumer.Record) error {
 		if !fresh {
 			return errDone
 		}
-		if err := in.handle(ctx, tx, r); err != nil {
+		in.tx = tx
+		if err := in.handle(ctx, r); err != nil {
 			return &txn.HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: err}
 		}
 		return nil

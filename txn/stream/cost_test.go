@@ -30,6 +30,8 @@ type treadmill struct {
 
 func (m *treadmill) Write(producer.Record) error { m.results++; return nil }
 func (m *treadmill) Yield() bool                 { return false }
+func (m *treadmill) Decide(*machine.Failure)     {}
+func (m *treadmill) Succeeded()                  {}
 
 // treadmillCommit is how many records a transaction has.
 const treadmillCommit = 5000

@@ -127,6 +127,23 @@ func TestAFailedTimerGoesToTheDeadLetters(t *testing.T) {
 	})
 }
 
+func TestASeriesOfDeadLettersIsAProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, "in", "out", "dead")
+		app := stream.New("app", stream.DeadLetter("dead"))
+		stream.From[string, map[string]int](app, "in").To("out")
+		for range 60 {
+			c.send("in", "k", "no JSON")
+		}
+		p := c.run(app)
+		time.Sleep(10 * time.Second)
+		require.Contains(t, fmt.Sprint(p.cl.Health(t.Context()).Problems), "60 records in a row")
+		c.send("in", "k", "{}")
+		time.Sleep(time.Second)
+		require.Empty(t, p.cl.Health(t.Context()).Problems)
+	})
+}
+
 func TestOtherFailuresEndRunAndNameTheRecord(t *testing.T) {
 	boom := errors.New("boom")
 	for want, failure := range map[string]error{

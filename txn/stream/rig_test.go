@@ -151,6 +151,12 @@ func (k *rigTask) Yield() bool {
 	return k.speed > 0 && k.steps > k.speed || k.chance(k.yield)
 }
 
+func (k *rigTask) Decide(f *machine.Failure) {
+	f.Diverted, f.Attempts = consumer.IsPermanent(f.Err) && k.layout.Plan.DeadLetter != "", 1
+}
+
+func (k *rigTask) Succeeded() {}
+
 func (k *rigTask) Write(r producer.Record) error {
 	partition, _ := r.Partition()
 	record := consumer.Record{Topic: r.Topic, Partition: max(partition, 0), Key: bytes.Clone(r.Key),

@@ -25,7 +25,11 @@ func (r Record[K, V]) Context() context.Context {
 	if r.stageTask == nil {
 		return context.Background()
 	}
-	return r.stageTask.Env().(interface{ Context() context.Context }).Context()
+	ctx := r.stageTask.Env().(interface{ Context() context.Context }).Context()
+	if failed := r.stageTask.Attempts(); failed > 0 {
+		return consumer.WithAttempt(ctx, failed+1)
+	}
+	return ctx
 }
 
 // event is a record on its way through the operators of a task.

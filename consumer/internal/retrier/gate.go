@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
@@ -42,16 +43,6 @@ func (g *Gate) WaitOut(ctx context.Context, d retry.Decision, again func() retry
 		d = again()
 	}
 	return d
-}
-
-// Age returns how long the other system has been down, or zero.
-func (g *Gate) Age(now time.Time) time.Duration {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if !g.outage.On() {
-		return 0
-	}
-	return g.outage.Age(now)
 }
 
 func (g *Gate) failed(d retry.Decision, probe bool) (age time.Duration, warn bool) {
@@ -94,4 +85,25 @@ func (g *Gate) endProbe(back bool, report func(time.Duration, error)) {
 	if back {
 		report(age, nil)
 	}
+}
+
+// Persist keeps a record of partition tp, and calls its handler again for as long as the policy says so. err is the
+// result of the first attempt. Persist returns the last decision, which asks for another attempt only if ctx has ended.
+func (r *Retrier) Persist(ctx context.Context, err error, call func(attempt int) error,
+	tp client.TopicPartition) retry.Decision {
+	d := r.DecideOne(err, 0)
+	again := func() retry.Decision { return r.DecideOne(call(d.Attempts+1), d.Attempts) }
+	for {
+		d = r.WaitOut(ctx, d, again, tp)
+		if !d.Retries() || wait.Sleep(ctx, d.Wait) != nil {
+			return d
+		}
+		d = again()
+	}
+}
+
+// WaitOut is Gate.WaitOut for the goroutines that share r, with a record of partition tp.
+func (r *Retrier) WaitOut(ctx context.Context, d retry.Decision, again func() retry.Decision,
+	tp client.TopicPartition) retry.Decision {
+	return r.gate.WaitOut(ctx, d, again, func(age time.Duration, err error) { r.ReportOutage(tp, age, err) })
 }

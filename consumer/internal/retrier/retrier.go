@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
@@ -19,9 +20,12 @@ type Retrier struct {
 	Log *slog.Logger
 	// LeavesOut reports whether the form reads a topic of its own letters by accident. Its records are skipped.
 	LeavesOut func(topic string) bool
+	// ReportOutage gets the age of an outage at its start and once a minute, with the error. At its end the error is nil.
+	ReportOutage func(tp client.TopicPartition, age time.Duration, err error)
 
 	failing atomic.Bool // state.Failing or an outage, so that a success needs no lock
 	missing atomic.Pointer[string]
+	gate    Gate
 
 	mu    sync.Mutex
 	state retry.State
@@ -100,8 +104,7 @@ func (r *Retrier) step(change func(now time.Time)) {
 	alarm := r.state.Alarm(now)
 	r.mu.Unlock()
 	if alarm != "" {
-		r.Log.Error("kafka consumer: no record succeeds; if another system is down, return consumer.Unavailable",
-			"text", alarm)
+		r.Log.Error("kafka: no record succeeds; if another system is down, return consumer.Unavailable", "text", alarm)
 	}
 }
 

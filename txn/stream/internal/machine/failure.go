@@ -12,8 +12,9 @@ import (
 
 // item is what a stage task is processing: the first record of an input, or a row that is due.
 type item struct {
-	input *Input
-	sent  bool // to the dead-letter topic
+	input    *Input
+	sent     bool // to the dead-letter topic
+	attempts int  // that have failed
 
 	schedule *Schedule
 	key      []byte
@@ -34,7 +35,8 @@ func (it item) id() itemID {
 	return itemID{it.schedule.Table.TopicPartition, it.time, string(it.key)}
 }
 
-// Poison has the items of a task that go to the dead-letter topic when they come again. It outlasts an abort.
+// Poison has the items of a task that are retried or go to the dead-letter topic when they come again. It outlasts an
+// abort.
 type Poison map[itemID]*Failure
 
 // Failure says why a step has ended.
@@ -42,19 +44,28 @@ type Failure struct {
 	Err error
 	// Clean means that the item has changed nothing. So it can be tried again without an abort.
 	Clean bool
+	Fate
+
+	cause      error // Err without the name of the item
+	unwritable bool  // it can have no dead letter
+}
+
+// Fate is what follows a failure. The zero value ends the application.
+type Fate struct {
 	// Diverted means that the item goes to the dead-letter topic when it comes again.
 	Diverted bool
+	// Retried means that it is tried again after Delay.
+	Retried bool
 	// Down means that another system is unavailable. Delay is how long to wait for it, or zero.
 	Down  bool
 	Delay time.Duration
-
-	cause     error // Err without the name of the item
-	permanent bool
+	// Attempts is how often the item has failed. When Env.Decide is called, it does not count this failure yet.
+	Attempts int
 }
 
 // Error names the item, never its content.
 func (f *Failure) Error() string {
-	if f.permanent && !f.Diverted {
+	if !f.Diverted && !f.unwritable && consumer.IsPermanent(f.cause) {
 		return f.Err.Error() + " (to go on after such a failure, set DeadLetter)"
 	}
 	return f.Err.Error()
@@ -71,9 +82,8 @@ func (st *StageTask) Fail(err error) {
 	if err == nil || st.failure != nil {
 		return
 	}
-	class, _, _ := seam.Classify(err, 0)
-	f := &Failure{Err: err, Clean: st.task.effects() == st.effectsBefore,
-		Down: class.Down, Delay: class.Delay, cause: err}
+	f := &Failure{Err: err, Clean: st.task.effects() == st.effectsBefore, cause: err}
+	f.Attempts, st.task.succeeds = st.current.attempts, false
 	st.failure = f
 	switch {
 	case st.current.input != nil && st.current.input.headErr != nil && errors.As(err, new(*consumer.DecodeError)):
@@ -85,12 +95,15 @@ func (st *StageTask) Fail(err error) {
 		f.Err = fmt.Errorf("%s, at its time %s: %w", st.current.schedule.Node.Label, timeText(st.current.time), err)
 		f.cause = f.Err
 	default:
-		f.Clean = false
+		f.Clean, f.unwritable = false, true
+		st.task.env.Decide(f)
+		f.Diverted, f.Retried = false, false // there is no item that could come again
 		return
 	}
-	f.permanent = class.Permanent
-	if f.permanent && st.task.layout.Plan.DeadLetter != "" {
-		f.Diverted, st.task.poison[st.current.id()] = true, f
+	st.task.env.Decide(f)
+	keepsCount := f.Down && f.Attempts > 0
+	if f.Diverted || f.Retried || keepsCount {
+		st.task.poison[st.current.id()] = f
 	}
 }
 
@@ -104,6 +117,11 @@ func (st *StageTask) divert() bool {
 	id := st.current.id()
 	f := st.task.poison[id]
 	if f == nil || st.task.diverted[id] {
+		return false
+	}
+	if !f.Diverted {
+		st.current.attempts = f.Attempts
+		delete(st.task.poison, id) // Fail adds it again
 		return false
 	}
 	st.task.diverted[id] = true
@@ -121,24 +139,24 @@ func (st *StageTask) divert() bool {
 		if s.Letter != nil {
 			s.Letter(&r)
 		}
-		st.deadLetter(r, f.cause)
+		st.deadLetter(r, f.Attempts, f.cause)
 		s.Table.Put(key, nil, st.current.time)
 	} else {
-		st.deadLetter(*st.current.input.head(), f.cause)
+		st.deadLetter(*st.current.input.head(), f.Attempts, f.cause)
 	}
 	return true
 }
 
-func (st *StageTask) deadLetter(r consumer.Record, cause error) {
+func (st *StageTask) deadLetter(r consumer.Record, attempts int, cause error) {
 	plan := st.task.layout.Plan
 	st.current.sent = true
 	st.task.Counts.DeadLetters++
 	st.task.written++
-	if err := st.task.env.Write(seam.DeadLetter(r, plan.DeadLetter, plan.App, 1, cause)); err != nil {
+	if err := st.task.env.Write(seam.DeadLetter(r, plan.DeadLetter, plan.App, attempts, cause)); err != nil {
 		st.Fail(fmt.Errorf("writing its dead letter: %w", err))
 		if st.failure.Diverted { // that would fail again
 			delete(st.task.poison, st.current.id())
-			st.failure.Diverted, st.failure.permanent = false, false
+			st.failure.Diverted, st.failure.unwritable = false, true
 		}
 	}
 }
@@ -152,7 +170,7 @@ func (st *StageTask) Late(n *Node, time, now int64) {
 	st.task.Counts.Late++
 	st.task.Counts.LastLate = err
 	if it := st.current; it.input != nil && !it.sent && st.task.layout.Plan.DeadLetter != "" {
-		st.deadLetter(*it.input.head(), err)
+		st.deadLetter(*it.input.head(), 1, err)
 	}
 }
 

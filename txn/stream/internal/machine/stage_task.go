@@ -40,6 +40,9 @@ func Once[T any](st *StageTask, key any, build func() T) T {
 // Env returns the task's Env.
 func (st *StageTask) Env() Env { return st.task.env }
 
+// Attempts returns how often the current item has failed before.
+func (st *StageTask) Attempts() int { return st.current.attempts }
+
 // Now returns the wall clock at the start of the step.
 func (st *StageTask) Now() int64 { return st.task.now }
 
@@ -222,6 +225,10 @@ func (st *StageTask) takeRecord(in *Input) {
 		if !st.Failed() {
 			reader.Deliver()
 		}
+	}
+	if !st.task.succeeds && !st.Failed() {
+		st.task.succeeds = true
+		st.task.env.Succeeded()
 	}
 }
 

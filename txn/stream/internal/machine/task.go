@@ -18,6 +18,10 @@ type Env interface {
 	Write(producer.Record) error
 	// Yield is called before each record and each row that is due. It reports whether it is time to commit.
 	Yield() bool
+	// Decide sets the Fate of a failure.
+	Decide(*Failure)
+	// Succeeded is called for the first record that is processed after the task's start, or after a failure.
+	Succeeded()
 }
 
 // Offsets are committed offsets, or those to commit.
@@ -37,6 +41,7 @@ type Task struct {
 	env      Env
 	poison   Poison
 	diverted map[itemID]bool // the poison that the open transaction has sent
+	succeeds bool            // Env.Succeeded was called since the last failure
 	now      int64
 
 	shuffles []*Shuffle // those that send marks, upstream ones first

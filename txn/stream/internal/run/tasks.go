@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
@@ -26,9 +27,19 @@ type task struct {
 
 	core        *machine.Task // nil during the restore
 	poison      machine.Poison
+	retrier     seam.Retrier
 	outage      seam.Outage
-	refreshedAt int64 // when all offsets were last committed
+	retryAt     time.Time // after RetryAfter
+	refreshedAt int64     // when all offsets were last committed
 	warnings
+}
+
+// resumes returns when a task that waits for a retry or for another system may go on.
+func (t *task) resumes() time.Time {
+	if next := t.outage.Next(); next.After(t.retryAt) {
+		return next
+	}
+	return t.retryAt
 }
 
 // listener passes the changes of the assignment to the worker's goroutine.
@@ -85,6 +96,9 @@ func (w *worker) add(number int32, g groupmember.Generation) {
 	ctx, cancel := context.WithCancel(w.ctx)
 	ended := make(chan struct{})
 	t := &task{number: number, generation: g, poison: machine.Poison{}, stop: func() { cancel(); <-ended }}
+	t.retrier.UseDefaults()
+	t.retrier.Policy.DeadLetter, t.retrier.Policy.StopAtPlain = w.layout.Plan.DeadLetter != "", true
+	t.retrier.Log = w.log.With("task", number)
 	i, _ := w.find(number)
 	w.tasks = slices.Insert(w.tasks, i, t)
 	w.statuses.add(t, w.instance)
@@ -131,7 +145,7 @@ func (w *worker) restore(ctx context.Context, t *task) (err error) {
 
 // start builds a task from its committed offsets and state, and reads its inputs from there.
 func (w *worker) start(t *task) {
-	core, err := machine.NewTask(w.layout, t.number, t.state, t.committed, t.poison, env{w})
+	core, err := machine.NewTask(w.layout, t.number, t.state, t.committed, t.poison, env{w, t})
 	t.core = core
 	if err != nil {
 		w.fail(fmt.Errorf("task %d: %w", t.number, err))

@@ -47,8 +47,11 @@ const (
 	refreshEvery = 60 * 60 * 1000
 )
 
-// env is the machine.Env of a worker's tasks.
-type env struct{ w *worker }
+// env is the machine.Env of a task.
+type env struct {
+	w *worker
+	t *task
+}
 
 func (e env) Yield() bool {
 	e.w.steps++
@@ -74,6 +77,14 @@ func (e env) Write(r producer.Record) error {
 	}
 	return err
 }
+
+func (e env) Decide(f *machine.Failure) {
+	d := e.t.retrier.DecideOne(f.Err, f.Attempts)
+	f.Fate = machine.Fate{Diverted: d.IsDead(), Retried: d.Retries(), Down: d.AwaitsOutage(), Delay: d.Wait,
+		Attempts: d.Attempts}
+}
+
+func (e env) Succeeded() { e.t.retrier.Succeeded() }
 
 // Context implements Record.Context.
 func (e env) Context() context.Context {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/seam"
@@ -188,7 +189,7 @@ func (w *worker) step(now int64) (more bool) {
 	for i := range count {
 		at := (first + i) % count
 		t := w.tasks[at/stages]
-		if t.core == nil || (t.outage.On() && time.Now().Before(t.outage.Next())) {
+		if t.core == nil || time.Now().Before(t.resumes()) {
 			continue
 		}
 		st := t.core.StageTasks[at%stages]
@@ -214,6 +215,15 @@ func (w *worker) failed(t *task, f *machine.Failure) bool {
 		return false
 	case w.ctx.Err() != nil: // a handler may have failed only because its context has ended
 	case f.Diverted:
+	case f.Retried:
+		t.retryAt = time.Now().Add(f.Delay)
+		clientseam.MeterOf(w.cl).RecordRetries.Add(1)
+		if t.allow("retry", false, clock()) {
+			w.log.Warn("kafka streams: a task waits for a retry", "task", t.number, "delay", f.Delay, "error", f)
+		}
+		if f.Clean {
+			return true
+		}
 	case f.Down:
 		if t.outage.Failed(time.Now(), true, f.Delay) {
 			w.log.Warn("kafka streams: a task waits for another system", "task", t.number, "error", f)
@@ -241,8 +251,8 @@ func (w *worker) plan(now int64) (wake int64) {
 			continue
 		}
 		needs := t.core.Plan(now)
-		if t.outage.On() && time.Now().Before(t.outage.Next()) {
-			needs = machine.Needs{Wake: t.outage.Next().UnixMilli() + 1}
+		if time.Now().Before(t.resumes()) {
+			needs = machine.Needs{Wake: t.resumes().UnixMilli() + 1}
 		} else if t.outage.On() && time.Since(t.outage.Next()) > w.CommitEvery+time.Second { // it has not failed again
 			w.log.Info("kafka streams: the system that a task has waited for is back", "task", t.number)
 			t.outage = seam.Outage{}

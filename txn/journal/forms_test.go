@@ -1,0 +1,246 @@
+package journal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/txn/stream"
+)
+
+// This file runs every form of handler against every kind of error. It is in this package because only its tests have a
+// database for the journal.
+
+// bench is what a form needs to read the one record of "input".
+type bench struct {
+	*shop
+	ctx        context.Context
+	deadLetter string
+	handle     func(context.Context) error
+	wrapped    atomic.Int64 // calls of the middleware
+}
+
+func (b *bench) consumer(opts ...consumer.Option) *consumer.Consumer {
+	if opts == nil {
+		opts = []consumer.Option{consumer.Group("g"), consumer.From(consumer.Earliest),
+			consumer.MaxPollInterval(20 * time.Second)}
+	}
+	count := consumer.Use(func(next consumer.Handler) consumer.Handler {
+		return func(ctx context.Context, r consumer.Record) error { b.wrapped.Add(1); return next(ctx, r) }
+	})
+	c, err := consumer.New(b.cl, append(opts, consumer.Topics("input"), consumer.MaxWait(5*time.Second), count)...)
+	require.NoError(b.t, err)
+	return c
+}
+
+func (b *bench) typed() *consumer.Typed[string, string] {
+	return consumer.NewTyped(b.consumer(), consumer.String, consumer.String)
+}
+
+func (b *bench) session() *txn.Session {
+	s, err := txn.New(b.ctx, b.cl, "pipe")
+	require.NoError(b.t, err)
+	return s
+}
+
+func (b *bench) decode(string, consumer.Headers, []byte) (string, error) {
+	return "", b.handle(context.Background())
+}
+
+func handlerOf[R any](b *bench) func(context.Context, R) error {
+	return func(ctx context.Context, _ R) error { return b.handle(ctx) }
+}
+
+func txHandlerOf[T, R any](b *bench) func(context.Context, T, R) error {
+	return func(ctx context.Context, _ T, _ R) error { return b.handle(ctx) }
+}
+
+type typedRecord = consumer.TypedRecord[string, string]
+
+// The rows of the manual's table.
+const (
+	rowRun     = "`Run`, `RunBatches`, also typed"
+	rowShare   = "`Run` in a share group"
+	rowPipe    = "`Pipe`, `PipeBatches`, `PipeTyped`"
+	rowJournal = "`Journal.Pipe`"
+	rowStream  = "a stream"
+	rowDecoder = "the decoder of a typed `Run` or pipe"
+	rowTable   = "the decoder of `NewTable`"
+)
+
+var forms = []struct {
+	row, name  string
+	middleware bool
+	run        func(b *bench) error
+}{
+	{rowRun, "Run", true, func(b *bench) error {
+		return b.consumer().Run(b.ctx, handlerOf[consumer.Record](b), consumer.DeadLetter(b.deadLetter))
+	}},
+	{rowRun, "RunBatches", false, func(b *bench) error {
+		return b.consumer().RunBatches(b.ctx, handlerOf[[]consumer.Record](b), consumer.DeadLetter(b.deadLetter))
+	}},
+	{rowRun, "Typed.Run", true, func(b *bench) error {
+		return b.typed().Run(b.ctx, handlerOf[typedRecord](b), consumer.DeadLetter(b.deadLetter))
+	}},
+	{rowRun, "Typed.RunBatches", false, func(b *bench) error {
+		return b.typed().RunBatches(b.ctx, handlerOf[[]typedRecord](b), consumer.DeadLetter(b.deadLetter))
+	}},
+	{rowShare, "share group", true, func(b *bench) error {
+		return b.consumer(consumer.ShareGroup("q")).Run(b.ctx, handlerOf[consumer.Record](b))
+	}},
+	{rowPipe, "Pipe", true, func(b *bench) error {
+		return b.session().Pipe(b.ctx, b.consumer(), txHandlerOf[*txn.Tx, consumer.Record](b), txn.DeadLetter(b.deadLetter))
+	}},
+	{rowPipe, "PipeBatches", false, func(b *bench) error {
+		handle := txHandlerOf[*txn.Tx, []consumer.Record](b)
+		return b.session().PipeBatches(b.ctx, b.consumer(), handle, txn.DeadLetter(b.deadLetter))
+	}},
+	{rowPipe, "PipeTyped", true, func(b *bench) error {
+		handle := txHandlerOf[*txn.Tx, typedRecord](b)
+		return txn.PipeTyped(b.ctx, b.session(), b.typed(), handle, txn.DeadLetter(b.deadLetter))
+	}},
+	{rowJournal, "Journal.Pipe", true, func(b *bench) error {
+		j := b.open()
+		defer j.abandon()
+		return j.Pipe(b.ctx, b.consumer(), txHandlerOf[*Tx, consumer.Record](b))
+	}},
+	{rowStream, "stream", false, func(b *bench) error { return b.stream(false) }},
+	{rowStream, "stream that has written", false, func(b *bench) error { return b.stream(true) }},
+	{rowDecoder, "decoder of Run", true, func(b *bench) error {
+		nop := func(context.Context, typedRecord) error { return nil }
+		return consumer.NewTyped(b.consumer(), consumer.String, b.decode).Run(b.ctx, nop, consumer.DeadLetter(b.deadLetter))
+	}},
+	{rowDecoder, "decoder of PipeTyped", true, func(b *bench) error {
+		nop := func(context.Context, *txn.Tx, typedRecord) error { return nil }
+		c := consumer.NewTyped(b.consumer(), consumer.String, b.decode)
+		return txn.PipeTyped(b.ctx, b.session(), c, nop, txn.DeadLetter(b.deadLetter))
+	}},
+	{rowTable, "decoder of a table", false, func(b *bench) error {
+		_, err := consumer.NewTable(b.ctx, b.cl, "input", consumer.String, b.decode)
+		return err
+	}},
+}
+
+// stream runs an application. If its handler writes before it fails, each failure aborts the transaction.
+func (b *bench) stream(writes bool) error {
+	app := stream.New("app", stream.DeadLetter(b.deadLetter))
+	stream.Map(stream.From[string, string](app, "input"), func(r stream.Record[string, string], emit func(string)) error {
+		if writes {
+			emit(r.Value)
+		}
+		return b.handle(r.Context())
+	}).To("orders")
+	return app.Run(b.ctx, b.cl)
+}
+
+const (
+	retryDelay = 3 * time.Second
+	outage     = 30 * time.Second // longer than MaxPollInterval
+)
+
+var errHandler = errors.New("the handler has failed")
+
+// kinds are the columns of the manual's table.
+var kinds = []error{errHandler, consumer.RetryAfter(errHandler, retryDelay), consumer.Permanent(errHandler),
+	consumer.Unavailable(errHandler)}
+
+// try lets a form's handler fail with failure for good, or until an outage is over. It describes what has happened.
+func try(t *testing.T, run func(*bench) error, deadLetter string, middleware bool, failure error) (cell string) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t, fakebroker.Topic("dead", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
+		defer cancel()
+		var mu sync.Mutex
+		var calls []time.Time
+		var attempts []int
+		up, done := time.Now().Add(outage), false
+		b := &bench{shop: s, ctx: ctx, deadLetter: deadLetter, handle: func(ctx context.Context) error {
+			mu.Lock()
+			defer mu.Unlock()
+			calls, attempts = append(calls, time.Now()), append(attempts, consumer.Attempt(ctx))
+			done = consumer.IsUnavailable(failure) && time.Now().After(up)
+			if done {
+				return nil
+			}
+			return failure
+		}}
+		p, err := producer.New(s.cl)
+		require.NoError(t, err)
+		time.AfterFunc(6*time.Second, func() { // a share group begins at the end of the log
+			_, err := p.Send(ctx, producer.Record{Topic: "input", Key: []byte("k"), Value: []byte("v")})
+			assert.NoError(t, err)
+		})
+		if !middleware {
+			time.Sleep(7 * time.Second)
+		}
+		err = run(b)
+		mu.Lock()
+		defer mu.Unlock()
+		require.Equal(t, middleware, b.wrapped.Load() == int64(len(calls)), "the middleware wraps each call")
+		if done {
+			require.Equal(t, 1, slices.Max(attempts), "an outage counts no attempt")
+			require.Less(t, len(calls), 15, "the probes back off")
+			require.NotErrorIs(t, err, errHandler)
+			require.NotErrorIs(t, err, consumer.ErrStalled)
+			cell = "waits"
+			return
+		}
+		for i := range calls {
+			require.Equal(t, i+1, attempts[i])
+			if i > 0 && consumer.RetryDelay(failure) > 0 {
+				require.WithinRange(t, calls[i], calls[i-1].Add(retryDelay), calls[i-1].Add(2*retryDelay))
+			}
+		}
+		fate := "given up"
+		if errors.Is(err, errHandler) {
+			fate = "ends"
+		} else if s.hasDeadLetter() {
+			fate = "DLQ"
+		}
+		cell = fmt.Sprintf("%d, %s", len(calls), fate)
+	})
+	return cell
+}
+
+func (s *shop) hasDeadLetter() bool {
+	c, err := consumer.New(s.cl, consumer.Topics("dead"), consumer.From(consumer.Earliest), consumer.UntilEnd(),
+		consumer.Isolation(consumer.ReadCommitted))
+	require.NoError(s.t, err)
+	list, _ := c.Poll(s.t.Context(), 0)
+	return len(list) == 1
+}
+
+func TestEveryFormTreatsEveryErrorAsTheManualSays(t *testing.T) {
+	page, err := os.ReadFile("../../client/docs/retries.md")
+	require.NoError(t, err)
+	for _, form := range forms {
+		t.Run(form.name, func(t *testing.T) {
+			row := func(deadLetter string) (cells string) {
+				for _, failure := range kinds {
+					cells += " " + try(t, form.run, deadLetter, form.middleware, failure) + " |"
+				}
+				return cells + "\n"
+			}
+			want := "| " + form.row + " |" + row("")
+			if !slices.Contains([]string{rowShare, rowJournal, rowTable}, form.row) {
+				want += "| the same with `DeadLetter` |" + row("dead")
+			}
+			require.True(t, strings.Contains(strings.ReplaceAll(string(page), "\r", ""), want), "retries.md lacks:\n%s", want)
+		})
+	}
+}

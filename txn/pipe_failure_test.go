@@ -1,0 +1,142 @@
+package txn_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn"
+)
+
+// batching starts a PipeBatches that passes each record on, and then returns what check says about the batch.
+func (p *plant) batching(check func([]consumer.Record) error, opts ...txn.PipeOption) *worker {
+	return p.runs(func(ctx context.Context, w *worker) error {
+		return w.s.PipeBatches(ctx, w.c, func(ctx context.Context, tx *txn.Tx, rs []consumer.Record) error {
+			for _, r := range rs {
+				if err := passOn(ctx, tx, r); err != nil {
+					return err
+				}
+			}
+			return check(rs)
+		}, append(opts, txn.DeadLetter("small"))...)
+	})
+}
+
+func TestPipeBatchesHalvesAboutAsFastAsRunBatches(t *testing.T) {
+	for _, parts := range []int32{1, 3} {
+		inPlant(t, 2, parts, func(t *testing.T, p *plant) {
+			p.write(500)
+			var calls atomic.Int64
+			check := func(rs []consumer.Record) error {
+				calls.Add(1)
+				time.Sleep(200 * time.Millisecond)
+				if slices.ContainsFunc(rs, func(r consumer.Record) bool { return strings.HasSuffix(string(r.Value), "7") }) {
+					return consumer.Permanent(errRefused)
+				}
+				return nil
+			}
+			c, err := consumer.New(p.cl, consumer.Group("run"), consumer.Topics("in"), consumer.From(consumer.Earliest),
+				consumer.UntilEnd())
+			require.NoError(t, err)
+			require.NoError(t, c.RunBatches(t.Context(), func(_ context.Context, rs []consumer.Record) error { return check(rs) },
+				consumer.DeadLetter("elsewhere")))
+			require.NoError(t, c.Close())
+			run := calls.Swap(0)
+
+			w := p.batching(check)
+			time.Sleep(5 * time.Minute)
+			t.Logf("%d partitions: RunBatches makes %d calls, PipeBatches %d", parts, run, calls.Load())
+			require.Zero(t, p.lag())
+			require.LessOrEqual(t, calls.Load(), 2*run)
+			var dead []string
+			for i := 7; i < 500; i += 10 {
+				dead = append(dead, strconv.Itoa(i))
+			}
+			p.splitOnce(dead...)
+			w.stop(t)
+		})
+	}
+}
+
+func TestBatchErrorsOfAPipeFollowTheSortedBatch(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(3)
+		w := p.batching(func(rs []consumer.Record) error {
+			slices.Reverse(rs)
+			if i := len(rs) - 1; rs[i].Offset == 0 {
+				return consumer.BatchErrors{i: consumer.Permanent(errRefused)}
+			}
+			return nil
+		})
+		p.splitOnce("0")
+		w.stop(t)
+	})
+}
+
+func TestAPipeDoesNotReadItsOwnDeadLetters(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(1)
+		byPattern := func(c *consumer.Config) { c.Topics, c.Pattern = nil, "in|small" }
+		w := p.pipe(p.reader("classic", byPattern), "w", func(context.Context, *txn.Tx, consumer.Record) error {
+			time.Sleep(time.Second)
+			return consumer.Permanent(errRefused)
+		}, txn.DeadLetter("small"))
+		time.Sleep(20 * time.Second)
+		p.splitOnce("0")
+		w.stop(t)
+	})
+}
+
+func TestTheDeadLetterOfAPipeHasTheBytesThatWereRead(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(1)
+		decrypt := consumer.Intercept(func(r *consumer.Record) { r.Value = []byte("plain") })
+		w := p.pipe(p.reader("classic", decrypt), "w", func(context.Context, *txn.Tx, consumer.Record) error {
+			return consumer.Permanent(errRefused)
+		}, txn.DeadLetter("small"))
+		p.splitOnce("0")
+		w.stop(t)
+	})
+}
+
+func TestOutageAfterKeepsAPipeFromEmptyingItsTopic(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(100)
+		up := time.Now().Add(2 * time.Minute)
+		w := p.batching(func([]consumer.Record) error {
+			if time.Now().Before(up) {
+				return errRefused
+			}
+			return nil
+		}, txn.Attempts(2), txn.OutageAfter(3))
+		time.Sleep(time.Minute)
+		require.Contains(t, fmt.Sprint(w.c.Health().Problems), "wait as in an outage")
+		time.Sleep(time.Minute)
+		p.splitOnce("0", "1", "2")
+		require.Empty(t, w.c.Health().Problems)
+		w.stop(t)
+	})
+}
+
+func TestAPipeGoesOnIfItsHandlerTriesOnlySomeRecords(t *testing.T) {
+	inPlant(t, 2, 2, func(t *testing.T, p *plant) {
+		p.write(40)
+		w := p.batching(func(rs []consumer.Record) error {
+			left := consumer.BatchErrors{}
+			for i := 7; i < len(rs); i++ {
+				left[i] = consumer.ErrNotTried
+			}
+			return left
+		})
+		p.splitOnce()
+		w.stop(t)
+	})
+}
