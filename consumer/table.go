@@ -5,12 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"sync/atomic"
-	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/table"
 )
 
 // Table is a compacted topic in memory: the newest value of each key. It follows the topic until Close. A tombstone (a record with a
@@ -18,20 +15,15 @@ import (
 //
 // All methods are safe for concurrent use. Readers share the values, so do not change what a value points to.
 //
-// If the topic is replaced or truncated, or retention removes unread records, the table is loaded again in the background. It has its
-// old rows until then, and Err says so. New partitions are found within metadata.max.age.ms, or by CaughtUp. If a key has records in
-// several partitions, their timestamps decide.
+// The table is loaded again in the background if the topic is replaced or truncated, or retention removes unread
+// records. So it is after it has been behind for longer than delete.retention.ms, and 10 s at least: compaction may have
+// removed a tombstone. It has its old rows until then, and Err says so.
+//
+// New partitions are found within metadata.max.age.ms, or by CaughtUp. If a key has records in several partitions,
+// their timestamps decide.
 type Table[K comparable, V any] struct {
-	cl    *client.Client
-	cfg   Config
-	key   Decoder[K]
-	value Decoder[V]
-
-	current  atomic.Pointer[tableReader[K, V]]
-	life     context.Context // ends with Close
-	end      context.CancelCauseFunc
-	closed   chan struct{} // closed when follow has ended
-	unreport func()
+	cl       *client.Client
+	follower *table.Follower
 }
 
 // NewTable reads a topic into a Table. It returns when the table is ready: it has all that was committed before the
@@ -55,21 +47,25 @@ func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic
 	if err != nil {
 		return nil, fmt.Errorf("consumer: table %q: %w", topic, err)
 	}
-	t := &Table[K, V]{cl: cl, cfg: cfg, key: key, value: value, closed: make(chan struct{})}
-	r, err := t.load(ctx)
-	if err == nil {
-		if err = r.rows.Undecodable(); err != nil {
-			r.close()
-		}
+	open := func(pass *table.Pass) (table.Source, table.Store, error) {
+		rows := table.NewRows[K, V]()
+		source, err := openTableSource(cl, &cfg, pass, func(r Record) {
+			change := decodeRow(&r, key, value)
+			again := func() error {
+				change = decodeRow(&r, key, value)
+				return change.Err
+			}
+			if (change.Err == nil || pass.WaitOut(change.Err, again)) && rows.Apply(change) {
+				pass.LacksRow(change.Err)
+			}
+		})
+		return source, &rows, err
 	}
+	follower, err := table.Load(ctx, table.Config{Client: cl, Topic: topic, MaxWait: cfg.MaxWait, Open: open})
 	if err != nil {
 		return nil, fmt.Errorf("consumer: loading table %q: %w", topic, err)
 	}
-	t.current.Store(r)
-	t.life, t.end = context.WithCancelCause(context.Background())
-	t.unreport = seam.MeterOf(cl).ProblemsFrom(t.problems)
-	go t.follow() // ends with Close, or with the client
-	return t, nil
+	return &Table[K, V]{cl, follower}, nil
 }
 
 // tableConfig builds and validates the configuration of a table's consumers.
@@ -95,67 +91,18 @@ func tableConfig(topic string, opts []Option) (Config, error) {
 	return cfg, errors.Join(v.errs...)
 }
 
-// load reads the topic from its start. It starts over if the topic is replaced or truncated meanwhile.
-func (t *Table[K, V]) load(ctx context.Context) (*tableReader[K, V], error) {
-	for {
-		r, err := newTableReader(t)
-		if err != nil {
-			return nil, err
-		}
-		err = r.load(ctx)
-		if err == nil {
-			return r, nil
-		}
-		outdated := errors.Is(context.Cause(r.life), errOutdated)
-		r.close()
-		if !outdated || wait.Sleep(ctx, time.Second) != nil {
-			return nil, err
-		}
-	}
-}
-
-// follow loads the table again whenever its reader has ended.
-func (t *Table[K, V]) follow() {
-	defer close(t.closed)
-	defer t.unreport()
-	for {
-		old := t.current.Load()
-		select {
-		case <-t.life.Done():
-		case <-old.life.Done():
-		}
-		old.close()
-		old.loop.Wait()
-		for why := context.Cause(old.life); t.current.Load() == old; {
-			if errors.Is(why, ErrClosed) || errors.Is(why, client.ErrClosed) || t.life.Err() != nil {
-				t.end(ErrClosed)
-				return
-			}
-			t.cl.Logger().Warn("kafka consumer: a table keeps its old rows until it is loaded again", "topic", t.cfg.Topics[0], "error", why)
-			var r *tableReader[K, V]
-			r, why = t.load(t.life)
-			if why == nil {
-				t.current.Store(r)
-			} else {
-				_ = wait.Sleep(t.life, reloadTableAfter)
-			}
-		}
-	}
-}
-
-// reloadTableAfter is the pause after loading has failed, for instance because the topic is deleted.
-const reloadTableAfter = 10 * time.Second
+func (t *Table[K, V]) rows() *table.Rows[K, V] { return t.follower.Rows().(*table.Rows[K, V]) }
 
 // Get returns the value of a key.
-func (t *Table[K, V]) Get(key K) (value V, ok bool) { return t.current.Load().rows.Get(key) }
+func (t *Table[K, V]) Get(key K) (value V, ok bool) { return t.rows().Get(key) }
 
 // Len returns the number of keys.
-func (t *Table[K, V]) Len() int { return t.current.Load().rows.Len() }
+func (t *Table[K, V]) Len() int { return t.rows().Len() }
 
 // All yields the rows that the table has when the loop begins, in no order. It copies them first, so a slow loop holds nothing back.
 func (t *Table[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
-		keys, values := t.current.Load().rows.All()
+		keys, values := t.rows().All()
 		for i, key := range keys {
 			if !yield(key, values[i]) {
 				return
@@ -166,47 +113,11 @@ func (t *Table[K, V]) All() iter.Seq2[K, V] {
 
 // CaughtUp waits until the table has all that was committed before the call. Use it to read your own writes. It
 // requests the end offsets, and waits for transactions that are open in the topic.
-func (t *Table[K, V]) CaughtUp(ctx context.Context) error {
-	for {
-		r := t.current.Load()
-		err := r.caughtUp(ctx)
-		switch {
-		case t.life.Err() != nil:
-			return ErrClosed
-		case r.life.Err() == nil:
-			return err
-		case wait.Sleep(ctx, 100*time.Millisecond) != nil: // wait for the reload
-			return fmt.Errorf("%w: %w", context.Cause(ctx), t.Err())
-		}
-	}
-}
+func (t *Table[K, V]) CaughtUp(ctx context.Context) error { return t.follower.CaughtUp(ctx) }
 
 // Err says why the table may lack or have outdated rows, and is nil while it follows its topic. The Health of the
 // client reports the same. Err sends no request. After Close it is ErrClosed.
-func (t *Table[K, V]) Err() error {
-	if t.life.Err() != nil {
-		return ErrClosed
-	}
-	r := t.current.Load()
-	errs := []error{r.err()}
-	if r.life.Err() == nil {
-		for _, problem := range r.c.Health().Problems {
-			errs = append(errs, errors.New(problem))
-		}
-	}
-	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("consumer: table %q: %w", t.cfg.Topics[0], err)
-	}
-	return nil
-}
-
-// problems returns the table's entries for the client's Health. The table's consumer reports its own.
-func (t *Table[K, V]) problems() []string {
-	if err := t.current.Load().err(); err != nil {
-		return []string{fmt.Sprintf("table %s: %v", t.cfg.Topics[0], err)}
-	}
-	return nil
-}
+func (t *Table[K, V]) Err() error { return t.follower.Err() }
 
 // Close stops following the topic. The table keeps its rows. Close waits for a running decoder, at most
 // client.CloseTimeout (30 s). Closing the client closes its tables.
@@ -217,12 +128,4 @@ func (t *Table[K, V]) Close() error {
 }
 
 // Shutdown is Close with a time limit of your own: the end of ctx.
-func (t *Table[K, V]) Shutdown(ctx context.Context) error {
-	t.end(ErrClosed)
-	select {
-	case <-t.closed:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("consumer: table %q is closed, but may still be in a decoder: %w", t.cfg.Topics[0], context.Cause(ctx))
-	}
-}
+func (t *Table[K, V]) Shutdown(ctx context.Context) error { return t.follower.Shutdown(ctx) }

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
+	"net"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -264,4 +267,91 @@ func TestADecoderThatHangsHoldsNeitherNewTableNorClose(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.ErrorContains(t, table.Close(), "decoder")
 	})
+}
+
+// cutOff returns a client, and a function that cuts its connections or lets it connect again.
+func (fl *fleet) cutOff() (cl *client.Client, cut func(bool)) {
+	var mu sync.Mutex
+	var conns []net.Conn
+	off := false
+	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := fl.k.DialContext(ctx, network, addr)
+		mu.Lock()
+		defer mu.Unlock()
+		if err == nil && off {
+			return nil, errors.Join(errors.New("no route to the host"), conn.Close())
+		}
+		if err == nil {
+			conns = append(conns, conn)
+		}
+		return conn, err
+	}
+	cl, err := client.New(client.Cluster(fl.k), client.Dialer(dial), client.Logger(nil))
+	require.NoError(fl.t, err)
+	fl.t.Cleanup(func() { cl.Close() })
+	return cl, func(now bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		off = now
+		for _, conn := range conns {
+			conn.Close()
+		}
+	}
+}
+
+func TestATableThatMayHaveMissedATombstoneIsLoadedAgain(t *testing.T) {
+	prices := fakebroker.TopicSpec{Name: "prices", Partitions: 1,
+		Configs: map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "300000"}}
+	price := func(key, value string) producer.Record {
+		r := row(key, value)
+		r.Topic = "prices"
+		return r
+	}
+	for away, loads := range map[time.Duration]int64{2 * time.Minute: 1, 7 * time.Minute: 2} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			fl.put(price("ann", "1"), price("bob", "2"))
+			cl, cut := fl.cutOff()
+			var anns atomic.Int64
+			key := func(topic string, h consumer.Headers, data []byte) (string, error) {
+				if string(data) == "ann" {
+					anns.Add(1)
+				}
+				return string(data), nil
+			}
+			table, err := consumer.NewTable(t.Context(), cl, "prices", key, consumer.JSON[int], consumer.MaxWait(5*time.Second))
+			require.NoError(t, err)
+			time.Sleep(6 * time.Minute) // an idle table is not behind
+			cut(true)
+			fl.put(price("bob", ""), price("cat", "3"))
+			require.NoError(t, fl.k.Compact(t.Context(), "prices"))
+			time.Sleep(away)
+			fl.put(price("cat", "4"))
+			require.NoError(t, fl.k.Compact(t.Context(), "prices"))
+			cut(false)
+			require.NoError(t, table.CaughtUp(within(t, time.Minute)))
+			require.Equal(t, map[string]int{"ann": 1, "cat": 4}, maps.Collect(table.All()))
+			require.NoError(t, table.Err())
+			require.Equal(t, loads, anns.Load())
+		}, fakebroker.TopicWith(prices))
+	}
+}
+
+func TestATableThatLoadsSlowlyWarnsAndIsLoadedOnce(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "prices", 0, 60)
+		cl, log := logging(t, fl.k, slog.LevelWarn)
+		defer cl.Close()
+		var calls atomic.Int64
+		slow := func(string, consumer.Headers, []byte) (int, error) {
+			time.Sleep(time.Second)
+			return int(calls.Add(1)), nil
+		}
+		table, err := consumer.NewTable(within(t, 2*time.Minute), cl, "prices", consumer.String, slow)
+		require.NoError(t, err)
+		time.Sleep(time.Minute)
+		require.NoError(t, table.Err())
+		require.EqualValues(t, 60, calls.Load())
+		require.Len(t, log.Lines("raise delete.retention.ms"), 1)
+	}, fakebroker.TopicWith(fakebroker.TopicSpec{Name: "prices", Partitions: 1,
+		Configs: map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "0"}}))
 }

@@ -90,6 +90,17 @@ func (d Decision) IsDead() bool { return d.Action == ToDeadLetter }
 // Stops reports whether the form ends.
 func (d Decision) Stops() bool { return d.Action == Stop }
 
+// Decoded decides for the result of a decoder outside of a handler. A record that cannot be decoded gets no retry.
+func Decoded(err error) Decision {
+	switch f := Classify(err); {
+	case err == nil:
+		return Decision{}
+	case f.Down:
+		return Decision{Action: AwaitOutage, Err: err, Wait: f.Delay}
+	}
+	return Decision{Action: Stop, Err: err}
+}
+
 // inPlace reports whether a record has one of its Attempts left.
 func (p *Policy) inPlace(f Failure, attempts, stage int) bool {
 	limit := p.Attempts
