@@ -49,8 +49,8 @@ type Consumer struct {
 	subscribed atomic.Pointer[topics.Subscription] // nil when partitions are assigned
 	unmatched  atomic.Pointer[topics.Subscription] // a pattern that matched no topic at the last check
 	dead       deadLetters
-	retrier    atomic.Pointer[retrier.Retrier] // of the running Run or pipe
-	retries    atomic.Pointer[Consumer]        // the consumer of the retry topics, while Run is running
+	retriers   retrier.Set              // of the running Run or pipe
+	retries    atomic.Pointer[Consumer] // the consumer of the retry topics, while Run is running
 	// retriesLock has the capacity 1, and is held by the call of Run that may set retries. The next call can begin
 	// while an earlier one is still closing its second consumer.
 	retriesLock   chan struct{}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -46,7 +45,7 @@ type Health struct {
 func (c *Consumer) Health() Health {
 	now := time.Now()
 	h := Health{Joined: !c.cfg.joins(), Reading: c.reader.Entered(), Stuck: c.progress.stuck(now)}
-	h.Outage = max(c.progress.outage(now), retrier.OutageOf(c.retrier.Load(), now))
+	h.Outage = c.progress.outage(now)
 	var ended error
 	switch {
 	case c.closing.Load():
@@ -60,7 +59,7 @@ func (c *Consumer) Health() Health {
 	if ended != nil {
 		h.Problems = append(h.Problems, "reading has ended: "+ended.Error())
 	}
-	h.Problems = append(h.Problems, c.retrier.Load().Problems()...)
+	h.Problems = append(h.Problems, c.retriers.Problems()...)
 	codes := c.subscribed.Load().Codes(c.cl.Topology())
 	for _, name := range slices.Sorted(maps.Keys(codes)) {
 		if code := codes[name]; code != errcode.None {

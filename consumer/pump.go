@@ -103,11 +103,6 @@ func (p *pump) Yield() {
 	}
 }
 
-func (p *pump) Retries() bool {
-	_, ok := p.sink.(*engine)
-	return ok
-}
-
 // fail ends the pump with an error. g.Mu is held.
 func (p *pump) fail(err error) {
 	p.failure = cmp.Or(p.failure, err)

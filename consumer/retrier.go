@@ -22,13 +22,7 @@ func init() {
 // Meanwhile Health has its problems. deadLetter is the dead-letter topic, or "".
 func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach func()) {
 	r.Log = c.cl.Logger().With("group", c.cfg.Group.ID+c.cfg.ShareGroup)
-	r.ReportOutage = func(tp TopicPartition, age time.Duration, err error) {
-		if err != nil {
-			c.noteOutage(tp, age, err)
-		} else {
-			c.noteOutageEnded(tp, age)
-		}
-	}
+	r.ReportOutage = func(tp TopicPartition, age time.Duration, err error) { reportOutage(c, tp, age, err) }
 	var warned sync.Once
 	r.LeavesOut = func(topic string) bool {
 		isRetryTopic := slices.ContainsFunc(r.Policy.Topics, func(t retry.Topic) bool { return t.Name == topic })
@@ -45,7 +39,7 @@ func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach f
 		r.Log.Warn("kafka consumer: the dead-letter topic is also an input, so a bad record goes round for ever",
 			"topic", deadLetter)
 	}
-	attached := c.retrier.CompareAndSwap(nil, r) // otherwise another call is reading, and this one gets ErrBusy
+	remove := c.retriers.Add(r)
 	ctx, cancel := context.WithCancel(c.life)
 	var check sync.WaitGroup
 	if deadLetter != "" {
@@ -61,10 +55,19 @@ func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach f
 	return func() {
 		cancel()
 		check.Wait()
-		if attached {
-			c.retrier.Store(nil)
+		remove()
+		if !c.retriers.Any() {
 			c.progress.endOutage()
 		}
+	}
+}
+
+// reportOutage reports that another system is down, or with a nil error that it is back.
+func reportOutage(c *Consumer, tp TopicPartition, age time.Duration, err error) {
+	if err != nil {
+		c.noteOutage(tp, age, err)
+	} else {
+		c.noteOutageEnded(tp, age)
 	}
 }
 

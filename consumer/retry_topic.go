@@ -3,14 +3,12 @@ package consumer
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 // RetryTopic adds one more attempt, after a delay of seconds to days. A record that has used up its Attempts is written to the
@@ -48,22 +46,6 @@ func (o *RunOptions) retries() []retry.Topic {
 // stageOf returns the index of the first RetryTopic with that name, or -1.
 func (o *RunOptions) stageOf(topic string) int {
 	return slices.IndexFunc(o.retries(), func(t retry.Topic) bool { return t.Name == topic })
-}
-
-func (o *RunOptions) validateRetryTopics() error {
-	for _, t := range o.retries() {
-		switch first := o.retries()[o.stageOf(t.Name)]; {
-		case !wire.ValidTopicName(t.Name):
-			return fmt.Errorf("consumer: Run: RetryTopic %q is not a legal topic name: up to 249 of [a-zA-Z0-9._-]", t.Name)
-		case t.Delay <= 0:
-			return fmt.Errorf("consumer: Run: RetryTopic %s has the delay %s, must be positive", t.Name, t.Delay)
-		case t.Name == o.DeadLetter:
-			return fmt.Errorf("consumer: Run: %s is both a RetryTopic and the DeadLetter topic: use two topics", t.Name)
-		case t.Delay != first.Delay:
-			return fmt.Errorf("consumer: Run: RetryTopic %s has the delays %s and %s: use one topic for each delay, or short waits queue behind long ones", t.Name, first.Delay, t.Delay)
-		}
-	}
-	return nil
 }
 
 // retryLetter builds the record for a retry topic, with its due time and stage in headers.

@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -100,7 +99,13 @@ func (o *RunOptions) apply(opts []RunOption) error {
 			f(o)
 		}
 	}
-	return cmp.Or(o.validate(), o.validateRetryTopics())
+	if err := o.validate(); err != nil {
+		return err
+	}
+	if err := retry.CheckTopics(o.retries(), o.DeadLetter); err != nil {
+		return fmt.Errorf("consumer: Run: %w", err)
+	}
+	return nil
 }
 
 func (o *RunOptions) validate() error {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -34,7 +33,6 @@ type queue struct {
 	ctx    context.Context // ends with close
 	cancel context.CancelCauseFunc
 	work   seam.Goroutines
-	runs   atomic.Int32 // running calls of Run
 
 	// Set by join.
 	member  *groupmember.ShareMember

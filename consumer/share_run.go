@@ -32,8 +32,6 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 	case o.Attempts != DefaultRunOptions().Attempts:
 		return errNoAttempts
 	}
-	c.queue.runs.Add(1)
-	defer c.queue.runs.Add(-1)
 	inner, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	s := &sharedRun{c: c, handle: handle}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"iter"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/decoding"
 )
 
 // Typed is a Consumer that decodes keys and values. All methods of the Consumer work on it too. NewTyped makes one.
@@ -12,7 +14,7 @@ type Typed[K, V any] struct {
 	*Consumer
 	key   Decoder[K]
 	value Decoder[V]
-	down  *decodeOutage
+	down  *decoding.Outage
 }
 
 // TypedRecord is a Record with its key and value decoded. The bytes are still in Raw, where null and empty differ.
@@ -29,7 +31,7 @@ type TypedRecord[K, V any] struct {
 //		return ship(ctx, r.Value)
 //	})
 func NewTyped[K, V any](c *Consumer, key Decoder[K], value Decoder[V]) *Typed[K, V] {
-	return &Typed[K, V]{c, key, value, &decodeOutage{}}
+	return &Typed[K, V]{c, key, value, &decoding.Outage{}}
 }
 
 // Run is Consumer.Run with decoded records. A record that cannot be decoded is not retried: it goes to the dead-letter
@@ -126,7 +128,7 @@ func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], 
 //
 // If a decoder reports an outage (see Unavailable), Decode tries again for about 10 s. Then it returns the error, and
 // moves the partition back to the record. So the loop may go on: the record and those after it come again, and are not
-// committed meanwhile. In a share group, release the record. In a handler of Run or txn.Session.Pipe, Decode does not
+// committed meanwhile. In a share group, release the record. In a handler of Run or of a pipe, Decode does not
 // wait: return its error.
 func (t *Typed[K, V]) Decode(r Record) (TypedRecord[K, V], error) {
 	return t.decodeWaiting(context.Background(), r, true)
@@ -135,20 +137,20 @@ func (t *Typed[K, V]) Decode(r Record) (TypedRecord[K, V], error) {
 // decodeWaiting implements Decode, and stops waiting when ctx ends. anyCaller means that the caller may be a handler of
 // Run or Pipe, which must not wait.
 func (t *Typed[K, V]) decodeWaiting(ctx context.Context, r Record, anyCaller bool) (out TypedRecord[K, V], err error) {
-	if !t.down.on.Load() {
+	if !t.down.On() {
 		out, err = t.decode(r)
 		if err == nil || !IsUnavailable(err) {
 			return out, err
 		}
 	}
-	if anyCaller && t.handlerRetries() {
+	if anyCaller && t.retriers.Any() {
 		if err == nil {
 			return t.decode(r)
 		}
 		return out, err
 	}
 	out = TypedRecord[K, V]{Raw: r}
-	err = t.down.waitOutOutage(ctx, t.Consumer, r, err, func() (err error) {
+	err = t.down.WaitOut(ctx, undecodedRecord(t.Consumer, r), err, func() (err error) {
 		out, err = t.decode(r)
 		return err
 	})

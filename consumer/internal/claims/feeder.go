@@ -15,8 +15,6 @@ type Feeder interface {
 	Check(w *StallWatch, now time.Time) (*Stall, string)
 	// Yield removes a feeder that stays installed between the calls that read. Others do nothing.
 	Yield()
-	// Retries reports whether the errors of its handlers are retried.
-	Retries() bool
 }
 
 // Install lets f deliver the records. The caller has the reader, and g.Mu is held.
@@ -85,11 +83,4 @@ func (g *Group) Receiver(batch *fetch.Reading, first, last int64) *Claim {
 	}
 	cl.noteDelivered(first, last)
 	return cl
-}
-
-// RetriesHandlers reports whether records go to a handler whose errors are retried: that of Run or of a pipe.
-func (g *Group) RetriesHandlers() bool {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	return (g.Feeder != nil && g.Feeder.Retries()) || (g.txn != nil && len(g.txn.watches) > 0)
 }

@@ -23,13 +23,12 @@ type Retrier struct {
 	// ReportOutage gets the age of an outage at its start and once a minute, with the error. At its end the error is nil.
 	ReportOutage func(tp client.TopicPartition, age time.Duration, err error)
 
-	failing atomic.Bool // state.Failing or an outage, so that a success needs no lock
+	failing atomic.Bool // state.Failing, so that a success needs no lock
 	missing atomic.Pointer[string]
 	gate    Gate
 
 	mu    sync.Mutex
 	state retry.State
-	down  time.Time // since when each decision has been to wait for another system; otherwise zero
 }
 
 // UseDefaults sets the policy of the forms that retry a plain error only on request.
@@ -40,10 +39,7 @@ func (r *Retrier) UseDefaults() {
 
 // Decide is retry.State.Decide.
 func (r *Retrier) Decide(whole retry.Failure, each []retry.Failure, call retry.Call) (all []retry.Decision) {
-	r.step(func(now time.Time) {
-		all = r.state.Decide(now, &r.Policy, whole, each, call)
-		r.followOutage(now, retry.Summarize(all).Down != nil)
-	})
+	r.step(func(now time.Time) { all = r.state.Decide(now, &r.Policy, whole, each, call) })
 	return all
 }
 
@@ -54,42 +50,15 @@ func (r *Retrier) DecideOne(err error, attempts int) (d retry.Decision) {
 		return d
 	}
 	f := retry.Classify(err)
-	r.step(func(now time.Time) {
-		d = r.state.DecideOne(now, &r.Policy, f, attempts, 0)
-		r.followOutage(now, d.Action == retry.AwaitOutage)
-	})
+	r.step(func(now time.Time) { d = r.state.DecideOne(now, &r.Policy, f, attempts, 0) })
 	return d
 }
 
 // Succeeded records that the handler has finished a record.
 func (r *Retrier) Succeeded() {
 	if r.failing.Load() {
-		r.step(func(now time.Time) {
-			r.state.Succeeded()
-			r.followOutage(now, false)
-		})
+		r.step(func(time.Time) { r.state.Succeeded() })
 	}
-}
-
-func (r *Retrier) followOutage(now time.Time, down bool) {
-	if !down {
-		r.down = time.Time{}
-	} else if r.down.IsZero() {
-		r.down = now
-	}
-}
-
-// OutageOf returns for how long the calls of r's handler have found another system down. r may be nil.
-func OutageOf(r *Retrier, now time.Time) time.Duration {
-	if r == nil {
-		return 0
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.down.IsZero() {
-		return 0
-	}
-	return now.Sub(r.down)
 }
 
 // step changes the state, and logs if an alarm is due.
@@ -100,7 +69,7 @@ func (r *Retrier) step(change func(now time.Time)) {
 		r.state.Rand = machine.NewRand(rand.Uint64())
 	}
 	change(now)
-	r.failing.Store(r.state.Failing() || !r.down.IsZero())
+	r.failing.Store(r.state.Failing())
 	alarm := r.state.Alarm(now)
 	r.mu.Unlock()
 	if alarm != "" {
@@ -111,11 +80,8 @@ func (r *Retrier) step(change func(now time.Time)) {
 // SetMissing records why no dead letter can be written, or with "" that one can.
 func (r *Retrier) SetMissing(problem string) { r.missing.Store(&problem) }
 
-// Problems returns the sentences for Health. r may be nil.
+// Problems returns the sentences for Health.
 func (r *Retrier) Problems() (list []string) {
-	if r == nil {
-		return nil
-	}
 	if missing := r.missing.Load(); missing != nil && *missing != "" {
 		list = append(list, *missing)
 	}

@@ -2,7 +2,6 @@ package retry
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/machine"
@@ -28,12 +27,6 @@ type Policy struct {
 	Released bool
 	// OutageAfter, if positive, is how many records in a row may be given up. Further failures count as an outage.
 	OutageAfter int
-}
-
-// Topic is a retry topic.
-type Topic struct {
-	Name  string
-	Delay time.Duration
 }
 
 // The defaults of all forms.
@@ -145,16 +138,4 @@ func (p *Policy) nextStage(d *Decision, delay time.Duration) {
 	}
 	d.Action, d.Topic = ToRetryTopic, t.Name
 	d.Late = d.Wait < t.Delay
-}
-
-// TopicFor returns the retry topic with the longest delay that fits into wait, or else the one with the shortest delay.
-func TopicFor(topics []Topic, wait time.Duration) Topic {
-	topics = slices.SortedFunc(slices.Values(topics), func(a, b Topic) int { return cmp.Compare(a.Delay, b.Delay) })
-	best := topics[0]
-	for _, t := range topics {
-		if t.Delay <= wait {
-			best = t
-		}
-	}
-	return best
 }

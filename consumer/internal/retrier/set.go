@@ -1,0 +1,42 @@
+package retrier
+
+import (
+	"slices"
+	"sync"
+)
+
+// Set has the retriers of the calls that read from one consumer. One call may begin while another is still ending. The
+// zero value is empty. It is safe for concurrent use.
+type Set struct {
+	mu   sync.Mutex
+	list []*Retrier
+}
+
+// Add adds r, until remove is called.
+func (s *Set) Add(r *Retrier) (remove func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.list = append(s.list, r)
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.list = slices.DeleteFunc(s.list, func(other *Retrier) bool { return other == r })
+	}
+}
+
+// Any reports whether records go to a handler whose errors are retried.
+func (s *Set) Any() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.list) > 0
+}
+
+// Problems returns those of all retriers.
+func (s *Set) Problems() (list []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.list {
+		list = append(list, r.Problems()...)
+	}
+	return list
+}
