@@ -22,7 +22,8 @@ func bill(ctx context.Context, cl *client.Client, api payments) error {
 	return c.Run(ctx, api.charge,
 		consumer.RetryTopic("billing-retry-1m", time.Minute),
 		consumer.RetryTopic("billing-retry-1h", time.Hour),
-		consumer.DeadLetter("billing-dead"))
+		consumer.DeadLetter("billing-dead"),
+		consumer.OutageAfter(10)) // if so many orders in a row fail, wait as for Unavailable
 }
 
 type payments struct {

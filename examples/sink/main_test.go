@@ -54,3 +54,35 @@ func TestGoodOrdersAreWrittenOnceAndBadOnesAreDeadLetters(t *testing.T) {
 		require.Len(t, dead, 2)
 	})
 }
+
+func TestAnOutageWithPlainErrorsCostsFewOrders(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 3), fakebroker.Topic("orders-dead", 1))
+		cl, err := client.New(client.Cluster(k))
+		require.NoError(t, err)
+		defer cl.Close()
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		for i := range 5000 {
+			order := producer.Record{Topic: "orders", Key: fmt.Append(nil, i), Value: []byte("{}")}
+			require.NoError(t, p.Submit(t.Context(), order, nil))
+		}
+		require.NoError(t, p.Close())
+
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		defer cancel()
+		up, rows := time.Now().Add(2*time.Minute), 0
+		err = sink(ctx, cl, func(_ context.Context, batch []Row) error {
+			if time.Now().Before(up) {
+				return errors.New("connection refused")
+			}
+			rows += len(batch)
+			return nil
+		})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		dead, err := k.Records("orders-dead", 0, 0)
+		require.NoError(t, err)
+		require.Len(t, dead, 10)
+		require.Equal(t, 4990, rows)
+	})
+}

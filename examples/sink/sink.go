@@ -26,5 +26,6 @@ func sink(ctx context.Context, cl *client.Client, insert func(context.Context, [
 	defer c.Close()
 	orders := consumer.NewTyped(c, consumer.String, consumer.JSON[Order])
 	return orders.RunBatches(ctx, insert,
-		consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"))
+		consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"),
+		consumer.OutageAfter(10)) // if so many orders in a row are refused, the database is probably down: wait for it
 }

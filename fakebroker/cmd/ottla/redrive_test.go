@@ -39,3 +39,18 @@ func TestRedriveShowsFirstAndSendsOnce(t *testing.T) {
 	require.Contains(t, errs, "no new dead letters")
 	require.ElementsMatch(t, []string{"book", "book", "lamp"}, sent())
 }
+
+func TestRedriveToARetryTopicTakesTheLettersOfOneGroup(t *testing.T) {
+	b := startBroker(t, fakebroker.Topic("again", 1), fakebroker.Topic("dead", 1))
+	for _, group := range []string{"g", "h"} {
+		code, _, errs := typed(t, "of "+group, "produce", "dead", "-H", "__dlq.errors.topic=orders",
+			"-H", "__dlq.errors.group="+group)
+		require.Zero(t, code, errs)
+	}
+	require.Contains(t, fails(t, cli.ExitFailed, "redrive", "dead", "--to", "again", "--execute"), "--failed-in")
+	succeeds(t, "redrive", "dead", "--to", "again", "--failed-in", "h", "-g", "for-h", "--execute")
+	records, err := b.Records("again", 0, 0)
+	require.NoError(t, err)
+	require.Len(t, records, 1)
+	require.Equal(t, "of h", string(records[0].Value))
+}
