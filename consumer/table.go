@@ -17,7 +17,8 @@ import (
 //
 // The table is loaded again in the background if the topic is replaced or truncated, or retention removes unread
 // records. So it is after it has been behind for longer than delete.retention.ms, and 10 s at least: compaction may have
-// removed a tombstone. It has its old rows until then, and Err says so.
+// removed a tombstone. It has its old rows until then, and Err says so. Without the ACL DescribeConfigs on the topic,
+// the table assumes that tombstones are kept for a day.
 //
 // New partitions are found within metadata.max.age.ms, or by CaughtUp. If a key has records in several partitions,
 // their timestamps decide.
