@@ -48,7 +48,7 @@ func (c *Consumer) abandon() {
 		r.abandon()
 	}
 	if c.queue != nil {
-		c.queue.cancel(errAbandoned)
+		c.queue.Abandon(errAbandoned)
 	}
 	if c.group != nil {
 		c.group.Abandon()
@@ -87,7 +87,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 		lost, left = c.group.Close(ctx, leave)
 	}
 	if c.queue != nil {
-		lost = c.queue.close(ctx)
+		lost = c.queue.Close(ctx)
 	}
 	if c.topics != nil {
 		c.topics.Close()

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
+	"github.com/ottla-kafka/ottla/consumer/internal/share"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -28,8 +29,8 @@ type Consumer struct {
 	driver    *fetch.Driver
 	reader    *fetch.Reader
 
-	group       *claims.Group // nil without a group.id
-	queue       *queue        // set in a share group, which does not fetch through driver and reader
+	group       *claims.Group   // nil without a group.id
+	queue       *share.Consumer // set in a share group, which does not fetch through driver and reader
 	progress    progress
 	stopReports func()           // stops reporting lag and health to the client
 	topics      *topics.Follower // set when whole topics are read without a group
@@ -108,7 +109,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 		c.deliveries = newDeliverer(c)
 	}
 	if cfg.ShareGroup != "" {
-		c.queue = newQueue(c)
+		c.queue = newShareConsumer(c)
 		c.warnIfMissing(cfg.names())
 		c.attach()
 		return c, nil

@@ -143,5 +143,5 @@ func (c *Consumer) Confirm(ctx context.Context) error {
 	case c.queue == nil:
 		return errNoDeliveries
 	}
-	return c.queue.confirm(ctx)
+	return c.queue.Confirm(ctx)
 }

@@ -67,7 +67,7 @@ package consumer
 //   - To drain a claim is to stop delivering its records, and to wait for those in progress.
 //   - An engine is one call of Run, RunBatches or Serve. An intake lets transactions commit the offsets.
 //   - A streak is consecutive records that one worker of Run processes in a row; see package internal/streak.
-//   - A queue is the consumer of a share group. It has no claims and no engine.
+//   - The consumer of a share group is in package internal/share. It has no claims and no engine.
 //
 // Invariants: a commit never passes a record that is not done. A partition is released only after its drain and its
 // final commit. Group.Mu is never held while the application's code runs.

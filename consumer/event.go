@@ -190,3 +190,8 @@ func (c *Consumer) warnDeadLetter(e *Event) {
 	c.cl.Logger().Warn("kafka consumer: a record could not be processed and is in the dead-letter topic", "topic", e.Topic, "partition", e.Partition,
 		"text", e.text(), "records", records)
 }
+
+// note reports an event, in order with all others. It does not block.
+func (c *Consumer) note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
+	c.driver.Notify(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere, Reason: reason, Err: err})
+}

@@ -51,7 +51,7 @@ func (c *Consumer) Health() Health {
 	case c.closing.Load():
 		return Health{Problems: []string{ErrClosed.Error()}}
 	case c.queue != nil:
-		h.Joined, h.Reading, ended = c.queue.health()
+		h.Joined, h.Reading, ended = c.queue.Health()
 	case c.group != nil:
 		h.Joined, ended = c.group.Health()
 		h.Problems = c.group.Problems()
@@ -107,10 +107,4 @@ func (h *Health) addRetries(r *Consumer) {
 	for _, problem := range of.Problems {
 		h.Problems = append(h.Problems, "retry topics: "+problem)
 	}
-}
-
-func (q *queue) health() (joined, reading bool, ended error) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.member != nil && q.member.Context().Err() == nil && len(q.sessions) > 0, len(q.readers) > 0, q.err
 }

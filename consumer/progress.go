@@ -55,7 +55,8 @@ func (c *Consumer) watch() {
 			checkPattern(c)
 		}
 		noPartitions := len(codes) > 0 && len(parts) == 0
-		if samples%idleSamples == 0 && noPartitions && !c.fetchesQueue() {
+		fetchesShared := c.queue != nil && c.queue.Fetches()
+		if samples%idleSamples == 0 && noPartitions && !fetchesShared {
 			c.cl.RefreshMetadata() // without fetches, nothing else would notice a deleted topic
 		}
 	}
@@ -77,24 +78,6 @@ func checkPattern(c *Consumer) {
 	case c.unmatched.Swap(s) != s:
 		c.cl.Logger().Warn("kafka consumer: "+s.NoMatch(), "group", c.cfg.Group.ID)
 	}
-}
-
-// fetchesQueue reports whether this member of a share group has partitions and is being read.
-func (c *Consumer) fetchesQueue() bool {
-	if c.queue == nil {
-		return false
-	}
-	q := c.queue
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for _, s := range q.sessions {
-		for _, p := range s.parts {
-			if p.wanted {
-				return len(q.readers) > 0
-			}
-		}
-	}
-	return false
 }
 
 // pausedByProgram reports whether a partition waits on purpose: for Resume, for its batch to fill, or until its next

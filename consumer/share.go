@@ -3,8 +3,9 @@ package consumer
 import (
 	"context"
 	"errors"
-	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/share"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -22,34 +23,48 @@ var errExplicit = errors.New("consumer: share.acknowledgement.mode is explicit, 
 // share.auto.offset.reset of the group changes that.
 func ShareGroup(id string) Option { return func(c *Config) { c.ShareGroup = id } }
 
-// acquired is the acknowledger of one record of a share group.
-type acquired struct{ l *acquisition }
-
-func (a acquired) context() context.Context { return a.l.Item.part.s.q.ctx }
-
-func (a acquired) acknowledge(_ ticket, kind machine.AnswerKind) {
-	q := a.l.Item.part.s.q
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.acknowledge(time.Now(), a.l, kind)
+func newShareConsumer(c *Consumer) *share.Consumer {
+	cfg := &c.cfg
+	return share.New(share.Config{
+		Client: c.cl, Group: cfg.ShareGroup, Subscribed: &c.subscribed, Rack: cfg.Rack,
+		AcquireMode: cfg.Group.AcquireMode, MaxPollRecords: cfg.MaxPollRecords,
+		Grows:    cfg.Group.AcquireMode == "auto" && cfg.MaxPollRecords == DefaultConfig().MaxPollRecords,
+		MinBytes: cfg.MinBytes, MaxBytes: int(cfg.machine(c.cl.Config()).MaxBytes), FitMaxBytes: cfg.fitsMaxBytes(),
+		MaxResponse: cfg.MaxBytes + cfg.MaxPartitionBytes, MaxDecompressed: cfg.MaxDecompressed, CheckCRC: cfg.CheckCRC,
+		MaxWait: cfg.MaxWait, MaxPollInterval: cfg.Group.MaxPollInterval, CloseDrain: claims.CloseDrain,
+		Note: c.note, OnSubscribe: c.warnIfMissing, Refused: answerError,
+		NewRecords: func() share.Records { return &acquiredRecords{c: c} },
+		Corrupt: func(tp TopicPartition, offset, next int64, cause error) error {
+			return &CorruptError{tp, offset, next, cause}
+		},
+	})
 }
 
-func sharedDelivery(l *acquisition, r *Record) Delivery {
-	return Delivery{Record: *r, Count: int(l.Item.count), from: acquired{l}}
+// acquired is the acknowledger of one record of a share group.
+type acquired struct{ l *share.Acquisition }
+
+func (a acquired) context() context.Context { return share.ContextOf(a.l) }
+
+func (a acquired) acknowledge(_ ticket, kind machine.AnswerKind) {
+	share.Acknowledge(a.l, kind)
+}
+
+func sharedDelivery(l *share.Acquisition, r *Record) Delivery {
+	return Delivery{Record: *r, Count: share.Count(l), from: acquired{l}}
 }
 
 // sharedDeliveries implements Deliveries for a share group.
 func sharedDeliveries(ctx context.Context, c *Consumer, yield func(Delivery, error) bool) error {
-	reader := &shareReader{autoAck: c.cfg.Group.AcknowledgementMode == "implicit"}
-	return c.queue.read(ctx, reader, func(l *acquisition, r *Record) (machine.AnswerKind, bool) {
+	reader := &share.Reader{AutoAck: c.cfg.Group.AcknowledgementMode == "implicit"}
+	return readShared(ctx, c, reader, func(l *share.Acquisition, r *Record) (machine.AnswerKind, bool) {
 		return acceptIf(yield(sharedDelivery(l, r), nil))
 	})
 }
 
 // pollShared implements PollDeliveries for a share group.
 func pollShared(ctx context.Context, c *Consumer, n int) (list []Delivery, err error) {
-	reader := &shareReader{most: n, waitsOnce: true}
-	err = c.queue.read(ctx, reader, func(l *acquisition, r *Record) (machine.AnswerKind, bool) {
+	reader := &share.Reader{Most: n, WaitsOnce: true}
+	err = readShared(ctx, c, reader, func(l *share.Acquisition, r *Record) (machine.AnswerKind, bool) {
 		list = append(list, sharedDelivery(l, r))
 		return machine.Release, len(list) < n // the reader acknowledges nothing
 	})
@@ -63,7 +78,10 @@ func pollShared(ctx context.Context, c *Consumer, n int) (list []Delivery, err e
 func (c *Consumer) sharedRecords(ctx context.Context, yield func(Record, error) bool) {
 	err := errExplicit
 	if c.cfg.Group.AcknowledgementMode != "explicit" {
-		err = c.queue.read(ctx, &shareReader{autoAck: true}, func(_ *acquisition, r *Record) (machine.AnswerKind, bool) { return acceptIf(yield(*r, nil)) })
+		reader := &share.Reader{AutoAck: true}
+		err = readShared(ctx, c, reader, func(_ *share.Acquisition, r *Record) (machine.AnswerKind, bool) {
+			return acceptIf(yield(*r, nil))
+		})
 	}
 	if err != nil {
 		yield(Record{}, err)

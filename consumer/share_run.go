@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+	"github.com/ottla-kafka/ottla/consumer/internal/share"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -44,22 +45,14 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 		workers.Go(func() { // ends with inner
 			err := fmt.Errorf("consumer: Run: %w", errNoReturn)
 			defer func() { stop(err) }()
-			r := &shareReader{autoAck: true, most: o.Buffer, parent: ctx}
-			err = c.queue.read(inner, r, func(l *acquisition, rec *Record) (machine.AnswerKind, bool) {
-				return s.process(r.ctx, rec, int(l.Item.count)), true
+			r := &share.Reader{AutoAck: true, Most: o.Buffer, Parent: ctx}
+			err = readShared(inner, c, r, func(l *share.Acquisition, rec *Record) (machine.AnswerKind, bool) {
+				return s.process(r.Context(), rec, share.Count(l)), true
 			})
 		})
 	}
 	workers.Wait()
 	return context.Cause(inner)
-}
-
-// awaitClosing waits until the consumer begins to close, or ctx ends.
-func (q *queue) awaitClosing(ctx context.Context) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for !q.closing && q.changed.Wait(ctx, &q.mu) == nil {
-	}
 }
 
 // sharedRun is what the workers of one Run in a share group have in common.
@@ -89,7 +82,7 @@ func (s *sharedRun) process(ctx context.Context, r *Record, delivery int) machin
 	defer cancel()
 	go func() { // ends with this call
 		defer cancel()
-		s.c.queue.awaitClosing(waiting)
+		s.c.queue.AwaitClosing(waiting)
 	}()
 	d = s.retrier.WaitOut(waiting, d, call, r.TopicPartition())
 	switch d.Action {

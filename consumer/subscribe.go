@@ -13,7 +13,7 @@ import (
 // not block. If the consumer was made with Assign, the error matches ErrNoGroup.
 func (c *Consumer) Subscribe(topics ...string) error {
 	if c.queue != nil {
-		return c.queue.subscribe(topics)
+		return c.queue.Subscribe(topics)
 	}
 	for _, t := range topics {
 		if err := (Assignment{TopicPartition: TopicPartition{Topic: t}}).valid(); err != nil && c.topics != nil {
@@ -99,7 +99,7 @@ func (c ClaimInfo) String() string {
 func (c *Consumer) Membership() Membership {
 	switch {
 	case c.queue != nil:
-		return c.queue.membership()
+		return Membership{Group: c.cfg.ShareGroup, Generation: groupmember.Generation{ID: -1, MemberID: c.queue.MemberID()}}
 	case c.group == nil:
 		return Membership{}
 	}

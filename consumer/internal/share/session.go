@@ -1,4 +1,4 @@
-package consumer
+package share
 
 import (
 	"cmp"
@@ -6,24 +6,26 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A shareSession fetches records from one broker and sends it the acknowledgements. It has one request in flight at
-// most, because each needs the next session epoch. queue.mu protects its fields.
-type shareSession struct {
-	q      *queue
+// A session fetches records from one broker and sends it the acknowledgements. It has one request in flight at
+// most, because each needs the next session epoch. Consumer.mu protects its fields.
+type session struct {
+	c      *Consumer
 	broker int32
 	wake   chan struct{}          // capacity 1
 	codecs *compress.Decompressor // used only by the session's goroutine
 
-	parts []*sharedPart // sorted by topic id and partition
-	epoch int32         // of the next request; 0 begins a session
+	parts []*partition // sorted by topic id and partition
+	epoch int32        // of the next request; 0 begins a session
 	over  bool
 
 	due            time.Time // when to send acknowledgements without a fetch; zero if none wait
@@ -36,12 +38,12 @@ type shareSession struct {
 	window seam.Window // of the last response; used only by the session's goroutine
 }
 
-// A sharedPart is a partition in a session.
-type sharedPart struct {
+// A partition is a partition in a session.
+type partition struct {
 	machine.Loans[acquisitionInfo]
-	TopicPartition
+	client.TopicPartition
 	id     wire.UUID
-	s      *shareSession
+	s      *session
 	wanted bool             // it is assigned, and this broker leads it
 	known  bool             // the broker's session has it
 	sent   []machine.Answer // acknowledgements in the request in flight
@@ -50,20 +52,22 @@ type sharedPart struct {
 // ackLinger is how long acknowledgements wait for more of them, or for a fetch that can carry them.
 const ackLinger = 5 * time.Millisecond
 
-func (s *shareSession) find(id wire.UUID, index int32) (int, bool) {
-	return slices.BinarySearchFunc(s.parts, index, func(p *sharedPart, index int32) int { return cmp.Or(p.id.Compare(id), cmp.Compare(p.Partition, index)) })
+func (s *session) find(id wire.UUID, index int32) (int, bool) {
+	return slices.BinarySearchFunc(s.parts, index, func(p *partition, index int32) int {
+		return cmp.Or(p.id.Compare(id), cmp.Compare(p.Partition, index))
+	})
 }
 
 // part returns the session's state of a partition, and creates it if necessary.
-func (s *shareSession) part(id wire.UUID, tp TopicPartition) *sharedPart {
+func (s *session) part(id wire.UUID, tp client.TopicPartition) *partition {
 	i, found := s.find(id, tp.Partition)
 	if !found {
-		s.parts = slices.Insert(s.parts, i, &sharedPart{TopicPartition: tp, id: id, s: s})
+		s.parts = slices.Insert(s.parts, i, &partition{TopicPartition: tp, id: id, s: s})
 	}
 	return s.parts[i]
 }
 
-func (s *shareSession) wakeUp() {
+func (s *session) wakeUp() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -71,7 +75,7 @@ func (s *shareSession) wakeUp() {
 }
 
 // scheduleAck counts a new acknowledgement, and makes sure that it is sent within ackLinger.
-func (s *shareSession) scheduleAck(now time.Time, kind machine.AnswerKind) {
+func (s *session) scheduleAck(now time.Time, kind machine.AnswerKind) {
 	s.given++
 	if s.due.IsZero() || kind == machine.Renew {
 		s.due = now.Add(ackLinger)
@@ -80,62 +84,62 @@ func (s *shareSession) scheduleAck(now time.Time, kind machine.AnswerKind) {
 }
 
 // run is the session's goroutine.
-func (s *shareSession) run() {
-	q := s.q
+func (s *session) run() {
+	c := s.c
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for q.ctx.Err() == nil && !(q.ending && s.epoch == 0) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for c.ctx.Err() == nil && !(c.ending && s.epoch == 0) {
 		req, wait := s.next(time.Now())
 		covered := s.settled
 		if s.due.IsZero() {
 			covered = s.given
 		}
 		if req != nil {
-			q.mu.Unlock()
+			c.mu.Unlock()
 			s.exchange(req)
-			q.mu.Lock()
+			c.mu.Lock()
 		} else if covered == s.settled {
 			timer.Reset(wait)
 			s.sleep(timer)
 		}
 		if covered > s.settled {
 			s.settled = covered
-			q.changed.Notify()
+			c.changed.Notify()
 		}
 	}
 	s.over = true
-	s.reset(ErrClosed)
+	s.reset(fetch.ErrClosed)
 }
 
-// sleep releases q.mu until there may be something to send.
-func (s *shareSession) sleep(timer *time.Timer) {
-	s.q.resting++
-	s.q.mu.Unlock()
+// sleep releases c.mu until there may be something to send.
+func (s *session) sleep(timer *time.Timer) {
+	s.c.resting++
+	s.c.mu.Unlock()
 	select {
 	case <-s.wake:
 	case <-timer.C:
-	case <-s.q.ctx.Done():
+	case <-s.c.ctx.Done():
 	}
-	s.q.mu.Lock()
-	s.q.resting--
+	s.c.mu.Lock()
+	s.c.resting--
 }
 
 // next returns the request to send now, or nil and the longest time to wait.
-func (s *shareSession) next(now time.Time) (message.Request, time.Duration) {
-	q := s.q
-	if q.ending {
-		s.gather((*sharedPart).Answers)
+func (s *session) next(now time.Time) (message.Request, time.Duration) {
+	c := s.c
+	if c.ending {
+		s.gather((*partition).Answers)
 		return s.acknowledge(-1, false), 0
 	}
-	if s.gather((*sharedPart).Renewals) {
+	if s.gather((*partition).Renewals) {
 		return s.acknowledge(s.epoch, true), 0
 	}
-	fast := q.pace.Fast(now)
-	maxRecords := q.fetchCount()
+	fast := c.pace.Fast(now)
+	maxRecords := c.fetchCount()
 	wait := time.Hour
-	if !slices.ContainsFunc(s.parts, func(p *sharedPart) bool { return p.wanted }) {
+	if !slices.ContainsFunc(s.parts, func(p *partition) bool { return p.wanted }) {
 		maxRecords = 0
 	} else if now.Before(s.rest) {
 		maxRecords, wait = 0, s.rest.Sub(now)
@@ -144,8 +148,10 @@ func (s *shareSession) next(now time.Time) (message.Request, time.Duration) {
 		return nil, min(wait, s.due.Sub(now))
 	}
 	s.due = time.Time{}
-	hasAcks := s.gather((*sharedPart).Answers)
-	s.parts = slices.DeleteFunc(s.parts, func(p *sharedPart) bool { return !p.wanted && !p.known && p.Len()+len(p.sent) == 0 })
+	hasAcks := s.gather((*partition).Answers)
+	s.parts = slices.DeleteFunc(s.parts, func(p *partition) bool {
+		return !p.wanted && !p.known && p.Len()+len(p.sent) == 0
+	})
 	switch {
 	case maxRecords > 0:
 		return s.fetch(maxRecords, fast, hasAcks), 0
@@ -156,7 +162,7 @@ func (s *shareSession) next(now time.Time) (message.Request, time.Duration) {
 }
 
 // gather moves each partition's acknowledgements or renewals into its sent list, and reports whether there are any.
-func (s *shareSession) gather(of func(*sharedPart) []machine.Answer) (some bool) {
+func (s *session) gather(of func(*partition) []machine.Answer) (some bool) {
 	for _, p := range s.parts {
 		p.sent = of(p)
 		some = some || len(p.sent) > 0
@@ -166,20 +172,20 @@ func (s *shareSession) gather(of func(*sharedPart) []machine.Answer) (some bool)
 
 // reset ends the share session. Its acquired records are lost, and its pending acknowledgements fail. The next fetch
 // opens a new session.
-func (s *shareSession) reset(err error) {
+func (s *session) reset(err error) {
 	cause := err
-	if err != ErrClosed {
+	if err != fetch.ErrClosed {
 		cause = lockLost{fmt.Errorf("the session with broker %d has ended: %w", s.broker, err)}
 	}
 	for _, p := range s.parts {
-		s.q.unconfirmed(p, append(p.sent, p.Answers()...), cause)
+		s.c.unconfirmed(p, append(p.sent, p.Answers()...), cause)
 		p.sent, p.known = nil, false
 		for l := range p.All {
-			s.q.lose(l, cause)
+			s.c.lose(l, cause)
 		}
 	}
 	s.epoch = 0
 	s.due = time.Time{}
 	s.settled = s.given
-	s.q.changed.Notify()
+	s.c.changed.Notify()
 }

@@ -1,4 +1,4 @@
-package consumer
+package share
 
 import (
 	"slices"
@@ -6,15 +6,16 @@ import (
 
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-func (s *shareSession) acknowledge(epoch int32, renew bool) message.Request {
+func (s *session) acknowledge(epoch int32, renew bool) message.Request {
 	req := message.NewShareAcknowledgeRequest()
-	req.GroupId = &s.q.group
-	req.MemberId = new(s.q.member.ID())
+	req.GroupId = &s.c.cfg.Group
+	req.MemberId = new(s.c.member.ID())
 	req.ShareSessionEpoch = epoch
 	req.IsRenewAck = renew
 	for _, p := range s.parts {
@@ -39,16 +40,16 @@ func ackBatches[T message.ShareAcknowledgeRequestAcknowledgementBatch | message.
 	return out
 }
 
-func (s *shareSession) fetch(maxRecords int, fast, hasAcks bool) message.Request {
-	c := &s.q.c.cfg
+func (s *session) fetch(maxRecords int, fast, hasAcks bool) message.Request {
+	cfg := &s.c.cfg
 	req := message.NewShareFetchRequest()
-	req.GroupId = &s.q.group
-	req.MemberId = new(s.q.member.ID())
+	req.GroupId = &s.c.cfg.Group
+	req.MemberId = new(s.c.member.ID())
 	req.ShareSessionEpoch = s.epoch
-	req.MaxWaitMs, req.MinBytes = int32(s.maxWait(hasAcks).Milliseconds()), int32(c.MinBytes)
+	req.MaxWaitMs, req.MinBytes = int32(s.maxWait(hasAcks).Milliseconds()), int32(cfg.MinBytes)
 	req.MaxBytes = s.maxBytes()
 	req.MaxRecords, req.BatchSize = int32(maxRecords), int32(maxRecords)
-	if mode := c.Group.AcquireMode; mode == "record_limit" || (mode == "auto" && !fast) {
+	if mode := cfg.AcquireMode; mode == "record_limit" || (mode == "auto" && !fast) {
 		req.ShareAcquireMode = 1
 	}
 	for _, p := range s.parts {
@@ -62,7 +63,8 @@ func (s *shareSession) fetch(maxRecords int, fast, hasAcks bool) message.Request
 			p.known = true
 		}
 		if p.known && !p.wanted {
-			req.ForgottenTopicsData = append(req.ForgottenTopicsData, message.ShareFetchRequestForgottenTopic{TopicId: p.id, Partitions: []int32{p.Partition}})
+			req.ForgottenTopicsData = append(req.ForgottenTopicsData,
+				message.ShareFetchRequestForgottenTopic{TopicId: p.id, Partitions: []int32{p.Partition}})
 			p.known = false
 		}
 	}
@@ -71,11 +73,11 @@ func (s *shareSession) fetch(maxRecords int, fast, hasAcks bool) message.Request
 
 // maxBytes returns the MaxBytes of the next ShareFetch. Its records are locked while they travel, so on a thin link it
 // must be small. It never grows, since the number of records is the limit on a fast link.
-func (s *shareSession) maxBytes() int32 {
-	c := &s.q.c.cfg
-	limit := int(c.machine(s.q.c.cl.Config()).MaxBytes)
-	if c.fitsMaxBytes() {
-		limit = min(limit, max(s.window.Size(limit), c.MinBytes))
+func (s *session) maxBytes() int32 {
+	cfg := &s.c.cfg
+	limit := cfg.MaxBytes
+	if cfg.FitMaxBytes {
+		limit = min(limit, max(s.window.Size(limit), cfg.MinBytes))
 	}
 	return int32(limit)
 }
@@ -83,20 +85,21 @@ func (s *shareSession) maxBytes() int32 {
 // maxWait returns the MaxWaitMs of the next ShareFetch. Acknowledgements and renewals cannot be sent while a fetch
 // waits. Yet the broker may need them before it can deliver more, because a partition has a limited number of locks. So
 // while the member has records, the wait starts at 1 ms and doubles.
-func (s *shareSession) maxWait(hasAcks bool) time.Duration {
-	most := min(s.q.c.cfg.MaxWait, s.q.lock/10)
-	if hasAcks || slices.ContainsFunc(s.parts, func(p *sharedPart) bool { return p.Len() > 0 }) {
+func (s *session) maxWait(hasAcks bool) time.Duration {
+	most := min(s.c.cfg.MaxWait, s.c.lock/10)
+	if hasAcks || slices.ContainsFunc(s.parts, func(p *partition) bool { return p.Len() > 0 }) {
 		return clientmachine.Backoff{First: min(time.Millisecond, most), Most: most}.Exact(s.empty + 1)
 	}
 	return most
 }
 
 // send sends a request without retries, because a retry would need another session epoch.
-func (s *shareSession) send(req message.Request) (message.Response, error) {
-	c := s.q.c
+func (s *session) send(req message.Request) (message.Response, error) {
+	cfg := &s.c.cfg
 	got := make(chan seam.Reply, 1)
-	seam.Issue(c.cl, s.broker, s.q.lane, &seam.Call{Key: req.Key(), MinVersion: 2, Append: req.AppendTo, MaxResponse: c.cfg.MaxBytes + c.cfg.MaxPartitionBytes,
-		Timeout: c.cfg.MaxWait + c.cl.Config().RequestTimeout, Done: func(r seam.Reply) { got <- r }})
+	seam.Issue(cfg.Client, s.broker, s.c.lane, &seam.Call{Key: req.Key(), MinVersion: 2, Append: req.AppendTo,
+		MaxResponse: cfg.MaxResponse, Timeout: cfg.MaxWait + cfg.Client.Config().RequestTimeout,
+		Done: func(r seam.Reply) { got <- r }})
 	select {
 	case r := <-got:
 		if r.Written {
@@ -105,12 +108,12 @@ func (s *shareSession) send(req message.Request) (message.Response, error) {
 		if r.Err != nil {
 			return nil, r.Err
 		}
-		if m := seam.MeterOf(c.cl); req.Key() == wire.KeyShareFetch {
+		if m := seam.MeterOf(cfg.Client); req.Key() == wire.KeyShareFetch {
 			m.FetchLatency.Add(r.Latency)
 			m.FetchedBytes.Add(int64(len(r.Body)))
 		}
 		return seam.Answer(req, r)
-	case <-s.q.ctx.Done():
-		return nil, ErrClosed
+	case <-s.c.ctx.Done():
+		return nil, fetch.ErrClosed
 	}
 }

@@ -1,4 +1,4 @@
-package consumer
+package share
 
 import (
 	"errors"
@@ -15,34 +15,34 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// A shareResult is one partition of a ShareFetch or ShareAcknowledge response.
-type shareResult struct {
+// A result is one partition of a ShareFetch or ShareAcknowledge response.
+type result struct {
 	id      wire.UUID
 	index   int32
 	refused error // error of the acknowledgements
 	failed  error // error of the fetch
-	walk
+	Walk
 }
 
 // exchange sends a request and applies its response to the session. No lock is held.
-func (s *shareSession) exchange(req message.Request) {
-	q, sent := s.q, time.Now()
+func (s *session) exchange(req message.Request) {
+	c, sent := s.c, time.Now()
 	resp, err := s.send(req)
-	var results []shareResult
+	var results []result
 	var lock time.Duration
 	if err == nil {
 		results, lock, err = s.results(resp)
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if err != nil {
 		s.reset(err)
-		s.backOff(TopicPartition{}, err)
+		s.backOff(client.TopicPartition{}, err)
 		return
 	}
 	s.epoch = max(s.epoch+1, 1)
 	if lock > 0 {
-		q.lock = lock
+		c.lock = lock
 	}
 	if ack, ok := req.(*message.ShareAcknowledgeRequest); !ok {
 		s.empty++
@@ -67,13 +67,14 @@ func (s *shareSession) exchange(req message.Request) {
 }
 
 // results decodes a response. An error applies to the whole share session. No lock is held.
-func (s *shareSession) results(resp message.Response) (all []shareResult, lock time.Duration, err error) {
+func (s *session) results(resp message.Response) (all []result, lock time.Duration, err error) {
 	switch r := resp.(type) {
 	case *message.ShareAcknowledgeResponse:
 		lock, err = time.Duration(r.AcquisitionLockTimeoutMs)*time.Millisecond, brokerError(r.ErrorCode, r.ErrorMessage)
 		for _, t := range r.Responses {
 			for _, p := range t.Partitions {
-				all = append(all, shareResult{id: t.TopicId, index: p.PartitionIndex, refused: brokerError(p.ErrorCode, p.ErrorMessage)})
+				all = append(all, result{id: t.TopicId, index: p.PartitionIndex,
+					refused: brokerError(p.ErrorCode, p.ErrorMessage)})
 			}
 		}
 	case *message.ShareFetchResponse:
@@ -81,7 +82,8 @@ func (s *shareSession) results(resp message.Response) (all []shareResult, lock t
 		until := time.Now().Add(lock)
 		for _, t := range r.Responses {
 			for _, p := range t.Partitions {
-				all = append(all, shareResult{t.TopicId, p.PartitionIndex, brokerError(p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage),
+				all = append(all, result{t.TopicId, p.PartitionIndex,
+					brokerError(p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage),
 					brokerError(p.ErrorCode, p.ErrorMessage), s.unpack(t.TopicId, &p, until)})
 			}
 		}
@@ -100,34 +102,34 @@ func brokerError(number int16, text *string) error {
 }
 
 // settle applies the result of the acknowledgements or renewals that were sent for a partition.
-func (s *shareSession) settle(p *sharedPart, sent time.Time, refused error) {
-	q, acks := s.q, p.sent
+func (s *session) settle(p *partition, sent time.Time, refused error) {
+	c, acks := s.c, p.sent
 	p.sent = nil
 	switch taken := errors.Is(refused, errcode.InvalidRecordState); {
 	case len(acks) == 0:
 	case acks[0].Kind == machine.Renew && refused == nil:
-		p.Renewed(sent.Add(q.lock))
+		p.Renewed(sent.Add(c.lock))
 	case acks[0].Kind == machine.Renew && taken:
 		acquisitions := p.Renewed(time.Time{})
-		q.work.Go(func() { q.notRenewed(acquisitions, refused) }) // ends with one request
+		c.work.Go(func() { c.notRenewed(acquisitions, refused) }) // ends with one request
 	case refused == nil:
-		seam.MeterOf(q.c.cl).Commits.Add(1)
+		seam.MeterOf(c.cfg.Client).Commits.Add(1)
 	case taken:
-		q.unconfirmed(p, acks, fmt.Errorf("%w: %w", q.timedOut(), refused))
+		c.unconfirmed(p, acks, fmt.Errorf("%w: %w", c.timedOut(), refused))
 	default:
 		for _, l := range p.Renewed(time.Time{}) {
-			q.lose(l, lockLost{refused})
+			c.lose(l, lockLost{refused})
 		}
-		q.unconfirmed(p, acks, refused)
+		c.unconfirmed(p, acks, refused)
 	}
 }
 
 // addAcquired queues the records that a response has acquired from a partition, and handles its fetch error.
-func (s *shareSession) addAcquired(p *sharedPart, r shareResult) {
-	q := s.q
+func (s *session) addAcquired(p *partition, r result) {
+	c := s.c
 	if errors.Is(r.failed, errcode.NotLeaderOrFollower) { // acquisition locks do not survive a leader change
 		for l := range p.All {
-			q.lose(l, lockLost{r.failed})
+			c.lose(l, lockLost{r.failed})
 		}
 	}
 	if r.failed != nil {
@@ -137,45 +139,49 @@ func (s *shareSession) addAcquired(p *sharedPart, r shareResult) {
 		p.Say(a)
 		s.scheduleAck(time.Now(), a.Kind)
 		if a.Kind == machine.Release { // each further fetch would raise the batch's delivery count, up to the limit
-			q.fail(fmt.Errorf("share group %s: %w; they are released for other members", q.group, &CorruptError{p.TopicPartition, a.First, a.Last + 1, r.unread}))
+			unread := c.cfg.Corrupt(p.TopicPartition, a.First, a.Last+1, r.unread)
+			c.corrupt = c.corrupt || c.err == nil // fail keeps the first error
+			c.fail(fmt.Errorf("share group %s: %w; they are released for other members", c.cfg.Group, unread))
 		}
 	}
 	if len(r.acquisitions) == 0 {
 		return
 	}
 	for _, stale := range p.Add(r.acquisitions) {
-		q.lose(stale, lockLost{errors.New("the broker has delivered the record again")})
+		c.lose(stale, lockLost{errors.New("the broker has delivered the record again")})
 	}
-	seam.MeterOf(q.c.cl).FetchedRecords.Add(int64(len(r.acquisitions)))
+	seam.MeterOf(c.cfg.Client).FetchedRecords.Add(int64(len(r.acquisitions)))
 	s.empty = 0
-	q.ready = append(q.ready, r.fetchedSet)
-	q.waiting += len(r.acquisitions)
-	q.watchLocks(r.acquisitions[0].Until.Add(-q.lock / 2))
-	q.changed.Notify()
+	c.ready = append(c.ready, r.fetchedSet)
+	c.waiting += len(r.acquisitions)
+	c.watchLocks(r.acquisitions[0].Until.Add(-c.lock / 2))
+	c.changed.Notify()
 }
 
 // backOff delays the next fetch after a failure, or ends the loops if no retry can help.
-func (s *shareSession) backOff(tp TopicPartition, err error) {
-	q, of := s.q, s.q.c.cl.Config()
+func (s *session) backOff(tp client.TopicPartition, err error) {
+	c, of := s.c, s.c.cfg.Client.Config()
 	switch {
-	case q.closing:
+	case c.closing:
 		return
 	case errors.Is(err, client.ErrUnsupportedVersion), errors.Is(err, errcode.UnsupportedVersion):
-		q.fail(fmt.Errorf("share group %s needs Apache Kafka 4.2 and share.version 1 (dead letters 2): %w", q.group, err))
+		c.fail(fmt.Errorf("share group %s needs Apache Kafka 4.2 and share.version 1 (dead letters 2): %w",
+			c.cfg.Group, err))
 	case errors.Is(err, errcode.TopicAuthorizationFailed):
-		q.fail(fmt.Errorf("share group %s: this principal needs READ on topic %s: %w", q.group, tp.Topic, err))
+		c.fail(fmt.Errorf("share group %s: this principal needs READ on topic %s: %w", c.cfg.Group, tp.Topic, err))
 	case errors.Is(err, errcode.GroupAuthorizationFailed):
-		q.fail(fmt.Errorf("share group %s: this principal needs READ on the group: %w", q.group, err))
+		c.fail(fmt.Errorf("share group %s: this principal needs READ on the group: %w", c.cfg.Group, err))
 	}
 	s.failures++
 	backoff := clientmachine.Backoff{First: of.RetryBackoff, Most: of.RetryBackoffMax}
 	s.rest = time.Now().Add(wait.Backoff(backoff, s.failures, of.Seed))
-	seam.MeterOf(q.c.cl).FetchErrors.Add(1)
-	q.c.note(machine.NoticeRetrying, tp, "share group "+q.group, err)
-	q.c.cl.RefreshMetadata() // the leader may have moved
+	seam.MeterOf(c.cfg.Client).FetchErrors.Add(1)
+	c.cfg.Note(machine.NoticeRetrying, tp, "share group "+c.cfg.Group, err)
+	c.cfg.Client.RefreshMetadata() // the leader may have moved
 	if s.failures >= 10 && s.warning.Due(time.Now(), time.Minute) {
-		q.work.Go(func() { // ends at once; a logger may block, and the lock is held here
-			q.c.cl.Logger().Warn("kafka consumer: cannot fetch for the share group; still retrying", "group", q.group, "broker", s.broker, "topic", tp.Topic, "error", err)
+		c.work.Go(func() { // ends at once; a logger may block, and the lock is held here
+			c.cfg.Client.Logger().Warn("kafka consumer: cannot fetch for the share group; still retrying",
+				"group", c.cfg.Group, "broker", s.broker, "topic", tp.Topic, "error", err)
 		})
 	}
 }

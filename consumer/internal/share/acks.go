@@ -1,0 +1,107 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/groupmember"
+)
+
+// ErrAnswered is the cause of a Refusal about a record that was already acknowledged.
+var ErrAnswered = errors.New("the delivery is already acknowledged, and only the first acknowledgement counts")
+
+// A Refusal is an acknowledgement that has failed. Config.Refused makes the error for the application.
+type Refusal struct {
+	client.TopicPartition
+	First, Last int64 // the range of offsets, inclusive
+	Kind        machine.AnswerKind
+	Late        time.Duration // how long after the lock expired it was made; zero if it was in time
+	Err         error
+}
+
+// lockLost says that a record's acquisition lock is gone. It matches ErrLost, without that error's text about
+// partitions.
+type lockLost struct{ error }
+
+func (e lockLost) Unwrap() []error { return []error{groupmember.ErrLost, e.error} }
+
+// timedOut returns the error for an expired acquisition lock. c.mu is held.
+func (c *Consumer) timedOut() error {
+	return lockLost{fmt.Errorf("the lock has ended, and another member may have the record: locks last %s "+
+		"(share.record.lock.duration.ms of the group)", c.lock)}
+}
+
+// maxRefused bounds the errors that wait for Confirm or Close.
+const maxRefused = 1000
+
+// Acknowledge queues the acknowledgement of a record. Any goroutine may call it.
+func Acknowledge(l *Acquisition, kind machine.AnswerKind) {
+	c := l.Item.part.s.c
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.acknowledge(time.Now(), l, kind)
+}
+
+// acknowledge queues the acknowledgement of a record for its share session to send. c.mu is held.
+func (c *Consumer) acknowledge(now time.Time, l *Acquisition, kind machine.AnswerKind) {
+	p := l.Item.part
+	if p.Answer(now, l, kind) {
+		p.s.scheduleAck(now, kind)
+		return
+	}
+	e := Refusal{TopicPartition: p.TopicPartition, First: l.Offset, Last: l.Offset, Kind: kind, Err: ErrAnswered}
+	if l.State != machine.Answered {
+		e.Late, e.Err = now.Sub(l.Until), c.timedOut()
+	}
+	c.refuse(e)
+}
+
+// unconfirmed reports acknowledgements that the broker has rejected or may not have received. c.mu is held.
+func (c *Consumer) unconfirmed(p *partition, acks []machine.Answer, err error) {
+	for _, a := range acks {
+		if a.Kind != machine.Gap {
+			c.refuse(Refusal{TopicPartition: p.TopicPartition, First: a.First, Last: a.Last, Kind: a.Kind, Err: err})
+		}
+	}
+}
+
+func (c *Consumer) refuse(r Refusal) {
+	err := c.cfg.Refused(r)
+	if len(c.refused) < maxRefused {
+		c.refused = append(c.refused, err)
+	}
+	seam.MeterOf(c.cfg.Client).CommitErrors.Add(1)
+	c.cfg.Note(machine.NoticeCommitFailed, r.TopicPartition, "share group "+c.cfg.Group, err)
+}
+
+// Confirm waits for the results of all earlier acknowledgements, and returns the errors since the last call.
+func (c *Consumer) Confirm(ctx context.Context) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	sessions := slices.Clone(c.sessions)
+	given := make([]int64, len(sessions))
+	for i, s := range sessions {
+		given[i] = s.given
+		if !s.due.IsZero() {
+			s.due = time.Now()
+			s.wakeUp()
+		}
+	}
+	for i, s := range sessions {
+		for s.settled < given[i] {
+			if err := c.changed.Wait(ctx, &c.mu); err != nil {
+				return fmt.Errorf("consumer: share group %s: acknowledgements are not confirmed yet: %w", c.cfg.Group,
+					err)
+			}
+		}
+	}
+	err := errors.Join(c.refused...)
+	c.refused = nil
+	return err
+}

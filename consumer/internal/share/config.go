@@ -1,0 +1,48 @@
+package share
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire/record"
+)
+
+// Config is what a share consumer needs of the public one. Its functions must not block, since most of them are called
+// with the lock.
+type Config struct {
+	Client     *client.Client
+	Group      string
+	Subscribed *atomic.Pointer[topics.Subscription]
+
+	Rack, AcquireMode        string
+	MaxPollRecords           int
+	Grows                    bool // fetches may be larger than MaxPollRecords
+	MinBytes, MaxBytes       int  // of a ShareFetch
+	FitMaxBytes              bool // MaxBytes shrinks on a thin link
+	MaxResponse              int
+	MaxDecompressed          int
+	CheckCRC                 bool
+	MaxWait, MaxPollInterval time.Duration
+	CloseDrain               time.Duration // how long Close waits for readers if its ctx has no deadline
+
+	NewRecords  func() Records
+	Note        func(kind machine.NoticeKind, tp client.TopicPartition, reason string, err error)
+	OnSubscribe func(topics []string)
+	// Refused and Corrupt make the errors whose types are public.
+	Refused func(Refusal) error
+	Corrupt func(tp client.TopicPartition, offset, next int64, cause error) error
+}
+
+// Records is a list of decoded records. It stands in for a type parameter, which would make each importer of package
+// consumer compile this package again. One goroutine at a time uses it.
+type Records interface {
+	// Grow makes room for n more records.
+	Grow(n int)
+	// Append decodes the records of a batch for which w.Acquire returns true.
+	Append(w *Walk, tp client.TopicPartition, h *record.BatchHeader, it *record.Iterator)
+	// Clear drops the records, and keeps the room.
+	Clear()
+}

@@ -1,0 +1,252 @@
+package share
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/groupmember"
+	memberseam "github.com/ottla-kafka/ottla/groupmember/seam"
+	"github.com/ottla-kafka/ottla/wire/compress"
+)
+
+// Consumer is a member of a share group. It has one session, with its own goroutine, for each broker that leads one of
+// its partitions. Close ends them all.
+//
+//	ShareMember ──partitions──► session (one for each leader) ──records──► ready ──take──► Reader
+//	                               ▲                                                         │
+//	                               └────────────────────acknowledgements─────────────────────┘
+type Consumer struct {
+	cfg    Config
+	ctx    context.Context // ends with Close
+	cancel context.CancelCauseFunc
+	work   seam.Goroutines
+
+	// Set by join.
+	member  *groupmember.ShareMember
+	lane    seam.Purpose // dedicated connections: a broker releases records when their connection closes
+	free    func()
+	unwatch func() // stops the callbacks for metadata changes
+
+	mu          sync.Mutex // also protects the sessions, acquired records and readers
+	changed     wait.Signal
+	closing     bool  // no more records are delivered
+	ending      bool  // the sessions send their last acknowledgements
+	err         error // why nothing can be read any more; see recover
+	corrupt     bool  // err is about a batch that cannot be read
+	errReturned bool  // a reader has returned err to the application
+	sessions    []*session
+	ready       []fetchedSet // acquired records that wait for a reader
+	spares      []Records
+	resting     int // sessions without a request in flight
+	waiting     int // number of records in ready
+	readers     []*Reader
+	idle        int       // readers that wait for records
+	taken       time.Time // when a reader last took a record
+	pace        machine.Pace
+	lock        time.Duration // duration of the acquisition lock
+	watch       *time.Timer   // calls keepLocks
+	watchAt     time.Time     // when watch fires; zero if it is not set
+	refused     []error       // failed acknowledgements, for Confirm or Close
+}
+
+// New returns a Consumer. It joins the group with the first call of Read or Subscribe.
+func New(cfg Config) *Consumer {
+	c := &Consumer{cfg: cfg, lock: 30 * time.Second}
+	c.ctx, c.cancel = context.WithCancelCause(context.Background())
+	return c
+}
+
+// join joins the share group, unless it has joined already. c.mu is held.
+func (c *Consumer) join() error {
+	if c.closing {
+		return fetch.ErrClosed
+	}
+	if c.member != nil {
+		return nil
+	}
+	if err := c.start(); err != nil {
+		return err
+	}
+	c.lane, c.free = seam.Lane(c.cfg.Client, seam.Fetch)
+	c.unwatch = seam.OnTopology(c.cfg.Client, func(*client.Topology) { c.assignSessions() })
+	c.work.Go(c.warnIfAtEnd) // ends with c.ctx
+	return nil
+}
+
+// start starts a member. c.mu is held.
+func (c *Consumer) start() error {
+	names := c.cfg.Subscribed.Load().Topics
+	m, err := groupmember.StartShare(c.cfg.Client, groupmember.Group(c.cfg.Group), groupmember.Topics(names...),
+		groupmember.Rack(c.cfg.Rack), memberseam.Owned)
+	if err != nil {
+		return err
+	}
+	c.member = m
+	c.work.Go(func() { // ends with the member or c.ctx
+		var had int
+		for parts, err := range m.Assignments(c.ctx) {
+			if err == nil && len(parts) < had {
+				c.cfg.Client.RefreshMetadata() // the topic may have been deleted, and no fetch will report that now
+			}
+			had = len(parts)
+			c.assignSessions()
+			c.mu.Lock()
+			if err != nil && c.member == m {
+				c.fail(err)
+			}
+			c.mu.Unlock()
+		}
+	})
+	return nil
+}
+
+// recover clears the error that ended all readers, so that a new call can try again. A corrupt batch stays final,
+// because each fetch would raise its delivery count. c.mu is held.
+func (c *Consumer) recover() error {
+	if !c.errReturned || len(c.readers) > 0 || c.corrupt {
+		return nil
+	}
+	c.err, c.errReturned = nil, false
+	if c.member.Context().Err() != nil {
+		return c.start() // the new member has a new id, so the share sessions restart
+	}
+	return nil
+}
+
+// Subscribe changes the topics.
+func (c *Consumer) Subscribe(names []string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.join(); err != nil {
+		return err
+	}
+	c.cfg.OnSubscribe(names)
+	err := c.member.Subscribe(names...)
+	if err == nil {
+		c.cfg.Subscribed.Store(&topics.Subscription{Topics: slices.Clone(names)})
+	}
+	return err
+}
+
+// fail ends all readers with err. c.mu is held.
+func (c *Consumer) fail(err error) {
+	c.err = cmp.Or(c.err, fmt.Errorf("consumer: %w", err))
+	c.changed.Notify()
+}
+
+// assignSessions moves each assigned partition to the share session of its leader.
+func (c *Consumer) assignSessions() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closing {
+		return
+	}
+	for _, s := range c.sessions {
+		for _, p := range s.parts {
+			p.wanted = false
+		}
+	}
+	assigned, top := c.member.Assignment(), c.cfg.Client.Topology()
+	for _, tp := range assigned {
+		if leader, _, ok := top.Leader(tp.Topic, tp.Partition); ok {
+			c.session(leader).part(top.Topic(tp.Topic).ID, tp).wanted = true
+		}
+	}
+	c.wakeSessions()
+}
+
+func (c *Consumer) session(broker int32) *session {
+	for _, s := range c.sessions {
+		if s.broker == broker {
+			return s
+		}
+	}
+	s := &session{c: c, broker: broker, wake: make(chan struct{}, 1), codecs: compress.NewDecompressor()}
+	c.sessions = append(c.sessions, s)
+	c.work.Go(s.run) // ends with Close
+	return s
+}
+
+func (c *Consumer) wakeSessions() {
+	for _, s := range c.sessions {
+		s.wakeUp()
+	}
+}
+
+// Abandon ends all requests at once. It acknowledges nothing, and does not leave the group.
+func (c *Consumer) Abandon(cause error) { c.cancel(cause) }
+
+// Close waits for the readers, acknowledges the finished records, releases the rest, and leaves the group.
+func (c *Consumer) Close(ctx context.Context) error {
+	defer c.cancel(fetch.ErrClosed)
+	c.mu.Lock()
+	joined := c.member != nil && !c.closing
+	c.closing, c.refused = true, nil
+	c.changed.Notify()
+	if !joined {
+		c.mu.Unlock()
+		return nil
+	}
+	busy := c.drain(ctx)
+	c.ending = true
+	c.wakeSessions()
+	c.awaitSessions(ctx)
+	c.mu.Unlock()
+	c.cancel(fetch.ErrClosed)
+	_ = c.work.Wait(context.Background())
+	c.unwatch()
+	c.free()
+	unleft := c.member.Shutdown(ctx)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.watch != nil {
+		c.watch.Stop()
+	}
+	return errors.Join(busy, errors.Join(c.refused...), unleft)
+}
+
+// finalAckTimeout limits the wait for the last acknowledgements when Close has a deadline.
+const finalAckTimeout = 10 * time.Second
+
+// awaitSessions waits until the sessions have sent their last acknowledgements. It uses at most half of the remaining
+// time, so that a frozen broker cannot keep the member from leaving. c.mu is held.
+func (c *Consumer) awaitSessions(ctx context.Context) {
+	if end, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, min(time.Until(end)/2, finalAckTimeout))
+		defer cancel()
+	}
+	running := func(s *session) bool { return !s.over }
+	for slices.ContainsFunc(c.sessions, running) && c.changed.Wait(ctx, &c.mu) == nil {
+	}
+}
+
+// drain waits until the readers have finished their records. It leaves a tenth of the time for the last
+// acknowledgements. c.mu is held.
+func (c *Consumer) drain(ctx context.Context) error {
+	limit := c.cfg.CloseDrain
+	if end, ok := ctx.Deadline(); ok {
+		limit = time.Until(end) / 10 * 9
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	self := goroutine.ID() // a loop may call Close
+	for slices.ContainsFunc(c.readers, func(r *Reader) bool { return r.id != self && r.acquisition != nil }) {
+		if err := c.changed.Wait(ctx, &c.mu); err != nil {
+			return fmt.Errorf("consumer: a handler or loop has not returned, so its record is released: %w", err)
+		}
+	}
+	return nil
+}
