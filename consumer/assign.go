@@ -16,7 +16,7 @@ var errGroupAssigns = errors.New("consumer: the group assigns the partitions of 
 // checkManualAssignment returns an error unless the application assigns the partitions itself.
 func (c *Consumer) checkManualAssignment() error {
 	switch {
-	case c.queue != nil:
+	case c.share != nil:
 		return ErrSharing
 	case c.topics != nil:
 		return errWholeTopics

@@ -24,7 +24,7 @@ const recheckEndsEvery = 10 * time.Second
 // them. A member of a group waits for its own partitions. A paused partition blocks CaughtUp until it is resumed, and a
 // halted one is an error. If ctx ends first, the error names a partition that still lags.
 func (c *Consumer) CaughtUp(ctx context.Context) error {
-	if c.queue != nil {
+	if c.share != nil {
 		return ErrSharing
 	}
 	found, err := c.findEnds(ctx, ReadUncommitted)

@@ -47,8 +47,8 @@ func (c *Consumer) abandon() {
 	if r := c.retries.Load(); r != nil {
 		r.abandon()
 	}
-	if c.queue != nil {
-		c.queue.Abandon(errAbandoned)
+	if c.share != nil {
+		c.share.Abandon(errAbandoned)
 	}
 	if c.group != nil {
 		c.group.Abandon()
@@ -86,8 +86,8 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	if c.group != nil {
 		lost, left = c.group.Close(ctx, leave)
 	}
-	if c.queue != nil {
-		lost = c.queue.Close(ctx)
+	if c.share != nil {
+		lost = c.share.Close(ctx)
 	}
 	if c.topics != nil {
 		c.topics.Close()

@@ -30,7 +30,7 @@ type Consumer struct {
 	reader    *fetch.Reader
 
 	group       *claims.Group   // nil without a group.id
-	queue       *share.Consumer // set in a share group, which does not fetch through driver and reader
+	share       *share.Consumer // set in a share group, which does not fetch through driver and reader
 	progress    progress
 	stopReports func()           // stops reporting lag and health to the client
 	topics      *topics.Follower // set when whole topics are read without a group
@@ -109,7 +109,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 		c.deliveries = newDeliverer(c)
 	}
 	if cfg.ShareGroup != "" {
-		c.queue = newShareConsumer(c)
+		c.share = newShareConsumer(c)
 		c.warnIfMissing(cfg.names())
 		c.attach()
 		return c, nil

@@ -46,7 +46,7 @@ func groupOf(c *Consumer) *claims.Group {
 // joined returns the group, and joins it first if necessary.
 func (c *Consumer) joined() (*claims.Group, error) {
 	switch {
-	case c.queue != nil:
+	case c.share != nil:
 		return nil, ErrSharing
 	case c.group == nil:
 		return nil, ErrNoGroup

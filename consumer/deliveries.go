@@ -98,7 +98,7 @@ func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 	return func(yield func(Delivery, error) bool) {
 		var err error
 		switch {
-		case c.queue != nil:
+		case c.share != nil:
 			err = sharedDeliveries(ctx, c, yield)
 		case c.group != nil:
 			err = c.deliveries.loop(ctx, yield)
@@ -119,7 +119,7 @@ func (c *Consumer) PollDeliveries(ctx context.Context, n int) ([]Delivery, error
 		n = c.cfg.MaxPollRecords
 	}
 	switch {
-	case c.queue != nil:
+	case c.share != nil:
 		return pollShared(ctx, c, n)
 	case c.group == nil:
 		return nil, errNoDeliveries
@@ -140,8 +140,8 @@ func (c *Consumer) Confirm(ctx context.Context) error {
 		return c.Commit(ctx)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case c.queue == nil:
+	case c.share == nil:
 		return errNoDeliveries
 	}
-	return c.queue.Confirm(ctx)
+	return c.share.Confirm(ctx)
 }

@@ -50,8 +50,8 @@ func (c *Consumer) Health() Health {
 	switch {
 	case c.closing.Load():
 		return Health{Problems: []string{ErrClosed.Error()}}
-	case c.queue != nil:
-		h.Joined, h.Reading, ended = c.queue.Health()
+	case c.share != nil:
+		h.Joined, h.Reading, ended = c.share.Health()
 	case c.group != nil:
 		h.Joined, ended = c.group.Health()
 		h.Problems = c.group.Problems()

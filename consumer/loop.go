@@ -65,7 +65,7 @@ func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err err
 	if err := c.checkReadContext(ctx); err != nil {
 		return nil, err
 	}
-	if c.queue != nil {
+	if c.share != nil {
 		return nil, ErrSharing
 	}
 	if c.group != nil {

@@ -55,7 +55,7 @@ func (c *Consumer) watch() {
 			checkPattern(c)
 		}
 		noPartitions := len(codes) > 0 && len(parts) == 0
-		fetchesShared := c.queue != nil && c.queue.Fetches()
+		fetchesShared := c.share != nil && c.share.Fetches()
 		if samples%idleSamples == 0 && noPartitions && !fetchesShared {
 			c.cl.RefreshMetadata() // without fetches, nothing else would notice a deleted topic
 		}

@@ -21,7 +21,7 @@ import (
 // You may break out of the loop. The next loop, Batches or Poll continues after the last record.
 func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		if c.queue != nil {
+		if c.share != nil {
 			c.sharedRecords(ctx, yield)
 			return
 		}

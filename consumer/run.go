@@ -48,7 +48,7 @@ func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record)
 		return errors.New("consumer: Run: the handler is nil")
 	}
 	handle = c.Wrap(handle)
-	if c.queue != nil {
+	if c.share != nil {
 		return c.runShared(ctx, &o, handle)
 	}
 	return c.run(ctx, plan{run: &o, each: handle})

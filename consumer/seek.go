@@ -69,7 +69,7 @@ func (c *Consumer) applyToEach(list []TopicPartition, event func(TopicPartition)
 	if c.driver.Closed() {
 		return ErrClosed
 	}
-	if c.queue != nil {
+	if c.share != nil {
 		return ErrSharing
 	}
 	if c.group != nil {

@@ -45,5 +45,5 @@ func readShared(ctx context.Context, c *Consumer, r *share.Reader,
 	}
 	var current Record
 	r.Load = func(from share.Records, i int) { current = from.(*acquiredRecords).list[i] }
-	return c.queue.Read(ctx, r, func(l *share.Acquisition) (machine.AnswerKind, bool) { return use(l, &current) })
+	return c.share.Read(ctx, r, func(l *share.Acquisition) (machine.AnswerKind, bool) { return use(l, &current) })
 }

@@ -82,7 +82,7 @@ func (s *sharedRun) process(ctx context.Context, r *Record, delivery int) machin
 	defer cancel()
 	go func() { // ends with this call
 		defer cancel()
-		s.c.queue.AwaitClosing(waiting)
+		s.c.share.AwaitClosing(waiting)
 	}()
 	d = s.retrier.WaitOut(waiting, d, call, r.TopicPartition())
 	switch d.Action {

@@ -12,8 +12,8 @@ import (
 // Subscribe changes the topics that the consumer reads, and drops its pattern. In a group, a rebalance follows. It does
 // not block. If the consumer was made with Assign, the error matches ErrNoGroup.
 func (c *Consumer) Subscribe(topics ...string) error {
-	if c.queue != nil {
-		return c.queue.Subscribe(topics)
+	if c.share != nil {
+		return c.share.Subscribe(topics)
 	}
 	for _, t := range topics {
 		if err := (Assignment{TopicPartition: TopicPartition{Topic: t}}).valid(); err != nil && c.topics != nil {
@@ -98,8 +98,8 @@ func (c ClaimInfo) String() string {
 // its first call that reads. In a share group it has only the group and the member id.
 func (c *Consumer) Membership() Membership {
 	switch {
-	case c.queue != nil:
-		return Membership{Group: c.cfg.ShareGroup, Generation: groupmember.Generation{ID: -1, MemberID: c.queue.MemberID()}}
+	case c.share != nil:
+		return Membership{Group: c.cfg.ShareGroup, Generation: groupmember.Generation{ID: -1, MemberID: c.share.MemberID()}}
 	case c.group == nil:
 		return Membership{}
 	}

@@ -109,11 +109,11 @@ func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], 
 				continue
 			}
 			typed, err := t.decodeWaiting(ctx, r, false)
-			for IsUnavailable(err) && t.queue != nil && ctx.Err() == nil && !t.closing.Load() { // requesting the next record would accept this one
+			for IsUnavailable(err) && t.share != nil && ctx.Err() == nil && !t.closing.Load() { // requesting the next record would accept this one
 				typed, err = t.decodeWaiting(ctx, r, false)
 			}
 			switch down := IsUnavailable(err); {
-			case down && t.queue != nil:
+			case down && t.share != nil:
 				yield(TypedRecord[K, V]{}, cmp.Or(context.Cause(ctx), ErrClosed))
 				return
 			case down: // the partition was rewound, so the record comes again

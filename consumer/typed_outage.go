@@ -57,7 +57,7 @@ func (u *undecoded) Rewind() bool {
 	if c.group != nil {
 		return r.claim != nil && r.claim.Group == c.group && r.claim.RewindTo(to)
 	}
-	out := c.queue == nil && u.Delivered()
+	out := c.share == nil && u.Delivered()
 	if out {
 		c.driver.Step(machine.Sought{TopicPartition: r.TopicPartition(), To: machine.AtPosition(to)})
 	}
