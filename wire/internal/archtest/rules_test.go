@@ -109,7 +109,7 @@ const (
 var largePackages = map[string]int{
 	// Splitting a public package needs aliases, which spoil its reference page.
 	"client":   8700,
-	"consumer": 9900,
+	"consumer": 8600,
 	// Subpackages would have to export the state and the locking that these hide.
 	"fakebroker/internal/group":   9100,
 	"fakebroker/internal/storage": 11000,
