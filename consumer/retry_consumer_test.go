@@ -152,3 +152,34 @@ func TestAStaticMemberLeavesTheRetryGroupAfterRunHasEnded(t *testing.T) {
 		}, againTopic)
 	}
 }
+
+// The two consumers probe by themselves, so the outage ends for one of them first.
+func TestAnOutageNeverFailsTheLivenessProbeOfRetries(t *testing.T) {
+	for _, lastsLongerFor := range []string{"retries", "others"} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			fl.writeTo("orders", 0, 1)
+			c, began := fl.member(quiet), time.Now()
+			running(t, c, func(ctx context.Context, r consumer.Record) error {
+				isRetry, up := consumer.Attempt(ctx) > 1, 5*time.Minute
+				if isRetry == (lastsLongerFor == "retries") {
+					up += 30 * time.Second
+				}
+				switch {
+				case r.Offset == 0 && !isRetry:
+					return errWrite
+				case time.Since(began) < up:
+					return consumer.Unavailable(errWrite)
+				}
+				return nil
+			}, again)
+			time.Sleep(90 * time.Second)
+			fl.writeTo("orders", 0, 1)
+			for ; time.Since(began) < 7*time.Minute; time.Sleep(time.Second) {
+				h := c.Health()
+				restarts := h.Stuck > time.Minute && h.Outage == 0
+				require.False(t, restarts, "%s, after %v: %+v", lastsLongerFor, time.Since(began), h)
+			}
+			require.Zero(t, c.Health().Outage)
+		}, againTopic)
+	}
+}

@@ -266,7 +266,8 @@ func (e *engine) requeue(u *unit, o *outcome) {
 	}
 }
 
-// followOutage starts, extends or ends an outage, according to the outcome of a handler call.
+// followOutage starts, extends or ends an outage, according to the outcome of a handler call. The engine of the retry
+// topics has an outage of its own, so its consumer keeps the state, and only the events go to the application's.
 func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
 	if probe {
 		e.probing = false
@@ -276,9 +277,11 @@ func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
 		e.streaks.cutAll()
 		e.suspected = o.Suspected
 		if now := time.Now(); e.outage.Failed(now, probe, o.Delay) {
+			e.c.progress.beginOutage(now.Add(-e.outage.Age(now)))
 			e.owner.noteOutage(tp, e.outage.Age(now), o.Down)
 		}
 	case probe && o.Conclusive:
+		e.c.progress.endOutage()
 		e.owner.noteOutageEnded(tp, e.outage.Age(time.Now()))
 		e.outage = retry.Outage{}
 		e.retryQueue = append(e.retryQueue, e.parked...)
@@ -287,12 +290,10 @@ func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
 }
 
 func (c *Consumer) noteOutage(tp TopicPartition, age time.Duration, err error) {
-	c.progress.beginOutage(time.Now().Add(-age))
 	c.note(machine.NoticeOutage, tp, fmt.Sprintf("down for %s; no attempt is counted", age.Round(time.Second)), err)
 }
 
 func (c *Consumer) noteOutageEnded(tp TopicPartition, age time.Duration) {
-	c.progress.endOutage()
 	c.note(machine.NoticeOutageEnded, tp, fmt.Sprintf("it was down for %s", age.Round(time.Millisecond)), nil)
 }
 
