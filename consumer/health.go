@@ -82,8 +82,9 @@ func (c *Consumer) Health() Health {
 		took := now.Sub(overdue[broker]).Round(time.Second)
 		h.Problems = append(h.Problems, fmt.Sprintf("the link is slow: a response of broker %d has been arriving for %s", broker, took))
 	}
-	mustRead := h.Reading || c.cfg.joins()
-	if limit := c.cfg.Group.MaxPollInterval; mustRead && limit > 0 && h.Stuck >= limit {
+	limit := c.cfg.Group.MaxPollInterval
+	mustRead := c.cfg.joins() || (h.Reading && !c.progress.unreadSince(now.Add(-limit)))
+	if mustRead && limit > 0 && h.Stuck >= limit {
 		text := fmt.Sprintf("records are waiting, and none was done for %s", h.Stuck.Round(time.Second))
 		if h.Outage > 0 {
 			text += "; another system is down"

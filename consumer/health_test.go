@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -203,4 +204,22 @@ func TestHealthTellsAnOutageFromAHandlerThatHangs(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAPollAfterALongPauseIsHealthyWithoutAGroup(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		cl, _ := logging(t, fl.k, slog.LevelWarn)
+		defer cl.Close()
+		c, err := consumer.New(cl, consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		require.NoError(t, err)
+		fl.writeTo("orders", 0, 2)
+		for range 2 {
+			time.Sleep(10*time.Minute + time.Second)
+			_, err = c.Poll(t.Context(), 1)
+			require.NoError(t, err)
+		}
+		time.AfterFunc(time.Second, func() { assert.Empty(t, c.Health().Problems) })
+		_, err = c.Poll(within(t, 2*time.Second), 1)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+	})
 }

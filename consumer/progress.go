@@ -20,10 +20,11 @@ const (
 // progress samples positions and end offsets, for Health.Stuck and the lag in seconds. Sampling keeps all cost out of
 // the reading loops.
 type progress struct {
-	mu    sync.Mutex
-	parts map[TopicPartition]sampleHistory
-	still time.Time // since when there is lag and no position has moved; otherwise zero
-	down  time.Time // since when another system is down; otherwise zero
+	mu     sync.Mutex
+	parts  map[TopicPartition]sampleHistory
+	still  time.Time // since when there is lag and no position has moved; otherwise zero
+	down   time.Time // since when another system is down; otherwise zero
+	unread time.Time // when a sample last found no call that reads
 }
 
 // sampleHistory is the history of one partition's samples.
@@ -46,6 +47,9 @@ func (c *Consumer) watch() {
 		codes = c.subscribed.Load().Codes(c.cl.Topology())
 		topics.WarnIfGone(c.cl, c.cfg.Group.ID, before, codes)
 		c.progress.sample(parts, c.pausedByProgram, time.Now())
+		if !c.reader.Entered() {
+			c.progress.noteUnread(time.Now())
+		}
 		if c.driver.WaitsForLink(time.Now().Add(-progressEvery)) {
 			c.progress.excuse()
 		}
@@ -112,6 +116,19 @@ func (w *progress) excuse() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.still = time.Time{}
+}
+
+func (w *progress) noteUnread(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.unread = now
+}
+
+// unreadSince reports whether the application has been between two calls that read, at some time since then.
+func (w *progress) unreadSince(then time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.unread.After(then)
 }
 
 func (t sampleHistory) with(p PartitionState, now time.Time) sampleHistory {
