@@ -16,8 +16,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -255,6 +259,33 @@ func TestAMissingDeadLetterTopicIsAProblemFromTheStart(t *testing.T) {
 			require.Len(t, fl.all("dead"), 1)
 		}, fakebroker.Config("auto.create.topics.enable", strconv.FormatBool(creates)))
 	}
+}
+
+func TestADeadLetterTopicThatMayStillBeCreatedIsOnlyAWarning(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.k.Inject(fault.On(wire.KeyDescribeConfigs).Error(errcode.ClusterAuthorizationFailed))
+		c, log := fl.observed(consumer.Topics("orders"))
+		running(t, c, nop, consumer.DeadLetter("dead"))
+		time.Sleep(time.Minute)
+		require.Empty(t, problemsOf(c))
+		require.Len(t, log.Lines("the dead-letter topic dead does not exist"), 1)
+	})
+}
+
+func TestOutageAfterKeepsAShareGroupFromUsingUpDeliveries(t *testing.T) {
+	share(t, 100, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		up := time.Now().Add(2 * time.Minute)
+		var l tally
+		err := sharer(t, cl).Run(within(t, 4*time.Minute), func(_ context.Context, r consumer.Record) error {
+			if time.Now().Before(up) || r.Offset%10 == 0 { // a bad record may be the one that probes
+				return errWrite
+			}
+			l.add(r)
+			return nil
+		}, consumer.OutageAfter(3))
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		l.once(t, 90)
+	})
 }
 
 func TestOutageAfterKeepsAnOutageFromEmptyingTheTopic(t *testing.T) {

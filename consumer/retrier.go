@@ -44,10 +44,12 @@ func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach f
 	var check sync.WaitGroup
 	if deadLetter != "" {
 		check.Go(func() { // ends with ctx
-			letter.AwaitTopic(ctx, c.cl, deadLetter, func(problem string) {
-				r.SetMissing(problem)
-				if problem != "" {
-					r.Log.Warn("kafka consumer: "+problem, "topic", deadLetter)
+			letter.AwaitTopic(ctx, c.cl, deadLetter, func(problem letter.Problem) {
+				if problem.Certain || problem.Text == "" {
+					r.SetMissing(problem.Text)
+				}
+				if problem.Text != "" {
+					r.Log.Warn("kafka consumer: "+problem.Text, "topic", deadLetter)
 				}
 			})
 		})

@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 
@@ -68,8 +69,10 @@ func (t *Typed[K, V]) RunBatches(ctx context.Context, handle func(context.Contex
 		}
 		if len(failed) == 0 {
 			err = handle(ctx, typed)
-			for i := range typed { // the indexes of a BatchErrors follow the order in which handle has left the records
-				batch[i] = typed[i].Raw
+			if errors.As(err, new(BatchErrors)) {
+				for i := range typed { // its indexes follow the order in which handle has left the records
+					batch[i] = typed[i].Raw
+				}
 			}
 			return err
 		}

@@ -66,3 +66,42 @@ func TestPipeHandlesEachRecordOnce(t *testing.T) {
 		s.requireInOrder(0, records-1)
 	})
 }
+
+func TestAPipeThatWaitsGivesItsPartitionUpAndLosesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		p, err := producer.New(s.cl)
+		require.NoError(t, err)
+		for i := range 3 {
+			require.NoError(t, p.Submit(t.Context(), producer.Record{Topic: "input", Value: fmt.Append(nil, i)}, nil))
+		}
+		require.NoError(t, p.Close())
+		j := s.open()
+		defer j.abandon()
+		start := func(failure error) (*consumer.Consumer, chan error) {
+			c, err := consumer.New(s.cl, consumer.Group("g"), consumer.Topics("input"), consumer.From(consumer.Earliest))
+			require.NoError(t, err)
+			ended := make(chan error, 1)
+			go func() {
+				ended <- j.Pipe(t.Context(), c, func(_ context.Context, tx *Tx, r consumer.Record) error {
+					if r.Offset == 1 && failure != nil {
+						return failure
+					}
+					return tx.Submit(r.Forward("orders"))
+				})
+			}()
+			time.Sleep(20 * time.Second)
+			return c, ended
+		}
+		down := errors.New("down")
+		for _, failure := range []error{consumer.Unavailable(down), consumer.RetryAfter(down, time.Hour), nil} {
+			c, ended := start(failure)
+			require.Equal(t, consumer.IsUnavailable(failure), c.Health().Outage > 0)
+			began := time.Now()
+			require.NoError(t, c.Close())
+			require.ErrorIs(t, <-ended, consumer.ErrClosed)
+			require.Less(t, time.Since(began), time.Second)
+		}
+		s.requireInOrder(0, 2)
+	})
+}

@@ -17,53 +17,69 @@ const (
 	checkEvery = 10 * time.Second
 )
 
+// Problem says why the dead-letter topic will not take a letter. The zero value means that it will.
+type Problem struct {
+	Text string
+	// Certain is false if the broker may still create the topic: its configs could not be read.
+	Certain bool
+}
+
 // AwaitTopic returns when the dead-letter topic exists, when the first letter would create it, or when ctx ends. It
-// creates nothing. It calls report with the reason why no letter can be written, and in the end with "".
-func AwaitTopic(ctx context.Context, cl *client.Client, topic string, report func(problem string)) {
-	defer report("")
-	reported := ""
+// creates nothing. It calls report with each new problem, and in the end with none.
+func AwaitTopic(ctx context.Context, cl *client.Client, topic string, report func(Problem)) {
+	defer report(Problem{})
+	var reported Problem
 	for pause := firstCheck; wait.Sleep(ctx, pause) == nil; pause = checkEvery {
 		problem, err := checkTopic(ctx, cl, topic)
 		switch {
 		case err != nil: // the consumer reports brokers that cannot be reached
-		case problem == "":
+		case problem.Text == "":
 			return
 		case problem != reported:
 			reported = problem
-			report("the dead-letter topic " + topic + " " + problem)
+			problem.Text = "the dead-letter topic " + topic + " " + problem.Text
+			report(problem)
+			if !problem.Certain {
+				return
+			}
 		}
 	}
 }
 
-func checkTopic(ctx context.Context, cl *client.Client, topic string) (problem string, err error) {
+func checkTopic(ctx context.Context, cl *client.Client, topic string) (Problem, error) {
 	ctx, cancel := context.WithTimeout(ctx, cl.Config().RequestTimeout)
 	defer cancel()
 	req := message.NewMetadataRequest()
 	req.AllowAutoTopicCreation, req.Topics = false, []message.MetadataRequestTopic{{Name: &topic}}
 	resp, err := cl.Request(ctx, client.AnyBroker().Versions(1, 0), req)
 	if err != nil {
-		return "", err
+		return Problem{}, err
 	}
 	metadata := resp.(*message.MetadataResponse)
 	for _, t := range metadata.Topics {
 		switch code := errcode.Code(t.ErrorCode); code {
 		case errcode.UnknownTopicOrPartition:
-			if !createsTopics(ctx, cl, metadata) {
-				return "does not exist: create it, or the first bad record ends the processing", nil
-			}
+			return missing(ctx, cl, metadata), nil
 		case errcode.TopicAuthorizationFailed, errcode.InvalidTopicException:
-			return "cannot be written to: " + code.Error(), nil
+			return Problem{"cannot be written to: " + code.Error(), true}, nil
 		}
 	}
-	return "", nil
+	return Problem{}, nil
 }
 
-// createsTopics reports whether both the client and a broker are known to allow the automatic creation of topics.
-func createsTopics(ctx context.Context, cl *client.Client, metadata *message.MetadataResponse) bool {
+// missing returns the problem of a topic that does not exist. There is none if the first letter creates it.
+func missing(ctx context.Context, cl *client.Client, metadata *message.MetadataResponse) Problem {
 	const key = "auto.create.topics.enable"
-	if !cl.Config().AutoCreateTopics || len(metadata.Brokers) == 0 {
-		return false
+	creates := "false"
+	if cl.Config().AutoCreateTopics && len(metadata.Brokers) > 0 {
+		values, _ := configs.OfBroker(ctx, cl, metadata.Brokers[0].NodeId, key)
+		creates = values[key]
 	}
-	values, _ := configs.OfBroker(ctx, cl, metadata.Brokers[0].NodeId, key)
-	return values[key] == "true"
+	switch creates {
+	case "true":
+		return Problem{}
+	case "false":
+		return Problem{"does not exist: create it, or the first bad record ends the processing", true}
+	}
+	return Problem{Text: "does not exist: create it, unless the brokers create topics by themselves"}
 }

@@ -1,0 +1,60 @@
+package retry_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+)
+
+var (
+	errPlain = errors.New("no")
+	start    = time.Unix(1000, 0)
+)
+
+func TestADelayChoosesWhereTheRetryWaits(t *testing.T) {
+	p := retry.Policy{Attempts: 1, Backoff: machine.Backoff{First: time.Second, Most: 10 * time.Second},
+		Topics: []retry.Topic{{Name: "hour", Delay: time.Hour}, {Name: "minute", Delay: time.Minute}}}
+	for delay, want := range map[time.Duration]retry.Decision{
+		0:                {Action: retry.ToRetryTopic, Topic: "hour", Wait: time.Hour},
+		5 * time.Second:  {Action: retry.RetryAt, Wait: 5 * time.Second},
+		30 * time.Second: {Action: retry.ToRetryTopic, Topic: "minute", Wait: 30 * time.Second, Late: true},
+		5 * time.Minute:  {Action: retry.ToRetryTopic, Topic: "minute", Wait: 5 * time.Minute},
+		2 * time.Hour:    {Action: retry.ToRetryTopic, Topic: "hour", Wait: 2 * time.Hour},
+	} {
+		want.Err = errPlain
+		want.Attempts, want.Stage = 1, 1
+		require.Equal(t, want, new(retry.State).DecideOne(start, &p, retry.Failure{Err: errPlain, Delay: delay}, 0, 0))
+	}
+}
+
+func TestPermanentErrorsAreReportedAndNeverHeld(t *testing.T) {
+	p, s := retry.Policy{Attempts: 1, DeadLetter: true, OutageAfter: 1}, retry.State{}
+	permanent := retry.Classify(retry.Permanent{Err: errPlain})
+	for range 50 {
+		require.Empty(t, s.Alarm(start))
+		require.True(t, s.DecideOne(start, &p, permanent, 0, 0).IsDead())
+	}
+	require.Contains(t, s.Alarm(start), "50 records in a row")
+	require.Empty(t, s.Alarm(start.Add(59*time.Second)))
+	require.NotEmpty(t, s.Problem(start.Add(10*time.Minute)))
+	require.Empty(t, s.Problem(start.Add(11*time.Minute)), "a service that is not ready may get no more records")
+
+	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), 0, 0).IsDead())
+	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), 0, 0).AwaitsOutage())
+	require.True(t, s.DecideOne(start, &p, permanent, 0, 0).IsDead())
+	s.Succeeded()
+	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), 0, 0).IsDead())
+}
+
+func TestRealignFailsEachCopyOfARecord(t *testing.T) {
+	given, left := "aba", "baa"
+	each, err := retry.Realign([]retry.Failure{2: {Err: errPlain}},
+		func(i int) any { return given[i] }, func(i int) any { return left[i] })
+	require.NoError(t, err)
+	require.Equal(t, []retry.Failure{{Err: errPlain}, {}, {Err: errPlain}}, each)
+}
