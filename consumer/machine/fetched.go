@@ -48,6 +48,9 @@ func (f *Fetcher) fetched(now time.Time, ev FetchReceived, eff *Effects) {
 	eff.Wake = true
 	b := f.broker(ev.Broker)
 	b.fetchEnded()
+	if ev.Throttled {
+		b.link.throttled(now)
+	}
 	if ev.Code != errcode.None {
 		f.fetchRefused(now, b, ev.Code, eff)
 		return

@@ -103,6 +103,7 @@ type (
 		Code      errcode.Code // the top-level error code
 		SessionID int32
 		Parts     []FetchedPart
+		Throttled bool // the response has a throttle time: the client is over a quota
 	}
 	// FetchFailed says that the fetch in flight to a broker got no response.
 	FetchFailed struct {

@@ -180,7 +180,7 @@ func (f *Fetcher) planFetch(r *round, brokers int, now time.Time) *Fetch {
 	// the broker does the same.
 	slices.SortStableFunc(r.want, func(a, b *partition) int { return cmp.Compare(a.servedAt, b.servedAt) })
 	parts, noRack := make([]FetchPart, len(r.want)), false
-	sizes := sizesOf(&f.cfg, &b.link, r.want, brokers)
+	sizes := sizesOf(&f.cfg, &b.link, r.want, brokers, now)
 	for i, p := range r.want {
 		parts[i] = FetchPart{TopicPartition: p.TopicPartition, TopicID: p.topicID, Offset: p.next.Offset, LeaderEpoch: p.leaderEpoch,
 			FetchedEpoch: p.next.Epoch, MaxBytes: p.limit, generation: p.generation}

@@ -3,6 +3,7 @@ package machine
 import (
 	"cmp"
 	"math"
+	"time"
 
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -29,13 +30,21 @@ const (
 	manyBatches = 8
 	// entryBytes is about the size of one partition in a fetch request.
 	entryBytes = 40
+	// quotaMemory is how long fetches do not grow after a throttled one.
+	quotaMemory = time.Hour
 )
 
 // link is what the fetcher knows of the way from one broker.
 type link struct {
 	window Window // nil until it is measured
 	batch  int    // size of the largest recent batch; zero on a fast link
+
+	growsFrom time.Time // fetches do not grow before
 }
+
+// throttled notes that the broker enforces a quota. It responds with nothing to a fetch that exceeds the rest of the
+// quota. So a large fetch rarely gets through, and never while other consumers take the quota in smaller ones.
+func (l *link) throttled(now time.Time) { l.growsFrom = now.Add(quotaMemory) }
 
 func (l *link) size(usual int) int {
 	if l.window == nil {
@@ -92,7 +101,7 @@ type sizes struct {
 }
 
 // sizesOf returns the limits of a fetch of want, while so many brokers are fetched from.
-func sizesOf(cfg *Config, l *link, want []*partition, brokers int) sizes {
+func sizesOf(cfg *Config, l *link, want []*partition, brokers int, now time.Time) sizes {
 	s := sizes{cfg: cfg, link: l}
 	for _, p := range want {
 		if p.behind() {
@@ -109,6 +118,9 @@ func sizesOf(cfg *Config, l *link, want []*partition, brokers int) sizes {
 		roomy = 0
 	}
 	s.window = min(l.size(max(s.usual, roomy)), s.most)
+	if now.Before(l.growsFrom) {
+		s.window = min(s.window, s.usual)
+	}
 	return s
 }
 

@@ -117,3 +117,21 @@ func TestAResponseIsAbandonedOnlyIfTheNextFetchIsMuchSmaller(t *testing.T) {
 	require.EqualValues(t, 60_000, s.fetch().MaxBytes)
 	require.False(t, s.step(Measured{Broker: 1, Window: thin, Missing: mib}).Abandon, "one large batch")
 }
+
+func TestFetchesDoNotGrowForLongAfterAThrottledOne(t *testing.T) {
+	for reason, w := range map[string]between{"a long link": {50 * mib, 1 << 30}, "large batches": {0, 100 * mib}} {
+		s := newSized(t, 2, w)
+		for range 2 {
+			s.step(s.respond(s.fetch(), 900_000, 2))
+		}
+		require.Greater(t, int(s.fetch().MaxBytes), 2*mib, reason)
+		s.step(FetchReceived{Broker: 1, SessionID: 5, Throttled: true})
+		for range 3 {
+			f := s.fetch()
+			require.LessOrEqual(t, int(f.MaxBytes), 2*mib, reason)
+			s.step(s.respond(f, 900_000, 2))
+			s.now = s.now.Add(quotaMemory / 3)
+		}
+		require.Greater(t, int(s.fetch().MaxBytes), 2*mib, reason)
+	}
+}

@@ -19,6 +19,7 @@ func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *charge) (mac
 		return machine.FetchReceived{}, nil, fmt.Errorf("response to Fetch v%d of %d bytes: %w", r.Version, len(r.Body), err)
 	}
 	ev := machine.FetchReceived{Broker: f.Broker, Code: errcode.Code(resp.ErrorCode), SessionID: resp.SessionId}
+	ev.Throttled = resp.ThrottleTimeMs > 0
 	n := 0
 	for i := range resp.Responses {
 		n += len(resp.Responses[i].Partitions)
