@@ -181,17 +181,18 @@ func (c *conn) arriving(recent window.Sample, missing int) error {
 func (l *link) measure(sent machine.Sent[*core.Call], n int, began, now time.Time) window.Window {
 	call := sent.Value
 	l.gauge.Responded(max(began.Sub(sent.At), 0))
-	// The wait for the first byte says nothing about the link: a fetch waits for records.
-	own := window.Sample{Bytes: n, Took: now.Sub(began) + l.gauge.RoundTrip()}
-	all := own
-	if l.purpose.Base() == core.Produce {
-		l.responded += int64(call.State.Size)
-		all = window.Sample{Bytes: int(l.responded - call.State.Responded), Took: now.Sub(sent.At)}
-		own = window.Sample{Bytes: call.State.Size, Took: min(all.Took, now.Sub(l.respondedAt))}
-		l.respondedAt = now
+	timeout := l.timeoutOf(call)
+	if l.purpose.Base() != core.Produce {
+		// The wait for the first byte says nothing about the link: a fetch waits for records.
+		l.gauge.Received(window.Sample{Bytes: n, Took: now.Sub(began) + l.gauge.RoundTrip()}, timeout)
+		return l.gauge.Window(timeout)
 	}
-	l.gauge.Add(own, all, l.timeoutOf(call))
-	return l.gauge.Window(l.timeoutOf(call))
+	l.responded += int64(call.State.Size)
+	all := window.Sample{Bytes: int(l.responded - call.State.Responded), Took: now.Sub(sent.At)}
+	own := window.Sample{Bytes: call.State.Size, Took: min(all.Took, now.Sub(l.respondedAt))}
+	l.respondedAt = now
+	l.gauge.Add(own, all, timeout)
+	return l.gauge.Window(timeout)
 }
 
 // handleResponse matches a frame with its call, and completes the call. The frame's first bytes arrived at began.

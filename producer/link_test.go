@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -219,6 +220,53 @@ func TestFlushWaitsForThePiecesBeforeASendThatGivesUp(t *testing.T) {
 			time.Sleep(time.Millisecond)
 			require.NoError(t, s.p.Flush(t.Context()))
 			require.Len(t, s.results, 2)
+		})
+	}
+}
+
+// uneven makes each Produce request take a random time.
+func uneven(k *fakebroker.Cluster, seed uint64, shortest, longest time.Duration) {
+	var mu sync.Mutex
+	random := rand.New(rand.NewPCG(seed, 1))
+	k.Inject(fault.Produce().OnArrival(func(fault.Point) {
+		mu.Lock()
+		delay := shortest + time.Duration(random.Int64N(int64(longest-shortest)))
+		mu.Unlock()
+		time.Sleep(delay)
+	}))
+}
+
+func TestAnUnevenBrokerKeepsUpWithASteadyLoad(t *testing.T) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 2, 20)) {
+		synctest.Test(t, func(t *testing.T) {
+			k := distant(t, 1, 6, 0)
+			uneven(k, seed, 5*time.Second, 20*time.Second)
+			s := newStream(t, k, func(c *producer.Config) { c.MaxInFlight = 1 })
+			for range 240 {
+				s.submit(30, 1000, nil)
+				time.Sleep(time.Second)
+			}
+			s.requireNoFailure()
+		})
+	}
+}
+
+func TestAnUnevenBrokerGetsAJobInFewRequests(t *testing.T) {
+	const jobs, longest = 8, 14 * time.Second
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 2, 20)) {
+		synctest.Test(t, func(t *testing.T) {
+			k := distant(t, 1, 6, 0)
+			uneven(k, seed, 5*time.Second, longest)
+			s := newStream(t, k)
+			for job := range jobs {
+				began := time.Now()
+				s.submit(800, 1000, nil)
+				require.NoError(t, s.p.Flush(t.Context()))
+				if job > 0 { // the first one measures the link
+					require.Less(t, time.Since(began), 4*longest, "job %d, seed %d", job, seed)
+				}
+			}
+			s.requireNoFailure()
 		})
 	}
 }

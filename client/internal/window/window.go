@@ -5,6 +5,9 @@
 //	fill   so many bytes on their way hide the round trip, so that the link is busy
 //	fit    so many bytes arrive well within request.timeout.ms
 //
+// A slow request may be due to a thin link or to a slow broker. Smaller requests help only the first, and starve the
+// second. So the window shrinks only when the link has shown that it is thin; see history.
+//
 // The package is pure: times are arguments.
 package window
 
@@ -27,8 +30,6 @@ const (
 	// slowShare says which part of the timeout an exchange must take to show the limit of the link. A quicker one only
 	// shows that the link carries at least that much.
 	slowShare = 30
-	// delayShare says how short the transfer must be, at most, if the size of a request does not change its time.
-	delayShare = 32
 	// proof is the size of an exchange that shows what a link can carry. Smaller ones mostly show the round trip.
 	proof = 2 * least
 	// mostExtensions limits Gauge.Extension, in timeouts.
@@ -64,12 +65,11 @@ type Gauge struct {
 	roundTrip time.Duration // the least latency on this connection
 	rate      float64       // bytes per second that the link has carried; zero before the first sample
 	fill      float64
-	// slow is the latest sample if that showed the limit of the link, or else zero.
-	slow Sample
-	// delay is how long a slow broker takes for a request of any size. It is zero if the time depends on the size.
-	delay time.Duration
-	// probe, if not zero, is the size of the next request. It differs from the last one, so that delay can show.
-	probe int
+	// limit is the rate of the link if that is what made the latest exchanges slow. It is zero if they were quick.
+	limit float64
+	// room is the least fit while the broker may be the cause of slow requests.
+	room   int
+	recent history
 	// proven is set once the link has carried an exchange of the size proof.
 	proven   bool
 	arriving slowResponse
@@ -91,55 +91,64 @@ func (g *Gauge) Connected(roundTrip time.Duration) {
 func (g *Gauge) Responded(latency time.Duration) { g.roundTrip = min(g.roundTrip, latency) }
 
 // Slow reports whether the latest exchanges have shown a limit of the link or of the broker.
-func (g *Gauge) Slow() bool { return g.slow.Bytes > 0 }
+func (g *Gauge) Slow() bool { return g.limit > 0 }
 
 // RoundTrip returns the least latency on this connection.
 func (g *Gauge) RoundTrip() time.Duration { return g.roundTrip }
 
-// Add notes a finished exchange. own has its bytes, and its time without the wait for earlier requests. all covers its
-// whole time, and the earlier requests that finished meanwhile.
+// Add notes a request that has its response. own has its bytes, and its time without the wait for earlier requests. all
+// covers its whole time, and the earlier requests that finished meanwhile. Both include the time of the broker.
 func (g *Gauge) Add(own, all Sample, timeout time.Duration) {
-	seenArriving := g.arriving.took > 0
 	g.arriving = slowResponse{}
-	g.proven = g.proven || own.Bytes >= proof
-	if seenArriving {
-		g.limitTo(own)
-		return
-	}
-	if own.Took >= timeout/slowShare && own.Took > 0 {
+	if isSlow(own.Took, timeout) {
 		g.addSlow(own, timeout)
 		return
 	}
-	g.delay, g.probe = 0, 0
-	g.fill = max(g.fill, g.fillFor(all))
-	if all.rate() > g.rate {
-		g.rate = all.rate()
-		g.slow = Sample{}
+	g.addQuick(all.rate(), g.fillFor(all))
+}
+
+// Received notes a complete response. Its time is a round trip and the transfer, so only the link can make it slow.
+func (g *Gauge) Received(s Sample, timeout time.Duration) {
+	seenArriving := g.arriving.took > 0
+	g.arriving = slowResponse{}
+	g.proven = g.proven || s.Bytes >= proof
+	if seenArriving || isSlow(s.Took-g.roundTrip, timeout) {
+		g.limitTo(s)
+		return
+	}
+	quick := Sample{Bytes: s.Bytes, Took: min(s.Took, timeout/slowShare)}
+	g.addQuick(quick.rate(), g.fillFor(s))
+}
+
+func isSlow(took, timeout time.Duration) bool { return took > 0 && took >= timeout/slowShare }
+
+// addQuick notes that the link carries at least that rate.
+func (g *Gauge) addQuick(rate, fill float64) {
+	g.fill = max(g.fill, fill)
+	g.rate = max(g.rate, rate)
+	if rate > 2*max(g.limit, g.recent.bestRate()) { // the slow times are over
+		g.limit, g.recent = 0, history{}
 	}
 }
 
-// addSlow notes an exchange that was slow because of the link or because of the broker.
+// addSlow notes a request that was slow because of the link or because of the broker.
 func (g *Gauge) addSlow(s Sample, timeout time.Duration) {
-	first, probed := !g.Slow(), g.probe > 0
-	delay := g.delayOf(s)
+	if g.recent.explains(s) {
+		return
+	}
+	g.recent.add(s, timeout)
 	g.limitTo(s)
-	switch {
-	case delay > 0:
-		g.delay = delay
-		g.rate *= delayShare
-	case first:
-		g.probe = firstProbe(s, timeout)
-	case !probed:
-		g.probe = g.probeAfter(s, timeout)
+	if !g.recent.thin {
+		g.room = g.recent.room(timeout)
+		g.limit = g.recent.latest().rate()
 	}
 }
 
 // limitTo takes s for the limit of the link.
 func (g *Gauge) limitTo(s Sample) {
-	g.slow = s
-	g.rate = s.rate()
+	g.rate, g.limit = s.rate(), s.rate()
 	g.fill = g.fillFor(s)
-	g.delay, g.probe = 0, 0
+	g.room = 0
 }
 
 // Arriving notes a part of a response that is still arriving. The link was busy all that time, so it shows its limit.
@@ -164,38 +173,9 @@ func (g *Gauge) Arriving(part Sample, timeout time.Duration) {
 
 // TimedOut notes a request without a response. The link may have become thin, so the measuring starts again.
 func (g *Gauge) TimedOut(timeout time.Duration) {
-	g.slow = Sample{Bytes: least, Took: timeout / margin}
-	g.rate = g.slow.rate()
+	g.limitTo(Sample{Bytes: least, Took: timeout / margin})
 	g.fill = 0
-	g.delay, g.probe = 0, 0
-}
-
-// delayOf tells a slow broker from a thin link: its time does not follow the size. Smaller requests would then lower
-// the throughput, and arrive no sooner.
-func (g *Gauge) delayOf(s Sample) time.Duration {
-	sameTime := (s.Took - g.slow.Took).Abs() <= s.Took/10
-	otherSize := 10*min(s.Bytes, g.slow.Bytes) <= 8*max(s.Bytes, g.slow.Bytes)
-	if sameTime && (otherSize || g.delay > 0) {
-		return s.Took
-	}
-	return 0
-}
-
-// firstProbe returns a size that differs clearly from that of s. Each request costs a slow broker a whole delay, so the
-// second one should settle the question. On a thin link it takes two thirds of the timeout, or twice as long as s.
-func firstProbe(s Sample, timeout time.Duration) int {
-	return max(bytes(s.rate()*(timeout*2/3).Seconds()), 2*s.Bytes)
-}
-
-// probeAfter returns a third more than the size of s, if the window would stay about that size and the timeout allows.
-func (g *Gauge) probeAfter(s Sample, timeout time.Duration) int {
-	larger := s.Bytes + s.Bytes/3
-	fit := g.Window(timeout).fit
-	similar := fit < larger && fit > s.Bytes*3/4
-	if similar && s.Took < timeout*2/3 {
-		return larger
-	}
-	return 0
+	g.recent = history{}
 }
 
 // fillFor returns the bytes that keep the link of a sample busy.
@@ -213,19 +193,20 @@ func (g *Gauge) Window(timeout time.Duration) Window {
 	if g.rate == 0 {
 		return Window{}
 	}
-	fixed := min(max(g.roundTrip, g.delay), timeout)
+	fixed := min(g.roundTrip, timeout)
 	allowed := fixed + (timeout-fixed)/margin
-	fit := max(bytes(g.rate*allowed.Seconds()), least, g.probe)
+	fit := max(bytes(g.rate*allowed.Seconds()), least, g.room)
 	return Window{fill: bytes(g.fill), fit: fit, distant: g.roundTrip >= near}
 }
 
 // Extension returns how much longer than the timeout a request may take that is too large for a thin link. Not every
-// request can be made smaller: it may have one large record, or be a probe.
+// request can be made smaller: it may have one large record. And a request that is sized for a slow broker must not
+// time out if the link is thin after all.
 func (g *Gauge) Extension(size int, timeout time.Duration) time.Duration {
 	if !g.Slow() {
 		return 0
 	}
-	seconds := float64(size) / g.rate
+	seconds := float64(size) / g.limit
 	if seconds <= timeout.Seconds()/2 {
 		return 0
 	}

@@ -3,12 +3,14 @@ package window_test
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client/internal/window"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const (
@@ -131,4 +133,70 @@ func TestOnlyARequestTooLargeForAThinLinkGetsMoreTime(t *testing.T) {
 	require.Zero(t, l.gauge.Extension(l.size, timeout))
 	require.InDelta(t, 50, l.gauge.Extension(400e3, timeout).Seconds(), 1)
 	require.Equal(t, 3*timeout, l.gauge.Extension(math.MaxInt32, timeout))
+}
+
+func between(random *rand.Rand, low, high float64) float64 { return low + random.Float64()*(high-low) }
+
+// A steady load goes to a broker on a fast link. The window may delay it, but far less than delivery.timeout.ms.
+func TestAnUnevenBrokerKeepsUpWithItsLoad(t *testing.T) {
+	for _, x := range []struct{ shortest, longest, load float64 }{
+		{0.1, 8, 100e3}, {2, 8, 100e3}, {3, 12, 50e3}, {5, 14, 50e3}, {5, 20, 30e3}, {10, 20, 30e3},
+	} {
+		for _, seed := range wiretest.Seeds(t, 200) {
+			random := rand.New(rand.NewPCG(seed, 1))
+			l := connect(1e9, 200*time.Microsecond)
+			backlog, withoutWindow := 16e3, 16e3
+			for range 60 {
+				seconds := between(random, x.shortest, x.longest)
+				l.delay = time.Duration(seconds * float64(time.Second))
+				l.size = min(l.size, int(backlog), usual)
+				backlog += seconds*x.load - float64(l.size)
+				withoutWindow += seconds*x.load - min(withoutWindow, usual)
+				require.Zero(t, l.exchange(1))
+				require.Less(t, (backlog-withoutWindow)/x.load, 4*x.longest, "seconds lost; %+v, seed %d", x, seed)
+			}
+		}
+	}
+}
+
+// Such a link sometimes looks like a slow broker. That may cost a long request, but no timeout.
+func TestAThinLinkWhoseRateVariesKeepsShortRequests(t *testing.T) {
+	const requests = 60
+	for _, lowest := range []float64{2e3, 8e3, 30e3} {
+		for _, seed := range wiretest.Seeds(t, 200) {
+			random := rand.New(rand.NewPCG(seed, 1))
+			l := connect(lowest, 20*time.Millisecond)
+			long := 0
+			for range requests {
+				l.rate = between(random, lowest, 1.5*lowest)
+				l.size = min(l.size, usual)
+				if l.time() > timeout/2 {
+					long++
+				}
+				require.Zero(t, l.exchange(1), "%.0f bytes a second, seed %d", lowest, seed)
+			}
+			require.Less(t, long, requests/4, "%.0f bytes a second, seed %d", lowest, seed)
+		}
+	}
+}
+
+func TestSmallRequestsToASlowBrokerDoNotShrinkTheWindow(t *testing.T) {
+	l := connect(1e9, 200*time.Microsecond)
+	l.delay = 12 * time.Second
+	l.exchange(5)
+	for i := range 30 {
+		l.size, l.delay = 200, time.Duration(3+i%9)*time.Second
+		l.exchange(1)
+		require.Equal(t, usual, l.size)
+	}
+	require.Zero(t, l.gauge.Extension(usual, timeout), "a dead connection would be noticed late")
+}
+
+// The records of a share fetch are locked while they travel, so a response must never be sized for a slow broker.
+func TestASlowResponseAlwaysShowsTheLimitOfTheLink(t *testing.T) {
+	var g window.Gauge
+	for _, size := range []int{40_000, 80_000, 320_000} {
+		g.Received(window.Sample{Bytes: size, Took: timeout / 4}, timeout)
+		require.InDelta(t, size, g.Window(timeout).Size(usual), 1)
+	}
 }
