@@ -40,6 +40,7 @@ type conn struct {
 	stopped     bool      // the writer has stopped, so it reads no more buffers
 	waiting     bool      // the reader waits for written or stopped to change
 	writeUntil  time.Time // the socket's write deadline, or an earlier time
+	grace       window.Grace
 	responses   int64
 	unsolicited unsolicited
 	relogin     *relogin // the re-authentication in progress, or nil
@@ -195,6 +196,21 @@ func (l *link) measure(sent machine.Sent[*core.Call], n int, began, now time.Tim
 	return l.gauge.Window(timeout)
 }
 
+// endGrace takes back the extra time of a large write that has all its responses. The caller holds link.mu.
+func (c *conn) endGrace(now time.Time) {
+	waiting := uint64(math.MaxUint64)
+	if oldest, waits := c.l.inflight.Oldest(); waits {
+		waiting = oldest.Value.State.Write
+	}
+	left, ended := c.grace.End(now, waiting)
+	if ended {
+		c.l.inflight.Postpone(-left)
+		c.writeUntil = time.Time{}
+		c.extendWrites(now.Add(c.l.throttleLeft(now)))
+		c.l.signal()
+	}
+}
+
 // handleResponse matches a frame with its call, and completes the call. The frame's first bytes arrived at began.
 func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	l, now := c.l, time.Now()
@@ -222,6 +238,7 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	l.failures = 0
 	call := sent.Value
 	measured := l.measure(sent, len(frame), began, now)
+	c.endGrace(now)
 	c.extendWrites(now) // a broker reads the next request only now
 	// Done returns the request's buffers to the caller, so wait until the socket no longer reads them.
 	var held time.Duration

@@ -302,7 +302,7 @@ func (w *writer) flush() error {
 	l.mu.Lock()
 	extension := l.throttleLeft(now) // a throttle may have begun since the calls left the queue
 	if l.purpose.Base() == core.Produce {
-		extension += l.gauge.Extension(w.vec.Len(), l.timeoutOf(w.batch[0]))
+		extension += c.grace.Grant(now, w.writes, l.gauge.Extension(w.vec.Len(), l.timeoutOf(w.batch[0])))
 	}
 	for _, call := range w.batch {
 		call.State.Write = w.writes

@@ -33,9 +33,8 @@ func TestConsumersThatShareAQuotaAllGetRecords(t *testing.T) {
 					longest = max(longest, time.Since(last))
 					last = time.Now()
 				})
-				assert.Less(t, longest, 45*time.Second, "the longest wait for a record")
+				assert.Less(t, longest, 40*time.Second, "the longest wait for a record")
 				assert.Less(t, took.Seconds(), 1.5*members*backlog/rate)
-				t.Log(longest, took)
 			})
 		}
 		readers.Wait()

@@ -1,14 +1,17 @@
 package producer_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -269,4 +272,44 @@ func TestAnUnevenBrokerGetsAJobInFewRequests(t *testing.T) {
 			s.requireNoFailure()
 		})
 	}
+}
+
+// The first requests get more time, in case the link is thin. That must end with their responses.
+func TestASlowBrokerThatHangsIsNoticedInTime(t *testing.T) {
+	const hanging = 4 // the number of the request
+	synctest.Test(t, func(t *testing.T) {
+		k := distant(t, 1, 6, 0)
+		var requests atomic.Int32
+		k.Inject(fault.Produce().OnArrival(func(fault.Point) {
+			delays := map[int32]time.Duration{1: 4 * time.Second, 2: 2 * time.Second, hanging: 3 * time.Minute}
+			time.Sleep(cmp.Or(delays[requests.Add(1)], 3*time.Second))
+		}))
+		s := newStream(t, k)
+		for i := range 2000 {
+			s.submit(5, 1000, nil)
+			time.Sleep(100 * time.Millisecond)
+			if i == 500 {
+				assert.Greater(t, requests.Load(), int32(hanging), "no retry after 50 s")
+			}
+		}
+		s.requireNoFailure()
+	})
+}
+
+// While the cause of slow requests is open, the window may take longer than the timeout.
+func TestASmallRequestWaitsForALargeOneOnAThinLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := distant(t, 1, 1, 20*time.Millisecond)
+		k.Net().Bandwidth(8000, fakebroker.Clients)
+		s := newStream(t, k)
+		for range 2 {
+			s.submit(12, 1000, nil)
+			require.NoError(t, s.p.Flush(t.Context()))
+		}
+		s.submit(1, 100, func(_ int, r *producer.Record) { r.Value = make([]byte, 300_000) })
+		time.Sleep(time.Second)
+		s.submit(1, 100, nil)
+		s.requireNoFailure()
+		require.Zero(t, s.p.Client().Metrics().SendRetries)
+	})
 }
