@@ -263,7 +263,7 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	r.Body = body
-	if d := throttleOf(sent.Key, sent.Version, body); d > 0 && sent.Version >= clientWaitsSince[sent.Key] {
+	if d := core.ThrottleOf(sent.Key, sent.Version, body); d > 0 && core.ClientWaits(sent.Key, sent.Version) {
 		l.throttled(now, sent.Key, d)
 	} else if d > 0 {
 		l.reportThrottle(now, sent.Key, d)
