@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,11 +33,11 @@ type Consumer struct {
 	group       *claims.Group   // nil without a group.id
 	share       *share.Consumer // set in a share group, which does not fetch through driver and reader
 	progress    progress
-	stopReports func()           // stops reporting lag and health to the client
-	topics      *topics.Follower // set when whole topics are read without a group
-	untilEnd    untilEndState    // state of UntilEnd
-	deliveries  *deliverer       // set with group
-	polls       atomic.Int64     // without a group: how often the application has requested records
+	stopReports func()             // stops reporting lag and health to the client
+	topics      *topics.Follower   // set when whole topics are read without a group
+	untilEnd    untilEndState      // state of UntilEnd
+	deliveries  deliveries[Record] // set with group
+	polls       atomic.Int64       // without a group: how often the application has requested records
 	closing     atomic.Bool
 
 	intercepting sync.Mutex // the workers of Run intercept retries, and interceptors need not be safe for concurrent use
@@ -106,7 +107,8 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	}
 	if cfg.Group.ID != "" {
 		c.group = groupOf(c)
-		c.deliveries = newDeliverer(c)
+		from, _ := sourceOf(c) // it has a group
+		c.deliveries = newDeliveries(from, cmp.Or(cfg.MaxUnacknowledged, defaultUnacknowledged), cfg.MaxPartitionBytes)
 	}
 	if cfg.ShareGroup != "" {
 		c.share = newShareConsumer(c)

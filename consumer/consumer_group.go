@@ -43,15 +43,23 @@ func groupOf(c *Consumer) *claims.Group {
 	return claims.New(cfg)
 }
 
-// joined returns the group, and joins it first if necessary.
-func (c *Consumer) joined() (*claims.Group, error) {
+func groupOrError(c *Consumer) (*claims.Group, error) {
 	switch {
 	case c.share != nil:
 		return nil, ErrSharing
 	case c.group == nil:
 		return nil, ErrNoGroup
 	}
-	return c.group, c.group.Joined()
+	return c.group, nil
+}
+
+// joined returns the group, and joins it first if necessary.
+func (c *Consumer) joined() (*claims.Group, error) {
+	g, err := groupOrError(c)
+	if err != nil {
+		return nil, err
+	}
+	return g, g.Joined()
 }
 
 // joinedFor is joined for an operation that must not begin once ctx has ended.

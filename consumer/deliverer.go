@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -13,34 +12,47 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
+// deliveries is the source of Deliveries and PollDeliveries. It is safe for concurrent use.
+type deliveries[T any] interface {
+	// Begin begins a call of one of them, and End ends it.
+	Begin(ctx context.Context, poll bool) error
+	End()
+	// Take waits for records, and passes up to n of them to add, which must not block or keep the pointer. Or it returns
+	// the error of a partition, or the error that ends the call.
+	Take(ctx context.Context, n int, add func(*T, handle)) (*fetch.Failed, error)
+}
+
+// newDeliveries makes the deliveries of a consumer. The limits are those of one claim.
+func newDeliveries[T any](from *pumpSource[T], maxRecords, maxBytes int) deliveries[T] {
+	return &deliverer[T]{from: from, g: from.Group, maxRecords: maxRecords, maxBytes: maxBytes,
+		gate: make(chan struct{}, 1), shared: streak.Shared[T]{Describe: from.Describe}}
+}
+
 // deliverer implements Deliveries and PollDeliveries in a consumer group. It has no goroutine: a call that finds no
 // record works the pump, and the others wait for it. The pump stays installed between calls, since deliveries outlive
 // them. Another way to read removes it, and so does Close.
-type deliverer struct {
-	c *Consumer
-	g *claims.Group
+type deliverer[T any] struct {
+	from                 *pumpSource[T]
+	g                    *claims.Group
+	maxRecords, maxBytes int // of one claim
 
 	gate        chan struct{} // capacity 1: held while a call begins or ends; protects the next two
 	calls       int           // together they hold the consumer's reader
 	leaveReader func()
 
 	// These are protected by Group.Mu.
-	pump      *pump
-	shared    streak.Shared[Record]
-	ready     []*deliveryTracker // may have a record to deliver; served round robin
-	reading   bool               // a call works the pump
-	interrupt context.CancelFunc // ends that call's wait for the reader; nil if it does not wait
-	changed   wait.Signal        // wakes the other calls
-	rejected  wait.Every         // limits the warnings about rejected records
+	pump      *pump[T]
+	shared    streak.Shared[T]
+	ready     []*deliveryTracker[T] // may have a record to deliver; served round robin
+	reading   bool                  // a call works the pump
+	interrupt context.CancelFunc    // ends that call's wait for the reader; nil if it does not wait
+	changed   wait.Signal           // wakes the other calls
+	taken     T                     // a place for the record that is being delivered, so that it need not be on the heap
+	rejected  wait.Every            // limits the warnings about rejected records
 }
 
-func newDeliverer(c *Consumer) *deliverer {
-	return &deliverer{c: c, g: c.group, gate: make(chan struct{}, 1),
-		shared: streak.Shared[Record]{Describe: describeRecord}}
-}
-
-// begin registers a call. The first one takes the reader, and installs the pump unless that is done.
-func (d *deliverer) begin(ctx context.Context, poll bool) error {
+// Begin registers a call. The first one takes the reader, and installs the pump unless that is done.
+func (d *deliverer[T]) Begin(ctx context.Context, poll bool) error {
 	select {
 	case d.gate <- struct{}{}:
 		defer func() { <-d.gate }()
@@ -48,7 +60,7 @@ func (d *deliverer) begin(ctx context.Context, poll bool) error {
 		return context.Cause(ctx)
 	}
 	if d.calls == 0 {
-		leave, err := d.c.enter(ctx, way{poll: poll, deliveries: true})
+		leave, err := d.from.Enter(ctx, way{poll: poll, deliveries: true})
 		if err != nil {
 			return err
 		}
@@ -62,7 +74,7 @@ func (d *deliverer) begin(ctx context.Context, poll bool) error {
 	return nil
 }
 
-func (d *deliverer) end() {
+func (d *deliverer[T]) End() {
 	d.gate <- struct{}{}
 	defer func() { <-d.gate }()
 	d.calls--
@@ -71,7 +83,7 @@ func (d *deliverer) end() {
 	}
 }
 
-func (d *deliverer) install() error {
+func (d *deliverer[T]) install() error {
 	d.g.Mu.Lock()
 	defer d.g.Mu.Unlock()
 	switch {
@@ -80,7 +92,7 @@ func (d *deliverer) install() error {
 	case d.pump != nil:
 		return nil
 	}
-	p := &pump{c: d.c, g: d.g, sink: d}
+	p := &pump[T]{from: d.from, g: d.g, sink: d}
 	if err := d.g.Install(p); err != nil {
 		return err
 	}
@@ -89,63 +101,27 @@ func (d *deliverer) install() error {
 }
 
 // remove voids the open deliveries, so that their records are read again. g.Mu is held.
-func (d *deliverer) remove() {
+func (d *deliverer[T]) remove() {
 	if d.pump != nil {
 		d.g.Uninstall()
 		d.pump, d.ready = nil, nil
 	}
 }
 
-// loop yields deliveries and the errors of partitions. It returns the error that ends the loop, or nil.
-func (d *deliverer) loop(ctx context.Context, yield func(Delivery, error) bool) error {
-	if err := d.begin(ctx, false); err != nil {
-		return err
-	}
-	defer d.end()
-	c := d.c
-	var one [1]Delivery
-	for {
-		list, failed, err := d.take(ctx, one[:0], 1)
-		switch {
-		case err != nil:
-			return err
-		case failed != nil:
-			if !yield(Delivery{Record: noRecord(failed.TopicPartition)}, c.partitionError(failed)) || c.cfg.FailFast {
-				return nil
-			}
-		case !yield(list[0], nil):
-			return nil
-		}
-	}
-}
-
-func (d *deliverer) poll(ctx context.Context, n int) ([]Delivery, error) {
-	if err := d.begin(ctx, true); err != nil {
-		return nil, err
-	}
-	defer d.end()
-	list, failed, err := d.take(ctx, nil, n)
-	if failed != nil {
-		err = d.c.partitionError(failed)
-	}
-	return list, err
-}
-
-// take waits for records, and appends up to n deliveries to the empty list. Like Reader.Next, it returns one of three.
-func (d *deliverer) take(ctx context.Context, list []Delivery, n int) ([]Delivery, *fetch.Failed, error) {
+func (d *deliverer[T]) Take(ctx context.Context, n int, add func(*T, handle)) (*fetch.Failed, error) {
 	g := d.g
 	g.Ticks.Add(1)
 	g.Mu.Lock() // not deferred: the lock is not held when an interceptor panics
-	for dry := false; ; {
+	for dry, got := false, 0; ; {
 		var failed *fetch.Failed
 		var err error
 		if ctx.Err() == nil {
-			list = d.collect(list, n)
+			got += d.collect(n-got, add)
 		}
-		switch some := len(list) > 0; {
-		case some && (len(list) == n || dry || d.reading || ctx.Err() != nil):
+		switch some := got > 0; {
+		case some && (got == n || dry || d.reading || ctx.Err() != nil):
 			g.Mu.Unlock()
-			return list, nil, nil
+			return nil, nil
 		case ctx.Err() != nil:
 			err = context.Cause(ctx)
 		case d.pump == nil && !some:
@@ -159,28 +135,29 @@ func (d *deliverer) take(ctx context.Context, list []Delivery, n int) ([]Deliver
 		}
 		if failed != nil || err != nil {
 			g.Mu.Unlock()
-			return nil, failed, err
+			return failed, err
 		}
 	}
 }
 
-// collect appends the records that may be delivered now, until the list has n.
-func (d *deliverer) collect(list []Delivery, n int) []Delivery {
-	for len(list) < n && len(d.ready) > 0 {
+// collect delivers up to n records that may be delivered now, and returns their number.
+func (d *deliverer[T]) collect(n int, add func(*T, handle)) (got int) {
+	for got < n && len(d.ready) > 0 {
 		t := d.ready[0]
 		if t.deliverable() {
-			list = append(list, t.deliver())
+			t.deliver(add)
+			got++
 			continue
 		}
 		t.queued = false
 		d.ready = slices.Delete(d.ready, 0, 1)
 	}
-	return list
+	return got
 }
 
 // read works the pump once. With block it waits for records, or until one comes again; without it, it leaves errors for
 // the next call. dry means that it has found no records. g.Mu is held, except while it reads.
-func (d *deliverer) read(ctx context.Context, block bool) (dry bool, failed *fetch.Failed, err error) {
+func (d *deliverer[T]) read(ctx context.Context, block bool) (dry bool, failed *fetch.Failed, err error) {
 	g, p := d.g, d.pump
 	waiting, interrupt := context.WithCancel(ctx)
 	defer interrupt()
@@ -190,18 +167,18 @@ func (d *deliverer) read(ctx context.Context, block bool) (dry bool, failed *fet
 		defer d.stopReading()
 		g.MarkDoneAndRejoin()
 		var batch *fetch.Reading
-		batch, failed, err = d.c.reader.Next(waiting, block)
+		batch, failed, err = g.Config.Reader.Next(waiting, block)
 		dry = batch == nil
 		switch {
 		case !dry:
 			p.offer(batch, d.room(batch))
 		case !block:
 			if failed != nil {
-				d.c.reader.PutBack(failed)
+				g.Config.Reader.PutBack(failed)
 			}
 			failed, err = nil, nil
 		case err == fetch.ErrEnd:
-			d.c.untilEnd.polling = false
+			d.from.Ended()
 		case err == context.Canceled && ctx.Err() == nil:
 			err = nil
 		}
@@ -210,7 +187,7 @@ func (d *deliverer) read(ctx context.Context, block bool) (dry bool, failed *fet
 	return dry, failed, err
 }
 
-func (d *deliverer) stopReading() {
+func (d *deliverer[T]) stopReading() {
 	d.g.Mu.Lock()
 	defer d.g.Mu.Unlock()
 	d.reading, d.interrupt = false, nil
@@ -218,18 +195,18 @@ func (d *deliverer) stopReading() {
 }
 
 // room returns how many records of a batch fit into their buffer. No lock is held.
-func (d *deliverer) room(batch *fetch.Reading) int {
+func (d *deliverer[T]) room(batch *fetch.Reading) int {
 	d.g.Mu.Lock()
 	defer d.g.Mu.Unlock()
 	room, _ := d.bufferLimits()
-	if cl := d.g.Claims[batch.Cell.TopicPartition]; cl != nil && bufferOf(cl) != nil {
-		room -= bufferOf(cl).work.Len()
+	if cl := d.g.Claims[batch.Cell.TopicPartition]; cl != nil && bufferOf[T](cl) != nil {
+		room -= bufferOf[T](cl).work.Len()
 	}
 	return max(room, 1)
 }
 
 // schedule queues a claim that may have a record to deliver, and wakes the calls that wait.
-func (d *deliverer) schedule(t *deliveryTracker) {
+func (d *deliverer[T]) schedule(t *deliveryTracker[T]) {
 	if t.queued || !t.deliverable() {
 		return
 	}
@@ -241,25 +218,24 @@ func (d *deliverer) schedule(t *deliveryTracker) {
 	}
 }
 
-func (d *deliverer) track(cl *claims.Claim) bufferTracker {
-	t := &deliveryTracker{d: d, releases: map[uint64]int{}}
+func (d *deliverer[T]) track(cl *claims.Claim) bufferTracker[T] {
+	t := &deliveryTracker[T]{d: d, releases: map[uint64]int{}}
 	t.work = streak.NewWork(cl.Done(), false, &d.shared)
 	return t
 }
 
-func (d *deliverer) bufferLimits() (records, bytes int) {
-	cfg := &d.c.cfg
-	return cmp.Or(cfg.MaxUnacknowledged, defaultUnacknowledged), cfg.MaxPartitionBytes
+func (d *deliverer[T]) bufferLimits() (records, bytes int) {
+	return d.maxRecords, d.maxBytes
 }
 
-func (d *deliverer) check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
+func (d *deliverer[T]) check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
 	var found *claims.Stall
-	for _, t := range trackersOf[*deliveryTracker](d.g) {
+	for _, t := range trackersOf[*deliveryTracker[T]](d.g) {
 		if t.resting() {
-			t.head.since = time.Time{}
+			t.rest()
 			continue
 		}
-		t.warnHeldBack(d.c, now, func(first machine.Job[Record]) (string, error) { return t.whyHeldBack(first.Seq), nil })
+		t.warnHeldBack(now, func(first machine.Job[T]) (string, error) { return t.whyHeldBack(first.Seq), nil })
 		if found == nil {
 			found = t.stalled(now, w.Limit)
 		}

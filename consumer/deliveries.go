@@ -24,21 +24,7 @@ type Delivery struct {
 	// partition changes its owner.
 	Count int
 
-	from   acknowledger // nil in a zero Delivery: it came with an error, or from a test
-	ticket ticket
-}
-
-// An acknowledger is where a Delivery came from. Its methods are safe for concurrent use, and do not block.
-type acknowledger interface {
-	acknowledge(t ticket, kind machine.AnswerKind)
-	context() context.Context
-}
-
-// A ticket names one delivery of a record in a consumer group.
-type ticket struct {
-	seq      uint64 // of the record in machine.Work
-	releases int    // how often it had been released before
-	offset   int64
+	handle handle // zero if the Delivery came with an error, or from a test
 }
 
 // Accept acknowledges the record as processed.
@@ -58,8 +44,8 @@ func (d Delivery) Reject() { d.acknowledge(machine.Reject) }
 func (d Delivery) Renew() { d.acknowledge(machine.Renew) }
 
 func (d Delivery) acknowledge(kind machine.AnswerKind) {
-	if d.from != nil {
-		d.from.acknowledge(d.ticket, kind)
+	if d.handle.From != nil {
+		d.handle.From.Acknowledge(d.handle.Ticket, kind)
 	}
 }
 
@@ -67,10 +53,10 @@ func (d Delivery) acknowledge(kind machine.AnswerKind) {
 // ErrLost, ErrFenced or ErrClosed. After ErrRevoked, the rebalance waits up to DrainTimeout for your acknowledgement.
 // In a share group it ends with the consumer.
 func (d Delivery) Context() context.Context {
-	if d.from == nil {
+	if d.handle.From == nil {
 		return context.Background()
 	}
-	return d.from.context()
+	return d.handle.From.Context()
 }
 
 const defaultUnacknowledged = 1000
@@ -101,12 +87,34 @@ func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 		case c.share != nil:
 			err = sharedDeliveries(ctx, c, yield)
 		case c.group != nil:
-			err = c.deliveries.loop(ctx, yield)
+			err = loopDeliveries(ctx, c, yield)
 		default:
 			err = errNoDeliveries
 		}
 		if err != nil && err != fetch.ErrEnd {
 			yield(Delivery{}, err)
+		}
+	}
+}
+
+// loopDeliveries is Deliveries in a consumer group. It returns the error that ends the loop, or nil.
+func loopDeliveries(ctx context.Context, c *Consumer, yield func(Delivery, error) bool) error {
+	if err := c.deliveries.Begin(ctx, false); err != nil {
+		return err
+	}
+	defer c.deliveries.End()
+	var d Delivery
+	set := func(r *Record, h handle) { d = Delivery{*r, h.Count(), h} }
+	for {
+		switch failed, err := c.deliveries.Take(ctx, 1, set); {
+		case err != nil:
+			return err
+		case failed != nil:
+			if !yield(Delivery{Record: noRecord(failed.TopicPartition)}, c.partitionError(failed)) || c.cfg.FailFast {
+				return nil
+			}
+		case !yield(d, nil):
+			return nil
 		}
 	}
 }
@@ -124,8 +132,15 @@ func (c *Consumer) PollDeliveries(ctx context.Context, n int) ([]Delivery, error
 	case c.group == nil:
 		return nil, errNoDeliveries
 	}
-	list, err := c.deliveries.poll(ctx, n)
-	if err == fetch.ErrEnd {
+	if err := c.deliveries.Begin(ctx, true); err != nil {
+		return nil, err
+	}
+	defer c.deliveries.End()
+	var list []Delivery
+	failed, err := c.deliveries.Take(ctx, n, func(r *Record, h handle) { list = append(list, Delivery{*r, h.Count(), h}) })
+	if failed != nil {
+		err = c.partitionError(failed)
+	} else if err == fetch.ErrEnd {
 		err = io.EOF
 	}
 	return list, err

@@ -9,14 +9,37 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
+// An acknowledger is where a Delivery came from. Its methods are safe for concurrent use, and do not block.
+type acknowledger interface {
+	Acknowledge(t ticket, kind machine.AnswerKind)
+	Context() context.Context
+}
+
+// A ticket names one delivery of a record in a consumer group.
+type ticket struct {
+	seq      uint64 // of the record in machine.Work
+	releases int    // how often it had been released before
+	offset   int64
+}
+
+// A handle acknowledges one delivery.
+type handle struct {
+	From   acknowledger // nil in the zero handle
+	Ticket ticket
+}
+
+// Count returns how often the record was delivered in a consumer group, including this time.
+func (h handle) Count() int { return h.Ticket.releases + 1 }
+
 // deliveryTracker is a claim as Deliveries sees it. A record is done when it is accepted or rejected. In its work, an
 // open delivery is a running record, and a released one has failed. Keys play no part.
-type deliveryTracker struct {
-	buffer
-	d        *deliverer
+type deliveryTracker[T any] struct {
+	buffer[T]
+	d        *deliverer[T]
 	releases map[uint64]int // how often an unfinished record was released, by its sequence; most have no entry
 	queued   bool           // the claim is in deliverer.ready
 	taken    uint64         // one more than the highest sequence that was delivered
@@ -25,45 +48,48 @@ type deliveryTracker struct {
 	since  time.Time // since when that delivery has been open; zero if there was none
 }
 
-func (t *deliveryTracker) add(list []Record, _, _ int) {
+func (t *deliveryTracker[T]) add(list []T, _, _ int) {
 	for i := range list {
-		_, size, next := describeRecord(&list[i])
+		_, size, next := t.from.Describe(&list[i])
 		t.work.Offer(nil, list[i], size, next)
 	}
 	t.d.schedule(t)
 }
 
-func (t *deliveryTracker) Busy() bool    { return t.work.Running() > 0 && !t.Group.Idle }
-func (t *deliveryTracker) resting() bool { return t.Paused && t.work.Running() == 0 }
-func (t *deliveryTracker) Resumed()      { t.d.schedule(t) }
+func (t *deliveryTracker[T]) Busy() bool    { return t.work.Running() > 0 && !t.Group.Idle }
+func (t *deliveryTracker[T]) resting() bool { return t.Paused && t.work.Running() == 0 }
+func (t *deliveryTracker[T]) Resumed()      { t.d.schedule(t) }
 
-func (t *deliveryTracker) Status() claims.Status {
+func (t *deliveryTracker[T]) Status() claims.Status {
 	s := t.buffer.Status()
 	s.Resting = t.resting()
 	return s
 }
 
-func (t *deliveryTracker) Reset() {
+func (t *deliveryTracker[T]) Reset() {
 	t.buffer.Reset()
 	clear(t.releases)
 }
 
-func (t *deliveryTracker) deliverable() bool {
+func (t *deliveryTracker[T]) deliverable() bool {
 	return t.work.Ready() && !t.Paused && t.Reading() && t.active()
 }
 
 // deliver opens the oldest record that waits. The tracker is deliverable.
-func (t *deliveryTracker) deliver() Delivery {
+func (t *deliveryTracker[T]) deliver(add func(*T, handle)) {
 	job, _ := t.work.Take()
 	t.taken = max(t.taken, job.Seq+1)
-	at := ticket{seq: job.Seq, releases: t.releases[job.Seq], offset: job.Item.Offset}
-	return Delivery{Record: job.Item, Count: at.releases + 1, from: t, ticket: at}
+	item := &t.d.taken
+	*item = job.Item
+	add(item, handle{t, ticket{seq: job.Seq, releases: t.releases[job.Seq], offset: t.from.offsetOf(item)}})
+	var none T
+	*item = none
 }
 
-func (t *deliveryTracker) context() context.Context { return t.Ending }
+func (t *deliveryTracker[T]) Context() context.Context { return t.Ending }
 
-// acknowledge implements acknowledger. No lock is held.
-func (t *deliveryTracker) acknowledge(at ticket, kind machine.AnswerKind) {
+// Acknowledge implements acknowledger. No lock is held.
+func (t *deliveryTracker[T]) Acknowledge(at ticket, kind machine.AnswerKind) {
 	g := t.Group
 	g.Ticks.Add(1)
 	g.Mu.Lock()
@@ -71,16 +97,16 @@ func (t *deliveryTracker) acknowledge(at ticket, kind machine.AnswerKind) {
 	warn := counted && kind == machine.Reject && t.d.rejected.Due(time.Now(), time.Minute)
 	g.Mu.Unlock()
 	if warn {
-		t.c.cl.Logger().Warn("kafka consumer: a record was rejected and is skipped; this is logged once a minute",
+		g.Config.Client.Logger().Warn("kafka consumer: a record was rejected and is skipped; this is logged once a minute",
 			"group", g.Config.ID, "topic", t.Topic, "partition", t.Partition, "offset", at.offset)
 	}
-	if counted && t.c.cfg.UntilEnd {
-		t.c.driver.WakeReader()
+	if counted && t.from.UntilEnd {
+		g.Config.Driver.WakeReader()
 	}
 }
 
 // apply applies an acknowledgement, and reports whether it has closed an open delivery.
-func (t *deliveryTracker) apply(at ticket, kind machine.AnswerKind) bool {
+func (t *deliveryTracker[T]) apply(at ticket, kind machine.AnswerKind) bool {
 	open := t.work.Running()
 	switch kind {
 	case machine.Renew:
@@ -108,11 +134,10 @@ func (t *deliveryTracker) apply(at ticket, kind machine.AnswerKind) bool {
 }
 
 // deliverAgain makes a released record deliverable after the default backoff of Run.
-func (t *deliveryTracker) deliverAgain(seq uint64) {
+func (t *deliveryTracker[T]) deliverAgain(seq uint64) {
 	t.releases[seq]++
-	seam.MeterOf(t.c.cl).RecordRetries.Add(1)
-	o := DefaultRunOptions()
-	backoff := clientmachine.Backoff{First: o.RetryBackoff, Most: o.RetryBackoffMax}
+	seam.MeterOf(t.Group.Config.Client).RecordRetries.Add(1)
+	backoff := clientmachine.Backoff{First: retry.DefaultBackoff, Most: retry.DefaultBackoffMax}
 	time.AfterFunc(wait.Backoff(backoff, t.releases[seq], 0), func() {
 		t.Group.Mu.Lock()
 		defer t.Group.Mu.Unlock()
@@ -122,9 +147,9 @@ func (t *deliveryTracker) deliverAgain(seq uint64) {
 }
 
 // stalled reports the oldest delivery if it has been open for limit.
-func (t *deliveryTracker) stalled(now time.Time, limit time.Duration) *claims.Stall {
+func (t *deliveryTracker[T]) stalled(now time.Time, limit time.Duration) *claims.Stall {
 	first, ok := t.work.First()
-	at := ticket{seq: first.Seq, releases: t.releases[first.Seq], offset: first.Item.Offset}
+	at := ticket{seq: first.Seq, releases: t.releases[first.Seq], offset: t.from.offsetOf(&first.Item)}
 	switch {
 	case !ok || t.work.Running() == 0:
 		t.since = time.Time{}
@@ -139,7 +164,7 @@ func (t *deliveryTracker) stalled(now time.Time, limit time.Duration) *claims.St
 	return nil
 }
 
-func (t *deliveryTracker) whyHeldBack(first uint64) string {
+func (t *deliveryTracker[T]) whyHeldBack(first uint64) string {
 	switch releases := t.releases[first]; {
 	case first >= t.taken:
 		return "" // the application has not requested it yet

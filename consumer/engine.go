@@ -13,7 +13,8 @@ import (
 // engine is the state of one call of Run or RunBatches. It is the sink of its pump: workers take the records from the
 // buffers, in the order of each key. All fields are protected by Group.Mu.
 type engine struct {
-	pump
+	pump[Record]
+	c *Consumer
 	plan
 	delayed bool   // the engine reads retry topics: records wait until they are due
 	begun   func() // called once the engine owns the reader; may be nil
@@ -44,7 +45,12 @@ func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 	e.workers, e.waiting = map[*worker]struct{}{}, map[*unit]*time.Timer{}
 	e.streaks = streaks{e: e, shared: streak.Shared[Record]{Describe: describeRecord}}
 	e.borrowed = borrowedReader{e: e, returned: make(chan error, 1)}
-	leave, err := e.start(ctx, c, e)
+	e.c = c
+	from, err := sourceOf(c)
+	if err != nil {
+		return err
+	}
+	leave, err := e.start(ctx, from, e)
 	if err != nil {
 		return err
 	}

@@ -35,12 +35,6 @@ func (c *Consumer) checkContext(ctx context.Context, op string) error {
 	return fmt.Errorf("consumer: %s: %w", op, context.Cause(ctx))
 }
 
-// way says what kind of call reads.
-type way struct {
-	poll       bool // it returns a slice, so the next call goes on towards the same end
-	deliveries bool // it keeps the open deliveries of earlier calls
-}
-
 // enter acquires the reader and, with UntilEnd, looks up the end offsets.
 func (c *Consumer) enter(ctx context.Context, w way) (leave func(), err error) {
 	leave, err = c.takeReader(ctx, w)

@@ -1,11 +1,9 @@
 package consumer
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -16,10 +14,10 @@ import (
 // A pump takes records from the fetch reader, and adds them to the buffer of their claim. Its sink takes them from
 // there. A partition whose buffer is full is paused; the others go on. All fields are protected by Group.Mu, which is
 // never held while a handler runs.
-type pump struct {
-	c      *Consumer
+type pump[T any] struct {
+	from   *pumpSource[T]
 	g      *claims.Group
-	sink   sink
+	sink   sink[T]
 	ctx    context.Context // the caller's
 	live   context.Context // ends with ctx, or when no more handlers may start
 	cancel context.CancelCauseFunc
@@ -29,13 +27,13 @@ type pump struct {
 	handlers sync.WaitGroup
 	longest  time.Duration // of the handler calls that have succeeded; see hangsAfter
 
-	decoded [pumpRecords]Record // for offer; belongs to the goroutine that has the reader
+	decoded [pumpRecords]T // for offer; belongs to the goroutine that has the reader
 }
 
 // A sink is the way of reading that a pump serves. Group.Mu is held in its methods.
-type sink interface {
+type sink[T any] interface {
 	// track makes the tracker of a claim. The pump sets the fields of its buffer, except work.
-	track(cl *claims.Claim) bufferTracker
+	track(cl *claims.Claim) bufferTracker[T]
 	// bufferLimits returns how many unfinished records and bytes one claim may have.
 	bufferLimits() (records, bytes int)
 	// check runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
@@ -49,20 +47,12 @@ var errStopped = errors.New("stopped by a handler's failure")
 const pumpRecords = 128
 
 // start takes the consumer's reader, and routes the records of all claims to s. Call leave after finish.
-func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), err error) {
-	if c.group != nil {
-		if err := c.group.AwaitMatched(ctx); err != nil {
-			return nil, err
-		}
-	}
-	g, err := c.joined()
-	if err != nil {
-		return nil, err
-	}
-	p.c, p.g = c, g
+func (p *pump[T]) start(ctx context.Context, from *pumpSource[T], s sink[T]) (leave func(), err error) {
+	g := from.Group
+	p.from, p.g = from, g
 	p.sink, p.ctx = s, ctx
 	p.live, p.cancel = context.WithCancelCause(ctx)
-	leaveReader, err := c.enter(p.live, way{})
+	leaveReader, err := from.Enter(p.live, way{})
 	if err != nil {
 		p.cancel(nil)
 		return nil, err
@@ -78,33 +68,32 @@ func (p *pump) start(ctx context.Context, c *Consumer, s sink) (leave func(), er
 		leave()
 		return nil, err
 	}
-	c.warnIfHalted()
 	return leave, nil
 }
 
-func (p *pump) Attach(cl *claims.Claim) {
+func (p *pump[T]) Attach(cl *claims.Claim) {
 	if p.stopping {
 		return
 	}
 	t := p.sink.track(cl)
 	b := t.base()
-	b.Claim, b.c = cl, p.c
+	b.Claim, b.from = cl, p.from
 	b.maxRecords, b.maxBytes = p.sink.bufferLimits()
 	cl.Track(t, nil)
 }
 
-func (p *pump) Check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
+func (p *pump[T]) Check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
 	return p.sink.check(w, now)
 }
 
-func (p *pump) Yield() {
-	if d, ok := p.sink.(*deliverer); ok {
+func (p *pump[T]) Yield() {
+	if d, ok := p.sink.(*deliverer[T]); ok {
 		d.remove()
 	}
 }
 
 // fail ends the pump with an error. g.Mu is held.
-func (p *pump) fail(err error) {
+func (p *pump[T]) fail(err error) {
 	p.failure = cmp.Or(p.failure, err)
 	p.stopping = true
 	p.cancel(errStopped)
@@ -112,7 +101,7 @@ func (p *pump) fail(err error) {
 
 // stop lets no more handlers start, after the reader has returned err. It calls wake under g.Mu, and returns the reason
 // for the end.
-func (p *pump) stop(err error, wake func()) error {
+func (p *pump[T]) stop(err error, wake func()) error {
 	if err == fetch.ErrEnd {
 		err = nil // UntilEnd: all records are processed
 	}
@@ -125,7 +114,7 @@ func (p *pump) stop(err error, wake func()) error {
 }
 
 // finish waits for the handlers after stop, commits what they have finished, and detaches the claims.
-func (p *pump) finish(err error) error {
+func (p *pump[T]) finish(err error) error {
 	g := p.g
 	p.wait(errors.Is(err, ErrStalled))
 	g.Mu.Lock()
@@ -148,7 +137,7 @@ func (p *pump) finish(err error) error {
 const stallWait = 5 * time.Second
 
 // wait waits until the handlers have returned.
-func (p *pump) wait(stalled bool) {
+func (p *pump[T]) wait(stalled bool) {
 	if !stalled {
 		p.handlers.Wait()
 		return
@@ -163,38 +152,20 @@ func (p *pump) wait(stalled bool) {
 
 // logOrEnd logs an error of the reader. It returns the error instead if the partition is halted, the member has
 // stalled, or FailFast is set.
-func (p *pump) logOrEnd(f *fetch.Failed) error {
-	c := p.c
-	err := c.partitionError(f)
-	if f.Halted || c.cfg.FailFast || errors.Is(err, ErrStalled) {
+func (p *pump[T]) logOrEnd(f *fetch.Failed) error {
+	err := p.from.Explain(f)
+	if f.Halted || p.from.FailFast || errors.Is(err, ErrStalled) {
 		return err
 	}
-	c.cl.Logger().Warn("kafka consumer: "+err.Error(), "group", p.g.Config.ID)
+	p.g.Config.Client.Logger().Warn("kafka consumer: "+err.Error(), "group", p.g.Config.ID)
 	return nil
 }
 
 // offer decodes up to most records of the open batch, and adds them to their claim. It returns their number.
-func (p *pump) offer(rd *fetch.Reading, most int) int {
-	c := p.c
+func (p *pump[T]) offer(rd *fetch.Reading, most int) int {
 	rd.Keep() // handlers may keep the records, so their memory must not be reused
-	shared := templateOf(rd, nil)
 	pin := rd.MayPin()
-	n := 0
-	for n < min(pumpRecords, most) && rd.It.Advance() {
-		if rd.It.Offset() < rd.From {
-			continue
-		}
-		shared.Key, shared.Value = rd.It.KeyValue()
-		shared.Timestamp, shared.Headers = shared.rest(&rd.It)
-		p.decoded[n] = shared.Record
-		if !pin {
-			copyBytes(&p.decoded[n])
-		}
-		if len(c.cfg.Interceptors) > 0 {
-			p.decoded[n] = c.intercept(p.decoded[n])
-		}
-		n++
-	}
+	n := p.from.Decode(rd, p.decoded[:min(pumpRecords, most)], pin)
 	if n > 0 {
 		p.accept(rd, p.decoded[:n], pin)
 		clear(p.decoded[:n])
@@ -202,34 +173,21 @@ func (p *pump) offer(rd *fetch.Reading, most int) int {
 	return n
 }
 
-// copyBytes gives a record memory of its own, so that it does not keep its fetch response.
-func copyBytes(r *Record) {
-	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
-	r.Headers = slices.Clone(r.Headers)
-	for i, h := range r.Headers {
-		r.Headers[i].Value = bytes.Clone(h.Value)
-	}
-}
-
 // accept adds decoded records to their claim. pin says that they refer to their fetch response.
-func (p *pump) accept(rd *fetch.Reading, list []Record, pin bool) {
+func (p *pump[T]) accept(rd *fetch.Reading, list []T, pin bool) {
 	p.g.Mu.Lock()
 	defer p.g.Mu.Unlock()
-	first, last := list[0].Offset, list[len(list)-1].Offset
+	first, last := p.from.offsetOf(&list[0]), p.from.offsetOf(&list[len(list)-1])
 	cl := p.g.Receiver(rd, first, last)
 	if cl == nil {
 		return
 	}
-	t := cl.Tracker.(bufferTracker)
+	t := cl.Tracker.(bufferTracker[T])
 	b := t.base()
 	if b.work.Frontier().Offset < 0 {
 		b.work.Pass(position{Offset: first, Epoch: -1}) // the start offset was unknown until now
 	}
-	size := 0
-	for i := range list {
-		list[i].claim = cl.Incarnation
-		size += sizeOf(&list[i])
-	}
+	size := p.from.Stamp(list, cl.Incarnation)
 	if pin {
 		b.pins.Add(rd, last+1)
 	}

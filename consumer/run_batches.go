@@ -130,7 +130,7 @@ func (e *engine) flushes() bool {
 	}
 	records := 0
 	for _, cl := range e.g.Claims {
-		if b := bufferOf(cl); b != nil {
+		if b := bufferOf[Record](cl); b != nil {
 			records += b.work.Backlog().Offered
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // runTracker is a claim as Run and RunBatches see it. A record is done when its handler has succeeded, or when it is in
 // a retry or dead-letter topic.
 type runTracker struct {
-	buffer
+	buffer[Record]
 	e              *engine
 	handling       context.Context // passed to handlers; ends with the claim, or with Run
 	cancelHandling context.CancelCauseFunc
@@ -24,7 +24,7 @@ type runTracker struct {
 	watched  bool // the claim is in streaks.watched
 }
 
-func (e *engine) track(cl *claims.Claim) bufferTracker {
+func (e *engine) track(cl *claims.Claim) bufferTracker[Record] {
 	t := &runTracker{e: e}
 	t.work = streak.NewWork(cl.Done(), false, &e.streaks.shared)
 	t.handling, t.cancelHandling = context.WithCancelCause(e.ctx)

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -107,9 +106,6 @@ func (e *engine) leave(w *worker) {
 	delete(e.workers, w)
 	e.running--
 }
-
-// errNoReturn is the failure of a handler that has ended its goroutine.
-var errNoReturn = errors.New("the handler ended its goroutine without returning (runtime.Goexit, as FailNow of a test does)")
 
 // handle calls the handler once. If the handler calls runtime.Goexit, Run ends with a RecordError. A panic is not
 // recovered. No lock is held.

@@ -8,15 +8,18 @@ import (
 
 // Claim is a partition that Serve has given to a handler. Only the handler's goroutine may use it, except where a method says
 // otherwise.
-type Claim struct{ t *serveTracker }
+type Claim struct {
+	c *Consumer
+	p partition[Record]
+}
 
 // TopicPartition names the partition. Any goroutine may call it.
-func (cl *Claim) TopicPartition() TopicPartition { return cl.t.TopicPartition }
+func (cl *Claim) TopicPartition() TopicPartition { return cl.p.Of().TopicPartition }
 
 // Ending returns a context that ends as soon as the partition must be given up. Its cause is ErrRevoked, ErrLost,
 // ErrFenced or ErrClosed. The handler's own ctx goes on for a while, so that the handler can finish. Any goroutine may
 // call Ending.
-func (cl *Claim) Ending() context.Context { return cl.t.Ending }
+func (cl *Claim) Ending() context.Context { return cl.p.Of().Ending }
 
 // Records yields the records of the partition in order. It ends by itself when the partition must be given up or is
 // lost, or ctx ends. After an error the loop may go on.
@@ -26,12 +29,15 @@ func (cl *Claim) Ending() context.Context { return cl.t.Ending }
 func (cl *Claim) Records(ctx context.Context) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		for {
-			r, err, ok := cl.t.next(ctx)
+			r, err, ok := cl.p.Next(ctx)
 			if !ok {
 				return
 			}
+			if err != nil {
+				r = noRecord(cl.TopicPartition())
+			}
 			if !yield(r, err) {
-				cl.t.interrupted = ctx.Err() != nil
+				cl.p.Left(ctx)
 				return
 			}
 		}
@@ -41,12 +47,11 @@ func (cl *Claim) Records(ctx context.Context) iter.Seq2[Record, error] {
 // Commit marks the last record as done, and commits what is done of this partition. It waits like Consumer.Commit. If
 // the partition is gone, the error says why.
 func (cl *Claim) Commit(ctx context.Context) error {
-	t := cl.t
-	offset, err := t.finishAndLocate()
+	offset, err := cl.p.Finish()
 	if err != nil || offset.At < 0 {
 		return err
 	}
-	return t.c.CommitOffsets(ctx, map[TopicPartition]Offset{t.TopicPartition: offset})
+	return cl.c.CommitOffsets(ctx, map[TopicPartition]Offset{cl.TopicPartition(): offset})
 }
 
 // Serve calls handle once for each partition that the group gives this member. Each call has a goroutine of its own:
@@ -71,11 +76,9 @@ func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Clai
 	if handle == nil {
 		return errors.New("consumer: Serve: the handler is nil")
 	}
-	s := &server{handle: handle}
-	leave, err := s.start(ctx, c, s)
+	from, err := sourceOf(c)
 	if err != nil {
 		return err
 	}
-	defer leave()
-	return s.finish(s.stop(s.feed(), s.wakeAll))
+	return serve(ctx, from, func(ctx context.Context, p partition[Record]) error { return handle(ctx, &Claim{c, p}) })
 }

@@ -12,11 +12,34 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
+// A partition is a claim as the handler of Serve uses it.
+type partition[T any] interface {
+	// Of returns the claim.
+	Of() *claims.Claim
+	// Next finishes the handler's record, and waits for the next record or error. ok is false when the loop must end.
+	Next(ctx context.Context) (item T, err error, ok bool)
+	// Left notes that the handler has left a loop with that ctx.
+	Left(ctx context.Context)
+	// Finish finishes the handler's record, and returns the offset to commit, or why the partition is gone.
+	Finish() (claims.Offset, error)
+}
+
+// serve implements Consumer.Serve.
+func serve[T any](ctx context.Context, from *pumpSource[T], handle func(context.Context, partition[T]) error) error {
+	s := &server[T]{handle: handle}
+	leave, err := s.start(ctx, from, s)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	return s.finish(s.stop(s.feed(), s.wakeAll))
+}
+
 // server is the state of one call of Serve. It is the sink of its pump, and has one goroutine for each claim.
-type server struct {
-	pump
-	handle func(context.Context, *Claim) error
-	shared streak.Shared[Record]
+type server[T any] struct {
+	pump[T]
+	handle func(context.Context, partition[T]) error
+	shared streak.Shared[T]
 }
 
 const (
@@ -25,9 +48,9 @@ const (
 )
 
 // feed moves records from the reader to their claims until the reader returns an error.
-func (s *server) feed() error {
+func (s *server[T]) feed() error {
 	for {
-		rd, failed, err := s.c.reader.Next(s.live, true)
+		rd, failed, err := s.g.Config.Reader.Next(s.live, true)
 		switch {
 		case err != nil:
 		case failed == nil:
@@ -45,29 +68,29 @@ func (s *server) feed() error {
 }
 
 // passOn gives the error of a partition to its handler.
-func (s *server) passOn(f *fetch.Failed) {
-	err := s.c.partitionError(f)
+func (s *server[T]) passOn(f *fetch.Failed) {
+	err := s.from.Explain(f)
 	s.g.Mu.Lock()
 	defer s.g.Mu.Unlock()
 	cl := s.g.Claims[f.TopicPartition]
 	if cl == nil {
 		return
 	}
-	if t, ok := cl.Tracker.(*serveTracker); ok && len(t.errs) < maxErrors {
+	if t, ok := cl.Tracker.(*serveTracker[T]); ok && len(t.errs) < maxErrors {
 		t.errs = append(t.errs, err)
 		t.wake()
 	}
 }
 
-func (s *server) wakeAll() {
-	for _, t := range trackersOf[*serveTracker](s.g) {
+func (s *server[T]) wakeAll() {
+	for _, t := range trackersOf[*serveTracker[T]](s.g) {
 		t.wake()
 	}
 }
 
-func (s *server) track(cl *claims.Claim) bufferTracker {
-	t := &serveTracker{s: s, more: make(chan struct{}, 1)}
-	s.shared.Describe = describeRecord
+func (s *server[T]) track(cl *claims.Claim) bufferTracker[T] {
+	t := &serveTracker[T]{s: s, more: make(chan struct{}, 1)}
+	s.shared.Describe = s.from.Describe
 	t.work = streak.NewWork(cl.Done(), true, &s.shared)
 	t.handling, t.cancelHandling = context.WithCancelCause(s.ctx)
 	s.handlers.Go(t.serve) // ends with the handler, which t.handling and cl.ending signal
@@ -75,16 +98,16 @@ func (s *server) track(cl *claims.Claim) bufferTracker {
 }
 
 // bufferLimits divides the limit of fetching ahead among the handlers, since each of them needs records of its own.
-func (s *server) bufferLimits() (records, bytes int) {
-	s.c.driver.SetReaders(len(s.g.Claims))
-	return serveBuffer, s.c.driver.Share()
+func (s *server[T]) bufferLimits() (records, bytes int) {
+	s.g.Config.Driver.SetReaders(len(s.g.Claims))
+	return serveBuffer, s.g.Config.Driver.Share()
 }
 
-func (s *server) check(w *claims.StallWatch, now time.Time) (found *claims.Stall, id string) {
+func (s *server[T]) check(w *claims.StallWatch, now time.Time) (found *claims.Stall, id string) {
 	w.ForgetLoop()
-	for _, t := range trackersOf[*serveTracker](s.g) {
+	for _, t := range trackersOf[*serveTracker[T]](s.g) {
 		if !s.stopping {
-			t.warnHeldBack(s.c, now, func(machine.Job[Record]) (string, error) { return t.whyHeldBack(now), nil })
+			t.warnHeldBack(now, func(machine.Job[T]) (string, error) { return t.whyHeldBack(now), nil })
 		}
 		if found == nil && t.hasRecord() && now.Sub(t.since) >= w.Limit {
 			found = &claims.Stall{TopicPartition: t.TopicPartition, Offset: t.offset, For: now.Sub(t.since)}
@@ -96,10 +119,10 @@ func (s *server) check(w *claims.StallWatch, now time.Time) (found *claims.Stall
 }
 
 // restHandlers resets the stall detection of the handlers of Serve. No lock is held.
-func restHandlers(g *claims.Group) {
+func restHandlers[T any](g *claims.Group) {
 	g.Mu.Lock()
 	defer g.Mu.Unlock()
-	for _, t := range trackersOf[*serveTracker](g) {
+	for _, t := range trackersOf[*serveTracker[T]](g) {
 		if t.hasRecord() {
 			t.since = time.Now()
 		}
@@ -107,9 +130,9 @@ func restHandlers(g *claims.Group) {
 }
 
 // serveTracker is a claim as Serve sees it. A record is done when the handler requests the next one.
-type serveTracker struct {
-	buffer
-	s              *server
+type serveTracker[T any] struct {
+	buffer[T]
+	s              *server[T]
 	handling       context.Context // passed to the handler; ends with the claim, or with Serve
 	cancelHandling context.CancelCauseFunc
 	more           chan struct{} // capacity 1: wakes the handler
@@ -121,22 +144,23 @@ type serveTracker struct {
 	since    time.Time // when the handler got its record; zero if it has none
 	seq      uint64    // of that record
 	offset   int64
+	taken    T // a place for that record, so that it need not be on the heap
 }
 
-func (t *serveTracker) hasRecord() bool { return !t.since.IsZero() }
-func (t *serveTracker) Busy() bool      { return !t.returned }
-func (t *serveTracker) add(list []Record, bytes, _ int) {
+func (t *serveTracker[T]) hasRecord() bool { return !t.since.IsZero() }
+func (t *serveTracker[T]) Busy() bool      { return !t.returned }
+func (t *serveTracker[T]) add(list []T, bytes, _ int) {
 	t.maxRecords, t.maxBytes = t.s.bufferLimits() // the number of claims may have changed
 	t.work.Add(list, bytes, false)
 	t.wake()
 }
 
-func (t *serveTracker) Drain() {
+func (t *serveTracker[T]) Drain() {
 	t.buffer.Drain()
 	t.wake()
 }
 
-func (t *serveTracker) Status() claims.Status {
+func (t *serveTracker[T]) Status() claims.Status {
 	s := t.buffer.Status()
 	s.InHand = t.since
 	s.Resting = t.returned
@@ -144,25 +168,25 @@ func (t *serveTracker) Status() claims.Status {
 	return s
 }
 
-func (t *serveTracker) Reset() {
+func (t *serveTracker[T]) Reset() {
 	t.buffer.Reset()
 	t.errs = nil
 	t.wake()
 }
 
-func (t *serveTracker) Close(cause error) {
+func (t *serveTracker[T]) Close(cause error) {
 	t.buffer.Close(cause)
 	t.cancelHandling(cause)
 }
 
-func (t *serveTracker) wake() {
+func (t *serveTracker[T]) wake() {
 	select {
 	case t.more <- struct{}{}:
 	default:
 	}
 }
 
-func (t *serveTracker) whyHeldBack(now time.Time) string {
+func (t *serveTracker[T]) whyHeldBack(now time.Time) string {
 	if t.hasRecord() && now.Sub(t.since) >= t.s.hangsAfter() {
 		return handlerHangs
 	}
@@ -170,7 +194,7 @@ func (t *serveTracker) whyHeldBack(now time.Time) string {
 }
 
 // serve is the goroutine of the handler.
-func (t *serveTracker) serve() {
+func (t *serveTracker[T]) serve() {
 	g := t.s.g
 	g.Mu.Lock() // also waits until the pump has attached t
 	t.id = goroutine.ID()
@@ -178,15 +202,15 @@ func (t *serveTracker) serve() {
 	err := fmt.Errorf("consumer: %s: %w", t.TopicPartition, errNoReturn) // kept if the handler calls runtime.Goexit
 	defer func() {
 		if t.ended(err) {
-			t.c.cl.Logger().Warn("kafka consumer: a handler of Serve has returned nil, so its partition is not read "+
+			g.Config.Client.Logger().Warn("kafka consumer: a handler of Serve has returned nil, so its partition is not read "+
 				"until it is assigned again", "group", g.Config.ID, "topic", t.Topic, "partition", t.Partition)
 		}
 	}()
-	err = t.s.handle(t.handling, &Claim{t})
+	err = t.s.handle(t.handling, t)
 }
 
 // ended applies the result of the handler, and reports whether that leaves the partition unread.
-func (t *serveTracker) ended(err error) (unread bool) {
+func (t *serveTracker[T]) ended(err error) (unread bool) {
 	t.Group.Mu.Lock()
 	defer t.Group.Mu.Unlock()
 	wanted := t.Reading() && t.handling.Err() == nil && t.s.ctx.Err() == nil // a parent ends before its children
@@ -204,8 +228,8 @@ func (t *serveTracker) ended(err error) (unread bool) {
 	return t.refusing
 }
 
-// next waits for the partition's next record or error. It returns false when the loop must end. No lock is held.
-func (t *serveTracker) next(ctx context.Context) (Record, error, bool) {
+// Next implements partition. No lock is held.
+func (t *serveTracker[T]) Next(ctx context.Context) (item T, err error, ok bool) {
 	g, s := t.Group, t.s
 	for {
 		g.Mu.Lock()
@@ -218,15 +242,16 @@ func (t *serveTracker) next(ctx context.Context) (Record, error, bool) {
 			if over {
 				<-t.handling.Done() // so that the handler finds the cause in its ctx after the loop
 			}
-			return Record{}, nil, false
+			return item, nil, false
 		case len(t.errs) > 0:
-			err := t.errs[0]
+			err = t.errs[0]
 			t.errs = t.errs[1:]
 			g.Mu.Unlock()
-			return noRecord(t.TopicPartition), err, true
+			return item, err, true
 		}
 		if job, ok := t.work.Take(); ok {
-			t.seq, t.offset = job.Seq, job.Item.Offset
+			t.taken = job.Item
+			t.seq, t.offset = job.Seq, s.from.offsetOf(&t.taken)
 			t.since = time.Now()
 			g.Mu.Unlock()
 			return job.Item, nil, true
@@ -240,7 +265,7 @@ func (t *serveTracker) next(ctx context.Context) (Record, error, bool) {
 }
 
 // finish marks the handler's record as done.
-func (t *serveTracker) finish() {
+func (t *serveTracker[T]) finish() {
 	if !t.hasRecord() {
 		return
 	}
@@ -252,14 +277,16 @@ func (t *serveTracker) finish() {
 		t.work.Finish(t.seq)
 		t.updateThrottle()
 	}
+	var none T
+	t.taken = none
 	t.since = time.Time{}
-	if t.c.cfg.UntilEnd {
-		t.c.driver.WakeReader()
+	if t.from.UntilEnd {
+		t.Group.Config.Driver.WakeReader()
 	}
 }
 
-// finishAndLocate marks the handler's record as done, and returns the offset to commit. No lock is held.
-func (t *serveTracker) finishAndLocate() (Offset, error) {
+// Finish implements partition. No lock is held.
+func (t *serveTracker[T]) Finish() (claims.Offset, error) {
 	t.Group.Mu.Lock()
 	t.finish()
 	at := t.Done()
@@ -267,3 +294,6 @@ func (t *serveTracker) finishAndLocate() (Offset, error) {
 	t.Group.Mu.Unlock()
 	return offset, t.GoneErr()
 }
+
+func (t *serveTracker[T]) Of() *claims.Claim        { return t.Claim }
+func (t *serveTracker[T]) Left(ctx context.Context) { t.interrupted = ctx.Err() != nil }

@@ -43,14 +43,14 @@ func newShareConsumer(c *Consumer) *share.Consumer {
 // acquired is the acknowledger of one record of a share group.
 type acquired struct{ l *share.Acquisition }
 
-func (a acquired) context() context.Context { return share.ContextOf(a.l) }
+func (a acquired) Context() context.Context { return share.ContextOf(a.l) }
 
-func (a acquired) acknowledge(_ ticket, kind machine.AnswerKind) {
+func (a acquired) Acknowledge(_ ticket, kind machine.AnswerKind) {
 	share.Acknowledge(a.l, kind)
 }
 
 func sharedDelivery(l *share.Acquisition, r *Record) Delivery {
-	return Delivery{Record: *r, Count: share.Count(l), from: acquired{l}}
+	return Delivery{Record: *r, Count: share.Count(l), handle: handle{From: acquired{l}}}
 }
 
 // sharedDeliveries implements Deliveries for a share group.

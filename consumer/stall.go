@@ -57,7 +57,7 @@ func init() {
 			return ErrClosed
 		}
 		c.group.Ticks.Add(1)
-		restHandlers(c.group)
+		restHandlers[Record](c.group)
 		return nil
 	}
 }

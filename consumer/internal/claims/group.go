@@ -107,8 +107,8 @@ func (g *Group) Prepare(ctx context.Context) error {
 	return cmp.Or(g.join(), g.rejoin())
 }
 
-// note reports an event of the membership to observers, the logger and OnEvent.
-func (g *Group) note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
+// Note reports an event of the membership to observers, the logger and OnEvent.
+func (g *Group) Note(kind machine.NoticeKind, tp TopicPartition, reason string, err error) {
 	g.Config.Driver.Notify(machine.Notice{Kind: kind, TopicPartition: tp, Broker: -1, Old: nowhere, New: nowhere,
 		Reason: reason, Err: err})
 }

@@ -43,7 +43,7 @@ func (l listener) Assigned(a groupmember.Assignment) {
 	}
 	g.Mu.Unlock()
 	for _, tp := range a.Added {
-		g.note(machine.NoticeAssigned, tp, fmt.Sprintf("generation %d", a.Generation.ID), nil)
+		g.Note(machine.NoticeAssigned, tp, fmt.Sprintf("generation %d", a.Generation.ID), nil)
 	}
 	if f := g.Config.OnAssigned; f != nil {
 		goroutine.Isolate(func() { f(g.ctx, a.Added) })
@@ -100,7 +100,7 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 	g.Changed.Notify()
 	g.Mu.Unlock()
 	for _, tp := range lost {
-		g.note(machine.NoticeLost, tp, "records in progress are not committed", cause)
+		g.Note(machine.NoticeLost, tp, "records in progress are not committed", cause)
 	}
 	if len(lost) > 0 {
 		g.Config.Client.Logger().Warn("kafka consumer: partitions are lost; records in progress will be processed again", "group", g.Config.ID, "partitions", topics.Format(lost), "cause", cause)
@@ -185,7 +185,7 @@ func (g *Group) releaseClaims(claims []*Claim, cause error) {
 // notifyRevoked reports revoked partitions: as events, in the log, and to OnRevoked.
 func (g *Group) notifyRevoked(parts []TopicPartition) {
 	for _, tp := range parts {
-		g.note(machine.NoticeRevoked, tp, "", nil)
+		g.Note(machine.NoticeRevoked, tp, "", nil)
 	}
 	if len(parts) > 0 {
 		g.Config.Client.Logger().Info("kafka consumer: gives partitions up", "group", g.Config.ID, "partitions", topics.Format(parts))
@@ -243,6 +243,6 @@ func (g *Group) fail(err error) {
 // commitFailed reports a failed commit as one event for each partition.
 func (g *Group) commitFailed(offsets map[TopicPartition]Offset, err error) {
 	for tp, o := range offsets {
-		g.note(machine.NoticeCommitFailed, tp, fmt.Sprintf("offset %d is not committed", o.At), err)
+		g.Note(machine.NoticeCommitFailed, tp, fmt.Sprintf("offset %d is not committed", o.At), err)
 	}
 }

@@ -1,0 +1,84 @@
+package consumer
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+)
+
+// sourceOf returns the source of the records for Run, Serve and Deliveries, which need a consumer group.
+func sourceOf(c *Consumer) (*pumpSource[Record], error) {
+	g, err := groupOrError(c)
+	if err != nil {
+		return nil, err
+	}
+	return &pumpSource[Record]{
+		Group: g, FailFast: c.cfg.FailFast, UntilEnd: c.cfg.UntilEnd,
+		Enter: func(ctx context.Context, w way) (func(), error) {
+			leave, err := c.enter(ctx, w)
+			if err == nil && !w.poll {
+				c.warnIfHalted()
+			}
+			return leave, err
+		},
+		Ended:    func() { c.untilEnd.polling = false },
+		Explain:  c.partitionError,
+		Decode:   func(rd *fetch.Reading, list []Record, pin bool) int { return decodeRecords(c, rd, list, pin) },
+		Stamp:    stampRecords,
+		Describe: describeRecord,
+	}, nil
+}
+
+func decodeRecords(c *Consumer, rd *fetch.Reading, list []Record, pin bool) (n int) {
+	shared := templateOf(rd, nil)
+	for n < len(list) && rd.It.Advance() {
+		if rd.It.Offset() < rd.From {
+			continue
+		}
+		shared.Key, shared.Value = rd.It.KeyValue()
+		shared.Timestamp, shared.Headers = shared.rest(&rd.It)
+		list[n] = shared.Record
+		if !pin {
+			copyBytes(&list[n])
+		}
+		if len(c.cfg.Interceptors) > 0 {
+			list[n] = c.intercept(list[n])
+		}
+		n++
+	}
+	return n
+}
+
+func stampRecords(list []Record, in *claims.Incarnation) (bytes int) {
+	for i := range list {
+		list[i].claim = in
+		bytes += sizeOf(&list[i])
+	}
+	return bytes
+}
+
+// copyBytes gives a record memory of its own, so that it does not keep its fetch response.
+func copyBytes(r *Record) {
+	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i].Value = bytes.Clone(h.Value)
+	}
+}
+
+// describeRecord returns what machine.Work needs to know of a record.
+func describeRecord(r *Record) (key []byte, size int, next position) {
+	return r.Key, sizeOf(r), position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch}
+}
+
+// sizeOf returns the bytes of a record's key, value and headers.
+func sizeOf(r *Record) int {
+	size := len(r.Key) + len(r.Value)
+	for i := range r.Headers {
+		size += len(r.Headers[i].Key) + len(r.Headers[i].Value)
+	}
+	return size
+}
