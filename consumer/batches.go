@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -89,7 +90,7 @@ func (b Batch) Err() error {
 // or Poll has read in part comes first.
 func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
-		leave, err := c.enter(ctx, way{})
+		leave, err := c.enter(ctx, pump.Way{})
 		if err != nil {
 			yield(Batch{}, err)
 			return

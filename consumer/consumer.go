@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/share"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
@@ -33,11 +34,11 @@ type Consumer struct {
 	group       *claims.Group   // nil without a group.id
 	share       *share.Consumer // set in a share group, which does not fetch through driver and reader
 	progress    progress
-	stopReports func()             // stops reporting lag and health to the client
-	topics      *topics.Follower   // set when whole topics are read without a group
-	untilEnd    untilEndState      // state of UntilEnd
-	deliveries  deliveries[Record] // set with group
-	polls       atomic.Int64       // without a group: how often the application has requested records
+	stopReports func()                  // stops reporting lag and health to the client
+	topics      *topics.Follower        // set when whole topics are read without a group
+	untilEnd    untilEndState           // state of UntilEnd
+	deliveries  pump.Deliveries[Record] // set with group
+	polls       atomic.Int64            // without a group: how often the application has requested records
 	closing     atomic.Bool
 
 	intercepting sync.Mutex // the workers of Run intercept retries, and interceptors need not be safe for concurrent use
@@ -108,7 +109,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	if cfg.Group.ID != "" {
 		c.group = groupOf(c)
 		from, _ := sourceOf(c) // it has a group
-		c.deliveries = newDeliveries(from, cmp.Or(cfg.MaxUnacknowledged, defaultUnacknowledged), cfg.MaxPartitionBytes)
+		c.deliveries = pump.NewDeliveries(from, cmp.Or(cfg.MaxUnacknowledged, defaultUnacknowledged), cfg.MaxPartitionBytes)
 	}
 	if cfg.ShareGroup != "" {
 		c.share = newShareConsumer(c)

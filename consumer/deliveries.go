@@ -7,6 +7,7 @@ import (
 	"iter"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -24,7 +25,7 @@ type Delivery struct {
 	// partition changes its owner.
 	Count int
 
-	handle handle // zero if the Delivery came with an error, or from a test
+	handle pump.Handle // zero if the Delivery came with an error, or from a test
 }
 
 // Accept acknowledges the record as processed.
@@ -104,7 +105,7 @@ func loopDeliveries(ctx context.Context, c *Consumer, yield func(Delivery, error
 	}
 	defer c.deliveries.End()
 	var d Delivery
-	set := func(r *Record, h handle) { d = Delivery{*r, h.Count(), h} }
+	set := func(r *Record, h pump.Handle) { d = Delivery{*r, h.Count(), h} }
 	for {
 		switch failed, err := c.deliveries.Take(ctx, 1, set); {
 		case err != nil:
@@ -137,7 +138,7 @@ func (c *Consumer) PollDeliveries(ctx context.Context, n int) ([]Delivery, error
 	}
 	defer c.deliveries.End()
 	var list []Delivery
-	failed, err := c.deliveries.Take(ctx, n, func(r *Record, h handle) { list = append(list, Delivery{*r, h.Count(), h}) })
+	failed, err := c.deliveries.Take(ctx, n, func(r *Record, h pump.Handle) { list = append(list, Delivery{*r, h.Count(), h}) })
 	if failed != nil {
 		err = c.partitionError(failed)
 	} else if err == fetch.ErrEnd {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
@@ -13,7 +14,7 @@ import (
 // engine is the state of one call of Run or RunBatches. It is the sink of its pump: workers take the records from the
 // buffers, in the order of each key. All fields are protected by Group.Mu.
 type engine struct {
-	pump[Record]
+	pump.Pump[Record]
 	c *Consumer
 	plan
 	delayed bool   // the engine reads retry topics: records wait until they are due
@@ -50,37 +51,37 @@ func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 	if err != nil {
 		return err
 	}
-	leave, err := e.start(ctx, from, e)
+	leave, err := e.Start(ctx, from, e)
 	if err != nil {
 		return err
 	}
 	defer leave()
 	if e.quit != nil {
-		defer context.AfterFunc(e.quit, func() { e.cancel(context.Cause(e.quit)) })()
+		defer context.AfterFunc(e.quit, func() { e.Cancel(context.Cause(e.quit)) })()
 	}
 	if e.begun != nil {
 		e.begun()
 	}
-	err = e.stop(e.feed(), func() {
+	err = e.Stop(e.feed(), func() {
 		e.stopTimers()
 		e.streaks.cutAll()
 	})
 	e.stopOther(err)
-	return e.finish(err)
+	return e.Finish(err)
 }
 
 // feed moves records from the reader to their claims until the reader returns an error.
 func (e *engine) feed() error {
-	most, _ := e.bufferLimits()
+	most, _ := e.BufferLimits()
 	for {
-		rd, failed, err := e.c.reader.Next(e.live, true)
+		rd, failed, err := e.c.reader.Next(e.Live, true)
 		switch {
 		case err != nil:
 		case failed != nil:
-			err = e.logOrEnd(failed)
+			err = e.LogOrEnd(failed)
 		default:
-			e.g.Ticks.Add(1)
-			e.offer(rd, most)
+			e.Group.Ticks.Add(1)
+			e.Offer(rd, most)
 			if e.streaks.possible() && rd.Expect() >= streak.Worth {
 				err = e.borrowed.lend()
 			}
@@ -93,12 +94,12 @@ func (e *engine) feed() error {
 
 // fail ends the engine with an error. g.Mu is held.
 func (e *engine) fail(err error) {
-	e.pump.fail(err)
+	e.Pump.Fail(err)
 	e.borrowed.end()
 }
 
-// bufferLimits implements sink, and needs no lock. RunBatches needs space for all running batches and one more.
-func (e *engine) bufferLimits() (records, bytes int) {
+// BufferLimits implements sink, and needs no lock. RunBatches needs space for all running batches and one more.
+func (e *engine) BufferLimits() (records, bytes int) {
 	o, bytes := e.run, e.c.cfg.MaxPartitionBytes
 	if e.batch == nil {
 		return o.Buffer, bytes

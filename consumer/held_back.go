@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// warnHeldBack warns about records that keep their partition from being committed. Such a record waits for a
+// WarnHeldBack warns about records that keep their partition from being committed. Such a record waits for a
 // retry, or its handler does not return. It also cancels retries for partitions that are gone. g.Mu is held.
 func (e *engine) warnHeldBack(now time.Time) {
-	if e.stopping {
+	if e.Stopping {
 		return
 	}
 	failed := map[*runTracker]*job{} // the oldest record in backoff, for each claim
@@ -28,10 +29,10 @@ func (e *engine) warnHeldBack(now time.Time) {
 	}
 	for _, t := range e.trackers() {
 		if e.outage.On() || t.resting() {
-			t.rest()
+			t.Rest()
 			continue
 		}
-		t.warnHeldBack(now, func(first machine.Job[Record]) (string, error) {
+		t.WarnHeldBack(now, func(first machine.Job[Record]) (string, error) {
 			if topic := e.letterTopic(t, first.Item.Offset); topic != "" {
 				return "it has failed, and topic " + topic + " has not taken it yet; check that the topic exists", nil
 			}
@@ -43,7 +44,7 @@ func (e *engine) warnHeldBack(now time.Time) {
 // hangs reports whether the handler call with the record at offset hangs. g.Mu is held.
 func (e *engine) hangs(t *runTracker, offset int64, now time.Time) bool {
 	for w := range e.workers {
-		if w.claim != nil && now.Sub(w.since) >= e.hangsAfter() && w.has(t, offset) {
+		if w.claim != nil && now.Sub(w.since) >= e.HangsAfter() && w.has(t, offset) {
 			return true
 		}
 	}
@@ -52,23 +53,23 @@ func (e *engine) hangs(t *runTracker, offset int64, now time.Time) bool {
 
 // whyHeldBack describes why the claim's oldest record is unfinished, and what helps.
 func (t *runTracker) whyHeldBack(first uint64, failed *job, hangs bool) (string, error) {
-	finished := t.work.Len() - t.work.Running() - t.work.Backlog().Offered
+	finished := t.Work.Len() - t.Work.Running() - t.Work.Backlog().Offered
 	switch {
 	case failed != nil && failed.seq == first:
 		const advice = "use RetryTopic for long waits, or Unavailable if another system is down"
 		return fmt.Sprintf("it waits for attempt %d; %s", failed.attempts+1, advice), failed.err
 	case t.obsolete:
 		return "it waits for a call from before the last Seek; give the handler a time limit", nil
-	case t.full && finished > 0 && !t.work.Ready():
-		return handlerHangs + ", or raise Buffer", nil
+	case t.Full && finished > 0 && !t.Work.Ready():
+		return pump.HandlerHangs + ", or raise Buffer", nil
 	case hangs:
-		return handlerHangs, nil
+		return pump.HandlerHangs, nil
 	}
 	return "", nil
 }
 
-// check implements sink.
-func (e *engine) check(watch *claims.StallWatch, now time.Time) (*claims.Stall, string) {
+// Check implements sink.
+func (e *engine) Check(watch *claims.StallWatch, now time.Time) (*claims.Stall, string) {
 	watch.ForgetLoop()
 	e.releaseResumed()
 	e.warnHeldBack(now)

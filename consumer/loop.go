@@ -6,6 +6,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 )
 
 // This file has what Records, Batches and Poll share. In a group they track the records in progress. A delivered record
@@ -36,12 +37,12 @@ func (c *Consumer) checkContext(ctx context.Context, op string) error {
 }
 
 // enter acquires the reader and, with UntilEnd, looks up the end offsets.
-func (c *Consumer) enter(ctx context.Context, w way) (leave func(), err error) {
+func (c *Consumer) enter(ctx context.Context, w pump.Way) (leave func(), err error) {
 	leave, err = c.takeReader(ctx, w)
 	if err != nil {
 		return nil, err
 	}
-	if c.cfg.UntilEnd && !(w.poll && c.untilEnd.polling) {
+	if c.cfg.UntilEnd && !(w.Poll && c.untilEnd.polling) {
 		if err := c.stopAtLogEnd(ctx); err != nil {
 			leave()
 			if c.closing.Load() {
@@ -49,13 +50,13 @@ func (c *Consumer) enter(ctx context.Context, w way) (leave func(), err error) {
 			}
 			return nil, err
 		}
-		c.untilEnd.polling = w.poll
+		c.untilEnd.polling = w.Poll
 	}
 	return leave, nil
 }
 
 // takeReader acquires the reader for one loop or Poll, and joins the group if necessary.
-func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err error) {
+func (c *Consumer) takeReader(ctx context.Context, w pump.Way) (leave func(), err error) {
 	if err := c.checkReadContext(ctx); err != nil {
 		return nil, err
 	}
@@ -76,7 +77,7 @@ func (c *Consumer) takeReader(ctx context.Context, w way) (leave func(), err err
 	stop := c.reader.Watch(ctx)
 	if c.group != nil {
 		c.group.MarkDoneAndRejoin()
-		c.group.NoteReader(w.deliveries)
+		c.group.NoteReader(w.Deliveries)
 	} else {
 		c.polls.Add(1)
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 )
 
 // Poll waits for records and returns up to n of them, or up to max.poll.records if n is not positive. The slice is
@@ -15,7 +16,7 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	if n <= 0 {
 		n = c.cfg.MaxPollRecords
 	}
-	leave, err := c.enter(ctx, way{poll: true})
+	leave, err := c.enter(ctx, pump.Way{Poll: true})
 	if err != nil {
 		return nil, err
 	}

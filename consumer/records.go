@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 )
 
 // Records yields records until ctx ends or the consumer is closed. Then it yields the cause once. Records of one
@@ -25,7 +26,7 @@ func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 			c.sharedRecords(ctx, yield)
 			return
 		}
-		leave, err := c.enter(ctx, way{})
+		leave, err := c.enter(ctx, pump.Way{})
 		if err != nil {
 			yield(Record{}, err)
 			return
@@ -48,7 +49,7 @@ func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 // it has.
 func (c *Consumer) RecordsUntil(ctx context.Context, offsets map[TopicPartition]int64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		leave, err := c.takeReader(ctx, way{})
+		leave, err := c.takeReader(ctx, pump.Way{})
 		if err != nil {
 			yield(Record{}, err)
 			return

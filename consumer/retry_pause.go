@@ -18,7 +18,7 @@ func (e *engine) holdPaused(u *unit) {
 	})
 	if len(held.jobs) > 0 {
 		e.held = append(e.held, held)
-		e.g.Changed.Notify() // a revocation does not wait for them
+		e.Group.Changed.Notify() // a revocation does not wait for them
 	}
 }
 

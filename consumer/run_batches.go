@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -61,10 +62,10 @@ func (e *engine) batchDue() bool {
 	records, bytes := 0, 0
 	var oldest time.Time
 	for _, t := range e.runQueue {
-		if !t.startable() || !t.work.Ready() {
+		if !t.startable() || !t.Work.Ready() {
 			continue
 		}
-		b := t.work.Backlog()
+		b := t.Work.Backlog()
 		if !e.delayed { // in retry topics, most of the backlog may not be due
 			records, bytes = records+b.Free, bytes+b.FreeBytes
 		}
@@ -92,7 +93,7 @@ const endCheckEvery = time.Second
 
 // hasAll reports whether UntilEnd lets no more records arrive. g.Mu is held.
 func (e *engine) hasAll() bool {
-	for tp, cl := range e.g.Claims {
+	for tp, cl := range e.Group.Claims {
 		if cl.Cell == nil || (cl.Cell.Position().Offset < cl.Cell.Until() && e.c.driver.Halted(tp) == nil) {
 			return false
 		}
@@ -110,7 +111,7 @@ func (e *engine) gather(u *unit) {
 		if !t.startable() {
 			continue
 		}
-		t.work.TakeBatch(now, func(j machine.Job[Record], size int) bool {
+		t.Work.TakeBatch(now, func(j machine.Job[Record], size int) bool {
 			full = len(u.jobs) == e.run.BatchRecords || (len(u.jobs) > 0 && size > e.run.BatchBytes-bytes)
 			if !full {
 				e.add(u, t, &j)
@@ -129,9 +130,9 @@ func (e *engine) flushes() bool {
 		return false
 	}
 	records := 0
-	for _, cl := range e.g.Claims {
-		if b := bufferOf[Record](cl); b != nil {
-			records += b.work.Backlog().Offered
+	for _, cl := range e.Group.Claims {
+		if b := pump.BufferOf[Record](cl); b != nil {
+			records += b.Work.Backlog().Offered
 		}
 	}
 	return records <= e.run.BatchRecords

@@ -72,7 +72,7 @@ func (u *unit) next() []job {
 
 // prune drops records that a Seek or a rebalance has made obsolete. It reports whether any are left.
 func (u *unit) prune() bool {
-	u.jobs = slices.DeleteFunc(u.jobs, func(j job) bool { return !j.cl.startable() || !j.cl.work.Has(j.seq) })
+	u.jobs = slices.DeleteFunc(u.jobs, func(j job) bool { return !j.cl.startable() || !j.cl.Work.Has(j.seq) })
 	return len(u.jobs) > 0
 }
 
@@ -86,11 +86,11 @@ func (u *unit) resume(queue *[]*unit) {
 
 // enqueue appends a claim to runQueue if it has a runnable record. Call it after each change of the claim's work.
 func (e *engine) enqueue(t *runTracker) {
-	if t.work.Exposed() {
+	if t.Work.Exposed() {
 		e.streaks.watch(t)
 	}
-	joinsQueue := t.work.Ready() && !t.queued && !t.obsolete
-	if joinsQueue && (!e.delayed || e.dueOrSetAlarm(t.work.Backlog().At)) {
+	joinsQueue := t.Work.Ready() && !t.queued && !t.obsolete
+	if joinsQueue && (!e.delayed || e.dueOrSetAlarm(t.Work.Backlog().At)) {
 		t.queued = true
 		e.runQueue = append(e.runQueue, t)
 	}
@@ -113,7 +113,7 @@ func (e *engine) dueOrSetAlarm(at time.Time) bool {
 	if wait <= 0 {
 		return true
 	}
-	if !e.stopping && (e.alarmAt.IsZero() || at.Before(e.alarmAt)) {
+	if !e.Stopping && (e.alarmAt.IsZero() || at.Before(e.alarmAt)) {
 		e.alarmAt = at
 		if e.alarm == nil {
 			e.alarm = time.AfterFunc(wait, e.onAlarm)
@@ -126,10 +126,10 @@ func (e *engine) dueOrSetAlarm(at time.Time) bool {
 
 // onAlarm is the alarm's callback. It schedules the records that have become due.
 func (e *engine) onAlarm() {
-	e.g.Mu.Lock()
-	defer e.g.Mu.Unlock()
+	e.Group.Mu.Lock()
+	defer e.Group.Mu.Unlock()
 	e.alarmAt = (time.Time{})
-	if e.stopping {
+	if e.Stopping {
 		return
 	}
 	if e.delayed {
@@ -156,7 +156,7 @@ func (e *engine) stopTimers() {
 
 // pending returns a lower bound of the handler calls that could start now.
 func (e *engine) pending() int {
-	if e.stopping || e.live.Err() != nil {
+	if e.Stopping || e.Live.Err() != nil {
 		return 0
 	}
 	if e.outage.On() && (e.probing || !e.dueOrSetAlarm(e.outage.Next())) {
@@ -180,9 +180,9 @@ func (e *engine) spawn() {
 	for e.running < e.run.Concurrency && n > e.fresh {
 		e.running++
 		e.fresh++
-		e.handlers.Go(e.process) // ends when nothing is left to start
+		e.Handlers.Go(e.process) // ends when nothing is left to start
 	}
-	e.c.driver.SetBusy(n > e.fresh || (e.outage.On() && !e.stopping))
+	e.c.driver.SetBusy(n > e.fresh || (e.outage.On() && !e.Stopping))
 }
 
 // take fills u with a worker's next records. It returns false if there are none.
@@ -227,16 +227,16 @@ func (e *engine) triesOthers() bool {
 // takeOne takes one record, or a streak, from the next partition in runQueue.
 func (e *engine) takeOne(u *unit) {
 	t := e.dequeue()
-	if !t.startable() || (e.delayed && !e.dueOrSetAlarm(t.work.Backlog().At)) {
+	if !t.startable() || (e.delayed && !e.dueOrSetAlarm(t.Work.Backlog().At)) {
 		return
 	}
 	if !e.streaks.allowed() {
-		t.work.Spread()
+		t.Work.Spread()
 	}
-	u.streak = t.work.Begin()
+	u.streak = t.Work.Begin()
 	if u.streak != nil {
 		e.add(u, t, &machine.Job[Record]{Item: *u.streak.Item()}) // it gets its sequence when the streak ends
-	} else if j, ok := t.work.Take(); ok {
+	} else if j, ok := t.Work.Take(); ok {
 		e.add(u, t, &j)
 	}
 	e.enqueue(t)
@@ -253,12 +253,12 @@ func (e *engine) requeue(u *unit, o *outcome) {
 	case o.Wait == 0:
 		e.retryQueue = append(e.retryQueue, u)
 	default:
-		u.long = o.Wait > min(e.run.RetryBackoffMax, e.g.Config.DrainTimeout)
+		u.long = o.Wait > min(e.run.RetryBackoffMax, e.Group.Config.DrainTimeout)
 		e.waiting[u] = time.AfterFunc(o.Wait, func() {
-			e.g.Mu.Lock()
-			defer e.g.Mu.Unlock()
+			e.Group.Mu.Lock()
+			defer e.Group.Mu.Unlock()
 			delete(e.waiting, u)
-			if !e.stopping {
+			if !e.Stopping {
 				e.retryQueue = append(e.retryQueue, u)
 				e.spawn()
 			}
@@ -303,13 +303,13 @@ func (e *engine) blocked(t *runTracker) bool {
 	switch {
 	case e.outage.On():
 		return true
-	case t.work.Ready():
+	case t.Work.Ready():
 		return false
 	case t.heldRecords() > 0:
 		return true
 	}
 	for u := range e.waiting {
-		if u.long && slices.ContainsFunc(u.jobs, func(j job) bool { return j.cl == t && t.work.Has(j.seq) }) {
+		if u.long && slices.ContainsFunc(u.jobs, func(j job) bool { return j.cl == t && t.Work.Has(j.seq) }) {
 			return true
 		}
 	}

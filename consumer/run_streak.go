@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
@@ -28,7 +29,7 @@ func (s *streaks) possible() bool { return s.e.each != nil && !s.e.delayed }
 
 // allowed reports whether streaks may begin now. In an outage only single records test the other system.
 func (s *streaks) allowed() bool {
-	return s.possible() && s.pace.Quick() && !s.e.outage.On() && !s.e.stopping
+	return s.possible() && s.pace.Quick() && !s.e.outage.On() && !s.e.Stopping
 }
 
 // run calls the handler for the records of a streak, until one fails or no more may start. It leaves the last record in
@@ -36,7 +37,7 @@ func (s *streaks) allowed() bool {
 func (s *streaks) run(ctx context.Context, records *streak.Streak[Record], j *job) error {
 	defer func() { j.rec, j.offset = *records.Item(), records.Item().Offset }()
 	handle := s.e.each
-	live := s.e.live
+	live := s.e.Live
 	ownership := j.cl.Ownership
 	for {
 		if err := handle(ctx, *records.Item()); err != nil {
@@ -65,8 +66,8 @@ func (s *streaks) returned(u *unit, took time.Duration) {
 
 // afterCut frees the buffer of the records that a streak has finished, and queues those that it has left.
 func (s *streaks) afterCut(t *runTracker) {
-	if t.active() {
-		t.updateThrottle()
+	if t.Active() {
+		t.UpdateThrottle()
 		s.e.enqueue(t)
 	}
 }
@@ -82,7 +83,7 @@ func (s *streaks) watch(t *runTracker) {
 
 func (s *streaks) setTimer() {
 	switch {
-	case s.timerSet || s.e.stopping:
+	case s.timerSet || s.e.Stopping:
 		return
 	case s.timer == nil:
 		s.timer = time.AfterFunc(streak.CheckEvery, s.check)
@@ -96,14 +97,14 @@ func (s *streaks) setTimer() {
 // reader back to the pump if no worker uses it.
 func (s *streaks) check() {
 	e := s.e
-	e.g.Mu.Lock()
-	defer e.g.Mu.Unlock()
-	if e.stopping {
+	e.Group.Mu.Lock()
+	defer e.Group.Mu.Unlock()
+	if e.Stopping {
 		return
 	}
 	s.watched = slices.DeleteFunc(s.watched, func(t *runTracker) bool {
-		t.work.Check()
-		t.watched = t.work.Exposed()
+		t.Work.Check()
+		t.watched = t.Work.Exposed()
 		if !t.watched {
 			s.afterCut(t)
 		}
@@ -120,7 +121,7 @@ func (s *streaks) check() {
 // cutAll makes each streak end with its current record.
 func (s *streaks) cutAll() {
 	for _, t := range s.watched {
-		t.work.Spread()
+		t.Work.Spread()
 		s.afterCut(t)
 	}
 	s.e.borrowed.end()
@@ -144,13 +145,13 @@ func (br *borrowedReader) pays() bool {
 
 // lend lends the reader if that pays, and waits until it is back. The pump calls it, without a lock.
 func (br *borrowedReader) lend() error {
-	br.e.g.Mu.Lock()
+	br.e.Group.Mu.Lock()
 	on := br.pays()
 	if on {
 		br.on, br.used = true, true
 		br.e.streaks.setTimer()
 	}
-	br.e.g.Mu.Unlock()
+	br.e.Group.Mu.Unlock()
 	if !on {
 		return nil
 	}
@@ -183,9 +184,9 @@ func (br *borrowedReader) take(u *unit) bool {
 		}
 		br.reading, br.used = true, true
 		e.fresh++ // so that the records start no other worker
-		e.g.Mu.Unlock()
+		e.Group.Mu.Unlock()
 		more, err := br.read()
-		e.g.Mu.Lock()
+		e.Group.Mu.Lock()
 		e.fresh--
 		br.reading, br.on = false, br.on && more
 		if !br.on {
@@ -198,18 +199,18 @@ func (br *borrowedReader) take(u *unit) bool {
 	return false
 }
 
-// read offers about pumpRecords records. more is false if the reader has run dry, or has something else than records
+// read offers about Chunk records. more is false if the reader has run dry, or has something else than records
 // for the pump. No lock is held.
 func (br *borrowedReader) read() (more bool, err error) {
 	e := br.e
-	most, _ := e.bufferLimits()
-	for n := 0; n < min(pumpRecords, most); {
-		rd, failed, err := e.c.reader.Next(e.live, false)
+	most, _ := e.BufferLimits()
+	for n := 0; n < min(pump.Chunk, most); {
+		rd, failed, err := e.c.reader.Next(e.Live, false)
 		if rd == nil {
 			e.c.reader.PutBack(failed)
 			return false, err
 		}
-		n += max(e.offer(rd, most), 1)
+		n += max(e.Offer(rd, most), 1)
 	}
 	return true, nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
@@ -13,7 +14,7 @@ import (
 // runTracker is a claim as Run and RunBatches see it. A record is done when its handler has succeeded, or when it is in
 // a retry or dead-letter topic.
 type runTracker struct {
-	buffer[Record]
+	pump.Buffer[Record]
 	e              *engine
 	handling       context.Context // passed to handlers; ends with the claim, or with Run
 	cancelHandling context.CancelCauseFunc
@@ -24,22 +25,22 @@ type runTracker struct {
 	watched  bool // the claim is in streaks.watched
 }
 
-func (e *engine) track(cl *claims.Claim) bufferTracker[Record] {
+func (e *engine) Track(cl *claims.Claim) pump.Tracker[Record] {
 	t := &runTracker{e: e}
-	t.work = streak.NewWork(cl.Done(), false, &e.streaks.shared)
-	t.handling, t.cancelHandling = context.WithCancelCause(e.ctx)
+	t.Work = streak.NewWork(cl.Done(), false, &e.streaks.shared)
+	t.handling, t.cancelHandling = context.WithCancelCause(e.Ctx)
 	return t
 }
 
 // trackers returns the claims that the engine reads, sorted.
-func (e *engine) trackers() []*runTracker { return trackersOf[*runTracker](e.g) }
+func (e *engine) trackers() []*runTracker { return pump.TrackersOf[*runTracker](e.Group) }
 
-func (t *runTracker) add(list []Record, bytes, more int) {
+func (t *runTracker) Add(list []Record, bytes, more int) {
 	e := t.e
 	if e.batch != nil || e.delayed {
 		t.addTimed(list)
 	} else {
-		t.work.Add(list, bytes, e.streaks.allowed() && len(list)+more >= streak.Worth)
+		t.Work.Add(list, bytes, e.streaks.allowed() && len(list)+more >= streak.Worth)
 	}
 	e.enqueue(t)
 	e.spawn()
@@ -54,13 +55,13 @@ func (t *runTracker) addTimed(list []Record) {
 			at = t.e.wakeTime(r, now)
 		}
 		key, size, next := describeRecord(r)
-		t.work.OfferAt(at, key, *r, size, next)
+		t.Work.OfferAt(at, key, *r, size, next)
 	}
 }
 
 // startable reports whether a handler may get records of the claim.
 func (t *runTracker) startable() bool {
-	return t.active() && t.Machine.State() <= machine.ClaimDraining && t.handling.Err() == nil
+	return t.Active() && t.Machine.State() <= machine.ClaimDraining && t.handling.Err() == nil
 }
 
 // returned counts a record as having left its handler.
@@ -73,7 +74,7 @@ func (t *runTracker) returned() {
 }
 
 func (t *runTracker) Busy() bool {
-	return t.calls > 0 || (!t.e.stopping && t.work.Len() > 0 && !t.e.blocked(t))
+	return t.calls > 0 || (!t.e.Stopping && t.Work.Len() > 0 && !t.e.blocked(t))
 }
 
 func (t *runTracker) resting() bool { return t.asleep() || t.gathering() }
@@ -84,21 +85,21 @@ func (t *runTracker) asleep() bool {
 		return false
 	}
 	held := t.heldRecords()
-	nothingDue := t.work.Backlog().At.After(time.Now()) || (held > 0 && !t.work.Ready())
-	return t.work.Running() == held && nothingDue
+	nothingDue := t.Work.Backlog().At.After(time.Now()) || (held > 0 && !t.Work.Ready())
+	return t.Work.Running() == held && nothingDue
 }
 
 // gathering reports whether the claim's records only wait for their batch to fill.
 func (t *runTracker) gathering() bool {
-	waits := t.e.batch != nil && t.work.Running() == 0 && t.work.Ready()
-	return waits && time.Since(t.work.Backlog().At) < t.e.run.BatchWait
+	waits := t.e.batch != nil && t.Work.Running() == 0 && t.Work.Ready()
+	return waits && time.Since(t.Work.Backlog().At) < t.e.run.BatchWait
 }
 
 func (t *runTracker) Drain() {
 	if t.e.flushes() {
-		t.advanceFrontier()
+		t.AdvanceFrontier()
 	} else {
-		t.buffer.Drain()
+		t.Buffer.Drain()
 	}
 	if t.e.batch != nil {
 		t.e.spawn()
@@ -106,14 +107,14 @@ func (t *runTracker) Drain() {
 }
 
 func (t *runTracker) Status() claims.Status {
-	s := t.buffer.Status()
+	s := t.Buffer.Status()
 	s.Resting = t.resting()
 	s.Asleep = t.asleep()
 	return s
 }
 
 func (t *runTracker) Reset() {
-	t.buffer.Reset()
+	t.Buffer.Reset()
 	t.obsolete = t.calls > 0
 	if t.obsolete && t.queued {
 		t.queued = false
@@ -122,6 +123,6 @@ func (t *runTracker) Reset() {
 }
 
 func (t *runTracker) Close(cause error) {
-	t.buffer.Close(cause)
+	t.Buffer.Close(cause)
 	t.cancelHandling(cause)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
@@ -55,7 +56,7 @@ func (w *worker) startedBefore(other *worker) bool {
 // process is a worker's goroutine. It calls the handler until no record is runnable.
 func (e *engine) process() {
 	w, u := &worker{id: goroutine.ID()}, &unit{}
-	g := e.g
+	g := e.Group
 	g.Mu.Lock()
 	e.fresh--
 	e.workers[w] = struct{}{}
@@ -90,13 +91,13 @@ func (e *engine) process() {
 // awaitSlot waits until fewer than Concurrency handlers run, counting those of the retry topics. g.Mu is held, except
 // while it waits.
 func (e *engine) awaitSlot(ctx context.Context) bool {
-	e.g.Mu.Unlock()
-	defer e.g.Mu.Lock()
+	e.Group.Mu.Unlock()
+	defer e.Group.Mu.Lock()
 	select {
 	case e.slots <- struct{}{}:
 		return true
 	case <-ctx.Done():
-	case <-e.live.Done():
+	case <-e.Live.Done():
 	}
 	return false
 }
@@ -118,10 +119,10 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 		if returned {
 			return
 		}
-		e.g.Mu.Lock()
-		defer e.g.Mu.Unlock()
+		e.Group.Mu.Lock()
+		defer e.Group.Mu.Unlock()
 		if ctx.Err() == nil {
-			o.end = &RecordError{call[0].rec, call[0].attempts + 1, errNoReturn}
+			o.end = &RecordError{call[0].rec, call[0].attempts + 1, pump.ErrNoReturn}
 		}
 		e.leave(w)
 		e.finished(u, call, &o) // starts another worker in place of this one
@@ -175,14 +176,14 @@ func (e *engine) invoke(ctx context.Context, u *unit, call []job) (left []Record
 
 // finished applies the outcome of a handler call, and leaves u empty. g.Mu is held.
 func (e *engine) finished(u *unit, call []job, o *outcome) {
-	e.g.Ticks.Add(1)
-	if e.g.Feeder != &e.pump { // Run has returned without waiting for this stalled handler
+	e.Group.Ticks.Add(1)
+	if e.Group.Feeder != &e.Pump { // Run has returned without waiting for this stalled handler
 		u.jobs, u.streak = nil, nil
 		return
 	}
 	e.streaks.returned(u, o.took)
 	if call[0].done {
-		e.longest = max(e.longest, o.took)
+		e.Longest = max(e.Longest, o.took)
 	}
 	last := -1 // index of the last unfinished record
 	for i := range call {
@@ -191,9 +192,9 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 		switch t := j.cl; {
 		case !j.done:
 			last = i
-		case t.active(): // otherwise the partition is lost, or its drain has timed out
-			t.work.Finish(j.seq)
-			t.updateThrottle()
+		case t.Active(): // otherwise the partition is lost, or its drain has timed out
+			t.Work.Finish(j.seq)
+			t.UpdateThrottle()
 			e.enqueue(t)
 		}
 	}
@@ -201,7 +202,7 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 		e.fail(o.end)
 	}
 	e.followOutage(call[0].cl.TopicPartition, u.probe, o)
-	if (last >= 0 || len(call) < len(u.jobs)) && !e.stopping {
+	if (last >= 0 || len(call) < len(u.jobs)) && !e.Stopping {
 		if last >= 0 {
 			call[last].splitAfter = true
 		}
@@ -210,8 +211,8 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 	}
 	u.jobs = u.jobs[:0]
 	e.spawn()
-	if e.g.Draining.Load() > 0 || e.stopping {
-		e.g.Changed.Notify()
+	if e.Group.Draining.Load() > 0 || e.Stopping {
+		e.Group.Changed.Notify()
 	}
 	if e.c.cfg.UntilEnd {
 		e.c.driver.WakeReader()

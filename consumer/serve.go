@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"iter"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 )
 
 // Claim is a partition that Serve has given to a handler. Only the handler's goroutine may use it, except where a method says
 // otherwise.
 type Claim struct {
 	c *Consumer
-	p partition[Record]
+	p pump.Partition[Record]
 }
 
 // TopicPartition names the partition. Any goroutine may call it.
@@ -80,5 +82,5 @@ func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Clai
 	if err != nil {
 		return err
 	}
-	return serve(ctx, from, func(ctx context.Context, p partition[Record]) error { return handle(ctx, &Claim{c, p}) })
+	return pump.Serve(ctx, from, func(ctx context.Context, p pump.Partition[Record]) error { return handle(ctx, &Claim{c, p}) })
 }

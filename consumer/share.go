@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/share"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
@@ -45,12 +46,12 @@ type acquired struct{ l *share.Acquisition }
 
 func (a acquired) Context() context.Context { return share.ContextOf(a.l) }
 
-func (a acquired) Acknowledge(_ ticket, kind machine.AnswerKind) {
+func (a acquired) Acknowledge(_ pump.Ticket, kind machine.AnswerKind) {
 	share.Acknowledge(a.l, kind)
 }
 
 func sharedDelivery(l *share.Acquisition, r *Record) Delivery {
-	return Delivery{Record: *r, Count: share.Count(l), handle: handle{From: acquired{l}}}
+	return Delivery{Record: *r, Count: share.Count(l), handle: pump.Handle{From: acquired{l}}}
 }
 
 // sharedDeliveries implements Deliveries for a share group.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/internal/share"
@@ -43,7 +44,7 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 	var workers sync.WaitGroup
 	for range o.Concurrency {
 		workers.Go(func() { // ends with inner
-			err := fmt.Errorf("consumer: Run: %w", errNoReturn)
+			err := fmt.Errorf("consumer: Run: %w", pump.ErrNoReturn)
 			defer func() { stop(err) }()
 			r := &share.Reader{AutoAck: true, Most: o.Buffer, Parent: ctx}
 			err = readShared(inner, c, r, func(l *share.Acquisition, rec *Record) (machine.AnswerKind, bool) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -57,7 +58,7 @@ func init() {
 			return ErrClosed
 		}
 		c.group.Ticks.Add(1)
-		restHandlers[Record](c.group)
+		pump.RestHandlers[Record](c.group)
 		return nil
 	}
 }

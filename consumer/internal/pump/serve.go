@@ -1,4 +1,4 @@
-package consumer
+package pump
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// A partition is a claim as the handler of Serve uses it.
-type partition[T any] interface {
+// A Partition is a claim as the handler of Serve uses it.
+type Partition[T any] interface {
 	// Of returns the claim.
 	Of() *claims.Claim
 	// Next finishes the handler's record, and waits for the next record or error. ok is false when the loop must end.
@@ -24,21 +24,21 @@ type partition[T any] interface {
 	Finish() (claims.Offset, error)
 }
 
-// serve implements Consumer.Serve.
-func serve[T any](ctx context.Context, from *pumpSource[T], handle func(context.Context, partition[T]) error) error {
+// Serve implements Consumer.Serve.
+func Serve[T any](ctx context.Context, from *Source[T], handle func(context.Context, Partition[T]) error) error {
 	s := &server[T]{handle: handle}
-	leave, err := s.start(ctx, from, s)
+	leave, err := s.Start(ctx, from, s)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	return s.finish(s.stop(s.feed(), s.wakeAll))
+	return s.Finish(s.Stop(s.feed(), s.wakeAll))
 }
 
 // server is the state of one call of Serve. It is the sink of its pump, and has one goroutine for each claim.
 type server[T any] struct {
-	pump[T]
-	handle func(context.Context, partition[T]) error
+	Pump[T]
+	handle func(context.Context, Partition[T]) error
 	shared streak.Shared[T]
 }
 
@@ -50,14 +50,14 @@ const (
 // feed moves records from the reader to their claims until the reader returns an error.
 func (s *server[T]) feed() error {
 	for {
-		rd, failed, err := s.g.Config.Reader.Next(s.live, true)
+		rd, failed, err := s.Group.Config.Reader.Next(s.Live, true)
 		switch {
 		case err != nil:
 		case failed == nil:
-			s.g.Ticks.Add(1)
-			s.offer(rd, serveBuffer)
+			s.Group.Ticks.Add(1)
+			s.Offer(rd, serveBuffer)
 		case failed.Topic == "":
-			err = s.logOrEnd(failed)
+			err = s.LogOrEnd(failed)
 		default:
 			s.passOn(failed)
 		}
@@ -70,9 +70,9 @@ func (s *server[T]) feed() error {
 // passOn gives the error of a partition to its handler.
 func (s *server[T]) passOn(f *fetch.Failed) {
 	err := s.from.Explain(f)
-	s.g.Mu.Lock()
-	defer s.g.Mu.Unlock()
-	cl := s.g.Claims[f.TopicPartition]
+	s.Group.Mu.Lock()
+	defer s.Group.Mu.Unlock()
+	cl := s.Group.Claims[f.TopicPartition]
 	if cl == nil {
 		return
 	}
@@ -83,31 +83,31 @@ func (s *server[T]) passOn(f *fetch.Failed) {
 }
 
 func (s *server[T]) wakeAll() {
-	for _, t := range trackersOf[*serveTracker[T]](s.g) {
+	for _, t := range TrackersOf[*serveTracker[T]](s.Group) {
 		t.wake()
 	}
 }
 
-func (s *server[T]) track(cl *claims.Claim) bufferTracker[T] {
+func (s *server[T]) Track(cl *claims.Claim) Tracker[T] {
 	t := &serveTracker[T]{s: s, more: make(chan struct{}, 1)}
 	s.shared.Describe = s.from.Describe
-	t.work = streak.NewWork(cl.Done(), true, &s.shared)
-	t.handling, t.cancelHandling = context.WithCancelCause(s.ctx)
-	s.handlers.Go(t.serve) // ends with the handler, which t.handling and cl.ending signal
+	t.Work = streak.NewWork(cl.Done(), true, &s.shared)
+	t.handling, t.cancelHandling = context.WithCancelCause(s.Ctx)
+	s.Handlers.Go(t.serve) // ends with the handler, which t.handling and cl.ending signal
 	return t
 }
 
-// bufferLimits divides the limit of fetching ahead among the handlers, since each of them needs records of its own.
-func (s *server[T]) bufferLimits() (records, bytes int) {
-	s.g.Config.Driver.SetReaders(len(s.g.Claims))
-	return serveBuffer, s.g.Config.Driver.Share()
+// BufferLimits divides the limit of fetching ahead among the handlers, since each of them needs records of its own.
+func (s *server[T]) BufferLimits() (records, bytes int) {
+	s.Group.Config.Driver.SetReaders(len(s.Group.Claims))
+	return serveBuffer, s.Group.Config.Driver.Share()
 }
 
-func (s *server[T]) check(w *claims.StallWatch, now time.Time) (found *claims.Stall, id string) {
+func (s *server[T]) Check(w *claims.StallWatch, now time.Time) (found *claims.Stall, id string) {
 	w.ForgetLoop()
-	for _, t := range trackersOf[*serveTracker[T]](s.g) {
-		if !s.stopping {
-			t.warnHeldBack(now, func(machine.Job[T]) (string, error) { return t.whyHeldBack(now), nil })
+	for _, t := range TrackersOf[*serveTracker[T]](s.Group) {
+		if !s.Stopping {
+			t.WarnHeldBack(now, func(machine.Job[T]) (string, error) { return t.whyHeldBack(now), nil })
 		}
 		if found == nil && t.hasRecord() && now.Sub(t.since) >= w.Limit {
 			found = &claims.Stall{TopicPartition: t.TopicPartition, Offset: t.offset, For: now.Sub(t.since)}
@@ -118,11 +118,11 @@ func (s *server[T]) check(w *claims.StallWatch, now time.Time) (found *claims.St
 	return found, id
 }
 
-// restHandlers resets the stall detection of the handlers of Serve. No lock is held.
-func restHandlers[T any](g *claims.Group) {
+// RestHandlers resets the stall detection of the handlers of Serve. No lock is held.
+func RestHandlers[T any](g *claims.Group) {
 	g.Mu.Lock()
 	defer g.Mu.Unlock()
-	for _, t := range trackersOf[*serveTracker[T]](g) {
+	for _, t := range TrackersOf[*serveTracker[T]](g) {
 		if t.hasRecord() {
 			t.since = time.Now()
 		}
@@ -131,7 +131,7 @@ func restHandlers[T any](g *claims.Group) {
 
 // serveTracker is a claim as Serve sees it. A record is done when the handler requests the next one.
 type serveTracker[T any] struct {
-	buffer[T]
+	Buffer[T]
 	s              *server[T]
 	handling       context.Context // passed to the handler; ends with the claim, or with Serve
 	cancelHandling context.CancelCauseFunc
@@ -149,19 +149,19 @@ type serveTracker[T any] struct {
 
 func (t *serveTracker[T]) hasRecord() bool { return !t.since.IsZero() }
 func (t *serveTracker[T]) Busy() bool      { return !t.returned }
-func (t *serveTracker[T]) add(list []T, bytes, _ int) {
-	t.maxRecords, t.maxBytes = t.s.bufferLimits() // the number of claims may have changed
-	t.work.Add(list, bytes, false)
+func (t *serveTracker[T]) Add(list []T, bytes, _ int) {
+	t.maxRecords, t.maxBytes = t.s.BufferLimits() // the number of claims may have changed
+	t.Work.Add(list, bytes, false)
 	t.wake()
 }
 
 func (t *serveTracker[T]) Drain() {
-	t.buffer.Drain()
+	t.Buffer.Drain()
 	t.wake()
 }
 
 func (t *serveTracker[T]) Status() claims.Status {
-	s := t.buffer.Status()
+	s := t.Buffer.Status()
 	s.InHand = t.since
 	s.Resting = t.returned
 	s.Unread = t.refusing
@@ -169,13 +169,13 @@ func (t *serveTracker[T]) Status() claims.Status {
 }
 
 func (t *serveTracker[T]) Reset() {
-	t.buffer.Reset()
+	t.Buffer.Reset()
 	t.errs = nil
 	t.wake()
 }
 
 func (t *serveTracker[T]) Close(cause error) {
-	t.buffer.Close(cause)
+	t.Buffer.Close(cause)
 	t.cancelHandling(cause)
 }
 
@@ -187,19 +187,19 @@ func (t *serveTracker[T]) wake() {
 }
 
 func (t *serveTracker[T]) whyHeldBack(now time.Time) string {
-	if t.hasRecord() && now.Sub(t.since) >= t.s.hangsAfter() {
-		return handlerHangs
+	if t.hasRecord() && now.Sub(t.since) >= t.s.HangsAfter() {
+		return HandlerHangs
 	}
 	return ""
 }
 
 // serve is the goroutine of the handler.
 func (t *serveTracker[T]) serve() {
-	g := t.s.g
+	g := t.s.Group
 	g.Mu.Lock() // also waits until the pump has attached t
 	t.id = goroutine.ID()
 	g.Mu.Unlock()
-	err := fmt.Errorf("consumer: %s: %w", t.TopicPartition, errNoReturn) // kept if the handler calls runtime.Goexit
+	err := fmt.Errorf("consumer: %s: %w", t.TopicPartition, ErrNoReturn) // kept if the handler calls runtime.Goexit
 	defer func() {
 		if t.ended(err) {
 			g.Config.Client.Logger().Warn("kafka consumer: a handler of Serve has returned nil, so its partition is not read "+
@@ -213,15 +213,15 @@ func (t *serveTracker[T]) serve() {
 func (t *serveTracker[T]) ended(err error) (unread bool) {
 	t.Group.Mu.Lock()
 	defer t.Group.Mu.Unlock()
-	wanted := t.Reading() && t.handling.Err() == nil && t.s.ctx.Err() == nil // a parent ends before its children
+	wanted := t.Reading() && t.handling.Err() == nil && t.s.Ctx.Err() == nil // a parent ends before its children
 	if err == nil && wanted && !t.interrupted {
 		t.finish()
 	}
 	t.returned = true
 	t.since = time.Time{}
 	if err != nil && wanted {
-		t.s.fail(err)
-	} else if wanted && !t.s.stopping {
+		t.s.Fail(err)
+	} else if wanted && !t.s.Stopping {
 		t.refuse()
 	}
 	t.Group.Changed.Notify()
@@ -234,8 +234,8 @@ func (t *serveTracker[T]) Next(ctx context.Context) (item T, err error, ok bool)
 	for {
 		g.Mu.Lock()
 		t.finish()
-		over := s.ctx.Err() != nil
-		stopped := s.stopping && (len(t.errs) == 0 || over)
+		over := s.Ctx.Err() != nil
+		stopped := s.Stopping && (len(t.errs) == 0 || over)
 		switch {
 		case !t.Reading() || ctx.Err() != nil || stopped:
 			g.Mu.Unlock()
@@ -249,7 +249,7 @@ func (t *serveTracker[T]) Next(ctx context.Context) (item T, err error, ok bool)
 			g.Mu.Unlock()
 			return item, err, true
 		}
-		if job, ok := t.work.Take(); ok {
+		if job, ok := t.Work.Take(); ok {
 			t.taken = job.Item
 			t.seq, t.offset = job.Seq, s.from.offsetOf(&t.taken)
 			t.since = time.Now()
@@ -271,11 +271,11 @@ func (t *serveTracker[T]) finish() {
 	}
 	t.Group.Ticks.Add(1)
 	if !t.head.since.IsZero() && t.head.seq == t.seq { // only a record that a check has seen can have been slow
-		t.s.longest = max(t.s.longest, time.Since(t.since))
+		t.s.Longest = max(t.s.Longest, time.Since(t.since))
 	}
-	if t.active() {
-		t.work.Finish(t.seq)
-		t.updateThrottle()
+	if t.Active() {
+		t.Work.Finish(t.seq)
+		t.UpdateThrottle()
 	}
 	var none T
 	t.taken = none

@@ -1,4 +1,4 @@
-package consumer
+package pump
 
 import (
 	"context"
@@ -13,75 +13,75 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// An acknowledger is where a Delivery came from. Its methods are safe for concurrent use, and do not block.
-type acknowledger interface {
-	Acknowledge(t ticket, kind machine.AnswerKind)
+// An Acknowledger is where a Delivery came from. Its methods are safe for concurrent use, and do not block.
+type Acknowledger interface {
+	Acknowledge(t Ticket, kind machine.AnswerKind)
 	Context() context.Context
 }
 
-// A ticket names one delivery of a record in a consumer group.
-type ticket struct {
+// A Ticket names one delivery of a record in a consumer group.
+type Ticket struct {
 	seq      uint64 // of the record in machine.Work
 	releases int    // how often it had been released before
 	offset   int64
 }
 
-// A handle acknowledges one delivery.
-type handle struct {
-	From   acknowledger // nil in the zero handle
-	Ticket ticket
+// A Handle acknowledges one delivery.
+type Handle struct {
+	From   Acknowledger // nil in the zero handle
+	Ticket Ticket
 }
 
 // Count returns how often the record was delivered in a consumer group, including this time.
-func (h handle) Count() int { return h.Ticket.releases + 1 }
+func (h Handle) Count() int { return h.Ticket.releases + 1 }
 
 // deliveryTracker is a claim as Deliveries sees it. A record is done when it is accepted or rejected. In its work, an
 // open delivery is a running record, and a released one has failed. Keys play no part.
 type deliveryTracker[T any] struct {
-	buffer[T]
+	Buffer[T]
 	d        *deliverer[T]
 	releases map[uint64]int // how often an unfinished record was released, by its sequence; most have no entry
 	queued   bool           // the claim is in deliverer.ready
 	taken    uint64         // one more than the highest sequence that was delivered
 
-	oldest ticket    // the oldest record at the last check
+	oldest Ticket    // the oldest record at the last check
 	since  time.Time // since when that delivery has been open; zero if there was none
 }
 
-func (t *deliveryTracker[T]) add(list []T, _, _ int) {
+func (t *deliveryTracker[T]) Add(list []T, _, _ int) {
 	for i := range list {
 		_, size, next := t.from.Describe(&list[i])
-		t.work.Offer(nil, list[i], size, next)
+		t.Work.Offer(nil, list[i], size, next)
 	}
 	t.d.schedule(t)
 }
 
-func (t *deliveryTracker[T]) Busy() bool    { return t.work.Running() > 0 && !t.Group.Idle }
-func (t *deliveryTracker[T]) resting() bool { return t.Paused && t.work.Running() == 0 }
+func (t *deliveryTracker[T]) Busy() bool    { return t.Work.Running() > 0 && !t.Group.Idle }
+func (t *deliveryTracker[T]) resting() bool { return t.Paused && t.Work.Running() == 0 }
 func (t *deliveryTracker[T]) Resumed()      { t.d.schedule(t) }
 
 func (t *deliveryTracker[T]) Status() claims.Status {
-	s := t.buffer.Status()
+	s := t.Buffer.Status()
 	s.Resting = t.resting()
 	return s
 }
 
 func (t *deliveryTracker[T]) Reset() {
-	t.buffer.Reset()
+	t.Buffer.Reset()
 	clear(t.releases)
 }
 
 func (t *deliveryTracker[T]) deliverable() bool {
-	return t.work.Ready() && !t.Paused && t.Reading() && t.active()
+	return t.Work.Ready() && !t.Paused && t.Reading() && t.Active()
 }
 
 // deliver opens the oldest record that waits. The tracker is deliverable.
-func (t *deliveryTracker[T]) deliver(add func(*T, handle)) {
-	job, _ := t.work.Take()
+func (t *deliveryTracker[T]) deliver(add func(*T, Handle)) {
+	job, _ := t.Work.Take()
 	t.taken = max(t.taken, job.Seq+1)
 	item := &t.d.taken
 	*item = job.Item
-	add(item, handle{t, ticket{seq: job.Seq, releases: t.releases[job.Seq], offset: t.from.offsetOf(item)}})
+	add(item, Handle{t, Ticket{seq: job.Seq, releases: t.releases[job.Seq], offset: t.from.offsetOf(item)}})
 	var none T
 	*item = none
 }
@@ -89,11 +89,11 @@ func (t *deliveryTracker[T]) deliver(add func(*T, handle)) {
 func (t *deliveryTracker[T]) Context() context.Context { return t.Ending }
 
 // Acknowledge implements acknowledger. No lock is held.
-func (t *deliveryTracker[T]) Acknowledge(at ticket, kind machine.AnswerKind) {
+func (t *deliveryTracker[T]) Acknowledge(at Ticket, kind machine.AnswerKind) {
 	g := t.Group
 	g.Ticks.Add(1)
 	g.Mu.Lock()
-	counted := t.active() && t.releases[at.seq] == at.releases && t.apply(at, kind)
+	counted := t.Active() && t.releases[at.seq] == at.releases && t.apply(at, kind)
 	warn := counted && kind == machine.Reject && t.d.rejected.Due(time.Now(), time.Minute)
 	g.Mu.Unlock()
 	if warn {
@@ -106,26 +106,26 @@ func (t *deliveryTracker[T]) Acknowledge(at ticket, kind machine.AnswerKind) {
 }
 
 // apply applies an acknowledgement, and reports whether it has closed an open delivery.
-func (t *deliveryTracker[T]) apply(at ticket, kind machine.AnswerKind) bool {
-	open := t.work.Running()
+func (t *deliveryTracker[T]) apply(at Ticket, kind machine.AnswerKind) bool {
+	open := t.Work.Running()
 	switch kind {
 	case machine.Renew:
 		if at == t.oldest {
 			t.since, t.head.since = time.Time{}, time.Time{}
 		}
 	case machine.Release:
-		t.work.Fail(at.seq)
+		t.Work.Fail(at.seq)
 	default:
-		t.work.Finish(at.seq)
+		t.Work.Finish(at.seq)
 	}
-	if t.work.Running() == open {
+	if t.Work.Running() == open {
 		return false
 	}
 	if kind == machine.Release {
 		t.deliverAgain(at.seq)
 	} else {
 		delete(t.releases, at.seq)
-		t.updateThrottle()
+		t.UpdateThrottle()
 	}
 	if !t.Reading() {
 		t.Group.Changed.Notify()
@@ -141,17 +141,17 @@ func (t *deliveryTracker[T]) deliverAgain(seq uint64) {
 	time.AfterFunc(wait.Backoff(backoff, t.releases[seq], 0), func() {
 		t.Group.Mu.Lock()
 		defer t.Group.Mu.Unlock()
-		t.work.Again(seq)
+		t.Work.Again(seq)
 		t.d.schedule(t)
 	})
 }
 
 // stalled reports the oldest delivery if it has been open for limit.
 func (t *deliveryTracker[T]) stalled(now time.Time, limit time.Duration) *claims.Stall {
-	first, ok := t.work.First()
-	at := ticket{seq: first.Seq, releases: t.releases[first.Seq], offset: t.from.offsetOf(&first.Item)}
+	first, ok := t.Work.First()
+	at := Ticket{seq: first.Seq, releases: t.releases[first.Seq], offset: t.from.offsetOf(&first.Item)}
 	switch {
-	case !ok || t.work.Running() == 0:
+	case !ok || t.Work.Running() == 0:
 		t.since = time.Time{}
 	case t.since.IsZero() || at != t.oldest:
 		t.since = now

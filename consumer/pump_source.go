@@ -7,19 +7,20 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 )
 
 // sourceOf returns the source of the records for Run, Serve and Deliveries, which need a consumer group.
-func sourceOf(c *Consumer) (*pumpSource[Record], error) {
+func sourceOf(c *Consumer) (*pump.Source[Record], error) {
 	g, err := groupOrError(c)
 	if err != nil {
 		return nil, err
 	}
-	return &pumpSource[Record]{
+	return &pump.Source[Record]{
 		Group: g, FailFast: c.cfg.FailFast, UntilEnd: c.cfg.UntilEnd,
-		Enter: func(ctx context.Context, w way) (func(), error) {
+		Enter: func(ctx context.Context, w pump.Way) (func(), error) {
 			leave, err := c.enter(ctx, w)
-			if err == nil && !w.poll {
+			if err == nil && !w.Poll {
 				c.warnIfHalted()
 			}
 			return leave, err

@@ -1,4 +1,4 @@
-package consumer
+package pump
 
 import (
 	"context"
@@ -6,15 +6,16 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// pumpSource is what a pump needs of its consumer. T is the consumer's type of a record.
-type pumpSource[T any] struct {
+// Source is what a pump needs of its consumer. T is the consumer's type of a record.
+type Source[T any] struct {
 	Group              *claims.Group
 	FailFast, UntilEnd bool
 
 	// Enter takes the consumer's reader, and joins the group if necessary.
-	Enter func(ctx context.Context, w way) (leave func(), err error)
+	Enter func(ctx context.Context, w Way) (leave func(), err error)
 	// Ended is called when a call with the reader has reached the end of UntilEnd.
 	Ended func()
 	// Explain returns the error of a partition as the application gets it.
@@ -25,20 +26,20 @@ type pumpSource[T any] struct {
 	// Stamp ties records to their claim, and returns their size in bytes.
 	Stamp func(list []T, in *claims.Incarnation) (bytes int)
 	// Describe returns what machine.Work needs to know of a record.
-	Describe func(*T) (key []byte, size int, next position)
+	Describe func(*T) (key []byte, size int, next machine.Position)
 }
 
-// way says what kind of call reads.
-type way struct {
-	poll       bool // it returns a slice, so the next call goes on towards the same end
-	deliveries bool // it keeps the open deliveries of earlier calls
+// Way says what kind of call reads.
+type Way struct {
+	Poll       bool // it returns a slice, so the next call goes on towards the same end
+	Deliveries bool // it keeps the open deliveries of earlier calls
 }
 
 // offsetOf returns the offset of a record.
-func (s *pumpSource[T]) offsetOf(item *T) int64 {
+func (s *Source[T]) offsetOf(item *T) int64 {
 	_, _, next := s.Describe(item)
 	return next.Offset - 1
 }
 
-// errNoReturn is the failure of a handler that has ended its goroutine.
-var errNoReturn = errors.New("the handler ended its goroutine without returning (runtime.Goexit, as FailNow of a test does)")
+// ErrNoReturn is the failure of a handler that has ended its goroutine.
+var ErrNoReturn = errors.New("the handler ended its goroutine without returning (runtime.Goexit, as FailNow of a test does)")

@@ -1,4 +1,4 @@
-package consumer
+package pump
 
 import (
 	"fmt"
@@ -20,10 +20,10 @@ type head struct {
 	warning wait.Every
 }
 
-// warnHeldBack follows the oldest unfinished record. If it stays the same for heldBackAfter, there is an event with
+// WarnHeldBack follows the oldest unfinished record. If it stays the same for heldBackAfter, there is an event with
 // the text and the error of why. An empty text means that the partition is merely slow. g.Mu is held.
-func (b *buffer[T]) warnHeldBack(now time.Time, why func(first machine.Job[T]) (string, error)) {
-	first, ok := b.work.First()
+func (b *Buffer[T]) WarnHeldBack(now time.Time, why func(first machine.Job[T]) (string, error)) {
+	first, ok := b.Work.First()
 	h := &b.head
 	switch {
 	case !ok:
@@ -35,7 +35,7 @@ func (b *buffer[T]) warnHeldBack(now time.Time, why func(first machine.Job[T]) (
 		if reason == "" || !h.warning.Due(now, heldBackAgain) {
 			return
 		}
-		if b.full {
+		if b.Full {
 			reason = "the buffer is full, so no more is read; " + reason
 		}
 		text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing after it is committed; %s",
@@ -44,12 +44,12 @@ func (b *buffer[T]) warnHeldBack(now time.Time, why func(first machine.Job[T]) (
 	}
 }
 
-// hangsAfter returns how long a handler call has lasted when it counts as hanging. Handlers that often take
+// HangsAfter returns how long a handler call has lasted when it counts as hanging. Handlers that often take
 // heldBackAfter are merely slow, so it is twice as long as any call that has succeeded. g.Mu is held.
-func (p *pump[T]) hangsAfter() time.Duration { return max(heldBackAfter, 2*p.longest) }
+func (p *Pump[T]) HangsAfter() time.Duration { return max(heldBackAfter, 2*p.Longest) }
 
-// handlerHangs is the reason for a record whose handler call hangs.
-const handlerHangs = "its handler has not returned; give the handler a time limit"
+// HandlerHangs is the reason for a record whose handler call hangs.
+const HandlerHangs = "its handler has not returned; give the handler a time limit"
 
-// rest makes the time for which the oldest record has held the partition back begin anew.
-func (b *buffer[T]) rest() { b.head.since = time.Time{} }
+// Rest makes the time for which the oldest record has held the partition back begin anew.
+func (b *Buffer[T]) Rest() { b.head.since = time.Time{} }

@@ -1,4 +1,4 @@
-package consumer
+package pump
 
 import (
 	"context"
@@ -12,18 +12,18 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// deliveries is the source of Deliveries and PollDeliveries. It is safe for concurrent use.
-type deliveries[T any] interface {
+// Deliveries is the source of Deliveries and PollDeliveries. It is safe for concurrent use.
+type Deliveries[T any] interface {
 	// Begin begins a call of one of them, and End ends it.
 	Begin(ctx context.Context, poll bool) error
 	End()
 	// Take waits for records, and passes up to n of them to add, which must not block or keep the pointer. Or it returns
 	// the error of a partition, or the error that ends the call.
-	Take(ctx context.Context, n int, add func(*T, handle)) (*fetch.Failed, error)
+	Take(ctx context.Context, n int, add func(*T, Handle)) (*fetch.Failed, error)
 }
 
-// newDeliveries makes the deliveries of a consumer. The limits are those of one claim.
-func newDeliveries[T any](from *pumpSource[T], maxRecords, maxBytes int) deliveries[T] {
+// NewDeliveries makes the deliveries of a consumer. The limits are those of one claim.
+func NewDeliveries[T any](from *Source[T], maxRecords, maxBytes int) Deliveries[T] {
 	return &deliverer[T]{from: from, g: from.Group, maxRecords: maxRecords, maxBytes: maxBytes,
 		gate: make(chan struct{}, 1), shared: streak.Shared[T]{Describe: from.Describe}}
 }
@@ -32,7 +32,7 @@ func newDeliveries[T any](from *pumpSource[T], maxRecords, maxBytes int) deliver
 // record works the pump, and the others wait for it. The pump stays installed between calls, since deliveries outlive
 // them. Another way to read removes it, and so does Close.
 type deliverer[T any] struct {
-	from                 *pumpSource[T]
+	from                 *Source[T]
 	g                    *claims.Group
 	maxRecords, maxBytes int // of one claim
 
@@ -41,7 +41,7 @@ type deliverer[T any] struct {
 	leaveReader func()
 
 	// These are protected by Group.Mu.
-	pump      *pump[T]
+	pump      *Pump[T]
 	shared    streak.Shared[T]
 	ready     []*deliveryTracker[T] // may have a record to deliver; served round robin
 	reading   bool                  // a call works the pump
@@ -60,7 +60,7 @@ func (d *deliverer[T]) Begin(ctx context.Context, poll bool) error {
 		return context.Cause(ctx)
 	}
 	if d.calls == 0 {
-		leave, err := d.from.Enter(ctx, way{poll: poll, deliveries: true})
+		leave, err := d.from.Enter(ctx, Way{Poll: poll, Deliveries: true})
 		if err != nil {
 			return err
 		}
@@ -88,11 +88,11 @@ func (d *deliverer[T]) install() error {
 	defer d.g.Mu.Unlock()
 	switch {
 	case d.g.Closed:
-		return ErrClosed
+		return fetch.ErrClosed
 	case d.pump != nil:
 		return nil
 	}
-	p := &pump[T]{from: d.from, g: d.g, sink: d}
+	p := &Pump[T]{from: d.from, Group: d.g, sink: d}
 	if err := d.g.Install(p); err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (d *deliverer[T]) remove() {
 	}
 }
 
-func (d *deliverer[T]) Take(ctx context.Context, n int, add func(*T, handle)) (*fetch.Failed, error) {
+func (d *deliverer[T]) Take(ctx context.Context, n int, add func(*T, Handle)) (*fetch.Failed, error) {
 	g := d.g
 	g.Ticks.Add(1)
 	g.Mu.Lock() // not deferred: the lock is not held when an interceptor panics
@@ -125,7 +125,7 @@ func (d *deliverer[T]) Take(ctx context.Context, n int, add func(*T, handle)) (*
 		case ctx.Err() != nil:
 			err = context.Cause(ctx)
 		case d.pump == nil && !some:
-			err = ErrClosed
+			err = fetch.ErrClosed
 		case d.pump == nil:
 			dry = true
 		case d.reading:
@@ -141,7 +141,7 @@ func (d *deliverer[T]) Take(ctx context.Context, n int, add func(*T, handle)) (*
 }
 
 // collect delivers up to n records that may be delivered now, and returns their number.
-func (d *deliverer[T]) collect(n int, add func(*T, handle)) (got int) {
+func (d *deliverer[T]) collect(n int, add func(*T, Handle)) (got int) {
 	for got < n && len(d.ready) > 0 {
 		t := d.ready[0]
 		if t.deliverable() {
@@ -171,7 +171,7 @@ func (d *deliverer[T]) read(ctx context.Context, block bool) (dry bool, failed *
 		dry = batch == nil
 		switch {
 		case !dry:
-			p.offer(batch, d.room(batch))
+			p.Offer(batch, d.room(batch))
 		case !block:
 			if failed != nil {
 				g.Config.Reader.PutBack(failed)
@@ -198,9 +198,9 @@ func (d *deliverer[T]) stopReading() {
 func (d *deliverer[T]) room(batch *fetch.Reading) int {
 	d.g.Mu.Lock()
 	defer d.g.Mu.Unlock()
-	room, _ := d.bufferLimits()
-	if cl := d.g.Claims[batch.Cell.TopicPartition]; cl != nil && bufferOf[T](cl) != nil {
-		room -= bufferOf[T](cl).work.Len()
+	room, _ := d.BufferLimits()
+	if cl := d.g.Claims[batch.Cell.TopicPartition]; cl != nil && BufferOf[T](cl) != nil {
+		room -= BufferOf[T](cl).Work.Len()
 	}
 	return max(room, 1)
 }
@@ -218,24 +218,24 @@ func (d *deliverer[T]) schedule(t *deliveryTracker[T]) {
 	}
 }
 
-func (d *deliverer[T]) track(cl *claims.Claim) bufferTracker[T] {
+func (d *deliverer[T]) Track(cl *claims.Claim) Tracker[T] {
 	t := &deliveryTracker[T]{d: d, releases: map[uint64]int{}}
-	t.work = streak.NewWork(cl.Done(), false, &d.shared)
+	t.Work = streak.NewWork(cl.Done(), false, &d.shared)
 	return t
 }
 
-func (d *deliverer[T]) bufferLimits() (records, bytes int) {
+func (d *deliverer[T]) BufferLimits() (records, bytes int) {
 	return d.maxRecords, d.maxBytes
 }
 
-func (d *deliverer[T]) check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
+func (d *deliverer[T]) Check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
 	var found *claims.Stall
-	for _, t := range trackersOf[*deliveryTracker[T]](d.g) {
+	for _, t := range TrackersOf[*deliveryTracker[T]](d.g) {
 		if t.resting() {
-			t.rest()
+			t.Rest()
 			continue
 		}
-		t.warnHeldBack(now, func(first machine.Job[T]) (string, error) { return t.whyHeldBack(first.Seq), nil })
+		t.WarnHeldBack(now, func(first machine.Job[T]) (string, error) { return t.whyHeldBack(first.Seq), nil })
 		if found == nil {
 			found = t.stalled(now, w.Limit)
 		}
