@@ -133,7 +133,8 @@ func (c *Consumer) lag() (out []seam.Lag) {
 	now := time.Now()
 	for _, p := range c.Partitions() {
 		if lag := p.Lag(); lag >= 0 {
-			out = append(out, seam.Lag{Topic: p.Topic, Partition: p.Partition, Lag: lag, Group: c.cfg.Group.ID, Age: c.progress.age(p, now)})
+			out = append(out, seam.Lag{Topic: p.Topic, Partition: p.Partition, Lag: lag, Group: c.cfg.Group.ID,
+				Age: c.progress.Age(p.TopicPartition, p.Position, now)})
 		}
 	}
 	return out

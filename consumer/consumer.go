@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/share"
@@ -33,7 +34,7 @@ type Consumer struct {
 
 	group       *claims.Group   // nil without a group.id
 	share       *share.Consumer // set in a share group, which does not fetch through driver and reader
-	progress    progress
+	progress    progress.Samples
 	stopReports func()                  // stops reporting lag and health to the client
 	topics      *topics.Follower        // set when whole topics are read without a group
 	untilEnd    untilEndState           // state of UntilEnd

@@ -59,7 +59,7 @@ func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach f
 		check.Wait()
 		remove()
 		if !c.retriers.Any() {
-			c.progress.endOutage()
+			c.progress.EndOutage()
 		}
 	}
 }
@@ -67,10 +67,10 @@ func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach f
 // reportOutage reports that another system is down, or with a nil error that it is back.
 func reportOutage(c *Consumer, tp TopicPartition, age time.Duration, err error) {
 	if err != nil {
-		c.progress.beginOutage(time.Now().Add(-age))
+		c.progress.BeginOutage(time.Now().Add(-age))
 		c.noteOutage(tp, age, err)
 	} else {
-		c.progress.endOutage()
+		c.progress.EndOutage()
 		c.noteOutageEnded(tp, age)
 	}
 }

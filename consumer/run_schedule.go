@@ -277,11 +277,11 @@ func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
 		e.streaks.cutAll()
 		e.suspected = o.Suspected
 		if now := time.Now(); e.outage.Failed(now, probe, o.Delay) {
-			e.c.progress.beginOutage(now.Add(-e.outage.Age(now)))
+			e.c.progress.BeginOutage(now.Add(-e.outage.Age(now)))
 			e.owner.noteOutage(tp, e.outage.Age(now), o.Down)
 		}
 	case probe && o.Conclusive:
-		e.c.progress.endOutage()
+		e.c.progress.EndOutage()
 		e.owner.noteOutageEnded(tp, e.outage.Age(time.Now()))
 		e.outage = retry.Outage{}
 		e.retryQueue = append(e.retryQueue, e.parked...)
