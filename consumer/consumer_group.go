@@ -2,15 +2,12 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
-	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/groupmember"
-	"github.com/ottla-kafka/ottla/wire"
 )
 
 // groupOf makes the group of a consumer with a group.id.
@@ -70,26 +67,6 @@ func (c *Consumer) joinedFor(ctx context.Context, op string) (*claims.Group, err
 	return c.joined()
 }
 
-func init() {
-	hooks.Intake = func(c any) (any, error) { return c.(*Consumer).beginIntake() }
-	hooks.AwaitCommits = func(ctx context.Context, in any) error {
-		return in.(*claims.TxnOffsets).AwaitCommits(ctx)
-	}
-}
-
-// BeginTransactions implements seam.IntakeOf.
-func (c *Consumer) beginIntake() (any, error) {
-	if c.cfg.UntilEnd {
-		return nil, errors.New("consumer: UntilEnd does not work with transactions: make the consumer without it, " +
-			"and end ctx when there is enough")
-	}
-	g, err := c.joined()
-	if err != nil {
-		return nil, err
-	}
-	return g.BeginTransactions()
-}
-
 // Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member. If a partition is
 // lost while you process its records, the ID is -1 until you request more. Then txn.Tx.SendOffsets rejects their
 // offsets.
@@ -98,13 +75,4 @@ func (c *Consumer) Generation() groupmember.Generation {
 		return groupmember.Generation{ID: -1}
 	}
 	return c.group.DeliveredIn()
-}
-
-func init() {
-	hooks.TopicID = func(r any) (id wire.UUID) {
-		if in := r.(*Record).claim; in != nil && in.Group.Config.Serves == nil {
-			id = in.TopicID
-		}
-		return id
-	}
 }

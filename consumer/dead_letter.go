@@ -1,9 +1,7 @@
 package consumer
 
 import (
-	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
-	"github.com/ottla-kafka/ottla/producer"
 )
 
 // The headers of a dead letter, after the record's own. They have the names that Apache Kafka's brokers use for dead
@@ -20,12 +18,6 @@ const (
 // HeaderDeadTimestamp has the timestamp of the failed record, in milliseconds since 1970. The dead letter itself has the time of
 // the failure, so that retention counts from then. Dead letters of share groups lack this header.
 const HeaderDeadTimestamp = "__dlq.errors.timestamp"
-
-func init() {
-	hooks.Letter = func(r any, topic, group string, attempts int, cause error) producer.Record {
-		return letter.Dead(forLetter(r.(*Record)), topic, group, attempts, cause)
-	}
-}
 
 // forLetter converts a record for package letter. It undoes the interceptors.
 func forLetter(r *Record) letter.Record {

@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
-	"github.com/ottla-kafka/ottla/groupmember"
 )
 
 // Properties takes the settings of a Java consumer, such as "fetch.min.bytes". It ignores keys of the client and of other
@@ -26,11 +24,6 @@ var keys = slices.Concat(fetchKeys(), groupKeys(), seam.Table[Config]{
 	{Key: "interceptor.classes", Default: "", Refuse: "names Java classes; use consumer.Intercept with a function"},
 	{Key: "internal.throw.on.fetch.stable.offset.unsupported", Default: "false", Refuse: "is internal to Kafka Streams"},
 })
-
-func init() {
-	hooks.Keys = keys
-	hooks.MemberConfig = func(cfg any) groupmember.Config { return cfg.(*Config).member() }
-}
 
 func fetchKeys() seam.Table[Config] {
 	return seam.Table[Config]{

@@ -6,17 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
-
-func init() {
-	hooks.Attach = func(c, r any, deadLetter string) func() {
-		return attachRetrier(c.(*Consumer), r.(*retrier.Retrier), deadLetter)
-	}
-}
 
 // attachRetrier connects the retrier of a Run or a pipe to the consumer that it reads from, until detach is called.
 // Meanwhile Health has its problems. deadLetter is the dead-letter topic, or "".

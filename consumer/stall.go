@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
-	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -50,18 +48,6 @@ func (e *StallError) Error() string {
 
 // Unwrap makes the error match ErrStalled, and also ErrLost, since the partitions are gone.
 func (e *StallError) Unwrap() error { return ErrStalled }
-
-func init() {
-	hooks.Rest = func(of any) error {
-		c := of.(*Consumer)
-		if c.closing.Load() {
-			return ErrClosed
-		}
-		c.group.Ticks.Add(1)
-		pump.RestHandlers[Record](c.group)
-		return nil
-	}
-}
 
 // reportStall reports a stall and applies the StallPolicy. It returns an error if the member is to leave.
 func reportStall(c *Consumer, s Stall) error {

@@ -22,7 +22,7 @@ type Retrier struct{ retrier.Retrier }
 // Attach connects r to the consumer that its handler reads from, until detach is called. That sets its functions and
 // Log, checks the dead-letter topic if there is one, and reports problems in the consumer's Health.
 func (r *Retrier) Attach(c *consumer.Consumer, deadLetter string) (detach func()) {
-	return hooks.Attach(c, &r.Retrier, deadLetter)
+	return hooks.Of.Attach(c, &r.Retrier, deadLetter)
 }
 
 // Classify classifies a handler's error. If it is a consumer.BatchErrors, each has one Failure for each of the n
@@ -37,9 +37,9 @@ func WithAttempt(ctx context.Context, n int) context.Context { return consumer.W
 
 // DeadLetter is the record that consumer.Run would write to a dead-letter topic.
 func DeadLetter(r consumer.Record, topic, group string, attempts int, cause error) producer.Record {
-	return hooks.Letter(&r, topic, group, attempts, cause)
+	return hooks.Of.Letter(&r, topic, group, attempts, cause)
 }
 
 // Rest resets the consumer's stall detection, while its reader waits on purpose. It returns ErrClosed if the consumer
 // is closed.
-func Rest(c *consumer.Consumer) error { return hooks.Rest(c) }
+func Rest(c *consumer.Consumer) error { return hooks.Of.Rest(c) }

@@ -64,18 +64,20 @@ type Intake interface {
 // with ErrBusy if there is an Intake already, or Run or Serve is running. It joins the group if the consumer
 // subscribes. With manually assigned partitions there is no generation, so the group cannot fence a zombie (KIP-447).
 func IntakeOf(c *consumer.Consumer) (Intake, error) {
-	in, err := hooks.Intake(c)
+	in, err := hooks.Of.Intake(c)
 	if err != nil {
 		return nil, err
 	}
-	return in.(Intake), nil
+	return in, nil
 }
 
 // AwaitCommits waits for the non-transactional commits that began before IntakeOf. Call it before a transaction sends
 // offsets. Of two commits the coordinator keeps the one that it received last, even if the other one's transaction ends
 // later.
-func AwaitCommits(ctx context.Context, in Intake) error { return hooks.AwaitCommits(ctx, in) }
+func AwaitCommits(ctx context.Context, in Intake) error {
+	return in.(*claims.TxnOffsets).AwaitCommits(ctx)
+}
 
 // TopicIDOf returns the id of the topic that a record was read from, which may be deleted by now. It is zero if the
 // consumer has no group, or the broker has no topic ids.
-func TopicIDOf(r consumer.Record) wire.UUID { return hooks.TopicID(&r) }
+func TopicIDOf(r consumer.Record) wire.UUID { return hooks.Of.TopicID(&r) }

@@ -1,37 +1,31 @@
-// Package hooks lets consumer/seam call unexported code of package consumer, which sets these variables in init. That
-// keeps what only package txn needs out of the consumer's API. Only those two packages import it.
+// Package hooks lets consumer/seam call unexported code of package consumer, which sets Of in init. That keeps what
+// only package txn needs out of the consumer's API. This package cannot import package consumer, so a consumer, a
+// record or a config is passed as any.
 package hooks
 
 import (
-	"context"
-
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Intake implements seam.IntakeOf. c is a *consumer.Consumer, and the result a seam.Intake.
-var Intake func(c any) (any, error)
+// Core is the internal API of package consumer. c is a *consumer.Consumer, and r a *consumer.Record. Package seam
+// documents the methods.
+type Core interface {
+	Intake(c any) (*claims.TxnOffsets, error)
+	Attach(c any, retries *retrier.Retrier, deadLetter string) (detach func())
+	Rest(c any) error
+	TopicID(r any) wire.UUID
+	Letter(r any, topic, group string, attempts int, cause error) producer.Record
 
-// AwaitCommits implements seam.AwaitCommits.
-var AwaitCommits func(ctx context.Context, intake any) error
+	// Keys returns the table of properties, a seam.Table of consumer.Config. MemberConfig returns what a
+	// *consumer.Config passes to its group member. They are for the consumer's tests, which are all external: one
+	// internal test would make Go compile the package twice.
+	Keys() any
+	MemberConfig(cfg any) groupmember.Config
+}
 
-// TopicID implements seam.TopicIDOf. r is a *consumer.Record.
-var TopicID func(r any) wire.UUID
-
-// Attach implements seam.Retrier.Attach. c is a *consumer.Consumer, and r a *retrier.Retrier.
-var Attach func(c, r any, deadLetter string) (detach func())
-
-// Letter implements seam.DeadLetter. r is a *consumer.Record.
-var Letter func(r any, topic, group string, attempts int, cause error) producer.Record
-
-// Rest implements seam.Rest. c is a *consumer.Consumer.
-var Rest func(c any) error
-
-// Keys is the consumer's table of properties, a seam.Table of consumer.Config. MemberConfig returns what a
-// *consumer.Config tells its group member. They are for the consumer's tests, which are all external: one internal test
-// would make Go compile the package twice.
-var (
-	Keys         any
-	MemberConfig func(cfg any) groupmember.Config
-)
+// Of is the internal API.
+var Of Core

@@ -1,0 +1,60 @@
+package consumer
+
+import (
+	"errors"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
+	"github.com/ottla-kafka/ottla/consumer/internal/pump"
+	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
+	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire"
+)
+
+func init() { hooks.Of = core{} }
+
+// core implements hooks.Core.
+type core struct{}
+
+func (core) Intake(of any) (*claims.TxnOffsets, error) {
+	c := of.(*Consumer)
+	if c.cfg.UntilEnd {
+		return nil, errors.New("consumer: UntilEnd does not work with transactions: make the consumer without it, " +
+			"and end ctx when there is enough")
+	}
+	g, err := c.joined()
+	if err != nil {
+		return nil, err
+	}
+	return g.BeginTransactions()
+}
+
+func (core) Attach(c any, r *retrier.Retrier, deadLetter string) func() {
+	return attachRetrier(c.(*Consumer), r, deadLetter)
+}
+
+func (core) Rest(of any) error {
+	c := of.(*Consumer)
+	if c.closing.Load() {
+		return ErrClosed
+	}
+	c.group.Ticks.Add(1)
+	pump.RestHandlers[Record](c.group)
+	return nil
+}
+
+func (core) TopicID(r any) (id wire.UUID) {
+	if in := r.(*Record).claim; in != nil && in.Group.Config.Serves == nil {
+		id = in.TopicID
+	}
+	return id
+}
+
+func (core) Letter(r any, topic, group string, attempts int, cause error) producer.Record {
+	return letter.Dead(forLetter(r.(*Record)), topic, group, attempts, cause)
+}
+
+func (core) Keys() any                               { return keys }
+func (core) MemberConfig(cfg any) groupmember.Config { return cfg.(*Config).member() }
