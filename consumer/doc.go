@@ -58,16 +58,6 @@
 // retries.md, queues.md, errors.md, and production.md (probes, lag).
 package consumer
 
-// For maintainers. Package machine decides and does no I/O. Package internal/fetch carries out its decisions about
-// fetching, and package groupmember keeps the membership. This package is the public API, and connects them. Its terms:
-//
-//   - A claim is a partition from its assignment until its revocation or loss.
-//   - A record is delivered when the application gets it, in progress until it is done, and done when it may be
-//     committed.
-//   - To drain a claim is to stop delivering its records, and to wait for those in progress.
-//   - An engine is one call of Run, RunBatches or Serve. An intake lets transactions commit the offsets.
-//   - A streak is consecutive records that one worker of Run processes in a row; see package internal/streak.
-//   - The consumer of a share group is in package internal/share. It has no claims and no engine.
-//
-// Invariants: a commit never passes a record that is not done. A partition is released only after its drain and its
-// final commit. Group.Mu is never held while the application's code runs.
+// For maintainers. This package is the public API, the loops, and the workers of Run. It connects the internal
+// packages, which .github/ARCHITECTURE.md lists; internal/claims has the terms and the invariants. An engine is one
+// call of Run or RunBatches. A streak is consecutive records that one of its workers processes in a row.

@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"encoding/json"
 	"sync/atomic"
 	"testing"
 
@@ -79,4 +80,43 @@ func BenchmarkRun100(b *testing.B) {
 		rerun(b, c, at)
 		return nil
 	})
+}
+
+// BenchmarkRunJSON100 has a handler that is quick, and not instant.
+func BenchmarkRunJSON100(b *testing.B) {
+	c := benchGroup(b)
+	require.NoError(b, c.SeekToBeginning())
+	text := []byte(`{"id":4711,"customer":"ada","cents":1999}`)
+	b.ResetTimer()
+	ctx, cancel := context.WithCancel(context.Background())
+	var n atomic.Int64
+	c.Run(ctx, func(context.Context, consumer.Record) error {
+		var order struct {
+			ID, Cents int
+			Customer  string
+		}
+		at := n.Add(1)
+		if at >= int64(b.N) {
+			cancel()
+		}
+		rerun(b, c, at)
+		return json.Unmarshal(text, &order)
+	})
+}
+
+func BenchmarkDeliveries100(b *testing.B) {
+	c := benchGroup(b)
+	require.NoError(b, c.SeekToBeginning())
+	b.SetBytes(100)
+	b.ReportAllocs()
+	b.ResetTimer()
+	n := int64(0)
+	for d, err := range c.Deliveries(context.Background()) {
+		d.Accept()
+		n++
+		if err != nil || n >= int64(b.N) {
+			break
+		}
+		rerun(b, c, n)
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
@@ -185,6 +186,14 @@ func TestHealthTellsAnOutageFromAHandlerThatHangs(t *testing.T) {
 	for name, run := range map[string]func(context.Context, *consumer.Consumer, consumer.Handler) error{
 		"Run":        waysToRead["Run"],
 		"RunBatches": runInBatches,
+		"Pipe": func(ctx context.Context, c *consumer.Consumer, f consumer.Handler) error {
+			s, err := txn.New(ctx, c.Client(), "pipe")
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			return s.Pipe(ctx, c, func(ctx context.Context, _ *txn.Tx, r consumer.Record) error { return f(ctx, r) })
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {

@@ -108,8 +108,7 @@ const (
 // largePackages are the exceptions to maxPackageLines. Add none, and raise none.
 var largePackages = map[string]int{
 	// Splitting a public package needs aliases, which spoil its reference page.
-	"client":   8700,
-	"consumer": 8600,
+	"client": 8700,
 	// Subpackages would have to export the state and the locking that these hide.
 	"fakebroker/internal/group":   9100,
 	"fakebroker/internal/storage": 11000,
