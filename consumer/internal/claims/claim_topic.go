@@ -7,7 +7,7 @@ import (
 
 // Incarnation is the part of a claim's lifetime that belongs to one topic id. A topic that is deleted and created again starts
 // a new one. All offsets of the claim, and the records that point here, belong to that id. topic is set at most once,
-// under group.Mu, before any record points here.
+// under Group.Mu, before any record points here.
 type Incarnation struct {
 	*Claim
 	TopicID wire.UUID // zero if not known yet, or if the broker has no topic ids

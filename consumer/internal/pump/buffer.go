@@ -55,7 +55,7 @@ func (b *Buffer[T]) Frontier() machine.Position {
 }
 
 // AdvanceFrontier moves the frontier up to the reader's position when no record is outstanding. That skips transaction
-// markers and compacted records. It is safe because fetched records are added under group.Mu. Do not call it after a
+// markers and compacted records. It is safe because fetched records are added under Group.Mu. Do not call it after a
 // drain has dropped records.
 func (b *Buffer[T]) AdvanceFrontier() {
 	if b.Work.Len() == 0 {
@@ -79,7 +79,7 @@ func (b *Buffer[T]) Close(error) {
 	b.pins.Clear()
 }
 
-// UpdateThrottle applies backpressure after each change of b.work. It pauses the partition when the buffer is full, and
+// UpdateThrottle applies backpressure after each change of b.Work. It pauses the partition when the buffer is full, and
 // resumes it when half of the buffer is free.
 func (b *Buffer[T]) UpdateThrottle() {
 	records, bytes := b.Work.Len(), b.Work.Bytes()
