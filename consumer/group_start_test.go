@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,12 +46,13 @@ func TestLookupsOfTheStartFollowTheConfiguredBackoff(t *testing.T) {
 		{0, 0, 50, 90}, // no busy loop
 	} {
 		backoff := client.RetryBackoff(c.first, c.most)
-		// With Latest, a second loop records which partitions had offsets when the member subscribed.
-		for i, from := range []consumer.Option{consumer.From(consumer.Earliest), consumer.From(consumer.Latest)} {
-			hits := refusedOffsetFetches(t, backoff, from) / (i + 1)
-			require.GreaterOrEqual(t, hits, c.atLeast, "%+v, %d loops", c, i+1)
-			require.LessOrEqual(t, hits, c.atMost, "%+v, %d loops", c, i+1)
-		}
+		hits := refusedOffsetFetches(t, backoff, consumer.From(consumer.Earliest))
+		require.GreaterOrEqual(t, hits, c.atLeast, "%+v", c)
+		require.LessOrEqual(t, hits, c.atMost, "%+v", c)
+
+		// With Latest, a long wait would skip records. A second loop records which partitions have offsets.
+		hits = refusedOffsetFetches(t, backoff, consumer.From(consumer.Latest)) / 2
+		require.InDelta(t, 70, hits, 20, "%+v", c)
 	}
 }
 
@@ -78,6 +80,61 @@ func TestATopicThatIsCreatedDuringABackoffIsReadFromItsStart(t *testing.T) {
 		k := fakebroker.Start(t)
 		k.Inject(fault.On(wire.KeyOffsetFetch).Error(errcode.GroupAuthorizationFailed).Times(1))
 		readNewTopic(t, k, client.RetryBackoff(5*time.Second, time.Minute), client.AutoCreateTopics(false))
+	})
+}
+
+// startTogether starts a classic member of a new group on each client, and counts the records that they read.
+func startTogether(t *testing.T, topic string, clients ...*client.Client) (read *atomic.Int64) {
+	read = new(atomic.Int64)
+	for _, cl := range clients {
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics(topic), consumer.GroupProtocol("classic"))
+		require.NoError(t, err)
+		go func() { // ends with the client
+			for _, err := range c.Records(context.Background()) {
+				if err == nil {
+					read.Add(1)
+				}
+			}
+		}()
+	}
+	return read
+}
+
+func clientsOf(t *testing.T, k *fakebroker.Cluster, ids ...string) (clients []*client.Client) {
+	for _, id := range ids {
+		cl, err := client.New(client.Cluster(k), client.ClientID(id))
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, cl.Close()) })
+		clients = append(clients, cl)
+	}
+	return clients
+}
+
+func TestAllMembersReadAnAutoCreatedTopicFromItsStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Config("num.partitions", "4"),
+			fakebroker.Config("group.initial.rebalance.delay.ms", "3000"))
+		clients := clientsOf(t, k, "first", "second", "writer")
+		first := startTogether(t, "new", clients[0])
+		time.Sleep(500 * time.Millisecond)
+		second := startTogether(t, "new", clients[1])
+		time.Sleep(time.Second)
+		write(t, clients[2], "new", 0, 40)
+		time.Sleep(time.Minute)
+		require.EqualValues(t, 40, first.Load()+second.Load())
+	})
+}
+
+func TestASlowMemberOfANewGroupReadsNoOldRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 6),
+			fakebroker.Config("group.initial.rebalance.delay.ms", "3000"))
+		clients := clientsOf(t, k, "quick", "slow")
+		write(t, clients[0], "orders", 0, 60)
+		k.Inject(fault.On(wire.KeyMetadata).Client("slow").Times(3).Delay(4 * time.Second))
+		read := startTogether(t, "orders", clients...)
+		time.Sleep(time.Minute)
+		require.Zero(t, read.Load())
 	})
 }
 

@@ -31,7 +31,7 @@ func (g *Group) startClaims(claims []*Claim) {
 		}
 		g.Mu.Unlock()
 		g.Config.Driver.Report(g.WrapError("finding where to start", err), false)
-		if wait.Sleep(g.ctx, topics.StartBackoff(g.Config.Client, attempt)) != nil {
+		if wait.Sleep(g.ctx, topics.StartBackoff(g.Config.Client, g.Config.From.Relative(), attempt)) != nil {
 			return
 		}
 	}
@@ -162,7 +162,7 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim) error {
 		g.startReading(cl, machine.AtPosition(p), committed)
 		if young[cl.TopicPartition] {
 			g.Config.Driver.Notify(machine.Notice{Kind: machine.NoticeStarted, TopicPartition: cl.TopicPartition, Broker: -1, Old: nowhere, New: p, Where: machine.Earliest,
-				Reason: "the partition is younger than the group"})
+				Reason: "all its records are younger than the group"})
 		}
 	}
 	return nil

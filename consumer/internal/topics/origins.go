@@ -10,7 +10,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
-	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -22,11 +21,12 @@ import (
 // group reads it from its first record. Kafka's consumer instead skips what was written before it noticed the partition
 // (KAFKA-20539).
 //
-// Brokers do not report the age of a group or a partition. The consumer uses two clues:
+// Brokers do not report the age of a group or a partition. The consumer uses three clues:
 //
 //   - The partitions and ids of its topics when it subscribed. Anything new since then is younger than the group.
 //   - The group's offsets when this consumer joined. A group commits its start offsets for all partitions of a topic.
 //     So a partition without an offset, next to others with one, was created while the group had no members.
+//   - The partitions that were empty when it subscribed. Another member's subscription may just have auto-created them.
 //
 // It cannot detect a topic that was deleted and created again while the group had no members. The brokers have deleted
 // the offsets then, so the group looks new, and From decides.
@@ -42,6 +42,7 @@ type Origins struct {
 	topics  map[string]Snapshot
 	listed  bool                      // topics has every topic that the cluster had
 	offsets map[string]map[int32]bool // partitions for which the group had an offset, by topic
+	empty   map[topicPartition]bool   // partitions that had no record yet; not covered by ready
 	next    *sharedLookup             // the request that is still gathering names, or nil
 }
 
@@ -63,73 +64,72 @@ func (o *Origins) Record(names []string) {
 	done := make(chan struct{})
 	started := o.Go(func() { // ends with o.Ctx
 		defer close(done)
-		// A topic that is created before this lookup counts as old. So it goes first, and has no long backoff.
-		ctx := o.Ctx
-		soon := func(failures int) time.Duration { return min(StartBackoff(o.Client, failures), time.Second) }
-		topics, err := retryRequest(ctx, soon, func() (map[string]Snapshot, error) { return o.lookUp(ctx, names) })
+		// Each clue gets worse while it waits: topics are created, and other members commit their starts.
+		var offsets sync.WaitGroup
+		if first && o.Group != "" {
+			offsets.Go(o.recordOffsets)
+		}
+		lookUp := func() (map[string]Snapshot, error) { return o.lookUp(o.Ctx, names) }
+		topics, err := retryRequest(o.Ctx, o.Client, lookUp)
+		offsets.Wait()
 		if err != nil {
 			return
-		}
-		if first && o.Group != "" {
-			o.recordOffsets()
 		}
 		if before != nil {
 			<-before // the previous lookup also ends with o.Ctx
 		}
 		o.mu.Lock()
 		defer o.mu.Unlock()
+		if o.Group != "" && names != nil {
+			o.recordEmpty(topics)
+		}
 		maps.Copy(topics, o.topics) // the oldest snapshot of a topic wins
 		o.topics = topics
 		o.listed = o.listed || names == nil
 	})
 	if started {
 		o.ready = done
-		o.watchCreation(names)
 	}
 }
 
 func (o *Origins) recordOffsets() {
-	backoff := func(failures int) time.Duration { return StartBackoff(o.Client, failures) }
-	offsets, _ := retryRequest(o.Ctx, backoff, func() (map[string]map[int32]bool, error) { return o.committed(o.Ctx) })
+	offsets, _ := retryRequest(o.Ctx, o.Client, func() (map[string]map[int32]bool, error) { return o.committed(o.Ctx) })
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.offsets = offsets
 }
 
-// watchCreation records the topics that the client's own first request finds missing. That request may auto-create
-// them before the lookup of Record arrives.
-func (o *Origins) watchCreation(names []string) {
-	known := o.Client.Topology()
-	unseen := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return known.Topic(name) != nil })
-	if len(unseen) == 0 {
+// recordEmpty finds the partitions that have never had a record, among the topics that are new to the group. Younger
+// does not wait for it: a result that comes after the assignment is no earlier than the lookup of the start. o.mu is
+// held.
+func (o *Origins) recordEmpty(topics map[string]Snapshot) {
+	ends := map[topicPartition]int64{}
+	for name, t := range topics {
+		if _, known := o.topics[name]; known || len(o.offsets[name]) > 0 {
+			continue
+		}
+		for p := range t.Partitions {
+			ends[topicPartition{Topic: name, Partition: p}] = offsets.Latest
+		}
+	}
+	if len(ends) == 0 {
 		return
 	}
-	watching, done := context.WithCancel(o.Ctx)
-	stop := seam.OnTopology(o.Client, func(now *client.Topology) {
-		unseen = slices.DeleteFunc(unseen, func(name string) bool {
-			t := now.Topic(name)
-			if t != nil && len(t.Partitions) == 0 && t.Err.Retriable() {
-				o.recordMissing(name)
+	o.Go(func() { // ends with its timeout, or with o.Ctx
+		ctx, cancel := context.WithTimeout(o.Ctx, o.Client.Config().RequestTimeout)
+		defer cancel()
+		found, _ := ListOffsets(ctx, o.Client, "ListOffsets", false, ends) // the lookup of the start reports errors
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		if o.empty == nil {
+			o.empty = map[topicPartition]bool{}
+		}
+		for tp, end := range found {
+			if end.Offset == 0 {
+				o.empty[tp] = true
 			}
-			return t != nil
-		})
-		if len(unseen) == 0 {
-			done()
 		}
 	})
-	context.AfterFunc(watching, func() {
-		done()
-		stop()
-	})
-}
-
-func (o *Origins) recordMissing(name string) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.topics == nil {
-		o.topics = map[string]Snapshot{}
-	}
-	o.topics[name] = Snapshot{}
 }
 
 // Knows reports whether a topic has a snapshot.
@@ -141,13 +141,13 @@ func (o *Origins) Knows(topic string) bool {
 }
 
 // retryRequest retries a request with backoff until it succeeds or ctx ends.
-func retryRequest[T any](ctx context.Context, backoff func(int) time.Duration, request func() (T, error)) (T, error) {
+func retryRequest[T any](ctx context.Context, cl *client.Client, request func() (T, error)) (T, error) {
 	for failures := 1; ; failures++ {
 		result, err := request()
 		if err == nil {
 			return result, nil
 		}
-		if ended := wait.Sleep(ctx, backoff(failures)); ended != nil {
+		if ended := wait.Sleep(ctx, StartBackoff(cl, true, failures)); ended != nil {
 			return result, ended
 		}
 	}
@@ -187,7 +187,8 @@ func (o *Origins) Younger(ctx context.Context, parts []topicPartition) (map[topi
 		case tp.Partition >= then.Partitions, !id.IsZero() && id != then.ID:
 			out[tp] = true
 		}
-		out[tp] = out[tp] || (len(had) > 0 && !had[tp.Partition])
+		added := len(had) > 0 && !had[tp.Partition]
+		out[tp] = out[tp] || added || o.empty[tp]
 	}
 	return out, nil
 }
@@ -261,11 +262,17 @@ func (o *Origins) committed(ctx context.Context) (map[string]map[int32]bool, err
 
 // StartBackoff returns the wait after failed lookups of where to start. They are retried without end, whatever the
 // error. So even the shortest configured backoff grows to a second, or a missing ACL would cause a busy loop.
-func StartBackoff(cl *client.Client, failures int) time.Duration {
+//
+// relative means that the start depends on the time of the lookup, as Latest does. Records that are written during the
+// wait are then skipped, so it lasts at most a second.
+func StartBackoff(cl *client.Client, relative bool, failures int) time.Duration {
 	cfg := cl.Config()
 	backoff := clientmachine.Backoff{
 		First: cmp.Or(cfg.RetryBackoff, time.Millisecond),
 		Most:  max(cfg.RetryBackoffMax, time.Second),
+	}
+	if relative {
+		backoff = clientmachine.Backoff{First: min(backoff.First, time.Second), Most: time.Second}
 	}
 	return wait.Backoff(backoff, failures, cfg.Seed)
 }
