@@ -109,19 +109,24 @@ func (a *Authority) ClientPEM(name string, opts ...CertificateOption) []byte {
 	return keystorePEM(a.client(name, opts))
 }
 
-// server issues the certificate for this machine and that for listeners in memory, or one for the hosts that an option names.
+// memoryBrokers is how many broker ids, from 0 on, the certificate for listeners in memory covers.
+const memoryBrokers = 100
+
+// server issues the brokers' certificates. If an option names hosts, there is one, for those. Otherwise there are two:
+// one for this machine, and one for listeners in memory.
 func (a *Authority) server(opts []CertificateOption) []tls.Certificate {
 	c := leaf("", x509.ExtKeyUsageServerAuth, opts)
 	if len(c.DNSNames)+len(c.IPAddresses) > 0 {
 		return []tls.Certificate{a.issue(c)}
 	}
-	memory, hosts := *c, make([]string, 100)
+	inMemory := *c
+	hosts := make([]string, memoryBrokers)
 	for id := range hosts {
 		hosts[id] = memoryHost(int32(id))
 	}
 	ForHosts("localhost", "127.0.0.1", "::1")(c)
-	ForHosts(hosts[0], hosts[1:]...)(&memory)
-	return []tls.Certificate{a.issue(c), a.issue(&memory)} // crypto/tls picks one by the server name
+	ForHosts(hosts[0], hosts[1:]...)(&inMemory)
+	return []tls.Certificate{a.issue(c), a.issue(&inMemory)} // crypto/tls picks one by the server name
 }
 
 func (a *Authority) client(name string, opts []CertificateOption) tls.Certificate {

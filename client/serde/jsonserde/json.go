@@ -88,6 +88,7 @@ func (a *appender) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// appendJSON appends prefix and then v. Write adds both, because only it knows how much room they need.
 func appendJSON(dst, prefix []byte, v any) ([]byte, error) {
 	a := appenders.Get().(*appender)
 	a.dst, a.prefix = dst, prefix
