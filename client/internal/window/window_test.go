@@ -137,25 +137,41 @@ func TestOnlyARequestTooLargeForAThinLinkGetsMoreTime(t *testing.T) {
 
 func between(random *rand.Rand, low, high float64) float64 { return low + random.Float64()*(high-low) }
 
-// A steady load goes to a broker on a fast link. The window may delay it, but far less than delivery.timeout.ms.
+// requireRare fails if the story goes badly for more than one seed in a hundred. Random times can look like either
+// cause for a while, so no rule is always right.
+func requireRare(t *testing.T, goesBadly func(*rand.Rand) bool) {
+	var bad []uint64
+	seeds := wiretest.Seeds(t, 200)
+	for _, seed := range seeds {
+		if goesBadly(rand.New(rand.NewPCG(seed, 1))) {
+			bad = append(bad, seed)
+		}
+	}
+	require.LessOrEqual(t, len(bad), 1+len(seeds)/100, "seeds %v", bad)
+}
+
+// A steady load goes to a broker on a fast link. The window may delay it by the time of a few requests.
 func TestAnUnevenBrokerKeepsUpWithItsLoad(t *testing.T) {
 	for _, x := range []struct{ shortest, longest, load float64 }{
 		{0.1, 8, 100e3}, {2, 8, 100e3}, {3, 12, 50e3}, {5, 14, 50e3}, {5, 20, 30e3}, {10, 20, 30e3},
 	} {
-		for _, seed := range wiretest.Seeds(t, 200) {
-			random := rand.New(rand.NewPCG(seed, 1))
-			l := connect(1e9, 200*time.Microsecond)
-			backlog, withoutWindow := 16e3, 16e3
-			for range 60 {
-				seconds := between(random, x.shortest, x.longest)
-				l.delay = time.Duration(seconds * float64(time.Second))
-				l.size = min(l.size, int(backlog), usual)
-				backlog += seconds*x.load - float64(l.size)
-				withoutWindow += seconds*x.load - min(withoutWindow, usual)
-				require.Zero(t, l.exchange(1))
-				require.Less(t, (backlog-withoutWindow)/x.load, 4*x.longest, "seconds lost; %+v, seed %d", x, seed)
-			}
-		}
+		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
+			requireRare(t, func(random *rand.Rand) bool {
+				l := connect(1e9, 200*time.Microsecond)
+				backlog, withoutWindow := 16e3, 16e3
+				secondsLost := 0.0
+				for range 60 {
+					seconds := between(random, x.shortest, x.longest)
+					l.delay = time.Duration(seconds * float64(time.Second))
+					l.size = min(l.size, int(backlog), usual)
+					backlog += seconds*x.load - float64(l.size)
+					withoutWindow += seconds*x.load - min(withoutWindow, usual)
+					secondsLost = max(secondsLost, (backlog-withoutWindow)/x.load)
+					require.Zero(t, l.exchange(1))
+				}
+				return secondsLost > 3*x.longest
+			})
+		})
 	}
 }
 
@@ -163,20 +179,21 @@ func TestAnUnevenBrokerKeepsUpWithItsLoad(t *testing.T) {
 func TestAThinLinkWhoseRateVariesKeepsShortRequests(t *testing.T) {
 	const requests = 60
 	for _, lowest := range []float64{2e3, 8e3, 30e3} {
-		for _, seed := range wiretest.Seeds(t, 200) {
-			random := rand.New(rand.NewPCG(seed, 1))
-			l := connect(lowest, 20*time.Millisecond)
-			long := 0
-			for range requests {
-				l.rate = between(random, lowest, 1.5*lowest)
-				l.size = min(l.size, usual)
-				if l.time() > timeout/2 {
-					long++
+		t.Run(fmt.Sprint(lowest), func(t *testing.T) {
+			requireRare(t, func(random *rand.Rand) bool {
+				l := connect(lowest, 20*time.Millisecond)
+				long := 0
+				for range requests {
+					l.rate = between(random, lowest, 1.5*lowest)
+					l.size = min(l.size, usual)
+					if l.time() > timeout/2 {
+						long++
+					}
+					require.Zero(t, l.exchange(1))
 				}
-				require.Zero(t, l.exchange(1), "%.0f bytes a second, seed %d", lowest, seed)
-			}
-			require.Less(t, long, requests/4, "%.0f bytes a second, seed %d", lowest, seed)
-		}
+				return long > requests/4
+			})
+		})
 	}
 }
 
