@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/configs"
 )
 
 // Properties takes the settings of a Java consumer, such as "fetch.min.bytes". It ignores keys of the client and of other
@@ -130,7 +131,7 @@ func applyReset(c *Config, value string) error {
 	case lower == "nearest":
 		c.From = Nearest
 	case strings.HasPrefix(lower, "by_duration:"):
-		d, err := parseISODuration(value[len("by_duration:"):])
+		d, err := configs.ParseDuration(value[len("by_duration:"):])
 		if err != nil {
 			return err
 		}

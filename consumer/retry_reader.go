@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
@@ -142,31 +142,11 @@ func (c *Consumer) closeRetries(ctx context.Context, leave bool) (wait func() er
 		}
 		if leave && c.staticRetries.Swap(false) { // the end of Run has closed its member, and has not left
 			id, instance := c.cfg.Group.ID+retryGroupSuffix, c.cfg.Group.InstanceID
-			err = errors.Join(err, removeStaticMember(ctx, c.cl, id, instance))
+			err = errors.Join(err, claims.RemoveStaticMember(ctx, c.cl, id, instance))
 		}
 		done <- err
 	}()
 	return func() error { return <-done }
-}
-
-// removeStaticMember removes a static member from a group, if it is in it.
-func removeStaticMember(ctx context.Context, cl *client.Client, group, instance string) error {
-	req := message.NewLeaveGroupRequest()
-	req.GroupId = group
-	req.Members = []message.MemberIdentity{{GroupInstanceId: &instance}}
-	resp, err := cl.Request(ctx, client.Coordinator(client.GroupCoordinator, group).Versions(3, 0), req)
-	if err == nil {
-		left := resp.(*message.LeaveGroupResponse)
-		code := errcode.Code(left.ErrorCode)
-		for _, m := range left.Members {
-			code = cmp.Or(code, errcode.Code(m.ErrorCode))
-		}
-		if code == errcode.None || code == errcode.UnknownMemberId || code == errcode.GroupIdNotFound {
-			return nil
-		}
-		err = code
-	}
-	return fmt.Errorf("consumer: leaving group %q: %w", group, err)
 }
 
 // retentionCheck is how long Run waits for the configs of its retry topics.

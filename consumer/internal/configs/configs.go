@@ -1,4 +1,4 @@
-// Package configs reads a few configs of a topic or a broker, without linking package admin.
+// Package configs reads a few configs of a topic or a broker, without linking package admin, and parses durations.
 package configs
 
 import (

@@ -1,4 +1,4 @@
-package consumer
+package configs
 
 import (
 	"fmt"
@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// parseISODuration parses PnDTnHnMn.nS like java.time.Duration.parse, for auto.offset.reset=by_duration. It rejects
+// ParseDuration parses PnDTnHnMn.nS like java.time.Duration.parse, for auto.offset.reset=by_duration. It rejects
 // negative durations, as Kafka does, and those that overflow a time.Duration (292 years).
-func parseISODuration(text string) (time.Duration, error) {
+func ParseDuration(text string) (time.Duration, error) {
 	bad := fmt.Errorf("%q is not an ISO 8601 duration such as P3D or PT1H30M", text)
 	rest, ok := strings.CutPrefix(strings.ToUpper(text), "P")
 	if !ok || rest == "" {
