@@ -8,28 +8,14 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 var errGroupAssigns = errors.New("consumer: the group assigns the partitions of this consumer: change its topics with Subscribe")
 
-// checkManualAssignment returns an error unless the application assigns the partitions itself.
-func (c *Consumer) checkManualAssignment() error {
-	switch {
-	case c.share != nil:
-		return ErrSharing
-	case c.topics != nil:
-		return errWholeTopics
-	case c.group != nil && !c.group.Manual():
-		return errGroupAssigns
-	}
-	return nil
-}
-
 // Add starts reading more partitions. Each starts at its Start, else at the offset that Group has committed, else at
 // From. A partition that is already being read is not changed. Add does not block.
 func (c *Consumer) Add(list ...Assignment) error {
-	if err := c.checkManualAssignment(); err != nil {
+	if err := c.source.manual(); err != nil {
 		return err
 	}
 	for _, a := range list {
@@ -40,7 +26,7 @@ func (c *Consumer) Add(list ...Assignment) error {
 	if c.closing.Load() {
 		return ErrClosed
 	}
-	c.add(list)
+	c.source.add(list)
 	return nil
 }
 
@@ -48,25 +34,19 @@ func (c *Consumer) Add(list ...Assignment) error {
 // first, for up to DrainTimeout, and are committed. The contexts of handlers that take longer end with a cause that matches
 // ErrRevoked.
 func (c *Consumer) Remove(list ...TopicPartition) error {
-	if err := c.checkManualAssignment(); err != nil {
+	if err := c.source.manual(); err != nil {
 		return err
 	}
 	if c.closing.Load() {
 		return ErrClosed
 	}
-	if c.group != nil {
-		c.group.Remove(list)
-		return nil
-	}
-	for _, tp := range list {
-		c.driver.Step(machine.Removed{TopicPartition: tp})
-	}
+	c.source.remove(list)
 	return nil
 }
 
 // Assign replaces the set of partitions that the consumer reads. Partitions that stay in the set keep their positions.
 func (c *Consumer) Assign(list ...Assignment) error {
-	if err := c.checkManualAssignment(); err != nil {
+	if err := c.source.manual(); err != nil {
 		return err
 	}
 	for _, a := range list {
@@ -148,10 +128,8 @@ func (c *Consumer) Partitions() []PartitionState {
 		out[i] = PartitionState{TopicPartition: p.TopicPartition, Position: p.Position.Offset, LogStart: p.Start, End: p.End,
 			Leader: p.Leader, Paused: p.Paused, Halted: publicError(p.Halted), BufferedBytes: p.Buffered,
 			HighWatermark: p.HighWatermark, HighWatermarkAt: p.HighWatermarkAt}
-		if c.group != nil {
-			if done, engaged := c.group.Position(p.TopicPartition); engaged {
-				out[i].Position = done.Offset
-			}
+		if done, differs := c.source.done(p.TopicPartition); differs {
+			out[i].Position = done.Offset
 		}
 	}
 	return out

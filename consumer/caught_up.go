@@ -24,8 +24,8 @@ const recheckEndsEvery = 10 * time.Second
 // them. A member of a group waits for its own partitions. A paused partition blocks CaughtUp until it is resumed, and a
 // halted one is an error. If ctx ends first, the error names a partition that still lags.
 func (c *Consumer) CaughtUp(ctx context.Context) error {
-	if c.share != nil {
-		return ErrSharing
+	if err := c.source.positioned(); err != nil {
+		return err
 	}
 	found, err := c.findEnds(ctx, ReadUncommitted)
 	w := &catchingUp{c: c, ends: found, checkedAt: time.Now(), polls: -1}

@@ -47,12 +47,7 @@ func (c *Consumer) abandon() {
 	if r := c.retries.Load(); r != nil {
 		r.abandon()
 	}
-	if c.share != nil {
-		c.share.Abandon(errAbandoned)
-	}
-	if c.group != nil {
-		c.group.Abandon()
-	}
+	c.source.abandon()
 }
 
 // close implements Shutdown and Leave. Calls run one at a time. A later call finishes what an earlier one had no time
@@ -81,17 +76,8 @@ func (c *Consumer) close(ctx context.Context, leave bool) error {
 // shutDown makes one attempt at an orderly shutdown.
 func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	waits := ctx.Err() == nil // with an ended ctx, the caller does not expect goroutines to be gone
-	var lost, left error
 	retriesClosed := c.closeRetries(ctx, leave)
-	if c.group != nil {
-		lost, left = c.group.Close(ctx, leave)
-	}
-	if c.share != nil {
-		lost = c.share.Close(ctx)
-	}
-	if c.topics != nil {
-		c.topics.Close()
-	}
+	lost, left := c.source.close(ctx, leave)
 	left = errors.Join(left, c.driver.Close(ctx))
 	c.reader.Abandon()
 	if c.group != nil && !c.group.AwaitFeeder(ctx) { // the contexts of handlers have ended

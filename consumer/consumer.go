@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +31,7 @@ type Consumer struct {
 	driver    *fetch.Driver
 	reader    *fetch.Reader
 
+	source      source
 	group       *claims.Group   // nil without a group.id
 	share       *share.Consumer // set in a share group, which does not fetch through driver and reader
 	progress    progress.Samples
@@ -107,22 +107,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	if cfg.subscribes() {
 		c.subscribed.Store(cfg.subscription())
 	}
-	if cfg.Group.ID != "" {
-		c.group = groupOf(c)
-		from, _ := sourceOf(c) // it has a group
-		c.deliveries = pump.NewDeliveries(from, cmp.Or(cfg.MaxUnacknowledged, defaultUnacknowledged), cfg.MaxPartitionBytes)
-	}
-	if cfg.ShareGroup != "" {
-		c.share = newShareConsumer(c)
-		c.warnIfMissing(cfg.names())
-		c.attach()
-		return c, nil
-	}
-	c.add(cfg.Assigned)
-	if cfg.subscribes() && !cfg.joins() {
-		c.topics = topics.Follow(topics.Options{Client: cl, Driver: c.driver, Start: cfg.start(),
-			Adopt: cfg.OnTopicReplaced == ReplacedAdopt, DiscoverEvery: cfg.DiscoverEvery}, c.subscribed.Load())
-	}
+	openSource(c)
 	if !cfg.joins() {
 		c.warnIfMissing(cfg.names())
 	}
@@ -150,29 +135,6 @@ func (c *Config) machine(of client.Config) machine.Config {
 		m.MaxBytes = int32(min(int64(m.MaxBytes), max(limit/4, 1)))
 	}
 	return m
-}
-
-// add starts reading partitions.
-func (c *Consumer) add(list []Assignment) {
-	if c.group != nil && len(list) > 0 {
-		starts := make([]machine.Added, len(list))
-		for i, a := range list {
-			starts[i] = machine.Added{TopicPartition: a.TopicPartition, Start: a.Start.where}
-		}
-		c.group.Add(starts)
-		return
-	}
-	for _, a := range list {
-		c.driver.Step(machine.Added{TopicPartition: a.TopicPartition, Start: c.start(a)})
-	}
-}
-
-// start returns where an assignment starts: at its own Start, or else at From.
-func (c *Consumer) start(a Assignment) where {
-	if a.Start.IsZero() {
-		return c.cfg.start()
-	}
-	return a.Start.where
 }
 
 // start returns From as a start position. It is unset for Fail and Nearest, which only the reset policy can apply.

@@ -7,6 +7,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
@@ -40,19 +41,9 @@ func groupOf(c *Consumer) *claims.Group {
 	return claims.New(cfg)
 }
 
-func groupOrError(c *Consumer) (*claims.Group, error) {
-	switch {
-	case c.share != nil:
-		return nil, ErrSharing
-	case c.group == nil:
-		return nil, ErrNoGroup
-	}
-	return c.group, nil
-}
-
 // joined returns the group, and joins it first if necessary.
 func (c *Consumer) joined() (*claims.Group, error) {
-	g, err := groupOrError(c)
+	g, err := c.source.group()
 	if err != nil {
 		return nil, err
 	}
@@ -75,4 +66,66 @@ func (c *Consumer) Generation() groupmember.Generation {
 		return groupmember.Generation{ID: -1}
 	}
 	return c.group.DeliveredIn()
+}
+
+// grouped is the source of a consumer with a group.id, whether it is a member or has assigned partitions.
+type grouped struct {
+	c *Consumer
+	g *claims.Group
+}
+
+func (s grouped) group() (*claims.Group, error)           { return s.g, nil }
+func (s grouped) positioned() error                       { return nil }
+func (s grouped) remove(list []TopicPartition)            { s.g.Remove(list) }
+func (s grouped) partitions() []TopicPartition            { return s.g.Assigned() }
+func (s grouped) done(tp TopicPartition) (position, bool) { return s.g.Position(tp) }
+func (s grouped) resting(p PartitionState) bool {
+	return s.g.WaitsOnPurpose(p.TopicPartition, p.Paused)
+}
+func (s grouped) abandon() { s.g.Abandon() }
+
+func (s grouped) close(ctx context.Context, leave bool) (lost, left error) {
+	return s.g.Close(ctx, leave)
+}
+
+func (s grouped) manual() error {
+	if !s.g.Manual() {
+		return errGroupAssigns
+	}
+	return nil
+}
+
+func (s grouped) add(list []Assignment) {
+	starts := make([]machine.Added, len(list))
+	for i, a := range list {
+		starts[i] = machine.Added{TopicPartition: a.TopicPartition, Start: a.Start.where}
+	}
+	s.g.Add(starts)
+}
+
+func (s grouped) subscribe(to *topics.Subscription) error {
+	err := s.g.Subscribe(to)
+	if err == nil {
+		s.c.warnIfMissing(to.Topics)
+	}
+	return err
+}
+
+func (s grouped) steer(list []TopicPartition, event func(TopicPartition) machine.Event) error {
+	return s.g.ApplyToEach(list, event)
+}
+
+func (s grouped) health(h *Health) (ended error) {
+	h.Joined, ended = s.g.Health()
+	h.Problems = s.g.Problems()
+	return ended
+}
+
+func (s grouped) membership() Membership {
+	state, generation, list := s.g.Describe()
+	out := Membership{Group: s.g.Config.ID, State: state, Generation: generation}
+	for _, info := range list {
+		out.Claims = append(out.Claims, ClaimInfo(info))
+	}
+	return out
 }

@@ -47,7 +47,7 @@ func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
 	e.streaks = streaks{e: e, shared: streak.Shared[Record]{Describe: describeRecord}}
 	e.borrowed = borrowedReader{e: e, returned: make(chan error, 1)}
 	e.c = c
-	from, err := sourceOf(c)
+	from, err := pumpSourceOf(c)
 	if err != nil {
 		return err
 	}

@@ -46,17 +46,10 @@ func (c *Consumer) Health() Health {
 	now := time.Now()
 	h := Health{Joined: !c.cfg.joins(), Reading: c.reader.Entered(), Stuck: c.progress.Stuck(now)}
 	h.Outage = c.progress.Outage(now)
-	var ended error
-	switch {
-	case c.closing.Load():
+	if c.closing.Load() {
 		return Health{Problems: []string{ErrClosed.Error()}}
-	case c.share != nil:
-		h.Joined, h.Reading, ended = c.share.Health()
-	case c.group != nil:
-		h.Joined, ended = c.group.Health()
-		h.Problems = c.group.Problems()
 	}
-	if ended != nil {
+	if ended := c.source.health(&h); ended != nil {
 		h.Problems = append(h.Problems, "reading has ended: "+ended.Error())
 	}
 	h.Problems = append(h.Problems, c.retriers.Problems()...)

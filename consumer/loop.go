@@ -60,8 +60,8 @@ func (c *Consumer) takeReader(ctx context.Context, w pump.Way) (leave func(), er
 	if err := c.checkReadContext(ctx); err != nil {
 		return nil, err
 	}
-	if c.share != nil {
-		return nil, ErrSharing
+	if err := c.source.positioned(); err != nil {
+		return nil, err
 	}
 	if c.group != nil {
 		if err := c.group.Prepare(ctx); err != nil {
@@ -105,7 +105,7 @@ func (c *Consumer) nextInPoll(ctx context.Context, wait bool) (*fetch.Reading, *
 	return c.reader.Next(ctx, wait)
 }
 
-// TrackDelivery is group.TrackDelivery. Without a group, no record counts as in progress.
+// trackDelivery is Group.TrackDelivery. Without a group, no record counts as in progress.
 func (c *Consumer) trackDelivery(batch *fetch.Reading, how fetch.Holds) *claims.Incarnation {
 	if c.group == nil {
 		return nil

@@ -25,7 +25,7 @@ func (c *Consumer) watch() {
 		list := make([]progress.Partition, len(parts))
 		for i, p := range parts {
 			list[i] = progress.Partition{TopicPartition: p.TopicPartition, Position: p.Position, End: p.End,
-				Resting: p.Lag() > 0 && c.pausedByProgram(p)}
+				Resting: p.Lag() > 0 && c.source.resting(p)}
 		}
 		c.progress.Sample(list, time.Now())
 		if !c.reader.Entered() {
@@ -63,13 +63,4 @@ func checkPattern(c *Consumer) {
 	case c.unmatched.Swap(s) != s:
 		c.cl.Logger().Warn("kafka consumer: "+s.NoMatch(), "group", c.cfg.Group.ID)
 	}
-}
-
-// pausedByProgram reports whether a partition waits on purpose: for Resume, for its batch to fill, or until its next
-// retry is due. A pause for backpressure does not count.
-func (c *Consumer) pausedByProgram(p PartitionState) bool {
-	if c.group == nil {
-		return p.Paused
-	}
-	return c.group.WaitsOnPurpose(p.TopicPartition, p.Paused)
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 )
 
-// sourceOf returns the source of the records for Run, Serve and Deliveries, which need a consumer group.
-func sourceOf(c *Consumer) (*pump.Source[Record], error) {
-	g, err := groupOrError(c)
+// pumpSourceOf returns the source of the records for Run, Serve and Deliveries, which need a consumer group.
+func pumpSourceOf(c *Consumer) (*pump.Source[Record], error) {
+	g, err := c.source.group()
 	if err != nil {
 		return nil, err
 	}

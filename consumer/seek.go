@@ -55,46 +55,24 @@ func (c *Consumer) Resume(list ...TopicPartition) error {
 // record you are looking at. With Run and Serve it is the offset below which all records are done. ok is false if the
 // position is not known yet, or the consumer does not read the partition.
 func (c *Consumer) Position(tp TopicPartition) (p Position, ok bool) {
-	if c.group != nil {
-		if p, engaged := c.group.Position(tp); engaged {
-			return Position(p), p.Offset >= 0
-		}
+	if done, differs := c.source.done(tp); differs {
+		return Position(done), done.Offset >= 0
 	}
 	at, ok := c.driver.Position(tp)
 	return Position(at), ok && at.Offset >= 0
 }
 
-// ApplyToEach applies a seek, pause or resume to the listed partitions. If one of them is not assigned, it changes nothing.
+// applyToEach is source.steer, while the consumer is open.
 func (c *Consumer) applyToEach(list []TopicPartition, event func(TopicPartition) machine.Event) error {
 	if c.driver.Closed() {
 		return ErrClosed
 	}
-	if c.share != nil {
-		return ErrSharing
-	}
-	if c.group != nil {
-		return c.group.ApplyToEach(list, event)
-	}
-	for _, tp := range list {
-		if _, ok := c.driver.Position(tp); !ok {
-			return fmt.Errorf("consumer: %s: %w", tp, ErrNotAssigned)
-		}
-	}
-	for _, tp := range list {
-		c.driver.Step(event(tp))
-	}
-	return nil
+	return c.source.steer(list, event)
 }
 
 func (c *Consumer) orAllPartitions(list []TopicPartition) []TopicPartition {
 	if len(list) > 0 {
 		return list
 	}
-	if c.group != nil {
-		return c.group.Assigned()
-	}
-	for _, p := range c.driver.Partitions() {
-		list = append(list, p.TopicPartition)
-	}
-	return list
+	return c.source.partitions()
 }

@@ -78,7 +78,7 @@ func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Clai
 	if handle == nil {
 		return errors.New("consumer: Serve: the handler is nil")
 	}
-	from, err := sourceOf(c)
+	from, err := pumpSourceOf(c)
 	if err != nil {
 		return err
 	}

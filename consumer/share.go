@@ -7,7 +7,9 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/share"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/groupmember"
 )
 
 // ErrSharing is returned by methods that do not apply to a share group, such as Seek and Commit.
@@ -39,6 +41,37 @@ func newShareConsumer(c *Consumer) *share.Consumer {
 			return &CorruptError{tp, offset, next, cause}
 		},
 	})
+}
+
+// shared is the source of a member of a share group. Its driver has no partitions.
+type shared struct{ ungrouped }
+
+func (shared) group() (*claims.Group, error) { return nil, ErrSharing }
+func (shared) positioned() error             { return ErrSharing }
+func (shared) manual() error                 { return ErrSharing }
+func (s shared) abandon()                    { s.c.share.Abandon(errAbandoned) }
+
+func (shared) steer([]TopicPartition, func(TopicPartition) machine.Event) error { return ErrSharing }
+
+func (s shared) close(ctx context.Context, _ bool) (lost, left error) {
+	return s.c.share.Close(ctx), nil
+}
+
+func (s shared) subscribe(to *topics.Subscription) error {
+	if to.Pattern != nil {
+		return ErrSharing
+	}
+	return s.c.share.Subscribe(to.Topics)
+}
+
+func (s shared) health(h *Health) (ended error) {
+	h.Joined, h.Reading, ended = s.c.share.Health()
+	return ended
+}
+
+func (s shared) membership() Membership {
+	generation := groupmember.Generation{ID: -1, MemberID: s.c.share.MemberID()}
+	return Membership{Group: s.c.cfg.ShareGroup, Generation: generation}
 }
 
 // acquired is the acknowledger of one record of a share group.

@@ -12,15 +12,7 @@ import (
 // Subscribe changes the topics that the consumer reads, and drops its pattern. In a group, a rebalance follows. It does
 // not block. If the consumer was made with Assign, the error matches ErrNoGroup.
 func (c *Consumer) Subscribe(topics ...string) error {
-	if c.share != nil {
-		return c.share.Subscribe(topics)
-	}
-	for _, t := range topics {
-		if err := (Assignment{TopicPartition: TopicPartition{Topic: t}}).valid(); err != nil && c.topics != nil {
-			return fmt.Errorf("consumer: topic %q %w", t, err)
-		}
-	}
-	return c.subscribe(listing(topics))
+	return c.source.subscribe(listing(topics))
 }
 
 // SubscribePattern makes the consumer read the topics whose whole name matches an RE2 expression, and no others. The
@@ -30,24 +22,7 @@ func (c *Consumer) SubscribePattern(re2 string) error {
 	if err != nil {
 		return fmt.Errorf("consumer: pattern %q: %w", re2, err)
 	}
-	return c.subscribe(s)
-}
-
-func (c *Consumer) subscribe(s *topics.Subscription) error {
-	if c.topics != nil {
-		c.subscribed.Store(s)
-		c.topics.Subscribe(s)
-	} else {
-		g, err := c.joined()
-		if err == nil {
-			err = g.Subscribe(s)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	c.warnIfMissing(s.Topics)
-	return nil
+	return c.source.subscribe(s)
 }
 
 // Rejoin asks the group for a rebalance, for example when a custom assignor would now decide otherwise. The reason
@@ -97,18 +72,7 @@ func (c ClaimInfo) String() string {
 // Membership returns the consumer's state in its group, for health checks. It sends no request. A consumer joins with
 // its first call that reads. In a share group it has only the group and the member id.
 func (c *Consumer) Membership() Membership {
-	switch {
-	case c.share != nil:
-		return Membership{Group: c.cfg.ShareGroup, Generation: groupmember.Generation{ID: -1, MemberID: c.share.MemberID()}}
-	case c.group == nil:
-		return Membership{}
-	}
-	state, generation, list := c.group.Describe()
-	out := Membership{Group: c.cfg.Group.ID, State: state, Generation: generation}
-	for _, info := range list {
-		out.Claims = append(out.Claims, ClaimInfo(info))
-	}
-	return out
+	return c.source.membership()
 }
 
 // warnIfMissing warns, once, of topics that the consumer is to read and that do not exist. It does not wait.
