@@ -77,6 +77,9 @@ func (d dice) loadSetup(seed uint64) setup {
 		s.Small, s.Buffer = false, 0
 		s.Group = pick(d, "stored", "classic", "cooperative")
 	}
+	if s.Bulk && s.shares() {
+		s.Buffer = 0 // the broker sends a whole batch for each few records, which would cost as much as 200 seeds
+	}
 	return s
 }
 
