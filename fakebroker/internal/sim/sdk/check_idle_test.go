@@ -10,13 +10,17 @@ import (
 
 // checkTruth compares what the clients say of themselves with the cluster, now that all work is done.
 func (w *world) checkTruth() {
-	w.await(time.Now().Add(staleLimit), w.wrongConsumer, w.wrongClient)
+	limit := staleLimit
+	if w.Stages != "" {
+		limit += slowDelay // a record that was handled, or that the program has skipped, may still wait for a retry
+	}
+	w.await(time.Now().Add(limit), w.wrongConsumer, w.wrongClient)
 }
 
 func (w *world) wrongConsumer() *finding {
 	for _, r := range w.readers() {
 		// With UntilEnd, reading ends and begins again all the time.
-		if h := r.c.Health(); !h.OK || !h.Joined && !w.shares() || !h.Reading && !w.UntilEnd || h.Stuck > 0 {
+		if h := r.c.Health(); !h.OK || !h.Joined && !w.shares() || !h.Reading && !w.UntilEnd || h.Stuck+h.Outage > 0 {
 			return &finding{"truth: Health of an idle consumer", "", fmt.Sprintf("%+v", h)}
 		}
 		if w.shares() {

@@ -15,7 +15,7 @@ import (
 // checkProgress waits until the old work is done. Then each consumer and producer has to do new work on each partition.
 func (w *world) checkProgress() {
 	deadline := time.Now().Add(progressLimit)
-	w.await(deadline, w.unplaced, w.unread)
+	w.await(deadline, w.unplaced, w.unread, w.unredriven)
 	if w.ok() && len(w.readers()) > 0 {
 		w.write(step{How: "plain", All: true, N: 1})
 	}
@@ -110,6 +110,11 @@ func (w *world) uncommitted() *finding {
 	for _, r := range w.readers() {
 		if !w.commits() {
 			break
+		}
+		if w.Manual {
+			for _, member := range w.readersOf(r.sub) {
+				member.commitAtLast()
+			}
 		}
 		g, err := w.k.Group(w.ctx, r.sub.group)
 		if err != nil {

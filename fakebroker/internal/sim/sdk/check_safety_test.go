@@ -13,7 +13,7 @@ import (
 // checkSafety compares the logs with the results that the program received. All clients are closed.
 func (w *world) checkSafety() {
 	output := w.readOutput()
-	w.readRetries()
+	w.readRetries(func(s *subscription, id int) { s.retried[id] = true })
 	w.readDeadLetters()
 	if w.checkPipeLetters(output); w.DeadLetter {
 		w.must("apply retention", w.k.ApplyRetention(w.ctx, deadTopic))
@@ -59,27 +59,6 @@ func (w *world) readOutput() map[string][]int64 {
 	return found
 }
 
-// readDeadLetters marks the records in the dead-letter topic as done, and returns their ids.
-func (w *world) readDeadLetters() map[int]bool {
-	found := map[int]bool{}
-	if !w.DeadLetter {
-		return found
-	}
-	all, err := w.k.Records(deadTopic, 0, 0)
-	w.must("read the dead letters", err)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, r := range all {
-		group, _ := r.Headers.Last(consumer.HeaderDeadGroup)
-		if why, _ := r.Headers.Last(consumer.HeaderDeadMessage); string(why) == errDown.Error() {
-			w.failLocked("safety: an outage makes a dead letter", "", "%v", w.records[idOf(r.Value)])
-		}
-		found[idOf(r.Value)] = true
-		w.subscriptions[string(group)].dead[idOf(r.Value)] = true
-	}
-	return found
-}
-
 func (w *world) checkSends(output map[string][]int64) {
 	for _, s := range w.sent {
 		at := output[s.text()]
@@ -122,7 +101,9 @@ func (w *world) checkOrder(s *subscription) {
 	for _, log := range w.input.logs {
 		var last [keys]*input
 		for _, in := range log {
-			if s.first[in.id] == 0 || s.dead[in.id] || s.retried[in.id] {
+			// A pipeline may refuse a poison pill, abort, and leave it to a loop that takes it.
+			displaced := s.dead[in.id] || s.retried[in.id] || in.redriven || (in.poison && w.pipeLetters())
+			if s.first[in.id] == 0 || displaced || w.keyOf(in) == nil {
 				continue
 			}
 			if before := last[in.id%keys]; before != nil && s.first[before.id] > s.first[in.id] {
@@ -142,7 +123,7 @@ func (w *world) checkPipes(s *subscription, output map[string][]int64) {
 				continue
 			}
 			w.result.reached["check: exactly once"]++
-			if n := len(output[s.outputOf(in)]); n > 1 && !s.rewound && !w.program.mixesWays() {
+			if n := len(output[s.outputOf(in)]); n > 1 && !s.rewound && !in.redriven && !w.program.mixesWays() {
 				w.failLocked("safety: a pipeline writes twice", "", "%v has %d outputs", in, n)
 			} else if n == 0 && life == w.output.life && w.owes(s, in) && !s.plain[in.id] && !s.dead[in.id] {
 				w.failLocked("safety: a pipeline loses output", "", "%v has none", in)

@@ -18,6 +18,7 @@ func (w *world) watch() {
 	for _, p := range w.processes {
 		if p != nil {
 			w.watchRequests(p)
+			w.watchEvents(p)
 		}
 	}
 	for _, r := range w.readers() {
@@ -29,6 +30,12 @@ func (w *world) watch() {
 		w.watchLag(r, states)
 		w.watchMemory(r, states)
 		w.watchMissingTopic(r)
+		w.watchMissingWork(r)
+		w.watchFalseAlarm(r)
+		w.watchHungHandler(r)
+		w.watchRebalance(r, states)
+		w.watchRetries(r)
+		w.watchHeap(r)
 	}
 }
 
@@ -78,7 +85,8 @@ func (w *world) watchHolds(r *reader, states []consumer.PartitionState) (held *i
 	r.owned = map[int32]time.Time{}
 	for _, state := range states {
 		since, known := before[state.Partition]
-		if !known || r.paused[state.Partition] > 0 || !reading || r.handlers > 0 {
+		busy := r.handlers > 0 || r.resting || len(r.unserved) > 0
+		if !known || r.paused[state.Partition] > 0 || !reading || busy {
 			since = now
 		}
 		r.owned[state.Partition] = since
@@ -188,12 +196,12 @@ func (w *world) watchMemory(r *reader, states []consumer.PartitionState) {
 	}
 }
 
-// watchMissingTopic checks that Health does not hide a topic that the program names and the cluster lacks.
+// watchMissingTopic checks that Health does not hide a topic that the cluster lacks, or a pattern without topics.
 func (w *world) watchMissingTopic(r *reader) {
 	w.mu.Lock()
 	idle := time.Since(r.active)
 	w.mu.Unlock()
-	if w.input.exists() || time.Since(w.input.deleted) < staleLimit || idle < staleLimit || !r.reading() || w.Pattern ||
+	if w.input.exists() || time.Since(w.input.deleted) < staleLimit || idle < staleLimit || !r.reading() ||
 		len(w.disturbances) > 1 || len(r.removed) > 0 || w.program.has("remove") || w.program.has("resubscribe") {
 		return
 	}
@@ -201,8 +209,12 @@ func (w *world) watchMissingTopic(r *reader) {
 		return // the client may not have reached a broker yet
 	}
 	w.reach("check: Health knows of a missing topic")
-	if h := w.health(r.p); h.OK || !strings.Contains(fmt.Sprint(h.Problems), inputTopic) {
-		w.fail("truth: Health does not name a missing topic", "", "%+v", h)
+	name := inputTopic
+	if w.Pattern && !w.assigns() && !w.shares() {
+		name = w.pattern()
+	}
+	if h := w.health(r.p); h.OK || !strings.Contains(fmt.Sprint(h.Problems), name) {
+		w.fail("truth: Health does not name a missing topic", name, "%+v", h)
 	}
 }
 

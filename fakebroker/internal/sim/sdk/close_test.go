@@ -22,6 +22,7 @@ func (w *world) close(s step) {
 	if p == nil {
 		return
 	}
+	w.closedAt = time.Now()
 	switch s.How {
 	case "consumer", "shutdown":
 		if p.reader == nil {
@@ -43,6 +44,15 @@ func (w *world) close(s step) {
 	w.reach(s.Do, s.How)
 }
 
+// leave closes a consumer so that a static member leaves, too.
+func (w *world) leave(s step) {
+	if r := w.reader(s.Who); r != nil {
+		w.closeConsumer(r, "leave")
+		w.closedAt = time.Now()
+		w.reach(s.Do)
+	}
+}
+
 // timeClose checks that Close keeps its limit.
 func (w *world) timeClose(what string, limit time.Duration, close func() error) (err error) {
 	if !within(limit+sec, func() { err = close() }) {
@@ -57,7 +67,8 @@ func (w *world) timeClose(what string, limit time.Duration, close func() error) 
 func (w *world) closeConsumer(r *reader, how string) {
 	member := r.memberID()
 	coordinator := w.k.Leader(offsetsTopic, 0)
-	able := member != "" && !w.Static && coordinator > 0 && w.undisturbed(coordinator, requestTimeout) &&
+	leaves := member != "" && (!w.Static || how == "leave")
+	able := leaves && coordinator > 0 && w.undisturbed(coordinator, requestTimeout) &&
 		(!w.Replicated || w.active("outage") == nil) && r.idle()
 	began := time.Now()
 	if how == "shutdown" {
@@ -65,6 +76,10 @@ func (w *world) closeConsumer(r *reader, how string) {
 		ctx, cancel := context.WithTimeout(w.ctx, limit)
 		defer cancel()
 		w.timeClose("consumer", limit, func() error { return r.c.Shutdown(ctx) })
+	} else if how == "leave" {
+		ctx, cancel := context.WithTimeout(w.ctx, closeTimeout)
+		defer cancel()
+		w.timeClose("consumer", closeTimeout, func() error { return r.c.Leave(ctx) })
 	} else {
 		w.timeClose("consumer", closeTimeout, r.c.Close)
 	}
@@ -75,8 +90,12 @@ func (w *world) closeConsumer(r *reader, how string) {
 	}
 	// k.Group would block on a paused broker, so this uses the admin client.
 	var groups []admin.Group
+	names := []string{r.sub.group}
+	if how == "leave" && w.Static && w.retries() && w.settled() {
+		names = append(names, r.sub.group+"-retry")
+	}
 	err := w.asOperator(apiTimeout, func(ctx context.Context, cl *client.Client) (err error) {
-		groups, err = admin.New(cl).DescribeGroups(ctx, r.sub.group)
+		groups, err = admin.New(cl).DescribeGroups(ctx, names...)
 		return err
 	})
 	if err != nil {
@@ -86,6 +105,10 @@ func (w *world) closeConsumer(r *reader, how string) {
 	if slices.ContainsFunc(groups[0].Members, func(m admin.GroupMember) bool { return m.ID == member }) {
 		w.fail("bounds: Close does not leave the group", w.Group,
 			"Close took %v, and the coordinator %d was not disturbed", took, coordinator)
+	}
+	isMine := func(m admin.GroupMember) bool { return m.InstanceID == clientID(r.p.who) }
+	if len(groups) > 1 && slices.ContainsFunc(groups[1].Members, isMine) {
+		w.fail("bounds: Leave does not leave the group of the retry topics", "", "it has %+v", groups[1].Members)
 	}
 }
 

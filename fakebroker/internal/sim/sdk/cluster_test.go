@@ -5,6 +5,7 @@ package sdk
 import (
 	"context"
 	"runtime"
+	"slices"
 	"strconv"
 	"time"
 
@@ -70,13 +71,13 @@ func (w *world) startCluster() bool {
 			}
 		}
 	}
-	if w.DeadLetter {
-		week := map[string]string{"retention.ms": millis(7 * 24 * time.Hour)}
-		opts = append(opts, fakebroker.TopicWith(fakebroker.TopicSpec{Name: deadTopic, Partitions: 1, Configs: week}))
+	if dead := w.deadLetterTopic(); w.DeadLetter && !w.program.has("unready") {
+		spec := fakebroker.TopicSpec{Name: dead.name, Partitions: 1, Configs: dead.configs}
+		opts = append(opts, fakebroker.TopicWith(spec))
 	}
 	for _, group := range groupNames {
-		if w.retries() {
-			opts = append(opts, fakebroker.Topic(group+retrySuffix, 2))
+		for _, st := range slices.Compact(w.stages(group)) {
+			opts = append(opts, fakebroker.Topic(st.topic, 2))
 		}
 	}
 	if w.program.has("resubscribe") {

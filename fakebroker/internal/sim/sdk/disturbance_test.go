@@ -151,7 +151,7 @@ func (w *world) quota(s step) {
 }
 
 func (p program) hasLarge() bool {
-	return slices.ContainsFunc(p.Steps, func(s step) bool { return s.Large })
+	return slices.ContainsFunc(p.Steps, func(s step) bool { return s.Large || (s.Do == "trickle" && s.Size > 0) })
 }
 
 // fault breaks three requests of a process in a row, after s.N good ones.

@@ -11,6 +11,9 @@
 // Seeds above 100,000 also use RunBatches, retry topics, an unavailable downstream system, and dead letters in
 // pipelines. Seeds above 200,000 have load: long and large sends from several goroutines, thin and long links that
 // change, invalid records, a low max.message.bytes, codecs, crowds of callers, and 20,000 records for instant handlers.
+// Seeds above 300,000 are services: typed consumers, serdes, interceptors, pools on Deliveries, manual commits beside
+// automatic ones, Redrive, and a table of a compacted topic. Their handlers panic, return early, change their batch, or
+// fail for every record. Half of them leave the cluster alone, so that the checks know when work must be done.
 // A run of many seeds fails unless it has reached split batches, sequence errors and the fast path of Run.
 //
 // A failing seed shrinks to a short program, which is printed as Go. To keep it as a regression test, pass it to run in
@@ -21,16 +24,22 @@
 // The program behaves like a service: it reads again after an error, and seeks in a partition that is halted. After the
 // last step all faults end, and each consumer and producer gets new work.
 //
-//	Safety      Each record is handled, unless the program skipped it. Keys keep their order. The result of a send
-//	            is true. A pipeline writes each output once. Dead letters survive retention. No retry is early, and
-//	            an outage makes no dead letter.
-//	Progress    Within progressLimit all records are handled and committed, and sending works again.
+//	Safety      Each record is handled, unless the program skipped it. Keys keep their order, and no key is in two
+//	            handlers. A paused partition has no calls. The result of a send is true. A pipeline writes each
+//	            output once. A table equals a new one. No retry is early.
+//	Letters     A dead letter has the bytes of its record, and an error of that very record. It survives retention,
+//	            is no input, and reaches its group after Redrive. An outage makes none.
+//	Progress    Within progressLimit all records are handled and committed, and sending works again. No retry is
+//	            late, and finished records hold up no rebalance.
 //	Reasons     Each failed record has a reason of its own. It is invalid, its transaction was aborted, the cluster
 //	            refused it, or it has had 95 % of its timeout and neither cluster nor link could take it.
-//	Visibility  A skip, a replaced topic, and a stall of holdLimit each cause a warning or an error.
-//	Truth       Health, lag and metrics agree with the cluster, and no false truncation is reported.
-//	Bounds      Requests, prefetching, goroutines and the duration of Close are limited.
+//	Visibility  A skip, a replaced topic, a stall of holdLimit, an overtaken commit, and a consumer that cannot work
+//	            each cause a warning or an error.
+//	Truth       Health, lag and metrics agree with the cluster, and no false truncation is reported. A hung handler
+//	            fails the liveness probe. A chosen wait or an outage does not.
+//	Bounds      Requests, handler calls, prefetching, open deliveries, memory, goroutines and the duration of Close
+//	            are limited.
 //
-// It leaves out power failures and unclean elections, which package harness covers, and TLS, the log cleaner and
-// typed consumers. The journal's database is a stand-in, so its SQL is not tested here.
+// It leaves out power failures and unclean elections, which package harness covers, and TLS and consumers of several
+// topics. The journal's database is a stand-in, so its SQL is not tested here.
 package sdk

@@ -52,9 +52,13 @@ var actions = []action{
 }
 
 func (a action) fits(s setup) bool { return a.needs == nil || a.needs(s) }
+func (a action) is(b action) bool  { return a.name == b.name }
 
 // draw returns the program of a seed. Each seed uses only some of the actions, so that these meet each other often.
 func draw(seed uint64) program {
+	if seed > serviceSeeds {
+		return drawService(seed)
+	}
 	if seed > loadSeeds {
 		return drawLoad(seed)
 	}
@@ -101,7 +105,7 @@ func draw(seed uint64) program {
 }
 
 func actionNamed(name string) action {
-	all := slices.Concat(actions, loadActions, []action{downAction})
+	all := slices.Concat(actions, loadActions, serviceActions, []action{unreadyAction})
 	return all[slices.IndexFunc(all, func(a action) bool { return a.name == name })]
 }
 

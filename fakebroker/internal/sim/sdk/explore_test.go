@@ -24,7 +24,7 @@ import (
 )
 
 // sample seeds reach every action.
-const sample = 150
+const sample = 100
 
 var (
 	with = flag.String("with", "",
@@ -83,13 +83,17 @@ func chosenSeeds(t *testing.T) []uint64 {
 	if chosen := wiretest.Seeds(t, 0); len(chosen) > 0 {
 		return chosen
 	}
+	return sampleSeeds()
+}
+
+func sampleSeeds() []uint64 {
 	above := func(base, count uint64) (list []uint64) {
 		for i := range count {
 			list = append(list, base+1+i)
 		}
 		return list
 	}
-	return slices.Concat(above(0, sample), above(retrySeeds, retrySample), above(loadSeeds, loadSample))
+	return slices.Concat(above(0, sample), above(loadSeeds, loadSample), above(serviceSeeds, serviceSample))
 }
 
 func wanted(p program) bool {
@@ -119,9 +123,11 @@ func runSeed(t *testing.T, seed uint64, p program) (r result) {
 
 // requireReached checks that each action had its effect. A long run also has to give each check something to look at.
 func requireReached(t *testing.T, reached map[string]int, list []uint64) {
-	var plain, retries, load int
+	var plain, retries, load, service int
 	for _, seed := range list {
 		switch {
+		case seed > serviceSeeds:
+			service++
 		case seed > loadSeeds:
 			load++
 		case seed > retrySeeds:
@@ -130,7 +136,7 @@ func requireReached(t *testing.T, reached map[string]int, list []uint64) {
 			plain++
 		}
 	}
-	all := slices.Concat(expected(plain+retries, retries), expectedOfLoad(load))
+	all := slices.Concat(expected(plain+retries, retries), expectedOfLoad(load), expectedOfServices(service))
 	for _, what := range all {
 		found := slices.ContainsFunc(slices.Collect(maps.Keys(reached)), func(s string) bool {
 			return s == what || strings.HasPrefix(s, what+" ")
@@ -183,4 +189,23 @@ func expectedOfLoad(seeds int) (all []string) {
 		}
 	}
 	return all
+}
+
+// expectedOfServices lists what so many seeds above serviceSeeds must reach.
+func expectedOfServices(seeds int) (all []string) {
+	if seeds < serviceSample {
+		return nil
+	}
+	all = []string{"read RunBatches", "read Pool", "read PollDeliveries", "commit by", "check: an outage is probed",
+		"check: a retry has waited", "check: a retry is in time", "check: a record is decoded",
+		"check: a dead letter has a reason", "check: no false alarm", "check: a table equals a new one"}
+	if seeds < 1000 {
+		return all
+	}
+	for _, a := range serviceActions {
+		all = append(all, a.name)
+	}
+	return append(all, "unready", "Serve returns with a record in hand", "check: an overtaken commit has a warning",
+		"check: each member has a partition", "check: a paused partition has no call",
+		"check: finished records are freed", "check: Health knows of a hung handler", "check: missing work is reported")
 }

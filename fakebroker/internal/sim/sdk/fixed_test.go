@@ -37,6 +37,8 @@ func TestSeedsOfFixedFaults(t *testing.T) {
 		"an invalid record fails its batch":              {200225},
 		"a queued request reaches a recreated topic":     {200054},
 		"a slow response is not reported":                {200142, 200447},
+		"an outage ends for the retry topics":            {300990},
+		"a Poll after a long pause":                      {300089},
 	} {
 		for _, seed := range seeds {
 			require.Nil(t, runSeed(t, seed, draw(seed)).finding, "%s: seed %d", fault, seed)

@@ -20,19 +20,21 @@ func (r *reader) handle(ctx context.Context, s step, rec consumer.Record, submit
 	if in == nil {
 		return errPoison
 	}
-	if err := r.work(ctx, s); err != nil {
+	if err := r.work(ctx, s, in); err != nil {
 		return err
 	}
+	r.mayPanic(s)
 	var err error
 	if submit != nil {
 		err = submit(producer.Record{Topic: outputTopic, Key: rec.Key, Value: []byte(r.sub.outputOf(in))})
 	} else if s.Sends {
 		err = r.p.sendOne(ctx, -1)
 	}
-	if err == nil {
-		r.handled(in, submit != nil)
+	if err != nil {
+		return err
 	}
-	return err
+	r.handled(in, submit != nil)
+	return r.commitAfter(ctx, s, rec, in)
 }
 
 // finish is the body of a loop. A loop cannot give a record back, so the record is done whatever happens.
@@ -42,20 +44,58 @@ func (r *reader) finish(ctx context.Context, s step, rec consumer.Record) error 
 	if in == nil {
 		return errPoison
 	}
-	err := r.work(ctx, s)
+	err := r.work(ctx, s, in)
 	if s.Sends && err == nil {
 		_ = r.p.sendOne(ctx, -1) // checkSends looks at the result
 	}
-	if r.handled(in, false); errors.Is(err, errQuit) {
+	r.handled(in, false)
+	_ = r.commitAfter(ctx, s, rec, in) // a later commit includes the record
+	if errors.Is(err, errQuit) {
 		return err
 	}
 	return nil
 }
 
+// runOne is the handler of Run.
+func (r *reader) runOne(ctx context.Context, s step, rec consumer.Record) error {
+	r.w.countRunCall()
+	return r.call(ctx, s, []consumer.Record{rec}, func() error { return r.runHandler(ctx, s, rec) })
+}
+
+// runBatch is the handler of RunBatches.
+func (r *reader) runBatch(ctx context.Context, s step, batch []consumer.Record) error {
+	if len(batch) == 0 || len(batch) > max(1, r.w.Batch) {
+		r.w.fail("bounds: the size of a batch", "", "%d records, with BatchRecords %d", len(batch), r.w.Batch)
+	}
+	return r.call(ctx, s, batch, func() error {
+		return r.eachOf(batch, func(rec consumer.Record) error { return r.runHandler(ctx, s, rec) })
+	})
+}
+
+// eachOf writes one record after the other. So some are written when it fails, as in a system without transactions.
+func (r *reader) eachOf(batch []consumer.Record, handle func(consumer.Record) error) error {
+	failed, open := consumer.BatchErrors{}, map[string]error{}
+	for i, rec := range batch {
+		key := rec.TopicPartition().String() + string(rec.Key)
+		err := open[key] // behind a failed record with its key, a record would be out of order
+		if err == nil {
+			err = handle(rec)
+		}
+		if err != nil && (!r.w.Named || consumer.IsUnavailable(err)) {
+			return err
+		}
+		failed[i] = err
+		if !errors.Is(err, errPoison) {
+			open[key] = err
+		}
+	}
+	return failed
+}
+
 // runHandler adds what only Run has: permanent errors and dead letters.
 func (r *reader) runHandler(ctx context.Context, s step, rec consumer.Record) error {
 	w := r.w
-	if r.checkDue(ctx, rec); r.isPoison(rec) && w.DeadLetter && !w.shares() {
+	if r.isPoison(rec) && w.writesLetters(s) {
 		return consumer.Permanent(errPoison)
 	}
 	err := r.handle(ctx, s, rec, nil)
@@ -83,6 +123,7 @@ func (r *reader) enter(s step, rec consumer.Record) (in *input, leave func()) {
 		r.handlers++
 		if in = w.identify(rec); in != nil {
 			r.checkReplaced(in)
+			delete(r.sub.sentBack, in.id)
 			w.startsAt(r.sub, in.life, in.partition, in.offset)
 		}
 	})
@@ -90,7 +131,7 @@ func (r *reader) enter(s step, rec consumer.Record) (in *input, leave func()) {
 }
 
 // work simulates a handler's duration, and fails if a step has requested that.
-func (r *reader) work(ctx context.Context, s step) (err error) {
+func (r *reader) work(ctx context.Context, s step, in *input) (err error) {
 	var d time.Duration
 	r.w.locked(func() {
 		switch {
@@ -101,11 +142,19 @@ func (r *reader) work(ctx context.Context, s step) (err error) {
 			r.w.result.reached["stop fail"]++
 		case time.Now().Before(r.downUntil):
 			err = r.foundDown(s)
+		case time.Now().Before(r.brokenUntil):
+			err = errBroken
 		case r.failures > 0:
-			r.failures, err = r.failures-1, consumer.RetryAfter(errFlaky, r.retryAfter)
+			r.failures, err = r.failures-1, consumer.RetryAfter(flaky{r.retryAfter}, r.retryAfter)
 			r.w.result.reached["fail"]++
 		}
-		d = max(s.For, time.Until(r.hangUntil))
+		d = s.For
+		if !r.hangsOneKey || (in.partition == 0 && in.id%keys == 0) {
+			d = max(d, time.Until(r.hangUntil))
+		}
+		if end := time.Now().Add(d); d > 20*ms && end.After(r.slowUntil) {
+			r.slowUntil = end
+		}
 	})
 	if !wait(ctx, d) {
 		return context.Cause(ctx)
@@ -119,6 +168,8 @@ func (r *reader) handled(in *input, piped bool) {
 	}
 	r.w.locked(func() {
 		r.p.done, r.lastErr = r.p.done+1, nil
+		r.failing = false
+		r.lettersInARow, r.brokenInARow = 0, 0
 		r.sub.note(in, piped, r.w.output.writtenLife())
 		if *requests {
 			r.w.logLocked("%s: handled %v of life %d", clientID(r.p.who), in, in.life)

@@ -22,6 +22,7 @@ const (
 	largeBytes  = 1100 << 10 // above the default of max.request.size
 	smallBatch  = 1024
 	keys        = 5
+	idHeader    = "id"
 )
 
 // input is a record of the input topic. Its value begins with its id.
@@ -29,10 +30,13 @@ type input struct {
 	id        int
 	life      int
 	partition int32
-	offset    int64     // -1 unless it was acknowledged
+	offset    int64 // -1 unless it was acknowledged
+	submitted time.Time
 	at        time.Time // of the acknowledgement
 	aborted   bool
+	size      int
 	poison    bool // Run cannot process it
+	redriven  bool // a copy of it may have been sent back from the dead-letter topic
 }
 
 func (r *input) String() string { return fmt.Sprintf("%s-%d@%d", inputTopic, r.partition, r.offset) }
@@ -41,6 +45,34 @@ func value(id, size int) []byte {
 	b := make([]byte, size)
 	copy(b, strconv.Itoa(id)+" ")
 	return b
+}
+
+func (w *world) keyOf(in *input) []byte {
+	if w.Keyless && in.id%keys == keys-1 {
+		return nil
+	}
+	return []byte{byte(in.id % keys)}
+}
+
+func (w *world) headersOf(in *input) producer.Headers {
+	if !w.Headers {
+		return nil
+	}
+	return producer.Headers{{Key: idHeader, Value: []byte(strconv.Itoa(in.id))}}
+}
+
+// changed names the part of a record that is not as it was written, or returns "". The last byte of a value counts the
+// calls of intercept.
+func (w *world) changed(in *input, key, value []byte, id string, intercepted byte) string {
+	switch want := w.keyOf(in); {
+	case !bytes.Equal(key, want) || (key == nil) != (want == nil):
+		return "key"
+	case len(value) != in.size || value[in.size-1] != intercepted:
+		return "value"
+	case id != string(w.headersOf(in).Get(idHeader)):
+		return "headers"
+	}
+	return ""
 }
 
 func idOf(value []byte) int {
@@ -72,13 +104,18 @@ func (w *world) write(s step) {
 			for range min(max(1, s.N), most) {
 				first := len(written) == 0
 				in := &input{life: w.input.life, partition: tp.Partition, offset: -1, aborted: s.How == "aborted",
-					poison: s.Poison && first}
-				w.locked(func() { in.id, w.records = len(w.records), append(w.records, in) })
-				written = append(written, in)
-				r := producer.Record{Topic: inputTopic, Key: []byte{byte(in.id % keys)}, Value: value(in.id, recordBytes)}
-				if s.Large && first {
-					r.Value = value(in.id, largeBytes)
+					id: len(w.records), size: recordBytes, submitted: time.Now()}
+				in.poison = (s.Poison && first) || (s.Every > 0 && len(written)%s.Every == s.Every-1)
+				if s.Size > 0 && tp.Partition > 0 {
+					in.size = s.Size
 				}
+				if s.Large && first {
+					in.size = largeBytes
+				}
+				w.locked(func() { w.records = append(w.records, in) })
+				written = append(written, in)
+				r := producer.Record{Topic: inputTopic, Key: w.keyOf(in), Value: value(in.id, in.size),
+					Headers: w.headersOf(in)}
 				if s.Old && first {
 					r.Timestamp = time.Now().Add(-8 * 24 * time.Hour)
 				}
@@ -119,6 +156,15 @@ func (w *world) write(s step) {
 		}
 	})
 	w.reach(s.Do, s.How)
+}
+
+// trickle writes a few records at a time, so that they come in many responses.
+func (w *world) trickle(s step) {
+	for range max(1, s.N) {
+		w.write(step{How: "plain", All: true, N: 3, Size: s.Size})
+		w.sleep(100 * ms)
+	}
+	w.reach(s.Do)
 }
 
 func writeTransaction(ctx context.Context, cl *client.Client, opts []producer.Option, commit bool,

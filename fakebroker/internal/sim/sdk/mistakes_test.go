@@ -89,3 +89,33 @@ func TestFailuresWithoutAReasonAreFound(t *testing.T) {
 		require.Equal(t, c.check, found.check)
 	}
 }
+
+// TestMistakesOfServicesAreFound plants bugs for the checks of handlers, dead letters and deliveries.
+func TestMistakesOfServicesAreFound(t *testing.T) {
+	single, batches := step{Do: "read", How: "Run"}, step{Do: "read", How: "RunBatches"}
+	poison := step{Do: "write", N: 3, Poison: true}
+	for _, c := range []struct {
+		mistake, check string
+		steps          []step
+	}{
+		{"a batch is reversed in secret", "safety: a dead letter has no reason of its own", []step{poison, batches}},
+		{"an interceptor runs twice", "safety: a handler gets a changed record", []step{single}},
+		{"a pause has no effect", "safety: a paused partition has a call",
+			[]step{single, {After: sec, Do: "pause", For: 2 * sec}, {After: sec, Do: "write"}}},
+		{"Redrive sends nothing", "safety: a letter that was sent back is lost",
+			[]step{single, poison, {After: sec, Do: "redrive"}}},
+		{"finished records are kept", "bounds: waiting records hold memory",
+			[]step{single, {Do: "hang", OneKey: true, For: 17 * sec}, {Do: "trickle", N: 12, Size: 4000}}},
+		{"OutageAfter has no effect", "safety: OutageAfter does not stop the dead letters",
+			[]step{single, {Do: "break", For: 3 * sec}, {Do: "write", N: 40}}},
+		{"a failure is accepted", "safety: skipped", []step{{Do: "read", How: "Pool"}, {Do: "fail"}, {Do: "write"}}},
+	} {
+		p := program{Steps: c.steps, Setup: setup{Group: "classic", Partitions: 2, Budget: 16, DeadLetter: true,
+			Batch: 3, Named: true, OutageAfter: 5}}
+		require.Nil(t, run(t, p).finding, c.mistake)
+		p.mistake = c.mistake
+		found := run(t, p).finding
+		require.NotNil(t, found, c.mistake)
+		require.Equal(t, c.check, found.check, c.mistake)
+	}
+}

@@ -45,6 +45,9 @@ type process struct {
 	unsure   int // records whose outcome is unknown
 	acked    int // records that plain producers have written
 
+	resets      map[string]bool // the topics of which OnEvent has reported one
+	seenNotices int             // by watchEvents
+
 	lastFailure string // of a record, as the trace has it
 }
 
@@ -61,7 +64,7 @@ func (w *world) process(who int) *process {
 		return p
 	}
 	p := &process{w: w, who: who, sessions: map[string]*txn.Session{}, turn: make(chan struct{}, 1),
-		opening: make(chan struct{}, 1)}
+		opening: make(chan struct{}, 1), resets: map[string]bool{}}
 	p.ctx, p.cancel = context.WithCancel(w.ctx)
 	opts := []client.Option{client.Cluster(w.net), client.ClientID(clientID(who)), client.Logger(slog.New(logHandler{p})),
 		client.Observe(p), client.Jitter(uint64(who) + 1), client.MemoryBudget(int64(w.Budget) << 10),
@@ -78,7 +81,16 @@ func (w *world) process(who int) *process {
 		opts = append(opts, client.SASL(sasl.Plain(w.credentials)))
 	}
 	var err error
-	if p.cl, err = client.New(opts...); err != nil {
+	if w.SeedList {
+		p.cl, err = client.New(append(opts, client.Seeds(strings.Join(w.net.Addrs(), ",")))...)
+		if err != nil {
+			w.fail("progress: a usual setting is refused", "", "%v", err)
+		}
+	}
+	if p.cl == nil {
+		p.cl, err = client.New(opts...)
+	}
+	if err != nil {
 		panic(err)
 	}
 	w.processes[who] = p
@@ -109,10 +121,10 @@ func (p *process) notify(text string) {
 	})
 }
 
-// notified reports whether a notice since then has one of the names. A list that ends in "and 3 more" has all of them,
-// and so has an error that is about no single partition. world.mu is held.
+// notified reports whether a notice since then has one of the names. A list that ends in "and 3 more" has all of them.
+// So have a stall of the whole consumer, and an error that is about no single partition. world.mu is held.
 func (p *process) notified(since time.Time, names ...string) bool {
-	pattern := regexp.MustCompile(`\b(` + strings.Join(names, "|") + `|and \d+ more)($|[^-\w])`)
+	pattern := regexp.MustCompile(`\b(` + strings.Join(names, "|") + `|and \d+ more|\d+ partitions assigned)($|[^-\w])`)
 	for i := len(p.notices) - 1; i >= 0 && !p.notices[i].at.Before(since); i-- {
 		text := p.notices[i].text
 		if pattern.MatchString(text) || strings.HasPrefix(text, "ERROR") && !strings.Contains(text, inputTopic+"-") {
@@ -133,6 +145,9 @@ func (h logHandler) WithGroup(string) slog.Handler      { return h }
 
 func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 	text := "WARN " + r.Message
+	if r.Level >= slog.LevelError {
+		text = "ALARM " + r.Message // "ERROR" marks the errors that the program got
+	}
 	r.Attrs(func(a slog.Attr) bool { text += " " + a.String(); return true })
 	if strings.Contains(text, "security.protocol=") || strings.Contains(text, "isolation.level of") {
 		return nil // advice about the setup names the group, and says nothing of a partition
@@ -143,6 +158,7 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 
 var (
 	partitionAttrs = regexp.MustCompile(`topic=(\w+) partition=(\d+)`)
+	resetWarning   = regexp.MustCompile(`position reset.*? (?:topic|partition)=([a-z.]+)`)
 	numbers        = regexp.MustCompile(`[-\w.]*\d[-\w.]*`)
 )
 

@@ -42,7 +42,7 @@ type setup struct {
 
 	Small          bool // fetches and batches of a few KiB
 	Budget         int  // MemoryBudget in KiB
-	Buffer         int  // of Run
+	Buffer         int  // of Run, and MaxUnacknowledged
 	Concurrency    int  // of Run
 	DeadLetter     bool
 	NoClusterCheck bool // as with brokers before 4.4, which do not check that the client dialed the right one
@@ -51,6 +51,20 @@ type setup struct {
 	Batch       int  // BatchRecords; 0 is one
 	Named       bool // handlers of batches return BatchErrors
 	PipeLetters bool // DeadLetter is for pipelines, too
+
+	Stages      string        // of retries: "" is a short delay twice, "rising" a short and a long, "slow" a long
+	BatchWait   time.Duration // 0 is a short one
+	OutageAfter int           // of Run
+	Typed       bool          // the ways to read that have a typed form use it
+	Serde       bool          // their decoder uses a schema registry
+	Intercept   bool          // an interceptor changes each value
+	Reuse       bool          // ReuseMemory
+	Manual      bool          // ManualCommit
+	WidePattern bool          // the pattern matches the dead-letter topic, too
+	SeedList    bool          // the bootstrap servers are one string with commas
+	Headers     bool          // the input has headers
+	Keyless     bool          // some records of the input have no key
+	Prices      bool          // a third client keeps a table of a compacted topic
 
 	Bulk       bool           // a step may write manyRecords records to the input
 	Patient    bool           // plain producers have the default timeouts
@@ -92,17 +106,30 @@ type step struct {
 	Sends              bool // handlers send a record for each one that they get
 	Old, Large, Poison bool // of written records
 
-	Size    int    // of each record of a stream
+	Habit  string // of a handler: it may "sort" or "clear" its batch, or stop as those of "sarama" do
+	Commit string // the method that a handler calls after each record; "late" leaves CommitRecords to a worker
+	OneKey bool   // only the handlers of one key hang
+
+	Size    int    // of each record of a stream; of written records, except in partition 0
 	Callers int    // concurrent goroutines
 	Invalid string // some records lack their "key", or have a wrong "time" or "size"
-	Every   int    // one of so many records is invalid; 0 is one of all
+	Every   int    // one of so many records is invalid, or a poison pill; 0 is one of all
 
 	Rate  int           // of a link, in bytes per second; 0 is no limit
 	Delay time.Duration // of a link, in each direction
 }
 
+func (s step) runs() bool { return s.How == "Run" || s.How == "RunBatches" }
+
+func (s step) pools() bool { return slices.Contains(poolWays, s.How) }
+
 func (p program) has(action string) bool {
 	return slices.ContainsFunc(p.Steps, func(s step) bool { return s.Do == action })
+}
+
+// reads reports whether a step reads in one of the ways.
+func (p program) reads(ways ...string) bool {
+	return slices.ContainsFunc(p.Steps, func(s step) bool { return s.Do == "read" && slices.Contains(ways, s.How) })
 }
 
 // String returns the program as a Go expression that run takes.

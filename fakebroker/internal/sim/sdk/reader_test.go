@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
@@ -27,6 +28,11 @@ type reader struct {
 	removed map[int32]int64 // the position at which a partition was removed
 	paused  map[int32]int   // by how many steps
 
+	toConfirm chan consumer.Record // for confirmLate
+	freeSince time.Time            // since when nothing can delay a retry
+	unreadAt  time.Time            // when no call was last seen to read
+	excusedAt time.Time            // when Health last had a cause to complain
+
 	// With world.mu.
 	closed     bool
 	quit       bool          // the next handler ends the reading
@@ -40,6 +46,32 @@ type reader struct {
 	lastErr    error
 	life       int                 // of the last record; -1 before the first
 	owned      map[int32]time.Time // since when a partition is read without a pause
+
+	// With world.mu: what steps have requested of the handlers.
+	hangsOneKey bool
+	decoderDown bool // the decoder reports the outage, if there is one
+	brokenUntil time.Time
+	restUntil   time.Time
+	panics      bool // the next handler does
+	returns     bool // the next handler of Serve does
+
+	// With world.mu: what the handlers have done.
+	began         time.Time // the last call that reads
+	slowUntil     time.Time // a handler that is not quick runs until then
+	calls         []*call   // the oldest first
+	open          []*call   // deliveries
+	pipeCalls     int       // of PipeBatches
+	failing       bool      // a record has failed since the last success
+	lettersInARow int
+	brokenInARow  int // of those, the letters with errBroken
+	lastLetter    time.Time
+	resting       bool
+	unserved      []unserved
+	commitErr     error               // of the last commit of a handler
+	committedTo   map[int32]int64     // by any commit
+	pausedAt      map[int32]time.Time // by Pause; the group has not taken the partition since
+	finished      []memory
+	kept          []consumer.Record // by a planted bug
 }
 
 func (w *world) reader(who int) *reader {
@@ -55,7 +87,8 @@ func (w *world) openReader(who int) *reader {
 		return p.reader
 	}
 	r := &reader{w: w, p: p, sub: w.subscribe(who), life: -1, removed: map[int32]int64{}, paused: map[int32]int{},
-		owned: map[int32]time.Time{}}
+		owned: map[int32]time.Time{}, pausedAt: map[int32]time.Time{}, committedTo: map[int32]int64{},
+		toConfirm: make(chan consumer.Record), excusedAt: time.Now()}
 	var err error
 	if r.c, err = consumer.New(p.cl, r.options()...); err != nil {
 		panic(fmt.Sprintf("%v\n%v", err, w.program))
@@ -77,6 +110,9 @@ func (r *reader) options() []consumer.Option {
 	with(w.Small, consumer.MaxBytes(smallFetch), consumer.MaxPartitionBytes(smallFetch/2))
 	with(w.hasGroup(), consumer.MaxPollInterval(maxPollInterval))
 	with(w.plants("fetches do not wait"), consumer.MaxWait(ms))
+	with(w.Intercept, consumer.Intercept(intercept))
+	with(w.plants("an interceptor runs twice"), consumer.Intercept(intercept))
+	with(w.Reuse && !w.shares(), consumer.ReuseMemory())
 	if w.shares() {
 		return append(opts, consumer.ShareGroup(r.sub.group), consumer.Topics(inputTopic))
 	}
@@ -87,6 +123,8 @@ func (r *reader) options() []consumer.Option {
 	with(w.Committed && !w.plants("aborted records are read"), consumer.Isolation(consumer.ReadCommitted))
 	with(w.UntilEnd, consumer.UntilEnd())
 	with(w.hasGroup(), consumer.Group(r.sub.group), consumer.AutoCommit(sec), consumer.OnCommit(r.committed))
+	with(w.hasGroup(), consumer.MaxUnacknowledged(w.Buffer))
+	with(w.Manual && w.hasGroup(), consumer.ManualCommit())
 	with(w.Static && w.joins(), consumer.InstanceID(clientID(r.p.who)))
 	with(w.Group == "consumer", consumer.GroupProtocol("consumer"))
 	if assignor := map[string]string{"classic": "range", "cooperative": "cooperative-sticky"}[w.Group]; assignor != "" {
@@ -96,9 +134,16 @@ func (r *reader) options() []consumer.Option {
 	for i := range int32(w.input.partitions) {
 		with(w.assigns(), consumer.Assign(inputTopic, i))
 	}
-	with(!w.assigns() && w.Pattern, consumer.Pattern("ord.*"))
+	with(!w.assigns() && w.Pattern, consumer.Pattern(w.pattern()))
 	with(!w.assigns() && !w.Pattern, consumer.Topics(inputTopic))
 	return opts
+}
+
+func (w *world) pattern() string {
+	if w.matchesLetters() {
+		return "ord.*|" + deadTopic
+	}
+	return "ord.*"
 }
 
 func (r *reader) memberID() string { return r.c.Membership().Generation.MemberID }
@@ -107,7 +152,7 @@ func (r *reader) memberID() string { return r.c.Membership().Generation.MemberID
 func (r *reader) idle() bool {
 	r.w.mu.Lock()
 	defer r.w.mu.Unlock()
-	return r.handlers == 0 && time.Now().After(r.hangUntil)
+	return r.handlers == 0 && !r.resting && time.Now().After(r.hangUntil)
 }
 
 func (r *reader) reading() bool {
@@ -130,14 +175,18 @@ func (w *world) read(s step) {
 	stopped := make(chan struct{})
 	r.way, r.cancel, r.stopped = s, cancel, stopped
 	w.locked(func() { r.quit, r.active = false, time.Now() })
+	if s.Commit == "late" {
+		w.work.Go(func() { r.confirmLate(ctx) }) // ends with ctx
+	}
 	w.work.Go(func() { // ends with ctx
 		defer close(stopped)
 		for again := true; again && ctx.Err() == nil; again = again && wait(ctx, sec) {
-			err := r.readOnce(ctx, s)
+			err := recovering(func() error { return r.readOnce(ctx, s) })
 			if err != nil && ctx.Err() == nil {
 				r.report(fmt.Errorf("%s returned: %w", s.How, err))
 			}
 			w.locked(func() { again, r.active = !r.closed && !(r.quit && errors.Is(err, errQuit)), time.Now() })
+			w.locked(func() { r.unserved = nil })
 			again = again && !errors.Is(err, consumer.ErrClosed)
 		}
 	})
@@ -160,6 +209,9 @@ func (r *reader) stop() {
 func (r *reader) report(err error) {
 	r.p.notify("ERROR " + err.Error())
 	r.w.locked(func() { r.lastErr = err })
+	if r.w.matchesLetters() && strings.Contains(err.Error(), "reads") && strings.Contains(err.Error(), deadTopic) {
+		_ = r.c.Subscribe(inputTopic) // the pattern is refused; this fails only if the consumer is closed
+	}
 	if errors.Is(err, consumer.ErrInTransaction) {
 		r.p.dropSession("pipe")
 	}

@@ -3,8 +3,10 @@
 package sdk
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/txn"
@@ -20,20 +23,17 @@ import (
 
 const (
 	// Seeds above retrySeeds also draw batches, retry topics, outages of another system, and dead letters of pipelines.
-	retrySeeds  = 100_000
-	retrySample = 10 // of those, in the default run
+	retrySeeds = 100_000
 
 	retryDelay  = 2 * sec
-	retrySuffix = ".again" // a group's retry topic is named after it
-	outageCalls = 60       // so often one call of Run may call a system while it is down
+	slowDelay   = 30 * sec
+	retrySlack  = 8 * sec // a retry may be so late: a member may have to join the group of the retry topics
+	outageCalls = 60      // so often one call of Run may call a system while it is down
 )
 
 var errDown = errors.New("the other system is down")
 
-// downAction is not in the table of actions, because a longer table would change the programs of all seeds.
-var downAction = action{name: "down", do: (*world).down}
-
-// withRetries adds to the program of a seed. It has a random stream of its own, for the same reason.
+// withRetries adds to the program of a seed. It has a random stream of its own, so that it changes no other seed.
 func (p program) withRetries(seed uint64) program {
 	if seed <= retrySeeds {
 		return p
@@ -68,7 +68,10 @@ func (p program) withRetries(seed uint64) program {
 // down lets handlers report an outage.
 func (w *world) down(s step) {
 	if r := w.reader(s.Who); r != nil {
-		w.locked(func() { r.downUntil, r.downCalls = time.Now().Add(s.For), 0 })
+		w.locked(func() {
+			r.downUntil, r.downCalls = time.Now().Add(s.For), 0
+			r.decoderDown = s.How == "decoder"
+		})
 		w.disturb(s, noBroker, func() {})
 	}
 }
@@ -85,80 +88,149 @@ func (r *reader) foundDown(s step) error {
 	return consumer.Unavailable(errDown)
 }
 
+// stage is one option RetryTopic.
+type stage struct {
+	topic string
+	delay time.Duration
+}
+
+// stages returns the retries of a group, whose topics are named after it.
+func (s setup) stages(group string) []stage {
+	quick, slow := stage{group + ".again", retryDelay}, stage{group + ".later", slowDelay}
+	switch {
+	case !s.retries():
+		return nil
+	case s.Stages == "rising":
+		return []stage{quick, slow}
+	case s.Stages == "slow":
+		return []stage{slow}
+	}
+	return []stage{quick, quick}
+}
+
+// retryTopics returns the partitions of the retry topics of a group.
+func (s setup) retryTopics(group string) (list []client.TopicPartition) {
+	for _, st := range slices.Compact(s.stages(group)) {
+		list = append(list, (&topic{name: st.topic, partitions: 2}).selected(step{All: true})...)
+	}
+	return list
+}
+
 // retryOptions come after the other options of Run.
 func (r *reader) retryOptions(o *consumer.RunOptions) {
-	o.BatchRecords, o.BatchWait = max(1, r.w.Batch), 300*ms
-	if r.w.retries() {
-		retry := consumer.RetryTopic(r.sub.group+retrySuffix, retryDelay)
+	o.BatchRecords, o.BatchWait = max(1, r.w.Batch), r.w.batchWait()
+	for _, st := range r.w.stages(r.sub.group) {
 		if r.w.plants("retries do not wait") {
-			retry = consumer.RetryTopic(r.sub.group+retrySuffix, ms)
+			st.delay = ms
 		}
-		for _, f := range []consumer.RunOption{consumer.Attempts(1), retry, retry} {
-			f(o)
+		if r.w.plants("retries wait too long") {
+			st.delay += slowDelay
 		}
+		consumer.Attempts(1)(o)
+		consumer.RetryTopic(st.topic, st.delay)(o)
 	}
 }
 
-// batchHandler writes one record after the other. So some are written when it fails, as in a system without transactions.
-func (r *reader) batchHandler(ctx context.Context, s step, batch []consumer.Record) error {
-	if len(batch) == 0 || len(batch) > max(1, r.w.Batch) {
-		r.w.fail("bounds: the size of a batch", "", "%d records, with BatchRecords %d", len(batch), r.w.Batch)
-	}
-	failed, open := consumer.BatchErrors{}, map[string]error{}
-	for i, rec := range batch {
-		key := rec.TopicPartition().String() + string(rec.Key)
-		err := open[key] // behind a failed record with its key, a record would be out of order
-		if err == nil {
-			err = r.runHandler(ctx, s, rec)
-		}
-		if err != nil && (!r.w.Named || consumer.IsUnavailable(err)) {
-			return err
-		}
-		if failed[i] = err; !errors.Is(err, errPoison) {
-			open[key] = err
-		}
-	}
-	return failed
+func (s setup) batchWait() time.Duration { return cmp.Or(s.BatchWait, 300*ms) }
+
+// due says when a failed record may come again. A record may be in a retry topic twice, so earliest is the lowest of
+// all its failures.
+type due struct {
+	earliest time.Time
+	latest   time.Time // zero unless the record waits for its next call
+	inTopic  time.Time // it is in a retry topic until then, at least; zero if it may be retried in place
 }
 
-// offered notes when Run or RunBatches first gave records to a handler.
-func (r *reader) offered(list ...consumer.Record) {
-	r.w.mu.Lock()
-	defer r.w.mu.Unlock()
-	for _, rec := range list {
-		if id := idOf(rec.Value); r.sub.offered[id].IsZero() {
-			r.sub.offered[id] = time.Now()
-		}
-	}
-}
-
-// checkDue checks that a record of a retry topic has waited. The first call counts, because a record may be there twice.
-func (r *reader) checkDue(ctx context.Context, rec consumer.Record) {
-	w := r.w
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.retries() || consumer.Attempt(ctx) == 1 {
+// expectRetry notes when a record that has failed is due. alone is false if its batch may be halved first. world.mu is
+// held.
+func (r *reader) expectRetry(s step, id int, err error, alone bool) {
+	stages := r.w.stages(r.sub.group)
+	if stages == nil || !s.runs() {
 		return
 	}
-	w.result.reached["check: a retry has waited"]++
-	if waited := time.Since(r.sub.offered[idOf(rec.Value)]); waited < retryDelay {
-		w.failLocked("safety: a retry comes early", "", "%v@%d came again after %v", rec.TopicPartition(), rec.Offset, waited)
+	d, now := r.sub.due[id], time.Now()
+	failure, isFlaky := errors.AsType[flaky](err)
+	next := now.Add(cmp.Or(failure.retryAfter, stages[0].delay))
+	first := d.earliest.IsZero() // later failures may have used up the stages
+	if first || next.Before(d.earliest) {
+		d.earliest = next
+	}
+	if isFlaky && first && alone {
+		d.latest = next
+		if failure.retryAfter == 0 {
+			d.inTopic = next
+		}
+	}
+	r.sub.due[id] = d
+}
+
+// checkDue checks that a record of a retry topic has waited. world.mu is held.
+func (r *reader) checkDue(c *call, rec consumer.Record) {
+	w, id := r.w, idOf(rec.Value)
+	d, failed := r.sub.due[id]
+	if !failed {
+		return
+	}
+	if c.retry && !w.records[id].redriven {
+		w.result.reached["check: a retry has waited"]++
+		if early := time.Until(d.earliest); early > 0 {
+			w.failLocked("safety: a retry comes early", "", "%v came %v before its time", w.records[id], early)
+		}
+	}
+	d.latest, d.inTopic = time.Time{}, time.Time{}
+	r.sub.due[id] = d
+}
+
+// watchRetries checks that no retry is late, while one member does nothing but run quick handlers.
+func (w *world) watchRetries(r *reader) {
+	free := r.way.runs() && r.way.For <= 20*ms && r.reading() && len(w.readersOf(r.sub)) == 1
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	holds := func(d *disturbance) bool { return d.step.Do != "idle" && time.Since(d.until) < stuckLimit }
+	held := slices.ContainsFunc(slices.Concat(w.disturbances, w.ended), holds) || w.program.has("expire")
+	if !free || held || !w.settled() || w.UntilEnd || w.OutageAfter > 0 || r.lastErr != nil {
+		r.freeSince = time.Time{}
+		return
+	}
+	r.freeSince = cmp.Or(r.freeSince, time.Now())
+	for id, d := range r.sub.due {
+		if d.latest.IsZero() {
+			continue
+		}
+		w.result.reached["check: a retry is in time"]++
+		late := min(time.Since(d.latest), time.Since(r.freeSince), time.Since(r.began))
+		if late > retrySlack+w.batchWait() && !r.sub.rewound {
+			w.failLocked("progress: a retry is late", "", "%v was due %v ago", w.records[id], time.Since(d.latest))
+		}
 	}
 }
 
-// readRetries marks the records that have been in a retry topic. They are out of order.
-func (w *world) readRetries() {
+// readRetries calls each for the records of the retry topics, and returns the end offsets.
+func (w *world) readRetries(each func(*subscription, int)) map[client.TopicPartition]int64 {
+	ends := map[client.TopicPartition]int64{}
 	for name, s := range w.subscriptions {
-		if !w.retries() {
-			return
-		}
-		for partition := range int32(2) {
-			all, err := w.k.Records(name+retrySuffix, partition, 0)
+		for _, tp := range w.retryTopics(name) {
+			all, err := w.k.Records(tp.Topic, tp.Partition, w.expired[tp])
 			w.must("read a retry topic", err)
 			for _, r := range all {
-				w.locked(func() { s.retried[idOf(r.Value)] = true })
+				w.locked(func() { each(s, idOf(r.Value)) })
+				ends[tp] = r.Offset + 1
 			}
 		}
+	}
+	return ends
+}
+
+// expire deletes the records of the retry topics, as retention does. Their groups need not handle them any more.
+func (w *world) expire(s step) {
+	w.endOutage()
+	ends := w.readRetries(func(sub *subscription, id int) { sub.retried[id], sub.dropped[id] = true, true })
+	if len(ends) > 0 && w.administer("delete retries", func(ctx context.Context, a *admin.Admin) error {
+		_, err := a.DeleteRecords(ctx, ends)
+		return err
+	}) {
+		maps.Copy(w.expired, ends)
+		w.disturb(s, everyBroker, func() {})
 	}
 }
 
@@ -212,7 +284,7 @@ func TestMistakesOfRetriesAreFound(t *testing.T) {
 		{Do: "read", How: "RunBatches"},
 		{Do: "fail", N: 1},
 		{Do: "write", N: 2},
-		{After: 4 * sec, Do: "down", For: 7 * sec},
+		{After: 14 * sec, Do: "down", For: 7 * sec},
 		{Do: "write", N: 2},
 	}}
 	r := run(t, p)
@@ -220,6 +292,7 @@ func TestMistakesOfRetriesAreFound(t *testing.T) {
 	require.Positive(t, r.reached["check: a retry has waited"]*r.reached["check: an outage is probed"])
 	for mistake, check := range map[string]string{
 		"retries do not wait":    "safety: a retry comes early",
+		"retries wait too long":  "progress: a retry is late",
 		"an outage is a failure": "safety: an outage makes a dead letter",
 	} {
 		p.mistake = mistake

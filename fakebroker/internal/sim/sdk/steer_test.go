@@ -3,9 +3,9 @@
 package sdk
 
 import (
+	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
@@ -33,7 +33,7 @@ func (w *world) failHandlers(s step) {
 
 func (w *world) hangHandlers(s step) {
 	if r := w.reader(s.Who); r != nil {
-		w.locked(func() { r.hangUntil = time.Now().Add(s.For) })
+		w.locked(func() { r.hangUntil, r.hangsOneKey = time.Now().Add(s.For), s.OneKey })
 		w.disturb(s, noBroker, func() {})
 	}
 }
@@ -83,12 +83,17 @@ func (w *world) pause(s step) {
 	if len(list) == 0 || r.c.Pause(list...) != nil {
 		return
 	}
+	if w.plants("a pause has no effect") {
+		_ = r.c.Resume(list...)
+	}
 	for _, tp := range list {
 		r.paused[tp.Partition]++
+		w.locked(func() { r.pausedAt[tp.Partition] = cmp.Or(r.pausedAt[tp.Partition], time.Now()) })
 	}
 	w.disturb(s, noBroker, func() {
 		for _, tp := range list {
 			r.paused[tp.Partition]--
+			w.locked(func() { delete(r.pausedAt, tp.Partition) })
 			if !w.plants("a pause stays") {
 				_ = r.c.Resume(tp) // the group may have taken the partition, and then it is not paused any more
 			}
@@ -102,7 +107,10 @@ func (w *world) remove(s step) {
 		at, known := r.c.Position(tp)
 		if r.c.Remove(tp) == nil {
 			w.reach(s.Do)
-			w.locked(func() { r.sub.rewound = true })
+			w.locked(func() {
+				r.sub.rewound = true
+				delete(r.pausedAt, tp.Partition)
+			})
 		}
 		if delete(r.removed, tp.Partition); known && w.input.life == 0 {
 			r.removed[tp.Partition] = at.Offset
@@ -155,11 +163,13 @@ func (w *world) resumeWork() {
 	for who := range w.processes {
 		r, sub := w.reader(who), w.subscriptions[w.subscriptionName(who)]
 		orphaned := r == nil && sub != nil && w.hasGroup() && len(w.readersOf(sub)) == 0
-		if w.retries() && (orphaned || r != nil && !strings.HasPrefix(r.way.How, "Run")) {
+		if w.retries() && (orphaned || r != nil && !r.way.runs()) {
 			w.read(step{Who: who, How: "Run"}) // nothing else reads the retry topic
+		} else if orphaned && w.matchesLetters() {
+			w.read(step{Who: who, How: "Run"})
 		} else if orphaned {
 			w.read(step{Who: who, How: ways[0]})
-		} else if r != nil && !r.reading() {
+		} else if r != nil && (!r.reading() || w.program.has("return")) {
 			w.read(r.way)
 		} else if r != nil {
 			w.locked(func() { r.quit = false })

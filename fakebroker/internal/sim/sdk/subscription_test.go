@@ -18,10 +18,13 @@ type subscription struct {
 	plain     map[int]bool
 	piped     map[int]int // by id: the life of the output when a pipeline last handled the record
 	dead      map[int]bool
-	retried   map[int]bool      // it has been in a retry topic
-	offered   map[int]time.Time // when Run or RunBatches first gave it to a handler
-	excused   map[[2]int]int64  // by life and partition: records below this offset need not be handled
-	begun     map[[2]int]bool   // by life and partition: the group has an offset
+	retried   map[int]bool     // it has been in a retry topic
+	dropped   map[int]bool     // it was deleted there, or the program has rejected it
+	sentBack  map[int]bool     // its dead letter was, and no handler has got it since
+	reasons   map[int][]string // the errors that it has had
+	due       map[int]due
+	excused   map[[2]int]int64 // by life and partition: records below this offset need not be handled
+	begun     map[[2]int]bool  // by life and partition: the group has an offset
 	soughtEnd map[int32]bool
 	skips     []skip
 	rewound   bool // it may have gone back, so records may come twice and out of order
@@ -49,7 +52,8 @@ func (w *world) subscribe(who int) *subscription {
 	if w.subscriptions[name] == nil || !w.hasGroup() {
 		w.subscriptions[name] = &subscription{group: name, first: map[int]int{}, plain: map[int]bool{}, piped: map[int]int{},
 			dead: map[int]bool{}, excused: map[[2]int]int64{}, begun: map[[2]int]bool{}, soughtEnd: map[int32]bool{},
-			retried: map[int]bool{}, offered: map[int]time.Time{}}
+			retried: map[int]bool{}, dropped: map[int]bool{}, sentBack: map[int]bool{}, reasons: map[int][]string{},
+			due: map[int]due{}}
 	}
 	return w.subscriptions[name]
 }
@@ -86,6 +90,9 @@ func (r *reader) committed(e consumer.CommitEvent) {
 	defer w.mu.Unlock()
 	for tp, offset := range e.Offsets {
 		if tp.Topic == inputTopic {
+			if e.Err == nil {
+				r.committedTo[tp.Partition] = offset.At
+			}
 			if w.startsAt(r.sub, w.input.life, tp.Partition, offset.At); e.Err == nil && w.input.exists() {
 				r.sub.begun[[2]int{w.input.life, int(tp.Partition)}] = true
 			}
@@ -95,7 +102,8 @@ func (r *reader) committed(e consumer.CommitEvent) {
 
 // owes reports whether the subscription has to handle a record.
 func (w *world) owes(s *subscription, in *input) bool {
-	return in.offset >= s.excused[[2]int{in.life, int(in.partition)}] && !(in.aborted && w.Committed)
+	skipped := in.offset < s.excused[[2]int{in.life, int(in.partition)}] || s.dropped[in.id]
+	return !skipped && !(in.aborted && w.Committed)
 }
 
 // waiting returns the first record of a partition that is owed and not handled, or nil.
@@ -116,8 +124,15 @@ func (w *world) identify(rec consumer.Record) *input {
 		return nil
 	}
 	in := w.records[id]
-	if in.partition != rec.Partition || in.offset >= 0 && in.offset != rec.Offset {
+	if in.partition != rec.Partition || (in.offset >= 0 && in.offset != rec.Offset && !in.redriven) {
 		w.failLocked("safety: a record is in the wrong place", "", "%v came as %v@%d", in, rec.TopicPartition(), rec.Offset)
+	}
+	var intercepted byte
+	if w.Intercept {
+		intercepted = 1
+	}
+	if wrong := w.changed(in, rec.Key, rec.Value, string(rec.Headers.Get(idHeader)), intercepted); wrong != "" {
+		w.failLocked("safety: a handler gets a changed record", wrong, "%v", in)
 	}
 	if in.aborted && w.Committed {
 		w.failLocked("safety: an aborted record was read", "", "%v", in)
@@ -153,6 +168,7 @@ func (r *reader) event(e consumer.Event) {
 	w, s := r.w, r.sub
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	r.track(e)
 	w.result.reached["event: "+e.Kind.String()]++
 	if e.Kind != consumer.EventRetrying && e.Kind != consumer.EventReplica || *requests {
 		w.logLocked("%s: event %v %v %d -> %d %s", clientID(r.p.who), e.Kind, e.TopicPartition, e.Old.Offset,

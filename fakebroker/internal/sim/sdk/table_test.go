@@ -21,16 +21,7 @@ func (w *world) followInput() (check func()) {
 	if !w.Table {
 		return func() {}
 	}
-	opts := []client.Option{client.Cluster(w.net), client.ClientID("table"), client.Logger(nil), client.Jitter(3),
-		client.RequestTimeout(requestTimeout), client.APITimeout(apiTimeout), client.SetupTimeout(2*sec, requestTimeout)}
-	if w.Secure {
-		opts = append(opts, client.SASL(sasl.Plain(w.credentials)))
-	}
-	cl, err := client.New(opts...)
-	if err != nil {
-		panic(err)
-	}
-	context.AfterFunc(w.ctx, func() { _ = cl.Close() })
+	cl := w.tableClient()
 	t, err := consumer.NewTable(w.ctx, cl, inputTopic,
 		func(_ string, _ consumer.Headers, key []byte) (byte, error) { return key[0], nil },
 		func(_ string, _ consumer.Headers, value []byte) (int, error) { return idOf(value), nil },
@@ -55,6 +46,21 @@ func (w *world) followInput() (check func()) {
 	}
 }
 
+func (w *world) tableClient() *client.Client {
+	opts := []client.Option{client.Cluster(w.net), client.ClientID("table"), client.Logger(nil), client.Jitter(3),
+		client.RequestTimeout(requestTimeout), client.APITimeout(apiTimeout),
+		client.SetupTimeout(2*sec, requestTimeout)}
+	if w.Secure {
+		opts = append(opts, client.SASL(sasl.Plain(w.credentials)))
+	}
+	cl, err := client.New(opts...)
+	if err != nil {
+		panic(err)
+	}
+	context.AfterFunc(w.ctx, func() { _ = cl.Close() })
+	return cl
+}
+
 // wrongRow finds a row that is missing, aborted, of a deleted topic, or older than another of its key and partition.
 func (w *world) wrongRow(t *table) *finding {
 	for key := range keys {
@@ -62,6 +68,9 @@ func (w *world) wrongRow(t *table) *finding {
 		var row *input
 		if ok {
 			w.locked(func() { row = w.records[id] })
+		}
+		if (ok && row.redriven) || w.keyOf(&input{id: key}) == nil {
+			continue // a copy is the newest record, or the records have no key
 		}
 		if ok && (row.aborted || row.life != w.input.life && row.offset >= 0) {
 			return &finding{"safety: a table has a row that the topic lacks", "", fmt.Sprintf("key %d has %+v", key, *row)}

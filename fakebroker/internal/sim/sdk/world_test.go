@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
@@ -65,13 +66,18 @@ type world struct {
 	ended        []*disturbance
 	stepAt       time.Time // when the last step began
 	nextWatch    time.Time
-	goroutines   int // before the first client
+	closedAt     time.Time                       // when a step last closed a consumer
+	cleanUntil   time.Time                       // the log cleaner has work until then
+	redriven     int                             // so many dead letters were sent back
+	expired      map[client.TopicPartition]int64 // the log starts of the retry topics
+	goroutines   int                             // before the first client
 
 	// mu guards the rest, and the marked fields of processes and readers. The SDK calls back with its own locks held, so
 	// no goroutine calls the SDK with mu.
 	mu            sync.Mutex
 	result        result
 	calm          bool // the steps are over: handlers are quick and do not fail
+	taken         int  // steps
 	wrongPassword bool
 	input, output topic
 	records       []*input
@@ -84,6 +90,7 @@ type world struct {
 // run carries out a program in virtual time, and checks it.
 func run(t *testing.T, p program) (r result) {
 	w := &world{setup: p.Setup, program: p, subscriptions: map[string]*subscription{}}
+	w.expired = map[client.TopicPartition]int64{}
 	w.result.reached = map[string]int{}
 	defer func() {
 		// synctest panics if goroutines outlive the bubble.
@@ -103,17 +110,18 @@ func run(t *testing.T, p program) (r result) {
 		}
 		defer w.tearDown()
 		w.reach("profile", w.Profile)
-		checkTable := w.followInput()
+		checkTable, checkPrices := w.followInput(), w.followPrices()
 		for _, s := range p.Steps {
 			w.sleep(s.After)
+			w.locked(func() { w.taken++ })
 			w.take(s)
 		}
 		w.sleep(3 * sec) // slow handlers meet the effects of the last step, too
 		for len(w.disturbances) > 0 && w.ok() {
 			w.sleep(time.Until(w.disturbances[0].until))
 		}
-		for _, phase := range []func(){w.resumeWork, w.checkCaughtUp, w.checkProgress, checkTable, w.checkTruth,
-			w.checkIdle, w.closeAll, w.checkSafety} {
+		for _, phase := range []func(){w.resumeWork, w.checkCaughtUp, w.checkProgress, checkTable, checkPrices,
+			w.checkTruth, w.checkIdle, w.closeAll, w.checkSafety} {
 			if w.ok() {
 				phase()
 			}
@@ -147,6 +155,7 @@ func (w *world) sleep(d time.Duration) {
 		}
 		if !time.Now().Before(w.nextWatch) {
 			w.nextWatch = time.Now().Add(sec)
+			w.clean()
 			w.watch()
 		}
 		if !time.Now().Before(end) {
