@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -258,4 +259,45 @@ func TestTheDefaultRegistryIsOnlyForTheDefaultCluster(t *testing.T) {
 	}
 	succeeds(t, "profiles", "use", "--none")
 	require.Contains(t, fails(t, cli.ExitConnect, "registry", "subjects", "-X", "max.retries=0"), "localhost:8081")
+}
+
+func TestAVariableNeverReplacesTheRegistryOfANamedProfile(t *testing.T) {
+	sites := twoSites(t)
+	prod, other := sites[0], sites[1]
+	succeeds(t, "profiles", "set", "open", "-b", prod.brokers[0], "-r", prod.registry)
+	t.Setenv("SCHEMA_REGISTRY_URL", other.registry)
+	line := []string{"produce", "orders", "--value-schema", "latest", "--profile", "open", "-b", prod.brokers[1],
+		"--command-config", fileWith(t, brokerLogin("prod"))}
+	code, _, errs := runAt(t, sites, line...)
+	require.Equal(t, cli.ExitUsage, code, errs)
+	require.Contains(t, errs, "the registry "+prod.registry+" of profile open is for "+prod.brokers[0])
+	code, _, errs = runAt(t, sites, append(line, "--reuse-login")...)
+	require.Zero(t, code, errs)
+	require.Contains(t, prod.take(), "registry:")
+	require.Empty(t, other.take())
+}
+
+func TestNoSequenceOfEditsMovesALogin(t *testing.T) {
+	t.Setenv("OTTLA_CONFIG_DIR", t.TempDir())
+	first := fileWith(t, "bootstrap.servers=a.invalid:1\n"+brokerLogin("old")+
+		"schema.registry.url=http://a.invalid\nbasic.auth.user.info=old:secret\n")
+	edits := [][]string{
+		{"--unset", "schema.registry.url"}, {"-X", "schema.registry.url="}, {"-r", ","}, {"-r", "http://b.invalid"},
+		{"-X", "schema.registry.url =http://b.invalid"}, {"--unset", "bootstrap.servers"}, {"-b", " "},
+		{"-X", "bootstrap.servers=,"}, {"-b", "b.invalid:1"}, {"-b", "a.invalid:1,b.invalid:1"},
+		{"-X", "metadata.broker.list=b.invalid:1"}, {"-X", "bootstrap.servers =b.invalid:1"},
+	}
+	for i, edit := range edits {
+		for j, next := range edits {
+			name := fmt.Sprintf("p%d-%d", i, j)
+			for _, flags := range [][]string{{"--command-config", first}, edit, next} {
+				typed(t, "", append([]string{"profiles", "set", name}, flags...)...) // most are refused
+			}
+			p, err := cli.LoadProfile(name)
+			require.NoError(t, err)
+			assert.NotContains(t, fmt.Sprint(p.Properties), "b.invalid", "%q, then %q", edit, next)
+		}
+	}
+	require.Contains(t, fails(t, cli.ExitUsage, "profiles", "set", "p0-0", "-r", "http://b.invalid"), "--reuse-login")
+	succeeds(t, "profiles", "set", "p0-0", "-r", "http://b.invalid", "-X", "basic.auth.user.info=new:secret")
 }

@@ -23,7 +23,8 @@ func (c *Connection) NamedRegistryClient(io Streams) (*serde.Registry, error) {
 	to, err := c.registryRoute()
 	switch {
 	case errors.Is(err, errNoRegistry):
-		if !c.lineOnly && registrySide.addressIn(variableSource().properties) != "" {
+		hasVariable := !c.lineOnly && registrySide.addressIn(variableSource().properties) != ""
+		if hasVariable || to.from != nil { // the user expects a registry
 			fmt.Fprintf(io.Err, "ottla: %v\n", err)
 		}
 		return nil, nil

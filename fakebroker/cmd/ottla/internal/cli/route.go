@@ -45,14 +45,17 @@ func (c *Connection) registryRoute() (route, error) {
 	}
 	brokers := brokersSource(all)
 	for _, s := range all[1:] { // -b may only choose a broker of a file or a profile
-		isSaved := s.origin < fromVariables
-		if brokers.origin == fromLine && isSaved && s.has(brokerSide, brokerSide.addressIn(brokers.properties)) {
+		if brokers.origin == fromLine && s.isSaved() && s.has(brokerSide, brokerSide.addressIn(brokers.properties)) {
 			brokers = s
 		}
 	}
 	for _, s := range all {
-		if registrySide.addressIn(s.properties) != "" && c.registryFits(s, brokers) {
+		switch {
+		case registrySide.addressIn(s.properties) == "":
+		case c.registryFits(s, brokers, all):
 			return c.routeTo(registrySide, s, all)
+		case s.isSaved(): // the user has asked for it, so no weaker source may take its place
+			return route{from: s}, misfitError(s, brokers)
 		}
 	}
 	advice := "add -r URL"
@@ -64,8 +67,16 @@ func (c *Connection) registryRoute() (route, error) {
 		brokerSide.shown(brokerSide.addressIn(brokers.properties)), brokers.name, errNoRegistry, advice)
 }
 
+func misfitError(s, brokers *source) error {
+	return fmt.Errorf("cluster %s (%s) %w: the registry %s of %s is for %s\n"+
+		"ottla: add --reuse-login if that is the same cluster, or name the registry with -r URL",
+		brokerSide.shown(brokerSide.addressIn(brokers.properties)), brokers.name, errNoRegistry,
+		registrySide.shown(registrySide.addressIn(s.properties)), s.name,
+		brokerSide.shown(brokerSide.addressIn(s.properties)))
+}
+
 // registryFits reports whether the registry of s belongs to the brokers in use.
-func (c *Connection) registryFits(s, brokers *source) bool {
+func (c *Connection) registryFits(s, brokers *source, all []*source) bool {
 	namesBrokers := len(s.addresses(brokerSide)) > 0
 	switch {
 	case s.origin == fromLine, s.sharesBroker(brokers):
@@ -75,7 +86,12 @@ func (c *Connection) registryFits(s, brokers *source) bool {
 	case s.origin == fromVariables && c.registryOnly && brokers.origin == fromCurrentProfile:
 		return true
 	case s.origin == fromVariables:
-		return !namesBrokers && (brokers.origin == fromLine || defaults().sharesBroker(brokers))
+		// Beside a file or a profile with brokers, -b may be one more broker of that cluster.
+		hasSavedCluster := slices.ContainsFunc(all, func(other *source) bool {
+			return other.isSaved() && len(other.addresses(brokerSide)) > 0
+		})
+		onlyOnLine := brokers.origin == fromLine && !hasSavedCluster
+		return !namesBrokers && (onlyOnLine || defaults().sharesBroker(brokers))
 	}
 	return !namesBrokers || c.ReuseLogin
 }
@@ -169,11 +185,16 @@ func (p *Profile) CheckMove(changed, typed map[string]string) error {
 			_, again := typed[key]
 			return again || changed[key] == ""
 		})
-		if len(kept) > 0 && len(old.addresses(of)) > 0 && !old.has(of, address) {
-			return fmt.Errorf("the login of profile %s is for the %s %s, and would go to %s\n"+
-				"ottla: add --reuse-login to keep it, set it again, or remove it with --unset %s", p.Name, of.noun,
-				of.shown(of.addressIn(p.Properties)), of.shown(address), strings.Join(kept, ","))
+		if len(kept) == 0 || old.has(of, address) {
+			continue
 		}
+		owner := "was saved without this " + of.noun // an earlier edit may have removed its address
+		if len(old.addresses(of)) > 0 {
+			owner = fmt.Sprintf("is for the %s %s", of.noun, of.shown(of.addressIn(p.Properties)))
+		}
+		return fmt.Errorf("the login of profile %s %s, and would go to %s\n"+
+			"ottla: add --reuse-login to keep it, set it again, or remove it with --unset %s", p.Name, owner,
+			of.shown(address), strings.Join(kept, ","))
 	}
 	registry := registrySide.addressIn(p.Properties)
 	keepsRegistry := registry != "" && registry == registrySide.addressIn(changed) && registrySide.addressIn(typed) == ""

@@ -34,6 +34,9 @@ func defaults() *source {
 		"bootstrap.servers": "localhost:9092", "schema.registry.url": "http://localhost:8081"}}
 }
 
+// isSaved reports whether the source is a file or a profile that the user has named.
+func (s *source) isSaved() bool { return s.origin == fromFile || s.origin == fromNamedProfile }
+
 // addresses returns the normalized addresses that the source has for a side.
 func (s *source) addresses(of *side) []string {
 	all := of.normalize(of.addressIn(s.properties))

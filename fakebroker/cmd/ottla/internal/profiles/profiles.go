@@ -102,7 +102,9 @@ func (c *setCmd) change(p *cli.Profile, isCreate bool) error {
 		}
 		maps.Copy(typed, file)
 	}
-	maps.Copy(typed, c.Property)
+	for key, value := range c.Property {
+		typed[strings.TrimSpace(key)] = value
+	}
 	if c.Registry != "" {
 		typed["schema.registry.url"] = c.Registry
 	}
