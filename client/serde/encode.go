@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -144,7 +145,7 @@ func (s *Serde[T]) identify(ctx context.Context, subject string, f format.File, 
 		// An upgrade of the Protobuf library must not add a version to the subject.
 		for _, text := range []string{f.Text, f.OlderText} {
 			found, err := s.registry.lookup(ctx, subject, Schema{Type: schema.Type, Text: text, References: refs}, query)
-			if e, ok := errors.AsType[*Error](err); !ok || e.retriable() {
+			if e, ok := errors.AsType[*Error](err); !ok || e.retriable() || e.Status == http.StatusUnauthorized {
 				return found, err
 			}
 		}
