@@ -110,18 +110,17 @@ func clientsOf(t *testing.T, k *fakebroker.Cluster, ids ...string) (clients []*c
 	return clients
 }
 
-func TestAllMembersReadAnAutoCreatedTopicFromItsStart(t *testing.T) {
+func TestAnAutoCreatedTopicIsReadFromItsStartWhileTheCoordinatorLoads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, fakebroker.Config("num.partitions", "4"),
-			fakebroker.Config("group.initial.rebalance.delay.ms", "3000"))
-		clients := clientsOf(t, k, "first", "second", "writer")
-		first := startTogether(t, "new", clients[0])
-		time.Sleep(500 * time.Millisecond)
-		second := startTogether(t, "new", clients[1])
+		k := fakebroker.Start(t, fakebroker.Config("num.partitions", "4"))
+		loading := k.Inject(fault.On(wire.KeyFindCoordinator).Error(errcode.CoordinatorNotAvailable))
+		clients := clientsOf(t, k, "member", "writer")
+		read := startTogether(t, "new", clients[0])
 		time.Sleep(time.Second)
-		write(t, clients[2], "new", 0, 40)
+		write(t, clients[1], "new", 0, 40)
+		loading.Remove()
 		time.Sleep(time.Minute)
-		require.EqualValues(t, 40, first.Load()+second.Load())
+		require.EqualValues(t, 40, read.Load())
 	})
 }
 

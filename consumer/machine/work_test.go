@@ -269,7 +269,7 @@ func TestRandomWork(t *testing.T) {
 		for i, r := range all {
 			require.Equal(t, int64(i) < w.Frontier().Offset, r.finished, "seed %d: finished work behind the frontier", seed)
 		}
-		require.Empty(t, w.lanes, "seed %d", seed)
+		require.Empty(t, w.queues, "seed %d", seed)
 	}
 }
 

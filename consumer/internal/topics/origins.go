@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -21,15 +22,15 @@ import (
 // group reads it from its first record. Kafka's consumer instead skips what was written before it noticed the partition
 // (KAFKA-20539).
 //
-// Brokers do not report the age of a group or a partition. The consumer uses three clues:
+// Brokers do not report the age of a group or a partition. The consumer uses two clues:
 //
 //   - The partitions and ids of its topics when it subscribed. Anything new since then is younger than the group.
 //   - The group's offsets when this consumer joined. A group commits its start offsets for all partitions of a topic.
 //     So a partition without an offset, next to others with one, was created while the group had no members.
-//   - The partitions that were empty when it subscribed. Another member's subscription may just have auto-created them.
 //
 // It cannot detect a topic that was deleted and created again while the group had no members. The brokers have deleted
-// the offsets then, so the group looks new, and From decides.
+// the offsets then, so the group looks new, and From decides. Nor does a member know that another one's subscription
+// has just auto-created a topic.
 type Origins struct {
 	Client *client.Client
 	Ctx    context.Context   // ends all lookups
@@ -42,7 +43,6 @@ type Origins struct {
 	topics  map[string]Snapshot
 	listed  bool                      // topics has every topic that the cluster had
 	offsets map[string]map[int32]bool // partitions for which the group had an offset, by topic
-	empty   map[topicPartition]bool   // partitions that had no record yet; not covered by ready
 	next    *sharedLookup             // the request that is still gathering names, or nil
 }
 
@@ -80,15 +80,13 @@ func (o *Origins) Record(names []string) {
 		}
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		if o.Group != "" && names != nil {
-			o.recordEmpty(topics)
-		}
 		maps.Copy(topics, o.topics) // the oldest snapshot of a topic wins
 		o.topics = topics
 		o.listed = o.listed || names == nil
 	})
 	if started {
 		o.ready = done
+		o.watchCreation(names)
 	}
 }
 
@@ -99,37 +97,40 @@ func (o *Origins) recordOffsets() {
 	o.offsets = offsets
 }
 
-// recordEmpty finds the partitions that have never had a record, among the topics that are new to the group. Younger
-// does not wait for it: a result that comes after the assignment is no earlier than the lookup of the start. o.mu is
-// held.
-func (o *Origins) recordEmpty(topics map[string]Snapshot) {
-	ends := map[topicPartition]int64{}
-	for name, t := range topics {
-		if _, known := o.topics[name]; known || len(o.offsets[name]) > 0 {
-			continue
-		}
-		for p := range t.Partitions {
-			ends[topicPartition{Topic: name, Partition: p}] = offsets.Latest
-		}
-	}
-	if len(ends) == 0 {
+// watchCreation records the topics that the client's own first request finds missing. That request may auto-create
+// them before the lookup of Record arrives.
+func (o *Origins) watchCreation(names []string) {
+	known := o.Client.Topology()
+	unseen := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return known.Topic(name) != nil })
+	if len(unseen) == 0 {
 		return
 	}
-	o.Go(func() { // ends with its timeout, or with o.Ctx
-		ctx, cancel := context.WithTimeout(o.Ctx, o.Client.Config().RequestTimeout)
-		defer cancel()
-		found, _ := ListOffsets(ctx, o.Client, "ListOffsets", false, ends) // the lookup of the start reports errors
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		if o.empty == nil {
-			o.empty = map[topicPartition]bool{}
-		}
-		for tp, end := range found {
-			if end.Offset == 0 {
-				o.empty[tp] = true
+	watching, done := context.WithCancel(o.Ctx)
+	stop := seam.OnTopology(o.Client, func(now *client.Topology) {
+		unseen = slices.DeleteFunc(unseen, func(name string) bool {
+			t := now.Topic(name)
+			if t != nil && len(t.Partitions) == 0 && t.Err.Retriable() {
+				o.recordMissing(name)
 			}
+			return t != nil
+		})
+		if len(unseen) == 0 {
+			done()
 		}
 	})
+	context.AfterFunc(watching, func() {
+		done()
+		stop()
+	})
+}
+
+func (o *Origins) recordMissing(name string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.topics == nil {
+		o.topics = map[string]Snapshot{}
+	}
+	o.topics[name] = Snapshot{}
 }
 
 // Knows reports whether a topic has a snapshot.
@@ -188,7 +189,7 @@ func (o *Origins) Younger(ctx context.Context, parts []topicPartition) (map[topi
 			out[tp] = true
 		}
 		added := len(had) > 0 && !had[tp.Partition]
-		out[tp] = out[tp] || added || o.empty[tp]
+		out[tp] = out[tp] || added
 	}
 	return out, nil
 }
