@@ -54,7 +54,7 @@ func TestProduceWarnsOfKeysThatANewRecordWouldTakeElsewhere(t *testing.T) {
 	}
 }
 
-func TestProduceReadsTheTimestampsOfJSONAsFlagsDo(t *testing.T) {
+func TestProduceTakesSecondsAsTheTimestampsOfJSON(t *testing.T) {
 	startBroker(t, fakebroker.Topic("orders", 1))
 	succeeds(t, "produce", "orders", "testdata/seconds.jsonl", "--input", "jsonl")
 	code, _, errs := typed(t, "", "produce", "orders", "--input", "jsonl", fileWith(t,
@@ -62,4 +62,22 @@ func TestProduceReadsTheTimestampsOfJSONAsFlagsDo(t *testing.T) {
 	require.Zero(t, code, errs)
 	require.Equal(t, 1, strings.Count(errs, "older than the topic's retention.ms"))
 	require.Equal(t, "1769850000000 1769850000123 1000 1769850000 ", succeeds(t, "consume", "orders", "-e", "-f", "%T "))
+}
+
+func TestProduceKeepsSmallMilliseconds(t *testing.T) {
+	startBroker(t, fakebroker.Topic("orders", 1))
+	const kept = "20000101 86400000 345600000 1000000000 2592000000 202601310900 "
+	var lines string
+	for _, n := range strings.Fields(kept) {
+		lines += `{"timestamp":` + n + "}\n"
+	}
+	code, _, errs := typed(t, "", "produce", "orders", "--input", "jsonl", fileWith(t, lines))
+	require.Zero(t, code, errs)
+	require.NotContains(t, errs, "is read as")
+	require.Equal(t, kept, succeeds(t, "consume", "orders", "-e", "-f", "%T "))
+
+	seconds := fileWith(t, `{"timestamp":1769850000}`+"\n"+`{"timestamp":1769850001}`)
+	_, _, errs = typed(t, "", "produce", "orders", "--input", "jsonl", seconds)
+	require.Equal(t, 1, strings.Count(errs, "is read as"), errs)
+	require.Contains(t, errs, "the timestamp 1769850000 is read as seconds since 1970 (2026-01-31T09:00:00Z)")
 }

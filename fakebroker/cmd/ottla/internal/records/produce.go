@@ -64,6 +64,7 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 			return err
 		}
 		parser.maxRecord = s.Producer.MaxRequestSize
+		parser.stderr, parser.latestSecond = io.Err, time.Now().AddDate(1, 0, 0).Unix()
 		inputs, err := openInputs(c.Files, io, parser)
 		if err != nil {
 			return err

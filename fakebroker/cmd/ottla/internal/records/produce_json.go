@@ -8,13 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -56,7 +54,7 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 		rec.Headers = append(rec.Headers, producer.Header{Key: string(name), Value: value})
 	}
 	if in.Timestamp != nil {
-		rec.Timestamp = timestampOf(int64(*in.Timestamp), in.Offset != nil)
+		rec.Timestamp = p.timestampOf(int64(*in.Timestamp), in.Offset != nil)
 	}
 	if in.Partition != nil && !p.cmd.Repartition {
 		if *in.Partition != wholeNumber(int32(*in.Partition)) {
@@ -67,14 +65,30 @@ func (p *recordParser) recordFromJSON(object []byte) (rec producer.Record, err e
 	return rec, nil
 }
 
-// timestampOf reads a number as the flags for times do, so it may be seconds. A record with an offset comes from
-// consume, and keeps its milliseconds however odd they are. So does a number that gives no likely year.
-func timestampOf(n int64, consumed bool) time.Time {
-	plainMilliseconds := n >= 1e12 && n < 1e13
-	if !consumed && !plainMilliseconds {
-		if t, err := when.Time(strconv.FormatInt(n, 10), time.Now()); err == nil {
-			return t
+// firstRecentSecond is the start of 2020. Smaller timestamps stay milliseconds: tests use such event times.
+const firstRecentSecond = 1_577_836_800
+
+// timestampOf reads milliseconds, unless another unit gives a time from 2020 to a year from now. It says so once. A
+// record with an offset comes from consume, and keeps its milliseconds however odd they are.
+func (p *recordParser) timestampOf(n int64, consumed bool) time.Time {
+	if consumed {
+		return time.UnixMilli(n)
+	}
+	for _, unit := range []struct {
+		name      string
+		perSecond int64
+	}{{"seconds", 1}, {"microseconds", 1e6}, {"nanoseconds", 1e9}} {
+		seconds := n / unit.perSecond
+		if seconds < firstRecentSecond || seconds > p.latestSecond {
+			continue
 		}
+		t := time.Unix(seconds, n%unit.perSecond*(1e9/unit.perSecond))
+		if !p.notedUnit {
+			p.notedUnit = true
+			fmt.Fprintf(p.stderr, "ottla: the timestamp %d is read as %s since 1970 (%s), and so are others like it\n",
+				n, unit.name, t.UTC().Format(time.RFC3339))
+		}
+		return t
 	}
 	return time.UnixMilli(n)
 }

@@ -20,6 +20,10 @@ type recordParser struct {
 	headers    []producer.Header
 	key, value *seam.Frame // nil for a side without a schema
 	maxRecord  int         // max.request.size
+
+	stderr       io.Writer
+	latestSecond int64 // the last timestamp that is read as seconds; fixed, so that both passes over a file agree
+	notedUnit    bool  // a timestamp in another unit has been reported
 }
 
 // jsonGrowth is how many times longer than its record a line of JSON may be. An escape has six bytes for one, and
