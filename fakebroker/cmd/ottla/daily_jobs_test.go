@@ -73,6 +73,26 @@ func TestReassignSpreadsLeadersAndReadsKafkasJSON(t *testing.T) {
 		fileWith(t, entry(`"partition":7,"replicas":[1]`))), "has no partition 7")
 }
 
+func TestReassignChecksItsPlanAndExportsTheWayBack(t *testing.T) {
+	k := startBroker(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1), fakebroker.Topic("_schemas", 1))
+	require.Contains(t, fails(t, cli.ExitUsage, "topics", "reassign", "orders", "--to", "1,2,1"), "broker 1 twice")
+	for line, say := range map[string]string{
+		"orders --to 1,9": "warning: broker 9 is not running",
+		"_schemas --to 1": "warning: _schemas holds all schemas",
+	} {
+		_, _, errs := typed(t, "", strings.Fields("topics reassign "+line)...)
+		require.Contains(t, errs, say)
+	}
+
+	succeeds(t, "topics", "reassign", "orders", "--to", "1,2", "-y", "--wait")
+	require.NoError(t, k.Stop(t.Context(), 3)) // so that a move stays under way
+	t.Setenv("OTTLA_BOOTSTRAP", k.Addrs()[0])
+	succeeds(t, "topics", "reassign", "orders", "--to", "1,3", "-y")
+	_, out, errs := typed(t, "", "topics", "reassign", "orders", "--export")
+	require.JSONEq(t, `{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2]}]}`, out)
+	require.Contains(t, errs, "1 partition still moving")
+}
+
 func TestVersionsAndCompatibilityOfASubject(t *testing.T) {
 	startBroker(t)
 	startRegistry(t)

@@ -19,7 +19,7 @@ import (
 type Change struct {
 	Configs    []admin.ConfigChange // of topics and brokers; each sets or deletes a value
 	Partitions []admin.MorePartitions
-	Writes     []string // topics that are created, or get records
+	Writes     []string // topics that are created or moved, or get records
 	Deletes    []string // topics that are deleted, or lose records
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
 )
 
 // reassignCmd moves partitions between brokers.
@@ -36,6 +37,11 @@ func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.Spread && len(c.To) == 0 && c.FromFile == "" {
 		return cli.UsageError(errors.New("topics reassign: --spread needs --to or --from-file"))
 	}
+	for i, id := range c.To {
+		if slices.Contains(c.To[:i], id) {
+			return cli.UsageError(fmt.Errorf("topics reassign: --to names broker %d twice", id))
+		}
+	}
 	var fromFile []move
 	if c.FromFile != "" {
 		var err error
@@ -53,8 +59,10 @@ func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 			return err
 		}
 		if c.Export {
-			_, err := fmt.Fprintf(io.Out, "%s\n", cli.JSON(fileOf(moves)))
-			return err
+			return export(ctx, io, s, moves)
+		}
+		if !c.Cancel {
+			warnOfMoves(ctx, io, s, moves)
 		}
 		return c.apply(ctx, io, s, moves, now)
 	})
@@ -84,6 +92,53 @@ func (c *reassignCmd) plan(ctx context.Context, s *cli.Session,
 		spreadLeaders(moves)
 	}
 	return moves, now, nil
+}
+
+// export prints the replicas as a file. A partition that is moving has its old and new ones, and gets the old ones.
+func export(ctx context.Context, io cli.Streams, s *cli.Session, moves []move) error {
+	running, err := s.Admin.ListReassignments(ctx)
+	if err != nil {
+		fmt.Fprintf(io.Err, "ottla: warning: a partition that is moving is saved with its old and new replicas: %v\n", err)
+	}
+	before := map[admin.TopicPartition][]int32{}
+	for _, r := range running {
+		before[r.TopicPartition] = slices.DeleteFunc(r.Replicas, func(id int32) bool {
+			return slices.Contains(r.Adding, id)
+		})
+	}
+	moving := 0
+	for i, m := range moves {
+		if replicas, ok := before[m.TopicPartition]; ok {
+			moves[i].replicas = replicas
+			moving++
+		}
+	}
+	if moving > 0 {
+		fmt.Fprintf(io.Err, "ottla: %s still moving: the file has the replicas from before the move, "+
+			"maybe in another order\n", cli.Count(moving, "partition"))
+	}
+	_, err = fmt.Fprintf(io.Out, "%s\n", cli.JSON(fileOf(moves)))
+	return err
+}
+
+// warnOfMoves warns of internal topics and of brokers that the metadata lacks. Such a broker may only be down.
+func warnOfMoves(ctx context.Context, io cli.Streams, s *cli.Session, moves []move) {
+	var change loss.Change
+	seen := map[int32]bool{}
+	for _, n := range s.Client.Topology().Nodes() {
+		seen[n.ID] = true
+	}
+	for _, m := range moves {
+		change.Writes = append(change.Writes, m.Topic)
+		for _, id := range m.replicas {
+			if !seen[id] {
+				seen[id] = true
+				fmt.Fprintf(io.Err, "ottla: warning: broker %d is not running: the cluster refuses the move if it has "+
+					"no such broker, and otherwise waits for it; see 'ottla brokers list'\n", id)
+			}
+		}
+	}
+	s.WarnOf(ctx, io, change)
 }
 
 // apply prints the moves, and starts or cancels them with --execute.
