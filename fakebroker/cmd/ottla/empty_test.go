@@ -57,7 +57,10 @@ var harmlessLines = map[string]string{
 
 // takesEmpty are the flags that the manual lists. 'dev' also takes those of 'serve'.
 var takesEmpty = map[string]string{
-	"produce": "key acks compression", "consume": "format key-separator isolation ack",
+	"produce":   "key acks compression key-message value-message",
+	"consume":   "format key-separator isolation ack group share-group partition topic",
+	"acls list": "principal", "groups lag": "topic", "txns hanging": "topic", "quotas list": "user client ip",
+	"doctor": "read write", "registry check": "subject type",
 	"groups list": "state type protocol", "txns list": "state producer-id longer-than pattern",
 	"profiles set": "registry", "test": "run", "console": "token", "serve": "topic profile metrics cluster-id",
 	"dev": "topic profile metrics cluster-id token listen secrets", "kafka-client-metrics": "interval metrics match",
@@ -122,6 +125,9 @@ func TestEveryEmptyValueIsRefusedOrListed(t *testing.T) {
 	forEachCommand(t, func(name string, node *kong.Node, rest []string) {
 		command := strings.Fields(name)
 		for i := range node.Positional {
+			if name == "acls list" { // its argument is a filter
+				continue
+			}
 			filler := slices.Repeat([]string{"1"}, i)
 			refused("", command, filler, []string{""}, rest)
 			if node.Positional[i].Target.Type().String() != "int32" && !node.Positional[i].IsMap() {
@@ -166,7 +172,17 @@ func TestAnEmptyValueThatIsHarmlessStays(t *testing.T) {
 	require.Contains(t, succeeds(t, "topics", "list", "-b", "", "--command-config", file), "orders")
 	require.Equal(t, "a\nb\n", succeeds(t, "consume", "orders", "-e", "-K", "", "-r", ""))
 	require.Contains(t, succeeds(t, "groups", "list", "--state", ""), "billing")
-	require.Contains(t, fails(t, cli.ExitUsage, "groups", "lag", "-t", ","), "--topic is empty")
+	require.Contains(t, fails(t, cli.ExitUsage, "txns", "abort", "--hanging", "--topic", ","), "--topic is empty")
+	for _, line := range []string{"acls list", "acls list --principal", "groups lag -t", "txns hanging --topic",
+		"quotas list --user", "consume orders -e -g", "consume orders -e --share-group", "consume orders -e -p",
+		"registry check orders-value.avsc --subject"} {
+		words := strings.Fields(line)
+		without := words
+		if strings.HasPrefix(words[len(words)-1], "-") {
+			without = words[:len(words)-1]
+		}
+		require.Equal(t, succeeds(t, without...), succeeds(t, append(words, "")...), line)
+	}
 	require.Contains(t, fails(t, cli.ExitUsage, "topics", "list", "-X", "bootstrap.servers="), "is empty")
 	require.Contains(t, fails(t, cli.ExitUsage, "topics", "delete", "payments", "", "-y"), "<topic> is empty")
 	require.Contains(t, fails(t, cli.ExitUsage, "topics", "delete", "payments", "-yb", ""), "is empty")

@@ -8,21 +8,29 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// mayBeEmpty lists, by command, the flags that take an empty value. Everywhere else an empty value is refused: it is
+// mayBeEmpty lists, by command, the flags and <arguments> that take an empty value. Everywhere else it is refused: it is
 // usually an unset variable of a script, and most filters would read it as "all".
 //
 // A key that ends with a flag applies only if the line has that flag.
 var mayBeEmpty = map[string]string{
 	// Empty is a value, or means "not set" without harm.
-	"produce":      "key acks compression",
-	"consume":      "format key-separator isolation ack",
-	"groups list":  "state type protocol",
-	"txns list":    "state producer-id longer-than pattern",
+	"produce":      "key acks compression key-message value-message",
 	"profiles set": "registry",
 	"test":         "run",
 	"console":      "token",
 	"serve":        "topic profile metrics cluster-id",
 	"dev":          "topic profile metrics cluster-id token listen secrets",
+
+	// These lines only read, so "not set" does no harm.
+	"consume":        "format key-separator isolation ack group share-group partition topic",
+	"acls list":      "<resource> principal",
+	"doctor":         "config read write",
+	"groups lag":     "topic",
+	"groups list":    "state type protocol",
+	"quotas list":    "user client ip",
+	"registry check": "subject type",
+	"txns hanging":   "topic",
+	"txns list":      "state producer-id longer-than pattern",
 
 	// Apache Kafka's tools take these.
 	"kafka-acls --list":               "topic group transactional-id delegation-token user-principal",
@@ -46,7 +54,9 @@ func RefuseEmpty(line *kong.Context) error {
 		start = end
 		switch {
 		case step.Positional != nil && slices.Contains(words, ""):
-			return emptyError("<" + step.Positional.Name + ">")
+			if name := "<" + step.Positional.Name + ">"; !takesEmpty(line, name) {
+				return emptyError(name)
+			}
 		case step.Flag != nil && hasEmptyValue(step.Flag, words) && !takesEmpty(line, step.Flag.Name):
 			return emptyError("--" + step.Flag.Name)
 		}
