@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"io"
+	"net/http"
 	"os"
 	"regexp"
 	"strings"
@@ -10,11 +11,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -99,6 +104,82 @@ func TestACommandThatWaitsSaysWhy(t *testing.T) {
 				cli.Streams{Out: io.Discard, Err: &errs, Dial: k.DialContext})
 			require.Contains(t, errs.String(), c.say, c.line)
 			require.Equal(t, min(len(c.say), 1), strings.Count(errs.String(), "ottla: still"), "%s: %s", c.line, &errs)
+		})
+	}
+}
+
+func TestARequestThatGetsNowhereIsReported(t *testing.T) {
+	create, produce := new(message.CreateTopicsRequest).Key(), new(message.ProduceRequest).Key()
+	for _, c := range []struct {
+		line string
+		rule fault.Rule
+		say  string
+	}{
+		{"produce orders", fault.On(produce).Error(errcode.NotEnoughReplicas), "min.insync.replicas"},
+		{"produce orders", fault.On(produce).Delay(time.Minute), "still waiting for a response"},
+		{"topics create new", fault.On(create).Delay(time.Minute), "still waiting for a response"},
+		{"topics create new", fault.On(create).Error(errcode.NotController), "still retrying CreateTopics"},
+		{"produce orders", fault.On(create).Delay(time.Minute), ""}, // it waits only for its input
+		{"produce orders --acks 0", fault.On(create).Delay(time.Minute), ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.User("ann", "secret-of-ann"))
+			k.Inject(c.rule)
+			ctx, cancel := context.WithTimeout(t.Context(), 12*time.Second)
+			defer cancel()
+			open, keyboard := io.Pipe()
+			defer keyboard.Close()
+			var errs wiretest.Log
+			run(ctx, append(strings.Fields(c.line), "-b", k.Addrs()[0], "-F", fileWith(t, brokerLogin("ann"))),
+				cli.Streams{In: io.MultiReader(strings.NewReader("first line\n"), open), Out: io.Discard, Err: &errs,
+					Dial: k.DialContext})
+			assert.Contains(t, errs.String(), c.say, c.line)
+			assert.Equal(t, min(len(c.say), 1), strings.Count(errs.String(), "ottla: still"), "%s: %s", c.line, &errs)
+		})
+	}
+}
+
+// slowRegistry responds after eight seconds, with JSON that is not a registry's.
+type slowRegistry struct{}
+
+func (slowRegistry) RoundTrip(*http.Request) (*http.Response, error) {
+	time.Sleep(8 * time.Second)
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`"hello"`))}, nil
+}
+
+func TestASlowAndStrangeRegistryIsReported(t *testing.T) {
+	for _, line := range []string{"registry compatibility s", "produce orders --value-schema latest -b BROKER",
+		"consume orders -e --decode -b BROKER"} {
+		synctest.Test(t, func(t *testing.T) {
+			k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
+			var errs wiretest.Log
+			std := cli.Streams{In: strings.NewReader("\x00\x00\x00\x00\x01a"), Out: io.Discard, Err: &errs,
+				Dial: k.DialContext, Transport: slowRegistry{}}
+			require.Zero(t, run(t.Context(), []string{"produce", "orders", "--input", "raw", "-b", k.Addrs()[0]}, std))
+			line = strings.Replace(line, "BROKER", k.Addrs()[0], 1)
+			run(t.Context(), append(strings.Fields(line), "-r", "http://registry.invalid"), std)
+			assert.Contains(t, errs.String(), "still waiting for the schema registry", line)
+			assert.Contains(t, errs.String(), "is that the URL of a schema registry?", line)
+			assert.NotContains(t, errs.String(), "unmarshal", line)
+		})
+	}
+}
+
+func TestCommandsSayThatTheyWaitWhileMostBrokersAreDown(t *testing.T) {
+	for _, line := range []string{"produce orders -p 0", "topics create new",
+		"topics alter orders -c retention.ms=30 --dry-run"} {
+		synctest.Test(t, func(t *testing.T) {
+			k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 1),
+				fakebroker.Config("min.insync.replicas", "2"))
+			require.NoError(t, k.MoveLeader(t.Context(), "orders", 0, 1))
+			address := k.Addrs()[0]
+			require.NoError(t, k.Kill(t.Context(), 2, 3))
+			ctx, cancel := context.WithTimeout(t.Context(), 16*time.Second)
+			defer cancel()
+			var errs wiretest.Log
+			run(ctx, append(strings.Fields(line), "-b", address),
+				cli.Streams{In: strings.NewReader("a line\n"), Out: io.Discard, Err: &errs, Dial: k.DialContext})
+			assert.Contains(t, errs.String(), "ottla: still", line)
 		})
 	}
 }

@@ -51,6 +51,8 @@ var goAdvice = []string{
 
 var (
 	inGo = lazy.Regexp(` \(in Go: [^)]*\)`)
+	// otherJSON matches the error of encoding/json for a registry's response. It names Go types.
+	otherJSON = lazy.Regexp(`(the body is not the expected JSON): .*`)
 	// goOnly matches the end of a line that tells a Go program how to replace a Java class or a setting.
 	goOnly = lazy.Regexp(`(?m)[;:] (remove it, or )?(pass|implement|write an?|use|see|here see|give tokens) [^\n;]*` +
 		`(\b(client|sasl|tls|serde|producer|consumer|partition)\.[A-Z]|\bNewTyped\b).*$`)
@@ -59,5 +61,6 @@ var (
 // WithoutGo replaces the advice for Go programs in a message.
 func WithoutGo(message string) string {
 	message = strings.NewReplacer(goAdvice...).Replace(inGo().ReplaceAllString(message, ""))
+	message = otherJSON().ReplaceAllString(message, "$1: is that the URL of a schema registry?")
 	return goOnly().ReplaceAllString(message, "; ottla cannot use it: remove it")
 }

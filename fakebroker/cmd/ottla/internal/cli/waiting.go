@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -32,6 +33,7 @@ type trafficWatch struct {
 	client.NopObserver
 	mu   sync.Mutex
 	seen traffic
+	all  totals
 }
 
 // Connected implements client.Observer.
@@ -45,11 +47,14 @@ func (w *trafficWatch) Connected(e client.ConnectEvent) {
 func (w *trafficWatch) Requested(e client.RequestEvent) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.all.ended++
 	switch {
 	case e.Key == new(message.FindCoordinatorRequest).Key():
 		w.seen.coordinator++
 	case e.Err == nil && e.Key != new(message.MetadataRequest).Key():
 		w.seen.work++
+		w.all.worked++
+		w.all.lastKey = e.Key
 	}
 }
 
@@ -57,6 +62,12 @@ func (w *trafficWatch) last() (addr string, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.seen.failedAddr, w.seen.failure
+}
+
+func (w *trafficWatch) totals() totals {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.all
 }
 
 func (w *trafficWatch) take() traffic {
@@ -93,13 +104,35 @@ func (s *Session) waitReason(seen traffic) string {
 	return ""
 }
 
-// reportWaits prints why the session waits, until stop is called.
+// RegistryWait is the reason of a command that waits for a schema registry.
+const RegistryWait = "still waiting for the schema registry: it is slow, cannot be reached, or waits for its brokers"
+
+// ReportRegistryWait says that the command waits for the registry, if stop is not called within a few seconds.
+func ReportRegistryWait(stderr io.Writer) (stop func()) {
+	return report(context.Background(), stderr, waitInterval, func() string { return RegistryWait })
+}
+
+// reportWaits prints why the session waits, until stop is called. Without a known cause it describes the stall.
 func (s *Session) reportWaits(ctx context.Context, stderr io.Writer) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
 	s.traffic.take()
+	var requests stall
+	looks := 0
+	return report(ctx, stderr, waitInterval/looksPerInterval, func() string {
+		requests.look(s.traffic.totals(), s.Client.Metrics())
+		looks++
+		if looks%looksPerInterval != 0 {
+			return ""
+		}
+		return cmp.Or(s.waitReason(s.traffic.take()), requests.reason())
+	})
+}
+
+// report asks for a reason to wait once in each period, until stop is called. It prints new reasons, and reminders.
+func report(ctx context.Context, stderr io.Writer, period time.Duration, ask func() string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { // ends with stop
-		ticker := time.NewTicker(waitInterval)
+		ticker := time.NewTicker(period)
 		defer ticker.Stop()
 		printed, at := "", time.Time{}
 		for {
@@ -107,7 +140,7 @@ func (s *Session) reportWaits(ctx context.Context, stderr io.Writer) (stop func(
 			case <-ctx.Done():
 				return
 			case now := <-ticker.C:
-				reason := s.waitReason(s.traffic.take())
+				reason := ask()
 				isDue := reason != printed || now.Sub(at) >= waitReminder
 				if reason != "" && isDue {
 					fmt.Fprintf(stderr, "ottla: %s\n", WithoutGo(reason))

@@ -117,7 +117,7 @@ func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where startPo
 		if err != nil {
 			return cli.UsageError(err)
 		}
-		s.ExplainWait(func() string { return c.waitReason(r.Health()) })
+		s.ExplainWait(func() string { return cmp.Or(show.decoder.waitReason(), c.waitReason(r.Health())) })
 		err = c.read(ctx, r, show)
 		if ended := show.end(); err == nil {
 			err = ended

@@ -9,11 +9,14 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
@@ -65,6 +68,15 @@ type decoder struct {
 	stderr  io.Writer
 	suggest bool // say once that --decode exists, when a value seems to need it
 	failed  int
+	began   atomic.Int64 // Unix milliseconds at which the running call of decodeSide began, or 0
+}
+
+// waitReason returns why decode does not return, or "". Another goroutine may call it.
+func (d *decoder) waitReason() string {
+	if began := d.began.Load(); began != 0 && time.Since(time.UnixMilli(began)) >= cli.NoticeDelay {
+		return cli.RegistryWait
+	}
+	return ""
 }
 
 // decode keeps the bytes of a side that does not fit its schema, so that one poison pill does not hide the other
@@ -90,6 +102,8 @@ func beginsWithSchemaID(data []byte) bool {
 }
 
 func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schemajson.Side, to *decodedSide) error {
+	d.began.Store(time.Now().UnixMilli())
+	defer d.began.Store(0)
 	data, frame, err := schemajson.Decode(ctx, d.schemas, r.Topic, side, to.data, r.Headers)
 	switch {
 	case err == nil && frame == nil:

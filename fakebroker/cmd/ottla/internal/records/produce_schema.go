@@ -87,6 +87,7 @@ func (f *schemaFlags) frames(ctx context.Context, c *cli.Connection, io cli.Stre
 		return nil, nil, err
 	}
 	defer connection.Close()
+	defer cli.ReportRegistryWait(io.Err)()
 	lookUp := func(side schemajson.Side) (*seam.Frame, error) {
 		choice, ok := f.choice(topic, side)
 		if !ok {

@@ -46,6 +46,7 @@ func (a *registryAddress) withRegistry(io cli.Streams, work func(*serde.Registry
 		return err
 	}
 	defer r.Close()
+	defer cli.ReportRegistryWait(io.Err)()
 	err = work(r)
 	if e, ok := errors.AsType[*serde.Error](err); (ok && e.Status == 0) || errors.Is(err, seam.ErrUnreachable) {
 		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("%w\nottla: is it running? 'ottla registry serve' starts one. "+
