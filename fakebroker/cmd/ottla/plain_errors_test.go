@@ -174,6 +174,7 @@ func TestCommandsSayThatTheyWaitWhileMostBrokersAreDown(t *testing.T) {
 			require.NoError(t, k.MoveLeader(t.Context(), "orders", 0, 1))
 			address := k.Addrs()[0]
 			require.NoError(t, k.Kill(t.Context(), 2, 3))
+			time.Sleep(30 * time.Second) // until the controller has stepped down
 			ctx, cancel := context.WithTimeout(t.Context(), 16*time.Second)
 			defer cancel()
 			var errs wiretest.Log
