@@ -74,6 +74,7 @@ func MaxUnacknowledged(records int) Option { return func(c *Config) { c.MaxUnack
 // With Group:
 //   - Commits stop at the first record of a partition that is not accepted or rejected.
 //   - A partition is paused while it is MaxUnacknowledged records ahead of that one.
+//   - Partitions take turns, and so do new and released records.
 //   - A rebalance waits for the open deliveries of its partitions, up to DrainTimeout; see Delivery.Context.
 //   - A delivery that stays open for MaxPollInterval is a stall; see StallPolicy.
 //   - Errors of partitions come as in Records. With UntilEnd, the loop ends when all records are accepted or rejected.

@@ -2,7 +2,6 @@ package pump
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
@@ -43,12 +42,13 @@ type deliverer[T any] struct {
 	// These are protected by Group.Mu.
 	pump      *Pump[T]
 	shared    streak.Shared[T]
-	ready     []*deliveryTracker[T] // may have a record to deliver; served round robin
-	reading   bool                  // a call works the pump
-	interrupt context.CancelFunc    // ends that call's wait for the reader; nil if it does not wait
-	changed   wait.Signal           // wakes the other calls
-	taken     T                     // a place for the record that is being delivered, so that it need not be on the heap
-	rejected  wait.Every            // limits the warnings about rejected records
+	turns     turns[T]
+	lookAhead bool               // read all that is fetched before the next delivery, so that each partition gets in line
+	reading   bool               // a call works the pump
+	interrupt context.CancelFunc // ends that call's wait for the reader; nil if it does not wait
+	changed   wait.Signal        // wakes the other calls
+	taken     T                  // a place for the record that is being delivered, so that it need not be on the heap
+	rejected  wait.Every         // limits the warnings about rejected records
 }
 
 // Begin registers a call. The first one takes the reader, and installs the pump unless that is done.
@@ -104,7 +104,7 @@ func (d *deliverer[T]) install() error {
 func (d *deliverer[T]) remove() {
 	if d.pump != nil {
 		d.g.Uninstall()
-		d.pump, d.ready = nil, nil
+		d.pump, d.turns = nil, turns[T]{}
 	}
 }
 
@@ -115,11 +115,14 @@ func (d *deliverer[T]) Take(ctx context.Context, n int, add func(*T, Handle)) (*
 	for dry, got := false, 0; ; {
 		var failed *fetch.Failed
 		var err error
-		if ctx.Err() == nil {
-			got += d.collect(n-got, add)
+		if ctx.Err() == nil && !d.mustLookAhead() {
+			for got < n && d.turns.deliver(add, dry || d.reading) {
+				got++
+			}
 		}
 		switch some := got > 0; {
 		case some && (got == n || dry || d.reading || ctx.Err() != nil):
+			d.noteBacklog()
 			g.Mu.Unlock()
 			return nil, nil
 		case ctx.Err() != nil:
@@ -131,7 +134,7 @@ func (d *deliverer[T]) Take(ctx context.Context, n int, add func(*T, Handle)) (*
 		case d.reading:
 			_ = d.changed.Wait(ctx, &g.Mu) // the next round checks ctx
 		default:
-			dry, failed, err = d.read(ctx, !some)
+			dry, failed, err = d.read(ctx, some)
 		}
 		if failed != nil || err != nil {
 			g.Mu.Unlock()
@@ -140,25 +143,19 @@ func (d *deliverer[T]) Take(ctx context.Context, n int, add func(*T, Handle)) (*
 	}
 }
 
-// collect delivers up to n records that may be delivered now, and returns their number.
-func (d *deliverer[T]) collect(n int, add func(*T, Handle)) (got int) {
-	for got < n && len(d.ready) > 0 {
-		t := d.ready[0]
-		if t.deliverable() {
-			t.deliver(add)
-			got++
-			continue
-		}
-		t.queued = false
-		d.ready = slices.Delete(d.ready, 0, 1)
-	}
-	return got
-}
+func (d *deliverer[T]) mustLookAhead() bool { return d.lookAhead && !d.reading && d.pump != nil }
 
-// read works the pump once. With block it waits for records, or until one comes again; without it, it leaves errors for
-// the next call. dry means that it has found no records. g.Mu is held, except while it reads.
-func (d *deliverer[T]) read(ctx context.Context, block bool) (dry bool, failed *fetch.Failed, err error) {
+// noteBacklog tells the driver whether new records wait for the application. If so, looking ahead must not lift the
+// bound on fetching.
+func (d *deliverer[T]) noteBacklog() { d.g.Config.Driver.SetBusy(d.turns.fresh.first != nil) }
+
+// read works the pump once. If there is nothing to deliver, it waits for records, or until one comes again. some says
+// that the call has records already, so errors are left for the next call. dry means that it has found no records. g.Mu
+// is held, except while it reads.
+func (d *deliverer[T]) read(ctx context.Context, some bool) (dry bool, failed *fetch.Failed, err error) {
 	g, p := d.g, d.pump
+	block := !some && !d.turns.anyFresh() && !d.turns.anyReleased()
+	d.noteBacklog()
 	waiting, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	d.reading, d.interrupt = true, interrupt
@@ -172,7 +169,7 @@ func (d *deliverer[T]) read(ctx context.Context, block bool) (dry bool, failed *
 		switch {
 		case !dry:
 			p.Offer(batch, d.room(batch))
-		case !block:
+		case some:
 			if failed != nil {
 				g.Config.Reader.PutBack(failed)
 			}
@@ -184,6 +181,9 @@ func (d *deliverer[T]) read(ctx context.Context, block bool) (dry bool, failed *
 		}
 	}()
 	g.Mu.Lock()
+	if dry {
+		d.lookAhead = false
+	}
 	return dry, failed, err
 }
 
@@ -207,11 +207,11 @@ func (d *deliverer[T]) room(batch *fetch.Reading) int {
 
 // schedule queues a claim that may have a record to deliver, and wakes the calls that wait.
 func (d *deliverer[T]) schedule(t *deliveryTracker[T]) {
-	if t.queued || !t.deliverable() {
+	fresh := t.hasFresh() && d.turns.fresh.join(&t.inFresh)
+	released := t.hasReleased() && d.turns.released.join(&t.inReleased)
+	if !fresh && !released {
 		return
 	}
-	t.queued = true
-	d.ready = append(d.ready, t)
 	d.changed.Notify()
 	if d.interrupt != nil {
 		d.interrupt()
@@ -219,7 +219,8 @@ func (d *deliverer[T]) schedule(t *deliveryTracker[T]) {
 }
 
 func (d *deliverer[T]) Track(cl *claims.Claim) Tracker[T] {
-	t := &deliveryTracker[T]{d: d, releases: map[uint64]int{}}
+	t := &deliveryTracker[T]{d: d, releases: map[uint64]release{}}
+	t.inFresh.tracker, t.inReleased.tracker = t, t
 	t.Work = streak.NewWork(cl.Done(), false, &d.shared)
 	return t
 }
@@ -229,6 +230,7 @@ func (d *deliverer[T]) BufferLimits() (records, bytes int) {
 }
 
 func (d *deliverer[T]) Check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
+	d.lookAhead = d.turns.anyFresh() // a slow application would otherwise stay with one partition for a whole fetch
 	var found *claims.Stall
 	for _, t := range TrackersOf[*deliveryTracker[T]](d.g) {
 		if t.resting() {

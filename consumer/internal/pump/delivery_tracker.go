@@ -40,12 +40,20 @@ func (h Handle) Count() int { return h.Ticket.releases + 1 }
 type deliveryTracker[T any] struct {
 	Buffer[T]
 	d        *deliverer[T]
-	releases map[uint64]int // how often an unfinished record was released, by its sequence; most have no entry
-	queued   bool           // the claim is in deliverer.ready
-	taken    uint64         // one more than the highest sequence that was delivered
+	releases map[uint64]release // of unfinished records, by their sequence; most have no entry
+	due      []uint64           // released records whose backoff has passed, in that order
+	taken    uint64             // one more than the highest sequence that was delivered
+
+	inFresh, inReleased place[T]
 
 	oldest Ticket    // the oldest record at the last check
 	since  time.Time // since when that delivery has been open; zero if there was none
+}
+
+// release is the history of a record that was released.
+type release struct {
+	count   int
+	waiting bool // it has not been delivered again yet
 }
 
 func (t *deliveryTracker[T]) Add(list []T, _, _ int) {
@@ -69,19 +77,32 @@ func (t *deliveryTracker[T]) Status() claims.Status {
 func (t *deliveryTracker[T]) Reset() {
 	t.Buffer.Reset()
 	clear(t.releases)
+	t.due = nil
 }
 
-func (t *deliveryTracker[T]) deliverable() bool {
-	return t.Work.Ready() && !t.Paused && t.Reading() && t.Active()
+func (t *deliveryTracker[T]) delivering() bool  { return !t.Paused && t.Reading() && t.Active() }
+func (t *deliveryTracker[T]) hasFresh() bool    { return t.Work.Ready() && t.delivering() }
+func (t *deliveryTracker[T]) hasReleased() bool { return len(t.due) > 0 && t.delivering() }
+
+// deliverReleased opens the released record that has been due longest, and returns how often it was released.
+func (t *deliveryTracker[T]) deliverReleased(add func(*T, Handle)) int {
+	seq := t.due[0]
+	t.due = t.due[1:]
+	r := t.releases[seq]
+	r.waiting = false
+	t.releases[seq] = r
+	t.Work.Again(seq) // it is older than all new records
+	t.deliver(add)
+	return r.count
 }
 
-// deliver opens the oldest record that waits. The tracker is deliverable.
+// deliver opens the oldest record that its work has ready.
 func (t *deliveryTracker[T]) deliver(add func(*T, Handle)) {
 	job, _ := t.Work.Take()
 	t.taken = max(t.taken, job.Seq+1)
 	item := &t.d.taken
 	*item = job.Item
-	add(item, Handle{t, Ticket{seq: job.Seq, releases: t.releases[job.Seq], offset: t.from.offsetOf(item)}})
+	add(item, Handle{t, Ticket{seq: job.Seq, releases: t.releases[job.Seq].count, offset: t.from.offsetOf(item)}})
 	var none T
 	*item = none
 }
@@ -93,7 +114,7 @@ func (t *deliveryTracker[T]) Acknowledge(at Ticket, kind machine.AnswerKind) {
 	g := t.Group
 	g.Ticks.Add(1)
 	g.Mu.Lock()
-	counted := t.Active() && t.releases[at.seq] == at.releases && t.apply(at, kind)
+	counted := t.Active() && t.releases[at.seq].count == at.releases && t.apply(at, kind)
 	warn := counted && kind == machine.Reject && t.d.rejected.Due(time.Now(), time.Minute)
 	g.Mu.Unlock()
 	if warn {
@@ -135,23 +156,28 @@ func (t *deliveryTracker[T]) apply(at Ticket, kind machine.AnswerKind) bool {
 
 // deliverAgain makes a released record deliverable after the default backoff of Run.
 func (t *deliveryTracker[T]) deliverAgain(seq uint64) {
-	t.releases[seq]++
+	r := t.releases[seq]
+	r.count++
+	r.waiting = true
+	t.releases[seq] = r
 	seam.MeterOf(t.Group.Config.Client).RecordRetries.Add(1)
 	backoff := clientmachine.Backoff{First: retry.DefaultBackoff, Most: retry.DefaultBackoffMax}
-	time.AfterFunc(wait.Backoff(backoff, t.releases[seq], 0), func() {
+	time.AfterFunc(wait.Backoff(backoff, r.count, 0), func() {
 		t.Group.Mu.Lock()
 		defer t.Group.Mu.Unlock()
-		t.Work.Again(seq)
-		t.d.schedule(t)
+		if t.Work.Has(seq) { // not after a seek
+			t.due = append(t.due, seq)
+			t.d.schedule(t)
+		}
 	})
 }
 
 // stalled reports the oldest delivery if it has been open for limit.
 func (t *deliveryTracker[T]) stalled(now time.Time, limit time.Duration) *claims.Stall {
 	first, ok := t.Work.First()
-	at := Ticket{seq: first.Seq, releases: t.releases[first.Seq], offset: t.from.offsetOf(&first.Item)}
+	at := Ticket{seq: first.Seq, releases: t.releases[first.Seq].count, offset: t.from.offsetOf(&first.Item)}
 	switch {
-	case !ok || t.Work.Running() == 0:
+	case !ok || t.Work.Running() == 0 || t.releases[first.Seq].waiting:
 		t.since = time.Time{}
 	case t.since.IsZero() || at != t.oldest:
 		t.since = now
@@ -165,7 +191,7 @@ func (t *deliveryTracker[T]) stalled(now time.Time, limit time.Duration) *claims
 }
 
 func (t *deliveryTracker[T]) whyHeldBack(first uint64) string {
-	switch releases := t.releases[first]; {
+	switch releases := t.releases[first].count; {
 	case first >= t.taken:
 		return "" // the application has not requested it yet
 	case releases > 0:
