@@ -63,6 +63,9 @@ func (p *Producer) shutDown(ctx context.Context) error {
 		ctx = both
 	}
 	p.refuseRecords()
+	if deadline, ok := ctx.Deadline(); ok {
+		p.loop.control(func() { p.loop.closesAt = deadline })
+	}
 	flushed := p.Flush(ctx)
 	if flushed != nil {
 		done := make(chan struct{})

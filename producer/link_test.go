@@ -198,7 +198,7 @@ func TestABrokerThatKeepsRespondingCausesNoTimeout(t *testing.T) {
 }
 
 func TestAJobWithASlowBrokerIsDoneWhenCloseGivesUp(t *testing.T) {
-	for delay, records := range map[time.Duration]int{2 * time.Second: 5000, 5 * time.Second: 2000, 8 * time.Second: 500} {
+	for delay, records := range map[time.Duration]int{2 * time.Second: 5000, 5 * time.Second: 2000} {
 		synctest.Test(t, func(t *testing.T) {
 			k := distant(t, 1, 12, 0)
 			k.Inject(fault.Produce().Delay(delay))
@@ -207,6 +207,20 @@ func TestAJobWithASlowBrokerIsDoneWhenCloseGivesUp(t *testing.T) {
 			require.NoError(t, s.p.Close(), "each request takes %s", delay)
 		})
 	}
+}
+
+// Close has time for two requests. The first has one record, so that the others form one batch whatever the order of
+// goroutines.
+func TestCloseSendsTheRestAtOnceIfThereIsNoTimeToProbe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := distant(t, 1, 1, 0)
+		k.Inject(fault.Produce().Delay(12 * time.Second))
+		s := newStream(t, k)
+		s.submit(1, 100, func(_ int, r *producer.Record) { r.Value = make([]byte, 32<<10) })
+		time.Sleep(time.Second)
+		s.submit(200, 1000, nil)
+		require.NoError(t, s.p.Close())
+	})
 }
 
 // The batch is cut for the link, and its last piece has only the record of the Send.

@@ -49,6 +49,7 @@ type loop struct {
 	links     map[int32]*sizing.Link // by broker
 	held      []*part                // partitions that the machine wants sealed; see holdSeals
 	holdUntil time.Time
+	closesAt  time.Time // the deadline of Shutdown, if it was called with one
 }
 
 // inbox is the work of one iteration of the loop.
@@ -199,6 +200,9 @@ func (l *loop) processInbox() {
 		link.Measure(r.reply.Window)
 		l.p.backlog.Add(l.p.backlogFor(link) - before)
 		r.m.Window = link.Window
+		if !l.closesAt.IsZero() {
+			r.m.Window = link.WindowWithin(time.Until(l.closesAt), r.reply.Latency)
+		}
 		l.events = append(l.events, machine.Event{Kind: machine.Replied, Request: r.m})
 	}
 	l.step()

@@ -69,6 +69,8 @@ type Link struct {
 	// Only the producer's loop uses these.
 	Used   bool // a record was meant for the broker
 	Window int  // how many bytes may be in flight; zero until the link is measured
+
+	measured int // replies so far
 }
 
 // Measure applies the window of a reply.
@@ -78,6 +80,20 @@ func (l *Link) Measure(w seam.Window) {
 	}
 	l.near.Store(!w.Distant())
 	l.Window = w.Size(math.MaxInt)
+	l.measured++
+}
+
+// probes is how many requests it takes to tell a slow broker from a thin link.
+const probes = 3
+
+// WindowWithin returns the window for a producer that has only so much time left, after a response with that latency.
+// If the time is too short for the probes, the rest goes at once. That saves it from a slow broker. On a thin link it
+// takes as long as in pieces.
+func (l *Link) WindowWithin(left, latency time.Duration) int {
+	if l.Window > 0 && l.measured < probes && left < probes*latency {
+		return math.MaxInt32
+	}
+	return l.Window
 }
 
 // Full returns the size at which a new batch of the topic takes no more records. l may be nil.
