@@ -78,8 +78,11 @@ func RetryDelay(err error) time.Duration { return retry.Classify(err).Delay }
 var ErrNotTried = retry.ErrNotTried
 
 // BatchErrors is the error with which a handler of RunBatches says which records have failed, by their index in the
-// batch. If the handler has sorted the slice, that is the new index. All other records are done. So an empty
-// BatchErrors is a success. Each error may be ErrNotTried, or marked with Permanent, RetryAfter or Unavailable.
+// batch as the handler got it. All other records are done. So an empty BatchErrors is a success. Each error may be
+// ErrNotTried, or marked with Permanent, RetryAfter or Unavailable.
+//
+// If the handler has sorted the slice, an index may mean the record that was there before, or the one that is there now.
+// Then both come again, each in a call of its own, and no attempt is counted. Sort a copy to avoid that.
 type BatchErrors map[int]error
 
 // Error returns the number of errors, and the first one.

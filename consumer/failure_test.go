@@ -38,43 +38,52 @@ func problemsOf(c *consumer.Consumer) string { return strings.Join(c.Health().Pr
 
 func failAll(context.Context, consumer.Record) error { return errWrite }
 
-func TestBatchErrorsFollowABatchThatTheHandlerHasChanged(t *testing.T) {
-	bad := func(i int) error { return consumer.BatchErrors{i: consumer.Permanent(errWrite)} }
-	plain := func(f func([]consumer.Record) error) func(*consumer.Consumer) error {
-		return func(c *consumer.Consumer) error {
-			return c.RunBatches(context.Background(), func(_ context.Context, b []consumer.Record) error { return f(b) },
-				consumer.DeadLetter("dead"))
+// habits are handlers that change their batch, and name the records for which bad is true.
+func habits[T any](bad func(T) bool) map[string]func([]T) error {
+	note := func(b []T) error {
+		failed := consumer.BatchErrors{}
+		for i, r := range b {
+			if bad(r) {
+				failed[i] = consumer.Permanent(errWrite)
+			}
 		}
+		return failed
 	}
-	for name, of := range map[string]struct {
-		run  func(*consumer.Consumer) error
-		want string
-	}{
-		"sorted":  {run: plain(func(b []consumer.Record) error { slices.Reverse(b); return bad(2) })},
-		"cleared": {run: plain(func(b []consumer.Record) error { clear(b); return bad(0) })},
-		"shortened": {want: "has reordered the batch",
-			run: plain(func(b []consumer.Record) error { _ = slices.Delete(b, 0, 1); return bad(2) })},
-		"typed": {run: func(c *consumer.Consumer) error {
-			return consumer.NewTyped(c, consumer.String, consumer.String).RunBatches(context.Background(),
-				func(_ context.Context, b []consumer.TypedRecord[string, string]) error {
-					slices.Reverse(b)
-					return bad(2)
-				}, consumer.DeadLetter("dead"))
-		}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withFleet(t, 1, func(t *testing.T, fl *fleet) {
-				write(t, fl.cl, "orders", 0, 3)
-				err := of.run(fl.member(consumer.UntilEnd()))
-				if of.want != "" {
-					require.ErrorContains(t, err, of.want)
-					require.Zero(t, fl.committed(0)[0])
-					return
-				}
-				require.NoError(t, err)
-				require.Equal(t, []string{"0"}, valuesOf(fl.all("dead")))
-			}, fakebroker.Topic("dead", 1))
-		})
+	return map[string]func([]T) error{
+		"sorts first": func(b []T) error { slices.Reverse(b); return note(b) },
+		"sorts last":  func(b []T) error { defer slices.Reverse(b); return note(b) },
+		"clears":      func(b []T) error { defer clear(b); return note(b) },
+		"deletes":     func(b []T) error { err := note(b); _ = slices.DeleteFunc(b, bad); return err },
+		"filters":     func(b []T) error { err := note(b); copy(b, slices.DeleteFunc(slices.Clone(b), bad)); return err },
+	}
+}
+
+func TestBatchErrorsFindTheirRecordsInABatchThatTheHandlerHasChanged(t *testing.T) {
+	type typed = consumer.TypedRecord[string, string]
+	bad := func(r consumer.Record) bool { return r.Offset == 1 || r.Offset == 2 }
+	for name, handle := range habits(bad) {
+		for _, decodes := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", typed ", decodes), func(t *testing.T) {
+				withFleet(t, 1, func(t *testing.T, fl *fleet) {
+					write(t, fl.cl, "orders", 0, 6)
+					c, log := fl.observed(consumer.Topics("orders"))
+					ctx, dead := within(t, time.Minute), consumer.DeadLetter("dead")
+					var err error
+					if decodes {
+						handle := habits(func(r typed) bool { return bad(r.Raw) })[name]
+						err = consumer.NewTyped(c, consumer.String, consumer.String).RunBatches(ctx,
+							func(_ context.Context, b []typed) error { return handle(b) }, dead)
+					} else {
+						err = c.RunBatches(ctx,
+							func(_ context.Context, b []consumer.Record) error { return handle(b) }, dead)
+					}
+					require.ErrorIs(t, err, context.DeadlineExceeded)
+					require.Equal(t, []string{"1", "2"}, valuesOf(fl.all("dead")))
+					require.EqualValues(t, 6, fl.committed(0)[0])
+					require.Equal(t, strings.HasPrefix(name, "sorts"), len(log.Lines("sort a copy")) == 1)
+				}, fakebroker.Topic("dead", 1))
+			})
+		}
 	}
 }
 

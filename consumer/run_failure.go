@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -60,14 +61,12 @@ func (e *engine) handleFailure(ctx context.Context, call []job, left []Record, e
 	if left != nil {
 		var wrong error
 		each, wrong = retry.Split[BatchErrors](err, len(call))
-		if wrong == nil {
-			each, wrong = retry.Realign(each,
-				func(i int) any { return identity(&call[i].rec) }, func(i int) any { return identity(&left[i]) })
-		}
 		if wrong != nil {
 			o.end = fmt.Errorf("consumer: RunBatches: %w", wrong)
 			return
 		}
+		each = e.retrier.Realign(each,
+			func(i int) any { return identity(&call[i].rec) }, func(i int) any { return identity(&left[i]) })
 	}
 	decisions := e.retrier.Decide(retry.Classify(err), each, failedCall(call))
 	o.Summary = retry.Summarize(decisions)
@@ -90,6 +89,8 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 		switch d.Action {
 		case retry.Done:
 			j.done = true
+		case retry.Alone:
+			j.alone = true
 		case retry.RetryAt:
 			j.stage, retried = d.Stage, append(retried, j)
 		case retry.ToRetryTopic:
@@ -195,4 +196,31 @@ func (u *unit) splitOffFirstKey() *unit {
 	}
 	u.jobs = rest
 	return &unit{jobs: first}
+}
+
+// splitOffAlone moves each record that must come alone, and those with its key, into a unit of their own. So the
+// backoff of one does not hold up the others.
+func (u *unit) splitOffAlone() (units []*unit) {
+	byKey := map[claimKey]*unit{}
+	for _, j := range u.jobs {
+		if j.alone && j.rec.Key != nil {
+			byKey[j.key()] = &unit{}
+		}
+	}
+	u.jobs = slices.DeleteFunc(u.jobs, func(j job) bool {
+		own := byKey[j.key()]
+		if j.rec.Key == nil {
+			own = nil
+		}
+		if own == nil && !j.alone {
+			return false
+		}
+		own = cmp.Or(own, &unit{})
+		if len(own.jobs) == 0 {
+			units = append(units, own)
+		}
+		own.jobs = append(own.jobs, j)
+		return true
+	})
+	return units
 }

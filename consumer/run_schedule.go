@@ -43,6 +43,7 @@ type job struct {
 	sentBackBy string // the group of a foreign record that Redrive has sent, or ""
 	raw        bool   // it is a retry that has yet to pass the interceptors
 	splitAfter bool   // the batch is split after this record
+	alone      bool   // it gets handler calls of its own
 	done       bool   // finished in the last handler call
 }
 
@@ -63,6 +64,9 @@ func (e *engine) add(u *unit, t *runTracker, taken *machine.Job[Record]) {
 // next returns the records for the next handler call: those up to the first split.
 func (u *unit) next() []job {
 	for i := range u.jobs {
+		if u.jobs[i].alone {
+			return u.jobs[:max(i, 1)]
+		}
 		if u.jobs[i].splitAfter {
 			return u.jobs[:i+1]
 		}

@@ -206,7 +206,12 @@ func (e *engine) finished(u *unit, call []job, o *outcome) {
 		if last >= 0 {
 			call[last].splitAfter = true
 		}
-		e.requeue(&unit{jobs: slices.DeleteFunc(u.jobs, func(j job) bool { return j.done })}, o)
+		rest := &unit{jobs: slices.DeleteFunc(u.jobs, func(j job) bool { return j.done })}
+		for _, part := range append(rest.splitOffAlone(), rest) {
+			if len(part.jobs) > 0 {
+				e.requeue(part, o)
+			}
+		}
 		u.jobs = nil
 	}
 	u.jobs = u.jobs[:0]

@@ -70,7 +70,7 @@ func (t *Typed[K, V]) RunBatches(ctx context.Context, handle func(context.Contex
 		if len(failed) == 0 {
 			err = handle(ctx, typed)
 			if errors.As(err, new(BatchErrors)) {
-				for i := range typed { // its indexes follow the order in which handle has left the records
+				for i := range typed { // Run must see whether handle has reordered the records
 					batch[i] = typed[i].Raw
 				}
 			}

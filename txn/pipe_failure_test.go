@@ -66,19 +66,30 @@ func TestPipeBatchesHalvesAboutAsFastAsRunBatches(t *testing.T) {
 	}
 }
 
-func TestBatchErrorsOfAPipeFollowTheSortedBatch(t *testing.T) {
-	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
-		p.write(3)
-		w := p.batching(func(rs []consumer.Record) error {
-			slices.Reverse(rs)
-			if i := len(rs) - 1; rs[i].Offset == 0 {
+func TestBatchErrorsOfAPipeFindTheirRecordInAChangedBatch(t *testing.T) {
+	bad := func(r consumer.Record) bool { return r.Offset == 1 }
+	for _, habit := range []string{"sorts first", "sorts last", "filters"} {
+		inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+			p.write(6)
+			w := p.batching(func(rs []consumer.Record) error {
+				if habit == "sorts first" {
+					slices.Reverse(rs)
+				}
+				i := slices.IndexFunc(rs, bad)
+				switch {
+				case i < 0:
+					return nil
+				case habit == "sorts last":
+					slices.Reverse(rs)
+				case habit == "filters":
+					copy(rs[i:], rs[i+1:])
+				}
 				return consumer.BatchErrors{i: consumer.Permanent(errRefused)}
-			}
-			return nil
+			})
+			p.splitOnce("1")
+			w.stop(t)
 		})
-		p.splitOnce("0")
-		w.stop(t)
-	})
+	}
 }
 
 func TestAPipeDoesNotReadItsOwnDeadLetters(t *testing.T) {

@@ -169,7 +169,7 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 	if !batch {
 		each, wrong = nil, nil
 	} else if wrong == nil {
-		each, wrong = x.retrier.Realign(each,
+		each = x.retrier.Realign(each,
 			func(i int) any { return idOf(&rs[i]) }, func(i int) any { return idOf(&given[i]) })
 	}
 	first := slices.IndexFunc(each, func(f intake.Failure) bool {
@@ -194,6 +194,8 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 			return failure
 		case d.Splits():
 			x.limit(&rs[i], (len(rs)+1)/2)
+		case d.Isolates():
+			x.limit(&rs[i], 1)
 		case d.AwaitsOutage():
 			x.change(&rs[i]).down = true
 		case d.Retries() || d.IsDead():

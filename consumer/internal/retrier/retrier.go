@@ -3,6 +3,7 @@ package retrier
 import (
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,6 +27,7 @@ type Retrier struct {
 	failing atomic.Bool // state.Failing, so that a success needs no lock
 	missing atomic.Pointer[string]
 	gate    Gate
+	sorted  sync.Once // the warning of Realign
 
 	mu    sync.Mutex
 	state retry.State
@@ -93,9 +95,16 @@ func (r *Retrier) Problems() (list []string) {
 	return list
 }
 
-// Realign is retry.Realign, for package txn.
-func (*Retrier) Realign(each []retry.Failure, given, left func(i int) any) ([]retry.Failure, error) {
-	return retry.Realign(each, given, left)
+// Realign is retry.Realign. It warns once if that costs further calls.
+func (r *Retrier) Realign(each []retry.Failure, given, left func(i int) any) []retry.Failure {
+	each = retry.Realign(each, given, left)
+	if slices.ContainsFunc(each, func(f retry.Failure) bool { return f.Unsure }) {
+		r.sorted.Do(func() {
+			r.Log.Warn("kafka: the handler has reordered its batch, so an index of BatchErrors may mean two records; " +
+				"both come again alone; to avoid that, sort a copy and use the indexes of the original")
+		})
+	}
+	return each
 }
 
 // Summarize is retry.Summarize, for package txn.

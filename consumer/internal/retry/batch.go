@@ -1,6 +1,7 @@
 package retry
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,34 +41,52 @@ func Split[List ~map[int]error](err error, n int) ([]Failure, error) {
 	return nil, nil
 }
 
-// Realign converts the result of Split from the order in which the handler has left its batch to the order in which it
-// got it. given and left return comparable values that identify the record at an index, before and after the call.
-func Realign(each []Failure, given, left func(i int) any) ([]Failure, error) {
-	places := make(map[any][]int, len(each)) // a retry topic may have a record twice
-	for i := range each {
-		places[given(i)] = append(places[given(i)], i)
-	}
+// Realign checks the result of Split against what the handler has done to its batch. given and left return comparable
+// values that identify the record at an index, before and after the call.
+//
+// The indexes are those of the batch as it was given, also if the handler has filtered or overwritten it. But a handler
+// that has sorted it may have noted its errors before or after that. A record whose result depends on which is Unsure.
+func Realign(each []Failure, given, left func(i int) any) []Failure {
+	after := make(map[any][]Failure, len(each)) // a retry topic may have a record twice
+	copies := make(map[any]int, len(each))
 	moved := false
-	for i := range each {
-		at := places[left(i)]
-		moved = moved || (at != nil && !slices.Contains(at, i))
-	}
-	if !moved { // the handler may still have overwritten records
-		return each, nil
-	}
-	aligned := make([]Failure, len(each))
 	for i, f := range each {
-		if f.Err == nil {
-			continue
+		after[left(i)] = append(after[left(i)], f)
+		copies[given(i)]++
+		moved = moved || left(i) != given(i)
+	}
+	if !moved {
+		return each
+	}
+	aligned := slices.Clone(each)
+	for i := range each {
+		id := given(i)
+		if len(after[id]) != copies[id] { // no permutation
+			return each
 		}
-		at := places[left(i)]
-		if at == nil {
-			return nil, fmt.Errorf("BatchErrors has the index %d, but the handler has reordered the batch and left "+
-				"none of its records there: keep Topic, Partition and Offset of failed records", i)
-		}
-		for _, j := range at {
-			aligned[j] = f
+		for _, f := range after[id] {
+			aligned[i] = either(aligned[i], f)
 		}
 	}
-	return aligned, nil
+	return aligned
+}
+
+// either returns the result of a record that has one of two results.
+func either(a, b Failure) Failure {
+	switch {
+	case a.Down, a.same(b): // an outage blames no record, so both may wait
+		return a
+	case b.Down:
+		return b
+	}
+	return Failure{Err: cmp.Or(a.Err, b.Err), Delay: max(a.Delay, b.Delay), Unsure: true}
+}
+
+// same reports whether two failures have the same marks and the same text.
+func (f Failure) same(g Failure) bool {
+	if f.Err == nil || g.Err == nil {
+		return f.Err == nil && g.Err == nil
+	}
+	marks := f.Down == g.Down && f.Permanent == g.Permanent && f.Delay == g.Delay
+	return marks && f.Err.Error() == g.Err.Error()
 }

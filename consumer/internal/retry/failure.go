@@ -59,6 +59,7 @@ type Failure struct {
 	Down      bool          // wins over Permanent: a handler may mark all errors of a decoder as permanent
 	Permanent bool          // wins over Delay
 	Delay     time.Duration // zero if the error has none
+	Unsure    bool          // the error may be that of another record; see Realign
 }
 
 // Classify looks for Permanent, Down and Later in the chain of err.

@@ -66,6 +66,9 @@ func (s *State) Decide(now time.Time, p *Policy, whole Failure, each []Failure, 
 			s.Succeeded()
 		}
 		switch {
+		case f.Unsure:
+			d.Action, d.Wait = Alone, f.Delay
+			open[key] = key != nil
 		case named && !f.Down && errors.Is(f.Err, ErrNotTried):
 			d.Action = Again
 		case open[key] && (named || !p.inPlace(f, attempts, stage)): // to keep its order, it runs after the failed one
@@ -181,8 +184,8 @@ func Summarize(decisions []Decision) (s Summary) {
 	skipped := false
 	for _, d := range decisions {
 		switch d.Action {
-		case Again:
-			skipped = true
+		case Again, Alone:
+			s.Wait, skipped = max(s.Wait, d.Wait), true
 		case AwaitOutage:
 			if s.Down == nil {
 				s.Down, s.Suspected = d.Err, d.Suspected

@@ -51,10 +51,31 @@ func TestPermanentErrorsAreReportedAndNeverHeld(t *testing.T) {
 	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), 0, 0).IsDead())
 }
 
-func TestRealignFailsEachCopyOfARecord(t *testing.T) {
-	given, left := "aba", "baa"
-	each, err := retry.Realign([]retry.Failure{2: {Err: errPlain}},
-		func(i int) any { return given[i] }, func(i int) any { return left[i] })
-	require.NoError(t, err)
-	require.Equal(t, []retry.Failure{{Err: errPlain}, {}, {Err: errPlain}}, each)
+func TestRealignNeverGuesses(t *testing.T) {
+	for _, c := range []struct{ given, left, errs, want string }{
+		{"abcd", "abcd", ".x..", ".x.."},
+		{"abcd", "acdd", ".x..", ".x.."}, // filtered in place
+		{"abcd", "acd0", ".x..", ".x.."}, // slices.DeleteFunc
+		{"abcd", "dcba", ".x..", ".??."},
+		{"abcd", "dbca", ".x..", ".x.."},
+		{"abcd", "dcba", ".xx.", ".xx."},
+		{"abcd", "dcba", ".xy.", ".??."},
+		{"abcd", "dcba", ".d..", ".dd."},
+		{"aba", "baa", "..x", "?.?"},
+	} {
+		kinds := map[rune]retry.Failure{
+			'x': {Err: errPlain}, 'y': {Err: errors.New("other")}, 'd': {Err: errPlain, Down: true},
+		}
+		var each []retry.Failure
+		for _, kind := range c.errs {
+			each = append(each, kinds[kind])
+		}
+		each = retry.Realign(each, func(i int) any { return c.given[i] }, func(i int) any { return c.left[i] })
+		for i, kind := range c.want {
+			require.Equal(t, kind == '?', each[i].Unsure, "%v, index %d", c, i)
+			if kind != '?' {
+				require.Equal(t, kinds[kind], each[i], "%v, index %d", c, i)
+			}
+		}
+	}
 }
