@@ -160,6 +160,7 @@ func TestWaitingRecordsDoNotKeepTheirResponsesInMemory(t *testing.T) {
 		heap := func() int64 {
 			var stats runtime.MemStats
 			runtime.GC()
+			runtime.GC() // a sync.Pool keeps its buffers through one collection, also those of earlier tests
 			runtime.ReadMemStats(&stats)
 			return int64(stats.HeapAlloc)
 		}
