@@ -149,8 +149,9 @@ func (c *Consumer) PollDeliveries(ctx context.Context, n int) ([]Delivery, error
 }
 
 // Confirm waits until the brokers have the acknowledgements that were made before the call. With Group it is Commit,
-// which stops at the first open delivery of each partition. In a share group, the error has an *AnswerError for each
-// acknowledgement that has failed since the last Confirm, up to 1,000.
+// which stops at the first open delivery of each partition. If accepted records were not committed because their
+// partition was lost, the next Confirm returns an error, as Commit describes. In a share group, the error has an
+// *AnswerError for each acknowledgement that has failed since the last Confirm, up to 1,000.
 func (c *Consumer) Confirm(ctx context.Context) error {
 	switch {
 	case c.group != nil:

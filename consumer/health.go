@@ -22,6 +22,7 @@ type Health struct {
 	// Stuck is how long records have been waiting without any of them being finished, to within 5 s. Waits that you
 	// chose do not count: Pause, BatchWait, and the delay of a retry topic. Nor does a response that is arriving on a
 	// slow link. It is zero in a share group, whose members do not know what is waiting.
+	// With Deliveries, each acknowledgement counts as progress, also Release and Renew.
 	Stuck time.Duration
 	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Stuck grows
 	// meanwhile, but a restart does not help. So a liveness probe should pass while Outage is positive.
@@ -31,6 +32,8 @@ type Health struct {
 	// Problems say why records are not being processed, one sentence each. The Health of the client has them too. They
 	// are:
 	//   - The group has rejected the member, or Run or Serve has failed.
+	//   - The member has left the group because of a stall, and the application has not read on.
+	//   - The oldest record of a partition has been released again and again for MaxPollInterval; see Deliveries.
 	//   - A topic does not exist or may not be read, or no topic matches the Pattern.
 	//   - A handler of Serve has returned, so its partition is not read.
 	//   - The dead-letter topic does not exist, or the handler has failed for 50 records in a row; see OutageAfter.

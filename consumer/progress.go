@@ -31,7 +31,8 @@ func (c *Consumer) watch() {
 		if !c.reader.Entered() {
 			c.progress.NoteUnread(time.Now())
 		}
-		if c.driver.WaitsForLink(time.Now().Add(-progressEvery)) {
+		acknowledged := c.deliveries != nil && c.deliveries.Acknowledged()
+		if acknowledged || c.driver.WaitsForLink(time.Now().Add(-progressEvery)) {
 			c.progress.Excuse()
 		}
 		if len(parts) > 0 {

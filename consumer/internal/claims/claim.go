@@ -31,6 +31,7 @@ type Claim struct {
 	missed       bool        // noteMissed has run
 
 	Paused      bool         // by the application
+	Confirmable bool         // its records are deliveries, which Confirm may ask about at any time
 	Incarnation *Incarnation // never nil
 	Ending      context.Context
 	beginEnding context.CancelCauseFunc // cancels ending when the revocation begins

@@ -61,6 +61,7 @@ func (g *Group) Uninstall() {
 			cl.rewind(done)
 		}
 		cl.Track(&cl.loop, context.Canceled)
+		cl.Confirmable = false
 	}
 	g.Feeder = nil
 	g.Config.Driver.SetBusy(false)

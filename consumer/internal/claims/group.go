@@ -40,7 +40,7 @@ type Group struct {
 	Draining  atomic.Int32 // partitions being drained; while positive, readers notify changed
 	left      atomic.Bool  // the member left after a stall; the next read rejoins
 	Ticks     atomic.Int64 // counts reads and finished records, for stall detection
-	anyMissed atomic.Bool  // missed is not empty
+	anyMissed atomic.Bool  // missed may have a range for forgetMissed
 	inTxn     atomic.Bool  // txn is set: delivered records stay unfinished until their transaction ends
 
 	autoCommitMu sync.Mutex  // held from reading the offsets of an automatic commit until it is queued
@@ -50,7 +50,7 @@ type Group struct {
 	Claims       map[TopicPartition]*Claim
 	Feeder       Feeder                       // set while Run or Serve is running, and from a call of Deliveries on
 	lastRead     map[TopicPartition]wire.UUID // see rememberTopic
-	RunErr       error                        // the error of the last Run or Serve, until the next call that reads
+	RunErr       error                        // the error of the last Run or Serve, or a stall, until the next call that reads
 	matched      []string                     // the topics of a mixed subscription; nil until they are known
 	memberErr    error                        // the error that ended the member; see rejoin
 	origins      *topics.Origins              // which partitions are younger than the group

@@ -86,6 +86,9 @@ func (g *Group) NoteReader(keepFeeder bool) {
 // rejoinAfterStall rejoins the group if the member left it because of a stall.
 func (g *Group) rejoinAfterStall() {
 	if g.left.CompareAndSwap(true, false) {
+		g.Mu.Lock()
+		g.RunErr = nil
+		g.Mu.Unlock()
 		m := g.current()
 		m.Resume()
 	}

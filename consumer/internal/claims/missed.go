@@ -18,12 +18,13 @@ import (
 type missed struct {
 	from, to int64 // the uncommitted offsets; to is exclusive
 	cause    error
+	kept     bool // they are deliveries, so the next read does not forget them
 }
 
 // noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.Mu is held.
 func (cl *Claim) noteMissed(cause error) {
 	g := cl.Group
-	commitsManually := g.txn == nil && (!cl.pumped() || !g.Config.AutoCommit)
+	commitsManually := g.txn == nil && (!cl.pumped() || !g.Config.AutoCommit || cl.Confirmable)
 	if cl.Cell == nil || cl.missed || !commitsManually {
 		return // nothing was delivered, or the application does not commit manually
 	}
@@ -36,8 +37,35 @@ func (cl *Claim) noteMissed(cause error) {
 	if end <= cl.committed.Offset {
 		return
 	}
-	g.missed[cl.TopicPartition] = missed{max(cl.committed.Offset, cl.first), end, cause}
-	g.anyMissed.Store(true)
+	g.addMissed(cl.TopicPartition, missed{max(cl.committed.Offset, cl.first), end, cause, cl.Confirmable})
+}
+
+// NoteLate records that a delivery was finished when its claim no longer counted results. It does nothing if the claim
+// is still read: then the delivery was voided on purpose. g.Mu is held.
+func (cl *Claim) NoteLate(offset int64) {
+	g := cl.Group
+	cause := context.Cause(cl.Ending)
+	if cl.lost() {
+		cause = context.Cause(cl.Ownership)
+	}
+	committed := cl.committed.Offset
+	if successor := g.Claims[cl.TopicPartition]; successor != nil {
+		committed = max(committed, successor.committed.Offset)
+	}
+	if cause != nil && offset >= committed {
+		g.addMissed(cl.TopicPartition, missed{offset, offset + 1, cause, true})
+	}
+}
+
+// addMissed adds a range to g.missed. Ranges of deliveries are joined. g.Mu is held.
+func (g *Group) addMissed(tp TopicPartition, m missed) {
+	if earlier := g.missed[tp]; earlier.kept && m.kept {
+		m.from, m.to = min(m.from, earlier.from), max(m.to, earlier.to)
+	}
+	g.missed[tp] = m
+	if !m.kept {
+		g.anyMissed.Store(true)
+	}
 }
 
 // noteDelivered records the range of offsets that is about to be delivered. g.Mu is held.
@@ -60,7 +88,7 @@ func (g *Group) takeMissed() error {
 		}
 	}
 	list := g.missed
-	g.forgetMissed()
+	g.missed = map[TopicPartition]missed{}
 	if len(list) == 0 {
 		return nil
 	}
@@ -73,8 +101,8 @@ func (g *Group) takeMissed() error {
 		g.Config.ID, m.from, m.to-1, tp, others, m.cause)
 }
 
-// forgetMissed clears g.missed. g.Mu is held.
+// forgetMissed forgets the ranges that are not kept. g.Mu is held.
 func (g *Group) forgetMissed() {
-	g.missed = map[TopicPartition]missed{}
+	maps.DeleteFunc(g.missed, func(_ TopicPartition, m missed) bool { return !m.kept })
 	g.anyMissed.Store(false)
 }

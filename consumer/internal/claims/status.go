@@ -47,7 +47,11 @@ func (g *Group) Problems() (problems []string) {
 		if cl.startErr != nil && cl.Machine.State() == machine.ClaimStarting {
 			problems = append(problems, fmt.Sprintf("%s cannot start: %v", tp, cl.startErr))
 		}
-		if cl.Tracker.Status().Unread && cl.Reading() {
+		s := cl.Tracker.Status()
+		if s.Problem != "" && cl.Reading() {
+			problems = append(problems, fmt.Sprintf("%s %s", tp, s.Problem))
+		}
+		if s.Unread && cl.Reading() {
 			problems = append(problems, fmt.Sprintf("%s is not read: its handler of Serve has returned", tp))
 		}
 	}

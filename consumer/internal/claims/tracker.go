@@ -35,6 +35,7 @@ type Status struct {
 	InHand  time.Time // when the handler of Serve got its record; zero if it has none
 	Resting bool      // they wait because the application wants them to
 	Asleep  bool      // they wait until they are due, or for Resume; a loop with an end leaves them
+	Problem string    // for Health; empty if there is none
 	Unread  bool      // the handler of Serve has returned
 }
 

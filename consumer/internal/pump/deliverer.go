@@ -2,6 +2,7 @@ package pump
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
@@ -9,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/groupmember"
 )
 
 // Deliveries is the source of Deliveries and PollDeliveries. It is safe for concurrent use.
@@ -19,6 +21,8 @@ type Deliveries[T any] interface {
 	// Take waits for records, and passes up to n of them to add, which must not block or keep the pointer. Or it returns
 	// the error of a partition, or the error that ends the call.
 	Take(ctx context.Context, n int, add func(*T, Handle)) (*fetch.Failed, error)
+	// Acknowledged reports whether an open delivery was acknowledged or renewed since the last call.
+	Acknowledged() bool
 }
 
 // NewDeliveries makes the deliveries of a consumer. The limits are those of one claim.
@@ -48,6 +52,7 @@ type deliverer[T any] struct {
 	interrupt context.CancelFunc // ends that call's wait for the reader; nil if it does not wait
 	changed   wait.Signal        // wakes the other calls
 	taken     T                  // a place for the record that is being delivered, so that it need not be on the heap
+	answered  bool               // see Acknowledged
 	rejected  wait.Every         // limits the warnings about rejected records
 }
 
@@ -81,6 +86,14 @@ func (d *deliverer[T]) End() {
 	if d.calls == 0 {
 		d.leaveReader()
 	}
+}
+
+func (d *deliverer[T]) Acknowledged() bool {
+	d.g.Mu.Lock()
+	defer d.g.Mu.Unlock()
+	answered := d.answered
+	d.answered = false
+	return answered
 }
 
 func (d *deliverer[T]) install() error {
@@ -156,6 +169,7 @@ func (d *deliverer[T]) read(ctx context.Context, some bool) (dry bool, failed *f
 	g, p := d.g, d.pump
 	block := !some && !d.turns.anyFresh() && !d.turns.anyReleased()
 	d.noteBacklog()
+	g.RunErr = nil
 	waiting, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	d.reading, d.interrupt = true, interrupt
@@ -183,6 +197,9 @@ func (d *deliverer[T]) read(ctx context.Context, some bool) (dry bool, failed *f
 	g.Mu.Lock()
 	if dry {
 		d.lookAhead = false
+	}
+	if failed != nil && errors.Is(failed.Err, groupmember.ErrStalled) {
+		g.RunErr = failed.Err // the read may have joined the group again, but the application may not go on
 	}
 	return dry, failed, err
 }
@@ -220,6 +237,7 @@ func (d *deliverer[T]) schedule(t *deliveryTracker[T]) {
 
 func (d *deliverer[T]) Track(cl *claims.Claim) Tracker[T] {
 	t := &deliveryTracker[T]{d: d, releases: map[uint64]release{}}
+	cl.Confirmable = true
 	t.inFresh.tracker, t.inReleased.tracker = t, t
 	t.Work = streak.NewWork(cl.Done(), false, &d.shared)
 	return t

@@ -53,6 +53,7 @@ type deliveryTracker[T any] struct {
 // release is the history of a record that was released.
 type release struct {
 	count   int
+	first   time.Time
 	waiting bool // it has not been delivered again yet
 }
 
@@ -71,7 +72,22 @@ func (t *deliveryTracker[T]) Resumed()      { t.d.schedule(t) }
 func (t *deliveryTracker[T]) Status() claims.Status {
 	s := t.Buffer.Status()
 	s.Resting = t.resting()
+	if len(t.releases) > 0 && !s.Resting {
+		s.Problem = t.releasedForTooLong(time.Now())
+	}
 	return s
+}
+
+// releasedForTooLong describes the oldest record if it was first released MaxPollInterval ago.
+func (t *deliveryTracker[T]) releasedForTooLong(now time.Time) string {
+	first, ok := t.Work.First()
+	r := t.releases[first.Seq]
+	age := now.Sub(r.first)
+	if !ok || r.count == 0 || age < t.Group.Config.MaxPollInterval {
+		return ""
+	}
+	return fmt.Sprintf("offset %d was released %d times in %s, and nothing after it is committed",
+		t.from.offsetOf(&first.Item), r.count, age.Round(time.Second))
 }
 
 func (t *deliveryTracker[T]) Reset() {
@@ -114,7 +130,14 @@ func (t *deliveryTracker[T]) Acknowledge(at Ticket, kind machine.AnswerKind) {
 	g := t.Group
 	g.Ticks.Add(1)
 	g.Mu.Lock()
-	counted := t.Active() && t.releases[at.seq].count == at.releases && t.apply(at, kind)
+	counted := false
+	switch {
+	case !t.Work.Has(at.seq) || t.releases[at.seq].count != at.releases: // an earlier delivery, or voided by a seek
+	case t.Active():
+		counted = t.apply(at, kind)
+	case kind == machine.Accept || kind == machine.Reject:
+		t.NoteLate(at.offset)
+	}
 	warn := counted && kind == machine.Reject && t.d.rejected.Due(time.Now(), time.Minute)
 	g.Mu.Unlock()
 	if warn {
@@ -131,6 +154,7 @@ func (t *deliveryTracker[T]) apply(at Ticket, kind machine.AnswerKind) bool {
 	open := t.Work.Running()
 	switch kind {
 	case machine.Renew:
+		t.d.answered = true
 		if at == t.oldest {
 			t.since, t.head.since = time.Time{}, time.Time{}
 		}
@@ -142,6 +166,7 @@ func (t *deliveryTracker[T]) apply(at Ticket, kind machine.AnswerKind) bool {
 	if t.Work.Running() == open {
 		return false
 	}
+	t.d.answered = true
 	if kind == machine.Release {
 		t.deliverAgain(at.seq)
 	} else {
@@ -157,6 +182,9 @@ func (t *deliveryTracker[T]) apply(at Ticket, kind machine.AnswerKind) bool {
 // deliverAgain makes a released record deliverable after the default backoff of Run.
 func (t *deliveryTracker[T]) deliverAgain(seq uint64) {
 	r := t.releases[seq]
+	if r.count == 0 {
+		r.first = time.Now()
+	}
 	r.count++
 	r.waiting = true
 	t.releases[seq] = r
