@@ -29,26 +29,20 @@ type Delivery struct {
 }
 
 // Accept acknowledges the record as processed.
-func (d Delivery) Accept() { d.acknowledge(machine.Accept) }
+func (d Delivery) Accept() { d.handle.Acknowledge(machine.Accept) }
 
 // Release gives the record back. In a share group, some member gets it again. With Group, this member does, after a
 // backoff from 100 ms to 10 s. Later records overtake it, also those with its key.
-func (d Delivery) Release() { d.acknowledge(machine.Release) }
+func (d Delivery) Release() { d.handle.Acknowledge(machine.Release) }
 
 // Reject marks the record as unprocessable, so that it is never delivered again. In a share group it goes to the
 // group's dead-letter topic, if there is one (errors.deadletterqueue.topic.name). With Group it is skipped, and the log
 // warns.
-func (d Delivery) Reject() { d.acknowledge(machine.Reject) }
+func (d Delivery) Reject() { d.handle.Acknowledge(machine.Reject) }
 
 // Renew restarts the time that the record may take. In a share group that is its acquisition lock: call Renew before
 // half of the lock's time has passed. Run and Records do so by themselves. With Group it is MaxPollInterval.
-func (d Delivery) Renew() { d.acknowledge(machine.Renew) }
-
-func (d Delivery) acknowledge(kind machine.AnswerKind) {
-	if d.handle.From != nil {
-		d.handle.From.Acknowledge(d.handle.Ticket, kind)
-	}
-}
+func (d Delivery) Renew() { d.handle.Acknowledge(machine.Renew) }
 
 // Context returns a context that ends as soon as the record's partition must be given up. Its cause is ErrRevoked,
 // ErrLost, ErrFenced or ErrClosed. After ErrRevoked, the rebalance waits up to DrainTimeout for your acknowledgement.

@@ -79,11 +79,15 @@ func (b *Buffer[T]) Close(error) {
 	b.pins.Clear()
 }
 
+// releaseStep is how many bytes a small buffer gives back to the budget at once, unless that is more than half of it.
+const releaseStep = 16 << 10
+
 // UpdateThrottle applies backpressure after each change of b.Work. It pauses the partition when the buffer is full, and
 // resumes it when half of the buffer is free.
 func (b *Buffer[T]) UpdateThrottle() {
 	records, bytes := b.Work.Len(), b.Work.Bytes()
-	if bytes > b.charged || bytes <= b.charged-b.charged/16 { // not for each record: the budget has a lock
+	step := max(b.charged/16, min(b.charged/2, releaseStep))
+	if bytes > b.charged || bytes <= b.charged-step { // not for each record: the budget has a lock
 		b.charge(bytes)
 		b.unpin()
 	}

@@ -170,9 +170,12 @@ func (d *deliverer[T]) read(ctx context.Context, some bool) (dry bool, failed *f
 	block := !some && !d.turns.anyFresh() && !d.turns.anyReleased()
 	d.noteBacklog()
 	g.RunErr = nil
-	waiting, interrupt := context.WithCancel(ctx)
-	defer interrupt()
-	d.reading, d.interrupt = true, interrupt
+	d.reading = true
+	waiting := ctx
+	if block {
+		waiting, d.interrupt = context.WithCancel(ctx)
+		defer d.interrupt()
+	}
 	g.Mu.Unlock()
 	func() {
 		defer d.stopReading()

@@ -3,6 +3,7 @@ package pump
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	clientmachine "github.com/ottla-kafka/ottla/client/machine"
@@ -32,6 +33,13 @@ type Handle struct {
 	Ticket Ticket
 }
 
+// Acknowledge does nothing for the zero handle.
+func (h Handle) Acknowledge(kind machine.AnswerKind) {
+	if h.From != nil {
+		h.From.Acknowledge(h.Ticket, kind)
+	}
+}
+
 // Count returns how often the record was delivered in a consumer group, including this time.
 func (h Handle) Count() int { return h.Ticket.releases + 1 }
 
@@ -46,6 +54,9 @@ type deliveryTracker[T any] struct {
 
 	inFresh, inReleased place[T]
 
+	// finished is one more than the sequence that was finished last. A deferred Release after Accept needs no lock.
+	finished atomic.Uint64
+
 	oldest Ticket    // the oldest record at the last check
 	since  time.Time // since when that delivery has been open; zero if there was none
 }
@@ -55,6 +66,14 @@ type release struct {
 	count   int
 	first   time.Time
 	waiting bool // it has not been delivered again yet
+}
+
+// releasesOf returns how often an unfinished record was released.
+func (t *deliveryTracker[T]) releasesOf(seq uint64) int {
+	if len(t.releases) == 0 {
+		return 0
+	}
+	return t.releases[seq].count
 }
 
 func (t *deliveryTracker[T]) Add(list []T, _, _ int) {
@@ -118,34 +137,48 @@ func (t *deliveryTracker[T]) deliver(add func(*T, Handle)) {
 	t.taken = max(t.taken, job.Seq+1)
 	item := &t.d.taken
 	*item = job.Item
-	add(item, Handle{t, Ticket{seq: job.Seq, releases: t.releases[job.Seq].count, offset: t.from.offsetOf(item)}})
+	add(item, Handle{t, Ticket{seq: job.Seq, releases: t.releasesOf(job.Seq), offset: t.from.offsetOf(item)}})
 	var none T
 	*item = none
 }
 
 func (t *deliveryTracker[T]) Context() context.Context { return t.Ending }
 
-// Acknowledge implements acknowledger. No lock is held.
+// Acknowledge implements Acknowledger. No lock is held. It often runs on a new goroutine, and growing that one's stack
+// would cost more than all the rest. So rare work, with its large frames, is in other methods.
 func (t *deliveryTracker[T]) Acknowledge(at Ticket, kind machine.AnswerKind) {
+	if t.finished.Load() == at.seq+1 {
+		return
+	}
 	g := t.Group
 	g.Ticks.Add(1)
 	g.Mu.Lock()
 	counted := false
 	switch {
-	case !t.Work.Has(at.seq) || t.releases[at.seq].count != at.releases: // an earlier delivery, or voided by a seek
+	case !t.Work.Has(at.seq) || t.releasesOf(at.seq) != at.releases: // an earlier delivery, or voided by a seek
 	case t.Active():
 		counted = t.apply(at, kind)
 	case kind == machine.Accept || kind == machine.Reject:
 		t.NoteLate(at.offset)
 	}
-	warn := counted && kind == machine.Reject && t.d.rejected.Due(time.Now(), time.Minute)
 	g.Mu.Unlock()
-	if warn {
-		g.Config.Client.Logger().Warn("kafka consumer: a record was rejected and is skipped; this is logged once a minute",
-			"group", g.Config.ID, "topic", t.Topic, "partition", t.Partition, "offset", at.offset)
+	if counted && kind == machine.Reject {
+		t.warnRejected(at.offset)
 	}
 	if counted && t.from.UntilEnd {
 		g.Config.Driver.WakeReader()
+	}
+}
+
+// warnRejected logs a rejected record, at most once a minute. No lock is held.
+func (t *deliveryTracker[T]) warnRejected(offset int64) {
+	g := t.Group
+	g.Mu.Lock()
+	due := t.d.rejected.Due(time.Now(), time.Minute)
+	g.Mu.Unlock()
+	if due {
+		g.Config.Client.Logger().Warn("kafka consumer: a record was rejected and is skipped; this is logged once a minute",
+			"group", g.Config.ID, "topic", t.Topic, "partition", t.Partition, "offset", offset)
 	}
 }
 
@@ -170,7 +203,10 @@ func (t *deliveryTracker[T]) apply(at Ticket, kind machine.AnswerKind) bool {
 	if kind == machine.Release {
 		t.deliverAgain(at.seq)
 	} else {
-		delete(t.releases, at.seq)
+		t.finished.Store(at.seq + 1)
+		if at.releases > 0 {
+			delete(t.releases, at.seq)
+		}
 		t.UpdateThrottle()
 	}
 	if !t.Reading() {
@@ -203,7 +239,7 @@ func (t *deliveryTracker[T]) deliverAgain(seq uint64) {
 // stalled reports the oldest delivery if it has been open for limit.
 func (t *deliveryTracker[T]) stalled(now time.Time, limit time.Duration) *claims.Stall {
 	first, ok := t.Work.First()
-	at := Ticket{seq: first.Seq, releases: t.releases[first.Seq].count, offset: t.from.offsetOf(&first.Item)}
+	at := Ticket{seq: first.Seq, releases: t.releasesOf(first.Seq), offset: t.from.offsetOf(&first.Item)}
 	switch {
 	case !ok || t.Work.Running() == 0 || t.releases[first.Seq].waiting:
 		t.since = time.Time{}
@@ -219,7 +255,7 @@ func (t *deliveryTracker[T]) stalled(now time.Time, limit time.Duration) *claims
 }
 
 func (t *deliveryTracker[T]) whyHeldBack(first uint64) string {
-	switch releases := t.releases[first].count; {
+	switch releases := t.releasesOf(first); {
 	case first >= t.taken:
 		return "" // the application has not requested it yet
 	case releases > 0:
