@@ -63,6 +63,8 @@ func (s *session) compareClientsOn(ctx context.Context, r row, c *brokers.Cluste
 	for _, name := range s.clients {
 		program := s.programs.self
 		switch {
+		case r.job.Pool && name != report.Ottla && name != r.Reference: // only these two have a pool here
+			continue
 		case name == "confluent":
 			program = s.programs.confluent
 		case name == "kafka-go" && r.job.Kind == work.Pipeline: // it has no transactions

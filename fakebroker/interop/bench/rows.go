@@ -90,6 +90,9 @@ func everydayRows(add addRow) {
 	run.job.Workers = true
 	add("run", "group, Run, an empty handler", run, cpu(0.8), wall(1))
 	add("records", "group, Records", loop, cpu(0.45))
+	pool := loop
+	pool.job.Pool = true
+	add("pool", "group, Deliveries, 50 workers", pool, cpu(1))
 	run.job.Handler = true
 	run.job.Records = 9000
 	run.few = 9000

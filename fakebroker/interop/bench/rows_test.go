@@ -139,6 +139,12 @@ func TestAConsumerThatSkipsOrRepeatsARecordFails(t *testing.T) {
 	assert.ErrorContains(t, consume(false, 0, 1), "no more records")
 }
 
+func TestAPoolThatRepeatsARecordFails(t *testing.T) {
+	j := work.Job{Kind: work.Consume, Partitions: 1, Records: 3, Size: 100, Pool: true}
+	assert.NoError(t, work.Do(replay{offsets: []int64{2, 0, 1}}, j, &work.Meter{}))
+	assert.ErrorContains(t, work.Do(replay{offsets: []int64{2, 0, 2}}, j, &work.Meter{}), "got offset 2")
+}
+
 func TestPayloadsAreJSONOfTheRightSize(t *testing.T) {
 	for _, payload := range []string{work.Text, work.Events} {
 		for _, size := range []int{100, 200, 1024} {

@@ -3,6 +3,7 @@ package clients
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -55,9 +56,15 @@ func (f franz) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 	if j.Group != "" {
 		opts = append(opts, kgo.ConsumerGroup(j.Group))
 	}
+	if j.Pool {
+		opts = append(opts, kgo.AutoCommitMarks())
+	}
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
 		return err
+	}
+	if j.Pool {
+		return f.pool(ctx, cl, handle)
 	}
 	for {
 		fetches := cl.PollFetches(ctx)
@@ -65,6 +72,27 @@ func (f franz) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 			return err
 		}
 		fetches.EachRecord(func(r *kgo.Record) { handle(r.Partition, r.Offset, r.Key, r.Value) })
+	}
+}
+
+// pool is Ottla's pool with MarkCommitRecords. Its commits do not stop at a record that is still being handled.
+func (franz) pool(ctx context.Context, cl *kgo.Client, handle work.Handler) error {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	free := make(chan struct{}, work.PoolSize)
+	for {
+		fetches := cl.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		fetches.EachRecord(func(r *kgo.Record) {
+			free <- struct{}{}
+			workers.Go(func() {
+				defer func() { <-free }()
+				handle(r.Partition, r.Offset, r.Key, r.Value)
+				cl.MarkCommitRecords(r)
+			})
+		})
 	}
 }
 

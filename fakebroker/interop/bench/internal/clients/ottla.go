@@ -2,6 +2,7 @@ package clients
 
 import (
 	"context"
+	"sync"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -81,6 +82,9 @@ func (o ottla) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 	if err != nil {
 		return err
 	}
+	if j.Pool {
+		return o.pool(ctx, c, handle)
+	}
 	if j.Workers {
 		return c.Run(ctx, func(_ context.Context, r consumer.Record) error {
 			handle(r.Partition, r.Offset, r.Key, r.Value)
@@ -92,6 +96,26 @@ func (o ottla) Consume(ctx context.Context, j work.Job, handle work.Handler) err
 			return err
 		}
 		handle(r.Partition, r.Offset, r.Key, r.Value)
+	}
+	return ctx.Err()
+}
+
+// pool is the pool of the manual.
+func (ottla) pool(ctx context.Context, c *consumer.Consumer, handle work.Handler) error {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	free := make(chan struct{}, work.PoolSize)
+	for d, err := range c.Deliveries(ctx) {
+		if err != nil {
+			return err
+		}
+		free <- struct{}{}
+		workers.Go(func() {
+			defer func() { <-free }()
+			defer d.Release()
+			handle(d.Partition, d.Offset, d.Key, d.Value)
+			d.Accept()
+		})
 	}
 	return ctx.Err()
 }

@@ -13,6 +13,9 @@ import (
 func consume(c Client, j Job, m *Meter) error {
 	end := make(outcome, 1)
 	handle := checking(j, m, end)
+	if j.Pool {
+		handle = checkingOnce(j, m, end)
+	}
 	if j.Handler && !j.Workers {
 		handle = byPartition(j, handle)
 	}
@@ -54,13 +57,34 @@ func checking(j Job, m *Meter, end outcome) Handler {
 				end.set(fmt.Errorf("partition %d, offset %d: %w", partition, offset, err))
 			}
 		}
-		switch seen.Add(1) {
-		case 1:
-			m.restartWall()
-		case int64(j.Records):
-			m.Stop(j.Records)
-			end.set(nil)
+		count(seen.Add(1), j.Records, m, end)
+	}
+}
+
+// checkingOnce is checking for records that come in any order. Each must come once.
+func checkingOnce(j Job, m *Meter, end outcome) Handler {
+	var seen atomic.Int64
+	words := j.Records/64 + 1 // of one partition
+	bits := make([]atomic.Uint64, j.Partitions*words)
+	return func(partition int32, offset int64, _, value []byte) {
+		bit := uint64(1) << (offset % 64)
+		before := bits[int(partition)*words+int(offset/64)].Or(bit)
+		if before&bit != 0 || len(value) != j.Size {
+			end.set(fmt.Errorf("partition %d: got offset %d with %d bytes, expected it once with %d bytes",
+				partition, offset, len(value), j.Size))
 		}
+		count(seen.Add(1), j.Records, m, end)
+	}
+}
+
+// count starts the wall time at the first record, and stops the meter at the last.
+func count(seen int64, records int, m *Meter, end outcome) {
+	switch seen {
+	case 1:
+		m.restartWall()
+	case int64(records):
+		m.Stop(records)
+		end.set(nil)
 	}
 }
 

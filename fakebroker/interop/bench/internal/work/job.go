@@ -24,6 +24,7 @@ const (
 const (
 	InFlight    = 100_000 // records without an acknowledgement, unless the job has Defaults
 	CommitEvery = 100 * time.Millisecond
+	PoolSize    = 50
 )
 
 // Job describes a measurement. Every producer waits for all replicas in sync, and is idempotent if it can be.
@@ -44,6 +45,7 @@ type Job struct {
 	Linger     time.Duration
 	Defaults   bool   `json:",omitempty"` // the client keeps its own linger, batch size and buffer
 	Workers    bool   `json:",omitempty"` // the client runs handlers side by side, in the order of each key
+	Pool       bool   `json:",omitempty"` // each record gets a goroutine, up to PoolSize at once, and is acknowledged
 	Handler    bool   `json:",omitempty"` // each record is decoded as JSON, and then waits for 1 ms
 	Profile    string `json:",omitempty"` // the path of the profiles, without .cpu.pprof and .heap.pprof
 }
