@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
@@ -36,16 +35,7 @@ func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach f
 	ctx, cancel := context.WithCancel(c.life)
 	var check sync.WaitGroup
 	if deadLetter != "" {
-		check.Go(func() { // ends with ctx
-			letter.AwaitTopic(ctx, c.cl, deadLetter, func(problem letter.Problem) {
-				if problem.Certain || problem.Text == "" {
-					r.SetMissing(problem.Text)
-				}
-				if problem.Text != "" {
-					r.Log.Warn("kafka consumer: "+problem.Text, "topic", deadLetter)
-				}
-			})
-		})
+		check.Go(func() { r.WatchDeadLetter(ctx, c.cl, deadLetter) }) // ends with ctx
 	}
 	return func() {
 		cancel()

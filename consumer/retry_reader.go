@@ -6,14 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
-	"time"
 
-	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
-	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 )
 
 // A second consumer, in its own group, reads the retry topics. So they do not affect the application's subscription,
@@ -79,7 +75,7 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 	case <-p.quit.Done():
 		return context.Cause(p.quit), nil
 	}
-	if err := c.checkRetention(ctx, &p); err != nil {
+	if err := letter.CheckRetention(ctx, p.quit, c.cl, p.run.retries()); err != nil {
 		return err, nil
 	}
 	r, err := New(c.cl, func(cfg *Config) { c.configureRetries(cfg, p.run) })
@@ -147,45 +143,4 @@ func (c *Consumer) closeRetries(ctx context.Context, leave bool) (wait func() er
 		done <- err
 	}()
 	return func() error { return <-done }
-}
-
-// retentionCheck is how long Run waits for the configs of its retry topics.
-const retentionCheck = 5 * time.Second
-
-// checkRetention rejects retry topics that would delete records before they are due. If the configs cannot be read, it
-// returns nil.
-func (c *Consumer) checkRetention(ctx context.Context, p *plan) error {
-	ctx, cancel := context.WithTimeout(ctx, retentionCheck)
-	defer cancel()
-	defer context.AfterFunc(p.quit, cancel)()
-	const topicResource = 2
-	req := message.NewDescribeConfigsRequest()
-	for i, t := range p.run.retries() {
-		if p.run.stageOf(t.Name) == i {
-			req.Resources = append(req.Resources, message.DescribeConfigsResource{ResourceType: topicResource, ResourceName: t.Name,
-				ConfigurationKeys: []string{"retention.ms", "cleanup.policy"}})
-		}
-	}
-	resp, err := c.cl.Request(ctx, client.AnyBroker(), req)
-	if err != nil {
-		return nil
-	}
-	for _, topic := range resp.(*message.DescribeConfigsResponse).Results {
-		i := p.run.stageOf(topic.ResourceName)
-		for _, config := range topic.Configs {
-			if i < 0 || config.Value == nil {
-				continue
-			}
-			t, value := p.run.retries()[i], *config.Value
-			ms, err := strconv.ParseInt(value, 10, 64)
-			tooShort := err == nil && ms >= 0 && ms <= t.Delay.Milliseconds()
-			if config.Name == "retention.ms" && tooShort {
-				return fmt.Errorf("consumer: Run: RetryTopic %s has retention.ms=%d, so records are deleted before their delay of %s is over: raise retention.ms", t.Name, ms, t.Delay)
-			}
-			if config.Name == "cleanup.policy" && strings.Contains(value, "compact") {
-				return fmt.Errorf("consumer: Run: RetryTopic %s has cleanup.policy=%s, so a waiting record is deleted by the next one with its key: set cleanup.policy=delete", t.Name, value)
-			}
-		}
-	}
-	return nil
 }
