@@ -30,11 +30,13 @@ type engine struct {
 	parked     []*unit               // waiting for the end of the outage
 	held       []*unit               // retries that wait for Resume
 	outage     retry.Outage
-	probing    bool        // a handler call is testing whether the outage is over
-	suspected  bool        // only OutageAfter has made it an outage
-	warned     sync.Map    // see warnOnce
-	alarm      *time.Timer // see dueOrSetAlarm
-	alarmAt    time.Time   // zero if the alarm is not set
+	probing    bool           // a handler call is testing whether the outage is over
+	suspected  bool           // only OutageAfter has made it an outage
+	downAt     TopicPartition // where the outage was last seen
+	turns      uint64         // records taken so far
+	warned     sync.Map       // see warnOnce
+	alarm      *time.Timer    // see dueOrSetAlarm
+	alarmAt    time.Time      // zero if the alarm is not set
 
 	streaks  streaks
 	borrowed borrowedReader

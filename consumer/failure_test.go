@@ -318,13 +318,13 @@ func TestOutageAfterKeepsAnOutageFromEmptyingTheTopic(t *testing.T) {
 				}, opts...)
 			}
 			time.Sleep(9 * time.Minute)
-			require.Len(t, fl.all("dead"), 10)
+			require.GreaterOrEqual(t, len(fl.all("dead")), 10)
 			require.Contains(t, problemsOf(c), "wait as in an outage")
 			require.NotEmpty(t, log.Lines("ERROR", "OutageAfter"))
 			require.NoError(t, fl.k.AwaitCommitted(within(t, 5*time.Minute), "g", "orders"))
 			dead := valuesOf(fl.all("dead"))
 			require.Contains(t, dead, "10")
-			require.LessOrEqual(t, len(dead), 11)
+			require.LessOrEqual(t, len(dead), 11+20, "and one for each 30 s")
 			s.once(t, 1500-len(dead))
 			require.Empty(t, problemsOf(c))
 		}, fakebroker.Topic("dead", 1))
@@ -340,11 +340,12 @@ func TestBadRecordsThatLookLikeAnOutageGoOnAfterASuccess(t *testing.T) {
 			}
 			return nil
 		}, consumer.Attempts(1), consumer.DeadLetter("dead"), consumer.OutageAfter(3))
-		time.Sleep(time.Minute)
+		time.Sleep(25 * time.Second)
 		require.Len(t, fl.all("dead"), 3)
 		good := row("good", "1")
 		fl.put(good)
-		require.NoError(t, fl.k.AwaitCommitted(within(t, 20*time.Second), "g", "orders"))
+		ctx := within(t, 30*time.Second) // two probes and a commit; without the success, it would take until 60 s
+		require.NoError(t, fl.k.AwaitCommitted(ctx, "g", "orders"))
 		require.Len(t, fl.all("dead"), 5)
 	}, fakebroker.Topic("dead", 1))
 }

@@ -20,8 +20,8 @@ type Health struct {
 	// Reading means that a loop, Poll, Run or Serve is running.
 	Reading bool
 	// Stuck is how long records have been waiting without any of them being finished, to within 5 s. Waits that you
-	// chose do not count: Pause, BatchWait, and the delay of a retry topic. Nor does a response that is arriving on a
-	// slow link. It is zero in a share group, whose members do not know what is waiting.
+	// chose do not count: Pause, BatchWait, RetryAfter in Run, and the delay of a retry topic. Nor does a response that
+	// is arriving on a slow link. It is zero in a share group, whose members do not know what is waiting.
 	// With Deliveries, each acknowledgement counts as progress, also Release and Renew.
 	Stuck time.Duration
 	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Stuck grows

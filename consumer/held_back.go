@@ -28,7 +28,7 @@ func (e *engine) warnHeldBack(now time.Time) {
 		}
 	}
 	for _, t := range e.trackers() {
-		if e.outage.On() || t.resting() {
+		if e.outage.On() || t.resting() || t.heldRecords() > 0 {
 			t.Rest()
 			continue
 		}
@@ -72,6 +72,7 @@ func (t *runTracker) whyHeldBack(first uint64, failed *job, hangs bool) (string,
 func (e *engine) Check(watch *claims.StallWatch, now time.Time) (*claims.Stall, string) {
 	watch.ForgetLoop()
 	e.releaseResumed()
+	e.dropStaleOutage()
 	e.warnHeldBack(now)
 	var slowest *worker
 	for w := range e.workers {

@@ -2,9 +2,8 @@ package consumer
 
 import "slices"
 
-// Pause holds the retries of its partitions, too. A partition of a retry topic has records of many partitions, so the
-// engine of the retry topics takes them as usual, and sets them aside. The caller holds that engine's g.Mu; the
-// application's consumer never takes it while it holds its own.
+// Pause holds the retries of its partitions, too: an engine takes them as usual, and sets them aside. The caller holds
+// the engine's g.Mu. The application's consumer never takes that of the retry topics while it holds its own.
 
 // holdPaused moves the records of paused partitions from u to e.held.
 func (e *engine) holdPaused(u *unit) {
@@ -22,7 +21,12 @@ func (e *engine) holdPaused(u *unit) {
 	}
 }
 
-func (e *engine) isPaused(j job) bool { return e.owner.group.Paused(j.rec.TopicPartition()) }
+func (e *engine) isPaused(j job) bool {
+	if e.delayed { // a partition of a retry topic has records of many partitions
+		return e.owner.group.Paused(j.rec.TopicPartition())
+	}
+	return j.cl.Paused
+}
 
 // releaseResumed schedules the held records whose partition was resumed or has gone to another member.
 func (e *engine) releaseResumed() {
@@ -39,10 +43,16 @@ func (e *engine) releaseResumed() {
 // heldRecords returns how many records of the claim wait for Resume.
 func (t *runTracker) heldRecords() (n int) {
 	for _, u := range t.e.held {
-		for i := range u.jobs {
-			if u.jobs[i].cl == t {
-				n++
-			}
+		n += u.count(t)
+	}
+	return n
+}
+
+// count returns how many of u's records the claim still has.
+func (u *unit) count(t *runTracker) (n int) {
+	for i := range u.jobs {
+		if j := &u.jobs[i]; j.cl == t && t.Work.Has(j.seq) {
+			n++
 		}
 	}
 	return n

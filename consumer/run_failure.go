@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -32,11 +31,13 @@ func (c failedCall) Len() int { return len(c) }
 
 func (c failedCall) History(i int) (attempts, stage int) { return c[i].attempts, c[i].stage }
 
-func (c failedCall) Key(i int) any {
-	if c[i].rec.Key == nil {
-		return nil
-	}
-	return c[i].key()
+func (c failedCall) Key(i int) any { return c[i].key() }
+
+func (c failedCall) Scout(i int) bool { return c[i].Scout }
+
+func (c failedCall) Place(i int) (topic string, partition int32, key []byte, offset int64) {
+	r := &c[i].rec
+	return r.Topic, r.Partition, r.Key, r.Offset
 }
 
 // claimKey is a record key within one partition.
@@ -45,7 +46,13 @@ type claimKey struct {
 	key string
 }
 
-func (j *job) key() claimKey { return claimKey{j.cl, string(j.rec.Key)} }
+// key returns the record's claimKey, or nil if it has no key.
+func (j *job) key() any {
+	if j.rec.Key == nil {
+		return nil
+	}
+	return claimKey{j.cl, string(j.rec.Key)}
+}
 
 // identity finds a record again in a batch that the handler has reordered.
 func identity(r *Record) any {
@@ -97,7 +104,7 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 			leaving, letters = append(leaving, j), append(letters, e.retryLetter(j, d.Topic, d.Stage, time.Now().Add(d.Wait)))
 			if d.Late {
 				e.warnOnce("RetryAfter is shorter than the delay of each RetryTopic, so the retry may be late; "+
-					"add a topic with a shorter delay, or raise RetryBackoffMax", d.Topic)
+					"add a topic with a shorter delay, or raise Attempts and RetryBackoffMax", d.Topic)
 			}
 		case retry.ToDeadLetter:
 			leaving, letters = append(leaving, j), append(letters, e.deadLetter(j, e.run.DeadLetter))
@@ -182,45 +189,12 @@ func (e *engine) skipOwnLetters(call []job) (some bool) {
 	return some
 }
 
-// splitOffFirstKey moves the first record of u, and those with its key, into a unit of their own. So in a suspected
-// outage, one bad record cannot keep the others of its batch from probing.
-func (u *unit) splitOffFirstKey() *unit {
-	var first, rest []job
-	for i, j := range u.jobs {
-		if i == 0 || (j.rec.Key != nil && j.key() == first[0].key()) {
-			j.splitAfter = true
-			first = append(first, j)
-		} else {
-			rest = append(rest, j)
-		}
-	}
-	u.jobs = rest
-	return &unit{jobs: first}
-}
-
-// splitOffAlone moves each record that must come alone, and those with its key, into a unit of their own. So the
-// backoff of one does not hold up the others.
+// splitOffAlone is retry.SplitOff. u keeps the rest.
 func (u *unit) splitOffAlone() (units []*unit) {
-	byKey := map[claimKey]*unit{}
-	for _, j := range u.jobs {
-		if j.alone && j.rec.Key != nil {
-			byKey[j.key()] = &unit{}
-		}
+	var parts [][]job
+	parts, u.jobs = retry.SplitOff(u.jobs, func(j *job) bool { return j.alone }, (*job).key)
+	for _, jobs := range parts {
+		units = append(units, &unit{jobs: jobs})
 	}
-	u.jobs = slices.DeleteFunc(u.jobs, func(j job) bool {
-		own := byKey[j.key()]
-		if j.rec.Key == nil {
-			own = nil
-		}
-		if own == nil && !j.alone {
-			return false
-		}
-		own = cmp.Or(own, &unit{})
-		if len(own.jobs) == 0 {
-			units = append(units, own)
-		}
-		own.jobs = append(own.jobs, j)
-		return true
-	})
 	return units
 }

@@ -79,8 +79,9 @@ func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLet
 // When n records in a row have gone to a retry topic or the dead-letter topic, without a success, each further error
 // counts as Unavailable. That lasts until a record succeeds. In a share group, it counts the records that are released.
 //
-// Permanent errors do not count, and still make dead letters. If more than n bad records in a row have other errors,
-// they wait until a later record succeeds. Health and the log say so. The default, 0, never waits.
+// Some failures are no sign of an outage, and do not count: Permanent errors, records from a retry topic, and records
+// or keys that keep failing while others succeed. The outage is only a guess, so Run probes with other records. It also
+// gives up the oldest record every 30 s, so that bad records cannot stop a partition. The default, 0, never waits.
 func OutageAfter(n int) RunOption { return func(o *RunOptions) { o.outageAfter = n } }
 
 // BatchRecords sets how many records a batch of RunBatches has at most (500).

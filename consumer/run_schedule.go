@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -27,10 +26,12 @@ type unit struct {
 	streak *streak.Streak[Record] // if set, the worker goes on with the records after its only job
 	probe  bool                   // its handler call tests whether the outage is over
 	long   bool                   // its backoff is too long for a rebalance to wait for
+	asked  bool                   // the handler has chosen its backoff
 }
 
 // job is one record of a unit.
 type job struct {
+	retry.Suspect
 	cl         *runTracker
 	seq        uint64
 	offset     int64  // in the claim's partition
@@ -51,7 +52,8 @@ type job struct {
 func (e *engine) add(u *unit, t *runTracker, taken *machine.Job[Record]) {
 	u.jobs = append(u.jobs, job{})
 	j := &u.jobs[len(u.jobs)-1]
-	j.cl = t
+	e.turns++
+	j.cl, j.Turn = t, e.turns
 	j.seq = taken.Seq
 	j.offset = taken.Item.Offset
 	j.rec = taken.Item
@@ -192,17 +194,21 @@ func (e *engine) spawn() {
 // take fills u with a worker's next records. It returns false if there are none.
 func (e *engine) take(u *unit) bool {
 	for len(u.jobs) == 0 && e.pending() > 0 {
+		holds := e.delayed
 		switch {
-		case len(e.parked) > 0 && !e.triesOthers(): // only a record that failed in the outage can show that it is over
+		case e.outage.On() && e.suspected:
+			e.takeSuspect(u)
+		case len(e.parked) > 0: // only a record that failed in the outage can show that it is over
 			u.resume(&e.parked)
 		case len(e.retryQueue) > 0:
 			u.resume(&e.retryQueue)
+			holds = true
 		case e.batch != nil:
 			e.gather(u)
 		default:
 			e.takeOne(u)
 		}
-		if e.delayed {
+		if holds {
 			e.holdPaused(u)
 		}
 	}
@@ -212,20 +218,6 @@ func (e *engine) take(u *unit) bool {
 	}
 	e.spawn()
 	return len(u.jobs) > 0
-}
-
-// triesOthers reports whether a record that has not failed yet should probe. In a suspected outage, those that have
-// failed may all be bad.
-func (e *engine) triesOthers() bool {
-	switch {
-	case !e.suspected:
-		return false
-	case len(e.retryQueue) > 0:
-		return true
-	case e.batch != nil:
-		return e.batchDue()
-	}
-	return len(e.runQueue) > 0
 }
 
 // takeOne takes one record, or a streak, from the next partition in runQueue.
@@ -249,15 +241,13 @@ func (e *engine) takeOne(u *unit) {
 // requeue schedules the next attempt of unfinished records: at once, after a backoff, or after the outage.
 func (e *engine) requeue(u *unit, o *outcome) {
 	switch {
-	case o.Suspected && len(u.jobs) > 1:
-		first := u.splitOffFirstKey()
-		e.parked = append(e.parked, u, first)
 	case o.Down != nil:
 		e.parked = append(e.parked, u)
 	case o.Wait == 0:
 		e.retryQueue = append(e.retryQueue, u)
 	default:
 		u.long = o.Wait > min(e.run.RetryBackoffMax, e.Group.Config.DrainTimeout)
+		u.asked = o.Asked
 		e.waiting[u] = time.AfterFunc(o.Wait, func() {
 			e.Group.Mu.Lock()
 			defer e.Group.Mu.Unlock()
@@ -268,37 +258,6 @@ func (e *engine) requeue(u *unit, o *outcome) {
 			}
 		})
 	}
-}
-
-// followOutage starts, extends or ends an outage, according to the outcome of a handler call. The engine of the retry
-// topics has an outage of its own, so its consumer keeps the state, and only the events go to the application's.
-func (e *engine) followOutage(tp TopicPartition, probe bool, o *outcome) {
-	if probe {
-		e.probing = false
-	}
-	switch {
-	case o.Down != nil:
-		e.streaks.cutAll()
-		e.suspected = o.Suspected
-		if now := time.Now(); e.outage.Failed(now, probe, o.Delay) {
-			e.c.progress.BeginOutage(now.Add(-e.outage.Age(now)))
-			e.owner.noteOutage(tp, e.outage.Age(now), o.Down)
-		}
-	case probe && o.Conclusive:
-		e.c.progress.EndOutage()
-		e.owner.noteOutageEnded(tp, e.outage.Age(time.Now()))
-		e.outage = retry.Outage{}
-		e.retryQueue = append(e.retryQueue, e.parked...)
-		e.parked = nil
-	}
-}
-
-func (c *Consumer) noteOutage(tp TopicPartition, age time.Duration, err error) {
-	c.note(machine.NoticeOutage, tp, fmt.Sprintf("down for %s; no attempt is counted", age.Round(time.Second)), err)
-}
-
-func (c *Consumer) noteOutageEnded(tp TopicPartition, age time.Duration) {
-	c.note(machine.NoticeOutageEnded, tp, fmt.Sprintf("it was down for %s", age.Round(time.Millisecond)), nil)
 }
 
 // blocked reports whether a rebalance should not wait for a claim, because its records wait for an outage, a long

@@ -89,6 +89,22 @@ func (t *runTracker) asleep() bool {
 	return t.Work.Running() == held && nothingDue
 }
 
+// deferred reports whether the claim's records only wait for the delays of RetryAfter.
+func (t *runTracker) deferred() bool {
+	if t.calls > 0 || t.Work.Running() == 0 || t.Work.Ready() {
+		return false
+	}
+	n := 0
+	for u := range t.e.waiting {
+		if u.asked {
+			n += u.count(t)
+		}
+	}
+	return n == t.Work.Running()
+}
+
+func (t *runTracker) Resumed() { t.e.releaseResumed() }
+
 // gathering reports whether the claim's records only wait for their batch to fill.
 func (t *runTracker) gathering() bool {
 	waits := t.e.batch != nil && t.Work.Running() == 0 && t.Work.Ready()
@@ -108,7 +124,7 @@ func (t *runTracker) Drain() {
 
 func (t *runTracker) Status() claims.Status {
 	s := t.Buffer.Status()
-	s.Resting = t.resting()
+	s.Resting = t.resting() || t.deferred()
 	s.Asleep = t.asleep()
 	return s
 }

@@ -133,20 +133,26 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job) (o 
 		return o
 	}
 	began := time.Since(e.c.createdAt) // cheaper than time.Now, which reads two clocks
+	mark := e.retrier.Mark()
 	left, err := e.invoke(ctx, u, call)
 	o.took = time.Since(e.c.createdAt) - began
 	switch {
 	case err == nil:
 		for i := range call {
 			call[i].done = true
+			e.handled(mark, &call[i].rec)
 		}
 		o.Conclusive = true
-		e.retrier.Succeeded()
 	case ctx.Err() == nil:
 		e.handleFailure(ctx, call, left, err, &o)
 	}
 	returned = true
 	return o
+}
+
+// handled tells the retrier that a record has succeeded. No lock is held.
+func (e *engine) handled(mark uint64, r *Record) {
+	e.retrier.Handled(mark, r.Topic, r.Partition, r.Key, r.Offset)
 }
 
 // invoke calls the application's handler, with the attempt number in ctx. left is the batch as a handler of RunBatches

@@ -48,7 +48,7 @@ func (c *Consumer) runShared(ctx context.Context, o *RunOptions, handle func(con
 			defer func() { stop(err) }()
 			r := &share.Reader{AutoAck: true, Most: o.Buffer, Parent: ctx}
 			err = readShared(inner, c, r, func(l *share.Acquisition, rec *Record) (machine.AnswerKind, bool) {
-				return s.process(r.Context(), rec, share.Count(l)), true
+				return s.process(r, rec, share.Count(l)), true
 			})
 		})
 	}
@@ -66,14 +66,20 @@ type sharedRun struct {
 
 // process calls the handler for a delivery, and returns the acknowledgement. In an outage it keeps the record, because a
 // release would raise the delivery count. It also backs off before a release, so that the count rises slowly.
-func (s *sharedRun) process(ctx context.Context, r *Record, delivery int) machine.AnswerKind {
-	ctx = withAttempt(ctx, delivery)
+func (s *sharedRun) process(by *share.Reader, r *Record, delivery int) machine.AnswerKind {
+	ctx := withAttempt(by.Context(), delivery)
 	call := func() retry.Decision {
-		err := s.handle(ctx, *r)
-		if err != nil && ctx.Err() != nil && !IsPermanent(err) { // the record is not to blame
+		mark := s.retrier.Mark()
+		switch err := s.handle(ctx, *r); {
+		case err == nil:
+			s.retrier.Handled(mark, r.Topic, r.Partition, r.Key, r.Offset)
+			return retry.Decision{}
+		case ctx.Err() != nil && !IsPermanent(err): // the record is not to blame
 			return retry.Decision{Action: retry.Again, Err: err}
+		default:
+			subject := retry.SubjectOf(r.Topic, r.Partition, r.Key, r.Offset)
+			return s.retrier.DecideFor(err, retry.Record{Attempts: delivery - 1, Subject: subject})
 		}
-		return s.retrier.DecideOne(err, delivery-1)
 	}
 	d := call()
 	if d.Action == retry.Done {
@@ -85,7 +91,14 @@ func (s *sharedRun) process(ctx context.Context, r *Record, delivery int) machin
 		defer cancel()
 		s.c.share.AwaitClosing(waiting)
 	}()
-	d = s.retrier.WaitOut(waiting, d, call, r.TopicPartition())
+	s.c.share.Park(by, d.AwaitsOutage())
+	d = s.retrier.WaitOut(waiting, d, func() retry.Decision {
+		s.c.share.Park(by, false) // a probe may hang like any call
+		next := call()
+		s.c.share.Park(by, next.AwaitsOutage())
+		return next
+	}, r.TopicPartition())
+	s.c.share.Park(by, false)
 	switch d.Action {
 	case retry.Done:
 		return machine.Accept

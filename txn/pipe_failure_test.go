@@ -131,7 +131,7 @@ func TestOutageAfterKeepsAPipeFromEmptyingItsTopic(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Contains(t, fmt.Sprint(w.c.Health().Problems), "wait as in an outage")
 		time.Sleep(time.Minute)
-		p.splitOnce("0", "1", "2")
+		p.splitOnce("0", "1", "2", "3", "4", "5") // and one for each 30 s and the wait for a probe
 		require.Empty(t, w.c.Health().Problems)
 		w.stop(t)
 	})
@@ -148,6 +148,22 @@ func TestAPipeGoesOnIfItsHandlerTriesOnlySomeRecords(t *testing.T) {
 			return left
 		})
 		p.splitOnce()
+		w.stop(t)
+	})
+}
+
+func TestOutageAfterLetsAPipePassABurstOfBadRecords(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(20)
+		w := p.batching(func(rs []consumer.Record) error {
+			if rs[0].Offset < 6 {
+				return errRefused
+			}
+			return nil
+		}, txn.Attempts(2), txn.OutageAfter(3))
+		time.Sleep(3 * time.Minute)
+		p.splitOnce("0", "1", "2", "3", "4", "5")
+		require.Zero(t, w.c.Health().Outage)
 		w.stop(t)
 	})
 }

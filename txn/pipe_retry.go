@@ -162,7 +162,7 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 	}
 	err := handle(ctx, given)
 	if err == nil {
-		x.retrier.Succeeded()
+		x.handled(rs)
 		return nil
 	}
 	whole, each, wrong := intake.Classify(err, len(rs))
@@ -176,7 +176,7 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 		return f.Err != nil && !errors.Is(f.Err, consumer.ErrNotTried)
 	})
 	if each != nil && !slices.ContainsFunc(each, func(f intake.Failure) bool { return f.Err != nil }) {
-		x.retrier.Succeeded()
+		x.handled(rs)
 		return nil
 	}
 	cause := t.failed(&rs[max(first, 0)], cmp.Or(wrong, err))
@@ -211,6 +211,9 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 	}
 	summary, now := x.retrier.Summarize(decisions), time.Now()
 	x.resume = now.Add(summary.Wait)
+	if summary.Suspected && len(rs) > 1 { // only a record that fails alone can be given up
+		x.limit(&rs[0], 1)
+	}
 	if summary.Down != nil {
 		x.downAt = failure.TopicPartition
 		if x.outage.Failed(now, true, summary.Delay) {
@@ -219,6 +222,14 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 		x.resume = now.Add(max(summary.Wait, x.outage.Next().Sub(now)))
 	}
 	return retried{failure}
+}
+
+// handled tells the retrier that records have succeeded.
+func (x *retries) handled(rs []consumer.Record) {
+	mark := x.retrier.Mark() // a pipe makes one call at a time, so no record has failed meanwhile
+	for i := range rs {
+		x.retrier.Handled(mark, rs[i].Topic, rs[i].Partition, rs[i].Key, rs[i].Offset)
+	}
 }
 
 // limit makes a record come again in a batch of at most that size.
@@ -236,6 +247,14 @@ func (c failedCall) History(i int) (attempts, stage int) { return c.x.noteOf(&c.
 
 // Key returns nil: after the abort all records come again, in order.
 func (c failedCall) Key(int) any { return nil }
+
+// Scout returns false: a pipe always probes with its oldest record.
+func (c failedCall) Scout(int) bool { return false }
+
+func (c failedCall) Place(i int) (topic string, partition int32, key []byte, offset int64) {
+	r := &c.rs[i]
+	return r.Topic, r.Partition, r.Key, r.Offset
+}
 
 // writeDeadLetter writes a dead letter in the transaction.
 func (t *round) writeDeadLetter(r *consumer.Record, attempts int, cause error) error {
@@ -262,14 +281,16 @@ func (t *round) settled() {
 			x.unheard = 0
 		}
 	}
-	if len(x.notes) == 0 {
+	if len(x.notes) == 0 && !x.outage.On() {
 		return
 	}
+	suspected, _ := x.retrier.Suspicion()
+	down := false
 	positions := map[consumer.TopicPartition]int64{}
 	for _, part := range p.c.Partitions() {
 		positions[part.TopicPartition] = part.Position
+		down = down || (suspected && part.Lag() > 0) // a dead letter does not end the outage
 	}
-	down := false
 	x.halving = false
 	maps.DeleteFunc(x.notes, func(id recordID, n *note) bool {
 		at, read := positions[id.TopicPartition]

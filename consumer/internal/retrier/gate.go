@@ -16,6 +16,7 @@ type Gate struct {
 	mu      sync.Mutex
 	outage  retry.Outage
 	probing bool
+	waiters int // goroutines in WaitOut
 	changed wait.Signal
 }
 
@@ -25,11 +26,16 @@ type Gate struct {
 // report gets the age of the outage at its start and once a minute, with the error. At its end the error is nil.
 func (g *Gate) WaitOut(ctx context.Context, d retry.Decision, again func() retry.Decision,
 	report func(age time.Duration, err error)) retry.Decision {
+	if d.Action != retry.AwaitOutage {
+		return d
+	}
+	g.mu.Lock()
+	g.waiters++
+	g.mu.Unlock()
 	probe := false
 	defer func() { // also if the handler does not return
-		if probe {
-			g.endProbe(d.Action != retry.AwaitOutage && (d.Err == nil || ctx.Err() == nil), report)
-		}
+		settled := d.Action != retry.AwaitOutage && (d.Err == nil || ctx.Err() == nil)
+		g.leave(probe, settled, d.Suspected, report)
 	}()
 	for d.Action == retry.AwaitOutage {
 		if age, warn := g.failed(d, probe); warn {
@@ -72,11 +78,15 @@ func (g *Gate) awaitTurn(ctx context.Context, probing, suspected bool) (probe bo
 	return g.probing, g.outage.Next()
 }
 
-// endProbe lets another goroutine probe, or all go on if the system is back.
-func (g *Gate) endProbe(back bool, report func(time.Duration, error)) {
+// leave lets another goroutine probe, or all go on if the system is back. settled means that the caller's record waits
+// no longer. If a suspected outage has given it up, the outage goes on for as long as others wait.
+func (g *Gate) leave(probe, settled, suspected bool, report func(time.Duration, error)) {
 	g.mu.Lock()
 	age := g.outage.Age(time.Now())
-	g.probing = false
+	g.waiters--
+	g.probing = g.probing && !probe
+	over := g.waiters == 0 || (probe && !suspected)
+	back := settled && over && g.outage.On()
 	if back {
 		g.outage = retry.Outage{}
 	}

@@ -24,10 +24,12 @@ type Retrier struct {
 	// ReportOutage gets the age of an outage at its start and once a minute, with the error. At its end the error is nil.
 	ReportOutage func(tp client.TopicPartition, age time.Duration, err error)
 
-	failing atomic.Bool // state.Failing, so that a success needs no lock
-	missing atomic.Pointer[string]
-	gate    Gate
-	sorted  sync.Once // the warning of Realign
+	failing  atomic.Bool   // state.Failing, so that a success needs no lock
+	watching atomic.Bool   // state.Watching
+	mark     atomic.Uint64 // state.Mark
+	missing  atomic.Pointer[string]
+	gate     Gate
+	sorted   sync.Once // the warning of Realign
 
 	mu    sync.Mutex
 	state retry.State
@@ -51,9 +53,34 @@ func (r *Retrier) DecideOne(err error, attempts int) (d retry.Decision) {
 		r.Succeeded()
 		return d
 	}
+	return r.DecideFor(err, retry.Record{Attempts: attempts})
+}
+
+// DecideFor is retry.State.DecideOne.
+func (r *Retrier) DecideFor(err error, rec retry.Record) (d retry.Decision) {
 	f := retry.Classify(err)
-	r.step(func(now time.Time) { d = r.state.DecideOne(now, &r.Policy, f, attempts, 0) })
+	r.step(func(now time.Time) { d = r.state.DecideOne(now, &r.Policy, f, rec) })
 	return d
+}
+
+// Mark is retry.State.Mark.
+func (r *Retrier) Mark() uint64 { return r.mark.Load() }
+
+// Watching is retry.State.Watching.
+func (r *Retrier) Watching() bool { return r.watching.Load() }
+
+// Handled is retry.State.Handled. It takes no lock unless some record has failed.
+func (r *Retrier) Handled(mark uint64, topic string, partition int32, key []byte, offset int64) {
+	if r.failing.Load() || r.watching.Load() {
+		r.step(func(now time.Time) { r.state.Handled(now, mark, retry.SubjectOf(topic, partition, key, offset)) })
+	}
+}
+
+// Suspicion returns retry.State.Holding and Due.
+func (r *Retrier) Suspicion() (holding, due bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.Holding(), r.state.Due(time.Now())
 }
 
 // Succeeded records that the handler has finished a record.
@@ -72,6 +99,8 @@ func (r *Retrier) step(change func(now time.Time)) {
 	}
 	change(now)
 	r.failing.Store(r.state.Failing())
+	r.watching.Store(r.state.Watching())
+	r.mark.Store(r.state.Mark())
 	alarm := r.state.Alarm(now)
 	r.mu.Unlock()
 	if alarm != "" {

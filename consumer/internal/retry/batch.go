@@ -90,3 +90,29 @@ func (f Failure) same(g Failure) bool {
 	marks := f.Down == g.Down && f.Permanent == g.Permanent && f.Delay == g.Delay
 	return marks && f.Err.Error() == g.Err.Error()
 }
+
+// SplitOff takes each record that must come alone out of a batch, with the others of its key. So the backoff of one
+// does not hold up the rest. key is as Call.Key.
+func SplitOff[T any](batch []T, alone func(*T) bool, key func(*T) any) (parts [][]T, rest []T) {
+	partOf := map[any]int{} // by key, or by index for a record without one
+	name := func(i int) any { return cmp.Or(key(&batch[i]), any(i)) }
+	for i := range batch {
+		if !alone(&batch[i]) {
+			continue
+		}
+		if _, has := partOf[name(i)]; !has {
+			partOf[name(i)], parts = len(parts), append(parts, nil)
+		}
+	}
+	if parts == nil {
+		return nil, batch
+	}
+	for i, r := range batch {
+		if p, has := partOf[name(i)]; has {
+			parts[p] = append(parts[p], r)
+		} else {
+			rest = append(rest, r)
+		}
+	}
+	return parts, rest
+}

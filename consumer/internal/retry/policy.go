@@ -25,7 +25,8 @@ type Policy struct {
 	Halve bool
 	// Released means that a retry goes through the broker, which counts it and gives the record up in the end.
 	Released bool
-	// OutageAfter, if positive, is how many records in a row may be given up. Further failures count as an outage.
+	// OutageAfter, if positive, is how many records in a row may be given up. Further failures count as an outage,
+	// which gives up one record every giveUpEvery.
 	OutageAfter int
 }
 
@@ -63,7 +64,8 @@ type Decision struct {
 	Topic string
 	// Late means that Topic has a longer delay than Wait. So the records before this one may hold it up.
 	Late bool
-	// Suspected means that only OutageAfter has made this an outage. The record may be at fault after all.
+	// Suspected means that only OutageAfter has made this an outage. The record may be at fault after all, so Action
+	// gives it up now and then.
 	Suspected bool
 }
 
@@ -128,16 +130,13 @@ func (p *Policy) route(f Failure, attempts, stage int) Decision {
 }
 
 // nextStage uses the attempt that the record's next retry topic adds. A topic is read in order, so a record with a
-// shorter delay than the topic's would be late there. It waits in place, or in a topic that fits.
+// shorter delay than the topic's would be late there. It waits in a topic that fits. In place it would hold up its
+// key, the commit and Close, which a program with retry topics does not expect.
 func (p *Policy) nextStage(d *Decision, delay time.Duration) {
 	t := p.Topics[d.Stage]
 	d.Stage++
 	d.Wait = cmp.Or(delay, t.Delay)
 	if d.Wait < t.Delay {
-		if d.Wait <= p.Backoff.Most {
-			d.Action = RetryAt
-			return
-		}
 		t = TopicFor(p.Topics, d.Wait)
 	}
 	d.Action, d.Topic = ToRetryTopic, t.Name

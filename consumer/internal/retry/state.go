@@ -23,15 +23,17 @@ const (
 // State is what one Run, pipe or task knows beyond single records: how many it has given up since its last success.
 // A record is given up when it goes to a retry topic, to the dead-letter topic, or back to the broker.
 type State struct {
-	Rand machine.Rand
-	lost series
+	Rand    machine.Rand
+	lost    series
+	history history // only with OutageAfter
 }
 
 // series counts the records that were given up in a row.
 type series struct {
 	records int
-	blind   int  // those whose error was not Permanent: the records may have been good
-	held    bool // OutageAfter has kept a record
+	blind   int       // those that are evidence of an outage: they may have been good
+	held    bool      // OutageAfter has kept a record
+	letGo   time.Time // if held: when the next record may be given up
 	last    error
 	until   time.Time // when it is no problem any more
 	alarm   wait.Every
@@ -44,6 +46,21 @@ type Call interface {
 	History(i int) (attempts, stage int)
 	// Key returns a comparable value that is equal for records whose order the form must keep itself, or nil.
 	Key(i int) any
+	// Place returns where a record comes from, and its key.
+	Place(i int) (topic string, partition int32, key []byte, offset int64)
+	// Scout is Record.Scout.
+	Scout(i int) bool
+}
+
+// Record is what a decision needs to know of a record that has failed.
+type Record struct {
+	Attempts, Stage int // as in Call.History
+	Subject         Subject
+	// Scout means that the call only tests a suspected outage. It is not the record's turn to be given up.
+	Scout bool
+
+	inCrowd   bool // its batch has failed as a whole
+	overtaken bool // a later record of its batch has succeeded
 }
 
 // Decide returns a decision for each record of a call that has failed. whole is the handler's error. each is nil, or
@@ -56,7 +73,13 @@ func (s *State) Decide(now time.Time, p *Policy, whole Failure, each []Failure, 
 		}
 		each = slices.Repeat([]Failure{whole}, n)
 	}
-	someDone := slices.ContainsFunc(each, func(f Failure) bool { return f.Err == nil })
+	lastDone := -1
+	for i, f := range each {
+		if f.Err == nil {
+			lastDone = i
+		}
+	}
+	someDone := lastDone >= 0
 	decisions := make([]Decision, n)
 	open := map[any]bool{} // keys with a record that comes again
 	for i, f := range each {
@@ -74,10 +97,13 @@ func (s *State) Decide(now time.Time, p *Policy, whole Failure, each []Failure, 
 		case open[key] && (named || !p.inPlace(f, attempts, stage)): // to keep its order, it runs after the failed one
 			d.Action = Again
 		case f.Err != nil:
-			d = s.DecideOne(now, p, f, attempts, stage)
+			d = s.DecideOne(now, p, f, Record{Attempts: attempts, Stage: stage, Subject: SubjectOf(call.Place(i)),
+				Scout: call.Scout(i), inCrowd: !named && n > 1, overtaken: i < lastDone})
 			if key != nil && d.Action != ToRetryTopic && d.Action != ToDeadLetter {
 				open[key] = true
 			}
+		case s.Watching():
+			delete(s.history.subjects, SubjectOf(call.Place(i)))
 		}
 		decisions[i] = d
 	}
@@ -106,30 +132,58 @@ func (s *State) holds(p *Policy, f Failure) bool {
 	return p.OutageAfter > 0 && s.lost.blind >= p.OutageAfter && !f.Permanent
 }
 
-// DecideOne decides for one record that has failed. attempts and stage are as in Call.History.
-func (s *State) DecideOne(now time.Time, p *Policy, f Failure, attempts, stage int) Decision {
-	if f.Down || s.holds(p, f) {
-		if !f.Down {
-			s.lost.held = true
-			s.lost.note(now.Add(f.Delay), f.Err)
+// DecideOne decides for one record that has failed.
+func (s *State) DecideOne(now time.Time, p *Policy, f Failure, r Record) Decision {
+	parked := Decision{Action: AwaitOutage, Err: f.Err, Attempts: r.Attempts, Stage: r.Stage, Wait: f.Delay}
+	switch {
+	case f.Down:
+		return parked
+	case !s.holds(p, f):
+		return s.blame(now, p, f, r)
+	case s.Due(now) && !r.Scout && !r.inCrowd:
+		last := *p
+		if !p.Released { // the probes have taken the place of its attempts
+			last.Attempts, last.LaterAttempts = 0, 0
 		}
-		return Decision{Action: AwaitOutage, Err: f.Err, Attempts: attempts, Stage: stage, Wait: f.Delay, Suspected: !f.Down}
+		d := s.blame(now, &last, f, r)
+		d.Suspected, s.lost.letGo = true, now.Add(giveUpEvery)
+		return d
+	case !s.lost.held:
+		s.lost.held, s.lost.letGo = true, now.Add(giveUpEvery)
 	}
-	d := p.route(f, attempts, stage)
+	s.lost.note(now.Add(f.Delay), f.Err)
+	parked.Suspected = true
+	return parked
+}
+
+// blame counts an attempt of a record.
+func (s *State) blame(now time.Time, p *Policy, f Failure, r Record) Decision {
+	d := p.route(f, r.Attempts, r.Stage)
 	if d.Action == RetryAt && d.Wait == 0 {
 		exact := p.Backoff.Exact(d.Attempts)
 		d.Wait = exact - time.Duration(float64(exact)*jitter*s.Rand.Float64())
 	}
+	evidence := !f.Permanent && r.Stage == 0 // a retry topic collects the bad records
+	if evidence && p.OutageAfter > 0 && !r.inCrowd {
+		s.history.sweep(now)
+		evidence = !s.history.failed(now, r.Subject, r.overtaken)
+	}
 	released := d.Action == RetryAt && p.Released
 	if released || d.Action == ToRetryTopic || d.Action == ToDeadLetter {
 		s.lost.records++
-		if !f.Permanent {
+		if evidence {
 			s.lost.blind++
 		}
 		s.lost.note(now.Add(d.Wait), f.Err)
 	}
 	return d
 }
+
+// Holding reports whether an outage is suspected.
+func (s *State) Holding() bool { return s.lost.held }
+
+// Due reports whether a suspected outage lets the next record go that fails.
+func (s *State) Due(now time.Time) bool { return s.lost.held && !now.Before(s.lost.letGo) }
 
 func (l *series) note(next time.Time, err error) {
 	l.last = err
@@ -139,7 +193,26 @@ func (l *series) note(next time.Time, err error) {
 }
 
 // Succeeded records that the handler has finished a record.
-func (s *State) Succeeded() { s.lost = series{} }
+func (s *State) Succeeded() {
+	if s.lost.held {
+		s.history.excuse()
+	}
+	s.lost = series{}
+}
+
+// Mark returns a value for Handled. Take it before the handler is called.
+func (s *State) Mark() uint64 { return s.history.failures }
+
+// Handled is Succeeded for the forms that have OutageAfter.
+func (s *State) Handled(now time.Time, mark uint64, subject Subject) {
+	s.Succeeded()
+	s.history.refuted = max(s.history.refuted, mark)
+	delete(s.history.subjects, subject)
+	s.history.sweep(now)
+}
+
+// Watching reports whether Handled does more than Succeeded.
+func (s *State) Watching() bool { return len(s.history.subjects) > 0 }
 
 // Failing reports whether Succeeded would change anything.
 func (s *State) Failing() bool { return s.lost.records > 0 }
@@ -171,6 +244,8 @@ func (s *State) Alarm(now time.Time) string {
 type Summary struct {
 	// Wait is the backoff before the unfinished records come again.
 	Wait time.Duration
+	// Asked means that the handler has chosen that wait, with RetryAfter.
+	Asked bool
 	// Down is set if they wait for another system instead. Delay and Suspected are as in Decision.
 	Down      error
 	Delay     time.Duration
@@ -183,6 +258,9 @@ type Summary struct {
 func Summarize(decisions []Decision) (s Summary) {
 	skipped := false
 	for _, d := range decisions {
+		if d.Suspected && s.Down == nil { // also if the record is given up: that does not end the outage
+			s.Down, s.Suspected = d.Err, true
+		}
 		switch d.Action {
 		case Again, Alone:
 			s.Wait, skipped = max(s.Wait, d.Wait), true
@@ -192,7 +270,10 @@ func Summarize(decisions []Decision) (s Summary) {
 			}
 			s.Delay = max(s.Delay, d.Wait)
 		case RetryAt:
-			s.Wait, s.Conclusive = max(s.Wait, d.Wait), true
+			if d.Wait >= s.Wait {
+				s.Wait, s.Asked = d.Wait, Classify(d.Err).Delay > 0
+			}
+			s.Conclusive = true
 		case Done:
 			s.Conclusive = true
 		}

@@ -21,14 +21,15 @@ func TestADelayChoosesWhereTheRetryWaits(t *testing.T) {
 		Topics: []retry.Topic{{Name: "hour", Delay: time.Hour}, {Name: "minute", Delay: time.Minute}}}
 	for delay, want := range map[time.Duration]retry.Decision{
 		0:                {Action: retry.ToRetryTopic, Topic: "hour", Wait: time.Hour},
-		5 * time.Second:  {Action: retry.RetryAt, Wait: 5 * time.Second},
+		5 * time.Second:  {Action: retry.ToRetryTopic, Topic: "minute", Wait: 5 * time.Second, Late: true},
 		30 * time.Second: {Action: retry.ToRetryTopic, Topic: "minute", Wait: 30 * time.Second, Late: true},
 		5 * time.Minute:  {Action: retry.ToRetryTopic, Topic: "minute", Wait: 5 * time.Minute},
 		2 * time.Hour:    {Action: retry.ToRetryTopic, Topic: "hour", Wait: 2 * time.Hour},
 	} {
 		want.Err = errPlain
 		want.Attempts, want.Stage = 1, 1
-		require.Equal(t, want, new(retry.State).DecideOne(start, &p, retry.Failure{Err: errPlain, Delay: delay}, 0, 0))
+		f := retry.Failure{Err: errPlain, Delay: delay}
+		require.Equal(t, want, new(retry.State).DecideOne(start, &p, f, retry.Record{}))
 	}
 }
 
@@ -37,18 +38,18 @@ func TestPermanentErrorsAreReportedAndNeverHeld(t *testing.T) {
 	permanent := retry.Classify(retry.Permanent{Err: errPlain})
 	for range 50 {
 		require.Empty(t, s.Alarm(start))
-		require.True(t, s.DecideOne(start, &p, permanent, 0, 0).IsDead())
+		require.True(t, s.DecideOne(start, &p, permanent, retry.Record{}).IsDead())
 	}
 	require.Contains(t, s.Alarm(start), "50 records in a row")
 	require.Empty(t, s.Alarm(start.Add(59*time.Second)))
 	require.NotEmpty(t, s.Problem(start.Add(10*time.Minute)))
 	require.Empty(t, s.Problem(start.Add(11*time.Minute)), "a service that is not ready may get no more records")
 
-	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), 0, 0).IsDead())
-	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), 0, 0).AwaitsOutage())
-	require.True(t, s.DecideOne(start, &p, permanent, 0, 0).IsDead())
+	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), retry.Record{}).IsDead())
+	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), retry.Record{}).AwaitsOutage())
+	require.True(t, s.DecideOne(start, &p, permanent, retry.Record{}).IsDead())
 	s.Succeeded()
-	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), 0, 0).IsDead())
+	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), retry.Record{}).IsDead())
 }
 
 func TestRealignNeverGuesses(t *testing.T) {

@@ -45,7 +45,8 @@ func (c *Consumer) keepLock(now time.Time, l *Acquisition) {
 	r := c.readerOf(l)
 	left := l.Until.Sub(now)
 	limit := c.cfg.MaxPollInterval
-	stalled := r != nil && r.AutoAck && now.Sub(r.since) >= limit
+	overdue := r != nil && now.Sub(r.since) >= limit
+	stalled := overdue && r.AutoAck && !r.parked
 	switch {
 	case left <= 0 && stalled:
 		cause := lockLost{fmt.Errorf("offset %d takes longer than max.poll.interval.ms (%s), so its lock was not "+
@@ -59,12 +60,29 @@ func (c *Consumer) keepLock(now time.Time, l *Acquisition) {
 	default:
 		// Buffered records are renewed too. Otherwise they would reach the delivery limit without ever being processed.
 		inHandler := r != nil && r.AutoAck && !stalled
-		awaitsReader := !l.Item.taken && len(c.readers) > 0 && now.Sub(c.taken) < limit
+		alive := c.parked > 0 || now.Sub(c.taken) < limit
+		awaitsReader := !l.Item.taken && len(c.readers) > 0 && alive
 		if l.State == machine.Held && (inHandler || awaitsReader) {
 			c.acknowledge(now, l, machine.Renew)
 		}
 		c.watchLocks(now.Add(min(left, c.lock/10)))
 	}
+}
+
+// Park says whether a reader waits for another system. Meanwhile MaxPollInterval does not limit the renewals of its
+// record and the buffered ones. Each lock that ends would cost a good record one of its deliveries.
+func (c *Consumer) Park(r *Reader, parked bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case parked == r.parked:
+	case parked:
+		c.parked++
+	default:
+		c.parked--
+		r.since, c.taken = time.Now(), time.Now()
+	}
+	r.parked = parked
 }
 
 // readerOf returns the reader that is processing a record, or nil. c.mu is held.

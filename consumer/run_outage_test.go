@@ -1,0 +1,165 @@
+package consumer_test
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+)
+
+func TestBadRecordsAreNoOutage(t *testing.T) {
+	badKey := func(r consumer.Record) bool { return string(r.Key) == "key-7" }
+	burst := func(r consumer.Record) bool { return r.Offset < 60 }
+	scattered := func(r consumer.Record) bool { return r.Offset%50 == 3 }
+	once, topic := consumer.Attempts(1), consumer.RetryTopic("retry", time.Minute)
+	for name, of := range map[string]struct {
+		bad     func(consumer.Record) bool
+		batches bool
+		opt     consumer.RunOption
+		dead    int
+		limit   time.Duration
+	}{
+		"one key":                {bad: badKey, dead: 21, limit: 16 * time.Minute}, // its attempts take that long
+		"one key, one attempt":   {bad: badKey, opt: once, dead: 21, limit: 20 * time.Second},
+		"burst, batches":         {bad: burst, batches: true, dead: 60, limit: 70 * time.Second},
+		"burst, one attempt":     {bad: burst, opt: once, dead: 60, limit: 20 * time.Second},
+		"scattered":              {bad: scattered, dead: 40, limit: 15 * time.Minute},
+		"scattered, retry topic": {bad: scattered, opt: topic, dead: 40, limit: 80 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+				write(t, fl.cl, "orders", 0, 2000)
+				s := &sink{fails: func(_ int, batch []consumer.Record) error {
+					if slices.ContainsFunc(batch, of.bad) {
+						return errWrite
+					}
+					return nil
+				}}
+				c := fl.member(quiet)
+				opts := []consumer.RunOption{consumer.DeadLetter("dead"), consumer.OutageAfter(10), of.opt}
+				if of.batches {
+					batching(t, c, s.write, opts...)
+				} else {
+					running(t, c, func(ctx context.Context, r consumer.Record) error {
+						return s.write(ctx, []consumer.Record{r})
+					}, opts...)
+				}
+				time.Sleep(of.limit)
+				s.once(t, 2000-of.dead)
+				require.Len(t, fl.all("dead"), of.dead)
+				require.Zero(t, c.Health().Outage)
+			}, fakebroker.Topic("dead", 1), fakebroker.Topic("retry", 1))
+		})
+	}
+}
+
+func TestAPartitionOfBadRecordsMovesSlowly(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 8)
+		c := fl.member(quiet)
+		running(t, c, failAll, consumer.Attempts(1), consumer.DeadLetter("dead"), consumer.OutageAfter(3))
+		time.Sleep(4 * time.Minute)
+		require.EqualValues(t, 8, fl.committed(0)[0])
+		require.Zero(t, c.Health().Outage)
+	}, fakebroker.Topic("dead", 1))
+}
+
+func TestBadRecordsOfAShareGroupAreNoOutage(t *testing.T) {
+	share(t, 100, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		c := sharer(t, cl)
+		running(t, c, func(_ context.Context, r consumer.Record) error {
+			if r.Offset%20 == 3 {
+				return errWrite
+			}
+			return nil
+		}, consumer.OutageAfter(10))
+		time.Sleep(25 * time.Second)
+		require.Zero(t, c.Health().Outage)
+	})
+}
+
+func TestAShareGroupKeepsItsRecordsThroughALongOutage(t *testing.T) {
+	share(t, 100, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		a := downFor(10 * time.Minute)
+		var l tally
+		c := sharer(t, cl, consumer.MaxPollInterval(time.Minute))
+		running(t, c, func(ctx context.Context, r consumer.Record) error {
+			err := a.call()
+			if err == nil && consumer.Attempt(ctx) == 1 {
+				l.add(r)
+			}
+			return err
+		})
+		time.Sleep(11 * time.Minute)
+		l.once(t, 100)
+	})
+}
+
+func TestAnOutageEndsWhenNoRecordWaitsForIt(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 5)
+		c := fl.member(quiet)
+		running(t, c, func(context.Context, consumer.Record) error { return consumer.Unavailable(errWrite) })
+		time.Sleep(time.Minute)
+		require.Positive(t, c.Health().Outage)
+		require.NoError(t, c.SeekToEnd(tp("orders", 0)))
+		time.Sleep(20 * time.Second)
+		require.Zero(t, c.Health().Outage)
+	})
+}
+
+func TestPauseHoldsRetriesInPlace(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 5)
+		c, log := fl.observed(consumer.Topics("orders"))
+		var calls atomic.Int64
+		running(t, c, func(context.Context, consumer.Record) error {
+			calls.Add(1)
+			return errWrite
+		}, consumer.DeadLetter("dead"))
+		time.Sleep(10 * time.Second)
+		require.NoError(t, c.Pause(tp("orders", 0)))
+		before := calls.Load()
+		time.Sleep(3 * time.Minute)
+		require.Equal(t, before, calls.Load())
+		require.Zero(t, c.Health().Stuck)
+		require.Empty(t, log.Lines("WARN"))
+		require.NoError(t, c.Resume(tp("orders", 0)))
+		time.Sleep(time.Minute)
+		require.Len(t, fl.all("dead"), 5)
+	}, fakebroker.Topic("dead", 1))
+}
+
+func TestOnlyAWaitThatTheHandlerChoseIsNotStuck(t *testing.T) {
+	for _, delay := range []time.Duration{0, 10 * time.Minute} {
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 200)
+			c := fl.member(quiet)
+			running(t, c, func(context.Context, consumer.Record) error { return consumer.RetryAfter(errWrite, delay) })
+			time.Sleep(30 * time.Second)
+			require.Equal(t, delay == 0, c.Health().Stuck > 0)
+		})
+	}
+}
+
+func TestAShortRetryAfterDoesNotDelayClose(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 200)
+		c := fl.member(quiet)
+		running(t, c, func(_ context.Context, r consumer.Record) error {
+			if r.Offset == 7 {
+				return consumer.RetryAfter(errWrite, 9*time.Second)
+			}
+			return nil
+		}, consumer.RetryTopic("retry", 30*time.Second), consumer.DeadLetter("dead"))
+		require.NoError(t, fl.k.AwaitRecords(within(t, 8*time.Second), "retry", 0, 1))
+		require.NoError(t, c.Shutdown(within(t, 5*time.Second)))
+	}, fakebroker.Topic("dead", 1), fakebroker.Topic("retry", 1))
+}
