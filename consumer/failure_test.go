@@ -87,6 +87,21 @@ func TestBatchErrorsFindTheirRecordsInABatchThatTheHandlerHasChanged(t *testing.
 	}
 }
 
+func TestALongRetryAfterInASortedBatchHoldsNothingBack(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 6)
+		batching(t, fl.member(quiet), func(_ context.Context, b []consumer.Record) error {
+			slices.Reverse(b)
+			if i := len(b) - 1; b[i].Offset == 0 {
+				return consumer.BatchErrors{i: consumer.RetryAfter(errWrite, time.Hour)}
+			}
+			return nil
+		}, consumer.RetryTopic("retry", time.Hour))
+		require.NoError(t, fl.k.AwaitCommitted(within(t, time.Minute), "g", "orders"))
+		require.Equal(t, []string{"0"}, valuesOf(fl.all("retry")))
+	}, fakebroker.Topic("retry", 1))
+}
+
 func TestLettersHaveTheBytesThatWereRead(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 1)

@@ -79,7 +79,7 @@ func either(a, b Failure) Failure {
 	case b.Down:
 		return b
 	}
-	return Failure{Err: cmp.Or(a.Err, b.Err), Delay: max(a.Delay, b.Delay), Unsure: true}
+	return Failure{Err: cmp.Or(a.Err, b.Err), Unsure: true}
 }
 
 // same reports whether two failures have the same marks and the same text.

@@ -45,7 +45,7 @@ const (
 	Done         Action = iota // the record has not failed
 	Again                      // it comes again with the failed records of its call; no attempt is counted
 	SplitBatch                 // it comes again in a batch of half the size; no attempt is counted
-	Alone                      // it comes again in a call of its own, after Wait; no attempt is counted
+	Alone                      // it comes again in a call of its own; no attempt is counted
 	AwaitOutage                // it comes again when the other system is probed; no attempt is counted
 	RetryAt                    // it comes again after Wait
 	ToRetryTopic               // it is written to Topic, and is due after Wait

@@ -90,7 +90,7 @@ func (s *State) Decide(now time.Time, p *Policy, whole Failure, each []Failure, 
 		}
 		switch {
 		case f.Unsure:
-			d.Action, d.Wait = Alone, f.Delay
+			d.Action = Alone // at once: a delay may be for the other record, or belong into a retry topic
 			open[key] = key != nil
 		case named && !f.Down && errors.Is(f.Err, ErrNotTried):
 			d.Action = Again
@@ -263,7 +263,7 @@ func Summarize(decisions []Decision) (s Summary) {
 		}
 		switch d.Action {
 		case Again, Alone:
-			s.Wait, skipped = max(s.Wait, d.Wait), true
+			skipped = true
 		case AwaitOutage:
 			if s.Down == nil {
 				s.Down, s.Suspected = d.Err, d.Suspected
