@@ -55,12 +55,7 @@ func (j *job) key() any {
 }
 
 // identity finds a record again in a batch that the handler has reordered.
-func identity(r *Record) any {
-	return struct {
-		TopicPartition
-		offset int64
-	}{r.TopicPartition(), r.Offset}
-}
+func identity(r *Record) any { return retry.SubjectOf(r.Topic, r.Partition, nil, r.Offset) }
 
 // handleFailure handles a call that has returned err. left is the batch as the handler has left it, or nil with Run.
 func (e *engine) handleFailure(ctx context.Context, call []job, left []Record, err error, o *outcome) {
