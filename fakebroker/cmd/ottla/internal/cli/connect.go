@@ -170,6 +170,12 @@ func (c *Connection) Prepare(io Streams, watch client.Observer) (*Session, map[s
 	if err := s.configure(&cfg, to.properties); err != nil {
 		return nil, nil, c.propertiesError(err)
 	}
+	checked := client.DefaultConfig()
+	client.Properties(to.addressAlone())(&checked)
+	if !slices.Equal(cfg.Seeds, checked.Seeds) {
+		return nil, nil, c.propertiesError(fmt.Errorf("a property replaces the brokers %s: name them with -b",
+			brokerSide.shown(to.address)))
+	}
 	if io.Dial != nil {
 		client.Dialer(io.Dial)(&cfg)
 	}

@@ -3,6 +3,8 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"os"
+	"strings"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/serde"
@@ -23,7 +25,7 @@ func (c *Connection) NamedRegistryClient(io Streams) (*serde.Registry, error) {
 	to, err := c.registryRoute()
 	switch {
 	case errors.Is(err, errNoRegistry):
-		hasVariable := !c.lineOnly && registrySide.addressIn(variableSource().properties) != ""
+		hasVariable := !c.lineOnly && strings.TrimSpace(os.Getenv("SCHEMA_REGISTRY_URL")) != ""
 		if hasVariable || to.from != nil { // the user expects a registry
 			fmt.Fprintf(io.Err, "ottla: %v\n", err)
 		}
@@ -37,7 +39,8 @@ func (c *Connection) NamedRegistryClient(io Streams) (*serde.Registry, error) {
 }
 
 func (c *Connection) registryAt(io Streams, to route) (*serde.Registry, error) {
-	opts := []serde.RegistryOption{serde.Properties(to.properties)}
+	// The address comes once more, last and alone, so that no other key can replace the one that was checked.
+	opts := []serde.RegistryOption{serde.Properties(to.properties), serde.Properties(to.addressAlone())}
 	if io.Transport != nil {
 		opts = append(opts, serde.Transport(io.Transport))
 	}

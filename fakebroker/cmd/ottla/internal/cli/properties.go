@@ -71,6 +71,7 @@ func ReadProperties(file string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
+	FoldRegistryURL(properties)
 	return properties, nil
 }
 

@@ -20,6 +20,9 @@ type route struct {
 	profile    string // the name of the profile in use, or ""
 }
 
+// addressAlone returns properties that have nothing but the address.
+func (r route) addressAlone() map[string]string { return map[string]string{r.side.keys[0]: r.address} }
+
 // errNoRegistry is wrapped by the error for a cluster that has no registry in its source.
 var errNoRegistry = errors.New("has no schema registry")
 
@@ -53,6 +56,9 @@ func (c *Connection) registryRoute() (route, error) {
 		switch {
 		case registrySide.addressIn(s.properties) == "":
 		case c.registryFits(s, brokers, all):
+			if err := c.checkCurrentProfile(s, brokers); err != nil {
+				return route{from: s}, err
+			}
 			return c.routeTo(registrySide, s, all)
 		case s.isSaved(): // the user has asked for it, so no weaker source may take its place
 			return route{from: s}, misfitError(s, brokers)
@@ -65,6 +71,29 @@ func (c *Connection) registryRoute() (route, error) {
 	return route{}, fmt.Errorf("cluster %s (%s) %w: %s\nottla: the registry of another source is not used for it, "+
 		"because there the same id is another schema",
 		brokerSide.shown(brokerSide.addressIn(brokers.properties)), brokers.name, errNoRegistry, advice)
+}
+
+// checkCurrentProfile returns an error if SCHEMA_REGISTRY_URL would serve a broker of -b for which the current profile
+// has another registry.
+func (c *Connection) checkCurrentProfile(registry, brokers *source) error {
+	isGuess := registry.origin == fromVariables && brokers.origin == fromLine && !registry.sharesBroker(brokers)
+	if !isGuess || c.registryOnly {
+		return nil
+	}
+	name, _ := CurrentProfile() // the command does not use this profile, so a broken one must not stop it
+	p, err := LoadProfile(name)
+	if err != nil {
+		return nil
+	}
+	current, own := p.source(fromCurrentProfile), registrySide.addressIn(p.Properties)
+	agree := current.has(registrySide, registrySide.addressIn(registry.properties))
+	if own == "" || agree || !current.sharesBroker(brokers) {
+		return nil
+	}
+	return fmt.Errorf("cluster %s (%s) %w: SCHEMA_REGISTRY_URL is not %s, which %s has for it\n"+
+		"ottla: add --profile %s, or name the registry with -r URL",
+		brokerSide.shown(brokerSide.addressIn(brokers.properties)), brokers.name, errNoRegistry,
+		registrySide.shown(own), current.name, p.Name)
 }
 
 func misfitError(s, brokers *source) error {
@@ -83,8 +112,8 @@ func (c *Connection) registryFits(s, brokers *source, all []*source) bool {
 		return true
 	case s.origin == fromDefaults:
 		return c.registryOnly && brokers.origin == fromVariables
-	case s.origin == fromVariables && c.registryOnly && brokers.origin == fromCurrentProfile:
-		return true
+	case s.origin == fromVariables && c.registryOnly:
+		return brokers.origin != fromFile || len(registrySide.loginKeys(brokers.properties)) == 0
 	case s.origin == fromVariables:
 		// Beside a file or a profile with brokers, -b may be one more broker of that cluster.
 		hasSavedCluster := slices.ContainsFunc(all, func(other *source) bool {
@@ -102,6 +131,7 @@ func (c *Connection) routeTo(of *side, from *source, all []*source) (route, erro
 	if empty := c.emptyFlag(of); empty != "" && !c.isOnLine(from) {
 		return to, emptyError(empty)
 	}
+	var owners []*source // of the login in use
 	for _, s := range all {
 		own := maps.Clone(s.properties)
 		maps.DeleteFunc(own, func(key, _ string) bool {
@@ -119,9 +149,17 @@ func (c *Connection) routeTo(of *side, from *source, all []*source) (route, erro
 		case !c.mayLogIn(s, to):
 			return to, strangerError(s, to, login)
 		}
+		if len(of.loginKeys(own)) > 0 || (urlHasLogin && s == from) {
+			owners = append(owners, s)
+		}
 		maps.Copy(to.properties, own)
 		if s.profile != nil {
 			to.profile = s.profile.Name
+		}
+	}
+	for _, s := range owners {
+		if err := of.checkDetours(s, to.properties, to.address, s.isLoose(of)); err != nil && !c.ReuseLogin {
+			return to, err
 		}
 	}
 	to.properties[of.keys[0]] = to.address
@@ -140,9 +178,13 @@ func (c *Connection) mayLogIn(s *source, to route) bool {
 	if c.ReuseLogin || s.has(to.side, to.address) {
 		return true
 	}
-	// Such a login is typed for whichever address the command uses. Before Tab, that address may still be missing.
-	isLoose := s.origin == fromLine || (s.origin == fromFile && len(s.addresses(to.side)) == 0)
-	return isLoose && (!c.Unfinished || c.isOnLine(to.from))
+	// Before Tab, the address that a loose login is meant for may still be missing.
+	return s.isLoose(to.side) && (!c.Unfinished || c.isOnLine(to.from))
+}
+
+// isLoose reports whether the login of the source is typed for whichever address the command uses.
+func (s *source) isLoose(of *side) bool {
+	return s.origin == fromLine || (s.origin == fromFile && len(s.addresses(of)) == 0)
 }
 
 // isOnLine reports whether the command line itself names the source.
@@ -185,6 +227,10 @@ func (p *Profile) CheckMove(changed, typed map[string]string) error {
 			_, again := typed[key]
 			return again || changed[key] == ""
 		})
+		keepsURLLogin := strings.Contains(address, "@") && of.addressIn(typed) == ""
+		if err := of.checkDetours(old, changed, address, false); err != nil && (len(kept) > 0 || keepsURLLogin) {
+			return err
+		}
 		if len(kept) == 0 || old.has(of, address) {
 			continue
 		}

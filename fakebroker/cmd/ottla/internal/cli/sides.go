@@ -13,9 +13,10 @@ import (
 
 // side is one half of a connection: the brokers or the schema registry.
 type side struct {
-	noun    string
-	keys    []string // the properties that hold its address; the first one is Java's
-	isLogin func(key string) bool
+	noun     string
+	keys     []string // the properties that hold its address; the first one is Java's
+	tokenKey string   // the property that holds its token endpoint
+	isLogin  func(key string) bool
 }
 
 var (
@@ -24,8 +25,10 @@ var (
 		`^schema\.registry\.ssl\.(keystore|key|certificate)\.`)
 
 	brokerSide = &side{"cluster", []string{"bootstrap.servers", "metadata.broker.list"},
+		"sasl.oauthbearer.token.endpoint.url",
 		func(key string) bool { return brokerLogin().MatchString(key) }}
-	registrySide = &side{"registry", []string{"schema.registry.url"},
+	registrySide = &side{"registry", []string{"schema.registry.url", registryPrefix + "schema.registry.url"},
+		"bearer.auth.issuer.endpoint.url",
 		func(key string) bool { return registryLogin().MatchString(key) }}
 )
 

@@ -80,16 +80,16 @@ func (c *Connection) sources() ([]*source, error) {
 		all = append(all, &source{origin: fromFile, name: "file " + c.CommandConfig, properties: file})
 	}
 	if !c.lineOnly {
-		variables := variableSource()
-		namesCluster := brokerSide.addressIn(line.properties)+brokerSide.addressIn(variables.properties) != ""
+		variables := variableSources()
+		namesCluster := brokerSide.addressIn(line.properties)+brokerSide.addressIn(variables[0].properties) != ""
 		profile, err := c.profileSource(namesCluster || c.CommandConfig != "")
 		if err != nil {
 			return nil, err
 		}
-		all = append(append(all, variables), profile...)
+		all = slices.Concat(all, variables, profile)
 	}
 	all = append(all, defaults())
-	slices.SortFunc(all, func(a, b *source) int { return cmp.Compare(a.origin, b.origin) })
+	slices.SortStableFunc(all, func(a, b *source) int { return cmp.Compare(a.origin, b.origin) })
 	c.read = all
 	return all, nil
 }
@@ -102,6 +102,7 @@ func (c *Connection) lineSource() (*source, error) {
 		}
 		properties[strings.TrimSpace(key)] = c.Property[key]
 	}
+	FoldRegistryURL(properties)
 	if c.Bootstrap != "" {
 		properties["bootstrap.servers"] = c.Bootstrap
 	}
@@ -111,12 +112,23 @@ func (c *Connection) lineSource() (*source, error) {
 	return &source{origin: fromLine, name: "command line", properties: properties}, nil
 }
 
-func variableSource() *source {
-	return &source{origin: fromVariables, name: "environment", properties: map[string]string{
-		"bootstrap.servers": cmp.Or(strings.TrimSpace(os.Getenv("OTTLA_BOOTSTRAP")),
-			os.Getenv("KAFKA_BOOTSTRAP_SERVERS")),
-		"schema.registry.url": os.Getenv("SCHEMA_REGISTRY_URL"),
-	}}
+// variableSources returns the sources of the environment. SCHEMA_REGISTRY_URL belongs to KAFKA_BOOTSTRAP_SERVERS,
+// so an OTTLA_BOOTSTRAP that names another cluster is a source of its own.
+func variableSources() []*source {
+	withBrokers := func(variable string) *source {
+		return &source{origin: fromVariables, name: "environment",
+			properties: map[string]string{"bootstrap.servers": os.Getenv(variable)}}
+	}
+	own, common := withBrokers("OTTLA_BOOTSTRAP"), withBrokers("KAFKA_BOOTSTRAP_SERVERS")
+	all := []*source{own, common}
+	switch {
+	case brokerSide.addressIn(own.properties) == "":
+		all = all[1:]
+	case brokerSide.addressIn(common.properties) == "", own.sharesBroker(common):
+		all = all[:1]
+	}
+	all[len(all)-1].properties["schema.registry.url"] = os.Getenv("SCHEMA_REGISTRY_URL")
+	return all
 }
 
 // profileSource returns the profile in use, or nothing. The current one applies only if nothing else names a cluster.

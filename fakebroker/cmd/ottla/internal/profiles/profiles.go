@@ -105,6 +105,7 @@ func (c *setCmd) change(p *cli.Profile, isCreate bool) error {
 	for key, value := range c.Property {
 		typed[strings.TrimSpace(key)] = value
 	}
+	cli.FoldRegistryURL(typed)
 	if c.Registry != "" {
 		typed["schema.registry.url"] = c.Registry
 	}
