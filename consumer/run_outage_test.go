@@ -43,7 +43,7 @@ func TestBadRecordsAreNoOutage(t *testing.T) {
 					return nil
 				}}
 				c := fl.member(quiet)
-				opts := []consumer.RunOption{consumer.DeadLetter("dead"), consumer.OutageAfter(10), of.opt}
+				opts := []consumer.RunOption{consumer.DeadLetter("dead"), consumer.OutageAfter(3), of.opt}
 				if of.batches {
 					batching(t, c, s.write, opts...)
 				} else {

@@ -166,7 +166,10 @@ func (s *State) blame(now time.Time, p *Policy, f Failure, r Record) Decision {
 	evidence := !f.Permanent && r.Stage == 0 // a retry topic collects the bad records
 	if evidence && p.OutageAfter > 0 && !r.inCrowd {
 		s.history.sweep(now)
-		evidence = !s.history.failed(now, r.Subject, r.overtaken)
+		_, seen := s.history.subjects[r.Subject]
+		counted := seen && p.Released && r.Attempts > 0 // at its first release
+		bad := s.history.failed(now, r.Subject, r.overtaken)
+		evidence = !bad && !counted
 	}
 	released := d.Action == RetryAt && p.Released
 	if released || d.Action == ToRetryTopic || d.Action == ToDeadLetter {

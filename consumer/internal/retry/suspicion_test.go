@@ -146,3 +146,17 @@ func TestOnlyACallThatBeganAfterAFailureShowsThatTheKeyIsBad(t *testing.T) {
 		require.Equal(t, c.held, fail().AwaitsOutage(), "%+v", c)
 	}
 }
+
+func TestARecordThatIsReleasedAgainCountsOnce(t *testing.T) {
+	p := retry.Policy{Attempts: 100, Released: true, OutageAfter: 2}
+	var s retry.State
+	fail := func(offset int64, attempts int) retry.Decision {
+		r := retry.Record{Attempts: attempts, Subject: retry.SubjectOf("t", 0, nil, offset)}
+		return s.DecideOne(start, &p, retry.Classify(errPlain), r)
+	}
+	for attempts := range 5 {
+		require.True(t, fail(0, attempts).Retries())
+	}
+	require.True(t, fail(1, 3).Retries(), "another member has released it before")
+	require.True(t, fail(2, 0).AwaitsOutage())
+}
