@@ -32,6 +32,10 @@ func (r *Registry) Request(ctx context.Context, method, path string, body, respo
 	if !strings.HasPrefix(path, "/") {
 		return fmt.Errorf("the path %q must begin with a slash", path)
 	}
+	if hasDotSegment(path) {
+		return fmt.Errorf(`the path %q has the name "." or "..", which a server reads as another path: `+
+			"use another subject", path)
+	}
 	var payload []byte
 	if body != nil {
 		var err error
@@ -58,6 +62,17 @@ func (r *Registry) Request(ctx context.Context, method, path string, body, respo
 			return failed
 		}
 	}
+}
+
+// hasDotSegment reports whether a server would shorten the path: "/config/." is the config of all subjects.
+func hasDotSegment(path string) bool {
+	path, _, _ = strings.Cut(path, "?")
+	for segment := range strings.SplitSeq(path, "/") {
+		if name, _ := url.PathUnescape(segment); name == "." || name == ".." {
+			return true
+		}
+	}
+	return false
 }
 
 // tryEndpoints sends a request to each URL until one responds. It begins with the one that responded last.
