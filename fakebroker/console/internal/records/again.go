@@ -29,7 +29,7 @@ func Command(r consumer.Record, bootstrap string) string {
 	if err != nil || len(line) > 2*InPanel {
 		return ""
 	}
-	return fmt.Sprintf(`printf '%%s\n' %s | ottla produce -b %s --input jsonl -- %s`, shell(string(line)), shell(bootstrap), shell(r.Topic))
+	return fmt.Sprintf(`printf '%%s\n' %s | ottla produce -b %s --input jsonl -- %s`, shell(escapeUnseen(string(line))), shell(bootstrap), shell(r.Topic))
 }
 
 // pair returns a key and a value as 'ottla produce' reads them.

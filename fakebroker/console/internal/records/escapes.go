@@ -1,6 +1,7 @@
 package records
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -13,6 +14,21 @@ import (
 // backslashes and characters that cannot be seen keep theirs.
 func Readable(json string) string {
 	return unescape(json, func(r rune) bool { return r == '"' || r == '\\' || text.Escape(string(r)) != string(r) })
+}
+
+// escapeUnseen returns compact JSON with escapes for the characters that cannot be seen, or that a terminal obeys.
+func escapeUnseen(json string) string {
+	var b strings.Builder
+	for _, r := range json {
+		if strconv.IsPrint(r) {
+			b.WriteRune(r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			fmt.Fprintf(&b, `\u%04x`, unit)
+		}
+	}
+	return b.String()
 }
 
 // unescape replaces JSON's escapes with their characters, unless keep is true for one. The text need not be JSON, and

@@ -12,6 +12,11 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
+func TestACommandHasNoCharacterThatCannotBeSeen(t *testing.T) {
+	r := consumer.Record{Topic: "t", Value: []byte("ö\u202e\u009b\x7f\U000e0041")}
+	require.Contains(t, Command(r, "a.invalid:1"), `"ö\u202e\u009b\u007f\udb40\udc41"`)
+}
+
 func TestFilters(t *testing.T) {
 	r := Source{}.Decode(t.Context(), consumer.Record{Key: []byte("customer-4711"), Headers: consumer.Headers{{Key: "source", Value: []byte("shop")}},
 		Value: []byte(`{"id":9007199254740993,"total":99.5,"cents":"9950","to":"New York","gift":true,"note":null,"a.b":1,"lines":[{"item":"ink"},{"item":"nib 0.8"}]}`)})
