@@ -14,12 +14,14 @@ import (
 // A key that ends with a flag applies only if the line has that flag.
 var mayBeEmpty = map[string]string{
 	// Empty is a value, or means "not set" without harm.
-	"produce":      "key acks compression key-message value-message",
-	"profiles set": "registry",
-	"test":         "run",
-	"console":      "token",
-	"serve":        "topic profile metrics cluster-id",
-	"dev":          "topic profile metrics cluster-id token listen secrets",
+	"produce":           "key acks compression key-message value-message",
+	"profiles set":      "registry",
+	"topics alter":      "delete-config",
+	"registry register": "subject",
+	"test":              "run",
+	"console":           "token",
+	"serve":             "topic profile metrics cluster-id",
+	"dev":               "topic profile metrics cluster-id token listen secrets",
 
 	// These lines only read, so "not set" does no harm.
 	"consume":        "format key-separator isolation ack group share-group partition topic",

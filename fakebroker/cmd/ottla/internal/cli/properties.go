@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // configure applies the properties to the configs of client, consumer, transactions and producer.
@@ -54,6 +55,14 @@ var foreignProperties = map[string]string{
 
 // yamlBlock matches a key without a value, followed by an item of a list or by an indented key.
 var yamlBlock = lazy.Regexp(`(?m)^[\w-]+:[ \r]*\n( *- | +[\w-]+:\s)`)
+
+// ReadText reads a text file. The name "-" stands for stdin, unless that is nil.
+func ReadText(name string, stdin io.Reader) ([]byte, error) {
+	if name == "-" && stdin != nil {
+		return text.Read(stdin)
+	}
+	return text.ReadFile(name)
+}
 
 // ReadProperties reads a properties file. Its errors name the file.
 func ReadProperties(file string) (map[string]string, error) {

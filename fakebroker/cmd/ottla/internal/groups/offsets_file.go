@@ -15,7 +15,6 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
-	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // offsetsFile holds the offsets of a CSV file by group, as --export writes it: [GROUP,]TOPIC,PARTITION,OFFSET.
@@ -38,8 +37,8 @@ func (f offsetsFile) take(group string) map[admin.TopicPartition]int64 {
 
 // readOffsetsFile also reads the file as a spreadsheet saves it: with semicolons or tabs, a header, and empty cells
 // or rows. It skips comments, which begin with "# ". A group's name may begin with # alone.
-func readOffsetsFile(name string) (offsetsFile, error) {
-	data, err := text.ReadFile(name)
+func readOffsetsFile(name string, stdin io.Reader) (offsetsFile, error) {
+	data, err := cli.ReadText(name, stdin)
 	if err != nil {
 		return nil, err
 	}

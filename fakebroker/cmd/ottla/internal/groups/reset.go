@@ -18,7 +18,7 @@ type resetCmd struct {
 	Group string   `arg:"" help:"Group name. If the group does not exist, it is created."`
 	Topic []string `placeholder:"NAME[:P,P...]" sep:"none" help:"Move only these topics or partitions, such as orders or orders:0,3 (may be repeated). Default: all with a committed offset."`
 	ResetTarget
-	FromFile string `xor:"to" placeholder:"FILE" help:"Move to the offsets that 'ottla groups offsets' has saved."`
+	FromFile string `xor:"to" placeholder:"FILE" help:"Move to the offsets that 'ottla groups offsets' has saved. - is stdin."`
 	Execute  bool   `short:"y" aliases:"yes" help:"Make the change. Without this flag, the command only shows it."`
 }
 
@@ -69,7 +69,7 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 
 func (c *resetCmd) plan(ctx context.Context, s *cli.Session, io cli.Streams, to admin.Where) (admin.ResetPlan, error) {
 	if c.FromFile != "" {
-		plans, err := PlanFromFile(ctx, s, io.Err, c.FromFile, []string{c.Group})
+		plans, err := PlanFromFile(ctx, s, io.In, io.Err, c.FromFile, []string{c.Group})
 		if err != nil {
 			return admin.ResetPlan{}, err
 		}

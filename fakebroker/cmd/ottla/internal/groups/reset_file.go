@@ -13,9 +13,9 @@ import (
 )
 
 // PlanFromFile returns a plan for each group, with the offsets of a CSV file.
-func PlanFromFile(ctx context.Context, s *cli.Session, stderr io.Writer, name string,
+func PlanFromFile(ctx context.Context, s *cli.Session, stdin io.Reader, stderr io.Writer, name string,
 	groups []string) (plans []admin.ResetPlan, err error) {
-	file, err := readOffsetsFile(name)
+	file, err := readOffsetsFile(name, stdin)
 	if err != nil {
 		return nil, cli.UsageError(fmt.Errorf("--from-file: %w", err))
 	}

@@ -104,6 +104,9 @@ func (c *aclsSetCmd) Run(ctx context.Context, io cli.Streams) error {
 	if err = errors.Join(err, err2); err != nil {
 		return cli.UsageError(fmt.Errorf("acls set: %w", err))
 	}
+	if _, name, _ := strings.Cut(cli.ParsePrincipal(c.Principal), ":"); strings.TrimSpace(name) == "" {
+		return cli.UsageError(fmt.Errorf("acls set: the principal %q has no name: is a variable not set?", c.Principal))
+	}
 	rules := acl.Allow(cli.ParsePrincipal(c.Principal), r, operations...)
 	if c.Deny {
 		rules = acl.Deny(cli.ParsePrincipal(c.Principal), r, operations...)

@@ -113,6 +113,8 @@ func (t *target) checkSize(rec producer.Record) error {
 		return tooLarge(t.producer.BufferMemory, "raise -X buffer.memory=N")
 	case size > topicLimit && !compressed:
 		return tooLarge(topicLimit, "raise the topic's max.message.bytes, or compress with -z")
+	case size > t.limit("segment.bytes") && !compressed:
+		return tooLarge(t.limit("segment.bytes"), "raise the topic's segment.bytes, or compress with -z")
 	}
 	return nil
 }

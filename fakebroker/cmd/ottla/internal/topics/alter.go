@@ -25,6 +25,7 @@ type alterCmd struct {
 
 // Run changes the configs before it adds partitions, because only configs can be changed back.
 func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
+	c.DeleteConfig = slices.DeleteFunc(c.DeleteConfig, func(key string) bool { return key == "" })
 	if c.Partitions == 0 && len(c.Config) == 0 && len(c.DeleteConfig) == 0 {
 		return cli.UsageError(errors.New("topics alter: nothing to change: use --partitions, --config or --delete-config"))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // reassignCmd moves partitions between brokers.
@@ -60,6 +61,9 @@ func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		if c.Export {
 			return export(ctx, io, s, moves)
+		}
+		if err := checkBrokers(ctx, s, fromFile); err != nil {
+			return err
 		}
 		if !c.Cancel {
 			warnOfMoves(ctx, io, s, moves)
@@ -119,6 +123,37 @@ func export(ctx context.Context, io cli.Streams, s *cli.Session, moves []move) e
 	}
 	_, err = fmt.Fprintf(io.Out, "%s\n", cli.JSON(fileOf(moves)))
 	return err
+}
+
+// checkBrokers returns an error for a broker that the cluster does not have, because it would make the other moves.
+// Only a cluster that also lists its fenced brokers can tell.
+func checkBrokers(ctx context.Context, s *cli.Session, moves []move) error {
+	if len(moves) == 0 {
+		return nil
+	}
+	cluster, err := s.Admin.DescribeCluster(ctx)
+	running := slices.IndexFunc(cluster.Brokers, func(b admin.Broker) bool { return !b.Fenced })
+	if err != nil || running < 0 {
+		return nil
+	}
+	versions, _ := s.Admin.APIVersions(ctx, cluster.Brokers[running].ID) // without them, it cannot tell
+	listsFenced := func(v admin.APIVersion) bool { return v.Key == wire.KeyDescribeCluster && v.Max >= 2 }
+	if !slices.ContainsFunc(versions, listsFenced) {
+		return nil
+	}
+	known := map[int32]bool{}
+	for _, b := range cluster.Brokers {
+		known[b.ID] = true
+	}
+	for _, m := range moves {
+		for _, id := range m.replicas {
+			if !known[id] {
+				return fmt.Errorf("--from-file: %v names broker %d, which the cluster does not have: "+
+					"see 'ottla brokers list'. Nothing was moved", m.TopicPartition, id)
+			}
+		}
+	}
+	return nil
 }
 
 // warnOfMoves warns of internal topics and of brokers that the metadata lacks. Such a broker may only be down.

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/admin"
-	"github.com/ottla-kafka/ottla/wire/text"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
 // assignmentFile is the JSON of Apache Kafka's kafka-reassign-partitions.
@@ -35,12 +35,7 @@ type move struct {
 
 // readMoves reads an assignmentFile. The name - is stdin.
 func readMoves(name string, stdin io.Reader) (moves []move, err error) {
-	var data []byte
-	if name == "-" {
-		data, err = text.Read(stdin)
-	} else {
-		data, err = text.ReadFile(name)
-	}
+	data, err := cli.ReadText(name, stdin)
 	if err != nil {
 		return nil, err
 	}
@@ -97,13 +92,52 @@ func fileOf(moves []move) assignmentFile {
 	return file
 }
 
-// spreadLeaders rotates the replicas of each move, so that the one that leads the fewest partitions so far comes first.
+// spreadLeaders rotates the replicas of each move, so that the brokers lead as evenly as the replicas allow.
 func spreadLeaders(moves []move) {
-	leads := map[int32]int{}
-	for i, m := range moves {
-		leader := slices.MinFunc(m.replicas, func(a, b int32) int { return leads[a] - leads[b] })
-		first := slices.Index(m.replicas, leader)
-		moves[i].replicas = slices.Concat(m.replicas[first:], m.replicas[:first])
-		leads[leader]++
+	led := map[int32][]int{} // indexes of moves
+	for _, m := range moves {
+		for _, id := range m.replicas {
+			led[id] = nil
+		}
 	}
+	for i := range moves {
+		addLeader(moves, led, i)
+	}
+	for leader, indexes := range led {
+		for _, i := range indexes {
+			first := slices.Index(moves[i].replicas, leader)
+			moves[i].replicas = slices.Concat(moves[i].replicas[first:], moves[i].replicas[:first])
+		}
+	}
+}
+
+// addLeader finds a leader for one more move. Earlier moves change theirs if that lets an idler broker take one.
+func addLeader(moves []move, led map[int32][]int, added int) {
+	type handover struct {
+		move int
+		from int32
+	}
+	takes := map[int32]handover{}
+	var reached []int32
+	offer := func(h handover) {
+		for _, id := range moves[h.move].replicas {
+			if _, seen := takes[id]; !seen {
+				takes[id], reached = h, append(reached, id)
+			}
+		}
+	}
+	offer(handover{move: added})
+	for next := 0; next < len(reached) && len(reached) < len(led); next++ {
+		for _, i := range led[reached[next]] {
+			offer(handover{i, reached[next]})
+		}
+	}
+	id := slices.MinFunc(reached, func(a, b int32) int { return len(led[a]) - len(led[b]) })
+	for takes[id].move != added {
+		h := takes[id]
+		led[id] = append(led[id], h.move)
+		led[h.from] = slices.DeleteFunc(led[h.from], func(i int) bool { return i == h.move })
+		id = h.from
+	}
+	led[id] = append(led[id], added)
 }
