@@ -56,7 +56,8 @@ func TestNoMixOfSourcesPassesOverANamedRegistry(t *testing.T) {
 				require.Equal(t, brokerSide.addressIn(brokers.properties), own, names)
 			}
 			namesCluster := len(mix[1].addresses(brokerSide))+len(mix[2].addresses(brokerSide)) > 0
-			if namesCluster && own == "" && brokerSide.addressIn(brokers.properties) != "localhost:9092" {
+			usesCluster := namesCluster && !registryOnly
+			if usesCluster && own == "" && brokerSide.addressIn(brokers.properties) != "localhost:9092" {
 				require.NotEqual(t, fromVariables, to.from.origin, names)
 			}
 		}
