@@ -275,22 +275,24 @@ func (it *Iterator) advanceShort() bool {
 	end, attributes := i+length, d[i]
 	delta, i := readShort(d, i+1)
 	offset, i := readShort(d, i)
-	n, i := readShort(d, i)
+	keyLength, i := readShort(d, i)
 	key := span{-1, -1}
-	if n >= 0 {
-		key = span{i, i + n}
-		i += n
+	if keyLength >= 0 {
+		key = span{i, i + keyLength}
+		i += keyLength
 	}
-	if max(length, delta, offset, n) == notShort || end > len(d) || len(d)-i < 3 {
+	largest := max(length, delta, offset, keyLength) // notShort is above every short varint
+	if largest == notShort || end > len(d) || len(d)-i < 3 {
 		return false
 	}
-	n, i = readShort(d, i)
+	valueLength, i := readShort(d, i)
 	value := span{-1, -1}
-	if n >= 0 {
-		value = span{i, i + n}
-		i += n
+	if valueLength >= 0 {
+		value = span{i, i + valueLength}
+		i += valueLength
 	}
-	if n == notShort || i != end-1 || d[i] != 0 {
+	// Without headers, only their count is left: one byte of zero.
+	if valueLength == notShort || i != end-1 || d[i] != 0 {
 		return false
 	}
 	at := &it.at
