@@ -87,11 +87,12 @@ type BatchErrors map[int]error
 
 // Error returns the number of errors, and the first one.
 func (b BatchErrors) Error() string {
-	if len(b) == 0 {
+	failed := slices.DeleteFunc(slices.Sorted(maps.Keys(b)), func(i int) bool { return b[i] == nil })
+	if len(failed) == 0 {
 		return "no record of the batch failed"
 	}
-	first := slices.Min(slices.Collect(maps.Keys(b)))
-	return fmt.Sprintf("%d records of the batch failed, first the one at index %d: %v", len(b), first, b[first])
+	first := failed[0]
+	return fmt.Sprintf("%d records of the batch failed, first the one at index %d: %v", len(failed), first, b[first])
 }
 
 type attemptKey struct{}

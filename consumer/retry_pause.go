@@ -2,11 +2,15 @@ package consumer
 
 import "slices"
 
-// Pause holds the retries of its partitions, too: an engine takes them as usual, and sets them aside. The caller holds
-// the engine's g.Mu. The application's consumer never takes that of the retry topics while it holds its own.
+// Pause holds its partitions' records in retry topics: their engine takes them as usual, and sets them aside. Retries
+// in place go on, because a handler may pause its partition and resume it from the retry. The caller holds the
+// engine's g.Mu. The application's consumer never takes that of the retry topics while it holds its own.
 
 // holdPaused moves the records of paused partitions from u to e.held.
 func (e *engine) holdPaused(u *unit) {
+	if !e.delayed {
+		return
+	}
 	held := &unit{}
 	u.jobs = slices.DeleteFunc(u.jobs, func(j job) bool {
 		paused := e.isPaused(j)
@@ -21,12 +25,7 @@ func (e *engine) holdPaused(u *unit) {
 	}
 }
 
-func (e *engine) isPaused(j job) bool {
-	if e.delayed { // a partition of a retry topic has records of many partitions
-		return e.owner.group.Paused(j.rec.TopicPartition())
-	}
-	return j.cl.Paused
-}
+func (e *engine) isPaused(j job) bool { return e.owner.group.Paused(j.rec.TopicPartition()) }
 
 // releaseResumed schedules the held records whose partition was resumed or has gone to another member.
 func (e *engine) releaseResumed() {

@@ -2,8 +2,8 @@ package consumer_test
 
 import (
 	"context"
+	"errors"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -115,26 +115,34 @@ func TestAnOutageEndsWhenNoRecordWaitsForIt(t *testing.T) {
 	})
 }
 
-func TestPauseHoldsRetriesInPlace(t *testing.T) {
+func TestAHandlerMayResumeItsPartitionFromARetry(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 5)
-		c, log := fl.observed(consumer.Topics("orders"))
-		var calls atomic.Int64
-		running(t, c, func(context.Context, consumer.Record) error {
-			calls.Add(1)
-			return errWrite
-		}, consumer.DeadLetter("dead"))
-		time.Sleep(10 * time.Second)
-		require.NoError(t, c.Pause(tp("orders", 0)))
-		before := calls.Load()
-		time.Sleep(3 * time.Minute)
-		require.Equal(t, before, calls.Load())
-		require.Zero(t, c.Health().Stuck)
-		require.Empty(t, log.Lines("WARN"))
-		require.NoError(t, c.Resume(tp("orders", 0)))
+		c := fl.member(quiet)
+		running(t, c, func(ctx context.Context, r consumer.Record) error {
+			if consumer.Attempt(ctx) < 3 {
+				return errors.Join(errWrite, c.Pause(r.TopicPartition()))
+			}
+			return c.Resume(r.TopicPartition())
+		})
+		require.NoError(t, fl.k.AwaitCommitted(within(t, time.Minute), "g", "orders"))
+	})
+}
+
+func TestAShortRetryAfterWaitsInPlaceIfTheTopicWouldTakeAnHour(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 2)
+		var x tries
+		running(t, fl.member(quiet), func(ctx context.Context, r consumer.Record) error {
+			if r.Offset == 0 {
+				return errWrite
+			}
+			x.add(ctx, r)
+			return consumer.RetryAfter(errWrite, 5*time.Second)
+		}, consumer.Concurrency(1), consumer.RetryTopic("hour", time.Hour), consumer.DeadLetter("dead"))
 		time.Sleep(time.Minute)
-		require.Len(t, fl.all("dead"), 5)
-	}, fakebroker.Topic("dead", 1))
+		x.waited(t, 5*time.Second)
+	}, fakebroker.Topic("hour", 1), fakebroker.Topic("dead", 1))
 }
 
 func TestOnlyAWaitThatTheHandlerChoseIsNotStuck(t *testing.T) {

@@ -194,7 +194,6 @@ func (e *engine) spawn() {
 // take fills u with a worker's next records. It returns false if there are none.
 func (e *engine) take(u *unit) bool {
 	for len(u.jobs) == 0 && e.pending() > 0 {
-		holds := e.delayed
 		switch {
 		case e.outage.On() && e.suspected:
 			e.takeSuspect(u)
@@ -202,15 +201,12 @@ func (e *engine) take(u *unit) bool {
 			u.resume(&e.parked)
 		case len(e.retryQueue) > 0:
 			u.resume(&e.retryQueue)
-			holds = true
 		case e.batch != nil:
 			e.gather(u)
 		default:
 			e.takeOne(u)
 		}
-		if holds {
-			e.holdPaused(u)
-		}
+		e.holdPaused(u)
 	}
 	u.probe = len(u.jobs) > 0 && e.outage.On()
 	if u.probe {

@@ -37,8 +37,8 @@ func (c *Consumer) SeekToEnd(list ...TopicPartition) error {
 }
 
 // Pause stops reading partitions. Positions stay. Inside a loop Pause works at once; from another goroutine, one more
-// record may come. Handlers of Run and Serve still get the records that are buffered for them. But the retries of
-// Run wait. Those in retry topics wait on this member, until up to 5 s after Resume.
+// record may come. Handlers of Run and Serve still get the records that are buffered for them. That includes
+// retries in place. The partition's records in retry topics wait on this member, until up to 5 s after Resume.
 //
 // If the consumer does not read one of the partitions, the error matches ErrNotAssigned, and nothing changes. A
 // partition that the group takes away and gives back is not paused any more.

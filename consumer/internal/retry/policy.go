@@ -129,15 +129,22 @@ func (p *Policy) route(f Failure, attempts, stage int) Decision {
 	return d
 }
 
+const tolerableLateness = time.Minute
+
 // nextStage uses the attempt that the record's next retry topic adds. A topic is read in order, so a record with a
 // shorter delay than the topic's would be late there. It waits in a topic that fits. In place it would hold up its
-// key, the commit and Close, which a program with retry topics does not expect.
+// key, the commit and Close, which a program with retry topics does not expect. So it waits there only if its wait is
+// short, and every topic could make it far too late.
 func (p *Policy) nextStage(d *Decision, delay time.Duration) {
 	t := p.Topics[d.Stage]
 	d.Stage++
 	d.Wait = cmp.Or(delay, t.Delay)
 	if d.Wait < t.Delay {
 		t = TopicFor(p.Topics, d.Wait)
+	}
+	if t.Delay-d.Wait > tolerableLateness && d.Wait <= p.Backoff.Most {
+		d.Action = RetryAt
+		return
 	}
 	d.Action, d.Topic = ToRetryTopic, t.Name
 	d.Late = d.Wait < t.Delay
