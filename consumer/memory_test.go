@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"testing"
@@ -21,6 +22,19 @@ func (fl *fleet) backlog(partitions, n, size int) {
 	require.NoError(fl.t, err)
 	for i := range partitions * n {
 		r := producer.Record{Topic: "orders", Value: fmt.Appendf(nil, "%*d", size, i)}
+		require.NoError(fl.t, p.Submit(fl.t.Context(), r.To(int32(i%partitions)), nil))
+	}
+	require.NoError(fl.t, p.Close())
+}
+
+// backlogWithHeaders is like backlog, but each record has a key of its own, and its size is in a header.
+func (fl *fleet) backlogWithHeaders(partitions, n, size int) {
+	p, err := producer.New(fl.cl)
+	require.NoError(fl.t, err)
+	headers := []producer.Header{{Key: "payload", Value: make([]byte, size)}}
+	for i := range partitions * n {
+		id := fmt.Append(nil, i)
+		r := producer.Record{Topic: "orders", Key: id, Value: id, Headers: headers}
 		require.NoError(fl.t, p.Submit(fl.t.Context(), r.To(int32(i%partitions)), nil))
 	}
 	require.NoError(fl.t, p.Close())
@@ -184,5 +198,40 @@ func TestWaitingRecordsDoNotKeepTheirResponsesInMemory(t *testing.T) {
 		late.once(t, responses)
 		require.Less(t, held, int64(16<<20))
 		require.NoError(t, p.Close())
+	})
+}
+
+// The limits in bytes count keys and values. Large headers must not make two partitions use up the budget of eight.
+func TestLargeHeadersBehindAWaitingRecordStopNoPartition(t *testing.T) {
+	const partitions, each, waiting = 8, 75, 2
+	withFleet(t, partitions, func(t *testing.T, fl *fleet) {
+		fl.backlogWithHeaders(partitions, each, 40_000)
+		var l tally
+		running(t, fl.budgeted(4<<20), func(_ context.Context, r consumer.Record) error {
+			time.Sleep(20 * time.Millisecond)
+			if r.Partition < waiting && r.Offset == 0 {
+				return consumer.RetryAfter(errors.New("not yet"), 4*time.Minute)
+			}
+			l.add(r)
+			return nil
+		})
+		time.Sleep(time.Minute)
+		l.once(t, partitions*each-waiting)
+	})
+}
+
+func TestBatchBytesCountsNoHeaders(t *testing.T) {
+	const records = 20
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		fl.backlogWithHeaders(1, records, 1000)
+		ctx, cancel := context.WithCancel(within(t, time.Minute))
+		defer cancel()
+		var sizes []int
+		_ = fl.member().RunBatches(ctx, func(_ context.Context, batch []consumer.Record) error {
+			sizes = append(sizes, len(batch))
+			cancel()
+			return nil
+		}, consumer.BatchBytes(1000), consumer.BatchWait(time.Second), consumer.Concurrency(1))
+		require.Equal(t, []int{records}, sizes)
 	})
 }

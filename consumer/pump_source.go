@@ -75,11 +75,6 @@ func describeRecord(r *Record) (key []byte, size int, next position) {
 	return r.Key, sizeOf(r), position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch}
 }
 
-// sizeOf returns the bytes of a record's key, value and headers.
-func sizeOf(r *Record) int {
-	size := len(r.Key) + len(r.Value)
-	for i := range r.Headers {
-		size += len(r.Headers[i].Key) + len(r.Headers[i].Value)
-	}
-	return size
-}
+// sizeOf returns what a waiting record counts for BatchBytes, its partition's buffer and the memory budget. Programs
+// have chosen those limits for keys and values, so with headers on top, large ones would stop their fetches.
+func sizeOf(r *Record) int { return len(r.Key) + len(r.Value) }
