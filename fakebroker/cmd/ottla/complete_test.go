@@ -35,6 +35,7 @@ func TestCompletionOffersCommandsFlagsAndNames(t *testing.T) {
 		"zsh ottla consume --profile ":               "far|",
 		"zsh ottla serve --profile ":                 "",
 		"zsh ottla consume --profile far ":           "elsewhere|",
+		`zsh ottla consume -eb "$OTHER" `:            "elsewhere|",
 		`zsh ottla consume -b "$OTHER" `:             "elsewhere|",
 		"zsh ottla consume --command-config=nosuch ": "",
 		"bash ottla groups lag --topic=o":            "orders|",

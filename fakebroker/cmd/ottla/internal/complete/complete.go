@@ -62,9 +62,8 @@ func (c *cursor) advance(word string) {
 	if strings.HasPrefix(word, "-") && word != "-" {
 		name, value, attached := strings.Cut(word, "=")
 		if word[1] != '-' {
-			name = word[:2]
-			value = word[2:]
-			attached = len(word) > 2
+			name, value = c.splitShort(word)
+			attached = value != ""
 		}
 		c.pending = c.flagWithValue(name)
 		if c.pending != nil && attached {
@@ -79,6 +78,16 @@ func (c *cursor) advance(word string) {
 		}
 	}
 	c.arguments++
+}
+
+// splitShort returns the first flag that takes a value in a word such as -eb, and the rest of the word.
+func (c *cursor) splitShort(word string) (name, rest string) {
+	for i := 1; i < len(word); i++ {
+		if c.flagWithValue(word[i:i+1]) != nil {
+			return word[i : i+1], word[i+1:]
+		}
+	}
+	return word[:2], ""
 }
 
 // flagWithValue returns the flag that is spelt so, or nil if there is none or it takes no value.
