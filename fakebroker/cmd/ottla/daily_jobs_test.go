@@ -30,6 +30,8 @@ func TestOffsetsAreSavedAndRestored(t *testing.T) {
 		succeeds(t, "groups", "reset-offsets", group, "--from-file", file, "-y")
 		require.Equal(t, saved, succeeds(t, "groups", "offsets", group))
 	}
+	_, _, errs := typed(t, "orders,0,1\n", "groups", "reset-offsets", "billing", "--from-file", "-")
+	require.Contains(t, errs, `group "billing" keeps its offsets in 1 partition not in the file, such as -odd`)
 	k.join(t, "billing", "one", "orders", 0)
 	require.Equal(t, saved, succeeds(t, "groups", "offsets", "billing"))
 	fails(t, cli.ExitFailed, "groups", "reset-offsets", "billing", "--from-file", file, "-y")

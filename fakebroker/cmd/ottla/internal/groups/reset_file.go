@@ -39,6 +39,7 @@ func PlanFromFile(ctx context.Context, s *cli.Session, stdin io.Reader, stderr i
 					r.TopicPartition, r.Start, r.End, plan.Rows[i].Offset, wanted)
 			}
 		}
+		noteUnnamed(ctx, s, stderr, plan)
 		plans = append(plans, plan)
 	}
 	delete(file, anyGroup)
@@ -47,4 +48,20 @@ func PlanFromFile(ctx context.Context, s *cli.Session, stdin io.Reader, stderr i
 			cli.Count(len(file[group]), "row"), group)
 	}
 	return plans, nil
+}
+
+// noteUnnamed says which commits of the group are not in the plan. A file of saved offsets does not undo them.
+func noteUnnamed(ctx context.Context, s *cli.Session, stderr io.Writer, plan admin.ResetPlan) {
+	named := map[admin.TopicPartition]bool{}
+	for _, r := range plan.Rows {
+		named[r.TopicPartition] = true
+	}
+	whole, _ := s.Admin.PlanReset(ctx, plan.Group, admin.Latest) // it fails for a group without commits
+	left := slices.DeleteFunc(whole.Rows, func(r admin.ResetRow) bool {
+		return named[r.TopicPartition] || r.Committed < 0
+	})
+	if len(left) > 0 {
+		fmt.Fprintf(stderr, "ottla: --from-file: group %q keeps its offsets in %s not in the file, such as %v\n",
+			plan.Group, cli.Count(len(left), "partition"), left[0].TopicPartition)
+	}
 }
