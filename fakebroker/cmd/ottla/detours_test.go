@@ -58,9 +58,13 @@ func TestTheRegistryVariableServesOnlyItsOwnCluster(t *testing.T) {
 	}
 	succeeds(t, "profiles", "use", "prod")
 	refused(append(produce, "-b", prod.brokers[0])...)
+	t.Setenv("OTTLA_BOOTSTRAP", prod.brokers[0])
+	refused(produce...)
 	succeeds(t, "profiles", "use", "--none")
 
-	t.Setenv("OTTLA_BOOTSTRAP", prod.brokers[0])
+	t.Setenv("KAFKA_BOOTSTRAP_SERVERS", prod.brokers[0])
+	refused("registry", "subjects", "--command-config", fileWith(t, prod.properties(false)+"basic.auth.user.info=a:b"))
+
 	t.Setenv("KAFKA_BOOTSTRAP_SERVERS", other.brokers[0])
 	refused(produce...)
 

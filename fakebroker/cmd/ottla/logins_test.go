@@ -195,7 +195,7 @@ func TestNoPairOfSourcesSendsALoginOrASchemaIDToTheWrongSite(t *testing.T) {
 			})
 		}
 	}
-	require.Greater(t, written, 40, "the pairs that agree on one site must work")
+	require.Equal(t, 39, written, "the pairs in which one site wins without a conflict must work")
 }
 
 func TestALoginGoesWhereItsOwnerSays(t *testing.T) {
@@ -233,11 +233,22 @@ func TestALoginGoesWhereItsOwnerSays(t *testing.T) {
 	require.Empty(t, other.take())
 	require.Contains(t, ends(cli.ExitOK, "topics", "list", "--command-config", login), "in-other")
 
-	// A file wins over the variables.
+	// A file and a variable that disagree stop the command.
 	t.Setenv("SCHEMA_REGISTRY_URL", other.registry)
 	file := fileWith(t, prod.properties(true))
-	said := ends(cli.ExitOK, "produce", "orders", "--value-schema", "latest", "--command-config", file)
-	require.Contains(t, said, "OTTLA_BOOTSTRAP is not used")
+	produce := []string{"produce", "orders", "--value-schema", "latest", "--command-config", file}
+	prod.take()
+	other.take()
+	conflict := fmt.Sprintf("%s (file %s) and %s (OTTLA_BOOTSTRAP)", prod.brokers[0], file, other.brokers[0])
+	require.Contains(t, ends(cli.ExitUsage, produce...), conflict)
+	require.Contains(t, ends(cli.ExitUsage, "topics", "delete", "orders", "--yes", "-F", file), conflict)
+	require.Empty(t, ends(cli.ExitOK, "__complete", "zsh", "ottla consume -F "+file+" "))
+	require.Contains(t, ends(cli.ExitUsage, "registry", "delete", "s", "--yes", "--command-config", file),
+		fmt.Sprintf("%s (file %s) and %s (SCHEMA_REGISTRY_URL)", prod.registry, file, other.registry))
+	require.Empty(t, prod.take()+other.take())
+	t.Setenv("OTTLA_BOOTSTRAP", "")
+	t.Setenv("SCHEMA_REGISTRY_URL", "")
+	said := ends(cli.ExitOK, produce...)
 	require.Contains(t, said, fmt.Sprintf("ottla: cluster %s (file %s)\n", prod.brokers[0], file))
 	require.Contains(t, said, fmt.Sprintf("ottla: registry %s (file %s)\n", prod.registry, file))
 

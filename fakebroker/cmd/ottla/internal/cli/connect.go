@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -184,24 +183,14 @@ func (c *Connection) Prepare(io Streams, watch client.Observer) (*Session, map[s
 	if err != nil {
 		return nil, nil, c.propertiesError(err)
 	}
-	c.warnOfSources(io.Err, to)
+	for _, read := range c.read {
+		read.profile.warnIfPublic(io.Err)
+	}
 	if c.Logger == nil { // otherwise the client has logged them
 		warnOfUnusedSettings(io.Err, s.Client.Config())
 	}
 	s.Admin = admin.New(s.Client)
 	return s, to.properties, nil
-}
-
-// warnOfSources warns of a profile that others can read, and of an OTTLA_BOOTSTRAP that loses to a file.
-func (c *Connection) warnOfSources(stderr io.Writer, to route) {
-	for _, s := range c.read {
-		s.profile.warnIfPublic(stderr)
-	}
-	variable := os.Getenv("OTTLA_BOOTSTRAP")
-	if to.from.origin == fromFile && !to.from.has(brokerSide, variable) {
-		fmt.Fprintf(stderr, "ottla: OTTLA_BOOTSTRAP is not used: %s names the cluster %s\n",
-			to.from.name, brokerSide.shown(to.address))
-	}
 }
 
 const connectAdvice = "is a broker running there? 'ottla doctor' checks each step. Use -b HOST:PORT or --profile NAME " +

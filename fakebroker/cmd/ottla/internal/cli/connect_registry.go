@@ -25,7 +25,7 @@ func (c *Connection) NamedRegistryClient(io Streams) (*serde.Registry, error) {
 	to, err := c.registryRoute()
 	switch {
 	case errors.Is(err, errNoRegistry):
-		hasVariable := !c.lineOnly && strings.TrimSpace(os.Getenv("SCHEMA_REGISTRY_URL")) != ""
+		hasVariable := !c.lineOnly && strings.TrimSpace(os.Getenv(registryVariable)) != ""
 		if hasVariable || to.from != nil { // the user expects a registry
 			fmt.Fprintf(io.Err, "ottla: %v\n", err)
 		}

@@ -32,7 +32,11 @@ func (c *Connection) brokerRoute() (route, error) {
 	if err != nil {
 		return route{}, err
 	}
-	return c.routeTo(brokerSide, brokersSource(all), all)
+	brokers, err := c.agreedBrokers(all)
+	if err != nil {
+		return route{}, err
+	}
+	return c.routeTo(brokerSide, brokers, all)
 }
 
 // brokersSource returns the strongest source that names brokers. The defaults do.
@@ -44,6 +48,9 @@ func brokersSource(all []*source) *source {
 func (c *Connection) registryRoute() (route, error) {
 	all, err := c.sources()
 	if err != nil {
+		return route{}, err
+	}
+	if _, err := c.agreedBrokers(all); err != nil && !c.registryOnly {
 		return route{}, err
 	}
 	brokers := brokersSource(all)
@@ -59,6 +66,9 @@ func (c *Connection) registryRoute() (route, error) {
 			if err := c.checkCurrentProfile(s, brokers); err != nil {
 				return route{from: s}, err
 			}
+			if err := c.checkRegistry(s, brokers, all); err != nil {
+				return route{}, err
+			}
 			return c.routeTo(registrySide, s, all)
 		case s.isSaved(): // the user has asked for it, so no weaker source may take its place
 			return route{from: s}, misfitError(s, brokers)
@@ -73,10 +83,11 @@ func (c *Connection) registryRoute() (route, error) {
 		brokerSide.shown(brokerSide.addressIn(brokers.properties)), brokers.name, errNoRegistry, advice)
 }
 
-// checkCurrentProfile returns an error if SCHEMA_REGISTRY_URL would serve a broker of -b for which the current profile
-// has another registry.
+// checkCurrentProfile returns an error if SCHEMA_REGISTRY_URL would serve a broker of -b or OTTLA_BOOTSTRAP for which
+// the current profile has another registry.
 func (c *Connection) checkCurrentProfile(registry, brokers *source) error {
-	isGuess := registry.origin == fromVariables && brokers.origin == fromLine && !registry.sharesBroker(brokers)
+	isBare := brokers.origin == fromLine || brokers.variable == ownVariable
+	isGuess := registry.origin == fromVariables && isBare && !variableSource(commonVariable).sharesBroker(brokers)
 	if !isGuess || c.registryOnly {
 		return nil
 	}
@@ -107,13 +118,16 @@ func misfitError(s, brokers *source) error {
 // registryFits reports whether the registry of s belongs to the brokers in use.
 func (c *Connection) registryFits(s, brokers *source, all []*source) bool {
 	namesBrokers := len(s.addresses(brokerSide)) > 0
+	fileHasLogin := brokers.origin == fromFile && len(registrySide.loginKeys(brokers.properties)) > 0
 	switch {
+	case s.origin == fromVariables && fileHasLogin: // the variable may be left over from other work
+		return false
 	case s.origin == fromLine, s.sharesBroker(brokers):
 		return true
 	case s.origin == fromDefaults:
 		return c.registryOnly && brokers.origin == fromVariables
 	case s.origin == fromVariables && c.registryOnly:
-		return brokers.origin != fromFile || len(registrySide.loginKeys(brokers.properties)) == 0
+		return true
 	case s.origin == fromVariables:
 		// Beside a file or a profile with brokers, -b may be one more broker of that cluster.
 		hasSavedCluster := slices.ContainsFunc(all, func(other *source) bool {

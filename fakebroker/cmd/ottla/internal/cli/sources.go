@@ -21,12 +21,19 @@ const (
 	fromDefaults
 )
 
+const (
+	ownVariable      = "OTTLA_BOOTSTRAP"
+	commonVariable   = "KAFKA_BOOTSTRAP_SERVERS"
+	registryVariable = "SCHEMA_REGISTRY_URL"
+)
+
 // source is one place with addresses and logins, which belong together.
 type source struct {
 	origin
 	name       string // for messages
 	properties map[string]string
 	profile    *Profile // nil for other origins
+	variable   string   // the one with its brokers; "" for other origins
 }
 
 func defaults() *source {
@@ -115,11 +122,7 @@ func (c *Connection) lineSource() (*source, error) {
 // variableSources returns the sources of the environment. SCHEMA_REGISTRY_URL belongs to KAFKA_BOOTSTRAP_SERVERS,
 // so an OTTLA_BOOTSTRAP that names another cluster is a source of its own.
 func variableSources() []*source {
-	withBrokers := func(variable string) *source {
-		return &source{origin: fromVariables, name: "environment",
-			properties: map[string]string{"bootstrap.servers": os.Getenv(variable)}}
-	}
-	own, common := withBrokers("OTTLA_BOOTSTRAP"), withBrokers("KAFKA_BOOTSTRAP_SERVERS")
+	own, common := variableSource(ownVariable), variableSource(commonVariable)
 	all := []*source{own, common}
 	switch {
 	case brokerSide.addressIn(own.properties) == "":
@@ -127,8 +130,13 @@ func variableSources() []*source {
 	case brokerSide.addressIn(common.properties) == "", own.sharesBroker(common):
 		all = all[:1]
 	}
-	all[len(all)-1].properties["schema.registry.url"] = os.Getenv("SCHEMA_REGISTRY_URL")
+	all[len(all)-1].properties["schema.registry.url"] = os.Getenv(registryVariable)
 	return all
+}
+
+func variableSource(variable string) *source {
+	return &source{origin: fromVariables, name: "environment", variable: variable,
+		properties: map[string]string{"bootstrap.servers": os.Getenv(variable)}}
 }
 
 // profileSource returns the profile in use, or nothing. The current one applies only if nothing else names a cluster.

@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Earlier builds ranked the sources in another order, and scripts rely on either one. A line on which the two orders
+// disagree is refused, so that it never changes its cluster or its registry in silence.
+
+// agreedBrokers returns the source of the brokers, or an error if the earlier order has other ones.
+func (c *Connection) agreedBrokers(all []*source) (*source, error) {
+	now, earlier := brokersSource(all), c.earlierBrokers(all)
+	switch {
+	case earlier.has(brokerSide, brokerSide.addressIn(now.properties)):
+		return now, nil
+	case now.has(brokerSide, brokerSide.addressIn(earlier.properties)): // it chooses among the same brokers
+		return earlier, nil
+	}
+	return nil, conflictError(brokerSide, now, earlier)
+}
+
+// checkRegistry returns an error if the earlier order, or the source of the brokers, has another registry.
+func (c *Connection) checkRegistry(registry, brokers *source, all []*source) error {
+	rivals := []*source{c.earlierRegistry(all)}
+	servesAnyCluster := registry.origin == fromFile && len(registry.addresses(brokerSide)) == 0
+	hasOwn := brokers.origin != fromDefaults && len(brokers.addresses(registrySide)) > 0
+	if servesAnyCluster && hasOwn && !c.registryOnly {
+		rivals = append(rivals, brokers)
+	}
+	for _, rival := range rivals {
+		if !rival.has(registrySide, registrySide.addressIn(registry.properties)) {
+			return conflictError(registrySide, registry, rival)
+		}
+	}
+	return nil
+}
+
+// earlierBrokers applies the earlier order. There OTTLA_BOOTSTRAP won over -X and a file, unless a profile was named.
+func (c *Connection) earlierBrokers(all []*source) *source {
+	merged := mergedSource(brokerSide, all)
+	named := firstSource(all, func(s *source) bool { return s.origin == fromNamedProfile })
+	if c.Bootstrap != "" || (named != nil && merged != nil) {
+		return merged
+	}
+	own := firstSource(all, func(s *source) bool { return s.variable == ownVariable })
+	return cmp.Or(own, merged, variableFor(brokerSide, all), defaults())
+}
+
+// earlierRegistry applies the earlier order. There SCHEMA_REGISTRY_URL won over -X, a file and the current profile,
+// unless a profile with a registry was named, or the current one had the same.
+func (c *Connection) earlierRegistry(all []*source) *source {
+	merged, variable := mergedSource(registrySide, all), variableFor(registrySide, all)
+	profile := firstSource(all, func(s *source) bool { return s.profile != nil && len(s.addresses(registrySide)) > 0 })
+	profileCounts := profile != nil && variable != nil && (profile.origin == fromNamedProfile ||
+		registrySide.addressIn(profile.properties) == registrySide.addressIn(variable.properties))
+	if c.registry != "" || profileCounts {
+		variable = nil
+	}
+	return cmp.Or(variable, merged, defaults())
+}
+
+// mergedSource returns the source whose address is left if the line, the file and the profile are merged key by key.
+// It returns nil if none is left.
+func mergedSource(of *side, all []*source) *source {
+	for _, key := range of.keys {
+		s := firstSource(all, func(s *source) bool {
+			_, hasKey := s.properties[key]
+			return hasKey && s.origin != fromVariables && s.origin != fromDefaults
+		})
+		if s != nil && strings.TrimSpace(s.properties[key]) != "" {
+			return s
+		}
+	}
+	return nil
+}
+
+// variableFor returns the strongest source of the environment that has an address of the side, or nil.
+func variableFor(of *side, all []*source) *source {
+	return firstSource(all, func(s *source) bool { return s.origin == fromVariables && of.addressIn(s.properties) != "" })
+}
+
+func firstSource(all []*source, matches func(*source) bool) *source {
+	if i := slices.IndexFunc(all, matches); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+func conflictError(of *side, one, other *source) error {
+	flag := "-b HOST:PORT"
+	if of == registrySide {
+		flag = "-r URL"
+	}
+	describe := func(s *source) string {
+		name := cmp.Or(s.variable, s.name)
+		if s.origin == fromVariables && of == registrySide {
+			name = registryVariable
+		}
+		return fmt.Sprintf("%s (%s)", of.shown(of.addressIn(s.properties)), name)
+	}
+	return fmt.Errorf("two sources disagree on the %s: %s and %s. Nothing was changed\n"+
+		"ottla: use only one of them, or choose with %s", of.noun, describe(one), describe(other), flag)
+}
