@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
@@ -320,6 +322,9 @@ func (w *writer) flush() error {
 	l.c.traffic.requests.Add(int64(len(w.batch)))
 	n, err := w.write()
 	l.c.traffic.bytesOut.Add(n)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		l.writesInPieces = true
+	}
 	l.mu.Lock()
 	if err == nil {
 		c.written = w.writes
@@ -364,7 +369,7 @@ func (c *conn) extendWrites(from time.Time) {
 func (w *writer) write() (int64, error) {
 	v := &w.vec
 	if len(v.Refs) == 0 {
-		n, err := w.c.nc.Write(v.B)
+		n, err := w.send(v.B)
 		return int64(n), err
 	}
 	at := 0
@@ -378,13 +383,36 @@ func (w *writer) write() (int64, error) {
 	if at < len(v.B) {
 		w.pieces = append(w.pieces, v.B[at:])
 	}
-	if !w.c.vectored {
+	if !w.c.vectored || w.c.l.writesInPieces {
 		return w.writeJoined()
 	}
 	w.bufs = w.pieces
 	n, err := w.bufs.WriteTo(w.c.nc)
 	w.bufs = nil
 	return n, err
+}
+
+// slowPiece is how many bytes a slow link must take within the write timeout.
+const slowPiece = 16 << 10
+
+// send writes b. Once a write has timed out, it writes pieces, and each renews the write timeout. Requests are sized
+// for their own timeout, which may be longer.
+func (w *writer) send(b []byte) (written int, err error) {
+	c := w.c
+	if !c.l.writesInPieces {
+		return c.nc.Write(b)
+	}
+	for piece := range slices.Chunk(b, slowPiece) {
+		n, err := c.nc.Write(piece)
+		written += n
+		if err != nil {
+			return written, err
+		}
+		c.l.mu.Lock()
+		c.extendWrites(time.Now())
+		c.l.mu.Unlock()
+	}
+	return written, nil
 }
 
 // largePiece is the size from which a piece gets a write of its own. TLS makes a system call for each 16 KiB anyway.
@@ -395,7 +423,7 @@ func (w *writer) writeJoined() (written int64, err error) {
 	send := func(b []byte) {
 		if err == nil && len(b) > 0 {
 			var n int
-			n, err = w.c.nc.Write(b)
+			n, err = w.send(b)
 			written += int64(n)
 		}
 	}

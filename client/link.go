@@ -51,6 +51,8 @@ type link struct {
 	gauge       window.Gauge
 	responded   int64 // bytes of the Produce requests that have had a response
 	respondedAt time.Time
+
+	writesInPieces bool // a write has timed out; only the goroutine that writes uses it
 }
 
 func (c *Client) newLink(broker int32, p core.Purpose) *link {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
@@ -207,6 +208,22 @@ func TestAJobWithASlowBrokerIsDoneWhenCloseGivesUp(t *testing.T) {
 			require.NoError(t, s.p.Close(), "each request takes %s", delay)
 		})
 	}
+}
+
+// Requests are sized for request.timeout.ms, and take longer to write than WriteTimeout.
+func TestAWriteThatProgressesIsNoTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := distant(t, 1, 1, 0)
+		k.Net().Bandwidth(100_000, fakebroker.Clients)
+		cl, err := client.New(client.Cluster(k), func(c *client.Config) { c.WriteTimeout = 2 * time.Second })
+		require.NoError(t, err)
+		defer cl.Close()
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		s := &stream{t: t, k: k, p: p}
+		s.submit(6000, 1000, nil)
+		s.requireNoFailure()
+	})
 }
 
 // Close has time for two requests. The first has one record, so that the others form one batch whatever the order of
