@@ -101,6 +101,12 @@ func splitOff(t *testing.T, coordinator int32) *replicated {
 	}
 	r.k.Net().Split(1)
 	time.Sleep(15 * time.Second)
+	// If broker 1 was the active controller, an election comes before its session can expire.
+	require.Eventually(t, func() bool {
+		leader, err := r.k.AwaitLeader(t.Context(), "in", 0)
+		return err == nil && leader != 1
+	}, time.Minute, time.Second)
+	time.Sleep(time.Second) // the other brokers replay the change
 	return r
 }
 
