@@ -82,7 +82,8 @@ var ErrNotTried = retry.ErrNotTried
 // ErrNotTried, or marked with Permanent, RetryAfter or Unavailable.
 //
 // If the handler has sorted the slice, an index may mean the record that was there before, or the one that is there now.
-// Then both come again, each in a call of its own, and no attempt is counted. Sort a copy to avoid that.
+// Then both come again, each in a call of its own, and no attempt is counted. If it has filtered the slice too, all do.
+// Sort a copy to avoid that.
 type BatchErrors map[int]error
 
 // Error returns the number of errors, and the first one.

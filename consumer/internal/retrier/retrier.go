@@ -129,8 +129,8 @@ func (r *Retrier) Realign(each []retry.Failure, given, left func(i int) any) []r
 	each = retry.Realign(each, given, left)
 	if slices.ContainsFunc(each, func(f retry.Failure) bool { return f.Unsure }) {
 		r.sorted.Do(func() {
-			r.Log.Warn("kafka: the handler has reordered its batch, so an index of BatchErrors may mean two records; " +
-				"both come again alone; to avoid that, sort a copy and use the indexes of the original")
+			r.Log.Warn("kafka: the handler has reordered its batch, so an index of BatchErrors may mean several records; " +
+				"they come again alone; to avoid that, sort a copy and use the indexes of the original")
 		})
 	}
 	return each

@@ -46,6 +46,7 @@ func Split[List ~map[int]error](err error, n int) ([]Failure, error) {
 //
 // The indexes are those of the batch as it was given, also if the handler has filtered or overwritten it. But a handler
 // that has sorted it may have noted its errors before or after that. A record whose result depends on which is Unsure.
+// If it has both sorted and filtered, the order in between is lost, and an index may mean any record.
 func Realign(each []Failure, given, left func(i int) any) []Failure {
 	after := make(map[any][]Failure, len(each)) // a retry topic may have a record twice
 	copies := make(map[any]int, len(each))
@@ -62,13 +63,49 @@ func Realign(each []Failure, given, left func(i int) any) []Failure {
 	for i := range each {
 		id := given(i)
 		if len(after[id]) != copies[id] { // no permutation
-			return each
+			return realignFiltered(each, given, left, copies)
 		}
 		for _, f := range after[id] {
 			aligned[i] = either(aligned[i], f)
 		}
 	}
 	return aligned
+}
+
+// realignFiltered is Realign for a batch that has lost records. copies has the records that were given.
+func realignFiltered(each []Failure, given, left func(i int) any, copies map[any]int) []Failure {
+	if keptInOrder(len(each), given, left, copies) {
+		return each
+	}
+	all := each[0]
+	for _, f := range each {
+		all = either(all, f)
+	}
+	return slices.Repeat([]Failure{all}, len(each))
+}
+
+// keptInOrder reports whether a filter alone explains what is left of n records: some of them in their order, and then
+// a tail that is untouched or cleared.
+func keptInOrder(n int, given, left func(i int) any, copies map[any]int) bool {
+	kept := n
+	for kept > 0 && left(kept-1) == given(kept-1) {
+		kept--
+	}
+	from := 0
+	for i := range kept {
+		id := left(i)
+		if copies[id] == 0 { // cleared or overwritten
+			continue
+		}
+		for from < n && given(from) != id {
+			from++
+		}
+		if from == n {
+			return false
+		}
+		from++
+	}
+	return true
 }
 
 // either returns the result of a record that has one of two results.

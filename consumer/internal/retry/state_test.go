@@ -63,6 +63,12 @@ func TestRealignNeverGuesses(t *testing.T) {
 		{"abcd", "dcba", ".xy.", ".??."},
 		{"abcd", "dcba", ".d..", ".dd."},
 		{"aba", "baa", "..x", "?.?"},
+		{"abcde", "bdcde", "x.x..", "x.x.."}, // the tail is as it was
+		{"abcd", "a0cd", ".x..", ".x.."},     // overwritten
+		{"abcd", "dbaa", ".x..", "????"},     // sorted, then filtered in place
+		{"abcd", "db00", ".x..", "????"},     // sorted, then slices.CompactFunc
+		{"abcd", "dcad", ".x..", "????"},     // filtered, then sorted
+		{"abcd", "db00", ".d..", "dddd"},
 	} {
 		kinds := map[rune]retry.Failure{
 			'x': {Err: errPlain}, 'y': {Err: errors.New("other")}, 'd': {Err: errPlain, Down: true},
