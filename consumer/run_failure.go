@@ -35,6 +35,8 @@ func (c failedCall) Key(i int) any { return c[i].key() }
 
 func (c failedCall) Scout(i int) bool { return c[i].Scout }
 
+func (c failedCall) FromTopic(i int) bool { return !c[i].due.IsZero() }
+
 func (c failedCall) Place(i int) (topic string, partition int32, key []byte, offset int64) {
 	r := &c[i].rec
 	return r.Topic, r.Partition, r.Key, r.Offset

@@ -80,8 +80,8 @@ func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLet
 // counts as Unavailable. That lasts until a record succeeds. In a share group, it counts the records that are released.
 //
 // Some failures are no sign of an outage, and do not count: Permanent errors, records from a retry topic, and records
-// or keys that keep failing while others succeed. The outage is only a guess, so Run probes with other records. It also
-// gives up the oldest record every 30 s, so that bad records cannot stop a partition. The default, 0, never waits.
+// or keys that keep failing, one for each success meanwhile. The outage is only a guess, so Run probes with other
+// records, and gives up the oldest every 30 s, so that bad ones cannot stop a partition. The default, 0, never waits.
 func OutageAfter(n int) RunOption { return func(o *RunOptions) { o.outageAfter = n } }
 
 // BatchRecords sets how many records a batch of RunBatches has at most (500).

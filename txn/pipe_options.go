@@ -54,8 +54,8 @@ func Attempts(n int) PipeOption { return func(o *pipeOptions) { o.attempts = &n 
 // After n dead letters in a row, each further error counts as consumer.Unavailable, until a record succeeds. Errors of
 // consumer.Permanent do not count, and still make dead letters. The default, 0, never waits.
 //
-// Nor do keys count that keep failing while others succeed. A pipe keeps the order of its records, so it cannot tell an
-// outage from a long run of bad records. It therefore still writes one dead letter every 30 s, and moves on.
+// Nor do keys count that keep failing, one record for each success meanwhile. A pipe keeps the order of its records, so
+// it cannot tell an outage from a long run of bad records. It still writes one dead letter every 30 s, and moves on.
 func OutageAfter(n int) PipeOption { return func(o *pipeOptions) { o.outageAfter = n } }
 
 // OnCommit calls f after each commit, with the number of input records in the transaction. The number is 0 if only offsets

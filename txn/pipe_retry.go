@@ -251,6 +251,9 @@ func (c failedCall) Key(int) any { return nil }
 // Scout returns false: a pipe always probes with its oldest record.
 func (c failedCall) Scout(int) bool { return false }
 
+// FromTopic returns false: a pipe has no retry topics.
+func (c failedCall) FromTopic(int) bool { return false }
+
 func (c failedCall) Place(i int) (topic string, partition int32, key []byte, offset int64) {
 	r := &c.rs[i]
 	return r.Topic, r.Partition, r.Key, r.Offset

@@ -32,8 +32,10 @@ type State struct {
 type series struct {
 	records int
 	blind   int       // those that are evidence of an outage: they may have been good
+	excused int       // those that are no evidence, because their subject is known to be bad
 	held    bool      // OutageAfter has kept a record
-	letGo   time.Time // if held: when the next record may be given up
+	waiting bool      // it has kept one since it last let one go
+	letGo   time.Time // if waiting: when the next record may be given up
 	last    error
 	until   time.Time // when it is no problem any more
 	alarm   wait.Every
@@ -50,6 +52,8 @@ type Call interface {
 	Place(i int) (topic string, partition int32, key []byte, offset int64)
 	// Scout is Record.Scout.
 	Scout(i int) bool
+	// FromTopic is Record.FromTopic.
+	FromTopic(i int) bool
 }
 
 // Record is what a decision needs to know of a record that has failed.
@@ -58,14 +62,18 @@ type Record struct {
 	Subject         Subject
 	// Scout means that the call only tests a suspected outage. It is not the record's turn to be given up.
 	Scout bool
+	// FromTopic means that it was read from a retry topic. Stage does not tell: a wait in place may use up a topic, too.
+	FromTopic bool
 
-	inCrowd   bool // its batch has failed as a whole
-	overtaken bool // a later record of its batch has succeeded
+	inCrowd   bool  // its batch has failed as a whole
+	overtaken bool  // a later record of its batch has succeeded
+	earned    int64 // what is left of the credit for the successes of its batch
 }
 
 // Decide returns a decision for each record of a call that has failed. whole is the handler's error. each is nil, or
 // has the errors that the handler has named for its records.
 func (s *State) Decide(now time.Time, p *Policy, whole Failure, each []Failure, call Call) []Decision {
+	s.lost.expire(now)
 	n, named := call.Len(), each != nil
 	if !named {
 		if s.splits(p, whole, call) {
@@ -73,20 +81,29 @@ func (s *State) Decide(now time.Time, p *Policy, whole Failure, each []Failure, 
 		}
 		each = slices.Repeat([]Failure{whole}, n)
 	}
-	lastDone := -1
-	for i, f := range each {
+	ahead := 0 // successes that the loop below has yet to reach
+	for _, f := range each {
 		if f.Err == nil {
-			lastDone = i
+			ahead++
 		}
 	}
-	someDone := lastDone >= 0
+	someDone := ahead > 0
+	if someDone {
+		s.Succeeded()
+	}
+	before := s.history.credit
+	s.history.credit += int64(ahead)
 	decisions := make([]Decision, n)
 	open := map[any]bool{} // keys with a record that comes again
 	for i, f := range each {
 		attempts, stage := call.History(i)
 		d, key := Decision{Attempts: attempts, Stage: stage}, call.Key(i)
-		if someDone {
+		if f.Err == nil {
 			s.Succeeded()
+			ahead--
+		}
+		if f.Err == nil && s.Watching() { // also if the record comes again: its key is not bad
+			delete(s.history.subjects, SubjectOf(call.Place(i)))
 		}
 		switch {
 		case f.Unsure:
@@ -98,16 +115,15 @@ func (s *State) Decide(now time.Time, p *Policy, whole Failure, each []Failure, 
 			d.Action = Again
 		case f.Err != nil:
 			d = s.DecideOne(now, p, f, Record{Attempts: attempts, Stage: stage, Subject: SubjectOf(call.Place(i)),
-				Scout: call.Scout(i), inCrowd: !named && n > 1, overtaken: i < lastDone})
+				Scout: call.Scout(i), FromTopic: call.FromTopic(i), inCrowd: !named && n > 1,
+				overtaken: ahead > 0, earned: s.history.credit - before})
 			if key != nil && d.Action != ToRetryTopic && d.Action != ToDeadLetter {
 				open[key] = true
 			}
-		case s.Watching():
-			delete(s.history.subjects, SubjectOf(call.Place(i)))
 		}
 		decisions[i] = d
 	}
-	if someDone {
+	if someDone && p.OutageAfter == 0 { // with it, the failures at the end may be the start of an outage
 		s.Succeeded()
 	}
 	return decisions
@@ -134,6 +150,7 @@ func (s *State) holds(p *Policy, f Failure) bool {
 
 // DecideOne decides for one record that has failed.
 func (s *State) DecideOne(now time.Time, p *Policy, f Failure, r Record) Decision {
+	s.lost.expire(now)
 	parked := Decision{Action: AwaitOutage, Err: f.Err, Attempts: r.Attempts, Stage: r.Stage, Wait: f.Delay}
 	switch {
 	case f.Down:
@@ -142,17 +159,19 @@ func (s *State) DecideOne(now time.Time, p *Policy, f Failure, r Record) Decisio
 		return s.blame(now, p, f, r)
 	case s.Due(now) && !r.Scout && !r.inCrowd:
 		last := *p
-		if !p.Released { // the probes have taken the place of its attempts
+		if !p.Released { // the probes have taken the place of its attempts, and of any other wait in place
 			last.Attempts, last.LaterAttempts = 0, 0
+			last.Backoff.Most = 0
 		}
 		d := s.blame(now, &last, f, r)
-		d.Suspected, s.lost.letGo = true, now.Add(giveUpEvery)
+		d.Suspected = true
+		s.lost.waiting, s.lost.letGo = false, now.Add(giveUpEvery)
 		return d
-	case !s.lost.held:
-		s.lost.held, s.lost.letGo = true, now.Add(giveUpEvery)
 	}
-	s.lost.note(now.Add(f.Delay), f.Err)
-	parked.Suspected = true
+	s.lost.hold(now)
+	s.lost.note(now, f.Err)
+	// The delay may be about this record alone, so it must not keep the others from probing.
+	parked.Suspected, parked.Wait = true, min(f.Delay, lastProbe)
 	return parked
 }
 
@@ -163,19 +182,25 @@ func (s *State) blame(now time.Time, p *Policy, f Failure, r Record) Decision {
 		exact := p.Backoff.Exact(d.Attempts)
 		d.Wait = exact - time.Duration(float64(exact)*jitter*s.Rand.Float64())
 	}
-	evidence := !f.Permanent && r.Stage == 0 // a retry topic collects the bad records
+	evidence := !f.Permanent && !r.FromTopic // a retry topic collects the bad records
+	excused := false
 	if evidence && p.OutageAfter > 0 && !r.inCrowd {
 		s.history.sweep(now)
 		_, seen := s.history.subjects[r.Subject]
 		counted := seen && p.Released && r.Attempts > 0 // at its first release
-		bad := s.history.failed(now, r.Subject, r.overtaken)
-		evidence = !bad && !counted
+		bad := s.history.failed(now, r)
+		excused = bad && !counted && s.lost.excused < maxExcused
+		evidence = !excused && !counted
 	}
 	released := d.Action == RetryAt && p.Released
 	if released || d.Action == ToRetryTopic || d.Action == ToDeadLetter {
 		s.lost.records++
 		if evidence {
 			s.lost.blind++
+		}
+		if excused {
+			s.lost.excused++
+			s.history.credit--
 		}
 		s.lost.note(now.Add(d.Wait), f.Err)
 	}
@@ -186,7 +211,28 @@ func (s *State) blame(now time.Time, p *Policy, f Failure, r Record) Decision {
 func (s *State) Holding() bool { return s.lost.held }
 
 // Due reports whether a suspected outage lets the next record go that fails.
-func (s *State) Due(now time.Time) bool { return s.lost.held && !now.Before(s.lost.letGo) }
+func (s *State) Due(now time.Time) bool { return s.lost.waiting && !now.Before(s.lost.letGo) }
+
+// hold notes that a record waits. Time in which none has waited does not count towards letGo, except for the pause
+// between two probes. Otherwise the first failure after a quiet time would be the last of its record.
+func (l *series) hold(now time.Time) {
+	earliest := now.Add(giveUpEvery - lastProbe)
+	switch {
+	case !l.held:
+		l.letGo = now.Add(giveUpEvery)
+	case !l.waiting && l.letGo.Before(earliest):
+		l.letGo = earliest
+	}
+	l.held, l.waiting = true, true
+}
+
+// expire drops the evidence of an outage when it is too old to say anything about the next failure.
+func (l *series) expire(now time.Time) {
+	if now.After(l.until) {
+		l.blind = 0
+		l.held, l.waiting = false, false
+	}
+}
 
 func (l *series) note(next time.Time, err error) {
 	l.last = err
@@ -210,6 +256,7 @@ func (s *State) Mark() uint64 { return s.history.failures }
 func (s *State) Handled(now time.Time, mark uint64, subject Subject) {
 	s.Succeeded()
 	s.history.refuted = max(s.history.refuted, mark)
+	s.history.credit++
 	delete(s.history.subjects, subject)
 	s.history.sweep(now)
 }

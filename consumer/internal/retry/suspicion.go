@@ -18,6 +18,8 @@ const (
 	rememberFor = 10 * time.Minute
 	// maxSubjects limits history. A subject that finds no room counts as evidence.
 	maxSubjects = 1 << 16
+	// maxExcused is how many records of bad subjects may be given up in a row before they count as evidence again.
+	maxExcused = 100
 )
 
 // Subject is what may be at fault when a record fails: its key, or the record itself if it has none.
@@ -38,36 +40,40 @@ func SubjectOf(topic string, partition int32, key []byte, offset int64) Subject 
 
 // history has the subjects that have failed since their last success. A subject is known to be bad if it fails again
 // after a call has succeeded that began after its first failure. Failures are numbered, because times may be equal.
+//
+// A success may prove little: its record may not need the system that is down. So each success excuses only one record
+// that is given up, of a subject that had failed before it.
 type history struct {
 	subjects map[Subject]failing
 	failures uint64 // the number of the last failure
 	refuted  uint64 // a call has begun after this failure, and succeeded
+	credit   int64  // successes, less the records that they have excused
 	sweepAt  time.Time
 }
 
 type failing struct {
-	first uint64 // the number of its first failure
-	last  time.Time
+	first  uint64 // the number of its first failure
+	credit int64  // history.credit at that time
+	last   time.Time
 }
 
-// failed notes a failure, and reports whether the subject is known to be bad. overtaken means that a later record of
-// the same call has succeeded.
-func (h *history) failed(now time.Time, s Subject, overtaken bool) (bad bool) {
+// failed notes a failure, and reports whether the subject is known to be bad, with a success left to excuse it.
+func (h *history) failed(now time.Time, r Record) (bad bool) {
 	h.failures++
-	f, known := h.subjects[s]
-	switch {
-	case overtaken:
+	f, known := h.subjects[r.Subject]
+	if !known {
+		f.first, f.credit = h.failures, h.credit-max(r.earned, 0)
+	}
+	if r.overtaken {
 		f.first = 0
-	case !known:
-		f.first = h.failures
 	}
 	if h.subjects == nil {
 		h.subjects = map[Subject]failing{}
 	}
 	if known || len(h.subjects) < maxSubjects {
-		h.subjects[s] = failing{f.first, now}
+		h.subjects[r.Subject] = failing{f.first, f.credit, now}
 	}
-	return f.first <= h.refuted
+	return f.first <= h.refuted && h.credit > f.credit
 }
 
 // sweep forgets the subjects that have not failed for a long time.
