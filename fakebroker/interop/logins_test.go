@@ -126,7 +126,6 @@ func TestSessionsEndUnderLoad(t *testing.T) {
 // logins counts the logins of connections that are in use, and what went wrong. It is the client's logger, too.
 type logins struct {
 	client.NopObserver
-	slog.Handler
 	n, refused, lost atomic.Int64
 	last             atomic.Pointer[error] // of refused and lost
 }
@@ -146,6 +145,10 @@ func (l *logins) Disconnected(e client.DisconnectEvent) {
 }
 
 func (l *logins) Enabled(context.Context, slog.Level) bool { return true }
+
+func (l *logins) WithAttrs([]slog.Attr) slog.Handler { return l }
+
+func (l *logins) WithGroup(string) slog.Handler { return l }
 
 func (l *logins) Handle(_ context.Context, r slog.Record) error {
 	if r.Message != "kafka: logged in again" {
