@@ -87,7 +87,10 @@ func TestConsoleShowsApacheKafka(t *testing.T) {
 	v := visitor{t, serveHTTP(t, "console", "--registry", schemas, "--token", "sesame")}
 
 	v.post(303, "/create", url.Values{"topic": {"browsed"}, "partitions": {"2"}})
-	v.post(303, "/topics/browsed/settings", url.Values{"setting": {"retention.ms"}, "value": {"7200000"}})
+	shorter := url.Values{"setting": {"retention.ms"}, "value": {"7200000"}}
+	v.post(409, "/topics/browsed/settings", shorter) // less retention needs a confirmation
+	shorter.Set("confirm", "browsed")
+	v.post(303, "/topics/browsed/settings", shorter)
 	v.post(303, "/topics/browsed/send", url.Values{"key": {"k"}, "value-format": {"schema"}, "value": {`{"total":50}`}, "partition": {"1"}})
 	live := regexp.MustCompile(`(?s)data-live="(.*?)".*data-tail="(.*?)"`).FindStringSubmatch(v.sees("/topics/browsed", "2 partitions, 1 replica, kept 2 h.*total: 50"))
 	stream := v.open("GET", html.UnescapeString(live[1])+"&tail="+live[2], nil).Body
