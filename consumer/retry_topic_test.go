@@ -69,7 +69,8 @@ func TestARetryAfterTenMinutesHoldsNothingBack(t *testing.T) {
 		retry := consumer.RetryTopic("retry", 10*time.Minute)
 		a := fl.member(quiet)
 		stop := running(t, a, handle, retry)
-		require.NoError(t, fl.k.AwaitCommitted(within(t, 10*time.Second), "g", "orders"))
+		// A partition that starts after the first fetch was sent waits for its end, which takes MaxWait.
+		require.NoError(t, fl.k.AwaitCommitted(within(t, 20*time.Second), "g", "orders"))
 		l.once(t, 4999)
 
 		time.Sleep(6 * time.Minute) // longer than max.poll.interval.ms
