@@ -31,6 +31,7 @@ func (e *engine) isPaused(j job) bool { return e.owner.group.Paused(j.rec.TopicP
 func (e *engine) releaseResumed() {
 	e.held = slices.DeleteFunc(e.held, func(u *unit) bool {
 		resumed := slices.ContainsFunc(u.jobs, func(j job) bool { return !e.isPaused(j) })
+		resumed = resumed && !e.owner.closing.Load() // Close gives up paused partitions, which is no Resume
 		if resumed {
 			e.retryQueue = append(e.retryQueue, u)
 		}
