@@ -76,3 +76,22 @@ func TestServeBoundsFetchingAheadAndStarvesNoHandler(t *testing.T) {
 		finished.once(t, partitions*records)
 	})
 }
+
+func TestServeLeavesAHaltThatNoHandlerGotToTheNextCall(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 1)
+		c := fl.alone([]int32{0}, quiet, consumer.ManualCommit())
+		err := c.Serve(t.Context(), func(ctx context.Context, claim *consumer.Claim) error {
+			for range claim.Records(ctx) {
+				fl.recreate(0, 1)
+				time.Sleep(10 * time.Second)
+				_ = claim.Commit(ctx) // finishes the record, so that nothing is read again
+				break
+			}
+			return errWrite
+		})
+		require.ErrorIs(t, err, errWrite)
+		_, err = c.Poll(within(t, time.Minute), 1)
+		require.ErrorIs(t, err, consumer.ErrTopicReplaced)
+	})
+}

@@ -218,6 +218,22 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 // PutBack keeps a failure for the next call of Next.
 func (r *Reader) PutBack(f *Failed) { r.failed = f }
 
+// RepeatHalt queues the error of a halted partition again, because the application has not got it. Nothing else would
+// tell the next call that reads. It ignores other errors, and a partition that has gone on since.
+func (d *Driver) RepeatHalt(f *Failed) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := d.cells[f.TopicPartition]
+	stillHalted := f.Halted && c != nil && errors.Is(c.err, f.Err)
+	if !stillHalted || d.closed {
+		return
+	}
+	c.pending++
+	d.queue.pushBack(&item{cell: c, Delivery: machine.Delivery{TopicPartition: f.TopicPartition,
+		Generation: uint32(c.state.Load() >> 1), Failure: &f.Failure}})
+	signal(d.ready)
+}
+
 // advance opens batches of the current chunk until one has records. It returns false if the chunk is finished or put
 // back.
 func (r *Reader) advance() bool {

@@ -69,17 +69,27 @@ func (s *server[T]) feed() error {
 
 // passOn gives the error of a partition to its handler.
 func (s *server[T]) passOn(f *fetch.Failed) {
-	err := s.from.Explain(f)
+	err := partitionError{f, s.from.Explain(f)}
 	s.Group.Mu.Lock()
 	defer s.Group.Mu.Unlock()
 	cl := s.Group.Claims[f.TopicPartition]
 	if cl == nil {
 		return
 	}
-	if t, ok := cl.Tracker.(*serveTracker[T]); ok && len(t.errs) < maxErrors {
+	t, served := cl.Tracker.(*serveTracker[T])
+	switch {
+	case served && (len(t.errs) < maxErrors || f.Halted):
 		t.errs = append(t.errs, err)
 		t.wake()
+	case s.Stopping:
+		s.Group.Config.Driver.RepeatHalt(f)
 	}
+}
+
+// partitionError is an error that waits for the handler of its partition.
+type partitionError struct {
+	failed *fetch.Failed
+	err    error
 }
 
 // stop is Pump.Stop, and ends the loops of the handlers.
@@ -142,9 +152,9 @@ type serveTracker[T any] struct {
 	more           chan struct{} // capacity 1: wakes the handler
 	interrupted    bool          // the handler has left a loop whose ctx had ended; only its goroutine uses this
 
-	id       string    // id of the handler's goroutine
-	returned bool      // the handler has returned
-	errs     []error   // errors of the partition that the handler has yet to get
+	id       string // id of the handler's goroutine
+	returned bool   // the handler has returned
+	errs     []partitionError
 	since    time.Time // when the handler got its record; zero if it has none
 	seq      uint64    // of that record
 	offset   int64
@@ -180,6 +190,10 @@ func (t *serveTracker[T]) Reset() {
 
 func (t *serveTracker[T]) Close(cause error) {
 	t.Buffer.Close(cause)
+	for _, e := range t.errs {
+		t.Group.Config.Driver.RepeatHalt(e.failed)
+	}
+	t.errs = nil
 	t.cancelHandling(cause)
 }
 
@@ -248,7 +262,7 @@ func (t *serveTracker[T]) Next(ctx context.Context) (item T, err error, ok bool)
 			}
 			return item, nil, false
 		case len(t.errs) > 0:
-			err = t.errs[0]
+			err = t.errs[0].err
 			t.errs = t.errs[1:]
 			g.Mu.Unlock()
 			return item, err, true
