@@ -13,6 +13,9 @@ import (
 // Seek does not block. The consumer looks up a place such as Earliest or a time later. If the consumer does not read
 // the partition, the error matches ErrNotAssigned. While a rebalance waits for the partition's records, Seek only keeps
 // commits from passing its offset, so that the next owner reads them again.
+//
+// After an aborted transaction, the partition continues at the transaction's first record, or at the place of a Seek if
+// that is lower.
 func (c *Consumer) Seek(tp TopicPartition, to Where) error {
 	if to.IsZero() {
 		return fmt.Errorf("consumer: seek %s: no place given", tp)

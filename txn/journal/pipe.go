@@ -28,8 +28,8 @@ var errDone = errors.New("journal: the record is done already")
 //	})
 //
 // The consumer needs a group, and each group has positions of its own. Its committed offsets only say where to begin:
-// records that the database knows as done for the group are skipped. Pipe handles partitions at the same time, and the
-// records of each in order. It does not wait until the output is in Kafka, as Do with NoWait.
+// records that the database knows as done for the group are skipped, also after a Seek. Pipe handles partitions at the
+// same time, and the records of each in order. It does not wait until the output is in Kafka, as Do with NoWait.
 //
 // Pipe repeats a record when the database fails to begin or commit, and when handle returns a serialization failure or
 // a deadlock (SQLSTATE 40001, 40P01). It logs a failure of Kafka that the consumer still retries, unless that has

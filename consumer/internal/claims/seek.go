@@ -1,9 +1,12 @@
 package claims
 
 import (
+	"context"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -40,6 +43,38 @@ func (cl *Claim) steer(ev machine.Event) {
 	}
 	cl.Tracker.Reset()
 	g.WakeDrains()
+}
+
+// An abort waits up to seekWait for the place of a Seek, and looks for it every seekPoll.
+const (
+	seekWait = 10 * time.Second
+	seekPoll = 10 * time.Millisecond
+)
+
+// awaitSeeks waits until the places of the Seeks in a transaction are looked up. An abort goes back to that place or to
+// the transaction's first record, whichever is lower, so it must know both.
+func (x *TxnOffsets) awaitSeeks(ctx context.Context) error {
+	g := x.g
+	for began := time.Now(); ; {
+		tp, found := x.lookingUp()
+		if !found {
+			return nil
+		}
+		if time.Since(began) >= seekWait {
+			g.Config.Client.Logger().Warn("kafka consumer: an abort has undone a Seek, because no broker has told its "+
+				"offset; call Seek again", "group", g.Config.ID, "topic", tp.Topic, "partition", tp.Partition)
+			return nil
+		}
+		if err := wait.Sleep(ctx, seekPoll); err != nil {
+			return err
+		}
+	}
+}
+
+// lookingUp reports whether the claim has records in the transaction, and a Seek without an offset. g.Mu is held.
+func (cl *Claim) lookingUp() bool {
+	sought := cl.Reading() && cl.Cell != nil && cl.loop.beforeSeek != nil
+	return sought && cl.Cell.Position().Offset < 0 && cl.Group.Config.Driver.Halted(cl.TopicPartition) == nil
 }
 
 // limitCommits is the seek of a partition that is no longer fetched. Only the next owner can read its records again, so

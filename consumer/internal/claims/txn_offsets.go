@@ -240,6 +240,9 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return g.WrapError("going back to the committed offsets", context.Cause(ctx))
 	}
+	if err := x.awaitSeeks(ctx); err != nil {
+		return g.WrapError("going back to the committed offsets", err)
+	}
 	var sent []TopicPartition
 	g.Mu.Lock()
 	for tp, cl := range g.Claims {
@@ -267,6 +270,18 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 	x.broken = nil
 	g.changed.Notify()
 	return nil
+}
+
+// lookingUp returns a partition for which Claim.lookingUp is true.
+func (x *TxnOffsets) lookingUp() (tp TopicPartition, found bool) {
+	x.g.Mu.Lock()
+	defer x.g.Mu.Unlock()
+	for tp, cl := range x.g.Claims {
+		if cl.lookingUp() {
+			return tp, true
+		}
+	}
+	return tp, false
 }
 
 // takeBack marks the delivered records from the given position on as unprocessed, so that they are read again. g.Mu is
