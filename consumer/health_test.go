@@ -232,3 +232,16 @@ func TestAPollAfterALongPauseIsHealthyWithoutAGroup(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 	})
 }
+
+func TestRecordsAfterTheEndOfALoopAreNotStuck(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		fl.backlog(2, 1, 10)
+		c := fl.alone([]int32{0, 1}, consumer.UntilEnd())
+		require.NoError(t, c.Pause(tp("orders", 0))) // so the loop does not end
+		running(t, c, func(context.Context, consumer.Record) error { return nil })
+		time.Sleep(time.Second)
+		fl.backlog(2, 1, 10)
+		time.Sleep(time.Minute)
+		require.Zero(t, c.Health().Stuck)
+	})
+}

@@ -22,6 +22,7 @@ func (c *Consumer) watch() {
 		before, parts := codes, c.Partitions()
 		codes = c.subscribed.Load().Codes(c.cl.Topology())
 		topics.WarnIfGone(c.cl, c.cfg.Group.ID, before, codes)
+		c.retriers.DropStale(time.Now())
 		c.progress.Sample(c.samplesOf(parts), time.Now())
 		if !c.reader.Entered() {
 			c.progress.NoteUnread(time.Now())
@@ -48,7 +49,7 @@ func (c *Consumer) samplesOf(parts []PartitionState) []progress.Partition {
 	list, draining := make([]progress.Partition, len(parts)), c.source.draining()
 	for i, p := range parts {
 		list[i] = progress.Partition{TopicPartition: p.TopicPartition, Position: p.Position, End: p.End,
-			Resting: p.Lag() > 0 && (c.source.resting(p) || c.retriers.Delays(p.TopicPartition))}
+			Resting: p.Lag() > 0 && c.waitsOnPurpose(p)}
 		delete(draining, p.TopicPartition)
 	}
 	for tp, done := range draining {
@@ -56,6 +57,12 @@ func (c *Consumer) samplesOf(parts []PartitionState) []progress.Partition {
 			Resting: c.retriers.Delays(tp)})
 	}
 	return list
+}
+
+// waitsOnPurpose reports whether the application wants the records of a partition to wait.
+func (c *Consumer) waitsOnPurpose(p PartitionState) bool {
+	pastLoop := c.reader.Entered() && c.driver.AtEnd(p.TopicPartition, p.Position) // they are for a later call
+	return pastLoop || c.source.resting(p) || c.retriers.Delays(p.TopicPartition)
 }
 
 // checkPattern finds out whether the consumer has no partitions because its pattern matches no topic.

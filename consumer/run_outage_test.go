@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
@@ -210,5 +211,18 @@ func TestALoopOfAShareGroupKeepsItsRecordsWhileItsDecoderIsDown(t *testing.T) {
 		}
 		l.once(t, 100)
 		require.NoError(t, c.Close(), "no lock was lost")
+	})
+}
+
+func TestAnOutageOfAShareGroupEndsWhenItsRecordIsGone(t *testing.T) {
+	share(t, 1, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		c := sharer(t, cl)
+		running(t, c, func(context.Context, consumer.Record) error { return consumer.Unavailable(errWrite) })
+		time.Sleep(time.Minute)
+		require.Positive(t, c.Health().Outage)
+		_, err := admin.New(cl).DeleteTopics(t.Context(), c.Config().Topics...)
+		require.NoError(t, err)
+		time.Sleep(2 * time.Minute)
+		require.Zero(t, c.Health().Outage)
 	})
 }

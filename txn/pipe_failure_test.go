@@ -13,8 +13,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire"
 )
 
 // batching starts a PipeBatches that passes each record on, and then returns what check says about the batch.
@@ -206,6 +210,53 @@ func TestAPipeThatSeeksBackDuringARevocationCommitsNoFurther(t *testing.T) {
 		claims := w.c.Membership().Claims
 		require.Len(t, claims, 1)
 		require.Equal(t, "elsewhere", claims[0].Topic)
+		w.stop(t)
+	})
+}
+
+func TestAnOutageOfAPipeEndsWhenItsTopicIsReplaced(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(10)
+		w := p.runs(func(ctx context.Context, w *worker) error {
+			return w.s.Pipe(ctx, w.c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+				if r.Offset == 9 {
+					return consumer.Unavailable(errRefused)
+				}
+				return passOn(ctx, tx, r)
+			})
+		}, consumer.OnTopicReplaced(consumer.ReplacedAdopt))
+		time.Sleep(time.Minute)
+		require.Positive(t, w.c.Health().Outage)
+		_, err := admin.New(p.cl).DeleteTopics(t.Context(), "in")
+		require.NoError(t, err)
+		require.NoError(t, p.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "in", Partitions: 1}))
+		p.write(2)
+		time.Sleep(2 * time.Minute)
+		require.Zero(t, w.c.Health().Outage)
+		w.stop(t)
+	})
+}
+
+func TestAnAbortKeepsASeekBack(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(1)
+		var calls atomic.Int64 // with the first record
+		w := p.runs(func(ctx context.Context, w *worker) error {
+			return w.s.Pipe(ctx, w.c, func(ctx context.Context, _ *txn.Tx, r consumer.Record) error {
+				if r.Offset == 0 {
+					calls.Add(1)
+				} else if consumer.Attempt(ctx) == 1 {
+					assert.NoError(t, w.c.SeekToBeginning())
+					return consumer.RetryAfter(errRefused, time.Second)
+				}
+				return nil
+			})
+		})
+		time.Sleep(30 * time.Second)
+		p.k.Inject(fault.On(wire.KeyListOffsets).Delay(time.Second))
+		p.write(1)
+		time.Sleep(time.Minute)
+		require.EqualValues(t, 2, calls.Load())
 		w.stop(t)
 	})
 }

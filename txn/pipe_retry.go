@@ -281,15 +281,16 @@ func (t *round) settled() {
 	}
 	suspected := x.retrier.Suspects()
 	down := false
-	positions := map[consumer.TopicPartition]int64{}
+	parts := map[consumer.TopicPartition]consumer.PartitionState{}
 	for _, part := range p.c.Partitions() {
-		positions[part.TopicPartition] = part.Position
+		parts[part.TopicPartition] = part
 		down = down || (suspected && part.Lag() > 0) // a dead letter does not end the outage
 	}
 	x.halving = false
 	maps.DeleteFunc(x.notes, func(id recordID, n *note) bool {
-		at, read := positions[id.TopicPartition]
-		gone := !read || at > id.offset
+		part, read := parts[id.TopicPartition]
+		deleted := part.End >= 0 && part.End <= id.offset // as when its topic was replaced
+		gone := !read || part.Position > id.offset || deleted
 		down = down || (n.down && !gone)
 		x.halving = x.halving || (n.most > 0 && !gone)
 		return gone

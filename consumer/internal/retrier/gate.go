@@ -18,7 +18,14 @@ type Gate struct {
 	probing bool
 	waiters int // goroutines in WaitOut
 	changed wait.Signal
+
+	leftAt time.Time                  // when a goroutine last left WaitOut
+	report func(time.Duration, error) // that one's
 }
+
+// staleAfter is how long an outage lasts without a record that waits for it. A record that has lost its lock or its
+// partition usually comes again sooner.
+const staleAfter = 10 * time.Second
 
 // WaitOut repeats a call while it reports an outage. d is its first result, and again makes it once more. WaitOut
 // returns the first other result. If ctx ends, it returns the last one.
@@ -84,6 +91,7 @@ func (g *Gate) leave(probe, settled, suspected bool, report func(time.Duration, 
 	g.mu.Lock()
 	age := g.outage.Age(time.Now())
 	g.waiters--
+	g.leftAt, g.report = time.Now(), report
 	g.probing = g.probing && !probe
 	over := g.waiters == 0 || (probe && !suspected)
 	back := settled && over && g.outage.On()
@@ -93,6 +101,20 @@ func (g *Gate) leave(probe, settled, suspected bool, report func(time.Duration, 
 	g.mu.Unlock()
 	g.changed.Notify()
 	if back {
+		report(age, nil)
+	}
+}
+
+// dropStale ends an outage for which no record waits any more, as after its topic was deleted. No probe would end it.
+func (g *Gate) dropStale(now time.Time) {
+	g.mu.Lock()
+	stale := g.outage.On() && g.waiters == 0 && now.Sub(g.leftAt) >= staleAfter
+	age, report := g.outage.Age(now), g.report
+	if stale {
+		g.outage = retry.Outage{}
+	}
+	g.mu.Unlock()
+	if stale {
 		report(age, nil)
 	}
 }

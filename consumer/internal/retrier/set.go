@@ -44,6 +44,16 @@ func (s *Set) Problems() (list []string) {
 	return list
 }
 
+// DropStale ends the outages for which no record waits any more.
+func (s *Set) DropStale(now time.Time) {
+	s.mu.Lock()
+	list := slices.Clone(s.list)
+	s.mu.Unlock()
+	for _, r := range list {
+		r.gate.dropStale(now)
+	}
+}
+
 // Delays reports whether a partition waits for the RetryAfter of a pipe's handler.
 func (s *Set) Delays(tp client.TopicPartition) bool {
 	now := time.Now()
