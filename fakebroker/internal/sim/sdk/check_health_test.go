@@ -50,6 +50,9 @@ func (w *world) watchFalseAlarm(r *reader) {
 			r.excusedAt = now
 		}
 		calm = now.Sub(r.excusedAt)
+		if len(r.pausedAt) > 0 {
+			r.pauseSeenAt = now
+		}
 	})
 	if !polling {
 		r.unreadAt = now
@@ -63,6 +66,7 @@ func (w *world) watchFalseAlarm(r *reader) {
 	cause := w.chosenWait(r, down, polling)
 	steady := now.Sub(r.unreadAt) >= stuckLimit // Stuck includes the time between two calls
 	switch h := r.c.Health(); {
+	case h.Outage > 0 && now.Sub(r.pauseSeenAt) < stuckLimit: // a paused partition cannot probe the other system
 	case h.Outage > 0 && !down:
 		w.fail("truth: Health reports an outage that is over", r.way.How, "%+v", h)
 	case steady && h.Stuck >= stuckLimit && h.Outage == 0: // the manual's liveness probe
@@ -148,6 +152,10 @@ func (w *world) missingWork(r *reader) (cause string, warned bool) {
 // track notes the events that the checks of calls and of Health need. world.mu is held.
 func (r *reader) track(e consumer.Event) {
 	switch e.Kind {
+	case consumer.EventFailed:
+		if strings.Contains(e.Reason, "waits in topic") {
+			r.p.done++ // the requests that moved it are no idle loop
+		}
 	case consumer.EventDeadLetter:
 		r.lettersInARow, r.lastLetter = r.lettersInARow+1, time.Now()
 		if errors.Is(e.Err, errBroken) {
@@ -161,9 +169,11 @@ func (r *reader) track(e consumer.Event) {
 		if e.Topic == inputTopic {
 			delete(r.pausedAt, e.Partition)
 			delete(r.committedTo, e.Partition)
+			delete(r.sought, e.Partition)
 		}
 	case consumer.EventReset:
 		r.p.resets[e.Topic] = true
+		delete(r.sought, e.Partition)
 	}
 }
 

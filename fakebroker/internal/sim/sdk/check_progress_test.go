@@ -15,7 +15,7 @@ import (
 // checkProgress waits until the old work is done. Then each consumer and producer has to do new work on each partition.
 func (w *world) checkProgress() {
 	deadline := time.Now().Add(progressLimit)
-	w.await(deadline, w.unplaced, w.unread, w.unredriven)
+	w.await(deadline, w.unplaced, w.unread, w.unredriven, w.unsought)
 	if w.ok() && len(w.readers()) > 0 {
 		w.write(step{How: "plain", All: true, N: 1})
 	}

@@ -96,11 +96,11 @@ func (w reasons) unexplained(s *sent) *finding {
 	return &finding{"progress: a send fails without a reason", errorKind(s.err), "no step causes this"}
 }
 
-// lastMetadata returns how old the producer's metadata may be at a time. It gets none during an outage.
+// lastMetadata returns how old the producer's metadata may be at a time. It may get none during an outage or a cut.
 func (w reasons) lastMetadata(at time.Time) time.Time {
 	since := at.Add(-staleLimit)
 	for _, d := range w.during(since, at) {
-		if d.step.Do == "outage" && d.began.Before(at) {
+		if (d.step.Do == "outage" || d.step.Do == "cut") && d.began.Before(at) {
 			return w.lastMetadata(d.began.Add(-time.Nanosecond))
 		}
 	}

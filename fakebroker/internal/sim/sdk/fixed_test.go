@@ -49,6 +49,9 @@ func TestSeedsOfFixedFaults(t *testing.T) {
 		"an outage hides a new partition":                 {204435},
 		"an outage ends for the retry topics":             {300990},
 		"a Poll after a long pause":                       {300089},
+		"Serve ends before it has passed on a halt":       {303290},
+		"Stuck records after the end of UntilEnd":         {304861},
+		"an abort undoes a Seek":                          {104707},
 	} {
 		for _, seed := range seeds {
 			require.Nil(t, runSeed(t, seed, draw(seed)).finding, "%s: seed %d", fault, seed)

@@ -124,6 +124,9 @@ func (r *reader) enter(s step, rec consumer.Record) (in *input, leave func()) {
 		if in = w.identify(rec); in != nil {
 			r.checkReplaced(in)
 			delete(r.sub.sentBack, in.id)
+			if r.sought[in.partition] == in {
+				delete(r.sought, in.partition)
+			}
 			w.startsAt(r.sub, in.life, in.partition, in.offset)
 		}
 	})

@@ -28,10 +28,11 @@ type reader struct {
 	removed map[int32]int64 // the position at which a partition was removed
 	paused  map[int32]int   // by how many steps
 
-	toConfirm chan consumer.Record // for confirmLate
-	freeSince time.Time            // since when nothing can delay a retry
-	unreadAt  time.Time            // when no call was last seen to read
-	excusedAt time.Time            // when Health last had a cause to complain
+	toConfirm   chan consumer.Record // for confirmLate
+	freeSince   time.Time            // since when nothing can delay a retry
+	unreadAt    time.Time            // when no call was last seen to read
+	excusedAt   time.Time            // when Health last had a cause to complain
+	pauseSeenAt time.Time            // when a partition was last seen to be paused
 
 	// With world.mu.
 	closed     bool
@@ -70,6 +71,7 @@ type reader struct {
 	commitErr     error               // of the last commit of a handler
 	committedTo   map[int32]int64     // by any commit
 	pausedAt      map[int32]time.Time // by Pause; the group has not taken the partition since
+	sought        map[int32]*input    // see expectAgain
 	finished      []memory
 	kept          []consumer.Record // by a planted bug
 }
@@ -87,7 +89,7 @@ func (w *world) openReader(who int) *reader {
 		return p.reader
 	}
 	r := &reader{w: w, p: p, sub: w.subscribe(who), life: -1, removed: map[int32]int64{}, paused: map[int32]int{},
-		owned: map[int32]time.Time{}, pausedAt: map[int32]time.Time{}, committedTo: map[int32]int64{},
+		owned: map[int32]time.Time{}, pausedAt: map[int32]time.Time{}, committedTo: map[int32]int64{}, sought: map[int32]*input{},
 		toConfirm: make(chan consumer.Record), excusedAt: time.Now()}
 	var err error
 	if r.c, err = consumer.New(p.cl, r.options()...); err != nil {

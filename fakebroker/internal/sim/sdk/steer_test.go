@@ -53,8 +53,11 @@ func (w *world) steered(s step) (r *reader, list []consumer.TopicPartition) {
 func (w *world) seek(s step) {
 	r, list := w.steered(s)
 	for _, tp := range list {
+		r.expectAgain(s.How, tp, s.N) // first, because the record may come at once
 		if r.c.Seek(tp, r.target(s.How, tp, int64(s.N))) == nil {
 			w.reach(s.Do, s.How)
+		} else {
+			w.locked(func() { delete(r.sought, tp.Partition) })
 		}
 	}
 }
@@ -109,6 +112,7 @@ func (w *world) remove(s step) {
 			w.reach(s.Do)
 			w.locked(func() {
 				r.sub.rewound = true
+				delete(r.sought, tp.Partition)
 				delete(r.pausedAt, tp.Partition)
 			})
 		}
