@@ -220,6 +220,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		Random:          random,
 		Copied:          b.copied,
 		Floors:          b.k.floors,
+		Sequences:       &b.k.sequences,
 		Halt:            halt,
 		Resumes:         b.resumes,
 		Duplicate:       b.endSession,

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/controller"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/sequences"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
 )
@@ -41,6 +42,7 @@ type Cluster struct {
 	journal   journal
 	memory    *vfs.Quota        // counts the data in memory
 	floors    controller.Floors // see reset; the life locks protect it
+	sequences sequences.Book    // outlives resets
 	progress  atomic.Int64      // counts shutdown steps; see whileProgressing
 
 	closing      context.Context // ends when Close or Shutdown begins

@@ -15,6 +15,7 @@ import (
 
 func init() {
 	hooks.DataDir = func(cluster any) string { return cluster.(*Cluster).settings.Dir }
+	hooks.ExpectResets = func(cluster any) { cluster.(*Cluster).sequences.TurnOn() }
 	hooks.Reset = func(ctx context.Context, cluster, snapshot any) error {
 		k := cluster.(*Cluster)
 		return k.exclusive(ctx, nil, func([]*broker) error { return reset(ctx, k, snapshot.(*Snapshot)) })
@@ -34,6 +35,7 @@ func reset(ctx context.Context, k *Cluster, from *Snapshot) error {
 	defer k.net.Split(Clients).Heal()
 	k.floors = restartJournal(&k.journal, k.floors)
 	defer k.journal.begin()
+	k.sequences.Reset(k.floors.ProducerID)
 	for i, b := range k.brokers {
 		b.skew.Store(0)
 		err := b.emptyDisk()

@@ -47,6 +47,10 @@ var InsideAddrs func(cluster any) []string
 // DataDir returns the data directory of a *fakebroker.Cluster, or "". Package fakebroker sets it.
 var DataDir func(cluster any) string
 
+// ExpectResets makes a *fakebroker.Cluster remember the sequences of its producers, so that Reset keeps their batches
+// in order. Package fakebroker sets it.
+var ExpectResets func(cluster any)
+
 // Reset gives a *fakebroker.Cluster the data of its *fakebroker.Snapshot. With a nil pointer the cluster is as after its
 // first start. All brokers then run at their old addresses, without network faults and clock skew. Fault rules stay.
 // Producer ids and leader epochs continue above the old ones. Package fakebroker sets it.

@@ -22,6 +22,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/lifecycle"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/sequences"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/sharefetch"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/telemetry"
@@ -71,6 +72,8 @@ type Options struct {
 	Copied bool
 	// Floors is zero unless the cluster was reset.
 	Floors controller.Floors
+	// Sequences is shared by all brokers of a cluster that can be reset. It may be nil.
+	Sequences *sequences.Book
 	// Audit observes the checks of the authorizer, if there is one. It may be nil.
 	Audit *Audit
 	// Halt is called when the metadata log or all log dirs have failed. It must not block. If it is nil, the broker

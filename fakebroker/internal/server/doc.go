@@ -16,6 +16,7 @@
 //	replicas      local partitions, replication, log dirs
 //	lifecycle     registration, heartbeats, controlled shutdown
 //	cluster       the metadata image, the configs, the ways to the controller and to other brokers
+//	sequences     the order of idempotent batches across a reset of the cluster
 //	errresp       the error response of each API
 //	async         waiting for callbacks; background goroutines
 //

@@ -84,7 +84,7 @@ func (b *Broker) open(ctx context.Context, peers *cluster.Brokers) error {
 	}
 	b.requests, err = request.NewServer(request.Options{Metadata: b.meta, Tasks: b.tasks, Logger: b.log,
 		Listeners: o.Listeners, Faults: o.Faults, Authorizer: b.authorizer, Users: o.Users, Profile: o.Profile,
-		FailedAuthDelay: o.FailedAuthDelay}, now)
+		FailedAuthDelay: o.FailedAuthDelay, Sequences: o.Sequences}, now)
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ func (b *Broker) startCoordinators(peers *cluster.Brokers) *api.Broker {
 		Listeners: b.opts.Listeners, LogDirs: b.opts.Dirs,
 		Replicas: b.replicas, Fetch: b.fetch, ShareFetch: b.shareFetch,
 		Groups: b.groups, Transactions: b.transactions, Shares: b.shares, ProducerIDs: b.producerIDs, Markers: markers,
-		Telemetry: b.telemetry, Topics: topics, Brokers: peers, Tasks: b.tasks,
+		Telemetry: b.telemetry, Topics: topics, Brokers: peers, Tasks: b.tasks, Sequences: b.opts.Sequences,
 	}
 }
 

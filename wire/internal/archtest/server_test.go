@@ -14,7 +14,7 @@ const serverDir = "fakebroker/internal/server"
 
 // serverParts are the packages of the broker's server, lowest first. Each may import only those before it. The last
 // one is server itself, so no part can hold a *server.Broker.
-var serverParts = []string{"/async", "/errresp", "/cluster", "/lifecycle", "/replicas", "/txnmarker", "/coordinators",
+var serverParts = []string{"/async", "/errresp", "/sequences", "/cluster", "/lifecycle", "/replicas", "/txnmarker", "/coordinators",
 	"/request", "/authz", "/fetch", "/sharefetch", "/api", ""}
 
 func TestServerPartsImportLowerParts(t *testing.T) {

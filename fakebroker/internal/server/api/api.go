@@ -11,6 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/fetch"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/replicas"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/sequences"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/sharefetch"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/txnmarker"
 )
@@ -47,6 +48,7 @@ type Broker struct {
 	Topics       *cluster.TopicCreator
 	Brokers      *cluster.Brokers
 	Tasks        *async.Tasks
+	Sequences    *sequences.Book // may be nil
 
 	streams streamsTopicMaker
 }

@@ -92,6 +92,9 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied
 		}
 	}
 	r.Consume(quota.ProducerByteRate, float64(r.Size()))
+	if len(waits) == 0 {
+		b.Requests.NoteAcknowledged(r, resp)
+	}
 	switch {
 	case req.Acks == 0 && r.Profile() != nil && r.Profile().RespondsToAcksZero:
 		r.Respond(resp)
@@ -102,7 +105,11 @@ func (b *Broker) produce(r *request.Request, req *message.ProduceRequest, denied
 	case len(waits) == 0: // always so with one replica
 		r.Respond(resp)
 	default:
-		b.Replicas.AwaitReplicated(waits, time.Duration(req.TimeoutMs)*time.Millisecond-time.Since(r.Received), func() { r.Respond(resp) })
+		timeout := time.Duration(req.TimeoutMs)*time.Millisecond - time.Since(r.Received)
+		b.Replicas.AwaitReplicated(waits, timeout, func() {
+			b.Requests.NoteAcknowledged(r, resp)
+			r.Respond(resp)
+		})
 	}
 }
 
@@ -202,12 +209,15 @@ func (b *Broker) producePartition(r *request.Request, acks int16, now time.Time,
 	if code != errcode.None {
 		return nil, replica.Appended{}, code
 	}
-	a, err := p.Replica.Append(now, acks == -1, func(epoch int32) (storage.AppendInfo, error) {
+	write := func(epoch int32) (storage.AppendInfo, error) {
 		if v == nil {
 			return p.Log.AppendAsLeader(pd.Records, epoch, storage.FromClient, b.Replicas.TimeOfDay(now))
 		}
 		return p.Log.AppendTransactional(pd.Records, epoch, storage.FromClient,
 			storage.Verification{Required: v.required, Guard: is.guard}, b.Replicas.TimeOfDay(now))
+	}
+	a, err := p.Replica.Append(now, acks == -1, func(epoch int32) (storage.AppendInfo, error) {
+		return b.appendInOrder(t, p, pd, epoch, now, write)
 	})
 	if a.Epoch < 0 { // rejected before it reached the log
 		return nil, a, storage.CodeOf(err)

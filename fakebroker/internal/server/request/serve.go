@@ -81,6 +81,7 @@ func (srv *Server) Handle(x *network.Exchange) {
 		srv.rejectBeforeLogin(r, early)
 		return
 	}
+	srv.noteArrival(r)
 	if !s.peer && (srv.opts.Faults.Active() || srv.late.waiting.Load() > 0) && srv.inject(r) {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/security"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/async"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/cluster"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/sequences"
 )
 
 // Options configure a Server.
@@ -22,6 +23,7 @@ type Options struct {
 	Logger    *slog.Logger
 	Listeners []Listener
 	Faults    *fault.Set
+	Sequences *sequences.Book // may be nil
 	// Authorizer is nil if every client may do everything.
 	Authorizer *Authorizer
 	// Users maps names to passwords. They may log in besides the SCRAM users of the cluster.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/switchboard"
 )
 
@@ -67,6 +68,7 @@ func newSession(t Target) *session {
 	if t.Cluster == nil {
 		return s
 	}
+	hooks.ExpectResets(t.Cluster)
 	for i := range t.Cluster.Addrs() {
 		s.ids = append(s.ids, int32(i+1))
 	}
