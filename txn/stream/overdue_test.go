@@ -16,7 +16,7 @@ import (
 // times are ahead.
 func TestARecordDoesNotWaitForOlderOnesThatCameAfterIt(t *testing.T) {
 	const count = 320
-	// The records of partition 0 are ahead. Within a topic, those of the others must keep their order.
+	// The records of partition 0 are ahead. Those of the others must keep their order.
 	ahead := map[string]func(n int) time.Duration{
 		"a stray record": func(n int) time.Duration {
 			if n == 20 {
@@ -28,7 +28,7 @@ func TestARecordDoesNotWaitForOlderOnesThatCameAfterIt(t *testing.T) {
 		"slow producers": func(n int) time.Duration { return time.Duration(-min(n%4, 1)) * time.Hour },
 	}
 	for name, skew := range ahead {
-		for _, topics := range [][]string{{"in"}, {"in", "rows", "out"}} {
+		for _, topics := range [][]string{{"in"}, {"in", "rows", "out"}, {"in", unmoved}} {
 			t.Run(fmt.Sprint(name, topics), func(t *testing.T) {
 				inCluster(t, 4, func(t *testing.T, c *cluster) {
 					var mu sync.Mutex
@@ -45,9 +45,12 @@ func TestARecordDoesNotWaitForOlderOnesThatCameAfterIt(t *testing.T) {
 					time.Sleep(3 * time.Second)
 					began := time.Now()
 					for n := range count {
-						r := keyed(topics[n%len(topics)], "k", fmt.Sprint(n))
+						r := keyed(topics[n%len(topics)], "all", fmt.Sprint(n))
 						r.Timestamp = time.Now().Add(skew(n))
-						c.submit(r.To(int32(n % 4)))
+						if r.Topic != unmoved {
+							r = r.To(int32(n % 4))
+						}
+						c.submit(r)
 						time.Sleep(50 * time.Millisecond)
 					}
 					time.Sleep(10 * time.Second)
@@ -60,21 +63,25 @@ func TestARecordDoesNotWaitForOlderOnesThatCameAfterIt(t *testing.T) {
 					}
 					t.Log("the longest wait:", longest)
 					require.Less(t, longest, 7*time.Second)
-					if len(topics) == 1 { // a head that is ahead hides the older records of its topic from other topics
-						require.IsIncreasing(t, order)
-					}
+					require.IsIncreasing(t, order)
 				})
 			})
 		}
 	}
 }
 
+// unmoved is a topic that meeting does not repartition.
+const unmoved = "dead"
+
 // meeting passes the numbers of some topics to one key's state, each topic through a repartition of its own.
 func meeting(topics []string, each func(n int)) *stream.App {
 	app := stream.New("app")
 	var all *stream.Stream[string, string]
 	for _, topic := range topics {
-		s := stream.KeyBy(stream.From[string, string](app, topic), topic, func(string) string { return "all" })
+		s := stream.From[string, string](app, topic)
+		if topic != unmoved {
+			s = stream.KeyBy(s, topic, func(string) string { return "all" })
+		}
 		if all != nil {
 			s = all.Merge(s)
 		}

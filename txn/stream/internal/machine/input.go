@@ -17,6 +17,7 @@ type Reader interface {
 type Input struct {
 	client.TopicPartition
 	feed    *Feed
+	rank    int // at equal times the lower one goes first
 	readers []Reader
 
 	queue          []batch
@@ -129,6 +130,9 @@ func (in *Input) hasHead() bool {
 	}
 	return len(in.queue) > 0
 }
+
+// isMerged reports whether the input's lanes take turns with the other inputs of the stage.
+func (in *Input) isMerged() bool { return in.lanes != nil && in.lanes.merged }
 
 // heldHead returns the head if it is in a lane, or nil.
 func (in *Input) heldHead() *held {

@@ -26,11 +26,15 @@ type lanes struct {
 	frontier int64 // the highest offset at which the input has been
 	filling  *lane // the one for which the input has last moved
 	ready    *lane // the one whose first record is the input's head
-	flushed  bool  // that record has not waited for its turn
+	flushed  bool  // no record waits for its turn
 	direct   bool  // the head is the first record of the input's queue, and passes no lane
 	awaited  int64 // when the writers must be caught up for the next record to go; never if none waits for that
 
-	readyTurn int64 // the earliest turn when ready was chosen; other inputs must not overtake that
+	unsorted  bool  // some task does not sort the topic
+	merged    bool  // the lanes take turns with the other inputs of the stage, one by one
+	front     turn  // of the first record of the input's queue
+	floor     int64 // see Input.blocker
+	readyTurn int64 // the earliest turn when ready was chosen
 }
 
 // lane is the records of one writer, in the order of their offsets.

@@ -27,7 +27,8 @@ func TestTheWorstSkewNeedsBoundedMemoryAndOnePassForEachTask(t *testing.T) {
 	require.NoError(t, err)
 	position, fetched := 0, 0
 	for next := int64(0); next < tasks*each; {
-		in.sort(0, true, 2000)
+		in.look(0)
+		in.sort(&merge{}, 2000)
 		require.LessOrEqual(t, in.lanes.bytes+in.lanes.takenBytes, 3*budget+2*tasks*heldOverhead)
 		if in.hasHead() {
 			require.Equal(t, next, in.heldHead().turn.time)

@@ -88,7 +88,7 @@ func (st *StageTask) want(now int64) {
 	st.load.want()
 	if st.blockedOn != nil {
 		for _, in := range st.inputs { // the record may wait for the others next
-			if !in.hasHead() && !in.feed.loop {
+			if !in.hasHead() && !in.feed.loop && !in.isMerged() {
 				inputs{in}.want(st.blockedTill)
 			}
 		}
@@ -119,6 +119,7 @@ func (in *Input) watch(now int64, blocked bool) {
 	}
 	// While one task holds the time, the records of the others still come.
 	queued := in.hasHead() && (in.marks == nil || blocked)
+	queued = queued || (in.isMerged() && in.lanes.waiting > 0 && in.lanes.awaited == never) // for another input
 	advanced := in.stuck.since == 0 || progress != in.stuck.progress
 	if in.wanted > now || queued || advanced {
 		in.stuck = standstill{now, progress}

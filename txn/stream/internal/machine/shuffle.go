@@ -75,7 +75,7 @@ func (s *Shuffle) wanted() int64 {
 // each other. A mark is taken at once, so it does not count: each mark would cause the next.
 func (s *Shuffle) deaf() bool {
 	in := s.reader
-	return in == nil || (in.hasHead() && len(in.queue) > 0 && !IsMark(in.fetched()))
+	return in == nil || ((in.hasHead() || in.isMerged()) && len(in.queue) > 0 && !IsMark(in.fetched()))
 }
 
 // nextMark returns when the next mark is due, unless something changes.

@@ -11,51 +11,60 @@ import "github.com/ottla-kafka/ottla/consumer"
 // jumpFrom is how many offsets beyond its queue an input rather reads than skips.
 const jumpFrom = 1000
 
-// sort finds the head of a repartition topic's partition. If sorts is false, no record waits. It reports whether the
-// input's marks may have moved.
-func (in *Input) sort(task int32, sorts bool, now int64) (moved bool) {
+// look takes the marks from the front of the queue, and notes whether the record after them ends the waiting. It reports
+// whether the input's marks may have moved.
+func (in *Input) look(task int32) (moved bool) {
 	ls := in.lanes
-	defer in.advance()
-	for ls.awaited = never; ; {
-		moved = in.skim(task) || moved
-		if ls.ready != nil || ls.direct {
-			return moved
-		}
-		var next turn
-		hasTurn := false
-		if len(in.queue) > 0 {
-			next, hasTurn = turnOf(in.fetched(), len(ls.all))
-		}
-		flush := !sorts || (len(in.queue) > 0 && !hasTurn)
-		if flush && ls.isEmpty() {
-			ls.direct = len(in.queue) > 0
-			if hasTurn {
-				in.fetched().Headers = withoutTurn(in.fetched().Headers)
-			}
-			return moved
-		}
-		first := ls.earliest()
-		blocker, floor := ls.blocker(first, flush, in.position(), now)
-		switch {
-		case blocker == nil:
-			ls.ready, ls.flushed = first, flush
-			ls.readyTurn = first.first().turn.time
-			if l := ls.overdue(first, now); l != nil {
-				ls.ready = l
-			}
-			return in.raiseLimit(floor) || moved
-		case in.moveFor(blocker, flush):
-			return moved
-		case len(in.queue) == 0:
-			if first != nil {
-				ls.awaited = first.first().due(now)
-			}
-			return moved
-		}
-		ls.offer(in.fetched(), next, in.queue[0].came)
-		in.kept.drop()
-		in.dequeue()
+	moved = in.skim(task)
+	in.advance()
+	if in.hasHead() {
+		return moved
 	}
+	hasTurn := false
+	if len(in.queue) > 0 {
+		ls.front, hasTurn = turnOf(in.fetched(), len(ls.all))
+	}
+	ls.flushed = ls.unsorted || (len(in.queue) > 0 && !hasTurn)
+	if ls.flushed && ls.isEmpty() {
+		ls.direct = len(in.queue) > 0
+		if hasTurn {
+			in.fetched().Headers = withoutTurn(in.fetched().Headers)
+		}
+	}
+	return moved
+}
+
+// sort finds the head of an input whose lanes are merged with no others. Call look first. It reports whether marks or the
+// head have changed.
+func (in *Input) sort(m *merge, now int64) (again bool) {
+	if in.hasHead() || (in.lanes.flushed && in.lanes.isEmpty()) {
+		return false
+	}
+	m.sorted = append(m.sorted[:0], in)
+	_, _, again = m.next(now)
+	return again
+}
+
+// readFor moves one record from the queue to its lane, if some lane may get a record to go before first.
+func (in *Input) readFor(first *contender) (waits, hasRead bool) {
+	ls := in.lanes
+	var blocker *lane
+	blocker, ls.floor = in.blocker(first)
+	ls.awaited = never
+	switch {
+	case blocker == nil:
+		return false, false
+	case in.moveFor(blocker, ls.flushed):
+		in.advance()
+		return true, false
+	case len(in.queue) == 0:
+		ls.awaited = first.due
+		return true, false
+	}
+	ls.offer(in.fetched(), ls.front, in.queue[0].came)
+	in.kept.drop()
+	in.dequeue()
+	return true, true
 }
 
 // due returns the time at which a writer must have been caught up, so that it has no record to go before this one.
@@ -95,63 +104,13 @@ func (in *Input) skim(task int32) (marked bool) {
 	return marked
 }
 
-// earliest returns the lane whose first record has the first turn, or nil.
-func (ls *lanes) earliest() (first *lane) {
-	for i := range ls.all {
-		if l := &ls.all[i]; !l.isEmpty() && (first == nil || l.goesBefore(first)) {
-			first = l
-		}
-	}
-	return first
-}
-
-// overdue returns a lane whose first record goes in place of that of first, or nil. Under steady traffic there is always
-// a record with an earlier turn than one whose time is ahead. It does not wait for those that entered the application
-// after it was sent, just as it would not if they were yet to come.
-func (ls *lanes) overdue(first *lane, now int64) (next *lane) {
-	oldest := first.first().due(now)
-	for i := range ls.all {
-		if l := &ls.all[i]; !l.isEmpty() {
-			oldest = min(oldest, l.first().due(now))
-		}
-	}
-	if first.mark().caughtUp < oldest+patience {
-		return nil
-	}
-	for i := range ls.all { // the oldest record, or one that must go before it
-		l := &ls.all[i]
-		if l.isEmpty() || (l.mark().caughtUp >= oldest && l.first().due(now) > oldest) {
-			continue
-		}
-		if next == nil || l.goesBefore(next) {
-			next = l
-		}
-	}
-	for i := range ls.all {
-		l := &ls.all[i]
-		mayPrecede := l.isEmpty() || l.goesBefore(next)
-		if mayPrecede && l.mark().caughtUp < next.first().due(now) {
-			return nil
-		}
-	}
-	return next
-}
-
-// goesBefore compares the turns of the first records of two lanes.
-func (l *lane) goesBefore(other *lane) bool {
-	mine, theirs := l.first().turn, other.first().turn
-	return mine.time < theirs.time || (mine.time == theirs.time && mine.task < theirs.task)
-}
-
-// blocker returns an empty lane that may get a record to go before that of first. Of several, it is the one that goes on
+// blocker returns an empty lane that may get a record to go before first. Of several, it is the one that goes on
 // from the lowest offset. If there is none, all records below the event time floor are processed.
-func (ls *lanes) blocker(first *lane, flush bool, position, now int64) (blocker *lane, floor int64) {
-	if flush && first != nil {
+func (in *Input) blocker(first *contender) (blocker *lane, floor int64) {
+	ls, next := in.lanes, first.turn
+	position := in.position()
+	if ls.flushed && !first.empty {
 		return nil, -1
-	}
-	next, due := turn{time: never}, int64(never)
-	if first != nil {
-		next, due = first.first().turn, first.first().due(now)
 	}
 	floor = next.time
 	for i := range ls.all {
@@ -161,9 +120,9 @@ func (ls *lanes) blocker(first *lane, flush bool, position, now int64) (blocker 
 			continue
 		}
 		m := l.mark()
-		later := m.turn > next.time || (m.turn == next.time && m.task > next.task)
+		later := first.isBefore(m.turn, in, m.task)
 		switch {
-		case m.caughtUp >= due:
+		case m.caughtUp >= first.due:
 		case later && m.time >= next.floor: // otherwise clocks would lag behind the record, by chance
 			floor = min(floor, m.time)
 		case blocker == nil || l.needs(position) < blocker.needs(position):

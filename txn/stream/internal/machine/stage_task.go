@@ -2,7 +2,6 @@ package machine
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -19,6 +18,8 @@ type StageTask struct {
 	highest int64 // the highest event time so far
 	// hold is an event time that no clock may pass, because an operator has yet to send results from then on.
 	hold int64
+
+	together, alone merge // of all inputs of an ordered stage; of one input
 
 	blockedOn   *Input // the input that the oldest record waits for
 	blockedTill int64  // when that must be caught up
@@ -181,41 +182,6 @@ func (st *StageTask) fireDue() bool {
 	return !st.Failed()
 }
 
-// take processes the marks that are next, or one record. It reports whether there was any.
-func (st *StageTask) take(now int64) bool {
-	var oldest *Input
-	st.blockedOn = nil
-	st.load.update(now)
-	for _, in := range st.inputs {
-		if in.lanes != nil && in.sort(st.task.Number, st.task.sorts(in.feed), now) {
-			return true
-		}
-		if !in.hasHead() {
-			continue
-		}
-		if in.feed.Writer != nil && IsMark(in.head()) {
-			st.process(in, st.refuseMark)
-			return true
-		}
-		if st.load.holds(in) {
-			continue
-		}
-		if !in.decoded {
-			st.decode(in)
-		}
-		if oldest == nil || in.goesBefore(oldest) {
-			oldest = in
-		}
-	}
-	if oldest != nil && st.ordered && oldest.headErr == nil {
-		oldest = st.inOrder(st.unlessOverdue(oldest, now), now)
-	}
-	if oldest != nil {
-		st.process(oldest, st.takeRecord)
-	}
-	return oldest != nil
-}
-
 // decode decodes the first record of an input.
 func (st *StageTask) decode(in *Input) {
 	if st.task.layout.Plan.RecoverPanics {
@@ -229,58 +195,6 @@ func (st *StageTask) decode(in *Input) {
 	if st.isFuture(in.headTime) { // it must not hold up the records after it
 		in.headTime = 0
 	}
-}
-
-// goesBefore reports whether the next record of in is processed before that of other. At the same time, a table's is.
-func (in *Input) goesBefore(other *Input) bool {
-	mine, theirs := in.headTurn(), other.headTurn()
-	return mine < theirs || (mine == theirs && in.feed.table && !other.feed.table)
-}
-
-// unlessOverdue returns oldest, or an input whose head came well before all that the others have left. It is
-// lanes.overdue for inputs.
-func (st *StageTask) unlessOverdue(oldest *Input, now int64) *Input {
-	if oldest.heldHead() == nil { // other inputs run empty whenever the task keeps up
-		return oldest
-	}
-	for _, in := range st.inputs {
-		if in == oldest || !in.hasHead() || st.load.holds(in) {
-			continue
-		}
-		came := in.headCame(now)
-		precedes := func(other *Input) bool {
-			earlier := other != in && other.hasHead() && other.goesBefore(in)
-			return earlier && other.caughtUp() <= came
-		}
-		if oldest.caughtUp() > came+patience && !slices.ContainsFunc(st.inputs, precedes) {
-			return in
-		}
-	}
-	return oldest
-}
-
-// inOrder returns the input to take a record from, given the one with the oldest. It returns nil while another input may
-// still get an older record.
-func (st *StageTask) inOrder(oldest *Input, now int64) *Input {
-	came := oldest.headCame(now)
-	for _, in := range st.inputs {
-		switch {
-		case st.load.holds(in):
-		case in == oldest || in.feed.loop:
-		case in.heldHead() != nil && !in.lanes.flushed:
-		case in.caughtUp() > came:
-			if st.task.sorts(in.feed) { // what marks.aim would do a mark later, by when more records have passed
-				in.raiseLimit(oldest.headTurn())
-			}
-		case in.marks != nil && in.marks.limit > oldest.headTurn():
-		case !in.hasHead():
-			st.blockedOn, st.blockedTill = in, came+1
-			return nil
-		case in.marks != nil && in.feed.table && !oldest.feed.table:
-			return in // older rows of a slower task may follow this one, and a lookup must not miss them
-		}
-	}
-	return oldest
 }
 
 // process calls f for the first record of an input, and removes the record unless f fails.

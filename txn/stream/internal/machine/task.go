@@ -96,6 +96,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 	t.gone = t.saved.goneStores(l.Plan)
 	for _, stage := range l.Plan.Stages {
 		st := &StageTask{task: t, ordered: stage.Ordered, built: map[any]any{}, highest: -1, hold: never}
+		st.together.task, st.alone.task = number, number
 		for _, f := range stage.Inputs {
 			for _, tp := range partitions {
 				if tp.Topic != f.Topic {
@@ -111,7 +112,11 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 		t.StageTasks, t.Inputs = append(t.StageTasks, st), append(t.Inputs, st.inputs...)
 	}
 	for _, st := range t.StageTasks {
-		for _, in := range st.inputs {
+		for i, in := range st.inputs {
+			in.rank = i
+			if in.feed.table {
+				in.rank -= len(st.inputs)
+			}
 			for _, n := range in.feed.readers {
 				in.readers = append(in.readers, n.Read(st))
 			}
