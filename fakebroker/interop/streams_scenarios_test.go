@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/hash"
 )
 
 // scene is a stream application on Apache Kafka, with the topics in, rows, out and dead.
@@ -39,6 +40,8 @@ func TestStreamScenarios(t *testing.T) {
 		"keys of another spelling": scene.otherSpelling,
 		"an input that grows":      scene.grownInput,
 		"a tombstone of yesterday": scene.oldTombstone,
+		"a load with a tombstone":  scene.loadWithTombstone,
+		"pairs with a tombstone":   scene.pairsWithTombstone,
 		"a longer Grace":           scene.longerGrace,
 		"a new Regroup":            scene.newRegroup,
 		"a late result":            scene.lateResult,
@@ -218,10 +221,9 @@ func (s scene) grownInput() {
 	s.requireRefusal(s.counter(true, func() {}), "away from their state")
 }
 
-// The tombstones have the time of their events as timestamps, as the manual asks.
+// The tombstones have the time of their events as timestamps.
 func (s scene) oldTombstone() {
 	yesterday := time.Now().Add(-24 * time.Hour)
-	dated := func(at time.Time) string { return at.Format(time.RFC3339) }
 	for p := range int32(s.partitions) {
 		s.send("rows", producer.Record{Key: []byte("gone"), Timestamp: yesterday}.To(p))
 	}
@@ -231,11 +233,53 @@ func (s scene) oldTombstone() {
 			send("in", fmt.Sprint(i), dated(yesterday.Add(time.Second)), time.Now())
 		}
 	})
-	timeOf := func(v string) time.Time { at, _ := time.Parse(time.RFC3339, v); return at }
 	s.runFor(s.app(func(app *stream.App, in textStream) {
 		stream.Join(in, stream.From[string, string](app, s.topic("rows")).Table("rows"),
 			func(v string, row *string) (string, bool) { return v, row != nil }).To(s.topic("out"))
-	}, stream.EventTime(timeOf)), 50)
+	}, stream.EventTime(dateOf)), 50)
+}
+
+func dated(at time.Time) string { return at.Format(time.RFC3339) }
+
+func dateOf(v string) time.Time {
+	at, _ := time.Parse(time.RFC3339, v) // a zero time fails the record
+	return at
+}
+
+// joinYesterday loads 50 rows and 50 records of yesterday into one partition, with a delete before them. All timestamps
+// are the producer's. Each record must have a result.
+func (s scene) joinYesterday(join func(in, rows textStream) textStream) {
+	yesterday := time.Now().Add(-24 * time.Hour)
+	rows := []producer.Record{textAt("gone", dated(yesterday), time.Time{}), {Key: []byte("gone")}}
+	var in []producer.Record
+	var want []string
+	for i := 0; len(want) < 50; i++ {
+		key, at := fmt.Sprint(i), yesterday.Add(time.Duration(i+1)*time.Minute)
+		if hash.Partition([]byte(key), int32(s.partitions)) == hash.Partition([]byte("gone"), int32(s.partitions)) {
+			rows = append(rows, textAt(key, dated(at), time.Time{}))
+			in = append(in, textAt(key, dated(at.Add(time.Second)), time.Time{}))
+			want = append(want, key+" found")
+		}
+	}
+	s.send("rows", rows...)
+	s.send("in", in...)
+	s.runFor(s.app(func(app *stream.App, in textStream) {
+		join(in, stream.From[string, string](app, s.topic("rows"))).To(s.topic("out"))
+	}, stream.EventTime(dateOf)), len(want))
+	requireSameLines(s.t, "results", want, s.lines(s.t, "out"))
+}
+
+func (s scene) loadWithTombstone() {
+	s.joinYesterday(func(in, rows textStream) textStream {
+		return stream.Join(in, rows.Table("rows"), func(_ string, row *string) (string, bool) { return "found", row != nil })
+	})
+}
+
+func (s scene) pairsWithTombstone() {
+	s.joinYesterday(func(in, rows textStream) textStream {
+		return stream.JoinWithin(in, rows, "pairs", stream.Windows{Size: 5 * time.Second},
+			func(a, b *string) (string, bool) { return "found", a != nil && b != nil })
+	})
 }
 
 func (s scene) longerGrace() {

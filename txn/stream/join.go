@@ -11,6 +11,7 @@ import "github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 func Join[K comparable, V, T, R any](s *Stream[K, V], t *Table[K, T], f func(V, *T) (R, bool)) *Stream[K, R] {
 	s.app.check(f != nil, "Join with %s: the function is nil", t.store.Name)
 	out := newStream[K, R](s.app, after("Join with "+t.store.Name, s.node, t.node))
+	out.node.Nulls = machine.SkipsNulls
 	out.node.Keyed, out.node.Lookup = true, t.node
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		find, next := t.finder(st, out.node), out.out.open(st)

@@ -21,6 +21,7 @@ func Sessions[K comparable, V, A any](s *Stream[K, V], name string, w Windows, a
 	a.check(add != nil && merge != nil, "%s: a function is nil", label)
 	a.check(w.Step == 0, "%s: Step is only for Window", label)
 	out := newStream[K, Windowed[A]](a, after(label, s.node))
+	out.node.Nulls = machine.SkipsNulls
 	store := newStore[K, A](a, out.node, name, machine.Store{Kind: "sessions", Suffix: sessionSuffix, Scanned: true, Due: dueAtSuffix})
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		wait := span.size + span.grace

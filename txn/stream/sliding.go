@@ -26,6 +26,7 @@ func Sliding[K comparable, V, A any](s *Stream[K, V], name string, w Windows,
 	a.check(add != nil, "%s: the function is nil", label)
 	a.check(w.Step == 0, "%s: Step is only for Window", label)
 	out := newStream[K, Windowed[A]](a, after(label, s.node))
+	out.node.Nulls = machine.SkipsNulls
 	store := newStore[K, A](a, out.node, name, machine.Store{Kind: fmt.Sprint("sliding/", span.size),
 		Suffix: windowSuffix, Scanned: true, Due: dueSliding})
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {

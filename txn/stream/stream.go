@@ -142,6 +142,7 @@ func Map[K comparable, V, R any](s *Stream[K, V], f func(r Record[K, V], emit fu
 func (s *Stream[K, V]) Filter(f func(V) bool) *Stream[K, V] {
 	s.app.check(f != nil, "Filter: the function is nil")
 	out := newStream[K, V](s.app, after("Filter", s.node))
+	out.node.Nulls = machine.PassesNulls
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		next := out.out.open(st)
 		return func(e event[K, V]) {
@@ -156,6 +157,7 @@ func (s *Stream[K, V]) Filter(f func(V) bool) *Stream[K, V] {
 // Merge has the records of both streams. If state follows, they must be co-partitioned, as for Join.
 func (s *Stream[K, V]) Merge(other *Stream[K, V]) *Stream[K, V] {
 	out := newStream[K, V](s.app, after("Merge", s.node, other.node))
+	out.node.Nulls = machine.PassesNulls
 	s.out.subscribe(out.out.open)
 	other.out.subscribe(out.out.open)
 	return out

@@ -89,7 +89,167 @@ func TestATombstoneAmongOlderEventsIsAWarning(t *testing.T) {
 			c.send("in", "k", nil)
 			c.send("in", "k", dated{time.Now().Add(-age)})
 			c.runFor(app, time.Second)
-			require.Len(t, c.log.Lines("a tombstone has moved time"), warnings)
+			require.Len(t, c.log.Lines(tombstoneWarning), warnings)
 		})
 	}
+}
+
+const tombstoneWarning = "a tombstone has moved time"
+
+// datedJoins are applications that send "row" for each record of "in" that finds its row or partner.
+var datedJoins = map[string]func() *stream.App{
+	"Join": func() *stream.App { return datedJoin(false) },
+	"JoinWithin": func() *stream.App {
+		app, in := datedInput(false)
+		stream.JoinWithin(in, stream.From[string, dated](app, "rows"), "pairs", stream.Windows{Size: time.Second},
+			func(a, b *dated) (string, bool) { return "row", a != nil && b != nil }).To("out")
+		return app
+	},
+}
+
+func datedJoin(repartition bool) *stream.App {
+	app, in := datedInput(repartition)
+	stream.Join(in, stream.From[string, dated](app, "rows").Table("rows"),
+		func(_ dated, row *dated) (string, bool) { return "row", row != nil }).To("out")
+	return app
+}
+
+// load writes yesterday's events, which are a second apart. All records have the producer's clock as their timestamp.
+type load struct {
+	*cluster
+	began time.Time
+}
+
+func (l load) event(topic string, i int) {
+	at := l.began.Add(-24*time.Hour + time.Duration(i)*time.Second)
+	if topic == "in" {
+		at = at.Add(500 * time.Millisecond)
+	}
+	time.Sleep(10 * time.Millisecond)
+	l.send(topic, fmt.Sprint(i), dated{at})
+}
+
+func (l load) tombstone(topic string) {
+	time.Sleep(10 * time.Second) // longer than the events are apart
+	l.send(topic, "gone", nil)
+}
+
+// events writes 50 events to each topic, in turn. A tombstone comes before one event of a topic.
+func (l load) events(deleting string, before int, topics ...string) {
+	for i := range 50 {
+		for _, topic := range topics {
+			if topic == deleting && i == before {
+				l.tombstone(topic)
+			}
+			l.event(topic, i)
+		}
+	}
+}
+
+func TestOneTombstoneAmongYesterdaysEventsSpoilsNoJoin(t *testing.T) {
+	for name, build := range datedJoins {
+		for _, deleting := range []string{"rows", "in"} {
+			for _, before := range []int{0, 1, 25} {
+				for _, order := range [][][]string{{{"rows", "in"}}, {{"rows"}, {"in"}}} {
+					t.Run(fmt.Sprint(name, " ", deleting, " ", before, " ", order), func(t *testing.T) {
+						inCluster(t, 1, func(t *testing.T, c *cluster) {
+							l := load{c, time.Now()}
+							for _, topics := range order {
+								l.events(deleting, before, topics...)
+							}
+							c.run(build())
+							c.requireJoined(50)
+							require.Empty(t, c.log.Lines(tombstoneWarning))
+						})
+					})
+				}
+			}
+		}
+	}
+}
+
+func TestJoinWithinTakesItsSidesLoadedInAnyOrder(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		l := load{c, time.Now()}
+		l.events("rows", 3, "in")
+		l.events("rows", 3, "rows")
+		c.run(datedJoins["JoinWithin"]())
+		c.requireJoined(50)
+	})
+}
+
+func TestATombstoneAfterARestartCountsAsBefore(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		l := load{c, time.Now()}
+		l.event("rows", -1)
+		c.runFor(datedJoin(false), 5*time.Second)
+		l.events("rows", 0, "rows", "in")
+		c.run(datedJoin(false))
+		c.requireJoined(50)
+	})
+}
+
+func TestATombstoneMakesNoOldEventLate(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		app, in := datedInput(false)
+		all := stream.Map(in, func(_ stream.Record[string, dated], emit func(string)) error {
+			emit("v")
+			return nil
+		})
+		stream.Window(all, "w", stream.Windows{Size: time.Second}, one).To("out")
+		c.run(app)
+		load{c, time.Now()}.events("in", 3, "in")
+		time.Sleep(10 * time.Second)
+		require.Empty(t, c.read("dead"))
+		require.Len(t, c.read("out"), 49)
+	})
+}
+
+func TestADeleteOfAnOldRowWaitsForTheRecordsBeforeIt(t *testing.T) {
+	for _, live := range []bool{false, true} {
+		for _, repartition := range []bool{false, true} {
+			inCluster(t, 1, func(t *testing.T, c *cluster) {
+				c.send("rows", "k", dated{time.Now().Add(-24 * time.Hour)})
+				if live {
+					c.run(datedJoin(repartition))
+				}
+				for i := range 20 {
+					time.Sleep(5 * time.Second)
+					if i == 10 {
+						c.send("rows", "k", nil)
+						time.Sleep(5 * time.Second)
+					}
+					c.send("in", "k", dated{time.Now()})
+				}
+				if !live {
+					c.run(datedJoin(repartition))
+				}
+				c.requireJoined(10)
+				require.Empty(t, c.log.Lines(tombstoneWarning))
+			})
+		}
+	}
+}
+
+func TestATombstoneThatIsOvertakenIsAWarning(t *testing.T) {
+	for repartition, order := range map[bool][]string{false: {"in", "rows"}, true: {"rows", "in"}} {
+		inCluster(t, 1, func(t *testing.T, c *cluster) {
+			l := load{c, time.Now()}
+			for _, topic := range order {
+				l.events("rows", 3, topic)
+			}
+			c.runFor(datedJoin(repartition), 10*time.Second)
+			require.Len(t, c.log.Lines(tombstoneWarning), 1)
+		})
+	}
+}
+
+func TestTheTimestampOfAnOldTombstoneInARepartitionTopicIsAWarning(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		app, in := datedInput(true)
+		purgeAfterAnHour(in)
+		load{c, time.Now()}.events("in", 3, "in")
+		c.runFor(app, 10*time.Second)
+		require.Len(t, c.log.Lines(tombstoneWarning), 1)
+	})
 }

@@ -128,6 +128,7 @@ func From[K comparable, V any](a *App, topic string) *Stream[K, V] {
 			timeOf, a.times[i].used = t.f.(func(V) time.Time), true
 		}
 	}
+	s.node.Dated = timeOf != nil
 	s.node.Read = func(st *machine.StageTask) machine.Reader {
 		return &reader[K, V]{formats: f, stageTask: st, time: timeOf, next: s.out.open(st)}
 	}
@@ -177,6 +178,7 @@ func shuffled[K comparable, V any](a *App, n *machine.Node, role machine.Role,
 func KeyBy[K, N comparable, V any](s *Stream[K, V], name string, key func(V) N) *Stream[N, V] {
 	s.app.check(key != nil, "KeyBy %s: the function is nil", name)
 	out, writer := shuffled[N, V](s.app, after("KeyBy "+name, s.node), machine.Rekey, name)
+	out.node.Nulls = machine.SkipsNulls
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		write := writer(st)
 		return func(e event[K, V]) {

@@ -133,6 +133,7 @@ func Window[K comparable, V, A any](s *Stream[K, V], name string, w Windows, add
 	a.check(span.size/span.step <= maxOverlap, "%s: each record would be in %d windows, and the limit is %d: raise Step",
 		label, span.size/span.step, maxOverlap)
 	out := newStream[K, Windowed[A]](a, after(label, s.node))
+	out.node.Nulls = machine.SkipsNulls
 	store := newStore[K, A](a, out.node, name,
 		machine.Store{Kind: fmt.Sprintf("window/%d/%d", span.size, span.step), Suffix: windowSuffix, Due: dueAtSuffix})
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {

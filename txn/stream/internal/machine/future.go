@@ -56,23 +56,3 @@ func (st *StageTask) effectOfAhead(time int64) string {
 	}
 	return ""
 }
-
-// warnBehindTombstone is how much older than a tombstone the next value may be without a warning.
-const warnBehindTombstone = 3_600_000
-
-// noteTombstone prepares a warning if the head of an input, which was processed, has an EventTime well before the
-// timestamp of the tombstone before it. No rule can mend that: the value may just as well be a late one.
-func (st *StageTask) noteTombstone(in *Input) {
-	r, tombstone := in.head(), in.tombstone
-	if r.Value == nil {
-		in.tombstone = max(tombstone, in.headTime)
-		return
-	}
-	in.tombstone = 0
-	ownTime := in.headTime > 0 && in.headTime != r.Timestamp.UnixMilli()
-	matters := st.ordered || len(st.schedules) > 0 || len(st.shuffles) > 0
-	if ownTime && matters && tombstone-in.headTime > warnBehindTombstone {
-		st.task.Counts.Tombstone = fmt.Errorf("the record at offset %d of %s has the EventTime %s, and the tombstone "+
-			"before it the timestamp %s", r.Offset, in.TopicPartition, timeText(in.headTime), timeText(tombstone))
-	}
-}

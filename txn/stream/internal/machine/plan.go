@@ -43,6 +43,8 @@ type Node struct {
 	Keyed  bool  // it needs all records of a key in one task
 	Timed  bool  // it has a Clock
 	Lookup *Node // the parent whose rows it looks up
+	Nulls  Nulls
+	Dated  bool // it is a Source with EventTime
 
 	LoadsFirst bool // it is a table for which the other inputs of its stage wait at first
 	// AnyOrder means that its state and the values of its results do not depend on the order of its records.
@@ -98,6 +100,7 @@ type Feed struct {
 	sorted  bool    // it leads to state that depends on the order of its records
 	table   bool    // it leads to rows that other records look up
 	loop    bool    // its records may come from this stage, so waiting for them could last for ever
+	nulls   nullEffects
 }
 
 // NewPlan checks a graph and cuts it into stages. The error lists all mistakes.
@@ -120,6 +123,7 @@ func NewPlan(app, deadLetter string, nodes []*Node) (*Plan, error) {
 	p.findFeeds()
 	p.findStages()
 	p.findOrder()
+	p.findNullEffects()
 	return p, p.check()
 }
 

@@ -223,7 +223,7 @@ func (st *StageTask) takeRecord(in *Input) {
 	}
 	if !st.Failed() {
 		st.noteAhead(in)
-		st.noteTombstone(in)
+		st.noteTombstones(in)
 	}
 	if !st.task.succeeds && !st.Failed() {
 		st.task.succeeds = true

@@ -29,6 +29,7 @@ func (st *StageTask) take(now int64) bool {
 		if !in.decoded {
 			st.decode(in)
 		}
+		st.placeTombstone(in)
 		if oldest == nil || in.goesBefore(oldest) {
 			oldest = in
 		}
