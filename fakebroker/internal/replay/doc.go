@@ -27,6 +27,10 @@
 // another bubble, time stands still, as in plain Go. A lock belongs to the bubble that took it, even if a goroutine
 // outside is to release it. These edits work without a seed, and PatchMutexes returns them alone.
 //
+// OTTLA_PLAIN_MUTEXES=1 stops time for every such wait again. Package seeds sets it to 0 for a test's first run, and to
+// retry for the second run of a failed test. With these two values, the runtime prints the events that decide which
+// result counts.
+//
 // # For maintainers
 //
 // The directories _std and _mutex hold the files that are added to the standard library. edits.go and mutexes.go have

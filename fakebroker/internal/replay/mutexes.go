@@ -9,8 +9,9 @@ var mutexEdits = map[string][]edit{
 				"	waitReasonSyncRWMutexLock: true,\n"),
 	},
 	"runtime/synctest.go": {
-		after("	if bubble.running > 0 || bubble.active > 0", " || replayWaitsForOutside(bubble)"),
-		after("	if gp.bubble.running == 0 && gp.bubble.active == 1", " && !replayWaitsForOutside(gp.bubble)"),
+		after("type synctestBubble struct {\n", "	stalled atomic.Int32\n"), // ticks since a wait for a lock has ended
+		after("	if bubble.running > 0 || bubble.active > 0", " || replayStandsStill(bubble)"),
+		after("	if gp.bubble.running == 0 && gp.bubble.active == 1", " && !replayStandsStill(gp.bubble)"),
 	},
 	"runtime/sema.go": {
 		waitFor("waitReasonSyncMutexLock"),
@@ -21,6 +22,9 @@ var mutexEdits = map[string][]edit{
 		after("func (m *Mutex) Lock() {\n", "	defer replayLocked(&m.sema)\n"),
 		before("	return true\n", "	replayLocked(&m.sema)\n"), // of TryLock
 		after("func (m *Mutex) Unlock() {\n", "	replayUnlock(&m.sema)\n"),
+	},
+	"testing/testing.go": {
+		after("func (c *common) Fail() {\n", "	replayFail(c)\n"),
 	},
 	// A writer holds the semaphore on which readers sleep, and each reader holds that of the writer.
 	"sync/rwmutex.go": {

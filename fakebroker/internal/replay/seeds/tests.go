@@ -16,6 +16,8 @@ type Test struct {
 	Package Package
 	Name    string
 	run     string // for -test.run: the name, and which of its subtests
+
+	PlainMutexes bool // virtual time stands still during every wait for a mutex, as in plain Go
 }
 
 var testName = lazy.Regexp(`(?m)^(Test|Fuzz)\S*$`)
@@ -43,7 +45,7 @@ func (p Package) Tests(ctx context.Context) ([]Test, error) {
 			return nil, fmt.Errorf("-run: %w", err)
 		}
 		if run != "" {
-			tests = append(tests, Test{p, name, run})
+			tests = append(tests, Test{Package: p, Name: name, run: run})
 		}
 	}
 	return tests, nil

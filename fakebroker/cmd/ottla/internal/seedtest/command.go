@@ -28,6 +28,7 @@ type Cmd struct {
 	GoTest    []string      `hidden:"" sep:"none" help:"Flags for go test. Users write them after --."`
 	Timeout   time.Duration `default:"1m" help:"Stop a test that takes longer than this with one seed, in real time."`
 
+	PlainMutexes bool   `help:"Stop virtual time during every wait for a mutex, as plain Go does."`
 	WriteOverlay string `placeholder:"FILE" help:"Run no test. Write a file for 'go test -overlay', with which virtual time passes while a goroutine waits for a mutex."`
 }
 
@@ -45,6 +46,8 @@ A test can read its seed from the environment variable OTTLA_SEED.
 
 Virtual time also passes while a goroutine waits for a mutex that its own bubble holds. sarama and franz-go need that.
 --write-overlay gives the same to a plain go test, without seeds. In both cases a test finds OTTLA_OVERLAY=1.
+If a test fails after such a wait, its seed runs again with plain mutexes. That result counts only if a goroutine
+outside the bubble unlocks a mutex of the bubble. The second run waits 5 seconds for that; --plain-mutexes waits longer.
 
 The seed does not control real networks and files, other processes, goroutines outside the synctest bubble, or C code.
 A run that allocates more than 256 MB starts the garbage collector, and may differ from then on. A seed repeats on
@@ -131,7 +134,10 @@ func (c *Cmd) build(ctx context.Context, io cli.Streams) (tests []seeds.Test, er
 		if err != nil {
 			return nil, err
 		}
-		tests = append(tests, some...)
+		for _, t := range some {
+			t.PlainMutexes = c.PlainMutexes
+			tests = append(tests, t)
+		}
 	}
 	return tests, err
 }
@@ -143,6 +149,13 @@ func (c *Cmd) show(ctx context.Context, io cli.Streams, tests []seeds.Test, seed
 		r, err := t.Run(ctx, seed, cli.Unescaped(io.Out))
 		if err != nil {
 			return err
+		}
+		if r.Second {
+			fmt.Fprintln(io.Out, ranAgain(t, seed))
+			_, _ = cli.Unescaped(io.Out).Write(r.Output)
+		}
+		if r.GaveUp {
+			fmt.Fprintln(io.Out, gaveUp)
 		}
 		if r.Failed {
 			failed++

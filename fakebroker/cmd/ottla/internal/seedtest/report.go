@@ -26,6 +26,7 @@ type Report struct {
 	progress  *cli.Progress
 	unseeded  []string // tests that do not use testing/synctest, so that seeds change nothing
 	failures  []*seedFailure
+	seconds   []seeds.Run // for each test, one run whose result is that of plain mutexes
 }
 
 // NewReport returns a report of runs that start now.
@@ -61,6 +62,9 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 		err = seeds.Explore(ctx, seeded, first+1, last, s.cmd.Parallel, s.Add)
 	}
 	s.progress.Done()
+	for _, r := range s.seconds {
+		fmt.Fprintln(s.io.Out, ranAgain(r.Test, r.Seed))
+	}
 	for _, f := range s.failures { // also after Ctrl-C
 		s.describe(ctx, f)
 	}
@@ -76,12 +80,16 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 func (s *Report) Add(r seeds.Run) bool {
 	s.runs++
 	s.showProgress()
+	sameTest := func(other seeds.Run) bool {
+		return other.Test.Name == r.Test.Name && other.Test.Package.Dir == r.Test.Package.Dir
+	}
+	if r.Second && !slices.ContainsFunc(s.seconds, sameTest) {
+		s.seconds = append(s.seconds, seeds.Run{Test: r.Test, Seed: r.Seed})
+	}
 	if !r.Failed {
 		return true
 	}
-	i := slices.IndexFunc(s.failures, func(f *seedFailure) bool {
-		return f.Test.Name == r.Test.Name && f.Test.Package.Dir == r.Test.Package.Dir
-	})
+	i := slices.IndexFunc(s.failures, func(f *seedFailure) bool { return sameTest(f.Run) })
 	if i >= 0 {
 		f := s.failures[i]
 		f.more++
@@ -93,6 +101,15 @@ func (s *Report) Add(r seeds.Run) bool {
 	}
 	return s.cmd.KeepGoing
 }
+
+// ranAgain says that a test's result is that of its second run.
+func ranAgain(t seeds.Test, seed uint64) string {
+	return fmt.Sprintf("%s failed with seed %d after a wait for a mutex, so the seed ran again with plain mutexes. "+
+		"That run counts, because a mutex was unlocked from outside the bubble.", t.Name, seed)
+}
+
+const gaveUp = "A second run waited 5 s for a goroutine outside the bubble to unlock a mutex. " +
+	"If your test needs that, --plain-mutexes waits longer."
 
 // showProgress reports how many runs have ended.
 func (s *Report) showProgress() {
@@ -115,12 +132,18 @@ func (s *Report) describe(ctx context.Context, f *seedFailure) {
 		fmt.Fprintf(s.io.Out, "%s more failed, first: %s\n", cli.Count(f.more, "seed"), strings.Join(f.others, " "))
 	}
 	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, s.packageArg(f.Test.Package.Dir), f.Test.Name)
+	if f.Test.PlainMutexes || (f.Second && !f.GaveUp) { // after giving up, plain mutexes would hang
+		command += " --plain-mutexes"
+	}
 	if len(s.cmd.GoTest) > 0 {
 		command += " -- " + strings.Join(s.cmd.GoTest, " ")
 	}
 	again, err := f.Test.Run(ctx, f.Seed, nil)
 	if f.Stuck {
 		fmt.Fprintln(s.io.Out, "A goroutine ran for ten seconds without a pause. Such a run may not repeat.")
+	}
+	if f.GaveUp {
+		fmt.Fprintln(s.io.Out, gaveUp)
 	}
 	switch {
 	case err != nil:
@@ -174,12 +197,27 @@ const (
 
 var goroutine = lazy.Regexp(`(?m)^goroutine \d+ .*:$`)
 
+var mutexWait = lazy.Regexp(`\[sync\.(RW)?Mutex\.`)
+
+// secondStack chooses the stack to show after the first. After a deadlock, that is one that waits for a mutex.
+func secondStack(output []byte, headers [][]int) []byte {
+	chosen := 1
+	if bytes.Contains(output, []byte("panic: deadlock")) {
+		waits := func(header []int) bool { return mutexWait().Match(output[header[0]:header[1]]) }
+		chosen += max(0, slices.IndexFunc(headers[1:], waits))
+	}
+	if chosen+1 < len(headers) {
+		output = output[:headers[chosen+1][0]]
+	}
+	return output[headers[chosen][0]:]
+}
+
 // Excerpt shortens a failed test's output to its start and its end. It keeps the stacks of two goroutines at most.
 func Excerpt(output []byte) string {
 	left := ""
 	if stacks := goroutine().FindAllIndex(output, -1); len(stacks) > 2 {
 		left = fmt.Sprintf("    ... and %d other goroutines\n", len(stacks)-2)
-		output = output[:stacks[2][0]]
+		output = slices.Concat(output[:stacks[1][0]], secondStack(output, stacks))
 	}
 	lines := bytes.SplitAfter(bytes.TrimRight(output, "\n"), []byte("\n"))
 	var out strings.Builder

@@ -46,10 +46,10 @@ func (l *replayList) add(bubble uint64, sema *uint32) {
 	unlock(&l.lock)
 }
 
-// remove removes one matching entry, if there is one.
-func (l *replayList) remove(bubble uint64, sema *uint32) {
+// remove removes one matching entry, if there is one. It returns the entry's bubble, or 0.
+func (l *replayList) remove(bubble uint64, sema *uint32) (removed uint64) {
 	if l.first == nil { // without the lock: the entry was added before this call
-		return
+		return 0
 	}
 	lock(&l.lock)
 	var before *replayEntry
@@ -62,10 +62,12 @@ func (l *replayList) remove(bubble uint64, sema *uint32) {
 		} else {
 			before.next = e.next
 		}
+		removed = e.bubble
 		e.next, l.free = l.free, e
 		break
 	}
 	unlock(&l.lock)
+	return removed
 }
 
 func (l *replayList) has(bubble uint64, sema uintptr) bool {
@@ -94,7 +96,8 @@ func replayWaitersOf(bubble *synctestBubble) *replayList {
 //
 //go:linkname replayLocked
 func replayLocked(sema *uint32) {
-	replayUnlock(sema) // a mutex that was never unlocked may have had this address
+	// A mutex that was never unlocked may have had this address.
+	replayHoldersOf(uintptr(unsafe.Pointer(sema))).remove(replayAnyBubble, sema)
 	replayRLocked(sema)
 }
 
@@ -102,7 +105,10 @@ func replayLocked(sema *uint32) {
 //
 //go:linkname replayUnlock
 func replayUnlock(sema *uint32) {
-	replayHoldersOf(uintptr(unsafe.Pointer(sema))).remove(replayAnyBubble, sema)
+	holder := replayHoldersOf(uintptr(unsafe.Pointer(sema))).remove(replayAnyBubble, sema)
+	if bubble := getg().bubble; holder != 0 && (bubble == nil || bubble.id != holder) {
+		replayUnlockedOutside()
+	}
 }
 
 // replayRLocked is called after a read lock is taken. One reader in the bubble makes a writer's wait durable, because
@@ -115,12 +121,18 @@ func replayRLocked(sema *uint32) {
 	}
 }
 
-// replayRUnlock is called before a read lock is released.
+// replayRUnlock is called before a read lock is released. Readers outside bubbles are not recorded, so one that leaves
+// may be releasing the lock of a bubble.
 //
 //go:linkname replayRUnlock
 func replayRUnlock(sema *uint32) {
-	if bubble := getg().bubble; bubble != nil {
-		replayHoldersOf(uintptr(unsafe.Pointer(sema))).remove(bubble.id, sema)
+	address := uintptr(unsafe.Pointer(sema))
+	holders := replayHoldersOf(address)
+	if bubble := getg().bubble; bubble != nil && holders.remove(bubble.id, sema) != 0 {
+		return
+	}
+	if replayPlain.Load() && holders.has(replayAnyBubble, address) {
+		replayUnlockedOutside()
 	}
 }
 
@@ -134,17 +146,21 @@ func replayWait(sema *uint32) {
 func replayWaited(sema *uint32) {
 	if bubble := getg().bubble; bubble != nil {
 		replayWaitersOf(bubble).remove(bubble.id, sema)
+		bubble.stalled.Store(0)
 	}
 }
 
-// replayWaitsForOutside reports whether a goroutine of an idle bubble waits for a lock that the bubble does not hold.
-func replayWaitsForOutside(bubble *synctestBubble) bool {
+// replayWaits reports whether a goroutine of an idle bubble waits for a lock, and whether one waits for a lock that
+// the bubble does not hold.
+func replayWaits(bubble *synctestBubble) (waits, outside bool) {
 	waiters := replayWaitersOf(bubble)
 	lock(&waiters.lock)
-	e := waiters.first
-	for e != nil && (e.bubble != bubble.id || replayHoldersOf(e.sema).has(bubble.id, e.sema)) {
-		e = e.next
+	for e := waiters.first; e != nil && !outside; e = e.next {
+		if e.bubble == bubble.id {
+			waits = true
+			outside = !replayHoldersOf(e.sema).has(bubble.id, e.sema)
+		}
 	}
 	unlock(&waiters.lock)
-	return e != nil
+	return waits, outside
 }
