@@ -111,6 +111,9 @@ func (st *StageTask) yieldsToRows(in *Input, now int64) bool {
 		return false
 	}
 	turn := min(in.headTurn(), now) // a fast clock must not fire the timers of other records
+	if in.tombstones.old {
+		turn = min(turn, in.tombstones.time)
+	}
 	if len(in.headTimes) > 1 {
 		turn = min(turn, slices.Min(in.headTimes))
 	}
