@@ -33,6 +33,7 @@ func reset(ctx context.Context, k *Cluster, from *Snapshot) error {
 	k.net.Heal()
 	// A client that reconnects early could create a topic of the settings with the default partitions.
 	defer k.net.Split(Clients).Heal()
+	keepTopicNames(k)
 	k.floors = restartJournal(&k.journal, k.floors)
 	defer k.journal.begin()
 	k.sequences.Reset(k.floors.ProducerID)
@@ -89,6 +90,19 @@ func (b *broker) emptyDisk() error {
 		b.fs = vfs.NewMem()
 	}
 	return nil
+}
+
+// keepTopicNames lets the brokers recognise batches that still have the topic ids from before the reset.
+func keepTopicNames(k *Cluster) {
+	k.journal.mu.Lock()
+	img := reveal[image.Image](k.journal.image)
+	k.journal.mu.Unlock()
+	if img == nil {
+		return
+	}
+	for t := range img.Topics() {
+		k.sequences.KeepTopic(t.ID, t.Name)
+	}
 }
 
 // restartJournal forgets the metadata and the events. It returns floors above all numbers that clients have seen.

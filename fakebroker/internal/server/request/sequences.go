@@ -29,6 +29,9 @@ func (srv *Server) eachBatch(req *message.ProduceRequest, version int16, f func(
 	for i, td := range req.TopicData {
 		name, known := srv.meta.TopicName(version >= 13, td.Name, td.TopicId)
 		if !known {
+			name, known = srv.opts.Sequences.OldTopic(td.TopicId)
+		}
+		if !known {
 			continue
 		}
 		for j, pd := range td.PartitionData {

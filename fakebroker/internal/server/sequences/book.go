@@ -87,6 +87,7 @@ type Book struct {
 	floor  int64 // lower producer ids are from before the last reset
 	// When recent is full it replaces older, so only unused entries are dropped.
 	recent, older map[key]*entry
+	topics        oldTopics
 }
 
 // TurnOn prepares for resets. A cluster that is never reset does not pay for its Book.

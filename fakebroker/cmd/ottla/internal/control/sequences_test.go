@@ -1,6 +1,7 @@
 package control_test
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -22,6 +23,7 @@ type sender struct {
 	*lab
 	id    int64
 	epoch int16
+	topic wire.UUID // the id of orders that it has cached; zero is the current one
 }
 
 // to sends a batch to a broker. The result is NetworkException if no response comes.
@@ -32,7 +34,7 @@ func (s *sender) to(broker, sequence int32) errcode.Code {
 	req := message.NewProduceRequest()
 	req.Acks, req.TimeoutMs = -1, 1000
 	req.TransactionalId = nil
-	req.TopicData = []message.TopicProduceData{{Name: "orders", TopicId: s.numbers().topic,
+	req.TopicData = []message.TopicProduceData{{Name: "orders", TopicId: cmp.Or(s.topic, s.numbers().topic),
 		PartitionData: []message.PartitionProduceData{{Records: batch}}}}
 	// The header: Produce, version 13, correlation id 1, no client id, no tags. A client would retry.
 	const version = 13
@@ -149,6 +151,22 @@ func TestNoBatchOvertakesARetryFromBeforeAReset(t *testing.T) {
 		s.expect(errcode.None, 3, 4)
 		s.ends("3", "4")
 	})
+}
+
+func TestNoBatchOvertakesOneWithAnOldTopicID(t *testing.T) {
+	for _, resets := range []int{1, 3} {
+		inLab(t, 3, func(l *lab) {
+			s := &sender{lab: l, id: l.numbers().producer, topic: l.numbers().topic}
+			for range resets {
+				l.post("/reset", "")
+			}
+			s.expect(errcode.UnknownTopicId, 0)
+			s.topic = wire.UUID{}
+			s.expect(outOfOrder, 1)
+			s.expect(errcode.None, 0, 1)
+			s.ends("0", "1")
+		})
+	}
 }
 
 func TestAProducerThatGivesUpABatchGoesOnAfterAReset(t *testing.T) {
