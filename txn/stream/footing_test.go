@@ -457,3 +457,23 @@ func TestAJoinRefusesAnotherSpellingThatMisplacesOneKey(t *testing.T) {
 		require.ErrorContains(t, c.run(app).failure(t), "spell their keys differently")
 	})
 }
+
+// Neither topic has enough keys to show its partitioner, but one common key is in two partitions.
+func TestAJoinOfFewKeysNoticesOneThatMissesItsRow(t *testing.T) {
+	type id struct{ ID int }
+	app := stream.New("app")
+	rows := stream.From[id, string](app, "rows").Table("rows")
+	stream.Join(stream.From[id, string](app, "in"), rows, func(string, *string) (int, bool) { return 1, true }).To("out")
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		wanted := map[bool]int{true: 10, false: 1}
+		for i := range 100 {
+			stored, ours := fmt.Sprintf(`{"ID": %d}`, i), fmt.Sprintf(`{"ID":%d}`, i)
+			if agrees := hash.Partition([]byte(stored), 2) == hash.Partition([]byte(ours), 2); wanted[agrees] > 0 {
+				wanted[agrees]--
+				c.sendAt("rows", stored, "row", time.Now())
+				c.sendAt("in", ours, "event", time.Now())
+			}
+		}
+		require.ErrorContains(t, c.run(app).failure(t), "1 of 11 common keys")
+	})
+}

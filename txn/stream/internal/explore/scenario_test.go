@@ -3,6 +3,7 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -155,22 +156,27 @@ func (s *scenario) once(in *input, f func()) {
 	}
 }
 
-func (s *scenario) record(in *input, partitions int32) producer.Record {
-	format, place := s.spell[in.topic], s.place[in.topic]
-	if format == "" {
-		format = `{"id":%d}`
-	}
+func (s *scenario) keyOf(in *input) []byte {
+	return fmt.Appendf(nil, cmp.Or(s.spell[in.topic], `{"id":%d}`), in.key)
+}
+
+func (s *scenario) partitionOf(in *input, partitions int32) int32 {
+	place := s.place[in.topic]
 	if place == nil {
 		place = hash.Partition
 	}
-	r := producer.Record{Topic: in.topic, Key: fmt.Appendf(nil, format, in.key), Headers: in.headers}
+	return (place(s.keyOf(in), partitions) + in.skip) % partitions
+}
+
+func (s *scenario) record(in *input, partitions int32) producer.Record {
+	r := producer.Record{Topic: in.topic, Key: s.keyOf(in), Headers: in.headers}
 	if !in.null {
 		r.Value = fmt.Appendf(nil, `{"N":%d,"At":%d,"Pad":%q}`, in.n, in.time, in.pad)
 	}
 	if !s.eventTime || (in.null && s.datedNulls) {
 		r.Timestamp = time.UnixMilli(in.time)
 	}
-	return r.To((place(r.Key, partitions) + in.skip) % partitions)
+	return r.To(s.partitionOf(in, partitions))
 }
 
 // builder builds one version of the program.

@@ -3,6 +3,7 @@
 package explore
 
 import (
+	"cmp"
 	"errors"
 	"hash/crc32"
 	"runtime"
@@ -68,6 +69,19 @@ var troubles = []trouble{
 		}
 		s.inputs = list
 	}},
+	// Only in a backlog: a live run does not wait for the other partitions to reach those times.
+	{name: "a partition that is ahead", alone: true, fits: func(s *scenario) bool { return s.partitions > 1 },
+		prepare: func(s *scenario) {
+			ahead := s.Int32N(s.partitions)
+			for _, in := range s.inputs {
+				in.at = s.begin.Add(-time.Second)
+				in.time -= time.Hour.Milliseconds()
+				if s.partitionOf(in, s.partitions) == ahead {
+					in.time += (10 * time.Minute).Milliseconds()
+				}
+			}
+			slices.SortStableFunc(s.inputs, func(a, b *input) int { return cmp.Compare(a.time, b.time) })
+		}},
 	{name: "records out of order", alone: true,
 		fits: func(s *scenario) bool { return len(s.chain) == 1 && s.has("Versioned", "JoinForeign") },
 		prepare: func(s *scenario) {

@@ -152,12 +152,13 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 		"bytes"
 	// keys that agree by a chance of 1 in a million
 	enough := int(math.Ceil(math.Log(1e6) / math.Log(float64(partitions))))
+	respelled := func(topic string) bool { return samples[topic].respells(raw[topic]) }
 	var follows, strays string
 	v.sure = true
 	for _, f := range set {
 		wrong, of := samples[f.Topic].misplaced(murmur2(partitions))
 		switch {
-		case systematic(wrong, of), wrong > 0 && samples[f.Topic].respells(raw[f.Topic]):
+		case systematic(wrong, of), wrong > 0 && respelled(f.Topic):
 			strays = f.Topic
 			continue
 		case f.Writer != nil || of >= enough*(1+wrong):
@@ -178,7 +179,11 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 	}
 	v.stray = ""
 	for _, f := range set {
-		if wrong, of := samples[f.Topic].misplaced(samples[strays].place); systematic(wrong, of) {
+		wrong, of := samples[f.Topic].misplaced(samples[strays].place)
+		if wrong > 0 {
+			v.stray = strays
+		}
+		if systematic(wrong, of) || (wrong > 0 && respelled(f.Topic) != respelled(strays)) {
 			v.err = fmt.Errorf("the topics %q and %q have different partitioners, or spell their keys differently: %d "+
 				"of %d common keys are in different partitions. "+advice, f.Topic, strays, wrong, of, strays)
 		}
