@@ -5,14 +5,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/seedtest"
 )
-
-const ranAgain = "so the seed ran again with plain mutexes"
 
 // testUnlocked runs 'ottla test' on the package unlocked, and returns all its output.
 func testUnlocked(t *testing.T, exit int, args string) string {
@@ -26,51 +25,49 @@ func testUnlocked(t *testing.T, exit int, args string) string {
 	code := run(t.Context(), line, cli.Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr})
 	out := stdout.String() + stderr.String()
 	require.Equal(t, exit, code, out)
-	require.NotContains(t, out, "test timed out")
 	require.NotContains(t, out, "\x00")
 	return out
 }
 
-func TestSeedsPassIfAMutexIsUnlockedFromOutside(t *testing.T) {
-	out := testUnlocked(t, cli.ExitOK, "--seeds 3 -run Good")
-	require.Contains(t, out, "15 runs of 5 tests")
-	require.Equal(t, 4, strings.Count(out, ranAgain), out)
-	require.NotContains(t, out, "TestGoodTimePasses")
-
-	out = testUnlocked(t, cli.ExitOK, "--seed 2 -run GoodUnlock -v")
-	require.Regexp(t, `(?s)deadlock.*`+ranAgain+`.*--- PASS: TestGoodUnlockOutside`, out)
-
-	out = testUnlocked(t, cli.ExitOK, "--seed 2 -run GoodUnlock -v --plain-mutexes")
-	require.NotContains(t, out, "deadlock")
-	require.NotContains(t, out, ranAgain)
+func TestSeedsWaitForAnUnlockFromOutside(t *testing.T) {
+	out := testUnlocked(t, cli.ExitOK, "--seeds 2 --parallel 8 --mutex-wait 1s -run Good")
+	require.Contains(t, out, "14 runs of 7 tests")
 }
 
-func TestSeedsWithPlainMutexesHideNoFailure(t *testing.T) {
+func TestSeedsWaitInVainOnlyOnce(t *testing.T) {
+	testUnlocked(t, cli.ExitOK, "--seed 1 -run GoodUnlockOutside") // compiles
+	began := time.Now()
+	testUnlocked(t, cli.ExitOK, "--seeds 30 --parallel 1 -run GoodTimePasses")
+	require.Less(t, time.Since(began), 30*5*time.Second/2)
+}
+
+func TestSeedsWaitAndHideNoFailure(t *testing.T) {
+	const tooLate = "unlocked from outside, after the bubble had gone on"
 	printed := regexp.MustCompile(`ottla test (--seed \d+) \S+ (.*)`)
-	for _, c := range []struct {
-		test, says string
-		plain      bool
-	}{
-		{"TestBadDeadlock", `(?s)deadlock: all goroutines.*\[sync.Mutex.Lock.*unlocked.deadlock`, false},
-		{"TestBadDeadlockAfterUnlock", `(?s)deadlock: .*unlocked.deadlock`, false},
-		{"TestBadBeforeUnlock", "a rare failure", false},
-		{"TestBadAfterUnlock", "wrong total", true},
-		{"TestBadAfterTimePasses", "wrong total", false},
-		{"TestBadInFirstRunOnly", "deadlock: all goroutines", false},
-		{"TestBadAfterUnlockAndTimePasses", "deadlock: all goroutines", false},
+	for _, c := range []struct{ test, wait, says string }{
+		{"Deadlock", "1ms", `(?s)deadlock: all goroutines.*\[sync.Mutex.Lock.*unlocked.deadlock.*raise --mutex-wait`},
+		{"DeadlockBesideARealTicker", "1ms", "deadlock: all goroutines"},
+		{"DeadlockAfterUnlock", "1s", `(?s)deadlock: .*unlocked.deadlock`},
+		{"AfterUnlock", "1m", "wrong total"},
+		{"AfterTimePasses", "0", "wrong total"},
+		{"OnlyIfWaitWaits", "1m", "wrong total"},
+		{"OnlyIfWaitWaits", "0", tooLate},
+		{"OnlyIfWaitWaitsForAReader", "0", tooLate},
 	} {
 		t.Run(c.test, func(t *testing.T) {
-			out := testUnlocked(t, cli.ExitFailed, "--seeds 3 --keep-going --parallel 3 -run ^"+c.test+"$")
+			out := testUnlocked(t, cli.ExitFailed, "--seed 1 --mutex-wait "+c.wait+" -run ^TestBad"+c.test+"$")
 			require.Regexp(t, c.says, out)
-			require.Contains(t, out, "2 seeds more failed")
 			require.NotContains(t, out, "The same seed passed")
 			repeat := printed.FindStringSubmatch(out)
 			require.NotNil(t, repeat, out)
-			require.Equal(t, c.plain, strings.Contains(repeat[2], "--plain-mutexes"), out)
-			out = testUnlocked(t, cli.ExitFailed, repeat[1]+" "+strings.ReplaceAll(repeat[2], "'", ""))
-			require.Regexp(t, c.says, out)
+			require.Contains(t, repeat[2], "--mutex-wait "+c.wait)
 		})
 	}
+}
+
+func TestSeedsWaitNoLongerThanTheTimeoutBesideATicker(t *testing.T) {
+	out := testUnlocked(t, cli.ExitFailed, "--seed 1 -v --mutex-wait 0 --timeout 1s -run BadDeadlockBesideATicker")
+	require.Regexp(t, `(?s)test timed out.*unlocked.deadlock`, out)
 }
 
 func TestExcerptOfADeadlockShowsTheWaitForAMutex(t *testing.T) {
@@ -79,10 +76,4 @@ func TestExcerptOfADeadlockShowsTheWaitForAMutex(t *testing.T) {
 	for _, more := range []string{"", "\ngoroutine 4 [select]:\nd()\n"} {
 		require.Regexp(t, `(?s)a\(\)\s+goroutine 3.*c\(\)\s+\.\.\. and`, seedtest.Excerpt([]byte(dump+more)))
 	}
-}
-
-func TestSeedsDoNotWaitLongForAMutexThatNobodyUnlocks(t *testing.T) {
-	out := testUnlocked(t, cli.ExitFailed, "--seed 1 -run BesideATicker")
-	require.Contains(t, out, "deadlock: all goroutines")
-	require.Contains(t, out, "--plain-mutexes waits longer")
 }

@@ -27,9 +27,8 @@
 // another bubble, time stands still, as in plain Go. A lock belongs to the bubble that took it, even if a goroutine
 // outside is to release it. These edits work without a seed, and PatchMutexes returns them alone.
 //
-// OTTLA_PLAIN_MUTEXES=1 stops time for every such wait again. Package seeds sets it to 0 for a test's first run, and to
-// retry for the second run of a failed test. With these two values, the runtime prints the events that decide which
-// result counts.
+// With seeds, OTTLA_MUTEX_WAIT is a real time for which a bubble first waits for such an unlock from outside. One that
+// comes after the bubble has gone on ends the test.
 //
 // # For maintainers
 //

@@ -9,7 +9,6 @@ var mutexEdits = map[string][]edit{
 				"	waitReasonSyncRWMutexLock: true,\n"),
 	},
 	"runtime/synctest.go": {
-		after("type synctestBubble struct {\n", "	stalled atomic.Int32\n"), // ticks since a wait for a lock has ended
 		after("	if bubble.running > 0 || bubble.active > 0", " || replayStandsStill(bubble)"),
 		after("	if gp.bubble.running == 0 && gp.bubble.active == 1", " && !replayStandsStill(gp.bubble)"),
 	},
@@ -22,9 +21,6 @@ var mutexEdits = map[string][]edit{
 		after("func (m *Mutex) Lock() {\n", "	defer replayLocked(&m.sema)\n"),
 		before("	return true\n", "	replayLocked(&m.sema)\n"), // of TryLock
 		after("func (m *Mutex) Unlock() {\n", "	replayUnlock(&m.sema)\n"),
-	},
-	"testing/testing.go": {
-		after("func (c *common) Fail() {\n", "	replayFail(c)\n"),
 	},
 	// A writer holds the semaphore on which readers sleep, and each reader holds that of the writer.
 	"sync/rwmutex.go": {
@@ -43,5 +39,5 @@ func after(text, added string) edit  { return edit{text, text + added} }
 // waitFor registers the goroutines that sleep on a semaphore for this reason.
 func waitFor(reason string) edit {
 	call := "	semacquire1(addr, lifo, semaBlockProfile|semaMutexProfile, skipframes, " + reason + ")\n"
-	return edit{call, "	replayWait(addr)\n" + call + "	replayWaited(addr)\n"}
+	return edit{call, "	replayWait(addr)\n" + call + "	replayWaited(addr, " + reason + ")\n"}
 }

@@ -17,8 +17,7 @@ func TestMutexesUnderSeeds(t *testing.T) {
 	require.NotEmpty(t, tests)
 	// Under seed 9, chance hardly ever makes a goroutine let others go first.
 	err := Explore(t.Context(), tests, 7, 9, runtime.NumCPU(), func(r Run) bool {
-		return assert.False(t, r.Failed || r.Stuck || r.Second,
-			"seed %d, stuck: %t, second run: %t\n%s", r.Seed, r.Stuck, r.Second, r.Output)
+		return assert.False(t, r.Failed || r.Stuck, "seed %d, stuck: %t\n%s", r.Seed, r.Stuck, r.Output)
 	})
 	require.NoError(t, err)
 }
@@ -33,13 +32,6 @@ func TestMutexesInAPlainGoTest(t *testing.T) {
 		"test", "-overlay="+file, "-vet=off", "-count=5", "-cpu=1,4", "-timeout=2m", "./testdata/mutexes")
 	cmd.Env = tools.env
 	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-
-	cmd = exec.CommandContext(t.Context(), tools.command,
-		"test", "-overlay="+file, "-vet=off", "-count=1", "-timeout=1m", "-run=Good", "-skip=GoodTimePasses",
-		"./testdata/unlocked")
-	cmd.Env = append(tools.env, "OTTLA_PLAIN_MUTEXES=1")
-	out, err = cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 }
 

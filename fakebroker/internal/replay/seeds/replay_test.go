@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -95,6 +96,7 @@ func repeats(t *testing.T, test Test) {
 			t.Setenv(fmt.Sprint("BALLAST", i), strings.Repeat("x", 7*i))
 		}
 		tests[0].Package.Args = append(tests[0].Package.Args, fmt.Sprintf("-test.timeout=%dm", 20*pass))
+		tests[0].MutexWait = time.Duration(pass) * time.Millisecond
 		err := Explore(t.Context(), tests, 1, uint64(replays), runtime.NumCPU(), func(r Run) bool {
 			require.True(t, r.Bubble)
 			if pass == 0 {

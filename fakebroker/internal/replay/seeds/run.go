@@ -25,62 +25,19 @@ type Result struct {
 	Stuck  bool   // a goroutine ran for ten seconds without a pause, and was stopped by real time: the run may not repeat
 	Output []byte // as of `go test -v`, at most a few megabytes from its end
 
-	Second bool // the first run failed, and this is the result of a second one with plain mutexes; see Run
-	GaveUp bool // a second run waited in vain for an unlock from outside
+	WaitedInVain bool // Test.MutexWait has passed without an unlock from outside
 }
 
 // The patched runtime prints these lines.
 var (
 	bubble = []byte("\x00ottla:bubble\x00")
 	stuck  = []byte("\x00ottla:stuck\x00")
-
-	failed   = []byte("\x00ottla:failed\x00")
-	idle     = []byte("\x00ottla:idle\x00")
-	unlocked = []byte("\x00ottla:unlocked\x00")
-	gaveUp   = []byte("\x00ottla:gave-up\x00")
-)
-
-// dataRace begins a report of the race detector. Package testing notices it only later.
-var dataRace = []byte("WARNING: DATA RACE")
-
-// A mutexMode is a value of OTTLA_PLAIN_MUTEXES.
-type mutexMode string
-
-const (
-	durableMutexes mutexMode = "0"
-	plainMutexes   mutexMode = "1"
-	retryMutexes   mutexMode = "retry" // plain, until a bubble has waited 5 s for its own locks
+	inVain = []byte("\x00ottla:in-vain\x00")
 )
 
 // Run runs a test with a seed, in a process of its own. The process also writes to live, line by line. An error means that the test
 // could not run.
-//
-// A bubble that waits for its own mutex counts as idle. That is wrong if a goroutine outside is about to unlock it. So
-// a test that fails after such a wait runs again with plain mutexes. The second run does not write to live.
 func (t Test) Run(ctx context.Context, seed uint64, live io.Writer) (Result, error) {
-	if t.PlainMutexes {
-		return t.runOnce(ctx, seed, plainMutexes, &output{live: live})
-	}
-	out := &output{live: live}
-	first, err := t.runOnce(ctx, seed, durableMutexes, out)
-	if err != nil || !first.Failed || !out.idle || out.failedEarly {
-		return first, err
-	}
-	out = &output{}
-	second, err := t.runOnce(ctx, seed, retryMutexes, out)
-	if err != nil {
-		return Result{}, err
-	}
-	// A run that gave up went on as the first one did. If it passed, then by chance.
-	if !out.unlocked || (second.GaveUp && !second.Failed) {
-		first.GaveUp = second.GaveUp
-		return first, nil
-	}
-	second.Second = true
-	return second, nil
-}
-
-func (t Test) runOnce(ctx context.Context, seed uint64, mode mutexMode, out *output) (Result, error) {
 	dir, err := t.tempDir(seed)
 	if err != nil {
 		return Result{}, err
@@ -90,17 +47,18 @@ func (t Test) runOnce(ctx context.Context, seed uint64, mode mutexMode, out *out
 	cmd.Dir = t.Package.Dir
 	cmd.WaitDelay = time.Second
 	cmd.Env = append(os.Environ(), "PWD="+cmd.Dir, "OTTLA_SEED="+strconv.FormatUint(seed, 10),
-		"OTTLA_PLAIN_MUTEXES="+string(mode),
+		"OTTLA_MUTEX_WAIT="+t.MutexWait.String(),
 		"TMPDIR="+dir, "TMP="+dir, // Windows reads TMP
 		"GOMAXPROCS=1", "GOGC=off", "GODEBUG="+strings.TrimPrefix(os.Getenv("GODEBUG")+",gcstoptheworld=2", ","), // see package replay
 		"GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE")) // with -race, each process would sleep for a second at its end
+	out := &output{live: live}
 	cmd.Stdout, cmd.Stderr = out, out
 	err = cmd.Run()
 	if ctx.Err() != nil {
 		return Result{}, context.Cause(ctx)
 	}
 	text := out.end() // the last line may have events too
-	r := Result{Failed: err != nil, Bubble: out.bubble, Stuck: out.stuck, GaveUp: out.gaveUp, Output: text}
+	r := Result{Failed: err != nil, Bubble: out.bubble, Stuck: out.stuck, WaitedInVain: out.inVain, Output: text}
 	if e := (*exec.ExitError)(nil); err != nil && !errors.As(err, &e) {
 		return Result{}, err
 	}
@@ -131,13 +89,9 @@ type output struct {
 	live   io.Writer
 	bubble bool
 	stuck  bool
+	inVain bool
 	kept   []byte // whole lines
 	line   []byte // the incomplete last line
-
-	idle        bool // a bubble went on while one of its goroutines waited for a mutex
-	failedEarly bool // the test had failed before that
-	unlocked    bool // a lock of a bubble was released from outside
-	gaveUp      bool
 }
 
 const maxOutput = 4 << 20
@@ -155,17 +109,11 @@ func (o *output) Write(b []byte) (int, error) {
 }
 
 func (o *output) keep(lines []byte) {
-	if !o.idle {
-		var early []byte
-		early, _, o.idle = bytes.Cut(lines, idle)
-		o.failedEarly = o.failedEarly || bytes.Contains(early, failed) || bytes.Contains(early, dataRace)
-	}
 	if bytes.IndexByte(lines, 0) >= 0 {
 		o.bubble = o.bubble || bytes.Contains(lines, bubble)
 		o.stuck = o.stuck || bytes.Contains(lines, stuck)
-		o.unlocked = o.unlocked || bytes.Contains(lines, unlocked)
-		o.gaveUp = o.gaveUp || bytes.Contains(lines, gaveUp)
-		for _, event := range [][]byte{bubble, stuck, failed, idle, unlocked, gaveUp} {
+		o.inVain = o.inVain || bytes.Contains(lines, inVain)
+		for _, event := range [][]byte{bubble, stuck, inVain} {
 			lines = bytes.ReplaceAll(lines, event, nil)
 		}
 	}

@@ -47,24 +47,6 @@ func TestOutputIsWhatTheTestPrinted(t *testing.T) {
 	}
 }
 
-func TestOutputKnowsWhetherAFailureCameBeforeTheWait(t *testing.T) {
-	for _, failure := range []string{string(failed), string(dataRace)} {
-		for _, between := range []string{"", "\n"} {
-			for printed, early := range map[string]bool{
-				failure + between + string(idle): true,
-				string(idle) + between + failure: false,
-			} {
-				o := &output{}
-				_, err := o.Write([]byte(printed))
-				require.NoError(t, err)
-				require.NotContains(t, string(o.end()), "\x00")
-				require.True(t, o.idle)
-				require.Equal(t, early, o.failedEarly, "%q", printed)
-			}
-		}
-	}
-}
-
 func TestLongOutputKeepsItsEnd(t *testing.T) {
 	o := &output{}
 	for range 3 * maxOutput / 1024 {

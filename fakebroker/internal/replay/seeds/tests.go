@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
@@ -17,7 +18,11 @@ type Test struct {
 	Name    string
 	run     string // for -test.run: the name, and which of its subtests
 
-	PlainMutexes bool // virtual time stands still during every wait for a mutex, as in plain Go
+	// MutexWait is the real time for which a bubble waits for a mutex that it holds itself, because a goroutine outside
+	// may unlock that. After one such wait in vain, virtual time passes at once for the rest of the run.
+	MutexWait time.Duration
+	// Learns drops MutexWait for further seeds once a run has passed after a wait in vain.
+	Learns bool
 }
 
 var testName = lazy.Regexp(`(?m)^(Test|Fuzz)\S*$`)

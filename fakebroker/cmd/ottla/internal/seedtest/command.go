@@ -28,9 +28,12 @@ type Cmd struct {
 	GoTest    []string      `hidden:"" sep:"none" help:"Flags for go test. Users write them after --."`
 	Timeout   time.Duration `default:"1m" help:"Stop a test that takes longer than this with one seed, in real time."`
 
-	PlainMutexes bool   `help:"Stop virtual time during every wait for a mutex, as plain Go does."`
+	MutexWait *time.Duration `placeholder:"DURATION" help:"Wait this long, in real time, for a goroutine outside the bubble to unlock a mutex that the bubble holds (default: 5s, and 0 once a seed of the test has passed without that unlock)."`
+
 	WriteOverlay string `placeholder:"FILE" help:"Run no test. Write a file for 'go test -overlay', with which virtual time passes while a goroutine waits for a mutex."`
 }
+
+const defaultMutexWait = 5 * time.Second
 
 // Help is the long text of --help.
 func (Cmd) Help() string {
@@ -45,9 +48,8 @@ the same run. The code under test needs no change.
 A test can read its seed from the environment variable OTTLA_SEED.
 
 Virtual time also passes while a goroutine waits for a mutex that its own bubble holds. sarama and franz-go need that.
---write-overlay gives the same to a plain go test, without seeds. In both cases a test finds OTTLA_OVERLAY=1.
-If a test fails after such a wait, its seed runs again with plain mutexes. That result counts only if a goroutine
-outside the bubble unlocks a mutex of the bubble. The second run waits 5 seconds for that; --plain-mutexes waits longer.
+Before it does, a test waits once for an unlock from outside the bubble; --mutex-wait 0 saves that time.
+--write-overlay gives the same to a plain go test, without seeds or that wait. In both cases a test finds OTTLA_OVERLAY=1.
 
 The seed does not control real networks and files, other processes, goroutines outside the synctest bubble, or C code.
 A run that allocates more than 256 MB starts the garbage collector, and may differ from then on. A seed repeats on
@@ -62,6 +64,9 @@ The first run compiles the standard library, which takes about a minute. The exi
 func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.WriteOverlay != "" {
 		return c.writeOverlay(ctx, io)
+	}
+	if c.MutexWait != nil && *c.MutexWait < 0 {
+		return cli.UsageError(fmt.Errorf("--mutex-wait %v: expected 0 or more", *c.MutexWait))
 	}
 	first, last, err := c.seeds()
 	if err != nil {
@@ -135,7 +140,10 @@ func (c *Cmd) build(ctx context.Context, io cli.Streams) (tests []seeds.Test, er
 			return nil, err
 		}
 		for _, t := range some {
-			t.PlainMutexes = c.PlainMutexes
+			t.MutexWait, t.Learns = defaultMutexWait, true
+			if c.MutexWait != nil {
+				t.MutexWait, t.Learns = *c.MutexWait, false
+			}
 			tests = append(tests, t)
 		}
 	}
@@ -150,15 +158,9 @@ func (c *Cmd) show(ctx context.Context, io cli.Streams, tests []seeds.Test, seed
 		if err != nil {
 			return err
 		}
-		if r.Second {
-			fmt.Fprintln(io.Out, ranAgain(t, seed))
-			_, _ = cli.Unescaped(io.Out).Write(r.Output)
-		}
-		if r.GaveUp {
-			fmt.Fprintln(io.Out, gaveUp)
-		}
 		if r.Failed {
 			failed++
+			explainWait(io, t, r)
 		}
 		if !r.Bubble {
 			fmt.Fprintf(io.Err, "ottla: %s has no testing/synctest bubble: the seed changes nothing there\n", t.Name)

@@ -12,7 +12,7 @@ import (
 
 // writeOverlay saves the overlay for a plain go test, and prints how to use it.
 func (c *Cmd) writeOverlay(ctx context.Context, io cli.Streams) error {
-	if len(c.Packages)+len(c.GoTest) > 0 || c.Seed != nil || c.PlainMutexes {
+	if len(c.Packages)+len(c.GoTest) > 0 || c.Seed != nil || c.MutexWait != nil {
 		return cli.UsageError(errors.New("--write-overlay runs no test: leave out the packages and other flags"))
 	}
 	file, err := filepath.Abs(c.WriteOverlay)

@@ -26,7 +26,6 @@ type Report struct {
 	progress  *cli.Progress
 	unseeded  []string // tests that do not use testing/synctest, so that seeds change nothing
 	failures  []*seedFailure
-	seconds   []seeds.Run // for each test, one run whose result is that of plain mutexes
 }
 
 // NewReport returns a report of runs that start now.
@@ -49,7 +48,7 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 	var seeded []seeds.Test
 	err := seeds.Explore(ctx, tests, first, first, s.cmd.Parallel, func(r seeds.Run) bool {
 		if r.Bubble {
-			seeded = append(seeded, r.Test)
+			seeded = append(seeded, r.Learned())
 		} else {
 			s.unseeded = append(s.unseeded, r.Test.Name)
 			s.all -= last - first
@@ -62,9 +61,6 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 		err = seeds.Explore(ctx, seeded, first+1, last, s.cmd.Parallel, s.Add)
 	}
 	s.progress.Done()
-	for _, r := range s.seconds {
-		fmt.Fprintln(s.io.Out, ranAgain(r.Test, r.Seed))
-	}
 	for _, f := range s.failures { // also after Ctrl-C
 		s.describe(ctx, f)
 	}
@@ -80,16 +76,12 @@ func (s *Report) Run(ctx context.Context, tests []seeds.Test, first, last uint64
 func (s *Report) Add(r seeds.Run) bool {
 	s.runs++
 	s.showProgress()
-	sameTest := func(other seeds.Run) bool {
-		return other.Test.Name == r.Test.Name && other.Test.Package.Dir == r.Test.Package.Dir
-	}
-	if r.Second && !slices.ContainsFunc(s.seconds, sameTest) {
-		s.seconds = append(s.seconds, seeds.Run{Test: r.Test, Seed: r.Seed})
-	}
 	if !r.Failed {
 		return true
 	}
-	i := slices.IndexFunc(s.failures, func(f *seedFailure) bool { return sameTest(f.Run) })
+	i := slices.IndexFunc(s.failures, func(f *seedFailure) bool {
+		return f.Test.Name == r.Test.Name && f.Test.Package.Dir == r.Test.Package.Dir
+	})
 	if i >= 0 {
 		f := s.failures[i]
 		f.more++
@@ -102,14 +94,13 @@ func (s *Report) Add(r seeds.Run) bool {
 	return s.cmd.KeepGoing
 }
 
-// ranAgain says that a test's result is that of its second run.
-func ranAgain(t seeds.Test, seed uint64) string {
-	return fmt.Sprintf("%s failed with seed %d after a wait for a mutex, so the seed ran again with plain mutexes. "+
-		"That run counts, because a mutex was unlocked from outside the bubble.", t.Name, seed)
+// explainWait says that a failed run has stopped waiting for an unlock from outside.
+func explainWait(io cli.Streams, t seeds.Test, r seeds.Result) {
+	if r.WaitedInVain {
+		fmt.Fprintf(io.Out, "The bubble waited %v for a mutex that it holds itself, and then let virtual time pass. "+
+			"If a goroutine outside is to unlock that mutex, raise --mutex-wait.\n", t.MutexWait)
+	}
 }
-
-const gaveUp = "A second run waited 5 s for a goroutine outside the bubble to unlock a mutex. " +
-	"If your test needs that, --plain-mutexes waits longer."
 
 // showProgress reports how many runs have ended.
 func (s *Report) showProgress() {
@@ -132,8 +123,8 @@ func (s *Report) describe(ctx context.Context, f *seedFailure) {
 		fmt.Fprintf(s.io.Out, "%s more failed, first: %s\n", cli.Count(f.more, "seed"), strings.Join(f.others, " "))
 	}
 	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, s.packageArg(f.Test.Package.Dir), f.Test.Name)
-	if f.Test.PlainMutexes || (f.Second && !f.GaveUp) { // after giving up, plain mutexes would hang
-		command += " --plain-mutexes"
+	if f.Test.MutexWait != defaultMutexWait {
+		command += " --mutex-wait " + f.Test.MutexWait.String()
 	}
 	if len(s.cmd.GoTest) > 0 {
 		command += " -- " + strings.Join(s.cmd.GoTest, " ")
@@ -142,9 +133,7 @@ func (s *Report) describe(ctx context.Context, f *seedFailure) {
 	if f.Stuck {
 		fmt.Fprintln(s.io.Out, "A goroutine ran for ten seconds without a pause. Such a run may not repeat.")
 	}
-	if f.GaveUp {
-		fmt.Fprintln(s.io.Out, gaveUp)
-	}
+	explainWait(s.io, f.Test, f.Result)
 	switch {
 	case err != nil:
 	case !f.Bubble:

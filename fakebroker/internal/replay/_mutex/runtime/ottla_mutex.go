@@ -29,6 +29,7 @@ type replayEntry struct {
 	_      sys.NotInHeap
 	bubble uint64
 	sema   uintptr
+	passed bool // of a waiter: its bubble has gone on without it
 	next   *replayEntry
 }
 
@@ -42,6 +43,7 @@ func (l *replayList) add(bubble uint64, sema *uint32) {
 	}
 	l.free = e.next
 	e.bubble, e.sema = bubble, uintptr(unsafe.Pointer(sema))
+	e.passed = false
 	e.next, l.first = l.first, e
 	unlock(&l.lock)
 }
@@ -88,8 +90,8 @@ func replayHoldersOf(sema uintptr) *replayList {
 	return &replayHolders[sema/4%uintptr(len(replayHolders))]
 }
 
-func replayWaitersOf(bubble *synctestBubble) *replayList {
-	return &replayWaiters[bubble.id%uint64(len(replayWaiters))]
+func replayWaitersOf(bubble uint64) *replayList {
+	return &replayWaiters[bubble%uint64(len(replayWaiters))]
 }
 
 // replayLocked is called after an exclusive lock is taken.
@@ -105,9 +107,12 @@ func replayLocked(sema *uint32) {
 //
 //go:linkname replayUnlock
 func replayUnlock(sema *uint32) {
-	holder := replayHoldersOf(uintptr(unsafe.Pointer(sema))).remove(replayAnyBubble, sema)
-	if bubble := getg().bubble; holder != 0 && (bubble == nil || bubble.id != holder) {
-		replayUnlockedOutside()
+	address := uintptr(unsafe.Pointer(sema))
+	holder := replayHoldersOf(address).remove(replayAnyBubble, sema)
+	bubble := getg().bubble
+	fromOutside := holder != 0 && (bubble == nil || bubble.id != holder)
+	if fromOutside && replayWasPassed(holder, address) {
+		replayTooLate()
 	}
 }
 
@@ -121,8 +126,7 @@ func replayRLocked(sema *uint32) {
 	}
 }
 
-// replayRUnlock is called before a read lock is released. Readers outside bubbles are not recorded, so one that leaves
-// may be releasing the lock of a bubble.
+// replayRUnlock is called before a read lock is released.
 //
 //go:linkname replayRUnlock
 func replayRUnlock(sema *uint32) {
@@ -131,29 +135,37 @@ func replayRUnlock(sema *uint32) {
 	if bubble := getg().bubble; bubble != nil && holders.remove(bubble.id, sema) != 0 {
 		return
 	}
-	if replayPlain.Load() && holders.has(replayAnyBubble, address) {
-		replayUnlockedOutside()
+	if replayPatience.Load() > 0 && replayAwaited(address) {
+		replayStalled.Store(0) // this may have been one of a bubble's read locks, and more may follow
 	}
 }
 
 // replayWait is called before a goroutine waits for a lock, and replayWaited after it.
 func replayWait(sema *uint32) {
 	if bubble := getg().bubble; bubble != nil {
-		replayWaitersOf(bubble).add(bubble.id, sema)
+		replayWaitersOf(bubble.id).add(bubble.id, sema)
 	}
 }
 
-func replayWaited(sema *uint32) {
-	if bubble := getg().bubble; bubble != nil {
-		replayWaitersOf(bubble).remove(bubble.id, sema)
-		bubble.stalled.Store(0)
+func replayWaited(sema *uint32, reason waitReason) {
+	bubble := getg().bubble
+	if bubble == nil {
+		return
 	}
+	address := uintptr(unsafe.Pointer(sema))
+	// All readers have left. If the bubble still counts as one, its read lock was released from outside.
+	readerLeftOutside := reason == waitReasonSyncRWMutexLock && replayHoldersOf(address).has(bubble.id, address)
+	if readerLeftOutside && replayWasPassed(bubble.id, address) {
+		replayTooLate()
+	}
+	replayWaitersOf(bubble.id).remove(bubble.id, sema)
+	replayStalled.Store(0)
 }
 
 // replayWaits reports whether a goroutine of an idle bubble waits for a lock, and whether one waits for a lock that
 // the bubble does not hold.
 func replayWaits(bubble *synctestBubble) (waits, outside bool) {
-	waiters := replayWaitersOf(bubble)
+	waiters := replayWaitersOf(bubble.id)
 	lock(&waiters.lock)
 	for e := waiters.first; e != nil && !outside; e = e.next {
 		if e.bubble == bubble.id {
@@ -163,4 +175,35 @@ func replayWaits(bubble *synctestBubble) (waits, outside bool) {
 	}
 	unlock(&waiters.lock)
 	return waits, outside
+}
+
+// replayPassWaiters notes that a bubble goes on without the goroutines that wait for locks.
+func replayPassWaiters(bubble *synctestBubble) {
+	waiters := replayWaitersOf(bubble.id)
+	lock(&waiters.lock)
+	for e := waiters.first; e != nil; e = e.next {
+		e.passed = e.passed || e.bubble == bubble.id
+	}
+	unlock(&waiters.lock)
+}
+
+// replayWasPassed reports whether a bubble has gone on without a goroutine that still waits for this lock.
+func replayWasPassed(bubble uint64, sema uintptr) (passed bool) {
+	waiters := replayWaitersOf(bubble)
+	lock(&waiters.lock)
+	for e := waiters.first; e != nil; e = e.next {
+		passed = passed || (e.passed && e.is(bubble, sema))
+	}
+	unlock(&waiters.lock)
+	return passed
+}
+
+// replayAwaited reports whether a goroutine of any bubble waits for this lock.
+func replayAwaited(sema uintptr) bool {
+	for i := range replayWaiters {
+		if waiters := &replayWaiters[i]; waiters.first != nil && waiters.has(replayAnyBubble, sema) {
+			return true
+		}
+	}
+	return false
 }

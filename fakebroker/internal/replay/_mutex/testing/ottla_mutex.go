@@ -5,6 +5,7 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"time"
 	_ "unsafe" // for linkname
 )
 
@@ -18,24 +19,14 @@ func init() {
 		os.Exit(2)
 	}
 	os.Setenv("OTTLA_OVERLAY", "1") // a test that would hang without the overlay can check for it
-	plain := os.Getenv("OTTLA_PLAIN_MUTEXES")
-	seeded := os.Getenv("OTTLA_SEED") != ""
-	replayFirst = seeded && plain == "0"
-	replayStart(plain == "1", replayFirst, seeded && plain == "retry")
-}
-
-//go:linkname replayStart runtime.replayStart
-func replayStart(plain, first, second bool)
-
-// replayFirst says that `ottla test` may run this test again.
-var replayFirst bool
-
-// replayFail tells `ottla test` when a test fails. A T without a parent is the root, or a test's own dummy.
-func replayFail(c *common) {
-	if replayFirst && c.parent != nil {
-		print("\x00ottla:failed\x00")
+	wait, _ := time.ParseDuration(os.Getenv("OTTLA_MUTEX_WAIT"))
+	if wait > 0 && replayVersion == "" {
+		replayBePatient(int64(wait))
 	}
 }
+
+//go:linkname replayBePatient runtime.replayBePatient
+func replayBePatient(ns int64)
 
 // replayRelease returns a version without its experiments.
 func replayRelease(version string) string {

@@ -3,8 +3,8 @@
 package unlocked
 
 import (
-	"os"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,11 +50,17 @@ func holdWhileSleeping(*testing.T) {
 	m.Lock()
 }
 
-// failInFirstRun stands for a failure that does not repeat.
-func failInFirstRun(t *testing.T) {
-	if os.Getenv("OTTLA_PLAIN_MUTEXES") == "0" {
-		t.Error("a rare failure")
-	}
+// tick starts a job that runs once a month.
+func tick(t *testing.T) {
+	ticks := time.Tick(30 * 24 * time.Hour)
+	go func() {
+		for t.Context().Err() == nil {
+			select {
+			case <-ticks:
+			case <-t.Context().Done():
+			}
+		}
+	}()
 }
 
 func TestGoodUnlockOutside(t *testing.T) { waitOutside(t, nothing, nothing) }
@@ -96,6 +102,27 @@ func TestGoodWaitWaits(t *testing.T) {
 
 func TestGoodTimePasses(t *testing.T) { synctest.Test(t, holdWhileSleeping) }
 
+func TestGoodUnlockBesideATicker(t *testing.T) { waitOutside(t, tick, nothing) }
+
+// The readers need longer than a --mutex-wait of one second, but each of them does not.
+func TestGoodReadersLeaveOneByOne(t *testing.T) {
+	const readers = 7
+	var rw sync.RWMutex
+	ask := unlockOutside(func() {
+		for range readers {
+			time.Sleep(200 * time.Millisecond)
+			rw.RUnlock()
+		}
+	})
+	synctest.Test(t, func(*testing.T) {
+		for range readers {
+			rw.RLock()
+		}
+		ask()
+		rw.Lock()
+	})
+}
+
 func TestBadDeadlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var all sync.WaitGroup
@@ -104,7 +131,7 @@ func TestBadDeadlock(t *testing.T) {
 	})
 }
 
-func TestBadDeadlockBesideATicker(t *testing.T) {
+func TestBadDeadlockBesideARealTicker(t *testing.T) {
 	go func() {
 		for range time.Tick(100 * time.Millisecond) {
 		}
@@ -112,9 +139,14 @@ func TestBadDeadlockBesideATicker(t *testing.T) {
 	synctest.Test(t, deadlock)
 }
 
-func TestBadDeadlockAfterUnlock(t *testing.T) { waitOutside(t, nothing, deadlock) }
+func TestBadDeadlockBesideATicker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tick(t)
+		deadlock(t)
+	})
+}
 
-func TestBadBeforeUnlock(t *testing.T) { waitOutside(t, failInFirstRun, nothing) }
+func TestBadDeadlockAfterUnlock(t *testing.T) { waitOutside(t, nothing, deadlock) }
 
 func TestBadAfterUnlock(t *testing.T) {
 	waitOutside(t, nothing, func(t *testing.T) { t.Error("wrong total") })
@@ -127,14 +159,33 @@ func TestBadAfterTimePasses(t *testing.T) {
 	})
 }
 
-// The second run passes only after it has given up plain mutexes.
-func TestBadAfterUnlockAndTimePasses(t *testing.T) { waitOutside(t, nothing, holdWhileSleeping) }
-
-// The second run passes, but no goroutine outside has unlocked a mutex in it.
-func TestBadInFirstRunOnly(t *testing.T) {
+// sendsAfterUnlock has a bug that it would miss if Wait returned before the unlock.
+func sendsAfterUnlock(t *testing.T, hold, release, wait func()) {
+	ask := unlockOutside(release)
+	done := make(chan struct{})
 	synctest.Test(t, func(t *testing.T) {
-		if os.Getenv("OTTLA_PLAIN_MUTEXES") == "0" {
-			deadlock(t)
+		var sent atomic.Bool
+		hold()
+		go func() {
+			wait()
+			sent.Store(true)
+			close(done)
+		}()
+		ask()
+		synctest.Wait()
+		if sent.Load() {
+			t.Error("wrong total")
 		}
+		<-done
 	})
+}
+
+func TestBadOnlyIfWaitWaits(t *testing.T) {
+	var m sync.Mutex
+	sendsAfterUnlock(t, m.Lock, m.Unlock, m.Lock)
+}
+
+func TestBadOnlyIfWaitWaitsForAReader(t *testing.T) {
+	var rw sync.RWMutex
+	sendsAfterUnlock(t, rw.RLock, rw.RUnlock, rw.Lock)
 }
