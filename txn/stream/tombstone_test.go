@@ -253,30 +253,3 @@ func TestTheTimestampOfAnOldTombstoneInARepartitionTopicIsAWarning(t *testing.T)
 		require.Len(t, c.log.Lines(tombstoneWarning), 1)
 	})
 }
-
-func TestATombstoneAmongOldEventsFiresNoTimerOfAnotherKey(t *testing.T) {
-	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		app, in := datedInput(false)
-		woke := stream.Process(in, "remind", func(r stream.Record[string, dated], s *stream.State[int], emit func(bool)) error {
-			emit(s.Woke)
-			if s.Wake.IsZero() && !s.Woke && !r.Null {
-				s.Wake = r.Time.Add(time.Hour)
-			} else {
-				s.Wake = time.Time{}
-			}
-			return nil
-		})
-		rows := stream.From[string, dated](app, "rows").Repartition("moved").Table("rows")
-		stream.Join(woke, rows, func(woke bool, _ *dated) (bool, bool) { return woke, true }).To("out")
-		yesterday := time.Now().Add(-24 * time.Hour)
-		c.send("in", "k", dated{yesterday})
-		c.send("in", "other", nil)
-		c.send("in", "k", dated{yesterday.Add(time.Minute)})
-		c.runFor(app, 40*time.Second)
-		out := c.read("out")
-		require.GreaterOrEqual(t, len(out), 2)
-		for _, r := range out {
-			require.Equal(t, "false", string(r.Value), "the second record has cancelled the timer")
-		}
-	})
-}

@@ -12,7 +12,6 @@
 //   - A Disk has only committed rows, together with the changelog offsets that they stand for.
 //   - An operator's time never passes a record that an upstream task has yet to write; see marks.go.
 //   - The records of a repartition topic are taken in an order that no task's speed changes; see sort.go.
-//   - Timers and records take turns by their times; see due.go.
 //
 // The manual's page streams-formats.md has the formats of the internal topics.
 package machine

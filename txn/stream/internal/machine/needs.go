@@ -76,10 +76,10 @@ func (s *Shuffle) passWishesOn() {
 	if in.lanes.awaited != never {
 		in.wanted = in.lanes.awaited
 	}
-	s.pacers.want(in.wanted)
+	s.inputs.want(in.wanted)
 	for _, from := range in.marks.from {
 		if from.wanted > 0 {
-			s.pacers.want(from.wanted)
+			s.inputs.want(from.wanted)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func (st *StageTask) want(now int64) {
 	}
 	for _, s := range st.schedules {
 		if delay, ok := s.wallDelay(); ok && s.next() != never {
-			s.pacers.want(s.next() + delay)
+			s.Clock.inputs.want(s.next() + delay)
 		}
 	}
 	for _, in := range st.inputs {

@@ -74,7 +74,7 @@ func (st *StageTask) postpone(p *postponement) {
 
 // fireUpTo implements FireBefore. It returns false if it has stopped early.
 func (s *Schedule) fireUpTo(key []byte, time int64, stop func() bool) bool {
-	if !s.fireReached(stop) {
+	if !s.fireDue(stop) {
 		return false
 	}
 	for due := s.dueOf(key); due+s.Delay <= time; due = s.dueOf(key) {

@@ -38,9 +38,9 @@ type Schedule struct {
 	// Closed, if not nil, is the time up to which rows have been due. It never goes back, although Delay may have
 	// grown.
 	Closed *int64
-	// Timers are also due by the stage's time; see stageTime.
+	// Timers are also due by the wall clock, when the inputs are caught up.
 	Timers bool
-	// Idle, if positive, makes a row due that much later by the stage's time. The clock then moves to that row.
+	// Idle, if positive, moves the clock to that much before the time at which the inputs are caught up.
 	Idle int64
 	// Silent means that firing only deletes rows, and sends no result.
 	Silent bool
@@ -51,7 +51,6 @@ type Schedule struct {
 	// Letter completes the dead letter of a row whose Fire has failed. r has the record's key and the row's value. It may be nil.
 	Letter func(r *consumer.Record)
 
-	pacers  inputs // the stage's time waits for them
 	key     []byte
 	items   int   // of Task.Items
 	reached int64 // StageTask.outermost when FireBefore was last called
@@ -71,11 +70,17 @@ func (s *Schedule) DueUpTo() int64 {
 	return *s.Closed
 }
 
-// fireReached fires the rows that are due by the operator's own time. It returns false if it has stopped early.
-func (s *Schedule) fireReached(stop func() bool) bool {
-	st := s.Clock.stageTask
-	for s.Clock.refresh(); ; {
-		first, time, ok := s.Table.index.first(s.Section, s.DueUpTo())
+// FireDue fires the rows that are due. It returns false if it has stopped early, for a commit or a failure.
+func (s *Schedule) FireDue() bool { return s.fireDue(s.Clock.stageTask.task.yield) }
+
+func (s *Schedule) fireDue(stop func() bool) bool {
+	c, st := s.Clock, s.Clock.stageTask
+	for c.refresh(); ; {
+		upTo := s.DueUpTo()
+		if delay, ok := s.wallDelay(); ok {
+			upTo = max(upTo, c.inputs.caughtUp()-delay)
+		}
+		first, time, ok := s.Table.index.first(s.Section, upTo)
 		if !ok {
 			return true
 		}
@@ -83,21 +88,16 @@ func (s *Schedule) fireReached(stop func() bool) bool {
 			st.hold = min(st.hold, time)
 			return false
 		}
-		s.fireFirst(first, time)
+		if s.Idle > 0 && time > c.Now-s.Delay {
+			c.Now = max(c.Now, c.inputs.caughtUp()-s.Idle)
+			s.DueUpTo()
+		}
+		if s.key == nil {
+			s.key = []byte{} // an empty key is not null
+		}
+		s.key = appendRowKey(s.key[:0], s.Table.store, first)
+		s.FireRow(s.key, time)
 	}
-}
-
-// fireFirst fires the row that a key of the index stands for.
-func (s *Schedule) fireFirst(indexKey string, time int64) {
-	if s.Idle > 0 {
-		s.Clock.Now = max(s.Clock.Now, time+s.Delay)
-		s.DueUpTo()
-	}
-	if s.key == nil {
-		s.key = []byte{} // an empty key is not null
-	}
-	s.key = appendRowKey(s.key[:0], s.Table.store, indexKey)
-	s.FireRow(s.key, time)
 }
 
 // FireRow fires one row now.

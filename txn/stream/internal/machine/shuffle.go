@@ -13,7 +13,6 @@ type Shuffle struct {
 	feed       *Feed
 	partitions int32
 	inputs     inputs
-	pacers     inputs // those, and the inputs for which the timers before it wait
 	reader     *Input // the task's partition of the topic; nil if the topic has fewer partitions than there are tasks
 
 	highest  int64 // time of the records that were written
@@ -50,9 +49,6 @@ func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
 // nextTurn returns the turn of a record with an event time.
 func (s *Shuffle) nextTurn(at int64) turn {
 	st := s.stageTask
-	if row := st.current.schedule; row != nil {
-		at = max(at, row.firedAt())
-	}
 	t := turn{task: st.task.Number, time: max(s.turn, at), sent: st.task.now}
 	if at <= t.sent+warnAhead { // or a stray clock would put all later records of the task last
 		s.turn = t.time
@@ -84,7 +80,7 @@ func (s *Shuffle) deaf() bool {
 
 // nextMark returns when the next mark is due, unless something changes.
 func (s *Shuffle) nextMark(now int64) int64 {
-	if !s.unmarked && !s.deaf() && min(s.pacers.caughtUp(), now) < s.wanted() {
+	if !s.unmarked && !s.deaf() && min(s.inputs.caughtUp(), now) < s.wanted() {
 		return never
 	}
 	if s.markedAt > now { // the clock was set back
@@ -103,7 +99,7 @@ func (s *Shuffle) freshen(now int64) {
 	if at == never || s.reader == nil || !s.stageTask.task.sorts(s.feed) {
 		return
 	}
-	for _, in := range s.pacers {
+	for _, in := range s.inputs {
 		if in.marks == nil {
 			inputs{in}.want(at - freshLead)
 		}
@@ -116,7 +112,7 @@ func (s *Shuffle) mark(now int64) {
 		return
 	}
 	m := mark{task: s.stageTask.task.Number, time: min(s.highest, s.inputs.limit()),
-		caughtUp: min(s.pacers.caughtUp(), now), turn: s.turn}
+		caughtUp: min(s.inputs.caughtUp(), now), turn: s.turn}
 	if s.unmarked && s.wrote > 0 { // its readers would ask for this, a mark later
 		m.wanted = s.wrote + linger
 	}

@@ -19,8 +19,6 @@ type StageTask struct {
 	// hold is an event time that no clock may pass, because an operator has yet to send results from then on.
 	hold int64
 
-	upcoming upcoming
-
 	together, alone merge // of all inputs of an ordered stage; of one input
 
 	blockedOn   *Input // the input that the oldest record waits for
@@ -172,6 +170,16 @@ func (st *StageTask) work(now int64) (more bool) {
 		}
 	}
 	return true
+}
+
+func (st *StageTask) fireDue() bool {
+	st.hold = never
+	for _, s := range st.schedules {
+		if st.Failed() || !s.FireDue() {
+			return false
+		}
+	}
+	return !st.Failed()
 }
 
 // decode decodes the first record of an input.

@@ -41,7 +41,7 @@ func (st *StageTask) take(now int64) bool {
 			return true
 		}
 	}
-	if oldest != nil && !st.yieldsToRows(oldest, now) {
+	if oldest != nil {
 		st.process(oldest, st.takeRecord)
 	}
 	return oldest != nil

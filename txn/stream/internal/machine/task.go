@@ -127,9 +127,6 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 		st.findFirstLoad()
 	}
 	t.connectShuffles()
-	for _, st := range t.StageTasks {
-		st.findPacers()
-	}
 	return t, nil
 }
 
@@ -167,8 +164,6 @@ func (t *Task) connectShuffles() {
 		st.ordered = st.ordered || len(s.inputs) > 1
 		st.shuffles, t.shuffles = append(st.shuffles, s), append(t.shuffles, s)
 	}
-	reach := func(s *Shuffle) int { return len(plan.downstream(plan.writerOf(s.feed))) }
-	slices.SortStableFunc(t.shuffles, func(a, b *Shuffle) int { return cmp.Compare(reach(b), reach(a)) })
 }
 
 // Start returns where the consumer begins to read.

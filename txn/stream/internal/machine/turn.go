@@ -15,7 +15,6 @@ const turnHeader = "__stream.turn"
 type turn struct {
 	task int32
 	// time is the highest event time that the task had written by then. So a late record stays behind its predecessors.
-	// The result of a row counts with the time at which that has fired.
 	time  int64
 	floor int64 // the task had written all records below this event time, as in a mark
 	sent  int64 // the task's clock
