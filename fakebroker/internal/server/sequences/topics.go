@@ -25,7 +25,8 @@ func (k *Book) KeepTopic(id wire.UUID, name string) {
 func (k *Book) OldTopic(id wire.UUID) (name string, ok bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if name, ok = k.topics.recent[id]; !ok {
+	name, ok = k.topics.recent[id]
+	if !ok {
 		name, ok = k.topics.older[id]
 	}
 	return name, ok
