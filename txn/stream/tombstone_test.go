@@ -231,6 +231,28 @@ func TestADeleteOfAnOldRowWaitsForTheRecordsBeforeIt(t *testing.T) {
 	}
 }
 
+// The tombstone has the time of its event as its timestamp. The records of the stream are written after theirs.
+func TestADeleteOfAnOldRowWaitsForEarlierEventsThatLag(t *testing.T) {
+	for _, lag := range []time.Duration{30 * time.Second, 50 * time.Minute} {
+		inCluster(t, 1, func(t *testing.T, c *cluster) {
+			app, in := datedInput(false)
+			rows := stream.From[string, dated](app, "rows").Table("rows")
+			stream.Join(in, rows, func(e dated, row *dated) (dated, bool) { return e, row != nil }).To("out")
+			c.send("rows", "k", dated{time.Now().Add(-24 * time.Hour)})
+			time.Sleep(time.Hour)
+			for i := range 60 {
+				if i == 40 {
+					c.sendAt("rows", "k", nil, time.Now().Add(-lag-time.Millisecond))
+				}
+				c.send("in", "k", dated{time.Now().Add(-lag)})
+				time.Sleep(time.Second)
+			}
+			c.runFor(app, 10*time.Second)
+			require.Len(t, c.read("out"), 40, "a lag of %v", lag)
+		})
+	}
+}
+
 func TestATombstoneThatIsOvertakenIsAWarning(t *testing.T) {
 	for repartition, order := range map[bool][]string{false: {"in", "rows"}, true: {"rows", "in"}} {
 		inCluster(t, 1, func(t *testing.T, c *cluster) {

@@ -27,6 +27,9 @@ const (
 // oldAfter is how long before its timestamp an event must be to count as old.
 const oldAfter = 60_000
 
+// maxLag is how long after an event a live pipeline may write its record.
+const maxLag = 3_600_000
+
 // nullEffects says what the tombstones of a feed can do.
 type nullEffects struct {
 	dated  bool     // the feed has EventTime
@@ -86,7 +89,7 @@ func (st *StageTask) placeTombstone(in *Input) {
 	t.idle = st.nullsAreIdle(in.feed)
 	t.old = t.followsOldEvent(timestamp) || (t.idle && t.timestamp == 0)
 	in.headTime = timestamp
-	if t.old && (t.idle || !st.mayHaveWrittenBefore(timestamp)) {
+	if t.old && (t.idle || !st.mayHaveEarlier(timestamp, t.time)) {
 		in.headTime = t.time
 	}
 }
@@ -96,12 +99,24 @@ func (st *StageTask) nullsAreIdle(f *Feed) bool {
 	return !f.nulls.others && !slices.ContainsFunc(f.nulls.tables, func(s *Store) bool { return st.Table(s).count > 0 })
 }
 
-// mayHaveWrittenBefore reports whether the head of some input has an earlier timestamp. A repartition topic does not say
-// when its records entered the application.
-func (st *StageTask) mayHaveWrittenBefore(timestamp int64) bool {
+// mayHaveEarlier reports whether the head of some input was written before a tombstone's timestamp, or has happened
+// shortly before it: nearer to that than to the old events. A repartition topic does not say when its records entered
+// the application.
+func (st *StageTask) mayHaveEarlier(timestamp, old int64) bool {
+	recent := timestamp - min(maxLag, (timestamp-old)/2)
 	return slices.ContainsFunc(st.inputs, func(in *Input) bool {
-		earlier := in.feed.Writer != nil || (in.hasHead() && in.head().Timestamp.UnixMilli() < timestamp)
-		return earlier && !st.load.holds(in)
+		switch {
+		case st.load.holds(in):
+			return false
+		case in.feed.Writer != nil:
+			return true
+		case !in.hasHead():
+			return false
+		}
+		if !in.decoded {
+			st.decode(in)
+		}
+		return in.head().Timestamp.UnixMilli() < timestamp || (recent < in.headTime && in.headTime < timestamp)
 	})
 }
 
