@@ -200,6 +200,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 	}
 	committed := func(img *image.Image, delta *image.Delta) {
 		journalMetadata(&b.k.journal, img, delta)
+		keepDeletedTopicNames(b.k, delta)
 		if watch.Metadata != nil {
 			watch.Metadata(img)
 		}

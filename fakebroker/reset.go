@@ -105,6 +105,18 @@ func keepTopicNames(k *Cluster) {
 	}
 }
 
+// keepDeletedTopicNames does the same for topics that are deleted before a reset, as in a test's teardown.
+func keepDeletedTopicNames(k *Cluster, delta *image.Delta) {
+	if !k.sequences.On() {
+		return
+	}
+	for _, t := range delta.Topics() {
+		if t.New == nil {
+			k.sequences.KeepTopic(t.Old.ID, t.Old.Name)
+		}
+	}
+}
+
 // restartJournal forgets the metadata and the events. It returns floors above all numbers that clients have seen.
 func restartJournal(j *journal, old controller.Floors) controller.Floors {
 	j.mu.Lock()

@@ -5,12 +5,12 @@ import "github.com/ottla-kafka/ottla/wire"
 // maxOldTopics bounds each of the two maps of oldTopics.
 const maxOldTopics = 1 << 14
 
-// oldTopics has the names of the topics from before resets. A producer sends their ids until it has new metadata.
+// oldTopics has the names of deleted topics. A producer sends their ids until it has new metadata.
 type oldTopics struct {
 	recent, older map[wire.UUID]string // when recent is full it replaces older
 }
 
-// KeepTopic notes a topic that a reset is about to delete.
+// KeepTopic notes a topic that is deleted, by a client or by a reset.
 func (k *Book) KeepTopic(id wire.UUID, name string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -21,7 +21,7 @@ func (k *Book) KeepTopic(id wire.UUID, name string) {
 	t.recent[id] = name
 }
 
-// OldTopic returns the name that a topic id had before a reset.
+// OldTopic returns the name of a deleted topic.
 func (k *Book) OldTopic(id wire.UUID) (name string, ok bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -154,10 +155,17 @@ func TestNoBatchOvertakesARetryFromBeforeAReset(t *testing.T) {
 }
 
 func TestNoBatchOvertakesOneWithAnOldTopicID(t *testing.T) {
-	for _, resets := range []int{1, 3} {
+	for _, c := range []struct {
+		deleted bool
+		resets  int
+	}{{false, 1}, {false, 3}, {true, 1}} {
 		inLab(t, 3, func(l *lab) {
 			s := &sender{lab: l, id: l.numbers().producer, topic: l.numbers().topic}
-			for range resets {
+			if c.deleted {
+				_, err := admin.New(l.cl).DeleteTopics(l.Context(), "orders")
+				require.NoError(l, err)
+			}
+			for range c.resets {
 				l.post("/reset", "")
 			}
 			s.expect(errcode.UnknownTopicId, 0)
