@@ -46,6 +46,7 @@ func TestSeedsWaitAndHideNoFailure(t *testing.T) {
 	printed := regexp.MustCompile(`ottla test (--seed \d+) \S+ (.*)`)
 	for _, c := range []struct{ test, wait, says string }{
 		{"Deadlock", "1ms", `(?s)deadlock: all goroutines.*\[sync.Mutex.Lock.*unlocked.deadlock.*raise --mutex-wait`},
+		{"Deadlock", "0", `(?s)deadlock: all goroutines.*set --mutex-wait`},
 		{"DeadlockBesideARealTicker", "1ms", "deadlock: all goroutines"},
 		{"DeadlockAfterUnlock", "1s", `(?s)deadlock: .*unlocked.deadlock`},
 		{"AfterUnlock", "1m", "wrong total"},
@@ -66,8 +67,10 @@ func TestSeedsWaitAndHideNoFailure(t *testing.T) {
 }
 
 func TestSeedsWaitNoLongerThanTheTimeoutBesideATicker(t *testing.T) {
-	out := testUnlocked(t, cli.ExitFailed, "--seed 1 -v --mutex-wait 0 --timeout 1s -run BadDeadlockBesideATicker")
-	require.Regexp(t, `(?s)test timed out.*unlocked.deadlock`, out)
+	for _, args := range []string{"--timeout 1s -run BesideATicker", "--timeout 10s -run BesideAHeartbeat"} {
+		out := testUnlocked(t, cli.ExitFailed, "--seed 1 -v --mutex-wait 0 "+args)
+		require.Regexp(t, `(?s)test timed out.*unlocked.deadlock`, out)
+	}
 }
 
 func TestExcerptOfADeadlockShowsTheWaitForAMutex(t *testing.T) {

@@ -94,9 +94,13 @@ func (s *Report) Add(r seeds.Run) bool {
 	return s.cmd.KeepGoing
 }
 
-// explainWait says that a failed run has stopped waiting for an unlock from outside.
+// explainWait says that a failed run may have missed an unlock from outside.
 func explainWait(io cli.Streams, t seeds.Test, r seeds.Result) {
-	if r.WaitedInVain {
+	switch {
+	case t.MutexWait == 0 && bytes.Contains(r.Output, deadlock) && mutexWait().Match(r.Output):
+		fmt.Fprintln(io.Out, "This run did not wait for a mutex to be unlocked from outside the bubble. "+
+			"If your test needs that, set --mutex-wait to 5s or more.")
+	case r.WaitedInVain:
 		fmt.Fprintf(io.Out, "The bubble waited %v for a mutex that it holds itself, and then let virtual time pass. "+
 			"If a goroutine outside is to unlock that mutex, raise --mutex-wait.\n", t.MutexWait)
 	}
@@ -186,12 +190,14 @@ const (
 
 var goroutine = lazy.Regexp(`(?m)^goroutine \d+ .*:$`)
 
+var deadlock = []byte("panic: deadlock")
+
 var mutexWait = lazy.Regexp(`\[sync\.(RW)?Mutex\.`)
 
 // secondStack chooses the stack to show after the first. After a deadlock, that is one that waits for a mutex.
 func secondStack(output []byte, headers [][]int) []byte {
 	chosen := 1
-	if bytes.Contains(output, []byte("panic: deadlock")) {
+	if bytes.Contains(output, deadlock) {
 		waits := func(header []int) bool { return mutexWait().Match(output[header[0]:header[1]]) }
 		chosen += max(0, slices.IndexFunc(headers[1:], waits))
 	}

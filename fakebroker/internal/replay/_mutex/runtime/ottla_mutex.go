@@ -29,7 +29,7 @@ type replayEntry struct {
 	_      sys.NotInHeap
 	bubble uint64
 	sema   uintptr
-	passed bool // of a waiter: its bubble has gone on without it
+	passes uint32 // of a waiter: how often its bubble has gone on without it
 	next   *replayEntry
 }
 
@@ -43,7 +43,7 @@ func (l *replayList) add(bubble uint64, sema *uint32) {
 	}
 	l.free = e.next
 	e.bubble, e.sema = bubble, uintptr(unsafe.Pointer(sema))
-	e.passed = false
+	e.passes = 0
 	e.next, l.first = l.first, e
 	unlock(&l.lock)
 }
@@ -182,9 +182,24 @@ func replayPassWaiters(bubble *synctestBubble) {
 	waiters := replayWaitersOf(bubble.id)
 	lock(&waiters.lock)
 	for e := waiters.first; e != nil; e = e.next {
-		e.passed = e.passed || e.bubble == bubble.id
+		if e.bubble == bubble.id {
+			e.passes++
+		}
 	}
 	unlock(&waiters.lock)
+}
+
+// replayMostPasses returns how often a bubble has gone on without the goroutine that has waited longest.
+func replayMostPasses(bubble *synctestBubble) (most uint32) {
+	waiters := replayWaitersOf(bubble.id)
+	lock(&waiters.lock)
+	for e := waiters.first; e != nil; e = e.next {
+		if e.bubble == bubble.id {
+			most = max(most, e.passes)
+		}
+	}
+	unlock(&waiters.lock)
+	return most
 }
 
 // replayWasPassed reports whether a bubble has gone on without a goroutine that still waits for this lock.
@@ -192,7 +207,7 @@ func replayWasPassed(bubble uint64, sema uintptr) (passed bool) {
 	waiters := replayWaitersOf(bubble)
 	lock(&waiters.lock)
 	for e := waiters.first; e != nil; e = e.next {
-		passed = passed || (e.passed && e.is(bubble, sema))
+		passed = passed || (e.passes > 0 && e.is(bubble, sema))
 	}
 	unlock(&waiters.lock)
 	return passed

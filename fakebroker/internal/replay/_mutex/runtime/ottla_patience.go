@@ -15,8 +15,11 @@ var (
 
 const replayTick = 100e6
 
-// replayHorizon is in the year 2255. The clock overflows soon after it, and a ticker then fires for ever.
-const replayHorizon = 9e18
+// A deadlock beside a ticker would run for ever. It stops at these limits, and the test's timeout then shows it.
+const (
+	replayHorizon   = 9e18    // in the year 2255; the clock overflows soon after it
+	replayMaxPasses = 1 << 20 // each may take memory, as for a line of a log
+)
 
 // replayBePatient is called before the first test.
 //
@@ -33,9 +36,8 @@ func replayStandsStill(bubble *synctestBubble) bool {
 	if !waits {
 		return false
 	}
-	// A deadlock beside a ticker gets this far. The test's timeout then shows it.
-	overflows := bubble.waiter == nil && bubble.timers.wakeTime() > replayHorizon
-	if outside || overflows || replayPatience.Load() > 0 {
+	endless := bubble.timers.wakeTime() > replayHorizon || replayMostPasses(bubble) >= replayMaxPasses
+	if outside || (endless && bubble.waiter == nil) || replayPatience.Load() > 0 {
 		return true
 	}
 	replayPassWaiters(bubble)

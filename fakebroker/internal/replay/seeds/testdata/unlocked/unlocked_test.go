@@ -146,6 +146,18 @@ func TestBadDeadlockBesideATicker(t *testing.T) {
 	})
 }
 
+func TestBadDeadlockBesideAHeartbeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		go func() {
+			for range 2_000_000 {
+				time.Sleep(time.Second)
+			}
+			panic("the heartbeat has no end")
+		}()
+		deadlock(t)
+	})
+}
+
 func TestBadDeadlockAfterUnlock(t *testing.T) { waitOutside(t, nothing, deadlock) }
 
 func TestBadAfterUnlock(t *testing.T) {
