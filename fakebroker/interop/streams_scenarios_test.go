@@ -271,7 +271,8 @@ func (s scene) joinYesterday(join func(in, rows textStream) textStream) {
 
 func (s scene) loadWithTombstone() {
 	s.joinYesterday(func(in, rows textStream) textStream {
-		return stream.Join(in, rows.Table("rows"), func(_ string, row *string) (string, bool) { return "found", row != nil })
+		return stream.Join(in, rows.Table("rows").LoadFirst(),
+			func(_ string, row *string) (string, bool) { return "found", row != nil })
 	})
 }
 

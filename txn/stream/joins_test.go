@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/streamtest"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/stream"
 )
 
@@ -354,4 +355,38 @@ func TestATableThatCannotLoadFirstIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "nothing would wait for Table early")
 	require.ErrorContains(t, err, `Join with same cannot wait for its table, because its topic "orders" also fills`)
 	require.ErrorContains(t, err, "Table later cannot load first")
+}
+
+func TestARepartitionedTableKeepsItsTurnsBesideLoadFirst(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		app := stream.New("app")
+		inner := func(v string, row *string) (string, bool) { return v, row != nil }
+		prices := stream.From[string, string](app, "rows")
+		stream.Window(prices, "w", stream.Windows{Size: time.Hour}, one)
+		customers := stream.From[string, string](app, "dead").Table("customers").LoadFirst()
+		known := stream.Join(stream.From[string, string](app, "in"), customers, inner)
+		stream.Join(known, prices.Repartition("r").Table("prices"), inner).To("out")
+		c.send("dead", "k", "customer")
+		for i := range 20 {
+			if i == 15 {
+				c.send("rows", "k", "price")
+				time.Sleep(time.Second)
+			}
+			c.send("in", "k", "order")
+			time.Sleep(time.Second)
+		}
+		// An open transaction makes the load take a while.
+		session, err := txn.New(t.Context(), c.cl, "open")
+		require.NoError(t, err)
+		defer session.Close()
+		tx, err := session.Begin(t.Context())
+		require.NoError(t, err)
+		_, err = tx.Send(t.Context(), keyed("dead", "open", "customer"))
+		require.NoError(t, err)
+		c.run(app)
+		time.Sleep(5 * time.Second)
+		require.NoError(t, tx.Abort(t.Context()))
+		time.Sleep(10 * time.Second)
+		require.Len(t, c.read("out"), 5)
+	})
 }

@@ -54,9 +54,8 @@ func Codec[T any](e producer.Encoder[T], d consumer.Decoder[T], topics ...string
 }
 
 // EventTime takes the time of records from their values, for the topics that From reads as T. By default it is the
-// record's timestamp. A tombstone has no value, so its Time is its timestamp. If the events of its partition are
-// more than a minute older than their timestamps, it does not move the time of windows and joins past them. It still
-// waits for the records of other inputs that were written before it.
+// record's timestamp. A tombstone that all operators skip is dropped. Any other keeps its timestamp, so give it the
+// time of its event as its timestamp.
 //
 // A time before 1970 fails the record. So does one that is more than an hour ahead of the clock, unless a longer
 // MaxAhead allows it: it would close all windows, and brokers refuse it.

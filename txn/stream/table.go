@@ -85,7 +85,6 @@ func (w *tableWriter[K, V]) update(k K, s stamp, f func(V) V) {
 // Table keeps the newest value of each key: that of the last record, whatever its time. A null value deletes the row.
 func (s *Stream[K, V]) Table(name string) *Table[K, V] {
 	t := newTable[K, V](s.app, after("Table "+name, s.node), name)
-	t.node.Nulls = machine.DeletesRows
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		w := t.writer(st)
 		return func(e event[K, V]) {

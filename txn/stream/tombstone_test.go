@@ -99,6 +99,12 @@ const tombstoneWarning = "a tombstone has moved time"
 // datedJoins are applications that send "row" for each record of "in" that finds its row or partner.
 var datedJoins = map[string]func() *stream.App{
 	"Join": func() *stream.App { return datedJoin(false) },
+	"LoadFirst": func() *stream.App {
+		app, in := datedInput(false)
+		stream.Join(in, stream.From[string, dated](app, "rows").Table("rows").LoadFirst(),
+			func(_ dated, row *dated) (string, bool) { return "row", row != nil }).To("out")
+		return app
+	},
 	"JoinWithin": func() *stream.App {
 		app, in := datedInput(false)
 		stream.JoinWithin(in, stream.From[string, dated](app, "rows"), "pairs", stream.Windows{Size: time.Second},
@@ -146,7 +152,7 @@ func (l load) events(deleting string, before int, topics ...string) {
 	}
 }
 
-func TestOneTombstoneAmongYesterdaysEventsSpoilsNoJoin(t *testing.T) {
+func TestOneTombstoneAmongYesterdaysEventsSpoilsNoJoinOrWarns(t *testing.T) {
 	for name, build := range datedJoins {
 		for _, deleting := range []string{"rows", "in"} {
 			for _, before := range []int{0, 1, 25} {
@@ -158,8 +164,12 @@ func TestOneTombstoneAmongYesterdaysEventsSpoilsNoJoin(t *testing.T) {
 								l.events(deleting, before, topics...)
 							}
 							c.run(build())
+							if name == "Join" && deleting == "rows" { // it may be a live delete
+								time.Sleep(10 * time.Second)
+								require.NotEmpty(t, c.log.Lines(tombstoneWarning))
+								return
+							}
 							c.requireJoined(50)
-							require.Empty(t, c.log.Lines(tombstoneWarning))
 						})
 					})
 				}
@@ -175,33 +185,6 @@ func TestJoinWithinTakesItsSidesLoadedInAnyOrder(t *testing.T) {
 		l.events("rows", 3, "rows")
 		c.run(datedJoins["JoinWithin"]())
 		c.requireJoined(50)
-	})
-}
-
-func TestATombstoneAfterARestartCountsAsBefore(t *testing.T) {
-	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		l := load{c, time.Now()}
-		l.event("rows", -1)
-		c.runFor(datedJoin(false), 5*time.Second)
-		l.events("rows", 0, "rows", "in")
-		c.run(datedJoin(false))
-		c.requireJoined(50)
-	})
-}
-
-func TestATombstoneMakesNoOldEventLate(t *testing.T) {
-	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		app, in := datedInput(false)
-		all := stream.Map(in, func(_ stream.Record[string, dated], emit func(string)) error {
-			emit("v")
-			return nil
-		})
-		stream.Window(all, "w", stream.Windows{Size: time.Second}, one).To("out")
-		c.run(app)
-		load{c, time.Now()}.events("in", 3, "in")
-		time.Sleep(10 * time.Second)
-		require.Empty(t, c.read("dead"))
-		require.Len(t, c.read("out"), 49)
 	})
 }
 
@@ -253,25 +236,22 @@ func TestADeleteOfAnOldRowWaitsForEarlierEventsThatLag(t *testing.T) {
 	}
 }
 
-func TestATombstoneThatIsOvertakenIsAWarning(t *testing.T) {
-	for repartition, order := range map[bool][]string{false: {"in", "rows"}, true: {"rows", "in"}} {
-		inCluster(t, 1, func(t *testing.T, c *cluster) {
-			l := load{c, time.Now()}
-			for _, topic := range order {
-				l.events("rows", 3, topic)
-			}
-			c.runFor(datedJoin(repartition), 10*time.Second)
-			require.Len(t, c.log.Lines(tombstoneWarning), 1)
-		})
-	}
-}
-
-func TestTheTimestampOfAnOldTombstoneInARepartitionTopicIsAWarning(t *testing.T) {
+func TestWindowsOfDeletesOfOldRowsClose(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		app, in := datedInput(true)
-		purgeAfterAnHour(in)
-		load{c, time.Now()}.events("in", 3, "in")
+		app, in := datedInput(false)
+		deletes := stream.Map(in, func(r stream.Record[string, dated], emit func(string)) error {
+			if r.Null {
+				emit("deleted")
+			}
+			return nil
+		})
+		stream.Window(deletes, "w", stream.Windows{Size: time.Minute}, one).To("out")
+		c.send("in", "k", dated{time.Now().Add(-24 * time.Hour)})
+		for range 10 {
+			c.send("in", "k", nil)
+			time.Sleep(time.Minute)
+		}
 		c.runFor(app, 10*time.Second)
-		require.Len(t, c.log.Lines(tombstoneWarning), 1)
+		require.Len(t, c.read("out"), 9)
 	})
 }

@@ -29,7 +29,6 @@ type scenario struct {
 	version    version
 	options    []stream.Option
 	eventTime  bool
-	datedNulls bool // with eventTime, the timestamp of a tombstone is its time
 	heldBudget int
 	spell      map[string]string                              // by topic: the format of its keys
 	place      map[string]func(key []byte, among int32) int32 // by topic: its partitioner
@@ -173,7 +172,7 @@ func (s *scenario) record(in *input, partitions int32) producer.Record {
 	if !in.null {
 		r.Value = fmt.Appendf(nil, `{"N":%d,"At":%d,"Pad":%q}`, in.n, in.time, in.pad)
 	}
-	if !s.eventTime || (in.null && s.datedNulls) {
+	if !s.eventTime || in.null {
 		r.Timestamp = time.UnixMilli(in.time)
 	}
 	return r.To(s.partitionOf(in, partitions))

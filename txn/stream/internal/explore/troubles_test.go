@@ -51,10 +51,9 @@ var troubles = []trouble{
 			in.null = s.IntN(8) == 0 && !in.dead && s.hooks[in.n] == nil
 		}
 	}},
-	// Where operators go by a tombstone's timestamp, that is the event's time, as the manual asks.
+	// These tombstones have the event's time as their timestamp, as the manual asks where an operator uses them.
 	{name: "yesterday's events with tombstones", alone: true, prepare: func(s *scenario) {
 		s.eventTime = true
-		s.datedNulls = s.shuffled() || s.has("Versioned", "JoinForeign", "Regroup", "Process", "Delay") || s.IntN(4) == 0
 		s.options = append(s.options, stream.EventTime(func(v value) time.Time { return time.UnixMilli(v.At) }))
 		var list []*input
 		for _, in := range s.inputs {

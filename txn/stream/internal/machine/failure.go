@@ -244,5 +244,5 @@ type Counts struct {
 	Late, NoKey, Failed, DeadLetters int64
 	LastLate, LastFailure            error
 	Ahead                            error // about the first record whose time was well ahead of the clock
-	Tombstone                        error // about the last value that a tombstone has made late
+	Tombstone                        error // about the last one that was well ahead of the next value
 }

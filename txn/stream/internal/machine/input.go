@@ -34,8 +34,7 @@ type Input struct {
 	headErr  error // why it cannot be decoded
 	// headTimes has the time that each reader has found in that record.
 	headTimes []int64
-
-	tombstones tombstones
+	tombstone int64 // the time of those since the last value; see noteTombstone
 
 	next      consumer.Position // of the first record that is not processed; the offset is -1 if unknown
 	committed int64             // -1 if the group has no offset

@@ -20,7 +20,6 @@ import (
 //	=rows/STORE,ID,COUNT                         the changelog, and the rows that it has
 //	=read/TOPIC/PARTITION,ID,OFFSET[,1]          an input; with 1, records above the offset are processed
 //	=gone/STORE/KIND,ID,COUNT,ROUND,NUMBERS...   a store that this version of the program does not have
-//	=time/TOPIC/PARTITION,OFFSET,TIME,TIMESTAMP  the newest event of an input with EventTime
 //
 // The first release ignores notes, and drops them. Notes that do not fit are left out. So any note may be missing.
 const (
@@ -29,7 +28,6 @@ const (
 	rowsNote = "rows/"
 	readNote = "read/"
 	goneNote = "gone/"
-	timeNote = "time/"
 )
 
 // goneRound is the index of ROUND.
@@ -79,11 +77,6 @@ func (t *Task) appendNotes(b []byte) []byte {
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.gone)) {
 		note(name, t.gone[name]...)
-	}
-	for _, in := range t.Inputs {
-		if newest := in.tombstones; newest.timestamp != 0 {
-			note(timeNoteOf(in.TopicPartition), in.next.Offset, newest.time, newest.timestamp)
-		}
 	}
 	return b
 }

@@ -100,7 +100,8 @@ type Feed struct {
 	sorted  bool    // it leads to state that depends on the order of its records
 	table   bool    // it leads to rows that other records look up
 	loop    bool    // its records may come from this stage, so waiting for them could last for ever
-	nulls   nullEffects
+
+	dropsNulls bool // see findUnusedNulls
 }
 
 // NewPlan checks a graph and cuts it into stages. The error lists all mistakes.
@@ -123,7 +124,7 @@ func NewPlan(app, deadLetter string, nodes []*Node) (*Plan, error) {
 	p.findFeeds()
 	p.findStages()
 	p.findOrder()
-	p.findNullEffects()
+	p.findUnusedNulls()
 	return p, p.check()
 }
 

@@ -15,7 +15,6 @@ type postponement struct {
 	table client.TopicPartition
 	key   []byte
 	time  int64
-	seen  int64 // how far the item has moved the clock
 }
 
 var errPostponed = errors.New("its timers do not fit into one transaction")
@@ -35,7 +34,7 @@ func (s *Schedule) FireBefore(key []byte, time int64) {
 		s.fireUpTo(key, time, func() bool { return false })
 	default:
 		clean := st.task.effects() == st.effectsBefore
-		st.firing = postponement{s.Table.TopicPartition, key, time, min(time, s.Clock.Seen)}
+		st.firing = postponement{s.Table.TopicPartition, key, time}
 		fired := s.fireUpTo(key, time, st.task.env.Overdue)
 		switch {
 		case fired || st.Failed():
@@ -104,7 +103,7 @@ func (st *StageTask) firePostponed() bool {
 	}
 	i := slices.IndexFunc(st.schedules, func(s *Schedule) bool { return s.Table.TopicPartition == p.table })
 	st.hold = p.time
-	st.schedules[i].Clock.Observe(p.seen)
+	st.schedules[i].Clock.Observe(p.time)
 	if !st.schedules[i].fireUpTo(p.key, p.time, st.task.yield) {
 		return false
 	}

@@ -15,7 +15,7 @@ type Clock struct {
 // Observe moves the clock for a record. It returns the time that the record counts as.
 func (c *Clock) Observe(time int64) int64 {
 	time = c.stageTask.believed(time, c.inputs)
-	c.Seen = max(c.Seen, c.stageTask.counted(time))
+	c.Seen = max(c.Seen, time)
 	c.refresh()
 	return time
 }

@@ -192,7 +192,7 @@ func (st *StageTask) decode(in *Input) {
 		}()
 	}
 	in.decode()
-	if st.isFuture(in.headTime) { // it must not hold up the records after it
+	if st.isFuture(in.headTime) || in.dropsHead() { // it must not hold up the records after it
 		in.headTime = 0
 	}
 }
@@ -217,13 +217,13 @@ func (st *StageTask) takeRecord(in *Input) {
 	st.Fail(in.headErr)
 	st.highest = max(st.highest, st.believed(in.headTime, st.inputs))
 	for _, reader := range in.readers {
-		if !st.Failed() {
+		if !st.Failed() && !in.dropsHead() {
 			reader.Deliver()
 		}
 	}
 	if !st.Failed() {
 		st.noteAhead(in)
-		st.noteTombstones(in)
+		st.noteTombstone(in)
 	}
 	if !st.task.succeeds && !st.Failed() {
 		st.task.succeeds = true

@@ -29,7 +29,6 @@ func (st *StageTask) take(now int64) bool {
 		if !in.decoded {
 			st.decode(in)
 		}
-		st.placeTombstone(in)
 		if oldest == nil || in.goesBefore(oldest) {
 			oldest = in
 		}
@@ -92,6 +91,7 @@ func (st *StageTask) afterOthers(oldest *Input, now int64) *Input {
 	for _, in := range st.together.others {
 		switch {
 		case in == oldest || in.feed.loop:
+		case in.heldHead() != nil && !in.lanes.flushed: // it was sorted alone, and goes after oldest
 		case in.caughtUp() > came:
 		case in.marks != nil && in.marks.limit > oldest.headTurn():
 		case !in.hasHead():

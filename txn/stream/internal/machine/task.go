@@ -106,7 +106,6 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 				if err != nil {
 					return nil, fmt.Errorf("the offset of %s: %w", tp, err)
 				}
-				t.restoreTombstones(in)
 				st.inputs = append(st.inputs, in)
 			}
 		}
