@@ -474,6 +474,7 @@ func TestAJoinOfFewKeysNoticesOneThatMissesItsRow(t *testing.T) {
 				c.sendAt("in", ours, "event", time.Now())
 			}
 		}
-		require.ErrorContains(t, c.run(app).failure(t), "1 of 11 common keys")
+		c.runFor(app, 10*time.Second)
+		require.Len(t, c.log.Lines("in the wrong partition"), 1)
 	})
 }

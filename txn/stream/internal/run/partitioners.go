@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -89,16 +90,18 @@ func (i *instance) checkPartitioners(ctx context.Context) (sure bool, err error)
 			compared = append(compared, raw)
 		}
 		var v comparison
+		var split string
 		for _, samples := range compared {
 			v = comparePartitioners(set, samples, raw, partitions)
 			if v.err != nil {
 				return true, v.err
 			}
+			split = cmp.Or(split, v.split)
 		}
 		sure = sure && v.sure
-		if v.stray != "" {
+		if stray := cmp.Or(v.stray, split); stray != "" {
 			i.log.Warn("kafka streams: a few keys of a joined topic are in the wrong partition, and miss their rows",
-				"topic", v.stray)
+				"topic", stray)
 		}
 	}
 	return sure, nil
@@ -142,6 +145,7 @@ type comparison struct {
 	err   error
 	sure  bool
 	stray string // a topic with a few misplaced keys
+	split string // a topic with a few keys that another topic has in other partitions
 }
 
 // comparePartitioners looks for one topic that follows murmur2 beside one that does not, and for keys in two
@@ -152,13 +156,12 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 		"bytes"
 	// keys that agree by a chance of 1 in a million
 	enough := int(math.Ceil(math.Log(1e6) / math.Log(float64(partitions))))
-	respelled := func(topic string) bool { return samples[topic].respells(raw[topic]) }
 	var follows, strays string
 	v.sure = true
 	for _, f := range set {
 		wrong, of := samples[f.Topic].misplaced(murmur2(partitions))
 		switch {
-		case systematic(wrong, of), wrong > 0 && respelled(f.Topic):
+		case systematic(wrong, of), wrong > 0 && samples[f.Topic].respells(raw[f.Topic]):
 			strays = f.Topic
 			continue
 		case f.Writer != nil || of >= enough*(1+wrong):
@@ -181,9 +184,9 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 	for _, f := range set {
 		wrong, of := samples[f.Topic].misplaced(samples[strays].place)
 		if wrong > 0 {
-			v.stray = strays
+			v.split = strays
 		}
-		if systematic(wrong, of) || (wrong > 0 && respelled(f.Topic) != respelled(strays)) {
+		if systematic(wrong, of) {
 			v.err = fmt.Errorf("the topics %q and %q have different partitioners, or spell their keys differently: %d "+
 				"of %d common keys are in different partitions. "+advice, f.Topic, strays, wrong, of, strays)
 		}
