@@ -255,3 +255,15 @@ func TestWindowsOfDeletesOfOldRowsClose(t *testing.T) {
 		require.Len(t, c.read("out"), 9)
 	})
 }
+
+func TestResultsThatOnlyDroppedTombstonesFollowAreAWarning(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.run(datedJoins["JoinWithin"]())
+		c.send("in", "k", dated{time.Now()})
+		for range 10 {
+			time.Sleep(30 * time.Second)
+			c.send("in", "k", nil)
+		}
+		require.Len(t, c.log.Lines("keeps results back"), 1)
+	})
+}

@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"slices"
+
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 )
@@ -45,8 +47,11 @@ type Input struct {
 	target   watermark // the one that next is to reach. Under load, next never reaches the newest
 	readAt   int64     // all records that were written before this time are processed
 	wanted   int64     // the earliest time at which the task needs to be caught up; see Task.Plan
-	lastCame int64     // when the last record was queued
+	lastCame int64     // when the last record for the operators was queued
 	stuck    standstill
+
+	// Ends of the partition: an old one, for as long as records are below it, and the newest.
+	oldEnd, newEnd end
 
 	marks *marks // nil unless the feed has them
 }
@@ -54,10 +59,13 @@ type Input struct {
 // watermark says that all records that were written before a time are below an offset.
 type watermark struct{ offset, at int64 }
 
+// end says that all records below an offset could be read at a time.
+type end struct{ offset, at int64 }
+
 // batch is records that were fetched together.
 type batch struct {
 	records []consumer.Record
-	came    int64
+	came    int64 // they could be read by then
 }
 
 // The limits of an input's queue.
@@ -65,12 +73,36 @@ const maxQueuedRecords, maxQueuedBytes = 10_000, 4 << 20
 
 // Add queues records of the partition.
 func (in *Input) Add(records []consumer.Record, now int64) {
-	in.queue = append(in.queue, batch{records, now})
+	in.received = records[len(records)-1].Offset + 1
+	b := batch{records, in.readableSince(in.received, now)}
+	in.queue = append(in.queue, b)
 	if in.kept.whole {
-		in.kept.batches = append(in.kept.batches, batch{records, now})
+		in.kept.batches = append(in.kept.batches, b)
 	}
 	in.count(records)
-	in.received, in.lastCame = records[len(records)-1].Offset+1, now
+	hasValue := func(r consumer.Record) bool { return r.Value != nil }
+	if !in.feed.dropsNulls || slices.ContainsFunc(records, hasValue) {
+		in.lastCame = now
+	}
+}
+
+// readableSince returns a time by which the records below an offset could be read. They wait until the other inputs
+// are caught up at that time, so a backlog waits once, and not after each fetch.
+func (in *Input) readableSince(offset, now int64) int64 {
+	if offset > in.oldEnd.offset {
+		in.oldEnd = in.newEnd
+	}
+	if offset > in.oldEnd.offset || in.lanes != nil { // the records of a repartition topic say when they were sent
+		return now
+	}
+	return min(in.oldEnd.at, now)
+}
+
+// EndsAt records the partition's last stable offset, which was known by a time.
+func (in *Input) EndsAt(offset, at int64) {
+	if offset != in.newEnd.offset {
+		in.newEnd = end{offset, at}
+	}
 }
 
 func (in *Input) count(records []consumer.Record) {
@@ -149,7 +181,7 @@ func (in *Input) head() *consumer.Record {
 	return in.fetched()
 }
 
-// headCame returns when the head was queued.
+// headCame returns a time by which the head could be read.
 func (in *Input) headCame(now int64) int64 {
 	var came *int64
 	if h := in.heldHead(); h != nil {

@@ -145,7 +145,7 @@ type comparison struct {
 	err   error
 	sure  bool
 	stray string // a topic with a few misplaced keys
-	split string // a topic with a few keys that another topic has in other partitions
+	split string // two topics that have a few keys in different partitions
 }
 
 // comparePartitioners looks for one topic that follows murmur2 beside one that does not, and for keys in two
@@ -184,7 +184,7 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 	for _, f := range set {
 		wrong, of := samples[f.Topic].misplaced(samples[strays].place)
 		if wrong > 0 {
-			v.split = strays
+			v.split = f.Topic + " or " + strays
 		}
 		if systematic(wrong, of) {
 			v.err = fmt.Errorf("the topics %q and %q have different partitioners, or spell their keys differently: %d "+

@@ -78,6 +78,7 @@ func (w *worker) poll(until int64) {
 	for _, p := range w.consumer.Partitions() {
 		if in := w.inputs[p.TopicPartition]; in != nil && p.Halted == nil {
 			in.Received(p.Position)
+			in.EndsAt(p.End, now)
 			in.Confirm(p.HighWatermark, p.HighWatermarkAt.UnixMilli())
 		}
 	}
