@@ -39,7 +39,7 @@ func TestAWrongFieldGets400AndItsName(t *testing.T) {
 			require.Equal(l, c.field, body["field"], c.body)
 			require.Contains(l, body["error"], c.words, c.body)
 		}
-		for _, body := range []string{"null", "[]", "{", "{} {}", "brokers=1"} {
+		for _, body := range []string{"null", "[]", "{", "{} {}", "brokers=1", "\n"} {
 			l.fails(http.StatusBadRequest, "one JSON object", "/brokers/kill", body)
 		}
 		l.fails(http.StatusBadRequest, "no query", "/brokers/kill?brokers=1", "")

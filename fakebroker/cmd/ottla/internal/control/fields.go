@@ -1,7 +1,6 @@
 package control
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -76,7 +75,7 @@ func (f field) bounds() (least, most int64) {
 // decode checks a JSON object, and stores its fields in the structs that targets point to. An empty body has no fields.
 func decode(body []byte, targets ...any) error {
 	var given map[string]json.RawMessage
-	if len(bytes.TrimSpace(body)) > 0 && (json.Unmarshal(body, &given) != nil || given == nil) {
+	if len(body) > 0 && (json.Unmarshal(body, &given) != nil || given == nil) {
 		return refuse(http.StatusBadRequest, "the body must be one JSON object, and it begins with %.60q", body)
 	}
 	var fields []field
