@@ -39,6 +39,9 @@ type classic struct {
 	last           []TopicPartition // of the last assignment, for Assignor.UserData
 	lastGeneration int32
 
+	storedID  string // the member id of the last assignment; the coordinator's log has it
+	wasFenced bool   // since that assignment, by the current coordinator
+
 	leader   *leadership // nil when another member leads
 	assignor string      // chosen by the group
 }
@@ -215,6 +218,7 @@ func (c *classic) interrupted() {
 	if c.phase != stable {
 		c.phase = unjoined
 	}
+	c.wasFenced = false
 	c.nextHeartbeat = time.Time{} // heartbeat to the new coordinator at once
 }
 

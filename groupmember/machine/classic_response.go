@@ -42,7 +42,7 @@ func (c *classic) onJoinResponse(now time.Time, req *Request, resp *message.Join
 		c.retry(now)
 		return
 	default:
-		c.handleCommonError(now, req, code, nil, eff)
+		c.onError(now, req, code, eff)
 		return
 	}
 	c.resetBackoff()
@@ -80,7 +80,7 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 		c.lose(ErrLost, "illegal generation", eff)
 		return
 	default:
-		c.handleCommonError(now, req, code, nil, eff)
+		c.onError(now, req, code, eff)
 		return
 	}
 	target, userData, err := parseAssignment(resp.Assignment)
@@ -90,6 +90,7 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 	}
 	c.resetBackoff()
 	c.heard(req.sent)
+	c.storedID, c.wasFenced = c.generation.MemberID, false
 	if c.leaving {
 		return
 	}
@@ -134,8 +135,24 @@ func (c *classic) onHeartbeatResponse(now time.Time, req *Request, code errcode.
 	case errcode.UnknownMemberId:
 		c.forget(now, "the coordinator does not know the member", eff)
 	default:
-		c.handleCommonError(now, req, code, nil, eff)
+		c.onError(now, req, code, eff)
 	}
+}
+
+// onError handles the error codes that mean the same in all responses.
+//
+// A static member without an assignment may be fenced although no other process has its instance id. A coordinator that
+// fails during a rebalance loses the member ids that it has given, and a JoinGroup of the previous process may arrive
+// late. So it joins again, but only once, or two processes would fence each other for ever.
+func (c *classic) onError(now time.Time, req *Request, code errcode.Code, eff *Effects) {
+	stored := c.storedID != "" && c.storedID == c.generation.MemberID
+	if code != errcode.FencedInstanceId || stored || c.wasFenced {
+		c.handleCommonError(now, req, code, nil, eff)
+		return
+	}
+	c.wasFenced = true
+	c.forget(now, "fenced before the coordinator had stored the member id", eff)
+	c.retry(now)
 }
 
 // forget drops the partitions, the generation and the member id, and starts a rebalance.
