@@ -64,8 +64,9 @@ type end struct{ offset, at int64 }
 
 // batch is records that were fetched together.
 type batch struct {
-	records []consumer.Record
-	came    int64 // they could be read by then
+	records  []consumer.Record
+	came     int64 // when they were queued
+	readable int64 // they could be read by then
 }
 
 // The limits of an input's queue.
@@ -74,7 +75,7 @@ const maxQueuedRecords, maxQueuedBytes = 10_000, 4 << 20
 // Add queues records of the partition.
 func (in *Input) Add(records []consumer.Record, now int64) {
 	in.received = records[len(records)-1].Offset + 1
-	b := batch{records, in.readableSince(in.received, now)}
+	b := batch{records, now, in.readableSince(in.received, now)}
 	in.queue = append(in.queue, b)
 	if in.kept.whole {
 		in.kept.batches = append(in.kept.batches, b)
@@ -86,13 +87,12 @@ func (in *Input) Add(records []consumer.Record, now int64) {
 	}
 }
 
-// readableSince returns a time by which the records below an offset could be read. They wait until the other inputs
-// are caught up at that time, so a backlog waits once, and not after each fetch.
+// readableSince returns a time by which the records below an offset could be read.
 func (in *Input) readableSince(offset, now int64) int64 {
 	if offset > in.oldEnd.offset {
 		in.oldEnd = in.newEnd
 	}
-	if offset > in.oldEnd.offset || in.lanes != nil { // the records of a repartition topic say when they were sent
+	if offset > in.oldEnd.offset {
 		return now
 	}
 	return min(in.oldEnd.at, now)
@@ -181,7 +181,7 @@ func (in *Input) head() *consumer.Record {
 	return in.fetched()
 }
 
-// headCame returns a time by which the head could be read.
+// headCame returns when the head was queued.
 func (in *Input) headCame(now int64) int64 {
 	var came *int64
 	if h := in.heldHead(); h != nil {
@@ -192,6 +192,19 @@ func (in *Input) headCame(now int64) int64 {
 	*came = min(*came, now) // the clock may have been set back
 	return *came
 }
+
+// headCameForMarks is headCame for a wait that only marks can end. They come once a second, so a backlog would crawl if it
+// waited for new ones after each fetch. Recent ones will do, if the head could be read before them.
+func (in *Input) headCameForMarks(now int64) int64 {
+	came := in.headCame(now)
+	if in.lanes != nil { // the records of a repartition topic say when they were sent
+		return came
+	}
+	return min(came, max(in.queue[0].readable, came-patience))
+}
+
+// hasUnread reports whether a topic that is no repartition topic is known to have records that are not queued.
+func (in *Input) hasUnread() bool { return in.lanes == nil && in.received < in.newEnd.offset }
 
 // headTurn returns the event time by which the head takes turns with those of other inputs.
 func (in *Input) headTurn() int64 {

@@ -28,7 +28,7 @@ var noContender = contender{empty: true, turn: turn{time: never}, due: never}
 func (in *Input) contender(now int64) contender {
 	c := contender{in: in, empty: !in.hasHead(), caughtUp: in.caughtUp()}
 	if !c.empty {
-		c.turn, c.due = turn{time: in.headTurn(), floor: in.headTurn()}, in.headCame(now)+1
+		c.turn, c.due = turn{time: in.headTurn(), floor: in.headTurn()}, in.headCameForMarks(now)+1
 	}
 	return c
 }

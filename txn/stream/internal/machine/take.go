@@ -87,8 +87,14 @@ func (st *StageTask) inOrder(oldest *Input, now int64) (next *Input, again bool)
 
 // afterOthers returns oldest, a table that goes before it, or nil if an input that is not merged may get an older record.
 func (st *StageTask) afterOthers(oldest *Input, now int64) *Input {
-	came := oldest.headCame(now)
 	for _, in := range st.together.others {
+		came := oldest.headCame(now)
+		if in.marks != nil {
+			came = oldest.headCameForMarks(now)
+		}
+		if in.hasUnread() { // they have come after oldest, but may be older
+			came = max(came, in.caughtUp())
+		}
 		switch {
 		case in == oldest || in.feed.loop:
 		case in.heldHead() != nil && !in.lanes.flushed: // it was sorted alone, and goes after oldest

@@ -1,0 +1,85 @@
+package stream_test
+
+import (
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/txn/stream"
+)
+
+// A task that writes no rows says only once a second that it is caught up. The stream must not wait for that each time
+// its queue is refilled.
+func TestAQuietRepartitionTopicDoesNotSlowAnotherInput(t *testing.T) {
+	const records, each = 1000, 10
+	pad := strings.Repeat("x", 50_000)
+	for _, live := range []bool{false, true} {
+		inCluster(t, 2, func(t *testing.T, c *cluster) {
+			app := stream.New("app")
+			var joined atomic.Int64
+			rows := stream.From[string, string](app, "rows").Repartition("r").Table("rows")
+			stream.Join(stream.From[string, string](app, "in"), rows, func(_ string, row *string) (string, bool) {
+				if row != nil {
+					joined.Add(1)
+				}
+				return "", false
+			}).To("out")
+			c.send("rows", "k", "row")
+			if live {
+				c.run(app)
+			}
+			time.Sleep(3 * time.Second)
+			for range records / each { // 10 MB a second
+				for range each {
+					c.sendAt("in", "k", pad, time.Now())
+				}
+				time.Sleep(50 * time.Millisecond)
+			}
+			if !live {
+				c.run(app)
+			}
+			time.Sleep(3 * time.Second)
+			require.EqualValues(t, records, joined.Load(), "live: %t", live)
+		})
+	}
+}
+
+// Prices are loaded while the task works on a backlog of orders, long before an order needs one.
+func TestABacklogWaitsForAnInputThatFillsLater(t *testing.T) {
+	const priced = 3000
+	pad := strings.Repeat("x", 2000)
+	for name, unpriced := range map[string]int{"the orders are queued already": 1000, "they are not": 25_000} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, 1, func(t *testing.T, c *cluster) {
+				base := time.Now().Add(-time.Hour)
+				at := func(i int) time.Time { return base.Add(time.Duration(i) * time.Millisecond) }
+				for i := range unpriced + priced {
+					c.sendAt("in", "k", strconv.Itoa(i), at(i))
+				}
+				var done, right atomic.Int64
+				app := stream.New("app")
+				prices := stream.From[string, string](app, "rows").Table("prices")
+				stream.Join(stream.From[string, string](app, "in"), prices, func(order string, price *string) (string, bool) {
+					if done.Add(1) < 500 {
+						time.Sleep(10 * time.Millisecond)
+					}
+					if price != nil && *price == order+pad {
+						right.Add(1)
+					}
+					return "", false
+				}).To("out")
+				c.launchAs(&process{bytesPerSecond: 1e6}, app.Run)
+				time.Sleep(2 * time.Second)
+				for i := unpriced; i < unpriced+priced; i++ {
+					c.sendAt("rows", "k", strconv.Itoa(i)+pad, at(i))
+				}
+				time.Sleep(time.Minute)
+				require.EqualValues(t, priced, right.Load())
+			})
+		})
+	}
+}
