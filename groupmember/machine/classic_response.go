@@ -90,7 +90,7 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 	}
 	c.resetBackoff()
 	c.heard(req.sent)
-	c.storedID, c.wasFenced = c.generation.MemberID, false
+	c.storedID, c.doubtedID = c.generation.MemberID, ""
 	if c.leaving {
 		return
 	}
@@ -141,17 +141,23 @@ func (c *classic) onHeartbeatResponse(now time.Time, req *Request, code errcode.
 
 // onError handles the error codes that mean the same in all responses.
 //
-// A static member without an assignment may be fenced although no other process has its instance id. A coordinator that
-// fails during a rebalance loses the member ids that it has given, and a JoinGroup of the previous process may arrive
-// late. So it joins again, but only once, or two processes would fence each other for ever.
+// A coordinator that fails during a rebalance loses the member ids that it has given. The next one then knows a static
+// member by the id of its previous process, and fences it. The member cannot tell that from a successor, which a new
+// join would fence. So it keeps asking with its own id: the session of a dead process expires, and frees the instance id.
 func (c *classic) onError(now time.Time, req *Request, code errcode.Code, eff *Effects) {
-	stored := c.storedID != "" && c.storedID == c.generation.MemberID
-	if code != errcode.FencedInstanceId || stored || c.wasFenced {
+	idMayBeLost := c.doubtedID != "" && c.doubtedID == c.generation.MemberID
+	if code != errcode.FencedInstanceId || !idMayBeLost {
 		c.handleCommonError(now, req, code, nil, eff)
 		return
 	}
-	c.wasFenced = true
-	c.forget(now, "fenced before the coordinator had stored the member id", eff)
+	if c.fencedAt.IsZero() {
+		c.fencedAt = now
+	}
+	if now.Sub(c.fencedAt) > c.cfg.Session+c.cfg.Heartbeat {
+		c.handleCommonError(now, req, code, nil, eff)
+		return
+	}
+	c.lose(ErrLost, "waiting for the session of another member with this group.instance.id to expire", eff)
 	c.retry(now)
 }
 

@@ -2,6 +2,7 @@ package machine_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -41,10 +42,13 @@ func (s *script) failOver() {
 	s.step(machine.CoordinatorFound{Broker: 2})
 }
 
-func (s *script) requireNewJoin() {
-	require.NoError(s, s.eff.Err)
-	s.wake()
-	require.Empty(s, s.request().Body.(*message.JoinGroupRequest).MemberId)
+// stayFenced refuses the member for a while, or until it ends. A JoinGroup without its id would fence a successor.
+func (s *script) stayFenced(id string, d time.Duration) {
+	for until := s.now.Add(d); s.now.Before(until) && !s.eff.Ended; {
+		s.wake()
+		require.Equal(s, id, s.request().Body.(*message.JoinGroupRequest).MemberId)
+		s.answer(wire.KeyJoinGroup, &message.JoinGroupResponse{ErrorCode: fenced})
+	}
 }
 
 // The new coordinator still has the id of the process before the restart.
@@ -59,23 +63,33 @@ func TestAStaticMemberOutlivesCoordinatorsThatLoseItsID(t *testing.T) {
 				s.giveID(id)
 				s.failOver()
 				s.answer(key, response)
-				s.requireNewJoin()
+				s.stayFenced(id, session)
+				require.NoError(t, s.eff.Err)
+				s.wake()
+				s.answer(wire.KeyJoinGroup, &message.JoinGroupResponse{ErrorCode: int16(errcode.UnknownMemberId)})
+				s.wake()
+				require.Empty(t, s.request().Body.(*message.JoinGroupRequest).MemberId)
 			}
 		})
 	}
 }
 
-// A paused coordinator may read the JoinGroup of the process before the restart last.
-func TestAStaticMemberWithoutAnAssignmentEndsWhenItIsFencedTwice(t *testing.T) {
+func TestAStaticMemberEndsIfTheOtherOneOutlivesASession(t *testing.T) {
 	s := joiningStatic(t)
 	s.giveID("pod-1")
-	s.answer(wire.KeySyncGroup, &message.SyncGroupResponse{ErrorCode: fenced})
-	s.requireNewJoin()
+	s.failOver()
 	s.answer(wire.KeyJoinGroup, &message.JoinGroupResponse{ErrorCode: fenced})
+	s.stayFenced("pod-1", 2*session)
 	require.ErrorIs(t, s.eff.Err, machine.ErrFenced)
 }
 
-// Otherwise an old process would fence its successor.
+func TestAJoiningStaticMemberEndsWhenItsOwnCoordinatorFencesIt(t *testing.T) {
+	s := joiningStatic(t)
+	s.giveID("pod-1")
+	s.answer(wire.KeySyncGroup, &message.SyncGroupResponse{ErrorCode: fenced})
+	require.ErrorIs(t, s.eff.Err, machine.ErrFenced)
+}
+
 func TestAStaticMemberWithAnAssignmentEndsWhenItIsFencedAfterAFailover(t *testing.T) {
 	s := joiningStatic(t)
 	s.giveID("pod-1")
