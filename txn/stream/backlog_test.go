@@ -51,9 +51,12 @@ func TestAQuietRepartitionTopicDoesNotSlowAnotherInput(t *testing.T) {
 // Prices are loaded while the task works on a backlog of orders, long before an order needs one.
 func TestABacklogWaitsForAnInputThatFillsLater(t *testing.T) {
 	const priced = 3000
-	pad := strings.Repeat("x", 2000)
-	for name, unpriced := range map[string]int{"the orders are queued already": 1000, "they are not": 25_000} {
+	for name, way := range map[string]struct {
+		unpriced      int
+		repartitioned bool
+	}{"the orders are queued already": {1000, false}, "they are not": {25_000, false}, "after a repartition": {1000, true}} {
 		t.Run(name, func(t *testing.T) {
+			unpriced := way.unpriced
 			inCluster(t, 1, func(t *testing.T, c *cluster) {
 				base := time.Now().Add(-time.Hour)
 				at := func(i int) time.Time { return base.Add(time.Duration(i) * time.Millisecond) }
@@ -62,7 +65,12 @@ func TestABacklogWaitsForAnInputThatFillsLater(t *testing.T) {
 				}
 				var done, right atomic.Int64
 				app := stream.New("app")
-				prices := stream.From[string, string](app, "rows").Table("prices")
+				rows := stream.From[string, string](app, "rows")
+				link, pad := 1_000_000, strings.Repeat("x", 2000) // the prices need several fetches
+				if way.repartitioned {
+					rows, link, pad = rows.Repartition("r"), 0, ""
+				}
+				prices := rows.Table("prices")
 				stream.Join(stream.From[string, string](app, "in"), prices, func(order string, price *string) (string, bool) {
 					if done.Add(1) < 500 {
 						time.Sleep(10 * time.Millisecond)
@@ -72,7 +80,7 @@ func TestABacklogWaitsForAnInputThatFillsLater(t *testing.T) {
 					}
 					return "", false
 				}).To("out")
-				c.launchAs(&process{bytesPerSecond: 1e6}, app.Run)
+				c.launchAs(&process{bytesPerSecond: link}, app.Run)
 				time.Sleep(2 * time.Second)
 				for i := unpriced; i < unpriced+priced; i++ {
 					c.sendAt("rows", "k", strconv.Itoa(i)+pad, at(i))
@@ -82,4 +90,26 @@ func TestABacklogWaitsForAnInputThatFillsLater(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Marks take as long as the commits of all stages before them, so no fixed age tells whether they are recent.
+func TestABacklogWaitsOnceForSlowMarks(t *testing.T) {
+	const records = 1000
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		app := stream.New("app", stream.CommitEvery(2*time.Second))
+		var joined atomic.Int64
+		rows := stream.From[string, string](app, "rows").Repartition("r")
+		table := stream.KeyBy(rows, "k", func(string) string { return "k" }).Table("rows")
+		stream.Join(stream.From[string, string](app, "in"), table, func(string, *string) (string, bool) {
+			joined.Add(1)
+			return "", false
+		}).To("out")
+		c.send("rows", "k", "row")
+		for range records {
+			c.sendAt("in", "k", strings.Repeat("x", 50_000), time.Now())
+		}
+		c.run(app)
+		time.Sleep(20 * time.Second)
+		require.EqualValues(t, records, joined.Load())
+	})
 }

@@ -52,6 +52,7 @@ func (in *Input) readFor(first *contender) (waits, hasRead bool) {
 	blocker, ls.floor = in.blocker(first)
 	ls.awaited = never
 	switch {
+	case blocker == nil && in.frontPrecedes(first): // it was sent later, but has come in time
 	case blocker == nil:
 		return false, false
 	case in.moveFor(blocker, ls.flushed):
@@ -65,6 +66,15 @@ func (in *Input) readFor(first *contender) (waits, hasRead bool) {
 	in.kept.drop()
 	in.dequeue()
 	return true, true
+}
+
+// frontPrecedes reports whether the first record of the queue goes before the head of a topic that is no repartition topic.
+func (in *Input) frontPrecedes(first *contender) bool {
+	ls := in.lanes
+	if len(in.queue) == 0 || ls.flushed || first.empty || first.in.lanes != nil {
+		return false
+	}
+	return !first.isBefore(ls.front.time, in, ls.front.task)
 }
 
 // due returns the time at which a writer must have been caught up, so that it has no record to go before this one.

@@ -40,10 +40,14 @@ func (st *StageTask) take(now int64) bool {
 			return true
 		}
 	}
-	if oldest != nil {
-		st.process(oldest, st.takeRecord)
+	if oldest == nil {
+		return false
 	}
-	return oldest != nil
+	if oldest.lanes != nil && !oldest.feed.loop {
+		m.lastSent = max(m.lastSent, oldest.headSent(now))
+	}
+	st.process(oldest, st.takeRecord)
+	return true
 }
 
 // prepare reads the marks of a repartition topic, and finds its head unless that depends on the other inputs. It reports
@@ -90,7 +94,7 @@ func (st *StageTask) afterOthers(oldest *Input, now int64) *Input {
 	for _, in := range st.together.others {
 		came := oldest.headCame(now)
 		if in.marks != nil {
-			came = oldest.headCameForMarks(now)
+			came = oldest.headCameForMarks(st.together.lastSent, now)
 		}
 		if in.hasUnread() { // they have come after oldest, but may be older
 			came = max(came, in.caughtUp())
