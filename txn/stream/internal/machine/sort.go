@@ -71,10 +71,9 @@ func (in *Input) readFor(first *contender) (waits, hasRead bool) {
 // frontPrecedes reports whether the first record of the queue goes before the head of a topic that is no repartition topic.
 func (in *Input) frontPrecedes(first *contender) bool {
 	ls := in.lanes
-	if len(in.queue) == 0 || ls.flushed || first.empty || first.in.lanes != nil {
-		return false
-	}
-	return !first.isBefore(ls.front.time, in, ls.front.task)
+	hasFront := len(in.queue) > 0 && !ls.flushed
+	isPlain := !first.empty && first.in.lanes == nil
+	return hasFront && isPlain && !first.isBefore(ls.front.time, in, ls.front.task)
 }
 
 // due returns the time at which a writer must have been caught up, so that it has no record to go before this one.
