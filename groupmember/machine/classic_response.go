@@ -145,6 +145,9 @@ func (c *classic) onHeartbeatResponse(now time.Time, req *Request, code errcode.
 // member by the id of its previous process, and fences it. The member cannot tell that from a successor, which a new
 // join would fence. So it keeps asking with its own id: the session of a dead process expires, and frees the instance id.
 func (c *classic) onError(now time.Time, req *Request, code errcode.Code, eff *Effects) {
+	if code == errcode.CoordinatorLoadInProgress { // all sessions begin anew
+		c.fencedAt = time.Time{}
+	}
 	idMayBeLost := c.doubtedID != "" && c.doubtedID == c.generation.MemberID
 	if code != errcode.FencedInstanceId || !idMayBeLost {
 		c.handleCommonError(now, req, code, nil, eff)
