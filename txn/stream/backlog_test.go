@@ -113,3 +113,28 @@ func TestABacklogWaitsOnceForSlowMarks(t *testing.T) {
 		require.EqualValues(t, records, joined.Load())
 	})
 }
+
+// Each row is older than all payments, and goes first. That delays them, but must not limit their rate.
+func TestASteadyTrickleOfOldRowsDoesNotSlowAJoin(t *testing.T) {
+	const seconds, perSecond = 40, 60
+	pad := strings.Repeat("x", 50_000)
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		app := stream.New("app")
+		var joined atomic.Int64
+		rows := stream.From[string, string](app, "rows").Repartition("r")
+		table := stream.KeyBy(rows, "k", func(string) string { return "k" }).Table("rows")
+		stream.Join(stream.From[string, string](app, "in"), table, func(string, *string) (string, bool) {
+			joined.Add(1)
+			return "", false
+		}).To("out")
+		c.run(app)
+		for range seconds {
+			c.sendAt("rows", "k", "row", time.Now().Add(-time.Hour))
+			for range perSecond {
+				c.sendAt("in", "k", pad, time.Now())
+			}
+			time.Sleep(time.Second)
+		}
+		require.Greater(t, joined.Load(), int64((seconds-15)*perSecond))
+	})
+}

@@ -194,22 +194,13 @@ func (in *Input) headCame(now int64) int64 {
 }
 
 // headCameForMarks is headCame for a wait that only marks can end. They take seconds, so a backlog would crawl if it
-// waited for new ones after each fetch. Any from after the head could be read will do, unless the writers have kept
-// sending since, up to lastSent: then they may have a backlog of older records.
-func (in *Input) headCameForMarks(lastSent, now int64) int64 {
+// waited for new ones after each fetch. Any from after the head could be read will do.
+func (in *Input) headCameForMarks(now int64) int64 {
 	came := in.headCame(now)
 	if in.lanes != nil { // the records of a repartition topic say when they were sent
 		return came
 	}
-	return min(came, max(in.queue[0].readable, lastSent-patience))
-}
-
-// headSent returns a time by which the head of a repartition topic was sent.
-func (in *Input) headSent(now int64) int64 {
-	if h := in.heldHead(); h != nil {
-		return min(h.turn.sent, in.headCame(now))
-	}
-	return in.headCame(now)
+	return min(came, in.queue[0].readable)
 }
 
 // hasUnread reports whether a topic that is no repartition topic is known to have records that are not queued.

@@ -9,8 +9,6 @@ type merge struct {
 	sorted inputs // their lanes take part
 	others inputs // their heads take part; those are decoded
 
-	lastSent int64 // when another stage sent the newest of the records that were processed
-
 	contenders []contender // buffer for overdue
 }
 
@@ -27,10 +25,10 @@ type contender struct {
 // noContender is after all records.
 var noContender = contender{empty: true, turn: turn{time: never}, due: never}
 
-func (in *Input) contender(lastSent, now int64) contender {
+func (in *Input) contender(now int64) contender {
 	c := contender{in: in, empty: !in.hasHead(), caughtUp: in.caughtUp()}
 	if !c.empty {
-		c.turn, c.due = turn{time: in.headTurn(), floor: in.headTurn()}, in.headCameForMarks(lastSent, now)+1
+		c.turn, c.due = turn{time: in.headTurn(), floor: in.headTurn()}, in.headCameForMarks(now)+1
 	}
 	return c
 }
@@ -108,7 +106,7 @@ func (m *merge) earliest(now int64) (first contender, oldest int64) {
 		}
 	}
 	for _, in := range m.others {
-		if c := in.contender(m.lastSent, now); !c.empty {
+		if c := in.contender(now); !c.empty {
 			oldest = min(oldest, c.due)
 			if c.goesBefore(&first) {
 				first = c
@@ -144,7 +142,7 @@ func (m *merge) overdue(oldest, now int64) contender {
 	}
 	for _, in := range m.others {
 		if in.hasHead() || !in.feed.loop {
-			all = append(all, in.contender(m.lastSent, now))
+			all = append(all, in.contender(now))
 		}
 	}
 	m.contenders = all

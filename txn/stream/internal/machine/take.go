@@ -40,14 +40,10 @@ func (st *StageTask) take(now int64) bool {
 			return true
 		}
 	}
-	if oldest == nil {
-		return false
+	if oldest != nil {
+		st.process(oldest, st.takeRecord)
 	}
-	if oldest.lanes != nil && !oldest.feed.loop {
-		m.lastSent = max(m.lastSent, oldest.headSent(now))
-	}
-	st.process(oldest, st.takeRecord)
-	return true
+	return oldest != nil
 }
 
 // prepare reads the marks of a repartition topic, and finds its head unless that depends on the other inputs. It reports
@@ -94,7 +90,7 @@ func (st *StageTask) afterOthers(oldest *Input, now int64) *Input {
 	for _, in := range st.together.others {
 		came := oldest.headCame(now)
 		if in.marks != nil {
-			came = oldest.headCameForMarks(st.together.lastSent, now)
+			came = oldest.headCameForMarks(now)
 		}
 		if in.hasUnread() { // they have come after oldest, but may be older
 			came = max(came, in.caughtUp())
