@@ -1,6 +1,7 @@
 package stream_test
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -114,27 +115,47 @@ func TestABacklogWaitsOnceForSlowMarks(t *testing.T) {
 	})
 }
 
-// Each row is older than all payments, and goes first. That delays them, but must not limit their rate.
+// Each row is older than all payments, and goes first. That delays them, but must neither stop them nor limit their rate.
 func TestASteadyTrickleOfOldRowsDoesNotSlowAJoin(t *testing.T) {
+	type text = *stream.Stream[string, string]
+	toOneKey := func(s text, name string) text { return stream.KeyBy(s, name, func(string) string { return "k" }) }
+	join := func(payments, rows text) text {
+		return stream.Join(payments, rows.Table("t"), func(payment string, _ *string) (string, bool) { return payment, true })
+	}
+	shapes := map[string]func(payments, rows text) text{
+		"plain payments":         func(payments, rows text) text { return join(payments, toOneKey(rows.Repartition("a"), "b")) },
+		"two repartition topics": func(payments, rows text) text { return join(toOneKey(payments, "a"), rows.Repartition("b")) },
+		"one repartition topic":  func(payments, rows text) text { return toOneKey(payments.Merge(rows), "a") },
+	}
 	const seconds, perSecond = 40, 60
-	pad := strings.Repeat("x", 50_000)
-	inCluster(t, 2, func(t *testing.T, c *cluster) {
-		app := stream.New("app")
-		var joined atomic.Int64
-		rows := stream.From[string, string](app, "rows").Repartition("r")
-		table := stream.KeyBy(rows, "k", func(string) string { return "k" }).Table("rows")
-		stream.Join(stream.From[string, string](app, "in"), table, func(string, *string) (string, bool) {
-			joined.Add(1)
-			return "", false
-		}).To("out")
-		c.run(app)
-		for range seconds {
-			c.sendAt("rows", "k", "row", time.Now().Add(-time.Hour))
-			for range perSecond {
-				c.sendAt("in", "k", pad, time.Now())
-			}
-			time.Sleep(time.Second)
+	for name, shape := range shapes {
+		payer := "k"
+		if name == "one repartition topic" {
+			payer = "a" // of another task than the rows
 		}
-		require.Greater(t, joined.Load(), int64((seconds-15)*perSecond))
-	})
+		for _, size := range []int{10, 50_000} { // the large ones overflow their lane
+			t.Run(fmt.Sprint(name, ", ", size), func(t *testing.T) {
+				inCluster(t, 3, func(t *testing.T, c *cluster) {
+					app := stream.New("app")
+					var paid atomic.Int64
+					all := shape(stream.From[string, string](app, "in"), stream.From[string, string](app, "rows"))
+					stream.Fold(all, "last", func(_ int, value string) int {
+						if value != "row" {
+							paid.Add(1)
+						}
+						return len(value)
+					})
+					c.run(app)
+					for range seconds * 10 {
+						c.sendAt("rows", "k", "row", time.Now().Add(-time.Hour))
+						for range perSecond / 10 {
+							c.sendAt("in", payer, strings.Repeat("x", size), time.Now())
+						}
+						time.Sleep(100 * time.Millisecond)
+					}
+					require.Greater(t, paid.Load(), int64((seconds-15)*perSecond))
+				})
+			})
+		}
+	}
 }

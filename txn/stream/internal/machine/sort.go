@@ -129,7 +129,9 @@ func (in *Input) blocker(first *contender) (blocker *lane, floor int64) {
 			continue
 		}
 		m := l.mark()
-		later := first.isBefore(m.turn, in, m.task)
+		// A lane that is never read could not show that its record is overdue.
+		neglected := m.caughtUp+patience <= first.caughtUp && (l.behind || len(in.queue) > 0)
+		later := first.isBefore(m.turn, in, m.task) && !neglected
 		switch {
 		case m.caughtUp >= first.due:
 		case later && m.time >= next.floor: // otherwise clocks would lag behind the record, by chance
