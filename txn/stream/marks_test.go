@@ -454,7 +454,7 @@ func TestATaskWithoutAWorkerHoldsTime(t *testing.T) {
 		for _, k := range x.tasks[:last] {
 			problems = append(problems, k.core.Problems(x.now)...)
 		}
-		require.Contains(t, fmt.Sprint(problems), fmt.Sprintf("%d] have a backlog, are being restored, or have no worker", last))
+		require.Contains(t, fmt.Sprint(problems), fmt.Sprintf("%d] have a backlog, wait for a retry, are being restored, or have no worker", last))
 		x.finish()
 		x.check()
 	}

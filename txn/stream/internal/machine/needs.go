@@ -141,7 +141,7 @@ func (t *Task) Problems(now int64) (list []Problem) {
 		}
 		why := "its leader does not respond, or a transaction is open in it"
 		if in.marks != nil {
-			why = fmt.Sprintf("the tasks %v have a backlog, are being restored, or have no worker",
+			why = fmt.Sprintf("the tasks %v have a backlog, wait for a retry, are being restored, or have no worker",
 				in.lanes.lagging(in.wanted))
 		}
 		list = append(list, Problem{Kind: in.TopicPartition.String(),
