@@ -61,7 +61,7 @@ func TestCaughtUpWaitsUntilTheLastRecordIsDone(t *testing.T) {
 
 func TestCaughtUpFollowsAReplacedTopicOrSaysThatItCannot(t *testing.T) {
 	for policy, want := range map[consumer.ReplacedPolicy]error{consumer.ReplacedAdopt: nil, consumer.ReplacedStop: consumer.ErrTopicReplaced} {
-		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
 			fl.backlog(1, 100, 1000)
 			c, err := consumer.New(fl.cl, consumer.Topics("orders"), consumer.From(consumer.Earliest), consumer.OnTopicReplaced(policy), consumer.MaxPartitionBytes(4096))
 			require.NoError(t, err)

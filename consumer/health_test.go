@@ -67,7 +67,7 @@ func TestHealthKnowsThatRunHasFailed(t *testing.T) {
 }
 
 func TestHealthKnowsOfFailingAndHaltedPartitions(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+	withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
 		c, err := consumer.New(fl.cl, consumer.Assign("orders", 0))
 		require.NoError(t, err)
 		failing := fl.k.Inject(fault.Fetch().Error(errcode.KafkaStorageError))

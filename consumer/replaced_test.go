@@ -15,6 +15,12 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
+// withoutAutoCreation is withFleet for tests that recreate a topic at once. A late Metadata request could create it first.
+func withoutAutoCreation(t *testing.T, n int, f func(t *testing.T, fl *fleet), opts ...fakebroker.Option) {
+	t.Helper()
+	withFleet(t, n, f, append(opts, fakebroker.Config("auto.create.topics.enable", "false"))...)
+}
+
 // recreate deletes "orders", and creates it again after a while with one partition and n records. Their values begin at 1000.
 func (fl *fleet) recreate(after time.Duration, n int) {
 	fl.t.Helper()
@@ -64,7 +70,7 @@ func TestRunReadsAllOfAnAdoptedTopic(t *testing.T) {
 func TestRunDoesNotCarryItsOffsetIntoTheNewTopic(t *testing.T) {
 	for name, policy := range map[string]consumer.ReplacedPolicy{"adopt": consumer.ReplacedAdopt, "stop": consumer.ReplacedStop} {
 		t.Run(name, func(t *testing.T) {
-			withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
 				write(t, fl.cl, "orders", 0, 100)
 				c, fresh := fl.member(consumer.OnTopicReplaced(policy), consumer.ManualCommit()), &tally{}
 				stop := running(t, c, slowly(fresh), consumer.Concurrency(1))
@@ -85,7 +91,7 @@ func TestRunDoesNotCarryItsOffsetIntoTheNewTopic(t *testing.T) {
 }
 
 func TestRecordsOfTheOldTopicAreNotCommittedForTheNewOne(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+	withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 100)
 		c := fl.member(consumer.OnTopicReplaced(consumer.ReplacedAdopt), consumer.ManualCommit())
 		old := take(t, c, 100)
@@ -99,7 +105,7 @@ func TestRecordsOfTheOldTopicAreNotCommittedForTheNewOne(t *testing.T) {
 }
 
 func TestOnePollOfBothTopicsCommitsNothingOfTheNewOne(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+	withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 100)
 		c := fl.member(consumer.OnTopicReplaced(consumer.ReplacedAdopt))
 		take(t, c, 40)
@@ -168,7 +174,7 @@ func TestAResetThatSkipsRecordsIsAWarning(t *testing.T) {
 }
 
 func TestAnOffsetOfTheNewTopicIsCommittedAlthoughTheOldOneHadIt(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+	withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 4)
 		c := fl.member(consumer.OnTopicReplaced(consumer.ReplacedAdopt))
 		for range 2 {
@@ -181,7 +187,7 @@ func TestAnOffsetOfTheNewTopicIsCommittedAlthoughTheOldOneHadIt(t *testing.T) {
 }
 
 func TestStoredOffsetsAreFoundByAClientThatKnewTheOldTopic(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+	withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
 		cl, _ := logging(t, fl.k, slog.LevelWarn)
 		defer cl.Close()
 		_, err := cl.AwaitTopics(t.Context(), "orders")

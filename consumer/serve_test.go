@@ -78,7 +78,7 @@ func TestServeBoundsFetchingAheadAndStarvesNoHandler(t *testing.T) {
 }
 
 func TestServeLeavesAHaltThatNoHandlerGotToTheNextCall(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+	withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 1)
 		c := fl.alone([]int32{0}, quiet, consumer.ManualCommit())
 		err := c.Serve(t.Context(), func(ctx context.Context, claim *consumer.Claim) error {

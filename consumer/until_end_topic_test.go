@@ -20,7 +20,7 @@ func (fl *fleet) toEnd(opts ...consumer.Option) *consumer.Consumer {
 }
 
 func TestUntilEndDoesNotWaitForTheEndOfADeletedTopic(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+	withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
 		fl.backlog(1, 100, 1000)
 		c, n := fl.toEnd(consumer.OnTopicReplaced(consumer.ReplacedAdopt), consumer.MaxPartitionBytes(4096)), 0
 		for r, err := range c.Records(within(t, time.Minute)) {
@@ -39,7 +39,7 @@ func TestUntilEndDoesNotWaitForTheEndOfADeletedTopic(t *testing.T) {
 // The consumer has unread records of the old topic, so it does not fetch. Its position is behind the end of the new one.
 func TestUntilEndNoticesThatTheTopicWasReplacedBetweenLoops(t *testing.T) {
 	for _, policy := range []consumer.ReplacedPolicy{consumer.ReplacedStop, consumer.ReplacedAdopt} {
-		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		withoutAutoCreation(t, 1, func(t *testing.T, fl *fleet) {
 			write(t, fl.cl, "orders", 0, 10)
 			c := fl.member(consumer.UntilEnd(), consumer.OnTopicReplaced(policy), consumer.MaxPartitionBytes(100), consumer.ManualCommit())
 			got, err := ways["Records"](within(t, time.Minute), c)
