@@ -13,6 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -99,4 +100,28 @@ func TestLostMembershipIsAWarning(t *testing.T) {
 		_ = c.Close()
 		require.NoError(t, cl.Close())
 	}, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+}
+
+// With KIP-848 a killed static member keeps its instance id for a session. Its successor reads nothing meanwhile.
+func TestWaitingForAnInstanceIDIsAWarning(t *testing.T) {
+	onBroker(t, func(t *testing.T, k *fakebroker.Cluster, other *client.Client) {
+		write(t, other, "orders", 0, 1)
+		killed, err := groupmember.Join(t.Context(), other, groupmember.Group("g"), groupmember.Topics("orders"),
+			groupmember.InstanceID("one"), groupmember.Protocol(groupmember.ProtocolConsumer))
+		require.NoError(t, err)
+		killed.Abandon()
+
+		cl, w := logging(t, k, slog.LevelWarn)
+		c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.InstanceID("one"),
+			consumer.From(consumer.Earliest))
+		require.NoError(t, err)
+		began := time.Now()
+		_, err = c.Poll(t.Context(), 0)
+		require.NoError(t, err)
+		require.Greater(t, time.Since(began), 40*time.Second)
+		require.Len(t, w.Lines("WARN", "group.instance.id is in use", "instance=one"), 1)
+		require.Len(t, w.Lines("WARN"), 1)
+		require.NoError(t, c.Close())
+		require.NoError(t, cl.Close())
+	}, fakebroker.Topic("orders", 1))
 }

@@ -3,6 +3,7 @@ package groupmember
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -31,6 +32,7 @@ type heartbeater struct {
 
 	coordinator int32 // -1 while unknown; owned by the goroutine
 	sent        bool  // a request was sent, so the group may know the member; owned by the goroutine
+	lastErr     error // of the last heartbeat; owned by the goroutine
 
 	mu       sync.Mutex // also protects the state of protocol
 	schedule machine.Pulse
@@ -137,7 +139,10 @@ func (h *heartbeater) sendHeartbeat(schedule machine.Pulse) (pause time.Duration
 		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group has dropped this member, which joins again", "group", h.cfg.GroupID, "error", err)
 	case err != nil && ctx.Err() != nil:
 		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group does not respond; still retrying", "group", h.cfg.GroupID, "error", err)
+	case errors.Is(err, errcode.UnreleasedInstanceId) && !errors.Is(h.lastErr, errcode.UnreleasedInstanceId):
+		warnOfTakenInstanceID(h.cl, &h.cfg)
 	}
+	h.lastErr = err
 	if err != nil {
 		h.coordinator = -1
 	}

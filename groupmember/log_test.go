@@ -47,3 +47,22 @@ func TestTheLogTellsOfTheMembership(t *testing.T) {
 		require.Empty(t, lines())
 	})
 }
+
+// After a long outage, a member of a streams group joins anew. The restarted coordinator still has its old session.
+func TestAStreamsMemberWarnsOnceThatItsInstanceIDIsTaken(t *testing.T) {
+	withApplication(t, func(t *testing.T, a *application) {
+		var log wiretest.Log
+		cl, err := client.New(client.Cluster(a.k), client.Logger(log.Logger(slog.LevelWarn)))
+		require.NoError(t, err)
+		defer cl.Close()
+		_, err = groupmember.JoinStreams(t.Context(), cl, groupmember.Streams{Topology: counting},
+			groupmember.Group("app"), groupmember.InstanceID("one"))
+		require.NoError(t, err)
+		time.Sleep(time.Minute)
+		require.NoError(t, a.k.Kill(t.Context()))
+		time.Sleep(time.Minute)
+		require.NoError(t, a.k.Restart(t.Context()))
+		time.Sleep(5 * time.Minute)
+		require.Len(t, log.Lines("WARN", "group.instance.id is in use", "instance=one"), 1, log.String())
+	})
+}

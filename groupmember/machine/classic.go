@@ -39,9 +39,8 @@ type classic struct {
 	last           []TopicPartition // of the last assignment, for Assignor.UserData
 	lastGeneration int32
 
-	storedID  string    // the member id of the last assignment; the coordinator's log has it
-	doubtedID string    // one that had no assignment yet when its coordinator was lost
-	fencedAt  time.Time // when the current coordinator first refused doubtedID
+	storedID  string // the member id of the last assignment; the coordinator's log has it
+	doubtedID string // one that had no assignment yet when its coordinator was lost
 
 	leader   *leadership // nil when another member leads
 	assignor string      // chosen by the group
@@ -222,7 +221,6 @@ func (c *classic) interrupted() {
 	if c.generation.MemberID != c.storedID {
 		c.doubtedID = c.generation.MemberID
 	}
-	c.fencedAt = time.Time{}      // a new coordinator gives every member a whole session, even a dead one
 	c.nextHeartbeat = time.Time{} // heartbeat to the new coordinator at once
 }
 

@@ -145,23 +145,12 @@ func (c *classic) onHeartbeatResponse(now time.Time, req *Request, code errcode.
 // member by the id of its previous process, and fences it. The member cannot tell that from a successor, which a new
 // join would fence. So it keeps asking with its own id: the session of a dead process expires, and frees the instance id.
 func (c *classic) onError(now time.Time, req *Request, code errcode.Code, eff *Effects) {
-	if code == errcode.CoordinatorLoadInProgress { // all sessions begin anew
-		c.fencedAt = time.Time{}
-	}
 	idMayBeLost := c.doubtedID != "" && c.doubtedID == c.generation.MemberID
-	if code != errcode.FencedInstanceId || !idMayBeLost {
-		c.handleCommonError(now, req, code, nil, eff)
+	if code == errcode.FencedInstanceId && idMayBeLost && c.awaitInstanceID(now, c.cfg.Heartbeat, eff) {
+		c.lose(ErrLost, "waiting for the session of another member with this group.instance.id to expire", eff)
 		return
 	}
-	if c.fencedAt.IsZero() {
-		c.fencedAt = now
-	}
-	if now.Sub(c.fencedAt) > c.cfg.Session+c.cfg.Heartbeat {
-		c.handleCommonError(now, req, code, nil, eff)
-		return
-	}
-	c.lose(ErrLost, "waiting for the session of another member with this group.instance.id to expire", eff)
-	c.retry(now)
+	c.handleCommonError(now, req, code, nil, eff)
 }
 
 // forget drops the partitions, the generation and the member id, and starts a rebalance.

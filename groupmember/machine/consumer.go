@@ -29,7 +29,6 @@ type consumer struct {
 	findAt         time.Time            // no lookup of topic names before this time
 	ids            map[string]wire.UUID // ids of the topics that are or were assigned
 	names          map[wire.UUID]string // the inverse of ids
-	since          time.Time            // time of the first of consecutive UNRELEASED_INSTANCE_ID errors
 	mustLeaveFirst bool                 // the session expired locally, but the coordinator may still have the old epoch
 }
 
@@ -211,15 +210,9 @@ func (c *consumer) onResponse(now time.Time, req *Request, resp any, eff *Effect
 		c.lose(ErrLost, code.Name(), eff)
 		c.retry(now)
 	case errcode.UnreleasedInstanceId:
-		// A killed member keeps its instance id until its session expires. Its successor waits that long.
-		if c.since.IsZero() {
-			c.since = now
+		if !c.awaitInstanceID(now, c.interval, eff) {
+			c.handleCommonError(now, req, code, r.ErrorMessage, eff)
 		}
-		if now.Sub(c.since) <= c.cfg.Session+c.interval {
-			c.retry(now)
-			return
-		}
-		c.handleCommonError(now, req, code, r.ErrorMessage, eff)
 	case errcode.UnsupportedVersion, errcode.GroupIdNotFound, errcode.InconsistentGroupProtocol:
 		if !c.fallBack() {
 			c.handleCommonError(now, req, code, r.ErrorMessage, eff)
@@ -243,7 +236,6 @@ func (c *consumer) onLeaveBeforeRejoin(now time.Time, req *Request, code errcode
 // accepted applies a successful heartbeat response.
 func (c *consumer) accepted(now time.Time, req *Request, r *message.ConsumerGroupHeartbeatResponse) {
 	c.resetBackoff()
-	c.since = time.Time{}
 	if req.generation.ID == NoGeneration {
 		c.heard(req.sent)
 		c.target = nil
@@ -295,12 +287,10 @@ func (c *consumer) due(earliest func(time.Time)) {
 	}
 }
 
-// interrupted makes the next heartbeat a full one, since the last may not have arrived. It also restarts the wait for
-// an unreleased instance id: a new coordinator gives every member a whole session, even a dead one.
+// interrupted makes the next heartbeat a full one, since the last may not have arrived.
 func (c *consumer) interrupted() {
 	c.full = true
 	c.now = true
-	c.since = time.Time{}
 }
 
 func (c *consumer) reset() {

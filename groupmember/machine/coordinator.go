@@ -13,6 +13,7 @@ func (m *Member) coordinatorLost(now time.Time, reason string) {
 	m.coordinator, m.reason = -1, reason
 	m.inFlight = [kinds]*Request{kindLeave: m.inFlight[kindLeave]}
 	m.retry(now)
+	m.sessionsRestarted()
 	m.rules.interrupted()
 }
 
@@ -78,7 +79,10 @@ func (m *Member) handleCommonError(now time.Time, req *Request, code errcode.Cod
 		m.coordinatorLost(now, "coordinator moved")
 	case code == errcode.FencedInstanceId:
 		m.end(m.refused(req.Body.Key().String(), fmt.Errorf("%w (%w)", ErrFenced, code), ""), ErrFenced, eff)
-	case code.Retriable() || code == errcode.UnknownServerError: // loading, throttled, a broker in trouble
+	case code == errcode.CoordinatorLoadInProgress:
+		m.sessionsRestarted()
+		m.retry(now)
+	case code.Retriable() || code == errcode.UnknownServerError: // throttled, a broker in trouble
 		m.retry(now)
 	default:
 		said := ""

@@ -98,6 +98,7 @@ type Effects struct {
 	Revoke          *Revocation
 	Assigned        *Assignment
 	Rebalanced      time.Duration // how long the rebalance took that ended with this step, zero if none did
+	InstanceIDTaken bool          // the member begins to wait for the session of another one with its instance id
 	Track           []string      // all topics whose metadata is needed from now on; nil means as before
 	FindNames       []wire.UUID   // topic ids that an assignment names and View does not know
 	FindCoordinator bool

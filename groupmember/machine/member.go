@@ -89,6 +89,7 @@ type Member struct {
 
 	generation    Generation
 	alive         time.Time // the latest time at which the coordinator certainly heard from the member, or zero
+	takenSince    time.Time // since when the coordinator says that another member has the instance id, or zero
 	nextHeartbeat time.Time
 	owned         []TopicPartition // the owner's partitions, sorted
 	revoking      *Revocation      // waits for the owner's confirmation

@@ -60,6 +60,7 @@ func (m *Member) expired(now time.Time) bool {
 
 // heard records that the coordinator had heard from the member at that time, which extends the session.
 func (m *Member) heard(at time.Time) {
+	m.takenSince = time.Time{}
 	if at.After(m.alive) {
 		m.alive = at
 	}

@@ -103,3 +103,40 @@ func TestAStaticMemberWithAnAssignmentEndsWhenItIsFencedAfterAFailover(t *testin
 	s.answer(wire.KeyJoinGroup, &message.JoinGroupResponse{ErrorCode: fenced})
 	require.ErrorIs(t, s.eff.Err, machine.ErrFenced)
 }
+
+// Both protocols tell of the wait once for each coordinator, since each one begins it anew.
+func TestTheWaitForAnInstanceIDIsReportedAndRestartsWithTheCoordinator(t *testing.T) {
+	for protocol, taken := range map[machine.Protocol]errcode.Code{
+		machine.Classic:  errcode.FencedInstanceId,
+		machine.Consumer: errcode.UnreleasedInstanceId,
+	} {
+		t.Run(protocol.String(), func(t *testing.T) {
+			s := step(t, protocol, func(c *machine.Config) { c.InstanceID = "pod" })
+			s.step(machine.CoordinatorFound{Broker: 1})
+			refuse := func(code errcode.Code) {
+				s.answer(wire.KeyConsumerGroupHeartbeat, &message.ConsumerGroupHeartbeatResponse{ErrorCode: int16(code)})
+			}
+			if protocol == machine.Classic {
+				s.giveID("pod-1")
+				s.failOver()
+				refuse = func(code errcode.Code) {
+					s.answer(wire.KeyJoinGroup, &message.JoinGroupResponse{ErrorCode: int16(code)})
+				}
+			}
+			reportsIn := func(d time.Duration) (reports int) {
+				for until := s.now.Add(d); s.now.Before(until); s.wake() {
+					refuse(taken)
+					require.NoError(t, s.eff.Err)
+					if s.eff.InstanceIDTaken {
+						reports++
+					}
+				}
+				return reports
+			}
+			require.Equal(t, 1, reportsIn(session))
+			refuse(errcode.CoordinatorLoadInProgress)
+			s.wake()
+			require.Equal(t, 1, reportsIn(session))
+		})
+	}
+}
