@@ -47,6 +47,7 @@
 //	                       journal_isolation_test.go has each isolation level of PostgreSQL
 //	streams_shop_test.go   processes of package stream are killed and frozen; streams_takeover_test.go continues the work of
 //	                       Kafka Streams, and streams_bench_test.go measures both: .ci/run streams
+//	                       streams_enrich_test.go compares examples/enrich with a join of SQLite
 //	shares_test.go         share consumers of franz-go, alone and beside ours, empty a queue on both brokers
 //	replication_test.go    a broker of ours follows a partition that Apache Kafka leads, and joins its in-sync replicas
 //	cluster_*_test.go      three nodes of either make, with the flag -cluster (.ci/run mixed): tools, conformance, the replacement of one make

@@ -89,8 +89,8 @@ func runAll(m *testing.M) (int, error) {
 }
 
 // build makes a binary of a package of the repository.
-func build(file, pkg string) error {
-	cmd := exec.Command("go", "build", "-o", file, pkg)
+func build(file, pkg string, flags ...string) error {
+	cmd := exec.Command("go", slices.Concat([]string{"build", "-o", file}, flags, []string{pkg})...)
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("building %s: %w\n%s", pkg, err, out)
