@@ -38,7 +38,8 @@ func JoinWithin[K comparable, A, B, R any](a *Stream[K, A], b *Stream[K, B], nam
 	app.check(w.Step == 0 && !w.Updates, "%s: Step and Updates are not for joins", label)
 	out := newStream[K, R](app, after(label, a.node, b.node))
 	out.node.Nulls = machine.SkipsNulls
-	left := newStore[K, A](app, out.node, name, machine.Store{Kind: "join", Suffix: joinSuffix, Scanned: true, Due: dueInJoin})
+	left := newStore[K, A](app, out.node, name, machine.Store{Kind: "join", Suffix: joinSuffix,
+		Scanned: true, Numbered: true, Due: dueInJoin})
 	right := format.For[B](&app.formats, left.Topic)
 	err := right.Check(true)
 	app.check(err == nil, "%s: %w", label, err)

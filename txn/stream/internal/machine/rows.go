@@ -39,6 +39,9 @@ type rows struct {
 
 	byKey  map[string]*row // nil if the rows are scanned
 	sorted tree
+	// eager means that a deleted row leaves the tree at once, while its path is in the CPU's cache. Otherwise it stays
+	// until the commit, so that a key that returns has only one change. Rows with a disk or with byKey are never eager.
+	eager bool
 
 	changes []change
 	undo    []byte
@@ -107,6 +110,9 @@ func (s *rows) set(r *row, value []byte, time int64) {
 	switch {
 	case value == nil:
 		r.value = nil
+		if s.eager {
+			s.remove(r)
+		}
 	case len(value) <= len(r.small):
 		r.value = append(r.small[:0], value...)
 	case r.value == nil || cap(r.value) > 2*len(value)+64:
@@ -152,7 +158,7 @@ func (s *rows) commit(batch map[string][]byte) {
 		r.changed = false
 		switch {
 		case s.state.disk == nil:
-			if r.value == nil {
+			if r.value == nil && !s.eager {
 				s.remove(r)
 			}
 		case r.value != nil:
@@ -165,13 +171,19 @@ func (s *rows) commit(batch map[string][]byte) {
 	s.end()
 }
 
+// rollBack goes backward, because an eager deletion may have made room for another row with the same key.
 func (s *rows) rollBack() {
-	for _, c := range s.changes {
+	for _, c := range slices.Backward(s.changes) {
 		r := c.row
+		removed := s.eager && r.value == nil
 		r.changed, r.time = false, c.time
 		if c.existed {
 			r.value = append([]byte{}, s.undo[c.from:c.to]...)
-		} else {
+		}
+		switch {
+		case c.existed && removed:
+			s.sorted.insert(r)
+		case !c.existed && !removed:
 			s.remove(r)
 		}
 	}

@@ -65,7 +65,8 @@ func NewState(l *Layout, task int32, disk Disk, now int64) *State {
 			continue
 		}
 		t := &Table{TopicPartition: client.TopicPartition{Topic: store.Topic, Partition: task}, store: store, local: []byte{}}
-		t.rows, t.index.rows = rows{state: s, prefix: t.prefix() + "r"}, rows{state: s, prefix: t.prefix() + "x"}
+		t.rows = rows{state: s, prefix: t.prefix() + "r", eager: disk == nil && store.Scanned && store.Numbered}
+		t.index.rows = rows{state: s, prefix: t.prefix() + "x", eager: disk == nil}
 		if !store.Scanned {
 			t.rows.byKey = map[string]*row{}
 		}

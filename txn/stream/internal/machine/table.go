@@ -26,6 +26,8 @@ type Store struct {
 	Suffix int
 	// Scanned means that the operator needs Table.Scan.
 	Scanned bool
+	// Numbered means that keys come from Table.Unused. A deleted key hardly returns, and deleting is cheaper for that.
+	Numbered bool
 	// Due returns the place of a row in the index. It is nil for a store without one. ok is false for a malformed row.
 	Due func(suffix, value []byte) (section int, time int64, ok bool)
 	// MaxAge, if positive, is how long a row lasts; see Expiry. Such a store has no Due.
@@ -158,7 +160,8 @@ func (t *Table) Restore(offset int64, key, value []byte, time int64) error {
 	return nil
 }
 
-// Changes yields each row that the open transaction has changed, once. key is valid during the call.
+// Changes yields each row that the open transaction has changed, once. In a Numbered store, a key that was deleted
+// and has returned may be two rows, in that order. key is valid during the call.
 func (t *Table) Changes(yield func(key, value []byte, time int64, last bool)) {
 	list := t.rows.changes
 	for len(list) > 0 && !list[len(list)-1].matters() {

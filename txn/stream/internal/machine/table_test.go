@@ -108,9 +108,10 @@ type modelRow struct {
 }
 
 func TestTableIsAMapWithTransactionsAndAnIndex(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 40)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 8, 80)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		l := oneStore(t, seed&1 == 0)
+		l.Plan.Stores[0].Numbered = seed&4 == 0
 		var disk Disk
 		if seed&2 == 0 {
 			disk = &mapDisk{rows: map[string][]byte{}}
@@ -193,7 +194,8 @@ func checkChanges(t *testing.T, table *Table, committed, model map[string]modelR
 	table.Changes(func(b, value []byte, time int64, last bool) {
 		key := string(b)
 		_, exists := rows[key]
-		require.True(t, !ended && !seen[key] && (exists || value != nil), "%q", key)
+		returned := table.store.Numbered && !exists
+		require.True(t, !ended && (!seen[key] || returned) && (exists || value != nil), "%q", key)
 		if seen[key], ended, rows[key] = true, last, (modelRow{string(value), time}); value == nil {
 			delete(rows, key)
 		}
