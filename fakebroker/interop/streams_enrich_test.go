@@ -11,12 +11,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
@@ -34,13 +36,13 @@ const (
 )
 
 // Two processes of examples/enrich follow the changes of a database on Apache Kafka, and are killed in turn.
-// OTTLA_EFFORT sets the number of changes in each round.
+// OTTLA_EFFORT sets the least number of changes in each round.
 func TestExampleEnrichEqualsTheJoinOfSQLite(t *testing.T) {
 	long(t)
 	t.Parallel()
 	kafka := startSmallKafka(t, nil, nil) // the example has fixed names
 	cl := newClient(t, kafka.addr)
-	for topic, partitions := range map[string]int{"orders": 3, "customers": 2, "enriched": 2, "enrich-dead": 1} {
+	for topic, partitions := range map[string]int{"orders": 3, "customers": 2, "enriched": 1, "enrich-dead": 1} {
 		createTopic(t, cl, admin.NewTopic{Name: topic, Partitions: partitions, Replicas: 1})
 	}
 	lively(t, cl, "enrich", shopSession)
@@ -57,22 +59,51 @@ func TestExampleEnrichEqualsTheJoinOfSQLite(t *testing.T) {
 	program := buildExample(t, "enrich", kafka.addr)
 	workers := []*process{startChild(t, exec.Command(program)), startChild(t, exec.Command(program))}
 	random, changes := rand.New(rand.NewPCG(1, 2)), wiretest.Amount(t, 2000)
-	for round := range 5 {
-		for i := range changes {
+	change := func(n int) {
+		for range n {
 			require.NoError(t, p.Submit(t.Context(), changeRow(t, db, random), nil))
-			if round > 0 && i == changes/2 {
-				workers[round%2].kill()
-				workers[round%2] = startChild(t, exec.Command(program))
-			}
 		}
+	}
+	for round := range 5 {
+		change(changes / 2)
+		if round > 0 {
+			eventually(t, "a kill with results in an open transaction", func() bool {
+				change(5)
+				return killInTransaction(t, cl, workers[round%2], "enriched")
+			})
+			workers[round%2] = startChild(t, exec.Command(program))
+		}
+		change(changes / 2)
 		require.NoError(t, p.Flush(t.Context()))
 		want := queryTable(t, db, enrichJoin)
 		require.Greater(t, len(want), 100)
 		awaitWhileAlive(t, fmt.Sprint("the join of round ", round), func() bool { return maps.Equal(want, got()) }, workers...)
 		time.Sleep(3 * time.Second) // longer than a repartition delays a record
 		require.Equal(t, want, got(), "a stale result has followed")
-		t.Logf("round %d: %d changes, %d rows equal", round, changes, len(want))
+		t.Logf("round %d: %d rows equal", round, len(want))
 	}
+}
+
+// killInTransaction kills a process if it has uncommitted records in a topic: those stay open while it stands still.
+func killInTransaction(t *testing.T, cl *client.Client, p *process, topic string) bool {
+	partition := admin.TopicPartition{Topic: topic}
+	offset := func(which admin.Where) int64 {
+		found, err := admin.New(cl).ListOffsets(t.Context(), which, partition)
+		require.NoError(t, err)
+		return found[0].Offset
+	}
+	end := offset(admin.Latest)
+	if offset(admin.LastStable) >= end {
+		return false
+	}
+	require.NoError(t, p.cmd.Process.Signal(syscall.SIGSTOP))
+	time.Sleep(time.Second)
+	if offset(admin.LastStable) >= end {
+		require.NoError(t, p.cmd.Process.Signal(syscall.SIGCONT))
+		return false
+	}
+	p.kill()
+	return true
 }
 
 // changeRow writes or deletes a row, and returns the record that change data capture makes of that.
