@@ -103,6 +103,7 @@ func TestLostMembershipIsAWarning(t *testing.T) {
 }
 
 // With KIP-848 a killed static member keeps its instance id for a session. Its successor reads nothing meanwhile.
+// The brokers' session counts, not that of the client.
 func TestWaitingForAnInstanceIDIsAWarning(t *testing.T) {
 	onBroker(t, func(t *testing.T, k *fakebroker.Cluster, other *client.Client) {
 		write(t, other, "orders", 0, 1)
@@ -113,15 +114,15 @@ func TestWaitingForAnInstanceIDIsAWarning(t *testing.T) {
 
 		cl, w := logging(t, k, slog.LevelWarn)
 		c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.InstanceID("one"),
-			consumer.From(consumer.Earliest))
+			consumer.From(consumer.Earliest), consumer.SessionTimeout(10*time.Second))
 		require.NoError(t, err)
 		began := time.Now()
 		_, err = c.Poll(t.Context(), 0)
 		require.NoError(t, err)
-		require.Greater(t, time.Since(began), 40*time.Second)
+		require.Greater(t, time.Since(began), 55*time.Second)
 		require.Len(t, w.Lines("WARN", "group.instance.id is in use", "instance=one"), 1)
 		require.Len(t, w.Lines("WARN"), 1)
 		require.NoError(t, c.Close())
 		require.NoError(t, cl.Close())
-	}, fakebroker.Topic("orders", 1))
+	}, fakebroker.Topic("orders", 1), fakebroker.Config("group.consumer.session.timeout.ms", "60000"))
 }

@@ -146,7 +146,7 @@ func (c *classic) onHeartbeatResponse(now time.Time, req *Request, code errcode.
 // join would fence. So it keeps asking with its own id: the session of a dead process expires, and frees the instance id.
 func (c *classic) onError(now time.Time, req *Request, code errcode.Code, eff *Effects) {
 	idMayBeLost := c.doubtedID != "" && c.doubtedID == c.generation.MemberID
-	if code == errcode.FencedInstanceId && idMayBeLost && c.awaitInstanceID(now, c.cfg.Heartbeat, eff) {
+	if code == errcode.FencedInstanceId && idMayBeLost && c.awaitInstanceID(now, c.cfg.Session+c.cfg.Heartbeat, eff) {
 		c.lose(ErrLost, "waiting for the session of another member with this group.instance.id to expire", eff)
 		return
 	}

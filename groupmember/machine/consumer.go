@@ -13,6 +13,10 @@ import (
 // findAgain is the interval between lookups of an assigned topic id whose name is unknown.
 const findAgain = time.Second
 
+// maxBrokerSession is the default of group.consumer.max.session.timeout.ms. The brokers set the session timeout, and
+// do not tell the member.
+const maxBrokerSession = time.Minute
+
 // consumer is the member's side of ConsumerGroupHeartbeat (KIP-848). The coordinator sends a target assignment. The
 // member revokes what is not in it, takes what is new, and acknowledges that in its next heartbeat. Only then does the
 // coordinator give a revoked partition to its next owner.
@@ -210,7 +214,7 @@ func (c *consumer) onResponse(now time.Time, req *Request, resp any, eff *Effect
 		c.lose(ErrLost, code.Name(), eff)
 		c.retry(now)
 	case errcode.UnreleasedInstanceId:
-		if !c.awaitInstanceID(now, c.interval, eff) {
+		if !c.awaitInstanceID(now, max(c.cfg.Session, maxBrokerSession)+c.interval, eff) {
 			c.handleCommonError(now, req, code, r.ErrorMessage, eff)
 		}
 	case errcode.UnsupportedVersion, errcode.GroupIdNotFound, errcode.InconsistentGroupProtocol:

@@ -57,7 +57,7 @@ var hints = map[errcode.Code]string{
 	errcode.GroupAuthorizationFailed:  "this principal needs READ on the group",
 	errcode.TopicAuthorizationFailed:  "this principal needs DESCRIBE on all topics that it subscribes to",
 	errcode.UnsupportedAssignor:       "the coordinator does not know this group.remote.assignor",
-	errcode.UnreleasedInstanceId:      "a member with the same group.instance.id is in the group; stop it, or wait for its session to end",
+	errcode.UnreleasedInstanceId:      "a member with the same group.instance.id is in the group; stop it, or start again when its session has ended",
 	errcode.UnsupportedVersion:        "the cluster does not speak this group.protocol",
 	errcode.GroupIdNotFound:           "the group uses the other group.protocol and cannot be converted" + otherKind,
 }
