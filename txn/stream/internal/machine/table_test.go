@@ -163,6 +163,38 @@ func TestTableIsAMapWithTransactionsAndAnIndex(t *testing.T) {
 	}
 }
 
+// A rollback brings back rows whose nodes of the tree are gone.
+func TestARollBackRestoresALargeTableThatWasEmptied(t *testing.T) {
+	l := oneStore(t, true)
+	l.Plan.Stores[0].Numbered = true
+	state := NewState(l, 0, nil, 0)
+	table, model := state.Tables[0], map[string]modelRow{}
+	for i := range 6000 {
+		key, value := fmt.Sprint("k", i, "2"), strings.Repeat("v", i%50)
+		table.Put([]byte(key), []byte(value), 1)
+		model[key] = modelRow{value, 1}
+	}
+	require.NoError(t, state.Commit())
+	for _, value := range [][]byte{nil, []byte("returned"), nil, []byte("again")} {
+		for key := range model {
+			table.Put([]byte(key), value, 2)
+		}
+	}
+	state.RollBack()
+	for key := range model {
+		checkScan(t, table, model, key[:len(key)-1], "1", "4")
+	}
+	for section := range sections {
+		checkFirst(t, table, model, section, 30)
+	}
+	for key := range model {
+		table.Put([]byte(key), nil, 0)
+	}
+	require.NoError(t, state.Commit())
+	require.Empty(t, table.rows.sorted.entries)
+	require.Empty(t, table.index.rows.sorted.entries)
+}
+
 func checkFirst(t *testing.T, table *Table, model map[string]modelRow, lane int, upTo int64) {
 	due := func(key string) int64 { return int64(len(model[key].value) / sections) }
 	keys := slices.DeleteFunc(slices.Collect(maps.Keys(model)), func(key string) bool {
