@@ -12,8 +12,8 @@ import (
 func Group(id string) Option { return func(c *Config) { c.Group.ID = id } }
 
 // InstanceID makes the member static (group.instance.id). A process that restarts within SessionTimeout gets its partitions
-// back without a rebalance. Each process needs an ID of its own. After a crash with the consumer protocol, the new
-// process first waits until the old session has expired.
+// back without a rebalance. Each process needs an ID of its own. With the consumer protocol that needs a Close:
+// after a crash, the process waits until the old session has expired, and joins as a new member.
 func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID = id } }
 
 // GroupProtocol sets group.protocol: classic, consumer or auto.

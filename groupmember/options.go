@@ -9,7 +9,8 @@ type Option func(*Config)
 func Group(id string) Option { return func(c *Config) { c.GroupID = id } }
 
 // InstanceID makes the member static (group.instance.id). If it returns within SessionTimeout, it gets the same partitions back
-// without a rebalance. After a crash with ProtocolConsumer, it first waits until its old session has expired.
+// without a rebalance. With ProtocolConsumer that needs a Close: after a crash, the member waits until its old session has
+// expired, and joins as a new one.
 func InstanceID(id string) Option { return func(c *Config) { c.InstanceID = id } }
 
 // Topics subscribes to topics.

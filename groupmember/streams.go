@@ -35,7 +35,7 @@ type StreamsMember struct {
 //
 // JoinStreams takes the options Group, InstanceID, Rack, RebalanceTimeout and SessionTimeout. SessionTimeout must not
 // be longer than the group's streams.session.timeout.ms (45 s). The group's config streams.num.standby.replicas asks
-// for standby tasks.
+// for standby tasks. After a crash, JoinStreams with the same InstanceID fails until the old session has expired.
 func JoinStreams(ctx context.Context, cl *client.Client, app Streams, opts ...Option) (*StreamsMember, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
