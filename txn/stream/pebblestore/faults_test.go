@@ -161,6 +161,24 @@ func TestWritesWaitForCompactionUntilItFails(t *testing.T) {
 	})
 }
 
+// Each file overlaps only its neighbours. That makes many sublevels, but Pebble sees no need for a compaction.
+func TestWritesDoNotWaitForACompactionThatNeverComes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, fs := memory(t)
+		s := open(t, dir, on(fs))
+		for i := range byte(maxSublevels) {
+			require.NoError(t, s.db.Set(rowKey([]byte{i}), nil, nil))
+			require.NoError(t, s.db.Set(rowKey([]byte{i + 1}), nil, nil))
+			require.NoError(t, s.db.Flush())
+		}
+		synctest.Wait()
+		require.EqualValues(t, maxSublevels, s.db.Metrics().Levels[0].Sublevels)
+		limit := time.AfterFunc(time.Minute, func() { s.health.fail(errors.New("the write still waits")) })
+		defer limit.Stop()
+		require.NoError(t, s.Apply(call(1)))
+	})
+}
+
 func TestDamageIsAnErrorOrLosesOnlyTheLastCalls(t *testing.T) {
 	whole := t.TempDir()
 	s := open(t, whole)

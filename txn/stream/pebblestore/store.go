@@ -142,7 +142,7 @@ func (s *Store) Apply(rows map[string][]byte) error {
 }
 
 const (
-	// maxSublevels is how many layers of files level 0 may have. A read looks at each.
+	// maxSublevels is the number of layers of files in level 0 from which writes wait. A read looks at each.
 	maxSublevels = 20
 	// slowDisk is the wait after which Apply warns.
 	slowDisk = 10 * time.Second
@@ -157,9 +157,16 @@ func (s *Store) awaitCompaction() {
 		s.health.log.Warn("pebblestore: writes wait for compaction. Raise Memory, or use a faster disk", "for", slowDisk)
 	})
 	defer warning.Stop()
-	for s.health.err() == nil && s.db.Metrics().Levels[0].Sublevels >= maxSublevels {
+	for s.health.err() == nil && s.compactionLags() {
 		_ = wait.Sleep(s.health.working, 10*time.Millisecond) // the loop checks the store's health
 	}
+}
+
+// compactionLags reports whether level 0 is too high, and a compaction is at work. Pebble leaves any number of
+// sublevels alone while few files overlap at one key. Only more writes can change that.
+func (s *Store) compactionLags() bool {
+	m := s.db.Metrics()
+	return m.Levels[0].Sublevels >= maxSublevels && m.Compact.NumInProgress > 0
 }
 
 // Close waits for the calls that are running, syncs the data and unlocks the directory. Later calls return an error.
