@@ -104,6 +104,7 @@ type GroupConfig struct {
 	// ID names the group (group.id).
 	ID string
 	// InstanceID makes the member static: a restart within SessionTimeout keeps its partitions (group.instance.id).
+	// With the consumer protocol, a crash does not.
 	InstanceID string
 	// Protocol is classic, consumer (KIP-848), or auto. auto is consumer if the cluster supports it and Assignors is empty
 	// (group.protocol, auto).

@@ -12,7 +12,7 @@ type Config struct {
 	// GroupID names the group (group.id). Required.
 	GroupID string
 	// InstanceID makes the member static (group.instance.id, brokers from 2.3 on). If it returns within SessionTimeout, it gets
-	// the same partitions back without a rebalance.
+	// the same partitions back without a rebalance, except after a crash with ProtocolConsumer.
 	InstanceID string
 	// Topics are the topics to subscribe to. Topics or Pattern is required.
 	Topics []string

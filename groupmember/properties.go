@@ -19,7 +19,7 @@ func Properties(properties map[string]string) Option {
 
 var keys = seam.Table[Config]{
 	{Key: "group.id", Default: "(null)", Doc: "name of the group", Field: func(c *Config) any { return &c.GroupID }},
-	{Key: "group.instance.id", Default: "(null)", Doc: "makes the member static: after a restart it gets the same partitions back", Field: func(c *Config) any { return &c.InstanceID }},
+	{Key: "group.instance.id", Default: "(null)", Doc: "makes the member static: after a clean restart it gets the same partitions back", Field: func(c *Config) any { return &c.InstanceID }},
 	{Key: "group.protocol", Default: "classic", Doc: "the rebalance protocol: classic, consumer (KIP-848) or auto", Option: "Protocol", Apply: applyProtocol,
 		Differs: "auto: that is consumer if the brokers have it and partition.assignment.strategy is not set, else classic"},
 	{Key: "group.remote.assignor", Default: "(null)", Doc: "the broker's assignor, for group.protocol=consumer", Field: func(c *Config) any { return &c.RemoteAssignor }},
