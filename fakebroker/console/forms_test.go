@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -82,6 +83,12 @@ func filled(t *testing.T) *site {
 // contents describes all that a form can change. Schemas and commits are records of internal topics.
 func (s *site) contents() string {
 	adm := admin.New(s.cl)
+	// The coordinator confirms the registry's commit before it writes the markers and its own last record.
+	committing := admin.TransactionFilter{States: []admin.TransactionState{admin.TransactionPrepareCommit}}
+	require.Eventually(s, func() bool {
+		ending, err := adm.ListTransactions(s.Context(), committing)
+		return err == nil && len(ending) == 0
+	}, time.Minute, time.Millisecond)
 	topics, err := adm.ListTopics(s.Context())
 	require.NoError(s, err)
 	all := []any{s.k.Stopped(), s.k.Paused(), s.k.Net().Faults()}
