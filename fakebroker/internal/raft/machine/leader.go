@@ -200,21 +200,23 @@ func (m *Machine) endLeadership() {
 	}
 }
 
-// quorumFetched records a voter's fetch. Once a majority has fetched, counting the leader, the leader knows that it is
-// not partitioned.
+// quorumFetched records a fetch. Once a majority has fetched, counting the leader, the leader knows that it is not
+// partitioned. It counts again at every fetch, also an observer's, because the voters change. So a leader that was the
+// only voter has a recent deadline when that observer joins.
 func (m *Machine) quorumFetched(r Replica) {
 	l := m.leading
 	v := l.voter(r.ID)
 	isVoter := v != nil && (v.DirectoryID.IsZero() || v.DirectoryID == r.DirectoryID)
-	if !isVoter || slices.Contains(l.fetched, r.ID) {
-		return
+	if isVoter && !slices.Contains(l.fetched, r.ID) {
+		l.fetched = append(l.fetched, r.ID)
 	}
-	l.fetched = append(l.fetched, r.ID)
-	need := len(l.voters)/2 + 1
-	if l.voter(m.o.Self.ID) != nil {
-		need--
+	heard := 0
+	for _, v := range l.voters {
+		if v.ID == m.o.Self.ID || slices.Contains(l.fetched, v.ID) {
+			heard++
+		}
 	}
-	if len(l.fetched) >= need {
+	if heard > len(l.voters)/2 {
 		l.fetched, l.quorumBy = nil, m.now.Add(m.quorumTimeout())
 	}
 }
