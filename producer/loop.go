@@ -423,8 +423,14 @@ func (l *loop) signal() {
 	}
 }
 
-// control schedules f to run in the loop.
+// control schedules f to run in the loop. Once the loop is told to stop, f is dropped: the loop ends only with an empty
+// inbox, so calls that keep coming would hold up Close.
 func (l *loop) control(f func()) {
+	select {
+	case <-l.stop:
+		return
+	default:
+	}
 	l.mu.Lock()
 	l.controls = append(l.controls, f)
 	if !l.running {

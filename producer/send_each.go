@@ -23,6 +23,7 @@ type Result struct {
 func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Result, err error) {
 	c := newCollector(records)
 	refused := map[string]error{} // topics for which a record has waited in vain; the others would wait as long, each
+	submitted := 0
 	for i, r := range records {
 		err := refused[r.Topic]
 		if err == nil {
@@ -34,10 +35,14 @@ func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Re
 		}
 		if err != nil {
 			c.callback(i)(c.results[i].Ack, err)
+			continue
 		}
+		submitted++
 	}
-	_, end := p.beginFlush()
-	defer end()
+	if submitted > 0 { // otherwise this call waits for nothing, and could queue flushes faster than the loop does them
+		_, end := p.beginFlush()
+		defer end()
+	}
 	c.await(ctx)
 	return c.results, c.summary()
 }

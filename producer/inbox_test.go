@@ -1,0 +1,74 @@
+package producer
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker"
+)
+
+func startProducer(t *testing.T) *Producer {
+	cl, err := client.New(client.Cluster(fakebroker.Start(t, fakebroker.Topic("orders", 1))))
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, cl.Close()) })
+	p, err := New(cl)
+	require.NoError(t, err)
+	return p
+}
+
+// Many goroutines that call a closing producer can keep the loop's inbox from ever being empty.
+func TestCloseReturnsWhileWorkKeepsComing(t *testing.T) {
+	p := startProducer(t)
+	var over atomic.Bool
+	defer over.Store(true)
+	var again func()
+	again = func() {
+		if !over.Load() {
+			p.loop.control(again)
+		}
+	}
+	again()
+	closed := make(chan error, 1)
+	go func() { closed <- p.Close() }()
+	select {
+	case err := <-closed:
+		require.NoError(t, err)
+	case <-time.After(time.Minute):
+		t.Fatal("Close does not return")
+	}
+}
+
+// A call that does not wait for the loop must leave it no work, or its callers could fill the inbox without limit.
+func TestASendEachThatSubmitsNothingQueuesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := startProducer(t)
+		queued := func() int {
+			p.loop.mu.Lock()
+			defer p.loop.mu.Unlock()
+			return len(p.loop.controls)
+		}
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		release := HoldLoop(p)
+		synctest.Wait()
+		before := queued()
+		_, err := p.SendEach(t.Context(), nil)
+		require.NoError(t, err)
+		_, err = p.SendEach(ended, []Record{{Topic: "orders"}})
+		require.ErrorIs(t, err, context.Canceled)
+		after := queued()
+		release()
+		require.Equal(t, before, after)
+
+		require.NoError(t, p.Close())
+		_, err = p.SendEach(t.Context(), []Record{{Topic: "orders"}})
+		require.ErrorIs(t, err, ErrClosed)
+		require.Zero(t, queued())
+	})
+}
