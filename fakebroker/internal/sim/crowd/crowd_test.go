@@ -78,7 +78,7 @@ func (w *world) run(c crowd, d time.Duration) {
 		select {
 		case <-over:
 		case <-time.After(hangsAfter):
-			fmt.Fprintf(os.Stderr, "a life of the crowd %s hangs, or a callback has not run:\n\n%s\n", c.name, stacks())
+			reportHang(c)
 			os.Exit(1)
 		}
 		w.tally.lives++
@@ -86,6 +86,17 @@ func (w *world) run(c crowd, d time.Duration) {
 	}
 	w.checkLeaks()
 	w.checkLedger()
+}
+
+// reportHang prints all stacks. The life's own comes again at the end, because a CI system may show only the last lines.
+func reportHang(c crowd) {
+	fmt.Fprintln(os.Stderr, stacks())
+	for _, stack := range goroutines() {
+		if strings.Contains(stack, "(*life).live(") {
+			fmt.Fprintln(os.Stderr, stack)
+		}
+	}
+	fmt.Fprintf(os.Stderr, "a life of the crowd %s hangs, or a callback has not run\n", c.name)
 }
 
 // interrupt stops the world again and again. That preempts the running goroutines wherever they are, and others run
