@@ -72,9 +72,12 @@ func (e *OpError) Error() string {
 		b.WriteString(" at ")
 		b.WriteString(e.Broker)
 	}
-	if e.Attempts > 1 {
+	switch {
+	case e.Attempts > 1 && e.Elapsed > 0:
 		fmt.Fprintf(&b, " (%d attempts in %s)", e.Attempts, e.Elapsed.Round(time.Millisecond))
-	} else if e.Elapsed > 0 {
+	case e.Attempts > 1:
+		fmt.Fprintf(&b, " (%d attempts)", e.Attempts)
+	case e.Elapsed > 0:
 		fmt.Fprintf(&b, " (after %s)", e.Elapsed.Round(time.Millisecond))
 	}
 	text := fmt.Sprint(e.Err)

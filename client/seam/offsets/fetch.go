@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
@@ -23,6 +24,7 @@ func Committed(ctx context.Context, cl *client.Client, group string, parts ...cl
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within default.api.timeout.ms (%s)", client.ErrTimeout, limit))
 	defer cancel()
 	out := make(map[client.TopicPartition]Offset, len(parts))
+	began := time.Now()
 	for attempt := 1; len(parts) > 0; attempt++ {
 		found, err := Fetch(ctx, cl, Query{Group: group, Partitions: parts, Stable: true, ByID: true})
 		if err != nil {
@@ -38,7 +40,8 @@ func Committed(ctx context.Context, cl *client.Client, group string, parts ...cl
 			case errors.Is(o.Err, errcode.UnstableOffsetCommit):
 				parts, again = append(parts, tp), cmp.Or(again, o.Err)
 			case o.Err != nil:
-				return nil, &client.OpError{Op: "OffsetFetch", Topic: tp.Topic, Partition: tp.Partition, Attempts: attempt, Err: o.Err}
+				return nil, &client.OpError{Op: "OffsetFetch", Topic: tp.Topic, Partition: tp.Partition, Attempts: attempt,
+					Elapsed: time.Since(began), Err: o.Err}
 			case o.At >= 0:
 				out[tp] = o.Offset
 			}
@@ -48,7 +51,7 @@ func Committed(ctx context.Context, cl *client.Client, group string, parts ...cl
 		}
 		if wait.Sleep(ctx, cl.Config().RetryBackoff) != nil {
 			return nil, &client.OpError{Op: "OffsetFetch", Topic: parts[0].Topic, Partition: parts[0].Partition, Attempts: attempt,
-				Err: fmt.Errorf("%w: %w", again, context.Cause(ctx))}
+				Elapsed: time.Since(began), Err: fmt.Errorf("%w: %w", again, context.Cause(ctx))}
 		}
 	}
 	return out, nil
