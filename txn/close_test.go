@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/txn"
@@ -138,6 +139,52 @@ func TestCloseWithAConsumerInTheTransaction(t *testing.T) {
 		require.Less(t, time.Since(began), time.Second)
 		require.Empty(t, committed(t, p.cl, "out"))
 	})
+}
+
+// An abandoned session leaves its offsets pending until the transaction times out. Calls that wait for them end with the
+// consumer.
+func TestClosingTheConsumerEndsTheWaitForPendingOffsets(t *testing.T) {
+	inputs := map[string]consumer.Option{"group": consumer.Topics("in"), "assigned": consumer.Assign("in", 0)}
+	for name, input := range inputs {
+		t.Run(name, func(t *testing.T) {
+			inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+				p.write(3)
+				c, err := consumer.New(p.cl, consumer.Group("readers"), input, consumer.From(consumer.Earliest),
+					consumer.Isolation(consumer.ReadCommitted))
+				require.NoError(t, err)
+				s := open(t, p.cl, "tx")
+				stop, err := s.Consume(c)
+				require.NoError(t, err)
+				_, err = c.Poll(t.Context(), 0)
+				require.NoError(t, err)
+				tx, err := s.Begin(t.Context())
+				require.NoError(t, err)
+				p.k.Inject(fault.On(wire.KeyEndTxn).Hang())
+				require.Equal(t, txn.OutcomeUnknown, txn.Class(<-commitInBackground(t, tx, time.Second)))
+				stop()
+				piped, asked := make(chan error, 1), make(chan error, 1)
+				go func() {
+					piped <- s.Pipe(t.Context(), c, func(context.Context, *txn.Tx, consumer.Record) error { return nil })
+				}()
+				synctest.Wait()
+				s.Abandon()
+				go func() {
+					_, err := c.Committed(t.Context())
+					asked <- err
+				}()
+				time.Sleep(time.Second)
+
+				ended, cancel := context.WithCancel(t.Context())
+				cancel()
+				began := time.Now()
+				_ = c.Shutdown(ended) // it may report that it had no time to leave
+				require.ErrorIs(t, <-piped, txn.ErrClosed)
+				require.Less(t, time.Since(began), time.Second)
+				require.ErrorIs(t, <-asked, consumer.ErrClosed)
+				require.Less(t, time.Since(began), time.Second)
+			})
+		})
+	}
 }
 
 // A session that is still being made ends with its client.

@@ -254,8 +254,8 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 	var have map[TopicPartition]Offset
 	if len(sent) > 0 {
 		var err error
-		have, err = g.current().Committed(ctx, sent...)
-		if err != nil {
+		have, err = g.fetchCommitted(ctx, sent)
+		if err != nil && g.ctx.Err() == nil { // a closed consumer reads nothing again
 			return g.WrapError("finding the committed offsets after an aborted transaction", err)
 		}
 	}
