@@ -58,7 +58,8 @@ func (g *Group) MarkAllDone() {
 	}
 }
 
-// CommittedOffsets fetches the offsets of some partitions, or of all that are claimed. The group is joined.
+// CommittedOffsets fetches the offsets of some partitions, or of all that are claimed. The group is joined. It gives up
+// when the consumer is closed, because an open transaction can keep it waiting until that times out (KIP-447).
 func (g *Group) CommittedOffsets(ctx context.Context, list []TopicPartition) (map[TopicPartition]Offset, error) {
 	if len(list) == 0 {
 		g.Mu.Lock()
@@ -70,20 +71,14 @@ func (g *Group) CommittedOffsets(ctx context.Context, list []TopicPartition) (ma
 	if len(list) == 0 {
 		return map[TopicPartition]Offset{}, nil
 	}
-	out, err := g.fetchCommitted(ctx, list)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(g.ctx, func() { cancel(context.Cause(g.ctx)) })()
+	out, err := g.current().Committed(ctx, list...)
 	if err != nil {
 		return nil, g.WrapError("committed offsets", err)
 	}
 	return out, nil
-}
-
-// fetchCommitted fetches committed offsets for a caller whose ctx may outlive the consumer. It gives up when the consumer
-// is closed, because an open transaction can keep it waiting until that times out (KIP-447).
-func (g *Group) fetchCommitted(ctx context.Context, list []TopicPartition) (map[TopicPartition]Offset, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(g.ctx, func() { cancel(context.Cause(g.ctx)) })()
-	return g.current().Committed(ctx, list...)
 }
 
 // CommitOffsets commits offsets that the application has chosen. That finishes the records below them.

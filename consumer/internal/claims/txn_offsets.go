@@ -254,9 +254,9 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 	var have map[TopicPartition]Offset
 	if len(sent) > 0 {
 		var err error
-		have, err = g.fetchCommitted(ctx, sent)
+		have, err = g.CommittedOffsets(ctx, sent)
 		if err != nil && g.ctx.Err() == nil { // a closed consumer reads nothing again
-			return g.WrapError("finding the committed offsets after an aborted transaction", err)
+			return err
 		}
 	}
 	g.Mu.Lock()
