@@ -107,6 +107,7 @@ func (m *Machine) handleNewVoterVersions(call uint64, resp *message.ApiVersionsR
 		m.reply(c.ticket, c.newResp(code, text))
 		return true
 	}
+	m.quorumFetched(p.Replica) // its last fetch may be old, but it has just responded
 	m.leading.change = c
 	c.offset = m.log.End
 	m.write(m.Voters().with(*c.add))
