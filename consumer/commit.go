@@ -100,8 +100,8 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 }
 
 // Committed returns the committed offsets of some partitions, or of all partitions of this consumer. The result lacks
-// partitions without one. It retries, and waits for open transactions that may change an offset, until ctx ends,
-// default.api.timeout.ms has passed, or the consumer is closed.
+// partitions without one. It retries, and waits for open transactions that may change an offset, until ctx ends or
+// default.api.timeout.ms has passed.
 func (c *Consumer) Committed(ctx context.Context, list ...TopicPartition) (map[TopicPartition]Offset, error) {
 	g, err := c.joinedFor(ctx, "committed offsets")
 	if err != nil {

@@ -141,8 +141,8 @@ func TestCloseWithAConsumerInTheTransaction(t *testing.T) {
 	})
 }
 
-// An abandoned session leaves its offsets pending until the transaction times out. Calls that wait for them end with the
-// consumer.
+// An abandoned session leaves its offsets pending until the transaction times out. A Pipe that waits for them ends with the
+// consumer. Committed also works with a closed consumer, so it waits on.
 func TestClosingTheConsumerEndsTheWaitForPendingOffsets(t *testing.T) {
 	inputs := map[string]consumer.Option{"group": consumer.Topics("in"), "assigned": consumer.Assign("in", 0)}
 	for name, input := range inputs {
@@ -159,7 +159,7 @@ func TestClosingTheConsumerEndsTheWaitForPendingOffsets(t *testing.T) {
 				require.NoError(t, err)
 				tx, err := s.Begin(t.Context())
 				require.NoError(t, err)
-				p.k.Inject(fault.On(wire.KeyEndTxn).Hang())
+				p.k.Inject(fault.On(wire.KeyEndTxn).Hang().Times(1))
 				require.Equal(t, txn.OutcomeUnknown, txn.Class(<-commitInBackground(t, tx, time.Second)))
 				stop()
 				piped, asked := make(chan error, 1), make(chan error, 1)
@@ -180,8 +180,8 @@ func TestClosingTheConsumerEndsTheWaitForPendingOffsets(t *testing.T) {
 				_ = c.Shutdown(ended) // it may report that it had no time to leave
 				require.ErrorIs(t, <-piped, txn.ErrClosed)
 				require.Less(t, time.Since(began), time.Second)
-				require.ErrorIs(t, <-asked, consumer.ErrClosed)
-				require.Less(t, time.Since(began), time.Second)
+				open(t, p.cl, "tx") // aborts the transaction
+				require.NoError(t, <-asked)
 			})
 		})
 	}

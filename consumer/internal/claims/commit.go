@@ -58,8 +58,7 @@ func (g *Group) MarkAllDone() {
 	}
 }
 
-// CommittedOffsets fetches the offsets of some partitions, or of all that are claimed. The group is joined. It gives up
-// when the consumer is closed, because an open transaction can keep it waiting until that times out (KIP-447).
+// CommittedOffsets fetches the offsets of some partitions, or of all that are claimed. The group is joined.
 func (g *Group) CommittedOffsets(ctx context.Context, list []TopicPartition) (map[TopicPartition]Offset, error) {
 	if len(list) == 0 {
 		g.Mu.Lock()
@@ -71,9 +70,6 @@ func (g *Group) CommittedOffsets(ctx context.Context, list []TopicPartition) (ma
 	if len(list) == 0 {
 		return map[TopicPartition]Offset{}, nil
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(g.ctx, func() { cancel(context.Cause(g.ctx)) })()
 	out, err := g.current().Committed(ctx, list...)
 	if err != nil {
 		return nil, g.WrapError("committed offsets", err)

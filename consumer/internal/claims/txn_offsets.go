@@ -253,10 +253,15 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 	g.Mu.Unlock()
 	var have map[TopicPartition]Offset
 	if len(sent) > 0 {
+		// An open transaction holds up the response until it times out (KIP-447). A closed consumer need not wait for
+		// that, because it reads nothing again.
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(g.ctx, cancel)()
 		var err error
-		have, err = g.CommittedOffsets(ctx, sent)
-		if err != nil && g.ctx.Err() == nil { // a closed consumer reads nothing again
-			return err
+		have, err = g.current().Committed(ctx, sent...)
+		if err != nil && g.ctx.Err() == nil {
+			return g.WrapError("finding the committed offsets after an aborted transaction", err)
 		}
 	}
 	g.Mu.Lock()
