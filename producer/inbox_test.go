@@ -72,3 +72,26 @@ func TestASendEachThatSubmitsNothingQueuesNothing(t *testing.T) {
 		require.Zero(t, queued())
 	})
 }
+
+// Shutdown gives up on a slow callback and stops the loop. A Send whose result waits behind that callback still ends with
+// its context.
+func TestSendEndsWithItsContextAfterTheLoopHasStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := startProducer(t)
+		slow := func(Ack, error) { time.Sleep(time.Minute) }
+		require.NoError(t, p.Submit(t.Context(), Record{Topic: "orders"}, slow))
+		time.Sleep(time.Second)
+		closing, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		time.AfterFunc(time.Second, func() { _ = p.Shutdown(closing) })
+
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		_, err := p.Send(ctx, Record{Topic: "orders"})
+		took := time.Since(began)
+		<-p.callbacks.gone
+		require.ErrorIs(t, err, ErrOutcomeUnknown)
+		require.Equal(t, 5*time.Second, took)
+	})
+}

@@ -96,6 +96,21 @@ func (l *loop) dropEntries(b *batch, keep func(entry int) bool) *record.Builder 
 	return records
 }
 
+// withdrawAndWait has the loop withdraw a record, and waits until the waiter has its result.
+func (l *loop) withdrawAndWait(w *waiter) {
+	l.control(func() { l.withdraw(w) })
+	select {
+	case <-w.done: // short: the loop never blocks
+	case <-l.stop: // the record's result is final, but may be in line behind a slow callback
+		if w.finished.Swap(true) {
+			<-w.done
+			return
+		}
+		w.withdrawn = true
+		w.outcome = machine.Unknown
+	}
+}
+
 // withdraw handles a Send whose context has ended. It removes the record if it cannot have reached a broker, and wakes
 // the Send in any case.
 func (l *loop) withdraw(w *waiter) {

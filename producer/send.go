@@ -79,8 +79,7 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 		return ack, err
 	}
 	// The waiter does not return to the pool: its batch or the withdraw call may still refer to it after Send returns.
-	p.loop.control(func() { p.loop.withdraw(w) })
-	<-w.done // short: the loop never blocks, and withdraw or the callback always signals
+	p.loop.withdrawAndWait(w)
 	w.resume()
 	if !w.withdrawn {
 		return w.ack, w.err
