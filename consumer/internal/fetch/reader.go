@@ -40,10 +40,11 @@ func (r *Reader) Enter() bool { return r.busy.CompareAndSwap(false, true) }
 
 // Leave releases the reader. After Close it also frees the partly read chunk.
 func (r *Reader) Leave() {
-	if r.d.Closed() {
+	r.busy.Store(false) // first, so that a Close at this moment either gets the reader or is seen below
+	if r.d.Closed() && r.Enter() {
 		r.release()
+		r.busy.Store(false)
 	}
-	r.busy.Store(false)
 }
 
 // Entered reports whether a goroutine has the reader.
