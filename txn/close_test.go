@@ -141,24 +141,33 @@ func TestCloseWithAConsumerInTheTransaction(t *testing.T) {
 	})
 }
 
+// inputs are the two ways in which a consumer with a group.id gets its partitions.
+var inputs = map[string]consumer.Option{"group": consumer.Topics("in"), "assigned": consumer.Assign("in", 0)}
+
+// beginWithRecords gives the session a new consumer, and begins a transaction with its first records.
+func beginWithRecords(t *testing.T, s *txn.Session, input consumer.Option) (c *consumer.Consumer, stop func(), tx *txn.Tx) {
+	c, err := consumer.New(s.Client(), consumer.Group("readers"), input, consumer.From(consumer.Earliest),
+		consumer.Isolation(consumer.ReadCommitted))
+	require.NoError(t, err)
+	stop, err = s.Consume(c)
+	require.NoError(t, err)
+	records, err := c.Poll(t.Context(), 0)
+	require.NoError(t, err)
+	require.NotEmpty(t, records)
+	tx, err = s.Begin(t.Context())
+	require.NoError(t, err)
+	return c, stop, tx
+}
+
 // An abandoned session leaves its offsets pending until the transaction times out. A Pipe that waits for them ends with the
 // consumer. Committed also works with a closed consumer, so it waits on.
 func TestClosingTheConsumerEndsTheWaitForPendingOffsets(t *testing.T) {
-	inputs := map[string]consumer.Option{"group": consumer.Topics("in"), "assigned": consumer.Assign("in", 0)}
 	for name, input := range inputs {
 		t.Run(name, func(t *testing.T) {
 			inPlant(t, 2, 1, func(t *testing.T, p *plant) {
 				p.write(3)
-				c, err := consumer.New(p.cl, consumer.Group("readers"), input, consumer.From(consumer.Earliest),
-					consumer.Isolation(consumer.ReadCommitted))
-				require.NoError(t, err)
 				s := open(t, p.cl, "tx")
-				stop, err := s.Consume(c)
-				require.NoError(t, err)
-				_, err = c.Poll(t.Context(), 0)
-				require.NoError(t, err)
-				tx, err := s.Begin(t.Context())
-				require.NoError(t, err)
+				c, stop, tx := beginWithRecords(t, s, input)
 				p.k.Inject(fault.On(wire.KeyEndTxn).Hang().Times(1))
 				require.Equal(t, txn.OutcomeUnknown, txn.Class(<-commitInBackground(t, tx, time.Second)))
 				stop()
@@ -184,6 +193,37 @@ func TestClosingTheConsumerEndsTheWaitForPendingOffsets(t *testing.T) {
 				require.NoError(t, <-asked)
 			})
 		})
+	}
+}
+
+// A closed consumer cannot seek back after an abort. The session's next commit must still leave out its records.
+func TestTheAbortedInputOfAClosedConsumerIsNotCommitted(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	endings := map[string]func(*consumer.Consumer){
+		"Abandon":  (*consumer.Consumer).Abandon,
+		"Close":    func(c *consumer.Consumer) { _ = c.Close() },
+		"Shutdown": func(c *consumer.Consumer) { _ = c.Shutdown(ended) },
+	}
+	for name, input := range inputs {
+		for how, end := range endings {
+			t.Run(name+"/"+how, func(t *testing.T) {
+				inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+					p.write(3)
+					s := open(t, p.cl, "tx")
+					c, _, tx := beginWithRecords(t, s, input)
+					end(c)
+					require.NoError(t, tx.Abort(t.Context()))
+					require.NoError(t, s.Do(t.Context(), func(_ context.Context, tx *txn.Tx) error {
+						submit(t, tx, "out", "other work")
+						return nil
+					}))
+					offsets, err := c.Committed(t.Context(), consumer.TopicPartition{Topic: "in"})
+					require.NoError(t, err)
+					require.Empty(t, offsets)
+				})
+			})
+		}
 	}
 }
 

@@ -292,10 +292,11 @@ func (x *TxnOffsets) lookingUp() (tp TopicPartition, found bool) {
 // takeBack marks the delivered records from the given position on as unprocessed, so that they are read again. g.Mu is
 // held.
 func (cl *Claim) takeBack(to position) {
+	maySeek := cl.Reading() && !cl.Group.Closed
 	switch {
-	case !cl.Reading() && !cl.frozen():
-		cl.freeze(to, nil) // a revoked partition cannot seek, and the final commit must not use the reader's position
-	case cl.Reading() && to.Offset >= 0 && to.Offset != cl.Cell.Position().Offset:
+	case !maySeek && !cl.frozen():
+		cl.freeze(to, nil) // no later commit may use the reader's position
+	case maySeek && to.Offset >= 0 && to.Offset != cl.Cell.Position().Offset:
 		cl.rewind(to)
 	}
 	cl.Cell.Unhold()
