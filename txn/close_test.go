@@ -144,12 +144,17 @@ func TestCloseWithAConsumerInTheTransaction(t *testing.T) {
 // inputs are the two ways in which a consumer with a group.id gets its partitions.
 var inputs = map[string]consumer.Option{"group": consumer.Topics("in"), "assigned": consumer.Assign("in", 0)}
 
-// beginWithRecords gives the session a new consumer, and begins a transaction with its first records.
-func beginWithRecords(t *testing.T, s *txn.Session, input consumer.Option) (c *consumer.Consumer, stop func(), tx *txn.Tx) {
+func newInput(t *testing.T, s *txn.Session, input consumer.Option) *consumer.Consumer {
 	c, err := consumer.New(s.Client(), consumer.Group("readers"), input, consumer.From(consumer.Earliest),
 		consumer.Isolation(consumer.ReadCommitted))
 	require.NoError(t, err)
-	stop, err = s.Consume(c)
+	return c
+}
+
+// beginWithRecords gives the session a new consumer, and begins a transaction with its first records.
+func beginWithRecords(t *testing.T, s *txn.Session, input consumer.Option) (c *consumer.Consumer, stop func(), tx *txn.Tx) {
+	c = newInput(t, s, input)
+	stop, err := s.Consume(c)
 	require.NoError(t, err)
 	records, err := c.Poll(t.Context(), 0)
 	require.NoError(t, err)
@@ -196,8 +201,9 @@ func TestClosingTheConsumerEndsTheWaitForPendingOffsets(t *testing.T) {
 	}
 }
 
-// A closed consumer cannot seek back after an abort. The session's next commit must still leave out its records.
-func TestTheAbortedInputOfAClosedConsumerIsNotCommitted(t *testing.T) {
+// A closed consumer cannot seek back, so its position may be beyond records that were never processed. No transaction
+// may commit it.
+func TestNoTransactionCommitsForAClosedConsumer(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	endings := map[string]func(*consumer.Consumer){
@@ -205,24 +211,54 @@ func TestTheAbortedInputOfAClosedConsumerIsNotCommitted(t *testing.T) {
 		"Close":    func(c *consumer.Consumer) { _ = c.Close() },
 		"Shutdown": func(c *consumer.Consumer) { _ = c.Shutdown(ended) },
 	}
+	programs := map[string]func(t *testing.T, s *txn.Session, input consumer.Option, end func(*consumer.Consumer)) *consumer.Consumer{
+		"abort after a Seek": func(t *testing.T, s *txn.Session, input consumer.Option, end func(*consumer.Consumer)) *consumer.Consumer {
+			c, _, tx := beginWithRecords(t, s, input)
+			require.NoError(t, c.SeekToBeginning())
+			end(c)
+			began := time.Now()
+			require.NoError(t, tx.Abort(t.Context()))
+			require.Less(t, time.Since(began), time.Second, "nobody looks up the target of the Seek")
+			return c
+		},
+		"commit": func(t *testing.T, s *txn.Session, input consumer.Option, end func(*consumer.Consumer)) *consumer.Consumer {
+			c, _, tx := beginWithRecords(t, s, input)
+			end(c)
+			require.Equal(t, txn.Abortable, txn.Class(tx.Commit(t.Context())))
+			require.NoError(t, tx.Abort(t.Context()))
+			return c
+		},
+		"Pipe after Run": func(t *testing.T, s *txn.Session, input consumer.Option, end func(*consumer.Consumer)) *consumer.Consumer {
+			c := newInput(t, s, input)
+			time.AfterFunc(10*time.Second, func() { end(c) })
+			_ = c.Run(t.Context(), func(ctx context.Context, _ consumer.Record) error {
+				<-ctx.Done()
+				return ctx.Err()
+			})
+			time.Sleep(time.Minute)
+			require.Error(t, s.Pipe(t.Context(), c, func(context.Context, *txn.Tx, consumer.Record) error { return nil }))
+			return c
+		},
+	}
 	for name, input := range inputs {
 		for how, end := range endings {
-			t.Run(name+"/"+how, func(t *testing.T) {
-				inPlant(t, 2, 1, func(t *testing.T, p *plant) {
-					p.write(3)
-					s := open(t, p.cl, "tx")
-					c, _, tx := beginWithRecords(t, s, input)
-					end(c)
-					require.NoError(t, tx.Abort(t.Context()))
-					require.NoError(t, s.Do(t.Context(), func(_ context.Context, tx *txn.Tx) error {
-						submit(t, tx, "out", "other work")
-						return nil
-					}))
-					offsets, err := c.Committed(t.Context(), consumer.TopicPartition{Topic: "in"})
-					require.NoError(t, err)
-					require.Empty(t, offsets)
+			for what, program := range programs {
+				t.Run(name+"/"+how+"/"+what, func(t *testing.T) {
+					inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+						p.write(3)
+						s := open(t, p.cl, "tx")
+						c := program(t, s, input, end)
+						require.NoError(t, s.Do(t.Context(), func(_ context.Context, tx *txn.Tx) error {
+							submit(t, tx, "out", "other work")
+							return nil
+						}))
+						in := consumer.TopicPartition{Topic: "in"}
+						offsets, err := c.Committed(t.Context(), in)
+						require.NoError(t, err)
+						require.Zero(t, offsets[in].At)
+					})
 				})
-			})
+			}
 		}
 	}
 }

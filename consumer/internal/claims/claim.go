@@ -99,7 +99,7 @@ func (cl *Claim) Track(t Tracker, cause error) {
 	}
 }
 
-// freeze makes at the last offset to commit. g.Mu is held, and the claim is revoked or its consumer is closed.
+// freeze makes at the last offset to commit. g.Mu is held, and the claim is revoked.
 func (cl *Claim) freeze(at position, cause error) { cl.Track(finalTracker{at, cl.pumped()}, cause) }
 
 // frozen reports whether freeze was called. g.Mu is held.

@@ -220,6 +220,9 @@ func (g *Group) endAll() (failure error) {
 	defer g.Mu.Unlock()
 	for _, cl := range g.Claims {
 		cl.end(fetch.ErrClosed)
+		if g.standalone != nil && !cl.revoked() { // no member will report the partition as lost
+			cl.step(machine.ClaimLost, fetch.ErrClosed)
+		}
 	}
 	g.changed.Notify()
 	failure = g.failure

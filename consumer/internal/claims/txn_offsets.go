@@ -164,10 +164,11 @@ func (cl *Claim) txnSpan() span {
 }
 
 // committable reports whether a transaction may still commit the claim's delivered records: the partition is being read, or
-// its revocation waits for that transaction. g.Mu is held.
+// its revocation waits for that transaction. A closed consumer cannot seek back, so its position may be beyond unprocessed
+// records. g.Mu is held.
 func (cl *Claim) committable() bool {
 	s := cl.Machine.State()
-	return cl.Alive() && !cl.frozen() && (s == machine.ClaimReading || s == machine.ClaimDraining)
+	return cl.Alive() && !cl.Group.Closed && !cl.frozen() && (s == machine.ClaimReading || s == machine.ClaimDraining)
 }
 
 // whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.Mu is held.
@@ -292,11 +293,10 @@ func (x *TxnOffsets) lookingUp() (tp TopicPartition, found bool) {
 // takeBack marks the delivered records from the given position on as unprocessed, so that they are read again. g.Mu is
 // held.
 func (cl *Claim) takeBack(to position) {
-	maySeek := cl.Reading() && !cl.Group.Closed
 	switch {
-	case !maySeek && !cl.frozen():
-		cl.freeze(to, nil) // no later commit may use the reader's position
-	case maySeek && to.Offset >= 0 && to.Offset != cl.Cell.Position().Offset:
+	case !cl.Reading() && !cl.frozen():
+		cl.freeze(to, nil) // a revoked partition cannot seek, and the final commit must not use the reader's position
+	case cl.Reading() && to.Offset >= 0 && to.Offset != cl.Cell.Position().Offset:
 		cl.rewind(to)
 	}
 	cl.Cell.Unhold()
