@@ -251,3 +251,40 @@ func TestSubscribeAfterCloseTracksNoTopic(t *testing.T) {
 		require.Nil(t, cl.Topology().Topic("later"))
 	}, fakebroker.Topic("orders", 1), fakebroker.Topic("later", 1))
 }
+
+// A consumer that is closing has given up its partitions, which does not mean that it has read them to the end.
+func TestAClosingConsumerHasNotReachedTheEnd(t *testing.T) {
+	waits := map[string]func(context.Context, *consumer.Consumer) error{
+		"CaughtUp": func(ctx context.Context, c *consumer.Consumer) error { return c.CaughtUp(ctx) },
+		"Records": func(ctx context.Context, c *consumer.Consumer) error {
+			for _, err := range c.Records(ctx) {
+				return err
+			}
+			return nil
+		},
+	}
+	for name, wait := range waits {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cl, err := client.New(client.Cluster(fakebroker.Start(t, fakebroker.Topic("in", 1))))
+				require.NoError(t, err)
+				defer cl.Close()
+				p, err := producer.New(cl)
+				require.NoError(t, err)
+				_, err = p.Send(t.Context(), producer.Record{Topic: "in"})
+				require.NoError(t, err)
+				c, err := consumer.New(cl, consumer.Group("g"), consumer.Assign("in", 0), consumer.From(consumer.Earliest),
+					consumer.UntilEnd(), consumer.ManualCommit())
+				require.NoError(t, err)
+				require.NoError(t, c.Pause(consumer.TopicPartition{Topic: "in"}))
+				result := make(chan error, 1)
+				go func() { result <- wait(t.Context(), c) }()
+				time.Sleep(time.Second)
+
+				c.CommitAsync(func(error) { time.Sleep(5 * time.Second) }) // holds up the rest of Close
+				require.NoError(t, c.Close())
+				require.ErrorIs(t, <-result, consumer.ErrClosed)
+			})
+		})
+	}
+}

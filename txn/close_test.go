@@ -281,3 +281,21 @@ func TestCloseWhileTheSessionIsMade(t *testing.T) {
 		require.Less(t, time.Since(began), time.Second)
 	})
 }
+
+// The outputs of records that were polled before would be committed without their offsets.
+func TestConsumeRefusesAClosedConsumer(t *testing.T) {
+	for name, input := range inputs {
+		t.Run(name, func(t *testing.T) {
+			inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+				p.write(3)
+				s := open(t, p.cl, "tx")
+				c := newInput(t, s, input)
+				_, err := c.Poll(t.Context(), 0)
+				require.NoError(t, err)
+				c.Abandon()
+				_, err = s.Consume(c)
+				require.ErrorIs(t, err, consumer.ErrClosed)
+			})
+		})
+	}
+}

@@ -37,8 +37,9 @@ import (
 // transaction with its records has ended, at most consumer.DrainTimeout later. A session may have several consumers; a
 // consumer has one session.
 //
-// Consume fails while consumer.Run or consumer.Serve is running, while another session has the consumer, and for a
-// consumer that subscribes if the brokers are older than 2.5: they cannot fence commits by generation (KIP-447).
+// Consume fails after the consumer's Close, while consumer.Run or consumer.Serve is running, while another session has
+// the consumer, and for a consumer that subscribes if the brokers are older than 2.5: they cannot fence commits by
+// generation (KIP-447).
 func (s *Session) Consume(c *consumer.Consumer) (stop func(), err error) {
 	_, stop, err = s.consume(s.life, "Consume", c)
 	return stop, err

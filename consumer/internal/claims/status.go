@@ -71,6 +71,8 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	}
 	g.Mu.Unlock()
 	switch m := g.current(); {
+	case n == 0 && g.closing(): // the partitions were given up, not finished
+		return false
 	case g.standalone != nil:
 		return true
 	case m == nil || m.State() != groupmember.StateStable || n > 0:

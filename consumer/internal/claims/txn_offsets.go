@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
@@ -36,6 +37,9 @@ type watch struct{ reading, handling context.CancelCauseFunc }
 
 // BeginTransactions lets transactions commit the offsets, until Release. The group is joined.
 func (g *Group) BeginTransactions() (*TxnOffsets, error) {
+	if g.closing() {
+		return nil, fetch.ErrClosed
+	}
 	x := &TxnOffsets{g: g, clear: make(chan struct{})}
 	g.autoCommitMu.Lock() // lets an automatic commit that has begun be queued first
 	defer g.autoCommitMu.Unlock()
