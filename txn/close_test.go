@@ -299,3 +299,34 @@ func TestConsumeRefusesAClosedConsumer(t *testing.T) {
 		})
 	}
 }
+
+// Records were polled before Consume, and their partition has gone since. Their outputs must not be committed alone.
+func TestRecordsThatWereLostBeforeConsumeAbortOnce(t *testing.T) {
+	for name, input := range inputs {
+		t.Run(name, func(t *testing.T) {
+			inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+				p.write(3)
+				s := open(t, p.cl, "tx")
+				c := newInput(t, s, input)
+				_, err := c.Poll(t.Context(), 0)
+				require.NoError(t, err)
+				if name == "assigned" {
+					require.NoError(t, c.Remove(consumer.TopicPartition{Topic: "in"}))
+				}
+				time.Sleep(6 * time.Minute) // beyond the drain, and max.poll.interval.ms
+				write := func(value string) error {
+					stop, err := s.Consume(c)
+					require.NoError(t, err)
+					defer stop()
+					return s.Do(t.Context(), func(_ context.Context, tx *txn.Tx) error {
+						submit(t, tx, "out", value)
+						return nil
+					})
+				}
+				require.Equal(t, txn.Abortable, txn.Class(write("of the lost records")))
+				require.NoError(t, write("other work"))
+				require.Equal(t, []string{"other work"}, committed(t, p.cl, "out"))
+			})
+		})
+	}
+}

@@ -63,6 +63,7 @@ func (g *Group) Problems() (problems []string) {
 func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	g.Mu.Lock()
 	n := len(g.Claims)
+	addedAgain := g.standalone != nil && len(g.standalone.next) > 0
 	for tp, cl := range g.Claims {
 		if !cl.Reading() || (cl.Done().Offset < end(cl.Cell) && g.Config.Driver.Halted(tp) == nil && !cl.Tracker.Status().Asleep) {
 			g.Mu.Unlock()
@@ -74,7 +75,7 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	case n == 0 && g.closing(): // the partitions were given up, not finished
 		return false
 	case g.standalone != nil:
-		return true
+		return !addedAgain
 	case m == nil || m.State() != groupmember.StateStable || n > 0:
 		*empty = time.Time{}
 		return n > 0 && m.State() == groupmember.StateStable

@@ -51,6 +51,7 @@ func (g *Group) BeginTransactions() (*TxnOffsets, error) {
 	if !busy {
 		g.txn, g.transacted = x, true
 		g.inTxn.Store(true)
+		x.inheritLosses()
 	}
 	g.Mu.Unlock()
 	if busy {
@@ -58,6 +59,19 @@ func (g *Group) BeginTransactions() (*TxnOffsets, error) {
 	}
 	unobserved(g.current()).CommitAsync(nil, func(error) { close(x.clear) }) // commits finish in order, and an empty one sends nothing
 	return x, nil
+}
+
+// inheritLosses fails the first transaction if records are in progress whose partition has gone already. Their outputs
+// would be committed without their offsets. g.Mu is held.
+func (x *TxnOffsets) inheritLosses() {
+	for _, cell := range x.g.delivered {
+		cl := x.g.Claims[cell.TopicPartition]
+		if cell.Held() && (cl == nil || cl.Cell != cell) {
+			x.broken = fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w",
+				cell.TopicPartition, cell.Done().Offset, x.g.Config.ID, groupmember.ErrLost)
+			cell.Unhold() // one abort is enough
+		}
+	}
 }
 
 // AwaitCommits waits for the commits that began before BeginTransactions.
