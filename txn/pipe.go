@@ -144,7 +144,9 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 		case err == nil:
 			aborts = 0
 		case errors.As(err, new(retried)): // if the abort has failed, the next round will notice
-			p.rest(ctx)
+			if err := p.rest(ctx); errors.Is(err, consumer.ErrClosed) && ctx.Err() == nil {
+				return err
+			}
 		case !p.shouldRetry(ctx, err):
 			return err
 		default:

@@ -302,16 +302,21 @@ func (t *round) settled() {
 }
 
 // rest waits for the next attempt. No record is in progress, so a rebalance is not delayed. It returns early if ctx,
-// the session or the consumer ends.
-func (p *pipe) rest(ctx context.Context) {
+// the session or the consumer ends. A consumer that has only begun to close could still deliver the record, too early
+// for its attempt. So that is an error.
+func (p *pipe) rest(ctx context.Context) error {
 	step := min(time.Second, p.c.Config().Group.MaxPollInterval/4+1)
-	for left := time.Until(p.retries.resume); left > 0 && intake.Rest(p.c) == nil; left = time.Until(p.retries.resume) {
+	for left := time.Until(p.retries.resume); left > 0; left = time.Until(p.retries.resume) {
+		if err := intake.Rest(p.c); err != nil {
+			return fmt.Errorf("%w: %w", errReading, err)
+		}
 		select {
 		case <-time.After(min(left, step)):
 		case <-ctx.Done():
-			return
+			return nil
 		case <-p.s.life.Done():
-			return
+			return nil
 		}
 	}
+	return nil
 }
