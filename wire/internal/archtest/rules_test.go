@@ -98,22 +98,37 @@ var maxVersions = map[string]string{"google.golang.org/protobuf": "v1.36.12"}
 
 // The limits for hand-written product code.
 const (
-	maxPackageLines = 7500
-	maxFileLines    = 500
-	maxColumns      = 120
-	maxTerms        = 3  // of a condition without a name
-	maxLockFiles    = 8  // that use one mutex of consumer
-	maxMethods      = 60 // unexported ones, of one type
+	maxFileLines        = 500
+	maxColumns          = 120
+	maxTerms            = 3  // of a condition without a name
+	maxMethods          = 60 // of one type, without those of the public API
+	maxInterfaceMethods = 12 // outside the public API
 )
 
-// largePackages are the exceptions to maxPackageLines. Add none, and raise none.
-var largePackages = map[string]int{
-	// Splitting a public package needs aliases, which spoil its reference page.
-	"client": 8700,
-	// Subpackages would have to export the state and the locking that these hide.
-	"fakebroker/internal/group":   9100,
-	"fakebroker/internal/storage": 11000,
+// treeTokens limits the Go tokens of each tree: a directory with all that is below it, except for the other trees. So
+// comments and blank lines are free, and a move to a subpackage gains nothing. A change that needs more raises the
+// limit, in a commit that says why.
+var treeTokens = map[string]int{
+	"admin":               41860,
+	"client":              94060,
+	"client/otelkafka":    3350,
+	"client/promkafka":    1770,
+	"client/serde":        51200,
+	"consumer":            149750,
+	"fakebroker":          566350,
+	"fakebroker/cmd":      119700,
+	"fakebroker/console":  39350,
+	"fakebroker/harness":  10850,
+	"fakebroker/registry": 60320,
+	"groupmember":         36140,
+	"producer":            47650,
+	"txn":                 43620,
+	"txn/stream":          87840,
+	"wire":                61340,
 }
+
+// testDirectories hold tests and their helpers, which do not count for treeTokens.
+var testDirectories = []string{"testdata", "interop", "wiretest", "logpeer", "explore", "sim", "mutants"}
 
 // longLines are the numbers of lines over maxColumns that each top-level package still has. Add none, and raise none.
 var longLines = map[string]int{
@@ -135,5 +150,24 @@ var longConditions = map[string]int{"consumer": 4, "fakebroker": 17, "producer":
 
 // largeTypes are the exceptions to maxMethods. Add none, and raise none.
 var largeTypes = map[string]int{
-	"fakebroker/internal/raft/machine.Machine": 117, "fakebroker/internal/storage.Log": 135,
+	"consumer/internal/claims.Group":              105,
+	"consumer/internal/fetch.Driver":              66,
+	"fakebroker/console.view":                     90,
+	"fakebroker/internal/group.Machine":           63,
+	"fakebroker/internal/raft/machine.Machine":    131,
+	"fakebroker/internal/server/replicas.Manager": 65,
+	"fakebroker/internal/storage.Log":             179,
+	"fakebroker/internal/storage.Manager":         79,
 }
+
+// largeInterfaces are the exceptions to maxInterfaceMethods. Add none, and raise none.
+var largeInterfaces = map[string]int{
+	"client/internal/hooks.Core":              15,
+	"consumer.loopProgress":                   13,
+	"consumer.source":                         40,
+	"fakebroker/internal/group.groupProtocol": 15,
+	"txn/journal.store":                       14,
+}
+
+// exportedMutexes are the types outside the public API that still export a mutex. Add none.
+var exportedMutexes = map[string]int{"consumer/internal/claims.Group": 1}

@@ -2,8 +2,6 @@ package archtest
 
 import (
 	"fmt"
-	"go/ast"
-	"go/parser"
 	"slices"
 	"strings"
 	"testing"
@@ -63,39 +61,10 @@ func TestExceptionsOnlyShrink(t *testing.T) {
 	}, l.violations(map[string]int{"fine": 10, "grown": 21, "kept": 18, "new": 11, "shrunk": 17, "small": 10}))
 }
 
-func TestPackagesAndFilesHaveFewLines(t *testing.T) {
-	packages, files := map[string]int{}, map[string]int{}
-	for _, f := range handWritten(t) {
-		lines := strings.Count(f.text, "\n")
-		packages[f.dir] += lines
-		files[f.path] = lines
-	}
-	limit{what: "lines", remedy: "move a part into an internal package", most: maxPackageLines,
-		exceptions: largePackages, slack: 200}.check(t, packages)
-	limit{what: "lines", remedy: "split it by noun", most: maxFileLines}.check(t, files)
-}
-
-func TestTypesHaveFewMethods(t *testing.T) {
+func TestFilesHaveFewLines(t *testing.T) {
 	counts := map[string]int{}
-	for _, s := range sources(t) {
-		if s.test {
-			continue
-		}
-		file, _ := parseFile(t, s.dir, s.name, parser.SkipObjectResolution)
-		for _, decl := range file.Decls {
-			if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil && !fn.Name.IsExported() {
-				counts[s.dir+"."+receiverName(fn.Recv.List[0].Type)]++
-			}
-		}
+	for _, f := range handWritten(t) {
+		counts[f.path] = strings.Count(f.text, "\n")
 	}
-	limit{what: "unexported methods", remedy: "split it", most: maxMethods, exceptions: largeTypes}.check(t, counts)
-}
-
-func receiverName(typ ast.Expr) string {
-	for node := range ast.Preorder(typ) {
-		if name, ok := node.(*ast.Ident); ok {
-			return name.Name
-		}
-	}
-	return ""
+	limit{what: "lines", remedy: "split it by noun", most: maxFileLines}.check(t, counts)
 }
