@@ -132,7 +132,7 @@ func TestPauseOfConsumptionInARebalance(t *testing.T) {
 	require.Less(t, pauses["KIP-848"], 100*time.Millisecond)
 }
 
-func TestUsers19AutoCommitDoesNotReachTheTopicThatTookTheName(t *testing.T) {
+func TestACommitDoesNotReachTheTopicThatTookTheName(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 50)
 		a := fl.member(consumer.AutoCommit(time.Hour))
@@ -154,7 +154,7 @@ func TestUsers19AutoCommitDoesNotReachTheTopicThatTookTheName(t *testing.T) {
 	})
 }
 
-func TestUsers19OffsetsOfADeletedTopicAreNotThoseOfTheNewOne(t *testing.T) {
+func TestOffsetsOfADeletedTopicAreNotThoseOfTheNewOne(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 50)
 		a := fl.member()

@@ -302,7 +302,7 @@ func TestCommitsOfAnAssignedConsumerRideOutFaults(t *testing.T) {
 }
 
 // Offsets of a topic that was deleted are not committed for another that took its name.
-func TestUsers19AssignedConsumerDoesNotCommitForTheTopicThatTookTheName(t *testing.T) {
+func TestAnAssignedConsumerDoesNotCommitForTheTopicThatTookTheName(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 50)
 		a := fl.alone([]int32{0}, consumer.AutoCommit(time.Hour))

@@ -18,9 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// What users of Kafka clients suffer from: duplicates, loss, outages. The numbers are those of the project's list.
-
-func TestUsers10RevokeDrainsBeforeItCommitsAndGivesUp(t *testing.T) {
+func TestARevokedPartitionIsDrainedAndCommittedBeforeItIsGivenUp(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 100)
 		var l tally
@@ -60,7 +58,7 @@ func TestUsers10RevokeDrainsBeforeItCommitsAndGivesUp(t *testing.T) {
 	})
 }
 
-func TestUsers11NothingIsCommittedBeforeTheHandlerReturnedNil(t *testing.T) {
+func TestNothingIsCommittedBeforeTheHandlerReturnsNil(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 10)
 		a := fl.member(consumer.AutoCommit(100 * time.Millisecond))
@@ -86,7 +84,7 @@ func TestUsers11NothingIsCommittedBeforeTheHandlerReturnedNil(t *testing.T) {
 	})
 }
 
-func TestUsers11EndOfCtxLosesNoRecord(t *testing.T) {
+func TestAPollWhoseContextEndsLosesNoRecord(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 300)
 		a := fl.member()
@@ -106,7 +104,7 @@ func TestUsers11EndOfCtxLosesNoRecord(t *testing.T) {
 	})
 }
 
-func TestUsers12AutoCommitCommitsWhatIsProcessedNotWhatWasPolled(t *testing.T) {
+func TestAutoCommitCommitsWhatIsProcessedNotWhatWasPolled(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 100)
 		a := fl.member(consumer.AutoCommit(50 * time.Millisecond))
@@ -119,7 +117,7 @@ func TestUsers12AutoCommitCommitsWhatIsProcessedNotWhatWasPolled(t *testing.T) {
 	})
 }
 
-func TestUsers13FirstStartAtLatestLosesNothing(t *testing.T) {
+func TestAFirstStartAtLatestLosesNothing(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 50)
 		first := fl.member(consumer.From(consumer.Latest), consumer.ManualCommit())
@@ -137,7 +135,7 @@ func TestUsers13FirstStartAtLatestLosesNothing(t *testing.T) {
 	})
 }
 
-func TestUsers13NothingIsFetchedBeforeTheStartIsCommitted(t *testing.T) {
+func TestNothingIsFetchedBeforeTheStartIsCommitted(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 50)
 		in := fl.k.Inject(fault.On(wire.KeyOffsetCommit).Error(errcode.CoordinatorLoadInProgress).Times(5))
@@ -152,7 +150,7 @@ func TestUsers13NothingIsFetchedBeforeTheStartIsCommitted(t *testing.T) {
 	})
 }
 
-func TestUsers18EveryResetIsAnEvent(t *testing.T) {
+func TestAResetOfACommittedOffsetIsAnEvent(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 50)
 		a := fl.member(consumer.ManualCommit())
@@ -173,7 +171,7 @@ func TestUsers18EveryResetIsAnEvent(t *testing.T) {
 	})
 }
 
-func TestUsers20GroupSurvivesABrokerThatIsAwayForAMinute(t *testing.T) {
+func TestAGroupSurvivesABrokerThatIsAwayForAMinute(t *testing.T) {
 	withFleet(t, 4, func(t *testing.T, fl *fleet) {
 		var l tally
 		handle := func(ctx context.Context, r consumer.Record) error { l.add(r); return ctx.Err() }
@@ -197,7 +195,7 @@ func TestUsers20GroupSurvivesABrokerThatIsAwayForAMinute(t *testing.T) {
 	})
 }
 
-func TestUsers23NewTopicOfAPatternIsSeenSoon(t *testing.T) {
+func TestANewTopicOfAPatternIsSeenSoon(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		a := fl.member(func(c *consumer.Config) { c.Topics, c.Pattern = nil, "bills-.*" })
 		idle(t, a)
@@ -210,7 +208,7 @@ func TestUsers23NewTopicOfAPatternIsSeenSoon(t *testing.T) {
 	})
 }
 
-func TestUsers26MembershipTellsWhetherItIsHealthy(t *testing.T) {
+func TestMembershipLagAndMetricsShowTheProgressOfAMember(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 10)
 		a := fl.member(consumer.AutoCommit(time.Second))
@@ -234,7 +232,7 @@ func TestUsers26MembershipTellsWhetherItIsHealthy(t *testing.T) {
 	})
 }
 
-func TestUsers37EveryCallEndsWithItsContext(t *testing.T) {
+func TestEveryCallEndsWithItsContext(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		// The coordinator cannot be found, so nothing ever succeeds.
 		fl.k.Inject(fault.On(wire.KeyFindCoordinator).Error(errcode.CoordinatorNotAvailable))
@@ -274,7 +272,7 @@ func TestUsers37EveryCallEndsWithItsContext(t *testing.T) {
 	})
 }
 
-func TestUsers38CloseReturnsByTheEndOfItsContext(t *testing.T) {
+func TestShutdownReturnsByTheEndOfItsContext(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 10)
 		a := fl.member()
@@ -296,7 +294,7 @@ func TestUsers38CloseReturnsByTheEndOfItsContext(t *testing.T) {
 	})
 }
 
-func TestUsers39CloseSaysWhatWasNotCommitted(t *testing.T) {
+func TestShutdownAndCloseReturnTheErrorOfTheLastCommit(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 10)
 		a := fl.member(consumer.AutoCommit(time.Hour))
@@ -312,7 +310,7 @@ func TestUsers39CloseSaysWhatWasNotCommitted(t *testing.T) {
 	})
 }
 
-func TestUsers40GoroutinesEndWithClose(t *testing.T) {
+func TestShutdownDuringAJoinLeavesNoGoroutine(t *testing.T) {
 	// Every test of a group runs in a bubble, which fails if one is left. This one closes at every moment of a join.
 	for step := range 12 {
 		withFleet(t, 3, func(t *testing.T, fl *fleet) {

@@ -19,8 +19,6 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// What users of Kafka clients suffer from in rebalances, each as a test: the numbers are those of the project's list.
-
 // awaitClaims waits until a consumer has n partitions that are being read.
 func awaitClaims(t testing.TB, c *consumer.Consumer, n int) {
 	t.Helper()
@@ -63,8 +61,7 @@ func running(t *testing.T, c *consumer.Consumer, f func(context.Context, consume
 	return stop
 }
 
-// Users 1 and 5.
-func TestUsers01SlowPartitionStallsNeitherTheOthersNorARebalance(t *testing.T) {
+func TestASlowPartitionStallsNeitherTheOthersNorARebalance(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 2000)
 		slow := make(chan struct{})
@@ -101,7 +98,7 @@ func TestUsers01SlowPartitionStallsNeitherTheOthersNorARebalance(t *testing.T) {
 	})
 }
 
-func TestUsers02AfterOnRevokedNothingOfTheClaimIsHandedOut(t *testing.T) {
+func TestNoRecordOfAPartitionIsDeliveredAfterOnRevoked(t *testing.T) {
 	for _, mode := range []string{"records", "poll", "batches", "run"} {
 		t.Run(mode, func(t *testing.T) {
 			withFleet(t, 4, func(t *testing.T, fl *fleet) {
@@ -195,7 +192,7 @@ func readAs(t *testing.T, mode string, ctx context.Context, c *consumer.Consumer
 	}
 }
 
-func TestUsers03ClaimsRecordsEndByThemselves(t *testing.T) {
+func TestTheRecordsOfARevokedClaimEndByThemselves(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
 		ended := make(chan error, 8)
 		a := fl.member()
@@ -222,7 +219,7 @@ func TestUsers03ClaimsRecordsEndByThemselves(t *testing.T) {
 	})
 }
 
-func TestUsers04CausesTellRevokedLostFencedAndClosed(t *testing.T) {
+func TestAHandlersContextSaysWhyItsClaimEnded(t *testing.T) {
 	cause := func(t *testing.T, end func(t *testing.T, fl *fleet, a *consumer.Consumer), opts ...consumer.Option) (got error) {
 		withFleet(t, 1, func(t *testing.T, fl *fleet) {
 			write(t, fl.cl, "orders", 0, 1)
@@ -255,7 +252,7 @@ func TestUsers04CausesTellRevokedLostFencedAndClosed(t *testing.T) {
 	require.ErrorIs(t, cause(t, func(t *testing.T, fl *fleet, a *consumer.Consumer) { go a.Shutdown(context.Background()) }), consumer.ErrClosed)
 }
 
-func TestUsers04FencedMemberEndsWithThatError(t *testing.T) {
+func TestAFencedMemberEndsWithErrFenced(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		a := fl.member(consumer.InstanceID("one"))
 		done := make(chan error, 1)
@@ -270,7 +267,7 @@ func TestUsers04FencedMemberEndsWithThatError(t *testing.T) {
 	})
 }
 
-func TestUsers06StallIsReportedWithRecordAndStackAndNeverSilent(t *testing.T) {
+func TestAStallIsReportedWithItsRecordAndStack(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 10)
 		stalls := make(chan consumer.Stall, 8)
@@ -294,7 +291,7 @@ func TestUsers06StallIsReportedWithRecordAndStackAndNeverSilent(t *testing.T) {
 
 func deepInTheApplication(ctx context.Context) { <-ctx.Done() }
 
-func TestUsers06StalledLoopIsToldAndComesBack(t *testing.T) {
+func TestAStalledLoopGetsAnErrorAndRejoins(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 10)
 		a := fl.member(consumer.MaxPollInterval(20 * time.Second))
@@ -319,7 +316,7 @@ func TestUsers06StalledLoopIsToldAndComesBack(t *testing.T) {
 	})
 }
 
-func TestUsers06WarnStaysInTheGroup(t *testing.T) {
+func TestStallWarnKeepsTheMemberInTheGroup(t *testing.T) {
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 5)
 		var stalls atomic.Int64
@@ -334,7 +331,7 @@ func TestUsers06WarnStaysInTheGroup(t *testing.T) {
 	})
 }
 
-func TestUsers07EveryProtocolIsChosenByWhatTheBrokerSpeaks(t *testing.T) {
+func TestEachGroupProtocolAndAssignorReadsEverythingOnce(t *testing.T) {
 	for _, opt := range []consumer.Option{consumer.GroupProtocol("auto"), consumer.GroupProtocol("classic"), consumer.GroupProtocol("consumer"), consumer.Assignors("cooperative-sticky"),
 		consumer.Assignors("roundrobin"), consumer.Assignors("sticky", "range"), consumer.InstanceID("static")} {
 		withFleet(t, 4, func(t *testing.T, fl *fleet) {
@@ -352,7 +349,7 @@ func TestUsers07EveryProtocolIsChosenByWhatTheBrokerSpeaks(t *testing.T) {
 	}
 }
 
-func TestUsers08TopicThatAppearsLaterIsAssigned(t *testing.T) {
+func TestATopicThatAppearsLaterIsAssigned(t *testing.T) {
 	for step := range 6 { // the topic comes at different moments of the join
 		withFleet(t, 1, func(t *testing.T, fl *fleet) {
 			a := fl.member(func(c *consumer.Config) { c.Topics = []string{"late"} })
@@ -364,7 +361,7 @@ func TestUsers08TopicThatAppearsLaterIsAssigned(t *testing.T) {
 	}
 }
 
-func TestUsers09StaticMemberComesBackWithoutARebalance(t *testing.T) {
+func TestAStaticMemberComesBackWithoutARebalance(t *testing.T) {
 	withFleet(t, 4, func(t *testing.T, fl *fleet) {
 		a, b := fl.member(consumer.InstanceID("a")), fl.member(consumer.InstanceID("b"))
 		idle(t, a)
