@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"testing"
@@ -14,7 +15,10 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // endings are the ways in which a program ends its consumer.
@@ -285,6 +289,65 @@ func TestAClosingConsumerHasNotReachedTheEnd(t *testing.T) {
 				require.NoError(t, c.Close())
 				require.ErrorIs(t, <-result, consumer.ErrClosed)
 			})
+		})
+	}
+}
+
+func TestShutdownReturnsByTheEndOfItsContext(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 10)
+		a := fl.member()
+		in, release := make(chan struct{}, 10), make(chan struct{})
+		go a.Run(context.Background(), func(ctx context.Context, r consumer.Record) error {
+			in <- struct{}{}
+			<-release // does not look at ctx
+			return nil
+		})
+		<-in
+		begin := time.Now()
+		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+		defer cancel()
+		err := a.Shutdown(ctx)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "handler")
+		require.Equal(t, 3*time.Second, time.Since(begin))
+		close(release)
+	})
+}
+
+func TestShutdownAndCloseReturnTheErrorOfTheLastCommit(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 10)
+		a := fl.member(consumer.AutoCommit(time.Hour))
+		_, err := a.Poll(within(t, time.Minute), 5)
+		require.NoError(t, err)
+		_, err = a.Poll(within(t, time.Minute), 1)
+		require.NoError(t, err)
+		fl.k.Inject(fault.On(wire.KeyOffsetCommit).Error(errcode.GroupAuthorizationFailed))
+		err = a.Shutdown(context.Background())
+		require.ErrorIs(t, err, errcode.GroupAuthorizationFailed)
+		require.ErrorContains(t, err, `group "g"`)
+		require.Equal(t, err, a.Close(), "each call returns it")
+	})
+}
+
+func TestShutdownDuringAJoinLeavesNoGoroutine(t *testing.T) {
+	// Every test of a group runs in a bubble, which fails if one is left. This one closes at every moment of a join.
+	for step := range 12 {
+		withFleet(t, 3, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 100)
+			a := fl.member()
+			go func() {
+				for _, err := range a.Records(context.Background()) {
+					if errors.Is(err, consumer.ErrClosed) {
+						return
+					}
+				}
+			}()
+			time.Sleep(time.Duration(step) * 3 * time.Millisecond)
+			begin := time.Now()
+			require.NoError(t, a.Shutdown(context.Background()))
+			require.Less(t, time.Since(begin), 10*time.Second)
 		})
 	}
 }

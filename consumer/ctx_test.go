@@ -11,6 +11,9 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // TestContextThatHasEndedStartsNothing: every call returns the cause, and no broker hears anything.
@@ -148,5 +151,65 @@ func TestContextThatHasEndedInsideHandlersAndTransactions(t *testing.T) {
 		require.NoError(t, in.Rewind(within(t, time.Minute)))
 		require.Equal(t, []int64{0, 1, 2}, fl.poll(c, 3))
 		in.Release()
+	})
+}
+
+func TestAPollWhoseContextEndsLosesNoRecord(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 300)
+		a := fl.member()
+		var l tally
+		for i := 0; l.len() < 300; i++ {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Duration(i%7)*time.Millisecond)
+			rs, err := a.Poll(ctx, 1+i%5)
+			if err != nil {
+				require.ErrorIs(t, err, context.DeadlineExceeded)
+			}
+			for _, r := range rs {
+				l.add(r)
+			}
+			cancel()
+		}
+		l.once(t, 300)
+	})
+}
+
+func TestEveryCallEndsWithItsContext(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		// The coordinator cannot be found, so nothing ever succeeds.
+		fl.k.Inject(fault.On(wire.KeyFindCoordinator).Error(errcode.CoordinatorNotAvailable))
+		calls := map[string]func(context.Context, *consumer.Consumer) error{
+			"Poll": func(ctx context.Context, c *consumer.Consumer) error { _, err := c.Poll(ctx, 1); return err },
+			"Records": func(ctx context.Context, c *consumer.Consumer) (err error) {
+				for _, err = range c.Records(ctx) {
+				}
+				return err
+			},
+			"Batches": func(ctx context.Context, c *consumer.Consumer) (err error) {
+				for _, err = range c.Batches(ctx) {
+				}
+				return err
+			},
+			"Run": func(ctx context.Context, c *consumer.Consumer) error {
+				return c.Run(ctx, func(context.Context, consumer.Record) error { return nil })
+			},
+			"Serve": func(ctx context.Context, c *consumer.Consumer) error {
+				return c.Serve(ctx, func(context.Context, *consumer.Claim) error { return nil })
+			},
+			"Committed": func(ctx context.Context, c *consumer.Consumer) error {
+				_, err := c.Committed(ctx, tp("orders", 0))
+				return err
+			},
+		}
+		for name, call := range calls {
+			a := fl.member()
+			begin := time.Now()
+			ctx, cancel := context.WithTimeout(context.Background(), 1500*time.Millisecond)
+			err := call(ctx, a)
+			cancel()
+			require.ErrorIs(t, err, context.DeadlineExceeded, name)
+			require.Equal(t, 1500*time.Millisecond, time.Since(begin), name)
+			require.NoError(t, a.Shutdown(context.Background()), name)
+		}
 	})
 }

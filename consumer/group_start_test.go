@@ -144,3 +144,57 @@ func TestAnAutoCreatedTopicIsReadFromItsStart(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) { readNewTopic(t, fakebroker.Start(t)) })
 	}
 }
+
+func TestAFirstStartAtLatestLosesNothing(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 50)
+		first := fl.member(consumer.From(consumer.Latest), consumer.ManualCommit())
+		ctx, cancel := context.WithCancel(context.Background())
+		go func() { first.Poll(ctx, 1) }()
+		awaitClaims(t, first, 1)
+		// It dies before it has committed anything, and records come before the next one starts.
+		cancel()
+		require.NoError(t, first.Shutdown(context.Background()))
+		write(t, fl.cl, "orders", 50, 30)
+		second := fl.member(consumer.From(consumer.Latest))
+		rs, err := second.Poll(within(t, time.Minute), 100)
+		require.NoError(t, err)
+		require.EqualValues(t, 50, rs[0].Offset, "where the group first stood")
+	})
+}
+
+func TestNothingIsFetchedBeforeTheStartIsCommitted(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 50)
+		in := fl.k.Inject(fault.On(wire.KeyOffsetCommit).Error(errcode.CoordinatorLoadInProgress).Times(5))
+		a := fl.member(consumer.From(consumer.Latest))
+		before := fl.k.Requests(wire.KeyFetch)
+		go func() { a.Poll(within(t, 10*time.Second), 1) }()
+		require.NoError(t, in.Await(context.Background(), 3))
+		require.Equal(t, before, fl.k.Requests(wire.KeyFetch))
+		awaitClaims(t, a, 1)
+		time.Sleep(time.Second)
+		require.Greater(t, fl.k.Requests(wire.KeyFetch), before)
+	})
+}
+
+func TestAResetOfACommittedOffsetIsAnEvent(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 50)
+		a := fl.member(consumer.ManualCommit())
+		_, err := a.Poll(within(t, time.Minute), 1)
+		require.NoError(t, err)
+		require.NoError(t, a.CommitOffsets(within(t, time.Minute), map[consumer.TopicPartition]consumer.Offset{tp("orders", 0): consumer.OffsetAt(900)}))
+		require.NoError(t, a.Shutdown(context.Background()))
+		events := make(chan consumer.Event, 32)
+		b := fl.member(consumer.From(consumer.Nearest), consumer.OnEvent(func(e consumer.Event) { events <- e }))
+		idle(t, b)
+		for e := range events {
+			if e.Kind == consumer.EventReset {
+				require.EqualValues(t, 900, e.Old.Offset)
+				require.EqualValues(t, 50, e.New.Offset)
+				break
+			}
+		}
+	})
+}

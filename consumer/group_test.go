@@ -115,6 +115,48 @@ func (l *tally) once(t testing.TB, n int) {
 	}
 }
 
+// awaitClaims waits until a consumer has n partitions that are being read.
+func awaitClaims(t testing.TB, c *consumer.Consumer, n int) {
+	t.Helper()
+	for range 3000 {
+		reading := 0
+		for _, cl := range c.Membership().Claims {
+			if cl.State == "reading" {
+				reading++
+			}
+		}
+		if reading == n && len(c.Membership().Claims) == n {
+			return
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	t.Fatalf("no %d claims: %+v", n, c.Membership())
+}
+
+// idle reads and drops everything until the test ends, so that a consumer is a member.
+func idle(t *testing.T, c *consumer.Consumer) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var group sync.WaitGroup
+	group.Go(func() {
+		for _, err := range c.Records(ctx) {
+			if err != nil && (ctx.Err() != nil || errors.Is(err, consumer.ErrClosed)) {
+				return
+			}
+		}
+	})
+	t.Cleanup(func() { cancel(); group.Wait() })
+}
+
+// running starts Run in the background; stop ends it and returns its error.
+func running(t *testing.T, c *consumer.Consumer, f func(context.Context, consumer.Record) error, opts ...consumer.RunOption) (stop func() error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan error, 1)
+	go func() { done <- c.Run(ctx, f, opts...) }()
+	stop = sync.OnceValue(func() error { cancel(); return <-done })
+	t.Cleanup(func() { stop() })
+	return stop
+}
+
 func TestGroupReadsEverythingOnce(t *testing.T) {
 	withFleet(t, 6, func(t *testing.T, fl *fleet) {
 		write(t, fl.cl, "orders", 0, 1000)
@@ -300,5 +342,47 @@ func TestServeHasOneGoroutineForEachClaim(t *testing.T) {
 			require.ErrorIs(t, cause, context.Canceled, p)
 		}
 		fmt.Fprintln(t.Output(), causes)
+	})
+}
+
+func TestEachGroupProtocolAndAssignorReadsEverythingOnce(t *testing.T) {
+	for _, opt := range []consumer.Option{consumer.GroupProtocol("auto"), consumer.GroupProtocol("classic"), consumer.GroupProtocol("consumer"), consumer.Assignors("cooperative-sticky"),
+		consumer.Assignors("roundrobin"), consumer.Assignors("sticky", "range"), consumer.InstanceID("static")} {
+		withFleet(t, 4, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 100)
+			a := fl.member(opt)
+			var l tally
+			for r, err := range a.Records(within(t, time.Minute)) {
+				require.NoError(t, err)
+				if l.add(r) == 100 {
+					break
+				}
+			}
+			l.once(t, 100)
+		})
+	}
+}
+
+func TestAGroupSurvivesABrokerThatIsAwayForAMinute(t *testing.T) {
+	withFleet(t, 4, func(t *testing.T, fl *fleet) {
+		var l tally
+		handle := func(ctx context.Context, r consumer.Record) error { l.add(r); return ctx.Err() }
+		a, b := fl.member(), fl.member()
+		stopA, stopB := running(t, a, handle), running(t, b, handle)
+		awaitClaims(t, a, 2)
+		awaitClaims(t, b, 2)
+		write(t, fl.cl, "orders", 0, 500)
+		require.Eventually(t, func() bool { return l.len() == 500 }, time.Minute, 10*time.Millisecond)
+		time.Sleep(10 * time.Second) // commits by time
+		require.NoError(t, fl.k.Stop(context.Background()))
+		time.Sleep(time.Minute)
+		require.NoError(t, fl.k.Restart(context.Background()))
+		write(t, fl.cl, "orders", 500, 500)
+		require.Eventually(t, func() bool { return l.len() == 1000 }, 5*time.Minute, 100*time.Millisecond)
+		l.once(t, 1000)
+		awaitClaims(t, a, 2)
+		awaitClaims(t, b, 2)
+		require.ErrorIs(t, stopA(), context.Canceled)
+		require.ErrorIs(t, stopB(), context.Canceled)
 	})
 }

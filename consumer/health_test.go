@@ -245,3 +245,27 @@ func TestRecordsAfterTheEndOfALoopAreNotStuck(t *testing.T) {
 		require.Zero(t, c.Health().Stuck)
 	})
 }
+
+func TestMembershipLagAndMetricsShowTheProgressOfAMember(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 10)
+		a := fl.member(consumer.AutoCommit(time.Second))
+		require.EqualValues(t, -1, a.Membership().Generation.ID, "not joined before anything is read")
+		_, err := a.Poll(within(t, time.Minute), 4)
+		require.NoError(t, err)
+		_, err = a.Poll(within(t, time.Minute), 4)
+		require.NoError(t, err)
+		time.Sleep(3 * time.Second)
+		m := a.Membership()
+		require.Equal(t, "g", m.Group)
+		require.Equal(t, "Stable", string(m.State))
+		require.EqualValues(t, 1, m.Generation.ID)
+		require.Equal(t, []consumer.ClaimInfo{{TopicPartition: tp("orders", 0), State: "reading", Done: 4, Committed: 4}}, m.Claims)
+		lag, err := a.Lag(within(t, time.Minute))
+		require.NoError(t, err)
+		require.Equal(t, map[consumer.TopicPartition]int64{tp("orders", 0): 2}, lag)
+		metrics := a.Client().Metrics()
+		require.EqualValues(t, 1, metrics.Rebalances)
+		require.EqualValues(t, 1, metrics.Commits)
+	})
+}

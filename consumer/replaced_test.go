@@ -10,9 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/logpeer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // withoutAutoCreation is withFleet for tests that recreate a topic at once. A late Metadata request could create it first.
@@ -223,4 +226,71 @@ func TestAPatternHaltsAtATopicThatWasAwayForAWhile(t *testing.T) {
 		_, err = c.Poll(within(t, time.Minute), 1)
 		require.ErrorIs(t, err, consumer.ErrTopicReplaced)
 	}, fakebroker.Config("auto.create.topics.enable", "false"))
+}
+
+func TestACommitDoesNotReachTheTopicThatTookTheName(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 50)
+		a := fl.member(consumer.AutoCommit(time.Hour))
+		_, err := a.Poll(within(t, time.Minute), 40)
+		require.NoError(t, err)
+		name := "orders"
+		req := message.NewDeleteTopicsRequest()
+		req.Topics, req.TimeoutMs = []message.DeleteTopicState{{Name: &name}}, 10000
+		_, err = fl.cl.Request(within(t, time.Minute), client.Controller(), req)
+		require.NoError(t, err)
+		require.NoError(t, fl.k.CreateTopic(context.Background(), fakebroker.TopicSpec{Name: "orders", Partitions: 1}))
+		a.Client().RefreshMetadata()
+		time.Sleep(5 * time.Second)
+		require.Error(t, a.Commit(within(t, time.Minute)))
+		g, err := fl.k.Group(context.Background(), "g")
+		require.NoError(t, err)
+		require.Empty(t, g.Offsets)
+		a.Shutdown(context.Background())
+	})
+}
+
+func TestOffsetsOfADeletedTopicAreNotThoseOfTheNewOne(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 50)
+		a := fl.member()
+		rs, err := a.Poll(within(t, time.Minute), 40)
+		require.NoError(t, err)
+		require.NoError(t, a.CommitRecords(within(t, time.Minute), rs...))
+		require.NoError(t, a.Shutdown(context.Background()))
+		name := "orders"
+		req := message.NewDeleteTopicsRequest()
+		req.Topics, req.TimeoutMs = []message.DeleteTopicState{{Name: &name}}, 10000
+		_, err = fl.cl.Request(within(t, time.Minute), client.Controller(), req)
+		require.NoError(t, err)
+		require.NoError(t, fl.k.CreateTopic(context.Background(), fakebroker.TopicSpec{Name: "orders", Partitions: 1}))
+		cl, err := client.New(client.Cluster(fl.k)) // the old one's metadata knows the old topic
+		require.NoError(t, err)
+		write(t, cl, "orders", 0, 45)
+		require.NoError(t, cl.Shutdown(context.Background()))
+		b := fl.member()
+		rs, err = b.Poll(within(t, time.Minute), 100)
+		require.NoError(t, err)
+		require.Zero(t, rs[0].Offset)
+	})
+}
+
+// Offsets of a topic that was deleted are not committed for another that took its name.
+func TestAnAssignedConsumerDoesNotCommitForTheTopicThatTookTheName(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 50)
+		a := fl.alone([]int32{0}, consumer.AutoCommit(time.Hour))
+		fl.poll(a, 40)
+		name := "orders"
+		req := message.NewDeleteTopicsRequest()
+		req.Topics, req.TimeoutMs = []message.DeleteTopicState{{Name: &name}}, 10000
+		_, err := fl.cl.Request(within(t, time.Minute), client.Controller(), req)
+		require.NoError(t, err)
+		require.NoError(t, fl.k.CreateTopic(context.Background(), fakebroker.TopicSpec{Name: "orders", Partitions: 1}))
+		a.Client().RefreshMetadata()
+		time.Sleep(5 * time.Second)
+		require.ErrorIs(t, a.Commit(within(t, time.Minute)), errcode.UnknownTopicId)
+		require.Empty(t, fl.stored())
+		require.ErrorIs(t, a.Shutdown(context.Background()), errcode.UnknownTopicId)
+	})
 }

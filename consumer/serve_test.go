@@ -2,6 +2,7 @@ package consumer_test
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -93,5 +94,32 @@ func TestServeLeavesAHaltThatNoHandlerGotToTheNextCall(t *testing.T) {
 		require.ErrorIs(t, err, errWrite)
 		_, err = c.Poll(within(t, time.Minute), 1)
 		require.ErrorIs(t, err, consumer.ErrTopicReplaced)
+	})
+}
+
+func TestTheRecordsOfARevokedClaimEndByThemselves(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, fl *fleet) {
+		ended := make(chan error, 8)
+		a := fl.member()
+		ctx, cancel := context.WithCancel(context.Background())
+		var group sync.WaitGroup
+		group.Go(func() {
+			require.ErrorIs(t, a.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
+				for range claim.Records(context.Background()) { // it does not even look at its ctx
+				}
+				if ctx.Err() == nil { // records in progress may finish, except at the end of the test
+					require.ErrorIs(t, context.Cause(claim.Ending()), consumer.ErrRevoked)
+				}
+				ended <- context.Cause(claim.Ending())
+				return nil
+			}), context.Canceled)
+		})
+		awaitClaims(t, a, 2)
+		idle(t, fl.member())
+		require.ErrorIs(t, <-ended, consumer.ErrRevoked)
+		require.ErrorIs(t, <-ended, consumer.ErrRevoked, "eager: both are given up")
+		awaitClaims(t, a, 1)
+		cancel()
+		group.Wait()
 	})
 }

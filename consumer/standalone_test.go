@@ -16,11 +16,9 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/seam"
-	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
-	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // The tests of consumers that are assigned their partitions and commit their offsets for a group, as with Kafka's assign and
@@ -298,26 +296,6 @@ func TestCommitsOfAnAssignedConsumerRideOutFaults(t *testing.T) {
 		defer cancel()
 		require.ErrorIs(t, a.Shutdown(ctx), context.DeadlineExceeded)
 		require.Equal(t, 3*time.Second, time.Since(began))
-	})
-}
-
-// Offsets of a topic that was deleted are not committed for another that took its name.
-func TestAnAssignedConsumerDoesNotCommitForTheTopicThatTookTheName(t *testing.T) {
-	withFleet(t, 1, func(t *testing.T, fl *fleet) {
-		write(t, fl.cl, "orders", 0, 50)
-		a := fl.alone([]int32{0}, consumer.AutoCommit(time.Hour))
-		fl.poll(a, 40)
-		name := "orders"
-		req := message.NewDeleteTopicsRequest()
-		req.Topics, req.TimeoutMs = []message.DeleteTopicState{{Name: &name}}, 10000
-		_, err := fl.cl.Request(within(t, time.Minute), client.Controller(), req)
-		require.NoError(t, err)
-		require.NoError(t, fl.k.CreateTopic(context.Background(), fakebroker.TopicSpec{Name: "orders", Partitions: 1}))
-		a.Client().RefreshMetadata()
-		time.Sleep(5 * time.Second)
-		require.ErrorIs(t, a.Commit(within(t, time.Minute)), errcode.UnknownTopicId)
-		require.Empty(t, fl.stored())
-		require.ErrorIs(t, a.Shutdown(context.Background()), errcode.UnknownTopicId)
 	})
 }
 

@@ -52,3 +52,39 @@ func TestAStaticLeaderFindsPartitionsThatWereAddedWhileItWasAway(t *testing.T) {
 		require.Len(t, restart().Partitions(), 2)
 	})
 }
+
+func TestAFencedMemberEndsWithErrFenced(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		a := fl.member(consumer.InstanceID("one"))
+		done := make(chan error, 1)
+		go func() {
+			done <- a.Run(context.Background(), func(context.Context, consumer.Record) error { return nil })
+		}()
+		awaitClaims(t, a, 1)
+		idle(t, fl.member(consumer.InstanceID("one")))
+		require.ErrorIs(t, <-done, consumer.ErrFenced)
+		_, err := a.Poll(context.Background(), 1)
+		require.ErrorIs(t, err, consumer.ErrFenced, "for ever")
+	})
+}
+
+func TestAStaticMemberComesBackWithoutARebalance(t *testing.T) {
+	withFleet(t, 4, func(t *testing.T, fl *fleet) {
+		a, b := fl.member(consumer.InstanceID("a")), fl.member(consumer.InstanceID("b"))
+		idle(t, a)
+		idle(t, b)
+		awaitClaims(t, a, 2)
+		awaitClaims(t, b, 2)
+		generation := a.Membership().Generation.ID
+		had := b.Membership().Claims
+		require.NoError(t, b.Shutdown(context.Background()))
+		again := fl.member(consumer.InstanceID("b"))
+		idle(t, again)
+		awaitClaims(t, again, 2)
+		for i, cl := range again.Membership().Claims {
+			require.Equal(t, had[i].TopicPartition, cl.TopicPartition)
+		}
+		require.Equal(t, generation, a.Membership().Generation.ID)
+		awaitClaims(t, a, 2)
+	})
+}

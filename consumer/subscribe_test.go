@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -74,5 +75,30 @@ func TestRejoinStartsARebalance(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.Equal(t, before+1, c.Generation().ID)
 		require.ErrorIs(t, fl.alone([]int32{0}).Rejoin(""), consumer.ErrNoGroup)
+	})
+}
+
+func TestATopicThatAppearsLaterIsAssigned(t *testing.T) {
+	for step := range 6 { // the topic comes at different moments of the join
+		withFleet(t, 1, func(t *testing.T, fl *fleet) {
+			a := fl.member(func(c *consumer.Config) { c.Topics = []string{"late"} })
+			idle(t, a)
+			time.Sleep(time.Duration(step) * 7 * time.Millisecond)
+			require.NoError(t, fl.k.CreateTopic(context.Background(), fakebroker.TopicSpec{Name: "late", Partitions: 2}))
+			awaitClaims(t, a, 2)
+		}, fakebroker.Config("auto.create.topics.enable", "false"))
+	}
+}
+
+func TestANewTopicOfAPatternIsSeenSoon(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		a := fl.member(func(c *consumer.Config) { c.Topics, c.Pattern = nil, "bills-.*" })
+		idle(t, a)
+		time.Sleep(time.Minute)
+		require.NoError(t, fl.k.CreateTopic(context.Background(), fakebroker.TopicSpec{Name: "bills-1", Partitions: 3}))
+		require.NoError(t, fl.k.CreateTopic(context.Background(), fakebroker.TopicSpec{Name: "other", Partitions: 3}))
+		begin := time.Now()
+		awaitClaims(t, a, 3)
+		require.LessOrEqual(t, time.Since(begin), 15*time.Second)
 	})
 }
