@@ -11,38 +11,6 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
-func FuzzDelayedRow(f *testing.F) {
-	for _, b := range []string{"", "\x01\x01", "\x02k\x00\x02h\x01", "\x02k\x02v\x02h", "\x03\x01", "\x08ab", "\xff\xff"} {
-		f.Add([]byte(b))
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		var r, again consumer.Record
-		if parseDelayed(&r, b) != nil {
-			require.Zero(t, r)
-			return
-		}
-		row := appendField(appendField(nil, r.Key), r.Value)
-		for _, h := range r.Headers {
-			row = appendField(appendField(row, append([]byte{}, h.Key...)), h.Value)
-		}
-		require.NoError(t, parseDelayed(&again, row))
-		require.Equal(t, r, again)
-	})
-}
-
-func FuzzMoveOfRegroup(f *testing.F) {
-	for _, b := range []string{"", "\x00", "old\x00", "new\x01", "\x06newold\x02", "\x08new\x02", "\x01\x02", "\x02", "v\x03"} {
-		f.Add([]byte(b))
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		if old, next, err := splitMove(b); err == nil {
-			kind := b[len(b)-1]
-			require.Equal(t, []bool{kind != onlyNew, kind != onlyOld}, []bool{old != nil, next != nil})
-			require.True(t, bytes.HasSuffix(b[:len(b)-1], append(bytes.Clone(next), old...)))
-		}
-	})
-}
-
 // A record of another program in a changelog is refused, or its operator handles it. Nothing panics or runs for ever.
 func FuzzChangelogRecord(f *testing.F) {
 	at := int64Bytes(sampleStart)

@@ -1,14 +1,12 @@
 package stream
 
 import (
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/format"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
@@ -31,7 +29,7 @@ func (s *Stream[K, V]) Delay(name string, until func(Record[K, V]) time.Time) *S
 		d := &delay[K, V]{rows: store.open(st), clock: st.Clock(out.node), next: out.out.open(st)}
 		st.Keep(store.Store, &d.clock.Seen, &d.clock.Now, &d.sequence)
 		st.Schedule(machine.Schedule{Node: out.node, Table: d.table, Clock: d.clock, Timers: true, Fire: d.release,
-			Letter: func(r *consumer.Record) { _ = parseDelayed(r, r.Value) }})
+			Letter: func(r *consumer.Record) { _ = format.ParseDelayed(r, r.Value) }})
 		return func(e event[K, V]) { d.hold(&e, max(indexTime(until(e.record(st))), e.time)) }
 	})
 	return out
@@ -51,9 +49,9 @@ func (d *delay[K, V]) hold(e *event[K, V], due int64) {
 	if d.stageTask.Failed() {
 		return
 	}
-	d.row = appendField(appendField(d.row[:0], key), value)
+	d.row = format.AppendField(format.AppendField(d.row[:0], key), value)
 	for _, h := range e.headers {
-		d.row = appendField(appendField(d.row, append([]byte{}, h.Key...)), h.Value)
+		d.row = format.AppendField(format.AppendField(d.row, append([]byte{}, h.Key...)), h.Value)
 	}
 	d.clock.Observe(e.time)
 	d.rowKey = d.table.Unused(d.withSuffix(nil, due), &d.sequence)
@@ -63,7 +61,7 @@ func (d *delay[K, V]) hold(e *event[K, V], due int64) {
 func (d *delay[K, V]) release(key []byte, due int64) {
 	row, time := d.table.Get(key)
 	var r consumer.Record
-	if err := parseDelayed(&r, slices.Clone(row)); err != nil {
+	if err := format.ParseDelayed(&r, slices.Clone(row)); err != nil {
 		err = fmt.Errorf("a row of %s is no delayed record: %w", d.table.TopicPartition, err)
 		d.stageTask.Fail(consumer.Permanent(err))
 		return
@@ -77,36 +75,4 @@ func (d *delay[K, V]) release(key []byte, due int64) {
 	if !d.stageTask.Failed() {
 		d.table.Put(key, nil, time)
 	}
-}
-
-func appendField(dst, field []byte) []byte {
-	if field == nil {
-		return binary.AppendVarint(dst, -1)
-	}
-	return append(binary.AppendVarint(dst, int64(len(field))), field...)
-}
-
-// parseDelayed sets the key, value and headers of r from the value of a row. After an error r is unchanged.
-func parseDelayed(r *consumer.Record, b []byte) error {
-	var fields [][]byte
-	for len(b) > 0 {
-		size, n := binary.Varint(b)
-		if n <= 0 || size < -1 || size > int64(len(b)-n) {
-			return fmt.Errorf("field %d has a wrong length", len(fields))
-		}
-		b = b[n:]
-		if size < 0 {
-			fields = append(fields, nil)
-		} else {
-			fields, b = append(fields, b[:size:size]), b[size:]
-		}
-	}
-	if len(fields) < 2 || len(fields)%2 != 0 {
-		return errors.New("a field is missing")
-	}
-	r.Key, r.Value = fields[0], fields[1]
-	for header := range slices.Chunk(fields[2:], 2) {
-		r.Headers = append(r.Headers, producer.Header{Key: string(header[0]), Value: header[1]})
-	}
-	return nil
 }

@@ -3,17 +3,10 @@ package stream
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/format"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
-)
-
-// The last byte of a value in the repartition topic of Regroup says what comes before it. Kafka Streams has the same.
-const (
-	onlyOld   = 0 // the old value
-	onlyNew   = 1 // the new value
-	newAndOld = 2 // the length of the new value (varint), the new value, the old value
 )
 
 // Regroup adds the rows of a table up by another key, such as orders by their state. When a row changes, remove takes
@@ -72,11 +65,12 @@ func (w *moveWriter[N, V]) write(old, next *V, s stamp) {
 		}
 	}
 	if oldKey != nil && newKey != nil && bytes.Equal(oldKey, newKey) { // one record, so that no result lacks the row
-		send(newKey, append(binary.AppendVarint(w.buf[:0], int64(len(newValue))), newValue...), oldValue, newAndOld)
+		send(newKey, append(binary.AppendVarint(w.buf[:0], int64(len(newValue))), newValue...), oldValue,
+			format.NewAndOld)
 		return
 	}
-	send(oldKey, w.buf[:0], oldValue, onlyOld)
-	send(newKey, w.buf[:0], newValue, onlyNew)
+	send(oldKey, w.buf[:0], oldValue, format.OnlyOld)
+	send(newKey, w.buf[:0], newValue, format.OnlyNew)
 }
 
 // moveReader is the machine.Reader of what a moveWriter has sent.
@@ -90,25 +84,9 @@ type moveReader[N comparable, V, A any] struct {
 	removed, added []V // at most one each
 }
 
-func splitMove(b []byte) (old, next []byte, err error) {
-	if len(b) > 0 {
-		switch rest := b[:len(b)-1]; b[len(b)-1] {
-		case onlyOld:
-			return rest, nil, nil
-		case onlyNew:
-			return nil, rest, nil
-		case newAndOld:
-			if size, n := binary.Varint(rest); n > 0 && size >= 0 && size <= int64(len(rest)-n) {
-				return rest[n+int(size):], rest[n : n+int(size)], nil
-			}
-		}
-	}
-	return nil, nil, errors.New("it is no change of a row, as Regroup writes it")
-}
-
 func (r *moveReader[N, V, A]) Decode(in *consumer.Record) (int64, error) {
 	r.stamp = stamp{time: max(in.Timestamp.UnixMilli(), 0), headers: in.Headers, noKey: in.Key == nil}
-	old, next, err := splitMove(in.Value)
+	old, next, err := format.SplitMove(in.Value)
 	decode := func(list []V, data []byte) []V {
 		if data == nil || err != nil {
 			return list[:0]

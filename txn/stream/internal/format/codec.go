@@ -1,4 +1,5 @@
 // Package format chooses how the keys and values of a stream application are encoded, from their Go types.
+// It also has the fixed formats in which Delay and Regroup wrap them.
 package format
 
 import (
