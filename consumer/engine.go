@@ -42,7 +42,9 @@ type (
 
 // runEngine runs an engine until ctx ends, the consumer is closed, or a handler fails permanently. It then waits for the
 // handlers and commits what they have finished.
-func (c *Consumer) runEngine(ctx context.Context, e *engine) error {
+//
+// It is no method, because a package that names Consumer would then reach engine, and compile its generic types again.
+func runEngine(ctx context.Context, c *Consumer, e *engine) error {
 	e.c, e.workers = c, map[*worker]struct{}{}
 	e.streaks = streaks{e: e, shared: streak.Shared[Record]{Describe: describeRecord}}
 	e.borrowed = borrowedReader{e: e, returned: make(chan error, 1)}

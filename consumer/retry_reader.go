@@ -40,7 +40,7 @@ func (c *Consumer) runWithRetries(ctx context.Context, p plan) error {
 	defer p.giveUp(nil)
 	var reader sync.WaitGroup
 	var retryErr, lost error
-	err := c.runEngine(ctx, &engine{plan: p, begun: func() {
+	err := runEngine(ctx, c, &engine{plan: p, begun: func() {
 		reader.Go(func() { // ends with ctx or p.quit
 			retryErr, lost = c.readRetries(ctx, p)
 			p.stopOther(retryErr)
@@ -88,7 +88,7 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 	if c.closing.Load() || c.killed.Err() != nil { // Close may have run before r was stored
 		return ErrClosed, r.Close()
 	}
-	err = r.runEngine(ctx, &engine{plan: p, delayed: true})
+	err = runEngine(ctx, r, &engine{plan: p, delayed: true})
 	return err, r.Close()
 }
 

@@ -81,5 +81,5 @@ func (c *Consumer) run(ctx context.Context, p plan) (err error) {
 	if o.retryTopics != nil {
 		return c.runWithRetries(ctx, p)
 	}
-	return c.runEngine(ctx, &engine{plan: p})
+	return runEngine(ctx, c, &engine{plan: p})
 }

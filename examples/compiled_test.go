@@ -3,7 +3,12 @@
 package examples
 
 import (
+	"encoding/json"
+	"fmt"
+	"os"
 	"os/exec"
+	"path"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,21 +16,71 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// mainTypes has the main type of each package, and a limit for the functions that naming it compiles.
+var mainTypes = map[string]int{
+	"admin.Admin":                 500,
+	"client.Client":               500,
+	"consumer.Consumer":           500,
+	"fakebroker/harness.Recorder": 500,
+	"groupmember.Member":          500,
+	"producer.Producer":           500,
+	"txn.Session":                 500,
+	"txn/stream.App":              600,
+}
+
 // Go compiles the methods of a generic type again in every package that can reach the type, even through private
-// fields. Users pay for that at each edit. If this test fails, find the new names in the output of
+// fields and the parameters of private methods. Users pay for that at each edit. If this test fails, find the new names
+// in the output of
 //
 //	go tool nm $(go list -export -f '{{.Export}}' ./examples/shop)
 //
-// and hide their type behind an interface, like timeline.Map, or stop embedding a type with many methods in it.
+// and hide their type behind an interface, like timeline.Map, turn the method into a function, or stop embedding a type
+// with many methods in it.
 func TestUsersCompileFewFunctions(t *testing.T) {
+	limits := map[string]int{"testdata/oneline": 100, "shop": 3400}
+	overlay := map[string]string{}
+	for typ, limit := range mainTypes {
+		dir := "testdata/" + path.Base(typ)
+		limits[dir] = limit
+		overlay[dir+"/user.go"] = tempFile(t, packageThatNames(typ))
+	}
+	overlayJSON, err := json.Marshal(map[string]any{"Replace": overlay})
+	require.NoError(t, err)
+
+	// One call for all packages, because each call checks all their dependencies again.
+	args := []string{"list", "-overlay", tempFile(t, overlayJSON), "-export", "-f", "{{.ImportPath}} {{.Export}}"}
+	for dir := range limits {
+		args = append(args, "./"+dir)
+	}
+	lines := strings.Split(goCommand(t, args...), "\n")
+	require.Len(t, lines, len(limits))
+
 	function := regexp.MustCompile(`(?m)\s[0-9a-f]+ [Tt] `)
-	for dir, limit := range map[string]int{"./testdata/oneline": 100, "./shop": 4000} {
-		archive := goCommand(t, "list", "-export", "-f", "{{.Export}}", dir)
+	for _, line := range lines {
+		importPath, archive, _ := strings.Cut(line, " ")
+		_, dir, _ := strings.Cut(importPath, "/examples/")
 		n := len(function.FindAllString(goCommand(t, "tool", "nm", archive), -1))
 		t.Logf("%s compiles %d functions", dir, n)
 		require.Positive(t, n, "the output of go tool nm has changed")
-		require.Less(t, n, limit, "functions that %s compiles", dir)
+		if n >= limits[dir] {
+			t.Errorf("%s compiles %d functions, and must stay under %d", dir, n, limits[dir])
+		}
 	}
+}
+
+// packageThatNames returns the source of a package that only names a type, such as "txn/stream.App".
+func packageThatNames(typ string) []byte {
+	const source = `package user
+		import "github.com/ottla-kafka/ottla/%s"
+		func Use(*%s) {}`
+	dir, _, _ := strings.Cut(typ, ".")
+	return fmt.Appendf(nil, source, dir, path.Base(typ))
+}
+
+func tempFile(t *testing.T, content []byte) string {
+	name := filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.WriteFile(name, content, 0o600))
+	return name
 }
 
 func goCommand(t *testing.T, args ...string) string {
