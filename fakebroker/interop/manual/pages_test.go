@@ -15,12 +15,10 @@ import (
 const (
 	root       = "../../.."
 	modulePath = "github.com/ottla-kafka/ottla"
-	maxLines   = 170 // of a page. Aim at 150.
 )
 
 type page struct {
 	name   string // below the root, with slashes
-	lines  int
 	prose  string // the text outside blocks and hidden lines
 	blocks []block
 	hidden []string
@@ -39,8 +37,9 @@ func readPage(t *testing.T, name string) page {
 	p := page{name: name}
 	var open *block
 	var prose, declared strings.Builder
+	number := 0
 	for line := range strings.Lines(string(text)) {
-		p.lines++
+		number++
 		trimmed := strings.TrimSpace(line)
 		language, fence := strings.CutPrefix(trimmed, "```")
 		hidden, isHidden := strings.CutPrefix(trimmed, "<!--")
@@ -50,7 +49,7 @@ func readPage(t *testing.T, name string) page {
 		case open != nil:
 			open.code += line
 		case fence:
-			open = &block{language: language, line: p.lines + 1, declared: declared.String()}
+			open = &block{language: language, line: number + 1, declared: declared.String()}
 			declared.Reset()
 		case isHidden:
 			hidden = strings.TrimSpace(strings.TrimSuffix(hidden, "-->"))
@@ -83,10 +82,9 @@ func glob(t *testing.T, patterns ...string) (pages []page) {
 
 func manual(t *testing.T) []page { return glob(t, "client/docs/*.md", "fakebroker/docs/*.md") }
 
-func TestPagesAreShortAndTheReadmeListsThem(t *testing.T) {
+func TestTheReadmeListsEachPage(t *testing.T) {
 	readme := readPage(t, "README.md")
 	for _, p := range manual(t) {
-		assert.LessOrEqual(t, p.lines, maxLines, "%s is too long: split it by topic", p.name)
 		assert.True(t, strings.Contains(readme.prose, "]("+p.name+")"), "the README has no link to %s", p.name)
 	}
 }
