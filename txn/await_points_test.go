@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // scene is a session with an open transaction in which something was sent.
@@ -91,6 +92,8 @@ var blocking = map[string]func(ctx context.Context, c *scene) error{
 func TestCtxEndsEveryCallAtEveryAwaitPoint(t *testing.T) {
 	stuckAt := []wire.Key{wire.KeyMetadata, wire.KeyFindCoordinator, wire.KeyInitProducerId, wire.KeyAddPartitionsToTxn, wire.KeyAddOffsetsToTxn,
 		wire.KeyTxnOffsetCommit, wire.KeyProduce, wire.KeyEndTxn}
+	quick := []wire.Key{wire.KeyMetadata, wire.KeyInitProducerId, wire.KeyTxnOffsetCommit, wire.KeyProduce, wire.KeyEndTxn}
+	stuckAt = wiretest.Effort(t, quick, stuckAt)
 	stuck := map[string]int{}
 	bothKinds(t, func(t *testing.T, level int16) {
 		for call, do := range blocking {

@@ -20,14 +20,15 @@ import (
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// copyOnce sends 3,000 records to the topic in, and pipes them to the topic out. That uses every role of a client.
-func copyOnce(t *testing.T, k *fakebroker.Cluster, cl *client.Client, opts ...producer.Option) {
+// copyOnce sends n records to the topic in, and pipes them to the topic out. That uses every role of a client.
+func copyOnce(t *testing.T, k *fakebroker.Cluster, cl *client.Client, n int, opts ...producer.Option) {
 	p, err := producer.New(cl, opts...)
 	require.NoError(t, err)
 	r := producer.Record{Topic: "in", Value: []byte(strings.Repeat("book ", 100))}
-	_, err = p.SendEach(t.Context(), slices.Repeat([]producer.Record{r}, 3000))
+	_, err = p.SendEach(t.Context(), slices.Repeat([]producer.Record{r}, n))
 	require.NoError(t, err)
 	c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("in"), consumer.From(consumer.Earliest),
 		consumer.Isolation(consumer.ReadCommitted))
@@ -43,7 +44,7 @@ func copyOnce(t *testing.T, k *fakebroker.Cluster, cl *client.Client, opts ...pr
 	require.NoError(t, cl.Close())
 	copies, err := k.TopicRecords(t.Context(), "out", 0)
 	require.NoError(t, err)
-	require.Len(t, copies, 3000)
+	require.Len(t, copies, n)
 }
 
 type latestVersions struct {
@@ -68,12 +69,12 @@ func TestNoRoleExceedsMaxVersion(t *testing.T) {
 	} {
 		t.Run(key.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k := fakebroker.Start(t, fakebroker.Topic("in", 2), fakebroker.Topic("out", 2))
+				k := fakebroker.Start(t, fakebroker.Topic("in", 2), fakebroker.Topic("out", 2), fewInternalPartitions)
 				versions := &latestVersions{used: map[wire.Key]int16{}}
 				cl, err := client.New(client.Cluster(k), client.MaxVersion(key, limit), client.Observe(versions))
 				require.NoError(t, err)
 				defer cl.Close()
-				copyOnce(t, k, cl)
+				copyOnce(t, k, cl, wiretest.Effort(t, 300, 3000))
 				used, sent := versions.used[key]
 				require.Equal(t, limit >= 0, sent)
 				require.Equal(t, max(limit, 0), used)
@@ -99,7 +100,7 @@ func TestOnBatchSeesTheSameOnBothSides(t *testing.T) {
 			}))
 			require.NoError(t, err)
 			defer cl.Close()
-			copyOnce(t, k, cl, producer.Compression(codec))
+			copyOnce(t, k, cl, 3000, producer.Compression(codec))
 			require.Equal(t, 2*3000, records)
 			require.ElementsMatch(t, batches["producer"], batches["consumer"])
 			e := batches["consumer"][0]
@@ -124,7 +125,7 @@ func TestAGroupThatIsNotFoundHasNoOffsets(t *testing.T) {
 			rows, err = admin.New(cl).ListGroupOffsets(t.Context(), "g", admin.TopicPartition{Topic: "in"})
 			require.NoError(t, err)
 			require.EqualValues(t, -1, rows[0].Offset)
-			copyOnce(t, k, cl)
+			copyOnce(t, k, cl, 3000)
 		})
 	}
 }

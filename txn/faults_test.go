@@ -58,6 +58,9 @@ var apis = []wire.Key{wire.KeyFindCoordinator, wire.KeyInitProducerId, wire.KeyA
 // After any lost request or response, and any retriable error code, no call fails, nothing is committed twice and
 // nothing is lost.
 func TestWhatPassesNeverSurfaces(t *testing.T) {
+	codes := []errcode.Code{errcode.CoordinatorNotAvailable, errcode.ConcurrentTransactions, errcode.NotCoordinator,
+		errcode.CoordinatorLoadInProgress, errcode.RequestTimedOut}
+	codes = wiretest.Effort(t, codes[:2], codes)
 	bothKinds(t, func(t *testing.T, level int16) {
 		hits := 0
 		try := func(key wire.Key, name string, nth int, set func(fault.Rule) fault.Rule) {
@@ -78,7 +81,7 @@ func TestWhatPassesNeverSurfaces(t *testing.T) {
 					try(key, "late", nth, func(r fault.Rule) fault.Rule { return r.Late(time.Duration(50*nth) * time.Millisecond) })
 				}
 			}
-			for _, c := range []errcode.Code{errcode.NotCoordinator, errcode.CoordinatorNotAvailable, errcode.CoordinatorLoadInProgress, errcode.ConcurrentTransactions, errcode.RequestTimedOut} {
+			for _, c := range codes {
 				if key != wire.KeyProduce && (key != wire.KeyFindCoordinator || c == errcode.CoordinatorNotAvailable) {
 					try(key, c.Name(), 1, func(r fault.Rule) fault.Rule { return r.Error(c) })
 				}

@@ -24,9 +24,18 @@ import (
 // levels are the values of transaction.version that brokers have.
 var levels = []int16{0, 1, 2}
 
+// fewInternalPartitions gives each topic of the coordinators three partitions. Kafka's 50 cost more CPU than the
+// rest of most tests, and a client cannot tell the difference.
+func fewInternalPartitions(s *fakebroker.Settings) {
+	s.Properties["offsets.topic.num.partitions"] = "3"
+	s.Properties["transaction.state.log.num.partitions"] = "3"
+}
+
 // cluster starts a broker with a transaction.version and topics, and a client on it; both end with the test.
 func cluster(t *testing.T, level int16, opts ...fakebroker.Option) (*fakebroker.Cluster, *client.Client) {
-	k := fakebroker.Start(t, append([]fakebroker.Option{fakebroker.Feature("transaction.version", level), fakebroker.Topic("orders", 2), fakebroker.Topic("audit", 1)}, opts...)...)
+	usual := []fakebroker.Option{fakebroker.Feature("transaction.version", level), fewInternalPartitions,
+		fakebroker.Topic("orders", 2), fakebroker.Topic("audit", 1)}
+	k := fakebroker.Start(t, append(usual, opts...)...)
 	return k, connect(t, k)
 }
 

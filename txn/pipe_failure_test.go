@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // batching starts a PipeBatches that passes each record on, and then returns what check says about the batch.
@@ -36,7 +37,7 @@ func (p *plant) batching(check func([]consumer.Record) error, opts ...txn.PipeOp
 }
 
 func TestPipeBatchesHalvesAboutAsFastAsRunBatches(t *testing.T) {
-	for _, parts := range []int32{1, 3} {
+	for _, parts := range wiretest.Effort(t, []int32{3}, []int32{1, 3}) {
 		inPlant(t, 2, parts, func(t *testing.T, p *plant) {
 			p.write(500)
 			var calls atomic.Int64
@@ -57,7 +58,9 @@ func TestPipeBatchesHalvesAboutAsFastAsRunBatches(t *testing.T) {
 			run := calls.Swap(0)
 
 			w := p.batching(check)
-			time.Sleep(5 * time.Minute)
+			for end := time.Now().Add(5 * time.Minute); p.lag() > 0 && time.Now().Before(end); {
+				time.Sleep(time.Second)
+			}
 			t.Logf("%d partitions: RunBatches makes %d calls, PipeBatches %d", parts, run, calls.Load())
 			require.Zero(t, p.lag())
 			require.LessOrEqual(t, calls.Load(), 2*run)
@@ -181,7 +184,7 @@ func TestOnlyTheWaitThatAHandlerChoosesIsNotStuck(t *testing.T) {
 		inPlant(t, 2, 2, func(t *testing.T, p *plant) {
 			p.write(20)
 			w := p.batching(func([]consumer.Record) error { return failure })
-			time.Sleep(20 * time.Minute)
+			time.Sleep(wiretest.Effort(t, 7*time.Minute, 20*time.Minute))
 			h := w.c.Health()
 			assert.Equal(t, stuck, h.Stuck > 0, "%+v", h)
 			assert.Equal(t, stuck, !h.OK, "%+v", h)

@@ -29,7 +29,7 @@ func TestPipeRidesOutSingleFaults(t *testing.T) {
 		"moved":           func(r fault.Rule) fault.Rule { return r.Error(errcode.NotCoordinator) },
 		"late":            func(r fault.Rule) fault.Rule { return r.Late(2 * time.Second) },
 	}
-	for _, level := range levels {
+	for _, level := range wiretest.Effort(t, levels[1:], levels) {
 		for name, way := range ways {
 			for _, nth := range wiretest.Effort(t, []int{2}, []int{1, 2, 4}) {
 				t.Run(fmt.Sprintf("transaction.version %d, %s, %d", level, name, nth), func(t *testing.T) {
@@ -96,7 +96,7 @@ func TestPipeAbortsAndGoesOn(t *testing.T) {
 
 // Members come and go while three pipes work; each gives up what it has when its transaction is committed.
 func TestPipesShareAndRebalance(t *testing.T) {
-	everyWay(t, func(t *testing.T, level int16, protocol string) {
+	sampledWays(t, func(t *testing.T, level int16, protocol string) {
 		inPlant(t, level, 6, func(t *testing.T, p *plant) {
 			workers := []*worker{p.start("a", protocol, nil), p.start("b", protocol, nil)}
 			rng := rand.New(rand.NewPCG(uint64(level), 7))
@@ -124,7 +124,7 @@ func TestPipesShareAndRebalance(t *testing.T) {
 
 // Workers die without a word and others take over under their ids; the broker crashes; partitions are taken away by force.
 func TestPipesDieAndAreReplaced(t *testing.T) {
-	everyWay(t, func(t *testing.T, level int16, protocol string) {
+	sampledWays(t, func(t *testing.T, level int16, protocol string) {
 		for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 1, 2)) {
 			inPlant(t, level, 4, func(t *testing.T, p *plant) {
 				rng := rand.New(rand.NewPCG(seed, uint64(level)))
@@ -185,7 +185,7 @@ func TestFencedPipeSaysByWhom(t *testing.T) {
 
 // A loop of one's own with Do and Consume rides out the same, if only it reads again after an error.
 func TestLoopWithDoIsExactlyOnce(t *testing.T) {
-	everyWay(t, func(t *testing.T, level int16, protocol string) {
+	sampledWays(t, func(t *testing.T, level int16, protocol string) {
 		inPlant(t, level, 2, func(t *testing.T, p *plant) {
 			ctx, cancel := context.WithCancel(t.Context())
 			w := p.reader(protocol)

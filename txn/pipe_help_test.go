@@ -17,6 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // plant is a broker with a topic "in" and a topic "out", in virtual time. Its pipes copy from one to the other.
@@ -33,7 +34,7 @@ func inPlant(t *testing.T, level int16, parts int32, f func(t *testing.T, p *pla
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Feature("transaction.version", level), fakebroker.Topic("in", int(parts)), fakebroker.Topic("out", 2),
 			fakebroker.TopicWith(fakebroker.TopicSpec{Name: "small", Partitions: 1, Configs: map[string]string{"max.message.bytes": "1000"}}),
-			fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
+			fakebroker.Config("group.initial.rebalance.delay.ms", "0"), fewInternalPartitions)
 		f(t, &plant{t: t, k: k, cl: connect(t, k), parts: parts})
 	})
 }
@@ -254,4 +255,14 @@ func everyWay(t *testing.T, f func(t *testing.T, level int16, protocol string)) 
 			t.Run(fmt.Sprintf("transaction.version %d, %s", level, protocol), func(t *testing.T) { f(t, level, protocol) })
 		}
 	}
+}
+
+// sampledWays is everyWay for slow tests. Its quick sample has each kind of transaction and each protocol once.
+func sampledWays(t *testing.T, f func(t *testing.T, level int16, protocol string)) {
+	if wiretest.Effort(t, false, true) {
+		everyWay(t, f)
+		return
+	}
+	t.Run("transaction.version 1, classic", func(t *testing.T) { f(t, 1, "classic") })
+	t.Run("transaction.version 2, consumer", func(t *testing.T) { f(t, 2, "consumer") })
 }

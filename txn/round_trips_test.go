@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // This file counts the round trips of the SDK's calls, since only this package may use all of them. Package admin
@@ -151,7 +152,8 @@ func TestRoundTripsOfAMember(t *testing.T) {
 }
 
 func TestRoundTripsOfASession(t *testing.T) {
-	everyLevel(t, func(t *testing.T, level int16) {
+	forLevels := wiretest.Effort(t, bothKinds, everyLevel)
+	forLevels(t, func(t *testing.T, level int16) {
 		atADistance(t, level, func(ctx context.Context, d *distant) {
 			adding := 0 // before version 2 the client adds partitions and groups itself
 			if level < 2 {
