@@ -17,6 +17,10 @@ func moveBaseline(w io.Writer, root, revision string) error {
 		return fmt.Errorf("%s is no commit of this clone: fetch it first: %w", revision, err)
 	}
 	commit = strings.TrimSpace(commit)
+	if !havePostgres() {
+		return errors.New("the samples of the journal need PostgreSQL: .ci/install installs it")
+	}
+
 	scratch, err := os.MkdirTemp("", "ottla-compat-")
 	if err != nil {
 		return err
@@ -26,14 +30,7 @@ func moveBaseline(w io.Writer, root, revision string) error {
 	if err := export(root, commit, tree); err != nil {
 		return err
 	}
-	if exists(filepath.Join(root, baselineFile)) {
-		if err := check(w, tree); err != nil {
-			return fmt.Errorf("%w\n%.7s breaks the present baseline, which stays as it is", err, commit)
-		}
-	}
-	if !havePostgres() {
-		return errors.New("the samples of the journal need PostgreSQL: .ci/install installs it")
-	}
+
 	a, err := readAPI(tree)
 	if err != nil {
 		return err
@@ -47,6 +44,16 @@ func moveBaseline(w io.Writer, root, revision string) error {
 	if err := writeRoutes(tree, scratch, written); err != nil {
 		return err
 	}
+
+	if exists(filepath.Join(root, baselineFile)) {
+		if err := addMissing(tree, commit, written); err != nil {
+			return err
+		}
+		if err := check(w, tree); err != nil {
+			return fmt.Errorf("%w\n%.7s breaks the present baseline, which stays as it is", err, commit)
+		}
+	}
+
 	if err := install(root, commit, written, a.format()); err != nil {
 		return err
 	}
@@ -55,6 +62,7 @@ func moveBaseline(w io.Writer, root, revision string) error {
 }
 
 // export puts the files of a commit into tree, with the golden files and samples of root instead of its own.
+// The tree also borrows each file released*_test.go that it lacks, so a later writer can run against its code.
 func export(root, commit, tree string) error {
 	if err := os.MkdirAll(tree, 0o755); err != nil {
 		return err
@@ -65,16 +73,18 @@ func export(root, commit, tree string) error {
 	if _, err := output(tree, "tar", "-xf", tree+".tar"); err != nil {
 		return err
 	}
-	borrowed := []string{filepath.Join(root, apiFile), filepath.Join(root, releasedDir)}
-	if own, err := testFiles(tree); err != nil {
+
+	tests, err := testFiles(root)
+	if err != nil {
 		return err
-	} else if own == nil { // the commit is older than the checks
-		tests, err := testFiles(root)
-		if err != nil {
-			return err
-		}
-		borrowed = append(borrowed, tests...)
 	}
+	borrowed := []string{filepath.Join(root, apiFile), filepath.Join(root, releasedDir)}
+	for _, test := range tests {
+		if !exists(filepath.Join(tree, strings.TrimPrefix(test, root))) {
+			borrowed = append(borrowed, test)
+		}
+	}
+
 	for _, from := range borrowed {
 		to := filepath.Join(tree, strings.TrimPrefix(from, root))
 		if err := os.RemoveAll(to); err != nil {
@@ -89,13 +99,37 @@ func export(root, commit, tree string) error {
 	return nil
 }
 
-// install replaces the lists, and adds the samples. It never replaces or removes a sample.
-func install(root, commit, written string, api []byte) error {
-	samples := filepath.Join(root, releasedDir, commit[:7])
-	if !exists(samples) {
-		if err := copyAll(samples, filepath.Join(written, "samples")); err != nil {
+// addMissing adds the samples, and the lists that the present baseline lacks. A new check has nothing else to read.
+func addMissing(tree, commit, written string) error {
+	lists, err := os.ReadDir(filepath.Join(written, "lists"))
+	if err != nil {
+		return err
+	}
+	for _, list := range lists {
+		to := filepath.Join(tree, releasedDir, list.Name())
+		if exists(to) {
+			continue
+		}
+		if err := copyAll(to, filepath.Join(written, "lists", list.Name())); err != nil {
 			return err
 		}
+	}
+	return addSamples(tree, commit, written)
+}
+
+// addSamples never replaces or removes a sample.
+func addSamples(root, commit, written string) error {
+	samples := filepath.Join(root, releasedDir, commit[:7])
+	if exists(samples) {
+		return nil
+	}
+	return copyAll(samples, filepath.Join(written, "samples"))
+}
+
+// install replaces the lists, and adds the samples.
+func install(root, commit, written string, api []byte) error {
+	if err := addSamples(root, commit, written); err != nil {
+		return err
 	}
 	return errors.Join(
 		copyAll(filepath.Join(root, releasedDir), filepath.Join(written, "lists")),

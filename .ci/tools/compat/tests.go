@@ -16,6 +16,7 @@ var checks = []string{
 	"TestReleasedCommandsStay",
 	"TestReleasedRegistryRoutesStay",
 	"TestReleasedConsoleRoutesStay",
+	"TestReleasedControlRoutesStay",
 	"TestReleasedMetricsRoutesStay",
 	"TestReleasedDataDirectoriesOpen",
 	"TestReleasedSnapshotsOpen",
@@ -23,14 +24,21 @@ var checks = []string{
 	"TestReleasedDeadLettersGoBack",
 	"TestReleasedSQLiteJournalsOpen",
 	"TestReleasedStreamsContinue",
+	"TestReleasedSortedStreamsContinue",
 }
 
 // postgresCheck needs a PostgreSQL. The stage interop installs one and always runs this test.
 const postgresCheck = "TestReleasedPostgresJournalsOpen"
 
 // writers are the tests that write golden files and samples to the directory in writeEnv.
-var writers = []string{"TestWriteReleasedCommands", "TestWriteReleasedData", "TestWriteReleasedJournals",
-	"TestWriteReleasedStreams"}
+var writers = []string{
+	"TestWriteReleasedCommands",
+	"TestWriteReleasedControlRoutes",
+	"TestWriteReleasedData",
+	"TestWriteReleasedJournals",
+	"TestWriteReleasedStreams",
+	"TestWriteReleasedSortedStreams",
+}
 
 const writeEnv = "OTTLA_WRITE_RELEASED"
 

@@ -1,0 +1,97 @@
+package control_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/control"
+)
+
+const releasedRoutes = "routes-control.txt"
+
+// routeLines returns a line for each route, and one for each field and enum value of its request and its response.
+func routeLines(t *testing.T) (lines []string) {
+	status, document := serve(control.New(""), localRequest("GET", "/openapi.json", ""))
+	require.Equal(t, http.StatusOK, status)
+
+	for path := range member(document, "paths") {
+		for method := range member(document, "paths", path) {
+			route := strings.ToUpper(method) + " " + path
+			operation := member(document, "paths", path, method)
+			request := member(operation, "requestBody", "content", "application/json", "schema")
+			response := member(operation, "responses", "200", "content", "application/json", "schema")
+			lines = append(lines, route)
+			lines = append(lines, fieldLines(route+" request", request)...)
+			lines = append(lines, fieldLines(route+" response", response)...)
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// member returns an object within an object, or nil.
+func member(object fields, path ...string) fields {
+	for _, name := range path {
+		object, _ = object[name].(fields)
+	}
+	return object
+}
+
+func fieldLines(prefix string, schema fields) (lines []string) {
+	if items := member(schema, "items"); items != nil {
+		return fieldLines(prefix+"[]", items)
+	}
+
+	values, _ := schema["enum"].([]any)
+	for _, value := range values {
+		lines = append(lines, fmt.Sprint(prefix, "=", value))
+	}
+	for name := range member(schema, "properties") {
+		field := member(schema, "properties", name)
+		lines = append(lines, fmt.Sprint(prefix, ".", name, " ", field["type"]))
+		lines = append(lines, fieldLines(prefix+"."+name, field)...)
+	}
+	return lines
+}
+
+func TestReleasedControlRoutesStay(t *testing.T) {
+	const restoreIt = "restore it; see client/docs/compatibility.md"
+	list, err := os.ReadFile(filepath.Join("../../../../testdata/released", releasedRoutes))
+	require.NoError(t, err)
+	require.NotEmpty(t, list)
+
+	now := routeLines(t)
+	api := control.New("") // without a cluster no call has an effect
+	for line := range strings.Lines(string(list)) {
+		line = strings.TrimSpace(line)
+		if !slices.Contains(now, line) {
+			t.Errorf("'%s' of the control API was released and is gone: %s", line, restoreIt)
+		}
+
+		words := strings.Fields(line)
+		if len(words) > 2 { // a field
+			continue
+		}
+		status, _ := serve(api, localRequest(words[0], words[1], "{}"))
+		if status == http.StatusNotFound || status == http.StatusMethodNotAllowed {
+			t.Errorf("'%s' of the control API was released and has status %d: %s", line, status, restoreIt)
+		}
+	}
+}
+
+func TestWriteReleasedControlRoutes(t *testing.T) {
+	dir := os.Getenv("OTTLA_WRITE_RELEASED")
+	if dir == "" {
+		t.Skip("'.ci/compat baseline' runs it")
+	}
+	list := strings.Join(routeLines(t), "\n") + "\n"
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "lists"), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "lists", releasedRoutes), []byte(list), 0o644))
+}
