@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"fmt"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/hooks"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
@@ -37,10 +39,10 @@ func (m *treadmill) Succeeded()                  {}
 // treadmillCommit is how many records a transaction has.
 const treadmillCommit = 5000
 
-func newTreadmill(t testing.TB, keys int, describe func(*App)) *treadmill {
-	app := New("app")
+func newTreadmill(t testing.TB, keys int, describe func(*stream.App)) *treadmill {
+	app := stream.New("app")
 	describe(app)
-	plan, err := app.plan()
+	plan, err := hooks.Of(app).Plan()
 	require.NoError(t, err)
 	layout, err := machine.NewLayout(plan, map[string]machine.Topic{"a": {Partitions: 1}, "b": {Partitions: 1}})
 	require.NoError(t, err)
@@ -88,7 +90,9 @@ func (m *treadmill) transaction(t testing.TB) {
 	}
 }
 
-func countBytes(app *App) { From[string, []byte](app, "a").Count("counts").Changes().To("out") }
+func countBytes(app *stream.App) {
+	stream.From[string, []byte](app, "a").Count("counts").Changes().To("out")
+}
 
 func TestCountAllocatesOnlyTheKey(t *testing.T) {
 	m := newTreadmill(t, 1000, countBytes)
@@ -100,7 +104,7 @@ func TestCountAllocatesOnlyTheKey(t *testing.T) {
 
 // BenchmarkOperators leaves out the consumer and the producer. BenchmarkStreams in fakebroker/interop has them.
 func BenchmarkOperators(b *testing.B) {
-	run := func(name string, keys int, describe func(*App)) {
+	run := func(name string, keys int, describe func(*stream.App)) {
 		b.Run(fmt.Sprint(name, "/keys=", keys), func(b *testing.B) {
 			m := newTreadmill(b, keys, describe)
 			for b.Loop() {
@@ -111,8 +115,8 @@ func BenchmarkOperators(b *testing.B) {
 	}
 	for _, keys := range []int{100_000, 1_000_000} {
 		run("Count", keys, countBytes)
-		run("Process", keys, func(app *App) {
-			silence := func(r Record[string, []byte], s *State[int64], emit func(int64)) error {
+		run("Process", keys, func(app *stream.App) {
+			silence := func(r stream.Record[string, []byte], s *stream.State[int64], emit func(int64)) error {
 				if s.Woke {
 					emit(s.Value)
 					s.Value = 0
@@ -121,16 +125,18 @@ func BenchmarkOperators(b *testing.B) {
 				}
 				return nil
 			}
-			Process(From[string, []byte](app, "a"), "silence", silence).To("out")
+			stream.Process(stream.From[string, []byte](app, "a"), "silence", silence).To("out")
 		})
 	}
-	run("Window", 100_000, func(app *App) {
+	run("Window", 100_000, func(app *stream.App) {
 		add := func(n int64, _ []byte) int64 { return n + 1 }
-		Window(From[string, []byte](app, "a"), "counts", Windows{Size: time.Minute}, add).To("out")
+		stream.Window(stream.From[string, []byte](app, "a"), "counts", stream.Windows{Size: time.Minute}, add).To("out")
 	})
-	run("JoinWithin", 100_000, func(app *App) {
-		within := Windows{Size: 10 * time.Second, Grace: 10 * time.Second}
+	run("JoinWithin", 100_000, func(app *stream.App) {
+		within := stream.Windows{Size: 10 * time.Second, Grace: 10 * time.Second}
 		both := func(a, b *[]byte) (int64, bool) { return 1, a != nil && b != nil }
-		JoinWithin(From[string, []byte](app, "a"), From[string, []byte](app, "b"), "pairs", within, both).To("out")
+		left := stream.From[string, []byte](app, "a")
+		right := stream.From[string, []byte](app, "b")
+		stream.JoinWithin(left, right, "pairs", within, both).To("out")
 	})
 }

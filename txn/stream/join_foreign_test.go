@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/wire/hash"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -91,7 +92,7 @@ func (r *rig) storedRows(store string) int {
 func TestJoinForeignEqualsASQLJoinAndNeverGoesBack(t *testing.T) {
 	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 24, 200)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			random, a, other := rand.New(rand.NewPCG(seed, 2)), New("app"), "g"
+			random, a, other := rand.New(rand.NewPCG(seed, 2)), stream.New("app"), "g"
 			rows := tableOf(a, "t")
 			partners := rows
 			if seed%4 == 3 { // a table that refers to itself
@@ -99,7 +100,7 @@ func TestJoinForeignEqualsASQLJoinAndNeverGoesBack(t *testing.T) {
 			} else {
 				partners = tableOf(a, "g")
 			}
-			JoinForeign(rows, partners, "s", foreignKeyOf, withRow).Changes().To("out")
+			stream.JoinForeign(rows, partners, "s", foreignKeyOf, withRow).Changes().To("out")
 			partitions := map[string]int32{"t": 1 + random.Int32N(4), "g": 1 + random.Int32N(4)}
 			f := faults{abort: 8, yield: 5, restore: 30, fetch: 3, longTransaction: 4, disk: seed%2 == 1}
 			x := newForeignTables(newRig(t, a, partitions, f, seed))
@@ -145,8 +146,8 @@ func TestJoinForeignEqualsASQLJoinAndNeverGoesBack(t *testing.T) {
 func TestJoinForeignSpreadsManyRowsOfOneKeyOverTransactions(t *testing.T) {
 	const orders = 950
 	for _, disk := range []bool{false, true} {
-		a := New("app")
-		JoinForeign(tableOf(a, "t"), tableOf(a, "g"), "s", foreignKeyOf, withRow).Changes().To("out")
+		a := stream.New("app")
+		stream.JoinForeign(tableOf(a, "t"), tableOf(a, "g"), "s", foreignKeyOf, withRow).Changes().To("out")
 		x := newForeignTables(newRig(t, a, map[string]int32{"t": 2, "g": 2}, faults{disk: disk}, 1))
 		for n := range orders {
 			x.put("t", fmt.Sprint("k", n), "1:ann:0", 1000)
@@ -183,8 +184,8 @@ func TestJoinForeignSpreadsManyRowsOfOneKeyOverTransactions(t *testing.T) {
 }
 
 func TestJoinForeignGoesOnWhenTheGroupHasLostItsLastVersion(t *testing.T) {
-	a := New("app")
-	JoinForeign(tableOf(a, "t"), tableOf(a, "g"), "s", foreignKeyOf, withRow).Changes().To("out")
+	a := stream.New("app")
+	stream.JoinForeign(tableOf(a, "t"), tableOf(a, "g"), "s", foreignKeyOf, withRow).Changes().To("out")
 	x := newForeignTables(newRig(t, a, nil, faults{}, 1))
 	for n := range 5 {
 		x.put("t", "k", fmt.Sprintf("%d:g%d:0", n, n), 1000)

@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"encoding/binary"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
@@ -50,17 +51,17 @@ const (
 
 func int64Bytes(n int64) []byte { return appendNumbers(nil, n) }
 
-type ids = *Stream[int64, int64]
+type ids = *stream.Stream[int64, int64]
 
 func newTrial(t *testing.T, seed uint64, f faults, ends ...string) *trial {
 	random := rand.New(rand.NewPCG(seed, 2))
 	x := &trial{partitions: map[string]int32{"a": 2 + random.Int32N(4)}}
-	a := New("app")
-	s := From[int64, int64](a, "a")
+	a := stream.New("app")
+	s := stream.From[int64, int64](a, "a")
 	if random.IntN(4) == 0 {
-		x.partitions["b"], s = 1+random.Int32N(5), s.Merge(From[int64, int64](a, "b"))
+		x.partitions["b"], s = 1+random.Int32N(5), s.Merge(stream.From[int64, int64](a, "b"))
 	}
-	byUser := func(s ids) ids { return KeyBy(s, "user", func(i int64) int64 { return x.facts[i].user }) }
+	byUser := func(s ids) ids { return stream.KeyBy(s, "user", func(i int64) int64 { return x.facts[i].user }) }
 	switch random.IntN(6) {
 	case 0:
 		x.note("two repartitions")
@@ -71,16 +72,16 @@ func newTrial(t *testing.T, seed uint64, f faults, ends ...string) *trial {
 	case 2:
 		x.note("a repartitioned stream in a join")
 		x.partitions["t"] = 1 + random.Int32N(5)
-		s = x.join(byUser(s), From[int64, int64](a, "t"))
+		s = x.join(byUser(s), stream.From[int64, int64](a, "t"))
 	case 3:
 		x.note("a repartitioned table and stream in a join")
 		x.partitions["t"] = 1 + random.Int32N(5)
-		s = x.join(byUser(s), From[int64, int64](a, "t").Repartition("rows"))
+		s = x.join(byUser(s), stream.From[int64, int64](a, "t").Repartition("rows"))
 	case 4:
 		if x.partitions["b"] == 0 {
 			x.note("a repartitioned table in a join")
 			x.partitions["t"] = 1 + random.Int32N(5)
-			s = x.join(s, From[int64, int64](a, "t").Repartition("rows"))
+			s = x.join(s, stream.From[int64, int64](a, "t").Repartition("rows"))
 		}
 	}
 	x.makeFacts(random)
@@ -130,14 +131,17 @@ func (x *trial) makeFacts(random *rand.Rand) {
 // join writes the row that each record has seen to "joined", and passes the record on.
 func (x *trial) join(s, rows ids) ids {
 	x.joins = true
-	joined := Join(s, rows.Table("t"), func(i int64, row *int64) ([2]int64, bool) {
+	joined := stream.Join(s, rows.Table("t"), func(i int64, row *int64) ([2]int64, bool) {
 		if row == nil {
 			row = new(int64(-1))
 		}
 		return [2]int64{i, *row}, true
 	})
 	joined.To("joined")
-	return Map(joined, func(r Record[int64, [2]int64], emit func(int64)) error { emit(r.Value[0]); return nil })
+	return stream.Map(joined, func(r stream.Record[int64, [2]int64], emit func(int64)) error {
+		emit(r.Value[0])
+		return nil
+	})
 }
 
 // end adds the last operators, which write text to "out", and works their results out with a plain loop.
@@ -149,8 +153,10 @@ func (x *trial) end(s ids, kind string) {
 			input = append(input, f)
 		}
 	}
-	byGroup := func(s ids) ids { return KeyBy(s, "group", func(i int64) int64 { return x.facts[i].group }) }
-	byOrder := func(s ids, name string) ids { return KeyBy(s, name, func(i int64) int64 { return x.facts[i].order }) }
+	byGroup := func(s ids) ids { return stream.KeyBy(s, "group", func(i int64) int64 { return x.facts[i].group }) }
+	byOrder := func(s ids, name string) ids {
+		return stream.KeyBy(s, name, func(i int64) int64 { return x.facts[i].order })
+	}
 	switch kind {
 	case "tumbling":
 		x.countInWindows(byGroup(s), input, 1000)
@@ -181,8 +187,8 @@ func (x *trial) end(s ids, kind string) {
 func (x *trial) isOrder(i int64) bool { return x.facts[i].order == i }
 
 // writeText writes the results of the records before trialEnd.
-func writeText[V any](s *Stream[int64, V], text func(key int64, v V) string) {
-	Map(s, func(r Record[int64, V], emit func(string)) error {
+func writeText[V any](s *stream.Stream[int64, V], text func(key int64, v V) string) {
+	stream.Map(s, func(r stream.Record[int64, V], emit func(string)) error {
 		if r.Time.UnixMilli() < trialEnd {
 			emit(text(r.Key, r.Value))
 		}
@@ -192,8 +198,11 @@ func writeText[V any](s *Stream[int64, V], text func(key int64, v V) string) {
 
 // chain sends the time of each record with that of the one before it in its group.
 func (x *trial) chain(s ids, input []fact) {
-	timed := Map(s, func(r Record[int64, int64], emit func(int64)) error { emit(r.Time.UnixMilli()); return nil })
-	last := Fold(timed, "chain", func(two [2]int64, at int64) [2]int64 { return [2]int64{two[1], at} })
+	timed := stream.Map(s, func(r stream.Record[int64, int64], emit func(int64)) error {
+		emit(r.Time.UnixMilli())
+		return nil
+	})
+	last := stream.Fold(timed, "chain", func(two [2]int64, at int64) [2]int64 { return [2]int64{two[1], at} })
 	writeText(last.Changes(), func(group int64, two [2]int64) string { return fmt.Sprint(group, two[0], two[1]) })
 	before := map[int64]int64{}
 	for _, f := range input {
@@ -202,12 +211,13 @@ func (x *trial) chain(s ids, input []fact) {
 	}
 }
 
-func countText(group int64, w Windowed[int64]) string {
+func countText(group int64, w stream.Windowed[int64]) string {
 	return fmt.Sprint(group, w.Start.UnixMilli(), w.End.UnixMilli(), w.Value)
 }
 
 func (x *trial) countInWindows(s ids, input []fact, step int64) {
-	writeText(Window(s, "w", Windows{Size: time.Second, Step: time.Duration(step) * ms}, increment), countText)
+	w := stream.Windows{Size: time.Second, Step: time.Duration(step) * ms}
+	writeText(stream.Window(s, "w", w, increment), countText)
 	counts := map[[2]int64]int64{}
 	for _, f := range input {
 		for start := f.time / step * step; start+1000 > f.time; start -= step {
@@ -220,7 +230,8 @@ func (x *trial) countInWindows(s ids, input []fact, step int64) {
 }
 
 func (x *trial) countInSessions(s ids, input []fact) {
-	writeText(Sessions(s, "w", Windows{Size: 700 * ms}, increment, func(a, b int64) int64 { return a + b }), countText)
+	merge := func(a, b int64) int64 { return a + b }
+	writeText(stream.Sessions(s, "w", stream.Windows{Size: 700 * ms}, increment, merge), countText)
 	type session struct{ group, start, end, n int64 }
 	var all []*session
 	last := map[int64]*session{}
@@ -240,7 +251,7 @@ const payWithin = 900
 
 // remind sends the orders that are not paid in time. Order and payment pass different tasks, so either may come first.
 func (x *trial) remind(s ids) ids {
-	return Process(s, "unpaid", func(r Record[int64, int64], paidAt *State[int64], emit func(int64)) error {
+	handle := func(r stream.Record[int64, int64], paidAt *stream.State[int64], emit func(int64)) error {
 		switch {
 		case paidAt.Woke && (paidAt.Value == 0 || paidAt.Value >= r.Time.UnixMilli()):
 			emit(r.Key)
@@ -251,7 +262,8 @@ func (x *trial) remind(s ids) ids {
 			paidAt.Value = r.Time.UnixMilli()
 		}
 		return nil
-	})
+	}
+	return stream.Process(s, "unpaid", handle)
 }
 
 // unpaidAfter returns the orders that get a reminder, with its time.
@@ -270,7 +282,8 @@ func unpaidAfter(input []fact) (list []fact) {
 }
 
 func (x *trial) pairOrders(orders, payments ids, input []fact) {
-	joined := JoinWithin(orders, payments, "paid", Windows{Size: payWithin * ms}, func(o, p *int64) (string, bool) {
+	within := stream.Windows{Size: payWithin * ms}
+	joined := stream.JoinWithin(orders, payments, "paid", within, func(o, p *int64) (string, bool) {
 		return fmt.Sprint(o != nil, p != nil), true
 	})
 	writeText(joined, func(order int64, sides string) string { return fmt.Sprint(order, " ", sides) })
@@ -460,10 +473,11 @@ func TestATaskWithoutAWorkerHoldsTime(t *testing.T) {
 	}
 }
 
-func TestAnIdleApplicationWritesNothing(t *testing.T) {
-	a := New("app")
-	byValue := KeyBy(From[int64, int64](a, "a").Repartition("first"), "second", func(v int64) int64 { return v })
-	Window(byValue, "w", Windows{Size: time.Second}, increment).To("out")
+func TestIdleTasksWriteNoMarks(t *testing.T) {
+	a := stream.New("app")
+	first := stream.From[int64, int64](a, "a").Repartition("first")
+	byValue := stream.KeyBy(first, "second", func(v int64) int64 { return v })
+	stream.Window(byValue, "w", stream.Windows{Size: time.Second}, increment).To("out")
 	r := newRig(t, a, map[string]int32{"a": 3}, faults{}, 0)
 	for n := range int64(20) {
 		r.send("a", int64Bytes(n), int64Bytes(0), 500*n)

@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"context"
@@ -12,16 +12,17 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/stream"
 )
 
 func addLookups(all map[string]topology) {
 	for _, kind := range []string{"inner", "left"} {
 		pair := func(v string, row *string) (string, bool) { return pairOf(kind)(&v, row) }
-		all["foreign_key_"+kind] = topology{ownState: true, byRows: true, build: func(a *App) {
-			JoinForeign(tableOf(a, "t"), tableOf(a, "g"), "s", foreignKeyOf, pair).Changes().To("out")
+		all["foreign_key_"+kind] = topology{ownState: true, byRows: true, build: func(a *stream.App) {
+			stream.JoinForeign(tableOf(a, "t"), tableOf(a, "g"), "s", foreignKeyOf, pair).Changes().To("out")
 		}}
-		all["global_"+kind] = topology{needsBroker: true, build: func(a *App) {
-			groups := Global[string, string](a, "g")
+		all["global_"+kind] = topology{needsBroker: true, build: func(a *stream.App) {
+			groups := stream.Global[string, string](a, "g")
 			values(texts(a, "a"), func(v string, emit func(string)) {
 				var row *string
 				if found, ok := groups.Get(groupOf(v)); ok {
@@ -33,8 +34,8 @@ func addLookups(all map[string]topology) {
 			}).To("out")
 		}}
 		if kind == "left" {
-			all["stream_versioned_left"] = topology{ownState: true, build: func(a *App) {
-				Join(texts(a, "a"), texts(a, "t").Versioned("t", 10*time.Minute), pair).To("out")
+			all["stream_versioned_left"] = topology{ownState: true, build: func(a *stream.App) {
+				stream.Join(texts(a, "a"), texts(a, "t").Versioned("t", 10*time.Minute), pair).To("out")
 			}}
 		}
 	}

@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"cmp"
@@ -298,6 +298,13 @@ func (r *replay) compareInternal(i int, s recordedStep) {
 }
 
 const windowsTopic = "app-s-changelog"
+
+// The key of a window's row ends with its start and four more bytes. The last one is 1 for a closed window of Sliding.
+const (
+	windowSuffix = 12
+	openWindow   = 0
+	closedWindow = 1
+)
 
 // windowTime returns the time with which the suffix of a window's row begins.
 func (r *replay) windowTime(row entry) int64 {

@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/stream"
 )
 
 // notCompared are the recordings of operators that this package does not have.
@@ -18,7 +19,7 @@ var notCompared = map[string]string{
 
 // topology is a recorded topology in our operators. Its results go to the topic "out".
 type topology struct {
-	build func(a *App)
+	build func(a *stream.App)
 	// ownState means that the changelogs have another format than Java's.
 	ownState bool
 	// isTable means that the results are the changes of a table. We send no null for a row that was not there.
@@ -44,11 +45,11 @@ type topology struct {
 // optional is a string that is null when it is empty.
 type optional string
 
-func newOracleApp() *App {
-	return New("app",
-		Codec(func(dst []byte, v optional) ([]byte, bool, error) { return append(dst, v...), v == "", nil },
+func newOracleApp() *stream.App {
+	return stream.New("app",
+		stream.Codec(func(dst []byte, v optional) ([]byte, bool, error) { return append(dst, v...), v == "", nil },
 			func(_ string, _ consumer.Headers, b []byte) (optional, error) { return optional(b), nil }),
-		Codec(func(dst []byte, v *int64) ([]byte, bool, error) {
+		stream.Codec(func(dst []byte, v *int64) ([]byte, bool, error) {
 			if v == nil {
 				return dst, true, nil
 			}
@@ -57,16 +58,16 @@ func newOracleApp() *App {
 			n, err := consumer.Int64(topic, h, b)
 			return &n, err
 		}),
-		Codec(textOf[int64], consumer.Int64, "out"),
-		Codec(textOf[*int64], consumer.JSON[*int64], "out"),
-		Codec(windowText[int64], consumer.JSON[Windowed[int64]], "out"),
-		Codec(windowText[string], consumer.JSON[Windowed[string]], "out"))
+		stream.Codec(textOf[int64], consumer.Int64, "out"),
+		stream.Codec(textOf[*int64], consumer.JSON[*int64], "out"),
+		stream.Codec(windowText[int64], consumer.JSON[stream.Windowed[int64]], "out"),
+		stream.Codec(windowText[string], consumer.JSON[stream.Windowed[string]], "out"))
 }
 
 // textOf is JSON, which has numbers as text.
 func textOf[T any](dst []byte, v T) ([]byte, bool, error) { return producer.JSON(dst, v) }
 
-func windowText[A any](dst []byte, w Windowed[A]) ([]byte, bool, error) {
+func windowText[A any](dst []byte, w stream.Windowed[A]) ([]byte, bool, error) {
 	return fmt.Appendf(dst, "%d %d %v", w.Start.UnixMilli(), w.End.UnixMilli(), w.Value), false, nil
 }
 
@@ -85,12 +86,16 @@ func decrement[V any](n int64, _ V) int64 { return n - 1 }
 func hasGroup(v string) bool              { return groupOf(v) != "" }
 func optionalGroup(v string) optional     { return optional(groupOf(v)) }
 
-func texts(a *App, topic string) *Stream[string, string]  { return From[string, string](a, topic) }
-func tableOf(a *App, topic string) *Table[string, string] { return texts(a, topic).Table(topic) }
+func texts(a *stream.App, topic string) *stream.Stream[string, string] {
+	return stream.From[string, string](a, topic)
+}
+func tableOf(a *stream.App, topic string) *stream.Table[string, string] {
+	return texts(a, topic).Table(topic)
+}
 
 // values is Map for the values that are not null.
-func values[V, R any](s *Stream[string, V], f func(v V, emit func(R))) *Stream[string, R] {
-	return Map(s, func(r Record[string, V], emit func(R)) error {
+func values[V, R any](s *stream.Stream[string, V], f func(v V, emit func(R))) *stream.Stream[string, R] {
+	return stream.Map(s, func(r stream.Record[string, V], emit func(R)) error {
 		if !r.Null {
 			f(r.Value, emit)
 		}
@@ -98,7 +103,7 @@ func values[V, R any](s *Stream[string, V], f func(v V, emit func(R))) *Stream[s
 	})
 }
 
-func notNull(s *Stream[string, string]) *Stream[string, string] {
+func notNull(s *stream.Stream[string, string]) *stream.Stream[string, string] {
 	return values(s, func(v string, emit func(string)) { emit(v) })
 }
 
@@ -119,12 +124,13 @@ const ms = time.Millisecond
 
 func topologies() map[string]topology {
 	all := map[string]topology{
-		"filter_map": {build: func(a *App) {
+		"filter_map": {build: func(a *stream.App) {
 			large := texts(a, "a").Filter(func(v string) bool { return amountOf(v) > 5 })
 			values(large, func(v string, emit func(string)) { emit(idOf(v)) }).To("out")
 		}},
-		"key_timeout": {ownState: true, hasTimers: true, build: func(a *App) {
-			Process(notNull(texts(a, "a")), "s", func(r Record[string, string], s *State[string], emit func(string)) error {
+		"key_timeout": {ownState: true, hasTimers: true, build: func(a *stream.App) {
+			in := notNull(texts(a, "a"))
+			stream.Process(in, "s", func(r textRecord, s *stream.State[string], emit func(string)) error {
 				if s.Woke {
 					emit("silent")
 				} else if wake := r.Time.Add(800 * ms); wake.After(s.Wake) {
@@ -133,8 +139,9 @@ func topologies() map[string]topology {
 				return nil
 			}).To("out")
 		}},
-		"deduplicate": {build: func(a *App) {
-			Process(notNull(texts(a, "a")), "s", func(r Record[string, string], s *State[int64], emit func(string)) error {
+		"deduplicate": {build: func(a *stream.App) {
+			in := notNull(texts(a, "a"))
+			stream.Process(in, "s", func(r textRecord, s *stream.State[int64], emit func(string)) error {
 				if at := r.Time.UnixMilli(); at >= s.Value+600 {
 					s.Value = at
 					emit(r.Value)
@@ -151,40 +158,40 @@ func topologies() map[string]topology {
 	return all
 }
 
-func changesOf[K comparable, V any](build func(a *App) *Table[K, V]) topology {
-	return topology{isTable: true, build: func(a *App) { build(a).Changes().To("out") }}
+func changesOf[K comparable, V any](build func(a *stream.App) *stream.Table[K, V]) topology {
+	return topology{isTable: true, build: func(a *stream.App) { build(a).Changes().To("out") }}
 }
 
 func addAggregates(all map[string]topology) {
-	type numbers = *Table[string, int64]
-	all["count"] = changesOf(func(a *App) numbers { return texts(a, "a").Count("s") })
-	all["merge_count"] = changesOf(func(a *App) numbers { return texts(a, "a").Merge(texts(a, "b")).Count("s") })
-	all["sum"] = changesOf(func(a *App) numbers { return Fold(texts(a, "a"), "s", addAmount) })
-	all["rekey_sum"] = changesOf(func(a *App) numbers {
-		return Fold(KeyBy(texts(a, "a").Filter(hasGroup), "r", groupOf), "s", addAmount)
+	type numbers = *stream.Table[string, int64]
+	all["count"] = changesOf(func(a *stream.App) numbers { return texts(a, "a").Count("s") })
+	all["merge_count"] = changesOf(func(a *stream.App) numbers { return texts(a, "a").Merge(texts(a, "b")).Count("s") })
+	all["sum"] = changesOf(func(a *stream.App) numbers { return stream.Fold(texts(a, "a"), "s", addAmount) })
+	all["rekey_sum"] = changesOf(func(a *stream.App) numbers {
+		return stream.Fold(stream.KeyBy(texts(a, "a").Filter(hasGroup), "r", groupOf), "s", addAmount)
 	})
-	all["word_count"] = changesOf(func(a *App) numbers {
+	all["word_count"] = changesOf(func(a *stream.App) numbers {
 		words := values(texts(a, "a"), func(v string, emit func(string)) {
 			emit(groupOf(v))
 			emit(fmt.Sprint(amountOf(v)))
 		})
-		return KeyBy(words, "r", func(word string) string { return word }).Count("s")
+		return stream.KeyBy(words, "r", func(word string) string { return word }).Count("s")
 	})
-	all["cogroup"] = changesOf(func(a *App) numbers {
+	all["cogroup"] = changesOf(func(a *stream.App) numbers {
 		plus := values(texts(a, "a"), func(v string, emit func(int64)) { emit(amountOf(v)) })
 		minus := values(texts(a, "b"), func(v string, emit func(int64)) { emit(-amountOf(v)) })
-		return Fold(plus.Merge(minus), "s", func(sum, n int64) int64 { return sum + n })
+		return stream.Fold(plus.Merge(minus), "s", func(sum, n int64) int64 { return sum + n })
 	})
-	all["reduce"] = changesOf(func(a *App) *Table[string, string] {
-		return Fold(texts(a, "a"), "s", func(best, v string) string {
+	all["reduce"] = changesOf(func(a *stream.App) *stream.Table[string, string] {
+		return stream.Fold(texts(a, "a"), "s", func(best, v string) string {
 			if best == "" || amountOf(v) > amountOf(best) {
 				return v
 			}
 			return best
 		})
 	})
-	all["sum_that_deletes"] = changesOf(func(a *App) *Table[string, *int64] {
-		return Fold(texts(a, "a"), "s", func(sum *int64, v string) *int64 {
+	all["sum_that_deletes"] = changesOf(func(a *stream.App) *stream.Table[string, *int64] {
+		return stream.Fold(texts(a, "a"), "s", func(sum *int64, v string) *int64 {
 			if sum == nil {
 				sum = new(int64)
 			}
@@ -197,47 +204,51 @@ func addAggregates(all map[string]topology) {
 }
 
 func addTables(all map[string]topology) {
-	all["table"] = changesOf(func(a *App) *Table[string, string] { return tableOf(a, "t") })
-	all["table_filter"] = changesOf(func(a *App) *Table[string, string] {
-		return MapTable(tableOf(a, "t"), "s", func(_, v string) (string, bool) { return v, amountOf(v) > 5 })
+	all["table"] = changesOf(func(a *stream.App) *stream.Table[string, string] { return tableOf(a, "t") })
+	all["table_filter"] = changesOf(func(a *stream.App) *stream.Table[string, string] {
+		return stream.MapTable(tableOf(a, "t"), "s", func(_, v string) (string, bool) { return v, amountOf(v) > 5 })
 	})
 	// Java's topologies name the repartition topic r and the store s. Regroup has one name for both.
-	all["table_group_count"] = changesOf(func(a *App) *Table[optional, int64] {
-		return Regroup(tableOf(a, "t"), "s", optionalGroup, increment, decrement)
+	all["table_group_count"] = changesOf(func(a *stream.App) *stream.Table[optional, int64] {
+		return stream.Regroup(tableOf(a, "t"), "s", optionalGroup, increment, decrement)
 	})
-	all["table_group_sum"] = changesOf(func(a *App) *Table[optional, int64] {
-		return Regroup(tableOf(a, "t"), "s", optionalGroup, addAmount, func(n int64, v string) int64 { return n - amountOf(v) })
+	all["table_group_sum"] = changesOf(func(a *stream.App) *stream.Table[optional, int64] {
+		subtract := func(n int64, v string) int64 { return n - amountOf(v) }
+		return stream.Regroup(tableOf(a, "t"), "s", optionalGroup, addAmount, subtract)
 	})
-	all["table_group_list"] = changesOf(func(a *App) *Table[optional, string] {
+	all["table_group_list"] = changesOf(func(a *stream.App) *stream.Table[optional, string] {
 		remove := func(list, v string) string { return strings.Replace(list, idOf(v)+";", "", 1) }
-		return Regroup(tableOf(a, "t"), "s", optionalGroup, addID, remove)
+		return stream.Regroup(tableOf(a, "t"), "s", optionalGroup, addID, remove)
 	})
-	all["count_of_counts"] = changesOf(func(a *App) *Table[string, int64] {
+	all["count_of_counts"] = changesOf(func(a *stream.App) *stream.Table[string, int64] {
 		class := func(n int64) string { return fmt.Sprint("m", n%3) }
-		return Regroup(texts(a, "a").Count("c"), "s", class, increment, decrement)
+		return stream.Regroup(texts(a, "a").Count("c"), "s", class, increment, decrement)
 	})
 }
 
 func addWindows(all map[string]topology) {
 	second := time.Second
 	for suffix, updates := range map[string]bool{"": true, "_final": false} {
-		for name, w := range map[string]Windows{
+		for name, w := range map[string]stream.Windows{
 			"tumbling":       {Size: second, Updates: updates},
 			"tumbling_grace": {Size: second, Grace: 500 * ms, Updates: updates},
 			"hopping_grace":  {Size: second, Step: 300 * ms, Grace: 500 * ms, Updates: updates},
 		} {
-			all[name+suffix] = topology{keeps: w.Size + w.Grace, build: func(a *App) {
-				Window(texts(a, "a"), "s", w, addAmount).To("out")
+			all[name+suffix] = topology{keeps: w.Size + w.Grace, build: func(a *stream.App) {
+				stream.Window(texts(a, "a"), "s", w, addAmount).To("out")
 			}}
 		}
-		sliding := Windows{Size: second, Grace: 500 * ms, Updates: updates}
+		sliding := stream.Windows{Size: second, Grace: 500 * ms, Updates: updates}
 		all["sliding_grace"+suffix] = topology{keeps: 2*(sliding.Size+ms) + sliding.Grace, slides: true,
-			grace: sliding.Grace, build: func(a *App) { Sliding(texts(a, "a"), "s", sliding, addAmount).To("out") }}
+			grace: sliding.Grace, build: func(a *stream.App) {
+				stream.Sliding(texts(a, "a"), "s", sliding, addAmount).To("out")
+			}}
 		for name, grace := range map[string]time.Duration{"session": 0, "session_grace": 700 * ms} {
-			w := Windows{Size: 500 * ms, Grace: grace, Updates: updates}
-			all[name+suffix] = topology{keeps: w.Size + w.Grace + ms, build: func(a *App) {
-				sessions := Sessions(texts(a, "a"), "s", w, addID, func(a, b string) string { return a + b })
-				Map(sessions, func(r Record[string, Windowed[string]], emit func(Windowed[string])) error {
+			w := stream.Windows{Size: 500 * ms, Grace: grace, Updates: updates}
+			all[name+suffix] = topology{keeps: w.Size + w.Grace + ms, build: func(a *stream.App) {
+				sessions := stream.Sessions(texts(a, "a"), "s", w, addID, func(a, b string) string { return a + b })
+				type session = stream.Windowed[string]
+				stream.Map(sessions, func(r stream.Record[string, session], emit func(session)) error {
 					if r.Null { // a topic would lose its bounds
 						r.Value.Value = "null"
 					}
@@ -249,39 +260,41 @@ func addWindows(all map[string]topology) {
 	}
 	all["tumbling_grace_suppress"] = all["tumbling_grace_final"]
 	all["tumbling_final_default_retention"] = topology{build: all["tumbling_final"].build, keeps: second, javaLoses: true}
-	all["revenue"] = topology{keeps: second + 500*ms, build: func(a *App) {
-		sales := Join(texts(a, "a"), tableOf(a, "t"), func(v string, row *string) (string, bool) {
+	all["revenue"] = topology{keeps: second + 500*ms, build: func(a *stream.App) {
+		sales := stream.Join(texts(a, "a"), tableOf(a, "t"), func(v string, row *string) (string, bool) {
 			if row == nil || !hasGroup(*row) {
 				return "", false
 			}
 			return fmt.Sprintf("%s:%s:%d", idOf(v), groupOf(*row), amountOf(v)), true
 		})
-		Window(KeyBy(sales, "r", groupOf), "s", Windows{Size: second, Grace: 500 * ms}, addAmount).To("out")
+		w := stream.Windows{Size: second, Grace: 500 * ms}
+		stream.Window(stream.KeyBy(sales, "r", groupOf), "s", w, addAmount).To("out")
 	}}
 }
 
 func addJoins(all map[string]topology) {
 	within := func(kind string, grace int64) topology {
-		return topology{ownState: true, joinGrace: &grace, build: func(a *App) {
-			w := Windows{Size: 500 * ms, Grace: time.Duration(grace) * ms}
-			JoinWithin(texts(a, "a"), texts(a, "b"), "s", w, pairOf(kind)).To("out")
+		return topology{ownState: true, joinGrace: &grace, build: func(a *stream.App) {
+			w := stream.Windows{Size: 500 * ms, Grace: time.Duration(grace) * ms}
+			stream.JoinWithin(texts(a, "a"), texts(a, "b"), "s", w, pairOf(kind)).To("out")
 		}}
 	}
 	for _, kind := range []string{"inner", "left", "outer"} {
 		all["stream_stream_"+kind] = within(kind, 700)
-		all["table_table_"+kind] = changesOf(func(a *App) *Table[string, string] {
-			return JoinTables(tableOf(a, "t"), tableOf(a, "u"), "s", pairOf(kind))
+		all["table_table_"+kind] = changesOf(func(a *stream.App) *stream.Table[string, string] {
+			return stream.JoinTables(tableOf(a, "t"), tableOf(a, "u"), "s", pairOf(kind))
 		})
 	}
 	all["stream_stream_outer_no_grace"] = within("outer", 0)
 	for _, kind := range []string{"inner", "left"} {
-		all["stream_table_"+kind] = topology{build: func(a *App) {
+		all["stream_table_"+kind] = topology{build: func(a *stream.App) {
 			pair := pairOf(kind)
-			Join(texts(a, "a"), tableOf(a, "t"), func(v string, row *string) (string, bool) { return pair(&v, row) }).To("out")
+			join := func(v string, row *string) (string, bool) { return pair(&v, row) }
+			stream.Join(texts(a, "a"), tableOf(a, "t"), join).To("out")
 		}}
 	}
-	all["stream_count_join"] = topology{build: func(a *App) {
-		Join(texts(a, "a"), texts(a, "b").Count("s"), func(v string, n *int64) (string, bool) {
+	all["stream_count_join"] = topology{build: func(a *stream.App) {
+		stream.Join(texts(a, "a"), texts(a, "b").Count("s"), func(v string, n *int64) (string, bool) {
 			if n == nil {
 				return "", false
 			}

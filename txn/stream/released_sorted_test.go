@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
@@ -33,9 +34,9 @@ const (
 )
 
 // sortedSampleApp returns the application. Without the store "paused", its commits have a note about that store.
-func sortedSampleApp(withPaused bool) *App {
-	app := New("app", Codec(windowText[string], consumer.JSON[Windowed[string]]))
-	second := Windows{Size: time.Second}
+func sortedSampleApp(withPaused bool) *stream.App {
+	app := stream.New("app", stream.Codec(windowText[string], consumer.JSON[stream.Windowed[string]]))
+	second := stream.Windows{Size: time.Second}
 	concat := func(all, v string) string { return all + v }
 	beside := func(v string, row *string) (string, bool) {
 		if row == nil {
@@ -45,22 +46,24 @@ func sortedSampleApp(withPaused bool) *App {
 	}
 
 	initial := func(v string) string { return v[:1] }
-	Fold(KeyBy(texts(app, "letters"), "initial", initial), "word", concat).Changes().To("words")
+	stream.Fold(stream.KeyBy(texts(app, "letters"), "initial", initial), "word", concat).Changes().To("words")
 
 	events := texts(app, "events")
-	Sliding(events, "sliding", second, concat).To("slid")
-	Fold(events, "expiring", concat).Expire(2 * time.Second).Changes().To("expired")
+	stream.Sliding(events, "sliding", second, concat).To("slid")
+	stream.Fold(events, "expiring", concat).Expire(2 * time.Second).Changes().To("expired")
 	if withPaused {
-		Window(events, "paused", second, concat).To("resumed")
+		stream.Window(events, "paused", second, concat).To("resumed")
 	}
 
-	Join(texts(app, "sales"), texts(app, "prices").Versioned("prices", 5*time.Second), beside).To("priced")
+	stream.Join(texts(app, "sales"), texts(app, "prices").Versioned("prices", 5*time.Second), beside).To("priced")
 
 	upper := func(_, name string) (string, bool) { return strings.ToUpper(name), true }
-	Join(texts(app, "visits"), MapTable(tableOf(app, "people"), "names", upper).LoadFirst(), beside).To("greeted")
+	visits := texts(app, "visits")
+	stream.Join(visits, stream.MapTable(tableOf(app, "people"), "names", upper).LoadFirst(), beside).To("greeted")
 
 	customer := func(order string) (string, bool) { return order, order != "none" }
-	JoinForeign(tableOf(app, "orders"), tableOf(app, "customers"), "owned", customer, beside).Changes().To("owned")
+	owned := stream.JoinForeign(tableOf(app, "orders"), tableOf(app, "customers"), "owned", customer, beside)
+	owned.Changes().To("owned")
 	return app
 }
 

@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"encoding/hex"
@@ -18,26 +18,28 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
 const sampleStart = 1_700_000_000_000
 
 // sampleApp has each kind of store and of repartition topic. Released samples need it to stay as it is.
-func sampleApp() *App {
-	app := New("app", Codec(windowText[string], consumer.JSON[Windowed[string]]), Codec(textOf[int64], consumer.Int64, "regrouped"))
-	a, b, second := texts(app, "a"), texts(app, "b"), Windows{Size: time.Second}
+func sampleApp() *stream.App {
+	app := stream.New("app", stream.Codec(windowText[string], consumer.JSON[stream.Windowed[string]]),
+		stream.Codec(textOf[int64], consumer.Int64, "regrouped"))
+	a, b, second := texts(app, "a"), texts(app, "b"), stream.Windows{Size: time.Second}
 	concat := func(all, v string) string { return all + v }
 	initial := func(v string) string { return v[:min(len(v), 1)] }
-	Fold(a, "fold", concat).Changes().To("folded")
-	Regroup(tableOf(app, "t"), "regroup", initial, increment, decrement).Changes().To("regrouped")
-	Window(KeyBy(a, "initial", initial), "window", second, concat).To("windows")
-	Sessions(a, "sessions", second, concat, concat).To("sessions")
-	JoinWithin(a, b, "join", second, func(l, r *string) (string, bool) {
+	stream.Fold(a, "fold", concat).Changes().To("folded")
+	stream.Regroup(tableOf(app, "t"), "regroup", initial, increment, decrement).Changes().To("regrouped")
+	stream.Window(stream.KeyBy(a, "initial", initial), "window", second, concat).To("windows")
+	stream.Sessions(a, "sessions", second, concat, concat).To("sessions")
+	stream.JoinWithin(a, b, "join", second, func(l, r *string) (string, bool) {
 		text, _ := json.Marshal([]*string{l, r})
 		return string(text), true
 	}).To("joined")
-	Process(a, "process", func(r Record[string, string], s *State[[]string], emit func(string)) error {
+	stream.Process(a, "process", func(r textRecord, s *stream.State[[]string], emit func(string)) error {
 		if s.Woke {
 			emit(strings.Join(s.Value, "+"))
 			s.Value = nil
@@ -46,7 +48,7 @@ func sampleApp() *App {
 		}
 		return nil
 	}).To("woken")
-	a.Delay("delay", func(r Record[string, string]) time.Time { return time.UnixMilli(sampleStart + 3000) }).To("delayed")
+	a.Delay("delay", func(r textRecord) time.Time { return time.UnixMilli(sampleStart + 3000) }).To("delayed")
 	return app
 }
 

@@ -1,7 +1,8 @@
-package stream
+package stream_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -13,6 +14,8 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/hooks"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 	"github.com/ottla-kafka/ottla/wire/hash"
 )
@@ -61,8 +64,8 @@ type rigTask struct {
 }
 
 // newRig lays an App out. An input that is not among partitions has one.
-func newRig(t testing.TB, a *App, partitions map[string]int32, f faults, seed uint64) *rig {
-	plan, err := a.plan()
+func newRig(t testing.TB, a *stream.App, partitions map[string]int32, f faults, seed uint64) *rig {
+	plan, err := hooks.Of(a).Plan()
 	require.NoError(t, err)
 	existing := map[string]machine.Topic{}
 	for _, in := range plan.Inputs {
@@ -327,6 +330,17 @@ func (k *rigTask) startAgain() {
 		}
 	}
 }
+
+// appendNumbers appends numbers of 8 bytes, as rows and marks have them.
+func appendNumbers(b []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		b = binary.BigEndian.AppendUint64(b, uint64(n))
+	}
+	return b
+}
+
+// number reads the first 8 bytes.
+func number[T string | []byte](b T) int64 { return int64(binary.BigEndian.Uint64([]byte(b))) }
 
 // sortedMap is a Store.
 type sortedMap struct{ rows []storedRow }

@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -16,9 +17,9 @@ import (
 func TestSlidingWindowsHaveTheRecordsBetweenTheirEnds(t *testing.T) {
 	const size, grace, records = 10, 6, 120
 	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 100, 1000)) {
-		a := New("app")
-		w := Windows{Size: size * ms, Grace: grace * ms}
-		Sliding(texts(a, "a"), "s", w, func(ids []int, v string) []int {
+		a := stream.New("app")
+		w := stream.Windows{Size: size * ms, Grace: grace * ms}
+		stream.Sliding(texts(a, "a"), "s", w, func(ids []int, v string) []int {
 			id, _ := strconv.Atoi(v)
 			return append(ids, id)
 		}).To("out")
@@ -44,7 +45,7 @@ func TestSlidingWindowsHaveTheRecordsBetweenTheirEnds(t *testing.T) {
 
 		sent := map[int64]bool{}
 		for _, result := range r.read("out", 0) {
-			var got Windowed[[]int]
+			var got stream.Windowed[[]int]
 			require.NoError(t, json.Unmarshal(result.Value, &got))
 			start := got.Start.UnixMilli()
 			require.False(t, sent[start], "seed %d: the window at %d was sent twice", seed, start)

@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"fmt"
@@ -9,18 +9,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // The records of these tests have times at multiples of 100 ms. Each kind of timer has another remainder.
 
 func delayed(s ids, name string, by time.Duration) ids {
-	return s.Delay(name, func(r Record[int64, int64]) time.Time { return r.Time.Add(by) })
+	return s.Delay(name, func(r stream.Record[int64, int64]) time.Time { return r.Time.Add(by) })
 }
 
 // lastBeforeSilence sends the last value of a key that has had no record for a while.
 func lastBeforeSilence(s ids, name string, silence time.Duration) ids {
-	return Process(s, name, func(r Record[int64, int64], s *State[int64], emit func(int64)) error {
+	return stream.Process(s, name, func(r stream.Record[int64, int64], s *stream.State[int64], emit func(int64)) error {
 		if s.Woke {
 			emit(s.Value)
 		} else {
@@ -33,26 +34,26 @@ func lastBeforeSilence(s ids, name string, silence time.Duration) ids {
 func mixInto(sum, v int64) int64 { return (sum*31 + v + 1) % 1_000_003 }
 
 // mixed has results that depend on the order of all records of a key.
-func mixed(s ids) ids { return Fold(s, "mixed", mixInto).Changes() }
+func mixed(s ids) ids { return stream.Fold(s, "mixed", mixInto).Changes() }
 
 func mixedInWindows(s ids, name string, idle time.Duration) ids {
-	windows := Window(s, name, Windows{Size: time.Second, Grace: 20 * ms, Idle: idle}, mixInto)
-	return Map(windows, func(r Record[int64, Windowed[int64]], emit func(int64)) error {
+	windows := stream.Window(s, name, stream.Windows{Size: time.Second, Grace: 20 * ms, Idle: idle}, mixInto)
+	return stream.Map(windows, func(r stream.Record[int64, stream.Windowed[int64]], emit func(int64)) error {
 		emit(r.Value.Value)
 		return nil
 	})
 }
 
 func expiries(s ids) ids {
-	changes := Fold(s, "expiring", mixInto).Expire(1230 * ms).Changes()
-	return Map(changes, func(r Record[int64, int64], emit func(int64)) error {
+	changes := stream.Fold(s, "expiring", mixInto).Expire(1230 * ms).Changes()
+	return stream.Map(changes, func(r stream.Record[int64, int64], emit func(int64)) error {
 		emit(r.Value)
 		return nil
 	})
 }
 
 func lookedUp(s, rows ids) ids {
-	return Join(s, rows.Table("rows"), func(v int64, row *int64) (int64, bool) {
+	return stream.Join(s, rows.Table("rows"), func(v int64, row *int64) (int64, bool) {
 		if row != nil {
 			v = mixInto(v, *row)
 		}
@@ -60,7 +61,7 @@ func lookedUp(s, rows ids) ids {
 	})
 }
 
-func inOneGroup(s ids) ids { return KeyBy(s, "group", func(int64) int64 { return 0 }) }
+func inOneGroup(s ids) ids { return stream.KeyBy(s, "group", func(int64) int64 { return 0 }) }
 
 // Where the results of timers meet other records or timers, they pass a repartition first, as the manual advises.
 var graphsWithTimers = map[string]func(a, b ids) ids{
@@ -95,8 +96,8 @@ var graphsWithTimers = map[string]func(a, b ids) ids{
 // resultsOfTimers writes half a minute of records, and returns the results. No task runs before the time start.
 func resultsOfTimers(t *testing.T, graph func(a, b ids) ids, seed uint64, start int64, f faults) (list []string) {
 	const length, keys = 30_000, 6
-	app := New("app")
-	graph(From[int64, int64](app, "a"), From[int64, int64](app, "b")).To("out")
+	app := stream.New("app")
+	graph(stream.From[int64, int64](app, "a"), stream.From[int64, int64](app, "b")).To("out")
 	r := newRig(t, app, map[string]int32{"a": 2, "b": 2}, f, seed)
 	random := rand.New(rand.NewPCG(seed, 3))
 	for at := int64(0); at < max(start, length)+40_000; at += tick {

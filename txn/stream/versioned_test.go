@@ -1,4 +1,4 @@
-package stream
+package stream_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/txn/stream"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -28,10 +29,10 @@ func TestVersionedIsRightOrLate(t *testing.T) {
 	const keep = 30
 	late := int64(0)
 	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 10, 100)) {
-		random, a := rand.New(rand.NewPCG(seed, 3)), New("app", DeadLetter("dead"))
+		random, a := rand.New(rand.NewPCG(seed, 3)), stream.New("app", stream.DeadLetter("dead"))
 		table := texts(a, "t").Versioned("t", keep*time.Millisecond)
 		table.Changes().To("newest")
-		Join(texts(a, "a"), table, withRow).To("out")
+		stream.Join(texts(a, "a"), table, withRow).To("out")
 		r := newRig(t, a, nil, faults{abort: 6, yield: 4, restore: 20, disk: seed%2 == 0}, seed)
 		all, highest := map[string]map[int64]string{"k0": {}, "k1": {}, "k2": {}}, int64(0)
 		for n := range int64(300) {
@@ -72,7 +73,7 @@ func TestVersionedIsRightOrLate(t *testing.T) {
 
 // A snapshot of a database has its rows in the order of their keys, with times of many years.
 func TestVersionedLoadsOldRowsOfNewKeys(t *testing.T) {
-	a := New("app")
+	a := stream.New("app")
 	texts(a, "t").Versioned("t", time.Second).Changes().To("out")
 	r := newRig(t, a, nil, faults{}, 1)
 	for n, at := range []int64{900_000, 5, 70_000, 1} {

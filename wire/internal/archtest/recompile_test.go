@@ -8,7 +8,9 @@ import (
 )
 
 // externalTestsOnly are packages that are costly to compile. One internal test would make Go compile them twice.
-var externalTestsOnly = []string{"admin", "consumer", "fakebroker", "fakebroker/internal/logrecord", "wire/message"}
+var externalTestsOnly = []string{
+	"admin", "consumer", "fakebroker", "fakebroker/internal/logrecord", "txn/stream", "wire/message",
+}
 
 // withInternalTests returns a test file of each package that has tests in the package itself.
 func withInternalTests(t *testing.T) map[string]string {
