@@ -28,7 +28,7 @@ func (s *Stream[K, V]) Delay(name string, until func(Record[K, V]) time.Time) *S
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		d := &delay[K, V]{rows: store.open(st), clock: st.Clock(out.node), next: out.out.open(st)}
 		st.Keep(store.Store, &d.clock.Seen, &d.clock.Now, &d.sequence)
-		st.Schedule(machine.Schedule{Node: out.node, Table: d.table, Clock: d.clock, Timers: true, Fire: d.release,
+		st.Schedule(machine.Schedule{Node: out.node, Table: d.rows.table, Clock: d.clock, Timers: true, Fire: d.release,
 			Letter: func(r *consumer.Record) { _ = format.ParseDelayed(r, r.Value) }})
 		return func(e event[K, V]) { d.hold(&e, max(indexTime(until(e.record(st))), e.time)) }
 	})
@@ -37,7 +37,7 @@ func (s *Stream[K, V]) Delay(name string, until func(Record[K, V]) time.Time) *S
 
 // delay is Delay in one task.
 type delay[K comparable, V any] struct {
-	*rows[K, V]
+	rows     *rows[K, V] // not embedded; see rows.table
 	clock    *machine.Clock
 	next     func(event[K, V])
 	sequence int64
@@ -45,8 +45,8 @@ type delay[K comparable, V any] struct {
 }
 
 func (d *delay[K, V]) hold(e *event[K, V], due int64) {
-	key, value := d.encode(d.stageTask, e)
-	if d.stageTask.Failed() {
+	key, value := d.rows.encode(d.rows.stageTask, e)
+	if d.rows.stageTask.Failed() {
 		return
 	}
 	d.row = format.AppendField(format.AppendField(d.row[:0], key), value)
@@ -54,25 +54,25 @@ func (d *delay[K, V]) hold(e *event[K, V], due int64) {
 		d.row = format.AppendField(format.AppendField(d.row, append([]byte{}, h.Key...)), h.Value)
 	}
 	d.clock.Observe(e.time)
-	d.rowKey = d.table.Unused(d.withSuffix(nil, due), &d.sequence)
-	d.table.Put(d.rowKey, d.row, e.time)
+	d.rows.rowKey = d.rows.table.Unused(d.rows.withSuffix(nil, due), &d.sequence)
+	d.rows.table.Put(d.rows.rowKey, d.row, e.time)
 }
 
 func (d *delay[K, V]) release(key []byte, due int64) {
-	row, time := d.table.Get(key)
+	row, time := d.rows.table.Get(key)
 	var r consumer.Record
 	if err := format.ParseDelayed(&r, slices.Clone(row)); err != nil {
-		err = fmt.Errorf("a row of %s is no delayed record: %w", d.table.TopicPartition, err)
-		d.stageTask.Fail(consumer.Permanent(err))
+		err = fmt.Errorf("a row of %s is no delayed record: %w", d.rows.table.TopicPartition, err)
+		d.rows.stageTask.Fail(consumer.Permanent(err))
 		return
 	}
 	e := event[K, V]{stamp: stamp{due, r.Headers, r.Key == nil, r.Value == nil}}
-	e.key, _ = d.decodeKey(r.Key)
-	e.value, _ = d.decodeValue(r.Value)
-	if !d.stageTask.Failed() {
+	e.key, _ = d.rows.decodeKey(r.Key)
+	e.value, _ = d.rows.decodeValue(r.Value)
+	if !d.rows.stageTask.Failed() {
 		d.next(e)
 	}
-	if !d.stageTask.Failed() {
-		d.table.Put(key, nil, time)
+	if !d.rows.stageTask.Failed() {
+		d.rows.table.Put(key, nil, time)
 	}
 }

@@ -50,7 +50,7 @@ func joinSide[K comparable, A, B, R any](this *Table[K, A], other *Table[K, B], 
 				mine = new(c.value)
 			}
 			theirs, time := others.lookUp(c.key, false)
-			key := w.keyOf(c.key, false)
+			key := w.rows.keyOf(c.key, false)
 			if key == nil || st.Failed() {
 				return
 			}
@@ -60,7 +60,7 @@ func joinSide[K comparable, A, B, R any](this *Table[K, A], other *Table[K, B], 
 					e.value, e.null = result, false
 				}
 			}
-			old, _ := w.table.Get(key)
+			old, _ := w.rows.table.Get(key)
 			w.set(key, old, e)
 		}
 	})

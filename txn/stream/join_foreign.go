@@ -79,7 +79,7 @@ func JoinForeign[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F, B], n
 		w, seen := out.writer(st), foreign.OpenVersions(st, out.node, versions)
 		r := &foreignReader[K]{codec: answered}
 		r.deliver = func() {
-			k := w.keyOf(r.key, r.noKey)
+			k := w.rows.keyOf(r.key, r.noKey)
 			if k == nil || !seen.Accept(k, r.message, r.time) {
 				return
 			}
@@ -87,7 +87,7 @@ func JoinForeign[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F, B], n
 			var found bool
 			e.value, found = joinResponse(st, r.message, &rowsOfA.value, &rowsOfB.value, f)
 			e.null = !found
-			old, _ := w.table.Get(k)
+			old, _ := w.rows.table.Get(k)
 			w.set(k, old, e)
 		}
 		return r

@@ -19,8 +19,8 @@ func MapTable[K comparable, V, R any](t *Table[K, V], name string, f func(K, V) 
 					e.value = result
 				}
 			}
-			if key := w.keyOf(c.key, false); key != nil {
-				old, _ := w.table.Get(key)
+			if key := w.rows.keyOf(c.key, false); key != nil {
+				old, _ := w.rows.table.Get(key)
 				w.set(key, old, e)
 			}
 		}

@@ -31,7 +31,7 @@ func newTable[K comparable, V any](a *App, n *machine.Node, name string) *Table[
 
 // tableWriter changes the rows of a table in one task.
 type tableWriter[K comparable, V any] struct {
-	*rows[K, V]
+	rows     *rows[K, V] // not embedded; see rows.table
 	wantsOld bool
 	next     func(change[K, V])
 	expiry   *machine.Expiry
@@ -47,7 +47,7 @@ func (t *Table[K, V]) writer(st *machine.StageTask) *tableWriter[K, V] {
 func (w *tableWriter[K, V]) set(key, old []byte, e event[K, V]) {
 	var value []byte
 	if !e.null {
-		value = w.encodeValue(e.value)
+		value = w.rows.encodeValue(e.value)
 	}
 	c := change[K, V]{event: e}
 	c.null = value == nil
@@ -55,29 +55,29 @@ func (w *tableWriter[K, V]) set(key, old []byte, e event[K, V]) {
 		return
 	}
 	if w.wantsOld && old != nil {
-		v, _ := w.decodeValue(old)
+		v, _ := w.rows.decodeValue(old)
 		c.old = &v
 	}
 	time := e.time
 	if w.expiry != nil { // a record that comes out of order must not shorten the life of its row
-		_, since := w.table.Get(key)
+		_, since := w.rows.table.Get(key)
 		time = max(time, since)
 	}
-	if !w.stageTask.Failed() {
-		w.table.Put(key, value, time)
+	if !w.rows.stageTask.Failed() {
+		w.rows.table.Put(key, value, time)
 		w.next(c)
 	}
 }
 
 // update replaces a row by what f makes of it. The row's time never goes back.
 func (w *tableWriter[K, V]) update(k K, s stamp, f func(V) V) {
-	key := w.keyOf(k, s.noKey)
+	key := w.rows.keyOf(k, s.noKey)
 	if key == nil {
 		return
 	}
 	w.expiry.Before(key, s.time)
-	old, time := w.table.Get(key)
-	if v, ok := w.decodeValue(old); ok {
+	old, time := w.rows.table.Get(key)
+	if v, ok := w.rows.decodeValue(old); ok {
 		w.set(key, old, event[K, V]{k, f(v), stamp{time: max(s.time, time), headers: s.headers}})
 	}
 }
@@ -88,11 +88,11 @@ func (s *Stream[K, V]) Table(name string) *Table[K, V] {
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		w := t.writer(st)
 		return func(e event[K, V]) {
-			if key := w.keyOf(e.key, e.noKey); key != nil {
+			if key := w.rows.keyOf(e.key, e.noKey); key != nil {
 				if !e.null { // with EventTime, the time of a tombstone may be of another clock
 					w.expiry.Before(key, e.time)
 				}
-				old, _ := w.table.Get(key)
+				old, _ := w.rows.table.Get(key)
 				w.set(key, old, e)
 			}
 		}

@@ -27,16 +27,16 @@ func (s *Stream[K, V]) Versioned(name string, keep time.Duration) *Table[K, V] {
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		w, versions := t.writer(st), t.history(st)
 		return func(e event[K, V]) {
-			key := w.keyOf(e.key, e.noKey)
+			key := w.rows.keyOf(e.key, e.noKey)
 			if key == nil {
 				return
 			}
 			var value []byte
 			if !e.null {
-				value = w.encodeValue(e.value)
+				value = w.rows.encodeValue(e.value)
 			}
 			if !st.Failed() && versions.Put(key, value, e.time) {
-				old, _ := w.table.Get(key)
+				old, _ := w.rows.table.Get(key)
 				w.set(key, old, e)
 			}
 		}
