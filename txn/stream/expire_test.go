@@ -3,6 +3,7 @@ package stream_test
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -84,17 +85,17 @@ func TestJoinFindsNoExpiredRowInAQuietTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		app := stream.New("app")
 		rows := stream.From[string, string](app, "rows").Table("rows").Expire(10 * time.Minute)
-		stream.Join(stream.From[string, string](app, "in"), rows, func(_ string, row *string) (bool, bool) {
-			return row != nil, true
+		stream.Join(stream.From[string, string](app, "in"), rows, func(_ string, row *string) (string, bool) {
+			return strconv.FormatBool(row != nil), true
 		}).To("out")
 		x := streamtest.Start(t, app, onePartition("in", "rows")...)
 		begin, minute := yesterday()
 		x.SendAt(minute(0), "rows", "k", "row")
 		x.Send("rows", "other", nil) // a tombstone does not move the table's time
-		streamtest.Read[string, bool](x, "out")
+		streamtest.Read[string, string](x, "out")
 		x.SendAt(minute(9), "in", "k", "")
 		x.SendAt(minute(10), "in", "k", "")
-		require.Equal(t, []string{"k=true@9", "k=false@10"}, timeline[bool](x, "out", begin))
+		require.Equal(t, []string{"k=true@9", "k=false@10"}, timeline[string](x, "out", begin))
 	})
 }
 

@@ -76,13 +76,12 @@ func TestAFailedRecordLeavesOnlyItsDeadLetter(t *testing.T) {
 }
 
 func TestARecordThatCannotBeReadNeedsNoAbort(t *testing.T) {
-	type event struct{ At time.Time }
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, "in", "out", "dead")
-		app := stream.New("app", stream.DeadLetter("dead"), stream.EventTime(func(e event) time.Time { return e.At }))
-		stream.From[string, event](app, "in").To("out")
+		app := stream.New("app", stream.DeadLetter("dead"), stream.EventTime(func(e dated) time.Time { return e.At }))
+		stream.From[string, dated](app, "in").To("out")
 		at := time.Now().Add(-time.Hour)
-		for _, v := range []any{"{no json", event{at}, event{}, event{time.Now().Add(2 * time.Hour)}} {
+		for _, v := range []any{"{no json", dated{at}, dated{}, dated{time.Now().Add(2 * time.Hour)}} {
 			c.send("in", "k", v)
 		}
 		c.run(app)
@@ -131,7 +130,7 @@ func TestASeriesOfDeadLettersIsAProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, "in", "out", "dead")
 		app := stream.New("app", stream.DeadLetter("dead"))
-		stream.From[string, map[string]int](app, "in").To("out")
+		stream.From[string, dated](app, "in").To("out")
 		for range 60 {
 			c.send("in", "k", "no JSON")
 		}

@@ -2,6 +2,7 @@ package stream_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -111,16 +112,25 @@ func TestStoresOutlastAVersionWithoutThem(t *testing.T) {
 	})
 }
 
+// id is a key in JSON, which has more than one spelling.
+type id struct{ ID int }
+
+func parseID(text string) (key id) {
+	if err := json.Unmarshal([]byte(text), &key); err != nil {
+		panic(err)
+	}
+	return key
+}
+
 func TestAJoinRefusesKeysOfAnotherSpelling(t *testing.T) {
-	type id struct{ ID int }
 	build := func(repartition bool) *stream.App {
 		app := stream.New("app")
 		rows := stream.From[id, string](app, "rows")
 		if repartition {
 			rows = rows.Repartition("rows")
 		}
-		byID := stream.KeyBy(stream.From[string, id](app, "in"), "id", func(v id) id { return v })
-		stream.Join(byID, rows.Table("rows"), func(_ id, row *string) (string, bool) {
+		byID := stream.KeyBy(stream.From[string, string](app, "in"), "id", parseID)
+		stream.Join(byID, rows.Table("rows"), func(_ string, row *string) (string, bool) {
 			return "row", row != nil
 		}).To("out")
 		return app
@@ -176,16 +186,15 @@ func TestARepartitionMustLeadToTheRows(t *testing.T) {
 }
 
 func TestATombstoneWithTheTimeOfItsEventSpoilsNoJoin(t *testing.T) {
-	type event struct{ At time.Time }
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		app := stream.New("app", stream.EventTime(func(e event) time.Time { return e.At }))
-		stream.Join(stream.From[string, event](app, "in"), stream.From[string, event](app, "rows").Table("rows"),
-			func(_ event, row *event) (string, bool) { return "row", row != nil }).To("out")
+		app := stream.New("app", stream.EventTime(func(e dated) time.Time { return e.At }))
+		stream.Join(stream.From[string, dated](app, "in"), stream.From[string, dated](app, "rows").Table("rows"),
+			func(_ dated, row *dated) (string, bool) { return "row", row != nil }).To("out")
 		yesterday := time.Now().Add(-24 * time.Hour)
 		c.sendAt("rows", "gone", nil, yesterday)
 		for i := range 50 {
-			c.send("rows", fmt.Sprint(i), event{yesterday})
-			c.send("in", fmt.Sprint(i), event{yesterday.Add(time.Second)})
+			c.send("rows", fmt.Sprint(i), dated{yesterday})
+			c.send("in", fmt.Sprint(i), dated{yesterday.Add(time.Second)})
 		}
 		c.run(app)
 		c.requireJoined(50)
@@ -439,10 +448,9 @@ func TestRowsFromAfterAnInputHasGrownAreNotContinued(t *testing.T) {
 
 // With few partitions, most keys of another spelling may be in the right one by chance. The others are no strays.
 func TestAJoinRefusesAnotherSpellingThatMisplacesOneKey(t *testing.T) {
-	type id struct{ ID int }
 	app := stream.New("app")
-	byID := stream.KeyBy(stream.From[string, id](app, "in"), "id", func(v id) id { return v })
-	stream.Join(byID, stream.From[id, string](app, "rows").Table("rows"), func(_ id, row *string) (string, bool) {
+	byID := stream.KeyBy(stream.From[string, string](app, "in"), "id", parseID)
+	stream.Join(byID, stream.From[id, string](app, "rows").Table("rows"), func(_ string, row *string) (string, bool) {
 		return "row", row != nil
 	}).To("out")
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
@@ -460,10 +468,11 @@ func TestAJoinRefusesAnotherSpellingThatMisplacesOneKey(t *testing.T) {
 
 // Neither topic has enough keys to show its partitioner, but one common key is in two partitions.
 func TestAJoinOfFewKeysNoticesOneThatMissesItsRow(t *testing.T) {
-	type id struct{ ID int }
 	app := stream.New("app")
 	rows := stream.From[id, string](app, "rows").Table("rows")
-	stream.Join(stream.From[id, string](app, "in"), rows, func(string, *string) (int, bool) { return 1, true }).To("out")
+	stream.Join(stream.From[id, string](app, "in"), rows, func(string, *string) (string, bool) {
+		return "result", true
+	}).To("out")
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		wanted := map[bool]int{true: 10, false: 1}
 		for i := range 100 {

@@ -1,6 +1,7 @@
 package stream_test
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
@@ -131,16 +132,18 @@ func (x *trial) makeFacts(random *rand.Rand) {
 // join writes the row that each record has seen to "joined", and passes the record on.
 func (x *trial) join(s, rows ids) ids {
 	x.joins = true
-	joined := stream.Join(s, rows.Table("t"), func(i int64, row *int64) ([2]int64, bool) {
+	joined := stream.Join(s, rows.Table("t"), func(i int64, row *int64) (string, bool) {
 		if row == nil {
 			row = new(int64(-1))
 		}
-		return [2]int64{i, *row}, true
+		return fmt.Sprintf("[%d,%d]", i, *row), true
 	})
 	joined.To("joined")
-	return stream.Map(joined, func(r stream.Record[int64, [2]int64], emit func(int64)) error {
-		emit(r.Value[0])
-		return nil
+	return stream.Map(joined, func(r stream.Record[int64, string], emit func(int64)) error {
+		var i int64
+		_, err := fmt.Sscanf(r.Value, "[%d,", &i)
+		emit(i)
+		return err
 	})
 }
 
@@ -202,8 +205,11 @@ func (x *trial) chain(s ids, input []fact) {
 		emit(r.Time.UnixMilli())
 		return nil
 	})
-	last := stream.Fold(timed, "chain", func(two [2]int64, at int64) [2]int64 { return [2]int64{two[1], at} })
-	writeText(last.Changes(), func(group int64, two [2]int64) string { return fmt.Sprint(group, two[0], two[1]) })
+	last := stream.Fold(timed, "chain", func(two string, at int64) string {
+		_, before, _ := strings.Cut(two, " ")
+		return fmt.Sprint(cmp.Or(before, "0"), " ", at)
+	})
+	writeText(last.Changes(), func(group int64, two string) string { return fmt.Sprint(group, " ", two) })
 	before := map[int64]int64{}
 	for _, f := range input {
 		x.want = append(x.want, fmt.Sprint(f.group, before[f.group], f.time))

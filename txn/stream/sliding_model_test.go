@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,10 +20,7 @@ func TestSlidingWindowsHaveTheRecordsBetweenTheirEnds(t *testing.T) {
 	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 100, 1000)) {
 		a := stream.New("app")
 		w := stream.Windows{Size: size * ms, Grace: grace * ms}
-		stream.Sliding(texts(a, "a"), "s", w, func(ids []int, v string) []int {
-			id, _ := strconv.Atoi(v)
-			return append(ids, id)
-		}).To("out")
+		stream.Sliding(texts(a, "a"), "s", w, func(list, id string) string { return list + " " + id }).To("out")
 		r := newRig(t, a, nil, faults{abort: 9, yield: 9, restore: 30, disk: seed%4 < 2}, seed)
 		behind := int64(grace + 1)
 		if seed%2 == 1 { // some records come after their grace
@@ -45,13 +43,15 @@ func TestSlidingWindowsHaveTheRecordsBetweenTheirEnds(t *testing.T) {
 
 		sent := map[int64]bool{}
 		for _, result := range r.read("out", 0) {
-			var got stream.Windowed[[]int]
+			var got stream.Windowed[string]
 			require.NoError(t, json.Unmarshal(result.Value, &got))
 			start := got.Start.UnixMilli()
 			require.False(t, sent[start], "seed %d: the window at %d was sent twice", seed, start)
 			sent[start] = true
 			counts := map[int]int{}
-			for _, id := range got.Value {
+			for text := range strings.FieldsSeq(got.Value) {
+				id, err := strconv.Atoi(text)
+				r.must(err)
 				counts[id]++
 			}
 			for id, at := range times {

@@ -2,6 +2,7 @@ package stream_test
 
 import (
 	"fmt"
+	"strconv"
 	"testing"
 	"time"
 
@@ -24,8 +25,8 @@ func datedInput(repartition bool) (*stream.App, *stream.Stream[string, dated]) {
 
 // purgeAfterAnHour sets a timer from each tombstone. Each record and each timer has a result.
 func purgeAfterAnHour(in *stream.Stream[string, dated]) {
-	stream.Process(in, "purge", func(r stream.Record[string, dated], s *stream.State[int], emit func(bool)) error {
-		emit(s.Woke)
+	stream.Process(in, "purge", func(r stream.Record[string, dated], s *stream.State[int], emit func(string)) error {
+		emit(strconv.FormatBool(s.Woke))
 		if r.Null && !s.Woke {
 			s.Wake = r.Time.Add(time.Hour)
 		}
