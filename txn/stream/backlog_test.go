@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/hooks"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A task that writes no rows says only once a second that it is caught up. The stream must not wait for that each time
@@ -128,15 +130,25 @@ func TestASteadyTrickleOfOldRowsDoesNotSlowAJoin(t *testing.T) {
 		"one repartition topic":  func(payments, rows text) text { return toOneKey(payments.Merge(rows), "a") },
 	}
 	const seconds, perSecond = 40, 60
+	const defaultBudget = 8 << 20
+	// Large payments overflow their lane. The quick sample has one size for each shape, and shrinks the lanes with it.
+	shrink := wiretest.Effort(t, 10, 1)
+	small, large := 10, 50_000/shrink
+	quickSize := map[string]int{
+		"plain payments":         small,
+		"two repartition topics": small,
+		"one repartition topic":  large,
+	}
 	for name, shape := range shapes {
 		payer := "k"
 		if name == "one repartition topic" {
 			payer = "a" // of another task than the rows
 		}
-		for _, size := range []int{10, 50_000} { // the large ones overflow their lane
+		for _, size := range wiretest.Effort(t, []int{quickSize[name]}, []int{small, large}) {
 			t.Run(fmt.Sprint(name, ", ", size), func(t *testing.T) {
 				inCluster(t, 3, func(t *testing.T, c *cluster) {
 					app := stream.New("app")
+					hooks.Of(app).Options.HeldBudget = wiretest.Effort(t, defaultBudget/shrink, 0)
 					var paid atomic.Int64
 					all := shape(stream.From[string, string](app, "in"), stream.From[string, string](app, "rows"))
 					stream.Fold(all, "last", func(_ int, value string) int {

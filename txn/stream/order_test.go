@@ -3,6 +3,7 @@ package stream_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -73,7 +74,9 @@ func TestTheReminderIsTheSameLiveAfterAnOutageAndInAReplay(t *testing.T) {
 			return want
 		},
 	}
-	for name, life := range lives {
+	// Half an hour of idle workers costs more than the rest. TestReminder has a live run too.
+	for _, name := range wiretest.Effort(t, []string{"outage", "replay"}, slices.Sorted(maps.Keys(lives))) {
+		life := lives[name]
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, 4, func(t *testing.T, c *cluster) {
 				want := life(c)
@@ -182,21 +185,24 @@ func TestSortingBeginsAndEndsInARollingUpgrade(t *testing.T) {
 			}, opts...)
 		}
 		count := 0
-		work := func(seconds int) (versions string) {
+		workAt := func(seconds, perSecond int) (versions string) {
 			for range seconds {
-				for range 20 {
+				for range perSecond {
 					c.sendNumber(count, int32(count%3), time.Now().Add(-time.Duration(count%3)*time.Second))
 					count++
-					time.Sleep(50 * time.Millisecond)
+					time.Sleep(time.Second / time.Duration(perSecond))
 				}
 				versions += c.commitVersions()
 			}
 			return versions
 		}
+		work := func(seconds int) string { return workAt(seconds, 20) }
+
 		old := c.run(sums(stream.ArrivalOrder()))
 		work(2)
 		sorting := c.run(sums())
-		require.NotContains(t, work(70), "2", "the first release could not take a task over")
+		perSecond := wiretest.Effort(t, 4, 20)
+		require.NotContains(t, workAt(70, perSecond), "2", "the first release could not take a task over")
 		require.Greater(t, len(c.read("out")), count-20, "records wait for marks that do not come")
 		old.stop()
 		require.Contains(t, work(20), "2")
@@ -252,7 +258,7 @@ func TestARepeatingTimerSpansTransactions(t *testing.T) {
 }
 
 func TestBadRecordsAreNotFetchedAgain(t *testing.T) {
-	const count = 10_000
+	count := wiretest.Effort(t, 2500, 10_000)
 	fetches := func(repartition bool, badEvery int) (records int64) {
 		inCluster(t, 2, func(t *testing.T, c *cluster) {
 			for n := range count {

@@ -2,6 +2,8 @@ package stream_test
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -10,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // Under steady traffic some other task always has an older record. That must not hold a task up for as long as its
@@ -27,8 +30,10 @@ func TestARecordDoesNotWaitForOlderOnesThatCameAfterIt(t *testing.T) {
 		"a fast clock":   func(n int) time.Duration { return time.Duration(1-min(n%4, 1)) * 50 * time.Second },
 		"slow producers": func(n int) time.Duration { return time.Duration(-min(n%4, 1)) * time.Hour },
 	}
-	for name, skew := range ahead {
-		for _, topics := range [][]string{{"in"}, {"in", "rows", "out"}, {"in", unmoved}} {
+	inputs := [][]string{{"in"}, {"in", "rows", "out"}, {"in", unmoved}}
+	for i, name := range slices.Sorted(maps.Keys(ahead)) {
+		skew := ahead[name]
+		for _, topics := range wiretest.Effort(t, inputs[i:i+1], inputs) {
 			t.Run(fmt.Sprint(name, topics), func(t *testing.T) {
 				inCluster(t, 4, func(t *testing.T, c *cluster) {
 					var mu sync.Mutex

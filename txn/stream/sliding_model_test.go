@@ -17,7 +17,7 @@ import (
 // Times are dense, so that they often meet the edges of windows. Each aggregate lists its records.
 func TestSlidingWindowsHaveTheRecordsBetweenTheirEnds(t *testing.T) {
 	const size, grace, records = 10, 6, 120
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 100, 1000)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 24, 1000)) {
 		a := stream.New("app")
 		w := stream.Windows{Size: size * ms, Grace: grace * ms}
 		stream.Sliding(texts(a, "a"), "s", w, func(list, id string) string { return list + " " + id }).To("out")

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/streamtest"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const fraudSpan, fraudLimit = 10 * time.Second, 4
@@ -45,7 +46,8 @@ func compareFraudRuns(t *testing.T, updates bool) {
 		live, away := c.run(fraudRule("live", updates)), c.run(fraudRule("outage", updates))
 		random, times := rand.New(rand.NewPCG(1, 2)), map[string][]time.Time{}
 		var want []string
-		for i := range 200 {
+		payments := wiretest.Effort(t, 100, 200)
+		for i := range payments {
 			time.Sleep(time.Duration(1+random.IntN(500)) * time.Millisecond)
 			card, now := fmt.Sprint("card", random.IntN(12)), time.Now()
 			c.send("payments", fmt.Sprint("shop", random.IntN(20)), card)
@@ -59,7 +61,7 @@ func compareFraudRuns(t *testing.T, updates bool) {
 			}
 		}
 		slices.Sort(want)
-		require.Greater(t, len(want), 50)
+		require.Greater(t, len(want), payments/4)
 		time.Sleep(20 * time.Second)
 		_ = live.stop()
 

@@ -29,7 +29,7 @@ func TestAReplayGivesTheResultsOfTheLiveRun(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			source := shopper{intN: rand.New(rand.NewPCG(1, 1)).IntN, customers: 40}
 			var inputs []input
-			for i := range wiretest.Effort(t, 4_000, 40_000) {
+			for i := range wiretest.Effort(t, 2_000, 40_000) {
 				in := source.next()
 				in.at = time.Now().Add(time.Duration(i%20-19) * time.Millisecond)
 				inputs = append(inputs, in)

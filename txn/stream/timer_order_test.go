@@ -124,7 +124,7 @@ func resultsOfTimers(t *testing.T, graph func(a, b ids) ids, seed uint64, start 
 func TestTimersTakeTheSameTurnsLiveAndInABacklog(t *testing.T) {
 	for name, graph := range graphsWithTimers {
 		t.Run(name, func(t *testing.T) {
-			for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 3, 20)) {
+			for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 1, 20)) {
 				live := resultsOfTimers(t, graph, seed, 0, faults{})
 				require.NotEmpty(t, live)
 				for _, start := range []int64{0, 15_000, 60_000} {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 type dated struct{ At time.Time }
@@ -156,7 +157,7 @@ func (l load) events(deleting string, before int, topics ...string) {
 func TestOneTombstoneAmongYesterdaysEventsSpoilsNoJoinOrWarns(t *testing.T) {
 	for name, build := range datedJoins {
 		for _, deleting := range []string{"rows", "in"} {
-			for _, before := range []int{0, 1, 25} {
+			for _, before := range wiretest.Effort(t, []int{1}, []int{0, 1, 25}) {
 				for _, order := range [][][]string{{{"rows", "in"}}, {{"rows"}, {"in"}}} {
 					t.Run(fmt.Sprint(name, " ", deleting, " ", before, " ", order), func(t *testing.T) {
 						inCluster(t, 1, func(t *testing.T, c *cluster) {
