@@ -26,7 +26,7 @@ import (
 // TestFaultsNeitherDoubleNorReorder sends while connections break, responses are lost and brokers return errors. It
 // compares the log with the results of the callbacks.
 func TestFaultsNeitherDoubleNorReorder(t *testing.T) {
-	for seed := range uint64(12) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 5, 12)) {
 		synctest.Test(t, func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 1))   // the submitter's
 			chaos := rand.New(rand.NewPCG(seed, 2)) // the peer's

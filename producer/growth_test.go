@@ -30,11 +30,14 @@ func kilobyte(i int) producer.Record {
 // submitNumbered submits n numbered records to partition 0, and checks that each gets its number as its offset.
 func submitNumbered(t *testing.T, p *producer.Producer, first, n int) {
 	for i := first; i < first+n; i++ {
-		require.NoError(t, p.Submit(t.Context(), kilobyte(i).To(0), func(a producer.Ack, err error) {
+		err := p.Submit(t.Context(), kilobyte(i).To(0), func(a producer.Ack, err error) {
 			if err != nil || a.Offset != int64(i) {
 				t.Errorf("record %d has offset %d and error %v", i, a.Offset, err)
 			}
-		}))
+		})
+		if err != nil {
+			t.Fatalf("Submit of record %d: %v", i, err)
+		}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A metadata request can make a broker create the topics that it names. So a producer must stop requesting a topic that
@@ -24,7 +25,7 @@ func TestDeletedTopicStaysDeleted(t *testing.T) {
 		_, p := start(t, []fakebroker.Option{fakebroker.Topic("orders", 3)})
 		_, err := p.Send(t.Context(), text("orders", "v"))
 		require.NoError(t, err)
-		time.Sleep(24 * time.Hour)
+		time.Sleep(wiretest.Effort(t, 2*time.Hour, 24*time.Hour))
 		adm := admin.New(p.Client())
 		_, err = adm.DeleteTopics(t.Context(), "orders")
 		require.NoError(t, err)

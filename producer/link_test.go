@@ -29,9 +29,10 @@ func distant(t *testing.T, brokers, partitions int, roundTrip time.Duration) *fa
 }
 
 func TestABacklogFillsAThinLink(t *testing.T) {
-	for _, x := range []struct{ rate, records, brokers, partitions int }{
-		{8000, 5000, 1, 1}, {8000, 5000, 3, 12}, {8000, 5000, 3, 300}, {32_000, 20_000, 1, 1}, {2000, 1000, 1, 3},
-	} {
+	links := []struct{ rate, records, brokers, partitions int }{
+		{2000, 1000, 1, 3}, {8000, 5000, 3, 12}, {8000, 5000, 1, 1}, {8000, 5000, 3, 300}, {32_000, 20_000, 1, 1},
+	}
+	for _, x := range wiretest.Effort(t, links[:2], links) {
 		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				k := distant(t, x.brokers, x.partitions, 100*time.Millisecond)
@@ -50,7 +51,7 @@ func TestABacklogFillsAThinLink(t *testing.T) {
 
 func TestABacklogSurvivesALinkThatBecomesThin(t *testing.T) {
 	for name, option := range map[string]producer.Option{"defaults": nil, "zstd": producer.Compression(producer.Zstd)} {
-		for _, partitions := range []int{1, 12} {
+		for _, partitions := range wiretest.Effort(t, []int{1}, []int{1, 12}) {
 			t.Run(fmt.Sprint(name, partitions), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					k := distant(t, 3, partitions, 20*time.Millisecond)
@@ -69,7 +70,7 @@ func TestABacklogSurvivesALinkThatBecomesThin(t *testing.T) {
 // A timeout makes the window small, although the link is fast and the broker may have the batches.
 func TestLargeBatchesInDoubtKeepTheirOffsets(t *testing.T) {
 	for name, ends := range map[string][2]int32{"not written": {fakebroker.Clients, 1}, "written": {1, fakebroker.Clients}} {
-		eachVariant(t, name, func(t *testing.T, option producer.Option) {
+		sampledVariants(t, name, "defaults", func(t *testing.T, option producer.Option) {
 			k := distant(t, 1, 2, 20*time.Millisecond)
 			s := newStream(t, k, option)
 			s.submit(500, 1000, nil)
@@ -120,7 +121,7 @@ func TestASlowBrokerStillGetsLargeRequests(t *testing.T) {
 
 // Whatever is cut, removed or sent again, each result is true, and the order holds.
 func TestResultsAreTrueOnAChangingLink(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 6, 60)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 3, 60)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				random := rand.New(rand.NewPCG(seed, 1))

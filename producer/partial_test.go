@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // trickle submits ten records each second.
@@ -39,7 +40,7 @@ func TestEachRecordGetsItsDeliveryTimeout(t *testing.T) {
 		"no timestamps":  nil,
 		"own timestamps": func(_ int, r *producer.Record) { r.Timestamp = time.UnixMilli(1000) },
 	} {
-		eachVariant(t, name, func(t *testing.T, option producer.Option) {
+		sampledVariants(t, name, "lz4", func(t *testing.T, option producer.Option) {
 			k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
 			s := newStream(t, k, option)
 			s.trickle(time.Second, change)
@@ -65,7 +66,7 @@ func TestYoungRecordsOutliveOldOnesOfABatchInDoubt(t *testing.T) {
 		"lost":      fault.Produce().DropConnection().Times(20),
 		"timed out": fault.Produce().Hang().Times(1),
 	} {
-		eachVariant(t, name, func(t *testing.T, option producer.Option) {
+		sampledVariants(t, name, "defaults", func(t *testing.T, option producer.Option) {
 			k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
 			s := newStream(t, k, option)
 			s.trickle(time.Second, nil)
@@ -96,8 +97,9 @@ func withoutKeyIf(bad func(number int) bool) func(int, *producer.Record) {
 }
 
 func TestInvalidRecordsFailAlone(t *testing.T) {
+	n := wiretest.Effort(t, 1500, 5000)
 	for name, bad := range map[string]func(int) bool{
-		"one":         func(i int) bool { return i == 2500 },
+		"one":         func(i int) bool { return i == n/2 },
 		"first":       func(i int) bool { return i == 0 },
 		"every tenth": func(i int) bool { return i%10 == 9 },
 		"most":        func(i int) bool { return i%1000 != 321 },
@@ -106,7 +108,7 @@ func TestInvalidRecordsFailAlone(t *testing.T) {
 			k := fakebroker.Start(t, compacted(1))
 			k.Net().Delay(10*time.Millisecond, fakebroker.Clients)
 			s := newStream(t, k, option, func(c *producer.Config) { c.Retries = 1 })
-			s.submit(5000, 300, withoutKeyIf(bad))
+			s.submit(n, 300, withoutKeyIf(bad))
 			s.finish()
 			for _, r := range s.results {
 				if bad(r.number) != (r.err != nil) {
@@ -114,7 +116,7 @@ func TestInvalidRecordsFailAlone(t *testing.T) {
 				}
 			}
 		}
-		eachVariant(t, name, run)
+		sampledVariants(t, name, "lz4", run)
 		synctest.Test(t, func(t *testing.T) { run(t, producer.Acks(producer.AcksLeader)) })
 	}
 }

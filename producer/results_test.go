@@ -14,9 +14,11 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// A stream submits numbered records to the topic orders, and keeps their results.
+// A stream submits numbered records to the topic orders, and keeps their results. Its checks of each record do
+// without require, whose every call walks the stack.
 type stream struct {
 	t       *testing.T
 	k       *fakebroker.Cluster
@@ -53,9 +55,12 @@ func (s *stream) submit(n, size int, change func(number int, r *producer.Record)
 		if change != nil {
 			change(number, &r)
 		}
-		require.NoError(s.t, s.p.Submit(s.t.Context(), r, func(a producer.Ack, err error) {
+		err := s.p.Submit(s.t.Context(), r, func(a producer.Ack, err error) {
 			s.results = append(s.results, result{number, a, err, time.Since(began)})
-		}))
+		})
+		if err != nil {
+			s.t.Fatalf("Submit of record %d: %v", number, err)
+		}
 	}
 }
 
@@ -73,15 +78,18 @@ func (s *stream) finish() (failed []result) {
 		last := -1
 		for _, r := range records {
 			number, err := strconv.Atoi(string(r.Key))
-			require.NoError(t, err)
-			require.Greater(t, number, last, "order of the log")
+			if err != nil || number <= last {
+				t.Fatalf("order of the log: key %q follows %d", r.Key, last)
+			}
 			last = number
 			stored[number] = r.Offset
 		}
 	}
 	last := map[int32]int{}
 	for _, r := range s.results {
-		require.GreaterOrEqual(t, r.number, last[r.ack.Partition], "order of the callbacks")
+		if r.number < last[r.ack.Partition] {
+			t.Fatalf("order of the callbacks: record %d follows %d", r.number, last[r.ack.Partition]-1)
+		}
 		last[r.ack.Partition] = r.number + 1
 		offset, isStored := stored[r.number]
 		switch {
@@ -120,4 +128,14 @@ func eachVariant(t *testing.T, name any, f func(*testing.T, producer.Option)) {
 	for variant, option := range variants {
 		t.Run(fmt.Sprint(name, "/", variant), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { f(t, option) }) })
 	}
+}
+
+// sampledVariants is eachVariant for slow tests. Its quick sample has only one variant.
+func sampledVariants(t *testing.T, name, quick string, f func(*testing.T, producer.Option)) {
+	if wiretest.Effort(t, false, true) {
+		eachVariant(t, name, f)
+		return
+	}
+	require.Contains(t, variants, quick)
+	t.Run(name+"/"+quick, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { f(t, variants[quick]) }) })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A deleted topic is not auto-created again, unless new records are sent to it.
@@ -27,7 +28,7 @@ func TestDeletedTopicComesBackOnlyForNewRecords(t *testing.T) {
 		require.NoError(t, err)
 		_, err = p.Send(t.Context(), producer.Record{Topic: "orders"})
 		require.NoError(t, err)
-		time.Sleep(24 * time.Hour)
+		time.Sleep(wiretest.Effort(t, 2*time.Hour, 24*time.Hour))
 
 		other, err := client.New(client.Cluster(k), client.AutoCreateTopics(false))
 		require.NoError(t, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // These tests run the machine against a model broker in virtual time, with faults at chosen requests. The invariants:
@@ -419,9 +420,10 @@ func TestSingleFaults(t *testing.T) {
 
 // TestFaultPairs puts two faults at every pair of near steps.
 func TestFaultPairs(t *testing.T) {
+	steps := wiretest.Effort(t, []int{1, 4}, []int{1, 2, 3, 4, 5, 6})
 	for f := requestLost; f < faults; f++ {
 		for g := requestLost; g < faults; g++ {
-			for at := 1; at <= 6; at++ {
+			for _, at := range steps {
 				for gap := 1; gap <= 3; gap++ {
 					w := newWorld(t, 1, simConfig(), func(n int) fault {
 						switch n {
@@ -442,11 +444,7 @@ func TestFaultPairs(t *testing.T) {
 
 // TestRandomFaults draws a fault for one request in three, and a delivery timeout that runs out now and then.
 func TestRandomFaults(t *testing.T) {
-	seeds := 900
-	if testing.Short() {
-		seeds = 50
-	}
-	for seed := range seeds {
+	for seed := range wiretest.Effort(t, 150, 900) {
 		rnd := rand.New(rand.NewPCG(uint64(seed), 7))
 		cfg := simConfig()
 		cfg.Seed = uint64(seed)
