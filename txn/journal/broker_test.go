@@ -29,8 +29,16 @@ type shop struct {
 	n  int
 }
 
+// fewInternalPartitions gives each topic of the coordinators three partitions. Kafka's 50 cost more CPU than the
+// rest of most tests, and a client cannot tell the difference.
+func fewInternalPartitions(s *fakebroker.Settings) {
+	s.Properties["offsets.topic.num.partitions"] = "3"
+	s.Properties["transaction.state.log.num.partitions"] = "3"
+	s.Properties["share.coordinator.state.topic.num.partitions"] = "3"
+}
+
 func newShop(t *testing.T, opts ...fakebroker.Option) *shop {
-	opts = append(opts, fakebroker.Topic("orders", 1), fakebroker.Topic("input", 1))
+	opts = append(opts, fakebroker.Topic("orders", 1), fakebroker.Topic("input", 1), fewInternalPartitions)
 	s := &shop{t: t, k: fakebroker.Start(t, opts...), w: &world{rnd: rand.New(rand.NewPCG(1, 1)), db: newMemory(lease/2, "")}}
 	s.connect()
 	return s
