@@ -19,23 +19,52 @@ import (
 
 // The tests of this file run against the broker of this project, as users do.
 
+// submit is for long loops: each call of require walks the stack, which costs more than Submit.
+func submit(t testing.TB, p *producer.Producer, r producer.Record) {
+	if err := p.Submit(context.Background(), r, nil); err != nil {
+		t.Fatalf("Submit: %v", err)
+	}
+}
+
 // write produces n records, n:0 to n:n-1 by key, and returns how many each partition got.
 func write(t testing.TB, cl *client.Client, topic string, from, n int) {
 	t.Helper()
 	p, err := producer.New(cl)
 	require.NoError(t, err)
+	writeWith(t, p, topic, from, n)
+	require.NoError(t, p.Shutdown(context.Background()))
+}
+
+func writeWith(t testing.TB, p *producer.Producer, topic string, from, n int) {
 	for i := range n {
-		require.NoError(t, p.Submit(context.Background(), producer.Record{Topic: topic, Key: fmt.Append(nil, "key-", i%97),
-			Value: fmt.Append(nil, from+i)}, nil))
+		submit(t, p, producer.Record{Topic: topic, Key: fmt.Append(nil, "key-", i%97), Value: fmt.Append(nil, from+i)})
 	}
 	require.NoError(t, p.Flush(context.Background()))
-	require.NoError(t, p.Shutdown(context.Background()))
+}
+
+// writeSteadily writes n records to "orders" after each pause, until ctx ends.
+func writeSteadily(ctx context.Context, t testing.TB, cl *client.Client, n int, pause time.Duration) {
+	p, err := producer.New(cl)
+	require.NoError(t, err)
+	for from := 0; ctx.Err() == nil; from += n {
+		writeWith(t, p, "orders", from, n)
+		time.Sleep(pause)
+	}
+	require.NoError(t, p.Close())
+}
+
+// fewInternalPartitions gives each topic of the coordinators three partitions. Kafka's 50 cost more CPU than the
+// rest of most tests, and a client cannot tell the difference.
+func fewInternalPartitions(s *fakebroker.Settings) {
+	s.Properties["offsets.topic.num.partitions"] = "3"
+	s.Properties["transaction.state.log.num.partitions"] = "3"
+	s.Properties["share.coordinator.state.topic.num.partitions"] = "3"
 }
 
 func onBroker(t *testing.T, f func(t *testing.T, k *fakebroker.Cluster, cl *client.Client), opts ...fakebroker.Option) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, opts...)
+		k := fakebroker.Start(t, append([]fakebroker.Option{fewInternalPartitions}, opts...)...)
 		cl, err := client.New(client.Cluster(k))
 		require.NoError(t, err)
 		f(t, k, cl)

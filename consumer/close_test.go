@@ -100,7 +100,7 @@ var uses = map[string]func(ctx context.Context, c *consumer.Consumer, enough fun
 // TestNextMemberGoesOnAtOnce ends the context of a program, as a signal does, and its consumer after that. The next process reads
 // what comes after the records that were processed, within a second.
 func TestNextMemberGoesOnAtOnce(t *testing.T) {
-	for end, closes := range endings {
+	for end, closes := range sample(t, endings, "Close", "the client's Close") {
 		for use, reads := range uses {
 			for _, protocol := range []string{"classic", "consumer"} {
 				t.Run(end+", "+use+", "+protocol, func(t *testing.T) {

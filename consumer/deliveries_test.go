@@ -200,11 +200,19 @@ func TestPollDeliveriesOfAShareGroupReturnsWhatIsReady(t *testing.T) {
 // Members come, leave and are killed, and a tenth of the calls fails.
 func TestThePoolLosesNothingThroughRebalancesAndKills(t *testing.T) {
 	const records = 3000
-	for _, seed := range wiretest.Seeds(t, 3) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 2, 3)) {
 		withFleet(t, 6, func(t *testing.T, fl *fleet) {
 			write(t, fl.cl, "orders", 0, records)
 			rnd := rand.New(rand.NewPCG(seed, 0))
 			protocol := consumer.GroupProtocol([]string{"classic", "consumer"}[seed%2])
+			var mu sync.Mutex // for failures, from which all handlers draw
+			failures := rand.New(rand.NewPCG(seed, 1))
+			fails := func() bool {
+				mu.Lock()
+				defer mu.Unlock()
+				return failures.IntN(10) == 0
+			}
+
 			var l tally
 			start := func() (stop func(kill bool)) {
 				c, done := fl.member(protocol, consumer.MaxUnacknowledged(100)), make(chan struct{})
@@ -213,7 +221,7 @@ func TestThePoolLosesNothingThroughRebalancesAndKills(t *testing.T) {
 					defer close(done)
 					_ = pool(ctx, c, func(ctx context.Context, r consumer.Record) error {
 						time.Sleep(time.Duration(1+r.Offset*7%10) * 500 * time.Millisecond)
-						if ctx.Err() != nil || rand.IntN(10) == 0 {
+						if ctx.Err() != nil || fails() {
 							return errors.New("not stored")
 						}
 						l.add(r)
@@ -237,7 +245,7 @@ func TestThePoolLosesNothingThroughRebalancesAndKills(t *testing.T) {
 				members[i] = start()
 			}
 			require.Less(t, l.len(), records, "seed %d: the disturbances must meet records in progress", seed)
-			time.Sleep(10 * time.Minute)
+			require.NoError(t, fl.k.AwaitCommitted(within(t, 10*time.Minute), "g", "orders"), "seed %d", seed)
 			for _, stop := range members {
 				stop(false)
 			}

@@ -52,7 +52,7 @@ func TestSlowDeliveriesOfOnePartitionLeaveTurnsToOthers(t *testing.T) {
 			withFleet(t, 2, func(t *testing.T, fl *fleet) {
 				fl.backlog(1, tc.records, 10)
 				var l tally
-				defer working(t, fl.member(), tc.workers, func(d consumer.Delivery) error {
+				defer working(t, fl.member(quiet), tc.workers, func(d consumer.Delivery) error {
 					if d.Partition == 0 {
 						time.Sleep(tc.each)
 						return tc.result

@@ -180,7 +180,7 @@ func (f *churn) disturb() {
 }
 
 func TestChurnLosesNothing(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, 12) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 12)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withFleet(t, 4, func(t *testing.T, fl *fleet) {
 				f := &churn{fleet: fl, rnd: rand.New(rand.NewPCG(seed, 4)), seed: seed, processed: map[consumer.TopicPartition]map[int64]int{}}

@@ -239,12 +239,7 @@ func TestKeptPartitionsAreFetchedDuringACooperativeRebalance(t *testing.T) {
 	withFleet(t, 4, func(t *testing.T, fl *fleet) {
 		ctx, cancel := context.WithCancel(context.Background())
 		var work sync.WaitGroup
-		work.Go(func() { // a record for each partition every 5 ms, the time as its value
-			for n := 0; ctx.Err() == nil; n++ {
-				write(t, fl.cl, "orders", n*100, 97)
-				time.Sleep(5 * time.Millisecond)
-			}
-		})
+		work.Go(func() { writeSteadily(ctx, t, fl.cl, 97, 5*time.Millisecond) }) // some for each partition
 		var mu sync.Mutex
 		last, gap := map[int32]time.Time{}, map[int32]time.Duration{}
 		state := "before"

@@ -12,13 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // TestSwitchingBetweenWaysOfReadingLosesAndRepeatsNothing reads with one consumer in all ways by turns, each broken off at
 // a moment of chance. What a way has not done the next one gets.
 func TestSwitchingBetweenWaysOfReadingLosesAndRepeatsNothing(t *testing.T) {
 	const n = 800
-	for seed := range uint64(20) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 6, 20)) {
 		withFleet(t, 3, func(t *testing.T, fl *fleet) {
 			rnd := rand.New(rand.NewPCG(seed, 2))
 			write(t, fl.cl, "orders", 0, n)
@@ -98,7 +99,7 @@ func readRound(t *testing.T, rnd *rand.Rand, ctx context.Context, a *consumer.Co
 // TestRandomFleetProcessesEverythingOnce lets members of all kinds come and go in good order while records are written: each
 // is processed exactly once, and no partition is in two hands.
 func TestRandomFleetProcessesEverythingOnce(t *testing.T) {
-	for seed := range uint64(12) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 4, 12)) {
 		withFleet(t, 5, func(t *testing.T, fl *fleet) {
 			rnd := rand.New(rand.NewPCG(seed, 3))
 			var l tally

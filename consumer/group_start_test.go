@@ -140,7 +140,7 @@ func TestASlowMemberOfANewGroupReadsNoOldRecords(t *testing.T) {
 // The consumer's own request creates the topic. Whether that is before or after it has joined depends on the order of
 // goroutines.
 func TestAnAutoCreatedTopicIsReadFromItsStart(t *testing.T) {
-	for range wiretest.Amount(t, 30) {
+	for range wiretest.Amount(t, wiretest.Effort(t, 10, 30)) {
 		synctest.Test(t, func(t *testing.T) { readNewTopic(t, fakebroker.Start(t)) })
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // The tests of groups run against the broker of this project, in virtual time.
@@ -25,6 +26,8 @@ type fleet struct {
 	t  *testing.T
 	k  *fakebroker.Cluster
 	cl *client.Client // of the test itself
+
+	groups int // how many its remote readers have used
 }
 
 // withFleet runs a test in a bubble with a topic "orders" of n partitions. The bubble fails if a goroutine is left.
@@ -32,11 +35,11 @@ func withFleet(t *testing.T, n int, f func(t *testing.T, fl *fleet), opts ...fak
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		opts = append([]fakebroker.Option{fakebroker.Topic("orders", n), fakebroker.Config("group.initial.rebalance.delay.ms", "0")}, opts...)
-		k := fakebroker.Start(t, opts...)
+		k := fakebroker.Start(t, append([]fakebroker.Option{fewInternalPartitions}, opts...)...)
 		cl, err := client.New(client.Cluster(k))
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, cl.Shutdown(context.Background())) })
-		f(t, &fleet{t, k, cl})
+		f(t, &fleet{t: t, k: k, cl: cl})
 	})
 }
 
@@ -111,7 +114,9 @@ func (l *tally) once(t testing.TB, n int) {
 	defer l.mu.Unlock()
 	require.Len(t, l.seen, n)
 	for v, times := range l.seen {
-		require.Equal(t, 1, times, "value %s", v)
+		if times != 1 {
+			t.Fatalf("value %s was processed %d times", v, times)
+		}
 	}
 }
 
@@ -294,7 +299,7 @@ func (ownContext) Value(any) any { return nil } // by which package context woul
 
 // When the end of Serve's ctx ends the loop over a claim's records, the handler's own ctx has ended, too.
 func TestEndOfServeIsSeenByEveryHandler(t *testing.T) {
-	for range 20 {
+	for range wiretest.Effort(t, 6, 20) {
 		withFleet(t, 6, func(t *testing.T, fl *fleet) {
 			c := fl.member()
 			ctx, cancel := context.WithCancel(context.Background())

@@ -83,12 +83,7 @@ func TestPauseOfConsumptionInARebalance(t *testing.T) {
 		withFleet(t, 4, func(t *testing.T, fl *fleet) {
 			ctx, cancel := context.WithCancel(context.Background())
 			var work sync.WaitGroup
-			work.Go(func() {
-				for n := 0; ctx.Err() == nil; n++ {
-					write(t, fl.cl, "orders", n*100, 20)
-					time.Sleep(10 * time.Millisecond)
-				}
-			})
+			work.Go(func() { writeSteadily(ctx, t, fl.cl, 20, 10*time.Millisecond) })
 			var mu sync.Mutex
 			last, gap := map[int32]time.Time{}, map[int32]time.Duration{}
 			measure := false

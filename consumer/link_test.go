@@ -39,13 +39,21 @@ func (fl *fleet) fill(partitions, bytes int, batch func() int) (records int) {
 	for turn, left := 0, records; left > 0; turn++ {
 		n := min(max(batch()/recordSize, 1), left)
 		for range n {
-			require.NoError(fl.t, p.Submit(fl.t.Context(), r.To(int32(turn%partitions)), nil))
+			submit(fl.t, p, r.To(int32(turn%partitions)))
 		}
 		require.NoError(fl.t, p.Flush(fl.t.Context()))
 		left -= n
 	}
 	require.NoError(fl.t, p.Close())
 	return records
+}
+
+// threeLeaders is a cluster of three brokers whose topics have no followers. A consumer reads only from the leaders,
+// and followers would copy each byte twice more.
+func threeLeaders(s *fakebroker.Settings) {
+	s.Brokers = 3
+	s.Properties["default.replication.factor"] = "1"
+	s.Properties["min.insync.replicas"] = "1"
 }
 
 func batchesOf(bytes int) func() int { return func() int { return bytes } }
@@ -74,7 +82,7 @@ func (fl *fleet) createOffsetsTopic() {
 type remote struct {
 	*client.Client
 	client.NopObserver
-	t        *testing.T
+	fl       *fleet
 	warnings wiretest.Log
 
 	mu      sync.Mutex
@@ -85,7 +93,7 @@ const slowLink = "the link is slow"
 
 // remote makes a client that fails the test if it warns of anything but a slow link.
 func (fl *fleet) remote(opts ...client.Option) *remote {
-	r := &remote{t: fl.t}
+	r := &remote{fl: fl}
 	log := r.warnings.Logger(slog.LevelWarn)
 	cl, err := client.New(append(opts, client.Cluster(fl.k), client.Observe(r), client.Logger(log))...)
 	require.NoError(fl.t, err)
@@ -113,9 +121,10 @@ func (r *remote) largestFetch() int {
 
 // reader makes a consumer of "orders" from its start, in a group of its own.
 func (r *remote) reader(opts ...consumer.Option) *consumer.Consumer {
-	opts = append(opts, consumer.Group(fmt.Sprint("g", rand.Uint64())), consumer.Topics("orders"))
+	r.fl.groups++
+	opts = append(opts, consumer.Group(fmt.Sprint("g", r.fl.groups)), consumer.Topics("orders"))
 	c, err := consumer.New(r.Client, append(opts, consumer.From(consumer.Earliest))...)
-	require.NoError(r.t, err)
+	require.NoError(r.fl.t, err)
 	return c
 }
 
@@ -146,10 +155,10 @@ func readBy(t *testing.T, way string, c *consumer.Consumer, n int, each func(int
 
 func TestALongLinkTakesFewRoundTrips(t *testing.T) {
 	const roundTrip, toFirstRecord = 20 * time.Millisecond, 11
-	for _, partitions := range []int{1, 12} {
+	for _, partitions := range wiretest.Effort(t, []int{1}, []int{1, 12}) {
 		withFleet(t, partitions, func(t *testing.T, fl *fleet) {
 			fl.createOffsetsTopic()
-			n := fl.fill(partitions, 50*mB, batchesOf(250*kB))
+			n := fl.fill(partitions, wiretest.Effort(t, 25*mB, 50*mB), batchesOf(250*kB))
 			fl.link(roundTrip, 0)
 			require.LessOrEqual(t, readBy(t, "Records", fl.remote().reader(), 1, nil), toFirstRecord*roundTrip)
 			for way, isolation := range map[string]consumer.IsolationLevel{
@@ -158,12 +167,12 @@ func TestALongLinkTakesFewRoundTrips(t *testing.T) {
 				took := readBy(t, way, fl.remote().reader(consumer.Isolation(isolation)), n, nil)
 				assert.LessOrEqual(t, took, (toFirstRecord+10)*roundTrip, "%s from %d partitions", way, partitions)
 			}
-		}, fakebroker.Brokers(3))
+		}, threeLeaders)
 	}
 }
 
 func TestABacklogUsesTheBandwidth(t *testing.T) {
-	for name, c := range map[string]struct {
+	links := map[string]struct {
 		rate, bytes, partitions int
 		batch                   func() int
 	}{
@@ -174,7 +183,9 @@ func TestABacklogUsesTheBandwidth(t *testing.T) {
 		"1 MB/s, batches of any size":  {mB, 20 * mB, 1, batchesUpTo(500 * kB)},
 		"1 MB/s, batches just too big": {mB, 20 * mB, 12, batchesOf(550 * kB)},
 		"100 MB/s":                     {100 * mB, 300 * mB, 12, batchesOf(250 * kB)},
-	} {
+	}
+	quick := []string{"8 kB/s, large batches", "8 kB/s, batches of any size", "1 MB/s, batches just too big"}
+	for name, c := range sample(t, links, quick...) {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, c.partitions, func(t *testing.T, fl *fleet) {
 				fl.createOffsetsTopic()
@@ -187,18 +198,19 @@ func TestABacklogUsesTheBandwidth(t *testing.T) {
 					t.Logf("round trip %s: %.0f %%", roundTrip, 100*used)
 					assert.GreaterOrEqual(t, used, 0.8, "round trip %s", roundTrip)
 				}
-			}, fakebroker.Brokers(3))
+			}, threeLeaders)
 		})
 	}
 }
 
 func TestAHugeBacklogOnAThinLinkComesSteadilyFromAllPartitions(t *testing.T) {
 	const partitions = 60
-	for name, opts := range map[string][]consumer.Option{
+	limits := map[string][]consumer.Option{
 		"defaults":          nil,
 		"MaxBytes":          {consumer.MaxBytes(10 * mB)},
 		"MaxPartitionBytes": {consumer.MaxPartitionBytes(mB)},
-	} {
+	}
+	for name, opts := range sample(t, limits, "defaults") {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, partitions, func(t *testing.T, fl *fleet) {
 				fl.fill(partitions, 6*mB, batchesOf(2*kB))
@@ -209,7 +221,7 @@ func TestAHugeBacklogOnAThinLinkComesSteadilyFromAllPartitions(t *testing.T) {
 					last, seen[r.Partition] = time.Now(), true
 				})
 				require.Len(t, seen, partitions)
-			}, fakebroker.Brokers(3))
+			}, threeLeaders)
 		})
 	}
 }
@@ -220,14 +232,15 @@ func TestSizesThatAreSetDoNotFollowTheLink(t *testing.T) {
 	properties := map[string]string{"fetch.max.bytes": "52428800", "max.partition.fetch.bytes": "1048576"}
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		n := fl.fill(1, 4*mB, batchesOf(16*kB))
-		for name, c := range map[string]struct {
+		cases := map[string]struct {
 			opts []consumer.Option
 			size int
 		}{
 			"options":    {[]consumer.Option{consumer.MaxBytes(50 << 20), consumer.MaxPartitionBytes(1 << 20)}, 1 << 20},
 			"properties": {[]consumer.Option{consumer.Properties(properties)}, 1 << 20},
 			"fields":     {[]consumer.Option{fields}, 300 * kB},
-		} {
+		}
+		for name, c := range sample(t, cases, "options") {
 			for _, rate := range []int{0, 8 * kB} {
 				fl.link(20*time.Millisecond, rate)
 				r := fl.remote()
@@ -242,7 +255,7 @@ func TestFetchesGrowOnlyAsFarAsTheyMay(t *testing.T) {
 	const overhead = 200
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
 		n := fl.fill(1, 24*mB, batchesOf(100*kB))
-		for name, c := range map[string]struct {
+		cases := map[string]struct {
 			roundTrip time.Duration
 			client    []client.Option
 			consumer  []consumer.Option
@@ -261,7 +274,8 @@ func TestFetchesGrowOnlyAsFarAsTheyMay(t *testing.T) {
 			"a slow application": {roundTrip: 20 * time.Millisecond, each: 2 * time.Millisecond, most: 4 << 20},
 			"MaxResponseBytes": {roundTrip: time.Second, most: 2 * mB,
 				client: []client.Option{func(c *client.Config) { c.MaxResponseBytes = 4 * mB }}},
-		} {
+		}
+		for name, c := range sample(t, cases, "near", "MaxBytes", "a budget") {
 			fl.link(c.roundTrip, 0)
 			r := fl.remote(c.client...)
 			budget := r.Config().MemoryBudget
@@ -292,7 +306,7 @@ func TestATableLoadsInFewRoundTrips(t *testing.T) {
 
 func TestAShareConsumerGetsItsRecordsInTimeOnAThinLink(t *testing.T) {
 	share(t, 0, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
-		fl := &fleet{t, k, cl}
+		fl := &fleet{t: t, k: k, cl: cl}
 		fl.fill(1, 2*mB, batchesOf(4*kB))
 		fl.link(20*time.Millisecond, 8*kB)
 		r := fl.remote()

@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/logpeer"
 	"github.com/ottla-kafka/ottla/wire/compress"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // change is one call that changes a list of partitions.
@@ -85,9 +86,10 @@ func costOfChanges(t *testing.T, n, perCall int) map[string]float64 {
 
 func TestChangingPartitionsCostsTheSameForEach(t *testing.T) {
 	const slack = 4000 // an idle fetch more or less costs about half of this for each partition
-	for name, perCall := range map[string]int{"in one call": 8000, "one at a time": 1} {
+	n := wiretest.Effort(t, 250, 1000)
+	for name, perCall := range map[string]int{"in one call": 8 * n, "one at a time": 1} {
 		t.Run(name, func(t *testing.T) {
-			few, many := costOfChanges(t, 1000, perCall), costOfChanges(t, 8000, perCall)
+			few, many := costOfChanges(t, n, perCall), costOfChanges(t, 8*n, perCall)
 			for _, ch := range changes {
 				t.Logf("%s: %.0f and %.0f bytes", ch.name, few[ch.name], many[ch.name])
 				assert.Less(t, many[ch.name], 2*few[ch.name]+slack, ch.name)
@@ -112,7 +114,8 @@ func TestARebalanceCostsTheSameForEachPartition(t *testing.T) {
 		})
 		return bytes
 	}
-	few, many := cost(500), cost(4000)
+	n := wiretest.Effort(t, 126, 500)
+	few, many := cost(n), cost(8*n)
 	t.Logf("%.0f and %.0f bytes", few, many)
 	require.Less(t, many/few, 12.0, "with 8 times as many partitions")
 }
@@ -133,7 +136,8 @@ func TestAddingPartitionsToAGroupOneByOneCostsTheSameForEach(t *testing.T) {
 		})
 		return bytes
 	}
-	require.Less(t, cost(2000)/cost(500), 8.0, "with 4 times as many partitions")
+	n := wiretest.Effort(t, 150, 500)
+	require.Less(t, cost(4*n)/cost(n), 8.0, "with 4 times as many partitions")
 }
 
 // A partition's claim waits for its committed offset as long as the coordinator is away.

@@ -14,6 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // backlog writes n records of a size to each of the first partitions of "orders", in batches of about 4 KiB.
@@ -22,7 +23,7 @@ func (fl *fleet) backlog(partitions, n, size int) {
 	require.NoError(fl.t, err)
 	for i := range partitions * n {
 		r := producer.Record{Topic: "orders", Value: fmt.Appendf(nil, "%*d", size, i)}
-		require.NoError(fl.t, p.Submit(fl.t.Context(), r.To(int32(i%partitions)), nil))
+		submit(fl.t, p, r.To(int32(i%partitions)))
 	}
 	require.NoError(fl.t, p.Close())
 }
@@ -158,7 +159,7 @@ func TestAnIdlePartitionDoesNotSlowABusyOneDown(t *testing.T) {
 // Each response has a few bytes for a key whose handler is stuck, and half a MiB for handlers that are quick.
 func TestWaitingRecordsDoNotKeepTheirResponsesInMemory(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, fl *fleet) {
-		const responses = 200
+		responses := wiretest.Effort(t, 80, 200) // 40 MiB or more, if the records kept them
 		p, err := producer.New(fl.cl, producer.Compression(producer.None))
 		require.NoError(t, err)
 		c, wake := fl.budgeted(16<<20), make(chan struct{})

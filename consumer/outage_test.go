@@ -15,6 +15,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // status is an error as another package would write it, which cannot import consumer.
@@ -197,8 +198,9 @@ func TestARegistryThatIsDownCostsNoRecord(t *testing.T) {
 	for read := range typedWays {
 		ways = append(ways, way{read, "group"})
 	}
+	outages := wiretest.Effort(t, []time.Duration{40 * time.Second}, []time.Duration{2 * time.Second, 40 * time.Second})
 	for _, w := range ways {
-		for _, d := range []time.Duration{2 * time.Second, 40 * time.Second} {
+		for _, d := range outages {
 			t.Run(fmt.Sprint(w.read, ", ", w.in, ", ", d), func(t *testing.T) {
 				withFleet(t, 2, func(t *testing.T, fl *fleet) {
 					write(t, fl.cl, "orders", 0, 1000)

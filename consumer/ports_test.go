@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // A port is a consumer of the page on migration. write stores records, or none of them if it fails.
@@ -157,15 +158,17 @@ func runPort(ctx context.Context, t *testing.T, p port, from client.ClusterSourc
 	require.Error(t, ctx.Err(), "the port has ended by itself: %v", err)
 }
 
-// The process is killed, or asked to stop, at its first request, its second, and so on, until it gets through.
+// The process is killed, or asked to stop, at its first request, its second, and so on, until it gets through. The
+// quick sample takes every sixth request.
 func TestNoPortLosesARecord(t *testing.T) {
+	stride := wiretest.Effort(t, 6, 1)
 	for name, p := range ports {
 		for _, kill := range []bool{true, false} {
-			nth := 1
-			for !t.Failed() && endPortAt(t, p, nth, kill) {
-				nth++
+			last := 0
+			for !t.Failed() && endPortAt(t, p, last+stride, kill) {
+				last += stride
 			}
-			require.Greater(t, nth, 12, name)
+			require.GreaterOrEqual(t, last, 12, name)
 		}
 	}
 }

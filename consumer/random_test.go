@@ -23,11 +23,7 @@ import (
 // TestEveryRecordOnceInOrderUnderFaults reads while leaders move, brokers stop, sessions and responses get lost and
 // brokers are slow. A seed decides the faults; the order of goroutines is the runtime's.
 func TestEveryRecordOnceInOrderUnderFaults(t *testing.T) {
-	seeds := 12
-	if testing.Short() {
-		seeds = 3
-	}
-	for seed := range uint64(seeds) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 3, 12)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			bubble(t, 3, func(t *testing.T, k *logpeer.Cluster) { readUnderFaults(t, k, seed) })
 		})

@@ -19,7 +19,7 @@ func TestBadRecordsAreNoOutage(t *testing.T) {
 	burst := func(r consumer.Record) bool { return r.Offset < 60 }
 	scattered := func(r consumer.Record) bool { return r.Offset%50 == 3 }
 	once, topic := consumer.Attempts(1), consumer.RetryTopic("retry", time.Minute)
-	for name, of := range map[string]struct {
+	cases := map[string]struct {
 		bad     func(consumer.Record) bool
 		batches bool
 		opt     consumer.RunOption
@@ -32,7 +32,8 @@ func TestBadRecordsAreNoOutage(t *testing.T) {
 		"burst, one attempt":     {bad: burst, opt: once, dead: 60, limit: 20 * time.Second},
 		"scattered":              {bad: scattered, dead: 40, limit: 15 * time.Minute},
 		"scattered, retry topic": {bad: scattered, opt: topic, dead: 40, limit: 80 * time.Second},
-	} {
+	}
+	for name, of := range sample(t, cases, "one key, one attempt", "burst, batches", "scattered, retry topic") {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				write(t, fl.cl, "orders", 0, 2000)

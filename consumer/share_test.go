@@ -24,7 +24,7 @@ import (
 func share(t *testing.T, n int, f func(t *testing.T, k *fakebroker.Cluster, cl *client.Client)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
+		k := fakebroker.Start(t, fakebroker.Topic("orders", 1), fewInternalPartitions)
 		cl, err := client.New(client.Cluster(k))
 		require.NoError(t, err)
 		defer cl.Close()

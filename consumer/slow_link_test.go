@@ -12,16 +12,18 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // These tests have a response that takes much longer than request.timeout.ms.
 
 func TestAGrownFetchIsDroppedWhenItsLinkBecomesThin(t *testing.T) {
-	for name, opts := range map[string][]consumer.Option{
+	limits := map[string][]consumer.Option{
 		"defaults":          nil,
 		"MaxBytes":          {consumer.MaxBytes(20 * mB)},
 		"MaxPartitionBytes": {consumer.MaxPartitionBytes(10 * mB)},
-	} {
+	}
+	for name, opts := range sample(t, limits, "defaults") {
 		t.Run(name, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				n := fl.fill(1, 30*mB, batchesOf(16*kB))
@@ -30,8 +32,10 @@ func TestAGrownFetchIsDroppedWhenItsLinkBecomesThin(t *testing.T) {
 				var healed time.Time
 				last := time.Now()
 				readBy(t, "Records", fl.remote().reader(opts...), n, func(count int, r consumer.Record) {
-					require.EqualValues(t, count-1, r.Offset)
-					require.Less(t, time.Since(last), 45*time.Second, "one timeout and a fetch without a record, at offset %d", r.Offset)
+					const longest = 45 * time.Second // one timeout, and a fetch without a record
+					if waited := time.Since(last); r.Offset != int64(count-1) || waited >= longest {
+						t.Fatalf("record %d has offset %d, and came after %s", count-1, r.Offset, waited)
+					}
 					last = time.Now()
 					if count == 5000 {
 						time.AfterFunc(200*time.Millisecond, func() {
@@ -136,14 +140,15 @@ func TestCloseLeavesAThinLinkToOthers(t *testing.T) {
 }
 
 func TestALinkThatPausesCostsOnlyItsPauses(t *testing.T) {
-	for _, x := range []struct {
+	links := []struct {
 		partitions, rate, low int
 		good, bad             time.Duration
 	}{
 		{12, 5 * mB, 2 * kB, time.Second, 3 * time.Second},
 		{1, 400 * kB, 1, 4 * time.Second, 3 * time.Second},
 		{12, mB, 100 * kB, 3 * time.Second, 12 * time.Second},
-	} {
+	}
+	for _, x := range wiretest.Effort(t, links[:1], links) {
 		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
 			withFleet(t, x.partitions, func(t *testing.T, fl *fleet) {
 				const size = 12 * mB

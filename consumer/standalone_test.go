@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // The tests of consumers that are assigned their partitions and commit their offsets for a group, as with Kafka's assign and
@@ -301,7 +302,7 @@ func TestCommitsOfAnAssignedConsumerRideOutFaults(t *testing.T) {
 
 // Whatever Add, Remove and Close do at the same time, Close ends.
 func TestAssignedConsumerClosesWhilePartitionsComeAndGo(t *testing.T) {
-	for range 50 {
+	for range wiretest.Effort(t, 15, 50) {
 		withFleet(t, 4, func(t *testing.T, fl *fleet) {
 			a := fl.alone([]int32{0})
 			var steering sync.WaitGroup
@@ -331,7 +332,7 @@ func TestAssignedConsumerClosesWhilePartitionsComeAndGo(t *testing.T) {
 // ways by turns: whatever the moment, the next claim of a partition begins where the one before was done.
 func TestSteeredAssignmentLosesAndRepeatsNothing(t *testing.T) {
 	const n, parts = 600, 4
-	for seed := range uint64(20) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 5, 20)) {
 		withFleet(t, parts, func(t *testing.T, fl *fleet) {
 			rnd, steers := rand.New(rand.NewPCG(seed, 5)), rand.New(rand.NewPCG(seed, 6))
 			write(t, fl.cl, "orders", 0, n)

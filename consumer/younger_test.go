@@ -82,7 +82,7 @@ func TestAPartitionBornUnderAGroupIsReadFromItsStart(t *testing.T) {
 		t.Run(protocol+"/running", func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				fl.writeTo("orders", 0, 10)
-				_, seen := fl.fresh(protocol)
+				_, seen := fl.fresh(protocol, quiet)
 				fl.grow(2, 100)
 				time.Sleep(10 * time.Minute)
 				require.EqualValues(t, 100, seen.of("orders", 1).Load())
@@ -106,7 +106,7 @@ func TestAPartitionBornUnderAGroupIsReadFromItsStart(t *testing.T) {
 				fl.writeTo("orders", 0, 10)
 				a, before := fl.fresh(protocol)
 				fl.grow(2, 100)
-				b, seen := fl.fresh(protocol)
+				b, seen := fl.fresh(protocol, quiet)
 				require.NoError(t, a.Close())
 				time.Sleep(10 * time.Minute)
 				require.Len(t, b.Membership().Claims, 2)
@@ -126,7 +126,7 @@ func TestATopicBornUnderAGroupIsReadFromItsStart(t *testing.T) {
 			t.Run(protocol+"/"+name, func(t *testing.T) {
 				withFleet(t, 1, func(t *testing.T, fl *fleet) {
 					fl.writeTo("orders", 0, 10)
-					_, seen := fl.fresh(protocol, opt)
+					_, seen := fl.fresh(protocol, opt, quiet)
 					require.NoError(t, fl.k.CreateTopic(t.Context(), fakebroker.TopicSpec{Name: "late", Partitions: 1}))
 					fl.writeTo("late", 0, 100)
 					time.Sleep(10 * time.Minute)
@@ -144,7 +144,7 @@ func TestATopicCreatedAgainIsReadFromItsStart(t *testing.T) {
 		t.Run(protocol, func(t *testing.T) {
 			withFleet(t, 1, func(t *testing.T, fl *fleet) {
 				fl.writeTo("orders", 0, 10)
-				_, seen := fl.fresh(protocol, consumer.OnTopicReplaced(consumer.ReplacedAdopt))
+				_, seen := fl.fresh(protocol, consumer.OnTopicReplaced(consumer.ReplacedAdopt), quiet)
 				_, err := fl.admin().DeleteTopics(t.Context(), "orders")
 				require.NoError(t, err)
 				time.Sleep(10 * time.Second)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // log is what a partition holds, one offset a word: 7 a record of producer 7's transaction, n7 one outside of a
@@ -119,7 +120,7 @@ func requireReads(t *testing.T, name string, l log) {
 
 // Random logs of four producers, cut everywhere. Every transaction ends, since read_committed stops at the first that has not.
 func TestAbortedFilterOfRandomLogs(t *testing.T) {
-	for seed := range uint64(300) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 100, 300)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		var l log
 		open := map[byte]bool{}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // workScript runs a script about one partition. Lines are "verb arguments"; the expected result follows "=>":
@@ -191,7 +193,7 @@ func TestRestartForgetsWhatRuns(t *testing.T) {
 // TestRandomWork checks against a plain model: order within keys, at most one of a key at a time, the frontier, and that a
 // drain leaves exactly what finished work needs.
 func TestRandomWork(t *testing.T) {
-	for seed := range uint64(300) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 100, 300)) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		w := NewWork[int](Position{0, 0}, false)
 		type rec struct {

@@ -102,7 +102,7 @@ func probe(buffer []*entry, due bool) *entry {
 }
 
 func TestWithoutAnOutageEachBadRecordCostsAtMostAMinute(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, 200) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 40, 200)) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		log := pattern(r)
 		play(log, anySetup(r), 0, func(e *entry, handled bool, at time.Duration) {
@@ -116,7 +116,7 @@ func TestWithoutAnOutageEachBadRecordCostsAtMostAMinute(t *testing.T) {
 }
 
 func TestAnOutageCostsTwoRecordsAMinute(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, 200) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 40, 200)) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		down, lost := time.Duration(1+r.IntN(3600))*time.Second, 0
 		log, allowed := pattern(r), outageAfter
