@@ -98,6 +98,21 @@ func (d *doorman) respond(r *wiretest.Request) message.Response {
 	return serveCluster(r)
 }
 
+var scramServers = map[string]*scram.Server{
+	"SCRAM-SHA-256": newScramServer(scram.SHA256),
+	"SCRAM-SHA-512": newScramServer(scram.SHA512),
+}
+
+// newScramServer accepts any user with the password "wonder". Like a broker, it derives the keys only once.
+func newScramServer(hash scram.HashGeneratorFcn) *scram.Server {
+	keys := sync.OnceValues(func() (scram.StoredCredentials, error) {
+		c, _ := hash.NewClientUnprepped("any", "wonder", "")
+		return c.GetStoredCredentialsWithError(scram.KeyFactors{Salt: "salt", Iters: 4096})
+	})
+	server, _ := hash.NewServer(func(string) (scram.StoredCredentials, error) { return keys() })
+	return server
+}
+
 // login handles one token. It returns the response, and the session's expiry if the mechanism has one.
 func (v *visitor) login(token string) (respond string, ends time.Time, err error) {
 	if v.mechanism == "OAUTHBEARER" {
@@ -113,12 +128,7 @@ func (v *visitor) login(token string) (respond string, ends time.Time, err error
 		return "", ends, nil
 	}
 	if v.scram == nil {
-		hash := map[string]scram.HashGeneratorFcn{"SCRAM-SHA-256": scram.SHA256, "SCRAM-SHA-512": scram.SHA512}[v.mechanism]
-		server, _ := hash.NewServer(func(user string) (scram.StoredCredentials, error) {
-			c, _ := hash.NewClientUnprepped(user, "wonder", "")
-			return c.GetStoredCredentialsWithError(scram.KeyFactors{Salt: "salt", Iters: 4096})
-		})
-		v.scram = server.NewConversation()
+		v.scram = scramServers[v.mechanism].NewConversation()
 	}
 	if respond, err = v.scram.Step(token); err != nil {
 		return "", ends, errors.New("Authentication failed during authentication due to invalid credentials with SASL mechanism " + v.mechanism)
@@ -241,8 +251,9 @@ func TestNoRequestFailsWhenSessionsEnd(t *testing.T) {
 			}
 			return tokenFor(10 * time.Second), nil
 		}
-		for _, m := range []sasl.Mechanism{sasl.SCRAM512(sasl.User("alice", "wonder")), sasl.Bearer(source)} {
-			for _, session := range []time.Duration{3 * time.Second, 0} {
+		sessions := []time.Duration{3 * time.Second, 0}
+		for i, m := range []sasl.Mechanism{sasl.SCRAM512(sasl.User("alice", "wonder")), sasl.Bearer(source)} {
+			for _, session := range wiretest.Effort(t, sessions[i:i+1], sessions) {
 				d, seen := &doorman{session: session}, &failed{}
 				peer, c := start(t, 2, func(r *wiretest.Request) message.Response {
 					if r.Key == wire.KeyDescribeCluster {

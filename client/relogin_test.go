@@ -19,10 +19,11 @@ import (
 
 // sendFor sends one request after the other to broker 1.
 func sendFor(t *testing.T, c *client.Client, d time.Duration) (sent int) {
+	pause := wiretest.Effort(t, 5*time.Millisecond, time.Millisecond)
 	for end := time.Now().Add(d); time.Now().Before(end); sent++ {
 		_, err := c.Request(t.Context(), client.Broker(1), clusterRequest())
 		require.NoError(t, err)
-		time.Sleep(time.Millisecond)
+		time.Sleep(pause)
 	}
 	return sent
 }

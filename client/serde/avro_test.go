@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/client/serde/avroserde"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func avroRecord(name string, fields ...string) string {
@@ -221,7 +222,7 @@ func TestUseLatestFillsAnOptionalAvroRecord(t *testing.T) {
 }
 
 func TestNestedAvroUnionsOfSimilarRecordsTakeLittleTime(t *testing.T) {
-	const depth = 400
+	depth := wiretest.Effort(t, 100, 400) // enough to never end, if each level doubled the time
 	named := avroRecord("Named", avroField("next", `["null","Numbered","Named"]`), avroField("id", `"string"`))
 	numbered := avroRecord("Numbered", avroField("next", `["null","Numbered",`+named+`]`), avroField("id", `"int"`))
 	registry, data := storedAvro(numbered, strings.Repeat("\x04", depth)+"\x00"+strings.Repeat("\x02a", depth)+"\x02")

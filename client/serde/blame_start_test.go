@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // reading is a program that reads the topic orders until ctx ends, and counts its records.
@@ -117,7 +119,7 @@ func TestGarbageThatComesFirstIsGivenUpIfOtherRecordsDecode(t *testing.T) {
 		"share group":           func(r *reading) error { return r.typed(consumer.ShareGroup("queue"), r.loop) },
 		"stream":                (*reading).stream,
 	}
-	for name, c := range map[string]struct {
+	cases := map[string]struct {
 		before, later [2][]int // the ids in two partitions, before the start and two minutes after it
 		good, dead    int
 	}{
@@ -127,8 +129,15 @@ func TestGarbageThatComesFirstIsGivenUpIfOtherRecordsDecode(t *testing.T) {
 		"later, elsewhere":   {before: [2][]int{{garbage}}, later: [2][]int{1: {1, 1}}, good: 2, dead: 1},
 		"in each partition":  {before: [2][]int{{garbage, 1}, {98, 1}}, good: 2, dead: 2},
 		"the wrong registry": {before: [2][]int{{2, 3}, {2, 4}}, later: [2][]int{{5}}},
-	} {
-		for form, read := range forms {
+	}
+
+	stride := wiretest.Effort(t, len(cases), 1) // the quick sample has each case and each form, but not each pair
+	for i, name := range slices.Sorted(maps.Keys(cases)) {
+		for j, form := range slices.Sorted(maps.Keys(forms)) {
+			if (i+j)%stride != 0 {
+				continue
+			}
+			c := cases[name]
 			t.Run(fmt.Sprint(form, " ", name), func(t *testing.T) {
 				withSite(t, func(t *testing.T, s *site) {
 					ctx, stop := context.WithTimeout(t.Context(), 6*time.Minute)
@@ -137,7 +146,7 @@ func TestGarbageThatComesFirstIsGivenUpIfOtherRecordsDecode(t *testing.T) {
 					defer time.AfterFunc(2*time.Minute, func() { s.sendIDs(ctx, c.later) }).Stop()
 					numbers := must(avroserde.New[int](uneven(404, notFound), `"int"`))
 					r := &reading{site: s, ctx: ctx, decode: numbers.Decode}
-					err := read(r)
+					err := forms[form](r)
 					require.Error(t, ctx.Err(), "it has ended early: %v", err)
 					require.EqualValues(t, c.good, r.good.Load())
 					require.Equal(t, c.dead, len(must(s.k.Records("dead", 0, 0)))+int(r.refused.Load()))

@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/serde/avroserde"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 const notFound = `{"error_code":40403,"message":"Schema not found"}`
@@ -159,7 +160,7 @@ func TestATypedConsumerGivesUpOnlyTheRecordsThatAreAtFault(t *testing.T) {
 		return `{"type":"record","name":"Event","fields":[{"name":"status","type":` +
 			`{"type":"enum","name":"Status","symbols":[` + symbols + `]}}]` + more + `}`
 	}
-	for _, batches := range []bool{false, true} {
+	for _, batches := range wiretest.Effort(t, []bool{false}, []bool{false, true}) {
 		withSite(t, func(t *testing.T, s *site) {
 			ctx, p := t.Context(), must(producer.New(s.cl))
 			send := func(value []byte) {

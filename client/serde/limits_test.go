@@ -18,6 +18,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/serde/avroserde"
 	"github.com/ottla-kafka/ottla/client/serde/jsonserde"
 	"github.com/ottla-kafka/ottla/client/serde/protoserde"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // serving is a registry that has one schema for every id.
@@ -76,7 +77,9 @@ func TestMillionsOfValuesAreRefusedWhereTheyWouldTakeMuchMemory(t *testing.T) {
 				return
 			}
 			refused(t, "more than 2000000 values, which serde.LimitValues refuses")(nil, err)
-			require.NoError(t, c.with(nil)(c.payload), "without the option")
+			if name == "Avro into any" || wiretest.Effort(t, false, true) { // the others are slow to decode
+				require.NoError(t, c.with(nil)(c.payload), "without the option")
+			}
 		})
 	}
 }

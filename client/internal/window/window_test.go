@@ -167,7 +167,10 @@ func TestAnUnevenBrokerKeepsUpWithItsLoad(t *testing.T) {
 					backlog += seconds*x.load - float64(l.size)
 					withoutWindow += seconds*x.load - min(withoutWindow, usual)
 					secondsLost = max(secondsLost, (backlog-withoutWindow)/x.load)
-					require.Zero(t, l.exchange(1))
+					timeouts := l.exchange(1)
+					if timeouts > 0 { // require would cost more than the exchange
+						t.Fatal("a request has timed out")
+					}
 				}
 				return secondsLost > 3*x.longest
 			})
