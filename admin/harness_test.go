@@ -25,6 +25,9 @@ func adminOf(t *testing.T, k client.ClusterSource, opts ...client.Option) *admin
 	return admin.New(cl)
 }
 
+// slowRetries is for calls that fail for seconds. With the backoff of adminOf they would send thousands of requests.
+var slowRetries = client.RetryBackoff(20*time.Millisecond, 80*time.Millisecond)
+
 // produce writes one record for each time.
 func produce(t *testing.T, k *fakebroker.Cluster, topic string, partition int32, times ...time.Time) {
 	t.Helper()

@@ -26,7 +26,7 @@ func TestLagBesideAGroupThatIsNotAnswered(t *testing.T) {
 	for _, outage := range []time.Duration{time.Minute, 2 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
-			a := adminOf(t, k)
+			a := adminOf(t, k, slowRetries)
 			produce(t, k, "orders", 0, time.Now())
 			for _, group := range []string{"bad", "good"} {
 				_, err := a.AlterGroupOffsets(t.Context(), group, map[admin.TopicPartition]admin.NewOffset{tp("orders", 0): {}})
@@ -50,7 +50,7 @@ func TestLagBesideAGroupThatIsNotAnswered(t *testing.T) {
 func TestLagBesideManyGroupsThatAreNotAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
-		a := adminOf(t, k)
+		a := adminOf(t, k, slowRetries)
 		produce(t, k, "orders", 0, time.Now())
 		var groups []string
 		for i := range 30 {

@@ -66,7 +66,10 @@ func newEstate(t *testing.T, release string) *estate {
 	k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Profile(release),
 		fakebroker.User("root", "secret"), fakebroker.Config("super.users", "User:root;User:ANONYMOUS"),
 		fakebroker.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-		fakebroker.Config("delegation.token.secret.key", "key"))
+		fakebroker.Config("delegation.token.secret.key", "key"),
+		// Each broker is still a coordinator, and Kafka's 50 partitions would cost more than the calls.
+		fakebroker.Config("offsets.topic.num.partitions", "3"),
+		fakebroker.Config("transaction.state.log.num.partitions", "3"))
 	e := &estate{k: k, topics: named("topic"), groups: named("group")}
 	e.Admin = adminOf(t, k, client.SASL(sasl.SCRAM512(sasl.User("root", "secret"))))
 	e.partitions = each(e.topics, func(_ int, name string) admin.TopicPartition { return tp(name, 0) })

@@ -250,7 +250,7 @@ func TestTopicIsAwaitedUntilItHasLeaders(t *testing.T) {
 func TestWaitingIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("orders", 1))
-		a := adminOf(t, k)
+		a := adminOf(t, k, slowRetries)
 		began := time.Now()
 		err := a.AwaitTopic(t.Context(), "never")
 		require.ErrorIs(t, err, client.ErrTimeout)
