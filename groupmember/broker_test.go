@@ -76,11 +76,14 @@ var ways = map[string][]groupmember.Option{
 	"consumer":    {groupmember.Protocol(groupmember.ProtocolConsumer)},
 }
 
+// Kafka's 50 partitions cost more CPU than the rest of most tests, and a member cannot tell the difference.
+var fewOffsetPartitions = fakebroker.Config("offsets.topic.num.partitions", "3")
+
 func withFleet(t *testing.T, test func(f *fleet, way []groupmember.Option, eager bool)) {
 	for name, way := range ways {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k, err := fakebroker.New(fakebroker.Topic("orders", 6))
+				k, err := fakebroker.New(fakebroker.Topic("orders", 6), fewOffsetPartitions)
 				require.NoError(t, err)
 				f := &fleet{T: t, k: k}
 				defer f.close()

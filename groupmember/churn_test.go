@@ -75,7 +75,7 @@ func TestChurn(t *testing.T) {
 		name := names[seed%3]
 		t.Run(fmt.Sprintf("seed=%d-%s", seed, name), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k, err := fakebroker.New(fakebroker.Topic("orders", 6))
+				k, err := fakebroker.New(fakebroker.Topic("orders", 6), fewOffsetPartitions)
 				require.NoError(t, err)
 				f := &fleet{T: t, k: k, partitions: 6}
 				defer f.close()

@@ -383,7 +383,7 @@ func TestBrokerRestartIsSurvived(t *testing.T) {
 		require.Equal(t, groupmember.StateStable, m.State())
 		require.Equal(t, []string{"assigned [a-0 a-1] in 1", "lost [a-0 a-1]: partition lost", "assigned [a-0 a-1] in 2"}, l.take())
 		peer.Stop(1)
-		time.Sleep(2 * time.Hour)
+		time.Sleep(wiretest.Effort(t, 15*time.Minute, 2*time.Hour))
 		require.Equal(t, groupmember.State("FindingCoordinator"), m.State(), "an outage is never final")
 		require.NoError(t, context.Cause(m.Context()))
 		peer.Start(1)
