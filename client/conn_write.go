@@ -51,7 +51,7 @@ func (l *link) serve(c *conn) (timedOut *core.Call, cause error) {
 	l.mu.Lock()
 	l.conn = c
 	l.checkAddress() // metadata may have changed since the dial
-	l.inflight = machine.Inflight[*core.Call]{MaxIdle: l.c.cfg.MaxIdle}
+	l.inflight = newInflight(l.c.cfg.MaxIdle)
 	l.inflight.Started(time.Now(), c.nextCorr)
 	l.gauge.Connected(c.roundTrip)
 	closed := l.closed

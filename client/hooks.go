@@ -42,7 +42,7 @@ func (c internalAPI) RemoveTopics(names ...string) { c.removeTopics(names...) }
 
 func (c internalAPI) NeedTopics(names ...string) { c.needTopics(names...) }
 
-func (c internalAPI) NeverCreate(name string) { c.meta.neverCreate.Store(name, true) }
+func (c internalAPI) NeverCreate(name string) { c.meta.forbidCreation(name) }
 
 func (c internalAPI) OnTopology(f func(topology any)) (stop func()) {
 	return c.onTopology(func(t *Topology) { f(t) })

@@ -39,8 +39,17 @@ func (i *interest) mayCreate(now time.Time) bool {
 
 // creates reports whether a request may create a tracked topic now. The caller holds m.mu.
 func (m *metadata) creates(name string, now time.Time) bool {
-	_, never := m.neverCreate.Load(name)
-	return m.c.cfg.AutoCreateTopics && !never && m.topics[name].mayCreate(now)
+	return m.c.cfg.AutoCreateTopics && !m.neverCreate[name] && m.topics[name].mayCreate(now)
+}
+
+// forbidCreation keeps all later requests from creating a topic.
+func (m *metadata) forbidCreation(name string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.neverCreate == nil {
+		m.neverCreate = map[string]bool{}
+	}
+	m.neverCreate[name] = true
 }
 
 // pollFast reports whether a missing topic should be requested again soon.

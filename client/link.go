@@ -36,7 +36,7 @@ type link struct {
 	broker   int32 // changes once, when the id of a bootstrap server becomes known
 	queue    []*core.Call
 	spare    []*core.Call // the last queue, for reuse
-	inflight machine.Inflight[*core.Call]
+	inflight inflight
 	conn     *conn // nil while none is up
 	running  bool  // the goroutine exists
 	ahead    bool  // connect although no call is queued
@@ -55,8 +55,32 @@ type link struct {
 	writesInPieces bool // a write has timed out; only the goroutine that writes uses it
 }
 
+// inflight is a *machine.Inflight. Go would compile that generic type again in each package that names a Client.
+type inflight interface {
+	Started(now time.Time, firstCorrelationID int32)
+	Len() int
+	Correlation() int32
+	Send(machine.Sent[*core.Call])
+	Touch(now time.Time)
+	Postpone(time.Duration)
+	Answer(now time.Time, correlationID int32) (machine.Sent[*core.Call], error)
+	Oldest() (machine.Sent[*core.Call], bool)
+	Drain() (machine.Sent[*core.Call], bool)
+	Deadline() time.Time
+	Expired(now time.Time) (machine.Sent[*core.Call], bool)
+	Idle(now time.Time) bool
+}
+
+// newInflight is not inlined, so that only this package compiles the generic type.
+//
+//go:noinline
+func newInflight(maxIdle time.Duration) inflight {
+	return &machine.Inflight[*core.Call]{MaxIdle: maxIdle}
+}
+
 func (c *Client) newLink(broker int32, p core.Purpose) *link {
 	l := &link{c: c, broker: broker, purpose: p, label: p.String(), wake: make(chan struct{}, 1)}
+	l.inflight = newInflight(0)
 	l.usage.Store(c.usages.of(broker, p))
 	return l
 }

@@ -18,8 +18,7 @@ type metadata struct {
 	top  atomic.Pointer[Topology]
 	wake chan struct{} // wakes the goroutine; capacity 1
 
-	firstLink   atomic.Pointer[link] // has the Metadata request of a client without metadata; nil between rounds
-	neverCreate sync.Map             // by name: the topics that need their owner's partitions and configs
+	firstLink atomic.Pointer[link] // has the Metadata request of a client without metadata; nil between rounds
 
 	mu      sync.Mutex
 	refresh machine.Refresh
@@ -35,6 +34,8 @@ type metadata struct {
 	cluster string         // the pinned cluster id
 	seen    map[int32]bool // ids of all brokers that metadata has ever listed
 	failing time.Time      // since when no bootstrap server's name has resolved
+
+	neverCreate map[string]bool // the topics that need their owner's partitions and configs
 }
 
 type subscription struct {

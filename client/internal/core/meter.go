@@ -110,30 +110,33 @@ func (m *Meter) LastHour() (n int64) {
 }
 
 // LagFrom registers a consumer's lag function for client.Metrics, until stop is called.
-func (m *Meter) LagFrom(lag func() []Lag) (stop func()) { return m.lag.add(lag) }
+func (m *Meter) LagFrom(lag func() []Lag) (stop func()) { return addSource(&m.lag, lag) }
 
 // Lags returns the lag of all consumers, oldest consumer first. It holds no lock while it calls them.
-func (m *Meter) Lags() []Lag { return m.lag.collect() }
+func (m *Meter) Lags() []Lag { return collect(&m.lag) }
 
 // TasksFrom registers a function that lists the tasks of a stream application for client.Metrics, until stop is called.
-func (m *Meter) TasksFrom(tasks func() []StreamTask) (stop func()) { return m.tasks.add(tasks) }
+func (m *Meter) TasksFrom(tasks func() []StreamTask) (stop func()) { return addSource(&m.tasks, tasks) }
 
 // Tasks returns the results of all functions from TasksFrom.
-func (m *Meter) Tasks() []StreamTask { return m.tasks.collect() }
+func (m *Meter) Tasks() []StreamTask { return collect(&m.tasks) }
 
 // ProblemsFrom registers a function that reports problems for client.Health, until stop is called.
-func (m *Meter) ProblemsFrom(problems func() []string) (stop func()) { return m.problems.add(problems) }
+func (m *Meter) ProblemsFrom(problems func() []string) (stop func()) {
+	return addSource(&m.problems, problems)
+}
 
 // Problems returns the results of all functions from ProblemsFrom.
-func (m *Meter) Problems() []string { return m.problems.collect() }
+func (m *Meter) Problems() []string { return collect(&m.problems) }
 
-// sources is a set of functions whose results are concatenated.
+// sources is a set of functions whose results are concatenated. It has no methods, because Go would compile them
+// again in each package that names a Client.
 type sources[T any] struct {
 	mu   sync.Mutex
 	list []*func() []T
 }
 
-func (s *sources[T]) add(f func() []T) (stop func()) {
+func addSource[T any](s *sources[T], f func() []T) (stop func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.list = append(s.list, &f)
@@ -144,7 +147,7 @@ func (s *sources[T]) add(f func() []T) (stop func()) {
 	}
 }
 
-func (s *sources[T]) collect() (all []T) {
+func collect[T any](s *sources[T]) (all []T) {
 	s.mu.Lock()
 	list := slices.Clone(s.list)
 	s.mu.Unlock()
