@@ -11,17 +11,28 @@ import (
 const keepFailure = 500 * time.Millisecond
 
 // cache remembers the results of loads. Goroutines that want the same key wait for one load.
-type cache[K comparable, V any] struct {
+type cache[K comparable, V any] struct{ loads[K] }
+
+// get returns the value of key. load runs in the caller's goroutine, and returns when its value expires.
+// An error without such a time expires after keepFailure.
+func (c *cache[K, V]) get(ctx context.Context, key K, load func() (V, time.Time, error)) (V, error) {
+	value, err := c.await(ctx, key, func() (any, time.Time, error) { return load() })
+	v, _ := value.(V)
+	return v, err
+}
+
+// loads is a cache without the type of its values. So Go compiles it once, and not for each type of Serde.
+type loads[K comparable] struct {
 	limit int // of finished entries; 0 is none
 
 	mu      sync.Mutex
-	entries map[K]*entry[V]
+	entries map[K]*entry
 }
 
-// entry is a load. Its other fields are set under cache.mu, before done is closed.
-type entry[V any] struct {
+// entry is a load. Its other fields are set under loads.mu, before done is closed.
+type entry struct {
 	done    chan struct{}
-	value   V
+	value   any
 	err     error
 	expires time.Time // zero is never
 }
@@ -29,7 +40,7 @@ type entry[V any] struct {
 // errAbandoned is the result of a load whose caller has gone. Another goroutine loads again.
 var errAbandoned = errors.New("abandoned")
 
-func (e *entry[V]) finished() bool {
+func (e *entry) finished() bool {
 	select {
 	case <-e.done:
 		return true
@@ -38,11 +49,9 @@ func (e *entry[V]) finished() bool {
 	}
 }
 
-func (e *entry[V]) expired() bool { return !e.expires.IsZero() && !time.Now().Before(e.expires) }
+func (e *entry) expired() bool { return !e.expires.IsZero() && !time.Now().Before(e.expires) }
 
-// get returns the value of key. load runs in the caller's goroutine, and returns when its value expires.
-// An error without such a time expires after keepFailure.
-func (c *cache[K, V]) get(ctx context.Context, key K, load func() (V, time.Time, error)) (v V, err error) {
+func (c *loads[K]) await(ctx context.Context, key K, load func() (any, time.Time, error)) (any, error) {
 	for {
 		e, mine := c.claim(key)
 		if mine {
@@ -52,7 +61,7 @@ func (c *cache[K, V]) get(ctx context.Context, key K, load func() (V, time.Time,
 			select {
 			case <-e.done:
 			case <-ctx.Done():
-				return v, context.Cause(ctx)
+				return nil, context.Cause(ctx)
 			}
 		}
 		if e.err != errAbandoned {
@@ -62,25 +71,25 @@ func (c *cache[K, V]) get(ctx context.Context, key K, load func() (V, time.Time,
 }
 
 // claim returns the entry of key. If it is new, the caller must fill it.
-func (c *cache[K, V]) claim(key K) (e *entry[V], mine bool) {
+func (c *loads[K]) claim(key K) (e *entry, mine bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.entries[key]; e != nil && !e.expired() {
 		return e, false
 	}
 	if c.entries == nil {
-		c.entries = map[K]*entry[V]{}
+		c.entries = map[K]*entry{}
 	}
 	delete(c.entries, key)
 	for c.limit > 0 && len(c.entries) >= c.limit && c.evict() {
 	}
-	e = &entry[V]{done: make(chan struct{})}
+	e = &entry{done: make(chan struct{})}
 	c.entries[key] = e
 	return e, true
 }
 
 // evict removes a finished entry. Failures go first, so records with random ids cannot push out the real schemas.
-func (c *cache[K, V]) evict() (found bool) {
+func (c *loads[K]) evict() (found bool) {
 	var victim K
 	for key, e := range c.entries {
 		if e.finished() {
@@ -96,7 +105,7 @@ func (c *cache[K, V]) evict() (found bool) {
 	return found
 }
 
-func (c *cache[K, V]) fill(ctx context.Context, e *entry[V], load func() (V, time.Time, error)) (v V, err error) {
+func (c *loads[K]) fill(ctx context.Context, e *entry, load func() (any, time.Time, error)) (v any, err error) {
 	shared, expires := errAbandoned, time.Unix(0, 0) // these stay if load panics
 	defer func() {
 		c.mu.Lock()
@@ -121,7 +130,7 @@ func (c *cache[K, V]) peek(key K) (v V) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.entries[key]; e != nil && e.err == nil {
-		return e.value
+		v, _ = e.value.(V) // nil while it loads
 	}
 	return v
 }
@@ -132,14 +141,14 @@ func (c *cache[K, V]) loaded() (all []V) {
 	defer c.mu.Unlock()
 	for _, e := range c.entries {
 		if e.finished() && e.err == nil {
-			all = append(all, e.value)
+			all = append(all, e.value.(V))
 		}
 	}
 	return all
 }
 
 // forget makes the next get of key load again.
-func (c *cache[K, V]) forget(key K) {
+func (c *loads[K]) forget(key K) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.entries, key)

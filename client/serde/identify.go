@@ -28,7 +28,7 @@ func (s *Serde[T]) identify(ctx context.Context, subject string) (stored, *forma
 }
 
 // submit registers a schema, or looks it up if registering is off.
-func (s *Serde[T]) submit(ctx context.Context, subject string, schema Schema) (stored, error) {
+func (s *untyped) submit(ctx context.Context, subject string, schema Schema) (stored, error) {
 	if s.register {
 		return s.registry.register(ctx, subject, schema, s.query())
 	}
@@ -41,7 +41,7 @@ func (s *Serde[T]) submit(ctx context.Context, subject string, schema Schema) (s
 }
 
 // identifyFile registers or looks up a Protobuf file, after its imports. versions has the imports that are done.
-func (s *Serde[T]) identifyFile(ctx context.Context, subject string, f format.File,
+func (s *untyped) identifyFile(ctx context.Context, subject string, f format.File,
 	versions map[string]int) (found stored, err error) {
 	// An upgrade must not add a version to the subject. So first look for the file as the first releases sent it.
 	schema := Schema{Type: Protobuf}
@@ -77,7 +77,7 @@ func (s *Serde[T]) identifyFile(ctx context.Context, subject string, f format.Fi
 	return found, err
 }
 
-func (s *Serde[T]) identifyImports(ctx context.Context, subject string, files []format.File,
+func (s *untyped) identifyImports(ctx context.Context, subject string, files []format.File,
 	versions map[string]int) (refs []Reference, _ error) {
 	for _, imported := range files {
 		if i := slices.IndexFunc(s.references, func(r Reference) bool { return r.Name == imported.Name }); i >= 0 {

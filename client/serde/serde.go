@@ -14,8 +14,7 @@ import (
 // Serde encodes and decodes the keys or the values of records as T, with a schema registry. The functions New of
 // avroserde, protoserde and jsonserde make one. It is safe for concurrent use, and serves any number of topics.
 type Serde[T any] struct {
-	registry *Registry
-	settings
+	untyped
 	format   format.Format[T]
 	strategy SubjectStrategy
 	header   string // the header that may name the schema
@@ -25,6 +24,12 @@ type Serde[T any] struct {
 	readers cache[schemaName, *reader[T]]
 	recent  [64]atomic.Pointer[reader[T]] // of readers, so that most records need no lock
 	blame   blame
+}
+
+// untyped has the methods of a Serde that do not depend on T. So Go compiles them once, and not for each T.
+type untyped struct {
+	registry *Registry
+	settings
 }
 
 func init() {
@@ -95,7 +100,7 @@ func (s *Serde[T]) codec(ctx context.Context, subject string) (format.Codec[T], 
 }
 
 // source fetches the schemas that a schema refers to.
-func (s *Serde[T]) source(ctx context.Context, of Schema) (format.Source, error) {
+func (s *untyped) source(ctx context.Context, of Schema) (format.Source, error) {
 	imports, err := s.registry.Imports(ctx, of)
 	out := format.Source{Text: of.Text, CountMapEntries: s.countMapEntries, LimitValues: s.limitValues}
 	for _, i := range imports {
