@@ -73,7 +73,8 @@ func TestServeBoundsFetchingAheadAndStarvesNoHandler(t *testing.T) {
 		close(wake)
 		<-done
 		require.Equal(t, partitions, handlers, "each handler has its first record")
-		require.LessOrEqual(t, fetched, int64(6*maxBytes))
+		// The usual bound is 4 responses. The handlers share 2 more, and each share may end inside a batch of 4 KiB.
+		require.LessOrEqual(t, fetched, int64(6*maxBytes+partitions*4096))
 		finished.once(t, partitions*records)
 	})
 }
