@@ -1,3 +1,5 @@
+//go:build explore
+
 package crowd
 
 import (
@@ -13,7 +15,7 @@ import (
 	"time"
 )
 
-var duration = flag.Duration("for", 300*time.Millisecond, "how long each crowd runs")
+var duration = flag.Duration("for", 0, "how long each crowd runs; without it, none does")
 
 // A life that takes this long hangs.
 const hangsAfter = time.Minute
@@ -48,6 +50,10 @@ var crowds = []crowd{
 const worldTime = 3 * time.Second
 
 func TestCrowds(t *testing.T) {
+	if *duration == 0 {
+		t.Skip("no seed repeats a crowd, so it runs only with -for, as in the stage crowds")
+	}
+
 	// With more threads than cores, the operating system stops goroutines between any two instructions.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(max(8, 2*runtime.NumCPU())))
 	for _, c := range crowds {

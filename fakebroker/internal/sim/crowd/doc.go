@@ -1,10 +1,11 @@
 // Package crowd tests the public types that allow concurrent calls. All code is in test files.
 //
-//	go test ./fakebroker/internal/sim/crowd -run TestCrowds/producer -for 20s -v
+//	go test -tags explore ./fakebroker/internal/sim/crowd -run TestCrowds/producer -for 20s -v
 //
 // A crowd makes a value, such as a producer. From the first moment, many goroutines call its methods at random, Close
 // too. That life ends after some milliseconds, and the next one starts. Crowds run in real time, because a fault may
 // need a goroutine to stop between two statements. So a failure does not repeat, and there is no seed.
+// Turn each finding into a test in the package at fault, which fails every time or under a seed of ottla test.
 //
 // # Invariants
 //
