@@ -35,6 +35,7 @@ func peer(t *testing.T, stdin string, args ...string) string {
 	switch args[0] {
 	case "golang":
 		cmd = exec.Command("go", append([]string{"run", "-C", "peers/confluent", "."}, args[1:]...)...)
+		cmd.Env = append(cmd.Environ(), "CGO_ENABLED=1") // only this client is C
 	case "javascript":
 		cmd = exec.Command("node", append([]string{"peers/schemas.mjs"}, args[1:]...)...)
 	}
