@@ -34,7 +34,8 @@ import (
 //	ottla test --seeds 500 ./fakebroker -run TestAnyMethodAtAnyTime    a failure repeats
 func TestAnyMethodAtAnyTime(t *testing.T) {
 	seeds := wiretest.Seeds(t, wiretest.Effort(t, 2, 7))
-	if seed, err := strconv.ParseUint(os.Getenv("OTTLA_SEED"), 10, 64); err == nil {
+	seed, err := strconv.ParseUint(os.Getenv("OTTLA_SEED"), 10, 64)
+	if err == nil && wiretest.Effort(t, true, false) { // the full effort keeps its seeds under ottla test
 		seeds = []uint64{seed}
 	}
 	for _, seed := range seeds {

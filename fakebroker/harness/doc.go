@@ -72,8 +72,8 @@ package harness
 //
 // TestMutants and -mutant need the build overlay of fakebroker/internal/mutants; its doc.go has the commands.
 //
-// OTTLA_SEED selects one seed's faults. Under ottla test the seed also schedules the goroutines, so the run repeats
-// exactly:
+// OTTLA_SEED selects one seed's faults, unless OTTLA_EFFORT is full. Under ottla test the seed also schedules the
+// goroutines, so the run repeats exactly:
 //
 //	ottla test --seeds 500 ./fakebroker/harness -run 'TestTrials|TestChurn'   many seeds
 //	ottla test --seeds 20000 ./fakebroker/harness -run TestClusterTrials      the long run: up to two CPU hours

@@ -73,9 +73,9 @@ func TestExplore(t *testing.T) {
 }
 
 // chosenSeeds follows OTTLA_SEED or OTTLA_EFFORT. `ottla test` sets the first, and then the seed decides the order of
-// goroutines too.
+// goroutines too. With OTTLA_EFFORT=full it decides only that order, for the whole sample.
 func chosenSeeds(t *testing.T) []uint64 {
-	if text := os.Getenv("OTTLA_SEED"); text != "" {
+	if text := os.Getenv("OTTLA_SEED"); text != "" && wiretest.Effort(t, true, false) {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		require.NoError(t, err, "OTTLA_SEED")
 		return []uint64{seed}
