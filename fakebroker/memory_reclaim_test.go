@@ -37,10 +37,13 @@ func withFlood(t *testing.T, name string, configs map[string]string, test func(*
 	})
 }
 
-// pour repeats a write of so many bytes until the replicas have taken 20 times the limit. write returns an error code.
+// writes returns how many writes of so many bytes give the three replicas 20 times the limit, or 4 times in a quick run.
+func (f *flood) writes(bytes int) int { return wiretest.Effort(f.t, 4, 20) * f.limit / 3 / bytes }
+
+// pour repeats a write of so many bytes. write returns an error code.
 func (f *flood) pour(bytes int, write func(i int) int16) {
 	var longest time.Duration
-	for i := range 20 * f.limit / 3 / bytes {
+	for i := range f.writes(bytes) {
 		began := time.Now()
 		for code := write(i); code != 0; code = write(i) {
 			require.Less(f.t, time.Since(began), time.Second, "write %d gets error %d", i, code)
@@ -95,7 +98,7 @@ func TestOnlyLiveRecordsFillTheMemory(t *testing.T) {
 			require.NoError(f.t, f.k.Kill(f.t.Context(), 1, 2, 3))
 			require.NoError(f.t, f.k.Restart(f.t.Context(), 1, 2, 3))
 			require.NoError(f.t, f.k.AwaitISR(f.t.Context(), "in", 0))
-			next := int32(20 * f.limit / 3 / len(value))
+			next := int32(f.writes(len(value)))
 			require.Zero(f.t, produce(f.leader("in"), "in", 0, sequenced(f.t, 7, 0, next, value)).ErrorCode)
 		})
 	}

@@ -54,7 +54,7 @@ func (s *site) healthy(records int) {
 
 func TestBrokersStartInAnyOrder(t *testing.T) {
 	for _, fault := range []string{"Stop", "Kill"} {
-		for _, order := range []string{"1 2 3", "3 1 2", "2 3 1"} {
+		for _, order := range []string{"3 1 2", "1 2 3", "2 3 1"}[:wiretest.Effort(t, 1, 3)] {
 			bubble(t, func(s *site) {
 				s.write(orders(6)...)
 				for _, id := range strings.Fields(order) {
@@ -112,7 +112,7 @@ func TestABrokerThatIsCutOffDoesNotHoldUpTheOthers(t *testing.T) {
 }
 
 func TestEveryStateOfTheButtonsHasAWayBack(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, 6) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 1, 6)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			brokers := []int{3, 3, 3, 1, 2, 5}[seed%6]

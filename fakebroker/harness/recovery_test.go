@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 var realTime = flag.Bool("real-time", false, "TestTimesToRecovery runs outside of virtual time, for minutes")
@@ -30,7 +31,7 @@ func lasting(d time.Duration, is fakebroker.Trouble, brokers ...int32) (s fakebr
 // default timeouts. Nothing is lost or doubled. -v prints how long the slowest record took.
 func TestTimesToRecovery(t *testing.T) {
 	const s = time.Second
-	for _, trace := range []struct {
+	for i, trace := range []struct {
 		name        string
 		coordinator int32
 		outages     fakebroker.Schedule
@@ -46,6 +47,9 @@ func TestTimesToRecovery(t *testing.T) {
 		{"rolling restart", theCoordinator, fakebroker.Schedule{{For: s, Broker: 1, Is: fakebroker.Stopped},
 			{At: 4 * s, For: s, Broker: 2, Is: fakebroker.Stopped}, {At: 8 * s, For: s, Broker: 3, Is: fakebroker.Stopped}}, 0, 2 * s},
 	} {
+		if !*realTime && i%wiretest.Effort(t, 3, 1) != 0 {
+			continue
+		}
 		t.Run(trace.name, func(t *testing.T) {
 			if *realTime {
 				t.Parallel()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // sample returns records of all shapes: null, empty and large keys and values, headers, times before 1970.
@@ -67,7 +68,7 @@ func requireRecords(t *testing.T, it record.Iterator, rs []record.Record, hs [][
 
 func TestWhatIsWrittenIsRead(t *testing.T) {
 	d := compress.NewDecompressor()
-	for seed := range uint64(60) {
+	for seed := range wiretest.Effort[uint64](t, 15, 60) {
 		rnd := rand.New(rand.NewPCG(seed, 7))
 		rs, hs := sample(rnd, 1+rnd.IntN(40))
 		b := record.NewBuilder([]byte("before"))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 func repack(t *testing.T, batch []byte, codec compress.Codec) []byte {
@@ -29,7 +30,11 @@ func TestRecompressedBatchesAreThoseOfAProducer(t *testing.T) {
 	all := []compress.Codec{compress.None, compress.Gzip, compress.Snappy, compress.Lz4, compress.Zstd}
 	for _, b := range []*record.Builder{small, large()} {
 		want := b.Seal(stamp)
-		for _, from := range all {
+		sources := all
+		if b != small {
+			sources = wiretest.Effort(t, []compress.Codec{compress.Lz4}, all)
+		}
+		for _, from := range sources {
 			c, err := compress.NewCompressor(from, compress.DefaultLevel)
 			require.NoError(t, err)
 			sent := b.SealCompressed(nil, record.NoProducer(), c)

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/compose"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // laptop is a machine outside of the network of the containers.
@@ -22,7 +23,7 @@ func laptop(host string) compose.Where {
 
 func settled(t *testing.T, environ, args []string) (*serve.DevCmd, error) {
 	var c commandLine
-	_, err := kong.Must(&c, kong.Vars{"resource": ""}).Parse(append([]string{"dev"}, args...))
+	_, err := kong.Must(&c, onlyCommand("dev"), kong.Vars{"resource": ""}).Parse(append([]string{"dev"}, args...))
 	require.NoError(t, err)
 	return &c.Dev, c.Dev.Settle(environ, laptop)
 }
@@ -47,6 +48,9 @@ func TestDevTakesTheSettingsOfComposeFiles(t *testing.T) {
 		require.NoError(t, err, block)
 		blocks[i+1] = strings.Join(append([]string{block, fmt.Sprintf("brokers=%d listeners=%s advertised=%s registry=%s",
 			c.Brokers, c.Config["listeners"], c.Config["advertised.listeners"], strings.Join(c.RegistryAddrs(), ","))}, c.Setup.Warnings...), "\n> ")
+		if i%wiretest.Effort(t, 4, 1) != 0 { // the sample compares the settings of all, but starts only some
+			continue
+		}
 		t.Run(strings.Split(block, "/")[3], func(t *testing.T) {
 			if c.Config["log.dirs"] != "" {
 				environ = append(environ, "KAFKA_LOG_DIRS="+t.TempDir())

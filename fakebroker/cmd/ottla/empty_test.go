@@ -14,6 +14,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // changingLines has a line for each command that plans or makes a change. Most would do harm if they ran.
@@ -117,8 +118,12 @@ func startFilledCluster(t *testing.T) (contents func() string) {
 func TestEveryEmptyValueIsRefusedOrListed(t *testing.T) {
 	contents := startFilledCluster(t)
 	before, tried := contents(), 0
+	step := wiretest.Effort(t, 11, 1) // each line takes a new parser
 	refused := func(what string, args ...[]string) {
 		tried++
+		if tried%step != 0 {
+			return
+		}
 		line := slices.Concat(args...)
 		code, _, errs := typed(t, "7\n", line...)
 		assert.Equal(t, cli.ExitUsage, code, "%q: %s", line, errs)
@@ -152,7 +157,7 @@ func TestEveryEmptyValueIsRefusedOrListed(t *testing.T) {
 		}
 	})
 	require.Equal(t, before, contents())
-	t.Logf("%d lines", tried)
+	t.Logf("%d of %d lines", tried/step, tried)
 }
 
 func TestAnEmptyValueThatIsHarmlessStays(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // brokerLogin returns the properties of a user whose password is secret-of-USER.
@@ -168,8 +169,12 @@ func twoSites(t *testing.T) []*site {
 func TestNoPairOfSourcesSendsALoginOrASchemaIDToTheWrongSite(t *testing.T) {
 	sites := twoSites(t)
 	written := 0
-	for _, first := range sourceKinds {
-		for _, second := range sourceKinds {
+	step := wiretest.Effort(t, 7, 1) // the sample has each kind in both places
+	for i, first := range sourceKinds {
+		for j, second := range sourceKinds {
+			if (i+j)%step != 0 {
+				continue
+			}
 			t.Run(first.name+" and "+second.name, func(t *testing.T) {
 				flags := slices.Concat(first.use(t, sites[0]), second.use(t, sites[1]))
 				flags = append(flags, "-X", "max.retries=0")
@@ -195,7 +200,8 @@ func TestNoPairOfSourcesSendsALoginOrASchemaIDToTheWrongSite(t *testing.T) {
 			})
 		}
 	}
-	require.Equal(t, 39, written, "the pairs in which one site wins without a conflict must work")
+	require.Equal(t, wiretest.Effort(t, 3, 39), written,
+		"the pairs in which one site wins without a conflict must work")
 }
 
 func TestALoginGoesWhereItsOwnerSays(t *testing.T) {
@@ -298,8 +304,12 @@ func TestNoSequenceOfEditsMovesALogin(t *testing.T) {
 		{"-X", "bootstrap.servers=,"}, {"-b", "b.invalid:1"}, {"-b", "a.invalid:1,b.invalid:1"},
 		{"-X", "metadata.broker.list=b.invalid:1"}, {"-X", "bootstrap.servers =b.invalid:1"},
 	}
+	step := wiretest.Effort(t, 4, 1)
 	for i, edit := range edits {
 		for j, next := range edits {
+			if (i+j)%step != 0 {
+				continue
+			}
 			name := fmt.Sprintf("p%d-%d", i, j)
 			for _, flags := range [][]string{{"--command-config", first}, edit, next} {
 				typed(t, "", append([]string{"profiles", "set", name}, flags...)...) // most are refused

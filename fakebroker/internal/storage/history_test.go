@@ -57,7 +57,7 @@ const histories = 150
 
 func TestHistories(t *testing.T) {
 	coders, steps := newCodecs(), 0
-	seeds := wiretest.Seeds(t, histories)
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, histories/4, histories))
 	for _, seed := range seeds {
 		h := newHistory(seed, coders)
 		if err := h.play(); err != nil {
@@ -71,7 +71,7 @@ func TestHistories(t *testing.T) {
 // Few histories compact often enough to purge much. These do.
 func TestHistoriesOfCompactedLogs(t *testing.T) {
 	coders := newCodecs()
-	seeds := wiretest.Seeds(t, histories)
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, histories/4, histories))
 	for _, seed := range seeds[:max(len(seeds)/15, 1)] {
 		h := newHistory(seed, coders)
 		h.cfg.CleanupCompact, h.cfg.CleanupDelete, h.cfg.DeleteRetentionMs, h.eager = true, false, int64(seed%2)*300, true

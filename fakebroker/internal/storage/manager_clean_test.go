@@ -15,6 +15,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/storage/checkpoint"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/vfs"
 	"github.com/ottla-kafka/ottla/wire/record"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
 // fromT0 runs a test in virtual time that begins at t0.
@@ -204,7 +205,7 @@ func TestReadersSeeWholeBatchesDuringCompaction(t *testing.T) {
 				}
 			})
 		}
-		rounds := 30
+		rounds := wiretest.Effort(t, 8, 30)
 		if _, disk := fs.(vfs.OSFS); disk {
 			rounds = 4 // each takes dozens of fsyncs
 		}

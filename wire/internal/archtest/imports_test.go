@@ -167,12 +167,13 @@ func directRequirements(t *testing.T) []string {
 func TestClientPullsInNeitherBrokerNorHTTPNorKerberos(t *testing.T) {
 	goTool, err := exec.LookPath("go")
 	require.NoError(t, err, "the go command is needed to list what client pulls in")
-	for _, pkg := range list(t, goTool, "./client/...") {
+	for _, line := range list(t, goTool, "-f", `{{.ImportPath}},{{join .Deps ","}}`, "./client/...") {
+		pkg, deps, _ := strings.Cut(line, ",")
 		dir, _ := ours(pkg)
 		if within(dir, clientOptional) {
 			continue
 		}
-		for _, dep := range list(t, goTool, "-deps", pkg) {
+		for dep := range strings.SplitSeq(deps, ",") {
 			if within(dep, forbiddenInClient) {
 				t.Errorf("%s pulls in %s", pkg, dep)
 			}

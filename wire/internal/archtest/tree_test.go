@@ -70,7 +70,14 @@ func parseFile(t *testing.T, dir, name string, mode parser.Mode) (*ast.File, *to
 	return f, set
 }
 
+// allSources is read by the first test that needs it.
+var allSources []source
+
 func sources(t *testing.T) []source {
+	if allSources != nil {
+		return allSources
+	}
+
 	var all []source
 	walk(t, func(dir, name string) {
 		f, _ := parseFile(t, dir, name, parser.ImportsOnly)
@@ -83,6 +90,7 @@ func sources(t *testing.T) []source {
 		all = append(all, s)
 	})
 	require.NotEmpty(t, all)
+	allSources = all
 	return all
 }
 

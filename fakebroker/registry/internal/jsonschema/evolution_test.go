@@ -27,7 +27,7 @@ import (
 // left: through the serde of each version that the registry accepts, and through the JSON of consume and produce.
 func TestEvolutionOfJSONSchemas(t *testing.T) {
 	var total counts
-	seeds := wiretest.Seeds(t, 150)
+	seeds := wiretest.Seeds(t, wiretest.Effort(t, 30, 150))
 	for part := range slices.Chunk(seeds, 500) { // a registry keeps all its schemas in memory
 		t.Run(fmt.Sprint("from ", part[0]), func(t *testing.T) {
 			r := startRegistry(t)
