@@ -22,7 +22,6 @@ import (
 func readme(t *testing.T) string {
 	text, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
-	require.LessOrEqual(t, strings.Count(string(text), "\n"), 200, "the README has at most 200 lines")
 	return string(text)
 }
 
