@@ -23,10 +23,13 @@ type flood struct {
 	limit int
 }
 
+// floodLimit returns the memory limit. A number in OTTLA_EFFORT sets it in MB, as the stage memory does.
+func floodLimit(t *testing.T) int { return wiretest.Amount(t, 1) * 1_000_000 }
+
 func withFlood(t *testing.T, name string, configs map[string]string, test func(*flood)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			limit := wiretest.Effort(t, 1_000_000, 100_000_000)
+			limit := floodLimit(t)
 			k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.MemoryLimit(int64(limit)),
 				fakebroker.Config("offsets.topic.num.partitions", "1"),
 				fakebroker.Config("transaction.state.log.num.partitions", "1"),
@@ -37,8 +40,14 @@ func withFlood(t *testing.T, name string, configs map[string]string, test func(*
 	})
 }
 
-// writes returns how many writes of so many bytes give the three replicas 20 times the limit, or 4 times in a quick run.
-func (f *flood) writes(bytes int) int { return wiretest.Effort(f.t, 4, 20) * f.limit / 3 / bytes }
+// writes returns how many writes of so many bytes give the three replicas 20 times the limit. The sample has 4 times.
+func (f *flood) writes(bytes int) int {
+	times := wiretest.Effort(f.t, 4, 20)
+	if f.limit > 1_000_000 {
+		times = 20
+	}
+	return times * f.limit / 3 / bytes
+}
 
 // pour repeats a write of so many bytes. write returns an error code.
 func (f *flood) pour(bytes int, write func(i int) int16) {
@@ -114,7 +123,7 @@ func TestOnlyLiveStateFillsTheMemory(t *testing.T) {
 			return call[*message.OffsetCommitResponse](c, 8, req).Topics[0].Partitions[0].ErrorCode
 		})
 	})
-	name := strings.Repeat("x", wiretest.Effort(t, 4000, 30_000))
+	name := strings.Repeat("x", min(floodLimit(t)/250, 30_000))
 	withFlood(t, "__transaction_state", nil, func(f *flood) {
 		c := f.coordinator("__transaction_state", 1, name)
 		req := &message.InitProducerIdRequest{TransactionalId: &name, TransactionTimeoutMs: 1000,
