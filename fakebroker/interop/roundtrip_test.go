@@ -83,6 +83,15 @@ func textLines(total int) (lines []string) {
 	return lines
 }
 
+// codecsIf returns all codecs for the broker that has to check batches of another make. The other broker gets only one
+// with -short, because each codec starts a Java process.
+func codecsIf(foreign bool) []compress.Codec {
+	if testing.Short() && !foreign {
+		return []compress.Codec{compress.Zstd}
+	}
+	return codecs
+}
+
 // TestOurBatchesAreReadByEveryClient writes batches of 1 MiB with each codec, whose frames hold blocks of up to 4 MiB (lz4)
 // or 1 MiB (snappy), and lets Java, librdkafka, kafka-python, franz-go and sarama read them.
 func TestOurBatchesAreReadByEveryClient(t *testing.T) {
@@ -91,7 +100,7 @@ func TestOurBatchesAreReadByEveryClient(t *testing.T) {
 	want := strings.Join(lines, "\n") + "\n"
 	onBothBrokers(t, func(t *testing.T, addr string) {
 		cl := newClient(t, addr)
-		for _, codec := range codecs {
+		for _, codec := range codecsIf(addr == kafkaAddr) {
 			t.Run(codec.String(), func(t *testing.T) {
 				topic := "from-us-" + codec.String()
 				createTopic(t, cl, admin.NewTopic{Name: topic, Partitions: 1, Replicas: 1})
@@ -206,6 +215,7 @@ func TestOurConsumerReadsWhatEveryClientWrote(t *testing.T) {
 	text := strings.Join(lines, "\n") + "\n"
 	onBothBrokers(t, func(t *testing.T, addr string) {
 		cl := newClient(t, addr)
+		codecs := codecsIf(addr != kafkaAddr)
 		for name, write := range lineWriters {
 			t.Run(name, func(t *testing.T) {
 				topic := "to-us-" + name

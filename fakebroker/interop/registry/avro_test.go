@@ -30,7 +30,10 @@ func post(t *testing.T, url, schema string, answer any) {
 
 // A reader's schema is compatible with a writer's when Apache Avro for Java says so, and is stored as Java writes it.
 func TestVerdictsOfApacheAvro(t *testing.T) {
-	const pairs = 2500
+	pairs := 2500
+	if testing.Short() {
+		pairs = 600
+	}
 	r := registry.Start(t, fakebroker.Start(t))
 	var in strings.Builder
 	var got []string
@@ -51,7 +54,8 @@ func TestVerdictsOfApacheAvro(t *testing.T) {
 		post(t, fmt.Sprintf("%s/compatibility/subjects/%d/versions/latest", r.URL, seed), reader, &verdict)
 		got = append(got, map[bool]string{true: "COMPATIBLE\t", false: "INCOMPATIBLE\t"}[verdict.Compatible]+registered.Schema)
 	}
-	java := exec.Command("java", "-cp", os.Getenv("OTTLA_AVRO_LIBS")+"/*", "peers/AvroPairs.java")
+	java := exec.Command("java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+		"-cp", os.Getenv("OTTLA_AVRO_LIBS")+"/*", "peers/AvroPairs.java")
 	java.Stdin = strings.NewReader(in.String())
 	out, err := java.Output()
 	require.NoError(t, err)
