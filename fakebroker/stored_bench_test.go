@@ -21,18 +21,20 @@ import (
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
-// readerEnv makes this test binary the reader of BenchmarkCatchUp, see TestMain.
+// readerEnv makes this test binary the reader of BenchmarkCatchUp.
 const readerEnv = "OTTLA_CATCH_UP"
 
-func TestMain(m *testing.M) {
-	if job, ok := os.LookupEnv(readerEnv); ok {
-		if err := readStored(job); err != nil {
-			fmt.Fprintln(os.Stderr, "reader:", err)
-			os.Exit(1)
-		}
+// readStoredIfAsked ends the process if it was started as that reader.
+func readStoredIfAsked() {
+	job, ok := os.LookupEnv(readerEnv)
+	if !ok {
 		return
 	}
-	os.Exit(m.Run())
+	if err := readStored(job); err != nil {
+		fmt.Fprintln(os.Stderr, "reader:", err)
+		os.Exit(1)
+	}
+	os.Exit(0)
 }
 
 // BenchmarkCatchUp reads a partition from disk over loopback, as a consumer that was away does. "copy" is io.Copy of the same segment

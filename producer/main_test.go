@@ -1,14 +1,18 @@
 package producer_test
 
 import (
+	"flag"
 	"runtime"
 	"testing"
 )
 
-// Most tests here start a broker and leave little on the heap, so Go would collect garbage every few MB. The ballast
-// makes that rarer. It is never touched, and so takes no real memory.
+// In virtual time, goroutines mostly take turns. A second processor then only adds the cost of waking threads, and
+// makes their order depend on the machine. The ballast takes no real memory, and makes garbage collections rarer.
 func TestMain(m *testing.M) {
-	ballast := make([]byte, 32<<20)
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() == "" {
+		runtime.GOMAXPROCS(1) // the flag -cpu overrides it
+		defer runtime.KeepAlive(make([]byte, 32<<20))
+	}
 	m.Run()
-	runtime.KeepAlive(ballast)
 }

@@ -1,6 +1,7 @@
 package stream_test
 
 import (
+	"flag"
 	"runtime"
 	"testing"
 )
@@ -8,8 +9,10 @@ import (
 // In virtual time, goroutines mostly take turns. A second processor then only adds the cost of waking threads, and
 // makes their order depend on the machine. The ballast takes no real memory, and makes garbage collections rarer.
 func TestMain(m *testing.M) {
-	runtime.GOMAXPROCS(1) // the flag -cpu overrides it, as in the stage flaky
-	ballast := make([]byte, 32<<20)
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() == "" {
+		runtime.GOMAXPROCS(1) // the flag -cpu overrides it
+		defer runtime.KeepAlive(make([]byte, 32<<20))
+	}
 	m.Run()
-	runtime.KeepAlive(ballast)
 }
