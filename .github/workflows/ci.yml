@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [fresh explore mutants, format vet lint compat, modules installing, wine, race]
+        stages: [fresh explore replay mutants, format vet lint compat, modules installing, wine, race]
     steps:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
