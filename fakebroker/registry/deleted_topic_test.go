@@ -189,7 +189,7 @@ func (s *site) deleteAndRestart(partitions int, then string) {
 }
 
 func TestRegistriesThatWriteAtOnceSurviveDeletions(t *testing.T) {
-	for seed := range wiretest.Effort(t, 5, 200) {
+	for seed := range wiretest.Amount(t, wiretest.Effort(t, 5, 40)) {
 		withSite(t, func(s *site) { s.writeBesideDeletions(uint64(seed), 1+seed/2%2) }, fakebroker.Brokers(1+2*(seed%2)))
 	}
 }

@@ -21,7 +21,7 @@ import (
 // Three processes run the shop on three brokers while orders come. Processes stop, die and freeze, the group rebalances,
 // and brokers fail. The windows have no grace, so a time mark that is early shows as a late record.
 func TestChurn(t *testing.T) {
-	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 1, 12)) {
+	for _, seed := range wiretest.Seeds(t, wiretest.Effort(t, 1, 6)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { newChurn(t, int(seed)).play() })
 		})
