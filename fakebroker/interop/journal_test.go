@@ -137,10 +137,11 @@ func disturb(t *testing.T, db *sql.DB, w job) string {
 		}
 	}()
 	orders := wiretest.Amount(t, 1000)
+	random := rand.New(rand.NewPCG(1, 2))
 	for count(t, db, `SELECT COALESCE(sum(version), 0) FROM accounts`) < orders {
-		time.Sleep(time.Duration(rand.IntN(1500)) * time.Millisecond)
-		i := rand.IntN(2)
-		switch rand.IntN(6) {
+		time.Sleep(time.Duration(random.IntN(1500)) * time.Millisecond)
+		i := random.IntN(2)
+		switch random.IntN(6) {
 		case 0, 1:
 			two[i].kill()
 			start(i)
@@ -148,7 +149,7 @@ func disturb(t *testing.T, db *sql.DB, w job) string {
 		case 2:
 			pid := two[i].cmd.Process
 			if pid.Signal(syscall.SIGSTOP) == nil { // it has not ended by itself
-				time.Sleep(journalLease/2 + time.Duration(rand.Int64N(int64(journalLease))))
+				time.Sleep(journalLease/2 + time.Duration(random.Int64N(int64(journalLease))))
 				require.NoError(t, pid.Signal(syscall.SIGCONT))
 				pauses++
 			}

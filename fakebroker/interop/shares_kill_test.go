@@ -112,12 +112,14 @@ func (b *queueBook) work(t *testing.T, cl *client.Client, addr, name string) (se
 		workers[i], took[i] = b.hire(t, brand, addr, name)
 	}
 	portion := wiretest.Amount(t, 10_000)/(3**queueKills) + 1
+	random := rand.New(rand.NewPCG(1, 2))
 	for range *queueKills {
-		for _, i := range rand.Perm(3) {
+		for _, i := range random.Perm(3) {
 			victim, next := workers[i], took[i]
+			jobs := 2 + random.IntN(1+portion/4000)
 			var working atomic.Bool
 			go func() { // ends with the worker
-				for range 2 + rand.IntN(1+portion/4000) {
+				for range jobs {
 					select {
 					case <-next:
 						working.Store(true)

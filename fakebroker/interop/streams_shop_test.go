@@ -209,13 +209,14 @@ func shopSurvives(t *testing.T, addr, protocol string) {
 	}
 	await := func(what string, holds func() bool) { t.Helper(); awaitWhileAlive(t, what, holds, workers[:]...) }
 	began, freezes := time.Now(), 0
+	random := rand.New(rand.NewPCG(3, 4))
 	for blow := range *shopBlows {
 		// Each order is read twice. The blows come while stages of both kinds have work.
 		goal := 2 * records * int64(blow+1) / int64(*shopBlows+2)
 		done := func() int64 { return app.committed(t, "orders", "by-id-repartition") }
 		goal = min(max(goal, done()+1), 2*records)
 		await(fmt.Sprint("the progress before blow ", blow+1), func() bool { return done() >= goal })
-		time.Sleep(rand.N(100 * time.Millisecond)) // any moment of a transaction
+		time.Sleep(time.Duration(random.IntN(100)) * time.Millisecond) // any moment of a transaction
 		i := blow % len(workers)
 		if blow%4 < 3 {
 			workers[i].kill()
@@ -223,7 +224,7 @@ func shopSurvives(t *testing.T, addr, protocol string) {
 			continue
 		}
 		require.NoError(t, workers[i].cmd.Process.Signal(syscall.SIGSTOP))
-		time.Sleep(shopSession + rand.N(8*time.Second)) // its transaction times out after 10 s
+		time.Sleep(shopSession + time.Duration(random.IntN(8000))*time.Millisecond) // its transaction times out after 10 s
 		require.NoError(t, workers[i].cmd.Process.Signal(syscall.SIGCONT))
 		freezes++
 	}
