@@ -29,6 +29,8 @@
 //
 // Both also take a cluster with fakebroker.Brokers(3). Other brokers then take over from the one that fails.
 //
+// [EveryDay] runs a service through the bad days of a cluster, and reports what it has lost, repeated or left waiting.
+//
 // [CheckExactlyOnce] compares two topics at the end of a test of your own. With [Seeds] it works with any cluster.
 //
 // A [Recorder] finds more: records that were read too early or in the wrong order, and by which worker. See package

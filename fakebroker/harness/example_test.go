@@ -199,6 +199,26 @@ func ExampleEveryCrash() {
 }
 
 // Run a test with faults that seeds 1 to 100 draw. In a test, t is its argument.
+func ExampleEveryDay() {
+	var t *testing.T
+	order := func(id string) producer.Record { return producer.Record{Topic: "orders", Value: []byte(id)} }
+	harness.EveryDay(t, order, func(ctx context.Context, k client.ClusterSource, done func(id string)) error {
+		cl, err := client.New(client.Cluster(k), client.Logger(nil))
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		if err != nil {
+			return err
+		}
+		return c.Run(ctx, func(_ context.Context, r consumer.Record) error {
+			done(string(r.Value)) // in place of the write to the database
+			return nil
+		})
+	})
+}
+
 func ExampleRandomFaults() {
 	var t *testing.T
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1))

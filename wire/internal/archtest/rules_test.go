@@ -20,7 +20,8 @@ const serdes = "client/serde"
 
 // unrestricted are the directories that may import both the SDK and the broker.
 var unrestricted = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry", "fakebroker/console", "examples",
-	"fakebroker/internal/schemajson", "fakebroker/internal/loss", "fakebroker/internal/switchboard", "fakebroker/streamtest"}
+	"fakebroker/internal/schemajson", "fakebroker/internal/loss", "fakebroker/internal/switchboard", "fakebroker/streamtest",
+	"fakebroker/internal/days"}
 
 // brokerLayers are the packages below fakebroker/internal, lowest first. Each may import lower layers and its own
 // subpackages.
@@ -118,7 +119,7 @@ var treeTokens = map[string]int{
 	"fakebroker":          566350,
 	"fakebroker/cmd":      119700,
 	"fakebroker/console":  39350,
-	"fakebroker/harness":  10850,
+	"fakebroker/harness":  11560,
 	"fakebroker/registry": 60320,
 	"groupmember":         36140,
 	"producer":            47650,

@@ -1,0 +1,95 @@
+package harness_test
+
+import (
+	"context"
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/sasl"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/harness"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// everyDay runs a service that reads its consumer with read.
+func everyDay(t *testing.T, read func(context.Context, *consumer.Consumer, func(id string)) error) {
+	order := func(id string) producer.Record { return producer.Record{Topic: "orders", Value: []byte(id)} }
+	harness.EveryDay(t, order, func(ctx context.Context, k client.ClusterSource, done func(id string)) error {
+		cl, err := client.New(client.Cluster(k), client.SASL(sasl.Plain(sasl.User("ann", "secret"))), client.Logger(nil))
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.From(consumer.Earliest))
+		if err != nil {
+			return err
+		}
+		return read(ctx, c, done)
+	}, fakebroker.User("ann", "secret"))
+}
+
+func TestEveryDayPassesACorrectService(t *testing.T) {
+	if !wiretest.Effort(t, false, true) {
+		t.Skip("all days take some seconds: set OTTLA_EFFORT=full")
+	}
+	everyDay(t, func(ctx context.Context, c *consumer.Consumer, done func(string)) error {
+		return c.Run(ctx, func(_ context.Context, r consumer.Record) error {
+			done(string(r.Value))
+			return nil
+		})
+	})
+}
+
+func TestAServiceThatCommitsFirst(t *testing.T) {
+	if os.Getenv(carelessEnv) == "" {
+		t.Skip("it fails: see TestEveryDayFindsALoss")
+	}
+	everyDay(t, func(ctx context.Context, c *consumer.Consumer, done func(string)) error {
+		for {
+			records, err := c.Poll(ctx, 0)
+			if err != nil {
+				return err
+			}
+			if err := c.Commit(ctx); err != nil {
+				return err
+			}
+			for _, r := range records {
+				done(string(r.Value))
+			}
+		}
+	})
+}
+
+func TestEveryDayFindsALoss(t *testing.T) {
+	failure := regexp.MustCompile(`(?s)lost [1-9]\d* · stalled 0 .*first lost: id \d+ .*repeat it: go test -run '([^']+)'`)
+	out := runCareless(t, "^TestAServiceThatCommitsFirst$/^(good_day|service_killed)$")
+	require.Regexp(t, failure, out)
+	require.NotContains(t, out, "good_day")
+	require.Regexp(t, failure, runCareless(t, failure.FindStringSubmatch(out)[1]))
+}
+
+func TestAServiceThatHangsAfterAnError(t *testing.T) {
+	if os.Getenv(carelessEnv) == "" {
+		t.Skip("it fails: see TestEveryDayFindsAStall")
+	}
+	everyDay(t, func(ctx context.Context, c *consumer.Consumer, done func(string)) error {
+		for r, err := range c.Records(ctx) {
+			if err != nil {
+				break
+			}
+			done(string(r.Value))
+		}
+		<-ctx.Done()
+		return nil
+	})
+}
+
+func TestEveryDayFindsAStall(t *testing.T) {
+	require.Regexp(t, `lost 0 · stalled \d{3} `, runCareless(t, "^TestAServiceThatHangsAfterAnError$/^lost_right$"))
+}

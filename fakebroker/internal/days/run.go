@@ -1,0 +1,197 @@
+package days
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/sasl"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/producer"
+)
+
+// Service is the program that lives through a day.
+type Service struct {
+	// Cluster has options for the cluster, such as further topics.
+	Cluster []fakebroker.Option
+	// Topics get the traffic. Most trouble is at the first; the last is the one that may be missing.
+	Topics []string
+	// Output is the topic that a consumer writes its results to, if there is one.
+	Output string
+	// Produces means that the service gets the traffic from Run.Offers, and writes it.
+	Produces bool
+	// Coordinated means that it has a group or a transactional id.
+	Coordinated bool
+	// Message returns the form of a record in Kafka.
+	Message func(*Record) producer.Record
+	// Run is one process from its start to its end. It returns when ctx ends.
+	Run func(context.Context, *Process) error
+	// Restart is the time between the end of a process and the start of the next. 0: ten seconds.
+	Restart time.Duration
+}
+
+// Run is one day of one service. Its times count from the end of New.
+type Run struct {
+	Day     Day
+	Service *Service
+	Cluster *fakebroker.Cluster
+	// Offers has the bursts for a service that produces.
+	Offers chan []*Record
+
+	// Read these when Live has returned.
+	Began, Ended time.Duration // the trouble
+	Records      []*Record
+	Processes    []*Process
+
+	t      *testing.T
+	ctx    context.Context
+	start  time.Time
+	admin  *admin.Admin
+	feeder *producer.Producer
+	topics map[string]fakebroker.TopicSpec
+
+	troubled atomic.Bool
+	quiet    atomic.Bool  // one partition gets no records
+	missing  atomic.Bool  // the last topic does not exist
+	added    atomic.Int32 // partitions of the first topic
+	killing  atomic.Bool  // the next process that finishes a record is killed
+	pod      atomic.Pointer[pod]
+	newest   atomic.Pointer[Process]
+	running  sync.WaitGroup // the processes
+
+	mu sync.Mutex // protects Records, their fields, and Processes
+}
+
+// operator is the client id, user and transactional id of the day's own client.
+const operator = "ottla-days"
+
+// idleCheaply has settings that clients cannot see, and that spare most of the CPU of a cluster with little traffic.
+var idleCheaply = fakebroker.Properties(map[string]string{
+	"offsets.topic.num.partitions":                  "1",
+	"transaction.state.log.num.partitions":          "1",
+	"share.coordinator.state.topic.num.partitions":  "1",
+	"metadata.max.idle.interval.ms":                 "0",
+	"replica.fetch.wait.max.ms":                     "5000",
+	"replica.high.watermark.checkpoint.interval.ms": "60000",
+})
+
+// New starts the cluster of a day. Call it inside testing/synctest.
+func New(t *testing.T, d Day, s *Service) *Run {
+	r := &Run{Day: d, Service: s, Offers: make(chan []*Record, 1000), t: t, ctx: t.Context()}
+	r.Cluster = fakebroker.Start(t, slices.Concat([]fakebroker.Option{idleCheaply}, s.Cluster, d.Cluster,
+		[]fakebroker.Option{r.complete})...)
+	t.Cleanup(func() { _ = r.Cluster.Kill(context.Background()) }) // faster than a clean stop
+
+	cl := r.Client()
+	r.admin = admin.New(cl)
+	var err error
+	r.feeder, err = producer.New(cl, producer.DeliveryTimeout(time.Hour), producer.BufferMemory(1<<30))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(r.feeder.Abandon)
+
+	if d.Prepare != nil {
+		d.Prepare(r)
+	}
+	r.start = time.Now()
+	return r
+}
+
+// complete adds what the day needs to the settings of the service.
+func (r *Run) complete(s *fakebroker.Settings) {
+	if s.Brokers >= 3 {
+		fakebroker.Config("default.replication.factor", "3")(s)
+		fakebroker.Config("min.insync.replicas", "2")(s)
+	}
+	if len(s.Users) > 0 {
+		fakebroker.User(operator, operator)(s)
+	}
+	for _, name := range r.Service.Topics {
+		if !slices.ContainsFunc(s.Topics, func(t fakebroker.TopicSpec) bool { return t.Name == name }) {
+			fakebroker.Topic(name, 3)(s)
+		}
+	}
+	r.topics = map[string]fakebroker.TopicSpec{}
+	for _, t := range s.Topics {
+		r.topics[t.Name] = t
+	}
+}
+
+// Client returns a client that quotas, slow requests and expired logins spare. It closes with the test.
+func (r *Run) Client(opts ...client.Option) *client.Client {
+	opts = append(opts, client.ReconnectBackoff(time.Second, 5*time.Second)) // cheaper in an outage
+	opts = append(opts, client.Cluster(r.Cluster), client.ClientID(operator), client.Logger(nil), client.Jitter(1))
+	if authenticates(r.Service) {
+		opts = append(opts, client.SASL(sasl.Plain(sasl.User(operator, operator))))
+	}
+	cl, err := client.New(opts...)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() { _ = cl.Close() })
+	return cl
+}
+
+// The parts of a day.
+const (
+	serviceStart  = 2 * time.Second
+	beforeTrouble = time.Minute
+	afterTrouble  = 2 * time.Minute
+	toCatchUp     = 6 * time.Minute // above metadata.max.age.ms
+)
+
+// Live runs the day. After the traffic it waits until no record is open, for at most six minutes.
+func (r *Run) Live(open func(*Record) bool) {
+	time.AfterFunc(serviceStart, func() { r.pod.Store(r.newPod()) })
+	var traffic, deploy sync.WaitGroup
+	feeding, stopFeeding := context.WithCancel(r.ctx)
+	traffic.Go(func() { r.feed(feeding) })
+
+	time.Sleep(time.Second) // keeps the trouble and the deploy away from the moment of a burst
+	if !r.Day.AtStart {
+		time.Sleep(beforeTrouble)
+	}
+	if r.Day.Deploy {
+		deploy.Go(r.deploy)
+	}
+	r.Began = r.Now()
+	r.troubled.Store(true)
+	r.Day.Trouble(r)
+	r.troubled.Store(false)
+	r.Ended = r.Now()
+	deploy.Wait()
+
+	time.Sleep(afterTrouble)
+	stopFeeding()
+	traffic.Wait()
+	for limit := r.Now() + toCatchUp; r.Now() < limit && len(r.Select(open)) > 0; {
+		time.Sleep(interval)
+	}
+	r.pod.Load().stop()
+	r.awaitProcesses()
+}
+
+// Now returns the time of the day.
+func (r *Run) Now() time.Duration { return time.Since(r.start) }
+
+// Troubled reports whether the trouble lasts.
+func (r *Run) Troubled() bool { return r.troubled.Load() }
+
+// must fails the test if the day itself cannot do what it should.
+func (r *Run) must(err error) (ok bool) {
+	if err != nil {
+		r.t.Errorf("the day %s cannot take place: %v", r.Day.Name, err)
+	}
+	return err == nil
+}
+
+func (r *Run) lastTopic() string { return r.Service.Topics[len(r.Service.Topics)-1] }
+
+func (r *Run) writtenTopic() string { return cmp.Or(r.Service.Output, r.Service.Topics[0]) }

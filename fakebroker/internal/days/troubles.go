@@ -1,0 +1,231 @@
+package days
+
+import (
+	"context"
+	"errors"
+	"math"
+	"syscall"
+	"time"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/acl"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// Wait is the trouble of a day on which nothing happens to the cluster.
+func Wait(*Run) { time.Sleep(Length) }
+
+// shortWeek lets committed offsets expire after eight minutes, in place of seven days.
+var shortWeek = []fakebroker.Option{
+	fakebroker.Config("offsets.retention.minutes", "8"),
+	fakebroker.Config("offsets.retention.check.interval.ms", "30000"),
+}
+
+// quietWeek writes nothing to one partition for longer than the offsets' retention. Then the service stops, for much
+// less than the retention, and the partition gets records again.
+func quietWeek(r *Run) {
+	r.quiet.Store(true)
+	time.Sleep(Length)
+	r.Without(func() {
+		r.quiet.Store(false)
+		time.Sleep(time.Minute)
+	})
+}
+
+func rollingRestart(r *Run) {
+	for broker := int32(1); broker <= 3; broker++ {
+		r.must(r.Cluster.Stop(r.ctx, broker))
+		time.Sleep(Length / 6)
+		r.must(r.Cluster.Restart(r.ctx, broker))
+		time.Sleep(Length / 6)
+	}
+}
+
+func crash(r *Run) {
+	broker := r.Cluster.Leader(r.Service.Topics[0], 0)
+	r.must(r.Cluster.Kill(r.ctx, broker))
+	time.Sleep(Length)
+	r.must(r.Cluster.Restart(r.ctx, broker))
+}
+
+func blackHole(r *Run) {
+	broker := r.Cluster.Leader(r.Service.Topics[0], 0)
+	for _, peer := range []int32{1, 2, 3, fakebroker.Clients} {
+		if peer != broker {
+			defer r.Cluster.Net().Drop(broker, peer).Heal()
+		}
+	}
+	time.Sleep(Length)
+}
+
+func blackout(r *Run) {
+	r.must(r.Cluster.Kill(r.ctx))
+	time.Sleep(Length)
+	r.must(r.Cluster.Restart(r.ctx))
+}
+
+// twoReplicas leaves one partition below min.insync.replicas once the third broker stops.
+func twoReplicas(r *Run) { r.must(r.Cluster.Reassign(r.ctx, r.writtenTopic(), 0, 1, 3)) }
+
+// oneReplica leaves one partition without a leader once the third broker stops.
+func oneReplica(r *Run) { r.must(r.Cluster.Reassign(r.ctx, r.Service.Topics[0], 0, 3)) }
+
+func oneReplicaStopped(r *Run) {
+	oneReplica(r)
+	r.must(r.Cluster.Stop(r.ctx, 3))
+}
+
+func stopThirdBroker(r *Run) {
+	r.must(r.Cluster.Stop(r.ctx, 3))
+	time.Sleep(Length)
+	r.must(r.Cluster.Restart(r.ctx, 3))
+}
+
+func fullDisk(r *Run) {
+	dir := "/kafka-logs/" + r.writtenTopic() + "-0"
+	defer r.Cluster.InjectDisk(fakebroker.DiskFault{Op: fakebroker.DiskWrite, Dir: dir, Err: syscall.ENOSPC}).Heal()
+	time.Sleep(Length)
+}
+
+func noCoordinator(r *Run) {
+	requests := fault.On(wire.KeyFindCoordinator, wire.KeyJoinGroup, wire.KeySyncGroup, wire.KeyHeartbeat,
+		wire.KeyLeaveGroup, wire.KeyConsumerGroupHeartbeat, wire.KeyShareGroupHeartbeat, wire.KeyOffsetCommit,
+		wire.KeyOffsetFetch, wire.KeyAddPartitionsToTxn, wire.KeyAddOffsetsToTxn, wire.KeyTxnOffsetCommit, wire.KeyEndTxn)
+	defer r.Cluster.Inject(requests.Error(errcode.CoordinatorNotAvailable)).Remove()
+	time.Sleep(Length)
+}
+
+// quota lets a tenth of the usual bytes through.
+func quota(r *Run) {
+	limits := func(rate float64) map[string]float64 {
+		return map[string]float64{admin.ProducerByteRate: rate, admin.ConsumerByteRate: rate}
+	}
+	others := admin.QuotaEntity{ClientID: admin.DefaultQuota}
+	_, err := r.admin.AlterQuotas(r.ctx,
+		admin.QuotaChange{Entity: admin.QuotaEntity{ClientID: operator}, Set: limits(1e12)},
+		admin.QuotaChange{Entity: others, Set: limits(math.Ceil(r.bytesPerSecond() / 10))})
+	r.must(err)
+	time.Sleep(Length)
+
+	lifted := admin.QuotaChange{Entity: others, Remove: []string{admin.ProducerByteRate, admin.ConsumerByteRate}}
+	_, err = r.admin.AlterQuotas(r.ctx, lifted)
+	r.must(err)
+}
+
+// ofService selects the requests that do not come from the day's own client.
+func ofService(p fault.Point) bool { return p.ClientID != operator }
+
+func slowBroker(r *Run) {
+	defer r.Cluster.Inject(fault.Any().When(ofService).Delay(5 * time.Second)).Remove()
+	time.Sleep(Length)
+}
+
+var authorizing = []fakebroker.Option{fakebroker.ACLs(
+	acl.Allow("User:*", acl.Cluster(), acl.All),
+	acl.Allow("User:*", acl.Topic("*"), acl.All),
+	acl.Allow("User:*", acl.Group("*"), acl.All),
+	acl.Allow("User:*", acl.TransactionalID("*"), acl.All),
+)}
+
+// lostRight also delays the network. Some clients fetch again at once, and without a delay virtual time would stop.
+func lostRight(r *Run) {
+	defer r.Cluster.Net().Delay(100*time.Millisecond, fakebroker.Clients).Heal()
+	operation := acl.Read
+	if r.Service.Produces {
+		operation = acl.Write
+	}
+	_, err := r.admin.CreateACLs(r.ctx, acl.Deny("User:*", acl.Topic(r.Service.Topics[0]), operation)...)
+	r.must(err)
+	time.Sleep(Length)
+	_, err = r.admin.DeleteACLs(r.ctx, acl.Filter{Permission: acl.Denied})
+	r.must(err)
+}
+
+func expiredLogin(r *Run) {
+	refuse := func(fault.Point) message.Response {
+		return &message.SaslAuthenticateResponse{
+			ErrorCode:    int16(errcode.SaslAuthenticationFailed),
+			ErrorMessage: new("Authentication failed: Invalid username or password"),
+		}
+	}
+	defer r.Cluster.Inject(fault.On(wire.KeySaslAuthenticate).When(ofService).Respond(refuse)).Remove()
+	r.Cluster.ExpireLogins()
+	time.Sleep(Length)
+}
+
+var withoutAutoCreation = []fakebroker.Option{fakebroker.Config("auto.create.topics.enable", "false")}
+
+func deleteLastTopic(r *Run) {
+	_, err := r.admin.DeleteTopics(r.ctx, r.lastTopic())
+	r.must(err)
+	r.missing.Store(true)
+}
+
+func createLastTopic(r *Run) {
+	time.Sleep(Length)
+	r.must(r.Cluster.CreateTopic(r.ctx, r.topics[r.lastTopic()]))
+	r.missing.Store(false)
+}
+
+func newPartitions(r *Run) {
+	_, err := r.admin.CreatePartitions(r.ctx, admin.MorePartitions{
+		Topic: r.Service.Topics[0],
+		Total: r.topics[r.Service.Topics[0]].Partitions + 1,
+	})
+	r.must(err)
+	r.admin.Client().RefreshMetadata()
+	r.added.Store(1)
+	time.Sleep(Length)
+}
+
+// retentionPasses deletes all records of one partition while the service is stopped.
+func retentionPasses(r *Run) {
+	time.Sleep(Length - 2*time.Minute)
+	r.Without(func() {
+		time.Sleep(2 * time.Minute)
+		partition := admin.TopicPartition{Topic: r.Service.Topics[0]}
+		_, err := r.admin.DeleteRecords(r.ctx, map[admin.TopicPartition]int64{partition: admin.AllRecords})
+		r.must(err)
+
+		for _, rec := range r.Select(Unfinished) {
+			r.update(func() { rec.Deleted = first(r, rec) })
+		}
+	})
+}
+
+// openTransaction leaves a transaction open in one partition, as a producer does that has died with a long timeout.
+func openTransaction(r *Run) {
+	s, err := txn.New(r.ctx, r.admin.Client(), operator, txn.TransactionTimeout(Length+time.Minute))
+	if !r.must(err) {
+		return
+	}
+	defer s.Close()
+
+	died := errors.New("the producer has died")
+	err = s.Do(r.ctx, func(ctx context.Context, tx *txn.Tx) error {
+		aborted := r.Service.Message(&Record{ID: "0", Key: "0", Topic: r.Service.Topics[0]})
+		if _, err := tx.Send(ctx, aborted.To(0)); err != nil {
+			return err
+		}
+		time.Sleep(Length)
+		return died
+	})
+	if !errors.Is(err, died) {
+		r.must(err)
+	}
+}
+
+// killService kills the service as it is about to finish a record, or else after two bursts.
+func killService(r *Run) {
+	r.killing.Store(true)
+	time.Sleep(2 * interval)
+	if r.killing.Swap(false) {
+		r.newest.Load().kill()
+	}
+	time.Sleep(Length - 2*interval)
+}
