@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
@@ -60,7 +61,10 @@ func TestMemoryGrowsLinearlyWithTheSchema(t *testing.T) {
 }
 
 // Each limit of fakebroker/docs/registry.md, just below and far above.
-func TestLimits(t *testing.T) {
+// In virtual time, the timeout of a write does not depend on how fast the machine parses a large schema.
+func TestLimits(t *testing.T) { synctest.Test(t, checkLimits) }
+
+func checkLimits(t *testing.T) {
 	r := registry.Start(t, fakebroker.Start(t))
 	nest := func(n int, open, core, shut string) string {
 		return strings.Repeat(open, n) + core + strings.Repeat(shut, n)
