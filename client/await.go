@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/waits"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -40,11 +41,14 @@ func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, e
 	}
 	before := m.failed
 	m.mu.Unlock()
-	if missing, _, _ := firstMissing(top, names); missing == "" && !top.At.IsZero() {
+	first, _, _ := firstMissing(top, names)
+	if first == "" && !top.At.IsZero() {
 		end(true)
 		return top, nil
 	}
 	m.kick()
+	work := c.waits.Track(waits.Wait{Role: waits.Request, Topic: first, Partition: -1})
+	defer work.Moved()
 	var result *Topology
 	began, cached := time.Now(), top
 	err := c.awaitTopology(ctx, before, func(top *Topology) (bool, error) {
@@ -55,6 +59,9 @@ func (c *Client) AwaitTopics(ctx context.Context, names ...string) (*Topology, e
 		cachedDenial := top == cached && code == errcode.TopicAuthorizationFailed
 		if missing != "" && !waitable && !cachedDenial { // a cached denial is checked again
 			return false, c.topicError(missing, code, 0, nil)
+		}
+		if top.Topic(missing) != nil {
+			work.Waiting(c.topicError(missing, code, 0, nil))
 		}
 		result = top
 		return missing == "" && !top.At.IsZero(), nil
@@ -113,11 +120,7 @@ func (c *Client) awaitTopology(ctx context.Context, before int, ready func(*Topo
 			if ok, err := ready(c.Topology()); ok || err != nil { // metadata may have arrived at the same moment
 				return err
 			}
-			cause := context.Cause(ctx)
-			if lastErr != nil {
-				cause = fmt.Errorf("%w; the last attempt said: %w", cause, lastErr)
-			}
-			return late(time.Since(began), cause)
+			return late(time.Since(began), c.waits.Explain(context.Cause(ctx), waits.Wait{Err: lastErr}))
 		}
 	}
 }
@@ -125,14 +128,10 @@ func (c *Client) awaitTopology(ctx context.Context, before int, ready func(*Topo
 // topicError builds the error for a topic that is not usable. name is empty if no broker has responded.
 func (c *Client) topicError(name string, code errcode.Code, elapsed time.Duration, cause error) error {
 	e := &OpError{Op: "Metadata", Topic: name, Partition: -1, Attempts: 1, Elapsed: elapsed}
-	responded := !c.Topology().At.IsZero()
 	switch {
-	case !responded || name == "":
+	case cause != nil && c.Topology().Topic(name) == nil: // only a response may say that a topic does not exist
 		e.Err = cause
 		e.Hint = hintOf(cause)
-		if e.Err == nil {
-			e.Err = errcode.BrokerNotAvailable
-		}
 		return e
 	case code == errcode.UnknownTopicOrPartition:
 		e.Err = fmt.Errorf("%w %q: %w", ErrUnknownTopic, name, code)

@@ -34,7 +34,8 @@ type Client struct {
 	budget     *core.Budget
 
 	roles       roles
-	outages     outages
+	waits       waitTable
+	reached     reachedAddresses
 	probes      probes
 	apiVersions apiVersionsCache
 	life        core.Goroutines
@@ -74,7 +75,7 @@ func New(opts ...Option) (*Client, error) {
 		c.log = slog.New(warnings{slog.Default().Handler()})
 	}
 	c.log = slog.New(escapingHandler{c.log.Handler()})
-	c.outages.log = c.log
+	c.waits.init(c)
 	c.tls = func() *tls.Config { return cfg.TLS }
 	if cfg.Security.UsesTLS() && cfg.TLS == nil {
 		files, err := watchTLS(&cfg.SSL, c.log)
@@ -123,6 +124,7 @@ func (c *Client) Shutdown(ctx context.Context) error {
 		}
 	}
 	late := c.life.Wait(ctx)
+	c.waits.log.Flush(time.Now())
 	if errors.Is(lost, late) { // lost already reports the timeout
 		return lost
 	}

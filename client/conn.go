@@ -163,6 +163,7 @@ func (c *conn) expected() (most int, memory func(n int) []byte) {
 func (c *conn) arriving(recent window.Sample, missing int) error {
 	l := c.l
 	l.mu.Lock()
+	l.trouble.arrivedAt = time.Now()
 	s, waits := l.inflight.Oldest()
 	if !waits || s.Value.Arriving == nil {
 		l.mu.Unlock()
@@ -233,7 +234,8 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	}
 	c.responses++
 	if c.responses == 1 {
-		l.c.outages.connected(l.broker)
+		l.trouble.down, l.trouble.downErr = period{}, nil
+		l.c.reached.Store(c.addr, true)
 	}
 	l.failures = 0
 	call := sent.Value

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
-
+	"github.com/ottla-kafka/ottla/client/internal/waits"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -96,6 +96,8 @@ func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ..
 	nodes, errs = make(map[string]Node, len(keys)), make(map[string]error)
 	backoff := machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
 	var before error
+	work := c.waits.Track(waits.Wait{Role: waits.Request, Group: cmp.Or(keys...), Partition: -1})
+	defer work.Moved()
 	for rest, attempt := keys, 1; len(rest) > 0; attempt++ {
 		found, failed, err := c.coordinatorsOnce(ctx, kind, rest)
 		if err != nil && attempt > 1 && hitDeadline(ctx, err) {
@@ -124,7 +126,11 @@ func (c *Client) Coordinators(ctx context.Context, kind CoordinatorKind, keys ..
 			}
 		}
 		rest = again
-		if len(rest) > 0 && !c.sleep(ctx, c.jittered(backoff, attempt)) {
+		if len(rest) == 0 {
+			break
+		}
+		work.Waiting(cmp.Or(err, errs[rest[0]]))
+		if !c.sleep(ctx, c.jittered(backoff, attempt)) {
 			cause := cmp.Or(context.Cause(ctx), ErrClosed)
 			for _, key := range rest {
 				errs[key] = endedBy(cause, cmp.Or(errs[key], err))

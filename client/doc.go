@@ -36,6 +36,7 @@
 // # Monitoring
 //
 // Client.Metrics has the metrics of all producers and consumers on the client. Client.Health is for a readiness probe.
+// Both list each [Wait]: work that does not move, with its last error. The log's warnings come from the same list.
 // An Observer is notified of every connection and request. Client.Diagnose shows each step of a connection; so does the
 // command "ottla doctor".
 //

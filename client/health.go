@@ -8,7 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Health is the state of a client, for a readiness probe.
+// Health is the state of a client. OK is for a readiness probe, and Waits is for alarms.
 type Health struct {
 	OK          bool          // a broker responded, no Problems, and MetadataAge < metadata.max.age.ms + default.api.timeout.ms
 	ClusterID   string        // empty before the first metadata
@@ -22,7 +22,8 @@ type Health struct {
 	TotalLag    int64         // over the partitions being consumed
 	RoundTrip   time.Duration // of the request that Health sent
 	Err         error         // of the request that Health sent
-	Problems    []string      // what keeps consumers and stream tasks from processing records; see consumer.Health
+	Problems    []string      // why a consumer or a stream task cannot read; see consumer.Health
+	Waits       []Wait        // work that does not move, oldest first
 }
 
 // Health sends a request to one broker and returns the state of the client. It returns when ctx ends at the latest. Errors are
@@ -58,6 +59,7 @@ func (c *Client) Health(ctx context.Context) Health {
 		h.TotalLag += p.Lag
 	}
 	h.Problems = c.meter.Problems()
+	h.Waits = m.Waits
 	// APITimeout allows for a refresh that is in progress.
 	h.OK = err == nil && h.MetadataAge < c.cfg.MetadataMaxAge+c.cfg.APITimeout && len(h.Problems) == 0
 	return h

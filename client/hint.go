@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -75,11 +76,11 @@ func (c *Client) dialHint(ctx context.Context, e *dialError, broker int32) strin
 	var login *loginError
 	switch {
 	case errors.As(e.err, &dns):
-		return "the name does not resolve here" + advertised(broker)
+		return c.reached.hint(e.addr, broker, "the name does not resolve here")
 	case isErrno(e.err, syscall.ECONNREFUSED):
-		return "nothing listens on that port: the broker is not running, or the address is wrong" + advertised(broker)
+		return c.reached.hint(e.addr, broker, "nothing listens on that port: the broker is not running, or the address is wrong")
 	case isErrno(e.err, syscall.EHOSTUNREACH), isErrno(e.err, syscall.ENETUNREACH):
-		return "there is no route to that host from here" + advertised(broker)
+		return c.reached.hint(e.addr, broker, "there is no route to that host from here")
 	case errors.As(e.err, &login):
 		return login.hint
 	case e.stage == "TLS handshake", errors.Is(e.err, ErrTLS):
@@ -90,7 +91,7 @@ func (c *Client) dialHint(ctx context.Context, e *dialError, broker int32) strin
 		_, mechanisms := c.portSpeaks(ctx, e.addr, broker < 0)
 		return c.hungUpHint(mechanisms)
 	case errors.Is(e.err, ErrTimeout), errors.Is(e.err, os.ErrDeadlineExceeded):
-		return timeoutHint(e.stage) + advertised(broker)
+		return c.reached.hint(e.addr, broker, timeoutHint(e.stage))
 	case errors.Is(e.err, errcode.RebootstrapRequired):
 		return "the broker at that address is not the one metadata named; the client starts over from its bootstrap servers"
 	}
@@ -114,13 +115,20 @@ func sizeHint(calls []*core.Call, cause error) string {
 		"(socket.request.max.bytes; 1,046,528 at Azure Event Hubs): set producer.MaxRequestSize(1_000_000)", size)
 }
 
-// advertised returns the part of a hint that names the setting behind an address: bootstrap.servers or
-// advertised.listeners.
-func advertised(broker int32) string {
-	if broker < 0 {
-		return "; check bootstrap.servers"
+// reachedAddresses has each address at which a broker has responded.
+type reachedAddresses struct{ sync.Map }
+
+// hint completes the hint for an address that cannot be reached, with the setting that has the address. One
+// that has worked is not misconfigured.
+func (r *reachedAddresses) hint(addr string, broker int32, hint string) string {
+	if _, reached := r.Load(addr); reached {
+		return "this address has worked before, so its broker is down or cut off"
 	}
-	return fmt.Sprintf("; broker %d tells clients to use this address: set advertised.listeners in its configuration to one that can be reached from here", broker)
+	if broker < 0 {
+		return hint + "; check bootstrap.servers"
+	}
+	return fmt.Sprintf("%s; broker %d tells clients to use this address: set advertised.listeners in its configuration "+
+		"to one that can be reached from here", hint, broker)
 }
 
 func timeoutHint(stage string) string {
@@ -133,6 +141,9 @@ func timeoutHint(stage string) string {
 	return "the port took the connection but does not respond as Kafka does: a stopped broker, a proxy without a broker, or another protocol"
 }
 
+// slowResponse is how long the first response may take before detectHTTP has a look.
+const slowResponse = 3 * time.Second
+
 // detectHTTP checks whether the port is an HTTP server, if the first response is slow. Such a server waits for a
 // newline, which Kafka requests lack. If it is one, reads on c fail. stopDetect ends the check and returns its result;
 // it may be called repeatedly.
@@ -141,7 +152,7 @@ func (c *conn) detectHTTP(ctx context.Context, seed bool) (stopDetect func() err
 	result := make(chan error, 1)
 	search := func() {
 		defer close(result)
-		timer := time.NewTimer(warnAfter)
+		timer := time.NewTimer(slowResponse)
 		defer timer.Stop()
 		select {
 		case <-timer.C:

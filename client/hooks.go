@@ -1,10 +1,12 @@
 package client
 
 import (
+	"context"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
 	"github.com/ottla-kafka/ottla/client/internal/hooks"
+	"github.com/ottla-kafka/ottla/client/internal/waits"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
@@ -13,6 +15,13 @@ type internalAPI struct{ *Client }
 
 func init() {
 	hooks.Of = func(cl any) hooks.Core { return internalAPI{cl.(*Client)} }
+	hooks.WaitsOf = func(cl any) (*waits.Table, *waits.Log) {
+		t := &cl.(*Client).waits
+		return &t.Table, &t.log
+	}
+	hooks.SimilarTopic = func(ctx context.Context, cl any, name string) string {
+		return similarTopic(ctx, cl.(*Client), name)
+	}
 }
 
 func (c internalAPI) Issue(broker int32, p core.Purpose, call *core.Call) { c.issue(broker, p, call) }

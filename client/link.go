@@ -47,6 +47,7 @@ type link struct {
 	retryAt  time.Time
 	failures int
 	lastErr  error // of the newest attempt to connect
+	trouble  linkTrouble
 
 	gauge       window.Gauge
 	responded   int64 // bytes of the Produce requests that have had a response
@@ -182,10 +183,12 @@ func (l *link) callError(call *core.Call, err error, hint string) error {
 func (l *link) run() {
 	l.c.countWorker(l, 1)
 	defer l.c.countWorker(l, -1)
+	l.c.waits.startLogging()
 	for l.hasWork() {
 		c := l.connect()
 		l.mu.Lock()
 		l.ahead = false
+		l.trouble.dialing = time.Time{}
 		l.mu.Unlock()
 		if c != nil {
 			timedOut, cause := l.serve(c)

@@ -22,9 +22,9 @@ func (l *link) connect() *conn {
 	defer cancel(nil)
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
-	var result chan dialed       // nil until dialling has begun
-	var target string            // the address that is being dialled
-	var began, overdue time.Time // overdue is when to warn of a slow dial; zero after the warning
+	var result chan dialed // nil until dialling has begun
+	var target string      // the address that is being dialled
+	var began time.Time
 	for {
 		now := time.Now()
 		next := l.expireQueued(now)
@@ -39,20 +39,11 @@ func (l *link) connect() *conn {
 			}
 			if !retryAt.After(now) {
 				began = now
-				overdue = now.Add(warnAfter)
 				result = make(chan dialed, 1)
 				target, _ = l.c.addrOf(l.id())
 				l.startDial(ctx, failures, result)
 			} else if next.IsZero() || retryAt.Before(next) {
 				next = retryAt
-			}
-		}
-		if result != nil && !overdue.IsZero() {
-			if !now.Before(overdue) {
-				overdue = time.Time{}
-				l.cannotConnect(began, errStillConnecting, timeoutHint("connect"))
-			} else if next.IsZero() || overdue.Before(next) {
-				next = overdue
 			}
 		}
 		if next.IsZero() {
@@ -84,6 +75,10 @@ func (l *link) connect() *conn {
 
 // startDial dials on a new goroutine, which ends with ctx or after socket.connection.setup.timeout.ms.
 func (l *link) startDial(ctx context.Context, failures int, result chan<- dialed) {
+	l.mu.Lock()
+	l.trouble.dialing = time.Now()
+	l.mu.Unlock()
+
 	setup := machine.Backoff{First: l.c.cfg.SetupTimeout, Most: l.c.cfg.SetupTimeoutMax}
 	limit := setup.Exact(failures + 1)
 	run := func() {
@@ -130,16 +125,6 @@ func (l *link) dialEnded(d dialed, began time.Time) *conn {
 	}
 	l.failQueued(d.err, hint)
 	return nil
-}
-
-// errStillConnecting stands in the warning about a slow dial.
-var errStillConnecting = fmt.Errorf("%w: still connecting", ErrTimeout)
-
-func (l *link) cannotConnect(began time.Time, err error, hint string) {
-	id := l.id()
-	if addr, gone := l.c.addrOf(id); gone == nil {
-		l.c.outages.failed(id, addr, began, err, hint)
-	}
 }
 
 // backOff notes a failure and sets when to try again.

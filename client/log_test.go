@@ -35,7 +35,7 @@ func heard(t *testing.T, f func(t *testing.T)) []string {
 	return strings.Split(strings.TrimSpace(out.String()), "\n")
 }
 
-func TestNoBrokerIsAWarningAfterThreeSecondsAndThenRarely(t *testing.T) {
+func TestNoBrokerIsAWarningAfterThreeSecondsAndThenEachMinute(t *testing.T) {
 	hangs := func(ctx context.Context, _, _ string) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() }
 	refuses := func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("refused") }
 	for name, dial := range map[string]func(context.Context, string, string) (net.Conn, error){"hangs": hangs, "refuses": refuses} {
@@ -44,13 +44,16 @@ func TestNoBrokerIsAWarningAfterThreeSecondsAndThenRarely(t *testing.T) {
 				c, err := client.New(client.Seeds("a:1", "b:2", "c:3"), client.Dialer(dial))
 				require.NoError(t, err)
 				defer c.Close()
-				_, err = c.AwaitTopics(t.Context(), "orders") // for a minute
+				ctx, cancel := context.WithTimeout(t.Context(), 150*time.Second)
+				defer cancel()
+				_, err = c.AwaitTopics(ctx, "orders")
 				require.Error(t, err)
+				require.NotErrorIs(t, err, client.ErrUnknownTopic)
 			})
-			require.GreaterOrEqual(t, len(lines), 2)
-			require.LessOrEqual(t, len(lines), 4, "3, 9, 21 and 45 seconds: %s", lines)
-			require.Contains(t, lines[0], "level=WARN msg=\"kafka: cannot connect\" addr=")
-			require.Contains(t, lines[0], "for=3", "%s", lines)
+			require.Len(t, lines, 3, "after 3, 63 and 123 seconds")
+			require.Contains(t, lines[0], `level=WARN msg="kafka: work waits" cause=connection for=3s`)
+			require.Contains(t, lines[0], "cannot connect")
+			require.Contains(t, lines[0], "seed ")
 		})
 	}
 }

@@ -31,7 +31,7 @@ func (m *metadata) begin(now time.Time) *round {
 	c := m.c
 	startOver := m.refresh.StartOver(now)
 	if startOver {
-		c.log.Info("kafka: no metadata for metadata.recovery.rebootstrap.trigger.ms, starting over from the bootstrap servers", "seeds", c.cfg.Seeds)
+		c.log.Debug("kafka: no metadata for metadata.recovery.rebootstrap.trigger.ms, starting over from the bootstrap servers", "seeds", c.cfg.Seeds)
 	}
 	r := &round{began: now}
 	if !m.refresh.Wanted() {

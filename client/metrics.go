@@ -22,7 +22,7 @@ import (
 type Metrics struct {
 	SentRecords int64        // acknowledged records
 	SentBytes   int64        // bytes of acknowledged batches, after compression
-	SendErrors  int64        // records that failed after all retries
+	SendErrors  int64        // records that have failed, for whatever reason
 	SendRetries int64        // records sent again, counted for each retry
 	SendLatency LatencyStats // of Produce requests, from the write to the response
 
@@ -60,6 +60,24 @@ type Metrics struct {
 	BudgetLimit   int64          // zero for none
 	Lag           []PartitionLag // of partitions being consumed, sorted
 	StreamTasks   []StreamTask   // of the applications of package txn/stream that run on this client, sorted
+	Waits         []Wait         // work that does not move, oldest first
+
+	// Topics has the counters for each topic and group, sorted. After 500 rows, further ones count in the topic
+	// "(other)".
+	Topics []TopicMetrics
+}
+
+// TopicMetrics has the metrics of one topic and one group. The fields count as those of [Metrics] do.
+type TopicMetrics struct {
+	Topic string
+	Group string // of the consumers, or the stream application; empty for producers
+
+	SentRecords, SentBytes, SendErrors         int64
+	FetchedRecords, RecordRetries, DeadLetters int64
+
+	HandlerCalls int64         // by consumer.Run and RunBatches; a batch counts for the topic of its first record
+	HandlerTime  time.Duration // of those calls
+	Assigned     int64         // partitions that are being read, to within 5 s
 }
 
 // StreamTask has the metrics of one task of a stream application. They are those of stream.Status.
@@ -126,6 +144,14 @@ func (c *Client) Metrics() Metrics {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Group, b.Group))
 	})
 	out.StreamTasks = streamTasks(m.Tasks())
+	out.Waits = c.waits.public()
+	for _, t := range core.TopicsOf(m) {
+		out.Topics = append(out.Topics, TopicMetrics{Topic: t.Topic, Group: t.Group,
+			SentRecords: t.SentRecords.Load(), SentBytes: t.SentBytes.Load(), SendErrors: t.SendErrors.Load(),
+			FetchedRecords: t.FetchedRecords.Load(), RecordRetries: t.RecordRetries.Load(),
+			DeadLetters: t.DeadLetters.Load(), HandlerCalls: t.HandlerCalls.Load(),
+			HandlerTime: time.Duration(t.HandlerNanos.Load()), Assigned: t.Assigned.Load()})
+	}
 	return out
 }
 

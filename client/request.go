@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/waits"
 	"github.com/ottla-kafka/ottla/client/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -28,6 +29,8 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 	began, backoff := time.Now(), machine.Backoff{First: c.cfg.RetryBackoff, Most: c.cfg.RetryBackoffMax}
 	var resp message.Response
 	var before error
+	work := c.waits.Track(waits.Wait{Role: waits.Request, Group: to.key, Topic: to.topic, Partition: -1})
+	defer work.Moved()
 	for attempt := 1; ; attempt++ {
 		broker, err := c.resolve(ctx, to)
 		if err == nil {
@@ -39,10 +42,14 @@ func (c *Client) Request(ctx context.Context, to Target, req message.Request) (m
 		if hitDeadline(ctx, err) && before != nil {
 			return resp, c.requestError(ctx, to, req, before, attempt, time.Since(began))
 		}
+		if err == context.Cause(ctx) { // the first attempt has had no result
+			err = c.waits.Explain(err, waits.Wait{Broker: c.BrokerName(broker)})
+		}
 		if !Retriable(err) || ctx.Err() != nil {
 			return resp, c.requestError(ctx, to, req, err, attempt, time.Since(began))
 		}
 		before = err
+		work.Waiting(err)
 		c.invalidate(to, broker, err)
 		c.traffic.requestRetries.Add(1)
 		c.log.Debug("kafka: trying again", "request", req.Key().String(), "to", to.String(), "attempt", attempt, "error", err)

@@ -5,12 +5,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// throttleWarningInterval is the shortest time between two warnings about one quota.
-const throttleWarningInterval = 10 * time.Minute
+// throttleNews is the time without a throttle after which the next one is logged at once. One that lasts is a wait.
+const throttleNews = 10 * time.Minute
 
 // quotaOf returns the quota that most likely throttled a request. Responses do not name the quota, and
 // request_percentage applies to all APIs.
@@ -28,23 +27,17 @@ func quotaOf(k wire.Key) string {
 
 // throttles sums up throttle times by quota.
 type throttles struct {
-	mu     sync.Mutex
-	sums   map[string]time.Duration
-	warned map[string]wait.Every
+	mu   sync.Mutex
+	sums map[string]time.Duration
 }
 
-// add counts a throttle time, and reports whether a warning is due.
-func (t *throttles) add(now time.Time, quota string, d time.Duration) (warn bool) {
+func (t *throttles) add(quota string, d time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.sums == nil {
-		t.sums, t.warned = map[string]time.Duration{}, map[string]wait.Every{}
+		t.sums = map[string]time.Duration{}
 	}
 	t.sums[quota] += d
-	every := t.warned[quota]
-	warn = every.Due(now, throttleWarningInterval)
-	t.warned[quota] = every
-	return warn
 }
 
 func (t *throttles) snapshot() (total time.Duration, byQuota map[string]time.Duration) {
@@ -66,10 +59,18 @@ func (l *link) throttled(now time.Time, k wire.Key, d time.Duration) {
 // delayed the response instead.
 func (l *link) reportThrottle(now time.Time, k wire.Key, d time.Duration) {
 	e := ThrottleEvent{Broker: l.id(), Purpose: l.label, Key: k, Quota: quotaOf(k), Duration: d}
-	if l.c.traffic.throttles.add(now, e.Quota, d) {
-		l.c.log.Warn("kafka: a broker slows this client down, because it is over a quota", "broker", e.Broker, "request", k, "likely_quota", e.Quota,
-			"wait", d, "client.id", l.c.cfg.ClientID, "hint", "'ottla quotas list' shows the limits")
+	l.c.traffic.throttles.add(e.Quota, d)
+
+	l.mu.Lock()
+	news := now.Sub(l.trouble.throttled.until) > throttleNews
+	l.trouble.throttled.extend(now, now.Add(d), l.retryGap())
+	l.trouble.quotaKey = k
+	l.mu.Unlock()
+	if news {
+		l.c.waits.warn("kafka: "+errThrottled.Error(), "likely_quota", e.Quota, "broker", e.Broker, "request", k,
+			"wait", d, "client.id", l.c.cfg.ClientID, "hint", causeHints["quota"])
 	}
+
 	for _, o := range l.c.cfg.Observers {
 		o.Throttled(e)
 	}

@@ -24,6 +24,8 @@ type (
 	Purpose = core.Purpose
 	// Meter has the counters behind client.Metrics. It is safe for concurrent use.
 	Meter = core.Meter
+	// TopicMeter has the counters of one topic and group; see Meter.Topic.
+	TopicMeter = core.TopicMeter
 	// Lag is how far a consumer is behind the end of a partition.
 	Lag = core.Lag
 	// StreamTask has the metrics of one task of a stream application.

@@ -30,6 +30,9 @@ type Meter struct {
 	tasks    sources[StreamTask]
 	problems sources[string]
 
+	topicsMu sync.RWMutex
+	topics   map[[2]string]*TopicMeter // by topic and group
+
 	labelsMu sync.Mutex
 	labels   map[string]string // "" if Describe got different values
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
+	"github.com/ottla-kafka/ottla/client/internal/waits"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -35,6 +36,12 @@ type Core interface {
 
 // Of returns the internal API of a *client.Client.
 var Of func(cl any) Core
+
+// WaitsOf returns the table of waits of a *client.Client, and its log.
+var WaitsOf func(cl any) (*waits.Table, *waits.Log)
+
+// SimilarTopic is seam.SimilarTopic.
+var SimilarTopic func(ctx context.Context, cl any, name string) string
 
 // Order is the stage in which Client.Close closes a producer, consumer, group member or session.
 type Order int

@@ -1,0 +1,163 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/internal/property"
+	"github.com/ottla-kafka/ottla/client/internal/waits"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/wire/message"
+)
+
+// Wait is work that has not moved for 3 s or more. [Health] and [Metrics] list the waits of a client.
+//
+// The log has a warning when a cause has lasted for 15 s, one each minute, and one at its end. A failure to connect, a
+// missing topic and a missing ACL are logged at once.
+type Wait struct {
+	// Role is what waits: "connection", "request", "producer", "member", "consumer", "transaction", "stream" or
+	// "journal".
+	Role      string
+	Broker    string // such as "broker 1 (10.0.0.7:9092)"; empty if no single broker is concerned
+	Group     string // the group, transactional id, stream application or journal; may be empty
+	Topic     string // may be empty
+	Partition int32  // meaningful with Topic; -1 for the whole topic
+	Since     time.Time
+	// Cause is the kind of Err, for a label. It is the name of the error code that a broker has sent, such as
+	// "NOT_ENOUGH_REPLICAS", or one of these. More may come.
+	//
+	//	connection, tls, login   no connection to a broker can be made, or it has ended
+	//	no-response              a broker does not respond in time
+	//	quota                    a broker throttles the client
+	//	slow                     work moves, but too slowly, and nothing has failed
+	//	rebalance                a member waits for the other members, or for its own work to end
+	//	open-transaction         another producer's transaction blocks a partition
+	//	processing               the program has not finished a record: its handler hangs, or it does not read
+	//	handler                  a handler returns errors
+	//	outage                   another system is down, such as a database or the schema registry
+	//	chosen                   the program wants the wait, as with Pause or a retry's delay; it is never logged
+	//	other                    see Err
+	Cause string
+	Err   error  // the error of the last attempt, or what the work waits for; never nil
+	Hint  string // what to look at; may be empty
+}
+
+// waitsEvery is how often the log is compared with the table of waits.
+const waitsEvery = time.Second
+
+// waitTable is the table of waits of a client, with its log.
+type waitTable struct {
+	waits.Table
+	c       *Client
+	log     waits.Log
+	logging sync.Once
+}
+
+func (t *waitTable) init(c *Client) {
+	t.c = c
+	t.Connections = t.ofLinks
+	t.Classify = classify
+	t.log.To = c.log
+	t.log.SimilarTopic = func(name string) string {
+		ctx, cancel := context.WithTimeout(c.ctx, waitsEvery)
+		defer cancel()
+		return similarTopic(ctx, c, name)
+	}
+}
+
+// startLogging keeps the log up to date, from the first connection until the client is closed.
+func (t *waitTable) startLogging() {
+	t.logging.Do(func() {
+		t.c.life.Go(func() {
+			for t.c.sleep(t.c.ctx, waitsEvery) {
+				now := time.Now()
+				t.log.Update(now, t.List(now))
+			}
+		})
+	})
+}
+
+func (t *waitTable) public() (list []Wait) {
+	for _, w := range t.List(time.Now()) {
+		list = append(list, Wait(w))
+	}
+	return list
+}
+
+// warn logs a warning at most once a minute.
+func (t *waitTable) warn(message string, args ...any) { t.log.Warn(time.Now(), 0, message, args) }
+
+var errSlow = errors.New("no attempt has failed, but the work is not done yet")
+
+// classify completes a wait.
+func classify(w *waits.Wait) {
+	if w.Err == nil && w.Cause == "" {
+		w.Cause = "slow"
+	}
+	w.Err = cmp.Or(w.Err, errSlow)
+	if w.Cause == "" {
+		w.Cause = causeOf(w.Err)
+	}
+	w.Hint = cmp.Or(w.Hint, hintOf(w.Err), causeHints[w.Cause])
+}
+
+func causeOf(err error) string {
+	var code errcode.Code
+	var credentials *credentialsError
+	var dial *dialError
+	switch {
+	case errors.Is(err, ErrAuth), errors.As(err, &credentials):
+		return "login"
+	case errors.Is(err, ErrTLS):
+		return "tls"
+	case errors.As(err, &code):
+		return code.Name()
+	case errors.Is(err, errThrottled):
+		return "quota"
+	case errors.As(err, &dial), errors.Is(err, ErrUnknownBroker):
+		return "connection"
+	case errors.Is(err, ErrTimeout), errors.Is(err, errNoResponse):
+		return "no-response"
+	case errors.Is(err, ErrDisconnected):
+		return "connection"
+	}
+	return "other"
+}
+
+// causeHints say what to look at first.
+var causeHints = map[string]string{
+	"no-response": "a broker is stopped, overloaded or cut off; a change also needs an active controller, and a write " +
+		"its replicas; see 'ottla brokers list' and 'ottla quorum describe'",
+	"quota": "'ottla quotas list' shows the limits",
+	"NOT_ENOUGH_REPLICAS": "fewer replicas are in sync than min.insync.replicas asks for; " +
+		"see 'ottla topics describe'",
+	"LEADER_NOT_AVAILABLE": "the brokers that hold the partition's replicas are down; see 'ottla topics describe'",
+	"KAFKA_STORAGE_ERROR":  "the leader's disk is full or has failed",
+	"COORDINATOR_NOT_AVAILABLE": "the coordinator's broker is down, or fewer brokers run than " +
+		"offsets.topic.replication.factor or transaction.state.log.replication.factor asks for",
+	"TOPIC_AUTHORIZATION_FAILED": "the principal lacks an ACL for the topic; see 'ottla acls list'",
+	"UNRELEASED_INSTANCE_ID": "the session of another member with this group.instance.id has to expire; " +
+		"that is normal after a crash, otherwise give each process its own id",
+	waits.MissingTopic: "create the topic, or check its name",
+}
+
+// similarTopic is seam.SimilarTopic.
+func similarTopic(ctx context.Context, c *Client, name string) string {
+	req := message.NewMetadataRequest()
+	req.Topics = nil // all
+	resp, err := c.Request(ctx, AnyBroker().Versions(1, 0), req)
+	if err != nil {
+		return ""
+	}
+
+	var names []string
+	for _, t := range resp.(*message.MetadataResponse).Topics {
+		if t.Name != nil && *t.Name != name && t.ErrorCode == 0 {
+			names = append(names, *t.Name)
+		}
+	}
+	return property.Nearest(name, names)
+}
