@@ -32,8 +32,12 @@ func (l *loop) completeBatch(v *machine.Verdict) {
 	b.part.queued.Store(int32(b.part.m.Queued()))
 	b.result = batchResult{base: v.Result.BaseOffset, appended: v.Result.AppendTime}
 	if v.Outcome == machine.Acked {
-		p.meter.SentRecords.Add(int64(b.Entries.Len() - len(b.Refused)))
-		p.meter.SentBytes.Add(int64(v.Batch.Size))
+		records, bytes := int64(b.Entries.Len()-len(b.Refused)), int64(v.Batch.Size)
+		p.meter.SentRecords.Add(records)
+		p.meter.SentBytes.Add(bytes)
+		b.part.topic.meter.SentRecords.Add(records)
+		b.part.topic.meter.SentBytes.Add(bytes)
+		b.part.trouble = trouble{}
 		p.reportBatch(b)
 	} else {
 		l.failBatch(b, v)
@@ -77,7 +81,13 @@ func (l *loop) failBatch(b *batch, v *machine.Verdict) {
 
 // noteFailure counts failed records, and notifies the observers.
 func (l *loop) noteFailure(pt *part, failed *batchLedger, v *machine.Verdict, err error) {
-	l.p.meter.SendErrors.Add(int64(failed.Entries.Len()))
+	n := failed.Entries.Len()
+	for _, w := range failed.Waiters {
+		if w.Send.withdrawn { // counted when its Send gave up
+			n--
+		}
+	}
+	l.p.countFailed(pt.topic.name, n)
 	l.p.losses.note(failed, v.Outcome, pt.topic.name, err)
 	seam.Note(l.p.cl, client.NoteEvent{
 		Role: "producer", Kind: "batch-failed", Topic: pt.topic.name, Partition: pt.index, Text: err.Error(), Err: v.Code,
@@ -105,6 +115,7 @@ func (p *Producer) buildErrors(b *batch, v *machine.Verdict) (single map[int32]e
 			hint = "metadata names no leader of the partition: the brokers that hold its replicas are down, or the topic was deleted"
 		}
 		cause = fmt.Errorf("%w (%s): no request could be sent", ErrDeliveryTimeout, p.cfg.DeliveryTimeout)
+		cause = seam.Explain(p.cl, cause, b.part.wait(b.part.trouble.err))
 	case v.Expired:
 		cause = fmt.Errorf("%w (%s), last attempt: %w", ErrDeliveryTimeout, p.cfg.DeliveryTimeout, cause)
 	case v.Code == errcode.RecordListTooLarge:

@@ -73,6 +73,7 @@ func (p *Producer) shutDown(ctx context.Context) error {
 		<-done // short: the loop never blocks
 	}
 	p.stopTopology()
+	p.stopWaits()
 	p.wantNothing()
 	p.quitNow()
 	close(p.loop.stop)
@@ -148,7 +149,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 	default:
 	}
 	if err := context.Cause(ctx); err != nil {
-		return fmt.Errorf("flush: %w", err)
+		return fmt.Errorf("flush: %w", p.explain(err, ""))
 	}
 	return ErrClosed
 }

@@ -170,7 +170,7 @@ func TestLostRecordsWithoutACallbackAreLogged(t *testing.T) {
 			submit(1, "orders")
 			time.Sleep(time.Second)
 		}
-		require.Len(t, out.Lines("WARN"), 3, "one a minute")
+		require.Len(t, out.Lines("were lost"), 3, "one a minute")
 
 		require.NoError(t, p.Submit(t.Context(), text("orders", "v"), func(producer.Ack, error) {}))
 		_, err = p.Send(t.Context(), text("orders", "v"))
@@ -215,7 +215,7 @@ func TestMissingTopicIsLoggedOnce(t *testing.T) {
 			require.Equal(t, 20*time.Second, time.Since(began))
 		}
 		require.Len(t, out.Lines("WARN"), 1)
-		require.Len(t, out.Lines("records wait for topic odrers, which does not exist; did you mean orders?"), 1)
+		require.Len(t, out.Lines("records wait for topic odrers", "did you mean orders?"), 1)
 		require.NoError(t, p.Close())
 	})
 }

@@ -32,8 +32,9 @@ type interceptedRecord struct {
 }
 
 // intercept runs each interceptor's OnSend, and then adds the record to the buffer.
-func (p *Producer) intercept(ctx context.Context, r Record, done func(Ack, error), w *waiter, wait bool, txn uint64) (*interceptedRecord, error) {
+func (p *Producer) intercept(ctx context.Context, r Record, s *submission) error {
 	x := &interceptedRecord{record: r}
+	s.x = x
 	x.record.Headers = slices.Clip(r.Headers) // an append must not write to the caller's array
 	x.contexts = x.inline[:0]
 	values := ctx
@@ -44,13 +45,13 @@ func (p *Producer) intercept(ctx context.Context, r Record, done func(Ack, error
 		}
 		x.contexts = append(x.contexts, values)
 		if err != nil {
-			return nil, p.notifyRejected(x, notWritten(fmt.Errorf("interceptor %T: %w", in, err)))
+			return p.notifyRejected(x, notWritten(fmt.Errorf("interceptor %T: %w", in, err)))
 		}
 	}
-	if err := p.enqueue(ctx, &x.record, &submission{done: done, w: w, x: x, txn: txn, wait: wait}); err != nil {
-		return nil, p.notifyRejected(x, err)
+	if err := p.enqueue(ctx, &x.record, s); err != nil {
+		return p.notifyRejected(x, err)
 	}
-	return x, nil
+	return nil
 }
 
 // notifyRejected calls the interceptors' OnEnd for a record that failed outside a batch. It returns err.

@@ -195,6 +195,7 @@ func (l *loop) processInbox() {
 	for _, r := range l.doing.replies {
 		l.inFlight.remove(r)
 		r.decode(&l.response)
+		r.noteAttempts()
 		link := l.linkTo(r.m.Broker)
 		before := l.p.backlogFor(link)
 		link.Measure(r.reply.Window)

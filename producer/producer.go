@@ -39,7 +39,7 @@ type Producer struct {
 
 	topicsMu  sync.Mutex           // for adding; reading needs none
 	wanted    map[string]*interest // topics whose metadata is tracked; under topicsMu
-	missing   map[string]bool      // topics already logged as missing; under topicsMu
+	unknown   map[string]*trouble  // topics that calls have needed, and that have no metadata; under topicsMu
 	topics    atomic.Pointer[map[string]*topic]
 	lastTopic atomic.Pointer[topic] // the last topic used, to save a map lookup
 
@@ -53,7 +53,8 @@ type Producer struct {
 	released chan struct{}
 	stalled  atomic.Bool // a wait has timed out, and no batch has freed its memory since
 
-	clock clock.Shared
+	clock   clock.Shared
+	sampled atomic.Pointer[[]client.Wait] // see sampleWaits
 
 	rack string // client.rack for the sticky partitioner; empty unless RackAware
 
@@ -70,6 +71,7 @@ type Producer struct {
 	goroutines   seam.Goroutines // all but the callback goroutine, which user code can block
 	losses       losses
 	stopTopology func()
+	stopWaits    func()
 	detachMu     sync.Mutex
 	detach       func() // unregisters from the client; nil in a transactional producer
 }
@@ -116,7 +118,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		cl: cl, cfg: cfg, meter: seam.MeterOf(cl), txnID: txnID, hooks: h,
 		mem:       buffer.New(int(cfg.BufferMemory)),
 		wanted:    make(map[string]*interest),
-		missing:   make(map[string]bool),
+		unknown:   make(map[string]*trouble),
 		onBatch:   cl.Config().OnBatch,
 		released:  make(chan struct{}, 1),
 		closeDone: make(chan struct{}),
@@ -167,6 +169,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	p.goroutines.Go(p.loop.main) // until Close
 	go p.callbacks.main()        // until Close
 	p.stopTopology = seam.OnTopology(cl, func(*client.Topology) { p.loop.control(p.loop.applyTopology) })
+	p.stopWaits = seam.WaitsFrom(cl, p.waits)
 	return p, nil
 }
 

@@ -2,6 +2,7 @@ package producer
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/producer/internal/ledger"
 	"github.com/ottla-kafka/ottla/producer/machine"
@@ -118,6 +119,11 @@ func (l *loop) withdraw(w *waiter) {
 		return
 	}
 	w.withdrawn = true
+	if w.batch != nil {
+		pt := w.batch.part
+		pt.trouble.note(time.Now(), nil)
+		w.waitedFor = pt.wait(pt.trouble.err)
+	}
 	w.outcome = l.removeIfUnsent(w)
 	w.done <- struct{}{}
 }

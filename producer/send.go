@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
 	"github.com/ottla-kafka/ottla/producer/internal/tally"
@@ -29,24 +31,29 @@ func (p *Producer) Submit(ctx context.Context, r Record, done func(Ack, error)) 
 }
 
 func (p *Producer) submit(ctx context.Context, r *Record, done func(Ack, error), txn uint64) error {
-	if ctx.Err() != nil {
-		return contextEnded(ctx, r)
+	return p.admit(ctx, r, &submission{done: done, txn: txn, wait: true})
+}
+
+// admit is the way of each record into the buffer.
+func (p *Producer) admit(ctx context.Context, r *Record, s *submission) (err error) {
+	switch {
+	case ctx.Err() != nil:
+		err = notWritten(fmt.Errorf("send to %s: %w", r.Topic, context.Cause(ctx)))
+	case len(p.cfg.Interceptors) > 0:
+		err = p.intercept(ctx, *r, s)
+	default:
+		err = p.enqueue(ctx, r, s)
 	}
-	if len(p.cfg.Interceptors) > 0 {
-		_, err := p.intercept(ctx, *r, done, nil, true, txn)
-		return err
+	if err != nil {
+		p.countFailed(r.Topic, 1)
 	}
-	return p.enqueue(ctx, r, &submission{done: done, txn: txn, wait: true})
+	return err
 }
 
 // TrySubmit is a Submit that never waits. It returns ErrBufferFull if the buffer is full. It returns ErrTopicPending if
 // the topic's metadata is not known yet; call Warm first to prevent that.
 func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
-	if len(p.cfg.Interceptors) > 0 {
-		_, err := p.intercept(context.Background(), r, done, nil, false, 0)
-		return err
-	}
-	return p.enqueue(context.Background(), &r, &submission{done: done})
+	return p.admit(context.Background(), &r, &submission{done: done})
 }
 
 // Send sends a record and waits until it is acknowledged. Like Submit, it may first wait for buffer space and for the
@@ -57,18 +64,9 @@ func (p *Producer) TrySubmit(r Record, done func(Ack, error)) error {
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) { return p.send(ctx, r, 0) }
 
 func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) {
-	if ctx.Err() != nil {
-		return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, contextEnded(ctx, &r)
-	}
-	var err error
 	w := p.newWaiter()
-	var x *interceptedRecord
-	if len(p.cfg.Interceptors) > 0 {
-		x, err = p.intercept(ctx, r, w.call, w, true, txn)
-	} else {
-		err = p.enqueue(ctx, &r, &submission{done: w.call, w: w, txn: txn, wait: true})
-	}
-	if err != nil {
+	s := submission{done: w.call, w: w, txn: txn, wait: true}
+	if err := p.admit(ctx, &r, &s); err != nil {
 		p.waiters.Put(w)
 		return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
 	}
@@ -84,9 +82,10 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 	if !w.withdrawn {
 		return w.ack, w.err
 	}
-	err = failed(w.outcome, fmt.Errorf("send to %s: ctx ended: %w", r.Topic, context.Cause(ctx)))
-	if x != nil && w.outcome == machine.NotWritten { // otherwise OnEnd runs when the batch completes
-		err = p.notifyRejected(x, err)
+	p.countFailed(r.Topic, 1)
+	err := gaveUp(w.outcome, r.Topic, seam.Explain(p.cl, context.Cause(ctx), w.waitedFor))
+	if s.x != nil && w.outcome == machine.NotWritten { // otherwise OnEnd runs when the batch completes
+		err = p.notifyRejected(s.x, err)
 	}
 	return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
 }
@@ -119,9 +118,9 @@ func (p *Producer) sendAll(ctx context.Context, records iter.Seq[Record], txn ui
 	return c.Result(n, stop)
 }
 
-// contextEnded returns the error for a record whose ctx has ended before the call.
-func contextEnded(ctx context.Context, r *Record) error {
-	return notWritten(fmt.Errorf("send to %s: %w", r.Topic, context.Cause(ctx)))
+// gaveUp returns the error for a record whose ctx has ended while it waited for its result.
+func gaveUp(o machine.Outcome, topic string, cause error) error {
+	return failed(o, fmt.Errorf("send to %s: ctx ended: %w", topic, cause))
 }
 
 // waiter is the state of one call of Send. It is pooled together with its channel and its callback.
@@ -137,6 +136,7 @@ type waiter struct {
 	returning bool        // counted in loop.returning
 	withdrawn bool
 	outcome   machine.Outcome
+	waitedFor client.Wait // with withdrawn
 }
 
 func (p *Producer) newWaiter() *waiter {
@@ -224,7 +224,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 			}
 			return nil
 		case !s.wait:
-			return p.bufferFullError(s.need)
+			return p.explain(p.bufferFullError(s.need), "")
 		}
 		s.chunk, err = p.waitForMemory(ctx, s.need)
 		if err != nil {
@@ -250,8 +250,9 @@ func (p *Producer) waitForMemory(ctx context.Context, need int) ([]byte, error) 
 	case errors.Is(err, buffer.ErrClosed), p.closed.Load():
 		return nil, notWritten(ErrClosed)
 	case errors.Is(err, ErrBufferFull):
-		return nil, err
+		return nil, p.explain(err, "")
 	}
+	err = p.explain(err, "")
 	return nil, notWritten(fmt.Errorf("%w: waited %s for %d bytes: %w", ErrBufferFull, time.Since(began).Round(time.Millisecond), need, err))
 }
 

@@ -26,7 +26,9 @@ func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Re
 	submitted := 0
 	for i, r := range records {
 		err := refused[r.Topic]
-		if err == nil {
+		if err != nil {
+			p.countFailed(r.Topic, 1)
+		} else {
 			began := time.Now()
 			err = p.submit(ctx, &r, c.callback(i), 0)
 			if time.Since(began) >= p.cfg.MaxBlock && p.cfg.MaxBlock > 0 {
@@ -43,7 +45,7 @@ func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Re
 		_, end := p.beginFlush()
 		defer end()
 	}
-	c.await(ctx)
+	c.await(ctx, p)
 	return c.results, c.summary()
 }
 
@@ -73,28 +75,35 @@ func (c *collector) callback(index int) func(Ack, error) {
 	return func(ack Ack, err error) { c.arrived <- indexedResult{index, Result{ack, err}} }
 }
 
-func (c *collector) await(ctx context.Context) {
+func (c *collector) await(ctx context.Context, p *Producer) {
 	for range c.results {
 		select {
 		case r := <-c.arrived:
 			c.results[r.index] = r.Result
 		case <-ctx.Done():
-			c.giveUp(context.Cause(ctx))
+			c.giveUp(context.Cause(ctx), p)
 			return
 		}
 	}
 }
 
 // giveUp takes the results that have arrived, and gives the other records an unknown outcome.
-func (c *collector) giveUp(cause error) {
+func (c *collector) giveUp(cause error, p *Producer) {
 	for range len(c.arrived) {
 		r := <-c.arrived
 		c.results[r.index] = r.Result
 	}
+
+	byTopic := map[string]error{}
 	for i := range c.results {
-		if r := &c.results[i]; r.Err == errNoResult {
-			r.Err = failed(machine.Unknown, fmt.Errorf("send to %s: ctx ended: %w", r.Topic, cause))
+		r := &c.results[i]
+		if r.Err != errNoResult {
+			continue
 		}
+		if byTopic[r.Topic] == nil {
+			byTopic[r.Topic] = gaveUp(machine.Unknown, r.Topic, p.explain(cause, r.Topic))
+		}
+		r.Err = byTopic[r.Topic]
 	}
 }
 

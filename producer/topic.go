@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/internal/sticky"
 	"github.com/ottla-kafka/ottla/producer/machine"
@@ -25,6 +26,7 @@ type topic struct {
 	view   atomic.Pointer[partition.Topic]
 	sticky atomic.Pointer[part]
 	limit  sizing.Topic
+	meter  *seam.TopicMeter
 
 	// For detectReplacement. Only the loop uses them.
 	fewer   int   // consecutive topologies with fewer partitions than view
@@ -69,12 +71,12 @@ func (p *Producer) learnTopic(ctx context.Context, name string, wait bool) (*top
 	}
 	top := p.cl.Topology()
 	if known := top.Topic(name); known == nil || len(known.Partitions) == 0 {
+		p.noteUnknown(name)
 		if !wait {
 			return nil, notWritten(fmt.Errorf("topic %s: %w; call Warm first, or Submit, which waits", name, ErrTopicPending))
 		}
 		bounded, cancel := context.WithTimeoutCause(ctx, p.cfg.MaxBlock,
 			fmt.Errorf("no metadata for topic %s within max.block.ms (%s)", name, p.cfg.MaxBlock))
-		defer p.warnIfMissing(bounded, name)()
 		defer cancel()
 		defer context.AfterFunc(p.refusing, cancel)()
 		var err error
@@ -115,12 +117,12 @@ func (p *Producer) newTopic(name string, top *client.Topology) (*topic, error) {
 		return nil, notWritten(ErrClosed)
 	}
 	p.interestIn(name).used = true
-	delete(p.missing, name) // warn again if it is deleted later
+	delete(p.unknown, name)
 	old := *p.topics.Load()
 	if t := old[name]; t != nil {
 		return t, nil
 	}
-	t := &topic{name: name, number: len(old), used: time.Now()}
+	t := &topic{name: name, number: len(old), used: time.Now(), meter: p.meter.Topic(name, "")}
 	t.grow(p, top.Topic(name), false)
 	topics := make(map[string]*topic, len(old)+1)
 	for k, v := range old {

@@ -1,0 +1,196 @@
+package producer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// This file derives the producer's waits for the client's table, and has the one exit of failed records.
+
+// trouble is a run of failures without a success. It outlasts its records: callers with a short deadline take them
+// back, so that no record gets old although nothing is ever written.
+type trouble struct {
+	since, last time.Time
+	err         error // of the last attempt; nil if callers have only given up
+}
+
+// troubleLasts is how long a trouble counts after its last failure.
+const troubleLasts = time.Minute
+
+func (t *trouble) note(now time.Time, err error) {
+	if now.Sub(t.last) > troubleLasts {
+		*t = trouble{since: now}
+	}
+	t.last = now
+	t.err = cmp.Or(err, t.err)
+}
+
+// wait returns the wait of the trouble's unit, whose oldest record has waited since oldest. That is zero if it has no
+// record. One failure that no other follows is no wait.
+func (t *trouble) wait(now, oldest time.Time) (since time.Time, err error) {
+	recent := now.Sub(t.last) <= troubleLasts
+	repeated := t.last.Sub(t.since) >= repeatedAfter
+	if recent && (repeated || !oldest.IsZero()) {
+		return t.since, t.err
+	}
+	return oldest, nil
+}
+
+// repeatedAfter is how long failures must have gone on to count as a wait between two records.
+const repeatedAfter = 10 * time.Second
+
+// noteAttempts records the failures of a request at its partitions.
+func (r *request) noteAttempts() {
+	for i, mb := range r.m.Batches {
+		err := r.m.Err
+		if err == nil {
+			err = r.resultError(i)
+		}
+		if err != nil {
+			mb.Owner.(*batch).part.trouble.note(time.Now(), err)
+		}
+	}
+}
+
+// resultError returns the error of one batch in the response, or nil.
+func (r *request) resultError(i int) error {
+	res := &r.m.Results[i]
+	if res.Code == errcode.None || res.Code == errcode.DuplicateSequenceNumber {
+		return nil
+	}
+
+	err := error(res.Code)
+	if res.Complaint != nil && res.Complaint.Message != "" {
+		err = fmt.Errorf("%w: %s", res.Code, res.Complaint.Message)
+	}
+	pt := r.m.Batches[i].Owner.(*batch).part
+	return &client.OpError{Op: "Produce", Topic: pt.topic.name, Partition: pt.index,
+		Broker: r.p.cl.BrokerName(r.m.Broker), Err: err}
+}
+
+var errNoLeader = errors.New("the partition has no leader")
+
+// wait describes what the records of a partition wait for. err is the error of their last attempt, or nil.
+func (pt *part) wait(err error) client.Wait {
+	w := client.Wait{Role: "producer", Topic: pt.topic.name, Partition: pt.index, Err: err}
+	if pt.leader >= 0 {
+		w.Broker = pt.p.cl.BrokerName(pt.leader)
+		return w
+	}
+
+	// No attempt is made without a leader, so the metadata is newer than err.
+	w.Err = errNoLeader
+	known := pt.p.cl.Topology().Topic(w.Topic)
+	if known != nil && known.Err != errcode.None {
+		w.Err = fmt.Errorf("topic %s: %w", w.Topic, known.Err)
+	} else if p := known.Partition(pt.index); p != nil && p.Err != errcode.None {
+		w.Err = fmt.Errorf("%w: %w", errNoLeader, p.Err)
+	}
+	return w
+}
+
+// oldest returns since when the partition's oldest record has been due, or zero if it has none.
+func (pt *part) oldest() (since time.Time) {
+	pt.m.Each(func(b *machine.Batch) { since = cmp.Or(since, b.Created) })
+	pt.mu.Lock()
+	defer pt.mu.Unlock()
+	if since.IsZero() && pt.open != nil {
+		since = pt.open.opened
+	}
+	if since.IsZero() {
+		return since
+	}
+	return since.Add(pt.p.cfg.Linger)
+}
+
+// sampleWaits publishes the waits of all partitions. It runs in the loop.
+func (p *Producer) sampleWaits() {
+	now := time.Now()
+	var list []client.Wait
+	for _, t := range *p.topics.Load() {
+		for _, pt := range *t.parts.Load() {
+			since, err := pt.trouble.wait(now, pt.oldest())
+			if !since.IsZero() && now.Sub(since) >= time.Second { // most records are younger, and cost nothing here
+				w := pt.wait(err)
+				w.Since = since
+				list = append(list, w)
+			}
+		}
+	}
+	p.sampled.Store(&list)
+}
+
+// waits returns the producer's waits. If the loop is busy, those of the partitions are from the last call.
+func (p *Producer) waits() (list []client.Wait) {
+	p.loop.control(p.sampleWaits)
+	if !p.closed.Load() {
+		p.loop.runInline()
+	}
+	if sampled := p.sampled.Load(); sampled != nil {
+		list = slices.Clone(*sampled)
+	}
+
+	now := time.Now()
+	p.topicsMu.Lock()
+	defer p.topicsMu.Unlock()
+	for name, t := range p.unknown {
+		var called time.Time
+		if it := p.wanted[name]; it != nil && it.calls > 0 {
+			called = t.since
+			t.last = now
+		}
+		if since, _ := t.wait(now, called); !since.IsZero() {
+			list = append(list, p.topicWait(name, t, since))
+		} else if now.Sub(t.last) > troubleLasts {
+			delete(p.unknown, name)
+		}
+	}
+	return list
+}
+
+// topicWait describes the wait for the first metadata of a topic. The caller holds topicsMu.
+func (p *Producer) topicWait(name string, t *trouble, since time.Time) client.Wait {
+	if known := p.cl.Topology().Topic(name); known != nil && known.Err != errcode.None {
+		t.err = fmt.Errorf("records wait for topic %s: %w", name, known.Err) // the client drops it between two calls
+	}
+	return client.Wait{Role: "producer", Topic: name, Partition: -1, Since: since, Err: t.err}
+}
+
+// noteUnknown records that a call needs a topic for which the producer has no metadata.
+func (p *Producer) noteUnknown(name string) {
+	p.topicsMu.Lock()
+	defer p.topicsMu.Unlock()
+	if p.unknown[name] == nil {
+		p.unknown[name] = new(trouble)
+	}
+	p.unknown[name].note(time.Now(), nil)
+}
+
+// explain adds the last error of a topic, or with "" of any, to the cause for which a call gives up.
+func (p *Producer) explain(cause error, topic string) error {
+	if p.closed.Load() {
+		return cause
+	}
+	if sampled := p.sampled.Load(); sampled != nil {
+		for _, w := range *sampled {
+			if topic == "" || w.Topic == topic {
+				return seam.Explain(p.cl, cause, w)
+			}
+		}
+	}
+	return cause
+}
+
+// countFailed counts n failed records of a topic. Each failed record passes here exactly once.
+func (p *Producer) countFailed(topic string, n int) {
+	p.meter.SendErrors.Add(int64(n))
+	p.meter.Topic(topic, "").SendErrors.Add(int64(n))
+}
