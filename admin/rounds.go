@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -35,6 +36,8 @@ func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, rou
 		setAll(errs, left, fmt.Errorf("nothing was sent: %w", context.Cause(ctx)))
 		return errs
 	}
+	work := seam.Track(a.cl, client.Wait{Role: "request", Partition: -1})
+	defer work.Moved()
 	for round := 1; len(left) > 0; round++ {
 		before := slices.Clone(errs)
 		send(ctx, left, errs)
@@ -49,6 +52,7 @@ func (a *Admin) rounds(ctx context.Context, n int, retriable func(err error, rou
 			interrupted(context.Cause(ctx), left, errs, before)
 			break
 		}
+		work.Waiting(errs[left[0]])
 		a.cl.RefreshMetadata() // the client's metadata may be old
 		if wait.Sleep(ctx, backoff.After(round, &random)) != nil {
 			interrupted(context.Cause(ctx), left, errs, errs)

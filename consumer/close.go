@@ -98,9 +98,13 @@ func (c *Consumer) attach() {
 	meter := seam.MeterOf(c.cl)
 	unlag, unreport := meter.LagFrom(c.lag), func() {}
 	if c.cfg.retriesOf == nil { // otherwise that consumer reports them
-		unreport = meter.ProblemsFrom(func() []string { return c.Health().Problems })
+		unreport = meter.ProblemsFrom(func() []string {
+			_, unready := c.health()
+			return unready
+		})
 	}
-	c.stopReports = func() { unlag(); unreport() }
+	unwait := seam.WaitsFrom(c.cl, c.waits)
+	c.stopReports = func() { unlag(); unreport(); unwait() }
 	c.closeLock = make(chan struct{}, 1)
 	c.killed, c.kill = context.WithCancelCause(context.Background())
 	c.closeLock <- struct{}{} // a concurrent Close of the client must wait until detach is set

@@ -56,8 +56,8 @@ type Config struct {
 	// Isolation says whether the consumer reads records of transactions that are not committed (isolation.level,
 	// read_uncommitted).
 	Isolation IsolationLevel
-	// Standstill is how long an open transaction may block a reader with ReadCommitted before the log warns (60 s).
-	// Zero turns the warning off.
+	// Standstill is how long an open transaction may block a reader with ReadCommitted before EventStandstill (60 s).
+	// The log warns then, and by default also after 20 s. Zero turns all that off.
 	Standstill time.Duration
 	// CheckCRC verifies the checksum of each batch (check.crcs, true).
 	CheckCRC bool
@@ -231,7 +231,7 @@ func DefaultConfig() Config {
 		MaxPartitionBytes: defaultPartitionBytes,
 		MaxPollRecords:    500,
 		MaxUnacknowledged: defaultUnacknowledged,
-		Standstill:        60 * time.Second,
+		Standstill:        defaultStandstill,
 		CheckCRC:          true,
 		MaxDecompressed:   compress.ClientLimit,
 		APITimeout:        60 * time.Second,

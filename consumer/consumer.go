@@ -44,9 +44,10 @@ type Consumer struct {
 
 	subscribed atomic.Pointer[topics.Subscription] // nil when partitions are assigned
 	unmatched  atomic.Pointer[topics.Subscription] // a pattern that matched no topic at the last check
-	dead       deadLetters
-	retriers   retrier.Set              // of the running Run or pipe
-	retries    atomic.Pointer[Consumer] // the consumer of the retry topics, while Run is running
+	stalledAt  atomic.Pointer[time.Time]           // when the record of the last stall began
+	sampled    atomic.Pointer[[]progress.Obstacle] // see sample
+	retriers   retrier.Set                         // of the running Run or pipe
+	retries    atomic.Pointer[Consumer]            // the consumer of the retry topics, while Run is running
 	// retriesLock has the capacity 1, and is held by the call of Run that may set retries. The next call can begin
 	// while an earlier one is still closing its second consumer.
 	retriesLock   chan struct{}
@@ -54,7 +55,7 @@ type Consumer struct {
 
 	life     context.Context // ends with Close
 	end      context.CancelFunc
-	watchers seam.Goroutines // goroutines that watch progress, and look for topics that do not exist
+	watchers seam.Goroutines // the goroutine that watches progress
 }
 
 // New makes a consumer on a client. It does not wait for a broker. The consumer joins its group with the first call that reads.
@@ -93,16 +94,13 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	c.driver = fetch.New(fetch.Options{
 		Client: cl, Machine: cfg.machine(of), MinBytes: int32(cfg.MinBytes), ReadCommitted: cfg.Isolation == ReadCommitted,
 		Rack: cfg.Rack, CheckCRC: cfg.CheckCRC, MaxDecompressed: cfg.MaxDecompressed, Decompressor: compress.NewDecompressor(),
-		Reuse: cfg.ReuseMemory, Notice: c.notice,
+		Reuse: cfg.ReuseMemory, Notice: c.notice, Group: cfg.groupName(),
 	})
 	c.reader = fetch.NewReader(c.driver)
 	if cfg.subscribes() {
 		c.subscribed.Store(cfg.subscription())
 	}
 	openSource(c)
-	if !cfg.joins() {
-		c.warnIfMissing(cfg.names())
-	}
 	c.attach()
 	return c, nil
 }

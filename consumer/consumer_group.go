@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -24,7 +25,6 @@ func groupOf(c *Consumer) *claims.Group {
 		From: c.cfg.From.where, Start: c.cfg.start(), AutoCommit: of.AutoCommit, AutoCommitInterval: of.AutoCommitInterval,
 		MaxPollInterval: of.MaxPollInterval, DrainTimeout: of.drain(), APITimeout: c.cfg.APITimeout,
 		OnAssigned: of.OnAssigned, OnRevoked: of.OnRevoked, OnLost: of.OnLost,
-		OnJoin:  func() { c.warnIfMissing(c.cfg.Topics) },
 		OnStall: func(s claims.Stall) error { return reportStall(c, Stall(s)) },
 		ListOffsets: func(ctx context.Context, at map[TopicPartition]int64) (map[TopicPartition]topics.Found, error) {
 			return c.listOffsets(ctx, "finding where to start", c.cfg.Isolation, at)
@@ -113,22 +113,15 @@ func (s *grouped) add(list []Assignment) {
 	s.g.Add(starts)
 }
 
-func (s *grouped) subscribe(to *topics.Subscription) error {
-	err := s.g.Subscribe(to)
-	if err == nil {
-		s.c.warnIfMissing(to.Topics)
-	}
-	return err
-}
+func (s *grouped) subscribe(to *topics.Subscription) error { return s.g.Subscribe(to) }
 
 func (s *grouped) steer(list []TopicPartition, event func(TopicPartition) machine.Event) error {
 	return s.g.ApplyToEach(list, event)
 }
 
-func (s *grouped) health(h *Health) (ended error) {
+func (s *grouped) health(h *Health) (obstacles []progress.Obstacle, ended error) {
 	h.Joined, ended = s.g.Health()
-	h.Problems = s.g.Problems()
-	return ended
+	return s.g.Obstacles(), ended
 }
 
 func (s *grouped) membership() Membership {
@@ -144,7 +137,7 @@ func (s *grouped) generation() groupmember.Generation { return s.g.DeliveredIn()
 func (s *grouped) wrap(op string, err error) error    { return s.g.WrapError(op, err) }
 func (s *grouped) mustRead() bool                     { return !s.g.Manual() }
 func (s *grouped) acknowledged() bool                 { return s.open.Acknowledged() }
-func (s *grouped) fetchesShared() bool                { return false }
+func (s *grouped) sharedPartitions() []TopicPartition { return nil }
 func (s *grouped) expect([]TopicPartition)            {}
 
 func (s *grouped) awaitHandlers(ctx context.Context) error {

@@ -95,7 +95,7 @@ func (e *engine) feed() error {
 		switch {
 		case err != nil:
 		case failed != nil:
-			err = e.LogOrEnd(failed)
+			err = e.EndsWith(failed)
 		default:
 			e.Group.Tick()
 			e.Offer(rd, most)

@@ -3,13 +3,12 @@ package consumer
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -82,12 +81,15 @@ var noteKinds = map[EventKind]string{
 }
 
 // warnings has the log message of each event that is logged as a warning. Assignments, revocations and losses are
-// logged elsewhere, with one line for all partitions.
+// logged elsewhere, with one line for all partitions. What lasts is in the client's table of waits.
 var warnings = map[EventKind]string{
-	EventTruncated: "the log was truncated", EventReplaced: "the topic was deleted and created again", EventHalted: "a partition is not read any more",
-	EventCommitFailed: "progress is not committed", EventStalled: "processing takes longer than max.poll.interval.ms",
-	EventStandstill: "an open transaction blocks a partition", EventOutage: "another system is down; records wait for it",
-	EventHeldBack: "one record holds a partition back",
+	EventReset:        "position reset; records are skipped or read again",
+	EventTruncated:    "the log was truncated",
+	EventReplaced:     "the topic was deleted and created again",
+	EventHalted:       "a partition is not read any more",
+	EventCommitFailed: "progress is not committed",
+	EventStalled:      "processing takes longer than max.poll.interval.ms",
+	EventStandstill:   "an open transaction blocks a partition",
 }
 
 // notice passes an event on to observers, the logger, and OnEvent.
@@ -110,19 +112,28 @@ func (c *Consumer) notice(n machine.Notice) {
 	errors.As(e.Err, &code)
 	text := e.text()
 	seam.Note(c.cl, client.NoteEvent{Role: "consumer", Kind: noteKinds[e.Kind], Topic: e.Topic, Partition: e.Partition, Text: text, Err: code})
-	switch {
-	case warnings[e.Kind] != "":
-		c.cl.Logger().Warn("kafka consumer: "+warnings[e.Kind], "topic", e.Topic, "partition", e.Partition, "text", text)
-	case e.Kind == EventReset && e.Old.Offset >= 0: // no old offset means a replaced topic, which is logged separately
-		c.cl.Logger().Warn("kafka consumer: position reset; records are skipped or read again", "topic", e.Topic, "partition", e.Partition, "text", text)
-	case e.Kind == EventDeadLetter:
-		c.warnDeadLetter(&e)
-	case e.Kind == EventOutageEnded:
-		c.cl.Logger().Info("kafka consumer: the other system is back", "text", text)
-	}
+	c.warnOf(&e, text)
 	if c.cfg.OnEvent != nil {
 		goroutine.Isolate(func() { c.cfg.OnEvent(e) })
 	}
+}
+
+// warnOf logs an event if it is worth a warning. A jump of the position counts the offsets that it skips or repeats.
+func (c *Consumer) warnOf(e *Event, text string) {
+	message, records := warnings[e.Kind], int64(0)
+	jumps := e.Kind == EventReset || e.Kind == EventTruncated
+	if message == "" || (e.Kind == EventReset && e.Old.Offset < 0) { // a replaced topic is logged separately
+		return
+	}
+	if jumps && e.New.Offset >= 0 {
+		records = max(e.New.Offset-e.Old.Offset, e.Old.Offset-e.New.Offset)
+	}
+
+	args := []any{"group", c.cfg.groupName(), "topic", e.Topic, "partition", e.Partition, "text", text}
+	if jumps { // each topic gets lines of its own
+		args = slices.Concat(args[2:], args[:2])
+	}
+	seam.Warn(c.cl, int(records), "kafka consumer: "+message, args...)
 }
 
 // aboutOwnership reports whether an event only says which partitions a member reads. Like OnAssigned and OnRevoked,
@@ -139,7 +150,8 @@ func aboutOwnership(kind machine.NoticeKind) bool {
 func (c *Consumer) warnIfHalted() {
 	for _, p := range c.driver.Partitions() {
 		if p.Halted != nil {
-			c.cl.Logger().Warn("kafka consumer: a partition is still halted; call Seek", "topic", p.Topic, "partition", p.Partition, "error", p.Halted)
+			seam.Warn(c.cl, 0, "kafka consumer: a partition is still halted; call Seek",
+				"topic", p.Topic, "partition", p.Partition, "error", p.Halted)
 		}
 	}
 }
@@ -157,38 +169,6 @@ func (e *Event) text() string {
 		s += ": " + e.Err.Error()
 	}
 	return strings.TrimPrefix(s, ": ")
-}
-
-// deadLetterWarnEvery is the interval between warnings about dead letters. The first is logged at once; later ones have a
-// count.
-const deadLetterWarnEvery = time.Minute
-
-// deadLetters limits the rate of warnings about dead letters. It needs a lock, because Close delivers the last
-// notices while the fetch driver's goroutine may still deliver earlier ones.
-type deadLetters struct {
-	mu      sync.Mutex
-	warning wait.Every
-	more    int // dead letters since the last warning
-}
-
-// add counts a dead letter. It returns the number to warn about, or 0 if no warning is due.
-func (d *deadLetters) add(now time.Time) (records int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.more++
-	if d.warning.Due(now, deadLetterWarnEvery) {
-		records, d.more = d.more, 0
-	}
-	return records
-}
-
-func (c *Consumer) warnDeadLetter(e *Event) {
-	records := c.dead.add(time.Now())
-	if records == 0 {
-		return
-	}
-	c.cl.Logger().Warn("kafka consumer: a record could not be processed and is in the dead-letter topic", "topic", e.Topic, "partition", e.Partition,
-		"text", e.text(), "records", records)
 }
 
 // note reports an event, in order with all others. It does not block.

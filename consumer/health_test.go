@@ -161,7 +161,7 @@ func TestHealthKnowsOfAHandlerOfServeThatHasReturned(t *testing.T) {
 		time.AfterFunc(30*time.Second, func() { assert.Contains(t, problemsOf(c), "orders-0 is not read") })
 		err := c.Serve(within(t, time.Minute), func(context.Context, *consumer.Claim) error { return nil })
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Len(t, log.Lines("handler of Serve has returned"), 1)
+		require.Len(t, log.Lines("handler of Serve has returned nil"), 1)
 		require.True(t, c.Health().OK)
 	})
 }

@@ -100,7 +100,7 @@ func (fl *fleet) remote(opts ...client.Option) *remote {
 	r.Client = cl
 	fl.t.Cleanup(func() {
 		assert.NoError(fl.t, cl.Close())
-		assert.Equal(fl.t, r.warnings.Lines(slowLink), r.warnings.Lines())
+		assert.Equal(fl.t, r.warnings.Lines("cause=slow"), r.warnings.Lines())
 	})
 	return r
 }

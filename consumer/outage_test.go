@@ -98,8 +98,9 @@ func TestAnOutageOfTwoMinutesMakesNoDeadLetter(t *testing.T) {
 				require.Empty(t, fl.all("dead"))
 				t.Logf("%d calls to the system that was down", a.refused.Load())
 				require.Less(t, a.refused.Load(), int64(50))
+				time.Sleep(5 * time.Second)
 				require.Len(t, log.Lines("WARN", "another system is down", "the write failed"), 2)
-				require.Len(t, log.Lines("INFO", "the other system is back"), 1)
+				require.Len(t, log.Lines("the wait is over", "cause=outage"), 1)
 			}, fakebroker.Topic("dead", 1), fakebroker.GroupConfig("q", "share.auto.offset.reset", "earliest"))
 		})
 	}

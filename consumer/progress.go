@@ -2,12 +2,14 @@ package consumer
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 const (
@@ -17,46 +19,104 @@ const (
 
 // watch samples topics and partitions every progressEvery, until the consumer is closed.
 func (c *Consumer) watch() {
-	var codes map[string]errcode.Code
+	var counted []TopicPartition
+	defer func() { c.countAssigned(counted, nil) }()
+
 	for samples := 1; wait.Sleep(c.life, progressEvery) == nil; samples++ {
-		before, parts := codes, c.Partitions()
-		codes = c.subscribed.Load().Codes(c.cl.Topology())
-		topics.WarnIfGone(c.cl, c.cfg.Group.ID, before, codes)
-		c.retriers.DropStale(time.Now())
-		c.progress.Sample(c.samplesOf(parts), time.Now())
-		if !c.reader.Entered() {
-			c.progress.NoteUnread(time.Now())
-		}
-		// With UntilEnd, Run may be left with its retry topics. Records after the end are for a later call.
-		onlyRetries := !c.reader.Entered() && c.retries.Load() != nil
-		if c.source.acknowledged() || onlyRetries || c.driver.WaitsForLink(time.Now().Add(-progressEvery)) {
-			c.progress.Excuse()
-		}
+		parts, shared := c.Partitions(), c.source.sharedPartitions()
+		c.sample(parts, time.Now())
+
+		assigned := slices.Concat(c.source.partitions(), shared)
+		c.countAssigned(counted, assigned)
+		counted = assigned
+
 		if len(parts) > 0 {
 			c.unmatched.Store(nil)
 		} else if samples%idleSamples == 1 {
 			checkPattern(c)
 		}
-		noPartitions := len(codes) > 0 && len(parts) == 0
-		if samples%idleSamples == 0 && noPartitions && !c.source.fetchesShared() {
+		noPartitions := len(parts)+len(shared) == 0 && len(c.subscribed.Load().Codes(c.cl.Topology())) > 0
+		if samples%idleSamples == 0 && noPartitions {
 			c.cl.RefreshMetadata() // without fetches, nothing else would notice a deleted topic
 		}
 	}
 }
 
-// samplesOf adds the partitions that are being given up, or a rebalance would hide a handler that hangs.
-func (c *Consumer) samplesOf(parts []PartitionState) []progress.Partition {
-	list, draining := make([]progress.Partition, len(parts)), c.source.draining()
-	for i, p := range parts {
-		list[i] = progress.Partition{TopicPartition: p.TopicPartition, Position: p.Position, End: p.End,
-			Resting: p.Lag() > 0 && c.waitsOnPurpose(p)}
-		delete(draining, p.TopicPartition)
+// countAssigned updates the gauges of assigned partitions.
+func (c *Consumer) countAssigned(before, now []TopicPartition) {
+	change := map[string]int64{}
+	for _, tp := range before {
+		change[tp.Topic]--
 	}
+	for _, tp := range now {
+		change[tp.Topic]++
+	}
+	for topic, n := range change {
+		c.meterOf(topic).Assigned.Add(n)
+	}
+}
+
+func (c *Consumer) meterOf(topic string) *seam.TopicMeter {
+	return seam.MeterOf(c.cl).Topic(topic, c.cfg.groupName())
+}
+
+// sample records the progress of the partitions, and what they wait for.
+func (c *Consumer) sample(parts []PartitionState, now time.Time) {
+	c.retriers.DropStale(now)
+	samples, chosen := c.samplesOf(parts)
+	c.progress.Sample(samples, now)
+	if !c.reader.Entered() {
+		c.progress.NoteUnread(now)
+	}
+
+	// With UntilEnd, Run may be left with its retry topics. Records after the end are for a later call.
+	onlyRetries := !c.reader.Entered() && c.retries.Load() != nil
+	before := now.Add(-progressEvery)
+	if c.source.acknowledged() || onlyRetries || c.driver.WaitsForLink(before) {
+		c.progress.Excuse()
+	}
+	failedUntil, _ := c.retriers.LastFailure()
+	if failedUntil.After(before) || slices.ContainsFunc(seam.Waits(c.cl), mayBlockHandlers) {
+		c.progress.Explain(now)
+	}
+
+	c.sampled.Store(new(append(chosen, c.obstacles(now, new(Health))...)))
+}
+
+var errChosen = errors.New("the program wants these records to wait")
+
+// samplesOf returns a sample of each partition, and the waits that the application has chosen.
+func (c *Consumer) samplesOf(parts []PartitionState) (list []progress.Partition, chosen []progress.Obstacle) {
+	draining := c.source.draining()
+	watchesTransactions := c.cfg.Isolation == ReadCommitted && c.cfg.Standstill > 0
+	for _, p := range parts {
+		tp := p.TopicPartition
+		delete(draining, tp)
+		s := progress.Partition{TopicPartition: tp, Position: p.Position, End: p.End}
+		current := time.Since(p.HighWatermarkAt) < progressEvery+c.cfg.MaxWait // or the transaction may have ended
+		s.Blocked = watchesTransactions && current && p.Lag() == 0 && p.HighWatermark > p.End
+		if p.Lag() > 0 && c.waitsOnPurpose(p) {
+			s.Resting = true
+			chosen = append(chosen, progress.At(tp, time.Time{}, "chosen", errChosen))
+		} else if p.Lag() > 0 {
+			s.Resting = c.waitsForFetch(p)
+		}
+		list = append(list, s)
+	}
+
+	// A rebalance must not hide a handler that hangs.
 	for tp, done := range draining {
 		list = append(list, progress.Partition{TopicPartition: tp, Position: done, End: done + 1,
 			Resting: c.retriers.Delays(tp)})
 	}
-	return list
+	return list, chosen
+}
+
+// waitsForFetch reports whether all fetched records of a partition are done, and no more can be fetched.
+func (c *Consumer) waitsForFetch(p PartitionState) bool {
+	delivered, _ := c.driver.Position(p.TopicPartition)
+	fails := p.Halted != nil || !c.driver.Of(p.TopicPartition).Failing.IsZero()
+	return fails && p.BufferedBytes == 0 && delivered.Offset == p.Position
 }
 
 // waitsOnPurpose reports whether the application wants the records of a partition to wait.
@@ -78,7 +138,7 @@ func checkPattern(c *Consumer) {
 	case err != nil:
 	case len(found) > 0:
 		c.unmatched.Store(nil)
-	case c.unmatched.Swap(s) != s:
-		c.cl.Logger().Warn("kafka consumer: "+s.NoMatch(), "group", c.cfg.Group.ID)
+	default:
+		c.unmatched.Store(s)
 	}
 }

@@ -59,7 +59,8 @@ func TestAWarningNamesThePartitionsThatWaitForAFollower(t *testing.T) {
 		readBy(t, "Records", r.reader(), n, nil)
 		warnings := r.warnings.Lines(slowLink)
 		require.NotEmpty(t, warnings)
-		require.Contains(t, warnings[0], "broker=3 partitions=[orders-0]")
+		require.Contains(t, warnings[0], "partitions=orders-0")
+		require.Contains(t, warnings[0], "broker 3")
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 // attachRetrier connects the retrier of a Run or a pipe to the consumer that it reads from, until detach is called.
 // Meanwhile Health has its problems. deadLetter is the dead-letter topic, or "".
 func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach func()) {
-	r.Log = c.cl.Logger().With("group", c.cfg.Group.ID+c.cfg.ShareGroup)
+	r.Log = c.cl.Logger().With("group", c.cfg.groupName())
 	r.ReportOutage = func(tp TopicPartition, age time.Duration, err error) { reportOutage(c, tp, age, err) }
 	var warned sync.Once
 	r.LeavesOut = func(topic string) bool {
@@ -50,7 +50,7 @@ func attachRetrier(c *Consumer, r *retrier.Retrier, deadLetter string) (detach f
 // reportOutage reports that another system is down, or with a nil error that it is back.
 func reportOutage(c *Consumer, tp TopicPartition, age time.Duration, err error) {
 	if err != nil {
-		c.progress.BeginOutage(time.Now().Add(-age))
+		c.progress.BeginOutage(time.Now().Add(-age), err)
 		c.noteOutage(tp, age, err)
 	} else {
 		c.progress.EndOutage()

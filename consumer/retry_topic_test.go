@@ -311,8 +311,8 @@ func TestOneRecordThatHoldsAPartitionBackIsAWarning(t *testing.T) {
 				return nil
 			}, consumer.RetryBackoff(10*time.Minute), consumer.Buffer(100))
 			time.Sleep(2 * time.Minute)
-			require.Len(t, log.Lines("one record holds a partition back", "offset 0", "the buffer is full", want), 1)
-			require.Len(t, log.Lines("WARN"), 1)
+			require.Len(t, log.Lines("one record holds a partition back", "offset 0", "the buffer is full", want), 2)
+			require.Len(t, log.Lines("WARN"), 2, "one a minute")
 			require.ErrorIs(t, stop(), context.Canceled)
 		})
 	}
@@ -343,7 +343,7 @@ func TestAHungHandlerOnAQuietPartitionIsAWarning(t *testing.T) {
 			require.Len(t, log.Lines("one record holds a partition back", "its handler has not returned"), 1, name)
 			fl.writeTo("orders", 1, 1)
 			time.Sleep(time.Minute)
-			require.Len(t, log.Lines("WARN"), 1, "%s: this handler is known to be slow", name)
+			require.Len(t, log.Lines("work waits"), 1, "%s: this handler is known to be slow", name)
 			cancel()
 			require.ErrorIs(t, <-done, context.Canceled)
 		})

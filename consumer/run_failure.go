@@ -108,6 +108,10 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 		case !j.Done:
 		case topic == e.run.DeadLetter:
 			seam.MeterOf(e.owner.cl).DeadLetters.Add(1)
+			e.owner.meterOf(j.Record.Topic).DeadLetters.Add(1)
+			seam.Warn(e.owner.cl, 1, "kafka consumer: a record could not be processed and is in the dead-letter topic",
+				"group", e.owner.cfg.Group.ID, "topic", j.Record.Topic, "partition", j.Record.Partition,
+				"offset", j.Record.Offset, "attempts", j.Attempts, "error", j.Err)
 			text := fmt.Sprintf("offset %d failed in %d attempts and is in topic %s", j.Record.Offset, j.Attempts, topic)
 			e.owner.note(machine.NoticeDeadLetter, j.Record.TopicPartition(), text, j.Err)
 		default:
@@ -119,6 +123,7 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 // noteFailed reports n records that will be retried, of which j is the first.
 func (e *engine) noteFailed(j *job, n int, more string) {
 	seam.MeterOf(e.owner.cl).RecordRetries.Add(int64(n))
+	e.owner.meterOf(j.Record.Topic).RecordRetries.Add(int64(n))
 	text := fmt.Sprintf("offset %d failed in attempt %d %s", j.Record.Offset, j.Attempts, more)
 	if n > 1 {
 		text += fmt.Sprintf(", with %d more records", n-1)

@@ -28,7 +28,7 @@ func (e *engine) DropStale(now time.Time) {
 func (e *engine) reportOutage(now time.Time, tp TopicPartition, news dispatch.OutageNews, err error) {
 	switch {
 	case news.Lasts:
-		e.c.progress.BeginOutage(now.Add(-news.Age))
+		e.c.progress.BeginOutage(now.Add(-news.Age), err)
 		e.owner.noteOutage(tp, news.Age, err)
 	case news.Ended:
 		e.c.progress.EndOutage()

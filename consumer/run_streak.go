@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
@@ -46,7 +47,7 @@ func (s *streaks) run(ctx context.Context, records *streak.Streak[Record], j *jo
 }
 
 // returned ends the streak of u, if it has one, and counts its handler calls for the pace.
-func (s *streaks) returned(now time.Time, u *unit, took time.Duration) {
+func (s *streaks) returned(now time.Time, u *unit, took time.Duration, meter *seam.TopicMeter) {
 	calls := 1
 	if u.Streak != nil {
 		u.Jobs[0].Seq, calls = u.Streak.End()
@@ -54,6 +55,12 @@ func (s *streaks) returned(now time.Time, u *unit, took time.Duration) {
 		trackerOf(&u.Jobs[0]).changed(now)
 	}
 	s.e.queue.NotePace(calls, took)
+	countCalls(meter, calls, took)
+}
+
+func countCalls(meter *seam.TopicMeter, calls int, took time.Duration) {
+	meter.HandlerCalls.Add(int64(calls))
+	meter.HandlerNanos.Add(int64(took))
 }
 
 func (s *streaks) setTimer() {

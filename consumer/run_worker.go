@@ -110,7 +110,7 @@ func (e *engine) finished(now time.Time, u *unit, call []job, o *outcome) {
 		u.Jobs, u.Streak = nil, nil
 		return
 	}
-	e.streaks.returned(now, u, o.took)
+	e.streaks.returned(now, u, o.took, trackerOf(&call[0]).Cell.Meter)
 	if call[0].Done {
 		e.Longest = max(e.Longest, o.took)
 	}

@@ -3,8 +3,10 @@ package consumer
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/share"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
@@ -35,7 +37,7 @@ func newShareConsumer(c *Consumer) *share.Consumer {
 		MinBytes: cfg.MinBytes, MaxBytes: int(cfg.machine(c.cl.Config()).MaxBytes), FitMaxBytes: cfg.fitsMaxBytes(),
 		MaxResponse: cfg.MaxBytes + cfg.MaxPartitionBytes, MaxDecompressed: cfg.MaxDecompressed, CheckCRC: cfg.CheckCRC,
 		MaxWait: cfg.MaxWait, MaxPollInterval: cfg.Group.MaxPollInterval, CloseDrain: claims.CloseDrain,
-		Note: c.note, OnSubscribe: c.warnIfMissing, Refused: answerError,
+		Note: c.note, Refused: answerError,
 		NewRecords: func() share.Records { return &acquiredRecords{c: c} },
 		Corrupt: func(tp TopicPartition, offset, next int64, cause error) error {
 			return &CorruptError{tp, offset, next, cause}
@@ -49,14 +51,14 @@ type shared struct {
 	member *share.Consumer
 }
 
-func (shared) group() (*claims.Group, error) { return nil, ErrSharing }
-func (shared) positioned() error             { return ErrSharing }
-func (shared) manual() error                 { return ErrSharing }
-func (s shared) abandon()                    { s.member.Abandon(errAbandoned) }
-func (s shared) fetchesShared() bool         { return s.member.Fetches() }
-func (shared) rewind(*Record) bool           { return false }
-func (shared) rewinds() bool                 { return false }
-func (s shared) awaitsOutage() func()        { return s.member.ParkCaller() }
+func (shared) group() (*claims.Group, error)        { return nil, ErrSharing }
+func (shared) positioned() error                    { return ErrSharing }
+func (shared) manual() error                        { return ErrSharing }
+func (s shared) abandon()                           { s.member.Abandon(errAbandoned) }
+func (s shared) sharedPartitions() []TopicPartition { return s.member.Fetched() }
+func (shared) rewind(*Record) bool                  { return false }
+func (shared) rewinds() bool                        { return false }
+func (s shared) awaitsOutage() func()               { return s.member.ParkCaller() }
 
 func (shared) steer([]TopicPartition, func(TopicPartition) machine.Event) error { return ErrSharing }
 
@@ -71,9 +73,9 @@ func (s shared) subscribe(to *topics.Subscription) error {
 	return s.member.Subscribe(to.Topics)
 }
 
-func (s shared) health(h *Health) (ended error) {
+func (s shared) health(h *Health) (obstacles []progress.Obstacle, ended error) {
 	h.Joined, h.Reading, ended = s.member.Health()
-	return ended
+	return s.member.Obstacles(time.Now()), ended
 }
 
 func (s shared) membership() Membership {

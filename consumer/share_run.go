@@ -60,7 +60,6 @@ type sharedRun struct {
 	shared
 	handle  Handler
 	retrier retrier.Retrier
-	failed  deadLetters // limits the warnings
 }
 
 // process calls the handler for a delivery, and returns the acknowledgement. In an outage it keeps the record, because a
@@ -69,7 +68,10 @@ func (s *sharedRun) process(by *share.Reader, r *Record, delivery int) machine.A
 	ctx := withAttempt(by.Context(), delivery)
 	call := func() retry.Decision {
 		mark := s.retrier.Mark()
-		switch err := s.handle(ctx, *r); {
+		began := time.Now()
+		err := s.handle(ctx, *r)
+		countCalls(s.c.meterOf(r.Topic), 1, time.Since(began))
+		switch {
 		case err == nil:
 			s.retrier.Handled(mark, r.Topic, r.Partition, r.Key, r.Offset)
 			return retry.Decision{}
@@ -107,6 +109,7 @@ func (s *sharedRun) process(by *share.Reader, r *Record, delivery int) machine.A
 	case retry.RetryAt:
 		s.report(r, d, "released; the group gives it up at share.delivery.count.limit")
 		seam.MeterOf(s.c.cl).RecordRetries.Add(1)
+		s.c.meterOf(r.Topic).RecordRetries.Add(1)
 		_ = wait.Sleep(waiting, d.Wait)
 	}
 	return machine.Release
@@ -115,7 +118,6 @@ func (s *sharedRun) process(by *share.Reader, r *Record, delivery int) machine.A
 func (s *sharedRun) report(r *Record, d retry.Decision, fate string) {
 	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", r.Offset, d.Attempts, fate)
 	s.c.note(machine.NoticeFailed, r.TopicPartition(), text, d.Err)
-	if s.failed.add(time.Now()) > 0 {
-		s.retrier.Log.Warn("kafka consumer: "+text, "topic", r.Topic, "partition", r.Partition, "error", d.Err)
-	}
+	seam.Warn(s.c.cl, 1, "kafka consumer: a handler has failed in a share group", "group", s.c.cfg.ShareGroup,
+		"topic", r.Topic, "partition", r.Partition, "text", text, "error", d.Err)
 }

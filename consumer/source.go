@@ -5,6 +5,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -27,10 +28,10 @@ type source interface {
 	mustRead() bool
 	// acknowledged reports whether a delivery was acknowledged since the last call, which moves no position by itself.
 	acknowledged() bool
-	// fetchesShared reports whether records are fetched without the driver.
-	fetchesShared() bool
+	// sharedPartitions returns the partitions that are fetched without the driver.
+	sharedPartitions() []TopicPartition
 	// health fills in what the source knows, and returns the error that has ended reading.
-	health(h *Health) error
+	health(h *Health) (obstacles []progress.Obstacle, ended error)
 	membership() Membership
 	abandon()
 	// close ends the source. lost is about records or the membership, and left about goroutines that still run.

@@ -52,6 +52,7 @@ func (e *StallError) Unwrap() error { return ErrStalled }
 // reportStall reports a stall and applies the StallPolicy. It returns an error if the member is to leave.
 func reportStall(c *Consumer, s Stall) error {
 	cfg := &c.cfg.Group
+	c.stalledAt.Store(new(time.Now().Add(-s.For)))
 	c.note(machine.NoticeStalled, s.TopicPartition, s.String(), nil)
 	if cfg.OnStall != nil {
 		goroutine.Isolate(func() { cfg.OnStall(s) })

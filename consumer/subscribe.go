@@ -75,13 +75,6 @@ func (c *Consumer) Membership() Membership {
 	return c.source.membership()
 }
 
-// warnIfMissing warns, once, of topics that the consumer is to read and that do not exist. It does not wait.
-func (c *Consumer) warnIfMissing(names []string) {
-	if len(names) > 0 {
-		c.watchers.Go(func() { topics.WarnIfMissing(c.life, c.cl, c.cfg.Group.ID, names) }) // ends with c.life
-	}
-}
-
 func listing(names []string) *topics.Subscription { return &topics.Subscription{Topics: names} }
 
 // describe returns the id and partition count of topics.

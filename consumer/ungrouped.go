@@ -10,6 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -40,15 +41,15 @@ func (ungrouped) generation() groupmember.Generation { return groupmember.Genera
 func (ungrouped) wrap(op string, err error) error    { return fmt.Errorf("consumer: %s: %w", op, err) }
 func (ungrouped) mustRead() bool                     { return false }
 func (ungrouped) acknowledged() bool                 { return false }
-func (ungrouped) fetchesShared() bool                { return false }
+func (ungrouped) sharedPartitions() []TopicPartition { return nil }
 func (ungrouped) expect([]TopicPartition)            {}
 
 func (ungrouped) close(context.Context, bool) (lost, left error) { return nil, nil }
 func (ungrouped) awaitHandlers(context.Context) error            { return nil }
 
-func (ungrouped) health(h *Health) error {
+func (ungrouped) health(h *Health) ([]progress.Obstacle, error) {
 	h.Joined = true
-	return nil
+	return nil, nil
 }
 
 func (s ungrouped) records(ctx context.Context, yield func(Record, error) bool) {
@@ -163,7 +164,6 @@ func (s following) subscribe(to *topics.Subscription) error {
 	}
 	s.c.subscribed.Store(to)
 	s.follower.Subscribe(to)
-	s.c.warnIfMissing(to.Topics)
 	return nil
 }
 

@@ -44,7 +44,8 @@ func (m *Member) Commit(ctx context.Context, offsets map[TopicPartition]Offset) 
 			return err
 		default:
 		}
-		return fmt.Errorf("groupmember: group %q: the commit of %d partitions has no outcome yet: %w", m.cfg.GroupID, len(offsets), context.Cause(ctx))
+		return fmt.Errorf("groupmember: group %q: the commit of %d partitions has no outcome yet: %w", m.cfg.GroupID,
+			len(offsets), m.explain(context.Cause(ctx)))
 	}
 }
 
@@ -122,6 +123,8 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 	limit := m.cl.Config().APITimeout
 	ctx, cancel := context.WithTimeoutCause(m.ctx, limit, fmt.Errorf("%w within default.api.timeout.ms (%s)", client.ErrTimeout, limit))
 	defer cancel()
+	work := seam.Track(m.cl, client.Wait{Role: "request", Group: m.cfg.GroupID, Partition: -1})
+	defer work.Moved()
 	var last error // the last retriable error
 	for attempt := 1; len(rest) > 0; attempt++ {
 		m.mu.Lock()
@@ -149,6 +152,7 @@ func (m *Member) commitTogether(list []*commit) map[*claim]error {
 		}
 		last = again
 		if len(rest) > 0 {
+			work.Waiting(last)
 			m.step(machine.Suspected{})
 			m.pause(ctx, changed)
 		}

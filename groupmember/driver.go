@@ -24,6 +24,7 @@ func (m *Member) step(ev machine.Event) {
 	}
 	eff := m.machine.Step(time.Now(), ev)
 	m.apply(&eff)
+	m.place.update(ev, m.machine.State())
 	m.todo = append(m.todo, eff)
 	stop := m.stop
 	ended := m.ended

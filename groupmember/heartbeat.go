@@ -3,7 +3,6 @@ package groupmember
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -33,6 +32,7 @@ type heartbeater struct {
 	coordinator int32 // -1 while unknown; owned by the goroutine
 	sent        bool  // a request was sent, so the group may know the member; owned by the goroutine
 	lastErr     error // of the last heartbeat; owned by the goroutine
+	place       *seam.Work
 
 	mu       sync.Mutex // also protects the state of protocol
 	schedule machine.Pulse
@@ -67,7 +67,7 @@ func newHeartbeater(cl *client.Client, cfg Config, kind string, b heartbeatProto
 	of := cl.Config()
 	cfg.Rack = cmp.Or(cfg.Rack, of.Rack)
 	h := &heartbeater{cfg: cfg, cl: cl, id: newMemberID(), kind: kind, protocol: b, coordinator: -1,
-		wake: make(chan struct{}, 1), done: make(chan struct{}),
+		wake: make(chan struct{}, 1), done: make(chan struct{}), place: seam.Track(cl, memberWait(cfg.GroupID)),
 		schedule: machine.Pulse{Session: cfg.SessionTimeout, RetryBackoff: of.RetryBackoff, RetryBackoffMax: of.RetryBackoffMax}}
 	h.ctx, h.cancel = context.WithCancelCause(context.Background())
 	return h
@@ -83,6 +83,7 @@ func (h *heartbeater) start(cleanUp func()) {
 	go func() { // ends with h.ctx, or when the group is left
 		defer close(h.done)
 		h.cancel(h.run())
+		h.place.Moved()
 		h.change(func() { h.protocol.drop(context.Cause(h.ctx)) })
 		cleanUp()
 		detach()
@@ -119,6 +120,7 @@ func (h *heartbeater) sendHeartbeat(schedule machine.Pulse) (pause time.Duration
 	sent, action := time.Now(), machine.BeatAgain
 	ctx, cancel := context.WithDeadline(h.ctx, schedule.Deadline(sent))
 	defer cancel()
+	h.place.Waiting(h.lastErr)
 	b, err := h.protocol.heartbeat(ctx, schedule.Epoch, schedule.Unsure)
 	h.change(func() {
 		if err == nil {
@@ -136,15 +138,15 @@ func (h *heartbeater) sendHeartbeat(schedule machine.Pulse) (pause time.Duration
 	case action == machine.GiveUp:
 		return 0, h.explain(ctx, err)
 	case action == machine.JoinAgain:
-		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group has dropped this member, which joins again", "group", h.cfg.GroupID, "error", err)
-	case err != nil && ctx.Err() != nil:
-		h.cl.Logger().Warn("kafka group member: the "+h.kind+" group does not respond; still retrying", "group", h.cfg.GroupID, "error", err)
-	case errors.Is(err, errcode.UnreleasedInstanceId) && !errors.Is(h.lastErr, errcode.UnreleasedInstanceId):
-		warnOfTakenInstanceID(h.cl, &h.cfg)
+		seam.Warn(h.cl, 0, "kafka group member: the "+h.kind+" group has dropped this member, which joins again",
+			"group", h.cfg.GroupID, "error", err)
 	}
 	h.lastErr = err
 	if err != nil {
 		h.coordinator = -1
+		h.place.Waiting(err)
+	} else {
+		h.place.Moved()
 	}
 	return pause, nil
 }
@@ -216,6 +218,9 @@ func (h *heartbeater) await(ctx context.Context, condition func() bool) error {
 func (h *heartbeater) awaitJoin(ctx context.Context) error {
 	err := h.await(ctx, func() bool { return h.schedule.Epoch > 0 })
 	if err != nil {
+		if ctx.Err() != nil {
+			err = seam.Explain(h.cl, err, memberWait(h.cfg.GroupID))
+		}
 		h.abandon()
 		return fmt.Errorf("groupmember: not joined: %w", err)
 	}

@@ -13,9 +13,6 @@ import (
 // report logs what a step did to the membership: assignments and revocations at level Info, losses at level Warn. A
 // consumer logs those of its member itself.
 func (m *Member) report(eff *machine.Effects) {
-	if eff.InstanceIDTaken {
-		warnOfTakenInstanceID(m.cl, &m.cfg)
-	}
 	if m.cfg.owned {
 		return
 	}
@@ -37,12 +34,6 @@ func (m *Member) report(eff *machine.Effects) {
 	if a := eff.Assigned; a != nil {
 		log.Info("kafka group member: new assignment", "generation", a.Generation.ID, "gained", names(a.Added), "partitions", len(a.All))
 	}
-}
-
-func warnOfTakenInstanceID(cl *client.Client, cfg *Config) {
-	cl.Logger().Warn("kafka group member: this group.instance.id is in use; waiting for that session to expire. "+
-		"That is normal after a crash or an outage; otherwise give each process its own id",
-		"group", cfg.GroupID, "instance", cfg.InstanceID)
 }
 
 func lostIn(eff *machine.Effects) (parts []TopicPartition) {

@@ -63,6 +63,6 @@ func TestAStreamsMemberWarnsOnceThatItsInstanceIDIsTaken(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.NoError(t, a.k.Restart(t.Context()))
 		time.Sleep(5 * time.Minute)
-		require.Len(t, log.Lines("WARN", "group.instance.id is in use", "instance=one"), 1, log.String())
+		require.Len(t, log.Lines("WARN", "work waits", "another member with this group.instance.id"), 1, log.String())
 	})
 }

@@ -32,6 +32,7 @@ type Member struct {
 
 	mu         sync.Mutex // held for steps of the machine and short updates, never while waiting
 	machine    *machine.Member
+	place      place
 	todo       []machine.Effects // for the run goroutine, in order
 	claims     map[TopicPartition]*claim
 	loss       *atomic.Bool // backs Generation.Lost; set and replaced when partitions are lost
@@ -103,7 +104,7 @@ func Start(cl *client.Client, opts ...Option) (*Member, error) {
 	m := &Member{
 		cfg: cfg, cl: cl, called: make(chan struct{}), wake: make(chan struct{}, 1), look: make(chan struct{}, 1),
 		machine: machine.New(cfg.machine(cl.Config())), claims: map[TopicPartition]*claim{}, tracked: map[string]bool{},
-		detach: func() {}, loss: new(atomic.Bool),
+		detach: func() {}, loss: new(atomic.Bool), place: newPlace(cl, cfg.GroupID),
 	}
 	if cfg.Pattern != "" {
 		m.pattern = whole(cfg.Pattern)
@@ -188,7 +189,8 @@ func (m *Member) Await(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("groupmember: group %q: no assignment yet (%s): %w", m.cfg.GroupID, m.State(), context.Cause(ctx))
+			return fmt.Errorf("groupmember: group %q: no assignment yet (%s): %w", m.cfg.GroupID, m.State(),
+				m.explain(context.Cause(ctx)))
 		}
 	}
 }

@@ -80,7 +80,7 @@ func (m *Member) findNames(ids []wire.UUID) {
 	m.group.Go(func() { // ends with m.ctx
 		resp, err := m.cl.Request(m.ctx, client.AnyBroker().Versions(12, 0), req)
 		if err != nil {
-			m.cl.Logger().Warn("kafka group member: names of assigned topics are not known yet", "group", m.cfg.GroupID, "topics", len(ids), "error", err)
+			seam.Warn(m.cl, 0, "kafka group member: names of assigned topics are not known yet", "group", m.cfg.GroupID, "topics", len(ids), "error", err)
 			return // the machine will retry
 		}
 		for _, t := range resp.(*message.MetadataResponse).Topics {
@@ -136,7 +136,7 @@ func (m *Member) discoverOnce() {
 	req.Topics = nil // no list means all topics
 	resp, err := m.cl.Request(m.ctx, client.AnyBroker().Versions(1, 0), req)
 	if err != nil {
-		m.cl.Logger().Warn("kafka group member: topics cannot be listed", "group", m.cfg.GroupID, "pattern", pattern.String(), "error", err)
+		seam.Warn(m.cl, 0, "kafka group member: topics cannot be listed", "group", m.cfg.GroupID, "pattern", pattern.String(), "error", err)
 		return
 	}
 	topics := []string{}

@@ -94,9 +94,9 @@ func TestNewSaysWhatStandsInTheWay(t *testing.T) {
 		for _, part := range []string{"max.block.ms (1m0s)", "the last attempt said", "the broker is not running"} {
 			require.ErrorContains(t, err, part)
 		}
-		said := log.Lines("no producer id yet")
-		require.Len(t, said, 4, "after 3, 9, 21 and 45 seconds")
-		for _, part := range []string{"level=WARN", "transactional.id=tx", "after=3s", "the broker is not running"} {
+		said := log.Lines("work waits")
+		require.Len(t, said, 1)
+		for _, part := range []string{"level=WARN", "group=tx", "for=3s", "the broker is not running"} {
 			require.Contains(t, said[0], part)
 		}
 
@@ -108,7 +108,8 @@ func TestNewSaysWhatStandsInTheWay(t *testing.T) {
 		require.NoError(t, k.Restart(t.Context()))
 		open(t, cl, "tx")
 		time.Sleep(time.Hour)
-		require.Len(t, log.Lines("no producer id yet"), 5, "nothing more when it is over")
+		require.Len(t, log.Lines("work waits"), 2, "nothing more when it is over")
+		require.Len(t, log.Lines("the wait is over"), 1)
 	})
 }
 

@@ -30,6 +30,14 @@ func (s *Session) stepLocked(events ...machine.Event) {
 	eff := s.m.Step(time.Now(), events...)
 	s.apply(&eff)
 	s.todo = append(s.todo, eff)
+
+	state := s.m.State()
+	awaited := state == machine.Initializing || state == machine.Committing || state == machine.Aborting
+	if err := s.m.Trouble(); awaited || (err != nil && !s.ended()) {
+		s.work.Waiting(err)
+	} else {
+		s.work.Moved()
+	}
 }
 
 // unlock releases s.mu, and carries out the effects that the steps have queued.
@@ -135,7 +143,8 @@ func (s *Session) note(t *machine.Transition) {
 	case t.To == machine.Over:
 		s.cl.Logger().Warn("kafka transactions: the session has ended", "transactional.id", s.cfg.ID, "error", s.overErr("transaction"))
 	case t.To == machine.Doomed && errors.Is(tx.Err(), ErrTimedOut):
-		s.cl.Logger().Warn("kafka transactions: the broker has aborted a transaction", "transactional.id", s.cfg.ID, "error", tx.Err())
+		clientseam.Warn(s.cl, 0, "kafka transactions: the broker has aborted a transaction",
+			"transactional.id", s.cfg.ID, "error", tx.Err())
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/machine"
+	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	intake "github.com/ottla-kafka/ottla/consumer/seam"
@@ -39,8 +40,8 @@ import (
 // The consumer needs a group and should read read_committed. Nothing else may read from it meanwhile. Pipe commits
 // after CommitEvery or CommitRecords, and when the group wants a partition back.
 //
-// Pipe retries temporary failures, such as a rebalance or the restart of a broker. It logs a warning for each aborted
-// transaction. It returns
+// Pipe retries temporary failures, such as a rebalance or the restart of a broker. It warns of aborted
+// transactions. It returns
 //
 //   - when ctx ends, with its cause. Pipe first commits the records that handle has finished, within Grace;
 //   - when handle fails permanently and there is no DeadLetter, with a *HandlerError. The transaction is aborted;
@@ -138,11 +139,14 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 	p.in, p.rand = in, machine.NewRand(rand.Uint64())
 	p.unclear = p.s.unsettled()
 	defer p.bound(ctx)()
+	work := clientseam.Track(p.s.cl, transactionWait(p.s.ID()))
+	defer work.Moved()
 	for aborts := 0; ; {
 		err := p.transaction(ctx)
 		switch {
 		case err == nil:
 			aborts = 0
+			work.Moved()
 		case errors.As(err, new(retried)): // if the abort has failed, the next round will notice
 			if err := p.rest(ctx); errors.Is(err, consumer.ErrClosed) && ctx.Err() == nil {
 				return err
@@ -151,6 +155,7 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 			return err
 		default:
 			aborts++
+			work.Waiting(err)
 			p.pause(ctx, aborts)
 		}
 		if ctx.Err() != nil {
@@ -216,7 +221,8 @@ func (p *pipe) committed(records int) {
 // aborted logs an abort, unless the session has logged it already, and calls OnAbort.
 func (p *pipe) aborted(cause error) {
 	if Class(cause) != Fenced && !errors.Is(cause, ErrTimedOut) {
-		p.s.cl.Logger().Warn("kafka transactions: aborted", "transactional.id", p.s.ID(), "group", p.c.Config().Group.ID, "cause", cause)
+		clientseam.Warn(p.s.cl, 0, "kafka transactions: aborted",
+			"transactional.id", p.s.ID(), "group", p.c.Config().Group.ID, "cause", cause)
 	}
 	for _, f := range p.o.onAbort {
 		if f != nil {

@@ -187,7 +187,8 @@ func TestOnlyTheWaitThatAHandlerChoosesIsNotStuck(t *testing.T) {
 			time.Sleep(wiretest.Effort(t, 7*time.Minute, 20*time.Minute))
 			h := w.c.Health()
 			assert.Equal(t, stuck, h.Stuck > 0, "%+v", h)
-			assert.Equal(t, stuck, !h.OK, "%+v", h)
+			assert.Equal(t, stuck, len(h.Problems) > 0, "%+v", h)
+			assert.True(t, h.OK, "it can read")
 			w.stop(t)
 		})
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	intake "github.com/ottla-kafka/ottla/consumer/seam"
 	"github.com/ottla-kafka/ottla/wire"
@@ -28,9 +27,6 @@ type retries struct {
 	outage  intake.Outage
 	downAt  consumer.TopicPartition // where the outage was last seen
 	resume  time.Time               // backoff: no record is read before this time
-
-	warning wait.Every // limits warnings about dead letters
-	unheard int        // dead letters since the last warning
 }
 
 type recordID struct {
@@ -203,7 +199,9 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 			n.attempts, n.err = d.Attempts, d.Err
 			n.dead, n.down = d.IsDead(), false
 			if d.Retries() {
-				seam.MeterOf(t.p.s.cl).RecordRetries.Add(1)
+				meter := seam.MeterOf(t.p.s.cl)
+				meter.RecordRetries.Add(1)
+				meter.Topic(rs[i].Topic, t.p.c.Config().Group.ID).RecordRetries.Add(1)
 			}
 		case each != nil && first < 0: // none has failed, but some were not tried: the same batch would end the same way
 			x.limit(&rs[i], (len(rs)+1)/2)
@@ -257,24 +255,20 @@ func (t *round) writeDeadLetter(r *consumer.Record, attempts int, cause error) e
 	if err := t.tx.Submit(t.handling, intake.DeadLetter(*r, p.o.deadLetter, p.c.Config().Group.ID, attempts, cause), nil); err != nil {
 		return t.failed(r, fmt.Errorf("%w; writing it to %s: %w", cause, p.o.deadLetter, err))
 	}
-	t.deadLetters++
-	if t.deadLetters == 1 {
-		t.firstDeadLetter = &HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: cause}
-	}
+	t.deadLetters = append(t.deadLetters, HandlerError{TopicPartition: r.TopicPartition(), Offset: r.Offset, Err: cause})
 	return nil
 }
 
 // settled runs after a commit. It reports dead letters, and drops the retry state of committed records.
 func (t *round) settled() {
 	p, x := t.p, &t.p.retries
-	if t.deadLetters > 0 {
-		seam.MeterOf(p.s.cl).DeadLetters.Add(int64(t.deadLetters))
-		x.unheard += t.deadLetters
-		if x.warning.Due(time.Now(), time.Minute) {
-			p.s.cl.Logger().Warn("kafka transactions: a record could not be processed and is in the dead-letter topic", "transactional.id", p.s.ID(),
-				"topic", t.firstDeadLetter.Topic, "partition", t.firstDeadLetter.Partition, "offset", t.firstDeadLetter.Offset, "error", t.firstDeadLetter.Err, "records", x.unheard)
-			x.unheard = 0
-		}
+	for _, d := range t.deadLetters {
+		meter, group := seam.MeterOf(p.s.cl), p.c.Config().Group.ID
+		meter.DeadLetters.Add(1)
+		meter.Topic(d.Topic, group).DeadLetters.Add(1)
+		seam.Warn(p.s.cl, 1, "kafka transactions: a record could not be processed and is in the dead-letter topic",
+			"transactional.id", p.s.ID(), "group", group, "topic", d.Topic, "partition", d.Partition, "offset", d.Offset,
+			"error", d.Err)
 	}
 	if len(x.notes) == 0 && !x.outage.On() {
 		return

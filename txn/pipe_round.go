@@ -31,8 +31,7 @@ type round struct {
 	unwatchTx func() bool
 	n         int // records handled
 
-	deadLetters     int // how many of them are dead letters
-	firstDeadLetter *HandlerError
+	deadLetters []HandlerError // those of them that are dead letters
 }
 
 // errDue ends a round's reading when it is time to commit.
@@ -153,8 +152,7 @@ func (t *round) handleReadError(err error) error {
 	case t.p.halted(err):
 		return fmt.Errorf("%w: %w", errReading, err)
 	}
-	t.p.s.cl.Logger().Warn("kafka transactions: "+err.Error(), "transactional.id", t.p.s.ID(), "group", t.p.c.Config().Group.ID)
-	return nil
+	return nil // the consumer retries, and reports its wait
 }
 
 // failed wraps a handler's error in a *HandlerError. If the handler only failed because its ctx ended or its

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
-	clientmachine "github.com/ottla-kafka/ottla/client/machine"
 	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer/seam"
@@ -27,6 +25,7 @@ type Session struct {
 	life  context.Context // ends with the session
 	end   context.CancelFunc
 	finds clientseam.Goroutines
+	work  *clientseam.Work // its requests to coordinators
 
 	mu      sync.Mutex
 	m       *machine.Machine
@@ -51,9 +50,8 @@ type Session struct {
 // after a restart: New then ends the transaction that the last session of the id has left open, and fences that
 // session.
 //
-// New waits for the broker, as long as ctx and max.block.ms (60 s) allow. After 3 s without a response it logs the
-// reason. The error lists everything that is wrong with the configuration, or says which broker refused or did not
-// respond.
+// New waits for the broker, as long as ctx and max.block.ms (60 s) allow. The error lists everything that is wrong
+// with the configuration, or says which broker refused or did not respond.
 func New(ctx context.Context, cl *client.Client, id string, opts ...Option) (*Session, error) {
 	cfg := DefaultConfig()
 	base := cl.Config()
@@ -86,6 +84,7 @@ func start(ctx context.Context, cl *client.Client, cfg Config, op string) (*Sess
 		seed = rand.Uint64()
 	}
 	s := &Session{cl: cl, cfg: cfg, closed: make(chan struct{}), detach: func() {}}
+	s.work = clientseam.Track(cl, transactionWait(cfg.ID))
 	s.m = machine.New(machine.Config{ID: cfg.ID, Timeout: cfg.Timeout, RetryBackoff: base.RetryBackoff, RetryBackoffMax: base.RetryBackoffMax, Seed: seed})
 	s.life, s.end = context.WithCancel(context.Background())
 	s.closeCtx, s.cancelClose = context.WithCancelCause(context.Background())
@@ -116,41 +115,8 @@ func (s *Session) register(ctx context.Context) error {
 	limit := s.cfg.Producer.MaxBlock
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within max.block.ms (%s)", client.ErrTimeout, limit))
 	defer cancel()
-	defer s.warnUntilRegistered()()
 	s.step(machine.Started{})
 	return s.await(ctx, func() bool { return s.m.State() != machine.Initializing })
-}
-
-// When to log the first warning about a coordinator that does not respond, and the longest interval between two.
-const (
-	firstWarning       = 3 * time.Second
-	maxWarningInterval = time.Minute
-)
-
-// warnUntilRegistered logs periodically why there is no producer id yet, until stop is called.
-func (s *Session) warnUntilRegistered() (stop func()) {
-	began, warnings := time.Now(), 0
-	gaps := clientmachine.Backoff{First: firstWarning, Most: maxWarningInterval}
-	var mu sync.Mutex // protects timer, which its own function resets
-	var timer *time.Timer
-	mu.Lock()
-	defer mu.Unlock()
-	timer = time.AfterFunc(firstWarning, func() {
-		s.cl.Logger().Warn("kafka transactions: no producer id yet", "transactional.id", s.cfg.ID, "bootstrap.servers", s.cl.Config().Seeds,
-			"after", time.Since(began).Round(time.Second), "error", s.lastError())
-		mu.Lock()
-		defer mu.Unlock()
-		warnings++
-		if timer != nil {
-			timer.Reset(gaps.Exact(warnings + 1))
-		}
-	})
-	return func() {
-		mu.Lock()
-		defer mu.Unlock()
-		timer.Stop()
-		timer = nil
-	}
 }
 
 // implicitLevel is the transaction.version from which leaders add their partitions to transactions themselves (KIP-890).
@@ -178,26 +144,11 @@ func (s *Session) ended() bool { return s.m.State() == machine.Over || s.m.State
 
 // interrupted returns the cause of ctx, with the error of the last attempt.
 func (s *Session) interrupted(ctx context.Context) error {
-	if trouble := s.lastError(); trouble != nil {
-		return fmt.Errorf("%w; the last attempt said: %w", context.Cause(ctx), trouble)
-	}
-	return context.Cause(ctx)
+	return clientseam.Explain(s.cl, context.Cause(ctx), transactionWait(s.cfg.ID))
 }
 
-// lastError returns why a request to a coordinator has not succeeded yet, or nil if nothing has failed.
-func (s *Session) lastError() error {
-	s.mu.Lock()
-	trouble := s.m.Trouble()
-	s.mu.Unlock()
-	if trouble != nil {
-		return trouble
-	}
-	gone, cancel := context.WithCancel(s.life)
-	cancel() // with an ended ctx, Health sends no request
-	if last := s.cl.Health(gone).LastError; last != "" {
-		return errors.New(last)
-	}
-	return nil
+func transactionWait(id string) client.Wait {
+	return client.Wait{Role: "transaction", Group: id, Partition: -1}
 }
 
 // Begin starts a transaction. If the last transaction is still ending, Begin waits for it. If the commit of the last

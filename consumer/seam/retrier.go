@@ -96,4 +96,9 @@ func (r *Retrier) Suspects() bool {
 }
 
 // Problems returns the sentences for Health.
-func (r *Retrier) Problems() []string { return r.r.Problems() }
+func (r *Retrier) Problems() (list []string) {
+	for _, o := range r.r.Obstacles() {
+		list = append(list, o.Err.Error())
+	}
+	return list
+}

@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// ready fails while Kafka does not respond, or the consumer has a problem, such as a missing topic or a halted partition. It does not
-// fail during a rebalance, when the service can take orders as ever.
+// ready fails while no broker responds, or the consumer cannot read, as with a missing topic. Rebalances, dead letters
+// and a database that is down do not fail it: the service can take orders as ever.
 func ready(c *consumer.Consumer) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if h := c.Client().Health(r.Context()); !h.OK {
@@ -18,8 +18,8 @@ func ready(c *consumer.Consumer) http.HandlerFunc {
 	}
 }
 
-// live fails for what a restart may cure: records wait, and no handler has finished one for two minutes. It sends no
-// request, so an outage of Kafka restarts no idle instance. Nor does an outage that the handler reports as Unavailable.
+// live fails for what a restart may cure: a call of the handler has hung for two minutes. An outage of Kafka or of the
+// database restarts no instance.
 func live(c *consumer.Consumer) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if h := c.Health(); h.Stuck > 2*time.Minute && h.Outage == 0 {

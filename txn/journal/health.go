@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	clientseam "github.com/ottla-kafka/ottla/client/seam"
 )
 
 // Health describes the rows that wait in the database, and the processes that send them. Its String is for people.
@@ -86,9 +87,10 @@ func (h Health) String() string {
 	return b.String()
 }
 
-// registerMetrics adds the counters of Health to the metrics that the client pushes to the cluster.
+// registerMetrics adds the counters of Health to the metrics that the client pushes to the cluster, and the
+// senders to its table of waits.
 func (j *Journal) registerMetrics(cl *client.Client) (unregister func()) {
-	var all []func()
+	all := []func(){clientseam.WaitsFrom(cl, j.waits)}
 	for name, n := range map[string]*atomic.Int64{"ottla.journal.sent": &j.sentRows, "ottla.journal.transactions": &j.sentBatches} {
 		remove, err := cl.RegisterMetric(client.PushedMetric{Name: name, Labels: map[string]string{"name": j.name}, Sum: true,
 			Read: func() float64 { return float64(n.Load()) }})
@@ -101,6 +103,19 @@ func (j *Journal) registerMetrics(cl *client.Client) (unregister func()) {
 			remove()
 		}
 	}
+}
+
+// waits returns the senders whose last attempt has failed.
+func (j *Journal) waits() (list []client.Wait) {
+	for _, s := range j.senders() {
+		s.mu.Lock()
+		if s.trouble != nil && s.life.Err() == nil {
+			err := fmt.Errorf("records of member %d wait in the database: %w", s.number, s.trouble)
+			list = append(list, client.Wait{Role: "journal", Group: j.name, Partition: -1, Err: err})
+		}
+		s.mu.Unlock()
+	}
+	return list
 }
 
 // failed reports whether err is not nil. It logs such errors, at most one a minute, because no caller sees those of

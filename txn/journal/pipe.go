@@ -3,11 +3,14 @@ package journal
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/seam"
@@ -47,6 +50,8 @@ func (j *Journal) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ct
 	defer retries.excuse(c)()
 	return c.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
 		in := &input{j: j, group: c.Config().Group.ID, retries: retries, ending: claim.Ending()}
+		in.work = clientseam.Track(c.Client(), client.Wait{Role: "journal", Group: in.group,
+			Topic: claim.TopicPartition().Topic, Partition: claim.TopicPartition().Partition, Cause: "outage"})
 		in.handle = c.Wrap(func(ctx context.Context, r consumer.Record) error { return handle(ctx, in.tx, r) })
 		for r, err := range claim.Records(ctx) {
 			switch {
@@ -56,8 +61,6 @@ func (j *Journal) Pipe(ctx context.Context, c *consumer.Consumer, handle func(ct
 				}
 			case c.Config().FailFast || isHalted(c, claim.TopicPartition()):
 				return err
-			default:
-				j.log.Warn("kafka journal: "+err.Error(), "name", j.name, "group", in.group)
 			}
 		}
 		return nil
@@ -73,6 +76,7 @@ func isHalted(c *consumer.Consumer, tp consumer.TopicPartition) bool {
 
 // input is one partition that Pipe reads.
 type input struct {
+	work    *clientseam.Work // the attempts with one record
 	j       *Journal
 	group   string
 	retries *retries
@@ -135,6 +139,7 @@ func (in *input) transact(ctx context.Context, r consumer.Record) error {
 		in.at.incarnation = id.String()
 	}
 	in.at.partition, in.at.next = r.Partition, r.Offset+1
+	defer in.work.Moved()
 	for attempt := 1; ; attempt++ {
 		err := in.attempt(ctx, r)
 		var failed *txn.HandlerError
@@ -146,13 +151,7 @@ func (in *input) transact(ctx context.Context, r consumer.Record) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
-		warnAt := 1 // once for each record
-		if isConflict(err) {
-			warnAt = 5 // a few conflicts are normal
-		}
-		if attempt == warnAt {
-			j.log.Warn("kafka journal: the database fails, and the record is tried again", "name", j.name, "partition", r.TopicPartition(), "offset", r.Offset, "error", err)
-		}
+		in.work.Waiting(fmt.Errorf("the database fails, and offset %d is tried again: %w", r.Offset, err))
 		if err := wait.Sleep(ctx, j.backoff(attempt)); err != nil {
 			return err
 		}

@@ -32,7 +32,6 @@ type sender struct {
 	began   bool // a transactional session was started once
 	begun   chan struct{}
 	trouble error // why nothing is sent at the moment
-	warning wait.Every
 }
 
 // errLost: another process has taken the member.
@@ -307,15 +306,11 @@ func (s *sender) sweep() {
 	}
 }
 
-// reportError stores a send error for Health and ErrPending, and logs at most one a minute.
+// reportError stores a send error for Health, ErrPending and the client's table of waits.
 func (s *sender) reportError(err error) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.trouble = err
-	due := s.warning.Due(time.Now(), time.Minute)
-	s.mu.Unlock()
-	if due {
-		s.j.log.Warn("kafka journal: records wait in the database", "name", s.name, "member", s.number, "error", err)
-	}
 }
 
 // obstacle returns why sending is blocked, or nil.

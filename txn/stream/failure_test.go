@@ -126,7 +126,7 @@ func TestAFailedTimerGoesToTheDeadLetters(t *testing.T) {
 	})
 }
 
-func TestASeriesOfDeadLettersIsAProblem(t *testing.T) {
+func TestASeriesOfDeadLettersIsAnAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, "in", "out", "dead")
 		app := stream.New("app", stream.DeadLetter("dead"))
@@ -136,10 +136,9 @@ func TestASeriesOfDeadLettersIsAProblem(t *testing.T) {
 		}
 		p := c.run(app)
 		time.Sleep(10 * time.Second)
-		require.Contains(t, fmt.Sprint(p.cl.Health(t.Context()).Problems), "60 records in a row")
-		c.send("in", "k", "{}")
-		time.Sleep(time.Second)
-		require.Empty(t, p.cl.Health(t.Context()).Problems)
+		require.Len(t, c.log.Lines("level=ERROR", "50 records in a row"), 1)
+		require.EqualValues(t, 60, p.cl.Metrics().DeadLetters)
+		require.True(t, p.cl.Health(t.Context()).OK, "it can work")
 	})
 }
 
@@ -199,7 +198,7 @@ func TestATaskWaitsWhileAnotherSystemIsDown(t *testing.T) {
 		require.Less(t, calls.Load(), int64(20))
 		require.Empty(t, c.read("dead"))
 		require.NotEmpty(t, c.log.Lines("the database is down"))
-		require.Len(t, c.log.Lines("is back"), 1)
+		require.Len(t, c.log.Lines("the wait is over", "cause=outage"), 1)
 	})
 }
 

@@ -36,8 +36,6 @@ type Config struct {
 	OnLost                func(ctx context.Context, parts []TopicPartition, cause error)
 	OnCommit              func(offsets map[TopicPartition]Offset, began time.Time, err error)
 
-	// OnJoin is called when the first member has started. It must not block.
-	OnJoin func()
 	// OnStall reports a stall. If it returns an error, the member leaves the group, and the reader gets that error.
 	OnStall func(Stall) error
 	// ListOffsets looks up offsets by timestamp, with the consumer's isolation level and time limit.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
@@ -75,7 +76,8 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 		g.Note(machine.NoticeLost, tp, "records in progress are not committed", cause)
 	}
 	if len(lost) > 0 {
-		g.Config.Client.Logger().Warn("kafka consumer: partitions are lost; records in progress will be processed again", "group", g.Config.ID, "partitions", topics.Format(lost), "cause", cause)
+		seam.Warn(g.Config.Client, 0, "kafka consumer: partitions are lost; records in progress will be processed again",
+			"group", g.Config.ID, "partitions", topics.Format(lost), "cause", cause)
 	}
 	if f := g.Config.OnLost; f != nil && len(lost) > 0 {
 		goroutine.Isolate(func() { f(g.ctx, lost, cause) })

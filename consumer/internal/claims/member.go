@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 
+	clientseam "github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -77,7 +78,6 @@ func (g *Group) join() error {
 		return err
 	}
 	g.work.Go(g.runTimers) // ends with g.ctx
-	g.Config.OnJoin()
 	return nil
 }
 
@@ -126,7 +126,7 @@ func (g *Group) onMemberEnd(err error) {
 	}
 	err = g.WrapError("Join", err)
 	if !errors.Is(err, errcode.SaslAuthenticationFailed) { // the client has already logged the failed authentication
-		g.Config.Client.Logger().Warn("kafka consumer: the membership has ended", "group", g.Config.ID, "error", err)
+		clientseam.Warn(g.Config.Client, 0, "kafka consumer: the membership has ended", "group", g.Config.ID, "error", err)
 	}
 	g.seat.mu.Lock()
 	g.seat.err = err

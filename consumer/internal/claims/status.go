@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -38,24 +39,35 @@ func (g *Group) Health() (joined bool, ended error) {
 	return joined, ended
 }
 
-// Problems describes the partitions that this member has and does not read.
-func (g *Group) Problems() (problems []string) {
+// Obstacles returns what keeps this member's partitions from being read or committed.
+func (g *Group) Obstacles() (list []progress.Obstacle) {
 	g.Mu.Lock()
 	defer g.Mu.Unlock()
-	for tp, cl := range g.Claims {
+	claims := g.Sorted()
+	noStart := progress.Unready
+	if slices.ContainsFunc(claims, (*Claim).Reading) {
+		noStart = progress.Alarm
+	}
+
+	for _, cl := range claims {
+		tp, s := cl.TopicPartition, cl.Tracker.Status()
 		if cl.startErr != nil && cl.starting() {
-			problems = append(problems, fmt.Sprintf("%s cannot start: %v", tp, cl.startErr))
-		}
-		s := cl.Tracker.Status()
-		if s.Problem != "" && cl.Reading() {
-			problems = append(problems, fmt.Sprintf("%s %s", tp, s.Problem))
+			err := fmt.Errorf("%s cannot start: %w", tp, cl.startErr)
+			list = append(list, progress.At(tp, time.Time{}, "", err).As(noStart))
 		}
 		if s.Unread && cl.Reading() {
-			problems = append(problems, fmt.Sprintf("%s is not read: its handler of Serve has returned", tp))
+			err := fmt.Errorf("%s is not read: its handler of Serve has returned", tp)
+			list = append(list, progress.At(tp, time.Time{}, "processing", err).As(progress.Unready))
+		}
+		if s.HeldBack.Err != nil && cl.Alive() {
+			list = append(list, s.HeldBack)
+		}
+		if s.Problem != "" && cl.Reading() {
+			err := fmt.Errorf("%s %s", tp, s.Problem)
+			list = append(list, progress.Problem(progress.Alarm, err))
 		}
 	}
-	slices.Sort(problems)
-	return problems
+	return list
 }
 
 // DoneUpTo reports whether this member has processed all its partitions up to their ends. It uses *empty to remember

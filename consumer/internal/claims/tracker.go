@@ -1,6 +1,10 @@
 package claims
 
-import "time"
+import (
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
+)
 
 // A Tracker knows which delivered records of one partition are done. A claim has exactly one:
 //
@@ -30,13 +34,14 @@ type Tracker interface {
 
 // Status describes the records that a tracker holds.
 type Status struct {
-	Waiting int       // records that are not done
-	Full    bool      // so no more are fetched
-	InHand  time.Time // when the handler of Serve got its record; zero if it has none
-	Resting bool      // they wait because the application wants them to
-	Asleep  bool      // they wait until they are due, or for Resume; a loop with an end leaves them
-	Problem string    // for Health; empty if there is none
-	Unread  bool      // the handler of Serve has returned
+	Waiting  int               // records that are not done
+	Full     bool              // so no more are fetched
+	InHand   time.Time         // when the handler of Serve got its record; zero if it has none
+	Resting  bool              // they wait because the application wants them to
+	Asleep   bool              // they wait until they are due, or for Resume; a loop with an end leaves them
+	Problem  string            // for Health; empty if there is none
+	HeldBack progress.Obstacle // the oldest record; its Err is nil unless that has been unfinished for long
+	Unread   bool              // the handler of Serve has returned
 }
 
 // loopTracker follows the reader's cell, in which loops mark the records in progress without a lock.

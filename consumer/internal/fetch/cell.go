@@ -3,6 +3,7 @@ package fetch
 import (
 	"sync/atomic"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -11,6 +12,7 @@ import (
 // each record, so that a seek or a pause takes effect at the next one.
 type Cell struct {
 	machine.TopicPartition
+	Meter *seam.TopicMeter
 
 	state  atomic.Uint64             // generation << 1, plus one when paused
 	offset atomic.Int64              // offset of the next record to deliver; -1 if unknown

@@ -20,6 +20,7 @@ type Options struct {
 	MinBytes        int32
 	ReadCommitted   bool
 	Rack            string
+	Group           string // for metrics and waits
 	CheckCRC        bool
 	MaxDecompressed int // of one batch, in bytes
 	Decompressor    *compress.Decompressor
@@ -127,6 +128,7 @@ func (d *Driver) step(ev machine.Event) (wake, ready bool) {
 	case machine.Added:
 		if d.cells[ev.TopicPartition] == nil {
 			c := newCell(ev.TopicPartition)
+			c.Meter = seam.MeterOf(d.cl).Topic(c.Topic, d.opts.Group)
 			d.setEnd(c)
 			c.setPaused(ev.Paused)
 			d.cells[ev.TopicPartition] = c

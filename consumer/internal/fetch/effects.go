@@ -23,6 +23,9 @@ func (v view) Topic(name string) (wire.UUID, errcode.Code, bool) {
 
 func (v view) Leader(tp machine.TopicPartition) machine.Leader {
 	p := v.t.Topic(tp.Topic).Partition(tp.Partition)
+	if v.t.Topic(tp.Topic) == nil { // no broker has said anything about it
+		return machine.Leader{Broker: -1, Epoch: -1}
+	}
 	if p == nil {
 		return machine.Leader{Broker: -1, Epoch: -1, Code: errcode.UnknownTopicOrPartition}
 	}

@@ -1,10 +1,13 @@
 package fetch
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -12,7 +15,7 @@ import (
 const starvedAfter = 2 * time.Second
 
 // awaitMemory reserves memory for a fetch from the client's budget, and waits if necessary. While the application is
-// idle, it evicts what it can. It warns if that does not help within default.api.timeout.ms.
+// idle, it evicts what it can. If that does not help, the fetch is in the table of waits.
 func (d *Driver) awaitMemory(f *machine.Fetch, bytes int64) error {
 	granted := make(chan error, 1)
 	go func() { granted <- d.budget.Acquire(d.ctx, bytes) }() // ends before this function
@@ -21,7 +24,10 @@ func (d *Driver) awaitMemory(f *machine.Fetch, bytes int64) error {
 	fetches, moved := d.budget.Fetches(), time.Now()
 	var share int32 // of this fetch in d.starved
 	defer func() { d.starved.Add(-share) }()
-	for fed, warned := moved, false; ; {
+	work := seam.Track(d.cl, client.Wait{Role: "consumer", Group: d.opts.Group, Broker: d.cl.BrokerName(f.Broker),
+		Partition: -1, Cause: "processing", Hint: "raise client.MemoryBudget, or look for handlers that do not finish"})
+	defer work.Moved()
+	for {
 		select {
 		case err := <-granted:
 			return err
@@ -42,13 +48,12 @@ func (d *Driver) awaitMemory(f *machine.Fetch, bytes int64) error {
 			d.evict(true)
 		}
 		d.mu.Unlock()
-		if !applicationIdle {
-			fed = time.Now()
-		} else if !warned && time.Since(fed) >= d.opts.Machine.APITimeout {
+		if applicationIdle {
 			used, limit := d.budget.Used()
-			d.cl.Logger().Warn("kafka consumer: a fetch waits for memory; raise client.MemoryBudget, or look for handlers that do not finish",
-				"broker", f.Broker, "partitions", d.fetchedFrom(f.Broker), "for", time.Since(fed), "used", used, "budget", limit)
-			warned = true
+			work.Waiting(fmt.Errorf("a fetch of %v waits for memory: %d of %d bytes are used",
+				d.fetchedFrom(f.Broker), used, limit))
+		} else {
+			work.Moved()
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/message"
@@ -38,21 +37,17 @@ func (d *Driver) measure(broker int32, r seam.Reply) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s, ok := d.slow[broker]; ok && r.Err == nil { // responses come in order, so the slow one is complete
-		d.slow[broker] = slowResponse{warning: s.warning}
+	if r.Err == nil { // responses come in order, so the slow one is complete
+		delete(d.slow, broker)
 	}
 	d.machine.Step(time.Now(), d.measured(broker, r.Window))
 }
-
-// slowWarningEvery limits the warnings about the responses of one broker that take longer than request.timeout.ms.
-const slowWarningEvery = time.Minute
 
 // slowResponse is the wait for one broker's response. It goes on if the response is dropped for a smaller one.
 type slowResponse struct {
 	since   time.Time // when the first fetch was sent
 	arrived time.Time // when bytes last arrived; zero once a response is complete
 	overdue bool      // the wait has exceeded request.timeout.ms
-	warning wait.Every
 }
 
 // arrivalPause is the longest time without bytes within one slowResponse. It covers a new connection.
@@ -89,15 +84,8 @@ func (d *Driver) arriving(f *machine.Fetch, sent time.Time, missing int, w seam.
 	}
 	s.arrived = now
 	s.overdue = now.Sub(s.since) > limit
-	warn := s.overdue && s.warning.Due(now, slowWarningEvery)
 	d.slow[f.Broker] = s
 	d.mu.Unlock()
-	if warn {
-		d.cl.Logger().Warn("kafka consumer: the link is slow, and records wait for the rest of their response; "+
-			"write smaller batches, and leave fetch.max.bytes and max.partition.fetch.bytes unset",
-			"broker", f.Broker, "partitions", d.fetchedFrom(f.Broker), "for", now.Sub(s.since).Round(time.Second),
-			"missing_bytes", missing)
-	}
 	return goOn
 }
 

@@ -282,6 +282,7 @@ func (r *Reader) openBatch() {
 	rd.Cell.epoch.Store(rd.Header.PartitionLeaderEpoch)
 	rd.Cell.setTopic(rd.Chunk.TopicID)
 	seam.MeterOf(r.d.cl).FetchedRecords.Add(int64(rd.Header.Count))
+	rd.Cell.Meter.FetchedRecords.Add(int64(rd.Header.Count))
 	ReportBatch(r.d.onBatch, rd.Cell.TopicPartition, &rd.It, rd.cursor.size)
 	// The application's goroutine must not wait for memory that only it can free. So a decompressed batch may overdraw
 	// the budget, by up to max.decompressed.batch.bytes, and fetches wait longer instead.

@@ -17,23 +17,28 @@ const maxEndSamples = 64
 type Partition struct {
 	client.TopicPartition
 	Position, End int64 // -1 if unknown
-	Resting       bool  // its records wait because the application wants them to
+	Resting       bool  // its records wait because the application wants them to, or for the cluster
+	Blocked       bool  // it has been read up to an open transaction
 }
 
 func (p Partition) lags() bool { return p.Position >= 0 && p.End > p.Position }
 
 // Samples is the history of all partitions. The zero value is empty, and it is safe for concurrent use.
 type Samples struct {
-	mu     sync.Mutex
-	parts  map[client.TopicPartition]sampleHistory
-	still  time.Time // since when there is lag and no position has moved; otherwise zero
-	down   time.Time // since when another system is down; otherwise zero
-	unread time.Time // when a sample last found no call that reads
+	mu        sync.Mutex
+	parts     map[client.TopicPartition]sampleHistory
+	still     time.Time     // since when there is lag and no position has moved; otherwise zero
+	explained time.Time     // see Explain
+	longest   time.Duration // of the unexplained times without progress that have ended
+	down      time.Time     // since when another system is down; otherwise zero
+	downErr   error
+	unread    time.Time // when a sample last found no call that reads
 }
 
 // sampleHistory is the history of one partition's samples.
 type sampleHistory struct {
 	position int64
+	blocked  time.Time   // since when it has been Blocked at this position; otherwise zero
 	ends     []endSample // end offsets above position, oldest first
 }
 
@@ -55,6 +60,10 @@ func (w *Samples) Sample(parts []Partition, now time.Time) {
 		next[p.TopicPartition] = t.with(p, now)
 	}
 	w.parts = next
+	if moved {
+		_, stuck := w.stillAt(now)
+		w.longest = max(w.longest, stuck)
+	}
 	if !waits {
 		w.still = time.Time{}
 	} else if moved || w.still.IsZero() {
@@ -94,7 +103,22 @@ func (t sampleHistory) with(p Partition, now time.Time) sampleHistory {
 	if p.lags() && (len(ends) == 0 || ends[len(ends)-1].end < p.End) {
 		ends = append(ends, endSample{p.End, now})
 	}
-	return sampleHistory{p.Position, ends}
+
+	next := sampleHistory{position: p.Position, ends: ends}
+	if p.Blocked {
+		next.blocked = now
+		if t.position == p.Position && !t.blocked.IsZero() {
+			next.blocked = t.blocked
+		}
+	}
+	return next
+}
+
+// BlockedSince returns since when one open transaction has blocked a partition, or zero.
+func (w *Samples) BlockedSince(tp client.TopicPartition) time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.parts[tp].blocked
 }
 
 // Age returns how long the consumer has known of the partition's next record: its lag in time.
@@ -109,21 +133,43 @@ func (w *Samples) Age(tp client.TopicPartition, position int64, now time.Time) t
 	return 0
 }
 
-// Stuck returns for how long records have been waiting without any progress.
-func (w *Samples) Stuck(now time.Time) time.Duration {
+// Explain notes that a restart would not have helped until now: the handler returns errors, or waits for the cluster.
+func (w *Samples) Explain(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.explained = now
+}
+
+// Still returns for how long records have been waiting without any progress. stuck is the last part of that time, for
+// which there is no explanation.
+func (w *Samples) Still(now time.Time) (still, stuck time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.stillAt(now)
+}
+
+// HangsAfter returns how long a time without progress has to be to count as a hang. A program whose records often take
+// ReportAfter is merely slow.
+func (w *Samples) HangsAfter() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return 2 * w.longest
+}
+
+func (w *Samples) stillAt(now time.Time) (still, stuck time.Duration) {
 	if w.still.IsZero() {
-		return 0
+		return 0, 0
 	}
-	return now.Sub(w.still)
+	still = now.Sub(w.still)
+	return still, min(still, now.Sub(w.explained))
 }
 
 // BeginOutage notes since when another system is down.
-func (w *Samples) BeginOutage(since time.Time) {
+func (w *Samples) BeginOutage(since time.Time, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.down = since
+	w.downErr = err
 }
 
 // EndOutage also forgets the time without progress, which the outage explains.
@@ -135,12 +181,12 @@ func (w *Samples) EndOutage() {
 	}
 }
 
-// Outage returns for how long another system has been down, or zero.
-func (w *Samples) Outage(now time.Time) time.Duration {
+// Outage returns for how long another system has been down, and its error. That is nil if none is down.
+func (w *Samples) Outage(now time.Time) (time.Duration, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.down.IsZero() {
-		return 0
+		return 0, nil
 	}
-	return now.Sub(w.down)
+	return now.Sub(w.down), w.downErr
 }

@@ -41,7 +41,9 @@ func BufferOf[T any](cl *claims.Claim) *Buffer[T] {
 func (b *Buffer[T]) base() *Buffer[T] { return b }
 func (b *Buffer[T]) Resumed()         {}
 
-func (b *Buffer[T]) Status() claims.Status { return claims.Status{Waiting: b.Work.Len(), Full: b.Full} }
+func (b *Buffer[T]) Status() claims.Status {
+	return claims.Status{Waiting: b.Work.Len(), Full: b.Full, HeldBack: b.head.why}
+}
 
 // Active reports whether results still count. They do not once the partition is lost, its drain has timed out, or
 // the pump has ended.

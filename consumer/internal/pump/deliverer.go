@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -53,7 +54,6 @@ type deliverer[T any] struct {
 	changed   wait.Signal        // wakes the other calls
 	taken     T                  // a place for the record that is being delivered, so that it need not be on the heap
 	answered  bool               // see Acknowledged
-	rejected  wait.Every         // limits the warnings about rejected records
 }
 
 // Begin registers a call. The first one takes the reader, and installs the pump unless that is done.
@@ -241,16 +241,10 @@ func (d *deliverer[T]) acknowledge(t *deliveryTracker[T], at Ticket, kind machin
 	}
 }
 
-// warnRejected logs a rejected record, at most once a minute. No lock is held.
+// warnRejected logs a rejected record. No lock is held.
 func (d *deliverer[T]) warnRejected(tp claims.TopicPartition, offset int64) {
-	g := d.g
-	g.Mu.Lock()
-	due := d.rejected.Due(time.Now(), time.Minute)
-	g.Mu.Unlock()
-	if due {
-		g.Config.Client.Logger().Warn("kafka consumer: a record was rejected and is skipped; this is logged once a minute",
-			"group", g.Config.ID, "topic", tp.Topic, "partition", tp.Partition, "offset", offset)
-	}
+	seam.Warn(d.g.Config.Client, 1, "kafka consumer: a record was rejected and is skipped",
+		"group", d.g.Config.ID, "topic", tp.Topic, "partition", tp.Partition, "offset", offset)
 }
 
 // onDue is called when the backoff of a released record has passed. No lock is held.

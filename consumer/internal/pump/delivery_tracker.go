@@ -170,7 +170,8 @@ func (t *deliveryTracker[T]) apply(at Ticket, kind machine.AnswerKind) bool {
 	case machine.Renew:
 		t.d.answered = true
 		if at == t.oldest {
-			t.since, t.head.since = time.Time{}, time.Time{}
+			t.since = time.Time{}
+			t.Rest()
 		}
 	case machine.Release:
 		t.Work.Fail(at.seq)
@@ -204,6 +205,7 @@ func (t *deliveryTracker[T]) deliverAgain(seq uint64) {
 	r.waiting = true
 	t.releases[seq] = r
 	seam.MeterOf(t.Group.Config.Client).RecordRetries.Add(1)
+	t.Cell.Meter.RecordRetries.Add(1)
 	backoff := clientmachine.Backoff{First: retry.DefaultBackoff, Most: retry.DefaultBackoffMax}
 	time.AfterFunc(wait.Backoff(backoff, r.count, 0), func() { t.d.onDue(t, seq) })
 }

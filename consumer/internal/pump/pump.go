@@ -142,14 +142,13 @@ func (p *Pump[T]) wait(stalled bool) {
 	}
 }
 
-// LogOrEnd logs an error of the reader. It returns the error instead if the partition is halted, the member has
-// stalled, or FailFast is set.
-func (p *Pump[T]) LogOrEnd(f *fetch.Failed) error {
+// EndsWith returns an error of the reader if the partition is halted, the member has stalled, or FailFast is set. Any
+// other is retried, and is a wait meanwhile.
+func (p *Pump[T]) EndsWith(f *fetch.Failed) error {
 	err := p.from.Explain(f)
 	if f.Halted || p.from.FailFast || errors.Is(err, groupmember.ErrStalled) {
 		return err
 	}
-	p.Group.Config.Client.Logger().Warn("kafka consumer: "+err.Error(), "group", p.Group.Config.ID)
 	return nil
 }
 

@@ -57,7 +57,7 @@ func (s *server[T]) feed() error {
 			s.Group.Tick()
 			s.Offer(rd, serveBuffer)
 		case failed.Topic == "":
-			err = s.LogOrEnd(failed)
+			err = s.EndsWith(failed)
 		default:
 			s.passOn(failed)
 		}

@@ -1,6 +1,7 @@
 package retrier
 
 import (
+	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
@@ -28,6 +30,7 @@ type Retrier struct {
 	watching atomic.Bool   // state.Watching
 	mark     atomic.Uint64 // state.Mark
 	missing  atomic.Pointer[string]
+	last     atomic.Pointer[failure]
 	gate     Gate
 	delays   delays
 	sorted   sync.Once // the warning of Realign
@@ -39,7 +42,30 @@ type Retrier struct {
 // Decide is retry.State.Decide.
 func (r *Retrier) Decide(whole retry.Failure, each []retry.Failure, call retry.Call) (all []retry.Decision) {
 	r.step(func(now time.Time) { all = r.state.Decide(now, &r.Policy, whole, each, call) })
+	for _, d := range all {
+		r.noteFailure(d)
+	}
 	return all
+}
+
+// failure is an error of the handler. Its record needs no call until the end of its backoff.
+type failure struct {
+	until time.Time
+	err   error
+}
+
+func (r *Retrier) noteFailure(d retry.Decision) {
+	if d.Err == nil || d.AwaitsOutage() {
+		return
+	}
+	f := &failure{until: time.Now(), err: d.Err}
+	if d.Action == retry.RetryAt {
+		f.until = f.until.Add(d.Wait)
+	}
+	if last := r.last.Load(); last != nil && last.until.After(f.until) {
+		f.until = last.until
+	}
+	r.last.Store(f)
 }
 
 // DecideOne decides for the result of a call with one record, which had failed that often before. err may be nil.
@@ -55,6 +81,7 @@ func (r *Retrier) DecideOne(err error, attempts int) (d retry.Decision) {
 func (r *Retrier) DecideFor(err error, rec retry.Record) (d retry.Decision) {
 	f := retry.Classify(err)
 	r.step(func(now time.Time) { d = r.state.DecideOne(now, &r.Policy, f, rec) })
+	r.noteFailure(d)
 	return d
 }
 
@@ -106,16 +133,20 @@ func (r *Retrier) step(change func(now time.Time)) {
 // SetMissing records why no dead letter can be written, or with "" that one can.
 func (r *Retrier) SetMissing(problem string) { r.missing.Store(&problem) }
 
-// Problems returns the sentences for Health.
-func (r *Retrier) Problems() (list []string) {
-	if missing := r.missing.Load(); missing != nil && *missing != "" {
-		list = append(list, *missing)
+// Obstacles returns the problems for Health. No record waits because of them.
+func (r *Retrier) Obstacles() (list []progress.Obstacle) {
+	add := func(problem string, s progress.Severity) {
+		if problem != "" {
+			list = append(list, progress.Problem(s, errors.New(problem)))
+		}
 	}
+	if missing := r.missing.Load(); missing != nil {
+		add(*missing, progress.Unready)
+	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if problem := r.state.Problem(time.Now()); problem != "" {
-		list = append(list, problem)
-	}
+	add(r.state.Problem(time.Now()), progress.Alarm)
 	return list
 }
 

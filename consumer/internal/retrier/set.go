@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 )
 
 // Set has the retriers of the calls that read from one consumer. One call may begin while another is still ending. The
@@ -34,14 +35,27 @@ func (s *Set) Any() bool {
 	return len(s.list) > 0
 }
 
-// Problems returns those of all retriers.
-func (s *Set) Problems() (list []string) {
+// Obstacles returns those of all retriers.
+func (s *Set) Obstacles() (list []progress.Obstacle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range s.list {
-		list = append(list, r.Problems()...)
+		list = append(list, r.Obstacles()...)
 	}
 	return list
+}
+
+// LastFailure returns the last error of a handler, other than an outage. until is when it came, or when the longest
+// backoff ends. It is zero if no handler has failed.
+func (s *Set) LastFailure() (until time.Time, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.list {
+		if f := r.last.Load(); f != nil && f.until.After(until) {
+			until, err = f.until, f.err
+		}
+	}
+	return until, err
 }
 
 // DropStale ends the outages for which no record waits any more.

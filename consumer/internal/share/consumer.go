@@ -133,7 +133,6 @@ func (c *Consumer) Subscribe(names []string) error {
 	if err := c.join(); err != nil {
 		return err
 	}
-	c.cfg.OnSubscribe(names)
 	err := c.member.Subscribe(names...)
 	if err == nil {
 		c.cfg.Subscribed.Store(&topics.Subscription{Topics: slices.Clone(names)})

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -35,6 +36,9 @@ func (s *session) exchange(req message.Request) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if req.Key() == wire.KeyShareFetch {
+		s.noteFetches(sent, results, err)
+	}
 	if err != nil {
 		s.reset(err)
 		s.backOff(client.TopicPartition{}, err)
@@ -63,6 +67,22 @@ func (s *session) exchange(req message.Request) {
 	}
 	if s.failures == failures || s.empty == 0 { // one failing partition must not slow the others down
 		s.failures, s.rest = 0, time.Time{}
+	}
+}
+
+// noteFetches records the result of a fetch at each partition. One that the response leaves out has no error.
+func (s *session) noteFetches(sent time.Time, results []result, whole error) {
+	var failed map[*partition]error
+	for _, r := range results {
+		if i, ok := s.find(r.id, r.index); ok && r.failed != nil {
+			if failed == nil {
+				failed = map[*partition]error{}
+			}
+			failed[s.parts[i]] = r.failed
+		}
+	}
+	for _, p := range s.parts {
+		p.noteFetch(sent, cmp.Or(whole, failed[p]))
 	}
 }
 
@@ -150,7 +170,9 @@ func (s *session) addAcquired(p *partition, r result) {
 	for _, stale := range p.Add(r.acquisitions) {
 		c.lose(stale, lockLost{errors.New("the broker has delivered the record again")})
 	}
-	seam.MeterOf(c.cfg.Client).FetchedRecords.Add(int64(len(r.acquisitions)))
+	meter := seam.MeterOf(c.cfg.Client)
+	meter.FetchedRecords.Add(int64(len(r.acquisitions)))
+	meter.Topic(p.Topic, c.cfg.Group).FetchedRecords.Add(int64(len(r.acquisitions)))
 	s.empty = 0
 	c.ready = append(c.ready, r.fetchedSet)
 	c.waiting += len(r.acquisitions)
@@ -178,10 +200,4 @@ func (s *session) backOff(tp client.TopicPartition, err error) {
 	seam.MeterOf(c.cfg.Client).FetchErrors.Add(1)
 	c.cfg.Note(machine.NoticeRetrying, tp, "share group "+c.cfg.Group, err)
 	c.cfg.Client.RefreshMetadata() // the leader may have moved
-	if s.failures >= 10 && s.warning.Due(time.Now(), time.Minute) {
-		c.work.Go(func() { // ends at once; a logger may block, and the lock is held here
-			c.cfg.Client.Logger().Warn("kafka consumer: cannot fetch for the share group; still retrying",
-				"group", c.cfg.Group, "broker", s.broker, "topic", tp.Topic, "error", err)
-		})
-	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -33,7 +32,6 @@ type session struct {
 	rest           time.Time // backoff: no fetch before this time
 	empty          int       // fetches in a row without records
 	failures       int       // requests in a row that failed
-	warning        wait.Every
 
 	window seam.Window // of the last response; used only by the session's goroutine
 }
@@ -47,6 +45,17 @@ type partition struct {
 	wanted bool             // it is assigned, and this broker leads it
 	known  bool             // the broker's session has it
 	sent   []machine.Answer // acknowledgements in the request in flight
+
+	failure error     // of its last fetch
+	failing time.Time // since when its fetches have failed
+}
+
+// noteFetch records the result of a fetch.
+func (p *partition) noteFetch(sent time.Time, err error) {
+	if p.failure == nil {
+		p.failing = sent
+	}
+	p.failure = err
 }
 
 // ackLinger is how long acknowledgements wait for more of them, or for a fetch that can carry them.

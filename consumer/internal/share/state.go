@@ -1,6 +1,16 @@
 package share
 
-import "context"
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
 
 // MemberID returns the id of the member, or "" before it has joined.
 func (c *Consumer) MemberID() string {
@@ -19,18 +29,50 @@ func (c *Consumer) Health() (joined, reading bool, ended error) {
 	return c.member != nil && c.member.Context().Err() == nil && len(c.sessions) > 0, len(c.readers) > 0, c.err
 }
 
-// Fetches reports whether the member has partitions and is being read.
-func (c *Consumer) Fetches() bool {
+// Fetched returns the partitions of the member, if it is being read.
+func (c *Consumer) Fetched() (list []client.TopicPartition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, s := range c.sessions {
 		for _, p := range s.parts {
-			if p.wanted {
-				return len(c.readers) > 0
+			if p.wanted && len(c.readers) > 0 {
+				list = append(list, p.TopicPartition)
 			}
 		}
 	}
-	return false
+	return list
+}
+
+// Obstacles returns the partitions that cannot be fetched, and the records that take long.
+func (c *Consumer) Obstacles(now time.Time) (list []progress.Obstacle) {
+	top := c.cfg.Client.Topology()
+	for _, name := range c.cfg.Subscribed.Load().Topics {
+		for _, p := range cmp.Or(top.Topic(name), &client.Topic{}).Partitions {
+			if tp := (client.TopicPartition{Topic: name, Partition: p.ID}); p.Leader < 0 {
+				err := errors.Join(machine.ErrNoLeader, p.Err.Err())
+				list = append(list, progress.At(tp, time.Time{}, "", err))
+			}
+		}
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.sessions {
+		for _, p := range s.parts {
+			if p.wanted && p.failure != nil && len(c.readers) > 0 {
+				err := fmt.Errorf("%s could not be fetched: %w", p.TopicPartition, p.failure)
+				list = append(list, progress.At(p.TopicPartition, p.failing, "", err))
+			}
+		}
+	}
+	for _, r := range c.readers {
+		if l := r.acquisition; l != nil && !r.parked && now.Sub(r.since) >= progress.ReportAfter {
+			tp := l.Item.part.TopicPartition
+			err := fmt.Errorf("%s offset %d has been processed for %s", tp, l.Offset, now.Sub(r.since).Round(time.Second))
+			list = append(list, progress.At(tp, r.since, "processing", err))
+		}
+	}
+	return list
 }
 
 // AwaitClosing waits until Close is called, or ctx ends.

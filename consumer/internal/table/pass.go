@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/decoding"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
@@ -75,15 +77,13 @@ func open(cfg *Config) (p *Pass, err error) {
 // Outdate ends the pass, so that the table is loaded again.
 func (p *Pass) Outdate(why error) { p.end(fmt.Errorf("%w: %w", errOutdated, why)) }
 
-// ReadFailed handles an error of the consumer's loop.
+// ReadFailed handles an error of the consumer's loop. A partition that is retried or halted is a wait of the consumer.
 func (p *Pass) ReadFailed(err error) {
 	switch {
 	case errors.Is(err, fetch.ErrClosed):
 		p.end(err)
 	case errors.Is(err, machine.ErrTopicReplaced): // its event may come later
 		p.Outdate(err)
-	case p.life.Err() == nil: // the partition is retried or halted, which Health reports
-		p.log.Warn("kafka consumer: a table is not up to date", "error", err)
 	}
 }
 
@@ -122,10 +122,12 @@ func (p *Pass) WaitOut(err error, decode func() error) bool {
 		return d
 	}
 	defer p.waits.Store(nil)
+	work := seam.Track(p.cfg.Client, client.Wait{Role: "consumer", Partition: -1, Cause: "outage"})
+	defer work.Moved()
 	again := func() retry.Decision { return decide(decode()) }
 	return !p.gate.WaitOut(p.life, decide(err), again, func(_ time.Duration, err error) {
 		if err != nil {
-			p.log.Warn("kafka consumer: a table waits for its decoder", "error", err)
+			work.Waiting(fmt.Errorf("a table waits for its decoder: %w", err))
 		}
 	}).AwaitsOutage()
 }

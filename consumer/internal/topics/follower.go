@@ -159,7 +159,8 @@ func (f *Follower) discover() {
 			if found, err := Describe(f.ctx, f.o.Client, pattern); err == nil {
 				f.discovered(pattern, slices.Collect(maps.Keys(found)))
 			} else if f.ctx.Err() == nil {
-				f.o.Client.Logger().Warn("kafka consumer: topics cannot be listed", "pattern", pattern.Pattern.String(), "error", err)
+				seam.Warn(f.o.Client, 0, "kafka consumer: topics cannot be listed",
+					"pattern", pattern.Pattern.String(), "error", err)
 			}
 		}
 		timer.Reset(f.o.DiscoverEvery)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 )
 
 // Matcher turns a Mixed subscription into names, because a group takes either names or one expression. It is safe for
@@ -54,7 +55,7 @@ func (m *Matcher) search(ctx context.Context, cl *client.Client, s *Subscription
 	found, err := Describe(ctx, cl, s)
 	if err != nil {
 		if ctx.Err() == nil {
-			cl.Logger().Warn("kafka consumer: topics cannot be listed", "pattern", s.RE2, "error", err)
+			seam.Warn(cl, 0, "kafka consumer: topics cannot be listed", "pattern", s.RE2, "error", err)
 		}
 		return
 	}

@@ -38,7 +38,7 @@ func byPartition(records []consumer.Record) iter.Seq2[client.TopicPartition, []c
 	}
 }
 
-// readError returns an error of Poll if no retry can help. Otherwise it logs the error.
+// readError returns an error of Poll if no retry can help. The consumer reports any other as a wait.
 func (i *instance) readError(c *consumer.Consumer, err error) error {
 	op, ok := errors.AsType[*client.OpError](err)
 	retriable := ok && (op.Topic != "" || client.Retriable(err))
@@ -50,7 +50,6 @@ func (i *instance) readError(c *consumer.Consumer, err error) error {
 			return err
 		}
 	}
-	i.log.Warn("kafka streams: still trying to read", "error", err)
 	return nil
 }
 

@@ -33,6 +33,7 @@ type Config struct {
 // instance is what the goroutines of one Run share.
 type instance struct {
 	Config
+	app      string
 	cl       *client.Client
 	adm      *admin.Admin
 	log      *slog.Logger
@@ -61,7 +62,7 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 	})()
 	for {
 		i := &instance{Config: cfg, cl: cl, adm: admin.New(cl), log: cl.Logger().With("application", plan.App),
-			statuses: statuses}
+			app: plan.App, statuses: statuses}
 		err := i.retry(ctx, "checking the topics and the group", func() (err error) {
 			i.layout, err = Prepare(ctx, cl, plan)
 			return err
@@ -90,6 +91,7 @@ func (i *instance) run(ctx context.Context) error {
 	}
 	defer seam.MeterOf(i.cl).TasksFrom(i.metrics)()
 	defer seam.MeterOf(i.cl).ProblemsFrom(i.problems)()
+	defer seam.WaitsFrom(i.cl, i.waits)()
 	defer i.statuses.serve(i)()
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -152,12 +154,14 @@ func (i *instance) trim(ctx context.Context, deleted map[client.TopicPartition]i
 	if _, err := i.adm.DeleteRecords(ctx, before); err == nil {
 		maps.Copy(deleted, before)
 	} else if ctx.Err() == nil {
-		i.log.Warn("kafka streams: a repartition topic grows, because its processed records cannot be deleted", "error", err)
+		i.warn(0, "a repartition topic grows, because its processed records cannot be deleted", "error", err)
 	}
 }
 
-// retry calls f until it succeeds or its error is final. It logs the other errors.
+// retry calls f until it succeeds or its error is final. It reports the other errors as a wait.
 func (i *instance) retry(ctx context.Context, what string, f func() error) error {
+	work := seam.Track(i.cl, i.wait(client.Wait{}))
+	defer work.Moved()
 	for {
 		err := f()
 		if err == nil {
@@ -166,7 +170,7 @@ func (i *instance) retry(ctx context.Context, what string, f func() error) error
 		if ctx.Err() != nil || seam.Final(err) {
 			return err
 		}
-		i.log.Warn("kafka streams: still "+what, "error", err)
+		work.Waiting(fmt.Errorf("still %s: %w", what, err))
 		if err := wait.Sleep(ctx, time.Second); err != nil {
 			return err
 		}

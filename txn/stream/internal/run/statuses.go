@@ -2,13 +2,13 @@ package run
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
@@ -35,6 +35,7 @@ type entry struct {
 	Status
 	instance  *instance
 	running   bool
+	wait      client.Wait                     // what the task knows that it waits for; Err is nil if nothing
 	movedAt   int64                           // when the task last committed some work, or had none
 	quiet     int64                           // see machine.Needs
 	committed map[client.TopicPartition]int64 // of repartition topics
@@ -115,58 +116,64 @@ func (ss *Statuses) repartitionOffsets(i *instance) map[client.TopicPartition]in
 	return offsets
 }
 
-// warnings limits how often a task repeats a warning.
-type warnings struct {
-	checkedAt int64
-	byKind    map[string]*wait.Every
-}
+// checkEvery is how often problems are looked for, in milliseconds.
+const checkEvery = 10_000
 
-const (
-	warnEvery  = time.Minute // how often a warning is repeated
-	checkEvery = 10_000      // how often problems are looked for, in milliseconds
-)
-
-// allow reports whether a kind of warning may be logged now.
-func (s *warnings) allow(kind string, once bool, now int64) bool {
-	if s.byKind == nil {
-		s.byKind = map[string]*wait.Every{}
-	}
-	if s.byKind[kind] == nil {
-		s.byKind[kind] = new(wait.Every)
-	} else if once {
-		return false
-	}
-	return s.byKind[kind].Due(time.UnixMilli(now), warnEvery)
-}
-
-// report publishes the status of a running task, and logs what it has long been waiting for.
+// report publishes the status of a running task, and what it waits for.
 func (w *worker) report(t *task, needs machine.Needs, now int64) {
 	lag := int64(0)
 	for _, in := range t.core.Inputs {
 		lag += in.Lag()
 	}
 	rows, bytes := t.state.Size()
+	w.checkProblems(t, now)
 	w.statuses.update(t, func(e *entry) {
 		caughtUp := lag == 0 && w.aborts == 0 && !t.outage.On()
 		if !e.running || caughtUp {
 			e.movedAt = now
 		}
 		e.running = true
+		e.wait = t.wait(time.UnixMilli(now))
 		e.quiet = needs.Quiet
 		e.Restoring = 0
 		e.Lag = lag
 		e.Rows = rows
 		e.Bytes = bytes
 	})
+}
+
+// checkProblems looks for what a task has long been waiting for. A wait that may be intended is only logged, once.
+func (w *worker) checkProblems(t *task, now int64) {
 	if now-t.checkedAt < checkEvery {
 		return
 	}
 	t.checkedAt = now
+	t.problem = nil
+
 	for _, p := range t.core.Problems(now) {
-		if t.allow(p.Kind, p.Once, now) {
+		if !p.Once {
+			t.problem = errors.New(p.Text)
+		} else if !slices.Contains(t.warned, p.Kind) {
+			t.warned = append(t.warned, p.Kind)
 			w.log.Warn("kafka streams: "+p.Text, "task", t.number)
 		}
 	}
+}
+
+// wait returns what the task knows that it waits for.
+func (t *task) wait(now time.Time) client.Wait {
+	switch {
+	case t.outage.On():
+		return client.Wait{Since: now.Add(-t.outage.Age(now)), Cause: "outage", Err: t.failure}
+	case now.Before(t.retryAt):
+		return client.Wait{Cause: "chosen", Err: t.failure}
+	}
+	return client.Wait{Cause: "slow", Err: t.problem}
+}
+
+// warn logs a warning about the application, at most once a minute.
+func (i *instance) warn(records int64, message string, args ...any) {
+	seam.Warn(i.cl, int(records), "kafka streams: "+message, append([]any{"application", i.app}, args...)...)
 }
 
 // count publishes and logs what a task has just committed.
@@ -187,25 +194,27 @@ func (w *worker) count(t *task) {
 			}
 		}
 	})
-	seam.MeterOf(w.cl).DeadLetters.Add(c.DeadLetters)
-	if c.Late > 0 && t.allow("late", false, now) {
-		w.log.Warn("kafka streams: dropped late records; a longer Windows.Grace would keep them, or a longer "+
-			"duration of Versioned", "task", t.number,
-			"records", c.Late, "dead_letters", c.DeadLetters > 0, "last", c.LastLate)
+
+	if c.DeadLetters > 0 {
+		meter := seam.MeterOf(w.cl)
+		meter.DeadLetters.Add(c.DeadLetters)
+		meter.Topic("", w.layout.Plan.App).DeadLetters.Add(c.DeadLetters)
 	}
-	if c.Ahead != nil && t.allow("ahead", false, now) {
-		w.log.Warn("kafka streams: a record is ahead of the clock", "task", t.number, "first", c.Ahead)
+	if c.Late > 0 {
+		w.warn(c.Late, "dropped late records; a longer Windows.Grace would keep them, or a longer duration of Versioned",
+			"task", t.number, "dead_letters", c.DeadLetters > 0, "last", c.LastLate)
 	}
-	if c.Tombstone != nil && t.allow("tombstone", false, now) {
-		w.log.Warn("kafka streams: a tombstone has moved time past the records after it, so they may be late or miss "+
+	if c.Ahead != nil {
+		w.warn(0, "a record is ahead of the clock", "task", t.number, "first", c.Ahead)
+	}
+	if c.Tombstone != nil {
+		w.warn(0, "a tombstone has moved time past the records after it, so they may be late or miss "+
 			"their joins. Give tombstones the time of their event as timestamp", "task", t.number, "last", c.Tombstone)
 	}
-	if c.NoKey > 0 && t.allow("no key", false, now) {
-		w.log.Warn("kafka streams: an operator with state has skipped records without a key; KeyBy gives them one",
-			"task", t.number, "records", c.NoKey)
+	if c.NoKey > 0 {
+		w.warn(c.NoKey, "an operator with state has skipped records without a key; KeyBy gives them one", "task", t.number)
 	}
-	if c.Failed > 0 && t.allow("failed", false, now) {
-		w.log.Warn("kafka streams: wrote dead letters", "task", t.number, "topic", w.layout.Plan.DeadLetter,
-			"records", c.Failed, "last", c.LastFailure)
+	if c.Failed > 0 {
+		w.warn(c.Failed, "wrote dead letters", "task", t.number, "topic", w.layout.Plan.DeadLetter, "last", c.LastFailure)
 	}
 }

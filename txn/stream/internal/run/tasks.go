@@ -32,8 +32,12 @@ type task struct {
 	retrier     seam.Retrier
 	outage      seam.Outage
 	retryAt     time.Time // after RetryAfter
+	failure     error     // that has begun the wait for retryAt, or has last shown the outage
 	refreshedAt int64     // when all offsets were last committed
-	warnings
+
+	checkedAt int64 // see checkProblems
+	problem   error
+	warned    []string
 }
 
 // resumes returns when a task that waits for a retry or for another system may go on.
@@ -69,7 +73,7 @@ func (l listener) Revoked(parts []client.TopicPartition, done func()) {
 func (l listener) Lost(parts []client.TopicPartition, cause error) {
 	l.w.interrupt(cause)
 	l.w.inbox.Post(func() {
-		l.w.log.Warn("kafka streams: a worker has lost its tasks", "tasks", parts, "error", cause)
+		l.w.warn(0, "a worker has lost its tasks", "tasks", parts, "error", cause)
 		l.w.undo()
 		for _, tp := range parts {
 			l.w.drop(tp.Partition)

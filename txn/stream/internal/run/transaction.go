@@ -329,10 +329,10 @@ func (w *worker) abort(cause error) {
 		w.fail(cause)
 	} else if overdue || errors.Is(cause, txn.ErrTimedOut) {
 		w.narrow()
-		w.log.Warn("kafka streams: a transaction has timed out, and its work is done again. If a handler takes that long, "+
+		w.warn(0, "a transaction has timed out, and its work is done again. If a handler takes that long, "+
 			"raise txn.TransactionTimeout with the option Session", "error", cause)
 	} else {
-		w.log.Warn("kafka streams: a transaction was aborted, and its work is done again", "error", cause)
+		w.warn(0, "a transaction was aborted, and its work is done again", "error", cause)
 	}
 	w.aborts++
 	backoff := clientmachine.Backoff{First: 50 * time.Millisecond, Most: 5 * time.Second}

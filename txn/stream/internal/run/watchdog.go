@@ -1,9 +1,12 @@
 package run
 
 import (
+	"fmt"
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
@@ -14,10 +17,11 @@ type watchdog struct {
 	since     time.Time
 	timer     *time.Timer
 	stalled   bool // the member has left the group
+	work      *seam.Work
 }
 
-// stuckEvery is how often a step that does not return is logged.
-const stuckEvery = 30 * time.Second
+// stuckEvery is how often a step that does not return is checked.
+const stuckEvery = 10 * time.Second
 
 // watch notes the stage task that is about to step.
 func (w *worker) watch(st *machine.StageTask) {
@@ -27,6 +31,7 @@ func (w *worker) watch(st *machine.StageTask) {
 	if d.stageTask == nil {
 		d.since = time.Now()
 		if d.timer == nil {
+			d.work = seam.Track(w.cl, w.wait(client.Wait{Cause: "processing"}))
 			d.timer = time.AfterFunc(stuckEvery, w.stuck)
 		} else {
 			d.timer.Reset(stuckEvery)
@@ -42,6 +47,7 @@ func (w *worker) rest() {
 	defer d.mu.Unlock()
 	if d.stageTask != nil {
 		d.timer.Stop()
+		d.work.Moved()
 	}
 	if d.stalled {
 		w.member.Resume()
@@ -52,18 +58,17 @@ func (w *worker) rest() {
 func (w *worker) stuck() {
 	d := &w.watchdog
 	d.mu.Lock()
-	st, took := d.stageTask, time.Since(d.since).Round(time.Second)
-	if st != nil {
-		d.timer.Reset(stuckEvery)
-		if !d.stalled && took >= w.member.Config().RebalanceTimeout {
-			d.stalled = true
-			w.member.Stall()
-		}
+	defer d.mu.Unlock()
+	if d.stageTask == nil {
+		return
 	}
-	stalled := d.stalled
-	d.mu.Unlock()
-	if st != nil {
-		w.log.Warn("kafka streams: a handler has not returned, or its results cannot be written. All tasks of its worker wait",
-			"inputs", st.String(), "for", took, "left_the_group", stalled)
+	d.timer.Reset(stuckEvery)
+
+	took := time.Since(d.since).Round(time.Second)
+	if !d.stalled && took >= w.member.Config().RebalanceTimeout {
+		d.stalled = true
+		w.member.Stall()
 	}
+	d.work.Waiting(fmt.Errorf("a handler has not returned for %s, or its results cannot be written. All tasks of its "+
+		"worker wait; inputs=%q left_the_group=%t", took, d.stageTask.String(), d.stalled))
 }

@@ -172,7 +172,6 @@ func (w *worker) newSession() error {
 		if final || wait.Sleep(w.ctx, time.Second) != nil {
 			return err
 		}
-		w.log.Warn("kafka streams: still waiting for a producer id", "error", err)
 	}
 }
 
@@ -239,15 +238,14 @@ func (w *worker) failed(t *task, f *machine.Failure) bool {
 	case f.Retried:
 		t.retryAt = time.Now().Add(f.Delay)
 		clientseam.MeterOf(w.cl).RecordRetries.Add(1)
-		if t.allow("retry", false, clock()) {
-			w.log.Warn("kafka streams: a task waits for a retry", "task", t.number, "delay", f.Delay, "error", f)
-		}
+		t.failure = fmt.Errorf("a task waits for a retry: %w", f)
+		w.warn(0, "a task waits for a retry", "task", t.number, "delay", f.Delay, "error", f)
 		if f.Clean {
 			return true
 		}
 	case f.Down:
+		t.failure = fmt.Errorf("a task waits for another system: %w", f)
 		if t.outage.Failed(time.Now(), true, f.Delay) {
-			w.log.Warn("kafka streams: a task waits for another system", "task", t.number, "error", f)
 			if u, ok := errors.AsType[*machine.Undecoded](f); ok {
 				seam.ShowRecords(w.ctx, w.cl, u.Cause, u.Decode)
 			}
@@ -278,7 +276,6 @@ func (w *worker) plan(now int64) (wake int64) {
 		if time.Now().Before(t.resumes()) {
 			needs = machine.Needs{Wake: t.resumes().UnixMilli() + 1}
 		} else if t.outage.On() && time.Since(t.outage.Next()) > w.CommitEvery+time.Second { // it has not failed again
-			w.log.Info("kafka streams: the system that a task has waited for is back", "task", t.number)
 			t.outage = seam.Outage{}
 		}
 		wake, confirm = min(wake, needs.Wake), append(confirm, needs.Confirm...)

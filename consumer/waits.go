@@ -1,0 +1,191 @@
+package consumer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
+	"github.com/ottla-kafka/ottla/consumer/internal/topics"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// This file derives what keeps records from being processed. Health and the client's table of waits both read that.
+
+// waits returns the consumer's entries in the table of waits. Those of its partitions are from the last sample.
+func (c *Consumer) waits() (list []client.Wait) {
+	obstacles := c.topicObstacles()
+	if sampled := c.sampled.Load(); sampled != nil {
+		obstacles = append(obstacles, *sampled...)
+	} else {
+		obstacles = append(obstacles, c.fetchObstacles(time.Now())...) // a mistake should show at the very start
+	}
+	for _, o := range obstacles {
+		if o.Role != "" {
+			o.Group = c.cfg.groupName()
+			list = append(list, o.Wait)
+		}
+	}
+	return list
+}
+
+// groupName returns the id of the consumer group or share group, or "".
+func (c *Config) groupName() string { return cmp.Or(c.Group.ID, c.ShareGroup) }
+
+// topicObstacles returns the subscribed topics that cannot be read.
+func (c *Consumer) topicObstacles() (list []progress.Obstacle) {
+	s := c.subscribed.Load()
+	codes := s.Codes(c.cl.Topology())
+	for _, name := range slices.Sorted(maps.Keys(codes)) {
+		if code := codes[name]; code != errcode.None {
+			topic := TopicPartition{Topic: name, Partition: -1}
+			o := progress.At(topic, time.Time{}, code.Name(), topics.Problem(name, code))
+			list = append(list, o.As(progress.Unready))
+		}
+	}
+	if s != nil && s == c.unmatched.Load() {
+		o := progress.At(progress.Whole, time.Time{}, errcode.UnknownTopicOrPartition.Name(), errors.New(s.NoMatch()))
+		list = append(list, o.As(progress.Unready))
+	}
+	return list
+}
+
+// obstacles returns all other obstacles. It also sets the fields of h that are not about Problems.
+func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
+	h.Reading = c.reader.Entered()
+	list, ended := c.source.health(h)
+	if ended != nil {
+		o := progress.At(progress.Whole, time.Time{}, "", fmt.Errorf("reading has ended: %w", ended))
+		if errors.Is(ended, ErrStalled) {
+			o.Cause = "processing"
+		}
+		list = append(list, o.As(progress.Unready))
+	}
+
+	others := seam.Waits(c.cl)
+	for _, w := range others {
+		outside := w.Role == "member" && w.Group == c.cfg.groupName() && w.Cause != "rebalance" && !h.Joined
+		if lasted := now.Sub(w.Since); outside && lasted > time.Minute {
+			err := fmt.Errorf("the member has been outside its group for %s: %w", lasted.Round(time.Second), w.Err)
+			list = append(list, progress.Problem(progress.Unready, err))
+		}
+	}
+
+	// A record that holds its partition back says more than the absence of progress, and so does a stall.
+	specific := slices.ContainsFunc(list, func(o progress.Obstacle) bool {
+		return o.Cause == "processing" || o.Cause == "handler"
+	})
+	for _, o := range c.processingObstacles(now, h, others) {
+		if specific && o.Cause != "outage" {
+			o.Role = ""
+		}
+		list = append(list, o)
+	}
+	if began := c.stalledAt.Load(); began != nil && errors.Is(ended, ErrStalled) {
+		h.Stuck = now.Sub(*began) // it has no partitions that could show this
+	}
+	return slices.Concat(list, c.retriers.Obstacles(), c.fetchObstacles(now))
+}
+
+// fetchObstacles returns the partitions whose records do not arrive.
+func (c *Consumer) fetchObstacles(now time.Time) (list []progress.Obstacle) {
+	parts, overdue := c.driver.Partitions(), c.driver.Overdue(now)
+	failed := func(p fetch.Info) bool { return !p.Failing.IsZero() && now.Sub(p.Failing) >= c.cfg.APITimeout }
+	severity := progress.Unready
+	if slices.ContainsFunc(parts, func(p fetch.Info) bool { return !failed(p) }) {
+		severity = progress.Alarm
+	}
+
+	for _, p := range parts {
+		tp, blocked := p.TopicPartition, c.progress.BlockedSince(p.TopicPartition)
+		arriving, slow := overdue[p.Source]
+		switch {
+		case p.Halted != nil:
+			err := fmt.Errorf("%s is halted until Seek: %w", tp, publicError(p.Halted))
+			list = append(list, progress.At(tp, time.Time{}, "", err).As(progress.Unready))
+		case p.Paused:
+		case !p.Failing.IsZero():
+			err := fmt.Errorf("%s could not be fetched for %s: %w", tp, now.Sub(p.Failing).Round(time.Second), p.Err)
+			o := progress.At(tp, p.Failing, "", err)
+			if failed(p) {
+				o.Severity = severity
+			}
+			list = append(list, o)
+		case slow:
+			err := fmt.Errorf("the link is slow: a response of broker %d has been arriving for %s",
+				p.Source, now.Sub(arriving).Round(time.Second))
+			o := progress.At(tp, arriving, "slow", err).As(progress.Alarm)
+			o.Hint = "write smaller batches, and leave fetch.max.bytes and max.partition.fetch.bytes unset"
+			list = append(list, o)
+		case !blocked.IsZero() && now.Sub(blocked) >= c.cfg.blockedAfter():
+			err := fmt.Errorf("an open transaction blocks %s at offset %d; see 'ottla txns list'", tp, p.End)
+			list = append(list, progress.At(tp, blocked, "open-transaction", err))
+		}
+	}
+	return list
+}
+
+const defaultStandstill = time.Minute
+
+// blockedAfter returns how long an open transaction may block a partition before that is a wait.
+func (c *Config) blockedAfter() time.Duration {
+	if c.Standstill == defaultStandstill {
+		return progress.ReportAfter
+	}
+	return c.Standstill
+}
+
+// processingObstacles reports that records have arrived, and none is finished. It sets Stuck and Outage of h.
+func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client.Wait) (list []progress.Obstacle) {
+	var still time.Duration
+	var down error
+	still, h.Stuck = c.progress.Still(now)
+	h.Outage, down = c.progress.Outage(now)
+	if down != nil {
+		err := fmt.Errorf("another system is down; records wait for it: %w", down)
+		list = append(list, progress.At(progress.Whole, now.Add(-h.Outage), "outage", err))
+	}
+
+	limit := c.cfg.Group.MaxPollInterval
+	mustRead := c.source.mustRead() || (h.Reading && !c.progress.UnreadSince(now.Add(-min(limit, still))))
+	// One sample after ReportAfter, so that a record that holds its partition back is named first.
+	if !mustRead || still == 0 || still < min(progress.ReportAfter+progressEvery, limit) {
+		return list
+	}
+
+	since := now.Add(-still)
+	err := fmt.Errorf("records are waiting, and none was done for %s", still.Round(time.Second))
+	o := progress.At(progress.Whole, since, "processing", err)
+	switch until, failure := c.retriers.LastFailure(); {
+	case down != nil:
+		o.Wait = client.Wait{Err: fmt.Errorf("%w; another system is down", err)}
+	case until.After(since):
+		o = progress.At(progress.Whole, since, "handler", fmt.Errorf("%w; the handler said: %w", err, failure))
+	case slices.ContainsFunc(others, mayBlockHandlers):
+		o.Wait = client.Wait{Err: fmt.Errorf("%w; the handler may be waiting for the cluster", err)}
+	case still < c.progress.HangsAfter():
+		o.Role = ""
+	}
+
+	if limit > 0 && h.Stuck >= limit && down == nil {
+		o.Severity = progress.Unready
+	} else if limit > 0 && still >= limit {
+		o.Severity = progress.Alarm
+	}
+	return append(list, o)
+}
+
+// mayBlockHandlers reports whether a handler or a loop may be in a call that waits for w, such as Send or Commit.
+func mayBlockHandlers(w client.Wait) bool {
+	switch w.Role {
+	case "producer", "transaction", "request", "journal":
+		return true
+	}
+	return false
+}
