@@ -89,8 +89,8 @@ func TestDevLowersReplicationFactorsToItsBrokers(t *testing.T) {
 
 func TestACommandThatWaitsSaysWhy(t *testing.T) {
 	for _, c := range []struct{ line, factor, say string }{
-		{"consume orders -g g -e", "2", "still waiting for a coordinator"},
-		{"groups lag g", "2", "still waiting for a coordinator"},
+		{"consume orders -g g -e", "2", "offsets.topic.replication.factor"},
+		{"groups lag g", "2", "offsets.topic.replication.factor"},
 		{"consume orders -g g", "1", ""},
 		{"consume orders", "1", ""},
 	} {
@@ -116,9 +116,9 @@ func TestARequestThatGetsNowhereIsReported(t *testing.T) {
 		say  string
 	}{
 		{"produce orders", fault.On(produce).Error(errcode.NotEnoughReplicas), "min.insync.replicas"},
-		{"produce orders", fault.On(produce).Delay(time.Minute), "still waiting for a response"},
-		{"topics create new", fault.On(create).Delay(time.Minute), "still waiting for a response"},
-		{"topics create new", fault.On(create).Error(errcode.NotController), "still retrying CreateTopics"},
+		{"produce orders", fault.On(produce).Delay(time.Minute), "the broker has not responded yet"},
+		{"topics create new", fault.On(create).Delay(time.Minute), "the broker has not responded yet"},
+		{"topics create new", fault.On(create).Error(errcode.NotController), "still waiting: CreateTopics at broker 1"},
 		{"produce orders", fault.On(create).Delay(time.Minute), ""}, // it waits only for its input
 		{"produce orders --acks 0", fault.On(create).Delay(time.Minute), ""},
 	} {

@@ -126,7 +126,7 @@ type Session struct {
 	Timeout  time.Duration // how long to wait for a cluster that does not respond
 
 	route     route
-	traffic   *trafficWatch
+	dials     *dialWatch
 	ownReason atomic.Pointer[func() string]
 
 	topicNames, groupNames []string // for suggestions; nil before the first name that does not exist
@@ -135,12 +135,12 @@ type Session struct {
 // open connects. It fails with ExitUsage for wrong properties, and with ExitConnect if no broker responds or
 // authentication fails.
 func (c *Connection) open(ctx context.Context, io Streams) (*Session, error) {
-	watch := &trafficWatch{}
+	watch := &dialWatch{}
 	s, properties, err := c.Prepare(io, watch)
 	if err != nil {
 		return nil, err
 	}
-	s.Timeout, s.traffic = connectTimeout, watch
+	s.Timeout, s.dials = connectTimeout, watch
 	if _, set := properties["default.api.timeout.ms"]; set {
 		s.Timeout = s.Client.Config().APITimeout
 	}
@@ -210,7 +210,7 @@ func (s *Session) awaitBroker(ctx context.Context, io Streams, timeout time.Dura
 	for {
 		select {
 		case <-ticker.C:
-			if addr, err := s.traffic.last(); err != nil {
+			if addr, err := s.dials.lastDial(); err != nil {
 				fmt.Fprintf(io.Err, "ottla: still trying %s: %s\n", addr, WithoutGo(err.Error()))
 			}
 			continue
@@ -222,7 +222,7 @@ func (s *Session) awaitBroker(ctx context.Context, io Streams, timeout time.Dura
 				return context.Cause(ctx)
 			}
 			seeds := strings.Join(s.Client.Config().Seeds, ",")
-			if _, cause := s.traffic.last(); cause != nil && errors.Is(err, context.DeadlineExceeded) {
+			if _, cause := s.dials.lastDial(); cause != nil && errors.Is(err, context.DeadlineExceeded) {
 				err = cause // more useful than "deadline exceeded"
 			}
 			if errors.Is(err, client.ErrAuth) { // the error has its own hint
@@ -247,7 +247,7 @@ func (c *Connection) WithSession(ctx context.Context, io Streams, work func(s *S
 		return err
 	}
 	defer s.Close(ctx)
-	defer s.reportWaits(ctx, io.Err)()
+	defer report(ctx, io.Err, s.waitReason)()
 	err = work(s)
 	if errors.Is(err, client.ErrAuth) {
 		return WithExitCode(ExitConnect, err)
