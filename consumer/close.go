@@ -83,6 +83,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	left = errors.Join(left, c.source.awaitHandlers(ctx)) // their contexts have ended
 	lost = errors.Join(lost, retriesClosed())
 	c.stopReports()
+	c.jumps.log(c)
 	c.end()
 	_ = c.watchers.Wait(context.Background()) // returns at once: c.end has stopped them
 	c.detach()

@@ -44,6 +44,7 @@ type Consumer struct {
 
 	subscribed atomic.Pointer[topics.Subscription] // nil when partitions are assigned
 	unmatched  atomic.Pointer[topics.Subscription] // a pattern that matched no topic at the last check
+	jumps      jumps
 	stalledAt  atomic.Pointer[time.Time]           // when the record of the last stall began
 	sampled    atomic.Pointer[[]progress.Obstacle] // see sample
 	retriers   retrier.Set                         // of the running Run or pipe

@@ -3,7 +3,6 @@ package consumer
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -83,8 +82,6 @@ var noteKinds = map[EventKind]string{
 // warnings has the log message of each event that is logged as a warning. Assignments, revocations and losses are
 // logged elsewhere, with one line for all partitions. What lasts is in the client's table of waits.
 var warnings = map[EventKind]string{
-	EventReset:        "position reset; records are skipped or read again",
-	EventTruncated:    "the log was truncated",
 	EventReplaced:     "the topic was deleted and created again",
 	EventHalted:       "a partition is not read any more",
 	EventCommitFailed: "progress is not committed",
@@ -118,22 +115,17 @@ func (c *Consumer) notice(n machine.Notice) {
 	}
 }
 
-// warnOf logs an event if it is worth a warning. A jump of the position counts the offsets that it skips or repeats.
+// warnOf logs an event if it is worth a warning.
 func (c *Consumer) warnOf(e *Event, text string) {
-	message, records := warnings[e.Kind], int64(0)
-	jumps := e.Kind == EventReset || e.Kind == EventTruncated
-	if message == "" || (e.Kind == EventReset && e.Old.Offset < 0) { // a replaced topic is logged separately
-		return
+	switch {
+	case e.Kind == EventTruncated:
+		c.jumps.add(c, "the log was truncated", e, text)
+	case e.Kind == EventReset && e.Old.Offset >= 0: // no old offset means a replaced topic, which is logged separately
+		c.jumps.add(c, "position reset; records are skipped or read again", e, text)
+	case warnings[e.Kind] != "":
+		seam.Warn(c.cl, 0, "kafka consumer: "+warnings[e.Kind],
+			"group", c.cfg.groupName(), "topic", e.Topic, "partition", e.Partition, "text", text)
 	}
-	if jumps && e.New.Offset >= 0 {
-		records = max(e.New.Offset-e.Old.Offset, e.Old.Offset-e.New.Offset)
-	}
-
-	args := []any{"group", c.cfg.groupName(), "topic", e.Topic, "partition", e.Partition, "text", text}
-	if jumps { // each topic gets lines of its own
-		args = slices.Concat(args[2:], args[:2])
-	}
-	seam.Warn(c.cl, int(records), "kafka consumer: "+message, args...)
 }
 
 // aboutOwnership reports whether an event only says which partitions a member reads. Like OnAssigned and OnRevoked,

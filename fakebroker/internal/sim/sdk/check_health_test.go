@@ -71,7 +71,7 @@ func (w *world) watchFalseAlarm(r *reader) {
 		w.fail("truth: Health reports an outage that is over", r.way.How, "%+v", h)
 	case steady && h.Stuck >= stuckLimit && h.Outage == 0: // the manual's liveness probe
 		w.fail("truth: a consumer that waits on purpose is stuck", cause, "%+v", h)
-	case !h.OK && !down && len(h.Halted) == 0:
+	case len(h.Problems) > 0 && !down && len(h.Halted) == 0:
 		w.fail("truth: Health has a problem without a cause", cause, "%+v", h)
 	}
 }
@@ -124,7 +124,7 @@ func (w *world) watchMissingWork(r *reader) {
 	}
 	w.reach("check: missing work is reported")
 	// With UntilEnd there are moments between two calls of Run, and these problems end with their call.
-	if h := r.c.Health(); (h.OK && h.Reading) || !warned {
+	if h := r.c.Health(); (len(h.Problems) == 0 && h.Reading) || !warned {
 		w.fail("silence: a consumer cannot work", cause, "a warning: %t; %+v", warned, h)
 	}
 }

@@ -20,7 +20,7 @@ func (w *world) checkTruth() {
 func (w *world) wrongConsumer() *finding {
 	for _, r := range w.readers() {
 		// With UntilEnd, reading ends and begins again all the time.
-		if h := r.c.Health(); !h.OK || !h.Joined && !w.shares() || !h.Reading && !w.UntilEnd || h.Stuck+h.Outage > 0 {
+		if h := r.c.Health(); len(h.Problems) > 0 || !h.Joined && !w.shares() || !h.Reading && !w.UntilEnd || h.Stuck+h.Outage > 0 {
 			return &finding{"truth: Health of an idle consumer", "", fmt.Sprintf("%+v", h)}
 		}
 		if w.shares() {

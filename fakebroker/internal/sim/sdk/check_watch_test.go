@@ -111,16 +111,16 @@ func (w *world) watchHolds(r *reader, states []consumer.PartitionState) (held *i
 // overdueLimit is how long a consumer may need to connect, and to see that a response takes too long.
 const overdueLimit = requestTimeout + 2*recovery
 
-// watchHealth checks that Health is not OK while a partition is held.
+// watchHealth checks that Health has a problem while a partition is held.
 func (w *world) watchHealth(r *reader, held *input) {
 	// Once a broker is back, a new fetch begins. On a thin link Health can report that only when it is overdue.
 	recent := func(d *disturbance) bool { return d.broker != noBroker && time.Since(d.until) < overdueLimit }
 	if w.active("link") != nil && slices.ContainsFunc(w.ended, recent) {
 		return
 	}
-	if h := r.c.Health(); h.OK {
-		w.fail("truth: Health is OK while a partition stands still", w.disturbanceNames(), "%v waits for %v: %+v", held,
-			holdLimit, h)
+	if h := r.c.Health(); len(h.Problems) == 0 {
+		w.fail("truth: Health has no problem while a partition stands still", w.disturbanceNames(),
+			"%v waits for %v: %+v", held, holdLimit, h)
 	}
 }
 

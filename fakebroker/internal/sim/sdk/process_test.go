@@ -159,7 +159,7 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 
 var (
 	partitionAttrs = regexp.MustCompile(`topic=(\w+) partition=(\d+)`)
-	resetWarning   = regexp.MustCompile(`position reset.*? (?:topic|partition)=([a-z.]+)`)
+	resetWarning   = regexp.MustCompile(`position reset.*? partitions=([a-z.]+)`)
 	numbers        = regexp.MustCompile(`[-\w.]*\d[-\w.]*`)
 )
 
