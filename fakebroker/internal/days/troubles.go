@@ -46,15 +46,27 @@ func rollingRestart(r *Run) {
 	}
 }
 
+// worstBroker returns the controller, and makes it the coordinator and the leader of one partition. Otherwise chance
+// would decide how bad the loss of a broker is.
+func worstBroker(r *Run) int32 {
+	broker := r.Cluster.Controller()
+	for _, topic := range []string{r.Service.Topics[0], "__consumer_offsets", "__transaction_state"} {
+		if r.Cluster.Leader(topic, 0) != 0 {
+			r.must(r.Cluster.MoveLeader(r.ctx, topic, 0, broker))
+		}
+	}
+	return broker
+}
+
 func crash(r *Run) {
-	broker := r.Cluster.Leader(r.Service.Topics[0], 0)
+	broker := worstBroker(r)
 	r.must(r.Cluster.Kill(r.ctx, broker))
 	time.Sleep(Length)
 	r.must(r.Cluster.Restart(r.ctx, broker))
 }
 
 func blackHole(r *Run) {
-	broker := r.Cluster.Leader(r.Service.Topics[0], 0)
+	broker := worstBroker(r)
 	for _, peer := range []int32{1, 2, 3, fakebroker.Clients} {
 		if peer != broker {
 			defer r.Cluster.Net().Drop(broker, peer).Heal()
@@ -70,7 +82,10 @@ func blackout(r *Run) {
 }
 
 // twoReplicas leaves one partition below min.insync.replicas once the third broker stops.
-func twoReplicas(r *Run) { r.must(r.Cluster.Reassign(r.ctx, r.writtenTopic(), 0, 1, 3)) }
+func twoReplicas(r *Run) {
+	r.must(r.Cluster.Reassign(r.ctx, r.writtenTopic(), 0, 1, 3))
+	r.must(r.Cluster.MoveLeader(r.ctx, r.writtenTopic(), 0, 1))
+}
 
 // oneReplica leaves one partition without a leader once the third broker stops.
 func oneReplica(r *Run) { r.must(r.Cluster.Reassign(r.ctx, r.Service.Topics[0], 0, 3)) }

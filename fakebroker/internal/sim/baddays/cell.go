@@ -1,0 +1,201 @@
+package baddays
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"fmt"
+	"runtime/metrics"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
+	"github.com/ottla-kafka/ottla/txn/journal"
+)
+
+// Cell is one program on one day.
+type Cell struct {
+	Program, Day string
+	// Run has the clock of the day, and in the end its records and the times of its trouble.
+	Run *days.Run
+
+	table   *Table
+	program program
+	day     day
+	db      *sql.DB
+
+	hung     atomic.Bool  // a call has hung
+	attempts atomic.Int64 // records that handlers got
+
+	mu        sync.Mutex
+	processes []*process
+	fates     map[*days.Record]fate
+	costs     []cost
+	waits     []wait // once the day is over
+}
+
+// fate is what has happened to a record, apart from being done.
+type fate struct {
+	refused      bool // the handler has failed for it
+	bad          bool // that was because of the record itself
+	dead, parked time.Duration
+	failure      failure // what the caller of a producer was told
+}
+
+// cost has the totals of one moment.
+type cost struct {
+	at                    time.Duration
+	allocations, attempts int64
+}
+
+// restartDelay is well above slack, so that a restart never goes unnoticed.
+const restartDelay = 30 * time.Second
+
+func (c *Cell) service() *days.Service {
+	p := &c.program
+	s := &days.Service{
+		Topics:      p.topics,
+		Output:      p.output,
+		Produces:    p.produces,
+		Coordinated: p.member != alone || p.transacts,
+		Message:     p.message,
+		Run:         c.runProcess,
+		Restart:     cmp.Or(p.every, restartDelay),
+		Cluster:     []fakebroker.Option{fakebroker.GroupConfig(group, "share.auto.offset.reset", "earliest")},
+	}
+	if c.day.is("expired_login") {
+		s.Cluster = append(s.Cluster, fakebroker.User(group, group))
+	}
+	for _, name := range present(slices.Concat([]string{p.output}, p.others)) {
+		s.Cluster = append(s.Cluster, fakebroker.Topic(name, 3))
+	}
+	for _, name := range present(slices.Concat([]string{p.dead}, p.retries)) {
+		s.Cluster = append(s.Cluster, fakebroker.Topic(name, 1))
+	}
+	if p.classic {
+		s.Cluster = append(s.Cluster, fakebroker.Feature("group.version", 0))
+	}
+	return s
+}
+
+func present(names []string) []string {
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+}
+
+// live runs the day. Call it inside testing/synctest.
+func (c *Cell) live(t *testing.T) {
+	if c.needsSQLite() {
+		c.db = c.table.SQLite(t)
+		if _, err := c.db.Exec(journal.SQLiteSchema + "CREATE TABLE orders (id TEXT, item TEXT)"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.fates = map[*days.Record]fate{}
+	c.Run = days.New(t, c.day.Day, c.service())
+
+	ctx, stop := context.WithCancel(t.Context())
+	var observers sync.WaitGroup
+	defer observers.Wait()
+	defer stop()
+	observers.Go(func() { c.measureCosts(ctx) })
+	observers.Go(func() { c.readResults(ctx, t) })
+
+	c.Run.Live(c.open)
+	time.Sleep(Interval) // for the last results
+}
+
+func (c *Cell) needsSQLite() bool { return c.program.produces && c.program.transacts }
+
+// open reports whether the program still owes anything for a record.
+func (c *Cell) open(rec *days.Record) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.fates[rec]
+	return days.Unfinished(rec) && f.dead+f.parked+f.failure.at == 0
+}
+
+// readResults follows the topics that the program writes, until ctx ends.
+func (c *Cell) readResults(ctx context.Context, t *testing.T) {
+	p := &c.program
+	topics := present(slices.Concat([]string{p.output, p.dead}, p.retries))
+	if p.produces {
+		topics = slices.Concat(p.topics, p.others)
+	}
+	if len(topics) == 0 {
+		return
+	}
+	reader, err := consumer.New(c.Run.Client(client.MetadataMaxAge(Interval)), consumer.Topics(topics...),
+		consumer.From(consumer.Earliest), consumer.Isolation(consumer.ReadCommitted), consumer.MaxWait(5*time.Second))
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	defer reader.Close()
+
+	for r, err := range reader.Records(ctx) {
+		rec := c.Run.Find(idOf(r))
+		switch {
+		case err != nil || rec == nil: // the reader continues after the trouble
+		case r.Topic == p.dead:
+			c.note(rec, func(f *fate) { f.dead = c.Run.Now() })
+		case slices.Contains(p.retries, r.Topic):
+			c.note(rec, func(f *fate) { f.parked = cmp.Or(f.parked, c.Run.Now()) })
+		default:
+			c.Run.Finish(rec)
+		}
+	}
+}
+
+// measureCosts counts the allocations of the whole test process, so cells cannot run in parallel.
+func (c *Cell) measureCosts(ctx context.Context) {
+	allocations := []metrics.Sample{{Name: "/gc/heap/allocs:objects"}}
+	for days.Sleep(ctx, c.untilSample()) {
+		metrics.Read(allocations)
+		c.costs = append(c.costs, cost{c.Run.Now(), int64(allocations[0].Value.Uint64()), c.attempts.Load()})
+	}
+}
+
+// untilSample returns the time until the next sample. All processes take it at once, between two bursts.
+func (c *Cell) untilSample() time.Duration { return Interval - (c.Run.Now()+Interval/4)%Interval }
+
+func (c *Cell) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
+
+func (c *Cell) note(rec *days.Record, change func(*fate)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.fates[rec]
+	change(&f)
+	c.fates[rec] = f
+}
+
+// story returns the logs and errors of all processes.
+func (c *Cell) story() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "the trouble lasts from %s to %s\n", clock(c.Run.Began), clock(c.Run.Ended))
+	for _, p := range c.processes {
+		fmt.Fprintf(&b, "process %d, from %s to %s, error: %v\n", p.number, clock(p.Started), clock(p.Stopped), p.Err)
+		for _, l := range p.log {
+			fmt.Fprintf(&b, "  %s %s %s\n", clock(l.at), l.level, l)
+		}
+		if n := len(p.failures); n > 0 {
+			last := p.failures[n-1]
+			fmt.Fprintf(&b, "  %d records failed, the last at %s with: %v\n", n, clock(last.at), last.err)
+		}
+	}
+	return b.String()
+}
+
+func clock(d time.Duration) string {
+	return fmt.Sprintf("%d:%02d", d/time.Minute, d%time.Minute/time.Second)
+}

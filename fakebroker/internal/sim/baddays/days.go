@@ -1,0 +1,145 @@
+package baddays
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
+)
+
+// day is a day of the cluster or of the application.
+type day struct {
+	days.Day
+	// call is what the database does with a record during the trouble, before it stores it.
+	call         func(context.Context, *Cell, *days.Record) error
+	registryDown bool
+}
+
+const (
+	poisonKey = "key-1"
+	hotKey    = "key-3"
+)
+
+var (
+	errDown = errors.New("the database is down")
+	errBad  = errors.New("the database rejects the record")
+)
+
+var ofApplication = []day{
+	{Day: handlerDay("database_down", days.All, "database"), call: databaseDown},
+	{Day: handlerDay("database_slow", days.All, "database"), call: databaseSlow},
+	{Day: handlerDay("poison_record", withKey(poisonKey), "database"), call: poison},
+	{Day: handlerDay("bad_deploy", days.All, "database"), call: badDeploy},
+	{Day: handlerDay("hung_call", withKey(poisonKey)), call: hang},
+	{Day: days.Day{Name: "hot_key", Trouble: days.Wait, Shape: heat, Touches: withKey(hotKey)}, call: lockHotRow},
+	{Day: handlerDay("registry_down", days.All, "registry"), registryDown: true},
+	{Day: days.Day{Name: "backlog", Trouble: backlog, Timeout: time.Minute}},
+	{Day: days.Day{Name: "large_records", Trouble: days.Wait, Shape: func(rec *days.Record) { rec.Size = 100_000 }}},
+}
+
+// allDays returns each day without and with a deploy.
+func allDays() (all []day) {
+	for _, d := range days.WithDeploys(days.OfCluster) {
+		all = append(all, day{Day: d})
+	}
+	for _, d := range ofApplication {
+		for _, variant := range days.WithDeploys([]days.Day{d.Day}) {
+			d.Day = variant
+			all = append(all, d)
+		}
+	}
+	return all
+}
+
+// is reports whether the day has one of these troubles.
+func (d *day) is(names ...string) bool {
+	return matches(strings.Join(names, ","), strings.TrimSuffix(d.Name, days.AndDeploy))
+}
+
+// fits reports whether the day can happen to the program.
+func (d *day) fits(p *program, s *days.Service) bool {
+	switch {
+	case d.registryDown:
+		return p.topics[0] == topic
+	case d.call != nil && d.Shape == nil:
+		return p.calls
+	}
+	return d.Fits == nil || d.Fits(s)
+}
+
+func handlerDay(name string, touches func(*days.Run, *days.Record) bool, errs ...string) days.Day {
+	return days.Day{Name: name, Trouble: days.Wait, Touches: touches, Errors: errs}
+}
+
+func withKey(key string) func(*days.Run, *days.Record) bool {
+	return func(_ *days.Run, rec *days.Record) bool { return rec.Key == key }
+}
+
+// everySecond selects half of the records, of all keys.
+func everySecond(rec *days.Record) bool {
+	n, _ := strconv.Atoi(rec.ID)
+	return n%2 == 1
+}
+
+// databaseDown spares the events that the handler ignores.
+func databaseDown(_ context.Context, _ *Cell, rec *days.Record) error {
+	if everySecond(rec) {
+		return nil
+	}
+	return errDown
+}
+
+func databaseSlow(ctx context.Context, _ *Cell, rec *days.Record) error {
+	if everySecond(rec) {
+		return nil
+	}
+	days.Sleep(ctx, 30*time.Second)
+	return fmt.Errorf("%w: timeout", errDown)
+}
+
+func poison(_ context.Context, c *Cell, rec *days.Record) error {
+	if rec.Key != poisonKey {
+		return nil
+	}
+	c.note(rec, func(f *fate) { f.bad = true })
+	return errBad
+}
+
+// badDeploy takes each record for invalid. Plain errors for all records are the day database_down.
+func badDeploy(_ context.Context, c *Cell, rec *days.Record) error {
+	c.note(rec, func(f *fate) { f.bad = true })
+	return consumer.Permanent(errBad)
+}
+
+// hang makes one call return only when its ctx ends.
+func hang(ctx context.Context, c *Cell, rec *days.Record) error {
+	if rec.Key != poisonKey || c.hung.Swap(true) {
+		return nil
+	}
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func heat(rec *days.Record) {
+	if everySecond(rec) {
+		rec.Key = hotKey
+	}
+}
+
+// lockHotRow makes the calls for the hot key a little slower than its records come. A batch locks the row only once.
+func lockHotRow(ctx context.Context, c *Cell, rec *days.Record) error {
+	if rec.Key == hotKey && !matches("sink+", c.Program) {
+		days.Sleep(ctx, 2*time.Second)
+	}
+	return ctx.Err()
+}
+
+func backlog(r *days.Run) {
+	r.Feed(days.PerHour)
+	days.Wait(r)
+}

@@ -1,0 +1,36 @@
+package baddays
+
+// exemptions are failures that lie in Kafka, or in the documented order of a program.
+var exemptions = []struct{ checks, programs, days, reason string }{
+	{"healed,probed.ready,explained.end", "*", "quota+",
+		"a broker mutes the whole connection, and a throttle time outlasts its quota"},
+	{"whole.lost", "loop+,pipe+", "no_coordinator_at_start+", "a new group with Latest starts at the end"},
+	{"whole.reported", "pool_share,run_share,table", "retention_passes+",
+		"without an offset of its own, a consumer cannot know what is deleted"},
+	{"whole.lost,contained", "stream+", "new_partitions+", "keys move away from their state, so a table needs a reset"},
+	{"probed.ready", "job+", "slow_broker+", "a consumer that is leaving its group cannot read"},
+
+	{"contained", "loop+,job+,pipe+", "poison_record+,hung_call+,hot_key+", "it processes one record at a time"},
+	{"explained.log,explained.metric,explained.end", "loop+,job+,pipe+", "hot_key+",
+		"a record that queues behind slow ones is lag, and no wait"},
+	{"contained", "sink+", "poison_record+,hung_call+", "a batch waits as a whole"},
+	{"contained", "typed+", "poison_record+", "without a DLQ, Run ends at a record that keeps failing"},
+	{"contained", "journal", "too_few_replicas+,no_leader+,no_leader_at_start+,full_disk+,lost_right+,missing_topic+",
+		"a row that Kafka rejects blocks those after it"},
+	{"contained", "job+", "no_leader+,no_leader_at_start+,missing_topic+,lost_right+",
+		"UntilEnd needs the end of each partition"},
+	{"contained", "table", "no_leader_and_deploy,no_leader_at_start+,open_transaction_and_deploy",
+		"NewTable returns when all partitions are loaded"},
+	{"contained", "stream+", "no_leader+,no_leader_at_start+,open_transaction+",
+		"a join takes the records of all tasks in the order of their times"},
+}
+
+// exemption returns why the cell need not pass a check, or "".
+func (c *Cell) exemption(check string) string {
+	for _, e := range exemptions {
+		if matches(e.checks, check) && matches(e.programs, c.Program) && matches(e.days, c.Day) {
+			return e.reason
+		}
+	}
+	return ""
+}

@@ -1,0 +1,59 @@
+package baddays
+
+import (
+	"flag"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+)
+
+// In virtual time, goroutines mostly take turns. A second processor then only adds the cost of waking threads.
+func TestMain(m *testing.M) {
+	flag.Parse()
+	runtime.GOMAXPROCS(1) // the flag -cpu overrides it
+	m.Run()
+}
+
+// someCells has each recipe but the journal.
+var someCells = []string{
+	"send/too_few_replicas", "submit/blackout_and_deploy", "send_each/missing_topic", "send/expired_login",
+	"run/good_day_and_deploy", "run/database_down", "run_classic/no_coordinator_at_start", "retries/bad_deploy",
+	"typed/registry_down", "sink/database_slow", "loop_classic/no_leader", "job/quiet_week", "pool/hung_call",
+	"pool_share/poison_record", "run_share/service_killed", "table/lost_right", "pipe/full_disk", "stream/good_day",
+}
+
+func TestSample(t *testing.T) {
+	var samples atomic.Int64
+	Table{
+		Only:  func(program, day string) bool { return slices.Contains(someCells, program+"/"+day) },
+		Watch: func(*Cell, int, *client.Client) { samples.Add(1) },
+		After: func(t *testing.T, c *Cell) {
+			assert.Greater(t, len(c.Run.Records), 800)
+			assert.True(t, samples.Swap(0) > 0 || c.program.every > 0, "only a job may end before each sample")
+		},
+	}.Run(t)
+}
+
+func TestTheListIsWrittenAsItIsRead(t *testing.T) {
+	list, err := readFailing(new(Table).cells())
+	require.NoError(t, err)
+	assert.Equal(t, read(t, "failing.txt"), list.String(), "OTTLA_UPDATE=1 go test -run TestSample formats it")
+}
+
+func TestNamesAreSpelledRight(t *testing.T) {
+	cells := new(Table).cells()
+	for _, name := range someCells {
+		assert.True(t, slices.ContainsFunc(cells, func(c *Cell) bool { return c.Program+"/"+c.Day == name }), name)
+	}
+	for _, e := range exemptions {
+		assert.True(t, slices.ContainsFunc(cells, func(c *Cell) bool {
+			return matches(e.programs, c.Program) && matches(e.days, c.Day)
+		}), e.reason)
+	}
+}
