@@ -100,6 +100,7 @@ func (c *Consumer) samplesOf(parts []PartitionState) (list []progress.Partition,
 			chosen = append(chosen, progress.At(tp, time.Time{}, "chosen", errChosen))
 		} else if p.Lag() > 0 {
 			s.Resting = c.waitsForFetch(p)
+			s.Blocked = s.Resting
 		}
 		list = append(list, s)
 	}
@@ -112,11 +113,11 @@ func (c *Consumer) samplesOf(parts []PartitionState) (list []progress.Partition,
 	return list, chosen
 }
 
-// waitsForFetch reports whether all fetched records of a partition are done, and no more can be fetched.
+// waitsForFetch reports whether all fetched records of a partition are done, and the next ones do not come.
 func (c *Consumer) waitsForFetch(p PartitionState) bool {
 	delivered, _ := c.driver.Position(p.TopicPartition)
 	fails := p.Halted != nil || !c.driver.Of(p.TopicPartition).Failing.IsZero()
-	return fails && p.BufferedBytes == 0 && delivered.Offset == p.Position
+	return (fails || c.reader.Waiting()) && p.BufferedBytes == 0 && delivered.Offset == p.Position
 }
 
 // waitsOnPurpose reports whether the application wants the records of a partition to wait.

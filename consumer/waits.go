@@ -88,7 +88,16 @@ func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
 		list = append(list, o)
 	}
 	if began := c.stalledAt.Load(); began != nil && errors.Is(ended, ErrStalled) {
-		h.Stuck = now.Sub(*began) // it has no partitions that could show this
+		h.Stuck = c.progress.Unexplained(*began, now) // it has no partitions that could show this
+	}
+
+	// A call that is running may be the next attempt for a record that has failed.
+	until, failure := c.retriers.LastFailure()
+	for i := range list {
+		if o := &list[i]; o.Cause == "processing" && !o.Since.IsZero() && until.After(o.Since) {
+			o.Cause = "handler"
+			o.Err = fmt.Errorf("%w; the handler said: %w", o.Err, failure)
+		}
 	}
 	return slices.Concat(list, c.retriers.Obstacles(), c.fetchObstacles(now))
 }
@@ -123,7 +132,14 @@ func (c *Consumer) fetchObstacles(now time.Time) (list []progress.Obstacle) {
 			o := progress.At(tp, arriving, "slow", err).As(progress.Alarm)
 			o.Hint = "write smaller batches, and leave fetch.max.bytes and max.partition.fetch.bytes unset"
 			list = append(list, o)
-		case !blocked.IsZero() && now.Sub(blocked) >= c.cfg.blockedAfter():
+		case blocked.IsZero():
+		case p.Position.Offset < p.End:
+			if now.Sub(blocked) >= progress.ReportAfter { // the table adds the error of the connection, if it has one
+				o := progress.At(tp, blocked, "", nil)
+				o.Broker = c.cl.BrokerName(p.Source)
+				list = append(list, o)
+			}
+		case now.Sub(blocked) >= c.cfg.blockedAfter():
 			err := fmt.Errorf("an open transaction blocks %s at offset %d; see 'ottla txns list'", tp, p.End)
 			list = append(list, progress.At(tp, blocked, "open-transaction", err))
 		}
@@ -162,11 +178,10 @@ func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client
 	since := now.Add(-still)
 	err := fmt.Errorf("records are waiting, and none was done for %s", still.Round(time.Second))
 	o := progress.At(progress.Whole, since, "processing", err)
-	switch until, failure := c.retriers.LastFailure(); {
+	switch until, _ := c.retriers.LastFailure(); {
 	case down != nil:
 		o.Wait = client.Wait{Err: fmt.Errorf("%w; another system is down", err)}
-	case until.After(since):
-		o = progress.At(progress.Whole, since, "handler", fmt.Errorf("%w; the handler said: %w", err, failure))
+	case until.After(since): // the caller adds the handler's error
 	case slices.ContainsFunc(others, mayBlockHandlers):
 		o.Wait = client.Wait{Err: fmt.Errorf("%w; the handler may be waiting for the cluster", err)}
 	case still < c.progress.HangsAfter():
@@ -185,7 +200,7 @@ func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client
 func mayBlockHandlers(w client.Wait) bool {
 	switch w.Role {
 	case "producer", "transaction", "request", "journal":
-		return true
+		return w.Cause != "handler"
 	}
 	return false
 }

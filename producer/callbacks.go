@@ -110,11 +110,13 @@ func (p *Producer) buildErrors(b *batch, v *machine.Verdict) (single map[int32]e
 	}
 	hint := ""
 	switch {
-	case v.Expired && cause == nil:
+	case v.Expired && (cause == nil || cause == errRevoked):
 		if b.part.m.Leader() < 0 {
 			hint = "metadata names no leader of the partition: the brokers that hold its replicas are down, or the topic was deleted"
 		}
 		cause = fmt.Errorf("%w (%s): no request could be sent", ErrDeliveryTimeout, p.cfg.DeliveryTimeout)
+		cause = seam.Explain(p.cl, cause, b.part.wait(b.part.trouble.err))
+	case cause == p.loop.aborted: // no attempt of this batch has failed
 		cause = seam.Explain(p.cl, cause, b.part.wait(b.part.trouble.err))
 	case v.Expired:
 		cause = fmt.Errorf("%w (%s), last attempt: %w", ErrDeliveryTimeout, p.cfg.DeliveryTimeout, cause)

@@ -49,6 +49,7 @@ type loop struct {
 	links     map[int32]*sizing.Link // by broker
 	held      []*part                // partitions that the machine wants sealed; see holdSeals
 	holdUntil time.Time
+	aborted   error     // see abort
 	closesAt  time.Time // the deadline of Shutdown, if it was called with one
 }
 

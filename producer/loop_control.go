@@ -161,6 +161,7 @@ func (l *loop) abort(cause error) {
 			l.gather(pt, false, &l.events)
 		}
 	}
-	l.event(machine.Event{Kind: machine.Aborted, Err: fmt.Errorf("%w: %w", ErrClosed, cause)})
+	l.aborted = fmt.Errorf("%w: %w", ErrClosed, cause)
+	l.event(machine.Event{Kind: machine.Aborted, Err: l.aborted})
 	l.stepNow() // after this step, every batch is in the callback queue
 }

@@ -38,7 +38,7 @@ func (p *Producer) submit(ctx context.Context, r *Record, done func(Ack, error),
 func (p *Producer) admit(ctx context.Context, r *Record, s *submission) (err error) {
 	switch {
 	case ctx.Err() != nil:
-		err = notWritten(fmt.Errorf("send to %s: %w", r.Topic, context.Cause(ctx)))
+		err = notWritten(fmt.Errorf("send to %s: %w", r.Topic, p.explain(context.Cause(ctx), r.Topic)))
 	case len(p.cfg.Interceptors) > 0:
 		err = p.intercept(ctx, *r, s)
 	default:

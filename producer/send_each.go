@@ -31,7 +31,7 @@ func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Re
 		} else {
 			began := time.Now()
 			err = p.submit(ctx, &r, c.callback(i), 0)
-			if time.Since(began) >= p.cfg.MaxBlock && p.cfg.MaxBlock > 0 {
+			if ctx.Err() != nil || (time.Since(began) >= p.cfg.MaxBlock && p.cfg.MaxBlock > 0) {
 				refused[r.Topic] = err
 			}
 		}

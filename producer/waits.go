@@ -54,8 +54,10 @@ func (r *request) noteAttempts() {
 		if err == nil {
 			err = r.resultError(i)
 		}
-		if err != nil {
-			mb.Owner.(*batch).part.trouble.note(time.Now(), err)
+		t := &mb.Owner.(*batch).part.trouble
+		follows := t.err != nil && errors.Is(err, errcode.OutOfOrderSequenceNumber) // from an earlier batch's failure
+		if err != nil && !follows {
+			t.note(time.Now(), err)
 		}
 	}
 }

@@ -141,6 +141,10 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 	defer p.bound(ctx)()
 	work := clientseam.Track(p.s.cl, transactionWait(p.s.ID()))
 	defer work.Moved()
+	p.retries.work = clientseam.Track(p.s.cl, client.Wait{Role: "transaction", Group: p.s.ID(), Partition: -1,
+		Cause: "handler"})
+	defer p.retries.work.Moved()
+
 	for aborts := 0; ; {
 		err := p.transaction(ctx)
 		switch {

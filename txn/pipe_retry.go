@@ -22,6 +22,7 @@ import (
 // retries is what a pipe remembers of failures from one transaction to the next.
 type retries struct {
 	retrier intake.Retrier
+	work    *seam.Work // from a failure of the handler until a transaction commits without one
 	notes   map[recordID]*note
 	halving bool // some note limits the size of a batch
 	outage  intake.Outage
@@ -219,6 +220,11 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 		}
 		x.resume = now.Add(max(summary.Wait, x.outage.Next().Sub(now)))
 	}
+	if summary.Down == nil && !summary.Asked { // the consumer reports the other waits
+		x.work.Waiting(failure)
+	} else {
+		x.work.Moved()
+	}
 	return retried{failure}
 }
 
@@ -262,6 +268,9 @@ func (t *round) writeDeadLetter(r *consumer.Record, attempts int, cause error) e
 // settled runs after a commit. It reports dead letters, and drops the retry state of committed records.
 func (t *round) settled() {
 	p, x := t.p, &t.p.retries
+	if t.n > len(t.deadLetters) && len(x.notes) == 0 {
+		x.work.Moved()
+	}
 	for _, d := range t.deadLetters {
 		meter, group := seam.MeterOf(p.s.cl), p.c.Config().Group.ID
 		meter.DeadLetters.Add(1)

@@ -178,6 +178,9 @@ func (t *round) end(err error) error {
 		return t.abort(context.Cause(t.handling))
 	case t.tx == nil && !t.p.in.Pending():
 		t.p.idle++
+		if t.p.wait() >= time.Second { // no record is left to fail
+			t.p.retries.work.Moved()
+		}
 		return err
 	}
 	t.p.idle = 0

@@ -246,11 +246,19 @@ func (s *sender) unblocked(rows []row) ([]row, error) {
 		if err != nil || n > 0 {
 			return rows[:n], err
 		}
+		if round == longWait {
+			s.reportError(errOlderRows)
+		}
 		if err := wait.Sleep(s.life, polls.Exact(round)); err != nil {
 			return nil, err
 		}
 	}
 }
+
+// longWait is the number of polls in about two seconds.
+const longWait = 45
+
+var errOlderRows = errors.New("another process has older rows of the same keys, and has not sent them yet")
 
 // polls are the intervals at which a sender checks whether the rows that it waits for are gone.
 var polls = machine.Backoff{First: time.Millisecond, Most: 50 * time.Millisecond}

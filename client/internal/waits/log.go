@@ -23,6 +23,8 @@ const (
 	repeatEvery = time.Minute
 	// minimumGap is the least time between two lines about one cause, also if it comes and goes.
 	minimumGap = repeatEvery / 2
+	// overAfter is how long a cause has to be absent. A new attempt is not listed before listAfter.
+	overAfter = listAfter + 2*time.Second
 )
 
 // Log writes the lines about waits, and limits other warnings that may repeat. Set its fields before the first use.
@@ -41,6 +43,7 @@ type Log struct {
 type cause struct {
 	began, lastSeen time.Time // zero once its end is logged
 	loggedAt        time.Time
+	units           []unit // at lastSeen
 }
 
 // due reports whether a wait is worth a line. A wrong address, login, ACL or topic name is the usual mistake of a first
@@ -58,8 +61,9 @@ func due(w *Wait, now time.Time) bool {
 // Update logs one line when a cause begins, one each minute, and one at its end. list is the result of Table.List.
 // Only one goroutine may call it.
 func (l *Log) Update(now time.Time, list []Wait) {
-	byCause := map[string][]Wait{}
+	byCause, waiting := map[string][]Wait{}, map[unit]bool{}
 	for _, w := range list {
+		waiting[w.unit()] = waiting[w.unit()] || due(&w, now)
 		byCause[w.Cause] = append(byCause[w.Cause], w)
 	}
 	for name, waits := range byCause {
@@ -72,31 +76,41 @@ func (l *Log) Update(now time.Time, list []Wait) {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(l.causes)) {
-		l.updateCause(now, name, byCause[name])
+		l.updateCause(now, name, byCause[name], waiting)
 	}
 	l.Flush(now.Add(-repeatEvery))
 }
 
-func (l *Log) updateCause(now time.Time, name string, waits []Wait) {
+// updateCause writes the line about one cause, if one is due. waiting has the units that any line is about.
+func (l *Log) updateCause(now time.Time, name string, waits []Wait, waiting map[unit]bool) {
 	c := l.causes[name]
-	lasts, logged := len(waits) > 0 && due(&waits[0], now), !c.began.IsZero()
-	if lasts {
+	logged, quiet := !c.began.IsZero(), now.Sub(c.loggedAt)
+	if len(waits) > 0 {
 		c.lastSeen = now
+		c.units = c.units[:0]
+		for _, w := range waits {
+			c.units = append(c.units, w.unit())
+		}
 	}
 
-	switch quiet := now.Sub(c.loggedAt); {
+	switch {
 	case quiet <= minimumGap:
-	case lasts && (!logged || quiet >= repeatEvery):
+	case len(waits) > 0 && due(&waits[0], now):
 		if !logged {
 			c.began = waits[0].Since
 		}
-		c.loggedAt = now
-		l.To.Warn("kafka: work waits", l.describe(now, waits)...)
-	case !lasts && logged:
+		if !logged || quiet >= repeatEvery {
+			c.loggedAt = now
+			l.To.Warn("kafka: work waits", l.describe(now, waits)...)
+		}
+	case !logged:
+		delete(l.causes, name)
+	case now.Sub(c.lastSeen) < overAfter:
+	case slices.ContainsFunc(c.units, func(u unit) bool { return waiting[u] }):
+		delete(l.causes, name) // the work still waits, and the end of its new cause is the end of this one
+	default:
 		l.To.Warn("kafka: the wait is over", "cause", name, "for", c.lastSeen.Sub(c.began).Round(time.Second))
 		*c = cause{loggedAt: now}
-	case !lasts:
-		delete(l.causes, name)
 	}
 }
 

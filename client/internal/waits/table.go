@@ -47,13 +47,21 @@ type Table struct {
 	mu        sync.Mutex
 	work      map[*Work]Wait
 	sources   []*func() []Wait
-	firstSeen map[unit]time.Time // of the waits whose source does not know when they began
+	firstSeen map[dated]time.Time // of the waits whose source does not know when they began
 }
 
-// unit identifies a wait from one listing to the next.
+// unit identifies the work that waits, from one listing to the next.
 type unit struct {
-	role, group, topic, cause string
-	partition                 int32
+	role, group, topic string
+	partition          int32
+}
+
+func (w *Wait) unit() unit { return unit{w.Role, w.Group, w.Topic, w.Partition} }
+
+// dated is a unit with the cause that its source has named, if any.
+type dated struct {
+	unit
+	cause string
 }
 
 // AddSource adds the waits that source returns, until stop is called. source must not block.
@@ -75,26 +83,26 @@ func (t *Table) List(now time.Time) []Wait {
 	sources := slices.Clone(t.sources)
 	t.mu.Unlock()
 
-	reported := t.reported()
-	all := slices.Clone(reported)
+	all := t.reported()
 	for _, source := range sources {
 		all = append(all, (*source)()...)
 	}
 	t.date(all, now)
-
 	all = slices.DeleteFunc(all, func(w Wait) bool { return now.Sub(w.Since) < listAfter })
+	slices.SortFunc(all, compare)
+
+	failed := failedAttempts(slices.Clone(all))
 	for i := range all {
 		w := &all[i]
-		if w.Err == nil && w.Cause == "" {
-			w.Err = lastError(w, reported)
+		if w.Cause == "" {
+			w.Err = lastError(w, failed)
 		}
 		t.Classify(w)
 	}
-	slices.SortFunc(all, compare)
 	return all
 }
 
-// reported returns the waits of connections and retry loops, oldest first. That is cheap, since it calls no source.
+// reported returns the waits of connections and retry loops, oldest first.
 func (t *Table) reported() []Wait {
 	list := t.Connections()
 	t.mu.Lock()
@@ -122,38 +130,53 @@ func (t *Table) date(list []Wait, now time.Time) {
 			continue
 		}
 		if t.firstSeen == nil {
-			t.firstSeen = map[unit]time.Time{}
+			t.firstSeen = map[dated]time.Time{}
 		}
-		key := unit{w.Role, w.Group, w.Topic, w.Cause, w.Partition}
+		key := dated{w.unit(), w.Cause}
 		w.Since = cmp.Or(before[key], now)
 		t.firstSeen[key] = w.Since
 	}
 }
 
-// lastError returns the error of what w depends on, for work that has no error of its own. A record that waits for a
-// connection, for example, has not made an attempt yet.
-func lastError(w *Wait, reported []Wait) error {
-	for _, dependsOn := range []func(Wait) bool{
-		func(o Wait) bool { return o.Role == w.Role && o.Group == w.Group && o.Topic == w.Topic },
-		func(o Wait) bool { return o.Role == Connection && o.Broker == w.Broker },
-		func(o Wait) bool { return o.Role == Request && o.Group == w.Group && o.Topic == "" },
-		func(o Wait) bool { return o.Role == Connection && w.Broker == "" },
-	} {
-		for _, other := range reported {
-			if other.Err != nil && dependsOn(other) {
-				return other.Err
+// failedAttempts keeps the waits that have an error from the cluster. Roles name a cause only for their own reasons.
+func failedAttempts(list []Wait) []Wait {
+	return slices.DeleteFunc(list, func(w Wait) bool { return w.Err == nil || (w.Cause != "" && w.Role != Connection) })
+}
+
+// lastError returns the error of w, or else that of what it depends on. A record that waits for a connection, for
+// example, has not made an attempt yet.
+func lastError(w *Wait, others []Wait) error {
+	find := func(dependsOn func(Wait) bool) error {
+		for _, o := range others {
+			if dependsOn(o) {
+				return o.Err
 			}
 		}
+		return nil
 	}
-	return nil
+	request := func(o Wait) bool { return o.Role == Request && o.Group == w.Group && o.Topic == "" }
+
+	// The search for a coordinator is newer than the error that has led to it.
+	if w.Role == "member" || w.Role == "transaction" {
+		if err := find(request); err != nil {
+			return err
+		}
+	}
+	if w.Err != nil {
+		return w.Err
+	}
+	return cmp.Or(
+		find(func(o Wait) bool { return o.unit() == w.unit() }),
+		find(func(o Wait) bool { return o.Role == Connection && o.Broker == w.Broker }),
+		find(request),
+		find(func(o Wait) bool { return w.Broker == "" }),
+	)
 }
 
 // Explain returns why a call has given up, together with the last error of w or of what w depends on.
 func (t *Table) Explain(cause error, w Wait) error {
-	last := w.Err
-	if last == nil {
-		last = lastError(&w, t.reported())
-	}
+	// Calling the sources for each record that fails would cost too much.
+	last := lastError(&w, failedAttempts(t.reported()))
 	if last == nil {
 		return cause
 	}

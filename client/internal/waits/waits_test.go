@@ -57,19 +57,33 @@ func TestOneLineAtTheStartOneEachMinuteAndOneAtTheEnd(t *testing.T) {
 	require.Equal(t, []string{
 		`15 "kafka: work waits" cause=X for=15s ` + rest,
 		`75 "kafka: work waits" cause=X for=1m15s ` + rest,
-		`131 "kafka: the wait is over" cause=X for=2m10s`,
+		`135 "kafka: the wait is over" cause=X for=2m10s`,
 	}, got)
 }
 
 func TestACauseThatComesAndGoesHasTwoLinesAMinuteAtMost(t *testing.T) {
 	got := lines(10, func(second int, _ *Log) []Wait {
-		if second%7 < 3 {
+		if second%21 < 12 {
 			return nil
 		}
 		return []Wait{{Since: at(second - 3), Cause: "connection", Err: io.EOF}}
 	})
 	require.GreaterOrEqual(t, len(got), 10)
 	require.LessOrEqual(t, len(got), 20)
+}
+
+func TestAWaitIsNotOverWhenOnlyItsErrorChanges(t *testing.T) {
+	got := lines(4, func(second int, _ *Log) []Wait {
+		if second >= 120 {
+			return nil
+		}
+		return []Wait{{Role: "producer", Since: start, Cause: []string{"A", "B"}[second/60], Err: io.EOF}}
+	})
+	require.Equal(t, []string{
+		`15 "kafka: work waits" cause=A for=15s waits=1 role=producer error=EOF`,
+		`60 "kafka: work waits" cause=B for=1m0s waits=1 role=producer error=EOF`,
+		`124 "kafka: the wait is over" cause=B for=1m59s`,
+	}, got)
 }
 
 func TestChosenAndShortWaitsAreNotLogged(t *testing.T) {

@@ -18,7 +18,7 @@ type Partition struct {
 	client.TopicPartition
 	Position, End int64 // -1 if unknown
 	Resting       bool  // its records wait because the application wants them to, or for the cluster
-	Blocked       bool  // it has been read up to an open transaction
+	Blocked       bool  // all its records that have arrived are done, and it has more
 }
 
 func (p Partition) lags() bool { return p.Position >= 0 && p.End > p.Position }
@@ -114,7 +114,7 @@ func (t sampleHistory) with(p Partition, now time.Time) sampleHistory {
 	return next
 }
 
-// BlockedSince returns since when one open transaction has blocked a partition, or zero.
+// BlockedSince returns since when a partition has been Blocked at its position, or zero.
 func (w *Samples) BlockedSince(tp client.TopicPartition) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -146,6 +146,13 @@ func (w *Samples) Still(now time.Time) (still, stuck time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.stillAt(now)
+}
+
+// Unexplained returns the last part of the time from since to now, for which there is no explanation.
+func (w *Samples) Unexplained(since, now time.Time) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return min(now.Sub(since), now.Sub(w.explained))
 }
 
 // HangsAfter returns how long a time without progress has to be to count as a hang. A program whose records often take

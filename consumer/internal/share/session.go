@@ -76,6 +76,10 @@ func (s *session) part(id wire.UUID, tp client.TopicPartition) *partition {
 	return s.parts[i]
 }
 
+func (s *session) hasPartitions() bool {
+	return slices.ContainsFunc(s.parts, func(p *partition) bool { return p.wanted })
+}
+
 func (s *session) wakeUp() {
 	select {
 	case s.wake <- struct{}{}:
@@ -148,7 +152,7 @@ func (s *session) next(now time.Time) (message.Request, time.Duration) {
 	fast := c.pace.Fast(now)
 	maxRecords := c.fetchCount()
 	wait := time.Hour
-	if !slices.ContainsFunc(s.parts, func(p *partition) bool { return p.wanted }) {
+	if !s.hasPartitions() {
 		maxRecords = 0
 	} else if now.Before(s.rest) {
 		maxRecords, wait = 0, s.rest.Sub(now)

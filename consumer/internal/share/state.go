@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -26,7 +27,8 @@ func (c *Consumer) MemberID() string {
 func (c *Consumer) Health() (joined, reading bool, ended error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.member != nil && c.member.Context().Err() == nil && len(c.sessions) > 0, len(c.readers) > 0, c.err
+	assigned := slices.ContainsFunc(c.sessions, (*session).hasPartitions)
+	return assigned && c.member.Context().Err() == nil, len(c.readers) > 0, c.err
 }
 
 // Fetched returns the partitions of the member, if it is being read.

@@ -26,7 +26,6 @@ const (
 	// defaultRetention is Kafka's default. It applies if the config cannot be read.
 	defaultRetention = 24 * time.Hour
 	forever          = time.Duration(math.MaxInt64)
-	configTimeout    = 5 * time.Second
 	configLasts      = time.Minute
 )
 
@@ -145,7 +144,7 @@ func (p *Pass) retention(ctx context.Context) (d time.Duration, known bool) {
 	if !at.IsZero() && time.Since(at) < configLasts {
 		return d, true
 	}
-	ctx, cancel := context.WithTimeout(ctx, configTimeout)
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.Client.Config().RequestTimeout) // less would close a slow connection
 	defer cancel()
 	values, err := configs.OfTopic(ctx, p.cfg.Client, p.cfg.Topic, "cleanup.policy", "delete.retention.ms")
 	if err != nil && (ctx.Err() != nil || client.Retriable(err)) {

@@ -35,6 +35,8 @@ func ListOffsets(ctx context.Context, cl *client.Client, op string, stable bool,
 	found := make(map[topicPartition]Found, len(timestamps))
 	begin := time.Now()
 	var last error // error of the last round that ctx did not interrupt
+	work := seam.Track(cl, client.Wait{Role: "request", Partition: -1})
+	defer work.Moved()
 	for attempt := 1; len(found) < len(timestamps); attempt++ {
 		again, err := queryLeaders(ctx, cl, stable, names, timestamps, found)
 		if err == nil && len(again) > 0 {
@@ -47,6 +49,7 @@ func ListOffsets(ctx context.Context, cl *client.Client, op string, stable bool,
 			last = err
 		}
 		if ctx.Err() == nil && client.Retriable(err) {
+			work.Waiting(err)
 			cl.RefreshMetadata()
 			if wait.Sleep(ctx, cl.Config().RetryBackoff) == nil {
 				continue

@@ -115,7 +115,7 @@ func (proc *process) pool(ctx context.Context, c *consumer.Consumer, handle cons
 // From client/docs/transactions.md.
 func (proc *process) pipe(ctx context.Context, cl *client.Client, s *txn.Session) error {
 	c, err := proc.newConsumer(cl, consumer.Group("billing"), consumer.Topics("orders"),
-		consumer.Isolation(consumer.ReadCommitted))
+		consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest))
 	if err != nil {
 		return err
 	}

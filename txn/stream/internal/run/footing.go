@@ -33,7 +33,7 @@ func (w *worker) checkFooting(ctx context.Context, t *task) error {
 	}
 	recovered, err := w.layout.Recover(t.number, t.committed, m)
 	if len(recovered) > 0 {
-		w.log.Warn("kafka streams: the group has lost offsets, and the task goes on from those in its last commit. To "+
+		w.warn(0, "the group has lost offsets, and the task goes on from those in its last commit. To "+
 			"read an input again, set its offsets", "task", t.number, "partitions", recovered)
 	}
 	return err

@@ -1,7 +1,6 @@
 package run
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -34,18 +33,21 @@ func (i *instance) wait(w client.Wait) client.Wait {
 // stillAfter is how long a task with work may go without a commit before that is a wait.
 const stillAfter = 20 * time.Second
 
-// waits lists the tasks of this Run that do not move. A restore is no wait, however long it takes.
+// waits lists the tasks of this Run that do not move. A restore moves for as long as it reads.
 func (i *instance) waits() (list []client.Wait) {
 	i.statuses.mu.Lock()
 	defer i.statuses.mu.Unlock()
 	for _, e := range i.statuses.tasks {
-		w, moved := e.wait, time.UnixMilli(e.movedAt)
-		if w.Err == nil && time.Since(moved) >= stillAfter+i.CommitEvery {
-			w = client.Wait{Since: moved, Cause: "slow", Err: errors.New("it has work, and commits nothing")}
-		}
-		if e.instance == i && e.running && w.Err != nil {
+		moved := time.UnixMilli(e.movedAt)
+		switch {
+		case e.instance != i:
+		case e.wait.Err != nil:
+			w := i.wait(e.wait)
 			w.Err = fmt.Errorf("task %d: %w", e.Task, w.Err)
-			list = append(list, i.wait(w))
+			list = append(list, w)
+		case !e.running && e.Restoring == 0: // its copy of the state is warm, or it reports its own wait
+		case time.Since(moved) >= stillAfter+i.CommitEvery:
+			list = append(list, i.wait(client.Wait{Since: moved})) // the table adds what it depends on
 		}
 	}
 	return list
@@ -54,28 +56,41 @@ func (i *instance) waits() (list []client.Wait) {
 // unhealthyAfter is the default of max.poll.interval.ms, after which a stuck consumer is a problem, too.
 const unhealthyAfter = 5 * time.Minute
 
-// problems lists why this Run cannot work, for client.Health: it is outside its group, or none of its tasks moves.
+// problems lists why this Run cannot work, for client.Health: it cannot join or start, or none of its tasks moves
+// although it waits for nothing else.
 func (i *instance) problems() (list []string) {
+	running, stuck := i.stuckTasks()
 	for _, w := range seam.Waits(i.cl) {
-		outside := w.Role == "member" && w.Group == i.app && w.Cause != "rebalance"
-		if outside && time.Since(w.Since) > time.Minute {
-			return []string{fmt.Sprintf("the stream application %q is outside its group: %v", i.app, w.Err)}
+		outside := w.Role == "member" && w.Cause != "rebalance"
+		starting := w.Role == "stream" && running == 0 && w.Cause != "slow"
+		cannotRun := w.Group == i.app && (outside || starting)
+		if cannotRun && time.Since(w.Since) > time.Minute {
+			return []string{fmt.Sprintf("the stream application %q cannot run its tasks: %v", i.app, w.Err)}
+		}
+		if w.Role != "stream" || w.Cause == "outage" || w.Cause == "chosen" {
+			stuck = nil
 		}
 	}
+	if len(stuck) < running {
+		return nil
+	}
+	return stuck
+}
 
+// stuckTasks counts the running tasks, and describes those that have not moved for unhealthyAfter.
+func (i *instance) stuckTasks() (running int, stuck []string) {
 	i.statuses.mu.Lock()
 	defer i.statuses.mu.Unlock()
 	for _, e := range i.statuses.tasks {
-		if e.instance != i {
+		if e.instance != i || !e.running {
 			continue
 		}
-		stuck := time.Since(time.UnixMilli(e.movedAt))
-		if !e.running || stuck < unhealthyAfter {
-			return nil
+		running++
+		if still := time.Since(time.UnixMilli(e.movedAt)); still >= unhealthyAfter {
+			stuck = append(stuck, fmt.Sprintf("task %d of the stream application %q has made no progress for %s: "+
+				"the log's warnings say why", e.Task, i.app, still.Round(time.Second)))
 		}
-		list = append(list, fmt.Sprintf("task %d of the stream application %q has made no progress for %s: "+
-			"the log's warnings say why", e.Task, i.app, stuck.Round(time.Second)))
 	}
-	slices.Sort(list)
-	return list
+	slices.Sort(stuck)
+	return running, stuck
 }

@@ -63,6 +63,7 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 	for {
 		i := &instance{Config: cfg, cl: cl, adm: admin.New(cl), log: cl.Logger().With("application", plan.App),
 			app: plan.App, statuses: statuses}
+		stopProblems := seam.MeterOf(cl).ProblemsFrom(i.problems)
 		err := i.retry(ctx, "checking the topics and the group", func() (err error) {
 			i.layout, err = Prepare(ctx, cl, plan)
 			return err
@@ -70,6 +71,7 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 		if err == nil {
 			err = i.withGlobals(ctx, i.run)
 		}
+		stopProblems()
 		if !errors.Is(err, errGrown) {
 			return err
 		}
@@ -90,7 +92,6 @@ func (i *instance) run(ctx context.Context) error {
 		return err
 	}
 	defer seam.MeterOf(i.cl).TasksFrom(i.metrics)()
-	defer seam.MeterOf(i.cl).ProblemsFrom(i.problems)()
 	defer seam.WaitsFrom(i.cl, i.waits)()
 	defer i.statuses.serve(i)()
 	running, stop := context.WithCancelCause(ctx)
@@ -161,6 +162,7 @@ func (i *instance) trim(ctx context.Context, deleted map[client.TopicPartition]i
 // retry calls f until it succeeds or its error is final. It reports the other errors as a wait.
 func (i *instance) retry(ctx context.Context, what string, f func() error) error {
 	work := seam.Track(i.cl, i.wait(client.Wait{}))
+	work.Waiting(nil)
 	defer work.Moved()
 	for {
 		err := f()

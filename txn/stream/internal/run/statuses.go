@@ -80,7 +80,8 @@ func (ss *Statuses) add(t *task, i *instance) {
 	if ss.tasks == nil {
 		ss.tasks, ss.dropped = map[*task]*entry{}, map[int32]int64{}
 	}
-	ss.tasks[t] = &entry{Status: Status{Task: t.number}, instance: i, committed: map[client.TopicPartition]int64{}}
+	ss.tasks[t] = &entry{Status: Status{Task: t.number}, instance: i, movedAt: clock(),
+		committed: map[client.TopicPartition]int64{}}
 }
 
 func (ss *Statuses) remove(t *task) {
@@ -98,7 +99,12 @@ func (ss *Statuses) update(t *task, f func(*entry)) {
 }
 
 func (ss *Statuses) restoring(t *task, left int64) {
-	ss.update(t, func(e *entry) { e.Restoring = left })
+	ss.update(t, func(e *entry) {
+		if left != e.Restoring {
+			e.movedAt = clock()
+		}
+		e.Restoring = left
+	})
 }
 
 // repartitionOffsets returns the committed offsets in the repartition topics of one Run.
