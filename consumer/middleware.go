@@ -14,7 +14,7 @@ type Handler = func(ctx context.Context, r Record) error
 type Middleware func(next Handler) Handler
 
 // Use adds middleware. It wraps each call of the handlers of Run and txn.Session.Pipe, so each retry, too. The first
-// one is the outermost. For loops and Serve, see Consumer.Wrap. It does not apply to handlers of batches.
+// one is the outermost. For loops and Serve, see Consumer.Wrap. For batches, see Config.BatchMiddleware.
 func Use(list ...Middleware) Option {
 	return func(c *Config) { c.Middleware = append(c.Middleware, list...) }
 }

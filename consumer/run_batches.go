@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/pump"
@@ -32,8 +33,8 @@ import (
 //   - Unavailable and RetryAfter apply to all records of the batch.
 //
 // So handle should write all records or none, or cope with getting some twice. Its ctx ends when one of the partitions
-// is lost. Middleware is for single records, and does not wrap it. RunBatches needs Group; it does not work with
-// ShareGroup.
+// is lost. Config.BatchMiddleware wraps it; the middleware of Use does not. RunBatches needs Group; it does not work
+// with ShareGroup.
 func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, []Record) error, opts ...RunOption) error {
 	if err := c.checkReadContext(ctx); err != nil {
 		return err
@@ -51,6 +52,10 @@ func (c *Consumer) RunBatches(ctx context.Context, handle func(context.Context, 
 		return fmt.Errorf("consumer: RunBatches: BatchBytes is %d, must be at least 1", o.BatchBytes)
 	case o.BatchWait < 0:
 		return fmt.Errorf("consumer: RunBatches: BatchWait is %s, must not be negative", o.BatchWait)
+	}
+
+	for _, m := range slices.Backward(c.cfg.BatchMiddleware) {
+		handle = m(handle)
 	}
 	return c.run(ctx, plan{run: &o, batch: handle})
 }

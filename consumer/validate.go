@@ -35,6 +35,9 @@ func (c *Config) Validate() error {
 	for i, f := range c.Middleware {
 		v.check(f != nil, "Config.Middleware", strconv.Itoa(i), "is a nil function")
 	}
+	for i, f := range c.BatchMiddleware {
+		v.check(f != nil, "Config.BatchMiddleware", strconv.Itoa(i), "is a nil function")
+	}
 	for i, f := range c.OnCommit {
 		v.check(f != nil, "Config.OnCommit", strconv.Itoa(i), "is a nil function")
 	}

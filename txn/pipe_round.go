@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -114,6 +115,10 @@ func (t *round) records(handle func(context.Context, *Tx, consumer.Record) error
 func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) error) (n int, err error) {
 	most := t.p.c.Config().MaxPollRecords
 	call := func(ctx context.Context, rs []consumer.Record) error { return handle(ctx, t.tx, rs) }
+	for _, m := range slices.Backward(t.p.c.Config().BatchMiddleware) {
+		call = m(call)
+	}
+
 	for t.reading.Err() == nil {
 		take := most
 		if t.p.o.commitRecords > 0 {
