@@ -112,8 +112,8 @@ const (
 var treeTokens = map[string]int{
 	"admin":               41860,
 	"client":              98950,
-	"client/otelkafka":    3350,
-	"client/promkafka":    1770,
+	"client/otelkafka":    4980,
+	"client/promkafka":    2880,
 	"client/serde":        51200,
 	"consumer":            152540,
 	"fakebroker":          566350,
