@@ -16,7 +16,7 @@ type Config struct {
 	Keys           bool
 }
 
-// Option is an option of Producer, Consumer and Streams.
+// Option is an option of Producer, Consumer, Metrics and Streams.
 type Option func(*Config)
 
 // TracerProvider sets where spans go. The default is the global provider.

@@ -24,12 +24,13 @@ func Consumer(cl *client.Client, opts ...Option) consumer.Option {
 		c := &consuming{instruments: in, of: cfg, hasRack: cl.Config().Rack != "", open: make(map[consumer.TopicPartition][]processed)}
 		cfg.Interceptors = append(cfg.Interceptors, c.count)
 		cfg.Middleware = append(cfg.Middleware, c.surround)
+		cfg.BatchMiddleware = append(cfg.BatchMiddleware, c.surroundBatch)
 		cfg.OnCommit = append(cfg.OnCommit, c.committed)
 	}
 }
 
 // Extract returns ctx with the trace context that the sender put into a record. Consumer does that for the handlers of
-// single records. Use Extract in RunBatches and in loops, as the parent of a span or for trace.LinkFromContext. If the
+// single records. Use Extract in a batch and in loops, as the parent of a span or for trace.LinkFromContext. If the
 // record has no trace context, the result has no span. Of the options, only Propagator counts.
 func Extract(ctx context.Context, r consumer.Record, opts ...Option) context.Context {
 	return extract(ctx, newConfig(opts).Propagator, r.Headers)

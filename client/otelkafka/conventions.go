@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -36,14 +37,31 @@ var (
 	commit  = operation{"commit", semconv.MessagingOperationTypeSettle, trace.SpanKindClient}
 )
 
-// on returns the attributes that spans and metrics share. group may be empty.
+// on returns the attributes that spans and metrics share. topic and group may be empty.
 func (o operation) on(topic, group string) []attribute.KeyValue {
-	all := []attribute.KeyValue{semconv.MessagingSystemNameKafka, semconv.MessagingOperationName(o.name), o.class, semconv.MessagingDestinationName(topic)}
+	all := []attribute.KeyValue{semconv.MessagingSystemNameKafka, semconv.MessagingOperationName(o.name), o.class}
+	return withSubject(all, topic, group)
+}
+
+// withSubject appends the attributes of a topic and a group. It leaves out empty ones.
+func withSubject(all []attribute.KeyValue, topic, group string) []attribute.KeyValue {
+	if topic != "" {
+		all = append(all, semconv.MessagingDestinationName(topic))
+	}
 	if group != "" {
 		all = append(all, semconv.MessagingConsumerGroupName(group))
 	}
 	return all
 }
+
+// oldSystem is the name of the system up to the conventions v1.44, which many queries use. Only spans have it, because
+// a further attribute would replace the series of a metric.
+var oldSystem = attribute.String("messaging.system", "kafka")
+
+var (
+	batchSize = semconv.MessagingBatchMessageCount
+	ofClient  = semconv.MessagingClientID
+)
 
 // instruments are the tracer and the meters of a producer or a consumer.
 type instruments struct {
@@ -79,7 +97,9 @@ type step struct {
 
 func (in *instruments) begin(ctx context.Context, o operation, topic, group string, at time.Time, links ...trace.Link) (context.Context, *step) {
 	s := &step{began: at, shared: o.on(topic, group)}
-	ctx, s.span = in.tracer.Start(ctx, o.name+" "+topic, trace.WithSpanKind(o.kind), trace.WithTimestamp(at), trace.WithAttributes(s.shared...), trace.WithLinks(links...))
+	name := strings.TrimSpace(o.name + " " + topic)
+	ctx, s.span = in.tracer.Start(ctx, name, trace.WithSpanKind(o.kind), trace.WithTimestamp(at),
+		trace.WithAttributes(s.shared...), trace.WithAttributes(oldSystem), trace.WithLinks(links...))
 	return ctx, s
 }
 
@@ -92,7 +112,7 @@ func (in *instruments) end(ctx context.Context, s *step, duration metric.Float64
 		s.span.SetStatus(codes.Error, err.Error())
 	}
 	if s.span.IsRecording() {
-		s.span.SetAttributes(semconv.MessagingClientID(in.clientID))
+		s.span.SetAttributes(ofClient(in.clientID))
 		if top := in.cl.Topology(); top != nil && top.ClusterID != "" {
 			s.span.SetAttributes(semconv.KafkaClusterID(top.ClusterID))
 		}

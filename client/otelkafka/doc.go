@@ -8,7 +8,8 @@
 //
 // # Traces
 //
-// The context travels in the headers of each record. Names follow the semantic conventions v1.45.
+// The context travels in the headers of each record. Names follow the semantic conventions v1.45. Spans also
+// have messaging.system, the earlier name of messaging.system.name.
 //
 //	POST /orders               your span, in the ctx of Send or Submit
 //	└ send orders              until the broker has acknowledged the record
@@ -21,6 +22,9 @@
 // Run and txn.Session.Pipe make the spans for process. In a loop or in Serve, call your handler through Consumer.Wrap. Transactions and
 // share groups have no spans for commit. For the records of a transaction, pass txn.Producer(otelkafka.Producer(cl)) to txn.New.
 //
+// RunBatches and PipeBatches make one span for each batch. It links to send of the first 128 records. A record that
+// the handler sends is in the batch's trace; to keep it in that of its input, send it with the ctx from Extract.
+//
 // # Metrics
 //
 //	messaging.client.sent.messages       records that were sent, also those that failed then
@@ -30,6 +34,22 @@
 //
 // They name the topic, the group, and error.type, which is Kafka's name of an error. They do not name the partition.
 // server.address and server.port are those of the partition's leader. Commits have none, nor have consumers with client.Rack.
+//
+// Metrics adds these for a whole client, by topic and group. They cost nothing for each record.
+//
+//	kafka.client.sent.records         acknowledged records
+//	kafka.client.sent.size            bytes of their batches, compressed
+//	kafka.client.send.errors          records that have failed
+//	kafka.client.fetched.records      records that the program has got
+//	kafka.client.handler.calls        calls by Run and RunBatches
+//	kafka.client.handler.time         seconds of those calls
+//	kafka.client.handler.retries      records that a handler has got again
+//	kafka.client.dead_letters         records that were written to a dead-letter topic
+//	kafka.client.assigned.partitions  partitions that are being read
+//	kafka.client.lag.age              seconds of lag, without partitions that are paused or wait for a retry's delay
+//	kafka.client.wait.age             seconds of the oldest client.Wait, also by kafka.wait.role and kafka.wait.cause
+//
+// Each has about 500 series at most. The rest counts in the topic "(other)".
 //
 // Streams adds these for package txn/stream, by kafka.stream.application and kafka.stream.task. The conventions have no
 // names for them.

@@ -84,3 +84,24 @@ func ExampleStreams() {
 	// kafka.stream.state.size 9000
 	// kafka.stream.dropped.records 1 [kafka.stream.application=shop kafka.stream.task=2]
 }
+
+func ExampleMetrics() {
+	k, _ := fakebroker.New(fakebroker.Topic("orders", 1))
+	defer k.Close()
+	cl, _ := client.New(client.Cluster(k), client.ClientID("shop"))
+	defer cl.Close()
+	reader := sdkmetric.NewManualReader()
+
+	metrics, _ := otelkafka.Metrics(cl, otelkafka.MeterProvider(sdkmetric.NewMeterProvider(sdkmetric.WithReader(reader))))
+	defer metrics.Unregister()
+
+	p, _ := producer.New(cl)
+	p.Send(context.Background(), producer.Record{Topic: "orders", Value: []byte("book")})
+	p.Close()
+	var collected metricdata.ResourceMetrics
+	reader.Collect(context.Background(), &collected)
+	first := collected.ScopeMetrics[0].Metrics[0]
+	point := first.Data.(metricdata.Sum[float64]).DataPoints[0]
+	fmt.Println(first.Name, point.Value, attributes(point.Attributes.ToSlice()))
+	// Output: kafka.client.sent.records 1 [messaging.client.id=shop messaging.destination.name=orders]
+}

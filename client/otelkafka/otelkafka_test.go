@@ -105,7 +105,7 @@ func TestOneTraceHoldsSendProcessAndCommit(t *testing.T) {
 		require.Equal(s, []trace.SpanID{id(send)}, links(commit))
 		has := func(span sdktrace.ReadOnlySpan, kind trace.SpanKind, own ...string) {
 			require.Equal(s, kind, span.SpanKind())
-			require.ElementsMatch(s, append(own, "messaging.system.name=kafka", "messaging.destination.name=orders", "messaging.client.id=shop", "kafka.cluster.id="+clusterID),
+			require.ElementsMatch(s, append(own, "messaging.system=kafka", "messaging.system.name=kafka", "messaging.destination.name=orders", "messaging.client.id=shop", "kafka.cluster.id="+clusterID),
 				attributes(span.Attributes()))
 		}
 		const name, class, group = "messaging.operation.name=", "messaging.operation.type=", "messaging.consumer.group.name=billing"
