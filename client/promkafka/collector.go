@@ -38,6 +38,12 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, m := range taskMetrics {
 		out <- c.task(m)
 	}
+	for _, m := range topicMetrics {
+		out <- c.topic(m)
+	}
+	out <- c.handlerTime()
+	out <- c.topicLag()
+	out <- c.wait()
 	prometheus.DescribeByCollect(c, out)
 }
 
@@ -84,6 +90,9 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	gauge("memory_limit_bytes", m.BudgetLimit, "The memory budget, 0 for none.")
 	c.collectLag(out, m.Lag)
 	c.collectTasks(out, m.StreamTasks)
+	c.collectTopics(out, m.Topics)
+	c.collectTopicLag(out, m.Lag, m.Waits)
+	c.collectWaits(out, m.Waits)
 }
 
 func (c *collector) collectLag(out chan<- prometheus.Metric, lags []client.PartitionLag) {

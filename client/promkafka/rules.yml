@@ -1,0 +1,100 @@
+# Alerts for programs that export promkafka.NewCollector. List this file under rule_files in prometheus.yml.
+#
+# The alerts are by job. A lag or a failed send stays quiet while one of the first three alerts explains it.
+# Add your own alert for up == 0, because a process that is down reports nothing.
+groups:
+  - name: kafka-client
+    rules:
+      # The range bridges restarts, after which a wait counts from zero. With "for: 3m", a single wait alerts only if
+      # it lasts over 90 s, which is longer than a failover. A connection alone is no alarm, since work moves to other
+      # brokers. Neither is a rebalance: the member that delays it has an alert of its own.
+      - record: job:kafka_client_wait_seconds:max2m
+        expr: |
+          max by (job, cause) (
+            max_over_time(kafka_client_wait_seconds{role!="connection", cause!~"chosen|rebalance"}[2m])
+          )
+
+      # This one also takes each cause that is not known yet.
+      - alert: KafkaClusterBlocksWork
+        expr: |
+          job:kafka_client_wait_seconds:max2m{
+            cause!~"login|tls|.*_AUTHORIZATION_FAILED|UNKNOWN_TOPIC_OR_PARTITION|processing|handler|outage"
+          } > 30
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }} waits for Kafka: {{ $labels.cause }}"
+          description: >-
+            Search the job's log for "work waits". The line has the topics, the last error and a hint.
+            Then run 'ottla doctor'.
+
+      - alert: KafkaAccessFails
+        expr: |
+          job:kafka_client_wait_seconds:max2m{cause=~"login|tls|.*_AUTHORIZATION_FAILED|UNKNOWN_TOPIC_OR_PARTITION"} > 30
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }} lacks a login, a right or a topic: {{ $labels.cause }}"
+          description: >-
+            Look for a recent change of credentials, certificates, ACLs or topics.
+            The log line "work waits" names what is refused.
+
+      # With retry topics nothing waits while a handler fails. The second part finds that: one retry for five records.
+      - alert: KafkaHandlerFails
+        expr: |
+          max by (job) (job:kafka_client_wait_seconds:max2m{cause=~"processing|handler|outage"}) > 30
+          or sum by (job) (rate(kafka_client_topic_handler_retries_total[2m]))
+            > 0.2 * sum by (job) (rate(kafka_client_topic_fetch_records_total[2m]))
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A handler of {{ $labels.job }} fails or hangs"
+          description: >-
+            Look at the last deploy, and at the systems that the handler calls. The log has the handler's error.
+            A line "work waits" with the cause "processing" means that a call hangs, or the program does not read.
+
+      # Set 60 to the delay that you accept. The new owner of a partition counts its lag from zero.
+      - alert: KafkaConsumerLags
+        expr: |
+          max by (job, group, topic) (kafka_client_topic_lag_seconds) > 60
+          unless on (job) ALERTS{alertname=~"Kafka(ClusterBlocksWork|AccessFails|HandlerFails)", alertstate="firing"}
+        for: 4m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
+          description: >-
+            Run 'ottla groups lag {{ $labels.group }}'. If one partition lags, look for a hot key.
+            If all do, compare the handler's time with the rate of records.
+
+      # The callers of cancelled requests give up, in a deploy many at once. So failures must be frequent and go on.
+      - alert: KafkaSendsFail
+        expr: |
+          sum by (job, topic) (rate(kafka_client_topic_produce_errors_total[2m]))
+            > 0.05 * sum by (job, topic) (rate(kafka_client_topic_produce_records_total[2m]))
+          unless on (job) ALERTS{alertname=~"Kafka(ClusterBlocksWork|AccessFails|HandlerFails)", alertstate="firing"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }} keeps failing to send to {{ $labels.topic }}"
+          description: >-
+            Read the errors that Send or Submit have given the program.
+            Records may be too large, or their deadline too short.
+
+      # The second part finds dead letters from before the first scrape of a process.
+      - alert: KafkaDeadLetters
+        expr: |
+          sum by (job, group, topic) (
+            increase(kafka_client_topic_dead_letters_total[10m]) > 0
+            or (kafka_client_topic_dead_letters_total > 0 unless kafka_client_topic_dead_letters_total offset 10m)
+          )
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.group }} has written records of {{ $labels.topic }} to its dead-letter topic"
+          description: >-
+            Read the error in the headers of the newest dead letter. After the repair, run 'ottla redrive'.
