@@ -1,0 +1,79 @@
+//go:build explore
+
+package alerts
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/days"
+)
+
+// programs are a producer, Run with a DLQ, Run with retry topics, and Pipe.
+var programs = []string{"send", "run", "retries", "pipe"}
+
+const (
+	cluster = "KafkaClusterBlocksWork"
+	access  = "KafkaAccessFails"
+	handler = "KafkaHandlerFails"
+	lags    = "KafkaConsumerLags"
+	sends   = "KafkaSendsFail"
+	dead    = "KafkaDeadLetters"
+)
+
+// expectation has the alert that must fire, if any, and those that may. No other may fire.
+type expectation struct {
+	must string
+	may  []string
+}
+
+func must(alert string, may ...string) expectation { return expectation{alert, may} }
+
+func may(alerts ...string) expectation { return expectation{may: alerts} }
+
+// expectations are by day, with or without a deploy. The first row that fits counts; one without programs fits all.
+// A day without a row must be silent.
+var expectations = []struct {
+	days, programs string
+	expectation
+	// fault says why the client's metrics do not allow the right alert. Delete the row with the fault.
+	fault string
+}{
+	{"quota", "run retries pipe", may(cluster, handler, lags),
+		`a throttled consumer reads nothing, and has no wait, short ones, or the cause "processing"`},
+	{"too_few_replicas full_disk", "pipe", must(cluster, handler),
+		`a pipe that waits for its transaction leaves its group, with the cause "processing"`},
+	{"poison_record", "pipe", must(dead, handler, lags, sends), "the records of an aborted transaction count as failed"},
+	{"database_slow", "pipe", may(handler, lags), "each attempt of a pipe ends its wait, although no record is done"},
+
+	{"blackout no_leader no_leader_at_start no_coordinator no_coordinator_at_start quota", "", must(cluster), ""},
+	{"too_few_replicas full_disk", "send", must(cluster), ""}, // Run can still read
+	{"open_transaction", "pipe", must(cluster), ""},           // the others read uncommitted records
+	{"slow_broker", "send", must(sends), ""},                  // the records are written, but after their deadline
+	{"slow_broker", "pipe", may(cluster), ""},                 // a transaction takes about 30 s
+	{"lost_right expired_login missing_topic", "", must(access), ""},
+
+	{"database_down database_slow", "run pipe", must(handler, dead), ""},
+	{"database_down database_slow hung_call", "", must(handler), ""},
+	{"poison_record", "run", must(dead, handler, lags), ""}, // its attempts hold other records back
+	{"bad_deploy", "", must(dead), ""},
+	{"hot_key_and_deploy", "run retries pipe", may(lags), ""}, // the new owner counts from zero
+	{"hot_key", "run retries pipe", must(lags), ""},
+}
+
+func expectationOf(t *testing.T, program, day string) expectation {
+	for _, e := range expectations {
+		names := strings.Fields(e.days)
+		onDay := slices.Contains(names, day) || slices.Contains(names, strings.TrimSuffix(day, days.AndDeploy))
+		ofProgram := e.programs == "" || slices.Contains(strings.Fields(e.programs), program)
+		if !onDay || !ofProgram {
+			continue
+		}
+		if e.fault != "" {
+			t.Log("known fault:", e.fault)
+		}
+		return e.expectation
+	}
+	return expectation{}
+}
