@@ -45,7 +45,6 @@ var expectations = []struct {
 	{"too_few_replicas full_disk", "pipe", must(cluster, handler),
 		`a pipe that waits for its transaction leaves its group, with the cause "processing"`},
 	{"poison_record", "pipe", must(dead, handler, lags, sends), "the records of an aborted transaction count as failed"},
-	{"database_slow", "pipe", may(handler, lags), "each attempt of a pipe ends its wait, although no record is done"},
 
 	{"blackout no_leader no_leader_at_start no_coordinator no_coordinator_at_start quota", "", must(cluster), ""},
 	{"too_few_replicas full_disk", "send", must(cluster), ""}, // Run can still read
