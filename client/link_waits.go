@@ -64,7 +64,8 @@ func (t *waitTable) ofLinks() (list []waits.Wait) {
 		if w.Err == nil {
 			continue
 		}
-		if _, gone := c.addrOf(l.id()); gone == nil {
+		// No call waits for a connection to a broker that has left the cluster. One may wait for its response.
+		if _, gone := c.addrOf(l.id()); gone == nil || errors.Is(w.Err, errNoResponse) {
 			w.Role = waits.Connection
 			w.Broker = c.BrokerName(l.id())
 			w.Partition = -1
@@ -100,8 +101,12 @@ func (l *link) wait(now time.Time) waits.Wait {
 	if !ok {
 		return waits.Wait{}
 	}
-	// A broker may hold a Fetch or a JoinGroup. Such a call has that much more than request.timeout.ms.
-	held := max(oldest.Deadline.Sub(oldest.At)-cfg.RequestTimeout, 0)
+	var held time.Duration
+	switch oldest.Key {
+	case wire.KeyFetch, wire.KeyShareFetch, wire.KeyJoinGroup, wire.KeySyncGroup:
+		// A broker may hold these. Such a call has that much more than request.timeout.ms.
+		held = max(oldest.Deadline.Sub(oldest.At)-cfg.RequestTimeout, 0)
+	}
 	if now.Sub(oldest.At) <= held {
 		return waits.Wait{}
 	}

@@ -73,9 +73,11 @@ func (t *waitTable) init(c *Client) {
 func (t *waitTable) startLogging() {
 	t.logging.Do(func() {
 		t.c.life.Go(func() {
-			for t.c.sleep(t.c.ctx, waitsEvery) {
+			for pause := waitsEvery; t.c.sleep(t.c.ctx, pause); {
 				now := time.Now()
-				t.log.Update(now, t.List(now))
+				list := t.List(now)
+				t.log.Update(now, list)
+				pause = waitsEvery * time.Duration(min(1+len(list)/200, 5)) // thousands of partitions may be paused
 			}
 		})
 	})

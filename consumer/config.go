@@ -90,8 +90,9 @@ type Config struct {
 
 	maxBytesSet, partitionBytesSet bool // by the option or the property, perhaps to the default
 
-	retriesOf *Consumer // set in the consumer of the retry topics: the application's consumer
-	mergeRows any       // set for a Table by seam.NewMergedTable
+	retriesOf   *Consumer                // set in the consumer of the retry topics: the application's consumer
+	retryDelays map[string]time.Duration // of its topics, with retriesOf
+	mergeRows   any                      // set for a Table by seam.NewMergedTable
 
 	unassigned []string // topics that Assign named without a partition, for Validate
 	problems   []error  // errors of options, for Validate

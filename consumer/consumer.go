@@ -45,10 +45,10 @@ type Consumer struct {
 	subscribed atomic.Pointer[topics.Subscription] // nil when partitions are assigned
 	unmatched  atomic.Pointer[topics.Subscription] // a pattern that matched no topic at the last check
 	jumps      jumps
-	stalledAt  atomic.Pointer[time.Time]           // when the record of the last stall began
-	sampled    atomic.Pointer[[]progress.Obstacle] // see sample
-	retriers   retrier.Set                         // of the running Run or pipe
-	retries    atomic.Pointer[Consumer]            // the consumer of the retry topics, while Run is running
+	stalledAt  atomic.Pointer[time.Time]     // when the record of the last stall began
+	sampled    atomic.Pointer[[]client.Wait] // see sample
+	retriers   retrier.Set                   // of the running Run or pipe
+	retries    atomic.Pointer[Consumer]      // the consumer of the retry topics, while Run is running
 	// retriesLock has the capacity 1, and is held by the call of Run that may set retries. The next call can begin
 	// while an earlier one is still closing its second consumer.
 	retriesLock   chan struct{}

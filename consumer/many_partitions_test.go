@@ -66,7 +66,7 @@ func costOfChanges(t *testing.T, n, perCall int) map[string]float64 {
 			k.Append(t, "t", int32(p), 1, compress.None)
 		}
 		c := consume(t, k, consumer.Assign("t", int32(n)), consumer.From(consumer.Earliest))
-		time.Sleep(time.Second)
+		time.Sleep(1500 * time.Millisecond) // so that no periodic work falls on the border between two changes
 		for _, ch := range changes {
 			cost[ch.name] = allocatedBy(func() {
 				for list := range slices.Chunk(firstPartitions("t", n), perCall) {

@@ -75,12 +75,12 @@ func (c *Consumer) sample(parts []PartitionState, now time.Time) {
 	if c.source.acknowledged() || onlyRetries || c.driver.WaitsForLink(before) {
 		c.progress.Excuse()
 	}
-	failedUntil, _ := c.retriers.LastFailure()
+	failedUntil, _ := c.lastFailure()
 	if failedUntil.After(before) || slices.ContainsFunc(seam.Waits(c.cl), mayBlockHandlers) {
 		c.progress.Explain(now)
 	}
 
-	c.sampled.Store(new(append(chosen, c.obstacles(now, new(Health))...)))
+	c.sampled.Store(new(c.waitsOf(append(chosen, c.obstacles(now, new(Health))...))))
 }
 
 var errChosen = errors.New("the program wants these records to wait")
@@ -88,6 +88,7 @@ var errChosen = errors.New("the program wants these records to wait")
 // samplesOf returns a sample of each partition, and the waits that the application has chosen.
 func (c *Consumer) samplesOf(parts []PartitionState) (list []progress.Partition, chosen []progress.Obstacle) {
 	draining := c.source.draining()
+	arriving := c.driver.WaitsForLink(time.Now().Add(-progressEvery))
 	watchesTransactions := c.cfg.Isolation == ReadCommitted && c.cfg.Standstill > 0
 	for _, p := range parts {
 		tp := p.TopicPartition
@@ -95,12 +96,13 @@ func (c *Consumer) samplesOf(parts []PartitionState) (list []progress.Partition,
 		s := progress.Partition{TopicPartition: tp, Position: p.Position, End: p.End}
 		current := time.Since(p.HighWatermarkAt) < progressEvery+c.cfg.MaxWait // or the transaction may have ended
 		s.Blocked = watchesTransactions && current && p.Lag() == 0 && p.HighWatermark > p.End
-		if p.Lag() > 0 && c.waitsOnPurpose(p) {
-			s.Resting = true
+		s.Resting = p.Lag() > 0 && c.waitsOnPurpose(p)
+		if s.Resting || c.awaitsDelay(p) {
 			chosen = append(chosen, progress.At(tp, time.Time{}, "chosen", errChosen))
-		} else if p.Lag() > 0 {
+		}
+		if p.Lag() > 0 && !s.Resting {
 			s.Resting = c.waitsForFetch(p)
-			s.Blocked = s.Resting
+			s.Blocked = s.Resting && !arriving
 		}
 		list = append(list, s)
 	}
@@ -111,6 +113,12 @@ func (c *Consumer) samplesOf(parts []PartitionState) (list []progress.Partition,
 			Resting: c.retriers.Delays(tp)})
 	}
 	return list, chosen
+}
+
+// awaitsDelay reports whether a partition of a retry topic lags by no more than its delay.
+func (c *Consumer) awaitsDelay(p PartitionState) bool {
+	delay, ok := c.cfg.retryDelays[p.Topic]
+	return ok && p.Lag() > 0 && c.progress.Age(p.TopicPartition, p.Position, time.Now()) < delay+progress.ReportAfter
 }
 
 // waitsForFetch reports whether all fetched records of a partition are done, and the next ones do not come.

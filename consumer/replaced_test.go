@@ -172,7 +172,7 @@ func TestAResetThatSkipsRecordsIsAWarning(t *testing.T) {
 			require.NoError(t, err)
 			nothing(t, c, 20*time.Second)
 		}
-		require.Len(t, w.Lines("WARN", "topic=orders partition=0", "offset 10 -> 1000"), 1, fmt.Sprint(w.Lines()))
+		require.Len(t, w.Lines("WARN", "partitions=orders-0 records=990", "offset 10 -> 1000"), 1, fmt.Sprint(w.Lines()))
 	})
 }
 

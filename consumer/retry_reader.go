@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
@@ -94,8 +95,10 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 
 // configureRetries turns the default Config into that of the retry topics' consumer.
 func (c *Consumer) configureRetries(cfg *Config, o *RunOptions) {
+	cfg.retryDelays = map[string]time.Duration{}
 	for i, t := range o.retries() {
 		if o.stageOf(t.Name) == i {
+			cfg.retryDelays[t.Name] = t.Delay
 			cfg.Topics = append(cfg.Topics, t.Name)
 		}
 	}

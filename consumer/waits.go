@@ -19,13 +19,19 @@ import (
 // This file derives what keeps records from being processed. Health and the client's table of waits both read that.
 
 // waits returns the consumer's entries in the table of waits. Those of its partitions are from the last sample.
-func (c *Consumer) waits() (list []client.Wait) {
-	obstacles := c.topicObstacles()
-	if sampled := c.sampled.Load(); sampled != nil {
-		obstacles = append(obstacles, *sampled...)
-	} else {
-		obstacles = append(obstacles, c.fetchObstacles(time.Now())...) // a mistake should show at the very start
+func (c *Consumer) waits() []client.Wait {
+	list := c.waitsOf(c.topicObstacles())
+	sampled := c.sampled.Load()
+	switch {
+	case sampled == nil: // a mistake should show at the very start
+		return append(list, c.waitsOf(c.fetchObstacles(time.Now()))...)
+	case len(list) == 0:
+		return *sampled
 	}
+	return append(list, *sampled...)
+}
+
+func (c *Consumer) waitsOf(obstacles []progress.Obstacle) (list []client.Wait) {
 	for _, o := range obstacles {
 		if o.Role != "" {
 			o.Group = c.cfg.groupName()
@@ -59,16 +65,19 @@ func (c *Consumer) topicObstacles() (list []progress.Obstacle) {
 // obstacles returns all other obstacles. It also sets the fields of h that are not about Problems.
 func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
 	h.Reading = c.reader.Entered()
+	others := seam.Waits(c.cl)
 	list, ended := c.source.health(h)
 	if ended != nil {
 		o := progress.At(progress.Whole, time.Time{}, "", fmt.Errorf("reading has ended: %w", ended))
 		if errors.Is(ended, ErrStalled) {
 			o.Cause = "processing"
+			if slices.ContainsFunc(others, mayBlockHandlers) {
+				o.Role = "" // the table has the wait that has led to the stall
+			}
 		}
 		list = append(list, o.As(progress.Unready))
 	}
 
-	others := seam.Waits(c.cl)
 	for _, w := range others {
 		outside := w.Role == "member" && w.Group == c.cfg.groupName() && w.Cause != "rebalance" && !h.Joined
 		if lasted := now.Sub(w.Since); outside && lasted > time.Minute {
@@ -91,15 +100,20 @@ func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
 		h.Stuck = c.progress.Unexplained(*began, now) // it has no partitions that could show this
 	}
 
-	// A call that is running may be the next attempt for a record that has failed.
-	until, failure := c.retriers.LastFailure()
+	// A call that is running may be the next attempt, or the next record, after a failure.
+	until, failure := c.lastFailure()
 	for i := range list {
-		if o := &list[i]; o.Cause == "processing" && !o.Since.IsZero() && until.After(o.Since) {
+		if o := &list[i]; o.Cause == "processing" && !o.Since.IsZero() && until.After(o.Since.Add(-2*progressEvery)) {
 			o.Cause = "handler"
 			o.Err = fmt.Errorf("%w; the handler said: %w", o.Err, failure)
 		}
 	}
 	return slices.Concat(list, c.retriers.Obstacles(), c.fetchObstacles(now))
+}
+
+// lastFailure is retrier.Set.LastFailure, also for the consumer of the retry topics.
+func (c *Consumer) lastFailure() (until time.Time, err error) {
+	return cmp.Or(c.cfg.retriesOf, c).retriers.LastFailure()
 }
 
 // fetchObstacles returns the partitions whose records do not arrive.
@@ -178,7 +192,7 @@ func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client
 	since := now.Add(-still)
 	err := fmt.Errorf("records are waiting, and none was done for %s", still.Round(time.Second))
 	o := progress.At(progress.Whole, since, "processing", err)
-	switch until, _ := c.retriers.LastFailure(); {
+	switch until, _ := c.lastFailure(); {
 	case down != nil:
 		o.Wait = client.Wait{Err: fmt.Errorf("%w; another system is down", err)}
 	case until.After(since): // the caller adds the handler's error

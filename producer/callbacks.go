@@ -109,15 +109,16 @@ func (p *Producer) buildErrors(b *batch, v *machine.Verdict) (single map[int32]e
 		}
 	}
 	hint := ""
+	if v.Expired && b.part.m.Leader() < 0 {
+		hint = "metadata names no leader of the partition: the brokers that hold its replicas are down, or the topic was deleted"
+	}
+	unsent := errors.Is(cause, errRevoked) // that is no failed attempt
 	switch {
-	case v.Expired && (cause == nil || cause == errRevoked):
-		if b.part.m.Leader() < 0 {
-			hint = "metadata names no leader of the partition: the brokers that hold its replicas are down, or the topic was deleted"
-		}
+	case v.Expired && (cause == nil || unsent):
 		cause = fmt.Errorf("%w (%s): no request could be sent", ErrDeliveryTimeout, p.cfg.DeliveryTimeout)
 		cause = seam.Explain(p.cl, cause, b.part.wait(b.part.trouble.err))
-	case cause == p.loop.aborted: // no attempt of this batch has failed
-		cause = seam.Explain(p.cl, cause, b.part.wait(b.part.trouble.err))
+	case cause == p.loop.aborted || (unsent && errors.Is(cause, ErrClosed)):
+		cause = seam.Explain(p.cl, p.loop.aborted, b.part.wait(b.part.trouble.err))
 	case v.Expired:
 		cause = fmt.Errorf("%w (%s), last attempt: %w", ErrDeliveryTimeout, p.cfg.DeliveryTimeout, cause)
 	case v.Code == errcode.RecordListTooLarge:

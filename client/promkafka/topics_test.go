@@ -138,3 +138,30 @@ func TestATopicThatIsNoTextDoesNotFailTheScrape(t *testing.T) {
 		require.Contains(t, scraper(t, cl)(), `topic_produce_errors_total{group="",topic="\"\\xff\""} 1`)
 	})
 }
+
+// Some records are always being retried here, so the partition never rests as a whole.
+func TestABusyRetryTopicHasNoLag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl := connect(t, fakebroker.Start(t, fakebroker.Topic("orders", 1), fakebroker.Topic("later", 1)))
+		scrape := scraper(t, cl)
+		go billing(t, cl).Run(t.Context(), func(ctx context.Context, _ consumer.Record) error {
+			if consumer.Attempt(ctx) == 1 {
+				return errors.New("early")
+			}
+			time.Sleep(1500 * time.Millisecond)
+			return nil
+		}, consumer.RetryTopic("later", 2*time.Minute), consumer.DeadLetter("dead"))
+		p, err := producer.New(cl)
+		require.NoError(t, err)
+		for i := range 300 {
+			require.NoError(t, p.Submit(t.Context(), producer.Record{Topic: "orders", Key: fmt.Append(nil, i)}, nil))
+			time.Sleep(time.Second)
+			if i%20 == 19 {
+				for _, lag := range regexp.MustCompile(`topic_lag_seconds.*"later".* (.*)`).FindAllStringSubmatch(scrape(), -1) {
+					require.Regexp(t, `^\d?\d(\.|$)`, lag[1], "below the delay")
+				}
+			}
+		}
+		require.Regexp(t, `consumer_lag_seconds.*"later".* 1\d\d`, scrape())
+	})
+}

@@ -23,9 +23,11 @@ func Track(cl *client.Client, what client.Wait) *Work {
 // connection or request that it depends on.
 func WaitsFrom(cl *client.Client, source func() []client.Wait) (stop func()) {
 	table, _ := hooks.WaitsOf(cl)
-	return table.AddSource(func() (list []waits.Wait) {
-		for _, w := range source() {
-			list = append(list, waits.Wait(w))
+	return table.AddSource(func() []waits.Wait {
+		given := source()
+		list := make([]waits.Wait, len(given))
+		for i, w := range given {
+			list[i] = waits.Wait(w)
 		}
 		return list
 	})

@@ -240,6 +240,9 @@ func (c frozenConn) Write(b []byte) (int, error) {
 }
 
 func (c frozenConn) Read(b []byte) (int, error) {
+	if c.p.bytesPerSecond > 0 { // a slow link delivers bytes all the time
+		b = b[:min(len(b), c.p.bytesPerSecond)]
+	}
 	n, err := c.Conn.Read(b)
 	c.p.awaitThaw()
 	if c.p.bytesPerSecond > 0 {

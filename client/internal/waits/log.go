@@ -50,8 +50,6 @@ type cause struct {
 // start, so those come at once.
 func due(w *Wait, now time.Time) bool {
 	switch w.Cause {
-	case Chosen:
-		return false
 	case "connection", "login", "tls", "TOPIC_AUTHORIZATION_FAILED", MissingTopic:
 		return true
 	}
@@ -63,8 +61,10 @@ func due(w *Wait, now time.Time) bool {
 func (l *Log) Update(now time.Time, list []Wait) {
 	byCause, waiting := map[string][]Wait{}, map[unit]bool{}
 	for _, w := range list {
-		waiting[w.unit()] = waiting[w.unit()] || due(&w, now)
-		byCause[w.Cause] = append(byCause[w.Cause], w)
+		if w.Cause != Chosen {
+			waiting[w.unit()] = waiting[w.unit()] || due(&w, now)
+			byCause[w.Cause] = append(byCause[w.Cause], w)
+		}
 	}
 	for name, waits := range byCause {
 		if l.causes[name] == nil && due(&waits[0], now) {

@@ -8,6 +8,7 @@ package waits
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -47,7 +48,14 @@ type Table struct {
 	mu        sync.Mutex
 	work      map[*Work]Wait
 	sources   []*func() []Wait
-	firstSeen map[dated]time.Time // of the waits whose source does not know when they began
+	firstSeen map[dated]sighting // of the waits whose source does not know when they began
+	listings  int
+}
+
+// sighting is when a wait was first listed, and the number of the last listing that had it.
+type sighting struct {
+	first   time.Time
+	listing int
 }
 
 // unit identifies the work that waits, from one listing to the next.
@@ -79,11 +87,12 @@ func (t *Table) AddSource(source func() []Wait) (stop func()) {
 
 // List returns the waits that have lasted for listAfter, oldest first.
 func (t *Table) List(now time.Time) []Wait {
+	all := t.Connections()
 	t.mu.Lock()
+	all = slices.AppendSeq(all, maps.Values(t.work))
 	sources := slices.Clone(t.sources)
 	t.mu.Unlock()
 
-	all := t.reported()
 	for _, source := range sources {
 		all = append(all, (*source)()...)
 	}
@@ -91,25 +100,31 @@ func (t *Table) List(now time.Time) []Wait {
 	all = slices.DeleteFunc(all, func(w Wait) bool { return now.Sub(w.Since) < listAfter })
 	slices.SortFunc(all, compare)
 
-	failed := failedAttempts(slices.Clone(all))
+	var failed []Wait
+	explained := map[unit]bool{} // has the units with a wait that has no error of its own
+	for _, w := range all {
+		if w.failed() {
+			failed = append(failed, w)
+		} else if w.Err == nil {
+			explained[w.unit()] = false
+		}
+	}
 	for i := range all {
 		w := &all[i]
 		if w.Cause == "" {
-			w.Err = lastError(w, failed)
+			w.Err = lastError(w, slices.Values(failed))
 		}
-		t.Classify(w)
+		if _, asked := explained[w.unit()]; asked && w.Err != nil {
+			explained[w.unit()] = true
+		}
+	}
+
+	// That a unit does not move says nothing beside a wait that has the reason.
+	all = slices.DeleteFunc(all, func(w Wait) bool { return w.Err == nil && explained[w.unit()] })
+	for i := range all {
+		t.Classify(&all[i])
 	}
 	return all
-}
-
-// reported returns the waits of connections and retry loops, oldest first.
-func (t *Table) reported() []Wait {
-	list := t.Connections()
-	t.mu.Lock()
-	list = slices.AppendSeq(list, maps.Values(t.work))
-	t.mu.Unlock()
-	slices.SortFunc(list, compare)
-	return list
 }
 
 func compare(a, b Wait) int {
@@ -121,62 +136,79 @@ func compare(a, b Wait) int {
 func (t *Table) date(list []Wait, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	before := t.firstSeen
-	t.firstSeen = nil
+	if t.firstSeen == nil {
+		t.firstSeen = map[dated]sighting{}
+	}
+	t.listings++
 
 	for i := range list {
-		w := &list[i]
-		if !w.Since.IsZero() {
-			continue
+		if w := &list[i]; w.Since.IsZero() {
+			key := dated{w.unit(), w.Cause}
+			w.Since = cmp.Or(t.firstSeen[key].first, now)
+			t.firstSeen[key] = sighting{w.Since, t.listings}
 		}
-		if t.firstSeen == nil {
-			t.firstSeen = map[dated]time.Time{}
-		}
-		key := dated{w.unit(), w.Cause}
-		w.Since = cmp.Or(before[key], now)
-		t.firstSeen[key] = w.Since
 	}
+	maps.DeleteFunc(t.firstSeen, func(_ dated, s sighting) bool { return s.listing != t.listings })
 }
 
-// failedAttempts keeps the waits that have an error from the cluster. Roles name a cause only for their own reasons.
-func failedAttempts(list []Wait) []Wait {
-	return slices.DeleteFunc(list, func(w Wait) bool { return w.Err == nil || (w.Cause != "" && w.Role != Connection) })
-}
+// failed reports whether a wait has an error from the cluster. Roles name a cause only for reasons of their own.
+func (w *Wait) failed() bool { return w.Err != nil && (w.Cause == "" || w.Role == Connection) }
 
-// lastError returns the error of w, or else that of what it depends on. A record that waits for a connection, for
-// example, has not made an attempt yet.
-func lastError(w *Wait, others []Wait) error {
-	find := func(dependsOn func(Wait) bool) error {
-		for _, o := range others {
-			if dependsOn(o) {
-				return o.Err
-			}
-		}
-		return nil
-	}
-	request := func(o Wait) bool { return o.Role == Request && o.Group == w.Group && o.Topic == "" }
-
-	// The search for a coordinator is newer than the error that has led to it.
-	if w.Role == "member" || w.Role == "transaction" {
-		if err := find(request); err != nil {
-			return err
-		}
-	}
-	if w.Err != nil {
+// lastError returns the error of w, or else that of the oldest wait that it depends on most. A record that waits for a
+// connection, for example, has not made an attempt yet.
+func lastError(w *Wait, others iter.Seq[Wait]) error {
+	if w.Err != nil && !w.hasCoordinator() {
 		return w.Err
 	}
-	return cmp.Or(
-		find(func(o Wait) bool { return o.unit() == w.unit() }),
-		find(func(o Wait) bool { return o.Role == Connection && o.Broker == w.Broker }),
-		find(request),
-		find(func(o Wait) bool { return w.Broker == "" }),
-	)
+	best, strongest := *w, 0
+	for o := range others {
+		s := w.dependence(&o)
+		older := s > 0 && s == strongest && compare(o, best) < 0
+		if s > strongest || older {
+			best, strongest = o, s
+		}
+	}
+	return best.Err
+}
+
+func (w *Wait) hasCoordinator() bool { return w.Role == "member" || w.Role == "transaction" }
+
+// dependence says how likely o is what w waits for. It is zero if it is not.
+func (w *Wait) dependence(o *Wait) int {
+	request := o.Role == Request && o.Group == w.Group && o.Topic == ""
+	switch {
+	case !o.failed():
+	case request && w.hasCoordinator(): // the search for a coordinator is newer than the error that has led to it
+		return 6
+	case w.Err != nil:
+	case o.unit() == w.unit():
+		return 5
+	case o.Role == Connection && o.Broker == w.Broker:
+		return 4
+	case request:
+		return 3
+	case w.Broker != "":
+	case o.Role == Connection:
+		return 2
+	case w.Role == "transaction" || w.Role == "stream": // these wait for all their partitions
+		return 1
+	}
+	return 0
 }
 
 // Explain returns why a call has given up, together with the last error of w or of what w depends on.
 func (t *Table) Explain(cause error, w Wait) error {
 	// Calling the sources for each record that fails would cost too much.
-	last := lastError(&w, failedAttempts(t.reported()))
+	last := lastError(&w, func(yield func(Wait) bool) {
+		for _, o := range t.Connections() {
+			yield(o)
+		}
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		for _, o := range t.work {
+			yield(o)
+		}
+	})
 	if last == nil {
 		return cause
 	}

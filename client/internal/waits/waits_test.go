@@ -109,7 +109,9 @@ func TestWarningsAreLimitedAndCountAllRecords(t *testing.T) {
 func TestWorkWithoutAnErrorHasThatOfWhatItDependsOn(t *testing.T) {
 	refused := errors.New("refused")
 	table := newTable(Wait{Role: Connection, Broker: "1", Since: start, Err: refused})
-	table.AddSource(func() []Wait { return []Wait{{Role: "producer", Broker: "1"}, {Role: "producer", Broker: "2"}} })
+	table.AddSource(func() []Wait {
+		return []Wait{{Role: "producer", Broker: "1"}, {Role: "producer", Broker: "2", Partition: 1}}
+	})
 
 	require.Len(t, table.List(at(5)), 1, "the others were not seen before")
 	list := table.List(at(8))

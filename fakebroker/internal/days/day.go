@@ -39,7 +39,7 @@ const Length = 10 * time.Minute
 
 var (
 	threeBrokers = []fakebroker.Option{fakebroker.Brokers(3)}
-	unreachable  = []string{"refused", "timed out", "timeout", "no response", "disconnected", "connection"}
+	unreachable  = []string{"refused", "timed out", "timeout", "no response", "no-response", "disconnected", "connection"}
 )
 
 // OfCluster are the days that can happen to any service, whatever its code does.

@@ -40,17 +40,13 @@ var expectations = []struct {
 	// fault says why the client's metrics do not allow the right alert. Delete the row with the fault.
 	fault string
 }{
-	{"quota", "run retries pipe", may(cluster, handler, lags),
-		`a throttled consumer reads nothing, and has no wait, short ones, or the cause "processing"`},
-	{"too_few_replicas full_disk", "pipe", must(cluster, handler),
-		`a pipe that waits for its transaction leaves its group, with the cause "processing"`},
 	{"poison_record", "pipe", must(dead, handler, lags, sends), "the records of an aborted transaction count as failed"},
 
 	{"blackout no_leader no_leader_at_start no_coordinator no_coordinator_at_start quota", "", must(cluster), ""},
-	{"too_few_replicas full_disk", "send", must(cluster), ""}, // Run can still read
-	{"open_transaction", "pipe", must(cluster), ""},           // the others read uncommitted records
-	{"slow_broker", "send", must(sends), ""},                  // the records are written, but after their deadline
-	{"slow_broker", "pipe", may(cluster), ""},                 // a transaction takes about 30 s
+	{"too_few_replicas full_disk", "send pipe", must(cluster), ""}, // Run can still read
+	{"open_transaction", "pipe", must(cluster), ""},                // the others read uncommitted records
+	{"slow_broker", "send", must(sends), ""},                       // the records are written, but after their deadline
+	{"slow_broker", "pipe", may(cluster), ""},                      // a transaction takes about 30 s
 	{"lost_right expired_login missing_topic", "", must(access), ""},
 
 	{"database_down database_slow", "run pipe", must(handler, dead), ""},

@@ -45,7 +45,7 @@ func (i *instance) waits() (list []client.Wait) {
 			w := i.wait(e.wait)
 			w.Err = fmt.Errorf("task %d: %w", e.Task, w.Err)
 			list = append(list, w)
-		case !e.running && e.Restoring == 0: // its copy of the state is warm, or it reports its own wait
+		case e.movedAt == 0: // another instance still runs it, or it reports its own wait
 		case time.Since(moved) >= stillAfter+i.CommitEvery:
 			list = append(list, i.wait(client.Wait{Since: moved})) // the table adds what it depends on
 		}

@@ -36,7 +36,7 @@ type entry struct {
 	instance  *instance
 	running   bool
 	wait      client.Wait                     // what the task knows that it waits for; Err is nil if nothing
-	movedAt   int64                           // when the task last committed some work, or had none
+	movedAt   int64                           // when it last restored or committed, or had no work; else zero
 	quiet     int64                           // see machine.Needs
 	committed map[client.TopicPartition]int64 // of repartition topics
 }
@@ -80,8 +80,7 @@ func (ss *Statuses) add(t *task, i *instance) {
 	if ss.tasks == nil {
 		ss.tasks, ss.dropped = map[*task]*entry{}, map[int32]int64{}
 	}
-	ss.tasks[t] = &entry{Status: Status{Task: t.number}, instance: i, movedAt: clock(),
-		committed: map[client.TopicPartition]int64{}}
+	ss.tasks[t] = &entry{Status: Status{Task: t.number}, instance: i, committed: map[client.TopicPartition]int64{}}
 }
 
 func (ss *Statuses) remove(t *task) {
@@ -100,7 +99,7 @@ func (ss *Statuses) update(t *task, f func(*entry)) {
 
 func (ss *Statuses) restoring(t *task, left int64) {
 	ss.update(t, func(e *entry) {
-		if left != e.Restoring {
+		if left != e.Restoring || e.movedAt == 0 {
 			e.movedAt = clock()
 		}
 		e.Restoring = left

@@ -72,7 +72,7 @@ func (w *warmUp) reach(ctx context.Context, ends map[client.TopicPartition]int64
 		}
 		sum := int64(0)
 		for number, n := range left {
-			w.statuses.restoring(w.tasks[number], n)
+			w.statuses.update(w.tasks[number], func(e *entry) { e.Restoring = n })
 			sum += n
 		}
 		if sum == 0 {
