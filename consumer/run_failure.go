@@ -111,7 +111,7 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 			e.owner.meterOf(j.Record.Topic).DeadLetters.Add(1)
 			seam.Warn(e.owner.cl, 1, "kafka consumer: a record could not be processed and is in the dead-letter topic",
 				"group", e.owner.cfg.Group.ID, "topic", j.Record.Topic, "partition", j.Record.Partition,
-				"offset", j.Record.Offset, "attempts", j.Attempts, "error", j.Err)
+				"offset", j.Record.Offset, "attempts", j.Attempts, "dead_letter_topic", topic, "error", j.Err)
 			text := fmt.Sprintf("offset %d failed in %d attempts and is in topic %s", j.Record.Offset, j.Attempts, topic)
 			e.owner.note(machine.NoticeDeadLetter, j.Record.TopicPartition(), text, j.Err)
 		default:

@@ -277,7 +277,7 @@ func (t *round) settled() {
 		meter.Topic(d.Topic, group).DeadLetters.Add(1)
 		seam.Warn(p.s.cl, 1, "kafka transactions: a record could not be processed and is in the dead-letter topic",
 			"transactional.id", p.s.ID(), "group", group, "topic", d.Topic, "partition", d.Partition, "offset", d.Offset,
-			"error", d.Err)
+			"dead_letter_topic", p.o.deadLetter, "error", d.Err)
 	}
 	if len(x.notes) == 0 && !x.outage.On() {
 		return

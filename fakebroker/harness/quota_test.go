@@ -29,15 +29,17 @@ func TestAQuotaHoldsWithinFivePercent(t *testing.T) {
 		p, err := producer.New(cl, func(c *producer.Config) { c.BatchSize, c.BufferMemory = min(c.BatchSize, limit*8/100), 2*int64(limit) })
 		require.NoError(t, err)
 		value := make([]byte, 1000)
-		var written atomic.Int64
+		var written, failed atomic.Int64
 		ctx, cancel := context.WithCancel(t.Context())
 		over := make(chan struct{})
 		go func() { // ends with ctx
 			defer close(over)
 			for p.Submit(ctx, producer.Record{Topic: "orders", Value: value}, func(_ producer.Ack, err error) {
-				if err == nil {
-					written.Add(int64(len(value)))
+				if err != nil {
+					failed.Add(1)
+					return
 				}
+				written.Add(int64(len(value)))
 			}) == nil {
 			}
 		}()
@@ -48,10 +50,11 @@ func TestAQuotaHoldsWithinFivePercent(t *testing.T) {
 		rate := float64(cl.Metrics().BytesOut-sent) / span // the quota counts whole requests
 		t.Logf("%.0f bytes a second, %d of them values; allowed are %d", rate, (written.Load()-before)/span, limit)
 		require.InEpsilon(t, limit, rate, 0.05)
+		require.Zero(t, cl.Metrics().SendErrors) // before the cancel, which may fail a Submit that waits
 		cancel()
 		<-over
 		require.NoError(t, p.Close())
-		require.Zero(t, cl.Metrics().SendErrors)
+		require.Zero(t, failed.Load())
 		require.Greater(t, cl.Metrics().ThrottledBy["producer_byte_rate"], span/2*time.Second)
 		require.NoError(t, cl.Close())
 		require.Equal(t, 1, strings.Count(log.String(), "likely_quota=producer_byte_rate wait="), "%s", &log)

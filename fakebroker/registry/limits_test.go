@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
@@ -65,7 +66,13 @@ func TestMemoryGrowsLinearlyWithTheSchema(t *testing.T) {
 func TestLimits(t *testing.T) { synctest.Test(t, checkLimits) }
 
 func checkLimits(t *testing.T) {
-	r := registry.Start(t, fakebroker.Start(t))
+	cl, err := client.New(client.Cluster(fakebroker.Start(t)))
+	require.NoError(t, err)
+	defer cl.Close()
+	r, err := registry.New(t.Context(), cl)
+	require.NoError(t, err)
+	defer r.Close()
+
 	nest := func(n int, open, core, shut string) string {
 		return strings.Repeat(open, n) + core + strings.Repeat(shut, n)
 	}
