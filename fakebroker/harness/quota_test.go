@@ -57,7 +57,7 @@ func TestAQuotaHoldsWithinFivePercent(t *testing.T) {
 		require.Zero(t, failed.Load())
 		require.Greater(t, cl.Metrics().ThrottledBy["producer_byte_rate"], span/2*time.Second)
 		require.NoError(t, cl.Close())
-		require.Equal(t, 1, strings.Count(log.String(), "likely_quota=producer_byte_rate wait="), "%s", &log)
+		require.Equal(t, 1, strings.Count(log.String(), "likely_quota=producer_byte_rate broker="), "%s", &log)
 		var page strings.Builder
 		require.NoError(t, k.WriteMetrics(t.Context(), &page))
 		require.Regexp(t, `kafka_server_quota_throttle_seconds_total{quota="producer_byte_rate",broker="1"} [1-9]`, page.String())
