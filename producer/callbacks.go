@@ -37,7 +37,7 @@ func (l *loop) completeBatch(v *machine.Verdict) {
 		p.meter.SentBytes.Add(bytes)
 		b.part.topic.meter.SentRecords.Add(records)
 		b.part.topic.meter.SentBytes.Add(bytes)
-		b.part.trouble = trouble{}
+		b.part.trouble, b.part.refusals = trouble{}, trouble{}
 		p.reportBatch(b)
 	} else {
 		l.failBatch(b, v)

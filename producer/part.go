@@ -36,13 +36,15 @@ type part struct {
 	link    atomic.Pointer[sizing.Link] // to its leader; nil at first
 
 	// Only the loop uses these.
-	m       *machine.Partition
-	held    bool // is in loop.held
-	slot    int  // index in the request whose response is being decoded
-	known   bool // the machine has had a LeaderChanged event for this partition
-	leader  int32
-	epoch   int32
-	trouble trouble
+	m      *machine.Partition
+	held   bool // is in loop.held
+	slot   int  // index in the request whose response is being decoded
+	known  bool // the machine has had a LeaderChanged event for this partition
+	leader int32
+	epoch  int32
+
+	trouble  trouble // of attempts that may pass, and of callers that gave up
+	refusals trouble // of attempts that the broker has refused for good
 }
 
 // overhead is the most bytes that a record needs beside its key, value and headers: five varints of 5 bytes, 10 for the

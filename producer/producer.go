@@ -54,7 +54,7 @@ type Producer struct {
 	stalled  atomic.Bool // a wait has timed out, and no batch has freed its memory since
 
 	clock   clock.Shared
-	sampled atomic.Pointer[[]client.Wait] // see sampleWaits
+	sampled atomic.Pointer[waitSample]
 
 	rack string // client.rack for the sticky partitioner; empty unless RackAware
 

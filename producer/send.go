@@ -224,9 +224,9 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 			}
 			return nil
 		case !s.wait:
-			return p.explain(p.bufferFullError(s.need), "")
+			return p.explainFull(p.bufferFullError(s.need), r.Topic)
 		}
-		s.chunk, err = p.waitForMemory(ctx, s.need)
+		s.chunk, err = p.waitForMemory(ctx, s.need, r.Topic)
 		if err != nil {
 			return err
 		}
@@ -235,7 +235,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 
 // waitForMemory blocks until need bytes are free, for at most max.block.ms. Meanwhile batches for idle brokers ignore
 // linger.ms.
-func (p *Producer) waitForMemory(ctx context.Context, need int) ([]byte, error) {
+func (p *Producer) waitForMemory(ctx context.Context, need int, topic string) ([]byte, error) {
 	began := time.Now()
 	bounded, cancel := context.WithTimeoutCause(ctx, p.cfg.MaxBlock, p.bufferFullError(need))
 	defer cancel()
@@ -250,9 +250,9 @@ func (p *Producer) waitForMemory(ctx context.Context, need int) ([]byte, error) 
 	case errors.Is(err, buffer.ErrClosed), p.closed.Load():
 		return nil, notWritten(ErrClosed)
 	case errors.Is(err, ErrBufferFull):
-		return nil, p.explain(err, "")
+		return nil, p.explainFull(err, topic)
 	}
-	err = p.explain(err, "")
+	err = p.explainFull(err, topic)
 	return nil, notWritten(fmt.Errorf("%w: waited %s for %d bytes: %w", ErrBufferFull, time.Since(began).Round(time.Millisecond), need, err))
 }
 

@@ -54,10 +54,12 @@ func (r *request) noteAttempts() {
 		if err == nil {
 			err = r.resultError(i)
 		}
-		t := &mb.Owner.(*batch).part.trouble
-		follows := t.err != nil && errors.Is(err, errcode.OutOfOrderSequenceNumber) // from an earlier batch's failure
-		if err != nil && !follows {
-			t.note(time.Now(), err)
+		switch pt := mb.Owner.(*batch).part; {
+		case err == nil:
+		case r.m.Err != nil || r.m.Results[i].Code.Retriable():
+			pt.trouble.note(time.Now(), err)
+		default:
+			pt.refusals.note(time.Now(), err)
 		}
 	}
 }
@@ -82,7 +84,7 @@ var errNoLeader = errors.New("the partition has no leader")
 
 // wait describes what the records of a partition wait for. err is the error of their last attempt, or nil.
 func (pt *part) wait(err error) client.Wait {
-	w := client.Wait{Role: "producer", Topic: pt.topic.name, Partition: pt.index, Err: err}
+	w := client.Wait{Role: "producer", Group: pt.p.transactionalID(), Topic: pt.topic.name, Partition: pt.index, Err: err}
 	if pt.leader >= 0 {
 		w.Broker = pt.p.cl.BrokerName(pt.leader)
 		return w
@@ -113,21 +115,31 @@ func (pt *part) oldest() (since time.Time) {
 	return since.Add(pt.p.cfg.Linger)
 }
 
-// sampleWaits publishes the waits of all partitions. It runs in the loop.
+// waitSample has the waits of all partitions.
+type waitSample struct {
+	waiting []client.Wait
+	refused []client.Wait // the broker refuses each record of these. That says nothing about a record that still waits
+}
+
+// sampleWaits publishes a new sample. It runs in the loop.
 func (p *Producer) sampleWaits() {
 	now := time.Now()
-	var list []client.Wait
+	var s waitSample
 	for _, t := range *p.topics.Load() {
 		for _, pt := range *t.parts.Load() {
+			list := &s.waiting
 			since, err := pt.trouble.wait(now, pt.oldest())
+			if began, refusal := pt.refusals.wait(now, time.Time{}); err == nil && refusal != nil {
+				list, since, err = &s.refused, began, refusal
+			}
 			if !since.IsZero() && now.Sub(since) >= time.Second { // most records are younger, and cost nothing here
 				w := pt.wait(err)
 				w.Since = since
-				list = append(list, w)
+				*list = append(*list, w)
 			}
 		}
 	}
-	p.sampled.Store(&list)
+	p.sampled.Store(&s)
 }
 
 // waits returns the producer's waits. If the loop is busy, those of the partitions are from the last call.
@@ -137,7 +149,7 @@ func (p *Producer) waits() (list []client.Wait) {
 		p.loop.runInline()
 	}
 	if sampled := p.sampled.Load(); sampled != nil {
-		list = slices.Clone(*sampled)
+		list = slices.Concat(sampled.waiting, sampled.refused)
 	}
 
 	now := time.Now()
@@ -163,8 +175,10 @@ func (p *Producer) topicWait(name string, t *trouble, since time.Time) client.Wa
 	if known := p.cl.Topology().Topic(name); known != nil && known.Err != errcode.None {
 		t.err = fmt.Errorf("records wait for topic %s: %w", name, known.Err) // the client drops it between two calls
 	}
-	return client.Wait{Role: "producer", Topic: name, Partition: -1, Since: since, Err: t.err}
+	return client.Wait{Role: "producer", Group: p.transactionalID(), Topic: name, Partition: -1, Since: since, Err: t.err}
 }
+
+func (p *Producer) transactionalID() string { return *cmp.Or(p.txnID, new("")) }
 
 // noteUnknown records that a call needs a topic for which the producer has no metadata.
 func (p *Producer) noteUnknown(name string) {
@@ -176,19 +190,33 @@ func (p *Producer) noteUnknown(name string) {
 	p.unknown[name].note(time.Now(), nil)
 }
 
+// waiting returns the sampled waits of the records in the buffer.
+func (p *Producer) waiting() []client.Wait {
+	if s := p.sampled.Load(); s != nil && !p.closed.Load() {
+		return s.waiting
+	}
+	return nil
+}
+
 // explain adds the last error of a topic, or with "" of any, to the cause for which a call gives up.
 func (p *Producer) explain(cause error, topic string) error {
-	if p.closed.Load() {
-		return cause
-	}
-	if sampled := p.sampled.Load(); sampled != nil {
-		for _, w := range *sampled {
-			if topic == "" || w.Topic == topic {
-				return seam.Explain(p.cl, cause, w)
-			}
+	for _, w := range p.waiting() {
+		if topic == "" || w.Topic == topic {
+			return seam.Explain(p.cl, cause, w)
 		}
 	}
 	return cause
+}
+
+// explainFull is explain for a record that finds the buffer full. The error of another topic is only named: programs
+// decide about a record with errors.Is.
+func (p *Producer) explainFull(cause error, topic string) error {
+	list := p.waiting()
+	if len(list) == 0 || slices.ContainsFunc(list, func(w client.Wait) bool { return w.Topic == topic }) {
+		return p.explain(cause, topic)
+	}
+	other := seam.Explain(p.cl, errors.New("records of "+list[0].Topic+" wait"), list[0])
+	return fmt.Errorf("%w; %s", cause, other.Error())
 }
 
 // countFailed counts n failed records of a topic. Each failed record passes here exactly once.

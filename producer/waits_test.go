@@ -116,3 +116,37 @@ func TestTheRowsOfMetricsAreBounded(t *testing.T) {
 		require.Equal(t, client.TopicMetrics{Topic: "(other)", SendErrors: 4501}, rows[0])
 	})
 }
+
+func TestAnErrorDoesNotMatchTheRefusalOfAnotherRecord(t *testing.T) {
+	withLog(t, func(t *testing.T, k *fakebroker.Cluster, p *producer.Producer, log *wiretest.Log) {
+		tooLarge := k.Inject(fault.Produce().Error(errcode.MessageTooLarge))
+		_, err := p.Send(t.Context(), text("orders", "large"))
+		require.ErrorIs(t, err, errcode.MessageTooLarge)
+		tooLarge.Remove()
+		time.Sleep(30 * time.Second)
+
+		k.Inject(fault.Produce().Delay(10 * time.Second))
+		_, err = p.Send(deadline(t, 5*time.Second), text("orders", "v"))
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.NotErrorIs(t, err, errcode.MessageTooLarge)
+		require.Empty(t, log.Lines("cause=MESSAGE_TOO_LARGE"))
+	})
+}
+
+func TestAFullBufferNamesAnotherTopicsErrorButDoesNotMatchIt(t *testing.T) {
+	withLog(t, func(t *testing.T, k *fakebroker.Cluster, p *producer.Producer, _ *wiretest.Log) {
+		require.NoError(t, p.Warm(t.Context(), "other"))
+		k.Inject(fault.Produce().Error(errcode.NotEnoughReplicas))
+		large := make([]byte, 500_000)
+		for p.TrySubmit(producer.Record{Topic: "orders", Value: large}, func(producer.Ack, error) {}) == nil {
+		}
+		time.Sleep(5 * time.Second)
+
+		require.ErrorIs(t, p.TrySubmit(producer.Record{Topic: "orders", Value: large}, nil), errcode.NotEnoughReplicas)
+		err := p.TrySubmit(producer.Record{Topic: "other", Value: large}, nil)
+		require.ErrorIs(t, err, producer.ErrBufferFull)
+		require.ErrorContains(t, err, "NOT_ENOUGH_REPLICAS")
+		require.NotErrorIs(t, err, errcode.NotEnoughReplicas)
+		p.Abandon()
+	})
+}
