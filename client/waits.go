@@ -38,7 +38,7 @@ type Wait struct {
 	//	processing               the program has not finished a record: its handler hangs, or it does not read
 	//	handler                  a handler returns errors
 	//	outage                   another system is down, such as a database or the schema registry
-	//	chosen                   the program wants the wait, as with Pause or a retry's delay; it is never logged
+	//	chosen                   the program wants the wait, as with Pause or a retry topic; it is never logged
 	//	other                    see Err
 	Cause string
 	Err   error  // the error of the last attempt, or what the work waits for; never nil

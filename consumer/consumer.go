@@ -47,8 +47,12 @@ type Consumer struct {
 	jumps      jumps
 	stalledAt  atomic.Pointer[time.Time]     // when the record of the last stall began
 	sampled    atomic.Pointer[[]client.Wait] // see sample
-	retriers   retrier.Set                   // of the running Run or pipe
-	retries    atomic.Pointer[Consumer]      // the consumer of the retry topics, while Run is running
+
+	transactionalID atomic.Value // a string; see waitsForCluster
+	writingLetters  atomic.Int32 // calls that write to a retry topic or the dead-letter topic
+
+	retriers retrier.Set              // of the running Run or pipe
+	retries  atomic.Pointer[Consumer] // the consumer of the retry topics, while Run is running
 	// retriesLock has the capacity 1, and is held by the call of Run that may set retries. The next call can begin
 	// while an earlier one is still closing its second consumer.
 	retriesLock   chan struct{}

@@ -20,9 +20,9 @@ type Health struct {
 	// Stuck is how long a call of the application has hung: records wait, none is finished, and no handler returns. It
 	// is exact to within 5 s, and keeps growing after the member has left its group because of a stall.
 	//
-	// Waits for the cluster do not count. Nor do those that you chose: Pause, BatchWait, RetryAfter, and the delay of a
-	// retry topic. With Deliveries, each acknowledgement is progress, also Release and Renew. Stuck is zero in a share
-	// group, whose members do not know what is waiting.
+	// The waits of its own fetches, commits, letters and transactions do not count. Nor do those that you chose: Pause,
+	// BatchWait, RetryAfter, and the delay of a retry topic. With Deliveries, each acknowledgement is progress, also
+	// Release and Renew. Stuck is zero in a share group, whose members do not know what is waiting.
 	Stuck time.Duration
 	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Stuck grows
 	// meanwhile, but a restart does not help. So a liveness probe should pass while Outage is positive.

@@ -18,7 +18,7 @@ func init() { hooks.Of = core{} }
 // core implements hooks.Core.
 type core struct{}
 
-func (core) Intake(of any) (*claims.TxnOffsets, error) {
+func (core) Intake(of any, transactionalID string) (*claims.TxnOffsets, error) {
 	c := of.(*Consumer)
 	if c.cfg.UntilEnd {
 		return nil, errors.New("consumer: UntilEnd does not work with transactions: make the consumer without it, " +
@@ -28,6 +28,7 @@ func (core) Intake(of any) (*claims.TxnOffsets, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.transactionalID.Store(transactionalID)
 	return g.BeginTransactions()
 }
 

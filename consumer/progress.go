@@ -76,7 +76,7 @@ func (c *Consumer) sample(parts []PartitionState, now time.Time) {
 		c.progress.Excuse()
 	}
 	failedUntil, _ := c.lastFailure()
-	if failedUntil.After(before) || slices.ContainsFunc(seam.Waits(c.cl), mayBlockHandlers) {
+	if failedUntil.After(before) || c.waitsForCluster(seam.Waits(c.cl)) {
 		c.progress.Explain(now)
 	}
 

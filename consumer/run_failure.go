@@ -150,6 +150,9 @@ func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []produc
 	}
 	o.by.writing.Store(&letters[0].Topic)
 	defer o.by.writing.Store(nil)
+	e.owner.writingLetters.Add(1)
+	defer e.owner.writingLetters.Add(-1)
+
 	for i, lost := range e.letters.Write(ctx, letters) {
 		j := jobs[i]
 		j.Done = lost == nil

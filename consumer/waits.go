@@ -69,9 +69,12 @@ func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
 	list, ended := c.source.health(h)
 	if ended != nil {
 		o := progress.At(progress.Whole, time.Time{}, "", fmt.Errorf("reading has ended: %w", ended))
+		if errors.As(ended, new(*RecordError)) {
+			o.Cause = "handler"
+		}
 		if errors.Is(ended, ErrStalled) {
 			o.Cause = "processing"
-			if slices.ContainsFunc(others, mayBlockHandlers) {
+			if c.waitsForCluster(others) {
 				o.Role = "" // the table has the wait that has led to the stall
 			}
 		}
@@ -196,8 +199,8 @@ func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client
 	case down != nil:
 		o.Wait = client.Wait{Err: fmt.Errorf("%w; another system is down", err)}
 	case until.After(since): // the caller adds the handler's error
-	case slices.ContainsFunc(others, mayBlockHandlers):
-		o.Wait = client.Wait{Err: fmt.Errorf("%w; the handler may be waiting for the cluster", err)}
+	case c.waitsForCluster(others):
+		o.Wait = client.Wait{Err: fmt.Errorf("%w; their results wait for the cluster", err)}
 	case still < c.progress.HangsAfter():
 		o.Role = ""
 	}
@@ -210,11 +213,12 @@ func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client
 	return append(list, o)
 }
 
-// mayBlockHandlers reports whether a handler or a loop may be in a call that waits for w, such as Send or Commit.
-func mayBlockHandlers(w client.Wait) bool {
-	switch w.Role {
-	case "producer", "transaction", "request", "journal":
-		return w.Cause != "handler"
-	}
-	return false
+// waitsForCluster reports whether work on behalf of this consumer waits: a commit, a letter, or the transaction that
+// has its records. Other work of the client does not count, or one missing topic would hide a handler that hangs.
+func (c *Consumer) waitsForCluster(waits []client.Wait) bool {
+	txnID, _ := c.transactionalID.Load().(string)
+	return c.writingLetters.Load() > 0 || slices.ContainsFunc(waits, func(w client.Wait) bool {
+		own := w.Group != "" && (w.Group == c.cfg.groupName() || w.Group == txnID)
+		return own && !slices.Contains([]string{"consumer", "member"}, w.Role) && w.Cause != "handler"
+	})
 }

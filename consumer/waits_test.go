@@ -151,3 +151,39 @@ func TestMetricsCountByTopicAndGroup(t *testing.T) {
 		require.True(t, c.Health().OK && c.Client().Health(t.Context()).OK, "dead letters are no reason to be unready")
 	}, fakebroker.Topic("dead", 1))
 }
+
+func TestTheWaitOfAnotherProducerDoesNotHideAHang(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		c, _ := fl.logged()
+		p, err := producer.New(c.Client())
+		require.NoError(t, err)
+		_, err = p.Send(t.Context(), producer.Record{Topic: "orders"})
+		require.NoError(t, err)
+		go c.Run(t.Context(), func(context.Context, consumer.Record) error {
+			<-t.Context().Done()
+			return nil
+		})
+
+		fl.k.Inject(fault.Produce().Error(errcode.NotEnoughReplicas))
+		for range 10 {
+			_, _ = p.Send(within(t, 20*time.Second), producer.Record{Topic: "orders"})
+		}
+		require.NotZero(t, waitFor(c.Client(), "NOT_ENOUGH_REPLICAS"))
+		require.Greater(t, c.Health().Stuck, 3*time.Minute)
+		p.Abandon()
+	})
+}
+
+func TestACallbackThatHangsIsAWait(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		database := make(chan struct{})
+		c, log := fl.logged(consumer.OnAssigned(func(context.Context, []consumer.TopicPartition) { <-database }))
+		go c.Run(t.Context(), nop)
+
+		time.Sleep(30 * time.Second)
+		require.Len(t, log.Lines("cause=processing", "OnAssigned has not returned"), 1, "%s", log)
+		close(database)
+		time.Sleep(5 * time.Second)
+		require.Empty(t, c.Client().Metrics().Waits)
+	})
+}

@@ -54,7 +54,7 @@ func (s *Session) consume(ctx context.Context, op string, c *consumer.Consumer) 
 	}
 	f := s.intakes.unpark(c)
 	if f == nil {
-		in, err := intake.IntakeOf(c)
+		in, err := intake.IntakeFor(c, s.ID())
 		if err != nil {
 			return nil, nil, s.fail(op, Abortable, err)
 		}

@@ -63,8 +63,11 @@ type Intake interface {
 // IntakeOf lets transactions commit a consumer's offsets, until Release. It fails with ErrNoGroup without a group, and
 // with ErrBusy if there is an Intake already, or Run or Serve is running. It joins the group if the consumer
 // subscribes. With manually assigned partitions there is no generation, so the group cannot fence a zombie (KIP-447).
-func IntakeOf(c *consumer.Consumer) (Intake, error) {
-	in, err := hooks.Of.Intake(c)
+func IntakeOf(c *consumer.Consumer) (Intake, error) { return IntakeFor(c, "") }
+
+// IntakeFor is IntakeOf for the transactions with this id. While they wait for the cluster, the consumer is not Stuck.
+func IntakeFor(c *consumer.Consumer, transactionalID string) (Intake, error) {
+	in, err := hooks.Of.Intake(c, transactionalID)
 	if err != nil {
 		return nil, err
 	}

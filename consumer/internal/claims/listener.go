@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
@@ -39,9 +40,18 @@ func (l listener) Assigned(a groupmember.Assignment) {
 		g.Note(machine.NoticeAssigned, tp, fmt.Sprintf("generation %d", a.Generation.ID), nil)
 	}
 	if f := g.Config.OnAssigned; f != nil {
-		goroutine.Isolate(func() { f(g.ctx, a.Added) })
+		g.callBack("OnAssigned", func() { f(g.ctx, a.Added) })
 	}
 	g.startInBackground(claims)
+}
+
+// callBack calls a function of the application that partitions wait for. The table of waits has it if it takes long.
+func (g *Group) callBack(name string, f func()) {
+	work := seam.Track(g.Config.Client, client.Wait{Role: "consumer", Group: g.Config.ID, Partition: -1,
+		Cause: "processing"})
+	work.Waiting(fmt.Errorf("%s has not returned", name))
+	defer work.Moved()
+	goroutine.Isolate(f)
 }
 
 // Revoked starts the revocation of partitions, and calls done when they are released.
@@ -80,7 +90,7 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 			"group", g.Config.ID, "partitions", topics.Format(lost), "cause", cause)
 	}
 	if f := g.Config.OnLost; f != nil && len(lost) > 0 {
-		goroutine.Isolate(func() { f(g.ctx, lost, cause) })
+		g.callBack("OnLost", func() { f(g.ctx, lost, cause) })
 	}
 }
 
@@ -123,7 +133,7 @@ func (g *Group) notifyRevoked(parts []TopicPartition) {
 		g.Config.Client.Logger().Info("kafka consumer: gives partitions up", "group", g.Config.ID, "partitions", topics.Format(parts))
 	}
 	if f := g.Config.OnRevoked; f != nil && len(parts) > 0 {
-		goroutine.Isolate(func() { f(g.ctx, parts) })
+		g.callBack("OnRevoked", func() { f(g.ctx, parts) })
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // Core is the internal API of package consumer. c is a *consumer.Consumer, and r a *consumer.Record. Package seam
 // documents the methods.
 type Core interface {
-	Intake(c any) (*claims.TxnOffsets, error)
+	Intake(c any, transactionalID string) (*claims.TxnOffsets, error)
 	Attach(c any, retries *retrier.Retrier, deadLetter string) (detach func())
 	Rest(c any) error
 	TopicID(r any) wire.UUID
