@@ -32,7 +32,8 @@ import (
 // run is one process of the service, with any Go client. It must connect with client.Cluster(k), or with k.Addrs and
 // k.DialContext. It calls done with a record's id when the work for that record is safe, for example in place of the
 // write to its database. It must return when ctx ends, and leave no goroutine running. If it returns earlier, it is
-// restarted after ten seconds.
+// restarted after ten seconds. One call of done takes 15 s, before the kill. Hold no mutex then, or use the overlay:
+// a goroutine that waits for a mutex stops virtual time.
 //
 // Each day logs these figures. If it fails, it also prints the command that repeats it.
 //

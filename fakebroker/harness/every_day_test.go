@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"regexp"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -72,6 +73,27 @@ func TestEveryDayFindsALoss(t *testing.T) {
 	require.Regexp(t, failure, out)
 	require.NotContains(t, out, "good_day")
 	require.Regexp(t, failure, runCareless(t, failure.FindStringSubmatch(out)[1]))
+}
+
+func TestAServiceThatHandsRecordsOn(t *testing.T) {
+	if os.Getenv(carelessEnv) == "" {
+		t.Skip("it fails: see TestEveryDayFindsACommitThatPassesWorkInProgress")
+	}
+	everyDay(t, func(ctx context.Context, c *consumer.Consumer, done func(string)) error {
+		var workers sync.WaitGroup
+		defer workers.Wait()
+		for r, err := range c.Records(ctx) {
+			if err != nil {
+				return err
+			}
+			workers.Go(func() { done(string(r.Value)) })
+		}
+		return nil
+	})
+}
+
+func TestEveryDayFindsACommitThatPassesWorkInProgress(t *testing.T) {
+	require.Regexp(t, `lost 1 · stalled 0 `, runCareless(t, "^TestAServiceThatHandsRecordsOn$/^service_killed$"))
 }
 
 func TestAServiceThatHangsAfterAnError(t *testing.T) {

@@ -58,9 +58,14 @@ func (p *Process) kill() {
 // Killed reports whether the process was killed. Nothing that it does from then on counts.
 func (p *Process) Killed() bool { return p.alive.Err() != nil }
 
+// lastWrite is how long the call of Done takes in which a process is killed. That is time for three automatic commits,
+// so a service that commits past a record in progress does so before it dies.
+const lastWrite = 15 * time.Second
+
 // Done notes that the process has finished a record. It ignores ids that are not of the traffic.
 func (p *Process) Done(id string) {
 	if p.Run.killing.Swap(false) {
+		time.Sleep(lastWrite)
 		p.kill()
 	}
 	if rec := p.Run.Find(id); rec != nil && !p.Killed() {
