@@ -7,11 +7,13 @@ groups:
     rules:
       # The range bridges restarts, after which a wait counts from zero. With "for: 3m", a single wait alerts only if
       # it lasts over 90 s, which is longer than a failover. A connection alone is no alarm, since work moves to other
-      # brokers, but its quota is. A rebalance is none: the member that delays it has an alert of its own.
+      # brokers, but its quota is. A rebalance is none: the member that delays it has an alert of its own. Nor is
+      # another producer's transaction, while it is within the default transaction.timeout.ms.
       - record: job:kafka_client_wait_seconds:max2m
         expr: |
           max by (job, cause) (
-            max_over_time(kafka_client_wait_seconds{role!="connection", cause!~"chosen|rebalance"}[2m])
+            max_over_time(kafka_client_wait_seconds{role!="connection", cause!~"chosen|rebalance|open-transaction"}[2m])
+            or max_over_time(kafka_client_wait_seconds{cause="open-transaction"}[2m]) > 75
             or max_over_time(kafka_client_wait_seconds{cause="quota"}[2m])
           )
 
