@@ -130,7 +130,8 @@ func (p *Producer) sampleWaits() {
 			list := &s.waiting
 			since, err := pt.trouble.wait(now, pt.oldest())
 			if began, refusal := pt.refusals.wait(now, time.Time{}); err == nil && refusal != nil {
-				list, since, err = &s.refused, began, refusal
+				list = &s.refused
+				since, err = began, refusal
 			}
 			if !since.IsZero() && now.Sub(since) >= time.Second { // most records are younger, and cost nothing here
 				w := pt.wait(err)

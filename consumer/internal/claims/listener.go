@@ -40,15 +40,14 @@ func (l listener) Assigned(a groupmember.Assignment) {
 		g.Note(machine.NoticeAssigned, tp, fmt.Sprintf("generation %d", a.Generation.ID), nil)
 	}
 	if f := g.Config.OnAssigned; f != nil {
-		g.callBack("OnAssigned", func() { f(g.ctx, a.Added) })
+		callBack(&g.Config, "OnAssigned", func() { f(g.ctx, a.Added) })
 	}
 	g.startInBackground(claims)
 }
 
 // callBack calls a function of the application that partitions wait for. The table of waits has it if it takes long.
-func (g *Group) callBack(name string, f func()) {
-	work := seam.Track(g.Config.Client, client.Wait{Role: "consumer", Group: g.Config.ID, Partition: -1,
-		Cause: "processing"})
+func callBack(cfg *Config, name string, f func()) {
+	work := seam.Track(cfg.Client, client.Wait{Role: "consumer", Group: cfg.ID, Partition: -1, Cause: "processing"})
 	work.Waiting(fmt.Errorf("%s has not returned", name))
 	defer work.Moved()
 	goroutine.Isolate(f)
@@ -90,7 +89,7 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 			"group", g.Config.ID, "partitions", topics.Format(lost), "cause", cause)
 	}
 	if f := g.Config.OnLost; f != nil && len(lost) > 0 {
-		g.callBack("OnLost", func() { f(g.ctx, lost, cause) })
+		callBack(&g.Config, "OnLost", func() { f(g.ctx, lost, cause) })
 	}
 }
 
@@ -133,7 +132,7 @@ func (g *Group) notifyRevoked(parts []TopicPartition) {
 		g.Config.Client.Logger().Info("kafka consumer: gives partitions up", "group", g.Config.ID, "partitions", topics.Format(parts))
 	}
 	if f := g.Config.OnRevoked; f != nil && len(parts) > 0 {
-		g.callBack("OnRevoked", func() { f(g.ctx, parts) })
+		callBack(&g.Config, "OnRevoked", func() { f(g.ctx, parts) })
 	}
 }
 
