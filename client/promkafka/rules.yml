@@ -1,6 +1,6 @@
 # Alerts for programs that export promkafka.NewCollector. List this file under rule_files in prometheus.yml.
 #
-# The alerts are by job. A lag or a failed send stays quiet while one of the first three alerts explains it.
+# The alerts are by job. An alert stays quiet while one above it explains it: a handler may fail because its Send does.
 # Add your own alert for up == 0, because a process that is down reports nothing.
 groups:
   - name: kafka-client
@@ -47,9 +47,12 @@ groups:
       # With retry topics nothing waits while a handler fails. The second part finds that: one retry for five records.
       - alert: KafkaHandlerFails
         expr: |
-          max by (job) (job:kafka_client_wait_seconds:max2m{cause=~"processing|handler|outage"}) > 30
-          or sum by (job) (rate(kafka_client_topic_handler_retries_total[2m]))
-            > 0.2 * sum by (job) (rate(kafka_client_topic_fetch_records_total[2m]))
+          (
+            max by (job) (job:kafka_client_wait_seconds:max2m{cause=~"processing|handler|outage"}) > 30
+            or sum by (job) (rate(kafka_client_topic_handler_retries_total[2m]))
+              > 0.2 * sum by (job) (rate(kafka_client_topic_fetch_records_total[2m]))
+          )
+          unless on (job) ALERTS{alertname=~"Kafka(ClusterBlocksWork|AccessFails)", alertstate="firing"}
         for: 3m
         labels:
           severity: critical
@@ -74,10 +77,15 @@ groups:
             If all do, compare the handler's time with the rate of records.
 
       # The callers of cancelled requests give up, in a deploy many at once. So failures must be frequent and go on.
+      # The second part is for a topic with a record every few minutes.
       - alert: KafkaSendsFail
         expr: |
-          sum by (job, topic) (rate(kafka_client_topic_produce_errors_total[2m]))
-            > 0.05 * sum by (job, topic) (rate(kafka_client_topic_produce_records_total[2m]))
+          (
+            sum by (job, topic) (rate(kafka_client_topic_produce_errors_total[2m]))
+              > 0.05 * sum by (job, topic) (rate(kafka_client_topic_produce_records_total[2m]))
+            or sum by (job, topic) (increase(kafka_client_topic_produce_errors_total[20m])) > 2
+              unless sum by (job, topic) (increase(kafka_client_topic_produce_records_total[20m])) > 0
+          )
           unless on (job) ALERTS{alertname=~"Kafka(ClusterBlocksWork|AccessFails|HandlerFails)", alertstate="firing"}
         for: 5m
         labels:
