@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
 // chart is an SVG chart of a group's lag over time. It is 600 units wide and 100 high.

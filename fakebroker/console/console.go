@@ -17,7 +17,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/switchboard"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 

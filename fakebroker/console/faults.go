@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/switchboard"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 )
 
 // switches are the fault buttons of brokers, except Start, with their past tense.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
 // formats are the functions that templates can call.

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/hostguard"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/hostguard"
 )
 
 // maxForm is the most bytes in the body of a form.

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 )
 
 // question is the error of an action that needs a confirmation. The panel shows it with a form that sends the same

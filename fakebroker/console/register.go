@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/client/serde"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
 var errNoRegistry = notFound("the console has no schema registry: start it with --registry URL")

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 

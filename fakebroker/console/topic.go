@@ -12,7 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
 // need returns the page's topic or group. If the last poll lacks it, need polls again, because it may be new.

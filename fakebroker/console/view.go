@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
 //go:embed pages static

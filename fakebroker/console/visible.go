@@ -3,7 +3,7 @@ package console
 import (
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
 // visible returns HTML in which all text shows its control characters and direction marks as escapes. Every template

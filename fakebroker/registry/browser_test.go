@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/hostguard"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/hostguard"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/hostguard"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/hostguard"
 )
 
 const (

@@ -20,15 +20,15 @@ const serdes = "client/serde"
 
 // unrestricted are the directories that may import both the SDK and the broker.
 var unrestricted = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry", "fakebroker/console", "examples",
-	"fakebroker/internal/schemajson", "fakebroker/internal/loss", "fakebroker/internal/switchboard", "fakebroker/streamtest",
+	"fakebroker/internal/tools/schemajson", "fakebroker/internal/tools/loss", "fakebroker/internal/tools/switchboard", "fakebroker/streamtest",
 	"fakebroker/internal/days", "fakebroker/internal/sim/baddays"}
 
 // brokerLayers are the packages below fakebroker/internal, lowest first. Each may import lower layers and its own
 // subpackages.
 var brokerLayers = [][]string{
 	{"heap", "lazy", "wait"},
-	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "mutants", "replay", "loggers", "prometheus", "when",
-		"errno", "profile", "hostguard", "leak", "shown"},
+	{"vfs", "timeline", "logrecord", "purgatory", "quota", "authorizer", "scram", "config", "mutants", "replay", "loggers", "prometheus",
+		"errno", "profile", "leak", "tools"},
 	{"storage", "image", "raft", "coordinator", "network", "channel"},
 	{"controller", "group", "transaction", "share", "security", "replica", "telemetry"},
 	{"sharepartition"},  // it uses the record states of share

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
 // Filter is a list of conditions that all have to hold. The empty filter matches every record.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/ordered"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 

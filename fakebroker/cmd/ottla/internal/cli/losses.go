@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 )
 
 // WarnOf prints what a change would destroy. Every command that changes topics or the configs of brokers calls it

@@ -8,7 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
 // NumberParsers makes kong read all numbers and durations with package when. Kong's own parsers read 010 as octal,

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/hostguard"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/hostguard"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/control"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/switchboard"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 	"github.com/ottla-kafka/ottla/producer"
 )
 

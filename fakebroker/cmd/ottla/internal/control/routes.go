@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/switchboard"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 )
 
 // route is one path of the API. Paths and fields are public: they stay for good.

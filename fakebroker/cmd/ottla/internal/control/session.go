@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/switchboard"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 )
 
 // Target is what the API controls.

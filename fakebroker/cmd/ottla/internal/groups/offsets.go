@@ -7,7 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
 // offsetsCmd prints the committed offsets of a group in the form of Apache Kafka's --export.

@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
 // offsetsFile holds the offsets of a CSV file by group, as --export writes it: [GROUP,]TOPIC,PARTITION,OFFSET.

@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
 // brokersConfigCmd shows the configs of brokers, and changes their dynamic configs.

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/schemajson"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 	"github.com/ottla-kafka/ottla/producer"
 )

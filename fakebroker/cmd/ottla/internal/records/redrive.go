@@ -10,7 +10,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 )
 
 // RedriveCmd sends the records of a dead letter queue (DLQ) back to their topics.

@@ -15,8 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/control"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/hostguard"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/switchboard"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/hostguard"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 )
 
 // runnerFlags are the flags for a test runner that starts the command.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/hostguard"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/prometheus"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/hostguard"
 )
 
 // metricsPage serves the metrics of a broker to Prometheus.

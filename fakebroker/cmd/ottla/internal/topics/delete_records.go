@@ -8,8 +8,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 

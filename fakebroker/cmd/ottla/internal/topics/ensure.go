@@ -6,7 +6,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/loss"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 )
 
 // ensureCmd creates or changes topics until they have the given settings.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/shown"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
 // describe returns a loss for each way in which a shift keeps less.

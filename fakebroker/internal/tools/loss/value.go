@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/internal/when"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
 // Value returns the value of a config as brokers take it. A config in bytes or milliseconds may have commas between

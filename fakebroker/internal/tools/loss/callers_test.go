@@ -24,7 +24,7 @@ var harmless = map[string]string{
 func TestEveryChangeToTopicsIsGuarded(t *testing.T) {
 	changes := regexp.MustCompile(`\.((Alter|Replace)Configs|CreatePartitions|(Create|Ensure|Delete)Topics|DeleteRecords)\b`)
 	guards := regexp.MustCompile(`loss\.Change\b|refuseInternal\(`)
-	root, seen := os.DirFS("../.."), 0
+	root, seen := os.DirFS("../../.."), 0
 	for _, dir := range []string{"cmd", "console"} {
 		require.NoError(t, fs.WalkDir(root, dir, func(path string, _ fs.DirEntry, err error) error {
 			if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
