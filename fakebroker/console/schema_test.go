@@ -70,10 +70,15 @@ func TestValuesAreReadAndWrittenWithTheirSchemas(t *testing.T) {
 	require.Contains(t, s.post(400, "/topics/orders/send", "value-format", "schema", "value", `{"n":1,"state":"NEW","nn":2}`), "nn")
 
 	for i, c := range [][2]string{{"\x02\x02", "do not fit their schema (orders-value 1, Avro)"}, {"\x02\x00\x00\x00", "1 bytes are left"},
-		{"\x03\x02\x08", "name no message"}, {"\x04" + `{"n":"x"}`, "want integer"}, {"\x63", "Schema 99 not found"}} {
+		{"\x03\x02\x08", "name no message"}, {"\x04" + `{"n":}`, "invalid character"}, {"\x63", "Schema 99 not found"}} {
 		s.write(order(id + c[0]).To(2))
 		s.shows(recordLink("orders", 2, int64(1+i)), c[1], fmt.Sprintf("% x", id+c[0]))
 	}
+	s.write(order(id + "\x04" + `{"n":"x"}`).To(2))
+	s.shows(recordLink("orders", 2, 6), "j 1, JSON", "It violates its schema", "want integer")
+	require.JSONEq(t, `{"n":"x"}`, api[records.Record](s, recordLink("orders", 2, 6)).Value.Text)
+	s.post(303, recordLink("orders", 2, 6)+"/send", "value-format", "schema", "value", "{\n  \"n\": \"x\"\n}", "partition", "2")
+	require.Equal(t, s.stored(2, 6).Value, s.stored(2, 7).Value, "it can be sent again as it is")
 	page := s.with(Registry("http://ann:sesame@127.0.0.1:1")).get("/topics/orders/records/0/0")
 	require.Contains(t, page, "cannot reach the registry")
 	require.NotContains(t, page, "sesame")

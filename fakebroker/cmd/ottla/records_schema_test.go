@@ -67,8 +67,14 @@ func TestRecordsGoThroughARegistry(t *testing.T) {
 		succeeds(t, "consume", "proto", "-n", "1", "-o", "1", "--decode=value", "-K="))
 	require.Contains(t, onTerminal(t, "consume", "avro", "-e"), "add --decode")
 
+	k.send(t, "json", noon, "\x00\x00\x00\x00\x03"+`{"id": null}`)
+	code, out, errs := typed(t, "", "consume", "json", "-e", "--decode")
+	require.Zero(t, code)
+	require.Equal(t, order+"\n"+`{"id":null}`+"\n", out)
+	require.Contains(t, errs, "offset 1: the value is printed, but violates its schema: at '/id': got null")
+
 	k.send(t, "avro", noon, "\x00\x00\x00\x00\x63?", "\x00\x00\x00\x00\x01\xff", "plain")
-	code, out, errs := typed(t, "", "consume", "avro", "-e", "--decode")
+	code, out, errs = typed(t, "", "consume", "avro", "-e", "--decode")
 	require.Equal(t, cli.ExitFailed, code)
 	require.Equal(t, order+"\n\x00\x00\x00\x00\x63?\n\x00\x00\x00\x00\x01\xff\nplain\n", out, "bad records hide no others")
 	require.Regexp(t, `(?s)offset 1: .*schema 99.*offset 2: .*do not fit.*2 of the keys and values`, errs)

@@ -103,6 +103,8 @@ type Reading struct {
 	OtherType string
 	// Omitted names the fields that the data has and the schema lacks, such as "field 3 of shop.Line".
 	Omitted string
+	// Violation says why JSON does not fit its JSON Schema. Confluent's serializers do not check that by default.
+	Violation string
 }
 
 // Read decodes the data that was passed to Client.Frame.
@@ -115,17 +117,22 @@ func (f *Frame) Read(data []byte) (r Reading, err error) {
 		r.Type = f.schema.avro.of(payload)
 		r.JSON, err = f.schema.values.JSON(payload)
 	}
-	if err != nil {
+	if err != nil && r.JSON != nil && f.Kind() == "JSON" {
+		r.Violation = err.Error()
+	} else if err != nil {
 		return Reading{}, fmt.Errorf("the bytes do not fit their schema (%v): %w", f, err)
 	}
 	return r, nil
 }
 
-// Decode returns the JSON of Read. It is an error if that omits a field.
+// Decode returns the JSON of Read. It is an error if that omits a field, or violates the schema.
 func (f *Frame) Decode(data []byte) ([]byte, error) {
 	r, err := f.Read(data)
 	if r.Omitted != "" {
 		return nil, fmt.Errorf("the bytes do not fit their schema (%v), which lacks %s", f, r.Omitted)
+	}
+	if r.Violation != "" {
+		return nil, fmt.Errorf("the bytes do not fit their schema (%v): %s", f, r.Violation)
 	}
 	return r.JSON, err
 }

@@ -43,6 +43,7 @@ type Data struct {
 	Type      string      `json:"type,omitempty"`       // the Protobuf message or the named Avro type
 	OtherType string      `json:"other_type,omitempty"` // as in seam.Reading
 	Omitted   string      `json:"omitted,omitempty"`    // the fields that Text lacks
+	Violation string      `json:"violation,omitempty"`  // as in seam.Reading
 	Problem   string      `json:"problem,omitempty"`    // why it was not decoded
 	Frame     *seam.Frame `json:"-"`
 }
@@ -91,8 +92,9 @@ func (s Source) data(ctx context.Context, r consumer.Record, side schemajson.Sid
 	}
 	read, frame, err := schemajson.Read(ctx, s.Registry, r.Topic, side, b, r.Headers)
 	if frame != nil {
+		violation, _ := start(read.Violation, 1000)
 		return Data{Format: JSON, Text: string(read.JSON), Size: len(b), Schema: frame.String(), Frame: frame,
-			Type: read.Type, OtherType: read.OtherType, Omitted: read.Omitted}
+			Type: read.Type, OtherType: read.OtherType, Omitted: read.Omitted, Violation: violation}
 	}
 	d := plain(b)
 	if err != nil {

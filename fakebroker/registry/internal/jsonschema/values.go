@@ -7,8 +7,11 @@ import (
 	"strings"
 	"sync"
 
+	js "github.com/santhosh-tekuri/jsonschema/v6"
+
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/client/serde/jsonserde/seam"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // checker checks a text against one schema.
@@ -28,7 +31,7 @@ func validator(text string, imports []serde.Import, reading bool) func() (checke
 	})
 }
 
-// JSON implements schema.Values: it returns the payload without blanks, if the schema allows it.
+// JSON implements schema.Values: it returns the payload without blanks, also if that violates the schema.
 func (s *Schema) JSON(payload []byte) ([]byte, error) { return compact(payload, s.reading) }
 
 // Payload implements schema.Values. Unlike JSON, it checks formats.
@@ -39,13 +42,16 @@ func compact(payload []byte, validator func() (checker, error)) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	if err := check(payload); err != nil {
-		if _, reasons, ok := strings.Cut(err.Error(), "\n- "); ok { // the first line only has the schema's address
-			err = errors.New(strings.ReplaceAll(reasons, "\n- ", "; "))
-		}
+	err = check(payload)
+	if _, violates := errors.AsType[*js.ValidationError](err); violates {
+		_, reasons, _ := strings.Cut(err.Error(), "\n- ") // the first line only has the schema's address
+		err = errors.New(nextReason().ReplaceAllString(reasons, "; "))
+	} else if err != nil {
 		return nil, err
 	}
 	var out bytes.Buffer
-	err = json.Compact(&out, payload)
+	_ = json.Compact(&out, payload) // check has parsed it
 	return out.Bytes(), err
 }
+
+var nextReason = lazy.Regexp(`\n *- `)

@@ -71,6 +71,7 @@ type decoder struct {
 	suggest bool // say once that --decode exists, when a value seems to need it
 	failed  int
 	partial int          // how many keys and values lack fields
+	invalid int          // how many violate their JSON Schema
 	noted   bool         // a message with two readings has been reported
 	began   atomic.Int64 // Unix milliseconds at which the running call of decodeSide began, or 0
 }
@@ -140,6 +141,12 @@ func (d *decoder) note(r *consumer.Record, side schemajson.Side, read seam.Readi
 		d.partial++
 		if d.partial <= maxDecodeWarnings {
 			report("is printed without what its schema lacks: %s", read.Omitted)
+		}
+	}
+	if read.Violation != "" {
+		d.invalid++
+		if d.invalid <= maxDecodeWarnings {
+			report("is printed, but violates its schema: %s", read.Violation)
 		}
 	}
 	if read.OtherType != "" && !d.noted {
