@@ -89,6 +89,17 @@ func TestCheckFallsBackToTheLatestVersion(t *testing.T) {
 	}
 }
 
+// Karapace responds in this way.
+func TestCheckAcceptsTheFirstSchemaOfASubject(t *testing.T) {
+	r := scripted(func(q *http.Request) (*http.Response, error) {
+		if q.URL.Path != "/compatibility/subjects/new/versions/latest" {
+			return respond(404, `{"detail":"Not Found"}`)
+		}
+		return respond(404, `{"error_code":40402,"message":"Version -1 not found."}`)
+	})
+	require.Empty(t, must(r.Check(t.Context(), "new", serde.Schema{Text: `"int"`})))
+}
+
 func TestLatestSchemasFallsBackToTheSubjects(t *testing.T) {
 	for status, list := range map[int]string{404: "Not found", 200: `[{"schema":"\"int\""},{"schema":"\"long\""}]`} {
 		r := scripted(func(q *http.Request) (*http.Response, error) {

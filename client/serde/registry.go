@@ -233,8 +233,12 @@ func (r *Registry) Check(ctx context.Context, subject string, s Schema) (reasons
 		path := "/compatibility" + versionPath(subject, Latest) + "?verbose=true"
 		err = r.Request(ctx, "POST", path, s.definition(), &result)
 	}
-	const invalidSchema = 42201
-	if e, ok := errors.AsType[*Error](err); ok && e.Code == invalidSchema {
+	const noVersion, invalidSchema = 40402, 42201
+	e, responded := errors.AsType[*Error](err)
+	if responded && e.Code == noVersion { // a new subject has nothing to compare with
+		return nil, nil
+	}
+	if responded && e.Code == invalidSchema {
 		return []string{e.Message}, nil
 	}
 	if err != nil || result.Compatible {
