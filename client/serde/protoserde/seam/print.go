@@ -7,6 +7,10 @@ import (
 	"github.com/ottla-kafka/ottla/client/serde/protoserde/internal/printer"
 )
 
+// TextOption is the number of an unknown field in the options of a descriptor. It holds one option as "name = value",
+// which Print prints as it is.
+const TextOption = printer.TextOption
+
 // Print returns a file as a registry stores it. d is its descriptor, in which custom options must be parsed. normal
 // sorts fields by number and imports by name.
 //

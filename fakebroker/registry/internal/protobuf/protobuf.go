@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/ottla-kafka/ottla/client/serde/protoserde/seam"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
 )
 
@@ -31,13 +32,27 @@ type Schema struct {
 // self is the file name under which the schema itself is compiled.
 const self = "default"
 
+// edition2024 finds the files that protocompile cannot compile yet. Their new keywords are syntax errors to it.
+var edition2024 = lazy.Regexp(`edition\s*=\s*.2024`)
+
 // Parse reads a schema: text, or a FileDescriptorProto in base64. imports are the files that it imports.
+//
+// Custom options play no part in bytes, JSON or compatibility, so none is refused. Kafka Connect uses some without
+// importing them. Those of a file that protoc accepts are still resolved: that gives its text and its descriptor
+// the same stored form, which is also the form of earlier releases.
 func Parse(text string, imports []schema.Import) (*Schema, error) {
 	if err := withinLimits(text); err != nil {
 		return nil, err
 	}
 	files := &resolver{texts: append([]schema.Import{{Name: self, Text: text}}, imports...)}
 	result, err := files.compile()
+	if err != nil {
+		files = &resolver{texts: files.texts, optionsAsText: true}
+		result, err = files.compile()
+	}
+	if err != nil && edition2024().MatchString(text) {
+		return nil, errors.New("edition 2024 is not supported: use edition 2023, proto3 or proto2")
+	}
 	if err != nil {
 		return nil, explain(err)
 	}

@@ -21,7 +21,8 @@ import (
 
 // resolver finds a schema and the files that it imports, and compiles them.
 type resolver struct {
-	texts []schema.Import
+	texts         []schema.Import
+	optionsAsText bool
 
 	mu     sync.Mutex // the compiler has goroutines, which can outlast its error
 	parsed map[string]*seam.File
@@ -110,6 +111,10 @@ func (r *resolver) parse(file schema.Import) (found protocompile.SearchResult, e
 			return found, err
 		}
 		r.parsed[file.Name] = f
+		if f.Tree != nil && r.optionsAsText {
+			found.ParseResult, err = withOptionsAsText(f.Tree)
+			return found, err
+		}
 		if f.Tree != nil {
 			return protocompile.SearchResult{AST: f.Tree}, nil
 		}

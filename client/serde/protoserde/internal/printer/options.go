@@ -7,9 +7,13 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
+
+// TextOption is the number of an unknown field of options, which holds one as text. No extension may have the number.
+const TextOption = protowire.FirstReservedNumber
 
 // options returns the options of an element, each as "name = value".
 func (p *printer) options(m proto.Message, scope string) (out []string) {
@@ -32,6 +36,15 @@ func (p *printer) options(m proto.Message, scope string) (out []string) {
 			continue
 		}
 		out = append(out, name+" = "+p.value(f, r.Get(f)))
+	}
+
+	for unknown := r.GetUnknown(); len(unknown) > 0; {
+		number, _, size := protowire.ConsumeField(unknown)
+		if number == TextOption {
+			text, _ := protowire.ConsumeString(unknown[protowire.SizeTag(number):])
+			out = append(out, text)
+		}
+		unknown = unknown[size:]
 	}
 	return out
 }
