@@ -123,7 +123,7 @@ var treeTokens = map[string]int{
 	"fakebroker/registry": 60320,
 	"groupmember":         36140,
 	"producer":            49070,
-	"txn":                 43620,
+	"txn":                 44410,
 	"txn/stream":          87840,
 	"wire":                61340,
 }
