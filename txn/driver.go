@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -65,7 +66,7 @@ func (s *Session) apply(eff *machine.Effects) {
 		s.p.Enlisted(eff.Enlisted)
 	}
 	if n := eff.Flush; n > 0 {
-		s.p.Flush(func() { s.step(machine.Flushed{Number: n}) })
+		s.flush(n)
 	}
 	if eff.Open {
 		id, epoch := s.m.Producer()
@@ -93,6 +94,19 @@ func (s *Session) apply(eff *machine.Effects) {
 	}
 }
 
+// flush sends the buffered records of the newest transaction, and notes how long they take. A commit flushes
+// again after its offsets, so only the first time counts. s.mu is held.
+func (s *Session) flush(number int) {
+	size := &s.tx.size
+	size.flushing = cmp.Or(size.flushing, time.Now())
+	s.p.Flush(func() {
+		s.mu.Lock()
+		defer s.unlock()
+		size.flushed = cmp.Or(size.flushed, time.Now())
+		s.stepLocked(machine.Flushed{Number: number})
+	})
+}
+
 // finished records the outcome of the newest transaction.
 func (s *Session) finished(f *machine.Finish) {
 	var err error
@@ -103,6 +117,12 @@ func (s *Session) finished(f *machine.Finish) {
 			e.over = true
 			e.Hint = "the session has ended and cannot find out; look in the output whether the transaction is committed"
 		}
+	}
+
+	if size := &s.tx.size; f.Outcome == machine.Committed {
+		s.byteLimit.committed(size.bytes.Load(), size.flushed.Sub(size.flushing), s.cfg.Timeout)
+	} else {
+		s.byteLimit.aborted(size.bytes.Load(), time.Since(size.began), s.cfg.Timeout)
 	}
 	s.tx.finished(f.Outcome, err)
 }

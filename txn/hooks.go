@@ -16,4 +16,5 @@ func init() {
 		return session.(*Session).checkAge(ctx, "Run", member)
 	}
 	hooks.IsPermanent = isPermanent
+	hooks.IsFull = func(tx any) bool { return tx.(*Tx).size.isFull() }
 }

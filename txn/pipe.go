@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"time"
 
@@ -38,7 +39,8 @@ import (
 // PipeTyped decodes records.
 //
 // The consumer needs a group and should read read_committed. Nothing else may read from it meanwhile. Pipe commits
-// after CommitEvery or CommitRecords, and when the group wants a partition back.
+// after CommitEvery or CommitRecords, and when the group wants a partition back. With a backlog it also commits at a
+// size that its earlier transactions have shown to fit into transaction.timeout.ms.
 //
 // Pipe retries temporary failures, such as a rebalance or the restart of a broker. It warns of aborted
 // transactions. It returns
@@ -107,6 +109,9 @@ type pipe struct {
 	unclear bool            // the last transaction's outcome or the consumer's positions are unknown
 	idle    int             // rounds in a row that had nothing to commit
 
+	// recordLimit complements the session's limit for bytes: one call of a batch handler may write too much alone.
+	recordLimit sizeLimit
+
 	retries  retries
 	reported error // the last error that concerned the whole consumer
 }
@@ -138,6 +143,7 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 	defer p.retries.retrier.ForPipe(p.c, p.o.deadLetter, attempts, p.o.outageAfter)()
 	p.in, p.rand = in, machine.NewRand(rand.Uint64())
 	p.unclear = p.s.unsettled()
+	p.recordLimit.most = math.MaxInt32
 	defer p.bound(ctx)()
 	work := clientseam.Track(p.s.cl, transactionWait(p.s.ID()))
 	defer work.Moved()

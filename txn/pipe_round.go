@@ -1,9 +1,11 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -50,6 +52,7 @@ func (p *pipe) transaction(ctx context.Context) (err error) {
 	t.reading, t.stopReading = context.WithCancelCause(t.handling)
 	defer t.cancelHandling(context.Canceled) // ends both
 	defer context.AfterFunc(reading, func() { t.stopReading(context.Cause(reading)) })()
+	defer context.AfterFunc(p.s.life, func() { t.stopReading(ErrClosed) })()
 	t.due = time.AfterFunc(p.wait(), func() { t.stopReading(errDue) })
 	defer t.due.Stop()
 	over := false
@@ -104,11 +107,23 @@ func (t *round) records(handle func(context.Context, *Tx, consumer.Record) error
 			return n, err
 		}
 		n++
-		if n == t.p.o.commitRecords || t.reading.Err() != nil {
+		if t.room(n) == 0 || t.reading.Err() != nil {
 			break
 		}
 	}
 	return n, nil
+}
+
+// room returns how many more records the transaction may take, after n.
+func (t *round) room(n int) int {
+	if t.tx != nil && t.tx.size.isFull() {
+		return 0
+	}
+	most := int(min(t.p.recordLimit.most, math.MaxInt32))
+	if t.p.o.commitRecords > 0 {
+		most = min(most, t.p.o.commitRecords)
+	}
+	return max(most-n, 0)
 }
 
 // batches passes the result of each Poll to the handler, until it is time to commit.
@@ -120,9 +135,9 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 	}
 
 	for t.reading.Err() == nil {
-		take := most
-		if t.p.o.commitRecords > 0 {
-			take = min(most, t.p.o.commitRecords-n)
+		take := min(most, t.room(n))
+		if take == 0 {
+			break
 		}
 		rs, readErr := t.poll(take)
 		if len(rs) > 0 && t.tx == nil {
@@ -138,10 +153,6 @@ func (t *round) batches(handle func(context.Context, *Tx, []consumer.Record) err
 			if err := t.handleReadError(readErr); err != nil {
 				return n, err
 			}
-			continue
-		}
-		if n > 0 && n == t.p.o.commitRecords {
-			break
 		}
 	}
 	return n, nil
@@ -186,7 +197,7 @@ func (t *round) end(err error) error {
 		if t.p.wait() >= time.Second { // no record is left to fail
 			t.p.retries.work.Moved()
 		}
-		return err
+		return cmp.Or(t.p.s.overErr(t.p.op), err)
 	}
 	t.p.idle = 0
 	if t.tx == nil { // no records, but positions moved past markers or aborted records
@@ -210,6 +221,8 @@ func (t *round) commit() error {
 		switch Class(err) {
 		case none:
 			t.settled()
+			took := t.tx.size.flushed.Sub(t.tx.size.began) - p.o.commitEvery
+			p.recordLimit.committed(int64(t.n), took, p.s.cfg.Timeout-p.o.commitEvery)
 			if changed {
 				p.committed(t.n)
 			}
@@ -234,6 +247,7 @@ func (t *round) abort(cause error) error {
 		return errors.Join(cause, p.s.intakes.rewind(p.bounded))
 	}
 	t.unwatchTx()
+	p.recordLimit.aborted(int64(t.n), time.Since(t.tx.size.began), p.s.cfg.Timeout)
 	p.unclear = true // the next round calls Begin before it reads, which finishes an incomplete abort
 	if err := t.tx.Abort(p.bounded); err != nil {
 		cause = errors.Join(cause, err)

@@ -34,6 +34,8 @@ type Session struct {
 	changed wait.Signal       // wakes await
 	timer   *time.Timer       // steps machine.Woke
 
+	byteLimit sizeLimit // of the next transaction; protected by mu
+
 	fences     atomic.Bool // a group coordinator is known to fence by generation; see checkAge
 	firstGroup sync.Once   // starts reachGroup
 	intakes    intakes     // consumers whose offsets the transactions commit
@@ -84,6 +86,7 @@ func start(ctx context.Context, cl *client.Client, cfg Config, op string) (*Sess
 		seed = rand.Uint64()
 	}
 	s := &Session{cl: cl, cfg: cfg, closed: make(chan struct{}), detach: func() {}}
+	s.byteLimit.most = firstByteLimit
 	s.work = clientseam.Track(cl, transactionWait(cfg.ID))
 	s.m = machine.New(machine.Config{ID: cfg.ID, Timeout: cfg.Timeout, RetryBackoff: base.RetryBackoff, RetryBackoffMax: base.RetryBackoffMax, Seed: seed})
 	s.life, s.end = context.WithCancel(context.Background())

@@ -20,6 +20,7 @@ type Tx struct {
 	life   context.Context // ends with the transaction, or when it can only be aborted
 	cancel context.CancelCauseFunc
 	late   *lateness // nil outside of Pipe
+	size   txSize
 
 	committing chan struct{} // capacity 1: held by Commit, so that one call cannot recall or hurry the commit of another
 
@@ -38,6 +39,8 @@ type lateness struct{ ctx, bounded context.Context }
 func newTx(s *Session, serial uint64) *Tx {
 	tx := &Tx{s: s, serial: serial, committing: make(chan struct{}, 1)}
 	tx.life, tx.cancel = context.WithCancelCause(context.Background())
+	tx.size.limit = s.byteLimit.most
+	tx.size.began = time.Now()
 	return tx
 }
 
@@ -66,6 +69,12 @@ func (tx *Tx) Submit(ctx context.Context, r producer.Record, done func(producer.
 	if err := tx.s.p.Submit(ctx, tx.serial, r, done); err != nil {
 		return tx.refused("Submit", err)
 	}
+
+	size := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += len(h.Key) + len(h.Value)
+	}
+	tx.size.bytes.Add(int64(size))
 	return nil
 }
 

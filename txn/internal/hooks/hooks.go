@@ -18,4 +18,6 @@ var (
 	CheckCoordinator func(ctx context.Context, session any, group string) error
 	// IsPermanent reports whether a retry of the same records and offsets would fail again.
 	IsPermanent func(error) bool
+	// IsFull reports whether the transaction has as many bytes as the session can be sure to commit in time.
+	IsFull func(tx any) bool
 )

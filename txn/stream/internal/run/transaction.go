@@ -200,6 +200,9 @@ func (w *worker) write(r producer.Record, done func(producer.Ack, error)) error 
 		return w.writeErr
 	}
 	err := w.tx.Submit(w.life, r, done)
+	if hooks.IsFull(w.tx) {
+		w.due.Store(true)
+	}
 	if err != nil && !errors.Is(err, producer.ErrRecordTooLarge) {
 		w.writeErr = err
 	}

@@ -1,0 +1,56 @@
+package txn
+
+import (
+	"math"
+	"sync/atomic"
+	"time"
+)
+
+// Pipe and streams end their transactions by the clock. With a fast input, one could take more records than the brokers
+// accept within transaction.timeout.ms, and so could each retry. The cause may be a link, a quota or a broker, so the
+// limit comes from the earlier transactions.
+
+// firstByteLimit is the limit of a new session. It takes 20 s on a link of 100 kB/s.
+const firstByteLimit = 2 << 20
+
+// sizeLimit is how many bytes or records a transaction may take. Like TCP's congestion window, it grows fast until the
+// first loss, and gently after that: under a quota, a transaction may be quick only because Kafka allows a burst.
+type sizeLimit struct {
+	most   int64
+	shrunk bool
+}
+
+// committed notes a transaction of the size used, whose records have taken that long.
+//
+// They may take a third of the timeout, because the offsets and EndTxn follow. A slow commit does not shrink the limit:
+// a broker may be just as slow for one record.
+func (l *sizeLimit) committed(used int64, took, timeout time.Duration) {
+	growth := 4.0
+	if l.shrunk {
+		growth = 1.25
+	}
+	growth = min(growth, float64(timeout/3)/float64(max(took, 1)))
+	l.most = max(l.most, int64(math.Ceil(growth*float64(used))))
+}
+
+// aborted notes a transaction of the size used, which was aborted at that age.
+func (l *sizeLimit) aborted(used int64, age, timeout time.Duration) {
+	if age < timeout/2 || used == 0 { // its size was not the cause
+		return
+	}
+	l.most = max(min(l.most, used)/4, 1)
+	l.shrunk = true
+}
+
+// txSize is how large one transaction has become, and how long that took.
+type txSize struct {
+	limit int64 // for bytes
+	bytes atomic.Int64
+
+	// The session's lock protects these, until the transaction has finished.
+	began    time.Time
+	flushing time.Time // when the transaction began to wait for its records
+	flushed  time.Time // when all of them had their results
+}
+
+func (z *txSize) isFull() bool { return z.bytes.Load() >= z.limit }

@@ -1,0 +1,125 @@
+package txn_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/wiretest"
+)
+
+// backlog is a pipe that starts behind its input, on three brokers.
+type backlog struct {
+	records, size int
+	quota         float64 // for its writes to each broker
+	timeout       time.Duration
+	trouble       func(*fakebroker.Cluster)
+	batches       bool // PipeBatches, not Pipe
+
+	within time.Duration
+	aborts int // at most
+}
+
+func (b backlog) run(t *testing.T) {
+	k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 6), fakebroker.Topic("out", 6),
+		fewInternalPartitions, fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "pipe", ProducerByteRate: b.quota}))
+	p, err := producer.New(connect(t, k))
+	require.NoError(t, err)
+	for i := range int32(b.records) {
+		if err := p.Submit(t.Context(), producer.Record{Topic: "orders", Value: make([]byte, b.size)}.To(i%6), nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	require.NoError(t, p.Close())
+
+	cl := connect(t, k, client.RequestTimeout(30*time.Second), client.Logger(nil),
+		func(c *client.Config) { c.ClientID = "pipe" })
+	c, err := consumer.New(cl, consumer.Group("g"), consumer.Topics("orders"), consumer.From(consumer.Earliest),
+		consumer.Isolation(consumer.ReadCommitted))
+	require.NoError(t, err)
+	s := open(t, cl, "pipe", txn.TransactionTimeout(b.timeout))
+	if b.trouble != nil {
+		b.trouble(k)
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), b.within)
+	defer cancel()
+	began, done, aborts := time.Now(), 0, 0
+	opts := []txn.PipeOption{txn.OnAbort(func(error) { aborts++ }), txn.OnCommit(func(n int) {
+		done += n
+		if done == b.records {
+			cancel()
+		}
+	})}
+	forward := func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+		return tx.Submit(ctx, r.Forward("out").To(r.Partition), nil)
+	}
+	if !b.batches {
+		err = s.Pipe(ctx, c, forward, opts...)
+	} else {
+		err = s.PipeBatches(ctx, c, func(ctx context.Context, tx *txn.Tx, rs []consumer.Record) error {
+			for _, r := range rs {
+				if err := forward(ctx, tx, r); err != nil {
+					return err
+				}
+			}
+			return nil
+		}, opts...)
+	}
+	t.Logf("%d records in %s, with %d aborts", done, time.Since(began), aborts)
+	require.Equal(t, b.records, done, "%v", err)
+	require.LessOrEqual(t, aborts, b.aborts)
+}
+
+func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
+	const unlimited = 1e12
+	megabytes := wiretest.Effort(t, 20, 60)
+	thin := func(k *fakebroker.Cluster) { k.Net().Bandwidth(100_000, fakebroker.Clients) }
+	slow := func(k *fakebroker.Cluster) {
+		for _, key := range []wire.Key{wire.KeyProduce, wire.KeyTxnOffsetCommit, wire.KeyEndTxn} {
+			k.Inject(fault.On(key).Delay(5 * time.Second))
+		}
+	}
+	// Under a quota the least time is the backlog divided by three times the quota.
+	for name, b := range map[string]backlog{
+		"quota, short timeout": {records: megabytes * 100, size: 10_000, quota: 250_000, timeout: 10 * time.Second,
+			within: time.Duration(megabytes) * 4 * time.Second, aborts: 4},
+		"small quota": {records: megabytes * 50, size: 10_000, quota: 50_000, timeout: time.Minute,
+			within: time.Duration(megabytes) * 10 * time.Second, aborts: 2},
+		"thin link": {records: 1000, size: 10_000, quota: unlimited, timeout: time.Minute, trouble: thin,
+			within: 4 * time.Minute},
+		"slow brokers": {records: 1000, size: 10_000, quota: unlimited, timeout: time.Minute, trouble: slow,
+			within: 5 * time.Minute},
+		"large batches": {records: 600, size: 30_000, quota: 50_000, timeout: time.Minute, batches: true,
+			within: 10 * time.Minute, aborts: 3},
+	} {
+		t.Run(name, func(t *testing.T) { synctest.Test(t, b.run) })
+	}
+}
+
+func TestAnIdlePipeEndsWithItsSession(t *testing.T) {
+	for _, end := range []func(*txn.Session){func(s *txn.Session) { _ = s.Close() }, (*txn.Session).Abandon} {
+		inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+			w := p.start("billing", "consumer", nil, txn.CommitEvery(30*time.Second))
+			time.Sleep(45 * time.Second)
+			end(w.s)
+			synctest.Wait()
+			select {
+			case <-w.ended:
+			default:
+				t.Fatal("Pipe is still running")
+			}
+			require.ErrorIs(t, w.err, txn.ErrClosed)
+		})
+	}
+}
