@@ -10,7 +10,11 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn/stream"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 func TestTheClientHasTheMetricsOfEachTask(t *testing.T) {
@@ -30,7 +34,7 @@ func TestTheClientHasTheMetricsOfEachTask(t *testing.T) {
 
 func TestHealthReportsStuckTasksAndNoIdleOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 1, "idle", "down", "hangs")
+		c := newCluster(t, 1, "idle", "down", "hangs", "other")
 		repaired := make(chan struct{})
 		processes := map[string]*process{}
 		for _, name := range []string{"idle", "down", "hangs"} {
@@ -54,6 +58,11 @@ func TestHealthReportsStuckTasksAndNoIdleOnes(t *testing.T) {
 			}
 			return all
 		}
+		unrelated, err := producer.New(processes["hangs"].cl, producer.DeliveryTimeout(time.Hour))
+		require.NoError(t, err)
+		refusal := c.Inject(fault.On(wire.KeyProduce).Topic("other").Error(errcode.NotEnoughReplicas))
+		defer refusal.Remove()
+		require.NoError(t, unrelated.Submit(t.Context(), keyed("other", "k", "v"), func(producer.Ack, error) {}))
 		c.send("down", "k", "v")
 		c.send("hangs", "k", "v")
 		time.Sleep(4 * time.Minute)
@@ -65,8 +74,24 @@ func TestHealthReportsStuckTasksAndNoIdleOnes(t *testing.T) {
 		require.Len(t, late, 1, "a task that waits for another system can work")
 		require.Contains(t, late[0], `task 0 of the stream application "hangs" has made no progress for 5m`)
 		require.NotEmpty(t, c.log.Lines("cause=outage", "group=down"))
+		require.NotEmpty(t, c.log.Lines("cause=NOT_ENOUGH_REPLICAS"), "another wait of the client hides no hung call")
 		require.Empty(t, c.log.Lines("cause=slow"))
 		time.Sleep(30 * time.Second)
 		require.Empty(t, problems())
+	})
+}
+
+func TestATaskThatWaitsForTheClusterIsHealthy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, "in", "out")
+		app := stream.New("app")
+		stream.From[string, string](app, "in").To("out")
+		p := c.run(app)
+		defer c.Inject(fault.On(wire.KeyProduce).Topic("out").Error(errcode.NotEnoughReplicas)).Remove()
+		c.send("in", "k", "v")
+		time.Sleep(6 * time.Minute)
+		health := p.cl.Health(t.Context())
+		require.Empty(t, health.Problems)
+		require.NotEmpty(t, health.Waits)
 	})
 }

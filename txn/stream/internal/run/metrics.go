@@ -56,29 +56,23 @@ func (i *instance) waits() (list []client.Wait) {
 // unhealthyAfter is the default of max.poll.interval.ms, after which a stuck consumer is a problem, too.
 const unhealthyAfter = 5 * time.Minute
 
-// problems lists why this Run cannot work, for client.Health: it cannot join or start, or none of its tasks moves
-// although it waits for nothing else.
-func (i *instance) problems() (list []string) {
-	running, stuck := i.stuckTasks()
+// problems lists why this Run cannot work, for client.Health: a call hangs, or the Run cannot join or start. A task that
+// waits for the cluster or for another system is no problem, because a restart would not help.
+func (i *instance) problems() []string {
+	running, list := i.hungTasks()
 	for _, w := range seam.Waits(i.cl) {
 		outside := w.Role == "member" && w.Cause != "rebalance"
 		starting := w.Role == "stream" && running == 0 && w.Cause != "slow"
 		cannotRun := w.Group == i.app && (outside || starting)
 		if cannotRun && time.Since(w.Since) > time.Minute {
-			return []string{fmt.Sprintf("the stream application %q cannot run its tasks: %v", i.app, w.Err)}
-		}
-		if w.Role != "stream" || w.Cause == "outage" || w.Cause == "chosen" {
-			stuck = nil
+			return append(list, fmt.Sprintf("the stream application %q cannot run its tasks: %v", i.app, w.Err))
 		}
 	}
-	if len(stuck) < running {
-		return nil
-	}
-	return stuck
+	return list
 }
 
-// stuckTasks counts the running tasks, and describes those that have not moved for unhealthyAfter.
-func (i *instance) stuckTasks() (running int, stuck []string) {
+// hungTasks counts the running tasks, and describes those in which a call has lasted for unhealthyAfter.
+func (i *instance) hungTasks() (running int, hung []string) {
 	i.statuses.mu.Lock()
 	defer i.statuses.mu.Unlock()
 	for _, e := range i.statuses.tasks {
@@ -86,11 +80,11 @@ func (i *instance) stuckTasks() (running int, stuck []string) {
 			continue
 		}
 		running++
-		if still := time.Since(time.UnixMilli(e.movedAt)); still >= unhealthyAfter {
-			stuck = append(stuck, fmt.Sprintf("task %d of the stream application %q has made no progress for %s: "+
-				"the log's warnings say why", e.Task, i.app, still.Round(time.Second)))
+		if e.hungFor >= unhealthyAfter {
+			hung = append(hung, fmt.Sprintf("task %d of the stream application %q has made no progress for %s: "+
+				"a call has not returned", e.Task, i.app, e.hungFor))
 		}
 	}
-	slices.Sort(stuck)
-	return running, stuck
+	slices.Sort(hung)
+	return running, hung
 }

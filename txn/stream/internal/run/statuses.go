@@ -37,6 +37,7 @@ type entry struct {
 	running   bool
 	wait      client.Wait                     // what the task knows that it waits for; Err is nil if nothing
 	movedAt   int64                           // when it last restored or committed, or had no work; else zero
+	hungFor   time.Duration                   // how long a call of the application or its Store has lasted; see watchdog
 	quiet     int64                           // see machine.Needs
 	committed map[client.TopicPartition]int64 // of repartition topics
 }
@@ -138,6 +139,7 @@ func (w *worker) report(t *task, needs machine.Needs, now int64) {
 			e.movedAt = now
 		}
 		e.running = true
+		e.hungFor = 0
 		e.wait = t.wait(time.UnixMilli(now))
 		e.quiet = needs.Quiet
 		e.Restoring = 0

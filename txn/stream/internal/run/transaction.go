@@ -189,7 +189,9 @@ func (w *worker) changed() (tasks []*task) {
 
 func (w *worker) begin() *txn.Tx {
 	if w.tx == nil && w.writeErr == nil {
+		w.watchdog.writing.Store(true)
 		w.tx, w.writeErr = w.session.Begin(w.life)
+		w.watchdog.writing.Store(false)
 	}
 	return w.tx
 }
@@ -199,7 +201,9 @@ func (w *worker) write(r producer.Record, done func(producer.Ack, error)) error 
 	if w.writeErr != nil {
 		return w.writeErr
 	}
+	w.watchdog.writing.Store(true)
 	err := w.tx.Submit(w.life, r, done)
+	w.watchdog.writing.Store(false)
 	if hooks.IsFull(w.tx) {
 		w.due.Store(true)
 	}

@@ -3,6 +3,7 @@ package run
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -13,18 +14,21 @@ import (
 // watchdog notices a step that does not return. Heartbeats go on without the worker, so nothing else would.
 type watchdog struct {
 	mu        sync.Mutex
+	task      *task
 	stageTask *machine.StageTask // nil between steps
 	since     time.Time
 	timer     *time.Timer
 	stalled   bool // the member has left the group
 	work      *seam.Work
+
+	writing atomic.Bool // the step is in a call of the transaction, which may wait for the cluster
 }
 
 // stuckEvery is how often a step that does not return is checked.
 const stuckEvery = 10 * time.Second
 
 // watch notes the stage task that is about to step.
-func (w *worker) watch(st *machine.StageTask) {
+func (w *worker) watch(t *task, st *machine.StageTask) {
 	d := &w.watchdog
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -37,6 +41,7 @@ func (w *worker) watch(st *machine.StageTask) {
 			d.timer.Reset(stuckEvery)
 		}
 	}
+	d.task = t
 	d.stageTask = st
 }
 
@@ -65,6 +70,9 @@ func (w *worker) stuck() {
 	d.timer.Reset(stuckEvery)
 
 	took := time.Since(d.since).Round(time.Second)
+	if !d.writing.Load() {
+		w.statuses.update(d.task, func(e *entry) { e.hungFor = took })
+	}
 	if !d.stalled && took >= w.member.Config().RebalanceTimeout {
 		d.stalled = true
 		w.member.Stall()

@@ -213,7 +213,7 @@ func (w *worker) step(now int64) (more bool) {
 		}
 		st := t.core.StageTasks[at%stages]
 		t.core.Unsorted = *w.unsorted.Load()
-		w.watch(st)
+		w.watch(t, st)
 		more, failure := st.Step(now)
 		if failure != nil && !w.failed(t, failure) {
 			return true
