@@ -203,19 +203,21 @@ func TestACommitWithoutAResponseCountsOnce(t *testing.T) {
 
 func TestOffsetsOfQuietInputsDoNotExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterWith(t, []fakebroker.Option{fakebroker.Config("offsets.retention.minutes", "61"),
+		c := newClusterWith(t, []fakebroker.Option{fakebroker.Config("offsets.retention.minutes", "8"),
 			fakebroker.Config("offsets.retention.check.interval.ms", "30000")}, 1, "in", "out")
-		app, counts := counter()
+		app := describe(func(in *stream.Stream[string, string]) {
+			stream.Fold(in.Repartition("moved"), "n", one).Changes().To("out")
+		})
 		c.send("in", "k", "1")
-		p := c.run(app)
-		time.Sleep(63 * time.Minute)
-		p.stop()
-		p = c.run(app)
-		time.Sleep(time.Second)
-		require.EqualValues(t, 1, c.count(counts, "k"))
+		// One run outlasts the retention. Then short ones do together, as those of a scheduled job.
+		for _, length := range []time.Duration{11 * time.Minute, time.Second, time.Second, time.Second} {
+			c.runFor(app, length)
+			time.Sleep(4 * time.Minute)
+		}
+		require.Len(t, c.read("out"), 1)
+		require.Empty(t, c.warnings())
 
-		p.stop()
-		time.Sleep(63 * time.Minute)
+		time.Sleep(5 * time.Minute)
 		require.ErrorContains(t, c.run(app).failure(t), `its changelogs have 1 rows, but the group "app" has no offsets`)
 	})
 }

@@ -45,7 +45,7 @@ const (
 	maxHeld = 4 << 20
 	// refreshEvery is how often all offsets are committed, in milliseconds. The group does not subscribe to the inputs,
 	// so their offsets would expire after offsets.retention.minutes.
-	refreshEvery = 60 * 60 * 1000
+	refreshEvery = 5 * 60 * 1000
 )
 
 // env is the machine.Env of a task.
