@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -56,10 +57,7 @@ func merged[V any](old, over map[string]V) map[string]V {
 
 func mergeMetadata(old, over *catalog.Metadata) *catalog.Metadata {
 	if old == nil || over == nil {
-		if over == nil {
-			return old
-		}
-		return over
+		return cmp.Or(over, old)
 	}
 	return &catalog.Metadata{Tags: merged(old.Tags, over.Tags), Properties: merged(old.Properties, over.Properties),
 		Sensitive: slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Sensitive, over.Sensitive))))}
@@ -67,16 +65,10 @@ func mergeMetadata(old, over *catalog.Metadata) *catalog.Metadata {
 
 func mergeRules(old, over *catalog.RuleSet) *catalog.RuleSet {
 	if old == nil || over == nil {
-		if over == nil {
-			return old
-		}
-		return over
+		return cmp.Or(over, old)
 	}
 	out := catalog.RuleSet{MigrationRules: mergeList(old.MigrationRules, over.MigrationRules), DomainRules: mergeList(old.DomainRules, over.DomainRules),
-		EncodingRules: mergeList(old.EncodingRules, over.EncodingRules), EnableAt: over.EnableAt}
-	if out.EnableAt == "" {
-		out.EnableAt = old.EnableAt
-	}
+		EncodingRules: mergeList(old.EncodingRules, over.EncodingRules), EnableAt: cmp.Or(over.EnableAt, old.EnableAt)}
 	return &out
 }
 

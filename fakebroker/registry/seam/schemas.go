@@ -100,10 +100,10 @@ func (c *Client) load(ctx context.Context, a address, f *found) error {
 	case "JSON":
 		f.values, err = jsonschema.Parse(text, imports)
 	default:
-		f.avro = parseAvroTypes(text)
 		var s *avro.Schema
 		s, err = avro.Stored(text, imports)
 		if err == nil {
+			f.avro.name, f.avro.branches = s.Names()
 			f.values, err = s.Values()
 		}
 	}

@@ -2,7 +2,6 @@ package seam
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -64,34 +63,6 @@ func (f *Frame) CheckSource(source *Frame) error {
 type avroTypes struct {
 	name     string
 	branches []string
-}
-
-func parseAvroTypes(text string) (t avroTypes) {
-	var branches []json.RawMessage
-	if json.Unmarshal([]byte(text), &branches) != nil {
-		return avroTypes{name: avroName([]byte(text))}
-	}
-	for _, branch := range branches {
-		t.branches = append(t.branches, avroName(branch))
-	}
-	return t
-}
-
-var avroPrimitives = []string{"null", "boolean", "int", "long", "float", "double", "bytes", "string"}
-
-func avroName(text []byte) string {
-	var reference string
-	if json.Unmarshal(text, &reference) == nil && !slices.Contains(avroPrimitives, reference) {
-		return reference
-	}
-	var named struct{ Name, Namespace string }
-	if json.Unmarshal(text, &named) != nil || named.Name == "" {
-		return ""
-	}
-	if named.Namespace == "" || strings.Contains(named.Name, ".") {
-		return named.Name
-	}
-	return named.Namespace + "." + named.Name
 }
 
 // of returns the type of a payload.

@@ -58,22 +58,13 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 // parseJSON parses the text of a schema, which may have comments.
 func parseJSON(text string) (*ordered.Value, error) { return ordered.Parse(seam.BlankComments(text)) }
 
-// ImportError reports that a referenced schema is invalid.
-type ImportError struct {
-	Name string
-	Err  error
-}
-
-func (e *ImportError) Error() string { return "the referenced schema " + e.Name + ": " + e.Err.Error() }
-func (e *ImportError) Unwrap() error { return e.Err }
-
 // Stored parses a schema without validating it, because other registries accept more than Parse does.
 func Stored(text string, imports []schema.Import) (*Schema, error) {
 	b := newBuilder()
 	for _, i := range imports {
 		v, err := parseJSON(i.Text)
 		if err != nil {
-			return nil, &ImportError{i.Name, err}
+			return nil, fmt.Errorf("the referenced schema %s: %w", i.Name, err)
 		}
 		b.node(v, "")
 	}
@@ -104,6 +95,14 @@ func (s *Schema) Format(name string) string {
 		return s.canonical
 	}
 	return (&Schema{root: s.root}).print(false)
+}
+
+// Names returns the full name of the schema, or those of its branches if it is a union. A type may have no name.
+func (s *Schema) Names() (name string, branches []string) {
+	for _, b := range s.root.branches {
+		branches = append(branches, b.full())
+	}
+	return s.root.full(), branches
 }
 
 // ChangedMeanings describes each place where s has another logical type or scale than an older version. Avro calls

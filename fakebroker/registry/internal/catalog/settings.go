@@ -1,6 +1,9 @@
 package catalog
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // Mode says which changes a subject allows.
 type Mode string
@@ -97,27 +100,13 @@ func (c *Catalog) ConfigFor(subject string) Config {
 }
 
 func (c *Config) inherit(all *Config) {
-	if c.Level == "" {
-		c.Level = all.Level
-	}
-	if c.Group == "" {
-		c.Group = all.Group
-	}
-	if c.Normalize == nil {
-		c.Normalize = all.Normalize
-	}
-	if c.DefaultMetadata == nil {
-		c.DefaultMetadata = all.DefaultMetadata
-	}
-	if c.OverrideMetadata == nil {
-		c.OverrideMetadata = all.OverrideMetadata
-	}
-	if c.DefaultRules == nil {
-		c.DefaultRules = all.DefaultRules
-	}
-	if c.OverrideRules == nil {
-		c.OverrideRules = all.OverrideRules
-	}
+	c.Level = cmp.Or(c.Level, all.Level)
+	c.Group = cmp.Or(c.Group, all.Group)
+	c.Normalize = cmp.Or(c.Normalize, all.Normalize)
+	c.DefaultMetadata = cmp.Or(c.DefaultMetadata, all.DefaultMetadata)
+	c.OverrideMetadata = cmp.Or(c.OverrideMetadata, all.OverrideMetadata)
+	c.DefaultRules = cmp.Or(c.DefaultRules, all.DefaultRules)
+	c.OverrideRules = cmp.Or(c.OverrideRules, all.OverrideRules)
 }
 
 // ModeFor returns a subject's own or inherited mode. A global READONLY_OVERRIDE wins over any other.
