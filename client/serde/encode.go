@@ -69,7 +69,7 @@ func (s *Serde[T]) newWriter(ctx context.Context, subject string) (*writer[T], e
 	var schema stored
 	var latest *format.Source
 	switch {
-	case s.latest:
+	case s.options.UseLatest:
 		schema, latest, err = s.fetchLatest(ctx, subject)
 	case s.format.Text == "":
 		err = errors.New("the Serde has no schema to write with: pass one to New, or use serde.UseLatest")

@@ -24,7 +24,7 @@ func (s *Serde[T]) identify(ctx context.Context, subject string) (stored, *forma
 	if found.Version == 0 { // the text is still the one that was sent
 		found, err = s.registry.awaitVersion(ctx, found, s.query())
 	}
-	return found, &format.Source{Text: found.Text, Own: true, CountMapEntries: s.countMapEntries}, err
+	return found, &format.Source{Text: found.Text, Own: true, Options: s.options}, err
 }
 
 // submit registers a schema, or looks it up if registering is off.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/sasl"
+	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 )
 
 // RegistryOption is a setting for NewRegistry. A later option wins over an earlier one.
@@ -38,7 +39,8 @@ func defaultConfig() config {
 	return config{
 		limits: limits{timeout: 10 * time.Second, connectTimeout: 10 * time.Second, retries: 3,
 			backoff: 100 * time.Millisecond, backoffMax: 20 * time.Second, cacheSize: 1000},
-		defaults: settings{register: true, validate: true, keySubject: TopicNameStrategy, valueSubject: TopicNameStrategy},
+		defaults: settings{register: true, options: format.Options{Validate: true},
+			keySubject: TopicNameStrategy, valueSubject: TopicNameStrategy},
 	}
 }
 
@@ -75,12 +77,12 @@ func Retries(n int) RegistryOption { return func(c *config) { c.retries = n } }
 type Option func(*settings)
 
 type settings struct {
-	key, register, latest, normalize, validate bool
-	keySubject, valueSubject                   SubjectStrategy
-	references                                 []Reference
-	countMapEntries, limitValues               bool
-	ignoreRules, givesUp                       bool
-	giveUpAfter                                time.Duration
+	key, register, normalize bool
+	keySubject, valueSubject SubjectStrategy
+	references               []Reference
+	options                  format.Options
+	ignoreRules, givesUp     bool
+	giveUpAfter              time.Duration
 }
 
 // ForKeys makes a Serde for the keys of records. The default is values.
@@ -92,14 +94,14 @@ func AutoRegister(on bool) Option { return func(s *settings) { s.register = on }
 
 // UseLatest makes Encoder write with the latest version of the subject. It registers nothing. An encoder keeps the
 // version that was the latest when the Serde first made one for the topic.
-func UseLatest(on bool) Option { return func(s *settings) { s.latest = on } }
+func UseLatest(on bool) Option { return func(s *settings) { s.options.UseLatest = on } }
 
 // Normalize makes the registry ignore differences of layout and order when it registers or looks up the schema.
 func Normalize(on bool) Option { return func(s *settings) { s.normalize = on } }
 
 // Validate says whether JSON is checked against its schema, when it is written and when it is read. The default is true.
 // Avro and Protobuf ignore the option, because their encodings follow the schema.
-func Validate(on bool) Option { return func(s *settings) { s.validate = on } }
+func Validate(on bool) Option { return func(s *settings) { s.options.Validate = on } }
 
 // GiveUpAfter limits how long a record waits for a schema that is unknown, forbidden or unusable. After d, Decode
 // blames the records with that id, so they become dead letters. With a wrong registry or a missing right, that is every
@@ -120,11 +122,11 @@ func IgnoreRules() Option { return func(s *settings) { s.ignoreRules = true } }
 
 // LimitValues makes Decode refuse a record with more than 2 million values. Such a record can need gigabytes of memory,
 // even if it is small when it is compressed. client/docs/schemas.md says which values count.
-func LimitValues() Option { return func(s *settings) { s.limitValues = true } }
+func LimitValues() Option { return func(s *settings) { s.options.LimitValues = true } }
 
 // CountMapEntries makes a Protobuf Serde count nested messages as a descriptor does, as Ottla's first releases did. The
 // default is Java's way. They differ only for a message that is declared beside a map: see client/docs/protobuf.md.
-func CountMapEntries(on bool) Option { return func(s *settings) { s.countMapEntries = on } }
+func CountMapEntries(on bool) Option { return func(s *settings) { s.options.CountMapEntries = on } }
 
 // References names the registered schemas that the Serde's schema refers to. Protobuf needs none: an imported file is
 // registered under its path, unless a reference has that path as its Name.

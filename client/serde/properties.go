@@ -237,9 +237,9 @@ func connectionKeys() property.Table[java] {
 func serializerKeys() property.Table[java] {
 	t := property.Table[java]{
 		fieldKey("auto.register.schemas", "true", "AutoRegister", "register the schema; false looks it up", func(j *java) any { return &j.defaults.register }),
-		fieldKey("use.latest.version", "false", "UseLatest", "write with the latest version of the subject", func(j *java) any { return &j.defaults.latest }),
+		fieldKey("use.latest.version", "false", "UseLatest", "write with the latest version of the subject", func(j *java) any { return &j.defaults.options.UseLatest }),
 		fieldKey("normalize.schemas", "false", "Normalize", "the registry ignores layout and order", func(j *java) any { return &j.defaults.normalize }),
-		differing(fieldKey("json.fail.invalid.schema", "false", "Validate", "check JSON against its schema", func(j *java) any { return &j.defaults.validate }),
+		differing(fieldKey("json.fail.invalid.schema", "false", "Validate", "check JSON against its schema", func(j *java) any { return &j.defaults.options.Validate }),
 			"true: nothing else keeps a Go struct and its schema in step"),
 		strategyKey("key.subject.name.strategy", func(j *java) *SubjectStrategy { return &j.defaults.keySubject }),
 		strategyKey("value.subject.name.strategy", func(j *java) *SubjectStrategy { return &j.defaults.valueSubject }),

@@ -88,9 +88,9 @@ func (s *Serde[T]) init(r *Registry, f any, opts []Option) error {
 // codec returns the program's own schema, parsed. Its references are in the context of subject.
 func (s *Serde[T]) codec(ctx context.Context, subject string) (format.Codec[T], error) {
 	return s.own.get(ctx, struct{}{}, func() (c format.Codec[T], never time.Time, err error) {
-		own, err := s.source(ctx, Schema{Subject: subject, References: s.references})
+		own, err := s.source(ctx, Schema{Subject: subject, Text: s.format.Text, References: s.references})
 		if err == nil {
-			c, err = s.format.Compile(own.Imports, s.validate)
+			c, err = s.format.Compile(own)
 		}
 		if err != nil {
 			err = format.SetupError{Err: fmt.Errorf("the program's %s schema: %w", s.format.Type, err)}
@@ -102,7 +102,7 @@ func (s *Serde[T]) codec(ctx context.Context, subject string) (format.Codec[T], 
 // source fetches the schemas that a schema refers to.
 func (s *untyped) source(ctx context.Context, of Schema) (format.Source, error) {
 	imports, err := s.registry.Imports(ctx, of)
-	out := format.Source{Text: of.Text, CountMapEntries: s.countMapEntries, LimitValues: s.limitValues}
+	out := format.Source{Text: of.Text, Options: s.options}
 	for _, i := range imports {
 		out.Imports = append(out.Imports, format.Import(i))
 	}

@@ -25,12 +25,7 @@ import (
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
 	schema = model.PlainJSON(schema)
 	f := format.Format[T]{Type: string(serde.Avro), Text: schema, Name: model.RecordName(schema)}
-	f.Compile = func(imports []format.Import, _ bool) (format.Codec[T], error) {
-		if schema == "" {
-			return codec[T]{}, nil
-		}
-		return compile[T](format.Source{Text: schema, Imports: imports})
-	}
+	f.Compile = compile[T]
 	s := new(serde.Serde[T])
 	if err := format.Init(s, r, f, opts); err != nil {
 		return nil, err
@@ -43,7 +38,11 @@ type codec[T any] struct {
 }
 
 // compile parses the program's own schema. Unlike a stored one, it must be valid.
-func compile[T any](source format.Source) (c codec[T], err error) {
+func compile[T any](source format.Source) (_ format.Codec[T], err error) {
+	var c codec[T]
+	if source.Text == "" {
+		return c, nil
+	}
 	c.own, err = parse(source)
 	if err != nil {
 		return c, err

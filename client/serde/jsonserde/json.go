@@ -33,12 +33,12 @@ import (
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
 	schema = strings.TrimPrefix(schema, "\ufeff") // the byte order mark of an embedded file
 	f := format.Format[T]{Type: string(serde.JSON), Text: schema, Name: title(schema)}
-	f.Compile = func(imports []format.Import, validate bool) (format.Codec[T], error) {
+	f.Compile = func(source format.Source) (format.Codec[T], error) {
 		if schema == "" {
-			return codec[T]{nil, validate}, nil
+			return codec[T]{nil, source.Validate}, nil
 		}
-		own, err := compile(format.Source{Text: schema, Imports: imports}, use{strict: true})
-		return codec[T]{own, validate}, err
+		own, err := compile(source, use{strict: true})
+		return codec[T]{own, source.Validate}, err
 	}
 	s := new(serde.Serde[T])
 	if err := format.Init(s, r, f, opts); err != nil {

@@ -31,7 +31,8 @@ import (
 // as the generated type with the message's name. New sends no request.
 func New[T proto.Message](r *serde.Registry, message T, opts ...serde.Option) (*serde.Serde[T], error) {
 	var c codec[T]
-	f := format.Format[T]{Type: string(serde.Protobuf), Compile: func([]format.Import, bool) (format.Codec[T], error) { return c, nil }}
+	f := format.Format[T]{Type: string(serde.Protobuf)}
+	f.Compile = func(format.Source) (format.Codec[T], error) { return c, nil }
 	if any(message) != nil {
 		c.own = message.ProtoReflect().Type()
 		d := c.own.Descriptor()

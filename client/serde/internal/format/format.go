@@ -22,8 +22,8 @@ type Format[T any] struct {
 	Descriptors []string
 	// NeedsStored means that the Writer always needs the text that the registry has stored.
 	NeedsStored bool
-	// Compile parses Text. imports are the schemas that the option References names.
-	Compile func(imports []Import, validate bool) (Codec[T], error)
+	// Compile parses Text. Its imports are the schemas that the option References names.
+	Compile func(own Source) (Codec[T], error)
 }
 
 // Codec makes encoders and decoders. They and the Codec are safe for concurrent use.
@@ -92,11 +92,15 @@ func (SetupError) Unavailable() bool { return true }
 
 // Source is a schema of the registry. Each import follows those that it needs.
 type Source struct {
-	Text            string
-	Imports         []Import
-	Own             bool // it is the registry's text of the program's schema
-	CountMapEntries bool // the option of that name
-	LimitValues     bool // likewise
+	Text    string
+	Imports []Import
+	Own     bool // it is the registry's text of the program's schema
+	Options
+}
+
+// Options are the options of package serde that a format needs.
+type Options struct {
+	UseLatest, Validate, CountMapEntries, LimitValues bool
 }
 
 // Import is a schema that another one refers to by Name.
