@@ -109,3 +109,47 @@ func TestANumberIsAFloatUnlessThatChangesIt(t *testing.T) {
 		refused(t, "after top-level value")(lax.Decode("n", nil, frame(text+"1")))
 	})
 }
+
+// Each of these is the output of a serializer of Confluent, with the schema that it has generated.
+func TestValidateReadsOffChecksOnlyWhatIsWritten(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		for i, c := range []struct{ property, value, problem string }{
+			{`{"type":"array"}`, `null`, "/v is null, and the schema wants array"},
+			{`{"type":"array","items":{"type":"integer"}}`, `"AAH/"`, "/v is string, and the schema wants array"},
+			{`{"type":"array","items":{"type":"string"}}`, `["a",null]`, "/v/1 is null, and the schema wants string"},
+			{`{"oneOf":[{"type":"null"},{"type":"number"}]}`, `"NaN"`, "/v is string, and the schema wants number"},
+			{`{"type":"number"}`, `"APo="`, "/v is string, and the schema wants number"},
+			{`{"oneOf":[{"type":"null"},{"required":["a"]}]}`, `{}`, `/v lacks the required properties ["a"]`},
+			{`{"oneOf":[{"type":"string"},{"items":{"type":"null"}},{"type":"null"}]}`, `[1]`, "/v/0 is number"},
+			{`{"oneOf":[{"items":{"type":"null"}},{"type":"string"}]}`, `[1]`, "/v/0 is number"},
+		} {
+			topic, schema := fmt.Sprint("t", i), `{"type":"object","properties":{"v":`+c.property+`}}`
+			text := `{"v":` + c.value + `}`
+			data := storeJSON(t, s, topic, schema)(text)
+			_, err := must(jsonserde.New[json.RawMessage](s.Registry, schema)).Decode(topic, nil, data)
+			refused(t, c.problem)(nil, err)
+			require.ErrorContains(t, err, "pass serde.ValidateReads(false)")
+
+			values := must(jsonserde.New[json.RawMessage](s.Registry, schema, serde.ValidateReads(false)))
+			require.Equal(t, text, string(decode(t, values, topic, data)))
+			_, _, err = must(values.Encoder(t.Context(), topic))(nil, json.RawMessage(text))
+			require.ErrorContains(t, err, c.problem)
+			require.NotContains(t, err.Error(), "ValidateReads")
+		}
+	})
+}
+
+func TestUseNumberGivesAllNumbersOneType(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		frame := storeJSON(t, s, "n", `{}`)
+		for on, want := range map[bool][]any{
+			true:  {json.Number("1"), json.Number("1798553432411286326")},
+			false: {1.0, 1798553432411286326.0},
+		} {
+			values := must(jsonserde.New[[]any](s.Registry, "", serde.UseNumber(on), serde.ValidateReads(false)))
+			require.Equal(t, want, decode(t, values, "n", frame(`[1,1798553432411286326]`)))
+			require.Equal(t, want[:1], decode(t, values, "n", frame(`[1]`)))
+			refused(t, "after top-level value")(values.Decode("n", nil, frame(`[1]1`)))
+		}
+	})
+}

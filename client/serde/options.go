@@ -103,6 +103,15 @@ func Normalize(on bool) Option { return func(s *settings) { s.normalize = on } }
 // Avro and Protobuf ignore the option, because their encodings follow the schema.
 func Validate(on bool) Option { return func(s *settings) { s.options.Validate = on } }
 
+// ValidateReads(false) makes a JSON Serde check only what it writes. Use it for the records of Confluent's serializers
+// and of Kafka Connect. They check nothing by default, and often violate their own schemas.
+func ValidateReads(on bool) Option { return func(s *settings) { s.options.UncheckedReads = !on } }
+
+// UseNumber fixes the type of a JSON number in an interface, as in map[string]any. With true it is always a
+// json.Number. With false it is always a float64, which rounds large integers. Without the option it is a float64 if
+// that holds it exactly, and a json.Number otherwise.
+func UseNumber(on bool) Option { return func(s *settings) { s.options.UseNumber = &on } }
+
 // GiveUpAfter limits how long a record waits for a schema that is unknown, forbidden or unusable. After d, Decode
 // blames the records with that id, so they become dead letters. With a wrong registry or a missing right, that is every
 // record. An outage of the registry never counts.

@@ -5,7 +5,7 @@
 // writing.
 //
 // A number that is decoded into an interface, as in map[string]any, is a float64. If a float64 would change it, as it
-// does 9007199254740993, it is a json.Number.
+// does 9007199254740993, it is a json.Number. The option serde.UseNumber chooses one type for all numbers.
 package jsonserde
 
 import (
@@ -28,7 +28,9 @@ import (
 // New returns a Serde that writes T as JSON with a JSON Schema, and reads T from any version. Properties that T does not
 // have are skipped, and fields that the data does not have stay zero.
 //
-// Each value is checked against the schema that it is written with, on both sides; serde.Validate turns that off.
+// Each value is checked against the schema that it is written with, on both sides. serde.ValidateReads and
+// serde.Validate turn that off.
+//
 // schema may be empty for a Serde that only reads, or that has serde.UseLatest. New sends no request.
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
 	schema = strings.TrimPrefix(schema, "\ufeff") // the byte order mark of an embedded file
@@ -69,7 +71,7 @@ func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) 
 	w.Append = func(dst, prefix []byte, v T) ([]byte, error) {
 		b, err := appendJSON(dst, prefix, v)
 		if err == nil && c.validate {
-			err = check(schema, b[len(dst)+len(prefix):])
+			err = check(schema, b[len(dst)+len(prefix):], "")
 		}
 		return b, err
 	}
@@ -105,21 +107,27 @@ func appendJSON(dst, prefix []byte, v any) ([]byte, error) {
 	return dst[:len(dst)-1], nil // without the Encoder's newline
 }
 
+const skipCheck = "; to read records without this check, pass serde.ValidateReads(false)"
+
 func (c codec[T]) Reader(written format.Source) (_ []format.Message[T], err error) {
 	var schema checker
-	if c.validate {
+	checked := c.validate && !written.UncheckedReads
+	if checked {
 		schema, err = compile(written, use{reading: true})
 		if err != nil {
-			return nil, fmt.Errorf("%w; to read its records without a check, pass serde.Validate(false)", err)
+			return nil, fmt.Errorf("%w%s", err, skipCheck)
 		}
 	}
 	unmarshal := json.Unmarshal
-	if hasInterface(reflect.TypeFor[T](), map[reflect.Type]bool{}) {
+	switch fixed := written.UseNumber; {
+	case fixed == nil && hasInterface(reflect.TypeFor[T](), map[reflect.Type]bool{}):
 		unmarshal = unmarshalExact
+	case fixed != nil && *fixed:
+		unmarshal = unmarshalNumbers
 	}
 	return []format.Message[T]{{Name: title(written.Text), Decode: func(payload []byte) (v T, err error) {
-		if c.validate {
-			if err := check(schema, payload); err != nil {
+		if checked {
+			if err := check(schema, payload, skipCheck); err != nil {
 				return v, err
 			}
 		}
@@ -132,15 +140,13 @@ func (c codec[T]) Reader(written format.Source) (_ []format.Message[T], err erro
 type checker func(text []byte) error
 
 // check returns the place and the keyword of a violation. The library's own text would put the record's data into logs.
-func check(schema checker, text []byte) error {
+func check(schema checker, text []byte, advice string) error {
 	err := schema(text)
 	e, ok := errors.AsType[*jsonschema.ValidationError](err)
 	if !ok {
 		return err
 	}
-	for len(e.Causes) > 0 {
-		e = e.Causes[0]
-	}
+	e = deepest(e)
 	problem := "is not allowed by the schema"
 	switch k := e.ErrorKind.(type) {
 	case *kind.Required:
@@ -154,7 +160,24 @@ func check(schema checker, text []byte) error {
 			problem = fmt.Sprintf("violates the keyword %q", keyword[0])
 		}
 	}
-	return fmt.Errorf("the JSON at /%s %s", strings.Join(e.InstanceLocation, "/"), problem)
+	return fmt.Errorf("the JSON at /%s %s%s", strings.Join(e.InstanceLocation, "/"), problem, advice)
+}
+
+// deepest returns the cause that lies deepest in the value. Of several, it prefers one that does not ask for null:
+// Java and Kafka Connect put null first in each oneOf.
+func deepest(e *jsonschema.ValidationError) *jsonschema.ValidationError {
+	found := e
+	for i, cause := range e.Causes {
+		cause = deepest(cause)
+		wrongType, ok := found.ErrorKind.(*kind.Type)
+		wantsNull := ok && slices.Equal(wrongType.Want, []string{"null"})
+		deeper := len(cause.InstanceLocation) - len(found.InstanceLocation)
+		isBetter := deeper > 0 || (deeper == 0 && wantsNull)
+		if i == 0 || isBetter {
+			found = cause
+		}
+	}
+	return found
 }
 
 // use is what a schema is compiled for.

@@ -11,16 +11,21 @@ import (
 // unmarshalExact is json.Unmarshal, except that an interface gets a json.Number where a float64 would be another
 // number.
 func unmarshalExact(text []byte, v any) error {
-	if floatsHoldAll(text) || !json.Valid(text) {
+	if floatsHoldAll(text) {
+		return json.Unmarshal(text, v)
+	}
+	defer restoreFloats(reflect.ValueOf(v))
+	return unmarshalNumbers(text, v)
+}
+
+// unmarshalNumbers is json.Unmarshal, except that an interface gets each number as a json.Number.
+func unmarshalNumbers(text []byte, v any) error {
+	if !json.Valid(text) { // a Decoder would ignore what follows the value
 		return json.Unmarshal(text, v)
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	if err := d.Decode(v); err != nil {
-		return err
-	}
-	restoreFloats(reflect.ValueOf(v))
-	return nil
+	return d.Decode(v)
 }
 
 // floatsHoldAll reports whether a float64 holds each number of a JSON text.

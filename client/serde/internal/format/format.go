@@ -101,6 +101,9 @@ type Source struct {
 // Options are the options of package serde that a format needs.
 type Options struct {
 	UseLatest, Validate, CountMapEntries, LimitValues bool
+
+	UncheckedReads bool  // ValidateReads(false)
+	UseNumber      *bool // nil without the option
 }
 
 // Import is a schema that another one refers to by Name.
