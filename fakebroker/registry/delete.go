@@ -81,10 +81,7 @@ func (r *Registry) deleteVersion(q *query) (any, error) {
 		gone.Deleted = true
 		return []catalog.Record{catalog.Put(&gone)}, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
+	return out, err
 }
 
 func (r *Registry) deleteSubject(q *query) (any, error) {
@@ -116,8 +113,5 @@ func (r *Registry) deleteSubject(q *query) (any, error) {
 		}
 		return []catalog.Record{catalog.DeleteSubject(subject, out[len(out)-1])}, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
+	return out, err
 }

@@ -68,8 +68,5 @@ func noSubject(subject string) *Error {
 }
 
 func noVersion(version int) *Error {
-	if version == latest {
-		return fail(versionNotFound, "Version latest not found.")
-	}
-	return fail(versionNotFound, "Version %d not found.", version)
+	return fail(versionNotFound, "Version %s not found.", versionName(version))
 }

@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"cmp"
 	"io"
 	"strconv"
 	"sync/atomic"
@@ -25,7 +24,7 @@ func (r *Registry) WriteMetrics(w io.Writer) error {
 				deleted++
 			} else {
 				alive = 1
-				versions[cmp.Or(e.Type, "AVRO")]++
+				versions[e.Type]++
 			}
 		}
 		subjects += alive

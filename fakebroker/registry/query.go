@@ -142,11 +142,7 @@ func (q *query) body(into any) error {
 	if !utf8.Valid(b) { // the JSON decoder would store U+FFFD
 		return fail(badRequest, "The body is not UTF-8: save the file as UTF-8")
 	}
-	d := json.NewDecoder(bytes.NewReader(b))
-	if !strings.EqualFold(q.Header.Get("Confluent-Accept-Unknown-Properties"), "true") {
-		d.DisallowUnknownFields()
-	}
-	err = d.Decode(into)
+	err = q.decode(b, into)
 	if err == nil {
 		return nil
 	}
@@ -155,6 +151,15 @@ func (q *query) body(into any) error {
 		return fail(unprocessable, "%s: spelt wrong?", strings.Replace(problem, "unknown field", "Unrecognized field", 1))
 	}
 	return fail(badRequest, "The body is not the JSON object that this call needs: %s", problem)
+}
+
+// decode refuses unknown fields, unless a header of the request allows them.
+func (q *query) decode(b []byte, into any) error {
+	d := json.NewDecoder(bytes.NewReader(b))
+	if !strings.EqualFold(q.Header.Get("Confluent-Accept-Unknown-Properties"), "true") {
+		d.DisallowUnknownFields()
+	}
+	return d.Decode(into)
 }
 
 // registration reads a schema from the body.

@@ -41,11 +41,11 @@ func (r *Registry) update(ctx context.Context, decide func() ([]catalog.Record, 
 		return err
 	case errors.Is(err, topic.ErrTooLarge), errors.Is(err, errcode.MessageTooLarge):
 		return fail(tooLarge, "The schema is too large for the topic %s: %v", r.cfg.Topic, err)
-	case errors.Is(err, context.DeadlineExceeded):
-		r.cfg.Logger.Warn("the registry cannot write", "error", err)
-		return fail(storeTimedOut, "%v", err)
 	}
 	r.cfg.Logger.Warn("the registry cannot write", "error", err)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fail(storeTimedOut, "%v", err)
+	}
 	return fail(storeFailed, "%v", err)
 }
 
@@ -68,14 +68,16 @@ func (r *Registry) register(ctx context.Context, subject string, q registration)
 
 // proposal returns the entry for a registration, and the records to write for it. There are no records if it exists.
 func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []catalog.Record, error) {
+	if err := r.writable(subject); err != nil {
+		return nil, nil, err
+	}
 	mode := r.catalog.ModeFor(subject)
+	anyID := q.ID == nil || *q.ID < 0
 	importing := mode == catalog.Import || mode == catalog.Forward
 	switch {
-	case mode == catalog.ReadOnly || mode == catalog.ReadOnlyOverride:
-		return nil, nil, fail(notPermitted, "Subject %s is in read-only mode", subject)
-	case q.ID != nil && *q.ID >= 0 && !importing:
+	case !anyID && !importing:
 		return nil, nil, fail(notPermitted, "Subject %s is not in import mode, so the registry chooses the id: leave it out, or set the mode IMPORT", subject)
-	case (q.ID == nil || *q.ID < 0) && mode != catalog.ReadWrite:
+	case anyID && mode != catalog.ReadWrite:
 		return nil, nil, fail(notPermitted, "Subject %s is in mode %s, not in read-write mode", subject, mode)
 	}
 	versions := r.catalog.Versions(subject)
@@ -96,7 +98,6 @@ func (r *Registry) proposal(subject string, q registration) (*catalog.Entry, []c
 	}
 	if q.Version == 0 {
 		found := r.find(e, parsed, versions, false)
-		anyID := q.ID == nil || *q.ID < 0
 		usable := found != nil && !r.catalog.HasSharedID(found)
 		if usable && (anyID || *q.ID == found.ID) {
 			return found, nil, nil

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -24,13 +25,10 @@ func (r *Registry) putConfig(q *query) (any, error) {
 	if err := q.body(&changes); err != nil {
 		return nil, err
 	}
-	sent := make(map[string]json.RawMessage, len(changes))
-	for name, value := range changes {
-		sent[name] = value
-		if name == "compatibility" {
-			delete(sent, name)
-			sent["compatibilityLevel"] = value
-		}
+	sent := maps.Clone(changes)
+	if level, ok := sent["compatibility"]; ok {
+		delete(sent, "compatibility")
+		sent["compatibilityLevel"] = level
 	}
 	err := r.update(q.Context(), func() ([]catalog.Record, error) {
 		if err := r.writable(subject); err != nil {
@@ -42,23 +40,15 @@ func (r *Registry) putConfig(q *query) (any, error) {
 		}
 		return []catalog.Record{catalog.PutConfig(subject, next)}, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return changes, nil
+	return changes, err
 }
 
 // changed returns a configuration with the sent fields replaced, and validates it.
 func changed(old *catalog.Config, sent map[string]json.RawMessage, q *query) (*catalog.Config, error) {
 	members := map[string]json.RawMessage{}
 	if old != nil {
-		b, err := json.Marshal(old)
-		if err != nil {
-			return nil, err
-		}
-		if err := json.Unmarshal(b, &members); err != nil {
-			return nil, err
-		}
+		b, _ := json.Marshal(old) // each of these values came from JSON
+		_ = json.Unmarshal(b, &members)
 	}
 	for name, value := range sent {
 		members[name] = value
@@ -66,16 +56,9 @@ func changed(old *catalog.Config, sent map[string]json.RawMessage, q *query) (*c
 			delete(members, name)
 		}
 	}
-	b, err := json.Marshal(members)
-	if err != nil {
-		return nil, err
-	}
+	b, _ := json.Marshal(members)
 	next := &catalog.Config{}
-	d := json.NewDecoder(strings.NewReader(string(b)))
-	if !strings.EqualFold(q.Header.Get("Confluent-Accept-Unknown-Properties"), "true") {
-		d.DisallowUnknownFields()
-	}
-	if err := d.Decode(next); err != nil {
+	if err := q.decode(b, next); err != nil {
 		return nil, fail(unprocessable, "Not a configuration: %s", strings.TrimPrefix(err.Error(), "json: "))
 	}
 	next.Level = strings.ToUpper(next.Level)
@@ -105,10 +88,7 @@ func (r *Registry) deleteConfig(q *query) (any, error) {
 		}
 		return []catalog.Record{catalog.PutConfig(subject, nil)}, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return old, nil
+	return old, err
 }
 
 // modeBody is the body of requests and responses about a mode.
@@ -149,10 +129,7 @@ func (r *Registry) putMode(q *query) (any, error) {
 		}
 		return append(records, catalog.PutMode(subject, in.Mode)), nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return in, nil
+	return in, err
 }
 
 // purgeForImport returns the records that hard delete all soft deleted versions, because imported schemas bring their
@@ -191,10 +168,7 @@ func (r *Registry) deleteMode(q *query) (any, error) {
 		}
 		return records, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return old, nil
+	return old, err
 }
 
 func (r *Registry) listContexts(q *query) (any, error) {
@@ -214,8 +188,5 @@ func (r *Registry) deleteContext(q *query) (any, error) {
 		}
 		return []catalog.Record{catalog.RemoveContext(context)}, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return nothing{}, nil
+	return nothing{}, err
 }

@@ -50,7 +50,13 @@ func describe(file protoreflect.FileDescriptor, done map[string]format.File) (fo
 	}
 	d := protodesc.ToFileDescriptorProto(file)
 	d.SourceCodeInfo = nil
-	dropDefaultJSONNames(d.GetExtension(), d.GetMessageType())
+	fields := allFields(slices.Clip(d.GetExtension()), d.GetMessageType())
+	for _, field := range fields {
+		// protoc adds these names. A registry may print them as options, which the .proto file does not have.
+		if field.GetJsonName() == printer.JSONName(field.GetName()) {
+			field.JsonName = nil
+		}
+	}
 	descriptor, err := toBase64(d)
 	if err != nil {
 		return f, err
@@ -62,7 +68,11 @@ func describe(file protoreflect.FileDescriptor, done map[string]format.File) (fo
 			return f, fmt.Errorf("the options of %s: %w", f.Name, err)
 		}
 	}
-	dropOptionalOfExtensions(d.GetExtension(), d.GetMessageType())
+	for _, field := range fields {
+		if field.Extendee != nil { // in version 1.34 of the library, protodesc.NewFile lost their keyword "optional"
+			field.Proto3Optional = nil
+		}
+	}
 	older, err := toBase64(d)
 	if err != nil {
 		return f, err
@@ -118,26 +128,11 @@ func toBase64(d *descriptorpb.FileDescriptorProto) (string, error) {
 	return base64.StdEncoding.EncodeToString(b), nil
 }
 
-// dropOptionalOfExtensions removes proto3's keyword "optional" from extensions. In version 1.34 of the library,
-// protodesc.NewFile lost it.
-func dropOptionalOfExtensions(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
-	for _, f := range fields {
-		f.Proto3Optional = nil
-	}
+// allFields appends the fields and extensions of messages, at any depth.
+func allFields(fields []*descriptorpb.FieldDescriptorProto,
+	messages []*descriptorpb.DescriptorProto) []*descriptorpb.FieldDescriptorProto {
 	for _, m := range messages {
-		dropOptionalOfExtensions(m.GetExtension(), m.GetNestedType())
+		fields = append(fields, allFields(slices.Concat(m.GetField(), m.GetExtension()), m.GetNestedType())...)
 	}
-}
-
-// dropDefaultJSONNames removes the names that protoc has added. A registry may print them as options, and the schema would
-// then differ from the .proto file.
-func dropDefaultJSONNames(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
-	for _, f := range fields {
-		if f.GetJsonName() == printer.JSONName(f.GetName()) {
-			f.JsonName = nil
-		}
-	}
-	for _, m := range messages {
-		dropDefaultJSONNames(slices.Concat(m.GetField(), m.GetExtension()), m.GetNestedType())
-	}
+	return fields
 }

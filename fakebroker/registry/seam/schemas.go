@@ -125,10 +125,7 @@ func (c *Client) name(ctx context.Context, a address, v *Version) {
 }
 
 // imports returns the schemas that v refers to, each after its own references.
-func (c *Client) imports(ctx context.Context, v Version) (all []schema.Import, err error) {
-	found, err := c.registry.Imports(ctx, v.schema())
-	for _, i := range found {
-		all = append(all, schema.Import(i))
-	}
+func (c *Client) imports(ctx context.Context, v Version) ([]schema.Import, error) {
+	all, err := c.registry.Imports(ctx, v.schema())
 	return all, translate(err)
 }

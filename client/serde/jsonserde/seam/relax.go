@@ -86,11 +86,10 @@ func removeNegations(s *jsonschema.Schema, unsure func(*jsonschema.Schema) bool)
 	}
 	// These depend on what the removed keywords would have evaluated. true still evaluates the rest, for an outer
 	// schema.
-	allowed := true
 	for _, rest := range []**jsonschema.Schema{&s.UnevaluatedProperties, &s.UnevaluatedItems} {
 		if *rest != nil {
 			anything := **rest
-			anything.Bool = &allowed
+			anything.Bool = new(true)
 			*rest = &anything
 		}
 	}

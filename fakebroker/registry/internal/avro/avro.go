@@ -27,10 +27,6 @@ type Schema struct {
 // Parse parses and validates a schema. imports are the schemas that it refers to, directly or not, each after its own
 // references.
 func Parse(text string, imports []schema.Import) (*Schema, error) {
-	v, err := parseJSON(text)
-	if err != nil {
-		return nil, err
-	}
 	s, err := Stored(text, imports)
 	if err != nil {
 		return nil, err
@@ -43,7 +39,7 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 		texts[i] = imported.Text
 	}
 	if err := seam.Validate(text, texts); err != nil {
-		return nil, locate(text, v, err)
+		return nil, locate(text, err)
 	}
 	if text == s.canonical {
 		return s, nil
@@ -122,7 +118,8 @@ func (s *Schema) ChangedMeanings(old *Schema) ([]string, error) {
 var quoted = lazy.Regexp(`"(?:[^"\\]|\\.)*"`)
 
 // locate adds a line and column to an error of the library. It searches the schema for the name that the error quotes.
-func locate(text string, v *ordered.Value, err error) error {
+func locate(text string, err error) error {
+	v, _ := parseJSON(text) // Stored has parsed it
 	problem := err.Error()
 	for _, outer := range []string{"invalid record field: ", "invalid union: "} { // the library adds a prefix for each enclosing type
 		if i := strings.LastIndex(problem, outer); i >= 0 {

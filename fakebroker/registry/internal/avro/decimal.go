@@ -102,15 +102,12 @@ func scaleNumber(text string, scale int) (*big.Int, bool) {
 
 // twosComplement returns n in as few bytes as possible, but at least size.
 func twosComplement(n *big.Int, size int) []byte {
-	magnitude := n
-	if n.Sign() < 0 {
-		magnitude = new(big.Int).Not(n)
+	if n.Sign() >= 0 {
+		return n.FillBytes(make([]byte, max(size, n.BitLen()/8+1)))
 	}
-	b := magnitude.FillBytes(make([]byte, max(size, magnitude.BitLen()/8+1)))
-	if n.Sign() < 0 {
-		for i := range b {
-			b[i] = ^b[i]
-		}
+	b := twosComplement(new(big.Int).Not(n), size)
+	for i := range b {
+		b[i] = ^b[i]
 	}
 	return b
 }

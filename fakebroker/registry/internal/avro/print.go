@@ -16,10 +16,8 @@ type printer struct {
 }
 
 func (s *Schema) print(sorted bool) string {
-	p := printer{known: maps.Clone(s.imported), sorted: sorted}
-	if p.known == nil {
-		p.known = map[string]bool{}
-	}
+	p := printer{known: map[string]bool{}, sorted: sorted}
+	maps.Copy(p.known, s.imported)
 	if s.root.named() {
 		delete(p.known, s.root.full()) // always define the root, even if a reference has its name
 	}
@@ -29,6 +27,8 @@ func (s *Schema) print(sorted bool) string {
 
 func (p *printer) text(s string) { p.b = append(p.b, s...) }
 
+func (p *printer) quote(s string) { p.b = ordered.AppendString(p.b, s) }
+
 // pair prints a comma and the name of the next member of an object.
 func (p *printer) pair(name string) { p.b = append(ordered.AppendString(append(p.b, ','), name), ':') }
 
@@ -37,14 +37,7 @@ func (p *printer) node(n *node, space string) {
 	case n.named():
 		p.named(n, space)
 	case n.kind == "union":
-		p.text("[")
-		for i, branch := range n.branches {
-			if i > 0 {
-				p.text(",")
-			}
-			p.node(branch, space)
-		}
-		p.text("]")
+		list(p, n.branches, func(branch *node) { p.node(branch, space) })
 	case n.items != nil:
 		p.text(`{"type":"` + n.kind + `"`)
 		p.pair(definingKeys[n.kind])
@@ -52,7 +45,7 @@ func (p *printer) node(n *node, space string) {
 		p.props(n.props)
 		p.text("}")
 	case len(n.props) == 0:
-		p.b = ordered.AppendString(p.b, n.kind)
+		p.quote(n.kind)
 	default:
 		p.text(`{"type":"` + n.kind + `"`)
 		p.props(n.props)
@@ -62,64 +55,53 @@ func (p *printer) node(n *node, space string) {
 
 func (p *printer) named(n *node, space string) {
 	if p.known[n.full()] {
-		p.b = ordered.AppendString(p.b, short(n.full(), space))
+		p.quote(short(n.full(), space))
 		return
 	}
 	p.known[n.full()] = true
 	p.text(`{"type":"` + n.kind + `"`)
 	if n.name != "" {
 		p.pair("name")
-		p.b = ordered.AppendString(p.b, n.name)
+		p.quote(n.name)
 		if n.space != space {
 			p.pair("namespace")
-			p.b = ordered.AppendString(p.b, n.space)
+			p.quote(n.space)
 		}
 	}
 	p.member("doc", n.doc)
 	switch n.kind {
 	case "enum":
 		p.pair("symbols")
-		p.strings(n.symbols)
+		list(p, n.symbols, p.quote)
 		p.member("default", n.defaultValue)
 	case "fixed":
 		p.pair("size")
 		p.text(n.size)
 	default:
 		p.pair("fields")
-		p.text("[")
-		for i, f := range n.fields {
-			if i > 0 {
-				p.text(",")
-			}
-			p.field(f, n.space)
-		}
-		p.text("]")
+		list(p, n.fields, func(f field) { p.field(f, n.space) })
 	}
 	p.props(n.props)
-	if len(n.aliases) > 0 {
-		aliases := make([]string, len(n.aliases))
-		for i, a := range n.aliases {
-			aliases[i] = short(a, n.space)
-		}
-		p.aliases(aliases)
+	var aliases []string
+	for _, a := range n.aliases {
+		aliases = append(aliases, short(a, n.space))
 	}
+	p.aliases(aliases)
 	p.text("}")
 }
 
 func (p *printer) field(f field, space string) {
 	p.text(`{"name":`)
-	p.b = ordered.AppendString(p.b, f.name)
+	p.quote(f.name)
 	p.pair("type")
 	p.node(f.kind, space)
 	p.member("doc", f.doc)
 	p.member("default", f.defaultValue)
 	if f.order != "" && f.order != "ascending" {
 		p.pair("order")
-		p.b = ordered.AppendString(p.b, f.order)
+		p.quote(f.order)
 	}
-	if len(f.aliases) > 0 {
-		p.aliases(f.aliases)
-	}
+	p.aliases(f.aliases)
 	p.props(f.props)
 	p.text("}")
 }
@@ -143,21 +125,24 @@ func (p *printer) props(list []ordered.Member) {
 	}
 }
 
-func (p *printer) aliases(list []string) {
+func (p *printer) aliases(names []string) {
+	if len(names) == 0 {
+		return
+	}
 	if p.sorted {
-		list = slices.Sorted(slices.Values(list))
+		names = slices.Sorted(slices.Values(names))
 	}
 	p.pair("aliases")
-	p.strings(list)
+	list(p, names, p.quote)
 }
 
-func (p *printer) strings(list []string) {
+func list[T any](p *printer, items []T, printItem func(T)) {
 	p.text("[")
-	for i, s := range list {
+	for i, item := range items {
 		if i > 0 {
 			p.text(",")
 		}
-		p.b = ordered.AppendString(p.b, s)
+		printItem(item)
 	}
 	p.text("]")
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -112,10 +113,8 @@ func (c *Catalog) applySchema(k key, value []byte, time int64) error {
 }
 
 func (v schemaValue) entry(k key, time int64) *Entry {
-	e := &Entry{k.Subject, k.Version, v.ID, "", v.Type, v.References, v.Metadata, v.Rules, v.Schema, time, v.Deleted}
-	if e.Type == "" {
-		e.Type = "AVRO"
-	}
+	e := &Entry{k.Subject, k.Version, v.ID, "", cmp.Or(v.Type, "AVRO"),
+		v.References, v.Metadata, v.Rules, v.Schema, time, v.Deleted}
 	if len(v.MD5) == 16 {
 		e.GUID = guid(v.MD5)
 	} else {
@@ -124,11 +123,13 @@ func (v schemaValue) entry(k key, time int64) *Entry {
 	return e
 }
 
+func byVersion(e *Entry, version int) int { return e.Version - version }
+
 // put adds an entry, or replaces the one of its version.
 func (c *Catalog) put(e *Entry) {
 	c.remove(e.Subject, e.Version)
 	list := c.subjects[e.Subject]
-	at, _ := slices.BinarySearchFunc(list, e.Version, func(e *Entry, version int) int { return e.Version - version })
+	at, _ := slices.BinarySearchFunc(list, e.Version, byVersion)
 	if at < len(list) {
 		list = slices.Clone(list) // readers have the old slice; appending changes nothing that they see
 	}
@@ -145,7 +146,7 @@ func (c *Catalog) put(e *Entry) {
 
 func (c *Catalog) remove(subject string, version int) {
 	list := c.subjects[subject]
-	at, found := slices.BinarySearchFunc(list, version, func(e *Entry, version int) int { return e.Version - version })
+	at, found := slices.BinarySearchFunc(list, version, byVersion)
 	if !found {
 		return
 	}
@@ -187,22 +188,20 @@ func (c *Catalog) Below(name string) []string {
 
 // Subjects returns the sorted subjects that begin with a prefix. A prefix that starts with ":*:" matches in every
 // context.
-func (c *Catalog) Subjects(prefix string) []string {
+func (c *Catalog) Subjects(prefix string) (out []string) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	rest, all := strings.CutPrefix(prefix, ":*:")
-	return slices.Sorted(func(yield func(string) bool) {
-		for s := range c.subjects {
-			context, name := Split(s)
-			inAnyContext := all && strings.HasPrefix(name, rest)
-			inOneContext := !all && strings.HasPrefix(s, prefix) && (prefix != "" || context == ".")
-			if inAnyContext || inOneContext {
-				if !yield(s) {
-					return
-				}
-			}
+	for s := range c.subjects {
+		context, name := Split(s)
+		inAnyContext := all && strings.HasPrefix(name, rest)
+		inOneContext := !all && strings.HasPrefix(s, prefix) && (prefix != "" || context == ".")
+		if inAnyContext || inOneContext {
+			out = append(out, s)
 		}
-	})
+	}
+	slices.Sort(out)
+	return out
 }
 
 // Versions returns the entries of a subject by version, including soft deleted ones. Do not change the slice.

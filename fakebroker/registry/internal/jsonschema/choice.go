@@ -52,7 +52,6 @@ func (j *comparison) coversWithOne(choices []*js.Schema, exclusive bool, a area,
 	if old := j.undivided(a, choices); old != nil {
 		return j.branchByBranch(old, choices, exclusive, a, at)
 	}
-	rule := "SUM_TYPE_NARROWED"
 	for i, c := range choices {
 		found := j.covers(c, a, at)
 		if len(found) == 0 && exclusive {
@@ -85,7 +84,7 @@ func (j *comparison) coversWithOne(choices []*js.Schema, exclusive bool, a area,
 	manyProblems := len(choices) > 1 && len(nearest) > 1
 	narrowedType := len(nearest) == 1 && nearest[0].Rule == "TYPE_NARROWED"
 	if manyProblems || narrowedType {
-		return []schema.Problem{at.problem(rule, "%s can be "+a.kinds.String()+" in {writer}, and no choice of {reader} allows all of it", "keep the old choices, and add new ones", "use one of the choices")}
+		return []schema.Problem{at.problem("SUM_TYPE_NARROWED", "%s can be "+a.kinds.String()+" in {writer}, and no choice of {reader} allows all of it", "keep the old choices, and add new ones", "use one of the choices")}
 	}
 	return nearest
 }

@@ -69,21 +69,14 @@ func compare(old, new *js.Schema, maxSteps int) ([]schema.Problem, int) {
 	}
 }
 
-func (j *comparison) number(s *js.Schema) int {
-	if j.numbers[s] == 0 {
-		j.numbers[s] = len(j.numbers) + 1
-	}
-	return j.numbers[s]
-}
-
 // key identifies a call of covers, for the cache.
 func (j *comparison) key(s *js.Schema, a area) string {
-	b := binary.AppendUvarint([]byte{byte(a.kinds)}, uint64(j.number(s)))
+	b := binary.AppendUvarint([]byte{byte(a.kinds)}, uint64(intern(j.numbers, s)))
 	var numbers []int
 	for _, list := range [][]*js.Schema{a.all, a.none} {
 		numbers = numbers[:0]
 		for _, s := range list {
-			numbers = append(numbers, j.number(s))
+			numbers = append(numbers, intern(j.numbers, s))
 		}
 		slices.Sort(numbers)
 		b = binary.AppendUvarint(b, uint64(len(numbers)))

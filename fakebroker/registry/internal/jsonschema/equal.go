@@ -87,7 +87,7 @@ func classify(roots ...*js.Schema) map[*js.Schema]int {
 }
 
 // intern returns the number of a key, from 1.
-func intern(numbers map[string]int, key string) int {
+func intern[K comparable](numbers map[K]int, key K) int {
 	if numbers[key] == 0 {
 		numbers[key] = len(numbers) + 1
 	}

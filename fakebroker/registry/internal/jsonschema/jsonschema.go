@@ -17,7 +17,6 @@ import (
 
 	js "github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/client/serde/jsonserde/seam"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/ordered"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/internal/schema"
@@ -69,11 +68,7 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 	if tree.Kind != ordered.Object && tree.Kind != ordered.Bool {
 		return nil, ordered.At(text, tree.Offset, "a schema is an object, true or false")
 	}
-	var documents []serde.Import
-	for _, i := range imports {
-		documents = append(documents, serde.Import(i))
-	}
-	root, err := seam.Compile(text, documents, false)
+	root, err := seam.Compile(text, imports, false)
 	if err != nil {
 		return nil, locate(text, tree, err)
 	}
@@ -84,7 +79,7 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 		indexEnum(s)
 	}
 	s := &Schema{tree: tree, root: root}
-	s.reading, s.writing = validator(text, documents, true), validator(text, documents, false)
+	s.reading, s.writing = validator(text, imports, true), validator(text, imports, false)
 	return s, nil
 }
 
@@ -124,15 +119,15 @@ func local(text string) string { return strings.ReplaceAll(text, "registry:///(s
 
 // locate adds a line and column to an error of the compiler.
 func locate(text string, tree *ordered.Value, err error) error {
-	invalid := (*js.SchemaValidationError)(nil)
-	if !errors.As(err, &invalid) {
-		if load := (*js.LoadURLError)(nil); errors.As(err, &load) {
+	invalid, ok := errors.AsType[*js.SchemaValidationError](err)
+	if !ok {
+		if load, ok := errors.AsType[*js.LoadURLError](err); ok {
 			err = fmt.Errorf(`no reference is called '%s': name the subject that has it in "references"`, load.URL)
 		}
 		return ordered.At(text, tree.Offset, local(err.Error()))
 	}
-	deepest := (*js.ValidationError)(nil)
-	if !errors.As(invalid.Err, &deepest) {
+	deepest, ok := errors.AsType[*js.ValidationError](invalid.Err)
+	if !ok {
 		return ordered.At(text, tree.Offset, err.Error())
 	}
 	for len(deepest.Causes) > 0 {

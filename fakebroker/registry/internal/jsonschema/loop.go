@@ -8,10 +8,8 @@ import (
 )
 
 // loops finds schemas that apply themselves to the same value, such as {"$ref":"#"}. Validating with one would never
-// end.
-type loops struct {
-	inside map[*js.Schema]bool // true while the search is inside a schema, false after it
-}
+// end. A value is true while the search is inside that schema, and false after it.
+type loops map[*js.Schema]bool
 
 // inPlace returns the subschemas that apply to the same value as s.
 func inPlace(s *js.Schema) []*js.Schema {
@@ -36,29 +34,29 @@ func valueSubschemas(s *js.Schema) []*js.Schema {
 }
 
 // find returns a schema in a cycle of inPlace, or nil. It visits each schema once.
-func (l *loops) find(s *js.Schema) *js.Schema {
+func (l loops) find(s *js.Schema) *js.Schema {
 	if s == nil {
 		return nil
 	}
-	if inside, seen := l.inside[s]; seen {
+	if inside, seen := l[s]; seen {
 		if inside {
 			return s
 		}
 		return nil
 	}
-	l.inside[s] = true
+	l[s] = true
 	for _, part := range inPlace(s) {
 		if found := l.find(part); found != nil {
 			return found
 		}
 	}
-	l.inside[s] = false
+	l[s] = false
 	return nil
 }
 
 // findCycle returns a schema at or below root that is in a cycle, or nil.
 func findCycle(root *js.Schema) *js.Schema {
-	l := loops{map[*js.Schema]bool{}}
+	l := loops{}
 	for _, s := range reachable(root) {
 		if found := l.find(s); found != nil {
 			return found

@@ -26,10 +26,7 @@ func others(s *js.Schema) *js.Schema {
 	return nil
 }
 
-var (
-	no    = false
-	never = js.Schema{Bool: &no}
-)
+var never = js.Schema{Bool: new(false)}
 
 // plainObject reports whether s has no subschema that evaluates properties. Its unevaluatedProperties then equals
 // additionalProperties.

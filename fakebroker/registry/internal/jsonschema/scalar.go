@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/big"
+	"slices"
 
 	js "github.com/santhosh-tekuri/jsonschema/v6"
 
@@ -78,14 +79,7 @@ func texts(s *js.Schema, a area, at place) (found []schema.Problem) {
 }
 
 // has reports whether strict is true for any schema of the area.
-func has(a area, strict func(*js.Schema) bool) bool {
-	for _, o := range a.all {
-		if strict(o) {
-			return true
-		}
-	}
-	return false
-}
+func has(a area, strict func(*js.Schema) bool) bool { return slices.ContainsFunc(a.all, strict) }
 
 // most checks an upper limit, such as maxLength, against the area. least checks a lower one.
 func most(limit *int, a area, of func(*js.Schema) *int, at place, rule string) []schema.Problem {

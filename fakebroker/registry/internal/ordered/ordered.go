@@ -46,21 +46,11 @@ type Member struct {
 	Value *Value
 }
 
-// SyntaxError reports invalid JSON, or JSON above a limit.
-type SyntaxError struct {
-	Line, Column int
-	Problem      string
-}
-
-func (e *SyntaxError) Error() string {
-	return fmt.Sprintf("line %d, column %d: %s", e.Line, e.Column, e.Problem)
-}
-
 // At returns an error with the line and column of an offset in a text.
 func At(text string, offset int, problem string) error {
 	before := text[:min(max(offset, 0), len(text))]
 	line := strings.Count(before, "\n") + 1
-	return &SyntaxError{line, len(before) - strings.LastIndexByte(before, '\n'), problem}
+	return fmt.Errorf("line %d, column %d: %s", line, len(before)-strings.LastIndexByte(before, '\n'), problem)
 }
 
 type parser struct {
@@ -262,7 +252,6 @@ func (v *Value) Sorted() *Value {
 
 // AppendString writes a JSON string with the escapes that JSON needs, and no others.
 func AppendString(b []byte, s string) []byte {
-	const hex = "0123456789ABCDEF"
 	b = append(b, '"')
 	for _, r := range s { // the parser has already replaced invalid UTF-8
 		switch {
@@ -274,7 +263,7 @@ func AppendString(b []byte, s string) []byte {
 			if i := strings.IndexRune("\b\t\n\f\r", r); i >= 0 {
 				b = append(b, '\\', "btnfr"[i])
 			} else {
-				b = append(b, '\\', 'u', '0', '0', hex[r>>4], hex[r&15])
+				b = fmt.Appendf(b, `\u%04X`, r)
 			}
 		}
 	}

@@ -31,6 +31,11 @@ func (c *comparison) add(rule, name, text, reader, writer string) {
 	c.found = append(c.found, schema.Problem{Rule: rule, Path: "#/" + strings.ReplaceAll(name, ".", "/"), Name: name, Text: text, Reader: reader, Writer: writer})
 }
 
+// addField adds a problem whose text continues a sentence about a field.
+func (c *comparison) addField(rule string, f protoreflect.FieldDescriptor, text, reader, writer string) {
+	c.add(rule, local(f), fmt.Sprintf("the field '%s' (%d) %s", local(f), f.Number(), text), reader, writer)
+}
+
 // local returns a full name without its package.
 func local(d protoreflect.Descriptor) string {
 	return strings.TrimPrefix(strings.TrimPrefix(string(d.FullName()), string(d.ParentFile().Package())), ".")
@@ -69,7 +74,7 @@ func (c *comparison) message(reader, writer protoreflect.MessageDescriptor) {
 	}
 	for i := range reader.Fields().Len() {
 		if f := reader.Fields().Get(i); f.Cardinality() == protoreflect.Required && writer.Fields().ByNumber(f.Number()) == nil {
-			c.add("REQUIRED_FIELD_ADDED", local(f), fmt.Sprintf("the field '%s' (%d) is required in {reader}, and {writer} does not have it", local(f), f.Number()), "make it optional", "keep the field")
+			c.addField("REQUIRED_FIELD_ADDED", f, "is required in {reader}, and {writer} does not have it", "make it optional", "keep the field")
 		}
 	}
 	c.messages(reader.Messages(), writer.Messages())
@@ -85,9 +90,8 @@ func oneof(f protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
 
 // removed checks a field that the writer has and the reader lacks.
 func (c *comparison) removed(reader protoreflect.MessageDescriptor, old protoreflect.FieldDescriptor) {
-	name := local(old)
 	if old.Cardinality() == protoreflect.Required {
-		c.add("REQUIRED_FIELD_REMOVED", name, fmt.Sprintf("the field '%s' (%d) is required in {writer}, and {reader} does not have it", name, old.Number()), "keep the field", "make it optional first")
+		c.addField("REQUIRED_FIELD_REMOVED", old, "is required in {writer}, and {reader} does not have it", "keep the field", "make it optional first")
 		return
 	}
 	o := oneof(old)
@@ -99,7 +103,7 @@ func (c *comparison) removed(reader protoreflect.MessageDescriptor, old protoref
 		left = left || reader.Fields().ByNumber(o.Fields().Get(i).Number()) != nil
 	}
 	if left { // removing a whole oneof with all its fields is compatible
-		c.add("ONEOF_FIELD_REMOVED", name, fmt.Sprintf("the field '%s' (%d) of the oneof '%s' is in {writer} and not in {reader}", name, old.Number(), o.Name()), "keep the field", "leave it out")
+		c.addField("ONEOF_FIELD_REMOVED", old, fmt.Sprintf("of the oneof '%s' is in {writer} and not in {reader}", o.Name()), "keep the field", "leave it out")
 	}
 }
 
@@ -159,13 +163,12 @@ func group(f protoreflect.FieldDescriptor) string {
 }
 
 func (c *comparison) field(f, old protoreflect.FieldDescriptor) {
-	name := local(f)
 	if group(f) != group(old) {
 		rule := "FIELD_SCALAR_KIND_CHANGED"
 		if f.Message() != nil || old.Message() != nil {
 			rule = "FIELD_KIND_CHANGED"
 		}
-		c.add(rule, name, fmt.Sprintf("the field '%s' (%d) is %s in {reader} and %s in {writer}", name, f.Number(), f.Kind(), old.Kind()), "use "+group(old)+", or a new number", "use "+group(f)+", or a new number")
+		c.addField(rule, f, fmt.Sprintf("is %s in {reader} and %s in {writer}", f.Kind(), old.Kind()), "use "+group(old)+", or a new number", "use "+group(f)+", or a new number")
 		return
 	}
 	switch {
@@ -174,17 +177,17 @@ func (c *comparison) field(f, old protoreflect.FieldDescriptor) {
 		c.field(f.MapValue(), old.MapValue())
 		return
 	case f.Cardinality() == protoreflect.Required && old.Cardinality() != protoreflect.Required:
-		c.add("FIELD_BECAME_REQUIRED", name, fmt.Sprintf("the field '%s' (%d) is required in {reader} and not in {writer}", name, f.Number()), "leave it optional", "make it required")
+		c.addField("FIELD_BECAME_REQUIRED", f, "is required in {reader} and not in {writer}", "leave it optional", "make it required")
 	case f.Kind() == protoreflect.StringKind && old.Kind() == protoreflect.BytesKind:
-		c.add("FIELD_SCALAR_KIND_CHANGED", name, fmt.Sprintf("the field '%s' (%d) is string in {reader}, and its bytes in {writer} may be no UTF-8", name, f.Number()), "keep bytes, or use a new number", "keep string, or use a new number")
+		c.addField("FIELD_SCALAR_KIND_CHANGED", f, "is string in {reader}, and its bytes in {writer} may be no UTF-8", "keep bytes, or use a new number", "keep string, or use a new number")
 	case f.IsList() != old.IsList() && f.Message() == nil && group(f) != stringOrBytes:
-		c.add("FIELD_NUMERIC_LABEL_CHANGED", name, fmt.Sprintf("the field '%s' (%d) is repeated in one of {reader} and {writer} only", name, f.Number()), "keep the label, or use a new number", "keep the label, or use a new number")
+		c.addField("FIELD_NUMERIC_LABEL_CHANGED", f, "is repeated in one of {reader} and {writer} only", "keep the label, or use a new number", "keep the label, or use a new number")
 	}
 	if f.Message() == nil {
 		return
 	}
 	if local(f.Message()) != local(old.Message()) {
-		c.add("FIELD_NAMED_TYPE_CHANGED", name, fmt.Sprintf("the field '%s' (%d) is '%s' in {reader} and '%s' in {writer}", name, f.Number(), local(f.Message()), local(old.Message())),
+		c.addField("FIELD_NAMED_TYPE_CHANGED", f, fmt.Sprintf("is '%s' in {reader} and '%s' in {writer}", local(f.Message()), local(old.Message())),
 			"keep the type '"+local(old.Message())+"', or use a new number", "keep the type '"+local(f.Message())+"', or use a new number")
 		return
 	}

@@ -56,12 +56,8 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 	if err != nil {
 		return nil, explain(err)
 	}
-	// Custom options stay unknown bytes until the descriptor is parsed again with the imported extensions.
-	d, types := &descriptorpb.FileDescriptorProto{}, linker.Files(dependencies(result, nil)).AsResolver()
-	b, err := proto.Marshal(result.FileDescriptorProto())
-	if err == nil {
-		err = proto.UnmarshalOptions{Resolver: types}.Unmarshal(b, d)
-	}
+	types := linker.Files(dependencies(result, nil)).AsResolver()
+	d, err := withOptionsOf(types, result)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +103,7 @@ func dependencies(f linker.File, seen []linker.File) []linker.File {
 
 // explain rewrites a compiler error into the form "line N, column N: ...", as for the other schema types.
 func explain(err error) error {
-	if at := reporter.ErrorWithPos(nil); errors.As(err, &at) {
+	if at, ok := errors.AsType[reporter.ErrorWithPos](err); ok {
 		where := ""
 		if name := at.GetPosition().Filename; name != self {
 			where = "the referenced schema " + name + ": "

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"sync"
 
@@ -45,7 +44,8 @@ func (r *resolver) compile() (linker.Result, error) {
 		if len(entries) == 0 {
 			continue
 		}
-		d, err := withRawOptions(file.(linker.Result).FileDescriptorProto())
+		// Its custom options become bytes. Parsed ones have the types of the first pass, in which a map is a list.
+		d, err := withOptionsOf(new(protoregistry.Types), file.(linker.Result))
 		if err != nil {
 			return nil, err
 		}
@@ -62,15 +62,15 @@ func (r *resolver) compile() (linker.Result, error) {
 	return r.link()
 }
 
-// withRawOptions returns a copy whose custom options are bytes. Parsed ones have the types of the first pass, in which
-// a map is a list.
-func withRawOptions(d *descriptorpb.FileDescriptorProto) (*descriptorpb.FileDescriptorProto, error) {
-	b, err := proto.Marshal(d)
+// withOptionsOf returns a copy of a file's descriptor. Its custom options are parsed if types has them, and else bytes.
+func withOptionsOf(types protoregistry.ExtensionTypeResolver,
+	file linker.Result) (*descriptorpb.FileDescriptorProto, error) {
+	b, err := proto.Marshal(file.FileDescriptorProto())
 	if err != nil {
 		return nil, err
 	}
-	raw := &descriptorpb.FileDescriptorProto{}
-	return raw, proto.UnmarshalOptions{Resolver: new(protoregistry.Types)}.Unmarshal(b, raw)
+	d := &descriptorpb.FileDescriptorProto{}
+	return d, proto.UnmarshalOptions{Resolver: types}.Unmarshal(b, d)
 }
 
 func (r *resolver) link() (linker.Result, error) {
@@ -92,9 +92,9 @@ func (r *resolver) FindFileByPath(path string) (protocompile.SearchResult, error
 		return r.parse(r.texts[i])
 	}
 	if f, err := include.Open("include/" + path); err == nil {
-		return protocompile.SearchResult{Source: io.Reader(f)}, nil
+		return protocompile.SearchResult{Source: f}, nil
 	}
-	found, err := protocompile.WithStandardImports(nothing{}).FindFileByPath(path)
+	found, err := protocompile.WithStandardImports(protocompile.CompositeResolver{}).FindFileByPath(path)
 	if err != nil {
 		return found, fmt.Errorf("the import \"%s\" is missing: name the subject that has it in \"references\"", path)
 	}
@@ -135,10 +135,4 @@ func nameFields(fields []*descriptorpb.FieldDescriptorProto, messages []*descrip
 	for _, m := range messages {
 		nameFields(slices.Concat(m.GetField(), m.GetExtension()), m.GetNestedType())
 	}
-}
-
-type nothing struct{}
-
-func (nothing) FindFileByPath(string) (protocompile.SearchResult, error) {
-	return protocompile.SearchResult{}, errors.New("not found")
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/serde/protoserde/seam"
 )
 
-// Message converts the records of one message. It implements schema.Values.
+// Message converts the records of one message.
 type Message struct {
 	// Other is the message that the record's indexes name in the other way to count them. Mostly there is none.
 	Other string
@@ -79,15 +79,6 @@ func (s *Schema) shortNames() string {
 // Name returns the message's full name.
 func (v *Message) Name() string { return string(v.descriptor.FullName()) }
 
-// JSON implements schema.Values. A field that the schema lacks is an error.
-func (v *Message) JSON(payload []byte) ([]byte, error) {
-	text, omitted, err := v.Known(payload)
-	if err == nil && omitted != "" {
-		return nil, fmt.Errorf("the schema lacks %s", omitted)
-	}
-	return text, err
-}
-
 // Known returns the fields that the schema has as JSON. omitted names the others, such as "field 3 of shop.Line".
 func (v *Message) Known(payload []byte) (text []byte, omitted string, err error) {
 	if err := seam.CheckValues(payload, v.descriptor, &anyTypes{Resolver: v.schema.types}); err != nil {
@@ -129,7 +120,7 @@ func (t *anyTypes) unknownFields(m protoreflect.Message) string {
 	return strings.Join(names, ", ")
 }
 
-// Payload implements schema.Values.
+// Payload encodes a value that is given as JSON.
 func (v *Message) Payload(json []byte) ([]byte, error) {
 	m, types := dynamicpb.NewMessage(v.descriptor), &anyTypes{Resolver: v.schema.types}
 	err := protojson.UnmarshalOptions{Resolver: types, RecursionLimit: maxValueDepth}.Unmarshal(json, m)

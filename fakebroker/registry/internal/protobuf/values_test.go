@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -49,4 +50,13 @@ func TestANumberThatAFloatWouldChangeIsRefused(t *testing.T) {
 		_, err := v.Payload([]byte(text))
 		require.NoError(t, err, text)
 	}
+}
+
+// JSON is Known for the tests that expect no unknown field.
+func (v *Message) JSON(payload []byte) ([]byte, error) {
+	text, omitted, err := v.Known(payload)
+	if err == nil && omitted != "" {
+		return nil, errors.New("the schema lacks " + omitted)
+	}
+	return text, err
 }

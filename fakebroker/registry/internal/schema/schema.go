@@ -1,10 +1,14 @@
 // Package schema has the interfaces and types that Avro, Protobuf and JSON Schema share.
 package schema
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/ottla-kafka/ottla/client/serde"
+)
 
 // Import is the text of a referenced schema, with the name that the reference gives it.
-type Import struct{ Name, Text string }
+type Import = serde.Import
 
 // Schema is a parsed schema. It is immutable, and safe for concurrent use.
 type Schema interface {
