@@ -146,8 +146,8 @@ type nothing struct{}
 func (r *Registry) write(w http.ResponseWriter, out any, err error) {
 	status := http.StatusOK
 	if err != nil {
-		own := (*Error)(nil)
-		if !errors.As(err, &own) {
+		own, ok := errors.AsType[*Error](err)
+		if !ok {
 			own = fail(storeFailed, "%v", err)
 		}
 		out, status = own, own.status()

@@ -21,7 +21,7 @@ func (r *Registry) entriesByID(q *query) ([]*catalog.Entry, error) {
 	if context == "." && name != "" {
 		for _, other := range r.catalog.Contexts()[1:] {
 			list := r.catalog.ByID(other, id)
-			if slices.ContainsFunc(list, func(e *catalog.Entry) bool { return e.Subject == catalog.Join(other, name) }) && !hasSubject(found, subject) {
+			if hasSubject(list, catalog.Join(other, name)) && !hasSubject(found, subject) {
 				found = slices.Clone(list)
 			}
 		}

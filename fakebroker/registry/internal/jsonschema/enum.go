@@ -19,16 +19,18 @@ type enum struct {
 	keys   map[string]bool
 }
 
-// indexEnum moves the enum of a compiled schema into an extension.
-func indexEnum(s *js.Schema) {
-	if s.Enum == nil {
-		return
+// indexEnums moves each enum at and below root into an extension.
+func indexEnums(root *js.Schema) {
+	for _, s := range reachable(root) {
+		if s.Enum == nil {
+			continue
+		}
+		e := &enum{append([]any{}, s.Enum.Values...), map[string]bool{}}
+		for _, v := range e.values {
+			e.keys[valueKey(v)] = true
+		}
+		s.Enum, s.Extensions = nil, append(s.Extensions, e)
 	}
-	e := &enum{append([]any{}, s.Enum.Values...), make(map[string]bool, len(s.Enum.Values))}
-	for _, v := range e.values {
-		e.keys[valueKey(v)] = true
-	}
-	s.Enum, s.Extensions = nil, append(s.Extensions, e)
 }
 
 // enumValues returns the values of a schema's enum, or nil if it has none.

@@ -75,9 +75,7 @@ func Parse(text string, imports []schema.Import) (*Schema, error) {
 	if s := findCycle(root); s != nil {
 		return nil, ordered.At(text, tree.Offset, fmt.Sprintf("'%s' refers to itself in a circle, so no value can be judged", local(s.Location)))
 	}
-	for _, s := range reachable(root) {
-		indexEnum(s)
-	}
+	indexEnums(root)
 	s := &Schema{tree: tree, root: root}
 	s.reading, s.writing = validator(text, imports, true), validator(text, imports, false)
 	return s, nil

@@ -24,9 +24,7 @@ func validator(text string, imports []serde.Import, reading bool) func() (checke
 			return nil, err
 		}
 		check := seam.Checker(root, reading, !reading)
-		for _, s := range reachable(root) {
-			indexEnum(s)
-		}
+		indexEnums(root)
 		return check, nil
 	})
 }
