@@ -59,7 +59,6 @@ func TestAvroFailsOnlyTheValuesThatTheReaderLacks(t *testing.T) {
 		{millis, micros, long(day.UnixMilli()), day, ""},
 		{micros, millis, long(day.UnixMicro() + 1), nil, "timestamp-millis cannot hold"},
 		{`{"type":"int","logicalType":"date"}`, millis, long(20484), day, ""},
-		{`"string"`, decimal(10, 2), "\x085.00", nil, "is string, which does not match decimal(10,2)"},
 		{`"string","default":null`, `"string"`, "\x02a", "a", ""},
 		{`{"type":"fixed","name":"db-1.shop.F","size":1}`, `{"type":"fixed","name":"F","size":1}`, "a", []byte("a"), ""},
 	} {
@@ -72,6 +71,12 @@ func TestAvroFailsOnlyTheValuesThatTheReaderLacks(t *testing.T) {
 		}
 		decode(t, must(avroserde.New[any](registry, "")), "t", data)
 	}
+}
+
+func TestAvroTextIsNoDecimal(t *testing.T) {
+	registry, data := storedAvro(`"string"`, "\x085.00")
+	s := must(avroserde.New[any](registry, `{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}`))
+	waits(t, "is string, which does not match decimal(10,2)")(s.Decode("t", nil, data))
 }
 
 func TestAvroEventsKeepTheirBranch(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 	"github.com/ottla-kafka/ottla/client/serde/internal/machine"
 )
 
@@ -38,7 +39,7 @@ func (b *blame) clear(name schemaName) {
 	b.machine.Clear(machine.ID{Topic: name.topic, Name: name.bytes})
 }
 
-// schemaError means that a record's schema is unknown or unusable.
+// schemaError means that a record's schema is unknown or unusable, or does not fit the program.
 type schemaError struct {
 	cause  error
 	advice string
@@ -114,14 +115,44 @@ func (s *Serde[T]) judge(ctx context.Context, name schemaName, cause error) (tim
 	return keepFailure, out
 }
 
-// hasWitness reports whether the registry still serves a schema with which a record of the topic was decoded. It sends
-// a request, because a cached schema says nothing about the registry or the rights of today.
-func (s *Serde[T]) hasWitness(ctx context.Context, topic string) bool {
+// judgeValue returns the error for a record that m has not decoded. A type that does not fit is the program's fault,
+// unless the type is foreign.
+func (s *Serde[T]) judgeValue(r *reader[T], m *format.Message[T], cause error) error {
+	if _, misfit := errors.AsType[format.Misfit](cause); !misfit {
+		return cause
+	}
+	decoded := map[string]bool{}
+	for _, other := range s.workingReaders(r.topic) {
+		for i := range other.messages {
+			if other.messages[i].Decoded.Load() {
+				decoded[other.messages[i].Name] = true
+			}
+		}
+	}
+	if foreign := len(decoded) > 0 && !decoded[m.Name] && !m.Own; foreign {
+		return cause
+	}
+
+	if state, _ := s.blame.failed(r.schemaName, machine.Evidence{}); state == machine.Blamed { // by GiveUpAfter
+		return cause
+	}
+	return &schemaError{cause: cause, doubt: !m.Own,
+		advice: "the record waits until the program is corrected; to go on without it, pass serde.GiveUpAfter"}
+}
+
+// workingReaders returns the readers that have read a record of the topic, some of them twice.
+func (s *Serde[T]) workingReaders(topic string) []*reader[T] {
 	all := s.readers.loaded()
 	for i := range s.recent { // the cache may have dropped these
 		all = append(all, s.recent[i].Load())
 	}
-	all = slices.DeleteFunc(all, func(r *reader[T]) bool { return r == nil || r.topic != topic || !r.worked.Load() })
+	return slices.DeleteFunc(all, func(r *reader[T]) bool { return r == nil || r.topic != topic || !r.worked.Load() })
+}
+
+// hasWitness reports whether the registry still serves a schema with which a record of the topic was decoded. It sends
+// a request, because a cached schema says nothing about the registry or the rights of today.
+func (s *Serde[T]) hasWitness(ctx context.Context, topic string) bool {
+	all := s.workingReaders(topic)
 	slices.SortFunc(all, func(a, b *reader[T]) int { return strings.Compare(b.bytes, a.bytes) }) // the newest first
 	all = slices.Compact(all)
 	for _, r := range all[:min(len(all), maxWitnesses)] {

@@ -32,13 +32,13 @@ type reader[T any] struct {
 	id       string              // for errors
 	path     string              // of the schema in the registry
 	messages []format.Message[T] // not empty
-	worked   atomic.Bool         // a record was read with it
+	worked   atomic.Bool         // RecordName or Decode has succeeded with it
 }
 
-// noteSuccess seldom writes, so goroutines do not contend.
-func (r *reader[T]) noteSuccess() {
-	if !r.worked.Load() {
-		r.worked.Store(true)
+// note sets a flag. It seldom writes, so goroutines do not contend.
+func note(flag *atomic.Bool) {
+	if !flag.Load() {
+		flag.Store(true)
 	}
 }
 
@@ -52,7 +52,8 @@ func (r *reader[T]) noteSuccess() {
 //	if errors.As(err, &e) && e.Unavailable() { ... } // try this record again later
 //
 // An id that is unknown, or whose schema cannot be used, counts as such an outage at first. See GiveUpAfter for its
-// end.
+// end. So does a record of a type that does not fit T, or the program's schema. It is at fault only if it is foreign:
+// the Serde has decoded records of other types from the topic, and none of this type.
 func (s *Serde[T]) Decode(topic string, headers producer.Headers, data []byte) (v T, err error) {
 	if data == nil {
 		return v, nil
@@ -67,9 +68,10 @@ func (s *Serde[T]) Decode(topic string, headers producer.Headers, data []byte) (
 		if errors.Is(err, format.ErrTooManyValues) {
 			err = fmt.Errorf("%w, which serde.LimitValues refuses", err)
 		}
-		return zero, fmt.Errorf("schema %s: %w", r.id, err)
+		return zero, s.judgeValue(r, m, fmt.Errorf("schema %s: %w", r.id, err))
 	}
-	r.noteSuccess()
+	note(&r.worked)
+	note(&m.Decoded)
 	return v, nil
 }
 
@@ -80,14 +82,11 @@ func (s *Serde[T]) RecordName(topic string, headers producer.Headers, data []byt
 	if data == nil {
 		return "", nil
 	}
-	r, m, payload, err := s.open(topic, headers, data)
+	r, m, _, err := s.open(topic, headers, data)
 	if err != nil {
 		return "", err
 	}
-	r.noteSuccess()
-	if m.NameOf != nil {
-		return m.NameOf(payload)
-	}
+	note(&r.worked)
 	return m.Name, nil
 }
 
@@ -125,10 +124,17 @@ func (s *Serde[T]) open(topic string, headers producer.Headers, data []byte) (r 
 		}
 		n += size
 	}
-	if header != nil {
-		return r, m, data, nil
+	if header == nil {
+		data = data[n:]
 	}
-	return r, m, data[n:], nil
+	if m.Branch != nil {
+		i, err := m.Branch(data)
+		if err != nil {
+			return nil, nil, nil, fmt.Errorf("schema %s: %w", r.id, err)
+		}
+		m = &r.messages[1+i]
+	}
+	return r, m, data, nil
 }
 
 func (s *Serde[T]) reader(name schemaName) (*reader[T], error) {

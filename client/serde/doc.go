@@ -22,7 +22,7 @@ package serde
 //	registry.go request.go errors.go   the REST client: its calls, one request with retries, its errors
 //	options.go properties.go auth.go   settings, Java's keys, credentials
 //	serde.go encode.go decode.go       a Serde, and its two directions
-//	blame.go internal/machine          whether a record waits for its schema, or is at fault
+//	blame.go internal/machine          whether a record waits for its schema or for a corrected program, or is at fault
 //	rules.go pause.go                  rules of data contracts; Retry-After
 //	identify.go                        registers or looks up the program's schema
 //	frame.go                           the bytes that name a schema

@@ -94,6 +94,9 @@ func AutoRegister(on bool) Option { return func(s *settings) { s.register = on }
 
 // UseLatest makes Encoder write with the latest version of the subject. It registers nothing. An encoder keeps the
 // version that was the latest when the Serde first made one for the topic.
+//
+// An Avro value must fit the program's own schema, and is then converted. Values that only the latest version takes are
+// still written, but that is deprecated.
 func UseLatest(on bool) Option { return func(s *settings) { s.options.UseLatest = on } }
 
 // Normalize makes the registry ignore differences of layout and order when it registers or looks up the schema.
@@ -112,13 +115,13 @@ func ValidateReads(on bool) Option { return func(s *settings) { s.options.Unchec
 // that holds it exactly, and a json.Number otherwise.
 func UseNumber(on bool) Option { return func(s *settings) { s.options.UseNumber = &on } }
 
-// GiveUpAfter limits how long a record waits for a schema that is unknown, forbidden or unusable. After d, Decode
-// blames the records with that id, so they become dead letters. With a wrong registry or a missing right, that is every
-// record. An outage of the registry never counts.
+// GiveUpAfter limits how long a record waits for a schema that is unknown, forbidden or unusable, or that does not fit
+// the program. After d, Decode blames the records with that id, so they become dead letters. With a wrong registry,
+// a missing right or a wrong Go type, that is every record. An outage of the registry never counts.
 //
 // Without the option the wait is one minute, and ends only if the registry still serves the schema of another record
-// that this Serde has read from the topic. Otherwise, and after the status 403, the record waits for as long as it
-// takes.
+// that this Serde has read from the topic. Otherwise, after the status 403, and for a wrong Go type, the record
+// waits for as long as it takes.
 //
 // Once five ids of a topic were given up within ten minutes, further ones wait for at most a second.
 func GiveUpAfter(d time.Duration) Option {
@@ -130,7 +133,8 @@ func GiveUpAfter(d time.Duration) Option {
 func IgnoreRules() Option { return func(s *settings) { s.ignoreRules = true } }
 
 // LimitValues makes Decode refuse a record with more than 2 million values. Such a record can need gigabytes of memory,
-// even if it is small when it is compressed. client/docs/schemas.md says which values count.
+// even if it is small when it is compressed. client/docs/schemas-operating.md says which
+// values count.
 func LimitValues() Option { return func(s *settings) { s.options.LimitValues = true } }
 
 // CountMapEntries makes a Protobuf Serde count nested messages as a descriptor does, as Ottla's first releases did. The

@@ -132,7 +132,8 @@ func TestProtobufOfAnyGeneratedType(t *testing.T) {
 		money := message(moneyProto, "shop.Money", "minor_units: 5")
 		monies := must(protoserde.New(s.Registry, money))
 		data := encode(t, monies, "money", money)
-		refused(t, "imports no package with that message")(all.Decode("money", nil, data))
+		waits(t, "imports no package with that message")(all.Decode("money", nil, data))
+		refused(t, "imports no package with that message")(all.Decode("events", nil, data))
 		require.True(t, proto.Equal(money, decode(t, monies, "money", append(data[:5:5], data[6:]...))), "kafkajs writes no indexes")
 	})
 }

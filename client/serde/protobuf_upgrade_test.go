@@ -89,7 +89,7 @@ func TestProtobufReadsOldIndexesUnlessJavaReadsAnotherMessage(t *testing.T) {
 			require.Equal(t, x.Data[:5], encode(t, s, x.Topic, m)[:5], "the same id")
 			if x.Message == "shop.Event.Created" {
 				require.Equal(t, "shop.Event.Deleted", must(s.RecordName(x.Topic, nil, x.Data)))
-				refused(t, "use serde.CountMapEntries(true)")(s.Decode(x.Topic, nil, x.Data))
+				waits(t, "use serde.CountMapEntries(true)")(s.Decode(x.Topic, nil, x.Data))
 			} else {
 				require.True(t, proto.Equal(m, decode(t, s, x.Topic, x.Data)), "%+v", x)
 			}

@@ -1,15 +1,19 @@
 // Package avroserde writes and reads records in Avro, with a schema registry. See package serde.
 //
-// Values are structs with tags such as `avro:"item"`, maps, or single values. Package github.com/twmb/avro encodes them,
-// and its documentation lists the Go type of each Avro type. A value such as map[string]any{"shop.Paid": v} names the
+// Values are structs with tags such as `avro:"item"`, maps, or single values. Package github.com/twmb/avro encodes them.
+// A value such as map[string]any{"shop.Paid": v} names the
 // branch of a union. Decode returns that form in an interface, if the bare value would be written as another branch.
 //
 // A schema may have comments and a byte order mark. If a field's alias is the name of another field, the alias is ignored.
-// client/docs/avro.md explains unions, the changes of a schema, and topics with several types.
+// client/docs/avro.md has the Go type of each Avro type, unions, and the changes of a schema.
 package avroserde
 
 import (
-	"fmt"
+	"log/slog"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
 
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/client/serde/avroserde/internal/model"
@@ -21,11 +25,15 @@ import (
 // lacks fails only the records that have it.
 //
 // schema may be empty. Records are then read with the schema that wrote them, and Encoder needs serde.UseLatest.
-// Otherwise a struct needs a field for each field of the schema. New sends no request.
+// Otherwise a struct needs a field for each field of the schema. New fails if no value of the schema fits T.
+// Other differences, such as a field that the schema lacks, cause one warning in slog.Default. New sends no request.
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
 	schema = model.PlainJSON(schema)
 	f := format.Format[T]{Type: string(serde.Avro), Text: schema, Name: model.RecordName(schema)}
-	f.Compile = compile[T]
+	f.Compile = func(own format.Source) (format.Codec[T], error) {
+		b := &binding{goType: reflect.TypeFor[T]()}
+		return codec[T]{b}, b.compile(own)
+	}
 	s := new(serde.Serde[T])
 	if err := format.Init(s, r, f, opts); err != nil {
 		return nil, err
@@ -33,42 +41,53 @@ func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.
 	return s, nil
 }
 
-type codec[T any] struct {
-	own *model.Schema // may be nil
+type codec[T any] struct{ *binding }
+
+// binding has the part of a codec that does not depend on T. So Go compiles it once, and not for each T.
+type binding struct {
+	goType reflect.Type
+	own    *model.Schema // may be nil
+	warned sync.Map      // its keys are the warnings so far
 }
 
 // compile parses the program's own schema. Unlike a stored one, it must be valid.
-func compile[T any](source format.Source) (_ format.Codec[T], err error) {
-	var c codec[T]
+func (b *binding) compile(source format.Source) (err error) {
 	if source.Text == "" {
-		return c, nil
-	}
-	c.own, err = parse(source)
-	if err != nil {
-		return c, err
-	}
-	if err := model.Validate(source.Text, importTexts(source)); err != nil {
-		return c, err
-	}
-	library, err := c.own.Library()
-	if err != nil {
-		return c, err
-	}
-	// Zeros are a value of nearly every schema. Decoding them finds a misspelt tag before the first record does.
-	zeros := make([]byte, 4096)
-	if c.own.Check(zeros, model.MaxValues) == nil {
-		_, err = library.Decode(zeros, new(T))
-	}
-	return c, missingField(err)
-}
-
-// missingField returns an error if err says that a struct lacks a field of the program's schema, and nil otherwise.
-func missingField(err error) error {
-	if !model.IsMissingField(err) {
 		return nil
 	}
-	const advice = "add a field with that name in its avro tag, or remove it from the schema"
-	return format.SetupError{Err: fmt.Errorf("%w: %s", err, advice)}
+	b.own, err = parse(source)
+	if err != nil {
+		return err
+	}
+	if err := model.Validate(source.Text, importTexts(source)); err != nil {
+		return err
+	}
+	if _, err := b.own.Library(); err != nil {
+		return err
+	}
+	// The program may only write, so it is too early to refuse a type that cannot be read.
+	_, err = b.compare(model.Fit{AllFields: true, Writing: true, Lenient: source.UseLatest}, b.own)
+	return err
+}
+
+// compare compares a schema with the Go type. If some values fit, it warns about the others.
+func (b *binding) compare(fit model.Fit, schema *model.Schema) (*model.Resolution, error) {
+	guard, err := fit.Compare(schema, b.goType)
+	if err == nil {
+		b.warn(fit.Warnings)
+	}
+	return guard, err
+}
+
+// warn logs the problems that no earlier warning has named.
+func (b *binding) warn(problems []string) {
+	problems = slices.DeleteFunc(problems, func(problem string) bool {
+		_, known := b.warned.LoadOrStore(problem, nil)
+		return known
+	})
+	if len(problems) > 0 {
+		slog.Warn("kafka: a Go type differs from its Avro schema", "problems", strings.Join(problems, "; "))
+	}
 }
 
 func parse(s format.Source) (*model.Schema, error) { return model.Parse(s.Text, importTexts(s)) }

@@ -3,7 +3,6 @@ package avroserde
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 
 	"github.com/twmb/avro"
 
@@ -16,6 +15,7 @@ type reader struct {
 	written *model.Schema
 	plan    *model.Resolution // nil if the payloads are also those of target
 	target  *model.Schema     // the program's schema, or written if it has none
+	guard   *model.Resolution // fails the payloads of target that do not fit the Go type
 	library *avro.Schema      // of target
 	opts    []avro.Opt
 	raw     bool
@@ -24,42 +24,52 @@ type reader struct {
 }
 
 func (c codec[T]) Reader(source format.Source) ([]format.Message[T], error) {
-	written, err := parse(source)
+	r, err := c.newReader(source)
 	if err != nil {
 		return nil, err
 	}
-	r, err := newReader(written, c.own, reflect.TypeFor[T]())
-	if err != nil {
-		return nil, err
-	}
-	r.large = !source.LimitValues || !model.HoldsAnyOrMap(reflect.TypeFor[T]())
-	m := format.Message[T]{Name: written.Name()}
-	if written.IsUnion() {
-		m.NameOf = written.BranchName
-	}
-	plain := r.plan == nil && !r.raw && !r.names
-	m.Decode = func(payload []byte) (v T, err error) {
+
+	written := r.written
+	sameBytes := r.plan == nil && !r.raw
+	plain := sameBytes && r.guard.Same() && !r.names
+	decode := func(payload []byte) (v T, err error) {
 		if !plain || !written.IsShort(payload) {
 			err = r.decode(payload, &v)
 			return v, err
 		}
 		rest, err := r.library.Decode(payload, &v, r.opts...) // each call in between shows in the time of a small record
 		if err != nil || len(rest) > 0 {
-			return v, decodeError(rest, err)
+			return v, cmp.Or(err, model.LeftOver(rest))
 		}
 		return v, nil
 	}
-	return []format.Message[T]{m}, nil
+
+	var messages []format.Message[T]
+	for _, t := range append([]*model.Type{written.Type}, written.Branches()...) {
+		messages = append(messages, format.Message[T]{Name: t.Name(), Own: c.own.Has(t), Decode: decode})
+	}
+	if len(messages) > 1 {
+		messages[0].Branch = written.Branch
+	}
+	return messages, nil
 }
 
-func newReader(written, own *model.Schema, goType reflect.Type) (r *reader, err error) {
-	r = &reader{written: written, target: cmp.Or(own, written), raw: written.IsBytes()}
-	r.names = r.target.Ambiguous() && model.HoldsAny(goType)
-	if own == nil {
+func (b *binding) newReader(source format.Source) (*reader, error) {
+	written, err := parse(source)
+	if err != nil {
+		return nil, err
+	}
+	r := &reader{written: written, target: cmp.Or(b.own, written), raw: written.IsBytes()}
+	r.names = r.target.Ambiguous() && model.HoldsAny(b.goType)
+	r.large = !source.LimitValues || !model.HoldsAnyOrMap(b.goType)
+	if b.own == nil {
 		r.opts = append(r.opts, avro.SkipUnknown()) // a newer writer may have fields that T lacks
-	} else if plan := model.ForReading(written, own); !plan.Same() {
+	} else if plan := model.ForReading(written, b.own); !plan.Same() {
 		r.plan = plan
 	}
+
+	// If no value fits, the guard says so for each record. RecordName must still work.
+	r.guard, _ = b.compare(model.Fit{AllFields: b.own != nil}, r.target)
 	r.library, err = r.target.Library()
 	return r, err
 }
@@ -103,19 +113,17 @@ func (r *reader) convert(payload []byte, v any) error {
 
 // bind decodes a payload of the target schema.
 func (r *reader) bind(payload []byte, v any) error {
+	if !r.guard.Same() {
+		if _, err := r.guard.Convert(nil, payload); err != nil {
+			return err
+		}
+	}
 	rest, err := r.library.Decode(payload, v, r.opts...)
 	if err != nil || len(rest) > 0 {
-		return decodeError(rest, err)
+		return cmp.Or(err, model.LeftOver(rest))
 	}
 	if r.names {
 		r.target.NameBranches(payload, v)
 	}
 	return nil
-}
-
-func decodeError(rest []byte, err error) error {
-	if err != nil {
-		return cmp.Or(missingField(err), err)
-	}
-	return model.LeftOver(rest)
 }

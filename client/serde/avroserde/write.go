@@ -23,6 +23,14 @@ func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) 
 	if err != nil {
 		return w, err
 	}
+	if c.own == nil {
+		_, err = c.compare(model.Fit{Writing: true}, schema)
+	} else {
+		c.warn(model.ForWriting(c.own, schema).DroppedFields())
+	}
+	if err != nil {
+		return w, err
+	}
 	special, err := appenderFor(c.own, schema)
 	if err != nil {
 		return w, err

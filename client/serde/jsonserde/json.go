@@ -109,15 +109,13 @@ func appendJSON(dst, prefix []byte, v any) ([]byte, error) {
 
 const skipCheck = "; to read records without this check, pass serde.ValidateReads(false)"
 
-func (c codec[T]) Reader(written format.Source) (_ []format.Message[T], err error) {
-	var schema checker
+func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 	checked := c.validate && !written.UncheckedReads
-	if checked {
-		schema, err = compile(written, use{reading: true})
-		if err != nil {
-			return nil, fmt.Errorf("%w%s", err, skipCheck)
-		}
+	schema, err := compile(written, use{reading: true})
+	if err != nil && checked {
+		return nil, fmt.Errorf("%w%s", err, skipCheck)
 	}
+
 	unmarshal := json.Unmarshal
 	switch fixed := written.UseNumber; {
 	case fixed == nil && hasInterface(reflect.TypeFor[T](), map[reflect.Type]bool{}):
@@ -125,15 +123,23 @@ func (c codec[T]) Reader(written format.Source) (_ []format.Message[T], err erro
 	case fixed != nil && *fixed:
 		unmarshal = unmarshalNumbers
 	}
-	return []format.Message[T]{{Name: title(written.Text), Decode: func(payload []byte) (v T, err error) {
+
+	messages := []format.Message[T]{{Name: title(written.Text)}}
+	messages[0].Decode = func(payload []byte) (v T, err error) {
 		if checked {
 			if err := check(schema, payload, skipCheck); err != nil {
 				return v, err
 			}
 		}
 		err = unmarshal(payload, &v)
+		// A JSON Schema may allow any value, and a Go type may decode itself. So only records show whether they fit.
+		unproven := err != nil && !messages[0].Decoded.Load()
+		if unproven && schema != nil && schema(payload) == nil {
+			err = fmt.Errorf("%w: %w", format.Misfit("the record is valid, but none of its schema has fit the Go type"), err)
+		}
 		return v, err
-	}}}, nil
+	}
+	return messages, nil
 }
 
 // checker checks a text against one schema.
@@ -190,7 +196,7 @@ func compile(s format.Source, u use) (checker, error) {
 	}
 	schema, err := seam.Compile(s.Text, imports, u.strict)
 	missing, ok := errors.AsType[*jsonschema.LoadURLError](err)
-	if ok && !slices.ContainsFunc(imports, named(missing.URL)) {
+	if ok && !slices.ContainsFunc(imports, func(i serde.Import) bool { return i.Name == missing.URL }) {
 		return nil, fmt.Errorf("no reference has the name %q: see serde.References", missing.URL)
 	}
 	if err != nil {
@@ -198,8 +204,4 @@ func compile(s format.Source, u use) (checker, error) {
 	}
 	large := !s.LimitValues || !u.reading // the program has made the value itself
 	return seam.Checker(schema, u.reading, large), nil
-}
-
-func named(name string) func(serde.Import) bool {
-	return func(i serde.Import) bool { return i.Name == name }
 }

@@ -25,7 +25,8 @@ import (
 //
 //	orders, err := protoserde.New(registry, &shoppb.Order{})
 //
-// It reads every version of the message, and keeps unknown fields. Data of a message with another full name is an error.
+// It reads every version of the message, and keeps unknown fields. A message with another full name is an error:
+// see serde.Serde.Decode.
 //
 // For a topic with several types, New[proto.Message](registry, nil) returns a Serde that only reads. It decodes each record
 // as the generated type with the message's name. New sends no request.
@@ -178,14 +179,14 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 // otherMessage refuses a record that would be the Serde's own message in the other way to count.
 func otherMessage[T any](file *seam.File, found, own int) format.Message[T] {
 	name := file.Messages[found].Name
-	return format.Refused[T](string(name), fmt.Errorf("the data is a %s, and the Serde is for %s: "+
+	return format.Refused[T](string(name), fmt.Sprintf("the data is a %s, and the Serde is for %s: "+
 		"if its writer counts messages in the other way, use serde.CountMapEntries(%t)",
 		name, file.Messages[own].Name, !file.CountMapEntries))
 }
 
 func (c codec[T]) message(name protoreflect.FullName, large bool) format.Message[T] {
 	refuse := func(why string, args ...any) format.Message[T] {
-		return format.Refused[T](string(name), fmt.Errorf("the data is a %s, %s", name, fmt.Sprintf(why, args...)))
+		return format.Refused[T](string(name), fmt.Sprintf("the data is a %s, %s", name, fmt.Sprintf(why, args...)))
 	}
 	t := c.own
 	if t == nil {

@@ -32,7 +32,7 @@ type Codec[T any] interface {
 	Writer(latest *Source) (Writer[T], error)
 	// Reader reads data that was written with a schema. Only Protobuf has more than one message in a schema.
 	// An error means that the schema cannot be used at all, so its records wait. An error of Message.Decode blames
-	// one record.
+	// one record, unless it is a Misfit.
 	Reader(written Source) ([]Message[T], error)
 }
 
@@ -69,16 +69,25 @@ func (h *SizeHint) Note(size int) {
 type Message[T any] struct {
 	Name   string
 	Decode func(payload []byte) (T, error)
+	// Own means that the program's schema has this type, in whichever version. Such a type is never foreign.
+	Own bool
+	// Decoded is set by the Serde, once a record has become a T.
+	Decoded atomic.Bool
 	// Choose is set in the first Message of a Protobuf file. It returns the one that the indexes at the start of b
 	// name, and their size.
 	Choose func(b []byte) (*Message[T], int, error)
-	// NameOf replaces Name for a schema in which each payload says which type it has. It may be nil.
-	NameOf func(payload []byte) (string, error)
+	// Branch is set in the first Message of an Avro union. It returns which of the following ones a payload has.
+	Branch func(payload []byte) (int, error)
 }
 
+// Misfit is the error for a value of a type that the program cannot read, whatever its bytes are.
+type Misfit string
+
+func (m Misfit) Error() string { return string(m) }
+
 // Refused returns a Message whose values cannot become a T.
-func Refused[T any](name string, why error) Message[T] {
-	return Message[T]{Name: name, Decode: func([]byte) (v T, _ error) { return v, why }}
+func Refused[T any](name string, why string) Message[T] {
+	return Message[T]{Name: name, Decode: func([]byte) (v T, _ error) { return v, Misfit(why) }}
 }
 
 // SetupError means that the program's own schema or type cannot be used. No record is at fault.

@@ -158,15 +158,12 @@ func DropLength(b []byte, start int) []byte {
 	return slices.Delete(b, start, start+size)
 }
 
-// IsUnion reports whether each record names its type, which BranchName returns.
-func (s *Schema) IsUnion() bool { return s.kind == "union" }
+// Branches returns the types of a union, and nothing for other schemas.
+func (s *Schema) Branches() []*Type { return s.branches }
 
-// BranchName returns the full name of the branch with which a payload begins. It is "" for a type without a name.
-func (s *Schema) BranchName(payload []byte) (string, error) {
+// Branch returns the index of the branch with which a payload of a union begins.
+func (s *Schema) Branch(payload []byte) (int, error) {
 	c := newCursor(payload)
-	i, ok := c.index(s.Type)
-	if !ok {
-		return "", c.err
-	}
-	return s.branches[i].name, nil
+	i, _ := c.index(s.Type)
+	return i, c.err
 }

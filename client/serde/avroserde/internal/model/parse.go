@@ -38,8 +38,11 @@ func Parse(schema string, imports []string) (*Schema, error) {
 	return &Schema{Type: root, safeSize: safeSize(all)}, nil
 }
 
-// Name returns the full name of a named type, and "" for other schemas.
-func (s *Schema) Name() string { return s.name }
+// Name returns the full name of a named type, and "" for other types.
+func (t *Type) Name() string { return t.name }
+
+// Has reports whether the schema, or a branch of it, is the counterpart of a type of another schema. s may be nil.
+func (s *Schema) Has(t *Type) bool { return s != nil && bestBranch(t, s.options()) >= 0 }
 
 type parser struct {
 	names     map[string]*Type
@@ -215,8 +218,5 @@ func definesFixed(tree any) bool {
 func RecordName(schema string) string {
 	var named struct{ Name, Namespace string }
 	_ = json.Unmarshal([]byte(schema), &named) // other schemas have no name
-	if named.Namespace == "" || strings.Contains(named.Name, ".") {
-		return named.Name
-	}
-	return named.Namespace + "." + named.Name
+	return qualify(named.Name, named.Namespace)
 }

@@ -1,9 +1,12 @@
 package model
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 )
 
 // Resolution converts the bytes of one schema to those of another, by the rules of "Schema Resolution" in Avro's
@@ -17,10 +20,11 @@ type step struct {
 	from, to *Type
 	place    string // for errors
 
-	convert func(*step, *run) // nil if the bytes of this step itself stay as they are
-	differs bool              // this step, or one inside it, has a convert
-	refusal error             // why some or all values of from do not exist in to
-	renamed bool              // a field was found by an alias
+	convert   func(*step, *run) // nil if the bytes of this step itself stay as they are
+	differs   bool              // this step, or one inside it, has a convert
+	refusal   error             // why some or all values of from do not exist in to
+	unmatched bool              // from has no counterpart at all
+	renamed   bool              // a field was found by an alias
 
 	parts   []*step  // for each branch or field of from; or for the items; or for the branch of to. nil drops a field
 	targets []int    // for each branch or symbol of from, its index in to, or -1; or the one branch of to
@@ -42,11 +46,19 @@ func ForWriting(own, latest *Schema) *Resolution { return resolve(own, latest, t
 
 func resolve(from, to *Schema, writing bool) *Resolution {
 	r := resolver{known: map[[2]*Type]*step{}, writing: writing}
+	return newResolution(r.step(from.Type, to.Type, wholeValue))
+}
+
+// wholeValue is the place of the root, and of the branches and items that no record is around.
+const wholeValue = "the value"
+
+func (t *Type) placeOf(f *field) string { return fmt.Sprintf("the field %q of %s", f.name, t.name) }
+
+func newResolution(root *step) *Resolution {
 	parts := func(s *step) []*step {
 		return slices.DeleteFunc(slices.Clone(s.parts), func(part *step) bool { return part == nil })
 	}
 	converts := func(s *step) bool { return s.convert != nil }
-	root := r.step(from.Type, to.Type, "the value")
 	return &Resolution{spread(root, parts, converts, func(s *step) { s.differs = true })}
 }
 
@@ -61,6 +73,18 @@ func (p *Resolution) Refusal() error {
 		}
 	}
 	return nil
+}
+
+// DroppedFields describes each field of the first schema that the second one lacks.
+func (p *Resolution) DroppedFields() (all []string) {
+	for _, s := range p.steps {
+		for i, part := range s.parts {
+			if part == nil {
+				all = append(all, s.from.placeOf(s.from.fields[i])+" is not written, because the latest version lacks it")
+			}
+		}
+	}
+	return all
 }
 
 // SameGoValues reports whether a Go value means the same in both schemas, if both take it.
@@ -174,17 +198,33 @@ func (r *resolver) step(from, to *Type, place string) *step {
 }
 
 // refuse makes each value of the step fail.
-func (s *step) refuse(err error) {
-	s.refusal, s.parts = err, nil
-	s.convert = func(_ *step, r *run) { r.fail(err) }
+func (s *step) refuse(problem string) {
+	s.refusal, s.parts = format.Misfit(problem), nil
+	s.unmatched = s.sources == nil // a record that only lacks a field has found its counterpart
+	s.convert = func(s *step, r *run) { r.fail(s.refusal) }
+}
+
+// blameOtherBranches puts the refusal of a branch down to the record, if the program reads another branch of the
+// union. The writer has then chosen a value that the program does not know, as with a new symbol.
+func (s *step) blameOtherBranches() {
+	isRead := func(part *step) bool { return !part.unmatched && part.from.kind != "null" }
+	if !slices.ContainsFunc(s.parts, isRead) {
+		return
+	}
+	for i, part := range s.parts {
+		if part.unmatched {
+			s.parts[i] = new(*part) // other places may share the step
+			s.parts[i].refusal = errors.New(part.refusal.Error())
+		}
+	}
 }
 
 func (s *step) refuseType() {
 	if s.from.kind == "fixed" && s.to.kind == "fixed" && s.from.size != s.to.size {
-		s.refuse(fmt.Errorf("%s has %d bytes, not %d", s.place, s.from.size, s.to.size))
+		s.refuse(fmt.Sprintf("%s has %d bytes, not %d", s.place, s.from.size, s.to.size))
 		return
 	}
-	s.refuse(fmt.Errorf("%s is %v, which does not match %v", s.place, s.from, s.to))
+	s.refuse(fmt.Sprintf("%s is %v, which does not match %v", s.place, s.from, s.to))
 }
 
 // bestBranch returns the index of the branch that matches best, or -1. Of several, it takes the first.
@@ -226,6 +266,7 @@ func (r *resolver) fromUnion(s *step) {
 			s.convert = convertUnion
 		}
 	}
+	s.blameOtherBranches()
 }
 
 // isNamesake reports whether a branch only resembles to by name, while its union also has to itself.
@@ -291,7 +332,7 @@ func (r *resolver) record(s *step) {
 		s.convert = convertRecord
 	}
 	for j, f := range s.to.fields {
-		place := fmt.Sprintf("the field %q of %s", f.name, s.to.name)
+		place := s.to.placeOf(f)
 		i := r.source(f, s.from, s.to)
 		if i != j {
 			s.convert = convertRecord
@@ -303,7 +344,7 @@ func (r *resolver) record(s *step) {
 		}
 		preset, err := f.encoded()
 		if err != nil {
-			s.refuse(fmt.Errorf("%s is missing: %w", place, err))
+			s.refuse(fmt.Sprintf("%s is missing: %v", place, err))
 			return
 		}
 		s.presets[j], s.convert = preset, convertRecord

@@ -8,6 +8,9 @@ import (
 	"sync"
 )
 
+// This file and loosen.go keep released programs working, whose values do not fit their own schema. That use of
+// UseLatest is deprecated: extend neither file.
+
 // Widened returns the first schema, with each record extended by the fields that only the second schema has. An Encoder
 // takes these fields from a value that has them, and otherwise writes their defaults. They play no part in the choice
 // of a branch.
