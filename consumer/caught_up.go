@@ -94,7 +94,7 @@ func (w *catchingUp) describeLag() string {
 		}
 	}
 	if len(parts) == 0 && len(w.ends) > 0 {
-		return "it reads none of " + topics.Format(slices.SortedFunc(maps.Keys(w.ends), topics.Compare)) + " yet"
+		return "it reads none of " + topics.Format(slices.SortedFunc(maps.Keys(w.ends), TopicPartition.Compare)) + " yet"
 	}
 	return "the last records are not done"
 }

@@ -107,5 +107,5 @@ func (c *Consumer) Committed(ctx context.Context, list ...TopicPartition) (map[T
 	if err != nil {
 		return nil, err
 	}
-	return g.CommittedOffsets(ctx, list)
+	return g.Committed(ctx, c.orAllPartitions(list))
 }

@@ -92,6 +92,7 @@ type Config struct {
 
 	retriesOf   *Consumer                // set in the consumer of the retry topics: the application's consumer
 	retryDelays map[string]time.Duration // of its topics, with retriesOf
+	readOnly    bool                     // for a dry run of Redrive: offsets are not even repeated
 	mergeRows   any                      // set for a Table by seam.NewMergedTable
 
 	unassigned []string // topics that Assign named without a partition, for Validate

@@ -26,22 +26,18 @@ func groupOf(c *Consumer) *claims.Group {
 		MaxPollInterval: of.MaxPollInterval, DrainTimeout: of.drain(), APITimeout: c.cfg.APITimeout,
 		OnAssigned: of.OnAssigned, OnRevoked: of.OnRevoked, OnLost: of.OnLost,
 		OnStall: func(s claims.Stall) error { return reportStall(c, Stall(s)) },
-		ListOffsets: func(ctx context.Context, at map[TopicPartition]int64) (map[TopicPartition]topics.Found, error) {
-			return c.listOffsets(ctx, "finding where to start", c.cfg.Isolation, at)
+		OnCommit: func(offsets map[TopicPartition]Offset, began time.Time, err error) {
+			for _, f := range c.cfg.OnCommit {
+				goroutine.Isolate(func() { f(CommitEvent{offsets, began, err}) })
+			}
 		},
+		ReadCommitted: c.cfg.Isolation == ReadCommitted, ReadOnly: c.cfg.readOnly,
 	}
 	if c.cfg.joins() {
 		cfg.Member = new(c.cfg.member())
 	}
 	if owner := c.cfg.retriesOf; owner != nil {
 		cfg.Serves, _ = owner.source.group() // Run has checked it
-	}
-	if len(c.cfg.OnCommit) > 0 {
-		cfg.OnCommit = func(offsets map[TopicPartition]Offset, began time.Time, err error) {
-			for _, f := range c.cfg.OnCommit {
-				goroutine.Isolate(func() { f(CommitEvent{offsets, began, err}) })
-			}
-		}
 	}
 	return claims.New(cfg)
 }

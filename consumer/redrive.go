@@ -120,7 +120,8 @@ func (r *redrive) open(ctx context.Context, cl *client.Client, topic string) (er
 	if err := (Assignment{TopicPartition: TopicPartition{Topic: topic}}).valid(); err != nil {
 		return fmt.Errorf("the dead-letter topic %w", err)
 	}
-	r.c, err = New(cl, Group(r.group), From(Earliest), Isolation(ReadCommitted), UntilEnd(), ManualCommit(), func(c *Config) { c.Assigned = []Assignment{} })
+	r.c, err = New(cl, Group(r.group), From(Earliest), Isolation(ReadCommitted), UntilEnd(), ManualCommit(),
+		func(c *Config) { c.Assigned, c.readOnly = []Assignment{}, r.dryRun })
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
-	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
 // worker is what stall detection knows of one goroutine of Run.
@@ -45,7 +44,7 @@ func (w *worker) startedBefore(other *worker) bool {
 	if c := w.since.Compare(other.since); c != 0 {
 		return c < 0
 	}
-	if c := topics.Compare(w.claim.TopicPartition, other.claim.TopicPartition); c != 0 {
+	if c := TopicPartition.Compare(w.claim.TopicPartition, other.claim.TopicPartition); c != 0 {
 		return c < 0
 	}
 	return w.current() < other.current()

@@ -3,7 +3,6 @@ package consumer
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
@@ -124,13 +123,8 @@ func (c *Consumer) listReadable(ctx context.Context) (list []TopicPartition, kno
 		}
 		return list, known, err
 	}
-	var names []string
 	list = c.orAllPartitions(nil)
-	for _, tp := range list {
-		names = append(names, tp.Topic)
-	}
-	slices.Sort(names)
-	names, known = slices.Compact(names), map[string]topics.Snapshot{}
+	names, known := topics.Names(list), map[string]topics.Snapshot{}
 	for _, name := range names {
 		if t := c.cl.Topology().Topic(name); t != nil && len(t.Partitions) > 0 {
 			known[name] = topics.Snapshot{ID: t.ID}

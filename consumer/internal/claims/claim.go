@@ -18,18 +18,20 @@ type Claim struct {
 	Lifetime context.Context // ends, with the cause, when the claim ends or its drain times out
 	end      context.CancelCauseFunc
 
-	Ownership    context.Context // from the member: ends when the partition is revoked or lost
-	Machine      machine.Claim
-	Cell         *fetch.Cell // nil until fetching starts
-	start        where       // target of a Seek that came before fetching started
-	limit        *position   // set by a Seek during the drain: no commit may pass it
-	startErr     error       // error of the last attempt to find the start offset
-	committed    position    // the group's offset, as far as known; Offset is -1 if none
-	repeatAt     time.Time   // when to send that commit again (see repeatAfter); zero: never
-	first        int64       // first offset that was delivered; -1 if none
-	deliveredEnd int64       // offset after the last record that may have been delivered, or -1
-	overdue      bool        // the drain timed out with records in progress
-	missed       bool        // noteMissed has run
+	Ownership     context.Context // from the member: ends when the partition is revoked or lost
+	Machine       machine.Claim
+	Cell          *fetch.Cell // nil until fetching starts
+	start         where       // target of a Seek that came before fetching started
+	limit         *position   // set by a Seek during the drain: no commit may pass it
+	startErr      error       // error of the last attempt to find the start offset
+	startReported bool        // the application has got such an error
+	assignedAt    time.Time
+	committed     position // the group's offset, as far as known; Offset is -1 if none
+	stored        groupOffset
+	first         int64 // first offset that was delivered; -1 if none
+	deliveredEnd  int64 // offset after the last record that may have been delivered, or -1
+	overdue       bool  // the drain timed out with records in progress
+	missed        bool  // noteMissed has run
 
 	Paused      bool         // by the application
 	Confirmable bool         // its records are deliveries, which Confirm may ask about at any time
@@ -44,6 +46,7 @@ type Claim struct {
 
 func newClaim(g *Group, tp TopicPartition, ownership context.Context) *Claim {
 	cl := &Claim{TopicPartition: tp, Group: g, Ownership: ownership, committed: nowhere, first: -1, deliveredEnd: -1}
+	cl.assignedAt = time.Now()
 	cl.Incarnation = &Incarnation{Claim: cl}
 	cl.Lifetime, cl.end = context.WithCancelCause(context.Background())
 	cl.Ending, cl.beginEnding = context.WithCancelCause(context.Background())

@@ -22,7 +22,7 @@ func (cl *Claim) followTopic() {
 		cl.Incarnation.TopicID = id
 	default:
 		cl.Incarnation = &Incarnation{cl, id}
-		cl.committed = nowhere
+		cl.committed, cl.stored = nowhere, groupOffset{seen: -1}
 		cl.loop.forgetTransaction()
 		cl.first = -1
 		cl.deliveredEnd = -1

@@ -19,12 +19,14 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 		g.MarkIdle() // called from inside the loop, which cannot request more before this returns
 	}
 	defer g.limitDrains(ctx)()
-	if m != nil {
-		if leave {
-			lost = m.Leave(ctx)
-		} else {
-			lost = m.Shutdown(ctx)
-		}
+	switch {
+	case g.Manual():
+		lost = g.standalone.shutDown(ctx)
+	case m == nil:
+	case leave:
+		lost = m.Leave(ctx)
+	default:
+		lost = m.Shutdown(ctx)
 	}
 	g.cancel(fetch.ErrClosed)
 	lost = errors.Join(lost, g.endAll())

@@ -7,37 +7,49 @@ import (
 	"maps"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
 // offsetOf converts a position to the Offset to commit.
-func offsetOf(p position) Offset { return groupmember.Offset{At: p.Offset}.WithEpoch(p.Epoch) }
+func offsetOf(p position) Offset { return Offset{At: p.Offset}.WithEpoch(p.Epoch) }
+
+func positionOf(o Offset) position { return position{Offset: o.At, Epoch: o.Epoch()} }
+
+func fetchedOffset(o offsets.Offset) Offset {
+	return Offset{At: o.At, Metadata: o.Metadata}.WithEpoch(o.Epoch)
+}
 
 // Commit marks all records of loops as done, and commits what is done. The group is joined.
-func (g *Group) Commit(ctx context.Context) error {
+func (g *Group) Commit(ctx context.Context) (err error) {
 	if g.inTxn.Load() {
 		return g.WrapError("commit", ErrInTransaction)
 	}
-	offsets := g.doneOffsets(true)
-	if len(offsets) == 0 {
-		return g.result(nil)
+	if offsets := g.doneOffsets(true); len(offsets) > 0 {
+		err = g.commit(ctx, offsets)
 	}
-	if err := g.current().Commit(ctx, offsets); err != nil {
-		return g.result(g.WrapError("commit", err))
-	}
-	g.noteCommitted(offsets)
-	return g.result(nil)
+	return g.result(err)
 }
 
-// CommitAsync is commit without waiting.
+// CommitAsync is Commit without waiting.
 func (g *Group) CommitAsync(done func(error)) {
 	if g.inTxn.Load() {
 		done(g.WrapError("commit", ErrInTransaction))
 		return
 	}
-	g.send(g.current(), g.doneOffsets(true), func(err error) { done(g.result(err)) })
+	offsets := g.doneOffsets(true)
+	if len(offsets) == 0 {
+		done(g.result(nil))
+		return
+	}
+	g.noteActive(offsets)
+	g.send(offsets, func(err error) {
+		g.reportFailure(offsets, err)
+		goroutine.Isolate(func() { done(g.result(err)) })
+	})
 }
 
 // result returns the result of the application's commit: its own error, and the records that it could not include.
@@ -58,23 +70,27 @@ func (g *Group) MarkAllDone() {
 	}
 }
 
-// CommittedOffsets fetches the offsets of some partitions, or of all that are claimed. The group is joined.
-func (g *Group) CommittedOffsets(ctx context.Context, list []TopicPartition) (map[TopicPartition]Offset, error) {
-	if len(list) == 0 {
-		g.Mu.Lock()
-		for _, cl := range g.Sorted() {
-			list = append(list, cl.TopicPartition)
-		}
-		g.Mu.Unlock()
-	}
-	if len(list) == 0 {
-		return map[TopicPartition]Offset{}, nil
-	}
-	out, err := g.current().Committed(ctx, list...)
+// Committed fetches committed offsets, and leaves out partitions without one. It waits for open transactions that may
+// change an offset (KIP-447).
+func (g *Group) Committed(ctx context.Context, list []TopicPartition) (map[TopicPartition]Offset, error) {
+	ctx, cancel := g.withAPITimeout(ctx)
+	defer cancel()
+	found, err := offsets.Committed(ctx, g.Config.Client, g.Config.ID, list...)
 	if err != nil {
 		return nil, g.WrapError("committed offsets", err)
 	}
+
+	out := make(map[TopicPartition]Offset, len(found))
+	for tp, o := range found {
+		out[tp] = fetchedOffset(o)
+	}
 	return out, nil
+}
+
+func (g *Group) withAPITimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	limit := g.Config.APITimeout
+	cause := fmt.Errorf("%w within default.api.timeout.ms (%s)", client.ErrTimeout, limit)
+	return context.WithTimeoutCause(ctx, limit, cause)
 }
 
 // CommitOffsets commits offsets that the application has chosen. That finishes the records below them.
@@ -92,10 +108,10 @@ func (g *Group) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Of
 	if err != nil {
 		return err
 	}
-	if err := g.current().Commit(ctx, offsets); err != nil {
-		return g.WrapError("commit", err)
+	if err := g.commit(ctx, maps.Clone(offsets)); err != nil {
+		return err
 	}
-	g.noteCommitted(offsets)
+
 	g.Mu.Lock()
 	defer g.Mu.Unlock()
 	for tp, o := range offsets {
@@ -183,87 +199,36 @@ func (g *Group) doneOffsets(all bool) map[TopicPartition]Offset {
 func (cl *Claim) uncommitted() (p position, uncommitted bool) {
 	p = cl.Done()
 	if p.Offset < 0 || p.Offset == cl.committed.Offset {
-		mine := cl.Group.standalone == nil || cl.Group.Config.Reader.Entered() // without membership, another consumer may have committed since
-		return p, mine && p.Offset >= 0 && cl.repeatDue()
+		return p, false
 	}
 	return p, p.Offset > cl.committed.Offset || cl.limited(cl.Cell.Position()).Offset < cl.committed.Offset
 }
 
-// repeatAfter is when the last offset of an idle partition is committed a second time. A broker may apply a timed-out
-// commit after newer ones, and nothing else would correct that. An offset with metadata is not repeated, because that
-// would drop the metadata.
-const repeatAfter = 90 * time.Second
-
-// repeatDue reports whether the last commit is due to be repeated; see repeatAfter. g.Mu is held.
-func (cl *Claim) repeatDue() bool { return !cl.repeatAt.IsZero() && !time.Now().Before(cl.repeatAt) }
-
-// noteCommitted records that the offsets were committed.
-func (g *Group) noteCommitted(offsets map[TopicPartition]Offset) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	for tp, o := range offsets {
-		if cl := g.Claims[tp]; cl != nil {
-			cl.repeatAt = (time.Time{})
-			if o.At != cl.committed.Offset && o.Metadata == "" {
-				cl.repeatAt = time.Now().Add(repeatAfter)
-			}
-			cl.committed = position{Offset: o.At, Epoch: o.Epoch()}
-		}
-		if m, ok := g.missed[tp]; ok && o.At >= m.to {
-			delete(g.missed, tp) // the commit was in flight when the claim ended
-		}
-	}
-}
-
 // autoCommit makes one automatic commit, unless the previous one is still in flight.
 func (g *Group) autoCommit() {
-	g.autoCommitMu.Lock()
-	defer g.autoCommitMu.Unlock()
-	m := g.current()
-	g.Mu.Lock()
-	busy := g.committing || g.transacted
-	g.Mu.Unlock()
-	if busy || m == nil {
-		return
-	}
+	g.order.Lock()
+	defer g.order.Unlock()
+
 	offsets := g.doneOffsets(false)
 	g.Mu.Lock()
 	// A commit that is queued behind the final one may find the partition given up, and would warn for nothing.
 	maps.DeleteFunc(offsets, func(tp TopicPartition, _ Offset) bool {
 		cl := g.Claims[tp]
-		return cl == nil || cl.Machine.State() >= machine.ClaimCommitting
+		if cl == nil || cl.Machine.State() >= machine.ClaimCommitting {
+			return true
+		}
+		cl.stored.active = true
+		return false
 	})
-	g.committing = len(offsets) > 0
+	due := len(offsets) > 0 && !g.transacted && g.committing.CompareAndSwap(false, true)
 	g.Mu.Unlock()
-	if len(offsets) == 0 {
-		return
-	}
-	g.send(m, offsets, func(error) {
-		g.Mu.Lock()
-		g.committing = false
-		g.Mu.Unlock()
-	})
-}
 
-// send commits offsets without waiting, records the result, and calls done with it.
-func (g *Group) send(m membership, offsets map[TopicPartition]Offset, done func(error)) {
-	if len(offsets) == 0 {
-		if done != nil {
-			done(nil)
-		}
-		return
+	if due {
+		g.send(offsets, func(err error) {
+			g.reportFailure(offsets, err)
+			g.committing.Store(false)
+		})
 	}
-	m.CommitAsync(offsets, func(err error) {
-		if err != nil {
-			g.commitFailed(offsets, err)
-			err = g.WrapError("commit", err)
-		} else {
-			g.noteCommitted(offsets)
-		}
-		if done != nil {
-			goroutine.Isolate(func() { done(err) })
-		}
-	})
 }
 
 // commitLast makes the final commit of Run or Serve. It has its own timeout, because ctx may have ended already.
@@ -274,10 +239,7 @@ func (g *Group) commitLast(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(CloseDrain, g.Config.APITimeout))
 	defer cancel()
-	if err := g.current().Commit(ctx, offsets); err != nil {
-		g.commitFailed(offsets, err)
-		return g.WrapError("commit", err)
-	}
-	g.noteCommitted(offsets)
-	return nil
+	err := g.commit(ctx, offsets)
+	g.reportFailure(offsets, err)
+	return err
 }

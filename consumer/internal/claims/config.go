@@ -28,16 +28,17 @@ type Config struct {
 	// From is the consumer's setting, and Start the same as a start position; it is unset if only a reset can apply it.
 	From, Start where
 
+	ReadCommitted                                                 bool
+	ReadOnly                                                      bool // offsets are not repeated
 	AutoCommit                                                    bool
 	AutoCommitInterval, MaxPollInterval, DrainTimeout, APITimeout time.Duration
 
 	// These are the application's, and may be nil.
 	OnAssigned, OnRevoked func(ctx context.Context, parts []TopicPartition)
 	OnLost                func(ctx context.Context, parts []TopicPartition, cause error)
-	OnCommit              func(offsets map[TopicPartition]Offset, began time.Time, err error)
 
+	// OnCommit gets the outcome of each commit of new offsets.
+	OnCommit func(offsets map[TopicPartition]Offset, began time.Time, err error)
 	// OnStall reports a stall. If it returns an error, the member leaves the group, and the reader gets that error.
 	OnStall func(Stall) error
-	// ListOffsets looks up offsets by timestamp, with the consumer's isolation level and time limit.
-	ListOffsets func(ctx context.Context, timestamps map[TopicPartition]int64) (map[TopicPartition]topics.Found, error)
 }

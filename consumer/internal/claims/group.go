@@ -19,7 +19,7 @@ import (
 // Group holds the group membership and the claims (assigned partitions) of a consumer with a group.id. It drives
 // machine.Claim and machine.Work. Records still come from the consumer's one fetch reader.
 //
-// Its goroutines are: the member's, which calls the rebalance listener; one for automatic commits and stall detection;
+// Its goroutines are: the member's, which calls the rebalance listener; those of startTimers;
 // one for each set of partitions that is being started or revoked; and, with manual assignment, one for commits. Close
 // ends them all.
 type Group struct {
@@ -32,7 +32,7 @@ type Group struct {
 	matcher   *topics.Matcher       // nil with manual assignment
 
 	seat       seat
-	standalone *standalone     // set by New, for manually assigned partitions; it is then the seat's member
+	standalone *standalone     // set by New, for manually assigned partitions
 	origins    *topics.Origins // which partitions are younger than the group
 
 	draining  atomic.Int32          // partitions being drained; while positive, readers notify changed
@@ -42,22 +42,23 @@ type Group struct {
 	inTxn     atomic.Bool           // txn is set: delivered records stay unfinished until their transaction ends
 	readErr   atomic.Pointer[error] // see SetReadErr
 
-	autoCommitMu sync.Mutex // held from reading the offsets of an automatic commit until it is queued
-	Mu           sync.Mutex // never held while waiting, nor while calling the member
-	Claims       map[TopicPartition]*Claim
-	feeder       Feeder                       // set while Run or Serve is running, and from a call of Deliveries on
-	lastRead     map[TopicPartition]wire.UUID // see rememberTopic
-	txn          *TxnOffsets                  // set while transactions commit the offsets
-	transacted   bool                         // the last read was for a transaction, so automatic commits are off
-	changed      wait.Signal                  // wakes waitUntil
-	readerID     string                       // goroutine.ID of the reading loop
-	Idle         bool                         // Close was called, and no loop will request more records
-	committing   bool                         // an automatic commit is in flight
-	overtaken    wait.Every                   // limits the warnings of WarnIfOvertaken
-	failure      error                        // errors of the final commits, for Close to return
-	delivered    []*fetch.Cell                // partitions of the records that a loop has delivered last
-	missed       map[TopicPartition]missed
-	Closed       bool // Close has ended all claims, and nothing can be committed any more
+	committing atomic.Bool // an automatic commit is in flight
+
+	order      sync.Mutex // held from choosing the offsets of an automatic or repeated commit until it is queued
+	Mu         sync.Mutex // never held while waiting, nor while calling the member
+	Claims     map[TopicPartition]*Claim
+	feeder     Feeder                       // set while Run or Serve is running, and from a call of Deliveries on
+	lastRead   map[TopicPartition]wire.UUID // see rememberTopic
+	txn        *TxnOffsets                  // set while transactions commit the offsets
+	transacted bool                         // the last read was for a transaction, so automatic commits are off
+	changed    wait.Signal                  // wakes waitUntil
+	readerID   string                       // goroutine.ID of the reading loop
+	Idle       bool                         // Close was called, and no loop will request more records
+	overtaken  wait.Every                   // limits the warnings of WarnIfOvertaken
+	failure    error                        // errors of the final commits, for Close to return
+	delivered  []*fetch.Cell                // partitions of the records that a loop has delivered last
+	missed     map[TopicPartition]missed
+	Closed     bool // Close has ended all claims, and nothing can be committed any more
 }
 
 // New makes a group. It joins with the first call that needs a member.
@@ -72,8 +73,7 @@ func New(cfg Config) *Group {
 		g.startMatching()
 	} else {
 		g.standalone = &standalone{g: g, next: map[TopicPartition]*Claim{}}
-		g.seat.member = g.observed(g.standalone)
-		g.work.Go(g.runTimers) // ends with g.ctx
+		g.startTimers()
 	}
 	return g
 }
@@ -89,32 +89,24 @@ func (g *Group) Note(kind machine.NoticeKind, tp TopicPartition, reason string, 
 
 // Sorted lists the claims by topic and partition. g.Mu is held.
 func (g *Group) Sorted() []*Claim {
-	return slices.SortedFunc(maps.Values(g.Claims), func(cl, b *Claim) int { return topics.Compare(cl.TopicPartition, b.TopicPartition) })
+	return slices.SortedFunc(maps.Values(g.Claims), func(a, b *Claim) int { return a.Compare(b.TopicPartition) })
 }
 
-// runTimers runs automatic commits and stall detection until the consumer is closed.
-func (g *Group) runTimers() {
-	every := max(g.Config.AutoCommitInterval, 10*time.Millisecond)
-	if !g.Config.AutoCommit {
-		every = time.Hour
-	}
-	commit := time.NewTicker(every)
-	defer commit.Stop()
-	watch := newStallWatch(g)
-	look := time.NewTicker(watch.every)
-	defer look.Stop()
-	for {
-		select {
-		case <-g.ctx.Done():
-			return
-		case <-commit.C:
-			if g.Config.AutoCommit {
-				g.autoCommit()
+// startTimers starts automatic commits, repeated ones and stall detection. They end with g.ctx.
+func (g *Group) startTimers() {
+	every := func(interval time.Duration, f func()) {
+		g.work.Go(func() {
+			for wait.Sleep(g.ctx, interval) == nil {
+				f()
 			}
-		case now := <-look.C:
-			watch.check(now)
-		}
+		})
 	}
+	if g.Config.AutoCommit {
+		every(max(g.Config.AutoCommitInterval, 10*time.Millisecond), g.autoCommit)
+	}
+	every(repeatEvery, func() { repeatQuietOffsets(g) })
+	watch := newStallWatch(g)
+	every(watch.every, watch.check)
 }
 
 // SetReadErr sets the error of the last Run or Serve, or of a stall. Health reports it until the next call that reads.

@@ -142,23 +142,12 @@ func (g *Group) commitFinal(claims []*Claim, cause error) {
 	var failure error
 	if len(offsets) > 0 {
 		ctx, cancel := context.WithTimeout(g.ctx, max(g.Config.MaxPollInterval-g.Config.DrainTimeout, time.Second))
-		err := g.current().Commit(ctx, offsets)
+		err := g.commit(ctx, offsets)
 		cancel()
-		if err == nil {
-			g.noteCommitted(offsets)
-		} else {
-			g.commitFailed(offsets, err)
-			if !errors.Is(err, groupmember.ErrLost) && cause == fetch.ErrClosed {
-				failure = fmt.Errorf("consumer: the last commit of group %q: %w", g.Config.ID, err)
-			}
+		g.reportFailure(offsets, err)
+		if err != nil && !errors.Is(err, groupmember.ErrLost) && cause == fetch.ErrClosed {
+			failure = fmt.Errorf("consumer: the last commit of group %q: %w", g.Config.ID, err)
 		}
 	}
 	g.endReleased(claims, cause, failure)
-}
-
-// commitFailed reports a failed commit as one event for each partition.
-func (g *Group) commitFailed(offsets map[TopicPartition]Offset, err error) {
-	for tp, o := range offsets {
-		g.Note(machine.NoticeCommitFailed, tp, fmt.Sprintf("offset %d is not committed", o.At), err)
-	}
 }

@@ -19,15 +19,15 @@ import (
 // That mutex and Group.Mu are never held together.
 type seat struct {
 	mu      sync.Mutex
-	member  membership  // nil until the consumer joins
-	err     error       // the error that ended the member; see rejoin
-	matched []string    // the topics of a mixed subscription; nil until they are known
-	closed  bool        // no member will start any more
-	changed wait.Signal // wakes awaitMatched
+	member  *groupmember.Member // nil until the consumer joins, and with manual assignment
+	err     error               // the error that ended the member; see rejoin
+	matched []string            // the topics of a mixed subscription; nil until they are known
+	closed  bool                // no member will start any more
+	changed wait.Signal         // wakes awaitMatched
 }
 
-// state returns the membership, or nil, and the error that has ended it.
-func (s *seat) state() (membership, error) {
+// state returns the member, or nil, and the error that has ended it.
+func (s *seat) state() (*groupmember.Member, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.member, s.err
@@ -40,12 +40,12 @@ func (s *seat) close() {
 	s.changed.Notify()
 }
 
-// Joined joins the group if necessary. After it has succeeded, g.current is not nil.
+// Joined joins the group if necessary. After it has succeeded, the group can commit.
 func (g *Group) Joined() error {
 	if err := g.join(); err != nil {
 		return err
 	}
-	if g.current() == nil {
+	if g.current() == nil && !g.Manual() {
 		return fetch.ErrClosed
 	}
 	return nil
@@ -70,14 +70,14 @@ func (g *Group) subscribing(names []string) {
 func (g *Group) join() error {
 	g.seat.mu.Lock()
 	defer g.seat.mu.Unlock()
-	if g.seat.member != nil || g.closing() { // Close would not see a member that starts now
+	if g.seat.member != nil || g.Manual() || g.closing() { // Close would not see a member that starts now
 		return nil
 	}
 	g.subscribing(g.Config.Member.Topics) // nil with a pattern
 	if err := g.start(); err != nil {
 		return err
 	}
-	g.work.Go(g.runTimers) // ends with g.ctx
+	g.startTimers()
 	return nil
 }
 
@@ -107,16 +107,15 @@ func (g *Group) start() error {
 	if err != nil {
 		return fmt.Errorf("consumer: %w", err)
 	}
-	g.seat.member = g.observed(m)
+	g.seat.member = m
 	g.seat.changed.Notify()
 	return nil
 }
 
-// current returns the membership, or nil before the consumer has joined.
-func (g *Group) current() membership {
-	g.seat.mu.Lock()
-	defer g.seat.mu.Unlock()
-	return g.seat.member
+// current returns the member. It is nil before the consumer has joined, and with manual assignment.
+func (g *Group) current() *groupmember.Member {
+	m, _ := g.seat.state()
+	return m
 }
 
 // onMemberEnd is called when the member ends. A non-nil error ends the current or next reading loop.
@@ -131,5 +130,5 @@ func (g *Group) onMemberEnd(err error) {
 	g.seat.mu.Lock()
 	g.seat.err = err
 	g.seat.mu.Unlock()
-	g.Config.Driver.Report(err, true)
+	g.Config.Driver.Fail(err)
 }

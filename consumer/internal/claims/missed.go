@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 )
 
 // missed is a range of delivered records that can no longer be committed, because their partition is gone. The next
@@ -75,6 +73,7 @@ func (cl *Claim) noteDelivered(from, last int64) {
 	}
 	cl.deliveredEnd = last + 1
 	cl.loop.committed = -1
+	cl.stored.active, cl.stored.repeat = true, nil
 }
 
 // takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.Mu is
@@ -90,7 +89,7 @@ func (g *Group) takeMissed() error {
 	if len(list) == 0 {
 		return nil
 	}
-	tp := slices.MinFunc(slices.Collect(maps.Keys(list)), topics.Compare)
+	tp := slices.MinFunc(slices.Collect(maps.Keys(list)), TopicPartition.Compare)
 	m, others := list[tp], ""
 	if len(list) > 1 {
 		others = fmt.Sprintf(", and of %d more partitions", len(list)-1)

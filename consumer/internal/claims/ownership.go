@@ -106,13 +106,15 @@ func (g *Group) startWith(claims []*Claim, find func(*Claim) (start, bool)) (res
 	return rest
 }
 
-// stillStarting returns the claims whose start offset is not known yet. failed is why the last lookup has not found it.
-func (g *Group) stillStarting(claims []*Claim, failed error) (out []*Claim) {
+// stillStarting returns the claims whose start offset is not known yet. failed is why the last lookup has not found it,
+// and reported says that the application gets that error.
+func (g *Group) stillStarting(claims []*Claim, failed error, reported bool) (out []*Claim) {
 	g.Mu.Lock()
 	defer g.Mu.Unlock()
 	for _, cl := range claims {
 		if cl.starting() {
 			cl.startErr = cmp.Or(failed, cl.startErr)
+			cl.startReported = cl.startReported || reported
 			out = append(out, cl)
 		}
 	}
@@ -173,8 +175,8 @@ func (g *Group) endDrain(claims []*Claim, cause error) (parts []TopicPartition, 
 // release returns the offsets of the final commit of drained claims.
 func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset {
 	offsets := map[TopicPartition]Offset{}
-	g.autoCommitMu.Lock() // lets an automatic commit with older offsets be queued first
-	defer g.autoCommitMu.Unlock()
+	g.order.Lock() // lets an automatic commit with older offsets be queued first
+	defer g.order.Unlock()
 	g.Mu.Lock()
 	defer g.Mu.Unlock()
 	for _, cl := range claims {

@@ -34,8 +34,8 @@ func newStallWatch(g *Group) *StallWatch {
 }
 
 // check checks for a record that has been in progress for too long, and applies the StallPolicy.
-func (w *StallWatch) check(now time.Time) {
-	if s, id := w.g.findStall(w, now); s != nil {
+func (w *StallWatch) check() {
+	if s, id := w.g.findStall(w, time.Now()); s != nil {
 		s.Stack = goroutine.Stack(id)
 		w.g.onStall(*s)
 	}
@@ -86,7 +86,7 @@ func (g *Group) onStall(s Stall) {
 	g.SetReadErr(err)
 	g.current().Stall()
 	g.left.Store(true)
-	g.Config.Driver.Report(err, false)
+	g.Config.Driver.Report(TopicPartition{}, err)
 }
 
 // Tick counts a read or a finished record, which shows that the application has not stalled.

@@ -1,20 +1,28 @@
 package claims
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/offsets"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// standalone is the membership of a consumer with manually assigned partitions and a group.id. It commits offsets
-// without joining the group. Add and Remove start and end claims in the same steps as a rebalance.
+// standalone stands in for the member of a consumer with manually assigned partitions and a group.id. It commits
+// offsets without joining the group. Add and Remove start and end claims in the same steps as a rebalance.
 type standalone struct {
 	g *Group
 
@@ -53,99 +61,151 @@ func (g *Group) Remove(list []TopicPartition) {
 	}
 }
 
-// Shutdown drains, commits and ends all claims. It gives up when ctx ends, or if an earlier call has given up.
-func (s *standalone) Shutdown(ctx context.Context) error {
+// repeatGrace is how long Close waits for a repeated commit. A short job has to get it through, but nothing is lost
+// at once if it fails.
+const repeatGrace = time.Second
+
+// shutDown drains, commits and ends all claims. It gives up when ctx ends, or if an earlier call has given up.
+func (s *standalone) shutDown(ctx context.Context) error {
 	g := s.g
 	parts := g.unassign(nil, true)
 	if len(parts) > 0 && ctx.Err() == nil {
 		g.revoke(parts, fetch.ErrClosed, func() {})
 	}
-	if g.waitUntil(ctx, func() bool { return len(g.Claims) == 0 || g.Closed }) {
-		return nil
+	if !g.waitUntil(ctx, func() bool { return len(g.Claims) == 0 || g.Closed }) {
+		return fmt.Errorf("consumer: group %q: closed with %d partitions not given up: %w",
+			g.Config.ID, g.countClaims(), context.Cause(ctx))
 	}
-	left := g.countClaims()
-	return fmt.Errorf("consumer: group %q: closed with %d partitions not given up: %w", g.Config.ID, left, context.Cause(ctx))
+
+	ctx, cancel := context.WithTimeout(ctx, repeatGrace)
+	defer cancel()
+	_ = g.commit(ctx, nil)
+	return nil
 }
 
-// Leave is Shutdown, since there is no group to leave.
-func (s *standalone) Leave(ctx context.Context) error { return s.Shutdown(ctx) }
-
-// Abandon does nothing: there is no membership that could end.
-func (s *standalone) Abandon() {}
-
-// Claim returns a context that never ends, since no rebalance revokes the partition.
-func (s *standalone) Claim(TopicPartition) context.Context { return context.Background() }
-
-// State returns "Unknown", since there is no membership.
-func (s *standalone) State() groupmember.State { return "Unknown" }
-
-// Generation returns generation -1, which Kafka uses for commits without a member.
-func (s *standalone) Generation() groupmember.Generation { return groupmember.Generation{ID: -1} }
-
-// Stall does nothing, since no other member waits for the partitions.
-func (s *standalone) Stall() {}
-
-// Resume does nothing.
-func (s *standalone) Resume() {}
-
-// Commit waits for the outcome of CommitAsync.
-func (s *standalone) Commit(ctx context.Context, offsets map[TopicPartition]Offset) error {
-	if err := context.Cause(ctx); err != nil {
-		return fmt.Errorf("the commit of %d partitions was not sent: %w", len(offsets), err)
-	}
-	outcome := make(chan error, 1)
-	s.CommitAsync(offsets, func(err error) { outcome <- err })
-	select {
-	case err := <-outcome:
-		return err
-	case <-ctx.Done():
-	}
-	select {
-	case err := <-outcome: // prefer a result that arrived at the same time
-		return err
-	default:
-		return fmt.Errorf("the commit of %d partitions has no outcome yet: %w", len(offsets), context.Cause(ctx))
-	}
-}
-
-// CommitAsync queues a commit. done runs in a goroutine of the consumer, or in the caller's if the consumer is closed.
-func (s *standalone) CommitAsync(offsets map[TopicPartition]Offset, done func(error)) {
+// commitAsync queues a commit. done runs in a goroutine of the consumer, or in the caller's if the consumer is closed.
+func (s *standalone) commitAsync(offsets map[TopicPartition]Offset, done func(error)) {
 	s.mu.Lock()
-	s.queue = append(s.queue, queuedCommit{maps.Clone(offsets), done})
+	s.queue = append(s.queue, queuedCommit{offsets, done})
 	start := !s.busy
 	s.busy = true
 	s.mu.Unlock()
-	if start && !s.g.work.Go(s.commits) { // ends when the queue is empty; g.ctx cancels its requests
-		for c, ok := s.take(); ok; c, ok = s.take() {
-			c.done(fetch.ErrClosed)
-		}
+
+	if start && !s.g.work.Go(s.sendQueued) { // ends when the queue is empty; g.ctx cancels its requests
+		s.sendQueued() // g.ctx has ended, so this only reports the error
 	}
 }
 
-func (s *standalone) take() (c queuedCommit, ok bool) {
+func (s *standalone) takeQueued() []queuedCommit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.busy = len(s.queue) > 0
-	if !s.busy {
-		s.queue = nil
-		return c, false
-	}
-	c, s.queue = s.queue[0], s.queue[1:]
-	return c, true
+	list := s.queue
+	s.queue, s.busy = nil, len(list) > 0
+	return list
 }
 
-// commits sends the queued commits in order.
-func (s *standalone) commits() {
+// sendQueued sends the queued commits. Those that wait together share a request, in which the last offset wins.
+func (s *standalone) sendQueued() {
 	meter := seam.MeterOf(s.g.Config.Client)
-	for c, ok := s.take(); ok; c, ok = s.take() {
-		began := time.Now()
-		err := s.commit(c.offsets)
-		if err != nil {
-			meter.CommitErrors.Add(1)
-		} else if len(c.offsets) > 0 {
-			meter.Commits.Add(1)
-			meter.CommitLatency.Add(time.Since(began))
+	for list := s.takeQueued(); len(list) > 0; list = s.takeQueued() {
+		all, began := map[TopicPartition]Offset{}, time.Now()
+		for _, c := range list {
+			maps.Copy(all, c.offsets)
 		}
-		c.done(err)
+		failed := s.commit(all)
+
+		for _, c := range list {
+			var errs []error
+			for _, tp := range slices.SortedFunc(maps.Keys(c.offsets), TopicPartition.Compare) {
+				if err := failed[tp]; err != nil && !slices.Contains(errs, err) {
+					errs = append(errs, err)
+				}
+			}
+			if errs != nil {
+				meter.CommitErrors.Add(1)
+			} else if len(c.offsets) > 0 {
+				meter.Commits.Add(1)
+				meter.CommitLatency.Add(time.Since(began))
+			}
+			c.done(errors.Join(errs...))
+		}
 	}
+}
+
+// commit commits offsets, and retries retriable errors until default.api.timeout.ms. It empties rest, and returns the
+// errors of the partitions that have failed.
+func (s *standalone) commit(rest map[TopicPartition]Offset) map[TopicPartition]error {
+	cfg := &s.g.Config
+	ctx, cancel := s.g.withAPITimeout(s.g.ctx)
+	defer cancel()
+
+	failed, began := map[TopicPartition]error{}, time.Now()
+	for attempt := 1; len(rest) > 0; attempt++ {
+		send := s.withTopicIDs(rest, failed)
+		if len(send) == 0 {
+			break
+		}
+		outcome, whole := offsets.Commit(ctx, cfg.Client, cfg.ID, offsets.Nobody, send)
+		var again *client.OpError
+		for _, tp := range slices.SortedFunc(maps.Keys(outcome), TopicPartition.Compare) {
+			err := outcome[tp]
+			switch {
+			case offsets.Again(err):
+				again = cmp.Or(again, commitError(tp, err))
+				continue
+			case errors.Is(err, errcode.UnknownMemberId): // the same for all partitions
+				whole = cmp.Or(whole, s.inUse(tp, err))
+				continue
+			case err != nil:
+				failed[tp] = commitError(tp, err)
+			}
+			delete(rest, tp)
+		}
+
+		if again != nil && whole == nil && wait.Sleep(ctx, cfg.Client.Config().RetryBackoff) != nil {
+			again.Attempts, again.Elapsed = attempt, time.Since(began)
+			again.Err = fmt.Errorf("%w: %w", context.Cause(ctx), again.Err)
+			whole = again
+		}
+		if whole != nil {
+			for tp := range rest {
+				failed[tp] = whole
+			}
+			break
+		}
+	}
+	return failed
+}
+
+// withTopicIDs returns offsets as a request needs them. If a topic was deleted and created again since its offset was
+// read, that offset moves from rest to failed.
+func (s *standalone) withTopicIDs(rest map[TopicPartition]Offset,
+	failed map[TopicPartition]error) map[TopicPartition]offsets.Offset {
+	topology, send := s.g.Config.Client.Topology(), map[TopicPartition]offsets.Offset{}
+	for tp, o := range rest {
+		var now wire.UUID
+		if t := topology.Topic(tp.Topic); t != nil {
+			now = t.ID
+		}
+		read := cmp.Or(o.TopicID(), s.g.topicRead(tp), now)
+		if !now.IsZero() && now != read {
+			const text = "%w: the topic was deleted and created again since the offset was reached"
+			failed[tp] = commitError(tp, fmt.Errorf(text, errcode.UnknownTopicId))
+			delete(rest, tp)
+			continue
+		}
+		send[tp] = offsets.Offset{At: o.At, Epoch: o.Epoch(), Metadata: o.Metadata, TopicID: read}
+	}
+	return send
+}
+
+func commitError(tp TopicPartition, err error) *client.OpError {
+	return &client.OpError{Op: "OffsetCommit", Topic: tp.Topic, Partition: tp.Partition, Attempts: 1, Err: err}
+}
+
+func (s *standalone) inUse(tp TopicPartition, code error) error {
+	e := commitError(tp, fmt.Errorf("%w: %w", ErrGroupInUse, code))
+	e.Hint = fmt.Sprintf("members of group %q commit for it; give consumers that are assigned their partitions "+
+		"a group.id of their own, or use Topics", s.g.Config.ID)
+	return e
 }

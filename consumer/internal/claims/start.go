@@ -1,16 +1,21 @@
 package claims
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // start is where a claim begins to read.
@@ -28,137 +33,174 @@ func (g *Group) startInBackground(claims []*Claim) {
 }
 
 // startClaims finds the start offsets of new claims and starts fetching. The target of a Seek wins, then the committed
-// offset, then Config.From. It retries until it succeeds or the claims are gone.
+// offset, then Config.From. Each claim starts as soon as it has its own offset. The others are tried again, until they
+// are gone.
 func (g *Group) startClaims(claims []*Claim) {
-	for attempt := 1; g.ctx.Err() == nil && !g.Config.Driver.Closed(); attempt++ {
-		open := g.stillStarting(claims, nil)
-		if len(open) == 0 {
+	cfg, reportAt := &g.Config, time.Now().Add(g.Config.APITimeout)
+	names := topics.Names(partitionsOf(claims))
+	seam.AddTopics(cfg.Client, names...) // keeps their leaders fresh between the attempts
+	defer seam.RemoveTopics(cfg.Client, names...)
+
+	for failures := 0; g.ctx.Err() == nil && !cfg.Driver.Closed(); {
+		err := g.resolve(claims)
+		// As with a fetch, the application gets an error that may pass only when it has lasted.
+		report := err != nil && (!client.Retriable(err) || !time.Now().Before(reportAt))
+		claims = g.stillStarting(claims, err, report)
+		if len(claims) == 0 {
 			return
 		}
-		err, stopped := g.tryResolve(open)
-		if err == nil || stopped {
-			continue
+
+		backoff := cfg.Client.Config().RetryBackoff
+		if report {
+			failures++
+			backoff = topics.StartBackoff(cfg.Client, cfg.From.Relative(), failures)
+			reportAt = time.Now().Add(cfg.APITimeout)
+			cfg.Driver.Report(partitionOf(err), g.WrapError("finding where to start", err))
 		}
-		g.stillStarting(open, err)
-		g.Config.Driver.Report(g.WrapError("finding where to start", err), false)
-		if wait.Sleep(g.ctx, topics.StartBackoff(g.Config.Client, g.Config.From.Relative(), attempt)) != nil {
-			return
-		}
+		_ = wait.Sleep(g.ctx, max(backoff, time.Millisecond))
 	}
 }
 
-// tryResolve calls resolve, and cancels it once none of the claims is starting any more.
-func (g *Group) tryResolve(claims []*Claim) (err error, stopped bool) {
-	ctx, cancel := context.WithCancel(g.ctx)
-	defer cancel()
-	rest := claims
-	cancelIfNoneStarts := func() {
-		if g.noneStarts(&rest) {
-			cancel()
-		}
+// partitionOf returns the partition that an error is about, or the zero value.
+func partitionOf(err error) (tp TopicPartition) {
+	if op, ok := errors.AsType[*client.OpError](err); ok && op.Partition >= 0 {
+		tp = TopicPartition{Topic: op.Topic, Partition: op.Partition}
 	}
-	for _, cl := range claims {
-		defer context.AfterFunc(cl.Ending, cancelIfNoneStarts)()
-	}
-	err = g.resolve(ctx, claims)
-	return err, ctx.Err() != nil
+	return tp
 }
 
-// resolve makes one attempt to find the start offsets. Claims whose offset it finds start even if the others fail.
-func (g *Group) resolve(ctx context.Context, claims []*Claim) error {
+// resolve makes one attempt to start claims. It gives up once none of them is starting any more.
+func (g *Group) resolve(claims []*Claim) error {
 	claims = g.startWith(claims, func(cl *Claim) (start, bool) {
 		return start{committed: nowhere}, !cl.start.IsZero()
 	})
 	if len(claims) == 0 {
 		return nil
 	}
-	var unknown []TopicPartition
+
+	ctx, cancel := g.withAPITimeout(g.ctx)
+	defer cancel()
+	rest := claims
 	for _, cl := range claims {
-		unknown = append(unknown, cl.TopicPartition)
+		defer context.AfterFunc(cl.Ending, func() {
+			if g.noneStarts(&rest) {
+				cancel()
+			}
+		})()
 	}
-	g.Config.Driver.Connect(unknown)
-	committed, err := g.current().Committed(ctx, unknown...)
-	if err != nil {
-		return err
-	}
-	claims = g.startWith(claims, func(cl *Claim) (start, bool) {
-		o, ok := committed[cl.TopicPartition]
-		p := position{Offset: o.At, Epoch: o.Epoch()}
-		return start{from: machine.AtPosition(p), committed: p, current: true}, ok // offsets are deleted with their topic
+
+	g.Config.Driver.Connect(partitionsOf(claims))
+	found, err := g.lookUp(ctx, claims)
+	var fresh []*Claim
+	// Under g.order, a Close that comes at once finds the repeats queued.
+	g.order.Lock()
+	g.startWith(claims, func(cl *Claim) (start, bool) {
+		o, known := found[cl.TopicPartition]
+		if known && o.At < 0 {
+			fresh = append(fresh, cl)
+		}
+		p := positionOf(o)
+		// Offsets are deleted with their topic, so this one is of the present topic.
+		return start{from: machine.AtPosition(p), committed: p, current: true}, known && o.At >= 0
 	})
-	return g.startWithoutOffset(ctx, claims)
+	g.repeat(claims, found)
+	g.order.Unlock()
+	return cmp.Or(g.startWithoutOffset(ctx, fresh), err)
 }
 
-// startWithoutOffset starts claims that have no committed offset. If From depends on the time of the lookup (Latest, or a time), the
-// offset is committed before the first fetch. Otherwise a crash before the first commit would restart at a later
-// offset, and skip the records in between.
+func partitionsOf(claims []*Claim) (list []TopicPartition) {
+	for _, cl := range claims {
+		list = append(list, cl.TopicPartition)
+	}
+	return list
+}
+
+// lookUp makes one attempt to fetch the committed offsets of claims, after the commits that are queued. A partition
+// without an offset has -1. One that fails is left out, as while an open transaction may change its offset (KIP-447).
+func (g *Group) lookUp(ctx context.Context, claims []*Claim) (found map[TopicPartition]Offset, err error) {
+	if err := g.commit(ctx, nil); err != nil {
+		return nil, err
+	}
+	query := offsets.Query{Group: g.Config.ID, Partitions: partitionsOf(claims), Stable: true, ByID: true}
+	all, err := offsets.Fetch(ctx, g.Config.Client, query)
+
+	found = map[TopicPartition]Offset{}
+	for _, tp := range slices.SortedFunc(maps.Keys(all), TopicPartition.Compare) {
+		o := all[tp]
+		if o.Err == nil {
+			found[tp] = fetchedOffset(o.Offset)
+		} else if err == nil {
+			err = &client.OpError{Op: "OffsetFetch", Topic: tp.Topic, Partition: tp.Partition, Err: o.Err}
+		}
+		if errors.Is(o.Err, errcode.UnknownTopicId) { // the client has the id of a deleted topic
+			g.Config.Client.RefreshMetadata()
+		}
+	}
+	return found, err
+}
+
+// startWithoutOffset starts claims that have no committed offset. If From depends on the time of the lookup (Latest, or
+// a time), the offset is committed before the first fetch. Otherwise a crash before the first commit would restart at a
+// later offset, and skip the records in between.
 func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim) error {
 	timestamp, moves := g.Config.From.Moves(time.Now())
 	if !moves || len(claims) == 0 {
 		g.startWith(claims, func(*Claim) (start, bool) { return start{from: g.Config.Start, committed: nowhere}, true })
 		return nil
 	}
-	timestamps := map[TopicPartition]int64{}
-	for _, cl := range claims {
-		timestamps[cl.TopicPartition] = timestamp
-	}
-	young, err := g.origins.Younger(ctx, slices.Collect(maps.Keys(timestamps)))
+
+	young, err := g.origins.Younger(ctx, partitionsOf(claims))
 	if err != nil {
 		return err
 	}
-	for tp := range young {
+	timestamps := map[TopicPartition]int64{}
+	for _, tp := range partitionsOf(claims) {
+		timestamps[tp] = timestamp
 		if young[tp] {
 			timestamps[tp] = offsets.Earliest
 		}
 	}
-	found, err := g.firstOffsets(ctx, timestamps)
-	if err != nil {
-		return err
-	}
-	offsets := map[TopicPartition]Offset{}
-	for tp, at := range found {
-		offsets[tp] = Offset{At: at}
-	}
+	found, missing := firstOffsets(ctx, &g.Config, timestamps)
+
 	// With manual assignment and manual commits, the application may not want to write to the group at all.
-	commits := g.standalone == nil || g.Config.AutoCommit
-	if commits {
-		if err := g.current().Commit(ctx, offsets); err != nil {
+	commits := !g.Manual() || g.Config.AutoCommit
+	if commits && len(found) > 0 {
+		if err := g.commit(ctx, found); err != nil {
 			return fmt.Errorf("committing the start before the first fetch: %w", err)
 		}
 	}
+
 	g.startWith(claims, func(cl *Claim) (start, bool) {
-		p := position{Offset: found[cl.TopicPartition], Epoch: -1}
-		at := start{from: machine.AtPosition(p), committed: nowhere}
-		if commits {
-			at.committed = p
-		}
+		o, known := found[cl.TopicPartition]
+		p := positionOf(o)
+		at := start{from: machine.AtPosition(p), committed: cl.committed}
 		if young[cl.TopicPartition] {
 			at.notice = &machine.Notice{Kind: machine.NoticeStarted, TopicPartition: cl.TopicPartition, Broker: -1,
 				Old: nowhere, New: p, Where: machine.Earliest, Reason: "all its records are younger than the group"}
 		}
-		return at, true
+		return at, known
 	})
-	return nil
+	return missing
 }
 
-// firstOffsets looks up start offsets by timestamp. A time after the last record gives the end offset.
-func (g *Group) firstOffsets(ctx context.Context, timestamps map[TopicPartition]int64) (map[TopicPartition]int64, error) {
-	out := map[TopicPartition]int64{}
+// firstOffsets makes one attempt to look up start offsets by timestamp. A time after the last record gives the end
+// offset. The error is about the partitions that the result lacks.
+func firstOffsets(ctx context.Context, cfg *Config,
+	timestamps map[TopicPartition]int64) (out map[TopicPartition]Offset, missing error) {
+	out = map[TopicPartition]Offset{}
 	for len(timestamps) > 0 {
-		found, err := g.Config.ListOffsets(ctx, timestamps)
-		if err != nil {
-			return nil, err
-		}
+		found, err := topics.ListOnce(ctx, cfg.Client, cfg.ReadCommitted, timestamps)
+		missing = cmp.Or(missing, err)
 		clear(timestamps)
 		for tp, o := range found {
 			if o.Offset >= 0 {
-				out[tp] = o.Offset
+				out[tp] = Offset{At: o.Offset}
 			} else {
 				timestamps[tp] = offsets.Latest
 			}
 		}
 	}
-	return out, nil
+	return out, missing
 }
 
 // startReading starts fetching the claim's partition. g.Mu is held.
@@ -173,6 +215,7 @@ func (cl *Claim) startReading(at start) {
 	if !cl.starting() {
 		return
 	}
+
 	g.Config.Driver.Step(machine.Added{TopicPartition: tp, Start: at.from, Paused: cl.Paused, TopicID: g.lastRead[tp]})
 	cl.Cell = g.Config.Driver.Cell(tp)
 	if cl.Cell == nil {
@@ -180,6 +223,7 @@ func (cl *Claim) startReading(at start) {
 	}
 	cl.Machine.Step(machine.ClaimResolved)
 	cl.committed = at.committed
+	cl.stored.seen = at.committed.Offset
 	delete(g.lastRead, tp)
 	g.attach(cl)
 	if at.notice != nil {

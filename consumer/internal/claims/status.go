@@ -52,8 +52,15 @@ func (g *Group) Obstacles() (list []progress.Obstacle) {
 	for _, cl := range claims {
 		tp, s := cl.TopicPartition, cl.Tracker.Status()
 		if cl.startErr != nil && cl.starting() {
-			err := fmt.Errorf("%s cannot start: %w", tp, cl.startErr)
-			list = append(list, progress.At(tp, time.Time{}, "", err).As(noStart))
+			o := progress.At(tp, cl.assignedAt, "", fmt.Errorf("%s cannot start: %w", tp, cl.startErr))
+			if cl.startReported {
+				o.Severity = noStart
+			}
+			list = append(list, o)
+		}
+		if cl.stored.err != nil && cl.Reading() {
+			err := fmt.Errorf("%s cannot be committed: %w", tp, cl.stored.err)
+			list = append(list, progress.At(tp, cl.stored.failing, "", err))
 		}
 		if s.Unread && cl.Reading() {
 			err := fmt.Errorf("%s is not read: its handler of Serve has returned", tp)
@@ -153,11 +160,14 @@ func (g *Group) Describe() (groupmember.State, groupmember.Generation, []claimIn
 			InHand: s.InHand})
 	}
 	g.Mu.Unlock()
-	m := g.current()
-	if m == nil {
-		return "", groupmember.Generation{ID: -1}, list
+
+	var state groupmember.State
+	if g.Manual() {
+		state = "Unknown"
+	} else if m := g.current(); m != nil {
+		state = m.State()
 	}
-	return m.State(), m.Generation(), list
+	return state, g.generation(), list
 }
 
 func (g *Group) countClaims() int {

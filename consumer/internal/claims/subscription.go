@@ -26,7 +26,7 @@ func (g *Group) onMatched(names []string) {
 	g.seat.mu.Lock()
 	changed := g.seat.matched == nil || !slices.Equal(names, g.seat.matched)
 	g.seat.matched = names
-	member, _ := unobserved(g.seat.member).(*groupmember.Member)
+	member := g.seat.member
 	g.seat.changed.Notify()
 	g.seat.mu.Unlock()
 	switch { // an error means that the member has ended; the next one starts with g.seat.matched
@@ -94,12 +94,9 @@ func (g *Group) Subscribe(s *topics.Subscription) error {
 
 // Subscriber returns the group member, and joins first if necessary. It fails if the partitions are assigned manually.
 func (g *Group) Subscriber() (*groupmember.Member, error) {
-	if err := g.Joined(); err != nil {
-		return nil, err
-	}
-	member, ok := unobserved(g.current()).(*groupmember.Member)
-	if !ok {
+	if g.Manual() {
 		return nil, fmt.Errorf("%w: the partitions of this one are assigned", ErrNoGroup)
 	}
-	return member, nil
+	err := g.Joined()
+	return g.current(), err
 }

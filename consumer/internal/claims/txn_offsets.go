@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -14,10 +13,10 @@ import (
 // TxnOffsets implements seam.Intake, whose comments describe the methods. It lets transactions commit the consumer's
 // offsets.
 type TxnOffsets struct {
-	g     *Group
-	clear chan struct{} // closed when all earlier non-transactional commits have finished
+	g *Group
 
 	// These are protected by Group.Mu.
+	clear   chan struct{} // closed when all non-transactional commits have their outcome
 	watches []*watch
 	broken  error // why the delivered records can no longer be committed
 }
@@ -40,9 +39,10 @@ func (g *Group) BeginTransactions() (*TxnOffsets, error) {
 	if g.closing() {
 		return nil, fetch.ErrClosed
 	}
-	x := &TxnOffsets{g: g, clear: make(chan struct{})}
-	g.autoCommitMu.Lock() // lets an automatic commit that has begun be queued first
-	defer g.autoCommitMu.Unlock()
+	earlier := make(chan struct{})
+	x := &TxnOffsets{g: g, clear: earlier}
+	g.order.Lock() // lets an automatic commit that has begun be queued first
+	defer g.order.Unlock()
 	g.Mu.Lock()
 	if !g.Config.Reader.Entered() {
 		g.yield()
@@ -57,7 +57,7 @@ func (g *Group) BeginTransactions() (*TxnOffsets, error) {
 	if busy {
 		return nil, ErrBusy
 	}
-	unobserved(g.current()).CommitAsync(nil, func(error) { close(x.clear) }) // commits finish in order, and an empty one sends nothing
+	g.enqueue(nil, func(error) { close(earlier) }) // commits finish in order, and an empty one sends nothing
 	return x, nil
 }
 
@@ -74,10 +74,14 @@ func (x *TxnOffsets) inheritLosses() {
 	}
 }
 
-// AwaitCommits waits for the commits that began before BeginTransactions.
+// AwaitCommits waits for the commits that are not part of a transaction.
 func (x *TxnOffsets) AwaitCommits(ctx context.Context) error {
+	x.g.Mu.Lock()
+	done := x.clear
+	x.g.Mu.Unlock()
+
 	select {
-	case <-x.clear:
+	case <-done:
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("consumer: a commit from before the transaction has no outcome yet: %w", context.Cause(ctx))
@@ -141,12 +145,15 @@ func (x *TxnOffsets) Portion() (Portion, error) {
 		cl.loop.portionOffset = at.Offset
 		// A partition with delivered records always gets an offset, even one that is committed already. The coordinator
 		// checks the member's generation only if the transaction has offsets.
-		nothingNew := !held && ((at.Offset == cl.committed.Offset && !cl.repeatDue()) || at.Offset == 0)
-		if at.Offset < 0 || cl.outdated() || nothingNew {
-			continue
+		nothingNew := !held && (at.Offset == cl.committed.Offset || at.Offset == 0)
+		switch {
+		case cl.outdated():
+		case at.Offset >= 0 && !nothingNew:
+			cl.loop.txnOffset = at
+			p.Offsets[tp] = cl.Incarnation.Offset(at)
+		case cl.stored.repeat != nil:
+			p.Offsets[tp] = *cl.stored.repeat
 		}
-		cl.loop.txnOffset = at
-		p.Offsets[tp] = cl.Incarnation.Offset(at)
 	}
 	return p, nil
 }
@@ -212,8 +219,8 @@ func (x *TxnOffsets) Pending() bool {
 		}
 		cl.followTopic()
 		at := cl.limited(cl.Cell.Position()).Offset
-		uncommitted := at > 0 && (at != cl.committed.Offset || cl.repeatDue()) && !cl.outdated()
-		if cl.Cell.Held() || uncommitted {
+		uncommitted := (at > 0 && at != cl.committed.Offset) || cl.stored.repeat != nil
+		if cl.Cell.Held() || (uncommitted && !cl.outdated()) {
 			return true
 		}
 	}
@@ -226,11 +233,12 @@ func (x *TxnOffsets) Settle(p Portion) {
 	g.Mu.Lock()
 	defer g.Mu.Unlock()
 	for tp, o := range p.Offsets {
-		if cl := g.Claims[tp]; cl != nil && cl.Cell != nil && cl.loop.txnOffset.Offset == o.At {
-			cl.committed = cl.loop.txnOffset
-			if cl.repeatDue() {
-				cl.repeatAt = time.Time{}
-			}
+		switch cl := g.Claims[tp]; {
+		case cl == nil:
+		case cl.loop.txnOffset.Offset == o.At:
+			cl.noteCommitted(cl.loop.txnOffset)
+		default:
+			cl.stored.repeat = nil
 		}
 	}
 	for _, cl := range g.Claims {
@@ -278,7 +286,7 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 		defer cancel()
 		defer context.AfterFunc(g.ctx, cancel)()
 		var err error
-		have, err = g.current().Committed(ctx, sent...)
+		have, err = g.Committed(ctx, sent)
 		if err != nil && g.ctx.Err() == nil {
 			return g.WrapError("finding the committed offsets after an aborted transaction", err)
 		}
@@ -319,6 +327,7 @@ func (cl *Claim) takeBack(to position) {
 	}
 	cl.Cell.Unhold()
 	cl.loop.forgetTransaction()
+	cl.stored.repeat = nil // it may be outdated by the next transaction
 }
 
 // rewound returns where a claim continues after an abort: at the transaction's first record, unless the committed
@@ -328,7 +337,7 @@ func (cl *Claim) rewound(o Offset, have map[TopicPartition]Offset) position {
 	if _, ok := have[cl.TopicPartition]; !ok {
 		return to
 	}
-	at := position{Offset: o.At, Epoch: o.Epoch()}
+	at := positionOf(o)
 	before := cl.committed.Offset
 	cl.committed = at
 	if o.At == before || (before < 0 && o.At != cl.loop.txnOffset.Offset) {

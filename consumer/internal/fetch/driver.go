@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -70,7 +71,7 @@ type Driver struct {
 	starved  atomic.Int32   // those of them that count for Starved
 	evicted  map[*Cell]bool // partitions evicted at their end offset; see resumeEvicted
 
-	reports       []error     // errors of the whole consumer, for the reader; at most maxReports
+	reports       []*Failed   // for the reader; at most maxReports
 	reported      atomic.Bool // reports or final is not empty
 	final         error       // the error that ends all reading, until Recover
 	finalReturned bool        // the reader has returned final
@@ -286,16 +287,21 @@ func (d *Driver) Close(ctx context.Context) error {
 	}
 }
 
-// Report passes an error of the whole consumer to the reader, which can continue after it. If final is set, every later
-// read returns the error, until Recover.
-func (d *Driver) Report(err error, final bool) {
+// Report passes an error to the reader, which can continue after it. tp is zero if it is about the whole consumer.
+func (d *Driver) Report(tp machine.TopicPartition, err error) {
 	d.mu.Lock()
-	switch {
-	case final && d.final == nil:
-		d.final = err
-	case !final && len(d.reports) < maxReports:
-		d.reports = append(d.reports, err)
+	if len(d.reports) < maxReports {
+		d.reports = append(d.reports, &Failed{tp, machine.Failure{Broker: -1, Err: err}})
 	}
+	d.reported.Store(true)
+	d.mu.Unlock()
+	signal(d.ready)
+}
+
+// Fail makes every later read return the error, until Recover.
+func (d *Driver) Fail(err error) {
+	d.mu.Lock()
+	d.final = cmp.Or(d.final, err)
 	d.reported.Store(true)
 	d.mu.Unlock()
 	signal(d.ready)
@@ -313,17 +319,17 @@ func (d *Driver) Notify(n machine.Notice) {
 	signal(d.changed)
 }
 
-// report pops the next error that Report has queued. The final error comes last.
-func (d *Driver) report() (err error, final bool) {
+// report pops the next error that Report has queued. That of Fail comes last.
+func (d *Driver) report() (f *Failed, final error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.reports) > 0 {
-		err, d.reports = d.reports[0], d.reports[1:]
+		f, d.reports = d.reports[0], d.reports[1:]
 		d.reported.Store(len(d.reports) > 0 || d.final != nil)
-		return err, false
+		return f, nil
 	}
 	d.finalReturned = d.final != nil
-	return d.final, d.finalReturned
+	return nil, d.final
 }
 
 // Recover clears the final error if the reader has returned it, and reports whether it did.

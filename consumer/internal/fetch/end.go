@@ -95,19 +95,6 @@ func (c *Cell) Until() int64 {
 // atEnd reports whether the partition has reached the current loop's end offset.
 func (c *Cell) atEnd() bool { return c.offset.Load() >= c.Until() }
 
-// allAtEnd reports whether all partitions have reached the current loop's end offsets. d.mu is held.
-func (d *Driver) allAtEnd() bool {
-	if d.ends == nil {
-		return false
-	}
-	for _, c := range d.cells {
-		if !c.atEnd() {
-			return false
-		}
-	}
-	return true
-}
-
 // stopIfPastEnd puts the open batch back, and returns true, if it begins at or after the loop's end offset.
 func (r *Reader) stopIfPastEnd() bool { return r.stopAt(r.cur.Header.BaseOffset) }
 
@@ -215,3 +202,13 @@ func (d *Driver) Halted(tp machine.TopicPartition) error {
 
 // WakeReader wakes a waiting Next, so that it checks again whether the end offsets are reached.
 func (d *Driver) WakeReader() { signal(d.ready) }
+
+// allAtEnd reports whether all partitions have reached the current loop's end offsets. d.mu is held.
+func (d *Driver) allAtEnd() bool {
+	for _, c := range d.cells {
+		if !c.atEnd() {
+			return false
+		}
+	}
+	return d.ends != nil
+}

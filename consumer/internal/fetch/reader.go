@@ -165,7 +165,7 @@ func (rd *Reading) Expect() int {
 func (r *Reader) Stopped(rd *Reading) bool { return rd.Cell.state.Load() != rd.expect || r.halt.Load() }
 
 // Next returns the next batch, or the error of a partition. If there is none, it waits if wait is set, and otherwise
-// returns three nils. The error is ErrClosed, the cause of ctx, a final error of Report, or ErrEnd (see Until).
+// returns three nils. The error is ErrClosed, the cause of ctx, that of Fail, or ErrEnd (see Until).
 func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error) {
 	for {
 		r.halt.Store(false) // clear it before checking its causes: an earlier caller's ctx may have set it
@@ -177,11 +177,11 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 			return nil, nil, context.Cause(ctx)
 		}
 		if r.d.reported.Load() {
-			if err, final := r.d.report(); final {
+			if f, final := r.d.report(); final != nil {
 				r.release()
-				return nil, nil, err
-			} else if err != nil {
-				return nil, &Failed{Failure: machine.Failure{Broker: -1, Err: err}}, nil
+				return nil, nil, final
+			} else if f != nil {
+				return nil, f, nil
 			}
 		}
 		if r.failed != nil {

@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
@@ -44,12 +43,7 @@ func (d *Driver) Partitions() []Info {
 		out = append(out, Info{TopicPartition: c.TopicPartition, Known: d.machine.Of(c.TopicPartition), Position: c.Position(),
 			Paused: c.paused(), Halted: c.err})
 	}
-	slices.SortFunc(out, func(a, b Info) int {
-		if n := strings.Compare(a.Topic, b.Topic); n != 0 {
-			return n
-		}
-		return int(a.Partition) - int(b.Partition)
-	})
+	slices.SortFunc(out, func(a, b Info) int { return a.Compare(b.TopicPartition) })
 	return out
 }
 

@@ -167,12 +167,7 @@ func (o *Origins) Younger(ctx context.Context, parts []topicPartition) (map[topi
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	var names []string
-	for _, tp := range parts {
-		names = append(names, tp.Topic)
-	}
-	slices.Sort(names)
-	now, err := o.lookUp(ctx, slices.Compact(names))
+	now, err := o.lookUp(ctx, Names(parts))
 	if err != nil {
 		return nil, err
 	}

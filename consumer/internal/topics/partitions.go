@@ -2,15 +2,17 @@ package topics
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
-// Compare orders partitions by topic and number.
-func Compare(a, b topicPartition) int {
-	if n := strings.Compare(a.Topic, b.Topic); n != 0 {
-		return n
+// Names returns the topics of partitions, sorted.
+func Names(parts []topicPartition) (names []string) {
+	for _, tp := range parts {
+		names = append(names, tp.Topic)
 	}
-	return int(a.Partition) - int(b.Partition)
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Format formats up to ten partitions for the log.

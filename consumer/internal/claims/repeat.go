@@ -1,0 +1,122 @@
+package claims
+
+import (
+	"slices"
+	"time"
+)
+
+// Brokers delete an offset offsets.retention.minutes after its commit, once its group is empty. So the offset of a
+// quiet partition has to be committed again, or it is gone after the next short stop.
+//
+// What is repeated is the offset that the broker holds, with its metadata, and never the consumer's position. It must
+// have stood still from one lookup to the next, and this consumer must have left the partition alone meanwhile. So a
+// repeat does not race with a commit that is under way, whoever makes it.
+
+const (
+	// repeatEvery is the interval of the lookups: half of the shortest retention that a broker accepts.
+	repeatEvery = 30 * time.Second
+	// lateFor is how long after a commit a broker may still apply an earlier one, whose request had timed out.
+	lateFor = 2 * time.Minute
+	// maxRecent limits groupOffset.recent.
+	maxRecent = 32
+)
+
+// groupOffset is what a claim knows of its offset at the broker, beside Claim.committed.
+type groupOffset struct {
+	seen   int64   // at the last lookup or commit
+	active bool    // the claim has delivered a record, or queued a commit, since the last lookup began
+	repeat *Offset // for the next transaction to commit; nil if none is due
+
+	recent      []int64 // the claim's last commits
+	committedAt time.Time
+
+	err     error // with which the broker has refused the last commit
+	failing time.Time
+}
+
+// repeatQuietOffsets repeats the offsets of the claims that have been quiet since its last call.
+func repeatQuietOffsets(g *Group) {
+	var quiet []*Claim
+	g.Mu.Lock()
+	for _, cl := range g.Claims {
+		if cl.Reading() && !cl.stored.active {
+			quiet = append(quiet, cl)
+		}
+		cl.stored.active = false
+	}
+	g.Mu.Unlock()
+	if len(quiet) == 0 {
+		return
+	}
+
+	ctx, cancel := g.withAPITimeout(g.ctx)
+	defer cancel()
+	found, _ := g.lookUp(ctx, quiet) // the next call tries again
+
+	g.order.Lock()
+	defer g.order.Unlock()
+	g.repeat(quiet, found)
+}
+
+// repeat commits offsets again that lookUp has just found. g.order is held.
+func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
+	offsets := map[TopicPartition]Offset{}
+	g.Mu.Lock()
+	for _, cl := range claims {
+		o, known := found[cl.TopicPartition]
+		if !known || !cl.mayRepeat(o) {
+			continue
+		}
+		// A transaction fences a zombie, and a plain commit does not. But a loop of the application begins none
+		// while it has no records, so a repeat that is still due from the last lookup is sent here.
+		if g.txn != nil && cl.stored.repeat == nil {
+			cl.stored.repeat = &o
+			continue
+		}
+		cl.stored.repeat = nil
+		offsets[cl.TopicPartition] = o
+	}
+	if len(offsets) == 0 {
+		g.Mu.Unlock()
+		return
+	}
+
+	outcome := make(chan struct{})
+	if g.txn != nil {
+		g.txn.clear = outcome
+	}
+	g.Mu.Unlock()
+	g.enqueue(offsets, func(err error) {
+		g.noteRefusal(offsets, err)
+		close(outcome)
+	})
+}
+
+// mayRepeat notes the offset that the broker holds, and reports whether to commit it again. g.Mu is held.
+func (cl *Claim) mayRepeat(o Offset) bool {
+	g, s := cl.Group, &cl.stored
+	if o.At < 0 || s.active || !cl.Reading() {
+		return false
+	}
+	if o.At == s.seen {
+		return !g.Config.ReadOnly
+	}
+
+	// Only its owner can commit for a member's partition. Without a membership, a change is a reset or another
+	// consumer's commit, unless this claim has just committed that very offset.
+	late := slices.Contains(s.recent, o.At) && time.Since(s.committedAt) < lateFor
+	if late || !g.Manual() {
+		cl.committed = positionOf(o) // so the next commit puts it right
+	}
+	s.seen, s.repeat = o.At, nil
+	return false
+}
+
+// noteCommitted records a new offset that the broker has stored. g.Mu is held.
+func (cl *Claim) noteCommitted(p position) {
+	cl.committed = p
+	s := &cl.stored
+	s.seen, s.repeat = p.Offset, nil
+	s.recent = append(s.recent[max(len(s.recent)-maxRecent, 0):], p.Offset)
+	s.committedAt = time.Now()
+}

@@ -1,0 +1,115 @@
+package claims
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+// This file is the one way of a commit to the coordinator. Commits have their outcomes in the order of the calls.
+
+// commit commits offsets, and waits for the outcome. With none, it only waits for the commits that are queued.
+func (g *Group) commit(ctx context.Context, offsets map[TopicPartition]Offset) error {
+	outcome := make(chan error, 1)
+	if ctx.Err() == nil {
+		g.noteActive(offsets)
+		g.send(offsets, func(err error) { outcome <- err })
+	}
+
+	select {
+	case err := <-outcome:
+		return err
+	case <-ctx.Done():
+	}
+	if len(outcome) > 0 { // it has arrived at the same time
+		return <-outcome
+	}
+	cause := seam.Explain(g.Config.Client, context.Cause(ctx), client.Wait{Group: g.Config.ID, Partition: -1})
+	return g.WrapError("commit", fmt.Errorf("the commit of %d partitions has no outcome yet: %w", len(offsets), cause))
+}
+
+// noteActive must precede a commit that is not queued under g.order. Otherwise the repeat of an older offset could
+// follow it.
+func (g *Group) noteActive(offsets map[TopicPartition]Offset) {
+	g.order.Lock()
+	defer g.order.Unlock()
+	g.eachClaim(offsets, func(cl *Claim, _ Offset) { cl.stored.active = true })
+}
+
+// eachClaim calls f under g.Mu for the offsets whose partition has a claim.
+func (g *Group) eachClaim(offsets map[TopicPartition]Offset, f func(*Claim, Offset)) {
+	g.Mu.Lock()
+	defer g.Mu.Unlock()
+	for tp, o := range offsets {
+		if cl := g.Claims[tp]; cl != nil {
+			f(cl, o)
+		}
+	}
+}
+
+// send queues a commit. It records the outcome, and passes it to OnCommit and to done.
+func (g *Group) send(offsets map[TopicPartition]Offset, done func(error)) {
+	began := time.Now()
+	g.enqueue(offsets, func(err error) {
+		if len(offsets) > 0 {
+			g.Config.OnCommit(offsets, began, err)
+		}
+		g.noteRefusal(offsets, err)
+		if err != nil {
+			done(g.WrapError("commit", err))
+			return
+		}
+
+		g.Mu.Lock()
+		for tp, o := range offsets {
+			if cl := g.Claims[tp]; cl != nil {
+				cl.noteCommitted(positionOf(o))
+			}
+			if m, ok := g.missed[tp]; ok && o.At >= m.to {
+				delete(g.missed, tp) // the commit was in flight when the claim ended
+			}
+		}
+		g.Mu.Unlock()
+		done(nil)
+	})
+}
+
+// enqueue passes a commit to the member. The group is joined.
+func (g *Group) enqueue(offsets map[TopicPartition]Offset, done func(error)) {
+	if g.Manual() {
+		g.standalone.commitAsync(offsets, done)
+	} else {
+		g.current().CommitAsync(offsets, done)
+	}
+}
+
+// noteRefusal keeps the error of a commit that a broker has refused for good, until another one succeeds. Errors that
+// may pass are waits of their requests, and a group in use is no trouble for its offsets.
+func (g *Group) noteRefusal(offsets map[TopicPartition]Offset, err error) {
+	refused := errors.As(err, new(errcode.Code)) && !errors.Is(err, client.ErrTimeout) && !errors.Is(err, ErrGroupInUse)
+	g.eachClaim(offsets, func(cl *Claim, _ Offset) {
+		s := &cl.stored
+		if s.err == nil {
+			s.failing = time.Now()
+		}
+		s.err = nil
+		if refused {
+			s.err = err
+		}
+	})
+}
+
+// reportFailure reports a commit that has failed, as one event for each partition. err may be nil.
+func (g *Group) reportFailure(offsets map[TopicPartition]Offset, err error) {
+	for tp, o := range offsets {
+		if err != nil {
+			g.Note(machine.NoticeCommitFailed, tp, fmt.Sprintf("offset %d is not committed", o.At), err)
+		}
+	}
+}
