@@ -10,7 +10,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/consumer/internal/decoding"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
@@ -33,8 +32,7 @@ type Consumer struct {
 	stopReports func()        // stops reporting lag and health to the client
 	untilEnd    untilEndState // state of UntilEnd
 	closing     atomic.Bool
-	// decoderOutage is shared by each Typed of the consumer, so that a later one ends the outage that an earlier one met.
-	decoderOutage decoding.Outage
+	rewinds     rewinds // shared by each Typed of the consumer
 
 	closeLock chan struct{} // capacity 1: held by the call that is closing
 	closeErr  error         // first error of Close; protected by closeLock
@@ -51,8 +49,8 @@ type Consumer struct {
 	transactionalID atomic.Value // a string; see waitsForCluster
 	writingLetters  atomic.Int32 // calls that write to a retry topic or the dead-letter topic
 
-	retriers retrier.Set              // of the running Run or pipe
-	retries  atomic.Pointer[Consumer] // the consumer of the retry topics, while Run is running
+	retrier *retrier.Retrier         // shared with the consumer of the retry topics
+	retries atomic.Pointer[Consumer] // the consumer of the retry topics, while Run is running
 	// retriesLock has the capacity 1, and is held by the call of Run that may set retries. The next call can begin
 	// while an earlier one is still closing its second consumer.
 	retriesLock   chan struct{}
@@ -96,6 +94,10 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	}
 	c := &Consumer{cfg: cfg, cl: cl, createdAt: time.Now(), retriesLock: make(chan struct{}, 1)}
 	c.life, c.end = context.WithCancel(context.Background())
+	c.retrier = retrier.New(cl.Logger().With("group", cfg.groupName()), c.reportOutage)
+	if owner := cfg.retriesOf; owner != nil {
+		c.retrier = owner.retrier
+	}
 	c.driver = fetch.New(fetch.Options{
 		Client: cl, Machine: cfg.machine(of), MinBytes: int32(cfg.MinBytes), ReadCommitted: cfg.Isolation == ReadCommitted,
 		Rack: cfg.Rack, CheckCRC: cfg.CheckCRC, MaxDecompressed: cfg.MaxDecompressed, Decompressor: compress.NewDecompressor(),

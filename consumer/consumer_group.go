@@ -166,7 +166,6 @@ func (s *grouped) prepare(ctx context.Context) error { return s.g.Prepare(ctx) }
 func (s *grouped) requested()                        { s.g.MarkDoneAndRejoin() }
 func (s *grouped) committedLate()                    { s.g.MarkAllDone() }
 func (s *grouped) rewinds() bool                     { return true }
-func (s *grouped) awaitsOutage() func()              { return func() {} }
 
 func (s *grouped) entered(w pump.Way) {
 	s.g.MarkDoneAndRejoin()

@@ -22,10 +22,9 @@ type engine struct {
 	begun   func() // called once the engine owns the reader; may be nil
 
 	queue   *dispatch.Queue[Record]
-	alarm   *time.Timer    // calls onAlarm
-	alarmAt time.Time      // zero if the alarm is not set
-	downAt  TopicPartition // where the outage was last seen
-	warned  sync.Map       // see warnOnce
+	alarm   *time.Timer // calls onAlarm
+	alarmAt time.Time   // zero if the alarm is not set
+	warned  sync.Map    // see warnOnce
 
 	workers map[*worker]struct{} // running workers of Run
 	running int                  // number of worker goroutines
@@ -72,10 +71,7 @@ func runEngine(ctx context.Context, c *Consumer, e *engine) error {
 func (e *engine) queueConfig(g *claims.Group) dispatch.Config[Record] {
 	cfg := dispatch.Config[Record]{Describe: describeRecord}
 	cfg.LongBackoff = min(e.run.RetryBackoffMax, g.Config.DrainTimeout)
-	cfg.GiveUpDue = func() bool {
-		_, due := e.retrier.Suspicion()
-		return due
-	}
+	cfg.Outage = e.c.retrier
 	if e.batch != nil {
 		cfg.Batch = e.batchConfig()
 	}

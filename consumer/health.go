@@ -75,7 +75,6 @@ func (c *Consumer) health() (h Health, unready []string) {
 		if of, more := r.health(); !r.closing.Load() {
 			h.Reading = h.Reading || of.Reading
 			h.Stuck = max(h.Stuck, of.Stuck)
-			h.Outage = max(h.Outage, of.Outage)
 			h.Problems = appendOfRetries(h.Problems, of.Problems)
 			unready = appendOfRetries(unready, more)
 		}

@@ -17,7 +17,7 @@ func (e *engine) warnHeldBack(now time.Time) {
 	}
 	failed := e.queue.OldestInBackoff()
 	for _, t := range e.trackers() {
-		if e.queue.Down() || t.resting(now) || e.queue.Held(&t.part) > 0 {
+		if e.c.retrier.InOutage() || t.resting(now) || e.queue.Held(&t.part) > 0 {
 			t.Rest()
 			continue
 		}
@@ -62,7 +62,6 @@ func (e *engine) Check(watch *claims.StallWatch, _ time.Time) (*claims.Stall, st
 	watch.ForgetLoop()
 	now := time.Now() // the queue must not see time go back, and the tick may have waited for the lock
 	e.releaseResumed(now)
-	e.DropStale(now)
 	e.warnHeldBack(now)
 	var slowest *worker
 	for w := range e.workers {

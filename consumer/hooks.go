@@ -32,8 +32,9 @@ func (core) Intake(of any, transactionalID string) (*claims.TxnOffsets, error) {
 	return g.BeginTransactions()
 }
 
-func (core) Attach(c any, r *retrier.Retrier, deadLetter string) func() {
-	return attachRetrier(c.(*Consumer), r, deadLetter)
+func (core) Retrier(of any, deadLetter string) (*retrier.Retrier, func(string) bool) {
+	c := of.(*Consumer)
+	return c.retrier, c.ownLetters(nil, deadLetter)
 }
 
 func (core) Rest(of any) error {

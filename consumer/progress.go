@@ -62,7 +62,7 @@ func (c *Consumer) meterOf(topic string) *seam.TopicMeter {
 
 // sample records the progress of the partitions, and what they wait for.
 func (c *Consumer) sample(parts []PartitionState, now time.Time) {
-	c.retriers.DropStale(now)
+	c.retrier.DropStale()
 	samples, chosen := c.samplesOf(parts)
 	c.progress.Sample(samples, now)
 	if !c.reader.Entered() {
@@ -75,8 +75,7 @@ func (c *Consumer) sample(parts []PartitionState, now time.Time) {
 	if c.source.acknowledged() || onlyRetries || c.driver.WaitsForLink(before) {
 		c.progress.Excuse()
 	}
-	failedUntil, _ := c.lastFailure()
-	if failedUntil.After(before) || c.waitsForCluster(seam.Waits(c.cl)) {
+	if c.retrier.LastFailure().Until.After(before) || c.waitsForCluster(seam.Waits(c.cl)) {
 		c.progress.Explain(now)
 	}
 
@@ -110,7 +109,7 @@ func (c *Consumer) samplesOf(parts []PartitionState) (list []progress.Partition,
 	// A rebalance must not hide a handler that hangs.
 	for tp, done := range draining {
 		list = append(list, progress.Partition{TopicPartition: tp, Position: done, End: done + 1,
-			Resting: c.retriers.Delays(tp)})
+			Resting: c.pipeIsDelayed()})
 	}
 	return list, chosen
 }
@@ -131,7 +130,11 @@ func (c *Consumer) waitsForFetch(p PartitionState) bool {
 // waitsOnPurpose reports whether the application wants the records of a partition to wait.
 func (c *Consumer) waitsOnPurpose(p PartitionState) bool {
 	pastLoop := c.reader.Entered() && c.driver.AtEnd(p.TopicPartition, p.Position) // they are for a later call
-	return pastLoop || c.source.resting(p) || c.retriers.Delays(p.TopicPartition)
+	return pastLoop || c.source.resting(p) || c.pipeIsDelayed()
+}
+
+func (c *Consumer) pipeIsDelayed() bool {
+	return time.Now().Before(c.retrier.LastFailure().ChosenUntil)
 }
 
 // checkPattern finds out whether the consumer has no partitions because its pattern matches no topic.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
-	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
 // Run calls handle for each record. Several calls run at the same time, but records with the same key are processed in
@@ -52,15 +52,16 @@ func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record)
 
 // plan holds the handler and options of one call of Run or RunBatches. The engine of the retry topics has a copy.
 type plan struct {
-	run     *RunOptions
-	each    Handler                               // the handler of Run
-	batch   func(context.Context, []Record) error // the handler of RunBatches
-	owner   *Consumer                             // the application's consumer, which gets the events
-	retrier *retrier.Retrier
-	letters letter.Writer
-	slots   chan struct{}           // with retry topics: limits running handlers across both engines
-	quit    context.Context         // with retry topics: ends when one of the engines has failed
-	giveUp  context.CancelCauseFunc // cancels quit
+	run       *RunOptions
+	each      Handler                               // the handler of Run
+	batch     func(context.Context, []Record) error // the handler of RunBatches
+	owner     *Consumer                             // the application's consumer, which gets the events
+	policy    retry.Policy
+	leavesOut func(topic string) bool // see ownLetters
+	letters   letter.Writer
+	slots     chan struct{}           // with retry topics: limits running handlers across both engines
+	quit      context.Context         // with retry topics: ends when one of the engines has failed
+	giveUp    context.CancelCauseFunc // cancels quit
 }
 
 // run executes Run or RunBatches. It creates the producer for dead letters and retries if the options have none.
@@ -69,8 +70,9 @@ func (c *Consumer) run(ctx context.Context, p plan) (err error) {
 		return err
 	}
 	o := p.run
-	p.owner, p.retrier = c, &retrier.Retrier{Policy: o.policy()}
-	defer attachRetrier(c, p.retrier, o.DeadLetter)()
+	p.owner, p.policy = c, o.policy()
+	p.leavesOut = c.ownLetters(o.retries(), o.DeadLetter)
+	defer c.retrier.Attach(c.cl, o.DeadLetter)()
 	if o.DeadLetter != "" || o.retryTopics != nil {
 		p.letters, err = letter.NewWriter(c.cl, o.Producer)
 		if err != nil {

@@ -25,7 +25,7 @@ func (e *engine) spawn(now time.Time) {
 		e.fresh++
 		e.Handlers.Go(e.process) // ends when nothing is left to start
 	}
-	e.c.driver.SetBusy(n > e.fresh || (e.queue.Down() && !e.Stopping))
+	e.c.driver.SetBusy(n > e.fresh || (e.c.retrier.InOutage() && !e.Stopping))
 	if len(e.queue.Watched()) > 0 {
 		e.streaks.setTimer()
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -25,29 +24,8 @@ type outcome struct {
 	took time.Duration // how long the handler ran
 }
 
-// failedCall is the retry.Call of some jobs.
-type failedCall struct {
-	queue *dispatch.Queue[Record]
-	jobs  []job
-}
-
-func (c failedCall) Len() int { return len(c.jobs) }
-
-func (c failedCall) History(i int) (attempts, stage int) { return c.jobs[i].Attempts, c.jobs[i].Stage }
-
-func (c failedCall) Key(i int) any { return c.queue.Key(&c.jobs[i]) }
-
-func (c failedCall) Scout(i int) bool { return c.jobs[i].Scout }
-
-func (c failedCall) FromTopic(i int) bool { return !c.jobs[i].Due.IsZero() }
-
-func (c failedCall) Place(i int) (topic string, partition int32, key []byte, offset int64) {
-	r := &c.jobs[i].Record
-	return r.Topic, r.Partition, r.Key, r.Offset
-}
-
 // identity finds a record again in a batch that the handler has reordered.
-func identity(r *Record) any { return retry.SubjectOf(r.Topic, r.Partition, nil, r.Offset) }
+func identity(r *Record) any { return [...]any{r.TopicPartition(), r.Offset} }
 
 // handleFailure handles a call that has returned err. left is the batch as the handler has left it, or nil with Run.
 func (e *engine) handleFailure(ctx context.Context, call []job, left []Record, err error, o *outcome) {
@@ -59,11 +37,18 @@ func (e *engine) handleFailure(ctx context.Context, call []job, left []Record, e
 			o.end = fmt.Errorf("consumer: RunBatches: %w", wrong)
 			return
 		}
-		each = e.retrier.Realign(each,
+		each = e.c.retrier.Realign(each,
 			func(i int) any { return identity(&call[i].Record) }, func(i int) any { return identity(&left[i]) })
 	}
-	decisions := e.retrier.Decide(retry.Classify(err), each, failedCall{e.queue, call})
-	o.Summary = retry.Summarize(decisions)
+
+	records := make([]retry.Record, len(call))
+	for i := range call {
+		j := &call[i]
+		records[i] = retry.Record{Attempts: j.Attempts, Stage: j.Stage, Key: e.queue.Key(j),
+			AtFault: j.Overtaken || !j.Due.IsZero()} // a retry topic collects the bad records
+	}
+	decisions := e.c.retrier.Decide(&e.policy, retry.Classify(err), each, records...)
+	o.Summary = retry.Summarize(decisions...)
 	if decisions[0].Action == retry.SplitBatch {
 		call[(len(call)-1)/2].SplitAfter = true
 		return
@@ -82,7 +67,7 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 		}
 		switch d.Action {
 		case retry.Done:
-			j.Done = true
+			j.Done, j.Handled = true, true
 		case retry.Alone:
 			j.Alone = true
 		case retry.RetryAt:
@@ -177,7 +162,7 @@ func (e *engine) letterTopic(t *runTracker, offset int64) string {
 // it returns true, and the call's other records are rescheduled at once.
 func (e *engine) skipOwnLetters(call []job) (some bool) {
 	for i := range call {
-		if j := &call[i]; j.Stage == 0 && e.retrier.LeavesOut(trackerOf(j).Topic) {
+		if j := &call[i]; j.Stage == 0 && e.leavesOut(trackerOf(j).Topic) {
 			j.Done, some = true, true
 		}
 	}

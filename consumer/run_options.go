@@ -36,7 +36,7 @@ type RunOptions struct {
 
 	retryTopics *[]retry.Topic // a pointer keeps RunOptions comparable
 	attemptsSet bool           // the option Attempts was used
-	outageAfter int
+	limit       retry.Limit
 }
 
 // RunOption changes RunOptions.
@@ -75,14 +75,21 @@ func RetryBackoffMax(d time.Duration) RunOption {
 // and why it failed. Without a dead-letter topic, Run ends at such a record.
 func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLetter = topic } }
 
-// OutageAfter keeps an outage that the handler does not recognize from emptying the topic into the dead-letter topic.
-// When n records in a row have gone to a retry topic or the dead-letter topic, without a success, each further error
-// counts as Unavailable. That lasts until a record succeeds. In a share group, it counts the records that are released.
+// DeadLettersPerMinute keeps an outage that the handler does not recognize from emptying the topic into the dead-letter
+// topic: at most n records in any minute go there, or are given up by a share group. A further record is tried again
+// with its backoff, while other records go on. Errors marked with Permanent do not count, and 0 is no limit.
+func DeadLettersPerMinute(n int) RunOption {
+	return func(o *RunOptions) { o.limit = retry.Limit{Records: n} }
+}
+
+// OutageAfter counts each error as Unavailable once n records in a row have gone to a retry topic or the dead-letter
+// topic, or back to a share group. That lasts until a record succeeds. Meanwhile Run gives up the oldest record every
+// 30 s. So an outage costs n records and two more a minute, and a bad record delays a good one by at most a minute.
 //
-// Some failures are no sign of an outage, and do not count: Permanent errors, records from a retry topic, and records
-// or keys that keep failing, one for each success meanwhile. The outage is only a guess, so Run probes with other
-// records, and gives up the oldest every 30 s, so that bad ones cannot stop a partition. The default, 0, never waits.
-func OutageAfter(n int) RunOption { return func(o *RunOptions) { o.outageAfter = n } }
+// Deprecated: any success ends it, also that of a record which the handler ignores. Use DeadLettersPerMinute.
+func OutageAfter(n int) RunOption {
+	return func(o *RunOptions) { o.limit = retry.Limit{Records: n, Outage: n != 0} }
+}
 
 // BatchRecords sets how many records a batch of RunBatches has at most (500).
 func BatchRecords(n int) RunOption { return func(o *RunOptions) { o.BatchRecords = n } }
@@ -117,8 +124,8 @@ func (o *RunOptions) validate() error {
 		return fmt.Errorf("consumer: Run: Buffer is %d records, must be at least 1", o.Buffer)
 	case o.Attempts < 1:
 		return fmt.Errorf("consumer: Run: Attempts is %d, must be at least 1", o.Attempts)
-	case o.outageAfter < 0:
-		return fmt.Errorf("consumer: Run: OutageAfter is %d records, must not be negative", o.outageAfter)
+	case o.limit.Records < 0:
+		return fmt.Errorf("consumer: Run: %s, must not be negative", o.limit)
 	case o.RetryBackoff < 0 || o.RetryBackoffMax < o.RetryBackoff:
 		return fmt.Errorf("consumer: Run: RetryBackoff is %s and RetryBackoffMax %s: the first must not be negative nor more than the second", o.RetryBackoff, o.RetryBackoffMax)
 	}
@@ -128,5 +135,5 @@ func (o *RunOptions) validate() error {
 // policy returns the options as package retry needs them.
 func (o *RunOptions) policy() retry.Policy {
 	return retry.Policy{Attempts: o.Attempts, Topics: o.retries(), DeadLetter: o.DeadLetter != "", Halve: true,
-		Backoff: clientmachine.Backoff{First: o.RetryBackoff, Most: o.RetryBackoffMax}, OutageAfter: o.outageAfter}
+		Backoff: clientmachine.Backoff{First: o.RetryBackoff, Most: o.RetryBackoffMax}, Limit: o.limit}
 }

@@ -30,13 +30,9 @@ func (s *streaks) run(ctx context.Context, records *streak.Streak[Record], j *jo
 	handle := s.e.each
 	live := s.e.Live
 	ownership := trackerOf(j).Ownership
-	mark, watching := s.e.retrier.Mark(), s.e.retrier.Watching()
 	for {
 		if err := handle(ctx, *records.Item()); err != nil {
 			return err
-		}
-		if watching {
-			s.e.handled(mark, records.Item())
 		}
 		// These contexts end without g.Mu. Each other reason to stop cuts the streak.
 		ended := ctx.Err() != nil || live.Err() != nil || ownership.Err() != nil

@@ -57,24 +57,18 @@ func (e *engine) handle(ctx context.Context, w *worker, u *unit, call []job, o *
 		return
 	}
 	began := time.Since(e.c.createdAt) // cheaper than time.Now, which reads two clocks
-	mark := e.retrier.Mark()
 	left, err := e.invoke(ctx, u, call)
 	o.took = time.Since(e.c.createdAt) - began
 	switch {
 	case err == nil:
 		for i := range call {
-			call[i].Done = true
-			e.handled(mark, &call[i].Record)
+			call[i].Done, call[i].Handled = true, true
 		}
+		e.c.retrier.Succeeded()
 		o.Conclusive = true
 	case ctx.Err() == nil:
 		e.handleFailure(ctx, call, left, err, o)
 	}
-}
-
-// handled tells the retrier that a record has succeeded. No lock is held.
-func (e *engine) handled(mark uint64, r *Record) {
-	e.retrier.Handled(mark, r.Topic, r.Partition, r.Key, r.Offset)
 }
 
 // invoke calls the application's handler, with the attempt number in ctx. left is the batch as a handler of RunBatches
@@ -84,7 +78,7 @@ func (e *engine) invoke(ctx context.Context, u *unit, call []job) (left []Record
 		first := u.Streak.Item().Offset
 		err = e.streaks.run(ctx, u.Streak, &call[0])
 		if call[0].Offset != first {
-			e.retrier.Succeeded()
+			e.c.retrier.Succeeded()
 		}
 		return nil, err
 	}
@@ -105,6 +99,7 @@ func (e *engine) invoke(ctx context.Context, u *unit, call []job) (left []Record
 // finished applies the outcome of a handler call, and leaves u empty. g.Mu is held.
 func (e *engine) finished(now time.Time, u *unit, call []job, o *outcome) {
 	e.Group.Tick()
+	e.c.retrier.Report(call[0].Record.TopicPartition(), u.Probe, &o.Summary)
 	if !e.Group.FedBy(&e.Pump) { // Run has returned without waiting for this stalled handler
 		u.Jobs, u.Streak = nil, nil
 		return
@@ -124,7 +119,9 @@ func (e *engine) finished(now time.Time, u *unit, call []job, o *outcome) {
 	if o.end != nil && slices.ContainsFunc(call, func(j job) bool { return j.From.Claim.Startable() }) {
 		e.fail(o.end)
 	}
-	e.followOutage(now, u, o)
+	if o.Down != nil {
+		e.streaks.cutAll(now)
+	}
 	if e.Stopping {
 		u.Jobs = u.Jobs[:0]
 	} else {

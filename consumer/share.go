@@ -37,7 +37,7 @@ func newShareConsumer(c *Consumer) *share.Consumer {
 		MinBytes: cfg.MinBytes, MaxBytes: int(cfg.machine(c.cl.Config()).MaxBytes), FitMaxBytes: cfg.fitsMaxBytes(),
 		MaxResponse: cfg.MaxBytes + cfg.MaxPartitionBytes, MaxDecompressed: cfg.MaxDecompressed, CheckCRC: cfg.CheckCRC,
 		MaxWait: cfg.MaxWait, MaxPollInterval: cfg.Group.MaxPollInterval, CloseDrain: claims.CloseDrain,
-		Note: c.note, Refused: answerError,
+		WaitedUntil: c.retrier.WaitedUntil, Note: c.note, Refused: answerError,
 		NewRecords: func() share.Records { return &acquiredRecords{c: c} },
 		Corrupt: func(tp TopicPartition, offset, next int64, cause error) error {
 			return &CorruptError{tp, offset, next, cause}
@@ -58,7 +58,6 @@ func (s shared) abandon()                           { s.member.Abandon(errAbando
 func (s shared) sharedPartitions() []TopicPartition { return s.member.Fetched() }
 func (shared) rewind(*Record) bool                  { return false }
 func (shared) rewinds() bool                        { return false }
-func (s shared) awaitsOutage() func()               { return s.member.ParkCaller() }
 
 func (shared) steer([]TopicPartition, func(TopicPartition) machine.Event) error { return ErrSharing }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/pump"
-	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/internal/share"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -36,10 +35,10 @@ func (from shared) run(ctx context.Context, o *RunOptions, handle Handler) error
 	inner, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	s := &sharedRun{shared: from, handle: handle}
-	s.retrier.Policy = o.policy()
-	s.retrier.Policy.Attempts = math.MaxInt // the broker counts, and a rejection is its dead letter
-	s.retrier.Policy.DeadLetter, s.retrier.Policy.Released = true, true
-	defer attachRetrier(s.c, &s.retrier, "")()
+	s.policy = o.policy()
+	s.policy.Attempts = math.MaxInt // the broker counts, and a rejection is its dead letter
+	s.policy.DeadLetter, s.policy.Released = true, true
+	defer s.c.retrier.Attach(s.c.cl, "")()
 	var workers sync.WaitGroup
 	for range o.Concurrency {
 		workers.Go(func() { // ends with inner
@@ -58,8 +57,8 @@ func (from shared) run(ctx context.Context, o *RunOptions, handle Handler) error
 // sharedRun is what the workers of one Run in a share group have in common.
 type sharedRun struct {
 	shared
-	handle  Handler
-	retrier retrier.Retrier
+	handle Handler
+	policy retry.Policy
 }
 
 // process calls the handler for a delivery, and returns the acknowledgement. In an outage it keeps the record, because a
@@ -67,19 +66,18 @@ type sharedRun struct {
 func (s *sharedRun) process(by *share.Reader, r *Record, delivery int) machine.AnswerKind {
 	ctx := withAttempt(by.Context(), delivery)
 	call := func() retry.Decision {
-		mark := s.retrier.Mark()
 		began := time.Now()
 		err := s.handle(ctx, *r)
 		countCalls(s.c.meterOf(r.Topic), 1, time.Since(began))
 		switch {
 		case err == nil:
-			s.retrier.Handled(mark, r.Topic, r.Partition, r.Key, r.Offset)
+			s.c.retrier.Succeeded()
 			return retry.Decision{}
 		case ctx.Err() != nil && !IsPermanent(err): // the record is not to blame
 			return retry.Decision{Action: retry.Again, Err: err}
 		default:
-			subject := retry.SubjectOf(r.Topic, r.Partition, r.Key, r.Offset)
-			return s.retrier.DecideFor(err, retry.Record{Attempts: delivery - 1, Subject: subject})
+			rec := retry.Record{Attempts: delivery - 1, AtFault: delivery > 1}
+			return s.c.retrier.Decide(&s.policy, retry.Classify(err), nil, rec)[0]
 		}
 	}
 	d := call()
@@ -92,14 +90,7 @@ func (s *sharedRun) process(by *share.Reader, r *Record, delivery int) machine.A
 		defer cancel()
 		s.member.AwaitClosing(waiting)
 	}()
-	s.member.Park(by, d.AwaitsOutage())
-	d = s.retrier.WaitOut(waiting, d, func() retry.Decision {
-		s.member.Park(by, false) // a probe may hang like any call
-		next := call()
-		s.member.Park(by, next.AwaitsOutage())
-		return next
-	}, r.TopicPartition())
-	s.member.Park(by, false)
+	d = s.c.retrier.WaitOut(waiting, d, call, r.TopicPartition())
 	switch d.Action {
 	case retry.Done:
 		return machine.Accept

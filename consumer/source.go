@@ -90,8 +90,6 @@ type loopProgress interface {
 	rewind(r *Record) bool
 	// rewinds is false if a loop has to keep a record that it cannot process yet.
 	rewinds() bool
-	// awaitsOutage notes that the calling loop keeps its record until another system is back, or until over is called.
-	awaitsOutage() (over func())
 	// done returns the position below which all records are done, if that is not the reader's position.
 	done(tp TopicPartition) (p position, differs bool)
 	// reachedEnds returns a function that reports whether a loop with end offsets may end.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer/internal/decoding"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/internal/table"
 )
 
@@ -60,13 +61,17 @@ func NewTable[K comparable, V any](ctx context.Context, cl *client.Client, topic
 			intercept = forSamples(func(r Record) Record { return intercepted(cfg.Interceptors, r) })
 		}
 		key, value := table.Looking(pass, key, true, intercept), table.Looking(pass, value, false, intercept)
-		source, err := openTableSource(cl, &cfg, pass, func(r Record) {
-			change := decodeRow(&r, key, value)
-			again := func() error {
+		source, err := openTableSource(cl, &cfg, pass, func(ctx context.Context, c *Consumer, r Record) {
+			var change table.Change[K, V]
+			decode := func() retry.Decision {
 				change = decodeRow(&r, key, value)
-				return change.Err
+				return retry.Decoded(change.Err)
 			}
-			if (change.Err == nil || pass.WaitOut(change.Err, again)) && rows.Apply(change) {
+			d := decode()
+			if d.AwaitsOutage() {
+				d = c.retrier.WaitOut(ctx, d, decode, r.TopicPartition())
+			}
+			if !d.AwaitsOutage() && rows.Apply(change) {
 				pass.LacksRow(change.Err)
 			}
 		})

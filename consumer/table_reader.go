@@ -15,10 +15,13 @@ import (
 type tableSource struct {
 	c     *Consumer
 	pass  *table.Pass
-	apply func(Record) // decodes a record into the rows
+	apply applyRecord
 }
 
-func openTableSource(cl *client.Client, cfg *Config, pass *table.Pass, apply func(Record)) (table.Source, error) {
+// applyRecord decodes a record into the rows. It waits out an outage of a decoder, until ctx ends.
+type applyRecord func(ctx context.Context, c *Consumer, r Record)
+
+func openTableSource(cl *client.Client, cfg *Config, pass *table.Pass, apply applyRecord) (table.Source, error) {
 	c, err := New(cl, func(own *Config) {
 		*own = *cfg
 		own.OnEvent = func(e Event) {
@@ -43,7 +46,7 @@ func (s *tableSource) Read(ctx context.Context) {
 			s.pass.SkipKeyless(r.Partition, r.Offset)
 		default: // a row may point into its bytes, and must not keep a whole response in memory
 			r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
-			s.apply(r)
+			s.apply(ctx, s.c, r)
 		}
 	}
 }
@@ -61,6 +64,11 @@ func (s *tableSource) Partitions() []fetch.Info {
 func (s *tableSource) CaughtUp(ctx context.Context) error { return s.c.CaughtUp(ctx) }
 
 func (s *tableSource) Problems() []string { return s.c.Health().Problems }
+
+func (s *tableSource) Outage() error {
+	_, err := s.c.retrier.Down()
+	return err
+}
 
 func (s *tableSource) Close() { _ = s.c.Close() } // without a group there is no commit that could fail
 

@@ -15,7 +15,6 @@ type Typed[K, V any] struct {
 	*Consumer
 	key   Decoder[K]
 	value Decoder[V]
-	down  *decoding.Outage
 	ahead *decoding.Ahead
 }
 
@@ -33,7 +32,7 @@ type TypedRecord[K, V any] struct {
 //		return ship(ctx, r.Value)
 //	})
 func NewTyped[K, V any](c *Consumer, key Decoder[K], value Decoder[V]) *Typed[K, V] {
-	return &Typed[K, V]{c, key, value, &c.decoderOutage, &decoding.Ahead{}}
+	return &Typed[K, V]{c, key, value, &decoding.Ahead{}}
 }
 
 // Run is Consumer.Run with decoded records. A record that cannot be decoded is not retried: it goes to the dead-letter
@@ -130,23 +129,24 @@ func (t *Typed[K, V]) Decode(r Record) (TypedRecord[K, V], error) {
 // decodeWaiting implements Decode, and stops waiting when ctx ends. anyCaller means that the caller may be a handler of
 // Run or Pipe, which must not wait.
 func (t *Typed[K, V]) decodeWaiting(ctx context.Context, r Record, anyCaller bool) (out TypedRecord[K, V], err error) {
-	if !t.down.On() {
-		out, err = t.decode(r)
-		if err == nil || !IsUnavailable(err) {
-			return out, err
+	again := false
+	if t.rewinds.some.Load() {
+		again, err = t.checkRewound(&r)
+		if err != nil {
+			return TypedRecord[K, V]{Raw: r}, err
 		}
 	}
-	if anyCaller && t.retriers.Any() {
-		if err == nil {
-			return t.decode(r)
-		}
-		return out, err
+
+	out, err = t.decode(r)
+	switch down := err != nil && IsUnavailable(err); {
+	case !down && again: // another record may not need the system that was down
+		t.retrier.EndOutage()
+	case down && !(anyCaller && t.retrier.Attached()):
+		err = t.awaitDecoder(ctx, r, err, func() (err error) {
+			out, err = t.decode(r)
+			return err
+		})
 	}
-	out = TypedRecord[K, V]{Raw: r}
-	err = t.down.WaitOut(ctx, undecodedRecord(t.Consumer, r), err, func() (err error) {
-		out, err = t.decode(r)
-		return err
-	})
 	return out, err
 }
 

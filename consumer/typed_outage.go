@@ -2,52 +2,83 @@ package consumer
 
 import (
 	"context"
+	"maps"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/decoding"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
-// undecoded is the decoding.Reader of a record whose decoder reports an outage.
-type undecoded struct {
-	c *Consumer
-	r Record
+// This file waits out the outage of a decoder in the loops of a typed consumer. A loop has no scheduler that could hold
+// the record. So it waits for a while, and then rewinds the partition, so that the record blocks no rebalance.
+
+const (
+	// decoderTimeout is how long an outage may last before the first rewind.
+	decoderTimeout = 10 * time.Second
+	// decoderPause is how long each record waits after that. It is short because Decode has no ctx, and a Poll may have
+	// records of many partitions.
+	decoderPause = 2 * time.Second
+)
+
+// rewinds has the error of each record to which a partition was rewound.
+type rewinds struct {
+	some atomic.Bool // so that decoding needs no lock while there are none
+
+	mu sync.Mutex
+	to map[TopicPartition]*DecodeError
 }
 
-func undecodedRecord(c *Consumer, r Record) decoding.Record {
-	return decoding.Record{TopicPartition: r.TopicPartition(), Offset: r.Offset, Claim: r.claim, Reader: &undecoded{c, r}}
-}
-
-func (u *undecoded) Gone() bool { return u.r.claim != nil && u.r.claim.Lifetime.Err() != nil }
-
-func (u *undecoded) Blame(err error) error {
-	first := err.(*DecodeError) // Typed.decode returns no other
-	return &DecodeError{u.r, first.Part, first.Err}
-}
-
-func (u *undecoded) Report(age time.Duration, err error) {
-	reportOutage(u.c, u.r.TopicPartition(), age, err)
-}
-
-func (u *undecoded) Wait(ctx context.Context, d time.Duration) bool {
-	c, r := u.c, u.r
+// awaitDecoder calls decode again while err, its last result, reports an outage. If that lasts, it rewinds the partition.
+func (c *Consumer) awaitDecoder(ctx context.Context, r Record, err error, decode func() error) error {
+	timeout := decoderTimeout
+	if since, down := c.retrier.Down(); down != nil {
+		timeout = max(decoderTimeout-time.Since(since), decoderPause)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	wanted := c.life
 	if r.claim != nil {
 		wanted = r.claim.Ending
 	}
-	defer c.source.awaitsOutage()()
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return !c.closing.Load()
-	case <-ctx.Done():
-	case <-wanted.Done():
+	defer context.AfterFunc(wanted, cancel)()
+
+	again := func() retry.Decision { return retry.Decoded(decode()) }
+	d := c.retrier.WaitOut(ctx, retry.Decoded(err), again, r.TopicPartition())
+	if d.AwaitsOutage() && c.source.rewind(&r) {
+		w := &c.rewinds
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.to == nil {
+			w.to = map[TopicPartition]*DecodeError{}
+		}
+		w.to[r.TopicPartition()] = d.Err.(*DecodeError) // Typed.decode returns no other
+		w.some.Store(true)
 	}
-	return false
+	return d.Err
 }
 
-func (u *undecoded) Delivered() bool { return u.c.isPast(&u.r) }
-func (u *undecoded) Rewind() bool    { return u.c.source.rewind(&u.r) }
+// checkRewound returns an error for a record that comes after the one to which its partition was rewound. It will be
+// delivered again, and must not be processed now. again reports that r is what the rewind has brought.
+func (c *Consumer) checkRewound(r *Record) (again bool, err error) {
+	w := &c.rewinds
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	first := w.to[r.TopicPartition()]
+	sameClaim := first != nil && r.claim == first.Record.claim
+	if sameClaim && r.Offset > first.Record.Offset && !c.isPast(r) {
+		return false, &DecodeError{*r, first.Part, first.Err}
+	}
+
+	again = first != nil && r.Offset >= first.Record.Offset
+	maps.DeleteFunc(w.to, func(_ TopicPartition, e *DecodeError) bool {
+		claim := e.Record.claim
+		return (again && e == first) || (claim != nil && claim.Lifetime.Err() != nil)
+	})
+	w.some.Store(len(w.to) > 0)
+	return again, nil
+}
 
 // isPast reports whether the position of a record's partition is after it.
 func (c *Consumer) isPast(r *Record) bool {

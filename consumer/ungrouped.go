@@ -83,7 +83,6 @@ func (s ungrouped) requested()                  { s.polls.Add(1) }
 func (ungrouped) requestedLate()                {}
 func (ungrouped) committedLate()                {}
 func (ungrouped) rewinds() bool                 { return true }
-func (ungrouped) awaitsOutage() func()          { return func() {} }
 func (s ungrouped) reachedEnds() func() bool    { return s.c.driver.ReachedEnds }
 
 func (ungrouped) delivering(*fetch.Reading, fetch.Holds) *claims.Incarnation { return nil }

@@ -104,19 +104,18 @@ func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
 	}
 
 	// A call that is running may be the next attempt, or the next record, after a failure.
-	until, failure := c.lastFailure()
+	failure := c.retrier.LastFailure()
 	for i := range list {
-		if o := &list[i]; o.Cause == "processing" && !o.Since.IsZero() && until.After(o.Since.Add(-2*progressEvery)) {
+		o := &list[i]
+		if o.Cause == "processing" && !o.Since.IsZero() && failure.Until.After(o.Since.Add(-2*progressEvery)) {
 			o.Cause = "handler"
-			o.Err = fmt.Errorf("%w; the handler said: %w", o.Err, failure)
+			o.Err = fmt.Errorf("%w; the handler said: %w", o.Err, failure.Err)
 		}
 	}
-	return slices.Concat(list, c.retriers.Obstacles(), c.fetchObstacles(now))
-}
-
-// lastFailure is retrier.Set.LastFailure, also for the consumer of the retry topics.
-func (c *Consumer) lastFailure() (until time.Time, err error) {
-	return cmp.Or(c.cfg.retriesOf, c).retriers.LastFailure()
+	if c.cfg.retriesOf == nil { // otherwise that consumer reports them
+		list = append(list, c.retrier.Obstacles()...)
+	}
+	return append(list, c.fetchObstacles(now)...)
 }
 
 // fetchObstacles returns the partitions whose records do not arrive.
@@ -177,12 +176,12 @@ func (c *Config) blockedAfter() time.Duration {
 // processingObstacles reports that records have arrived, and none is finished. It sets Stuck and Outage of h.
 func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client.Wait) (list []progress.Obstacle) {
 	var still time.Duration
-	var down error
 	still, h.Stuck = c.progress.Still(now)
-	h.Outage, down = c.progress.Outage(now)
-	if down != nil {
+	downSince, down := c.retrier.Down()
+	if down != nil && c.cfg.retriesOf == nil {
+		h.Outage = now.Sub(downSince)
 		err := fmt.Errorf("another system is down; records wait for it: %w", down)
-		list = append(list, progress.At(progress.Whole, now.Add(-h.Outage), "outage", err))
+		list = append(list, progress.At(progress.Whole, downSince, "outage", err))
 	}
 
 	limit := c.cfg.Group.MaxPollInterval
@@ -195,10 +194,10 @@ func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client
 	since := now.Add(-still)
 	err := fmt.Errorf("records are waiting, and none was done for %s", still.Round(time.Second))
 	o := progress.At(progress.Whole, since, "processing", err)
-	switch until, _ := c.lastFailure(); {
+	switch {
 	case down != nil:
 		o.Wait = client.Wait{Err: fmt.Errorf("%w; another system is down", err)}
-	case until.After(since): // the caller adds the handler's error
+	case c.retrier.LastFailure().Until.After(since): // the caller adds the handler's error
 	case c.waitsForCluster(others):
 		o.Wait = client.Wait{Err: fmt.Errorf("%w; their results wait for the cluster", err)}
 	case still < c.progress.HangsAfter():

@@ -22,6 +22,7 @@ type pipeOptions struct {
 	deadLetter    string
 	attempts      *int // nil for the default
 	outageAfter   int
+	deadPerMinute int
 }
 
 // CommitEvery sets how long after its first record a transaction is committed (100 ms, as in Kafka Streams). Readers see the
@@ -49,12 +50,15 @@ func DeadLetter(topic string) PipeOption { return func(o *pipeOptions) { o.deadL
 // so they keep their order.
 func Attempts(n int) PipeOption { return func(o *pipeOptions) { o.attempts = &n } }
 
-// OutageAfter keeps an outage that the handler does not recognize from emptying the topic into the dead-letter topic.
-// After n dead letters in a row, each further error counts as consumer.Unavailable, until a record succeeds. Errors of
-// consumer.Permanent do not count, and still make dead letters. The default, 0, never waits.
+// DeadLettersPerMinute keeps an outage that the handler does not recognize from emptying the topic into the dead-letter
+// topic: at most n records in any minute go there. A further record is tried again with its backoff, and all others wait
+// for it. Errors marked with consumer.Permanent do not count, and 0 is no limit.
+func DeadLettersPerMinute(n int) PipeOption { return func(o *pipeOptions) { o.deadPerMinute = n } }
+
+// OutageAfter counts each error as consumer.Unavailable after n dead letters in a row, until a record succeeds.
+// Meanwhile the pipe writes one dead letter every 30 s, and moves on.
 //
-// Nor do keys count that keep failing, one record for each success meanwhile. A pipe keeps the order of its records, so
-// it cannot tell an outage from a long run of bad records. It still writes one dead letter every 30 s, and moves on.
+// Deprecated: any success ends it, also that of a record which the handler ignores. Use DeadLettersPerMinute.
 func OutageAfter(n int) PipeOption { return func(o *pipeOptions) { o.outageAfter = n } }
 
 // OnCommit calls f after each commit, with the number of input records in the transaction. The number is 0 if only offsets
@@ -101,6 +105,9 @@ func (o *pipeOptions) validate(timeout time.Duration) error {
 	}
 	if o.outageAfter < 0 {
 		errs = append(errs, fmt.Errorf("OutageAfter is %d records, must not be negative", o.outageAfter))
+	}
+	if o.deadPerMinute < 0 {
+		errs = append(errs, fmt.Errorf("DeadLettersPerMinute is %d, must not be negative", o.deadPerMinute))
 	}
 	if o.deadLetter != "" && !wire.ValidTopicName(o.deadLetter) {
 		errs = append(errs, fmt.Errorf("DeadLetter %q is not a legal topic name: up to 249 of [a-zA-Z0-9._-]", o.deadLetter))

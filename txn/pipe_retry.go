@@ -24,10 +24,8 @@ type retries struct {
 	retrier intake.Retrier
 	work    *seam.Work // from a failure of the handler until a transaction commits without one
 	notes   map[recordID]*note
-	halving bool // some note limits the size of a batch
-	outage  intake.Outage
-	downAt  consumer.TopicPartition // where the outage was last seen
-	resume  time.Time               // backoff: no record is read before this time
+	halving bool      // some note limits the size of a batch
+	resume  time.Time // backoff: no record is read before this time
 }
 
 type recordID struct {
@@ -208,17 +206,9 @@ func (t *round) attempt(ctx context.Context, rs []consumer.Record, batch bool, h
 			x.limit(&rs[i], (len(rs)+1)/2)
 		}
 	}
-	now := time.Now()
-	x.resume = now.Add(summary.Wait)
+	x.resume = time.Now().Add(summary.Wait)
 	if summary.Suspected && len(rs) > 1 { // only a record that fails alone can be given up
 		x.limit(&rs[0], 1)
-	}
-	if summary.Down != nil {
-		x.downAt = failure.TopicPartition
-		if x.outage.Failed(now, true, summary.Delay) {
-			x.retrier.ReportOutage(x.downAt, x.outage.Age(now), summary.Down)
-		}
-		x.resume = now.Add(max(summary.Wait, x.outage.Next().Sub(now)))
 	}
 	if summary.Down == nil && !summary.Asked { // the consumer reports the other waits
 		x.work.Waiting(failure)
@@ -279,7 +269,7 @@ func (t *round) settled() {
 			"transactional.id", p.s.ID(), "group", group, "topic", d.Topic, "partition", d.Partition, "offset", d.Offset,
 			"dead_letter_topic", p.o.deadLetter, "error", d.Err)
 	}
-	if len(x.notes) == 0 && !x.outage.On() {
+	if len(x.notes) == 0 {
 		return
 	}
 	suspected := x.retrier.Suspects()
@@ -298,9 +288,8 @@ func (t *round) settled() {
 		x.halving = x.halving || (n.most > 0 && !gone)
 		return gone
 	})
-	if !down && x.outage.On() {
-		x.retrier.ReportOutage(x.downAt, x.outage.Age(time.Now()), nil)
-		x.outage = intake.Outage{}
+	if !down {
+		x.retrier.ReportOutage(consumer.TopicPartition{}, 0, nil)
 	}
 }
 

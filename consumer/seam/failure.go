@@ -14,7 +14,7 @@ import (
 // Failure is a handler's error, classified by consumer.Permanent, RetryAfter and Unavailable.
 type Failure = retry.Failure
 
-// Outage schedules the probes of a system that is down.
+// Outage schedules the probes of a system that is down. A Retrier has its own.
 type Outage = retry.Outage
 
 // Classify classifies a handler's error. If it is a consumer.BatchErrors, each has one Failure for each of the n

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
@@ -14,7 +15,11 @@ import (
 
 // Retrier decides what follows the error of a handler, by the same rules as consumer.Run. Call ForPipe or ForTask
 // first. Then it is safe for concurrent use.
-type Retrier struct{ r retrier.Retrier }
+type Retrier struct {
+	r         *retrier.Retrier
+	policy    retry.Policy
+	leavesOut func(topic string) bool
+}
 
 // onRequest returns the policy of the forms that retry a plain error only on request.
 func onRequest() retry.Policy {
@@ -27,35 +32,71 @@ func onRequest() retry.Policy {
 func (r *Retrier) ForPipe(c *consumer.Consumer, deadLetter string, attempts, outageAfter int) (detach func()) {
 	p := onRequest()
 	p.DeadLetter, p.Halve = deadLetter != "", deadLetter != ""
-	p.OutageAfter = outageAfter
+	p.Limit = retry.Limit{Records: outageAfter, Outage: outageAfter > 0}
 	if attempts > 0 {
 		p.Attempts, p.LaterAttempts = attempts, 0
 	} else if p.DeadLetter {
 		p.Attempts = p.LaterAttempts
 	}
-	r.r.Policy = p
-	return hooks.Of.Attach(c, &r.r, deadLetter)
+
+	r.policy = p
+	r.r, r.leavesOut = hooks.Of.Retrier(c, deadLetter)
+	return r.r.Attach(c.Client(), deadLetter)
 }
+
+// LimitDeadLetters applies consumer.DeadLettersPerMinute. It may follow ForPipe.
+func (r *Retrier) LimitDeadLetters(perMinute int) { r.policy.Limit = retry.Limit{Records: perMinute} }
 
 // ForTask applies the rules of a stream task, which stops at a plain error. Only DecideOne and Problems may follow.
 func (r *Retrier) ForTask(log *slog.Logger, deadLetter bool) {
-	p := onRequest()
-	p.DeadLetter, p.StopAtPlain = deadLetter, true
-	r.r.Policy, r.r.Log = p, log
+	r.policy = onRequest()
+	r.policy.DeadLetter, r.policy.StopAtPlain = deadLetter, true
+	r.r = retrier.New(log, func(consumer.TopicPartition, time.Duration, error) {})
 }
 
 // DecideOne decides for the result of a call with one record, which had failed that often before. err may be nil.
 func (r *Retrier) DecideOne(err error, attempts int) retry.Decision {
-	return r.r.DecideOne(err, attempts)
+	if err == nil {
+		r.r.Succeeded()
+		return retry.Decision{}
+	}
+	return r.r.Decide(&r.policy, retry.Classify(err), nil, retry.Record{Attempts: attempts})[0]
 }
 
-// Decide decides for each record of a call that has failed, and for the call as a whole. See Classify.
+// call is the records of one handler call. Scout and FromTopic are not used.
+type call interface {
+	Len() int
+	// History returns how often a record has failed before, and how many retry topics it has used up.
+	History(i int) (attempts, stage int)
+	// Key returns a comparable value that is equal for records whose order the form must keep itself, or nil.
+	Key(i int) any
+	// Place returns where a record comes from, and its key.
+	Place(i int) (topic string, partition int32, key []byte, offset int64)
+	Scout(i int) bool
+	FromTopic(i int) bool
+}
+
+// Decide decides for each record of a call that has failed, and for the call as a whole. See Classify. It is for a
+// form that makes one call at a time, so in an outage the next one is a probe: the Wait of the summary lasts until then.
 // If the handler has chosen the wait, Health takes it that no partition is read meanwhile.
-func (r *Retrier) Decide(whole Failure, each []Failure, call retry.Call) ([]retry.Decision, retry.Summary) {
-	decisions := r.r.Decide(whole, each, call)
-	summary := retry.Summarize(decisions)
-	if summary.Asked && summary.Down == nil {
-		r.r.DelayAll(summary.Wait)
+func (r *Retrier) Decide(whole Failure, each []Failure, failed call) ([]retry.Decision, retry.Summary) {
+	records := make([]retry.Record, failed.Len())
+	for i := range records {
+		records[i].Attempts, records[i].Stage = failed.History(i)
+		records[i].Key = failed.Key(i)
+	}
+	decisions := r.r.Decide(&r.policy, whole, each, records...)
+	summary := retry.Summarize(decisions...)
+
+	if summary.Down != nil {
+		var tp consumer.TopicPartition
+		tp.Topic, tp.Partition, _, _ = failed.Place(0)
+		r.r.Report(tp, true, &summary)
+		next := r.r.WaitedUntil()
+		r.r.Admit(next, true)
+		summary.Wait = max(summary.Wait, time.Until(next))
+	} else if summary.Asked {
+		r.r.NoteChosen(summary.Wait)
 	}
 	return decisions, summary
 }
@@ -66,33 +107,43 @@ func (r *Retrier) Realign(each []Failure, given, left func(i int) any) []Failure
 	return r.r.Realign(each, given, left)
 }
 
-// Handled records that a call has succeeded. No other call may have failed while it ran.
-func (r *Retrier) Handled(rs []consumer.Record) {
-	mark := r.r.Mark()
-	for i := range rs {
-		r.r.Handled(mark, rs[i].Topic, rs[i].Partition, rs[i].Key, rs[i].Offset)
-	}
-}
+// Handled records that a call has succeeded.
+func (r *Retrier) Handled([]consumer.Record) { r.r.Succeeded() }
 
 // Persist calls the handler of a record of tp again, for as long as the policy says so. err is the result of the first
 // attempt. The last decision asks for another attempt only if ctx has ended.
 func (r *Retrier) Persist(ctx context.Context, err error, call func(attempt int) error,
 	tp consumer.TopicPartition) retry.Decision {
-	return r.r.Persist(ctx, err, call, tp)
+	d := r.DecideOne(err, 0)
+	again := func() retry.Decision { return r.DecideOne(call(d.Attempts+1), d.Attempts) }
+	for {
+		d = r.r.WaitOut(ctx, d, again, tp)
+		if retry.Summarize(d).Asked {
+			r.r.NoteChosen(d.Wait)
+		}
+		if !d.Retries() || wait.Sleep(ctx, d.Wait) != nil {
+			return d
+		}
+		d = again()
+	}
 }
 
 // LeavesOut reports whether the pipe reads its dead-letter topic by accident. Such records are skipped.
-func (r *Retrier) LeavesOut(topic string) bool { return r.r.LeavesOut(topic) }
+func (r *Retrier) LeavesOut(topic string) bool { return r.leavesOut(topic) }
 
-// ReportOutage reports that another system has been down for age, or with a nil error that it is back.
-func (r *Retrier) ReportOutage(tp consumer.TopicPartition, age time.Duration, err error) {
-	r.r.ReportOutage(tp, age, err)
+// ReportOutage reports that another system is down, or with a nil error that it is back. The Retrier knows its age.
+func (r *Retrier) ReportOutage(tp consumer.TopicPartition, _ time.Duration, err error) {
+	if err == nil {
+		r.r.EndOutage()
+	} else {
+		r.r.Report(tp, false, &retry.Summary{Down: err})
+	}
 }
 
 // Suspects reports whether so many records have failed in a row that it counts as an outage.
 func (r *Retrier) Suspects() bool {
-	holding, _ := r.r.Suspicion()
-	return holding
+	suspected, _ := r.r.Suspicion(time.Now())
+	return suspected
 }
 
 // Problems returns the sentences for Health.

@@ -13,8 +13,6 @@ type Feeder interface {
 	Attach(cl *Claim)
 	// Check runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
 	Check(w *StallWatch, now time.Time) (*Stall, string)
-	// Tidy runs in place of Check while no stall can count, as without partitions.
-	Tidy()
 	// Failure returns the error of the handler that has ended the feeder, or nil.
 	Failure() error
 	// Yield removes a feeder that stays installed between the calls that read. Others do nothing.

@@ -196,9 +196,6 @@ func (g *Group) findStall(w *StallWatch, now time.Time) (s *Stall, id string) {
 	switch {
 	case len(g.Claims) == 0 || g.left.Load() || g.closing():
 		w.ForgetLoop()
-		if g.feeder != nil {
-			g.feeder.Tidy()
-		}
 	case g.feeder != nil:
 		s, id = g.feeder.Check(w, now)
 	default:

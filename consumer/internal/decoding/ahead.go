@@ -1,3 +1,4 @@
+// Package decoding helps the decoders of a typed consumer to tell an outage from a bad record.
 package decoding
 
 import (

@@ -48,7 +48,9 @@ func (q *Queue[T]) backOff(now time.Time, u *Unit[T], s *retry.Summary) {
 // OldestInBackoff returns that record for each partition that has one. It also cancels the retries of partitions that
 // are gone.
 func (q *Queue[T]) OldestInBackoff() map[*Partition[T]]*Job[T] {
-	q.waiting = slices.DeleteFunc(q.waiting, func(u *Unit[T]) bool { return !u.prune() })
+	for _, list := range []*[]*Unit[T]{&q.waiting, &q.parked} {
+		*list = slices.DeleteFunc(*list, func(u *Unit[T]) bool { return !u.prune() })
+	}
 	oldest := map[*Partition[T]]*Job[T]{}
 	for _, u := range q.waiting {
 		for i := range u.Jobs {

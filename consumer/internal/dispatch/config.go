@@ -12,11 +12,19 @@ type Config[T any] struct {
 	Describe func(*T) (key []byte, size int, next machine.Position)
 	// LongBackoff is the longest backoff that a rebalance waits for.
 	LongBackoff time.Duration
-	// GiveUpDue reports whether a suspected outage is due to give a record up; see retry.NextProbe.
-	GiveUpDue func() bool
+	Outage      Outage
 
 	Batch *Batch    // nil if each call gets one record
 	Delay *Delay[T] // nil unless the records are from retry topics
+}
+
+// Outage is the part of a retry.State that says when a call may start. The queues of a consumer and of its retry topics
+// share one. The driver reports the result of each call to it.
+type Outage interface {
+	InOutage() bool
+	NextProbe(now time.Time, failed bool) time.Time
+	Admit(now time.Time, failed bool) (probe bool, at time.Time)
+	Suspicion(now time.Time) (suspected, givesUp bool)
 }
 
 // Batch says when a batch starts.

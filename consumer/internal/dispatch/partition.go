@@ -25,6 +25,16 @@ type Partition[T any] struct {
 	obsolete bool // those are from before a reset; their keys are unknown, so all new records wait for them
 	queued   bool // it is in Queue.runnable
 	watched  bool // it is in Queue.watched
+
+	newestHandled uint64 // the highest sequence that has succeeded
+}
+
+// overtaken reports whether a later record has succeeded, and most of the partition's records in memory are finished.
+// The failure of such a record is no sign of an outage. Without this, the bad records that are left over in a full
+// buffer would all fail in a row.
+func (p *Partition[T]) overtaken(seq uint64) bool {
+	w := p.Work.Work
+	return seq < p.newestHandled && 2*(w.Running()+w.Backlog().Offered) < w.Len()
 }
 
 // Obsolete reports whether the records wait for a handler call from before the last reset.
@@ -45,7 +55,7 @@ func (q *Queue[T]) Busy(p *Partition[T], stopping bool) bool {
 	switch {
 	case p.calls > 0:
 		return true
-	case stopping || p.Work.Len() == 0 || q.outage.On():
+	case stopping || p.Work.Len() == 0 || q.cfg.Outage.InOutage():
 		return false
 	case p.Work.Ready():
 		return true

@@ -1,9 +1,9 @@
 package dispatch
 
 import (
+	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
 )
 
@@ -14,14 +14,10 @@ type Queue[T any] struct {
 	runnable []*Partition[T] // with records that may start, served round robin
 	retries  []*Unit[T]      // ready for their next attempt
 	waiting  []*Unit[T]      // in backoff before their next attempt, sorted by its end
-	parked   []*Unit[T]      // waiting for the end of the outage
+	parked   []*Unit[T]      // have failed in an outage
 	held     []*Unit[T]      // records of retry topics that wait for Resume
 	turns    uint64          // records taken so far
 	alarm    time.Time       // see Alarm
-
-	outage    retry.Outage
-	probing   bool // a handler call is testing whether the outage is over
-	suspected bool // only OutageAfter has made it an outage
 
 	pace    streak.Pace
 	watched []*Partition[T] // whose work may be Exposed
@@ -56,29 +52,39 @@ func (q *Queue[T]) dequeue() *Partition[T] {
 
 // Pending returns a lower bound of the handler calls that could start now. It may set the alarm.
 func (q *Queue[T]) Pending(now time.Time) int {
-	if q.outage.On() && (q.probing || !q.dueOrSetAlarm(now, q.outage.Next())) {
-		return 0
+	n := len(q.parked) + len(q.retries) + q.pendingNew(now)
+	switch {
+	case n == 0 || !q.cfg.Outage.InOutage():
+		return n
+	case q.dueOrSetAlarm(now, q.cfg.Outage.NextProbe(now, len(q.parked) > 0)):
+		return 1
 	}
-	n := len(q.parked) + len(q.retries)
-	if q.cfg.Batch == nil {
-		n += len(q.runnable)
-	} else if q.batchDue(now) {
-		n++
+	return 0
+}
+
+// pendingNew is Pending for the records that have not been tried yet.
+func (q *Queue[T]) pendingNew(now time.Time) int {
+	switch {
+	case q.cfg.Batch == nil:
+		return len(q.runnable)
+	case q.batchDue(now):
+		return 1
 	}
-	if q.outage.On() {
-		return min(n, 1)
-	}
-	return n
+	return 0
 }
 
 // Take fills the empty u with a worker's next records, and counts those of u.Call as being in a handler. It returns
 // false if there are none.
 func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
+	down, suspected, givesUp := q.cfg.Outage.InOutage(), false, false
+	if down {
+		suspected, givesUp = q.cfg.Outage.Suspicion(now)
+	}
 	for len(u.Jobs) == 0 && q.Pending(now) > 0 {
 		switch {
-		case q.outage.On() && q.suspected:
-			q.takeSuspect(now, u)
-		case len(q.parked) > 0: // only a record that failed in the outage can show that it is over
+		case suspected:
+			q.takeProbe(now, u, givesUp)
+		case len(q.parked) > 0:
 			u.resume(&q.parked)
 		case len(q.retries) > 0:
 			u.resume(&q.retries)
@@ -87,15 +93,51 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 		}
 		q.holdPaused(u)
 	}
-	u.probe = len(u.Jobs) > 0 && q.outage.On()
-	if u.probe {
-		q.probing = true
+	if len(u.Jobs) == 0 {
+		return false
+	}
+
+	u.Probe = false
+	if down {
+		u.Probe, _ = q.cfg.Outage.Admit(now, true)
 	}
 	call := u.Call()
 	for i := range call {
-		call[i].From.calls++
+		j := &call[i]
+		j.From.calls++
+		j.Overtaken = j.From.overtaken(j.Seq)
 	}
-	return len(call) > 0
+	return true
+}
+
+// takeProbe takes the one record that probes a suspected outage. If a failure gives it up, that is the oldest, so that
+// its partition moves. Otherwise it is the newest that has not probed yet, since bad records come in bursts.
+func (q *Queue[T]) takeProbe(now time.Time, u *Unit[T], givesUp bool) {
+	q.parked, q.retries = append(q.parked, q.retries...), nil
+	for q.pendingNew(now) > 0 {
+		q.parked = append(q.parked, &Unit[T]{})
+		q.takeNew(now, q.parked[len(q.parked)-1])
+	}
+	q.parked = slices.DeleteFunc(q.parked, func(p *Unit[T]) bool { return !p.prune() })
+	if len(q.parked) == 0 {
+		return
+	}
+
+	from, probe := q.parked[0], &q.parked[0].Jobs[0] // when all have probed, they take turns
+	for _, p := range q.parked {
+		seen := map[any]bool{}
+		for i := range p.Jobs {
+			j, key := &p.Jobs[i], q.Key(&p.Jobs[i])
+			newer := !j.Alone && (probe.Alone || j.turn > probe.turn)
+			if better := (givesUp && j.turn < probe.turn) || (!givesUp && newer); better && !seen[key] {
+				from, probe = p, j
+			}
+			seen[key] = key != nil // the later records of a key must not overtake its first
+		}
+	}
+	probe.Alone = true
+	*u = *q.splitOffAlone(from)[0]
+	q.parked = slices.DeleteFunc(q.parked, func(p *Unit[T]) bool { return len(p.Jobs) == 0 })
 }
 
 // takeNew takes a batch, one record or a streak from the runnable partitions.
@@ -124,6 +166,9 @@ func (q *Queue[T]) takeNew(now time.Time, u *Unit[T]) {
 func (q *Queue[T]) Returned(now time.Time, j *Job[T]) {
 	p := j.From
 	p.calls--
+	if j.Handled {
+		p.newestHandled = max(p.newestHandled, j.Seq)
+	}
 	if p.calls == 0 && p.obsolete {
 		p.obsolete = false
 		q.Enqueue(now, p)

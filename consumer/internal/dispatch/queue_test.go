@@ -24,6 +24,7 @@ func describe(offset *int64) ([]byte, int, machine.Position) {
 type rig struct {
 	*dispatch.Queue[int64]
 	part    dispatch.Partition[int64]
+	state   *retry.State
 	now     time.Time
 	revoked bool
 }
@@ -33,7 +34,9 @@ func (r *rig) Reading() bool   { return !r.revoked }
 
 func newRig(cfg dispatch.Config[int64], records int64) *rig {
 	cfg.Describe, cfg.LongBackoff = describe, time.Minute
-	r := &rig{Queue: dispatch.New(cfg), now: time.Unix(1000, 0)}
+	state := &retry.State{}
+	cfg.Outage = state
+	r := &rig{Queue: dispatch.New(cfg), state: state, now: time.Unix(1000, 0)}
 	r.part.Claim = r
 	r.part.Work = streak.NewWork(machine.Position{}, false, &streak.Shared[int64]{Describe: describe})
 	for offset := range records {
@@ -58,7 +61,7 @@ func (r *rig) take(t *testing.T, want ...int64) *unit {
 }
 
 // end ends the call of u. Only a result without a wait and an outage is a success.
-func (r *rig) end(u *unit, s retry.Summary) dispatch.OutageNews {
+func (r *rig) end(u *unit, s retry.Summary) {
 	call := u.Call()
 	for i := range call {
 		r.Returned(r.now, &call[i])
@@ -67,9 +70,8 @@ func (r *rig) end(u *unit, s retry.Summary) dispatch.OutageNews {
 			r.part.Work.Finish(call[i].Seq)
 		}
 	}
-	news := r.FollowOutage(r.now, u, &s)
+	r.state.Report(r.now, u.Probe, &s)
 	r.Requeue(r.now, u, len(call), &s)
-	return news
 }
 
 // sleep moves on to the alarm, and returns how long that was.
@@ -110,13 +112,14 @@ func TestOneFailedRecordAtATimeProbesAnOutage(t *testing.T) {
 	r := newRig(dispatch.Config[int64]{}, 3)
 	down := retry.Summary{Down: errors.New("down")}
 	first, second := r.take(t, 0), r.take(t, 1)
-	require.True(t, r.end(first, down).Lasts)
-	require.Zero(t, r.end(second, down).Lasts)
+	r.end(first, down)
+	r.end(second, down)
 	r.take(t)
-	slept := r.sleep()
+	require.Equal(t, 100*time.Millisecond, r.sleep())
 	probe := r.take(t, 0)
 	r.take(t)
-	require.Equal(t, dispatch.OutageNews{Ended: true, Age: slept}, r.end(probe, retry.Summary{Conclusive: true}))
+	r.end(probe, retry.Summary{Conclusive: true})
+	require.False(t, r.state.InOutage())
 	r.take(t, 1)
 	r.take(t, 2)
 }

@@ -12,7 +12,7 @@ import (
 func (q *Queue[T]) MayStreak() bool { return q.cfg.Batch == nil && q.cfg.Delay == nil }
 
 // Quick reports whether streaks may begin now. In an outage only single records test the other system.
-func (q *Queue[T]) Quick() bool { return q.MayStreak() && q.pace.Quick() && !q.outage.On() }
+func (q *Queue[T]) Quick() bool { return q.MayStreak() && q.pace.Quick() && !q.cfg.Outage.InOutage() }
 
 // Instant is Quick for handlers that take no longer than decoding their records.
 func (q *Queue[T]) Instant() bool { return q.Quick() && q.pace.Instant() }

@@ -12,8 +12,8 @@ import (
 type Unit[T any] struct {
 	Jobs   []Job[T]
 	Streak *streak.Streak[T] // if set, the worker goes on with the records after its only job
+	Probe  bool              // its handler call tests whether the outage is over
 
-	probe bool      // its handler call tests whether the outage is over
 	due   time.Time // the end of its backoff
 	long  bool      // that backoff is too long for a rebalance to wait for
 	asked bool      // the handler has chosen it
@@ -21,13 +21,13 @@ type Unit[T any] struct {
 
 // A Job is one record of a unit. From Take until Returned, it belongs to its worker.
 type Job[T any] struct {
-	retry.Suspect
 	From     *Partition[T]
 	Seq      uint64
-	Offset   int64 // in From
-	Record   T     // as the handler gets it
-	Attempts int   // failed attempts so far
-	Err      error // error of the last attempt
+	Offset   int64  // in From
+	turn     uint64 // higher for records that were taken later
+	Record   T      // as the handler gets it
+	Attempts int    // failed attempts so far
+	Err      error  // error of the last attempt
 
 	Stage      int       // how many retry topics it has been written to
 	Due        time.Time // zero unless it is from a retry topic
@@ -38,6 +38,8 @@ type Job[T any] struct {
 	SplitAfter bool // the batch is split after this record
 	Alone      bool // it gets handler calls of its own
 	Done       bool // finished in the last handler call
+	Handled    bool // it is Done by a success, and not by a letter
+	Overtaken  bool // see Partition.overtaken
 }
 
 // Call returns the records for the unit's next handler call: those up to the first split.
@@ -82,7 +84,7 @@ func (q *Queue[T]) add(u *Unit[T], p *Partition[T], seq uint64, record *T) {
 	u.Jobs = append(u.Jobs, Job[T]{})
 	j := &u.Jobs[len(u.Jobs)-1]
 	q.turns++
-	j.From, j.Turn = p, q.turns
+	j.From, j.turn = p, q.turns
 	j.Seq, j.Record = seq, *record
 	_, _, next := q.cfg.Describe(&j.Record)
 	j.Offset = next.Offset - 1

@@ -15,7 +15,7 @@ import (
 // documents the methods.
 type Core interface {
 	Intake(c any, transactionalID string) (*claims.TxnOffsets, error)
-	Attach(c any, retries *retrier.Retrier, deadLetter string) (detach func())
+	Retrier(c any, deadLetter string) (r *retrier.Retrier, leavesOut func(topic string) bool)
 	Rest(c any) error
 	TopicID(r any) wire.UUID
 	Letter(r any, topic, group string, attempts int, cause error) producer.Record

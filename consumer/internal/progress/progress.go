@@ -30,9 +30,7 @@ type Samples struct {
 	still     time.Time     // since when there is lag and no position has moved; otherwise zero
 	explained time.Time     // see Explain
 	longest   time.Duration // of the unexplained times without progress that have ended
-	down      time.Time     // since when another system is down; otherwise zero
-	downErr   error
-	unread    time.Time // when a sample last found no call that reads
+	unread    time.Time     // when a sample last found no call that reads
 }
 
 // sampleHistory is the history of one partition's samples.
@@ -169,31 +167,4 @@ func (w *Samples) stillAt(now time.Time) (still, stuck time.Duration) {
 	}
 	still = now.Sub(w.still)
 	return still, min(still, now.Sub(w.explained))
-}
-
-// BeginOutage notes since when another system is down.
-func (w *Samples) BeginOutage(since time.Time, err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.down = since
-	w.downErr = err
-}
-
-// EndOutage also forgets the time without progress, which the outage explains.
-func (w *Samples) EndOutage() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.down.IsZero() {
-		w.down, w.still = time.Time{}, time.Time{}
-	}
-}
-
-// Outage returns for how long another system has been down, and its error. That is nil if none is down.
-func (w *Samples) Outage(now time.Time) (time.Duration, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.down.IsZero() {
-		return 0, nil
-	}
-	return now.Sub(w.down), w.downErr
 }

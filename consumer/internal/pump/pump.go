@@ -85,13 +85,6 @@ func (p *Pump[T]) Check(w *claims.StallWatch, now time.Time) (*claims.Stall, str
 	return p.sink.Check(w, now)
 }
 
-// Tidy lets a sink drop what it keeps for partitions that are gone, if it keeps anything.
-func (p *Pump[T]) Tidy() {
-	if s, ok := p.sink.(interface{ DropStale(time.Time) }); ok {
-		s.DropStale(time.Now())
-	}
-}
-
 func (p *Pump[T]) Failure() error { return p.failure }
 
 func (p *Pump[T]) Yield() {

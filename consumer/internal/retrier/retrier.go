@@ -1,6 +1,7 @@
 package retrier
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -11,99 +12,132 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
-// Retrier applies one policy for one call of Run, one pipe, or one task. Set its fields before the first use. Then it
-// is safe for concurrent use.
+// Retrier has the retry.State of one consumer with its retry topics, or of one task. It is safe for concurrent use.
 type Retrier struct {
-	Policy retry.Policy
-	// Log gets the error about a series of records that were given up.
-	Log *slog.Logger
-	// LeavesOut reports whether the form reads a topic of its own letters by accident. Its records are skipped.
-	LeavesOut func(topic string) bool
-	// ReportOutage gets the age of an outage at its start and once a minute, with the error. At its end the error is nil.
-	ReportOutage func(tp client.TopicPartition, age time.Duration, err error)
+	log    *slog.Logger
+	report func(tp client.TopicPartition, age time.Duration, err error)
 
-	failing  atomic.Bool   // state.Failing, so that a success needs no lock
-	watching atomic.Bool   // state.Watching
-	mark     atomic.Uint64 // state.Mark
-	missing  atomic.Pointer[string]
-	last     atomic.Pointer[failure]
-	gate     Gate
-	delays   delays
-	sorted   sync.Once // the warning of Realign
+	failing  atomic.Bool // state.Failing, so that a success needs no lock
+	down     atomic.Bool // likewise for an outage
+	handlers atomic.Int32
+	missing  atomic.Pointer[string] // why no dead letter can be written
+	sorted   sync.Once              // the warning of Realign
+	changed  wait.Signal            // wakes WaitOut
 
-	mu    sync.Mutex
-	state retry.State
+	mu     sync.Mutex
+	state  retry.State
+	downAt client.TopicPartition // where the outage was last seen
+	last   Failure
 }
 
-// Decide is retry.State.Decide.
-func (r *Retrier) Decide(whole retry.Failure, each []retry.Failure, call retry.Call) (all []retry.Decision) {
-	r.step(func(now time.Time) { all = r.state.Decide(now, &r.Policy, whole, each, call) })
-	for _, d := range all {
-		r.noteFailure(d)
+// Failure is the last error of a handler, other than an outage.
+type Failure struct {
+	Err error
+	// Until is when it came, or when the longest backoff ends. It is zero if no handler has failed.
+	Until time.Time
+	// ChosenUntil is the end of a wait that the handler of a pipe has chosen. No partition is read meanwhile.
+	ChosenUntil time.Time
+}
+
+// New makes a Retrier. report gets the age of an outage at its start and once a minute, with the error. At its end the
+// error is nil. report must not block.
+func New(log *slog.Logger, report func(tp client.TopicPartition, age time.Duration, err error)) *Retrier {
+	return &Retrier{log: log, report: report, state: retry.State{Rand: machine.NewRand(rand.Uint64())}}
+}
+
+// step changes the state, reports the end of an outage, and logs if an alarm is due.
+func (r *Retrier) step(change func(now time.Time)) {
+	now := time.Now()
+	r.mu.Lock()
+	since, before := r.state.Down()
+	change(now)
+	_, after := r.state.Down()
+	if before != nil && after == nil {
+		r.report(r.downAt, now.Sub(since), nil)
+		r.changed.Notify()
 	}
+	r.down.Store(after != nil)
+	r.failing.Store(r.state.Failing())
+	alarm := r.state.Alarm(now)
+	r.mu.Unlock()
+
+	if alarm != "" {
+		r.log.Error("kafka: no record succeeds; if another system is down, return consumer.Unavailable", "text", alarm)
+	}
+}
+
+// Attach notes that records go to a handler whose errors are retried, until detach is called. Meanwhile it checks that
+// the dead-letter topic exists, unless that is "".
+func (r *Retrier) Attach(cl *client.Client, deadLetter string) (detach func()) {
+	r.handlers.Add(1)
+	ctx, cancel := context.WithCancel(context.Background())
+	var check sync.WaitGroup
+	if deadLetter != "" {
+		check.Go(func() { // ends with ctx
+			letter.AwaitTopic(ctx, cl, deadLetter, func(problem letter.Problem) {
+				if problem.Certain || problem.Text == "" {
+					r.missing.Store(&problem.Text)
+				}
+				if problem.Text != "" {
+					r.log.Warn("kafka consumer: "+problem.Text, "topic", deadLetter)
+				}
+			})
+		})
+	}
+
+	return func() {
+		cancel()
+		check.Wait()
+		if r.handlers.Add(-1) == 0 {
+			r.EndOutage()
+			r.Succeeded()
+			r.step(func(time.Time) { r.last = Failure{} })
+		}
+	}
+}
+
+// Attached reports whether records go to a handler whose errors are retried.
+func (r *Retrier) Attached() bool { return r.handlers.Load() > 0 }
+
+// Decide is retry.State.Decide.
+func (r *Retrier) Decide(p *retry.Policy, whole retry.Failure, each []retry.Failure,
+	records ...retry.Record) (all []retry.Decision) {
+	r.step(func(now time.Time) {
+		all = r.state.Decide(now, p, whole, each, records)
+		for _, d := range all {
+			if d.Retries() {
+				r.last.note(now.Add(d.Wait), d.Err)
+			} else if d.Err != nil && !d.AwaitsOutage() {
+				r.last.note(now, d.Err)
+			}
+		}
+	})
 	return all
 }
 
-// failure is an error of the handler. Its record needs no call until the end of its backoff.
-type failure struct {
-	until time.Time
-	err   error
-}
-
-func (r *Retrier) noteFailure(d retry.Decision) {
-	if d.Err == nil || d.AwaitsOutage() {
-		return
-	}
-	f := &failure{until: time.Now(), err: d.Err}
-	if d.Action == retry.RetryAt {
-		f.until = f.until.Add(d.Wait)
-	}
-	if last := r.last.Load(); last != nil && last.until.After(f.until) {
-		f.until = last.until
-	}
-	r.last.Store(f)
-}
-
-// DecideOne decides for the result of a call with one record, which had failed that often before. err may be nil.
-func (r *Retrier) DecideOne(err error, attempts int) (d retry.Decision) {
-	if err == nil {
-		r.Succeeded()
-		return d
-	}
-	return r.DecideFor(err, retry.Record{Attempts: attempts})
-}
-
-// DecideFor is retry.State.DecideOne.
-func (r *Retrier) DecideFor(err error, rec retry.Record) (d retry.Decision) {
-	f := retry.Classify(err)
-	r.step(func(now time.Time) { d = r.state.DecideOne(now, &r.Policy, f, rec) })
-	r.noteFailure(d)
-	return d
-}
-
-// Mark is retry.State.Mark.
-func (r *Retrier) Mark() uint64 { return r.mark.Load() }
-
-// Watching is retry.State.Watching.
-func (r *Retrier) Watching() bool { return r.watching.Load() }
-
-// Handled is retry.State.Handled. It takes no lock unless some record has failed.
-func (r *Retrier) Handled(mark uint64, topic string, partition int32, key []byte, offset int64) {
-	if r.failing.Load() || r.watching.Load() {
-		r.step(func(now time.Time) { r.state.Handled(now, mark, retry.SubjectOf(topic, partition, key, offset)) })
+func (f *Failure) note(until time.Time, err error) {
+	f.Err = err
+	if until.After(f.Until) {
+		f.Until = until
 	}
 }
 
-// Suspicion returns retry.State.Holding and Due.
-func (r *Retrier) Suspicion() (holding, due bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state.Holding(), r.state.Due(time.Now())
+// NoteError notes the error of a handler that the application has called, and retries itself.
+func (r *Retrier) NoteError(err error) { r.step(func(now time.Time) { r.last.note(now, err) }) }
+
+// NoteChosen sets Failure.ChosenUntil.
+func (r *Retrier) NoteChosen(wait time.Duration) {
+	r.step(func(now time.Time) { r.last.ChosenUntil = now.Add(wait) })
 }
+
+// GaveUp is retry.State.GaveUp, for a record that the application has given up.
+func (r *Retrier) GaveUp(err error) { r.step(func(now time.Time) { r.state.GaveUp(now, err) }) }
 
 // Succeeded records that the handler has finished a record.
 func (r *Retrier) Succeeded() {
@@ -112,41 +146,24 @@ func (r *Retrier) Succeeded() {
 	}
 }
 
-// step changes the state, and logs if an alarm is due.
-func (r *Retrier) step(change func(now time.Time)) {
-	now := time.Now()
+// LastFailure returns the last error of a handler.
+func (r *Retrier) LastFailure() Failure {
 	r.mu.Lock()
-	if r.state.Rand == (machine.Rand{}) {
-		r.state.Rand = machine.NewRand(rand.Uint64())
-	}
-	change(now)
-	r.failing.Store(r.state.Failing())
-	r.watching.Store(r.state.Watching())
-	r.mark.Store(r.state.Mark())
-	alarm := r.state.Alarm(now)
-	r.mu.Unlock()
-	if alarm != "" {
-		r.Log.Error("kafka: no record succeeds; if another system is down, return consumer.Unavailable", "text", alarm)
-	}
+	defer r.mu.Unlock()
+	return r.last
 }
-
-// SetMissing records why no dead letter can be written, or with "" that one can.
-func (r *Retrier) SetMissing(problem string) { r.missing.Store(&problem) }
 
 // Obstacles returns the problems for Health. No record waits because of them.
 func (r *Retrier) Obstacles() (list []progress.Obstacle) {
-	add := func(problem string, s progress.Severity) {
-		if problem != "" {
-			list = append(list, progress.Problem(s, errors.New(problem)))
-		}
-	}
-	if missing := r.missing.Load(); missing != nil {
-		add(*missing, progress.Unready)
+	if missing := r.missing.Load(); missing != nil && *missing != "" {
+		list = append(list, progress.Problem(progress.Unready, errors.New(*missing)))
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	add(r.state.Problem(time.Now()), progress.Alarm)
+	if problem := r.state.Problem(time.Now()); problem != "" {
+		list = append(list, progress.Problem(progress.Alarm, errors.New(problem)))
+	}
 	return list
 }
 
@@ -155,7 +172,7 @@ func (r *Retrier) Realign(each []retry.Failure, given, left func(i int) any) []r
 	each = retry.Realign(each, given, left)
 	if slices.ContainsFunc(each, func(f retry.Failure) bool { return f.Unsure }) {
 		r.sorted.Do(func() {
-			r.Log.Warn("kafka: the handler has reordered its batch, so an index of BatchErrors may mean several records; " +
+			r.log.Warn("kafka: the handler has reordered its batch, so an index of BatchErrors may mean several records; " +
 				"they come again alone; to avoid that, sort a copy and use the indexes of the original")
 		})
 	}

@@ -38,7 +38,8 @@ func (o *Outage) Age(now time.Time) time.Duration { return now.Sub(o.since) }
 // because other calls had started before the outage. warn is true at the start, and then once a minute.
 func (o *Outage) Failed(now time.Time, probe bool, delay time.Duration) (warn bool) {
 	if !o.On() {
-		o.since, probe = now, true
+		o.since, o.next = now, now
+		probe = true
 	}
 	if probe {
 		o.probes++
@@ -50,4 +51,77 @@ func (o *Outage) Failed(now time.Time, probe bool, delay time.Duration) (warn bo
 		o.next = at
 	}
 	return o.warning.Due(now, warnEvery)
+}
+
+// While another system is down, one call at a time probes it. A driver calls Admit before a call, and Report after it.
+
+const (
+	// headStart is by how much a record that has failed in the outage probes before any other. Only its success is
+	// proof, since another record may not need the system that is down.
+	headStart = time.Second
+	// staleAfter is how long an outage lasts when no call has come to probe it.
+	staleAfter = 5 * time.Second
+)
+
+// InOutage reports whether another system is down.
+func (s *State) InOutage() bool { return s.outage.On() }
+
+// Down returns since when another system has been down, and its last error. That is nil if none is down.
+func (s *State) Down() (since time.Time, err error) { return s.outage.since, s.down }
+
+// NextProbe returns when a call may start. That is zero without an outage, and the time to check again while a probe is
+// running. failed says that the call's record has failed in this outage.
+func (s *State) NextProbe(now time.Time, failed bool) time.Time {
+	switch {
+	case !s.outage.On():
+		return time.Time{}
+	case s.probing:
+		return now.Add(headStart)
+	case failed || s.suspected:
+		return s.outage.Next()
+	}
+	return s.outage.Next().Add(headStart)
+}
+
+// Admit is NextProbe for a call that starts now, unless at is later. If it is a probe, the caller must Report.
+func (s *State) Admit(now time.Time, failed bool) (probe bool, at time.Time) {
+	at = s.NextProbe(now, failed)
+	probe = s.outage.On() && !at.After(now)
+	s.probing = s.probing || probe
+	return probe, at
+}
+
+// Report starts, extends or ends the outage, according to the result of a call. warn is as in Outage.Failed.
+func (s *State) Report(now time.Time, probe bool, result *Summary) (warn bool) {
+	s.probing = s.probing && !probe
+	switch {
+	case result.Down != nil:
+		s.down, s.suspected = result.Down, result.Suspected
+		return s.outage.Failed(now, probe, result.Delay)
+	case probe && result.Conclusive:
+		s.EndOutage()
+	}
+	return false
+}
+
+// Suspicion reports whether only Limit.Outage has made the outage, and whether the next record that fails is given up.
+func (s *State) Suspicion(now time.Time) (suspected, givesUp bool) {
+	return s.suspected, s.suspected && !s.limiter.exhausted(now)
+}
+
+// DropStale ends an outage for which no record waits any more, as after a Seek or a rebalance.
+func (s *State) DropStale(now time.Time) {
+	if !s.probing && now.Sub(s.outage.Next()) >= staleAfter {
+		s.EndOutage()
+	}
+}
+
+// WaitedUntil returns up to when records have been told to wait for another system, also in an outage that is over.
+func (s *State) WaitedUntil() time.Time { return s.outage.Next() }
+
+// EndOutage ends the outage, if there is one.
+func (s *State) EndOutage() {
+	s.outage = Outage{next: s.outage.next}
+	s.down = nil
+	s.probing, s.suspected = false, false
 }

@@ -25,9 +25,7 @@ type Policy struct {
 	Halve bool
 	// Released means that a retry goes through the broker, which counts it and gives the record up in the end.
 	Released bool
-	// OutageAfter, if positive, is how many records in a row may be given up. Further failures count as an outage,
-	// which gives up one record every giveUpEvery.
-	OutageAfter int
+	Limit    Limit
 }
 
 // The defaults of all forms.
@@ -101,25 +99,25 @@ func Decoded(err error) Decision {
 }
 
 // inPlace reports whether a record has one of its Attempts left.
-func (p *Policy) inPlace(f Failure, attempts, stage int) bool {
+func (p *Policy) inPlace(f Failure, r Record) bool {
 	limit := p.Attempts
 	if f.Delay > 0 {
 		limit = max(limit, p.LaterAttempts)
 	}
 	distant := f.Delay > p.Backoff.Most && len(p.Topics) > 0
-	mayWait := stage == 0 && !distant
-	return !f.Permanent && mayWait && attempts+1 < limit
+	mayWait := r.Stage == 0 && !distant && !r.LastDelivery
+	return !f.Permanent && mayWait && r.Attempts+1 < limit
 }
 
-// route decides for a record that is blamed for its failure. attempts does not count that failure yet. The Wait of a
-// retry in place is left zero if the backoff applies.
-func (p *Policy) route(f Failure, attempts, stage int) Decision {
-	d := Decision{Err: f.Err, Attempts: attempts + 1, Stage: stage}
+// route decides for a record whose failure counts as an attempt. The Wait of a retry in place is left zero if the backoff
+// applies.
+func (p *Policy) route(f Failure, r Record) Decision {
+	d := Decision{Err: f.Err, Attempts: r.Attempts + 1, Stage: r.Stage}
 	plain := !f.Permanent && f.Delay == 0
 	switch {
-	case p.inPlace(f, attempts, stage):
+	case p.inPlace(f, r):
 		d.Action, d.Wait = RetryAt, f.Delay
-	case !f.Permanent && stage < len(p.Topics):
+	case !f.Permanent && r.Stage < len(p.Topics):
 		p.nextStage(&d, f.Delay)
 	case p.DeadLetter && !(plain && p.StopAtPlain):
 		d.Action = ToDeadLetter

@@ -16,6 +16,40 @@ var (
 	start    = time.Unix(1000, 0)
 )
 
+// decide decides for a record that fails for the first time.
+func decide(s *retry.State, now time.Time, p *retry.Policy, f retry.Failure) retry.Decision {
+	return s.Decide(now, p, f, nil, make([]retry.Record, 1))[0]
+}
+
+func TestTheFirstFailureAfterAQuietTimeIsNotTheLast(t *testing.T) {
+	p, s := retry.Policy{Attempts: 3, DeadLetter: true, Limit: retry.Limit{Records: 1, Outage: true}}, retry.State{}
+	f := retry.Classify(errPlain)
+	require.True(t, s.Decide(start, &p, f, nil, []retry.Record{{Attempts: 2}})[0].IsDead())
+	held := decide(&s, start, &p, f)
+	require.True(t, held.AwaitsOutage())
+	s.Report(start, false, new(retry.Summarize(held)))
+
+	later := start.Add(time.Minute)
+	s.DropStale(later)
+	require.True(t, decide(&s, later, &p, f).Retries())
+}
+
+func TestARecordThatHasNotFailedProbesOnlyIfNoOtherDoes(t *testing.T) {
+	var s retry.State
+	s.Report(start, false, &retry.Summary{Down: errPlain, Delay: time.Minute})
+	due := start.Add(time.Minute)
+	probe, at := s.Admit(due, false)
+	require.False(t, probe)
+	require.Equal(t, due.Add(time.Second), at)
+
+	probe, _ = s.Admit(at, false)
+	require.True(t, probe)
+	probe, _ = s.Admit(at, true)
+	require.False(t, probe, "one at a time")
+	s.DropStale(at.Add(time.Hour))
+	require.True(t, s.InOutage(), "the probe is still running")
+}
+
 func TestADelayChoosesWhereTheRetryWaits(t *testing.T) {
 	p := retry.Policy{Attempts: 1, Backoff: machine.Backoff{First: time.Second, Most: 10 * time.Second},
 		Topics: []retry.Topic{{Name: "hour", Delay: time.Hour}, {Name: "minute", Delay: time.Minute}}}
@@ -29,27 +63,27 @@ func TestADelayChoosesWhereTheRetryWaits(t *testing.T) {
 		want.Err = errPlain
 		want.Attempts, want.Stage = 1, 1
 		f := retry.Failure{Err: errPlain, Delay: delay}
-		require.Equal(t, want, new(retry.State).DecideOne(start, &p, f, retry.Record{}))
+		require.Equal(t, want, decide(new(retry.State), start, &p, f))
 	}
 }
 
 func TestPermanentErrorsAreReportedAndNeverHeld(t *testing.T) {
-	p, s := retry.Policy{Attempts: 1, DeadLetter: true, OutageAfter: 1}, retry.State{}
+	p, s := retry.Policy{Attempts: 1, DeadLetter: true, Limit: retry.Limit{Records: 1, Outage: true}}, retry.State{}
 	permanent := retry.Classify(retry.Permanent{Err: errPlain})
 	for range 50 {
 		require.Empty(t, s.Alarm(start))
-		require.True(t, s.DecideOne(start, &p, permanent, retry.Record{}).IsDead())
+		require.True(t, decide(&s, start, &p, permanent).IsDead())
 	}
 	require.Contains(t, s.Alarm(start), "50 records in a row")
 	require.Empty(t, s.Alarm(start.Add(59*time.Second)))
 	require.NotEmpty(t, s.Problem(start.Add(10*time.Minute)))
 	require.Empty(t, s.Problem(start.Add(11*time.Minute)), "a service that is not ready may get no more records")
 
-	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), retry.Record{}).IsDead())
-	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), retry.Record{}).AwaitsOutage())
-	require.True(t, s.DecideOne(start, &p, permanent, retry.Record{}).IsDead())
+	require.True(t, decide(&s, start, &p, retry.Classify(errPlain)).IsDead())
+	require.True(t, decide(&s, start, &p, retry.Classify(errPlain)).AwaitsOutage())
+	require.True(t, decide(&s, start, &p, permanent).IsDead())
 	s.Succeeded()
-	require.True(t, s.DecideOne(start, &p, retry.Classify(errPlain), retry.Record{}).IsDead())
+	require.True(t, decide(&s, start, &p, retry.Classify(errPlain)).IsDead())
 }
 
 func TestRealignNeverGuesses(t *testing.T) {

@@ -28,8 +28,9 @@ type Config struct {
 	MaxWait, MaxPollInterval time.Duration
 	CloseDrain               time.Duration // how long Close waits for readers if its ctx has no deadline
 
-	NewRecords func() Records
-	Note       func(kind machine.NoticeKind, tp client.TopicPartition, reason string, err error)
+	WaitedUntil func() time.Time // see retry.State
+	NewRecords  func() Records
+	Note        func(kind machine.NoticeKind, tp client.TopicPartition, reason string, err error)
 	// Refused and Corrupt make the errors whose types are public.
 	Refused func(Refusal) error
 	Corrupt func(tp client.TopicPartition, offset, next int64, cause error) error

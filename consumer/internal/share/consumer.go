@@ -53,7 +53,6 @@ type Consumer struct {
 	waiting     int // number of records in ready
 	readers     []*Reader
 	idle        int       // readers that wait for records
-	parked      int       // readers that wait for another system
 	taken       time.Time // when a reader last took a record
 	pace        machine.Pace
 	lock        time.Duration // duration of the acquisition lock

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
-	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -46,8 +45,10 @@ func (c *Consumer) keepLock(now time.Time, l *Acquisition) {
 	r := c.readerOf(l)
 	left := l.Until.Sub(now)
 	limit := c.cfg.MaxPollInterval
+	// The wait for another system does not count. Each lock that ends would cost a good record one of its deliveries.
+	waits := now.Sub(c.cfg.WaitedUntil()) < limit
 	overdue := r != nil && now.Sub(r.since) >= limit
-	stalled := overdue && r.AutoAck && !r.parked
+	stalled := overdue && r.AutoAck && !waits
 	switch {
 	case left <= 0 && stalled:
 		cause := lockLost{fmt.Errorf("offset %d takes longer than max.poll.interval.ms (%s), so its lock was not "+
@@ -61,47 +62,13 @@ func (c *Consumer) keepLock(now time.Time, l *Acquisition) {
 	default:
 		// Buffered records are renewed too. Otherwise they would reach the delivery limit without ever being processed.
 		inHandler := r != nil && r.AutoAck && !stalled
-		alive := c.parked > 0 || now.Sub(c.taken) < limit
+		alive := waits || now.Sub(c.taken) < limit
 		awaitsReader := !l.Item.taken && len(c.readers) > 0 && alive
 		if l.State == machine.Held && (inHandler || awaitsReader) {
 			c.acknowledge(now, l, machine.Renew)
 		}
 		c.watchLocks(now.Add(min(left, c.lock/10)))
 	}
-}
-
-// Park says whether a reader waits for another system. Meanwhile MaxPollInterval does not limit the renewals of its
-// record and the buffered ones. Each lock that ends would cost a good record one of its deliveries.
-func (c *Consumer) Park(r *Reader, parked bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	switch {
-	case parked == r.parked:
-	case parked:
-		c.parked++
-	default:
-		c.parked--
-		r.since, c.taken = time.Now(), time.Now()
-	}
-	r.parked = parked
-}
-
-// ParkCaller parks the reader of the calling goroutine, if it has one, until unpark is called.
-func (c *Consumer) ParkCaller() (unpark func()) {
-	id := goroutine.ID()
-	var caller *Reader
-	c.mu.Lock()
-	for _, r := range c.readers {
-		if r.id == id {
-			caller = r
-		}
-	}
-	c.mu.Unlock()
-	if caller == nil {
-		return func() {}
-	}
-	c.Park(caller, true)
-	return func() { c.Park(caller, false) }
 }
 
 // readerOf returns the reader that is processing a record, or nil. c.mu is held.

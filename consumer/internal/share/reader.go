@@ -54,7 +54,6 @@ type Reader struct {
 	id          string       // of the goroutine
 	acquisition *Acquisition // the record that the application is processing
 	since       time.Time
-	parked      bool // see Park
 }
 
 // Context returns the context for the reader's record: a child of Parent that ends when the lock is lost. Only the

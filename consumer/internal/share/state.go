@@ -68,7 +68,7 @@ func (c *Consumer) Obstacles(now time.Time) (list []progress.Obstacle) {
 		}
 	}
 	for _, r := range c.readers {
-		if l := r.acquisition; l != nil && !r.parked && now.Sub(r.since) >= progress.ReportAfter {
+		if l := r.acquisition; l != nil && min(now.Sub(r.since), now.Sub(c.cfg.WaitedUntil())) >= progress.ReportAfter {
 			tp := l.Item.part.TopicPartition
 			err := fmt.Errorf("%s offset %d has been processed for %s", tp, l.Offset, now.Sub(r.since).Round(time.Second))
 			list = append(list, progress.At(tp, r.since, "processing", err))

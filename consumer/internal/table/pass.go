@@ -6,16 +6,11 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/ottla-kafka/ottla/client"
-	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/decoding"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
-	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -32,6 +27,8 @@ type Source interface {
 	Partitions() []fetch.Info
 	// Problems are those of the consumer's Health.
 	Problems() []string
+	// Outage returns the error of a decoder that waits for another system, or nil.
+	Outage() error
 	// Close does not wait for Read.
 	Close()
 }
@@ -54,9 +51,7 @@ type Pass struct {
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
 
-	gate    retrier.Gate
 	ahead   decoding.Ahead
-	waits   atomic.Pointer[error] // set while a decoder reports an outage
 	keyless sync.Once
 	behind  behind
 }
@@ -111,27 +106,6 @@ func Looking[T any](p *Pass, decode decoding.Decoder[T], keys bool,
 	}
 }
 
-// WaitOut calls decode again for as long as its error, at first err, reports an outage. It returns false if the pass
-// ends meanwhile.
-func (p *Pass) WaitOut(err error, decode func() error) bool {
-	decide := func(err error) retry.Decision {
-		d := retry.Decoded(err)
-		if d.AwaitsOutage() {
-			p.waits.Store(&err)
-		}
-		return d
-	}
-	defer p.waits.Store(nil)
-	work := seam.Track(p.cfg.Client, client.Wait{Role: "consumer", Partition: -1, Cause: "outage"})
-	defer work.Moved()
-	again := func() retry.Decision { return decide(decode()) }
-	return !p.gate.WaitOut(p.life, decide(err), again, func(_ time.Duration, err error) {
-		if err != nil {
-			work.Waiting(fmt.Errorf("a table waits for its decoder: %w", err))
-		}
-	}).AwaitsOutage()
-}
-
 // loadingLogEvery is the interval of the log lines about a table that is still loading.
 const loadingLogEvery = 10 * time.Second
 
@@ -151,8 +125,8 @@ func (p *Pass) load(ctx context.Context) error {
 	err := p.caughtUp(ctx)
 	loaded()
 	progress.Wait()
-	if waits := p.waits.Load(); err != nil && waits != nil {
-		return fmt.Errorf("%w: %w", err, *waits)
+	if down := p.source.Outage(); err != nil && down != nil {
+		return fmt.Errorf("%w: %w", err, down)
 	}
 	p.rows.Loaded()
 	if err == nil {
@@ -179,11 +153,7 @@ func (p *Pass) caughtUp(ctx context.Context) error {
 
 // err returns what is wrong with the rows. It leaves out the problems in the consumer's Health.
 func (p *Pass) err() error {
-	errs := []error{context.Cause(p.life), p.rows.Undecodable()}
-	if waits := p.waits.Load(); waits != nil {
-		errs = append(errs, *waits)
-	}
-	return errors.Join(errs...)
+	return errors.Join(context.Cause(p.life), p.rows.Undecodable(), p.source.Outage())
 }
 
 // close does not wait for the goroutine that reads, which may be in a decoder.

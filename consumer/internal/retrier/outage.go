@@ -1,0 +1,104 @@
+package retrier
+
+import (
+	"context"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+)
+
+// InOutage reports whether another system is down. It takes no lock.
+func (r *Retrier) InOutage() bool { return r.down.Load() }
+
+// Down is retry.State.Down.
+func (r *Retrier) Down() (since time.Time, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.Down()
+}
+
+// WaitedUntil is retry.State.WaitedUntil.
+func (r *Retrier) WaitedUntil() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.WaitedUntil()
+}
+
+// NextProbe is retry.State.NextProbe.
+func (r *Retrier) NextProbe(now time.Time, failed bool) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.NextProbe(now, failed)
+}
+
+// Admit is retry.State.Admit.
+func (r *Retrier) Admit(now time.Time, failed bool) (probe bool, at time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.Admit(now, failed)
+}
+
+// Suspicion is retry.State.Suspicion.
+func (r *Retrier) Suspicion(now time.Time) (suspected, givesUp bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.Suspicion(now)
+}
+
+// Report is retry.State.Report, for a call with a record of partition tp.
+func (r *Retrier) Report(tp client.TopicPartition, probe bool, result *retry.Summary) {
+	if !probe && result.Down == nil {
+		return
+	}
+	r.step(func(now time.Time) {
+		r.downAt = tp
+		if r.state.Report(now, probe, result) {
+			since, err := r.state.Down()
+			r.report(tp, now.Sub(since), err)
+		}
+	})
+	r.changed.Notify()
+}
+
+// DropStale is retry.State.DropStale.
+func (r *Retrier) DropStale() {
+	if r.InOutage() {
+		r.step(r.state.DropStale)
+	}
+}
+
+// EndOutage is retry.State.EndOutage.
+func (r *Retrier) EndOutage() {
+	if r.InOutage() {
+		r.step(func(time.Time) { r.state.EndOutage() })
+	}
+}
+
+// WaitOut is for a goroutine that keeps its record, of partition tp, through an outage. d is the result of its call, and
+// again makes that call once more. WaitOut returns the first other result. If ctx ends, it returns the last one.
+func (r *Retrier) WaitOut(ctx context.Context, d retry.Decision, again func() retry.Decision,
+	tp client.TopicPartition) retry.Decision {
+	r.Report(tp, false, new(retry.Summarize(d)))
+	for d.AwaitsOutage() && ctx.Err() == nil {
+		changed, now := r.changed.Next(), time.Now()
+		probe, at := r.Admit(now, true)
+		if at.After(now) {
+			select {
+			case <-time.After(at.Sub(now)):
+			case <-changed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+
+		func() {
+			var result retry.Summary
+			defer r.Report(tp, probe, &result) // also if the call does not return
+			d = again()
+			result = retry.Summarize(d)
+			result.Conclusive = result.Conclusive && (d.Err == nil || ctx.Err() == nil)
+		}()
+	}
+	return d
+}
