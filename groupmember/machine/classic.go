@@ -38,6 +38,7 @@ type classic struct {
 
 	last           []TopicPartition // of the last assignment, for Assignor.UserData
 	lastGeneration int32
+	refusedSync    int32 // the generation whose SyncGroup last met another rebalance
 
 	storedID  string // the member id of the last assignment; the coordinator's log has it
 	doubtedID string // one that had no assignment yet when its coordinator was lost
@@ -47,7 +48,7 @@ type classic struct {
 }
 
 func newClassic(m *Member) *classic {
-	c := &classic{Member: m, cooperative: len(m.cfg.Assignors) > 0, lastGeneration: NoGeneration}
+	c := &classic{Member: m, cooperative: len(m.cfg.Assignors) > 0, lastGeneration: NoGeneration, refusedSync: NoGeneration}
 	for _, a := range m.cfg.Assignors {
 		c.cooperative = c.cooperative && a.Cooperative()
 	}

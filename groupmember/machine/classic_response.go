@@ -71,6 +71,11 @@ func (c *classic) onSyncResponse(now time.Time, req *Request, resp *message.Sync
 	switch code := errcode.Code(resp.ErrorCode); code {
 	case errcode.None:
 	case errcode.RebalanceInProgress:
+		// A group of KIP-848 answers each join at once, with the old generation until it has a new assignment.
+		if c.refusedSync == c.generation.ID {
+			c.retry(now)
+		}
+		c.refusedSync = c.generation.ID
 		c.Member.reason = "another rebalance began"
 		return
 	case errcode.UnknownMemberId:
