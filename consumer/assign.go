@@ -128,7 +128,8 @@ func (c *Consumer) Partitions() []PartitionState {
 		out[i] = PartitionState{TopicPartition: p.TopicPartition, Position: p.Position.Offset, LogStart: p.Start, End: p.End,
 			Leader: p.Leader, Paused: p.Paused, Halted: publicError(p.Halted), BufferedBytes: p.Buffered,
 			HighWatermark: p.HighWatermark, HighWatermarkAt: p.HighWatermarkAt}
-		if done, differs := c.source.done(p.TopicPartition); differs {
+		out[i].Paused = p.Paused || c.pausedAll.Load()
+		if done, differs := c.done(p.TopicPartition); differs {
 			out[i].Position = done.Offset
 		}
 	}

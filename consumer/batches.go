@@ -7,7 +7,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/wire/compress"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -90,7 +89,7 @@ func (b Batch) Err() error {
 // or Poll has read in part comes first.
 func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
-		leave, err := c.enter(ctx, pump.Way{})
+		leave, err := c.enter(ctx, readMode{})
 		if err != nil {
 			yield(Batch{}, err)
 			return
@@ -117,7 +116,7 @@ func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 				LastOffset: h.LastOffset(), Count: int(h.Count), ProducerID: h.ProducerID, ProducerEpoch: h.ProducerEpoch, Transactional: h.Transactional(), Codec: h.Codec(),
 				HighWatermark: rd.Chunk.HighWatermark, TimestampType: timestampType(h), MaxTimestamp: timestamp(h.MaxTimestamp, timestampType(h)),
 				state: &batchState{it: rd.It, from: rd.From, interceptor: c.cfg.Interceptors}}
-			b.state.claim = c.source.delivering(rd, fetch.HoldLast)
+			b.state.claim = c.delivering(rd, fetch.HoldLast)
 			if !rd.TakeAll() {
 				continue
 			}

@@ -23,8 +23,8 @@ const recheckEndsEvery = 10 * time.Second
 // them. A member of a group waits for its own partitions. A paused partition blocks CaughtUp until it is resumed, and a
 // halted one is an error. If ctx ends first, the error names a partition that still lags.
 func (c *Consumer) CaughtUp(ctx context.Context) error {
-	if err := c.source.positioned(); err != nil {
-		return err
+	if c.shares() {
+		return ErrSharing
 	}
 	found, err := c.findEnds(ctx, ReadUncommitted)
 	w := &catchingUp{c: c, ends: found, checkedAt: time.Now()}

@@ -80,7 +80,9 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	lost, left := c.source.close(ctx, leave)
 	left = errors.Join(left, c.driver.Close(ctx))
 	c.reader.Abandon()
-	left = errors.Join(left, c.source.awaitHandlers(ctx)) // their contexts have ended
+	if c.group != nil && !c.group.AwaitFeeder(ctx) { // the contexts of its handlers have ended
+		left = errors.Join(left, context.Cause(ctx))
+	}
 	lost = errors.Join(lost, retriesClosed())
 	c.stopReports()
 	c.jumps.log(c)
@@ -95,7 +97,8 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 
 // attach registers the consumer with the client, which then reports its lag and health, and closes it first.
 func (c *Consumer) attach() {
-	c.watchers.Go(c.watch) // ends with c.life
+	c.watchers.Go(c.watch)       // ends with c.life
+	c.watchers.Go(c.watchTopics) // ends with c.life
 	meter := seam.MeterOf(c.cl)
 	unlag, unreport := meter.LagFrom(c.lag), func() {}
 	if c.cfg.retriesOf == nil { // otherwise that consumer reports them

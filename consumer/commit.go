@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -27,8 +26,8 @@ func (c *Consumer) Commit(ctx context.Context) error {
 	if err == nil {
 		return g.Commit(ctx)
 	}
-	if ctx.Err() != nil {
-		c.source.committedLate()
+	if ctx.Err() != nil && c.group != nil {
+		c.group.MarkAllDone()
 	}
 	return err
 }
@@ -80,7 +79,7 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 		if r.claim == nil || r.claim.Group != g {
 			return fmt.Errorf("consumer: committing %s offset %d: %w", tp, r.Offset, ErrNotOwned)
 		}
-		if err := cmp.Or(r.claim.GoneErr(), r.claim.Replaced()); err != nil {
+		if err := r.claim.GoneErr(); err != nil {
 			return fmt.Errorf("consumer: committing %s offset %d for group %q: %w", tp, r.Offset, c.cfg.Group.ID, err)
 		}
 		if o, ok := offsets[tp]; !ok || r.Offset >= o.At {

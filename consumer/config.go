@@ -136,8 +136,7 @@ type GroupConfig struct {
 	StallPolicy StallAction
 	// OnStall is called before StallPolicy applies, with the record and the stack of its goroutine. It must not block.
 	OnStall func(Stall)
-	// DrainTimeout is how long records in progress may take when partitions must be given up. After that, another member
-	// processes them again. Zero is nine tenths of MaxPollInterval.
+	// DrainTimeout is how long records in progress may take when partitions must be given up; see [DrainTimeout].
 	DrainTimeout time.Duration
 
 	// AutoCommit commits processed records every AutoCommitInterval, before partitions are revoked, and at the end

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
@@ -28,11 +30,18 @@ type Consumer struct {
 	reader    *fetch.Reader
 
 	source      source
+	group       *claims.Group // nil without a group.id
 	progress    progress.Samples
 	stopReports func()        // stops reporting lag and health to the client
 	untilEnd    untilEndState // state of UntilEnd
 	closing     atomic.Bool
-	rewinds     rewinds // shared by each Typed of the consumer
+	pausedAll   atomic.Bool
+
+	intercepting sync.Mutex   // interceptors need not be safe for concurrent use
+	requests     atomic.Int64 // without a group: how often the application has requested records
+	acknowledged atomic.Bool  // a delivery was acknowledged since the last sample, which moves no position by itself
+	rested       atomic.Bool  // see seam.Rest
+	rewinds      rewinds      // shared by each Typed of the consumer
 
 	closeLock chan struct{} // capacity 1: held by the call that is closing
 	closeErr  error         // first error of Close; protected by closeLock
@@ -58,7 +67,7 @@ type Consumer struct {
 
 	life     context.Context // ends with Close
 	end      context.CancelFunc
-	watchers seam.Goroutines // the goroutine that watches progress
+	watchers seam.Goroutines // those that watch progress and topics
 }
 
 // New makes a consumer on a client. It does not wait for a broker. The consumer joins its group with the first call that reads.
@@ -103,7 +112,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 		Rack: cfg.Rack, CheckCRC: cfg.CheckCRC, MaxDecompressed: cfg.MaxDecompressed, Decompressor: compress.NewDecompressor(),
 		Reuse: cfg.ReuseMemory, Notice: c.notice, Group: cfg.groupName(),
 	})
-	c.reader = fetch.NewReader(c.driver)
+	c.reader = fetch.NewReader(c.driver, &c.pausedAll)
 	if cfg.subscribes() {
 		c.subscribed.Store(cfg.subscription())
 	}

@@ -1,17 +1,14 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
@@ -37,18 +34,17 @@ func groupOf(c *Consumer) *claims.Group {
 		cfg.Member = new(c.cfg.member())
 	}
 	if owner := c.cfg.retriesOf; owner != nil {
-		cfg.Serves, _ = owner.source.group() // Run has checked it
+		cfg.Serves = owner.group
 	}
 	return claims.New(cfg)
 }
 
 // joined returns the group, and joins it first if necessary.
 func (c *Consumer) joined() (*claims.Group, error) {
-	g, err := c.source.group()
-	if err != nil {
+	if err := c.needGroup(); err != nil {
 		return nil, err
 	}
-	return g, g.Joined()
+	return c.group, c.group.Joined()
 }
 
 // joinedFor is joined for an operation that must not begin once ctx has ended.
@@ -62,33 +58,25 @@ func (c *Consumer) joinedFor(ctx context.Context, op string) (*claims.Group, err
 // Generation identifies the membership in the group. Its ID is -1 while the consumer is not a member. If a partition is
 // lost while you process its records, the ID is -1 until you request more. Then txn.Tx.SendOffsets rejects their
 // offsets.
-func (c *Consumer) Generation() groupmember.Generation { return c.source.generation() }
+func (c *Consumer) Generation() groupmember.Generation {
+	if c.group == nil {
+		return groupmember.Generation{ID: -1}
+	}
+	return c.group.DeliveredIn()
+}
 
 // grouped is the source of a consumer with a group.id, whether it is a member or has assigned partitions.
 type grouped struct {
-	c    *Consumer
+	ungrouped
 	g    *claims.Group
-	open pump.Deliveries[Record]
-
-	intercepting sync.Mutex // the workers of Run intercept retries, and interceptors need not be safe for concurrent use
+	open *deliverer
 }
 
-func newGrouped(c *Consumer) *grouped {
-	g := groupOf(c)
-	most := cmp.Or(c.cfg.MaxUnacknowledged, defaultUnacknowledged)
-	return &grouped{c: c, g: g, open: pump.NewDeliveries(pumpSource(c, g), most, c.cfg.MaxPartitionBytes)}
-}
-
-func (s *grouped) group() (*claims.Group, error)           { return s.g, nil }
-func (s *grouped) positioned() error                       { return nil }
-func (s *grouped) remove(list []TopicPartition)            { s.g.Remove(list) }
-func (s *grouped) partitions() []TopicPartition            { return s.g.Assigned() }
-func (s *grouped) done(tp TopicPartition) (position, bool) { return s.g.Position(tp) }
-func (s *grouped) resting(p PartitionState) bool {
-	return s.g.WaitsOnPurpose(p.TopicPartition, p.Paused)
-}
-func (s *grouped) draining() map[TopicPartition]int64 { return s.g.Draining() }
-func (s *grouped) abandon()                           { s.g.Abandon() }
+func (s *grouped) remove(list []TopicPartition)      { s.g.Remove(list) }
+func (s *grouped) partitions() []TopicPartition      { return s.g.Assigned() }
+func (s *grouped) pausedAllChanged()                 { s.g.Repause() }
+func (s *grouped) abandon()                          { s.g.Abandon() }
+func (s *grouped) confirm(ctx context.Context) error { return s.c.Commit(ctx) }
 
 func (s *grouped) close(ctx context.Context, leave bool) (lost, left error) {
 	return s.g.Close(ctx, leave)
@@ -129,64 +117,26 @@ func (s *grouped) membership() Membership {
 	return out
 }
 
-func (s *grouped) generation() groupmember.Generation { return s.g.DeliveredIn() }
-func (s *grouped) wrap(op string, err error) error    { return s.g.WrapError(op, err) }
-func (s *grouped) mustRead() bool                     { return !s.g.Manual() }
-func (s *grouped) acknowledged() bool                 { return s.open.Acknowledged() }
-func (s *grouped) sharedPartitions() []TopicPartition { return nil }
-func (s *grouped) expect([]TopicPartition)            {}
-
-func (s *grouped) awaitHandlers(ctx context.Context) error {
-	if s.g.AwaitFeeder(ctx) {
-		return nil
+// run creates the producer for dead letters and retries if the options have none.
+func (s *grouped) run(ctx context.Context, p plan) (err error) {
+	c, o := s.c, p.run
+	defer c.retrier.Attach(c.cl, o.DeadLetter)()
+	if o.DeadLetter != "" || o.retryTopics != nil {
+		p.letters, err = letter.NewWriter(c.cl, o.Producer)
+		if err != nil {
+			return err
+		}
+		defer p.letters.Close()
 	}
-	return context.Cause(ctx)
-}
 
-func (s *grouped) records(ctx context.Context, yield func(Record, error) bool) {
-	s.c.fetchedRecords(ctx, yield)
-}
-
-func (s *grouped) run(ctx context.Context, o *RunOptions, handle Handler) error {
-	return s.c.run(ctx, plan{run: o, each: handle})
-}
-
-func (s *grouped) confirm(ctx context.Context) error { return s.c.Commit(ctx) }
-
-// intercept keeps the record as it was, because it may become a letter.
-func (s *grouped) intercept(r Record) Record {
-	r.raw = new(forLetter(&r))
-	r.raw.Raw, r.Headers = true, slices.Clone(r.Headers)
-	s.intercepting.Lock()
-	defer s.intercepting.Unlock()
-	return intercepted(s.c.cfg.Interceptors, r)
-}
-
-func (s *grouped) prepare(ctx context.Context) error { return s.g.Prepare(ctx) }
-func (s *grouped) requested()                        { s.g.MarkDoneAndRejoin() }
-func (s *grouped) committedLate()                    { s.g.MarkAllDone() }
-func (s *grouped) rewinds() bool                     { return true }
-
-func (s *grouped) entered(w pump.Way) {
-	s.g.MarkDoneAndRejoin()
-	s.g.NoteReader(w.Deliveries)
-}
-
-func (s *grouped) left() {
-	if s.c.closing.Load() {
-		s.g.MarkIdle()
+	if o.retryTopics != nil {
+		return c.runWithRetries(ctx, p)
 	}
+	return newEngine(ctx, c, p).runInGroup()
 }
 
-func (s *grouped) requestedLate() {
-	if s.c.reader.Enter() {
-		s.g.MarkDone()
-		s.c.reader.Leave()
-	}
-}
-
-func (s *grouped) delivering(batch *fetch.Reading, how fetch.Holds) *claims.Incarnation {
-	return s.g.TrackDelivery(batch, how)
+func (s *grouped) deliveries(ctx context.Context, mode readMode, _ int) (deliveryCall, error) {
+	return s.open, s.open.begin(ctx, mode)
 }
 
 func (s *grouped) rewind(r *Record) bool {

@@ -7,7 +7,6 @@ import (
 	"iter"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
@@ -25,39 +24,53 @@ type Delivery struct {
 	// partition changes its owner.
 	Count int
 
-	handle pump.Handle // zero if the Delivery came with an error, or from a test
+	from   acknowledger // nil if the Delivery came with an error, or from a test
+	ticket ticket
+}
+
+// An acknowledger is where a Delivery came from. Its methods are safe for concurrent use, and do not block.
+type acknowledger interface {
+	acknowledge(at ticket, kind machine.AnswerKind)
+	context() context.Context
+}
+
+func (d *Delivery) acknowledge(kind machine.AnswerKind) {
+	if d.from != nil {
+		d.from.acknowledge(d.ticket, kind)
+	}
 }
 
 // Accept acknowledges the record as processed.
-func (d Delivery) Accept() { d.handle.Acknowledge(machine.Accept) }
+func (d Delivery) Accept() { d.acknowledge(machine.Accept) }
 
-// Release gives the record back. In a share group, some member gets it again. With Group, this member does, after a
-// backoff from 100 ms to 10 s. Later records overtake it, also those with its key.
-func (d Delivery) Release() { d.handle.Acknowledge(machine.Release) }
+// Release gives the record back, after a backoff from 100 ms to 10 s. In a share group some member gets it again, and
+// with Group this one does. Later records overtake it, also those with its key.
+func (d Delivery) Release() { d.acknowledge(machine.Release) }
 
 // Reject marks the record as unprocessable, so that it is never delivered again. In a share group it goes to the
 // group's dead-letter topic, if there is one (errors.deadletterqueue.topic.name). With Group it is skipped, and the log
 // warns.
-func (d Delivery) Reject() { d.handle.Acknowledge(machine.Reject) }
+func (d Delivery) Reject() { d.acknowledge(machine.Reject) }
 
 // Renew restarts the time that the record may take. In a share group that is its acquisition lock: call Renew before
 // half of the lock's time has passed. Run and Records do so by themselves. With Group it is MaxPollInterval.
-func (d Delivery) Renew() { d.handle.Acknowledge(machine.Renew) }
+func (d Delivery) Renew() { d.acknowledge(machine.Renew) }
 
 // Context returns a context that ends as soon as the record's partition must be given up. Its cause is ErrRevoked,
 // ErrLost, ErrFenced or ErrClosed. After ErrRevoked, the rebalance waits up to DrainTimeout for your acknowledgement.
 // In a share group it ends with the consumer.
 func (d Delivery) Context() context.Context {
-	if d.handle.From == nil {
+	if d.from == nil {
 		return context.Background()
 	}
-	return d.handle.From.Context()
+	return d.from.context()
 }
 
 const defaultUnacknowledged = 1000
 
-// MaxUnacknowledged limits how far Deliveries may get ahead of a partition's oldest open delivery (1000 records). Their
-// bytes are limited by MaxPartitionBytes. It applies with Group.
+// MaxUnacknowledged limits how far Deliveries may get ahead of a partition's oldest open delivery (1000 records). Over
+// all partitions, their keys and values stay below twice MaxBytes, and one partition may have half of what the others
+// leave. It applies with Group.
 func MaxUnacknowledged(records int) Option { return func(c *Config) { c.MaxUnacknowledged = records } }
 
 // Deliveries yields records that you acknowledge later, for example in a pool of workers. It ends when ctx does or the
@@ -79,30 +92,43 @@ func MaxUnacknowledged(records int) Option { return func(c *Config) { c.MaxUnack
 // loop requests the next one.
 func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 	return func(yield func(Delivery, error) bool) {
-		if err := c.source.deliveries(ctx, yield); err != nil && err != fetch.ErrEnd {
-			yield(Delivery{}, err)
-		}
+		c.yieldDeliveries(ctx, c.shares() && c.cfg.Group.AcknowledgementMode == "implicit", yield)
 	}
 }
 
-func (s *grouped) deliveries(ctx context.Context, yield func(Delivery, error) bool) error {
-	c := s.c
-	if err := s.open.Begin(ctx, false); err != nil {
-		return err
+// A deliveryCall is one loop over deliveries, or one call of PollDeliveries.
+type deliveryCall interface {
+	// take waits for records, and appends up to n to the empty list. Or it returns the error of a partition, or the error
+	// that ends the call.
+	take(ctx context.Context, list []Delivery, n int) ([]Delivery, *fetch.Failed, error)
+	leave()
+}
+
+// yieldDeliveries is the loop of Deliveries. With implicit, it accepts each record after which the loop goes on.
+func (c *Consumer) yieldDeliveries(ctx context.Context, implicit bool, yield func(Delivery, error) bool) {
+	call, err := c.source.deliveries(ctx, readMode{deliveries: true, implicit: implicit}, 0)
+	if err != nil {
+		yield(Delivery{}, err)
+		return
 	}
-	defer s.open.End()
-	var d Delivery
-	set := func(r *Record, h pump.Handle) { d = Delivery{*r, h.Count(), h} }
+	defer call.leave()
+
+	var one [1]Delivery
 	for {
-		switch failed, err := s.open.Take(ctx, 1, set); {
+		switch list, failed, err := call.take(ctx, one[:0], 1); {
+		case err == fetch.ErrEnd:
+			return
 		case err != nil:
-			return err
+			yield(Delivery{}, err)
+			return
 		case failed != nil:
 			if !yield(Delivery{Record: noRecord(failed.TopicPartition)}, c.partitionError(failed)) || c.cfg.FailFast {
-				return nil
+				return
 			}
-		case !yield(d, nil):
-			return nil
+		case !yield(list[0], nil):
+			return
+		case implicit:
+			list[0].Accept()
 		}
 	}
 }
@@ -114,18 +140,15 @@ func (c *Consumer) PollDeliveries(ctx context.Context, n int) ([]Delivery, error
 	if n <= 0 {
 		n = c.cfg.MaxPollRecords
 	}
-	return c.source.pollDeliveries(ctx, n)
-}
-
-func (s *grouped) pollDeliveries(ctx context.Context, n int) ([]Delivery, error) {
-	if err := s.open.Begin(ctx, true); err != nil {
+	call, err := c.source.deliveries(ctx, readMode{deliveries: true, poll: true}, n)
+	if err != nil {
 		return nil, err
 	}
-	defer s.open.End()
-	var list []Delivery
-	failed, err := s.open.Take(ctx, n, func(r *Record, h pump.Handle) { list = append(list, Delivery{*r, h.Count(), h}) })
+	defer call.leave()
+
+	list, failed, err := call.take(ctx, nil, n)
 	if failed != nil {
-		err = s.c.partitionError(failed)
+		err = c.partitionError(failed)
 	} else if err == fetch.ErrEnd {
 		err = io.EOF
 	}

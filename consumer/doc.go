@@ -58,6 +58,7 @@
 // retries.md, queues.md, errors.md, and production.md (probes, lag).
 package consumer
 
-// For maintainers. This package is the public API, the loops, and the workers of Run. It connects the internal
-// packages, which .github/ARCHITECTURE.md lists; internal/claims has the terms and the invariants. An engine is one
-// call of Run or RunBatches. A streak is consecutive records that one of its workers processes in a row.
+// For maintainers. This package is the public API, the loops, and the pump with its three sinks: Run, Serve and
+// Deliveries. It connects the internal packages, which .github/ARCHITECTURE.md lists; internal/claims has the terms and
+// the invariants. An engine is one call of Run or RunBatches. A streak is consecutive records that one of its workers
+// processes in a row.

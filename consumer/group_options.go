@@ -44,7 +44,8 @@ func StallPolicy(a StallAction) Option { return func(c *Config) { c.Group.StallP
 func OnStall(f func(Stall)) Option { return func(c *Config) { c.Group.OnStall = f } }
 
 // DrainTimeout sets how long records in progress may take when a partition must be given up. After that, another member
-// processes them again. The default is nine tenths of MaxPollInterval.
+// processes them again. By default, a call that runs may take nine tenths of MaxPollInterval, and Run starts further
+// calls only for 5 s and three times the length of a call.
 func DrainTimeout(d time.Duration) Option { return func(c *Config) { c.Group.DrainTimeout = d } }
 
 // AutoCommit sets how often the consumer commits processed records (auto.commit.interval.ms, 5 s). Automatic commits

@@ -6,7 +6,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/hooks"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/groupmember"
 	"github.com/ottla-kafka/ottla/producer"
@@ -42,12 +41,11 @@ func (core) Rest(of any) error {
 	if c.closing.Load() {
 		return ErrClosed
 	}
-	g, err := c.source.group()
-	if err != nil {
+	if err := c.needGroup(); err != nil {
 		return err
 	}
-	g.Tick()
-	pump.RestHandlers[Record](g)
+	c.group.Tick()
+	c.rested.Store(true)
 	return nil
 }
 

@@ -2,62 +2,91 @@ package consumer
 
 import (
 	"context"
+	"fmt"
 
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 )
 
 // This file has what Records, Batches and Poll share. In a group they track the records in progress. A delivered record
 // is done when the application requests more. A partition is released only when none of its records is in progress.
 
-// checkReadContext returns the cause if ctx has ended, for calls that request records. Such a call still marks the records of the
-// previous one as done.
+// readMode says what kind of call reads.
+type readMode struct {
+	poll       bool // it returns a slice, so the next call goes on towards the same end
+	deliveries bool // it keeps the open deliveries of earlier calls
+	implicit   bool // it accepts the records of a share group for the application
+}
+
+// checkReadContext returns the cause if ctx has ended, for calls that request records. Such a call still marks the
+// records of the previous one as done.
 func (c *Consumer) checkReadContext(ctx context.Context) error {
-	if ctx.Err() == nil {
-		return nil
+	if ctx.Err() != nil && c.group != nil && c.reader.Enter() {
+		c.group.MarkDone()
+		c.reader.Leave()
 	}
-	c.source.requestedLate()
 	return context.Cause(ctx)
 }
 
 // checkContext returns an error that names op if ctx has ended. It marks no records as done.
 func (c *Consumer) checkContext(ctx context.Context, op string) error {
-	if ctx.Err() == nil {
+	switch {
+	case ctx.Err() == nil:
 		return nil
+	case c.group != nil:
+		return c.group.WrapError(op, context.Cause(ctx))
 	}
-	return c.source.wrap(op, context.Cause(ctx))
+	return fmt.Errorf("consumer: %s: %w", op, context.Cause(ctx))
 }
 
 // enter acquires the reader and, with UntilEnd, looks up the end offsets.
-func (c *Consumer) enter(ctx context.Context, w pump.Way) (leave func(), err error) {
-	leave, err = c.takeReader(ctx, w)
-	if err != nil {
+func (c *Consumer) enter(ctx context.Context, mode readMode) (leave func(), err error) {
+	leave, err = c.takeReader(ctx, mode)
+	if err != nil || !c.cfg.UntilEnd || (mode.poll && c.untilEnd.polling) {
+		return leave, err
+	}
+	if err := c.stopAtLogEnd(ctx); err != nil {
+		leave()
+		if c.closing.Load() {
+			err = ErrClosed
+		}
 		return nil, err
 	}
-	if c.cfg.UntilEnd && !(w.Poll && c.untilEnd.polling) {
-		if err := c.stopAtLogEnd(ctx); err != nil {
-			leave()
-			if c.closing.Load() {
-				err = ErrClosed
-			}
-			return nil, err
-		}
-		c.untilEnd.polling = w.Poll
-	}
+	c.untilEnd.polling = mode.poll
 	return leave, nil
 }
 
+// enterUntil acquires the reader for a loop that stops at the given offsets.
+func (c *Consumer) enterUntil(ctx context.Context, offsets map[TopicPartition]int64) (func(), error) {
+	leave, err := c.takeReader(ctx, readMode{})
+	if err != nil {
+		return nil, err
+	}
+	if err := c.stopAtOffsets(ctx, offsets); err != nil {
+		leave()
+		return nil, err
+	}
+	return func() {
+		c.reader.Until(nil, nil)
+		leave()
+	}, nil
+}
+
 // takeReader acquires the reader for one loop or Poll, and joins the group if necessary.
-func (c *Consumer) takeReader(ctx context.Context, w pump.Way) (leave func(), err error) {
-	if err := c.checkReadContext(ctx); err != nil {
+func (c *Consumer) takeReader(ctx context.Context, mode readMode) (leave func(), err error) {
+	g := c.group
+	err = c.checkReadContext(ctx)
+	switch {
+	case err != nil:
+	case c.shares():
+		err = ErrSharing
+	case g != nil:
+		err = g.Prepare(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
-	if err := c.source.positioned(); err != nil {
-		return nil, err
-	}
-	if err := c.source.prepare(ctx); err != nil {
-		return nil, err
-	}
+
 	if !c.reader.Enter() {
 		if c.closing.Load() {
 			return nil, ErrClosed
@@ -65,21 +94,38 @@ func (c *Consumer) takeReader(ctx context.Context, w pump.Way) (leave func(), er
 		return nil, ErrBusy
 	}
 	stop := c.reader.Watch(ctx)
-	c.source.entered(w)
+	c.requested()
+	if g != nil {
+		g.NoteReader(mode.deliveries)
+	}
 	return func() {
 		stop()
 		c.reader.Leave()
-		c.source.left()
+		if g != nil && c.closing.Load() {
+			g.MarkIdle()
+		}
 	}, nil
+}
+
+// requested marks the delivered records as done, because the call that has the reader wants more.
+func (c *Consumer) requested() {
+	if c.group != nil {
+		c.group.MarkDoneAndRejoin()
+	} else {
+		c.requests.Add(1)
+	}
 }
 
 // next marks the delivered records as done, and returns the next batch for a loop.
 func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
-	c.source.requested()
+	c.requested()
 	return c.reader.Next(ctx, wait)
 }
 
-// nextInPoll returns the next batch within one Poll. It marks nothing as done.
-func (c *Consumer) nextInPoll(ctx context.Context, wait bool) (*fetch.Reading, *fetch.Failed, error) {
-	return c.reader.Next(ctx, wait)
+// delivering notes that a batch is about to be delivered, and returns its claim, or nil.
+func (c *Consumer) delivering(batch *fetch.Reading, how fetch.Holds) *claims.Incarnation {
+	if c.group == nil {
+		return nil
+	}
+	return c.group.TrackDelivery(batch, how)
 }

@@ -19,9 +19,20 @@ func Use(list ...Middleware) Option {
 	return func(c *Config) { c.Middleware = append(c.Middleware, list...) }
 }
 
-// Wrap returns handle inside the middleware of the consumer. Call the result for each record of a loop or of Serve. Run does that by
-// itself.
+// Wrap returns handle inside the middleware of the consumer. Call the result for each record of a loop, a pool or
+// Serve. While such records wait, the log and the metrics then have the handler's last error. Run does that by itself.
 func (c *Consumer) Wrap(handle Handler) Handler {
+	handle = c.wrap(handle)
+	return func(ctx context.Context, r Record) error {
+		err := handle(ctx, r)
+		if err != nil && !c.retrier.Attached() { // a pipe notes its errors itself
+			c.retrier.NoteError(err)
+		}
+		return err
+	}
+}
+
+func (c *Consumer) wrap(handle Handler) Handler {
 	for _, m := range slices.Backward(c.cfg.Middleware) {
 		handle = m(handle)
 	}

@@ -75,8 +75,8 @@ func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition
 // compacted records count. The result lacks partitions without a position. Lag sends requests; Partitions has the last
 // known figures.
 func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
-	if err := c.source.positioned(); err != nil {
-		return nil, fmt.Errorf("%w; admin.Lag has the lag of the group", err)
+	if c.shares() {
+		return nil, fmt.Errorf("%w; admin.Lag has the lag of the group", ErrSharing)
 	}
 	ends, err := c.EndOffsets(ctx, c.orAllPartitions(nil)...)
 	out := make(map[TopicPartition]int64, len(ends))

@@ -5,7 +5,6 @@ import (
 	"io"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 )
 
 // Poll waits for records and returns up to n of them, or up to max.poll.records if n is not positive. The slice is
@@ -16,14 +15,14 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	if n <= 0 {
 		n = c.cfg.MaxPollRecords
 	}
-	leave, err := c.enter(ctx, pump.Way{Poll: true})
+	leave, err := c.enter(ctx, readMode{poll: true})
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
 	var out []Record
 	for len(out) < n {
-		rd, failed, err := c.nextInPoll(ctx, len(out) == 0)
+		rd, failed, err := c.reader.Next(ctx, len(out) == 0)
 		switch {
 		case err == fetch.ErrEnd: // only a waiting call returns ErrEnd, so out is empty
 			c.untilEnd.polling = false
@@ -42,12 +41,12 @@ func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 		if out == nil {
 			out = make([]Record, 0, min(n, rd.Expect()))
 		}
-		shared := templateOf(rd, c.source.delivering(rd, fetch.HoldAll))
+		shared := templateOf(rd, c.delivering(rd, fetch.HoldAll))
 		for len(out) < n && rd.Take() {
 			shared.Key, shared.Value = rd.It.KeyValue()
 			shared.Timestamp, shared.Headers = shared.rest(&rd.It)
 			if len(c.cfg.Interceptors) > 0 {
-				out = append(out, c.source.intercept(shared.Record))
+				out = append(out, c.intercept(shared.Record))
 			} else {
 				out = append(out, shared.Record)
 			}

@@ -1,9 +1,7 @@
 package consumer
 
 import (
-	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -13,31 +11,22 @@ import (
 )
 
 const (
-	progressEvery = 5 * time.Second // interval of the check of all partitions
-	idleSamples   = 3               // checks between metadata refreshes of a consumer without partitions
+	progressEvery = 5 * time.Second  // interval of the check of all partitions
+	topicsEvery   = 15 * time.Second // interval of the check of the subscribed topics
 )
 
-// watch samples topics and partitions every progressEvery, until the consumer is closed.
+// watch samples the partitions every progressEvery, until the consumer is closed.
 func (c *Consumer) watch() {
 	var counted []TopicPartition
 	defer func() { c.countAssigned(counted, nil) }()
 
-	for samples := 1; wait.Sleep(c.life, progressEvery) == nil; samples++ {
-		parts, shared := c.Partitions(), c.source.sharedPartitions()
-		c.sample(parts, time.Now())
-
-		assigned := slices.Concat(c.source.partitions(), shared)
+	for wait.Sleep(c.life, progressEvery) == nil {
+		c.sample(c.Partitions(), time.Now())
+		assigned := c.source.partitions()
 		c.countAssigned(counted, assigned)
 		counted = assigned
-
-		if len(parts) > 0 {
+		if len(assigned) > 0 {
 			c.unmatched.Store(nil)
-		} else if samples%idleSamples == 1 {
-			checkPattern(c)
-		}
-		noPartitions := len(parts)+len(shared) == 0 && len(c.subscribed.Load().Codes(c.cl.Topology())) > 0
-		if samples%idleSamples == 0 && noPartitions {
-			c.cl.RefreshMetadata() // without fetches, nothing else would notice a deleted topic
 		}
 	}
 }
@@ -60,6 +49,21 @@ func (c *Consumer) meterOf(topic string) *seam.TopicMeter {
 	return seam.MeterOf(c.cl).Topic(topic, c.cfg.groupName())
 }
 
+func (c *Consumer) countRetries(topic string, n int) {
+	seam.MeterOf(c.cl).RecordRetries.Add(int64(n))
+	c.meterOf(topic).RecordRetries.Add(int64(n))
+}
+
+func (c *Consumer) countDeadLetter(topic string) {
+	seam.MeterOf(c.cl).DeadLetters.Add(1)
+	c.meterOf(topic).DeadLetters.Add(1)
+}
+
+// handlerFails reports whether a handler has just returned an error.
+func (c *Consumer) handlerFails() bool {
+	return time.Since(c.retrier.LastFailure().Until) < time.Minute
+}
+
 // sample records the progress of the partitions, and what they wait for.
 func (c *Consumer) sample(parts []PartitionState, now time.Time) {
 	c.retrier.DropStale()
@@ -72,7 +76,7 @@ func (c *Consumer) sample(parts []PartitionState, now time.Time) {
 	// With UntilEnd, Run may be left with its retry topics. Records after the end are for a later call.
 	onlyRetries := !c.reader.Entered() && c.retries.Load() != nil
 	before := now.Add(-progressEvery)
-	if c.source.acknowledged() || onlyRetries || c.driver.WaitsForLink(before) {
+	if c.acknowledged.Swap(false) || onlyRetries || c.driver.WaitsForLink(before) {
 		c.progress.Excuse()
 	}
 	if c.retrier.LastFailure().Until.After(before) || c.waitsForCluster(seam.Waits(c.cl)) {
@@ -86,7 +90,10 @@ var errChosen = errors.New("the program wants these records to wait")
 
 // samplesOf returns a sample of each partition, and the waits that the application has chosen.
 func (c *Consumer) samplesOf(parts []PartitionState) (list []progress.Partition, chosen []progress.Obstacle) {
-	draining := c.source.draining()
+	var draining map[TopicPartition]int64
+	if c.group != nil {
+		draining = c.group.Draining()
+	}
 	arriving := c.driver.WaitsForLink(time.Now().Add(-progressEvery))
 	watchesTransactions := c.cfg.Isolation == ReadCommitted && c.cfg.Standstill > 0
 	for _, p := range parts {
@@ -130,27 +137,33 @@ func (c *Consumer) waitsForFetch(p PartitionState) bool {
 // waitsOnPurpose reports whether the application wants the records of a partition to wait.
 func (c *Consumer) waitsOnPurpose(p PartitionState) bool {
 	pastLoop := c.reader.Entered() && c.driver.AtEnd(p.TopicPartition, p.Position) // they are for a later call
-	return pastLoop || c.source.resting(p) || c.pipeIsDelayed()
+	paused := p.Paused
+	if c.group != nil { // backpressure pauses partitions, too
+		paused = c.group.WaitsOnPurpose(p.TopicPartition, p.Paused)
+	}
+	return pastLoop || paused || c.isPausedAll() || c.pipeIsDelayed()
 }
 
 func (c *Consumer) pipeIsDelayed() bool {
 	return time.Now().Before(c.retrier.LastFailure().ChosenUntil)
 }
 
-// checkPattern finds out whether the consumer has no partitions because its pattern matches no topic.
-func checkPattern(c *Consumer) {
-	s := c.subscribed.Load()
-	if s == nil || s.Pattern == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(c.life, progressEvery)
-	defer cancel()
-	found, err := topics.Describe(ctx, c.cl, s)
-	switch {
-	case err != nil:
-	case len(found) > 0:
-		c.unmatched.Store(nil)
-	default:
-		c.unmatched.Store(s)
+// watchTopics notices what no fetch reveals: added partitions, a deleted topic of which this member has none, and a
+// pattern that matches nothing. It requests only the consumer's own topics, since its client may know thousands.
+func (c *Consumer) watchTopics() {
+	for pause := progressEvery; wait.Sleep(c.life, pause) == nil; pause = topicsEvery {
+		s, names := c.subscribed.Load(), topics.Names(c.source.partitions())
+		switch {
+		case s == nil:
+			return
+		case s.Pattern != nil && len(names) == 0:
+			if found, err := topics.Describe(c.life, c.cl, s); err == nil && len(found) == 0 {
+				c.unmatched.Store(s)
+			} else if err == nil {
+				c.unmatched.Store(nil)
+			}
+		case topics.Changed(c.life, c.cl, append(names, s.Topics...)):
+			c.cl.RefreshMetadata()
+		}
 	}
 }

@@ -3,10 +3,10 @@ package consumer
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 )
 
 // Records yields records until ctx ends or the consumer is closed. Then it yields the cause once. Records of one
@@ -20,18 +20,16 @@ import (
 //
 // You may break out of the loop. The next loop, Batches or Poll continues after the last record.
 func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
-	return func(yield func(Record, error) bool) { c.source.records(ctx, yield) }
-}
-
-// fetchedRecords is Records for the sources that fetch through the driver.
-func (c *Consumer) fetchedRecords(ctx context.Context, yield func(Record, error) bool) {
-	leave, err := c.enter(ctx, pump.Way{})
-	if err != nil {
-		yield(Record{}, err)
-		return
+	return func(yield func(Record, error) bool) {
+		switch {
+		case !c.shares():
+			c.yieldRecords(ctx, yield, func() (func(), error) { return c.enter(ctx, readMode{}) })
+		case c.cfg.Group.AcknowledgementMode == "explicit":
+			yield(Record{}, errExplicit)
+		default:
+			c.yieldDeliveries(ctx, true, func(d Delivery, err error) bool { return yield(d.Record, err) })
+		}
 	}
-	defer leave()
-	c.yieldRecords(ctx, yield)
 }
 
 // RecordsUntil is Records for the records below the given offsets. The loop ends when each of these partitions has been
@@ -47,23 +45,19 @@ func (c *Consumer) fetchedRecords(ctx context.Context, yield func(Record, error)
 // it has.
 func (c *Consumer) RecordsUntil(ctx context.Context, offsets map[TopicPartition]int64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		leave, err := c.takeReader(ctx, pump.Way{})
-		if err != nil {
-			yield(Record{}, err)
-			return
-		}
-		defer leave()
-		if err := c.stopAtOffsets(ctx, offsets); err != nil {
-			yield(Record{}, err)
-			return
-		}
-		defer c.reader.Until(nil, nil)
-		c.yieldRecords(ctx, yield)
+		c.yieldRecords(ctx, yield, func() (func(), error) { return c.enterUntil(ctx, offsets) })
 	}
 }
 
-// yieldRecords is the loop of Records and RecordsUntil. The caller has the reader.
-func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) bool) {
+// yieldRecords is the loop of Records and RecordsUntil. enter takes the reader.
+func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) bool, enter func() (func(), error)) {
+	leave, err := enter()
+	if err != nil {
+		yield(Record{}, err)
+		return
+	}
+	defer leave()
+
 	for {
 		rd, failed, err := c.next(ctx, true)
 		switch {
@@ -86,7 +80,7 @@ func (c *Consumer) yieldRecords(ctx context.Context, yield func(Record, error) b
 // yieldBatch delivers the rest of a batch. It returns false if the application has left the loop. It stops early, with
 // true, after a seek, pause or cancellation.
 func (c *Consumer) yieldBatch(rd *fetch.Reading, yield func(Record, error) bool) bool {
-	out := templateOf(rd, c.source.delivering(rd, fetch.HoldLast))
+	out := templateOf(rd, c.delivering(rd, fetch.HoldLast))
 	for crosses := rd.CrossesEnd(); !(crosses && c.reader.AtEnd(rd)) && rd.Take(); {
 		out.Key, out.Value = rd.It.KeyValue()
 		out.Timestamp, out.Headers = out.rest(&rd.It)
@@ -94,7 +88,7 @@ func (c *Consumer) yieldBatch(rd *fetch.Reading, yield func(Record, error) bool)
 			if !yield(out.Record, nil) {
 				return false
 			}
-		} else if !yield(c.source.intercept(out.Record), nil) {
+		} else if !yield(c.intercept(out.Record), nil) {
 			return false
 		}
 		if c.reader.Stopped(rd) {
@@ -114,8 +108,19 @@ func noRecord(tp TopicPartition) Record {
 	return Record{Topic: tp.Topic, Partition: tp.Partition, LeaderEpoch: -1, Offset: -1, TimestampType: NoTimestamp}
 }
 
-// intercepted passes a record through interceptors. They get a pointer to a copy, so that records of loops without
+// intercept passes a record through the interceptors. They get a pointer to a copy, so that records of loops without
 // interceptors need not be on the heap.
+func (c *Consumer) intercept(r Record) Record {
+	if c.group != nil { // it may become a letter, which has the record as it was
+		r.raw = new(forLetter(&r))
+		r.raw.Raw, r.Headers = true, slices.Clone(r.Headers)
+	}
+
+	c.intercepting.Lock()
+	defer c.intercepting.Unlock()
+	return intercepted(c.cfg.Interceptors, r)
+}
+
 func intercepted(interceptors []Interceptor, r Record) Record {
 	p := &r
 	for _, f := range interceptors {

@@ -41,12 +41,14 @@ func (c *Consumer) runWithRetries(ctx context.Context, p plan) error {
 	defer p.giveUp(nil)
 	var reader sync.WaitGroup
 	var retryErr, lost error
-	err := runEngine(ctx, c, &engine{plan: p, begun: func() {
+	e := newEngine(ctx, c, p)
+	e.begun = func() {
 		reader.Go(func() { // ends with ctx or p.quit
 			retryErr, lost = c.readRetries(ctx, p)
 			p.stopOther(retryErr)
 		})
-	}})
+	}
+	err := e.runInGroup()
 	if errors.Is(err, ErrClosed) && c.retries.Load() == nil {
 		p.giveUp(err) // Close ran before the second consumer existed
 	}
@@ -89,7 +91,7 @@ func (c *Consumer) readRetries(ctx context.Context, p plan) (err, lost error) {
 	if c.closing.Load() || c.killed.Err() != nil { // Close may have run before r was stored
 		return ErrClosed, r.Close()
 	}
-	err = runEngine(ctx, r, &engine{plan: p, delayed: true})
+	err = newEngine(ctx, r, p).runInGroup()
 	return err, r.Close()
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/letter"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/producer"
@@ -66,40 +67,44 @@ func (e *engine) wakeTime(r *Record, now time.Time) time.Time {
 func (e *engine) unwrap(j *job) {
 	f, at := letter.FailureOf(j.Record.Headers), e.run.stageOf(j.Record.Topic)
 	j.Due = f.Due(j.Record.Timestamp, e.run.retries()[at].Delay)
-	j.Foreign = f.IsForeign(e.owner.cfg.Group.ID)
 	j.Attempts, j.Err = f.Attempts(), f.Err()
 	j.Stage = cmp.Or(f.Stage(), at+1)
-	if j.Foreign && f.IsSentBack() {
-		j.SentBackBy = f.Group()
+	if f.IsForeign(e.owner.cfg.Group.ID) {
+		j.Foreign = f.Group()
 	}
+
+	claim := j.Record.claim // CommitRecords knows a retry by it
 	j.Record, _ = original(j.Record)
-	j.Raw = j.Record.raw != nil
-	j.Record.claim = trackerOf(j).Incarnation // CommitRecords knows a retry by it
+	j.Raw, j.Record.claim = j.Record.raw != nil, claim
 }
 
-// divertRetries handles records of a retry topic that the handler must not get. It skips those of another group, and
-// writes those that are not due yet to a retry topic again. If it finds any, it returns true, and the call's other
-// records are rescheduled at once. Those pass the interceptors here. No lock is held.
+// divertRetries handles records of a retry topic that the handler must not get. It writes those that are not due yet to
+// a retry topic again. Those of another group become dead letters: that group may be gone, or be this one under its old
+// name. If it finds any, it returns true, and the call's other records are rescheduled at once. Those pass the
+// interceptors here. No lock is held.
 func (e *engine) divertRetries(ctx context.Context, call []job, o *outcome) (some bool) {
 	var leaving []*job
 	var letters []producer.Record
 	for i := range call {
 		j := &call[i]
 		switch left := time.Until(j.Due); {
-		case j.SentBackBy != "" && e.run.DeadLetter != "": // Redrive has committed it, so this is its only copy
-			leaving = append(leaving, j)
-			letters = append(letters, letter.Dead(forLetter(&j.Record), e.run.DeadLetter, j.SentBackBy, j.Attempts, j.Err))
-			e.warnOnce("Redrive has sent dead letters of another group to a retry topic; "+
-				"they go back to the dead-letter topic", trackerOf(j).Topic)
-		case j.Foreign:
-			j.Done, some = true, true
-			e.warnOnce("a retry topic has records of another group, which are skipped; "+
-				"give each group its own retry topics", trackerOf(j).Topic)
+		case j.Foreign != "":
+			fate := "they are skipped"
+			if e.run.DeadLetter != "" {
+				fate = "they go to the dead-letter topic"
+				leaving = append(leaving, j)
+				letters = append(letters, letter.Dead(forLetter(&j.Record), e.run.DeadLetter, j.Foreign, j.Attempts, j.Err))
+			} else {
+				j.Done, some = true, true
+			}
+			seam.Warn(e.c.cl, 1, "kafka consumer: a retry topic has records of another group, and "+fate+
+				"; give each group its own retry topics", "topic", trackerOf(j).Topic, "group", e.owner.cfg.Group.ID,
+				"other", j.Foreign)
 		case left > 0:
 			leaving = append(leaving, j)
 			letters = append(letters, e.retryLetter(j, retry.TopicFor(e.run.retries(), left).Name, j.Stage, j.Due))
 		case j.Raw:
-			j.Record, j.Raw = e.owner.source.intercept(j.Record), false
+			j.Record, j.Raw = e.owner.intercept(j.Record), false
 		}
 	}
 	e.writeLetters(ctx, leaving, letters, o)

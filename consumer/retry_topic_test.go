@@ -256,6 +256,23 @@ func TestRetriesOfAnotherGroupAreSkippedWithAWarning(t *testing.T) {
 	}, fakebroker.Topic("retry", 1), fakebroker.Topic("dead", 1))
 }
 
+func TestTheRetriesOfARenamedGroupBecomeDeadLetters(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 10)
+		opts := []consumer.RunOption{consumer.RetryTopic("retry", time.Minute), consumer.DeadLetter("dead")}
+		old := fl.member()
+		running(t, old, failAll, opts...)
+		time.Sleep(10 * time.Second)
+		require.NoError(t, old.Close())
+
+		running(t, fl.member(consumer.Group("new"), consumer.From(consumer.Latest)), nop, opts...)
+		time.Sleep(20 * time.Second)
+		dead := fl.all("dead")
+		require.Len(t, dead, 10)
+		require.Equal(t, "g", string(dead[0].Headers.Get(consumer.HeaderDeadGroup)))
+	}, fakebroker.Topic("retry", 1), fakebroker.Topic("dead", 1))
+}
+
 // OTTLA_EFFORT=1000000 lets that many retries wait.
 func TestWaitingRetriesTakeNoMemory(t *testing.T) {
 	heap := func() int64 {

@@ -47,7 +47,7 @@ func (c *Consumer) Run(ctx context.Context, handle func(context.Context, Record)
 	if handle == nil {
 		return errors.New("consumer: Run: the handler is nil")
 	}
-	return c.source.run(ctx, &o, c.Wrap(handle))
+	return c.run(ctx, plan{run: &o, each: c.wrap(handle)})
 }
 
 // plan holds the handler and options of one call of Run or RunBatches. The engine of the retry topics has a copy.
@@ -64,24 +64,9 @@ type plan struct {
 	giveUp    context.CancelCauseFunc // cancels quit
 }
 
-// run executes Run or RunBatches. It creates the producer for dead letters and retries if the options have none.
-func (c *Consumer) run(ctx context.Context, p plan) (err error) {
-	if _, err := c.source.group(); err != nil {
-		return err
-	}
-	o := p.run
-	p.owner, p.policy = c, o.policy()
-	p.leavesOut = c.ownLetters(o.retries(), o.DeadLetter)
-	defer c.retrier.Attach(c.cl, o.DeadLetter)()
-	if o.DeadLetter != "" || o.retryTopics != nil {
-		p.letters, err = letter.NewWriter(c.cl, o.Producer)
-		if err != nil {
-			return err
-		}
-		defer p.letters.Close()
-	}
-	if o.retryTopics != nil {
-		return c.runWithRetries(ctx, p)
-	}
-	return runEngine(ctx, c, &engine{plan: p})
+// run executes Run or RunBatches.
+func (c *Consumer) run(ctx context.Context, p plan) error {
+	p.owner, p.policy = c, p.run.policy()
+	p.leavesOut = c.ownLetters(p.run.retries(), p.run.DeadLetter)
+	return c.source.run(ctx, p)
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 )
 
 // RunBatches is Run for handlers that process many records at once, such as one INSERT into a database:
@@ -74,10 +73,10 @@ func (e *engine) batchConfig() *dispatch.Batch {
 	return b
 }
 
-// hasAll reports whether UntilEnd lets no more records arrive. g.Mu is held.
+// hasAll reports whether UntilEnd lets no more records arrive. e.mu is held.
 func (e *engine) hasAll() bool {
-	for tp, cl := range e.Group.Claims {
-		if cl.Cell == nil || (cl.Cell.Position().Offset < cl.Cell.Until() && e.c.driver.Halted(tp) == nil) {
+	for tp, t := range e.trackers {
+		if cell := t.base().Cell; cell.Position().Offset < cell.Until() && e.c.driver.Halted(tp) == nil {
 			return false
 		}
 	}
@@ -85,23 +84,21 @@ func (e *engine) hasAll() bool {
 }
 
 // flushes reports whether the waiting records fit into one batch. If so, they are processed before their partition is
-// released. A larger backlog is left to the next owner, so that it does not delay the rebalance. g.Mu is held.
+// released. A larger backlog is left to the next owner, so that it does not delay the rebalance. e.mu is held.
 func (e *engine) flushes() bool {
 	if e.batch == nil || e.delayed {
 		return false
 	}
 	records := 0
-	for _, cl := range e.Group.Claims {
-		if b := pump.BufferOf[Record](cl); b != nil {
-			records += b.Work.Backlog().Offered
-		}
+	for _, t := range e.trackers {
+		records += t.base().work.Backlog().Offered
 	}
 	return records <= e.run.BatchRecords
 }
 
 // batchContext returns the ctx for a batch's handler. It ends when the handler context of any of its partitions ends.
-// g.Mu is held.
-func (e *engine) batchContext(jobs []job) (context.Context, func()) {
+// e.mu is held.
+func batchContext(jobs []job) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(trackerOf(&jobs[0]).handling)
 	var stops []func() bool
 	for i := 1; i < len(jobs); i++ {

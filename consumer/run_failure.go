@@ -22,6 +22,8 @@ type outcome struct {
 	by   *worker
 	end  error         // if set, Run ends with this error
 	took time.Duration // how long the handler ran
+
+	permanent bool // in a share group: the record is rejected
 }
 
 // identity finds a record again in a batch that the handler has reordered.
@@ -29,6 +31,11 @@ func identity(r *Record) any { return [...]any{r.TopicPartition(), r.Offset} }
 
 // handleFailure handles a call that has returned err. left is the batch as the handler has left it, or nil with Run.
 func (e *engine) handleFailure(ctx context.Context, call []job, left []Record, err error, o *outcome) {
+	if e.policy.Released {
+		e.giveBack(&call[0], err, o)
+		return
+	}
+
 	var each []retry.Failure
 	if left != nil {
 		var wrong error
@@ -75,8 +82,9 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 		case retry.ToRetryTopic:
 			leaving, letters = append(leaving, j), append(letters, e.retryLetter(j, d.Topic, d.Stage, time.Now().Add(d.Wait)))
 			if d.Late {
-				e.warnOnce("RetryAfter is shorter than the delay of each RetryTopic, so the retry may be late; "+
-					"add a topic with a shorter delay, or raise Attempts and RetryBackoffMax", d.Topic)
+				seam.Warn(e.c.cl, 1, "kafka consumer: RetryAfter is shorter than the delay of each RetryTopic, so the retry "+
+					"may be late; add a topic with a shorter delay, or raise Attempts and RetryBackoffMax",
+					"topic", d.Topic, "group", e.owner.cfg.Group.ID)
 			}
 		case retry.ToDeadLetter:
 			leaving, letters = append(leaving, j), append(letters, e.deadLetter(j, e.run.DeadLetter))
@@ -92,8 +100,7 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 		switch topic := letters[i].Topic; {
 		case !j.Done:
 		case topic == e.run.DeadLetter:
-			seam.MeterOf(e.owner.cl).DeadLetters.Add(1)
-			e.owner.meterOf(j.Record.Topic).DeadLetters.Add(1)
+			e.owner.countDeadLetter(j.Record.Topic)
 			seam.Warn(e.owner.cl, 1, "kafka consumer: a record could not be processed and is in the dead-letter topic",
 				"group", e.owner.cfg.Group.ID, "topic", j.Record.Topic, "partition", j.Record.Partition,
 				"offset", j.Record.Offset, "attempts", j.Attempts, "dead_letter_topic", topic, "error", j.Err)
@@ -107,20 +114,12 @@ func (e *engine) carryOut(ctx context.Context, call []job, decisions []retry.Dec
 
 // noteFailed reports n records that will be retried, of which j is the first.
 func (e *engine) noteFailed(j *job, n int, more string) {
-	seam.MeterOf(e.owner.cl).RecordRetries.Add(int64(n))
-	e.owner.meterOf(j.Record.Topic).RecordRetries.Add(int64(n))
+	e.owner.countRetries(j.Record.Topic, n)
 	text := fmt.Sprintf("offset %d failed in attempt %d %s", j.Record.Offset, j.Attempts, more)
 	if n > 1 {
 		text += fmt.Sprintf(", with %d more records", n-1)
 	}
 	e.owner.note(machine.NoticeFailed, j.Record.TopicPartition(), text, j.Err)
-}
-
-// warnOnce logs a warning about a topic, once for each call of Run.
-func (e *engine) warnOnce(text, topic string) {
-	if _, warned := e.warned.LoadOrStore(text, true); !warned {
-		e.owner.cl.Logger().Warn("kafka consumer: "+text, "topic", topic, "group", e.owner.cfg.Group.ID)
-	}
 }
 
 func (e *engine) deadLetter(j *job, topic string) producer.Record {
@@ -148,21 +147,11 @@ func (e *engine) writeLetters(ctx context.Context, jobs []*job, letters []produc
 	}
 }
 
-// letterTopic returns the topic that a record is being written to, or "". g.Mu is held.
-func (e *engine) letterTopic(t *runTracker, offset int64) string {
-	for w := range e.workers {
-		if topic := w.writing.Load(); topic != nil && w.claim != nil && w.has(t, offset) {
-			return *topic
-		}
-	}
-	return ""
-}
-
 // skipOwnLetters finishes the records that were read from the topics of Run's own letters by accident. If it finds any,
 // it returns true, and the call's other records are rescheduled at once.
 func (e *engine) skipOwnLetters(call []job) (some bool) {
 	for i := range call {
-		if j := &call[i]; j.Stage == 0 && e.leavesOut(trackerOf(j).Topic) {
+		if j := &call[i]; j.Stage == 0 && e.leavesOut(j.Record.Topic) {
 			j.Done, some = true, true
 		}
 	}

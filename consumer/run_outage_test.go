@@ -4,14 +4,16 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/stretchr/testify/require"
 )
 
 func TestBadRecordsAreNoOutage(t *testing.T) {
@@ -213,6 +215,63 @@ func TestALoopOfAShareGroupKeepsItsRecordsWhileItsDecoderIsDown(t *testing.T) {
 		l.once(t, 100)
 		require.NoError(t, c.Close(), "no lock was lost")
 	})
+}
+
+func TestDeadLettersPerMinuteHoldsWhateverTheHandlerIgnores(t *testing.T) {
+	for _, batches := range []bool{false, true} {
+		withFleet(t, 3, func(t *testing.T, fl *fleet) {
+			write(t, fl.cl, "orders", 0, 600)
+			up := time.Now().Add(10 * time.Minute)
+			s := &sink{fails: func(_ int, batch []consumer.Record) error {
+				needed := slices.ContainsFunc(batch, func(r consumer.Record) bool { return r.Offset%2 == 0 })
+				if needed && time.Now().Before(up) {
+					return errWrite
+				}
+				return nil
+			}}
+			c, opts := fl.member(quiet), []consumer.RunOption{consumer.DeadLetter("dead"), consumer.DeadLettersPerMinute(3)}
+			if batches {
+				batching(t, c, s.write, opts...)
+			} else {
+				running(t, c, func(ctx context.Context, r consumer.Record) error {
+					return s.write(ctx, []consumer.Record{r})
+				}, opts...)
+			}
+
+			time.Sleep(9 * time.Minute)
+			require.Less(t, c.Health().Stuck, 20*time.Second)
+			require.NoError(t, fl.k.AwaitCommitted(within(t, 2*time.Minute), "g", "orders"))
+			dead := len(fl.all("dead"))
+			require.InDelta(t, 27, dead, 3)
+			s.once(t, 600-dead)
+		}, fakebroker.Topic("dead", 1))
+	}
+}
+
+func TestARateLimitHoldsTheRecordsOfARetryTopic(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, 50)
+		var retries atomic.Int32
+		limited := time.Now().Add(5 * time.Minute)
+		running(t, fl.member(quiet), func(ctx context.Context, r consumer.Record) error {
+			switch {
+			case consumer.Attempt(ctx) > 1:
+				retries.Add(1)
+			case r.Offset < 50:
+				return errWrite
+			case time.Now().Before(limited):
+				return consumer.RetryAfter(consumer.Unavailable(errWrite), 5*time.Minute)
+			}
+			return nil
+		}, consumer.RetryTopic("retry", time.Minute))
+		time.Sleep(10 * time.Second)
+		write(t, fl.cl, "orders", 50, 1)
+
+		time.Sleep(4 * time.Minute)
+		require.Zero(t, retries.Load())
+		time.Sleep(70 * time.Second)
+		require.EqualValues(t, 50, retries.Load())
+	}, fakebroker.Topic("retry", 1))
 }
 
 func TestAnOutageOfAShareGroupEndsWhenItsRecordIsGone(t *testing.T) {

@@ -72,18 +72,16 @@ func (c *calls) len() int {
 	return len(c.began)
 }
 
-// withAndWithoutLending runs a test twice: with an interceptor, workers never read for themselves.
-func withAndWithoutLending(t *testing.T, records int, f func(*testing.T, *fleet, *consumer.Consumer)) {
-	for _, opts := range [][]consumer.Option{nil, {consumer.Intercept(func(*consumer.Record) {})}} {
-		withFleet(t, 1, func(t *testing.T, fl *fleet) {
-			write(t, fl.cl, "orders", 0, records)
-			f(t, fl, fl.member(opts...))
-		})
-	}
+// withRecords runs a test with one member, on one partition that holds so many records.
+func withRecords(t *testing.T, records int, f func(*testing.T, *fleet, *consumer.Consumer)) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		write(t, fl.cl, "orders", 0, records)
+		f(t, fl, fl.member())
+	})
 }
 
 func TestACallThatBlocksAfterQuickOnesHoldsUpOnlyItsKey(t *testing.T) {
-	withAndWithoutLending(t, turn+400, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
+	withRecords(t, turn+400, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
 		seen := newCalls(t)
 		blocked, release := context.WithCancel(t.Context())
 		defer release()
@@ -112,7 +110,7 @@ func TestACallThatBlocksAfterQuickOnesHoldsUpOnlyItsKey(t *testing.T) {
 
 func TestTheFinishedPartOfAStreakFreesItsBuffer(t *testing.T) {
 	for _, result := range []error{nil, consumer.RetryAfter(errWrite, time.Second)} {
-		withAndWithoutLending(t, turn+200, func(t *testing.T, _ *fleet, c *consumer.Consumer) {
+		withRecords(t, turn+200, func(t *testing.T, _ *fleet, c *consumer.Consumer) {
 			seen := newCalls(t)
 			var last atomic.Int64 // the last record of a streak that has filled the buffer
 			running(t, c, seen.of(func(_ context.Context, r consumer.Record) error {
@@ -138,7 +136,7 @@ func TestTheFinishedPartOfAStreakFreesItsBuffer(t *testing.T) {
 func TestHandlersThatTurnSlowGetFullConcurrency(t *testing.T) {
 	const slow = 320
 	for _, takes := range []time.Duration{100 * time.Microsecond, time.Second} {
-		withAndWithoutLending(t, turn+slow, func(t *testing.T, _ *fleet, c *consumer.Consumer) {
+		withRecords(t, turn+slow, func(t *testing.T, _ *fleet, c *consumer.Consumer) {
 			seen := newCalls(t)
 			running(t, c, seen.of(func(_ context.Context, r consumer.Record) error {
 				if r.Offset >= turn {
@@ -157,7 +155,7 @@ func TestHandlersThatTurnSlowGetFullConcurrency(t *testing.T) {
 
 func TestHandlersThatTurnQuickGetStreaks(t *testing.T) {
 	const slow, probe = 200, 3 * turn
-	withAndWithoutLending(t, probe+200, func(t *testing.T, _ *fleet, c *consumer.Consumer) {
+	withRecords(t, probe+200, func(t *testing.T, _ *fleet, c *consumer.Consumer) {
 		seen := newCalls(t)
 		running(t, c, seen.of(func(_ context.Context, r consumer.Record) error {
 			if r.Offset < slow || r.Offset == probe {
@@ -177,7 +175,7 @@ func TestHandlersThatTurnQuickGetStreaks(t *testing.T) {
 
 func TestAFailureInAStreakIsRetriedWhileOtherKeysGoOn(t *testing.T) {
 	for _, failure := range []error{errWrite, consumer.Unavailable(errWrite)} {
-		withAndWithoutLending(t, turn+500, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
+		withRecords(t, turn+500, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
 			seen := newCalls(t)
 			var tries atomic.Int64
 			stop := running(t, c, seen.of(func(_ context.Context, r consumer.Record) error {
@@ -202,7 +200,7 @@ func TestAStreakEndsWithTheRecordAtWhichRunEnds(t *testing.T) {
 		"permanent": func(func()) error { return consumer.Permanent(errWrite) },
 		"Goexit":    func(func()) error { runtime.Goexit(); return nil },
 	} {
-		withAndWithoutLending(t, turn+500, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
+		withRecords(t, turn+500, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			seen := newCalls(t)
@@ -228,7 +226,7 @@ func TestAStreakEndsWithTheRecordAtWhichRunEnds(t *testing.T) {
 }
 
 func TestSeekAndCloseEndAStreak(t *testing.T) {
-	withAndWithoutLending(t, 2*turn+500, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
+	withRecords(t, 2*turn+500, func(t *testing.T, fl *fleet, c *consumer.Consumer) {
 		var n atomic.Int64
 		closed := make(chan error, 1)
 		err := c.Run(t.Context(), func(_ context.Context, r consumer.Record) error {

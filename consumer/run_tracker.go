@@ -1,47 +1,56 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
 	"github.com/ottla-kafka/ottla/consumer/internal/streak"
-	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
 // runTracker is a claim as Run and RunBatches see it. A record is done when its handler has succeeded, or when it is in
 // a retry or dead-letter topic.
 type runTracker struct {
-	pump.Buffer[Record]
+	buffer
 	e              *engine
 	handling       context.Context // passed to handlers; ends with the claim, or with Run
 	cancelHandling context.CancelCauseFunc
 	part           dispatch.Partition[Record] // its place in the queue
+
+	drainBegan time.Time
+	drainUntil time.Time // no call starts after it
 }
 
-func (e *engine) Track(cl *claims.Claim) pump.Tracker[Record] {
-	t := &runTracker{e: e}
-	t.Work = streak.NewWork(cl.Done(), false, &e.streaks.shared)
-	t.part = dispatch.Partition[Record]{Claim: t, Work: t.Work}
-	t.handling, t.cancelHandling = context.WithCancelCause(e.Ctx)
+// A drain waits for the calls that run. The next owner would repeat what is finished after an unfinished record, so a
+// drain also starts the calls that close such gaps. But a hot or failing key can have hundreds, and the whole group may
+// be waiting. So they start only for drainGrace, plus drainCalls times the longest call that succeeds meanwhile.
+const (
+	drainGrace = 5 * time.Second
+	drainCalls = 3
+)
+
+func (e *engine) track(b buffer, done position) tracker {
+	t := &runTracker{buffer: b, e: e}
+	t.maxRecords, t.maxBytes = e.bufferLimits()
+	t.work = streak.NewWork(done, false, &e.streaks.shared)
+	t.part = dispatch.Partition[Record]{Claim: t, Work: t.work}
+	t.handling, t.cancelHandling = context.WithCancelCause(e.ctx)
 	return t
 }
 
 func trackerOf(j *job) *runTracker { return j.From.Claim.(*runTracker) }
 
-// trackers returns the claims that the engine reads, sorted.
-func (e *engine) trackers() []*runTracker { return pump.TrackersOf[*runTracker](e.Group) }
-
-func (t *runTracker) Add(list []Record, bytes, more int) {
+func (t *runTracker) add(list []Record, size, more int) {
 	e, now := t.e, time.Now()
-	if e.batch != nil || e.delayed {
-		t.addTimed(now, list)
+	if e.batch == nil && !e.delayed {
+		t.work.Add(list, size, e.queue.Quick() && e.open() && len(list)+more >= streak.Worth)
 	} else {
-		t.Work.Add(list, bytes, e.streaks.allowed() && len(list)+more >= streak.Worth)
+		t.addTimed(now, list)
 	}
-	e.queue.Enqueue(now, &t.part)
+	t.changed(now)
 	e.spawn(now)
 }
 
@@ -53,31 +62,27 @@ func (t *runTracker) addTimed(now time.Time, list []Record) {
 			at = t.e.wakeTime(r, now)
 		}
 		key, size, next := describeRecord(r)
-		t.Work.OfferAt(at, key, *r, size, next)
+		t.work.OfferAt(at, key, *r, size, next)
 	}
-}
-
-// Startable reports whether a handler may get records of the claim.
-func (t *runTracker) Startable() bool {
-	return t.Active() && t.Machine.State() <= machine.ClaimDraining && t.handling.Err() == nil
 }
 
 // changed frees the buffer of finished records, and lines up those that may start now. It does nothing once the
 // partition is lost, or its drain has timed out.
 func (t *runTracker) changed(now time.Time) {
-	if t.Active() {
-		t.UpdateThrottle()
+	if t.active() {
+		t.throttle(t.work.Bytes())
 		t.e.queue.Enqueue(now, &t.part)
 	}
 }
 
-func (t *runTracker) Busy() bool { return t.e.queue.Busy(&t.part, t.e.Stopping) }
-
-func (t *runTracker) resting(now time.Time) bool {
-	return t.e.queue.Asleep(now, &t.part) || t.e.queue.Gathering(now, &t.part)
+func (t *runTracker) wake() {
+	now := time.Now()
+	if !t.e.open() {
+		t.e.streaks.cutAll(now)
+		t.Group.Wake()
+	}
+	t.e.releaseResumed(now)
 }
-
-func (t *runTracker) Resumed() { t.e.releaseResumed(time.Now()) }
 
 // releaseResumed schedules the held records whose partition was resumed or has gone to another member.
 func (e *engine) releaseResumed(now time.Time) {
@@ -85,30 +90,70 @@ func (e *engine) releaseResumed(now time.Time) {
 	e.spawn(now)
 }
 
-func (t *runTracker) Drain() {
-	if t.e.flushes() {
-		t.AdvanceFrontier()
-	} else {
-		t.Buffer.Drain()
+// Startable implements dispatch.Claim.
+func (t *runTracker) Startable() bool {
+	return t.active() && t.handling.Err() == nil && (!t.draining || time.Now().Before(t.drainUntil))
+}
+
+// Reading implements dispatch.Claim.
+func (t *runTracker) Reading() bool { return !t.draining }
+
+func (t *runTracker) handlerContext() context.Context { return t.handling }
+func (t *runTracker) meter() *seam.TopicMeter         { return t.Cell.Meter }
+
+func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
+	if j.Done && t.active() {
+		t.work.Finish(j.Seq)
 	}
-	if t.e.batch != nil {
-		t.e.spawn(time.Now())
+	if t.draining && j.Handled {
+		t.extendDrain(drainGrace + drainCalls*o.took)
 	}
+	t.changed(now)
+	t.settled()
+}
+
+// extendDrain lets calls start for at least that long after the drain began.
+func (t *runTracker) extendDrain(d time.Duration) {
+	if until := t.drainBegan.Add(d); until.After(t.drainUntil) {
+		t.drainUntil = until
+		time.AfterFunc(time.Until(until), t.Group.Wake)
+	}
+}
+
+func (t *runTracker) resting(now time.Time) bool {
+	return t.e.queue.Asleep(now, &t.part) || t.e.queue.Gathering(now, &t.part)
 }
 
 func (t *runTracker) Status() claims.Status {
-	s, now := t.Buffer.Status(), time.Now()
-	s.Resting = t.resting(now) || t.e.queue.Deferred(&t.part)
-	s.Asleep = t.e.queue.Asleep(now, &t.part)
+	defer t.lock()()
+	s, q, now := t.status(), t.e.queue, time.Now()
+	s.Calling = t.part.Calling()
+	s.Finished = t.part.Finished()
+	s.Resting = t.resting(now) || q.Deferred(&t.part)
+	s.Asleep = q.Asleep(now, &t.part)
+
+	// A drain does not sit out a backoff that ends after it, nor a long one that the handler has chosen.
+	patience := min(t.drainUntil.Sub(now), t.e.run.RetryBackoffMax)
+	s.Busy = s.Calling || (t.e.open() && t.Startable() && q.MayFinish(&t.part, now.Add(patience)))
 	return s
 }
 
+func (t *runTracker) Drain() {
+	defer t.lock()()
+	t.drain(t.e.flushes())
+	t.drainBegan = time.Now()
+	t.extendDrain(cmp.Or(t.e.c.cfg.Group.DrainTimeout, drainGrace))
+	t.e.spawn(t.drainBegan)
+}
+
 func (t *runTracker) Reset() {
-	t.Buffer.Reset()
+	defer t.lock()()
+	t.reset()
 	t.e.queue.Reset(&t.part)
 }
 
 func (t *runTracker) Close(cause error) {
-	t.Buffer.Close(cause)
+	defer t.lock()()
+	t.close()
 	t.cancelHandling(cause)
 }

@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -45,7 +46,7 @@ func (c *Consumer) SeekToEnd(list ...TopicPartition) error {
 // retries in place. The partition's records in retry topics wait on this member, until up to 5 s after Resume.
 //
 // If the consumer does not read one of the partitions, the error matches ErrNotAssigned, and nothing changes. A
-// partition that the group takes away and gives back is not paused any more.
+// partition that the group takes away and gives back is not paused any more; see PauseAll.
 func (c *Consumer) Pause(list ...TopicPartition) error {
 	return c.applyToEach(list, func(tp TopicPartition) machine.Event { return machine.Paused{TopicPartition: tp} })
 }
@@ -55,15 +56,42 @@ func (c *Consumer) Resume(list ...TopicPartition) error {
 	return c.applyToEach(list, func(tp TopicPartition) machine.Event { return machine.Resumed{TopicPartition: tp} })
 }
 
+// PauseAll holds the whole consumer until ResumeAll, with its retry topics and the partitions that it gets later. No
+// loop gets a record and no handler is called, but calls that run go on. The member stays in its group.
+func (c *Consumer) PauseAll() { c.setPausedAll(true) }
+
+// ResumeAll undoes PauseAll. Partitions that Pause has stopped stay so.
+func (c *Consumer) ResumeAll() { c.setPausedAll(false) }
+
+func (c *Consumer) setPausedAll(paused bool) {
+	c.pausedAll.Store(paused)
+	c.reader.Interrupt()
+	c.source.pausedAllChanged()
+	if r := c.retries.Load(); r != nil {
+		r.source.pausedAllChanged()
+	}
+}
+
+// isPausedAll also applies to the consumer of the retry topics.
+func (c *Consumer) isPausedAll() bool { return cmp.Or(c.cfg.retriesOf, c).pausedAll.Load() }
+
 // Position returns the offset of the next record of a partition. Inside a loop over Records, that is the one after the
 // record you are looking at. With Run and Serve it is the offset below which all records are done. ok is false if the
 // position is not known yet, or the consumer does not read the partition.
 func (c *Consumer) Position(tp TopicPartition) (p Position, ok bool) {
-	if done, differs := c.source.done(tp); differs {
+	if done, differs := c.done(tp); differs {
 		return Position(done), done.Offset >= 0
 	}
 	at, ok := c.driver.Position(tp)
 	return Position(at), ok && at.Offset >= 0
+}
+
+// done returns the position below which all records are done, if that is not the reader's position.
+func (c *Consumer) done(tp TopicPartition) (p position, differs bool) {
+	if c.group == nil {
+		return p, false
+	}
+	return c.group.Position(tp)
 }
 
 // applyToEach is source.steer, while the consumer is open.

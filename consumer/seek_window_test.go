@@ -81,7 +81,7 @@ func TestASeekDuringARevocationDelaysNoRebalance(t *testing.T) {
 				withFleet(t, 1, func(t *testing.T, fl *fleet) {
 					write(t, fl.cl, "orders", 0, 10)
 					var revoked atomic.Bool
-					c := fl.member(quiet, consumer.AutoCommit(time.Hour),
+					c := fl.member(quiet, consumer.AutoCommit(time.Hour), consumer.DrainTimeout(time.Minute),
 						consumer.OnRevoked(func(context.Context, []consumer.TopicPartition) { revoked.Store(true) }))
 					go read(t.Context(), c)
 					time.Sleep(2 * time.Second)

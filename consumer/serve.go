@@ -5,23 +5,31 @@ import (
 	"errors"
 	"iter"
 
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 )
 
 // Claim is a partition that Serve has given to a handler. Only the handler's goroutine may use it, except where a method says
 // otherwise.
 type Claim struct {
-	c *Consumer
-	p pump.Partition[Record]
+	c     *Consumer
+	claim *claims.Claim
+	p     servedPartition
+}
+
+// servedPartition is a serveTracker. As an interface, it keeps importers from compiling that type's generic parts.
+type servedPartition interface {
+	loop(ctx context.Context, yield func(Record, error) bool)
+	// markDone finishes the handler's record.
+	markDone()
 }
 
 // TopicPartition names the partition. Any goroutine may call it.
-func (cl *Claim) TopicPartition() TopicPartition { return cl.p.Of().TopicPartition }
+func (cl *Claim) TopicPartition() TopicPartition { return cl.claim.TopicPartition }
 
 // Ending returns a context that ends as soon as the partition must be given up. Its cause is ErrRevoked, ErrLost,
 // ErrFenced or ErrClosed. The handler's own ctx goes on for a while, so that the handler can finish. Any goroutine may
 // call Ending.
-func (cl *Claim) Ending() context.Context { return cl.p.Of().Ending }
+func (cl *Claim) Ending() context.Context { return cl.claim.Ending }
 
 // Records yields the records of the partition in order. It ends by itself when the partition must be given up or is
 // lost, or ctx ends. After an error the loop may go on.
@@ -29,27 +37,14 @@ func (cl *Claim) Ending() context.Context { return cl.p.Of().Ending }
 // A record is done when the loop requests the next one. The record at which you leave the loop is done when the handler
 // returns nil, unless ctx, the handler's ctx or Ending has ended. Then it comes again; call Commit if it is done.
 func (cl *Claim) Records(ctx context.Context) iter.Seq2[Record, error] {
-	return func(yield func(Record, error) bool) {
-		for {
-			r, err, ok := cl.p.Next(ctx)
-			if !ok {
-				return
-			}
-			if err != nil {
-				r = noRecord(cl.TopicPartition())
-			}
-			if !yield(r, err) {
-				cl.p.Left(ctx)
-				return
-			}
-		}
-	}
+	return func(yield func(Record, error) bool) { cl.p.loop(ctx, yield) }
 }
 
 // Commit marks the last record as done, and commits what is done of this partition. It waits like Consumer.Commit. If
 // the partition is gone, the error says why.
 func (cl *Claim) Commit(ctx context.Context) error {
-	offset, err := cl.p.Finish()
+	cl.p.markDone()
+	offset, err := cl.claim.DoneOffset()
 	if err != nil || offset.At < 0 {
 		return err
 	}
@@ -78,9 +73,8 @@ func (c *Consumer) Serve(ctx context.Context, handle func(context.Context, *Clai
 	if handle == nil {
 		return errors.New("consumer: Serve: the handler is nil")
 	}
-	from, err := pumpSourceOf(c)
-	if err != nil {
+	if err := c.needGroup(); err != nil {
 		return err
 	}
-	return pump.Serve(ctx, from, func(ctx context.Context, p pump.Partition[Record]) error { return handle(ctx, &Claim{c, p}) })
+	return serve(ctx, c, handle)
 }

@@ -1,17 +1,22 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
-	"github.com/ottla-kafka/ottla/consumer/internal/pump"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/internal/share"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/groupmember"
+	"github.com/ottla-kafka/ottla/wire/record"
 )
 
 // ErrSharing is returned by methods that do not apply to a share group, such as Seek and Commit.
@@ -37,7 +42,8 @@ func newShareConsumer(c *Consumer) *share.Consumer {
 		MinBytes: cfg.MinBytes, MaxBytes: int(cfg.machine(c.cl.Config()).MaxBytes), FitMaxBytes: cfg.fitsMaxBytes(),
 		MaxResponse: cfg.MaxBytes + cfg.MaxPartitionBytes, MaxDecompressed: cfg.MaxDecompressed, CheckCRC: cfg.CheckCRC,
 		MaxWait: cfg.MaxWait, MaxPollInterval: cfg.Group.MaxPollInterval, CloseDrain: claims.CloseDrain,
-		WaitedUntil: c.retrier.WaitedUntil, Note: c.note, Refused: answerError,
+		Paused: &c.pausedAll, GaveUp: c.reportGivenUp, Accepted: c.retrier.Succeeded, WaitedUntil: c.retrier.WaitedUntil,
+		Note: c.note, Refused: answerError,
 		NewRecords: func() share.Records { return &acquiredRecords{c: c} },
 		Corrupt: func(tp TopicPartition, offset, next int64, cause error) error {
 			return &CorruptError{tp, offset, next, cause}
@@ -51,93 +57,115 @@ type shared struct {
 	member *share.Consumer
 }
 
-func (shared) group() (*claims.Group, error)        { return nil, ErrSharing }
-func (shared) positioned() error                    { return ErrSharing }
-func (shared) manual() error                        { return ErrSharing }
-func (s shared) abandon()                           { s.member.Abandon(errAbandoned) }
-func (s shared) sharedPartitions() []TopicPartition { return s.member.Fetched() }
-func (shared) rewind(*Record) bool                  { return false }
-func (shared) rewinds() bool                        { return false }
+func (*shared) manual() error                  { return ErrSharing }
+func (s *shared) abandon()                     { s.member.Abandon(errAbandoned) }
+func (s *shared) partitions() []TopicPartition { return s.member.Fetched() }
+func (s *shared) pausedAllChanged()            { s.member.Wake() }
+func (*shared) rewind(*Record) bool            { return false }
 
-func (shared) steer([]TopicPartition, func(TopicPartition) machine.Event) error { return ErrSharing }
+func (*shared) steer([]TopicPartition, func(TopicPartition) machine.Event) error { return ErrSharing }
 
-func (s shared) close(ctx context.Context, _ bool) (lost, left error) {
+func (s *shared) close(ctx context.Context, _ bool) (lost, left error) {
 	return s.member.Close(ctx), nil
 }
 
-func (s shared) subscribe(to *topics.Subscription) error {
+func (s *shared) subscribe(to *topics.Subscription) error {
 	if to.Pattern != nil {
 		return ErrSharing
 	}
 	return s.member.Subscribe(to.Topics)
 }
 
-func (s shared) health(h *Health) (obstacles []progress.Obstacle, ended error) {
+func (s *shared) health(h *Health) (obstacles []progress.Obstacle, ended error) {
 	h.Joined, h.Reading, ended = s.member.Health()
-	return s.member.Obstacles(time.Now()), ended
+	return s.member.Obstacles(time.Now(), s.c.handlerFails()), ended
 }
 
-func (s shared) membership() Membership {
+func (s *shared) membership() Membership {
 	generation := groupmember.Generation{ID: -1, MemberID: s.member.MemberID()}
 	return Membership{Group: s.c.cfg.ShareGroup, Generation: generation}
 }
 
-// acquired is the acknowledger of one record of a share group.
-type acquired struct{ l *share.Acquisition }
-
-func (a acquired) Context() context.Context { return share.ContextOf(a.l) }
-
-func (a acquired) Acknowledge(_ pump.Ticket, kind machine.AnswerKind) {
-	share.Acknowledge(a.l, kind)
-}
-
-func sharedDelivery(l *share.Acquisition, r *Record) Delivery {
-	return Delivery{Record: *r, Count: share.Count(l), handle: pump.Handle{From: acquired{l}}}
-}
-
-func (s shared) confirm(ctx context.Context) error {
+func (s *shared) confirm(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return s.member.Confirm(ctx)
 }
 
-func (s shared) deliveries(ctx context.Context, yield func(Delivery, error) bool) error {
-	reader := &share.Reader{AutoAck: s.c.cfg.Group.AcknowledgementMode == "implicit"}
-	return s.read(ctx, reader, func(l *share.Acquisition, r *Record) (machine.AnswerKind, bool) {
-		return acceptIf(yield(sharedDelivery(l, r), nil))
+// reportGivenUp reports a record that the group delivers no more. Without a dead-letter topic, this is its last trace.
+func (c *Consumer) reportGivenUp(tp TopicPartition, offset int64, deliveries int) {
+	c.countDeadLetter(tp.Topic)
+	err := cmp.Or(c.retrier.LastFailure().Err, errors.New("the record was not accepted"))
+	if !c.retrier.Attached() { // Run has counted it
+		c.retrier.GaveUp(err)
+	}
+	seam.Warn(c.cl, 1, "kafka consumer: a share group has given up a record; it is dropped unless the group has a "+
+		"dead-letter topic", "group", c.cfg.ShareGroup, "topic", tp.Topic, "partition", tp.Partition, "offset", offset,
+		"deliveries", deliveries, "error", err)
+}
+
+func (s *shared) deliveries(ctx context.Context, mode readMode, most int) (deliveryCall, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	call := &sharedCall{s, share.Reader{Keeps: mode.implicit, Most: most}}
+	return call, s.member.Enter(&call.reader)
+}
+
+// sharedCall is a deliveryCall in a share group.
+type sharedCall struct {
+	*shared
+	reader share.Reader
+}
+
+func (s *sharedCall) leave() { s.member.Leave(&s.reader) }
+
+func (s *sharedCall) take(ctx context.Context, list []Delivery, n int) ([]Delivery, *fetch.Failed, error) {
+	err := s.member.Take(ctx, &s.reader, n, nil, func(l *share.Acquisition, from share.Records, i int) {
+		list = append(list, Delivery{Record: from.(*acquiredRecords).list[i], Count: share.Count(l), from: acquired{l}})
 	})
+	return list, nil, err
 }
 
-func (s shared) pollDeliveries(ctx context.Context, n int) (list []Delivery, err error) {
-	reader := &share.Reader{Most: n, WaitsOnce: true}
-	err = s.read(ctx, reader, func(l *share.Acquisition, r *Record) (machine.AnswerKind, bool) {
-		list = append(list, sharedDelivery(l, r))
-		return machine.Release, len(list) < n // the reader acknowledges nothing
-	})
-	if len(list) > 0 {
-		return list, nil // an error that lasts comes with the next call
+// acquired is the acknowledger of one record of a share group.
+type acquired struct{ l *share.Acquisition }
+
+func (a acquired) context() context.Context { return share.ContextOf(a.l) }
+
+func (a acquired) acknowledge(_ ticket, kind machine.AnswerKind) {
+	if kind != machine.Release {
+		share.Acknowledge(a.l, kind)
+		return
 	}
-	return nil, err
+	// A record has only about five deliveries, so the backoff grows twice as fast as with Group.
+	share.Release(a.l, retry.DefaultWait(2*share.Count(a.l)-1))
 }
 
-func (s shared) records(ctx context.Context, yield func(Record, error) bool) {
-	err := errExplicit
-	if s.c.cfg.Group.AcknowledgementMode != "explicit" {
-		reader := &share.Reader{AutoAck: true}
-		err = s.read(ctx, reader, func(_ *share.Acquisition, r *Record) (machine.AnswerKind, bool) {
-			return acceptIf(yield(*r, nil))
-		})
-	}
-	if err != nil {
-		yield(Record{}, err)
-	}
+// acquiredRecords are the records that one ShareFetch has acquired from a partition. They implement share.Records.
+type acquiredRecords struct {
+	c    *Consumer
+	list []Record
 }
 
-// acceptIf accepts a record if the loop goes on, and releases the one at which it ends.
-func acceptIf(more bool) (machine.AnswerKind, bool) {
-	if more {
-		return machine.Accept, true
+func (a *acquiredRecords) Grow(n int) { a.list = slices.Grow(a.list, n) }
+
+func (a *acquiredRecords) Clear() {
+	clear(a.list)
+	a.list = a.list[:0]
+}
+
+func (a *acquiredRecords) Append(w *share.Walk, tp TopicPartition, h *record.BatchHeader, it *record.Iterator) {
+	shared := newTemplate(tp.Topic, tp.Partition, h.PartitionLeaderEpoch, timestampType(h), nil)
+	for !w.Finished() && it.Advance() {
+		if !w.Acquire(it.Offset()) {
+			continue
+		}
+		shared.Key, shared.Value = it.KeyValue()
+		shared.Timestamp, shared.Headers = shared.rest(it)
+		a.list = append(a.list, shared.Record)
+		if len(a.c.cfg.Interceptors) > 0 {
+			a.list[len(a.list)-1] = a.c.intercept(shared.Record)
+		}
 	}
-	return machine.Release, false
 }

@@ -22,7 +22,7 @@ import (
 // removed a tombstone. It has its old rows until then, and Err says so. Without the ACL DescribeConfigs on the topic,
 // the table assumes that tombstones are kept for a day.
 //
-// New partitions are found within metadata.max.age.ms, or by CaughtUp. If a key has records in several partitions,
+// New partitions are found within 30 s, or by CaughtUp. If a key has records in several partitions,
 // their timestamps decide.
 type Table[K comparable, V any] struct {
 	cl       *client.Client

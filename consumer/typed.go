@@ -101,11 +101,11 @@ func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], 
 				continue
 			}
 			typed, err := t.decodeWaiting(ctx, r, false)
-			for IsUnavailable(err) && !t.source.rewinds() && ctx.Err() == nil && !t.closing.Load() { // requesting the next record would accept this one
+			for IsUnavailable(err) && t.shares() && ctx.Err() == nil && !t.closing.Load() { // requesting the next record would accept this one
 				typed, err = t.decodeWaiting(ctx, r, false)
 			}
 			switch down := IsUnavailable(err); {
-			case down && !t.source.rewinds():
+			case down && t.shares():
 				yield(TypedRecord[K, V]{}, cmp.Or(context.Cause(ctx), ErrClosed))
 				return
 			case down: // the partition was rewound, so the record comes again
@@ -170,7 +170,7 @@ func (t *Typed[K, V]) decode(r Record) (TypedRecord[K, V], error) {
 func (t *Typed[K, V]) failure(topic string, key bool, err error) decoding.Failure {
 	f := decoding.Failure{Topic: topic, Key: key, Err: err}
 	if len(t.cfg.Interceptors) > 0 {
-		f.Intercept = forSamples(t.source.intercept)
+		f.Intercept = forSamples(t.intercept)
 	}
 	return f
 }

@@ -185,7 +185,7 @@ func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client
 	}
 
 	limit := c.cfg.Group.MaxPollInterval
-	mustRead := c.source.mustRead() || (h.Reading && !c.progress.UnreadSince(now.Add(-min(limit, still))))
+	mustRead := c.cfg.joins() || (h.Reading && !c.progress.UnreadSince(now.Add(-min(limit, still))))
 	// One sample after ReportAfter, so that a record that holds its partition back is named first.
 	if !mustRead || still == 0 || still < min(progress.ReportAfter+progressEvery, limit) {
 		return list

@@ -11,65 +11,65 @@ import (
 )
 
 // Claim is one partition, from its assignment to this member until it is revoked or lost. It carries out the decisions
-// of machine.Claim. The fields from Machine on are protected by Group.Mu.
+// of machine.Claim.
 type Claim struct {
 	TopicPartition
-	Group    *Group
-	Lifetime context.Context // ends, with the cause, when the claim ends or its drain times out
-	end      context.CancelCauseFunc
+	Group       *Group
+	Ownership   context.Context // from the member: ends when the partition is revoked or lost
+	Ending      context.Context // ends when the revocation begins
+	beginEnding context.CancelCauseFunc
+	Lifetime    context.Context // ends, with the cause, when the claim ends or its drain times out
+	end         context.CancelCauseFunc
+	assignedAt  time.Time
 
-	Ownership     context.Context // from the member: ends when the partition is revoked or lost
-	Machine       machine.Claim
-	Cell          *fetch.Cell // nil until fetching starts
-	start         where       // target of a Seek that came before fetching started
-	limit         *position   // set by a Seek during the drain: no commit may pass it
-	startErr      error       // error of the last attempt to find the start offset
-	startReported bool        // the application has got such an error
-	assignedAt    time.Time
-	committed     position // the group's offset, as far as known; Offset is -1 if none
-	stored        groupOffset
-	first         int64 // first offset that was delivered; -1 if none
-	deliveredEnd  int64 // offset after the last record that may have been delivered, or -1
-	overdue       bool  // the drain timed out with records in progress
-	missed        bool  // noteMissed has run
+	// The rest is protected by Group.mu. Cell does not change once a tracker is attached.
+	Cell        *fetch.Cell  // nil until fetching starts
+	incarnation *Incarnation // never nil
+	machine     machine.Claim
+	tracker     Tracker     // never nil
+	loop        loopTracker // the tracker while no pump runs
+	paused      bool        // by the application
+	confirmable bool        // its records are deliveries, which Confirm may ask about at any time
 
-	Paused      bool         // by the application
-	Confirmable bool         // its records are deliveries, which Confirm may ask about at any time
-	Incarnation *Incarnation // never nil
-	Ending      context.Context
-	beginEnding context.CancelCauseFunc // cancels ending when the revocation begins
+	start         where // target of a Seek that came before fetching started
+	startErr      error // error of the last attempt to find the start offset
+	startReported bool  // the application has got such an error
 
-	Tracker   Tracker     // never nil
-	loop      loopTracker // the tracker while no pump runs
-	throttled bool        // the tracker wants no more records for now
+	committed    position // the group's offset, as far as known; Offset is -1 if none
+	stored       groupOffset
+	limit        *position // set by a Seek during the drain: no commit may pass it
+	first        int64     // first offset that was delivered; -1 if none
+	deliveredEnd int64     // offset after the last record that may have been delivered, or -1
+	overdue      bool      // the drain timed out with records in progress
+	missed       bool      // noteMissed has run
 }
 
 func newClaim(g *Group, tp TopicPartition, ownership context.Context) *Claim {
 	cl := &Claim{TopicPartition: tp, Group: g, Ownership: ownership, committed: nowhere, first: -1, deliveredEnd: -1}
 	cl.assignedAt = time.Now()
-	cl.Incarnation = &Incarnation{Claim: cl}
+	cl.incarnation = &Incarnation{Claim: cl}
 	cl.Lifetime, cl.end = context.WithCancelCause(context.Background())
 	cl.Ending, cl.beginEnding = context.WithCancelCause(context.Background())
 	cl.loop = loopTracker{cl: cl, committed: -1, txnOffset: nowhere, portionOffset: -1}
-	cl.Tracker = &cl.loop
+	cl.tracker = &cl.loop
 	return cl
 }
 
-// starting reports whether the start offset is not known yet. g.Mu is held.
-func (cl *Claim) starting() bool { return cl.Machine.State() == machine.ClaimStarting }
+// starting reports whether the start offset is not known yet. g.mu is held.
+func (cl *Claim) starting() bool { return cl.machine.State() == machine.ClaimStarting }
 
-// Reading reports whether records of the partition may be delivered. g.Mu is held.
-func (cl *Claim) Reading() bool { return cl.Machine.State() == machine.ClaimReading }
+// reading reports whether records of the partition may be delivered. g.mu is held.
+func (cl *Claim) reading() bool { return cl.machine.State() == machine.ClaimReading }
 
-// revoked reports whether the partition is being revoked, or the claim has ended. g.Mu is held.
-func (cl *Claim) revoked() bool { return cl.Machine.State() > machine.ClaimReading }
+// revoked reports whether the partition is being revoked, or the claim has ended. g.mu is held.
+func (cl *Claim) revoked() bool { return cl.machine.State() > machine.ClaimReading }
 
-// Alive reports whether offsets of the partition may still be committed. It also checks the member's context, which
-// ends before the rebalance listener hears of a loss. g.Mu is held.
-func (cl *Claim) Alive() bool { return cl.Machine.State() != machine.ClaimEnded && !cl.lost() }
+// alive reports whether offsets of the partition may still be committed. It also checks the member's context, which
+// ends before the rebalance listener hears of a loss. g.mu is held.
+func (cl *Claim) alive() bool { return cl.machine.State() != machine.ClaimEnded && !cl.Lost() }
 
-// lost reports whether the member has lost the partition without an orderly revocation.
-func (cl *Claim) lost() bool {
+// Lost reports whether the member has lost the partition without an orderly revocation. It takes no lock.
+func (cl *Claim) Lost() bool {
 	if cl.Ownership.Err() == nil {
 		return false
 	}
@@ -77,49 +77,56 @@ func (cl *Claim) lost() bool {
 	return !errors.Is(cause, groupmember.ErrRevoked) && !errors.Is(cause, groupmember.ErrClosed)
 }
 
-// Done returns the position below which all records are processed. Its offset is -1 if there is nothing to commit. g.Mu
+// done returns the position below which all records are processed. Its offset is -1 if there is nothing to commit. g.mu
 // is held.
-func (cl *Claim) Done() position {
+func (cl *Claim) done() position {
 	if cl.Cell != nil {
 		cl.followTopic()
 	}
-	done := cl.Tracker.Frontier()
+	done := cl.tracker.Frontier()
 	if cl.limit != nil && cl.pumped() {
 		return *cl.limit // the Seek has made the tracker forget its records
 	}
 	return cl.limited(done)
 }
 
-// inUse reports whether the application is still processing records of the partition. g.Mu is held.
-func (cl *Claim) inUse() bool { return cl.Tracker.Busy() }
+// inUse reports whether the application is still processing records of the partition. g.mu is held.
+func (cl *Claim) inUse() bool { return cl.tracker.Status().Busy }
 
-// Track replaces the claim's tracker. The contexts of the old one's handlers end with cause. g.Mu is held.
-func (cl *Claim) Track(t Tracker, cause error) {
-	cl.Tracker.Close(cause)
-	cl.Tracker = t
-	if cl.throttled {
-		cl.Throttle(false)
+// track replaces the claim's tracker. The contexts of the old one's handlers end with cause. g.mu is held.
+func (cl *Claim) track(t Tracker, cause error) {
+	cl.closeTracker(cause)
+	cl.tracker = t
+	t.Pause(cl.paused)
+}
+
+// closeTracker ends the tracker. A handler that ignores its context may keep running, and the partition's next claim
+// has to wait for it. g.mu is held.
+func (cl *Claim) closeTracker(cause error) {
+	cl.tracker.Close(cause)
+	if cl.tracker.Status().Calling {
+		cl.Group.former[cl.TopicPartition] = cl.tracker
 	}
 }
 
-// freeze makes at the last offset to commit. g.Mu is held, and the claim is revoked.
-func (cl *Claim) freeze(at position, cause error) { cl.Track(finalTracker{at, cl.pumped()}, cause) }
+// freeze makes at the last offset to commit. g.mu is held, and the claim is revoked.
+func (cl *Claim) freeze(at position, cause error) { cl.track(finalTracker{at, cl.pumped()}, cause) }
 
-// frozen reports whether freeze was called. g.Mu is held.
+// frozen reports whether freeze was called. g.mu is held.
 func (cl *Claim) frozen() bool {
-	_, frozen := cl.Tracker.(finalTracker)
+	_, frozen := cl.tracker.(finalTracker)
 	return frozen
 }
 
-// pumped reports whether the records have gone through a pump, and not straight to a loop. g.Mu is held.
+// pumped reports whether the records have gone through a pump, and not straight to a loop. g.mu is held.
 func (cl *Claim) pumped() bool {
-	if t, frozen := cl.Tracker.(finalTracker); frozen {
+	if t, frozen := cl.tracker.(finalTracker); frozen {
 		return t.pumped
 	}
-	return cl.Tracker != &cl.loop
+	return cl.tracker != &cl.loop
 }
 
-// stop stops fetching the partition and delivering its records. g.Mu is held.
+// stop stops fetching the partition and delivering its records. g.mu is held.
 func (cl *Claim) stop(cause error) {
 	cl.beginEnding(cause)
 	cl.rememberTopic()
@@ -127,30 +134,22 @@ func (cl *Claim) stop(cause error) {
 	if cl.pumped() {
 		cl.followTopic()
 	}
-	cl.Tracker.Drain()
+	cl.tracker.Drain()
 }
 
-// Throttle stops or resumes fetching for the tracker. g.Mu is held.
-func (cl *Claim) Throttle(on bool) {
-	cl.throttled = on
-	cl.syncPause()
-}
-
-// syncPause pauses the partition if the application or backpressure requires it, and resumes it otherwise. g.Mu is held.
-func (cl *Claim) syncPause() {
-	switch {
-	case !cl.Reading():
-	case cl.Paused || cl.throttled:
-		cl.Group.Config.Driver.Step(machine.Paused{TopicPartition: cl.TopicPartition})
-	default:
-		cl.Group.Config.Driver.Step(machine.Resumed{TopicPartition: cl.TopicPartition})
+// PauseFetching pauses or resumes the partition, for its tracker. It takes no lock of the group.
+func (cl *Claim) PauseFetching(paused bool) {
+	var ev machine.Event = machine.Resumed{TopicPartition: cl.TopicPartition}
+	if paused {
+		ev = machine.Paused{TopicPartition: cl.TopicPartition}
 	}
+	cl.Group.Config.Driver.Step(ev)
 }
 
 // step passes an event to the claim's state machine, and applies the effects that concern only this claim. The caller
-// applies the others, in the order of machine.ClaimEffects. g.Mu is held.
+// applies the others, in the order of machine.ClaimEffects. g.mu is held.
 func (cl *Claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
-	eff := cl.Machine.Step(ev)
+	eff := cl.machine.Step(ev)
 	if eff.Stop {
 		cl.stop(cause)
 	}
@@ -158,15 +157,15 @@ func (cl *Claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 		cl.beginEnding(cause)
 		cl.end(cause)
 	}
-	if cl.Machine.State() == machine.ClaimEnded && cl.Group.Claims[cl.TopicPartition] == cl {
+	if cl.machine.State() == machine.ClaimEnded && cl.Group.claims[cl.TopicPartition] == cl {
 		if ev == machine.ClaimLost || cl.overdue || cause == fetch.ErrClosed {
 			cl.noteMissed(cause)
 		}
-		delete(cl.Group.Claims, cl.TopicPartition)
+		delete(cl.Group.claims, cl.TopicPartition)
 		if x := cl.Group.txn; x != nil && cl.Cell != nil && cl.Cell.Held() {
 			x.lose(cl)
 		}
-		cl.Tracker.Close(cause)
+		cl.closeTracker(cause)
 	}
 	return eff
 }

@@ -7,26 +7,26 @@ import (
 
 // Incarnation is the part of a claim's lifetime that belongs to one topic id. A topic that is deleted and created again starts
 // a new one. All offsets of the claim, and the records that point here, belong to that id. topic is set at most once,
-// under Group.Mu, before any record points here.
+// under Group.mu, before any record points here.
 type Incarnation struct {
 	*Claim
 	TopicID wire.UUID // zero if not known yet, or if the broker has no topic ids
 }
 
 // followTopic resets the claim if the reader has moved to a new topic of the same name. Records of the deleted topic
-// that wait for a handler are dropped. g.Mu is held, and c.cell is not nil.
+// that wait for a handler are dropped. g.mu is held, and c.cell is not nil.
 func (cl *Claim) followTopic() {
 	switch id := cl.Cell.TopicID(); {
-	case id == cl.Incarnation.TopicID || cl.frozen():
-	case cl.Incarnation.TopicID.IsZero():
-		cl.Incarnation.TopicID = id
+	case id == cl.incarnation.TopicID || cl.frozen():
+	case cl.incarnation.TopicID.IsZero():
+		cl.incarnation.TopicID = id
 	default:
-		cl.Incarnation = &Incarnation{cl, id}
+		cl.incarnation = &Incarnation{cl, id}
 		cl.committed, cl.stored = nowhere, groupOffset{seen: -1}
 		cl.loop.forgetTransaction()
 		cl.first = -1
 		cl.deliveredEnd = -1
-		cl.Tracker.Reset()
+		cl.tracker.Reset()
 	}
 }
 
@@ -34,20 +34,20 @@ func (cl *Claim) followTopic() {
 // same name.
 func (in *Incarnation) Offset(p position) Offset { return offsetOf(p).WithTopicID(in.TopicID) }
 
-// rewind seeks back, so that the records from the given position on are delivered again. g.Mu is held.
+// rewind seeks back, so that the records from the given position on are delivered again. g.mu is held.
 func (cl *Claim) rewind(to position) {
-	cl.Group.Config.Driver.Step(machine.Sought{TopicPartition: cl.TopicPartition, To: machine.AtPosition(to), TopicID: cl.Incarnation.TopicID})
+	cl.Group.Config.Driver.Step(machine.Sought{TopicPartition: cl.TopicPartition, To: machine.AtPosition(to), TopicID: cl.incarnation.TopicID})
 }
 
-// outdated reports whether the claim's topic was deleted and created again, according to the client's metadata. g.Mu is
+// outdated reports whether the claim's topic was deleted and created again, according to the client's metadata. g.mu is
 // held.
 func (cl *Claim) outdated() bool {
 	now := cl.Group.Config.Client.Topology().Topic(cl.Topic)
-	return now != nil && !now.ID.IsZero() && !cl.Incarnation.TopicID.IsZero() && now.ID != cl.Incarnation.TopicID
+	return now != nil && !now.ID.IsZero() && !cl.incarnation.TopicID.IsZero() && now.ID != cl.incarnation.TopicID
 }
 
 // rememberTopic saves the id of the topic that the claim has read, before it stops. A group revokes the partitions of a
-// deleted topic, so it is the next claim that has to notice the replacement. g.Mu is held.
+// deleted topic, so it is the next claim that has to notice the replacement. g.mu is held.
 func (cl *Claim) rememberTopic() {
 	if id := cl.Group.Config.Driver.Of(cl.TopicPartition).TopicID; cl.Group.standalone == nil && !id.IsZero() {
 		cl.Group.lastRead[cl.TopicPartition] = id

@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,8 +55,8 @@ func (g *Group) CommitAsync(done func(error)) {
 
 // result returns the result of the application's commit: its own error, and the records that it could not include.
 func (g *Group) result(err error) error {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	missed := g.takeMissed()
 	if err == nil {
 		return missed
@@ -98,13 +99,13 @@ func (g *Group) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Of
 	if g.inTxn.Load() {
 		return g.WrapError("commit", ErrInTransaction)
 	}
-	g.Mu.Lock()
+	g.mu.Lock()
 	for tp, o := range offsets {
-		if err == nil && g.Claims[tp] == nil && g.standalone == nil {
+		if err == nil && g.claims[tp] == nil && g.standalone == nil {
 			err = fmt.Errorf("consumer: committing offset %d of %s for group %q: %w", o.At, tp, g.Config.ID, groupmember.ErrNotOwned)
 		}
 	}
-	g.Mu.Unlock()
+	g.mu.Unlock()
 	if err != nil {
 		return err
 	}
@@ -112,10 +113,10 @@ func (g *Group) CommitOffsets(ctx context.Context, offsets map[TopicPartition]Of
 		return err
 	}
 
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for tp, o := range offsets {
-		if cl := g.Claims[tp]; cl != nil {
+		if cl := g.claims[tp]; cl != nil {
 			cl.loop.committed = o.At
 		}
 	}
@@ -131,13 +132,13 @@ func (g *Group) WarnIfOvertaken(tp TopicPartition, offset int64) {
 	if !g.Config.AutoCommit {
 		return
 	}
-	g.Mu.Lock()
+	g.mu.Lock()
 	done := int64(-1)
-	if cl := g.Claims[tp]; cl != nil && cl.deliveredEnd >= 0 {
-		done = min(cl.Done().Offset, cl.deliveredEnd) // markers after the last record do not count
+	if cl := g.claims[tp]; cl != nil && cl.deliveredEnd >= 0 {
+		done = min(cl.done().Offset, cl.deliveredEnd) // markers after the last record do not count
 	}
 	warn := offset < done && g.overtaken.Due(time.Now(), overtakenEvery)
-	g.Mu.Unlock()
+	g.mu.Unlock()
 	if warn {
 		g.Config.Client.Logger().Warn("kafka consumer: automatic commits run ahead of yours, so a stop can lose records; "+
 			"set ManualCommit, or use Run or Deliveries", "group", g.Config.ID, "topic", tp.Topic, "partition", tp.Partition,
@@ -145,47 +146,53 @@ func (g *Group) WarnIfOvertaken(tp TopicPartition, offset int64) {
 	}
 }
 
-// GoneErr returns why the claim can no longer commit, or nil if it can.
-func (cl *Claim) GoneErr() error {
-	cl.Group.Mu.Lock()
-	defer cl.Group.Mu.Unlock()
+// DoneOffset returns the offset up to which the claim's records are done, or why it can no longer commit.
+func (cl *Claim) DoneOffset() (Offset, error) {
+	cl.Group.mu.Lock()
+	defer cl.Group.mu.Unlock()
+	done := cl.done()
+	return cl.incarnation.Offset(done), cl.goneErr()
+}
+
+// goneErr returns why the claim can no longer commit, or nil if it can. g.mu is held.
+func (cl *Claim) goneErr() error {
 	switch {
-	case cl.Alive():
+	case cl.alive():
 		return nil
-	case cl.lost():
+	case cl.Lost():
 		return context.Cause(cl.Ownership)
 	}
 	return context.Cause(cl.Lifetime)
 }
 
-// Replaced returns ErrTopicReplaced if the claim has moved on to a newer topic of the same name.
-func (in *Incarnation) Replaced() error {
-	in.Group.Mu.Lock()
-	defer in.Group.Mu.Unlock()
+// GoneErr returns why the records of this incarnation can no longer be committed, or nil if they can.
+func (in *Incarnation) GoneErr() error {
+	in.Group.mu.Lock()
+	defer in.Group.mu.Unlock()
 	if in.Cell != nil {
 		in.followTopic()
 	}
-	if in.Incarnation != in {
-		return machine.ErrTopicReplaced
+	if in.incarnation != in {
+		return cmp.Or(in.goneErr(), machine.ErrTopicReplaced)
 	}
-	return nil
+	return in.goneErr()
 }
 
 // doneOffsets returns the offsets that are processed and not yet committed. If all is set, everything that loops and
 // Poll have delivered is first marked as done.
 func (g *Group) doneOffsets(all bool) map[TopicPartition]Offset {
 	offsets := map[TopicPartition]Offset{}
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	for tp, cl := range g.Claims {
-		if !cl.Alive() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for tp, cl := range g.claims {
+		if !cl.alive() {
 			continue
 		}
-		if all && cl.Cell != nil && cl.Tracker == &cl.loop {
+		if all && cl.Cell != nil && cl.tracker == &cl.loop {
 			cl.Cell.Unhold()
 		}
 		if p, uncommitted := cl.uncommitted(); uncommitted {
-			offsets[tp] = cl.Incarnation.Offset(p)
+			offsets[tp] = cl.incarnation.Offset(p)
 		}
 	}
 	if all {
@@ -195,9 +202,9 @@ func (g *Group) doneOffsets(all bool) map[TopicPartition]Offset {
 }
 
 // uncommitted returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a manual
-// commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.Mu is held.
+// commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.mu is held.
 func (cl *Claim) uncommitted() (p position, uncommitted bool) {
-	p = cl.Done()
+	p = cl.done()
 	if p.Offset < 0 || p.Offset == cl.committed.Offset {
 		return p, false
 	}
@@ -210,18 +217,18 @@ func (g *Group) autoCommit() {
 	defer g.order.Unlock()
 
 	offsets := g.doneOffsets(false)
-	g.Mu.Lock()
+	g.mu.Lock()
 	// A commit that is queued behind the final one may find the partition given up, and would warn for nothing.
 	maps.DeleteFunc(offsets, func(tp TopicPartition, _ Offset) bool {
-		cl := g.Claims[tp]
-		if cl == nil || cl.Machine.State() >= machine.ClaimCommitting {
+		cl := g.claims[tp]
+		if cl == nil || cl.machine.State() >= machine.ClaimCommitting {
 			return true
 		}
 		cl.stored.active = true
 		return false
 	})
 	due := len(offsets) > 0 && !g.transacted && g.committing.CompareAndSwap(false, true)
-	g.Mu.Unlock()
+	g.mu.Unlock()
 
 	if due {
 		g.send(offsets, func(err error) {

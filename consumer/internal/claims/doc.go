@@ -8,9 +8,8 @@
 //   - A Feeder gives the claims trackers of its own. Without one, loops read straight from the reader.
 //
 // Invariants: a commit never passes a record that is not done. A partition is released only after its drain and its
-// final commit. Group.Mu also protects the feeder and the trackers, and is never held while the application's code
-// runs. It is taken in five files: ownership.go, reading.go, commit.go, txn_offsets.go and status.go. The others send
-// requests and run callbacks without it, or have the rules that apply under it. The member has a mutex of its own.
+// final commit. The group's mutex is never held while the application's code runs, and never leaves this package.
+// The group calls its feeder and the trackers with it, so those must not call back into a method that takes it.
 package claims
 
 import (

@@ -2,97 +2,124 @@ package claims
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// A Feeder moves records from the reader to the trackers that it gives to the claims. Group.Mu is held in its methods.
+// A Feeder moves records from the reader to the trackers that it gives to the claims. Group.mu is held in its methods.
 type Feeder interface {
-	// Attach gives a claim that is being read its tracker.
-	Attach(cl *Claim)
+	// Attach returns the tracker for a claim that is being read, and is done up to that position. It is nil if the
+	// feeder is stopping.
+	Attach(cl *Claim, done position) Tracker
 	// Check runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
 	Check(w *StallWatch, now time.Time) (*Stall, string)
-	// Failure returns the error of the handler that has ended the feeder, or nil.
-	Failure() error
-	// Yield removes a feeder that stays installed between the calls that read. Others do nothing.
-	Yield()
 }
 
-// Install lets f deliver the records. The caller has the reader, and g.Mu is held.
-func (g *Group) Install(f Feeder) error {
-	if g.txn != nil {
+// Install lets f deliver the records. The caller has the reader. A feeder of deliveries stays installed between the
+// calls that read, until another way to read or Close removes it. Any other stays until Uninstall.
+func (g *Group) Install(f Feeder, deliveries bool) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch {
+	case g.closed:
+		return fetch.ErrClosed
+	case g.txn != nil:
 		return g.WrapError("Run, Serve or Deliveries", ErrInTransaction)
+	case g.feeder == f:
+		return nil
 	}
-	g.feeder = f
-	for _, cl := range g.Sorted() {
-		if cl.Reading() {
-			g.attach(cl)
-		}
+
+	g.feeder, g.deliveries = f, deliveries
+	for _, cl := range g.sorted() {
+		g.attach(cl)
 	}
 	return nil
 }
 
-// attach passes a claim that is being read to the feeder, if there is one. g.Mu is held.
+// attach passes a claim that is being read to the feeder, if there is one. g.mu is held.
 func (g *Group) attach(cl *Claim) {
-	if g.feeder != nil && !cl.pumped() && cl.Cell != nil {
-		g.feeder.Attach(cl)
+	if g.feeder == nil || !cl.reading() {
+		return
+	}
+	if t := g.feeder.Attach(cl, cl.done()); t != nil {
+		cl.track(t, nil)
+		cl.confirmable = g.deliveries
 	}
 }
 
-// yield ends the open deliveries of a feeder that no call uses. g.Mu is held.
-func (g *Group) yield() {
-	if g.feeder != nil {
-		g.feeder.Yield()
+// Feed lets the feeder add the records of a batch from first to last to their tracker, unless they are not wanted any
+// more. add runs under g.mu.
+func (g *Group) Feed(batch *fetch.Reading, first, last int64, add func(*Incarnation)) {
+	g.Tick()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	cl := g.claims[batch.Cell.TopicPartition]
+	stillRead := cl != nil && cl.Cell == batch.Cell && cl.reading()
+	if !stillRead || batch.Void() {
+		return // a revocation or seek has just made these records obsolete
+	}
+
+	cl.followTopic()
+	if !cl.pumped() { // assigned while the feeder was stopping: the next reader gets them
+		cl.rewind(position{Offset: first, Epoch: -1})
+		return
+	}
+	cl.noteDelivered(first, last)
+	add(cl.incarnation)
+}
+
+// Uninstall commits what the feeder's handlers have finished, and removes it. err is why it has ended, and ctx is that
+// of its caller. The result is the error for that caller.
+func (g *Group) Uninstall(ctx context.Context, err error) error {
+	if ctx.Err() == nil {
+		g.SetReadErr(err)
+	}
+	if g.Config.AutoCommit {
+		err = errors.Join(err, g.commitLast(ctx))
+	}
+
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.removeFeeder()
+	clear(g.former) // the caller has learnt of a handler that is left behind, and may read on without it
+	return err
+}
+
+// voidDeliveries ends the open deliveries, if there are any. g.mu is held.
+func (g *Group) voidDeliveries() {
+	if g.deliveries {
+		g.removeFeeder()
 	}
 }
 
-// Uninstall removes the feeder after its handlers have returned. It rewinds each partition to its frontier, so that
-// the next reader misses nothing. g.Mu is held.
-func (g *Group) Uninstall() {
-	for _, cl := range g.Claims {
+// removeFeeder rewinds each partition to its frontier, so that the next reader misses nothing. g.mu is held.
+func (g *Group) removeFeeder() {
+	for _, cl := range g.claims {
 		if !cl.pumped() || cl.frozen() {
 			continue
 		}
-		done := cl.Done()
-		if !cl.Reading() {
+		done := cl.done()
+		if !cl.reading() {
 			cl.freeze(done, context.Canceled) // the partition is being revoked
 			continue
 		}
 		if done.Offset >= 0 && done.Offset != cl.Cell.Position().Offset {
 			cl.rewind(done)
 		}
-		cl.Track(&cl.loop, context.Canceled)
-		cl.Confirmable = false
+		cl.track(&cl.loop, context.Canceled)
+		cl.confirmable = false
 	}
-	g.feeder = nil
+
+	g.feeder, g.deliveries = nil, false
 	g.Config.Driver.SetBusy(false)
 	g.Config.Driver.SetReaders(1)
 	g.changed.Notify()
 }
 
-// receiver returns the claim to which a feeder adds the records of a batch from first to last, or nil if they are not
-// wanted. g.Mu is held until the feeder has added them and has called Took.
-func (g *Group) receiver(batch *fetch.Reading, first, last int64) *Claim {
-	cl := g.Claims[batch.Cell.TopicPartition]
-	stillRead := cl != nil && cl.Cell == batch.Cell && cl.Reading()
-	if !stillRead || batch.Void() {
-		return nil // a revocation or seek has just made these records obsolete
-	}
-	cl.followTopic()
-	if !cl.pumped() { // assigned while the feeder was stopping: the next reader gets them
-		cl.rewind(position{Offset: first, Epoch: -1})
-		return nil
-	}
-	cl.noteDelivered(first, last)
-	return cl
-}
-
-// FedBy reports whether f is installed. g.Mu is held.
-func (g *Group) FedBy(f Feeder) bool { return g.feeder == f }
-
-// WakeDrains makes the revocations check again whether their claims are busy. g.Mu is held.
-func (g *Group) WakeDrains() {
+// Wake makes the revocations check again whether their claims are busy. It takes no lock of the group.
+func (g *Group) Wake() {
 	if g.draining.Load() > 0 {
 		g.changed.Notify()
 	}

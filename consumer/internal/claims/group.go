@@ -35,36 +35,39 @@ type Group struct {
 	standalone *standalone     // set by New, for manually assigned partitions
 	origins    *topics.Origins // which partitions are younger than the group
 
-	draining  atomic.Int32          // partitions being drained; while positive, readers notify changed
-	left      atomic.Bool           // the member left after a stall; the next read rejoins
-	ticks     atomic.Int64          // counts reads and finished records, for stall detection
-	anyMissed atomic.Bool           // missed may have a range for forgetMissed
-	inTxn     atomic.Bool           // txn is set: delivered records stay unfinished until their transaction ends
-	readErr   atomic.Pointer[error] // see SetReadErr
+	draining   atomic.Int32          // partitions being drained; while positive, readers notify changed
+	left       atomic.Bool           // the member left after a stall; the next read rejoins
+	idle       atomic.Bool           // see Idle
+	ticks      atomic.Int64          // counts reads and finished records, for stall detection
+	anyMissed  atomic.Bool           // missed may have a range for forgetMissed
+	inTxn      atomic.Bool           // txn is set: delivered records stay unfinished until their transaction ends
+	committing atomic.Bool           // an automatic commit is in flight
+	readErr    atomic.Pointer[error] // see SetReadErr
+	changed    wait.Signal           // wakes waitUntil
 
-	committing atomic.Bool // an automatic commit is in flight
+	// order is held from choosing the offsets of an automatic or repeated commit until it is queued. It comes before mu.
+	order sync.Mutex
 
-	order      sync.Mutex // held from choosing the offsets of an automatic or repeated commit until it is queued
-	Mu         sync.Mutex // never held while waiting, nor while calling the member
-	Claims     map[TopicPartition]*Claim
-	feeder     Feeder                       // set while Run or Serve is running, and from a call of Deliveries on
+	mu         sync.Mutex // never held while waiting, nor while calling the member
+	claims     map[TopicPartition]*Claim
+	former     map[TopicPartition]Tracker   // see Claim.closeTracker
 	lastRead   map[TopicPartition]wire.UUID // see rememberTopic
-	txn        *TxnOffsets                  // set while transactions commit the offsets
-	transacted bool                         // the last read was for a transaction, so automatic commits are off
-	changed    wait.Signal                  // wakes waitUntil
-	readerID   string                       // goroutine.ID of the reading loop
-	Idle       bool                         // Close was called, and no loop will request more records
-	overtaken  wait.Every                   // limits the warnings of WarnIfOvertaken
-	failure    error                        // errors of the final commits, for Close to return
-	delivered  []*fetch.Cell                // partitions of the records that a loop has delivered last
 	missed     map[TopicPartition]missed
-	Closed     bool // Close has ended all claims, and nothing can be committed any more
+	feeder     Feeder        // set while Run or Serve is running, and from a call of Deliveries on
+	deliveries bool          // see Install
+	txn        *TxnOffsets   // set while transactions commit the offsets
+	transacted bool          // the last read was for a transaction, so automatic commits are off
+	readerID   string        // goroutine.ID of the reading loop
+	overtaken  wait.Every    // limits the warnings of WarnIfOvertaken
+	failure    error         // errors of the final commits, for Close to return
+	delivered  []*fetch.Cell // partitions of the records that a loop has delivered last
+	closed     bool          // Close has ended all claims, and nothing can be committed any more
 }
 
 // New makes a group. It joins with the first call that needs a member.
 func New(cfg Config) *Group {
-	g := &Group{Config: cfg, Claims: map[TopicPartition]*Claim{}, missed: map[TopicPartition]missed{},
-		lastRead: map[TopicPartition]wire.UUID{}}
+	g := &Group{Config: cfg, claims: map[TopicPartition]*Claim{}, missed: map[TopicPartition]missed{},
+		lastRead: map[TopicPartition]wire.UUID{}, former: map[TopicPartition]Tracker{}}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
 	g.drainCtx, g.endDrains = context.WithCancel(g.ctx)
 	g.origins = &topics.Origins{Client: cfg.Client, Ctx: g.ctx, Go: g.work.Go, Claims: g.countClaims}
@@ -87,9 +90,9 @@ func (g *Group) Note(kind machine.NoticeKind, tp TopicPartition, reason string, 
 		Reason: reason, Err: err})
 }
 
-// Sorted lists the claims by topic and partition. g.Mu is held.
-func (g *Group) Sorted() []*Claim {
-	return slices.SortedFunc(maps.Values(g.Claims), func(a, b *Claim) int { return a.Compare(b.TopicPartition) })
+// sorted lists the claims by topic and partition. g.mu is held.
+func (g *Group) sorted() []*Claim {
+	return slices.SortedFunc(maps.Values(g.claims), func(a, b *Claim) int { return a.Compare(b.TopicPartition) })
 }
 
 // startTimers starts automatic commits, repeated ones and stall detection. They end with g.ctx.

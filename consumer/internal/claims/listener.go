@@ -104,7 +104,7 @@ func (g *Group) releaseClaims(claims []*Claim, cause error) {
 	next := 0 // each check begins at the claim that was in use last time, and not at those that have drained
 	g.waitUntil(ctx, func() bool {
 		for range claims {
-			if cl := claims[next]; cl.Alive() && cl.inUse() {
+			if cl := claims[next]; cl.alive() && cl.inUse() {
 				return false
 			}
 			next = (next + 1) % len(claims)
@@ -112,10 +112,12 @@ func (g *Group) releaseClaims(claims []*Claim, cause error) {
 		return true
 	})
 	cancel()
-	parts, late := g.endDrain(claims, cause)
-	if late > 0 {
-		g.Config.Client.Logger().Warn("kafka consumer: partitions are given up with records in progress, which will be processed again",
-			"group", g.Config.ID, "partitions", late, "waited", time.Since(began).Round(time.Millisecond))
+
+	parts, repeated := g.endDrain(claims, cause)
+	if len(repeated) > 0 {
+		g.Config.Client.Logger().Warn("kafka consumer: partitions are given up with records in progress, "+
+			"which will be processed again", "group", g.Config.ID, "partitions", len(repeated),
+			"from", repeated[:min(len(repeated), 10)], "waited", time.Since(began).Round(time.Millisecond))
 	}
 	if g.standalone == nil {
 		g.notifyRevoked(parts)

@@ -16,7 +16,7 @@ import (
 )
 
 // seat holds the group's member, which is replaced after an error. It knows no claim, so it has a mutex of its own.
-// That mutex and Group.Mu are never held together.
+// That mutex and Group.mu are never held together.
 type seat struct {
 	mu      sync.Mutex
 	member  *groupmember.Member // nil until the consumer joins, and with manual assignment

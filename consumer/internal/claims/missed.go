@@ -19,35 +19,37 @@ type missed struct {
 	kept     bool // they are deliveries, so the next read does not forget them
 }
 
-// noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.Mu is held.
+// noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is held.
 func (cl *Claim) noteMissed(cause error) {
 	g := cl.Group
-	commitsManually := g.txn == nil && (!cl.pumped() || !g.Config.AutoCommit || cl.Confirmable)
+	commitsManually := g.txn == nil && (!cl.pumped() || !g.Config.AutoCommit || cl.confirmable)
 	if cl.Cell == nil || cl.missed || !commitsManually {
 		return // nothing was delivered, or the application does not commit manually
 	}
 	cl.missed = true
 	end := cl.Cell.Position().Offset
 	if cl.pumped() {
-		end = cl.Done().Offset
+		end = cl.done().Offset
 	}
 	end = min(end, cl.deliveredEnd) // transaction markers after the last record need no commit
 	if end <= cl.committed.Offset {
 		return
 	}
-	g.addMissed(cl.TopicPartition, missed{max(cl.committed.Offset, cl.first), end, cause, cl.Confirmable})
+	g.addMissed(cl.TopicPartition, missed{max(cl.committed.Offset, cl.first), end, cause, cl.confirmable})
 }
 
 // NoteLate records that a delivery was finished when its claim no longer counted results. It does nothing if the claim
-// is still read: then the delivery was voided on purpose. g.Mu is held.
+// is still read: then the delivery was voided on purpose.
 func (cl *Claim) NoteLate(offset int64) {
 	g := cl.Group
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	cause := context.Cause(cl.Ending)
-	if cl.lost() {
+	if cl.Lost() {
 		cause = context.Cause(cl.Ownership)
 	}
 	committed := cl.committed.Offset
-	if successor := g.Claims[cl.TopicPartition]; successor != nil {
+	if successor := g.claims[cl.TopicPartition]; successor != nil {
 		committed = max(committed, successor.committed.Offset)
 	}
 	if cause != nil && offset >= committed {
@@ -55,7 +57,7 @@ func (cl *Claim) NoteLate(offset int64) {
 	}
 }
 
-// addMissed adds a range to g.missed. Ranges of deliveries are joined. g.Mu is held.
+// addMissed adds a range to g.missed. Ranges of deliveries are joined. g.mu is held.
 func (g *Group) addMissed(tp TopicPartition, m missed) {
 	if earlier := g.missed[tp]; earlier.kept && m.kept {
 		m.from, m.to = min(m.from, earlier.from), max(m.to, earlier.to)
@@ -66,7 +68,7 @@ func (g *Group) addMissed(tp TopicPartition, m missed) {
 	}
 }
 
-// noteDelivered records the range of offsets that is about to be delivered. g.Mu is held.
+// noteDelivered records the range of offsets that is about to be delivered. g.mu is held.
 func (cl *Claim) noteDelivered(from, last int64) {
 	if cl.first < 0 {
 		cl.first = from
@@ -76,11 +78,11 @@ func (cl *Claim) noteDelivered(from, last int64) {
 	cl.stored.active, cl.stored.repeat = true, nil
 }
 
-// takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.Mu is
+// takeMissed returns an error for the delivered records that became uncommittable since the last call, or nil. g.mu is
 // held.
 func (g *Group) takeMissed() error {
-	for _, cl := range g.Claims {
-		if cl.lost() { // the rebalance listener has not been called yet
+	for _, cl := range g.claims {
+		if cl.Lost() { // the rebalance listener has not been called yet
 			cl.noteMissed(context.Cause(cl.Ownership))
 		}
 	}
@@ -98,7 +100,7 @@ func (g *Group) takeMissed() error {
 		g.Config.ID, m.from, m.to-1, tp, others, m.cause)
 }
 
-// forgetMissed forgets the ranges that are not kept. g.Mu is held.
+// forgetMissed forgets the ranges that are not kept. g.mu is held.
 func (g *Group) forgetMissed() {
 	maps.DeleteFunc(g.missed, func(_ TopicPartition, m missed) bool { return !m.kept })
 	g.anyMissed.Store(false)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -17,11 +18,11 @@ import (
 
 // assign makes claims for new partitions. ownership has the member's context for each.
 func (g *Group) assign(parts []TopicPartition, ownership map[TopicPartition]context.Context) (claims []*Claim) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, tp := range parts {
 		cl := newClaim(g, tp, ownership[tp])
-		g.Claims[tp] = cl
+		g.claims[tp] = cl
 		claims = append(claims, cl)
 	}
 	return claims
@@ -32,10 +33,10 @@ func (g *Group) assign(parts []TopicPartition, ownership map[TopicPartition]cont
 func (g *Group) assignManually(list []machine.Added) (begun []*Claim) {
 	s := g.standalone
 	var names []string
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, a := range list {
-		old := g.Claims[a.TopicPartition]
+		old := g.claims[a.TopicPartition]
 		beingRead := old != nil && !old.revoked()
 		if s.closed || s.next[a.TopicPartition] != nil || beingRead {
 			continue
@@ -49,7 +50,7 @@ func (g *Group) assignManually(list []machine.Added) (begun []*Claim) {
 			s.next[a.TopicPartition] = cl
 			continue
 		}
-		g.Claims[a.TopicPartition] = cl
+		g.claims[a.TopicPartition] = cl
 		begun = append(begun, cl)
 	}
 	if len(names) > 0 {
@@ -60,12 +61,12 @@ func (g *Group) assignManually(list []machine.Added) (begun []*Claim) {
 
 // assignSuccessors returns the claims that have waited for the release of these partitions, and may start now.
 func (g *Group) assignSuccessors(parts []TopicPartition) (begun []*Claim) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, tp := range parts {
-		if cl := g.standalone.next[tp]; cl != nil && g.Claims[tp] == nil {
+		if cl := g.standalone.next[tp]; cl != nil && g.claims[tp] == nil {
 			delete(g.standalone.next, tp)
-			g.Claims[tp] = cl
+			g.claims[tp] = cl
 			begun = append(begun, cl)
 		}
 	}
@@ -76,26 +77,26 @@ func (g *Group) assignSuccessors(parts []TopicPartition) (begun []*Claim) {
 // With all, it does so for every partition, and for good.
 func (g *Group) unassign(list []TopicPartition, all bool) (parts []TopicPartition) {
 	s := g.standalone
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	if all {
 		s.closed = true
 		clear(s.next)
-		list = slices.Collect(maps.Keys(g.Claims))
+		list = slices.Collect(maps.Keys(g.claims))
 	}
 	for _, tp := range list {
 		delete(s.next, tp)
-		if cl := g.Claims[tp]; cl != nil && !cl.revoked() {
+		if cl := g.claims[tp]; cl != nil && !cl.revoked() {
 			parts = append(parts, tp)
 		}
 	}
 	return parts
 }
 
-// startWith starts the claims for which find has a start. It returns those that still need one. find runs under g.Mu.
+// startWith starts the claims for which find has a start. It returns those that still need one. find runs under g.mu.
 func (g *Group) startWith(claims []*Claim, find func(*Claim) (start, bool)) (rest []*Claim) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, cl := range claims {
 		if at, found := find(cl); found {
 			cl.startReading(at)
@@ -106,11 +107,29 @@ func (g *Group) startWith(claims []*Claim, find func(*Claim) (start, bool)) (res
 	return rest
 }
 
+// errFormerCall keeps a key from running twice at once, after its partition was lost and has come back.
+var errFormerCall = errors.New("a handler call from before the partition was lost has not returned")
+
+// startable returns the claims that need not wait for a handler call of a former claim.
+func (g *Group) startable(claims []*Claim) (out []*Claim) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	maps.DeleteFunc(g.former, func(_ TopicPartition, t Tracker) bool { return !t.Status().Calling })
+	for _, cl := range claims {
+		if g.former[cl.TopicPartition] != nil {
+			cl.startErr = errFormerCall
+		} else {
+			out = append(out, cl)
+		}
+	}
+	return out
+}
+
 // stillStarting returns the claims whose start offset is not known yet. failed is why the last lookup has not found it,
 // and reported says that the application gets that error.
 func (g *Group) stillStarting(claims []*Claim, failed error, reported bool) (out []*Claim) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, cl := range claims {
 		if cl.starting() {
 			cl.startErr = cmp.Or(failed, cl.startErr)
@@ -122,10 +141,10 @@ func (g *Group) stillStarting(claims []*Claim, failed error, reported bool) (out
 }
 
 // noneStarts reports whether no claim of *rest is starting. A claim never starts again, so it shortens *rest, which
-// g.Mu protects.
+// g.mu protects.
 func (g *Group) noneStarts(rest *[]*Claim) bool {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for len(*rest) > 0 && !(*rest)[0].starting() {
 		*rest = (*rest)[1:]
 	}
@@ -134,10 +153,11 @@ func (g *Group) noneStarts(rest *[]*Claim) bool {
 
 // beginDrain stops the delivery of partitions, and returns their claims.
 func (g *Group) beginDrain(parts []TopicPartition, cause error) (claims []*Claim) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, tp := range parts {
-		if cl := g.Claims[tp]; cl != nil {
+		if cl := g.claims[tp]; cl != nil {
+			g.draining.Add(1)
 			cl.step(machine.ClaimRevoking, cause)
 			claims = append(claims, cl)
 		}
@@ -145,31 +165,33 @@ func (g *Group) beginDrain(parts []TopicPartition, cause error) (claims []*Claim
 	if g.txn != nil && slices.ContainsFunc(claims, (*Claim).inUse) {
 		g.txn.revoking(cause)
 	}
-	g.draining.Add(int32(len(claims)))
 	return claims
 }
 
-// endDrain gives up the records that are still in progress. It returns the partitions that are not lost, and how many
-// claims had such records.
-func (g *Group) endDrain(claims []*Claim, cause error) (parts []TopicPartition, late int) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+// endDrain gives up the records that are still in progress. It returns the partitions that are not lost, and the first
+// unfinished record of each claim whose later ones will be processed again.
+func (g *Group) endDrain(claims []*Claim, cause error) (parts []TopicPartition, repeated []string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, cl := range claims {
-		ev := machine.ClaimDrained
-		if cl.Alive() && cl.inUse() {
-			ev, late = machine.ClaimOverdue, late+1
+		ev, s := machine.ClaimDrained, cl.tracker.Status()
+		if cl.alive() && (s.Busy || s.Finished > 0) {
+			repeated = append(repeated, fmt.Sprintf("%s offset %d", cl.TopicPartition, cl.done().Offset))
+		}
+		if cl.alive() && s.Busy {
+			ev = machine.ClaimOverdue
 			cl.overdue = true
-			cl.freeze(cl.Done(), cause)
+			cl.freeze(cl.done(), cause)
 		}
 		cl.step(ev, cause)
 		if ev == machine.ClaimOverdue && g.txn != nil {
 			g.txn.lose(cl)
 		}
-		if cl.Alive() {
+		if cl.alive() {
 			parts = append(parts, cl.TopicPartition)
 		}
 	}
-	return parts, late
+	return parts, repeated
 }
 
 // release returns the offsets of the final commit of drained claims.
@@ -177,14 +199,14 @@ func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset 
 	offsets := map[TopicPartition]Offset{}
 	g.order.Lock() // lets an automatic commit with older offsets be queued first
 	defer g.order.Unlock()
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, cl := range claims {
 		if !cl.step(machine.ClaimReleased, cause).Commit || !g.Config.AutoCommit || g.txn != nil {
 			continue
 		}
 		if p, uncommitted := cl.uncommitted(); uncommitted {
-			offsets[cl.TopicPartition] = cl.Incarnation.Offset(p)
+			offsets[cl.TopicPartition] = cl.incarnation.Offset(p)
 		}
 	}
 	return offsets
@@ -192,9 +214,9 @@ func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset 
 
 // endReleased ends claims after their final commit. failure is an error for Close to return, or nil.
 func (g *Group) endReleased(claims []*Claim, cause, failure error) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	if failure != nil && !g.Closed { // otherwise Close has timed out and has returned its own error
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if failure != nil && !g.closed { // otherwise Close has timed out and has returned its own error
 		g.failure = errors.Join(g.failure, failure)
 	}
 	for _, cl := range claims {
@@ -205,10 +227,10 @@ func (g *Group) endReleased(claims []*Claim, cause, failure error) {
 
 // endLost ends the claims of lost partitions, and returns those of which the application has to be notified.
 func (g *Group) endLost(parts []TopicPartition, cause error) (lost []TopicPartition) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, tp := range parts {
-		if cl := g.Claims[tp]; cl != nil && cl.step(machine.ClaimLost, cause).Report {
+		if cl := g.claims[tp]; cl != nil && cl.step(machine.ClaimLost, cause).Report {
 			lost = append(lost, tp)
 		}
 	}
@@ -218,9 +240,9 @@ func (g *Group) endLost(parts []TopicPartition, cause error) (lost []TopicPartit
 
 // endAll ends the claims that Close has had no time for. It returns the errors of the final commits.
 func (g *Group) endAll() (failure error) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	for _, cl := range g.Claims {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, cl := range g.claims {
 		cl.end(fetch.ErrClosed)
 		if g.standalone != nil && !cl.revoked() { // no member will report the partition as lost
 			cl.step(machine.ClaimLost, fetch.ErrClosed)
@@ -228,20 +250,27 @@ func (g *Group) endAll() (failure error) {
 	}
 	g.changed.Notify()
 	failure = g.failure
-	g.failure, g.Closed = nil, true
-	g.yield()
+	g.failure, g.closed = nil, true
+	g.voidDeliveries()
 	return failure
 }
 
-// waitUntil waits until holds returns true, and returns false if ctx ends first. It calls holds under g.Mu after each
+// waitUntil waits until holds returns true, and returns false if ctx ends first. It calls holds under g.mu after each
 // notification of g.changed.
 func (g *Group) waitUntil(ctx context.Context, holds func() bool) bool {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	for !holds() {
-		if g.changed.Wait(ctx, &g.Mu) != nil {
+	for {
+		changed := g.changed.Next() // first, because a tracker changes without g.mu
+		g.mu.Lock()
+		ok := holds()
+		g.mu.Unlock()
+		if ok {
+			return true
+		}
+
+		select {
+		case <-changed:
+		case <-ctx.Done():
 			return false
 		}
 	}
-	return true
 }

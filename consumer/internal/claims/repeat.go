@@ -37,14 +37,14 @@ type groupOffset struct {
 // repeatQuietOffsets repeats the offsets of the claims that have been quiet since its last call.
 func repeatQuietOffsets(g *Group) {
 	var quiet []*Claim
-	g.Mu.Lock()
-	for _, cl := range g.Claims {
-		if cl.Reading() && !cl.stored.active {
+	g.mu.Lock()
+	for _, cl := range g.claims {
+		if cl.reading() && !cl.stored.active {
 			quiet = append(quiet, cl)
 		}
 		cl.stored.active = false
 	}
-	g.Mu.Unlock()
+	g.mu.Unlock()
 	if len(quiet) == 0 {
 		return
 	}
@@ -61,7 +61,7 @@ func repeatQuietOffsets(g *Group) {
 // repeat commits offsets again that lookUp has just found. g.order is held.
 func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 	offsets := map[TopicPartition]Offset{}
-	g.Mu.Lock()
+	g.mu.Lock()
 	for _, cl := range claims {
 		o, known := found[cl.TopicPartition]
 		if !known || !cl.mayRepeat(o) {
@@ -77,7 +77,7 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 		offsets[cl.TopicPartition] = o
 	}
 	if len(offsets) == 0 {
-		g.Mu.Unlock()
+		g.mu.Unlock()
 		return
 	}
 
@@ -85,17 +85,17 @@ func (g *Group) repeat(claims []*Claim, found map[TopicPartition]Offset) {
 	if g.txn != nil {
 		g.txn.clear = outcome
 	}
-	g.Mu.Unlock()
+	g.mu.Unlock()
 	g.enqueue(offsets, func(err error) {
 		g.noteRefusal(offsets, err)
 		close(outcome)
 	})
 }
 
-// mayRepeat notes the offset that the broker holds, and reports whether to commit it again. g.Mu is held.
+// mayRepeat notes the offset that the broker holds, and reports whether to commit it again. g.mu is held.
 func (cl *Claim) mayRepeat(o Offset) bool {
 	g, s := cl.Group, &cl.stored
-	if o.At < 0 || s.active || !cl.Reading() {
+	if o.At < 0 || s.active || !cl.reading() {
 		return false
 	}
 	if o.At == s.seen {
@@ -112,7 +112,7 @@ func (cl *Claim) mayRepeat(o Offset) bool {
 	return false
 }
 
-// noteCommitted records a new offset that the broker has stored. g.Mu is held.
+// noteCommitted records a new offset that the broker has stored. g.mu is held.
 func (cl *Claim) noteCommitted(p position) {
 	cl.committed = p
 	s := &cl.stored

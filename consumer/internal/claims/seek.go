@@ -10,39 +10,36 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// seekTarget returns the claim that a Seek, Pause or Resume of tp applies to, or nil. g.Mu is held.
+// seekTarget returns the claim that a Seek, Pause or Resume of tp applies to, or nil. g.mu is held.
 func (g *Group) seekTarget(tp TopicPartition) *Claim {
-	cl := g.Claims[tp]
+	cl := g.claims[tp]
 	if g.standalone != nil && cl != nil && cl.revoked() {
 		return g.standalone.next[tp]
 	}
 	return cl
 }
 
-// steer applies a seek, pause or resume. A claim that has not started yet keeps it until it does. g.Mu is held.
+// steer applies a seek, pause or resume. A claim that has not started yet keeps it until it does. g.mu is held.
 func (cl *Claim) steer(ev machine.Event) {
 	g := cl.Group
 	seek, seeks := ev.(machine.Sought)
 	if !seeks {
-		_, cl.Paused = ev.(machine.Paused)
-		cl.syncPause()
-		if !cl.Paused {
-			cl.Tracker.Resumed()
-		}
+		_, cl.paused = ev.(machine.Paused)
+		cl.tracker.Pause(cl.paused)
 		return
 	}
 	cl.start = seek.To
 	if g.txn != nil && cl.Cell != nil && cl.Cell.Held() {
 		cl.loop.beforeSeek = new(cl.txnSpan())
 	}
-	switch cl.Machine.State() {
+	switch cl.machine.State() {
 	case machine.ClaimReading:
 		g.Config.Driver.Step(seek)
 	case machine.ClaimDraining:
 		cl.limitCommits(seek.To)
 	}
-	cl.Tracker.Reset()
-	g.WakeDrains()
+	cl.tracker.Reset()
+	g.Wake()
 }
 
 // An abort waits up to seekWait for the place of a Seek, and looks for it every seekPoll.
@@ -71,17 +68,17 @@ func (x *TxnOffsets) awaitSeeks(ctx context.Context) error {
 	}
 }
 
-// lookingUp reports whether the claim has records in the transaction, and a Seek without an offset. g.Mu is held.
+// lookingUp reports whether the claim has records in the transaction, and a Seek without an offset. g.mu is held.
 func (cl *Claim) lookingUp() bool {
-	sought := cl.Reading() && cl.Cell != nil && cl.loop.beforeSeek != nil
+	sought := cl.reading() && cl.Cell != nil && cl.loop.beforeSeek != nil
 	return sought && cl.Cell.Position().Offset < 0 && cl.Group.Config.Driver.Halted(cl.TopicPartition) == nil
 }
 
 // limitCommits is the seek of a partition that is no longer fetched. Only the next owner can read its records again, so
-// no commit may pass the target. There is no time to look a place up; the records in progress stand for it. g.Mu is
+// no commit may pass the target. There is no time to look a place up; the records in progress stand for it. g.mu is
 // held.
 func (cl *Claim) limitCommits(to where) {
-	done := cl.Done()
+	done := cl.done()
 	target, exact := positionIn(to)
 	switch {
 	case exact && (!cl.pumped() || target.Offset < done.Offset): // a loop may yet finish the records before the target
@@ -91,7 +88,7 @@ func (cl *Claim) limitCommits(to where) {
 	}
 }
 
-// limited returns p, or the limit of the claim's commits if that is lower. g.Mu is held.
+// limited returns p, or the limit of the claim's commits if that is lower. g.mu is held.
 func (cl *Claim) limited(p position) position {
 	if cl.limit != nil && cl.limit.Offset < p.Offset {
 		return *cl.limit
@@ -105,12 +102,12 @@ func positionIn(w where) (p position, exact bool) {
 	return position{Offset: offset, Epoch: -1}, err == nil
 }
 
-// readAgain makes this member or the next owner read a delivered record again. It reports whether it could. g.Mu is
+// readAgain makes this member or the next owner read a delivered record again. It reports whether it could. g.mu is
 // held.
 func (cl *Claim) readAgain(to position) bool {
 	switch g := cl.Group; {
-	case !cl.Reading():
-		if done := cl.Done(); !cl.frozen() { // otherwise the next read would mark the record as done
+	case !cl.reading():
+		if done := cl.done(); !cl.frozen() { // otherwise the next read would mark the record as done
 			if done.Offset > to.Offset {
 				done = to
 			}
@@ -124,7 +121,7 @@ func (cl *Claim) readAgain(to position) bool {
 			cl.loop.beforeSeek = &span{cl.txnSpan().from, to}
 		}
 		cl.rewind(to)
-		cl.Tracker.Reset()
+		cl.tracker.Reset()
 	}
 	return true
 }

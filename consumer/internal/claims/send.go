@@ -42,12 +42,12 @@ func (g *Group) noteActive(offsets map[TopicPartition]Offset) {
 	g.eachClaim(offsets, func(cl *Claim, _ Offset) { cl.stored.active = true })
 }
 
-// eachClaim calls f under g.Mu for the offsets whose partition has a claim.
+// eachClaim calls f under g.mu for the offsets whose partition has a claim.
 func (g *Group) eachClaim(offsets map[TopicPartition]Offset, f func(*Claim, Offset)) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for tp, o := range offsets {
-		if cl := g.Claims[tp]; cl != nil {
+		if cl := g.claims[tp]; cl != nil {
 			f(cl, o)
 		}
 	}
@@ -66,16 +66,16 @@ func (g *Group) send(offsets map[TopicPartition]Offset, done func(error)) {
 			return
 		}
 
-		g.Mu.Lock()
+		g.mu.Lock()
 		for tp, o := range offsets {
-			if cl := g.Claims[tp]; cl != nil {
+			if cl := g.claims[tp]; cl != nil {
 				cl.noteCommitted(positionOf(o))
 			}
 			if m, ok := g.missed[tp]; ok && o.At >= m.to {
 				delete(g.missed, tp) // the commit was in flight when the claim ended
 			}
 		}
-		g.Mu.Unlock()
+		g.mu.Unlock()
 		done(nil)
 	})
 }

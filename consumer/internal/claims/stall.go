@@ -41,12 +41,12 @@ func (w *StallWatch) check() {
 	}
 }
 
-// Loop checks Records, Batches and Poll for a stall. It also returns the id of the stalled goroutine. g.Mu is held.
+// Loop checks Records, Batches and Poll for a stall. It also returns the id of the stalled goroutine. g.mu is held.
 func (w *StallWatch) Loop(now time.Time) (*Stall, string) {
 	g := w.g
 	at := activity{ticks: g.ticks.Load()}
 	var held *Claim
-	for _, cl := range g.Sorted() {
+	for _, cl := range g.sorted() {
 		if cl.Cell != nil && cl.Cell.Held() {
 			at.held += cl.Cell.Position().Offset
 			if held == nil {

@@ -26,7 +26,7 @@ import (
 type standalone struct {
 	g *Group
 
-	// These are protected by Group.Mu.
+	// These are protected by Group.mu.
 	next   map[TopicPartition]*Claim // partitions that were added again while being removed
 	closed bool                      // no more claims may start
 
@@ -72,7 +72,7 @@ func (s *standalone) shutDown(ctx context.Context) error {
 	if len(parts) > 0 && ctx.Err() == nil {
 		g.revoke(parts, fetch.ErrClosed, func() {})
 	}
-	if !g.waitUntil(ctx, func() bool { return len(g.Claims) == 0 || g.Closed }) {
+	if !g.waitUntil(ctx, func() bool { return len(g.claims) == 0 || g.closed }) {
 		return fmt.Errorf("consumer: group %q: closed with %d partitions not given up: %w",
 			g.Config.ID, g.countClaims(), context.Cause(ctx))
 	}

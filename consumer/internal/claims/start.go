@@ -42,7 +42,7 @@ func (g *Group) startClaims(claims []*Claim) {
 	defer seam.RemoveTopics(cfg.Client, names...)
 
 	for failures := 0; g.ctx.Err() == nil && !cfg.Driver.Closed(); {
-		err := g.resolve(claims)
+		err := g.resolve(g.startable(claims))
 		// As with a fetch, the application gets an error that may pass only when it has lasted.
 		report := err != nil && (!client.Retriable(err) || !time.Now().Before(reportAt))
 		claims = g.stillStarting(claims, err, report)
@@ -203,7 +203,7 @@ func firstOffsets(ctx context.Context, cfg *Config,
 	return out, missing
 }
 
-// startReading starts fetching the claim's partition. g.Mu is held.
+// startReading starts fetching the claim's partition. g.mu is held.
 func (cl *Claim) startReading(at start) {
 	g, tp := cl.Group, cl.TopicPartition
 	if !cl.start.IsZero() { // also a Seek that came during the lookup
@@ -216,12 +216,12 @@ func (cl *Claim) startReading(at start) {
 		return
 	}
 
-	g.Config.Driver.Step(machine.Added{TopicPartition: tp, Start: at.from, Paused: cl.Paused, TopicID: g.lastRead[tp]})
+	g.Config.Driver.Step(machine.Added{TopicPartition: tp, Start: at.from, Paused: cl.paused, TopicID: g.lastRead[tp]})
 	cl.Cell = g.Config.Driver.Cell(tp)
 	if cl.Cell == nil {
 		return // the consumer is closed; a claim that is reading always has a cell
 	}
-	cl.Machine.Step(machine.ClaimResolved)
+	cl.machine.Step(machine.ClaimResolved)
 	cl.committed = at.committed
 	cl.stored.seen = at.committed.Offset
 	delete(g.lastRead, tp)

@@ -13,20 +13,20 @@ import (
 
 // Position returns the processed position of a partition. engaged is false unless Run or Serve reads it.
 func (g *Group) Position(tp TopicPartition) (p position, engaged bool) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	if cl := g.Claims[tp]; cl != nil && cl.pumped() {
-		return cl.Done(), true
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if cl := g.claims[tp]; cl != nil && cl.pumped() {
+		return cl.done(), true
 	}
 	return p, false
 }
 
 // Paused reports whether the application has paused a partition.
 func (g *Group) Paused(tp TopicPartition) bool {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	cl := g.Claims[tp]
-	return cl != nil && cl.Paused
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	cl := g.claims[tp]
+	return cl != nil && cl.paused
 }
 
 // Health reports whether the consumer is in its group, and the error that has ended the member or the last Run.
@@ -41,35 +41,38 @@ func (g *Group) Health() (joined bool, ended error) {
 
 // Obstacles returns what keeps this member's partitions from being read or committed.
 func (g *Group) Obstacles() (list []progress.Obstacle) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	claims := g.Sorted()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	claims := g.sorted()
 	noStart := progress.Unready
-	if slices.ContainsFunc(claims, (*Claim).Reading) {
+	if slices.ContainsFunc(claims, (*Claim).reading) {
 		noStart = progress.Alarm
 	}
 
 	for _, cl := range claims {
-		tp, s := cl.TopicPartition, cl.Tracker.Status()
+		tp, s := cl.TopicPartition, cl.tracker.Status()
 		if cl.startErr != nil && cl.starting() {
 			o := progress.At(tp, cl.assignedAt, "", fmt.Errorf("%s cannot start: %w", tp, cl.startErr))
 			if cl.startReported {
 				o.Severity = noStart
 			}
+			if cl.startErr == errFormerCall {
+				o.Cause = "processing"
+			}
 			list = append(list, o)
 		}
-		if cl.stored.err != nil && cl.Reading() {
+		if cl.stored.err != nil && cl.reading() {
 			err := fmt.Errorf("%s cannot be committed: %w", tp, cl.stored.err)
 			list = append(list, progress.At(tp, cl.stored.failing, "", err))
 		}
-		if s.Unread && cl.Reading() {
+		if s.Unread && cl.reading() {
 			err := fmt.Errorf("%s is not read: its handler of Serve has returned", tp)
 			list = append(list, progress.At(tp, time.Time{}, "processing", err).As(progress.Unready))
 		}
-		if s.HeldBack.Err != nil && cl.Alive() {
+		if s.HeldBack.Err != nil && cl.alive() {
 			list = append(list, s.HeldBack)
 		}
-		if s.Problem != "" && cl.Reading() {
+		if s.Problem != "" && cl.reading() {
 			err := fmt.Errorf("%s %s", tp, s.Problem)
 			list = append(list, progress.Problem(progress.Alarm, err))
 		}
@@ -80,16 +83,16 @@ func (g *Group) Obstacles() (list []progress.Obstacle) {
 // DoneUpTo reports whether this member has processed all its partitions up to their ends. It uses *empty to remember
 // since when the member has been stable without partitions.
 func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
-	g.Mu.Lock()
-	n := len(g.Claims)
+	g.mu.Lock()
+	n := len(g.claims)
 	addedAgain := g.standalone != nil && len(g.standalone.next) > 0
-	for tp, cl := range g.Claims {
-		if !cl.Reading() || (cl.Done().Offset < end(cl.Cell) && g.Config.Driver.Halted(tp) == nil && !cl.Tracker.Status().Asleep) {
-			g.Mu.Unlock()
+	for tp, cl := range g.claims {
+		if !cl.reading() || (cl.done().Offset < end(cl.Cell) && g.Config.Driver.Halted(tp) == nil && !cl.tracker.Status().Asleep) {
+			g.mu.Unlock()
 			return false
 		}
 	}
-	g.Mu.Unlock()
+	g.mu.Unlock()
 	switch m := g.current(); {
 	case n == 0 && g.closing(): // the partitions were given up, not finished
 		return false
@@ -115,24 +118,26 @@ func (g *Group) assignmentWait() time.Duration {
 
 // WaitsOnPurpose reports whether the application wants a partition's records to wait. paused is the driver's state.
 func (g *Group) WaitsOnPurpose(tp TopicPartition, paused bool) bool {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	cl := g.Claims[tp]
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	cl := g.claims[tp]
 	if cl == nil {
 		return paused
 	}
-	return (paused && cl.Paused) || cl.Tracker.Status().Resting
+	return (paused && cl.paused) || cl.tracker.Status().Resting
 }
 
-// Draining returns the offsets that are done of the partitions whose revocation waits for the application. They are no
-// longer fetched.
+// Draining returns the offsets that are done of the partitions whose revocation or start waits for the application.
+// They are not fetched.
 func (g *Group) Draining() map[TopicPartition]int64 {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	done := map[TopicPartition]int64{}
-	for tp, cl := range g.Claims {
-		if cl.revoked() && cl.Alive() && cl.inUse() && !cl.Tracker.Status().Resting {
-			done[tp] = max(cl.Done().Offset, 0)
+	for tp, cl := range g.claims {
+		s := cl.tracker.Status()
+		drains := cl.revoked() && cl.alive() && s.Busy
+		if (drains && !s.Resting) || (cl.starting() && cl.startErr == errFormerCall) {
+			done[tp] = max(cl.done().Offset, 0)
 		}
 	}
 	return done
@@ -152,14 +157,14 @@ type claimInfo struct {
 // Describe returns the state of the member, and its claims in order.
 func (g *Group) Describe() (groupmember.State, groupmember.Generation, []claimInfo) {
 	var list []claimInfo
-	g.Mu.Lock()
-	for _, cl := range g.Sorted() {
-		done, s := cl.Done(), cl.Tracker.Status()
-		list = append(list, claimInfo{TopicPartition: cl.TopicPartition, State: cl.Machine.State().String(),
-			Done: done.Offset, Committed: cl.committed.Offset, Waiting: s.Waiting, Paused: cl.Paused, Throttled: s.Full,
+	g.mu.Lock()
+	for _, cl := range g.sorted() {
+		done, s := cl.done(), cl.tracker.Status()
+		list = append(list, claimInfo{TopicPartition: cl.TopicPartition, State: cl.machine.State().String(),
+			Done: done.Offset, Committed: cl.committed.Offset, Waiting: s.Waiting, Paused: cl.paused, Throttled: s.Full,
 			InHand: s.InHand})
 	}
-	g.Mu.Unlock()
+	g.mu.Unlock()
 
 	var state groupmember.State
 	if g.Manual() {
@@ -171,17 +176,17 @@ func (g *Group) Describe() (groupmember.State, groupmember.Generation, []claimIn
 }
 
 func (g *Group) countClaims() int {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	return len(g.Claims)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.claims)
 }
 
 // Assigned returns the partitions of this consumer, sorted. With manual assignment it leaves out those that are being
 // removed.
 func (g *Group) Assigned() (list []TopicPartition) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	for _, cl := range g.Sorted() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, cl := range g.sorted() {
 		if g.seekTarget(cl.TopicPartition) != nil {
 			list = append(list, cl.TopicPartition)
 		}
@@ -191,10 +196,10 @@ func (g *Group) Assigned() (list []TopicPartition) {
 
 // findStall returns a record that has been in progress for too long, if any, and the id of its goroutine.
 func (g *Group) findStall(w *StallWatch, now time.Time) (s *Stall, id string) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	switch {
-	case len(g.Claims) == 0 || g.left.Load() || g.closing():
+	case len(g.claims) == 0 || g.left.Load() || g.closing():
 		w.ForgetLoop()
 	case g.feeder != nil:
 		s, id = g.feeder.Check(w, now)
@@ -202,16 +207,16 @@ func (g *Group) findStall(w *StallWatch, now time.Time) (s *Stall, id string) {
 		s, id = w.Loop(now)
 	}
 	if s != nil {
-		s.Claimed = len(g.Claims)
+		s.Claimed = len(g.claims)
 	}
 	return s, id
 }
 
 // topicRead returns the id of the topic that a partition's claim reads. It is zero if that is unknown.
 func (g *Group) topicRead(tp TopicPartition) (id wire.UUID) {
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	if cl := g.Claims[tp]; cl != nil && cl.Cell != nil {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if cl := g.claims[tp]; cl != nil && cl.Cell != nil {
 		id = cl.Cell.TopicID()
 	}
 	return id

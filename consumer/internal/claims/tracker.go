@@ -14,26 +14,27 @@ import (
 //	deliveryTracker   Deliveries and PollDeliveries
 //	finalTracker      processing has ended in a revocation, and nothing moves any more
 //
-// Group.Mu is held in all methods, and none of them blocks.
+// Group.mu is held in all methods, and none of them blocks.
 type Tracker interface {
 	// Frontier returns the position below which all records are done. Its offset is -1 if it is unknown.
 	Frontier() position
-	// Busy reports whether a revocation has to wait for records in progress.
-	Busy() bool
 	// Status describes the records that wait.
 	Status() Status
 	// Drain drops the records that need not be delivered, when the revocation begins.
 	Drain()
 	// Reset forgets all records, after a seek or when the topic was replaced.
 	Reset()
-	// Resumed is called when the application has resumed the partition.
-	Resumed()
-	// Close frees what the tracker holds, and ends the contexts of its handlers. It is the last call.
+	// Pause says whether the application has paused the partition. The tracker passes that on to Claim.PauseFetching.
+	Pause(paused bool)
+	// Close frees what the tracker holds, and ends the contexts of its handlers. Only Status may follow.
 	Close(cause error)
 }
 
 // Status describes the records that a tracker holds.
 type Status struct {
+	Busy     bool              // a revocation has to wait for records in progress
+	Calling  bool              // a handler has one of them right now
+	Finished int               // records that are done, and cannot be committed because an earlier one is not
 	Waiting  int               // records that are not done
 	Full     bool              // so no more are fetched
 	InHand   time.Time         // when the handler of Serve got its record; zero if it has none
@@ -61,25 +62,28 @@ func (t *loopTracker) Frontier() position {
 	return t.cl.Cell.Done()
 }
 
-func (t *loopTracker) Busy() bool {
+func (t *loopTracker) Status() Status {
 	g, cell := t.cl.Group, t.cl.Cell
 	if cell == nil || !cell.Held() {
-		return false
+		return Status{}
 	}
 	if g.txn != nil {
-		return !g.Idle || len(g.txn.watches) > 0
+		return Status{Busy: !g.Idle() || len(g.txn.watches) > 0}
 	}
 	end := min(cell.Position().Offset, t.cl.deliveredEnd) // markers may follow the last record
 	allCommitted := end >= 0 && t.committed >= end
-	return !g.Idle && !allCommitted
+	return Status{Busy: !g.Idle() && !allCommitted}
+}
+
+func (t *loopTracker) Pause(paused bool) {
+	if t.cl.reading() {
+		t.cl.PauseFetching(paused)
+	}
 }
 
 func (t *loopTracker) Drain()      {}
 func (t *loopTracker) Reset()      {}
-func (t *loopTracker) Resumed()    {}
 func (t *loopTracker) Close(error) {}
-
-func (t *loopTracker) Status() Status { return Status{} }
 
 // forgetTransaction clears what the tracker knows of the open transaction.
 func (t *loopTracker) forgetTransaction() {
@@ -91,14 +95,13 @@ func (t *loopTracker) forgetTransaction() {
 // finalTracker holds the last offset to commit. Records that finish later are not committed.
 type finalTracker struct {
 	at     position
-	pumped bool // see claim.pumped
+	pumped bool // see Claim.pumped
 }
 
 func (t finalTracker) Frontier() position { return t.at }
-func (t finalTracker) Busy() bool         { return false }
 func (t finalTracker) Drain()             {}
 func (t finalTracker) Reset()             {}
-func (t finalTracker) Resumed()           {}
+func (t finalTracker) Pause(bool)         {}
 func (t finalTracker) Close(error)        {}
 
 func (t finalTracker) Status() Status { return Status{} }

@@ -15,7 +15,7 @@ import (
 type TxnOffsets struct {
 	g *Group
 
-	// These are protected by Group.Mu.
+	// These are protected by Group.mu.
 	clear   chan struct{} // closed when all non-transactional commits have their outcome
 	watches []*watch
 	broken  error // why the delivered records can no longer be committed
@@ -43,9 +43,9 @@ func (g *Group) BeginTransactions() (*TxnOffsets, error) {
 	x := &TxnOffsets{g: g, clear: earlier}
 	g.order.Lock() // lets an automatic commit that has begun be queued first
 	defer g.order.Unlock()
-	g.Mu.Lock()
+	g.mu.Lock()
 	if !g.Config.Reader.Entered() {
-		g.yield()
+		g.voidDeliveries()
 	}
 	busy := g.txn != nil || g.feeder != nil
 	if !busy {
@@ -53,7 +53,7 @@ func (g *Group) BeginTransactions() (*TxnOffsets, error) {
 		g.inTxn.Store(true)
 		x.inheritLosses()
 	}
-	g.Mu.Unlock()
+	g.mu.Unlock()
 	if busy {
 		return nil, ErrBusy
 	}
@@ -62,10 +62,10 @@ func (g *Group) BeginTransactions() (*TxnOffsets, error) {
 }
 
 // inheritLosses fails the first transaction if records are in progress whose partition has gone already. Their outputs
-// would be committed without their offsets. g.Mu is held.
+// would be committed without their offsets. g.mu is held.
 func (x *TxnOffsets) inheritLosses() {
 	for _, cell := range x.g.delivered {
-		cl := x.g.Claims[cell.TopicPartition]
+		cl := x.g.claims[cell.TopicPartition]
 		if cell.Held() && (cl == nil || cl.Cell != cell) {
 			x.broken = fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w",
 				cell.TopicPartition, cell.Done().Offset, x.g.Config.ID, groupmember.ErrLost)
@@ -76,9 +76,9 @@ func (x *TxnOffsets) inheritLosses() {
 
 // AwaitCommits waits for the commits that are not part of a transaction.
 func (x *TxnOffsets) AwaitCommits(ctx context.Context) error {
-	x.g.Mu.Lock()
+	x.g.mu.Lock()
 	done := x.clear
-	x.g.Mu.Unlock()
+	x.g.mu.Unlock()
 
 	select {
 	case <-done:
@@ -95,10 +95,10 @@ func (g *Group) DeliveredIn() groupmember.Generation {
 	if current.ID < 0 {
 		return current
 	}
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, cell := range g.delivered {
-		cl := g.Claims[cell.TopicPartition]
+		cl := g.claims[cell.TopicPartition]
 		lost := cl == nil || cl.Cell != cell || !cl.committable()
 		if cell.Held() && lost {
 			current.ID = -1
@@ -121,12 +121,12 @@ func (x *TxnOffsets) Portion() (Portion, error) {
 	// that generation. In the other order, a member that was expelled and rejoined in between would commit its old
 	// offsets under its new generation.
 	p := Portion{Group: g.Config.ID, Generation: g.generation(), Offsets: map[TopicPartition]Offset{}}
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	if x.broken != nil {
 		return p, x.broken
 	}
-	for tp, cl := range g.Claims {
+	for tp, cl := range g.claims {
 		if cl.Cell == nil {
 			continue
 		}
@@ -150,7 +150,7 @@ func (x *TxnOffsets) Portion() (Portion, error) {
 		case cl.outdated():
 		case at.Offset >= 0 && !nothingNew:
 			cl.loop.txnOffset = at
-			p.Offsets[tp] = cl.Incarnation.Offset(at)
+			p.Offsets[tp] = cl.incarnation.Offset(at)
 		case cl.stored.repeat != nil:
 			p.Offsets[tp] = *cl.stored.repeat
 		}
@@ -161,12 +161,12 @@ func (x *TxnOffsets) Portion() (Portion, error) {
 // Err returns why the delivered records can no longer be committed, or nil.
 func (x *TxnOffsets) Err() error {
 	g := x.g
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	if x.broken != nil {
 		return x.broken
 	}
-	for _, cl := range g.Claims {
+	for _, cl := range g.claims {
 		if cl.Cell != nil && cl.Cell.Held() && !cl.committable() {
 			return cl.whyGone()
 		}
@@ -178,7 +178,7 @@ func (x *TxnOffsets) Err() error {
 type span struct{ from, to position }
 
 // txnSpan returns the range of records that the open transaction has consumed. While the target of a Seek is being looked
-// up there is no position, so it returns the range from before the Seek. g.Mu is held.
+// up there is no position, so it returns the range from before the Seek. g.mu is held.
 func (cl *Claim) txnSpan() span {
 	cl.followTopic()
 	s := span{cl.limited(cl.Cell.Done()), cl.limited(cl.Cell.Position())}
@@ -190,13 +190,13 @@ func (cl *Claim) txnSpan() span {
 
 // committable reports whether a transaction may still commit the claim's delivered records: the partition is being read, or
 // its revocation waits for that transaction. A closed consumer cannot seek back, so its position may be beyond unprocessed
-// records. g.Mu is held.
+// records. g.mu is held.
 func (cl *Claim) committable() bool {
-	s := cl.Machine.State()
-	return cl.Alive() && !cl.Group.Closed && !cl.frozen() && (s == machine.ClaimReading || s == machine.ClaimDraining)
+	s := cl.machine.State()
+	return cl.alive() && !cl.Group.closed && !cl.frozen() && (s == machine.ClaimReading || s == machine.ClaimDraining)
 }
 
-// whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.Mu is held.
+// whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.mu is held.
 func (cl *Claim) whyGone() error {
 	cause := context.Cause(cl.Lifetime)
 	if cause == nil {
@@ -211,9 +211,9 @@ func (cl *Claim) whyGone() error {
 // Pending reports whether a Portion would have offsets.
 func (x *TxnOffsets) Pending() bool {
 	g := x.g
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	for _, cl := range g.Claims {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, cl := range g.claims {
 		if cl.Cell == nil || !cl.committable() {
 			continue
 		}
@@ -230,10 +230,10 @@ func (x *TxnOffsets) Pending() bool {
 // Settle marks the records of a committed Portion as done.
 func (x *TxnOffsets) Settle(p Portion) {
 	g := x.g
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for tp, o := range p.Offsets {
-		switch cl := g.Claims[tp]; {
+		switch cl := g.claims[tp]; {
 		case cl == nil:
 		case cl.loop.txnOffset.Offset == o.At:
 			cl.noteCommitted(cl.loop.txnOffset)
@@ -241,13 +241,13 @@ func (x *TxnOffsets) Settle(p Portion) {
 			cl.stored.repeat = nil
 		}
 	}
-	for _, cl := range g.Claims {
+	for _, cl := range g.claims {
 		cl.settle()
 	}
 	g.changed.Notify()
 }
 
-// settle marks the records up to the last Portion as done. Records delivered since then stay in progress. g.Mu is held.
+// settle marks the records up to the last Portion as done. Records delivered since then stay in progress. g.mu is held.
 func (cl *Claim) settle() {
 	switch {
 	case cl.Cell == nil || !cl.Cell.Held() || cl.loop.portionOffset < 0:
@@ -271,13 +271,13 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 		return g.WrapError("going back to the committed offsets", err)
 	}
 	var sent []TopicPartition
-	g.Mu.Lock()
-	for tp, cl := range g.Claims {
-		if cl.loop.txnOffset.Offset >= 0 && cl.Alive() {
+	g.mu.Lock()
+	for tp, cl := range g.claims {
+		if cl.loop.txnOffset.Offset >= 0 && cl.alive() {
 			sent = append(sent, tp)
 		}
 	}
-	g.Mu.Unlock()
+	g.mu.Unlock()
 	var have map[TopicPartition]Offset
 	if len(sent) > 0 {
 		// An open transaction holds up the response until it times out (KIP-447). A closed consumer need not wait for
@@ -291,9 +291,9 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 			return g.WrapError("finding the committed offsets after an aborted transaction", err)
 		}
 	}
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
-	for tp, cl := range g.Claims {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for tp, cl := range g.claims {
 		if cl.Cell == nil {
 			continue
 		}
@@ -306,9 +306,9 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 
 // lookingUp returns a partition for which Claim.lookingUp is true.
 func (x *TxnOffsets) lookingUp() (tp TopicPartition, found bool) {
-	x.g.Mu.Lock()
-	defer x.g.Mu.Unlock()
-	for tp, cl := range x.g.Claims {
+	x.g.mu.Lock()
+	defer x.g.mu.Unlock()
+	for tp, cl := range x.g.claims {
 		if cl.lookingUp() {
 			return tp, true
 		}
@@ -316,13 +316,13 @@ func (x *TxnOffsets) lookingUp() (tp TopicPartition, found bool) {
 	return tp, false
 }
 
-// takeBack marks the delivered records from the given position on as unprocessed, so that they are read again. g.Mu is
+// takeBack marks the delivered records from the given position on as unprocessed, so that they are read again. g.mu is
 // held.
 func (cl *Claim) takeBack(to position) {
 	switch {
-	case !cl.Reading() && !cl.frozen():
+	case !cl.reading() && !cl.frozen():
 		cl.freeze(to, nil) // a revoked partition cannot seek, and the final commit must not use the reader's position
-	case cl.Reading() && to.Offset >= 0 && to.Offset != cl.Cell.Position().Offset:
+	case cl.reading() && to.Offset >= 0 && to.Offset != cl.Cell.Position().Offset:
 		cl.rewind(to)
 	}
 	cl.Cell.Unhold()
@@ -331,7 +331,7 @@ func (cl *Claim) takeBack(to position) {
 }
 
 // rewound returns where a claim continues after an abort: at the transaction's first record, unless the committed
-// offset has changed. It changes when the commit succeeded but its response was lost. g.Mu is held.
+// offset has changed. It changes when the commit succeeded but its response was lost. g.mu is held.
 func (cl *Claim) rewound(o Offset, have map[TopicPartition]Offset) position {
 	to := cl.txnSpan().from
 	if _, ok := have[cl.TopicPartition]; !ok {
@@ -352,22 +352,22 @@ func (in *TxnOffsets) Watch(ctx context.Context) (reading, handling context.Cont
 	handling, w.handling = context.WithCancelCause(ctx)
 	reading, w.reading = context.WithCancelCause(handling)
 	g := in.g
-	g.Mu.Lock()
+	g.mu.Lock()
 	in.watches = append(in.watches, w)
-	for _, cl := range g.Claims {
-		if cl.Machine.State() == machine.ClaimDraining && cl.Cell != nil && cl.Cell.Held() {
+	for _, cl := range g.claims {
+		if cl.machine.State() == machine.ClaimDraining && cl.Cell != nil && cl.Cell.Held() {
 			w.reading(cl.endingCause())
 		}
 	}
 	if in.broken != nil {
 		w.handling(in.broken)
 	}
-	g.Mu.Unlock()
+	g.mu.Unlock()
 	return reading, handling, func() {
-		g.Mu.Lock()
+		g.mu.Lock()
 		in.watches = slices.DeleteFunc(in.watches, func(x *watch) bool { return x == w })
 		g.changed.Notify()
-		g.Mu.Unlock()
+		g.mu.Unlock()
 		w.handling(context.Canceled)
 	}
 }
@@ -380,7 +380,7 @@ func (cl *Claim) endingCause() error {
 	return groupmember.ErrRevoked
 }
 
-// revoking ends the reading context of each Watch, because a partition with delivered records is being revoked. g.Mu is
+// revoking ends the reading context of each Watch, because a partition with delivered records is being revoked. g.mu is
 // held.
 func (x *TxnOffsets) revoking(cause error) {
 	for _, w := range x.watches {
@@ -388,7 +388,7 @@ func (x *TxnOffsets) revoking(cause error) {
 	}
 }
 
-// lose fails the open transaction, because a partition with delivered records is gone. g.Mu is held.
+// lose fails the open transaction, because a partition with delivered records is gone. g.mu is held.
 func (x *TxnOffsets) lose(cl *Claim) {
 	if x.broken == nil {
 		x.broken = cl.whyGone()
@@ -401,12 +401,12 @@ func (x *TxnOffsets) lose(cl *Claim) {
 // Release returns the offsets to the consumer's own commits. Uncommitted records are delivered again.
 func (x *TxnOffsets) Release() {
 	g := x.g
-	g.Mu.Lock()
-	defer g.Mu.Unlock()
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	if g.txn != x {
 		return
 	}
-	for _, cl := range g.Claims {
+	for _, cl := range g.claims {
 		switch {
 		case cl.Cell == nil:
 		case cl.Cell.Held():

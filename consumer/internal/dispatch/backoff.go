@@ -39,7 +39,7 @@ func (q *Queue[T]) Requeue(now time.Time, u *Unit[T], n int, s *retry.Summary) {
 
 func (q *Queue[T]) backOff(now time.Time, u *Unit[T], s *retry.Summary) {
 	u.due = now.Add(s.Wait)
-	u.long, u.asked = s.Wait > q.cfg.LongBackoff, s.Asked
+	u.asked = s.Asked
 	at := sort.Search(len(q.waiting), func(i int) bool { return q.waiting[i].due.After(u.due) })
 	q.waiting = slices.Insert(q.waiting, at, u)
 	q.dueOrSetAlarm(now, u.due)

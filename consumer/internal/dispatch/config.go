@@ -10,9 +10,7 @@ import (
 type Config[T any] struct {
 	// Describe returns the arguments of machine.Work.Offer for a record.
 	Describe func(*T) (key []byte, size int, next machine.Position)
-	// LongBackoff is the longest backoff that a rebalance waits for.
-	LongBackoff time.Duration
-	Outage      Outage
+	Outage   Outage
 
 	Batch *Batch    // nil if each call gets one record
 	Delay *Delay[T] // nil unless the records are from retry topics

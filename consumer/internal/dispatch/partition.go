@@ -16,7 +16,7 @@ type Claim interface {
 }
 
 // A Partition is a claim with its unfinished records. The driver adds records to Work and finishes them, and then calls
-// Queue.Enqueue. Only the queue takes them.
+// Queue.Enqueue. Only the queue takes them. A record of Queue.Offer has a partition of its own, without Work.
 type Partition[T any] struct {
 	Claim Claim
 	Work  *streak.Work[T]
@@ -33,8 +33,20 @@ type Partition[T any] struct {
 // The failure of such a record is no sign of an outage. Without this, the bad records that are left over in a full
 // buffer would all fail in a row.
 func (p *Partition[T]) overtaken(seq uint64) bool {
+	return seq < p.newestHandled && 2*p.Finished() > p.Work.Work.Len()
+}
+
+// Finished returns how many finished records are kept from being committed by an earlier one.
+func (p *Partition[T]) Finished() int {
 	w := p.Work.Work
-	return seq < p.newestHandled && 2*(w.Running()+w.Backlog().Offered) < w.Len()
+	return w.Len() - w.Running() - w.Backlog().Offered
+}
+
+func (p *Partition[T]) has(seq uint64) bool { return p.Work == nil || p.Work.Has(seq) }
+
+// Calling reports whether a handler has records of the partition right now.
+func (p *Partition[T]) Calling() bool {
+	return p.calls > 0
 }
 
 // Obsolete reports whether the records wait for a handler call from before the last reset.
@@ -49,19 +61,14 @@ func (q *Queue[T]) Reset(p *Partition[T]) {
 	}
 }
 
-// Busy reports whether a rebalance should wait for the partition. It does not wait for an outage, a long backoff or
-// Resume. stopping means that no more calls start.
-func (q *Queue[T]) Busy(p *Partition[T], stopping bool) bool {
-	switch {
-	case p.calls > 0:
-		return true
-	case stopping || p.Work.Len() == 0 || q.cfg.Outage.InOutage():
+// MayFinish reports whether further calls could finish more of the partition's records. They cannot in an outage, nor
+// while a record waits for Resume, or for a backoff that ends after limit.
+func (q *Queue[T]) MayFinish(p *Partition[T], limit time.Time) bool {
+	if p.Work.Len() == 0 || q.cfg.Outage.InOutage() {
 		return false
-	case p.Work.Ready():
-		return true
 	}
-	waitsLong := func(u *Unit[T]) bool { return u.long && u.count(p) > 0 }
-	return q.Held(p) == 0 && !slices.ContainsFunc(q.waiting, waitsLong)
+	late := func(u *Unit[T]) bool { return u.due.After(limit) && u.count(p) > 0 }
+	return p.Work.Ready() || (q.Held(p) == 0 && !slices.ContainsFunc(q.waiting, late))
 }
 
 // Asleep reports whether the partition is of a retry topic, and its records only wait until they are due, or for

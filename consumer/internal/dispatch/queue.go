@@ -39,6 +39,17 @@ func (q *Queue[T]) Enqueue(now time.Time, p *Partition[T]) {
 	}
 }
 
+// Offer adds a record that keeps no order, and has failed that often before.
+func (q *Queue[T]) Offer(p *Partition[T], record *T, attempts int) {
+	u := &Unit[T]{}
+	q.add(u, p, 0, record)
+	u.Jobs[0].Attempts = attempts
+	q.retries = append(q.retries, u)
+}
+
+// Offered returns how many records of Offer wait for a worker, or for the end of an outage.
+func (q *Queue[T]) Offered() int { return len(q.retries) + len(q.parked) }
+
 func (q *Queue[T]) dequeue() *Partition[T] {
 	p := q.runnable[0]
 	if len(q.runnable) <= 16 { // copying a few is cheaper than the allocation that the next append would need

@@ -33,7 +33,7 @@ func (r *rig) Startable() bool { return true }
 func (r *rig) Reading() bool   { return !r.revoked }
 
 func newRig(cfg dispatch.Config[int64], records int64) *rig {
-	cfg.Describe, cfg.LongBackoff = describe, time.Minute
+	cfg.Describe = describe
 	state := &retry.State{}
 	cfg.Outage = state
 	r := &rig{Queue: dispatch.New(cfg), state: state, now: time.Unix(1000, 0)}
@@ -101,9 +101,9 @@ func TestARebalanceWaitsOnlyForAShortBackoff(t *testing.T) {
 	for wait, busy := range map[time.Duration]bool{time.Minute: true, time.Minute + 1: false} {
 		r := newRig(dispatch.Config[int64]{}, 1)
 		u := r.take(t, 0)
-		require.True(t, r.Busy(&r.part, true))
+		require.True(t, r.part.Calling())
 		r.end(u, retry.Summary{Wait: wait, Asked: true})
-		require.Equal(t, busy, r.Busy(&r.part, false))
+		require.Equal(t, busy, r.MayFinish(&r.part, r.now.Add(time.Minute)))
 		require.True(t, r.Deferred(&r.part))
 	}
 }
@@ -145,7 +145,7 @@ func TestAPausedRetryWaitsForResumeAndNotForClose(t *testing.T) {
 	r := newRig(dispatch.Config[int64]{Delay: delay}, 1)
 	r.take(t)
 	require.True(t, r.Asleep(r.now, &r.part))
-	require.False(t, r.Busy(&r.part, false))
+	require.False(t, r.MayFinish(&r.part, r.now.Add(time.Minute)))
 	paused = false
 	r.ReleaseResumed(func() bool { return true })
 	r.take(t)

@@ -7,19 +7,15 @@ import (
 
 // To the queue a streak is one handler call, and the streak's last record is the record of that call.
 
-// MayStreak reports whether the queue can have streaks at all. Records of retry topics are due one by one. It uses
-// nothing that changes.
-func (q *Queue[T]) MayStreak() bool { return q.cfg.Batch == nil && q.cfg.Delay == nil }
+// mayStreak reports whether the queue can have streaks at all. Records of retry topics are due one by one.
+func (q *Queue[T]) mayStreak() bool { return q.cfg.Batch == nil && q.cfg.Delay == nil }
 
 // Quick reports whether streaks may begin now. In an outage only single records test the other system.
-func (q *Queue[T]) Quick() bool { return q.MayStreak() && q.pace.Quick() && !q.cfg.Outage.InOutage() }
-
-// Instant is Quick for handlers that take no longer than decoding their records.
-func (q *Queue[T]) Instant() bool { return q.Quick() && q.pace.Instant() }
+func (q *Queue[T]) Quick() bool { return q.mayStreak() && q.pace.Quick() && !q.cfg.Outage.InOutage() }
 
 // NotePace counts handler calls that took that long together.
 func (q *Queue[T]) NotePace(calls int, took time.Duration) {
-	if q.MayStreak() {
+	if q.mayStreak() {
 		q.pace.Note(calls, took, max(len(q.runnable), len(q.watched)))
 	}
 }

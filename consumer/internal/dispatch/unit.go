@@ -15,7 +15,6 @@ type Unit[T any] struct {
 	Probe  bool              // its handler call tests whether the outage is over
 
 	due   time.Time // the end of its backoff
-	long  bool      // that backoff is too long for a rebalance to wait for
 	asked bool      // the handler has chosen it
 }
 
@@ -29,11 +28,10 @@ type Job[T any] struct {
 	Attempts int    // failed attempts so far
 	Err      error  // error of the last attempt
 
-	Stage      int       // how many retry topics it has been written to
-	Due        time.Time // zero unless it is from a retry topic
-	SentBackBy string    // the group of a foreign record that Redrive has sent, or ""
-	Foreign    bool      // another group wrote it to the retry topic
-	Raw        bool      // it is a retry that has yet to pass the interceptors
+	Stage   int       // how many retry topics it has been written to
+	Due     time.Time // zero unless it is from a retry topic
+	Foreign string    // the other group that wrote it to the retry topic, or ""
+	Raw     bool      // it is a retry that has yet to pass the interceptors
 
 	SplitAfter bool // the batch is split after this record
 	Alone      bool // it gets handler calls of its own
@@ -57,7 +55,7 @@ func (u *Unit[T]) Call() []Job[T] {
 
 // prune drops records that a Seek or a rebalance has made obsolete. It reports whether any are left.
 func (u *Unit[T]) prune() bool {
-	u.Jobs = slices.DeleteFunc(u.Jobs, func(j Job[T]) bool { return !j.From.Claim.Startable() || !j.From.Work.Has(j.Seq) })
+	u.Jobs = slices.DeleteFunc(u.Jobs, func(j Job[T]) bool { return !j.From.Claim.Startable() || !j.From.has(j.Seq) })
 	return len(u.Jobs) > 0
 }
 
@@ -72,7 +70,7 @@ func (u *Unit[T]) resume(queue *[]*Unit[T]) {
 // count returns how many of u's records the partition still has.
 func (u *Unit[T]) count(p *Partition[T]) (n int) {
 	for i := range u.Jobs {
-		if j := &u.Jobs[i]; j.From == p && p.Work.Has(j.Seq) {
+		if j := &u.Jobs[i]; j.From == p && p.has(j.Seq) {
 			n++
 		}
 	}

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"math"
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -41,6 +42,9 @@ func (d *Driver) SetBusy(busy bool) {
 // SetReaders says how many handlers have a partition of their own. None of them may wait for another, so each gets
 // small fetches above the limit.
 func (d *Driver) SetReaders(n int) { d.prefetch.readers.Store(int64(n)) }
+
+// Limit returns how many bytes the consumer fetches ahead.
+func (d *Driver) Limit() int { return int(min(d.prefetch.limit, math.MaxInt32)) }
 
 // Share returns how many bytes one reader may hold of a partition.
 func (d *Driver) Share() int {

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -23,6 +24,7 @@ type Failed struct {
 // Reader iterates over the batches that the driver delivers. One goroutine at a time uses it, between Enter and Leave.
 type Reader struct {
 	d       *Driver
+	paused  *atomic.Bool
 	busy    atomic.Bool
 	halt    atomic.Bool // the caller's ctx has ended or the consumer is closed; checked before each record
 	wait    atomic.Bool // Next waits for data
@@ -32,8 +34,14 @@ type Reader struct {
 	spare   []byte      // buffer for the next decompressed batch, with Options.Reuse
 }
 
-// NewReader makes the one reader of a driver.
-func NewReader(d *Driver) *Reader { return &Reader{d: d} }
+// NewReader makes the one reader of a driver. While paused is set, it delivers no records.
+func NewReader(d *Driver, paused *atomic.Bool) *Reader { return &Reader{d: d, paused: paused} }
+
+// Interrupt makes a running loop look at paused before its next record.
+func (r *Reader) Interrupt() {
+	r.halt.Store(true)
+	signal(r.d.ready)
+}
 
 // Enter acquires the reader. It returns false if another goroutine has it.
 func (r *Reader) Enter() bool { return r.busy.CompareAndSwap(false, true) }
@@ -189,17 +197,18 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 			r.failed = nil
 			return nil, f, nil
 		}
-		if r.cur != nil && r.advance() {
+		paused := r.paused.Load()
+		if !paused && r.cur != nil && r.advance() {
 			return r.cur, nil, nil
 		}
-		if r.cur != nil || r.take() {
+		if !paused && (r.cur != nil || r.take()) {
 			continue
 		}
 		if !wait {
 			return nil, nil, nil
 		}
 		var again <-chan time.Time
-		if r.reached != nil {
+		if r.reached != nil && !paused {
 			if r.ended() {
 				return nil, nil, ErrEnd
 			}
@@ -216,8 +225,8 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 	}
 }
 
-// PutBack keeps a failure for the next call of Next.
-func (r *Reader) PutBack(f *Failed) { r.failed = f }
+// PutBack keeps a failure for the next call of Next. f may be nil.
+func (r *Reader) PutBack(f *Failed) { r.failed = cmp.Or(f, r.failed) }
 
 // RepeatHalt queues the error of a halted partition again, because the application has not got it. Nothing else would
 // tell the next call that reads. It ignores other errors, and a partition that has gone on since.

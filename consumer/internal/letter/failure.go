@@ -36,9 +36,6 @@ func (f Failure) Err() error { return errors.New(string(f.headers.Get(headerMess
 // Group returns the group in which the record has failed, or "".
 func (f Failure) Group() string { return string(f.headers.Get(headerGroup)) }
 
-// IsSentBack reports whether a record of a retry topic is a dead letter that Back has put there.
-func (f Failure) IsSentBack() bool { return f.number(headerRetryAt) == 0 }
-
 // IsForeign reports whether the record has failed in another group than this one.
 func (f Failure) IsForeign(group string) bool {
 	named := f.headers.Get(headerGroup)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/machine"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
 // Policy is all that differs between the forms of handler, and between their options.
@@ -34,6 +35,11 @@ const (
 	DefaultBackoff    = 100 * time.Millisecond
 	DefaultBackoffMax = 10 * time.Second
 )
+
+// DefaultWait returns the default backoff after that many failures, with jitter.
+func DefaultWait(failures int) time.Duration {
+	return wait.Backoff(machine.Backoff{First: DefaultBackoff, Most: DefaultBackoffMax}, failures, 0)
+}
 
 // Action is what a form does with one record.
 type Action uint8

@@ -42,24 +42,90 @@ const maxRefused = 1000
 
 // Acknowledge queues the acknowledgement of a record. Any goroutine may call it.
 func Acknowledge(l *Acquisition, kind machine.AnswerKind) {
-	c := l.Item.part.s.c
+	c, now := l.Item.part.s.c, time.Now()
+	if kind == machine.Accept {
+		c.cfg.Accepted()
+	}
+
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.acknowledge(time.Now(), l, kind)
+	defer c.unlock()
+	if kind == machine.Renew {
+		c.renewedAt, c.activeAt = now, now
+		l.Item.since = now
+	} else {
+		c.pace.Finished(now)
+	}
+
+	// Only the first acknowledgement counts. A second one is a mistake only if it claims that the record is finished.
+	if l.State != machine.Answered && !l.Item.releasing {
+		c.acknowledge(now, l, kind)
+	} else if kind != machine.Renew && !l.Item.reader.Keeps {
+		c.refuse(Refusal{TopicPartition: l.Item.part.TopicPartition, First: l.Offset, Last: l.Offset, Kind: kind,
+			Err: ErrAnswered})
+	}
+}
+
+// Release releases a record after a backoff, and keeps its lock until then. The broker would deliver it again at once,
+// and a short outage would use up all its deliveries. Release does nothing if the record is acknowledged or lost.
+func Release(l *Acquisition, backoff time.Duration) {
+	c := l.Item.part.s.c
+	release := func() {
+		if l.Open() && time.Now().Before(l.Until) {
+			c.acknowledge(time.Now(), l, machine.Release)
+		}
+	}
+
+	c.mu.Lock()
+	defer c.unlock()
+	if !l.Open() || l.Item.releasing {
+		return
+	}
+	c.pace.Finished(time.Now())
+	if IsLast(l) {
+		release()
+		return
+	}
+	l.Item.releasing = true
+	time.AfterFunc(min(backoff, c.cfg.MaxPollInterval), func() {
+		c.mu.Lock()
+		defer c.unlock()
+		release()
+	})
 }
 
 // acknowledge queues the acknowledgement of a record for its share session to send. c.mu is held.
 func (c *Consumer) acknowledge(now time.Time, l *Acquisition, kind machine.AnswerKind) {
 	p := l.Item.part
-	if p.Answer(now, l, kind) {
-		p.s.scheduleAck(now, kind)
+	if !p.Answer(now, l, kind) {
+		c.refuse(Refusal{TopicPartition: p.TopicPartition, First: l.Offset, Last: l.Offset, Kind: kind,
+			Late: now.Sub(l.Until), Err: c.timedOut()})
 		return
 	}
-	e := Refusal{TopicPartition: p.TopicPartition, First: l.Offset, Last: l.Offset, Kind: kind, Err: ErrAnswered}
-	if l.State != machine.Answered {
-		e.Late, e.Err = now.Sub(l.Until), c.timedOut()
+
+	p.s.scheduleAck(now, kind)
+	if kind != machine.Renew {
+		c.ended(l, nil, kind == machine.Reject || (kind == machine.Release && IsLast(l)))
 	}
-	c.refuse(e)
+}
+
+// ended is called when a record is no longer this member's. c.mu is held.
+func (c *Consumer) ended(l *Acquisition, cause error, givenUp bool) {
+	if l.Item.cancel != nil {
+		l.Item.cancel(cause)
+	}
+	if givenUp {
+		c.givenUp = append(c.givenUp, l)
+	}
+}
+
+// unlock releases c.mu, and then reports the records that the group has given up.
+func (c *Consumer) unlock() {
+	list := c.givenUp
+	c.givenUp = nil
+	c.mu.Unlock()
+	for _, l := range list {
+		c.cfg.GaveUp(l.Item.part.TopicPartition, l.Offset, Count(l))
+	}
 }
 
 // unconfirmed reports acknowledgements that the broker has rejected or may not have received. c.mu is held.

@@ -28,7 +28,10 @@ type Config struct {
 	MaxWait, MaxPollInterval time.Duration
 	CloseDrain               time.Duration // how long Close waits for readers if its ctx has no deadline
 
-	WaitedUntil func() time.Time // see retry.State
+	Paused      *atomic.Bool                                                 // by PauseAll
+	GaveUp      func(tp client.TopicPartition, offset int64, deliveries int) // called without the lock
+	Accepted    func()                                                       // likewise
+	WaitedUntil func() time.Time                                             // see retry.State
 	NewRecords  func() Records
 	Note        func(kind machine.NoticeKind, tp client.TopicPartition, reason string, err error)
 	// Refused and Corrupt make the errors whose types are public.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -33,6 +34,8 @@ type Consumer struct {
 	cancel context.CancelCauseFunc
 	work   seam.Goroutines
 
+	deliveryLimit atomic.Int32 // share.delivery.count.limit
+
 	// Set by join.
 	member  *groupmember.ShareMember
 	lane    seam.Purpose // dedicated connections: a broker releases records when their connection closes
@@ -52,8 +55,11 @@ type Consumer struct {
 	resting     int // sessions without a request in flight
 	waiting     int // number of records in ready
 	readers     []*Reader
-	idle        int       // readers that wait for records
-	taken       time.Time // when a reader last took a record
+	idle        int       // records that the readers wait for
+	activeAt    time.Time // when the application last took or renewed a record
+	renewedAt   time.Time
+	suspects    []*Acquisition // records that have failed several times
+	givenUp     []*Acquisition // see unlock
 	pace        machine.Pace
 	lock        time.Duration // duration of the acquisition lock
 	watch       *time.Timer   // calls keepLocks
@@ -61,9 +67,10 @@ type Consumer struct {
 	refused     []error       // failed acknowledgements, for Confirm or Close
 }
 
-// New returns a Consumer. It joins the group with the first call of Read or Subscribe.
+// New returns a Consumer. It joins the group with the first call of Enter or Subscribe.
 func New(cfg Config) *Consumer {
 	c := &Consumer{cfg: cfg, lock: 30 * time.Second}
+	c.deliveryLimit.Store(5) // Kafka's default
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	return c
 }
@@ -81,7 +88,8 @@ func (c *Consumer) join() error {
 	}
 	c.lane, c.free = seam.Lane(c.cfg.Client, seam.Fetch)
 	c.unwatch = seam.OnTopology(c.cfg.Client, func(*client.Topology) { c.assignSessions() })
-	c.work.Go(c.warnIfAtEnd) // ends with c.ctx
+	c.work.Go(c.warnIfAtEnd)         // ends with c.ctx
+	c.work.Go(c.followDeliveryLimit) // ends with c.ctx
 	return nil
 }
 
@@ -209,7 +217,7 @@ func (c *Consumer) Close(ctx context.Context) error {
 	c.free()
 	unleft := c.member.Shutdown(ctx)
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlock()
 	if c.watch != nil {
 		c.watch.Stop()
 	}
@@ -232,7 +240,7 @@ func (c *Consumer) awaitSessions(ctx context.Context) {
 	}
 }
 
-// drain waits until the readers have finished their records. It leaves a tenth of the time for the last
+// drain waits until the readers have left. It leaves a tenth of the time for the last
 // acknowledgements. c.mu is held.
 func (c *Consumer) drain(ctx context.Context) error {
 	limit := c.cfg.CloseDrain
@@ -242,7 +250,7 @@ func (c *Consumer) drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	self := goroutine.ID() // a loop may call Close
-	for slices.ContainsFunc(c.readers, func(r *Reader) bool { return r.id != self && r.acquisition != nil }) {
+	for slices.ContainsFunc(c.readers, func(r *Reader) bool { return r.id != self }) {
 		if err := c.changed.Wait(ctx, &c.mu); err != nil {
 			return fmt.Errorf("consumer: a handler or loop has not returned, so its record is released: %w", err)
 		}

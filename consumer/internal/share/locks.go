@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -26,69 +27,60 @@ func (c *Consumer) watchLocks(at time.Time) {
 	c.watch.Reset(time.Until(at))
 }
 
-// keepLocks renews acquisition locks after half of their time, and drops the records whose lock has expired.
-func (c *Consumer) keepLocks() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	now := time.Now()
-	c.watchAt = time.Time{}
+// acquisitions yields the records that this member holds. c.mu is held.
+func (c *Consumer) acquisitions(yield func(*Acquisition) bool) {
 	for _, s := range c.sessions {
 		for _, p := range s.parts {
 			for l := range p.All {
-				c.keepLock(now, l)
+				if !yield(l) {
+					return
+				}
 			}
 		}
 	}
 }
 
-func (c *Consumer) keepLock(now time.Time, l *Acquisition) {
-	r := c.readerOf(l)
-	left := l.Until.Sub(now)
-	limit := c.cfg.MaxPollInterval
+// keepLocks renews acquisition locks after half of their time, and drops the records whose lock has expired.
+func (c *Consumer) keepLocks() {
+	waitedUntil := c.cfg.WaitedUntil()
+	c.mu.Lock()
+	defer c.unlock()
+	now := time.Now()
+	c.watchAt = time.Time{}
+
 	// The wait for another system does not count. Each lock that ends would cost a good record one of its deliveries.
-	waits := now.Sub(c.cfg.WaitedUntil()) < limit
-	overdue := r != nil && now.Sub(r.since) >= limit
-	stalled := overdue && r.AutoAck && !waits
-	switch {
-	case left <= 0 && stalled:
-		cause := lockLost{fmt.Errorf("offset %d takes longer than max.poll.interval.ms (%s), so its lock was not "+
-			"renewed", l.Offset, limit)}
-		c.cfg.Note(machine.NoticeStalled, l.Item.part.TopicPartition, "share group "+c.cfg.Group, cause)
-		c.lose(l, cause)
-	case left <= 0:
-		c.lose(l, c.timedOut())
-	case left > c.lock/2:
-		c.watchLocks(l.Until.Add(-c.lock / 2))
-	default:
-		// Buffered records are renewed too. Otherwise they would reach the delivery limit without ever being processed.
-		inHandler := r != nil && r.AutoAck && !stalled
-		alive := waits || now.Sub(c.taken) < limit
-		awaitsReader := !l.Item.taken && len(c.readers) > 0 && alive
-		if l.State == machine.Held && (inHandler || awaitsReader) {
-			c.acknowledge(now, l, machine.Renew)
-		}
-		c.watchLocks(now.Add(min(left, c.lock/10)))
-	}
-}
-
-// readerOf returns the reader that is processing a record, or nil. c.mu is held.
-func (c *Consumer) readerOf(l *Acquisition) *Reader {
-	if l.Item.taken {
-		for _, r := range c.readers {
-			if r.acquisition == l {
-				return r
+	inTime := func(since time.Time) bool { return min(now.Sub(since), now.Sub(waitedUntil)) < c.cfg.MaxPollInterval }
+	for l := range c.acquisitions {
+		left, r := l.Until.Sub(now), l.Item.reader
+		kept := r != nil && r.Keeps && !l.Item.releasing
+		switch {
+		case left <= 0 && kept && !inTime(l.Item.since):
+			cause := lockLost{fmt.Errorf("offset %d takes longer than max.poll.interval.ms (%s), so its lock was not "+
+				"renewed", l.Offset, c.cfg.MaxPollInterval)}
+			c.cfg.Note(machine.NoticeStalled, l.Item.part.TopicPartition, "share group "+c.cfg.Group, cause)
+			c.lose(l, cause)
+		case left <= 0:
+			c.lose(l, c.timedOut())
+		case left > c.lock/2:
+			c.watchLocks(l.Until.Add(-c.lock / 2))
+		default:
+			// Records that wait are renewed too. Otherwise they would reach the delivery limit without being processed.
+			// While workers renew theirs, so does the one that their loop is trying to hand on.
+			buffered := r == nil && len(c.readers) > 0 && inTime(c.activeAt)
+			inHand := r != nil && r.last == l && now.Sub(c.renewedAt) < c.lock/2
+			waits := buffered || inHand || l.Item.releasing
+			if l.State == machine.Held && (waits || (kept && inTime(l.Item.since))) {
+				c.acknowledge(now, l, machine.Renew)
 			}
+			c.watchLocks(now.Add(min(left, c.lock/10)))
 		}
 	}
-	return nil
 }
 
 // lose drops an acquired record whose lock is gone, and cancels the context of its handler. c.mu is held.
 func (c *Consumer) lose(l *Acquisition, cause error) {
 	l.Item.part.End(time.Now(), l)
-	if r := c.readerOf(l); r != nil && r.cancel != nil {
-		r.cancel(cause)
-	}
+	c.ended(l, cause, IsLast(l))
 }
 
 // notRenewed finds out why a broker has rejected a renewal. The error code is the same whether the group forbids
@@ -96,7 +88,7 @@ func (c *Consumer) lose(l *Acquisition, cause error) {
 func (c *Consumer) notRenewed(acquisitions []*Acquisition, refusal error) {
 	allowed := c.groupConfig("share.renew.acknowledge.enable")
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlock()
 	acquisitions = slices.DeleteFunc(acquisitions, func(l *Acquisition) bool { return !l.Open() })
 	if len(acquisitions) == 0 {
 		return
@@ -136,6 +128,15 @@ func (c *Consumer) groupConfig(key string) string {
 	return ""
 }
 
+// followDeliveryLimit looks up share.delivery.count.limit now and then. If it may not be read, the default stands.
+func (c *Consumer) followDeliveryLimit() {
+	for pause := time.Duration(0); wait.Sleep(c.ctx, pause) == nil; pause = 5 * time.Minute {
+		if n, err := strconv.ParseInt(c.groupConfig("share.delivery.count.limit"), 10, 16); err == nil {
+			c.deliveryLimit.Store(int32(n))
+		}
+	}
+}
+
 // noRecordsWarnAfter is how long a new member may go without records before warnIfAtEnd logs a hint.
 const noRecordsWarnAfter = 10 * time.Second
 
@@ -146,7 +147,7 @@ func (c *Consumer) warnIfAtEnd() {
 			return
 		}
 		c.mu.Lock()
-		came := !c.taken.IsZero()
+		came := !c.activeAt.IsZero()
 		reading = slices.ContainsFunc(c.sessions, func(s *session) bool { return s.epoch > 0 })
 		c.mu.Unlock()
 		if came {

@@ -3,7 +3,6 @@ package share
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -16,16 +15,29 @@ import (
 // and delivery count.
 type Acquisition = machine.Loan[acquisitionInfo]
 
+type acquisitionInfo struct {
+	part      *partition
+	count     int16
+	releasing bool // the application has released it, and its backoff has not passed yet
+
+	reader *Reader                 // that has taken the record; nil before
+	since  time.Time               // when it did, or last renewed it
+	cancel context.CancelCauseFunc // see Watch; may be nil
+}
+
 // Count returns the delivery count of a record.
 func Count(l *Acquisition) int { return int(l.Item.count) }
+
+// IsLast reports whether the group gives a record up unless it is accepted in this delivery.
+func IsLast(l *Acquisition) bool { return int32(l.Item.count) >= l.Item.part.s.c.deliveryLimit.Load() }
 
 // ContextOf returns a context that ends when the record's consumer is closed.
 func ContextOf(l *Acquisition) context.Context { return l.Item.part.s.c.ctx }
 
-type acquisitionInfo struct {
-	part  *partition
-	count int16
-	taken bool // a reader has taken the record
+// Watch returns a child of ctx that ends when the record's lock is lost, or it is acknowledged. Call it from Take.
+func Watch(ctx context.Context, l *Acquisition) context.Context {
+	ctx, l.Item.cancel = context.WithCancelCause(ctx)
+	return ctx
 }
 
 // A fetchedSet has the records that one ShareFetch acquired from one partition. Readers get copies, so a later fetch
@@ -39,82 +51,54 @@ type fetchedSet struct {
 // maxSpares limits the slices of records that are kept for reuse.
 const maxSpares = 8
 
-// A Reader is one loop, or one worker of Run, in a share group. Consumer.mu protects it.
+// A Reader is one loop, or one call of Run, in a share group. Consumer.mu protects it.
 type Reader struct {
-	AutoAck   bool // it acknowledges records and renews their locks for the application
-	Most      int  // records to fetch at a time; zero for max.poll.records
-	WaitsOnce bool // after its first record, it ends with an error instead of waiting
-	// Load copies the reader's next record, because its list is used again. It is called with the consumer's lock.
-	Load func(from Records, index int)
+	Keeps bool // the locks of its records are renewed for the application, and they are released when it leaves
+	Ahead bool // a fast application gets more records than it requests, since handing them over costs more than they do
+	Most  int  // records to fetch at a time; zero for max.poll.records
 
-	// These are only set for Run. A worker uses one context for all its records, until a lock is lost.
-	Parent, ctx context.Context
-	cancel      context.CancelCauseFunc
-
-	id          string       // of the goroutine
-	acquisition *Acquisition // the record that the application is processing
-	since       time.Time
+	id   string       // of the goroutine
+	last *Acquisition // the record that it took last; nil while it waits
 }
 
-// Context returns the context for the reader's record: a child of Parent that ends when the lock is lost. Only the
-// reader's goroutine may call it.
-func (r *Reader) Context() context.Context { return r.ctx }
-
-var errNoneReady = errors.New("no more records are ready")
-
-// Read calls use for each record, after r.Load. It returns nil when use asks to stop. Otherwise the error says why it
-// ended.
-func (c *Consumer) Read(ctx context.Context, r *Reader, use func(*Acquisition) (machine.AnswerKind, bool)) error {
+// Enter registers a reader, and joins the group if necessary. Unless it fails, call Leave from the same goroutine.
+func (c *Consumer) Enter(r *Reader) error {
 	r.id = goroutine.ID()
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	err := c.join()
 	if err == nil {
 		err = c.recover()
 	}
-	c.readers = append(c.readers, r)
-	c.mu.Unlock()
-	defer c.leave(r)
-	for kind, more := machine.Release, true; more && err == nil; {
-		err = c.take(ctx, r, kind)
-		if err == nil {
-			kind, more = use(r.acquisition)
-		}
+	if err == nil {
+		c.readers = append(c.readers, r)
 	}
 	return err
 }
 
-// leave unregisters a reader, and releases the record that it still has after a break or a panic.
-func (c *Consumer) leave(r *Reader) {
+// Leave unregisters a reader.
+func (c *Consumer) Leave(r *Reader) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.finish(time.Now(), r, machine.Release)
+	defer c.unlock()
 	c.readers = slices.DeleteFunc(c.readers, func(o *Reader) bool { return o == r })
-	if r.cancel != nil {
-		r.cancel(nil)
-	}
+	r.last = nil
 	c.changed.Notify()
+	if r.Keeps {
+		for l := range c.acquisitions {
+			if l.Item.reader == r && !l.Item.releasing {
+				c.acknowledge(time.Now(), l, machine.Release)
+			}
+		}
+	}
 }
 
-// finish acknowledges the reader's current record, unless the application does that itself. c.mu is held.
-func (c *Consumer) finish(now time.Time, r *Reader, kind machine.AnswerKind) {
-	l := r.acquisition
-	if l == nil {
-		return
-	}
-	needsAck := l.Open() || (l.State == machine.Lapsed && kind != machine.Release)
-	if r.AutoAck && needsAck {
-		c.acknowledge(now, l, kind)
-	}
-	r.acquisition = nil
-	c.pace.Finished(now)
-}
-
-// take finishes the reader's previous record, and waits for its next one.
-func (c *Consumer) take(ctx context.Context, r *Reader, kind machine.AnswerKind) error {
-	now := time.Now()
+// Take waits for records, and passes up to n of them to add. That runs with the consumer's lock, and must copy the
+// record, because its list is used again. Take also returns, without records, when wake has a signal.
+func (c *Consumer) Take(ctx context.Context, r *Reader, n int, wake <-chan struct{},
+	add func(l *Acquisition, from Records, index int)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.finish(now, r, kind)
+	r.last = nil
 	for {
 		switch {
 		case ctx.Err() != nil:
@@ -125,37 +109,52 @@ func (c *Consumer) take(ctx context.Context, r *Reader, kind machine.AnswerKind)
 			c.errReturned = true
 			return c.err
 		}
-		r.acquisition = c.pop(now, r)
-		if r.acquisition != nil {
-			break
+
+		wanted := max(n, 0)
+		if c.cfg.Paused.Load() {
+			wanted = 0
 		}
-		if r.WaitsOnce && !r.since.IsZero() {
-			return errNoneReady
+		if c.pop(r, wanted, add) {
+			return nil
 		}
-		c.idle++
-		c.wakeSessions()
-		_ = c.changed.Wait(ctx, &c.mu) // the switch above checks ctx
-		c.idle--
-		now = time.Now()
+
+		idle := wanted
+		if !r.Ahead {
+			idle = min(wanted, 1) // a poll does not wait to fill its slice
+		}
+		c.idle += idle
+		if idle > 0 {
+			c.wakeSessions()
+		}
+		changed, woken := c.changed.Next(), false
+		c.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		case _, woken = <-wake:
+		}
+		c.mu.Lock()
+		c.idle -= idle
+		if woken {
+			return nil
+		}
 	}
-	r.acquisition.Item.taken = true
-	r.since = now
-	c.taken = now
-	if r.Parent != nil && (r.ctx == nil || r.ctx.Err() != nil) {
-		r.ctx, r.cancel = context.WithCancelCause(r.Parent)
-	}
-	if c.resting > 0 && c.fetchCount() > 0 {
-		c.wakeSessions()
-	}
-	return nil
 }
 
-// pop returns the next buffered record whose lock has not expired, or nil. c.mu is held.
-func (c *Consumer) pop(now time.Time, r *Reader) *Acquisition {
-	for len(c.ready) > 0 {
+// pop takes up to n buffered records whose lock has not expired, and reports whether there were any. c.mu is held.
+func (c *Consumer) pop(r *Reader, n int, add func(*Acquisition, Records, int)) bool {
+	if r.Ahead && n > 0 {
+		n += c.pace.Burst()
+	}
+	for now := time.Now(); n > 0 && len(c.ready) > 0; c.waiting-- {
 		first := &c.ready[0]
-		l := &first.acquisitions[first.popped]
-		r.Load(first.records, first.popped)
+		if l := &first.acquisitions[first.popped]; l.Open() && now.Before(l.Until) {
+			l.Item.reader, l.Item.since = r, now
+			r.last, c.activeAt = l, now
+			add(l, first.records, first.popped)
+			n--
+		}
+
 		first.popped++
 		if first.popped == len(first.acquisitions) {
 			first.records.Clear()
@@ -164,13 +163,16 @@ func (c *Consumer) pop(now time.Time, r *Reader) *Acquisition {
 			}
 			c.ready = slices.Delete(c.ready, 0, 1)
 		}
-		c.waiting--
-		if l.Open() && now.Before(l.Until) {
-			return l
-		}
 	}
-	return nil
+
+	if r.last != nil && c.resting > 0 && c.fetchCount() > 0 {
+		c.wakeSessions()
+	}
+	return r.last != nil
 }
+
+// Wake makes the readers and sessions look at Config.Paused.
+func (c *Consumer) Wake() { c.changed.Notify() }
 
 // suspectDeliveries is the delivery count from which brokers deliver a batch in smaller pieces, to isolate a poison
 // pill.
@@ -178,23 +180,20 @@ const suspectDeliveries = 3
 
 // fetchCount returns how many records to fetch now. c.mu is held.
 func (c *Consumer) fetchCount() int {
-	if c.closing || c.err != nil || len(c.readers) == 0 {
+	stopped := c.closing || c.err != nil || c.cfg.Paused.Load()
+	if stopped || len(c.readers) == 0 {
 		return 0
 	}
+
+	// If a poison pill crashes this member, prefetched records would lose a delivery too.
+	c.suspects = slices.DeleteFunc(c.suspects, func(l *Acquisition) bool { return !l.Open() || l.Item.releasing })
+	if len(c.suspects) > 0 && c.idle <= c.waiting {
+		return 0
+	}
+
 	most := c.cfg.MaxPollRecords
 	if c.cfg.Grows {
 		most = max(most, c.pace.Burst())
 	}
-	fetchCount := c.pace.Room(c.idle, c.waiting, min(most, cmp.Or(c.readers[0].Most, most)))
-	if fetchCount > 0 && c.idle <= c.waiting && c.suspects() {
-		return 0 // if a poison pill crashes this member, prefetched records would lose a delivery too
-	}
-	return fetchCount
-}
-
-// suspects reports whether the member has a record that has failed several times.
-func (c *Consumer) suspects() bool {
-	waits := func(set fetchedSet) bool { return Count(&set.acquisitions[set.popped]) >= suspectDeliveries }
-	holds := func(r *Reader) bool { return r.acquisition != nil && Count(r.acquisition) >= suspectDeliveries }
-	return slices.ContainsFunc(c.ready, waits) || slices.ContainsFunc(c.readers, holds)
+	return c.pace.Room(c.idle, c.waiting, min(most, cmp.Or(c.readers[0].Most, most)))
 }

@@ -35,7 +35,7 @@ func (s *session) exchange(req message.Request) {
 		results, lock, err = s.results(resp)
 	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlock()
 	if req.Key() == wire.KeyShareFetch {
 		s.noteFetches(sent, results, err)
 	}
@@ -170,6 +170,12 @@ func (s *session) addAcquired(p *partition, r result) {
 	for _, stale := range p.Add(r.acquisitions) {
 		c.lose(stale, lockLost{errors.New("the broker has delivered the record again")})
 	}
+	for i := range r.acquisitions {
+		if l := &r.acquisitions[i]; Count(l) >= suspectDeliveries {
+			c.suspects = append(c.suspects, l)
+		}
+	}
+
 	meter := seam.MeterOf(c.cfg.Client)
 	meter.FetchedRecords.Add(int64(len(r.acquisitions)))
 	meter.Topic(p.Topic, c.cfg.Group).FetchedRecords.Add(int64(len(r.acquisitions)))
@@ -189,7 +195,8 @@ func (s *session) backOff(tp client.TopicPartition, err error) {
 	case errors.Is(err, client.ErrUnsupportedVersion), errors.Is(err, errcode.UnsupportedVersion):
 		c.fail(fmt.Errorf("share group %s needs Apache Kafka 4.2 and share.version 1 (dead letters 2): %w",
 			c.cfg.Group, err))
-	case errors.Is(err, errcode.TopicAuthorizationFailed):
+	case errors.Is(err, errcode.TopicAuthorizationFailed) && len(c.cfg.Subscribed.Load().Topics) == 1:
+		// With other topics this is a wait. Each restart would cost their buffered records a delivery.
 		c.fail(fmt.Errorf("share group %s: this principal needs READ on topic %s: %w", c.cfg.Group, tp.Topic, err))
 	case errors.Is(err, errcode.GroupAuthorizationFailed):
 		c.fail(fmt.Errorf("share group %s: this principal needs READ on the group: %w", c.cfg.Group, err))

@@ -2,7 +2,6 @@ package share
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -45,8 +44,10 @@ func (c *Consumer) Fetched() (list []client.TopicPartition) {
 	return list
 }
 
-// Obstacles returns the partitions that cannot be fetched, and the records that take long.
-func (c *Consumer) Obstacles(now time.Time) (list []progress.Obstacle) {
+// Obstacles returns the partitions that cannot be fetched, and the records that take long. Those that the application
+// renews itself count only if its handler fails.
+func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.Obstacle) {
+	inOutage := now.Sub(c.cfg.WaitedUntil()) < progress.ReportAfter
 	top := c.cfg.Client.Topology()
 	for _, name := range c.cfg.Subscribed.Load().Topics {
 		for _, p := range cmp.Or(top.Topic(name), &client.Topic{}).Partitions {
@@ -67,20 +68,16 @@ func (c *Consumer) Obstacles(now time.Time) (list []progress.Obstacle) {
 			}
 		}
 	}
-	for _, r := range c.readers {
-		if l := r.acquisition; l != nil && min(now.Sub(r.since), now.Sub(c.cfg.WaitedUntil())) >= progress.ReportAfter {
-			tp := l.Item.part.TopicPartition
-			err := fmt.Errorf("%s offset %d has been processed for %s", tp, l.Offset, now.Sub(r.since).Round(time.Second))
-			list = append(list, progress.At(tp, r.since, "processing", err))
+
+	reported := map[*partition]bool{}
+	for l := range c.acquisitions {
+		p, age := l.Item.part, now.Sub(l.Item.since)
+		counts := l.Item.reader != nil && (l.Item.reader.Keeps || handlerFails) && !l.Item.releasing
+		if long := age >= progress.ReportAfter && !inOutage; counts && long && !reported[p] {
+			reported[p] = true
+			err := fmt.Errorf("%s offset %d has been processed for %s", p.TopicPartition, l.Offset, age.Round(time.Second))
+			list = append(list, progress.At(p.TopicPartition, l.Item.since, "processing", err))
 		}
 	}
 	return list
-}
-
-// AwaitClosing waits until Close is called, or ctx ends.
-func (c *Consumer) AwaitClosing(ctx context.Context) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for !c.closing && c.changed.Wait(ctx, &c.mu) == nil {
-	}
 }

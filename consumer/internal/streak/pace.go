@@ -13,10 +13,6 @@ const (
 	quickCall = 2 * time.Microsecond
 	// maxShare limits the partitions that count in Pace.Note. A call that waits for any I/O is then never quick.
 	maxShare = 4
-	// instantCall is about what it costs to check and decode a record.
-	instantCall = 250 * time.Nanosecond
-	// maxInstant limits Pace.instant.
-	maxInstant = 8
 
 	enough    = time.Millisecond      // the credit from which handlers count as quick
 	maxCredit = 16 * time.Millisecond // so that a long quick past is soon forgotten
@@ -26,8 +22,7 @@ const (
 // Pace decides whether handlers are quick enough for streaks. It keeps a credit, to which quick calls add and from
 // which slow ones take. The zero value has none, so Run begins with single records.
 type Pace struct {
-	credit  time.Duration
-	instant int // rises with each streak of instant calls, and falls with each other one
+	credit time.Duration
 }
 
 // Note counts calls that took that long together, while that many partitions had records to process. Streaks of
@@ -35,18 +30,7 @@ type Pace struct {
 func (p *Pace) Note(calls int, took time.Duration, partitions int) {
 	allowed := time.Duration(calls*min(max(partitions, 1), maxShare)) * quickCall
 	p.credit = min(max(p.credit+max(allowed-took, -maxCost), -maxCost), maxCredit)
-	switch {
-	case calls < Worth: // reading the clock takes too much of that time
-	case took <= time.Duration(calls)*instantCall:
-		p.instant = min(p.instant+1, maxInstant)
-	default:
-		p.instant = max(p.instant-1, 0)
-	}
 }
 
 // Quick reports whether streaks should begin.
 func (p *Pace) Quick() bool { return p.credit >= enough }
-
-// Instant reports whether handlers take no longer than decoding their records. Then a second goroutine for the
-// decoding costs more than it gains.
-func (p *Pace) Instant() bool { return p.Quick() && p.instant >= maxInstant/2 }

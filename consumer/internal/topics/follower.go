@@ -12,7 +12,6 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // Follower assigns all partitions of the subscribed topics to a consumer without a group. It adds new partitions, and
@@ -123,7 +122,7 @@ func (f *Follower) onMetadata(top *client.Topology) {
 			continue // no metadata for it yet
 		}
 		if len(now.Partitions) == 0 {
-			t.late = t.late || now.Err == errcode.UnknownTopicOrPartition || now.Err == errcode.LeaderNotAvailable
+			t.late = t.late || isMissing(now.Err)
 			t.known = true
 			continue
 		}

@@ -3,6 +3,7 @@ package topics
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -36,7 +37,7 @@ func Describe(ctx context.Context, cl *client.Client, s *Subscription) (map[stri
 			case t.Name == nil || (s.Pattern != nil && !s.matches(&t)):
 			case code == errcode.None:
 				found[*t.Name] = Snapshot{t.TopicId, int32(len(t.Partitions))}
-			case code == errcode.UnknownTopicOrPartition || code == errcode.LeaderNotAvailable:
+			case isMissing(code):
 				missing = *t.Name
 			default:
 				return nil, &client.OpError{Op: "Metadata", Topic: *t.Name, Partition: -1, Err: code}
@@ -77,26 +78,31 @@ type Snapshot struct {
 // Now requests the metadata of topics; nil means all. It leaves out topics with errors such as a failed
 // authorization.
 func Now(ctx context.Context, cl *client.Client, names []string) (map[string]Snapshot, error) {
-	req := message.NewMetadataRequest()
-	req.AllowAutoTopicCreation = false
-	req.Topics = nil
-	if names != nil {
-		req.Topics = []message.MetadataRequestTopic{}
-	}
-	for _, name := range names {
-		req.Topics = append(req.Topics, message.MetadataRequestTopic{Name: &name})
-	}
-	resp, err := cl.Request(ctx, client.AnyBroker().Versions(4, 0), req)
-	if err != nil {
-		return nil, err
-	}
+	all, err := list(ctx, cl, names)
 	out := map[string]Snapshot{}
-	for _, t := range resp.(*message.MetadataResponse).Topics {
-		switch code := errcode.Code(t.ErrorCode); {
-		case t.Name == nil:
-		case code == errcode.None, code == errcode.UnknownTopicOrPartition, code == errcode.LeaderNotAvailable:
+	for _, t := range all {
+		if code := errcode.Code(t.ErrorCode); t.Name != nil && (code == errcode.None || isMissing(code)) {
 			out[*t.Name] = Snapshot{t.TopicId, int32(len(t.Partitions))}
 		}
 	}
-	return out, nil
+	return out, err
+}
+
+func isMissing(code errcode.Code) bool {
+	return code == errcode.UnknownTopicOrPartition || code == errcode.LeaderNotAvailable
+}
+
+// Changed reports whether the client's view of some topics is out of date.
+func Changed(ctx context.Context, cl *client.Client, names []string) bool {
+	known := cl.Topology()
+	slices.Sort(names)
+	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return known.Topic(name) == nil })
+	if len(names) == 0 {
+		return false
+	}
+
+	now, err := Now(ctx, cl, names)
+	return err == nil && slices.ContainsFunc(names, func(name string) bool {
+		return int(now[name].Partitions) != len(known.Topic(name).Partitions)
+	})
 }

@@ -1,0 +1,237 @@
+package consumer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
+)
+
+// A pump takes records from the fetch reader, and adds them to a buffer for each claim. Its sink hands them out from
+// there: Run, Serve or Deliveries. A partition whose buffer is full is paused, and the others go on.
+//
+// The mutex protects the pump, its sink and its buffers, and is never held while the application's code runs. The group
+// calls into all three with its own mutex held. So under this one, they use only what a claim offers without a lock.
+type pump struct {
+	c    *Consumer
+	sink sink
+	ctx  context.Context // the caller's
+	live context.Context // ends with ctx, or when no more handlers may start
+	end  context.CancelCauseFunc
+
+	handlers sync.WaitGroup
+	decoded  [chunk]Record // for offer; belongs to the goroutine that has the reader
+
+	mu       sync.Mutex
+	trackers map[TopicPartition]tracker // those that are not closed
+	stopping bool
+	failure  error         // of a handler
+	longest  time.Duration // of the handler calls that have succeeded; see hangsAfter
+}
+
+// A sink is the way of reading that a pump serves. The pump's mutex is held in its methods.
+type sink interface {
+	// track makes the tracker of a claim, around its buffer.
+	track(b buffer, done position) tracker
+	// findStall runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
+	findStall(w *claims.StallWatch, now time.Time) (*claims.Stall, string)
+}
+
+// chunk is how many records the pump decodes before it offers them.
+const chunk = 128
+
+var (
+	// errStopped ends the pump after a handler's failure.
+	errStopped  = errors.New("stopped by a handler's failure")
+	errNoReturn = errors.New("the handler ended its goroutine without returning " +
+		"(runtime.Goexit, as FailNow of a test does)")
+)
+
+func (p *pump) init(ctx context.Context, c *Consumer, s sink) {
+	p.c, p.sink = c, s
+	p.ctx, p.trackers = ctx, map[TopicPartition]tracker{}
+	p.live, p.end = context.WithCancelCause(ctx)
+}
+
+// install takes the consumer's reader, and routes the records of all claims to the sink.
+func (p *pump) install(ctx context.Context, mode readMode) (leave func(), err error) {
+	leave, err = p.c.enter(ctx, mode)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.c.group.Install(p, mode.deliveries); err != nil {
+		leave()
+		return nil, err
+	}
+	if !mode.poll {
+		p.c.warnIfHalted()
+	}
+	return leave, nil
+}
+
+// Attach implements claims.Feeder.
+func (p *pump) Attach(cl *claims.Claim, done position) claims.Tracker {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.stopping {
+		return nil
+	}
+	t := p.sink.track(buffer{Claim: cl, p: p}, done)
+	p.trackers[cl.TopicPartition] = t
+	return t
+}
+
+// Check implements claims.Feeder.
+func (p *pump) Check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.sink.findStall(w, now)
+}
+
+// trackersOf returns the trackers of a pump, sorted by partition. p.mu is held.
+func trackersOf[T tracker](p *pump) (list []T) {
+	for _, tp := range slices.SortedFunc(maps.Keys(p.trackers), TopicPartition.Compare) {
+		list = append(list, p.trackers[tp].(T))
+	}
+	return list
+}
+
+// feed moves records from the reader to their buffers, up to most at a time, until the reader or onError returns an
+// error.
+func (p *pump) feed(most int, onError func(*fetch.Failed) error) error {
+	for {
+		rd, failed, err := p.c.reader.Next(p.live, true)
+		if failed != nil {
+			err = onError(failed)
+		} else if err == nil {
+			p.offer(rd, most)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// endsWith returns an error of the reader if the partition is halted, the member has stalled, or FailFast is set. Any
+// other is retried, and is a wait meanwhile.
+func (p *pump) endsWith(f *fetch.Failed) error {
+	err := p.c.partitionError(f)
+	if f.Halted || p.c.cfg.FailFast || errors.Is(err, ErrStalled) {
+		return err
+	}
+	return nil
+}
+
+// offer decodes up to most records of the open batch, and adds them to their buffer. No lock is held.
+func (p *pump) offer(rd *fetch.Reading, most int) {
+	rd.Keep() // handlers may keep the records, so their memory must not be reused
+	pin, list := rd.MayPin(), p.decoded[:0]
+	shared := templateOf(rd, nil)
+	for len(list) < min(chunk, most) && rd.It.Advance() {
+		if rd.It.Offset() < rd.From {
+			continue
+		}
+		shared.Key, shared.Value = rd.It.KeyValue()
+		shared.Timestamp, shared.Headers = shared.rest(&rd.It)
+		list = append(list, shared.Record)
+		r := &list[len(list)-1]
+		if !pin {
+			copyBytes(r)
+		}
+		if len(p.c.cfg.Interceptors) > 0 {
+			*r = p.c.intercept(*r)
+		}
+	}
+	if len(list) == 0 {
+		return
+	}
+
+	first, last := list[0].Offset, list[len(list)-1].Offset
+	p.c.group.Feed(rd, first, last, func(in *claims.Incarnation) {
+		size := 0
+		for i := range list {
+			list[i].claim = in
+			size += sizeOf(&list[i])
+		}
+
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		t := p.trackers[in.TopicPartition]
+		b := t.base()
+		if b.work.Frontier().Offset < 0 {
+			b.work.Pass(position{Offset: first, Epoch: -1}) // the start offset was unknown until now
+		}
+		if pin {
+			b.pins.Add(rd, last+1)
+		}
+		rd.Took(last)
+		t.add(list, size, rd.Expect())
+	})
+	clear(list)
+}
+
+// copyBytes gives a record memory of its own, so that it does not keep its fetch response.
+func copyBytes(r *Record) {
+	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i].Value = bytes.Clone(h.Value)
+	}
+}
+
+// fail ends the pump with the error of a handler. p.mu is held.
+func (p *pump) fail(err error) {
+	p.failure = cmp.Or(p.failure, err)
+	p.stopping = true
+	p.end(errStopped)
+}
+
+// stop lets no more handlers start, after the reader has returned err. It returns the reason for the end.
+func (p *pump) stop(err error) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stopping = true
+	for _, t := range p.trackers {
+		t.wake()
+	}
+	if err == fetch.ErrEnd {
+		err = nil // UntilEnd: all records are processed
+	}
+	return cmp.Or(p.failure, err)
+}
+
+// stallWait is how long Run waits for a stalled handler after its context has ended. If the handler still does not
+// return, Run returns the StallError and leaves it running.
+const stallWait = 5 * time.Second
+
+// finish waits for the handlers after stop, commits what they have finished, and removes the pump from the group.
+func (p *pump) finish(err error) error {
+	returned := make(chan struct{})
+	go func() { // ends with the handlers
+		p.handlers.Wait()
+		close(returned)
+	}()
+	var timeout <-chan time.Time
+	if errors.Is(err, ErrStalled) {
+		timeout = time.After(stallWait)
+	}
+	select {
+	case <-returned:
+	case <-timeout:
+	}
+
+	// With UntilEnd, a handler of Serve may fail after the end was reached.
+	return p.c.group.Uninstall(p.ctx, cmp.Or(err, p.stop(nil)))
+}
+
+// hangsAfter returns how long a handler call has lasted when it counts as hanging. Handlers that often take
+// progress.ReportAfter are merely slow, so it is twice as long as any call that has succeeded. p.mu is held.
+func (p *pump) hangsAfter() time.Duration { return max(progress.ReportAfter, 2*p.longest) }

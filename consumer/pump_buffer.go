@@ -1,0 +1,215 @@
+package consumer
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam/wait"
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// A tracker is a claim as a sink sees it. Its unexported methods are called with the pump's mutex held.
+type tracker interface {
+	claims.Tracker
+	base() *buffer
+	// add adds the next records of the partition, which have that size together. About more others follow at once.
+	add(list []Record, size, more int)
+	// wake is called when records may start that could not before, or the reverse.
+	wake()
+}
+
+// buffer holds the unfinished records of one claim, and applies backpressure. It is the common part of the trackers.
+// The pump's mutex protects it, and only the methods of claims.Tracker take that themselves.
+type buffer struct {
+	*claims.Claim
+	p    *pump
+	work *streak.Work[Record]
+
+	paused, draining, closed bool // as the group has reported
+
+	maxRecords, maxBytes int
+	charged              int        // bytes of work that are charged to the memory budget
+	pins                 fetch.Pins // the responses that the records keep in memory
+	full                 bool       // see throttle
+	unread               bool       // its handler of Serve has returned
+	head                 head       // see warnHeldBack
+}
+
+// describeRecord returns what machine.Work needs to know of a record.
+func describeRecord(r *Record) (key []byte, size int, next position) {
+	return r.Key, sizeOf(r), position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch}
+}
+
+// sizeOf returns what a waiting record counts for BatchBytes, its partition's buffer and the memory budget. Programs
+// have chosen those limits for keys and values, so with headers on top, large ones would stop their fetches.
+func sizeOf(r *Record) int { return len(r.Key) + len(r.Value) }
+
+func (b *buffer) base() *buffer { return b }
+
+// lock takes the pump's mutex, until unlock is called.
+func (b *buffer) lock() (unlock func()) {
+	b.p.mu.Lock()
+	return b.p.mu.Unlock
+}
+
+// active reports whether results still count. They do not once the partition is lost, its drain has timed out, or the
+// pump has ended.
+func (b *buffer) active() bool { return !b.closed && !b.Lost() }
+
+func (b *buffer) status() claims.Status {
+	return claims.Status{Waiting: b.work.Len(), Full: b.full, HeldBack: b.head.why, Unread: b.unread}
+}
+
+func (b *buffer) Frontier() position {
+	defer b.lock()()
+	if !b.draining {
+		b.advance()
+	}
+	return b.work.Frontier()
+}
+
+// advance moves the frontier up to the reader's position when no record is outstanding. That skips transaction markers
+// and compacted records. Do not call it after a drain has dropped records.
+func (b *buffer) advance() {
+	if b.work.Len() == 0 {
+		b.work.Pass(b.Cell.Position())
+	}
+}
+
+func (b *buffer) Pause(paused bool) {
+	defer b.lock()()
+	b.paused = paused
+	b.syncPause()
+	b.p.trackers[b.TopicPartition].wake()
+}
+
+// drain is the common part of Tracker.Drain. With keep, the records that have not started stay.
+func (b *buffer) drain(keep bool) {
+	b.advance()
+	b.draining = true
+	if !keep {
+		b.work.Drain()
+	}
+	b.throttle(b.work.Bytes())
+}
+
+// reset is the common part of Tracker.Reset.
+func (b *buffer) reset() {
+	b.work.Restart()
+	b.throttle(0)
+}
+
+// close is the common part of Tracker.Close.
+func (b *buffer) close() {
+	b.closed = true
+	b.charge(0)
+	b.pins.Clear()
+	delete(b.p.trackers, b.TopicPartition)
+}
+
+// settled is called when a record is no longer in progress. A drain, or a loop with an end, may wait for that.
+func (b *buffer) settled() {
+	b.Group.Tick()
+	if b.draining {
+		b.Group.Wake()
+	}
+	if b.p.c.cfg.UntilEnd {
+		b.p.c.driver.WakeReader()
+	}
+}
+
+// releaseStep is how many bytes a small buffer gives back to the budget at once, unless that is more than half of it.
+const releaseStep = 16 << 10
+
+// throttle applies backpressure after each change of b.work. It pauses the partition when the buffer is full, and
+// resumes it when half of the buffer is free. counted is how many of its bytes count for maxBytes.
+func (b *buffer) throttle(counted int) {
+	records, size := b.work.Len(), b.work.Bytes()
+	step := max(b.charged/16, min(b.charged/2, releaseStep))
+	if size > b.charged || size <= b.charged-step { // not for each record: the budget has a lock
+		b.charge(size)
+		if records == 0 {
+			b.pins.Clear()
+		} else {
+			b.pins.Release(b.work.Frontier().Offset)
+		}
+	}
+
+	overHalf := records > b.maxRecords/2 || counted > b.maxBytes/2
+	full := records >= b.maxRecords || counted >= b.maxBytes
+	if now := full || (b.full && overHalf); now != b.full {
+		b.full = now
+		b.syncPause()
+	}
+}
+
+// syncPause pauses the partition if the application or backpressure requires it, and resumes it otherwise.
+func (b *buffer) syncPause() {
+	if !b.draining { // after that, the partition may be a successor's
+		b.PauseFetching(b.paused || b.full || b.unread)
+	}
+}
+
+// charge sets how many bytes of the memory budget the unfinished records take.
+func (b *buffer) charge(size int) {
+	b.p.c.driver.Charge(int64(size - b.charged))
+	b.charged = size
+}
+
+const (
+	heldBackAfter = 30 * time.Second // how long one record may block commits before an event
+	heldBackAgain = 5 * time.Minute  // interval between two such events about a partition
+
+	handlerHangs = "its handler has not returned; give the handler a time limit"
+)
+
+// head is the oldest unfinished record of a claim, as of the last check.
+type head struct {
+	seq     uint64
+	since   time.Time // when it was first seen; zero if there was none
+	warning wait.Every
+	why     progress.Obstacle // its Err is nil unless the record holds the partition back
+}
+
+// warnHeldBack follows the oldest unfinished record. If it stays the same, that is a wait with the text and the error of
+// why, and later an event. An empty text means that the partition is merely slow.
+func (b *buffer) warnHeldBack(now time.Time, why func(first machine.Job[Record]) (string, error)) {
+	first, ok := b.work.First()
+	h := &b.head
+	if !ok || b.p.c.isPausedAll() {
+		b.rest()
+		return
+	}
+	if h.since.IsZero() || h.seq != first.Seq {
+		*h = head{seq: first.Seq, since: now, warning: h.warning}
+	}
+	if now.Sub(h.since) < progress.ReportAfter {
+		return
+	}
+
+	reason, err := why(first)
+	if reason == "" { // as during an attempt between two backoffs, which leaves the last reason true
+		return
+	}
+	if b.full {
+		reason = "the buffer is full, so no more is read; " + reason
+	}
+	text := fmt.Sprintf("offset %d has been unfinished for %s, and nothing after it is committed; %s",
+		first.Item.Offset, now.Sub(h.since).Round(time.Second), reason)
+
+	held := fmt.Errorf("one record holds a partition back: %s %s", b.TopicPartition, text)
+	h.why = progress.At(b.TopicPartition, h.since, "processing", held)
+	if err != nil {
+		h.why = progress.At(b.TopicPartition, h.since, "handler", fmt.Errorf("%w: %w", held, err))
+	}
+	if now.Sub(h.since) >= heldBackAfter && h.warning.Due(now, heldBackAgain) {
+		b.p.c.note(machine.NoticeHeldBack, b.TopicPartition, text, err)
+	}
+}
+
+// rest makes the time for which the oldest record has held the partition back begin anew.
+func (b *buffer) rest() { b.head = head{warning: b.head.warning} }

@@ -1,0 +1,89 @@
+package consumer
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// findStall implements sink.
+func (e *engine) findStall(watch *claims.StallWatch, _ time.Time) (found *claims.Stall, id string) {
+	watch.ForgetLoop()
+	now := time.Now() // the queue must not see time go back, and the tick may have waited for the lock
+	e.releaseResumed(now)
+	if !e.stopping {
+		e.warnHeldBack(now)
+	}
+
+	// Partition and offset break ties, so that a seeded run repeats.
+	var slowest *worker
+	for w := range e.workers {
+		if w.call == nil || w.reported || now.Sub(w.since) < watch.Limit {
+			continue
+		}
+		s := &claims.Stall{TopicPartition: trackerOf(&w.call[0]).TopicPartition, Offset: w.offset(0), For: now.Sub(w.since)}
+		if found == nil || cmp.Or(cmp.Compare(found.For, s.For), s.Compare(found.TopicPartition),
+			cmp.Compare(s.Offset, found.Offset)) < 0 {
+			slowest, found = w, s
+		}
+	}
+	if found == nil {
+		return nil, ""
+	}
+	slowest.reported = true
+	return found, slowest.id
+}
+
+// warnHeldBack warns about records that keep their partition from being committed. Such a record waits for a retry, or
+// its handler does not return.
+func (e *engine) warnHeldBack(now time.Time) {
+	failed := e.queue.OldestInBackoff()
+	for _, t := range trackersOf[*runTracker](&e.pump) {
+		if e.c.retrier.InOutage() || t.resting(now) || e.queue.Held(&t.part) > 0 {
+			t.rest()
+			continue
+		}
+		t.warnHeldBack(now, func(first machine.Job[Record]) (string, error) {
+			if j := failed[&t.part]; j != nil && j.Seq == first.Seq {
+				const advice = "use RetryTopic for long waits, or Unavailable if another system is down"
+				return fmt.Sprintf("it waits for attempt %d; %s", j.Attempts+1, advice), j.Err
+			}
+			return t.whyHeldBack(now, first.Item.Offset), nil
+		})
+	}
+}
+
+// whyHeldBack describes why a record that is in no backoff is unfinished, and what helps.
+func (t *runTracker) whyHeldBack(now time.Time, offset int64) string {
+	w := t.workerWith(offset)
+	if w != nil {
+		if topic := w.writing.Load(); topic != nil {
+			return "it has failed, and topic " + *topic + " has not taken it yet; check that the topic exists"
+		}
+	}
+
+	switch {
+	case t.part.Obsolete():
+		return "it waits for a call from before the last Seek; give the handler a time limit"
+	case t.full && t.part.Finished() > 0 && !t.work.Ready():
+		return handlerHangs + ", or raise Buffer"
+	case w != nil && now.Sub(w.since) >= t.e.hangsAfter():
+		return handlerHangs
+	}
+	return ""
+}
+
+// workerWith returns the worker whose call has a record of the claim, or nil.
+func (t *runTracker) workerWith(offset int64) *worker {
+	for w := range t.e.workers {
+		for i := range w.call {
+			if w.call[i].From == &t.part && w.offset(i) == offset {
+				return w
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
+	"github.com/ottla-kafka/ottla/consumer/internal/retry"
+	"github.com/ottla-kafka/ottla/consumer/internal/share"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// This file is the share group as the origin of an engine's records. The broker counts the attempts, so a record that
+// has failed goes back to it. Only an outage and the limit of dead letters keep one in the engine's queue.
+
+func (s *shared) run(ctx context.Context, p plan) error {
+	const prefix = "consumer: Run: "
+	switch o := p.run; {
+	case p.batch != nil:
+		return ErrSharing
+	case o.DeadLetter != "":
+		return errors.New(prefix + "the broker writes the dead letters of a share group: " +
+			"set errors.deadletterqueue.topic.name of the group in place of DeadLetter")
+	case o.retryTopics != nil:
+		return errors.New(prefix + "a share group needs no RetryTopic: a record that waits holds no other back; " +
+			"use RetryBackoff or RetryAfter")
+	case o.Attempts != DefaultRunOptions().Attempts:
+		return errors.New(prefix + "the broker counts the attempts in a share group: " +
+			"set share.delivery.count.limit of the group in place of Attempts")
+	}
+	p.policy.Attempts = math.MaxInt
+	p.policy.DeadLetter, p.policy.Released = true, true
+	defer s.c.retrier.Attach(s.c.cl, "")()
+
+	e := newEngine(ctx, s.c, p)
+	defer e.end(nil)
+	e.room = make(chan struct{}, 1)
+	reader := &share.Reader{Keeps: true, Most: p.run.Buffer, Ahead: true}
+	if err := s.member.Enter(reader); err != nil {
+		return err
+	}
+	defer s.member.Leave(reader) // releases the records that no handler has finished
+	defer e.handlers.Wait()
+	return e.stopWorkers(s.offer(e, reader))
+}
+
+// offer gives the engine a record for each free worker, until it cannot read any more.
+func (s *shared) offer(e *engine, reader *share.Reader) error {
+	var list []*acquiredRecord
+	add := func(l *share.Acquisition, from share.Records, i int) {
+		a := &acquiredRecord{c: s.c, l: l, record: from.(*acquiredRecords).list[i]}
+		a.part.Claim = a
+		a.ctx = share.Watch(e.ctx, l)
+		list = append(list, a)
+	}
+
+	for {
+		e.mu.Lock()
+		now := time.Now()
+		for _, a := range list {
+			e.queue.Offer(&a.part, &a.record, share.Count(a.l)-1)
+		}
+		e.spawn(now)
+		free := e.run.Concurrency - len(e.workers) - e.queue.Offered()
+		e.mu.Unlock()
+
+		clear(list)
+		list = list[:0]
+		if err := s.member.Take(e.live, reader, free, e.room, add); err != nil {
+			return err
+		}
+	}
+}
+
+// acquiredRecord is one record of a share group in an engine.
+type acquiredRecord struct {
+	c      *Consumer
+	l      *share.Acquisition
+	record Record
+	ctx    context.Context // ends with its lock
+	part   dispatch.Partition[Record]
+}
+
+func (a *acquiredRecord) Startable() bool                 { return a.ctx.Err() == nil }
+func (a *acquiredRecord) Reading() bool                   { return true }
+func (a *acquiredRecord) handlerContext() context.Context { return a.ctx }
+func (a *acquiredRecord) meter() *seam.TopicMeter         { return a.c.meterOf(a.record.Topic) }
+
+func (a *acquiredRecord) returned(_ time.Time, j *job, o *outcome) {
+	switch {
+	case j.Handled:
+		share.Acknowledge(a.l, machine.Accept)
+	case j.Done && o.permanent:
+		share.Acknowledge(a.l, machine.Reject)
+	case j.Done:
+		share.Release(a.l, o.Wait)
+	}
+}
+
+// giveBack carries out the decision for a record of a share group that has failed. No lock is held.
+func (e *engine) giveBack(j *job, err error, o *outcome) {
+	l, r := j.From.Claim.(*acquiredRecord).l, &j.Record
+	failure, last := retry.Classify(err), share.IsLast(l)
+	// Only its first release is a sign of an outage.
+	history := retry.Record{Attempts: j.Attempts, AtFault: share.Count(l) > 1, LastDelivery: last}
+	d := e.c.retrier.Decide(&e.policy, failure, nil, history)[0]
+	o.Summary, o.permanent = retry.Summarize(d), failure.Permanent
+	if d.AwaitsOutage() {
+		return
+	}
+
+	j.Attempts, j.Err = d.Attempts, d.Err
+	j.Done = d.IsDead() || !last
+	fate := "released; the group gives it up at share.delivery.count.limit"
+	if failure.Permanent {
+		fate = "rejected"
+	} else if !j.Done {
+		fate = "tried again here, because of the limit on records that are given up"
+		share.Acknowledge(l, machine.Renew) // MaxPollInterval is for one attempt
+	}
+	if d.Retries() {
+		e.c.countRetries(r.Topic, 1)
+	}
+
+	text := fmt.Sprintf("offset %d failed in delivery %d and is %s", r.Offset, share.Count(l), fate)
+	e.c.note(machine.NoticeFailed, r.TopicPartition(), text, d.Err)
+	seam.Warn(e.c.cl, 1, "kafka consumer: a handler has failed in a share group", "group", e.c.cfg.ShareGroup,
+		"topic", r.Topic, "partition", r.Partition, "text", text, "error", d.Err)
+}

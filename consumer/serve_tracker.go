@@ -1,0 +1,253 @@
+package consumer
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ottla-kafka/ottla/consumer/internal/claims"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
+	"github.com/ottla-kafka/ottla/consumer/internal/goroutine"
+	"github.com/ottla-kafka/ottla/consumer/internal/streak"
+	"github.com/ottla-kafka/ottla/consumer/machine"
+)
+
+// server is the state of one call of Serve. It is the sink of its pump, and has one goroutine for each claim.
+type server struct {
+	pump
+	handle func(context.Context, *Claim) error
+	shared streak.Shared[Record]
+}
+
+const (
+	serveBuffer = 1000 // records that may wait for one handler
+	maxErrors   = 16   // errors of its partition that may wait for one handler
+)
+
+func serve(ctx context.Context, c *Consumer, handle func(context.Context, *Claim) error) error {
+	s := &server{handle: handle, shared: streak.Shared[Record]{Describe: describeRecord}}
+	s.init(ctx, c, s)
+	defer s.end(nil)
+	leave, err := s.install(s.live, readMode{})
+	if err != nil {
+		return err
+	}
+	defer leave()
+	return s.finish(s.stop(s.feed(serveBuffer, s.passOn)))
+}
+
+// passOn gives the error of a partition to its handler.
+func (s *server) passOn(f *fetch.Failed) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch t, served := s.trackers[f.TopicPartition].(*serveTracker); {
+	case served && (len(t.errs) < maxErrors || f.Halted):
+		t.errs = append(t.errs, f)
+		t.wake()
+	case s.stopping:
+		s.c.driver.RepeatHalt(f)
+	case !served && !f.Halted: // about the whole consumer, or a partition that cannot start
+		return s.endsWith(f)
+	}
+	return nil
+}
+
+func (s *server) track(b buffer, done position) tracker {
+	t := &serveTracker{buffer: b, s: s, more: make(chan struct{}, 1)}
+	t.work = streak.NewWork(done, true, &s.shared)
+	t.maxRecords, t.maxBytes = serveBuffer, s.c.driver.Share()
+	t.handling, t.cancelHandling = context.WithCancelCause(s.ctx)
+	s.c.driver.SetReaders(len(s.trackers) + 1)
+	s.handlers.Go(t.serve) // ends with the handler, which t.handling and t.Ending signal
+	return t
+}
+
+func (s *server) findStall(w *claims.StallWatch, now time.Time) (found *claims.Stall, id string) {
+	w.ForgetLoop()
+	rested := s.c.rested.Swap(false)
+	for _, t := range trackersOf[*serveTracker](&s.pump) {
+		if rested && t.hasRecord() {
+			t.since = now
+		}
+		if !s.stopping {
+			t.warnHeldBack(now, func(machine.Job[Record]) (reason string, _ error) {
+				if t.hasRecord() && now.Sub(t.since) >= s.hangsAfter() {
+					reason = handlerHangs
+				}
+				return reason, nil
+			})
+		}
+		if found == nil && t.hasRecord() && now.Sub(t.since) >= w.Limit {
+			found, id = &claims.Stall{TopicPartition: t.TopicPartition, Offset: t.offset, For: now.Sub(t.since)}, t.id
+			t.since = now // report it again only after another limit
+		}
+	}
+	return found, id
+}
+
+// serveTracker is a claim as Serve sees it. A record is done when the handler requests the next one.
+type serveTracker struct {
+	buffer
+	s              *server
+	handling       context.Context // passed to the handler; ends with the claim, or with Serve
+	cancelHandling context.CancelCauseFunc
+	more           chan struct{} // capacity 1: wakes the handler
+	interrupted    bool          // the handler has left a loop whose ctx had ended; only its goroutine uses this
+
+	id       string // of the handler's goroutine
+	returned bool   // the handler has returned
+	errs     []*fetch.Failed
+	since    time.Time // when the handler got its record; zero if it has none
+	seq      uint64    // of that record
+	offset   int64
+}
+
+func (t *serveTracker) hasRecord() bool { return !t.since.IsZero() }
+
+func (t *serveTracker) add(list []Record, size, _ int) {
+	// The limit of fetching ahead is divided among the handlers, since each of them needs records of its own.
+	t.s.c.driver.SetReaders(len(t.s.trackers))
+	t.maxBytes = t.s.c.driver.Share()
+	t.work.Add(list, size, false)
+	t.throttle(t.work.Bytes())
+	t.wake()
+}
+
+func (t *serveTracker) wake() {
+	select {
+	case t.more <- struct{}{}:
+	default:
+	}
+}
+
+func (t *serveTracker) Status() claims.Status {
+	defer t.lock()()
+	s := t.status()
+	s.Busy, s.Calling = !t.returned, t.hasRecord()
+	s.InHand, s.Resting = t.since, t.returned
+	return s
+}
+
+func (t *serveTracker) Drain() {
+	defer t.lock()()
+	t.drain(false)
+	t.wake()
+}
+
+func (t *serveTracker) Reset() {
+	defer t.lock()()
+	t.reset()
+	t.errs = nil
+	t.wake()
+}
+
+func (t *serveTracker) Close(cause error) {
+	defer t.lock()()
+	t.close()
+	for _, f := range t.errs {
+		t.s.c.driver.RepeatHalt(f)
+	}
+	t.errs = nil
+	t.cancelHandling(cause)
+}
+
+// serve is the goroutine of the handler.
+func (t *serveTracker) serve() {
+	t.s.mu.Lock()
+	t.id = goroutine.ID()
+	t.s.mu.Unlock()
+
+	err := fmt.Errorf("consumer: %s: %w", t.TopicPartition, errNoReturn) // kept if the handler calls runtime.Goexit
+	defer func() {
+		if c := t.s.c; t.ended(err) {
+			c.cl.Logger().Warn("kafka consumer: a handler of Serve has returned nil, so its partition is not read "+
+				"until it is assigned again", "group", c.cfg.Group.ID, "topic", t.Topic, "partition", t.Partition)
+		}
+	}()
+	err = t.s.handle(t.handling, &Claim{t.s.c, t.Claim, t})
+}
+
+// ended applies the result of the handler, and reports whether that leaves the partition unread.
+func (t *serveTracker) ended(err error) (unread bool) {
+	defer t.lock()()
+	wanted := !t.draining && t.handling.Err() == nil && t.s.ctx.Err() == nil // a parent ends before its children
+	if err == nil && wanted && !t.interrupted {
+		t.finishRecord()
+	}
+	t.returned, t.since = true, time.Time{}
+
+	if err != nil && wanted {
+		t.s.fail(err)
+	} else if wanted && !t.s.stopping {
+		t.unread = true
+		t.syncPause()
+	}
+	t.settled()
+	return t.unread
+}
+
+// loop implements servedPartition.
+func (t *serveTracker) loop(ctx context.Context, yield func(Record, error) bool) {
+	for r, ok, err := t.next(ctx); ok; r, ok, err = t.next(ctx) {
+		if !yield(r, err) {
+			t.interrupted = ctx.Err() != nil
+			return
+		}
+	}
+	if t.s.ctx.Err() != nil {
+		<-t.handling.Done() // so that the handler finds the cause in its ctx after the loop
+	}
+}
+
+// next finishes the handler's record, and waits for the next record or error. ok is false when the loop must end.
+func (t *serveTracker) next(ctx context.Context) (r Record, ok bool, err error) {
+	s := t.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t.finishRecord()
+	for {
+		stopped := s.stopping && (len(t.errs) == 0 || s.ctx.Err() != nil)
+		switch {
+		case t.draining || ctx.Err() != nil || stopped:
+			return r, false, nil
+		case len(t.errs) > 0:
+			f := t.errs[0]
+			t.errs = t.errs[1:]
+			return noRecord(t.TopicPartition), true, s.c.partitionError(f)
+		case t.work.Ready() && !s.c.pausedAll.Load():
+			job, _ := t.work.Take()
+			t.seq, t.offset = job.Seq, job.Item.Offset
+			t.since = time.Now()
+			return job.Item, true, nil
+		}
+
+		s.mu.Unlock()
+		select {
+		case <-t.more:
+		case <-ctx.Done():
+		}
+		s.mu.Lock()
+	}
+}
+
+// markDone implements servedPartition.
+func (t *serveTracker) markDone() {
+	defer t.lock()()
+	t.finishRecord()
+}
+
+// finishRecord marks the handler's record as done.
+func (t *serveTracker) finishRecord() {
+	if !t.hasRecord() {
+		return
+	}
+	if !t.head.since.IsZero() && t.head.seq == t.seq { // only a record that a check has seen can have been slow
+		t.s.longest = max(t.s.longest, time.Since(t.since))
+	}
+	if t.active() {
+		t.work.Finish(t.seq)
+		t.throttle(t.work.Bytes())
+	}
+	t.since = time.Time{}
+	t.settled()
+}

@@ -1,0 +1,108 @@
+package consumer_test
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker"
+)
+
+// acceptUnless is a pool of one worker, which releases the records for which fails returns true.
+func acceptUnless(ctx context.Context, c *consumer.Consumer, l *tally, fails func(consumer.Delivery) bool) {
+	for d, err := range c.Deliveries(ctx) {
+		if err == nil && !fails(d) {
+			l.add(d.Record)
+			d.Accept()
+		}
+		d.Release()
+	}
+}
+
+func TestReleasedJobsOutliveAShortOutage(t *testing.T) {
+	share(t, 80, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		var l tally
+		var up time.Time
+		c := sharer(t, cl)
+		acceptUnless(within(t, time.Minute), c, &l, func(consumer.Delivery) bool {
+			up = cmp.Or(up, time.Now().Add(2*time.Second))
+			return time.Now().Before(up)
+		})
+		l.once(t, 80)
+		require.NoError(t, c.Confirm(t.Context()), "a Release after Accept is no mistake")
+		require.Zero(t, cl.Metrics().CommitErrors)
+	})
+}
+
+func TestJobsThatAreGivenUpAreReported(t *testing.T) {
+	share(t, 60, func(t *testing.T, k *fakebroker.Cluster, cl *client.Client) {
+		configure(t, cl, "share.delivery.count.limit", "3")
+		own, log := logging(t, k, slog.LevelWarn)
+		defer own.Close()
+		c := sharer(t, own)
+		acceptUnless(within(t, 2*time.Minute), c, &tally{}, func(consumer.Delivery) bool { return true })
+		require.EqualValues(t, 60, own.Metrics().DeadLetters)
+		require.NotEmpty(t, log.Lines("has given up a record", "deliveries=3"))
+		require.Contains(t, problemsOf(c), "60 records in a row")
+	})
+}
+
+func TestAJobThatWaitsHoldsNoWorker(t *testing.T) {
+	share(t, 1000, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		var l tally
+		running(t, sharer(t, cl), func(ctx context.Context, r consumer.Record) error {
+			time.Sleep(10 * time.Millisecond)
+			if r.Offset%20 == 0 && consumer.Attempt(ctx) == 1 {
+				return consumer.RetryAfter(errWrite, time.Minute)
+			}
+			l.add(r)
+			return nil
+		})
+		time.Sleep(20 * time.Second)
+		require.Equal(t, 950, l.len())
+		time.Sleep(time.Minute)
+		l.once(t, 1000)
+	})
+}
+
+func TestDeadLettersPerMinuteKeepsTheLastDeliveryOfAJob(t *testing.T) {
+	share(t, 200, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		var l tally
+		up := time.Now().Add(10 * time.Minute)
+		running(t, sharer(t, cl), func(_ context.Context, r consumer.Record) error {
+			if r.Offset%2 == 0 && time.Now().Before(up) {
+				return errWrite
+			}
+			l.add(r)
+			return nil
+		}, consumer.DeadLettersPerMinute(2))
+		time.Sleep(time.Minute)
+		require.Equal(t, 100, l.len(), "good records go on")
+		time.Sleep(10 * time.Minute)
+		l.once(t, 180)
+		require.EqualValues(t, 20, cl.Metrics().DeadLetters)
+	})
+}
+
+func TestPauseAllHoldsAShareGroup(t *testing.T) {
+	share(t, 10, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		var l tally
+		c := sharer(t, cl)
+		c.PauseAll()
+		running(t, c, func(_ context.Context, r consumer.Record) error {
+			l.add(r)
+			return nil
+		})
+		time.Sleep(time.Minute)
+		require.Zero(t, l.len())
+		c.ResumeAll()
+		time.Sleep(time.Second)
+		l.once(t, 10)
+	})
+}
