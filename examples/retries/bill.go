@@ -23,7 +23,7 @@ func bill(ctx context.Context, cl *client.Client, api payments) error {
 		consumer.RetryTopic("billing-retry-1m", time.Minute),
 		consumer.RetryTopic("billing-retry-1h", time.Hour),
 		consumer.DeadLetter("billing-dead"),
-		consumer.OutageAfter(10)) // if so many orders in a row fail, wait as for Unavailable
+		consumer.DeadLettersPerMinute(10)) // in case charge does not recognize an outage
 }
 
 type payments struct {

@@ -18,11 +18,11 @@ func ready(c *consumer.Consumer) http.HandlerFunc {
 	}
 }
 
-// live fails for what a restart may cure: a call of the handler has hung for two minutes. An outage of Kafka or of the
-// database restarts no instance.
+// live fails for what a restart may cure: a call of the handler has hung for longer than a Send can wait. An outage of
+// Kafka or of the database restarts no instance.
 func live(c *consumer.Consumer) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
-		if h := c.Health(); h.Stuck > 2*time.Minute && h.Outage == 0 {
+		if h := c.Health(); h.Stuck > 200*time.Second && h.Outage == 0 {
 			http.Error(w, fmt.Sprint("no record was done for ", h.Stuck), http.StatusServiceUnavailable)
 		}
 	}

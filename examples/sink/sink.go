@@ -27,5 +27,5 @@ func sink(ctx context.Context, cl *client.Client, insert func(context.Context, [
 	orders := consumer.NewTyped(c, consumer.String, consumer.JSON[Order])
 	return orders.RunBatches(ctx, insert,
 		consumer.BatchRecords(500), consumer.BatchWait(time.Second), consumer.DeadLetter("orders-dead"),
-		consumer.OutageAfter(10)) // if so many orders in a row are refused, the database is probably down: wait for it
+		consumer.DeadLettersPerMinute(10)) // in case insert does not recognize an outage
 }

@@ -51,7 +51,7 @@ func Acknowledge(l *Acquisition, kind machine.AnswerKind) {
 	defer c.unlock()
 	if kind == machine.Renew {
 		c.renewedAt, c.activeAt = now, now
-		l.Item.since = now
+		l.Item.renewedAfter = now.Sub(l.Item.since)
 	} else {
 		c.pace.Finished(now)
 	}

@@ -53,8 +53,9 @@ func (c *Consumer) keepLocks() {
 	for l := range c.acquisitions {
 		left, r := l.Until.Sub(now), l.Item.reader
 		kept := r != nil && r.Keeps && !l.Item.releasing
+		overdue := !inTime(l.Item.since.Add(l.Item.renewedAfter))
 		switch {
-		case left <= 0 && kept && !inTime(l.Item.since):
+		case left <= 0 && kept && overdue:
 			cause := lockLost{fmt.Errorf("offset %d takes longer than max.poll.interval.ms (%s), so its lock was not "+
 				"renewed", l.Offset, c.cfg.MaxPollInterval)}
 			c.cfg.Note(machine.NoticeStalled, l.Item.part.TopicPartition, "share group "+c.cfg.Group, cause)
@@ -69,7 +70,7 @@ func (c *Consumer) keepLocks() {
 			buffered := r == nil && len(c.readers) > 0 && inTime(c.activeAt)
 			inHand := r != nil && r.last == l && now.Sub(c.renewedAt) < c.lock/2
 			waits := buffered || inHand || l.Item.releasing
-			if l.State == machine.Held && (waits || (kept && inTime(l.Item.since))) {
+			if l.State == machine.Held && (waits || (kept && !overdue)) {
 				c.acknowledge(now, l, machine.Renew)
 			}
 			c.watchLocks(now.Add(min(left, c.lock/10)))

@@ -20,9 +20,10 @@ type acquisitionInfo struct {
 	count     int16
 	releasing bool // the application has released it, and its backoff has not passed yet
 
-	reader *Reader                 // that has taken the record; nil before
-	since  time.Time               // when it did, or last renewed it
-	cancel context.CancelCauseFunc // see Watch; may be nil
+	reader       *Reader                 // that has taken the record; nil before
+	since        time.Time               // when it did
+	renewedAfter time.Duration           // from then to the last Renew of the application
+	cancel       context.CancelCauseFunc // see Watch; may be nil
 }
 
 // Count returns the delivery count of a record.

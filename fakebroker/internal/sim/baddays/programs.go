@@ -76,9 +76,11 @@ var recipes = []program{
 		main: reading((*process).loop, consumer.From(consumer.Latest))},
 	{name: "job", member: inGroup, topics: twoTopics, calls: true, every: time.Minute, usualDelay: 10 * time.Second,
 		main: reading((*process).loop, consumer.UntilEnd())},
-	{name: "pool", member: inGroup, topics: twoTopics, calls: true, main: reading((*process).pool)},
-	{name: "pool_share", member: inShareGroup, topics: twoTopics, calls: true, main: reading((*process).pool)},
-	{name: "run_share", member: inShareGroup, topics: twoTopics, calls: true,
+	{name: "pool", member: inGroup, topics: twoTopics, dead: "orders-dead", calls: true, main: reading(runPool)},
+	{name: "pool_share", member: inShareGroup, topics: twoTopics, dead: "orders-dead", calls: true,
+		main: reading(runPool)},
+	{name: "run_share", member: inShareGroup, topics: twoTopics, calls: true, main: reading((*process).runJobs)},
+	{name: "graceful_share", member: inShareGroup, topics: twoTopics, calls: true,
 		main: reading(func(p *process, ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 			return p.runGracefully(ctx, p.client, c, handle)
 		})},
@@ -135,6 +137,15 @@ func reading(
 		defer c.Close()
 		return recipe(p, ctx, c, p.handle)
 	}
+}
+
+func runPool(p *process, ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
+	letters, err := producer.New(p.client)
+	if err != nil {
+		return err
+	}
+	defer letters.Close()
+	return p.pool(ctx, c, letters, handle)
 }
 
 func price(rec *days.Record) (string, []byte) { return rec.ID, []byte(`{"Cents":1}`) }

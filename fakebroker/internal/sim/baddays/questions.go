@@ -50,7 +50,8 @@ func describe(records []*days.Record, what string) string {
 
 // givenUp reports whether Kafka has deleted a record, or a share group has stopped delivering it.
 func (c *Cell) givenUp(rec *days.Record) bool {
-	return rec.Deleted || (c.program.member == inShareGroup && rec.Times == 0 && c.fates[rec].refused)
+	f := c.fates[rec]
+	return rec.Deleted || (c.program.member == inShareGroup && rec.Times == 0 && f.refused && f.dead == 0)
 }
 
 func (c *Cell) lost() string {
@@ -69,9 +70,9 @@ func (c *Cell) repeated() string {
 	}), "are repeated")
 }
 
-// goodDeadLetters has the limit of OutageAfter(10), which all recipes with a DLQ set.
+// goodDeadLetters has the limit of DeadLettersPerMinute(10), which all recipes with a DLQ set.
 func (c *Cell) goodDeadLetters() string {
-	limit := 10*len(c.processes) + 2*int((days.Length+2*days.Overlap)/time.Minute)
+	limit := 10 * (len(c.processes) + int(days.Length/time.Minute)) // each process has a limit of its own
 	if !c.day.is("database_down", "database_slow") {
 		limit = 0
 	}

@@ -41,7 +41,7 @@ func (c *Cell) findWaits() (long []wait) {
 	units := map[unit][]*days.Record{}
 	mayWait := func(rec *days.Record) bool {
 		failed := c.fates[rec].failure.at
-		return !rec.Deleted && (failed == 0 || failed > rec.Due+time.Second)
+		return !c.givenUp(rec) && (failed == 0 || failed > rec.Due+time.Second)
 	}
 	for _, rec := range c.Run.Select(mayWait) {
 		u := unit{rec.Topic, rec.Key, rec.Partition}

@@ -47,7 +47,12 @@ func (proc *process) run(ctx context.Context, cl *client.Client, handle consumer
 		return err
 	}
 	defer c.Close() // commits what is done, and leaves the group
-	return c.Run(ctx, handle, consumer.DeadLetter("orders-dead"), consumer.OutageAfter(10))
+	return c.Run(ctx, func(ctx context.Context, r consumer.Record) error {
+		if len(r.Value) == 0 {
+			return consumer.Permanent(errors.New("an empty order")) // a dead letter at once; other errors are retried
+		}
+		return handle(ctx, r)
+	}, consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
 }
 
 // From client/docs/retries.md.
@@ -55,7 +60,7 @@ func (proc *process) runWithRetryTopics(ctx context.Context, c *consumer.Consume
 	err := c.Run(ctx, handle,
 		consumer.RetryTopic("billing-retry-1m", time.Minute),
 		consumer.RetryTopic("billing-retry-1h", time.Hour),
-		consumer.DeadLetter("billing-dead"), consumer.OutageAfter(10))
+		consumer.DeadLetter("billing-dead"), consumer.DeadLettersPerMinute(10))
 	return err
 }
 
@@ -75,12 +80,15 @@ func (proc *process) sink(ctx context.Context, c *consumer.Consumer, insert func
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second) // far below MaxPollInterval
 		defer cancel()
 		return insert(ctx, batch)
-	}, consumer.BatchRecords(2000), consumer.Concurrency(2), consumer.DeadLetter("orders-dead"), consumer.OutageAfter(10))
+	}, consumer.BatchRecords(2000), consumer.Concurrency(2), consumer.DeadLetter("orders-dead"), consumer.DeadLettersPerMinute(10))
 }
 
 // From client/docs/consuming.md.
 func (proc *process) loop(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 	for r, err := range c.Records(ctx) {
+		if err != nil && r.Topic != "" {
+			continue // about one partition; the log and Health have it
+		}
 		if err != nil {
 			return err
 		}
@@ -92,24 +100,59 @@ func (proc *process) loop(ctx context.Context, c *consumer.Consumer, handle cons
 }
 
 // From client/docs/consuming.md.
-func (proc *process) pool(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
-	var workers sync.WaitGroup
-	defer workers.Wait() // before Close, which commits what they have accepted
-	free := make(chan struct{}, 50)
-	for d, err := range c.Deliveries(ctx) {
-		if err != nil {
-			return err
-		}
-		free <- struct{}{}
-		workers.Go(func() {
-			defer func() { <-free }()
-			defer d.Release() // the record comes again, unless it was accepted
-			if handle(ctx, d.Record) == nil {
+func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer.Producer, handle consumer.Handler) error {
+	handle = c.Wrap(handle)              // so that the log has its errors
+	giveUp := time.Tick(6 * time.Second) // at most ten dead letters a minute
+	work := func(ctx context.Context, d consumer.Delivery) {
+		defer d.Release() // the record comes again, unless it was accepted or rejected
+		for ctx.Err() == nil && d.Context().Err() == nil {
+			call, cancel := context.WithTimeout(ctx, 10*time.Second) // far below a share group's lock
+			err := handle(call, d.Record)
+			cancel()
+			if err == nil {
 				d.Accept()
+				return
+			}
+			if d.Count < 3 && !consumer.IsUnavailable(err) {
+				return
+			}
+			d.Renew() // wait here, since a share group counts each Release
+			select {
+			case <-time.After(3 * time.Second):
+			case <-giveUp:
+				if consumer.IsUnavailable(err) {
+					continue
+				}
+				dead := producer.Record{Topic: "orders-dead", Key: d.Key, Value: d.Value, Headers: d.Headers}
+				if _, err := p.Send(ctx, dead); err == nil {
+					d.Reject()
+					return
+				}
+			}
+		}
+	}
+
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var workers sync.WaitGroup
+	for range 50 {
+		workers.Go(func() {
+			for d, err := range c.Deliveries(ctx) {
+				if err == nil {
+					work(ctx, d)
+				} else if d.Topic == "" { // an error about one partition ends nothing
+					stop(err)
+				}
 			}
 		})
 	}
-	return nil
+	workers.Wait() // before Close, which commits what they have accepted
+	return context.Cause(ctx)
+}
+
+// From client/docs/queues.md.
+func (proc *process) runJobs(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
+	return c.Run(ctx, handle, consumer.DeadLettersPerMinute(10)) // or an outage with plain errors drops every job
 }
 
 // From client/docs/transactions.md.
@@ -122,7 +165,7 @@ func (proc *process) pipe(ctx context.Context, cl *client.Client, s *txn.Session
 	defer c.Close()
 	return s.Pipe(ctx, c, func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
 		return tx.Submit(ctx, producer.Record{Topic: "invoices", Key: r.Key, Value: bytes.ToUpper(r.Value)}, nil)
-	}, txn.DeadLetter("orders-dead"), txn.OutageAfter(10))
+	}, txn.DeadLetter("orders-dead"), txn.DeadLettersPerMinute(10))
 }
 
 // From client/docs/transactions.md.
@@ -203,7 +246,7 @@ func prices(ctx context.Context, cl *client.Client) (http.HandlerFunc, error) {
 // From examples/service/probes.go.
 func live(c *consumer.Consumer) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
-		if h := c.Health(); h.Stuck > 2*time.Minute && h.Outage == 0 {
+		if h := c.Health(); h.Stuck > 200*time.Second && h.Outage == 0 {
 			http.Error(w, fmt.Sprint("no record was done for ", h.Stuck), http.StatusServiceUnavailable)
 		}
 	}
