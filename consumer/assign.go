@@ -15,37 +15,41 @@ var errGroupAssigns = errors.New("consumer: the group assigns the partitions of 
 // Add starts reading more partitions. Each starts at its Start, else at the offset that Group has committed, else at
 // From. A partition that is already being read is not changed. Add does not block.
 func (c *Consumer) Add(list ...Assignment) error {
-	if err := c.source.manual(); err != nil {
-		return err
+	err := mayAssign(c, list)
+	if err == nil {
+		c.source.add(list)
 	}
-	for _, a := range list {
-		if err := a.valid(); err != nil {
-			return fmt.Errorf("consumer: %w", &client.FieldError{Key: "Assigned", Value: a.String(), Reason: err.Error()})
-		}
-	}
-	if c.closing.Load() {
-		return ErrClosed
-	}
-	c.source.add(list)
-	return nil
+	return err
 }
 
 // Remove stops reading partitions and forgets their positions. It does not block. With Group, records in progress may finish
 // first, for up to DrainTimeout, and are committed. The contexts of handlers that take longer end with a cause that matches
 // ErrRevoked.
 func (c *Consumer) Remove(list ...TopicPartition) error {
-	if err := c.source.manual(); err != nil {
-		return err
+	err := mayAssign(c, nil)
+	if err == nil {
+		c.source.remove(list)
 	}
-	if c.closing.Load() {
-		return ErrClosed
-	}
-	c.source.remove(list)
-	return nil
+	return err
 }
 
 // Assign replaces the set of partitions that the consumer reads. Partitions that stay in the set keep their positions.
 func (c *Consumer) Assign(list ...Assignment) error {
+	if err := mayAssign(c, list); err != nil {
+		return err
+	}
+	stay := make(map[TopicPartition]bool, len(list))
+	for _, a := range list {
+		stay[a.TopicPartition] = true
+	}
+	gone := slices.DeleteFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return stay[tp] })
+	c.source.remove(gone)
+	c.source.add(list)
+	return nil
+}
+
+// mayAssign returns an error unless the application may change the partitions, and add those of the list.
+func mayAssign(c *Consumer, list []Assignment) error {
 	if err := c.source.manual(); err != nil {
 		return err
 	}
@@ -54,15 +58,10 @@ func (c *Consumer) Assign(list ...Assignment) error {
 			return fmt.Errorf("consumer: %w", &client.FieldError{Key: "Assigned", Value: a.String(), Reason: err.Error()})
 		}
 	}
-	stay := make(map[TopicPartition]bool, len(list))
-	for _, a := range list {
-		stay[a.TopicPartition] = true
+	if c.closing.Load() {
+		return ErrClosed
 	}
-	gone := slices.DeleteFunc(c.orAllPartitions(nil), func(tp TopicPartition) bool { return stay[tp] })
-	if err := c.Remove(gone...); err != nil {
-		return err
-	}
-	return c.Add(list...)
+	return nil
 }
 
 // Unassign removes all partitions.
@@ -114,7 +113,7 @@ func (c *Consumer) lag() (out []seam.Lag) {
 	for _, p := range c.Partitions() {
 		if lag := p.Lag(); lag >= 0 {
 			out = append(out, seam.Lag{Topic: p.Topic, Partition: p.Partition, Lag: lag, Group: c.cfg.Group.ID,
-				Age: c.progress.Age(p.TopicPartition, p.Position, now)})
+				Age: c.monitor.progress.Age(p.TopicPartition, p.Position, now)})
 		}
 	}
 	return out
@@ -126,9 +125,8 @@ func (c *Consumer) Partitions() []PartitionState {
 	out := make([]PartitionState, len(list))
 	for i, p := range list {
 		out[i] = PartitionState{TopicPartition: p.TopicPartition, Position: p.Position.Offset, LogStart: p.Start, End: p.End,
-			Leader: p.Leader, Paused: p.Paused, Halted: publicError(p.Halted), BufferedBytes: p.Buffered,
+			Leader: p.Leader, Paused: p.Paused || c.pausedAll.Load(), Halted: publicError(p.Halted), BufferedBytes: p.Buffered,
 			HighWatermark: p.HighWatermark, HighWatermarkAt: p.HighWatermarkAt}
-		out[i].Paused = p.Paused || c.pausedAll.Load()
 		if done, differs := c.done(p.TopicPartition); differs {
 			out[i].Position = done.Offset
 		}

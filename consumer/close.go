@@ -97,8 +97,8 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 
 // attach registers the consumer with the client, which then reports its lag and health, and closes it first.
 func (c *Consumer) attach() {
-	c.watchers.Go(c.watch)       // ends with c.life
-	c.watchers.Go(c.watchTopics) // ends with c.life
+	c.watchers.Go(c.monitor.watch)       // ends with c.life
+	c.watchers.Go(c.monitor.watchTopics) // ends with c.life
 	meter := seam.MeterOf(c.cl)
 	unlag, unreport := meter.LagFrom(c.lag), func() {}
 	if c.cfg.retriesOf == nil { // otherwise that consumer reports them
@@ -107,7 +107,7 @@ func (c *Consumer) attach() {
 			return unready
 		})
 	}
-	unwait := seam.WaitsFrom(c.cl, c.waits)
+	unwait := seam.WaitsFrom(c.cl, c.monitor.waits)
 	c.stopReports = func() { unlag(); unreport(); unwait() }
 	c.closeLock = make(chan struct{}, 1)
 	c.killed, c.kill = context.WithCancelCause(context.Background())

@@ -13,7 +13,6 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
-	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/retrier"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -31,7 +30,7 @@ type Consumer struct {
 
 	source      source
 	group       *claims.Group // nil without a group.id
-	progress    progress.Samples
+	monitor     monitor
 	stopReports func()        // stops reporting lag and health to the client
 	untilEnd    untilEndState // state of UntilEnd
 	closing     atomic.Bool
@@ -50,10 +49,8 @@ type Consumer struct {
 	detach    func()                  // unregisters the consumer from the client
 
 	subscribed atomic.Pointer[topics.Subscription] // nil when partitions are assigned
-	unmatched  atomic.Pointer[topics.Subscription] // a pattern that matched no topic at the last check
 	jumps      jumps
-	stalledAt  atomic.Pointer[time.Time]     // when the record of the last stall began
-	sampled    atomic.Pointer[[]client.Wait] // see sample
+	stalledAt  atomic.Pointer[time.Time] // when the record of the last stall began
 
 	transactionalID atomic.Value // a string; see waitsForCluster
 	writingLetters  atomic.Int32 // calls that write to a retry topic or the dead-letter topic
@@ -102,6 +99,7 @@ func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 		cl.Logger().Warn("kafka consumer: " + line)
 	}
 	c := &Consumer{cfg: cfg, cl: cl, createdAt: time.Now(), retriesLock: make(chan struct{}, 1)}
+	c.monitor.Consumer = c
 	c.life, c.end = context.WithCancel(context.Background())
 	c.retrier = retrier.New(cl.Logger().With("group", cfg.groupName()), c.reportOutage)
 	if owner := cfg.retriesOf; owner != nil {

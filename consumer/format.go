@@ -1,9 +1,11 @@
 package consumer
 
 import (
+	"bytes"
 	"encoding/binary"
+	"encoding/hex"
+	"errors"
 	"fmt"
-	"math"
 
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -22,8 +24,8 @@ type format string
 
 // formats has a decoder for each name.
 var formats = map[format]Decoder[any]{
-	"bytes": boxed(Bytes), "string": boxed(String), "int16": boxed(decodeInt16), "int32": boxed(Int32), "int64": boxed(Int64),
-	"float32": boxed(decodeFloat32), "float64": boxed(decodeFloat64), "bool": boxed(decodeBool), "uuid": boxed(decodeUUID),
+	"bytes": boxed(Bytes), "string": boxed(String), "int16": number[int16]("a short"), "int32": boxed(Int32), "int64": boxed(Int64),
+	"float32": number[float32]("a float"), "float64": number[float64]("a double"), "bool": boxed(decodeBool), "uuid": boxed(decodeUUID),
 	"json": boxed(JSON[any]), "void": boxed(Void),
 }
 
@@ -46,28 +48,15 @@ func boxed[T any](decode Decoder[T]) Decoder[any] {
 	}
 }
 
-// decodeInt16 decodes two bytes, big endian (ShortDeserializer).
-func decodeInt16(_ string, _ Headers, data []byte) (int16, error) {
-	if len(data) != 2 {
-		return 0, sizeError("a short", 2, data)
-	}
-	return int16(binary.BigEndian.Uint16(data)), nil
-}
-
-// decodeFloat32 decodes four bytes of IEEE 754 (FloatDeserializer).
-func decodeFloat32(_ string, _ Headers, data []byte) (float32, error) {
-	if len(data) != 4 {
-		return 0, sizeError("a float", 4, data)
-	}
-	return math.Float32frombits(binary.BigEndian.Uint32(data)), nil
-}
-
-// decodeFloat64 decodes eight bytes of IEEE 754 (DoubleDeserializer).
-func decodeFloat64(_ string, _ Headers, data []byte) (float64, error) {
-	if len(data) != 8 {
-		return 0, sizeError("a double", 8, data)
-	}
-	return math.Float64frombits(binary.BigEndian.Uint64(data)), nil
+// number returns the decoder of a number in big-endian order, as Kafka's deserializers have it.
+func number[T int16 | float32 | float64](what string) Decoder[any] {
+	return boxed(func(_ string, _ Headers, data []byte) (v T, err error) {
+		if size := binary.Size(v); len(data) != size {
+			return v, sizeError(what, size, data)
+		}
+		_, err = binary.Decode(data, binary.BigEndian, &v)
+		return v, err
+	})
 }
 
 // decodeBool decodes one byte, 0 or 1 (BooleanDeserializer).
@@ -85,34 +74,11 @@ func decodeUUID(_ string, _ Headers, data []byte) (wire.UUID, error) {
 	if !shaped {
 		return id, fmt.Errorf("%d bytes are not the text of a UUID", len(data))
 	}
-	n := 0
-	for _, c := range data {
-		if c == '-' {
-			continue
-		}
-		digit, ok := hexDigit(c)
-		if !ok || n == 32 {
-			return wire.UUID{}, fmt.Errorf("byte %#x in the text of a UUID", c)
-		}
-		id[n/2] = id[n/2]<<4 | digit
-		n++
-	}
-	if n != 32 {
-		return wire.UUID{}, fmt.Errorf("%d hexadecimal digits in the text of a UUID, there are 32", n)
+	digits := bytes.ReplaceAll(data, []byte("-"), nil)
+	if n, err := hex.Decode(id[:], digits); err != nil || n != len(id) {
+		return wire.UUID{}, errors.New("the text of a UUID has 32 hexadecimal digits")
 	}
 	return id, nil
-}
-
-func hexDigit(c byte) (byte, bool) {
-	switch {
-	case c >= '0' && c <= '9':
-		return c - '0', true
-	case c >= 'a' && c <= 'f':
-		return c - 'a' + 10, true
-	case c >= 'A' && c <= 'F':
-		return c - 'A' + 10, true
-	}
-	return 0, false
 }
 
 // unsupported is the error for a format that is the class of a schema registry's deserializer.

@@ -53,7 +53,7 @@ func (c *Consumer) health() (h Health, unready []string) {
 		return h, h.Problems
 	}
 
-	for _, o := range slices.Concat(c.obstacles(time.Now(), &h), c.topicObstacles()) {
+	for _, o := range slices.Concat(c.monitor.obstacles(time.Now(), &h), c.monitor.topicObstacles()) {
 		if o.Severity >= progress.Alarm {
 			h.Problems = append(h.Problems, o.Err.Error())
 		}

@@ -2,8 +2,10 @@ package consumer
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/consumer/internal/progress"
@@ -15,24 +17,32 @@ const (
 	topicsEvery   = 15 * time.Second // interval of the check of the subscribed topics
 )
 
-// watch samples the partitions every progressEvery, until the consumer is closed.
-func (c *Consumer) watch() {
-	var counted []TopicPartition
-	defer func() { c.countAssigned(counted, nil) }()
+// monitor finds out what the records of a consumer wait for. It changes nothing about how they are read.
+type monitor struct {
+	*Consumer
+	progress  progress.Samples
+	sampled   atomic.Pointer[[]client.Wait]       // see sample
+	unmatched atomic.Pointer[topics.Subscription] // a pattern that matched no topic at the last check
+}
 
-	for wait.Sleep(c.life, progressEvery) == nil {
-		c.sample(c.Partitions(), time.Now())
-		assigned := c.source.partitions()
-		c.countAssigned(counted, assigned)
+// watch samples the partitions every progressEvery, until the consumer is closed.
+func (m *monitor) watch() {
+	var counted []TopicPartition
+	defer func() { m.countAssigned(counted, nil) }()
+
+	for wait.Sleep(m.life, progressEvery) == nil {
+		m.sample(m.Partitions(), time.Now())
+		assigned := m.source.partitions()
+		m.countAssigned(counted, assigned)
 		counted = assigned
 		if len(assigned) > 0 {
-			c.unmatched.Store(nil)
+			m.unmatched.Store(nil)
 		}
 	}
 }
 
 // countAssigned updates the gauges of assigned partitions.
-func (c *Consumer) countAssigned(before, now []TopicPartition) {
+func (m *monitor) countAssigned(before, now []TopicPartition) {
 	change := map[string]int64{}
 	for _, tp := range before {
 		change[tp.Topic]--
@@ -41,7 +51,7 @@ func (c *Consumer) countAssigned(before, now []TopicPartition) {
 		change[tp.Topic]++
 	}
 	for topic, n := range change {
-		c.meterOf(topic).Assigned.Add(n)
+		m.meterOf(topic).Assigned.Add(n)
 	}
 }
 
@@ -65,49 +75,49 @@ func (c *Consumer) handlerFails() bool {
 }
 
 // sample records the progress of the partitions, and what they wait for.
-func (c *Consumer) sample(parts []PartitionState, now time.Time) {
-	c.retrier.DropStale()
-	samples, chosen := c.samplesOf(parts)
-	c.progress.Sample(samples, now)
-	if !c.reader.Entered() {
-		c.progress.NoteUnread(now)
+func (m *monitor) sample(parts []PartitionState, now time.Time) {
+	m.retrier.DropStale()
+	samples, chosen := m.samplesOf(parts)
+	m.progress.Sample(samples, now)
+	if !m.reader.Entered() {
+		m.progress.NoteUnread(now)
 	}
 
 	// With UntilEnd, Run may be left with its retry topics. Records after the end are for a later call.
-	onlyRetries := !c.reader.Entered() && c.retries.Load() != nil
+	onlyRetries := !m.reader.Entered() && m.retries.Load() != nil
 	before := now.Add(-progressEvery)
-	if c.acknowledged.Swap(false) || onlyRetries || c.driver.WaitsForLink(before) {
-		c.progress.Excuse()
+	if m.acknowledged.Swap(false) || onlyRetries || m.driver.WaitsForLink(before) {
+		m.progress.Excuse()
 	}
-	if c.retrier.LastFailure().Until.After(before) || c.waitsForCluster(seam.Waits(c.cl)) {
-		c.progress.Explain(now)
+	if m.retrier.LastFailure().Until.After(before) || m.waitsForCluster(seam.Waits(m.cl)) {
+		m.progress.Explain(now)
 	}
 
-	c.sampled.Store(new(c.waitsOf(append(chosen, c.obstacles(now, new(Health))...))))
+	m.sampled.Store(new(m.waitsOf(append(chosen, m.obstacles(now, new(Health))...))))
 }
 
 var errChosen = errors.New("the program wants these records to wait")
 
 // samplesOf returns a sample of each partition, and the waits that the application has chosen.
-func (c *Consumer) samplesOf(parts []PartitionState) (list []progress.Partition, chosen []progress.Obstacle) {
+func (m *monitor) samplesOf(parts []PartitionState) (list []progress.Partition, chosen []progress.Obstacle) {
 	var draining map[TopicPartition]int64
-	if c.group != nil {
-		draining = c.group.Draining()
+	if m.group != nil {
+		draining = m.group.Draining()
 	}
-	arriving := c.driver.WaitsForLink(time.Now().Add(-progressEvery))
-	watchesTransactions := c.cfg.Isolation == ReadCommitted && c.cfg.Standstill > 0
+	arriving := m.driver.WaitsForLink(time.Now().Add(-progressEvery))
+	watchesTransactions := m.cfg.Isolation == ReadCommitted && m.cfg.Standstill > 0
 	for _, p := range parts {
 		tp := p.TopicPartition
 		delete(draining, tp)
 		s := progress.Partition{TopicPartition: tp, Position: p.Position, End: p.End}
-		current := time.Since(p.HighWatermarkAt) < progressEvery+c.cfg.MaxWait // or the transaction may have ended
+		current := time.Since(p.HighWatermarkAt) < progressEvery+m.cfg.MaxWait // or the transaction may have ended
 		s.Blocked = watchesTransactions && current && p.Lag() == 0 && p.HighWatermark > p.End
-		s.Resting = p.Lag() > 0 && c.waitsOnPurpose(p)
-		if s.Resting || c.awaitsDelay(p) {
+		s.Resting = p.Lag() > 0 && m.waitsOnPurpose(p)
+		if s.Resting || m.awaitsDelay(p) {
 			chosen = append(chosen, progress.At(tp, time.Time{}, "chosen", errChosen))
 		}
 		if p.Lag() > 0 && !s.Resting {
-			s.Resting = c.waitsForFetch(p)
+			s.Resting = m.waitsForFetch(p)
 			s.Blocked = s.Resting && !arriving
 		}
 		list = append(list, s)
@@ -116,54 +126,55 @@ func (c *Consumer) samplesOf(parts []PartitionState) (list []progress.Partition,
 	// A rebalance must not hide a handler that hangs.
 	for tp, done := range draining {
 		list = append(list, progress.Partition{TopicPartition: tp, Position: done, End: done + 1,
-			Resting: c.pipeIsDelayed()})
+			Resting: m.pipeIsDelayed()})
 	}
 	return list, chosen
 }
 
 // awaitsDelay reports whether a partition of a retry topic lags by no more than its delay.
-func (c *Consumer) awaitsDelay(p PartitionState) bool {
-	delay, ok := c.cfg.retryDelays[p.Topic]
-	return ok && p.Lag() > 0 && c.progress.Age(p.TopicPartition, p.Position, time.Now()) < delay+progress.ReportAfter
+func (m *monitor) awaitsDelay(p PartitionState) bool {
+	delay, ok := m.cfg.retryDelays[p.Topic]
+	return ok && p.Lag() > 0 && m.progress.Age(p.TopicPartition, p.Position, time.Now()) < delay+progress.ReportAfter
 }
 
 // waitsForFetch reports whether all fetched records of a partition are done, and the next ones do not come.
-func (c *Consumer) waitsForFetch(p PartitionState) bool {
-	delivered, _ := c.driver.Position(p.TopicPartition)
-	fails := p.Halted != nil || !c.driver.Of(p.TopicPartition).Failing.IsZero()
-	return (fails || c.reader.Waiting()) && p.BufferedBytes == 0 && delivered.Offset == p.Position
+func (m *monitor) waitsForFetch(p PartitionState) bool {
+	delivered, _ := m.driver.Position(p.TopicPartition)
+	fails := p.Halted != nil || !m.driver.Of(p.TopicPartition).Failing.IsZero()
+	return (fails || m.reader.Waiting()) && p.BufferedBytes == 0 && delivered.Offset == p.Position
 }
 
 // waitsOnPurpose reports whether the application wants the records of a partition to wait.
-func (c *Consumer) waitsOnPurpose(p PartitionState) bool {
-	pastLoop := c.reader.Entered() && c.driver.AtEnd(p.TopicPartition, p.Position) // they are for a later call
+func (m *monitor) waitsOnPurpose(p PartitionState) bool {
+	cell := m.driver.Cell(p.TopicPartition)
+	pastLoop := m.reader.Entered() && cell != nil && p.Position >= cell.Until() // they are for a later call
 	paused := p.Paused
-	if c.group != nil { // backpressure pauses partitions, too
-		paused = c.group.WaitsOnPurpose(p.TopicPartition, p.Paused)
+	if m.group != nil { // backpressure pauses partitions, too
+		paused = m.group.WaitsOnPurpose(p.TopicPartition, p.Paused)
 	}
-	return pastLoop || paused || c.isPausedAll() || c.pipeIsDelayed()
+	return pastLoop || paused || m.isPausedAll() || m.pipeIsDelayed()
 }
 
-func (c *Consumer) pipeIsDelayed() bool {
-	return time.Now().Before(c.retrier.LastFailure().ChosenUntil)
+func (m *monitor) pipeIsDelayed() bool {
+	return time.Now().Before(m.retrier.LastFailure().ChosenUntil)
 }
 
 // watchTopics notices what no fetch reveals: added partitions, a deleted topic of which this member has none, and a
 // pattern that matches nothing. It requests only the consumer's own topics, since its client may know thousands.
-func (c *Consumer) watchTopics() {
-	for pause := progressEvery; wait.Sleep(c.life, pause) == nil; pause = topicsEvery {
-		s, names := c.subscribed.Load(), topics.Names(c.source.partitions())
+func (m *monitor) watchTopics() {
+	for pause := progressEvery; wait.Sleep(m.life, pause) == nil; pause = topicsEvery {
+		s, names := m.subscribed.Load(), topics.Names(m.source.partitions())
 		switch {
 		case s == nil:
 			return
 		case s.Pattern != nil && len(names) == 0:
-			if found, err := topics.Describe(c.life, c.cl, s); err == nil && len(found) == 0 {
-				c.unmatched.Store(s)
+			if found, err := topics.Describe(m.life, m.cl, s); err == nil && len(found) == 0 {
+				m.unmatched.Store(s)
 			} else if err == nil {
-				c.unmatched.Store(nil)
+				m.unmatched.Store(nil)
 			}
-		case topics.Changed(c.life, c.cl, append(names, s.Topics...)):
-			c.cl.RefreshMetadata()
+		case topics.Changed(m.life, m.cl, append(names, s.Topics...)):
+			m.cl.RefreshMetadata()
 		}
 	}
 }

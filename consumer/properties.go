@@ -51,24 +51,21 @@ func fetchKeys() seam.Table[Config] {
 
 // groupKeys returns the properties of consumer groups and share groups.
 func groupKeys() seam.Table[Config] {
-	text := func(key, def, doc string, field func(*GroupConfig) any) seam.Property[Config] {
-		return seam.Property[Config]{Key: key, Default: def, Doc: doc, Field: func(c *Config) any { return field(&c.Group) }}
-	}
-	millis := func(key, def, doc string, field func(*GroupConfig) any) seam.Property[Config] {
+	ofGroup := func(key, def, doc string, field func(*GroupConfig) any) seam.Property[Config] {
 		return seam.Property[Config]{Key: key, Default: def, Doc: doc, Field: func(c *Config) any { return field(&c.Group) }}
 	}
 	return seam.Table[Config]{
 		{Key: "group.id", Default: "(null)", Option: "Group", Field: func(c *Config) any { return &c.Group.ID },
 			Doc: "the group to join; with Assign, the group that only stores the offsets"},
-		text("group.instance.id", "(null)", "name of a static member", func(g *GroupConfig) any { return &g.InstanceID }),
+		ofGroup("group.instance.id", "(null)", "name of a static member", func(g *GroupConfig) any { return &g.InstanceID }),
 		{Key: "group.protocol", Default: "classic", Doc: "the rebalance protocol: classic or consumer (KIP-848)", Differs: "auto: consumer where the cluster has it and partition.assignment.strategy is not set, else classic",
 			Option: "GroupProtocol", Apply: applyWord("group.protocol", func(c *Config) *string { return &c.Group.Protocol }, "classic", "consumer", "auto")},
-		text("group.remote.assignor", "(null)", "the coordinator's assignor", func(g *GroupConfig) any { return &g.RemoteAssignor }),
+		ofGroup("group.remote.assignor", "(null)", "the coordinator's assignor", func(g *GroupConfig) any { return &g.RemoteAssignor }),
 		{Key: "partition.assignment.strategy", Default: "class org.apache.kafka.clients.consumer.RangeAssignor,class org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
 			Doc: "the members' assignors (classic)", Differs: "not set means Kafka's two and leaves group.protocol its choice; set, it means classic unless group.protocol says otherwise", Option: "Assignors", Apply: applyAssignors},
-		millis("session.timeout.ms", "45000", "a silent member is dropped after it", func(g *GroupConfig) any { return &g.SessionTimeout }),
-		millis("heartbeat.interval.ms", "3000", "between heartbeats", func(g *GroupConfig) any { return &g.HeartbeatInterval }),
-		millis("max.poll.interval.ms", "300000", "how long one record, or the records of one Poll, may take; see StallPolicy", func(g *GroupConfig) any { return &g.MaxPollInterval }),
+		ofGroup("session.timeout.ms", "45000", "a silent member is dropped after it", func(g *GroupConfig) any { return &g.SessionTimeout }),
+		ofGroup("heartbeat.interval.ms", "3000", "between heartbeats", func(g *GroupConfig) any { return &g.HeartbeatInterval }),
+		ofGroup("max.poll.interval.ms", "300000", "how long one record, or the records of one Poll, may take; see StallPolicy", func(g *GroupConfig) any { return &g.MaxPollInterval }),
 		{Key: "enable.auto.commit", Default: "true", Option: "ManualCommit",
 			Field: func(c *Config) any { return &c.Group.AutoCommit },
 			Doc:   "commit finished records periodically, in a rebalance and at Close; ManualCommit sets it to false"},

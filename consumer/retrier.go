@@ -46,9 +46,9 @@ func (c *Consumer) reportOutage(tp TopicPartition, age time.Duration, err error)
 		return
 	}
 
-	c.progress.Excuse()
+	c.monitor.progress.Excuse()
 	if r := c.retries.Load(); r != nil {
-		r.progress.Excuse()
+		r.monitor.progress.Excuse()
 	}
 	c.note(machine.NoticeOutageEnded, tp, fmt.Sprintf("it was down for %s", age.Round(time.Millisecond)), nil)
 }

@@ -126,7 +126,8 @@ func (t *runTracker) resting(now time.Time) bool {
 
 func (t *runTracker) Status() claims.Status {
 	defer t.lock()()
-	s, q, now := t.status(), t.e.queue, time.Now()
+	s := t.status()
+	q, now := t.e.queue, time.Now()
 	s.Calling = t.part.Calling()
 	s.Finished = t.part.Finished()
 	s.Resting = t.resting(now) || q.Deferred(&t.part)

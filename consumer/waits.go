@@ -19,22 +19,22 @@ import (
 // This file derives what keeps records from being processed. Health and the client's table of waits both read that.
 
 // waits returns the consumer's entries in the table of waits. Those of its partitions are from the last sample.
-func (c *Consumer) waits() []client.Wait {
-	list := c.waitsOf(c.topicObstacles())
-	sampled := c.sampled.Load()
+func (m *monitor) waits() []client.Wait {
+	list := m.waitsOf(m.topicObstacles())
+	sampled := m.sampled.Load()
 	switch {
 	case sampled == nil: // a mistake should show at the very start
-		return append(list, c.waitsOf(c.fetchObstacles(time.Now()))...)
+		return append(list, m.waitsOf(m.fetchObstacles(time.Now()))...)
 	case len(list) == 0:
 		return *sampled
 	}
 	return append(list, *sampled...)
 }
 
-func (c *Consumer) waitsOf(obstacles []progress.Obstacle) (list []client.Wait) {
+func (m *monitor) waitsOf(obstacles []progress.Obstacle) (list []client.Wait) {
 	for _, o := range obstacles {
 		if o.Role != "" {
-			o.Group = c.cfg.groupName()
+			o.Group = m.cfg.groupName()
 			list = append(list, o.Wait)
 		}
 	}
@@ -45,9 +45,9 @@ func (c *Consumer) waitsOf(obstacles []progress.Obstacle) (list []client.Wait) {
 func (c *Config) groupName() string { return cmp.Or(c.Group.ID, c.ShareGroup) }
 
 // topicObstacles returns the subscribed topics that cannot be read.
-func (c *Consumer) topicObstacles() (list []progress.Obstacle) {
-	s := c.subscribed.Load()
-	codes := s.Codes(c.cl.Topology())
+func (m *monitor) topicObstacles() (list []progress.Obstacle) {
+	s := m.subscribed.Load()
+	codes := s.Codes(m.cl.Topology())
 	for _, name := range slices.Sorted(maps.Keys(codes)) {
 		if code := codes[name]; code != errcode.None {
 			topic := TopicPartition{Topic: name, Partition: -1}
@@ -55,7 +55,7 @@ func (c *Consumer) topicObstacles() (list []progress.Obstacle) {
 			list = append(list, o.As(progress.Unready))
 		}
 	}
-	if s != nil && s == c.unmatched.Load() {
+	if s != nil && s == m.unmatched.Load() {
 		o := progress.At(progress.Whole, time.Time{}, errcode.UnknownTopicOrPartition.Name(), errors.New(s.NoMatch()))
 		list = append(list, o.As(progress.Unready))
 	}
@@ -63,10 +63,10 @@ func (c *Consumer) topicObstacles() (list []progress.Obstacle) {
 }
 
 // obstacles returns all other obstacles. It also sets the fields of h that are not about Problems.
-func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
-	h.Reading = c.reader.Entered()
-	others := seam.Waits(c.cl)
-	list, ended := c.source.health(h)
+func (m *monitor) obstacles(now time.Time, h *Health) []progress.Obstacle {
+	h.Reading = m.reader.Entered()
+	others := seam.Waits(m.cl)
+	list, ended := m.source.health(h)
 	if ended != nil {
 		o := progress.At(progress.Whole, time.Time{}, "", fmt.Errorf("reading has ended: %w", ended))
 		if errors.As(ended, new(*RecordError)) {
@@ -74,7 +74,7 @@ func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
 		}
 		if errors.Is(ended, ErrStalled) {
 			o.Cause = "processing"
-			if c.waitsForCluster(others) {
+			if m.waitsForCluster(others) {
 				o.Role = "" // the table has the wait that has led to the stall
 			}
 		}
@@ -82,7 +82,7 @@ func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
 	}
 
 	for _, w := range others {
-		outside := w.Role == "member" && w.Group == c.cfg.groupName() && w.Cause != "rebalance" && !h.Joined
+		outside := w.Role == "member" && w.Group == m.cfg.groupName() && w.Cause != "rebalance" && !h.Joined
 		if lasted := now.Sub(w.Since); outside && lasted > time.Minute {
 			err := fmt.Errorf("the member has been outside its group for %s: %w", lasted.Round(time.Second), w.Err)
 			list = append(list, progress.Problem(progress.Unready, err))
@@ -93,18 +93,18 @@ func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
 	specific := slices.ContainsFunc(list, func(o progress.Obstacle) bool {
 		return o.Cause == "processing" || o.Cause == "handler"
 	})
-	for _, o := range c.processingObstacles(now, h, others) {
+	for _, o := range m.processingObstacles(now, h, others) {
 		if specific && o.Cause != "outage" {
 			o.Role = ""
 		}
 		list = append(list, o)
 	}
-	if began := c.stalledAt.Load(); began != nil && errors.Is(ended, ErrStalled) {
-		h.Stuck = c.progress.Unexplained(*began, now) // it has no partitions that could show this
+	if began := m.stalledAt.Load(); began != nil && errors.Is(ended, ErrStalled) {
+		h.Stuck = m.progress.Unexplained(*began, now) // it has no partitions that could show this
 	}
 
 	// A call that is running may be the next attempt, or the next record, after a failure.
-	failure := c.retrier.LastFailure()
+	failure := m.retrier.LastFailure()
 	for i := range list {
 		o := &list[i]
 		if o.Cause == "processing" && !o.Since.IsZero() && failure.Until.After(o.Since.Add(-2*progressEvery)) {
@@ -112,23 +112,23 @@ func (c *Consumer) obstacles(now time.Time, h *Health) []progress.Obstacle {
 			o.Err = fmt.Errorf("%w; the handler said: %w", o.Err, failure.Err)
 		}
 	}
-	if c.cfg.retriesOf == nil { // otherwise that consumer reports them
-		list = append(list, c.retrier.Obstacles()...)
+	if m.cfg.retriesOf == nil { // otherwise that consumer reports them
+		list = append(list, m.retrier.Obstacles()...)
 	}
-	return append(list, c.fetchObstacles(now)...)
+	return append(list, m.fetchObstacles(now)...)
 }
 
 // fetchObstacles returns the partitions whose records do not arrive.
-func (c *Consumer) fetchObstacles(now time.Time) (list []progress.Obstacle) {
-	parts, overdue := c.driver.Partitions(), c.driver.Overdue(now)
-	failed := func(p fetch.Info) bool { return !p.Failing.IsZero() && now.Sub(p.Failing) >= c.cfg.APITimeout }
+func (m *monitor) fetchObstacles(now time.Time) (list []progress.Obstacle) {
+	parts, overdue := m.driver.Partitions(), m.driver.Overdue(now)
+	failed := func(p fetch.Info) bool { return !p.Failing.IsZero() && now.Sub(p.Failing) >= m.cfg.APITimeout }
 	severity := progress.Unready
 	if slices.ContainsFunc(parts, func(p fetch.Info) bool { return !failed(p) }) {
 		severity = progress.Alarm
 	}
 
 	for _, p := range parts {
-		tp, blocked := p.TopicPartition, c.progress.BlockedSince(p.TopicPartition)
+		tp, blocked := p.TopicPartition, m.progress.BlockedSince(p.TopicPartition)
 		arriving, slow := overdue[p.Source]
 		switch {
 		case p.Halted != nil:
@@ -152,10 +152,10 @@ func (c *Consumer) fetchObstacles(now time.Time) (list []progress.Obstacle) {
 		case p.Position.Offset < p.End:
 			if now.Sub(blocked) >= progress.ReportAfter { // the table adds the error of the connection, if it has one
 				o := progress.At(tp, blocked, "", nil)
-				o.Broker = c.cl.BrokerName(p.Source)
+				o.Broker = m.cl.BrokerName(p.Source)
 				list = append(list, o)
 			}
-		case now.Sub(blocked) >= c.cfg.blockedAfter():
+		case now.Sub(blocked) >= m.cfg.blockedAfter():
 			err := fmt.Errorf("an open transaction blocks %s at offset %d; see 'ottla txns list'", tp, p.End)
 			list = append(list, progress.At(tp, blocked, "open-transaction", err))
 		}
@@ -174,18 +174,18 @@ func (c *Config) blockedAfter() time.Duration {
 }
 
 // processingObstacles reports that records have arrived, and none is finished. It sets Stuck and Outage of h.
-func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client.Wait) (list []progress.Obstacle) {
+func (m *monitor) processingObstacles(now time.Time, h *Health, others []client.Wait) (list []progress.Obstacle) {
 	var still time.Duration
-	still, h.Stuck = c.progress.Still(now)
-	downSince, down := c.retrier.Down()
-	if down != nil && c.cfg.retriesOf == nil {
+	still, h.Stuck = m.progress.Still(now)
+	downSince, down := m.retrier.Down()
+	if down != nil && m.cfg.retriesOf == nil {
 		h.Outage = now.Sub(downSince)
 		err := fmt.Errorf("another system is down; records wait for it: %w", down)
 		list = append(list, progress.At(progress.Whole, downSince, "outage", err))
 	}
 
-	limit := c.cfg.Group.MaxPollInterval
-	mustRead := c.cfg.joins() || (h.Reading && !c.progress.UnreadSince(now.Add(-min(limit, still))))
+	limit := m.cfg.Group.MaxPollInterval
+	mustRead := m.cfg.joins() || (h.Reading && !m.progress.UnreadSince(now.Add(-min(limit, still))))
 	// One sample after ReportAfter, so that a record that holds its partition back is named first.
 	if !mustRead || still == 0 || still < min(progress.ReportAfter+progressEvery, limit) {
 		return list
@@ -197,10 +197,10 @@ func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client
 	switch {
 	case down != nil:
 		o.Wait = client.Wait{Err: fmt.Errorf("%w; another system is down", err)}
-	case c.retrier.LastFailure().Until.After(since): // the caller adds the handler's error
-	case c.waitsForCluster(others):
+	case m.retrier.LastFailure().Until.After(since): // the caller adds the handler's error
+	case m.waitsForCluster(others):
 		o.Wait = client.Wait{Err: fmt.Errorf("%w; their results wait for the cluster", err)}
-	case still < c.progress.HangsAfter():
+	case still < m.progress.HangsAfter():
 		o.Role = ""
 	}
 
@@ -214,10 +214,10 @@ func (c *Consumer) processingObstacles(now time.Time, h *Health, others []client
 
 // waitsForCluster reports whether work on behalf of this consumer waits: a commit, a letter, or the transaction that
 // has its records. Other work of the client does not count, or one missing topic would hide a handler that hangs.
-func (c *Consumer) waitsForCluster(waits []client.Wait) bool {
-	txnID, _ := c.transactionalID.Load().(string)
-	return c.writingLetters.Load() > 0 || slices.ContainsFunc(waits, func(w client.Wait) bool {
-		own := w.Group != "" && (w.Group == c.cfg.groupName() || w.Group == txnID)
+func (m *monitor) waitsForCluster(waits []client.Wait) bool {
+	txnID, _ := m.transactionalID.Load().(string)
+	return m.writingLetters.Load() > 0 || slices.ContainsFunc(waits, func(w client.Wait) bool {
+		own := w.Group != "" && (w.Group == m.cfg.groupName() || w.Group == txnID)
 		return own && !slices.Contains([]string{"consumer", "member"}, w.Role) && w.Cause != "handler"
 	})
 }

@@ -264,3 +264,19 @@ func TestAnAbortKeepsASeekBack(t *testing.T) {
 		w.stop(t)
 	})
 }
+
+func TestDeadLettersPerMinuteBoundsWhatAnOutageCostsAPipe(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(20)
+		up := time.Now().Add(150 * time.Second)
+		w := p.batching(func([]consumer.Record) error {
+			if time.Now().Before(up) {
+				return errRefused
+			}
+			return nil
+		}, txn.Attempts(2), txn.DeadLettersPerMinute(2))
+		time.Sleep(3 * time.Minute)
+		p.splitOnce("0", "1", "2", "3", "4", "5")
+		w.stop(t)
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,159 +14,106 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/sim/baddays"
 	"github.com/ottla-kafka/ottla/producer"
-	"github.com/ottla-kafka/ottla/wire/errcode"
+	"github.com/ottla-kafka/ottla/txn"
 )
 
-// Package consumer has these scenarios in virtual time. Here they meet Apache Kafka, too.
-func TestClusterChangesBelowConsumers(t *testing.T) {
-	for _, by := range []string{byKafka, byOttla} {
-		t.Run(by, func(t *testing.T) {
-			c := newTrio(t)
-			c.settingsOf = func(id int) []string {
-				return []string{"auto.create.topics.enable=false", fmt.Sprint("broker.rack=rack-", id), "log.retention.check.interval.ms=500",
-					"log.initial.task.delay.ms=0", "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector"}
-			}
-			c.begin(by)
-			for name, scenario := range map[string]func(changing){
-				"adopted": adoptedTopic, "sought": seekIntoANewTopic, "follower": emptyFollower, "elections": electionsAtTheEnd, "old": oldDeadLetter,
-			} {
-				t.Run(name, func(t *testing.T) {
-					ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-					defer cancel()
-					scenario(changing{t, ctx, c, name})
+// Apache Kafka keeps offsets for a minute here, which stands for its week.
+func TestClusterHasQuietWeeksAndOutages(t *testing.T) {
+	needsClusterStage(t)
+	k := startSmallKafka(t, nil, []string{"offsets.retention.minutes=1", "offsets.retention.check.interval.ms=1000",
+		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"})
+	cl, err := client.New(client.Seeds(k.addr))
+	require.NoError(t, err)
+	defer cl.Close()
+	p, err := producer.New(cl)
+	require.NoError(t, err)
+	write := func(t *testing.T, topic string, n int) {
+		for i := range n {
+			_, err := p.Send(t.Context(), producer.Record{Topic: topic, Value: fmt.Append(nil, i)})
+			require.NoError(t, err)
+		}
+	}
+	readFor := func(t *testing.T, d time.Duration, name string, from consumer.Where,
+		read func(context.Context, *consumer.Consumer) error) {
+		c, err := consumer.New(cl, consumer.Group(name), consumer.Topics(name), consumer.From(from),
+			consumer.GroupProtocol("consumer"), consumer.Isolation(consumer.ReadCommitted))
+		require.NoError(t, err)
+		ctx, cancel := context.WithTimeout(t.Context(), d)
+		defer cancel()
+		require.ErrorIs(t, read(ctx, c), context.DeadlineExceeded)
+		require.NoError(t, c.Close())
+	}
+	const quiet, stop, again = 100 * time.Second, 5 * time.Second, 20 * time.Second
+
+	scenarios := map[string]func(*testing.T){
+		"run": func(t *testing.T) {
+			var handled atomic.Int64
+			run := func(ctx context.Context, c *consumer.Consumer) error {
+				return c.Run(ctx, func(context.Context, consumer.Record) error {
+					handled.Add(1)
+					return nil
 				})
 			}
-		})
+			readFor(t, quiet, "run", consumer.Latest, run)
+			write(t, "run", 10)
+			time.Sleep(stop)
+			readFor(t, again, "run", consumer.Latest, run)
+			require.EqualValues(t, 10, handled.Load())
+		},
+		"pipe": func(t *testing.T) {
+			s, err := txn.New(t.Context(), cl, "pipe")
+			require.NoError(t, err)
+			var committed int
+			passOn := func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+				return tx.Submit(ctx, producer.Record{Topic: "results", Value: r.Value}, nil)
+			}
+			pipe := func(ctx context.Context, c *consumer.Consumer) error {
+				return s.Pipe(ctx, c, passOn, txn.OnCommit(func(n int) { committed += n }))
+			}
+			write(t, "pipe", 100)
+			readFor(t, quiet, "pipe", consumer.Earliest, pipe)
+			time.Sleep(stop)
+			readFor(t, again, "pipe", consumer.Earliest, pipe)
+			require.Equal(t, 100, committed)
+		},
+		"pool": func(t *testing.T) {
+			_, err := admin.New(cl).AlterConfigs(t.Context(), admin.ConfigChange{
+				Resource: admin.GroupConfigs("pool"), Set: map[string]string{"share.auto.offset.reset": "earliest"}})
+			require.NoError(t, err)
+			write(t, "pool", 100)
+			c, err := consumer.New(cl, consumer.ShareGroup("pool"), consumer.Topics("pool"))
+			require.NoError(t, err)
+			defer c.Close()
+
+			var done atomic.Int64
+			up := sync.OnceValue(func() time.Time { return time.Now().Add(45 * time.Second) }) // longer than a lock
+			ctx, cancel := context.WithTimeout(t.Context(), quiet)
+			defer cancel()
+			_ = baddays.Pool(ctx, c, p, func(context.Context, consumer.Record) error {
+				if time.Now().Before(up()) {
+					return errors.New("the database is down")
+				}
+				done.Add(1)
+				return nil
+			})
+			ends, err := c.EndOffsets(t.Context(), consumer.TopicPartition{Topic: "orders-dead"})
+			require.NoError(t, err)
+			dead := ends[consumer.TopicPartition{Topic: "orders-dead"}]
+			t.Logf("%d jobs are done, and %d are dead letters", done.Load(), dead)
+			require.EqualValues(t, 100, done.Load()+dead)
+			require.LessOrEqual(t, dead, int64(10))
+		},
 	}
-}
 
-// changing is a topic of one partition that a scenario changes.
-type changing struct {
-	t     *testing.T
-	ctx   context.Context
-	c     *trio
-	topic string
-}
-
-func (s changing) create(configs map[string]string, replicas ...int32) {
-	eventually(s.t, "the topic is created", func() bool {
-		_, err := s.c.adm.CreateTopics(s.ctx, admin.NewTopic{Name: s.topic, Assignment: map[int32][]int32{0: replicas}, Configs: configs})
-		require.True(s.t, err == nil || errors.Is(err, errcode.TopicAlreadyExists), "%v", err)
-		return err == nil
-	})
-	s.c.awaitLeaderEverywhere(s.topic, replicas[0])
-}
-
-func (s changing) recreate(replicas ...int32) {
-	_, err := s.c.adm.DeleteTopics(s.ctx, s.topic)
-	require.NoError(s.t, err)
-	s.create(nil, replicas...)
-}
-
-// move gives the partition to replicas that do not include its leader.
-func (s changing) move(replicas ...int32) {
-	_, err := s.c.adm.Reassign(s.ctx, map[admin.TopicPartition][]int32{{Topic: s.topic}: replicas})
-	require.NoError(s.t, err)
-	s.c.awaitLeaderEverywhere(s.topic, replicas[0])
-}
-
-func (s changing) write(n int, r producer.Record) {
-	p, err := producer.New(newClient(s.t, s.c.addr(1)))
-	require.NoError(s.t, err)
-	r.Topic = s.topic
-	for range n {
-		require.NoError(s.t, p.Submit(s.ctx, r, nil))
+	for _, name := range []string{"run", "pipe", "pool", "results", "orders-dead"} {
+		_, err := admin.New(cl).CreateTopics(t.Context(), admin.NewTopic{Name: name, Partitions: 1})
+		require.NoError(t, err)
 	}
-	require.NoError(s.t, p.Shutdown(s.ctx))
-}
-
-func (s changing) consume(rack string, opts ...consumer.Option) *consumer.Consumer {
-	c, err := consumer.New(newClient(s.t, s.c.addr(1), client.Rack(rack)), opts...)
-	require.NoError(s.t, err)
-	return c
-}
-
-// next is the offset of the next record.
-func (s changing) next(c *consumer.Consumer) int64 {
-	list, err := c.Poll(s.ctx, 1)
-	require.NoError(s.t, err)
-	return list[0].Offset
-}
-
-func adoptedTopic(s changing) {
-	s.create(nil, 1, 2)
-	s.write(100, producer.Record{Value: []byte("old")})
-	c := s.consume("", consumer.Group(s.topic), consumer.Topics(s.topic), consumer.GroupProtocol("consumer"),
-		consumer.From(consumer.Earliest), consumer.OnTopicReplaced(consumer.ReplacedAdopt))
-	var old atomic.Int32
-	var fresh [200]atomic.Bool
-	go c.Run(s.ctx, func(_ context.Context, r consumer.Record) error { // ends with s.ctx
-		if string(r.Value) == "new" {
-			fresh[r.Offset].Store(true)
-		} else {
-			old.Add(1)
-			time.Sleep(200 * time.Millisecond)
-		}
-		return nil
-	}, consumer.Concurrency(1))
-	eventually(s.t, "some records are done", func() bool { return old.Load() >= 5 })
-	s.recreate(2, 3)
-	s.write(len(fresh), producer.Record{Value: []byte("new")})
-	eventually(s.t, "the last record is done", fresh[len(fresh)-1].Load)
-	for offset := range fresh {
-		require.True(s.t, fresh[offset].Load(), "offset %d was skipped", offset)
+	var all sync.WaitGroup
+	for name, scenario := range scenarios {
+		all.Go(func() { t.Run(name, scenario) })
 	}
-}
-
-func seekIntoANewTopic(s changing) {
-	s.create(nil, 1, 2)
-	s.move(2, 3)
-	s.write(1, producer.Record{})
-	c := s.consume("", consumer.Assign(s.topic, 0), consumer.From(consumer.Earliest))
-	s.next(c)
-	s.recreate(1, 3)
-	s.write(1, producer.Record{})
-	_, err := c.Poll(s.ctx, 1)
-	require.ErrorIs(s.t, err, consumer.ErrTopicReplaced)
-	require.NoError(s.t, c.SeekToBeginning())
-	require.Zero(s.t, s.next(c))
-}
-
-func emptyFollower(s changing) {
-	s.create(nil, 1, 2)
-	c := s.consume("rack-2", consumer.Assign(s.topic, 0))
-	eventually(s.t, "it has fetched", func() bool { return c.Client().Metrics().FetchLatency.Count > 0 })
-	began := time.Now()
-	time.Sleep(5 * time.Second)
-	require.Less(s.t, float64(c.Client().Metrics().FetchLatency.Count), 5*time.Since(began).Seconds(), "two a second would do")
-	s.write(1, producer.Record{})
-	require.Zero(s.t, s.next(c))
-}
-
-func electionsAtTheEnd(s changing) {
-	s.create(nil, 1, 2)
-	s.write(5, producer.Record{})
-	s.move(2, 3)
-	c := s.consume("", consumer.Assign(s.topic, 0), consumer.From(consumer.Fail))
-	require.NoError(s.t, c.SeekToEnd())
-	eventually(s.t, "it is at the end", func() bool { return c.Partitions()[0].Position == 5 })
-	s.move(3, 1)
-	eventually(s.t, "it knows the new leader", func() bool { return c.Partitions()[0].Leader == 3 })
-	s.write(1, producer.Record{})
-	require.EqualValues(s.t, 5, s.next(c))
-}
-
-func oldDeadLetter(s changing) {
-	dead := s
-	dead.topic += "-dead"
-	dead.create(nil, 1, 2)
-	s.create(map[string]string{"retention.ms": "-1"}, 1, 2)
-	s.write(1, producer.Record{Timestamp: time.Now().Add(-8 * 24 * time.Hour)})
-	c := s.consume("", consumer.Group(s.topic), consumer.Topics(s.topic), consumer.From(consumer.Earliest), consumer.UntilEnd())
-	require.NoError(s.t, c.Run(s.ctx, func(context.Context, consumer.Record) error {
-		return consumer.Permanent(errors.New("no"))
-	}, consumer.DeadLetter(dead.topic)))
-	time.Sleep(3 * time.Second) // retention looks six times
-	require.Zero(s.t, s.next(s.consume("", consumer.Assign(dead.topic, 0), consumer.From(consumer.Earliest))))
+	all.Wait()
 }

@@ -53,8 +53,10 @@ func (g *Group) Joined() error {
 
 // Prepare joins the group for a call that reads, or joins again after an error.
 func (g *Group) Prepare(ctx context.Context) error {
-	if err := g.awaitMatched(ctx); err != nil {
-		return err
+	if s := g.Config.Subscribed.Load(); s != nil && s.Mixed() {
+		if err := g.seat.awaitMatched(ctx); err != nil {
+			return err
+		}
 	}
 	return cmp.Or(g.join(), g.rejoin())
 }
@@ -99,7 +101,7 @@ func (g *Group) rejoin() error {
 // start starts a member with the present subscription. g.seat.mu is held.
 func (g *Group) start() error {
 	cfg := *g.Config.Member
-	cfg.Topics, cfg.Pattern = g.memberTopics()
+	cfg.Topics, cfg.Pattern = g.seat.memberTopics(g.Config.Subscribed.Load())
 	cfg.Listener = listener{g}
 	cfg.OnEnd = g.onMemberEnd
 	seam.Owned(&cfg)

@@ -39,8 +39,9 @@ func (g *Group) TrackDelivery(batch *fetch.Reading, how fetch.Holds) *Incarnatio
 
 // MarkDoneAndRejoin marks all delivered records as done, and rejoins the group after a stall. The caller has the reader.
 func (g *Group) MarkDoneAndRejoin() {
-	if g.left.Load() {
-		g.rejoinAfterStall()
+	if g.left.Load() && g.left.CompareAndSwap(true, false) {
+		g.SetReadErr(nil)
+		g.current().Resume()
 	}
 	g.MarkDone()
 }
@@ -81,14 +82,6 @@ func (g *Group) NoteReader(keepFeeder bool) {
 	g.SetReadErr(nil)
 	g.transacted = g.txn != nil
 	g.mu.Unlock()
-}
-
-// rejoinAfterStall rejoins the group if the member left it because of a stall.
-func (g *Group) rejoinAfterStall() {
-	if g.left.CompareAndSwap(true, false) {
-		g.SetReadErr(nil)
-		g.current().Resume()
-	}
 }
 
 // MarkIdle records that the last loop has ended during Close. Its last record stays unfinished, and Close need not

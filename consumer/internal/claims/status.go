@@ -136,7 +136,8 @@ func (g *Group) Draining() map[TopicPartition]int64 {
 	for tp, cl := range g.claims {
 		s := cl.tracker.Status()
 		drains := cl.revoked() && cl.alive() && s.Busy
-		if (drains && !s.Resting) || (cl.starting() && cl.startErr == errFormerCall) {
+		awaitsCall := cl.starting() && cl.startErr == errFormerCall
+		if (drains && !s.Resting) || awaitsCall {
 			done[tp] = max(cl.done().Offset, 0)
 		}
 	}

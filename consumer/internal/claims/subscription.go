@@ -17,19 +17,19 @@ func (g *Group) startMatching() {
 	s, every := g.Config.Subscribed.Load(), g.Config.Member.DiscoverEvery
 	g.matcher = topics.NewMatcher(s)
 	if s.Mixed() {
-		g.work.Go(func() { g.matcher.Run(g.ctx, g.Config.Client, every, g.onMatched) }) // ends with g.ctx
+		g.work.Go(func() { g.matcher.Run(g.ctx, g.Config.Client, every, g.seat.onMatched) }) // ends with g.ctx
 	}
 }
 
 // onMatched subscribes to the topics of a mixed subscription, if they have changed.
-func (g *Group) onMatched(names []string) {
-	g.seat.mu.Lock()
-	changed := g.seat.matched == nil || !slices.Equal(names, g.seat.matched)
-	g.seat.matched = names
-	member := g.seat.member
-	g.seat.changed.Notify()
-	g.seat.mu.Unlock()
-	switch { // an error means that the member has ended; the next one starts with g.seat.matched
+func (s *seat) onMatched(names []string) {
+	s.mu.Lock()
+	changed := s.matched == nil || !slices.Equal(names, s.matched)
+	s.matched = names
+	member := s.member
+	s.changed.Notify()
+	s.mu.Unlock()
+	switch { // an error means that the member has ended; the next one starts with s.matched
 	case !changed || member == nil:
 	case len(names) == 0:
 		_ = member.SubscribePattern(noTopic)
@@ -39,11 +39,7 @@ func (g *Group) onMatched(names []string) {
 }
 
 // awaitMatched waits for the first topics of a mixed subscription, so that the member joins only once.
-func (g *Group) awaitMatched(ctx context.Context) error {
-	if s := g.Config.Subscribed.Load(); s == nil || !s.Mixed() {
-		return nil
-	}
-	s := &g.seat
+func (s *seat) awaitMatched(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for s.matched == nil && s.member == nil && !s.closed {
@@ -54,15 +50,15 @@ func (g *Group) awaitMatched(ctx context.Context) error {
 	return nil
 }
 
-// memberTopics returns what a new member subscribes to. g.seat.mu is held.
-func (g *Group) memberTopics() (names []string, re2 string) {
-	switch s := g.Config.Subscribed.Load(); {
-	case !s.Mixed():
-		return s.Topics, s.RE2
-	case len(g.seat.matched) == 0:
+// memberTopics returns what a new member subscribes to. s.mu is held.
+func (s *seat) memberTopics(of *topics.Subscription) (names []string, re2 string) {
+	switch {
+	case !of.Mixed():
+		return of.Topics, of.RE2
+	case len(s.matched) == 0:
 		return nil, noTopic
 	}
-	return g.seat.matched, ""
+	return s.matched, ""
 }
 
 // Subscribe changes the subscription of a member.

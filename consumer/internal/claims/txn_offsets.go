@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -198,13 +199,7 @@ func (cl *Claim) committable() bool {
 
 // whyGone returns the error for a partition that was lost or revoked with uncommitted records. g.mu is held.
 func (cl *Claim) whyGone() error {
-	cause := context.Cause(cl.Lifetime)
-	if cause == nil {
-		cause = context.Cause(cl.Ownership)
-	}
-	if cause == nil {
-		cause = groupmember.ErrLost
-	}
+	cause := cmp.Or(context.Cause(cl.Lifetime), context.Cause(cl.Ownership), groupmember.ErrLost)
 	return fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w", cl.TopicPartition, cl.Cell.Done().Offset, cl.Group.Config.ID, cause)
 }
 
@@ -347,37 +342,29 @@ func (cl *Claim) rewound(o Offset, have map[TopicPartition]Offset) position {
 }
 
 // Watch returns contexts that end when a partition of the transaction is revoked or lost.
-func (in *TxnOffsets) Watch(ctx context.Context) (reading, handling context.Context, stop func()) {
+func (x *TxnOffsets) Watch(ctx context.Context) (reading, handling context.Context, stop func()) {
 	w := &watch{}
 	handling, w.handling = context.WithCancelCause(ctx)
 	reading, w.reading = context.WithCancelCause(handling)
-	g := in.g
+	g := x.g
 	g.mu.Lock()
-	in.watches = append(in.watches, w)
+	x.watches = append(x.watches, w)
 	for _, cl := range g.claims {
 		if cl.machine.State() == machine.ClaimDraining && cl.Cell != nil && cl.Cell.Held() {
-			w.reading(cl.endingCause())
+			w.reading(cmp.Or(context.Cause(cl.Ending), groupmember.ErrRevoked))
 		}
 	}
-	if in.broken != nil {
-		w.handling(in.broken)
+	if x.broken != nil {
+		w.handling(x.broken)
 	}
 	g.mu.Unlock()
 	return reading, handling, func() {
 		g.mu.Lock()
-		in.watches = slices.DeleteFunc(in.watches, func(x *watch) bool { return x == w })
+		x.watches = slices.DeleteFunc(x.watches, func(other *watch) bool { return other == w })
 		g.changed.Notify()
 		g.mu.Unlock()
 		w.handling(context.Canceled)
 	}
-}
-
-// endingCause returns why the claim is being revoked.
-func (cl *Claim) endingCause() error {
-	if cause := context.Cause(cl.Ending); cause != nil {
-		return cause
-	}
-	return groupmember.ErrRevoked
 }
 
 // revoking ends the reading context of each Watch, because a partition with delivered records is being revoked. g.mu is

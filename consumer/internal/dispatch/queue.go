@@ -87,7 +87,8 @@ func (q *Queue[T]) pendingNew(now time.Time) int {
 // Take fills the empty u with a worker's next records, and counts those of u.Call as being in a handler. It returns
 // false if there are none.
 func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
-	down, suspected, givesUp := q.cfg.Outage.InOutage(), false, false
+	var suspected, givesUp bool
+	down := q.cfg.Outage.InOutage()
 	if down {
 		suspected, givesUp = q.cfg.Outage.Suspicion(now)
 	}

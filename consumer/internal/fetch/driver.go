@@ -116,7 +116,12 @@ func (d *Driver) Step(ev machine.Event) {
 	wake, ready := d.step(ev)
 	d.mu.Unlock()
 	if wake {
-		signal(d.wakerFor(ev))
+		switch ev.(type) {
+		case machine.Added, machine.Removed, machine.Sought, machine.Paused, machine.Resumed:
+			signal(d.changed) // see GatherFor
+		default:
+			signal(d.wake)
+		}
 	}
 	if ready {
 		signal(d.ready)

@@ -182,14 +182,6 @@ func (d *Driver) ReachedEnds() bool {
 	return true
 }
 
-// AtEnd reports whether a position has reached the end offset that was passed to Until.
-func (d *Driver) AtEnd(tp machine.TopicPartition, position int64) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := d.cells[tp]
-	return c != nil && position >= c.Until()
-}
-
 // Halted returns the error that has halted a partition, or nil.
 func (d *Driver) Halted(tp machine.TopicPartition) error {
 	d.mu.Lock()

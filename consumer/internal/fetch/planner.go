@@ -86,12 +86,3 @@ func (d *Driver) await(timer *time.Timer, due, rested time.Time) bool {
 		}
 	}
 }
-
-// wakerFor returns the channel that wakes the planning goroutine after an event.
-func (d *Driver) wakerFor(ev machine.Event) chan struct{} {
-	switch ev.(type) {
-	case machine.Added, machine.Removed, machine.Sought, machine.Paused, machine.Resumed:
-		return d.changed
-	}
-	return d.wake
-}

@@ -69,8 +69,8 @@ func (c *Consumer) keepLocks() {
 			// While workers renew theirs, so does the one that their loop is trying to hand on.
 			buffered := r == nil && len(c.readers) > 0 && inTime(c.activeAt)
 			inHand := r != nil && r.last == l && now.Sub(c.renewedAt) < c.lock/2
-			waits := buffered || inHand || l.Item.releasing
-			if l.State == machine.Held && (waits || (kept && !overdue)) {
+			renews := buffered || inHand || l.Item.releasing || (kept && !overdue)
+			if l.State == machine.Held && renews {
 				c.acknowledge(now, l, machine.Renew)
 			}
 			c.watchLocks(now.Add(min(left, c.lock/10)))

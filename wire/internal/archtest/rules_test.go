@@ -115,13 +115,13 @@ var treeTokens = map[string]int{
 	"client/otelkafka":    4980,
 	"client/promkafka":    2880,
 	"client/serde":        52790,
-	"consumer":            152540,
+	"consumer":            147000,
 	"fakebroker":          566350,
 	"fakebroker/cmd":      119700,
 	"fakebroker/console":  39350,
 	"fakebroker/harness":  11560,
 	"fakebroker/registry": 59076,
-	"groupmember":         36140,
+	"groupmember":         36400,
 	"producer":            49070,
 	"txn":                 44410,
 	"txn/stream":          87840,
@@ -136,7 +136,7 @@ var longLines = map[string]int{
 	"admin":        225,
 	"client":       370,
 	"client/serde": 90,
-	"consumer":     372,
+	"consumer":     317,
 	"examples":     60,
 	"fakebroker":   2060,
 	"groupmember":  185,
@@ -164,11 +164,10 @@ var largeTypes = map[string]int{
 // largeInterfaces are the exceptions to maxInterfaceMethods. Add none, and raise none.
 var largeInterfaces = map[string]int{
 	"client/internal/hooks.Core":              15,
-	"consumer.loopProgress":                   13,
-	"consumer.source":                         40,
+	"consumer.source":                         18,
 	"fakebroker/internal/group.groupProtocol": 15,
 	"txn/journal.store":                       14,
 }
 
 // exportedMutexes are the types outside the public API that still export a mutex. Add none.
-var exportedMutexes = map[string]int{"consumer/internal/claims.Group": 1}
+var exportedMutexes = map[string]int{}

@@ -139,6 +139,9 @@ func reading(
 	}
 }
 
+// Pool is the pool of consuming.md.
+var Pool = new(process).pool
+
 func runPool(p *process, ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 	letters, err := producer.New(p.client)
 	if err != nil {

@@ -49,6 +49,10 @@ func (w *world) startCluster() bool {
 			properties[kind+least+"heartbeat.interval.ms"] = millis(2 * sec)
 		}
 	}
+	if w.Quiet {
+		properties["offsets.retention.minutes"] = strconv.Itoa(int(week / time.Minute))
+		properties["offsets.retention.check.interval.ms"] = "10000"
+	}
 	opts := []fakebroker.Option{fakebroker.Brokers(w.brokers()), fakebroker.Racks("1", "2", "3"),
 		fakebroker.Properties(properties),
 		fakebroker.Profile(w.Profile)}

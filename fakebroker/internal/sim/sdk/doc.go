@@ -26,7 +26,8 @@
 //
 //	Safety      Each record is handled, unless the program skipped it. Keys keep their order, and no key is in two
 //	            handlers. A paused partition has no calls. The result of a send is true. A pipeline writes each
-//	            output once. A table equals a new one. No retry is early. A Seek is obeyed.
+//	            output once. A table equals a new one. No retry is early. A Seek is obeyed. Offsets outlive a
+//	            quiet week.
 //	Letters     A dead letter has the bytes of its record, and an error of that very record. It survives retention,
 //	            is no input, and reaches its group after Redrive. An outage makes none.
 //	Progress    Within progressLimit all records are handled and committed, and sending works again. No retry is

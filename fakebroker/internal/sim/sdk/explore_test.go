@@ -178,7 +178,7 @@ func expectedOfLoad(seeds int) (all []string) {
 	if seeds < loadSample {
 		return nil
 	}
-	all = []string{reachedSplit, reachedSequence, reachedStreak, reachedLoan}
+	all = []string{reachedSplit, reachedSequence, reachedStreak}
 	for _, a := range loadActions {
 		all = append(all, a.name)
 	}

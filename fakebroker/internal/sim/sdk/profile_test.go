@@ -16,6 +16,7 @@ import (
 // withProfile gives every fourth seed an older release or a hosted service, and takes out the options that it lacks.
 // The profile has a random stream of its own, so a new profile does not change the programs of the other seeds.
 func (s setup) withProfile(seed uint64) setup {
+	s.Quiet = seed%23 == 3
 	if seed%4 != 0 {
 		return s
 	}

@@ -38,6 +38,7 @@ type setup struct {
 	Adopt     bool   // ReplacedAdopt
 	Committed bool   // ReadCommitted
 	Table     bool   // a third client keeps a table of the input, and the program calls CaughtUp
+	Quiet     bool   // the program ends with a time without records, longer than offsets are kept
 	Rack      int    // the broker in whose rack the clients are
 
 	Small          bool // fetches and batches of a few KiB

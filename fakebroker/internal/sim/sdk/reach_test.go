@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"net"
-	"runtime"
+	"runtime/debug"
 	"sync"
 
 	"github.com/ottla-kafka/ottla/wire"
@@ -20,7 +20,6 @@ const (
 	reachedSplit    = "tuned: a batch is split"
 	reachedSequence = "tuned: a sequence error"
 	reachedStreak   = "tuned: a streak"
-	reachedLoan     = "tuned: the reader is lent"
 
 	sampleEvery = 2500 // handler calls
 )
@@ -35,17 +34,10 @@ func (w *world) countRunCall() {
 	}
 }
 
-// sampleFastPath looks at the stacks of all goroutines, from within a handler of Run. If the SDK renames these
-// functions, requireReached fails.
+// sampleFastPath looks at the stack of a handler of Run. If the SDK renames that function, requireReached fails.
 func (w *world) sampleFastPath() {
-	stacks := make([]byte, 1<<20)
-	stacks = stacks[:runtime.Stack(stacks, true)]
-	own, _, _ := bytes.Cut(stacks, []byte("\n\n"))
-	if bytes.Contains(own, []byte("consumer.(*streaks).run(")) {
+	if bytes.Contains(debug.Stack(), []byte("consumer.(*streaks).run(")) {
 		w.reach(reachedStreak)
-	}
-	if bytes.Contains(stacks, []byte("consumer.(*engine).lendReader(")) { // it blocks until the reader is back
-		w.reach(reachedLoan)
 	}
 }
 

@@ -162,6 +162,7 @@ func (r *reader) runOptions(o *consumer.RunOptions) {
 		o.Attempts = 3
 	}
 	if !w.plants("OutageAfter has no effect") {
+		//lint:ignore SA1019 released programs use it
 		consumer.OutageAfter(w.OutageAfter)(o)
 	}
 	if w.DeadLetter && !w.shares() {

@@ -27,7 +27,7 @@ const (
 	fetchWait       = sec
 
 	progressLimit = 90 * sec  // after the last disturbance, all work is done within this time
-	commitLimit   = 120 * sec // a member repeats its last commit after 90 s, in case an older one was applied late
+	commitLimit   = 120 * sec // a member repeats its commits, which also mends an older one that was applied late
 	holdLimit     = 35 * sec  // a partition that stands still for longer needs a warning
 	staleLimit    = 25 * sec  // Health may be this old, and sends may fail for so long after a disturbance
 	lagLimit      = 15 * sec  // the lag may be this old
@@ -122,7 +122,7 @@ func run(t *testing.T, p program) (r result) {
 			w.sleep(time.Until(w.disturbances[0].until))
 		}
 		for _, phase := range []func(){w.resumeWork, w.checkCaughtUp, w.checkProgress, checkTable, checkPrices,
-			w.checkTruth, w.checkIdle, w.closeAll, w.checkSafety} {
+			w.checkTruth, w.checkIdle, w.closeAfterQuietWeek, w.checkSafety} {
 			if w.ok() {
 				phase()
 			}
