@@ -26,7 +26,7 @@ func TestPipeCopiesExactlyOnce(t *testing.T) {
 			time.Sleep(time.Second) // the pipe hears later than we do that its last commit has come through
 			commits := w.committed()
 			time.Sleep(time.Minute)
-			require.Equal(t, commits, w.committed(), "nothing to commit, nothing committed")
+			require.LessOrEqual(t, w.committed(), commits+2, "an idle pipe only keeps its offsets from expiring")
 			w.stop(t)
 			require.ErrorIs(t, w.err, context.Canceled)
 		})

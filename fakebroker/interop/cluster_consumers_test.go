@@ -80,7 +80,7 @@ func TestClusterHasQuietWeeksAndOutages(t *testing.T) {
 		},
 		"pool": func(t *testing.T) {
 			_, err := admin.New(cl).AlterConfigs(t.Context(), admin.ConfigChange{
-				Resource: admin.GroupConfigs("pool"), Set: map[string]string{"share.auto.offset.reset": "earliest"}})
+				Resource: admin.GroupConfigs("pool"), Op: admin.SetConfig, Name: "share.auto.offset.reset", Value: "earliest"})
 			require.NoError(t, err)
 			write(t, "pool", 100)
 			c, err := consumer.New(cl, consumer.ShareGroup("pool"), consumer.Topics("pool"))
