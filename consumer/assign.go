@@ -22,9 +22,9 @@ func (c *Consumer) Add(list ...Assignment) error {
 	return err
 }
 
-// Remove stops reading partitions and forgets their positions. It does not block. With Group, records in progress may finish
-// first, for up to DrainTimeout, and are committed. The contexts of handlers that take longer end with a cause that matches
-// ErrRevoked.
+// Remove stops reading partitions and forgets their positions. It does not block. With Group, records in progress may
+// finish first, for up to DrainTimeout, and are committed. The contexts of handlers that take longer end with a cause
+// that matches ErrRevoked.
 func (c *Consumer) Remove(list ...TopicPartition) error {
 	err := mayAssign(c, nil)
 	if err == nil {

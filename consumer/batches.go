@@ -38,10 +38,11 @@ type batchState struct {
 	interceptor []Interceptor
 	err         error
 	next        int64 // offset after the last record that could be decoded
-	claim       *claims.Incarnation
+	claim       *claims.TopicGeneration
 }
 
-// Records yields the records of the batch. You may call it more than once. It ends early if the batch is damaged; see Err.
+// Records yields the records of the batch. You may call it more than once. It ends early if the batch is damaged; see
+// Err.
 func (b Batch) Records() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		if b.state == nil {
@@ -76,8 +77,8 @@ func (b Batch) Records() iter.Seq[Record] {
 	}
 }
 
-// Err returns why Records ended early, or nil. The consumer fetches such a batch once more. If it is damaged again, the loop
-// over batches yields an error, and the partition is halted.
+// Err returns why Records ended early, or nil. The consumer fetches such a batch once more. If it is damaged again, the
+// loop over batches yields an error, and the partition is halted.
 func (b Batch) Err() error {
 	if b.state == nil {
 		return nil
@@ -85,8 +86,8 @@ func (b Batch) Err() error {
 	return b.state.err
 }
 
-// Batches yields whole batches, in order within each partition. Errors are those of Records. The rest of a batch that Records
-// or Poll has read in part comes first.
+// Batches yields whole batches, in order within each partition. Errors are those of Records. The rest of a batch that
+// Records or Poll has read in part comes first.
 func (c *Consumer) Batches(ctx context.Context) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
 		leave, err := c.enter(ctx, readMode{})

@@ -16,7 +16,7 @@ import (
 const recheckEndsEvery = 10 * time.Second
 
 // CaughtUp waits until all records that were written before the call are done, while another goroutine reads with a
-// loop, Poll, Run or Serve. Reading goes on afterwards. Use it to report that a service is ready, or to read your own
+// loop, Poll, Run or Serve. Reading continues afterwards. Use it to report that a service is ready, or to read your own
 // writes.
 //
 // With ReadCommitted it also waits for transactions that are open at the call, because committed records may follow

@@ -27,11 +27,12 @@ func (c *Consumer) Close() error {
 	return c.Shutdown(ctx)
 }
 
-// Shutdown is Close with a time limit of your own: the end of ctx. If ctx has ended already, Shutdown does not wait for anything,
-// and the group notices after SessionTimeout that the member is gone.
+// Shutdown is Close with a time limit of your own: the end of ctx. If ctx has ended already, Shutdown does not wait for
+// anything, and the group notices after SessionTimeout that the member is gone.
 func (c *Consumer) Shutdown(ctx context.Context) error { return c.close(ctx, false) }
 
-// Leave is Shutdown, except that a member with an InstanceID leaves the group too. Other members get its partitions at once.
+// Leave is Shutdown, except that a member with an InstanceID leaves the group too. Other members get its partitions at
+// once.
 func (c *Consumer) Leave(ctx context.Context) error { return c.close(ctx, true) }
 
 // Abandon ends the consumer at once, as if the process had been killed. It commits nothing, and the group notices after
@@ -80,7 +81,7 @@ func (c *Consumer) shutDown(ctx context.Context, leave bool) error {
 	lost, left := c.source.close(ctx, leave)
 	left = errors.Join(left, c.driver.Close(ctx))
 	c.reader.Abandon()
-	if c.group != nil && !c.group.AwaitFeeder(ctx) { // the contexts of its handlers have ended
+	if c.group != nil && !c.group.AwaitPump(ctx) { // the contexts of its handlers have ended
 		left = errors.Join(left, context.Cause(ctx))
 	}
 	lost = errors.Join(lost, retriesClosed())

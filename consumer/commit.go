@@ -13,14 +13,14 @@ type Offset = groupmember.Offset
 // OffsetAt returns an Offset without metadata.
 func OffsetAt(offset int64) Offset { return groupmember.Offset{At: offset} }
 
-// Commit marks everything that Records, Batches or Poll returned so far as done, also the record that you are looking at, and
-// commits it. With Run and Serve it commits what their handlers have finished.
+// Commit marks everything that Records, Batches or Poll returned so far as done, also the record that you are looking
+// at, and commits it. With Run and Serve it commits what their handlers have finished.
 //
-// It retries until ctx ends, or for default.api.timeout.ms if ctx has no deadline. If the commit fails, the next one (or Close)
-// includes the same records.
+// It retries until ctx ends, or for default.api.timeout.ms if ctx has no deadline. If the commit fails, the next one
+// (or Close) includes the same records.
 //
-// If a partition was lost before its records were committed, the error matches ErrLost, ErrFenced, ErrRevoked or ErrClosed.
-// Another member reads these records again. The other partitions are committed, and the loop can go on.
+// If a partition was lost before its records were committed, the error matches ErrLost, ErrFenced, ErrRevoked or
+// ErrClosed. Another member reads these records again. The other partitions are committed, and the loop can continue.
 func (c *Consumer) Commit(ctx context.Context) error {
 	g, err := c.joinedFor(ctx, "commit")
 	if err == nil {
@@ -32,8 +32,8 @@ func (c *Consumer) Commit(ctx context.Context) error {
 	return err
 }
 
-// CommitAsync is Commit without waiting. It calls done, which may be nil, with the result. done must not block. It may run
-// before CommitAsync returns, if there is nothing to commit or no group.
+// CommitAsync is Commit without waiting. It calls done, which may be nil, with the result. done must not block. It may
+// run before CommitAsync returns, if there is nothing to commit or no group.
 func (c *Consumer) CommitAsync(done func(error)) {
 	if done == nil {
 		done = func(error) {}
@@ -74,7 +74,7 @@ func (c *Consumer) CommitRecords(ctx context.Context, list ...Record) error {
 		r := &list[i]
 		tp := r.TopicPartition()
 		if r.claim != nil && r.claim.Group.Config.Serves == g {
-			continue // Run commits it in the retry topic, and its own partition has long gone on
+			continue // Run commits it in the retry topic, and its own partition has long continued
 		}
 		if r.claim == nil || r.claim.Group != g {
 			return fmt.Errorf("consumer: committing %s offset %d: %w", tp, r.Offset, ErrNotOwned)

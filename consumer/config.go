@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// Config holds the settings of a consumer. Options change it. Each comment has the key of Kafka's Java consumer and the default
-// in parentheses.
+// Config holds the settings of a consumer. Options change it. Each comment has the key of Kafka's Java consumer and the
+// default in parentheses.
 type Config struct {
 	// Topics are the topics to read. With Group.ID, the members of the group share the partitions. Without a group, the
 	// consumer reads all partitions, also new ones.
@@ -24,13 +24,13 @@ type Config struct {
 	DiscoverEvery time.Duration
 	// ExcludeInternal leaves internal topics out of Pattern (exclude.internal.topics, true).
 	ExcludeInternal bool
-	// Assigned are the partitions to read, in place of Topics. Add and Remove change them later. To begin without a partition,
-	// set an empty slice that is not nil.
+	// Assigned are the partitions to read, in place of Topics. Add and Remove change them later. To begin without a
+	// partition, set an empty slice that is not nil.
 	Assigned []Assignment
 	// ShareGroup is the share group to read Topics with, in place of Group. See the option of that name.
 	ShareGroup string
-	// From is where to start without a committed offset, and where to go on when the log no longer has the position
-	// (auto.offset.reset, latest). If From is an offset, the consumer goes on at the nearest end of the log.
+	// From is where to start without a committed offset, and where to continue when the log no longer has the position
+	// (auto.offset.reset, latest). If From is an offset, the consumer continues at the nearest end of the log.
 	From Where
 	// UntilEnd ends each loop where the log ended when the loop began (false).
 	UntilEnd bool
@@ -43,7 +43,8 @@ type Config struct {
 	MaxWait time.Duration
 	// MaxBytes limits the size of a fetch response (fetch.max.bytes, 50 MiB). A larger batch still comes whole. The
 	// consumer fetches ahead about four times as much at most, over all partitions. It exceeds that only if a loop or
-	// handler would otherwise be idle. Unless you set it, responses are smaller on a thin link; see the option MaxBytes.
+	// handler would otherwise be idle. Unless you set it, responses are smaller on a thin link; see the option
+	// MaxBytes.
 	MaxBytes int
 	// MaxPartitionBytes limits the data of one partition in a fetch response (max.partition.fetch.bytes, 1 MiB). The
 	// consumer fetches more of a partition when less than this waits to be read. Unless you set it, the limit follows
@@ -61,8 +62,8 @@ type Config struct {
 	Standstill time.Duration
 	// CheckCRC verifies the checksum of each batch (check.crcs, true).
 	CheckCRC bool
-	// MaxDecompressed limits the size of a batch after decompression (max.decompressed.batch.bytes, 64 MiB). Without a limit, a
-	// batch of 1 MiB could fill 32 GiB.
+	// MaxDecompressed limits the size of a batch after decompression (max.decompressed.batch.bytes, 64 MiB). Without a
+	// limit, a batch of 1 MiB could fill 32 GiB.
 	MaxDecompressed int
 	// ReuseMemory halves the cost of reading. See the option of that name (false).
 	ReuseMemory bool
@@ -72,7 +73,8 @@ type Config struct {
 	// Rack says where the consumer runs, to read from the nearest replica (client.rack). Empty takes the client's.
 	Rack string
 
-	// FailFast ends loops and Run at the first error of a partition. Otherwise they go on with the other partitions (false).
+	// FailFast ends loops and Run at the first error of a partition. Otherwise they continue with the other partitions
+	// (false).
 	FailFast bool
 	// Interceptors see each record before the program does, in this order.
 	Interceptors []Interceptor
@@ -103,30 +105,30 @@ type Config struct {
 	Group GroupConfig
 }
 
-// GroupConfig has the settings for a group. With Assign, only ID, AutoCommit, DrainTimeout, MaxPollInterval and OnStall have an
-// effect.
+// GroupConfig has the settings for a group. With Assign, only ID, AutoCommit, DrainTimeout, MaxPollInterval and OnStall
+// have an effect.
 type GroupConfig struct {
 	// ID names the group (group.id).
 	ID string
 	// InstanceID makes the member static: a restart within SessionTimeout keeps its partitions (group.instance.id).
 	// With the consumer protocol, a crash does not.
 	InstanceID string
-	// Protocol is classic, consumer (KIP-848), or auto. auto is consumer if the cluster supports it and Assignors is empty
-	// (group.protocol, auto).
+	// Protocol is classic, consumer (KIP-848), or auto. auto is consumer if the cluster supports it and Assignors is
+	// empty (group.protocol, auto).
 	Protocol string
-	// Assignors are those of the classic protocol, the preferred one first: range, roundrobin, sticky, cooperative-sticky
-	// (partition.assignment.strategy). Empty means range and cooperative-sticky.
+	// Assignors are those of the classic protocol, the preferred one first: range, roundrobin, sticky,
+	// cooperative-sticky (partition.assignment.strategy). Empty means range and cooperative-sticky.
 	Assignors []string
 	// CustomAssignors come before Assignors.
 	CustomAssignors []groupmember.Assignor
-	// RemoteAssignor is the broker's assignor for the consumer protocol: uniform or range (group.remote.assignor). Empty lets
-	// the broker choose.
+	// RemoteAssignor is the broker's assignor for the consumer protocol: uniform or range (group.remote.assignor).
+	// Empty lets the broker choose.
 	RemoteAssignor string
-	// SessionTimeout is how long a member may be silent before the group drops it (session.timeout.ms, 45 s). With the consumer
-	// protocol, the broker's setting counts.
+	// SessionTimeout is how long a member may be silent before the group drops it (session.timeout.ms, 45 s). With the
+	// consumer protocol, the broker's setting counts.
 	SessionTimeout time.Duration
-	// HeartbeatInterval is how often a member reports to the group that it is alive (heartbeat.interval.ms, 3 s). With the consumer
-	// protocol, the broker's setting counts.
+	// HeartbeatInterval is how often a member reports to the group that it is alive (heartbeat.interval.ms, 3 s). With
+	// the consumer protocol, the broker's setting counts.
 	HeartbeatInterval time.Duration
 
 	// MaxPollInterval is how long the application may take for one record of Run or Serve, or for what a loop or Poll
@@ -272,7 +274,8 @@ type ReplacedPolicy int8
 const (
 	// ReplacedStop halts the partitions with ErrTopicReplaced, because old offsets mean nothing in the new topic.
 	ReplacedStop ReplacedPolicy = iota
-	// ReplacedAdopt reads the new topic from its start. Records of the old one that still wait for a handler are dropped then.
+	// ReplacedAdopt reads the new topic from its start. Records of the old one that still wait for a handler are
+	// dropped then.
 	ReplacedAdopt
 )
 

@@ -19,8 +19,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/compress"
 )
 
-// Consumer reads records. One goroutine at a time reads, with Records, Batches, Poll, Run or Serve. All other methods are safe
-// for concurrent use, also inside a loop.
+// Consumer reads records. One goroutine at a time reads, with Records, Batches, Poll, Run or Serve. All other methods
+// are safe for concurrent use, also inside a loop.
 type Consumer struct {
 	cfg       Config
 	cl        *client.Client
@@ -67,8 +67,8 @@ type Consumer struct {
 	watchers seam.Goroutines // those that watch progress and topics
 }
 
-// New makes a consumer on a client. It does not wait for a broker. The consumer joins its group with the first call that reads.
-// The error lists everything that is wrong with the configuration.
+// New makes a consumer on a client. It does not wait for a broker. The consumer joins its group with the first call
+// that reads. The error lists everything that is wrong with the configuration.
 func New(cl *client.Client, opts ...Option) (*Consumer, error) {
 	if cl == nil {
 		return nil, errors.New("consumer: the client is nil")

@@ -15,8 +15,8 @@ const (
 	HeaderDeadMessage   = "__dlq.errors.message"
 )
 
-// HeaderDeadTimestamp has the timestamp of the failed record, in milliseconds since 1970. The dead letter itself has the time of
-// the failure, so that retention counts from then. Dead letters of share groups lack this header.
+// HeaderDeadTimestamp has the timestamp of the failed record, in milliseconds since 1970. The dead letter itself has
+// the time of the failure, so that retention counts from then. Dead letters of share groups lack this header.
 const HeaderDeadTimestamp = "__dlq.errors.timestamp"
 
 // forLetter converts a record for package letter. It undoes the interceptors.

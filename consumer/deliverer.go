@@ -136,7 +136,7 @@ func (d *deliverer) read(ctx context.Context, some bool) (dry bool, failed *fetc
 
 	d.lookAhead = d.lookAhead && !dry
 	if failed != nil && errors.Is(failed.Err, ErrStalled) {
-		c.group.SetReadErr(failed.Err) // the read may have joined the group again, but the application may not go on
+		c.group.SetReadErr(failed.Err) // the read may have joined the group again, but the application may not continue
 	}
 	return dry, failed, err
 }
@@ -169,7 +169,7 @@ func (d *deliverer) track(b buffer, done position) tracker {
 func (d *deliverer) findStall(w *claims.StallWatch, now time.Time) (found *claims.Stall, id string) {
 	d.lookAhead = d.order.anyFresh() // a slow application would otherwise stay with one partition for a whole fetch
 	for _, t := range trackersOf[*deliveryTracker](&d.pump) {
-		if t.resting() {
+		if t.waitsOnPurpose() {
 			t.rest()
 			continue
 		}

@@ -98,13 +98,13 @@ func (c *Consumer) Deliveries(ctx context.Context) iter.Seq2[Delivery, error] {
 
 // A deliveryCall is one loop over deliveries, or one call of PollDeliveries.
 type deliveryCall interface {
-	// take waits for records, and appends up to n to the empty list. Or it returns the error of a partition, or the error
-	// that ends the call.
+	// take waits for records, and appends up to n to the empty list. Or it returns the error of a partition, or the
+	// error that ends the call.
 	take(ctx context.Context, list []Delivery, n int) ([]Delivery, *fetch.Failed, error)
 	leave()
 }
 
-// yieldDeliveries is the loop of Deliveries. With implicit, it accepts each record after which the loop goes on.
+// yieldDeliveries is the loop of Deliveries. With implicit, it accepts each record after which the loop continues.
 func (c *Consumer) yieldDeliveries(ctx context.Context, implicit bool, yield func(Delivery, error) bool) {
 	call, err := c.source.deliveries(ctx, readMode{deliveries: true, implicit: implicit}, 0)
 	if err != nil {

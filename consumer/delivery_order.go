@@ -1,8 +1,8 @@
 package consumer
 
-// deliveryOrder decides which claim delivers next, and whether it delivers a new record or a released one. Both lines are
-// served round robin. A record that was released n times is followed by up to n new ones. So records that fail for ever take
-// less and less of the application's time, and none is left out.
+// deliveryOrder decides which claim delivers next, and whether it delivers a new record or a released one. Both lines
+// are served round robin. A record that was released n times is followed by up to n new ones. So records that fail for
+// ever take less and less of the application's time, and none is left out.
 type deliveryOrder struct {
 	fresh, released line
 	owed            int // new records that go before the next released one

@@ -108,7 +108,7 @@ func (t *deliveryTracker) hasFresh() bool {
 
 func (t *deliveryTracker) hasReleased() bool { return len(t.due) > 0 && t.delivering() }
 
-func (t *deliveryTracker) resting() bool {
+func (t *deliveryTracker) waitsOnPurpose() bool {
 	return (t.paused || t.d.c.pausedAll.Load()) && t.work.Running() == 0
 }
 
@@ -144,11 +144,11 @@ func (t *deliveryTracker) deliver() Delivery {
 func (t *deliveryTracker) Status() claims.Status {
 	defer t.lock()()
 	s := t.status()
-	s.Busy, s.Resting = t.work.Running() > 0 && !t.Group.Idle(), t.resting()
+	s.Busy, s.WaitsOnPurpose = t.work.Running() > 0 && !t.Group.Idle(), t.waitsOnPurpose()
 
 	first, ok := t.work.First()
 	r := t.releases[first.Seq]
-	if age := time.Since(r.first); ok && r.count > 0 && !s.Resting && age >= t.d.c.cfg.Group.MaxPollInterval {
+	if age := time.Since(r.first); ok && r.count > 0 && !s.WaitsOnPurpose && age >= t.d.c.cfg.Group.MaxPollInterval {
 		s.Problem = fmt.Sprintf("offset %d was released %d times in %s, and nothing after it is committed",
 			first.Item.Offset, r.count, age.Round(time.Second))
 	}
@@ -235,7 +235,8 @@ func (t *deliveryTracker) apply(at ticket, kind machine.AnswerKind) bool {
 	return true
 }
 
-// renew restarts the time of a delivery. While the handler fails, the record still counts as holding its partition back.
+// renew restarts the time of a delivery. While the handler fails, the record still counts as holding its partition
+// back.
 func (t *deliveryTracker) renew(at ticket) {
 	if at == t.oldest {
 		t.since = time.Time{}

@@ -21,11 +21,12 @@ var (
 	// ErrNotAssigned is returned by Seek, Pause and Resume for a partition that the consumer does not read.
 	ErrNotAssigned = claims.ErrNotAssigned
 
-	// ErrNoGroup is returned by Run, Serve and commits if the consumer has no group, and by Subscribe if its partitions are
-	// assigned.
+	// ErrNoGroup is returned by Run, Serve and commits if the consumer has no group, and by Subscribe if its partitions
+	// are assigned.
 	ErrNoGroup = claims.ErrNoGroup
-	// ErrInTransaction is returned by commits, Run and Serve while txn.Session.Pipe or Consume commits the offsets of the consumer.
-	// If the outcome of the last transaction is unknown, that lasts until the session learns it, or is closed.
+	// ErrInTransaction is returned by commits, Run and Serve while txn.Session.Pipe or Consume commits the offsets of
+	// the consumer. If the outcome of the last transaction is unknown, that lasts until the session learns it, or is
+	// closed.
 	ErrInTransaction = claims.ErrInTransaction
 	// ErrGroupInUse is returned by commits of a consumer with Assign while its group has members (UNKNOWN_MEMBER_ID).
 	ErrGroupInUse = claims.ErrGroupInUse
@@ -54,8 +55,8 @@ var (
 	ErrNoLeader = machine.ErrNoLeader
 )
 
-// TruncatedError says that records which this consumer has read are not in the log any more. That happens when a broker that
-// lacked them became leader (an unclean leader election). It matches ErrTruncated.
+// TruncatedError says that records which this consumer has read are not in the log any more. That happens when a broker
+// that lacked them became leader (an unclean leader election). It matches ErrTruncated.
 type TruncatedError struct {
 	TopicPartition
 	From Position // the consumer's position

@@ -13,8 +13,8 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// Event is something that happened to a partition, a record, or the membership in a group. OnEvent gets all of them. The
-// important ones are in the log too. Fields that a Kind does not need are unset.
+// Event is something that happened to a partition, a record, or the membership in a group. OnEvent gets all of them.
+// The important ones are in the log too. Fields that a Kind does not need are unset.
 type Event struct {
 	Kind EventKind
 	TopicPartition

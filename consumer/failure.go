@@ -10,8 +10,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 )
 
-// RecordError says that a record could not be processed, and that no dead-letter topic has it. Run ends with it. The record is
-// not committed.
+// RecordError says that a record could not be processed, and that no dead-letter topic has it. Run ends with it. The
+// record is not committed.
 type RecordError struct {
 	Record   Record
 	Attempts int
@@ -43,7 +43,7 @@ func IsPermanent(err error) bool { return retry.Classify(err).Permanent }
 // so the call counts as no attempt and leads to no dead letter.
 //
 // Run then starts no more handlers. It probes with a record that has failed, with a backoff from 100 ms to 10 s. When a
-// probe no longer reports the outage, Run goes on. The log has a warning at the start and once a minute.
+// probe no longer reports the outage, Run continues. The log has a warning at the start and once a minute.
 //
 // Do not use it for an error that one record can cause: that record would stop all others for ever.
 func Unavailable(err error) error {
@@ -53,8 +53,9 @@ func Unavailable(err error) error {
 	return retry.Down{Err: err}
 }
 
-// IsUnavailable reports whether err means that another system is down. That is so if any error in its chain has a method
-// "Unavailable() bool" that returns true. The errors of Unavailable have it, and your own types may. It wins over Permanent.
+// IsUnavailable reports whether err means that another system is down. That is so if any error in its chain has a
+// method "Unavailable() bool" that returns true. The errors of Unavailable have it, and your own types may. It wins
+// over Permanent.
 func IsUnavailable(err error) bool { return retry.IsDown(err) }
 
 // RetryAfter marks an error of a handler with the delay before the next attempt, as HTTP's Retry-After does. The delay
@@ -69,8 +70,8 @@ func RetryAfter(err error, delay time.Duration) error {
 	return retry.Later{Err: err, Delay: delay}
 }
 
-// RetryDelay returns the delay that RetryAfter has given to err. It is zero if there is none, or if err is permanent. It
-// is for unit tests of handlers.
+// RetryDelay returns the delay that RetryAfter has given to err. It is zero if there is none, or if err is permanent.
+// It is for unit tests of handlers.
 func RetryDelay(err error) time.Duration { return retry.Classify(err).Delay }
 
 // ErrNotTried marks a record in a BatchErrors that the handler has left out, for example because an earlier record with
@@ -81,9 +82,9 @@ var ErrNotTried = retry.ErrNotTried
 // batch as the handler got it. All other records are done. So an empty BatchErrors is a success. Each error may be
 // ErrNotTried, or marked with Permanent, RetryAfter or Unavailable.
 //
-// If the handler has sorted the slice, an index may mean the record that was there before, or the one that is there now.
-// Then both come again, each in a call of its own, and no attempt is counted. If it has filtered the slice too, all do.
-// Sort a copy to avoid that.
+// If the handler has sorted the slice, an index may mean the record that was there before, or the one that is there
+// now. Then both come again, each in a call of its own, and no attempt is counted. If it has filtered the slice too,
+// all do. Sort a copy to avoid that.
 type BatchErrors map[int]error
 
 // Error returns the number of errors, and the first one.

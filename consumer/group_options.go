@@ -7,13 +7,13 @@ import (
 	"github.com/ottla-kafka/ottla/groupmember"
 )
 
-// Group names the group (group.id). With Topics the consumer is a member of the group and gets its share of the partitions.
-// With Assign it reads the partitions that you name, and keeps their offsets in the group.
+// Group names the group (group.id). With Topics the consumer is a member of the group and gets its share of the
+// partitions. With Assign it reads the partitions that you name, and keeps their offsets in the group.
 func Group(id string) Option { return func(c *Config) { c.Group.ID = id } }
 
-// InstanceID makes the member static (group.instance.id). A process that restarts within SessionTimeout gets its partitions
-// back without a rebalance. Each process needs an ID of its own. With the consumer protocol that needs a Close:
-// after a crash, the process waits until the old session has expired, and joins as a new member.
+// InstanceID makes the member static (group.instance.id). A process that restarts within SessionTimeout gets its
+// partitions back without a rebalance. Each process needs an ID of its own. With the consumer protocol that needs a
+// Close: after a crash, the process waits until the old session has expired, and joins as a new member.
 func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID = id } }
 
 // GroupProtocol sets group.protocol: classic, consumer or auto.
@@ -25,14 +25,14 @@ func Assignors(names ...string) Option { return func(c *Config) { c.Group.Assign
 // SessionTimeout sets how long a member may be silent before the group drops it (session.timeout.ms).
 func SessionTimeout(d time.Duration) Option { return func(c *Config) { c.Group.SessionTimeout = d } }
 
-// HeartbeatInterval sets how often a member reports to the group that it is alive (heartbeat.interval.ms). Use less than a third of
-// SessionTimeout.
+// HeartbeatInterval sets how often a member reports to the group that it is alive (heartbeat.interval.ms). Use less
+// than a third of SessionTimeout.
 func HeartbeatInterval(d time.Duration) Option {
 	return func(c *Config) { c.Group.HeartbeatInterval = d }
 }
 
-// MaxPollInterval sets how long the application may take for the records that it has (max.poll.interval.ms). StallPolicy sets
-// what happens then.
+// MaxPollInterval sets how long the application may take for the records that it has (max.poll.interval.ms).
+// StallPolicy sets what happens then.
 func MaxPollInterval(d time.Duration) Option {
 	return func(c *Config) { c.Group.MaxPollInterval = d }
 }
@@ -58,13 +58,14 @@ func AutoCommit(every time.Duration) Option {
 // CommitRecords commit.
 func ManualCommit() Option { return func(c *Config) { c.Group.AutoCommit = false } }
 
-// OnAssigned sets a function that is called with new partitions, before the consumer reads them. It may call Seek. OnAssigned,
-// OnRevoked and OnLost are for members of a group.
+// OnAssigned sets a function that is called with new partitions, before the consumer reads them. It may call Seek.
+// OnAssigned, OnRevoked and OnLost are for members of a group.
 func OnAssigned(f func(ctx context.Context, parts []TopicPartition)) Option {
 	return func(c *Config) { c.Group.OnAssigned = f }
 }
 
-// OnRevoked sets a function that is called before partitions are given up, when their records are finished. It may call Commit.
+// OnRevoked sets a function that is called before partitions are given up, when their records are finished. It may call
+// Commit.
 func OnRevoked(f func(ctx context.Context, parts []TopicPartition)) Option {
 	return func(c *Config) { c.Group.OnRevoked = f }
 }

@@ -18,8 +18,8 @@ type Health struct {
 	// Reading means that a loop, Poll, Run or Serve is running.
 	Reading bool
 	// Stuck is how long records have waited while the application made no move: no handler returned, no loop went on,
-	// and no delivery was acknowledged or renewed. Waits that you chose do not count, nor do the consumer's own waits for
-	// the cluster. It is exact to within 5 s, and zero in a share group, whose members do not know what is waiting.
+	// and no delivery was acknowledged or renewed. Waits that you chose do not count, nor do the consumer's own waits
+	// for the cluster. It is exact to within 5 s, and zero in a share group, whose members do not know what is waiting.
 	Stuck time.Duration
 	// Outage is how long handlers or decoders have reported that another system is down; see Unavailable. Stuck grows
 	// meanwhile, but a restart does not help. So a liveness probe should pass while Outage is positive.

@@ -13,7 +13,7 @@ import (
 
 // readMode says what kind of call reads.
 type readMode struct {
-	poll       bool // it returns a slice, so the next call goes on towards the same end
+	poll       bool // it returns a slice, so the next call continues towards the same end
 	deliveries bool // it keeps the open deliveries of earlier calls
 	implicit   bool // it accepts the records of a share group for the application
 }
@@ -123,7 +123,7 @@ func (c *Consumer) next(ctx context.Context, wait bool) (*fetch.Reading, *fetch.
 }
 
 // delivering notes that a batch is about to be delivered, and returns its claim, or nil.
-func (c *Consumer) delivering(batch *fetch.Reading, how fetch.Holds) *claims.Incarnation {
+func (c *Consumer) delivering(batch *fetch.Reading, how fetch.Holds) *claims.TopicGeneration {
 	if c.group == nil {
 		return nil
 	}

@@ -46,8 +46,8 @@ type CommitEvent struct {
 	Err     error // nil if all offsets were committed
 }
 
-// OnCommit adds a function that gets each commit of the consumer, also the automatic ones. It must not block or call the consumer.
-// It does not get offsets that a transaction commits.
+// OnCommit adds a function that gets each commit of the consumer, also the automatic ones. It must not block or call
+// the consumer. It does not get offsets that a transaction commits.
 func OnCommit(f func(CommitEvent)) Option {
 	return func(c *Config) { c.OnCommit = append(c.OnCommit, f) }
 }

@@ -47,8 +47,8 @@ func (c *Consumer) offsetsOf(ctx context.Context, op string, level IsolationLeve
 	return out, err
 }
 
-// OffsetsForTimes returns the first record of each partition with that timestamp or a later one. The result lacks partitions
-// without such a record. Times before 1970 are an error. It retries like BeginningOffsets.
+// OffsetsForTimes returns the first record of each partition with that timestamp or a later one. The result lacks
+// partitions without such a record. Times before 1970 are an error. It retries like BeginningOffsets.
 func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition]time.Time) (map[TopicPartition]OffsetAndTime, error) {
 	timestamps := make(map[TopicPartition]int64, len(times))
 	for tp, t := range times {

@@ -5,8 +5,8 @@ import "time"
 // Option changes a Config. Options run in order, so a later one wins.
 type Option func(*Config)
 
-// Topics names the topics to read. With Group the members of the group share their partitions. Without a group the consumer
-// reads all partitions, also those that are added later.
+// Topics names the topics to read. With Group the members of the group share their partitions. Without a group the
+// consumer reads all partitions, also those that are added later.
 func Topics(names ...string) Option {
 	return func(c *Config) { c.Topics = append(c.Topics, names...) }
 }
@@ -40,10 +40,10 @@ func AssignAt(topic string, partition int32, start Where) Option {
 	}
 }
 
-// From sets where to start when there is no committed offset, and where to go on when the log no longer has the position
-// (auto.offset.reset). The default is Latest, as in Kafka. Partitions that are younger than the consumer or its group are
-// read from their first record. But if one member's subscription auto-creates a topic, the other members take it for
-// an old one: create topics first, or use Earliest.
+// From sets where to start when there is no committed offset, and where to continue when the log no longer has the
+// position (auto.offset.reset). The default is Latest, as in Kafka. Partitions that are younger than the consumer or
+// its group are read from their first record. But if one member's subscription auto-creates a topic, the other members
+// take it for an old one: create topics first, or use Earliest.
 func From(w Where) Option { return func(c *Config) { c.From = w } }
 
 // UntilEnd makes loops end. Records, Batches, Run and Serve stop where the log ended when they began, and Poll returns
@@ -82,22 +82,23 @@ func MaxPartitionBytes(n int) Option {
 	return func(c *Config) { c.MaxPartitionBytes, c.partitionBytesSet = n, true }
 }
 
-// Isolation sets whether the consumer reads records of transactions that are not committed (isolation.level, ReadUncommitted).
+// Isolation sets whether the consumer reads records of transactions that are not committed (isolation.level,
+// ReadUncommitted).
 func Isolation(i IsolationLevel) Option { return func(c *Config) { c.Isolation = i } }
 
 // Standstill sets how long an open transaction may block a reader with ReadCommitted before the log warns (60 s). Zero
 // turns the warning off.
 func Standstill(d time.Duration) Option { return func(c *Config) { c.Standstill = d } }
 
-// ReuseMemory halves the cost of reading. A record of Records or Batches is then valid only until the loop requests the next
-// one. Copy the keys and values that you keep. Records of Poll, Run and Serve stay valid.
+// ReuseMemory halves the cost of reading. A record of Records or Batches is then valid only until the loop requests the
+// next one. Copy the keys and values that you keep. Records of Poll, Run and Serve stay valid.
 func ReuseMemory() Option { return func(c *Config) { c.ReuseMemory = true } }
 
-// Rack says where the consumer runs, so that it can read from the nearest replica (client.rack). The default is that of the
-// client.
+// Rack says where the consumer runs, so that it can read from the nearest replica (client.rack). The default is that of
+// the client.
 func Rack(rack string) Option { return func(c *Config) { c.Rack = rack } }
 
-// FailFast ends loops and Run at the first error of a partition. Otherwise they go on with the other partitions.
+// FailFast ends loops and Run at the first error of a partition. Otherwise they continue with the other partitions.
 func FailFast() Option { return func(c *Config) { c.FailFast = true } }
 
 // Intercept adds functions that see each record before the program does.

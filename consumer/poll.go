@@ -9,7 +9,7 @@ import (
 
 // Poll waits for records and returns up to n of them, or up to max.poll.records if n is not positive. The slice is
 // yours. No record is lost when ctx ends. An error about one partition comes alone, after the records before it; the
-// next call goes on with the other partitions. With UntilEnd the error at the end is io.EOF. In a group, each call
+// next call continues with the other partitions. With UntilEnd the error at the end is io.EOF. In a group, each call
 // marks the records of the previous call as done. To collect larger batches, use RunBatches.
 func (c *Consumer) Poll(ctx context.Context, n int) ([]Record, error) {
 	if n <= 0 {

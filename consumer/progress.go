@@ -87,7 +87,7 @@ func (m *monitor) sample(parts []PartitionState, now time.Time) {
 	onlyRetries := !m.reader.Entered() && m.retries.Load() != nil
 	before := now.Add(-progressEvery)
 	if m.acknowledged.Swap(false) || onlyRetries || m.driver.WaitsForLink(before) {
-		m.progress.Excuse()
+		m.progress.KeepAlive()
 	}
 	if m.retrier.LastFailure().Until.After(before) || m.waitsForCluster(seam.Waits(m.cl)) {
 		m.progress.Explain(now)
@@ -112,13 +112,13 @@ func (m *monitor) samplesOf(parts []PartitionState) (list []progress.Partition, 
 		s := progress.Partition{TopicPartition: tp, Position: p.Position, End: p.End}
 		current := time.Since(p.HighWatermarkAt) < progressEvery+m.cfg.MaxWait // or the transaction may have ended
 		s.Blocked = watchesTransactions && current && p.Lag() == 0 && p.HighWatermark > p.End
-		s.Resting = p.Lag() > 0 && m.waitsOnPurpose(p)
-		if s.Resting || m.awaitsDelay(p) {
+		s.WaitsOnPurpose = p.Lag() > 0 && m.waitsOnPurpose(p)
+		if s.WaitsOnPurpose || m.awaitsDelay(p) {
 			chosen = append(chosen, progress.At(tp, time.Time{}, "chosen", errChosen))
 		}
-		if p.Lag() > 0 && !s.Resting {
-			s.Resting = m.waitsForFetch(p)
-			s.Blocked = s.Resting && !arriving
+		if p.Lag() > 0 && !s.WaitsOnPurpose {
+			s.WaitsOnPurpose = m.waitsForFetch(p)
+			s.Blocked = s.WaitsOnPurpose && !arriving
 		}
 		list = append(list, s)
 	}
@@ -126,7 +126,7 @@ func (m *monitor) samplesOf(parts []PartitionState) (list []progress.Partition, 
 	// A rebalance must not hide a handler that hangs.
 	for tp, done := range draining {
 		list = append(list, progress.Partition{TopicPartition: tp, Position: done, End: done + 1,
-			Resting: m.pipeIsDelayed()})
+			WaitsOnPurpose: m.pipeIsDelayed()})
 	}
 	return list, chosen
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // A pump takes records from the fetch reader, and adds them to a buffer for each claim. Its sink hands them out from
-// there: Run, Serve or Deliveries. A partition whose buffer is full is paused, and the others go on.
+// there: Run, Serve or Deliveries. A partition whose buffer is full is paused, and the others continue.
 //
 // The mutex protects the pump, its sink and its buffers, and is never held while the application's code runs. The group
 // calls into all three with its own mutex held. So under this one, they use only what a claim offers without a lock.
@@ -77,7 +77,7 @@ func (p *pump) install(ctx context.Context, mode readMode) (leave func(), err er
 	return leave, nil
 }
 
-// Attach implements claims.Feeder.
+// Attach implements claims.Pump.
 func (p *pump) Attach(cl *claims.Claim, done position) claims.Tracker {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -89,7 +89,7 @@ func (p *pump) Attach(cl *claims.Claim, done position) claims.Tracker {
 	return t
 }
 
-// Check implements claims.Feeder.
+// Check implements claims.Pump.
 func (p *pump) Check(w *claims.StallWatch, now time.Time) (*claims.Stall, string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -155,7 +155,7 @@ func (p *pump) offer(rd *fetch.Reading, most int) {
 	}
 
 	first, last := list[0].Offset, list[len(list)-1].Offset
-	p.c.group.Feed(rd, first, last, func(in *claims.Incarnation) {
+	p.c.group.Feed(rd, first, last, func(in *claims.TopicGeneration) {
 		size := 0
 		for i := range list {
 			list[i].claim = in

@@ -175,8 +175,8 @@ type head struct {
 	why     progress.Obstacle // its Err is nil unless the record holds the partition back
 }
 
-// warnHeldBack follows the oldest unfinished record. If it stays the same, that is a wait with the text and the error of
-// why, and later an event. An empty text means that the partition is merely slow.
+// warnHeldBack follows the oldest unfinished record. If it stays the same, that is a wait with the text and the error
+// of why, and later an event. An empty text means that the partition is merely slow.
 func (b *buffer) warnHeldBack(now time.Time, why func(first machine.Job[Record]) (string, error)) {
 	first, ok := b.work.First()
 	h := &b.head

@@ -17,13 +17,15 @@ type TopicPartition = client.TopicPartition
 // Position is the offset of the next record to read.
 type Position struct {
 	Offset int64
-	// Epoch is the leader epoch of the record before it, -1 if unknown. With it, AtPosition notices that the log was truncated.
+	// Epoch is the leader epoch of the record before it, -1 if unknown. With it, AtPosition notices that the log was
+	// truncated.
 	Epoch int32
 }
 
 type position = machine.Position // Position, as the internal packages have it
 
-// Headers are the headers of a record, in order. Producers use the same type, so headers that were read can be sent again.
+// Headers are the headers of a record, in order. Producers use the same type, so headers that were read can be sent
+// again.
 type Headers = producer.Headers
 
 // Record is one record that was read. Do not write to the bytes of Key, Value and Headers. They stay valid for as long
@@ -41,8 +43,8 @@ type Record struct {
 	Key, Value    []byte
 	Headers       Headers
 
-	claim *claims.Incarnation // set in a group: the record can be committed only while this claim lasts
-	raw   *letter.Record      // set in a group with interceptors: the record before them
+	claim *claims.TopicGeneration // set in a group: the record can be committed only while this claim lasts
+	raw   *letter.Record          // set in a group with interceptors: the record before them
 }
 
 // TopicPartition names the partition that the record was read from.
@@ -114,7 +116,7 @@ type template struct {
 	space Headers         // preallocated space for the headers of the next records
 }
 
-func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, in *claims.Incarnation) template {
+func newTemplate(topic string, partition, leaderEpoch int32, t TimestampType, in *claims.TopicGeneration) template {
 	return template{Record: Record{Topic: topic, Partition: partition, LeaderEpoch: leaderEpoch, TimestampType: t, claim: in}}
 }
 

@@ -35,7 +35,7 @@ func (c *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
 // RecordsUntil is Records for the records below the given offsets. The loop ends when each of these partitions has been
 // read up to its offset, also if markers, aborted or compacted records come before it. It waits for records that are
 // yet to be written, and with ReadCommitted for open transactions. Other partitions deliver nothing meanwhile. A later
-// loop goes on where this one has ended.
+// loop continues where this one has ended.
 //
 //	ends, err := c.HighWatermarks(ctx, partitions...)
 //	...
@@ -99,7 +99,7 @@ func (c *Consumer) yieldBatch(rd *fetch.Reading, yield func(Record, error) bool)
 }
 
 // templateOf returns the template for the records of an open batch.
-func templateOf(rd *fetch.Reading, in *claims.Incarnation) template {
+func templateOf(rd *fetch.Reading, in *claims.TopicGeneration) template {
 	return newTemplate(rd.Cell.Topic, rd.Cell.Partition, rd.Header.PartitionLeaderEpoch, timestampType(&rd.Header), in)
 }
 

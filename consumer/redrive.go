@@ -24,13 +24,13 @@ type RedriveOption func(*redrive)
 // RedriveTo sends the records to a RetryTopic of the group in which they have failed. Then other readers of their topic
 // do not get them again. They wait only for the retries before them, so choose the topic with the shortest delay.
 //
-// Only one group reads a retry topic, so Redrive refuses if the dead letters are of several groups. Then choose those of
-// one group with RedriveIf, by HeaderDeadGroup.
+// Only one group reads a retry topic, so Redrive refuses if the dead letters are of several groups. Then choose those
+// of one group with RedriveIf, by HeaderDeadGroup.
 func RedriveTo(retryTopic string) RedriveOption { return func(r *redrive) { r.to = retryTopic } }
 
-// RedriveGroup names the group that remembers how far the dead letters were sent back. The default is the name of the topic with
-// "-redrive" at the end. A new group starts with the oldest dead letter. So does one that was not used for the brokers'
-// offsets.retention.minutes (7 days); RedriveDryRun shows that.
+// RedriveGroup names the group that remembers how far the dead letters were sent back. The default is the name of the
+// topic with "-redrive" at the end. A new group starts with the oldest dead letter. So does one that was not used for
+// the brokers' offsets.retention.minutes (7 days); RedriveDryRun shows that.
 func RedriveGroup(id string) RedriveOption { return func(r *redrive) { r.group = id } }
 
 // RedriveIf sends only the dead letters for which f returns true. The group moves past the others, so RedriveIf needs a
@@ -55,14 +55,16 @@ type redrive struct {
 	failedIn string // the group of the dead letters so far
 }
 
-// Redrive sends the records of a dead-letter topic back to the partitions that they came from. They keep key, value and headers,
-// lose the headers about their failure, and get a new timestamp. Call it when the cause of the failures is fixed.
+// Redrive sends the records of a dead-letter topic back to the partitions that they came from. They keep key, value and
+// headers, lose the headers about their failure, and get a new timestamp. Call it when the cause of the failures is
+// fixed.
 //
-// Redrive ends where the topic ended when it began, so a record that fails again is not sent twice. The next call goes on there;
-// see RedriveGroup. After an error or a crash, the next call may repeat up to 500 records. Do not run two calls for a group at once.
+// Redrive ends where the topic ended when it began, so a record that fails again is not sent twice. The next call
+// continues there; see RedriveGroup. After an error or a crash, the next call may repeat up to 500 records. Do not run
+// two calls for a group at once.
 //
-// Redrive deletes nothing. It skips, with a warning, records that name no topic, and dead letters of share groups that have no copy
-// of the record.
+// Redrive deletes nothing. It skips, with a warning, records that name no topic, and dead letters of share groups that
+// have no copy of the record.
 func Redrive(ctx context.Context, cl *client.Client, deadLetterTopic string, opts ...RedriveOption) (Redriven, error) {
 	r := &redrive{result: Redriven{Sent: map[string]int{}}}
 	for _, o := range opts {

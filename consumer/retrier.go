@@ -46,9 +46,9 @@ func (c *Consumer) reportOutage(tp TopicPartition, age time.Duration, err error)
 		return
 	}
 
-	c.monitor.progress.Excuse()
+	c.monitor.progress.KeepAlive()
 	if r := c.retries.Load(); r != nil {
-		r.monitor.progress.Excuse()
+		r.monitor.progress.KeepAlive()
 	}
 	c.note(machine.NoticeOutageEnded, tp, fmt.Sprintf("it was down for %s", age.Round(time.Millisecond)), nil)
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/ottla-kafka/ottla/producer"
 )
 
-// RetryTopic adds one more attempt, after a delay of seconds to days. A record that has used up its Attempts is written to the
-// topic, and its partition goes on. After the delay the handler gets it again, with its original topic, partition, offset and
-// timestamp. Use the option once for each attempt:
+// RetryTopic adds one more attempt, after a delay of seconds to days. A record that has used up its Attempts is written
+// to the topic, and its partition continues. After the delay the handler gets it again, with its original topic,
+// partition, offset and timestamp. Use the option once for each attempt:
 //
 //	err := c.Run(ctx, handle,
 //		consumer.RetryTopic("billing-retry-1m", time.Minute),
@@ -23,9 +23,10 @@ import (
 //
 // A retried record loses its place: later records with the same key overtake it.
 //
-// Each delay needs a topic of its own, with a longer retention than the delay. Create the topics first. Run reads them in a second
-// group, named like the consumer's with "-retry" at the end. It pauses their partitions until a record is due, so a wait needs no
-// goroutine and delays no rebalance. With UntilEnd, Run processes the retries that are due and leaves the others for a later call.
+// Each delay needs a topic of its own, with a longer retention than the delay. Create the topics first. Run reads them
+// in a second group, named like the consumer's with "-retry" at the end. It pauses their partitions until a record is
+// due, so a wait needs no goroutine and delays no rebalance. With UntilEnd, Run processes the retries that are due and
+// leaves the others for a later call.
 //
 // RetryTopic makes 1 the default of Attempts.
 func RetryTopic(topic string, delay time.Duration) RunOption {

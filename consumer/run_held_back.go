@@ -42,7 +42,7 @@ func (e *engine) findStall(watch *claims.StallWatch, _ time.Time) (found *claims
 func (e *engine) warnHeldBack(now time.Time) {
 	failed := e.queue.OldestInBackoff()
 	for _, t := range trackersOf[*runTracker](&e.pump) {
-		if e.c.retrier.InOutage() || t.resting(now) || e.queue.Held(&t.part) > 0 {
+		if e.c.retrier.InOutage() || t.waitsOnPurpose(now) || e.queue.PausedRetries(&t.part) > 0 {
 			t.rest()
 			continue
 		}

@@ -11,22 +11,23 @@ import (
 
 // RunOptions holds the settings of Run and RunBatches. A RunOption changes them.
 type RunOptions struct {
-	// Concurrency is how many records are processed at the same time, over all partitions (16). With RunBatches it counts batches (1).
+	// Concurrency is how many records are processed at the same time, over all partitions (16). With RunBatches it
+	// counts batches (1).
 	Concurrency int
 	// Buffer is how many records of one partition may wait or be processed (1000). Then Run fetches no more of it.
 	// RunBatches raises it to what its batches need.
 	Buffer int
-	// Attempts is how often a record is tried before it goes to a retry topic or the dead-letter topic, the first time included
-	// (10; with RetryTopic 1).
+	// Attempts is how often a record is tried before it goes to a retry topic or the dead-letter topic, the first time
+	// included (10; with RetryTopic 1).
 	Attempts int
 	// RetryBackoff is the wait before the first retry (100 ms). It doubles with each attempt, up to RetryBackoffMax (10
-	// s). Jitter shortens each wait by up to a fifth. Meanwhile records with other keys go on, up to Buffer records.
+	// s). Jitter shortens each wait by up to a fifth. Meanwhile records with other keys continue, up to Buffer records.
 	RetryBackoff, RetryBackoffMax time.Duration
 	// DeadLetter is the dead-letter topic (DLQ) for records that could not be processed. Without one, Run ends at such
 	// a record.
 	DeadLetter string
-	// Producer writes to the dead-letter topic and to retry topics. If it is nil, Run makes one on the consumer's client, which takes
-	// records of any size.
+	// Producer writes to the dead-letter topic and to retry topics. If it is nil, Run makes one on the consumer's
+	// client, which takes records of any size.
 	Producer *producer.Producer
 
 	// BatchRecords and BatchBytes limit a batch of RunBatches (500 records, 4 MiB of keys and values).
@@ -56,7 +57,8 @@ func Concurrency(n int) RunOption { return func(o *RunOptions) { o.Concurrency =
 // that partition (backpressure).
 func Buffer(records int) RunOption { return func(o *RunOptions) { o.Buffer = records } }
 
-// Attempts sets how often Run tries a record, the first time included (10; with RetryTopic 1). Each RetryTopic adds one attempt.
+// Attempts sets how often Run tries a record, the first time included (10; with RetryTopic 1). Each RetryTopic adds one
+// attempt.
 func Attempts(n int) RunOption { return func(o *RunOptions) { o.Attempts, o.attemptsSet = n, true } }
 
 // RetryBackoff sets how long Run waits before it tries a record again. The wait doubles with each attempt, up to
@@ -77,7 +79,7 @@ func DeadLetter(topic string) RunOption { return func(o *RunOptions) { o.DeadLet
 
 // DeadLettersPerMinute keeps an outage that the handler does not recognize from emptying the topic into the dead-letter
 // topic: at most n records in any minute go there, or are given up by a share group. A further record is tried again
-// with its backoff, while other records go on. Errors marked with Permanent do not count, and 0 is no limit.
+// with its backoff, while other records continue. Errors marked with Permanent do not count, and 0 is no limit.
 func DeadLettersPerMinute(n int) RunOption {
 	return func(o *RunOptions) { o.limit = retry.Limit{Records: n} }
 }
@@ -94,10 +96,12 @@ func OutageAfter(n int) RunOption {
 // BatchRecords sets how many records a batch of RunBatches has at most (500).
 func BatchRecords(n int) RunOption { return func(o *RunOptions) { o.BatchRecords = n } }
 
-// BatchBytes sets how many bytes of keys and values a batch of RunBatches has at most (4 MiB). A larger record comes alone.
+// BatchBytes sets how many bytes of keys and values a batch of RunBatches has at most (4 MiB). A larger record comes
+// alone.
 func BatchBytes(n int) RunOption { return func(o *RunOptions) { o.BatchBytes = n } }
 
-// BatchWait sets how long a record waits for its batch to fill (1 s). With zero, a batch has the records that have arrived.
+// BatchWait sets how long a record waits for its batch to fill (1 s). With zero, a batch has the records that have
+// arrived.
 func BatchWait(d time.Duration) RunOption { return func(o *RunOptions) { o.BatchWait = d } }
 
 // apply applies the options to o, and validates the result.

@@ -120,8 +120,8 @@ func (t *runTracker) extendDrain(d time.Duration) {
 	}
 }
 
-func (t *runTracker) resting(now time.Time) bool {
-	return t.e.queue.Asleep(now, &t.part) || t.e.queue.Gathering(now, &t.part)
+func (t *runTracker) waitsOnPurpose(now time.Time) bool {
+	return t.e.queue.Delayed(now, &t.part) || t.e.queue.Gathering(now, &t.part)
 }
 
 func (t *runTracker) Status() claims.Status {
@@ -130,12 +130,12 @@ func (t *runTracker) Status() claims.Status {
 	q, now := t.e.queue, time.Now()
 	s.Calling = t.part.Calling()
 	s.Finished = t.part.Finished()
-	s.Resting = t.resting(now) || q.Deferred(&t.part)
-	s.Asleep = q.Asleep(now, &t.part)
+	s.WaitsOnPurpose = t.waitsOnPurpose(now) || q.Deferred(&t.part)
+	s.Delayed = q.Delayed(now, &t.part)
 
 	// A drain does not sit out a backoff that ends after it, nor a long one that the handler has chosen.
-	patience := min(t.drainUntil.Sub(now), t.e.run.RetryBackoffMax)
-	s.Busy = s.Calling || (t.e.open() && t.Startable() && q.MayFinish(&t.part, now.Add(patience)))
+	longestWait := min(t.drainUntil.Sub(now), t.e.run.RetryBackoffMax)
+	s.Busy = s.Calling || (t.e.open() && t.Startable() && q.MayFinish(&t.part, now.Add(longestWait)))
 	return s
 }
 

@@ -9,7 +9,7 @@ import (
 
 // Seek moves the position of a partition. Inside a loop, the next record comes from there; from another goroutine, one
 // record from before may still come. Seek also restarts a halted partition. With Run and Serve, unfinished records from
-// before the Seek are dropped, and the partition goes on when its running calls have returned.
+// before the Seek are dropped, and the partition continues when its running calls have returned.
 //
 // Seek does not block. The consumer looks up a place such as Earliest or a time later. If the consumer does not read
 // the partition, the error matches ErrNotAssigned. While a rebalance waits for the partition's records, Seek only keeps
@@ -57,7 +57,7 @@ func (c *Consumer) Resume(list ...TopicPartition) error {
 }
 
 // PauseAll holds the whole consumer until ResumeAll, with its retry topics and the partitions that it gets later. No
-// loop gets a record and no handler is called, but calls that run go on. The member stays in its group.
+// loop gets a record and no handler is called, but calls that run continue. The member stays in its group.
 func (c *Consumer) PauseAll() { c.setPausedAll(true) }
 
 // ResumeAll undoes PauseAll. Partitions that Pause has stopped stay so.

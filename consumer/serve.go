@@ -8,8 +8,8 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/claims"
 )
 
-// Claim is a partition that Serve has given to a handler. Only the handler's goroutine may use it, except where a method says
-// otherwise.
+// Claim is a partition that Serve has given to a handler. Only the handler's goroutine may use it, except where a
+// method says otherwise.
 type Claim struct {
 	c     *Consumer
 	claim *claims.Claim
@@ -32,7 +32,7 @@ func (cl *Claim) TopicPartition() TopicPartition { return cl.claim.TopicPartitio
 func (cl *Claim) Ending() context.Context { return cl.claim.Ending }
 
 // Records yields the records of the partition in order. It ends by itself when the partition must be given up or is
-// lost, or ctx ends. After an error the loop may go on.
+// lost, or ctx ends. After an error the loop may continue.
 //
 // A record is done when the loop requests the next one. The record at which you leave the loop is done when the handler
 // returns nil, unless ctx, the handler's ctx or Ending has ended. Then it comes again; call Commit if it is done.
@@ -60,9 +60,10 @@ func (cl *Claim) Commit(ctx context.Context) error {
 //		return nil
 //	})
 //
-// When the partition must be given up, the loop over claim.Records ends by itself. Serve commits what is done when handle has
-// returned, and then the partition goes to its next owner. The ctx of handle ends if that takes longer than DrainTimeout, when the
-// partition is lost, and with Serve's ctx. context.Cause says why: ErrRevoked, ErrLost, ErrFenced or ErrClosed.
+// When the partition must be given up, the loop over claim.Records ends by itself. Serve commits what is done when
+// handle has returned, and then the partition goes to its next owner. The ctx of handle ends if that takes longer than
+// DrainTimeout, when the partition is lost, and with Serve's ctx. context.Cause says why: ErrRevoked, ErrLost,
+// ErrFenced or ErrClosed.
 //
 // If handle returns an error while it has the partition, Serve ends. If it returns nil, the member reads no more of the
 // partition; the log and Health say so. Serve returns for the same reasons as Run.

@@ -124,7 +124,7 @@ func (t *serveTracker) Status() claims.Status {
 	defer t.lock()()
 	s := t.status()
 	s.Busy, s.Calling = !t.returned, t.hasRecord()
-	s.InHand, s.Resting = t.since, t.returned
+	s.InHand, s.WaitsOnPurpose = t.since, t.returned
 	return s
 }
 

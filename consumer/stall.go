@@ -12,8 +12,8 @@ import (
 type StallAction int8
 
 const (
-	// StallLeave leaves the group, so that others get the partitions. Run and Serve end with a *StallError. A loop or Poll
-	// returns it once, and then joins the group again.
+	// StallLeave leaves the group, so that others get the partitions. Run and Serve end with a *StallError. A loop or
+	// Poll returns it once, and then joins the group again.
 	StallLeave StallAction = iota
 	// StallWarn stays in the group. The log, OnEvent and OnStall say what happened.
 	StallWarn

@@ -12,15 +12,16 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/table"
 )
 
-// Table is a compacted topic in memory: the newest value of each key. It follows the topic until Close. A tombstone (a record with a
-// null value) deletes its key. Only records of committed transactions count; they appear one by one, not all at once.
+// Table is a compacted topic in memory: the newest value of each key. It follows the topic until Close. A tombstone (a
+// record with a null value) deletes its key. Only records of committed transactions count; they appear one by one, not
+// all at once.
 //
 // All methods are safe for concurrent use. Readers share the values, so do not change what a value points to.
 //
 // The table is loaded again in the background if the topic is replaced or truncated, or retention removes unread
-// records. So it is after it has been behind for longer than delete.retention.ms, and 10 s at least: compaction may have
-// removed a tombstone. It has its old rows until then, and Err says so. Without the ACL DescribeConfigs on the topic,
-// the table assumes that tombstones are kept for a day.
+// records. So it is after it has been behind for longer than delete.retention.ms, and 10 s at least: compaction may
+// have removed a tombstone. It has its old rows until then, and Err says so. Without the ACL DescribeConfigs on the
+// topic, the table assumes that tombstones are kept for a day.
 //
 // New partitions are found within 30 s, or by CaughtUp. If a key has records in several partitions,
 // their timestamps decide.
@@ -115,7 +116,8 @@ func (t *Table[K, V]) Get(key K) (value V, ok bool) { return t.rows().Get(key) }
 // Len returns the number of keys.
 func (t *Table[K, V]) Len() int { return t.rows().Len() }
 
-// All yields the rows that the table has when the loop begins, in no order. It copies them first, so a slow loop holds nothing back.
+// All yields the rows that the table has when the loop begins, in no order. It copies them first, so a slow loop holds
+// nothing back.
 func (t *Table[K, V]) All() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		keys, values := t.rows().All()

@@ -51,8 +51,8 @@ func (t *Typed[K, V]) Run(ctx context.Context, handle func(context.Context, Type
 	}, opts...)
 }
 
-// RunBatches is Consumer.RunBatches with decoded records. A record that cannot be decoded is treated as in Run, and handle gets the
-// batch without it.
+// RunBatches is Consumer.RunBatches with decoded records. A record that cannot be decoded is treated as in Run, and
+// handle gets the batch without it.
 func (t *Typed[K, V]) RunBatches(ctx context.Context, handle func(context.Context, []TypedRecord[K, V]) error, opts ...RunOption) error {
 	if handle == nil {
 		return t.Consumer.RunBatches(ctx, nil, opts...)
@@ -90,7 +90,8 @@ func (e *DecodeError) Error() string {
 func (e *DecodeError) Unwrap() error { return e.Err }
 
 // Records yields decoded records; errors are as with Consumer.Records, and a *DecodeError for a record that cannot be
-// decoded, with its bytes in Raw. While a decoder reports an outage (see Unavailable), the loop waits and tries the record again.
+// decoded, with its bytes in Raw. While a decoder reports an outage (see Unavailable), the loop waits and tries the
+// record again.
 func (t *Typed[K, V]) Records(ctx context.Context) iter.Seq2[TypedRecord[K, V], error] {
 	return func(yield func(TypedRecord[K, V], error) bool) {
 		for r, err := range t.Consumer.Records(ctx) {

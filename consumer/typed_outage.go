@@ -30,7 +30,8 @@ type rewinds struct {
 	to map[TopicPartition]*DecodeError
 }
 
-// awaitDecoder calls decode again while err, its last result, reports an outage. If that lasts, it rewinds the partition.
+// awaitDecoder calls decode again while err, its last result, reports an outage. If that lasts, it rewinds the
+// partition.
 func (c *Consumer) awaitDecoder(ctx context.Context, r Record, err error, decode func() error) error {
 	timeout := decoderTimeout
 	if since, down := c.retrier.Down(); down != nil {

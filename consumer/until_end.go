@@ -20,7 +20,8 @@ type untilEndState struct {
 // ends maps partitions to the offsets at which a loop stops, each with its topic id.
 type ends = map[TopicPartition]fetch.End
 
-// idleLoop is the least time between loops that have nothing to read, so that a loop around them does not flood the brokers.
+// idleLoop is the least time between loops that have nothing to read, so that a loop around them does not flood the
+// brokers.
 const idleLoop = 500 * time.Millisecond
 
 // stopAtLogEnd looks up the current end offsets, and makes the starting loop stop there.
@@ -86,8 +87,8 @@ func (c *Consumer) findEnds(ctx context.Context, level IsolationLevel) (ends, er
 	return found, err
 }
 
-// readablePartitions returns the partitions that the consumer reads, or that its group may assign to it, with topic ids and no
-// offsets. It waits until the client's metadata has the same topic ids.
+// readablePartitions returns the partitions that the consumer reads, or that its group may assign to it, with topic ids
+// and no offsets. It waits until the client's metadata has the same topic ids.
 func (c *Consumer) readablePartitions(ctx context.Context) (ends, error) {
 	ctx, cancel := c.withAPITimeout(ctx)
 	defer cancel()

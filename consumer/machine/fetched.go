@@ -187,8 +187,8 @@ func (f *Fetcher) fetchedPart(p *partition, now time.Time, b *broker, part *Fetc
 	}
 }
 
-// updateBounds records the log start and end offsets of a response. A follower may lag, so its end offsets count only if they
-// are higher.
+// updateBounds records the log start and end offsets of a response. A follower may lag, so its end offsets count only
+// if they are higher.
 func (p *partition) updateBounds(now time.Time, from *broker, part *FetchedPart) {
 	p.trackStandstill(now, part.HighWatermark, part.LastStable)
 	p.highWatermark, p.lastStable = part.HighWatermark, part.LastStable

@@ -59,7 +59,8 @@ type (
 		TopicPartition
 		Start  Where
 		Paused bool // start paused: nothing is fetched before Resumed
-		// TopicID is the topic that was read under this name before, zero if none. Another id means that it was replaced.
+		// TopicID is the topic that was read under this name before, zero if none. Another id means that it was
+		// replaced.
 		TopicID wire.UUID
 	}
 	// Removed stops reading a partition.

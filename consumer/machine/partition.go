@@ -177,9 +177,9 @@ const (
 	waitOutOfRange  = 2 * time.Second  // the leader seems current, so retention has probably removed the position
 )
 
-// awaitNewerLeader delays an offset reset while it refreshes metadata, and returns false once limit has passed. A leader behind a
-// network partition may not know that it was replaced, and then lacks the newest offsets. A reset on its word would
-// repeat or skip the whole log.
+// awaitNewerLeader delays an offset reset while it refreshes metadata, and returns false once limit has passed. A
+// leader behind a network partition may not know that it was replaced, and then lacks the newest offsets. A reset on
+// its word would repeat or skip the whole log.
 func (f *Fetcher) awaitNewerLeader(p *partition, now time.Time, limit time.Duration, err error, eff *Effects) bool {
 	if p.missingSince.IsZero() {
 		p.missingSince = now

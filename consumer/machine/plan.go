@@ -12,9 +12,9 @@ const (
 	// heldWait limits MaxWait of a fetch that leaves out a partition of its broker, because of a full buffer or a
 	// lookup. That partition can only join the next fetch, and must not wait fetch.max.wait.ms for it.
 	heldWait = 50 * time.Millisecond
-	// leastWait is the least MaxWait of a fetch that leaves out a partition which was just paused or has just filled its
-	// buffer. A fast application wants that partition again at once. So the wait begins here, and grows with the time
-	// for which the partition has been left out.
+	// leastWait is the least MaxWait of a fetch that leaves out a partition which was just paused or has just filled
+	// its buffer. A fast application wants that partition again at once. So the wait begins here, and grows with the
+	// time for which the partition has been left out.
 	leastWait = 10 * time.Millisecond
 	// maxChunks limits the buffered chunks of one partition, however small they are.
 	maxChunks = 64

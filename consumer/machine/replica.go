@@ -11,8 +11,8 @@ import (
 // records. It does not know whether the consumer can use that replica. If the replica fails, fetches omit the rack for
 // a while, so that the leader serves them.
 
-// firstReplicaBackoff is how long a failed preferred replica is avoided. It doubles with each consecutive failure, up to
-// Config.ReplicaExpiry.
+// firstReplicaBackoff is how long a failed preferred replica is avoided. It doubles with each consecutive failure, up
+// to Config.ReplicaExpiry.
 const firstReplicaBackoff = time.Second
 
 var errRedirected = errors.New("the leader redirects to a replica that does not deliver")

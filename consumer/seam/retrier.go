@@ -77,8 +77,8 @@ type call interface {
 }
 
 // Decide decides for each record of a call that has failed, and for the call as a whole. See Classify. It is for a
-// form that makes one call at a time, so in an outage the next one is a probe: the Wait of the summary lasts until then.
-// If the handler has chosen the wait, Health takes it that no partition is read meanwhile.
+// form that makes one call at a time, so in an outage the next one is a probe: the Wait of the summary lasts until
+// then. If the handler has chosen the wait, Health takes it that no partition is read meanwhile.
 func (r *Retrier) Decide(whole Failure, each []Failure, failed call) ([]retry.Decision, retry.Summary) {
 	records := make([]retry.Record, failed.Len())
 	for i := range records {

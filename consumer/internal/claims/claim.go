@@ -23,13 +23,13 @@ type Claim struct {
 	assignedAt  time.Time
 
 	// The rest is protected by Group.mu. Cell does not change once a tracker is attached.
-	Cell        *fetch.Cell  // nil until fetching starts
-	incarnation *Incarnation // never nil
-	machine     machine.Claim
-	tracker     Tracker     // never nil
-	loop        loopTracker // the tracker while no pump runs
-	paused      bool        // by the application
-	confirmable bool        // its records are deliveries, which Confirm may ask about at any time
+	Cell            *fetch.Cell      // nil until fetching starts
+	topicGeneration *TopicGeneration // never nil
+	machine         machine.Claim
+	tracker         Tracker     // never nil
+	loop            loopTracker // the tracker while no pump runs
+	paused          bool        // by the application
+	confirmable     bool        // its records are deliveries, which Confirm may ask about at any time
 
 	start         where // target of a Seek that came before fetching started
 	startErr      error // error of the last attempt to find the start offset
@@ -47,7 +47,7 @@ type Claim struct {
 func newClaim(g *Group, tp TopicPartition, ownership context.Context) *Claim {
 	cl := &Claim{TopicPartition: tp, Group: g, Ownership: ownership, committed: nowhere, first: -1, deliveredEnd: -1}
 	cl.assignedAt = time.Now()
-	cl.incarnation = &Incarnation{Claim: cl}
+	cl.topicGeneration = &TopicGeneration{Claim: cl}
 	cl.Lifetime, cl.end = context.WithCancelCause(context.Background())
 	cl.Ending, cl.beginEnding = context.WithCancelCause(context.Background())
 	cl.loop = loopTracker{cl: cl, committed: -1, txnOffset: nowhere, portionOffset: -1}
@@ -153,6 +153,7 @@ func (cl *Claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 	if eff.Stop {
 		cl.stop(cause)
 	}
+
 	if eff.Abandon {
 		cl.beginEnding(cause)
 		cl.end(cause)
@@ -162,7 +163,7 @@ func (cl *Claim) step(ev machine.ClaimEvent, cause error) machine.ClaimEffects {
 			cl.noteMissed(cause)
 		}
 		delete(cl.Group.claims, cl.TopicPartition)
-		if x := cl.Group.txn; x != nil && cl.Cell != nil && cl.Cell.Held() {
+		if x := cl.Group.txn; x != nil && cl.Cell != nil && cl.Cell.InProgress() {
 			x.lose(cl)
 		}
 		cl.closeTracker(cause)

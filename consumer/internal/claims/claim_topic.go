@@ -5,10 +5,10 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Incarnation is the part of a claim's lifetime that belongs to one topic id. A topic that is deleted and created again starts
-// a new one. All offsets of the claim, and the records that point here, belong to that id. topic is set at most once,
-// under Group.mu, before any record points here.
-type Incarnation struct {
+// TopicGeneration is the part of a claim's lifetime that belongs to one topic id. A topic that is deleted and created
+// again starts a new one. All offsets of the claim, and the records that point here, belong to that id. topic is set at
+// most once, under Group.mu, before any record points here.
+type TopicGeneration struct {
 	*Claim
 	TopicID wire.UUID // zero if not known yet, or if the broker has no topic ids
 }
@@ -17,11 +17,11 @@ type Incarnation struct {
 // that wait for a handler are dropped. g.mu is held, and c.cell is not nil.
 func (cl *Claim) followTopic() {
 	switch id := cl.Cell.TopicID(); {
-	case id == cl.incarnation.TopicID || cl.frozen():
-	case cl.incarnation.TopicID.IsZero():
-		cl.incarnation.TopicID = id
+	case id == cl.topicGeneration.TopicID || cl.frozen():
+	case cl.topicGeneration.TopicID.IsZero():
+		cl.topicGeneration.TopicID = id
 	default:
-		cl.incarnation = &Incarnation{cl, id}
+		cl.topicGeneration = &TopicGeneration{cl, id}
 		cl.committed, cl.stored = nowhere, groupOffset{seen: -1}
 		cl.loop.forgetTransaction()
 		cl.first = -1
@@ -32,18 +32,18 @@ func (cl *Claim) followTopic() {
 
 // Offset converts a position to an Offset with this topic's id, so that it is never committed for a newer topic of the
 // same name.
-func (in *Incarnation) Offset(p position) Offset { return offsetOf(p).WithTopicID(in.TopicID) }
+func (in *TopicGeneration) Offset(p position) Offset { return offsetOf(p).WithTopicID(in.TopicID) }
 
 // rewind seeks back, so that the records from the given position on are delivered again. g.mu is held.
 func (cl *Claim) rewind(to position) {
-	cl.Group.Config.Driver.Step(machine.Sought{TopicPartition: cl.TopicPartition, To: machine.AtPosition(to), TopicID: cl.incarnation.TopicID})
+	cl.Group.Config.Driver.Step(machine.Sought{TopicPartition: cl.TopicPartition, To: machine.AtPosition(to), TopicID: cl.topicGeneration.TopicID})
 }
 
 // outdated reports whether the claim's topic was deleted and created again, according to the client's metadata. g.mu is
 // held.
 func (cl *Claim) outdated() bool {
 	now := cl.Group.Config.Client.Topology().Topic(cl.Topic)
-	return now != nil && !now.ID.IsZero() && !cl.incarnation.TopicID.IsZero() && now.ID != cl.incarnation.TopicID
+	return now != nil && !now.ID.IsZero() && !cl.topicGeneration.TopicID.IsZero() && now.ID != cl.topicGeneration.TopicID
 }
 
 // rememberTopic saves the id of the topic that the claim has read, before it stops. A group revokes the partitions of a

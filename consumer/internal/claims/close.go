@@ -18,6 +18,7 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 	} else if g.isReader() {
 		g.MarkIdle() // called from inside the loop, which cannot request more before this returns
 	}
+
 	defer g.limitDrains(ctx)()
 	switch {
 	case g.Manual():
@@ -28,9 +29,10 @@ func (g *Group) Close(ctx context.Context, leave bool) (lost, left error) {
 	default:
 		lost = m.Shutdown(ctx)
 	}
+
 	g.cancel(fetch.ErrClosed)
 	lost = errors.Join(lost, g.endAll())
-	g.seat.close()
+	g.currentMember.close()
 	return lost, g.work.Wait(ctx) // g.cancel has told those goroutines to end
 }
 
@@ -54,7 +56,7 @@ func (g *Group) Abandon() {
 	}
 }
 
-// AwaitFeeder waits until Run or Serve has returned, and reports whether that was before the end of ctx.
-func (g *Group) AwaitFeeder(ctx context.Context) bool {
-	return g.waitUntil(ctx, func() bool { return g.feeder == nil })
+// AwaitPump waits until Run or Serve has returned, and reports whether that was before the end of ctx.
+func (g *Group) AwaitPump(ctx context.Context) bool {
+	return g.waitUntil(ctx, func() bool { return g.pump == nil })
 }

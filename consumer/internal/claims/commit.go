@@ -151,7 +151,7 @@ func (cl *Claim) DoneOffset() (Offset, error) {
 	cl.Group.mu.Lock()
 	defer cl.Group.mu.Unlock()
 	done := cl.done()
-	return cl.incarnation.Offset(done), cl.goneErr()
+	return cl.topicGeneration.Offset(done), cl.goneErr()
 }
 
 // goneErr returns why the claim can no longer commit, or nil if it can. g.mu is held.
@@ -166,13 +166,13 @@ func (cl *Claim) goneErr() error {
 }
 
 // GoneErr returns why the records of this incarnation can no longer be committed, or nil if they can.
-func (in *Incarnation) GoneErr() error {
+func (in *TopicGeneration) GoneErr() error {
 	in.Group.mu.Lock()
 	defer in.Group.mu.Unlock()
 	if in.Cell != nil {
 		in.followTopic()
 	}
-	if in.incarnation != in {
+	if in.topicGeneration != in {
 		return cmp.Or(in.goneErr(), machine.ErrTopicReplaced)
 	}
 	return in.goneErr()
@@ -189,10 +189,10 @@ func (g *Group) doneOffsets(all bool) map[TopicPartition]Offset {
 			continue
 		}
 		if all && cl.Cell != nil && cl.tracker == &cl.loop {
-			cl.Cell.Unhold()
+			cl.Cell.MarkDone()
 		}
 		if p, uncommitted := cl.uncommitted(); uncommitted {
-			offsets[tp] = cl.incarnation.Offset(p)
+			offsets[tp] = cl.topicGeneration.Offset(p)
 		}
 	}
 	if all {
@@ -201,8 +201,9 @@ func (g *Group) doneOffsets(all bool) map[TopicPartition]Offset {
 	return offsets
 }
 
-// uncommitted returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a manual
-// commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.mu is held.
+// uncommitted returns the claim's processed position, and whether it needs a commit. An automatic commit never undoes a
+// manual commit of a record that is still in progress. It does go backwards after a seek or an offset reset. g.mu is
+// held.
 func (cl *Claim) uncommitted() (p position, uncommitted bool) {
 	p = cl.done()
 	if p.Offset < 0 || p.Offset == cl.committed.Offset {

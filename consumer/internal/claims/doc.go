@@ -5,11 +5,11 @@
 //   - A record is delivered when the application gets it, in progress until it is done, and done when it may be
 //     committed.
 //   - To drain a claim is to stop delivering its records, and to wait for those in progress.
-//   - A Feeder gives the claims trackers of its own. Without one, loops read straight from the reader.
+//   - A Pump gives the claims trackers of its own. Without one, loops read straight from the reader.
 //
 // Invariants: a commit never passes a record that is not done. A partition is released only after its drain and its
 // final commit. The group's mutex is never held while the application's code runs, and never leaves this package.
-// The group calls its feeder and the trackers with it, so those must not call back into a method that takes it.
+// The group calls its pump and the trackers with it, so those must not call back into a method that takes it.
 package claims
 
 import (

@@ -31,9 +31,9 @@ type Group struct {
 	work      clientseam.Goroutines // refuses once Close waits for it, even if the member has not ended by then
 	matcher   *topics.Matcher       // nil with manual assignment
 
-	seat       seat
-	standalone *standalone     // set by New, for manually assigned partitions
-	origins    *topics.Origins // which partitions are younger than the group
+	currentMember currentMember
+	standalone    *standalone     // set by New, for manually assigned partitions
+	origins       *topics.Origins // which partitions are younger than the group
 
 	draining   atomic.Int32          // partitions being drained; while positive, readers notify changed
 	left       atomic.Bool           // the member left after a stall; the next read rejoins
@@ -45,7 +45,8 @@ type Group struct {
 	readErr    atomic.Pointer[error] // see SetReadErr
 	changed    wait.Signal           // wakes waitUntil
 
-	// order is held from choosing the offsets of an automatic or repeated commit until it is queued. It comes before mu.
+	// order is held from choosing the offsets of an automatic or repeated commit until it is queued. It comes before
+	// mu.
 	order sync.Mutex
 
 	mu         sync.Mutex // never held while waiting, nor while calling the member
@@ -53,7 +54,7 @@ type Group struct {
 	former     map[TopicPartition]Tracker   // see Claim.closeTracker
 	lastRead   map[TopicPartition]wire.UUID // see rememberTopic
 	missed     map[TopicPartition]missed
-	feeder     Feeder        // set while Run or Serve is running, and from a call of Deliveries on
+	pump       Pump          // set while Run or Serve is running, and from a call of Deliveries on
 	deliveries bool          // see Install
 	txn        *TxnOffsets   // set while transactions commit the offsets
 	transacted bool          // the last read was for a transaction, so automatic commits are off

@@ -30,11 +30,13 @@ func (l listener) Assigned(a groupmember.Assignment) {
 	default:
 		return
 	}
+
 	m := g.current()
 	held := map[TopicPartition]context.Context{}
 	for _, tp := range a.Added {
 		held[tp] = m.Claim(tp)
 	}
+
 	claims := g.assign(a.Added, held)
 	for _, tp := range a.Added {
 		g.Note(machine.NoticeAssigned, tp, fmt.Sprintf("generation %d", a.Generation.ID), nil)
@@ -96,8 +98,8 @@ func (l listener) Lost(parts []TopicPartition, cause error) {
 // closing reports whether Close was called.
 func (g *Group) closing() bool { return g.Config.Closing.Load() }
 
-// releaseClaims waits for records in progress, calls OnRevoked, and commits. Then the partitions are free for their next
-// owner.
+// releaseClaims waits for records in progress, calls OnRevoked, and commits. Then the partitions are free for their
+// next owner.
 func (g *Group) releaseClaims(claims []*Claim, cause error) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(g.drainCtx, g.Config.DrainTimeout)

@@ -15,9 +15,9 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// seat holds the group's member, which is replaced after an error. It knows no claim, so it has a mutex of its own.
-// That mutex and Group.mu are never held together.
-type seat struct {
+// currentMember holds the group's member, which is replaced after an error. It knows no claim, so it has a mutex of its
+// own. That mutex and Group.mu are never held together.
+type currentMember struct {
 	mu      sync.Mutex
 	member  *groupmember.Member // nil until the consumer joins, and with manual assignment
 	err     error               // the error that ended the member; see rejoin
@@ -27,13 +27,13 @@ type seat struct {
 }
 
 // state returns the member, or nil, and the error that has ended it.
-func (s *seat) state() (*groupmember.Member, error) {
+func (s *currentMember) state() (*groupmember.Member, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.member, s.err
 }
 
-func (s *seat) close() {
+func (s *currentMember) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
@@ -54,7 +54,7 @@ func (g *Group) Joined() error {
 // Prepare joins the group for a call that reads, or joins again after an error.
 func (g *Group) Prepare(ctx context.Context) error {
 	if s := g.Config.Subscribed.Load(); s != nil && s.Mixed() {
-		if err := g.seat.awaitMatched(ctx); err != nil {
+		if err := g.currentMember.awaitMatched(ctx); err != nil {
 			return err
 		}
 	}
@@ -70,9 +70,9 @@ func (g *Group) subscribing(names []string) {
 
 // join starts the membership, unless it has started already.
 func (g *Group) join() error {
-	g.seat.mu.Lock()
-	defer g.seat.mu.Unlock()
-	if g.seat.member != nil || g.Manual() || g.closing() { // Close would not see a member that starts now
+	g.currentMember.mu.Lock()
+	defer g.currentMember.mu.Unlock()
+	if g.currentMember.member != nil || g.Manual() || g.closing() { // Close would not see a member that starts now
 		return nil
 	}
 	g.subscribing(g.Config.Member.Topics) // nil with a pattern
@@ -87,21 +87,21 @@ func (g *Group) join() error {
 // missing ACL, may have been fixed since. Only fencing is final: two processes would keep taking the instance id from
 // each other.
 func (g *Group) rejoin() error {
-	g.seat.mu.Lock()
-	defer g.seat.mu.Unlock()
-	recoverable := g.seat.err != nil && !errors.Is(g.seat.err, groupmember.ErrFenced)
+	g.currentMember.mu.Lock()
+	defer g.currentMember.mu.Unlock()
+	recoverable := g.currentMember.err != nil && !errors.Is(g.currentMember.err, groupmember.ErrFenced)
 	if !recoverable || g.closing() || !g.Config.Driver.Recover() {
 		return nil
 	}
-	g.seat.err = nil
+	g.currentMember.err = nil
 	g.left.Store(false)
 	return g.start()
 }
 
-// start starts a member with the present subscription. g.seat.mu is held.
+// start starts a member with the present subscription. g.currentMember.mu is held.
 func (g *Group) start() error {
 	cfg := *g.Config.Member
-	cfg.Topics, cfg.Pattern = g.seat.memberTopics(g.Config.Subscribed.Load())
+	cfg.Topics, cfg.Pattern = g.currentMember.memberTopics(g.Config.Subscribed.Load())
 	cfg.Listener = listener{g}
 	cfg.OnEnd = g.onMemberEnd
 	seam.Owned(&cfg)
@@ -109,14 +109,14 @@ func (g *Group) start() error {
 	if err != nil {
 		return fmt.Errorf("consumer: %w", err)
 	}
-	g.seat.member = m
-	g.seat.changed.Notify()
+	g.currentMember.member = m
+	g.currentMember.changed.Notify()
 	return nil
 }
 
 // current returns the member. It is nil before the consumer has joined, and with manual assignment.
 func (g *Group) current() *groupmember.Member {
-	m, _ := g.seat.state()
+	m, _ := g.currentMember.state()
 	return m
 }
 
@@ -129,8 +129,8 @@ func (g *Group) onMemberEnd(err error) {
 	if !errors.Is(err, errcode.SaslAuthenticationFailed) { // the client has already logged the failed authentication
 		clientseam.Warn(g.Config.Client, 0, "kafka consumer: the membership has ended", "group", g.Config.ID, "error", err)
 	}
-	g.seat.mu.Lock()
-	g.seat.err = err
-	g.seat.mu.Unlock()
+	g.currentMember.mu.Lock()
+	g.currentMember.err = err
+	g.currentMember.mu.Unlock()
 	g.Config.Driver.Fail(err)
 }

@@ -19,7 +19,8 @@ type missed struct {
 	kept     bool // they are deliveries, so the next read does not forget them
 }
 
-// noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is held.
+// noteMissed records the offsets that an ending claim leaves uncommitted. Only the first call has an effect. g.mu is
+// held.
 func (cl *Claim) noteMissed(cause error) {
 	g := cl.Group
 	commitsManually := g.txn == nil && (!cl.pumped() || !g.Config.AutoCommit || cl.confirmable)

@@ -53,6 +53,7 @@ func (g *Group) assignManually(list []machine.Added) (begun []*Claim) {
 		g.claims[a.TopicPartition] = cl
 		begun = append(begun, cl)
 	}
+
 	if len(names) > 0 {
 		g.subscribing(names)
 	}
@@ -206,7 +207,7 @@ func (g *Group) release(claims []*Claim, cause error) map[TopicPartition]Offset 
 			continue
 		}
 		if p, uncommitted := cl.uncommitted(); uncommitted {
-			offsets[cl.TopicPartition] = cl.incarnation.Offset(p)
+			offsets[cl.TopicPartition] = cl.topicGeneration.Offset(p)
 		}
 	}
 	return offsets

@@ -9,35 +9,39 @@ import (
 )
 
 // This file has the steps that hand records to the application, or decide which come next. A loop takes them straight
-// from the reader, and a feeder adds them to its trackers.
+// from the reader, and a pump adds them to its trackers.
 
-// TrackDelivery records that a batch is about to be delivered; how says which of its records then count as in progress. While
-// transactions commit the offsets, all of them do, until their transaction ends.
-func (g *Group) TrackDelivery(batch *fetch.Reading, how fetch.Holds) *Incarnation {
+// TrackDelivery records that a batch is about to be delivered; how says which of its records then count as in progress.
+// While transactions commit the offsets, all of them do, until their transaction ends.
+func (g *Group) TrackDelivery(batch *fetch.Reading, how fetch.Holds) *TopicGeneration {
 	keep := g.inTxn.Load()
 	batch.Holds = how
 	if keep {
 		batch.Holds = fetch.HoldAll
 		batch.Keep()
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if n := len(g.delivered); !keep && (n == 0 || g.delivered[n-1] != batch.Cell) {
 		g.delivered = append(g.delivered, batch.Cell)
 	}
+
 	g.Tick()
 	cl := g.claims[batch.Cell.TopicPartition]
 	if cl == nil {
 		return nil
 	}
+
 	if cl.Cell == batch.Cell {
 		cl.followTopic()
 		cl.noteDelivered(max(batch.From, batch.Header.BaseOffset), batch.Header.LastOffset())
 	}
-	return cl.incarnation
+	return cl.topicGeneration
 }
 
-// MarkDoneAndRejoin marks all delivered records as done, and rejoins the group after a stall. The caller has the reader.
+// MarkDoneAndRejoin marks all delivered records as done, and rejoins the group after a stall. The caller has the
+// reader.
 func (g *Group) MarkDoneAndRejoin() {
 	if g.left.Load() && g.left.CompareAndSwap(true, false) {
 		g.SetReadErr(nil)
@@ -54,6 +58,7 @@ func (g *Group) MarkDone() {
 		g.forgetMissed() // events have reported them already
 		g.mu.Unlock()
 	}
+
 	if g.inTxn.Load() {
 		g.Wake() // a revocation may have withdrawn a record just before its delivery
 		return
@@ -61,21 +66,22 @@ func (g *Group) MarkDone() {
 	if len(g.delivered) == 0 {
 		return
 	}
+
 	g.mu.Lock() // DeliveredIn reads g.delivered
 	defer g.mu.Unlock()
 	for i, cell := range g.delivered {
-		cell.Unhold()
+		cell.MarkDone()
 		g.delivered[i] = nil
 	}
 	g.delivered = g.delivered[:0]
 	g.Wake()
 }
 
-// NoteReader records that the calling goroutine has started to read. Without keepFeeder, open deliveries end.
-func (g *Group) NoteReader(keepFeeder bool) {
+// NoteReader records that the calling goroutine has started to read. Without keepPump, open deliveries end.
+func (g *Group) NoteReader(keepPump bool) {
 	id := goroutine.ID()
 	g.mu.Lock()
-	if !keepFeeder {
+	if !keepPump {
 		g.voidDeliveries()
 	}
 	g.readerID = id
@@ -97,11 +103,11 @@ func (g *Group) Idle() bool {
 }
 
 // RewindTo makes this member or the next owner read a delivered record again. It reports whether it could.
-func (in *Incarnation) RewindTo(to position) bool {
+func (in *TopicGeneration) RewindTo(to position) bool {
 	g := in.Group
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return in.incarnation == in && in.readAgain(to)
+	return in.topicGeneration == in && in.readAgain(to)
 }
 
 // isReader reports whether the calling goroutine is the one that began to read last.

@@ -28,8 +28,9 @@ func (cl *Claim) steer(ev machine.Event) {
 		cl.tracker.Pause(cl.paused)
 		return
 	}
+
 	cl.start = seek.To
-	if g.txn != nil && cl.Cell != nil && cl.Cell.Held() {
+	if g.txn != nil && cl.Cell != nil && cl.Cell.InProgress() {
 		cl.loop.beforeSeek = new(cl.txnSpan())
 	}
 	switch cl.machine.State() {

@@ -47,13 +47,14 @@ func (w *StallWatch) Loop(now time.Time) (*Stall, string) {
 	at := activity{ticks: g.ticks.Load()}
 	var held *Claim
 	for _, cl := range g.sorted() {
-		if cl.Cell != nil && cl.Cell.Held() {
+		if cl.Cell != nil && cl.Cell.InProgress() {
 			at.held += cl.Cell.Position().Offset
 			if held == nil {
 				held = cl
 			}
 		}
 	}
+
 	switch {
 	case g.Config.Reader.Waiting():
 		w.since = time.Time{}
@@ -66,6 +67,7 @@ func (w *StallWatch) Loop(now time.Time) (*Stall, string) {
 	case w.reported || now.Sub(w.since) < w.Limit:
 		return nil, ""
 	}
+
 	w.reported = true
 	s := &Stall{Offset: -1, For: now.Sub(w.since)}
 	if held != nil {

@@ -31,7 +31,7 @@ func (g *Group) Paused(tp TopicPartition) bool {
 
 // Health reports whether the consumer is in its group, and the error that has ended the member or the last Run.
 func (g *Group) Health() (joined bool, ended error) {
-	m, ended := g.seat.state()
+	m, ended := g.currentMember.state()
 	joined = g.Manual() || (m != nil && ended == nil && m.Generation().ID >= 0)
 	if gaveUp := g.readErr.Load(); ended == nil && gaveUp != nil {
 		ended = *gaveUp
@@ -87,11 +87,12 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	n := len(g.claims)
 	addedAgain := g.standalone != nil && len(g.standalone.next) > 0
 	for tp, cl := range g.claims {
-		if !cl.reading() || (cl.done().Offset < end(cl.Cell) && g.Config.Driver.Halted(tp) == nil && !cl.tracker.Status().Asleep) {
+		if !cl.reading() || (cl.done().Offset < end(cl.Cell) && g.Config.Driver.Halted(tp) == nil && !cl.tracker.Status().Delayed) {
 			g.mu.Unlock()
 			return false
 		}
 	}
+
 	g.mu.Unlock()
 	switch m := g.current(); {
 	case n == 0 && g.closing(): // the partitions were given up, not finished
@@ -107,8 +108,8 @@ func (g *Group) DoneUpTo(end func(*fetch.Cell) int64, empty *time.Time) bool {
 	return time.Since(*empty) >= g.assignmentWait()
 }
 
-// assignmentWait returns how long a member waits for partitions before it assumes that others have them all. With KIP-848,
-// a new member may get its partitions only with its next heartbeat, by default after 5 s.
+// assignmentWait returns how long a member waits for partitions before it assumes that others have them all. With
+// KIP-848, a new member may get its partitions only with its next heartbeat, by default after 5 s.
 func (g *Group) assignmentWait() time.Duration {
 	if g.Config.Member.Protocol != "classic" {
 		return 7 * time.Second
@@ -124,7 +125,7 @@ func (g *Group) WaitsOnPurpose(tp TopicPartition, paused bool) bool {
 	if cl == nil {
 		return paused
 	}
-	return (paused && cl.paused) || cl.tracker.Status().Resting
+	return (paused && cl.paused) || cl.tracker.Status().WaitsOnPurpose
 }
 
 // Draining returns the offsets that are done of the partitions whose revocation or start waits for the application.
@@ -137,7 +138,7 @@ func (g *Group) Draining() map[TopicPartition]int64 {
 		s := cl.tracker.Status()
 		drains := cl.revoked() && cl.alive() && s.Busy
 		awaitsCall := cl.starting() && cl.startErr == errFormerCall
-		if (drains && !s.Resting) || awaitsCall {
+		if (drains && !s.WaitsOnPurpose) || awaitsCall {
 			done[tp] = max(cl.done().Offset, 0)
 		}
 	}
@@ -202,8 +203,8 @@ func (g *Group) findStall(w *StallWatch, now time.Time) (s *Stall, id string) {
 	switch {
 	case len(g.claims) == 0 || g.left.Load() || g.closing():
 		w.ForgetLoop()
-	case g.feeder != nil:
-		s, id = g.feeder.Check(w, now)
+	case g.pump != nil:
+		s, id = g.pump.Check(w, now)
 	default:
 		s, id = w.Loop(now)
 	}

@@ -17,12 +17,12 @@ func (g *Group) startMatching() {
 	s, every := g.Config.Subscribed.Load(), g.Config.Member.DiscoverEvery
 	g.matcher = topics.NewMatcher(s)
 	if s.Mixed() {
-		g.work.Go(func() { g.matcher.Run(g.ctx, g.Config.Client, every, g.seat.onMatched) }) // ends with g.ctx
+		g.work.Go(func() { g.matcher.Run(g.ctx, g.Config.Client, every, g.currentMember.onMatched) }) // ends with g.ctx
 	}
 }
 
 // onMatched subscribes to the topics of a mixed subscription, if they have changed.
-func (s *seat) onMatched(names []string) {
+func (s *currentMember) onMatched(names []string) {
 	s.mu.Lock()
 	changed := s.matched == nil || !slices.Equal(names, s.matched)
 	s.matched = names
@@ -39,7 +39,7 @@ func (s *seat) onMatched(names []string) {
 }
 
 // awaitMatched waits for the first topics of a mixed subscription, so that the member joins only once.
-func (s *seat) awaitMatched(ctx context.Context) error {
+func (s *currentMember) awaitMatched(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for s.matched == nil && s.member == nil && !s.closed {
@@ -51,7 +51,7 @@ func (s *seat) awaitMatched(ctx context.Context) error {
 }
 
 // memberTopics returns what a new member subscribes to. s.mu is held.
-func (s *seat) memberTopics(of *topics.Subscription) (names []string, re2 string) {
+func (s *currentMember) memberTopics(of *topics.Subscription) (names []string, re2 string) {
 	switch {
 	case !of.Mixed():
 		return of.Topics, of.RE2
@@ -67,12 +67,13 @@ func (g *Group) Subscribe(s *topics.Subscription) error {
 	if err != nil {
 		return err
 	}
+
 	g.subscribing(s.Topics)
 	before := g.Config.Subscribed.Load()
 	g.matcher.Set(s)
-	g.seat.mu.Lock()
-	g.seat.matched = nil // the member may no longer have these names
-	g.seat.mu.Unlock()
+	g.currentMember.mu.Lock()
+	g.currentMember.matched = nil // the member may no longer have these names
+	g.currentMember.mu.Unlock()
 	switch {
 	case s.Mixed():
 	case s.Pattern != nil:
@@ -80,6 +81,7 @@ func (g *Group) Subscribe(s *topics.Subscription) error {
 	default:
 		err = member.Subscribe(s.Topics...)
 	}
+
 	if err != nil {
 		g.matcher.Set(before)
 		return err

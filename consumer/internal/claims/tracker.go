@@ -32,17 +32,17 @@ type Tracker interface {
 
 // Status describes the records that a tracker holds.
 type Status struct {
-	Busy     bool              // a revocation has to wait for records in progress
-	Calling  bool              // a handler has one of them right now
-	Finished int               // records that are done, and cannot be committed because an earlier one is not
-	Waiting  int               // records that are not done
-	Full     bool              // so no more are fetched
-	InHand   time.Time         // when the handler of Serve got its record; zero if it has none
-	Resting  bool              // they wait because the application wants them to
-	Asleep   bool              // they wait until they are due, or for Resume; a loop with an end leaves them
-	Problem  string            // for Health; empty if there is none
-	HeldBack progress.Obstacle // the oldest record; its Err is nil unless that has been unfinished for long
-	Unread   bool              // the handler of Serve has returned
+	Busy           bool              // a revocation has to wait for records in progress
+	Calling        bool              // a handler has one of them right now
+	Finished       int               // records that are done, and cannot be committed because an earlier one is not
+	Waiting        int               // records that are not done
+	Full           bool              // so no more are fetched
+	InHand         time.Time         // when the handler of Serve got its record; zero if it has none
+	WaitsOnPurpose bool              // they wait because the application wants them to
+	Delayed        bool              // they wait until they are due, or for Resume; a loop with an end leaves them
+	Problem        string            // for Health; empty if there is none
+	HeldBack       progress.Obstacle // the oldest record; its Err is nil unless that has been unfinished for long
+	Unread         bool              // the handler of Serve has returned
 }
 
 // loopTracker follows the reader's cell, in which loops mark the records in progress without a lock.
@@ -64,7 +64,7 @@ func (t *loopTracker) Frontier() position {
 
 func (t *loopTracker) Status() Status {
 	g, cell := t.cl.Group, t.cl.Cell
-	if cell == nil || !cell.Held() {
+	if cell == nil || !cell.InProgress() {
 		return Status{}
 	}
 	if g.txn != nil {

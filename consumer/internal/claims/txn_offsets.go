@@ -48,12 +48,14 @@ func (g *Group) BeginTransactions() (*TxnOffsets, error) {
 	if !g.Config.Reader.Entered() {
 		g.voidDeliveries()
 	}
-	busy := g.txn != nil || g.feeder != nil
+
+	busy := g.txn != nil || g.pump != nil
 	if !busy {
 		g.txn, g.transacted = x, true
 		g.inTxn.Store(true)
 		x.inheritLosses()
 	}
+
 	g.mu.Unlock()
 	if busy {
 		return nil, ErrBusy
@@ -67,10 +69,10 @@ func (g *Group) BeginTransactions() (*TxnOffsets, error) {
 func (x *TxnOffsets) inheritLosses() {
 	for _, cell := range x.g.delivered {
 		cl := x.g.claims[cell.TopicPartition]
-		if cell.Held() && (cl == nil || cl.Cell != cell) {
+		if cell.InProgress() && (cl == nil || cl.Cell != cell) {
 			x.broken = fmt.Errorf("consumer: %s from offset %d is in progress and cannot be committed for group %q: %w",
 				cell.TopicPartition, cell.Done().Offset, x.g.Config.ID, groupmember.ErrLost)
-			cell.Unhold() // one abort is enough
+			cell.MarkDone() // one abort is enough
 		}
 	}
 }
@@ -101,7 +103,7 @@ func (g *Group) DeliveredIn() groupmember.Generation {
 	for _, cell := range g.delivered {
 		cl := g.claims[cell.TopicPartition]
 		lost := cl == nil || cl.Cell != cell || !cl.committable()
-		if cell.Held() && lost {
+		if cell.InProgress() && lost {
 			current.ID = -1
 		}
 	}
@@ -127,12 +129,13 @@ func (x *TxnOffsets) Portion() (Portion, error) {
 	if x.broken != nil {
 		return p, x.broken
 	}
+
 	for tp, cl := range g.claims {
 		if cl.Cell == nil {
 			continue
 		}
 		cl.followTopic()
-		held := cl.Cell.Held()
+		held := cl.Cell.InProgress()
 		if held && cl.outdated() {
 			return p, fmt.Errorf("consumer: records of %s are in progress: %w", tp, machine.ErrTopicReplaced)
 		}
@@ -151,7 +154,7 @@ func (x *TxnOffsets) Portion() (Portion, error) {
 		case cl.outdated():
 		case at.Offset >= 0 && !nothingNew:
 			cl.loop.txnOffset = at
-			p.Offsets[tp] = cl.incarnation.Offset(at)
+			p.Offsets[tp] = cl.topicGeneration.Offset(at)
 		case cl.stored.repeat != nil:
 			p.Offsets[tp] = *cl.stored.repeat
 		}
@@ -168,7 +171,7 @@ func (x *TxnOffsets) Err() error {
 		return x.broken
 	}
 	for _, cl := range g.claims {
-		if cl.Cell != nil && cl.Cell.Held() && !cl.committable() {
+		if cl.Cell != nil && cl.Cell.InProgress() && !cl.committable() {
 			return cl.whyGone()
 		}
 	}
@@ -178,8 +181,8 @@ func (x *TxnOffsets) Err() error {
 // span is a range of positions in a partition.
 type span struct{ from, to position }
 
-// txnSpan returns the range of records that the open transaction has consumed. While the target of a Seek is being looked
-// up there is no position, so it returns the range from before the Seek. g.mu is held.
+// txnSpan returns the range of records that the open transaction has consumed. While the target of a Seek is being
+// looked up there is no position, so it returns the range from before the Seek. g.mu is held.
 func (cl *Claim) txnSpan() span {
 	cl.followTopic()
 	s := span{cl.limited(cl.Cell.Done()), cl.limited(cl.Cell.Position())}
@@ -189,9 +192,9 @@ func (cl *Claim) txnSpan() span {
 	return s
 }
 
-// committable reports whether a transaction may still commit the claim's delivered records: the partition is being read, or
-// its revocation waits for that transaction. A closed consumer cannot seek back, so its position may be beyond unprocessed
-// records. g.mu is held.
+// committable reports whether a transaction may still commit the claim's delivered records: the partition is being
+// read, or its revocation waits for that transaction. A closed consumer cannot seek back, so its position may be beyond
+// unprocessed records. g.mu is held.
 func (cl *Claim) committable() bool {
 	s := cl.machine.State()
 	return cl.alive() && !cl.Group.closed && !cl.frozen() && (s == machine.ClaimReading || s == machine.ClaimDraining)
@@ -215,7 +218,7 @@ func (x *TxnOffsets) Pending() bool {
 		cl.followTopic()
 		at := cl.limited(cl.Cell.Position()).Offset
 		uncommitted := (at > 0 && at != cl.committed.Offset) || cl.stored.repeat != nil
-		if cl.Cell.Held() || (uncommitted && !cl.outdated()) {
+		if cl.Cell.InProgress() || (uncommitted && !cl.outdated()) {
 			return true
 		}
 	}
@@ -245,12 +248,12 @@ func (x *TxnOffsets) Settle(p Portion) {
 // settle marks the records up to the last Portion as done. Records delivered since then stay in progress. g.mu is held.
 func (cl *Claim) settle() {
 	switch {
-	case cl.Cell == nil || !cl.Cell.Held() || cl.loop.portionOffset < 0:
+	case cl.Cell == nil || !cl.Cell.InProgress() || cl.loop.portionOffset < 0:
 	case cl.loop.portionOffset >= cl.limited(cl.Cell.Position()).Offset:
-		cl.Cell.Unhold()
+		cl.Cell.MarkDone()
 		cl.loop.beforeSeek = nil
 	case cl.loop.portionOffset > cl.Cell.Done().Offset:
-		cl.Cell.Hold(cl.loop.portionOffset)
+		cl.Cell.MarkInProgress(cl.loop.portionOffset)
 		cl.loop.beforeSeek = nil
 	}
 	cl.loop.txnOffset, cl.loop.portionOffset = nowhere, -1
@@ -262,6 +265,7 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return g.WrapError("going back to the committed offsets", context.Cause(ctx))
 	}
+
 	if err := x.awaitSeeks(ctx); err != nil {
 		return g.WrapError("going back to the committed offsets", err)
 	}
@@ -272,6 +276,7 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 			sent = append(sent, tp)
 		}
 	}
+
 	g.mu.Unlock()
 	var have map[TopicPartition]Offset
 	if len(sent) > 0 {
@@ -286,6 +291,7 @@ func (x *TxnOffsets) Rewind(ctx context.Context) error {
 			return g.WrapError("finding the committed offsets after an aborted transaction", err)
 		}
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for tp, cl := range g.claims {
@@ -320,7 +326,7 @@ func (cl *Claim) takeBack(to position) {
 	case cl.reading() && to.Offset >= 0 && to.Offset != cl.Cell.Position().Offset:
 		cl.rewind(to)
 	}
-	cl.Cell.Unhold()
+	cl.Cell.MarkDone()
 	cl.loop.forgetTransaction()
 	cl.stored.repeat = nil // it may be outdated by the next transaction
 }
@@ -350,10 +356,11 @@ func (x *TxnOffsets) Watch(ctx context.Context) (reading, handling context.Conte
 	g.mu.Lock()
 	x.watches = append(x.watches, w)
 	for _, cl := range g.claims {
-		if cl.machine.State() == machine.ClaimDraining && cl.Cell != nil && cl.Cell.Held() {
+		if cl.machine.State() == machine.ClaimDraining && cl.Cell != nil && cl.Cell.InProgress() {
 			w.reading(cmp.Or(context.Cause(cl.Ending), groupmember.ErrRevoked))
 		}
 	}
+
 	if x.broken != nil {
 		w.handling(x.broken)
 	}
@@ -396,7 +403,7 @@ func (x *TxnOffsets) Release() {
 	for _, cl := range g.claims {
 		switch {
 		case cl.Cell == nil:
-		case cl.Cell.Held():
+		case cl.Cell.InProgress():
 			cl.takeBack(cl.txnSpan().from)
 		default:
 			cl.loop.forgetTransaction()

@@ -28,7 +28,7 @@ func (q *Queue[T]) Requeue(now time.Time, u *Unit[T], n int, s *retry.Summary) {
 		switch {
 		case len(part.Jobs) == 0:
 		case s.Down != nil:
-			q.parked = append(q.parked, part)
+			q.inOutage = append(q.inOutage, part)
 		case s.Wait == 0:
 			q.retries = append(q.retries, part)
 		default:
@@ -48,7 +48,7 @@ func (q *Queue[T]) backOff(now time.Time, u *Unit[T], s *retry.Summary) {
 // OldestInBackoff returns that record for each partition that has one. It also cancels the retries of partitions that
 // are gone.
 func (q *Queue[T]) OldestInBackoff() map[*Partition[T]]*Job[T] {
-	for _, list := range []*[]*Unit[T]{&q.waiting, &q.parked} {
+	for _, list := range []*[]*Unit[T]{&q.waiting, &q.inOutage} {
 		*list = slices.DeleteFunc(*list, func(u *Unit[T]) bool { return !u.prune() })
 	}
 	oldest := map[*Partition[T]]*Job[T]{}

@@ -3,10 +3,10 @@
 //
 //	Partition.Work ──Take──▶ handler ──▶ finished
 //	                          ▲   ├──failed──▶ waiting ──backoff──┐
-//	                          │   ├──outage──▶ parked ──its end───┤
+//	                          │   ├──outage──▶ inOutage ─its end──┤
 //	                          │   └──batch split──────────────────┤
 //	                          └──────────── retries ◀─────────────┤
-//	              a paused record of a retry topic: held ─Resume──┘
+//	              paused in a retry topic: pausedRetries ─Resume──┘
 //
 // A record counts as running in its machine.Work all this time, so later records with its key wait. Quick handlers take
 // a shortcut; see package streak. Package retry decides whether a record gets another attempt.

@@ -68,18 +68,18 @@ func (q *Queue[T]) MayFinish(p *Partition[T], limit time.Time) bool {
 		return false
 	}
 	late := func(u *Unit[T]) bool { return u.due.After(limit) && u.count(p) > 0 }
-	return p.Work.Ready() || (q.Held(p) == 0 && !slices.ContainsFunc(q.waiting, late))
+	return p.Work.Ready() || (q.PausedRetries(p) == 0 && !slices.ContainsFunc(q.waiting, late))
 }
 
-// Asleep reports whether the partition is of a retry topic, and its records only wait until they are due, or for
+// Delayed reports whether the partition is of a retry topic, and its records only wait until they are due, or for
 // Resume.
-func (q *Queue[T]) Asleep(now time.Time, p *Partition[T]) bool {
+func (q *Queue[T]) Delayed(now time.Time, p *Partition[T]) bool {
 	if q.cfg.Delay == nil {
 		return false
 	}
-	held := q.Held(p)
-	nothingDue := p.Work.Backlog().At.After(now) || (held > 0 && !p.Work.Ready())
-	return p.Work.Running() == held && nothingDue
+	pausedRetries := q.PausedRetries(p)
+	nothingDue := p.Work.Backlog().At.After(now) || (pausedRetries > 0 && !p.Work.Ready())
+	return p.Work.Running() == pausedRetries && nothingDue
 }
 
 // Gathering reports whether the partition's records only wait for their batch to fill.

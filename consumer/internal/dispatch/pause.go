@@ -10,23 +10,23 @@ func (q *Queue[T]) holdPaused(u *Unit[T]) {
 	if q.cfg.Delay == nil {
 		return
 	}
-	held := &Unit[T]{}
+	pausedRetries := &Unit[T]{}
 	u.Jobs = slices.DeleteFunc(u.Jobs, func(j Job[T]) bool {
 		paused := q.cfg.Delay.Paused(&j.Record)
 		if paused {
-			held.Jobs = append(held.Jobs, j)
+			pausedRetries.Jobs = append(pausedRetries.Jobs, j)
 		}
 		return paused
 	})
-	if len(held.Jobs) > 0 {
-		q.held = append(q.held, held)
+	if len(pausedRetries.Jobs) > 0 {
+		q.pausedRetries = append(q.pausedRetries, pausedRetries)
 	}
 }
 
 // ReleaseResumed schedules the held records whose partition is no longer paused, and drops the obsolete ones. Close
 // gives up paused partitions, which is no Resume; closing says so.
 func (q *Queue[T]) ReleaseResumed(closing func() bool) {
-	q.held = slices.DeleteFunc(q.held, func(u *Unit[T]) bool {
+	q.pausedRetries = slices.DeleteFunc(q.pausedRetries, func(u *Unit[T]) bool {
 		resumed := slices.ContainsFunc(u.Jobs, func(j Job[T]) bool { return !q.cfg.Delay.Paused(&j.Record) })
 		resumed = resumed && !closing()
 		if resumed {
@@ -36,9 +36,9 @@ func (q *Queue[T]) ReleaseResumed(closing func() bool) {
 	})
 }
 
-// Held returns how many records of the partition wait for Resume.
-func (q *Queue[T]) Held(p *Partition[T]) (n int) {
-	for _, u := range q.held {
+// PausedRetries returns how many records of the partition wait for Resume.
+func (q *Queue[T]) PausedRetries(p *Partition[T]) (n int) {
+	for _, u := range q.pausedRetries {
 		n += u.count(p)
 	}
 	return n

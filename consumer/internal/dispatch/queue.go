@@ -11,13 +11,13 @@ import (
 type Queue[T any] struct {
 	cfg Config[T]
 
-	runnable []*Partition[T] // with records that may start, served round robin
-	retries  []*Unit[T]      // ready for their next attempt
-	waiting  []*Unit[T]      // in backoff before their next attempt, sorted by its end
-	parked   []*Unit[T]      // have failed in an outage
-	held     []*Unit[T]      // records of retry topics that wait for Resume
-	turns    uint64          // records taken so far
-	alarm    time.Time       // see Alarm
+	runnable      []*Partition[T] // with records that may start, served round robin
+	retries       []*Unit[T]      // ready for their next attempt
+	waiting       []*Unit[T]      // in backoff before their next attempt, sorted by its end
+	inOutage      []*Unit[T]      // have failed in an outage
+	pausedRetries []*Unit[T]      // records of retry topics that wait for Resume
+	turns         uint64          // records taken so far
+	alarm         time.Time       // see Alarm
 
 	pace    streak.Pace
 	watched []*Partition[T] // whose work may be Exposed
@@ -48,7 +48,7 @@ func (q *Queue[T]) Offer(p *Partition[T], record *T, attempts int) {
 }
 
 // Offered returns how many records of Offer wait for a worker, or for the end of an outage.
-func (q *Queue[T]) Offered() int { return len(q.retries) + len(q.parked) }
+func (q *Queue[T]) Offered() int { return len(q.retries) + len(q.inOutage) }
 
 func (q *Queue[T]) dequeue() *Partition[T] {
 	p := q.runnable[0]
@@ -63,11 +63,11 @@ func (q *Queue[T]) dequeue() *Partition[T] {
 
 // Pending returns a lower bound of the handler calls that could start now. It may set the alarm.
 func (q *Queue[T]) Pending(now time.Time) int {
-	n := len(q.parked) + len(q.retries) + q.pendingNew(now)
+	n := len(q.inOutage) + len(q.retries) + q.pendingNew(now)
 	switch {
 	case n == 0 || !q.cfg.Outage.InOutage():
 		return n
-	case q.dueOrSetAlarm(now, q.cfg.Outage.NextProbe(now, len(q.parked) > 0)):
+	case q.dueOrSetAlarm(now, q.cfg.Outage.NextProbe(now, len(q.inOutage) > 0)):
 		return 1
 	}
 	return 0
@@ -96,8 +96,8 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 		switch {
 		case suspected:
 			q.takeProbe(now, u, givesUp)
-		case len(q.parked) > 0:
-			u.resume(&q.parked)
+		case len(q.inOutage) > 0:
+			u.resume(&q.inOutage)
 		case len(q.retries) > 0:
 			u.resume(&q.retries)
 		default:
@@ -125,18 +125,18 @@ func (q *Queue[T]) Take(now time.Time, u *Unit[T]) bool {
 // takeProbe takes the one record that probes a suspected outage. If a failure gives it up, that is the oldest, so that
 // its partition moves. Otherwise it is the newest that has not probed yet, since bad records come in bursts.
 func (q *Queue[T]) takeProbe(now time.Time, u *Unit[T], givesUp bool) {
-	q.parked, q.retries = append(q.parked, q.retries...), nil
+	q.inOutage, q.retries = append(q.inOutage, q.retries...), nil
 	for q.pendingNew(now) > 0 {
-		q.parked = append(q.parked, &Unit[T]{})
-		q.takeNew(now, q.parked[len(q.parked)-1])
+		q.inOutage = append(q.inOutage, &Unit[T]{})
+		q.takeNew(now, q.inOutage[len(q.inOutage)-1])
 	}
-	q.parked = slices.DeleteFunc(q.parked, func(p *Unit[T]) bool { return !p.prune() })
-	if len(q.parked) == 0 {
+	q.inOutage = slices.DeleteFunc(q.inOutage, func(p *Unit[T]) bool { return !p.prune() })
+	if len(q.inOutage) == 0 {
 		return
 	}
 
-	from, probe := q.parked[0], &q.parked[0].Jobs[0] // when all have probed, they take turns
-	for _, p := range q.parked {
+	from, probe := q.inOutage[0], &q.inOutage[0].Jobs[0] // when all have probed, they take turns
+	for _, p := range q.inOutage {
 		seen := map[any]bool{}
 		for i := range p.Jobs {
 			j, key := &p.Jobs[i], q.Key(&p.Jobs[i])
@@ -149,7 +149,7 @@ func (q *Queue[T]) takeProbe(now time.Time, u *Unit[T], givesUp bool) {
 	}
 	probe.Alone = true
 	*u = *q.splitOffAlone(from)[0]
-	q.parked = slices.DeleteFunc(q.parked, func(p *Unit[T]) bool { return len(p.Jobs) == 0 })
+	q.inOutage = slices.DeleteFunc(q.inOutage, func(p *Unit[T]) bool { return len(p.Jobs) == 0 })
 }
 
 // takeNew takes a batch, one record or a streak from the runnable partitions.

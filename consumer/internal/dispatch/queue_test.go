@@ -144,7 +144,7 @@ func TestAPausedRetryWaitsForResumeAndNotForClose(t *testing.T) {
 	delay := &dispatch.Delay[int64]{Unwrap: func(*dispatch.Job[int64]) {}, Paused: func(*int64) bool { return paused }}
 	r := newRig(dispatch.Config[int64]{Delay: delay}, 1)
 	r.take(t)
-	require.True(t, r.Asleep(r.now, &r.part))
+	require.True(t, r.Delayed(r.now, &r.part))
 	require.False(t, r.MayFinish(&r.part, r.now.Add(time.Minute)))
 	paused = false
 	r.ReleaseResumed(func() bool { return true })

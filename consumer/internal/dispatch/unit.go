@@ -11,7 +11,7 @@ import (
 // A Unit is a set of unfinished records that were taken together: one record with Run, a batch with RunBatches.
 type Unit[T any] struct {
 	Jobs   []Job[T]
-	Streak *streak.Streak[T] // if set, the worker goes on with the records after its only job
+	Streak *streak.Streak[T] // if set, the worker continues with the records after its only job
 	Probe  bool              // its handler call tests whether the outage is over
 
 	due   time.Time // the end of its backoff

@@ -14,12 +14,12 @@ type Cell struct {
 	machine.TopicPartition
 	Meter *seam.TopicMeter
 
-	state  atomic.Uint64             // generation << 1, plus one when paused
-	offset atomic.Int64              // offset of the next record to deliver; -1 if unknown
-	epoch  atomic.Int32              // leader epoch of the last delivered record; -1 if unknown
-	topic  atomic.Pointer[wire.UUID] // id of the topic that the position belongs to; nil if unknown
-	held   atomic.Int64              // first offset that is delivered and not done, or -1; see Hold
-	end    atomic.Pointer[End]       // where the current loop stops, or nil; see Reader.Until
+	state           atomic.Uint64             // generation << 1, plus one when paused
+	offset          atomic.Int64              // offset of the next record to deliver; -1 if unknown
+	epoch           atomic.Int32              // leader epoch of the last delivered record; -1 if unknown
+	topic           atomic.Pointer[wire.UUID] // id of the topic that the position belongs to; nil if unknown
+	firstInProgress atomic.Int64              // first offset that is delivered and not done, or -1; see MarkInProgress
+	end             atomic.Pointer[End]       // where the current loop stops, or nil; see Reader.Until
 
 	// These are protected by Driver.mu.
 	items   []*item // its part of Driver.queue, in order
@@ -31,7 +31,7 @@ func newCell(tp machine.TopicPartition) *Cell {
 	c := &Cell{TopicPartition: tp}
 	c.offset.Store(-1)
 	c.epoch.Store(-1)
-	c.held.Store(-1)
+	c.firstInProgress.Store(-1)
 	return c
 }
 
@@ -45,23 +45,23 @@ func (c *Cell) setPosition(p machine.Position) {
 	c.epoch.Store(p.Epoch)
 }
 
-// Hold marks the records from offset on as in progress. Call it before Took. Done reads the two values in the opposite
-// order, so it never counts a record in progress as done.
-func (c *Cell) Hold(offset int64) { c.held.Store(offset) }
+// MarkInProgress marks the records from offset on as in progress. Call it before Took. Done reads the two values in the
+// opposite order, so it never counts a record in progress as done.
+func (c *Cell) MarkInProgress(offset int64) { c.firstInProgress.Store(offset) }
 
-// Unhold marks all delivered records as done.
-func (c *Cell) Unhold() { c.held.Store(-1) }
+// MarkDone marks all delivered records as done.
+func (c *Cell) MarkDone() { c.firstInProgress.Store(-1) }
 
-// UnholdAt undoes Hold(offset) for a record that was not delivered after all. Earlier records in progress stay so.
-func (c *Cell) UnholdAt(offset int64) { c.held.CompareAndSwap(offset, -1) }
+// MarkDoneAt undoes Hold(offset) for a record that was not delivered after all. Earlier records in progress stay so.
+func (c *Cell) MarkDoneAt(offset int64) { c.firstInProgress.CompareAndSwap(offset, -1) }
 
-// Held reports whether a record is delivered and not done.
-func (c *Cell) Held() bool { return c.held.Load() >= 0 }
+// InProgress reports whether a record is delivered and not done.
+func (c *Cell) InProgress() bool { return c.firstInProgress.Load() >= 0 }
 
 // Done returns the position below which all records are done. Its offset is -1 if unknown.
 func (c *Cell) Done() machine.Position {
 	p := c.Position()
-	if h := c.held.Load(); h >= 0 && h < p.Offset {
+	if h := c.firstInProgress.Load(); h >= 0 && h < p.Offset {
 		return machine.Position{Offset: h, Epoch: -1} // the previous record's epoch is not kept
 	}
 	return p
@@ -80,8 +80,8 @@ func (c *Cell) TopicID() wire.UUID {
 func (c *Cell) move(to machine.Position, topic wire.UUID) {
 	if old := c.TopicID(); !old.IsZero() && !topic.IsZero() && topic != old {
 		c.offset.Store(-1)
-		if c.Held() {
-			c.Hold(to.Offset) // nothing of the new topic is done
+		if c.InProgress() {
+			c.MarkInProgress(to.Offset) // nothing of the new topic is done
 		}
 	}
 	c.setTopic(topic)

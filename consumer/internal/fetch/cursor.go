@@ -58,8 +58,8 @@ func (c *cursor) next(it *record.Iterator, from int64) (ok bool, err error) {
 	return false, nil
 }
 
-// nextBatchOffset returns the offset at which the batch after the current one begins, or -1. It prefers that batch's own base
-// offset, since the current header may be corrupt.
+// nextBatchOffset returns the offset at which the batch after the current one begins, or -1. It prefers that batch's
+// own base offset, since the current header may be corrupt.
 func (c *cursor) nextBatchOffset() int64 {
 	if next := baseOffset(c.rest); next >= 0 {
 		return next

@@ -16,8 +16,8 @@ var ErrEnd = errors.New("the end of the log")
 // endless is the end of a partition that is read for ever.
 const endless = math.MaxInt64
 
-// endCheckEvery is how often a waiting Next checks whether the end offsets are reached. Nothing else wakes a member that gets no
-// partitions.
+// endCheckEvery is how often a waiting Next checks whether the end offsets are reached. Nothing else wakes a member
+// that gets no partitions.
 const endCheckEvery = time.Second
 
 // End is the offset at which a loop stops in one partition. It is exclusive.
@@ -166,8 +166,8 @@ func (r *Reader) Rest(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// ReachedEnds reports whether the reader has reached all end offsets that were passed to Until. A halted partition counts as
-// finished, since its error was reported.
+// ReachedEnds reports whether the reader has reached all end offsets that were passed to Until. A halted partition
+// counts as finished, since its error was reported.
 func (d *Driver) ReachedEnds() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

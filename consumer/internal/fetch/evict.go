@@ -59,7 +59,7 @@ func (d *Driver) awaitMemory(f *machine.Fetch, bytes int64) error {
 }
 
 // Starved reports whether a fetch waits for memory, and no fetch of the client has got any for seconds. Records that
-// wait for more should then go on.
+// wait for more should then continue.
 func (d *Driver) Starved() bool { return d.starved.Load() > 0 }
 
 // fetchedFrom names the first few partitions that are fetched from a broker.
@@ -129,7 +129,8 @@ func (d *Driver) evictCell(c *Cell, begun bool) {
 	}
 }
 
-// resumeEvicted resumes partitions that were evicted at their end offset, once that end no longer applies. d.mu is held.
+// resumeEvicted resumes partitions that were evicted at their end offset, once that end no longer applies. d.mu is
+// held.
 func (d *Driver) resumeEvicted() {
 	maps.DeleteFunc(d.evicted, func(c *Cell, _ bool) bool {
 		current := d.cells[c.TopicPartition] == c

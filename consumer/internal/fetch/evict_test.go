@@ -180,11 +180,11 @@ func TestWhatIsHeldIsNotDone(t *testing.T) {
 	require.EqualValues(t, -1, c.Done().Offset)
 	c.setPosition(machine.Position{Offset: 5, Epoch: 2})
 	require.Equal(t, machine.Position{Offset: 5, Epoch: 2}, c.Done())
-	c.Hold(5)
+	c.MarkInProgress(5)
 	c.offset.Store(8)
 	require.Equal(t, machine.Position{Offset: 5, Epoch: -1}, c.Done())
-	require.True(t, c.Held())
-	c.Unhold()
+	require.True(t, c.InProgress())
+	c.MarkDone()
 	require.Equal(t, machine.Position{Offset: 8, Epoch: 2}, c.Done())
 }
 

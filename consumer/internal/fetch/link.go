@@ -43,7 +43,7 @@ func (d *Driver) measure(broker int32, r seam.Reply) {
 	d.machine.Step(time.Now(), d.measured(broker, r.Window))
 }
 
-// slowResponse is the wait for one broker's response. It goes on if the response is dropped for a smaller one.
+// slowResponse is the wait for one broker's response. It continues if the response is dropped for a smaller one.
 type slowResponse struct {
 	since   time.Time // when the first fetch was sent
 	arrived time.Time // when bytes last arrived; zero once a response is complete

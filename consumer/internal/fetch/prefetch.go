@@ -7,9 +7,9 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/machine"
 )
 
-// prefetch limits the bytes that a consumer has fetched and not processed, over all partitions. Above the limit, fetches
-// are parked until the application catches up. Paused partitions and stuck handlers may hold all of those bytes, so an
-// idle application still gets small fetches.
+// prefetch limits the bytes that a consumer has fetched and not processed, over all partitions. Above the limit,
+// fetches are parked until the application catches up. Paused partitions and stuck handlers may hold all of those
+// bytes, so an idle application still gets small fetches.
 type prefetch struct {
 	limit   int64
 	bytes   atomic.Int64     // responses, decompressed batches, and records that wait for handlers

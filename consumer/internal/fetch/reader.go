@@ -97,7 +97,7 @@ type Holds uint8
 const (
 	HoldNothing Holds = iota // none: the consumer has no group
 	HoldLast                 // the last one: taking a record marks the earlier ones as done
-	HoldAll                  // all since Cell.Unhold
+	HoldAll                  // all since Cell.MarkDone
 )
 
 // Take advances It to the next record to deliver. It returns false at the end of the batch, or if the partition was
@@ -130,13 +130,13 @@ func (rd *Reading) TakeAll() bool {
 // hold marks the offsets in [from, end) as delivered and in progress. If the partition was just revoked, it undoes that
 // and returns false, so that the drain sees no record in progress.
 func (rd *Reading) hold(from, end int64) bool {
-	if rd.Holds == HoldLast || !rd.Cell.Held() {
-		rd.Cell.Hold(from)
+	if rd.Holds == HoldLast || !rd.Cell.InProgress() {
+		rd.Cell.MarkInProgress(from)
 	}
 	rd.Took(end - 1)
 	if rd.Void() {
 		rd.Cell.offset.CompareAndSwap(end, from)
-		rd.Cell.UnholdAt(from)
+		rd.Cell.MarkDoneAt(from)
 		return false
 	}
 	return true
@@ -229,7 +229,7 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 func (r *Reader) PutBack(f *Failed) { r.failed = cmp.Or(f, r.failed) }
 
 // RepeatHalt queues the error of a halted partition again, because the application has not got it. Nothing else would
-// tell the next call that reads. It ignores other errors, and a partition that has gone on since.
+// tell the next call that reads. It ignores other errors, and a partition that has continued since.
 func (d *Driver) RepeatHalt(f *Failed) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

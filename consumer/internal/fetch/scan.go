@@ -35,8 +35,8 @@ func scan(b []byte) (whole []byte, next machine.Position, err error) {
 	return b[:len(b)-len(rest)], next, nil
 }
 
-// batchEnd returns the offset after a batch, and its leader epoch. It uses the batch's last offset, which compaction does
-// not change.
+// batchEnd returns the offset after a batch, and its leader epoch. It uses the batch's last offset, which compaction
+// does not change.
 func batchEnd(batch []byte, magic int8) (int64, int32, error) {
 	if magic < 2 {
 		// The outer message of a compressed set has the offset of the last one inside.

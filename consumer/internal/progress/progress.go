@@ -16,9 +16,9 @@ const maxEndSamples = 64
 // Partition is one sample of one partition.
 type Partition struct {
 	client.TopicPartition
-	Position, End int64 // -1 if unknown
-	Resting       bool  // its records wait because the application wants them to, or for the cluster
-	Blocked       bool  // all its records that have arrived are done, and it has more
+	Position, End  int64 // -1 if unknown
+	WaitsOnPurpose bool  // its records wait because the application wants them to, or for the cluster
+	Blocked        bool  // all its records that have arrived are done, and it has more
 }
 
 func (p Partition) lags() bool { return p.Position >= 0 && p.End > p.Position }
@@ -48,7 +48,7 @@ type endSample struct {
 
 // Sample adds a sample of each partition that the consumer reads.
 func (w *Samples) Sample(parts []Partition, now time.Time) {
-	waits := slices.ContainsFunc(parts, func(p Partition) bool { return p.lags() && !p.Resting })
+	waits := slices.ContainsFunc(parts, func(p Partition) bool { return p.lags() && !p.WaitsOnPurpose })
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	moved, next := false, make(map[client.TopicPartition]sampleHistory, len(parts))
@@ -69,8 +69,8 @@ func (w *Samples) Sample(parts []Partition, now time.Time) {
 	}
 }
 
-// Excuse counts the time until now as progress.
-func (w *Samples) Excuse() {
+// KeepAlive counts the time until now as progress.
+func (w *Samples) KeepAlive() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.still = time.Time{}

@@ -75,8 +75,8 @@ func (r *Retrier) EndOutage() {
 	}
 }
 
-// WaitOut is for a goroutine that keeps its record, of partition tp, through an outage. d is the result of its call, and
-// again makes that call once more. WaitOut returns the first other result. If ctx ends, it returns the last one.
+// WaitOut is for a goroutine that keeps its record, of partition tp, through an outage. d is the result of its call,
+// and again makes that call once more. WaitOut returns the first other result. If ctx ends, it returns the last one.
 func (r *Retrier) WaitOut(ctx context.Context, d retry.Decision, again func() retry.Decision,
 	tp client.TopicPartition) retry.Decision {
 	r.Report(tp, false, new(retry.Summarize(d)))

@@ -56,6 +56,7 @@ func Realign(each []Failure, given, left func(i int) any) []Failure {
 		copies[given(i)]++
 		moved = moved || left(i) != given(i)
 	}
+
 	if !moved {
 		return each
 	}
@@ -91,6 +92,7 @@ func keptInOrder(n int, given, left func(i int) any, copies map[any]int) bool {
 	for kept > 0 && left(kept-1) == given(kept-1) {
 		kept--
 	}
+
 	from := 0
 	for i := range kept {
 		id := left(i)
@@ -141,6 +143,7 @@ func SplitOff[T any](batch []T, alone func(*T) bool, key func(*T) any) (parts []
 			partOf[name(i)], parts = len(parts), append(parts, nil)
 		}
 	}
+
 	if parts == nil {
 		return nil, batch
 	}

@@ -35,8 +35,8 @@ func (l Later) Error() string { return l.Err.Error() }
 // Unwrap returns the marked error.
 func (l Later) Unwrap() error { return l.Err }
 
-// IsDown reports whether any error in the tree of err has a method Unavailable that returns true. errors.As would stop at the first
-// one that has the method.
+// IsDown reports whether any error in the tree of err has a method Unavailable that returns true. errors.As would stop
+// at the first one that has the method.
 func IsDown(err error) bool {
 	for ; err != nil; err = errors.Unwrap(err) {
 		if u, ok := err.(interface{ Unavailable() bool }); ok && u.Unavailable() {

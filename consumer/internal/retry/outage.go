@@ -7,7 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 )
 
-// The wait between two probes doubles from firstProbe up to lastProbe. It does not follow RetryBackoff, which may be zero or an hour.
+// The wait between two probes doubles from firstProbe up to lastProbe. It does not follow RetryBackoff, which may be
+// zero or an hour.
 const (
 	firstProbe = 100 * time.Millisecond
 	lastProbe  = 10 * time.Second

@@ -115,8 +115,8 @@ func (p *Policy) inPlace(f Failure, r Record) bool {
 	return !f.Permanent && mayWait && r.Attempts+1 < limit
 }
 
-// route decides for a record whose failure counts as an attempt. The Wait of a retry in place is left zero if the backoff
-// applies.
+// route decides for a record whose failure counts as an attempt. The Wait of a retry in place is left zero if the
+// backoff applies.
 func (p *Policy) route(f Failure, r Record) Decision {
 	d := Decision{Err: f.Err, Attempts: r.Attempts + 1, Stage: r.Stage}
 	plain := !f.Permanent && f.Delay == 0

@@ -14,16 +14,16 @@ import (
 const (
 	// alarmAfter is how many records in a row must be given up before that is reported as a problem.
 	alarmAfter = 50
-	// problemFor is how long that problem lasts after the last failure, or after the last retry is due. Without a limit,
-	// a service that is not ready might never get the record that succeeds.
+	// problemFor is how long that problem lasts after the last failure, or after the last retry is due. Without a
+	// limit, a service that is not ready might never get the record that succeeds.
 	problemFor = 10 * time.Minute
 	// jitter is the share by which a backoff may be shorter, so that retries do not run in lockstep.
 	jitter = 0.2
 )
 
 // State is what a consumer or a task knows beyond single records: its outage, its limit, and how many records it has
-// given up since its last success. A record is given up when it goes to a retry topic, to the dead-letter topic, or back
-// to the broker.
+// given up since its last success. A record is given up when it goes to a retry topic, to the dead-letter topic, or
+// back to the broker.
 type State struct {
 	Rand    machine.Rand
 	limiter limiter
@@ -117,15 +117,15 @@ func (s *State) suspects(now time.Time, f Failure) bool {
 // decideOne decides for one record that has failed. own says that the error is about this record, and not about its
 // whole batch.
 func (s *State) decideOne(now time.Time, p *Policy, f Failure, r Record, own bool) Decision {
-	parked := Decision{Action: AwaitOutage, Err: f.Err, Attempts: r.Attempts, Stage: r.Stage, Wait: f.Delay}
+	awaits := Decision{Action: AwaitOutage, Err: f.Err, Attempts: r.Attempts, Stage: r.Stage, Wait: f.Delay}
 	switch {
 	case f.Down:
-		return parked
+		return awaits
 	case s.suspects(now, f):
 		s.lost.note(now, f.Err)
 		// The delay may be about this record alone, so it must not keep the others from probing.
-		parked.Suspected, parked.Wait = true, min(f.Delay, lastProbe)
-		return parked
+		awaits.Suspected, awaits.Wait = true, min(f.Delay, lastProbe)
+		return awaits
 	case s.suspected && own && !f.Permanent:
 		// A place has come back. The probes have stood in for the record's attempts, and for any other wait in place.
 		last := *p

@@ -159,6 +159,7 @@ func (c *Consumer) Confirm(ctx context.Context) error {
 			s.wakeUp()
 		}
 	}
+
 	for i, s := range sessions {
 		for s.settled < given[i] {
 			if err := c.changed.Wait(ctx, &c.mu); err != nil {

@@ -94,6 +94,7 @@ func (c *Consumer) notRenewed(acquisitions []*Acquisition, refusal error) {
 	if len(acquisitions) == 0 {
 		return
 	}
+
 	first := acquisitions[0]
 	if allowed == "true" {
 		for _, l := range acquisitions {

@@ -166,7 +166,7 @@ func (c *Consumer) pop(r *Reader, n int, add func(*Acquisition, Records, int)) b
 		}
 	}
 
-	if r.last != nil && c.resting > 0 && c.fetchCount() > 0 {
+	if r.last != nil && c.idleSessions > 0 && c.fetchCount() > 0 {
 		c.wakeSessions()
 	}
 	return r.last != nil

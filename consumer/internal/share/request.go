@@ -52,6 +52,7 @@ func (s *session) fetch(maxRecords int, fast, hasAcks bool) message.Request {
 	if mode := cfg.AcquireMode; mode == "record_limit" || (mode == "auto" && !fast) {
 		req.ShareAcquireMode = 1
 	}
+
 	for _, p := range s.parts {
 		if len(p.sent) > 0 || (p.wanted && !p.known) {
 			if n := len(req.Topics); n == 0 || req.Topics[n-1].TopicId != p.id {

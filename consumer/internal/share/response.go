@@ -34,16 +34,19 @@ func (s *session) exchange(req message.Request) {
 	if err == nil {
 		results, lock, err = s.results(resp)
 	}
+
 	c.mu.Lock()
 	defer c.unlock()
 	if req.Key() == wire.KeyShareFetch {
 		s.noteFetches(sent, results, err)
 	}
+
 	if err != nil {
 		s.reset(err)
 		s.backOff(client.TopicPartition{}, err)
 		return
 	}
+
 	s.epoch = max(s.epoch+1, 1)
 	if lock > 0 {
 		c.lock = lock
@@ -53,6 +56,7 @@ func (s *session) exchange(req message.Request) {
 	} else if ack.ShareSessionEpoch < 0 {
 		s.epoch = 0
 	}
+
 	failures := s.failures
 	for _, r := range results {
 		if i, ok := s.find(r.id, r.index); ok {
@@ -60,6 +64,7 @@ func (s *session) exchange(req message.Request) {
 			s.addAcquired(s.parts[i], r)
 		}
 	}
+
 	for _, p := range s.parts {
 		if len(p.sent) > 0 {
 			s.settle(p, sent, fmt.Errorf("%w: the reply leaves the partition out", client.ErrProtocol))
@@ -201,6 +206,7 @@ func (s *session) backOff(tp client.TopicPartition, err error) {
 	case errors.Is(err, errcode.GroupAuthorizationFailed):
 		c.fail(fmt.Errorf("share group %s: this principal needs READ on the group: %w", c.cfg.Group, err))
 	}
+
 	s.failures++
 	backoff := clientmachine.Backoff{First: of.RetryBackoff, Most: of.RetryBackoffMax}
 	s.rest = time.Now().Add(wait.Backoff(backoff, s.failures, of.Seed))

@@ -128,7 +128,7 @@ func (s *session) run() {
 
 // sleep releases c.mu until there may be something to send.
 func (s *session) sleep(timer *time.Timer) {
-	s.c.resting++
+	s.c.idleSessions++
 	s.c.mu.Unlock()
 	select {
 	case <-s.wake:
@@ -136,7 +136,7 @@ func (s *session) sleep(timer *time.Timer) {
 	case <-s.c.ctx.Done():
 	}
 	s.c.mu.Lock()
-	s.c.resting--
+	s.c.idleSessions--
 }
 
 // next returns the request to send now, or nil and the longest time to wait.
@@ -146,6 +146,7 @@ func (s *session) next(now time.Time) (message.Request, time.Duration) {
 		s.gather((*partition).Answers)
 		return s.acknowledge(-1, false), 0
 	}
+
 	if s.gather((*partition).Renewals) {
 		return s.acknowledge(s.epoch, true), 0
 	}
@@ -157,6 +158,7 @@ func (s *session) next(now time.Time) (message.Request, time.Duration) {
 	} else if now.Before(s.rest) {
 		maxRecords, wait = 0, s.rest.Sub(now)
 	}
+
 	if maxRecords == 0 && now.Before(s.due) {
 		return nil, min(wait, s.due.Sub(now))
 	}

@@ -21,6 +21,7 @@ func (s *session) unpack(id wire.UUID, p *message.ShareFetchResponsePartitionDat
 	if i, ok := s.find(id, p.PartitionIndex); ok {
 		w.part = s.parts[i]
 	}
+
 	if n := len(s.c.spares); n > 0 && !w.Finished() {
 		w.records = s.c.spares[n-1]
 		s.c.spares = slices.Delete(s.c.spares, n-1, n)
@@ -29,11 +30,13 @@ func (s *session) unpack(id wire.UUID, p *message.ShareFetchResponsePartitionDat
 	if w.part == nil || w.Finished() {
 		return w
 	}
+
 	const plausible = 1 << 14 // do not size an allocation by the broker's numbers alone
 	n := int64(0)
 	for _, a := range w.acquired {
 		n += a.LastOffset - a.FirstOffset + 1
 	}
+
 	w.acquisitions = make([]Acquisition, 0, max(min(n, plausible), 0))
 	if w.records == nil {
 		w.records = s.c.cfg.NewRecords()
@@ -46,6 +49,7 @@ func (s *session) unpack(id wire.UUID, p *message.ShareFetchResponsePartitionDat
 			w.unread = w.read(batch)
 		}
 	}
+
 	if w.unread != nil {
 		w.pass(math.MaxInt64, machine.Release)
 	}

@@ -45,11 +45,11 @@ func (s *Shared[T]) recycle(items []T) {
 // Without calls of Add it is just its machine.Work. Do not mix Add with Offer or OfferAt.
 type Work[T any] struct {
 	*machine.Work[T]
-	shared *Shared[T]
-	streak *Streak[T]
-	blocks []block[T]
-	held   int // records in streak and blocks
-	bytes  int // their size
+	shared   *Shared[T]
+	streak   *Streak[T]
+	blocks   []block[T]
+	buffered int // records in streak and blocks
+	bytes    int // their size
 
 	suspect  bool   // at the last Check, blocks waited for single records
 	obstacle uint64 // one more than the sequence of the oldest record at the last Spread; 0 if none
@@ -63,11 +63,11 @@ func NewWork[T any](from machine.Position, serial bool, shared *Shared[T]) *Work
 // Add copies the next records of the partition, which have that size together. With quick, it keeps them for a streak.
 func (w *Work[T]) Add(items []T, bytes int, quick bool) {
 	obstructed := w.obstacle > 0 && w.Has(w.obstacle-1)
-	if w.held == 0 && (!quick || obstructed) {
+	if w.buffered == 0 && (!quick || obstructed) {
 		w.offer(items)
 		return
 	}
-	w.held += len(items)
+	w.buffered += len(items)
 	w.bytes += bytes
 	if n := len(w.blocks); n == 0 || len(w.blocks[n-1].items)+len(items) > maxStreak {
 		w.blocks = append(w.blocks, block[T]{items: w.shared.array()})
@@ -100,7 +100,7 @@ func (w *Work[T]) cut() {
 	s := w.streak
 	s.last = s.at.Swap(isCut)
 	w.streak = nil
-	w.held -= len(s.items)
+	w.buffered -= len(s.items)
 	w.bytes -= s.bytes
 	if s.last > 0 { // not Pass: after an offset reset the frontier moves back
 		w.offer(s.items[s.last-1 : s.last])
@@ -115,7 +115,7 @@ func (w *Work[T]) cut() {
 // Spread turns the streak and the blocks into single records, which all workers can take. So does Add with further
 // records, until the oldest one of now is finished.
 func (w *Work[T]) Spread() {
-	if w.held == 0 {
+	if w.buffered == 0 {
 		return
 	}
 	if w.streak != nil {
@@ -127,14 +127,14 @@ func (w *Work[T]) Spread() {
 	}
 	first, _ := w.First()
 	w.blocks = nil
-	w.held = 0
+	w.buffered = 0
 	w.bytes = 0
 	w.suspect = false
 	w.obstacle = first.Seq + 1
 }
 
 // Exposed reports whether a slow call could now hold up records with other keys. Call Check while it is true.
-func (w *Work[T]) Exposed() bool { return w.held > 0 && !w.Ready() }
+func (w *Work[T]) Exposed() bool { return w.buffered > 0 && !w.Ready() }
 
 // Check spreads the records if a slow call has held them up since the last Check. Call it every CheckEvery.
 func (w *Work[T]) Check() {
@@ -162,7 +162,7 @@ func (w *Work[T]) finished() int {
 func (w *Work[T]) Ready() bool { return w.Work.Ready() || w.mayBegin() }
 
 // Len returns the number of records that the frontier has not passed yet.
-func (w *Work[T]) Len() int { return w.Work.Len() + w.held - w.finished() }
+func (w *Work[T]) Len() int { return w.Work.Len() + w.buffered - w.finished() }
 
 // Bytes returns the size of the records in memory. A streak counts in full until it ends.
 func (w *Work[T]) Bytes() int { return w.Work.Bytes() + w.bytes }
@@ -178,7 +178,7 @@ func (w *Work[T]) Frontier() machine.Position {
 
 // Pass is machine.Work.Pass.
 func (w *Work[T]) Pass(to machine.Position) {
-	if w.held == 0 {
+	if w.buffered == 0 {
 		w.Work.Pass(to)
 	}
 }

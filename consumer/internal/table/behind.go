@@ -20,8 +20,8 @@ import (
 
 const (
 	sampleEvery = 2 * time.Second
-	// unnoticed is the longest time behind that counts as none, beside that of fetches which wait for records. It keeps a
-	// tiny delete.retention.ms from causing reloads all the time.
+	// unnoticed is the longest time behind that counts as none, beside that of fetches which wait for records. It keeps
+	// a tiny delete.retention.ms from causing reloads all the time.
 	unnoticed = 10 * time.Second
 	// defaultRetention is Kafka's default. It applies if the config cannot be read.
 	defaultRetention = 24 * time.Hour

@@ -35,7 +35,7 @@ type Follower struct {
 	closed  chan struct{} // closed when follow has ended
 }
 
-// Load reads the topic to its end, and returns a Follower that goes on from there.
+// Load reads the topic to its end, and returns a Follower that continues from there.
 func Load(ctx context.Context, cfg Config) (*Follower, error) {
 	f := &Follower{cfg: cfg, closed: make(chan struct{})}
 	p, err := f.load(ctx)

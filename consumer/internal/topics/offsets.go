@@ -140,8 +140,8 @@ func listError(tp topicPartition, code errcode.Code) error {
 	return &client.OpError{Op: "ListOffsets", Topic: tp.Topic, Partition: tp.Partition, Err: code}
 }
 
-// queryLeader sends ListOffsets to one broker, and gives up when the leader changes. Request alone would keep retrying a
-// broker that is gone.
+// queryLeader sends ListOffsets to one broker, and gives up when the leader changes. Request alone would keep retrying
+// a broker that is gone.
 func queryLeader(ctx context.Context, cl *client.Client, stable bool,
 	broker int32, list []offsets.Place) (message.Response, error) {
 	leading, end := context.WithCancel(ctx)

@@ -8,18 +8,18 @@ import (
 	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 )
 
-// A Feeder moves records from the reader to the trackers that it gives to the claims. Group.mu is held in its methods.
-type Feeder interface {
+// A Pump moves records from the reader to the trackers that it gives to the claims. Group.mu is held in its methods.
+type Pump interface {
 	// Attach returns the tracker for a claim that is being read, and is done up to that position. It is nil if the
-	// feeder is stopping.
+	// pump is stopping.
 	Attach(cl *Claim, done position) Tracker
 	// Check runs every few seconds. It returns a record that takes too long, if any, and the id of its goroutine.
 	Check(w *StallWatch, now time.Time) (*Stall, string)
 }
 
-// Install lets f deliver the records. The caller has the reader. A feeder of deliveries stays installed between the
+// Install lets f deliver the records. The caller has the reader. A pump of deliveries stays installed between the
 // calls that read, until another way to read or Close removes it. Any other stays until Uninstall.
-func (g *Group) Install(f Feeder, deliveries bool) error {
+func (g *Group) Install(f Pump, deliveries bool) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
@@ -27,31 +27,31 @@ func (g *Group) Install(f Feeder, deliveries bool) error {
 		return fetch.ErrClosed
 	case g.txn != nil:
 		return g.WrapError("Run, Serve or Deliveries", ErrInTransaction)
-	case g.feeder == f:
+	case g.pump == f:
 		return nil
 	}
 
-	g.feeder, g.deliveries = f, deliveries
+	g.pump, g.deliveries = f, deliveries
 	for _, cl := range g.sorted() {
 		g.attach(cl)
 	}
 	return nil
 }
 
-// attach passes a claim that is being read to the feeder, if there is one. g.mu is held.
+// attach passes a claim that is being read to the pump, if there is one. g.mu is held.
 func (g *Group) attach(cl *Claim) {
-	if g.feeder == nil || !cl.reading() {
+	if g.pump == nil || !cl.reading() {
 		return
 	}
-	if t := g.feeder.Attach(cl, cl.done()); t != nil {
+	if t := g.pump.Attach(cl, cl.done()); t != nil {
 		cl.track(t, nil)
 		cl.confirmable = g.deliveries
 	}
 }
 
-// Feed lets the feeder add the records of a batch from first to last to their tracker, unless they are not wanted any
+// Feed lets the pump add the records of a batch from first to last to their tracker, unless they are not wanted any
 // more. add runs under g.mu.
-func (g *Group) Feed(batch *fetch.Reading, first, last int64, add func(*Incarnation)) {
+func (g *Group) Feed(batch *fetch.Reading, first, last int64, add func(*TopicGeneration)) {
 	g.Tick()
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -62,15 +62,15 @@ func (g *Group) Feed(batch *fetch.Reading, first, last int64, add func(*Incarnat
 	}
 
 	cl.followTopic()
-	if !cl.pumped() { // assigned while the feeder was stopping: the next reader gets them
+	if !cl.pumped() { // assigned while the pump was stopping: the next reader gets them
 		cl.rewind(position{Offset: first, Epoch: -1})
 		return
 	}
 	cl.noteDelivered(first, last)
-	add(cl.incarnation)
+	add(cl.topicGeneration)
 }
 
-// Uninstall commits what the feeder's handlers have finished, and removes it. err is why it has ended, and ctx is that
+// Uninstall commits what the pump's handlers have finished, and removes it. err is why it has ended, and ctx is that
 // of its caller. The result is the error for that caller.
 func (g *Group) Uninstall(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
@@ -82,7 +82,7 @@ func (g *Group) Uninstall(ctx context.Context, err error) error {
 
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.removeFeeder()
+	g.removePump()
 	clear(g.former) // the caller has learnt of a handler that is left behind, and may read on without it
 	return err
 }
@@ -90,12 +90,12 @@ func (g *Group) Uninstall(ctx context.Context, err error) error {
 // voidDeliveries ends the open deliveries, if there are any. g.mu is held.
 func (g *Group) voidDeliveries() {
 	if g.deliveries {
-		g.removeFeeder()
+		g.removePump()
 	}
 }
 
-// removeFeeder rewinds each partition to its frontier, so that the next reader misses nothing. g.mu is held.
-func (g *Group) removeFeeder() {
+// removePump rewinds each partition to its frontier, so that the next reader misses nothing. g.mu is held.
+func (g *Group) removePump() {
 	for _, cl := range g.claims {
 		if !cl.pumped() || cl.frozen() {
 			continue
@@ -112,7 +112,7 @@ func (g *Group) removeFeeder() {
 		cl.confirmable = false
 	}
 
-	g.feeder, g.deliveries = nil, false
+	g.pump, g.deliveries = nil, false
 	g.Config.Driver.SetBusy(false)
 	g.Config.Driver.SetReaders(1)
 	g.changed.Notify()
