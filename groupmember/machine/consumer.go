@@ -214,7 +214,8 @@ func (c *consumer) onResponse(now time.Time, req *Request, resp any, eff *Effect
 		c.lose(ErrLost, code.Name(), eff)
 		c.retry(now)
 	case errcode.UnreleasedInstanceId:
-		if !c.awaitInstanceID(now, max(c.cfg.Session, maxBrokerSession)+c.interval, eff) {
+		// Two sessions: a coordinator may load the group again between two attempts, which no response shows.
+		if !c.awaitInstanceID(now, max(2*c.cfg.Session, maxBrokerSession)+c.interval, eff) {
 			c.handleCommonError(now, req, code, r.ErrorMessage, eff)
 		}
 	case errcode.UnsupportedVersion, errcode.GroupIdNotFound, errcode.InconsistentGroupProtocol:

@@ -140,3 +140,14 @@ func TestTheWaitForAnInstanceIDIsReportedAndRestartsWithTheCoordinator(t *testin
 		})
 	}
 }
+
+func TestTheWaitForAnInstanceIDOutlastsAReloadThatTheMemberDoesNotSee(t *testing.T) {
+	s := step(t, machine.Consumer, func(c *machine.Config) { c.InstanceID, c.Session = "pod", 45*time.Second })
+	s.step(machine.CoordinatorFound{Broker: 1})
+	taken := &message.ConsumerGroupHeartbeatResponse{ErrorCode: int16(errcode.UnreleasedInstanceId)}
+	began := s.now
+	for s.answer(wire.KeyConsumerGroupHeartbeat, taken); s.eff.Err == nil; s.answer(wire.KeyConsumerGroupHeartbeat, taken) {
+		s.wake()
+	}
+	require.InDelta(t, 95, s.now.Sub(began).Seconds(), 5)
+}
