@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -120,7 +121,7 @@ func TestEvictionDropsWhatPausedPartitionsHold(t *testing.T) {
 func TestEvictionKeepsWhatIsHalfReadAndTheOrderOfErrors(t *testing.T) {
 	r := newRig(t, 2)
 	r.respond(compress.None, 3, 0, 1)
-	reader := NewReader(r.Driver)
+	reader := NewReader(r.Driver, new(atomic.Bool))
 	g, _, err := reader.Next(t.Context(), false)
 	require.NoError(t, err)
 	require.Equal(t, at(0), g.Cell.TopicPartition)
@@ -143,7 +144,7 @@ func TestHalfReadBatchOfADroppedPartitionGivesItsMemoryBack(t *testing.T) {
 	for _, end := range []machine.Event{machine.Removed{TopicPartition: at(0)}, machine.Sought{TopicPartition: at(0), To: machine.AtOffset(1)}} {
 		r := newRig(t, 1)
 		r.respond(compress.Gzip, 50, 0)
-		reader := NewReader(r.Driver)
+		reader := NewReader(r.Driver, new(atomic.Bool))
 		g, _, err := reader.Next(t.Context(), false)
 		require.NoError(t, err)
 		used, _ := r.budget.Used()
@@ -162,10 +163,10 @@ func TestHalfReadBatchOfADroppedPartitionGivesItsMemoryBack(t *testing.T) {
 
 func TestReportsReachTheReaderInOrderAndTheFinalOneStays(t *testing.T) {
 	r := newRig(t, 1)
-	reader := NewReader(r.Driver)
+	reader := NewReader(r.Driver, new(atomic.Bool))
 	first, last := errcode.NotController, errcode.FencedInstanceId
-	r.Report(first, false)
-	r.Report(last, true)
+	r.Report(machine.TopicPartition{}, first)
+	r.Fail(last)
 	_, failed, err := reader.Next(t.Context(), false)
 	require.NoError(t, err)
 	require.ErrorIs(t, failed.Err, first)

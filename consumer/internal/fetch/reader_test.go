@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,7 +32,7 @@ func TestACloseDuringLeaveFreesTheChunk(t *testing.T) {
 	defer cancel()
 	ctx := &overtaken{Context: alive}
 	d := &Driver{ctx: ctx, budget: new(seam.Budget).ForFetching()}
-	r := NewReader(d)
+	r := NewReader(d, new(atomic.Bool))
 	require.True(t, r.Enter())
 	r.cur = &Reading{Cell: newCell(machine.TopicPartition{}), Chunk: &machine.Chunk{Owner: d.settle(0, 100)}}
 	ctx.then = func() {
