@@ -136,7 +136,7 @@ var longLines = map[string]int{
 	"admin":        225,
 	"client":       370,
 	"client/serde": 90,
-	"consumer":     317,
+	"consumer":     193,
 	"examples":     60,
 	"fakebroker":   2060,
 	"groupmember":  185,
