@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/format"
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
@@ -54,8 +55,8 @@ func dueInPairs(suffix, value []byte) (section int, time int64, ok bool) {
 	if len(value) < cursorSize {
 		return 0, 0, false
 	}
-	_, ok = parseHeaders(value[cursorSize:])
-	return 0, number(value), ok
+	_, err := format.ParseHeaders(value[cursorSize:])
+	return 0, number(value), err == nil
 }
 
 // Pairs has the rows of a whose foreign keys belong to one task, and writes their responses. Its foreign keys have the
@@ -142,7 +143,7 @@ func (p *Pairs) Changed(foreign []byte, headers producer.Headers, time int64) {
 func (p *Pairs) cursorOf(foreign []byte) cursor {
 	value, time := p.pairs.Get(p.keyOf(foreign, cursorSuffix))
 	value = bytes.Clone(value)
-	headers, _ := parseHeaders(value[cursorSize:]) // dueInPairs has checked them
+	headers, _ := format.ParseHeaders(value[cursorSize:]) // dueInPairs has checked them
 	return cursor{foreign, value[8:cursorSize], headers, time, min(number(value)+1, machine.MaxTime)}
 }
 
@@ -190,7 +191,7 @@ func (p *Pairs) pass(c cursor, n int) {
 	var value []byte
 	if len(p.found) > n {
 		value = append(binary.BigEndian.AppendUint64(p.buf[:0], uint64(c.step)), p.found[n].Suffix...)
-		value = appendHeaders(value, c.headers)
+		value = format.AppendHeaders(value, c.headers)
 	}
 	p.put(p.keyOf(c.foreign, cursorSuffix), value, c.time)
 	clear(p.found)
@@ -212,34 +213,4 @@ func (p *Pairs) letter(r *consumer.Record) {
 		r.Key, r.Value = pair.First, pair.Second
 	}
 	r.Timestamp = time.UnixMilli(c.time)
-}
-
-// appendHeaders appends the key and the value of each header. Each has its length before it, as a varint. -1 is null.
-func appendHeaders(dst []byte, headers producer.Headers) []byte {
-	for _, h := range headers {
-		dst = append(binary.AppendVarint(dst, int64(len(h.Key))), h.Key...)
-		size := int64(len(h.Value))
-		if h.Value == nil {
-			size = -1
-		}
-		dst = append(binary.AppendVarint(dst, size), h.Value...)
-	}
-	return dst
-}
-
-func parseHeaders(b []byte) (headers producer.Headers, ok bool) {
-	for isKey := true; len(b) > 0; isKey = !isKey {
-		size, n := binary.Varint(b)
-		if n <= 0 || size < -1 || size > int64(len(b)-n) {
-			return nil, false
-		}
-		field := b[n : n+int(max(size, 0))]
-		b = b[n+len(field):]
-		if isKey {
-			headers = append(headers, producer.Header{Key: string(field)})
-		} else if size >= 0 {
-			headers[len(headers)-1].Value = field
-		}
-	}
-	return headers, true
 }

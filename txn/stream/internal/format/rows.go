@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -42,13 +43,39 @@ func AppendField(dst, field []byte) []byte {
 	return append(binary.AppendVarint(dst, int64(len(field))), field...)
 }
 
+// AppendHeaders adds the key and the value of each header, as fields.
+func AppendHeaders(dst []byte, headers producer.Headers) []byte {
+	for _, h := range headers {
+		dst = AppendField(AppendField(dst, append([]byte{}, h.Key...)), h.Value)
+	}
+	return dst
+}
+
+// ParseHeaders reads what AppendHeaders has written.
+func ParseHeaders(b []byte) (producer.Headers, error) {
+	fields, err := parsePairs(b)
+	return headersOf(fields), err
+}
+
 // ParseDelayed sets the key, value and headers of r from the value of a row of Delay. An error leaves r as it is.
 func ParseDelayed(r *consumer.Record, b []byte) error {
-	var fields [][]byte
+	fields, err := parsePairs(b)
+	if len(fields) == 0 {
+		return cmp.Or(err, errMissingField)
+	}
+	r.Key, r.Value = fields[0], fields[1]
+	r.Headers = append(r.Headers, headersOf(fields[2:])...)
+	return nil
+}
+
+var errMissingField = errors.New("a field is missing")
+
+// parsePairs reads an even number of fields.
+func parsePairs(b []byte) (fields [][]byte, err error) {
 	for len(b) > 0 {
 		size, n := binary.Varint(b)
 		if n <= 0 || size < -1 || size > int64(len(b)-n) {
-			return fmt.Errorf("field %d has a wrong length", len(fields))
+			return nil, fmt.Errorf("field %d has a wrong length", len(fields))
 		}
 		b = b[n:]
 		if size < 0 {
@@ -57,12 +84,15 @@ func ParseDelayed(r *consumer.Record, b []byte) error {
 			fields, b = append(fields, b[:size:size]), b[size:]
 		}
 	}
-	if len(fields) < 2 || len(fields)%2 != 0 {
-		return errors.New("a field is missing")
+	if len(fields)%2 != 0 {
+		return nil, errMissingField
 	}
-	r.Key, r.Value = fields[0], fields[1]
-	for header := range slices.Chunk(fields[2:], 2) {
-		r.Headers = append(r.Headers, producer.Header{Key: string(header[0]), Value: header[1]})
+	return fields, nil
+}
+
+func headersOf(fields [][]byte) (headers producer.Headers) {
+	for header := range slices.Chunk(fields, 2) {
+		headers = append(headers, producer.Header{Key: string(header[0]), Value: header[1]})
 	}
-	return nil
+	return headers
 }
