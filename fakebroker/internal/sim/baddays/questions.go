@@ -85,7 +85,8 @@ func (c *Cell) goodDeadLetters() string {
 
 // unreported looks for the count in the warnings of one kind: as their number, or as the sum of an attribute.
 func (c *Cell) unreported() string {
-	gone := c.Run.Select(c.givenUp)
+	// A stream may have read a record before it was deleted, and finish it from a repartition topic.
+	gone := c.Run.Select(func(rec *days.Record) bool { return c.givenUp(rec) && rec.Times == 0 })
 	sums := map[string]int{}
 	for _, p := range c.processes {
 		for _, l := range p.warnings() {
