@@ -89,6 +89,7 @@ type StreamTask struct {
 	Dropped     int64 // total of the records that came late, had no key, or failed in this process
 	Rows        int64 // of its state, timers included
 	Bytes       int64 // of the keys and values of those rows
+	OutOfOrder  int64 // total of the records for which a replay may have another result, in this process
 }
 
 // PartitionLag is how far a consumer is behind the end of a partition, in offsets.
@@ -169,6 +170,7 @@ func streamTasks(all []core.StreamTask) (list []StreamTask) {
 		s.Restoring = max(s.Restoring, t.Restoring)
 		s.Lag = max(s.Lag, t.Lag)
 		s.Dropped = max(s.Dropped, t.Dropped)
+		s.OutOfOrder = max(s.OutOfOrder, t.OutOfOrder)
 		s.Rows, s.Bytes = max(s.Rows, t.Rows), max(s.Bytes, t.Bytes)
 	}
 	return list

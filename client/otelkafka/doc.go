@@ -54,9 +54,10 @@
 // Streams adds these for package txn/stream, by kafka.stream.application and kafka.stream.task. The conventions have no
 // names for them.
 //
-//	kafka.stream.lag              offsets that are not processed
-//	kafka.stream.restore.lag      offsets of changelogs that are not restored; 0 while the task runs
-//	kafka.stream.dropped.records  records that came late, had no key, or failed
-//	kafka.stream.state.rows       rows of state, timers included
-//	kafka.stream.state.size       bytes of their keys and values
+//	kafka.stream.lag                   offsets that are not processed
+//	kafka.stream.restore.lag           offsets of changelogs that are not restored; 0 while the task runs
+//	kafka.stream.dropped.records       records that came late, had no key, or failed
+//	kafka.stream.out_of_order.records  records for which a replay may have another result
+//	kafka.stream.state.rows            rows of state, timers included
+//	kafka.stream.state.size            bytes of their keys and values
 package otelkafka

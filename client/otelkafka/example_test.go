@@ -83,6 +83,7 @@ func ExampleStreams() {
 	// kafka.stream.state.rows 300
 	// kafka.stream.state.size 9000
 	// kafka.stream.dropped.records 1 [kafka.stream.application=shop kafka.stream.task=2]
+	// kafka.stream.out_of_order.records 0 [kafka.stream.application=shop kafka.stream.task=2]
 }
 
 func ExampleMetrics() {

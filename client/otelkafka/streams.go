@@ -24,9 +24,14 @@ func Streams(cl *client.Client, opts ...Option) (metric.Registration, error) {
 	restore := gauge("kafka.stream.restore.lag", "{offset}", "Offsets of changelogs that a task must read before it runs.")
 	rows := gauge("kafka.stream.state.rows", "{row}", "Rows of a task's state, timers included.")
 	size := gauge("kafka.stream.state.size", "By", "Bytes of the keys and values of a task's state.")
-	dropped, err := meter.Int64ObservableCounter("kafka.stream.dropped.records", metric.WithUnit("{record}"),
-		metric.WithDescription("Records that came late, had no key, or failed."))
-	if err := errors.Join(append(errs, err)...); err != nil {
+	counter := func(name, help string) metric.Int64Observable {
+		c, err := meter.Int64ObservableCounter(name, metric.WithUnit("{record}"), metric.WithDescription(help))
+		errs = append(errs, err)
+		return c
+	}
+	dropped := counter("kafka.stream.dropped.records", "Records that came late, had no key, or failed.")
+	outOfOrder := counter("kafka.stream.out_of_order.records", "Records for which a replay may have another result.")
+	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
 	return meter.RegisterCallback(func(_ context.Context, o metric.Observer) error {
@@ -38,7 +43,8 @@ func Streams(cl *client.Client, opts ...Option) (metric.Registration, error) {
 			o.ObserveInt64(rows, t.Rows, task)
 			o.ObserveInt64(size, t.Bytes, task)
 			o.ObserveInt64(dropped, t.Dropped, task)
+			o.ObserveInt64(outOfOrder, t.OutOfOrder, task)
 		}
 		return nil
-	}, lag, restore, rows, size, dropped)
+	}, lag, restore, rows, size, dropped, outOfOrder)
 }

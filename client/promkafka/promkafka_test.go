@@ -66,7 +66,8 @@ func TestMetricsOfClients(t *testing.T) {
 		metrics.MustRegister(requests, promkafka.NewCollector(cl), promkafka.NewCollector(connect(t, k, client.ClientID("idle"))))
 		work(t, cl)
 		seam.MeterOf(cl).TasksFrom(func() []seam.StreamTask {
-			return []seam.StreamTask{{Application: "sums", Task: 7, Restoring: 1, Lag: 2, Dropped: 3, Rows: 4, Bytes: 5}}
+			return []seam.StreamTask{{Application: "sums", Task: 7, Restoring: 1, Lag: 2, Dropped: 3, Rows: 4, Bytes: 5,
+				OutOfOrder: 6}}
 		})
 		require.NoError(t, k.Stop(t.Context()))
 		time.Sleep(time.Second)
@@ -84,7 +85,8 @@ func TestMetricsOfClients(t *testing.T) {
 		} {
 			require.Contains(t, page.String(), "\nkafka_client_"+line+"\n")
 		}
-		for i, name := range []string{"restore_lag", "lag", "dropped_records_total", "state_rows", "state_bytes"} {
+		for i, name := range []string{"restore_lag", "lag", "dropped_records_total", "state_rows", "state_bytes",
+			"out_of_order_records_total"} {
 			require.Contains(t, page.String(), fmt.Sprintf(`_stream_%s{application="sums",client_id="shop",task="7"} %d`, name, i+1))
 		}
 		require.Regexp(t, `consumer_lag{client_id="shop",group="odd[^}]+} 1\n`, page.String())

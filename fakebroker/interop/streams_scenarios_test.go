@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -37,6 +38,8 @@ func TestStreamScenarios(t *testing.T) {
 		"an unwinding handler":     scene.unwindingHandler,
 		"a deleted changelog":      scene.deletedChangelog,
 		"a backlog of payments":    scene.backlogOfPayments,
+		"times in whole seconds":   scene.wholeSeconds,
+		"a host that is ahead":     scene.hostAhead,
 		"keys of another spelling": scene.otherSpelling,
 		"an input that grows":      scene.grownInput,
 		"a tombstone of yesterday": scene.oldTombstone,
@@ -183,6 +186,45 @@ func (s scene) backlogOfPayments() {
 		stream.Process(stream.KeyBy(in, "orders", id).Merge(payments), "unpaid", remind).To(s.topic("out"))
 	}, stream.Workers(2)), len(want))
 	requireSameLines(s.t, "reminders", want, s.lines(s.t, "out"))
+}
+
+func (s scene) wholeSeconds() {
+	s.payOrders(0, stream.EventTime(func(v string) time.Time { return dateOf(strings.Fields(v)[2]) }))
+}
+
+func (s scene) hostAhead() { s.payOrders(2 * time.Second) }
+
+// payOrders writes ten orders a second while the application runs. Each is paid 0.4 s later, under another key. A host
+// whose clock is ahead writes other orders.
+func (s scene) payOrders(ahead time.Duration, opts ...stream.Option) {
+	const orders, paidAfter = 100, 4
+	app := s.app(func(_ *stream.App, in textStream) {
+		byID := stream.KeyBy(in, "id", func(v string) string { return strings.Fields(v)[0] })
+		states := stream.Fold(byID, "states", func(all, v string) string { return all + strings.Fields(v)[1] })
+		states.Changes().Filter(func(all string) bool { return len(all) > len("open") }).To(s.topic("out"))
+	}, opts...)
+	write := func() {
+		s.fill(s.t, func(send func(topic, key, value string, at time.Time)) {
+			for i := range orders + paidAfter {
+				now := time.Now()
+				send("in", fmt.Sprint("buyer", i), fmt.Sprint(i, " open ", dated(now)), now)
+				send("in", fmt.Sprint("payer", i), fmt.Sprint(i-paidAfter, " paid ", dated(now)), now)
+				send("in", fmt.Sprint("other", i), fmt.Sprint("other", i, " open ", dated(now)), now.Add(ahead))
+				time.Sleep(100 * time.Millisecond)
+			}
+		})
+	}
+
+	once := sync.OnceFunc(write)
+	require.NoError(s.t, s.runUntil(app, func() bool {
+		if app.Ready() && len(app.Status()) > 0 {
+			once()
+		}
+		return len(s.lines(s.t, "out")) == orders
+	}))
+	for _, line := range s.lines(s.t, "out") {
+		require.True(s.t, strings.HasSuffix(line, " openpaid"), line)
+	}
 }
 
 func (s scene) otherSpelling() {

@@ -38,7 +38,7 @@ func TestABacklogThatIsAheadIsJoinedInOrder(t *testing.T) {
 			}
 			c.runFor(app, 40*time.Second)
 			require.Len(t, c.read("out"), 20)
-			require.Len(t, c.log.Lines("set MaxAhead"), 1)
+			require.Empty(t, c.warnings())
 		})
 	}
 }

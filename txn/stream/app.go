@@ -65,6 +65,7 @@ func (a *App) runWith(ctx context.Context, cl *client.Client, cfg run.Config) er
 func (a *App) plan() (*machine.Plan, error) {
 	plan, err := machine.NewPlan(a.name, a.deadLetter, a.nodes)
 	plan.Options = a.options
+	plan.CommitEvery = a.run.CommitEvery.Milliseconds()
 	errs := append(slices.Clone(a.problems), err)
 	for _, topic := range a.formats.Topics() {
 		uses := func(n *machine.Node) bool {
@@ -99,6 +100,9 @@ type Status struct {
 	Dropped   int64 // records that came late, had no key, or failed; counted by this process
 	Rows      int64 // of its state, timers included
 	Bytes     int64 // of the keys and values of those rows
+	// OutOfOrder counts the records for which a replay may have another result: they came too late for their turn, or
+	// were joined with the past of a compacted topic. It is counted by this process.
+	OutOfOrder int64
 }
 
 // Status describes the tasks that this process has, in order. It sends no request. client.Metrics has the same figures,
@@ -109,6 +113,10 @@ func (a *App) Status() (list []Status) {
 	}
 	return list
 }
+
+// Ready reports whether Run has joined the group, and has restored its tasks. It may have none. In a rolling upgrade,
+// stop an old process only when the new one is ready.
+func (a *App) Ready() bool { return a.statuses.Ready() }
 
 // add adds a node to the graph.
 func (a *App) add(n *machine.Node) *machine.Node {

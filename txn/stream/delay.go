@@ -24,6 +24,7 @@ func (s *Stream[K, V]) Delay(name string, until func(Record[K, V]) time.Time) *S
 	s.app.check(until != nil, "Delay %s: the function is nil", name)
 	out := newStream[K, V](s.app, after("Delay "+name, s.node))
 	store := newStore[K, V](s.app, out.node, name, machine.Store{Kind: "delay", Suffix: delaySuffix, Due: dueAtSuffix})
+	out.node.HasTimers = true
 	out.node.Keyed = false // any task can hold a record
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		d := &delay[K, V]{rows: store.open(st), clock: st.Clock(out.node), next: out.out.open(st)}
@@ -50,9 +51,7 @@ func (d *delay[K, V]) hold(e *event[K, V], due int64) {
 		return
 	}
 	d.row = format.AppendField(format.AppendField(d.row[:0], key), value)
-	for _, h := range e.headers {
-		d.row = format.AppendField(format.AppendField(d.row, append([]byte{}, h.Key...)), h.Value)
-	}
+	d.row = format.AppendHeaders(d.row, e.headers)
 	d.clock.Observe(e.time)
 	d.rows.rowKey = d.rows.table.Unused(d.rows.withSuffix(nil, due), &d.sequence)
 	d.rows.table.Put(d.rows.rowKey, d.row, e.time)

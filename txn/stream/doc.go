@@ -12,11 +12,13 @@
 //	stream.KeyBy(words, "words", strings.ToLower).Count("counts").Changes().To("word-counts")
 //	return app.Run(ctx, cl)
 //
-// Start the program several times to share the work. Package fakebroker/streamtest tests an App in virtual time.
+// [New] makes an [App], and [From] a [Stream]. [KeyBy], [Stream.Table], [Window], [Join] and [Process] are the main
+// operators. Call [App.Run] in several processes to share the work. Package fakebroker/streamtest tests an App in
+// virtual time.
 //
 // # Operators
 //
-//	without state   From, To, ToEach, Map, Transform, Filter, Merge, KeyBy, Repartition
+//	without state   From, To, ToEach, Map, MapValues, Transform, Filter, DeleteIf, Merge, KeyBy, Repartition
 //	tables          Table, Count, Fold, Regroup, MapTable, Expire; Changes reads them
 //	windows         Window, Sliding, Sessions
 //	joins           Join (stream and table), JoinWithin (two streams), JoinTables, JoinForeign
@@ -34,8 +36,8 @@
 //     changes.
 //   - Formats follow types. string and []byte are raw. Integers and float64 are big endian, as in Java; int has 8 bytes.
 //     All else is JSON. Codec sets another format.
-//   - Time is event time: the highest timestamp that an operator has seen in its partition. After a repartition, state
-//     gets the records of all tasks in the order of their times, so a backlog gives the same results as a live run.
+//   - Time is event time: the highest timestamp that an operator has seen in its partition. State gets the records of
+//     all tasks and inputs in the order of their times, so a backlog gives the same results as a live run; see [Grace].
 //   - A null value (a tombstone) deletes a row of a Table. Map and Process see it as Record.Null. Aggregates, windows,
 //     joins of streams and KeyBy skip it. Operators with state skip records with a null key, and count them.
 //

@@ -18,6 +18,14 @@ import (
 // into one record. The result never goes back to an older row of a. It skips one that a newer one has overtaken.
 func JoinForeign[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F, B], name string,
 	key func(A) (F, bool), f func(A, *B) (R, bool)) *Table[K, R] {
+	a.app.check(key != nil && f != nil, "JoinForeign %s: a function is nil", name)
+	return JoinForeignWithKey(a, b, name, func(_ K, row A) (F, bool) { return key(row) },
+		func(_ K, row A, other *B) (R, bool) { return f(row, other) })
+}
+
+// JoinForeignWithKey is JoinForeign with functions that also get the key of the row of a.
+func JoinForeignWithKey[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F, B], name string,
+	key func(K, A) (F, bool), f func(K, A, *B) (R, bool)) *Table[K, R] {
 	app, label := a.app, "JoinForeign "+name
 	app.check(key != nil && f != nil, "%s: a function is nil", label)
 	// Values keep the formats of their changelogs, so the task in the middle need not decode them.
@@ -39,8 +47,8 @@ func JoinForeign[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F, B], n
 	a.out.subscribe(func(st *machine.StageTask) func(change[K, A]) {
 		sender, own := foreign.NewSender(st, requests, pairs), formats[K, A]{key: answered, value: rowsOfA.value}
 		var fromBuf, toBuf []byte
-		foreignKey := func(row A, buf *[]byte) []byte {
-			if k, ok := key(row); ok {
+		foreignKey := func(rowKey K, row A, buf *[]byte) []byte {
+			if k, ok := key(rowKey, row); ok {
 				return encode(st, &asked, buf, k)
 			}
 			return nil
@@ -48,10 +56,10 @@ func JoinForeign[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F, B], n
 		return func(c change[K, A]) {
 			var from, to []byte
 			if c.old != nil {
-				from = foreignKey(*c.old, &fromBuf)
+				from = foreignKey(c.key, *c.old, &fromBuf)
 			}
 			if !c.null {
-				to = foreignKey(c.value, &toBuf)
+				to = foreignKey(c.key, c.value, &toBuf)
 			}
 			rowKey, value := own.encode(st, &c.event)
 			sender.Send(rowKey, value, from, to, c.headers, c.time)
@@ -85,7 +93,7 @@ func JoinForeign[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F, B], n
 			}
 			e := event[K, R]{key: r.key, stamp: r.stamp}
 			var found bool
-			e.value, found = joinResponse(st, r.message, &rowsOfA.value, &rowsOfB.value, f)
+			e.value, found = joinResponse(st, r.key, r.message, &rowsOfA.value, &rowsOfB.value, f)
 			e.null = !found
 			old, _ := w.rows.table.Get(k)
 			w.set(k, old, e)
@@ -96,8 +104,8 @@ func JoinForeign[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F, B], n
 }
 
 // joinResponse calls f with the rows of a response, unless that is for a deleted row.
-func joinResponse[A, B, R any](st *machine.StageTask, m foreign.Message, ofA *format.Codec[A], ofB *format.Codec[B],
-	f func(A, *B) (R, bool)) (result R, found bool) {
+func joinResponse[K, A, B, R any](st *machine.StageTask, key K, m foreign.Message, ofA *format.Codec[A],
+	ofB *format.Codec[B], f func(K, A, *B) (R, bool)) (result R, found bool) {
 	if m.Kind == foreign.Deleted {
 		return result, false
 	}
@@ -110,7 +118,7 @@ func joinResponse[A, B, R any](st *machine.StageTask, m foreign.Message, ofA *fo
 	if st.Failed() {
 		return result, false
 	}
-	return f(row, other)
+	return f(key, row, other)
 }
 
 // foreignTopic adds a repartition topic of JoinForeign, and returns the format of its keys. values names the others.

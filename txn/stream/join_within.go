@@ -154,6 +154,9 @@ func (j *streamJoin[K, A, B, R]) add(side byte, k K, s stamp, mine pair[A, B], v
 		}
 		return
 	}
+	if s.time+j.waitFor() <= j.clock.Now { // a partner may have been sent alone
+		j.stageTask.OutOfOrder()
+	}
 	j.sides[side].Observe(s.time)
 	other := 1 - side
 	j.from = appendNumbers(append(j.from[:0], other), max(s.time-j.size, j.sides[other].Now-j.keepFor()+1, 0))

@@ -156,7 +156,8 @@ func TestJoinForeignFeedsOtherOperators(t *testing.T) {
 		require.Equal(t, map[string]string{"1": "book for bob, Perth, UK", "2": "pen for bob, Perth, UK",
 			"3": "ink for ann, Oslo, NO"}, c.table("out"))
 		require.Equal(t, map[string]string{"Oslo": "1", "Perth": "2"}, c.table("counts"))
-		require.Empty(t, c.warnings())
+		require.Len(t, c.warnings(), 1)
+		require.Contains(t, c.warnings()[0], "a stage reads what it has written")
 	})
 }
 

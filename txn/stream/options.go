@@ -54,8 +54,7 @@ func Codec[T any](e producer.Encoder[T], d consumer.Decoder[T], topics ...string
 }
 
 // EventTime takes the time of records from their values, for the topics that From reads as T. By default it is the
-// record's timestamp. A tombstone that all operators skip is dropped. Any other keeps its timestamp, so give it the
-// time of its event as its timestamp.
+// record's timestamp. A tombstone keeps its timestamp, but moves no windows or timers while values come beside it.
 //
 // A time before 1970 fails the record. So does one that is more than an hour ahead of the clock, unless a longer
 // MaxAhead allows it: it would close all windows, and brokers refuse it.
@@ -67,10 +66,21 @@ func EventTime[T any](f func(T) time.Time) Option {
 	}
 }
 
-// MaxAhead sets how far ahead of the clock a record may move the time of windows and timers. By default a timestamp has
-// no limit. Time never goes back, so one fast clock makes later records late. A record beyond the limit is processed,
-// and keeps its own time, but moves time no further than the clock. Set a few seconds if you do not control the clocks
-// of the producers.
+// Grace sets how late a record may reach its input, after the time that it has, and still get its turn. Where inputs or
+// tasks meet at state, each record waits that long for earlier ones. So Join waits that long for its row, and timers fire
+// that much later by the clock. By default only records after a repartition wait, for 200 ms. Status.OutOfOrder counts
+// those that came later.
+func Grace(d time.Duration) Option {
+	return func(c *config) {
+		c.check(d >= 0, "Grace is %s, and must not be negative", d)
+		c.options.Grace = d.Milliseconds()
+	}
+}
+
+// MaxAhead sets how far ahead of the clock a record may move the time of windows and timers. By default that is a day,
+// unless all records of its partition are further ahead. Time never goes back, so one fast clock makes later records
+// late. A record beyond the limit is processed, and keeps its own time, but moves time no further than the clock. Set a
+// few seconds if you do not control the clocks of the producers.
 func MaxAhead(d time.Duration) Option {
 	return func(c *config) {
 		c.check(d >= 0, "MaxAhead is %s, and must not be negative", d)
@@ -91,9 +101,10 @@ func DeadLetter(topic string) Option { return func(c *config) { c.deadLetter = t
 // aborts the transaction and ends the process.
 func RecoverPanics() Option { return func(c *config) { c.options.RecoverPanics = true } }
 
-// ArrivalOrder takes the records of repartition topics as they come. By default, operators with state get them in the
-// order of their times, so they wait for all tasks: about a second, and for as long as one has no worker. With this
-// option only windows, timers and joins wait, and a backlog may give other results than a live run.
+// ArrivalOrder takes the records of each partition as they come. By default, operators with state get those of a
+// repartition topic in the order of their times, so they wait for all tasks, also for one without a worker. With this
+// option only windows, timers and joins wait, and a backlog may give other results than a live run. Table.AnyOrder
+// spares a single table the wait.
 func ArrivalOrder() Option { return func(c *config) { c.options.ArrivalOrder = true } }
 
 // CommitEvery sets the length of a transaction (100 ms). Each repartition delays results by as much. Longer transactions

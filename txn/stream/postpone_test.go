@@ -68,7 +68,8 @@ func TestPostponedTimersDoNotOvertakeThoseOfAnEarlierOperator(t *testing.T) {
 				"k=start@0@0"}
 			require.Equal(t, want, c.lines("out"), "a timer takes %s", work)
 			require.Len(t, c.lines("rows"), 2)
-			require.Empty(t, c.warnings())
+			require.Len(t, c.warnings(), 1)
+			require.Contains(t, c.warnings()[0], "meet other records or timers")
 		})
 	}
 }

@@ -33,7 +33,9 @@ func Process[K comparable, V, S, R any](s *Stream[K, V], name string, f func(r R
 	values := newStore[K, S](a, out.node, name, machine.Store{Kind: "process"})
 	timers := &machine.Store{Name: name + "-timers", Topic: machine.ChangelogOf(a.name, name+"-timers"), Kind: "timers",
 		Formats: values.formats.key.Name + ", int64", Keys: values.Keys, Due: dueAtValue}
-	out.node.Stores, out.node.Timed = append(out.node.Stores, timers), true
+	out.node.Stores = append(out.node.Stores, timers)
+	out.node.Timed = true
+	out.node.HasTimers = true
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		o := &process[K, V, S, R]{rows: values.open(st), timers: st.Table(timers), clock: st.Clock(out.node), f: f}
 		o.emitter, o.empty = emitter[K, R]{stageTask: st, next: out.out.open(st)}, o.value.Empty()

@@ -14,8 +14,16 @@ import (
 //
 // A group without rows stays, with what remove has left. A row whose new key is null, such as a nil pointer, is in no group.
 func Regroup[K, N comparable, V, A any](t *Table[K, V], name string, key func(V) N, add, remove func(A, V) A) *Table[N, A] {
+	t.app.check(key != nil, "Regroup %s: a function is nil", name)
+	return RegroupWithKey(t, name, func(_ K, v V) (N, V) { return key(v), v }, add, remove)
+}
+
+// RegroupWithKey is Regroup for groups that depend on the keys of the rows. group returns the new key of a row, and the
+// value that add and remove get for it. It must depend only on the row.
+func RegroupWithKey[K, N comparable, R, V, A any](t *Table[K, R], name string, group func(K, R) (N, V),
+	add, remove func(A, V) A) *Table[N, A] {
 	a, label := t.app, "Regroup "+name
-	a.check(key != nil && add != nil && remove != nil, "%s: a function is nil", label)
+	a.check(group != nil && add != nil && remove != nil, "%s: a function is nil", label)
 	topic := a.repartitionTopic(name)
 	f := formatsOf[N, V](a, topic)
 	node := a.add(f.describe(after(label, t.node), machine.Repartition, topic))
@@ -26,51 +34,51 @@ func Regroup[K, N comparable, V, A any](t *Table[K, V], name string, key func(V)
 		return &moveReader[N, V, A]{formats: f, out: out.writer(st), add: add, remove: remove}
 	}
 	t.wantsOld = true
-	t.out.subscribe(func(st *machine.StageTask) func(change[K, V]) {
-		w := &moveWriter[N, V]{from: f, to: f, stageTask: st, shuffle: st.Shuffle(node), key: key}
-		return func(c change[K, V]) {
-			if c.null {
-				w.write(c.old, nil, c.stamp)
-			} else {
-				w.write(c.old, new(c.value), c.stamp)
+	t.out.subscribe(func(st *machine.StageTask) func(change[K, R]) {
+		w, from, to := &moveWriter{shuffle: st.Shuffle(node)}, f, f
+		encode := func(f *formats[N, V], k K, row R) (m member) {
+			var e event[N, V]
+			e.key, e.value = group(k, row)
+			m.key, m.value = f.encode(st, &e)
+			return m
+		}
+		return func(c change[K, R]) {
+			var old, next member
+			if c.old != nil {
+				old = encode(&from, c.key, *c.old)
 			}
+			if !c.null {
+				next = encode(&to, c.key, c.value)
+			}
+			w.write(old, next, c.stamp)
 		}
 	})
 	return out
 }
 
 // moveWriter sends a row's old value to its old group, and the new value to the new one.
-type moveWriter[N comparable, V any] struct {
-	from, to  formats[N, V]
-	stageTask *machine.StageTask
-	shuffle   *machine.Shuffle
-	key       func(V) N
-	buf       []byte
+type moveWriter struct {
+	shuffle *machine.Shuffle
+	buf     []byte
 }
 
-func (w *moveWriter[N, V]) encode(f *formats[N, V], v *V) (key, value []byte) {
-	if v == nil {
-		return nil, nil
-	}
-	return f.encode(w.stageTask, &event[N, V]{key: w.key(*v), value: *v})
-}
+// member is the bytes of a row's group and value. key is nil if it is in no group.
+type member struct{ key, value []byte }
 
-func (w *moveWriter[N, V]) write(old, next *V, s stamp) {
-	oldKey, oldValue := w.encode(&w.from, old)
-	newKey, newValue := w.encode(&w.to, next)
-	send := func(key, prefix, value []byte, kind byte) {
-		if key != nil {
-			w.buf = append(append(prefix, value...), kind)
-			w.shuffle.Write(key, w.buf, s.headers, s.time)
+func (w *moveWriter) write(old, next member, s stamp) {
+	send := func(m member, prefix []byte, kind byte) {
+		if m.key != nil {
+			w.buf = append(append(prefix, m.value...), kind)
+			w.shuffle.Write(m.key, w.buf, s.headers, s.time)
 		}
 	}
-	if oldKey != nil && newKey != nil && bytes.Equal(oldKey, newKey) { // one record, so that no result lacks the row
-		send(newKey, append(binary.AppendVarint(w.buf[:0], int64(len(newValue))), newValue...), oldValue,
-			format.NewAndOld)
+	// One record has both, so that no result lacks the row.
+	if old.key != nil && next.key != nil && bytes.Equal(old.key, next.key) {
+		send(old, append(binary.AppendVarint(w.buf[:0], int64(len(next.value))), next.value...), format.NewAndOld)
 		return
 	}
-	send(oldKey, w.buf[:0], oldValue, format.OnlyOld)
-	send(newKey, w.buf[:0], newValue, format.OnlyNew)
+	send(old, w.buf[:0], format.OnlyOld)
+	send(next, w.buf[:0], format.OnlyNew)
 }
 
 // moveReader is the machine.Reader of what a moveWriter has sent.

@@ -210,6 +210,9 @@ func interruptSorting(r *rig) {
 	other.sendLetter(5)
 	other.sendLetter(7)
 	other.workOn("letters")
+
+	r.now += 1000
+	reader.workOn("letters") // it asks for marks
 }
 
 // storedTask is what one task has stored: its partition of each topic, the outputs too.
@@ -220,6 +223,7 @@ func writeSortedSample(t *testing.T) []byte {
 	fillStores(first)
 
 	r := newSortedRig(t, false, true)
+	r.layout.Plan.HeldBudget = 1100 // one record fills the share of a task, so the parts need no marks
 	r.logs = first.logs
 	r.now = first.now
 	for n, k := range r.tasks {
@@ -479,8 +483,8 @@ func requireSortedSampleResults(r *rig) {
 		"expired": {"k e1 @100", "k e1e2 @600", "k e1e2e3 @1200", "l e4 @1300", "m e0 @-4500", "m null @-2500",
 			"k e1e2e3e5 @1500", "l null @3300", "k null @3500", "n e6 @9000"},
 		"resumed": {"k 0..1000 e1e2 @600", "k 1000..2000 e3e5 @1500", "l 1000..2000 e4 @1300"},
-		"priced": {"p sale 2 @0", "p sale 3 @200", "p sale - @400", "p sale 4 @600", "r sale 8 @170",
-			"r sale - @250"},
+		"priced": {"p sale 2 @0", "r sale 8 @170", "p sale 3 @200", "r sale - @250", "p sale - @400",
+			"p sale 4 @600"},
 		"greeted": {"ann hello ANN @1000"},
 	}, got, "from disk: %v", r.disk)
 	require.EqualValues(r.t, 4, r.late)

@@ -176,7 +176,7 @@ func (k *rigTask) Write(r producer.Record) error {
 		record.Timestamp = time.UnixMilli(k.now)
 	}
 	if machine.IsMark(&record) && partition == 0 {
-		if last, ok := k.markedAt[r.Topic]; ok && k.now-last < 1000 {
+		if last, ok := k.markedAt[r.Topic]; ok && k.now/100 == last/100 {
 			k.t.Fatalf("task %d wrote two marks to %s within %d ms", k.number, r.Topic, k.now-last)
 		}
 		k.markedAt[r.Topic] = k.now

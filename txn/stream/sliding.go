@@ -122,6 +122,10 @@ func (s *slider) receive(key []byte, at int64) {
 	}
 	s.key = key
 	s.closing.Clock.Observe(at)
+	if at+s.grace < s.closing.Clock.Now { // some of its windows are closed
+		s.stageTask.OutOfOrder()
+	}
+
 	counted := false
 	switch {
 	case at < s.closing.DueUpTo():

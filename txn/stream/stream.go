@@ -121,13 +121,23 @@ func (m *emitter[K, R]) emit(v R) {
 
 // Map calls f for each record, which emits any number of values. They keep the record's key, time and headers. Call emit
 // only before f returns, from its goroutine.
+//
+// f also gets null values, with a zero Value, and what it emits is not null. So the log warns once if it emits for one.
+// Use MapValues where a delete must stay a delete.
 func Map[K comparable, V, R any](s *Stream[K, V], f func(r Record[K, V], emit func(R)) error) *Stream[K, R] {
 	s.app.check(f != nil, "Map: the function is nil")
 	out := newStream[K, R](s.app, after("Map", s.node))
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		m := &emitter[K, R]{stageTask: st, next: out.out.open(st)}
-		emit := m.emit
+		null := false
+		emit := func(v R) {
+			m.emit(v)
+			if null {
+				st.Revived()
+			}
+		}
 		return func(e event[K, V]) {
+			null = e.null
 			m.key = e.key
 			m.stamp = e.withValue()
 			m.active = true
@@ -138,16 +148,45 @@ func Map[K comparable, V, R any](s *Stream[K, V], f func(r Record[K, V], emit fu
 	return out
 }
 
+// MapValues gives each record the value that f returns, or drops it if f returns false. It keeps null values without
+// calling f, so that they still delete rows.
+func MapValues[K comparable, V, R any](s *Stream[K, V], f func(K, V) (R, bool)) *Stream[K, R] {
+	s.app.check(f != nil, "MapValues: the function is nil")
+	return mapValues(s, "MapValues", func(k K, v V) (R, bool, bool) {
+		result, keep := f(k, v)
+		return result, keep, false
+	})
+}
+
 // Filter keeps the records whose value f accepts. It also keeps null values, so that they still delete rows.
 func (s *Stream[K, V]) Filter(f func(V) bool) *Stream[K, V] {
 	s.app.check(f != nil, "Filter: the function is nil")
-	out := newStream[K, V](s.app, after("Filter", s.node))
+	return mapValues(s, "Filter", func(_ K, v V) (V, bool, bool) { return v, f(v), false })
+}
+
+// DeleteIf makes a value null if f returns true for it, so that it deletes the row of its key. Unlike Transform, it needs
+// no repartition.
+func (s *Stream[K, V]) DeleteIf(f func(V) bool) *Stream[K, V] {
+	s.app.check(f != nil, "DeleteIf: the function is nil")
+	return mapValues(s, "DeleteIf", func(_ K, v V) (V, bool, bool) { return v, true, f(v) })
+}
+
+func mapValues[K comparable, V, R any](s *Stream[K, V], label string,
+	f func(K, V) (result R, keep, null bool)) *Stream[K, R] {
+	out := newStream[K, R](s.app, after(label, s.node))
 	out.node.Nulls = machine.PassesNulls
 	s.out.subscribe(func(st *machine.StageTask) func(event[K, V]) {
 		next := out.out.open(st)
 		return func(e event[K, V]) {
-			if e.null || f(e.value) {
-				next(e)
+			result, keep := event[K, R]{key: e.key, stamp: e.stamp}, true
+			if !e.null {
+				result.value, keep, result.null = f(e.key, e.value)
+			}
+			if result.null {
+				result.value = *new(R)
+			}
+			if keep {
+				next(result)
 			}
 		}
 	})

@@ -109,7 +109,12 @@ func Fold[K comparable, V, A any](s *Stream[K, V], name string, add func(A, V) A
 
 // Count counts the records of each key.
 func (s *Stream[K, V]) Count(name string) *Table[K, int64] {
-	t := fold(s, "Count", name, func(n int64, _ V) int64 { return n + 1 })
+	return fold(s, "Count", name, func(n int64, _ V) int64 { return n + 1 }).AnyOrder()
+}
+
+// AnyOrder says that the rows of t do not depend on the order of its records, as with a sum, and returns t. Its records
+// then wait for no other task or input, unless later state needs the order. The values on the way may differ between runs.
+func (t *Table[K, V]) AnyOrder() *Table[K, V] {
 	t.node.AnyOrder = true
 	return t
 }

@@ -83,21 +83,6 @@ func TestABacklogJoinsARowUntilItsTombstone(t *testing.T) {
 	})
 }
 
-func TestATombstoneAmongOlderEventsIsAWarning(t *testing.T) {
-	for age, warnings := range map[time.Duration]int{time.Minute: 0, 24 * time.Hour: 1} {
-		inCluster(t, 1, func(t *testing.T, c *cluster) {
-			app, in := datedInput(false)
-			purgeAfterAnHour(in)
-			c.send("in", "k", nil)
-			c.send("in", "k", dated{time.Now().Add(-age)})
-			c.runFor(app, time.Second)
-			require.Len(t, c.log.Lines(tombstoneWarning), warnings)
-		})
-	}
-}
-
-const tombstoneWarning = "a tombstone has moved time"
-
 // datedJoins are applications that send "row" for each record of "in" that finds its row or partner.
 var datedJoins = map[string]func() *stream.App{
 	"Join": func() *stream.App { return datedJoin(false) },
@@ -154,7 +139,7 @@ func (l load) events(deleting string, before int, topics ...string) {
 	}
 }
 
-func TestOneTombstoneAmongYesterdaysEventsSpoilsNoJoinOrWarns(t *testing.T) {
+func TestOneTombstoneAmongYesterdaysEventsSpoilsNoJoin(t *testing.T) {
 	for name, build := range datedJoins {
 		for _, deleting := range []string{"rows", "in"} {
 			for _, before := range wiretest.Effort(t, []int{1}, []int{0, 1, 25}) {
@@ -166,11 +151,6 @@ func TestOneTombstoneAmongYesterdaysEventsSpoilsNoJoinOrWarns(t *testing.T) {
 								l.events(deleting, before, topics...)
 							}
 							c.run(build())
-							if name == "Join" && deleting == "rows" { // it may be a live delete
-								time.Sleep(10 * time.Second)
-								require.NotEmpty(t, c.log.Lines(tombstoneWarning))
-								return
-							}
 							c.requireJoined(50)
 						})
 					})
@@ -210,7 +190,7 @@ func TestADeleteOfAnOldRowWaitsForTheRecordsBeforeIt(t *testing.T) {
 					c.run(datedJoin(repartition))
 				}
 				c.requireJoined(10)
-				require.Empty(t, c.log.Lines(tombstoneWarning))
+				require.Empty(t, c.warnings())
 			})
 		}
 	}

@@ -19,6 +19,7 @@ import (
 func (s *Stream[K, V]) Versioned(name string, keep time.Duration) *Table[K, V] {
 	s.app.check(keep >= time.Millisecond, "Versioned %s: keep is %s, and must be at least 1ms", name, keep)
 	t := newTable[K, V](s.app, after("Versioned "+name, s.node), name)
+	t.node.Versioned = true
 	older := sideStore(s.app, t.node, name+"-history", history.Store(), t.store.Store)
 	older.Formats = t.store.Formats
 	t.history = func(st *machine.StageTask) *history.History {
@@ -50,6 +51,9 @@ func (t *Table[K, V]) finder(st *machine.StageTask, join *machine.Node) func(K, 
 	if t.history == nil {
 		return func(k K, s stamp) (*V, bool) {
 			row, since := table.lookUp(k, s.noKey)
+			if !t.node.LoadsFirst {
+				st.Joined(s.time, since)
+			}
 			if t.store.Expired(since, s.time) {
 				row = nil
 			}
@@ -62,6 +66,7 @@ func (t *Table[K, V]) finder(st *machine.StageTask, join *machine.Node) func(K, 
 		if key == nil {
 			return nil, !st.Failed()
 		}
+		st.Joined(s.time, 0)
 		data, ok := versions.Get(join, key, s.time)
 		if data == nil {
 			return nil, ok

@@ -3,7 +3,6 @@ package stream_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -88,12 +87,6 @@ func (b *bulky) probe(until func() bool) time.Duration {
 	return b.longest
 }
 
-// isReady is the manual's readiness probe.
-func isReady(app *stream.App, p *process) bool {
-	restoring := func(s stream.Status) bool { return s.Restoring > 0 }
-	return p.cl.Metrics().Rebalances > 0 && !slices.ContainsFunc(app.Status(), restoring)
-}
-
 // rebalance is how long the group takes to hand a task over: a member hears of it with its next heartbeat.
 const rebalance = 5 * time.Second
 
@@ -105,7 +98,7 @@ func TestARollingUpgradeWithWarmHoldsNoRecordUp(t *testing.T) {
 		app, next := b.start()
 		b.probe(func() bool {
 			require.Empty(t, next.cl.Health(t.Context()).Problems)
-			return isReady(app, next)
+			return app.Ready()
 		})
 		require.Greater(t, time.Since(began), time.Minute, "the link is not slow")
 		old.stop()
@@ -140,11 +133,11 @@ func TestAColdInstanceJoinsIfNobodyElseCanRunTheTasks(t *testing.T) {
 func TestAnInstanceWithoutATaskBecomesReady(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		b, _ := startBulky(c, 1)
-		app, next := b.start()
-		require.False(t, isReady(app, next))
+		app, _ := b.start()
+		require.False(t, app.Ready())
 		time.Sleep(2 * time.Minute)
 		require.Empty(t, app.Status())
-		require.True(t, isReady(app, next))
+		require.True(t, app.Ready())
 	})
 }
 

@@ -81,6 +81,7 @@ type StreamTask struct {
 	Dropped     int64
 	Rows        int64
 	Bytes       int64
+	OutOfOrder  int64
 }
 
 // rebalanceMinute counts the rebalances of one minute of an hour.

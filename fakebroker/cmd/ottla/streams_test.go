@@ -116,7 +116,7 @@ func TestStreamsResetLeavesUsersTopicsWithSuchNames(t *testing.T) {
 	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "billing", "--yes"), "has had records")
 	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "plain", "--yes"), "plain-tasks")
 	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "shop", "--yes"), `["shop-in-repartition"]`)
-	_, err := k.adm.AlterGroupOffsets(t.Context(), "shop", map[admin.TopicPartition]admin.NewOffset{{Topic: "shop-tasks"}: {Metadata: "3 x"}})
+	_, err := k.adm.AlterGroupOffsets(t.Context(), "shop", map[admin.TopicPartition]admin.NewOffset{{Topic: "shop-tasks"}: {Metadata: "4 x"}})
 	require.NoError(t, err)
 	require.Contains(t, fails(t, cli.ExitFailed, "streams", "reset", "shop", "--yes"), "needs a newer ottla")
 	require.Len(t, k.topicNames(t), 3)

@@ -2,60 +2,59 @@ package machine
 
 import "slices"
 
-// After an abort a task takes the same records again. Fetching them anew would also fetch all that is queued behind
-// them, for each record that fails. So an input keeps what its open transaction has taken, up to the limits of a queue.
+// After an abort a task takes the same records again. Fetching them anew would also fetch all that is queued after
+// them, for each record that fails. So an input keeps what its open transaction has taken, up to the limits of fetched.
 
-// kept is the queue of an input as it would be without the open transaction.
+// kept is Input.fetched as it would be without the open transaction.
 type kept struct {
 	batches        []batch
-	records, bytes int  // that have left the queue
-	whole          bool // batches begins at the committed offset, and no lane has a part in it
-	wholeLanes     bool // the lanes have all records that the transaction has taken
+	records, bytes int  // that have left fetched
+	whole          bool // batches begins at the committed offset
+	wholeQueues    bool // the queues can put back all records that the transaction has taken
 }
 
 func (k *kept) drop() { k.batches, k.whole = nil, false }
 
-// left counts a record that has left the queue.
+// left counts a record that has left fetched.
 func (k *kept) left(bytes int) {
 	k.records++
 	k.bytes += bytes
-	if k.records > maxQueuedRecords || k.bytes > maxQueuedBytes {
+	if k.records > maxFetchedRecords || k.bytes > maxFetchedBytes {
 		k.drop()
 	}
 }
 
 // keep begins a transaction.
 func (in *Input) keep() {
-	in.kept = kept{wholeLanes: in.lanes != nil}
-	if in.lanes != nil {
-		in.lanes.forgetTaken()
-		in.lanes.moved = false
-	}
-	if in.lanes.isEmpty() && !in.lanes.isScattered(in.next.Offset) && !in.seeks {
-		in.kept.batches, in.kept.whole = slices.Clone(in.queue), true
+	in.kept = kept{wholeQueues: true}
+	if in.queues.IsEmpty() && !in.seeks {
+		in.kept.batches = slices.Clone(in.fetched)
+		in.kept.whole = true
 	}
 }
 
 // Inherit takes over the records of the input that has read the partition before an abort. If it returns false, the
 // consumer must go back to Start.
 func (in *Input) Inherit(old *Input) bool {
+	in.compactedAt = old.compactedAt
 	switch {
-	case old.kept.wholeLanes:
-		in.lanes, in.queue = old.lanes, old.queue
-		in.read, in.seeks = old.read, old.seeks
-		in.lanes.putBack()
-		for i := 0; in.marks != nil && i < len(in.lanes.all); i++ {
-			in.marks.add(in.lanes.all[i].mark())
-		}
+	case old.kept.wholeQueues && old.queues.RollBack():
+		in.queues = old.queues
+		in.fetched = old.fetched
+		in.read = old.read
+		in.seeks = old.seeks
+		in.settleMarks()
 	case old.kept.whole:
-		in.queue = old.kept.batches
+		in.fetched = old.kept.batches
 	default:
 		return false
 	}
-	for _, b := range in.queue {
+
+	for _, b := range in.fetched {
 		in.count(b.records)
 	}
-	in.received, in.latest = old.received, old.latest
+	in.received = old.received
+	in.latest = old.latest
 	in.lastCame = old.lastCame
 	in.advance()
 	in.keep()

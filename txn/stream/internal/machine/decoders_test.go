@@ -1,16 +1,19 @@
 package machine
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
 )
 
 func FuzzMark(f *testing.F) {
-	good := mark{task: 2, time: -1, caughtUp: 5, wanted: 9}.record("r").Value
+	good := mark{2, order.Mark{Time: -1, CaughtUp: 5}, 9}.record("r").Value
 	for _, b := range [][]byte{good, good[:28], append(good[:29:29], 7), mark{task: 3}.record("r").Value,
 		mark{task: -1}.record("r").Value, append([]byte{2}, good[1:]...), nil} {
 		f.Add(b)
@@ -21,51 +24,32 @@ func FuzzMark(f *testing.F) {
 			require.NotEqual(t, good, b)
 			return
 		}
-		size := 29 // the first release has no turn, and a later version may append fields
-		if len(b) >= len(good) {
-			size = len(good)
-		}
+		const size = 29 // only an earlier release reads more, and a later one may append fields
 		require.Equal(t, b[:size], m.record("r").Value[:size])
-		known := newMarks(3)
-		known.add(m)
-		require.EqualValues(t, -1, known.limit, "one task has moved the time of all")
+
+		l := &Layout{Plan: &Plan{}, Tasks: 3}
+		in, err := (&Task{layout: l}).newInput(client.TopicPartition{}, &Feed{Writer: &Node{}, marked: true}, nil)
+		require.NoError(t, err)
+		require.True(t, in.readMark(&consumer.Record{Value: b}))
+		require.EqualValues(t, -1, in.marks.limit, "one task has moved the time of all")
 	})
 }
 
 func FuzzTurn(f *testing.F) {
-	good := turn{task: 2, time: 5, floor: -1, sent: 9}
-	for _, b := range [][]byte{good.append(nil), good.append(nil)[:3], turn{task: 3}.append(nil), nil} {
+	good := (&StageTask{task: &Task{Number: 2, now: 9}}).appendTurn(nil, 5, 3)
+	released := good[:4]
+	for _, b := range [][]byte{good, released, good[:1], {6, 0, 0, 0}, nil} {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		read := func(b []byte) (turn, bool) {
-			return turnOf(&consumer.Record{Headers: consumer.Headers{{Key: turnHeader, Value: b}}}, 3)
+		read := front{entry: order.Entry{Entered: never}}
+		read.Headers = consumer.Headers{{Key: turnHeader, Value: b}}
+		ok := read.readTurn(3)
+		require.Equal(t, ok, read.Headers == nil)
+		require.Contains(t, []int32{0, 1, 2}, read.writer)
+		if bytes.Equal(b, good) || bytes.Equal(b, released) {
+			require.Equal(t, front{entry: order.Entry{Entered: 9, Floor: 3}, writer: 2, hasTurn: true}, read)
 		}
-		first, ok := read(b)
-		if !ok {
-			require.NotEqual(t, good.append(nil), b)
-			return
-		}
-		require.Contains(t, []int32{0, 1, 2}, first.task)
-		again, _ := read(first.append(nil))
-		require.Equal(t, first, again)
-	})
-}
-
-func FuzzLanes(f *testing.F) {
-	for _, text := range []string{"", "done=AAUC", "done=AAU", "done=", "done=!", "AgAAAYvP"} {
-		f.Add(text)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		l := &Layout{Plan: &Plan{}, Tasks: 3}
-		first, err := newLanes(l, 7, text)
-		if err != nil {
-			require.ErrorContains(t, err, "reset the application")
-			return
-		}
-		again, err := newLanes(l, 7, first.metadata(7))
-		require.NoError(t, err)
-		require.Equal(t, first.metadata(7), again.metadata(7))
 	})
 }
 

@@ -11,13 +11,15 @@
 //     driver rolls the State back, and makes a new Task from the committed offsets.
 //   - A Disk has only committed rows, together with the changelog offsets that they stand for.
 //   - An operator's time never passes a record that an upstream task has yet to write; see marks.go.
-//   - The records of a repartition topic are taken in an order that no task's speed changes; see sort.go.
+//   - State gets its records in an order that no task's speed changes; see package order, and read.go.
 //
 // The manual's page streams-formats.md has the formats of the internal topics.
 package machine
 
+import "github.com/ottla-kafka/ottla/txn/stream/internal/order"
+
 // never is a time after all others. It leaves room for additions.
-const never = 1 << 62
+const never = order.Never
 
 // MaxTime is the latest time that an index can hold. It is far beyond the year 9999.
 const MaxTime = 1<<56 - 1

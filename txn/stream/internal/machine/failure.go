@@ -17,6 +17,7 @@ import (
 type item struct {
 	input    *Input
 	sent     bool // to the dead-letter topic
+	counted  bool // as out of order
 	attempts int  // that have failed
 
 	schedule *Schedule
@@ -105,8 +106,7 @@ func (st *StageTask) Fail(err error) {
 	case st.current.input != nil && st.current.input.headErr != nil && errors.As(err, new(*consumer.DecodeError)):
 		// It names the record.
 	case st.current.input != nil:
-		r := st.current.input.head()
-		f.Err = fmt.Errorf("the record at offset %d of %s: %w", r.Offset, r.TopicPartition(), err)
+		f.Err = fmt.Errorf("%s: %w", st.current.input.head(), err)
 	case st.current.schedule != nil:
 		f.Err = fmt.Errorf("%s, at its time %s: %w", st.current.schedule.Node.Label, timeText(st.current.time), err)
 		f.cause = f.Err
@@ -147,9 +147,6 @@ func panicError(v any) error {
 func (st *StageTask) panicked(v any) {
 	st.Fail(panicError(v))
 	st.current = item{}
-	for _, in := range st.inputs {
-		in.decoded = false
-	}
 }
 
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
@@ -200,7 +197,7 @@ func (st *StageTask) divert() bool {
 func (it item) record() consumer.Record {
 	s := it.schedule
 	if s == nil {
-		return *it.input.head()
+		return it.input.head().Record
 	}
 	value, _ := s.Table.Get(it.key)
 	// It names no topic, so that Redrive does not write it to a changelog.
@@ -239,10 +236,16 @@ func (st *StageTask) Late(n *Node, time, now int64) {
 // NoKey counts a record that state has skipped because its key is null.
 func (st *StageTask) NoKey() { st.task.Counts.NoKey++ }
 
-// Counts are the records of a transaction that had no result.
+// Revived notes that Map has made a value of a null.
+func (st *StageTask) Revived() { st.task.Counts.Revived = st }
+
+// Counts are the records of a transaction that had no result, or a doubtful one.
 type Counts struct {
 	Late, NoKey, Failed, DeadLetters int64
 	LastLate, LastFailure            error
 	Ahead                            error // about the first record whose time was well ahead of the clock
-	Tombstone                        error // about the last one that was well ahead of the next value
+	Revived                          *StageTask
+
+	OutOfOrder, Compacted           int64 // see disorder.go
+	FirstOutOfOrder, CompactedTopic string
 }

@@ -1,58 +1,91 @@
 package machine
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
+)
 
 // Time never goes back. So one record from a fast clock would make all later records late, for as long as it is ahead.
 
 // NoMaxAhead is the MaxAhead of a program that sets none. No valid time is that far ahead.
 const NoMaxAhead = MaxTime
 
-// isFuture reports whether a time is too far ahead of the clock to move an operator's time.
-func (st *StageTask) isFuture(time int64) bool {
-	return time-st.task.now > st.task.layout.Plan.MaxAhead
+// farAhead is more than a wrong time zone adds. A program whose times all have such an error must keep working.
+const farAhead = 24 * 3_600_000
+
+// isFuture reports whether a time is too far ahead of the clock to move an operator's time. Without MaxAhead the limit is
+// farAhead, unless the input has never had a time below that: its windows must still close. in may be nil.
+func (st *StageTask) isFuture(in *Input, time int64) bool {
+	limit := st.MaxAhead()
+	if limit == NoMaxAhead && in != nil && in.isPresent {
+		limit = farAhead
+	}
+	return time-st.task.now > limit
 }
 
-// believed returns how far a record moves time. One from the future counts as the time at which its inputs were caught
-// up. That passes no record of a backlog, and windows still close if all records are ahead.
-func (st *StageTask) believed(time int64, from inputs) int64 {
-	if st.isFuture(time) {
+// notePresent notes a time that the input has had.
+func (in *Input) notePresent(time int64) {
+	in.isPresent = in.isPresent || (time >= 0 && time-in.task.now <= farAhead)
+}
+
+// recallPresent notes the times that the clocks of a new task have had, so that its first record is judged like any other.
+func (t *Task) recallPresent(now int64) {
+	t.now = now
+	for _, st := range t.StageTasks {
+		for _, s := range st.schedules {
+			for _, in := range s.Clock.inputs {
+				in.notePresent(s.Clock.Seen)
+			}
+		}
+	}
+}
+
+// isStray reports whether the current record is ahead of the clock, and has waited while records with the right time
+// came. If none came, it may be a test that moves time on purpose.
+func (st *StageTask) isStray(time int64) bool {
+	in := st.current.input
+	return time > st.task.now && in != nil && st.onTimeAt > in.next.Entered+order.OverdueAfter/2
+}
+
+// cappedTime returns how far the current record moves time. One from the future counts as the time at which its inputs
+// were caught up. That passes no record of a backlog, and windows still close if all records are ahead.
+func (st *StageTask) cappedTime(time int64, from inputs) int64 {
+	if st.isFuture(st.current.input, time) || st.isStray(time) {
 		return min(from.caughtUp(), st.task.now)
 	}
 	return time
 }
 
+// movesTime is false for a record that is processed long before its own time.
+func (it item) movesTime() bool {
+	return it.input == nil || !(it.input.head().undated || it.input.next.Early)
+}
+
 // MaxAhead returns the option of that name.
 func (st *StageTask) MaxAhead() int64 { return st.task.layout.Plan.MaxAhead }
 
-// How far ahead of the clock a record may be without a warning: if there are windows or timers, and if the stage only
-// takes its inputs in order.
-const warnAhead, warnAheadInOrder = 60_000, 3_600_000
+// warnAhead is how far ahead of the clock a record may move windows and timers without a warning.
+const warnAhead = 60_000
 
-// noteAhead prepares a warning if the first record of an input, which was processed, is ahead of the clock.
-func (st *StageTask) noteAhead(in *Input) {
-	for _, time := range in.headTimes {
-		effect := st.effectOfAhead(time)
-		if effect != "" && st.task.Counts.Ahead == nil {
-			st.task.Counts.Ahead = fmt.Errorf("the record at offset %d of %s has the time %s. %s", in.head().Offset,
-				in.TopicPartition, timeText(time), effect)
-		}
+// noteTime notes the time of an input's head, which was processed. It prepares a warning if that is ahead of the clock.
+func (st *StageTask) noteTime(in *Input) {
+	time, timed := in.headTime, len(st.schedules) > 0
+	if time <= st.task.now {
+		st.onTimeAt = max(st.onTimeAt, in.next.Entered)
 	}
-}
 
-// effectOfAhead says what harm a record's time may do. It is empty if there is none.
-func (st *StageTask) effectOfAhead(time int64) string {
-	ahead, timed := time-st.task.now, len(st.schedules) > 0
+	effect := ""
 	switch {
-	case st.isFuture(time) && (timed || st.ordered):
-		return "That is beyond MaxAhead, so it does not move the time of windows and timers past the clock, and goes " +
-			"before the records of other inputs, so a Join may miss its row. If all records are that far ahead, " +
-			"raise MaxAhead"
-	case timed && ahead > warnAhead:
-		return "It moves the time of windows and timers, so later records may be late. If it is from a stray clock, " +
-			"set MaxAhead to a few seconds"
-	case st.ordered && ahead > warnAheadInOrder:
-		return "The records after it wait for those of other inputs, so they may be joined out of order. If it is " +
-			"from a stray clock, set MaxAhead to a few seconds"
+	case st.isFuture(in, time) && (timed || st.ordered):
+		effect = "That is beyond MaxAhead, or a day without it. So it moves no windows or timers past the clock, and " +
+			"goes before other records: a Join may miss its row. If such times are right, raise MaxAhead"
+	case timed && time-st.task.now > warnAhead:
+		effect = "It may move the time of windows and timers, so that later records are late. If it is from a stray " +
+			"clock, set MaxAhead to a few seconds"
 	}
-	return ""
+	if effect != "" && st.task.Counts.Ahead == nil {
+		st.task.Counts.Ahead = fmt.Errorf("%s has the time %s. %s", in.head(), timeText(time), effect)
+	}
+	in.notePresent(time)
 }

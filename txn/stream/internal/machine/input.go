@@ -5,6 +5,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
 )
 
 // Reader passes the records of a partition to the operators.
@@ -15,79 +16,83 @@ type Reader interface {
 	Deliver()
 }
 
-// Input is a partition that a task reads.
+// Input is a partition that a task reads. A record is first in fetched. If the input is merged with others or sorted,
+// it then waits in queues; see read.go.
 type Input struct {
 	client.TopicPartition
+	task    *Task
 	feed    *Feed
-	rank    int // at equal times the lower one goes first
 	readers []Reader
 
-	queue          []batch
-	records, bytes int // in queue
+	fetched        []batch
+	records, bytes int // in fetched
 	items          int // of Task.Items
 	kept           kept
+	hasBacklog     bool // the stage task has last left records in fetched
 
-	lanes *lanes            // nil unless it is a repartition topic
-	read  consumer.Position // after the records that have left queue
-	seeks bool              // see Seek
+	queues *order.Partition
+	read   consumer.Position // after the records that have left fetched; the offset is -1 if unknown
+	seeks  bool              // see Seek
 
-	decoded  bool  // the readers have the head
-	headTime int64 // of that record
-	headErr  error // why it cannot be decoded
-	// headTimes has the time that each reader has found in that record.
-	headTimes []int64
-	tombstone int64 // the time of those since the last value; see noteTombstone
+	front    front        // the first record of fetched
+	next     *order.Entry // the record to process next, of queues or of front; nil if there is none
+	headTime int64        // the event time of the record that the readers have
+	headErr  error        // why that cannot be decoded
 
-	next      consumer.Position // of the first record that is not processed; the offset is -1 if unknown
-	committed int64             // -1 if the group has no offset
-	metadata  string            // of the offset at which the task has started
-	received  int64             // all records below this offset were queued
+	valueAt     int64 // see isUndated
+	isPresent   bool  // see isFuture
+	compactedAt int64 // see noteGaps
 
-	latest   watermark // the newest one
-	target   watermark // the one that next is to reach. Under load, next never reaches the newest
-	readAt   int64     // all records that were written before this time are processed
+	committed int64  // -1 if the group has no offset
+	metadata  string // of the offset at which the task has started
+	received  int64  // all records below this offset were fetched
+
+	latest   watermark // the newest high watermark
+	target   watermark // the one that read is to reach. Under load, read never reaches the newest
+	readAt   int64     // all records that were written before this time have left fetched
 	wanted   int64     // the earliest time at which the task needs to be caught up; see Task.Plan
-	lastCame int64     // when the last record for the operators was queued
+	lastCame int64     // when the last record for the operators was fetched
 	stuck    standstill
 
-	// Ends of the partition: an old one, for as long as records are below it, and the newest.
-	oldEnd, newEnd end
+	// Last stable offsets: an old one, for as long as records are below it, and the newest.
+	oldEnd, newEnd watermark
 
 	marks *marks // nil unless the feed has them
 }
 
-// watermark says that all records that were written before a time are below an offset.
+// watermark is an end of the partition at a time.
 type watermark struct{ offset, at int64 }
-
-// end says that all records below an offset could be read at a time.
-type end struct{ offset, at int64 }
 
 // batch is records that were fetched together.
 type batch struct {
 	records  []consumer.Record
-	came     int64 // when they were queued
 	readable int64 // they could be read by then
 }
 
-// The limits of an input's queue.
-const maxQueuedRecords, maxQueuedBytes = 10_000, 4 << 20
+// The limits of fetched.
+const maxFetchedRecords, maxFetchedBytes = 10_000, 4 << 20
 
-// Add queues records of the partition.
+// Add adds fetched records of the partition.
 func (in *Input) Add(records []consumer.Record, now int64) {
-	in.received = records[len(records)-1].Offset + 1
-	b := batch{records, now, in.readableSince(in.received, now)}
-	in.queue = append(in.queue, b)
+	end := records[len(records)-1].Offset + 1
+	in.noteGaps(end-max(in.received, 0)-int64(len(records)), now)
+	in.received = end
+
+	b := batch{records, in.readableSince(end, now)}
+	in.fetched = append(in.fetched, b)
 	if in.kept.whole {
 		in.kept.batches = append(in.kept.batches, b)
 	}
 	in.count(records)
+
 	hasValue := func(r consumer.Record) bool { return r.Value != nil }
 	if !in.feed.dropsNulls || slices.ContainsFunc(records, hasValue) {
 		in.lastCame = now
 	}
 }
 
-// readableSince returns a time by which the records below an offset could be read.
+// readableSince returns a time by which the records below an offset could be read. With the time of their fetch, a
+// backlog would wait for the other inputs again after each fetch.
 func (in *Input) readableSince(offset, now int64) int64 {
 	if offset > in.oldEnd.offset {
 		in.oldEnd = in.newEnd
@@ -101,7 +106,7 @@ func (in *Input) readableSince(offset, now int64) int64 {
 // EndsAt records the partition's last stable offset, which was known by a time.
 func (in *Input) EndsAt(offset, at int64) {
 	if offset != in.newEnd.offset {
-		in.newEnd = end{offset, at}
+		in.newEnd = watermark{offset, at}
 	}
 }
 
@@ -113,7 +118,7 @@ func (in *Input) count(records []consumer.Record) {
 }
 
 // Full reports whether the partition should be paused.
-func (in *Input) Full() bool { return in.records >= maxQueuedRecords || in.bytes >= maxQueuedBytes }
+func (in *Input) Full() bool { return in.records >= maxFetchedRecords || in.bytes >= maxFetchedBytes }
 
 // Received records the consumer's position. It also passes transaction markers and aborted records.
 func (in *Input) Received(position int64) {
@@ -131,150 +136,97 @@ func (in *Input) Confirm(highWatermark, at int64) {
 	}
 }
 
+// Seek returns where the consumer must continue, if the input has moved. Call it before Add and Received.
+func (in *Input) Seek() (to consumer.Position, moved bool) {
+	moved, in.seeks = in.seeks, false
+	return in.read, moved
+}
+
 // Lag returns how many offsets are not processed, as far as that is known.
 func (in *Input) Lag() int64 {
-	if in.next.Offset < 0 {
+	offset := in.unprocessed().Offset
+	if offset < 0 {
 		return int64(in.records)
 	}
-	return max(in.latest.offset, in.received, in.next.Offset) - in.next.Offset
+	return max(in.latest.offset, in.received, offset) - offset
 }
 
+// unprocessed returns the position of the first record that is not processed.
+func (in *Input) unprocessed() consumer.Position {
+	if in.queues.IsEmpty() {
+		return in.read
+	}
+	return consumer.Position{Offset: min(in.read.Offset, in.queues.Lowest()), Epoch: -1}
+}
+
+// advance moves read past transaction markers, and notes the watermarks that it has reached.
 func (in *Input) advance() {
-	if len(in.queue) == 0 && in.received > in.read.Offset {
+	if len(in.fetched) == 0 && in.received > in.read.Offset {
 		in.read = consumer.Position{Offset: in.received, Epoch: -1}
 	}
-	in.next = in.read
-	if !in.lanes.isEmpty() {
-		in.next = consumer.Position{Offset: min(in.read.Offset, in.lanes.lowest()), Epoch: -1}
+
+	before := in.readAt
+	if in.read.Offset >= in.target.offset {
+		in.readAt = max(in.readAt, in.target.at)
+		in.target = in.latest
 	}
-	if in.next.Offset >= in.target.offset {
-		in.readAt, in.target = max(in.readAt, in.target.at), in.latest
+	if in.read.Offset >= in.latest.offset {
+		in.readAt = in.latest.at
 	}
-	if in.next.Offset >= in.latest.offset {
-		in.readAt, in.target = in.latest.at, in.latest
+
+	if in.marks == nil && in.readAt != before { // the watermark stands for the marks of all writers
+		for writer := range in.writers() {
+			in.queues.AddMark(writer, never, order.Mark{Time: -1, CaughtUp: in.readAt})
+		}
 	}
 }
 
-// hasHead reports whether the input has a record to be processed next.
-func (in *Input) hasHead() bool {
-	if in.lanes != nil {
-		return in.lanes.ready != nil || in.lanes.direct
+// writers returns the number of the input's queues.
+func (in *Input) writers() int32 {
+	if in.feed.Writer == nil {
+		return 1
 	}
-	return len(in.queue) > 0
-}
-
-// isMerged reports whether the input's lanes take turns with the other inputs of the stage.
-func (in *Input) isMerged() bool { return in.lanes != nil && in.lanes.merged }
-
-// heldHead returns the head if it is in a lane, or nil.
-func (in *Input) heldHead() *held {
-	if in.lanes == nil || in.lanes.ready == nil {
-		return nil
-	}
-	return in.lanes.ready.first()
-}
-
-func (in *Input) head() *consumer.Record {
-	if h := in.heldHead(); h != nil {
-		return &h.Record
-	}
-	return in.fetched()
-}
-
-// headCame returns when the head was queued.
-func (in *Input) headCame(now int64) int64 {
-	var came *int64
-	if h := in.heldHead(); h != nil {
-		came = &h.came
-	} else {
-		came = &in.queue[0].came
-	}
-	*came = min(*came, now) // the clock may have been set back
-	return *came
-}
-
-// headCameForMarks is headCame for a wait that only marks can end. They take seconds, so a backlog would crawl if it
-// waited for new ones after each fetch. Any from after the head could be read will do.
-func (in *Input) headCameForMarks(now int64) int64 {
-	came := in.headCame(now)
-	if in.lanes != nil { // the records of a repartition topic say when they were sent
-		return came
-	}
-	return min(came, in.queue[0].readable)
-}
-
-// hasUnread reports whether a topic that is no repartition topic is known to have records that are not queued.
-func (in *Input) hasUnread() bool { return in.lanes == nil && in.received < in.newEnd.offset }
-
-// headTurn returns the event time by which the head takes turns with those of other inputs.
-func (in *Input) headTurn() int64 {
-	if in.heldHead() != nil && in.headTime > 0 {
-		return in.lanes.readyTurn
-	}
-	return in.headTime
+	return in.task.layout.Tasks
 }
 
 // moved reports whether the open transaction has something to commit about the input.
-func (in *Input) moved() bool {
-	return in.next.Offset != in.committed || (in.lanes != nil && in.lanes.moved)
-}
+func (in *Input) moved() bool { return in.unprocessed().Offset != in.committed || in.queues.HasTaken() }
+
+// head returns the record that is processed next.
+func (in *Input) head() *record { return in.next.Record.(*record) }
 
 // pop removes the head.
 func (in *Input) pop() {
-	in.decoded = false
-	switch ls := in.lanes; {
-	case ls == nil:
-		in.dequeue()
-	case ls.direct:
-		ls.direct, in.kept.wholeLanes = false, false
-		in.dequeue()
-	default:
-		l := ls.ready
-		before := l.mark()
-		ls.take()
-		if in.marks != nil && l.mark() != before {
-			in.marks.add(l.mark())
-		}
-		if ls.takenBytes > ls.budget {
-			ls.forgetTaken()
-			in.kept.wholeLanes = false
-		}
+	if in.queues.Draining {
+		in.kept.wholeQueues = false // put back, such records would be sorted
 	}
-	in.advance()
+	if in.next == &in.front.entry {
+		in.dequeue()
+	} else if in.queues.Take(in.next) {
+		in.settleMarks()
+	}
 }
 
-// fetched returns the first record of the queue.
-func (in *Input) fetched() *consumer.Record { return &in.queue[0].records[0] }
+// firstFetched returns the first record of fetched.
+func (in *Input) firstFetched() *consumer.Record { return &in.fetched[0].records[0] }
 
-// dequeue removes the first record of the queue. Call advance afterwards.
+// dequeue removes the first record of fetched.
 func (in *Input) dequeue() {
-	r := in.fetched()
+	r := in.firstFetched()
+	size := len(r.Key) + len(r.Value)
 	in.read = consumer.Position{Offset: r.Offset + 1, Epoch: r.LeaderEpoch}
 	in.records--
-	in.bytes = in.bytes - len(r.Key) - len(r.Value)
-	in.kept.left(len(r.Key) + len(r.Value))
-	if in.lanes != nil {
-		in.lanes.frontier = max(in.lanes.frontier, in.read.Offset)
-	}
-	if b := &in.queue[0]; len(b.records) > 1 {
-		b.records = b.records[1:]
-	} else {
-		*b, in.queue = batch{}, in.queue[1:]
-	}
-}
+	in.bytes -= size
+	in.kept.left(size)
+	in.task.hasRead = true
 
-// decode gives the head to the readers. A record that cannot be decoded has the time -1, so it goes first.
-func (in *Input) decode() {
-	in.decoded = true
-	in.headTimes = in.headTimes[:0]
-	for _, reader := range in.readers {
-		in.headTime, in.headErr = reader.Decode(in.head())
-		if in.headErr != nil {
-			in.headTime = -1
-			return
-		}
-		in.headTimes = append(in.headTimes, in.headTime)
+	b := &in.fetched[0]
+	b.records = b.records[1:]
+	if len(b.records) == 0 {
+		*b = batch{}
+		in.fetched = in.fetched[1:]
 	}
+	in.advance()
 }
 
 // caughtUp returns the time before which all records that entered the application have passed this input.
@@ -282,7 +234,8 @@ func (in *Input) caughtUp() int64 {
 	if in.marks != nil {
 		return in.marks.caughtUp
 	}
-	return in.readAt
+	settled, _ := in.queues.Marks(0)
+	return settled.CaughtUp
 }
 
 // inputs are those from which the records of a node come.
@@ -296,7 +249,7 @@ func (list inputs) caughtUp() int64 {
 	return at
 }
 
-// limit returns the event time below which upstream tasks have sent all records.
+// limit returns the event time below which the records of all upstream tasks are processed.
 func (list inputs) limit() int64 {
 	limit := int64(never)
 	for _, in := range list {

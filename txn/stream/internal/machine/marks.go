@@ -6,6 +6,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
 )
 
 // A partition of a repartition topic mixes the records of all upstream tasks. In a backlog one of them runs ahead, and
@@ -22,32 +23,27 @@ import (
 
 // markHeader is the only header of a mark. Its key is null, and its value is
 //
-//	version (1) | task (4) | time (8) | caught up (8) | wanted (8) | turn (8)
+//	version (1) | task (4) | time (8) | caught up (8) | wanted (8) | time (8)
 //
-// The first release writes no turn, and ignores it.
+// Only an earlier release reads the last field.
 const markHeader = "__stream.mark"
 
 const markVersion = 1
 
-// markEvery is the least time between two marks of a task in a topic.
-const markEvery = 1000
+// slowestMarks is the interval of marks for many tasks.
+const slowestMarks = 1000
 
-type mark struct {
-	task     int32
-	time     int64 // the task has written all records below this event time; -1 if unknown
-	caughtUp int64 // it has processed all that entered the application before this time of the clock; 0 if unknown
-	wanted   int64 // a reader of this topic waits until all tasks are caught up at this time; 0 if none does
-	turn     int64 // its later records have no earlier turn; -1 if unknown
+// markEvery returns the length of the slots of the clock in which a task writes one mark to a topic. Each goes to all
+// partitions, so it grows with the square of the tasks. That keeps a topic at 400 marks a second up to 20 tasks.
+func (l *Layout) markEvery() int64 {
+	tasks := int64(l.Tasks)
+	return max(min(tasks*tasks*1000/400, slowestMarks), l.Plan.CommitEvery)
 }
 
-// noMark stands for the marks of a task that has written none.
-func noMark(task int32) mark { return mark{task: task, time: -1, turn: -1} }
-
-// raise adds what a later mark of the task promises.
-func (m *mark) raise(next mark) {
-	m.time = max(m.time, next.time)
-	m.caughtUp = max(m.caughtUp, next.caughtUp)
-	m.turn = max(m.turn, next.turn)
+type mark struct {
+	task int32
+	order.Mark
+	wanted int64 // a reader of this topic waits until all tasks are caught up at this time; 0 if none does
 }
 
 // IsMark reports whether a record of a repartition topic is a mark.
@@ -57,7 +53,7 @@ func IsMark(r *consumer.Record) bool {
 
 func (m mark) record(topic string) producer.Record {
 	b := binary.BigEndian.AppendUint32([]byte{markVersion}, uint32(m.task))
-	for _, n := range [...]int64{m.time, m.caughtUp, m.wanted, m.turn} {
+	for _, n := range [...]int64{m.Time, m.CaughtUp, m.wanted, m.Time} {
 		b = binary.BigEndian.AppendUint64(b, uint64(n))
 	}
 	return producer.Record{Topic: topic, Value: b, Headers: producer.Headers{{Key: markHeader, Value: []byte{}}}}
@@ -68,10 +64,7 @@ func decodeMark(b []byte, tasks int32) (m mark, err error) {
 		return m, fmt.Errorf("it is no time mark of format %d: upgrade this program", markVersion)
 	}
 	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
-	m = (mark{int32(binary.BigEndian.Uint32(b[1:])), number(5), number(13), number(21), -1})
-	if len(b) >= 37 {
-		m.turn = number(29)
-	}
+	m = mark{int32(binary.BigEndian.Uint32(b[1:])), order.Mark{Time: number(5), CaughtUp: number(13)}, number(21)}
 	if m.task < 0 || m.task >= tasks {
 		return m, fmt.Errorf("it is a time mark of task %d, but there are %d tasks: "+
 			"reset the application with 'ottla streams reset'", m.task, tasks)
@@ -81,49 +74,61 @@ func decodeMark(b []byte, tasks int32) (m mark, err error) {
 
 // marks is what the reader of a partition knows about the upstream tasks. It is not stored: a new reader asks again.
 type marks struct {
-	from     []mark // by task. wanted is zero once this task has responded
-	limit    int64  // all records below this event time have come
-	caughtUp int64  // the lowest of from
+	wanted   []int64 // by task: its request, or zero once this task has responded
+	limit    int64   // all records below this event time are processed
+	caughtUp int64   // all that entered the application before this time is processed
 	// goal is an event time that limit is to reach, and goalAt the clock after the records below it had come.
 	goal, goalAt int64
 }
 
-func newMarks(tasks int32) *marks {
-	m := &marks{from: make([]mark, tasks), limit: -1, goal: -1}
-	for i := range m.from {
-		m.from[i] = noMark(int32(i))
+// readMark notes a mark. It returns false if that cannot be decoded, and so must fail as a record.
+func (in *Input) readMark(r *consumer.Record) bool {
+	if in.marks == nil { // another version of the application needed it
+		return true
 	}
-	return m
+	m, err := decodeMark(r.Value, in.writers())
+	if err != nil {
+		return false
+	}
+
+	if m.task == in.task.Number && m.CaughtUp >= m.wanted {
+		m.wanted = 0 // the request was its own response
+	}
+	if !in.queues.IsRereading(r.Offset) {
+		in.marks.wanted[m.task] = m.wanted
+	}
+	in.queues.AddMark(m.task, r.Offset, m.Mark)
+	in.settleMarks()
+	return true
 }
 
-// hear notes the request of a mark. reader is the task that has read it.
-func (m *marks) hear(next mark, reader int32) {
-	if next.task == reader && next.caughtUp >= next.wanted {
-		next.wanted = 0 // the request was its own response
+// settleMarks applies the marks that have only processed records before them.
+func (in *Input) settleMarks() {
+	m := in.marks
+	if m == nil {
+		return
 	}
-	m.from[next.task].wanted = next.wanted
-}
-
-// add notes the promises of a mark. The writer's records before it must be processed.
-func (m *marks) add(next mark) {
-	m.from[next.task].raise(next)
-	limit, caughtUp := int64(never), int64(never)
-	for _, from := range m.from {
-		if from.caughtUp >= m.goalAt {
-			from.time = max(from.time, m.goal)
+	limit := int64(never)
+	m.caughtUp = never
+	for task := range m.wanted {
+		settled, _ := in.queues.Marks(task)
+		if settled.CaughtUp >= m.goalAt {
+			settled.Time = max(settled.Time, m.goal)
 		}
-		limit, caughtUp = min(limit, from.time), min(caughtUp, from.caughtUp)
+		limit = min(limit, settled.Time)
+		m.caughtUp = min(m.caughtUp, settled.CaughtUp)
 	}
-	m.limit, m.caughtUp = max(m.limit, limit), caughtUp
+	m.limit = max(m.limit, limit)
 }
 
-// aim makes limit pass highest, after the goal before it. It returns when the tasks must be caught up for that.
+// aim makes limit reach highest, after the goal before it. It returns when the tasks must be caught up for that.
 func (m *marks) aim(highest, now int64) (wanted int64) {
+	if m.limit >= highest {
+		return never
+	}
 	if m.limit >= m.goal {
-		if m.limit > highest || highest < 0 {
-			return never
-		}
-		m.goal, m.goalAt = highest+1, now+1
+		m.goal = highest
+		m.goalAt = never
 	}
 	m.goalAt = min(m.goalAt, now+1) // the clock may have been set back
 	return m.goalAt
@@ -132,9 +137,9 @@ func (m *marks) aim(highest, now int64) (wanted int64) {
 // awaited returns the earliest time that a task waits for.
 func (m *marks) awaited() int64 {
 	at := int64(never)
-	for _, from := range m.from {
-		if from.wanted > 0 {
-			at = min(at, from.wanted)
+	for _, wanted := range m.wanted {
+		if wanted > 0 {
+			at = min(at, wanted)
 		}
 	}
 	return at
@@ -142,18 +147,18 @@ func (m *marks) awaited() int64 {
 
 // responded forgets the requests that a mark of this task satisfies.
 func (m *marks) responded(caughtUp int64) {
-	for i := range m.from {
-		if m.from[i].wanted <= caughtUp {
-			m.from[i].wanted = 0
+	for task, wanted := range m.wanted {
+		if wanted <= caughtUp {
+			m.wanted[task] = 0
 		}
 	}
 }
 
-// lagging returns the tasks that are not caught up at a time.
-func (ls *lanes) lagging(at int64) (tasks []int32) {
-	for i := range ls.all {
-		if from := ls.all[i].newestMark(); from.caughtUp < at {
-			tasks = append(tasks, from.task)
+// lagging returns the tasks that are not caught up at the time that the input wants.
+func (in *Input) lagging() (tasks []int) {
+	for task := range in.marks.wanted {
+		if _, last := in.queues.Marks(task); last.CaughtUp < in.wanted {
+			tasks = append(tasks, task)
 		}
 	}
 	return tasks

@@ -23,9 +23,9 @@ type Saved struct {
 	Numbers []int64
 }
 
-// The versions have the same text. The second says that records above an offset are processed; see lanes.metadata. The
-// first release would process them again, and refuses it.
-const metadataVersion, scatteredVersion = "1", "2"
+// The versions have the same text. The second says that records above the offset of a repartition topic are processed,
+// and the third that one has overtaken another of its writer. A release that would process them again refuses it.
+const plainVersion, scatteredVersion, overtakenVersion = "1", "2", "3"
 
 // maxMetadata is the default of offset.metadata.max.bytes.
 const maxMetadata = 4096
@@ -33,7 +33,7 @@ const maxMetadata = 4096
 // metadataSize returns an upper bound of the length of the text.
 func (p *Plan) metadataSize() int {
 	const mostNumbers, digits = 7, 14
-	size := len(metadataVersion)
+	size := len(plainVersion)
 	for _, n := range p.nodes {
 		for _, s := range n.Stores {
 			size += len(s.Name) + len(s.Kind) + 2
@@ -53,9 +53,9 @@ func ParseMetadata(text string) (Metadata, error) {
 	}
 	bad := func() error {
 		return fmt.Errorf("its committed offset has the metadata %q, which is not of format %s: "+
-			"upgrade this program, or give the application another name", text, metadataVersion)
+			"upgrade this program, or give the application another name", text, plainVersion)
 	}
-	if words[0] != metadataVersion && words[0] != scatteredVersion {
+	if words[0] != plainVersion && words[0] != scatteredVersion && words[0] != overtakenVersion {
 		return m, bad()
 	}
 	for _, word := range words[1:] {
@@ -82,10 +82,7 @@ func ParseMetadata(text string) (Metadata, error) {
 }
 
 func (t *Task) metadata() string {
-	b := []byte(metadataVersion)
-	if slices.ContainsFunc(t.Inputs, (*Input).isScattered) {
-		b = []byte(scatteredVersion)
-	}
+	b := []byte(t.metadataVersion())
 	for _, s := range t.layout.Plan.Stores {
 		b = append(append(append(append(b, ' '), s.Name...), '='), s.Kind...)
 		for _, n := range t.kept[s] {
@@ -94,8 +91,6 @@ func (t *Task) metadata() string {
 	}
 	return string(t.appendNotes(b))
 }
-
-func (in *Input) isScattered() bool { return in.lanes.isScattered(in.next.Offset) }
 
 // ChangelogOf returns the topic of a store.
 func ChangelogOf(app, store string) string { return app + "-" + store + "-changelog" }

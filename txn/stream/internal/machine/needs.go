@@ -24,7 +24,7 @@ const positionEvery = 25
 func (t *Task) Plan(now int64) Needs {
 	needs := Needs{Wake: never, Quiet: now}
 	for _, in := range t.Inputs {
-		in.wanted = never
+		in.wanted = in.queues.Awaited
 	}
 	for _, st := range t.StageTasks {
 		st.want(now)
@@ -40,20 +40,16 @@ func (t *Task) Plan(now int64) Needs {
 			needs.Quiet = 0
 		}
 	}
-	for _, st := range t.StageTasks {
-		for _, in := range st.inputs {
-			in.watch(now, st.blockedOn != nil)
-		}
-	}
 	for _, in := range t.Inputs {
+		in.watch(now)
 		needs.Quiet = min(needs.Quiet, in.readAt)
-		if in.wanted <= now || len(in.queue) > 0 || !in.lanes.isEmpty() {
+		if in.wanted <= now || len(in.fetched) > 0 || !in.queues.IsEmpty() {
 			needs.Quiet = 0
 		}
 		switch {
 		case in.wanted > now:
 			needs.Wake = min(needs.Wake, in.wanted)
-		case in.marks != nil || len(in.queue) > 0:
+		case in.marks != nil || len(in.fetched) > 0:
 		case in.latest.at < in.wanted:
 			needs.Confirm = append(needs.Confirm, in.TopicPartition)
 		default:
@@ -73,26 +69,19 @@ func (s *Shuffle) passWishesOn() {
 		return
 	}
 	// The marks that would grant an earlier wish may have come already, and count only after the record that waits.
-	if in.lanes.awaited != never {
-		in.wanted = in.lanes.awaited
+	if in.queues.Awaited != never {
+		in.wanted = in.queues.Awaited
 	}
 	s.inputs.want(in.wanted)
-	for _, from := range in.marks.from {
-		if from.wanted > 0 {
-			s.inputs.want(from.wanted)
+	for _, wanted := range in.marks.wanted {
+		if wanted > 0 {
+			s.inputs.want(wanted)
 		}
 	}
 }
 
 func (st *StageTask) want(now int64) {
 	st.load.want()
-	if st.blockedOn != nil {
-		for _, in := range st.inputs { // the record may wait for the others next
-			if !in.hasHead() && !in.feed.loop && !in.isMerged() {
-				inputs{in}.want(st.blockedTill)
-			}
-		}
-	}
 	for _, s := range st.schedules {
 		if delay, ok := s.wallDelay(); ok && s.next() != never {
 			s.Clock.inputs.want(s.next() + delay)
@@ -111,15 +100,14 @@ const problemAfter = 60_000
 // standstill says since when an input has been waited for without any progress.
 type standstill struct{ since, progress int64 }
 
-// watch notes progress. blocked means that the stage task waits for one of its inputs.
-func (in *Input) watch(now int64, blocked bool) {
-	progress := in.readAt + in.next.Offset // it changes whenever one of them does
+// watch notes progress.
+func (in *Input) watch(now int64) {
+	progress := in.readAt + in.read.Offset // it changes whenever one of them does
 	if in.marks != nil {
 		progress = in.marks.caughtUp + in.marks.limit
 	}
-	// While one task holds the time, the records of the others still come.
-	queued := in.hasHead() && (in.marks == nil || blocked)
-	queued = queued || (in.isMerged() && in.lanes.waiting > 0 && in.lanes.awaited == never) // for another input
+	hasRecords := in.queues.Waits() || (in.marks == nil && len(in.fetched) > 0)
+	queued := hasRecords && in.queues.Awaited == never // they wait for another input, or for a retry
 	advanced := in.stuck.since == 0 || progress != in.stuck.progress
 	if in.wanted > now || queued || advanced {
 		in.stuck = standstill{now, progress}
@@ -142,7 +130,7 @@ func (t *Task) Problems(now int64) (list []Problem) {
 		why := "its leader does not respond, or a transaction is open in it"
 		if in.marks != nil {
 			why = fmt.Sprintf("the tasks %v have a backlog, wait for a retry, are being restored, or have no worker",
-				in.lanes.lagging(in.wanted))
+				in.lagging())
 		}
 		list = append(list, Problem{Kind: in.TopicPartition.String(),
 			Text: fmt.Sprintf("records, windows or timers wait until %s is caught up: %s", in.TopicPartition, why)})

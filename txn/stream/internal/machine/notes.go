@@ -16,7 +16,7 @@ import (
 // Notes say what a commit stands on, so that a later start does not take what is missing for new:
 //
 //	=plan,HASH                                   the description of the program
-//	=turn/TOPIC,TIME                             a repartition topic that the task sorts, and its last turn there
+//	=turn/TOPIC,-1                               one of Layout.Sorted
 //	=rows/STORE,ID,COUNT                         the changelog, and the rows that it has
 //	=read/TOPIC/PARTITION,ID,OFFSET[,1]          an input; with 1, records above the offset are processed
 //	=gone/STORE/KIND,ID,COUNT,ROUND,NUMBERS...   a store that this version of the program does not have
@@ -59,20 +59,18 @@ func (t *Task) appendNotes(b []byte) []byte {
 	for _, name := range t.loadedNotes() {
 		note(name)
 	}
-	for _, s := range t.shuffles {
-		if t.layout.sorts(s.feed) {
-			note(turnNote+s.feed.Topic, s.turn)
-		}
+	for _, topic := range t.layout.Sorted() {
+		note(turnNote+topic, -1)
 	}
 	for _, table := range t.state.Tables {
 		note(rowsNote+table.store.Name, shortID(t.layout.Topics[table.Topic].ID), table.count)
 	}
 	for _, in := range t.Inputs {
-		id := shortID(t.layout.Topics[in.Topic].ID)
-		if in.isScattered() {
-			note(readNoteOf(in.TopicPartition), id, in.next.Offset, 1)
-		} else if in.next.Offset >= 0 {
-			note(readNoteOf(in.TopicPartition), id, in.next.Offset)
+		id, offset := shortID(t.layout.Topics[in.Topic].ID), in.unprocessed().Offset
+		if scattered, _ := in.queues.Metadata(offset); scattered != "" {
+			note(readNoteOf(in.TopicPartition), id, offset, 1)
+		} else if offset >= 0 {
+			note(readNoteOf(in.TopicPartition), id, offset)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.gone)) {
@@ -87,17 +85,6 @@ func (m Metadata) Description() (hash int64, ok bool) {
 		return numbers[0], true
 	}
 	return 0, false
-}
-
-// Sorts reports whether the program that has made the commit sorts a repartition topic.
-func (m Metadata) Sorts(topic string) bool { return len(m.notes[turnNote+topic]) > 0 }
-
-// turnOf returns the last turn that the task has written to a topic, or -1.
-func (m Metadata) turnOf(topic string) int64 {
-	if m.Sorts(topic) {
-		return m.notes[turnNote+topic][0]
-	}
-	return -1
 }
 
 // Inputs returns the topics that the commit has notes about. The group loses the offsets of a topic that is deleted.
@@ -202,13 +189,16 @@ func (l *Layout) Recover(task int32, committed Offsets, m Metadata) (recovered [
 			continue
 		}
 		internal := func(f *Feed) bool { return f.Topic == tp.Topic && f.Writer != nil }
-		switch {
-		case len(note) == 2 && note[0] != 0 && note[0] == shortID(l.Topics[tp.Topic].ID):
+		switch isSame := note[0] != 0 && note[0] == shortID(l.Topics[tp.Topic].ID); {
+		case isSame && len(note) == 2:
 			committed[tp], recovered = groupmember.Offset{At: note[1]}, append(recovered, tp)
 		case slices.ContainsFunc(l.Plan.Inputs, internal):
 			return nil, fmt.Errorf("the repartition topic %q or its offset was deleted, so records that were on their "+
 				"way may be lost. Reset the application with %s. To go on without them, set the group's offsets of "+
 				"that topic to its start", tp.Topic, l.Plan.ResetCommand())
+		case isSame:
+			return nil, fmt.Errorf("the offset of %s was deleted. It was %d, and some later records were processed. Reset "+
+				"the application with %s. To process those twice, set that offset", tp, note[1], l.Plan.ResetCommand())
 		}
 	}
 	return recovered, nil

@@ -46,6 +46,10 @@ type Node struct {
 	Nulls  Nulls
 	Dated  bool // it is a Source with EventTime
 
+	HasTimers bool
+	IsJoined  bool // it is the table of a Join
+	Versioned bool // it is a table with a history
+
 	LoadsFirst bool // it is a table for which the other inputs of its stage wait at first
 	// AnyOrder means that its state and the values of its results do not depend on the order of its records.
 	AnyOrder bool
@@ -70,9 +74,11 @@ type Plan struct {
 // Options are the options of an application that its tasks and topics follow.
 type Options struct {
 	MaxAhead      int64 // how far ahead of the clock a record may move time
+	Grace         int64 // how late a record may come
+	CommitEvery   int64
 	RecoverPanics bool
 	ArrivalOrder  bool                      // no repartition topic is sorted
-	HeldBudget    int                       // bytes of a partition's lanes; zero is the default
+	HeldBudget    int                       // bytes of a partition's queues; zero is the default
 	Replicas      int                       // of internal topics; zero follows the inputs
 	Configs       map[string]string         // of internal topics; an empty value leaves a config out
 	Starts        map[string]consumer.Where // of inputs without offsets, by topic
@@ -85,8 +91,9 @@ type Global struct{ Topic, Formats string }
 // Stage is the nodes between repartition topics.
 type Stage struct {
 	Inputs []*Feed
-	// Ordered means that the results depend on the order in which the inputs take turns.
-	Ordered bool
+	// Ordered means that several inputs lead to state. Tasks of earlier releases then wait for marks.
+	Ordered    bool
+	needsOrder bool // and its results depend on the order in which they take turns
 }
 
 // Feed is a topic that a stage reads.
@@ -101,6 +108,9 @@ type Feed struct {
 	table   bool    // it leads to rows that other records look up
 	loop    bool    // its records may come from this stage, so waiting for them could last for ever
 
+	versioned  bool // all those rows have a history
+	fillsJoin  bool // it is no repartition topic, and the rows of a Join come from it, in any stage
+	dated      bool // a reader has EventTime
 	dropsNulls bool // see findUnusedNulls
 }
 
@@ -219,22 +229,33 @@ func (p *Plan) findStages() {
 	}
 }
 
+func stateful(n *Node) bool   { return n.Keyed || n.Timed }
+func needsOrder(n *Node) bool { return n.Timed || (n.Keyed && !n.AnyOrder) }
+
+// leadsTo reports whether n matches, or a node after it.
+func (p *Plan) leadsTo(n *Node, match func(*Node) bool) bool {
+	return match(n) || p.follows(n, match, nil)
+}
+
 // findOrder decides which stages order their inputs, and which repartition topics need marks.
 func (p *Plan) findOrder() {
-	stateful := func(n *Node) bool { return n.Keyed || n.Timed }
-	orders := func(n *Node) bool { return len(p.feeds[n.ID]) > 1 && (stateful(n) || p.follows(n, stateful, nil)) }
 	for _, n := range p.nodes {
-		if orders(n) {
-			p.feeds[n.ID][0].stage.Ordered = true
+		if feeds := p.feeds[n.ID]; len(feeds) > 1 {
+			s := feeds[0].stage
+			s.Ordered = s.Ordered || p.leadsTo(n, stateful)
+			s.needsOrder = s.needsOrder || p.leadsTo(n, needsOrder)
+		}
+		if n.Role == Source && p.follows(n, func(n *Node) bool { return n.IsJoined && !n.LoadsFirst }, nil) {
+			p.reads[n.ID].fillsJoin = true
 		}
 		if n.Lookup != nil {
 			for _, f := range p.feeds[n.Lookup.ID] {
+				f.versioned = n.Lookup.Versioned && (f.versioned || !f.table)
 				f.table = true
 			}
 		}
 	}
 	needsMarks := func(n *Node) bool { return n.Timed || p.feeds[n.ID][0].stage.Ordered }
-	needsOrder := func(n *Node) bool { return n.Timed || (n.Keyed && !n.AnyOrder) }
 	for _, f := range p.Inputs {
 		if f.Writer != nil {
 			f.sorted = p.follows(f.Writer, needsOrder, nil)

@@ -23,6 +23,10 @@ var errPostponed = errors.New("its timers do not fit into one transaction")
 // fires in any case, also if the clock waits for another task. The operator must stop if the item has Failed.
 func (s *Schedule) FireBefore(key []byte, time int64) {
 	st := s.Clock.stageTask
+	if s.firedAfter(key, time, false) {
+		st.OutOfOrder()
+	}
+
 	again := s.reached == st.outermost
 	s.reached = st.outermost
 	switch {

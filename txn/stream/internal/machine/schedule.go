@@ -1,6 +1,9 @@
 package machine
 
-import "github.com/ottla-kafka/ottla/consumer"
+import (
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
+)
 
 // Clock is the event time of an operator in one task.
 type Clock struct {
@@ -14,8 +17,10 @@ type Clock struct {
 
 // Observe moves the clock for a record. It returns the time that the record counts as.
 func (c *Clock) Observe(time int64) int64 {
-	time = c.stageTask.believed(time, c.inputs)
-	c.Seen = max(c.Seen, time)
+	time = c.stageTask.cappedTime(time, c.inputs)
+	if c.stageTask.current.movesTime() {
+		c.Seen = max(c.Seen, time)
+	}
 	c.refresh()
 	return time
 }
@@ -53,12 +58,16 @@ type Schedule struct {
 
 	key     []byte
 	items   int   // of Task.Items
-	reached int64 // StageTask.outermost when FireBefore was last called
+	reached int64 // StageTask.outermost when FireBefore was last called; zero if it never is
+	fired   order.Latest
 }
 
 // wallDelay returns how long after its time a row is due by the wall clock.
 func (s *Schedule) wallDelay() (delay int64, ok bool) {
-	return s.Delay + s.Idle, s.Timers || s.Idle > 0
+	if s.Timers { // a record from before the timer may still come
+		return s.Delay + s.Clock.stageTask.grace(s.Clock.inputs), true
+	}
+	return s.Delay + s.Idle, s.Idle > 0
 }
 
 // DueUpTo returns the time of the last row that is due by event time.
@@ -114,6 +123,9 @@ func (s *Schedule) FireRow(key []byte, time int64) {
 	}
 	if !st.divert() {
 		s.Fire(key, time)
+	}
+	if s.reached > 0 && !st.Failed() {
+		s.firedAfter(key, time+s.Delay, true)
 	}
 	st.current, st.hold = outer, hold
 }

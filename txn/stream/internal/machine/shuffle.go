@@ -15,15 +15,22 @@ type Shuffle struct {
 	inputs     inputs
 	reader     *Input // the task's partition of the topic; nil if the topic has fewer partitions than there are tasks
 
-	highest  int64 // time of the records that were written
-	unmarked bool  // a record was written after the last mark
+	// The records are taken in blocks, and the lowest time of the last block is promised for all later records. The highest
+	// time would be wrong after a single record from a fast clock.
+	promise, lowest int64 // of the last block, and of this one
+	records         int   // of this block
+	blockBegan      int64
+
+	unmarked bool // the promise has changed since the last mark
 	markedAt int64
 
-	turn    int64 // the time of the last one; see turn.time
-	wrote   int64 // the clock when a record with a turn was last written
 	headers producer.Headers
 	buf     []byte
 }
+
+// A block ends with largeBlock records, which is more than a producer's batch has by default. So that the readers of a
+// slow task need not wait for that, smallBlock records do after a second.
+const largeBlock, smallBlock = 5000, 100
 
 // Write writes a record to the partition of its key.
 func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
@@ -32,35 +39,42 @@ func (s *Shuffle) Write(key, value []byte, headers producer.Headers, at int64) {
 		partition = hash.Partition(key, s.partitions)
 	}
 	headers = s.feed.Writer.Headers(headers)
-	believed := s.stageTask.believed(at, s.inputs)
-	sorts := s.stageTask.task.sorts(s.feed)
-	if sorts {
-		s.buf = s.nextTurn(believed).append(s.buf[:0])
+	if s.stageTask.task.sorts(s.feed) {
+		s.buf = s.stageTask.appendTurn(s.buf[:0], at, min(at, s.floor()))
 		s.headers = append(append(s.headers[:0], headers...), producer.Header{Key: turnHeader, Value: s.buf})
 		headers = s.headers
 	}
+
 	r := producer.Record{Topic: s.feed.Topic, Key: key, Value: value, Headers: headers, Timestamp: time.UnixMilli(at)}
 	s.stageTask.Write(r.To(partition))
-	s.highest = max(s.highest, believed)
-	s.unmarked = s.feed.marked || sorts
-	s.stageTask.highest = max(s.stageTask.highest, believed)
+	s.addToBlock(at)
 }
 
-// nextTurn returns the turn of a record with an event time.
-func (s *Shuffle) nextTurn(at int64) turn {
-	st := s.stageTask
-	t := turn{task: st.task.Number, time: max(s.turn, at), sent: st.task.now}
-	if at <= t.sent+warnAhead { // or a stray clock would put all later records of the task last
-		s.turn = t.time
+func (s *Shuffle) addToBlock(at int64) {
+	now := s.stageTask.task.now
+	if s.records == 0 {
+		s.lowest = at
+		s.blockBegan = now
 	}
-	s.wrote = t.sent
-	t.floor = min(t.time, s.inputs.limit())
-	for _, schedule := range st.schedules {
+	s.records++
+	s.lowest = min(s.lowest, at)
+
+	if s.records >= largeBlock || (s.records >= smallBlock && now-s.blockBegan >= slowestMarks) {
+		s.promise = min(s.lowest, now) - s.stageTask.task.layout.Plan.Grace
+		s.records = 0
+		s.unmarked = true
+	}
+}
+
+// floor returns the event time below which no result is held back, by an upstream task or by a timer or window.
+func (s *Shuffle) floor() int64 {
+	floor := s.inputs.limit()
+	for _, schedule := range s.stageTask.schedules {
 		if !schedule.Silent {
-			t.floor = min(t.floor, schedule.next()+schedule.Table.store.MaxAge) // an expiry is sent with that time
+			floor = min(floor, schedule.next()+schedule.Table.store.MaxAge) // an expiry is sent with that time
 		}
 	}
-	return t
+	return floor
 }
 
 // wanted returns the earliest time at which some reader of the topic needs this task to be caught up.
@@ -71,26 +85,28 @@ func (s *Shuffle) wanted() int64 {
 	return min(s.reader.wanted, s.reader.marks.awaited())
 }
 
-// deaf reports whether the task may miss requests, because its reader is not at the end. Two tasks could then wait for
-// each other. A mark is taken at once, so it does not count: each mark would cause the next.
-func (s *Shuffle) deaf() bool {
+// mayMissRequests reports whether the task's reader of the topic is not at its end. Two tasks could then wait for each
+// other, so it writes marks without a request.
+func (s *Shuffle) mayMissRequests() bool {
 	in := s.reader
-	return in == nil || ((in.hasHead() || in.isMerged()) && len(in.queue) > 0 && !IsMark(in.fetched()))
+	return in == nil || in.hasBacklog || in.queues.IsRereading(in.position())
 }
 
 // nextMark returns when the next mark is due, unless something changes.
 func (s *Shuffle) nextMark(now int64) int64 {
-	if !s.unmarked && !s.deaf() && min(s.inputs.caughtUp(), now) < s.wanted() {
+	if !s.unmarked && !s.mayMissRequests() && min(s.inputs.caughtUp(), now) < s.wanted() {
 		return never
 	}
 	if s.markedAt > now { // the clock was set back
 		return now
 	}
-	return s.markedAt + markEvery
-}
 
-// freshLead is how long before a mark its task looks whether it is caught up.
-const freshLead = 50
+	every := s.stageTask.task.layout.markEvery()
+	if s.reader == nil { // it never rests
+		every = max(every, slowestMarks)
+	}
+	return (s.markedAt/every + 1) * every // all tasks have the same slots, so a record waits for one, not for the slowest
+}
 
 // freshen makes the next mark say that the task is caught up just then. A sorted record would wait for one more mark if
 // this one told of the last fetch.
@@ -101,7 +117,7 @@ func (s *Shuffle) freshen(now int64) {
 	}
 	for _, in := range s.inputs {
 		if in.marks == nil {
-			inputs{in}.want(at - freshLead)
+			inputs{in}.want(at - s.stageTask.task.layout.markEvery()/10) // in time for the response
 		}
 	}
 }
@@ -111,21 +127,22 @@ func (s *Shuffle) mark(now int64) {
 	if s.nextMark(now) > now {
 		return
 	}
-	m := mark{task: s.stageTask.task.Number, time: min(s.highest, s.inputs.limit()),
-		caughtUp: min(s.inputs.caughtUp(), now), turn: s.turn}
-	if s.unmarked && s.wrote > 0 { // its readers would ask for this, a mark later
-		m.wanted = s.wrote + linger
-	}
+	t := s.stageTask.task
+	m := mark{task: t.Number}
+	m.Time = min(s.promise, s.lowest, s.floor())
+	m.CaughtUp = min(s.inputs.caughtUp(), now)
+	t.Responds = t.Responds || s.wanted() <= m.CaughtUp
 	if s.reader != nil {
-		s.reader.marks.responded(m.caughtUp)
+		s.reader.marks.responded(m.CaughtUp)
 		if s.reader.wanted <= now {
 			m.wanted = s.reader.wanted
 		}
 	}
+
 	r := m.record(s.feed.Topic)
 	for partition := range s.partitions {
 		s.stageTask.Write(r.To(partition))
 	}
-	s.unmarked, s.markedAt = false, now
-	s.wrote = 0
+	s.unmarked = false
+	s.markedAt = now
 }

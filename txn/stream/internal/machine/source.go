@@ -26,5 +26,5 @@ func (st *StageTask) Source() Position {
 
 // StateFollows reports whether the results of a node reach an operator with state, in any stage.
 func (st *StageTask) StateFollows(n *Node) bool {
-	return st.task.layout.Plan.follows(n, func(n *Node) bool { return n.Keyed || n.Timed }, nil)
+	return st.task.layout.Plan.follows(n, stateful, nil)
 }

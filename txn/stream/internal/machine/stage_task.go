@@ -3,6 +3,7 @@ package machine
 import (
 	"fmt"
 
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -19,12 +20,10 @@ type StageTask struct {
 	// hold is an event time that no clock may pass, because an operator has yet to send results from then on.
 	hold int64
 
-	together, alone merge // of all inputs of an ordered stage; of one input
+	onTimeAt int64 // when the last record entered the application that was not ahead of the clock; see isStray
 
-	blockedOn   *Input // the input that the oldest record waits for
-	blockedTill int64  // when that must be caught up
-
-	load firstLoad
+	groups []*group
+	load   firstLoad
 
 	early         []item // see findEarly
 	postponed     *postponement
@@ -98,7 +97,7 @@ func (st *StageTask) Shuffle(n *Node) *Shuffle {
 	}
 	return Once(st, f, func() *Shuffle {
 		return &Shuffle{stageTask: st, feed: f, partitions: l.Topics[f.Topic].Partitions,
-			inputs: st.inputsOf(l.Plan.above(n)), highest: -1, turn: st.task.saved.turnOf(f.Topic)}
+			inputs: st.inputsOf(l.Plan.above(n)), promise: -1}
 	})
 }
 
@@ -124,6 +123,9 @@ func (st *StageTask) Write(r producer.Record) {
 // Step processes records and fires what is due, until the Env wants to yield or nothing is left. more means that there
 // may be work for another Step at once.
 func (st *StageTask) Step(now int64) (more bool, failure *Failure) {
+	if st.task.now == 0 {
+		st.task.recallPresent(now)
+	}
 	st.task.now = now
 	for {
 		more = st.guarded(now)
@@ -182,59 +184,73 @@ func (st *StageTask) fireDue() bool {
 	return !st.Failed()
 }
 
-// decode decodes the first record of an input.
-func (st *StageTask) decode(in *Input) {
+// decode gives a record to the readers of its input.
+func (st *StageTask) decode(in *Input, r *consumer.Record) {
 	if st.task.layout.Plan.RecoverPanics {
 		defer func() {
 			if v := recover(); v != nil {
-				in.headTime, in.headErr = -1, panicError(v)
+				in.headErr = panicError(v)
 			}
 		}()
 	}
-	in.decode()
-	if st.isFuture(in.headTime) || in.dropsHead() { // it must not hold up the records after it
-		in.headTime = 0
+
+	in.headTime = -1
+	for _, reader := range in.readers {
+		var time int64
+		time, in.headErr = reader.Decode(r)
+		if in.headErr != nil {
+			return
+		}
+		in.headTime = max(in.headTime, time)
 	}
 }
 
-// process calls f for the first record of an input, and removes the record unless f fails.
-func (st *StageTask) process(in *Input, f func(*Input)) {
-	st.current, st.effectsBefore = item{input: in}, st.task.effects()
-	f(in)
-	if st.Failed() {
-		in.decoded = false
+// process passes the head of an input to the operators, and removes it unless it fails.
+func (st *StageTask) process(in *Input, g *group) {
+	st.current = item{input: in}
+	st.effectsBefore = st.task.effects()
+
+	if r := &in.head().Record; in.feed.Writer != nil && IsMark(r) { // readMark has left it
+		_, err := decodeMark(r.Value, st.task.layout.Tasks)
+		st.Fail(err)
 	} else {
+		st.deliver(in, g)
+	}
+
+	if !st.Failed() {
 		in.pop()
 	}
 	st.current = item{}
 }
 
-func (st *StageTask) takeRecord(in *Input) {
+func (st *StageTask) deliver(in *Input, g *group) {
 	st.begin()
 	if st.divert() {
 		return
 	}
+	r := &in.head().Record
+	st.decode(in, r)
 	st.Fail(in.headErr)
-	st.highest = max(st.highest, st.believed(in.headTime, st.inputs))
+	if st.Failed() || in.drops(r) {
+		return
+	}
+
+	if st.current.movesTime() {
+		st.highest = max(st.highest, st.cappedTime(in.headTime, st.inputs))
+	}
 	for _, reader := range in.readers {
-		if !st.Failed() && !in.dropsHead() {
-			reader.Deliver()
+		reader.Deliver()
+		if st.Failed() {
+			return
 		}
 	}
-	if !st.Failed() {
-		st.noteAhead(in)
-		st.noteTombstone(in)
-	}
-	if !st.task.succeeds && !st.Failed() {
+
+	st.noteTime(in)
+	st.noteOrder(in, g)
+	if !st.task.succeeds {
 		st.task.succeeds = true
 		st.task.env.Succeeded()
 	}
-}
-
-// refuseMark fails a mark that Input.sort could not decode.
-func (st *StageTask) refuseMark(in *Input) {
-	_, err := decodeMark(in.head().Value, st.task.layout.Tasks)
-	st.Fail(err)
 }
 
 // String names the stage task by its inputs.

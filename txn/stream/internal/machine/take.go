@@ -1,111 +1,105 @@
 package machine
 
-// take processes the marks that are next, or one record. It reports whether there was any.
-func (st *StageTask) take(now int64) bool {
-	var oldest *Input
-	st.blockedOn = nil
-	st.load.update(now)
-	m := &st.together
-	m.sorted, m.others = m.sorted[:0], m.others[:0]
+import (
+	"slices"
+
+	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
+)
+
+// group is inputs of a stage task whose records wait for each other.
+type group struct {
+	inputs inputs // those of tables first, because a row goes before a record with the same place
+	merge  order.Merge
+	latest order.Latest
+}
+
+// findGroups puts the inputs of an ordered stage task into one group, and each other input into a group of its own.
+func (st *StageTask) findGroups() {
+	all := &group{}
 	for _, in := range st.inputs {
-		if in.lanes != nil && st.prepare(in, now) {
-			return true
-		}
-		if in.hasHead() && in.feed.Writer != nil && IsMark(in.head()) {
-			st.process(in, st.refuseMark)
-			return true
-		}
 		switch {
-		case st.load.holds(in):
-			continue
-		case in.isMerged():
-			m.sorted = append(m.sorted, in)
-			continue
-		}
-		m.others = append(m.others, in)
-		if !in.hasHead() {
-			continue
-		}
-		if !in.decoded {
-			st.decode(in)
-		}
-		if oldest == nil || in.goesBefore(oldest) {
-			oldest = in
+		case !st.ordered || in.feed.loop: // the records of a loop may come only after those that would wait for them
+			st.groups = append(st.groups, &group{inputs: inputs{in}})
+		case in.feed.table:
+			all.inputs = slices.Insert(all.inputs, 0, in)
+		default:
+			all.inputs = append(all.inputs, in)
 		}
 	}
-	if st.ordered && (oldest == nil || oldest.headErr == nil) {
-		var again bool
-		oldest, again = st.inOrder(oldest, now)
-		if again {
-			return true
-		}
+	if len(all.inputs) > 0 {
+		st.groups = append(st.groups, all)
 	}
-	if oldest != nil {
-		st.process(oldest, st.takeRecord)
-	}
-	return oldest != nil
 }
 
-// prepare reads the marks of a repartition topic, and finds its head unless that depends on the other inputs. It reports
-// whether take must begin again.
-func (st *StageTask) prepare(in *Input, now int64) (again bool) {
-	ls := in.lanes
-	if ls.merged && ls.ready != nil { // an older record may have come since it was chosen
-		ls.ready, in.decoded = nil, false
-	}
-	ls.unsorted, ls.awaited = !st.task.sorts(in.feed), never
-	again = in.look(st.task.Number)
-	ls.merged = st.ordered && !ls.flushed && !in.feed.loop && !st.load.holds(in) && !in.hasHead()
-	return again || (!ls.merged && in.sort(&st.alone, now))
-}
+// take processes the earliest record that need not wait. It reports whether there was one, or marks may have moved.
+func (st *StageTask) take(now int64) bool {
+	st.load.update(now)
+	st.task.hasRead = false
 
-// goesBefore reports whether the next record of in is processed before that of other. At the same time, a table's is.
-func (in *Input) goesBefore(other *Input) bool {
-	mine, theirs := in.headTurn(), other.headTurn()
-	return mine < theirs || (mine == theirs && in.rank < other.rank)
-}
-
-// inOrder returns the input to take a record from, given the oldest head of those that are not merged. It returns nil
-// while some input may still get an older record. again means that take must begin again.
-func (st *StageTask) inOrder(oldest *Input, now int64) (next *Input, again bool) {
-	next = oldest
-	if m := &st.together; len(m.sorted) > 0 {
-		var first contender
-		next, first, again = m.next(now)
-		if next == nil && !first.empty && first.lane == nil {
-			st.blockedOn, st.blockedTill = m.sorted[0], first.due
+	var earliest *Input
+	var itsGroup *group
+	for _, g := range st.groups {
+		in := st.nextOf(g, now)
+		if in != nil && (earliest == nil || in.next.Time < earliest.next.Time) {
+			earliest, itsGroup = in, g
 		}
 	}
-	if next == nil || again {
-		return nil, again
+	if earliest == nil {
+		return st.task.hasRead
 	}
-	if !next.decoded {
-		st.decode(next)
-	}
-	return st.afterOthers(next, now), false
+
+	st.process(earliest, itsGroup)
+	return true
 }
 
-// afterOthers returns oldest, a table that goes before it, or nil if an input that is not merged may get an older record.
-func (st *StageTask) afterOthers(oldest *Input, now int64) *Input {
-	for _, in := range st.together.others {
-		came := oldest.headCame(now)
-		if in.marks != nil {
-			came = oldest.headCameForMarks(now)
+// nextOf reads the inputs of a group until it knows the one whose record goes next. It returns nil if that must wait.
+func (st *StageTask) nextOf(g *group, now int64) *Input {
+	merged := len(g.inputs) > 1
+	readMore := func(in *Input) bool {
+		if !in.queues.Blocks() || in.seekForWriter() {
+			return false
 		}
-		if in.hasUnread() { // they have come after oldest, but may be older
-			came = max(came, in.caughtUp())
+		return st.read(in, merged) || in.queues.IsDraining()
+	}
+	for {
+		g.merge.Partitions = g.merge.Partitions[:0]
+		for _, in := range g.inputs {
+			in.next = nil
+			for in.queues.HasRoom() && st.read(in, merged) {
+			}
+			in.hasBacklog = len(in.fetched) > 0
+			if st.load.holds(in) {
+				continue
+			}
+			if in.next != nil {
+				return in
+			}
+
+			in.queues.Position = in.position()
+			in.queues.Unread = in.marks == nil && in.queues.Position < max(in.received, in.newEnd.offset)
+			g.merge.Partitions = append(g.merge.Partitions, in.queues)
 		}
-		switch {
-		case in == oldest || in.feed.loop:
-		case in.heldHead() != nil && !in.lanes.flushed: // it was sorted alone, and goes after oldest
-		case in.caughtUp() > came:
-		case in.marks != nil && in.marks.limit > oldest.headTurn():
-		case !in.hasHead():
-			st.blockedOn, st.blockedTill = in, came+1
+
+		if e, inTurn := g.merge.Next(now); e != nil {
+			return st.choose(g, e, inTurn)
+		}
+		if !slices.ContainsFunc(g.inputs, readMore) {
 			return nil
-		case in.marks != nil && in.feed.table && !oldest.feed.table:
-			return in // older rows of a slower task may follow this one, and a lookup must not miss them
 		}
 	}
-	return oldest
+}
+
+// choose makes an entry the next one of its input, and returns that.
+func (st *StageTask) choose(g *group, e *order.Entry, inTurn bool) (chosen *Input) {
+	for _, in := range g.inputs {
+		if in.TopicPartition == e.Record.(*record).TopicPartition() {
+			chosen = in
+		}
+		isSorted := in.marks != nil && !in.queues.Draining && !st.load.holds(in)
+		if inTurn && isSorted { // so clocks follow the records without waiting for more marks
+			in.marks.limit = max(in.marks.limit, min(in.queues.Floor, e.Time))
+		}
+	}
+	chosen.next = e
+	return chosen
 }

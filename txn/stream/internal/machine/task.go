@@ -37,9 +37,11 @@ type Task struct {
 	// Counts are those of the open transaction. Urgent means that it should be committed at once.
 	Counts Counts
 	Urgent bool
+	// Responds means that the transaction has a mark for which records wait. It should be committed after the step.
+	Responds bool
 	// Items is how many records and due rows the open transaction has, without those that others have caused.
 	Items int
-	// Unsorted are the repartition topics that the owner of some task does not sort. The driver sets it.
+	// Unsorted are those of Layout.Sorted that the owner of some task does not sort. The driver sets it.
 	Unsorted map[string]bool
 
 	layout   *Layout
@@ -48,6 +50,7 @@ type Task struct {
 	poison   Poison
 	diverted map[itemID]bool // the poison that the open transaction has sent
 	succeeds bool            // Env.Succeeded was called since the last failure
+	hasRead  bool            // a record or a mark has left Input.fetched in this call of take
 	now      int64
 
 	last, beforeLast begun // of Items
@@ -95,14 +98,13 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 	}
 	t.gone = t.saved.goneStores(l.Plan)
 	for _, stage := range l.Plan.Stages {
-		st := &StageTask{task: t, ordered: stage.Ordered, built: map[any]any{}, highest: -1, hold: never}
-		st.together.task, st.alone.task = number, number
+		st := &StageTask{task: t, ordered: stage.needsOrder, built: map[any]any{}, highest: -1, hold: never}
 		for _, f := range stage.Inputs {
 			for _, tp := range partitions {
 				if tp.Topic != f.Topic {
 					continue
 				}
-				in, err := newInput(tp, f, committed, l)
+				in, err := t.newInput(tp, f, committed)
 				if err != nil {
 					return nil, fmt.Errorf("the offset of %s: %w", tp, err)
 				}
@@ -112,11 +114,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 		t.StageTasks, t.Inputs = append(t.StageTasks, st), append(t.Inputs, st.inputs...)
 	}
 	for _, st := range t.StageTasks {
-		for i, in := range st.inputs {
-			in.rank = i
-			if in.feed.table {
-				in.rank -= len(st.inputs)
-			}
+		for _, in := range st.inputs {
 			for _, n := range in.feed.readers {
 				in.readers = append(in.readers, n.Read(st))
 			}
@@ -126,23 +124,25 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 		st.findFirstLoad()
 	}
 	t.connectShuffles()
+	for _, st := range t.StageTasks {
+		st.findGroups()
+	}
 	return t, nil
 }
 
-func newInput(tp client.TopicPartition, f *Feed, committed Offsets, l *Layout) (*Input, error) {
-	in := &Input{TopicPartition: tp, feed: f, next: consumer.Position{Offset: -1, Epoch: -1}, wanted: never}
+func (t *Task) newInput(tp client.TopicPartition, f *Feed, committed Offsets) (*Input, error) {
+	in := &Input{TopicPartition: tp, task: t, feed: f, read: consumer.Position{Offset: -1, Epoch: -1}, wanted: never}
 	if o, ok := committed[tp]; ok {
-		in.next, in.metadata = consumer.Position{Offset: o.At, Epoch: o.Epoch()}, o.Metadata
+		in.read = consumer.Position{Offset: o.At, Epoch: o.Epoch()}
+		in.metadata = o.Metadata
 	}
-	in.committed, in.received = in.next.Offset, in.next.Offset
-	in.read = in.next
-	if l.marked(f) {
-		in.marks = newMarks(l.Tasks)
+	in.committed = in.read.Offset
+	in.received = in.read.Offset
+	if t.layout.marked(f) {
+		in.marks = &marks{wanted: make([]int64, t.layout.Tasks), limit: -1, goal: -1}
 	}
-	var err error
-	if f.Writer != nil {
-		in.lanes, err = newLanes(l, in.committed, in.metadata)
-	}
+
+	err := in.openQueues(in.committed, in.metadata)
 	in.keep()
 	return in, err
 }
@@ -167,10 +167,10 @@ func (t *Task) connectShuffles() {
 
 // Start returns where the consumer begins to read.
 func (in *Input) Start() consumer.Where {
-	if in.next.Offset < 0 {
+	if in.read.Offset < 0 {
 		return consumer.Earliest
 	}
-	return consumer.AtPosition(in.next)
+	return consumer.AtPosition(in.read)
 }
 
 func (t *Task) yield() bool { return t.Urgent || t.env.Yield() }
@@ -187,9 +187,10 @@ func (t *Task) Changed() bool {
 func (t *Task) Offsets(all bool) Offsets {
 	offsets := Offsets{{Topic: t.layout.Plan.TasksTopic(), Partition: t.Number}: {Metadata: t.metadata()}}
 	for _, in := range t.Inputs {
-		if in.next.Offset >= 0 && (all || in.moved()) {
-			o := groupmember.Offset{At: in.next.Offset, Metadata: in.lanes.metadata(in.next.Offset)}
-			offsets[in.TopicPartition] = o.WithEpoch(in.next.Epoch).WithTopicID(t.layout.Topics[in.Topic].ID)
+		if next := in.unprocessed(); next.Offset >= 0 && (all || in.moved()) {
+			o := groupmember.Offset{At: next.Offset}
+			o.Metadata, _ = in.queues.Metadata(next.Offset)
+			offsets[in.TopicPartition] = o.WithEpoch(next.Epoch).WithTopicID(t.layout.Topics[in.Topic].ID)
 		}
 	}
 	return offsets
@@ -198,7 +199,8 @@ func (t *Task) Offsets(all bool) Offsets {
 // Committed ends the transaction, and keeps the changes of the state.
 func (t *Task) Committed(now int64) error {
 	for _, in := range t.Inputs {
-		in.committed = in.next.Offset
+		in.committed = in.unprocessed().Offset
+		in.queues.Commit(in.committed)
 		in.keep()
 	}
 	for _, table := range t.state.Tables {
@@ -208,6 +210,7 @@ func (t *Task) Committed(now int64) error {
 	clear(t.diverted)
 	t.Counts = Counts{}
 	t.Urgent = false
+	t.Responds = false
 	t.Items = 0
 	t.eachCount(func(_ Origin, n *int) { *n = 0 })
 	t.effectsCommitted = t.effects()

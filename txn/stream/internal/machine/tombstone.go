@@ -1,13 +1,13 @@
 package machine
 
 import (
-	"fmt"
 	"slices"
+
+	"github.com/ottla-kafka/ottla/consumer"
 )
 
-// With EventTime a tombstone has only its timestamp. Among old events that is of another clock: it holds up the rest of
-// its partition, and moves time to the present. A live delete of an old row looks the same, and must wait for its turn.
-// So only tombstones that no operator uses are taken out. For the others there is a warning.
+// With EventTime a tombstone has only its timestamp. Among old events that is of another clock, but a live delete of an
+// old row looks the same. So it takes its turn at its timestamp, and moves no time.
 
 // Nulls says what a node does with a null value.
 type Nulls uint8
@@ -25,31 +25,26 @@ func (p *Plan) findUnusedNulls() {
 	uses := func(n *Node) bool { return n.Nulls == UsesNulls }
 	matters := func(reader *Node) bool { return !reader.Dated || p.follows(reader, uses, skips) }
 	for _, f := range p.Inputs {
+		f.dated = slices.ContainsFunc(f.readers, func(reader *Node) bool { return reader.Dated })
 		f.dropsNulls = !slices.ContainsFunc(f.readers, matters)
 	}
 }
 
-// dropsHead reports whether the decoded head is a tombstone that no operator gets.
-func (in *Input) dropsHead() bool {
-	return in.feed.dropsNulls && in.headErr == nil && in.head().Value == nil
-}
+// drops reports whether a record is a tombstone that no operator gets.
+func (in *Input) drops(r *consumer.Record) bool { return in.feed.dropsNulls && r.Value == nil }
 
-// warnBehindTombstone is how much older than a tombstone the next value may be without a warning.
-const warnBehindTombstone = 3_600_000
+// valuesEndAfter is how long after the last value of a partition its tombstones move time again. Otherwise the windows of
+// a topic that has only deletes would never close.
+const valuesEndAfter = 60_000
 
-// noteTombstone prepares a warning if the head of an input, which was processed, has an EventTime well before the
-// timestamp of the tombstone before it. No rule can mend that: the value may just as well be a late one.
-func (st *StageTask) noteTombstone(in *Input) {
-	r, tombstone := in.head(), in.tombstone
-	if r.Value == nil {
-		in.tombstone = max(tombstone, in.headTime)
-		return
+// isUndated reports whether a record is a tombstone that must move no time. Call it in the order of the offsets.
+func (in *Input) isUndated(r *consumer.Record) bool {
+	if !in.feed.dated {
+		return false
 	}
-	in.tombstone = 0
-	ownTime := in.headTime > 0 && in.headTime != r.Timestamp.UnixMilli()
-	matters := st.ordered || len(st.schedules) > 0 || len(st.shuffles) > 0
-	if ownTime && matters && tombstone-in.headTime > warnBehindTombstone {
-		st.task.Counts.Tombstone = fmt.Errorf("the record at offset %d of %s has the EventTime %s, and the tombstone "+
-			"before it the timestamp %s", r.Offset, in.TopicPartition, timeText(in.headTime), timeText(tombstone))
+	at := r.Timestamp.UnixMilli()
+	if r.Value != nil || in.valueAt == 0 {
+		in.valueAt = at
 	}
+	return r.Value == nil && at-in.valueAt < valuesEndAfter
 }

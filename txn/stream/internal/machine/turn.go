@@ -3,94 +3,77 @@ package machine
 import (
 	"encoding/binary"
 
-	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
+	"github.com/ottla-kafka/ottla/wire/hash"
 )
 
-// turnHeader is the last header of a record that its reader sorts. Its value is four varints:
+// turnHeader is the last header of a record that its reader sorts. Its value is varints:
 //
-//	task | sent | sent - time | time - floor
+//	task | entered | entered - time | time - floor | timestamp - time | undated | former key
+//
+// entered, floor and timestamp are those of order.Entry. former key is a hash of the key that the writer has read: only
+// records that had the same one must keep their order. An earlier release writes and reads only the first four.
 const turnHeader = "__stream.turn"
 
-// turn is the place of a record among those of all upstream tasks.
-type turn struct {
-	task int32
-	// time is the highest event time that the task had written by then. So a late record stays behind its predecessors.
-	time  int64
-	floor int64 // the task had written all records below this event time, as in a mark
-	sent  int64 // the task's clock
-}
+// appendTurn appends the header's value for a result of the current item.
+func (st *StageTask) appendTurn(b []byte, time, floor int64) []byte {
+	entered, timestamp := st.task.now, time
+	var undated, formerKey int64
+	if in := st.current.input; in != nil { // so each later stage waits for the same records, and not for more
+		entered = in.next.Entered
+		timestamp = in.next.Timestamp
+		if in.head().undated {
+			undated = 1
+		}
+		if len(st.schedules) == 0 { // the result of a timer must keep its place among those of records
+			formerKey = int64(hash.CRC32C(in.head().Key))
+		}
+	}
 
-// linger is how long a sorted record waits for an older one that is still on the way from its producer to an input.
-const linger = 200
-
-// patience is how much longer it lets older records go first that have come meanwhile. So slow producers, and workers
-// whose clocks disagree a little, do not disturb the order of steady traffic.
-const patience = 2000
-
-// maxSortedTasks is the most tasks whose progress fits beside an offset; see lanes.metadata.
-const maxSortedTasks = 500
-
-func (t turn) append(b []byte) []byte {
-	for _, n := range [...]int64{int64(t.task), t.sent, t.sent - t.time, t.time - t.floor} {
+	for _, n := range [...]int64{int64(st.task.Number), entered, entered - time, time - floor, timestamp - time,
+		undated, formerKey} {
 		b = binary.AppendVarint(b, n)
 	}
 	return b
 }
 
-// turnOf returns the turn of a record. ok is false if its writer does not sort, or is no task.
-func turnOf(r *consumer.Record, tasks int) (t turn, ok bool) {
-	if len(r.Headers) == 0 || r.Headers[len(r.Headers)-1].Key != turnHeader {
-		return t, false
+// readTurn moves the header into the other fields. It returns false if the writer does not sort, or is no task.
+func (f *front) readTurn(tasks int32) bool {
+	last := len(f.Headers) - 1
+	if last < 0 || f.Headers[last].Key != turnHeader {
+		return false
 	}
-	var numbers [4]int64
-	rest := r.Headers[len(r.Headers)-1].Value
-	for i := range numbers {
+	rest := f.Headers[last].Value
+	next := func() int64 { // zero after the end
 		n, size := binary.Varint(rest)
-		if size <= 0 {
-			return t, false
-		}
-		numbers[i], rest = n, rest[size:]
+		rest = rest[max(size, 0):]
+		return n
 	}
-	t = turn{task: int32(numbers[0]), sent: numbers[1], time: numbers[1] - numbers[2]}
-	t.floor = t.time - numbers[3]
-	return t, numbers[0] >= 0 && numbers[0] < int64(tasks)
+	task := next()
+	if len(rest) == 0 || task < 0 || task >= int64(tasks) {
+		return false
+	}
+
+	f.writer = int32(task)
+	f.hasTurn = true
+	entered := next()
+	f.entry.Entered = min(f.entry.Entered, entered)
+	f.entry.Floor = entered - next() - next()
+	f.entry.Timestamp += next()
+	f.undated = next() == 1
+	f.entry.Key = uint64(next())
+
+	f.Headers = f.Headers[:last:last]
+	if last == 0 {
+		f.Headers = nil
+	}
+	return true
 }
 
-// withoutTurn returns the headers of a record that has a turn, as the application has written them.
-func withoutTurn(headers consumer.Headers) consumer.Headers {
-	if last := len(headers) - 1; last > 0 {
-		return headers[:last:last]
-	}
-	return nil
-}
-
-// sorts reports whether this program wants the records of a feed in the order of their turns.
+// sorts reports whether this program wants the records of a repartition topic in the order of their times.
 func (l *Layout) sorts(f *Feed) bool {
-	return f.sorted && !l.Plan.ArrivalOrder && l.Tasks <= maxSortedTasks
-}
-
-// TooManyToSort reports whether only the number of tasks keeps records from being sorted.
-func (l *Layout) TooManyToSort() bool {
-	for _, f := range l.Plan.Inputs {
-		if f.sorted && !l.Plan.ArrivalOrder && !l.sorts(f) {
-			return true
-		}
-	}
-	return false
+	return f.sorted && !l.Plan.ArrivalOrder && l.Tasks <= order.MaxWriters
 }
 
 // marked reports whether the writers of a feed send marks.
 func (l *Layout) marked(f *Feed) bool { return f.marked || l.sorts(f) }
-
-// Sorted returns the repartition topics that this program sorts.
-func (l *Layout) Sorted() (topics []string) {
-	for _, f := range l.Plan.Inputs {
-		if l.sorts(f) {
-			topics = append(topics, f.Topic)
-		}
-	}
-	return topics
-}
-
-// sorts reports whether the records of a feed are sorted now.
-func (t *Task) sorts(f *Feed) bool { return t.layout.sorts(f) && !t.Unsorted[f.Topic] }

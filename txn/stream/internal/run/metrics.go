@@ -16,7 +16,7 @@ func (i *instance) metrics() (list []seam.StreamTask) {
 	for _, e := range i.statuses.tasks {
 		if s := i.statuses.status(e); e.instance == i {
 			list = append(list, seam.StreamTask{Application: i.layout.Plan.App, Task: s.Task, Restoring: s.Restoring,
-				Lag: s.Lag, Dropped: s.Dropped, Rows: s.Rows, Bytes: s.Bytes})
+				Lag: s.Lag, Dropped: s.Dropped, Rows: s.Rows, Bytes: s.Bytes, OutOfOrder: s.OutOfOrder})
 		}
 	}
 	return list
@@ -33,10 +33,13 @@ func (i *instance) wait(w client.Wait) client.Wait {
 // stillAfter is how long a task with work may go without a commit before that is a wait.
 const stillAfter = 20 * time.Second
 
-// waits lists the tasks of this Run that do not move. A restore moves for as long as it reads.
+// waits lists the start of this Run, and its tasks that do not move. A restore moves for as long as it reads.
 func (i *instance) waits() (list []client.Wait) {
 	i.statuses.mu.Lock()
 	defer i.statuses.mu.Unlock()
+	if len(i.statuses.tasks) == 0 && !i.joined.Load() { // a start has many steps, and none of them may be long
+		list = append(list, i.wait(client.Wait{}))
+	}
 	for _, e := range i.statuses.tasks {
 		moved := time.UnixMilli(e.movedAt)
 		switch {
@@ -45,7 +48,7 @@ func (i *instance) waits() (list []client.Wait) {
 			w := i.wait(e.wait)
 			w.Err = fmt.Errorf("task %d: %w", e.Task, w.Err)
 			list = append(list, w)
-		case e.movedAt == 0: // another instance still runs it, or it reports its own wait
+		case e.movedAt == 0: // another instance still runs it
 		case time.Since(moved) >= stillAfter+i.CommitEvery:
 			list = append(list, i.wait(client.Wait{Since: moved})) // the table adds what it depends on
 		}
@@ -62,7 +65,8 @@ func (i *instance) problems() []string {
 	running, list := i.hungTasks()
 	for _, w := range seam.Waits(i.cl) {
 		outside := w.Role == "member" && w.Cause != "rebalance"
-		starting := w.Role == "stream" && running == 0 && w.Cause != "slow"
+		isSlow := w.Cause == "slow" || w.Cause == "no-response" // Health's own request tells whether a broker responds
+		starting := w.Role == "stream" && running == 0 && !isSlow
 		cannotRun := w.Group == i.app && (outside || starting)
 		if cannotRun && time.Since(w.Since) > time.Minute {
 			return append(list, fmt.Sprintf("the stream application %q cannot run its tasks: %v", i.app, w.Err))

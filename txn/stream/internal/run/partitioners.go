@@ -100,8 +100,7 @@ func (i *instance) checkPartitioners(ctx context.Context) (sure bool, err error)
 		}
 		sure = sure && v.sure
 		if stray := cmp.Or(v.stray, split); stray != "" {
-			i.log.Warn("kafka streams: a few keys of a joined topic are in the wrong partition, and miss their rows",
-				"topic", stray)
+			i.warn(0, "a few keys of a joined topic are in the wrong partition, and miss their rows", "topic", stray)
 		}
 	}
 	return sure, nil

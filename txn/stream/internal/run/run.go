@@ -40,6 +40,7 @@ type instance struct {
 	layout   *machine.Layout
 	statuses *Statuses
 	restorer *restorer
+	joined   atomic.Bool                     // a worker has got an assignment, which may be empty
 	unsorted atomic.Pointer[map[string]bool] // see machine.Task.Unsorted
 }
 
@@ -63,6 +64,7 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 	for {
 		i := &instance{Config: cfg, cl: cl, adm: admin.New(cl), log: cl.Logger().With("application", plan.App),
 			app: plan.App, statuses: statuses}
+		stopWaits := seam.WaitsFrom(cl, i.waits)
 		stopProblems := seam.MeterOf(cl).ProblemsFrom(i.problems)
 		err := i.retry(ctx, "checking the topics and the group", func() (err error) {
 			i.layout, err = Prepare(ctx, cl, plan)
@@ -72,6 +74,7 @@ func Run(ctx context.Context, cl *client.Client, plan *machine.Plan, cfg Config,
 			err = i.withGlobals(ctx, i.run)
 		}
 		stopProblems()
+		stopWaits()
 		if !errors.Is(err, errGrown) {
 			return err
 		}
@@ -84,6 +87,9 @@ func (i *instance) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if hazards := i.layout.Hazards(); len(hazards) > 0 {
+		i.log.Warn("kafka streams: a backlog may give other results than a live run", "because", hazards)
+	}
 	if err := i.findSorters(ctx); err != nil {
 		return err
 	}
@@ -92,7 +98,6 @@ func (i *instance) run(ctx context.Context) error {
 		return err
 	}
 	defer seam.MeterOf(i.cl).TasksFrom(i.metrics)()
-	defer seam.WaitsFrom(i.cl, i.waits)()
 	defer i.statuses.serve(i)()
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -131,9 +136,10 @@ const watchEvery = 30 * time.Second
 func (i *instance) watch(ctx context.Context, sampled bool) error {
 	deleted := map[client.TopicPartition]int64{}
 	var peers peers
-	for round := 1; wait.Sleep(ctx, watchEvery) == nil; round++ {
+	for sampledAt := clock(); wait.Sleep(ctx, watchEvery) == nil; {
 		err := i.checkTopics(ctx)
-		if err == nil && !sampled && round&(round-1) == 0 { // ever more rarely: the inputs may never have many keys
+		if err == nil && !sampled && i.statuses.hasProcessedSince(sampledAt) { // only new records can have new keys
+			sampledAt = clock()
 			sampled, err = i.checkPartitioners(ctx)
 		}
 		if err != nil && ctx.Err() == nil && seam.Final(err) {

@@ -14,21 +14,22 @@ import (
 
 // Status is stream.Status.
 type Status struct {
-	Task      int32
-	Restoring int64
-	Lag       int64
-	Dropped   int64
-	Rows      int64
-	Bytes     int64
+	Task       int32
+	Restoring  int64
+	Lag        int64
+	Dropped    int64
+	Rows       int64
+	Bytes      int64
+	OutOfOrder int64
 }
 
 // Statuses has what the workers of an application publish about their tasks. It is safe for concurrent use.
 type Statuses struct {
-	mu          sync.Mutex
-	tasks       map[*task]*entry
-	dropped     map[int32]int64 // by task; it outlasts the assignment
-	committedAt int64
-	queries     []*queries // one for each Run
+	mu                  sync.Mutex
+	tasks               map[*task]*entry
+	dropped, outOfOrder map[int32]int64 // by task; they outlast the assignment
+	committedAt         int64
+	queries             []*queries // one for each Run
 }
 
 type entry struct {
@@ -57,6 +58,7 @@ func (ss *Statuses) Tasks() (list []Status) {
 func (ss *Statuses) status(e *entry) Status {
 	s := e.Status
 	s.Dropped = ss.dropped[s.Task]
+	s.OutOfOrder = ss.outOfOrder[s.Task]
 	if !e.running {
 		s.Restoring = max(s.Restoring, 1)
 	}
@@ -75,11 +77,31 @@ func (ss *Statuses) Settled(since int64) bool {
 	return len(ss.tasks) > 0
 }
 
+// Ready reports whether a Run has joined its group, and all tasks of this process run.
+func (ss *Statuses) Ready() bool {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	for _, e := range ss.tasks {
+		if !e.running {
+			return false
+		}
+	}
+	return slices.ContainsFunc(ss.queries, func(q *queries) bool { return q.joined.Load() })
+}
+
+func (ss *Statuses) hasProcessedSince(at int64) bool {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return ss.committedAt >= at
+}
+
 func (ss *Statuses) add(t *task, i *instance) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	if ss.tasks == nil {
-		ss.tasks, ss.dropped = map[*task]*entry{}, map[int32]int64{}
+		ss.tasks = map[*task]*entry{}
+		ss.dropped = map[int32]int64{}
+		ss.outOfOrder = map[int32]int64{}
 	}
 	ss.tasks[t] = &entry{Status: Status{Task: t.number}, instance: i, committed: map[client.TopicPartition]int64{}}
 }
@@ -160,10 +182,17 @@ func (w *worker) checkProblems(t *task, now int64) {
 	for _, p := range t.core.Problems(now) {
 		if !p.Once {
 			t.problem = errors.New(p.Text)
-		} else if !slices.Contains(t.warned, p.Kind) {
-			t.warned = append(t.warned, p.Kind)
-			w.log.Warn("kafka streams: "+p.Text, "task", t.number)
+		} else {
+			w.warnOnce(t, p.Kind, p.Text)
 		}
+	}
+}
+
+// warnOnce logs what may be intended, once for each kind while a worker has a task.
+func (w *worker) warnOnce(t *task, kind, message string) {
+	if !slices.Contains(t.warned, kind) {
+		t.warned = append(t.warned, kind)
+		w.log.Warn("kafka streams: "+message, "task", t.number)
 	}
 }
 
@@ -186,8 +215,12 @@ func (i *instance) warn(records int64, message string, args ...any) {
 // count publishes and logs what a task has just committed.
 func (w *worker) count(t *task) {
 	c, now := t.core.Counts, clock()
+	if c.Compacted > 0 && !w.isCompacted(c.CompactedTopic) {
+		c.Compacted = 0
+	}
 	w.statuses.update(t, func(e *entry) {
 		w.statuses.dropped[t.number] += c.Late + c.NoKey + c.Failed
+		w.statuses.outOfOrder[t.number] += c.OutOfOrder + c.Compacted
 		if t.core.Items > 0 { // a task without a partition of a repartition topic writes marks for ever
 			w.statuses.committedAt = now
 		}
@@ -214,9 +247,18 @@ func (w *worker) count(t *task) {
 	if c.Ahead != nil {
 		w.warn(0, "a record is ahead of the clock", "task", t.number, "first", c.Ahead)
 	}
-	if c.Tombstone != nil {
-		w.warn(0, "a tombstone has moved time past the records after it, so they may be late or miss "+
-			"their joins. Give tombstones the time of their event as timestamp", "task", t.number, "last", c.Tombstone)
+	if c.OutOfOrder > 0 {
+		w.warn(c.OutOfOrder, "records came too late for their turn, so a join may have missed its row, and a replay may "+
+			"differ. Raise stream.Grace, or correct the producers' clocks", "task", t.number, "first", c.FirstOutOfOrder)
+	}
+	if c.Compacted > 0 {
+		w.warn(c.Compacted, "a Join reads the past of a compacted topic, so records may find an older row or none. Keep "+
+			"its versions with min.compaction.lag.ms, or use LoadFirst", "task", t.number, "topic", c.CompactedTopic)
+	}
+	if c.Revived != nil {
+		inputs := c.Revived.String()
+		w.warnOnce(t, inputs, "a Map behind "+inputs+" has emitted a value for a null, so a delete may become a row of "+
+			"zeros. MapValues passes deletes on")
 	}
 	if c.NoKey > 0 {
 		w.warn(c.NoKey, "an operator with state has skipped records without a key; KeyBy gives them one", "task", t.number)

@@ -56,6 +56,7 @@ func (l listener) Assigned(a groupmember.Assignment) {
 		for _, tp := range a.Added {
 			l.w.add(tp.Partition, a.Generation)
 		}
+		l.w.joined.Store(true)
 	})
 }
 
@@ -107,6 +108,7 @@ func (w *worker) add(number int32, g groupmember.Generation) {
 	i, _ := w.find(number)
 	w.tasks = slices.Insert(w.tasks, i, t)
 	w.statuses.add(t, w.instance)
+	w.statuses.restoring(t, 0)
 	go func() { // ends with stop
 		defer close(ended)
 		err := w.restore(ctx, t)

@@ -147,7 +147,7 @@ func (w *worker) isDue() bool {
 		w.close()
 		return false
 	}
-	urgent := func(t *task) bool { return t.core.Urgent }
+	urgent := func(t *task) bool { return t.core.Urgent || t.core.Responds }
 	long := w.steps > maxSteps || time.Since(w.began) >= w.CommitEvery || w.isFull()
 	return long || w.due.Load() || slices.ContainsFunc(changed, urgent)
 }

@@ -35,9 +35,10 @@ type worker struct {
 	helpers  sync.WaitGroup
 	watchdog watchdog
 
-	tasks  []*task // sorted
-	inputs map[client.TopicPartition]*input
-	first  int // the stage task that goes first in the next iteration
+	tasks     []*task // sorted
+	inputs    map[client.TopicPartition]*input
+	compacted map[string]bool // by topic; see isCompacted
+	first     int             // the stage task that goes first in the next iteration
 
 	transaction
 	sessionTimeout time.Duration // of its transactions
@@ -58,7 +59,8 @@ const (
 func work(ctx context.Context, i *instance, n int) error {
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
-	w := &worker{instance: i, ctx: ctx, life: life, inputs: map[client.TopicPartition]*input{}}
+	w := &worker{instance: i, ctx: ctx, life: life, inputs: map[client.TopicPartition]*input{},
+		compacted: map[string]bool{}}
 	defer context.AfterFunc(ctx, func() { // ends with the worker
 		w.due.Store(true)
 		_ = wait.Sleep(life, stopGrace)

@@ -42,8 +42,8 @@ func historyOf(app string, offsets []admin.GroupOffset) (h history, err error) {
 		case kindOf(app, o.Topic) == repartition:
 			h.topics = append(h.topics, o.Topic)
 		case o.Topic != app+"-"+tasks || len(words) == 0:
-		case words[0] != "1" && words[0] != "2": // both name the stores in the same way
-			err = fmt.Errorf("the offset of group %q in %v has the metadata %q, which is not of format 1 or 2: "+
+		case !slices.Contains([]string{"1", "2", "3"}, words[0]): // all name the stores in the same way
+			err = fmt.Errorf("the offset of group %q in %v has the metadata %q, which is not of format 1, 2 or 3: "+
 				"it is no stream application, or needs a newer ottla", app, o.TopicPartition, o.Metadata)
 		default:
 			h.knowsStores = true

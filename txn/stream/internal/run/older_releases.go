@@ -11,8 +11,8 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
-// A repartition topic is sorted only while all tasks do so. A task of another version may write no marks, and the first
-// release cannot go on from a task that has sorted. The last commits say who runs the tasks: a new owner commits at once.
+// A topic is sorted only while all tasks do so. A task of another version may write no marks, and an earlier
+// release cannot continue a task that has sorted. The last commits say who runs the tasks: a new owner commits at once.
 
 // sortersEvery is how often an instance that does not sort a topic looks whether it may.
 const sortersEvery = 2 * time.Second
@@ -20,10 +20,6 @@ const sortersEvery = 2 * time.Second
 // findSorters decides what is sorted at first. If the group is empty, the last commits are of programs that have ended.
 func (i *instance) findSorters(ctx context.Context) error {
 	i.unsorted.Store(new(map[string]bool))
-	if i.layout.TooManyToSort() {
-		i.log.Warn("kafka streams: there are too many tasks to sort records by time after a repartition, so they are "+
-			"taken as they come. Set ArrivalOrder to accept that", "tasks", i.layout.Tasks)
-	}
 	if len(i.layout.Sorted()) == 0 {
 		return nil
 	}
@@ -57,9 +53,9 @@ func (i *instance) checkSorters(ctx context.Context) error {
 	switch before := i.unsorted.Swap(&unsorted); {
 	case maps.Equal(*before, unsorted):
 	case len(unsorted) == 0:
-		i.log.Info("kafka streams: all tasks now sort the records of repartition topics by time")
+		i.log.Info("kafka streams: all tasks now sort their records by time")
 	default:
-		i.log.Info("kafka streams: records of repartition topics are taken as they come, until all tasks run this "+
+		i.log.Info("kafka streams: records keep the order of their offsets, until all tasks run this "+
 			"version of the program", "topics", slices.Sorted(maps.Keys(unsorted)))
 	}
 	return nil

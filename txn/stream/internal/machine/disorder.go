@@ -1,0 +1,100 @@
+package machine
+
+import (
+	"fmt"
+	"hash/maphash"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
+)
+
+// These count the records for which another run may have another result.
+
+// noteOrder counts the head of an input if a later record of its key has gone before it.
+func (st *StageTask) noteOrder(in *Input, g *group) {
+	r := in.head()
+	if in.next == &in.front.entry || r.Key == nil || st.task.layout.Plan.ArrivalOrder {
+		return
+	}
+	// The rows of a first load are meant to go before older records, and Versioned keeps the rows that those need.
+	remember := st.load.inputs == nil && !in.feed.versioned
+	var log any
+	if in.feed.Writer == nil {
+		log = in
+	}
+	if g.latest.IsLate(maphash.Bytes(keySeed, r.Key), in.next.Place, log, remember) {
+		st.OutOfOrder()
+	}
+}
+
+// firedAfter reports whether the timer of a key has fired with a later time. remember is for a timer that fires.
+func (s *Schedule) firedAfter(key []byte, time int64, remember bool) bool {
+	return s.fired.IsLate(maphash.Bytes(keySeed, key), order.Place{Time: time}, nil, remember)
+}
+
+// OutOfOrder counts the current item, once, because it comes too late for its turn.
+func (st *StageTask) OutOfOrder() {
+	if st.current.counted {
+		return
+	}
+	st.current.counted = true
+
+	c := &st.task.Counts
+	c.OutOfOrder++
+	if c.FirstOutOfOrder == "" {
+		c.FirstOutOfOrder = fmt.Sprint("a result of a timer or window of ", st)
+		if in := st.current.input; in != nil {
+			c.FirstOutOfOrder = fmt.Sprint(in.head(), ", with the time ", timeText(in.headTime))
+		}
+	}
+}
+
+// liveWithin is how far behind an input may be, and still expect all versions of its rows. The cleaner spares a log's
+// active segment, and runs every 15 s.
+const liveWithin = 60_000
+
+// noteGaps notes the offsets that a fetch has skipped. In the past of a joined table, those may be rows that are gone.
+// They may also be transaction markers, so the driver looks up whether the topic is compacted.
+func (in *Input) noteGaps(skipped, now int64) {
+	if skipped > 0 && in.readAt < now-liveWithin && in.feed.fillsJoin {
+		in.compactedAt = now
+	}
+}
+
+// Joined counts a record of Join if it may have needed another row. since is the time of the row that it has found.
+func (st *StageTask) Joined(time, since int64) {
+	if since > time {
+		st.OutOfOrder()
+		return
+	}
+	if i := slices.IndexFunc(st.task.Inputs, func(in *Input) bool { return time < in.compactedAt }); i >= 0 {
+		st.task.Counts.Compacted++
+		st.task.Counts.CompactedTopic = st.task.Inputs[i].Topic
+	}
+}
+
+// Hazards describes the places where the graph itself lets a backlog give other results than a live run.
+func (l *Layout) Hazards() (list []string) {
+	p := l.Plan
+	if p.ArrivalOrder {
+		return nil
+	}
+	for _, f := range p.Inputs {
+		if f.sorted && !l.sorts(f) {
+			list = append(list, fmt.Sprintf("%d tasks are too many to sort the topic %q", l.Tasks, f.Topic))
+		}
+		if f.loop && f.stage.needsOrder {
+			list = append(list, fmt.Sprintf("a stage reads what it has written to %q, and cannot wait for that", f.Topic))
+		}
+	}
+
+	// A timer fires by the records that reach its operator, so the other records of its stage may be ahead of it.
+	meetsOthers := func(n *Node) bool { return n.HasTimers || (len(n.Parents) > 1 && p.leadsTo(n, needsOrder)) }
+	endsStage := func(n *Node) bool { return p.reads[n.ID] != nil }
+	for _, n := range p.nodes {
+		if n.HasTimers && p.follows(n, meetsOthers, endsStage) {
+			list = append(list, "the results of timers of "+n.Label+" meet other records or timers. Call Repartition on them")
+		}
+	}
+	return list
+}

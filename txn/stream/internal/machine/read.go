@@ -1,0 +1,208 @@
+package machine
+
+import (
+	"cmp"
+	"fmt"
+	"hash/maphash"
+	"slices"
+	"strings"
+
+	"github.com/ottla-kafka/ottla/consumer"
+	"github.com/ottla-kafka/ottla/txn/stream/internal/order"
+)
+
+// A fetched record takes one of three ways:
+//
+//	sorted   it waits in the queue of its writer, beside others
+//	alone    it cannot be sorted, but must wait for the other inputs. It is the only record in the queues
+//	direct   it waits for nothing, or cannot be decoded. It is processed from fetched
+//
+// Before one of the last two, the queues are Draining.
+
+// record is a fetched record without its turn.
+type record struct {
+	consumer.Record
+	undated bool // see isUndated
+}
+
+// front is the first record of Input.fetched.
+type front struct {
+	record
+	entry   order.Entry
+	writer  int32
+	hasTurn bool
+}
+
+const (
+	// heldBudget is the default of Options.HeldBudget.
+	heldBudget = 8 << 20
+	// heldOverhead is about the size of a record and its entry.
+	heldOverhead = 300
+	// jumpFrom is how many offsets beyond fetched an input rather reads than skips.
+	jumpFrom = 1000
+	// leastGrace is the wait after a repartition without Grace. It covers the usual delays of producers and commits.
+	leastGrace = 200
+)
+
+var keySeed = maphash.MakeSeed()
+
+// openQueues gives the input empty queues at an offset.
+func (in *Input) openQueues(offset int64, metadata string) error {
+	plan := in.task.layout.Plan
+	var ok bool
+	in.queues, ok = order.NewPartition(int(in.writers()), cmp.Or(plan.HeldBudget, heldBudget), offset, metadata)
+	in.queues.HasRows = in.feed.table && in.feed.Writer != nil
+	if !ok {
+		return fmt.Errorf("the metadata %q does not say what was processed of %d writers: reset the application with %s",
+			metadata, in.writers(), plan.ResetCommand())
+	}
+	return nil
+}
+
+// read moves one record from fetched to the queues, and reports whether it has. For a direct record it sets in.next.
+// merged means that other inputs take turns with this one.
+func (st *StageTask) read(in *Input, merged bool) bool {
+	if in.queues.IsDraining() {
+		return false
+	}
+	in.queues.Draining = false
+	if !in.findFront() {
+		return false
+	}
+
+	f := &in.front
+	sorted := merged
+	if in.feed.Writer != nil {
+		sorted = f.hasTurn && st.task.sorts(in.feed)
+	}
+	direct := !sorted && !merged
+	if !direct && in.feed.dated {
+		st.decode(in, &f.Record)
+		f.entry.Time = in.headTime
+		direct = in.headErr != nil
+	}
+
+	in.queues.Draining = direct || !sorted
+	if in.queues.Draining && !in.queues.IsEmpty() {
+		return false
+	}
+	if direct {
+		in.next = &f.entry
+		return false
+	}
+	st.enqueue(in)
+	in.dequeue()
+	return true
+}
+
+// findFront removes the marks from the start of fetched, and the records that are not to be read now. It reports whether
+// a record is left, which is then in.front.
+func (in *Input) findFront() bool {
+	for ; len(in.fetched) > 0; in.dequeue() {
+		r := in.firstFetched()
+		if r.Offset < in.read.Offset && !in.startOver(r.Offset) {
+			return false
+		}
+		if in.feed.Writer != nil && IsMark(r) && in.readMark(r) {
+			continue
+		}
+
+		f, at := &in.front, r.Timestamp.UnixMilli()
+		*f = front{record: record{*r, in.isUndated(r)}}
+		f.entry = order.Entry{Place: order.Place{Time: at, Timestamp: at}, Record: &f.record, Offset: r.Offset,
+			Entered: in.fetched[0].readable, Floor: never}
+		// A record without a turn is of no known writer, so the input never passes over it.
+		if (in.feed.Writer != nil && !f.readTurn(in.writers())) || in.queues.Lacks(f.writer, r.Offset) {
+			return true
+		}
+	}
+	return false
+}
+
+// startOver forgets what was processed, because the log was truncated and the consumer has gone back to an offset. It
+// returns false while records of the old log wait.
+func (in *Input) startOver(offset int64) bool {
+	in.queues.Draining = in.queues.Waits()
+	if in.queues.Draining {
+		return false
+	}
+	in.read.Offset = offset
+	in.kept.wholeQueues = false
+	return in.openQueues(offset, "") == nil
+}
+
+// enqueue adds a copy of in.front to the queues.
+func (st *StageTask) enqueue(in *Input) {
+	r, e := in.front.record, in.front.entry
+	e.Record = &r
+	e.Size = heldOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		e.Size += len(h.Key) + len(h.Value)
+	}
+	e.Key ^= maphash.Bytes(keySeed, r.Key)
+	if !st.task.overtakes() {
+		e.Key = 0
+	}
+
+	// A record whose time cannot be right goes as soon as it may, so that it holds up no later one of its key.
+	if st.isFuture(in, e.Time) || in.drops(&r.Record) {
+		e.Time = -1
+	}
+	in.notePresent(in.front.entry.Time)
+
+	if in.feed.Writer != nil {
+		detach(&r.Record)
+	}
+	e.Wait = st.grace(inputs{in})
+	if e.Wait > 0 { // a record from a clock that is a little ahead waits for its time, as it would in a backlog
+		e.Wait += min(max(e.Time-e.Entered, 0), max(e.Wait, order.OverdueAfter))
+	}
+	in.queues.Add(in.front.writer, &e)
+}
+
+// grace returns how late a record may reach some inputs.
+func (st *StageTask) grace(from inputs) int64 {
+	if from.limit() == never { // none has marks, so none is sorted after a repartition
+		return st.task.layout.Plan.Grace
+	}
+	return max(st.task.layout.Plan.Grace, leastGrace)
+}
+
+// detach copies the bytes of a record. One that waits among those of quicker tasks would keep its whole fetch in memory.
+func detach(r *consumer.Record) {
+	r.Key = slices.Clone(r.Key)
+	r.Value = slices.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i].Key = strings.Clone(h.Key)
+		r.Headers[i].Value = slices.Clone(h.Value)
+	}
+}
+
+// position returns the offset of the next record that the queues can get.
+func (in *Input) position() int64 {
+	if len(in.fetched) > 0 {
+		return in.firstFetched().Offset
+	}
+	return in.read.Offset
+}
+
+// seekForWriter seeks to the next record that a writer's queue needs, unless that is next. It reports whether it did.
+func (in *Input) seekForWriter() bool {
+	to, ok := in.queues.Move(max(in.received, in.read.Offset) + jumpFrom)
+	if !ok {
+		return false
+	}
+	in.kept.drop()
+	in.fetched = nil
+	in.records, in.bytes = 0, 0
+	in.read = consumer.Position{Offset: to, Epoch: -1}
+	in.received = to
+	in.seeks = true
+	return true
+}
+
+// String names the record, never its content.
+func (r *record) String() string {
+	return fmt.Sprintf("the record at offset %d of %s", r.Offset, r.TopicPartition())
+}
