@@ -6,7 +6,8 @@
 // allows. The application must also catch up in time, and Health must then report no problem.
 //
 // To add an operator, give it an entry in operators_test.go: how to build it, and its plain loop. To add a trouble,
-// give it an entry in troubles_test.go. A run of many seeds fails unless it has reached each entry.
+// give it an entry in troubles_test.go, or in inputs_test.go if it is about times.
+// A run of many seeds fails unless it has reached each entry.
 //
 //	OTTLA_EFFORT=5000 go test -tags explore ./txn/stream/internal/explore
 //	OTTLA_EFFORT=seed=17 go test -tags explore -v ./txn/stream/internal/explore

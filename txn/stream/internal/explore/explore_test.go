@@ -47,7 +47,7 @@ func TestApplications(t *testing.T) {
 		for _, op := range operators {
 			require.Positive(t, reached[op.name], op.name)
 		}
-		for _, trouble := range troubles {
+		for _, trouble := range slices.Concat(troubles, realInputs) {
 			require.Positive(t, reached[trouble.name], trouble.name)
 		}
 	}
@@ -63,6 +63,11 @@ func (l *life) run() (outcome string) {
 		}
 	})
 	l.pass(0)
+	for _, t := range l.troubles {
+		if t.before != nil {
+			t.before(l)
+		}
+	}
 	l.launch()
 	for _, t := range l.troubles {
 		if t.strike != nil {
@@ -87,7 +92,7 @@ func (l *life) run() (outcome string) {
 	for _, text := range l.warnings {
 		require.NotEmpty(l.t, l.log.Lines(text), "no warning has %q", text)
 	}
-	excused := l.excuse != "" && len(l.log.Lines(l.excuse)) > 0
+	excused := slices.ContainsFunc(l.excuses, func(text string) bool { return len(l.log.Lines(text)) > 0 })
 	if !l.unchecked && !excused {
 		want, got := l.compare()
 		require.Equal(l.t, want, got)
@@ -138,6 +143,9 @@ func (l *life) compare() (want, got []string) {
 		var k key
 		var v value
 		require.NoError(l.t, json.Unmarshal(r.Key, &k))
+		if k.ID == strayKey {
+			continue
+		}
 		if r.Value != nil {
 			require.NoError(l.t, json.Unmarshal(r.Value, &v))
 		}

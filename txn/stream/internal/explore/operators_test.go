@@ -3,6 +3,7 @@
 package explore
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -28,6 +29,7 @@ type fact struct {
 	topic  string
 	key, n int64
 	time   int64
+	stamp  int64 // the timestamp of its input, if that is not its time
 	null   bool
 }
 
@@ -58,9 +60,9 @@ func kept(v value) bool             { return v.N%4 != 0 }
 func millis(n int64) time.Duration  { return time.Duration(n) * time.Millisecond }
 func same(in, _ []fact) []fact      { return in }
 func withoutNulls(in []fact) []fact { return where(in, func(f fact) bool { return !f.null }) }
-func (f fact) with(n int64) fact    { return fact{key: f.key, n: n, time: f.time} }
+func (f fact) with(n int64) fact    { return fact{key: f.key, n: n, time: f.time, stamp: f.stamp} }
 func inWindow(start, n int64) int64 { return mix(start%1_000_000, n) }
-func byTime(a, b fact) int          { return int(a.time - b.time) }
+func byTime(a, b fact) int          { return int(cmp.Or(a.time-b.time, a.stamp-b.stamp)) }
 func merged(a, b []fact) (in []fact) {
 	return slices.SortedStableFunc(slices.Values(slices.Concat(a, b)), byTime)
 }

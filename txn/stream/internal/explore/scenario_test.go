@@ -34,7 +34,8 @@ type scenario struct {
 	place      map[string]func(key []byte, among int32) int32 // by topic: its partitioner
 	refusals   []string                                       // Run may end with one of these texts
 	warnings   []string                                       // the log must have these texts
-	excuse     string                                         // a warning with this text stands for the results
+	excuses    []string                                       // a warning with one of these texts stands for the results
+	byTime     bool                                           // the plain loop takes the inputs by time, and not as they are written
 	unchecked  bool                                           // the manual promises no results
 
 	mu    sync.Mutex
@@ -45,6 +46,7 @@ type scenario struct {
 type input struct {
 	fact
 	at      time.Time // when it is written
+	via     string    // the topic that it is written to, if another application passes it on
 	pad     string
 	headers producer.Headers
 	skip    int32 // how many partitions it is beside that of its key
@@ -86,6 +88,9 @@ func draw(seed uint64, now time.Time) *scenario {
 			s.troubles = append(s.troubles, t)
 		}
 	}
+	if t := realInputs[s.IntN(len(realInputs))]; s.IntN(2) == 0 && (t.fits == nil || t.fits(s)) {
+		s.troubles = []trouble{t}
+	}
 	for _, t := range s.troubles {
 		if t.prepare != nil {
 			t.prepare(s)
@@ -100,8 +105,8 @@ func named(name string) operator {
 
 func (s *scenario) ends() bool { return len(s.chain) > 0 && s.chain[len(s.chain)-1].last }
 
-// mayFollow keeps to graphs whose results have only one right form. No topic is read twice, so all records have
-// different times.
+// mayFollow keeps to graphs whose results have only one right form. No topic is read twice, so no two records have
+// the same time and timestamp.
 func (s *scenario) mayFollow(op operator) bool {
 	return op.reads == "" || !s.reads(op.reads)
 }
@@ -175,6 +180,10 @@ func (s *scenario) record(in *input, partitions int32) producer.Record {
 	if !s.eventTime || in.null {
 		r.Timestamp = time.UnixMilli(in.time)
 	}
+	if in.stamp > 0 {
+		r.Timestamp = time.UnixMilli(in.stamp)
+	}
+	r.Topic = cmp.Or(in.via, r.Topic)
 	return r.To(s.partitionOf(in, partitions))
 }
 
@@ -228,6 +237,11 @@ func (s *scenario) want() []fact {
 	for _, in := range s.inputs {
 		if !in.dead && !in.ignored {
 			of[in.topic] = append(of[in.topic], in.fact)
+		}
+	}
+	for _, facts := range of {
+		if s.byTime {
+			slices.SortStableFunc(facts, byTime)
 		}
 	}
 	list := of["a"]

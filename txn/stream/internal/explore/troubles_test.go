@@ -28,6 +28,7 @@ type trouble struct {
 	alone   bool                 // with another trouble, the plain loop could not say what is right
 	fits    func(*scenario) bool // nil fits all
 	prepare func(*scenario)      // before the first record is written
+	before  func(*life)          // between the backlog and the start
 	strike  func(*life)          // at some time while records are written
 	after   func(*life)          // when all results are there
 }
@@ -40,7 +41,7 @@ var (
 )
 
 // fewMisplaced accepts a warning in place of a refusal. With few keys, the fault can look like stray records.
-func fewMisplaced(l *life) { l.excuse = "in the wrong partition" }
+func fewMisplaced(l *life) { l.excuses = []string{"in the wrong partition"} }
 
 // joinsT is for a table that meets the stream.
 func joinsT(s *scenario) bool { return s.reads("t") && s.partitions > 1 }
