@@ -123,6 +123,19 @@ func TestNoPaidOrderStaysUnpaid(t *testing.T) {
 	}
 }
 
+// With ArrivalOrder a program writes what the first release does.
+func TestTheBacklogOfAKilledProgramThatDoesNotSortIsSorted(t *testing.T) {
+	inCluster(t, 6, func(t *testing.T, c *cluster) {
+		old := c.run(till{options: []stream.Option{stream.ArrivalOrder()}}.app())
+		till{}.sell(c, 60, func() {
+			old.kill()
+			c.run(till{}.app())
+		})
+		time.Sleep(time.Minute)
+		require.Equal(t, 60, c.paidOrders())
+	})
+}
+
 const tooLate = "too late for their turn"
 
 func TestEachOrderThatASlowProducerSpoilsIsCounted(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 // release cannot continue a task that has sorted. The last commits say who runs the tasks: a new owner commits at once.
 
 // sortersEvery is how often an instance that does not sort a topic looks whether it may.
-const sortersEvery = 2 * time.Second
+const sortersEvery = 500 * time.Millisecond
 
 // findSorters decides what is sorted at first. If the group is empty, the last commits are of programs that have ended.
 func (i *instance) findSorters(ctx context.Context) error {
@@ -28,6 +28,14 @@ func (i *instance) findSorters(ctx context.Context) error {
 		return nil
 	}
 	return i.fetch(ctx, "the last commits", func() error { return i.checkSorters(ctx) })
+}
+
+// awaitSorters lets a restored task rest until its first commit has been seen. Its former owner may have been the last
+// that does not sort, and its backlog is then sorted.
+func (w *worker) awaitSorters(t *task) {
+	if len(*w.unsorted.Load()) > 0 {
+		t.retryAt = time.Now().Add(w.CommitEvery + 2*sortersEvery)
+	}
 }
 
 // watchSorters ends with ctx.
