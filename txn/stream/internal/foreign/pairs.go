@@ -17,7 +17,7 @@ import (
 //	key    foreign key | the first 16 bytes of the SHA-256 of the row's key
 //	value  Message
 //
-// The responses to a change of b may need several transactions. Meanwhile a cursor says where they go on:
+// The responses to a change of b may need several transactions. Meanwhile a cursor says where they continue:
 //
 //	key    foreign key | 16 zero bytes
 //	value  step (8) | suffix of the next pair (16) | the change's headers
@@ -128,7 +128,7 @@ func (p *Pairs) respond(m Message, other []byte, headers producer.Headers, time 
 	p.responses.Write(m.First, p.buf, headers, time)
 }
 
-// cursor is where the responses to a change of b go on.
+// cursor is where the responses to a change of b continue.
 type cursor struct {
 	foreign, suffix []byte
 	headers         producer.Headers

@@ -55,7 +55,7 @@ func (in *Input) Inherit(old *Input) bool {
 	}
 	in.received = old.received
 	in.latest = old.latest
-	in.lastCame = old.lastCame
+	in.lastFetchedAt = old.lastFetchedAt
 	in.advance()
 	in.keep()
 	return true

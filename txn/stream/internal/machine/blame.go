@@ -16,7 +16,7 @@ type begun struct {
 	fired itemID // the first committed row that has fired within it, if any
 }
 
-// Origin is an input or a schedule. After an abort its items come again in the same order, unlike those of a task.
+// Origin is an input or a schedule. After an abort its items are delivered again in the same order, unlike those of a task.
 type Origin struct {
 	client.TopicPartition
 	section int

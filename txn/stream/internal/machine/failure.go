@@ -39,7 +39,7 @@ func (it item) id() itemID {
 	return itemID{it.schedule.Table.TopicPartition, it.time, string(it.key)}
 }
 
-// Poison has the items of a task that are retried or go to the dead-letter topic when they come again. It outlasts an
+// Poison has the items of a task that are retried or go to the dead-letter topic when they are delivered again. It outlasts an
 // abort.
 type Poison map[itemID]*Failure
 
@@ -54,7 +54,7 @@ type Failure struct {
 	Err error
 	// Clean means that the item has changed nothing. So it can be tried again without an abort.
 	Clean bool
-	// Postponed means that nothing is wrong with the item. It comes again after an abort; see Schedule.FireBefore.
+	// Postponed means that nothing is wrong with the item. It is delivered again after an abort; see Schedule.FireBefore.
 	Postponed bool
 	Fate
 
@@ -64,12 +64,12 @@ type Failure struct {
 	unsettled  bool  // it is a row that was made or changed in the same transaction
 	early      bool  // it is a timer that must not fire within another item; see Blame
 
-	timers *postponement // what fires before the item comes again
+	timers *postponement // what fires before the item is delivered again
 }
 
 // Fate is what follows a failure. The zero value ends the application.
 type Fate struct {
-	// Diverted means that the item goes to the dead-letter topic when it comes again.
+	// Diverted means that the item goes to the dead-letter topic when it is delivered again.
 	Diverted bool
 	// Retried means that it is tried again after Delay.
 	Retried bool
@@ -113,7 +113,7 @@ func (st *StageTask) Fail(err error) {
 	default:
 		f.Clean, f.unwritable = false, true
 		st.task.env.Decide(f)
-		f.Diverted, f.Retried = false, false // there is no item that could come again
+		f.Diverted, f.Retried = false, false // there is no item that could be delivered again
 		return
 	}
 	st.task.env.Decide(f)

@@ -47,12 +47,12 @@ type Input struct {
 	metadata  string // of the offset at which the task has started
 	received  int64  // all records below this offset were fetched
 
-	latest   watermark // the newest high watermark
-	target   watermark // the one that read is to reach. Under load, read never reaches the newest
-	readAt   int64     // all records that were written before this time have left fetched
-	wanted   int64     // the earliest time at which the task needs to be caught up; see Task.Plan
-	lastCame int64     // when the last record for the operators was fetched
-	stuck    standstill
+	latest        watermark // the newest high watermark
+	target        watermark // the one that read is to reach. Under load, read never reaches the newest
+	readAt        int64     // all records that were written before this time have left fetched
+	wanted        int64     // the earliest time at which the task needs to be caught up; see Task.Plan
+	lastFetchedAt int64     // when the last record for the operators was fetched
+	stuck         standstill
 
 	// Last stable offsets: an old one, for as long as records are below it, and the newest.
 	oldEnd, newEnd watermark
@@ -87,7 +87,7 @@ func (in *Input) Add(records []consumer.Record, now int64) {
 
 	hasValue := func(r consumer.Record) bool { return r.Value != nil }
 	if !in.feed.dropsNulls || slices.ContainsFunc(records, hasValue) {
-		in.lastCame = now
+		in.lastFetchedAt = now
 	}
 }
 

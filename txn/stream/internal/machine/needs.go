@@ -137,7 +137,7 @@ func (t *Task) Problems(now int64) (list []Problem) {
 	}
 	for _, st := range t.StageTasks {
 		for _, s := range st.schedules {
-			active := func(in *Input) bool { return in.lastCame > now-problemAfter || in.readAt < now-problemAfter }
+			active := func(in *Input) bool { return in.lastFetchedAt > now-problemAfter || in.readAt < now-problemAfter }
 			_, wall := s.wallDelay()
 			exempt := wall || s.Silent || s.Table.store.MaxAge > 0
 			if exempt || s.next()+s.Delay > now-problemAfter || slices.ContainsFunc(s.Clock.inputs, active) {

@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire"
 )
 
-// Notes say what a commit stands on, so that a later start does not take what is missing for new:
+// Notes say what a commit depends on, so that a later start does not take what is missing for new:
 //
 //	=plan,HASH                                   the description of the program
 //	=turn/TOPIC,-1                               one of Layout.Sorted

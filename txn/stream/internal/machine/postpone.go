@@ -10,7 +10,7 @@ import (
 // The timers that a record makes due fire before it, while it is on its way through the operators. No commit can come in
 // between. If they do not fit into the transaction, the record is postponed, and they fire as items of their own.
 
-// postponement is the timers that fire before an item comes again.
+// postponement is the timers that fire before an item is delivered again.
 type postponement struct {
 	table client.TopicPartition
 	key   []byte

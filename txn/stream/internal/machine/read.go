@@ -34,10 +34,10 @@ type front struct {
 }
 
 const (
-	// heldBudget is the default of Options.HeldBudget.
-	heldBudget = 8 << 20
-	// heldOverhead is about the size of a record and its entry.
-	heldOverhead = 300
+	// defaultBudget is the default of Options.HeldBudget.
+	defaultBudget = 8 << 20
+	// entryOverhead is about the size of a record and its entry.
+	entryOverhead = 300
 	// jumpFrom is how many offsets beyond fetched an input rather reads than skips.
 	jumpFrom = 1000
 	// leastGrace is the wait after a repartition without Grace. It covers the usual delays of producers and commits.
@@ -50,7 +50,7 @@ var keySeed = maphash.MakeSeed()
 func (in *Input) openQueues(offset int64, metadata string) error {
 	plan := in.task.layout.Plan
 	var ok bool
-	in.queues, ok = order.NewPartition(int(in.writers()), cmp.Or(plan.HeldBudget, heldBudget), offset, metadata)
+	in.queues, ok = order.NewPartition(int(in.writers()), cmp.Or(plan.HeldBudget, defaultBudget), offset, metadata)
 	in.queues.HasRows = in.feed.table && in.feed.Writer != nil
 	if !ok {
 		return fmt.Errorf("the metadata %q does not say what was processed of %d writers: reset the application with %s",
@@ -135,7 +135,7 @@ func (in *Input) startOver(offset int64) bool {
 func (st *StageTask) enqueue(in *Input) {
 	r, e := in.front.record, in.front.entry
 	e.Record = &r
-	e.Size = heldOverhead + len(r.Key) + len(r.Value)
+	e.Size = entryOverhead + len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
 		e.Size += len(h.Key) + len(h.Value)
 	}

@@ -58,7 +58,7 @@ func (s *rows) find(key []byte) *row {
 const rowOverhead = 128
 
 func (s *rows) insert(r *row) *row {
-	s.state.held += int64(rowOverhead + len(r.key) + len(r.value))
+	s.state.pendingBytes += int64(rowOverhead + len(r.key) + len(r.value))
 	if s.byKey != nil {
 		s.byKey[r.key] = r
 	} else {
@@ -106,7 +106,7 @@ func (s *rows) set(r *row, value []byte, time int64) {
 		}
 		r.changed, s.changes = true, append(s.changes, change{r, r.time, from, len(s.undo), r.value != nil})
 	}
-	r.time, s.state.held = time, s.state.held+int64(max(len(value)-len(r.value), 0))
+	r.time, s.state.pendingBytes = time, s.state.pendingBytes+int64(max(len(value)-len(r.value), 0))
 	switch {
 	case value == nil:
 		r.value = nil

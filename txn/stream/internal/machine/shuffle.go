@@ -109,7 +109,7 @@ func (s *Shuffle) nextMark(now int64) int64 {
 }
 
 // freshen makes the next mark say that the task is caught up just then. A sorted record would wait for one more mark if
-// this one told of the last fetch.
+// this one had the time of the last fetch.
 func (s *Shuffle) freshen(now int64) {
 	at := s.nextMark(now)
 	if at == never || s.reader == nil || !s.stageTask.task.sorts(s.feed) {

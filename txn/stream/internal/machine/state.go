@@ -19,11 +19,11 @@ import (
 type State struct {
 	Tables []*Table // those whose changelog has the task's partition
 
-	layout *Layout
-	disk   Disk // nil keeps all rows in memory
-	puts   int64
-	held   int64 // see Held
-	err    error
+	layout       *Layout
+	disk         Disk // nil keeps all rows in memory
+	puts         int64
+	pendingBytes int64
+	err          error
 }
 
 // extent says which part of a changelog a Table holds.
@@ -148,17 +148,17 @@ func (t *Table) Synced(at int64) {
 	}
 }
 
-// Held returns about how many bytes of rows are in memory only until Commit or RollBack. It is 0 without a disk.
-func (s *State) Held() int64 {
+// PendingBytes returns about how many bytes of rows are in memory only until Commit or RollBack. It is 0 without a disk.
+func (s *State) PendingBytes() int64 {
 	if s.disk == nil {
 		return 0
 	}
-	return s.held
+	return s.pendingBytes
 }
 
 // Commit keeps the changes of all tables.
 func (s *State) Commit() error {
-	s.held = 0
+	s.pendingBytes = 0
 	var batch map[string][]byte
 	if s.disk != nil {
 		batch = map[string][]byte{}
@@ -179,7 +179,7 @@ func (s *State) Commit() error {
 
 // RollBack undoes all changes since Commit.
 func (s *State) RollBack() {
-	s.held = 0
+	s.pendingBytes = 0
 	for _, t := range s.Tables {
 		t.rows.rollBack()
 		t.index.rows.rollBack()

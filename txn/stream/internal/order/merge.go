@@ -15,7 +15,7 @@ const OverdueAfter = 2000
 // earlier record waits.
 func (m *Merge) Next(now int64) (next *Entry, inTurn bool) {
 	for _, p := range m.Partitions {
-		p.blocker = nil
+		p.awaited = nil
 		p.Awaited = Never
 	}
 
@@ -72,8 +72,8 @@ func (m *Merge) admit(e *Entry, now int64) *Entry {
 			case !p.IsDraining():
 				next = nil
 				p.Awaited = min(p.Awaited, due)
-				if p.blocker == nil || q.nextOffset() < p.blocker.nextOffset() {
-					p.blocker = q
+				if p.awaited == nil || q.nextOffset() < p.awaited.nextOffset() {
+					p.awaited = q
 				}
 			case p.HasRows && !e.queue.partition.HasRows:
 				// Earlier rows of a slower task may lie after those that wait, and a lookup must not miss them.

@@ -29,7 +29,7 @@ type Partition struct {
 	taken      []*Entry // by the open transaction, unless they were too many to keep
 	takenBytes int
 
-	blocker  *queue // of those that the next record waits for, the one that continues from the lowest offset
+	awaited  *queue // of those that the next record waits for, the one that continues from the lowest offset
 	filling  *queue // the one for which the reader has last moved
 	frontier int64  // the highest offset from which the reader has moved
 }
@@ -120,7 +120,7 @@ func (p *Partition) Lowest() int64 {
 }
 
 // Blocks reports whether the last Merge.Next has waited for more of this partition.
-func (p *Partition) Blocks() bool { return p.blocker != nil }
+func (p *Partition) Blocks() bool { return p.awaited != nil }
 
 // IsRereading reports whether the reader has been beyond an offset before.
 func (p *Partition) IsRereading(offset int64) bool { return offset < p.frontier }
@@ -128,7 +128,7 @@ func (p *Partition) IsRereading(offset int64) bool { return offset < p.frontier 
 // Move returns where the reader must continue for the queue that Blocks. ok is false if it should read on. Offsets below
 // near are as good as fetched.
 func (p *Partition) Move(near int64) (to int64, ok bool) {
-	to = p.blocker.nextOffset()
+	to = p.awaited.nextOffset()
 	if to >= p.Position && to <= near {
 		return 0, false
 	}
@@ -139,7 +139,7 @@ func (p *Partition) Move(near int64) (to int64, ok bool) {
 	}
 
 	p.frontier = max(p.frontier, p.Position)
-	p.filling = p.blocker
+	p.filling = p.awaited
 	p.behind = 0
 	for i := range p.queues {
 		q := &p.queues[i]

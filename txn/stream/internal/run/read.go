@@ -95,8 +95,8 @@ const (
 func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again int64) {
 	switch {
 	case len(partitions) == 0 || w.confirming:
-		return now + idleTurn
-	case now < w.confirmAfter && w.confirmAfter-now <= idleTurn:
+		return now + idleWait
+	case now < w.confirmAfter && w.confirmAfter-now <= idleWait:
 		return w.confirmAfter
 	}
 	w.confirming = true
@@ -107,7 +107,7 @@ func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again i
 		w.inbox.Post(func() {
 			w.confirming, w.confirmAfter = false, now+confirmEvery
 			if err != nil { // fetches report what is wrong
-				w.confirmAfter = now + idleTurn
+				w.confirmAfter = now + idleWait
 			}
 			for tp, end := range ends {
 				if in := w.inputs[tp]; in != nil {
@@ -116,7 +116,7 @@ func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again i
 			}
 		})
 	})
-	return now + idleTurn
+	return now + idleWait
 }
 
 // pollContext returns the context for a Poll. It ends after limit, or when a call is posted to the inbox.

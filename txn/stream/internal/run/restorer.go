@@ -293,7 +293,7 @@ func (r *restorer) apply(records []consumer.Record) {
 		read := r.reading[tp]
 		for i := 0; i < len(run) && r.err == nil; i++ {
 			r.fail(read.table.Restore(run[i].Offset, run[i].Key, run[i].Value, run[i].Timestamp.UnixMilli()))
-			if r.err == nil && read.state.Held() > maxHeld {
+			if r.err == nil && read.state.PendingBytes() > maxPendingBytes {
 				r.fail(read.state.Commit())
 			}
 		}

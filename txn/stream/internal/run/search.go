@@ -16,16 +16,16 @@ type search struct {
 	limit int // items in a transaction; zero while there is no search
 	// suspects counts the items of the last failed transaction that are not committed yet. Other items come in between.
 	suspects map[machine.Origin]int
-	until    int64 // see searchPatience
+	until    int64 // see searchTimeout
 }
 
-// searchPatience is how long a search waits for its next suspect, in milliseconds. That one's task may have moved, or
+// searchTimeout is how long a search waits for its next suspect, in milliseconds. That one's task may have moved, or
 // wait for another system, and small transactions slow all others.
-const searchPatience = 30_000
+const searchTimeout = 30_000
 
 // narrow begins or continues the search, after the open transaction has failed.
 func (w *worker) narrow() {
-	w.search = search{limit: max(w.items()/2, 1), suspects: w.origins(), until: clock() + searchPatience}
+	w.search = search{limit: max(w.items()/2, 1), suspects: w.origins(), until: clock() + searchTimeout}
 }
 
 // acquit takes the items of a committed transaction from the suspects.
@@ -33,7 +33,7 @@ func (s *search) acquit(committed map[machine.Origin]int, now int64) {
 	for origin, n := range committed {
 		left, suspected := s.suspects[origin]
 		if suspected {
-			s.suspects[origin], s.until = left-n, now+searchPatience
+			s.suspects[origin], s.until = left-n, now+searchTimeout
 		}
 	}
 	maps.DeleteFunc(s.suspects, func(_ machine.Origin, left int) bool { return left <= 0 })

@@ -40,7 +40,7 @@ type task struct {
 	warned    []string
 }
 
-// resumes returns when a task that waits for a retry or for another system may go on.
+// resumes returns when a task that waits for a retry or for another system may continue.
 func (t *task) resumes() time.Time {
 	if next := t.outage.Next(); next.After(t.retryAt) {
 		return next
@@ -86,7 +86,7 @@ func (w *worker) find(number int32) (i int, found bool) {
 	return slices.BinarySearchFunc(w.tasks, number, func(t *task, n int32) int { return cmp.Compare(t.number, n) })
 }
 
-// add begins to restore a task. The other tasks go on meanwhile.
+// add begins to restore a task. The other tasks continue meanwhile.
 func (w *worker) add(number int32, g groupmember.Generation) {
 	if w.ctx.Err() != nil || w.err != nil {
 		return
@@ -140,7 +140,7 @@ func (w *worker) restore(ctx context.Context, t *task) (err error) {
 		t.state, err = w.restorer.acquire(ctx, t.number, ends, func(left int64) { w.statuses.restoring(t, left) })
 	}
 	if err == nil {
-		err = w.checkFooting(ctx, t)
+		err = w.checkConsistency(ctx, t)
 	}
 	if err == nil {
 		err = w.findStarts(ctx, t)
@@ -209,13 +209,13 @@ func (w *worker) drop(number int32) {
 // restoreAgain restores tasks anew, if the member still has them.
 func (w *worker) restoreAgain(which func(*task) bool) {
 	g := w.member.Generation() // before the look at the assignment
-	held := w.member.Assignment()
+	assigned := w.member.Assignment()
 	for _, t := range slices.Clone(w.tasks) {
 		if !which(t) {
 			continue
 		}
 		w.drop(t.number)
-		if g.ID >= 0 && slices.ContainsFunc(held, func(tp client.TopicPartition) bool { return tp.Partition == t.number }) {
+		if g.ID >= 0 && slices.ContainsFunc(assigned, func(tp client.TopicPartition) bool { return tp.Partition == t.number }) {
 			w.add(t.number, g)
 		}
 	}

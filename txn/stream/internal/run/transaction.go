@@ -40,9 +40,9 @@ type transaction struct {
 const (
 	// maxSteps bounds the changes of a transaction where time does not, as in a test with virtual time.
 	maxSteps = 250_000
-	// maxHeld bounds the bytes of rows that a transaction or a restore takes from a disk or keeps for it. The commit
+	// maxPendingBytes bounds the bytes of rows that a transaction or a restore takes from a disk or keeps for it. The commit
 	// copies them several times. Without the bound, memory would grow with the speed of the disk and with CommitEvery.
-	maxHeld = 4 << 20
+	maxPendingBytes = 4 << 20
 	// refreshEvery is how often all offsets are committed, in milliseconds. The group does not subscribe to the inputs,
 	// so their offsets would expire after offsets.retention.minutes.
 	refreshEvery = 5 * 60 * 1000
@@ -56,7 +56,7 @@ type env struct {
 
 func (e env) Yield() bool {
 	e.w.steps++
-	if e.w.Disk != nil && e.w.steps%16 == 0 && e.w.held() > maxHeld {
+	if e.w.Disk != nil && e.w.steps%16 == 0 && e.w.pendingBytes() > maxPendingBytes {
 		e.w.due.Store(true)
 	}
 	return e.w.due.Load() || e.w.steps > maxSteps || e.w.isFull()
@@ -69,14 +69,14 @@ func (e env) Overdue() bool {
 		return false
 	}
 	long := time.Since(w.began) > w.CommitEvery+(w.sessionTimeout-w.CommitEvery)/4
-	large := w.steps > 2*maxSteps || w.held() > 2*maxHeld
+	large := w.steps > 2*maxSteps || w.pendingBytes() > 2*maxPendingBytes
 	return long || large || w.ctx.Err() != nil
 }
 
-func (w *worker) held() (bytes int64) {
+func (w *worker) pendingBytes() (bytes int64) {
 	for _, t := range w.tasks {
 		if t.core != nil {
-			bytes += t.state.Held()
+			bytes += t.state.PendingBytes()
 		}
 	}
 	return bytes
@@ -155,7 +155,7 @@ func (w *worker) isDue() bool {
 // deadline returns when the open transaction is due.
 func (w *worker) deadline(now int64) int64 {
 	if w.began.IsZero() {
-		return now + idleTurn
+		return now + idleWait
 	}
 	return now + (w.CommitEvery - time.Since(w.began)).Milliseconds()
 }

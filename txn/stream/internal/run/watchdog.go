@@ -11,7 +11,7 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
-// watchdog notices a step that does not return. Heartbeats go on without the worker, so nothing else would.
+// watchdog notices a step that does not return. Heartbeats continue without the worker, so nothing else would.
 type watchdog struct {
 	mu        sync.Mutex
 	task      *task

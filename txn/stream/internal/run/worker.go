@@ -49,8 +49,8 @@ type worker struct {
 const (
 	// stopGrace is how long the last commit may take.
 	stopGrace = 10 * time.Second
-	// idleTurn is the longest wait of a worker, in milliseconds.
-	idleTurn = 1000
+	// idleWait is the longest wait of a worker, in milliseconds.
+	idleWait = 1000
 	// transactionTimeout is that of Kafka Streams. Readers wait this long for the transaction of a dead worker.
 	transactionTimeout = 10 * time.Second
 )
@@ -228,7 +228,7 @@ func (w *worker) step(now int64) (more bool) {
 	return false
 }
 
-// failed handles a failure of a task. It reports whether the transaction goes on.
+// failed handles a failure of a task. It reports whether the transaction continues.
 func (w *worker) failed(t *task, f *machine.Failure) bool {
 	cause := w.abortableError()
 	switch {
@@ -268,7 +268,7 @@ func (w *worker) failed(t *task, f *machine.Failure) bool {
 
 // plan starts what the tasks wait for, publishes their status, and returns when to step them again.
 func (w *worker) plan(now int64) (wake int64) {
-	wake = now + idleTurn
+	wake = now + idleWait
 	var confirm []client.TopicPartition
 	for _, t := range w.tasks {
 		if t.core == nil {
@@ -283,7 +283,7 @@ func (w *worker) plan(now int64) (wake int64) {
 		wake, confirm = min(wake, needs.Wake), append(confirm, needs.Confirm...)
 		w.report(t, needs, now)
 	}
-	return max(min(wake, w.confirm(confirm, now)), min(w.pausedUntil, now+idleTurn))
+	return max(min(wake, w.confirm(confirm, now)), min(w.pausedUntil, now+idleWait))
 }
 
 // leave gives all tasks up, and leaves the group.

@@ -7,9 +7,9 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
-// checkFooting compares a restored task with what its last commit stood on. It recovers lost offsets, and fails if
+// checkConsistency compares a restored task with what its last commit depended on. It recovers lost offsets, and fails if
 // rows or repartitioned records are lost.
-func (w *worker) checkFooting(ctx context.Context, t *task) error {
+func (w *worker) checkConsistency(ctx context.Context, t *task) error {
 	m, err := machine.ParseMetadata(t.committed[w.layout.Partitions(t.number)[0]].Metadata)
 	if err != nil {
 		return err
