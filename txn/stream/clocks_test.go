@@ -35,7 +35,8 @@ func (s till) app() *stream.App {
 		}))
 	}
 	return describe(func(in *stream.Stream[string, string]) {
-		stream.KeyBy(in, "id", func(v string) string { return strings.Fields(v)[0] }).Table("orders").Changes().To("out")
+		stream.KeyBy(in, "id", func(v string) string { return strings.Fields(v)[0] }).
+			Table("orders").Changes().To("out")
 	}, options...)
 }
 
@@ -366,7 +367,8 @@ func TestAHostThatIsAheadClosesNoWindowOfTheOthers(t *testing.T) {
 func TestAnotherPartitionerIsNoticedWithinAMinuteOfItsFirstRows(t *testing.T) {
 	inCluster(t, 4, func(t *testing.T, c *cluster) {
 		app := stream.New("app")
-		stream.Join(stream.KeyBy(textsOf(app, "in"), "k", strings.ToLower), textsOf(app, "rows").Table("rows"), inner).To("out")
+		rekeyed := stream.KeyBy(textsOf(app, "in"), "k", strings.ToLower)
+		stream.Join(rekeyed, textsOf(app, "rows").Table("rows"), inner).To("out")
 		p := c.run(app)
 		time.Sleep(130 * time.Second)
 		for i := range 50 {

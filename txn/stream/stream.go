@@ -164,8 +164,8 @@ func (s *Stream[K, V]) Filter(f func(V) bool) *Stream[K, V] {
 	return mapValues(s, "Filter", func(_ K, v V) (V, bool, bool) { return v, f(v), false })
 }
 
-// DeleteIf makes a value null if f returns true for it, so that it deletes the row of its key. Unlike Transform, it needs
-// no repartition.
+// DeleteIf makes a value null if f returns true for it, so that it deletes the row of its key. Unlike Transform, it
+// needs no repartition.
 func (s *Stream[K, V]) DeleteIf(f func(V) bool) *Stream[K, V] {
 	s.app.check(f != nil, "DeleteIf: the function is nil")
 	return mapValues(s, "DeleteIf", func(_ K, v V) (V, bool, bool) { return v, true, f(v) })

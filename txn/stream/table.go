@@ -113,7 +113,8 @@ func (s *Stream[K, V]) Count(name string) *Table[K, int64] {
 }
 
 // AnyOrder says that the rows of t do not depend on the order of its records, as with a sum, and returns t. Its records
-// then wait for no other task or input, unless later state needs the order. The values on the way may differ between runs.
+// then wait for no other task or input, unless later state needs the order. The values on the way may differ between
+// runs.
 func (t *Table[K, V]) AnyOrder() *Table[K, V] {
 	t.node.AnyOrder = true
 	return t

@@ -34,8 +34,8 @@ type scenario struct {
 	place      map[string]func(key []byte, among int32) int32 // by topic: its partitioner
 	refusals   []string                                       // Run may end with one of these texts
 	warnings   []string                                       // the log must have these texts
-	excuses    []string                                       // a warning with one of these texts stands for the results
-	byTime     bool                                           // the plain loop takes the inputs by time, and not as they are written
+	excuses    []string                                       // a warning with one stands for the results
+	byTime     bool                                           // the plain loop sorts the inputs
 	unchecked  bool                                           // the manual promises no results
 
 	mu    sync.Mutex

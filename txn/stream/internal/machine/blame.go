@@ -16,7 +16,8 @@ type begun struct {
 	fired itemID // the first committed row that has fired within it, if any
 }
 
-// Origin is an input or a schedule. After an abort its items are delivered again in the same order, unlike those of a task.
+// Origin is an input or a schedule. After an abort its items are delivered again in the same order, unlike those of a
+// task.
 type Origin struct {
 	client.TopicPartition
 	section int
@@ -110,6 +111,7 @@ func (t *Task) Blame(refusal error) *Failure {
 		t.poison[timer].early = true
 		return &Failure{Err: refusal, Fate: Fate{Retried: true}}
 	}
+
 	id := t.last.id
 	id.key = string(t.last.key)
 	f := &Failure{cause: consumer.Permanent(refusal)}
@@ -118,6 +120,7 @@ func (t *Task) Blame(refusal error) *Failure {
 		f.Err = fmt.Errorf("%s, at its time %s: %w", t.last.label, timeText(id.offset), f.cause)
 		f.cause = f.Err
 	}
+
 	switch earlier := t.poison[id]; {
 	case !t.diverted[id]:
 		t.env.Decide(f)
@@ -127,6 +130,7 @@ func (t *Task) Blame(refusal error) *Failure {
 	default:
 		f.Err, f.unwritable = fmt.Errorf("writing the dead letter of %w", f.Err), true
 	}
+
 	if f.Diverted {
 		t.poison.forgetUnsettled()
 		t.poison[id] = f

@@ -84,7 +84,8 @@ func (l *Layout) Hazards() (list []string) {
 			list = append(list, fmt.Sprintf("%d tasks are too many to sort the topic %q", l.Tasks, f.Topic))
 		}
 		if f.loop && f.stage.needsOrder {
-			list = append(list, fmt.Sprintf("a stage reads what it has written to %q, and cannot wait for that", f.Topic))
+			list = append(list, fmt.Sprintf("a stage reads what it has written to %q, and cannot wait for that",
+				f.Topic))
 		}
 	}
 
@@ -93,7 +94,8 @@ func (l *Layout) Hazards() (list []string) {
 	endsStage := func(n *Node) bool { return p.reads[n.ID] != nil }
 	for _, n := range p.nodes {
 		if n.HasTimers && p.follows(n, meetsOthers, endsStage) {
-			list = append(list, "the results of timers of "+n.Label+" meet other records or timers. Call Repartition on them")
+			list = append(list, "the results of timers of "+n.Label+" meet other records or timers. "+
+				"Call Repartition on them")
 		}
 	}
 	return list

@@ -39,8 +39,8 @@ func (it item) id() itemID {
 	return itemID{it.schedule.Table.TopicPartition, it.time, string(it.key)}
 }
 
-// Poison has the items of a task that are retried or go to the dead-letter topic when they are delivered again. It outlasts an
-// abort.
+// Poison has the items of a task that are retried or go to the dead-letter topic when they are delivered again. It
+// outlasts an abort.
 type Poison map[itemID]*Failure
 
 // forgetUnsettled forgets the failures of rows that were not committed, when a record is to be left out. It may have
@@ -54,7 +54,8 @@ type Failure struct {
 	Err error
 	// Clean means that the item has changed nothing. So it can be tried again without an abort.
 	Clean bool
-	// Postponed means that nothing is wrong with the item. It is delivered again after an abort; see Schedule.FireBefore.
+	// Postponed means that nothing is wrong with the item. It is delivered again after an abort; see
+	// Schedule.FireBefore.
 	Postponed bool
 	Fate
 
@@ -116,6 +117,7 @@ func (st *StageTask) Fail(err error) {
 		f.Diverted, f.Retried = false, false // there is no item that could be delivered again
 		return
 	}
+
 	st.task.env.Decide(f)
 	keepsCount := f.Down && f.Attempts > 0
 	if f.Diverted || f.Retried || keepsCount {
@@ -161,6 +163,7 @@ func (st *StageTask) divert() bool {
 	if f == nil || st.task.diverted[id] {
 		return false
 	}
+
 	if f.Postponed && st.isFiring() { // it was an item of its own, and must become one again
 		st.postponeAfterAbort(st.firing.detached())
 		return true
@@ -170,6 +173,7 @@ func (st *StageTask) divert() bool {
 		st.postpone(f.timers)
 		return true
 	}
+
 	if !f.Diverted {
 		st.current.attempts = f.Attempts
 		delete(st.task.poison, id) // Fail adds it again
@@ -184,6 +188,7 @@ func (st *StageTask) divert() bool {
 	if f.bare { // without a timestamp, Redrive does not take it for a tombstone
 		r = consumer.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset}
 	}
+
 	st.deadLetter(r, f.Attempts, f.cause)
 	if s := st.current.schedule; s != nil && s.Skip != nil {
 		s.Skip(st.current.key, st.current.time)

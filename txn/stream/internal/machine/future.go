@@ -14,8 +14,8 @@ const NoMaxAhead = MaxTime
 // farAhead is more than a wrong time zone adds. A program whose times all have such an error must keep working.
 const farAhead = 24 * 3_600_000
 
-// isFuture reports whether a time is too far ahead of the clock to move an operator's time. Without MaxAhead the limit is
-// farAhead, unless the input has never had a time below that: its windows must still close. in may be nil.
+// isFuture reports whether a time is too far ahead of the clock to move an operator's time. Without MaxAhead the limit
+// is farAhead, unless the input has never had a time below that: its windows must still close. in may be nil.
 func (st *StageTask) isFuture(in *Input, time int64) bool {
 	limit := st.MaxAhead()
 	if limit == NoMaxAhead && in != nil && in.isPresent {
@@ -29,7 +29,8 @@ func (in *Input) notePresent(time int64) {
 	in.isPresent = in.isPresent || (time >= 0 && time-in.task.now <= farAhead)
 }
 
-// recallPresent notes the times that the clocks of a new task have had, so that its first record is judged like any other.
+// recallPresent notes the times that the clocks of a new task have had, so that its first record is judged like any
+// other.
 func (t *Task) recallPresent(now int64) {
 	t.now = now
 	for _, st := range t.StageTasks {

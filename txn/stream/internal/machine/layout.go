@@ -39,6 +39,7 @@ func NewLayout(p *Plan, existing map[string]Topic) (*Layout, error) {
 		}
 		most = max(most, existing[f.Topic].Partitions)
 	}
+
 	if len(errs) > 0 {
 		return nil, errors.Join(errs...)
 	}
@@ -48,6 +49,7 @@ func NewLayout(p *Plan, existing map[string]Topic) (*Layout, error) {
 		}
 		l.Tasks, l.Topics[p.TasksTopic()] = most, Topic{Partitions: most}
 	}
+
 	for _, f := range p.Inputs {
 		if _, ok := existing[f.Topic]; !ok {
 			l.Topics[f.Topic] = Topic{Partitions: l.partitionsFor(f, existing)}
@@ -61,6 +63,7 @@ func NewLayout(p *Plan, existing map[string]Topic) (*Layout, error) {
 			}
 		}
 	}
+
 	if len(errs) > 0 {
 		return nil, errors.Join(errs...)
 	}

@@ -79,6 +79,7 @@ func (p *Plan) checkFirstLoads() (errs []error) {
 				"input: call LoadFirst on the table that the join looks up", n.Label))
 		}
 	}
+
 	for _, n := range p.nodes {
 		if n.Lookup == nil || !n.Lookup.LoadsFirst {
 			continue

@@ -55,6 +55,7 @@ func ParseMetadata(text string) (Metadata, error) {
 		return fmt.Errorf("its committed offset has the metadata %q, which is not of format %s: "+
 			"upgrade this program, or give the application another name", text, plainVersion)
 	}
+
 	if words[0] != plainVersion && words[0] != scatteredVersion && words[0] != overtakenVersion {
 		return m, bad()
 	}
@@ -113,6 +114,7 @@ func (p *Plan) CheckStores(last map[string]Saved, exists func(topic string) bool
 				"the state again. To go on with empty state, give the store another name", s.Topic, s.Name, p.ResetCommand())
 		}
 	}
+
 	for name := range last {
 		topic := ChangelogOf(p.App, name)
 		if exists(topic) && !slices.ContainsFunc(p.Stores, func(s *Store) bool { return s.Name == name }) {

@@ -29,6 +29,7 @@ func (t *Task) Plan(now int64) Needs {
 	for _, st := range t.StageTasks {
 		st.want(now)
 	}
+
 	for _, s := range slices.Backward(t.shuffles) { // the wishes of a reader pass on to the inputs of its writer
 		s.passWishesOn()
 		if s.wanted() > now {
@@ -40,6 +41,7 @@ func (t *Task) Plan(now int64) Needs {
 			needs.Quiet = 0
 		}
 	}
+
 	for _, in := range t.Inputs {
 		in.watch(now)
 		needs.Quiet = min(needs.Quiet, in.readAt)
@@ -135,9 +137,12 @@ func (t *Task) Problems(now int64) (list []Problem) {
 		list = append(list, Problem{Kind: in.TopicPartition.String(),
 			Text: fmt.Sprintf("records, windows or timers wait until %s is caught up: %s", in.TopicPartition, why)})
 	}
+
 	for _, st := range t.StageTasks {
 		for _, s := range st.schedules {
-			active := func(in *Input) bool { return in.lastFetchedAt > now-problemAfter || in.readAt < now-problemAfter }
+			active := func(in *Input) bool {
+				return in.lastFetchedAt > now-problemAfter || in.readAt < now-problemAfter
+			}
 			_, wall := s.wallDelay()
 			exempt := wall || s.Silent || s.Table.store.MaxAge > 0
 			if exempt || s.next()+s.Delay > now-problemAfter || slices.ContainsFunc(s.Clock.inputs, active) {

@@ -55,6 +55,7 @@ func (t *Task) appendNotes(b []byte) []byte {
 			b = longer
 		}
 	}
+
 	note(planNote, t.layout.Description)
 	for _, name := range t.loadedNotes() {
 		note(name)
@@ -62,6 +63,7 @@ func (t *Task) appendNotes(b []byte) []byte {
 	for _, topic := range t.layout.Sorted() {
 		note(turnNote+topic, -1)
 	}
+
 	for _, table := range t.state.Tables {
 		note(rowsNote+table.store.Name, shortID(t.layout.Topics[table.Topic].ID), table.count)
 	}
@@ -197,8 +199,9 @@ func (l *Layout) Recover(task int32, committed Offsets, m Metadata) (recovered [
 				"way may be lost. Reset the application with %s. To go on without them, set the group's offsets of "+
 				"that topic to its start", tp.Topic, l.Plan.ResetCommand())
 		case isSame:
-			return nil, fmt.Errorf("the offset of %s was deleted. It was %d, and some later records were processed. Reset "+
-				"the application with %s. To process those twice, set that offset", tp, note[1], l.Plan.ResetCommand())
+			return nil, fmt.Errorf("the offset of %s was deleted. It was %d, and some later records were processed. "+
+				"Reset the application with %s. To process those twice, set that offset",
+				tp, note[1], l.Plan.ResetCommand())
 		}
 	}
 	return recovered, nil

@@ -255,6 +255,7 @@ func (p *Plan) findOrder() {
 			}
 		}
 	}
+
 	needsMarks := func(n *Node) bool { return n.Timed || p.feeds[n.ID][0].stage.Ordered }
 	for _, f := range p.Inputs {
 		if f.Writer != nil {
@@ -303,6 +304,7 @@ func (p *Plan) check() error {
 		}
 		owners[topic] = owner
 	}
+
 	claim(p.TasksTopic(), "the application")
 	for _, n := range p.nodes {
 		for _, s := range n.Stores {
@@ -315,6 +317,7 @@ func (p *Plan) check() error {
 			fail("%s: %w", n.Label, n.Problem)
 		}
 	}
+
 	used := slices.Clone(p.Outputs)
 	for _, f := range p.Inputs {
 		if f.Writer == nil {
@@ -324,6 +327,7 @@ func (p *Plan) check() error {
 			fail("the dead-letter topic %q is also an input, so a failed record would come back for ever", f.Topic)
 		}
 	}
+
 	for _, topic := range used {
 		claim(topic, "From, To or DeadLetter")
 	}
@@ -335,6 +339,7 @@ func (p *Plan) check() error {
 			}
 		}
 	}
+
 	if len(p.Inputs) == 0 {
 		fail("the application reads no topic: call From")
 	}
@@ -367,6 +372,7 @@ func (p *Plan) String() string {
 			}
 		}
 	}
+
 	for _, g := range p.Globals {
 		b = fmt.Appendf(b, "global table %s (%s)\n", g.Topic, g.Formats)
 	}

@@ -53,8 +53,8 @@ func (in *Input) openQueues(offset int64, metadata string) error {
 	in.queues, ok = order.NewPartition(int(in.writers()), cmp.Or(plan.HeldBudget, defaultBudget), offset, metadata)
 	in.queues.HasRows = in.feed.table && in.feed.Writer != nil
 	if !ok {
-		return fmt.Errorf("the metadata %q does not say what was processed of %d writers: reset the application with %s",
-			metadata, in.writers(), plan.ResetCommand())
+		return fmt.Errorf("the metadata %q does not say what was processed of %d writers: "+
+			"reset the application with %s", metadata, in.writers(), plan.ResetCommand())
 	}
 	return nil
 }
@@ -95,8 +95,8 @@ func (st *StageTask) read(in *Input, merged bool) bool {
 	return true
 }
 
-// findFront removes the marks from the start of fetched, and the records that are not to be read now. It reports whether
-// a record is left, which is then in.front.
+// findFront removes the marks from the start of fetched, and the records that are not to be read now. It reports
+// whether a record is left, which is then in.front.
 func (in *Input) findFront() bool {
 	for ; len(in.fetched) > 0; in.dequeue() {
 		r := in.firstFetched()
@@ -168,7 +168,8 @@ func (st *StageTask) grace(from inputs) int64 {
 	return max(st.task.layout.Plan.Grace, leastGrace)
 }
 
-// detach copies the bytes of a record. One that waits among those of quicker tasks would keep its whole fetch in memory.
+// detach copies the bytes of a record. One that waits among those of quicker tasks would keep its whole fetch in
+// memory.
 func detach(r *consumer.Record) {
 	r.Key = slices.Clone(r.Key)
 	r.Value = slices.Clone(r.Value)

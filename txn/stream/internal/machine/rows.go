@@ -106,6 +106,7 @@ func (s *rows) set(r *row, value []byte, time int64) {
 		}
 		r.changed, s.changes = true, append(s.changes, change{r, r.time, from, len(s.undo), r.value != nil})
 	}
+
 	r.time, s.state.pendingBytes = time, s.state.pendingBytes+int64(max(len(value)-len(r.value), 0))
 	switch {
 	case value == nil:

@@ -15,8 +15,8 @@ type Shuffle struct {
 	inputs     inputs
 	reader     *Input // the task's partition of the topic; nil if the topic has fewer partitions than there are tasks
 
-	// The records are taken in blocks, and the lowest time of the last block is promised for all later records. The highest
-	// time would be wrong after a single record from a fast clock.
+	// The records are taken in blocks, and the lowest time of the last block is promised for all later records. The
+	// highest time would be wrong after a single record from a fast clock.
 	promise, lowest int64 // of the last block, and of this one
 	records         int   // of this block
 	blockBegan      int64
@@ -105,7 +105,8 @@ func (s *Shuffle) nextMark(now int64) int64 {
 	if s.reader == nil { // it never rests
 		every = max(every, slowestMarks)
 	}
-	return (s.markedAt/every + 1) * every // all tasks have the same slots, so a record waits for one, not for the slowest
+	// All tasks have the same slots. Otherwise a record would wait for the one whose mark is furthest away.
+	return (s.markedAt/every + 1) * every
 }
 
 // freshen makes the next mark say that the task is caught up just then. A sorted record would wait for one more mark if

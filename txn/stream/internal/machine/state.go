@@ -148,7 +148,8 @@ func (t *Table) Synced(at int64) {
 	}
 }
 
-// PendingBytes returns about how many bytes of rows are in memory only until Commit or RollBack. It is 0 without a disk.
+// PendingBytes returns about how many bytes of rows are in memory only until Commit or RollBack. It is 0 without a
+// disk.
 func (s *State) PendingBytes() int64 {
 	if s.disk == nil {
 		return 0

@@ -94,6 +94,7 @@ func (t *Table) Put(key, value []byte, time int64) {
 	if r == nil {
 		r = t.rows.insert(&row{key: string(local)})
 	}
+
 	if r.value != nil {
 		t.count, t.bytes = t.count-1, t.bytes-int64(len(key)+len(r.value))
 	}
@@ -102,6 +103,7 @@ func (t *Table) Put(key, value []byte, time int64) {
 		t.bytes = t.bytes + int64(len(key)+len(value))
 		t.newest = max(t.newest, time)
 	}
+
 	if s := t.store; s.Due != nil || s.MaxAge > 0 {
 		t.index.update(s, key, s.place(key, r.value, r.time), s.place(key, value, time))
 	}

@@ -87,6 +87,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 	if err != nil {
 		return nil, err
 	}
+
 	if rows, _ := state.Size(); rows > 0 && len(committed) == 0 {
 		return nil, fmt.Errorf("its changelogs have %d rows, but the group %q has no offsets, so records would count twice. "+
 			"The group was deleted, or was not used for offsets.retention.minutes. Reset the application with %s, "+
@@ -96,6 +97,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 	if err := t.checkNewStores(); err != nil {
 		return nil, err
 	}
+
 	t.gone = t.saved.goneStores(l.Plan)
 	for _, stage := range l.Plan.Stages {
 		st := &StageTask{task: t, ordered: stage.needsOrder, built: map[any]any{}, highest: -1, hold: never}
@@ -113,6 +115,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 		}
 		t.StageTasks, t.Inputs = append(t.StageTasks, st), append(t.Inputs, st.inputs...)
 	}
+
 	for _, st := range t.StageTasks {
 		for _, in := range st.inputs {
 			for _, n := range in.feed.readers {
@@ -123,6 +126,7 @@ func NewTask(l *Layout, number int32, state *State, committed Offsets, poison Po
 		st.findEarly()
 		st.findFirstLoad()
 	}
+
 	t.connectShuffles()
 	for _, st := range t.StageTasks {
 		st.findGroups()

@@ -33,8 +33,8 @@ func (p *Plan) findUnusedNulls() {
 // drops reports whether a record is a tombstone that no operator gets.
 func (in *Input) drops(r *consumer.Record) bool { return in.feed.dropsNulls && r.Value == nil }
 
-// valuesEndAfter is how long after the last value of a partition its tombstones move time again. Otherwise the windows of
-// a topic that has only deletes would never close.
+// valuesEndAfter is how long after the last value of a partition its tombstones move time again. Otherwise the windows
+// of a topic that has only deletes would never close.
 const valuesEndAfter = 60_000
 
 // isUndated reports whether a record is a tombstone that must move no time. Call it in the order of the offsets.

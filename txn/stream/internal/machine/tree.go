@@ -85,6 +85,7 @@ func (t *tree) add(e entry) (right *tree) {
 			t.children = slices.Insert(t.children, i+1, split)
 		}
 	}
+
 	if len(t.entries) <= maxEntries {
 		return nil
 	}

@@ -7,8 +7,8 @@ type Merge struct {
 }
 
 // OverdueAfter is how long a record lets earlier ones go first that have entered the application after its wait. Under
-// steady traffic there is always an earlier record than one whose clock is ahead, so that needs a limit. It is well above
-// the delay of a healthy producer, and the difference between the clocks of workers.
+// steady traffic there is always an earlier record than one whose clock is ahead, so that needs a limit. It is well
+// above the delay of a healthy producer, and the difference between the clocks of workers.
 const OverdueAfter = 2000
 
 // Next returns the record to take, or nil. Some Partition then Blocks, and says what is Awaited. inTurn means that no

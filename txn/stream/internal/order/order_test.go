@@ -133,8 +133,8 @@ func TestTheExampleOfThePackageComment(t *testing.T) {
 
 func TestOneKeyOfOneWriterKeepsItsOrder(t *testing.T) {
 	r := newReader(t, 2, 100)
-	require.Equal(t, []int64{5, 6, 20, 10, 15, 30}, r.after(record(0, 1, 20, 1), record(0, 1, 10, 1), record(0, 2, 5, 1),
-		record(0, 1, 15, 1), record(1, 1, 30, 1), record(1, 2, 6, 1), caughtUp(0, 9), caughtUp(1, 9)))
+	require.Equal(t, []int64{5, 6, 20, 10, 15, 30}, r.after(record(0, 1, 20, 1), record(0, 1, 10, 1),
+		record(0, 2, 5, 1), record(0, 1, 15, 1), record(1, 1, 30, 1), record(1, 2, 6, 1), caughtUp(0, 9), caughtUp(1, 9)))
 }
 
 func TestEqualTimesGoByTimestampAndThenByWriter(t *testing.T) {

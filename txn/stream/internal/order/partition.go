@@ -125,8 +125,8 @@ func (p *Partition) Blocks() bool { return p.awaited != nil }
 // IsRereading reports whether the reader has been beyond an offset before.
 func (p *Partition) IsRereading(offset int64) bool { return offset < p.frontier }
 
-// Move returns where the reader must continue for the queue that Blocks. ok is false if it should read on. Offsets below
-// near are as good as fetched.
+// Move returns where the reader must continue for the queue that Blocks. ok is false if it should read on. Offsets
+// below near are as good as fetched.
 func (p *Partition) Move(near int64) (to int64, ok bool) {
 	to = p.awaited.nextOffset()
 	if to >= p.Position && to <= near {

@@ -36,7 +36,8 @@ func (r *ranges) toggle(offset int64) {
 	}
 }
 
-// from returns the ranges if all below an offset is processed. It also drops those of records that compaction has removed.
+// from returns the ranges if all below an offset is processed. It also drops those of records that compaction has
+// removed.
 func (r ranges) from(offset int64) ranges {
 	rest := r[r.upTo(offset):]
 	if r.has(offset) {
@@ -61,7 +62,8 @@ func (r ranges) sizeWith(offset int64) int {
 	return firstAndCount + (len(r)+1)*(bits.Len64(uint64(span))/7+1)
 }
 
-// metadataPrefix begins the metadata of an offset above which records are processed. Unsigned varints follow, in base64:
+// metadataPrefix begins the metadata of an offset above which records are processed. Unsigned varints follow, in
+// base64:
 //
 //	for each writer   the first offset of its ranges, minus the committed offset
 //	for each writer   the number of its further offsets; each of those minus the one before

@@ -93,7 +93,8 @@ func (q *queue) count(records, bytes int) {
 // search returns the index that an entry has in sorted, or would have.
 func (q *queue) search(e *Entry) int {
 	i, _ := slices.BinarySearchFunc(q.sorted, e, func(a, b *Entry) int {
-		return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.Timestamp, b.Timestamp), cmp.Compare(a.Offset, b.Offset))
+		return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.Timestamp, b.Timestamp),
+			cmp.Compare(a.Offset, b.Offset))
 	})
 	return i
 }

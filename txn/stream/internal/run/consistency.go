@@ -7,8 +7,8 @@ import (
 	"github.com/ottla-kafka/ottla/txn/stream/internal/machine"
 )
 
-// checkConsistency compares a restored task with what its last commit depended on. It recovers lost offsets, and fails if
-// rows or repartitioned records are lost.
+// checkConsistency compares a restored task with what its last commit depended on. It recovers lost offsets, and fails
+// if rows or repartitioned records are lost.
 func (w *worker) checkConsistency(ctx context.Context, t *task) error {
 	m, err := machine.ParseMetadata(t.committed[w.layout.Partitions(t.number)[0]].Metadata)
 	if err != nil {
@@ -31,6 +31,7 @@ func (w *worker) checkConsistency(ctx context.Context, t *task) error {
 			return err
 		}
 	}
+
 	recovered, err := w.layout.Recover(t.number, t.committed, m)
 	if len(recovered) > 0 {
 		w.warn(0, "the group has lost offsets, and the task goes on from those in its last commit. To "+

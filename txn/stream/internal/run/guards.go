@@ -30,6 +30,7 @@ func checkHistory(ctx context.Context, cl *client.Client, plan *machine.Plan, of
 			left = append(left, consumer.Assignment{TopicPartition: o.TopicPartition, Start: consumer.AtOffset(o.Offset)})
 		}
 	}
+
 	if len(last) == 0 && len(left) == 0 {
 		return nil
 	}
@@ -39,6 +40,7 @@ func checkHistory(ctx context.Context, cl *client.Client, plan *machine.Plan, of
 	for _, a := range left {
 		names = append(names, a.Topic)
 	}
+
 	found, err := describe(ctx, admin.New(cl), names...)
 	if err != nil {
 		return err
@@ -49,6 +51,7 @@ func checkHistory(ctx context.Context, cl *client.Client, plan *machine.Plan, of
 		cl.Logger().Warn("kafka streams: no store uses these changelogs any more, and they will fall behind. Delete them "+
 			"when no older instance runs", "application", plan.App, "topics", unused)
 	}
+
 	left = slices.DeleteFunc(left, func(a consumer.Assignment) bool { return !exists(a.Topic) })
 	err = peek(ctx, cl, left, func(r *consumer.Record) bool {
 		if !machine.IsMark(r) {

@@ -59,8 +59,8 @@ func (i *instance) waits() (list []client.Wait) {
 // unhealthyAfter is the default of max.poll.interval.ms, after which a stuck consumer is a problem, too.
 const unhealthyAfter = 5 * time.Minute
 
-// problems lists why this Run cannot work, for client.Health: a call hangs, or the Run cannot join or start. A task that
-// waits for the cluster or for another system is no problem, because a restart would not help.
+// problems lists why this Run cannot work, for client.Health: a call hangs, or the Run cannot join or start. A task
+// that waits for the cluster or for another system is no problem, because a restart would not help.
 func (i *instance) problems() []string {
 	running, list := i.hungTasks()
 	for _, w := range seam.Waits(i.cl) {

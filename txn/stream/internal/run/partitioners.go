@@ -38,6 +38,7 @@ func newest(ctx context.Context, cl *client.Client, topic string, partitions int
 			from = append(from, consumer.Assignment{TopicPartition: end.TopicPartition, Start: at})
 		}
 	}
+
 	left := 2 * records * int64(len(from))
 	err = peek(ctx, cl, from, func(r *consumer.Record) bool {
 		if r.Key != nil {
@@ -172,6 +173,7 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 			v.stray = f.Topic
 		}
 	}
+
 	if strays != "" && follows != "" {
 		v.err = fmt.Errorf("the topics %q and %q have different partitioners, or spell their keys differently: only "+
 			"the first follows murmur2. "+advice, follows, strays, strays)
@@ -179,6 +181,7 @@ func comparePartitioners(set []*machine.Feed, samples, raw map[string]sample, pa
 	if strays == "" || v.err != nil {
 		return v
 	}
+
 	v.stray = ""
 	for _, f := range set {
 		wrong, of := samples[f.Topic].misplaced(samples[strays].place)

@@ -31,6 +31,7 @@ func (i *instance) checkPeers(ctx context.Context, p *peers) {
 			others = append(others, o.Partition)
 		}
 	}
+
 	switch {
 	case len(others) == 0:
 		p.differSince = time.Time{}

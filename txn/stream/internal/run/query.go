@@ -46,6 +46,7 @@ func (ss *Statuses) Get(ctx context.Context, store *machine.Store, key any, stor
 	if len(runs) == 0 {
 		return nil, fmt.Errorf("%w: Run is not running, or is starting", ErrNotHere)
 	}
+
 	tasks := runs[0].layout.Holders(store, key, stored)
 	replies := make([]reply, len(tasks))
 	find := func(i int) {
@@ -55,6 +56,7 @@ func (ss *Statuses) Get(ctx context.Context, store *machine.Store, key any, stor
 			}
 		}
 	}
+
 	find(0)
 	if replies[0].value == nil && replies[0].err == nil {
 		var others sync.WaitGroup // side by side, because a busy worker looks at its inbox once in a transaction
@@ -63,6 +65,7 @@ func (ss *Statuses) Get(ctx context.Context, store *machine.Store, key any, stor
 		}
 		others.Wait()
 	}
+
 	var missing []int32
 	for i, r := range replies {
 		if r.value != nil || r.err != nil {
@@ -72,6 +75,7 @@ func (ss *Statuses) Get(ctx context.Context, store *machine.Store, key any, stor
 			missing = append(missing, tasks[i])
 		}
 	}
+
 	if len(missing) > 0 {
 		slices.Sort(missing)
 		return nil, fmt.Errorf("%w: the tasks %v run elsewhere, or are being restored. With Warm, each process has "+
@@ -95,6 +99,7 @@ func (q *queries) get(ctx context.Context, store *machine.Store, number int32, k
 		value, err := machine.CommittedOn(q.Disk, store, number, key)
 		return reply{true, value, err}
 	}
+
 	switch t := q.statuses.running(q.instance, number); {
 	case t == nil:
 	case q.Disk != nil:
@@ -110,6 +115,7 @@ func (q *queries) get(ctx context.Context, store *machine.Store, number int32, k
 			return read(t.state)
 		})
 	}
+
 	if r.here || r.err != nil || !q.Warm {
 		return r
 	}

@@ -64,6 +64,7 @@ func (w *worker) poll(until int64) {
 			w.fail(setPaused(w.consumer, tp, full))
 		}
 	}
+
 	polling, cancel := pollContext(w.ctx, &w.inbox, time.Duration(max(until-clock(), 1))*time.Millisecond)
 	defer cancel()
 	records, err := w.consumer.Poll(polling, pollRecords)
@@ -74,6 +75,7 @@ func (w *worker) poll(until int64) {
 	for tp, run := range byPartition(records) {
 		w.inputs[tp].Add(run, now)
 	}
+
 	for _, p := range w.consumer.Partitions() {
 		if in := w.inputs[p.TopicPartition]; in != nil && p.Halted == nil {
 			in.Received(p.Position)
@@ -99,6 +101,7 @@ func (w *worker) confirm(partitions []client.TopicPartition, now int64) (again i
 	case now < w.confirmAfter && w.confirmAfter-now <= idleWait:
 		return w.confirmAfter
 	}
+
 	w.confirming = true
 	w.helpers.Go(func() { // ends after confirmLimit
 		ctx, cancel := context.WithTimeout(w.ctx, confirmLimit)

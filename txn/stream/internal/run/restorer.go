@@ -71,6 +71,7 @@ func (r *restorer) acquire(ctx context.Context, task int32, ends map[client.Topi
 		}
 		s.claim = c
 	})
+
 	select {
 	case state := <-c.granted:
 		return state, nil
@@ -166,6 +167,7 @@ func (r *restorer) serve(task int32) *claim {
 		}
 		return nil
 	}
+
 	// A worker that has lost the task may still have its state. Memory has room for a second copy, and a disk does not.
 	if s.state == nil && (s.lent == nil || r.Disk == nil) {
 		s.state = machine.NewState(r.layout, task, r.Disk, clock())
@@ -173,6 +175,7 @@ func (r *restorer) serve(task int32) *claim {
 	if s.state != nil {
 		r.discardStale(s.state)
 	}
+
 	if s.claim != nil && r.grant(task, s) {
 		return s.claim
 	}
@@ -193,6 +196,7 @@ func (r *restorer) grant(task int32, s *standby) bool {
 		read := r.reading[t.TopicPartition]
 		complete = complete && (position == end || (position > end && read != nil && read.end >= position))
 	}
+
 	c.progress(left)
 	if !complete || r.err != nil {
 		if time.Since(c.logged) >= progressEvery {
@@ -201,6 +205,7 @@ func (r *restorer) grant(task int32, s *standby) bool {
 		}
 		return false
 	}
+
 	rows, _ := s.state.Size()
 	r.log.Debug("kafka streams: restored a task", "task", task, "records", c.records, "rows", rows, "took", time.Since(c.began))
 	if c.logged != c.began {

@@ -69,6 +69,7 @@ func rowsOf(ctx context.Context, cl *client.Client, s *machine.Store, partitions
 	whole, err = newest(ctx, cl, s.Topic, partitions, sampledRows, func(r *consumer.Record) {
 		alive[row{r.Partition, string(r.Key)}] = r.Value != nil && len(r.Key) >= s.Suffix
 	})
+
 	rows = map[int32]sample{}
 	for r, exists := range alive {
 		if !exists {

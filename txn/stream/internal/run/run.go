@@ -93,6 +93,7 @@ func (i *instance) run(ctx context.Context) error {
 	if err := i.findSorters(ctx); err != nil {
 		return err
 	}
+
 	i.restorer, err = newRestorer(i)
 	if err != nil {
 		return err
@@ -110,6 +111,7 @@ func (i *instance) run(ctx context.Context) error {
 	if err := i.awaitWarm(running); err != nil {
 		stop(err)
 	}
+
 	for n := 0; n < i.Workers && running.Err() == nil; n++ {
 		workers.Go(func() { // ends with running
 			errs[n] = errUnwound // unless work returns
@@ -117,6 +119,7 @@ func (i *instance) run(ctx context.Context) error {
 			errs[n] = work(running, i, n)
 		})
 	}
+
 	workers.Wait()
 	stopRestorer()
 	others.Wait()

@@ -19,6 +19,7 @@ func (w *worker) findStarts(ctx context.Context, t *task) error {
 	if err != nil {
 		return err
 	}
+
 	for topic, where := range w.layout.Plan.Starts {
 		partitions := w.layout.Unstarted(t.number, topic, t.committed, m)
 		timestamp, moves := where.Moves(time.Now())

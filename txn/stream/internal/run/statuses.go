@@ -38,7 +38,7 @@ type entry struct {
 	running   bool
 	wait      client.Wait                     // what the task knows that it waits for; Err is nil if nothing
 	movedAt   int64                           // when it last restored or committed, or had no work; else zero
-	hungFor   time.Duration                   // how long a call of the application or its Store has lasted; see watchdog
+	hungFor   time.Duration                   // how long a call has lasted; see watchdog
 	quiet     int64                           // see machine.Needs
 	committed map[client.TopicPartition]int64 // of repartition topics
 }
@@ -248,17 +248,18 @@ func (w *worker) count(t *task) {
 		w.warn(0, "a record is ahead of the clock", "task", t.number, "first", c.Ahead)
 	}
 	if c.OutOfOrder > 0 {
-		w.warn(c.OutOfOrder, "records came too late for their turn, so a join may have missed its row, and a replay may "+
-			"differ. Raise stream.Grace, or correct the producers' clocks", "task", t.number, "first", c.FirstOutOfOrder)
+		w.warn(c.OutOfOrder, "records came too late for their turn, so a join may have missed its row, and a "+
+			"replay may differ. Raise stream.Grace, or correct the producers' clocks",
+			"task", t.number, "first", c.FirstOutOfOrder)
 	}
 	if c.Compacted > 0 {
-		w.warn(c.Compacted, "a Join reads the past of a compacted topic, so records may find an older row or none. Keep "+
-			"its versions with min.compaction.lag.ms, or use LoadFirst", "task", t.number, "topic", c.CompactedTopic)
+		w.warn(c.Compacted, "a Join reads the past of a compacted topic, so records may find an older row or none. "+
+			"Keep its versions with min.compaction.lag.ms, or use LoadFirst", "task", t.number, "topic", c.CompactedTopic)
 	}
 	if c.Revived != nil {
 		inputs := c.Revived.String()
-		w.warnOnce(t, inputs, "a Map behind "+inputs+" has emitted a value for a null, so a delete may become a row of "+
-			"zeros. MapValues passes deletes on")
+		w.warnOnce(t, inputs, "a Map behind "+inputs+" has emitted a value for a null, so a delete may become a "+
+			"row of zeros. MapValues passes deletes on")
 	}
 	if c.NoKey > 0 {
 		w.warn(c.NoKey, "an operator with state has skipped records without a key; KeyBy gives them one", "task", t.number)

@@ -57,6 +57,7 @@ func checkJavaStores(ctx context.Context, cl *client.Client, plan *machine.Plan)
 			unused = append(unused, t.Name)
 		}
 	}
+
 	for _, s := range plan.Stores {
 		if i := slices.Index(unused, s.Topic); i >= 0 {
 			unused = slices.Delete(unused, i, i+1)
@@ -64,6 +65,7 @@ func checkJavaStores(ctx context.Context, cl *client.Client, plan *machine.Plan)
 			missing = append(missing, s.Topic)
 		}
 	}
+
 	switch {
 	case len(missing) == 0:
 	case len(unused) > 0:

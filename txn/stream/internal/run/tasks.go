@@ -96,6 +96,7 @@ func (w *worker) add(number int32, g groupmember.Generation) {
 			"reset the application with %s", w.layout.Plan.TasksTopic(), w.layout.Tasks, w.layout.Plan.ResetCommand()))
 		return
 	}
+
 	if _, found := w.find(number); found {
 		w.undo()
 		w.drop(number)
@@ -215,7 +216,8 @@ func (w *worker) restoreAgain(which func(*task) bool) {
 			continue
 		}
 		w.drop(t.number)
-		if g.ID >= 0 && slices.ContainsFunc(assigned, func(tp client.TopicPartition) bool { return tp.Partition == t.number }) {
+		isTask := func(tp client.TopicPartition) bool { return tp.Partition == t.number }
+		if g.ID >= 0 && slices.ContainsFunc(assigned, isTask) {
 			w.add(t.number, g)
 		}
 	}

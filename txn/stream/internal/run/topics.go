@@ -104,6 +104,7 @@ func Prepare(ctx context.Context, cl *client.Client, plan *machine.Plan) (*machi
 	if err := checkTakeover(ctx, cl, plan, offsets); err != nil {
 		return nil, err
 	}
+
 	found, err := describe(ctx, adm, laidOut(plan)...)
 	if err != nil {
 		return nil, err
@@ -115,6 +116,7 @@ func Prepare(ctx context.Context, cl *client.Client, plan *machine.Plan) (*machi
 	if err := checkRoutes(ctx, cl, layout, found, offsets); err != nil {
 		return nil, err
 	}
+
 	found, err = create(ctx, cl, layout, found)
 	if err != nil {
 		return nil, err
@@ -174,6 +176,7 @@ func createOnce(ctx context.Context, adm *admin.Admin, plan *machine.Plan, topic
 		}
 		return err
 	}
+
 	_, chosen := plan.Configs["segment.bytes"]
 	tuned := slices.Clone(topics)
 	for i, t := range tuned {
@@ -182,6 +185,7 @@ func createOnce(ctx context.Context, adm *admin.Admin, plan *machine.Plan, topic
 			tuned[i].Configs["segment.bytes"] = repartitionSegment
 		}
 	}
+
 	err := try(tuned)
 	refused := func(code errcode.Code) bool { return errors.Is(err, code) }
 	if refused(errcode.InvalidConfig) || refused(errcode.PolicyViolation) || refused(errcode.InvalidRequest) {
@@ -212,6 +216,7 @@ func create(ctx context.Context, cl *client.Client, l *machine.Layout,
 				"App.String lists them, if you must create them yourself): %w", err)
 		}
 	}
+
 	for names := laidOut(l.Plan); ; { // a broker may not know them yet
 		found, err := describe(ctx, adm, names...)
 		if err == nil && len(found) == len(names) {
@@ -237,6 +242,7 @@ func configure(ctx context.Context, cl *client.Client, l *machine.Layout) {
 	if len(resources) == 0 {
 		return
 	}
+
 	adm := admin.New(cl)
 	rows, err := adm.DescribeConfigs(ctx, resources...)
 	var wrong []admin.NewTopic
@@ -254,6 +260,7 @@ func configure(ctx context.Context, cl *client.Client, l *machine.Layout) {
 			wrong = append(wrong, topics[i])
 		}
 	}
+
 	if len(wrong) > 0 {
 		changed, failed := adm.EnsureTopics(ctx, wrong)
 		cl.Logger().Info("kafka streams: setting the configs of internal topics", "application", l.Plan.App, "topics", changed)

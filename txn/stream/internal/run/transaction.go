@@ -40,8 +40,9 @@ type transaction struct {
 const (
 	// maxSteps bounds the changes of a transaction where time does not, as in a test with virtual time.
 	maxSteps = 250_000
-	// maxPendingBytes bounds the bytes of rows that a transaction or a restore takes from a disk or keeps for it. The commit
-	// copies them several times. Without the bound, memory would grow with the speed of the disk and with CommitEvery.
+	// maxPendingBytes bounds the bytes of rows that a transaction or a restore takes from a disk or keeps for it. The
+	// commit copies them several times. Without the bound, memory would grow with the speed of the disk and with
+	// CommitEvery.
 	maxPendingBytes = 4 << 20
 	// refreshEvery is how often all offsets are committed, in milliseconds. The group does not subscribe to the inputs,
 	// so their offsets would expire after offsets.retention.minutes.
@@ -266,6 +267,7 @@ func (w *worker) commit(tasks []*task) error {
 			}
 		}
 	}
+
 	err := hooks.SendOffsets(w.life, w.tx, func() (string, groupmember.Generation, machine.Offsets, error) {
 		g := w.member.Generation() // before the look at the tasks
 		if g.ID < 0 {              // the broker would take the commit as that of no member, and check nothing
@@ -282,6 +284,7 @@ func (w *worker) commit(tasks []*task) error {
 	if err != nil {
 		return err
 	}
+
 	for table, position := range positions {
 		table.Reached(position.Load())
 	}

@@ -44,6 +44,7 @@ func (i *instance) awaitWarm(ctx context.Context) error {
 	if !i.Warm || len(changelogs) == 0 || w.isNeeded(ctx) {
 		return nil
 	}
+
 	for number := range i.layout.Tasks {
 		t := &task{number: number}
 		w.tasks = append(w.tasks, t)
@@ -118,6 +119,7 @@ func (w *warmUp) standsStill(ctx context.Context) bool {
 			committed[o.TopicPartition] = o.Offset
 		}
 	}
+
 	if !maps.Equal(committed, w.committed) {
 		w.committed, w.waiting = committed, time.Time{}
 		return false

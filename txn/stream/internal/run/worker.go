@@ -75,6 +75,7 @@ func work(ctx context.Context, i *instance, n int) error {
 	if err := hooks.CheckCoordinator(ctx, w.session, i.layout.Plan.App); err != nil {
 		return w.unlessStopped(err)
 	}
+
 	w.consumer, err = consumer.New(i.cl, noPartitions, consumer.Isolation(consumer.ReadCommitted), consumer.From(consumer.Earliest))
 	if err != nil {
 		return err
@@ -159,6 +160,7 @@ func (w *worker) newSession() error {
 		timeout = c.Timeout
 		c.Producer.RequestTimeout = min(c.Producer.RequestTimeout, c.Timeout/2)
 	})
+
 	for {
 		s, err := txn.New(w.ctx, w.cl, w.id, options...)
 		if err == nil && timeout <= w.CommitEvery {
@@ -258,6 +260,7 @@ func (w *worker) failed(t *task, f *machine.Failure) bool {
 	default:
 		w.fail(fmt.Errorf("task %d: %w", t.number, f))
 	}
+
 	if f.Clean {
 		w.finish() // the records before it need not be processed again
 	} else {
