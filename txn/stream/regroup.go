@@ -35,7 +35,8 @@ func RegroupWithKey[K, N comparable, R, V, A any](t *Table[K, R], name string, g
 	}
 	t.wantsOld = true
 	t.out.subscribe(func(st *machine.StageTask) func(change[K, R]) {
-		w, from, to := &moveWriter{shuffle: st.Shuffle(node)}, f, f
+		w := &moveWriter{shuffle: st.Shuffle(node)}
+		from, to := f, f // each has buffers of its own
 		encode := func(f *formats[N, V], k K, row R) (m member) {
 			var e event[N, V]
 			e.key, e.value = group(k, row)

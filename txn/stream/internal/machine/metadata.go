@@ -25,7 +25,11 @@ type Saved struct {
 
 // The versions have the same text. The second says that records above the offset of a repartition topic are processed,
 // and the third that one has overtaken another of its writer. A release that would process them again refuses it.
-const plainVersion, scatteredVersion, overtakenVersion = "1", "2", "3"
+const (
+	plainVersion     = "1"
+	scatteredVersion = "2"
+	overtakenVersion = "3"
+)
 
 // maxMetadata is the default of offset.metadata.max.bytes.
 const maxMetadata = 4096

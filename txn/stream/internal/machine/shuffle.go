@@ -118,7 +118,7 @@ func (s *Shuffle) freshen(now int64) {
 	}
 	for _, in := range s.inputs {
 		if in.marks == nil {
-			inputs{in}.want(at - s.stageTask.task.layout.markEvery()/10) // in time for the response
+			inputs{in}.want(at - s.stageTask.task.layout.markEvery()/20) // in time for the response
 		}
 	}
 }

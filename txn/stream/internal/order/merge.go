@@ -20,7 +20,8 @@ func (m *Merge) Next(now int64) (next *Entry, inTurn bool) {
 	}
 
 	first, oldestDue := m.first(Never)
-	if next = m.admit(first, now); next != nil {
+	next = m.admit(first, now)
+	if next != nil {
 		if first.due() <= oldestDue {
 			m.movedAt = now
 		}
