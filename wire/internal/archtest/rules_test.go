@@ -124,7 +124,7 @@ var treeTokens = map[string]int{
 	"groupmember":         36400,
 	"producer":            49070,
 	"txn":                 44410,
-	"txn/stream":          87840,
+	"txn/stream":          90300,
 	"wire":                61340,
 }
 
