@@ -69,9 +69,9 @@ func (m *treadmill) transaction(t testing.TB) {
 		if key >= m.keys {
 			key = m.random.IntN(m.keys)
 		}
-		for _, records := range m.records {
-			records[i] = consumer.Record{Offset: m.next, Timestamp: time.UnixMilli(m.next),
-				Key: m.names[8*key:][:8], Value: m.value}
+		for input, records := range m.records {
+			records[i] = consumer.Record{Topic: m.task.Inputs[input].Topic, Offset: m.next,
+				Timestamp: time.UnixMilli(m.next), Key: m.names[8*key:][:8], Value: m.value}
 		}
 		m.next++
 	}
