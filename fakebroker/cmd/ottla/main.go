@@ -99,7 +99,7 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 	}
 	args, io = habits.Rewrite(args), io.Escaped()
 	if hint := habits.CommandHint(args); hint != "" {
-		fmt.Fprintf(io.Err, "ottla: %s\n", hint)
+		io.Notef("%s", hint)
 		return cli.ExitUsage
 	}
 	helpCode := -1
@@ -116,7 +116,7 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 		parsed = failed.Context
 	}
 	if empty := cli.RefuseEmpty(parsed); empty != nil {
-		fmt.Fprintf(io.Err, "ottla: %v\n", empty)
+		io.Notef("%v", empty)
 		return cli.ExitUsage
 	}
 	if err != nil {
@@ -127,7 +127,7 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
 			return cli.ExitInterrupted // the user needs no message about their own Ctrl-C
 		}
-		fmt.Fprintf(io.Err, "ottla: %s\n", cli.ErrorText(err, args))
+		io.Notef("%s", cli.ErrorText(err, args))
 		return cli.ExitCode(err)
 	}
 	return cli.ExitOK

@@ -50,21 +50,21 @@ func (s *Session) ResolvePartitions(ctx context.Context, args []string) (list []
 	for i, arg := range args {
 		some, name, err := ParseTopicPartitions(arg)
 		if err != nil {
-			return nil, UsageError(fmt.Errorf("--topic %s: %w", arg, err))
+			return nil, Usagef("--topic %s: %w", arg, err)
 		}
 		parts[i] = some
 		if name != "" {
 			whole = append(whole, name)
 		}
 	}
-	topics, _ := s.Admin.DescribeTopics(ctx, whole...) // each row has its own error
+	topics, err := s.Topics(ctx, whole...)
 	for _, t := range topics {
 		i := slices.Index(args, t.Name)
 		for _, p := range t.Partitions {
 			parts[i] = append(parts[i], admin.TopicPartition{Topic: t.Name, Partition: p.ID})
 		}
 	}
-	return slices.Concat(parts...), s.TopicErrors(ctx, topics)
+	return slices.Concat(parts...), err
 }
 
 // OneOf looks up word in list, ignoring case, and returns the list's spelling. flag is for the error.

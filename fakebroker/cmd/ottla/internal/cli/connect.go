@@ -211,7 +211,7 @@ func (s *Session) awaitBroker(ctx context.Context, io Streams, timeout time.Dura
 		select {
 		case <-ticker.C:
 			if addr, err := s.dials.lastDial(); err != nil {
-				fmt.Fprintf(io.Err, "ottla: still trying %s: %s\n", addr, WithoutGo(err.Error()))
+				io.Notef("still trying %s: %s", addr, WithoutGo(err.Error()))
 			}
 			continue
 		case err := <-done:

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"strings"
 
@@ -27,7 +26,7 @@ func (c *Connection) NamedRegistryClient(io Streams) (*serde.Registry, error) {
 	case errors.Is(err, errNoRegistry):
 		hasVariable := !c.lineOnly && strings.TrimSpace(os.Getenv(registryVariable)) != ""
 		if hasVariable || to.from != nil { // the user expects a registry
-			fmt.Fprintf(io.Err, "ottla: %v\n", err)
+			io.Notef("%v", err)
 		}
 		return nil, nil
 	case to.from != nil && to.from.origin == fromDefaults:
@@ -49,7 +48,7 @@ func (c *Connection) registryAt(io Streams, to route) (*serde.Registry, error) {
 	byFlag := c.registry != "" || to.from.origin == fromVariables
 	switch {
 	case isField && byFlag && wrong.Key == registrySide.keys[0]:
-		return nil, UsageError(fmt.Errorf("--registry %s", wrong.Reason))
+		return nil, Usagef("--registry %s", wrong.Reason)
 	case err != nil:
 		return nil, c.propertiesError(err)
 	}

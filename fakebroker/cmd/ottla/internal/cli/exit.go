@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -46,14 +47,6 @@ func (l *joinedError) Error() string {
 
 func (l *joinedError) Unwrap() []error { return l.errs }
 
-// WorkOrPrintError returns the error of a command's work if there is one, and otherwise that of printing its result.
-func WorkOrPrintError(print, work error) error {
-	if work != nil {
-		return work
-	}
-	return print
-}
-
 // UniqueErrors removes duplicates. All result rows of a failed request carry the same error.
 func UniqueErrors(errs []error) (out []error) {
 	for _, err := range errs {
@@ -73,6 +66,9 @@ func WithExitCode(code int, err error) error { return &exitError{code, err} }
 
 // UsageError marks err as a mistake in the command line or in the properties.
 func UsageError(err error) error { return WithExitCode(ExitUsage, err) }
+
+// Usagef is UsageError for an error of fmt.Errorf.
+func Usagef(format string, args ...any) error { return UsageError(fmt.Errorf(format, args...)) }
 
 // ExitCode returns the exit code for an error.
 func ExitCode(err error) int {

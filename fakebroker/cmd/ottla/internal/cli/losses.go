@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 )
@@ -11,6 +10,6 @@ import (
 // first, also for a plan or a dry run. It never stops the command, because scripts rely on it.
 func (s *Session) WarnOf(ctx context.Context, io Streams, change loss.Change) {
 	for _, l := range change.Losses(ctx, s.Admin) {
-		fmt.Fprintf(io.Err, "ottla: warning: %s\n", l.Text)
+		io.Notef("warning: %s", l.Text)
 	}
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"io/fs"
 	"net"
@@ -23,6 +24,11 @@ type Streams struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Transport does the same for the schema registry.
 	Transport http.RoundTripper
+}
+
+// Notef prints a line for the user to Err.
+func (s Streams) Notef(format string, args ...any) {
+	fmt.Fprintf(s.Err, "ottla: "+format+"\n", args...)
 }
 
 // Escaped returns streams that pass all text through text.Escape, so that a name cannot control the terminal.

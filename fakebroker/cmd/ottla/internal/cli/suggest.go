@@ -55,15 +55,16 @@ func (s *Session) TopicError(ctx context.Context, topic string, err error) error
 	return NotFound("topic", topic, s.topicNames, fmt.Sprintf("create it with 'ottla topics create %s', or see 'ottla topics list'", topic), err)
 }
 
-// TopicErrors applies TopicError to the rows that have an error, and joins the results.
-func (s *Session) TopicErrors(ctx context.Context, rows []admin.Topic) error {
+// Topics describes topics. It applies TopicError to the rows that have an error, and joins the results.
+func (s *Session) Topics(ctx context.Context, names ...string) ([]admin.Topic, error) {
+	rows, _ := s.Admin.DescribeTopics(ctx, names...) // each row has its own error
 	var errs []error
 	for _, t := range rows {
 		if t.Err != nil {
 			errs = append(errs, s.TopicError(ctx, t.Name, t.Err))
 		}
 	}
-	return JoinErrors(errs)
+	return rows, JoinErrors(errs)
 }
 
 // GroupError replaces GROUP_ID_NOT_FOUND by an error that suggests a similar group. Other errors stay.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -16,6 +17,11 @@ import (
 // OutputFlag is the flag -o of commands that print a Table.
 type OutputFlag struct {
 	Output string `short:"o" default:"table" enum:"table,json,jsonl" help:"Print a table, json (one array) or jsonl (one object per line)."`
+}
+
+// Show prints the rows that a command has got. It returns the error of the command's work, or else that of printing.
+func (f OutputFlag) Show(io Streams, t *Table, failed error) error {
+	return cmp.Or(failed, t.Print(io.Out, f.Output))
 }
 
 // Table is a command's result. The column names are the JSON keys, and in capitals the headings, so all output formats

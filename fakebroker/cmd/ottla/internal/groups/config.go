@@ -2,7 +2,6 @@ package groups
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -25,7 +24,7 @@ func (c *configCmd) Run(ctx context.Context, io cli.Streams) error {
 	for _, arg := range c.Set {
 		key, value, ok := strings.Cut(arg, "=")
 		if !ok {
-			return cli.UsageError(fmt.Errorf("groups config: %s: expected KEY=VALUE", arg))
+			return cli.Usagef("groups config: %s: expected KEY=VALUE", arg)
 		}
 		value = loss.Value(key, value)
 		change := admin.ConfigChange{Resource: admin.GroupConfigs(c.Group), Name: key, Value: value}
@@ -48,6 +47,6 @@ func (c *configCmd) Run(ctx context.Context, io cli.Streams) error {
 			value, _ := rows[0].Get(e.Name)
 			t.Add(c.Group, e.Name, cli.NilIfEmpty(value))
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }

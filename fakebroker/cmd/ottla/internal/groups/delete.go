@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,9 +47,9 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		err := t.Print(io.Out, c.Output)
 		if !c.Yes && len(names) > 0 {
-			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these groups with their committed offsets")
+			io.Notef("nothing was deleted: add --yes to delete these groups with their committed offsets")
 		}
-		return cli.WorkOrPrintError(err, cli.JoinErrors(errs))
+		return cmp.Or(cli.JoinErrors(errs), err)
 	})
 }
 

@@ -22,6 +22,6 @@ func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
 			g := row.Group
 			t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.State), cli.NilIfEmpty(g.Assignor), cli.NilIfNegative(g.Epoch), len(g.Members), len(row.Partitions), row.Total(), g.Coordinator.Addr())
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }

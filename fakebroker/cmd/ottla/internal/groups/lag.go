@@ -30,7 +30,7 @@ const minInterval = 10 * time.Millisecond
 // Run prints the columns of kafka-consumer-groups under shorter names.
 func (c *lagCmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.Interval < minInterval {
-		return cli.UsageError(fmt.Errorf("groups lag: --interval %v: expected at least %v", c.Interval, minInterval))
+		return cli.Usagef("groups lag: --interval %v: expected at least %v", c.Interval, minInterval)
 	}
 	if c.Watch {
 		c.Logger = cli.WarningLogger(io.Err) // says why the updates pause
@@ -44,7 +44,7 @@ func (c *lagCmd) Run(ctx context.Context, io cli.Streams) error {
 		for group, p := range c.partitions(groups) {
 			t.Add(lagCells(group, p)...)
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }
 
@@ -118,7 +118,7 @@ func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) erro
 		}
 		previous = current
 		if failed != nil {
-			fmt.Fprintf(io.Err, "ottla: %v\n", failed)
+			io.Notef("%v", failed)
 		}
 		if err := wait.Sleep(ctx, c.Interval); err != nil {
 			return err

@@ -2,7 +2,6 @@ package groups
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -30,14 +29,14 @@ func (c *listCmd) Run(ctx context.Context, io cli.Streams) error {
 	for _, s := range c.State {
 		state, err := cli.OneOf("--state", s, States)
 		if err != nil {
-			return cli.UsageError(fmt.Errorf("groups list: %w", err))
+			return cli.Usagef("groups list: %w", err)
 		}
 		filter.States = append(filter.States, admin.GroupState(state))
 	}
 	for _, t := range c.Type {
 		kind, err := cli.OneOf("--type", t, groupTypes)
 		if err != nil {
-			return cli.UsageError(fmt.Errorf("groups list: %w", err))
+			return cli.Usagef("groups list: %w", err)
 		}
 		filter.Types = append(filter.Types, admin.GroupType(kind))
 	}
@@ -47,6 +46,6 @@ func (c *listCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, g := range groups {
 			t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.ProtocolType), cli.NilIfEmpty(g.State), g.Coordinator)
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }

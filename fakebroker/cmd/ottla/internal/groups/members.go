@@ -31,6 +31,6 @@ func (c *membersCmd) Run(ctx context.Context, io cli.Streams) error {
 				t.Add(g.ID, m.ClientID, m.Host, cli.NilIfEmpty(m.InstanceID), m.ID, cli.NilIfNegative(m.Epoch), topics, cli.Assignment(m.Assigned), target)
 			}
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }

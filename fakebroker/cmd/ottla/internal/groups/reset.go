@@ -1,9 +1,9 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
@@ -38,9 +38,9 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 	to, err := c.Where(time.Now())
 	switch {
 	case c.FromFile != "" && len(c.Topic) > 0:
-		return cli.UsageError(errors.New("groups reset-offsets: --from-file names the partitions: leave out --topic"))
+		return cli.Usagef("groups reset-offsets: --from-file names the partitions: leave out --topic")
 	case c.FromFile == "" && err != nil:
-		return cli.UsageError(fmt.Errorf("groups reset-offsets: %w", err))
+		return cli.Usagef("groups reset-offsets: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		plan, planErr := c.plan(ctx, s, io, to)
@@ -53,7 +53,7 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, r := range plan.Rows {
 			t.Add(plan.Group, r.Topic, r.Partition, cli.NilIfNegative(r.Committed), cli.NilIfNegative(r.Offset), cli.NilIfNegative(r.Lag()), executed)
 			if r.Clamped {
-				fmt.Fprintf(io.Err, "ottla: %v has offsets %d to %d: it moves to %d\n", r.TopicPartition, r.Start, r.End, r.Offset)
+				io.Notef("%v has offsets %d to %d: it moves to %d", r.TopicPartition, r.Start, r.End, r.Offset)
 			}
 		}
 		var err error
@@ -61,9 +61,9 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 			err = t.Print(io.Out, c.Output)
 		}
 		if !c.Execute && planErr == nil {
-			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to commit these offsets")
+			io.Notef("nothing was changed: add --execute to commit these offsets")
 		}
-		return cli.WorkOrPrintError(err, planErr)
+		return cmp.Or(planErr, err)
 	})
 }
 

@@ -17,12 +17,12 @@ func PlanFromFile(ctx context.Context, s *cli.Session, stdin io.Reader, stderr i
 	groups []string) (plans []admin.ResetPlan, err error) {
 	file, err := readOffsetsFile(name, stdin)
 	if err != nil {
-		return nil, cli.UsageError(fmt.Errorf("--from-file: %w", err))
+		return nil, cli.Usagef("--from-file: %w", err)
 	}
 	for _, group := range groups {
 		offsets := file.take(group)
 		if len(offsets) == 0 {
-			return nil, cli.UsageError(fmt.Errorf("--from-file: %s has no offsets of group %s", name, group))
+			return nil, cli.Usagef("--from-file: %s has no offsets of group %s", name, group)
 		}
 		partitions := slices.SortedFunc(maps.Keys(offsets), func(a, b admin.TopicPartition) int {
 			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))

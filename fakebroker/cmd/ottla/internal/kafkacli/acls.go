@@ -55,7 +55,7 @@ func (c *ACLsCmd) Run(ctx context.Context, io cli.Streams) error {
 		err = c.check(on)
 	}
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("kafka-acls: %w", err))
+		return cli.Usagef("kafka-acls: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		switch {

@@ -56,7 +56,7 @@ func (c *ClientMetricsCmd) check() error {
 // Run alters, deletes, describes or lists subscriptions.
 func (c *ClientMetricsCmd) Run(ctx context.Context, io cli.Streams) error {
 	if err := c.check(); err != nil {
-		return cli.UsageError(fmt.Errorf("kafka-client-metrics: %w", err))
+		return cli.Usagef("kafka-client-metrics: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		switch {

@@ -112,7 +112,7 @@ func (c *ConfigsCmd) Run(ctx context.Context, io cli.Streams, line *kong.Context
 		set, passwords, err = parseConfigs(strings.Join(c.AddConfig, ","))
 	}
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("kafka-configs: %w", err))
+		return cli.Usagef("kafka-configs: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		if c.Describe {
@@ -149,7 +149,7 @@ func (c *ConfigsCmd) alter(ctx context.Context, out io.Writer, s *cli.Session, o
 	setsPasswords := len(passwords)+len(req.Deletions) > 0
 	namesOneUser := setsPasswords && len(on) <= 1 && on[0].kind == "users" && on[0].name != admin.DefaultQuota
 	if setsPasswords && !namesOneUser {
-		return cli.UsageError(errors.New("kafka-configs: a password is for one user: --entity-type users --entity-name NAME"))
+		return cli.Usagef("kafka-configs: a password is for one user: --entity-type users --entity-name NAME")
 	}
 	for _, d := range req.Deletions { // a request may name a user once
 		if err := alterScram(ctx, s, &message.AlterUserScramCredentialsRequest{Deletions: []message.ScramCredentialDeletion{d}}); err != nil {

@@ -66,11 +66,11 @@ func (c *kafkaGroups) run(ctx context.Context, std cli.Streams, kind admin.Group
 	needsTopics := c.DeleteOffsets || (c.ResetOffsets && c.FromFile == "")
 	switch {
 	case !c.List && len(c.Group) == 0 && !c.AllGroups:
-		return cli.UsageError(errors.New("name the groups with --group or --all-groups"))
+		return cli.Usagef("name the groups with --group or --all-groups")
 	case c.DeleteOffsets && len(c.Group) != 1:
-		return cli.UsageError(errors.New("--delete-offsets takes one --group"))
+		return cli.Usagef("--delete-offsets takes one --group")
 	case !topics && needsTopics:
-		return cli.UsageError(errors.New("name the topics whose offsets are meant; --help has the flags"))
+		return cli.Usagef("name the topics whose offsets are meant; --help has the flags")
 	}
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
 		ctx, cancel := context.WithTimeout(ctx, time.Duration(c.Timeout)*time.Millisecond)
@@ -87,7 +87,7 @@ func (c *kafkaGroups) run(ctx context.Context, std cli.Streams, kind admin.Group
 			return err
 		}
 		if c.ResetOffsets && !c.Execute && !c.DryRun {
-			fmt.Fprintln(std.Err, "ottla: nothing is changed: add --execute to move the offsets")
+			std.Notef("nothing is changed: add --execute to move the offsets")
 		}
 		return act(ctx, groups)
 	})

@@ -70,7 +70,7 @@ func (c *ShareConsumerCmd) format() (map[string]string, error) {
 func (c *ShareConsumerCmd) Run(ctx context.Context, std cli.Streams) error {
 	format, err := c.format()
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("kafka-console-share-consumer: %w", err))
+		return cli.Usagef("kafka-console-share-consumer: %w", err)
 	}
 	ack := "accept"
 	if c.Reject {

@@ -54,7 +54,7 @@ func (c *TokensCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 	}
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("kafka-delegation-tokens: %w", err))
+		return cli.Usagef("kafka-delegation-tokens: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		switch {

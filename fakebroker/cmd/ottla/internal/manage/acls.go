@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,7 +66,7 @@ func (c *aclsListCmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.Resource != "" {
 		r, err := parseResource(c.Resource)
 		if err != nil {
-			return cli.UsageError(fmt.Errorf("acls list: %w", err))
+			return cli.Usagef("acls list: %w", err)
 		}
 		filter.Type = r.Type
 		filter.Name = r.Name
@@ -82,7 +83,7 @@ func (c *aclsListCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 			return err
 		}
-		return cli.WorkOrPrintError(aclTable(rules).Print(io.Out, c.Output), err)
+		return c.Show(io, aclTable(rules), err)
 	})
 }
 
@@ -102,10 +103,10 @@ func (c *aclsSetCmd) Run(ctx context.Context, io cli.Streams) error {
 	r, err := parseResource(c.Resource)
 	operations, err2 := cli.ParseOperations(c.Operations)
 	if err = errors.Join(err, err2); err != nil {
-		return cli.UsageError(fmt.Errorf("acls set: %w", err))
+		return cli.Usagef("acls set: %w", err)
 	}
 	if _, name, _ := strings.Cut(cli.ParsePrincipal(c.Principal), ":"); strings.TrimSpace(name) == "" {
-		return cli.UsageError(fmt.Errorf("acls set: the principal %q has no name: is a variable not set?", c.Principal))
+		return cli.Usagef("acls set: the principal %q has no name: is a variable not set?", c.Principal)
 	}
 	rules := acl.Allow(cli.ParsePrincipal(c.Principal), r, operations...)
 	if c.Deny {
@@ -122,7 +123,7 @@ func (c *aclsSetCmd) Run(ctx context.Context, io cli.Streams) error {
 				done = append(done, row.ACL)
 			}
 		}
-		return cli.WorkOrPrintError(aclTable(done).Print(io.Out, c.Output), err)
+		return c.Show(io, aclTable(done), err)
 	})
 }
 
@@ -153,7 +154,7 @@ func (c *aclsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		errs = append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
-		return cli.UsageError(fmt.Errorf("acls delete: %w", err))
+		return cli.Usagef("acls delete: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		rules, err := s.Admin.DescribeACLs(ctx, filter)
@@ -163,9 +164,9 @@ func (c *aclsDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		print := aclTable(rules).Print(io.Out, c.Output)
 		if !c.Yes && len(rules) > 0 {
-			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these ACLs")
+			io.Notef("nothing was deleted: add --yes to delete these ACLs")
 		}
-		return cli.WorkOrPrintError(print, err)
+		return cmp.Or(err, print)
 	})
 }
 
@@ -192,7 +193,7 @@ func (c *aclsCheckCmd) Run(ctx context.Context, io cli.Streams) error {
 		err = fmt.Errorf("%q is a pattern: name one resource", c.Resource)
 	}
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("acls check: %w", err))
+		return cli.Usagef("acls check: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		rules, err := s.Admin.DescribeACLs(ctx, acl.Filter{Type: r.Type, Name: r.Name, Pattern: acl.Match})

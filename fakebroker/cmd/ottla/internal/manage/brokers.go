@@ -73,7 +73,7 @@ func (c *brokersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, b := range cluster.Brokers {
 			t.Add(b.ID, b.Addr(), b.Fenced, leaders[b.ID], replicas[b.ID], outOfSync[b.ID], bytesOn(b.ID, dirs), cluster.ID)
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), dirsErr)
+		return c.Show(io, t, dirsErr)
 	})
 }
 
@@ -125,7 +125,7 @@ func (c *brokersUnregisterCmd) Run(ctx context.Context, io cli.Streams) error {
 			return fmt.Errorf("broker %d still has replicas (%d, the first of %s:%d): move them with 'ottla topics reassign', or add --force",
 				c.ID, len(hosted), hosted[0].Topic, hosted[0].Partition)
 		case !c.Execute:
-			fmt.Fprintf(io.Err, "ottla: nothing was changed: add --execute to unregister broker %d\n", c.ID)
+			io.Notef("nothing was changed: add --execute to unregister broker %d", c.ID)
 			return nil
 		}
 		if err := s.Admin.UnregisterBroker(ctx, c.ID); err != nil {

@@ -1,8 +1,8 @@
 package manage
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -55,8 +55,8 @@ func (c *brokersConfigCmd) Run(ctx context.Context, io cli.Streams) error {
 	isChange := func(arg string) bool { return strings.Contains(arg, "=") }
 	changing := slices.ContainsFunc(args, isChange)
 	if changing && slices.ContainsFunc(args, func(arg string) bool { return !isChange(arg) }) {
-		return cli.UsageError(errors.New("brokers config: expected [BROKER] and then either KEY... or KEY=VALUE..." +
-			" with one broker id at most"))
+		return cli.Usagef("brokers config: expected [BROKER] and then either KEY... or KEY=VALUE..." +
+			" with one broker id at most")
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		described, err := describeBrokerConfigs(ctx, s, broker)
@@ -66,7 +66,7 @@ func (c *brokersConfigCmd) Run(ctx context.Context, io cli.Streams) error {
 		if changing {
 			return c.change(ctx, io, s, broker, args, described[0])
 		}
-		return cli.WorkOrPrintError(c.show(io, args, described), err)
+		return cmp.Or(err, c.show(io, args, described))
 	})
 }
 
@@ -148,7 +148,7 @@ func (c *brokersConfigCmd) change(ctx context.Context, io cli.Streams, s *cli.Se
 			if config.Distance(key, cli.Nearest(key, names), maxTypos+1) <= maxTypos {
 				return cli.NotFound("broker config", key, names, "nothing was changed", nil)
 			}
-			fmt.Fprintf(io.Err, "ottla: the brokers do not list %s: check its spelling, unless it is a plug-in's\n", key)
+			io.Notef("the brokers do not list %s: check its spelling, unless it is a plug-in's", key)
 		}
 		change := admin.ConfigChange{Resource: resource, Name: key, Value: value}
 		if value == "" {

@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -42,7 +43,7 @@ func printClientMetrics(ctx context.Context, s *cli.Session, io cli.Streams, for
 			t.Add(r.Name, r.Interval.String(), r.Metrics, match)
 		}
 	}
-	return cli.WorkOrPrintError(t.Print(io.Out, form), err)
+	return cmp.Or(err, t.Print(io.Out, form))
 }
 
 // clientMetricsSetCmd sets a subscription.

@@ -30,7 +30,7 @@ func (c *featuresListCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, f := range rows {
 			t.Add(f.Name, f.Level, f.Min, f.Max)
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }
 
@@ -48,7 +48,7 @@ func (c *featuresSetCmd) Run(ctx context.Context, io cli.Streams) error {
 		name, number, _ := strings.Cut(arg, "=")
 		level, err := when.Uint(number, 15)
 		if err != nil {
-			return cli.UsageError(fmt.Errorf("features set: %s: expected FEATURE=LEVEL, such as kraft.version=1", arg))
+			return cli.Usagef("features set: %s: expected FEATURE=LEVEL, such as kraft.version=1", arg)
 		}
 		changes = append(changes, admin.FeatureChange{Name: name, Level: int16(level)})
 	}
@@ -71,7 +71,7 @@ func (c *featuresSetCmd) Run(ctx context.Context, io cli.Streams) error {
 		} else {
 			err = s.Admin.ValidateFeatures(ctx, changes...)
 			if err == nil {
-				fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to set these levels")
+				io.Notef("nothing was changed: add --execute to set these levels")
 			}
 		}
 		if err != nil {

@@ -40,7 +40,7 @@ func (c *logDirsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 			c.add(t, d)
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }
 
@@ -75,7 +75,7 @@ func (c *logDirsMoveCmd) Run(ctx context.Context, io cli.Streams) error {
 			err = fmt.Errorf("expected NAME:P,P..., such as %s:0", whole)
 		}
 		if err != nil {
-			return cli.UsageError(fmt.Errorf("log-dirs move: %s: %w", arg, err))
+			return cli.Usagef("log-dirs move: %s: %w", arg, err)
 		}
 		for _, p := range some {
 			paths[p] = c.To
@@ -92,7 +92,7 @@ func (c *logDirsMoveCmd) Run(ctx context.Context, io cli.Streams) error {
 				t.Add(r.Topic, r.Partition, r.Path)
 			}
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }
 

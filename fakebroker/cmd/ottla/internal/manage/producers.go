@@ -3,7 +3,6 @@ package manage
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -28,7 +27,7 @@ type producersDescribeCmd struct {
 func (c *producersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 	for _, arg := range c.Topics {
 		if _, _, err := cli.ParseTopicPartitions(arg); err != nil {
-			return cli.UsageError(fmt.Errorf("producers describe: %s: %w", arg, err))
+			return cli.Usagef("producers describe: %s: %w", arg, err)
 		}
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
@@ -43,7 +42,7 @@ func (c *producersDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 				t.Add(r.Topic, r.Partition, p.ID, int32(p.Epoch), cli.NilIfNegative(p.CoordinatorEpoch), cli.NilIfNegative(p.LastSequence), timeCell(p.LastTimestamp), cli.NilIfNegative(p.TxnStart))
 			}
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), cli.JoinErrors([]error{failed, err}))
+		return c.Show(io, t, cli.JoinErrors([]error{failed, err}))
 	})
 }
 

@@ -37,7 +37,7 @@ func describeQuorum(ctx context.Context, s *cli.Session, io cli.Streams) (admin.
 	printed := make(chan struct{})
 	slow := time.AfterFunc(cli.NoticeDelay, func() {
 		defer close(printed)
-		fmt.Fprintln(io.Err, "ottla: still waiting for an active controller")
+		io.Notef("still waiting for an active controller")
 	})
 	q, err := s.Admin.DescribeQuorum(bounded)
 	if !slow.Stop() {
@@ -107,7 +107,7 @@ type addVoterCmd struct {
 // Run promotes the observer with this node id. The quorum's description supplies its directory id.
 func (c *addVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 	if host, port := cli.SplitPort(c.Address); host == "" || port <= 0 {
-		return cli.UsageError(fmt.Errorf("quorum add-voter: %s: expected HOST:PORT, such as 127.0.0.1:9192", c.Address))
+		return cli.Usagef("quorum add-voter: %s: expected HOST:PORT, such as 127.0.0.1:9192", c.Address)
 	}
 	return withQuorum(ctx, &c.Connection, io, func(s *cli.Session, q admin.Quorum) error {
 		if _, votes := replicaOf(q.Voters, c.ID); votes {
@@ -145,15 +145,15 @@ func (c *removeVoterCmd) Run(ctx context.Context, io cli.Streams) error {
 		case r.DirectoryID.IsZero():
 			return fmt.Errorf("the voters %v are static: run 'ottla features set kraft.version=1' first", nodeIDs(q.Voters))
 		case !c.Execute:
-			fmt.Fprintf(io.Err, "ottla: nothing was changed: add --execute to remove voter %d; %s\n", c.ID, describeTolerance(len(q.Voters)-1))
+			io.Notef("nothing was changed: add --execute to remove voter %d; %s", c.ID, describeTolerance(len(q.Voters)-1))
 			return nil
 		}
 		if err := s.Admin.RemoveVoter(ctx, r.Voter); err != nil {
 			return err
 		}
 		fmt.Fprintf(io.Out, "node %d is no voter any more: %s\n", c.ID, describeTolerance(len(q.Voters)-1))
-		fmt.Fprintf(io.Err, "ottla: start node %d only with --join and the other controllers: "+
-			"without it, an empty data directory founds a second cluster\n", c.ID)
+		io.Notef("start node %d only with --join and the other controllers: "+
+			"without it, an empty data directory founds a second cluster", c.ID)
 		return nil
 	})
 }

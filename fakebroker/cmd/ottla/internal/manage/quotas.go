@@ -1,9 +1,9 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -31,7 +31,7 @@ func (e entity) admin() admin.QuotaEntity {
 
 func (e entity) check(command string) error {
 	if e == (entity{}) {
-		return cli.UsageError(fmt.Errorf("%s: say for whom: --user, --client or --ip", command))
+		return cli.Usagef("%s: say for whom: --user, --client or --ip", command)
 	}
 	return nil
 }
@@ -56,7 +56,7 @@ func printQuotas(ctx context.Context, s *cli.Session, io cli.Streams, form strin
 			t.Add(cli.NilIfEmpty(q.Entity.User), cli.NilIfEmpty(q.Entity.ClientID), cli.NilIfEmpty(q.Entity.IP), key, q.Values[key])
 		}
 	}
-	return cli.WorkOrPrintError(t.Print(io.Out, form), err)
+	return cmp.Or(err, t.Print(io.Out, form))
 }
 
 // quotasSetCmd sets quotas.

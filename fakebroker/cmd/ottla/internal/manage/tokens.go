@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,7 @@ type tokensListCmd struct {
 func (c *tokensListCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		tokens, err := s.Admin.DescribeTokens(ctx, principals(c.Owner)...)
-		return cli.WorkOrPrintError(tokenRows(tokens).Print(io.Out, c.Output), err)
+		return c.Show(io, tokenRows(tokens), err)
 	})
 }
 
@@ -77,7 +78,7 @@ func (c *tokensCreateCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintln(io.Err, "ottla: to log in with it, use SCRAM with the token as the user and the HMAC as the password, and tokenauth=\"true\" in sasl.jaas.config")
+		io.Notef("to log in with it, use SCRAM with the token as the user and the HMAC as the password, and tokenauth=\"true\" in sasl.jaas.config")
 		rows := cli.NewTable("token", "hmac", "owner", "expires", "last")
 		rows.Add(made.ID, string(made.HMAC), made.Owner, formatSecond(made.Expires), formatSecond(made.Last))
 		return rows.Print(io.Out, c.Output)
@@ -93,7 +94,7 @@ func parseLifetime(flag, text string) (time.Duration, error) {
 		err = errors.New("expected more than nothing")
 	}
 	if err != nil {
-		return 0, cli.UsageError(fmt.Errorf("%s: %w", flag, err))
+		return 0, cli.Usagef("%s: %w", flag, err)
 	}
 	return d, nil
 }
@@ -124,7 +125,7 @@ func (c *tokensRenewCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 			t.Expires = expires
 		}
-		return cli.WorkOrPrintError(tokenRows(tokens).Print(io.Out, c.Output), errors.Join(errs...))
+		return c.Show(io, tokenRows(tokens), errors.Join(errs...))
 	})
 }
 
@@ -169,8 +170,8 @@ func (c *tokensExpireCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 		}
 		if !c.Yes && len(tokens) > 0 {
-			fmt.Fprintln(io.Err, "ottla: nothing was ended: add --yes to end these tokens")
+			io.Notef("nothing was ended: add --yes to end these tokens")
 		}
-		return cli.WorkOrPrintError(print, errors.Join(errs...))
+		return cmp.Or(errors.Join(errs...), print)
 	})
 }

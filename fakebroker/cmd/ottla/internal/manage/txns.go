@@ -62,8 +62,8 @@ func findHanging(ctx context.Context, s *cli.Session, search admin.HangingSearch
 		for _, p := range search.Partitions {
 			names = append(names, p.Topic)
 		}
-		topics, _ := s.Admin.DescribeTopics(ctx, names...) // each row has its own error
-		if missing := s.TopicErrors(ctx, topics); missing != nil {
+		_, missing := s.Topics(ctx, names...)
+		if missing != nil {
 			err = missing
 		}
 	}

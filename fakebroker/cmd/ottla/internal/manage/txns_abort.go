@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,7 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
 		err = c.check(search)
 	}
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("txns abort: %w", err))
+		return cli.Usagef("txns abort: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		t, failed := (*cli.Table)(nil), error(nil)
@@ -49,11 +50,11 @@ func (c *txnsAbortCmd) Run(ctx context.Context, io cli.Streams) error {
 		err := t.Print(io.Out, c.Output)
 		switch {
 		case len(t.Rows) == 0 && failed == nil:
-			fmt.Fprintln(io.Err, "ottla: nothing to abort")
+			io.Notef("nothing to abort")
 		case !c.Execute && len(t.Rows) > 0:
-			fmt.Fprintln(io.Err, "ottla: nothing was aborted: add --execute to abort these transactions")
+			io.Notef("nothing was aborted: add --execute to abort these transactions")
 		}
-		return cli.WorkOrPrintError(err, failed)
+		return cmp.Or(failed, err)
 	})
 }
 

@@ -35,6 +35,6 @@ func (c *txnsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 			t.Add(r.ID, string(r.State), cli.NilIfNegative(r.ProducerID), cli.NilIfNegative(int32(r.ProducerEpoch)), r.Timeout.Milliseconds(), timeCell(r.Start), open, cli.Assignment(r.Partitions), r.Coordinator.Addr())
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), cli.JoinErrors([]error{failed, err}))
+		return c.Show(io, t, cli.JoinErrors([]error{failed, err}))
 	})
 }

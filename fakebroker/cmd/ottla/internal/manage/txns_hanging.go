@@ -2,7 +2,6 @@ package manage
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -19,7 +18,7 @@ type txnsHangingCmd struct {
 func (c *txnsHangingCmd) Run(ctx context.Context, io cli.Streams) error {
 	search, err := c.search()
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("txns hanging: %w", err))
+		return cli.Usagef("txns hanging: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		rows, err := findHanging(ctx, s, search)
@@ -28,9 +27,9 @@ func (c *txnsHangingCmd) Run(ctx context.Context, io cli.Streams) error {
 			t.Add(hangingCells(h)...)
 		}
 		if len(rows) > 0 {
-			fmt.Fprintln(io.Err, "ottla: consumers with read_committed stop at these offsets: abort the transactions with 'ottla txns abort --hanging'")
+			io.Notef("consumers with read_committed stop at these offsets: abort the transactions with 'ottla txns abort --hanging'")
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }
 

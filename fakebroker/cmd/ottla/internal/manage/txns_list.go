@@ -2,7 +2,6 @@ package manage
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -28,7 +27,7 @@ func (c *txnsListCmd) Run(ctx context.Context, io cli.Streams) error {
 	if c.LongerThan != "" {
 		d, err := when.Duration(c.LongerThan)
 		if err != nil {
-			return cli.UsageError(fmt.Errorf("txns list: --longer-than: %w", err))
+			return cli.Usagef("txns list: --longer-than: %w", err)
 		}
 		filter.LongerThan = d
 	}
@@ -38,6 +37,6 @@ func (c *txnsListCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, r := range rows {
 			t.Add(r.ID, string(r.State), cli.NilIfNegative(r.ProducerID), r.Coordinator)
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }

@@ -2,9 +2,9 @@ package manage
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -47,7 +47,7 @@ func userTable(users []admin.User) *cli.Table {
 func (c *usersListCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		users, err := s.Admin.DescribeUsers(ctx, c.Users...)
-		return cli.WorkOrPrintError(userTable(users).Print(io.Out, c.Output), err)
+		return c.Show(io, userTable(users), err)
 	})
 }
 
@@ -65,16 +65,16 @@ func (c *usersSetCmd) Run(ctx context.Context, io cli.Streams) error {
 	for _, name := range c.Mechanism {
 		i := slices.IndexFunc(known, func(m admin.ScramMechanism) bool { return strings.EqualFold(m.String(), name) })
 		if i < 0 {
-			return cli.UsageError(fmt.Errorf("users set: --mechanism %s: expected SCRAM-SHA-256 or SCRAM-SHA-512", name))
+			return cli.Usagef("users set: --mechanism %s: expected SCRAM-SHA-256 or SCRAM-SHA-512", name)
 		}
 		mechanisms = append(mechanisms, known[i])
 	}
 	password, err := readPassword(io.In)
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("users set: stdin: %w", err))
+		return cli.Usagef("users set: stdin: %w", err)
 	}
 	if password == "" {
-		return cli.UsageError(errors.New("users set: there is no password on stdin: write it there, as in 'ottla users set alice < password.txt'"))
+		return cli.Usagef("users set: there is no password on stdin: write it there, as in 'ottla users set alice < password.txt'")
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error { return s.Admin.SetPassword(ctx, c.User, password, mechanisms...) })
 }
@@ -107,8 +107,8 @@ func (c *usersDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		if c.Yes {
 			_, err = s.Admin.DeleteUsers(ctx, c.Users...)
 		} else if len(users) > 0 {
-			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these users")
+			io.Notef("nothing was deleted: add --yes to delete these users")
 		}
-		return cli.WorkOrPrintError(print, err)
+		return cmp.Or(err, print)
 	})
 }

@@ -56,7 +56,7 @@ func (c *listCmd) Run(io cli.Streams) error {
 		cell := func(key string) any { return cli.NilIfEmpty(shownValue(key, p.Properties[key])) }
 		t.Add(name, name == current, cell("bootstrap.servers"), cell("security.protocol"), cell("schema.registry.url"))
 	}
-	return cli.WorkOrPrintError(t.Print(io.Out, c.Output), cli.JoinErrors(errs))
+	return c.Show(io, t, cli.JoinErrors(errs))
 }
 
 type setCmd struct {
@@ -83,12 +83,12 @@ func (c *setCmd) Run(io cli.Streams, line *kong.Context) error {
 		err = cli.CheckProperties(io, p.Properties)
 	}
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("%w\nottla: the profile was not saved", err))
+		return cli.Usagef("%w\nottla: the profile was not saved", err)
 	}
 	if err := p.Save(); err != nil {
 		return err
 	}
-	fmt.Fprintf(io.Err, "ottla: saved %s; try it with 'ottla doctor --profile %s'\n", p.File, p.Name)
+	io.Notef("saved %s; try it with 'ottla doctor --profile %s'", p.File, p.Name)
 	return nil
 }
 
@@ -161,7 +161,7 @@ type useCmd struct {
 // Run sets the current profile, and warns of variables that would win over it.
 func (c *useCmd) Run(io cli.Streams) error {
 	if c.None == (c.Name != "") {
-		return cli.UsageError(errors.New("profiles use: name a profile, or use --none"))
+		return cli.Usagef("profiles use: name a profile, or use --none")
 	}
 	if c.None {
 		return cli.SetCurrentProfile("")
@@ -170,13 +170,13 @@ func (c *useCmd) Run(io cli.Streams) error {
 		return err
 	}
 	if os.Getenv("SCHEMA_REGISTRY_URL") != "" {
-		fmt.Fprintln(io.Err, "ottla: SCHEMA_REGISTRY_URL is set, and wins over the current profile "+
+		io.Notef("SCHEMA_REGISTRY_URL is set, and wins over the current profile " +
 			"in 'ottla registry': unset it")
 	}
 	variables := []string{"OTTLA_PROFILE", "OTTLA_BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS"}
 	for _, variable := range variables {
 		if os.Getenv(variable) != "" {
-			fmt.Fprintf(io.Err, "ottla: %s is set, and wins over the current profile: unset it\n", variable)
+			io.Notef("%s is set, and wins over the current profile: unset it", variable)
 		}
 	}
 	return cli.SetCurrentProfile(c.Name)
@@ -232,6 +232,6 @@ func (c *deleteCmd) Run(io cli.Streams) error {
 	if _, err := cli.LoadProfile(c.Name); errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	fmt.Fprintf(io.Err, "ottla: nothing was deleted: add --yes to delete %s\n", p.File)
+	io.Notef("nothing was deleted: add --yes to delete %s", p.File)
 	return nil
 }

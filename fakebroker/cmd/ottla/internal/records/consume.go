@@ -42,18 +42,18 @@ type ConsumeCmd struct {
 func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	c.Topics = append(c.Topics, c.TopicFlag...)
 	if len(c.Topics) == 0 {
-		return cli.UsageError(errors.New("<topic> is missing: ottla consume <topic> ... [flags]"))
+		return cli.Usagef("<topic> is missing: ottla consume <topic> ... [flags]")
 	}
 	if c.FromBeginning {
 		c.Offset = append(c.Offset, "start")
 	}
 	where, err := c.where(time.Now())
 	if err := cmp.Or(c.checkShare(), err); err != nil {
-		return cli.UsageError(fmt.Errorf("consume: %w", err))
+		return cli.Usagef("consume: %w", err)
 	}
 	show, err := c.newPrinter(std)
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("consume: %w", err))
+		return cli.Usagef("consume: %w", err)
 	}
 	if show.decoder.sides != (decodeFlag{}) {
 		schemas, connection, err := c.connectRegistry(&c.Connection, std)
@@ -122,7 +122,7 @@ func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where startPo
 		if ended := show.end(); err == nil {
 			err = ended
 		}
-		return cli.WorkOrPrintError(c.leave(ctx, r, err), err) // commits, so it comes after the last write
+		return cmp.Or(err, c.leave(ctx, r, err)) // commits, so it comes after the last write
 	})
 }
 
@@ -171,8 +171,8 @@ func (c *ConsumeCmd) read(ctx context.Context, r *consumer.Consumer, show *print
 
 // startOffsets returns the partitions to read, each with its first offset.
 func startOffsets(ctx context.Context, s *cli.Session, names []string, only []int32, from startPositions, isolation consumer.IsolationLevel) ([]consumer.Assignment, error) {
-	topics, _ := s.Admin.DescribeTopics(ctx, names...) // each row has its own error
-	if err := s.TopicErrors(ctx, topics); err != nil {
+	topics, err := s.Topics(ctx, names...)
+	if err != nil {
 		return nil, err
 	}
 	var list []admin.TopicPartition

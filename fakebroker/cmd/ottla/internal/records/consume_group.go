@@ -3,7 +3,6 @@ package records
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
@@ -15,9 +14,9 @@ func (c *ConsumeCmd) subscribe(ctx context.Context, s *cli.Session, cfg *consume
 	cfg.Group.ID, cfg.Topics = c.Group, c.Topics
 	switch {
 	case len(c.Partition) > 0:
-		return cli.UsageError(errors.New("consume: use either -p or -g: the group assigns the partitions"))
+		return cli.Usagef("consume: use either -p or -g: the group assigns the partitions")
 	case where.single != nil || where.kind == atOffset || where.kind == atLast:
-		return cli.UsageError(fmt.Errorf("consume: with -g, -o can only be start, end or @TIME: to move committed offsets, use 'ottla groups reset-offsets %s'", c.Group))
+		return cli.Usagef("consume: with -g, -o can only be start, end or @TIME: to move committed offsets, use 'ottla groups reset-offsets %s'", c.Group)
 	case where.kind == atStart:
 		cfg.From = consumer.Earliest
 	case where.kind == atTime:
@@ -25,8 +24,8 @@ func (c *ConsumeCmd) subscribe(ctx context.Context, s *cli.Session, cfg *consume
 	default:
 		cfg.From = consumer.Latest
 	}
-	topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // each row has its own error
-	return s.TopicErrors(ctx, topics)
+	_, err := s.Topics(ctx, c.Topics...)
+	return err
 }
 
 // leave commits the printed records and closes the consumer. It does not commit after an error, or with

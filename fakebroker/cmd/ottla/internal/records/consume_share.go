@@ -36,11 +36,11 @@ func (c *ConsumeCmd) checkShare() error {
 func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) error {
 	c.Logger = cli.WarningLogger(std.Err)
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
-		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // each row has its own error
-		if err := s.TopicErrors(ctx, topics); err != nil {
+		_, err := s.Topics(ctx, c.Topics...)
+		if err != nil {
 			return err
 		}
-		_, err := ConsumeShared(ctx, s, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
+		_, err = ConsumeShared(ctx, s, c.ShareGroup, c.Topics, c.Count, cmp.Or(c.Ack, "accept"), func(d consumer.Delivery) error {
 			return cmp.Or(show.record(ctx, &d.Record), show.flush())
 		})
 		return cmp.Or(err, show.end())

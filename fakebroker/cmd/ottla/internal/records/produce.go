@@ -54,8 +54,8 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		c.configure(&s.Producer)
-		topics, _ := s.Admin.DescribeTopics(ctx, c.Topic) // each row has its own error
-		if err := s.TopicErrors(ctx, topics); err != nil {
+		topics, err := s.Topics(ctx, c.Topic)
+		if err != nil {
 			return err
 		}
 		s.WarnOf(ctx, io, loss.Change{Writes: []string{c.Topic}})
@@ -104,7 +104,7 @@ func (c *ProduceCmd) write(ctx context.Context, io cli.Streams, s *cli.Session, 
 		closed = err
 	}
 	if ctx.Err() != nil && t.failed > 0 { // main prints no error after an interrupt
-		fmt.Fprintf(io.Err, "ottla: %v\n", t.err())
+		io.Notef("%v", t.err())
 	}
 	return cli.JoinErrors([]error{failed, t.err(), closedError(closed, t)})
 }

@@ -1,9 +1,8 @@
 package records
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -31,8 +30,8 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 	others := 0
 	if c.Error != "" || c.FailedIn != "" {
 		if c.Group == "" {
-			return cli.UsageError(errors.New("redrive: --failed-in or --error needs --group: " +
-				"otherwise a later run would miss the records that this one skips"))
+			return cli.Usagef("redrive: --failed-in or --error needs --group: " +
+				"otherwise a later run would miss the records that this one skips")
 		}
 		opts = append(opts, consumer.RedriveIf(func(r consumer.Record) bool {
 			wanted := strings.Contains(string(r.Headers.Get(consumer.HeaderDeadMessage)), c.Error) &&
@@ -47,8 +46,8 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 		opts = append(opts, consumer.RedriveDryRun())
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		if topics, _ := s.Admin.DescribeTopics(ctx, c.Topic); topics[0].Err != nil {
-			return s.TopicErrors(ctx, topics)
+		if _, err := s.Topics(ctx, c.Topic); err != nil {
+			return err
 		}
 		s.WarnOf(ctx, io, loss.Change{Writes: []string{c.To}})
 		result, failed := consumer.Redrive(ctx, s.Client, c.Topic, opts...)
@@ -58,15 +57,15 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		err := t.Print(io.Out, c.Output)
 		if n := result.Skipped - others; n > 0 {
-			fmt.Fprintf(io.Err, "ottla: %d records are skipped: they lack the header %s, or a copy of what has failed\n", n, consumer.HeaderDeadTopic)
+			io.Notef("%d records are skipped: they lack the header %s, or a copy of what has failed", n, consumer.HeaderDeadTopic)
 		}
 		switch {
 		case failed != nil:
 		case len(result.Sent) == 0:
-			fmt.Fprintln(io.Err, "ottla: there are no new dead letters to send; with another --group, the command starts at the oldest one")
+			io.Notef("there are no new dead letters to send; with another --group, the command starts at the oldest one")
 		case !c.Execute:
-			fmt.Fprintln(io.Err, "ottla: nothing was sent: add --execute to send these records")
+			io.Notef("nothing was sent: add --execute to send these records")
 		}
-		return cli.WorkOrPrintError(err, failed)
+		return cmp.Or(failed, err)
 	})
 }

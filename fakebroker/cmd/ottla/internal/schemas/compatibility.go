@@ -32,7 +32,7 @@ func (c *compatibilityCmd) Run(ctx context.Context, io cli.Streams) error {
 			return fmt.Errorf("%q is an alias for %q: name that subject", c.Subject, target)
 		}
 		if _, err := r.Versions(ctx, c.Subject); hasCode(err, subjectNotFound) {
-			fmt.Fprintf(io.Err, "ottla: the subject %q has no schema yet; see 'ottla registry subjects'\n", c.Subject)
+			io.Notef("the subject %q has no schema yet; see 'ottla registry subjects'", c.Subject)
 		}
 		path := "/config/" + url.PathEscape(c.Subject)
 		var config struct{ CompatibilityLevel string }
@@ -47,7 +47,7 @@ func (c *compatibilityCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err := r.Request(ctx, http.MethodPut, path, map[string]string{"compatibility": level}, nil); err != nil {
 			return err
 		}
-		fmt.Fprintf(io.Err, "ottla: the level was %s\n", config.CompatibilityLevel)
+		io.Notef("the level was %s", config.CompatibilityLevel)
 		t.Add(c.Subject, level)
 		return t.Print(io.Out, c.Output)
 	})

@@ -44,7 +44,7 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 				return err
 			}
 		} else {
-			defer fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these versions")
+			defer io.Notef("nothing was deleted: add --yes to delete these versions")
 		}
 		t := cli.NewTable("subject", "version", "permanent", "deleted")
 		for _, v := range versions {

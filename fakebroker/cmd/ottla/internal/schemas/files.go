@@ -46,7 +46,7 @@ var schemaTypes = map[string]serde.Type{".avsc": serde.Avro, ".avro": serde.Avro
 // read reads all files first, so that nothing is registered if one cannot be read.
 func (f *schemaFiles) read(io cli.Streams) (all []schemaFile, err error) {
 	if f.Subject != "" && len(f.File) > 1 {
-		return nil, cli.UsageError(errors.New("--subject is for one file"))
+		return nil, cli.Usagef("--subject is for one file")
 	}
 	references, err := f.references()
 	if err != nil {

@@ -66,7 +66,7 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 		return c.writeOverlay(ctx, io)
 	}
 	if c.MutexWait != nil && *c.MutexWait < 0 {
-		return cli.UsageError(fmt.Errorf("--mutex-wait %v: expected 0 or more", *c.MutexWait))
+		return cli.Usagef("--mutex-wait %v: expected 0 or more", *c.MutexWait)
 	}
 	first, last, err := c.seeds()
 	if err != nil {
@@ -79,7 +79,7 @@ func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
 		return cli.UsageError(err)
 	}
 	if len(tests) == 0 {
-		return cli.UsageError(errors.New("no tests to run"))
+		return cli.Usagef("no tests to run")
 	}
 	if c.Verbose {
 		return c.show(ctx, io, tests, first)
@@ -130,7 +130,7 @@ func (c *Cmd) build(ctx context.Context, io cli.Streams) (tests []seeds.Test, er
 		fmt.Fprintln(io.Err, "ottla: "+warning)
 	}
 	slow := time.AfterFunc(3*time.Second, func() {
-		fmt.Fprintln(io.Err, "ottla: compiling the tests; the first time also the standard library, about a minute")
+		io.Notef("compiling the tests; the first time also the standard library, about a minute")
 	})
 	defer slow.Stop()
 	packages, err := tools.Build(ctx, slices.Concat([]string{"-run=" + c.Pattern, "-timeout=" + c.Timeout.String()}, c.Packages, c.GoTest), cache, io.Err)
@@ -163,7 +163,7 @@ func (c *Cmd) show(ctx context.Context, io cli.Streams, tests []seeds.Test, seed
 			explainWait(io, t, r)
 		}
 		if !r.Bubble {
-			fmt.Fprintf(io.Err, "ottla: %s has no testing/synctest bubble: the seed changes nothing there\n", t.Name)
+			io.Notef("%s has no testing/synctest bubble: the seed changes nothing there", t.Name)
 		}
 	}
 	if failed > 0 {

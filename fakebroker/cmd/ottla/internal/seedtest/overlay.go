@@ -2,7 +2,6 @@ package seedtest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 
@@ -13,7 +12,7 @@ import (
 // writeOverlay saves the overlay for a plain go test, and prints how to use it.
 func (c *Cmd) writeOverlay(ctx context.Context, io cli.Streams) error {
 	if len(c.Packages)+len(c.GoTest) > 0 || c.Seed != nil || c.MutexWait != nil {
-		return cli.UsageError(errors.New("--write-overlay runs no test: leave out the packages and other flags"))
+		return cli.Usagef("--write-overlay runs no test: leave out the packages and other flags")
 	}
 	file, err := filepath.Abs(c.WriteOverlay)
 	if err != nil {
@@ -28,7 +27,7 @@ func (c *Cmd) writeOverlay(ctx context.Context, io cli.Streams) error {
 		return cli.UsageError(err)
 	}
 	if err := tools.SaveOverlay(file); err != nil {
-		return cli.UsageError(fmt.Errorf("--write-overlay: %w", err))
+		return cli.Usagef("--write-overlay: %w", err)
 	}
 	if root := tools.Alias(); root != "" {
 		fmt.Fprintf(io.Out, "The go command takes no overlay for a Go that it has downloaded. Use this path to it:\n\n"+

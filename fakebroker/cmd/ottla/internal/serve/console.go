@@ -44,7 +44,7 @@ func (c *ConsoleCmd) Run(ctx context.Context, io cli.Streams) error {
 	if errno.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("port %d for the console is taken: use another --port (0 takes a free one)", c.Port)
 	} else if err != nil {
-		return cli.UsageError(fmt.Errorf("--listen takes a host of this machine, and --port its port: %w", err))
+		return cli.Usagef("--listen takes a host of this machine, and --port its port: %w", err)
 	}
 	defer l.Close()
 	address := c.address(l.Addr().(*net.TCPAddr))

@@ -70,7 +70,7 @@ func (c *Cmd) controlAddr() (string, error) {
 	if c.Control == "" {
 		for _, flag := range []string{"control-token", "allow-disk-reset"} {
 			if slices.Contains(c.given, flag) {
-				return "", cli.UsageError(fmt.Errorf("--%s is for the control API: add --control PORT", flag))
+				return "", cli.Usagef("--%s is for the control API: add --control PORT", flag)
 			}
 		}
 		return "", nil
@@ -81,7 +81,7 @@ func (c *Cmd) controlAddr() (string, error) {
 	}
 	host, port, _ := net.SplitHostPort(addr)
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-		return "", cli.UsageError(fmt.Errorf("--control %s: expected PORT or HOST:PORT, such as 9644", c.Control))
+		return "", cli.Usagef("--control %s: expected PORT or HOST:PORT, such as 9644", c.Control)
 	}
 	if host == "" {
 		host = c.dev.host()

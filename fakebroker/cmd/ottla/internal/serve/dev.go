@@ -57,7 +57,7 @@ Registry and console need no Kafka login, and ACLs do not limit them. Both serve
 func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
 	err := c.Settle(os.Environ(), compose.Locator(ctx))
 	for _, warning := range c.Setup.Warnings {
-		fmt.Fprintf(io.Err, "ottla: %s\n", warning)
+		io.Notef("%s", warning)
 	}
 	if err != nil {
 		return cli.UsageError(err)
@@ -98,7 +98,7 @@ func warnOfProfile(io cli.Streams) {
 		remedy = "run 'ottla profiles use --none', or export KAFKA_BOOTSTRAP_SERVERS"
 	}
 	if name != "" {
-		fmt.Fprintf(io.Err, "ottla: other ottla commands use profile %s, and not this cluster: %s\n", name, remedy)
+		io.Notef("other ottla commands use profile %s, and not this cluster: %s", name, remedy)
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 // runServices runs the registry and the console for a cluster, until ctx ends.
 func (c *DevCmd) runServices(ctx context.Context, std cli.Streams, k devBrokers, page *metricsPage) error {
 	if len(k.addrs) == 0 {
-		return cli.UsageError(errors.New("registry and console need a broker: run a controller alone with 'ottla serve'"))
+		return cli.Usagef("registry and console need a broker: run a controller alone with 'ottla serve'")
 	}
 	log := c.logger(std)
 	running, end := context.WithCancelCause(ctx)

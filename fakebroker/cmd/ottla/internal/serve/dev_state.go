@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -52,7 +51,7 @@ func (s *devState) Start(ctx context.Context, empty bool) error {
 func (s *devState) createTopics(ctx context.Context, cl *client.Client) error {
 	for _, t := range s.cmd.Setup.Topics {
 		if _, err := admin.New(cl).CreateTopics(ctx, t); err != nil && !errors.Is(err, errcode.TopicAlreadyExists) {
-			return cli.UsageError(fmt.Errorf("KAFKA_CREATE_TOPICS: %w", err))
+			return cli.Usagef("KAFKA_CREATE_TOPICS: %w", err)
 		}
 	}
 	return nil

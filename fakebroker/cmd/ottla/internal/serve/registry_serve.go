@@ -37,7 +37,7 @@ func (c *RegistryCmd) Help() string {
 func (c *RegistryCmd) Run(ctx context.Context, io cli.Streams) error {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
-		return cli.UsageError(fmt.Errorf("--log-level: %w", err))
+		return cli.Usagef("--log-level: %w", err)
 	}
 	c.Logger = slog.New(slog.NewTextHandler(io.Err, &slog.HandlerOptions{Level: level}))
 	l, err := net.Listen("tcp", net.JoinHostPort(c.Host, strconv.Itoa(c.Port)))

@@ -32,7 +32,7 @@ func (c *Cmd) withParent(ctx context.Context, std cli.Streams) (context.Context,
 		return ctx, cancel
 	}
 	if c.ExitWithStdin && isNullDevice(std.In) {
-		fmt.Fprintln(std.Err, "ottla: stdin is empty, so --exit-with-stdin stops the command at once: give it a pipe")
+		std.Notef("stdin is empty, so --exit-with-stdin stops the command at once: give it a pipe")
 	}
 	signal.Ignore(syscall.SIGPIPE) // writing to a parent that has exited must not abort the clean stop
 	go func() {                    // ends with the parent, or with this process

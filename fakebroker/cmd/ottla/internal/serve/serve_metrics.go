@@ -27,7 +27,7 @@ func listenMetrics(addr string) (*metricsPage, error) {
 		return &metricsPage{}, nil
 	}
 	if _, _, err := net.SplitHostPort(addr); err != nil {
-		return nil, cli.UsageError(fmt.Errorf("--metrics %s: expected HOST:PORT, such as 127.0.0.1:9404", addr))
+		return nil, cli.Usagef("--metrics %s: expected HOST:PORT, such as 127.0.0.1:9404", addr)
 	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,15 +58,15 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 		printErr := t.Print(io.Out, c.Output)
 		if err == nil {
 			if !c.Yes {
-				fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to reset the application")
+				io.Notef("nothing was deleted: add --yes to reset the application")
 			}
-			fmt.Fprintln(io.Err, "ottla: after a reset, the application reads its inputs from the start, and writes "+
+			io.Notef("after a reset, the application reads its inputs from the start, and writes " +
 				"all outputs and dead letters again. Their old records stay")
 			if !f.topicIDs {
-				fmt.Fprintln(io.Err, "ottla: these brokers have no topic ids, so also delete the directories of stream.OnDisk")
+				io.Notef("these brokers have no topic ids, so also delete the directories of stream.OnDisk")
 			}
 		}
-		return cli.WorkOrPrintError(printErr, err)
+		return cmp.Or(err, printErr)
 	})
 }
 

@@ -2,8 +2,6 @@ package topics
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -27,7 +25,7 @@ type alterCmd struct {
 func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 	c.DeleteConfig = slices.DeleteFunc(c.DeleteConfig, func(key string) bool { return key == "" })
 	if c.Partitions == 0 && len(c.Config) == 0 && len(c.DeleteConfig) == 0 {
-		return cli.UsageError(errors.New("topics alter: nothing to change: use --partitions, --config or --delete-config"))
+		return cli.Usagef("topics alter: nothing to change: use --partitions, --config or --delete-config")
 	}
 	var changes []admin.ConfigChange
 	for _, k := range sortedKeys(c.Config) {
@@ -64,7 +62,7 @@ func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 				return s.TopicError(ctx, c.Topic, err)
 			}
 		}
-		fmt.Fprintf(io.Err, "ottla: topic '%s' %s\n", c.Topic, done)
+		io.Notef("topic '%s' %s", c.Topic, done)
 		return nil
 	})
 }

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,7 +61,7 @@ func (c *createCmd) Run(ctx context.Context, io cli.Streams) error {
 		if len(t.Rows) > 0 || c.Output != "table" {
 			err = t.Print(io.Out, c.Output)
 		}
-		return cli.WorkOrPrintError(err, cli.JoinErrors(errs))
+		return cmp.Or(cli.JoinErrors(errs), err)
 	})
 }
 

@@ -1,8 +1,8 @@
 package topics
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -21,8 +21,8 @@ type deleteCmd struct {
 // still deleted.
 func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // each row has its own error
-		failed := []error{s.TopicErrors(ctx, topics)}
+		topics, err := s.Topics(ctx, c.Topics...)
+		failed := []error{err}
 		var partitions []admin.TopicPartition
 		var names []string
 		for _, t := range topics {
@@ -51,11 +51,11 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 				t.Add(topic.Name, len(topic.Partitions), count[topic.Name], deleted[topic.Name])
 			}
 		}
-		err := t.Print(io.Out, c.Output)
+		err = t.Print(io.Out, c.Output)
 		if !c.Yes && len(names) > 0 {
-			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these topics with all their records")
+			io.Notef("nothing was deleted: add --yes to delete these topics with all their records")
 		}
-		return cli.WorkOrPrintError(err, cli.JoinErrors(failed))
+		return cmp.Or(cli.JoinErrors(failed), err)
 	})
 }
 

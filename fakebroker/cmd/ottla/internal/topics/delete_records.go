@@ -34,7 +34,7 @@ type deletion struct {
 func (c *deleteRecordsCmd) Run(ctx context.Context, io cli.Streams) error {
 	before, err := c.where(time.Now())
 	if err != nil {
-		return cli.UsageError(fmt.Errorf("topics delete-records: %w", err))
+		return cli.Usagef("topics delete-records: %w", err)
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		plan, err := c.plan(ctx, s, before)
@@ -66,11 +66,11 @@ func (c *deleteRecordsCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, d := range plan {
 			t.Add(d.Topic, d.Partition, d.start, d.newStart, d.end, d.newStart-d.start, deleted[d.TopicPartition])
 		}
-		err = cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		err = c.Show(io, t, err)
 		if len(offsets) == 0 {
-			fmt.Fprintln(io.Err, "ottla: there are no such records to delete")
+			io.Notef("there are no such records to delete")
 		} else if !c.Yes {
-			fmt.Fprintln(io.Err, "ottla: nothing was deleted: add --yes to delete these records")
+			io.Notef("nothing was deleted: add --yes to delete these records")
 		}
 		return err
 	})

@@ -23,8 +23,7 @@ func (c *describeCmd) topics(ctx context.Context, s *cli.Session) ([]admin.Topic
 	if len(c.Topics) == 0 {
 		return s.Admin.ListTopics(ctx)
 	}
-	topics, _ := s.Admin.DescribeTopics(ctx, c.Topics...) // each row has its own error
-	return topics, s.TopicErrors(ctx, topics)
+	return s.Topics(ctx, c.Topics...)
 }
 
 // Run prints a heading and a table of partitions for each topic. In JSON, each topic is one object.
@@ -70,7 +69,7 @@ func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
 		if c.Output == "table" {
 			return err
 		}
-		return cli.WorkOrPrintError(all.Print(io.Out, c.Output), err)
+		return c.Show(io, all, err)
 	})
 }
 

@@ -36,7 +36,7 @@ func (c *electCmd) Run(ctx context.Context, io cli.Streams) error {
 			rows, err = s.Admin.ElectLeaders(ctx, kind, chosen...)
 			chosen = changedPartitions(rows)
 		} else {
-			fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to elect leaders for these partitions")
+			io.Notef("nothing was changed: add --execute to elect leaders for these partitions")
 			chosen = slices.DeleteFunc(chosen, func(tp admin.TopicPartition) bool {
 				return (c.Unclean && now[tp].Leader >= 0) || slices.Index(now[tp].Replicas, now[tp].Leader) == 0
 			})
@@ -45,7 +45,7 @@ func (c *electCmd) Run(ctx context.Context, io cli.Streams) error {
 		for _, tp := range chosen {
 			t.Add(tp.Topic, tp.Partition, cli.NilIfNegative(now[tp].Leader), now[tp].Replicas)
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }
 
@@ -77,7 +77,7 @@ func choosePartitions(ctx context.Context, s *cli.Session, args []string) (chose
 	for _, arg := range args {
 		some, _, err := cli.ParseTopicPartitions(arg)
 		if err != nil {
-			return nil, nil, cli.UsageError(fmt.Errorf("%s: %w", arg, err))
+			return nil, nil, cli.Usagef("%s: %w", arg, err)
 		}
 		topic, _, _ := strings.Cut(arg, ":")
 		if _, exists := now[admin.TopicPartition{Topic: topic}]; !exists {

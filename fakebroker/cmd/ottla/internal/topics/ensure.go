@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -62,9 +63,9 @@ func (c *ensureCmd) Run(ctx context.Context, io cli.Streams) error {
 			err = t.Print(io.Out, c.Output)
 		}
 		if c.DryRun {
-			fmt.Fprintln(io.Err, "ottla: nothing was changed: leave out --dry-run to do it")
+			io.Notef("nothing was changed: leave out --dry-run to do it")
 		}
-		return cli.WorkOrPrintError(err, cli.JoinErrors(errs))
+		return cmp.Or(cli.JoinErrors(errs), err)
 	})
 }
 

@@ -23,6 +23,6 @@ func (c *listCmd) Run(ctx context.Context, io cli.Streams) error {
 				t.Add(topic.Name, len(topic.Partitions), topic.Replicas(), topic.Internal)
 			}
 		}
-		return cli.WorkOrPrintError(t.Print(io.Out, c.Output), err)
+		return c.Show(io, t, err)
 	})
 }

@@ -2,7 +2,6 @@ package topics
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -32,15 +31,15 @@ type reassignCmd struct {
 func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 	needsPartitions := len(c.To) > 0 || c.Cancel || c.Export
 	if (len(c.Partitions) > 0) != needsPartitions {
-		return cli.UsageError(errors.New("topics reassign: name partitions together with --to, --cancel or --export, " +
-			"such as orders:0 --to 2,3, or use --from-file alone"))
+		return cli.Usagef("topics reassign: name partitions together with --to, --cancel or --export, " +
+			"such as orders:0 --to 2,3, or use --from-file alone")
 	}
 	if c.Spread && len(c.To) == 0 && c.FromFile == "" {
-		return cli.UsageError(errors.New("topics reassign: --spread needs --to or --from-file"))
+		return cli.Usagef("topics reassign: --spread needs --to or --from-file")
 	}
 	for i, id := range c.To {
 		if slices.Contains(c.To[:i], id) {
-			return cli.UsageError(fmt.Errorf("topics reassign: --to names broker %d twice", id))
+			return cli.Usagef("topics reassign: --to names broker %d twice", id)
 		}
 	}
 	var fromFile []move
@@ -48,7 +47,7 @@ func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 		var err error
 		fromFile, err = readMoves(c.FromFile, io.In)
 		if err != nil {
-			return cli.UsageError(fmt.Errorf("--from-file: %w", err))
+			return cli.Usagef("--from-file: %w", err)
 		}
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
@@ -102,7 +101,7 @@ func (c *reassignCmd) plan(ctx context.Context, s *cli.Session,
 func export(ctx context.Context, io cli.Streams, s *cli.Session, moves []move) error {
 	running, err := s.Admin.ListReassignments(ctx)
 	if err != nil {
-		fmt.Fprintf(io.Err, "ottla: warning: a partition that is moving is saved with its old and new replicas: %v\n", err)
+		io.Notef("warning: a partition that is moving is saved with its old and new replicas: %v", err)
 	}
 	before := map[admin.TopicPartition][]int32{}
 	for _, r := range running {
@@ -118,8 +117,8 @@ func export(ctx context.Context, io cli.Streams, s *cli.Session, moves []move) e
 		}
 	}
 	if moving > 0 {
-		fmt.Fprintf(io.Err, "ottla: %s still moving: the file has the replicas from before the move, "+
-			"maybe in another order\n", cli.Count(moving, "partition"))
+		io.Notef("%s still moving: the file has the replicas from before the move, "+
+			"maybe in another order", cli.Count(moving, "partition"))
 	}
 	_, err = fmt.Fprintf(io.Out, "%s\n", cli.JSON(fileOf(moves)))
 	return err
@@ -168,8 +167,8 @@ func warnOfMoves(ctx context.Context, io cli.Streams, s *cli.Session, moves []mo
 		for _, id := range m.replicas {
 			if !seen[id] {
 				seen[id] = true
-				fmt.Fprintf(io.Err, "ottla: warning: broker %d is not running: the cluster refuses the move if it has "+
-					"no such broker, and otherwise waits for it; see 'ottla brokers list'\n", id)
+				io.Notef("warning: broker %d is not running: the cluster refuses the move if it has "+
+					"no such broker, and otherwise waits for it; see 'ottla brokers list'", id)
 			}
 		}
 	}
@@ -180,7 +179,7 @@ func warnOfMoves(ctx context.Context, io cli.Streams, s *cli.Session, moves []mo
 func (c *reassignCmd) apply(ctx context.Context, io cli.Streams, s *cli.Session, moves []move,
 	now map[admin.TopicPartition]admin.Partition) (err error) {
 	if len(moves) > 1 && len(c.To) > 1 && !c.Spread {
-		fmt.Fprintf(io.Err, "ottla: broker %d is the preferred leader of all %d partitions; --spread spreads them\n",
+		io.Notef("broker %d is the preferred leader of all %d partitions; --spread spreads them",
 			c.To[0], len(moves))
 	}
 	var chosen []admin.TopicPartition
@@ -191,7 +190,7 @@ func (c *reassignCmd) apply(ctx context.Context, io cli.Streams, s *cli.Session,
 	var rows []admin.ChangedPartition
 	switch {
 	case !c.Execute:
-		fmt.Fprintln(io.Err, "ottla: nothing was changed: add --execute to change these partitions")
+		io.Notef("nothing was changed: add --execute to change these partitions")
 	case c.Cancel:
 		rows, err = s.Admin.CancelReassignments(ctx, chosen...)
 	default:
@@ -204,7 +203,7 @@ func (c *reassignCmd) apply(ctx context.Context, io cli.Streams, s *cli.Session,
 	for _, tp := range chosen {
 		t.Add(tp.Topic, tp.Partition, now[tp].Replicas, replicas[tp])
 	}
-	if err := cli.WorkOrPrintError(t.Print(io.Out, c.Output), err); err != nil || !c.Execute {
+	if err := c.Show(io, t, err); err != nil || !c.Execute {
 		return err
 	}
 	return c.await(ctx, io, s, func(r admin.Reassignment) bool { return slices.Contains(chosen, r.TopicPartition) })
@@ -216,7 +215,7 @@ func (c *reassignCmd) list(ctx context.Context, io cli.Streams, s *cli.Session) 
 	for _, r := range rows {
 		t.Add(r.Topic, r.Partition, r.Replicas, r.Adding, r.Removing)
 	}
-	if err := cli.WorkOrPrintError(t.Print(io.Out, c.Output), err); err != nil {
+	if err := c.Show(io, t, err); err != nil {
 		return err
 	}
 	return c.await(ctx, io, s, func(admin.Reassignment) bool { return true })
