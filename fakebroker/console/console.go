@@ -15,8 +15,8 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/serde"
-	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
-	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
 // Each deletion has two requests. GET shows a confirmation with what would be lost. POST needs the field "confirm".

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
 // diskData is the page of sizes on disk.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/wait"
-	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
 const (

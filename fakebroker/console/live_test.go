@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/admin"
-	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
 func TestTheTailMissesNothing(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"html/template"
 	"strings"
 
-	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
 // This file is the only place where the content of a record becomes HTML without a template. All of it is escaped by

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
-	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/txn"
 )

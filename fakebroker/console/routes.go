@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/registry"
 	"github.com/ottla-kafka/ottla/wire/text"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/consumer"
-	"github.com/ottla-kafka/ottla/fakebroker/console/internal/records"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
