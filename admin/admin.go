@@ -19,6 +19,8 @@ type Admin struct {
 	cl   *client.Client
 	open context.Context // ends with Close
 	end  context.CancelFunc
+
+	skipOffline bool
 }
 
 // New returns an Admin on a client. It does no I/O.
@@ -26,6 +28,14 @@ func New(cl *client.Client) *Admin {
 	a := &Admin{cl: cl}
 	a.open, a.end = context.WithCancel(context.Background())
 	return a
+}
+
+// SkipOffline returns an Admin whose calls do not wait for a partition without a leader. Its row gets
+// LEADER_NOT_AVAILABLE at once, so the rows of the other partitions are not delayed. Close ends both Admins.
+func (a *Admin) SkipOffline() *Admin {
+	skipping := *a
+	skipping.skipOffline = true
+	return &skipping
 }
 
 // Client returns the client that New was given.

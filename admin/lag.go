@@ -18,7 +18,7 @@ type GroupLag struct {
 	Err        error
 }
 
-// Total returns the sum of the known lags.
+// Total returns the sum of the known lags. It is a lower bound if a partition has no committed offset, or an error.
 func (g GroupLag) Total() (n int64) {
 	for _, p := range g.Partitions {
 		n += max(p.Lag, 0)

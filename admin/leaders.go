@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -12,7 +13,11 @@ import (
 // atLeaders calls send concurrently for the leaders of partitions. If a leader has moved or failed, it retries with new
 // metadata. send gets the indexes of the partitions that its broker leads, and must write only those elements of errs.
 func (a *Admin) atLeaders(ctx context.Context, op string, partitions []TopicPartition, send func(ctx context.Context, broker int32, some []int, errs []error)) []error {
-	return a.rounds(ctx, len(partitions), transient, func(ctx context.Context, left []int, errs []error) {
+	retriable := func(err error, round int) bool {
+		skipped := a.skipOffline && errors.Is(err, errcode.LeaderNotAvailable)
+		return !skipped && transient(err, round)
+	}
+	return a.rounds(ctx, len(partitions), retriable, func(ctx context.Context, left []int, errs []error) {
 		var wg sync.WaitGroup
 		for broker, some := range a.leaders(ctx, op, partitions, left, errs) {
 			wg.Go(func() { send(ctx, broker, some, errs) }) // ends with its one request, which ends with ctx

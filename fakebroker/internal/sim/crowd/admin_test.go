@@ -34,7 +34,7 @@ var adminCalls = table[*admin.Admin]{
 		HangingTransactions Lag ListConfigResources ListGroupOffsets ListGroupOffsetsNow ListGroups ListOffsets
 		ListReassignments ListShareGroupOffsets ListTopics ListTransactions PlanReset Reassign RemoveAllMembers
 		RemoveMembers RemoveVoter RenewToken ResetGroupOffsets SetClientMetrics SetPassword UpdateFeatures
-		ValidateConfigs ValidateFeatures ValidatePartitions ValidateTopics`,
+		SkipOffline ValidateConfigs ValidateFeatures ValidatePartitions ValidateTopics`,
 	closers: "Close",
 	calls: map[string]func(*life, *admin.Admin) error{
 		"UnregisterBroker": func(l *life, a *admin.Admin) error { return a.UnregisterBroker(l.ctx(), absentBroker) },
