@@ -168,10 +168,12 @@ func refusal(address string, status int, body []byte, secrets []string) *Error {
 	return e
 }
 
-// redirects returns the check of redirects. The program's own headers may be secrets, so no other host gets them.
+// redirects returns the check of redirects. No other host or port gets the login, or the program's own headers, which
+// may be secrets.
 func redirects(own []string) func(*http.Request, []*http.Request) error {
 	return func(q *http.Request, via []*http.Request) error {
 		if q.URL.Host != via[0].URL.Host {
+			q.Header.Del("Authorization")
 			for _, name := range own {
 				q.Header.Del(name)
 			}
