@@ -7,6 +7,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 )
 
 // brokerConfigs lists the configs of the broker whose id is the page's name.
@@ -23,8 +24,6 @@ func (v *view) brokerConfigs() (any, error) {
 	if state := brokers[i].State; state != watch.Running && state != watch.Silent {
 		return nil, fmt.Errorf("broker %d is %s, and only the broker itself knows its configs", id, state)
 	}
-	all, err := v.describeConfigs(admin.BrokerConfigs(int32(id)), map[admin.ConfigSource]string{
-		admin.SourceDynamicBroker: "this broker", admin.SourceDynamicBrokerDefault: "all brokers",
-		admin.SourceStaticBroker: "properties"})
-	return matching(v, all, func(s setting) string { return s.Name }, nil), err
+	all, err := v.describeConfigs(admin.BrokerConfigs(int32(id)))
+	return matching(v, all, func(s facts.Setting) string { return s.Name }, nil), err
 }

@@ -35,7 +35,7 @@ func (v *view) Charts(g *watch.Group, events []watch.Event) []chart {
 	inRecords := draw(g.History, events, recordAxis)
 	inRecords.ID = "lag-records"
 	inRecords.Title = "Lag in records"
-	inRecords.Now = number(g.Records)
+	inRecords.Now = g.Lag.Text()
 	inTime := draw(g.History, events, timeAxis)
 	inTime.ID = "lag-seconds"
 	inTime.Title = "Lag in time"

@@ -9,22 +9,24 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
 
 func TestBrokerConfigsHideSecrets(t *testing.T) {
 	bubble(t, func(s *site) {
-		all := api[[]setting](s, "/cluster/brokers/1")
-		require.Contains(s, all, setting{Name: "num.partitions", Value: "4", Source: "properties"})
-		require.Contains(s, all, setting{Name: "delegation.token.secret.key", Source: "properties", Hidden: true})
+		all := api[[]facts.Setting](s, "/cluster/brokers/1")
+		require.Contains(s, all, facts.Setting{Name: "num.partitions", Value: "4", Source: "properties"})
+		require.Contains(s, all, facts.Setting{Name: "delegation.token.secret.key", Source: "properties", Hidden: true})
 		require.NotContains(s, s.get("/cluster/brokers/1"), "sesame")
-		require.Len(s, api[[]setting](s, "/cluster/brokers/1?q=SECRET.KEY"), 1)
+		require.Len(s, api[[]facts.Setting](s, "/cluster/brokers/1?q=SECRET.KEY"), 1)
 		s.do(request("GET", "/cluster/brokers/7", ""), 404)
 	}, fakebroker.Config("num.partitions", "4"), fakebroker.Config("delegation.token.secret.key", "sesame"))
 
 	for name, secret := range map[string]bool{"listener.name.a.plain.sasl.jaas.config": true, "cloud_storage_secret_key": true,
 		"plugin.Password": true, "ssl.keystore.location": false, "delegation.token.expiry.time.ms": false} {
-		require.Equal(t, secret, isSecret(admin.ConfigEntry{Name: name}), name)
+		shown := facts.Settings(admin.ResourceConfigs{Entries: []admin.ConfigEntry{{Name: name}}})
+		require.Equal(t, secret, shown[0].Hidden, name)
 	}
 }
 

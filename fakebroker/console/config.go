@@ -18,6 +18,8 @@ type Config struct {
 	Faults *fakebroker.Cluster
 	// Bootstrap is the address shown on pages and in copied commands. Empty: the client's first bootstrap server.
 	Bootstrap string
+	// Label names the cluster at the top of each page, such as "prod". Empty: only its address is shown.
+	Label string
 	// ReadOnly refuses all changes.
 	ReadOnly bool
 	// Token is the secret that requests must have. Empty: only requests from this machine are accepted.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
@@ -30,6 +31,10 @@ func (v *view) deletableTopic() (*watch.Topic, error) {
 	if err := refuseInternal(v.Name); err != nil {
 		return nil, err
 	}
+	// A registry may keep its schemas in a topic of any name.
+	if lost := (loss.Change{Deletes: []string{v.Name}}).Losses(v.ctx(), v.c.admin); lost != nil {
+		return nil, &failure{http.StatusForbidden, "the console does not do that: " + lost[0].Text}
+	}
 	v.refresh(apiWait)
 	return v.needTopic()
 }
@@ -47,20 +52,20 @@ func (v *view) confirmEmptyTopic() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	loss := topicLoss{Topic: t, Readers: v.readers(t.Name), Count: t.Records}
+	form := topicLoss{Topic: t, Readers: v.readers(t.Name), Count: t.Records}
 	for _, p := range t.Partitions {
-		loss.Before = append(loss.Before, p.End)
+		form.Before = append(form.Before, p.End)
 	}
 	if t.Offline > 0 {
-		loss.Blocked = "Records cannot be deleted now: the topic has " + count(t.Offline, "partition") + " without a leader."
+		form.Blocked = "Records cannot be deleted now: the topic has " + count(t.Offline, "partition") + " without a leader."
 	}
 	if rows, err := v.c.admin.DescribeConfigs(v.ctx(), admin.TopicConfigs(t.Name)); err == nil { // on an error, the broker decides later
 		if policy, _ := rows[0].Get("cleanup.policy"); !strings.Contains(policy, "delete") {
-			loss.Blocked = "Kafka does not delete records of a topic with cleanup.policy=" + policy +
+			form.Blocked = "Kafka does not delete records of a topic with cleanup.policy=" + policy +
 				". Add delete to the policy first, or delete the topic."
 		}
 	}
-	return loss, nil
+	return form, nil
 }
 
 // confirmedTopic returns the topic if the form has its name, and it is still the topic that the confirmation showed.

@@ -15,7 +15,7 @@ import (
 var formats = template.FuncMap{
 	"number": number, "count": count, "rate": rate, "seconds": seconds, "behind": lagTime, "size": size, "late": late, "clock": clock, "joined": joined,
 	"capital": capital, "lower": strings.ToLower, "link": link, "recordLink": recordLink, "line": line, "lines": lines,
-	"below": below, "hiddenIn": hiddenIn, "bytes": byteSize,
+	"split": strings.SplitAfter, "below": below, "hiddenIn": hiddenIn, "bytes": byteSize,
 	"plain":  func(constant string) string { return strings.ToLower(strings.ReplaceAll(constant, "_", " ")) },
 	"has":    slices.Contains[[]int32],
 	"sorted": func(ids []int32) []int32 { return slices.Sorted(slices.Values(ids)) },

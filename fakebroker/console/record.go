@@ -55,7 +55,13 @@ func (v *view) record() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := detail{Record: v.c.source.Decode(v.ctx(), r).Within(records.InPanel), Command: records.Command(r, v.Bootstrap()), Committed: map[string]bool{}, Batch: batch}
+	decoded := []records.Record{v.c.source.Decode(v.ctx(), r).Within(records.InPanel)}
+	if batch.Transactional {
+		decoded[0].Transaction = records.Unresolved
+		v.c.source.Resolve(v.ctx(), r.Topic, decoded)
+	}
+	d := detail{Record: decoded[0], Command: records.Command(r, v.c.cfg.Bootstrap),
+		Committed: map[string]bool{}, Batch: batch}
 	if back, offset := records.Redrive(r); back.Topic != "" {
 		d.Source, d.SourceLink = back.Topic, link("topics", back.Topic)
 		if p, ok := back.Partition(); ok && offset >= 0 {

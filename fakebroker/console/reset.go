@@ -10,14 +10,14 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/console/internal/watch"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 )
 
 // plan is what a reset of offsets would do. The form that executes it has the same rows, so it does exactly what was
 // shown.
 type plan struct {
-	Rows    []move `json:"rows"`
-	Again   int64  `json:"read_again"`
-	Skipped int64  `json:"skipped"`
+	Rows []move `json:"rows"`
+	loss.Reset
 	Blocked string `json:"blocked,omitempty"` // why it cannot be executed now
 }
 
@@ -74,7 +74,7 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 		return nil, badRequest("the group has no offset for partition %s of %s", cmp.Or(partition, "0"), cmp.Or(topic, "any topic"))
 	}
 	planned, err := v.c.admin.PlanReset(v.ctx(), g.ID, to, chosen...)
-	p := &plan{}
+	p := &plan{Reset: loss.OfReset(planned)}
 	if active, ok := errors.AsType[*admin.ActiveGroupError](err); ok {
 		p.Blocked = "The group has " + count(active.Members, "member") + ". Stop its consumers, and make the plan again."
 	} else if err != nil {
@@ -85,9 +85,6 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 			return nil, r.Err
 		}
 		p.Rows = append(p.Rows, move{r.Topic, r.Partition, r.Committed, r.Offset, r.Lag(), r.Clamped})
-		if r.Committed >= 0 {
-			p.Again, p.Skipped = p.Again+max(0, r.Committed-r.Offset), p.Skipped+max(0, r.Offset-r.Committed)
-		}
 	}
 	return p, nil
 }

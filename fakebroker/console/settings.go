@@ -6,12 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -32,66 +31,25 @@ func (v *view) Kept() string {
 		words = append(words, "compacted")
 	}
 	if strings.Contains(policy, "delete") {
-		words = append(words, "kept "+cmp.Or(meaning("retention.ms", retention), "for ever"))
+		span := facts.Meaning("retention.ms", retention)
+		words = append(words, "kept "+strings.Replace(span, facts.NoLimit, "for ever", 1))
 	}
 	return strings.Join(words, ", ")
-}
-
-// meaning returns a config in milliseconds or bytes in a readable unit, or "".
-func meaning(name, value string) string {
-	switch n, err := strconv.ParseInt(value, 10, 64); {
-	case err != nil || n < 0 || n == math.MaxInt64:
-	case strings.HasSuffix(name, ".ms"):
-		return seconds(float64(n) / 1000)
-	case strings.HasSuffix(name, ".bytes"):
-		return byteSize(n)
-	}
-	return ""
-}
-
-// setting is a config of a topic or a broker.
-type setting struct {
-	Name    string `json:"name"`
-	Value   string `json:"value"`
-	Source  string `json:"source"`           // where the value is set; "default" if nowhere
-	Hidden  bool   `json:"hidden,omitempty"` // it is a secret, and Value is empty
-	Meaning string `json:"-"`
 }
 
 func (v *view) settings() (any, error) {
 	if _, err := v.needTopic(); err != nil {
 		return nil, err
 	}
-	return v.describeConfigs(admin.TopicConfigs(v.Name), map[admin.ConfigSource]string{admin.SourceTopic: "topic"})
+	return v.describeConfigs(admin.TopicConfigs(v.Name))
 }
 
-// describeConfigs returns the configs of a resource, those with their default last. sources names the places where a
-// value can be set. Any other place is called "broker".
-func (v *view) describeConfigs(of admin.Resource, sources map[admin.ConfigSource]string) ([]setting, error) {
+func (v *view) describeConfigs(of admin.Resource) ([]facts.Setting, error) {
 	rows, err := v.c.admin.DescribeConfigs(v.ctx(), of)
 	if err != nil {
 		return nil, err
 	}
-	all, entries := []setting{}, rows[0].Entries
-	slices.SortFunc(entries, func(a, b admin.ConfigEntry) int {
-		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Name, b.Name))
-	})
-	sources[admin.SourceDefault] = "default"
-	for _, e := range entries {
-		s := setting{Name: e.Name, Source: cmp.Or(sources[e.Source], "broker"), Hidden: isSecret(e)}
-		if !s.Hidden && e.Value != nil {
-			s.Value, s.Meaning = *e.Value, meaning(e.Name, *e.Value)
-		}
-		all = append(all, s)
-	}
-	return all, nil
-}
-
-// isSecret trusts the broker's flag, but not its absence: a plug-in or another implementation may not set it.
-func isSecret(e admin.ConfigEntry) bool {
-	name := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(e.Name))
-	return e.Sensitive || slices.ContainsFunc([]string{"password", "secret", ".key", "jaas.config", "credentials", "user.info"},
-		func(end string) bool { return strings.HasSuffix(name, end) })
+	return facts.Settings(rows[0]), nil
 }
 
 // configure sets a config of a topic, or resets it. It asks first if the topic would keep less.

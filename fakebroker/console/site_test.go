@@ -100,6 +100,7 @@ var tags = regexp.MustCompile(`<[^>]*>`)
 
 // words returns the text of a page, with one blank for all tags and blanks in a row.
 func words(page string) string {
+	page = strings.ReplaceAll(page, "<wbr>", "")
 	return html.UnescapeString(strings.Join(strings.Fields(tags.ReplaceAllString(page, " ")), " "))
 }
 

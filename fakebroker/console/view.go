@@ -58,7 +58,7 @@ func (v *view) scripted() bool { return v.q.Header.Get("X-Requested-With") != ""
 
 func (v *view) Writable() bool    { return !v.c.cfg.ReadOnly }
 func (v *view) HasRegistry() bool { return v.c.source.Registry != nil }
-func (v *view) Bootstrap() string { return v.c.cfg.Bootstrap }
+func (v *view) Config() Config    { return v.c.cfg }
 func (v *view) Secret() string    { return v.c.secret }
 func (v *view) Self() string      { return v.q.URL.EscapedPath() }
 

@@ -30,6 +30,12 @@ function closePanel() {
   $('#panel').replaceChildren();
   $('#panel').hidden = true;
   $('tr.picked')?.classList.remove('picked');
+  const questioned = $('form[data-questioned]'); // the question is declined, so the form shows what is saved
+  if (questioned) {
+    delete questioned.dataset.questioned;
+    questioned.reset();
+    opener = $('input:not([type=hidden]), button', questioned);
+  }
   opener?.focus({ preventScroll: true });
   resume();
 }
@@ -90,12 +96,20 @@ function step(list, by) {
   if (next?.matches('[data-panel]')) next.click();
 }
 
+// escape leaves a field, or else closes the panel. A question closes at once.
+function escape(target, editing) {
+  const leaves = editing && !$('form[data-questioned]') || target.closest('#find');
+  if (!leaves) return closePanel();
+  if (target.closest('.settings')) target.form.reset();
+  target.blur();
+}
+
 addEventListener('keydown', e => {
   const { key, target } = e, arrow = { ArrowDown: 1, ArrowUp: -1 }[key], by = { j: 1, k: -1 }[key];
   const editing = target.matches('input:not([type=checkbox]), textarea, select'), control = $$('[data-key]').find(c => c.dataset.key === key);
   if (key === 'Enter' && (e.ctrlKey || e.metaKey) && editing) target.form.requestSubmit();
   else if (e.ctrlKey || e.metaKey || e.altKey) return;
-  else if (key === 'Escape' && !$(':popover-open')) editing || target.closest('#find') ? target.blur() : closePanel();
+  else if (key === 'Escape' && !$(':popover-open')) escape(target, editing);
   else if (arrow && target.closest('#find')) step([search, ...$$('#found a')], arrow);
   else if (editing) return;
   else if (by || arrow && target.matches('.row')) step($$('main a.row'), by ?? arrow);

@@ -42,6 +42,7 @@ addEventListener('submit', async e => {
     $('[role=alert]', form)?.replaceChildren();
   } catch (error) {
     if (error.name === 'AbortError') return; // the next request is running
+    if (error.panel) $$('form').forEach(other => other.toggleAttribute('data-questioned', other === form));
     complain(error, form);
   }
   busy.ariaBusy = null;

@@ -21,7 +21,7 @@ const serdes = "client/serde"
 // unrestricted are the directories that may import both the SDK and the broker.
 var unrestricted = []string{"fakebroker/cmd", "fakebroker/harness", "fakebroker/registry", "fakebroker/console", "examples",
 	"fakebroker/internal/tools/schemajson", "fakebroker/internal/tools/loss", "fakebroker/internal/tools/switchboard",
-	"fakebroker/internal/tools/records", "fakebroker/streamtest",
+	"fakebroker/internal/tools/records", "fakebroker/internal/tools/facts", "fakebroker/streamtest",
 	"fakebroker/internal/days", "fakebroker/internal/sim/baddays"}
 
 // brokerLayers are the packages below fakebroker/internal, lowest first. Each may import lower layers and its own
@@ -71,6 +71,7 @@ var modules = map[string][]string{
 	"golang.org/x/sys":                           {"fakebroker/internal/vfs", testFiles}, // calls of Windows
 	"github.com/stretchr/testify":                {testFiles},
 	"github.com/alecthomas/kong":                 {"fakebroker/cmd"},
+	"golang.org/x/term":                          {"fakebroker/cmd"}, // reads a password without echo
 	"github.com/schollz/progressbar/v3":          {"fakebroker/cmd", "examples"},
 	// Schema libraries, for the registry and the serde of each format. An importer of client links none of them.
 	"github.com/twmb/avro":                     {"fakebroker/registry", "client/serde/avroserde", testFiles},

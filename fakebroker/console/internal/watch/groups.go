@@ -11,6 +11,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
@@ -24,7 +25,7 @@ const (
 )
 
 func (w *Watcher) pollGroups(ctx context.Context) time.Duration {
-	adm, old := admin.New(w.source.Client), w.known()
+	adm, old := admin.New(w.source.Client).SkipOffline(), w.known()
 	listing, cancel := context.WithTimeout(ctx, 3*pace(len(old.Groups), 200))
 	defer cancel()
 	listed, err := adm.ListGroups(listing, admin.GroupFilter{})
@@ -135,6 +136,7 @@ func members(d admin.Group) []Member {
 func (p *Position) measure(in *Partition, share bool, now time.Time) {
 	if in != nil && !in.Flow.seen.IsZero() {
 		p.End = max(p.End, in.End)
+		p.Start = in.Start
 		if at, ok := in.Flow.passed(p.Committed); ok {
 			p.written, p.exact = at, true
 		} else if p.Committed >= in.End && now.Sub(in.Flow.seen) < 2*time.Second {
@@ -143,8 +145,10 @@ func (p *Position) measure(in *Partition, share bool, now time.Time) {
 	}
 	p.Seconds = -1
 	if p.Committed >= 0 && p.End >= 0 && !share { // a share group finishes records in any order, so brokers count its lag
-		p.Records = max(0, p.End-p.Committed)
+		p.Records, p.Lost = facts.Backlog(max(0, p.End-p.Committed), p.Committed, p.Start)
 	}
+	offline := in != nil && in.Leader < 0 // its end is the last one that was seen
+	p.AtLeast = offline || (p.Records < 0 && p.End != p.Start)
 }
 
 // readTimestamps reads the records at committed offsets whose arrival the watcher did not see. The random order of the

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 	"github.com/ottla-kafka/ottla/fakebroker/registry/seam"
 )
 
@@ -90,25 +91,37 @@ type Group struct {
 
 // Lag is the consumer lag of a group, in one partition or in several.
 type Lag struct {
-	Records int64   `json:"lag"`         // -1 if unknown
-	Seconds float64 `json:"lag_seconds"` // the age of the oldest record that is not committed; -1 if unknown
+	Records int64   `json:"lag"`                    // -1 if unknown
+	Seconds float64 `json:"lag_seconds"`            // the age of the oldest record that is not committed; -1 if unknown
+	AtLeast bool    `json:"lag_at_least,omitempty"` // a partition has no commit or no leader, so more records may wait
+	Lost    int64   `json:"lost,omitempty"`         // records that were deleted before the group had read them
+}
+
+// Text returns the records as pages show them.
+func (l Lag) Text() string {
+	if l.AtLeast && l.Records > 0 {
+		return "at least " + shown.Number(l.Records)
+	}
+	return shown.Number(l.Records)
 }
 
 // Plus returns the combined lag of two partitions, or sets of them.
 func (l Lag) Plus(other Lag) Lag {
-	switch {
-	case other.Records < 0:
-		return l
-	case l.Records <= 0:
-		return other
-	case other.Records == 0:
-		return l
+	sum := Lag{max(l.Records, 0) + max(other.Records, 0), max(l.Seconds, other.Seconds),
+		l.AtLeast || other.AtLeast, l.Lost + other.Lost}
+	switch nothingKnown := l.Records < 0 && other.Records < 0; {
+	case nothingKnown, sum.Records == 0 && sum.AtLeast: // "at least 0" would look healthy
+		sum.Records, sum.Seconds = -1, -1
+	case l.Records == sum.Records && sum.Records > 0: // the other one has no lag, so its time says nothing
+		sum.Seconds = l.Seconds
+	case other.Records == sum.Records:
+		sum.Seconds = other.Seconds
 	}
-	return Lag{l.Records + other.Records, max(l.Seconds, other.Seconds)}
+	return sum
 }
 
 // Unknown is the lag of a group that has committed nothing.
-var Unknown = Lag{-1, -1}
+var Unknown = Lag{Records: -1, Seconds: -1}
 
 // Point is the lag at one time.
 type Point struct {
@@ -132,6 +145,7 @@ type Position struct {
 	Partition int32  `json:"partition"`
 	Committed int64  `json:"committed"` // -1: nothing
 	End       int64  `json:"end"`
+	Start     int64  `json:"start"`
 	Lag
 	Member    string    `json:"member,omitempty"`
 	flow      Flow      // how Committed has grown

@@ -1,7 +1,6 @@
 package loss
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
@@ -23,6 +23,12 @@ func (l lookup) describe(ctx context.Context, s *shift) (losses []Loss) {
 	}
 	if from, to := s.limits(maxBytes, "delete"); to < from {
 		add("a size for each partition of "+insteadOf(to, from, shown.Bytes, "bytes"), l.beyond(ctx, s.partitions, to))
+	}
+	if from, to := s.from.number(maxRecord), s.to.number(maxRecord); to < from {
+		add("batches of at most "+insteadOf(to, from, shown.Bytes, "bytes"), Loss{Text: "larger ones are refused"})
+	}
+	if s.to.isOn(uncleanElection) && !s.from.isOn(uncleanElection) {
+		add("unclean elections", Loss{Text: "a replica that is behind may lead, and what it lacks is lost"})
 	}
 	if !s.from.has("compact") {
 		if s.to.has("compact") {
@@ -74,33 +80,17 @@ func uncounted(err error) Loss {
 	return Loss{Text: "may delete records, which cannot be counted: " + firstLine(err), Records: true}
 }
 
-// bounds returns the first and the next offset of each partition, and the number of offsets between them.
-func (l lookup) bounds(ctx context.Context, in []admin.TopicPartition) (starts, ends []admin.Offset, n int64, _ error) {
-	starts, err1 := l.adm.ListOffsets(ctx, admin.Earliest, in...)
-	ends, err2 := l.adm.ListOffsets(ctx, admin.Latest, in...)
-	for i := range ends {
-		n += max(0, ends[i].Offset-starts[i].Offset)
-	}
-	return starts, ends, n, cmp.Or(err1, err2)
-}
-
 // older counts the records before the first one that is younger than ms. Brokers delete them segment by segment.
 func (l lookup) older(ctx context.Context, in []admin.TopicPartition, ms int64) Loss {
-	starts, ends, total, err := l.bounds(ctx, in)
+	all, err := facts.Ranges(ctx, l.adm, admin.Latest, in)
 	if err != nil {
 		return uncounted(err)
 	}
-	kept, err := l.adm.ListOffsets(ctx, admin.At(time.UnixMilli(l.now.UnixMilli()-ms)), in...)
+	old, err := facts.Before(ctx, l.adm, time.UnixMilli(l.now.UnixMilli()-ms), all)
 	if err != nil {
 		return uncounted(err)
 	}
-	var n int64
-	for i, first := range kept {
-		if first.Offset < 0 { // every record is older
-			first.Offset = ends[i].Offset
-		}
-		n += max(0, min(first.Offset, ends[i].Offset)-starts[i].Offset)
-	}
+	n, total := facts.Total(old).N, facts.Total(all).N
 	switch {
 	case n == 0:
 		return Loss{Text: "deletes no record now, and later each one at that age"}
@@ -135,7 +125,8 @@ func (l lookup) beyond(ctx context.Context, in []admin.TopicPartition, size int6
 }
 
 func (l lookup) compacted(ctx context.Context, in []admin.TopicPartition) Loss {
-	_, _, total, err := l.bounds(ctx, in)
+	all, err := facts.Ranges(ctx, l.adm, admin.Latest, in)
+	total := facts.Total(all).N
 	switch {
 	case err != nil:
 		return uncounted(err)

@@ -52,7 +52,7 @@ func (c Change) internal(ctx context.Context, l lookup) (losses []Loss) {
 		effects[topic] = "this deletes that"
 	}
 	var registries []string
-	if len(effects) > len(c.Writes) { // a write alone is too frequent to request a list from every broker
+	if len(effects) > len(c.Writes) || c.MayHoldSchemas { // other writes are too frequent to ask every broker
 		registries = l.registryTopics(ctx)
 	}
 	for _, topic := range slices.Sorted(maps.Keys(effects)) {

@@ -2,7 +2,7 @@
 // console asks for a confirmation, and refuses changes to internal topics.
 //
 // The package judges the effect, not the kind of request: a smaller retention.ms deletes records as surely as
-// DeleteRecords does. It only reads from the cluster, and starts no goroutine.
+// DeleteRecords does. It only reads from the cluster.
 package loss
 
 import (
@@ -21,6 +21,9 @@ type Change struct {
 	Partitions []admin.MorePartitions
 	Writes     []string // topics that are created or moved, or get records
 	Deletes    []string // topics that are deleted, or lose records
+
+	// MayHoldSchemas says that a topic of Writes is like that of a registry: compacted, with one partition.
+	MayHoldSchemas bool
 }
 
 // Loss is one effect that cannot be undone.
@@ -39,7 +42,7 @@ func (c Change) Losses(ctx context.Context, adm *admin.Admin) []Loss {
 	ctx, cancel := context.WithCancelCause(ctx) // not a deadline, which would close the connection to a slow cluster
 	defer cancel(nil)
 	defer time.AfterFunc(timeout, func() { cancel(fmt.Errorf("no response within %v", timeout)) }).Stop()
-	l := lookup{adm, time.Now()}
+	l := lookup{adm.SkipOffline(), time.Now()}
 	losses := slices.Concat(l.partitions(ctx, c.Partitions), l.configs(ctx, c.Configs))
 	return append(c.internal(ctx, l), losses...) // last, because a broker that hangs would use up the timeout
 }

@@ -99,8 +99,12 @@ func TestATopicsConfigsAreJudgedByTheirEffect(t *testing.T) {
 			"orders retention.bytes=1,073,741,824": "a size for each partition of 1 GiB instead of no limit: " +
 				"deletes no record now, and later the oldest ones beyond that size",
 
+			"orders max.message.bytes=10": "batches of at most 10 bytes instead of 1 MiB: larger ones are refused",
+			"orders unclean.leader.election.enable=TRUE": "unclean elections: a replica that is behind may lead, " +
+				"and what it lacks is lost",
+
 			"orders retention.ms=7d": "", "orders retention.ms=8d": "", "orders retention.ms=-1": "",
-			"orders retention.ms=": "", "orders retention.ms=soon": "", "orders max.message.bytes=1": "",
+			"orders retention.ms=": "", "orders retention.ms=soon": "", "orders max.message.bytes=9999999": "",
 			"orders delete.retention.ms=1": "", "users retention.ms=30": "", "missing retention.ms=30": "",
 			"users cleanup.policy=delete retention.ms=-1": "",
 		} {
@@ -121,7 +125,7 @@ func TestABrokersConfigsReachTheTopicsThatInheritThem(t *testing.T) {
 		const wipes = "orders: retention of 7 ms instead of 7 days: deletes all 1,204 records!"
 		require.Equal(s, wipes, s.of(all, "log.retention.ms=7"))
 		require.Equal(s, wipes, s.of(second, "log.retention.ms=7"), "each partition has a replica there")
-		require.Empty(s, s.of(all, "log.retention.ms=8d log.cleanup.policy=delete message.max.bytes=1"))
+		require.Empty(s, s.of(all, "log.retention.ms=8d log.cleanup.policy=delete message.max.bytes=9999999"))
 		require.Contains(s, s.of(all, "log.cleanup.policy=compact"), "audit: compaction")
 
 		s.set(all, "log.retention.ms=30d")

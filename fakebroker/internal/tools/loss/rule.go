@@ -10,7 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 )
 
-// A rule holds the values of the configs that decide how long a topic keeps its records.
+// A rule holds the values of the configs that decide which records a topic keeps, and how long.
 type rule [len(keys)]string
 
 // The places in a rule.
@@ -20,15 +20,19 @@ const (
 	maxBytes
 	tombstoneAge
 	compactionLag
+	maxRecord
+	uncleanElection
 )
 
 // keys are the names of a rule's configs at a topic, and of their defaults at a broker.
 var keys = [...]struct{ topic, broker string }{
-	policy:        {"cleanup.policy", "log.cleanup.policy"},
-	maxAge:        {"retention.ms", "log.retention.ms"},
-	maxBytes:      {"retention.bytes", "log.retention.bytes"},
-	tombstoneAge:  {"delete.retention.ms", "log.cleaner.delete.retention.ms"},
-	compactionLag: {"min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms"},
+	policy:          {"cleanup.policy", "log.cleanup.policy"},
+	maxAge:          {"retention.ms", "log.retention.ms"},
+	maxBytes:        {"retention.bytes", "log.retention.bytes"},
+	tombstoneAge:    {"delete.retention.ms", "log.cleaner.delete.retention.ms"},
+	compactionLag:   {"min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms"},
+	maxRecord:       {"max.message.bytes", "message.max.bytes"},
+	uncleanElection: {"unclean.leader.election.enable", "unclean.leader.election.enable"},
 }
 
 // placeOf returns the place in a rule that a change sets, or -1.
@@ -49,15 +53,24 @@ func (r rule) has(word string) bool {
 
 const unlimited = math.MaxInt64
 
-// limit returns a number of the rule. It is unlimited if the policy lacks the word that gives the number its effect. So
-// is a value that the broker will refuse.
+// limit returns a number of the rule. It is unlimited if the policy lacks the word that gives the number its effect.
 func (r rule) limit(place int, word string) int64 {
+	if !r.has(word) {
+		return unlimited
+	}
+	return r.number(place)
+}
+
+// number is unlimited for a value that the broker will refuse.
+func (r rule) number(place int) int64 {
 	n, err := strconv.ParseInt(strings.TrimSpace(r[place]), 10, 64)
-	if err != nil || n < 0 || !r.has(word) {
+	if err != nil || n < 0 {
 		return unlimited
 	}
 	return n
 }
+
+func (r rule) isOn(place int) bool { return strings.EqualFold(strings.TrimSpace(r[place]), "true") }
 
 // topicRule returns the rule that a topic has now.
 func topicRule(topic admin.ResourceConfigs) (r rule) {

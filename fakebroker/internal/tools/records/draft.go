@@ -113,6 +113,9 @@ func (s Source) bytes(ctx context.Context, subject string, f, before Field, orig
 	case f.Format == Null:
 		return nil, nil
 	case f.Format == Text || f.Format == "":
+		if usesCRLF(before.Text) {
+			text = strings.ReplaceAll(text, "\n", "\r\n")
+		}
 		return []byte(text), nil
 	case f.Format == Hex:
 		b, err = hex.DecodeString(strings.Join(strings.Fields(text), ""))
@@ -138,6 +141,12 @@ func (s Source) bytes(ctx context.Context, subject string, f, before Field, orig
 		return nil, err
 	}
 	return frame.Encode([]byte(text))
+}
+
+// usesCRLF reports whether a text has several lines, and all of them end with CR and LF.
+func usesCRLF(text string) bool {
+	n := strings.Count(text, "\r\n")
+	return n > 0 && n == strings.Count(text, "\n")
 }
 
 // parseHeaders parses a line for each header: name=value, or name: value. Both parts may be quoted as in Go. A name

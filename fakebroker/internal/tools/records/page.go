@@ -64,6 +64,10 @@ func (s Source) Page(ctx context.Context, q Query) (*Page, error) {
 		lists[p] = l.found
 	}
 	page.Records = merge(lists, pageSize, q.Forward, func(p int) bool { l := scans[int32(p)]; return l.full && l.unread.from < l.unread.to })
+	limited, cancel := context.WithTimeout(ctx, searchTime)
+	defer cancel()
+	s.Resolve(limited, q.Topic, page.Records)
+
 	next := slices.Clone(page.Ends)
 	if q.Forward {
 		clear(next)
@@ -141,9 +145,12 @@ func (s Source) search(ctx context.Context, q Query, scans map[int32]*partitionS
 		if len(spans) == 0 {
 			return nil
 		}
-		err := s.scan(limited, q.Topic, spans, func(_ consumer.Batch, raw consumer.Record) bool {
+		err := s.scan(limited, q.Topic, spans, func(b consumer.Batch, raw consumer.Record) bool {
 			page.Searched++
 			if r := s.Decode(ctx, raw); q.Filter.Matches(&r) {
+				if b.Transactional {
+					r.Transaction = Unresolved
+				}
 				found[r.Partition] = newest(append(found[r.Partition], r.Within(InList)), enough)
 			}
 			return !q.Forward || len(found[raw.Partition]) < enough

@@ -1,4 +1,5 @@
-// Package records reads, decodes and filters a topic's records for the console, and builds records from its forms.
+// Package records reads, decodes and filters a topic's records for the console and the command, and builds records
+// from the console's forms.
 //
 // Nothing in it runs in the background. Each call works on the caller's goroutine, and limits the records that it
 // keeps.
@@ -64,6 +65,7 @@ type Record struct {
 	Value       Data      `json:"value"`
 	Headers     []Header  `json:"headers"`
 	MoreHeaders int       `json:"more_headers,omitempty"` // how many headers were left out
+	Transaction string    `json:"transaction,omitempty"`  // its result, see Resolve; empty outside of a transaction
 }
 
 // Limits for the text of a key or a value, in bytes.

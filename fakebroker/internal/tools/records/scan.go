@@ -45,6 +45,9 @@ type span struct{ from, to int64 }
 // scan calls visit for the records in a span of each partition. visit returns false when it has enough of that
 // partition. The spans shrink as they are read, so after an error they hold the unread offsets.
 func (s Source) scan(ctx context.Context, topic string, spans map[int32]*span, visit func(consumer.Batch, consumer.Record) bool, opts ...consumer.Option) error {
+	if len(spans) == 0 {
+		return nil
+	}
 	open := map[int32]*span{}
 	for p, left := range spans {
 		open[p], opts = left, append(opts, consumer.AssignAt(topic, p, consumer.AtOffset(left.from)))
