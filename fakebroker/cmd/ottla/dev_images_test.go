@@ -72,7 +72,8 @@ func TestDevStartsWithTheSecurityOfEachImage(t *testing.T) {
 		{"apache plain", apache, "PLAINTEXT", "", ""},
 		{"apache SASL", apache, "SASL_PLAINTEXT", jaasFile, "PLAIN"},
 		{"apache TLS", apache, "SSL",
-			"|KAFKA_SSL_KEYSTORE_FILENAME=broker.jks|KAFKA_SSL_KEYSTORE_CREDENTIALS=password|KAFKA_SSL_KEY_CREDENTIALS=password|" +
+			"|KAFKA_SSL_KEYSTORE_FILENAME=broker.jks|KAFKA_SSL_KEYSTORE_CREDENTIALS=password|" +
+				"KAFKA_SSL_KEY_CREDENTIALS=/certs/password|" +
 				"KAFKA_SSL_TRUSTSTORE_FILENAME=trust.jks|KAFKA_SSL_TRUSTSTORE_CREDENTIALS=password|KAFKA_SSL_CLIENT_AUTH=required|" +
 				"KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=", ""},
 		{"apache ACLs", apache, "SASL_PLAINTEXT", jaasFile + "|KAFKA_SUPER_USERS=User:ann|KAFKA_" + standard, "PLAIN"},

@@ -6,6 +6,7 @@
 //	ottla produce TOPIC [FILE...] [-k SEP] [--input jsonl] [--value-schema latest] [--txn-id ID]
 //	ottla consume TOPIC... [-g GROUP] [-o start|end|-N|@TIME|P:N] [-n N] [-e] [-f FORMAT] [-o jsonl] [--decode]
 //	ottla consume TOPIC... --share-group GROUP [--ack accept|release|reject] [-n N]
+//	ottla copy TOPIC TARGET [-o WHERE] [--until WHERE] [--filter TEXT] [--to-brokers HOST:PORT] [--register]
 //	ottla groups list | describe | members | lag | offsets | reset-offsets | config | delete
 //	ottla redrive DEAD-LETTER-TOPIC [--to RETRY-TOPIC] [--error TEXT -g GROUP] [--execute]
 //	ottla streams reset APPLICATION [--yes]

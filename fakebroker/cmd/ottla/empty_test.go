@@ -24,6 +24,7 @@ var changingLines = map[string]string{
 	"topics reassign": "orders --to 1 -y", "topics elect-leaders": "orders -y",
 	"topics delete-records": "orders --all -y", "topics delete": "payments -y",
 	"produce": "orders - --value-schema latest", "consume": "orders -g billing -e --decode",
+	"copy":                 "orders payments",
 	"groups reset-offsets": "billing --to-latest -y", "groups config": "billing consumer.session.timeout.ms=50000",
 	"groups delete": "billing -y", "redrive": "orders -y", "streams reset": "app -y", "txns abort": "id -y",
 	"log-dirs move": "orders:0 --to /d --broker-id 1", "brokers config": "log.retention.ms=86400000",

@@ -177,14 +177,17 @@ func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
 	}
 	forms := savedForms("billing,orders,0,10\nbilling,orders,1,0\n")
 	maps.Copy(forms, map[string]string{
-		"blanks":       " billing , orders , 0 , 10 \n\n\tbilling,orders,1,0\n \n",
-		"comments":     "# from Monday\nbilling,orders,0,010\n#\nbilling,orders,1,0\n",
-		"header":       "GROUP,Topic,Partition,NEW-OFFSET\nbilling,orders,0,10\nbilling,orders,1,0\n",
-		"spreadsheet":  "sep=;\n\"billing\";\"orders\";0;10;;\n;;;\nbilling;orders;1;0;;\n",
-		"tabs":         "billing\torders\t0\t10\nbilling\torders\t1\t0\n",
-		"floats":       "orders,0.0,10.0\norders,1.0,0.0\n",
-		"no group":     "orders,0,10\norders,1,0\n",
-		"repeated row": "orders,0,10\norders,1,0\norders,0,10\n",
+		"blanks":          " billing , orders , 0 , 10 \n\n\tbilling,orders,1,0\n \n",
+		"comments":        "# from Monday\nbilling,orders,0,010\n#\nbilling,orders,1,0\n",
+		"header":          "GROUP,Topic,Partition,NEW-OFFSET\nbilling,orders,0,10\nbilling,orders,1,0\n",
+		"spreadsheet":     "sep=;\n\"billing\";\"orders\";0;10;;\n;;;\nbilling;orders;1;0;;\n",
+		"tabs":            "billing\torders\t0\t10\nbilling\torders\t1\t0\n",
+		"floats":          "orders,0.0,10.0\norders,1.0,0.0\n",
+		"no group":        "orders,0,10\norders,1,0\n",
+		"rpk":             "orders 0 10\norders  1 0\n",
+		"other order":     "Offset;Topic;Partition\n10;orders;0\n0;orders;1\n",
+		"one more column": "group,topic,partition,offset,lag\nbilling,orders,0,10,2\n,,,,\nbilling,orders,1,0,0\n",
+		"repeated row":    "orders,0,10\norders,1,0\norders,0,10\n",
 	})
 	for form, content := range forms {
 		code, out, errs := typed(t, "", reset(content)...)
@@ -194,12 +197,13 @@ func TestTheOffsetsFileIsReadAsPeopleSaveIt(t *testing.T) {
 	require.Contains(t, errs, `skipped 1 row of group "Billing"`)
 	require.Contains(t, errs, "it moves to 12, not to 99")
 	for content, want := range map[string]string{
-		"orders,0,1\n\norders,0,2\n":           ":3: orders-0 has the offset 2 here, and 1",
-		"topic,offset,partition\norders,1,0\n": ":1: expected [GROUP,]TOPIC,PARTITION,OFFSET",
-		"orders;0;1.234\n":                     `"1.234" is not a whole number`,
-		"orders,0\n":                           "the row has 2 columns",
-		"z\xfcrich,orders,0,1\n":               "not UTF-8",
-		"":                                     "no offsets of group billing",
+		"orders,0,1\n\norders,0,2\n":                        ":3: orders-0 has the offset 2 here, and 1",
+		"topic,partition,offset,end-offset\norders,1,0,5\n": ":1: expected [GROUP,]TOPIC,PARTITION,OFFSET",
+		"topic,offset,partition\norders,1,200,0\n":          ":2: the row has 4 columns, and the header has 3",
+		"orders;0;1.234\n":                                  `"1.234" is not a whole number`,
+		"orders,0\n":                                        "the row has 2 columns",
+		"z\xfcrich,orders,0,1\n":                            "not UTF-8",
+		"":                                                  "no offsets of group billing",
 	} {
 		require.Contains(t, fails(t, cli.ExitUsage, reset(content)...), want)
 	}

@@ -269,7 +269,7 @@ func TestTheDefaultRegistryIsOnlyForTheDefaultCluster(t *testing.T) {
 	for _, args := range [][]string{
 		{"produce", "orders", "--value-schema", "latest"},
 		{"produce", "orders", "--value-schema", "latest", "--profile", "prod-alone"},
-		{"consume", "orders", "--decode", "-b", sites[0].brokers[0]},
+		{"consume", "orders", "--decode", "-g", "billing", "-b", sites[0].brokers[0]},
 		{"registry", "delete", "orders-value", "--yes"},
 	} {
 		require.Contains(t, fails(t, cli.ExitUsage, args...), "has no schema registry: add -r URL")

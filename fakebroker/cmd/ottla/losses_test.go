@@ -73,6 +73,7 @@ func TestEveryCommandWarnsOfAChangeToAnInternalTopic(t *testing.T) {
 		"topics delete":         "_schemas",
 		"topics delete-records": "_schemas --all",
 		"produce":               "_schemas",
+		"copy":                  "dead _schemas",
 		"redrive":               "dead --to _schemas",
 	}
 	for command, args := range changes {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/signal"
 	"reflect"
@@ -38,6 +39,7 @@ type commandLine struct {
 	Topics             topics.Cmd                `cmd:"" help:"List, create, change and delete topics, and delete records."`
 	Produce            records.ProduceCmd        `cmd:"" help:"Write lines or JSON records to a topic."`
 	Consume            records.ConsumeCmd        `cmd:"" help:"Print the records of topics."`
+	Copy               records.CopyCmd           `cmd:"" help:"Copy the committed records of a topic, also to another cluster."`
 	Groups             groups.Cmd                `cmd:"" help:"Show consumer groups and their lag, reset offsets, delete groups."`
 	Redrive            records.RedriveCmd        `cmd:"" help:"Send the records of a dead letter queue (DLQ) back to their topics."`
 	Streams            streams.Cmd               `cmd:"" help:"Reset a stream processing application of package txn/stream."`
@@ -85,10 +87,25 @@ func main() {
 		}
 		return
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), endingSignals(os.Args[1:])...)
 	code := run(ctx, os.Args[1:], cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 	stop()
 	os.Exit(code)
+}
+
+// endingSignals returns the signals that end a command in an orderly way. Some commands have to leave a group, or to
+// say where to go on. They also outlive their terminal, and the reader of their output.
+func endingSignals(args []string) []os.Signal {
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	readers := []string{"consume", "copy", "redrive", "kafka-console-share-consumer"}
+	if !slices.Contains(readers, habits.Rewrite(args)[0]) {
+		return signals
+	}
+	signal.Ignore(syscall.SIGPIPE)      // the write fails instead
+	if signal.Ignored(syscall.SIGHUP) { // by nohup
+		return signals
+	}
+	return append(signals, syscall.SIGHUP)
 }
 
 // run executes one command line and returns the exit code. Tests call it in place of main.
@@ -126,6 +143,9 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 	if err := parsed.Run(); err != nil {
 		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
 			return cli.ExitInterrupted // the user needs no message about their own Ctrl-C
+		}
+		if closed, ok := errors.AsType[*fs.PathError](err); ok && closed.Err == syscall.EPIPE {
+			return cli.ExitClosedPipe // as after '| head'
 		}
 		io.Notef("%s", cli.ErrorText(err, args))
 		return cli.ExitCode(err)

@@ -18,12 +18,13 @@ import (
 // otherDoublings are the statements that look like a doubling wait, and are something else. Each key is a file and the
 // expression that doubles.
 var otherDoublings = map[string]string{
-	"examples/inorder/retry.go: time.Second << (q.Failures - 1)": "a user's program; its state keeps the count",
-	"fakebroker/internal/group/assignor/sticky.go: bits":         "a bit mask",
-	"fakebroker/internal/heap/pages.go: p.backoff":               "a number of pages",
-	"fakebroker/registry/internal/jsonschema/area.go: k":         "a bit mask",
-	"producer/internal/clock/clock.go: p.pace":                   "a number of records",
-	"txn/journal/sender.go: s.most":                              "a number of rows",
+	"examples/inorder/retry.go: time.Second << (q.Failures - 1)":    "a user's program; its state keeps the count",
+	"fakebroker/internal/group/assignor/sticky.go: bits":            "a bit mask",
+	"fakebroker/cmd/ottla/internal/records/consume_ranges.go: step": "a number of offsets",
+	"fakebroker/internal/heap/pages.go: p.backoff":                  "a number of pages",
+	"fakebroker/registry/internal/jsonschema/area.go: k":            "a bit mask",
+	"producer/internal/clock/clock.go: p.pace":                      "a number of records",
+	"txn/journal/sender.go: s.most":                                 "a number of rows",
 
 	"fakebroker/internal/raft/machine/end_quorum_epoch.go: m.o.BackoffMax >> (n - 1) << (position - 1)": "Kafka's " +
 		"order of successors; it does not grow with failures",

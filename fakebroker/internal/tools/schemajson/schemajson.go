@@ -23,6 +23,9 @@ const (
 // Subject returns the usual subject for this side of a topic's records, such as orders-value.
 func (s Side) Subject(topic string) string { return topic + "-" + string(s) }
 
+// Header returns the name of the header that may hold the side's schema id.
+func (s Side) Header() string { return "__" + string(s) + "_schema_id" }
+
 // Read decodes a key or a value, and returns the frame of its schema. The schema id is at the start of data or in one
 // of the headers. The frame is nil after an error, and if data is nil or names no schema.
 func Read(ctx context.Context, c *seam.Client, topic string, side Side, data []byte, headers producer.Headers) (
@@ -30,7 +33,7 @@ func Read(ctx context.Context, c *seam.Client, topic string, side Side, data []b
 	if data == nil {
 		return r, nil, nil
 	}
-	frame, err := c.Frame(ctx, side.Subject(topic), data, headers.Get("__"+string(side)+"_schema_id"))
+	frame, err := c.Frame(ctx, side.Subject(topic), data, headers.Get(side.Header()))
 	if frame == nil {
 		return r, nil, err
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -15,7 +14,7 @@ func onlyReads(line *kong.Context) bool {
 	var flags, arguments []string
 	for _, step := range line.Path {
 		switch {
-		case step.Flag != nil:
+		case step.Flag != nil && step.Flag.Target.Interface() != false: // --read-only=false is no flag
 			flags = append(flags, step.Flag.Name)
 		case step.Positional != nil:
 			arguments = append(arguments, fmt.Sprint(step.Positional.Target.Interface()))
@@ -30,6 +29,8 @@ func onlyReads(line *kong.Context) bool {
 		return true
 	case "consume":
 		return !has("group", "share-group")
+	case "console":
+		return has("read-only")
 	case "config":
 		return !strings.Contains(strings.Join(arguments, ""), "=")
 	case "compatibility":
@@ -41,14 +42,14 @@ func onlyReads(line *kong.Context) bool {
 	}
 }
 
-// announce says where a plan or a change goes.
-func (c *Connection) announce(stderr io.Writer, to route) {
-	if !c.changes {
+// announce says where a plan or a change goes, and which source a line that only reads has taken in a conflict.
+func (c *Connection) announce(io Streams, to route) {
+	if !c.changes && !to.contested {
 		return
 	}
 	origin := to.from.name
 	if to.profile != "" && to.from.profile == nil {
 		origin += ", with profile " + to.profile
 	}
-	fmt.Fprintf(stderr, "ottla: %s %s (%s)\n", to.side.noun, to.side.shown(to.address), origin)
+	io.Notef("%s %s (%s)", to.side.noun, to.side.shown(to.address), origin)
 }

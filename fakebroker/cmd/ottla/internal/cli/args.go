@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 	"github.com/ottla-kafka/ottla/wire/acl"
 )
@@ -60,9 +61,7 @@ func (s *Session) ResolvePartitions(ctx context.Context, args []string) (list []
 	topics, err := s.Topics(ctx, whole...)
 	for _, t := range topics {
 		i := slices.Index(args, t.Name)
-		for _, p := range t.Partitions {
-			parts[i] = append(parts[i], admin.TopicPartition{Topic: t.Name, Partition: p.ID})
-		}
+		parts[i] = facts.Partitions(t)
 	}
 	return slices.Concat(parts...), err
 }

@@ -8,7 +8,21 @@ import (
 )
 
 // Earlier builds ranked the sources in another order, and scripts rely on either one. A line on which the two orders
-// disagree is refused, so that it never changes its cluster or its registry in silence.
+// disagree is refused, so that it never changes its cluster or its registry in silence. A line that only reads cannot
+// do harm that way, so it takes the earlier order.
+
+// routeForReading returns the route of the earlier order for a line that only reads. For other lines, and if a login
+// would go elsewhere, it returns the refusal.
+func (c *Connection) routeForReading(of *side, earlier func([]*source) *source, refusal error) (route, error) {
+	if !c.reads || c.read == nil {
+		return route{}, refusal
+	}
+	to, err := c.routeTo(route{side: of, from: earlier(c.read), contested: true})
+	if err != nil {
+		return route{}, refusal
+	}
+	return to, nil
+}
 
 // agreedBrokers returns the source of the brokers, or an error if the earlier order has other ones.
 func (c *Connection) agreedBrokers(all []*source) (*source, error) {

@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -37,8 +36,9 @@ type Connection struct {
 	registry     string    // the value of -r
 	emptyFlags   []string  // the addressFlags that are on the line without a value
 	registryOnly bool      // the command uses no brokers
-	lineOnly     bool      // no variable and no profile is used
+	lineOnly     bool      // no variable and no current profile is used
 	changes      bool      // the command plans or makes a change
+	reads        bool      // the whole line is known, and it only reads
 	read         []*source // nil before the first call of sources
 }
 
@@ -52,7 +52,8 @@ type ReuseFlag struct {
 func (c *Connection) AfterApply(line *kong.Context) error {
 	command := line.Selected()
 	typed := NewConnection(command)
-	typed.changes = !onlyReads(line)
+	typed.reads = onlyReads(line)
+	typed.changes = !typed.reads
 	for _, step := range line.Path {
 		if step.Flag == nil {
 			continue
@@ -125,63 +126,37 @@ type Session struct {
 	Consumer consumer.Config
 	Timeout  time.Duration // how long to wait for a cluster that does not respond
 
-	route     route
-	dials     *dialWatch
-	ownReason atomic.Pointer[func() string]
+	route route
 
 	topicNames, groupNames []string // for suggestions; nil before the first name that does not exist
 }
 
-// open connects. It fails with ExitUsage for wrong properties, and with ExitConnect if no broker responds or
-// authentication fails.
-func (c *Connection) open(ctx context.Context, io Streams) (*Session, error) {
-	watch := &dialWatch{}
-	s, properties, err := c.Prepare(io, watch)
-	if err != nil {
-		return nil, err
-	}
-	s.Timeout, s.dials = connectTimeout, watch
-	if _, set := properties["default.api.timeout.ms"]; set {
-		s.Timeout = s.Client.Config().APITimeout
-	}
-	if err := s.awaitBroker(ctx, io, s.Timeout); err != nil {
-		s.Close(ctx)
-		return nil, err
-	}
-	if p := s.route.from.profile; p != nil && !c.Unfinished {
-		p.saveBrokers(s.Client.Topology().Nodes())
-	}
-	c.announce(io.Err, s.route)
-	return s, nil
-}
-
 // Prepare builds a session from the flags and the properties, and prints warnings about them. It does not connect.
-func (c *Connection) Prepare(io Streams, watch client.Observer) (*Session, map[string]string, error) {
+func (c *Connection) Prepare(io Streams) (*Session, error) {
 	s := &Session{Producer: producer.DefaultConfig(), Txn: txn.DefaultConfig(), Consumer: consumer.DefaultConfig()}
 	cfg := client.DefaultConfig()
 	cfg.AutoCreateTopics = false // a misspelt name must not become a topic
 	cfg.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	to, err := c.brokerRoute()
 	if err != nil {
-		return nil, nil, UsageError(err)
+		return nil, UsageError(err)
 	}
 	s.route = to
 	if err := s.configure(&cfg, to.properties); err != nil {
-		return nil, nil, c.propertiesError(err)
+		return nil, c.propertiesError(err)
 	}
 	checked := client.DefaultConfig()
 	client.Properties(to.addressAlone())(&checked)
 	if !slices.Equal(cfg.Seeds, checked.Seeds) {
-		return nil, nil, c.propertiesError(fmt.Errorf("a property replaces the brokers %s: name them with -b",
+		return nil, c.propertiesError(fmt.Errorf("a property replaces the brokers %s: name them with -b",
 			brokerSide.shown(to.address)))
 	}
 	if io.Dial != nil {
 		client.Dialer(io.Dial)(&cfg)
 	}
-	cfg.Observers = append(cfg.Observers, watch)
 	s.Client, err = client.New(func(out *client.Config) { *out = cfg })
 	if err != nil {
-		return nil, nil, c.propertiesError(err)
+		return nil, c.propertiesError(err)
 	}
 	for _, read := range c.read {
 		read.profile.warnIfPublic(io.Err)
@@ -189,49 +164,38 @@ func (c *Connection) Prepare(io Streams, watch client.Observer) (*Session, map[s
 	if c.Logger == nil { // otherwise the client has logged them
 		warnOfUnusedSettings(io.Err, s.Client.Config())
 	}
+
 	s.Admin = admin.New(s.Client)
-	return s, to.properties, nil
+	if c.reads { // a change waits for a leader, and a look shows the other partitions
+		s.Admin = s.Admin.SkipOffline()
+	}
+	s.Timeout = connectTimeout
+	if _, set := to.properties["default.api.timeout.ms"]; set {
+		s.Timeout = cfg.APITimeout
+	}
+	return s, nil
 }
 
 const connectAdvice = "is a broker running there? 'ottla doctor' checks each step. Use -b HOST:PORT or --profile NAME " +
 	"for another cluster, and --command-config FILE or -X key=value for TLS and authentication"
 
-// awaitBroker waits until a broker responds. Meanwhile it prints why the last attempt to connect failed.
-func (s *Session) awaitBroker(ctx context.Context, io Streams, timeout time.Duration) error {
-	bounded, cancel := context.WithTimeout(ctx, timeout)
+// awaitBroker waits until a broker responds. It fails with ExitConnect if none does, or if authentication fails.
+func (s *Session) awaitBroker(ctx context.Context) error {
+	bounded, cancel := context.WithTimeoutCause(ctx, s.Timeout, fmt.Errorf("no response within %v", s.Timeout))
 	defer cancel()
-	done := make(chan error, 1)
-	go func() { // ends with bounded
-		_, err := s.Client.AwaitTopics(bounded)
-		done <- err
-	}()
-	ticker := time.NewTicker(NoticeDelay)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			if addr, err := s.dials.lastDial(); err != nil {
-				io.Notef("still trying %s: %s", addr, WithoutGo(err.Error()))
-			}
-			continue
-		case err := <-done:
-			if err == nil {
-				return nil
-			}
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			seeds := strings.Join(s.Client.Config().Seeds, ",")
-			if _, cause := s.dials.lastDial(); cause != nil && errors.Is(err, context.DeadlineExceeded) {
-				err = cause // more useful than "deadline exceeded"
-			}
-			if errors.Is(err, client.ErrAuth) { // the error has its own hint
-				return WithExitCode(ExitConnect, fmt.Errorf("cannot connect to %s: %w", seeds, err))
-			}
-			return WithExitCode(ExitConnect, fmt.Errorf("cannot connect to %s: %w\nottla: %s", seeds, err, connectAdvice))
-		}
+	_, err := s.Client.AwaitTopics(bounded)
+	if err == nil || ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
+	if !errors.Is(err, client.ErrAuth) { // that error has its own hint
+		err = fmt.Errorf("%w\nottla: %s", err, connectAdvice)
+	}
+	seeds := strings.Join(s.Client.Config().Seeds, ",")
+	return WithExitCode(ExitConnect, fmt.Errorf("cannot connect to %s: %w", seeds, err))
 }
+
+// ProfileName returns the name of the profile in use, or "".
+func (s *Session) ProfileName() string { return s.route.profile }
 
 // Close shuts the client down within a second, also if ctx has ended.
 func (s *Session) Close(ctx context.Context) {
@@ -242,12 +206,20 @@ func (s *Session) Close(ctx context.Context) {
 
 // WithSession connects, calls work, and disconnects. An authentication error gets the exit code ExitConnect.
 func (c *Connection) WithSession(ctx context.Context, io Streams, work func(s *Session) error) error {
-	s, err := c.open(ctx, io)
+	s, err := c.Prepare(io)
 	if err != nil {
 		return err
 	}
 	defer s.Close(ctx)
-	defer report(ctx, io.Err, s.waitReason)()
+	defer s.reportWaits(ctx, io)()
+	if err := s.awaitBroker(ctx); err != nil {
+		return err
+	}
+	if p := s.route.from.profile; p != nil && !c.Unfinished {
+		p.saveBrokers(s.Client.Topology().Nodes())
+	}
+	c.announce(io, s.route)
+
 	err = work(s)
 	if errors.Is(err, client.ErrAuth) {
 		return WithExitCode(ExitConnect, err)

@@ -14,6 +14,9 @@ import (
 func (c *Connection) RegistryClient(io Streams) (*serde.Registry, error) {
 	to, err := c.registryRoute()
 	if err != nil {
+		to, err = c.routeForReading(registrySide, c.earlierRegistry, err)
+	}
+	if err != nil {
 		return nil, UsageError(err)
 	}
 	return c.registryAt(io, to)
@@ -31,10 +34,8 @@ func (c *Connection) NamedRegistryClient(io Streams) (*serde.Registry, error) {
 		return nil, nil
 	case to.from != nil && to.from.origin == fromDefaults:
 		return nil, nil
-	case err != nil:
-		return nil, UsageError(err)
 	}
-	return c.registryAt(io, to)
+	return c.RegistryClient(io)
 }
 
 func (c *Connection) registryAt(io Streams, to route) (*serde.Registry, error) {
@@ -52,6 +53,6 @@ func (c *Connection) registryAt(io Streams, to route) (*serde.Registry, error) {
 	case err != nil:
 		return nil, c.propertiesError(err)
 	}
-	c.announce(io.Err, to)
+	c.announce(io, to)
 	return r, nil
 }

@@ -49,6 +49,12 @@ var addressFlags = []string{"bootstrap-server", "command-config", "registry"}
 // RefuseEmpty returns an error for the first empty argument or flag value that mayBeEmpty does not list.
 // line may be parsed only in part.
 func RefuseEmpty(line *kong.Context) error {
+	// Remainder copies the rest of the line at each step, which is too slow for thousands of flags.
+	maybeEmpty := func(word string) bool { return strings.HasSuffix("="+strings.TrimRight(word, ", \t"), "=") }
+	if !slices.ContainsFunc(line.Args, maybeEmpty) {
+		return nil
+	}
+
 	start := 0
 	for _, step := range line.Path {
 		end := max(start, len(line.Args)-len(step.Remainder()))
@@ -86,7 +92,7 @@ func hasEmptyValue(flag *kong.Flag, words []string) bool {
 
 func takesEmpty(line *kong.Context, flag string) bool {
 	command := commandOf(line)
-	if slices.Contains(addressFlags, flag) && command != "profiles set" {
+	if slices.Contains(addressFlags, flag) && command != "profiles set" && command != "copy" {
 		return true
 	}
 	listed := mayBeEmpty[command]

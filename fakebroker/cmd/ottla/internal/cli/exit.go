@@ -14,6 +14,7 @@ const (
 	ExitUsage       = 2
 	ExitConnect     = 3
 	ExitInterrupted = 130
+	ExitClosedPipe  = 141 // what a shell reports for SIGPIPE
 )
 
 // exitError is an error with an exit code.

@@ -104,7 +104,7 @@ func (c *Connection) propertiesError(err error) error {
 // CheckProperties returns the error that a command would report for these properties. It does not connect.
 func CheckProperties(io Streams, properties map[string]string) error {
 	c := Connection{Property: properties, lineOnly: true}
-	s, _, err := c.Prepare(io, client.NopObserver{})
+	s, err := c.Prepare(io)
 	if err != nil {
 		return err
 	}

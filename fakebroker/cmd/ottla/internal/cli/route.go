@@ -18,6 +18,7 @@ type route struct {
 	from       *source // of the address
 	properties map[string]string
 	profile    string // the name of the profile in use, or ""
+	contested  bool   // another source has a claim to the address
 }
 
 // addressAlone returns properties that have nothing but the address.
@@ -34,9 +35,9 @@ func (c *Connection) brokerRoute() (route, error) {
 	}
 	brokers, err := c.agreedBrokers(all)
 	if err != nil {
-		return route{}, err
+		return c.routeForReading(brokerSide, c.earlierBrokers, err)
 	}
-	return c.routeTo(brokerSide, brokers, all)
+	return c.routeTo(route{side: brokerSide, from: brokers})
 }
 
 // brokersSource returns the strongest source that names brokers. The defaults do.
@@ -69,7 +70,7 @@ func (c *Connection) registryRoute() (route, error) {
 			if err := c.checkRegistry(s, brokers, all); err != nil {
 				return route{}, err
 			}
-			return c.routeTo(registrySide, s, all)
+			return c.routeTo(route{side: registrySide, from: s})
 		case s.isSaved(): // the user has asked for it, so no weaker source may take its place
 			return route{from: s}, misfitError(s, brokers)
 		}
@@ -139,14 +140,16 @@ func (c *Connection) registryFits(s, brokers *source, all []*source) bool {
 	return !namesBrokers || c.ReuseLogin
 }
 
-// routeTo merges the properties for the address that from has. It fails if that would send a login to a stranger.
-func (c *Connection) routeTo(of *side, from *source, all []*source) (route, error) {
-	to := route{side: of, address: of.addressIn(from.properties), from: from, properties: map[string]string{}}
+// routeTo merges the properties for the address of to.from. It fails if that would send a login to a stranger.
+func (c *Connection) routeTo(to route) (route, error) {
+	of, from := to.side, to.from
+	to.address = of.addressIn(from.properties)
+	to.properties = map[string]string{}
 	if empty := c.emptyFlag(of); empty != "" && !c.isOnLine(from) {
 		return to, emptyError(empty)
 	}
 	var owners []*source // of the login in use
-	for _, s := range all {
+	for _, s := range c.read {
 		own := maps.Clone(s.properties)
 		maps.DeleteFunc(own, func(key, _ string) bool {
 			_, overridden := to.properties[key]
@@ -191,6 +194,11 @@ func dropLogin(properties map[string]string, of *side, keepCertificate bool) {
 func (c *Connection) mayLogIn(s *source, to route) bool {
 	if c.ReuseLogin || s.has(to.side, to.address) {
 		return true
+	}
+	// In a conflict, a source that names its own address, or a file that names its cluster, has not meant this one.
+	namesCluster := s.origin == fromFile && len(s.addresses(brokerSide)) > 0
+	if to.contested && (namesCluster || len(s.addresses(to.side)) > 0) {
+		return false
 	}
 	// Before Tab, the address that a loose login is meant for may still be missing.
 	return s.isLoose(to.side) && (!c.Unfinished || c.isOnLine(to.from))

@@ -1,11 +1,7 @@
 package cli
 
 import (
-	"cmp"
-	"context"
 	"sync"
-
-	"github.com/ottla-kafka/ottla/admin"
 )
 
 // maxSideBySide is how many calls SideBySide has in progress.
@@ -26,19 +22,4 @@ func SideBySide[T, R any](list []T, f func(T) (R, error)) ([]R, []error) {
 	}
 	wg.Wait()
 	return results, errs
-}
-
-// StartsAndEnds returns the first offsets of partitions and those at end, side by side. Both lists have a row for each
-// partition, also with an error.
-func (s *Session) StartsAndEnds(ctx context.Context, end admin.Where, list []admin.TopicPartition) (starts, ends []admin.Offset, err error) {
-	rows, errs := SideBySide([]admin.Where{admin.Earliest, end}, func(at admin.Where) ([]admin.Offset, error) {
-		return s.Admin.ListOffsets(ctx, at, list...)
-	})
-	starts, ends = rows[0], rows[1]
-	for i := range ends {
-		if ends[i].Err == nil {
-			ends[i].Offset = max(ends[i].Offset, starts[i].Offset) // the start may have been read later, after a deletion
-		}
-	}
-	return starts, ends, cmp.Or(errs...)
 }

@@ -86,12 +86,15 @@ func (c *Connection) sources() ([]*source, error) {
 		}
 		all = append(all, &source{origin: fromFile, name: "file " + c.CommandConfig, properties: file})
 	}
-	if !c.lineOnly {
+	if !c.lineOnly || c.Profile != "" {
 		variables := variableSources()
 		namesCluster := brokerSide.addressIn(line.properties)+brokerSide.addressIn(variables[0].properties) != ""
 		profile, err := c.profileSource(namesCluster || c.CommandConfig != "")
 		if err != nil {
 			return nil, err
+		}
+		if c.lineOnly {
+			variables = nil
 		}
 		all = slices.Concat(all, variables, profile)
 	}

@@ -7,8 +7,11 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"unicode/utf8"
+
+	"golang.org/x/term"
 
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
@@ -59,10 +62,13 @@ func Unescaped(w io.Writer) io.Writer {
 	return w
 }
 
-// IsTerminal reports whether a stream is a terminal, or another character device.
+// IsTerminal reports whether a stream is a terminal.
 func IsTerminal(stream any) bool {
 	if e, ok := stream.(escapingWriter); ok {
 		stream = e.to
+	}
+	if file, ok := stream.(*os.File); ok { // /dev/null is a character device, too
+		return term.IsTerminal(int(file.Fd()))
 	}
 	f, ok := stream.(interface{ Stat() (fs.FileInfo, error) })
 	if !ok {

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/wire/text"
 )
 
@@ -34,6 +36,17 @@ type Table struct {
 func NewTable(columns ...string) *Table { return &Table{Columns: columns} }
 
 func (t *Table) Add(cells ...any) { t.Rows = append(t.Rows, cells) }
+
+// Drop removes columns.
+func (t *Table) Drop(columns ...string) {
+	for _, name := range columns {
+		at := slices.Index(t.Columns, name)
+		t.Columns = slices.Delete(t.Columns, at, at+1)
+		for i, row := range t.Rows {
+			t.Rows[i] = slices.Delete(row, at, at+1)
+		}
+	}
+}
 
 // Print writes the table in a format of OutputFlag: table, json or jsonl.
 func (t *Table) Print(w io.Writer, form string) error {
@@ -76,7 +89,10 @@ func (t *Table) Object(row []any) []byte {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = append(append(append(b, JSON(t.Columns[i])...), ':'), JSON(cell)...)
+		b = fmt.Appendf(b, "%s:%s", JSON(t.Columns[i]), JSON(cell))
+		if _, partial := cell.(atLeast); partial {
+			b = fmt.Appendf(b, `,"%s_at_least":true`, t.Columns[i])
+		}
 	}
 	return append(b, '}')
 }
@@ -167,6 +183,22 @@ func NilIfNegative[T int | int32 | int64](n T) any {
 		return nil
 	}
 	return n
+}
+
+// atLeast is a cell with a lower bound. In JSON it stays a number, and a key beside it marks it.
+type atLeast int64
+
+func (n atLeast) String() string { return fmt.Sprintf("at least %d", int64(n)) }
+
+// CountCell returns a cell for a count that may be unknown or partial.
+func CountCell(c facts.Count) any {
+	switch {
+	case c.Unknown():
+		return nil
+	case c.Partial:
+		return atLeast(c.N)
+	}
+	return c.N
 }
 
 // NilIfEmpty returns a cell for a string. An empty string becomes null in JSON.

@@ -106,6 +106,9 @@ func (s *Setup) relocateStores() {
 // find returns a file that an image expects in one of dirs. It also looks in --secrets, or else in the working
 // directory. The error does not quote the name: people also write the password itself into *_CREDENTIALS.
 func (s *Setup) find(name string, dirs []string) (string, error) {
+	if path := filepath.Join(s.secrets, filepath.Base(name)); s.secrets != "" && exists(path) {
+		return path, nil
+	}
 	dirs = append([]string{cmp.Or(s.secrets, ".")}, dirs...)
 	for _, dir := range dirs {
 		if path := filepath.Join(dir, name); exists(path) {

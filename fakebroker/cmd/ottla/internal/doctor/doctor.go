@@ -42,7 +42,7 @@ type checker struct {
 
 // Run checks each bootstrap address, then each broker's advertised address, then the permissions.
 func (c *Cmd) Run(ctx context.Context, io cli.Streams) error {
-	s, _, err := c.Prepare(io, client.NopObserver{})
+	s, err := c.Prepare(io)
 	if err != nil {
 		return err
 	}

@@ -16,11 +16,12 @@ type describeCmd struct {
 // Run prints the state and the total lag of each group.
 func (c *describeCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		groups, err := describeLag(ctx, s, c.Groups)
+		groups, err := describeLag(ctx, s, c.Groups, nil)
+		warnOfCommits(io, groups)
 		t := cli.NewTable("group", "type", "state", "assignor", "epoch", "members", "partitions", "lag", "coordinator")
-		for _, row := range groups {
-			g := row.Group
-			t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.State), cli.NilIfEmpty(g.Assignor), cli.NilIfNegative(g.Epoch), len(g.Members), len(row.Partitions), row.Total(), g.Coordinator.Addr())
+		for _, g := range groups {
+			t.Add(g.ID, cli.NilIfEmpty(g.Type), cli.NilIfEmpty(g.State), cli.NilIfEmpty(g.Assignor),
+				cli.NilIfNegative(g.Epoch), len(g.Members), len(g.partitions), cli.CountCell(g.total), g.Coordinator.Addr())
 		}
 		return c.Show(io, t, err)
 	})

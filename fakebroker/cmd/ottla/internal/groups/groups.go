@@ -50,22 +50,3 @@ func describeGroups(ctx context.Context, s *cli.Session, names []string) ([]admi
 	}
 	return good, cli.JoinErrors(errs)
 }
-
-// describeLag is describeGroups with the lag of each partition. It leaves out a group whose offsets cannot be read. It
-// keeps a partition whose lag is unknown, and reports its error.
-func describeLag(ctx context.Context, s *cli.Session, names []string) ([]admin.GroupLag, error) {
-	selected, err := namedOrAllGroups(ctx, s, names)
-	rows, _ := s.Admin.Lag(ctx, selected...) // each row has its own error
-	errs, good := []error{err}, rows[:0]
-	for _, g := range rows {
-		for _, p := range g.Partitions {
-			errs = append(errs, p.Err)
-		}
-		if g.Err != nil {
-			errs = append(errs, s.GroupError(ctx, g.Group.ID, g.Err))
-			continue
-		}
-		good = append(good, g)
-	}
-	return good, cli.JoinErrors(cli.UniqueErrors(errs))
-}

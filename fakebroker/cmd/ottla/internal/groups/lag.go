@@ -1,17 +1,17 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"iter"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
 // lagCmd prints a row for each partition that a group has committed or is assigned.
@@ -20,6 +20,7 @@ type lagCmd struct {
 	cli.OutputFlag
 	groupNames
 	Topic    []string      `short:"t" placeholder:"NAME" help:"Show only these topics."`
+	Time     bool          `help:"Also show the lag in seconds: the age of the oldest record that waits. It reads that record."`
 	Watch    bool          `short:"w" help:"Print the lag again and again, with the time and the change since the last one. Ctrl-C stops it."`
 	Interval time.Duration `default:"2s" help:"Time between the updates of --watch."`
 }
@@ -39,52 +40,99 @@ func (c *lagCmd) Run(ctx context.Context, io cli.Streams) error {
 		if c.Watch {
 			return c.watch(ctx, io, s)
 		}
-		groups, err := describeLag(ctx, s, c.Groups)
-		t := cli.NewTable(lagColumns...)
-		for group, p := range c.partitions(groups) {
-			t.Add(lagCells(group, p)...)
-		}
-		return c.Show(io, t, err)
+		groups, err := c.describe(ctx, s)
+		t, _, noTimes := c.table(ctx, s, groups, nil)
+		t.Drop("time", "change")
+		defer warnOfCommits(io, groups)
+		return c.Show(io, t, cmp.Or(err, noTimes))
 	})
 }
 
-// partitions yields the partitions that --topic selects, each with the name of its group.
-func (c *lagCmd) partitions(groups []admin.GroupLag) iter.Seq2[string, admin.PartitionLag] {
-	return func(yield func(string, admin.PartitionLag) bool) {
-		for _, g := range groups {
-			for _, p := range g.Partitions {
-				if (len(c.Topic) == 0 || slices.Contains(c.Topic, p.Topic)) && !yield(g.Group.ID, p) {
-					return
-				}
-			}
-		}
-	}
+// describe also fails for a topic of -t that does not exist.
+func (c *lagCmd) describe(ctx context.Context, s *cli.Session) ([]groupLag, error) {
+	groups, err := describeLag(ctx, s, c.Groups, c.Topic)
+	_, missing := s.Topics(ctx, c.Topic...)
+	return groups, cmp.Or(err, missing)
 }
 
-var lagColumns = []string{"group", "topic", "partition", "committed", "end", "lag", "client_id", "host", "member_id"}
+// lags has the known lags of an update.
+type lags map[lagKey]int64
 
-func lagCells(group string, p admin.PartitionLag) []any {
-	cells := []any{group, p.Topic, p.Partition,
-		cli.NilIfNegative(p.Committed), cli.NilIfNegative(p.End), cli.NilIfNegative(p.Lag)}
-	if m := p.Member; m != nil {
-		return append(cells, m.ClientID, m.Host, m.ID)
+type lagKey struct {
+	group string
+	admin.TopicPartition
+}
+
+// table returns the rows with the columns of --watch.
+func (c *lagCmd) table(ctx context.Context, s *cli.Session, groups []groupLag, previous lags) (*cli.Table, lags, error) {
+	var all []partitionLag
+	for _, g := range groups {
+		all = append(all, g.partitions...)
 	}
-	return append(cells, nil, nil, nil)
+	ages, errs := cli.SideBySide(all, func(p partitionLag) (any, error) { return c.age(ctx, s, p) })
+
+	t := cli.NewTable("time", "group", "topic", "partition", "committed", "end", "lag", "change",
+		"client_id", "host", "member_id", "lost", "lag_seconds")
+	now, current := time.Now().UTC().Format(time.RFC3339), lags{}
+	for i, p := range all {
+		key := lagKey{p.group, p.TopicPartition}
+		var change, lost any
+		if p.Lag >= 0 {
+			current[key] = p.Lag
+			lost = p.lost
+			if before, ok := previous[key]; ok {
+				change = p.Lag - before
+			}
+		}
+		m := cmp.Or(p.Member, &admin.GroupMember{})
+		t.Add(now, p.group, p.Topic, p.Partition, cli.NilIfNegative(p.Committed), cli.NilIfNegative(p.End),
+			cli.NilIfNegative(p.Lag), change, cli.NilIfEmpty(m.ClientID), cli.NilIfEmpty(m.Host), cli.NilIfEmpty(m.ID),
+			lost, ages[i])
+	}
+	if !c.Time {
+		t.Drop("lag_seconds")
+	}
+	return t, current, cmp.Or(errs...)
+}
+
+// age returns the cell with the lag in seconds. It joins no group.
+func (c *lagCmd) age(ctx context.Context, s *cli.Session, p partitionLag) (any, error) {
+	if !c.Time || p.Lag <= 0 {
+		return cli.NilIfNegative(p.Lag), nil
+	}
+	r, _, err := records.Source{Client: s.Client}.First(ctx, p.TopicPartition, max(p.Committed, p.start), p.End)
+	switch {
+	case errors.Is(err, records.ErrGone): // only transaction markers wait
+		return 0, nil
+	case err != nil || r.Timestamp.IsZero():
+		return nil, err
+	}
+	return max(0, time.Since(r.Timestamp).Milliseconds()/1000), nil
 }
 
 // clearScreen moves the cursor to the top and erases the screen.
 const clearScreen = "\x1b[H\x1b[2J"
 
+// printHeading begins a screen with the time and the totals. It drops what would not fit into 80 columns.
+func printHeading(io cli.Streams, t *cli.Table, groups []groupLag) {
+	fmt.Fprint(cli.Unescaped(io.Out), clearScreen)
+	fmt.Fprintln(io.Out, time.Now().UTC().Format(time.RFC3339))
+	for _, g := range groups {
+		fmt.Fprintf(io.Out, "group %s: lag %s\n", cli.CellText(g.ID), cli.CellText(cli.CountCell(g.total)))
+	}
+	t.Drop("time", "host", "member_id")
+	if len(groups) == 1 {
+		t.Drop("group")
+	}
+}
+
 // watch prints updates until ctx ends. After the first update it reports errors and goes on, because people watch lag
 // while brokers restart.
 func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) error {
-	type key struct {
-		group string
-		admin.TopicPartition
-	}
-	var previous map[key]int64
+	var previous lags
 	for {
-		groups, failed := describeLag(ctx, s, c.Groups)
+		groups, failed := c.describe(ctx, s)
+		t, current, noTimes := c.table(ctx, s, groups, previous)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -92,24 +140,8 @@ func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) erro
 		if nothingToShow || errors.Is(failed, client.ErrAuth) {
 			return failed
 		}
-		const afterLag = 6
-		columns := slices.Concat([]string{"time"}, lagColumns[:afterLag], []string{"change"}, lagColumns[afterLag:])
-		t := cli.NewTable(columns...)
-		now, current := time.Now().UTC().Format(time.RFC3339), map[key]int64{}
-		for group, p := range c.partitions(groups) {
-			k := key{group, p.TopicPartition}
-			cells := lagCells(group, p)
-			change := any(nil)
-			if p.Lag >= 0 {
-				current[k] = p.Lag
-				if before, ok := previous[k]; ok {
-					change = p.Lag - before
-				}
-			}
-			t.Add(slices.Concat([]any{now}, cells[:afterLag], []any{change}, cells[afterLag:])...)
-		}
 		if c.Output == "table" && cli.IsTerminal(io.Out) {
-			fmt.Fprint(cli.Unescaped(io.Out), clearScreen)
+			printHeading(io, t, groups)
 		} else if c.Output == "table" && previous != nil {
 			fmt.Fprintln(io.Out)
 		}
@@ -117,8 +149,8 @@ func (c *lagCmd) watch(ctx context.Context, io cli.Streams, s *cli.Session) erro
 			return err
 		}
 		previous = current
-		if failed != nil {
-			io.Notef("%v", failed)
+		if err := cmp.Or(failed, noTimes); err != nil {
+			io.Notef("%v", err)
 		}
 		if err := wait.Sleep(ctx, c.Interval); err != nil {
 			return err

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -53,11 +55,15 @@ func readOffsetsFile(name string, stdin io.Reader) (offsetsFile, error) {
 		}
 	}
 	content := strings.Join(lines, "\n")
+	if !strings.ContainsAny(content, ",;\t|") { // rpk has blanks between the columns
+		content = blanks().ReplaceAllString(content, ",")
+	}
 	rows, file := csv.NewReader(strings.NewReader(content)), offsetsFile{}
 	rows.Comma = delimiter(content)
 	rows.FieldsPerRecord = -1
 	rows.LazyQuotes = true
 	rows.TrimLeadingSpace = rows.Comma != '\t'
+	var last header
 	for {
 		cells, err := rows.Read()
 		if err == io.EOF {
@@ -65,7 +71,21 @@ func readOffsetsFile(name string, stdin io.Reader) (offsetsFile, error) {
 		} else if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		if err := file.add(cells); err != nil {
+		for i := range cells {
+			cells[i] = strings.TrimSpace(shown.FromCell(strings.TrimSpace(cells[i])))
+		}
+		for len(cells) > 0 && cells[len(cells)-1] == "" {
+			cells = cells[:len(cells)-1]
+		}
+		if h, isHeader := parseHeader(cells); isHeader {
+			last = h
+			continue
+		}
+		cells, err = last.arrange(cells)
+		if err == nil {
+			err = file.add(cells)
+		}
+		if err != nil {
 			line, _ := rows.FieldPos(0)
 			return nil, fmt.Errorf("%s:%d: %w", name, line, err)
 		}
@@ -73,29 +93,65 @@ func readOffsetsFile(name string, stdin io.Reader) (offsetsFile, error) {
 }
 
 var (
+	columnNames = []func() *regexp.Regexp{lazy.Regexp(`(?i)^\W*group`), lazy.Regexp(`(?i)^\W*topic`),
+		lazy.Regexp(`(?i)^\W*partition`), lazy.Regexp(`(?i)offset\W*$`)}
 	skippedLine = lazy.Regexp(`^(#+(\s|$)|sep=.$)`) // sep=; is Excel's
-	headerRow   = lazy.Regexp(`(?i)^#?(group[^,]*,)?topic[^,]*,partition[^,]*,[^,]*offset$`)
+	blanks      = lazy.Regexp(` +`)
 	// partitionCell finds the delimiter. A group's name may contain any of them, but a topic's name cannot.
 	partitionCell = lazy.Regexp(`[\w.-]"? *([,;\t|]) *"?\d+"? *[,;\t|] *"?[-+]?\d`)
 )
+
+// header is a row that names the columns.
+type header struct {
+	order []int // the places of [GROUP,]TOPIC,PARTITION,OFFSET
+	width int
+}
+
+// parseHeader takes no header with several offsets, such as CURRENT-OFFSET and LOG-END-OFFSET.
+func parseHeader(cells []string) (h header, ok bool) {
+	h.width = len(cells)
+	for _, name := range columnNames {
+		matches := name().MatchString
+		at := slices.IndexFunc(cells, matches)
+		switch {
+		case at >= 0 && !slices.ContainsFunc(cells[at+1:], matches):
+			h.order = append(h.order, at)
+		case at >= 0 || !matches("group"): // only the group may be missing
+			return h, false
+		}
+	}
+	return h, true
+}
+
+// arrange returns the cells of a row in the usual order.
+func (h header) arrange(cells []string) (ordered []string, _ error) {
+	usual := len(h.order) == h.width && slices.IsSorted(h.order)
+	if usual || len(cells) == 0 {
+		return cells, nil
+	}
+	if len(cells) > h.width || len(cells) <= slices.Max(h.order) {
+		return nil, fmt.Errorf("the row has %s, and the header has %d", cli.Count(len(cells), "column"), h.width)
+	}
+	for _, at := range h.order {
+		ordered = append(ordered, cells[at])
+	}
+	return ordered, nil
+}
 
 func delimiter(content string) rune {
 	if m := partitionCell().FindStringSubmatch(content); m != nil {
 		return rune(m[1][0])
 	}
+	if at := strings.IndexAny(content, ",;\t|"); at >= 0 { // the columns have another order
+		return rune(content[at])
+	}
 	return ','
 }
 
 func (f offsetsFile) add(cells []string) error {
-	for i := range cells {
-		cells[i] = strings.TrimSpace(shown.FromCell(strings.TrimSpace(cells[i])))
-	}
-	for len(cells) > 0 && cells[len(cells)-1] == "" {
-		cells = cells[:len(cells)-1]
-	}
 	group := anyGroup
 	switch {
-	case len(cells) == 0 || headerRow().MatchString(strings.Join(cells, ",")):
+	case len(cells) == 0:
 		return nil
 	case len(cells) == 4 && cells[0] == "":
 		return errors.New("the group is empty: expected GROUP,TOPIC,PARTITION,OFFSET")

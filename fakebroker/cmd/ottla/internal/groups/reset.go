@@ -4,11 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // resetCmd moves the committed offsets of a group.
@@ -44,6 +48,9 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		plan, planErr := c.plan(ctx, s, io, to)
+		if len(plan.Rows) > 0 {
+			warnOfReset(ctx, io, s, plan)
+		}
 		executed := false
 		if c.Execute && planErr == nil {
 			_, planErr = plan.Execute(ctx, s.Admin)
@@ -65,6 +72,18 @@ func (c *resetCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		return cmp.Or(planErr, err)
 	})
+}
+
+// warnOfReset says what the group would read again and skip, or that it does not exist.
+func warnOfReset(ctx context.Context, io cli.Streams, s *cli.Session, plan admin.ResetPlan) {
+	if slices.ContainsFunc(plan.Rows, func(r admin.ResetRow) bool { return r.Committed >= 0 }) {
+		io.Notef("the group %s", loss.OfReset(plan).Text())
+		return
+	}
+	if _, err := describeGroups(ctx, s, []string{plan.Group}); errors.Is(err, errcode.GroupIdNotFound) {
+		missing, _, _ := strings.Cut(err.Error(), "\n") // without the advice
+		io.Notef("warning: the reset creates the group: %s", missing)
+	}
 }
 
 func (c *resetCmd) plan(ctx context.Context, s *cli.Session, io cli.Streams, to admin.Where) (admin.ResetPlan, error) {

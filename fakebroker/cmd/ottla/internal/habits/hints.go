@@ -76,6 +76,9 @@ func FlagHint(command, flag string, arguments []string) string {
 	if noun := argumentFlags[flag]; slices.Contains(arguments, noun) {
 		return fmt.Sprintf("write the %s without a flag, as in 'ottla %s %s'", noun, command, strings.ToUpper(noun))
 	}
+	if flag == "--json" {
+		return "use -o json, or -o jsonl"
+	}
 	if flag == "--zookeeper" {
 		return "use -b HOST:PORT with the address of a broker"
 	}

@@ -116,6 +116,10 @@ func (c *aclsSetCmd) Run(ctx context.Context, io cli.Streams) error {
 		rules[i].Host = c.Host
 	}
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		if r.Name == "*" {
+			io.Notef("warning: %s means all %ss, also future ones: is a variable not set?",
+				c.Resource, strings.ToLower(r.Type.String()))
+		}
 		rows, err := s.Admin.CreateACLs(ctx, rules...)
 		var done acl.Rules
 		for _, row := range rows {

@@ -18,6 +18,7 @@ import (
 // brokersConfigCmd shows the configs of brokers, and changes their dynamic configs.
 type brokersConfigCmd struct {
 	cli.Connection
+	cli.CountdownFlag
 	cli.OutputFlag
 	Args   []string `arg:"" optional:"" name:"broker|key|key=value" help:"A broker id, then configs to show or to set. Without an id: all brokers. KEY= removes a dynamic value."`
 	All    bool     `help:"Also show configs that have their default value."`
@@ -159,7 +160,9 @@ func (c *brokersConfigCmd) change(ctx context.Context, io cli.Streams, s *cli.Se
 		changes = append(changes, change)
 		t.Add(label, key, cli.NilIfEmpty(value), !c.DryRun)
 	}
-	s.WarnOf(ctx, io, loss.Change{Configs: changes})
+	if err := c.WarnInTime(ctx, io, s, loss.Change{Configs: changes}, c.DryRun); err != nil {
+		return err
+	}
 	alter := s.Admin.AlterConfigs
 	if c.DryRun {
 		alter = s.Admin.ValidateConfigs

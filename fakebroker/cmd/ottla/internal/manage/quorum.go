@@ -22,7 +22,7 @@ type QuorumCmd struct {
 // withQuorum connects, describes the quorum, and calls work.
 func withQuorum(ctx context.Context, c *cli.Connection, io cli.Streams, work func(*cli.Session, admin.Quorum) error) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		q, err := describeQuorum(ctx, s, io)
+		q, err := describeQuorum(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -30,19 +30,11 @@ func withQuorum(ctx context.Context, c *cli.Connection, io cli.Streams, work fun
 	})
 }
 
-// describeQuorum waits for an active controller as long as a command waits for a broker. It prints a notice meanwhile.
-func describeQuorum(ctx context.Context, s *cli.Session, io cli.Streams) (admin.Quorum, error) {
+// describeQuorum waits for an active controller as long as a command waits for a broker.
+func describeQuorum(ctx context.Context, s *cli.Session) (admin.Quorum, error) {
 	bounded, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	printed := make(chan struct{})
-	slow := time.AfterFunc(cli.NoticeDelay, func() {
-		defer close(printed)
-		io.Notef("still waiting for an active controller")
-	})
 	q, err := s.Admin.DescribeQuorum(bounded)
-	if !slow.Stop() {
-		<-printed
-	}
 	timedOut := bounded.Err() != nil || errors.Is(err, client.ErrTimeout)
 	if err != nil && ctx.Err() == nil && timedOut {
 		err = fmt.Errorf("no broker has reached an active controller within %s (default.api.timeout.ms): most of the voters have to run and reach each other; "+

@@ -6,9 +6,12 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"golang.org/x/term"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -69,7 +72,7 @@ func (c *usersSetCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		mechanisms = append(mechanisms, known[i])
 	}
-	password, err := readPassword(io.In)
+	password, err := readPassword(io)
 	if err != nil {
 		return cli.Usagef("users set: stdin: %w", err)
 	}
@@ -79,9 +82,23 @@ func (c *usersSetCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error { return s.Admin.SetPassword(ctx, c.User, password, mechanisms...) })
 }
 
-// readPassword returns the first line of stdin. It does not wait for the end, which a terminal never sends.
-func readPassword(stdin io.Reader) (string, error) {
-	lines := bufio.NewScanner(text.NewReader(stdin))
+// readPassword returns the first line of stdin. On a terminal it prompts, and shows nothing of what is typed.
+func readPassword(std cli.Streams) (string, error) {
+	if keyboard, ok := std.In.(*os.File); ok && cli.IsTerminal(keyboard) {
+		// In raw mode Ctrl-C is a key, so it cannot end the command while the echo is off.
+		before, err := term.MakeRaw(int(keyboard.Fd()))
+		if err != nil {
+			return "", err
+		}
+		defer term.Restore(int(keyboard.Fd()), before)
+		both := struct {
+			io.Reader
+			io.Writer
+		}{keyboard, cli.Unescaped(std.Err)}
+		return term.NewTerminal(both, "").ReadPassword("Password: ")
+	}
+
+	lines := bufio.NewScanner(text.NewReader(std.In))
 	if !lines.Scan() && errors.Is(lines.Err(), bufio.ErrTooLong) {
 		return "", errors.New("the first line is longer than 64 KiB: expected a password")
 	}

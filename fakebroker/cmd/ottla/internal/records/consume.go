@@ -7,12 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
+	"os"
+	"slices"
 	"strings"
-	"time"
+	"sync"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
 // ConsumeCmd prints records.
@@ -22,14 +27,14 @@ type ConsumeCmd struct {
 	TopicFlag     []string `name:"topic" short:"t" hidden:""` // as kcat and kafka-console-consumer take it
 	FromBeginning bool     `help:"The same as -o start."`
 	Offset        []string `short:"o" sep:"none" placeholder:"WHERE" help:"Where to start: start, end, an offset, -N (the last N records of each partition), @TIME, @-1h (an hour ago), or P:N (only partition P, at offset N; may be repeated). Default: end, or start with -e. -o json and -o jsonl set the output format."`
-	Partition     []int32  `short:"p" aliases:"partitions" help:"Read only these partitions."`
-	Group         string   `short:"g" aliases:"G" placeholder:"GROUP" help:"Read as a member of this consumer group: start at its committed offsets, and commit the records that were printed. -o then applies only to partitions without a committed offset."`
-	Count         int64    `short:"n" aliases:"c,num,max-messages" placeholder:"N" help:"Stop after N records."`
-	Exit          bool     `short:"e" help:"Stop at the current end of the topics."`
-	Format        string   `short:"f" xor:"format" placeholder:"FORMAT" help:"Print each record in this format, as kcat does: %t topic, %p partition, %o offset, %T timestamp in ms, %k key, %s value, %h headers, %K key size, %S value size; \\n, \\t and \\xHH."`
-	KeySeparator  string   `short:"K" xor:"format" placeholder:"SEP" help:"Print the key and SEP before each value."`
-	Output        string   `default:"text" enum:"text,json,jsonl" help:"Print text (values, or the format of -f), jsonl (one object per line) or json (one array)."`
-	Isolation     string   `default:"" enum:",read_committed,read_uncommitted" aliases:"isolation-level" placeholder:"LEVEL" help:"read_committed skips records of open and aborted transactions; read_uncommitted prints them (default: isolation.level of the properties)."`
+	selection
+	Group        string `short:"g" aliases:"G" placeholder:"GROUP" help:"Read as a member of this consumer group: start at its committed offsets, and commit the records that were printed. -o then applies only to partitions without a committed offset."`
+	Count        int64  `short:"n" aliases:"c,num,max-messages" placeholder:"N" help:"Stop after N records."`
+	Exit         bool   `short:"e" help:"Stop at the current end of the topics."`
+	Format       string `short:"f" xor:"format" placeholder:"FORMAT" help:"Print each record in this format, as kcat does: %t topic, %p partition, %o offset, %T timestamp in ms, %d time in UTC, %k key, %s value, %h headers, %K key size, %S value size; \\n, \\t and \\xHH."`
+	KeySeparator string `short:"K" xor:"format" placeholder:"SEP" help:"Print the key and SEP before each value."`
+	Output       string `default:"text" enum:"text,json,jsonl" help:"Print text (values, or the format of -f), jsonl (one object per line) or json (one array)."`
+	Isolation    string `default:"" enum:",read_committed,read_uncommitted" aliases:"isolation-level" placeholder:"LEVEL" help:"read_committed skips records of open and aborted transactions; read_uncommitted prints them (default: isolation.level of the properties)."`
 
 	ShareGroup string `placeholder:"GROUP" help:"Read the topics as a queue, as a member of this share group."`
 	Ack        string `default:"" enum:",accept,release,reject" placeholder:"TYPE" help:"With --share-group: acknowledge each printed record with accept, release or reject (default: accept)."`
@@ -47,11 +52,11 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	if c.FromBeginning {
 		c.Offset = append(c.Offset, "start")
 	}
-	where, err := c.where(time.Now())
+	where, err := c.where()
 	if err := cmp.Or(c.checkShare(), err); err != nil {
 		return cli.Usagef("consume: %w", err)
 	}
-	show, err := c.newPrinter(std)
+	show, err := c.newPrinter(std, where.filter)
 	if err != nil {
 		return cli.Usagef("consume: %w", err)
 	}
@@ -71,8 +76,31 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	return cmp.Or(err, show.decoder.err())
 }
 
-func (c *ConsumeCmd) newPrinter(std cli.Streams) (p *printer, err error) {
-	p = &printer{w: bufio.NewWriterSize(cli.Unescaped(std.Out), 1<<16), out: std.Out, form: c.Output}
+// where parses the flags that choose records. A value of -o that names an output format sets c.Output.
+func (c *ConsumeCmd) where() (positions, error) {
+	c.Offset = slices.DeleteFunc(c.Offset, func(v string) bool {
+		v = strings.TrimSpace(v)
+		isFormat := v == "json" || v == "jsonl" || v == "text"
+		if isFormat {
+			c.Output = v
+		}
+		return isFormat
+	})
+	switch {
+	case c.Count < 0:
+		return positions{}, fmt.Errorf("-n %d: expected a number of records", c.Count)
+	case c.Until+c.Filter != "" && c.Group+c.ShareGroup != "":
+		return positions{}, errors.New("--until and --filter take no group: it would lose the other records")
+	case c.Exit || c.Until != "":
+		c.Exit = true
+		return c.parse(c.Offset, atStart) // from the end, it would print nothing
+	}
+	return c.parse(c.Offset, atEnd)
+}
+
+func (c *ConsumeCmd) newPrinter(std cli.Streams, filter browse.Filter) (p *printer, err error) {
+	p = &printer{w: bufio.NewWriterSize(cli.Unescaped(std.Out), 1<<16), out: std.Out, form: c.Output,
+		filter: filter, most: c.Count}
 	format := cmp.Or(c.Format, `%s\n`)
 	switch {
 	case c.Format != "" && c.Output != "text":
@@ -90,13 +118,14 @@ func (c *ConsumeCmd) newPrinter(std cli.Streams) (p *printer, err error) {
 	if c.Registry != "" && sides == (decodeFlag{}) {
 		sides = decodeFlag{key: true, value: true}
 	}
-	p.decoder = decoder{stderr: std.Err, suggest: sides == decodeFlag{} && p.prints("sv") && cli.IsTerminal(std.Out),
+	interprets := cli.IsTerminal(std.Out) || c.Output != "text" || filter != nil // and does not just pass on the bytes
+	p.decoder = decoder{std: std, suggest: sides == decodeFlag{} && p.prints("sv") && interprets,
 		sides: decodeFlag{key: sides.key && p.prints("k"), value: sides.value && p.prints("sv")}}
 	return p, nil
 }
 
 // consume reads assigned partitions, or as a member of a consumer group.
-func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where startPositions, show *printer) error {
+func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where positions, show *printer) error {
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
 		cfg := s.Consumer
 		switch c.Isolation {
@@ -106,105 +135,127 @@ func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where startPo
 			cfg.Isolation = consumer.ReadUncommitted
 		}
 		cfg.FailFast, cfg.UntilEnd = true, c.Exit
-		choose := c.assign
+		read := c.readAssigned
 		if c.Group != "" {
-			choose = c.subscribe
+			read = c.readAsMember
 		}
-		if err := choose(ctx, s, &cfg, where); err != nil {
-			return err
-		}
-		r, err := consumer.New(s.Client, func(c *consumer.Config) { *c = cfg })
-		if err != nil {
-			return cli.UsageError(err)
-		}
-		s.ExplainWait(func() string { return cmp.Or(show.decoder.waitReason(), c.waitReason(r.Health())) })
-		err = c.read(ctx, r, show)
-		if ended := show.end(); err == nil {
-			err = ended
-		}
-		return cmp.Or(err, c.leave(ctx, r, err)) // commits, so it comes after the last write
+		return cmp.Or(read(ctx, std, s, cfg, where, show), show.end())
 	})
 }
 
-// waitReason returns why the consumer gets no records, or "".
-func (c *ConsumeCmd) waitReason(h consumer.Health) string {
-	if len(h.Problems) == 0 && !h.Joined {
-		return fmt.Sprintf("still waiting to join group %s; 'ottla groups describe' shows its state", c.Group)
-	}
-	return strings.Join(h.Problems, "; ")
-}
-
-// assign configures the consumer to read partitions without a group.
-func (c *ConsumeCmd) assign(ctx context.Context, s *cli.Session, cfg *consumer.Config, where startPositions) error {
+// readAssigned reads without a group. With -e the partitions without a leader come last, so that they delay no other.
+func (c *ConsumeCmd) readAssigned(ctx context.Context, std cli.Streams, s *cli.Session, cfg consumer.Config,
+	where positions, show *printer) error {
 	cfg.Group = consumer.DefaultConfig().Group // group.id of the properties is for -g
-	starts, err := startOffsets(ctx, s, c.Topics, c.Partition, where, cfg.Isolation)
-	cfg.Assigned = starts
-	return err
+	online, offline, err := where.chosen(ctx, s, c.Topics...)
+	if !c.Exit {
+		online, offline = slices.Concat(online, offline), nil
+	}
+	if err == nil && len(online) > 0 {
+		err = c.readPartitions(ctx, std, s, cfg, where, online, show)
+	}
+	if err != nil || len(offline) == 0 || show.isFull() {
+		return err
+	}
+	std.Notef("still waiting: %s without a leader, such as %v", cli.Count(len(offline), "partition"), offline[0])
+	return c.readPartitions(ctx, std, s, cfg, where, offline, show)
 }
 
-// read prints records until -n or -e is satisfied. It flushes after each poll, so that a pipe gets them without delay.
-func (c *ConsumeCmd) read(ctx context.Context, r *consumer.Consumer, show *printer) error {
-	for n := int64(0); c.Count == 0 || n < c.Count; {
-		most := 0
-		if c.Count > 0 {
-			most = int(min(c.Count-n, 500))
+func (c *ConsumeCmd) readPartitions(ctx context.Context, std cli.Streams, s *cli.Session, cfg consumer.Config,
+	where positions, list []admin.TopicPartition, show *printer) error {
+	if start, ok := where.place(); ok && c.Until == "" {
+		for _, tp := range list {
+			consumer.AssignAt(tp.Topic, tp.Partition, start)(&cfg)
 		}
-		records, err := r.Poll(ctx, most)
+		return c.readWith(ctx, std, s, cfg, nil, show)
+	}
+
+	ranges, err := where.ranges(ctx, s, cfg, list)
+	if err != nil {
+		return err
+	}
+	ends := assign(&cfg, ranges)
+	if c.Until == "" { // -o -N goes on with new records
+		ends = nil
+	}
+	return c.readWith(ctx, std, s, cfg, ends, show)
+}
+
+// readWith runs a consumer. ends is nil without --until.
+func (c *ConsumeCmd) readWith(ctx context.Context, std cli.Streams, s *cli.Session, cfg consumer.Config,
+	ends map[admin.TopicPartition]int64, show *printer) error {
+	r, err := consumer.New(s.Client, func(c *consumer.Config) { *c = cfg })
+	if err != nil {
+		return cli.UsageError(err)
+	}
+	err = cmp.Or(c.read(ctx, std, r, ends, show), show.flush())
+	return cmp.Or(err, c.leave(ctx, r, err)) // commits, so it comes after the last write
+}
+
+// read prints records until -n, -e or --until is satisfied. It flushes after each poll, so that a pipe gets them
+// without delay.
+func (c *ConsumeCmd) read(ctx context.Context, std cli.Streams, r *consumer.Consumer,
+	ends map[admin.TopicPartition]int64, show *printer) error {
+	progress := cli.NewProgress(std.Err, -1)
+	defer progress.Done()
+	showsProgress := c.Exit && isFile(std.Out) // the reader of a pipe may write to the terminal
+	poll, stop := c.poller(ctx, std, r)
+	defer stop()
+
+	for {
+		records, err := poll(int(min(c.Count-show.n, 500)))
 		for i := range records {
-			if err := show.record(ctx, &records[i]); err != nil {
+			record := &records[i]
+			if end, bounded := ends[record.TopicPartition()]; bounded && record.Offset >= end {
+				_ = r.Remove(record.TopicPartition()) // an earlier record of this poll may have removed it
+				continue
+			}
+			if err := show.record(ctx, record); err != nil || show.isFull() {
 				return err
 			}
-			n++
 		}
 		if flushed := show.flush(); flushed != nil {
 			return flushed
 		}
-		if errors.Is(err, io.EOF) {
+		if errors.Is(err, io.EOF) || (ends != nil && len(r.Partitions()) == 0) {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
+		if showsProgress {
+			progress.Set(show.n, shown.Count(show.n, "record"))
+		}
 	}
-	return nil
 }
 
-// startOffsets returns the partitions to read, each with its first offset.
-func startOffsets(ctx context.Context, s *cli.Session, names []string, only []int32, from startPositions, isolation consumer.IsolationLevel) ([]consumer.Assignment, error) {
-	topics, err := s.Topics(ctx, names...)
-	if err != nil {
-		return nil, err
+func isFile(w io.Writer) bool {
+	file, _ := w.(*os.File)
+	info, err := file.Stat() // it fails for nil
+	return err == nil && info.Mode().IsRegular()
+}
+
+// poller returns Poll. For a dump that may be written to a topic again, it returns one that warns of transactions.
+// Only batches tell of them.
+func (c *ConsumeCmd) poller(ctx context.Context, std cli.Streams,
+	r *consumer.Consumer) (poll func(most int) ([]consumer.Record, error), stop func()) {
+	isDump := c.Output != "text" && c.Group == "" && c.Isolation == ""
+	if !isDump || r.Config().Isolation == consumer.ReadCommitted {
+		return func(most int) ([]consumer.Record, error) { return r.Poll(ctx, most) }, func() {}
 	}
-	var list []admin.TopicPartition
-	for _, t := range topics {
-		some, err := from.partitions(t, only)
-		if err != nil {
-			return nil, err
+	next, stop := iter.Pull2(r.Batches(ctx))
+	warn := sync.OnceFunc(func() {
+		std.Notef("warning: the topic has transactions, and the records of aborted and open ones are printed, too: " +
+			"add --isolation read_committed, or use 'ottla copy'")
+	})
+	return func(int) ([]consumer.Record, error) {
+		batch, err, more := next()
+		if !more {
+			return nil, io.EOF
 		}
-		list = append(list, some...)
-	}
-	last := admin.Latest
-	if isolation == consumer.ReadCommitted {
-		last = admin.LastStable
-	}
-	starts, ends, err := s.StartsAndEnds(ctx, last, list)
-	if err != nil {
-		return nil, err
-	}
-	times := ends
-	if !from.at.IsZero() {
-		times, err = s.Admin.ListOffsets(ctx, admin.At(from.at), list...)
-		if err != nil {
-			return nil, err
+		if batch.Transactional {
+			warn()
 		}
-	}
-	out := make([]consumer.Assignment, len(list))
-	for i, tp := range list {
-		start, err := from.start(tp, starts[i].Offset, ends[i].Offset, times[i].Offset)
-		if err != nil {
-			return nil, err
-		}
-		out[i] = consumer.Assignment{TopicPartition: tp, Start: consumer.AtOffset(start)}
-	}
-	return out, nil
+		return slices.Collect(batch.Records()), err
+	}, stop
 }

@@ -7,10 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
-	"sync/atomic"
-	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -67,30 +64,22 @@ const maxDecodeWarnings = 5
 type decoder struct {
 	schemas *seam.Client // nil without --decode
 	sides   decodeFlag
-	stderr  io.Writer
+	std     cli.Streams
 	suggest bool // say once that --decode exists, when a value seems to need it
 	failed  int
-	partial int          // how many keys and values lack fields
-	invalid int          // how many violate their JSON Schema
-	noted   bool         // a message with two readings has been reported
-	began   atomic.Int64 // Unix milliseconds at which the running call of decodeSide began, or 0
-}
-
-// waitReason returns why decode does not return, or "". Another goroutine may call it.
-func (d *decoder) waitReason() string {
-	if began := d.began.Load(); began != 0 && time.Since(time.UnixMilli(began)) >= cli.NoticeDelay {
-		return cli.RegistryWait
-	}
-	return ""
+	partial int  // how many keys and values lack fields
+	invalid int  // how many violate their JSON Schema
+	noted   bool // a message with two readings has been reported
 }
 
 // decode keeps the bytes of a side that does not fit its schema, so that one poison pill does not hide the other
 // records. It returns an error only if the registry is unreachable or refuses the request.
 func (d *decoder) decode(ctx context.Context, r *consumer.Record) (out decodedRecord, err error) {
 	out = decodedRecord{Record: r, key: decodedSide{data: r.Key}, value: decodedSide{data: r.Value}}
-	if d.suggest && beginsWithSchemaID(r.Value) {
+	if d.suggest && (beginsWithSchemaID(r.Value) || r.Headers.Get(schemajson.Value.Header()) != nil) {
 		d.suggest = false
-		fmt.Fprintln(d.stderr, "ottla: this value seems to begin with a schema id: add --decode to print it as JSON")
+		d.std.Notef("this value seems to begin with a schema id: add --decode to print it as JSON. In another " +
+			"registry the id means another schema: use 'ottla copy', or --decode with 'produce --same-schemas'")
 	}
 	if d.sides.key {
 		err = d.decodeSide(ctx, r, schemajson.Key, &out.key)
@@ -107,8 +96,7 @@ func beginsWithSchemaID(data []byte) bool {
 }
 
 func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schemajson.Side, to *decodedSide) error {
-	d.began.Store(time.Now().UnixMilli())
-	defer d.began.Store(0)
+	defer cli.ReportRegistryWait(d.std)()
 	read, frame, err := schemajson.Read(ctx, d.schemas, r.Topic, side, to.data, r.Headers)
 	switch {
 	case err == nil && frame == nil:
@@ -134,7 +122,7 @@ func (d *decoder) decodeSide(ctx context.Context, r *consumer.Record, side schem
 // note says what the JSON of a side does not show.
 func (d *decoder) note(r *consumer.Record, side schemajson.Side, read seam.Reading) {
 	report := func(format string, args ...any) {
-		fmt.Fprintf(d.stderr, "ottla: %s-%d at offset %d: the %s %s\n",
+		d.std.Notef("%s-%d at offset %d: the %s %s",
 			r.Topic, r.Partition, r.Offset, side, fmt.Sprintf(format, args...))
 	}
 	if read.Omitted != "" {
@@ -159,7 +147,7 @@ func (d *decoder) note(r *consumer.Record, side schemajson.Side, read seam.Readi
 func (d *decoder) warn(r *consumer.Record, side schemajson.Side, cause error) {
 	d.failed++
 	if d.failed <= maxDecodeWarnings {
-		fmt.Fprintf(d.stderr, "ottla: %s-%d at offset %d: the %s is printed as it is: %v\n",
+		d.std.Notef("%s-%d at offset %d: the %s is printed as it is: %v",
 			r.Topic, r.Partition, r.Offset, side, cause)
 	}
 }

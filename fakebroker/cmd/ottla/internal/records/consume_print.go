@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"io"
 	"slices"
 	"strconv"
@@ -21,8 +22,9 @@ type printer struct {
 	out     io.Writer // the stream that w fills
 	form    string
 	pieces  []piece
-	n       int64
+	n, most int64 // records; most is 0 without a limit
 	decoder decoder
+	filter  browse.Filter
 }
 
 // piece is a part of the format of -f: literal text, or a field such as %k.
@@ -45,10 +47,11 @@ func parseFormat(format string) (pieces []piece, err error) {
 			return pieces, nil
 		case strings.HasPrefix(rest, "%"):
 			pieces = append(pieces, piece{text: "%"})
-		case rest != "" && strings.IndexByte("tpoTkshKSv", rest[0]) >= 0:
+		case rest != "" && strings.IndexByte("tpoTdkshKSv", rest[0]) >= 0:
 			pieces = append(pieces, piece{letter: rest[0]})
 		default:
-			return nil, fmt.Errorf("-f: %q: expected %%t %%p %%o %%T %%k %%s %%h %%K %%S or %%%%", "%"+rest[:min(1, len(rest))])
+			return nil, fmt.Errorf("-f: %q: expected %%t %%p %%o %%T %%d %%k %%s %%h %%K %%S or %%%%",
+				"%"+rest[:min(1, len(rest))])
 		}
 		format = rest[1:]
 	}
@@ -79,16 +82,25 @@ func unescape(s string) (out []byte, err error) {
 	return out, nil
 }
 
-// prints reports whether the output has one of the fields that letters name.
+// prints reports whether the output or the filter needs one of the fields that letters name.
 func (p *printer) prints(letters string) bool {
-	return p.form != "text" ||
+	return p.form != "text" || p.filter != nil ||
 		slices.ContainsFunc(p.pieces, func(x piece) bool { return strings.IndexByte(letters, x.letter) >= 0 })
 }
 
-// record writes one record.
+// matches applies a filter to a record, whose key and value are given as they are shown.
+func matches(ctx context.Context, filter browse.Filter, r consumer.Record, key, value []byte) bool {
+	if filter == nil {
+		return true
+	}
+	r.Key, r.Value = key, value
+	return filter.Matches(new(browse.Source{}.Decode(ctx, r)))
+}
+
+// record writes one record, if the filter takes it.
 func (p *printer) record(ctx context.Context, original *consumer.Record) error {
 	decoded, err := p.decoder.decode(ctx, original)
-	if err != nil {
+	if err != nil || !matches(ctx, p.filter, *original, decoded.key.data, decoded.value.data) {
 		return err
 	}
 	r := &decoded
@@ -127,6 +139,8 @@ func field(r *decodedRecord, letter byte) []byte {
 		return strconv.AppendInt(nil, r.Offset, 10)
 	case 'T':
 		return strconv.AppendInt(nil, TimestampMs(r.Record), 10)
+	case 'd':
+		return r.Timestamp.UTC().AppendFormat(nil, "2006-01-02T15:04:05.000Z")
 	case 'k':
 		return r.key.data
 	case 's', 'v': // rpk has %v
@@ -161,6 +175,8 @@ func size(b []byte) int64 {
 	}
 	return int64(len(b))
 }
+
+func (p *printer) isFull() bool { return p.most > 0 && p.n == p.most }
 
 // flush writes the buffered output.
 func (p *printer) flush() error { return p.w.Flush() }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -16,7 +15,6 @@ var acknowledgements = map[string]func(consumer.Delivery){"accept": consumer.Del
 
 // checkShare refuses flags that a share group does not support.
 func (c *ConsumeCmd) checkShare() error {
-	places := slices.ContainsFunc(c.Offset, func(o string) bool { return o != "json" && o != "jsonl" })
 	switch {
 	case c.ShareGroup == "" && c.Ack != "":
 		return errors.New("--ack needs --share-group")
@@ -26,7 +24,7 @@ func (c *ConsumeCmd) checkShare() error {
 		return errors.New("--share-group cannot be combined with -g or -p: the share group hands out the records")
 	case c.Exit:
 		return errors.New("--share-group cannot be combined with -e: a queue has no end; use -n")
-	case places || c.Isolation != "":
+	case len(c.Offset) > 0 || c.Isolation != "":
 		return fmt.Errorf("the start and the isolation of a share group are its configs: use 'ottla groups config %s share.auto.offset.reset=earliest', or share.isolation.level", c.ShareGroup)
 	}
 	return nil
@@ -36,7 +34,7 @@ func (c *ConsumeCmd) checkShare() error {
 func (c *ConsumeCmd) share(ctx context.Context, std cli.Streams, show *printer) error {
 	c.Logger = cli.WarningLogger(std.Err)
 	return c.WithSession(ctx, std, func(s *cli.Session) error {
-		_, err := s.Topics(ctx, c.Topics...)
+		err := c.beforeJoining(ctx, std, s, c.ShareGroup)
 		if err != nil {
 			return err
 		}

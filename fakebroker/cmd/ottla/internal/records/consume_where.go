@@ -2,22 +2,26 @@ package records
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
+	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 )
 
-// startPositions holds the start positions of -o.
-type startPositions struct {
+// positions is the result of parsing -o and a selection.
+type positions struct {
 	kind   startKind
 	n      int64
 	at     time.Time
 	single map[int32]int64 // offsets by partition, from -o P:N
+
+	only        []int32
+	untilTime   time.Time
+	untilOffset *uint64
+	filter      browse.Filter
 }
 
 type startKind uint8
@@ -40,22 +44,35 @@ var offsetHints = map[string]string{
 	"start:end": "use -e to read from the start to the end",
 }
 
-// where parses the values of -o. A value that names an output format sets c.Output.
-func (c *ConsumeCmd) where(now time.Time) (p startPositions, err error) {
-	if c.Exit {
-		p.kind = atStart // from the end, -e would print nothing
+// selection holds the flags with which consume and copy choose records, besides -o.
+type selection struct {
+	Partition []int32 `short:"p" aliases:"partitions" help:"Read only these partitions."`
+	Until     string  `placeholder:"WHERE" help:"Stop before this offset of each partition, or before @TIME."`
+	Filter    string  `placeholder:"TEXT" help:"Take only records that match, as in the console: TEXT, key:4711, header:trace or 'total > 100'."`
+}
+
+// parse reads the flags, and the values of -o. kind is the start without one.
+func (c *selection) parse(offsets []string, kind startKind) (p positions, err error) {
+	now := time.Now()
+	p.kind = kind
+	p.only = c.Partition
+	p.filter, err = browse.ParseFilter(c.Filter)
+	if err != nil {
+		return p, fmt.Errorf("--filter: %w", err)
 	}
-	if c.Count < 0 {
-		return p, fmt.Errorf("-n %d: expected a number of records", c.Count)
+	if at, isTime := strings.CutPrefix(c.Until, "@"); isTime {
+		p.untilTime, err = when.Time(at, now)
+	} else if c.Until != "" {
+		p.untilOffset = new(uint64)
+		*p.untilOffset, err = when.Uint(at, 63)
 	}
+	if err != nil {
+		return p, fmt.Errorf("--until takes an offset or @TIME: %w", err)
+	}
+
 	general := ""
-	for _, v := range c.Offset {
+	for _, v := range offsets {
 		v = strings.TrimSpace(v)
-		switch v {
-		case "json", "jsonl", "text":
-			c.Output = v
-			continue
-		}
 		v = kcatTime().ReplaceAllString(v, "@")
 		if hint := offsetHints[v]; hint != "" {
 			return p, fmt.Errorf("-o %s: %s", v, hint)
@@ -88,7 +105,7 @@ func (c *ConsumeCmd) where(now time.Time) (p startPositions, err error) {
 }
 
 // parse reads a start position that applies to all partitions.
-func (p *startPositions) parse(v string, now time.Time) (err error) {
+func (p *positions) parse(v string, now time.Time) (err error) {
 	switch word := strings.ToLower(v); {
 	case word == "start" || word == "beginning" || word == "earliest" || word == "oldest":
 		p.kind = atStart
@@ -113,43 +130,10 @@ func (p *startPositions) parse(v string, now time.Time) (err error) {
 	return nil
 }
 
-// partitions returns the partitions of t that -p and -o P:N name, or all if they name none.
-func (p *startPositions) partitions(t admin.Topic, only []int32) (list []admin.TopicPartition, err error) {
-	wanted := slices.Concat(only, slices.Collect(maps.Keys(p.single)))
-	slices.Sort(wanted)
-	for _, n := range slices.Compact(wanted) {
-		if n < 0 || int(n) >= len(t.Partitions) {
-			return nil, fmt.Errorf("topic '%s' has partitions 0 to %d, but no partition %d", t.Name, len(t.Partitions)-1, n)
-		}
-		list = append(list, admin.TopicPartition{Topic: t.Name, Partition: n})
-	}
-	if len(wanted) == 0 {
-		for _, partition := range t.Partitions {
-			list = append(list, admin.TopicPartition{Topic: t.Name, Partition: partition.ID})
-		}
-	}
-	return list, nil
-}
-
-// start returns the first offset to read. first and end bound the partition's log, and byTime is the offset for -o
-// @TIME.
-func (p *startPositions) start(tp admin.TopicPartition, first, end, byTime int64) (int64, error) {
-	n, single := p.single[tp.Partition]
-	switch {
-	case single:
-	case p.kind == atOffset:
-		n = p.n
-	case p.kind == atStart:
-		return first, nil
-	case p.kind == atLast:
-		return max(first, end-p.n), nil
-	case p.kind == atTime && byTime >= 0:
-		return byTime, nil
-	default:
-		return end, nil
-	}
-	if n < first || n > end {
-		return 0, fmt.Errorf("%v has offsets %d to %d, not %d: use -o start, -o end or one of these offsets", tp, first, end, n)
-	}
-	return n, nil
+// place returns the start, if a consumer can find it by itself.
+func (p *positions) place() (_ consumer.Where, ok bool) {
+	places := map[startKind]consumer.Where{atStart: consumer.Earliest,
+		atEnd: consumer.Latest, atTime: consumer.At(p.at)}
+	place, ok := places[p.kind]
+	return place, ok && p.single == nil
 }

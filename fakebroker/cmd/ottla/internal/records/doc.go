@@ -1,2 +1,2 @@
-// Package records implements the commands that write and read records: produce, consume and redrive.
+// Package records implements the commands that write and read records: produce, consume, copy and redrive.
 package records

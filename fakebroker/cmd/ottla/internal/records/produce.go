@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -58,7 +57,6 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		s.WarnOf(ctx, io, loss.Change{Writes: []string{c.Topic}})
 		release, err := c.schemaFlags.connect(ctx, &c.Connection, io, parser)
 		defer release()
 		if err != nil {
@@ -71,10 +69,8 @@ func (c *ProduceCmd) Run(ctx context.Context, io cli.Streams) error {
 			return err
 		}
 		defer inputs.close()
-		topic := c.newTarget(s, topics[0], io.Err)
-		if len(inputs.files()) > 0 {
-			topic.learnConfigs(ctx, s)
-		}
+		topic := newTarget(ctx, io, s, topics[0], len(inputs.files()) > 0)
+		topic.placedByFlag = c.Partition >= 0
 		if err := inputs.checkFiles(ctx, topic.check); err != nil {
 			return err
 		}

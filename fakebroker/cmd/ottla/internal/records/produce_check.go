@@ -12,6 +12,8 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/wire/record"
@@ -28,21 +30,20 @@ type target struct {
 	warnedOfKey, warnedOfAge bool
 }
 
-func (c *ProduceCmd) newTarget(s *cli.Session, topic admin.Topic, stderr io.Writer) *target {
-	return &target{topic: partition.Topic{Name: topic.Name, Partitions: int32(len(topic.Partitions))},
-		producer: s.Producer, stderr: stderr, placedByFlag: c.Partition >= 0}
-}
+// newTarget warns if the topic is internal. It reads the topic's configs only if it needs them for that, or for check.
+func newTarget(ctx context.Context, io cli.Streams, s *cli.Session, topic admin.Topic, checks bool) *target {
+	t := &target{topic: partition.Topic{Name: topic.Name, Partitions: int32(len(topic.Partitions))},
+		producer: s.Producer, stderr: io.Err, configs: map[string]string{}}
+	if checks || t.topic.Partitions == 1 {
+		rows, _ := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(topic.Name)) // without them, only the broker checks
+		for _, setting := range facts.Settings(rows[0]) {
+			t.configs[setting.Name] = setting.Value
+		}
+	}
 
-// learnConfigs reads the topic's limits. Without them, only the broker checks them.
-func (t *target) learnConfigs(ctx context.Context, s *cli.Session) {
-	rows, err := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(t.topic.Name))
-	if err != nil {
-		return
-	}
-	t.configs = map[string]string{}
-	for _, e := range rows[0].Entries {
-		t.configs[e.Name], _ = rows[0].Get(e.Name)
-	}
+	likeRegistry := t.topic.Partitions == 1 && t.configs["cleanup.policy"] == "compact"
+	s.WarnOf(ctx, io, loss.Change{Writes: []string{topic.Name}, MayHoldSchemas: likeRegistry})
+	return t
 }
 
 // limit returns a numeric config of the topic, or the largest number if it sets no limit.

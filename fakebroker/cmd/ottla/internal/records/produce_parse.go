@@ -122,6 +122,9 @@ func (p *recordParser) recordFromLine(line []byte) (rec producer.Record, err err
 		line = value
 	}
 	rec.Value, err = encode(p.value.chosen, "value", line)
+	if err != nil && string(bytes.TrimSpace(line)) == "{" {
+		err = errors.New("each value needs one line: put indented JSON through 'jq -c .' first")
+	}
 	return rec, err
 }
 

@@ -137,7 +137,7 @@ func (f *schemaFlags) connect(ctx context.Context, c *cli.Connection, io cli.Str
 	if err != nil {
 		return func() {}, err
 	}
-	defer cli.ReportRegistryWait(io.Err)()
+	defer cli.ReportRegistryWait(io)()
 	p.key, err = f.lookUp(ctx, schemas, p.cmd.Topic, schemajson.Key)
 	if err == nil {
 		p.value, err = f.lookUp(ctx, schemas, p.cmd.Topic, schemajson.Value)

@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -61,6 +62,9 @@ func (c *RedriveCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		switch {
 		case failed != nil:
+		case len(result.Sent) == 0 && result.Skipped > others:
+			failed = errors.New("no record can be sent: redrive reads the dead letters of package consumer. " +
+				"The console sends back those of Kafka Connect, Kafka Streams and Spring, one by one")
 		case len(result.Sent) == 0:
 			io.Notef("there are no new dead letters to send; with another --group, the command starts at the oldest one")
 		case !c.Execute:

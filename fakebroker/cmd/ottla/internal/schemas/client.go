@@ -46,7 +46,7 @@ func (a *registryAddress) withRegistry(io cli.Streams, work func(*serde.Registry
 		return err
 	}
 	defer r.Close()
-	defer cli.ReportRegistryWait(io.Err)()
+	defer cli.ReportRegistryWait(io)()
 	err = work(r)
 	if e, ok := errors.AsType[*serde.Error](err); (ok && e.Status == 0) || errors.Is(err, seam.ErrUnreachable) {
 		return cli.WithExitCode(cli.ExitConnect, fmt.Errorf("%w\nottla: is it running? 'ottla registry serve' starts one. "+

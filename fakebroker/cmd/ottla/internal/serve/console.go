@@ -51,7 +51,10 @@ func (c *ConsoleCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		log := slog.NewTextHandler(io.Err, nil)
 		pages, err := console.New(s.Client, console.RegistryClient(schemas), console.Token(c.Token), console.Logger(slog.New(log)),
-			func(cfg *console.Config) { cfg.ReadOnly = c.ReadOnly })
+			func(cfg *console.Config) {
+				cfg.ReadOnly = c.ReadOnly
+				cfg.Label = s.ProfileName()
+			})
 		if err != nil {
 			return cli.UsageError(err)
 		}

@@ -14,6 +14,7 @@ import (
 // alterCmd changes one topic.
 type alterCmd struct {
 	cli.Connection
+	cli.CountdownFlag
 	Topic        string            `arg:"" help:"Topic name."`
 	Partitions   int               `short:"p" help:"New total number of partitions. Adding partitions moves keys to other partitions."`
 	Config       map[string]string `short:"c" placeholder:"KEY=VALUE" mapsep:"none" help:"Set a topic config, such as retention.ms=7d (may be repeated)."`
@@ -43,7 +44,9 @@ func (c *alterCmd) Run(ctx context.Context, io cli.Streams) error {
 		if c.Partitions != 0 {
 			change.Partitions = []admin.MorePartitions{{Topic: c.Topic, Total: c.Partitions}}
 		}
-		s.WarnOf(ctx, io, change)
+		if err := c.WarnInTime(ctx, io, s, change, c.DryRun); err != nil {
+			return err
+		}
 		alter := s.Admin.AlterConfigs
 		grow := s.Admin.CreatePartitions
 		done := "altered"

@@ -3,9 +3,12 @@ package topics
 import (
 	"cmp"
 	"context"
+	"slices"
+	"sync"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 )
 
@@ -23,20 +26,24 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		topics, err := s.Topics(ctx, c.Topics...)
 		failed := []error{err}
-		var partitions []admin.TopicPartition
+		topics = slices.DeleteFunc(topics, func(t admin.Topic) bool { return t.Err != nil })
 		var names []string
 		for _, t := range topics {
-			if t.Err == nil {
-				names = append(names, t.Name)
-			}
-			for _, p := range t.Partitions {
-				partitions = append(partitions, admin.TopicPartition{Topic: t.Name, Partition: p.ID})
-			}
+			names = append(names, t.Name)
 		}
-		counted := make(chan map[string]int64, 1)
-		go func() { counted <- countOffsets(ctx, s, partitions) }()
-		s.WarnOf(ctx, io, loss.Change{Deletes: names})
-		count := <-counted
+		var warning sync.WaitGroup
+		warning.Go(func() { s.WarnOf(ctx, io, loss.Change{Deletes: names}) })
+		// A partition without a leader can be deleted, too.
+		ranges, uncounted := facts.Ranges(ctx, s.Admin.SkipOffline(), admin.Latest, facts.Partitions(topics...))
+		warning.Wait()
+		if uncounted != nil {
+			io.Notef("warning: some records cannot be counted: %s", cli.ErrorText(uncounted, nil))
+		}
+		byTopic := map[string][]facts.Range{}
+		for _, r := range ranges {
+			byTopic[r.Topic] = append(byTopic[r.Topic], r)
+		}
+
 		t := cli.NewTable("name", "partitions", "offsets", "deleted")
 		deleted := map[string]bool{}
 		if c.Yes && len(names) > 0 {
@@ -47,9 +54,8 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 			}
 		}
 		for _, topic := range topics {
-			if topic.Err == nil {
-				t.Add(topic.Name, len(topic.Partitions), count[topic.Name], deleted[topic.Name])
-			}
+			offsets := cli.CountCell(facts.Total(byTopic[topic.Name]))
+			t.Add(topic.Name, len(topic.Partitions), offsets, deleted[topic.Name])
 		}
 		err = t.Print(io.Out, c.Output)
 		if !c.Yes && len(names) > 0 {
@@ -57,16 +63,4 @@ func (c *deleteCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		return cmp.Or(cli.JoinErrors(failed), err)
 	})
-}
-
-// countOffsets returns how many offsets each topic has in these partitions.
-func countOffsets(ctx context.Context, s *cli.Session, partitions []admin.TopicPartition) map[string]int64 {
-	starts, ends, _ := s.StartsAndEnds(ctx, admin.Latest, partitions) // a partition without a leader can be deleted, too
-	count := map[string]int64{}
-	for i := range ends {
-		if ends[i].Err == nil && starts[i].Err == nil {
-			count[ends[i].Topic] += ends[i].Offset - starts[i].Offset
-		}
-	}
-	return count
 }

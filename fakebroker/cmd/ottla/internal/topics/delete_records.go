@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/loss"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/when"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -76,51 +77,47 @@ func (c *deleteRecordsCmd) Run(ctx context.Context, io cli.Streams) error {
 	})
 }
 
-// where returns the position that the brokers have to look up.
-func (c *deleteRecordsCmd) where(now time.Time) (admin.Where, error) {
+// where checks the flags, and returns the time of --before.
+func (c *deleteRecordsCmd) where(now time.Time) (time.Time, error) {
 	switch {
 	case c.Before != "":
 		at, err := when.Time(c.Before, now)
 		if err != nil {
-			return admin.Where{}, fmt.Errorf("--before: %w (for an offset, use --before-offset)", err)
+			return now, fmt.Errorf("--before: %w (for an offset, use --before-offset)", err)
 		}
-		return admin.At(at), nil
+		return at, nil
 	case c.BeforeOffset != nil && *c.BeforeOffset < 0:
-		return admin.Where{}, fmt.Errorf("--before-offset %d: expected an offset from 0 on; --all deletes all",
+		return now, fmt.Errorf("--before-offset %d: expected an offset from 0 on; --all deletes all",
 			*c.BeforeOffset)
 	case c.BeforeOffset == nil && !c.All:
-		return admin.Where{}, errors.New("say which records: --before-offset OFFSET, --before TIME or --all")
+		return now, errors.New("say which records: --before-offset OFFSET, --before TIME or --all")
 	}
-	return admin.Latest, nil
+	return now, nil
 }
 
-func (c *deleteRecordsCmd) plan(ctx context.Context, s *cli.Session, before admin.Where) (plan []deletion, err error) {
+func (c *deleteRecordsCmd) plan(ctx context.Context, s *cli.Session, before time.Time) (plan []deletion, err error) {
 	chosen, _, err := choosePartitions(ctx, s, c.Partitions)
 	if err != nil {
 		return nil, err
 	}
-	starts, ends, err := s.StartsAndEnds(ctx, admin.Latest, chosen)
-	limits := ends
-	// The end is read before the time. Otherwise a record that arrives in between would count as old.
-	if err == nil && before != admin.Latest {
-		limits, err = s.Admin.ListOffsets(ctx, before, chosen...)
+	all, err := facts.Ranges(ctx, s.Admin, admin.Latest, chosen)
+	old := all
+	if err == nil && c.Before != "" {
+		old, err = facts.Before(ctx, s.Admin, before, all)
 	}
 	if err != nil {
 		return nil, err
 	}
-	for i, first := range starts {
-		d := deletion{first.TopicPartition, first.Offset, limits[i].Offset, ends[i].Offset}
+	for i, r := range all {
+		d := deletion{r.TopicPartition, r.Start, old[i].End, r.End}
 		switch {
 		case c.BeforeOffset != nil && *c.BeforeOffset > d.end:
 			return nil, fmt.Errorf("%v ends at offset %d, before %d: name partitions as %s:P, or use --all. "+
 				"Nothing was deleted",
 				d.TopicPartition, d.end, *c.BeforeOffset, d.Topic)
 		case c.BeforeOffset != nil:
-			d.newStart = *c.BeforeOffset
-		case d.newStart < 0: // every record is older than the time
-			d.newStart = d.end
+			d.newStart = max(*c.BeforeOffset, d.start)
 		}
-		d.newStart = max(min(d.newStart, d.end), d.start)
 		plan = append(plan, d)
 	}
 	return plan, nil

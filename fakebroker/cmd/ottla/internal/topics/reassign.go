@@ -65,7 +65,7 @@ func (c *reassignCmd) Run(ctx context.Context, io cli.Streams) error {
 			return err
 		}
 		if !c.Cancel {
-			warnOfMoves(ctx, io, s, moves)
+			warnOfMoves(ctx, io, s, moves, now)
 		}
 		return c.apply(ctx, io, s, moves, now)
 	})
@@ -155,14 +155,22 @@ func checkBrokers(ctx context.Context, s *cli.Session, moves []move) error {
 	return nil
 }
 
-// warnOfMoves warns of internal topics and of brokers that the metadata lacks. Such a broker may only be down.
-func warnOfMoves(ctx context.Context, io cli.Streams, s *cli.Session, moves []move) {
+// warnOfMoves warns of internal topics, of fewer replicas, and of brokers that the metadata lacks.
+// Such a broker may only be down.
+func warnOfMoves(ctx context.Context, io cli.Streams, s *cli.Session, moves []move,
+	now map[admin.TopicPartition]admin.Partition) {
 	var change loss.Change
+	reduced := map[string]bool{}
 	seen := map[int32]bool{}
 	for _, n := range s.Client.Topology().Nodes() {
 		seen[n.ID] = true
 	}
 	for _, m := range moves {
+		if had := len(now[m.TopicPartition].Replicas); len(m.replicas) < had && !reduced[m.Topic] {
+			reduced[m.Topic] = true
+			io.Notef("warning: %s: %s instead of %d: its records survive the loss of fewer brokers",
+				m.Topic, cli.Count(len(m.replicas), "replica"), had)
+		}
 		change.Writes = append(change.Writes, m.Topic)
 		for _, id := range m.replicas {
 			if !seen[id] {

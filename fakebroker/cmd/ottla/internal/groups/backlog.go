@@ -1,0 +1,101 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"github.com/ottla-kafka/ottla/wire/text"
+	"slices"
+
+	"github.com/ottla-kafka/ottla/admin"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
+)
+
+// groupLag is a group with the records that wait for it.
+type groupLag struct {
+	admin.Group
+	partitions []partitionLag
+	total      facts.Count
+}
+
+// partitionLag has in Lag only the records that still exist.
+type partitionLag struct {
+	admin.PartitionLag
+	group string
+	start int64 // the log start offset; only looked up if the group is before the end
+	lost  int64 // records between the committed offset and start
+}
+
+// describeLag is describeGroups with the lag in some topics, or in all. It leaves out a group whose offsets cannot be
+// read. It keeps a partition whose lag is unknown, and reports its error.
+func describeLag(ctx context.Context, s *cli.Session, names, topics []string) (all []groupLag, _ error) {
+	selected, err := namedOrAllGroups(ctx, s, names)
+	rows, _ := s.Admin.Lag(ctx, selected...) // each row has its own error
+	errs := []error{err}
+	var behind []admin.TopicPartition
+	for _, row := range rows {
+		if row.Err != nil {
+			errs = append(errs, s.GroupError(ctx, row.Group.ID, row.Err))
+			continue
+		}
+		g := groupLag{Group: row.Group}
+		for _, p := range row.Partitions {
+			if len(topics) > 0 && !slices.Contains(topics, p.Topic) {
+				continue
+			}
+			errs = append(errs, p.Err)
+			g.partitions = append(g.partitions, partitionLag{PartitionLag: p, group: g.ID})
+			if p.End > max(p.Committed, 0) {
+				behind = append(behind, p.TopicPartition)
+			}
+		}
+		all = append(all, g)
+	}
+
+	listed, err := s.Admin.ListOffsets(ctx, admin.Earliest, behind...)
+	starts := map[admin.TopicPartition]int64{}
+	for _, o := range listed {
+		starts[o.TopicPartition] = o.Offset
+	}
+	for i := range all {
+		all[i].measure(starts)
+	}
+	return all, cli.JoinErrors(cli.UniqueErrors(append(errs, err)))
+}
+
+func (g *groupLag) measure(starts map[admin.TopicPartition]int64) {
+	for i := range g.partitions {
+		p := &g.partitions[i]
+		p.start = starts[p.TopicPartition]
+		p.Lag, p.lost = facts.Backlog(p.Lag, p.Committed, p.start)
+		if empty := p.Err == nil && p.End == p.start; !empty { // nothing waits in an empty one, also without a commit
+			g.total.Add(p.Lag)
+		}
+	}
+}
+
+// warnOfCommits reports the committed offsets that are outside of the log, in one line of each kind for a group.
+func warnOfCommits(io cli.Streams, groups []groupLag) {
+	for _, g := range groups {
+		var lost int64
+		var before, after *partitionLag
+		for _, p := range g.partitions {
+			lost += p.lost
+			if p.lost > 0 {
+				before = cmp.Or(before, &p)
+			}
+			if p.Err == nil && p.Committed > p.End {
+				after = cmp.Or(after, &p)
+			}
+		}
+		if before != nil {
+			io.Notef("warning: group %s has lost %s unread: %v starts at %d, and the commit is %d",
+				text.Escape(g.ID), shown.Count(lost, "record"), before.TopicPartition, before.start, before.Committed)
+		}
+		if after != nil {
+			io.Notef("warning: group %s has a commit after the end of the log: %v ends at %d, and the commit is %d",
+				text.Escape(g.ID), after.TopicPartition, after.End, after.Committed)
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/registry"
+)
+
+func TestConsumeWarnsOfTheMembersOfItsGroup(t *testing.T) {
+	inBubble(t, func(t *testing.T, v virtual) {
+		var service sync.WaitGroup
+		service.Go(func() { require.NotContains(t, v.within(time.Minute, "", "consume orders -g g").errs, "warning") })
+		time.Sleep(10 * time.Second)
+		require.Contains(t, v.within(10*time.Second, "", "consume orders -g g").errs, "warning: group g has 1 member")
+		service.Wait()
+	}, fakebroker.Topic("orders", 1))
+}
+
+func TestALineThatOnlyReadsTakesTheReleasedSource(t *testing.T) {
+	t.Setenv("OTTLA_CONFIG_DIR", t.TempDir())
+	other := startBroker(t, fakebroker.Topic("in-other", 1)).Addrs()[0]
+	own := startBroker(t, fakebroker.Topic("orders", 1)).Addrs()[0]
+	url := startRegistry(t)
+	line(t, `"int"`, "registry register - -s orders-value --type avro")
+	line(t, "7", "produce orders --value-schema latest")
+	succeeds(t, "profiles", "set", "own", "-b", own)
+	withBrokers := fileWith(t, "bootstrap.servers="+own)
+	elsewhere := fileWith(t, "bootstrap.servers="+own+"\nschema.registry.url=http://a.invalid")
+
+	t.Setenv("OTTLA_BOOTSTRAP", "")
+	for _, flags := range []string{"-F " + withBrokers, "-F " + elsewhere, "--profile own"} {
+		code, out, errs := typedRaw(t, "", strings.Fields("consume orders -e --decode "+flags)...)
+		require.Equal(t, []any{0, "7\n"}, []any{code, out}, "%s: %s", flags, errs)
+		require.Contains(t, errs, "ottla: registry "+url+" (environment")
+		fails(t, cli.ExitUsage, strings.Fields("produce orders --value-schema latest "+flags)...)
+		fails(t, cli.ExitUsage, strings.Fields("consume orders -g g -e --decode "+flags)...)
+	}
+	startSite(t, "console", "--read-only", "-F", elsewhere)
+	fails(t, cli.ExitUsage, "console", "--read-only=false", "--port", "0", "-F", elsewhere)
+
+	t.Setenv("OTTLA_BOOTSTRAP", other)
+	code, out, errs := typedRaw(t, "", "topics", "list", "-F", withBrokers)
+	require.Equal(t, []any{0, "ottla: cluster " + other + " (environment)\n"}, []any{code, errs})
+	require.Contains(t, out, "in-other")
+	fails(t, cli.ExitUsage, "topics", "create", "new", "-F", withBrokers)
+
+	// These would send a login elsewhere.
+	fails(t, cli.ExitUsage, "topics", "list", "-F", fileWith(t, "bootstrap.servers="+own+"\n"+brokerLogin("ann")))
+	fails(t, cli.ExitUsage, "topics", "list", "-X", "bootstrap.servers="+own, "-X", "sasl.password=secret")
+	fails(t, cli.ExitUsage, "registry", "subjects", "-X", "schema.registry.url=http://a.invalid",
+		"-X", "basic.auth.user.info=ann:secret")
+}
+
+func TestAPasswordFollowsNoRedirectToAnotherPort(t *testing.T) {
+	login := func(w http.ResponseWriter, q *http.Request) {
+		user, _, _ := q.BasicAuth()
+		fmt.Fprintf(w, `{"subject":"s","version":1,"id":1,"schema":"\"of-%s\""}`, user)
+	}
+	other := httptest.NewServer(http.HandlerFunc(login))
+	defer other.Close()
+	own := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		switch {
+		case strings.Contains(q.URL.Path, "away"):
+			http.Redirect(w, q, other.URL, http.StatusTemporaryRedirect)
+		case strings.Contains(q.URL.Path, "here"):
+			http.Redirect(w, q, "/moved", http.StatusTemporaryRedirect)
+		default:
+			login(w, q)
+		}
+	}))
+	defer own.Close()
+	url := strings.Replace(own.URL, "//", "//ann:secret@", 1)
+	require.Equal(t, "\"of-\"\n", printed(t, "registry schema away -r %s", url))
+	require.Equal(t, "\"of-ann\"\n", printed(t, "registry schema here -r %s", url))
+}
+
+func TestCommonMistakesGetTheirHint(t *testing.T) {
+	k := startBroker(t, fakebroker.Topic("orders", 1), fakebroker.Topic("dead", 1))
+	t.Setenv("SCHEMA_REGISTRY_URL", registry.Start(t, k.Cluster, registry.Topic("types")).URL)
+	require.Contains(t, fails(t, cli.ExitUsage, "topics", "list", "--json"), "use -o json")
+
+	line(t, `syntax = "proto3"; message A { int32 id = 1; }`, "registry register - -s orders-value --type protobuf")
+	_, _, errs := typed(t, "{\n  \"id\": 1\n}\n", "produce", "orders", "--value-schema", "latest")
+	require.Contains(t, errs, "each value needs one line")
+	require.Contains(t, said(t, "produce types"), "warning: types holds all schemas of the registry")
+
+	line(t, "a", "produce dead -H __connect.errors.topic=orders")
+	require.Contains(t, fails(t, cli.ExitFailed, "redrive", "dead"), "no record can be sent")
+}
