@@ -59,7 +59,7 @@ func TestAResetIsAPlanFirst(t *testing.T) {
 		require.Contains(s, s.get("/groups/billing?to=shift&at=-2"), `name="move" value="orders 0 6 4"`)
 		s.post(303, "/groups/billing", "move", "orders 0 6 4")
 		require.Contains(s, s.post(409, "/groups/billing", "move", "orders 0 6 0"), "has moved from 6 to 4")
-		s.shows("/groups/billing", "orders 0 0 4 10 6")
+		s.shows("/groups/billing", "orders 0 4 10 6")
 	})
 }
 
@@ -68,9 +68,9 @@ func TestAShareGroupHasLagAndCanBeReset(t *testing.T) {
 		s.write(orders(30)...)
 		_, err := admin.New(s.cl).AlterShareGroupOffsets(s.Context(), "workers", map[admin.TopicPartition]int64{{Topic: "orders"}: 6})
 		require.NoError(s, err)
-		s.shows("/groups/workers", "share protocol", "orders 0 0 6 10 4")
+		s.shows("/groups/workers", "share protocol", "orders 0 6 10 4")
 		s.post(303, "/groups/workers", "move", "orders 0 6 1")
-		s.shows("/groups/workers", "orders 0 0 1 10 9")
+		s.shows("/groups/workers", "orders 0 1 10 9")
 	}, fakebroker.Config("share.coordinator.state.topic.num.partitions", "1"))
 }
 

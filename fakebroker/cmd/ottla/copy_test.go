@@ -124,7 +124,7 @@ func TestACopyKeepsItsRecordsAndTakesARange(t *testing.T) {
 		"copy orders all --filter total>":                "--filter",
 		"copy orders all --until soon":                   "--until takes an offset or @TIME",
 		"copy orders all --to-registry http://a.invalid": "add --to-brokers",
-		"consume orders -g billing --filter a":           "only without a group",
+		"consume orders -g billing --filter a":           "take no group",
 	} {
 		require.Contains(t, fails(t, cli.ExitUsage, strings.Fields(args)...), want)
 	}
