@@ -79,21 +79,6 @@ func (l *loop) failBatch(b *batch, v *machine.Verdict) {
 	l.noteFailure(b.part, failed, v, cause)
 }
 
-// noteFailure counts failed records, and notifies the observers.
-func (l *loop) noteFailure(pt *part, failed *batchLedger, v *machine.Verdict, err error) {
-	n := failed.Entries.Len()
-	for _, w := range failed.Waiters {
-		if w.Send.withdrawn { // counted when its Send gave up
-			n--
-		}
-	}
-	l.p.countFailed(pt.topic.name, n)
-	l.p.losses.note(failed, v.Outcome, pt.topic.name, err)
-	seam.Note(l.p.cl, client.NoteEvent{
-		Role: "producer", Kind: "batch-failed", Topic: pt.topic.name, Partition: pt.index, Text: err.Error(), Err: v.Code,
-	})
-}
-
 // buildErrors returns the errors for individual records that the broker named, and one error for all other records of
 // the batch.
 func (p *Producer) buildErrors(b *batch, v *machine.Verdict) (single map[int32]error, whole error) {

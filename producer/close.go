@@ -74,6 +74,7 @@ func (p *Producer) shutDown(ctx context.Context) error {
 	}
 	p.stopTopology()
 	p.stopWaits()
+	p.sampled.Store(new(waitSample))
 	p.wantNothing()
 	p.quitNow()
 	close(p.loop.stop)
@@ -81,7 +82,7 @@ func (p *Producer) shutDown(ctx context.Context) error {
 	_ = p.goroutines.Wait(context.Background()) // short: none of these goroutines blocks
 	stuck := p.awaitCallbacks(ctx)
 	p.detachFromClient()
-	if err := p.losses.end(); err != nil {
+	if err := p.losses.err(); err != nil {
 		return err
 	}
 	if flushed != nil && stuck {

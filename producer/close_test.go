@@ -111,7 +111,7 @@ func TestCloseIsBounded(t *testing.T) {
 				require.ErrorIs(t, err, errcode.NotEnoughReplicas, "why it did not get through")
 				require.NotContains(t, err.Error(), "\n", "one line: that the time is over is said once")
 				require.Equal(t, 3, heard)
-				require.Len(t, out.Lines("records without a callback were lost\" records=1 topics=orders"), 1)
+				require.Len(t, out.Lines("records without a callback were lost", "topics=orders"), 1)
 				_ = cl.Close()
 			})
 		})
@@ -147,7 +147,7 @@ func TestCallbackThatHangsDoesNotHoldUpClose(t *testing.T) {
 	})
 }
 
-// Failed records without a callback are logged with one line per burst.
+// Failed records without a callback are logged at once, and then once a minute.
 func TestLostRecordsWithoutACallbackAreLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, out := newLogs(t, "orders", "other"), &wiretest.Log{}
@@ -164,7 +164,7 @@ func TestLostRecordsWithoutACallbackAreLogged(t *testing.T) {
 		submit(100, "other")
 		time.Sleep(2 * time.Second)
 		require.Len(t, out.Lines("WARN"), 1)
-		require.Len(t, out.Lines("records without a callback were lost\" records=200 topics=\"orders, other\""), 1)
+		require.Len(t, out.Lines("records without a callback were lost", "topics=orders"), 1)
 		require.Len(t, out.Lines("the principal needs Write on the topic"), 1)
 		for range 150 {
 			submit(1, "orders")
@@ -196,12 +196,12 @@ func TestRecordOfAnEndedSendIsLogged(t *testing.T) {
 		require.ErrorIs(t, err, producer.ErrOutcomeUnknown)
 		require.Empty(t, out.Lines("lost"))
 		time.Sleep(5 * time.Second)
-		require.Len(t, out.Lines("records=1 topics=orders"), 1)
+		require.Len(t, out.Lines("were lost", "TOPIC_AUTHORIZATION_FAILED", "topics=orders"), 1)
 		require.Error(t, p.Close())
 	})
 }
 
-// A topic that does not exist is one warning, with the name that was probably meant.
+// A topic that does not exist is one warning, with the name that was probably meant. Its failed records are another.
 func TestMissingTopicIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, out := newLogs(t, "orders", "other"), &wiretest.Log{}
@@ -214,7 +214,8 @@ func TestMissingTopicIsLoggedOnce(t *testing.T) {
 			require.ErrorIs(t, err, client.ErrUnknownTopic)
 			require.Equal(t, 20*time.Second, time.Since(began))
 		}
-		require.Len(t, out.Lines("WARN"), 1)
+		require.Len(t, out.Lines("WARN"), 2)
+		require.Len(t, out.Lines("records have failed", "topics=odrers"), 1)
 		require.Len(t, out.Lines("records wait for topic odrers", "did you mean orders?"), 1)
 		require.NoError(t, p.Close())
 	})

@@ -1,15 +1,18 @@
 package producer
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/ottla-kafka/ottla/client"
+	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // LostError is the error of Close when records were lost. It counts all records that Close could not deliver, and earlier
@@ -54,118 +57,100 @@ func listed(topics []string) string {
 	return fmt.Sprintf("%s and %d more topics", strings.Join(topics[:most], ", "), len(topics)-most)
 }
 
-func (e *LostError) add(n int, o machine.Outcome, topic string, err error) {
-	if o == machine.Unknown {
-		e.Unknown += n
-	} else {
-		e.NotWritten += n
-	}
-	if !slices.Contains(e.Topics, topic) {
-		e.Topics = append(e.Topics, topic)
-	}
-	if e.Err == nil {
-		e.Err = err
-	}
-}
-
-// losses counts failed records that could go unnoticed, for the error of Close: those without a callback, and those
-// that fail during Close. It also logs the former, one line per burst, because programs often ignore the error of a
-// deferred Close.
+// losses counts the failed records that could go unnoticed, for the error of Close: those without a callback, and those
+// that fail during Close.
 type losses struct {
-	p *Producer
-
-	mu     sync.Mutex
-	all    LostError   // for the error of Close
-	burst  LostError   // not logged yet
-	timer  *time.Timer // logs the burst; nil while there is none
-	quiet  time.Time   // earliest time of the next log line
-	closed bool
+	mu  sync.Mutex
+	all LostError
 }
 
-const (
-	// burstTime is how long failures are collected before the first line.
-	burstTime = time.Second
-	// burstPause is the least time between two log lines.
-	burstPause = time.Minute
-)
-
-// note counts failed records. It runs in the loop.
-func (s *losses) note(failed *batchLedger, o machine.Outcome, topic string, err error) {
-	unreported := s.p.unreported(failed)
-	lost := unreported
-	if s.p.closed.Load() {
-		lost = failed.Entries.Len()
-	}
-	if lost == 0 {
-		return
-	}
-	err = causeOf(err)
+func (s *losses) add(n int, o machine.Outcome, topic string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all.add(lost, o, topic, err)
-	if unreported == 0 || s.closed {
-		return
+	if o == machine.Unknown {
+		s.all.Unknown += n
+	} else {
+		s.all.NotWritten += n
 	}
-	s.burst.add(unreported, o, topic, err)
-	if s.timer == nil {
-		s.timer = time.AfterFunc(max(burstTime, time.Until(s.quiet)), s.write) // stopped by end
+	if !slices.Contains(s.all.Topics, topic) {
+		s.all.Topics = append(s.all.Topics, topic)
 	}
+	s.all.Err = cmp.Or(s.all.Err, err)
 }
 
-// unreported counts the failed records whose error reaches no caller: they have no callback, or their Send
-// has already returned. In a transaction it is zero, because package txn sees every failure.
-func (p *Producer) unreported(failed *batchLedger) int {
-	if p.txnID != nil {
-		return 0
-	}
-	n := failed.Entries.Len() - failed.Async
-	for _, w := range failed.Waiters {
-		if !w.Send.withdrawn {
-			n--
-		}
-	}
-	return n
-}
-
-// causeOf returns why a record failed, without the ErrNotWritten or ErrOutcomeUnknown wrapper.
-func causeOf(err error) error {
-	var op *client.OpError
-	if errors.As(err, &op) {
-		return op
-	}
-	return err
-}
-
-// write logs the failures since the last line.
-func (s *losses) write() {
+// err returns the error of Close.
+func (s *losses) err() error {
 	s.mu.Lock()
-	burst := s.burst
-	s.burst = LostError{}
-	s.timer = nil
-	s.quiet = time.Now().Add(burstPause)
-	s.mu.Unlock()
-	if burst.Err == nil {
-		return
-	}
-	args := []any{"records", burst.NotWritten + burst.Unknown, "topics", listed(burst.Topics), "error", burst.Err}
-	if burst.Unknown > 0 {
-		args = append(args, "perhaps_written", burst.Unknown)
-	}
-	s.p.cl.Logger().Warn("kafka: records without a callback were lost", args...)
-}
-
-// end writes the last burst and returns the error of Close.
-func (s *losses) end() error {
-	s.mu.Lock()
-	s.closed = true
-	if s.timer != nil {
-		s.timer.Stop()
-	}
-	all := s.all
-	s.mu.Unlock()
-	s.write()
-	if all.Err == nil {
+	defer s.mu.Unlock()
+	if s.all.Err == nil {
 		return nil
 	}
-	return &all
+	return new(s.all)
+}
+
+// The warnings about failed records. Programs often ignore the error of a deferred Close, so lost ones stand out.
+const (
+	failedWarning = "kafka: records have failed"
+	lostWarning   = "kafka: records without a callback were lost"
+)
+
+// noteFailure reports the records of a batch that have failed with err.
+func (l *loop) noteFailure(pt *part, failed *batchLedger, v *machine.Verdict, err error) {
+	p, topic := l.p, pt.topic.name
+	seam.Note(p.cl, client.NoteEvent{
+		Role: "producer", Kind: "batch-failed", Topic: topic, Partition: pt.index, Text: err.Error(), Err: v.Code,
+	})
+	if op, ok := errors.AsType[*client.OpError](err); ok {
+		err = op // without ErrNotWritten or ErrOutcomeUnknown, which may not hold for all records
+	}
+
+	all, gaveUp := failed.Entries.Len(), 0
+	for _, w := range failed.Waiters {
+		if w.Send.withdrawn { // counted when its Send returned
+			gaveUp++
+		}
+	}
+	lost, warning := all-failed.Async-len(failed.Waiters)+gaveUp, lostWarning
+	if lost == 0 || p.txnID != nil { // package txn sees every failure
+		lost, warning = 0, failedWarning
+	}
+	p.countFailed(topic, all-gaveUp, warning, err)
+
+	if p.closed.Load() {
+		lost = all
+	}
+	if lost > 0 {
+		p.losses.add(lost, v.Outcome, topic, err)
+	}
+}
+
+// countFailed counts n failed records of a topic, and logs them. Each failed record passes here exactly once.
+func (p *Producer) countFailed(topic string, n int, warning string, err error) {
+	p.meter.SendErrors.Add(int64(n))
+	p.meter.Topic(topic, "").SendErrors.Add(int64(n))
+
+	cause := causeOf(err)
+	if p.txnID == nil || cause != otherCause { // an abort fails records on purpose
+		seam.Warn(p.cl, n, warning, "cause", cause, "topics", topic, "error", err)
+	}
+}
+
+const otherCause = "other"
+
+// ownCauses are the causes of failures without an error code, the most specific first.
+var ownCauses = []error{
+	ErrRecordTooLarge, ErrTopicPending, ErrBufferFull, ErrDeliveryTimeout, ErrClosed, context.DeadlineExceeded,
+}
+
+// causeOf returns the kind of an error. The log has one line a minute for each.
+func causeOf(err error) string {
+	if code, ok := errors.AsType[errcode.Code](err); ok {
+		return code.Name()
+	}
+	for _, cause := range ownCauses {
+		if errors.Is(err, cause) {
+			return cause.Error()
+		}
+	}
+	return otherCause
 }

@@ -141,11 +141,11 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		}
 	}
 	p.mem.Changed = func(delta int) { p.meter.Buffered.Add(int64(delta)) }
-	p.losses.p = p
 	p.quit, p.quitNow = context.WithCancel(context.Background())
 	p.refusing, p.refuse = context.WithCancel(p.quit)
 	p.abandoned, p.abandon = context.WithCancelCause(context.Background())
 	p.topics.Store(&map[string]*topic{})
+	p.sampled.Store(new(waitSample))
 	if cfg.IgnoreKeys {
 		p.cfg.Partitioner = partition.IgnoreKeys
 	}

@@ -45,7 +45,7 @@ func (p *Producer) admit(ctx context.Context, r *Record, s *submission) (err err
 		err = p.enqueue(ctx, r, s)
 	}
 	if err != nil {
-		p.countFailed(r.Topic, 1)
+		p.countFailed(r.Topic, 1, failedWarning, err)
 	}
 	return err
 }
@@ -82,8 +82,8 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 	if !w.withdrawn {
 		return w.ack, w.err
 	}
-	p.countFailed(r.Topic, 1)
 	err := gaveUp(w.outcome, r.Topic, seam.Explain(p.cl, context.Cause(ctx), w.waitedFor))
+	p.countFailed(r.Topic, 1, failedWarning, err)
 	if s.x != nil && w.outcome == machine.NotWritten { // otherwise OnEnd runs when the batch completes
 		err = p.notifyRejected(s.x, err)
 	}
@@ -258,8 +258,8 @@ func (p *Producer) waitForMemory(ctx context.Context, need int, topic string) ([
 
 func (p *Producer) bufferFullError(need int) error {
 	used, limit := p.mem.Used()
-	return notWritten(fmt.Errorf("%w: records that wait for their acknowledgement take %d of %d bytes (buffer.memory), and this one needs %d more (max.block.ms %s)",
-		ErrBufferFull, used, limit, need, p.cfg.MaxBlock))
+	return fmt.Errorf("%w: %w: records that wait for their acknowledgement take %d of %d bytes (buffer.memory), "+
+		"and this one needs %d more (max.block.ms %s)", ErrNotWritten, ErrBufferFull, used, limit, need, p.cfg.MaxBlock)
 }
 
 // checkSize compares the exact size of a record with max.request.size and buffer.memory. It is called only if the upper

@@ -27,7 +27,7 @@ func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Re
 	for i, r := range records {
 		err := refused[r.Topic]
 		if err != nil {
-			p.countFailed(r.Topic, 1)
+			p.countFailed(r.Topic, 1, failedWarning, err)
 		} else {
 			began := time.Now()
 			err = p.submit(ctx, &r, c.callback(i), 0)

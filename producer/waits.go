@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// This file derives the producer's waits for the client's table, and has the one exit of failed records.
+// This file derives the producer's waits for the client's table.
 
 // trouble is a run of failures without a success. It outlasts its records: callers with a short deadline take them
 // back, so that no record gets old although nothing is ever written.
@@ -22,7 +22,8 @@ type trouble struct {
 	err         error // of the last attempt; nil if callers have only given up
 }
 
-// troubleLasts is how long a trouble counts after its last failure.
+// troubleLasts is how long a trouble counts after its last failure. Failures that are further apart are no wait. The
+// log has them all the same; see countFailed.
 const troubleLasts = time.Minute
 
 func (t *trouble) note(now time.Time, err error) {
@@ -117,26 +118,34 @@ func (pt *part) oldest() (since time.Time) {
 
 // waitSample has the waits of all partitions.
 type waitSample struct {
-	waiting []client.Wait
-	refused []client.Wait // the broker refuses each record of these. That says nothing about a record that still waits
+	waits []client.Wait
+	// reasons says what the buffered records of each topic wait for, and has one of those under "". It is made in
+	// advance, because any number of calls may fail in an outage.
+	reasons map[string]error
 }
 
 // sampleWaits publishes a new sample. It runs in the loop.
 func (p *Producer) sampleWaits() {
 	now := time.Now()
-	var s waitSample
-	for _, t := range *p.topics.Load() {
+	s := waitSample{reasons: map[string]error{}}
+	for name, t := range *p.topics.Load() {
 		for _, pt := range *t.parts.Load() {
-			list := &s.waiting
 			since, err := pt.trouble.wait(now, pt.oldest())
-			if began, refusal := pt.refusals.wait(now, time.Time{}); err == nil && refusal != nil {
-				list = &s.refused
+			began, refusal := pt.refusals.wait(now, time.Time{})
+			refused := err == nil && refusal != nil
+			if refused {
 				since, err = began, refusal
 			}
-			if !since.IsZero() && now.Sub(since) >= time.Second { // most records are younger, and cost nothing here
-				w := pt.wait(err)
-				w.Since = since
-				*list = append(*list, w)
+			if since.IsZero() || now.Sub(since) < time.Second { // most records are younger, and cost nothing here
+				continue
+			}
+
+			w := pt.wait(err)
+			w.Since = since
+			s.waits = append(s.waits, w)
+			if !refused && s.reasons[name] == nil { // a refusal says nothing about a record that still waits
+				s.reasons[name] = seam.Explain(p.cl, errors.New("records of "+name+" wait"), w)
+				s.reasons[""] = s.reasons[name]
 			}
 		}
 	}
@@ -149,9 +158,7 @@ func (p *Producer) waits() (list []client.Wait) {
 	if !p.closed.Load() {
 		p.loop.runInline()
 	}
-	if sampled := p.sampled.Load(); sampled != nil {
-		list = slices.Concat(sampled.waiting, sampled.refused)
-	}
+	list = slices.Clone(p.sampled.Load().waits)
 
 	now := time.Now()
 	p.topicsMu.Lock()
@@ -191,20 +198,10 @@ func (p *Producer) noteUnknown(name string) {
 	p.unknown[name].note(time.Now(), nil)
 }
 
-// waiting returns the sampled waits of the records in the buffer.
-func (p *Producer) waiting() []client.Wait {
-	if s := p.sampled.Load(); s != nil && !p.closed.Load() {
-		return s.waiting
-	}
-	return nil
-}
-
 // explain adds the last error of a topic, or with "" of any, to the cause for which a call gives up.
 func (p *Producer) explain(cause error, topic string) error {
-	for _, w := range p.waiting() {
-		if topic == "" || w.Topic == topic {
-			return seam.Explain(p.cl, cause, w)
-		}
+	if reason := p.sampled.Load().reasons[topic]; reason != nil {
+		return fmt.Errorf("%w; %w", cause, reason)
 	}
 	return cause
 }
@@ -212,16 +209,8 @@ func (p *Producer) explain(cause error, topic string) error {
 // explainFull is explain for a record that finds the buffer full. The error of another topic is only named: programs
 // decide about a record with errors.Is.
 func (p *Producer) explainFull(cause error, topic string) error {
-	list := p.waiting()
-	if len(list) == 0 || slices.ContainsFunc(list, func(w client.Wait) bool { return w.Topic == topic }) {
-		return p.explain(cause, topic)
+	if reasons := p.sampled.Load().reasons; reasons[topic] == nil && reasons[""] != nil {
+		return fmt.Errorf("%w; %v", cause, reasons[""])
 	}
-	other := seam.Explain(p.cl, errors.New("records of "+list[0].Topic+" wait"), list[0])
-	return fmt.Errorf("%w; %s", cause, other.Error())
-}
-
-// countFailed counts n failed records of a topic. Each failed record passes here exactly once.
-func (p *Producer) countFailed(topic string, n int) {
-	p.meter.SendErrors.Add(int64(n))
-	p.meter.Topic(topic, "").SendErrors.Add(int64(n))
+	return p.explain(cause, topic)
 }

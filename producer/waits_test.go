@@ -61,7 +61,8 @@ func TestSendsWithADeadlineDoNotHideAnOutage(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Len(t, log.Lines("work waits", "orders-0", "min.insync.replicas"), 2)
 		require.Len(t, log.Lines("the wait is over"), 1)
-		require.Len(t, log.Lines(), 3)
+		require.Len(t, log.Lines("records have failed", "cause=NOT_ENOUGH_REPLICAS"), 3)
+		require.Len(t, log.Lines(), 6)
 	})
 }
 
@@ -129,7 +130,7 @@ func TestAnErrorDoesNotMatchTheRefusalOfAnotherRecord(t *testing.T) {
 		_, err = p.Send(deadline(t, 5*time.Second), text("orders", "v"))
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.NotErrorIs(t, err, errcode.MessageTooLarge)
-		require.Empty(t, log.Lines("cause=MESSAGE_TOO_LARGE"))
+		require.Empty(t, log.Lines("work waits", "cause=MESSAGE_TOO_LARGE"))
 	})
 }
 
@@ -147,6 +148,38 @@ func TestAFullBufferNamesAnotherTopicsErrorButDoesNotMatchIt(t *testing.T) {
 		require.ErrorIs(t, err, producer.ErrBufferFull)
 		require.ErrorContains(t, err, "NOT_ENOUGH_REPLICAS")
 		require.NotErrorIs(t, err, errcode.NotEnoughReplicas)
+
+		allocs := testing.AllocsPerRun(100, func() { _ = p.TrySubmit(producer.Record{Topic: "orders", Value: large}, nil) })
+		t.Log(allocs)
+		require.LessOrEqual(t, allocs, 18.0, "a program that sheds load is refused for each record")
 		p.Abandon()
+	})
+}
+
+func TestRareFailuresReachTheLog(t *testing.T) {
+	for _, code := range []errcode.Code{errcode.NotEnoughReplicas, errcode.TopicAuthorizationFailed} {
+		withLog(t, func(t *testing.T, k *fakebroker.Cluster, p *producer.Producer, log *wiretest.Log) {
+			k.Inject(fault.Produce().Error(code))
+			for i := 1; i <= 3; i++ {
+				_, err := p.Send(deadline(t, time.Second), text("orders", "v"))
+				require.ErrorIs(t, err, code)
+				require.Len(t, log.Lines("records have failed", "cause="+code.Name(), "topics=orders", "records=1"), i)
+				time.Sleep(3 * time.Minute)
+			}
+			require.Len(t, log.Lines(), 3)
+		})
+	}
+}
+
+func TestTheLogCountsAllFailuresInFewLines(t *testing.T) {
+	withLog(t, func(t *testing.T, _ *fakebroker.Cluster, p *producer.Producer, log *wiretest.Log) {
+		large := producer.Record{Topic: "orders", Value: make([]byte, 2<<20)}
+		for range 50 {
+			require.ErrorIs(t, p.TrySubmit(large, nil), producer.ErrRecordTooLarge)
+			time.Sleep(time.Second)
+		}
+		time.Sleep(time.Minute)
+		require.Len(t, log.Lines(), 2)
+		require.Len(t, log.Lines("record is too large", "records=49"), 1)
 	})
 }
