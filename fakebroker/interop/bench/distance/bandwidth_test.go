@@ -41,7 +41,7 @@ func (l link) backlog() (records int, least time.Duration) {
 
 // transfer writes records over the link, and reads those that were acknowledged.
 func (l link) transfer(t *testing.T, records int) (writing, reading time.Duration, failed int) {
-	inVirtualTime(t, 12, func(w *world, network *fakebroker.Net) {
+	inVirtualTime(t, 3, 12, func(w *world, network *fakebroker.Net) {
 		network.Delay(10*time.Millisecond, fakebroker.Clients)
 		network.Bandwidth(l.bytesPerSecond, fakebroker.Clients)
 		var got results

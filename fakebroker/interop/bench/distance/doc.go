@@ -14,10 +14,11 @@
 //
 // Both clients have their default settings, except that franz-go does not compress. Records have 1,000 bytes and one of
 // 10,000 keys. Each measurement has a new cluster and new clients, and includes their connections, metadata and group
-// join. It ends with the last acknowledgement, record or commit.
+// join. It ends with the last acknowledgement, record or commit. The coordinators are warm. Both pipes know where
+// their input ends.
 //
-// RoundTrips has three built-in brokers and no limit of bandwidth. Time is virtual, so a figure counts waits and round
-// trips, and no CPU. The order of goroutines still varies, and with it the figures.
+// RoundTrips has three built-in brokers, or one, and no limit of bandwidth. Time is virtual, so a figure counts waits and
+// round trips, and no CPU. The order of goroutines still varies, and with it the figures.
 //
 // Bandwidth has the same brokers at a round trip of 20 ms, behind one link that all connections share. The backlog is
 // what the link carries in 60 seconds, but at most 400 MB. The share is the bytes of the keys and values, divided by

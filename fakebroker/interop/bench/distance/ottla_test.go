@@ -105,17 +105,23 @@ func ourPipe(w *world, n int) error {
 	if err != nil {
 		return err
 	}
-	all := make(chan struct{})
-	count := txn.OnCommit(func(records int) {
-		n -= records
-		if n == 0 && records > 0 {
-			close(all)
-		}
-	})
+
+	// Like franz-go's loop, the pipe commits right after the last record. The end of its ctx makes it do so.
+	ctx, cancel := context.WithCancel(w.ctx)
+	defer cancel()
+	left := n // without those of the open transaction
 	forward := func(ctx context.Context, tx *txn.Tx, r consumer.Record) error {
+		left--
+		if left == 0 {
+			defer cancel()
+		}
 		return tx.Submit(ctx, r.Forward(w.out), nil)
 	}
-	return w.until(all, func(ctx context.Context) error { return s.Pipe(ctx, c, forward, count) })
+	err = s.Pipe(ctx, c, forward, txn.OnCommit(func(int) { n = left }), txn.OnAbort(func(error) { left = n }))
+	if n > 0 {
+		return fmt.Errorf("%d records are not committed: %w", n, err)
+	}
+	return nil
 }
 
 func ourTransactions(w *world, n int) error {

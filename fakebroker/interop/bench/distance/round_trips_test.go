@@ -9,12 +9,12 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker"
 )
 
-// inVirtualTime calls f with a new cluster of three built-in brokers.
-func inVirtualTime(t *testing.T, partitions int, f func(*world, *fakebroker.Net)) {
+// inVirtualTime calls f with a new cluster of built-in brokers.
+func inVirtualTime(t *testing.T, brokers, partitions int, f func(*world, *fakebroker.Net)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		k := fakebroker.Start(t, fakebroker.Brokers(3),
+		k := fakebroker.Start(t, fakebroker.Brokers(brokers),
 			fakebroker.Topic("in", partitions), fakebroker.Topic("out", partitions),
 			fakebroker.Config("group.initial.rebalance.delay.ms", "0"))
 		f(&world{t: t, ctx: ctx, seeds: k.Addrs(), dial: k.DialContext, in: "in", out: "out"}, k.Net())
@@ -23,7 +23,8 @@ func inVirtualTime(t *testing.T, partitions int, f func(*world, *fakebroker.Net)
 
 // at returns the time that a client needs for the row at a round trip.
 func (r row) at(t *testing.T, roundTrip time.Duration, do work) (took time.Duration) {
-	inVirtualTime(t, r.partitions, func(w *world, network *fakebroker.Net) {
+	inVirtualTime(t, r.brokers, r.partitions, func(w *world, network *fakebroker.Net) {
+		w.time(warmCoordinators, 0)
 		if r.before != nil {
 			w.time(r.before, r.size())
 		}

@@ -21,6 +21,7 @@ const bulk = 50_000
 // row is one kind of work, as each client does it.
 type row struct {
 	name, title  string
+	brokers      int
 	partitions   int
 	n            int
 	before       work // not measured
@@ -28,20 +29,31 @@ type row struct {
 }
 
 var rows = []row{
-	{"first-write", "first record written", 12, 1, nil, ourSubmit, theirSubmit},
-	{"submit-12", "`Submit` 50 MB to 12 partitions", 12, bulk, nil, ourSubmit, theirSubmit},
-	{"submit-1", "`Submit` 50 MB to one partition", 1, bulk, nil, ourSubmit, theirSubmit},
-	{"send", "`Send` from 100 goroutines", 12, 5000, nil, ourSend, theirSend},
-	{"first-read", "first record read in a group", 12, 1, fillEachPartition, ourLoop, theirLoop},
-	{"records-12", "`Records` 50 MB from 12 partitions", 12, bulk, ourSubmit, ourLoop, theirLoop},
-	{"records-1", "`Records` 50 MB from one partition", 1, bulk, ourSubmit, ourLoop, theirLoop},
-	{"run-1", "`Run` 50 MB from one partition", 1, bulk, ourSubmit, ourRun, theirLoop},
-	{"pipe", "`Pipe` 50 MB, 12 partitions", 12, bulk, ourSubmit, ourPipe, theirPipe},
-	{"transactions", "50 transactions of one record", 12, 50, nil, ourTransactions, theirTransactions},
-	{"lag", "lag of 100 groups", 12, 100, commitGroups, ourLag, theirLag},
+	{"first-write", "first record written", 3, 12, 1, nil, ourSubmit, theirSubmit},
+	{"submit-12", "`Submit` 50 MB to 12 partitions", 3, 12, bulk, nil, ourSubmit, theirSubmit},
+	{"submit-12-one-broker", "the same, with one broker", 1, 12, bulk, nil, ourSubmit, theirSubmit},
+	{"submit-1", "`Submit` 50 MB to one partition", 3, 1, bulk, nil, ourSubmit, theirSubmit},
+	{"send", "`Send` from 100 goroutines", 3, 12, 5000, nil, ourSend, theirSend},
+	{"first-read", "first record read in a group", 3, 12, 1, fillEachPartition, ourLoop, theirLoop},
+	{"records-12", "`Records` 50 MB from 12 partitions", 3, 12, bulk, ourSubmit, ourLoop, theirLoop},
+	{"records-1", "`Records` 50 MB from one partition", 3, 1, bulk, ourSubmit, ourLoop, theirLoop},
+	{"run-1", "`Run` 50 MB from one partition", 3, 1, bulk, ourSubmit, ourRun, theirLoop},
+	{"pipe", "`Pipe` 200 MB, 12 partitions", 3, 12, 4 * bulk, ourSubmit, ourPipe, theirPipe},
+	{"transactions", "50 transactions of one record", 3, 12, 50, nil, ourTransactions, theirTransactions},
+	{"lag", "lag of 100 groups", 3, 12, 100, commitGroups, ourLag, theirLag},
 }
 
 func fillEachPartition(w *world, _ int) error { return ourSubmit(w, 100) }
+
+// warmCoordinators makes the brokers create and load their internal topics. A client that meets them cold backs off for
+// a random time.
+func warmCoordinators(w *world, _ int) error {
+	other := *w
+	other.in = w.out // for the names of the group and the transaction
+	other.closers = nil
+	defer other.close()
+	return errors.Join(commitGroups(&other, 1), theirTransactions(&other, 1))
+}
 
 // size returns n for this run.
 func (r row) size() int {
