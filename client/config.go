@@ -44,7 +44,7 @@ type Config struct {
 	// APITimeout bounds Client.Request and Client.Coordinators over all their attempts, and Client.AwaitTopics when
 	// its ctx has no deadline (default.api.timeout.ms, 60 s).
 	APITimeout time.Duration
-	// WriteTimeout bounds how long one write may wait for the socket to take the bytes (30 s, and no more than
+	// WriteTimeout bounds how long a write may wait for the socket to take more bytes (30 s, and no more than
 	// RequestTimeout). Kafka has no such key; there it is part of request.timeout.ms.
 	WriteTimeout time.Duration
 	// SetupTimeout and SetupTimeoutMax bound connecting, TLS and SASL included: the first attempt has

@@ -40,7 +40,7 @@ type conn struct {
 	stopped     bool      // the writer has stopped, so it reads no more buffers
 	waiting     bool      // the reader waits for written or stopped to change
 	writeUntil  time.Time // the socket's write deadline, or an earlier time
-	grace       window.Grace
+	wroteAt     time.Time // when the socket took the last piece of a large write
 	responses   int64
 	unsolicited unsolicited
 	relogin     *relogin // the re-authentication in progress, or nil
@@ -193,23 +193,8 @@ func (l *link) measure(sent machine.Sent[*core.Call], n int, began, now time.Tim
 	all := window.Sample{Bytes: int(l.responded - call.State.Responded), Took: now.Sub(sent.At)}
 	own := window.Sample{Bytes: call.State.Size, Took: min(all.Took, now.Sub(l.respondedAt))}
 	l.respondedAt = now
-	l.gauge.Add(own, all, timeout)
-	return l.gauge.Window(timeout)
-}
-
-// endGrace takes back the extra time of a large write that has all its responses. The caller holds link.mu.
-func (c *conn) endGrace(now time.Time) {
-	waiting := uint64(math.MaxUint64)
-	if oldest, waits := c.l.inflight.Oldest(); waits {
-		waiting = oldest.Value.State.Write
-	}
-	left, ended := c.grace.End(now, waiting)
-	if ended {
-		c.l.inflight.Postpone(-left)
-		c.writeUntil = time.Time{}
-		c.extendWrites(now.Add(c.l.throttleLeft(now)))
-		c.l.signal()
-	}
+	l.sender.Add(own, all, l.gauge.RoundTrip(), timeout)
+	return l.sender.Window(l.gauge.RoundTrip())
 }
 
 // handleResponse matches a frame with its call, and completes the call. The frame's first bytes arrived at began.
@@ -240,7 +225,6 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 	l.failures = 0
 	call := sent.Value
 	measured := l.measure(sent, len(frame), began, now)
-	c.endGrace(now)
 	c.extendWrites(now) // a broker reads the next request only now
 	// Done returns the request's buffers to the caller, so wait until the socket no longer reads them.
 	var held time.Duration

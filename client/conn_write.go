@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/internal/core"
@@ -26,9 +24,10 @@ type writer struct {
 	vec        core.Vec
 	batch      []*core.Call // in vec, in order; not to be touched after the write, when Done may have run
 	noResponse []*core.Call // the calls in batch with NoResponse
-	pieces     [][]byte
+	parts      [][]byte     // of the write, in order
+	piece      [][]byte     // the next of those, or parts of them, for one system call
 	bufs       net.Buffers
-	joined     []byte // for writeJoined
+	joined     []byte // a copy of piece, for a socket without writev
 	writes     uint64
 	slow       bool // at the last write, the link or the broker was slow
 	timer      *time.Timer
@@ -85,7 +84,7 @@ func (w *writer) next() (queue []*core.Call, timedOut *core.Call, cause error) {
 		now := time.Now()
 		l.mu.Lock()
 		expired := c.keepLoggedIn(now)
-		w.excuseArriving(now)
+		w.extendTimeouts(now)
 		mayWrite := len(l.queue) > 0 && !l.moved && !l.muted.After(now)
 		switch {
 		case l.closed:
@@ -119,19 +118,23 @@ func (w *writer) next() (queue []*core.Call, timedOut *core.Call, cause error) {
 	}
 }
 
-// excuseArriving counts the timeout of a late request from the last bytes that have arrived. The link is slow then, not
-// dead, and another attempt would take as long. The caller holds link.mu.
-func (w *writer) excuseArriving(now time.Time) {
-	l := w.c.l
+// extendTimeouts counts the timeout of a late request from the last bytes that have arrived, or from the end of a large
+// write. The link is slow then, not dead, and another attempt would take as long. The caller holds link.mu.
+func (w *writer) extendTimeouts(now time.Time) {
+	c, l := w.c, w.c.l
 	for {
 		s, late := l.inflight.Expired(now)
 		if !late {
 			return
 		}
-		last := w.c.arrivals.Last()
+
+		last, arrived := c.wroteAt, c.arrivals.Last()
+		responding := c.responses > 0 || arrived.After(s.At) // the handshake does not count
+		if responding && arrived.After(last) {
+			last = arrived
+		}
 		deadline := last.Add(l.timeoutOf(s.Value))
-		responding := w.c.responses > 0 || last.After(s.At) // the handshake does not count
-		if !responding || !deadline.After(now) {
+		if !deadline.After(now) {
 			return
 		}
 		l.inflight.Postpone(deadline.Sub(s.Deadline))
@@ -239,13 +242,14 @@ func (w *writer) reset() {
 	clear(w.vec.Refs)
 	clear(w.batch)
 	clear(w.noResponse)
-	clear(w.pieces)
+	clear(w.parts)
+	clear(w.piece[:cap(w.piece)])
 	w.vec.B = w.vec.B[:0]
 	w.vec.Refs = w.vec.Refs[:0]
 	w.vec.Size = 0
 	w.batch = w.batch[:0]
 	w.noResponse = w.noResponse[:0]
-	w.pieces = w.pieces[:0]
+	w.parts = w.parts[:0]
 }
 
 // encode appends one call to the write. A call that cannot be encoded ends here, with nothing written.
@@ -303,9 +307,6 @@ func (w *writer) flush() error {
 	w.writes++
 	l.mu.Lock()
 	extension := l.throttleLeft(now) // a throttle may have begun since the calls left the queue
-	if l.purpose.Base() == core.Produce {
-		extension += c.grace.Grant(now, w.writes, l.gauge.Extension(w.vec.Len(), l.timeoutOf(w.batch[0])))
-	}
 	for _, call := range w.batch {
 		call.State.Write = w.writes
 		call.State.Responded = l.responded
@@ -317,14 +318,11 @@ func (w *writer) flush() error {
 			At: now, Deadline: call.State.Deadline.Add(extension), Value: call})
 	}
 	c.extendWrites(now.Add(extension))
-	w.slow = l.gauge.Slow()
+	w.slow = l.sender.Slow()
 	l.mu.Unlock()
 	l.c.traffic.requests.Add(int64(len(w.batch)))
 	n, err := w.write()
 	l.c.traffic.bytesOut.Add(n)
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		l.writesInPieces = true
-	}
 	l.mu.Lock()
 	if err == nil {
 		c.written = w.writes
@@ -365,80 +363,80 @@ func (c *conn) extendWrites(from time.Time) {
 	}
 }
 
-// write sends the encoded bytes. It uses writev if the socket supports it.
-func (w *writer) write() (int64, error) {
-	v := &w.vec
-	if len(v.Refs) == 0 {
-		n, err := w.send(v.B)
-		return int64(n), err
-	}
+// Each piece of a write renews the write timeout, so a link has to carry only one piece in that time.
+const (
+	// smallPiece is also the size for which TLS makes a system call anyway.
+	smallPiece = 16 << 10
+	// largePiece saves system calls while responses are quick.
+	largePiece = 256 << 10
+)
+
+// write sends the encoded bytes, in pieces.
+func (w *writer) write() (written int64, err error) {
+	c, v := w.c, &w.vec
 	at := 0
 	for _, ref := range v.Refs {
 		if ref.At > at {
-			w.pieces = append(w.pieces, v.B[at:ref.At])
+			w.parts = append(w.parts, v.B[at:ref.At])
 			at = ref.At
 		}
-		w.pieces = append(w.pieces, ref.Part)
+		w.parts = append(w.parts, ref.Part)
 	}
 	if at < len(v.B) {
-		w.pieces = append(w.pieces, v.B[at:])
+		w.parts = append(w.parts, v.B[at:])
 	}
-	if !w.c.vectored || w.c.l.writesInPieces {
-		return w.writeJoined()
-	}
-	w.bufs = w.pieces
-	n, err := w.bufs.WriteTo(w.c.nc)
-	w.bufs = nil
-	return n, err
-}
 
-// slowPiece is how many bytes a slow link must take within the write timeout.
-const slowPiece = 16 << 10
-
-// send writes b. Once a write has timed out, it writes pieces, and each renews the write timeout. Requests are sized
-// for their own timeout, which may be longer.
-func (w *writer) send(b []byte) (written int, err error) {
-	c := w.c
-	if !c.l.writesInPieces {
-		return c.nc.Write(b)
+	size := smallPiece
+	if c.vectored && !w.slow {
+		size = largePiece
 	}
-	for piece := range slices.Chunk(b, slowPiece) {
-		n, err := c.nc.Write(piece)
+	for rest := w.parts; len(rest) > 0 && err == nil; {
+		rest = w.takePiece(rest, size)
+		var n int64
+		n, err = w.writePiece()
 		written += n
-		if err != nil {
-			return written, err
+
+		if v.Len() > smallPiece { // a steady flow of small requests must not keep a dead connection alive
+			c.l.mu.Lock()
+			c.wroteAt = time.Now()
+			c.extendWrites(c.wroteAt)
+			c.l.mu.Unlock()
 		}
-		c.l.mu.Lock()
-		c.extendWrites(time.Now())
-		c.l.mu.Unlock()
 	}
-	return written, nil
+	return written, err
 }
 
-// largePiece is the size from which a piece gets a write of its own. TLS makes a system call for each 16 KiB anyway.
-const largePiece = 64 << 10
+// takePiece moves up to size bytes from the front of parts to w.piece, and returns the other parts.
+func (w *writer) takePiece(parts [][]byte, size int) [][]byte {
+	w.piece = w.piece[:0]
+	for len(parts) > 0 && size > 0 {
+		n := min(len(parts[0]), size)
+		w.piece = append(w.piece, parts[0][:n])
+		size -= n
 
-// writeJoined sends the pieces without writev. It copies small ones into one buffer, to save system calls.
-func (w *writer) writeJoined() (written int64, err error) {
-	send := func(b []byte) {
-		if err == nil && len(b) > 0 {
-			var n int
-			n, err = w.send(b)
-			written += int64(n)
+		parts[0] = parts[0][n:]
+		if len(parts[0]) == 0 {
+			parts = parts[1:]
 		}
 	}
-	w.joined = w.joined[:0]
-	for _, piece := range w.pieces {
-		if len(piece) >= largePiece || len(w.joined) >= 4*largePiece {
-			send(w.joined)
-			w.joined = w.joined[:0]
-		}
-		if len(piece) >= largePiece {
-			send(piece)
-		} else {
-			w.joined = append(w.joined, piece...)
-		}
+	return parts
+}
+
+// writePiece sends w.piece with one system call.
+func (w *writer) writePiece() (int64, error) {
+	if w.c.vectored && len(w.piece) > 1 {
+		w.bufs = w.piece
+		return w.bufs.WriteTo(w.c.nc)
 	}
-	send(w.joined)
-	return written, err
+
+	b := w.piece[0]
+	if len(w.piece) > 1 {
+		w.joined = w.joined[:0]
+		for _, part := range w.piece {
+			w.joined = append(w.joined, part...)
+		}
+		b = w.joined
+	}
+	n, err := w.c.nc.Write(b)
+	return int64(n), err
 }

@@ -50,10 +50,9 @@ type link struct {
 	trouble  linkTrouble
 
 	gauge       window.Gauge
+	sender      window.Sender
 	responded   int64 // bytes of the Produce requests that have had a response
 	respondedAt time.Time
-
-	writesInPieces bool // a write has timed out; only the goroutine that writes uses it
 }
 
 // inflight is a *machine.Inflight. Go would compile that generic type again in each package that names a Client.

@@ -51,14 +51,7 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 	for s, ok := l.inflight.Drain(); ok; s, ok = l.inflight.Drain() {
 		calls = append(calls, s.Value)
 	}
-	var measured window.Window
-	if len(calls) > 0 {
-		timeout := l.timeoutOf(calls[0])
-		if tooSlow {
-			l.gauge.TimedOut(timeout)
-		}
-		measured = l.gauge.Window(timeout)
-	}
+	measured := l.measureEnd(calls, tooSlow)
 	normal := len(calls) == 0 && (isOrderly(cause) || (hangUp(cause) && (c.responses > 0 || len(l.queue) == 0)))
 	normal = normal || errors.Is(cause, errAbandoned)
 	var queued []*core.Call
@@ -92,6 +85,25 @@ func (l *link) tearDown(c *conn, cause error, timedOut *core.Call) {
 	if !normal && !closed && broker >= 0 {
 		l.c.RefreshMetadata()
 	}
+}
+
+// measureEnd returns the window after a connection has ended with calls in flight. The caller holds l.mu.
+func (l *link) measureEnd(calls []*core.Call, tooSlow bool) window.Window {
+	if tooSlow {
+		l.sender.Restart()
+	}
+	switch {
+	case len(calls) == 0:
+		return window.Window{}
+	case l.purpose.Base() == core.Produce:
+		return l.sender.Window(l.gauge.RoundTrip())
+	}
+
+	timeout := l.timeoutOf(calls[0])
+	if tooSlow {
+		l.gauge.TimedOut(timeout)
+	}
+	return l.gauge.Window(timeout)
 }
 
 // discardUnsent makes Close drop the bytes that the system has not sent yet. They would compete with their own retry

@@ -36,7 +36,6 @@ type batch struct {
 	// topicID is the id that the topic had when the batch's request was made. A request that waits for the socket must
 	// not reach a recreated topic, which accepts any sequence: it would overtake the retries of earlier batches.
 	topicID wire.UUID
-	head    []byte   // the first records as a batch of their own, if the machine sends only those
 	flushes []*flush // flushes that wait for this batch's callbacks
 
 	// refs starts at 2, for the buffer and the entries. The batch is recycled when both are released.
@@ -118,10 +117,6 @@ func (b *batch) bytes(transactional bool) []byte {
 		ProducerID: b.m.ProducerID, ProducerEpoch: b.m.Epoch, BaseSequence: b.m.BaseSequence,
 		Transactional: transactional,
 	}
-	if b.head != nil {
-		record.Reseal(b.head, s)
-		return b.head
-	}
 	if b.encoded != nil {
 		record.Reseal(b.encoded, s)
 		return b.encoded
@@ -153,7 +148,7 @@ func (p *Producer) unref(b *batch) {
 		return
 	}
 	b.batchLedger.Reset()
-	b.flushes, b.head = nil, nil
+	b.flushes = nil
 	b.result = batchResult{}
 	b.completed = false
 	b.releaseLate = false

@@ -63,9 +63,7 @@ func (p *Producer) shutDown(ctx context.Context) error {
 		ctx = both
 	}
 	p.refuseRecords()
-	if deadline, ok := ctx.Deadline(); ok {
-		p.loop.control(func() { p.loop.closesAt = deadline })
-	}
+	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Closing}) })
 	flushed := p.Flush(ctx)
 	if flushed != nil {
 		done := make(chan struct{})

@@ -42,8 +42,9 @@ type Config struct {
 	// Retries limits how often a record is sent again (retries, no limit). DeliveryTimeout is the better limit.
 	Retries int
 	// MaxInFlight is how many requests to one broker may wait for a response (max.in.flight.requests.per.connection,
-	// 5). Without Idempotence, each partition has only one batch in flight, so retries keep the order. The Java
-	// producer can reorder records in that case.
+	// 5). Unless you change it or set the property, full requests exceed it as far as a long link needs. Without
+	// Idempotence, each partition has only one batch in flight, so retries keep the order. The Java producer can reorder
+	// records in that case.
 	MaxInFlight int
 
 	// Linger is how long a batch waits for more records (linger.ms, 5 ms). A single Send does not wait.
@@ -95,6 +96,7 @@ type Config struct {
 	keyFormat, valueFormat format // of Any (key.serializer, value.serializer)
 	idempotenceExplicit    bool
 	batchSizeSet           bool     // by the option or the property, perhaps to the default
+	maxInFlightSet         bool     // likewise
 	levels                 [5]int   // by the codec's number; from Properties, which has a key for each
 	problems               []error  // errors of options, for Validate to report
 	warnings               []string // about properties that are ignored
@@ -106,7 +108,7 @@ func DefaultConfig() Config {
 		Acks:            AcksAll,
 		Idempotence:     true,
 		Retries:         math.MaxInt32,
-		MaxInFlight:     5,
+		MaxInFlight:     defaultMaxInFlight,
 		Linger:          5 * time.Millisecond,
 		BatchSize:       defaultBatchSize,
 		MaxRequestSize:  1 << 20,
@@ -126,6 +128,7 @@ func DefaultConfig() Config {
 
 const (
 	defaultDeliveryTimeout = 120 * time.Second
+	defaultMaxInFlight     = 5
 	defaultBatchSize       = 16384
 	defaultTxnBatchSize    = 256 << 10 // of package txn
 )
@@ -136,3 +139,9 @@ func (c *Config) grows(transactional bool) bool {
 	isDefault := c.BatchSize == defaultBatchSize || (transactional && c.BatchSize == defaultTxnBatchSize)
 	return isDefault && !c.batchSizeSet && c.Acks != AcksNone
 }
+
+// maxFullInFlight is how many full requests to one broker may wait for a response: the whole default buffer.
+const maxFullInFlight = 32
+
+// fillsLinks reports whether the producer chooses how many full requests are in flight.
+func (c *Config) fillsLinks() bool { return c.MaxInFlight == defaultMaxInFlight && !c.maxInFlightSet }

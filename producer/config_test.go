@@ -58,6 +58,7 @@ func TestKafkasDefaultsAreOurs(t *testing.T) {
 		want := DefaultConfig()
 		want.idempotenceExplicit = key == "enable.idempotence"
 		want.batchSizeSet = key == "batch.size"
+		want.maxInFlightSet = key == "max.in.flight.requests.per.connection"
 		if name, isLevel := strings.CutSuffix(strings.TrimPrefix(key, "compression."), ".level"); isLevel {
 			codec := Codec(name).wire()
 			_, _, want.levels[codec] = codec.Levels() // kept for a later Compression
@@ -91,7 +92,7 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 		BufferMemory: 300, MaxBlock: 400 * time.Millisecond, DeliveryTimeout: 50 * time.Second, RequestTimeout: 600 * time.Millisecond,
 		RetryBackoff: 7 * time.Millisecond, RetryBackoffMax: 8 * time.Millisecond, Compression: Zstd, CompressionLevel: 9,
 		IgnoreKeys: true, AvailabilityTimeout: 11 * time.Millisecond, RackAware: true,
-		keyFormat: "string", valueFormat: "json", batchSizeSet: true, levels: [5]int{1: 5, 3: 10},
+		keyFormat: "string", valueFormat: "json", batchSizeSet: true, maxInFlightSet: true, levels: [5]int{1: 5, 3: 10},
 	}, printed(c))
 	require.NoError(t, c.Validate())
 }

@@ -59,14 +59,14 @@ func TestOnlyBatchesWithoutASizeGrow(t *testing.T) {
 		option producer.Option
 		full   int
 	}{
-		"no size":        {nil, 250_000},
-		"another field":  {func(c *producer.Config) { c.MaxBlock = time.Hour }, 250_000},
-		"not idempotent": {producer.Acks(producer.AcksLeader), 250_000},
+		"no size":        {nil, 240 << 10},
+		"another field":  {func(c *producer.Config) { c.MaxBlock = time.Hour }, 240 << 10},
+		"not idempotent": {producer.Acks(producer.AcksLeader), 240 << 10},
 		"small requests": {producer.MaxRequestSize(50_000), 50_000},
-		"small buffer":   {producer.BufferMemory(1 << 20), 125_000},
+		"small buffer":   {producer.BufferMemory(1 << 20), 120 << 10},
 		"option":         {producer.BatchSize(16384), 16384},
 		"field":          {func(c *producer.Config) { c.BatchSize *= 2 }, 32768},
-		"whole config":   {func(c *producer.Config) { *c = producer.DefaultConfig() }, 250_000},
+		"whole config":   {func(c *producer.Config) { *c = producer.DefaultConfig() }, 240 << 10},
 		"property":       {producer.Properties(map[string]string{"batch.size": "16384"}), 16384},
 		"larger":         {producer.BatchSize(40_000), 40_000},
 		"no acks":        {producer.Acks(producer.AcksNone), 16384},
@@ -245,9 +245,9 @@ func TestBatchesGrowOnlyWithinWhatIsLeftOfTheClientsBudget(t *testing.T) {
 }
 
 func TestOpenBatchesShareAnEighthOfTheBuffer(t *testing.T) {
-	for open, want := range map[int32]int{0: 1_000_000, 3: 1_000_000, 15: 250_000, 16: 125_000, 127: 31_250, 999: 16 << 10} {
+	for open, want := range map[int32]int{0: 960 << 10, 3: 960 << 10, 15: 240 << 10, 16: 120 << 10, 127: 30 << 10, 999: 16 << 10} {
 		policy := sizing.Growing(16<<10, 1<<20, 32<<20)
 		policy.CountOpen(open)
-		require.Equal(t, want, policy.Full(new(sizing.Topic), nil), "beside %d others", open)
+		require.Equal(t, want, policy.Full(new(sizing.Topic), false), "beside %d others", open)
 	}
 }

@@ -107,6 +107,30 @@ func TestALongLinkCarriesFiveFullRequests(t *testing.T) {
 	})
 }
 
+// roundTripsOf50MB returns how many round trips 50 MB take on a new client.
+func roundTripsOf50MB(t *testing.T, roundTrip time.Duration, opts ...producer.Option) (trips int) {
+	k := distant(t, 1, 12, roundTrip)
+	began := time.Now()
+	p := newStream(t, k, opts...).p
+	require.Equal(t, 50_000, submitBacklog(t, p, 50_000))
+	return int((time.Since(began) + roundTrip/2) / roundTrip)
+}
+
+func TestALongLinkGetsMoreThanFiveFullRequests(t *testing.T) {
+	for _, roundTrip := range wiretest.Effort(t, []time.Duration{20}, []time.Duration{20, 100}) {
+		synctest.Test(t, func(t *testing.T) {
+			require.LessOrEqual(t, roundTripsOf50MB(t, roundTrip*time.Millisecond), 11)
+		})
+	}
+}
+
+func TestALimitForRequestsInFlightIsHonoured(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		five := producer.Properties(map[string]string{"max.in.flight.requests.per.connection": "5"})
+		require.GreaterOrEqual(t, roundTripsOf50MB(t, 20*time.Millisecond, five), 5+50/5)
+	})
+}
+
 func TestASlowBrokerStillGetsLargeRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := distant(t, 1, 4, 0)
@@ -212,7 +236,7 @@ func TestAJobWithASlowBrokerIsDoneWhenCloseGivesUp(t *testing.T) {
 	}
 }
 
-// Requests are sized for request.timeout.ms, and take longer to write than WriteTimeout.
+// Requests take longer to write than WriteTimeout.
 func TestAWriteThatProgressesIsNoTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := distant(t, 1, 1, 0)
@@ -328,7 +352,6 @@ func TestAnUnevenBrokerGetsAJobInFewRequests(t *testing.T) {
 	}
 }
 
-// The first requests get more time, in case the link is thin. That must end with their responses.
 func TestASlowBrokerThatHangsIsNoticedInTime(t *testing.T) {
 	const hanging = 4 // the number of the request
 	synctest.Test(t, func(t *testing.T) {
@@ -350,7 +373,7 @@ func TestASlowBrokerThatHangsIsNoticedInTime(t *testing.T) {
 	})
 }
 
-// While the cause of slow requests is open, the window may take longer than the timeout.
+// The large record takes longer than the timeout.
 func TestASmallRequestWaitsForALargeOneOnAThinLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := distant(t, 1, 1, 20*time.Millisecond)

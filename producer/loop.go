@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
-	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
@@ -46,11 +45,10 @@ type loop struct {
 	cancelled []*machine.Request // cancelled requests, to be recycled after the step
 	implicit  bool               // leaders add partitions to the open transaction (KIP-890)
 	response  response
-	links     map[int32]*sizing.Link // by broker
-	held      []*part                // partitions that the machine wants sealed; see holdSeals
+	links     map[int32]*link // by broker
+	held      []*part         // partitions that the machine wants sealed; see holdSeals
 	holdUntil time.Time
-	aborted   error     // see abort
-	closesAt  time.Time // the deadline of Shutdown, if it was called with one
+	aborted   error // see abort
 }
 
 // inbox is the work of one iteration of the loop.
@@ -64,13 +62,19 @@ type inbox struct {
 func newLoop(p *Producer, m *machine.Machine) *loop {
 	return &loop{
 		p: p, m: m, wake: make(chan struct{}, 1), stop: make(chan struct{}), deadline: farAway, asleep: farAway,
-		links: map[int32]*sizing.Link{},
+		links: map[int32]*link{},
 	}
 }
 
-func (l *loop) linkTo(broker int32) *sizing.Link {
+// link is what the producer knows of the way to one broker.
+type link struct {
+	near atomic.Bool // a response has shown a short round trip
+	used bool        // a record was meant for the broker; only for the loop
+}
+
+func (l *loop) linkTo(broker int32) *link {
 	if l.links[broker] == nil {
-		l.links[broker] = new(sizing.Link)
+		l.links[broker] = new(link)
 	}
 	return l.links[broker]
 }
@@ -180,8 +184,8 @@ func (l *loop) processInbox() {
 			pt.blocked.CompareAndSwap(0, e.Batches[0].Created.UnixNano())
 		}
 		l.noteUse(pt.topic, e)
-		if pt.leader >= 0 && !pt.link.Load().Used {
-			pt.link.Load().Used = true
+		if pt.leader >= 0 && !pt.link.Load().used {
+			pt.link.Load().used = true
 			seam.Connect(l.p.cl, pt.leader, seam.Produce) // while the records wait for a producer id or for linger.ms
 		}
 		l.doing.changed[i] = nil
@@ -197,14 +201,7 @@ func (l *loop) processInbox() {
 		l.inFlight.remove(r)
 		r.decode(&l.response)
 		r.noteAttempts()
-		link := l.linkTo(r.m.Broker)
-		before := l.p.backlogFor(link)
-		link.Measure(r.reply.Window)
-		l.p.backlog.Add(l.p.backlogFor(link) - before)
-		r.m.Window = link.Window
-		if !l.closesAt.IsZero() {
-			r.m.Window = link.WindowWithin(time.Until(l.closesAt), r.reply.Latency)
-		}
+		l.applyWindow(r)
 		l.events = append(l.events, machine.Event{Kind: machine.Replied, Request: r.m})
 	}
 	l.step()
@@ -214,6 +211,20 @@ func (l *loop) processInbox() {
 	}
 	clear(l.doing.compressed)
 	l.recycle()
+}
+
+// applyWindow passes on what the connection has measured. l.response has the response of r, if there is one.
+func (l *loop) applyWindow(r *request) {
+	w := r.reply.Window
+	if w == (seam.Window{}) {
+		return
+	}
+	requests := 2 // one for the broker to work on, and one on its way
+	if l.response.msg.ThrottleTimeMs > 0 {
+		requests = 1 // it waits for the end of the throttle time
+	}
+	r.m.Window = w.Size(requests * l.p.requestSize)
+	l.linkTo(r.m.Broker).near.Store(!w.Distant())
 }
 
 // gather appends a partition's Gathered event to events and returns it. The records may belong to a transaction that
@@ -363,10 +374,6 @@ func (l *loop) release(b *batch) {
 	}
 	b.dropBuffer(l.p.mem)
 	l.p.unref(b)
-	if l.p.txnID != nil {
-		l.p.stalled.Store(false)
-		l.p.signalReleased()
-	}
 }
 
 // discard frees a batch that has no callbacks to run, because it was split or emptied.
@@ -399,15 +406,12 @@ func (l *loop) notify(pt *part, res addResult, opened time.Time, inline bool) {
 // holds l.mu and the loop is not running, so its state may be read.
 func (l *loop) mustWake(pt *part, res addResult, opened time.Time) bool {
 	cfg := &l.p.cfg
-	requests := 0
-	for _, r := range l.inFlight {
-		if r.m.Broker == pt.leader {
-			requests++
-		}
-	}
-	saturated := requests >= cfg.MaxInFlight
+	saturated := l.m.Saturated(pt.m)
+	toLeader := func(r *request) bool { return r.m.Broker == pt.leader }
 	switch {
-	case res&batchSealed != 0 && (!saturated || cfg.Compression != None), res&batchUrgent != 0 && requests == 0:
+	case res&batchSealed != 0 && (!saturated || cfg.Compression != None):
+		return true
+	case res&batchUrgent != 0 && !slices.ContainsFunc(l.inFlight, toLeader):
 		return true
 	case res&batchOpened == 0:
 		return false

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
 	"github.com/ottla-kafka/ottla/producer/internal/clock"
-	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
 	"github.com/ottla-kafka/ottla/wire/record"
 )
@@ -33,7 +32,7 @@ type part struct {
 	queued  atomic.Int32 // batches that have not completed, for adaptive partitioning
 	blocked atomic.Int64 // since when (Unix ns) a batch has waited to be sent; 0 if none does
 	rack    atomic.Pointer[string]
-	link    atomic.Pointer[sizing.Link] // to its leader; nil at first
+	link    atomic.Pointer[link] // to its leader
 
 	// Only the loop uses these.
 	m      *machine.Partition
@@ -188,7 +187,7 @@ const growthPause = 100 * time.Millisecond
 // memory. After a pause, a batch starts within batch.size again.
 func (pt *part) openBatch(s *submission) *batch {
 	p, now := pt.p, time.Now()
-	full, least := p.sizes.Full(&pt.topic.limit, pt.link.Load()), record.HeaderSize+s.size
+	full, least := p.sizes.Full(&pt.topic.limit, pt.link.Load().near.Load()), record.HeaderSize+s.size
 	usual := max(min(pt.hint, full, p.cfg.BatchSize), least)
 	capacity := max(min(pt.hint, full), least)
 	if capacity > usual && now.Sub(pt.lastOpened) > growthPause {

@@ -29,6 +29,7 @@ type Producer struct {
 	onBatch      []func(client.BatchEvent)
 	mem          *buffer.Memory
 	sizes        *sizing.Policy
+	requestSize  int   // of a full request
 	ageStep      int64 // ms; see ledger.AgeSteps
 	batches      batchPool
 	waiters      sync.Pool // of *waiter
@@ -48,10 +49,6 @@ type Producer struct {
 	openTxn atomic.Uint64
 	txnID   *string
 	hooks   hooks.Hooks
-	// For awaitLinks: the sum of backlogFor over all brokers, and a signal after a batch has freed its memory.
-	backlog  atomic.Int64
-	released chan struct{}
-	stalled  atomic.Bool // a wait has timed out, and no batch has freed its memory since
 
 	clock   clock.Shared
 	sampled atomic.Pointer[waitSample]
@@ -120,7 +117,6 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 		wanted:    make(map[string]*interest),
 		unknown:   make(map[string]*trouble),
 		onBatch:   cl.Config().OnBatch,
-		released:  make(chan struct{}, 1),
 		closeDone: make(chan struct{}),
 		ageStep:   max(cfg.DeliveryTimeout.Milliseconds()/ledger.AgeSteps, 1),
 	}
@@ -128,17 +124,21 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	if _, limit := seam.BudgetOf(cl).Used(); limit > 0 {
 		p.mem.Shared, memory = seam.BudgetOf(cl), min(memory, limit)
 	}
-	requestSize := cfg.MaxRequestSize
+	p.requestSize = cfg.MaxRequestSize
 	p.sizes = sizing.Fixed(cfg.BatchSize)
 	window := sizing.FirstWindow
 	if cfg.Acks == AcksNone {
 		window = 0 // no response shows what has arrived
 	}
 	if cfg.grows(txnID != nil) {
-		p.sizes = sizing.Growing(cfg.BatchSize, requestSize, memory)
-		if requestSize <= DefaultConfig().MaxRequestSize {
-			requestSize = min(requestSize, sizing.Largest)
+		p.sizes = sizing.Growing(cfg.BatchSize, p.requestSize, memory)
+		if p.requestSize <= DefaultConfig().MaxRequestSize {
+			p.requestSize = min(p.requestSize, sizing.Largest)
 		}
+	}
+	maxFull := 0
+	if cfg.fillsLinks() {
+		maxFull = maxFullInFlight
 	}
 	p.mem.Changed = func(delta int) { p.meter.Buffered.Add(int64(delta)) }
 	p.quit, p.quitNow = context.WithCancel(context.Background())
@@ -161,7 +161,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	p.loop = newLoop(p, machine.New(machine.Config{
 		Linger: cfg.Linger, DeliveryTimeout: cfg.DeliveryTimeout,
 		RetryBackoff: cfg.RetryBackoff, RetryBackoffMax: cfg.RetryBackoffMax, Retries: cfg.Retries,
-		MaxInFlight: cfg.MaxInFlight, MaxRequestSize: requestSize,
+		MaxInFlight: cfg.MaxInFlight, MaxFullInFlight: maxFull, MaxRequestSize: p.requestSize,
 		Idempotent: cfg.Idempotence, Compressed: cfg.Compression != None, NoAcks: cfg.Acks == AcksNone,
 		Transactional: txnID != nil, Seed: seed, Window: window, Partial: true,
 	}))

@@ -33,7 +33,8 @@ func deliveryKeys() seam.Table[Config] {
 		{Key: "acks", Default: "all", Doc: "how many replicas must have a record", Option: "Acks", Apply: applyAcks},
 		{Key: "enable.idempotence", Default: "true", Doc: "retries neither duplicate nor reorder records", Option: "Idempotent", Apply: applyIdempotence},
 		{Key: "retries", Default: "2147483647", Doc: "how often a record is sent again", Field: func(c *Config) any { return &c.Retries }},
-		{Key: "max.in.flight.requests.per.connection", Default: "5", Doc: "how many requests to one broker may wait for a response", Field: func(c *Config) any { return &c.MaxInFlight }},
+		{Key: "max.in.flight.requests.per.connection", Default: "5", Option: "Config.MaxInFlight", Apply: applyMaxInFlight,
+			Doc: "how many requests to one broker may wait for a response; if unset, a long link gets more full ones"},
 		{Key: "delivery.timeout.ms", Default: "120000", Doc: "how long the producer tries to send a record", Field: func(c *Config) any { return &c.DeliveryTimeout }},
 		{Key: "request.timeout.ms", Default: "30000", Doc: "limit for one request", Field: func(c *Config) any { return &c.RequestTimeout }},
 		{Key: "retry.backoff.ms", Default: "100", Doc: "wait before the first retry", Field: func(c *Config) any { return &c.RetryBackoff }},
@@ -142,6 +143,16 @@ func (c *Config) chooseLevel() {
 	if level := &c.levels[c.Compression.wire()]; *level != 0 {
 		c.CompressionLevel, *level = *level, 0
 	}
+}
+
+func applyMaxInFlight(c *Config, v string) error {
+	n, err := strconv.Atoi(v)
+	if err != nil {
+		return fmt.Errorf("must be a whole number")
+	}
+	c.MaxInFlight = n
+	c.maxInFlightSet = true
+	return nil
 }
 
 func applyIdempotence(c *Config, v string) error {

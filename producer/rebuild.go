@@ -12,11 +12,11 @@ import (
 // This file rebuilds batches that are split or that lose records. That is rare on a fast link, so the batch is simply
 // decoded and encoded again.
 
-// divide splits a batch into two: after its head, or else in the middle. The pieces take over the callbacks.
+// divide splits a batch into two: at machine.Batch.Head, or else in the middle. The pieces take over the callbacks.
 func (l *loop) divide(b *batch) machine.Event {
 	n := int(b.m.Count) / 2
 	if b.m.Head > 0 {
-		n = l.headCount(b)
+		n = min(max(int(int64(b.m.Count)*int64(b.m.Head)/int64(b.m.Size)), 1), int(b.m.Count)-1)
 	}
 	entry := b.EntryOfEachRecord()[n] // the first of the second piece
 	first := l.piece(b, func(i int) bool { return i < n }, func(i int) bool { return i < entry })
@@ -51,22 +51,6 @@ func countKept(n int, keep func(i int) bool) (kept int) {
 		}
 	}
 	return kept
-}
-
-// headCount returns how many records make the head of a batch; see machine.Batch.Head. Equal bytes give equal results.
-func (l *loop) headCount(b *batch) int {
-	room := int(int64(b.m.Head) * int64(b.plainSize) / int64(b.m.Size)) // before compression
-	n := l.p.recoder.CountWithin(b.plain(), room)
-	return min(max(n, 1), int(b.m.Count)-1)
-}
-
-// prepareHead makes the bytes of a request that carries only the head of b, or drops them.
-func (l *loop) prepareHead(b *batch) {
-	b.head = nil
-	if b.m.Head > 0 {
-		n := l.headCount(b)
-		b.head = l.p.recoder.Encode(l.p.recoder.Filter(b.plain(), func(i int) bool { return i < n }))
-	}
 }
 
 // store makes records the bytes of a batch that has none. They count against buffer.memory.

@@ -75,7 +75,6 @@ func (l *loop) send(mr *machine.Request) {
 			p.meter.SendRetries.Add(int64(mb.Count))
 		}
 		b.part.blocked.Store(0)
-		l.prepareHead(b)
 	}
 	if mixed {
 		slices.SortStableFunc(mr.Batches, func(a, b *machine.Batch) int { return topicOf(a).number - topicOf(b).number })

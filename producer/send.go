@@ -219,9 +219,6 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 		case res&txnClosed != 0:
 			return notWritten(hooks.ErrOver)
 		case res&needsMemory == 0:
-			if res&batchSealed != 0 && s.wait && p.txnID != nil {
-				p.awaitLinks(ctx)
-			}
 			return nil
 		case !s.wait:
 			return p.explainFull(p.bufferFullError(s.need), r.Topic)

@@ -148,6 +148,7 @@ func (t *topic) grow(p *Producer, known *client.Topic, replaced bool) {
 			// updateTopic sets the leader and the rack.
 			pt := &part{topic: t, index: int32(len(parts)), p: p, leader: -1, epoch: -1}
 			pt.m = machine.NewPartition(pt)
+			pt.link.Store(new(link))
 			parts = append(parts, pt)
 		}
 		t.parts.Store(&parts)

@@ -3,12 +3,10 @@ package producer
 import (
 	"context"
 	"iter"
-	"time"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
-	"github.com/ottla-kafka/ottla/producer/internal/sizing"
 	"github.com/ottla-kafka/ottla/producer/machine"
 )
 
@@ -105,51 +103,6 @@ func (t *transactional) Config() Config { return t.p.Config() }
 func (t *transactional) Close(ctx context.Context) error {
 	t.Seal()
 	return t.p.Shutdown(ctx)
-}
-
-// leastBacklog is how many bytes a transaction may buffer, whatever the links carry.
-const leastBacklog = 2 << 20
-
-// backlogFor returns how many buffered bytes keep a link busy: those in flight, and the next request.
-func (p *Producer) backlogFor(link *sizing.Link) int64 {
-	return min(int64(link.Window), int64(p.cfg.MaxInFlight+1)*int64(p.cfg.MaxRequestSize))
-}
-
-// awaitLinks slows a transaction down while more is buffered than keeps its links busy. A pipeline ends its
-// transactions by the clock. With a fast input it would otherwise take more than it can send in transaction.timeout.ms.
-// The wait is bounded and never fails, so that the whole buffer is still available in an outage.
-func (p *Producer) awaitLinks(ctx context.Context) {
-	congested := func() bool {
-		used, _ := p.mem.Used()
-		return !p.stalled.Load() && int64(used) > max(p.backlog.Load(), leastBacklog)
-	}
-	if !congested() {
-		return
-	}
-	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Pressed}) })
-	defer p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Eased}) })
-	defer p.signalReleased() // for the next caller that waits
-	timer := time.NewTimer(min(p.cfg.RequestTimeout/2, p.cfg.MaxBlock))
-	defer timer.Stop()
-	for congested() {
-		select {
-		case <-p.released:
-		case <-timer.C:
-			p.stalled.Store(true)
-			return
-		case <-ctx.Done():
-			return
-		case <-p.refusing.Done():
-			return
-		}
-	}
-}
-
-func (p *Producer) signalReleased() {
-	select {
-	case p.released <- struct{}{}:
-	default:
-	}
 }
 
 // boundVersions limits the Produce version to match the transaction protocol. From version 12 on, leaders add their

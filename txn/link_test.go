@@ -63,47 +63,17 @@ func TestAnInvalidRecordAbortsItsTransaction(t *testing.T) {
 	})
 }
 
-// The input is fast, so a transaction could take far more than its link carries within transaction.timeout.ms.
-func TestSubmitSlowsDownToTheLink(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		k := fakebroker.Start(t, fakebroker.Topic("out", 1))
-		k.Net().Delay(10*time.Millisecond, fakebroker.Clients)
-		k.Net().Bandwidth(100_000, fakebroker.Clients)
-		cl, err := client.New(client.Cluster(k))
-		require.NoError(t, err)
-		defer cl.Close()
-		s, err := txn.New(t.Context(), cl, "writer")
-		require.NoError(t, err)
-		r := producer.Record{Topic: "out", Value: make([]byte, 1000)}
-		for left := 8000; left > 0; {
-			require.NoError(t, s.Do(t.Context(), func(ctx context.Context, tx *txn.Tx) error {
-				for began := time.Now(); left > 0 && time.Since(began) < 100*time.Millisecond; left-- {
-					if err := tx.Submit(ctx, r, nil); err != nil {
-						return err
-					}
-				}
-				return nil
-			}))
-		}
-	})
-}
-
-func TestSubmitWaitsOnceInAnOutageAndWithinMaxBlock(t *testing.T) {
+func TestSubmitDoesNotWaitForASlowBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fakebroker.Start(t, fakebroker.Topic("out", 1))
 		k.Inject(fault.Produce().Delay(20 * time.Second).Times(1))
-		cl, err := client.New(client.Cluster(k))
-		require.NoError(t, err)
-		defer cl.Close()
-		const maxBlock = 5 * time.Second
-		s, err := txn.New(t.Context(), cl, "writer", txn.Producer(func(c *producer.Config) { c.MaxBlock = maxBlock }))
-		require.NoError(t, err)
+		s := open(t, connect(t, k, client.RequestTimeout(30*time.Second)), "writer")
 		require.NoError(t, s.Do(t.Context(), func(ctx context.Context, tx *txn.Tx) error {
 			began := time.Now()
 			for range 8000 {
 				require.NoError(t, tx.Submit(ctx, producer.Record{Topic: "out", Value: make([]byte, 1000)}, nil))
 			}
-			require.Less(t, time.Since(began), maxBlock+time.Second)
+			require.Less(t, time.Since(began), time.Second)
 			return nil
 		}))
 	})

@@ -16,7 +16,7 @@ type (
 	// Reply is the outcome of a Call.
 	Reply = core.Reply
 	// Window says how many bytes should be on their way on a connection at once. Its method Size(usual) returns more
-	// than usual if the round trip is the limit, and less if usual would not arrive well within request.timeout.ms.
+	// than usual if the round trip is the limit, and less if usual would take too long on the link.
 	Window = window.Window
 	// Vec builds a request body without copying its large parts.
 	Vec = core.Vec

@@ -12,7 +12,7 @@ import (
 //	waiting   -> inFlight           Send
 //	inFlight  -> waiting            a retriable error, a lost connection
 //	inFlight  -> splitting          MESSAGE_TOO_LARGE with more than one record
-//	inFlight  -> splitting          a grown batch has an invalid record; only its head was sent, and is acknowledged
+//	inFlight  -> splitting          a grown batch has an invalid record
 //	waiting   -> splitting          about as large as a batch that was refused, or too large for the window
 //	splitting -> (replaced)         Divided
 //	any       -> resolved           a final response, or delivery.timeout.ms expired
@@ -45,8 +45,8 @@ type Batch struct {
 	// Backdated is set if the records have old timestamps. A broker expires a producer by the timestamps of its last
 	// batch, so it may forget the producer at any time after this one.
 	Backdated bool
-	// Head, if not zero, limits the batch to its first records that have so many bytes: at least one, and not all. A
-	// request carries only those, and Effects.Split makes them the first piece. It needs Config.Window.
+	// Head, if not zero, is about how many bytes the first piece of Effects.Split should have. It has at least one
+	// record, and not all. It needs Config.Window.
 	Head int
 
 	// ProducerID, Epoch and BaseSequence to write into the header; -1 without idempotence.
@@ -67,10 +67,6 @@ type Batch struct {
 	// whole is set in the pieces of a batch that was split while it was in doubt.
 	whole    *splitInDoubt
 	refusals int // attempts that failed because of other records; they do not count against Config.Retries
-	// headResult is the acknowledgement of the head, until the batch is split. headRefused is set if the broker has
-	// not accepted the head's sequence.
-	headResult  *Result
-	headRefused bool
 	// probe is set once the batch has moved into a sequence gap; see probe.go. It is not split then, because a piece
 	// could look like a duplicate.
 	probe bool

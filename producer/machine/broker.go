@@ -8,6 +8,7 @@ type broker struct {
 	inFlight int // requests that wait for a response
 	// inFlightBytes is the size of their batches. window limits it, unless it is zero.
 	inFlightBytes, window int
+	responses             int
 	// preparing counts batches of its partitions that are being compressed.
 	preparing int
 	active    []*Partition // partitions with an open batch or queued batches

@@ -15,7 +15,7 @@
 //
 // The queue of a partition is in sequence order, and batches complete only at its head. So the callbacks of a partition
 // run in order, whatever the network does. Without idempotence a partition has at most one batch in flight, because the
-// broker would not keep two in order. With idempotence up to max.in.flight.requests.per.connection are in flight. After
+// broker would not keep two in order. With idempotence up to five are in flight, as many as a broker remembers. After
 // a failure the partition sends nothing until all of them have ended.
 //
 // A broker without the producer's state accepts any sequence. So batches go one at a time to a topic that was created
@@ -40,12 +40,10 @@
 // With Config.Partial, a record that the broker names as invalid leaves its batch, and so does one that has had its
 // delivery.timeout.ms. That is a sequence gap too. In a transaction the whole batch fails, because it must abort anyway.
 //
-// # Batches that are too large for the link
+// # The window
 //
-// Each broker has a window of bytes in flight. A grown batch above it is split before it is sent. A batch in doubt
-// cannot be split yet, because the broker recognizes a duplicate only by its exact range of sequences. So its head is
-// sent first. If the broker accepts that, it does not have the batch, and the rest follows in pieces. If not, the whole
-// batch is sent again.
+// Each broker has a window of bytes in flight, which the driver measures. A grown batch above it is split before it is
+// sent, unless it is in doubt.
 //
 // # Broker restarts
 //

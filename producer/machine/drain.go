@@ -6,7 +6,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// A request goes to a broker when it is below max.in.flight.requests.per.connection and one of its partitions is due. A
+// A request goes to a broker when there is room for it (see window.go) and one of its partitions is due. A
 // partition is due if it has a sealed batch, if its open batch has waited for linger.ms, or if the open batch is
 // urgent and nothing is in flight.
 //
@@ -27,14 +27,14 @@ func (m *Machine) drain(now time.Time, b *broker) {
 	}
 	for {
 		b.wakeAt = never
-		if b.inFlight >= m.cfg.MaxInFlight {
+		if m.atMaxInFlight(b) {
 			return // the next response calls drain again
 		}
 		due := m.scanPartitions(now, b)
 		if !due || m.needProducerID(now) {
 			return
 		}
-		if m.sealOpenBatches(now, b) {
+		if m.hasRoom(b) && m.sealOpenBatches(now, b) {
 			return // the Gathered events call drain again
 		}
 		if m.cutToWindow(now, b) {
@@ -112,7 +112,7 @@ func (p *Partition) goesAlone(now time.Time, x *Batch) bool {
 	first := p.first()
 	together := first.lastCode == errcode.OutOfOrderSequenceNumber && p.laterWrittenBatch(x) != nil
 	forgotten := now.Sub(p.ackedAt) >= producerStateTTL && !together
-	return forgotten || x.Head > 0 || p.size.mayRefuse(x)
+	return forgotten || p.size.mayRefuse(x)
 }
 
 // inFlightToOldLeader reports whether batches are still in flight to a previous leader.
@@ -164,23 +164,31 @@ func (m *Machine) buildRequest(now time.Time, b *broker) bool {
 	if b.preparing > 0 && b.inFlight > 0 && !m.fillsRequest(now, b) {
 		return false // wait for the batches that are being compressed, to share one request
 	}
+
 	r := m.newRequest(b)
-	n := len(b.active)
-	for i := range n {
-		p := b.active[(b.start+i)%n]
+	start, skipped := b.start, false
+	for i := range b.active {
+		at := (start + i) % len(b.active)
+		p := b.active[at]
 		x := m.sendable(now, p)
 		if x == nil {
 			continue
 		}
-		size := x.sendSize()
-		full := len(r.Batches) > 0 && r.Size+size > m.cfg.MaxRequestSize
-		if full || !b.admits(r, x) {
-			b.start = (b.start + i) % n // the next request starts with this partition
+		if m.admits(b, r, x) {
+			m.markInFlight(now, p, x, b)
+			r.Batches = append(r.Batches, x)
+			r.Size += x.Size
+			continue
+		}
+
+		// Smaller batches may still fit. But they must not starve this one, so the next request starts with it.
+		if !skipped {
+			b.start = at
+			skipped = true
+		}
+		if len(r.Batches) == 0 {
 			break
 		}
-		m.markInFlight(now, p, x, b)
-		r.Batches = append(r.Batches, x)
-		r.Size += size
 	}
 	if len(r.Batches) == 0 {
 		m.Recycle(r)

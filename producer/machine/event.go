@@ -46,6 +46,8 @@ const (
 	Dropped
 	// TopicReplaced: the topic of Partition was deleted and created again. A LeaderChanged follows, with any epoch.
 	TopicReplaced
+	// Closing: no further record will come. A broker that has hardly been measured then gets full requests.
+	Closing
 )
 
 // Event is one thing that happened. It is a plain struct, not an interface, so

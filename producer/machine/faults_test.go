@@ -60,15 +60,6 @@ type world struct {
 // recordSize lets a window of a few records cut a batch.
 const recordSize = 5000
 
-// head returns the records that an attempt of b carries.
-func head(b *machine.Batch) []string {
-	records := b.Owner.(*simBatch).records
-	if b.Head == 0 {
-		return records
-	}
-	return records[:min(max(b.Head/recordSize, 1), len(records)-1)]
-}
-
 type timed struct {
 	at time.Time
 	n  int
@@ -235,7 +226,7 @@ func (w *world) divide(b *machine.Batch) machine.Event {
 	}
 	half := len(whole.records) / 2
 	if b.Head > 0 {
-		half = len(head(b))
+		half = min(max(b.Head/recordSize, 1), len(whole.records)-1)
 	}
 	first, second := &simBatch{records: whole.records[:half]}, &simBatch{records: whole.records[half:]}
 	at := slices.Index(sp.sent, whole)
@@ -297,7 +288,7 @@ func (w *world) send(r *machine.Request) {
 		require.False(w.t, seen[sp], "two batches of a partition in one request")
 		seen[sp] = true
 		require.True(w.t, w.open[b], "sent after release")
-		frame = append(frame, wire{sp, b.ProducerID, b.Epoch, b.BaseSequence, head(b)})
+		frame = append(frame, wire{sp, b.ProducerID, b.Epoch, b.BaseSequence, b.Owner.(*simBatch).records})
 	}
 	w.count++
 	f := w.fault(w.count)

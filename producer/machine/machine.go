@@ -24,6 +24,9 @@ type Config struct {
 	// Window is how many bytes may be in flight to a broker, until a Request sets another limit. Zero means no limit.
 	// One batch may exceed it, unless that is Grown and can be cut; see Batch.Head.
 	Window int
+	// MaxFullInFlight, if it is above MaxInFlight, replaces that while the requests in flight are half full on average.
+	// Idempotence only limits the batches of each partition.
+	MaxFullInFlight int
 	// Partial lets some records of a batch fail while the others go on; see Verdict.Partial.
 	Partial bool
 }
@@ -45,8 +48,9 @@ type Machine struct {
 	idFailures int
 
 	txn           transaction
-	flushes       int   // Hurried minus Relaxed: flushes in progress
-	memoryWaiters int   // Pressed minus Eased: callers that wait for memory
+	flushes       int // Hurried minus Relaxed: flushes in progress
+	memoryWaiters int // Pressed minus Eased: callers that wait for memory
+	closing       bool
 	abort         error // set by Aborted
 	expireAt      time.Time
 	refreshAt     time.Time
@@ -89,6 +93,7 @@ var handlers = [...]func(*Machine, time.Time, *Event){
 	Enlisted:           (*Machine).onEnlisted,
 	Dropped:            (*Machine).onDropped,
 	TopicReplaced:      (*Machine).onTopicReplaced,
+	Closing:            (*Machine).onClosing,
 }
 
 // Step applies the events in order and returns the effects. The driver must carry them out before the next Step.
@@ -229,6 +234,11 @@ func (m *Machine) onPressed(time.Time, *Event) {
 }
 
 func (m *Machine) onEased(time.Time, *Event) { m.memoryWaiters-- }
+
+func (m *Machine) onClosing(time.Time, *Event) {
+	m.closing = true
+	m.touchAll()
+}
 
 func (m *Machine) touchAll() {
 	for _, b := range m.brokers {

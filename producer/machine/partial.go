@@ -37,9 +37,7 @@ func (b *Batch) canSpareRecords(res *Result) bool {
 // spareGoodRecords has the named records removed from a refused batch, or else has it split.
 func (b *Batch) spareGoodRecords(res *Result, eff *Effects) {
 	b.excuse()
-	// An earlier attempt may have written the head. Without some records, the batch could get the head's range of
-	// sequences, and would be taken for a duplicate.
-	if b.Head > 0 || res.Complaint.named(b.Count) == 0 {
+	if res.Complaint.named(b.Count) == 0 {
 		b.split(eff)
 		return
 	}

@@ -13,7 +13,7 @@ import (
 // gap. A probe tells which. The first batch moves into the gap, to the sequence after the last acknowledged one. If the
 // broker accepts it there, nothing later is in the log. Otherwise its outcome is unknown.
 
-// sequenceRange is what an attempt in doubt has carried. count is zero if it is unknown, as for a head.
+// sequenceRange is what an attempt in doubt has carried.
 type sequenceRange struct{ base, count int32 }
 
 // noteDoubt records that the latest attempt of b may be in the log.
@@ -21,9 +21,6 @@ func (b *Batch) noteDoubt() {
 	b.maybeWritten = true
 	p := b.part
 	r := sequenceRange{b.BaseSequence, b.Count}
-	if b.Head > 0 {
-		r.count = 0
-	}
 	if b.sequenced && !b.pinned && !slices.Contains(p.doubts, r) { // a transaction never probes
 		p.doubts = append(p.doubts, r)
 	}
@@ -59,12 +56,12 @@ func (m *Machine) onPieceNotFound(now time.Time, b *Batch, res *Result) {
 // moved there. It must not look like a duplicate of one, and a late one must not fit behind it.
 func (p *Partition) canProbeWith(b *Batch) bool {
 	followsGap := p.gap && precedes(p.acked, b.BaseSequence)
-	if !followsGap || b.Head > 0 || b.rewriting {
+	if !followsGap || b.rewriting {
 		return false
 	}
 	end := addSequence(p.acked, b.Count)
 	return !slices.ContainsFunc(p.doubts, func(r sequenceRange) bool {
-		duplicate := r.base == p.acked && (r.count == 0 || r.count == b.Count)
+		duplicate := r.base == p.acked && r.count == b.Count
 		return duplicate || r.base == end
 	})
 }

@@ -14,6 +14,7 @@ func (m *Machine) onReplied(now time.Time, e *Event) {
 	r.pipeline.inFlightBytes -= r.Size
 	if r.Window > 0 && m.cfg.Window > 0 {
 		r.pipeline.window = r.Window
+		r.pipeline.responses++
 	}
 	r.pipeline.dirty = true
 	for i, b := range r.Batches {
@@ -73,8 +74,6 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 		m.eff.Refresh = true
 	}
 	switch {
-	case b.Head > 0 && (t&success != 0 || res.Code == errcode.OutOfOrderSequenceNumber):
-		b.onHeadResult(res, &m.eff)
 	case b.probe && res.Code == errcode.DuplicateSequenceNumber: // other records may have that sequence
 		m.fail(b, Verdict{Code: res.Code, Result: *res})
 	case t&success != 0:
@@ -333,8 +332,4 @@ func (m *Machine) onDivided(now time.Time, e *Event) {
 	b.state, b.completed = resolved, true
 	m.eff.Discard = append(m.eff.Discard, b)
 	p.broker.dirty = true
-	if b.headResult != nil {
-		m.onResult(now, e.Batches[0], b.headResult)
-		m.deliver(p)
-	}
 }

@@ -28,7 +28,7 @@ import (
 //	reply REQ ok OFFSET | CODE | lost | unsent | refused    for every batch, or NAME=... for one; window=BYTES
 //	divide NAME A:N B:M            Divided
 //	withdraw NAME RECORDS          Withdrawn
-//	hurry | relax | press | ease | abort
+//	hurry | relax | press | ease | closing | abort
 //	begin ID EPOCH [implicit]      Begun, after "config transactional=true"
 //	enlisted P                     Enlisted
 //	drop                           Dropped
@@ -101,6 +101,8 @@ func configure(t *testing.T, cfg *machine.Config, words []string) {
 			cfg.Window = n
 		case "request":
 			cfg.MaxRequestSize = n
+		case "full":
+			cfg.MaxFullInFlight = n
 		case "inflight":
 			cfg.MaxInFlight = n
 		default:
@@ -164,6 +166,8 @@ func (p *player) command(name string, a []string) {
 		p.step(machine.Event{Kind: machine.Pressed})
 	case "ease":
 		p.step(machine.Event{Kind: machine.Eased})
+	case "closing":
+		p.step(machine.Event{Kind: machine.Closing})
 	case "abort":
 		p.step(machine.Event{Kind: machine.Aborted, Err: errors.New("closed")})
 	case "begin":
@@ -272,7 +276,7 @@ func (p *player) step(events ...machine.Event) {
 			p.requests[name] = r
 			words := []string{}
 			for _, b := range r.Batches {
-				words = append(words, fmt.Sprintf("%s(id %d epoch %d seq %d)%s", b.Owner, b.ProducerID, b.Epoch, b.BaseSequence, headText(b)))
+				words = append(words, fmt.Sprintf("%s(id %d epoch %d seq %d)", b.Owner, b.ProducerID, b.Epoch, b.BaseSequence))
 			}
 			p.say("send %s to %d: %s", name, r.Broker, strings.Join(words, " "))
 		}

@@ -1,90 +1,83 @@
 package machine
 
 import (
+	"math"
 	"time"
-
-	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
-// leastHead is the smallest piece that is cut from a batch for the window.
-const leastHead = 4 << 10
-
-// sendSize returns how many bytes of the batch its next request carries, at most.
-func (b *Batch) sendSize() int {
-	if b.Head > 0 {
-		return b.Head
+// window returns how many bytes may be in flight to a broker.
+//
+// A window below two full requests is for the sake of records that come later. There are none in a transaction that
+// waits as a whole, or after Closing. Then it would only cost a slow broker more requests. But a producer that has
+// measured the link keeps its window: if the time of Close is too short, the first requests still get through.
+func (m *Machine) window(b *broker) int {
+	switch {
+	case b.window == 0:
+		return math.MaxInt32
+	case m.cfg.Transactional, m.closing && b.responses < probes:
+		return max(b.window, 2*m.cfg.MaxRequestSize)
 	}
-	return b.Size
+	return b.window
 }
 
-// admits reports whether the broker's window has room for x in the request r.
-func (b *broker) admits(r *Request, x *Batch) bool {
+// probes is how many responses it takes for the window to grow to full requests.
+const probes = 3
+
+// Saturated reports whether the partition's broker takes no further batch before its next response.
+func (m *Machine) Saturated(p *Partition) bool {
+	return p.broker != nil && (m.atMaxInFlight(p.broker) || !m.hasRoom(p.broker))
+}
+
+// atMaxInFlight reports whether no further request may go to the broker, whatever its size.
+func (m *Machine) atMaxInFlight(b *broker) bool {
+	full := b.inFlightBytes >= b.inFlight*(m.cfg.MaxRequestSize/2)
+	return b.inFlight >= m.cfg.MaxInFlight && (!full || b.inFlight >= m.cfg.MaxFullInFlight)
+}
+
+// hasRoom reports whether enough of the window is free for a request: half of it, or room for a full one. A slow broker
+// takes as long for a small request as for a full one. TCP avoids its silly window syndrome this way (RFC 1122).
+func (m *Machine) hasRoom(b *broker) bool {
+	window := m.window(b)
+	return window-b.inFlightBytes >= min(window/2, m.cfg.MaxRequestSize)
+}
+
+// admits reports whether x fits into the request r, and into the broker's window. One batch may exceed both.
+func (m *Machine) admits(b *broker, r *Request, x *Batch) bool {
+	if len(r.Batches) > 0 && r.Size+x.Size > m.cfg.MaxRequestSize {
+		return false
+	}
 	used := b.inFlightBytes + r.Size
-	if b.window == 0 || used == 0 || used+x.sendSize() <= b.window {
+	if used == 0 || (m.hasRoom(b) && used+x.Size <= m.window(b)) {
 		return true
 	}
+
 	// After a broker's restart, only the later batches can tell whether the first is in the log; see onBatchNotFound.
 	first := x.part.first()
 	return x.maybeWritten && x != first && first.awaitsLaterBatch()
 }
 
-// cutToWindow cuts grown batches if the next request to an idle broker would exceed its window. The partitions share
-// the window, so that each makes progress. It reports whether a batch is being split.
-func (m *Machine) cutToWindow(now time.Time, b *broker) (splits bool) {
-	if b.window == 0 || b.inFlight > 0 {
+// cutToWindow splits a grown batch if the next request to an idle broker would otherwise exceed the window, or leave
+// half of it empty. It reports whether it has.
+func (m *Machine) cutToWindow(now time.Time, b *broker) bool {
+	window := m.window(b)
+	if b.inFlight > 0 || window >= m.cfg.MaxRequestSize {
 		return false
 	}
-	var total, waiting, largest int
-	for _, p := range b.active {
-		if x := m.sendable(now, p); x != nil {
-			total += x.sendSize()
-			largest = max(largest, x.sendSize())
-			waiting++
-		}
-	}
-	if b.window >= min(total, max(largest, m.cfg.MaxRequestSize)) {
-		return false
-	}
-	share := max(b.window/waiting, leastHead)
-	room := b.window
-	for i := 0; i < len(b.active) && room >= share; i++ {
+
+	room := window
+	for i := 0; i < len(b.active) && room >= window/2; i++ {
 		x := m.sendable(now, b.active[(b.start+i)%len(b.active)])
 		if x == nil {
 			continue
 		}
-		if x.Grown && x.Size > share && x.Head == 0 {
-			x.cut(share, m.cfg.Idempotent, &m.eff)
+		// A batch in doubt stays whole: a broker recognizes a duplicate only by its exact range of sequences.
+		splittable := x.Grown && x.Count > 1 && !x.maybeWritten
+		if x.Size > room && splittable {
+			x.Head = room - window/8 // the rest is for the small batches of other partitions
+			x.split(&m.eff)
+			return true
 		}
-		splits = splits || x.state == splitting
-		room -= x.sendSize()
+		room -= x.Size
 	}
-	return splits
-}
-
-// cut limits the next attempt of a batch to about size bytes, if that is safe.
-func (b *Batch) cut(size int, idempotent bool, eff *Effects) {
-	switch {
-	case !b.maybeWritten || !idempotent:
-		b.Head = size
-		b.split(eff)
-	case b.part.first() == b && !b.headRefused && !b.probe:
-		b.Head = size // stays until the broker has decided, because this head may get into the log too
-	}
-}
-
-// onHeadResult handles the broker's decision about the sequence of the head of a batch in doubt.
-func (b *Batch) onHeadResult(res *Result, eff *Effects) {
-	b.excuse()
-	if res.Code != errcode.None { // the whole batch may be in the log; sending it again tells
-		b.Head = 0
-		b.headRefused = true
-		b.state = waiting
-		return
-	}
-	if b.whole != nil {
-		b.whole.absent = true
-	}
-	b.maybeWritten = false
-	b.headResult = new(*res)
-	b.split(eff)
+	return false
 }

@@ -59,7 +59,7 @@ type Call struct {
 	// Timeout bounds the attempt from Issue to the response, including connecting. Zero means request.timeout.ms. If it
 	// expires after the request was written, the connection is closed, because later responses are stuck after this
 	// one. A throttle time (KIP-219) extends it by up to five minutes. It begins again while responses arrive on the
-	// connection, and a request that is too large for a thin link gets up to four times as long.
+	// connection, and at the end of a large write.
 	Timeout time.Duration
 	// MaxResponse is the largest response that the request allows, in bytes, or zero if unknown. A response up to that
 	// size gets one allocation. The buffer of a larger one grows as bytes arrive.

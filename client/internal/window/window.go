@@ -1,12 +1,9 @@
-// Package window is the one rule by which batches, requests and fetches take their size from the link to a broker.
+// Package window says how many bytes should be on their way on a connection at once. A Window has two bounds:
 //
-// A Gauge measures one direction of one connection. Its Window has two bounds:
+//	fill   so many bytes hide the round trip, so that the link is busy
+//	fit    so many bytes arrive soon enough, also on a link with low bandwidth
 //
-//	fill   so many bytes on their way hide the round trip, so that the link is busy
-//	fit    so many bytes arrive well within request.timeout.ms
-//
-// A slow request may be due to a thin link or to a slow broker. Smaller requests help only the first, and starve the
-// second. So the window shrinks only when the link has shown that it is thin; see history.
+// A Gauge measures the responses of a connection, for fetches. A Sender measures its Produce requests.
 //
 // The package is pure: times are arguments.
 package window
@@ -32,8 +29,6 @@ const (
 	slowShare = 30
 	// proof is the size of an exchange that shows what a link can carry. Smaller ones mostly show the round trip.
 	proof = 2 * least
-	// mostExtensions limits Gauge.Extension, in timeouts.
-	mostExtensions = 3
 )
 
 // Window says how many bytes should be on their way on a connection at once. The zero value knows nothing.
@@ -46,7 +41,7 @@ type Window struct {
 func (w Window) Distant() bool { return w.distant }
 
 // Size returns usual if nothing is known, or if usual suits the link. It returns more if the round trip limits the
-// throughput, and less if usual would not arrive well within request.timeout.ms.
+// throughput, and less if usual would take too long.
 func (w Window) Size(usual int) int {
 	if w.fit == 0 {
 		return usual
@@ -60,16 +55,11 @@ type Sample struct {
 	Took  time.Duration
 }
 
-// Gauge measures a link. Only one goroutine may use it at a time.
+// Gauge measures the link from a broker. Only one goroutine may use it at a time.
 type Gauge struct {
 	roundTrip time.Duration // the least latency on this connection
 	rate      float64       // bytes per second that the link has carried; zero before the first sample
 	fill      float64
-	// limit is the rate of the link if that is what made the latest exchanges slow. It is zero if they were quick.
-	limit float64
-	// room is the least fit while the broker may be the cause of slow requests.
-	room   int
-	recent history
 	// proven is set once the link has carried an exchange of the size proof.
 	proven   bool
 	arriving slowResponse
@@ -90,65 +80,31 @@ func (g *Gauge) Connected(roundTrip time.Duration) {
 // Responded notes the time from a request to the first byte of its response.
 func (g *Gauge) Responded(latency time.Duration) { g.roundTrip = min(g.roundTrip, latency) }
 
-// Slow reports whether the latest exchanges have shown a limit of the link or of the broker.
-func (g *Gauge) Slow() bool { return g.limit > 0 }
-
 // RoundTrip returns the least latency on this connection.
 func (g *Gauge) RoundTrip() time.Duration { return g.roundTrip }
-
-// Add notes a request that has its response. own has its bytes, and its time without the wait for earlier requests. all
-// covers its whole time, and the earlier requests that finished meanwhile. Both include the time of the broker.
-func (g *Gauge) Add(own, all Sample, timeout time.Duration) {
-	g.arriving = slowResponse{}
-	if isSlow(own.Took, timeout) {
-		g.addSlow(own, timeout)
-		return
-	}
-	g.addQuick(all.rate(), g.fillFor(all))
-}
 
 // Received notes a complete response. Its time is a round trip and the transfer, so only the link can make it slow.
 func (g *Gauge) Received(s Sample, timeout time.Duration) {
 	seenArriving := g.arriving.took > 0
 	g.arriving = slowResponse{}
 	g.proven = g.proven || s.Bytes >= proof
-	if seenArriving || isSlow(s.Took-g.roundTrip, timeout) {
-		g.limitTo(s)
+
+	transfer := s.Took - g.roundTrip
+	if seenArriving || transfer >= max(timeout/slowShare, 1) {
+		g.setBandwidth(s)
 		return
 	}
-	quick := Sample{Bytes: s.Bytes, Took: min(s.Took, timeout/slowShare)}
-	g.addQuick(quick.rate(), g.fillFor(s))
+
+	// A quick response only shows that the link carries at least that much.
+	atLeast := Sample{Bytes: s.Bytes, Took: min(s.Took, timeout/slowShare)}
+	g.rate = max(g.rate, atLeast.rate())
+	g.fill = max(g.fill, g.fillFor(s))
 }
 
-func isSlow(took, timeout time.Duration) bool { return took > 0 && took >= timeout/slowShare }
-
-// addQuick notes that the link carries at least that rate.
-func (g *Gauge) addQuick(rate, fill float64) {
-	g.fill = max(g.fill, fill)
-	g.rate = max(g.rate, rate)
-	if rate > 2*max(g.limit, g.recent.bestRate()) { // the slow times are over
-		g.limit, g.recent = 0, history{}
-	}
-}
-
-// addSlow notes a request that was slow because of the link or because of the broker.
-func (g *Gauge) addSlow(s Sample, timeout time.Duration) {
-	if g.recent.explains(s) {
-		return
-	}
-	g.recent.add(s, timeout)
-	g.limitTo(s)
-	if !g.recent.thin {
-		g.room = g.recent.room(timeout)
-		g.limit = g.recent.latest().rate()
-	}
-}
-
-// limitTo takes s for the limit of the link.
-func (g *Gauge) limitTo(s Sample) {
-	g.rate, g.limit = s.rate(), s.rate()
+// setBandwidth sets the link's bandwidth to the rate of s.
+func (g *Gauge) setBandwidth(s Sample) {
+	g.rate = s.rate()
 	g.fill = g.fillFor(s)
-	g.room = 0
 }
 
 // Arriving notes a part of a response that is still arriving. The link was busy all that time, so it shows its limit.
@@ -161,21 +117,22 @@ func (g *Gauge) Arriving(part Sample, timeout time.Duration) {
 	a.recent.Bytes += part.Bytes
 	a.recent.Took += part.Took
 	g.proven = g.proven || part.Bytes >= proof
+
 	if g.proven && a.recent.Took < timeout/2 {
 		return
 	}
+
 	recent := a.recent
 	a.recent = Sample{}
 	if !g.proven || a.took >= timeout {
-		g.limitTo(Sample{Bytes: recent.Bytes, Took: recent.Took + g.roundTrip})
+		g.setBandwidth(Sample{Bytes: recent.Bytes, Took: recent.Took + g.roundTrip})
 	}
 }
 
-// TimedOut notes a request without a response. The link may have become thin, so the measuring starts again.
+// TimedOut notes a request without a response. The link may have lost bandwidth, so the measuring starts again.
 func (g *Gauge) TimedOut(timeout time.Duration) {
-	g.limitTo(Sample{Bytes: least, Took: timeout / margin})
+	g.setBandwidth(Sample{Bytes: least, Took: timeout / margin})
 	g.fill = 0
-	g.recent = history{}
 }
 
 // fillFor returns the bytes that keep the link of a sample busy.
@@ -193,24 +150,11 @@ func (g *Gauge) Window(timeout time.Duration) Window {
 	if g.rate == 0 {
 		return Window{}
 	}
-	fixed := min(g.roundTrip, timeout)
-	allowed := fixed + (timeout-fixed)/margin
-	fit := max(bytes(g.rate*allowed.Seconds()), least, g.room)
-	return Window{fill: bytes(g.fill), fit: fit, distant: g.roundTrip >= near}
-}
 
-// Extension returns how much longer than the timeout a request may take that is too large for a thin link. Not every
-// request can be made smaller: it may have one large record. And a request that is sized for a slow broker must not
-// time out if the link is thin after all.
-func (g *Gauge) Extension(size int, timeout time.Duration) time.Duration {
-	if !g.Slow() {
-		return 0
-	}
-	seconds := float64(size) / g.limit
-	if seconds <= timeout.Seconds()/2 {
-		return 0
-	}
-	return time.Duration(min(seconds, mostExtensions*timeout.Seconds()) * float64(time.Second))
+	fixed := min(g.roundTrip, timeout) // no size changes this part of the time
+	allowed := fixed + (timeout-fixed)/margin
+	fit := max(bytes(g.rate*allowed.Seconds()), least)
+	return Window{fill: bytes(g.fill), fit: fit, distant: g.roundTrip >= near}
 }
 
 func (s Sample) rate() float64 {

@@ -42,16 +42,6 @@ func (c *Coder) Copy(to *record.Builder, batch []byte, keep func(i int) bool) {
 	})
 }
 
-// CountWithin returns how many of the first records of a batch fit into size bytes, before compression.
-func (c *Coder) CountWithin(batch []byte, size int) int {
-	var head record.Builder
-	head.Reset(nil)
-	c.each(batch, func(r *record.Record, headers []record.Header) bool {
-		return head.TryAppend(size, r.Timestamp, r.Key, r.Value, headers)
-	})
-	return int(head.Count())
-}
-
 // each calls f with the records of a batch, while it returns true.
 func (c *Coder) each(batch []byte, f func(*record.Record, []record.Header) bool) {
 	it, err := record.Open(batch, record.ReadOptions{Decompressor: c.decompressor, Limit: 1 << 30})

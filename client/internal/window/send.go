@@ -1,0 +1,74 @@
+package window
+
+import (
+	"cmp"
+	"time"
+)
+
+const (
+	// quick is the time, without the round trip, up to which a request shows no limit of the link or of the broker.
+	quick = 125 * time.Millisecond
+	// resolution is the shortest transfer that can be told from the round trip.
+	resolution = time.Millisecond
+	// fitGain is how many times as long as the quickest a request may take. With 4, a slow broker gets full requests
+	// after three smaller ones, and one for a link of 10 kB/s takes 6 s.
+	fitGain = 4
+	// fillGain is how much the window grows with each round trip, until responses are late. With BBR's 2.89, 50 MB take
+	// one round trip more. With a larger one, more is in flight when a quota's burst is used up.
+	fillGain = 4
+	// brokerTime is what a near broker may add to the round trip, before its responses count as late.
+	brokerTime = 5 * time.Millisecond
+)
+
+// Sender has the window for the Produce requests of one connection. Its rule is that of TCP BBR: the window is a small
+// multiple of the bandwidth-delay product, which is the rate of delivery times the least response time. More would only
+// wait in a queue, and the records of other partitions would wait behind it.
+//
+// So the window need not know why responses are slow. On a link with low bandwidth a larger request takes longer, the
+// rate stays the same, and so does the window. A slow broker takes as long for any request, so both grow.
+//
+// The zero value knows nothing. Only one goroutine may use it at a time.
+type Sender struct {
+	fill   float64
+	proven float64 // the largest fit that a quick response has shown
+
+	// Of the slow responses since the last quick one. An earlier response time says nothing: the broker was not slow then.
+	quickest time.Duration
+	probed   float64 // their largest fit
+}
+
+// Add notes a request that has its response. own has its bytes, and its time without the wait for earlier requests. all
+// covers its whole time, and the earlier requests that finished meanwhile.
+func (s *Sender) Add(own, all Sample, roundTrip, timeout time.Duration) {
+	if own.Took > timeout { // only the link can take so long, so it has lost the bandwidth that it had proven
+		s.Restart()
+		return
+	}
+	s.fill = min(all.rate()*(fillGain*roundTrip+brokerTime).Seconds(), fillGain*float64(all.Bytes))
+
+	transfer := Sample{Bytes: all.Bytes, Took: max(all.Took-roundTrip, resolution)}
+	if transfer.Took < quick {
+		if all.Bytes >= least/2 { // the handshake has taken about as long as a smaller request, on any link
+			s.proven = max(s.proven, transfer.rate()*(roundTrip+fitGain*quick).Seconds())
+		}
+		s.quickest = 0
+		s.probed = 0
+		return
+	}
+
+	s.quickest = min(cmp.Or(s.quickest, transfer.Took), transfer.Took)
+	own.Took = max(own.Took, quick) // responses may arrive in a bunch
+	s.probed = max(s.probed, own.rate()*(roundTrip+fitGain*s.quickest).Seconds())
+}
+
+// Restart forgets what was measured, after a request has exceeded its timeout.
+func (s *Sender) Restart() { *s = Sender{} }
+
+// Slow reports whether the link or the broker may be slow: the latest response was not quick, or none has shown
+// the bandwidth yet.
+func (s *Sender) Slow() bool { return s.quickest > 0 || s.proven == 0 }
+
+// Window returns the bounds for the bytes in flight.
+func (s *Sender) Window(roundTrip time.Duration) Window {
+	return Window{fill: bytes(s.fill), fit: max(bytes(max(s.proven, s.probed)), least), distant: roundTrip >= near}
+}
