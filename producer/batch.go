@@ -36,7 +36,7 @@ type batch struct {
 	// topicID is the id that the topic had when the batch's request was made. A request that waits for the socket must
 	// not reach a recreated topic, which accepts any sequence: it would overtake the retries of earlier batches.
 	topicID wire.UUID
-	flushes []*flush // flushes that wait for this batch's callbacks
+	place   place // among the unfinished batches
 
 	// refs starts at 2, for the buffer and the entries. The batch is recycled when both are released.
 	refs   atomic.Int32
@@ -51,9 +51,10 @@ type (
 	waitingSend = ledger.Waiting[*waiter]
 )
 
-// newBatch takes a batch from the pool. The batch takes ownership of chunk.
-func (p *Producer) newBatch(pt *part, chunk []byte, now time.Time) *batch {
+// newBatch takes a batch from the pool. The batch takes ownership of chunk. The flushes after next wait for it.
+func (p *Producer) newBatch(pt *part, chunk []byte, now time.Time, next *place) *batch {
 	b := p.batches.get()
+	p.unfinished.insert(&b.place, next)
 	b.m.Reset()
 	b.part = pt
 	b.cap = cap(chunk)
@@ -87,7 +88,7 @@ func (b *batch) describe(count int32, plainSize int, timestamp int64) {
 // describeAges tells the machine when the oldest and the newest record were added.
 func (b *batch) describeAges() {
 	last := b.Entries.Len() - 1
-	for b.IsRefused(last) {
+	for b.IsRefused(last) || b.Dropped[last] {
 		last--
 	}
 	b.m.Created, b.m.Newest = b.opened, b.AddedAt(last, b.opened)
@@ -99,6 +100,7 @@ func (b *batch) setLedger(g batchLedger) {
 	b.opened = g.AddedAt(0, b.opened)
 	for _, w := range g.Waiters {
 		w.Send.batch = b
+		w.Send.entry = w.At
 	}
 }
 
@@ -148,7 +150,6 @@ func (p *Producer) unref(b *batch) {
 		return
 	}
 	b.batchLedger.Reset()
-	b.flushes = nil
 	b.result = batchResult{}
 	b.completed = false
 	b.releaseLate = false

@@ -26,6 +26,9 @@ func (l *loop) completeBatch(v *machine.Verdict) {
 	b := v.Batch.Owner.(*batch)
 	p := l.p
 	b.completed = true
+	if len(b.Dropped) > 0 {
+		b.setLedger(b.Subset(b.opened, everyEntry))
+	}
 	for _, w := range b.Waiters {
 		w.Send.batch = nil // the callback goroutine may recycle b at any time now
 	}
@@ -152,7 +155,7 @@ type callbackQueue struct {
 	pending atomic.Int64 // records in the queue
 
 	mu      sync.Mutex
-	queue   []completion
+	queue   []*batch
 	busy    bool // the goroutine is running callbacks
 	wake    chan struct{}
 	stopped bool
@@ -164,12 +167,6 @@ const maxPendingCallbacks = 1 << 20
 
 func (t *callbackQueue) overLimit() bool { return t.pending.Load() > t.limit }
 
-// completion is an entry of the callbackQueue: a completed batch, or a flush that waits for the entries before it.
-type completion struct {
-	b *batch
-	f *flush
-}
-
 // add queues the callbacks of a batch. If the batch has only to wake calls of Send and the queue is idle, add does that
 // itself, which saves a goroutine switch.
 func (t *callbackQueue) add(b *batch) {
@@ -179,15 +176,8 @@ func (t *callbackQueue) add(b *batch) {
 		t.p.runCallbacks(b)
 		return
 	}
-	t.queue = append(t.queue, completion{b: b})
+	t.queue = append(t.queue, b)
 	t.pending.Add(int64(b.Entries.Len()))
-	t.mu.Unlock()
-	t.signal()
-}
-
-func (t *callbackQueue) addFlush(f *flush) {
-	t.mu.Lock()
-	t.queue = append(t.queue, completion{f: f})
 	t.mu.Unlock()
 	t.signal()
 }
@@ -202,23 +192,19 @@ func (t *callbackQueue) signal() {
 // main runs callbacks until stop was called and the queue is empty.
 func (t *callbackQueue) main() {
 	defer close(t.gone)
-	var taken []completion
+	var taken []*batch
 	for {
 		t.mu.Lock()
 		taken, t.queue = t.queue, taken[:0]
 		t.busy = len(taken) > 0
 		stopped := t.stopped
 		t.mu.Unlock()
-		for i, x := range taken {
-			if x.f != nil {
-				x.f.countDown()
-			} else {
-				n := x.b.Entries.Len()
-				t.p.runCallbacks(x.b)
-				t.pending.Add(int64(-n))
-			}
-			taken[i] = completion{}
+		for _, b := range taken {
+			n := b.Entries.Len()
+			t.p.runCallbacks(b)
+			t.pending.Add(int64(-n))
 		}
+		clear(taken)
 		if len(taken) > 0 {
 			continue
 		}
@@ -277,25 +263,6 @@ func (p *Producer) runCallbacks(b *batch) {
 		b.dropBuffer(p.mem)
 		p.unref(b)
 	}
-	for _, f := range b.flushes {
-		f.countDown()
-	}
+	p.unfinished.remove(&b.place)
 	p.unref(b)
-}
-
-// flush counts down the batches that existed when it began.
-type flush struct {
-	left atomic.Int64
-	done chan struct{} // closed at the end
-	then func()        // if set, called instead of closing done; must not block
-}
-
-func (f *flush) countDown() {
-	switch {
-	case f.left.Add(-1) > 0:
-	case f.then != nil:
-		f.then()
-	default:
-		close(f.done)
-	}
 }

@@ -63,6 +63,7 @@ func (p *Producer) shutDown(ctx context.Context) error {
 		ctx = both
 	}
 	p.refuseRecords()
+	p.awaitAppends()
 	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Closing}) })
 	flushed := p.Flush(ctx)
 	if flushed != nil {
@@ -111,44 +112,4 @@ func (p *Producer) awaitCallbacks(ctx context.Context) bool {
 	case <-late.C:
 		return true
 	}
-}
-
-// beginFlush makes batches ignore linger.ms until end is called.
-func (p *Producer) beginFlush() (f *flush, end func()) {
-	f = &flush{done: make(chan struct{})}
-	f.left.Store(1) // keeps the flush from finishing while its batches are being counted
-	p.loop.control(func() { p.loop.flush(f) })
-	return f, func() {
-		p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Relaxed}) })
-	}
-}
-
-// Flush sends all buffered records at once, and waits until each has its result and its callback has run. Flush does
-// not report failed records; their callbacks do. If ctx ends first, Flush returns its cause, and the records are still
-// sent. If ctx has already ended, Flush does nothing.
-func (p *Producer) Flush(ctx context.Context) error {
-	if err := context.Cause(ctx); err != nil {
-		return fmt.Errorf("flush: %w", err)
-	}
-	select {
-	case <-p.closeDone:
-		return ErrClosed
-	default:
-	}
-	f, end := p.beginFlush()
-	select {
-	case <-f.done:
-	case <-ctx.Done():
-	case <-p.closeDone:
-	}
-	end()
-	select {
-	case <-f.done: // success wins if ctx ended at the same moment
-		return nil
-	default:
-	}
-	if err := context.Cause(ctx); err != nil {
-		return fmt.Errorf("flush: %w", p.explain(err, ""))
-	}
-	return ErrClosed
 }

@@ -30,6 +30,8 @@ type loop struct {
 
 	begun atomic.Pointer[machine.Event] // a transaction that has begun, until the machine is told
 
+	flushing, needsMemory demand
+
 	returning atomic.Int32 // calls of Send that have their results and have not run since
 	holding   atomic.Bool  // held is not empty
 
@@ -170,6 +172,8 @@ func (l *loop) empty() bool {
 // processInbox handles l.doing. Control functions run first, because they introduce new partitions to the machine.
 func (l *loop) processInbox() {
 	l.events = l.events[:0]
+	l.report(&l.flushing, machine.Hurried, machine.Relaxed)
+	l.report(&l.needsMemory, machine.Pressed, machine.Eased)
 	for i, f := range l.doing.controls {
 		f()
 		l.doing.controls[i] = nil
@@ -378,9 +382,7 @@ func (l *loop) release(b *batch) {
 
 // discard frees a batch that has no callbacks to run, because it was split or emptied.
 func (l *loop) discard(b *batch) {
-	for _, f := range b.flushes {
-		f.countDown()
-	}
+	l.p.unfinished.remove(&b.place)
 	b.completed = true
 	l.release(b)
 	l.p.unref(b)

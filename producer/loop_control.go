@@ -13,7 +13,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// This file has the loop's work beside sending: metadata updates, producer ids, flushes and aborts.
+// This file has the loop's work beside sending: metadata updates, producer ids and aborts.
 
 // applyTopology updates all topics from the client's latest metadata.
 func (l *loop) applyTopology() {
@@ -125,41 +125,14 @@ func (l *loop) noteBumps(bumped []*machine.Partition) {
 	}
 }
 
-// flush makes f wait for all current batches, and suspends linger.ms. See Producer.Flush.
-func (l *loop) flush(f *flush) {
-	l.event(machine.Event{Kind: machine.Hurried})
-	note := func(b *batch) {
-		f.left.Add(1)
-		b.flushes = append(b.flushes, f)
-	}
-	for _, t := range *l.p.topics.Load() {
-		for _, pt := range *t.parts.Load() {
-			pt.mu.Lock()
-			if pt.open != nil {
-				note(pt.open)
-			}
-			for _, b := range pt.sealed {
-				note(b)
-			}
-			pt.mu.Unlock()
-			pt.m.Each(func(mb *machine.Batch) { note(mb.Owner.(*batch)) })
-			l.gather(pt, false, &l.events)
-		}
-	}
-	// f also waits for the callbacks that are already queued.
-	l.p.callbacks.addFlush(f)
-}
-
 // abort fails every record with cause.
 func (l *loop) abort(cause error) {
 	for _, r := range slices.Clone(l.inFlight) {
 		l.revoke(r)
 	}
 	l.stepNow()
-	for _, t := range *l.p.topics.Load() {
-		for _, pt := range *t.parts.Load() {
-			l.gather(pt, false, &l.events)
-		}
+	for pt := range l.p.partitions {
+		l.gather(pt, false, &l.events)
 	}
 	l.aborted = fmt.Errorf("%w: %w", ErrClosed, cause)
 	l.event(machine.Event{Kind: machine.Aborted, Err: l.aborted})

@@ -150,7 +150,8 @@ func (pt *part) add(p *Producer, r *Record, s *submission) (res addResult) {
 	}
 	if s.w != nil {
 		s.w.batch = b
-		b.Waiters = append(b.Waiters, waitingSend{Send: s.w, At: b.Entries.Len() - 1})
+		s.w.entry = b.Entries.Len() - 1
+		b.Waiters = append(b.Waiters, waitingSend{Send: s.w, At: s.w.entry})
 		res |= pt.hurry()
 	} else if s.done != nil {
 		b.Async++
@@ -200,7 +201,7 @@ func (pt *part) openBatch(s *submission) *batch {
 	if chunk == nil {
 		return nil
 	}
-	b := p.newBatch(pt, chunk, now)
+	b := p.newBatch(pt, chunk, now, &p.unfinished.end)
 	b.full, b.mark = full, min(full, p.cfg.BatchSize)
 	pt.open = b
 	pt.lastOpened = now
@@ -253,7 +254,7 @@ func (pt *part) hurry() addResult {
 // seal closes the open batch. The lock is held.
 func (pt *part) seal(b *batch) {
 	pt.hint = b.b.Size()
-	b.describe(b.b.Count(), pt.hint, b.b.BaseTimestamp())
+	b.describe(int32(b.Live()), pt.hint, b.b.BaseTimestamp())
 	pt.dropOpen()
 	pt.sealed = append(pt.sealed, b)
 	pt.countFilled(b)

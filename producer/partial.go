@@ -20,27 +20,37 @@ func (l *loop) failRecords(v *machine.Verdict, now time.Time) machine.Event {
 func (l *loop) expireRecords(v *machine.Verdict, now time.Time) machine.Event {
 	b := v.Batch.Owner.(*batch)
 	young := b.FirstAddedAfter(now.Add(-l.p.cfg.DeliveryTimeout))
-	isYoung := func(i int) bool { return i >= young }
 
 	old := l.takeEntries(b, func(i int) bool { return i < young }) // only for the callbacks
 	old.m.Attempts = b.m.Attempts
 	encoded := young - len(old.Refused)
-	l.p.unref(old) // it has no buffer
-	result := *v
-	result.Batch = &old.m
-	l.completeBatch(&result)
+	if old.Entries.Len() == 0 { // their calls of Send have given up already
+		l.discard(old)
+	} else {
+		l.p.unref(old) // it has no buffer
+		result := *v
+		result.Batch = &old.m
+		l.completeBatch(&result)
+	}
 
 	if v.Outcome == machine.NotWritten {
-		return l.replaceRecords(b, l.dropEntries(b, isYoung))
+		for entry := range young {
+			b.Drop(entry)
+		}
+		b.opened = b.AddedAt(young, b.opened)
+		return l.afterDrop(b)
 	}
-	rest := b.Subset(b.opened, isYoung)
+
+	// The batch may be in the log, so it must be sent again as it is.
+	rest := b.Subset(b.opened, func(i int) bool { return i >= young })
 	rest.Silent = b.Silent + encoded
 	b.setLedger(rest)
 	b.describeAges()
 	return machine.Event{Kind: machine.Tick}
 }
 
-// refuseRecords takes the records that the broker has named out of a batch. Their entries stay.
+// refuseRecords takes the records that the broker has named out of a batch. Their entries stay. The next attempt
+// follows at once, so the batch is rebuilt now.
 func (l *loop) refuseRecords(v *machine.Verdict) machine.Event {
 	b := v.Batch.Owner.(*batch)
 	errs, _ := l.p.buildErrors(b, v)
@@ -58,5 +68,9 @@ func (l *loop) refuseRecords(v *machine.Verdict) machine.Event {
 		l.noteFailure(b.part, &failed, v, failed.Refused[0])
 	}
 	b.Silent -= countKept(b.Silent, isNamed)
-	return l.replaceRecords(b, l.p.recoder.Filter(b.plain(), func(i int) bool { return !isNamed(i) }))
+
+	records := l.p.recoder.Filter(b.plain(), func(i int) bool { return !isNamed(i) })
+	b.dropBuffer(l.p.mem)
+	l.store(b, records)
+	return machine.Event{Kind: machine.Withdrawn, Batch: &b.m}
 }

@@ -32,6 +32,7 @@ type Producer struct {
 	requestSize  int   // of a full request
 	ageStep      int64 // ms; see ledger.AgeSteps
 	batches      batchPool
+	unfinished   unfinished
 	waiters      sync.Pool // of *waiter
 	loop         *loop
 	callbacks    *callbackQueue
@@ -145,6 +146,7 @@ func start(cl *client.Client, cfg Config, txnID *string, h hooks.Hooks) (*Produc
 	p.refusing, p.refuse = context.WithCancel(p.quit)
 	p.abandoned, p.abandon = context.WithCancelCause(context.Background())
 	p.topics.Store(&map[string]*topic{})
+	p.unfinished.init()
 	p.sampled.Store(new(waitSample))
 	if cfg.IgnoreKeys {
 		p.cfg.Partitioner = partition.IgnoreKeys

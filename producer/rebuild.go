@@ -9,11 +9,12 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// This file rebuilds batches that are split or that lose records. That is rare on a fast link, so the batch is simply
-// decoded and encoded again.
+// This file takes records out of batches. That means to decode the batch and to encode it again, in the loop that serves
+// all brokers. In an outage each record may leave on its own, so it is only marked, and the batch is rebuilt later.
 
 // divide splits a batch into two: at machine.Batch.Head, or else in the middle. The pieces take over the callbacks.
 func (l *loop) divide(b *batch) machine.Event {
+	l.rebuild(b)
 	n := int(b.m.Count) / 2
 	if b.m.Head > 0 {
 		n = min(max(int(int64(b.m.Count)*int64(b.m.Head)/int64(b.m.Size)), 1), int(b.m.Count)-1)
@@ -35,12 +36,8 @@ func (l *loop) piece(b *batch, keepRecord, keepEntry func(i int) bool) *batch {
 // takeEntries returns a new batch without records, for some entries of b. The flushes of b wait for it too: the other
 // entries may end first, because a Send that gives up leaves out of order.
 func (l *loop) takeEntries(b *batch, keep func(entry int) bool) *batch {
-	x := l.p.newBatch(b.part, nil, b.opened)
+	x := l.p.newBatch(b.part, nil, b.opened, &b.place)
 	x.setLedger(b.Subset(b.opened, keep))
-	for _, f := range b.flushes {
-		f.left.Add(1)
-		x.flushes = append(x.flushes, f)
-	}
 	return x
 }
 
@@ -62,23 +59,41 @@ func (l *loop) store(b *batch, records *record.Builder) {
 	b.describe(count, plainSize, timestamp)
 }
 
-// replaceRecords gives fewer records to a batch that the machine has, and returns the event that reports that.
-func (l *loop) replaceRecords(b *batch, records *record.Builder) machine.Event {
-	if records.Count() == 0 {
-		b.m.Count = 0
-	} else {
-		b.dropBuffer(l.p.mem)
-		l.store(b, records)
+func everyEntry(int) bool { return true }
+
+// rebuild removes the dropped records from a batch, if it has any.
+func (l *loop) rebuild(b *batch) {
+	if len(b.Dropped) == 0 {
+		return
 	}
-	return machine.Event{Kind: machine.Withdrawn, Batch: &b.m, Partition: b.part.m}
+	entries := b.EntryOfEachRecord()
+	records := l.p.recoder.Filter(b.plain(), func(i int) bool {
+		return entries[i] != ledger.NoEntry && !b.Dropped[entries[i]]
+	})
+	b.setLedger(b.Subset(b.opened, everyEntry))
+	b.dropBuffer(l.p.mem)
+	l.store(b, records)
 }
 
-// dropEntries removes the entries for which keep returns false, and returns the encoded records that remain.
-func (l *loop) dropEntries(b *batch, keep func(entry int) bool) *record.Builder {
-	entries := b.EntryOfEachRecord()
-	records := l.p.recoder.Filter(b.plain(), func(i int) bool { return entries[i] != ledger.NoEntry && keep(entries[i]) })
-	b.setLedger(b.Subset(b.opened, keep))
-	return records
+// afterDrop updates a batch of the machine whose records were dropped, and returns the event that reports that.
+//
+// A few live records must not hold the memory of many dropped ones. So the batch is rebuilt early if it has lost over
+// half. All those rebuilds together copy less than the batch once.
+func (l *loop) afterDrop(b *batch) machine.Event {
+	live := b.recount()
+	if live > 0 && live < len(b.Dropped) {
+		l.rebuild(b)
+	}
+	return machine.Event{Kind: machine.Withdrawn, Batch: &b.m}
+}
+
+// recount describes the records of a batch without the dropped ones, and returns their number.
+func (b *batch) recount() int {
+	b.m.Count = int32(b.Live())
+	if b.m.Count > 0 {
+		b.describeAges()
+	}
+	return int(b.m.Count)
 }
 
 // withdrawAndWait has the loop withdraw a record, and waits until the waiter has its result.
@@ -103,19 +118,18 @@ func (l *loop) withdraw(w *waiter) {
 		return
 	}
 	w.withdrawn = true
+	w.outcome = machine.Unknown
 	if w.batch != nil {
 		pt := w.batch.part
 		pt.trouble.note(time.Now(), nil)
 		w.waitedFor = pt.wait(pt.trouble.err)
+		w.outcome = l.dropIfUnsent(w)
 	}
-	w.outcome = l.removeIfUnsent(w)
 	w.done <- struct{}{}
 }
 
-func (l *loop) removeIfUnsent(w *waiter) machine.Outcome {
-	if w.batch == nil {
-		return machine.Unknown
-	}
+// dropIfUnsent drops the record of a Send from its batch, unless it may have reached a broker.
+func (l *loop) dropIfUnsent(w *waiter) machine.Outcome {
 	if r := l.inFlight.containing(&w.batch.m); r != nil && l.revoke(r) {
 		l.stepNow() // the machine puts the batch back into the queue. It may also split or fail it
 	}
@@ -123,59 +137,45 @@ func (l *loop) removeIfUnsent(w *waiter) machine.Outcome {
 	if b == nil {
 		return machine.Unknown
 	}
-	pt := b.part
-	pt.mu.Lock()
-	ours := pt.open == b || slices.Contains(pt.sealed, b) // not yet passed to the machine
-	if ours {
-		empty := l.removeUngathered(b, w)
-		pt.mu.Unlock()
-		if empty {
-			l.discard(b)
-			l.gather(pt, false, &l.events)
-		}
+	if l.dropUngathered(b, w.entry) {
 		return machine.NotWritten
 	}
-	pt.mu.Unlock()
-	if !b.m.Withdrawable() {
-		return machine.Unknown // in flight, possibly written, or being compressed for sending
+
+	// The errors of refused entries wait for the result of their batch, so that has to keep a record.
+	remaining := b.Live()
+	if !b.IsRefused(w.entry) {
+		remaining--
 	}
-	at := b.entryOf(w)
-	others := b.Entries.Len() - 1
-	refusedOthers := len(b.Refused)
-	if b.IsRefused(at) {
-		refusedOthers--
+	othersWait := b.Entries.Len()-len(b.Dropped) > 1
+	if !b.m.Withdrawable() || (remaining == 0 && othersWait) {
+		return machine.Unknown
 	}
-	if others > 0 && others == refusedOthers {
-		return machine.Unknown // the errors of the others need a batch that has a record
-	}
-	l.event(l.replaceRecords(b, l.dropEntries(b, func(i int) bool { return i != at })))
+	b.Drop(w.entry)
+	l.event(l.afterDrop(b))
 	return machine.NotWritten
 }
 
-func (b *batch) entryOf(w *waiter) int {
-	return b.Waiters[slices.IndexFunc(b.Waiters, func(x waitingSend) bool { return x.Send == w })].At
-}
-
-// removeUngathered removes w's record from a batch that the machine does not have yet, and may take more records. If it
-// was the only one, the batch leaves its partition. The caller holds the partition's lock.
-func (l *loop) removeUngathered(b *batch, w *waiter) (empty bool) {
-	pt, at := b.part, b.entryOf(w)
-	records := l.dropEntries(b, func(i int) bool { return i != at })
-	if records.Count() == 0 {
-		if pt.open == b {
-			pt.dropOpen()
-		}
-		pt.sealed = slices.DeleteFunc(pt.sealed, func(x *batch) bool { return x == b })
+// dropUngathered drops an entry if the machine does not have its batch yet, and reports whether that is so. A batch
+// without other records leaves its partition.
+func (l *loop) dropUngathered(b *batch, entry int) bool {
+	pt := b.part
+	pt.mu.Lock()
+	if pt.open != b && !slices.Contains(pt.sealed, b) {
+		pt.mu.Unlock()
+		return false
+	}
+	b.Drop(entry)
+	if b.recount() > 0 {
+		pt.mu.Unlock()
 		return true
 	}
-	chunk := b.b.Release()
-	if records.Size() > cap(chunk) { // the timestamps are relative to another record now
-		l.p.mem.Put(chunk)
-		chunk = l.p.mem.Force(records.Size())
+
+	if pt.open == b {
+		pt.dropOpen()
 	}
-	b.cap = cap(chunk)
-	b.b.Reset(chunk[:0])
-	l.p.recoder.Copy(&b.b, records.Seal(record.NoProducer()), func(int) bool { return true })
-	b.describe(b.b.Count(), b.b.Size(), b.b.BaseTimestamp())
-	return false
+	pt.sealed = slices.DeleteFunc(pt.sealed, func(x *batch) bool { return x == b })
+	pt.mu.Unlock()
+	l.discard(b)
+	l.gather(pt, false, &l.events)
+	return true
 }

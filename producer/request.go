@@ -67,6 +67,7 @@ func (l *loop) send(mr *machine.Request) {
 		t := topicOf(mb)
 		mixed = mixed || t != first
 		b := mb.Owner.(*batch)
+		l.rebuild(b)
 		b.topicID = *t.id.Load()
 		if b.topicID.IsZero() {
 			r.call.MaxVersion = min(r.call.MaxVersion, idVersion-1)

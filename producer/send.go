@@ -130,6 +130,7 @@ type waiter struct {
 	done chan struct{}    // one signal
 
 	batch     *batch // has the record; nil once its result is on the way
+	entry     int    // of the record in batch
 	ack       Ack
 	err       error
 	finished  atomic.Bool // completed or withdrawn
@@ -237,9 +238,8 @@ func (p *Producer) waitForMemory(ctx context.Context, need int, topic string) ([
 	bounded, cancel := context.WithTimeoutCause(ctx, p.cfg.MaxBlock, p.bufferFullError(need))
 	defer cancel()
 	defer context.AfterFunc(p.refusing, cancel)() // Close does not end a wait on the client's memory budget
-	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Pressed}) })
+	defer p.loop.raise(&p.loop.needsMemory)()
 	chunk, err := p.mem.Wait(bounded, need)
-	p.loop.control(func() { p.loop.event(machine.Event{Kind: machine.Eased}) })
 	p.meter.BlockedNanos.Add(int64(time.Since(began)))
 	switch {
 	case err == nil:

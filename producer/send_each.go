@@ -42,8 +42,7 @@ func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Re
 		submitted++
 	}
 	if submitted > 0 { // otherwise this call waits for nothing, and could queue flushes faster than the loop does them
-		_, end := p.beginFlush()
-		defer end()
+		defer p.loop.raise(&p.loop.flushing)()
 	}
 	c.await(ctx, p)
 	return c.results, c.summary()

@@ -37,6 +37,17 @@ type topic struct {
 	forgotten atomic.Bool // dropped as idle, so its metadata may be stale
 }
 
+// partitions yields those of all topics.
+func (p *Producer) partitions(yield func(*part) bool) {
+	for _, t := range *p.topics.Load() {
+		for _, pt := range *t.parts.Load() {
+			if !yield(pt) {
+				return
+			}
+		}
+	}
+}
+
 // recentTopic returns the topic that was used last if it has that name, or else nil.
 func (p *Producer) recentTopic(name string) *topic {
 	if t := p.lastTopic.Load(); t != nil && t.name == name && !t.forgotten.Load() {

@@ -66,14 +66,14 @@ func (t *transactional) Drop(cause error) {
 }
 
 func (t *transactional) Flush(then func()) {
-	l := t.p.loop
-	f := &flush{}
-	f.left.Store(1)
-	f.then = func() {
-		l.control(func() { l.event(machine.Event{Kind: machine.Relaxed}) })
+	p := t.p
+	p.awaitAppends()
+	end := p.loop.raise(&p.loop.flushing)
+	f := &place{reached: func() {
+		end()
 		then()
-	}
-	l.control(func() { l.flush(f) })
+	}}
+	p.loop.control(func() { p.unfinished.insert(f, &p.unfinished.end) }) // the caller may hold a lock that then needs
 }
 
 func (t *transactional) Submit(ctx context.Context, txn uint64, r Record, done func(Ack, error)) error {

@@ -30,9 +30,9 @@ func TestRecordsOfTheNextTransactionAreNotDroppedWithTheLast(t *testing.T) {
 		goOn, result := make(chan struct{}), make(chan error, 1)
 		p.loop.control(func() { // a turn that stalls, and then looks for records
 			<-goOn
-			f := &flush{then: func() {}}
-			f.left.Store(1)
-			p.loop.flush(f)
+			for pt := range p.partitions {
+				p.loop.gather(pt, false, &p.loop.events)
+			}
 		})
 		synctest.Wait()
 		tr.Begin(2, 7, 0, false)

@@ -128,25 +128,23 @@ type waitSample struct {
 func (p *Producer) sampleWaits() {
 	now := time.Now()
 	s := waitSample{reasons: map[string]error{}}
-	for name, t := range *p.topics.Load() {
-		for _, pt := range *t.parts.Load() {
-			since, err := pt.trouble.wait(now, pt.oldest())
-			began, refusal := pt.refusals.wait(now, time.Time{})
-			refused := err == nil && refusal != nil
-			if refused {
-				since, err = began, refusal
-			}
-			if since.IsZero() || now.Sub(since) < time.Second { // most records are younger, and cost nothing here
-				continue
-			}
+	for pt := range p.partitions {
+		since, err := pt.trouble.wait(now, pt.oldest())
+		began, refusal := pt.refusals.wait(now, time.Time{})
+		refused := err == nil && refusal != nil
+		if refused {
+			since, err = began, refusal
+		}
+		if since.IsZero() || now.Sub(since) < time.Second { // most records are younger, and cost nothing here
+			continue
+		}
 
-			w := pt.wait(err)
-			w.Since = since
-			s.waits = append(s.waits, w)
-			if !refused && s.reasons[name] == nil { // a refusal says nothing about a record that still waits
-				s.reasons[name] = seam.Explain(p.cl, errors.New("records of "+name+" wait"), w)
-				s.reasons[""] = s.reasons[name]
-			}
+		w := pt.wait(err)
+		w.Since = since
+		s.waits = append(s.waits, w)
+		if name := w.Topic; !refused && s.reasons[name] == nil { // a refusal says nothing about a record that still waits
+			s.reasons[name] = seam.Explain(p.cl, errors.New("records of "+name+" wait"), w)
+			s.reasons[""] = s.reasons[name]
 		}
 	}
 	p.sampled.Store(&s)

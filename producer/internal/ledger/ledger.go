@@ -10,10 +10,11 @@ import (
 
 // Ledger has an entry for each record of a batch that waits for its result.
 //
-// Entries and encoded records normally match. Records that fail alone cause two exceptions:
+// Entries and encoded records normally match. Records that fail alone cause three exceptions:
 //
 //	Silent    The first encoded records have no entries. They have expired while the batch was in doubt.
 //	Refused   These entries have no encoded records. Their errors wait, so that callbacks run in order.
+//	Dropped   These entries have had their results. They and their records stay until the batch is rebuilt.
 //
 // A is what a callback gets, W a call of Send, and X the interceptors' state of a record.
 type Ledger[A, W, X any] struct {
@@ -26,6 +27,7 @@ type Ledger[A, W, X any] struct {
 	ages        []age        // in order; the entries before the first are as old as the batch
 	Silent      int
 	Refused     map[int32]error
+	Dropped     map[int]bool
 }
 
 // Waiting is a call of Send and the index of its entry.
@@ -85,9 +87,29 @@ func (g *Ledger[A, W, X]) EntryOfEachRecord() []int {
 // IsRefused reports whether the broker has refused the record of an entry.
 func (g *Ledger[A, W, X]) IsRefused(entry int) bool { return g.Refused[int32(entry)] != nil }
 
-// Subset returns a ledger with the entries for which keep returns true, and no silent records. Its first age begins at
-// its first entry.
-func (g *Ledger[A, W, X]) Subset(opened time.Time, keep func(entry int) bool) Ledger[A, W, X] {
+// Drop marks an entry that has had its result, and whose record must not be sent.
+func (g *Ledger[A, W, X]) Drop(entry int) {
+	if g.Dropped == nil {
+		g.Dropped = map[int]bool{}
+	}
+	g.Dropped[entry] = true
+}
+
+// Live returns how many entries have a record that is to be sent.
+func (g *Ledger[A, W, X]) Live() int {
+	n := g.Entries.Len() - len(g.Dropped)
+	for entry := range g.Refused {
+		if !g.Dropped[int(entry)] {
+			n--
+		}
+	}
+	return n
+}
+
+// Subset returns a ledger with the entries that are wanted and not dropped, and no silent records. Its first age begins
+// at its first entry.
+func (g *Ledger[A, W, X]) Subset(opened time.Time, wanted func(entry int) bool) Ledger[A, W, X] {
+	keep := func(i int) bool { return wanted(i) && !g.Dropped[i] }
 	out := Ledger[A, W, X]{Entries: g.Entries.Filter(keep), NextAge: g.NextAge}
 	moved := make([]int, g.Entries.Len()) // the new index of each entry that is kept
 	added, ages := opened, g.ages

@@ -24,39 +24,22 @@ func (c *Coder) Encode(records *record.Builder) []byte {
 
 // Filter returns the records of a batch for whose index keep returns true.
 func (c *Coder) Filter(batch []byte, keep func(i int) bool) *record.Builder {
-	out := new(record.Builder)
-	out.Reset(nil)
-	c.Copy(out, batch, keep)
-	return out
-}
-
-// Copy is Filter into an existing builder.
-func (c *Coder) Copy(to *record.Builder, batch []byte, keep func(i int) bool) {
-	i := 0
-	c.each(batch, func(r *record.Record, headers []record.Header) bool {
-		if keep(i) {
-			to.Append(r.Timestamp, r.Key, r.Value, headers)
-		}
-		i++
-		return true
-	})
-}
-
-// each calls f with the records of a batch, while it returns true.
-func (c *Coder) each(batch []byte, f func(*record.Record, []record.Header) bool) {
 	it, err := record.Open(batch, record.ReadOptions{Decompressor: c.decompressor, Limit: 1 << 30})
 	if err != nil {
 		panic("producer: a batch of ours cannot be read back: " + err.Error())
 	}
+
+	out := new(record.Builder)
+	out.Reset(make([]byte, 0, len(batch)))
 	var headers []record.Header
-	for {
+	for i := 0; ; i++ {
 		r, ok := it.Next()
 		if !ok {
-			return
+			return out
 		}
-		headers = r.Headers.AppendTo(headers[:0])
-		if !f(&r, headers) {
-			return
+		if keep(i) {
+			headers = r.Headers.AppendTo(headers[:0])
+			out.Append(r.Timestamp, r.Key, r.Value, headers)
 		}
 	}
 }
