@@ -80,12 +80,12 @@ func (m *metadata) untrack(name string, until time.Time) {
 }
 
 // addTopics makes the client track the metadata of topics, and requests it soon. It does not block. It ignores names
-// that are too long to be valid.
+// that are empty or too long.
 func (c *Client) addTopics(names ...string) {
 	m := &c.meta
 	m.mu.Lock()
 	for _, name := range names {
-		if len(name) <= wire.MaxTopicName { // a longer name would make the whole request fail
+		if name != "" && len(name) <= wire.MaxTopicName { // a longer name would make the whole request fail
 			m.track(name).holders++
 		}
 	}

@@ -31,11 +31,9 @@ type interceptedRecord struct {
 	inline   [1]context.Context
 }
 
-// intercept runs each interceptor's OnSend, and then adds the record to the buffer.
-func (p *Producer) intercept(ctx context.Context, r Record, s *submission) error {
-	x := &interceptedRecord{record: r}
-	s.x = x
-	x.record.Headers = slices.Clip(r.Headers) // an append must not write to the caller's array
+// intercept runs each interceptor's OnSend.
+func (p *Producer) intercept(ctx context.Context, x *interceptedRecord) error {
+	x.record.Headers = slices.Clip(x.record.Headers) // an append must not write to the caller's array
 	x.contexts = x.inline[:0]
 	values := ctx
 	for _, in := range p.cfg.Interceptors {
@@ -45,20 +43,10 @@ func (p *Producer) intercept(ctx context.Context, r Record, s *submission) error
 		}
 		x.contexts = append(x.contexts, values)
 		if err != nil {
-			return p.notifyRejected(x, notWritten(fmt.Errorf("interceptor %T: %w", in, err)))
+			return notWritten(fmt.Errorf("interceptor %T: %w", in, err))
 		}
 	}
-	if err := p.enqueue(ctx, &x.record, s); err != nil {
-		return p.notifyRejected(x, err)
-	}
 	return nil
-}
-
-// notifyRejected calls the interceptors' OnEnd for a record that failed outside a batch. It returns err.
-func (p *Producer) notifyRejected(x *interceptedRecord, err error) error {
-	part, _ := x.record.Partition()
-	p.notifyInterceptors(x, Ack{Topic: x.record.Topic, Partition: part, Offset: -1, Timestamp: x.record.Timestamp}, err)
-	return err
 }
 
 func (p *Producer) notifyInterceptors(x *interceptedRecord, ack Ack, err error) {

@@ -18,7 +18,7 @@ const idleTopic = 5 * time.Minute
 type interest struct {
 	calls   int       // calls that wait for the metadata
 	used    bool      // the topic had records recently
-	triedAt time.Time // last TrySubmit that found no metadata
+	triedAt time.Time // of the last call that wanted it and does not count in calls
 }
 
 // want makes the client track a topic's metadata. A caller that sets wait must call unwant afterwards. want returns
@@ -82,12 +82,12 @@ func (l *loop) forgetIdle() {
 	defer p.topicsMu.Unlock()
 	topics := *p.topics.Load()
 	for name, it := range p.wanted {
-		if t := topics[name]; t != nil && !t.forgotten.Load() {
+		if t := topics[name]; t != nil {
 			if time.Since(t.used) < idleTopic || t.busy() {
 				continue
 			}
 			it.used = false
-			t.forgotten.Store(true)
+			t.idle = true
 		}
 		p.dropUnwanted(name, it)
 	}
@@ -106,15 +106,14 @@ func (t *topic) busy() bool {
 	return false
 }
 
-// noteUse records the time of a topic's latest record. It resumes tracking a topic that was dropped as idle. Such a
-// topic gets records from TrySubmit, or from a call that raced with forgetIdle.
+// noteUse records the time of a topic's latest record. It resumes tracking a topic that was dropped as idle.
 func (l *loop) noteUse(t *topic, e *machine.Event) {
 	if n := len(e.Batches); n > 0 {
 		t.used = e.Batches[n-1].Created
 	} else if !e.Opened.IsZero() {
 		t.used = e.Opened
 	}
-	if t.forgotten.Load() {
+	if t.idle {
 		l.remember(t)
 	}
 }
@@ -126,13 +125,6 @@ func (l *loop) remember(t *topic) {
 	defer p.topicsMu.Unlock()
 	if p.wanted != nil {
 		p.interestIn(t.name).used = true
-		t.forgotten.Store(false)
+		t.idle = false
 	}
-}
-
-// relearn updates a topic that was dropped as idle, and then makes it usable again.
-func (l *loop) relearn(t *topic) {
-	t.used = time.Now()
-	l.updateTopic(t)
-	t.forgotten.Store(false)
 }

@@ -25,13 +25,14 @@ func (l *loop) applyTopology() {
 		t.limit.Expire(time.Now())
 	}
 	l.forgetIdle()
+	l.p.viewsUpdated.Notify()
 }
 
 // refresh requests new metadata. If records wait for a deleted topic, the request lets the broker auto-create it.
 func (l *loop) refresh() {
 	top := l.p.cl.Topology()
 	for name, t := range *l.p.topics.Load() {
-		if known := top.Topic(name); (known == nil || len(known.Partitions) == 0) && t.busy() {
+		if !hasPartitions(top.Topic(name)) && t.busy() {
 			seam.NeedTopics(l.p.cl, name)
 		}
 	}
@@ -43,7 +44,8 @@ func (l *loop) refresh() {
 func (l *loop) updateTopic(t *topic) {
 	top := l.p.cl.Topology()
 	known := top.Topic(t.name)
-	if known == nil || len(known.Partitions) == 0 {
+	defer t.stale.Store(known == nil) // after the view
+	if !hasPartitions(known) {
 		for _, pt := range *t.parts.Load() { // the topic is deleted, or missing from the metadata
 			l.setLeader(pt, -1, -1)
 		}

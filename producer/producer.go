@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/producer/internal/buffer"
 	"github.com/ottla-kafka/ottla/producer/internal/clock"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
@@ -44,6 +45,8 @@ type Producer struct {
 	unknown   map[string]*trouble  // topics that calls have needed, and that have no metadata; under topicsMu
 	topics    atomic.Pointer[map[string]*topic]
 	lastTopic atomic.Pointer[topic] // the last topic used, to save a map lookup
+
+	viewsUpdated wait.Signal // after each topology
 
 	// openTxn is the number of the transaction that accepts records, or zero. A producer without transactions keeps it
 	// at zero, and its records have the number zero.
@@ -187,14 +190,14 @@ func (p *Producer) Warm(ctx context.Context, topics ...string) error {
 	if err := context.Cause(ctx); err != nil {
 		return notWritten(fmt.Errorf("warm: %w", err))
 	}
-	named := slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return name == "" })
-	seam.AddTopics(p.cl, named...) // one Metadata request for all
-	defer seam.RemoveTopics(p.cl, named...)
+
+	failed := maps.Collect(p.lookUp(topics, func(name string) error {
+		_, err := p.currentTopic(ctx, name)
+		return err
+	}))
 	var errs []error
 	for _, name := range topics {
-		if _, err := p.topic(ctx, name, true); err != nil {
-			errs = append(errs, err)
-		}
+		errs = append(errs, failed[name])
 	}
 	return errors.Join(errs...)
 }
@@ -204,7 +207,7 @@ func (p *Producer) Partitions(ctx context.Context, name string) (int32, error) {
 	if err := context.Cause(ctx); err != nil {
 		return 0, notWritten(fmt.Errorf("partitions of %s: %w", name, err))
 	}
-	t, err := p.topic(ctx, name, true)
+	t, err := p.currentTopic(ctx, name)
 	if err != nil {
 		return 0, err
 	}

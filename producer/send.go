@@ -35,19 +35,36 @@ func (p *Producer) submit(ctx context.Context, r *Record, done func(Ack, error),
 }
 
 // admit is the way of each record into the buffer.
-func (p *Producer) admit(ctx context.Context, r *Record, s *submission) (err error) {
-	switch {
-	case ctx.Err() != nil:
-		err = notWritten(fmt.Errorf("send to %s: %w", r.Topic, p.explain(context.Cause(ctx), r.Topic)))
-	case len(p.cfg.Interceptors) > 0:
-		err = p.intercept(ctx, *r, s)
-	default:
+func (p *Producer) admit(ctx context.Context, r *Record, s *submission) error {
+	r, err := p.prepare(ctx, r, s)
+	if err == nil {
 		err = p.enqueue(ctx, r, s)
 	}
 	if err != nil {
-		p.countFailed(r.Topic, 1, failedWarning, err)
+		p.reject(r, s, err)
 	}
 	return err
+}
+
+// prepare checks ctx, and returns the record as the interceptors have changed it.
+func (p *Producer) prepare(ctx context.Context, r *Record, s *submission) (*Record, error) {
+	switch {
+	case ctx.Err() != nil:
+		return r, notWritten(fmt.Errorf("send to %s: %w", r.Topic, p.explain(context.Cause(ctx), r.Topic)))
+	case len(p.cfg.Interceptors) == 0:
+		return r, nil
+	}
+	s.x = &interceptedRecord{record: *r}
+	return &s.x.record, p.intercept(ctx, s.x)
+}
+
+// reject reports a record that has failed outside a batch.
+func (p *Producer) reject(r *Record, s *submission, err error) {
+	p.countFailed(r.Topic, 1, failedWarning, err)
+	if x := s.x; x != nil {
+		part, _ := x.record.Partition()
+		p.notifyInterceptors(x, Ack{Topic: x.record.Topic, Partition: part, Offset: -1, Timestamp: x.record.Timestamp}, err)
+	}
 }
 
 // TrySubmit is a Submit that never waits. It returns ErrBufferFull if the buffer is full. It returns ErrTopicPending if
@@ -83,10 +100,10 @@ func (p *Producer) send(ctx context.Context, r Record, txn uint64) (Ack, error) 
 		return w.ack, w.err
 	}
 	err := gaveUp(w.outcome, r.Topic, seam.Explain(p.cl, context.Cause(ctx), w.waitedFor))
-	p.countFailed(r.Topic, 1, failedWarning, err)
-	if s.x != nil && w.outcome == machine.NotWritten { // otherwise OnEnd runs when the batch completes
-		err = p.notifyRejected(s.x, err)
+	if w.outcome != machine.NotWritten {
+		s.x = nil // OnEnd runs when the batch completes
 	}
+	p.reject(&r, &s, err)
 	return Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err
 }
 
@@ -187,10 +204,10 @@ func (w *waiter) resume() {
 
 // enqueue chooses the record's partition and appends the record there.
 func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error {
-	t := p.recentTopic(r.Topic)
+	t := p.knownTopic(r.Topic)
 	if t == nil {
 		var err error
-		t, err = p.topic(ctx, r.Topic, s.wait)
+		t, err = p.learnTopic(ctx, r.Topic, s.wait)
 		if err != nil {
 			return err
 		}
@@ -202,7 +219,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 		}
 	}
 	for {
-		pt, err := p.choosePartition(t, r)
+		pt, err := p.choosePartition(ctx, t, r, s.wait)
 		if err != nil {
 			p.mem.Put(s.chunk)
 			return err
@@ -235,9 +252,8 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 // linger.ms.
 func (p *Producer) waitForMemory(ctx context.Context, need int, topic string) ([]byte, error) {
 	began := time.Now()
-	bounded, cancel := context.WithTimeoutCause(ctx, p.cfg.MaxBlock, p.bufferFullError(need))
+	bounded, cancel := p.blocking(ctx, p.bufferFullError(need))
 	defer cancel()
-	defer context.AfterFunc(p.refusing, cancel)() // Close does not end a wait on the client's memory budget
 	defer p.loop.raise(&p.loop.needsMemory)()
 	chunk, err := p.mem.Wait(bounded, need)
 	p.meter.BlockedNanos.Add(int64(time.Since(began)))

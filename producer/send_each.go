@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/producer/machine"
@@ -16,42 +18,77 @@ type Result struct {
 }
 
 // SendEach sends the records together, and waits for their results. results[i] belongs to records[i]. A record that
-// fails does not stop the others. err is nil if all were acknowledged; otherwise it counts the failed ones, and wraps
+// fails does not stop the others, nor does one that waits for its topic. err is nil if all were acknowledged; otherwise it counts the failed ones, and wraps
 // the error of the first.
 //
 // If ctx ends first, records that are buffered or in flight are still sent, and their error is ErrOutcomeUnknown.
 func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Result, err error) {
-	c := newCollector(records)
-	refused := map[string]error{} // topics for which a record has waited in vain; the others would wait as long, each
-	submitted := 0
-	for i, r := range records {
-		err := refused[r.Topic]
-		if err != nil {
-			p.countFailed(r.Topic, 1, failedWarning, err)
-		} else {
-			began := time.Now()
-			err = p.submit(ctx, &r, c.callback(i), 0)
-			if ctx.Err() != nil || (time.Since(began) >= p.cfg.MaxBlock && p.cfg.MaxBlock > 0) {
-				refused[r.Topic] = err
-			}
-		}
-		if err != nil {
-			c.callback(i)(c.results[i].Ack, err)
+	c := p.newCollector(records)
+	waiting := map[string][]func(topicErr error){} // the records of each topic without a current view
+	for i := range records {
+		s := &submission{done: c.callback(i)}
+		r, err := p.prepare(ctx, &records[i], s)
+		if t := p.knownTopic(r.Topic); err != nil || (t != nil && !t.stale.Load() && waiting[r.Topic] == nil) {
+			c.submit(ctx, r, s, err)
 			continue
 		}
-		submitted++
+		waiting[r.Topic] = append(waiting[r.Topic], func(err error) { c.submit(ctx, r, s, err) })
 	}
-	if submitted > 0 { // otherwise this call waits for nothing, and could queue flushes faster than the loop does them
-		defer p.loop.raise(&p.loop.flushing)()
+	c.hurry()
+	defer func() { c.endHurry() }()
+
+	find := func(name string) (err error) {
+		t := p.knownTopic(name)
+		if t == nil {
+			_, err = p.learnTopic(ctx, name, true)
+		} else {
+			p.refreshStale(ctx, t)
+		}
+		return err
 	}
-	c.await(ctx, p)
+	for name, err := range p.lookUp(slices.Collect(maps.Keys(waiting)), find) {
+		for _, submit := range waiting[name] {
+			submit(err)
+		}
+		c.hurry()
+	}
+
+	c.await(ctx)
 	return c.results, c.summary()
 }
 
 // A collector gathers the results of SendEach. Callbacks that come after the call has returned only fill its channel.
 type collector struct {
+	p       *Producer
 	results []Result
 	arrived chan indexedResult // has room for all
+
+	gaveUp   bool // a record has waited for max.block.ms in vain; the others would wait as long, each
+	buffered bool
+	endHurry func()
+}
+
+// submit puts a record into the buffer, unless it has an error already.
+func (c *collector) submit(ctx context.Context, r *Record, s *submission, err error) {
+	if err == nil {
+		began := time.Now()
+		s.wait = !c.gaveUp
+		err = c.p.enqueue(ctx, r, s)
+		c.gaveUp = c.gaveUp || (err != nil && time.Since(began) >= c.p.cfg.MaxBlock)
+	}
+	if err != nil {
+		c.p.reject(r, s, err)
+		s.done(Ack{Topic: r.Topic, Partition: -1, Offset: -1}, err)
+	}
+	c.buffered = c.buffered || err == nil
+}
+
+// hurry has the buffered records sent without linger.ms.
+func (c *collector) hurry() {
+	if c.buffered { // otherwise the call may wait for nothing, and could queue work faster than the loop does it
+		defer c.endHurry()
+		c.endHurry = c.p.loop.raise(&c.p.loop.flushing)
+	}
 }
 
 type indexedResult struct {
@@ -62,8 +99,10 @@ type indexedResult struct {
 // errNoResult marks the records that await still waits for.
 var errNoResult = errors.New("no result yet")
 
-func newCollector(records []Record) *collector {
+func (p *Producer) newCollector(records []Record) *collector {
 	c := &collector{results: make([]Result, len(records)), arrived: make(chan indexedResult, len(records))}
+	c.p = p
+	c.endHurry = func() {}
 	for i, r := range records {
 		c.results[i] = Result{Ack{Topic: r.Topic, Partition: -1, Offset: -1}, errNoResult}
 	}
@@ -74,20 +113,20 @@ func (c *collector) callback(index int) func(Ack, error) {
 	return func(ack Ack, err error) { c.arrived <- indexedResult{index, Result{ack, err}} }
 }
 
-func (c *collector) await(ctx context.Context, p *Producer) {
+func (c *collector) await(ctx context.Context) {
 	for range c.results {
 		select {
 		case r := <-c.arrived:
 			c.results[r.index] = r.Result
 		case <-ctx.Done():
-			c.giveUp(context.Cause(ctx), p)
+			c.giveUp(context.Cause(ctx))
 			return
 		}
 	}
 }
 
 // giveUp takes the results that have arrived, and gives the other records an unknown outcome.
-func (c *collector) giveUp(cause error, p *Producer) {
+func (c *collector) giveUp(cause error) {
 	for range len(c.arrived) {
 		r := <-c.arrived
 		c.results[r.index] = r.Result
@@ -100,7 +139,7 @@ func (c *collector) giveUp(cause error, p *Producer) {
 			continue
 		}
 		if byTopic[r.Topic] == nil {
-			byTopic[r.Topic] = gaveUp(machine.Unknown, r.Topic, p.explain(cause, r.Topic))
+			byTopic[r.Topic] = gaveUp(machine.Unknown, r.Topic, c.p.explain(cause, r.Topic))
 		}
 		r.Err = byTopic[r.Topic]
 	}

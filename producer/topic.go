@@ -2,7 +2,10 @@ package producer
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"iter"
+	"maps"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -32,9 +35,14 @@ type topic struct {
 	fewer   int   // consecutive topologies with fewer partitions than view
 	fewerAt int64 // the version of the last of them
 
-	// For forgetIdle.
-	used      time.Time   // approximate time of the last record; only for the loop
-	forgotten atomic.Bool // dropped as idle, so its metadata may be stale
+	// For forgetIdle. Only the loop uses them.
+	used time.Time // approximate time of the last record
+	idle bool      // the producer does not track its metadata
+
+	// stale is set while the client has no metadata for the topic, because it was idle. view may lack new partitions.
+	stale atomic.Bool
+	// lackedAt is when new metadata last lacked a partition that a record needed.
+	lackedAt atomic.Pointer[time.Time]
 }
 
 // partitions yields those of all topics.
@@ -48,31 +56,63 @@ func (p *Producer) partitions(yield func(*part) bool) {
 	}
 }
 
-// recentTopic returns the topic that was used last if it has that name, or else nil.
-func (p *Producer) recentTopic(name string) *topic {
-	if t := p.lastTopic.Load(); t != nil && t.name == name && !t.forgotten.Load() {
+// knownTopic returns a topic that has had metadata, or else nil.
+func (p *Producer) knownTopic(name string) *topic {
+	if t := p.lastTopic.Load(); t != nil && t.name == name {
 		return t
 	}
-	return nil
+	t := (*p.topics.Load())[name]
+	p.lastTopic.Store(t)
+	return t
 }
 
-// topic finds a topic, and waits for its metadata the first time.
-func (p *Producer) topic(ctx context.Context, name string, wait bool) (*topic, error) {
-	t := (*p.topics.Load())[name]
-	if t == nil || (wait && t.forgotten.Load()) {
-		var err error
-		t, err = p.learnTopic(ctx, name, wait)
-		if err != nil {
-			return nil, err
+// currentTopic returns a topic whose view is not stale. It waits for metadata if that is necessary.
+func (p *Producer) currentTopic(ctx context.Context, name string) (*topic, error) {
+	if t := p.knownTopic(name); t != nil && !t.stale.Load() {
+		return t, nil
+	}
+	t, err := p.learnTopic(ctx, name, true)
+	if err == nil {
+		p.refreshStale(ctx, t)
+	}
+	return t, err
+}
+
+// lookUp calls find for all topics at once, and yields its results as they come.
+func (p *Producer) lookUp(names []string, find func(name string) error) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		seam.AddTopics(p.cl, names...) // one Metadata request for all
+		defer seam.RemoveTopics(p.cl, names...)
+
+		errs, done := make([]error, len(names)), make(chan int, len(names))
+		for i, name := range names {
+			go func() { // ends within max.block.ms
+				errs[i] = find(name)
+				done <- i
+			}()
+		}
+		for range names {
+			if i := <-done; !yield(names[i], errs[i]) {
+				return
+			}
 		}
 	}
-	p.lastTopic.Store(t)
-	return t, nil
 }
 
+// blocking returns the context for a wait of at most max.block.ms, which also ends with Close.
+func (p *Producer) blocking(ctx context.Context, timeout error) (context.Context, func()) {
+	ctx, cancel := context.WithTimeoutCause(ctx, p.cfg.MaxBlock, timeout)
+	stop := context.AfterFunc(p.refusing, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+	}
+}
+
+// learnTopic returns a topic once the client has its metadata. Without wait, it only requests that.
 func (p *Producer) learnTopic(ctx context.Context, name string, wait bool) (*topic, error) {
 	if name == "" {
-		return nil, notWritten(fmt.Errorf("the record has no topic: set Record.Topic"))
+		return nil, notWritten(errors.New("the record has no topic: set Record.Topic"))
 	}
 	if !p.want(name, wait) {
 		return nil, notWritten(ErrClosed)
@@ -80,48 +120,32 @@ func (p *Producer) learnTopic(ctx context.Context, name string, wait bool) (*top
 	if wait {
 		defer p.unwant(name)
 	}
-	top := p.cl.Topology()
-	if known := top.Topic(name); known == nil || len(known.Partitions) == 0 {
-		p.noteUnknown(name)
-		if !wait {
-			return nil, notWritten(fmt.Errorf("topic %s: %w; call Warm first, or Submit, which waits", name, ErrTopicPending))
-		}
-		bounded, cancel := context.WithTimeoutCause(ctx, p.cfg.MaxBlock,
-			fmt.Errorf("no metadata for topic %s within max.block.ms (%s)", name, p.cfg.MaxBlock))
-		defer cancel()
-		defer context.AfterFunc(p.refusing, cancel)()
-		var err error
-		top, err = p.cl.AwaitTopics(bounded, name)
-		if err != nil {
-			if p.closed.Load() {
-				err = ErrClosed
-			}
-			return nil, notWritten(err)
-		}
-		known = top.Topic(name)
-		if known == nil || len(known.Partitions) == 0 {
-			return nil, notWritten(fmt.Errorf("topic %s: %w", name, client.ErrUnknownTopic))
-		}
+	if known := p.cl.Topology().Topic(name); hasPartitions(known) {
+		return p.addTopic(name, known)
 	}
-	return p.addTopic(name, top)
+
+	p.noteUnknown(name)
+	if !wait {
+		return nil, notWritten(fmt.Errorf("topic %s: %w; call Warm first, or Submit, which waits", name, ErrTopicPending))
+	}
+	ctx, cancel := p.blocking(ctx, fmt.Errorf("no metadata for topic %s within max.block.ms (%s)", name, p.cfg.MaxBlock))
+	defer cancel()
+	top, err := p.cl.AwaitTopics(ctx, name)
+	switch {
+	case p.closed.Load():
+		return nil, notWritten(ErrClosed)
+	case err != nil:
+		return nil, notWritten(err)
+	case !hasPartitions(top.Topic(name)):
+		return nil, notWritten(fmt.Errorf("topic %s: %w", name, client.ErrUnknownTopic))
+	}
+	return p.addTopic(name, top.Topic(name))
 }
 
-// addTopic creates the topic's state, or updates one that was dropped as idle.
-func (p *Producer) addTopic(name string, top *client.Topology) (*topic, error) {
-	t, err := p.newTopic(name, top)
-	if err == nil && t.forgotten.Load() {
-		done := make(chan struct{})
-		p.loop.control(func() { p.loop.relearn(t); close(done) })
-		select {
-		case <-done: // short: the loop never blocks
-		case <-p.closeDone: // the loop has stopped
-			return nil, notWritten(ErrClosed)
-		}
-	}
-	return t, err
-}
+func hasPartitions(known *client.Topic) bool { return known != nil && len(known.Partitions) > 0 }
 
-func (p *Producer) newTopic(name string, top *client.Topology) (*topic, error) {
+// addTopic creates the topic's state, unless it exists.
+func (p *Producer) addTopic(name string, known *client.Topic) (*topic, error) {
 	p.topicsMu.Lock()
 	defer p.topicsMu.Unlock()
 	if p.closed.Load() {
@@ -129,20 +153,72 @@ func (p *Producer) newTopic(name string, top *client.Topology) (*topic, error) {
 	}
 	p.interestIn(name).used = true
 	delete(p.unknown, name)
-	old := *p.topics.Load()
-	if t := old[name]; t != nil {
+	topics := *p.topics.Load()
+	if t := topics[name]; t != nil {
 		return t, nil
 	}
-	t := &topic{name: name, number: len(old), used: time.Now(), meter: p.meter.Topic(name, "")}
-	t.grow(p, top.Topic(name), false)
-	topics := make(map[string]*topic, len(old)+1)
-	for k, v := range old {
-		topics[k] = v
-	}
+
+	t := &topic{name: name, number: len(topics), used: time.Now(), meter: p.meter.Topic(name, "")}
+	t.grow(p, known, false)
+	topics = maps.Clone(topics)
 	topics[name] = t
 	p.loop.control(func() { p.loop.updateTopic(t) }) // first, so that the leaders reach the loop before any record
 	p.topics.Store(&topics)
 	return t, nil
+}
+
+// staleWait is how long a record with a key waits for the new view of an idle topic. It allows for a new connection.
+const staleWait = time.Second
+
+// refreshStale waits briefly for a topic's view, if that is stale. In an outage the old view is used after that.
+func (p *Producer) refreshStale(ctx context.Context, t *topic) {
+	if !t.stale.Load() {
+		return
+	}
+	p.want(t.name, false)
+	brief, cancel := context.WithTimeout(ctx, staleWait)
+	defer cancel()
+	p.awaitView(brief, func() bool { return !t.stale.Load() })
+	if ctx.Err() == nil {
+		t.stale.Store(false) // the next records must not wait as long, each
+	}
+}
+
+// awaitPartition waits for a refresh of the metadata, because a record needs a partition that the view lacks. After a
+// refresh in vain it returns at once for retry.backoff.max.ms, or a run of such records would take a refresh each.
+func (p *Producer) awaitPartition(ctx context.Context, t *topic, index int32) {
+	if at := t.lackedAt.Load(); at != nil && time.Since(*at) < p.cfg.RetryBackoffMax {
+		return
+	}
+	p.want(t.name, false)
+
+	found := func() bool { return index < t.view.Load().Partitions }
+	// The next response may belong to an older request. The one after it cannot.
+	requests := 0
+	p.awaitView(ctx, func() bool {
+		if found() || requests == 2 {
+			return true
+		}
+		requests++
+		p.cl.RefreshMetadata()
+		return false
+	})
+	if !found() {
+		t.lackedAt.Store(new(time.Now()))
+	}
+}
+
+// awaitView calls done now and after each update of the views, until it returns true. It gives up like any wait of Send.
+func (p *Producer) awaitView(ctx context.Context, done func() bool) {
+	ctx, cancel := p.blocking(ctx, nil)
+	defer cancel()
+	for updated := p.viewsUpdated.Next(); !done(); updated = p.viewsUpdated.Next() {
+		select {
+		case <-updated:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // grow adds the partitions that are new in the metadata, and publishes a new view for partitioners. The partition count
@@ -188,25 +264,32 @@ func partitionCount(known *client.Topic) int32 {
 	return known.Partitions[len(known.Partitions)-1].ID + 1
 }
 
-// choosePartition returns the partition for a record.
-func (p *Producer) choosePartition(t *topic, r *Record) (*part, error) {
-	view := t.view.Load()
-	at := r.partition - 1
-	if r.partition == 0 {
-		at = p.cfg.Partitioner.Partition(view, r.Key, r.Value)
+// choosePartition returns the partition for a record. If the caller may wait, it first makes sure of the view.
+func (p *Producer) choosePartition(ctx context.Context, t *topic, r *Record, wait bool) (*part, error) {
+	at, named := r.Partition()
+	if !named {
+		if wait && r.Key != nil && t.stale.Load() { // the key's partition depends on their number
+			p.refreshStale(ctx, t)
+		}
+		at = p.cfg.Partitioner.Partition(t.view.Load(), r.Key, r.Value)
 		if at == partition.Sticky {
 			return t.sticky.Load(), nil
 		}
 	}
-	if at < 0 || at >= view.Partitions {
-		return nil, p.noSuchPartition(view, at, r.partition != 0)
+
+	if wait && at >= t.view.Load().Partitions { // it may be new
+		p.awaitPartition(ctx, t, at)
+	}
+	if view := t.view.Load(); at < 0 || at >= view.Partitions {
+		return nil, p.noSuchPartition(view, at, named)
 	}
 	return (*t.parts.Load())[at], nil
 }
 
 // noSuchPartition returns the error for a partition that Record.To has named, or that the partitioner has chosen.
 func (p *Producer) noSuchPartition(view *partition.Topic, at int32, named bool) error {
-	p.cl.RefreshMetadata() // the partition may be new
+	p.want(view.Name, false)
+	p.cl.RefreshMetadata() // for the next record, if this one could not wait
 	who := "the partitioner chose"
 	if named {
 		who = "Record.To named"

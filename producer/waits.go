@@ -94,7 +94,9 @@ func (pt *part) wait(err error) client.Wait {
 	// No attempt is made without a leader, so the metadata is newer than err.
 	w.Err = errNoLeader
 	known := pt.p.cl.Topology().Topic(w.Topic)
-	if known != nil && known.Err != errcode.None {
+	if known == nil { // the topic was idle, and its records wait for a Metadata response
+		w.Err = nil
+	} else if known.Err != errcode.None {
 		w.Err = fmt.Errorf("topic %s: %w", w.Topic, known.Err)
 	} else if p := known.Partition(pt.index); p != nil && p.Err != errcode.None {
 		w.Err = fmt.Errorf("%w: %w", errNoLeader, p.Err)
