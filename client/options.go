@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"log/slog"
@@ -105,9 +106,13 @@ func ReconnectBackoff(first, most time.Duration) Option {
 	return func(c *Config) { c.ReconnectBackoff, c.ReconnectBackoffMax = first, most }
 }
 
-// SetupTimeout sets socket.connection.setup.timeout.ms and socket.connection.setup.timeout.max.ms.
+// SetupTimeout sets socket.connection.setup.timeout.ms and socket.connection.setup.timeout.max.ms. Zero keeps a
+// value as it is, except that the second rises to the first.
 func SetupTimeout(first, most time.Duration) Option {
-	return func(c *Config) { c.SetupTimeout, c.SetupTimeoutMax = first, most }
+	return func(c *Config) {
+		c.SetupTimeout = cmp.Or(first, c.SetupTimeout)
+		c.SetupTimeoutMax = cmp.Or(most, max(c.SetupTimeoutMax, first))
+	}
 }
 
 // AutoCreateTopics lets metadata requests create topics (allow.auto.create.topics).

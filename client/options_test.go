@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -37,4 +38,12 @@ func TestMaxVersionIsChecked(t *testing.T) {
 		_, err := validated(client.Seeds("a:9092"), o)
 		require.ErrorContains(t, err, want)
 	}
+}
+
+func TestASetupTimeoutOfZeroIsTheDefault(t *testing.T) {
+	c := client.DefaultConfig()
+	client.SetupTimeout(0, 0)(&c)
+	require.Equal(t, []time.Duration{10 * time.Second, 30 * time.Second}, []time.Duration{c.SetupTimeout, c.SetupTimeoutMax})
+	client.SetupTimeout(time.Minute, 0)(&c)
+	require.Equal(t, time.Minute, c.SetupTimeoutMax)
 }

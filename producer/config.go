@@ -64,7 +64,8 @@ type Config struct {
 	// DeliveryTimeout is how long the producer tries to send a record (delivery.timeout.ms, 120 s). The default grows to
 	// Linger + RequestTimeout if that is more.
 	DeliveryTimeout time.Duration
-	// RequestTimeout limits one request (request.timeout.ms). The default is the client's.
+	// RequestTimeout limits one request (request.timeout.ms). The default is the client's. 30 s shrink to fit into
+	// DeliveryTimeout.
 	RequestTimeout time.Duration
 	// RetryBackoff is the wait before the first retry. It doubles with each retry, up to RetryBackoffMax (retry.backoff.ms,
 	// retry.backoff.max.ms). The defaults are the client's.
@@ -115,7 +116,7 @@ func DefaultConfig() Config {
 		BufferMemory:    32 << 20,
 		MaxBlock:        60 * time.Second,
 		DeliveryTimeout: defaultDeliveryTimeout,
-		RequestTimeout:  30 * time.Second,
+		RequestTimeout:  defaultRequestTimeout,
 		RetryBackoff:    100 * time.Millisecond,
 		RetryBackoffMax: time.Second,
 		Compression:     None,
@@ -128,6 +129,7 @@ func DefaultConfig() Config {
 
 const (
 	defaultDeliveryTimeout = 120 * time.Second
+	defaultRequestTimeout  = 30 * time.Second
 	defaultMaxInFlight     = 5
 	defaultBatchSize       = 16384
 	defaultTxnBatchSize    = 256 << 10 // of package txn

@@ -11,10 +11,11 @@ import (
 func (c *Config) Lint() []string {
 	out := append([]string(nil), c.warnings...)
 	warn := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
-	if !c.Idempotence && c.Retries > 0 && c.Acks != AcksNone {
+	surprising := !c.Idempotence && !c.idempotenceExplicit && c.Acks != AcksNone // another setting has turned it off
+	if surprising && c.Retries > 0 {
 		warn("retries may write records twice, because idempotence is off (acks=%s)", c.Acks)
 	}
-	if !c.Idempotence && c.MaxInFlight > 1 && c.Acks != AcksNone {
+	if surprising && c.MaxInFlight > 1 {
 		warn("without idempotence (acks=%s), each partition has one batch in flight to keep its order, not %d: "+
 			"a distant broker takes records more slowly than with the defaults", c.Acks, c.MaxInFlight)
 	}

@@ -26,7 +26,7 @@ func Acks(a RequiredAcks) Option { return func(c *Config) { c.Acks = a } }
 // Idempotent sets whether retries are free of duplicates (enable.idempotence). It is on by default, unless another
 // setting conflicts with it. With Idempotent(true), New returns an error for such a conflict.
 func Idempotent(on bool) Option {
-	return func(c *Config) { c.Idempotence, c.idempotenceExplicit = on, on }
+	return func(c *Config) { c.Idempotence, c.idempotenceExplicit = on, true }
 }
 
 // Linger sets how long a batch waits for more records (linger.ms). The default is 5 ms.

@@ -160,7 +160,7 @@ func applyIdempotence(c *Config, v string) error {
 	if err != nil {
 		return fmt.Errorf("must be true or false")
 	}
-	c.Idempotence, c.idempotenceExplicit = on, on
+	Idempotent(on)(c)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 // Validate returns all errors in the settings, each as a *client.FieldError. New calls it. As in Kafka, it turns
 // Idempotence off if another setting conflicts with it, and raises the default DeliveryTimeout if it is too short.
+// It also lowers a RequestTimeout of 30 s, the default, to fit into a DeliveryTimeout that you have set.
 func (c *Config) Validate() error {
 	errs := append([]error(nil), c.problems...)
 	bad := func(key, value, format string, args ...any) {
@@ -107,12 +108,15 @@ func (c *Config) validateTimes(bad reportFunc) {
 	if c.RetryBackoffMax < c.RetryBackoff {
 		bad("retry.backoff.max.ms", c.RetryBackoffMax.String(), "must be at least retry.backoff.ms, which is %s", c.RetryBackoff)
 	}
-	if least := c.Linger + c.RequestTimeout; c.DeliveryTimeout < least {
-		if c.DeliveryTimeout != defaultDeliveryTimeout {
-			bad("delivery.timeout.ms", c.DeliveryTimeout.String(),
-				"must be at least linger.ms + request.timeout.ms, which is %s + %s", c.Linger, c.RequestTimeout)
-		} else {
-			c.DeliveryTimeout = least
-		}
+
+	switch least := c.Linger + c.RequestTimeout; {
+	case c.DeliveryTimeout >= least:
+	case c.DeliveryTimeout == defaultDeliveryTimeout:
+		c.DeliveryTimeout = least
+	case c.RequestTimeout == defaultRequestTimeout && c.DeliveryTimeout > c.Linger:
+		c.RequestTimeout = c.DeliveryTimeout - c.Linger
+	default:
+		bad("delivery.timeout.ms", c.DeliveryTimeout.String(),
+			"must be at least linger.ms + request.timeout.ms, which is %s + %s", c.Linger, c.RequestTimeout)
 	}
 }
