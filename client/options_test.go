@@ -43,7 +43,8 @@ func TestMaxVersionIsChecked(t *testing.T) {
 func TestASetupTimeoutOfZeroIsTheDefault(t *testing.T) {
 	c := client.DefaultConfig()
 	client.SetupTimeout(0, 0)(&c)
-	require.Equal(t, []time.Duration{10 * time.Second, 30 * time.Second}, []time.Duration{c.SetupTimeout, c.SetupTimeoutMax})
+	require.Equal(t, 10*time.Second, c.SetupTimeout)
+	require.Equal(t, 30*time.Second, c.SetupTimeoutMax)
 	client.SetupTimeout(time.Minute, 0)(&c)
 	require.Equal(t, time.Minute, c.SetupTimeoutMax)
 }

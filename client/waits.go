@@ -16,7 +16,7 @@ import (
 // Wait is work that has not moved for 3 s or more. [Health] and [Metrics] list the waits of a client.
 //
 // The log has a warning when a cause has lasted for 15 s, one each minute, and one at its end. A failure to connect, a
-// missing topic and a missing ACL are logged at once. So are records that a producer fails, once a minute for each cause.
+// missing topic and a missing ACL are logged at once. So are failed records, once a minute for each cause.
 type Wait struct {
 	// Role is what waits: "connection", "request", "producer", "member", "consumer", "transaction", "stream" or
 	// "journal".

@@ -92,7 +92,8 @@ func TestPropertiesReachTheirFields(t *testing.T) {
 		BufferMemory: 300, MaxBlock: 400 * time.Millisecond, DeliveryTimeout: 50 * time.Second, RequestTimeout: 600 * time.Millisecond,
 		RetryBackoff: 7 * time.Millisecond, RetryBackoffMax: 8 * time.Millisecond, Compression: Zstd, CompressionLevel: 9,
 		IgnoreKeys: true, AvailabilityTimeout: 11 * time.Millisecond, RackAware: true,
-		keyFormat: "string", valueFormat: "json", batchSizeSet: true, maxInFlightSet: true, idempotenceExplicit: true, levels: [5]int{1: 5, 3: 10},
+		keyFormat: "string", valueFormat: "json", batchSizeSet: true, maxInFlightSet: true,
+		idempotenceExplicit: true, levels: [5]int{1: 5, 3: 10},
 	}, printed(c))
 	require.NoError(t, c.Validate())
 }
@@ -150,22 +151,24 @@ func TestValidateAsKafkaDoes(t *testing.T) {
 		opts []Option
 		err  string
 	}{
-		"defaults":                          {nil, ""},
-		"asked for, acks 1":                 {[]Option{Idempotent(true), Acks(AcksLeader)}, "acks=1: idempotence needs acks=all"},
-		"asked for, no retries":             {[]Option{Idempotent(true), func(c *Config) { c.Retries = 0 }}, "retries=0: idempotence needs"},
-		"asked for, 6 in flight":            {[]Option{Idempotent(true), func(c *Config) { c.MaxInFlight = 6 }}, "max.in.flight.requests.per.connection=6: idempotence needs 5 or less"},
-		"delivery shorter than one attempt": {[]Option{DeliveryTimeout(time.Second), func(c *Config) { c.RequestTimeout = time.Minute }}, "delivery.timeout.ms=1s: must be at least linger.ms + request.timeout.ms, which is 5ms + 1m0s"},
-		"level":                             {[]Option{CompressionLevel(18), Compression(LZ4)}, "compression.lz4.level=18: must be between 1 and 17"},
-		"default level":                     {[]Option{Compression(Gzip), CompressionLevel(0)}, ""},
-		"codec":                             {[]Option{Compression("zstandard")}, "compression.type=zstandard: must be none, gzip, snappy, lz4 or zstd"},
-		"negative":                          {[]Option{BatchSize(-1), BufferMemory(-1), Linger(-1)}, "buffer.memory=-1"},
-		"back-off":                          {[]Option{func(c *Config) { c.RetryBackoff, c.RetryBackoffMax = time.Second, time.Millisecond }}, "retry.backoff.max.ms=1ms"},
-		"interceptor":                       {[]Option{Intercept(nil)}, "nil interceptor"},
-		"partitioner":                       {[]Option{Partitioner(nil)}, "partitioner.class"},
-		"acks":                              {[]Option{Acks(3)}, "acks=3"},
-		"no time":                           {[]Option{func(c *Config) { c.RequestTimeout = 0 }}, "request.timeout.ms=0s: must be more than zero"},
-		"nil option":                        {[]Option{nil}, ""},
-		"presets":                           {[]Option{LowLatency(), HighThroughput(), Durable()}, ""},
+		"defaults":               {nil, ""},
+		"asked for, acks 1":      {[]Option{Idempotent(true), Acks(AcksLeader)}, "acks=1: idempotence needs acks=all"},
+		"asked for, no retries":  {[]Option{Idempotent(true), func(c *Config) { c.Retries = 0 }}, "retries=0: idempotence needs"},
+		"asked for, 6 in flight": {[]Option{Idempotent(true), func(c *Config) { c.MaxInFlight = 6 }}, "max.in.flight.requests.per.connection=6: idempotence needs 5 or less"},
+		"delivery shorter than one attempt": {
+			[]Option{DeliveryTimeout(time.Second), func(c *Config) { c.RequestTimeout = time.Minute }},
+			"delivery.timeout.ms=1s: must be at least linger.ms + request.timeout.ms, which is 5ms + 1m0s"},
+		"level":         {[]Option{CompressionLevel(18), Compression(LZ4)}, "compression.lz4.level=18: must be between 1 and 17"},
+		"default level": {[]Option{Compression(Gzip), CompressionLevel(0)}, ""},
+		"codec":         {[]Option{Compression("zstandard")}, "compression.type=zstandard: must be none, gzip, snappy, lz4 or zstd"},
+		"negative":      {[]Option{BatchSize(-1), BufferMemory(-1), Linger(-1)}, "buffer.memory=-1"},
+		"back-off":      {[]Option{func(c *Config) { c.RetryBackoff, c.RetryBackoffMax = time.Second, time.Millisecond }}, "retry.backoff.max.ms=1ms"},
+		"interceptor":   {[]Option{Intercept(nil)}, "nil interceptor"},
+		"partitioner":   {[]Option{Partitioner(nil)}, "partitioner.class"},
+		"acks":          {[]Option{Acks(3)}, "acks=3"},
+		"no time":       {[]Option{func(c *Config) { c.RequestTimeout = 0 }}, "request.timeout.ms=0s: must be more than zero"},
+		"nil option":    {[]Option{nil}, ""},
+		"presets":       {[]Option{LowLatency(), HighThroughput(), Durable()}, ""},
 	} {
 		c := DefaultConfig()
 		c.apply(x.opts)

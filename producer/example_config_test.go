@@ -3,6 +3,7 @@ package producer_test
 import (
 	"context"
 	"fmt"
+	"log"
 	"strings"
 	"time"
 
@@ -50,7 +51,9 @@ func ExampleDurable() {
 func ExampleConfig_Lint() {
 	cfg := producer.DefaultConfig()
 	producer.Acks(producer.AcksLeader)(&cfg)
-	producer.Idempotent(false)(&cfg)
+	if err := cfg.Validate(); err != nil { // turns idempotence off
+		log.Fatal(err)
+	}
 	for _, line := range cfg.Lint() {
 		fmt.Println(line)
 	}

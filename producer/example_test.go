@@ -60,11 +60,12 @@ func ExampleNew() {
 func ExampleNew_mistakes() {
 	cl, stop := connect()
 	defer stop()
-	_, err := producer.New(cl, producer.Idempotent(true), producer.Acks(producer.AcksLeader), producer.DeliveryTimeout(time.Second))
+	_, err := producer.New(cl, producer.Idempotent(true), producer.Acks(producer.AcksLeader),
+		producer.Linger(-time.Second))
 	fmt.Println(err)
 	// Output:
 	// acks=1: idempotence needs acks=all; set it, or enable.idempotence=false
-	// delivery.timeout.ms=1s: must be at least linger.ms + request.timeout.ms, which is 5ms + 30s
+	// linger.ms=-1s: must not be negative
 }
 
 // The configuration of a Java service.

@@ -63,7 +63,7 @@ func TestOnlyBatchesWithoutASizeGrow(t *testing.T) {
 		"another field":  {func(c *producer.Config) { c.MaxBlock = time.Hour }, 240 << 10},
 		"not idempotent": {producer.Acks(producer.AcksLeader), 240 << 10},
 		"small requests": {producer.MaxRequestSize(50_000), 50_000},
-		"small buffer":   {producer.BufferMemory(1 << 20), 120 << 10},
+		"small buffer":   {producer.BufferMemory(512 << 10), 120 << 10},
 		"option":         {producer.BatchSize(16384), 16384},
 		"field":          {func(c *producer.Config) { c.BatchSize *= 2 }, 32768},
 		"whole config":   {func(c *producer.Config) { *c = producer.DefaultConfig() }, 240 << 10},
@@ -244,10 +244,11 @@ func TestBatchesGrowOnlyWithinWhatIsLeftOfTheClientsBudget(t *testing.T) {
 	})
 }
 
-func TestOpenBatchesShareAnEighthOfTheBuffer(t *testing.T) {
-	for open, want := range map[int32]int{0: 960 << 10, 3: 960 << 10, 15: 240 << 10, 16: 120 << 10, 127: 30 << 10, 999: 16 << 10} {
+func TestOpenBatchesShareAQuarterOfTheBuffer(t *testing.T) {
+	kibibytes := map[int32]int{0: 960, 7: 960, 31: 240, 32: 120, 255: 30, 999: 16}
+	for open, want := range kibibytes {
 		policy := sizing.Growing(16<<10, 1<<20, 32<<20)
 		policy.CountOpen(open)
-		require.Equal(t, want, policy.Full(new(sizing.Topic), false), "beside %d others", open)
+		require.Equal(t, want<<10, policy.Full(new(sizing.Topic), false), "beside %d others", open)
 	}
 }

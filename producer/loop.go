@@ -223,11 +223,10 @@ func (l *loop) applyWindow(r *request) {
 	if w == (seam.Window{}) {
 		return
 	}
-	requests := 2 // one for the broker to work on, and one on its way
-	if l.response.msg.ThrottleTimeMs > 0 {
-		requests = 1 // it waits for the end of the throttle time
+	r.m.Window = w.Size(2 * l.p.requestSize) // one for the broker to work on, and one on its way
+	if l.response.msg.ThrottleTimeMs > 0 {   // the response was quick, but the next request has to wait
+		r.m.Window = min(r.m.Window, l.p.requestSize)
 	}
-	r.m.Window = w.Size(requests * l.p.requestSize)
 	l.linkTo(r.m.Broker).near.Store(!w.Distant())
 }
 
@@ -408,7 +407,7 @@ func (l *loop) notify(pt *part, res addResult, opened time.Time, inline bool) {
 // holds l.mu and the loop is not running, so its state may be read.
 func (l *loop) mustWake(pt *part, res addResult, opened time.Time) bool {
 	cfg := &l.p.cfg
-	saturated := l.m.Saturated(pt.m)
+	saturated := pt.m.Saturated()
 	toLeader := func(r *request) bool { return r.m.Broker == pt.leader }
 	switch {
 	case res&batchSealed != 0 && (!saturated || cfg.Compression != None):

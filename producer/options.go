@@ -35,8 +35,8 @@ func Linger(d time.Duration) Option { return func(c *Config) { c.Linger = d } }
 // BatchSize sets the size in bytes at which a batch is full (batch.size).
 //
 // Without a size, a batch is ready at 16384 bytes. It then grows while its broker is busy, except with AcksNone: to
-// 240 KiB, or to 960 KiB if the broker is far away. On a link with low bandwidth it is sent in pieces. Any size that you
-// set turns that off, also 16384. So does another value in the field Config.BatchSize.
+// 240 KiB, or to 960 KiB if the broker is far away. On a link with low bandwidth it is sent in pieces. Any size that
+// you set turns that off, also 16384. So does another value in the field Config.BatchSize.
 func BatchSize(bytes int) Option {
 	return func(c *Config) { c.BatchSize, c.batchSizeSet = bytes, true }
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/ottla-kafka/ottla/wire/record"
 )
 
-// This file takes records out of batches. That means to decode the batch and to encode it again, in the loop that serves
+// This file takes records out of batches. That means to decode a batch and to encode it again, in the loop that serves
 // all brokers. In an outage each record may leave on its own, so it is only marked, and the batch is rebuilt later.
 
 // divide splits a batch into two: at machine.Batch.Head, or else in the middle. The pieces take over the callbacks.

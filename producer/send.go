@@ -63,7 +63,8 @@ func (p *Producer) reject(r *Record, s *submission, err error) {
 	p.countFailed(r.Topic, 1, failedWarning, err)
 	if x := s.x; x != nil {
 		part, _ := x.record.Partition()
-		p.notifyInterceptors(x, Ack{Topic: x.record.Topic, Partition: part, Offset: -1, Timestamp: x.record.Timestamp}, err)
+		ack := Ack{Topic: x.record.Topic, Partition: part, Offset: -1, Timestamp: x.record.Timestamp}
+		p.notifyInterceptors(x, ack, err)
 	}
 }
 

@@ -18,8 +18,8 @@ type Result struct {
 }
 
 // SendEach sends the records together, and waits for their results. results[i] belongs to records[i]. A record that
-// fails does not stop the others, nor does one that waits for its topic. err is nil if all were acknowledged; otherwise it counts the failed ones, and wraps
-// the error of the first.
+// fails does not stop the others, nor does one that waits for its topic. err is nil if all were acknowledged;
+// otherwise it counts the failed ones, and wraps the error of the first.
 //
 // If ctx ends first, records that are buffered or in flight are still sent, and their error is ErrOutcomeUnknown.
 func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Result, err error) {
@@ -28,7 +28,9 @@ func (p *Producer) SendEach(ctx context.Context, records []Record) (results []Re
 	for i := range records {
 		s := &submission{done: c.callback(i)}
 		r, err := p.prepare(ctx, &records[i], s)
-		if t := p.knownTopic(r.Topic); err != nil || (t != nil && !t.stale.Load() && waiting[r.Topic] == nil) {
+		t := p.knownTopic(r.Topic)
+		current := t != nil && !t.stale.Load()
+		if err != nil || (current && waiting[r.Topic] == nil) {
 			c.submit(ctx, r, s, err)
 			continue
 		}

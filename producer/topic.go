@@ -126,7 +126,8 @@ func (p *Producer) learnTopic(ctx context.Context, name string, wait bool) (*top
 
 	p.noteUnknown(name)
 	if !wait {
-		return nil, notWritten(fmt.Errorf("topic %s: %w; call Warm first, or Submit, which waits", name, ErrTopicPending))
+		return nil, fmt.Errorf("%w: topic %s: %w; call Warm first, or Submit, which waits",
+			ErrNotWritten, name, ErrTopicPending)
 	}
 	ctx, cancel := p.blocking(ctx, fmt.Errorf("no metadata for topic %s within max.block.ms (%s)", name, p.cfg.MaxBlock))
 	defer cancel()
@@ -208,7 +209,7 @@ func (p *Producer) awaitPartition(ctx context.Context, t *topic, index int32) {
 	}
 }
 
-// awaitView calls done now and after each update of the views, until it returns true. It gives up like any wait of Send.
+// awaitView calls done now and after each update of the views, until it returns true or max.block.ms has passed.
 func (p *Producer) awaitView(ctx context.Context, done func() bool) {
 	ctx, cancel := p.blocking(ctx, nil)
 	defer cancel()

@@ -23,7 +23,8 @@ const topicsRoundTrip = 20 * time.Millisecond
 func withTopics(t *testing.T, n int, f func(t *testing.T, s *stream, names []string), opts ...producer.Option) {
 	synctest.Test(t, func(t *testing.T) {
 		var names []string
-		setup := []fakebroker.Option{fakebroker.Topic("orders", 1), fakebroker.Config("auto.create.topics.enable", "false")}
+		setup := []fakebroker.Option{fakebroker.Topic("orders", 1),
+			fakebroker.Config("auto.create.topics.enable", "false")}
 		for i := range n {
 			names = append(names, fmt.Sprint("tenant-", i))
 			setup = append(setup, fakebroker.Topic(names[i], 1))
@@ -135,7 +136,7 @@ func TestAnIdleTopicTakesRecordsInAnOutage(t *testing.T) {
 		require.Equal(t, time.Second, time.Since(began), "only the first record waits for a new view")
 
 		_, err := s.p.Send(deadline(t, 5*time.Second), producer.Record{Topic: "orders"})
-		require.ErrorContains(t, err, "cannot connect")
+		require.ErrorContains(t, err, "connection refused")
 		require.NotErrorIs(t, err, errcode.UnknownTopicOrPartition)
 		require.NoError(t, s.k.Restart(t.Context()))
 		require.NoError(t, s.p.Flush(t.Context()))

@@ -144,7 +144,8 @@ func (p *Producer) sampleWaits() {
 		w := pt.wait(err)
 		w.Since = since
 		s.waits = append(s.waits, w)
-		if name := w.Topic; !refused && s.reasons[name] == nil { // a refusal says nothing about a record that still waits
+		// A refusal says nothing about a record that still waits.
+		if name := w.Topic; !refused && s.reasons[name] == nil {
 			s.reasons[name] = seam.Explain(p.cl, errors.New("records of "+name+" wait"), w)
 			s.reasons[""] = s.reasons[name]
 		}

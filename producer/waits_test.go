@@ -149,7 +149,8 @@ func TestAFullBufferNamesAnotherTopicsErrorButDoesNotMatchIt(t *testing.T) {
 		require.ErrorContains(t, err, "NOT_ENOUGH_REPLICAS")
 		require.NotErrorIs(t, err, errcode.NotEnoughReplicas)
 
-		allocs := testing.AllocsPerRun(100, func() { _ = p.TrySubmit(producer.Record{Topic: "orders", Value: large}, nil) })
+		r := producer.Record{Topic: "orders", Value: large}
+		allocs := testing.AllocsPerRun(100, func() { _ = p.TrySubmit(r, nil) })
 		t.Log(allocs)
 		require.LessOrEqual(t, allocs, 18.0, "a program that sheds load is refused for each record")
 		p.Abandon()

@@ -87,7 +87,7 @@ func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
 	thin := func(k *fakebroker.Cluster) { k.Net().Bandwidth(100_000, fakebroker.Clients) }
 	slow := func(k *fakebroker.Cluster) {
 		for _, key := range []wire.Key{wire.KeyProduce, wire.KeyTxnOffsetCommit, wire.KeyEndTxn} {
-			k.Inject(fault.On(key).Delay(10 * time.Second))
+			k.Inject(fault.On(key).Delay(5 * time.Second))
 		}
 	}
 	// Under a quota the least time is the backlog divided by three times the quota.

@@ -4,11 +4,13 @@ import "time"
 
 // broker is the pipeline of produce requests to one broker.
 type broker struct {
+	machine  *Machine
 	id       int32
 	inFlight int // requests that wait for a response
 	// inFlightBytes is the size of their batches. window limits it, unless it is zero.
 	inFlightBytes, window int
 	responses             int
+	slow                  bool // the last request took slowResponse or longer
 	// preparing counts batches of its partitions that are being compressed.
 	preparing int
 	active    []*Partition // partitions with an open batch or queued batches
@@ -42,6 +44,7 @@ type Request struct {
 	Owner any
 
 	pipeline *broker
+	sentAt   time.Time
 }
 
 func (m *Machine) broker(id int32) *broker {
@@ -53,7 +56,7 @@ func (m *Machine) broker(id int32) *broker {
 			return b
 		}
 	}
-	b := &broker{id: id, wakeAt: never, window: m.cfg.Window}
+	b := &broker{machine: m, id: id, wakeAt: never, window: m.cfg.Window}
 	m.brokers = append(m.brokers, b)
 	return b
 }

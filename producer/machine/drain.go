@@ -27,20 +27,22 @@ func (m *Machine) drain(now time.Time, b *broker) {
 	}
 	for {
 		b.wakeAt = never
-		if m.atMaxInFlight(b) {
+		if b.atMaxInFlight() {
 			return // the next response calls drain again
 		}
 		due := m.scanPartitions(now, b)
 		if !due || m.needProducerID(now) {
 			return
 		}
-		if m.hasRoom(b) && m.sealOpenBatches(now, b) {
+
+		wanted := b.wantsRequest(now)
+		if wanted && m.sealOpenBatches(now, b) {
 			return // the Gathered events call drain again
 		}
 		if m.cutToWindow(now, b) {
 			return // the Divided events call drain again
 		}
-		if !m.buildRequest(now, b) {
+		if !m.buildRequest(now, b, wanted) {
 			return
 		}
 	}
@@ -160,7 +162,7 @@ func (b *broker) sealAll(eff *Effects) {
 }
 
 // buildRequest puts waiting batches into one request. It returns false if there is nothing to send yet.
-func (m *Machine) buildRequest(now time.Time, b *broker) bool {
+func (m *Machine) buildRequest(now time.Time, b *broker, wanted bool) bool {
 	if b.preparing > 0 && b.inFlight > 0 && !m.fillsRequest(now, b) {
 		return false // wait for the batches that are being compressed, to share one request
 	}
@@ -174,7 +176,7 @@ func (m *Machine) buildRequest(now time.Time, b *broker) bool {
 		if x == nil {
 			continue
 		}
-		if m.admits(b, r, x) {
+		if b.admits(r, x, wanted) {
 			m.markInFlight(now, p, x, b)
 			r.Batches = append(r.Batches, x)
 			r.Size += x.Size
@@ -194,6 +196,8 @@ func (m *Machine) buildRequest(now time.Time, b *broker) bool {
 		m.Recycle(r)
 		return false
 	}
+
+	r.sentAt = now
 	b.inFlight++
 	b.inFlightBytes += r.Size
 	m.eff.Send = append(m.eff.Send, r)

@@ -63,7 +63,7 @@ type Machine struct {
 func New(cfg Config) *Machine {
 	m := &Machine{cfg: cfg, producerID: -1, epoch: -1, expireAt: never, refreshAt: never}
 	m.rand = clientmachine.NewRand(cfg.Seed)
-	m.leaderless = &broker{id: -1, wakeAt: never}
+	m.leaderless = &broker{machine: m, id: -1, wakeAt: never}
 	return m
 }
 

@@ -16,7 +16,9 @@ func (m *Machine) onReplied(now time.Time, e *Event) {
 		r.pipeline.window = r.Window
 		r.pipeline.responses++
 	}
+	r.pipeline.slow = now.Sub(r.sentAt) >= slowResponse
 	r.pipeline.dirty = true
+
 	for i, b := range r.Batches {
 		b.requestRefs--
 		if b.completed { // it failed while in flight, and only its buffer is left to free

@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// window returns how many bytes may be in flight to a broker.
+// limit returns how many bytes may be in flight to the broker.
 //
-// A window below two full requests is for the sake of records that come later. There are none in a transaction that
+// A window below two full requests is for the sake of records that come later. There are none in a transaction, which
 // waits as a whole, or after Closing. Then it would only cost a slow broker more requests. But a producer that has
 // measured the link keeps its window: if the time of Close is too short, the first requests still get through.
-func (m *Machine) window(b *broker) int {
+func (b *broker) limit() int {
+	m := b.machine
 	switch {
 	case b.window == 0:
 		return math.MaxInt32
@@ -24,30 +25,40 @@ func (m *Machine) window(b *broker) int {
 const probes = 3
 
 // Saturated reports whether the partition's broker takes no further batch before its next response.
-func (m *Machine) Saturated(p *Partition) bool {
-	return p.broker != nil && (m.atMaxInFlight(p.broker) || !m.hasRoom(p.broker))
+func (p *Partition) Saturated() bool {
+	return p.broker != nil && (p.broker.atMaxInFlight() || !p.broker.hasRoom())
 }
 
 // atMaxInFlight reports whether no further request may go to the broker, whatever its size.
-func (m *Machine) atMaxInFlight(b *broker) bool {
-	full := b.inFlightBytes >= b.inFlight*(m.cfg.MaxRequestSize/2)
-	return b.inFlight >= m.cfg.MaxInFlight && (!full || b.inFlight >= m.cfg.MaxFullInFlight)
+func (b *broker) atMaxInFlight() bool {
+	cfg := &b.machine.cfg
+	full := b.inFlightBytes >= b.inFlight*(cfg.MaxRequestSize/2)
+	return b.inFlight >= cfg.MaxInFlight && (!full || b.inFlight >= cfg.MaxFullInFlight)
 }
 
-// hasRoom reports whether enough of the window is free for a request: half of it, or room for a full one. A slow broker
-// takes as long for a small request as for a full one. TCP avoids its silly window syndrome this way (RFC 1122).
-func (m *Machine) hasRoom(b *broker) bool {
-	window := m.window(b)
-	return window-b.inFlightBytes >= min(window/2, m.cfg.MaxRequestSize)
+// hasRoom reports whether half of the window is free, or enough for a full request.
+func (b *broker) hasRoom() bool {
+	return b.limit()-b.inFlightBytes >= min(b.limit()/2, b.machine.cfg.MaxRequestSize)
 }
 
-// admits reports whether x fits into the request r, and into the broker's window. One batch may exceed both.
-func (m *Machine) admits(b *broker, r *Request, x *Batch) bool {
-	if len(r.Batches) > 0 && r.Size+x.Size > m.cfg.MaxRequestSize {
+// slowResponse is longer than the round trip of any usual link, that of a satellite included.
+const slowResponse = time.Second
+
+// wantsRequest reports whether another request is worth sending now. A slow broker takes as long for a small request as
+// for a full one, and handles one at a time. So small ones wait for its response, as in Nagle's algorithm.
+func (b *broker) wantsRequest(now time.Time) bool {
+	slowAndBusy := b.window > 0 && b.slow && b.inFlight > 0
+	return b.hasRoom() && (!slowAndBusy || b.machine.fillsRequest(now, b))
+}
+
+// admits reports whether x fits into the request r, and into the window. One batch may exceed both. wanted is the
+// result of wantsRequest.
+func (b *broker) admits(r *Request, x *Batch, wanted bool) bool {
+	if len(r.Batches) > 0 && r.Size+x.Size > b.machine.cfg.MaxRequestSize {
 		return false
 	}
 	used := b.inFlightBytes + r.Size
-	if used == 0 || (m.hasRoom(b) && used+x.Size <= m.window(b)) {
+	if used == 0 || (wanted && used+x.Size <= b.limit()) {
 		return true
 	}
 
@@ -59,7 +70,7 @@ func (m *Machine) admits(b *broker, r *Request, x *Batch) bool {
 // cutToWindow splits a grown batch if the next request to an idle broker would otherwise exceed the window, or leave
 // half of it empty. It reports whether it has.
 func (m *Machine) cutToWindow(now time.Time, b *broker) bool {
-	window := m.window(b)
+	window := b.limit()
 	if b.inFlight > 0 || window >= m.cfg.MaxRequestSize {
 		return false
 	}

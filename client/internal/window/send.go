@@ -1,17 +1,14 @@
 package window
 
-import (
-	"cmp"
-	"time"
-)
+import "time"
 
 const (
 	// quick is the time, without the round trip, up to which a request shows no limit of the link or of the broker.
 	quick = 125 * time.Millisecond
 	// resolution is the shortest transfer that can be told from the round trip.
 	resolution = time.Millisecond
-	// fitGain is how many times as long as the quickest a request may take. With 4, a slow broker gets full requests
-	// after three smaller ones, and one for a link of 10 kB/s takes 6 s.
+	// fitGain is how many times as long as the quickest a request may take. With 4, one for a link of 10 kB/s
+	// takes 6 s. A broker whose response times vary that much still gets larger and larger ones.
 	fitGain = 4
 	// fillGain is how much the window grows with each round trip, until responses are late. With BBR's 2.89, 50 MB take
 	// one round trip more. With a larger one, more is in flight when a quota's burst is used up.
@@ -32,8 +29,8 @@ type Sender struct {
 	fill   float64
 	proven float64 // the largest fit that a quick response has shown
 
-	// Of the slow responses since the last quick one. An earlier response time says nothing: the broker was not slow then.
-	quickest time.Duration
+	// Of the slow responses since the last quick one. Before that, the broker was not slow.
+	quickest Sample
 	probed   float64 // their largest fit
 }
 
@@ -51,14 +48,20 @@ func (s *Sender) Add(own, all Sample, roundTrip, timeout time.Duration) {
 		if all.Bytes >= least/2 { // the handshake has taken about as long as a smaller request, on any link
 			s.proven = max(s.proven, transfer.rate()*(roundTrip+fitGain*quick).Seconds())
 		}
-		s.quickest = 0
+		s.quickest = Sample{}
 		s.probed = 0
 		return
 	}
 
-	s.quickest = min(cmp.Or(s.quickest, transfer.Took), transfer.Took)
+	gain := time.Duration(fitGain)
+	if own.Bytes >= 3*s.quickest.Bytes && transfer.Took < s.quickest.Took*5/4 { // the size has made no difference
+		gain *= fitGain
+	}
+	if s.quickest.Took == 0 || transfer.Took < s.quickest.Took {
+		s.quickest = transfer
+	}
 	own.Took = max(own.Took, quick) // responses may arrive in a bunch
-	s.probed = max(s.probed, own.rate()*(roundTrip+fitGain*s.quickest).Seconds())
+	s.probed = max(s.probed, own.rate()*(roundTrip+gain*s.quickest.Took).Seconds())
 }
 
 // Restart forgets what was measured, after a request has exceeded its timeout.
@@ -66,7 +69,7 @@ func (s *Sender) Restart() { *s = Sender{} }
 
 // Slow reports whether the link or the broker may be slow: the latest response was not quick, or none has shown
 // the bandwidth yet.
-func (s *Sender) Slow() bool { return s.quickest > 0 || s.proven == 0 }
+func (s *Sender) Slow() bool { return s.quickest.Took > 0 || s.proven == 0 }
 
 // Window returns the bounds for the bytes in flight.
 func (s *Sender) Window(roundTrip time.Duration) Window {

@@ -45,12 +45,12 @@ func TestRequestsStayShortOnALinkWithLowBandwidth(t *testing.T) {
 	}
 }
 
-func TestASlowBrokerGetsFullRequestsAfterThree(t *testing.T) {
+func TestASlowBrokerGetsFullRequestsAfterTwo(t *testing.T) {
 	for delay := 50 * time.Millisecond; delay < 25*time.Second; delay += delay / 4 {
 		w := way{rate: 1e9, roundTrip: time.Millisecond}
 		w.send(200) // while it was quick
 		w.delay = delay
-		w.sendFull(3)
+		w.sendFull(2)
 		require.InEpsilon(t, usual, w.size(), 0.05, "delay %s", delay)
 	}
 }

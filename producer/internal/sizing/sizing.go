@@ -23,9 +23,10 @@ const (
 	plain = 16 << 10
 	// FirstWindow limits the bytes in flight to a broker until its link is measured.
 	FirstWindow = plain
-	// bufferShare says which part of the buffer the open batches may grow into: an eighth. Their free room is lost to
-	// other partitions. With the default buffer, batches do not grow while more than 128 are open.
-	bufferShare = 8
+	// bufferShare says which part of the buffer the open batches may grow into: a quarter. Five batches of a
+	// partition can be in flight, so a long link can then have the whole buffer. Their free room is lost to other
+	// partitions. With the default buffer, batches do not grow while more than 256 are open.
+	bufferShare = 4
 	// smallest is the lowest limit for a topic. Smaller batches would be mostly headers.
 	smallest = 256
 	// refusalTTL is how long a topic's limit is remembered. It may have been raised since.
