@@ -33,24 +33,24 @@ type loop struct {
 	flushing, needsMemory demand
 
 	returning atomic.Int32 // calls of Send that have their results and have not run since
-	holding   atomic.Bool  // held is not empty
+	holding   atomic.Bool  // awaitingSeal is not empty
 
 	wake chan struct{} // wakes the producer's goroutine; capacity 1
 	stop chan struct{} // closed by Close
 
 	// Only for the goroutine that runs the loop.
-	doing     inbox
-	events    []machine.Event
-	gathered  []*machine.Batch
-	extra     []machine.Event    // from effects, for the next step
-	inFlight  requests           // issued and without a response
-	cancelled []*machine.Request // cancelled requests, to be recycled after the step
-	implicit  bool               // leaders add partitions to the open transaction (KIP-890)
-	response  response
-	links     map[int32]*link // by broker
-	held      []*part         // partitions that the machine wants sealed; see holdSeals
-	holdUntil time.Time
-	aborted   error // see abort
+	doing        inbox
+	events       []machine.Event
+	gathered     []*machine.Batch
+	extra        []machine.Event    // from effects, for the next step
+	inFlight     requests           // issued and without a response
+	cancelled    []*machine.Request // cancelled requests, to be recycled after the step
+	implicit     bool               // leaders add partitions to the open transaction (KIP-890)
+	response     response
+	links        map[int32]*link // by broker
+	awaitingSeal []*part         // partitions that the machine wants sealed; see holdSeals
+	holdUntil    time.Time
+	aborted      error // see abort
 }
 
 // inbox is the work of one iteration of the loop.
@@ -136,18 +136,18 @@ func (l *loop) runInline() {
 	l.run(false)
 }
 
-// maxInlineTurns limits how many iterations runInline does before it leaves the rest to the producer's goroutine.
-const maxInlineTurns = 32
+// maxInlineIterations limits how many iterations runInline does before it leaves the rest to the producer's goroutine.
+const maxInlineIterations = 32
 
 // run processes the inbox until it is empty. The caller has set l.running. own is true on the producer's goroutine.
 func (l *loop) run(own bool) {
 	for n := 0; ; n++ {
 		l.mu.Lock()
-		if (n > 0 && l.empty()) || (!own && n == maxInlineTurns) {
+		if (n > 0 && l.empty()) || (!own && n == maxInlineIterations) {
 			l.running = false
 			again := !l.empty()
 			l.deadline = l.m.Deadline()
-			if len(l.held) > 0 && l.holdUntil.Before(l.deadline) {
+			if len(l.awaitingSeal) > 0 && l.holdUntil.Before(l.deadline) {
 				l.deadline = l.holdUntil
 			}
 			if !own && (again || l.deadline.Before(l.asleep)) {
@@ -334,7 +334,7 @@ func (l *loop) countReturning(results []machine.Verdict, now time.Time) {
 		}
 	}
 	l.returning.Add(int32(n))
-	if len(l.held) == 0 {
+	if len(l.awaitingSeal) == 0 {
 		l.holdUntil = now.Add(maxHold)
 	}
 }
@@ -353,19 +353,19 @@ func (l *loop) holdSeals(now time.Time) bool {
 // seal carries out the machine's Seal effects, and those that were held back.
 func (l *loop) seal(parts []*machine.Partition, now time.Time) {
 	for _, mp := range parts {
-		if pt := mp.Owner.(*part); !pt.held {
-			pt.held, l.held = true, append(l.held, pt)
+		if pt := mp.Owner.(*part); !pt.awaitsSeal {
+			pt.awaitsSeal, l.awaitingSeal = true, append(l.awaitingSeal, pt)
 		}
 	}
-	if len(l.held) == 0 || l.holdSeals(now) {
+	if len(l.awaitingSeal) == 0 || l.holdSeals(now) {
 		return
 	}
 	l.holding.Store(false)
-	for _, pt := range l.held {
-		pt.held = false
+	for _, pt := range l.awaitingSeal {
+		pt.awaitsSeal = false
 		l.gather(pt, true, &l.extra)
 	}
-	l.held = l.held[:0]
+	l.awaitingSeal = l.awaitingSeal[:0]
 }
 
 // release frees a batch's memory, possibly before its callbacks have run. If the callback queue is over its limit, the

@@ -35,12 +35,12 @@ type part struct {
 	link    atomic.Pointer[link] // to its leader
 
 	// Only the loop uses these.
-	m      *machine.Partition
-	held   bool // is in loop.held
-	slot   int  // index in the request whose response is being decoded
-	known  bool // the machine has had a LeaderChanged event for this partition
-	leader int32
-	epoch  int32
+	m          *machine.Partition
+	awaitsSeal bool // is in loop.awaitingSeal
+	slot       int  // index in the request whose response is being decoded
+	known      bool // the machine has had a LeaderChanged event for this partition
+	leader     int32
+	epoch      int32
 
 	trouble  trouble // of attempts that may pass, and of callers that gave up
 	refusals trouble // of attempts that the broker has refused for good

@@ -36,7 +36,7 @@ func (b *Batch) canSpareRecords(res *Result) bool {
 
 // spareGoodRecords has the named records removed from a refused batch, or else has it split.
 func (b *Batch) spareGoodRecords(res *Result, eff *Effects) {
-	b.excuse()
+	b.retryWithoutCounting()
 	if res.Complaint.named(b.Count) == 0 {
 		b.split(eff)
 		return

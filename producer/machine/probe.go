@@ -42,7 +42,7 @@ func (m *Machine) onPieceNotFound(now time.Time, b *Batch, res *Result) {
 		m.retry(now, b, res.Code, nil)
 		p.markNotWritten(first)
 	case firstRefused && !m.cfg.Transactional && p.canProbeWith(first):
-		b.excuse()
+		b.retryWithoutCounting()
 		b.state = waiting
 		first.becomeProbe()
 	case first == b || first.awaitsLaterBatch():

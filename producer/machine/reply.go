@@ -228,8 +228,8 @@ func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 	p.recovering = true
 }
 
-// excuse prepares the retry of a batch that will be changed first. That needs no back-off, and uses up no retry.
-func (b *Batch) excuse() {
+// retryWithoutCounting prepares the retry of a batch that will be changed first. That needs no back-off, and uses up no retry.
+func (b *Batch) retryWithoutCounting() {
 	b.refusals++
 	b.part.recovering = true
 	b.part.counted = true

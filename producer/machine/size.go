@@ -40,7 +40,7 @@ func (p *Partition) onTooLarge(now time.Time, b *Batch, eff *Effects) {
 		p.size.accepted = 0
 	}
 	p.size.refused, p.size.refusedAt = b.Size, now
-	b.excuse()
+	b.retryWithoutCounting()
 	b.split(eff)
 }
 

@@ -7,12 +7,12 @@ const (
 	quick = 125 * time.Millisecond
 	// resolution is the shortest transfer that can be told from the round trip.
 	resolution = time.Millisecond
-	// fitGain is how many times as long as the quickest a request may take. With 4, one for a link of 10 kB/s
+	// timeGain is how many times as long as the quickest a request may take. With 4, one for a link of 10 kB/s
 	// takes 6 s. A broker whose response times vary that much still gets larger and larger ones.
-	fitGain = 4
-	// fillGain is how much the window grows with each round trip, until responses are late. With BBR's 2.89, 50 MB take
+	timeGain = 4
+	// roundTripGain is how much the window grows with each round trip, until responses are late. With BBR's 2.89, 50 MB take
 	// one round trip more. With a larger one, more is in flight when a quota's burst is used up.
-	fillGain = 4
+	roundTripGain = 4
 	// brokerTime is what a near broker may add to the round trip, before its responses count as late.
 	brokerTime = 5 * time.Millisecond
 )
@@ -26,12 +26,12 @@ const (
 //
 // The zero value knows nothing. Only one goroutine may use it at a time.
 type Sender struct {
-	fill   float64
-	proven float64 // the largest fit that a quick response has shown
+	needed float64
+	proven float64 // the most bytes that a quick response has allowed
 
 	// Of the slow responses since the last quick one. Before that, the broker was not slow.
 	quickest Sample
-	probed   float64 // their largest fit
+	probed   float64 // the most bytes that they have allowed
 }
 
 // Add notes a request that has its response. own has its bytes, and its time without the wait for earlier requests. all
@@ -41,21 +41,21 @@ func (s *Sender) Add(own, all Sample, roundTrip, timeout time.Duration) {
 		s.Restart()
 		return
 	}
-	s.fill = min(all.rate()*(fillGain*roundTrip+brokerTime).Seconds(), fillGain*float64(all.Bytes))
+	s.needed = min(all.rate()*(roundTripGain*roundTrip+brokerTime).Seconds(), roundTripGain*float64(all.Bytes))
 
 	transfer := Sample{Bytes: all.Bytes, Took: max(all.Took-roundTrip, resolution)}
 	if transfer.Took < quick {
 		if all.Bytes >= least/2 { // the handshake has taken about as long as a smaller request, on any link
-			s.proven = max(s.proven, transfer.rate()*(roundTrip+fitGain*quick).Seconds())
+			s.proven = max(s.proven, transfer.rate()*(roundTrip+timeGain*quick).Seconds())
 		}
 		s.quickest = Sample{}
 		s.probed = 0
 		return
 	}
 
-	gain := time.Duration(fitGain)
+	gain := time.Duration(timeGain)
 	if own.Bytes >= 3*s.quickest.Bytes && transfer.Took < s.quickest.Took*5/4 { // the size has made no difference
-		gain *= fitGain
+		gain *= timeGain
 	}
 	if s.quickest.Took == 0 || transfer.Took < s.quickest.Took {
 		s.quickest = transfer
@@ -73,5 +73,5 @@ func (s *Sender) Slow() bool { return s.quickest.Took > 0 || s.proven == 0 }
 
 // Window returns the bounds for the bytes in flight.
 func (s *Sender) Window(roundTrip time.Duration) Window {
-	return Window{fill: bytes(s.fill), fit: max(bytes(max(s.proven, s.probed)), least), distant: roundTrip >= near}
+	return Window{needed: bytes(s.needed), allowed: max(bytes(max(s.proven, s.probed)), least), distant: roundTrip >= near}
 }

@@ -1,7 +1,7 @@
 // Package window says how many bytes should be on their way on a connection at once. A Window has two bounds:
 //
-//	fill   so many bytes hide the round trip, so that the link is busy
-//	fit    so many bytes arrive soon enough, also on a link with low bandwidth
+//	needed    so many bytes keep the link busy: a multiple of its bandwidth-delay product
+//	allowed   so many bytes arrive soon enough, also on a link with low bandwidth
 //
 // A Gauge measures the responses of a connection, for fetches. A Sender measures its Produce requests.
 //
@@ -33,8 +33,8 @@ const (
 
 // Window says how many bytes should be on their way on a connection at once. The zero value knows nothing.
 type Window struct {
-	fill, fit int
-	distant   bool
+	needed, allowed int
+	distant         bool
 }
 
 // Distant reports whether the round trip is so long that it can limit the throughput.
@@ -43,10 +43,10 @@ func (w Window) Distant() bool { return w.distant }
 // Size returns usual if nothing is known, or if usual suits the link. It returns more if the round trip limits the
 // throughput, and less if usual would take too long.
 func (w Window) Size(usual int) int {
-	if w.fit == 0 {
+	if w.allowed == 0 {
 		return usual
 	}
-	return min(max(usual, w.fill), w.fit)
+	return min(max(usual, w.needed), w.allowed)
 }
 
 // Sample is a number of bytes, and the time in which they have crossed the link. That includes one round trip.
@@ -59,7 +59,7 @@ type Sample struct {
 type Gauge struct {
 	roundTrip time.Duration // the least latency on this connection
 	rate      float64       // bytes per second that the link has carried; zero before the first sample
-	fill      float64
+	needed    float64
 	// proven is set once the link has carried an exchange of the size proof.
 	proven   bool
 	arriving slowResponse
@@ -98,13 +98,13 @@ func (g *Gauge) Received(s Sample, timeout time.Duration) {
 	// A quick response only shows that the link carries at least that much.
 	atLeast := Sample{Bytes: s.Bytes, Took: min(s.Took, timeout/slowShare)}
 	g.rate = max(g.rate, atLeast.rate())
-	g.fill = max(g.fill, g.fillFor(s))
+	g.needed = max(g.needed, g.neededFor(s))
 }
 
 // setBandwidth sets the link's bandwidth to the rate of s.
 func (g *Gauge) setBandwidth(s Sample) {
 	g.rate = s.rate()
-	g.fill = g.fillFor(s)
+	g.needed = g.neededFor(s)
 }
 
 // Arriving notes a part of a response that is still arriving. The link was busy all that time, so it shows its limit.
@@ -132,11 +132,11 @@ func (g *Gauge) Arriving(part Sample, timeout time.Duration) {
 // TimedOut notes a request without a response. The link may have lost bandwidth, so the measuring starts again.
 func (g *Gauge) TimedOut(timeout time.Duration) {
 	g.setBandwidth(Sample{Bytes: least, Took: timeout / margin})
-	g.fill = 0
+	g.needed = 0
 }
 
-// fillFor returns the bytes that keep the link of a sample busy.
-func (g *Gauge) fillFor(s Sample) float64 {
+// neededFor returns the bytes that keep the link of a sample busy.
+func (g *Gauge) neededFor(s Sample) float64 {
 	if g.roundTrip < near {
 		return 0
 	}
@@ -152,9 +152,9 @@ func (g *Gauge) Window(timeout time.Duration) Window {
 	}
 
 	fixed := min(g.roundTrip, timeout) // no size changes this part of the time
-	allowed := fixed + (timeout-fixed)/margin
-	fit := max(bytes(g.rate*allowed.Seconds()), least)
-	return Window{fill: bytes(g.fill), fit: fit, distant: g.roundTrip >= near}
+	within := fixed + (timeout-fixed)/margin
+	allowed := max(bytes(g.rate*within.Seconds()), least)
+	return Window{needed: bytes(g.needed), allowed: allowed, distant: g.roundTrip >= near}
 }
 
 func (s Sample) rate() float64 {
