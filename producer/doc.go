@@ -12,8 +12,9 @@
 //	defer p.Close() // sends what is still buffered
 //	ack, err := p.Send(ctx, producer.Record{Topic: "orders", Key: []byte("42"), Value: []byte("book")})
 //
-// Send waits until the record is in Kafka. Submit is asynchronous: it calls a function with the result later. SendAll
-// sends a sequence of records. One producer serves the whole program, and all its methods are safe for concurrent use.
+// [Producer.Send] waits until the [Record] is in Kafka. [Producer.Submit] is asynchronous: it calls a function with the
+// result later. [Producer.SendAll] sends a sequence of records. One producer from [New] serves the whole program, and
+// all its methods are safe for concurrent use.
 //
 // # Guarantees
 //
@@ -21,17 +22,17 @@
 // retries neither duplicate nor reorder records. Records with the same key go to the same partition. When the buffer is
 // full, Send and Submit wait (backpressure).
 //
-// An error says whether the record is in Kafka. ErrNotWritten means no, so sending it again is safe. ErrOutcomeUnknown
-// means perhaps, so sending it again may duplicate it. Test for them with errors.Is.
+// An error says whether the record is in Kafka. [ErrNotWritten] means no, so sending it again is safe.
+// [ErrOutcomeUnknown] means perhaps, so sending it again may duplicate it. Test for them with errors.Is.
 //
-// Close sends everything that was submitted, even if all contexts of the program have ended. Its error counts the
-// records that were lost.
+// [Producer.Close] sends everything that was submitted, even if all contexts of the program have ended. Its error
+// counts the records that were lost.
 //
 // # See also
 //
-// NewTyped sends Go values, for example as JSON. Properties takes the settings of a Java producer. Package txn sends
-// records in transactions. Package partition has other partitioners. The manual covers batching, tombstones and large
-// records: https://github.com/ottla-kafka/ottla/blob/main/client/docs/producing.md
+// [NewTyped] sends Go values, for example as JSON. [Properties] takes the settings of a Java producer. Package txn
+// sends records in transactions. Package partition has other partitioners. The manual covers batching, tombstones and
+// large records: https://github.com/ottla-kafka/ottla/blob/main/client/docs/producing.md
 package producer
 
 // For maintainers: the path of a record.

@@ -88,7 +88,7 @@ func (l *loop) main() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
-		l.runAsGoroutine()
+		l.run(true)
 		l.mu.Lock()
 		d := l.deadline
 		l.asleep = d
@@ -111,36 +111,23 @@ func (l *loop) main() {
 	}
 }
 
-// runAsGoroutine runs the loop on the producer's goroutine. It runs once even with an empty inbox, because a deadline
-// may have passed.
-func (l *loop) runAsGoroutine() {
-	l.mu.Lock()
-	if l.running {
-		l.mu.Unlock()
-		return
-	}
-	l.running = true
-	l.mu.Unlock()
-	l.run(true)
-}
-
 // runInline runs the loop on the caller's goroutine, unless it is already running.
-func (l *loop) runInline() {
-	l.mu.Lock()
-	if l.running {
-		l.mu.Unlock()
-		return
-	}
-	l.running = true
-	l.mu.Unlock()
-	l.run(false)
-}
+func (l *loop) runInline() { l.run(false) }
 
 // maxInlineIterations limits how many iterations runInline does before it leaves the rest to the producer's goroutine.
 const maxInlineIterations = 32
 
-// run processes the inbox until it is empty. The caller has set l.running. own is true on the producer's goroutine.
+// run processes the inbox until it is empty. It returns at once if another goroutine is doing so. Otherwise it
+// makes at least one iteration, because a deadline may have passed. own is true on the producer's goroutine.
 func (l *loop) run(own bool) {
+	l.mu.Lock()
+	if l.running {
+		l.mu.Unlock()
+		return
+	}
+	l.running = true
+	l.mu.Unlock()
+
 	for n := 0; ; n++ {
 		l.mu.Lock()
 		if (n > 0 && l.empty()) || (!own && n == maxInlineIterations) {
@@ -156,6 +143,7 @@ func (l *loop) run(own bool) {
 			l.mu.Unlock()
 			return
 		}
+
 		l.doing.controls, l.controls = l.controls, l.doing.controls[:0]
 		l.doing.changed, l.changed = l.changed, l.doing.changed[:0]
 		l.doing.replies, l.replies = l.replies, l.doing.replies[:0]
@@ -174,6 +162,7 @@ func (l *loop) processInbox() {
 	l.events = l.events[:0]
 	l.report(&l.flushing, machine.Hurried, machine.Relaxed)
 	l.report(&l.needsMemory, machine.Pressed, machine.Eased)
+
 	for i, f := range l.doing.controls {
 		f()
 		l.doing.controls[i] = nil
@@ -181,6 +170,7 @@ func (l *loop) processInbox() {
 			l.stepNow()
 		}
 	}
+
 	for i, pt := range l.doing.changed {
 		e := l.gather(pt, false, &l.events)
 		if n := len(e.Batches); n > 0 {
@@ -198,6 +188,7 @@ func (l *loop) processInbox() {
 		b.m.Size = b.size()
 		l.events = append(l.events, machine.Event{Kind: machine.Prepared, Batch: &b.m})
 	}
+
 	// Skip requests that were revoked after they failed unwritten. The machine already knows that they ended, and may
 	// have reused r.m.
 	l.doing.replies = slices.DeleteFunc(l.doing.replies, func(r *request) bool { return r.written.Load() == revoked })
@@ -208,6 +199,7 @@ func (l *loop) processInbox() {
 		l.applyWindow(r)
 		l.events = append(l.events, machine.Event{Kind: machine.Replied, Request: r.m})
 	}
+
 	l.step()
 	for i, r := range l.doing.replies {
 		l.m.Recycle(r.m)
@@ -266,6 +258,7 @@ func (l *loop) step() {
 		clear(l.gathered)
 		l.gathered = l.gathered[:0]
 		l.extra = l.extra[:0]
+
 		l.countReturning(eff.Verdicts, now)
 		l.seal(eff.Seal, now)
 		for _, mb := range eff.Prepare {
@@ -280,6 +273,7 @@ func (l *loop) step() {
 		for _, mb := range eff.Discard {
 			l.discard(mb.Owner.(*batch))
 		}
+
 		if l.p.txnID != nil {
 			l.callHooks(eff) // before the callbacks, so that a flush cannot return before a failure is known
 		}
@@ -290,6 +284,7 @@ func (l *loop) step() {
 				l.completeBatch(v)
 			}
 		}
+
 		for _, r := range eff.Send {
 			l.send(r)
 		}
@@ -300,6 +295,7 @@ func (l *loop) step() {
 			l.refresh()
 		}
 		l.noteBumps(eff.Bumped)
+
 		if len(l.extra) == 0 {
 			return
 		}
@@ -354,7 +350,8 @@ func (l *loop) holdSeals(now time.Time) bool {
 func (l *loop) seal(parts []*machine.Partition, now time.Time) {
 	for _, mp := range parts {
 		if pt := mp.Owner.(*part); !pt.awaitsSeal {
-			pt.awaitsSeal, l.awaitingSeal = true, append(l.awaitingSeal, pt)
+			pt.awaitsSeal = true
+			l.awaitingSeal = append(l.awaitingSeal, pt)
 		}
 	}
 	if len(l.awaitingSeal) == 0 || l.holdSeals(now) {

@@ -151,7 +151,6 @@ func TestAFullBufferNamesAnotherTopicsErrorButDoesNotMatchIt(t *testing.T) {
 
 		r := producer.Record{Topic: "orders", Value: large}
 		allocs := testing.AllocsPerRun(100, func() { _ = p.TrySubmit(r, nil) })
-		t.Log(allocs)
 		require.LessOrEqual(t, allocs, 18.0, "a program that sheds load is refused for each record")
 		p.Abandon()
 	})

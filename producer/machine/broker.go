@@ -63,7 +63,8 @@ func (m *Machine) broker(id int32) *broker {
 
 func (b *broker) activate(p *Partition) {
 	if !p.active {
-		p.active, p.activeAt = true, len(b.active)
+		p.active = true
+		p.activeAt = len(b.active)
 		b.active = append(b.active, p)
 	}
 }

@@ -19,12 +19,13 @@ func (m *Machine) drain(now time.Time, b *broker) {
 	b.dirty = false
 	if m.abort != nil {
 		b.wakeAt = never
-		b.sealAll(&m.eff)
+		b.sealAll(&m.eff) // onGathered fails them
 		return
 	}
 	if m.txn.failure != nil {
 		b.sealAll(&m.eff) // onGathered fails them; batches in doubt are still retried below
 	}
+
 	for {
 		b.wakeAt = never
 		if b.atMaxInFlight() {
@@ -61,6 +62,7 @@ func (m *Machine) scanPartitions(now time.Time, b *broker) (due bool) {
 			b.remove(i)
 			continue
 		}
+
 		i++
 		if p.size.refused > 0 {
 			p.splitAhead(&m.eff)
@@ -78,12 +80,13 @@ func (m *Machine) scanPartitions(now time.Time, b *broker) (due bool) {
 // dueAt returns the time from which the partition justifies a request. It returns never if the partition waits for an
 // event.
 func (m *Machine) dueAt(now time.Time, b *broker, p *Partition) time.Time {
-	if p.sealing || p.recovering || p.inFlightToOldLeader() || !m.mayAddInFlight(p) {
+	if m.awaitsEvent(p) {
 		return never
 	}
 	if now.Before(p.retryAt) {
 		return p.retryAt
 	}
+
 	if p.next() != nil {
 		return now
 	}
@@ -101,24 +104,28 @@ func (m *Machine) skipLinger(b *broker, p *Partition) bool {
 	return m.flushes > 0 || (b.inFlight == 0 && (p.urgent || m.memoryWaiters > 0))
 }
 
-// mayAddInFlight reports whether the partition may have one more batch in flight. Without idempotence the limit is one,
-// because the broker would not keep two in order. See also Partition.known and goesAlone.
-func (m *Machine) mayAddInFlight(p *Partition) bool {
-	return (p.inFlight == 0 || (m.cfg.Idempotent && p.known && !p.alone)) && m.mayProduce(p)
+// awaitsEvent reports whether the partition can send nothing until a response comes, or an event of the driver.
+func (m *Machine) awaitsEvent(p *Partition) bool {
+	if p.sealing || p.recovering || !m.mayProduce(p) {
+		return true
+	}
+	// Without idempotence, or across two leaders, nothing would keep two batches in order. See also Partition.known
+	// and goesAlone.
+	pipelines := m.cfg.Idempotent && p.known && !p.alone
+	return p.inFlight > 0 && (!pipelines || p.pipeline != p.broker)
 }
 
 // goesAlone reports whether no batch may be sent behind x until x has its response.
 func (p *Partition) goesAlone(now time.Time, x *Batch) bool {
-	// A new log, or one that has expired an idle producer, accepts any sequence, also after it has refused x. Once it
-	// has refused a sequence, batches in doubt go together; see onBatchNotFound.
-	first := p.first()
-	together := first.lastCode == errcode.OutOfOrderSequenceNumber && p.laterWrittenBatch(x) != nil
-	forgotten := now.Sub(p.ackedAt) >= producerStateTTL && !together
+	// A new log, or one that has expired an idle producer, accepts any sequence. If it refused x for another reason, it
+	// would accept the next batch first.
+	forgotten := now.Sub(p.ackedAt) >= producerStateTTL
+	// A log that has refused a sequence knows the producer. Batches in doubt go together then; see onBatchNotFound.
+	if p.first().lastCode == errcode.OutOfOrderSequenceNumber && p.laterWrittenBatch(x) != nil {
+		forgotten = false
+	}
 	return forgotten || p.size.mayRefuse(x)
 }
-
-// inFlightToOldLeader reports whether batches are still in flight to a previous leader.
-func (p *Partition) inFlightToOldLeader() bool { return p.inFlight > 0 && p.pipeline != p.broker }
 
 // blocked reports whether queued batches prevent a new one from being sent.
 func (p *Partition) blocked() bool {
@@ -138,8 +145,10 @@ func (p *Partition) blocked() bool {
 func (m *Machine) sealOpenBatches(now time.Time, b *broker) bool {
 	n := len(m.eff.Seal)
 	for _, p := range b.active {
-		if p.opened.IsZero() || p.sealing || p.recovering || p.inFlightToOldLeader() || !m.mayAddInFlight(p) ||
-			now.Before(p.retryAt) || p.blocked() || p.next() != nil {
+		if p.opened.IsZero() || m.awaitsEvent(p) || now.Before(p.retryAt) {
+			continue
+		}
+		if p.blocked() || p.next() != nil { // the open batch could not be sent yet, so it may as well take more records
 			continue
 		}
 		if !p.urgent && !m.skipLinger(b, p) && now.Before(p.opened.Add(m.cfg.Linger/2)) {
@@ -192,6 +201,7 @@ func (m *Machine) buildRequest(now time.Time, b *broker, wanted bool) bool {
 			break
 		}
 	}
+
 	if len(r.Batches) == 0 {
 		m.Recycle(r)
 		return false
@@ -218,8 +228,9 @@ func (m *Machine) fillsRequest(now time.Time, b *broker) bool {
 	return false
 }
 
+// sendable returns the batch that the partition may send now, or nil.
 func (m *Machine) sendable(now time.Time, p *Partition) *Batch {
-	if p.sealing || p.recovering || !m.mayAddInFlight(p) || now.Before(p.retryAt) || p.inFlightToOldLeader() {
+	if m.awaitsEvent(p) || now.Before(p.retryAt) {
 		return nil
 	}
 	return p.next()
@@ -233,6 +244,7 @@ func (m *Machine) markInFlight(now time.Time, p *Partition, x *Batch, b *broker)
 	if m.cfg.Transactional {
 		m.joinTransaction(p, x)
 	}
+
 	p.alone = m.cfg.Idempotent && p.goesAlone(now, x)
 	x.state = inFlight
 	x.pipeline, p.pipeline = b, b
@@ -253,9 +265,11 @@ func (m *Machine) drainLeaderless(now time.Time) {
 		}
 		i++
 	}
+
 	if m.abort != nil || m.txn.failure != nil {
 		b.sealAll(&m.eff)
 	}
+
 	if len(b.active) == 0 {
 		m.refreshAt = never
 		return

@@ -3,6 +3,7 @@ package machine
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -24,6 +25,7 @@ func (m *Machine) expire(now time.Time) {
 				next = earlier(next, at)
 				break
 			}
+
 			v := Verdict{Expired: true, Code: b.lastCode, Err: b.lastErr, Result: b.lastResult()}
 			if !b.hasYoungRecords(now, &m.cfg) {
 				m.abandonBatch(p, b, v)
@@ -40,6 +42,7 @@ func (m *Machine) expire(now time.Time) {
 		if len(m.eff.Verdicts) > n {
 			p.broker.dirty = true
 		}
+
 		if p.opened.IsZero() || p.sealing {
 			return
 		}
@@ -70,12 +73,14 @@ func (m *Machine) abandonBatch(p *Partition, b *Batch, v Verdict) {
 	if b.maybeWritten {
 		v.Outcome = Unknown
 	}
+
 	switch {
 	case m.cfg.Transactional:
 		m.failTransaction(b, &v)
 	case b.sequenced && m.cfg.Idempotent:
 		p.gap = true
 	}
+
 	if b.state == inFlight {
 		p.inFlight--
 	}
@@ -92,12 +97,13 @@ func (m *Machine) onWithdrawn(now time.Time, e *Event) {
 		b.release(&m.eff)
 		return
 	}
+
 	if b.sequenced {
 		p.gap = true
 	}
 	p.broker.dirty = true
 	if b.Count == 0 {
-		p.drop(b)
+		p.queue = slices.DeleteFunc(p.queue, func(x *Batch) bool { return x == b })
 		b.completed = true
 		m.eff.Discard = append(m.eff.Discard, b)
 		m.deliver(p)

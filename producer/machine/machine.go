@@ -27,7 +27,7 @@ type Config struct {
 	// MaxFullInFlight, if it is above MaxInFlight, replaces that while the requests in flight are half full on average.
 	// Idempotence only limits the batches of each partition.
 	MaxFullInFlight int
-	// Partial lets some records of a batch fail while the others go on; see Verdict.Partial.
+	// Partial lets some records of a batch fail while the others are still sent; see Verdict.Partial.
 	Partial bool
 }
 
@@ -102,12 +102,14 @@ func (m *Machine) Step(now time.Time, events ...Event) *Effects {
 	for i := range events {
 		handlers[events[i].Kind](m, now, &events[i])
 	}
+
 	if !now.Before(m.expireAt) && !m.eff.hasPartial() {
 		m.expire(now)
 	}
 	if m.eff.hasPartial() {
 		return &m.eff // the driver changes those batches, and steps again
 	}
+
 	m.retryProducerID(now)
 	for _, b := range m.brokers {
 		if b.dirty || !now.Before(b.wakeAt) {
@@ -166,6 +168,7 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 	p.sealing = false
 	p.opened = e.Opened
 	p.urgent = e.Urgent && !e.Opened.IsZero()
+
 	for _, b := range e.Batches {
 		b.part = p
 		if err := p.rejection(m); err != nil {
@@ -184,10 +187,12 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 			m.eff.Prepare = append(m.eff.Prepare, b)
 		}
 	}
+
 	p.failNext = nil
 	if !p.busy() {
 		return
 	}
+
 	p.broker.activate(p)
 	m.needProducerID(now) // now, so that the round trip overlaps with linger.ms
 	m.enlist(p)
@@ -195,6 +200,7 @@ func (m *Machine) onGathered(now time.Time, e *Event) {
 		p.broker.dirty = true
 		return
 	}
+
 	m.expireAt = earlier(m.expireAt, p.opened.Add(m.cfg.DeliveryTimeout))
 	if len(e.Batches) > 0 || m.skipLinger(p.broker, p) || p.broker.id < 0 {
 		p.broker.dirty = true
@@ -247,19 +253,21 @@ func (m *Machine) touchAll() {
 	m.leaderless.dirty = true
 }
 
-// onLeaderChanged moves the partition to its new leader. Requests in flight to the old leader go on until they get a
+// onLeaderChanged moves the partition to its new leader. Requests in flight to the old leader continue until they get a
 // response or fail.
 func (m *Machine) onLeaderChanged(now time.Time, e *Event) {
 	p := e.Partition
 	if p.broker != nil && (e.LeaderEpoch >= 0 && e.LeaderEpoch < p.leaderEpoch) {
 		return // stale: a newer leader epoch is already known
 	}
+
 	if e.Leader != p.leader || e.LeaderEpoch > p.leaderEpoch {
 		p.retryAt = time.Time{} // a new leader or leader epoch ends the back-off
 	}
 	if e.Leader != p.leader {
 		p.size.accepted = 0 // message.max.bytes may differ between brokers
 	}
+
 	if p.broker != nil {
 		p.broker.deactivate(p)
 	}
@@ -281,6 +289,7 @@ func (m *Machine) onTopicReplaced(now time.Time, e *Event) {
 	p.ackedAt = time.Time{}
 	p.alone = true // the next batch could overtake those that are in flight to the deleted topic
 	p.size.accepted, p.size.refused = 0, 0
+
 	sequenced := false
 	for _, b := range p.queue {
 		b.chained = false

@@ -116,18 +116,6 @@ func (p *Partition) first() *Batch {
 	return nil
 }
 
-// drop takes b out of the queue and keeps the order of the rest.
-func (p *Partition) drop(b *Batch) {
-	for i, x := range p.queue {
-		if x == b {
-			copy(p.queue[i:], p.queue[i+1:])
-			p.queue[len(p.queue)-1] = nil
-			p.queue = p.queue[:len(p.queue)-1]
-			return
-		}
-	}
-}
-
 // rejection returns the error with which a newly sealed batch must fail at once. It is normally nil.
 func (p *Partition) rejection(m *Machine) error {
 	if m.abort != nil {

@@ -25,6 +25,7 @@ func (m *Machine) onReplied(now time.Time, e *Event) {
 			b.release(&m.eff)
 			continue
 		}
+
 		p := b.part
 		p.inFlight--
 		p.broker.dirty = true
@@ -53,8 +54,9 @@ func (m *Machine) onNoResponse(now time.Time, b *Batch, r *Request) {
 		m.fail(b, Verdict{Err: r.Err})
 		return
 	}
+
 	m.eff.Refresh = true
-	if r.Recalled && (b.lastErr != nil || b.lastCode != errcode.None) {
+	if r.Recalled && (b.lastErr != nil || b.lastCode != errcode.None) { // that error says more than "not written"
 		m.retry(now, b, b.lastCode, b.lastErr)
 		return
 	}
@@ -69,12 +71,14 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 	if res.Complaint != nil {
 		b.lastText = res.Complaint.Message
 	}
+
 	if t&rejected == 0 && t&success == 0 {
 		b.noteDoubt()
 	}
 	if t&staleMetadata != 0 {
 		m.eff.Refresh = true
 	}
+
 	switch {
 	case b.probe && res.Code == errcode.DuplicateSequenceNumber: // other records may have that sequence
 		m.fail(b, Verdict{Code: res.Code, Result: *res})
@@ -88,7 +92,8 @@ func (m *Machine) onResult(now time.Time, b *Batch, res *Result) {
 			b.noteAccepted()
 		}
 		if b.ProducerID == p.producerID && b.Epoch == p.epoch {
-			p.known, p.ackedAt = true, now
+			p.known = true
+			p.ackedAt = now
 			p.ackedBackdated = b.Backdated
 			p.advance(addSequence(b.BaseSequence, b.Count))
 		}
@@ -183,6 +188,7 @@ func (m *Machine) onSequenceError(now time.Time, b *Batch, t trait, res *Result)
 	} else {
 		p.markNotWritten(b)
 	}
+
 	if p.first() == b {
 		p.gap = true // no earlier batch is left to fill the gap
 	}
@@ -191,10 +197,8 @@ func (m *Machine) onSequenceError(now time.Time, b *Batch, t trait, res *Result)
 
 // markNotWritten records that b and the waiting batches after it are certainly not in the log.
 func (p *Partition) markNotWritten(b *Batch) {
-	reached := false
-	for _, x := range p.queue {
-		reached = reached || x == b
-		if reached && x.state == waiting && x.sequenced {
+	for _, x := range p.queue[slices.Index(p.queue, b):] {
+		if x.state == waiting && x.sequenced {
 			x.maybeWritten, x.whole = false, nil
 		}
 	}
@@ -208,14 +212,17 @@ func (m *Machine) retry(now time.Time, b *Batch, code errcode.Code, err error) {
 	if code == errcode.OutOfOrderSequenceNumber && p.first() != b {
 		b.refusals++ // an earlier batch has failed, and that one uses up its retries
 	}
-	concurrent := code == errcode.ConcurrentTransactions
+
+	concurrent := code == errcode.ConcurrentTransactions // the previous transaction is still ending; that is no failure
 	if (b.Attempts-b.refusals > m.cfg.Retries && !concurrent) || m.retryIsPointless(b) {
 		m.fail(b, Verdict{Code: code, Err: err, Result: b.lastResult()})
 		return
 	}
+
 	b.state = waiting
 	if concurrent {
-		p.retryAt, p.recovering = now.Add(min(m.cfg.RetryBackoff, concurrentBackoff)), true
+		p.retryAt = now.Add(min(m.cfg.RetryBackoff, concurrentBackoff))
+		p.recovering = true
 		return
 	}
 	if !p.counted { // batches that were in flight together count as one failure
@@ -266,11 +273,7 @@ func (m *Machine) deliver(p *Partition) {
 		m.complete(p.queue[n], p.queue[n].result)
 		n++
 	}
-	if n > 0 {
-		rest := copy(p.queue, p.queue[n:])
-		clear(p.queue[rest:])
-		p.queue = p.queue[:rest]
-	}
+	p.queue = slices.Delete(p.queue, 0, n)
 }
 
 // complete reports the final result of a batch that has left its queue.
@@ -300,10 +303,7 @@ func (m *Machine) onDivided(now time.Time, e *Event) {
 		m.eff.Discard = append(m.eff.Discard, e.Batches...)
 		return
 	}
-	at := 0
-	for p.queue[at] != b {
-		at++
-	}
+
 	seq := b.BaseSequence
 	var whole *splitInDoubt
 	if b.maybeWritten {
@@ -329,9 +329,11 @@ func (m *Machine) onDivided(now time.Time, e *Event) {
 			seq = addSequence(seq, x.Count)
 		}
 	}
-	rest := append(append([]*Batch(nil), e.Batches...), p.queue[at+1:]...)
-	p.queue = append(p.queue[:at], rest...)
-	b.state, b.completed = resolved, true
+
+	at := slices.Index(p.queue, b)
+	p.queue = slices.Replace(p.queue, at, at+1, e.Batches...)
+	b.state = resolved
+	b.completed = true
 	m.eff.Discard = append(m.eff.Discard, b)
 	p.broker.dirty = true
 }

@@ -61,12 +61,14 @@ func (m *Machine) onProducerID(now time.Time, e *Event) {
 		m.idFailures, m.idRetryAt = 0, time.Time{}
 		return
 	}
+
 	m.idState = idNone
 	m.idFailures++
 	m.idRetryAt = now.Add(m.backoff(m.idFailures))
 	if !e.Fatal {
 		return
 	}
+
 	// Nothing can be sent without an id, and a retry will not help, so the waiting batches fail. The next record
 	// triggers a new request.
 	m.eachPartition(func(p *Partition) {
@@ -77,7 +79,8 @@ func (m *Machine) onProducerID(now time.Time, e *Event) {
 		}
 		m.deliver(p)
 		if !p.opened.IsZero() && !p.sealing {
-			p.sealing, p.failNext = true, e.Err
+			p.sealing = true
+			p.failNext = e.Err
 			m.eff.Seal = append(m.eff.Seal, p)
 		}
 	})
@@ -99,6 +102,7 @@ func (m *Machine) assign(p *Partition, b *Batch) {
 	} else if m.cfg.Transactional {
 		m.adoptTxnEpoch(p)
 	}
+
 	b.sequenced = true
 	b.chained = p.isRememberedUntil(b)
 	b.ProducerID = p.producerID
@@ -123,11 +127,13 @@ func (m *Machine) finishRecovery(p *Partition) {
 	if p.inFlight > 0 {
 		return
 	}
-	p.recovering, p.counted = false, false
+	p.recovering = false
+	p.counted = false
 	if !p.gap {
 		return
 	}
-	if p.refused { // also those whose responses were lost since
+
+	if p.refused { // no queued batch is in the log, even if the response to a later attempt was lost
 		p.refused = false
 		p.clearDoubt()
 	}
@@ -139,6 +145,7 @@ func (m *Machine) finishRecovery(p *Partition) {
 			return
 		}
 	}
+
 	for b := p.overtaken(); b != nil; b = p.overtaken() { // in a new epoch it would be written out of order
 		m.abandonBatch(p, b, Verdict{Err: b.abortedBy(errOvertaken)})
 	}
@@ -168,6 +175,7 @@ func (m *Machine) bumpEpoch(p *Partition) {
 	p.gap, p.known = false, false
 	p.sequence, p.acked = 0, 0
 	p.doubts = nil
+
 	if p.restart {
 		p.restart = false
 		return
@@ -176,9 +184,11 @@ func (m *Machine) bumpEpoch(p *Partition) {
 		p.epoch++
 		return
 	}
+
 	p.renewID = false
 	if p.producerID == m.producerID && m.idState == idReady {
-		m.idState, m.idRetryAt = idNone, time.Time{}
+		m.idState = idNone
+		m.idRetryAt = time.Time{}
 		m.producerID = -1
 	}
 	p.producerID = -1

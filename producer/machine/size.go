@@ -51,13 +51,16 @@ const smallBatch = 1 << 10
 // The driver makes smaller batches after a refusal, so this concerns only those that existed by then.
 func (p *Partition) splitAhead(eff *Effects) {
 	b := p.next()
-	if b != nil && b.Count > 1 && !b.maybeWritten && b.Size > max(p.size.refused/4*3, smallBatch) &&
-		!b.Created.After(p.size.refusedAt) {
+	if b == nil || b.Count == 1 || b.maybeWritten {
+		return
+	}
+	if b.Size > max(p.size.refused/4*3, smallBatch) && !b.Created.After(p.size.refusedAt) {
 		b.split(eff)
 	}
 }
 
 func (b *Batch) split(eff *Effects) {
-	b.state, b.rewriting = splitting, true
+	b.state = splitting
+	b.rewriting = true
 	eff.Split = append(eff.Split, b)
 }

@@ -134,10 +134,13 @@ func (m *Machine) failTransaction(b *Batch, v *Verdict) {
 	if m.abort != nil {
 		return
 	}
-	if v.Err == nil || v.Err != m.txn.failure {
-		m.eff.Doomed = append(m.eff.Doomed, Doom{Partition: b.part, Outcome: v.Outcome, Code: v.Code, Err: v.Err, Expired: v.Expired, Sequenced: b.sequenced})
-	} else if b.sequenced {
-		m.eff.Doomed = append(m.eff.Doomed, Doom{Partition: b.part, Outcome: v.Outcome, Err: v.Err, Sequenced: true})
+
+	// A batch that fails only because its transaction aborts is no news, unless it leaves a gap in the sequences.
+	consequence := v.Err != nil && v.Err == m.txn.failure
+	if !consequence || b.sequenced {
+		m.eff.Doomed = append(m.eff.Doomed, Doom{
+			Partition: b.part, Outcome: v.Outcome, Code: v.Code, Err: v.Err, Expired: v.Expired, Sequenced: b.sequenced,
+		})
 	}
 	if m.txn.failure == nil {
 		m.markAbortable(&DoomedError{Code: v.Code, Err: v.Err, Expired: v.Expired}, b)
@@ -186,12 +189,13 @@ func (m *Machine) markAbortable(cause error, failing *Batch) {
 	m.touchAll()
 	m.eachPartition(func(p *Partition) {
 		for _, b := range p.queue {
-			switch {
-			case b == failing || b.state == resolved || b.state == inFlight:
-			case b.maybeWritten && !m.txn.implicit:
-			default:
-				m.abandonBatch(p, b, Verdict{Err: cause})
+			if b == failing || b.state == resolved || b.state == inFlight {
+				continue
 			}
+			if b.maybeWritten && !m.txn.implicit { // a late request could start a hanging transaction
+				continue
+			}
+			m.abandonBatch(p, b, Verdict{Err: cause})
 		}
 		m.deliver(p)
 	})
