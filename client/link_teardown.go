@@ -107,7 +107,7 @@ func (l *link) measureEnd(calls []*core.Call, tooSlow bool) window.Window {
 }
 
 // discardUnsent makes Close drop the bytes that the system has not sent yet. They would compete with their own retry
-// for a thin link.
+// for a link with low bandwidth.
 func discardUnsent(nc net.Conn) {
 	if secure, ok := nc.(*tls.Conn); ok {
 		nc = secure.NetConn()

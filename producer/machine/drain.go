@@ -40,7 +40,7 @@ func (m *Machine) drain(now time.Time, b *broker) {
 		if wanted && m.sealOpenBatches(now, b) {
 			return // the Gathered events call drain again
 		}
-		if m.cutToWindow(now, b) {
+		if b.cutToWindow(now) {
 			return // the Divided events call drain again
 		}
 		if !m.buildRequest(now, b, wanted) {

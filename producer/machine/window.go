@@ -69,8 +69,8 @@ func (b *broker) admits(r *Request, x *Batch, wanted bool) bool {
 
 // cutToWindow splits a grown batch if the next request to an idle broker would otherwise exceed the window, or leave
 // half of it empty. It reports whether it has.
-func (m *Machine) cutToWindow(now time.Time, b *broker) bool {
-	window := b.limit()
+func (b *broker) cutToWindow(now time.Time) bool {
+	m, window := b.machine, b.limit()
 	if b.inFlight > 0 || window >= m.cfg.MaxRequestSize {
 		return false
 	}

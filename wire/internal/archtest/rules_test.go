@@ -149,7 +149,7 @@ var longLines = map[string]int{
 
 // longConditions are the numbers of conditions over maxTerms that each top-level package still has. Add none, and raise
 // none.
-var longConditions = map[string]int{"consumer": 4, "fakebroker": 17, "producer": 11, "txn": 6, "wire": 3}
+var longConditions = map[string]int{"consumer": 4, "fakebroker": 17, "producer": 7, "txn": 6, "wire": 3}
 
 // largeTypes are the exceptions to maxMethods. Add none, and raise none.
 var largeTypes = map[string]int{
