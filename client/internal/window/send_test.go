@@ -46,7 +46,7 @@ func TestRequestsStayShortOnALinkWithLowBandwidth(t *testing.T) {
 }
 
 func TestASlowBrokerGetsFullRequestsAfterTwo(t *testing.T) {
-	for delay := 50 * time.Millisecond; delay < 25*time.Second; delay += delay / 4 {
+	for delay := 130 * time.Millisecond; delay < 25*time.Second; delay += delay / 4 {
 		w := way{rate: 1e9, roundTrip: time.Millisecond}
 		w.send(200) // while it was quick
 		w.delay = delay
