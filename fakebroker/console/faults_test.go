@@ -24,6 +24,7 @@ func TestPagesFollowEachFault(t *testing.T) {
 			bubble(t, func(s *site) {
 				s.write(orders(3)...)
 				s.commit("billing", 0)
+				s.get("/groups/billing") // a page about a name that the console has not seen yet waits for the cluster
 				id, tail := s.k.Controller(), s.listen("/topics/orders")()
 				counted := make(chan struct{})
 				go func() { defer close(counted); tail.count(3) }() // ends with the stream at the latest
