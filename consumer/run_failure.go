@@ -23,7 +23,7 @@ type outcome struct {
 	end  error         // if set, Run ends with this error
 	took time.Duration // how long the handler ran
 
-	permanent bool // in a share group: the record is rejected
+	reject bool // the record of a share group is rejected, and not released
 }
 
 // identity finds a record again in a batch that the handler has reordered.

@@ -39,7 +39,7 @@ func (s *shared) run(ctx context.Context, p plan) error {
 	e := newEngine(ctx, s.c, p)
 	defer e.end(nil)
 	e.room = make(chan struct{}, 1)
-	reader := &share.Reader{Keeps: true, Most: p.run.Buffer, Ahead: true}
+	reader := &share.Reader{Keeps: true, Most: p.run.Buffer, Ahead: true, Wake: e.room}
 	if err := s.member.Enter(reader); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (s *shared) offer(e *engine, reader *share.Reader) error {
 
 		clear(list)
 		list = list[:0]
-		if err := s.member.Take(e.live, reader, free, e.room, add); err != nil {
+		if err := s.member.Take(e.live, reader, free, add); err != nil {
 			return err
 		}
 	}
@@ -94,7 +94,7 @@ func (a *acquiredRecord) returned(_ time.Time, j *job, o *outcome) {
 	switch {
 	case j.Handled:
 		share.Acknowledge(a.l, machine.Accept)
-	case j.Done && o.permanent:
+	case j.Done && o.reject:
 		share.Acknowledge(a.l, machine.Reject)
 	case j.Done:
 		share.Release(a.l, o.Wait)
@@ -104,19 +104,25 @@ func (a *acquiredRecord) returned(_ time.Time, j *job, o *outcome) {
 // giveBack carries out the decision for a record of a share group that has failed. No lock is held.
 func (e *engine) giveBack(j *job, err error, o *outcome) {
 	l, r := j.From.Claim.(*acquiredRecord).l, &j.Record
-	failure, last := retry.Classify(err), share.IsLast(l)
+	failure, last := retry.Classify(err), j.Attempts+1 >= share.DeliveryLimit(l)
 	// Only its first release is a sign of an outage.
 	history := retry.Record{Attempts: j.Attempts, AtFault: share.Count(l) > 1, LastDelivery: last}
 	d := e.c.retrier.Decide(&e.policy, failure, nil, history)[0]
-	o.Summary, o.permanent = retry.Summarize(d), failure.Permanent
+	o.Summary = retry.Summarize(d)
 	if d.AwaitsOutage() {
 		return
 	}
 
+	// DeadLettersPerMinute lets one other member try, and then makes the attempts here. Each restart of a member costs
+	// its records a delivery, so those that had used theirs up in an outage would all be dropped by the next deploy.
+	limit := e.policy.Limit
+	stays := limit.Records > 0 && !limit.Outage && share.Count(l) > 1
 	j.Attempts, j.Err = d.Attempts, d.Err
-	j.Done = d.IsDead() || !last
+	j.Done = d.IsDead() || !(last || stays)
+	o.reject = failure.Permanent || (d.IsDead() && !share.IsLast(l))
+
 	fate := "released; the group gives it up at share.delivery.count.limit"
-	if failure.Permanent {
+	if o.reject {
 		fate = "rejected"
 	} else if !j.Done {
 		fate = "tried again here, because of the limit on records that are given up"

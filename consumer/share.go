@@ -122,7 +122,7 @@ type sharedCall struct {
 func (s *sharedCall) leave() { s.member.Leave(&s.reader) }
 
 func (s *sharedCall) take(ctx context.Context, list []Delivery, n int) ([]Delivery, *fetch.Failed, error) {
-	err := s.member.Take(ctx, &s.reader, n, nil, func(l *share.Acquisition, from share.Records, i int) {
+	err := s.member.Take(ctx, &s.reader, n, func(l *share.Acquisition, from share.Records, i int) {
 		list = append(list, Delivery{Record: from.(*acquiredRecords).list[i], Count: share.Count(l), from: acquired{l}})
 	})
 	return list, nil, err

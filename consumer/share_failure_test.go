@@ -71,7 +71,7 @@ func TestAJobThatWaitsHoldsNoWorker(t *testing.T) {
 	})
 }
 
-func TestDeadLettersPerMinuteKeepsTheLastDeliveryOfAJob(t *testing.T) {
+func TestDeadLettersPerMinuteBoundsWhatAShareGroupGivesUp(t *testing.T) {
 	share(t, 200, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
 		var l tally
 		up := time.Now().Add(10 * time.Minute)
@@ -104,5 +104,46 @@ func TestPauseAllHoldsAShareGroup(t *testing.T) {
 		c.ResumeAll()
 		time.Sleep(time.Second)
 		l.once(t, 10)
+	})
+}
+
+func TestDeadLettersPerMinuteHoldsThroughDeploys(t *testing.T) {
+	share(t, 200, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		var l tally
+		up := time.Now().Add(50 * time.Second)
+		for range 4 {
+			c := sharer(t, cl)
+			_ = c.Run(within(t, 20*time.Second), func(_ context.Context, r consumer.Record) error {
+				if time.Now().Before(up) {
+					return errWrite
+				}
+				l.add(r)
+				return nil
+			}, consumer.DeadLettersPerMinute(2))
+			require.NoError(t, c.Close())
+		}
+		l.once(t, 194)
+	})
+}
+
+func TestResumeAllStartsTheJobsThatABusyMemberHasAcquired(t *testing.T) {
+	share(t, 400, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		var l tally
+		c := sharer(t, cl)
+		up := time.Now().Add(5 * time.Second)
+		running(t, c, func(_ context.Context, r consumer.Record) error {
+			if time.Now().Before(up) {
+				return consumer.Unavailable(errWrite)
+			}
+			l.add(r)
+			return nil
+		})
+		time.Sleep(4 * time.Second)
+		c.PauseAll()
+		time.Sleep(15 * time.Second)
+		require.Zero(t, l.len())
+		c.ResumeAll()
+		time.Sleep(15 * time.Second)
+		l.once(t, 400)
 	})
 }

@@ -67,7 +67,7 @@ func (c *Consumer) keepLocks() {
 		default:
 			// Records that wait are renewed too. Otherwise they would reach the delivery limit without being processed.
 			// While workers renew theirs, so does the one that their loop is trying to hand on.
-			buffered := r == nil && len(c.readers) > 0 && inTime(c.activeAt)
+			buffered := r == nil && len(c.readers) > 0 && inTime(c.activeAt) && !c.cfg.Paused.Load()
 			inHand := r != nil && r.last == l && now.Sub(c.renewedAt) < c.lock/2
 			renews := buffered || inHand || l.Item.releasing || (kept && !overdue)
 			if l.State == machine.Held && renews {

@@ -29,8 +29,11 @@ type acquisitionInfo struct {
 // Count returns the delivery count of a record.
 func Count(l *Acquisition) int { return int(l.Item.count) }
 
+// DeliveryLimit returns share.delivery.count.limit of a record's group.
+func DeliveryLimit(l *Acquisition) int { return int(l.Item.part.s.c.deliveryLimit.Load()) }
+
 // IsLast reports whether the group gives a record up unless it is accepted in this delivery.
-func IsLast(l *Acquisition) bool { return int32(l.Item.count) >= l.Item.part.s.c.deliveryLimit.Load() }
+func IsLast(l *Acquisition) bool { return Count(l) >= DeliveryLimit(l) }
 
 // ContextOf returns a context that ends when the record's consumer is closed.
 func ContextOf(l *Acquisition) context.Context { return l.Item.part.s.c.ctx }
@@ -57,6 +60,9 @@ type Reader struct {
 	Keeps bool // the locks of its records are renewed for the application, and they are released when it leaves
 	Ahead bool // a fast application gets more records than it requests, since handing them over costs more than they do
 	Most  int  // records to fetch at a time; zero for max.poll.records
+
+	// Wake has the capacity 1, or is nil. A signal makes Take return without records.
+	Wake chan struct{}
 
 	id   string       // of the goroutine
 	last *Acquisition // the record that it took last; nil while it waits
@@ -94,9 +100,8 @@ func (c *Consumer) Leave(r *Reader) {
 }
 
 // Take waits for records, and passes up to n of them to add. That runs with the consumer's lock, and must copy the
-// record, because its list is used again. Take also returns, without records, when wake has a signal.
-func (c *Consumer) Take(ctx context.Context, r *Reader, n int, wake <-chan struct{},
-	add func(l *Acquisition, from Records, index int)) error {
+// record, because its list is used again.
+func (c *Consumer) Take(ctx context.Context, r *Reader, n int, add func(*Acquisition, Records, int)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r.last = nil
@@ -132,7 +137,7 @@ func (c *Consumer) Take(ctx context.Context, r *Reader, n int, wake <-chan struc
 		select {
 		case <-changed:
 		case <-ctx.Done():
-		case _, woken = <-wake:
+		case _, woken = <-r.Wake:
 		}
 		c.mu.Lock()
 		c.idle -= idle
@@ -172,8 +177,18 @@ func (c *Consumer) pop(r *Reader, n int, add func(*Acquisition, Records, int)) b
 	return r.last != nil
 }
 
-// Wake makes the readers and sessions look at Config.Paused.
-func (c *Consumer) Wake() { c.changed.Notify() }
+// Wake makes the readers look at Config.Paused.
+func (c *Consumer) Wake() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.changed.Notify()
+	for _, r := range c.readers {
+		select {
+		case r.Wake <- struct{}{}:
+		default:
+		}
+	}
+}
 
 // suspectDeliveries is the delivery count from which brokers deliver a batch in smaller pieces, to isolate a poison
 // pill.

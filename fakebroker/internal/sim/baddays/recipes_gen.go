@@ -101,11 +101,11 @@ func (proc *process) loop(ctx context.Context, c *consumer.Consumer, handle cons
 
 // From client/docs/consuming.md.
 func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer.Producer, handle consumer.Handler) error {
-	handle = c.Wrap(handle)              // so that the log has its errors
-	giveUp := time.Tick(6 * time.Second) // at most ten dead letters a minute
+	handle = c.Wrap(handle)             // so that the log has its errors
+	limit := time.Tick(6 * time.Second) // plain errors make at most ten dead letters a minute
 	work := func(ctx context.Context, d consumer.Delivery) {
 		defer d.Release() // the record comes again, unless it was accepted or rejected
-		for ctx.Err() == nil && d.Context().Err() == nil {
+		for attempt := 1; ctx.Err() == nil && d.Context().Err() == nil; attempt++ {
 			call, cancel := context.WithTimeout(ctx, 10*time.Second) // far below a share group's lock
 			err := handle(call, d.Record)
 			cancel()
@@ -113,22 +113,25 @@ func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer
 				d.Accept()
 				return
 			}
-			if d.Count < 3 && !consumer.IsUnavailable(err) {
+
+			d.Renew() // wait here, since a share group counts each Release
+			if !consumer.IsPermanent(err) {
+				giveUp := limit
+				if attempt < 5 || consumer.IsUnavailable(err) {
+					giveUp = nil
+				}
+				select {
+				case <-time.After(time.Second):
+					continue
+				case <-giveUp:
+				}
+			}
+			dead := producer.Record{Topic: "orders-dead", Key: d.Key, Value: d.Value, Headers: d.Headers}
+			if _, err := p.Send(ctx, dead); err == nil {
+				d.Reject()
 				return
 			}
-			d.Renew() // wait here, since a share group counts each Release
-			select {
-			case <-time.After(3 * time.Second):
-			case <-giveUp:
-				if consumer.IsUnavailable(err) {
-					continue
-				}
-				dead := producer.Record{Topic: "orders-dead", Key: d.Key, Value: d.Value, Headers: d.Headers}
-				if _, err := p.Send(ctx, dead); err == nil {
-					d.Reject()
-					return
-				}
-			}
+			time.Sleep(time.Second)
 		}
 	}
 
