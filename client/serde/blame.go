@@ -118,26 +118,32 @@ func (s *Serde[T]) judge(ctx context.Context, name schemaName, cause error) (tim
 // judgeValue returns the error for a record that m has not decoded. A type that does not fit is the program's fault,
 // unless the type is foreign.
 func (s *Serde[T]) judgeValue(r *reader[T], m *format.Message[T], cause error) error {
-	if _, misfit := errors.AsType[format.Misfit](cause); !misfit {
+	if _, misfit := errors.AsType[format.Misfit](cause); !misfit || m.Foreign {
 		return cause
 	}
-	decoded := map[string]bool{}
-	for _, other := range s.workingReaders(r.topic) {
-		for i := range other.messages {
-			if other.messages[i].Decoded.Load() {
-				decoded[other.messages[i].Name] = true
-			}
-		}
-	}
-	if foreign := len(decoded) > 0 && !decoded[m.Name] && !m.Own; foreign {
+	if !m.Own && s.readsOtherType(r.topic, m.Name) {
 		return cause
 	}
 
 	if state, _ := s.blame.failed(r.schemaName, machine.Evidence{}); state == machine.Blamed { // by GiveUpAfter
 		return cause
 	}
-	return &schemaError{cause: cause, doubt: !m.Own,
+	return &schemaError{cause: fmt.Errorf("the program is at fault, not another system: %w", cause), doubt: !m.Own,
 		advice: "the record waits until the program is corrected; to go on without it, pass serde.GiveUpAfter"}
+}
+
+// readsOtherType reports whether records of the topic have decoded, and none with this name. That stands in for a
+// missing name: a foreign record and a wrong Go type look the same to a program without a schema.
+func (s *Serde[T]) readsOtherType(topic, name string) bool {
+	decoded := map[string]bool{}
+	for _, r := range s.workingReaders(topic) {
+		for i := range r.messages {
+			if r.messages[i].Decoded.Load() {
+				decoded[r.messages[i].Name] = true
+			}
+		}
+	}
+	return len(decoded) > 0 && !decoded[name]
 }
 
 // workingReaders returns the readers that have read a record of the topic, some of them twice.

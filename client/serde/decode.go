@@ -53,7 +53,7 @@ func note(flag *atomic.Bool) {
 //
 // An id that is unknown, or whose schema cannot be used, counts as such an outage at first. See GiveUpAfter for its
 // end. So does a record of a type that does not fit T, or the program's schema. It is at fault only if it is foreign:
-// the Serde has decoded records of other types from the topic, and none of this type.
+// its name is not that of the program's schema or, without one, of the records that have decoded.
 func (s *Serde[T]) Decode(topic string, headers producer.Headers, data []byte) (v T, err error) {
 	if data == nil {
 		return v, nil

@@ -263,14 +263,28 @@ func TestAnotherVersionOfTheSameRecordIsNotForeign(t *testing.T) {
 	}
 }
 
-func TestValidJSONIsAtFaultOnlyIfAnotherRecordOfItsSchemaFits(t *testing.T) {
-	const schema = `{"title":"Order","properties":{"id":{"type":"integer"}}}`
-	for _, option := range []serde.Option{nil, serde.Validate(false)} {
-		s := must(jsonserde.New[idAs[int8]](numbered(serde.JSON, schema), "", option))
-		refused(t, "string")(s.Decode("t", nil, framed(1, `{"id":"7"}`)))
-		waits(t, "cannot unmarshal number 300")(s.Decode("t", nil, framed(1, `{"id":300}`)))
-		require.EqualValues(t, 7, decode(t, s, "t", framed(1, `{"id":7}`)).ID)
-		refused(t, "cannot unmarshal number 300")(s.Decode("t", nil, framed(1, `{"id":300}`)))
+func TestARecordOfAnotherNameIsForeignBeforeAnyHasDecoded(t *testing.T) {
+	captureLog(t)
+	click := avroRecord("Click", idField, itemField)
+	const order = `{"title":"Order","properties":{"id":{"type":"integer"}}}`
+	protobuf := numbered(serde.Protobuf, `syntax = "proto3"; package shop; message Click {}`)
+	json := numbered(serde.JSON, `{"title":"Click","properties":{"id":{"type":"string"}}}`)
+	union := "[" + teaSchema + "," + avroRecord("Refund", idField) + "]"
+	for _, c := range []struct {
+		decode  consumer.Decoder[any]
+		payload string
+	}{
+		{anyDecoder(avroserde.New[teaOrder](numbered(serde.Avro, click), teaSchema)), tea},
+		{anyDecoder(avroserde.New[any](numbered(serde.Avro, click), union)), tea},
+		{anyDecoder(protoserde.New(protobuf, protoOrder("shop"))), "\x00"},
+		{anyDecoder(jsonserde.New[idAs[int64]](json, order)), `{"id":"a"}`},
+	} {
+		refused(t, "schema 1")(c.decode("t", nil, framed(1, c.payload)))
+	}
+
+	for _, name := range []string{"ConnectDefault", "shop.public.orders.Value", "KsqlDataSourceSchema"} {
+		s := must(avroserde.New[teaOrder](numbered(serde.Avro, avroRecord(name, idField, itemField)), teaSchema))
+		waits(t, name)(s.Decode("t", nil, framed(1, tea)))
 	}
 }
 

@@ -9,11 +9,7 @@
 package avroserde
 
 import (
-	"log/slog"
 	"reflect"
-	"slices"
-	"strings"
-	"sync"
 
 	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/client/serde/avroserde/internal/model"
@@ -47,7 +43,7 @@ type codec[T any] struct{ *binding }
 type binding struct {
 	goType reflect.Type
 	own    *model.Schema // may be nil
-	warned sync.Map      // its keys are the warnings so far
+	format.Warnings
 }
 
 // compile parses the program's own schema. Unlike a stored one, it must be valid.
@@ -74,20 +70,9 @@ func (b *binding) compile(source format.Source) (err error) {
 func (b *binding) compare(fit model.Fit, schema *model.Schema) (*model.Resolution, error) {
 	guard, err := fit.Compare(schema, b.goType)
 	if err == nil {
-		b.warn(fit.Warnings)
+		b.Warn(fit.Warnings)
 	}
 	return guard, err
-}
-
-// warn logs the problems that no earlier warning has named.
-func (b *binding) warn(problems []string) {
-	problems = slices.DeleteFunc(problems, func(problem string) bool {
-		_, known := b.warned.LoadOrStore(problem, nil)
-		return known
-	})
-	if len(problems) > 0 {
-		slog.Warn("kafka: a Go type differs from its Avro schema", "problems", strings.Join(problems, "; "))
-	}
 }
 
 func parse(s format.Source) (*model.Schema, error) { return model.Parse(s.Text, importTexts(s)) }

@@ -26,7 +26,7 @@ func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) 
 	if c.own == nil {
 		_, err = c.compare(model.Fit{Writing: true}, schema)
 	} else {
-		c.warn(model.ForWriting(c.own, schema).DroppedFields())
+		c.Warn(model.ForWriting(c.own, schema).DroppedFields())
 	}
 	if err != nil {
 		return w, err

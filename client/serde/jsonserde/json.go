@@ -26,7 +26,8 @@ import (
 )
 
 // New returns a Serde that writes T as JSON with a JSON Schema, and reads T from any version. Properties that T does not
-// have are skipped, and fields that the data does not have stay zero.
+// have are skipped, and fields that the data does not have stay zero. One warning in slog.Default names the fields that
+// a record's schema lacks, or that do not fit it.
 //
 // Each value is checked against the schema that it is written with, on both sides. serde.ValidateReads and
 // serde.Validate turn that off.
@@ -35,12 +36,12 @@ import (
 func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.Serde[T], error) {
 	schema = strings.TrimPrefix(schema, "\ufeff") // the byte order mark of an embedded file
 	f := format.Format[T]{Type: string(serde.JSON), Text: schema, Name: title(schema)}
-	f.Compile = func(source format.Source) (format.Codec[T], error) {
-		if schema == "" {
-			return codec[T]{nil, source.Validate}, nil
+	f.Compile = func(source format.Source) (_ format.Codec[T], err error) {
+		c := codec[T]{title: f.Name, validate: source.Validate, warnings: new(format.Warnings)}
+		if schema != "" {
+			c.own, err = compileChecker(source, true)
 		}
-		own, err := compile(source, use{strict: true})
-		return codec[T]{own, source.Validate}, err
+		return c, err
 	}
 	s := new(serde.Serde[T])
 	if err := format.Init(s, r, f, opts); err != nil {
@@ -57,13 +58,15 @@ func title(schema string) string {
 
 type codec[T any] struct {
 	own      checker // may be nil
+	title    string  // of own
 	validate bool
+	warnings *format.Warnings
 }
 
 func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) {
 	schema := c.own
 	if latest != nil && c.validate {
-		schema, err = compile(*latest, use{})
+		schema, err = compileChecker(*latest, false)
 		if err != nil {
 			return w, err
 		}
@@ -111,9 +114,17 @@ const skipCheck = "; to read records without this check, pass serde.ValidateRead
 
 func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 	checked := c.validate && !written.UncheckedReads
-	schema, err := compile(written, use{reading: true})
+	schema, err := compile(written, false)
 	if err != nil && checked {
 		return nil, fmt.Errorf("%w%s", err, skipCheck)
+	}
+
+	f := fit{seen: map[place]bool{}}
+	f.compare(reflect.TypeFor[T](), "", schema) // before Checker removes the formats
+	c.warnings.Warn(f.warnings)
+	var validate checker
+	if checked {
+		validate = seam.Checker(schema, true, !written.LimitValues)
 	}
 
 	unmarshal := json.Unmarshal
@@ -124,22 +135,29 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 		unmarshal = unmarshalNumbers
 	}
 
-	messages := []format.Message[T]{{Name: title(written.Text)}}
-	messages[0].Decode = func(payload []byte) (v T, err error) {
+	decode := func(payload []byte) (v T, err error) {
 		if checked {
-			if err := check(schema, payload, skipCheck); err != nil {
+			if err := check(validate, payload, skipCheck); err != nil {
 				return v, err
 			}
 		}
-		err = unmarshal(payload, &v)
-		// A JSON Schema may allow any value, and a Go type may decode itself. So only records show whether they fit.
-		unproven := err != nil && !messages[0].Decoded.Load()
-		if unproven && schema != nil && schema(payload) == nil {
-			err = fmt.Errorf("%w: %w", format.Misfit("the record is valid, but none of its schema has fit the Go type"), err)
+		if err := unmarshal(payload, &v); err != nil {
+			return v, f.blame(err)
 		}
-		return v, err
+		if f.disjoint != nil && isEmpty(&v) {
+			return v, f.disjoint
+		}
+		return v, nil
 	}
-	return messages, nil
+	name := title(written.Text)
+	foreign := c.title != "" && format.IsForeign(name, c.title)
+	return []format.Message[T]{{Name: name, Own: name != "" && name == c.title, Foreign: foreign, Decode: decode}}, nil
+}
+
+// isEmpty reports whether a pointer leads to a struct of zeros.
+func isEmpty(pointer any) bool {
+	v := reflect.Indirect(reflect.ValueOf(pointer).Elem())
+	return v.IsValid() && v.IsZero()
 }
 
 // checker checks a text against one schema.
@@ -186,22 +204,24 @@ func deepest(e *jsonschema.ValidationError) *jsonschema.ValidationError {
 	return found
 }
 
-// use is what a schema is compiled for.
-type use struct{ strict, reading bool }
+// compileChecker returns the check for values that the program writes.
+func compileChecker(s format.Source, strict bool) (checker, error) {
+	schema, err := compile(s, strict)
+	if err != nil {
+		return nil, err
+	}
+	return seam.Checker(schema, false, true), nil
+}
 
-func compile(s format.Source, u use) (checker, error) {
+func compile(s format.Source, strict bool) (*jsonschema.Schema, error) {
 	imports := make([]serde.Import, len(s.Imports))
 	for i := range imports {
 		imports[i] = serde.Import(s.Imports[i])
 	}
-	schema, err := seam.Compile(s.Text, imports, u.strict)
+	schema, err := seam.Compile(s.Text, imports, strict)
 	missing, ok := errors.AsType[*jsonschema.LoadURLError](err)
 	if ok && !slices.ContainsFunc(imports, func(i serde.Import) bool { return i.Name == missing.URL }) {
 		return nil, fmt.Errorf("no reference has the name %q: see serde.References", missing.URL)
 	}
-	if err != nil {
-		return nil, err
-	}
-	large := !s.LimitValues || !u.reading // the program has made the value itself
-	return seam.Checker(schema, u.reading, large), nil
+	return schema, err
 }

@@ -69,8 +69,9 @@ func (h *SizeHint) Note(size int) {
 type Message[T any] struct {
 	Name   string
 	Decode func(payload []byte) (T, error)
-	// Own means that the program's schema has this type, in whichever version. Such a type is never foreign.
-	Own bool
+	// Own means that the program's schema has this type, in whichever version, and Foreign that it names only others.
+	// Neither is set if one side has no name for its type.
+	Own, Foreign bool
 	// Decoded is set by the Serde, once a record has become a T.
 	Decoded atomic.Bool
 	// Choose is set in the first Message of a Protobuf file. It returns the one that the indexes at the start of b
@@ -78,16 +79,6 @@ type Message[T any] struct {
 	Choose func(b []byte) (*Message[T], int, error)
 	// Branch is set in the first Message of an Avro union. It returns which of the following ones a payload has.
 	Branch func(payload []byte) (int, error)
-}
-
-// Misfit is the error for a value of a type that the program cannot read, whatever its bytes are.
-type Misfit string
-
-func (m Misfit) Error() string { return string(m) }
-
-// Refused returns a Message whose values cannot become a T.
-func Refused[T any](name string, why string) Message[T] {
-	return Message[T]{Name: name, Decode: func([]byte) (v T, _ error) { return v, Misfit(why) }}
 }
 
 // SetupError means that the program's own schema or type cannot be used. No record is at fault.
