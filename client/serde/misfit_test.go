@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"fmt"
 	"log/slog"
+	"math/big"
 	"net/http"
 	"path"
 	"strconv"
@@ -164,7 +165,7 @@ func TestAGoTypeThatNeverFitsIsTheProgramsFault(t *testing.T) {
 	_ = unexported{}.id
 	neverFits[untagged](t, `shares no field with the Go type serde_test.untagged: add tags such as avro:"id"`)
 	neverFits[*generated](t, "shares no field")
-	neverFits[unexported](t, "shares no field")
+	neverFits[unexported](t, "has no exported field")
 	neverFits[idAs[time.Time]](t, `the field "id" of Order is long, which does not fit the Go type time.Time`)
 	neverFits[idAs[sql.NullInt64]](t, "does not fit the Go type sql.NullInt64")
 	neverFits[idAs[*string]](t, "does not fit the Go type string")
@@ -286,6 +287,39 @@ func TestARecordOfAnotherNameIsForeignBeforeAnyHasDecoded(t *testing.T) {
 		s := must(avroserde.New[teaOrder](numbered(serde.Avro, avroRecord(name, idField, itemField)), teaSchema))
 		waits(t, name)(s.Decode("t", nil, framed(1, tea)))
 	}
+}
+
+func TestStructsThatTheAvroLibraryCannotFill(t *testing.T) {
+	type (
+		twice struct {
+			ID   int64  `avro:"id"`
+			Key  int64  `avro:"id"`
+			Item string `avro:"item"`
+		}
+		hidden struct {
+			id   int64  `avro:"id"`
+			Item string `avro:"item"`
+		}
+	)
+	log := captureLog(t)
+	t.Run("one tag twice", func(t *testing.T) { neverFits[twice](t, `has two fields with the name "id"`) })
+	t.Run("an unexported field", func(t *testing.T) {
+		s := must(avroserde.New[hidden](numbered(serde.Avro, teaSchema), ""))
+		require.Zero(t, decode(t, s, "t", framed(1, tea)).id)
+		require.Contains(t, log.String(), "serde_test.hidden.id is not exported")
+	})
+	t.Run("no exported field", func(t *testing.T) {
+		decimal := avroRecord("VariableScaleDecimal", avroField("scale", `"int"`), avroField("value", `"bytes"`))
+		registry := numbered(serde.Avro, avroRecord("Order", avroField("id", `["null",`+decimal+`]`), itemField))
+		s := must(avroserde.New[idAs[*big.Rat]](registry, ""))
+		waits(t, "does not fit the Go type big.Rat")(s.Decode("t", nil, framed(1, "\x02\x0a\x06\x04\xcb\x2f\x06tea")))
+	})
+	t.Run("methods that print no text", func(t *testing.T) {
+		_, err := avroserde.New[sql.NullString](numbered(serde.Avro), `"string"`)
+		require.ErrorContains(t, err, "does not fit the Go type sql.NullString")
+		must(avroserde.New[sql.NullString](numbered(serde.Avro), `["null","string"]`))
+		require.Contains(t, log.String(), "does not fit the Go type sql.NullString")
+	})
 }
 
 func TestOneWarningNamesWhatAnAvroValueLoses(t *testing.T) {

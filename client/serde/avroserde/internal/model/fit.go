@@ -99,9 +99,18 @@ func (f *Fit) union(s *step, goType reflect.Type) {
 
 func (f *Fit) record(s *step, goType reflect.Type) {
 	t, unused := s.from, maps.Clone(members(goType))
+	for _, field := range reflect.VisibleFields(goType) {
+		tag := field.Tag.Get("avro")
+		if private := !field.IsExported() && !field.Anonymous; private && tag != "" && tag != "-" {
+			f.warn("%v.%s is not exported, so it is neither read nor written", goType, field.Name)
+		}
+	}
+
 	for _, field := range t.fields {
 		part := &step{from: field.of}
-		if m, has := unused[field.name]; has {
+		if m, has := unused[field.name]; m.contested {
+			part.refuse(f.warn("the Go type %v has two fields with the name %q: correct a tag", goType, field.name))
+		} else if has {
 			part = f.step(field.of, goType.FieldByIndex(m.index).Type, t.placeOf(field))
 		} else if f.AllFields {
 			part.refuse(f.warn(`missing field %s in the Go type %v: add one with the tag avro:"%[1]s"`, field.name, goType))
@@ -112,6 +121,10 @@ func (f *Fit) record(s *step, goType reflect.Type) {
 
 	// An empty struct skips a record on purpose, and an empty record has nothing to lose.
 	if len(unused) == len(members(goType)) && len(t.fields) > 0 && goType.NumField() > 0 {
+		if !slices.ContainsFunc(reflect.VisibleFields(goType), reflect.StructField.IsExported) { // such as big.Rat
+			s.refuse(f.warn("%s is %v, which does not fit the Go type %v: it has no exported field", s.place, t, goType))
+			return
+		}
 		problem := f.warn(`%s is %v, which shares no field with the Go type %v: add tags such as avro:%q`,
 			s.place, t, goType, t.fields[0].name)
 		if s.place == wholeValue {
@@ -129,12 +142,13 @@ func (f *Fit) record(s *step, goType reflect.Type) {
 // conversions, so takes lets it decode one value. Apart from text, it encodes the types that it decodes.
 func (f *Fit) takes(t *Type, v reflect.Value, place string) bool {
 	_, parses := v.Interface().(encoding.TextUnmarshaler)
-	mayPrint := f.Writing && v.NumMethod() > 0
+	_, appends := v.Interface().(encoding.TextAppender)
+	prints := f.Writing && (appends || v.Type().Implements(textType))
 	isText := t.kind == "string" || t.kind == "enum" || t.logical == "uuid"
 	switch {
 	case t.kind == "record" || t.items != nil:
 		return false
-	case isText && (parses || mayPrint):
+	case isText && (parses || prints):
 		return true // and the program's method gets no value that no record has
 	case t.kind == "enum" && (v.Elem().CanInt() || v.Elem().CanUint()):
 		f.warn("%s is %v, so %v counts its symbols from 0: use a string", place, t, v.Elem().Type())

@@ -14,6 +14,7 @@ import (
 type member struct {
 	index            []int
 	tagged, omitZero bool
+	contested        bool // another field has the same name and rank, so the library refuses both
 }
 
 var structs sync.Map // of reflect.Type to map[string]member
@@ -33,7 +34,8 @@ func members(t reflect.Type) map[string]member {
 func addMembers(all map[string]member, path []reflect.Type, index []int) {
 	for f := range path[len(path)-1].Fields() {
 		parts := strings.Split(f.Tag.Get("avro"), ",")
-		m := member{slices.Concat(index, f.Index), parts[0] != "", slices.Contains(parts[1:], "omitzero")}
+		m := member{index: slices.Concat(index, f.Index), tagged: parts[0] != ""}
+		m.omitZero = slices.Contains(parts[1:], "omitzero")
 		inner := f.Type
 		if inner.Kind() == reflect.Pointer {
 			inner = inner.Elem()
@@ -49,6 +51,9 @@ func addMembers(all map[string]member, path []reflect.Type, index []int) {
 			name := cmp.Or(parts[0], f.Name)
 			if other, taken := all[name]; !taken || m.hides(other) {
 				all[name] = m
+			} else if !other.hides(m) {
+				other.contested = true
+				all[name] = other
 			}
 		}
 	}
