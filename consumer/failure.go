@@ -71,7 +71,7 @@ func RetryAfter(err error, delay time.Duration) error {
 }
 
 // RetryDelay returns the delay that RetryAfter has given to err. It is zero if there is none, or if err is permanent.
-//
+// It is for unit tests of handlers.
 func RetryDelay(err error) time.Duration { return retry.Classify(err).Delay }
 
 // ErrNotTried marks a record in a BatchErrors that the handler has left out, for example because an earlier record with
@@ -107,7 +107,7 @@ func Attempt(ctx context.Context) int {
 	return max(n, 1)
 }
 
-// WithAttempt returns a ctx for which Attempt is n.
+// WithAttempt returns a ctx for which Attempt is n. It is for unit tests of handlers.
 func WithAttempt(ctx context.Context, n int) context.Context {
 	return context.WithValue(ctx, attemptKey{}, n)
 }
