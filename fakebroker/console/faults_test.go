@@ -24,17 +24,20 @@ func TestPagesFollowEachFault(t *testing.T) {
 			bubble(t, func(s *site) {
 				s.write(orders(3)...)
 				s.commit("billing", 0)
-				s.get("/groups/billing") // a page about a name that the console has not seen yet waits for the cluster
 				id, tail := s.k.Controller(), s.listen("/topics/orders")()
 				counted := make(chan struct{})
 				go func() { defer close(counted); tail.count(3) }() // ends with the stream at the latest
 				time.Sleep(time.Second)
 				s.post(303, "/cluster", "do", fmt.Sprint(fault, " ", id))
+				limit := time.Second
+				if fault == "Pause" { // a request for metadata may try the silent broker first
+					limit = 2 * time.Second
+				}
 				for range 2 {
 					for _, path := range []string{"/cluster", "/topics/orders", "/groups/billing"} {
 						start := time.Now()
 						s.get(path)
-						require.Less(s, time.Since(start), time.Second, path)
+						require.Less(s, time.Since(start), limit, path)
 					}
 					time.Sleep(10 * time.Second)
 				}

@@ -103,7 +103,8 @@ func TestACopyKeepsItsRecordsAndTakesARange(t *testing.T) {
 		strings.ReplaceAll(printed(t, "consume all -e -o jsonl"), `"all"`, `"orders"`))
 
 	at := func(i int64) int64 { return noon.UnixMilli() + i }
-	line(t, "", "copy orders some -o @%d --until @%d --filter total>10", at(1), at(4))
+	require.Contains(t, said(t, "copy orders some -o @%d --until @%d --filter total>10", at(1), at(4)),
+		"the 3 offsets from there on may have earlier times")
 	require.Equal(t, "k2 k3 ", printed(t, `consume some -e -f %%k\x20`))
 	for flags, want := range map[string]string{
 		"-p 1 -o 2 --until 4":                       "k2 k3 ",
@@ -229,4 +230,22 @@ func TestACopyGoesOnWhereItHasStopped(t *testing.T) {
 			}
 		}, fakebroker.Topic("orders", 2), fakebroker.Topic("copy", 2))
 	}
+}
+
+func TestACopyChangesNoLatestVersionButThatOfItsTarget(t *testing.T) {
+	to, at := twoClusters(t)
+	line(t, "", "topics create sales sales-retry")
+	line(t, "", "topics create sales sales-retry %s", at)
+	line(t, `"int"`, "registry register - -s sales-value --type avro")
+	line(t, "7", "produce sales --value-schema latest")
+	line(t, "", "copy sales sales-retry")
+	for _, where := range []string{"", at} {
+		line(t, `"long"`, "registry register - -s sales-value --type avro %s", where)
+	}
+
+	refusal := fails(t, cli.ExitFailed, strings.Fields("copy sales sales --register "+to)...)
+	require.Contains(t, refusal, "would replace its latest version")
+	require.Contains(t, said(t, "copy sales-retry sales-retry --register %s", to), "version 1 of sales-retry-value")
+	require.Equal(t, "7\n", printed(t, "consume sales-retry -e --decode %s", at))
+	require.Equal(t, "\"long\"\n", printed(t, "registry schema sales-value %s", at))
 }

@@ -88,7 +88,7 @@ func TestLagAndPlansSayWhatIsLost(t *testing.T) {
 		time.Sleep(90 * time.Second)
 		lag := v.must("", "groups lag billing --time -o jsonl")
 		require.Regexp(t, `"committed":100,"end":1000,"lag":100,.*"lost":800,"lag_seconds":9\d}`, lag.out)
-		require.Contains(t, lag.errs, "has lost 800 records unread: orders-0 starts at 900, and the commit is 100")
+		require.Contains(t, lag.errs, "has lost up to 800 records unread: orders-0 starts at 900, and the commit is 100")
 		require.Contains(t, v.must("", "groups describe billing -o jsonl").out, `"lag":100,`)
 		require.Contains(t, v.must("", "groups reset-offsets billing --to-latest").errs, "0 records again and skip 100")
 

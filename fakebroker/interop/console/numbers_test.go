@@ -40,7 +40,7 @@ func TestPagesShowWhatIsAbortedLostAndSet(t *testing.T) {
 		s.until(`!$('#tape .window').checkVisibility() && $('.title > p').scrollWidth <= $('.title > p').clientWidth`)
 		picture("idle-aborted")
 		s.open("/groups/billing")
-		s.sees("#lag", "Lost unread: 800 records")
+		s.sees("#lag", "Lost unread: up to 800 records")
 		picture("lost")
 
 		s.refusals.Add(1)

@@ -9,6 +9,8 @@ import (
 type Reset struct {
 	Again   int64 `json:"read_again"`
 	Skipped int64 `json:"skipped"`
+
+	uncommitted int64 // partitions
 }
 
 // OfReset adds up the rows of a plan. A partition without a committed offset has no effect that is known.
@@ -18,6 +20,8 @@ func OfReset(plan admin.ResetPlan) (sum Reset) {
 			next := max(r.Committed, r.Start) // deleted records are lost with or without the reset
 			sum.Again += max(0, next-r.Offset)
 			sum.Skipped += max(0, r.Offset-next)
+		} else {
+			sum.uncommitted++
 		}
 	}
 	return sum
@@ -25,5 +29,9 @@ func OfReset(plan admin.ResetPlan) (sum Reset) {
 
 // Text returns a phrase such as "would read 3 records again and skip 0".
 func (r Reset) Text() string {
-	return "would read " + shown.Count(r.Again, "record") + " again and skip " + shown.Number(r.Skipped)
+	text := "would read " + shown.Count(r.Again, "record") + " again and skip " + shown.Number(r.Skipped)
+	if r.uncommitted > 0 {
+		text += ", not counting " + shown.Count(r.uncommitted, "partition") + " without a known commit"
+	}
+	return text
 }

@@ -15,9 +15,10 @@ import (
 
 // Translator finds the ids that the schemas of one registry have in another. It is not safe for concurrent use.
 type Translator struct {
-	From     *seam.Client
-	To       *serde.Registry
-	Register bool // a schema that To lacks is registered there
+	From *seam.Client
+	To   *serde.Registry
+	// Registered is called with each schema that To has lacked. If it is nil, such a schema is an error.
+	Registered func(serde.Schema)
 
 	ids map[translated]int
 }
@@ -56,22 +57,44 @@ func (t *Translator) find(ctx context.Context, subject string, v seam.Version) (
 	}
 
 	found, err := t.To.Lookup(ctx, subject, s)
-	if e, ok := errors.AsType[*serde.Error](err); !ok || e.Status != http.StatusNotFound {
+	if !isNotFound(err) {
 		return found, err
 	}
-	if !t.Register {
+	if t.Registered == nil {
 		return s, fmt.Errorf("the target's subject %s lacks this schema: register it, or add --register", subject)
 	}
 
-	// Records bring their versions in any order. Earlier ones go first, so that none becomes the latest.
+	// The new version becomes the latest, with which the target's producers may write. So it has to follow the one
+	// that it follows in the source. Records bring their versions in any order.
 	var versions []int
+	var previous serde.Schema
 	_ = t.From.Get(ctx, &versions, "", "subjects", v.Subject, "versions") // a deleted subject has none
 	if before, _ := slices.BinarySearch(versions, v.Version); before > 0 {
-		if _, err := t.findVersion(ctx, subject, v.Subject, versions[before-1]); err != nil {
+		if previous, err = t.findVersion(ctx, subject, v.Subject, versions[before-1]); err != nil {
 			return s, err
 		}
 	}
-	return t.To.Register(ctx, subject, s)
+	latest, err := t.To.Version(ctx, subject, serde.Latest)
+	if err != nil && !isNotFound(err) {
+		return s, err
+	}
+	if latest.Version != previous.Version {
+		return s, fmt.Errorf("the target's subject %s lacks version %d of %s, and adding that would replace its latest "+
+			"version, %d: copy to a new topic, or leave these records out with -o",
+			subject, v.Version, v.Subject, latest.Version)
+	}
+
+	s, err = t.To.Register(ctx, subject, s)
+	if err == nil {
+		s.Subject = subject
+		t.Registered(s)
+	}
+	return s, err
+}
+
+func isNotFound(err error) bool {
+	e, ok := errors.AsType[*serde.Error](err)
+	return ok && e.Status == http.StatusNotFound
 }
 
 func (t *Translator) findVersion(ctx context.Context, subject, source string, version int) (serde.Schema, error) {

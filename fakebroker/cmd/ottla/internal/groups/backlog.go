@@ -90,7 +90,7 @@ func warnOfCommits(io cli.Streams, groups []groupLag) {
 			}
 		}
 		if before != nil {
-			io.Notef("warning: group %s has lost %s unread: %v starts at %d, and the commit is %d",
+			io.Notef("warning: group %s has lost up to %s unread: %v starts at %d, and the commit is %d",
 				text.Escape(g.ID), shown.Count(lost, "record"), before.TopicPartition, before.start, before.Committed)
 		}
 		if after != nil {

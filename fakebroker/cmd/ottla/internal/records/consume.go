@@ -170,7 +170,7 @@ func (c *ConsumeCmd) readPartitions(ctx context.Context, std cli.Streams, s *cli
 		return c.readWith(ctx, std, s, cfg, nil, show)
 	}
 
-	ranges, err := where.ranges(ctx, s, cfg, list)
+	ranges, err := where.ranges(ctx, std, s, cfg, list)
 	if err != nil {
 		return err
 	}

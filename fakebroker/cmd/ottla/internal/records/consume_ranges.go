@@ -10,6 +10,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
 // chosen returns the partitions to read: those that have a leader, and the others.
@@ -41,7 +42,7 @@ func (p *positions) chosen(ctx context.Context, s *cli.Session,
 }
 
 // ranges returns the offsets to read in each partition, up to its current end at most. It waits for all leaders.
-func (p *positions) ranges(ctx context.Context, s *cli.Session, cfg consumer.Config,
+func (p *positions) ranges(ctx context.Context, io cli.Streams, s *cli.Session, cfg consumer.Config,
 	list []admin.TopicPartition) ([]facts.Range, error) {
 	adm, end := admin.New(s.Client), admin.Latest
 	if cfg.Isolation == consumer.ReadCommitted {
@@ -57,6 +58,12 @@ func (p *positions) ranges(ctx context.Context, s *cli.Session, cfg consumer.Con
 	}
 	if err != nil {
 		return nil, err
+	}
+
+	// Only reading all the rest would show whether its times are in order.
+	if rest := facts.Total(logs).N - facts.Total(ranges).N; rest > 0 {
+		io.Notef("--until stops at the first later record of each partition; the %s from there on may have earlier times",
+			shown.Count(rest, "offset"))
 	}
 
 	for i, log := range logs {

@@ -47,7 +47,7 @@ var offsetHints = map[string]string{
 // selection holds the flags with which consume and copy choose records, besides -o.
 type selection struct {
 	Partition []int32 `short:"p" aliases:"partitions" help:"Read only these partitions."`
-	Until     string  `placeholder:"WHERE" help:"Stop before this offset of each partition, or before @TIME."`
+	Until     string  `placeholder:"WHERE" help:"Stop before this offset of each partition, or at its first record of @TIME or later."`
 	Filter    string  `placeholder:"TEXT" help:"Take only records that match, as in the console: TEXT, key:4711, header:trace or 'total > 100'."`
 }
 

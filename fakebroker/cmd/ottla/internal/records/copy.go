@@ -85,7 +85,7 @@ func (j *copyJob) run(ctx context.Context) error {
 	cfg.Isolation = consumer.ReadCommitted
 	cfg.From = consumer.Fail // if retention overtakes the copy, it must not skip records
 	cfg.MaxBytes = min(cfg.MaxBytes, 8<<20)
-	ranges, err := j.where.ranges(ctx, j.from, cfg, list)
+	ranges, err := j.where.ranges(ctx, j.io, j.from, cfg, list)
 	if err != nil {
 		return err
 	}
@@ -101,6 +101,9 @@ func (j *copyJob) check(ctx context.Context) ([]admin.TopicPartition, *target, e
 		return nil, nil, err
 	}
 	topic := newTarget(ctx, j.io, j.to, topics[0], true)
+	if j.other != nil {
+		topic.flag = "--to-property"
+	}
 	last := slices.MaxFunc(list, admin.TopicPartition.Compare).Partition
 	switch {
 	case j.Topic == j.To && slices.Equal(j.from.Client.Topology().Nodes(), j.to.Client.Topology().Nodes()):

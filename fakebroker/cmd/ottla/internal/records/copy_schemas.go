@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ottla-kafka/ottla/client/serde"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/schemajson"
@@ -88,14 +89,19 @@ func (j *copyJob) decode(ctx context.Context, r *consumer.Record, side *copySide
 // translate gives a side the id that its schema has in the target's registry.
 func (j *copyJob) translate(ctx context.Context, side copySide, headers producer.Headers) (err error) {
 	if j.schemas.To == nil {
-		j.schemas.Register = j.Register
+		if j.Register {
+			j.schemas.Registered = func(s serde.Schema) { j.io.Notef("registered version %d of %s", s.Version, s.Subject) }
+		}
 		j.schemas.To, err = j.other.RegistryClient(j.io)
 		if err != nil {
 			return fmt.Errorf("%w\nottla: for the target, the flag is --to-registry URL", err)
 		}
 	}
+
+	// Forwarded bytes, as in a retry topic, have the subject of another topic, which must not change.
 	subject := side.frame.Subject
-	if subject == "" || subject == side.Subject(j.Topic) { // other subjects are named after the record's type
+	namedAfterTopic := strings.HasSuffix(subject, "-key") || strings.HasSuffix(subject, "-value")
+	if subject == "" || namedAfterTopic {
 		subject = side.Subject(j.To)
 	}
 	defer cli.ReportRegistryWait(j.io)()

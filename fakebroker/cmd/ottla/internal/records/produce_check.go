@@ -25,6 +25,7 @@ type target struct {
 	producer producer.Config
 	configs  map[string]string // of the topic; empty if the user may not describe them
 	stderr   io.Writer
+	flag     string // that sets a property of the producer
 
 	placedByFlag             bool // -p names the partition
 	warnedOfKey, warnedOfAge bool
@@ -33,7 +34,7 @@ type target struct {
 // newTarget warns if the topic is internal. It reads the topic's configs only if it needs them for that, or for check.
 func newTarget(ctx context.Context, io cli.Streams, s *cli.Session, topic admin.Topic, checks bool) *target {
 	t := &target{topic: partition.Topic{Name: topic.Name, Partitions: int32(len(topic.Partitions))},
-		producer: s.Producer, stderr: io.Err, configs: map[string]string{}}
+		producer: s.Producer, stderr: io.Err, flag: "-X", configs: map[string]string{}}
 	if checks || t.topic.Partitions == 1 {
 		rows, _ := s.Admin.DescribeConfigs(ctx, admin.TopicConfigs(topic.Name)) // without them, only the broker checks
 		for _, setting := range facts.Settings(rows[0]) {
@@ -109,9 +110,9 @@ func (t *target) checkSize(rec producer.Record) error {
 	switch topicLimit := t.limit("max.message.bytes"); {
 	case size > int64(t.producer.MaxRequestSize):
 		return tooLarge(int64(t.producer.MaxRequestSize),
-			"raise -X max.request.size=N and the topic's max.message.bytes")
+			"raise "+t.flag+" max.request.size=N and the topic's max.message.bytes")
 	case size > t.producer.BufferMemory:
-		return tooLarge(t.producer.BufferMemory, "raise -X buffer.memory=N")
+		return tooLarge(t.producer.BufferMemory, "raise "+t.flag+" buffer.memory=N")
 	case size > topicLimit && !compressed:
 		return tooLarge(topicLimit, "raise the topic's max.message.bytes, or compress with -z")
 	case size > t.limit("segment.bytes") && !compressed:
