@@ -70,7 +70,8 @@ func (t *Translator) find(ctx context.Context, subject string, v seam.Version) (
 	var previous serde.Schema
 	_ = t.From.Get(ctx, &versions, "", "subjects", v.Subject, "versions") // a deleted subject has none
 	if before, _ := slices.BinarySearch(versions, v.Version); before > 0 {
-		if previous, err = t.findVersion(ctx, subject, v.Subject, versions[before-1]); err != nil {
+		previous, err = t.findVersion(ctx, subject, v.Subject, versions[before-1])
+		if err != nil {
 			return s, err
 		}
 	}
