@@ -187,17 +187,12 @@ func check(schema checker, text []byte, advice string) error {
 	return fmt.Errorf("the JSON at /%s %s%s", strings.Join(e.InstanceLocation, "/"), problem, advice)
 }
 
-// deepest returns the cause that lies deepest in the value. Of several, it prefers one that does not ask for null:
-// Java and Kafka Connect put null first in each oneOf.
+// deepest returns the first of the causes that lie deepest in the value.
 func deepest(e *jsonschema.ValidationError) *jsonschema.ValidationError {
 	found := e
 	for i, cause := range e.Causes {
 		cause = deepest(cause)
-		wrongType, ok := found.ErrorKind.(*kind.Type)
-		wantsNull := ok && slices.Equal(wrongType.Want, []string{"null"})
-		deeper := len(cause.InstanceLocation) - len(found.InstanceLocation)
-		isBetter := deeper > 0 || (deeper == 0 && wantsNull)
-		if i == 0 || isBetter {
+		if i == 0 || len(cause.InstanceLocation) > len(found.InstanceLocation) {
 			found = cause
 		}
 	}

@@ -20,7 +20,7 @@ func TestDebeziumsChangesAreDecoded(t *testing.T) {
 		"protobuf": {snapshot: []string{`"quantity":-32768`, `"price":{"value":"SZYC0g==","precision":10,"scale":2}`},
 			insert: []string{`"id":"9007199254740993"`}},
 		"json": {snapshot: []string{`"quantity":-32768`, `"price":"SZYC0g=="`},
-			insert: []string{`"id":9007199254740993`}, warning: `offset 2: .* violates its schema: .*/after/ratio`},
+			insert: []string{`"id":9007199254740993`}, warning: `offset 2: .* violates its schema: at '/after/ratio'`},
 	} {
 		t.Run(format, func(t *testing.T) {
 			var recording struct {

@@ -2,11 +2,14 @@ package seam
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 
 	"github.com/ottla-kafka/ottla/client/serde/internal/format"
 )
@@ -31,7 +34,30 @@ func Checker(root *jsonschema.Schema, reading, large bool) func(text []byte) err
 		if err != nil {
 			return err
 		}
-		return root.Validate(value)
+		err = root.Validate(value)
+		if violation, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
+			dropNullBranches(violation)
+		}
+		return err
+	}
+}
+
+// dropNullBranches replaces the failure of an optional value by that of its type. Java and Kafka Connect put null first
+// in each oneOf, so each error would begin with "want null".
+func dropNullBranches(e *jsonschema.ValidationError) {
+	for _, cause := range e.Causes {
+		dropNullBranches(cause)
+	}
+	switch e.ErrorKind.(type) {
+	case *kind.OneOf, *kind.AnyOf:
+		e.Causes = slices.DeleteFunc(e.Causes, func(cause *jsonschema.ValidationError) bool {
+			wrongType, ok := cause.ErrorKind.(*kind.Type)
+			sameValue := len(cause.InstanceLocation) == len(e.InstanceLocation)
+			return ok && sameValue && slices.Equal(wrongType.Want, []string{"null"})
+		})
+		if len(e.Causes) == 1 {
+			*e = *e.Causes[0]
+		}
 	}
 }
 
