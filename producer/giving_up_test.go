@@ -148,3 +148,21 @@ func TestSendsToHealthyBrokersGoOnBesideOneThatIsCutOff(t *testing.T) {
 		calls.Wait()
 	})
 }
+
+// All records that expire at one moment may be those of Sends that have given up.
+func TestSendsThatGiveUpBesideSubmitsOutliveTheDeliveryTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := inOutage(t, 1)
+		for range 200 {
+			go s.p.Send(deadline(t, 2*time.Second), kilobyte(0))
+			time.Sleep(700 * time.Millisecond)
+			s.submit(1, 100, nil)
+			time.Sleep(300 * time.Millisecond)
+		}
+		require.NoError(t, s.k.Restart(t.Context()))
+		_ = s.p.Flush(t.Context()) // the older records have expired
+		time.Sleep(2 * time.Second)
+		require.Len(t, s.results, s.sent)
+		require.Zero(t, producer.BufferUsed(s.p))
+	})
+}

@@ -24,10 +24,11 @@ func (l *loop) expireRecords(v *machine.Verdict, now time.Time) machine.Event {
 	old := l.takeEntries(b, func(i int) bool { return i < young }) // only for the callbacks
 	old.m.Attempts = b.m.Attempts
 	encoded := young - len(old.Refused)
+	l.p.unref(old)              // it has no buffer to release
 	if old.Entries.Len() == 0 { // their calls of Send have given up already
-		l.discard(old)
+		l.p.unfinished.remove(&old.place)
+		l.p.unref(old)
 	} else {
-		l.p.unref(old) // it has no buffer
 		result := *v
 		result.Batch = &old.m
 		l.completeBatch(&result)

@@ -168,8 +168,9 @@ func (p *Producer) addTopic(name string, known *client.Topic) (*topic, error) {
 	return t, nil
 }
 
-// staleWait is how long a record with a key waits for the new view of an idle topic. It allows for a new connection.
-const staleWait = time.Second
+// staleWait is how long a record with a key waits for the new view of an idle topic. It allows for a broker's restart,
+// and for a silent broker that is tried first.
+const staleWait = 5 * time.Second
 
 // refreshStale waits briefly for a topic's view, if that is stale. In an outage the old view is used after that.
 func (p *Producer) refreshStale(ctx context.Context, t *topic) {

@@ -12,6 +12,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/producer/partition"
 	"github.com/ottla-kafka/ottla/wire/errcode"
@@ -121,6 +122,7 @@ func TestAKeyFindsThePartitionsThatAnIdleTopicHasGot(t *testing.T) {
 		key := []byte("key")
 		want := partition.Default.Partition(&partition.Topic{Partitions: 12}, key, nil)
 		require.NotZero(t, want)
+		s.k.Inject(fault.Metadata().Delay(3 * time.Second))
 		ack, err := s.p.Send(t.Context(), producer.Record{Topic: "orders", Key: key})
 		require.NoError(t, err)
 		require.Equal(t, want, ack.Partition)
@@ -133,7 +135,7 @@ func TestAnIdleTopicTakesRecordsInAnOutage(t *testing.T) {
 		require.NoError(t, s.k.Stop(t.Context()))
 		began := time.Now()
 		s.submit(100, 100, nil)
-		require.Equal(t, time.Second, time.Since(began), "only the first record waits for a new view")
+		require.Equal(t, 5*time.Second, time.Since(began), "only the first record waits for a new view")
 
 		_, err := s.p.Send(deadline(t, 5*time.Second), producer.Record{Topic: "orders"})
 		require.ErrorContains(t, err, "connection refused")
