@@ -109,8 +109,7 @@ type pipe struct {
 	unclear bool            // the last transaction's outcome or the consumer's positions are unknown
 	idle    int             // rounds in a row that had nothing to commit
 
-	// recordLimit complements the session's limit for bytes: one call of a batch handler may write too much alone.
-	recordLimit sizeLimit
+	recordLimit int // of the next round; see fitRecords
 
 	retries  retries
 	reported error // the last error that concerned the whole consumer
@@ -146,7 +145,7 @@ func (p *pipe) run(ctx context.Context, opts []PipeOption) error {
 	}
 	p.in, p.rand = in, machine.NewRand(rand.Uint64())
 	p.unclear = p.s.unsettled()
-	p.recordLimit.most = math.MaxInt32
+	p.recordLimit = math.MaxInt32
 	defer p.bound(ctx)()
 	work := clientseam.Track(p.s.cl, transactionWait(p.s.ID()))
 	defer work.Moved()

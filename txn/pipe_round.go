@@ -119,7 +119,7 @@ func (t *round) room(n int) int {
 	if t.tx != nil && t.tx.size.isFull() {
 		return 0
 	}
-	most := int(min(t.p.recordLimit.most, math.MaxInt32))
+	most := t.p.recordLimit
 	if t.p.o.commitRecords > 0 {
 		most = min(most, t.p.o.commitRecords)
 	}
@@ -221,8 +221,7 @@ func (t *round) commit() error {
 		switch Class(err) {
 		case none:
 			t.settled()
-			took := t.tx.size.flushed.Sub(t.tx.size.began) - p.o.commitEvery
-			p.recordLimit.committed(int64(t.n), took, p.s.cfg.Timeout-p.o.commitEvery)
+			t.fitRecords()
 			if changed {
 				p.committed(t.n)
 			}
@@ -247,7 +246,6 @@ func (t *round) abort(cause error) error {
 		return errors.Join(cause, p.s.intakes.rewind(p.bounded))
 	}
 	t.unwatchTx()
-	p.recordLimit.aborted(int64(t.n), time.Since(t.tx.size.began), p.s.cfg.Timeout)
 	p.unclear = true // the next round calls Begin before it reads, which finishes an incomplete abort
 	if err := t.tx.Abort(p.bounded); err != nil {
 		cause = errors.Join(cause, err)
@@ -255,8 +253,22 @@ func (t *round) abort(cause error) error {
 			cause = errors.Join(err, cause) // Class looks at the first one
 		}
 	}
+	t.fitRecords()
 	p.aborted(cause)
 	return cause
+}
+
+// fitRecords turns the session's limit of bytes into records like those of this round. One call of a batch handler may
+// write too much alone.
+func (t *round) fitRecords() {
+	if t.n == 0 {
+		return
+	}
+	s := t.p.s
+	s.mu.Lock()
+	defer s.unlock()
+	bytesEach := t.tx.size.bytes.Load()/int64(t.n) + 1
+	t.p.recordLimit = int(min(s.byteLimit.most/bytesEach+1, math.MaxInt32))
 }
 
 // isPermanent reports whether a retry of the same records and offsets would fail again. That is so if the broker is too

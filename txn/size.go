@@ -10,10 +10,14 @@ import (
 // accept within transaction.timeout.ms, and so could each retry. The cause may be a link, a quota or a broker, so the
 // limit comes from the earlier transactions.
 
-// firstByteLimit is the limit of a new session. It takes 20 s on a link of 100 kB/s.
-const firstByteLimit = 2 << 20
+const (
+	// firstByteLimit is the limit of a new session. It takes 20 s on a link of 100 kB/s.
+	firstByteLimit = 2 << 20
+	// leastByteLimit is one batch of Kafka's default size. A transaction below it has not timed out for its size.
+	leastByteLimit = 16 << 10
+)
 
-// sizeLimit is how many bytes or records a transaction may take. Like TCP's congestion window, it grows fast until the
+// sizeLimit is how many bytes a transaction may take. Like TCP's congestion window, it grows fast until the
 // first loss, and gently after that: under a quota, a transaction may be quick only because Kafka allows a burst.
 type sizeLimit struct {
 	most   int64
@@ -35,10 +39,10 @@ func (l *sizeLimit) committed(used int64, took, timeout time.Duration) {
 
 // aborted notes a transaction of the size used, which was aborted at that age.
 func (l *sizeLimit) aborted(used int64, age, timeout time.Duration) {
-	if age < timeout/2 || used == 0 { // its size was not the cause
+	if age < timeout/2 || used <= leastByteLimit { // its size was not the cause
 		return
 	}
-	l.most = max(min(l.most, used)/4, 1)
+	l.most = max(min(l.most, used)/4, leastByteLimit)
 	l.shrunk = true
 }
 

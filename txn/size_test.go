@@ -123,3 +123,20 @@ func TestAnIdlePipeEndsWithItsSession(t *testing.T) {
 		})
 	}
 }
+
+func TestASlowCallThatFailsDoesNotShrinkLaterBatches(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(1)
+		failure := errRefused
+		w := p.batching(func([]consumer.Record) (err error) {
+			time.Sleep(32 * time.Second) // over half of the transaction timeout
+			err, failure = failure, nil
+			return err
+		})
+		time.Sleep(70 * time.Second)
+		p.write(500)
+		time.Sleep(70 * time.Second)
+		require.Zero(t, p.lag())
+		w.stop(t)
+	})
+}
