@@ -280,3 +280,18 @@ func TestDeadLettersPerMinuteBoundsWhatAnOutageCostsAPipe(t *testing.T) {
 		w.stop(t)
 	})
 }
+
+func TestAPipeGoesOnAfterItsTransactionHasTimedOut(t *testing.T) {
+	inPlant(t, 2, 1, func(t *testing.T, p *plant) {
+		p.write(10)
+		pause := 80 * time.Second
+		w := p.batching(func([]consumer.Record) error {
+			time.Sleep(pause)
+			pause = 0
+			return nil
+		})
+		p.splitOnce()
+		w.stop(t)
+		require.ErrorIs(t, w.err, context.Canceled)
+	})
+}

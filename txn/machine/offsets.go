@@ -172,6 +172,14 @@ func (m *Machine) onOffsetsResponse(now time.Time, e *Answered, resp *message.Tx
 		m.backOff(now, &m.group, retry) // the response lacks some partitions
 		return
 	}
+
+	// The coordinator has probably aborted the transaction for its age. The response to an abort has the new epoch then,
+	// and otherwise shows that the session is fenced.
+	if err := m.overdue(now, code); m.implicit && code == errcode.InvalidProducerEpoch && err != code {
+		m.setAbortable(&Error{Request: apiNames[commitOffsets], Broker: e.Broker, Err: err})
+		return
+	}
+
 	switch worst {
 	case success:
 		m.group.reset()
