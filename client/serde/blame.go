@@ -121,7 +121,7 @@ func (s *Serde[T]) judgeValue(r *reader[T], m *format.Message[T], cause error) e
 	if _, misfit := errors.AsType[format.Misfit](cause); !misfit || m.Foreign {
 		return cause
 	}
-	if !m.Own && s.readsOtherType(r.topic, m.Name) {
+	if !m.Own && s.readsOtherType(r.topic, m) {
 		return cause
 	}
 
@@ -132,9 +132,10 @@ func (s *Serde[T]) judgeValue(r *reader[T], m *format.Message[T], cause error) e
 		advice: "the record waits until the program is corrected; to go on without it, pass serde.GiveUpAfter"}
 }
 
-// readsOtherType reports whether records of the topic have decoded, and none with this name. That stands in for a
-// missing name: a foreign record and a wrong Go type look the same to a program without a schema.
-func (s *Serde[T]) readsOtherType(topic, name string) bool {
+// readsOtherType reports whether records of the topic have decoded, and none of the type of m. That stands in for a
+// missing name: a foreign record and a wrong Go type look the same to a program without a schema. Schemas without any
+// name are each a type of their own.
+func (s *Serde[T]) readsOtherType(topic string, m *format.Message[T]) bool {
 	decoded := map[string]bool{}
 	for _, r := range s.workingReaders(topic) {
 		for i := range r.messages {
@@ -143,7 +144,10 @@ func (s *Serde[T]) readsOtherType(topic, name string) bool {
 			}
 		}
 	}
-	return len(decoded) > 0 && !decoded[name]
+	if m.Name == "" {
+		return len(decoded) > 0 && !m.Decoded.Load()
+	}
+	return len(decoded) > 0 && !decoded[m.Name]
 }
 
 // workingReaders returns the readers that have read a record of the topic, some of them twice.

@@ -216,6 +216,7 @@ func TestAnOptionalValueThatNeverFitsWaits(t *testing.T) {
 func TestForeignRecordsBecomeDeadLettersWhileOthersDecode(t *testing.T) {
 	avro := numbered(serde.Avro, teaSchema, avroRecord("Refund", avroField("sum", `"long"`)))
 	protobuf := numbered(serde.Protobuf, `syntax = "proto3"; package shop; message Order {} message Refund {}`)
+	untitled := numbered(serde.JSON, `{"properties":{"id":{"type":"integer"}}}`, `{"properties":{"id":{"type":"string"}}}`)
 	for name, c := range map[string]struct {
 		decoder      func() consumer.Decoder[any]
 		own, foreign []byte
@@ -226,6 +227,8 @@ func TestForeignRecordsBecomeDeadLettersWhileOthersDecode(t *testing.T) {
 			framed(1, tea), framed(2, "\x0e")},
 		"Protobuf": {func() consumer.Decoder[any] { return anyDecoder(protoserde.New(protobuf, protoOrder("shop"))) },
 			framed(1, "\x00"), framed(1, "\x02\x02")},
+		"JSON without titles": {func() consumer.Decoder[any] { return anyDecoder(jsonserde.New[idAs[int64]](untitled, "")) },
+			framed(1, `{"id":7}`), framed(2, `{"id":"a"}`)},
 	} {
 		withSite(t, func(t *testing.T, s *site) {
 			began := time.Now()
