@@ -9,6 +9,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/consumer/internal/dispatch"
+	"github.com/ottla-kafka/ottla/consumer/internal/progress"
 	"github.com/ottla-kafka/ottla/consumer/internal/retry"
 	"github.com/ottla-kafka/ottla/consumer/internal/share"
 	"github.com/ottla-kafka/ottla/consumer/machine"
@@ -39,6 +40,7 @@ func (s *shared) run(ctx context.Context, p plan) error {
 	e := newEngine(ctx, s.c, p)
 	defer e.end(nil)
 	e.room = make(chan struct{}, 1)
+	s.abandoned.Store(new(e.abandonedCalls))
 	reader := &share.Reader{Keeps: true, Most: p.run.Buffer, Ahead: true, Wake: e.room}
 	if err := s.member.Enter(reader); err != nil {
 		return err
@@ -74,6 +76,23 @@ func (s *shared) offer(e *engine, reader *share.Reader) error {
 			return err
 		}
 	}
+}
+
+// abandonedCalls reports the handler calls that still hold a worker, although their record is no longer this member's.
+func (e *engine) abandonedCalls() (list []progress.Obstacle) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for w := range e.workers {
+		if w.call == nil || time.Since(w.since) < progress.ReportAfter {
+			continue
+		}
+		if a := w.call[0].From.Claim.(*acquiredRecord); !a.Startable() {
+			tp := a.record.TopicPartition()
+			err := fmt.Errorf("%s offset %d has lost its lock, and %s", tp, a.record.Offset, handlerHangs)
+			list = append(list, progress.At(tp, w.since, "processing", err).As(progress.Alarm))
+		}
+	}
+	return list
 }
 
 // acquiredRecord is one record of a share group in an engine.

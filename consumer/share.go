@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
@@ -55,6 +56,9 @@ func newShareConsumer(c *Consumer) *share.Consumer {
 type shared struct {
 	ungrouped
 	member *share.Consumer
+
+	// abandoned returns the calls of Run that outlive their locks. It is nil before Run.
+	abandoned atomic.Pointer[func() []progress.Obstacle]
 }
 
 func (*shared) manual() error                  { return ErrSharing }
@@ -78,7 +82,10 @@ func (s *shared) subscribe(to *topics.Subscription) error {
 
 func (s *shared) health(h *Health) (obstacles []progress.Obstacle, ended error) {
 	h.Joined, h.Reading, ended = s.member.Health()
-	return s.member.Obstacles(time.Now(), s.c.handlerFails()), ended
+	if abandoned := s.abandoned.Load(); abandoned != nil {
+		obstacles = (*abandoned)()
+	}
+	return append(obstacles, s.member.Obstacles(time.Now(), s.c.handlerFails())...), ended
 }
 
 func (s *shared) membership() Membership {

@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"testing"
 	"time"
@@ -145,5 +146,22 @@ func TestResumeAllStartsTheJobsThatABusyMemberHasAcquired(t *testing.T) {
 		c.ResumeAll()
 		time.Sleep(15 * time.Second)
 		l.once(t, 400)
+	})
+}
+
+func TestAHandlerThatOutlivesItsLockStaysAWait(t *testing.T) {
+	share(t, 1, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		c := sharer(t, cl, consumer.MaxPollInterval(time.Minute))
+		cured := make(chan struct{})
+		running(t, c, func(context.Context, consumer.Record) error {
+			<-cured
+			return nil
+		}, consumer.Concurrency(1))
+		time.Sleep(3 * time.Minute)
+		require.Contains(t, fmt.Sprint(c.Health().Problems), "has not returned")
+		require.NotEmpty(t, cl.Metrics().Waits)
+		close(cured)
+		time.Sleep(time.Minute)
+		require.Empty(t, cl.Metrics().Waits)
 	})
 }

@@ -47,7 +47,7 @@ func openSource(c *Consumer) {
 	cfg := &c.cfg
 	switch {
 	case c.shares():
-		c.source = &shared{ungrouped{c}, newShareConsumer(c)}
+		c.source = &shared{ungrouped: ungrouped{c}, member: newShareConsumer(c)}
 	case cfg.Group.ID != "":
 		c.group = groupOf(c)
 		c.source = &grouped{ungrouped{c}, c.group, newDeliverer(c)}
