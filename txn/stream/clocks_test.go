@@ -238,6 +238,35 @@ func TestJoinWaitsGraceForItsRowOrCountsTheMiss(t *testing.T) {
 	}
 }
 
+// One transaction of a database has made each record and its row. The row is sent a millisecond later.
+func TestAJoinSeesTheRowOfItsOwnEventTime(t *testing.T) {
+	for _, repartition := range []bool{false, true} {
+		inCluster(t, 2, func(t *testing.T, c *cluster) {
+			app := stream.New("app", stream.EventTime(func(e dated) time.Time { return e.At }),
+				stream.Grace(time.Second))
+			in := stream.From[string, dated](app, "in")
+			if repartition {
+				in = in.Repartition("moved")
+			}
+			stream.Join(in, stream.From[string, dated](app, "rows").Table("rows"),
+				func(v dated, row *dated) (string, bool) { return "row", row != nil && row.At.Equal(v.At) }).To("out")
+
+			for i := range 20 {
+				if i == 10 { // the first half is a backlog
+					c.run(app)
+				}
+				made := dated{time.Now()}
+				c.send("in", "k", made)
+				time.Sleep(ms)
+				c.send("rows", "k", made)
+				time.Sleep(500 * ms)
+			}
+			c.requireJoined(20)
+			require.Zero(t, outOfOrder(app))
+		})
+	}
+}
+
 func TestAJoinOfTopicsThatFillAfterTheStartCountsEachWrongResult(t *testing.T) {
 	for _, topics := range [][]string{{"rows", "in"}, {"in", "rows"}} {
 		inCluster(t, 2, func(t *testing.T, c *cluster) {

@@ -100,7 +100,7 @@ func expireLoop(in, _ []fact) (out []fact) {
 
 func joinExpiringLoop(in, other []fact) (out []fact) {
 	table, since := rows{}, map[int64]int64{}
-	for _, f := range merged(other, withoutNulls(in)) {
+	for _, f := range rowsFirst(other, withoutNulls(in)) {
 		if f.topic == "t" {
 			table.set(f)
 			since[f.key] = max(since[f.key], f.time)

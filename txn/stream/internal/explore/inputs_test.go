@@ -24,7 +24,8 @@ var realInputs = []trouble{
 	{name: "times in whole seconds", strike: disturb, prepare: func(s *scenario) {
 		s.eventTime = true
 		s.options = append(s.options, stream.EventTime(func(v value) time.Time { return time.UnixMilli(v.At) }))
-		if s.has("Process") { // its timers fire by the clock, and a time is up to a second before its record
+		// A time is up to a second before its record. Timers and lookups must wait for that.
+		if s.has("Process", "Join", "Versioned", "JoinExpiring") {
 			s.options = append(s.options, stream.Grace(time.Second))
 		}
 		for _, in := range s.inputs {

@@ -67,6 +67,12 @@ func merged(a, b []fact) (in []fact) {
 	return slices.SortedStableFunc(slices.Values(slices.Concat(a, b)), byTime)
 }
 
+// rowsFirst merges the inputs of a Join. A record sees all rows of its own time.
+func rowsFirst(table, in []fact) []fact {
+	return slices.SortedStableFunc(slices.Values(slices.Concat(merged(table, nil), merged(in, nil))),
+		func(a, b fact) int { return cmp.Compare(a.time, b.time) })
+}
+
 func where(in []fact, keep func(fact) bool) []fact {
 	return slices.DeleteFunc(slices.Clone(in), func(f fact) bool { return !keep(f) })
 }
@@ -196,7 +202,7 @@ func tableLoop(in, _ []fact) []fact { return where(in, rows{}.set) }
 
 func joinLoop(in, other []fact) (out []fact) {
 	table := rows{}
-	for _, f := range merged(other, withoutNulls(in)) {
+	for _, f := range rowsFirst(other, withoutNulls(in)) {
 		if f.topic == "t" {
 			table.set(f)
 			continue

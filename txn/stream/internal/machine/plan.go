@@ -109,6 +109,7 @@ type Feed struct {
 	loop    bool    // its records may come from this stage, so waiting for them could last for ever
 
 	versioned  bool // all those rows have a history
+	joinRows   bool // a Join looks them up
 	fillsJoin  bool // it is no repartition topic, and the rows of a Join come from it, in any stage
 	dated      bool // a reader has EventTime
 	dropsNulls bool // see findUnusedNulls
@@ -252,6 +253,7 @@ func (p *Plan) findOrder() {
 			for _, f := range p.feeds[n.Lookup.ID] {
 				f.versioned = n.Lookup.Versioned && (f.versioned || !f.table)
 				f.table = true
+				f.joinRows = f.joinRows || n.Lookup.IsJoined
 			}
 		}
 	}

@@ -109,8 +109,8 @@ func (in *Input) findFront() bool {
 
 		f, at := &in.front, r.Timestamp.UnixMilli()
 		*f = front{record: record{*r, in.isUndated(r)}}
-		f.entry = order.Entry{Place: order.Place{Time: at, Timestamp: at}, Record: &f.record, Offset: r.Offset,
-			Entered: in.fetched[0].readable, Floor: never}
+		f.entry = order.Entry{Place: order.Place{Time: at, Timestamp: at, IsRow: in.feed.joinRows},
+			Record: &f.record, Offset: r.Offset, Entered: in.fetched[0].readable, Floor: never}
 		// A record without a turn is of no known writer, so the input never passes over it.
 		if (in.feed.Writer != nil && !f.readTurn(in.writers())) || in.queues.Lacks(f.writer, r.Offset) {
 			return true

@@ -21,7 +21,8 @@ type logged struct {
 
 func record(writer int32, key uint64, time, entered int64) logged {
 	return logged{writer: writer,
-		entry: Entry{Place: Place{time, entered}, Key: key, Size: 1, Entered: entered, Wait: 2, Floor: Never}}
+		entry: Entry{Place: Place{Time: time, Timestamp: entered}, Key: key, Size: 1, Entered: entered, Wait: 2,
+			Floor: Never}}
 }
 
 func caughtUp(writer int32, at int64) logged { return logged{writer: writer, mark: &Mark{-1, at}} }

@@ -10,10 +10,18 @@ type Place struct {
 	Time int64
 	// Timestamp is that of the input record that it stems from. It decides between equal event times.
 	Timestamp int64
+	// IsRow means that other records look it up. It goes before all those of its Time, whatever their Timestamp.
+	IsRow bool
 }
 
 func (p Place) isBefore(other Place) bool {
-	return p.Time < other.Time || (p.Time == other.Time && p.Timestamp < other.Timestamp)
+	switch {
+	case p.Time != other.Time:
+		return p.Time < other.Time
+	case p.IsRow != other.IsRow:
+		return p.IsRow
+	}
+	return p.Timestamp < other.Timestamp
 }
 
 // Entry is a record in a queue. The caller sets the exported fields before Partition.Add.
