@@ -151,18 +151,41 @@ func TestEachOrderThatASlowProducerSpoilsIsCounted(t *testing.T) {
 	})
 }
 
+// foldAfterEach has state behind each of some repartitions. It sends no result for a value that begins with "other".
+func foldAfterEach(repartitions int, opts ...stream.Option) *stream.App {
+	return describe(func(s *stream.Stream[string, string]) {
+		for hop := range repartitions {
+			name := fmt.Sprint(hop)
+			s = stream.KeyBy(s, name, func(v string) string { return name + v })
+			s = stream.Fold(s, name, func(_, v string) string { return v }).Changes()
+		}
+		s.Filter(func(v string) bool { return !strings.HasPrefix(v, "other") }).To("out")
+	}, opts...)
+}
+
+func TestAHostThatIsAheadDelaysTheOthersLittle(t *testing.T) {
+	for _, ahead := range []time.Duration{2 * time.Second, 30 * time.Second} {
+		inCluster(t, 3, func(t *testing.T, c *cluster) {
+			c.run(foldAfterEach(3))
+			time.Sleep(5 * time.Second)
+			var host sync.WaitGroup
+			defer host.Wait()
+			host.Go(func() {
+				for i := range 15 {
+					c.sendAt("in", fmt.Sprint("other", i), fmt.Sprint("other", i), time.Now().Add(ahead))
+					time.Sleep(time.Second)
+				}
+			})
+			require.Less(t, c.delaysOf(150)[75], 2*time.Second)
+		})
+	}
+}
+
 func TestTheDelayBehindRepartitions(t *testing.T) {
 	for hops, limit := range map[int]time.Duration{1: 350 * ms, 3: 1200 * ms} {
 		for _, workers := range wiretest.Effort(t, []int{1}, []int{1, 6}) {
 			inCluster(t, 6, func(t *testing.T, c *cluster) {
-				c.run(describe(func(s *stream.Stream[string, string]) {
-					for hop := range hops {
-						name := fmt.Sprint(hop)
-						s = stream.KeyBy(s, name, func(v string) string { return name + v })
-						s = stream.Fold(s, name, func(_, v string) string { return v }).Changes()
-					}
-					s.To("out")
-				}, stream.Workers(workers)))
+				c.run(foldAfterEach(hops, stream.Workers(workers)))
 				time.Sleep(20 * time.Second)
 
 				delays := c.delaysOf(100)

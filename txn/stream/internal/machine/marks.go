@@ -102,7 +102,7 @@ func (in *Input) readMark(r *consumer.Record) bool {
 	return true
 }
 
-// settleMarks applies the marks that have only processed records before them.
+// settleMarks applies the marks, as far as the records that wait allow.
 func (in *Input) settleMarks() {
 	m := in.marks
 	if m == nil {

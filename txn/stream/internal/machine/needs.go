@@ -71,7 +71,7 @@ func (s *Shuffle) passWishesOn() {
 		return
 	}
 	// The marks that would grant an earlier wish may have come already, and count only after the record that waits.
-	if in.queues.Awaited != never {
+	if in.queues.Awaited != never && in.wanted > in.queues.HoldsAt() {
 		in.wanted = in.queues.Awaited
 	}
 	s.inputs.want(in.wanted)

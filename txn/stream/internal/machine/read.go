@@ -155,7 +155,7 @@ func (st *StageTask) enqueue(in *Input) {
 	}
 	e.Wait = st.grace(inputs{in})
 	if e.Wait > 0 { // a record from a clock that is a little ahead waits for its time, as it would in a backlog
-		e.Wait += min(max(e.Time-e.Entered, 0), max(e.Wait, order.OverdueAfter))
+		e.Lead = min(max(e.Time-e.Entered, 0), max(e.Wait, order.OverdueAfter))
 	}
 	in.queues.Add(in.front.writer, &e)
 }

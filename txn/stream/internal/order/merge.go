@@ -19,7 +19,7 @@ func (m *Merge) Next(now int64) (next *Entry, inTurn bool) {
 		p.Awaited = Never
 	}
 
-	first, oldestDue := m.first(Never)
+	first, oldestDue, overdueAt := m.first(Never)
 	next = m.admit(first, now)
 	if next != nil {
 		if first.due() <= oldestDue {
@@ -28,17 +28,16 @@ func (m *Merge) Next(now int64) (next *Entry, inTurn bool) {
 		return next, next == first
 	}
 
-	// In a backlog all records are long due. They have only waited for the stage, and so are not overdue.
-	if overdue, _ := m.first(max(oldestDue, m.movedAt) + OverdueAfter); overdue != nil {
+	if overdue, _, _ := m.first(overdueAt); overdue != nil {
 		next = m.admit(overdue, now)
 	}
 	return next, false
 }
 
 // first returns the earliest record among those that may have entered the application before a time, or nil. It also
-// returns the lowest due time of the heads of the queues.
-func (m *Merge) first(enteredBefore int64) (first *Entry, oldestDue int64) {
-	oldestDue = Never
+// returns when the first head of a queue is due, and overdue.
+func (m *Merge) first(enteredBefore int64) (first *Entry, oldestDue, overdueAt int64) {
+	oldestDue, overdueAt = Never, Never
 	for _, p := range m.Partitions {
 		p.Floor = Never
 		for i := range p.queues {
@@ -48,13 +47,23 @@ func (m *Merge) first(enteredBefore int64) (first *Entry, oldestDue int64) {
 			}
 			head := q.entries[q.head]
 			oldestDue = min(oldestDue, head.due())
+			overdueAt = min(overdueAt, m.overdueAt(head))
 			p.Floor = min(p.Floor, head.Floor)
 			if e := q.first(enteredBefore); e != nil && (first == nil || e.isBefore(first.Place)) {
 				first = e
 			}
 		}
 	}
-	return first, oldestDue
+	return first, oldestDue, overdueAt
+}
+
+// overdueAt returns from when on a record goes before all that enter the application.
+func (m *Merge) overdueAt(e *Entry) int64 {
+	if e.Lead >= OverdueAfter { // it has let others go first for that long, and must not do so again in each stage
+		return e.due()
+	}
+	// In a backlog all records are long due. They have only waited for the stage, and so are not overdue.
+	return max(e.due(), m.movedAt) + OverdueAfter
 }
 
 // admit returns e, a row that must go before it, or nil if a queue may still get an earlier record. e may be nil.
@@ -79,7 +88,7 @@ func (m *Merge) admit(e *Entry, now int64) *Entry {
 			case p.HasRows && !e.queue.partition.HasRows:
 				// Earlier rows of a slower task may lie after those that wait, and a lookup must not miss them.
 				rows := Merge{Partitions: []*Partition{p}}
-				next, _ = rows.first(Never)
+				next, _, _ = rows.first(Never)
 				return next
 			}
 		}

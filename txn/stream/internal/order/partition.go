@@ -70,19 +70,25 @@ func (p *Partition) AddMark(writer int32, offset int64, m Mark) {
 	}
 }
 
-// Marks returns the last mark of a writer that has only processed records before it, and the last one of all.
+// Marks returns what holds of a writer's records that are not processed, and its last mark.
 func (p *Partition) Marks(writer int) (settled, last Mark) {
 	q := &p.queues[writer]
-	if q.waiting > 0 {
-		return q.entries[q.head].mark, q.mark
+	return q.settled(), q.mark
+}
+
+// HoldsAt returns the time beyond which no mark makes all writers caught up, until a record has gone. It may be Never.
+func (p *Partition) HoldsAt() int64 {
+	at := int64(Never)
+	for i := range p.queues {
+		at = min(at, p.queues[i].holdsAt())
 	}
-	return q.mark, q.mark
+	return at
 }
 
 // Take removes the entry that Merge.Next has returned. It reports whether a mark is settled by that.
 func (p *Partition) Take(e *Entry) (settles bool) {
 	q := e.queue
-	before := q.entries[q.head].mark
+	before := q.settled()
 	q.take(e)
 
 	p.taken = append(p.taken, e)
@@ -90,11 +96,7 @@ func (p *Partition) Take(e *Entry) (settles bool) {
 	if p.takenBytes > p.budget {
 		p.forgetTaken()
 	}
-
-	if q.waiting == 0 {
-		return before != q.mark
-	}
-	return before != q.entries[q.head].mark
+	return before != q.settled()
 }
 
 // Waits reports whether a record is queued.
@@ -191,6 +193,7 @@ func (p *Partition) RollBack() bool {
 		q.count(-q.waiting, -q.bytes)
 		q.processed = slices.Clone(q.committed)
 		q.sorted, q.head = nil, 0
+		q.holder = nil
 		clear(q.newest)
 		for _, e := range q.entries {
 			if e.Record != nil { // an earlier transaction has taken the others

@@ -33,6 +33,8 @@ type Entry struct {
 	Size   int    // bytes in memory
 	// Entered is a clock time by which its input record could be read. It waits for all that enter within Wait of that.
 	Entered, Wait int64
+	// Lead is how far its time is ahead of Entered, up to a limit. It waits that much longer.
+	Lead int64
 	// Floor is an event time below which its writer had written all records.
 	Floor int64
 	// Early means that it was moved to an earlier Place, to make room.
@@ -47,7 +49,16 @@ type Entry struct {
 }
 
 // due returns when a writer must have been caught up, so that it has no record to go before this one.
-func (e *Entry) due() int64 { return e.Entered + e.Wait + 1 }
+func (e *Entry) due() int64 { return e.Entered + e.Lead + e.Wait + 1 }
+
+// holdsAt returns how far its writer counts as caught up while it waits. A record that is ahead counts as one that has
+// entered later. Otherwise all records of the next stage would wait for it.
+func (e *Entry) holdsAt() int64 {
+	if e.mark.CaughtUp == 0 {
+		return 0
+	}
+	return max(e.mark.CaughtUp, min(e.mark.CaughtUp, e.Entered-1)+e.Lead)
+}
 
 // Mark is what a writer promises about its later records.
 type Mark struct {
@@ -61,6 +72,7 @@ type queue struct {
 	entries   []*Entry // by offset, from the first that is not committed
 	head      int      // the index of the first entry that waits
 	sorted    []*Entry // those that wait and follow no other, in the order in which they go
+	holder    *Entry   // of those that wait, the last with the lowest holdsAt
 	newest    map[uint64]*Entry
 	waiting   int
 	bytes     int   // of those that wait
@@ -80,6 +92,7 @@ func (q *queue) enlist(e *Entry) {
 	q.count(1, e.Size)
 	e.taken = false
 	e.follower = nil
+	q.noteHold(e)
 
 	previous := q.newest[e.Key]
 	q.newest[e.Key] = e
@@ -89,6 +102,28 @@ func (q *queue) enlist(e *Entry) {
 	} else {
 		q.insertSorted(e)
 	}
+}
+
+func (q *queue) noteHold(e *Entry) {
+	if !e.taken && e.holdsAt() <= q.holdsAt() {
+		q.holder = e
+	}
+}
+
+// holdsAt returns the lowest holdsAt of the entries that wait, or Never.
+func (q *queue) holdsAt() int64 {
+	if q.holder == nil {
+		return Never
+	}
+	return q.holder.holdsAt()
+}
+
+// settled returns the last mark, as far as the entries that wait allow.
+func (q *queue) settled() Mark {
+	if q.waiting == 0 {
+		return q.mark
+	}
+	return Mark{q.entries[q.head].mark.Time, min(q.mark.CaughtUp, q.holdsAt())}
 }
 
 func (q *queue) count(records, bytes int) {
@@ -131,6 +166,12 @@ func (q *queue) take(e *Entry) {
 	q.processed.add(e.from, e.Offset)
 	for q.head < len(q.entries) && q.entries[q.head].taken {
 		q.head++
+	}
+	if e == q.holder {
+		q.holder = nil
+		for i := q.head; i < len(q.entries) && q.entries[i].mark.CaughtUp <= q.holdsAt(); i++ {
+			q.noteHold(q.entries[i])
+		}
 	}
 
 	q.removeSorted(e)
