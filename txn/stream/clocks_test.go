@@ -151,6 +151,35 @@ func TestEachOrderThatASlowProducerSpoilsIsCounted(t *testing.T) {
 	})
 }
 
+// The orders come within Grace, but behind more payments than a commit can tell of, or than a queue can hold.
+func TestRecordsBeyondTheLimitsOfSortingAreCountedWithTheirCause(t *testing.T) {
+	for orders, padding := range map[int]string{2000: "", 300: strings.Repeat("x", 40_000)} {
+		inCluster(t, 1, func(t *testing.T, c *cluster) {
+			app := till{options: []stream.Option{stream.Grace(time.Minute)}}.app()
+			c.run(app)
+			time.Sleep(5 * time.Second)
+			start, late := time.Now(), orders/2
+			for i := range orders + late {
+				at := func(order int) time.Time { return start.Add(time.Duration(order) * 10 * ms) }
+				if i%100 == 0 {
+					time.Sleep(time.Until(at(i + 100)))
+				}
+				if i < orders {
+					c.sendAt("in", fmt.Sprint("paid", i), fmt.Sprint(i, " paid ", padding), at(i).Add(ms))
+				}
+				if i >= late {
+					c.sendAt("in", fmt.Sprint("open", i), fmt.Sprint(i-late, " open ", padding), at(i-late))
+				}
+			}
+			time.Sleep(70 * time.Second)
+			require.Less(t, c.paidOrders(), orders)
+			require.EqualValues(t, orders-c.paidOrders(), outOfOrder(app))
+			require.NotEmpty(t, c.log.Lines("than a task can sort"))
+			require.Empty(t, c.log.Lines(tooLate))
+		})
+	}
+}
+
 // foldAfterEach has state behind each of some repartitions. It sends no result for a value that begins with "other".
 func foldAfterEach(repartitions int, opts ...stream.Option) *stream.App {
 	return describe(func(s *stream.Stream[string, string]) {

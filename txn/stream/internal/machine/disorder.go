@@ -22,7 +22,7 @@ func (st *StageTask) noteOrder(in *Input, g *group) {
 	if in.feed.Writer == nil {
 		log = in
 	}
-	if g.latest.IsLate(maphash.Bytes(keySeed, r.Key), in.next.Place, log, remember) {
+	if g.latest.IsLate(maphash.Bytes(keySeed, r.Key), in.next.OwnPlace(), log, remember) {
 		st.OutOfOrder()
 	}
 }
@@ -39,14 +39,26 @@ func (st *StageTask) OutOfOrder() {
 	}
 	st.current.counted = true
 
-	c := &st.task.Counts
-	c.OutOfOrder++
-	if c.FirstOutOfOrder == "" {
-		c.FirstOutOfOrder = fmt.Sprint("a result of a timer or window of ", st)
-		if in := st.current.input; in != nil {
-			c.FirstOutOfOrder = fmt.Sprint(in.head(), ", with the time ", timeText(in.headTime))
-		}
+	c, in := &st.task.Counts.TooLate, st.current.input
+	isCrowded := func(other *Input) bool { return in.headTime <= other.queues.CrowdedTo }
+	if in != nil && slices.ContainsFunc(st.inputs, isCrowded) {
+		c = &st.task.Counts.Crowded
 	}
+
+	c.Records++
+	switch {
+	case c.First != "":
+	case in == nil:
+		c.First = fmt.Sprint("a result of a timer or window of ", st)
+	default:
+		c.First = fmt.Sprint(in.head(), ", with the time ", timeText(in.headTime))
+	}
+}
+
+// Disorder counts the records that have missed their turn for one cause.
+type Disorder struct {
+	Records int64
+	First   string
 }
 
 // liveWithin is how far behind an input may be, and still expect all versions of its rows. The cleaner spares a log's

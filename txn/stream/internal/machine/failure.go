@@ -251,6 +251,7 @@ type Counts struct {
 	Ahead                            error // about the first record whose time was well ahead of the clock
 	Revived                          *StageTask
 
-	OutOfOrder, Compacted           int64 // see disorder.go
-	FirstOutOfOrder, CompactedTopic string
+	TooLate, Crowded Disorder // the second are those for which the queues had no room to wait
+	Compacted        int64    // see Joined
+	CompactedTopic   string
 }

@@ -79,6 +79,8 @@ func (m *Merge) admit(e *Entry, now int64) *Entry {
 		for i := range p.queues {
 			switch q := &p.queues[i]; {
 			case !q.mayPrecede(e):
+			case q.isFull():
+				p.crowdOut(e)
 			case !p.IsDraining():
 				next = nil
 				p.Awaited = min(p.Awaited, due)

@@ -19,6 +19,8 @@ type Partition struct {
 	Awaited int64
 	// Floor is the lowest Entry.Floor of the heads of the queues.
 	Floor int64
+	// CrowdedTo is the highest time of a record that could not wait for earlier ones, because a queue was at a limit.
+	CrowdedTo int64
 
 	queues         []queue
 	budget         int // see Add
@@ -55,6 +57,7 @@ func (p *Partition) Add(writer int32, e *Entry) {
 	}
 
 	e.queue = q
+	e.own = e.Place
 	e.mark = q.mark
 	e.from = q.end
 	q.end = e.Offset + 1
@@ -98,6 +101,9 @@ func (p *Partition) Take(e *Entry) (settles bool) {
 	}
 	return before != q.settled()
 }
+
+// crowdOut notes that a record cannot wait. A time that is ahead does not make all records until then suspect.
+func (p *Partition) crowdOut(e *Entry) { p.CrowdedTo = max(p.CrowdedTo, min(e.own.Time, e.Entered)) }
 
 // Waits reports whether a record is queued.
 func (p *Partition) Waits() bool { return p.waiting > 0 }

@@ -41,12 +41,16 @@ type Entry struct {
 	Early bool
 
 	queue    *queue
+	own      Place  // see OwnPlace
 	mark     Mark   // the writer's last one before it
 	from     int64  // the offset after the writer's previous record
 	follower *Entry // the next record of its key, if that waits for this one
 	follows  bool   // it is a follower, and so not in queue.sorted
 	taken    bool
 }
+
+// OwnPlace returns the Place that it had before it became Early.
+func (e *Entry) OwnPlace() Place { return e.own }
 
 // due returns when a writer must have been caught up, so that it has no record to go before this one.
 func (e *Entry) due() int64 { return e.Entered + e.Lead + e.Wait + 1 }
@@ -202,6 +206,7 @@ func (q *queue) first(enteredBefore int64) *Entry {
 
 	// No more may overtake the head, so it goes first. The minority has the wrong clock, and loses its place. If most
 	// records have overtaken the head, it is ahead. Otherwise e is behind, and waits for the head's turn.
+	q.partition.crowdOut(head)
 	if isLeftBehind || q.processed.areMajority() {
 		q.removeSorted(head)
 		head.Place = e.Place
@@ -215,8 +220,6 @@ func (q *queue) first(enteredBefore int64) *Entry {
 func (q *queue) mayPrecede(e *Entry) bool {
 	p := q.partition
 	switch {
-	case q.bytes > p.budget/2/len(p.queues):
-		return false
 	case e == nil || q.behind || p.Unread: // what the topic is known to have is worth a fetch, whatever was promised
 		return true
 	case e.queue == q && e.Wait == 0: // only a late record could, and a transaction may be open in the partition
@@ -224,6 +227,9 @@ func (q *queue) mayPrecede(e *Entry) bool {
 	}
 	return q.mark.Time <= e.Time && q.mark.CaughtUp < e.due()
 }
+
+// isFull reports whether the queue holds its share of the memory, so that nothing waits for more of it.
+func (q *queue) isFull() bool { return q.bytes > q.partition.budget/2/len(q.partition.queues) }
 
 // lacks reports whether the writer's record or mark at an offset is new to the queue, and the next one.
 func (q *queue) lacks(offset int64) bool { return !q.behind && offset >= q.upTo }

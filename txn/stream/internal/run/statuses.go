@@ -220,7 +220,7 @@ func (w *worker) count(t *task) {
 	}
 	w.statuses.update(t, func(e *entry) {
 		w.statuses.dropped[t.number] += c.Late + c.NoKey + c.Failed
-		w.statuses.outOfOrder[t.number] += c.OutOfOrder + c.Compacted
+		w.statuses.outOfOrder[t.number] += c.TooLate.Records + c.Crowded.Records + c.Compacted
 		if t.core.Items > 0 { // a task without a partition of a repartition topic writes marks for ever
 			w.statuses.committedAt = now
 		}
@@ -247,10 +247,15 @@ func (w *worker) count(t *task) {
 	if c.Ahead != nil {
 		w.warn(0, "a record is ahead of the clock", "task", t.number, "first", c.Ahead)
 	}
-	if c.OutOfOrder > 0 {
-		w.warn(c.OutOfOrder, "records came too late for their turn, so a join may have missed its row, and a "+
-			"replay may differ. Raise stream.Grace, or correct the producers' clocks",
-			"task", t.number, "first", c.FirstOutOfOrder)
+	if c.TooLate.Records > 0 {
+		w.warn(c.TooLate.Records, "records came too late for their turn, so a join may have missed its row, and a "+
+			"replay may differ. Raise stream.Grace for a slow producer, or set stream.MaxAhead for a fast clock",
+			"task", t.number, "first", c.TooLate.First)
+	}
+	if c.Crowded.Records > 0 {
+		w.warn(c.Crowded.Records, "more records are out of order than a task can sort, so a join may have missed its "+
+			"row, and a replay may differ. A longer Grace does not help: give slow producers a topic of their own",
+			"task", t.number, "first", c.Crowded.First)
 	}
 	if c.Compacted > 0 {
 		w.warn(c.Compacted, "a Join reads the past of a compacted topic, so records may find an older row or none. "+
