@@ -373,6 +373,29 @@ func TestAJoinWithThePastOfACompactedTopicIsCounted(t *testing.T) {
 	}
 }
 
+func TestTransactionMarkersInACompactedTopicAreNoMissingRows(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		_, err := admin.New(c.cl).AlterConfigs(t.Context(), admin.ConfigChange{Resource: admin.TopicConfigs("rows"),
+			Op: admin.SetConfig, Name: "cleanup.policy", Value: "compact"})
+		require.NoError(t, err)
+		writer := stream.New("writer")
+		textsOf(writer, "dead").To("rows")
+		c.run(writer)
+		for i := range 10 {
+			c.send("dead", "k", fmt.Sprint(i))
+			time.Sleep(10 * time.Second)
+			c.send("in", "k", fmt.Sprint(i))
+			time.Sleep(time.Second)
+		}
+
+		app := joinOwnRow()
+		c.run(app)
+		c.requireJoined(10)
+		require.Zero(t, outOfOrder(app))
+		require.Empty(t, c.warnings())
+	})
+}
+
 func TestARecordAfterTheTimerOfItsKeyIsCounted(t *testing.T) {
 	for grace, late := range map[time.Duration]int{0: 1, 20 * time.Second: 0} {
 		inCluster(t, 1, func(t *testing.T, c *cluster) {

@@ -36,7 +36,7 @@ func (in *Input) keep() {
 // Inherit takes over the records of the input that has read the partition before an abort. If it returns false, the
 // consumer must go back to Start.
 func (in *Input) Inherit(old *Input) bool {
-	in.compactedAt = old.compactedAt
+	in.Gaps = old.Gaps
 	switch {
 	case old.kept.wholeQueues && old.queues.RollBack():
 		in.queues = old.queues

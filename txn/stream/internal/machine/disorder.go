@@ -65,23 +65,35 @@ type Disorder struct {
 // active segment, and runs every 15 s.
 const liveWithin = 60_000
 
-// noteGaps notes the offsets that a fetch has skipped. In the past of a joined table, those may be rows that are gone.
-// They may also be transaction markers, so the driver looks up whether the topic is compacted.
-func (in *Input) noteGaps(skipped, now int64) {
-	if skipped > 0 && in.readAt < now-liveWithin && in.feed.fillsJoin {
-		in.compactedAt = now
+// Gaps is a part of the past of a joined table in which fetches have skipped offsets. Those may be rows that are gone,
+// or only transaction markers and aborted records. The driver finds out which, and clears it if no row is gone.
+type Gaps struct {
+	From, To int64 // offsets
+	At       int64 // the clock at the last such fetch; zero if there was none
+	Removed  bool  // the driver has found that rows are gone
+}
+
+// noteGaps notes a fetch of some records that ends before an offset.
+func (in *Input) noteGaps(records int, end, now int64) {
+	from := max(in.received, 0)
+	isPast := in.readAt < now-liveWithin && in.feed.fillsJoin
+	if !isPast || end-from <= int64(records) {
+		return
 	}
+	if in.Gaps.At == 0 {
+		in.Gaps.From = from
+	}
+	in.Gaps.To = end
+	in.Gaps.At = now
 }
 
 // Joined counts a record of Join if it may have needed another row. since is the time of the row that it has found.
 func (st *StageTask) Joined(time, since int64) {
-	if since > time {
+	switch {
+	case since > time:
 		st.OutOfOrder()
-		return
-	}
-	if i := slices.IndexFunc(st.task.Inputs, func(in *Input) bool { return time < in.compactedAt }); i >= 0 {
+	case slices.ContainsFunc(st.task.Inputs, func(in *Input) bool { return time < in.Gaps.At }):
 		st.task.Counts.Compacted++
-		st.task.Counts.CompactedTopic = st.task.Inputs[i].Topic
 	}
 }
 

@@ -253,5 +253,4 @@ type Counts struct {
 
 	TooLate, Crowded Disorder // the second are those for which the queues had no room to wait
 	Compacted        int64    // see Joined
-	CompactedTopic   string
 }

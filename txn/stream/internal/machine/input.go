@@ -20,6 +20,8 @@ type Reader interface {
 // it then waits in queues; see read.go.
 type Input struct {
 	client.TopicPartition
+	Gaps Gaps
+
 	task    *Task
 	feed    *Feed
 	readers []Reader
@@ -39,9 +41,8 @@ type Input struct {
 	headTime int64        // the event time of the record that the readers have
 	headErr  error        // why that cannot be decoded
 
-	valueAt     int64 // see isUndated
-	isPresent   bool  // see isFuture
-	compactedAt int64 // see noteGaps
+	valueAt   int64 // see isUndated
+	isPresent bool  // see isFuture
 
 	committed int64  // -1 if the group has no offset
 	metadata  string // of the offset at which the task has started
@@ -75,7 +76,7 @@ const maxFetchedRecords, maxFetchedBytes = 10_000, 4 << 20
 // Add adds fetched records of the partition.
 func (in *Input) Add(records []consumer.Record, now int64) {
 	end := records[len(records)-1].Offset + 1
-	in.noteGaps(end-max(in.received, 0)-int64(len(records)), now)
+	in.noteGaps(len(records), end, now)
 	in.received = end
 
 	b := batch{records, in.readableSince(end, now)}

@@ -215,7 +215,8 @@ func (i *instance) warn(records int64, message string, args ...any) {
 // count publishes and logs what a task has just committed.
 func (w *worker) count(t *task) {
 	c, now := t.core.Counts, clock()
-	if c.Compacted > 0 && !w.isCompacted(c.CompactedTopic) {
+	compactedTopic := w.checkGaps(t)
+	if compactedTopic == "" {
 		c.Compacted = 0
 	}
 	w.statuses.update(t, func(e *entry) {
@@ -259,7 +260,7 @@ func (w *worker) count(t *task) {
 	}
 	if c.Compacted > 0 {
 		w.warn(c.Compacted, "a Join reads the past of a compacted topic, so records may find an older row or none. "+
-			"Keep its versions with min.compaction.lag.ms, or use LoadFirst", "task", t.number, "topic", c.CompactedTopic)
+			"Keep its versions with min.compaction.lag.ms, or use LoadFirst", "task", t.number, "topic", compactedTopic)
 	}
 	if c.Revived != nil {
 		inputs := c.Revived.String()

@@ -272,22 +272,6 @@ func configure(ctx context.Context, cl *client.Client, l *machine.Layout) {
 	}
 }
 
-// isCompacted looks up an input's cleanup.policy, once. Without a response or the right for that, it may be compacted.
-func (w *worker) isCompacted(topic string) bool {
-	if compacted, known := w.compacted[topic]; known {
-		return compacted
-	}
-	ctx, cancel := context.WithTimeout(w.ctx, confirmLimit)
-	defer cancel()
-	rows, err := w.adm.DescribeConfigs(ctx, admin.TopicConfigs(topic))
-	w.compacted[topic] = true
-	if err == nil {
-		policy, _ := rows[0].Get("cleanup.policy")
-		w.compacted[topic] = strings.Contains(policy, "compact")
-	}
-	return w.compacted[topic]
-}
-
 // autoCreateWait is how long a missing output may take to be created by the brokers.
 const autoCreateWait = 5 * time.Second
 
