@@ -413,6 +413,47 @@ func TestARecordAfterTheTimerOfItsKeyIsCounted(t *testing.T) {
 	}
 }
 
+// Another key moves the time past a timer, before the record comes that would have ended it.
+func TestGraceSortsASingleInputBeforeTimers(t *testing.T) {
+	for _, ahead := range []time.Duration{0, 50 * time.Second} {
+		inCluster(t, 1, func(t *testing.T, c *cluster) {
+			app := stream.New("app", stream.Grace(5*time.Second))
+			unlessFollowed(stream.From[string, dated](app, "in")).To("out")
+			c.run(app)
+			c.send("in", "k", dated{})
+			c.send("in", "third", dated{})
+			time.Sleep(59 * time.Second)
+			inTime := time.Now()
+			time.Sleep(2 * time.Second)
+			c.sendAt("in", "other", dated{}, time.Now().Add(ahead))
+			time.Sleep(time.Second)
+			c.sendAt("in", "k", dated{}, inTime)
+			time.Sleep(20 * time.Second)
+
+			out := c.read("out")
+			require.Len(t, out, 1)
+			require.Equal(t, "third", string(out[0].Key))
+			require.Zero(t, outOfOrder(app))
+		})
+	}
+}
+
+func TestIdleClosesNoWindowWithinGrace(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.run(describe(func(in *stream.Stream[string, string]) {
+			stream.Window(in, "w", stream.Windows{Size: 5 * time.Second, Idle: time.Second}, one).To("out")
+		}, stream.Grace(5*time.Second), stream.DeadLetter("dead")))
+		time.Sleep(3 * time.Second)
+		for range 3 {
+			c.sendAt("in", "k", "v", time.Now().Add(-3*time.Second))
+			time.Sleep(4 * time.Second)
+		}
+		time.Sleep(20 * time.Second)
+		require.Empty(t, c.read("dead"))
+		require.Len(t, c.read("out"), 2)
+	})
+}
+
 func TestTombstonesAmongYesterdaysEventsFireNoTimer(t *testing.T) {
 	for _, repartition := range []bool{false, true} {
 		inCluster(t, 1, func(t *testing.T, c *cluster) {

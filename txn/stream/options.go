@@ -66,10 +66,10 @@ func EventTime[T any](f func(T) time.Time) Option {
 	}
 }
 
-// Grace sets how late a record may reach its input, after the time that it has, and still get its turn. Where inputs or
-// tasks meet at state, each record waits that long for earlier ones. So Join waits that long for its row, and timers
-// fire that much later by the clock. By default only records after a repartition wait, for 200 ms. Status.OutOfOrder
-// counts those that came later.
+// Grace sets how late a record may reach its input, after the time that it has, and still get its turn. Each record
+// waits that long for earlier ones: before windows and timers, and where inputs or tasks meet at state. So Join waits
+// that long for its row, and timers fire that much later. By default only records after a repartition wait, for 200 ms.
+// Status.OutOfOrder counts those that came later.
 func Grace(d time.Duration) Option {
 	return func(c *config) {
 		c.check(d >= 0, "Grace is %s, and must not be negative", d)

@@ -17,7 +17,8 @@ type Windows struct {
 	// Grace is how long a window waits for records after its end, in event time. Later records are dropped.
 	Grace time.Duration
 	// Idle closes windows while no records come. When all inputs are caught up, time is at most this far behind the
-	// clock. Records that come with an older time are then late. Zero never uses the clock.
+	// clock, or the option Grace if that is longer. Records that come with an older time are then late. Zero never uses
+	// the clock.
 	Idle time.Duration
 	// Updates sends a result for each record, in place of one when the window closes. JoinWithin does not take it.
 	Updates bool

@@ -14,7 +14,7 @@ func (l *Layout) Sorted() (topics []string) {
 			topics = append(topics, f.Topic)
 		}
 	}
-	hasQueues := func(f *Feed) bool { return f.stage.Ordered || l.marked(f) }
+	hasQueues := func(f *Feed) bool { return f.stage.Ordered || l.marked(f) || l.sortsAlone(f) }
 	if !l.Plan.ArrivalOrder && slices.ContainsFunc(l.Plan.Inputs, hasQueues) {
 		topics = append(topics, l.Plan.TasksTopic())
 	}

@@ -105,6 +105,7 @@ type Feed struct {
 	joined  []*Feed // the feeds that need the same partitioning, this one included
 	marked  bool    // clocks or other inputs wait for its marks
 	sorted  bool    // it leads to state that depends on the order of its records
+	timed   bool    // it leads to a Clock in its own stage
 	table   bool    // it leads to rows that other records look up
 	loop    bool    // its records may come from this stage, so waiting for them could last for ever
 
@@ -245,6 +246,9 @@ func (p *Plan) findOrder() {
 			s := feeds[0].stage
 			s.Ordered = s.Ordered || p.leadsTo(n, stateful)
 			s.needsOrder = s.needsOrder || p.leadsTo(n, needsOrder)
+		}
+		for _, f := range p.feeds[n.ID] {
+			f.timed = f.timed || n.Timed
 		}
 		if n.Role == Source && p.follows(n, func(n *Node) bool { return n.IsJoined && !n.LoadsFirst }, nil) {
 			p.reads[n.ID].fillsJoin = true

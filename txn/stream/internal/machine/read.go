@@ -71,7 +71,7 @@ func (st *StageTask) read(in *Input, merged bool) bool {
 	}
 
 	f := &in.front
-	sorted := merged
+	sorted := merged || st.task.layout.sortsAlone(in.feed)
 	if in.feed.Writer != nil {
 		sorted = f.hasTurn && st.task.sorts(in.feed)
 	}

@@ -84,6 +84,9 @@ func (st *StageTask) HasCommitted() bool { return st.task.hasCommitted }
 
 // Schedule adds a schedule.
 func (st *StageTask) Schedule(s Schedule) *Schedule {
+	if s.Idle > 0 { // a record may come that long after its time
+		s.Idle = max(s.Idle, st.task.layout.Plan.Grace)
+	}
 	st.schedules = append(st.schedules, &s)
 	return &s
 }

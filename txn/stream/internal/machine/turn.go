@@ -75,5 +75,12 @@ func (l *Layout) sorts(f *Feed) bool {
 	return f.sorted && !l.Plan.ArrivalOrder && l.Tasks <= order.MaxWriters
 }
 
+// sortsAlone reports whether an input topic is sorted, also if it meets no other. Otherwise a record within Grace could
+// come after a timer or the end of a window that another key has caused.
+func (l *Layout) sortsAlone(f *Feed) bool {
+	hasGrace := l.Plan.Grace > 0 && !l.Plan.ArrivalOrder
+	return hasGrace && f.timed && f.Writer == nil
+}
+
 // marked reports whether the writers of a feed send marks.
 func (l *Layout) marked(f *Feed) bool { return f.marked || l.sorts(f) }
