@@ -261,6 +261,16 @@ func TestOnlyStateThatNeedsTheOrderWaits(t *testing.T) {
 	})
 }
 
+func TestALongGraceIsNoWarning(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.run(foldAfterEach(2, stream.Grace(2*time.Minute)))
+		c.send("in", "k", "v")
+		time.Sleep(5 * time.Minute)
+		require.Len(t, c.read("out"), 1)
+		require.Empty(t, c.warnings())
+	})
+}
+
 // joinOwnRow sends "row" for each record of "in" that finds the row with its own value.
 func joinOwnRow(opts ...stream.Option) *stream.App {
 	app := stream.New("app", opts...)

@@ -99,6 +99,9 @@ func (st *StageTask) want(now int64) {
 // problemAfter is how long a task may wait before Problems reports it.
 const problemAfter = 60_000
 
+// ChosenDelay returns how long a record may wait because of Grace. That is no problem.
+func (p *Plan) ChosenDelay() int64 { return p.Grace * int64(len(p.Stages)) }
+
 // standstill says since when an input has been waited for without any progress.
 type standstill struct{ since, progress int64 }
 
@@ -126,7 +129,7 @@ type Problem struct {
 // Problems returns what the task has been waiting for since a minute or more. Call it after Plan.
 func (t *Task) Problems(now int64) (list []Problem) {
 	for _, in := range t.Inputs {
-		if in.stuck.since > now-problemAfter {
+		if in.stuck.since > now-problemAfter-t.layout.Plan.ChosenDelay() {
 			continue
 		}
 		why := "its leader does not respond, or a transaction is open in it"

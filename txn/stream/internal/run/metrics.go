@@ -33,6 +33,11 @@ func (i *instance) wait(w client.Wait) client.Wait {
 // stillAfter is how long a task with work may go without a commit before that is a wait.
 const stillAfter = 20 * time.Second
 
+// patience is stillAfter plus the delays that the program has chosen. The instance must have its layout.
+func (i *instance) patience() time.Duration {
+	return stillAfter + i.CommitEvery + time.Duration(i.layout.Plan.ChosenDelay())*time.Millisecond
+}
+
 // waits lists the start of this Run, and its tasks that do not move. A restore moves for as long as it reads.
 func (i *instance) waits() (list []client.Wait) {
 	i.statuses.mu.Lock()
@@ -49,7 +54,7 @@ func (i *instance) waits() (list []client.Wait) {
 			w.Err = fmt.Errorf("task %d: %w", e.Task, w.Err)
 			list = append(list, w)
 		case e.movedAt == 0: // another instance still runs it
-		case time.Since(moved) >= stillAfter+i.CommitEvery:
+		case time.Since(moved) >= i.patience():
 			list = append(list, i.wait(client.Wait{Since: moved})) // the table adds what it depends on
 		}
 	}
