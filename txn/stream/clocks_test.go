@@ -217,9 +217,11 @@ func TestTheDelayBehindRepartitions(t *testing.T) {
 				c.run(foldAfterEach(hops, stream.Workers(workers)))
 				time.Sleep(20 * time.Second)
 
-				delays := c.delaysOf(100)
-				t.Logf("%d repartitions, %d workers: median %s, longest %s", hops, workers, delays[50], delays[99])
-				require.LessOrEqual(t, delays[50], limit)
+				count := wiretest.Effort(t, 100, 400/hops) // with six workers, the median of 100 varies by 25 ms
+				delays := c.delaysOf(count)
+				median := delays[count/2]
+				t.Logf("%d repartitions, %d workers: median %s, longest %s", hops, workers, median, delays[count-1])
+				require.LessOrEqual(t, median, limit)
 				require.Empty(t, c.warnings())
 			})
 		}
