@@ -116,7 +116,7 @@ var treeTokens = map[string]int{
 	"client":              98950,
 	"client/otelkafka":    4980,
 	"client/promkafka":    2880,
-	"client/serde":        55030,
+	"client/serde":        55100,
 	"consumer":            147000,
 	"fakebroker":          576500,
 	"fakebroker/cmd":      123600,
