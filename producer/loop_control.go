@@ -44,7 +44,8 @@ func (l *loop) refresh() {
 func (l *loop) updateTopic(t *topic) {
 	top := l.p.cl.Topology()
 	known := top.Topic(t.name)
-	defer t.stale.Store(known == nil) // after the view
+	beingCreated := t.stale.Load() && !hasPartitions(known)
+	defer t.stale.Store(known == nil || beingCreated) // after the view
 	if !hasPartitions(known) {
 		for _, pt := range *t.parts.Load() { // the topic is deleted, or missing from the metadata
 			l.setLeader(pt, -1, -1)

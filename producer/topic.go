@@ -274,7 +274,9 @@ func (p *Producer) choosePartition(ctx context.Context, t *topic, r *Record, wai
 			p.refreshStale(ctx, t)
 		}
 		at = p.cfg.Partitioner.Partition(t.view.Load(), r.Key, r.Value)
-		if at == partition.Sticky {
+		if at == partition.Sticky && t.stale.Load() {
+			at = 0 // the topic may have been created again, with fewer partitions
+		} else if at == partition.Sticky {
 			return t.sticky.Load(), nil
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/seam"
 	"github.com/ottla-kafka/ottla/producer/internal/hooks"
 	"github.com/ottla-kafka/ottla/producer/machine"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // transactional is seam.Transactional, where its methods are described.
@@ -129,6 +130,9 @@ func (l *loop) callHooks(eff *machine.Effects) {
 		d := &eff.Doomed[i]
 		l.p.openTxn.Store(0)
 		pt := d.Partition.Owner.(*part)
+		if d.Expired && d.Err == nil && d.Code == errcode.None { // no request could be sent
+			d.Err = pt.wait(pt.trouble.err).Err
+		}
 		l.p.hooks.Doomed(hooks.Doom{TopicPartition: client.TopicPartition{Topic: pt.topic.name, Partition: pt.index},
 			InDoubt: d.Outcome == machine.Unknown, Code: d.Code, Err: d.Err, Expired: d.Expired, Sequenced: d.Sequenced})
 	}
