@@ -113,9 +113,30 @@ func (m *monitor) obstacles(now time.Time, h *Health) []progress.Obstacle {
 		}
 	}
 	if m.cfg.retriesOf == nil { // otherwise that consumer reports them
+		list = append(list, behindFailures(m, now, list)...)
 		list = append(list, m.retrier.Obstacles()...)
 	}
 	return append(list, m.fetchObstacles(now)...)
+}
+
+// behindFailures returns the partitions that lag while records are given up. Each of those moves its partition, so no
+// single record need hold it back for long. known are the other obstacles.
+func behindFailures(m *monitor, now time.Time, known []progress.Obstacle) (list []progress.Obstacle) {
+	failure := m.retrier.LastFailure()
+	named := slices.ContainsFunc(known, func(o progress.Obstacle) bool { return o.Cause == "handler" && o.Role != "" })
+	if named || now.Sub(failure.GaveUp) > time.Minute {
+		return nil
+	}
+
+	for _, p := range m.Partitions() {
+		age := m.progress.Age(p.TopicPartition, p.Position, now)
+		if p.Lag() > 0 && age >= progress.ReportAfter && !m.waitsOnPurpose(p) {
+			err := fmt.Errorf("%s is %s behind, and records keep failing: %w",
+				p.TopicPartition, age.Round(time.Second), failure.Err)
+			list = append(list, progress.At(p.TopicPartition, now.Add(-age), "handler", err))
+		}
+	}
+	return list
 }
 
 // fetchObstacles returns the partitions whose records do not arrive.

@@ -41,6 +41,8 @@ type Failure struct {
 	Err error
 	// Until is when it came, or when the longest backoff ends. It is zero if no handler has failed.
 	Until time.Time
+	// GaveUp is when a record last went to a retry topic or the dead-letter topic because of a plain error.
+	GaveUp time.Time
 	// ChosenUntil is the end of a wait that the handler of a pipe has chosen. No partition is read meanwhile.
 	ChosenUntil time.Time
 }
@@ -115,6 +117,10 @@ func (r *Retrier) Decide(p *retry.Policy, whole retry.Failure, each []retry.Fail
 				r.last.note(now.Add(d.Wait), d.Err)
 			} else if d.Err != nil && !d.AwaitsOutage() {
 				r.last.note(now, d.Err)
+			}
+			leaves := d.Action == retry.ToRetryTopic || d.Action == retry.ToDeadLetter
+			if f := retry.Classify(d.Err); leaves && !f.Permanent && f.Delay == 0 {
+				r.last.GaveUp = now
 			}
 		}
 	})

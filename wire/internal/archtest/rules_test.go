@@ -117,7 +117,7 @@ var treeTokens = map[string]int{
 	"client/otelkafka":    4980,
 	"client/promkafka":    2880,
 	"client/serde":        55100,
-	"consumer":            147000,
+	"consumer":            147300,
 	"fakebroker":          576500,
 	"fakebroker/cmd":      123600,
 	"fakebroker/console":  31430,
