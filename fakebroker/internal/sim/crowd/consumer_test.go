@@ -151,7 +151,7 @@ func (r *reading) consumerCalls() table[*consumer.Consumer] {
 	return table[*consumer.Consumer]{
 		plain: `Add Assign BeginningOffsets CaughtUp Client Commit CommitOffsets CommitRecords Committed Config Confirm
 			EndOffsets Generation Health HighWatermarks Lag Membership OffsetsForTimes Partitions Pause Position Rejoin
-			Remove Resume Seek SeekToBeginning SeekToEnd Subscribe SubscribePattern Unassign`,
+			PauseAll Remove Resume ResumeAll Seek SeekToBeginning SeekToEnd Subscribe SubscribePattern Unassign`,
 		closers: "Abandon Close Leave Shutdown",
 		calls: map[string]func(*life, *consumer.Consumer) error{
 			"CommitAsync": func(l *life, c *consumer.Consumer) error {

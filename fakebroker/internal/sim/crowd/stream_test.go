@@ -32,11 +32,12 @@ func startStream(l *life) []subject {
 	return []subject{own, appCalls.on(app), streamTableCalls(cl).on(counts)}
 }
 
-var appCalls = table[*stream.App]{plain: "Run Status String"}
+var appCalls = table[*stream.App]{plain: "Ready Run Status String"}
 
 func streamTableCalls(cl *client.Client) table[*stream.Table[string, int64]] {
 	return table[*stream.Table[string, int64]]{
 		except: map[string]string{
+			"AnyOrder":  "one goroutine describes the application, before Run",
 			"Changes":   "one goroutine describes the application, before Run",
 			"Expire":    "one goroutine describes the application, before Run",
 			"LoadFirst": "one goroutine describes the application, before Run",
