@@ -68,7 +68,8 @@ func (v visitor) sees(path, pattern string) string {
 	}()
 	eventually(v, path+" shows "+pattern, func() bool {
 		page, _ = io.ReadAll(v.open("GET", path, nil).Body)
-		words = html.UnescapeString(regexp.MustCompile(`(<[^>]*>|\s)+`).ReplaceAllString(string(page), " "))
+		whole := strings.ReplaceAll(string(page), "<wbr>", "") // it lets a long name wrap
+		words = html.UnescapeString(regexp.MustCompile(`(<[^>]*>|\s)+`).ReplaceAllString(whole, " "))
 		seen = regexp.MustCompile(pattern).MatchString(words)
 		return seen
 	})

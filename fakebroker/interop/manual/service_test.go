@@ -110,6 +110,10 @@ func TestRecipesDoNoHarmToALiveService(t *testing.T) {
 	running.Go(func() { s.consume(ctx, cl) }) // a failure leaves records unhandled
 	s.write(t, session)
 	s.awaitHandled(t)
+	require.Eventually(t, func() bool {
+		_, err := shell("ottla groups offsets billing")
+		return err == nil
+	}, time.Minute, 200*time.Millisecond, "the service has committed")
 
 	for _, line := range lines[1:] {
 		s.write(t, session)
