@@ -118,7 +118,7 @@ func (s *Serde[T]) judge(ctx context.Context, name schemaName, cause error) (tim
 // judgeValue returns the error for a record that m has not decoded. A type that does not fit is the program's fault,
 // unless the type is foreign.
 func (s *Serde[T]) judgeValue(r *reader[T], m *format.Message[T], cause error) error {
-	if _, misfit := errors.AsType[format.Misfit](cause); !misfit || m.Foreign {
+	if _, misfit := errors.AsType[format.Misfit](cause); !misfit {
 		return cause
 	}
 	if !m.Own && s.readsOtherType(r.topic, m) {
@@ -132,9 +132,9 @@ func (s *Serde[T]) judgeValue(r *reader[T], m *format.Message[T], cause error) e
 		advice: "the record waits until the program is corrected; to go on without it, pass serde.GiveUpAfter"}
 }
 
-// readsOtherType reports whether records of the topic have decoded, and none of the type of m. That stands in for a
-// missing name: a foreign record and a wrong Go type look the same to a program without a schema. Schemas without any
-// name are each a type of their own.
+// readsOtherType reports whether records of the topic have decoded, and none of the type of m. Until then a
+// foreign record looks the same as a program with the wrong name or Go type. Schemas without any name are each a type
+// of their own.
 func (s *Serde[T]) readsOtherType(topic string, m *format.Message[T]) bool {
 	decoded := map[string]bool{}
 	for _, r := range s.workingReaders(topic) {

@@ -53,7 +53,7 @@ func note(flag *atomic.Bool) {
 //
 // An id that is unknown, or whose schema cannot be used, counts as such an outage at first. See GiveUpAfter for its
 // end. So does a record of a type that does not fit T, or the program's schema. It is at fault only if it is foreign:
-// its name is not that of the program's schema or, without one, of the records that have decoded.
+// other records of the topic have decoded, and none with its name.
 func (s *Serde[T]) Decode(topic string, headers producer.Headers, data []byte) (v T, err error) {
 	if data == nil {
 		return v, nil

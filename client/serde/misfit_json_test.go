@@ -130,3 +130,15 @@ func TestOneWarningNamesWhatAJSONValueLoses(t *testing.T) {
 	require.Contains(t, log.String(), `no property \"itme\" for serde_test.order.Item`)
 	require.Contains(t, log.String(), `\"Address\" shares no field`)
 }
+
+func TestAJSONWriterAndABranchWithoutASharedFieldWarn(t *testing.T) {
+	type untagged struct{ OrderID int64 }
+	log := captureLog(t)
+	must(jsonserde.New[untagged](numbered(serde.JSON), `{"properties":{"order_id":{"type":"integer"}}}`))
+	require.Contains(t, log.String(), `add tags such as json:\"order_id\"`)
+
+	const events = `{"oneOf":[{"required":["id"],"properties":{"id":{}}},{"required":["url"],"properties":{"url":{}}}]}`
+	s := must(jsonserde.New[struct{ ID int64 }](numbered(serde.JSON, events), ""))
+	require.EqualValues(t, 7, decode(t, s, "t", framed(1, `{"id":7}`)).ID)
+	require.Contains(t, log.String(), `add tags such as json:\"url\"`)
+}

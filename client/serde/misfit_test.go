@@ -214,7 +214,8 @@ func TestAnOptionalValueThatNeverFitsWaits(t *testing.T) {
 }
 
 func TestForeignRecordsBecomeDeadLettersWhileOthersDecode(t *testing.T) {
-	avro := numbered(serde.Avro, teaSchema, avroRecord("Refund", avroField("sum", `"long"`)))
+	sum := avroField("sum", `"long"`)
+	avro := numbered(serde.Avro, teaSchema, avroRecord("Refund", sum), avroRecord("sorting.Order", sum))
 	protobuf := numbered(serde.Protobuf, `syntax = "proto3"; package shop; message Order {} message Refund {}`)
 	untitled := numbered(serde.JSON, `{"properties":{"id":{"type":"integer"}}}`, `{"properties":{"id":{"type":"string"}}}`)
 	for name, c := range map[string]struct {
@@ -225,6 +226,8 @@ func TestForeignRecordsBecomeDeadLettersWhileOthersDecode(t *testing.T) {
 			framed(1, tea), framed(2, "\x0e")},
 		"Avro without a schema": {func() consumer.Decoder[any] { return anyDecoder(avroserde.New[teaOrder](avro, "")) },
 			framed(1, tea), framed(2, "\x0e")},
+		"Avro of another namespace": {func() consumer.Decoder[any] { return anyDecoder(avroserde.New[teaOrder](avro, teaSchema)) },
+			framed(1, tea), framed(3, "\x0e")},
 		"Protobuf": {func() consumer.Decoder[any] { return anyDecoder(protoserde.New(protobuf, protoOrder("shop"))) },
 			framed(1, "\x00"), framed(1, "\x02\x02")},
 		"JSON without titles": {func() consumer.Decoder[any] { return anyDecoder(jsonserde.New[idAs[int64]](untitled, "")) },
@@ -267,7 +270,7 @@ func TestAnotherVersionOfTheSameRecordIsNotForeign(t *testing.T) {
 	}
 }
 
-func TestARecordOfAnotherNameIsForeignBeforeAnyHasDecoded(t *testing.T) {
+func TestARecordOfAnotherNameWaitsUntilOneHasDecoded(t *testing.T) {
 	captureLog(t)
 	click := avroRecord("Click", idField, itemField)
 	const order = `{"title":"Order","properties":{"id":{"type":"integer"}}}`
@@ -283,12 +286,7 @@ func TestARecordOfAnotherNameIsForeignBeforeAnyHasDecoded(t *testing.T) {
 		{anyDecoder(protoserde.New(protobuf, protoOrder("shop"))), "\x00"},
 		{anyDecoder(jsonserde.New[idAs[int64]](json, order)), `{"id":"a"}`},
 	} {
-		refused(t, "schema 1")(c.decode("t", nil, framed(1, c.payload)))
-	}
-
-	for _, name := range []string{"ConnectDefault", "shop.public.orders.Value", "KsqlDataSourceSchema"} {
-		s := must(avroserde.New[teaOrder](numbered(serde.Avro, avroRecord(name, idField, itemField)), teaSchema))
-		waits(t, name)(s.Decode("t", nil, framed(1, tea)))
+		waits(t, "pass serde.GiveUpAfter")(c.decode("t", nil, framed(1, c.payload)))
 	}
 }
 

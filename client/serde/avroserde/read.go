@@ -46,9 +46,7 @@ func (c codec[T]) Reader(source format.Source) ([]format.Message[T], error) {
 
 	var messages []format.Message[T]
 	for _, t := range append([]*model.Type{written.Type}, written.Branches()...) {
-		own := c.own.Has(t)
-		foreign := c.own != nil && !own && format.IsForeign(t.Name(), c.own.Name())
-		messages = append(messages, format.Message[T]{Name: t.Name(), Own: own, Foreign: foreign, Decode: decode})
+		messages = append(messages, format.Message[T]{Name: t.Name(), Own: c.own.Has(t), Decode: decode})
 	}
 	if len(messages) > 1 {
 		messages[0].Branch = written.Branch

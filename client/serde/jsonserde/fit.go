@@ -104,28 +104,23 @@ func (f *fit) compare(goType reflect.Type, field string, schemas ...*jsonschema.
 }
 
 func (f *fit) compareFields(p place, all []*jsonschema.Schema) {
-	properties, example := map[string][]*jsonschema.Schema{}, ""
-	for _, s := range all {
-		for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
-			key := strings.ToLower(name) // package json ignores the case
-			properties[key] = append(properties[key], s.Properties[name])
-			example = cmp.Or(example, name)
-		}
-	}
-	if len(properties) == 0 || p.goType.NumField() == 0 {
-		return
-	}
-
-	fields := jsonFields(p.goType)
-	names := slices.Sorted(maps.Keys(fields))
-	if !slices.ContainsFunc(names, func(name string) bool { return properties[strings.ToLower(name)] != nil }) {
-		err := f.warn("%v shares no field with the Go type %v: add tags such as json:%q", p, p.goType, example)
+	if err := f.checkShared(p, all); err != nil {
 		if len(f.seen) == 1 {
 			f.disjoint = err
 		}
 		return
 	}
-	for _, name := range names {
+	for _, s := range all {
+		for _, branch := range slices.Concat(s.OneOf, s.AnyOf) {
+			_ = f.checkShared(p, applying([]*jsonschema.Schema{branch})) // the struct reads other branches
+		}
+	}
+
+	properties, fields := propertiesOf(all), jsonFields(p.goType)
+	if len(properties) == 0 {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		field, schemas := fields[name], properties[strings.ToLower(name)]
 		switch {
 		case !field.IsExported() && !field.Anonymous:
@@ -136,6 +131,35 @@ func (f *fit) compareFields(p place, all []*jsonschema.Schema) {
 			f.compare(field.Type, name, schemas...)
 		}
 	}
+}
+
+// checkShared warns if the schemas have properties, and a struct with fields has none of them.
+func (f *fit) checkShared(p place, all []*jsonschema.Schema) error {
+	properties := propertiesOf(all)
+	for name := range jsonFields(p.goType) {
+		if properties[strings.ToLower(name)] != nil {
+			return nil
+		}
+	}
+	for _, s := range all {
+		if len(s.Properties) > 0 && p.goType.NumField() > 0 {
+			example := slices.Min(slices.Collect(maps.Keys(s.Properties)))
+			return f.warn("%v shares no field with the Go type %v: add tags such as json:%q", p, p.goType, example)
+		}
+	}
+	return nil
+}
+
+// propertiesOf returns the properties by their names in lower case, because package json ignores the case.
+func propertiesOf(all []*jsonschema.Schema) map[string][]*jsonschema.Schema {
+	properties := map[string][]*jsonschema.Schema{}
+	for _, s := range all {
+		for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
+			key := strings.ToLower(name)
+			properties[key] = append(properties[key], s.Properties[name])
+		}
+	}
+	return properties
 }
 
 // applying returns the schemas that are not nil, and all others that describe the same value.

@@ -27,7 +27,7 @@ import (
 
 // New returns a Serde that writes T as JSON with a JSON Schema, and reads T from any version. Properties that T does not
 // have are skipped, and fields that the data does not have stay zero. One warning in slog.Default names the fields that
-// a record's schema lacks, or that do not fit it.
+// a schema lacks, or that do not fit it.
 //
 // Each value is checked against the schema that it is written with, on both sides. serde.ValidateReads and
 // serde.Validate turn that off.
@@ -39,7 +39,7 @@ func New[T any](r *serde.Registry, schema string, opts ...serde.Option) (*serde.
 	f.Compile = func(source format.Source) (_ format.Codec[T], err error) {
 		c := codec[T]{title: f.Name, validate: source.Validate, warnings: new(format.Warnings)}
 		if schema != "" {
-			c.own, err = compileChecker(source, true)
+			c.own, err = c.forWriting(source, true)
 		}
 		return c, err
 	}
@@ -66,7 +66,7 @@ type codec[T any] struct {
 func (c codec[T]) Writer(latest *format.Source) (w format.Writer[T], err error) {
 	schema := c.own
 	if latest != nil && c.validate {
-		schema, err = compileChecker(*latest, false)
+		schema, err = c.forWriting(*latest, false)
 		if err != nil {
 			return w, err
 		}
@@ -119,9 +119,7 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 		return nil, fmt.Errorf("%w%s", err, skipCheck)
 	}
 
-	f := fit{seen: map[place]bool{}}
-	f.compare(reflect.TypeFor[T](), "", schema) // before Checker removes the formats
-	c.warnings.Warn(f.warnings)
+	f := c.compare(schema)
 	var validate checker
 	if checked {
 		validate = seam.Checker(schema, true, !written.LimitValues)
@@ -150,8 +148,7 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 		return v, nil
 	}
 	name := title(written.Text)
-	foreign := c.title != "" && format.IsForeign(name, c.title)
-	return []format.Message[T]{{Name: name, Own: name != "" && name == c.title, Foreign: foreign, Decode: decode}}, nil
+	return []format.Message[T]{{Name: name, Own: name != "" && name == c.title, Decode: decode}}, nil
 }
 
 // isEmpty reports whether a pointer leads to a struct of zeros.
@@ -199,13 +196,22 @@ func deepest(e *jsonschema.ValidationError) *jsonschema.ValidationError {
 	return found
 }
 
-// compileChecker returns the check for values that the program writes.
-func compileChecker(s format.Source, strict bool) (checker, error) {
+// forWriting returns the check for values that the program writes.
+func (c codec[T]) forWriting(s format.Source, strict bool) (checker, error) {
 	schema, err := compile(s, strict)
 	if err != nil {
 		return nil, err
 	}
+	c.compare(schema)
 	return seam.Checker(schema, false, true), nil
+}
+
+// compare warns of the differences between a schema and T. Call it before seam.Checker, which removes the formats.
+func (c codec[T]) compare(schema *jsonschema.Schema) *fit {
+	f := &fit{seen: map[place]bool{}}
+	f.compare(reflect.TypeFor[T](), "", schema)
+	c.warnings.Warn(f.warnings)
+	return f
 }
 
 func compile(s format.Source, strict bool) (*jsonschema.Schema, error) {

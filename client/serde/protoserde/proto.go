@@ -159,7 +159,6 @@ func (c codec[T]) Reader(written format.Source) ([]format.Message[T], error) {
 	messages := make([]format.Message[T], len(file.Messages))
 	for i, m := range file.Messages {
 		messages[i] = c.message(m.Name, !written.LimitValues)
-		messages[i].Foreign = c.own != nil && format.IsForeign(string(m.Name), string(c.own.Descriptor().Name()))
 	}
 	messages[0].Choose = func(b []byte) (*format.Message[T], int, error) {
 		if len(b) > 0 && b[0] == 0 {

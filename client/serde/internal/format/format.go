@@ -69,9 +69,7 @@ func (h *SizeHint) Note(size int) {
 type Message[T any] struct {
 	Name   string
 	Decode func(payload []byte) (T, error)
-	// Own means that the program's schema has this type, in whichever version, and Foreign that it names only others.
-	// Neither is set if one side has no name for its type.
-	Own, Foreign bool
+	Own    bool // the program's schema has this type, in whichever version
 	// Decoded is set by the Serde, once a record has become a T.
 	Decoded atomic.Bool
 	// Choose is set in the first Message of a Protobuf file. It returns the one that the indexes at the start of b

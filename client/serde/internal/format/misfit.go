@@ -17,16 +17,6 @@ func Refused[T any](name string, why string) Message[T] {
 	return Message[T]{Name: name, Decode: func([]byte) (v T, _ error) { return v, Misfit(why) }}
 }
 
-// placeholders are the names that Kafka Connect, Debezium and ksqlDB give to records of any type.
-var placeholders = []string{"", "ConnectDefault", "ConnectDefault1", "Envelope", "Key", "Value", "KsqlDataSourceSchema"}
-
-// IsForeign reports whether the name of a record shows that it is not the program's type. A namespace does not show
-// that, because it often differs between stages.
-func IsForeign(written, own string) bool {
-	short := func(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
-	return short(written) != short(own) && !slices.Contains(placeholders, short(written))
-}
-
 // Warnings logs the differences between a Go type and its schemas.
 type Warnings struct{ known sync.Map }
 

@@ -41,8 +41,11 @@ func Parse(schema string, imports []string) (*Schema, error) {
 // Name returns the full name of a named type, and "" for other types.
 func (t *Type) Name() string { return t.name }
 
-// Has reports whether the schema, or a branch of it, is the counterpart of a type of another schema. s may be nil.
-func (s *Schema) Has(t *Type) bool { return s != nil && bestBranch(t, s.options()) >= 0 }
+// Has reports whether the schema, or a branch of it, is a version of a type of another schema. The same name in
+// another namespace does not show that: think of orders.Created and users.Created. s may be nil.
+func (s *Schema) Has(t *Type) bool {
+	return s != nil && slices.ContainsFunc(s.options(), func(own *Type) bool { return match(t, own) < byShortName })
+}
 
 type parser struct {
 	names     map[string]*Type
