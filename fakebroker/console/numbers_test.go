@@ -56,6 +56,7 @@ func TestALagSaysWhatIsLostOrUnknown(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		require.Contains(s, s.get("/api/groups/billing"), `"lost":800`)
 		require.Equal(s, 100, api[struct{ Lag int }](s, "/groups/billing").Lag)
+		s.shows("/groups", "at least 100 800 lost") // it has no commit in the other partitions
 		s.shows("/groups/billing?to=end", "Lost unread: up to 800 records", "orders 0 900 100 1,000 100", "again and skip 100.")
 
 		c, err := consumer.New(s.cl, consumer.Group("billing"), consumer.Topics("orders"), consumer.ManualCommit(),

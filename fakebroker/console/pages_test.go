@@ -20,7 +20,7 @@ func TestEachPageIsHTMLAndJSONAndAStream(t *testing.T) {
 		s.commit("billing", 4)
 		for path, text := range map[string]string{
 			"/topics": "orders 3 1 30", "/topics/orders": "3 partitions, 1 replica, kept 7 days", "/topics/orders/partitions": "1 of 1 0 0 10 10",
-			"/topics/orders/settings": "retention.ms Save 7 days default", "/groups": "billing Classic Empty 0 idle 6", "/groups/billing": "orders 0 4 10 6",
+			"/topics/orders/settings": "retention.ms Save 7 days default", "/groups": "billing Classic Empty 0 idle at least 6", "/groups/billing": "orders 0 4 10 6",
 			"/schemas": "No schema registry", "/cluster": "Broker 1 controller", "/find?q=BILL": "billing group",
 			"/cluster/acls": "has no authorizer", "/cluster/disks": "orders 3", "/cluster/brokers/1": "log.retention.hours 168",
 		} {

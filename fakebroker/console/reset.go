@@ -66,7 +66,8 @@ func (v *view) plan(g *watch.Group) (*plan, error) {
 	for _, p := range g.Positions {
 		inTopic := topic == "" || topic == p.Topic
 		inPartition := partition == "" || partition == fmt.Sprint(p.Partition)
-		if inTopic && inPartition {
+		held := p.Committed >= 0 || p.Member != ""
+		if inTopic && inPartition && held {
 			chosen = append(chosen, admin.TopicPartition{Topic: p.Topic, Partition: p.Partition})
 		}
 	}

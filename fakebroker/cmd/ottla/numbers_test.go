@@ -71,6 +71,8 @@ func TestAnUnknownLagIsNotZero(t *testing.T) {
 	line(t, "d", "produce orders -p 1")
 	require.Contains(t, printed(t, "groups describe packing -o jsonl"), `"lag":2,"lag_at_least":true,`)
 	require.Contains(t, printed(t, "groups describe packing"), " at least 2 ")
+	k.commit(t, "stopped", "orders", 3)
+	require.Contains(t, printed(t, "groups describe stopped -o jsonl"), `"lag":null,`, "it has not read partition 1")
 	require.Contains(t, fails(t, cli.ExitFailed, "groups", "lag", "packing", "-t", "ordres"), "did you mean 'orders'?")
 }
 

@@ -3,13 +3,14 @@ package groups
 import (
 	"cmp"
 	"context"
-	"github.com/ottla-kafka/ottla/wire/text"
+	"maps"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
+	"github.com/ottla-kafka/ottla/wire/text"
 )
 
 // groupLag is a group with the records that wait for it.
@@ -32,6 +33,7 @@ type partitionLag struct {
 func describeLag(ctx context.Context, s *cli.Session, names, topics []string) (all []groupLag, _ error) {
 	selected, err := namedOrAllGroups(ctx, s, names)
 	rows, _ := s.Admin.Lag(ctx, selected...) // each row has its own error
+	facts.AddUncommitted(ctx, s.Admin, rows, partitionCounts(ctx, s, rows))
 	errs := []error{err}
 	var behind []admin.TopicPartition
 	for _, row := range rows {
@@ -62,6 +64,21 @@ func describeLag(ctx context.Context, s *cli.Session, names, topics []string) (a
 		all[i].measure(starts)
 	}
 	return all, cli.JoinErrors(cli.UniqueErrors(append(errs, err)))
+}
+
+// partitionCounts describes the topics of groups. One that cannot be described has its error in the groups' rows.
+func partitionCounts(ctx context.Context, s *cli.Session, groups []admin.GroupLag) func(topic string) int {
+	counts := map[string]int{}
+	for _, g := range groups {
+		for _, p := range g.Partitions {
+			counts[p.Topic] = 0
+		}
+	}
+	topics, _ := s.Admin.DescribeTopics(ctx, slices.Collect(maps.Keys(counts))...)
+	for _, t := range topics {
+		counts[t.Name] = len(t.Partitions)
+	}
+	return func(topic string) int { return counts[topic] }
 }
 
 func (g *groupLag) measure(starts map[admin.TopicPartition]int64) {

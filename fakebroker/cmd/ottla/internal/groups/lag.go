@@ -14,7 +14,7 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 )
 
-// lagCmd prints a row for each partition that a group has committed or is assigned.
+// lagCmd prints a row for each partition of a group's topics that has a commit, a member or records.
 type lagCmd struct {
 	cli.Connection
 	cli.OutputFlag
