@@ -79,19 +79,21 @@ func (m *Merge) admit(e *Entry, now int64) *Entry {
 		for i := range p.queues {
 			switch q := &p.queues[i]; {
 			case !q.mayPrecede(e):
+			case p.IsDraining():
+				if p.HasRows && !e.queue.partition.HasRows {
+					// Earlier rows of a slower task may lie after those that wait, and a lookup must not miss them.
+					rows := Merge{Partitions: []*Partition{p}}
+					next, _, _ = rows.first(Never)
+					return next
+				}
 			case q.isFull():
 				p.crowdOut(e)
-			case !p.IsDraining():
+			default:
 				next = nil
 				p.Awaited = min(p.Awaited, due)
 				if p.awaited == nil || q.nextOffset() < p.awaited.nextOffset() {
 					p.awaited = q
 				}
-			case p.HasRows && !e.queue.partition.HasRows:
-				// Earlier rows of a slower task may lie after those that wait, and a lookup must not miss them.
-				rows := Merge{Partitions: []*Partition{p}}
-				next, _, _ = rows.first(Never)
-				return next
 			}
 		}
 	}
