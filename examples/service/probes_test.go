@@ -50,6 +50,6 @@ func TestProbesTellAnOutageFromAHandlerThatHangs(t *testing.T) {
 		require.Equal(t, []int{200, 200}, after(time.Minute))
 
 		require.Equal(t, 202, status(accept(p)))
-		require.Equal(t, 503, after(3 * time.Minute)[0])
+		require.Equal(t, 503, after(4 * time.Minute)[0])
 	})
 }

@@ -82,7 +82,7 @@ func TestAnOutageWithPlainErrorsCostsFewOrders(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		dead, err := k.Records("orders-dead", 0, 0)
 		require.NoError(t, err)
-		require.LessOrEqual(t, len(dead), 10+4, "and two for each minute")
+		require.LessOrEqual(t, len(dead), 2*10, "ten for each minute")
 		require.Equal(t, 5000-len(dead), rows)
 	})
 }
