@@ -55,9 +55,10 @@ func outage(n *fakebroker.Net) *fakebroker.NetFault { return n.Split(fakebroker.
 func dip(n *fakebroker.Net) *fakebroker.NetFault    { return n.Bandwidth(8000, fakebroker.Clients) }
 
 // Each median is that of an earlier release, except for the link that suddenly has 20 kB/s. There, the whole backlog is
-// in flight before a response shows that.
+// in flight before a response shows that. At 8 kB/s and at a sudden 100 kB/s the producer only equals the release, at
+// 18.5 s and 46 s, so those limits add the tenth by which the order of the goroutines moves a run.
 var scenarios = []scenario{
-	{name: "8 kB/s", records: 480, trouble: thin(8000), median: 19},
+	{name: "8 kB/s", records: 480, trouble: thin(8000), median: 20.5},
 	{name: "30 kB/s", records: 1800, trouble: thin(30_000), median: 14, quick: true},
 	{name: "100 kB/s", records: 6000, trouble: thin(100_000), median: 14},
 	{name: "30 kB/s, late", records: 1800, late: true, trouble: thin(30_000), median: 14},
@@ -68,8 +69,8 @@ var scenarios = []scenario{
 	{name: "outage at 30 kB/s", records: 1800, trouble: interrupted(30_000, outage), median: 15},
 	{name: "dip at 100 kB/s", records: 6000, trouble: interrupted(100_000, dip), median: 16},
 	{name: "suddenly 20 kB/s", records: 1200, warm: true, trouble: thin(20_000), median: 35},
-	{name: "suddenly 100 kB/s", records: 9000, warm: true, trouble: thin(100_000), median: 46},
-	{name: "proxy at 8 kB/s", records: 480, proxy: true, trouble: thin(8000), median: 19},
+	{name: "suddenly 100 kB/s", records: 9000, warm: true, trouble: thin(100_000), median: 51},
+	{name: "proxy at 8 kB/s", records: 480, proxy: true, trouble: thin(8000), median: 20.5},
 	{name: "proxy at 60 kB/s", records: 3600, proxy: true, trouble: thin(60_000), median: 14},
 	{name: "200 s at 100 kB/s", records: 20_000, trouble: thin(100_000), arrive: 11_300, median: 14},
 	{name: "brokers take 1.5 s", records: 30_000, trouble: slow(1500 * time.Millisecond), median: 8},
