@@ -98,7 +98,9 @@ func (w *world) watchHolds(r *reader, states []consumer.PartitionState) (held *i
 			continue // checkProgress has the better words for a stall that no disturbance explains
 		}
 		w.result.reached["check: a hold has a warning"]++
-		if !r.p.notified(now.Add(-2*holdLimit), state.TopicPartition.String(), inputTopic, r.sub.group) {
+		// The log has one line a minute for each cause. That of a lost connection may be older than the fetch's wait.
+		names := []string{state.TopicPartition.String(), inputTopic, r.sub.group, "role=connection"}
+		if !r.p.notified(now.Add(-2*holdLimit), names...) {
 			w.failLocked("silence: a partition stands still", w.disturbanceNames(),
 				"%v waits for %v without a warning; the consumer has %v",
 				in, holdLimit, state)
