@@ -220,7 +220,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, s *submission) error 
 		}
 	}
 	for {
-		pt, err := p.choosePartition(ctx, t, r, s.wait)
+		pt, err := p.choosePartition(ctx, t, r, s)
 		if err != nil {
 			p.mem.Put(s.chunk)
 			return err

@@ -168,8 +168,8 @@ func (p *Producer) addTopic(name string, known *client.Topic) (*topic, error) {
 	return t, nil
 }
 
-// staleWait is how long a record with a key waits for the new view of an idle topic. It allows for a broker's restart,
-// and for a silent broker that is tried first.
+// staleWait is how long a record waits for the new view of an idle topic, before its partition is chosen. It allows for
+// a broker's restart, and for a silent broker that is tried first.
 const staleWait = 5 * time.Second
 
 // refreshStale waits briefly for a topic's view, if that is stale. In an outage the old view is used after that.
@@ -267,21 +267,21 @@ func partitionCount(known *client.Topic) int32 {
 }
 
 // choosePartition returns the partition for a record. If the caller may wait, it first makes sure of the view.
-func (p *Producer) choosePartition(ctx context.Context, t *topic, r *Record, wait bool) (*part, error) {
+func (p *Producer) choosePartition(ctx context.Context, t *topic, r *Record, s *submission) (*part, error) {
 	at, named := r.Partition()
 	if !named {
-		if wait && r.Key != nil && t.stale.Load() { // the key's partition depends on their number
+		// A key's partition depends on their number. Send loses no time by this, because it waits for the leader anyway.
+		needsView := r.Key != nil || s.w != nil
+		if s.wait && needsView && t.stale.Load() {
 			p.refreshStale(ctx, t)
 		}
 		at = p.cfg.Partitioner.Partition(t.view.Load(), r.Key, r.Value)
-		if at == partition.Sticky && t.stale.Load() {
-			at = 0 // the topic may have been created again, with fewer partitions
-		} else if at == partition.Sticky {
+		if at == partition.Sticky {
 			return t.sticky.Load(), nil
 		}
 	}
 
-	if wait && at >= t.view.Load().Partitions { // it may be new
+	if s.wait && at >= t.view.Load().Partitions { // it may be new
 		p.awaitPartition(ctx, t, at)
 	}
 	if view := t.view.Load(); at < 0 || at >= view.Partitions {

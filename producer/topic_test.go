@@ -160,3 +160,21 @@ func TestAPartitionThatTheViewLacksCausesARefresh(t *testing.T) {
 		require.Less(t, time.Since(began), time.Second)
 	})
 }
+
+func TestRecordsWithoutAKeyAvoidTheOfflinePartitionOfAnIdleTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, p := start(t, []fakebroker.Option{fakebroker.Brokers(3),
+			fakebroker.TopicWith(fakebroker.TopicSpec{Name: "orders", Partitions: 6, Replicas: 1})})
+		require.NoError(t, p.Warm(t.Context(), "orders"))
+		require.NoError(t, k.Stop(t.Context(), k.Leader("orders", 0)))
+		for range 3 {
+			time.Sleep(time.Hour)
+			_, err := p.Send(t.Context(), text("orders", "v"))
+			require.NoError(t, err)
+
+			time.Sleep(time.Hour)
+			require.NoError(t, p.Submit(t.Context(), text("orders", "v"), nil))
+			require.NoError(t, p.Flush(deadline(t, time.Second)))
+		}
+	})
+}
