@@ -40,7 +40,7 @@ type conn struct {
 	stopped     bool      // the writer has stopped, so it reads no more buffers
 	waiting     bool      // the reader waits for written or stopped to change
 	writeUntil  time.Time // the socket's write deadline, or an earlier time
-	wroteAt     time.Time // when the socket took the last piece of a large write
+	wroteAt     time.Time // when the socket took the last piece of a write that had to wait
 	responses   int64
 	unsolicited unsolicited
 	relogin     *relogin // the re-authentication in progress, or nil

@@ -118,8 +118,8 @@ func (w *writer) next() (queue []*core.Call, timedOut *core.Call, cause error) {
 	}
 }
 
-// extendTimeouts counts the timeout of a late request from the last bytes that have arrived, or from the end of a large
-// write. The link is slow then, not dead, and another attempt would take as long. The caller holds link.mu.
+// extendTimeouts counts the timeout of a late request from the last bytes that have arrived, or from the end of a write
+// that had to wait. The link is slow then, not dead, and another attempt would take as long. The caller holds link.mu.
 func (w *writer) extendTimeouts(now time.Time) {
 	c, l := w.c, w.c.l
 	for {
@@ -321,7 +321,7 @@ func (w *writer) flush() error {
 	w.slow = l.sender.Slow()
 	l.mu.Unlock()
 	l.c.traffic.requests.Add(int64(len(w.batch)))
-	n, err := w.write()
+	n, err := w.write(now)
 	l.c.traffic.bytesOut.Add(n)
 	l.mu.Lock()
 	if err == nil {
@@ -371,8 +371,11 @@ const (
 	largePiece = 256 << 10
 )
 
+// blockedWrite is longer than a write into the free buffer of a socket takes.
+const blockedWrite = 10 * time.Millisecond
+
 // write sends the encoded bytes, in pieces.
-func (w *writer) write() (written int64, err error) {
+func (w *writer) write(began time.Time) (written int64, err error) {
 	c, v := w.c, &w.vec
 	at := 0
 	for _, ref := range v.Refs {
@@ -396,7 +399,9 @@ func (w *writer) write() (written int64, err error) {
 		n, err = w.writePiece()
 		written += n
 
-		if v.Len() > smallPiece { // a steady flow of small requests must not keep a dead connection alive
+		// A dead connection also takes bytes, until its buffer is full. Only a write that had to wait shows that the
+		// peer reads.
+		if v.Len() > smallPiece && time.Since(began) > blockedWrite {
 			c.l.mu.Lock()
 			c.wroteAt = time.Now()
 			c.extendWrites(c.wroteAt)

@@ -278,3 +278,23 @@ func TestAThinLinkOverRealSockets(t *testing.T) {
 	require.Equal(t, 500, submitBacklog(t, p, 500))
 	t.Logf("%d retries", cl.Metrics().SendRetries)
 }
+
+func TestLaterRecordsDoNotKeepADeadConnectionAlive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, p := scenario{}.start(t)
+		large := producer.Record{Topic: "live", Value: make([]byte, 20_000)}.To(0)
+		for range 5 {
+			_, err := p.Send(t.Context(), large)
+			require.NoError(t, err)
+		}
+
+		require.NoError(t, k.Pause(t.Context(), k.Leader("live", 0)))
+		began := time.Now()
+		for range 4 {
+			require.NoError(t, p.Submit(t.Context(), large, nil))
+			time.Sleep(8 * time.Second)
+		}
+		require.NoError(t, p.Flush(t.Context()))
+		require.Less(t, time.Since(began), 35*time.Second)
+	})
+}
