@@ -86,7 +86,6 @@ func start(ctx context.Context, cl *client.Client, cfg Config, op string) (*Sess
 		seed = rand.Uint64()
 	}
 	s := &Session{cl: cl, cfg: cfg, closed: make(chan struct{}), detach: func() {}}
-	s.byteLimit.most = firstByteLimit
 	s.work = clientseam.Track(cl, transactionWait(cfg.ID))
 	s.m = machine.New(machine.Config{ID: cfg.ID, Timeout: cfg.Timeout, RetryBackoff: base.RetryBackoff, RetryBackoffMax: base.RetryBackoffMax, Seed: seed})
 	s.life, s.end = context.WithCancel(context.Background())

@@ -13,6 +13,9 @@ import (
 const (
 	// firstByteLimit is the limit of a new session. It takes 20 s on a link of 100 kB/s.
 	firstByteLimit = 2 << 20
+	// cautiousByteLimit takes its place before transaction.version 2. There a timeout fences the session, so the
+	// next one could not learn from it.
+	cautiousByteLimit = 64 << 10
 	// leastByteLimit is one batch of Kafka's default size. A transaction below it has not timed out for its size.
 	leastByteLimit = 16 << 10
 )
@@ -20,8 +23,20 @@ const (
 // sizeLimit is how many bytes a transaction may take. Like TCP's congestion window, it grows fast until the
 // first loss, and gently after that: under a quota, a transaction may be quick only because Kafka allows a burst.
 type sizeLimit struct {
-	most   int64
+	most   int64 // zero before the first transaction
 	shrunk bool
+}
+
+// next returns the limit for a transaction that begins.
+func (l *sizeLimit) next(survivesTimeout bool) int64 {
+	switch {
+	case l.most > 0:
+	case survivesTimeout:
+		l.most = firstByteLimit
+	default:
+		l.most = cautiousByteLimit
+	}
+	return l.most
 }
 
 // committed notes a transaction of the size used, whose records have taken that long.

@@ -25,14 +25,19 @@ type backlog struct {
 	timeout       time.Duration
 	trouble       func(*fakebroker.Cluster)
 	batches       bool // PipeBatches, not Pipe
+	profile       string
 
 	within time.Duration
 	aborts int // at most
 }
 
 func (b backlog) run(t *testing.T) {
-	k := fakebroker.Start(t, fakebroker.Brokers(3), fakebroker.Topic("orders", 6), fakebroker.Topic("out", 6),
-		fewInternalPartitions, fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "pipe", ProducerByteRate: b.quota}))
+	cluster := []fakebroker.Option{fakebroker.Brokers(3), fakebroker.Topic("orders", 6), fakebroker.Topic("out", 6),
+		fewInternalPartitions, fakebroker.Quota(fakebroker.QuotaSpec{ClientID: "pipe", ProducerByteRate: b.quota})}
+	if b.profile != "" {
+		cluster = append(cluster, fakebroker.Profile(b.profile))
+	}
+	k := fakebroker.Start(t, cluster...)
 	p, err := producer.New(connect(t, k))
 	require.NoError(t, err)
 	for i := range int32(b.records) {
@@ -98,6 +103,8 @@ func TestAPipeLearnsHowMuchATransactionMayHold(t *testing.T) {
 			within: time.Duration(megabytes) * 10 * time.Second, aborts: 2},
 		"thin link": {records: 1000, size: 10_000, quota: unlimited, timeout: time.Minute, trouble: thin,
 			within: 4 * time.Minute},
+		"thin link to Kafka 3.9": {records: 300, size: 10_000, quota: unlimited, timeout: 10 * time.Second,
+			trouble: thin, profile: "3.9", within: 2 * time.Minute},
 		"slow brokers": {records: 1000, size: 10_000, quota: unlimited, timeout: time.Minute, trouble: slow,
 			within: 5 * time.Minute},
 		"large batches": {records: 600, size: 30_000, quota: 50_000, timeout: time.Minute, batches: true,

@@ -39,7 +39,7 @@ type lateness struct{ ctx, bounded context.Context }
 func newTx(s *Session, serial uint64) *Tx {
 	tx := &Tx{s: s, serial: serial, committing: make(chan struct{}, 1)}
 	tx.life, tx.cancel = context.WithCancelCause(context.Background())
-	tx.size.limit = s.byteLimit.most
+	tx.size.limit = s.byteLimit.next(s.m.Implicit())
 	tx.size.began = time.Now()
 	return tx
 }
