@@ -3,6 +3,7 @@ package consumer_test
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -223,5 +224,25 @@ func TestAddedPartitionsAreReadWithinHalfAMinute(t *testing.T) {
 		time.Sleep(25 * time.Second)
 		require.Len(t, member.Partitions(), 4)
 		require.Equal(t, 97, table.Len())
+	})
+}
+
+func TestEvenlyUsedKeysRepeatNothingInADeploy(t *testing.T) {
+	withFleet(t, 1, func(t *testing.T, fl *fleet) {
+		random := rand.New(rand.NewPCG(2, 0))
+		fl.writeKeys(3000, func(int) string { return fmt.Sprint(random.IntN(10)) })
+		var l tally
+		c := fl.member(quiet)
+		running(t, c, func(_ context.Context, r consumer.Record) error {
+			time.Sleep(300 * time.Millisecond)
+			l.add(r)
+			return nil
+		})
+		time.Sleep(30 * time.Second)
+
+		began := time.Now()
+		require.NoError(t, c.Close())
+		require.Greater(t, time.Since(began), 6*time.Second, "the keys have not drifted apart")
+		require.EqualValues(t, l.len(), fl.committed(0)[0])
 	})
 }

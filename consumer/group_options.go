@@ -45,7 +45,7 @@ func OnStall(f func(Stall)) Option { return func(c *Config) { c.Group.OnStall = 
 
 // DrainTimeout sets how long records in progress may take when a partition must be given up. After that, another member
 // processes them again. By default, a call that runs may take nine tenths of MaxPollInterval, and Run starts further
-// calls only for 5 s and three times the length of a call.
+// calls for 20 s at most, or for about 5 s once only one key is left. Very slow calls get three times their length.
 func DrainTimeout(d time.Duration) Option { return func(c *Config) { c.Group.DrainTimeout = d } }
 
 // AutoCommit sets how often the consumer commits processed records (auto.commit.interval.ms, 5 s). Automatic commits

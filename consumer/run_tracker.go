@@ -26,10 +26,12 @@ type runTracker struct {
 
 // A drain waits for the calls that run. The next owner would repeat what is finished after an unfinished record, so a
 // drain also starts the calls that close such gaps. But a hot or failing key can have hundreds, and the whole group may
-// be waiting. So they start only for drainGrace, plus drainCalls times the longest call that succeeds meanwhile.
+// be waiting. So they start only for drainGrace, plus drainCalls times the longest call that succeeds meanwhile. While
+// calls succeed side by side, no single key is to blame, and that time begins anew, up to drainLimit.
 const (
 	drainGrace = 5 * time.Second
 	drainCalls = 3
+	drainLimit = 20 * time.Second // leaves Close the time to commit
 )
 
 func (e *engine) track(b buffer, done position) tracker {
@@ -107,6 +109,9 @@ func (t *runTracker) returned(now time.Time, j *job, o *outcome) {
 	}
 	if t.draining && j.Handled {
 		t.extendDrain(drainGrace + drainCalls*o.took)
+		if t.part.Calling() {
+			t.extendDrain(min(now.Sub(t.drainBegan).Truncate(time.Second)+drainGrace, drainLimit))
+		}
 	}
 	t.changed(now)
 	t.settled()
