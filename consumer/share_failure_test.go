@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"testing"
 	"time"
 
@@ -163,5 +164,26 @@ func TestAHandlerThatOutlivesItsLockStaysAWait(t *testing.T) {
 		close(cured)
 		time.Sleep(time.Minute)
 		require.Empty(t, cl.Metrics().Waits)
+	})
+}
+
+func TestALongRetryAfterIsHonouredAndReported(t *testing.T) {
+	share(t, 1500, func(t *testing.T, _ *fakebroker.Cluster, cl *client.Client) {
+		var l tally
+		var first sync.Once
+		var late consumer.Record
+		due := time.Now().Add(40 * time.Minute)
+		running(t, sharer(t, cl), func(_ context.Context, r consumer.Record) error {
+			first.Do(func() { late = r })
+			if r.Offset == late.Offset && r.Partition == late.Partition && time.Now().Before(due) {
+				return consumer.RetryAfter(errWrite, time.Until(due))
+			}
+			l.add(r)
+			return nil
+		})
+		time.Sleep(time.Minute)
+		require.Contains(t, fmt.Sprint(cl.Metrics().Waits), "share.partition.max.record.locks")
+		time.Sleep(40 * time.Minute)
+		l.once(t, 1500)
 	})
 }

@@ -86,7 +86,7 @@ func Release(l *Acquisition, backoff time.Duration) {
 		return
 	}
 	l.Item.releasing = true
-	time.AfterFunc(min(backoff, c.cfg.MaxPollInterval), func() {
+	time.AfterFunc(backoff, func() {
 		c.mu.Lock()
 		defer c.unlock()
 		release()

@@ -156,6 +156,7 @@ func (c *Consumer) pop(r *Reader, n int, add func(*Acquisition, Records, int)) b
 		first := &c.ready[0]
 		if l := &first.acquisitions[first.popped]; l.Open() && now.Before(l.Until) {
 			l.Item.reader, l.Item.since = r, now
+			l.Item.part.newest = max(l.Item.part.newest, l.Offset)
 			r.last, c.activeAt = l, now
 			add(l, first.records, first.popped)
 			n--

@@ -45,6 +45,7 @@ type partition struct {
 	wanted bool             // it is assigned, and this broker leads it
 	known  bool             // the broker's session has it
 	sent   []machine.Answer // acknowledgements in the request in flight
+	newest int64            // the highest offset that a reader has taken
 
 	failure error     // of its last fetch
 	failing time.Time // since when its fetches have failed

@@ -72,12 +72,26 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 	reported := map[*partition]bool{}
 	for l := range c.acquisitions {
 		p, age := l.Item.part, now.Sub(l.Item.since)
-		counts := l.Item.reader != nil && (l.Item.reader.Keeps || handlerFails) && !l.Item.releasing
-		if long := age >= progress.ReportAfter && !inOutage; counts && long && !reported[p] {
-			reported[p] = true
-			err := fmt.Errorf("%s offset %d has been processed for %s", p.TopicPartition, l.Offset, age.Round(time.Second))
-			list = append(list, progress.At(p.TopicPartition, l.Item.since, "processing", err))
+		if age < progress.ReportAfter || inOutage || reported[p] {
+			continue
 		}
+
+		cause, text := "processing", "%s offset %d has been processed for %s"
+		switch r := l.Item.reader; {
+		case l.Item.releasing && p.newest-l.Offset >= windowWarning:
+			cause = "handler"
+			text = "%s offset %d has waited %s for its retry, and the broker delivers only " +
+				"share.partition.max.record.locks records from there on: raise that, or wait for less"
+		case l.Item.releasing, r == nil, !r.Keeps && !handlerFails:
+			continue
+		}
+		reported[p] = true
+		err := fmt.Errorf(text, p.TopicPartition, l.Offset, age.Round(time.Second))
+		list = append(list, progress.At(p.TopicPartition, l.Item.since, cause, err))
 	}
 	return list
 }
+
+// windowWarning is half of the records that a broker delivers, by default, from the first unfinished one of a
+// partition on. Other members may have had the rest.
+const windowWarning = 1000
