@@ -66,7 +66,7 @@ func (d dice) loadSetup(seed uint64) setup {
 	s := d.setup().withProfile(seed)
 	s.Bulk = seed%5 == 2
 	s.Patient = d.oneIn(2)
-	s.Compacted = d.oneIn(2)
+	s.Compacted = d.oneIn(2) && s.imitated().TopicConfigs == nil // it needs min.compaction.lag.ms
 	s.MaxMessage = pick(d, 0, 0, 0, 0, 2000, 20_000, 100_000)
 	s.Budget = pick(d, 0, 0, 0, 0, 0, 256)
 	s.Codec = pick(d, producer.Gzip, producer.Snappy, producer.LZ4, producer.Zstd)
