@@ -4,8 +4,8 @@ package order
 // order. The zero value is ready for use.
 type Latest struct {
 	recent, older map[uint64]sighting
-	olderSince    int64 // the event time at which older was begun. Keys from before it may be forgotten
-	recentSince   int64
+	olderSince    int64 // the lowest event time in older. Keys from before it may be forgotten
+	recentSince   int64 // the same for recent
 }
 
 type sighting struct {
@@ -29,14 +29,17 @@ func (l *Latest) IsLate(key uint64, e Place, log any, remember bool) bool {
 
 	if l.recent == nil {
 		l.recent = map[uint64]sighting{}
+		l.recentSince = Never
 	}
 	if remember {
 		l.recent[key] = sighting{e, log}
+		l.recentSince = min(l.recentSince, e.Time)
 	}
 	if len(l.recent) == latestKeys {
+		if l.older != nil {
+			l.olderSince = l.recentSince
+		}
 		l.older, l.recent = l.recent, nil
-		l.olderSince = l.recentSince
-		l.recentSince = e.Time
 	}
 	return !known && e.Time < l.olderSince
 }
