@@ -84,6 +84,20 @@ func outOfOrder(app *stream.App) (sum int64) {
 	return sum
 }
 
+// An outbox has the id of the event as its key, and hosts with different clocks write to it.
+func TestEventsOfOnePartitionKeepTheirOrderBehindKeyBy(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.run(till{}.app())
+		for i := range 20 {
+			c.sendAt("in", fmt.Sprint("a", i), fmt.Sprint(i, " open"), time.Now().Add(150*ms))
+			time.Sleep(50 * ms)
+			c.sendAt("in", fmt.Sprint("b", i), fmt.Sprint(i, " paid"), time.Now())
+		}
+		time.Sleep(10 * time.Second)
+		require.Equal(t, 20, c.paidOrders())
+	})
+}
+
 func TestNoPaidOrderStaysUnpaid(t *testing.T) {
 	orders := wiretest.Effort(t, 60, 400)
 	lives := map[string]func(c *cluster, s till){

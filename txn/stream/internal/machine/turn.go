@@ -9,16 +9,16 @@ import (
 
 // turnHeader is the last header of a record that its reader sorts. Its value is varints:
 //
-//	task | entered | entered - time | time - floor | timestamp - time | undated | former key
+//	task | entered | entered - time | time - floor | timestamp - time | undated | origin
 //
-// entered, floor and timestamp are those of order.Entry. former key is a hash of the key that the writer has read: only
-// records that had the same one must keep their order. An earlier release writes and reads only the first four.
+// entered, floor and timestamp are those of order.Entry. Records with the same key and origin keep their order. An
+// earlier release writes and reads only the first four.
 const turnHeader = "__stream.turn"
 
 // appendTurn appends the header's value for a result of the current item.
 func (st *StageTask) appendTurn(b []byte, time, floor int64) []byte {
 	entered, timestamp := st.task.now, time
-	var undated, formerKey int64
+	var undated, origin int64
 	if in := st.current.input; in != nil { // so each later stage waits for the same records, and not for more
 		entered = in.next.Entered
 		timestamp = in.next.Timestamp
@@ -26,15 +26,24 @@ func (st *StageTask) appendTurn(b []byte, time, floor int64) []byte {
 			undated = 1
 		}
 		if len(st.schedules) == 0 { // the result of a timer must keep its place among those of records
-			formerKey = int64(hash.CRC32C(in.head().Key))
+			origin = in.origin()
 		}
 	}
 
 	for _, n := range [...]int64{int64(st.task.Number), entered, entered - time, time - floor, timestamp - time,
-		undated, formerKey} {
+		undated, origin} {
 		b = binary.AppendVarint(b, n)
 	}
 	return b
+}
+
+// origin returns a hash of what fixes the order of the head: its key. In an input topic it is the whole partition,
+// unless Grace says that records may be written later than others which they precede.
+func (in *Input) origin() int64 {
+	if in.feed.Writer == nil && in.task.layout.Plan.Grace == 0 {
+		return int64(hash.CRC32C([]byte(in.Topic)) ^ uint32(in.Partition))
+	}
+	return int64(hash.CRC32C(in.head().Key))
 }
 
 // readTurn moves the header into the other fields. It returns false if the writer does not sort, or is no task.
