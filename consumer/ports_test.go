@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -36,7 +37,7 @@ func fromSarama(ctx context.Context, cl *client.Client, write writeFunc) error {
 	return c.Serve(ctx, func(ctx context.Context, claim *consumer.Claim) error {
 		for r, err := range claim.Records(ctx) {
 			if err != nil {
-				return err
+				continue // the partition cannot be read for now; the log and Health have it
 			}
 			if err := write(ctx, r); err != nil {
 				return err
@@ -53,8 +54,11 @@ func fromFranzGo(ctx context.Context, cl *client.Client, write writeFunc) error 
 		return err
 	}
 	defer c.Close()
-	for {
+	for ctx.Err() == nil {
 		records, err := c.Poll(ctx, 10)
+		if op, ok := errors.AsType[*client.OpError](err); ok && op.Op == "Fetch" && op.Topic != "" {
+			continue // about one partition; the log and Health have it
+		}
 		if err != nil {
 			return err
 		}
@@ -65,6 +69,7 @@ func fromFranzGo(ctx context.Context, cl *client.Client, write writeFunc) error 
 			slog.Warn("not committed", "error", err)
 		}
 	}
+	return ctx.Err()
 }
 
 func fromKafkaGo(ctx context.Context, cl *client.Client, write writeFunc) error {
@@ -89,6 +94,9 @@ func fromKafkaGo(ctx context.Context, cl *client.Client, write writeFunc) error 
 		})
 	}
 	for d, err := range c.Deliveries(ctx) { // in place of FetchMessage
+		if err != nil && d.Topic != "" {
+			continue // about one partition; the log and Health have it
+		}
 		if err != nil {
 			return err
 		}
@@ -206,4 +214,16 @@ func endPortAt(t *testing.T, p port, nth int, kill bool) (ended bool) {
 		require.Equal(t, n, count, "request %d, killed: %v", nth, kill)
 	})
 	return ended
+}
+
+// The consumer reports a partition that has been unreadable for a minute, and keeps trying.
+func TestNoPortEndsAtAnUnreadablePartition(t *testing.T) {
+	for name, p := range ports {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 2, func(t *testing.T, fl *fleet) {
+				fl.k.Inject(fault.Fetch().Topic("orders").Partition(1).Error(errcode.KafkaStorageError))
+				runPort(within(t, 90*time.Second), t, p, fl.k, "only", new(sync.Map))
+			})
+		})
+	}
 }
