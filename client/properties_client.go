@@ -15,7 +15,7 @@ import (
 // registry (package serde) are skipped here, so one map serves them all.
 //
 // Keys of other programs are ignored with a warning. New refuses wrong values, unknown security settings, and keys that
-// look mistyped. KEYS.md, beside the code, lists Java's keys, and docs/security.md the others.
+// look mistyped. KEYS.md, beside the code, lists Java's keys, and docs/properties.md the others.
 func Properties(properties map[string]string) Option {
 	return func(c *Config) {
 		for _, p := range allKeys.Apply(c, properties) {

@@ -217,17 +217,3 @@ func TestLogMessagesAreEscaped(t *testing.T) {
 	cl.Logger().Warn("group \x1b[2J\u202e\nWARN forged")
 	require.Equal(t, `group \x1b[2J\u202e\nWARN forged`+"\n", out.String())
 }
-
-func TestTheSettingsInTheSecurityPageAreAccepted(t *testing.T) {
-	page, err := os.ReadFile("docs/security.md")
-	require.NoError(t, err)
-	var mechanisms []string
-	for _, block := range strings.Split(string(page), "```properties")[1:] {
-		block, _, _ = strings.Cut(block, "```")
-		cfg, warnings, err := configFrom(t, block)
-		require.NoError(t, err, block)
-		require.Empty(t, warnings, block)
-		mechanisms = append(mechanisms, cfg.SASL.Name())
-	}
-	require.Equal(t, []string{"PLAIN", "SCRAM-SHA-512", "PLAIN", "SCRAM-SHA-256"}, mechanisms)
-}

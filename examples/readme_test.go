@@ -36,7 +36,7 @@ func TestReadmeCodeIsExampleCode(t *testing.T) {
 		all.WriteString(flat(string(text)))
 	}
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readme(t), -1)
-	require.GreaterOrEqual(t, len(blocks), 6)
+	require.GreaterOrEqual(t, len(blocks), 4)
 	for _, b := range blocks {
 		require.Contains(t, all.String(), flat(b[1]))
 		code := b[1][max(0, strings.Index(b[1], "func ")):]

@@ -229,7 +229,7 @@ func (s *shop) hasDeadLetter() bool {
 }
 
 func TestEveryFormTreatsEveryErrorAsTheManualSays(t *testing.T) {
-	page, err := os.ReadFile("../../client/docs/retries.md")
+	page, err := os.ReadFile("../../client/docs/handler-errors.md")
 	require.NoError(t, err)
 	for _, form := range forms {
 		t.Run(form.name, func(t *testing.T) {
@@ -243,7 +243,7 @@ func TestEveryFormTreatsEveryErrorAsTheManualSays(t *testing.T) {
 			if !slices.Contains([]string{rowShare, rowJournal, rowTable}, form.row) {
 				want += "| the same with `DeadLetter` |" + row("dead")
 			}
-			require.True(t, strings.Contains(strings.ReplaceAll(string(page), "\r", ""), want), "retries.md lacks:\n%s", want)
+			require.True(t, strings.Contains(strings.ReplaceAll(string(page), "\r", ""), want), "handler-errors.md lacks:\n%s", want)
 		})
 	}
 }

@@ -32,8 +32,9 @@
 //
 // Each command has --help. The manual is in fakebroker/docs:
 //
-//   - connecting.md: addresses, logins, profiles and empty values
-//   - cli.md: daily jobs, output, exit codes, and the habits of other tools
+//   - connecting.md: addresses, logins and profiles
+//   - cli.md: daily jobs
+//   - tools-reference.md: input, output, exit codes, empty values, and the habits of other tools
 //   - running.md and configuration.md: brokers on one machine or several, compose files, TLS, SASL and ACLs
 //   - control.md and any-language.md: reset, faults and waits for tests in other languages
 //   - registry.md, console.md and limits.md

@@ -161,7 +161,7 @@ func TestGoBlocksCompile(t *testing.T) {
 	checked := 0
 	for _, p := range manual(t) {
 		for _, b := range p.blocks {
-			if b.language == "go" {
+			if b.language == "go" && b.file == "" { // TestTutorial builds the files
 				checked++
 				for _, problem := range l.check(p.name, b) {
 					t.Error(problem)

@@ -15,7 +15,12 @@ import (
 const (
 	root       = "../../.."
 	modulePath = "github.com/ottla-kafka/ottla"
+
+	indexPage    = "client/docs/README.md"
+	tutorialPage = "client/docs/tutorial.md"
 )
+
+var links = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 
 type page struct {
 	name   string // below the root, with slashes
@@ -29,6 +34,7 @@ type block struct {
 	line     int // of its first line of code
 	code     string
 	declared string // by the hidden "go:" lines before it
+	file     string // from the hidden "file:" line before it
 }
 
 func readPage(t *testing.T, name string) page {
@@ -37,7 +43,7 @@ func readPage(t *testing.T, name string) page {
 	p := page{name: name}
 	var open *block
 	var prose, declared strings.Builder
-	number := 0
+	number, file := 0, ""
 	for line := range strings.Lines(string(text)) {
 		number++
 		trimmed := strings.TrimSpace(line)
@@ -49,12 +55,16 @@ func readPage(t *testing.T, name string) page {
 		case open != nil:
 			open.code += line
 		case fence:
-			open = &block{language: language, line: number + 1, declared: declared.String()}
+			open = &block{language: language, line: number + 1, declared: declared.String(), file: file}
 			declared.Reset()
+			file = ""
 		case isHidden:
 			hidden = strings.TrimSpace(strings.TrimSuffix(hidden, "-->"))
 			if code, ok := strings.CutPrefix(hidden, "go:"); ok {
 				declared.WriteString(code + "\n")
+			}
+			if name, ok := strings.CutPrefix(hidden, "file: "); ok {
+				file = name
 			}
 			p.hidden = append(p.hidden, hidden)
 		default:
@@ -82,11 +92,27 @@ func glob(t *testing.T, patterns ...string) (pages []page) {
 
 func manual(t *testing.T) []page { return glob(t, "client/docs/*.md", "fakebroker/docs/*.md") }
 
-func TestTheReadmeListsEachPage(t *testing.T) {
-	readme := readPage(t, "README.md")
-	for _, p := range manual(t) {
-		assert.True(t, strings.Contains(readme.prose, "]("+p.name+")"), "the README has no link to %s", p.name)
+// linked returns the files to which a part of a page links, as paths below the root.
+func linked(p page, prose string) (files []string) {
+	for _, link := range links.FindAllStringSubmatch(prose, -1) {
+		if file, _, _ := strings.Cut(link[1], "#"); file != "" {
+			files = append(files, path.Join(path.Dir(p.name), file))
+		}
 	}
+	return files
+}
+
+func TestTheIndexListsEachPageOnce(t *testing.T) {
+	index := readPage(t, indexPage)
+	count := map[string]int{indexPage: 1}
+	for _, file := range linked(index, index.prose) {
+		count[file]++
+	}
+	for _, p := range manual(t) {
+		assert.Equal(t, 1, count[p.name], "the links of %s to %s", indexPage, p.name)
+	}
+	readme := readPage(t, "README.md")
+	assert.Contains(t, linked(readme, readme.prose), indexPage)
 }
 
 // forMaintainers finds the project's own goals, commit hashes, and sections that belong into .github.
@@ -119,7 +145,6 @@ func TestUsersPagesHaveNoAimsAndNoCommits(t *testing.T) {
 }
 
 func TestLinksLeadSomewhere(t *testing.T) {
-	links := regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	checked := 0
 	for _, p := range append(manual(t), glob(t, "*.md", "*/*.md")...) {
 		for _, link := range links.FindAllStringSubmatch(spans.ReplaceAllString(p.prose, ""), -1) {

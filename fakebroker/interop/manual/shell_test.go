@@ -72,7 +72,7 @@ func TestConsoleBlocksRun(t *testing.T) {
 	ran := 0
 	for _, p := range manual(t) {
 		commands := script(p)
-		if commands == "" {
+		if commands == "" || p.name == tutorialPage {
 			continue
 		}
 		ran++

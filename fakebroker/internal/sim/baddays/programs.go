@@ -139,7 +139,7 @@ func reading(
 	}
 }
 
-// Pool is the pool of consuming.md.
+// Pool is the pool of batches.md.
 var Pool = new(process).pool
 
 func runPool(p *process, ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {

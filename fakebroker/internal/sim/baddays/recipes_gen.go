@@ -74,7 +74,7 @@ func (proc *process) runGracefully(ctx context.Context, cl *client.Client, c *co
 	return errors.Join(err, c.Close(), cl.Close()) // the second Close waits for the first
 }
 
-// From client/docs/consuming.md.
+// From client/docs/batches.md.
 func (proc *process) sink(ctx context.Context, c *consumer.Consumer, insert func(context.Context, []consumer.Record) error) error {
 	return c.RunBatches(ctx, func(ctx context.Context, batch []consumer.Record) error {
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second) // far below MaxPollInterval
@@ -99,7 +99,7 @@ func (proc *process) loop(ctx context.Context, c *consumer.Consumer, handle cons
 	return nil
 }
 
-// From client/docs/consuming.md.
+// From client/docs/batches.md.
 func (proc *process) pool(ctx context.Context, c *consumer.Consumer, p *producer.Producer, handle consumer.Handler) error {
 	handle = c.Wrap(handle)             // so that the log has its errors
 	limit := time.Tick(6 * time.Second) // plain errors make at most ten dead letters a minute
