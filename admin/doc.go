@@ -8,17 +8,19 @@
 //		{Name: "orders", Partitions: 6, Replicas: 3, Configs: map[string]string{"retention.ms": "86400000"}},
 //	})
 //
-// This creates the topic, or changes it if it is different. Call it when a service starts.
+// [New] makes an [Admin], which needs no Close. [Admin.EnsureTopics] creates the topic, or changes it if it is
+// different. Call it when a service starts.
 //
 // # Common tasks
 //
-//	adm.ListTopics(ctx)                                                 // all topics
-//	adm.Lag(ctx, "billing")                                             // how many records a group still has to read
-//	adm.ResetGroupOffsets(ctx, "billing", admin.ByDuration(time.Hour))  // read the last hour again
-//	adm.DeleteTopics(ctx, "orders")                                     // with all records
+//   - [Admin.ListTopics] and [Admin.DescribeTopics] show topics, and [Admin.DeleteTopics] deletes them.
+//   - [Admin.AlterConfigs] changes the configs of topics, brokers and groups.
+//   - [Admin.Lag] returns how many records a group still has to read.
+//   - [Admin.ResetGroupOffsets] makes a group read records again, or skip them.
+//   - [Admin.SetPassword] and [Admin.CreateACLs] give a user access.
 //
-// PlanReset, ValidateTopics and DryRun show a change before you make it. The command "ottla" does the same from a
-// shell.
+// [Admin.PlanReset], [Admin.ValidateTopics] and [DryRun] show a change before you make it. The command "ottla" does the
+// same from a shell.
 //
 // # Rows and errors
 //

@@ -8,45 +8,46 @@
 //	defer cl.Close()
 //	p, err := producer.New(cl)
 //
-// Seeds sets the bootstrap servers. New does not connect. The first call that needs a broker does.
+// [Seeds] sets the bootstrap servers. [New] returns a [Client], and does not connect. The first call that needs a
+// broker does.
 //
 // # Encryption and authentication
 //
-// TLS and SASL are options:
+// [TLS] and [SASL] are options:
 //
 //	client.New(client.Seeds("broker:9093"), client.TLS(nil), client.SASL(sasl.SCRAM512(sasl.User(name, password))))
 //
-// Package sasl has the authentication mechanisms. Properties takes the configuration of a Java client instead; KEYS.md,
-// beside the code, lists the keys.
+// Package sasl has the authentication mechanisms. [Properties] takes the configuration of a Java client instead;
+// KEYS.md, beside the code, lists the keys.
 //
 // # Closing
 //
-// Close first closes everything on the client: consumers finish their work and commit, producers send their records.
-// That takes at most CloseTimeout (30 s). The error says what was lost.
+// [Client.Close] first closes everything on the client: consumers finish their work and commit, producers send their
+// records. That takes at most [CloseTimeout] (30 s). The error says what was lost.
 //
 // # Errors and warnings
 //
-// New reports all errors in the configuration at once. Errors of calls are *OpError: the operation, the broker, the
+// New reports all errors in the configuration at once. Errors of calls are [*OpError]: the operation, the broker, the
 // number of attempts, the time, the cause, and often a hint what to do. Use errors.Is with the Err variables of this
-// package or with a code of package errcode. Retriable reports whether the same call may succeed later.
+// package or with a code of package errcode. [Retriable] reports whether the same call may succeed later.
 //
 // Warnings go to slog.Default: no broker can be reached, authentication fails, a topic does not exist. The option
-// Logger sets another logger, and client.Logger(nil) turns logging off.
+// [Logger] sets another logger, and client.Logger(nil) turns logging off.
 //
 // # Monitoring
 //
-// Client.Metrics has the metrics of all producers and consumers on the client. Client.Health is for a readiness probe.
-// Both list each [Wait]: work that does not move, with its last error. The log's warnings come from the same list.
-// An Observer is notified of every connection and request. Client.Diagnose shows each step of a connection; so does the
-// command "ottla doctor".
+// [Client.Metrics] has the metrics of all producers and consumers on the client. [Client.Health] is for a readiness
+// probe. Both list each [Wait]: work that does not move, with its last error. The log's warnings come from the same
+// list. An [Observer] is notified of every connection and request. [Client.Diagnose] shows each step of a connection;
+// so does the command "ottla doctor".
 //
 // The operator of a cluster can subscribe to client metrics by name, and the client then pushes them to a broker
-// (KIP-714). Client.RegisterMetric adds metrics of your program, and PushMetrics(false) turns pushing off. "ottla
+// (KIP-714). [Client.RegisterMetric] adds metrics of your program, and PushMetrics(false) turns pushing off. "ottla
 // client-metrics" manages the subscriptions.
 //
 // # Raw requests
 //
-// Client.Request sends any request of the Kafka protocol. It finds the right broker and retries.
+// [Client.Request] sends any request of the Kafka protocol. It finds the right broker and retries.
 //
 // The manual is at https://github.com/ottla-kafka/ottla/tree/main/client/docs
 package client

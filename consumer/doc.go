@@ -14,18 +14,21 @@
 //		return bill(ctx, r.Key, r.Value)
 //	}, consumer.DeadLetter("orders-dead"))
 //
+// [New] makes a [Consumer] for some [Topics], usually in a [Group]. [Consumer.Run] calls your handler for each
+// [Record], and retries it after an error. A record that keeps failing goes to the [DeadLetter] topic (DLQ).
+//
 // # Ways to read
 //
-//	Run           concurrent handlers that keep the order of each key; retries, dead-letter topic (DLQ)
-//	RunBatches    the same for many records at once, for example to write them to a database
-//	Serve         one goroutine for each partition
-//	Deliveries    records that you acknowledge later, from any goroutine: for pools, channels and frameworks
-//	Records       a plain loop; also Batches and Poll
-//	NewTable      a compacted topic in memory, as a map with tombstones applied
-//	ShareGroup    a queue: members acknowledge single records (Apache Kafka 4.2)
+//   - [Consumer.Run] calls several handlers at once, and keeps the order of each key. Start with this one.
+//   - [Consumer.RunBatches] does the same for many records at once, for example to write them to a database.
+//   - [Consumer.Serve] runs one goroutine for each partition.
+//   - [Consumer.Deliveries] yields records that you acknowledge later, from any goroutine, as a pool of workers does.
+//   - [Consumer.Records] is a plain loop, and so are [Consumer.Batches] and [Consumer.Poll].
+//   - [NewTable] keeps a compacted topic in memory, as a map.
+//   - [ShareGroup] makes a queue, whose members acknowledge single records (Apache Kafka 4.2).
 //
-// Without Group the consumer reads all partitions of its topics. UntilEnd ends the loop at the end of the log. NewTyped
-// decodes keys and values. For exactly once, pass the consumer to txn.Session.Pipe.
+// Without Group the consumer reads all partitions of its topics. [UntilEnd] ends the loop at the end of the log.
+// [NewTyped] decodes keys and values. For exactly once, pass the consumer to txn.Session.Pipe.
 //
 // # What to know
 //
@@ -50,12 +53,11 @@
 // A loop returns the error of one partition with a Record that names it, and may continue with the other partitions;
 // see FailFast. Retriable errors are returned only after a minute (default.api.timeout.ms). ErrTruncated,
 // ErrTopicReplaced, ErrCorrupt and ErrOutOfRange halt a partition until Seek. A handler wraps its own error in
-// Permanent, RetryAfter or Unavailable to say what should happen.
+// [Permanent], [RetryAfter] or [Unavailable] to say what should happen.
 //
 // # Manual
 //
-// The directory client/docs of the repository has consuming.md (offsets, rebalances, backpressure, pools),
-// retries.md, queues.md, errors.md, and production.md (probes, lag).
+// The guide is https://github.com/ottla-kafka/ottla/blob/main/client/docs/consuming.md
 package consumer
 
 // For maintainers. This package is the public API, the loops, and the pump with its three sinks: Run, Serve and

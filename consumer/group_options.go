@@ -14,6 +14,9 @@ func Group(id string) Option { return func(c *Config) { c.Group.ID = id } }
 // InstanceID makes the member static (group.instance.id). A process that restarts within SessionTimeout gets its
 // partitions back without a rebalance. Each process needs an ID of its own. With the consumer protocol that needs a
 // Close: after a crash, the process waits until the old session has expired, and joins as a new member.
+//
+// That wait ends with ErrFenced after twice SessionTimeout, and at least 60 s. If the brokers give members a longer
+// session, set SessionTimeout to that length.
 func InstanceID(id string) Option { return func(c *Config) { c.Group.InstanceID = id } }
 
 // GroupProtocol sets group.protocol: classic, consumer or auto.

@@ -31,8 +31,8 @@
 // # See also
 //
 // [NewTyped] sends Go values, for example as JSON. [Properties] takes the settings of a Java producer. Package txn
-// sends records in transactions. Package partition has other partitioners. The manual covers batching, tombstones and
-// large records: https://github.com/ottla-kafka/ottla/blob/main/client/docs/producing.md
+// sends records in transactions. Package partition has other partitioners. The guide is
+// https://github.com/ottla-kafka/ottla/blob/main/client/docs/producing.md
 package producer
 
 // For maintainers: the path of a record.

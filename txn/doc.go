@@ -1,7 +1,8 @@
 // Package txn writes records and consumer offsets in transactions, for exactly-once semantics. Readers with
 // isolation.level=read_committed see all of a transaction or nothing of it.
 //
-// Make a session on a client, and write in transactions:
+// [New] makes a [Session], which is a transactional producer. [Session.Do] runs your function in a transaction, a [Tx],
+// to which [Tx.Submit] adds records:
 //
 //	s, err := txn.New(ctx, cl, "billing-1")
 //	defer s.Close()
@@ -11,7 +12,8 @@
 //			tx.Submit(ctx, producer.Record{Topic: "audit", Value: entry}, nil))
 //	})
 //
-// Pipe reads records and writes the results. Each record that it reads takes effect exactly once, also after a crash:
+// [Session.Pipe] reads records and writes the results. Each record that it reads takes effect exactly once, also after
+// a crash:
 //
 //	c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
 //		consumer.Isolation(consumer.ReadCommitted))
@@ -27,11 +29,12 @@
 //   - A transaction covers only Kafka. After an abort the handler of Pipe gets the same records again, so its calls to
 //     other systems must be idempotent. Package journal includes a database in the commit.
 //   - For a pipeline with state, such as counts, windows, joins or timers, use package txn/stream.
-//   - A handler that fails ends Pipe, unless you set DeadLetter. PipeTyped decodes the records for the handler.
+//   - A handler that fails ends Pipe, unless you set [DeadLetter].
+//   - [PipeTyped] decodes the records for the handler, and [Session.PipeBatches] gives it many at once.
 //
 // # Errors
 //
-// Class tells you what to do about an error. There are three classes:
+// [Class] tells you what to do about an error. There are three classes:
 //
 //	class           the transaction       the session   what to do
 //	Abortable       is not committed      goes on       Abort (Do and Pipe have), then run all of it again
@@ -54,6 +57,5 @@
 //
 // # Manual
 //
-// In the repository, client/docs/transactions.md compares the delivery guarantees, and lists the differences from
-// Kafka's Java producer. client/docs/performance.md has the cost of a transaction.
+// The guide is https://github.com/ottla-kafka/ottla/blob/main/client/docs/transactions.md
 package txn

@@ -1,5 +1,8 @@
 // Package wire reads and writes the bytes of Kafka's protocol. It opens no connection, reads no clock and starts no goroutine.
-// The client and the broker both use it.
+// The client and the broker both use it. Most programs need only its packages errcode and acl.
+//
+// To send a request of your own, make it in package message, and pass it to client.Client.Request. Here, a [Key] names
+// an API, [Versions] returns its versions, and a [UUID] is the id of a topic.
 //
 // # Packages
 //
@@ -25,13 +28,13 @@
 //
 //	size int32 | correlation id int32 | tags | body
 //
-// A response names neither its API nor its version, so the client must remember its request. Only flexible versions (KIP-482)
-// have tags. In them the lengths of strings and arrays are varints, too. HeaderVersions says which versions are flexible. Numbers
-// of fixed size are big endian.
+// A response names neither its API nor its version, so the client must remember its request. Only flexible versions
+// (KIP-482) have tags. In them the lengths of strings and arrays are varints, too. [HeaderVersions] says which versions
+// are flexible. Numbers of fixed size are big endian.
 //
 // # Untrusted input
 //
-// All decoders use Reader, which keeps these rules:
+// All decoders use [Reader], which keeps these rules:
 //
 //   - It compares a count with the bytes that are left before it allocates anything.
 //   - It accepts the length -1 only where null is allowed.

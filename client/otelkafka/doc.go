@@ -3,8 +3,9 @@
 //	p, err := producer.New(cl, otelkafka.Producer(cl))
 //	c, err := consumer.New(cl, otelkafka.Consumer(cl), consumer.Group("billing"), consumer.Topics("orders"))
 //
-// It uses the global providers unless options name others. It is a module of its own, so only programs that import it depend on
-// OpenTelemetry. A whole program is in examples/otel.
+// [Producer] and [Consumer] are options that add spans and metrics. The package uses the global providers unless
+// options name others. It is a module of its own, so only programs that import it depend on OpenTelemetry. A whole
+// program is in examples/otel.
 //
 // # Traces
 //
@@ -17,13 +18,13 @@
 //	    └ commit orders        links to send of each record that it commits, up to 128 for a partition
 //
 // One commit covers many records, so its parent is the last of them. If the ctx of Run has a span, that one is the parent of process.
-// NewTraces keeps the links and leaves out the parents.
+// [NewTraces] keeps the links and leaves out the parents.
 //
 // Run and txn.Session.Pipe make the spans for process. In a loop or in Serve, call your handler through Consumer.Wrap. Transactions and
 // share groups have no spans for commit. For the records of a transaction, pass txn.Producer(otelkafka.Producer(cl)) to txn.New.
 //
 // RunBatches and PipeBatches make one span for each batch. It links to send of the first 128 records. A record that
-// the handler sends is in the batch's trace; to keep it in that of its input, send it with the ctx from Extract.
+// the handler sends is in the batch's trace; to keep it in that of its input, send it with the ctx from [Extract].
 //
 // # Metrics
 //
@@ -35,7 +36,7 @@
 // They name the topic, the group, and error.type, which is Kafka's name of an error. They do not name the partition.
 // server.address and server.port are those of the partition's leader. Commits have none, nor have consumers with client.Rack.
 //
-// Metrics adds these for a whole client, by topic and group. They cost nothing for each record.
+// [Metrics] adds these for a whole client, by topic and group. They cost nothing for each record.
 //
 //	kafka.client.sent.records         acknowledged records
 //	kafka.client.sent.size            bytes of their batches, compressed
@@ -51,8 +52,8 @@
 //
 // Each has about 500 series at most. The rest counts in the topic "(other)".
 //
-// Streams adds these for package txn/stream, by kafka.stream.application and kafka.stream.task. The conventions have no
-// names for them.
+// [Streams] adds these for package txn/stream, by kafka.stream.application and kafka.stream.task. The conventions have
+// no names for them.
 //
 //	kafka.stream.lag                   offsets that are not processed
 //	kafka.stream.restore.lag           offsets of changelogs that are not restored; 0 while the task runs

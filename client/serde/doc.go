@@ -9,7 +9,11 @@
 //	out := producer.NewTyped(p, "orders", producer.String, encode)
 //	in := consumer.NewTyped(c, consumer.String, orders.Decode)
 //
-// A record names its schema by an id. [Serde.Decode] fetches each schema once, and converts records of older and newer
+// [NewRegistry] makes a [Registry] from a [URL] and a login, such as [BasicAuth]. A [Serde] handles one Go type:
+// [Serde.Encoder] writes it, and [Serde.Decode] reads it. [ForKeys], [AutoRegister], [UseLatest] and [Subject] are the
+// usual options.
+//
+// A record names its schema by an id. Decode fetches each schema once, and converts records of older and newer
 // versions to your type. While the registry is down, its errors have a method Unavailable that returns true. A typed
 // consumer's Run then waits, and writes no dead letter. It also waits for an id that the registry does not know yet;
 // see [GiveUpAfter].

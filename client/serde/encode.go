@@ -123,6 +123,9 @@ func (s *settings) query() string {
 //	out := producer.NewTyped(orders.HeaderSender(p), "orders", producer.String, encode)
 //
 // The records must come from an Encoder of s. The registry must have GUIDs, as Confluent's has since version 8.
+//
+// Decode prefers the header __value_schema_id or __key_schema_id to an id in the data. Do not copy such a header to a
+// record that you have encoded again.
 func (s *Serde[T]) HeaderSender(p producer.Sender) producer.Sender { return headerSender[T]{s, p} }
 
 type headerSender[T any] struct {

@@ -124,6 +124,9 @@ func UseNumber(on bool) Option { return func(s *settings) { s.options.UseNumber 
 // waits for as long as it takes.
 //
 // Once five ids of a topic were given up within ten minutes, further ones wait for at most a second.
+//
+// To find a record that decodes, a waiting consumer gives up to 32 other records of the topic to the decoder, every
+// 10 s, and a stream does so once a minute. Interceptors may see those records out of turn.
 func GiveUpAfter(d time.Duration) Option {
 	return func(s *settings) { s.givesUp, s.giveUpAfter = true, d }
 }
@@ -133,12 +136,12 @@ func GiveUpAfter(d time.Duration) Option {
 func IgnoreRules() Option { return func(s *settings) { s.ignoreRules = true } }
 
 // LimitValues makes Decode refuse a record with more than 2 million values. Such a record can need gigabytes of memory,
-// even if it is small when it is compressed. client/docs/schemas-operating.md says which
-// values count.
+// even if it is small when it is compressed. client/docs/limits.md says which values count.
 func LimitValues() Option { return func(s *settings) { s.options.LimitValues = true } }
 
-// CountMapEntries makes a Protobuf Serde count nested messages as a descriptor does, as Ottla's first releases did. The
-// default is Java's way. They differ only for a message that is declared beside a map: see client/docs/protobuf.md.
+// CountMapEntries makes a Protobuf Serde count nested messages as a descriptor does; so do Confluent's clients for
+// Python and Go. The default is Java's way. They differ only for a message that is declared beside a map: see
+// client/docs/protobuf.md.
 func CountMapEntries(on bool) Option { return func(s *settings) { s.options.CountMapEntries = on } }
 
 // References names the registered schemas that the Serde's schema refers to. Protobuf needs none: an imported file is

@@ -6,13 +6,14 @@
 //		console.Start(t, k) // logs its address, and closes when the test ends
 //	}
 //
-// Outside of tests, New returns an http.Handler. 'ottla dev' serves one beside its brokers, and 'ottla console' serves
-// one for any cluster. fakebroker/docs/console.md describes the pages, filters and the JSON API.
+// [Start] returns a [Server]. The option [Registry] decodes records with schemas, and [Faults] adds buttons that break
+// brokers. Outside of tests, [New] returns a [Console], which is an http.Handler. 'ottla dev' serves one beside its
+// brokers, and 'ottla console' serves one for any cluster. fakebroker/docs/console.md describes the pages.
 //
 // # Security
 //
-// The console can do everything that its client may do, including deleting topics, unless it is ReadOnly. Without a
-// Token it accepts only requests from this machine, sent to localhost or a loopback address. It refuses requests from
+// The console can do everything that its client may do, including deleting topics, unless it is [ReadOnly]. Without a
+// [Token] it accepts only requests from this machine, sent to localhost or a loopback address. It refuses requests from
 // pages of other sites. It has no TLS of its own.
 //
 // # Limits

@@ -14,7 +14,8 @@
 //	report, err := history.Check(log, history.Drained("orders"))
 //	if err == nil { err = report.Err() }                // names each anomaly, with the operations that prove it
 //
-// For the clients of this module, package harness records all of this itself.
+// [New] makes a [Log], and [Log.Process] the [Process] that records one client's operations. [Check] returns a
+// [Report]. For the clients of this module, package harness records all of this itself.
 //
 // # Transactions
 //
@@ -28,9 +29,9 @@
 //
 // Give each record of a topic its own value. If a record is sent again, use the same value.
 //
-// End each operation with its outcome: OK if it succeeded, Fail if it certainly failed and will never succeed, and Info
-// if you do not know. If in doubt, use Info. Check never reports an anomaly that depends on an unknown outcome, so more
-// OK and Fail find more anomalies.
+// End each operation with its outcome: [Call.OK] if it succeeded, [Call.Fail] if it certainly failed and will never
+// succeed, and [Call.Info] if you do not know. If in doubt, use Info. Check never reports an anomaly that depends on an
+// unknown outcome, so more OK and Fail find more anomalies.
 //
 // # What is not an anomaly
 //

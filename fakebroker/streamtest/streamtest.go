@@ -14,6 +14,9 @@
 //		})
 //	}
 //
+// [Start] returns a [Test]. [Test.Send] and [Test.SendAt] write input, and [Read] returns the output once all input is
+// processed. [Test.Restart] runs the next version of the program on the same state.
+//
 // The clock of a bubble starts in the year 2000. With stream.EventTime, take the times of your values from time.Now.
 //
 // To crash an App at each of its steps, use harness.EveryCrash.

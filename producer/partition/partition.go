@@ -2,8 +2,9 @@
 //
 //	p, err := producer.New(cl, producer.Partitioner(partition.RoundRobin()))
 //
-// The default is that of Kafka's Java client. Records with the same key go to the same partition. Records without a key
-// fill a batch for one partition, then one for another. Func makes a partitioner from a function.
+// [Default] is the partitioner of Kafka's Java client. Records with the same key go to the same partition. Records
+// without a key fill a batch for one partition, then one for another. [RoundRobin], [Random] and [IgnoreKeys] do not
+// look at keys. [Func] makes a [Partitioner] from a function.
 package partition
 
 import (

@@ -11,12 +11,15 @@
 //		return tx.Submit(producer.Record{Topic: "orders", Key: id, Value: order})
 //	})
 //
-// Do returns nil when both are committed. ErrPending means that the database has committed and that Kafka follows: do
-// not repeat the call. After any other error neither is committed, except for ErrOutcomeUnknown, when the database did
-// not respond.
+// [Open] returns a [Journal] for a [Postgres] or [SQLite] database. [Journal.Do] runs your function in a [Tx], to which
+// [Tx.Submit] adds records.
 //
-// Pipe does the same for records that you read from Kafka: each one changes the database once, and its output is in
-// Kafka once.
+// Do returns nil when both are committed. ErrPending means that the database has committed and that Kafka follows: do
+// not repeat the call. After any other error neither is committed, except for [ErrOutcomeUnknown], when the database
+// did not respond.
+//
+// [Journal.Pipe] does the same for records that you read from Kafka: each one changes the database once, and its output
+// is in Kafka once.
 //
 // This is a transactional outbox without a relay and without duplicates. The process that commits sends the records at
 // once, so the table is nearly always empty. Concurrent calls share one Kafka transaction.
@@ -24,14 +27,14 @@
 // # What to know
 //
 //   - Any number of processes may share a name, and any number of goroutines may call Do. If a process dies, the others
-//     send what it has left, within Lease (10 s). If it was the only one, the next Open does.
+//     send what it has left, within [Lease] (10 s). If it was the only one, the next Open does.
 //   - Records with the same key keep the order in which the database has committed them, also across processes.
 //   - After a crash, a record waits for the dead process's unsent records with the same key. So do later records of its
 //     own process. That takes at most Lease, too.
 //   - Every isolation level of the database works; see Postgres.
 //   - Readers need isolation.level=read_committed.
-//   - With NoWait, Do returns when the database has committed. It then works while Kafka is down; the rows wait in the
-//     database.
+//   - With [NoWait], Do returns when the database has committed. It then works while Kafka is down; the rows wait in
+//     the database.
 //   - A record that Kafka always rejects, for example because its topic does not exist, blocks those after it. A
 //     warning and Health name its row. Remove the cause, or delete the row: DELETE FROM ottla_journal WHERE n = 17.
 //   - With ACLs a process needs Write on the transactional ids and Read on the groups with the prefix "journal-NAME-".
@@ -49,8 +52,7 @@
 // # Cost
 //
 // Do adds one round trip to the database transaction, and then waits for Kafka. After a Kafka transaction with several
-// calls, the next one starts up to 10 ms later, so that it can include more. See client/docs/performance.md in the
-// repository.
+// calls, the next one starts up to 10 ms later, so that it can include more.
 package journal
 
 // For maintainers.

@@ -50,8 +50,5 @@
 //
 // # Manual
 //
-// In the repository, client/docs/streams.md is the guide. Beside it, streams-operating.md has scaling, metrics and
-// upgrades, streams-java.md compares with Kafka Streams, and streams-formats.md has the formats of the internal topics.
-// streams-joins.md has foreign keys and the tables to join.
-// streams-records.md is about whole records, and streams-state.md about expiry and queries.
+// The guide is https://github.com/ottla-kafka/ottla/blob/main/client/docs/streams.md
 package stream

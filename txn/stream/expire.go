@@ -14,6 +14,9 @@ import (
 //
 // Expire is for the tables of Table, Count and Fold. Tables that are made from them lose their rows with them. You may
 // add Expire to a table that has rows, change it, or remove it.
+//
+// After you add or remove Expire, a copy on disk is restored from the changelog. If an operator fails for the null of
+// an expired row, the row becomes a dead letter, and stays for another period.
 func (t *Table[K, V]) Expire(after time.Duration) *Table[K, V] {
 	t.app.expire(t.node, t.store.Store, after)
 	return t

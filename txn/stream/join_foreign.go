@@ -16,6 +16,13 @@ import (
 //
 // The tables need not be co-partitioned. Rows pass through two repartition topics, and both rows of a result must fit
 // into one record. The result never goes back to an older row of a. It skips one that a newer one has overtaken.
+//
+// b needs Java's partitioner, or a Repartition. The results on the way may differ between runs with ArrivalOrder, if a
+// table refers to itself, or if two of the three tables also meet at another join. The final rows do not differ.
+//
+// If f fails for a pair, or the pair is too large, only that pair becomes a dead letter, and its row keeps the last
+// result. To try again, write the row of a again; do not redrive the dead letter. If records are limited to less than
+// 128 KiB, a pair that is too large may fail others too.
 func JoinForeign[K, F comparable, A, B, R any](a *Table[K, A], b *Table[F, B], name string,
 	key func(A) (F, bool), f func(A, *B) (R, bool)) *Table[K, R] {
 	a.app.check(key != nil && f != nil, "JoinForeign %s: a function is nil", name)

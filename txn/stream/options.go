@@ -58,6 +58,9 @@ func Codec[T any](e producer.Encoder[T], d consumer.Decoder[T], topics ...string
 //
 // A time before 1970 fails the record. So does one that is more than an hour ahead of the clock, unless a longer
 // MaxAhead allows it: it would close all windows, and brokers refuse it.
+//
+// A tombstone is sorted by its timestamp, and later records of its key stay after it. When you load old events, give
+// their tombstones the time of the event as their timestamp.
 func EventTime[T any](f func(T) time.Time) Option {
 	return func(c *config) {
 		of := reflect.TypeFor[T]()
@@ -150,6 +153,9 @@ func Warm() Option { return func(c *config) { c.run.Warm = true } }
 
 // OnDisk keeps the state in a Store instead of memory. After a restart, only the ends of the changelogs are read. The
 // module txn/stream/pebblestore has a Store. Close it after Run has returned.
+//
+// A copy on disk is discarded and read again if it is older than its changelog's delete.retention.ms (one day), or if
+// the changelog was replaced.
 func OnDisk(s Store) Option {
 	return func(c *config) {
 		c.check(s != nil, "OnDisk: the Store is nil")

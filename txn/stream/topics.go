@@ -136,6 +136,9 @@ func From[K comparable, V any](a *App, topic string) *Stream[K, V] {
 }
 
 // To writes the records to a topic, with their times as timestamps. The topic must exist.
+//
+// Retention deletes by that time, so the result of an old record may be deleted within minutes. To prevent that, set
+// Record.Time to time.Now() in a Transform just before To.
 func (s *Stream[K, V]) To(topic string) {
 	f := formatsOf[K, V](s.app, topic)
 	node := s.app.add(f.describe(after("To "+topic, s.node), machine.Sink, topic))

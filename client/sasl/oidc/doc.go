@@ -8,8 +8,8 @@
 //	})
 //	cl, err := client.New(client.Seeds("broker.example.com:9093"), client.TLS(nil), client.SASL(sasl.Bearer(source)))
 //
-// An Assertion can replace the secret. It is a token that the program signs with a private key. JWTBearer exchanges
-// such a token for one of the provider.
+// [ClientCredentials] logs in with the secret in its [Config]. An [Assertion] can replace the secret. It is a token
+// that the program signs with a private key. [JWTBearer] exchanges such a token for one of the provider.
 //
 // This package imports net/http, which package client does not. If the configuration comes from Java's properties,
 // import it for its side effect:

@@ -1,4 +1,5 @@
-// Package avroserde writes and reads records in Avro, with a schema registry. See package serde.
+// Package avroserde writes and reads records in Avro, with a schema registry. Make a Serde with [New], and use it as
+// package [serde] shows.
 //
 // Values are structs with tags such as `avro:"item"`, maps, or single values. Package github.com/twmb/avro encodes them.
 // A value such as map[string]any{"shop.Paid": v} names the

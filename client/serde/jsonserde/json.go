@@ -1,11 +1,13 @@
-// Package jsonserde writes and reads records in JSON, with a JSON Schema in a schema registry. See package serde.
+// Package jsonserde writes and reads records in JSON, with a JSON Schema in a schema registry. Make a Serde with [New],
+// and use it as package [serde] shows.
 //
-// Package encoding/json encodes the values. A schema without $schema is read as draft 7; drafts 4 to 2020-12 work. A pattern
-// that Go's regexp does not support, such as a lookahead, is not checked. The keyword "format" is checked only for
-// writing.
+// Package encoding/json encodes the values. A schema without $schema is read as draft 7; drafts 4 to 2020-12 work. A
+// pattern that Go's regexp does not support, such as a lookahead, is not checked. The keyword "format" is checked only
+// for writing. A stored schema may have the slips that Confluent's registry accepts, such as a value twice in "enum";
+// your own may not. encoding/json ignores the case of names, and drops the items that a Go array has no room for.
 //
 // A number that is decoded into an interface, as in map[string]any, is a float64. If a float64 would change it, as it
-// does 9007199254740993, it is a json.Number. The option serde.UseNumber chooses one type for all numbers.
+// does 9007199254740993, it is a json.Number. The option [serde.UseNumber] chooses one type for all numbers.
 package jsonserde
 
 import (

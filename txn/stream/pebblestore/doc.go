@@ -9,7 +9,8 @@
 //	defer store.Close()
 //	app := stream.New("shop", stream.OnDisk(store))
 //
-// Open one Store for the process. All its tables, workers and applications then share one database and one cache.
+// [Open] one [Store] for the process, and size it with [Memory]. All its tables, workers and applications then share
+// one database and one cache.
 //
 // This package is a module of its own, so that other programs do not depend on Pebble.
 //
