@@ -1,5 +1,15 @@
-// Package manual tests the README and the pages of client/docs and fakebroker/docs. It needs only Go and bash.
+// Package manual tests the README and the pages of client/docs and fakebroker/docs. It needs only Go, bash and curl.
 // It is in this module because the pages also show the calls of other clients.
+//
+// # Guides and references
+//
+// The index, client/docs/README.md, lists each page once. A page under its heading "Look up" is a reference, which has
+// tables and at most 1,200 words. Every other page is a guide, which has the common case and at most 900 words. All
+// guides together have under 20,000. Tables count as words, and code blocks do not. A line of prose has at most 120
+// characters.
+//
+// To meet a limit, choose what to say. The exact contract belongs into go doc, and a case that needs two faults at once
+// into its test. A bug fix adds no sentence to a guide.
 //
 // # Go blocks
 //
@@ -14,6 +24,16 @@
 // In a "console" block, the lines that begin with "$ " are run. All those of a page run in order, in an empty
 // directory, against a new 'ottla dev'. An "sh" block is not run, but its commands and flags of ottla must exist.
 //
+// # The tutorial
+//
+// A block after a hidden line such as <!-- file: main.go --> is saved under that name. The commands of the "console"
+// blocks then run, and must print the lines that follow them. There, "..." stands for any text.
+//
+// # Lists
+//
+// In a table whose first column is headed "the text has", each quotation must be part of a string of the SDK, with "…"
+// for a name or a number. errors.md must name each exported error. A test of client/promkafka writes metrics.md.
+//
 // # Names and links
 //
 // A Go name in backticks must exist. A key, variable, metric or flag must occur in the product's source. A hidden line
@@ -26,4 +46,5 @@
 // # Readers
 //
 // The pages are for users. They print measured figures, but not the project's aims, and they name no commit.
+// They describe the present: only upgrading.md and the changelog may use words of history, such as "no longer".
 package manual

@@ -1,0 +1,97 @@
+package manual
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	guideWords     = 900
+	referenceWords = 1200
+	allGuidesWords = 20_000
+	readmeWords    = 750
+	lineLength     = 120
+)
+
+// countWords counts what a reader reads: the words of tables too, but not the targets of links.
+func countWords(prose string) (n int) {
+	prose = strings.ReplaceAll(links.ReplaceAllString(prose, ""), "|", " ")
+	for field := range strings.FieldsSeq(prose) {
+		if strings.ContainsFunc(field, unicode.IsLetter) || strings.ContainsFunc(field, unicode.IsDigit) {
+			n++
+		}
+	}
+	return n
+}
+
+func TestPagesHaveFewWords(t *testing.T) {
+	require.Equal(t, 7, countWords("## A [short link](to/a.md#page)\n\n| one | `two` |\n|---|---|\n|3|-|\n- four"))
+
+	index := readPage(t, indexPage)
+	_, lookUp, found := strings.Cut(index.prose, "\n## Look up\n")
+	require.True(t, found)
+	references := append(linked(index, lookUp), indexPage)
+
+	guides := 0
+	for _, p := range manual(t) {
+		n := countWords(p.prose)
+		if slices.Contains(references, p.name) {
+			assert.LessOrEqual(t, n, referenceWords, "the words of the reference %s", p.name)
+			continue
+		}
+		assert.LessOrEqual(t, n, guideWords, "the words of the guide %s", p.name)
+		guides += n
+	}
+	t.Log(guides, "words in guides")
+	assert.Less(t, guides, allGuidesWords, "the words of all guides")
+	assert.LessOrEqual(t, countWords(readPage(t, "README.md").prose), readmeWords, "the words of the README")
+}
+
+// usersPages returns the manual, and the other pages for users that no test generates.
+func usersPages(t *testing.T) []page {
+	return append(manual(t), glob(t, "README.md", "fakebroker/DIFFERENCES.md", ".github/CHANGELOG.md")...)
+}
+
+func TestLinesOfProseAreShort(t *testing.T) {
+	for _, p := range usersPages(t) {
+		for line := range strings.SplitSeq(p.prose, "\n") {
+			isRow := strings.HasPrefix(strings.TrimSpace(line), "|") // Markdown cannot wrap it
+			if n := utf8.RuneCountInString(line); n > lineLength && !isRow {
+				t.Errorf("%s: wrap this line of %d characters at %d: %s", p.name, n, lineLength, line)
+			}
+		}
+	}
+}
+
+// history finds the words with which a page compares Ottla with its own past.
+var history = regexp.MustCompile(`(?i)\b(` + strings.Join([]string{
+	`no longer`, `any ?more`, `previously`, `formerly`, `originally`, `used to be`, `until now`, `(is|are) now`,
+	`(earlier|older|early|first|previous|former) (release|build)s`, `(an earlier|the first|the previous) release`,
+	`(since|before|until|in|from) v\d+\.\d+\.\d+`,
+}, "|") + `)\b`)
+
+// wordsOfHistory leaves out code spans, which may quote a message.
+func wordsOfHistory(prose string) []string {
+	prose = strings.Join(strings.Fields(spans.ReplaceAllString(prose, "CODE")), " ")
+	return history.FindAllString(prose, -1)
+}
+
+func TestPagesDescribeThePresent(t *testing.T) {
+	for _, past := range []string{"It no\nlonger waits", "Older releases wrote it", "It is now a number", "since v0.2.0"} {
+		require.NotEmpty(t, wordsOfHistory(past), past)
+	}
+	require.Empty(t, wordsOfHistory("Older brokers log `not read any more`. The first build compiles it now."))
+
+	for _, p := range usersPages(t) {
+		if p.name != "client/docs/upgrading.md" && p.name != ".github/CHANGELOG.md" {
+			assert.Empty(t, wordsOfHistory(p.prose), "%s: say what holds today", p.name)
+		}
+	}
+}

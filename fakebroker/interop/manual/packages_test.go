@@ -1,0 +1,38 @@
+package manual
+
+import (
+	"go/types"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// docLinks finds [Name] and [Type.Member] in a comment, but not an index or a type argument.
+var docLinks = regexp.MustCompile(`[ (]\[\*?([A-Z]\w*)(?:\.([A-Z]\w*))?\]`)
+
+func TestPackageCommentsLinkTheirMainNames(t *testing.T) {
+	l, err := loadLibrary()
+	require.NoError(t, err)
+	for _, dir := range strings.Fields(`admin client client/sasl client/serde consumer fakebroker fakebroker/fault
+		groupmember producer txn txn/journal txn/stream`) {
+		pkg := l.byName[path.Base(dir)]
+		comment, _, _ := strings.Cut(readFile(t, dir+"/doc.go"), "\npackage ")
+
+		var names []string
+		for _, link := range docLinks.FindAllStringSubmatch(comment, -1) {
+			object := pkg.Scope().Lookup(link[1])
+			if object != nil && link[2] != "" {
+				object, _, _ = types.LookupFieldOrMethod(object.Type(), true, pkg, link[2])
+			}
+			assert.NotNil(t, object, "%s/doc.go: there is no%s", dir, link[0])
+			names = append(names, link[1]+"."+link[2])
+		}
+		slices.Sort(names)
+		assert.GreaterOrEqual(t, len(slices.Compact(names)), 10, "the names that %s/doc.go links", dir)
+	}
+}
