@@ -77,6 +77,7 @@ func (e *engine) process() {
 	e.fresh--
 	e.workers[w] = struct{}{}
 	w.since = time.Now()
+	var o outcome // it escapes, so one serves all calls
 	for e.take(w.since, u) {
 		call := u.Call()
 		ctx, release := originOf(&call[0]).handlerContext(), func() {}
@@ -84,7 +85,7 @@ func (e *engine) process() {
 			ctx, release = batchContext(call)
 		}
 
-		o := outcome{by: w}
+		o = outcome{by: w}
 		if e.slots == nil || e.awaitSlot(ctx, w) {
 			w.call, w.streak = call, u.Streak
 			w.reported = false
