@@ -3,6 +3,7 @@ package producer_test
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,7 +73,7 @@ func TestMissingTopicsAreWaitedForTogether(t *testing.T) {
 }
 
 // renamer is an interceptor that sends the records of alias to orders.
-type renamer struct{ ended *int }
+type renamer struct{ ended *atomic.Int32 }
 
 func (renamer) OnSend(ctx context.Context, r *producer.Record) (context.Context, error) {
 	if r.Topic == "alias" {
@@ -81,15 +82,15 @@ func (renamer) OnSend(ctx context.Context, r *producer.Record) (context.Context,
 	return ctx, nil
 }
 
-func (x renamer) OnEnd(context.Context, *producer.Record, producer.Ack, error) { *x.ended++ }
+func (x renamer) OnEnd(context.Context, *producer.Record, producer.Ack, error) { x.ended.Add(1) }
 
 func TestSendEachLooksUpTheTopicThatAnInterceptorSets(t *testing.T) {
-	ended := 0
+	var ended atomic.Int32
 	withTopics(t, 0, func(t *testing.T, s *stream, _ []string) {
 		results, _ := s.p.SendEach(t.Context(), []producer.Record{{Topic: "missing"}, {Topic: "alias"}})
 		require.ErrorIs(t, results[0].Err, client.ErrUnknownTopic)
 		require.NoError(t, results[1].Err)
-		require.Equal(t, 2, ended)
+		require.EqualValues(t, 2, ended.Load())
 	}, producer.Intercept(renamer{&ended}))
 }
 
