@@ -50,6 +50,30 @@ func TestARuleFailsOnePartition(t *testing.T) {
 	})
 }
 
+func TestARuleAppliesARequestAndThenFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := fakebroker.Start(t, fakebroker.Topic("in", 2))
+		c := connect(t, k)
+		k.Inject(fault.Produce().Topic("in").Partition(1).ApplyThenError(errcode.RequestTimedOut))
+		req := produceRequest("in", 0, -1, batch(t, "a"))
+		req.TopicData[0].PartitionData = append(req.TopicData[0].PartitionData,
+			message.PartitionProduceData{Index: 1, Records: batch(t, "b")})
+		got := call[*message.ProduceResponse](c, 12, req).Responses[0].PartitionResponses
+		require.Zero(t, got[0].ErrorCode)
+		require.EqualValues(t, errcode.RequestTimedOut, got[1].ErrorCode)
+		written, err := k.TopicRecords(t.Context(), "in", 0)
+		require.NoError(t, err)
+		require.Len(t, written, 2)
+
+		k.Inject(fault.CreateTopics().ApplyThenError(errcode.RequestTimedOut).Times(1))
+		create := message.NewCreateTopicsRequest()
+		create.Topics = []message.CreatableTopic{{Name: "new", NumPartitions: 1, ReplicationFactor: 1}}
+		for _, want := range []errcode.Code{errcode.RequestTimedOut, errcode.TopicAlreadyExists} {
+			require.EqualValues(t, want, call[*message.CreateTopicsResponse](c, 7, create).Topics[0].ErrorCode)
+		}
+	})
+}
+
 // These are the ports of kfake's ControlKey in docs/rules.md, and the combinations with other fields.
 func TestRulesSeeTheRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -31,6 +31,7 @@ type Rule struct {
 	onResponse func(Point)
 	respond    func(Point) message.Response
 	code       errcode.Code
+	applies    bool // despite the code
 	drop       bool
 	lose       bool
 	hang       bool
@@ -147,6 +148,16 @@ func (r Rule) Nth(n int) Rule { return r.After(n - 1).Times(1) }
 // Error responds with an error code. The broker does not apply the request.
 func (r Rule) Error(code errcode.Code) Rule {
 	r.code = code
+	r.applies = false
+	return r
+}
+
+// ApplyThenError applies the request, and then responds with an error code. Kafka does that when it has written
+// records, but cannot replicate them in time. It is the same as Error for Fetch, ListOffsets,
+// DeleteRecords, OffsetForLeaderEpoch and the requests of Share.
+func (r Rule) ApplyThenError(code errcode.Code) Rule {
+	r.code = code
+	r.applies = true
 	return r
 }
 
@@ -274,6 +285,8 @@ func (r Rule) String() string {
 		b.WriteString(" drop connection")
 	case r.lose:
 		b.WriteString(" lose response")
+	case r.applies && r.code != errcode.None:
+		b.WriteString(" apply, then error " + r.code.Name())
 	case r.code != errcode.None:
 		b.WriteString(" error " + r.code.Name())
 	}

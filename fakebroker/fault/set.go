@@ -33,6 +33,7 @@ type Outcome struct {
 	Arrived   func()        // call it after the delay and before anything else
 	Answered  func()        // call it before the response is sent
 	Code      errcode.Code  // respond with it, unless it is None
+	Applies   bool          // apply the request despite Code
 	Drop      bool          // close the connection, apply nothing
 	Lose      bool          // apply, then close the connection
 	Hang      bool          // never respond
@@ -160,6 +161,7 @@ func (in *Injection) count() bool {
 func (r *Rule) outcome(p Point) Outcome {
 	o := Outcome{Delay: r.delay, Code: r.code, Drop: r.drop, Lose: r.lose, Hang: r.hang, Late: r.late, LateBy: r.lateBy, LateAfter: r.lateAfter, topics: r.topics}
 	o.partitions = r.partitions
+	o.Applies = r.applies
 	if f := r.respond; f != nil {
 		o.Respond = func() message.Response { return f(p) }
 	}

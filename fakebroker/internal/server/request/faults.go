@@ -96,16 +96,50 @@ func (srv *Server) applyFault(r *Request) {
 		srv.respondAsTest(r)
 	case o.Code == errcode.None:
 		srv.handler(r) // the rule only delays the request or affects its response
+	case o.Applies && r.Key == wire.KeyProduce:
+		srv.produceThenFail(r)
 	case failsByTopic(r.Body), (r.Key == wire.KeyShareFetch || r.Key == wire.KeyShareAcknowledge) &&
 		!aboutShareSession(o.Code):
 		srv.handler(r) // the handler calls InjectedError for each topic
 	default:
-		if resp := errresp.For(r.Body, r.Version, o.Code); resp != nil {
-			r.Respond(resp)
-			return
-		}
-		r.Close(fmt.Errorf("fault rule for %s: error %s has no place in this API's response", r.Key, o.Code.Name()))
+		srv.failWhole(r)
 	}
+}
+
+// failWhole responds with the rule's error code for the whole request.
+func (srv *Server) failWhole(r *Request) {
+	o := &r.outcome
+	resp := errresp.For(r.Body, r.Version, o.Code)
+	switch {
+	case resp == nil:
+		r.Close(fmt.Errorf("fault rule for %s: error %s has no place in this API's response", r.Key, o.Code.Name()))
+	case o.Applies:
+		o.Code = errcode.None
+		r.substitute = resp
+		srv.handler(r)
+	default:
+		r.Respond(resp)
+	}
+}
+
+// produceThenFail appends the records, and reports the rule's error code for the partitions that it selects.
+func (srv *Server) produceThenFail(r *Request) {
+	failure := r.outcome
+	r.outcome.Code = errcode.None
+	r.Amend(func(resp message.Response) {
+		for _, t := range resp.(*message.ProduceResponse).Responses {
+			if known := srv.meta.Image().TopicByID(t.TopicId); known != nil {
+				t.Name = known.Name
+			}
+			for i := range t.PartitionResponses {
+				p := &t.PartitionResponses[i]
+				if p.ErrorCode == 0 {
+					p.ErrorCode = int16(failure.ForPartition(t.Name, p.Index))
+				}
+			}
+		}
+	})
+	srv.handler(r)
 }
 
 // failsByTopic reports whether an API's handler applies injected errors itself, with InjectedError.

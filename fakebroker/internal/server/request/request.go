@@ -40,6 +40,7 @@ type Request struct {
 	quotas      *quotaMeters           // nil without quotas
 	throttle    time.Duration          // how long the connection stays muted after the response (KIP-219)
 	amend       func(message.Response) // see Amend
+	substitute  message.Response       // what a fault rule sends in place of the response
 	response    messageResponse
 
 	envelope *envelope // nil unless a broker has forwarded it
@@ -50,6 +51,9 @@ type Request struct {
 func (r *Request) Respond(resp message.Response) {
 	if r.amend != nil {
 		r.amend(resp)
+	}
+	if r.substitute != nil {
+		resp = r.substitute
 	}
 	if r.profileView != nil {
 		r.profileView.amend(resp)
