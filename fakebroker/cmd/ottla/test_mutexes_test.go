@@ -66,6 +66,12 @@ func TestSeedsWaitAndHideNoFailure(t *testing.T) {
 	}
 }
 
+func TestSeedsWaitNoSecondTimeForAnOrdinaryFailure(t *testing.T) {
+	out := testUnlocked(t, cli.ExitFailed, "--seed 1 --mutex-wait 100ms -run ^TestBadAfterTimePasses$")
+	require.Regexp(t, `(?s)wrong total.*The seed repeats it.* -v --mutex-wait 0s\n`, out)
+	require.NotContains(t, out, "raise --mutex-wait")
+}
+
 func TestSeedsWaitNoLongerThanTheTimeoutBesideATicker(t *testing.T) {
 	for _, args := range []string{"--timeout 1s -run BesideATicker", "--timeout 10s -run BesideAHeartbeat"} {
 		out := testUnlocked(t, cli.ExitFailed, "--seed 1 -v --mutex-wait 0 "+args)

@@ -94,10 +94,18 @@ func (s *Report) Add(r seeds.Run) bool {
 	return s.cmd.KeepGoing
 }
 
-// explainWait says that a failed run may have missed an unlock from outside.
+// deadlockAtMutex reports whether a run has ended in a deadlock in which a goroutine waits for a mutex.
+func deadlockAtMutex(r seeds.Result) bool {
+	return bytes.Contains(r.Output, deadlock) && mutexWait().Match(r.Output)
+}
+
+// explainWait says that a deadlock may have missed an unlock from outside.
 func explainWait(io cli.Streams, t seeds.Test, r seeds.Result) {
+	if !deadlockAtMutex(r) {
+		return
+	}
 	switch {
-	case t.MutexWait == 0 && bytes.Contains(r.Output, deadlock) && mutexWait().Match(r.Output):
+	case t.MutexWait == 0:
 		fmt.Fprintln(io.Out, "This run did not wait for a mutex to be unlocked from outside the bubble. "+
 			"If your test needs that, set --mutex-wait to 5s or more.")
 	case r.WaitedInVain:
@@ -126,14 +134,14 @@ func (s *Report) describe(ctx context.Context, f *seedFailure) {
 	if f.more > 0 {
 		fmt.Fprintf(s.io.Out, "%s more failed, first: %s\n", cli.Count(f.more, "seed"), strings.Join(f.others, " "))
 	}
+	repeated, again, err := runAgain(ctx, f.Run)
 	command := fmt.Sprintf("ottla test --seed %d %s -run '^%s$' -v", f.Seed, s.packageArg(f.Test.Package.Dir), f.Test.Name)
-	if f.Test.MutexWait != defaultMutexWait {
-		command += " --mutex-wait " + f.Test.MutexWait.String()
+	if repeated.MutexWait != defaultMutexWait {
+		command += " --mutex-wait " + repeated.MutexWait.String()
 	}
 	if len(s.cmd.GoTest) > 0 {
 		command += " -- " + strings.Join(s.cmd.GoTest, " ")
 	}
-	again, err := f.Test.Run(ctx, f.Seed, nil)
 	if f.Stuck {
 		fmt.Fprintln(s.io.Out, "A goroutine ran for ten seconds without a pause. Such a run may not repeat.")
 	}
@@ -151,6 +159,20 @@ func (s *Report) describe(ctx context.Context, f *seedFailure) {
 		fmt.Fprintf(s.io.Out, "The same seed passed when it ran again: something outside the bubble plays a part, such as real time or the network. To try again:\n")
 	}
 	fmt.Fprintf(s.io.Out, "\n    %s\n\n", command)
+}
+
+// runAgain repeats a failed run, and returns the test as it has run. It leaves out a wait that was in vain, if the
+// failure is the same without it.
+func runAgain(ctx context.Context, r seeds.Run) (seeds.Test, seeds.Result, error) {
+	if r.WaitedInVain && !deadlockAtMutex(r.Result) {
+		quick := r.Test
+		quick.MutexWait = 0
+		if again, err := quick.Run(ctx, r.Seed, nil); err == nil && again.Same(r.Result) {
+			return quick, again, nil
+		}
+	}
+	again, err := r.Test.Run(ctx, r.Seed, nil)
+	return r.Test, again, err
 }
 
 // packageArg returns a package's directory as an argument for go test, such as ./orders.
