@@ -121,7 +121,7 @@ var treeTokens = map[string]int{
 	"fakebroker":          576500,
 	"fakebroker/cmd":      123600,
 	"fakebroker/console":  31430,
-	"fakebroker/harness":  11560,
+	"fakebroker/harness":  20020,
 	"fakebroker/registry": 59076,
 	"groupmember":         36400,
 	"producer":            49070,
