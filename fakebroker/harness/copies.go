@@ -42,10 +42,15 @@ func copiesOf(t *testing.T, k *fakebroker.Cluster) (c copies) {
 func (c *copies) run(t *testing.T, from moment, f func(ctx context.Context, k *fakebroker.Cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(from.now)) // the clock of a bubble starts in the year 2000
-		k := fakebroker.Start(t, c.settings, fakebroker.From(from.data))
-		f(t.Context(), k)
-		_ = k.Kill(context.Background()) // faster than a clean stop, and the data is not needed
+		f(t.Context(), startForOneRun(t, c.settings, fakebroker.From(from.data)))
 	})
+}
+
+// startForOneRun starts a cluster that is killed when the test ends. That is faster than a clean stop.
+func startForOneRun(t *testing.T, opts ...fakebroker.Option) *fakebroker.Cluster {
+	k := fakebroker.Start(t, opts...)
+	t.Cleanup(func() { _ = k.Kill(context.Background()) })
+	return k
 }
 
 // settings is an Option that copies the original cluster's settings, with one in-memory listener.
@@ -77,6 +82,7 @@ func runParallel(t *testing.T, n int, f func(i int)) {
 }
 
 // repeat returns the command that runs a subtest again.
-func repeat(t *testing.T) string {
-	return "repeat it: go test -run '^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$'"
-}
+func repeat(t *testing.T) string { return "repeat it: go test -run '" + pattern(t.Name()) + "'" }
+
+// pattern returns the value of -run for the test with this name.
+func pattern(name string) string { return "^" + strings.ReplaceAll(name, "/", "$/^") + "$" }

@@ -29,6 +29,9 @@
 //
 // Both also take a cluster with fakebroker.Brokers(3). Other brokers then take over from the one that fails.
 //
+// [Chaos] has many more faults, for tests with steady traffic. [ProducerWorkload] and [ConsumerWorkload] are such tests:
+// they check your producer or consumer, with any Go client, for loss, duplicates, order and progress.
+//
 // [EveryDay] runs a service through the bad days of a cluster, and reports what it has lost, repeated or left waiting.
 //
 // [CheckExactlyOnce] compares two topics at the end of a test of your own. With [Seeds] it works with any cluster.
@@ -46,6 +49,7 @@ package harness
 //	                               and the replicas checked at each step; every second seed compacts, deletes and
 //	                               reassigns while replicas are away
 //	TimesToRecovery                how long clients wait in a failover; also with -real-time -parallel 8
+//	TestOttlaInChaos               the producer and the consumer under Chaos
 //	TestMutants                    which seed finds each planted bug
 //	TestEveryCrashOfEachSetup      EveryCrash with each group protocol and transaction.version
 //	TestEveryCrashPoint -points 0  crashes that EveryCrash does not try, such as power cuts

@@ -36,6 +36,9 @@ import (
 // further subtests start. Points sets how many crashes to try.
 func EveryCrash(t *testing.T, k *fakebroker.Cluster, run func(ctx context.Context, k *fakebroker.Cluster) error, in, out string, opts ...Option) {
 	t.Helper()
+	if hasJob() {
+		return
+	}
 	c := &crashTest{worker: run, in: in, out: out, opts: options(append([]Option{Within(5 * time.Minute)}, opts...)), covered: coverage{}}
 	if c.opts.group == "" && c.opts.queue == "" {
 		t.Fatalf("EveryCrash needs the consumer group of the pipeline: add harness.Group or harness.ShareGroup")

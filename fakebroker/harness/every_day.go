@@ -2,11 +2,11 @@ package harness
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -42,6 +42,8 @@ import (
 //	repeated   records that were done more than once
 //	longest    the longest time from a record's write until it was done
 //
+// Each day has a process of its own, as each run of [Chaos] has. A service that hangs, spins or panics fails that day.
+//
 // The days use virtual time, so do not call EveryDay inside synctest.Test. Some clients need the overlay for that:
 // see fakebroker/docs/other-clients.md.
 func EveryDay(
@@ -58,24 +60,44 @@ func EveryDay(
 		Message:     func(r *days.Record) producer.Record { return record(r.ID) },
 		Run:         func(ctx context.Context, p *days.Process) error { return run(ctx, p, p.Done) },
 	}
-	for _, day := range days.WithDeploys(days.OfCluster) {
+	all := days.WithDeploys(days.OfCluster)
+	c := nextCall(t)
+	if hasJob() {
+		serveJob(t, c, func(i int) outcome { return liveDay(t, all[i], service) })
+		return
+	}
+
+	for i, day := range all {
 		if day.Fits != nil && !day.Fits(service) {
 			continue
 		}
 		t.Run(day.Name, func(t *testing.T) {
-			var report dayReport
-			synctest.Test(t, func(t *testing.T) {
-				t.Cleanup(func() { time.Sleep(2 * time.Minute) }) // goroutines of some clients sleep after their Close
-				r := days.New(t, day, service)
-				r.Live(days.Unfinished)
-				report = reportOf(r)
-			})
-			if len(report.lost)+len(report.stalled) > 0 {
-				t.Fatalf("%s\n%s", report, repeat(t))
+			o := inProcess(t, c, i)
+			if o.End != passed {
+				t.Fatalf("%s\n%s", o.Text, repeat(t))
 			}
-			t.Log(report)
+			t.Log(o.Text)
 		})
 	}
+}
+
+// liveDay runs one day in this process.
+func liveDay(t *testing.T, day days.Day, service *days.Service) outcome {
+	var report dayReport
+	b := &bubble{limits: limits{Still: stillLimit}}
+	o := b.run(t, func(t *testing.T) error {
+		r := days.New(t, day, service)
+		r.Live(days.Unfinished)
+		report = reportOf(r)
+		if len(report.lost)+len(report.stalled) > 0 {
+			return errors.New(report.String())
+		}
+		return nil
+	})
+	if o.End == passed {
+		o.Text = report.String()
+	}
+	return o
 }
 
 // dayReport is what a service has made of a day.

@@ -59,7 +59,7 @@ func ExactlyOnce(ctx context.Context, cl *client.Client, in, out string, opts ..
 	return exactlyOnce(ctx, cl, in, out, options(opts))
 }
 
-// Option is an option of CheckExactlyOnce and EveryCrash.
+// Option is an option of CheckExactlyOnce, EveryCrash and the workloads.
 type Option func(*settings)
 
 type settings struct {
@@ -73,6 +73,8 @@ type settings struct {
 	client  []client.Option
 	points  int
 	output  bool // see AwaitOutput
+
+	duplicates, errors bool // a workload allows them
 }
 
 func options(opts []Option) *settings {

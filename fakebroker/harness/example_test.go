@@ -198,7 +198,28 @@ func ExampleEveryCrash() {
 	}, "orders", "invoices", harness.Group("billing"))
 }
 
-// Run a test with faults that seeds 1 to 100 draw. In a test, t is its argument.
+// In a test, t is its argument.
+func ExampleChaos() {
+	var t *testing.T
+	send := func(ctx context.Context, k client.ClusterSource, ids <-chan string, done func(string, error)) error {
+		cl, err := client.New(client.Cluster(k), client.Logger(nil))
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		p, err := producer.New(cl)
+		if err != nil {
+			return err
+		}
+		for id := range ids {
+			_, err := p.Send(ctx, producer.Record{Topic: "orders", Value: []byte(id)})
+			done(id, err)
+		}
+		return nil
+	}
+	harness.Chaos(t, 100, harness.ProducerWorkload("orders", send), fakebroker.Topic("orders", 3))
+}
+
 func ExampleEveryDay() {
 	var t *testing.T
 	order := func(id string) producer.Record { return producer.Record{Topic: "orders", Value: []byte(id)} }
@@ -219,6 +240,7 @@ func ExampleEveryDay() {
 	})
 }
 
+// Run a test with faults that seeds 1 to 100 draw. In a test, t is its argument.
 func ExampleRandomFaults() {
 	var t *testing.T
 	k := fakebroker.Start(t, fakebroker.Topic("orders", 1))

@@ -16,15 +16,18 @@ type faultKind struct {
 	do   func(ctx context.Context, k *fakebroker.Cluster, at fault.Rule) fault.Rule
 }
 
-// faultKinds happen in any cluster.
-var faultKinds = []faultKind{
-	atRequest("DropConnection()", fault.Rule.DropConnection),
-	atRequest("LoseResponse()", fault.Rule.LoseResponse),
-	atRequest("Delay(time.Second)", func(at fault.Rule) fault.Rule { return at.Delay(time.Second) }),
-	atRequest("Delay(time.Minute)", func(at fault.Rule) fault.Rule { return at.Delay(time.Minute) }),
-	atRequest("Late(time.Second)", func(at fault.Rule) fault.Rule { return at.Late(time.Second) }),
-	atDisk("Delay: 10 * time.Second, Times: 1", fakebroker.DiskFault{Delay: 10 * time.Second, Times: 1}),
-}
+var (
+	dropConnection = atRequest("DropConnection()", fault.Rule.DropConnection)
+	loseResponse   = atRequest("LoseResponse()", fault.Rule.LoseResponse)
+
+	shortDelay = atRequest("Delay(time.Second)", func(at fault.Rule) fault.Rule { return at.Delay(time.Second) })
+	longDelay  = atRequest("Delay(time.Minute)", func(at fault.Rule) fault.Rule { return at.Delay(time.Minute) })
+	late       = atRequest("Late(time.Second)", func(at fault.Rule) fault.Rule { return at.Late(time.Second) })
+	slowDisk   = atDisk("Delay: 10 * time.Second, Times: 1", fakebroker.DiskFault{Delay: 10 * time.Second, Times: 1})
+)
+
+// faultKinds happen in any cluster. A change of this list or the next two would give released seeds other plans.
+var faultKinds = []faultKind{dropConnection, loseResponse, shortDelay, longDelay, late, slowDisk}
 
 // faultsOfOne are for a single broker.
 var faultsOfOne = []faultKind{

@@ -3,7 +3,6 @@ package days
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -137,14 +136,17 @@ func (r *Run) Without(f func()) {
 	r.pod.Store(r.newPod())
 }
 
-// awaitProcesses waits until all processes have returned. A bubble of synctest cannot end before that.
+// awaitProcesses waits until all processes have returned, and fails the test if one does not.
 func (r *Run) awaitProcesses() {
 	const limit = 10 * time.Minute
-	hang := time.AfterFunc(limit, func() {
-		panic(fmt.Sprintf("%s: the service has not returned %s after its ctx ended", r.t.Name(), limit))
-	})
-	defer hang.Stop()
-	r.running.Wait()
+	waiting, returned := context.WithCancel(context.Background())
+	go func() { // ends with the processes
+		defer returned()
+		r.running.Wait()
+	}()
+	if Sleep(waiting, limit) {
+		r.t.Errorf("the service has not returned %s after its ctx ended", limit)
+	}
 }
 
 // Sleep waits for d, or until ctx ends. It reports whether ctx is still running.

@@ -71,8 +71,8 @@ type Run struct {
 // operator is the client id, user and transactional id of the day's own client.
 const operator = "ottla-days"
 
-// idleCheaply has settings that clients cannot see, and that spare most of the CPU of a cluster with little traffic.
-var idleCheaply = fakebroker.Properties(map[string]string{
+// IdleCheaply has settings that clients cannot see, and that spare most of the CPU of a cluster with little traffic.
+var IdleCheaply = fakebroker.Properties(map[string]string{
 	"offsets.topic.num.partitions":                  "1",
 	"transaction.state.log.num.partitions":          "1",
 	"share.coordinator.state.topic.num.partitions":  "1",
@@ -84,7 +84,7 @@ var idleCheaply = fakebroker.Properties(map[string]string{
 // New starts the cluster of a day. Call it inside testing/synctest.
 func New(t *testing.T, d Day, s *Service) *Run {
 	r := &Run{Day: d, Service: s, Offers: make(chan []*Record, 1000), t: t, ctx: t.Context()}
-	r.Cluster = fakebroker.Start(t, slices.Concat([]fakebroker.Option{idleCheaply}, s.Cluster, d.Cluster,
+	r.Cluster = fakebroker.Start(t, slices.Concat([]fakebroker.Option{IdleCheaply}, s.Cluster, d.Cluster,
 		[]fakebroker.Option{r.complete})...)
 	t.Cleanup(func() { _ = r.Cluster.Kill(context.Background()) }) // faster than a clean stop
 
