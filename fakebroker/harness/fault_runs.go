@@ -42,6 +42,9 @@ func (f *faultTest) trySeeds(t *testing.T, n int, draw func(*rand.Rand) []planne
 			if o.End == passed {
 				return
 			}
+			if o.End == unreached { // the faults had no part in it
+				t.Fatal(o.Text)
+			}
 
 			t.Fail() // no further seeds start
 			faults, o = f.shrink(t, faults, o)

@@ -91,7 +91,8 @@ func inProcess[T any](t *testing.T, c call, input T) outcome {
 	// One thread is cheaper in virtual time, and repeats better. With -race, a process would sleep at its end.
 	cmd.Env = append(cmd.Environ(), jobEnv+"="+dir, "GOMAXPROCS=1", mutexWaitEnv+"=0",
 		"GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
-	exit := cmd.Run()
+	must(t, cmd.Start())
+	exit := cmd.Wait()
 
 	var o outcome
 	if readJSON(filepath.Join(dir, outcomeFile), &o) != nil {
