@@ -109,7 +109,7 @@ func noAssociations(q *query) (any, error) {
 // ServeHTTP implements http.Handler: Confluent's REST API.
 func (r *Registry) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	if err := r.log.Err(); err != nil {
-		r.write(w, nil, fail(storeFailed, "%v", err))
+		r.write(w, nil, err)
 		return
 	}
 	if err := hostguard.Check(q); err != nil {
@@ -148,7 +148,7 @@ func (r *Registry) write(w http.ResponseWriter, out any, err error) {
 	if err != nil {
 		own, ok := errors.AsType[*Error](err)
 		if !ok {
-			own = fail(storeFailed, "%v", err)
+			own = r.storeError(err)
 		}
 		out, status = own, own.status()
 	}

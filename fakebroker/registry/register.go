@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -45,6 +46,14 @@ func (r *Registry) update(ctx context.Context, decide func() ([]catalog.Record, 
 	r.cfg.Logger.Warn("the registry cannot write", "error", err)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fail(storeTimedOut, "%v", err)
+	}
+	return r.storeError(err)
+}
+
+// storeError returns the response for a failure of the topic. Once the registry is closed, that is the reason.
+func (r *Registry) storeError(err error) *Error {
+	if r.log.Err() == topic.ErrClosed {
+		return fail(http.StatusServiceUnavailable, "%v", topic.ErrClosed)
 	}
 	return fail(storeFailed, "%v", err)
 }

@@ -48,5 +48,5 @@ func New(ctx context.Context, cl *client.Client, opts ...Option) (*Registry, err
 	return r, nil
 }
 
-// Close stops reading and writing the topic. Requests fail from then on.
+// Close stops reading and writing the topic. Requests get status 503 from then on.
 func (r *Registry) Close() error { return r.log.Close() }

@@ -102,15 +102,21 @@ func TestCloseEndsAWriteThatWaitsForTheCluster(t *testing.T) {
 				call(r, "PUT", "/config", `{"compatibility":"FULL"}`)
 			}
 			require.NoError(t, k.Stop(t.Context()))
-			var status int
+			statuses := make([]int, 4) // the first write runs, and the others wait for it
 			var writing sync.WaitGroup
-			writing.Go(func() { status, _ = call(r, "PUT", "/config", `{"compatibility":"NONE"}`) })
+			for i := range statuses {
+				writing.Go(func() { statuses[i], _ = call(r, "PUT", "/config", `{"compatibility":"NONE"}`) })
+			}
 			time.Sleep(time.Second)
 			began := time.Now()
 			r.Close()
 			writing.Wait()
 			require.Less(t, time.Since(began), time.Second)
-			require.Equal(t, 500, status)
+			require.Equal(t, []int{503, 503, 503, 503}, statuses)
+			for _, method := range []string{"GET", "PUT"} {
+				status, _ := call(r, method, "/config", `{"compatibility":"NONE"}`)
+				require.Equal(t, 503, status, "%s after Close", method)
+			}
 		})
 	}
 }

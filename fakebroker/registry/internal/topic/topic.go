@@ -76,12 +76,18 @@ func Open(ctx context.Context, cl *client.Client, name string, c *catalog.Catalo
 	return l, nil
 }
 
+// ErrClosed means that Close was called.
+var ErrClosed = errors.New("the registry is closed, or starts again")
+
 // Err returns why the registry must refuse all requests, or nil.
 func (l *Log) Err() error {
+	if l.open.Err() != nil {
+		return ErrClosed
+	}
 	if err := l.unrestored.Load(); err != nil {
 		return *err
 	}
-	if r := l.current.Load(); !r.gone() && l.open.Err() == nil {
+	if r := l.current.Load(); !r.gone() {
 		return context.Cause(r.ctx)
 	}
 	return nil

@@ -40,6 +40,8 @@ var errTaken = errors.New("another registry writes")
 func (l *Log) Update(ctx context.Context, decide func() ([]catalog.Record, error)) error {
 	select {
 	case <-l.turn:
+	case <-l.open.Done():
+		return ErrClosed
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
