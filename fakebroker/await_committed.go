@@ -20,15 +20,19 @@ import (
 //
 // Consumers commit every 5 s by default. Set consumer.AutoCommit(10 * time.Millisecond) or auto.commit.interval.ms in tests, so that
 // they need not wait for it. AwaitCommitted also waits for the end of open transactions. Records of aborted ones do not count.
+// The group must come to exist, even if the topic is empty.
 func (k *Cluster) AwaitCommitted(ctx context.Context, group, topic string) error {
 	left, open := "", false // the last reason to wait
 	for {
-		_, err := k.AwaitGroup(ctx, group, func(g *Group) bool {
+		_, err := k.awaitChecks(ctx, group, func(g *Group) bool {
 			why, isOpen := k.uncommitted(ctx, g, topic)
 			if ctx.Err() != nil { // the check may have been interrupted
 				return false
 			}
 			left, open = why, isOpen
+			if left == "" && !groupExists(g) {
+				left = "the group has neither members nor offsets"
+			}
 			return left == "" || open
 		})
 		switch {

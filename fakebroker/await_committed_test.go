@@ -31,6 +31,8 @@ func TestCommittedRecordsAreAwaited(t *testing.T) {
 			defer cancel()
 			return k.AwaitCommitted(ctx, "billing", "orders")
 		}
+		require.ErrorContains(t, wait(), "the group has neither members nor offsets")
+		commit(0)
 		require.NoError(t, wait(), "there are no records")
 
 		s, err := txn.New(t.Context(), cl, "shop")

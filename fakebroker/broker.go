@@ -206,7 +206,7 @@ func (b *broker) start(ctx context.Context, open *bindings) error {
 		}
 	}
 	joined := func(d *driver.Driver) { setMetadata(b, d) }
-	n, err := node.Open(ctx, node.Options{Levels: levels, Peers: open.peers, Tools: open.tools, Joined: joined, Committed: committed, QuorumObserver: watch.Quorum, Options: server.Options{
+	n, err := node.Open(ctx, node.Options{Levels: levels, Peers: open.peers, Tools: open.tools, Joined: joined, Committed: committed, QuorumObserver: watch.Quorum, FixedPlacement: s.lab.Resets, Options: server.Options{
 		Config:          layers,
 		FS:              b.k.disk.attach(b.id, process),
 		Dirs:            b.dirs,

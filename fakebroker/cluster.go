@@ -128,6 +128,9 @@ func newCluster(s *Settings) (*Cluster, error) {
 	if s.lab.Mesh != nil {
 		k.mesh = s.lab.Mesh
 	}
+	if s.lab.Resets {
+		k.sequences.TurnOn()
+	}
 	k.net.k = k
 	k.closing, k.beginClosing = context.WithCancel(context.Background())
 	var err error

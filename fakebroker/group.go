@@ -129,6 +129,8 @@ func GroupHas(members int) GroupCheck {
 	return func(g *Group) bool { return len(g.Members) == members }
 }
 
+func groupExists(g *Group) bool { return g.Type != "" }
+
 // GroupSaw checks that the history has an event of this cause.
 func GroupSaw(cause GroupCause) GroupCheck {
 	return func(g *Group) bool {
@@ -179,7 +181,19 @@ func (k *Cluster) Groups(ctx context.Context) (ids []string, err error) {
 // until both consumers have their partitions:
 //
 //	g, err := k.AwaitGroup(ctx, "billing", fakebroker.GroupHas(2), fakebroker.GroupIs("Stable"))
-func (k *Cluster) AwaitGroup(ctx context.Context, id string, checks ...GroupCheck) (g *Group, err error) {
+//
+// If the group is stable then, AwaitGroup also waits until it fetches all partitions of its topics, so that it gets the
+// next record. A member that does not fetch is no error: that wait ends after 5 s, or half the time that ctx has left.
+func (k *Cluster) AwaitGroup(ctx context.Context, id string, checks ...GroupCheck) (*Group, error) {
+	g, err := k.awaitChecks(ctx, id, checks...)
+	if err == nil && g.State == string(group.Stable) {
+		awaitFetches(ctx, k, g)
+	}
+	return g, err
+}
+
+// awaitChecks is AwaitGroup without the wait for fetches.
+func (k *Cluster) awaitChecks(ctx context.Context, id string, checks ...GroupCheck) (g *Group, err error) {
 	err = atCoordinator(ctx, k, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
 		v, err := b.AwaitGroup(ctx, id, func(v *group.View) bool {
 			g := groupOf(v)

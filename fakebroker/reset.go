@@ -15,7 +15,6 @@ import (
 
 func init() {
 	hooks.DataDir = func(cluster any) string { return cluster.(*Cluster).settings.Dir }
-	hooks.ExpectResets = func(cluster any) { cluster.(*Cluster).sequences.TurnOn() }
 	hooks.Reset = func(ctx context.Context, cluster, snapshot any) error {
 		k := cluster.(*Cluster)
 		return k.exclusive(ctx, nil, func([]*broker) error { return reset(ctx, k, snapshot.(*Snapshot)) })

@@ -139,10 +139,13 @@ func (k *Cluster) ExpireLocks(ctx context.Context, group string) error {
 
 // AwaitAccepted waits until a share group has finished all records of a topic, and the broker has stored that. A record is finished
 // when it is accepted or given up; DeadLetters has those that were given up. AwaitAccepted also waits for the end of open transactions.
-// Records of aborted ones do not count.
+// Records of aborted ones do not count. The group must come to exist, even if the topic is empty.
 func (k *Cluster) AwaitAccepted(ctx context.Context, group, topic string) error {
 	if err := k.AwaitTopic(ctx, topic); err != nil {
 		return err
+	}
+	if _, err := k.awaitChecks(ctx, group, groupExists); err != nil {
+		return fmt.Errorf("fakebroker: %w: no member has joined", err)
 	}
 	t := newestImage(k).Topic(topic)
 	for index := int32(0); t.Partition(index) != nil; index++ {

@@ -103,7 +103,7 @@ func (k *Cluster) copyDataDirs(s *Snapshot, dir string) (err error) {
 	for _, b := range k.brokers {
 		from, to = append(from, b.dirs...), append(to, b.dirsIn(s.dirs)...)
 	}
-	beforeCopy(k, (*server.Broker).Checkpoint)
+	beforeCopy(k, func(s *server.Broker) { s.Storage().Checkpoint() }) // so the copy has the log start offsets
 	err = copyDirs(from, to, func(f func()) { withWritesPaused(k.brokers, f) })
 	for i := 0; i < len(s.brokers) && err == nil; i++ {
 		s.brokers[i].of, err = storage.ReadMetaProperties(vfs.OSFS{}, to[i*len(own)])

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
 	"github.com/ottla-kafka/ottla/wire/wiretest"
 )
 
@@ -81,7 +82,10 @@ func TestControlNeedsATokenBeyondLoopback(t *testing.T) {
 }
 
 func TestControlOfSeveralProcessesHasOnlyProbes(t *testing.T) {
-	at := startAsRunner(t, os.Environ(), "serve", "--procs", "--control", "0")
+	port, err := serve.ReservePorts(1) // the nodes inherit the variable, and must not bind the port again
+	require.NoError(t, err)
+	defer port.Release()
+	at := startAsRunner(t, append(os.Environ(), fmt.Sprint("OTTLA_CONTROL=", port.First)), "serve", "--procs")
 	fetched(t, at["control"]+"/ready", "")
 	require.Equal(t, http.StatusConflict, statusOfPost(t, at["control"]+"/reset", ""))
 }
@@ -106,7 +110,8 @@ func TestWrongControlFlagsAreUsageErrors(t *testing.T) {
 }
 
 func TestAResetOfDevGivesNoSchemaIDOutAgain(t *testing.T) {
-	environ := []string{"KAFKA_CREATE_TOPICS=orders:1:1", "KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS=1"}
+	environ := []string{"KAFKA_CREATE_TOPICS=orders:1:1", "KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS=1",
+		"SCHEMA_REGISTRY_KAFKASTORE_TOPIC=own-schemas"}
 	at := startAsRunner(t, environ, "dev", "--control", "0")
 	register := func(subject string, id int) {
 		t.Helper()
@@ -114,6 +119,7 @@ func TestAResetOfDevGivesNoSchemaIDOutAgain(t *testing.T) {
 		require.Contains(t, response, fmt.Sprintf(`"id":%d`, id))
 	}
 	register("int", 1)
+	fetched(t, at["control"]+"/clean", "{}") // the snapshot shows that the topic has kept the schema
 	fetched(t, at["control"]+"/snapshots/save", `{"snapshot":"one"}`)
 	register("long", 2)
 	fetched(t, at["control"]+"/brokers/kill", "{}")

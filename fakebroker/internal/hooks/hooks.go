@@ -20,6 +20,9 @@ type Lab struct {
 	// Inside adds an in-memory listener to each broker, for the registry and the console of 'ottla dev'. Its clients
 	// need no authentication, and are authorized for everything.
 	Inside bool
+	// Resets prepares for Reset, which clients outlive. The cluster remembers the sequences of its producers, and a
+	// topic that is created again gets the same leaders.
+	Resets bool
 	// NewCluster is 'ottla serve --new-cluster'.
 	NewCluster bool
 	// Disk returns the file system for each start of the broker. before is that of the previous start, or nil.
@@ -47,9 +50,10 @@ var InsideAddrs func(cluster any) []string
 // DataDir returns the data directory of a *fakebroker.Cluster, or "". Package fakebroker sets it.
 var DataDir func(cluster any) string
 
-// ExpectResets makes a *fakebroker.Cluster remember the sequences of its producers, so that Reset keeps their batches
-// in order. Package fakebroker sets it.
-var ExpectResets func(cluster any)
+// Clean drops the requests that fault rules hold, and waits until all replicas of a *fakebroker.Cluster are in sync. It
+// then aborts the open transactions, and moves the start of each log to its end. Internal topics and those in keep stay
+// as they are. Package fakebroker sets it.
+var Clean func(ctx context.Context, cluster any, keep ...string) error
 
 // Reset gives a *fakebroker.Cluster the data of its *fakebroker.Snapshot. With a nil pointer the cluster is as after its
 // first start. All brokers then run at their old addresses, without network faults and clock skew. Fault rules stay.

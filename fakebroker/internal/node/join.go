@@ -40,8 +40,10 @@ func (n *Node) join(m *storage.Manager) (server.Membership, error) {
 	d := driver.Options{
 		FS: o.FS, Dir: dir.Path, NodeID: o.NodeID, ClusterID: m.ClusterID(), DirectoryID: dir.ID,
 		Config: o.Config, Controller: n.endpoint(), Levels: o.Levels, Logger: loggers.Named(o.Logger, loggers.Controller), NewUUID: o.NewUUID,
-		Rand: func(n int) int { return int(o.Random(int64(n))) }, OnFailure: o.Halt, Committed: o.Committed,
-		Floors: o.Floors,
+		OnFailure: o.Halt, Committed: o.Committed, Floors: o.Floors,
+	}
+	if !o.FixedPlacement {
+		d.Rand = func(n int) int { return int(o.Random(int64(n))) }
 	}
 	if o.Peers != nil {
 		if err := n.joinOthers(&d); err != nil {

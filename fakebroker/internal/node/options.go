@@ -27,6 +27,8 @@ type Options struct {
 	Committed func(*image.Image, *image.Delta)
 	// QuorumObserver lets tests check each step of the quorum. It may be nil.
 	QuorumObserver raft.Observer
+	// FixedPlacement starts the placement of each topic at the first broker, and not at a random one.
+	FixedPlacement bool
 }
 
 // Peers say how a node and the others reach each other. The server properties say who the others are.

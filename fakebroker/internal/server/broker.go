@@ -142,6 +142,9 @@ func (b *Broker) Metrics() *request.Metrics { return b.requests.Metrics() }
 // ExpireLogins ends all SASL sessions. The next request on such a connection closes it.
 func (b *Broker) ExpireLogins() { b.requests.ExpireLogins() }
 
+// DropHeldRequests drops the requests that fault rules delay or leave without a response, and closes their connections.
+func (b *Broker) DropHeldRequests() { b.requests.DropHeld() }
+
 // Propose sends a request to the active controller and waits for the response; see cluster.Membership.Propose.
 func (b *Broker) Propose(ctx context.Context, req message.Request) (message.Response, error) {
 	return b.member.Propose(ctx, req)
@@ -163,6 +166,3 @@ func (b *Broker) Connections() int { return b.sockets.Connections() }
 
 // Settle prepares the logs so that a broker starts quickly on a copy of the disk that is made now.
 func (b *Broker) Settle() { b.storage.Settle(time.Now()) }
-
-// Checkpoint writes the checkpoint files now, so that a copy of the disk has the present log start offsets.
-func (b *Broker) Checkpoint() { b.storage.Checkpoint() }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -54,6 +55,9 @@ func (b *Broker) Groups(ctx context.Context) ([]string, error) {
 
 // CommandGroup sends a group.ForceRebalance, FenceMember or ExpireSession to the coordinator of a group.
 func (b *Broker) CommandGroup(ctx context.Context, id string, body any) error {
+	if !b.groups.TopicExists() {
+		return cmp.Or(context.Cause(ctx), errcode.GroupIdNotFound.Err())
+	}
 	result, err := b.groups.Call(ctx, id, body)
 	if err != nil {
 		return err
@@ -117,6 +121,9 @@ func (b *Broker) Transactions(ctx context.Context) ([]*transaction.View, error) 
 
 // TimeOutTransaction aborts the open transaction of an id as if its timeout had passed.
 func (b *Broker) TimeOutTransaction(ctx context.Context, id string) error {
+	if !b.transactions.TopicExists() {
+		return cmp.Or(context.Cause(ctx), errcode.TransactionalIdNotFound.Err())
+	}
 	_, err := b.transactions.Call(ctx, id, transaction.TimeOut{ID: id, Producer: transaction.NoProducer,
 		NewProducerID: -1})
 	return err

@@ -54,6 +54,17 @@ func (b *Broker) Log(topic string, index int32) (*storage.Log, bool) {
 	return b.replicas.Log(topic, index)
 }
 
+// Readers returns how many connections with a client id have fetched a partition here after a time, and last at an
+// offset that the log still has. A fetch session reads no idle partition, so each call makes the next fetches read all.
+func (b *Broker) Readers(topic string, index int32, clientID string, after time.Time) int {
+	b.fetch.Invalidate()
+	p := b.replicas.Topic(topic).Partition(index)
+	if p == nil || p.Log == nil {
+		return 0
+	}
+	return p.Readers.Count(clientID, after, p.Log.LogStartOffset())
+}
+
 // Extent returns the sum of the high watermarks of a topic's replicas on this broker.
 func (b *Broker) Extent(topic string) int64 { return b.replicas.Extent(topic) }
 

@@ -310,6 +310,9 @@ func (f *fetch) readLog(fp *partition, res readResult, left int, oversize bool) 
 	if err != nil {
 		return storage.CodeOf(err)
 	}
+	if r := f.request; f.replica < 0 && !f.registered {
+		fp.p.Readers.Add(replicas.Read{Conn: r.ConnID(), ClientID: r.Client(), Offset: fp.offset, Arrived: r.Received})
+	}
 	fp.readable = data.Readable
 	res.highWatermark = data.HighWatermark
 	res.stable = data.LastStableOffset

@@ -30,6 +30,8 @@ type Partition struct {
 	gone atomic.Bool
 	// offline is set when its log dir has failed. The partition stays offline until the broker restarts.
 	offline atomic.Bool
+
+	Readers Readers
 }
 
 // A Topic is a topic of the cluster, with this broker's state for its partitions.

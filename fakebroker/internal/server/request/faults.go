@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server/errresp"
@@ -53,7 +52,7 @@ func (srv *Server) beginFault(r *Request) {
 	}
 	switch {
 	case r.outcome.Delay > 0:
-		time.AfterFunc(r.outcome.Delay, next)
+		srv.hold(r, r.outcome.Delay, next)
 	case arrived != nil:
 		next()
 	default:
@@ -64,11 +63,8 @@ func (srv *Server) beginFault(r *Request) {
 // pointOf describes a request for fault rules. The names are computed on demand, and a hook may read them while the
 // connection or the broker closes. The caller fills frame before any hook runs.
 func (srv *Server) pointOf(r *Request, frame *[]byte) fault.Point {
-	p := fault.Point{Key: r.Key, Version: r.Version, Broker: srv.meta.NodeID}
-	if r.ClientID != nil {
-		p.ClientID = *r.ClientID
-	}
-	names := sync.OnceValue(func() requestNames { return namesOf(srv.meta.Image(), r.Body) })
+	p := fault.Point{Key: r.Key, Version: r.Version, Broker: srv.meta.NodeID, ClientID: r.Client()}
+	names := sync.OnceValue(func() requestNames { return namesOf(srv.meta.Image().TopicByID, r.Body) })
 	p.Topics = func() []string { return names().topics }
 	p.Groups = func() []string { return names().groups }
 	p.TransactionalIDs = func() []string { return names().transactionalIDs }

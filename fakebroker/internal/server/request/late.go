@@ -35,11 +35,12 @@ func (l *lateRequests) detach(srv *Server, r *Request) {
 	var timer *time.Timer
 	var when <-chan time.Time
 	if n := r.outcome.LateAfter; n > 0 {
-		due = l.await(clientOf(r), n)
+		due = l.await(r.Client(), n)
 	} else {
 		timer = time.NewTimer(r.outcome.LateBy)
 		when = timer.C
 	}
+	dropped := srv.held.context().Done()
 	srv.tasks.Add(1)
 	go func() {
 		defer srv.tasks.Done()
@@ -48,6 +49,8 @@ func (l *lateRequests) detach(srv *Server, r *Request) {
 		}
 		select {
 		case <-srv.tasks.Stopping():
+			return
+		case <-dropped:
 			return
 		case <-due:
 		case <-when:
@@ -95,7 +98,7 @@ func (l *lateRequests) served(r *Request) {
 	case wire.KeyApiVersions, wire.KeySaslHandshake, wire.KeySaslAuthenticate:
 		return // setting up a connection does not count
 	}
-	client := clientOf(r)
+	client := r.Client()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.list = slices.DeleteFunc(l.list, func(w *lateRequest) bool {
@@ -110,11 +113,4 @@ func (l *lateRequests) served(r *Request) {
 		l.waiting.Add(-1)
 		return true
 	})
-}
-
-func clientOf(r *Request) string {
-	if r.ClientID == nil {
-		return ""
-	}
-	return *r.ClientID
 }

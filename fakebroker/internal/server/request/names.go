@@ -13,6 +13,8 @@ import (
 
 // requestNames are the names in a request that fault rules can match.
 type requestNames struct {
+	topicByID func(wire.UUID) *image.Topic
+
 	topics, groups, transactionalIDs []string
 	partitions                       map[string][]int32 // by topic
 	current                          string             // the topic that the next partitions belong to; empty if it is unknown
@@ -20,8 +22,8 @@ type requestNames struct {
 
 // namesOf finds the topics, groups and transactional ids in any request. It looks at Kafka's field names by reflection,
 // so a new API needs no code here. A test checks it for every API. It runs only for rules that match on names.
-func namesOf(img *image.Image, req message.Request) requestNames {
-	var n requestNames
+func namesOf(topicByID func(wire.UUID) *image.Topic, req message.Request) requestNames {
+	n := requestNames{topicByID: topicByID}
 	switch req := req.(type) {
 	case *message.FindCoordinatorRequest:
 		keys := req.CoordinatorKeys
@@ -47,9 +49,53 @@ func namesOf(img *image.Image, req message.Request) requestNames {
 			n.resource(req.Resources[i].ResourceType, req.Resources[i].ResourceName)
 		}
 	default:
-		n.find(img, reflect.ValueOf(req).Elem(), false)
+		n.find(reflect.ValueOf(req).Elem(), false)
 	}
 	return n
+}
+
+// Naming says which kinds of names a request has.
+type Naming struct{ Topics, Partitions, Groups, TransactionalIDs bool }
+
+// CanName reports whether a request of an API can have all the wanted kinds of names.
+func CanName(key wire.Key, wanted Naming) bool {
+	anyTopic := func(wire.UUID) *image.Topic { return &image.Topic{Name: sampleName} }
+	for _, kind := range []int8{cluster.GroupKey, cluster.TransactionKey, int8(config.TopicResource),
+		int8(config.GroupResource)} {
+		req := message.NewRequest(key)
+		fillRequest(reflect.ValueOf(req).Elem(), kind)
+		n := namesOf(anyTopic, req)
+		wanted.Topics = wanted.Topics && n.topics == nil
+		wanted.Partitions = wanted.Partitions && n.partitions[sampleName] == nil
+		wanted.Groups = wanted.Groups && n.groups == nil
+		wanted.TransactionalIDs = wanted.TransactionalIDs && n.transactionalIDs == nil
+	}
+	return wanted == Naming{}
+}
+
+const sampleName = "some-name"
+
+// fillRequest puts one element into every list, and sampleName into every string. kind is the type of a coordinator's
+// key or of a config resource.
+func fillRequest(v reflect.Value, kind int8) {
+	switch v.Kind() {
+	case reflect.String:
+		v.SetString(sampleName)
+	case reflect.Int8:
+		v.SetInt(int64(kind))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fillRequest(v.Elem(), kind)
+	case reflect.Struct:
+		for i := range v.NumField() {
+			fillRequest(v.Field(i), kind)
+		}
+	case reflect.Slice:
+		if v.Type() != reflect.TypeFor[wire.Tags]() {
+			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+			fillRequest(v.Index(0), kind)
+		}
+	}
 }
 
 // resource adds the name of a config resource.
@@ -63,7 +109,7 @@ func (n *requestNames) resource(kind int8, name string) {
 }
 
 // find adds the names in the fields of struct v. topic is true if v is an element of a list of topics.
-func (n *requestNames) find(img *image.Image, v reflect.Value, topic bool) {
+func (n *requestNames) find(v reflect.Value, topic bool) {
 	defer func(outer string) { n.current = outer }(n.current)
 	for i := range v.NumField() {
 		field, name := v.Field(i), v.Type().Field(i).Name
@@ -77,7 +123,7 @@ func (n *requestNames) find(img *image.Image, v reflect.Value, topic bool) {
 		case []string:
 			n.takeAll(name, f)
 		case wire.UUID:
-			if t := img.TopicByID(f); t != nil && name == "TopicId" {
+			if t := n.topicByID(f); t != nil && name == "TopicId" {
 				n.topics, n.current = append(n.topics, t.Name), t.Name
 			}
 		case int32:
@@ -88,23 +134,23 @@ func (n *requestNames) find(img *image.Image, v reflect.Value, topic bool) {
 			if name == "ForgottenTopicsData" || name == "UnknownTags" { // not what the request is about
 				continue
 			}
-			n.descend(img, field, strings.Contains(name, "Topic"))
+			n.descend(field, strings.Contains(name, "Topic"))
 		}
 	}
 }
 
-func (n *requestNames) descend(img *image.Image, v reflect.Value, topics bool) {
+func (n *requestNames) descend(v reflect.Value, topics bool) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		if !v.IsNil() {
-			n.descend(img, v.Elem(), topics)
+			n.descend(v.Elem(), topics)
 		}
 	case reflect.Struct:
-		n.find(img, v, topics)
+		n.find(v, topics)
 	case reflect.Slice:
 		if v.Type().Elem().Kind() == reflect.Struct {
 			for i := range v.Len() {
-				n.find(img, v.Index(i), topics)
+				n.find(v.Index(i), topics)
 			}
 		}
 	}

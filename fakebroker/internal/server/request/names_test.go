@@ -81,7 +81,7 @@ func TestNamesAreFoundInTheRequestsOfEveryAPIThatIsServed(t *testing.T) {
 		for kind := range int8(33) { // of coordinator, of config resource
 			req := message.NewRequest(k)
 			fillRequest(reflect.ValueOf(req).Elem(), kind)
-			n := namesOf(image.Empty(), req)
+			n := namesOf(image.Empty().TopicByID, req)
 			got["topic"] = got["topic"] || slices.Contains(n.topics, "some-name")
 			got["group"] = got["group"] || slices.Contains(n.groups, "some-name")
 			got["transaction"] = got["transaction"] || slices.Contains(n.transactionalIDs, "some-name")
@@ -100,27 +100,5 @@ func TestTopicIDsAreNamesToo(t *testing.T) {
 	require.NoError(t, delta.Apply(0, 1, image.Record{Record: &logrecord.TopicRecord{Name: "orders", TopicId: id}}))
 	req := &message.FetchRequest{Topics: []message.FetchRequestFetchTopic{{TopicId: id}, {TopicId: wire.UUID{2}}},
 		ForgottenTopicsData: []message.FetchRequestForgottenTopic{{Topic: "gone"}}}
-	require.Equal(t, []string{"orders"}, namesOf(delta.Image(), req).topics)
-}
-
-// fillRequest puts one element into every list and some-name into every string.
-func fillRequest(v reflect.Value, kind int8) {
-	switch v.Kind() {
-	case reflect.String:
-		v.SetString("some-name")
-	case reflect.Int8:
-		v.SetInt(int64(kind))
-	case reflect.Pointer:
-		v.Set(reflect.New(v.Type().Elem()))
-		fillRequest(v.Elem(), kind)
-	case reflect.Struct:
-		for i := range v.NumField() {
-			fillRequest(v.Field(i), kind)
-		}
-	case reflect.Slice:
-		if v.Type() != reflect.TypeFor[wire.Tags]() {
-			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-			fillRequest(v.Index(0), kind)
-		}
-	}
+	require.Equal(t, []string{"orders"}, namesOf(delta.Image().TopicByID, req).topics)
 }

@@ -46,6 +46,14 @@ type Request struct {
 	envelope *envelope // nil unless a broker has forwarded it
 }
 
+// Client returns the client id, or "" if it is null.
+func (r *Request) Client() string {
+	if r.ClientID == nil {
+		return ""
+	}
+	return *r.ClientID
+}
+
 // Respond sends the response. Each request needs exactly one call of Respond, RespondRaw, NoResponse or Close. Any
 // goroutine may make it, now or later. It never blocks.
 func (r *Request) Respond(resp message.Response) {
@@ -103,7 +111,7 @@ func (srv *Server) NeverRespond(r *Request, reason error) {
 	srv.log.Warn("request never gets a response", "api", r.Key, "peer", r.RemoteAddr, "reason", reason)
 	idle := time.Duration(srv.meta.Config().Int("connections.max.idle.ms")) * time.Millisecond
 	x := r.x
-	time.AfterFunc(idle, func() { x.Fail(errors.New("idle: its last request never got a response")) })
+	srv.hold(r, idle, func() { x.Fail(errors.New("idle: its last request never got a response")) })
 }
 
 // Reject responds with one error code for the whole request. It panics for an API that errresp.ForController cannot

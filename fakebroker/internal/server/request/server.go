@@ -56,6 +56,8 @@ type Server struct {
 	anywhere    map[string]string // hosts of the listeners that are Anywhere, by name
 
 	late            lateRequests
+	held            heldRequests
+	lastSession     atomic.Uint64
 	ruleReported    sync.Once                   // see ruleFailed
 	quotas          atomic.Pointer[quotaMeters] // nil without quotas
 	loginEpoch      atomic.Int64                // see ExpireLogins

@@ -30,6 +30,7 @@ const (
 
 // A session is the state of one connection. The connection's goroutine owns it.
 type session struct {
+	id          uint64 // unique at this server
 	auth        authState
 	peer        bool         // the listener is for other nodes only
 	loginEpoch  int64        // Server.loginEpoch at the time of the login
@@ -63,7 +64,7 @@ func (srv *Server) sessionOf(c *network.Conn) *session {
 	if s, ok := c.State.(*session); ok {
 		return s
 	}
-	s := &session{peer: slices.Contains(srv.peers, c.Listener), hosts: srv.hostMappingOf(c)}
+	s := &session{id: srv.lastSession.Add(1), peer: slices.Contains(srv.peers, c.Listener), hosts: srv.hostMappingOf(c)}
 	if !s.peer {
 		s.profileView = srv.profileView
 	}
@@ -75,6 +76,9 @@ func (srv *Server) sessionOf(c *network.Conn) *session {
 	c.State = s
 	return s
 }
+
+// ConnID tells the connections of a server apart. RemoteAddr does not, in memory.
+func (r *Request) ConnID() uint64 { return r.session.id }
 
 // checkAuthState returns an error if the connection's SASL state does not allow a request of this API.
 func (s *session) checkAuthState(k wire.Key, now time.Time) error {

@@ -4,5 +4,6 @@
 // Each route is a line of the table in routes.go, with Go types for its request and its response. The tags of these
 // types drive both the checks of a request (fields.go) and the OpenAPI document (openapi.go).
 //
-// Calls run on the goroutines of net/http, side by side. Only a reset runs alone: it ends the other calls first.
+// Calls run on the goroutines of net/http, side by side. Only /clean and /reset run alone: they end the other calls
+// first.
 package control

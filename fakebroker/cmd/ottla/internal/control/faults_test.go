@@ -40,6 +40,43 @@ func TestARuleAppliesUntilItIsSpentOrRemoved(t *testing.T) {
 	})
 }
 
+func TestARuleThatCanMatchNothingIsRefused(t *testing.T) {
+	inLab(t, 1, func(l *lab) {
+		for _, rule := range []string{
+			`{"apis":["Fetch"],"groups":["g"]}`, `{"apis":["JoinGroup","Heartbeat"],"topics":["t"]}`,
+			`{"apis":["Metadata"],"partitions":[0]}`, `{"apis":["Fetch"],"transactional_ids":["x"]}`,
+			`{"apis":["Fetch"],"except":["Fetch"]}`, `{"apis":["BrokerHeartbeat"]}`,
+			`{"topics":["t"],"groups":["g"],"transactional_ids":["x"],"except":["TxnOffsetCommit"]}`,
+		} {
+			l.fails(http.StatusConflict, "can match nothing", "/rules/add", rule)
+		}
+		for _, rule := range []string{
+			`{}`, `{"apis":["Fetch","Heartbeat"],"groups":["g"]}`, `{"apis":["FindCoordinator"],"groups":["g"]}`,
+			`{"apis":["DescribeConfigs"],"topics":["t"]}`, `{"apis":["Produce"],"transactional_ids":["x"]}`,
+			`{"topics":["t"],"groups":["g"],"transactional_ids":["x"]}`,
+		} {
+			l.post("/rules/add", "%s", rule)
+		}
+		for _, api := range []string{"Produce", "Fetch", "ListOffsets", "OffsetCommit", "OffsetFetch", "ShareFetch"} {
+			l.post("/rules/add", `{"apis":[%q],"topics":["t"],"partitions":[0]}`, api)
+		}
+	})
+}
+
+func TestUnknownGroupsAndTransactionsAreRefusedAtOnce(t *testing.T) {
+	inEachLab(t, func(l *lab) {
+		for range 2 { // without the coordinators' topics, and with them
+			require.Less(l, timed(func() {
+				l.fails(http.StatusConflict, "GROUP_ID_NOT_FOUND", "/groups/rebalance", `{"group":"nobody"}`)
+				l.fails(http.StatusConflict, "TRANSACTIONAL_ID_NOT_FOUND", "/transactions/expire",
+					`{"transactional_id":"nobody"}`)
+			}), time.Second)
+			l.findCoordinator(0)
+			l.findCoordinator(1)
+		}
+	})
+}
+
 func timed(f func()) time.Duration {
 	began := time.Now()
 	f()

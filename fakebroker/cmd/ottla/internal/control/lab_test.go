@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/control"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -31,7 +32,8 @@ type lab struct {
 func newLab(t *testing.T, mayErase bool, opts ...fakebroker.Option) *lab {
 	opts = append(opts, fakebroker.Topic("orders", 1), fakebroker.Config("group.initial.rebalance.delay.ms", "0"),
 		fakebroker.Config("offsets.topic.num.partitions", "1"),
-		fakebroker.Config("transaction.state.log.num.partitions", "1"))
+		fakebroker.Config("transaction.state.log.num.partitions", "1"),
+		func(s *fakebroker.Settings) { hooks.Of(s).Resets = true })
 	l := &lab{T: t, k: fakebroker.Start(t, opts...), api: control.New("")}
 	board := switchboard.New(l.k, func(int32, time.Time, error) {})
 	t.Cleanup(board.Close)

@@ -21,23 +21,45 @@ type resetRequest struct {
 	Snapshot string `json:"snapshot" doc:"The name of a saved snapshot. Default: as after the first start."`
 }
 
-// reset runs alone: the caller holds turn.
-func (s *session) reset(ctx context.Context, in resetRequest) (none, error) {
+// endTest ends the calls and the rules of the last test, unless its data may not be deleted. The caller holds turn.
+func (s *session) endTest() error {
 	if dir := hooks.DataDir(s.Cluster); dir != "" && !s.MayErase {
-		return none{}, fmt.Errorf("a reset would delete the data in %s: start ottla with --allow-disk-reset, "+
+		return fmt.Errorf("this would delete the data in %s: start ottla with --allow-disk-reset, "+
 			"or without a data directory", dir)
 	}
-	from, err := s.snapshot(in.Snapshot)
-	if err != nil {
-		return none{}, err
-	}
-	s.resetting.Store(true)
-	defer s.resetting.Store(false)
 	s.era.end()
 	s.era.calls.Wait()
 	s.era = newEra()
 	s.Board.AbortStarts()
 	s.removeAllRules()
+	return nil
+}
+
+// clean changes nothing that a client remembers, so it is the same to a client as an outage and retention.
+func (s *session) clean(ctx context.Context, _ none) (none, error) {
+	if err := s.endTest(); err != nil {
+		return none{}, err
+	}
+	s.Cluster.Net().Heal()
+	if err := errors.Join(s.Cluster.SkewClock(0), s.Cluster.Resume(ctx)); err != nil {
+		return none{}, err
+	}
+	if _, err := s.startBrokers(ctx, brokersRequest{}); err != nil {
+		return none{}, err
+	}
+	return none{}, hooks.Clean(ctx, s.Cluster, "_schemas", s.SchemasTopic)
+}
+
+func (s *session) reset(ctx context.Context, in resetRequest) (none, error) {
+	from, err := s.snapshot(in.Snapshot)
+	if err == nil {
+		err = s.endTest()
+	}
+	if err != nil {
+		return none{}, err
+	}
+	s.resetting.Store(true)
+	defer s.resetting.Store(false)
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resetTimeout)
 	defer cancel()

@@ -75,6 +75,24 @@ func TestAResetEmptiesTheClusterAndRepeatsNoID(t *testing.T) {
 	})
 }
 
+func TestAResetPlacesLeadersAsAtTheFirstStart(t *testing.T) {
+	inLab(t, 3, func(l *lab) {
+		leaders := func() (all []int32) {
+			require.NoError(l, l.k.CreateTopic(l.Context(), fakebroker.TopicSpec{Name: "other", Partitions: 7}))
+			for p := range int32(7) {
+				all = append(all, l.k.Leader("other", p))
+			}
+			return append(all, l.k.Leader("orders", 0))
+		}
+		first := leaders()
+		require.Subset(l, first, []int32{1, 2, 3})
+		for range 3 {
+			l.post("/reset", "")
+			require.Equal(l, first, leaders())
+		}
+	})
+}
+
 func TestClientsGoOnAfterAResetToASnapshot(t *testing.T) {
 	inEachLab(t, func(l *lab) {
 		p := l.producer()
@@ -103,16 +121,30 @@ func TestClientsGoOnAfterAResetToASnapshot(t *testing.T) {
 }
 
 func TestAResetLeadsBackFromEveryFault(t *testing.T) {
+	leadsBack(t, func(l *lab, seed uint64) { l.post("/reset", "%s", []string{"{}", `{"snapshot":"s"}`}[seed%2]) })
+}
+
+func TestACleanSlateLeadsBackFromEveryFault(t *testing.T) {
+	leadsBack(t, func(l *lab, _ uint64) {
+		l.post("/clean", "")
+		require.Equal(l, []int32{1, 2, 3}, l.k.InSync("orders", 0))
+	})
+}
+
+// leadsBack makes random calls, some of which do not return, and expects back to leave an empty cluster.
+func leadsBack(t *testing.T, back func(l *lab, seed uint64)) {
 	faults := [][2]string{
 		{"/brokers/kill", `{"brokers":[1,2]}`}, {"/brokers/pause", ""}, {"/network/split", `{"nodes":[2]}`},
 		{"/brokers/stop", `{"brokers":[2],"timeout_ms":10}`}, {"/brokers/start", `{"brokers":[1],"timeout_ms":10}`},
 		{"/network/delay", `{"delay_ms":60000}`}, {"/rules/add", `{"action":"hang"}`}, {"/brokers/stop", ""},
-		{"/clock/skew", `{"skew_ms":-86400000}`}, {"/snapshots/save", `{"snapshot":"s"}`}, {"/reset", ""},
+		{"/clock/skew", `{"skew_ms":-86400000}`}, {"/snapshots/save", `{"snapshot":"t"}`}, {"/reset", ""},
+		{"/clean", ""},
 	}
 	for _, seed := range wiretest.Seeds(t, 6) {
 		inLab(t, 3, func(l *lab) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			l.post("/snapshots/save", `{"snapshot":"s"}`)
+			l.writeWithNewClient()
 			var calls sync.WaitGroup
 			for range 6 {
 				f := faults[random.IntN(len(faults))]
@@ -120,7 +152,7 @@ func TestAResetLeadsBackFromEveryFault(t *testing.T) {
 				time.Sleep(time.Duration(random.IntN(3)) * 6 * time.Second)
 			}
 			synctest.Wait()
-			l.post("/reset", "%s", []string{"{}", `{"snapshot":"s"}`}[seed%2])
+			back(l, seed)
 			calls.Wait()
 			require.Equal(l, []string{"running", "running", "running"}, l.states(), "seed %d", seed)
 			require.Empty(l, l.k.Net().Faults())
@@ -146,6 +178,7 @@ func TestAResetEndsWaits(t *testing.T) {
 func TestAResetDeletesDataOnDiskOnlyWithLeave(t *testing.T) {
 	refusing := newLab(t, false, fakebroker.Dir(t.TempDir()))
 	refusing.fails(http.StatusConflict, "--allow-disk-reset", "/reset", "")
+	refusing.fails(http.StatusConflict, "--allow-disk-reset", "/clean", "")
 
 	dir := t.TempDir()
 	l := newLab(t, true, fakebroker.Dir(dir), fakebroker.AddLogDir(t.TempDir()))

@@ -38,6 +38,8 @@ func listRoutes() []route {
 		get("/openapi.json", "This document.", func(*session) (object, error) { return document(), nil }),
 		get("/brokers", "List the brokers.", (*session).listBrokers),
 
+		alone(post("/clean", "End all faults, run all brokers, abort open transactions and delete all records. "+
+			"Topics, groups and schemas stay, and offsets only rise.", (*session).clean)),
 		alone(post("/reset", "Replace all data, end all faults and run all brokers, on the same ports.",
 			(*session).reset)),
 		post("/snapshots/save", "Keep a copy of all data, in memory. It replaces one with the same name.",
@@ -72,8 +74,10 @@ func listRoutes() []route {
 		post("/clock/skew", "Set the clock of brokers ahead or back.", (*session).skew),
 
 		post("/wait/records", "Wait until a topic has a number of records.", (*session).awaitRecords),
-		post("/wait/commits", "Wait until a group has committed all records of a topic.", (*session).awaitCommits),
-		post("/wait/group", "Wait until a group is stable.", (*session).awaitGroup),
+		post("/wait/commits", "Wait until a group exists, and has committed all records of a topic.",
+			(*session).awaitCommits),
+		post("/wait/group", "Wait until a group is stable, and then up to 5 s until its members fetch.",
+			(*session).awaitGroup),
 		post("/wait/leader", "Wait until a partition has a leader that runs.", (*session).awaitLeader),
 		post("/wait/replicas", "Wait until all replicas of a partition are in sync.", (*session).awaitReplicas),
 		post("/wait/rule", "Wait until a fault rule has applied to a number of requests.", (*session).awaitRule),

@@ -2,10 +2,13 @@ package control
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server/request"
 	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 )
@@ -89,6 +92,19 @@ func (in *ruleRequest) rule() fault.Rule {
 	return r
 }
 
+// canMatch reports whether the rule selects any request that a client can send to a broker.
+func (in *ruleRequest) canMatch() bool {
+	wanted := request.Naming{Topics: in.Topics != nil, Partitions: in.Partitions != nil, Groups: in.Groups != nil,
+		TransactionalIDs: in.TransactionalIDs != nil}
+	for name, key := range apiKeys() {
+		selected := (in.APIs == nil || slices.Contains(in.APIs, name)) && !slices.Contains(in.Except, name)
+		if _, _, served := wire.BrokerVersions(key); selected && served && request.CanName(key, wanted) {
+			return true
+		}
+	}
+	return false
+}
+
 type addedRule struct {
 	Rule int64 `json:"rule" need:"" doc:"The id of the rule."`
 }
@@ -98,6 +114,10 @@ func (s *session) addRule(_ context.Context, in ruleRequest) (addedRule, error) 
 		if err := s.known("broker", *in.Broker); err != nil {
 			return addedRule{}, err
 		}
+	}
+	if !in.canMatch() {
+		return addedRule{}, errors.New("the rule can match nothing: no request that apis and except select reaches a " +
+			"broker with all that the rule names. For example, a Fetch names no group: use client_id or topics")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,7 +133,7 @@ func (s *session) injection(id int64) (*fault.Injection, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.rules[id] == nil {
-		return nil, blame(http.StatusNotFound, "rule", "there is none with the id %d: a reset removes all rules", id)
+		return nil, blame(http.StatusNotFound, "rule", "there is none with the id %d: /clean and /reset remove all", id)
 	}
 	return s.rules[id], nil
 }

@@ -10,18 +10,19 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker"
 	"github.com/ottla-kafka/ottla/fakebroker/fault"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/switchboard"
 )
 
 // Target is what the API controls.
 type Target struct {
-	// Cluster is nil if brokers run in other processes. Then only the probes work.
+	// Cluster has hooks.Lab.Resets. It is nil if brokers run in other processes, and then only the probes work.
 	Cluster *fakebroker.Cluster
 	// Board operates the brokers of Cluster.
 	Board *switchboard.Board
-	// MayErase lets a reset delete data on disk.
+	// MayErase lets /clean and /reset delete data on disk.
 	MayErase bool
+	// SchemasTopic is the registry's topic, if it has another name than _schemas.
+	SchemasTopic string
 	// Services keep their state in the cluster. It may be nil.
 	Services Services
 }
@@ -49,7 +50,7 @@ type session struct {
 	snapshots map[string]*fakebroker.Snapshot
 }
 
-// era is the time between two resets.
+// era is the time between two calls that run alone.
 type era struct {
 	ctx   context.Context
 	end   context.CancelFunc
@@ -68,7 +69,6 @@ func newSession(t Target) *session {
 	if t.Cluster == nil {
 		return s
 	}
-	hooks.ExpectResets(t.Cluster)
 	for i := range t.Cluster.Addrs() {
 		s.ids = append(s.ids, int32(i+1))
 	}
@@ -90,18 +90,19 @@ func (s *session) check() error {
 	return nil
 }
 
-var errReset = errors.New("the cluster was reset meanwhile")
+var errReset = errors.New("the cluster was cleaned or reset meanwhile")
 
 // run runs a call. It waits for a reset that is under way, and a later reset cancels it.
 func (s *session) run(ctx context.Context, r *route, in any) (any, error) {
 	select {
 	case s.turn <- struct{}{}:
 	case <-ctx.Done():
-		return nil, fmt.Errorf("a reset is still running: %w", context.Cause(ctx))
+		return nil, fmt.Errorf("/clean or /reset is still running: %w", context.Cause(ctx))
 	}
 	if r.alone {
 		defer func() { <-s.turn }()
-		return r.post(s, ctx, in)
+		out, err := r.post(s, ctx, in)
+		return out, withCause(ctx, err)
 	}
 	e := s.era
 	e.calls.Add(1)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,9 +22,9 @@ import (
 
 // runnerFlags are the flags for a test runner that starts the command.
 type runnerFlags struct {
-	Control        string `placeholder:"ADDRESS" help:"Serve the control API at PORT or HOST:PORT: reset, faults and waits, as JSON over HTTP. Port 0 takes a free one."`
+	Control        string `placeholder:"ADDRESS" env:"OTTLA_CONTROL" help:"Serve the control API at PORT or HOST:PORT: reset, faults and waits, as JSON over HTTP. Port 0 takes a free one."`
 	ControlToken   string `placeholder:"SECRET" env:"OTTLA_CONTROL_TOKEN" help:"Secret that the control API needs. Default: none on loopback, otherwise a random one"`
-	AllowDiskReset bool   `help:"Let a reset of the control API delete the data on disk."`
+	AllowDiskReset bool   `help:"Let /clean and /reset of the control API delete the data on disk."`
 	JSON           bool   `name:"json" help:"When ready, print the addresses as one line of JSON."`
 	ExitWithStdin  bool   `help:"Stop when stdin closes, as it does when the program that started ottla ends."`
 
@@ -67,7 +68,7 @@ func (c *Cmd) serveControl(log *slog.Logger) error {
 
 // controlAddr returns HOST:PORT, or "" without --control.
 func (c *Cmd) controlAddr() (string, error) {
-	if c.Control == "" {
+	if c.Control == "" || os.Getenv(ChildEnv) != "" { // a node of --procs inherits its parent's variable
 		for _, flag := range []string{"control-token", "allow-disk-reset"} {
 			if slices.Contains(c.given, flag) {
 				return "", cli.Usagef("--%s is for the control API: add --control PORT", flag)
@@ -107,7 +108,11 @@ func (c *Cmd) attachControl(k *fakebroker.Cluster, board *switchboard.Board, ser
 		board = switchboard.New(k, func(int32, time.Time, error) {})
 	}
 	c.control.board = board
-	c.control.api.Attach(control.Target{Cluster: k, Board: board, MayErase: c.AllowDiskReset, Services: services})
+	target := control.Target{Cluster: k, Board: board, MayErase: c.AllowDiskReset, Services: services}
+	if c.dev != nil {
+		target.SchemasTopic = c.dev.Setup.Registry.Topic
+	}
+	c.control.api.Attach(target)
 }
 
 // close ends all calls, and the starts of brokers. It may be called again.

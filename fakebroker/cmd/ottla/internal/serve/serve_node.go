@@ -160,7 +160,10 @@ func (c *Cmd) isClusterNode() bool {
 func (c *Cmd) start(ctx context.Context, opts []fakebroker.Option) (*fakebroker.Cluster, error) {
 	opts = append(opts, fakebroker.ClusterID(c.ClusterID))
 	if !c.isClusterNode() {
-		return fakebroker.New(append(opts, func(s *fakebroker.Settings) { hooks.Of(s).Inside = c.dev != nil })...)
+		return fakebroker.New(append(opts, func(s *fakebroker.Settings) {
+			hooks.Of(s).Inside = c.dev != nil
+			hooks.Of(s).Resets = c.Control != ""
+		})...)
 	}
 	switch { // the size of the cluster decides the numbers of replicas
 	case slices.Contains(c.given, "brokers"):

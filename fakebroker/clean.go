@@ -1,0 +1,111 @@
+package fakebroker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/storage"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/wait"
+	"github.com/ottla-kafka/ottla/wire/errcode"
+)
+
+func init() {
+	hooks.Clean = func(ctx context.Context, cluster any, keep ...string) error {
+		k := cluster.(*Cluster)
+		eachServer(k, nil, (*server.Broker).DropHeldRequests)
+		for {
+			// A coordinator may still load, a leader change, or a client create or delete a topic. Each step can be
+			// repeated.
+			err := clean(ctx, k, keep)
+			if err == nil || wait.Sleep(ctx, 10*time.Millisecond) != nil {
+				return err
+			}
+		}
+	}
+}
+
+func clean(ctx context.Context, k *Cluster, keep []string) error {
+	lags := func(p *image.Partition) bool { return p.Leader == image.NoLeader || len(p.ISR) < len(p.Replicas) }
+	err := k.await(ctx, func() bool { return !slices.ContainsFunc(allPartitions(newestImage(k)), lags) })
+	if err == nil {
+		err = k.awaitMetadataSync(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("wait until all replicas are in sync: %w", err)
+	}
+
+	if err := abortTransactions(ctx, k); err != nil {
+		return err
+	}
+
+	for t := range newestImage(k).Topics() {
+		if image.Internal(t.Name) || slices.Contains(keep, t.Name) {
+			continue
+		}
+		if err := emptyTopic(ctx, k, t); err != nil {
+			return fmt.Errorf("delete the records of %s: %w", t.Name, err)
+		}
+	}
+	return nil
+}
+
+// abortTransactions returns when the logs have the markers of all transactions that were open.
+func abortTransactions(ctx context.Context, k *Cluster) error {
+	all, err := k.Transactions(ctx)
+	if err != nil {
+		return err
+	}
+	for _, t := range all {
+		if len(t.Partitions) == 0 {
+			continue
+		}
+		err := k.ExpireTransaction(ctx, t.ID)
+		if err == nil || errors.Is(err, errcode.InvalidTxnState) { // its producer has ended it
+			_, err = k.AwaitTransaction(ctx, t.ID, func(t *Transaction) bool {
+				return t.State != TransactionPrepareAbort && t.State != TransactionPrepareCommit
+			})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// emptyTopic moves the start of each partition to its end, and frees the segments. Unlike DeleteRecords it takes
+// compacted topics, and does not wait for the followers' next fetch to tell them.
+func emptyTopic(ctx context.Context, k *Cluster, t *image.Topic) error {
+	ends := map[int32]int64{}
+	for p := range t.Count() {
+		offsets, err := k.Offsets(t.Name, p)
+		if err == nil {
+			err = k.AwaitRecords(ctx, t.Name, p, offsets.LogEnd) // then the followers have them, too
+		}
+		if err != nil {
+			return err
+		}
+		ends[p] = offsets.LogEnd
+	}
+
+	return atAll(ctx, k, func(ctx context.Context, s *server.Broker) error {
+		var raised []*storage.Log
+		for p, end := range ends {
+			if log, ok := s.Log(t.Name, p); ok && log.LogStartOffset() < end {
+				if err := log.RaiseLogStart(end); err != nil {
+					return err
+				}
+				raised = append(raised, log)
+			}
+		}
+		if raised == nil {
+			return nil
+		}
+		return errors.Join(storage.SyncLogStarts(raised...), s.Roll(ctx, t.Name), s.ApplyRetention(ctx, t.Name))
+	})
+}
