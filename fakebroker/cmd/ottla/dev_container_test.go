@@ -2,6 +2,8 @@ package main
 
 import (
 	"crypto/rand"
+	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -9,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
 )
 
 func TestAContainerListensAndAdvertisesAsApacheKafkasImage(t *testing.T) {
@@ -47,6 +50,21 @@ func TestAContainerListensAndAdvertisesAsApacheKafkasImage(t *testing.T) {
 	}
 	_, err := settled(t, nil, []string{"--container", "--procs"})
 	require.ErrorContains(t, err, "cannot be reached from outside a container")
+}
+
+func TestAContainerReadsTheMountedPropertiesAsApacheKafkasImage(t *testing.T) {
+	defer func(file string) { serve.MountedProperties = file }(serve.MountedProperties)
+	serve.MountedProperties = filepath.Join(t.TempDir(), "server.properties")
+	require.NoError(t, os.WriteFile(serve.MountedProperties, []byte("num.partitions=7\nnum.io.threads=2\n"), 0o600))
+
+	d, err := settled(t, []string{"KAFKA_NUM_IO_THREADS=3"}, []string{"--container"})
+	require.NoError(t, err)
+	require.Equal(t, "7", d.Config["num.partitions"])
+	require.Equal(t, "3", d.Config["num.io.threads"], "a variable wins")
+
+	d, err = settled(t, nil, nil)
+	require.NoError(t, err)
+	require.Empty(t, d.Config["num.partitions"], "outside a container")
 }
 
 // The name of a service may resolve late, or to an address in front of the container, as in Kubernetes.

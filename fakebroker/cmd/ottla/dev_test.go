@@ -19,6 +19,7 @@ import (
 	"github.com/ottla-kafka/ottla/client/sasl"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/serve"
 	"github.com/ottla-kafka/ottla/producer"
 )
 
@@ -176,6 +177,18 @@ func TestDevWithoutRegistry(t *testing.T) {
 	require.NotContains(t, d.at, "Registry")
 	require.NotContains(t, fetched(t, d.at["Metrics"], ""), "_schema")
 	d.interrupt(t)
+}
+
+func TestDevSaysThatItsOwnPartHasThePortOfABroker(t *testing.T) {
+	ports, err := serve.ReservePorts(3)
+	require.NoError(t, err)
+	defer ports.Release()
+	want := fmt.Sprintf("port %d is used twice: the brokers listen on the ports %d to %d",
+		ports.First+1, ports.First, ports.First+2)
+	for _, flag := range []string{"--no-console --registry-port", "--no-registry --no-console --control"} {
+		line := fmt.Sprintf("dev --port %d %s %d", ports.First, flag, ports.First+1)
+		require.Contains(t, fails(t, cli.ExitUsage, strings.Fields(line)...), want)
+	}
 }
 
 func TestDevSaysWhichPortIsTaken(t *testing.T) {

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,9 +84,21 @@ func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
 	case errno.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(err.Error(), "--control"):
 		return cannotListen(err, "the control API", "--control 0")
 	case errno.Is(err, syscall.EADDRINUSE):
-		return cannotListen(err, "Kafka", "another --port, or --port 0")
+		return cmp.Or(c.overlap(), cannotListen(err, "Kafka", "another --port, or --port 0"))
 	case err != nil:
 		return c.withSources(err)
+	}
+	return nil
+}
+
+// overlap returns an error if this command has given the port of a broker to another of its parts.
+func (c *DevCmd) overlap() error {
+	for _, addr := range slices.Concat(c.registry.addrs, c.console.addrs, []string{c.Metrics, c.control.url}) {
+		_, port := cli.SplitPort(strings.TrimPrefix(addr, "http://"))
+		if last := c.Port + c.Brokers - 1; c.Port > 0 && c.Port <= port && port <= last {
+			return cli.Usagef("port %d is used twice: the brokers listen on the ports %d to %d, so give the "+
+				"registry, the console, --metrics and --control others", port, c.Port, last)
+		}
 	}
 	return nil
 }

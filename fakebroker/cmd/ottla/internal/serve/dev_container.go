@@ -24,6 +24,9 @@ const (
 	healthTimeout = 5 * time.Second
 )
 
+// MountedProperties is the file that Apache Kafka's image reads, if it is there. Only tests change it.
+var MountedProperties = "/mnt/shared/config/server.properties"
+
 // HealthCmd is the health check of the image.
 type HealthCmd struct{ HealthSocket }
 

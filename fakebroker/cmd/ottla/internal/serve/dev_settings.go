@@ -50,6 +50,9 @@ func (c *DevCmd) Settle(environ []string, locate func(string) compose.Where) (er
 	if idle != nil {
 		s.Warnings = append(s.Warnings, "without effect, because they are Redpanda's own: "+strings.Join(idle, ", "))
 	}
+	if _, err := os.Stat(MountedProperties); c.Container && err == nil {
+		c.Properties = cmp.Or(c.Properties, MountedProperties)
+	}
 	properties, warnings, err := c.read()
 	if err != nil {
 		return err
