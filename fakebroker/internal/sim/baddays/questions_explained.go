@@ -86,7 +86,7 @@ func (c *Cell) waitOf(rec *days.Record, ofKey []*days.Record) wait {
 }
 
 // unexplained returns the first moment of the trouble at which work has waited for long, and no process explains it.
-// After a process has started or stopped, the wait begins again.
+// After a process has started or stopped, or has taken partitions over from another, the wait begins again.
 func (c *Cell) unexplained(explains func(*process, sample) bool) (at time.Duration, found bool) {
 	for _, moment := range c.costs {
 		now, since := moment.at, moment.at-toExplain
@@ -94,8 +94,12 @@ func (c *Cell) unexplained(explains func(*process, sample) bool) (at time.Durati
 			return w.from+c.usualDelay() < since && now+slack < w.to
 		})
 		recent := func(t time.Duration) bool { return since-handover < t && t <= now }
+		tookOver := func(l line) bool {
+			return since < l.at && l.at <= now && strings.HasSuffix(l.message, "got partitions")
+		}
 		changed := slices.ContainsFunc(c.processes, func(p *process) bool {
-			return recent(p.Started) || recent(p.Stopped)
+			successorBegins := p != c.processes[0] && slices.ContainsFunc(p.log, tookOver)
+			return recent(p.Started) || recent(p.Stopped) || successorBegins
 		})
 		if !waiting || changed || now > c.Run.Ended {
 			continue
