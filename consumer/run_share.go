@@ -27,7 +27,7 @@ func (s *shared) run(ctx context.Context, p plan) error {
 		return errors.New(prefix + "the broker writes the dead letters of a share group: " +
 			"set errors.deadletterqueue.topic.name of the group in place of DeadLetter")
 	case o.retryTopics != nil:
-		return errors.New(prefix + "a share group has no RetryTopic: use RetryBackoff or RetryAfter")
+		return errors.New(prefix + "a share group needs no RetryTopic: use RetryBackoff or RetryAfter")
 	case o.Attempts != DefaultRunOptions().Attempts:
 		return errors.New(prefix + "the broker counts the attempts in a share group: " +
 			"set share.delivery.count.limit of the group in place of Attempts")
