@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/group"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/hooks"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/image"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/server"
@@ -18,7 +19,7 @@ import (
 func init() {
 	hooks.Clean = func(ctx context.Context, cluster any, keep ...string) error {
 		k := cluster.(*Cluster)
-		eachServer(k, nil, (*server.Broker).DropHeldRequests)
+		eachServer(k, nil, func(b *server.Broker) { b.Requests().DropHeld() })
 		for {
 			// A coordinator may still load, a leader change, or a client create or delete a topic. Each step can be
 			// repeated.
@@ -40,7 +41,7 @@ func clean(ctx context.Context, k *Cluster, keep []string) error {
 		return fmt.Errorf("wait until all replicas are in sync: %w", err)
 	}
 
-	if err := abortTransactions(ctx, k); err != nil {
+	if err := errors.Join(abortTransactions(ctx, k), expireDisconnected(ctx, k)); err != nil {
 		return err
 	}
 
@@ -76,6 +77,27 @@ func abortTransactions(ctx context.Context, k *Cluster) error {
 		}
 	}
 	return nil
+}
+
+// expireDisconnected removes the members whose client has gone without leaving its group, as a killed or a static one
+// does. Until its session ended, such a member would pass for that of the next test, and keep its partitions.
+func expireDisconnected(ctx context.Context, k *Cluster) error {
+	ids, err := k.Groups(ctx)
+	for _, id := range ids {
+		err = errors.Join(err, atCoordinator(ctx, k, groupsTopic, id, func(ctx context.Context, b *server.Broker) error {
+			view, err := b.Group(ctx, id)
+			if err != nil {
+				return err
+			}
+			for _, m := range groupOf(view).Members {
+				if b.Requests().HasDisconnected(m.ID) {
+					err = errors.Join(err, b.CommandGroup(ctx, id, group.ExpireSession{Group: id, Member: m.ID}))
+				}
+			}
+			return err
+		}))
+	}
+	return err
 }
 
 // emptyTopic moves the start of each partition to its end, and frees the segments. Unlike DeleteRecords it takes

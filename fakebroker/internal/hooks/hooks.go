@@ -51,8 +51,8 @@ var InsideAddrs func(cluster any) []string
 var DataDir func(cluster any) string
 
 // Clean drops the requests that fault rules hold, and waits until all replicas of a *fakebroker.Cluster are in sync. It
-// then aborts the open transactions, and moves the start of each log to its end. Internal topics and those in keep stay
-// as they are. Package fakebroker sets it.
+// then aborts the open transactions, removes the group members that have disconnected, and moves the start of each log
+// to its end. Internal topics and those in keep stay as they are. Package fakebroker sets it.
 var Clean func(ctx context.Context, cluster any, keep ...string) error
 
 // Reset gives a *fakebroker.Cluster the data of its *fakebroker.Snapshot. With a nil pointer the cluster is as after its

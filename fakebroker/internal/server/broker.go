@@ -142,8 +142,8 @@ func (b *Broker) Metrics() *request.Metrics { return b.requests.Metrics() }
 // ExpireLogins ends all SASL sessions. The next request on such a connection closes it.
 func (b *Broker) ExpireLogins() { b.requests.ExpireLogins() }
 
-// DropHeldRequests drops the requests that fault rules delay or leave without a response, and closes their connections.
-func (b *Broker) DropHeldRequests() { b.requests.DropHeld() }
+// Requests returns the part of the broker that knows the connections of clients, and their requests.
+func (b *Broker) Requests() *request.Server { return b.requests }
 
 // Propose sends a request to the active controller and waits for the response; see cluster.Membership.Propose.
 func (b *Broker) Propose(ctx context.Context, req message.Request) (message.Response, error) {

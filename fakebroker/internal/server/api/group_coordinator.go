@@ -11,12 +11,9 @@ import (
 // submitToGroup sends body to the coordinator of a group, with the version and client of r. respond gets the result and
 // must not block.
 func (b *Broker) submitToGroup(r *request.Request, id string, body any, respond func(response any, code errcode.Code)) {
-	client := ""
-	if r.ClientID != nil {
-		client = *r.ClientID
-	}
+	r.NoteMember()
 	b.Groups.Runtime.Submit(b.Groups.PartitionOf(id), coordinator.Request{
-		Body: body, Version: r.Version, ClientID: client, Sees: r.TopicFilter(),
+		Body: body, Version: r.Version, ClientID: r.Client(), Sees: r.TopicFilter(),
 		ClientHost: "/" + r.Host(), // as Java prints an address
 	}, respond)
 }

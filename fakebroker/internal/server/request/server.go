@@ -57,6 +57,7 @@ type Server struct {
 
 	late            lateRequests
 	held            heldRequests
+	members         memberConnections
 	lastSession     atomic.Uint64
 	ruleReported    sync.Once                   // see ruleFailed
 	quotas          atomic.Pointer[quotaMeters] // nil without quotas

@@ -32,10 +32,11 @@ const (
 type session struct {
 	id          uint64 // unique at this server
 	auth        authState
-	peer        bool         // the listener is for other nodes only
-	loginEpoch  int64        // Server.loginEpoch at the time of the login
-	profileView *profileView // nil without a profile, and for another node
-	admitted    bool         // its first login has passed the profile's rate limit
+	members     *memberConnections // of the server
+	peer        bool               // the listener is for other nodes only
+	loginEpoch  int64              // Server.loginEpoch at the time of the login
+	profileView *profileView       // nil without a profile, and for another node
+	admitted    bool               // its first login has passed the profile's rate limit
 	principal   string
 	hosts       hostMapping // never changes
 	refused     error       // set if the client's certificate yields no principal; every request then fails
@@ -65,6 +66,7 @@ func (srv *Server) sessionOf(c *network.Conn) *session {
 		return s
 	}
 	s := &session{id: srv.lastSession.Add(1), peer: slices.Contains(srv.peers, c.Listener), hosts: srv.hostMappingOf(c)}
+	s.members = &srv.members
 	if !s.peer {
 		s.profileView = srv.profileView
 	}

@@ -44,6 +44,28 @@ func TestACleanSlateTakesNothingFromAClient(t *testing.T) {
 	})
 }
 
+func TestACleanSlateRemovesTheMembersThatHaveGone(t *testing.T) {
+	inEachLab(t, func(l *lab) {
+		for _, protocol := range []string{"classic", "consumer"} {
+			cl, err := client.New(client.Cluster(l.k), client.Logger(nil))
+			require.NoError(l, err)
+			c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
+				consumer.GroupProtocol(protocol))
+			require.NoError(l, err)
+			go c.Poll(l.Context(), 1) // ends with Abandon
+			l.post("/wait/group", `{"group":"billing","members":1}`)
+			c.Abandon()
+			require.NoError(l, cl.Close())
+			time.Sleep(100 * time.Millisecond)
+
+			l.post("/clean", "")
+			g, err := l.k.Group(l.Context(), "billing")
+			require.NoError(l, err)
+			require.Empty(l, g.Members, protocol)
+		}
+	})
+}
+
 func TestACleanSlateEmptiesCompactedTopicsAndKeepsSchemas(t *testing.T) {
 	inEachLab(t, func(l *lab) {
 		p, left := l.producer(), map[string]int{"prices": 0, "_schemas": 1}
