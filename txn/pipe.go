@@ -104,10 +104,11 @@ type pipe struct {
 	op   string
 	read func(*round) (n int, err error)
 
-	bounded context.Context // ends Grace after the caller's ctx; limits the last commit or abort
-	rand    machine.Rand    // for the jitter of backoffs
-	unclear bool            // the last transaction's outcome or the consumer's positions are unknown
-	idle    int             // rounds in a row that had nothing to commit
+	bounded     context.Context // ends Grace after the caller's ctx; limits the last commit or abort
+	rand        machine.Rand    // for the jitter of backoffs
+	unclear     bool            // the last transaction's outcome or the consumer's positions are unknown
+	onlyOffsets bool            // the last round has tried to commit without a record
+	idle        int             // rounds in a row that had nothing to commit
 
 	recordLimit int // of the next round; see fitRecords
 
@@ -214,7 +215,8 @@ func (p *pipe) shouldRetry(ctx context.Context, err error) bool {
 	case errors.Is(err, ErrClosed):
 		return false
 	}
-	if isPermanent(err) {
+	// An idle pipe only keeps its offsets from expiring. If that is refused, it waits like a consumer.
+	if isPermanent(err) && !p.onlyOffsets {
 		p.s.cl.Logger().Error("kafka transactions: stopped, because a retry cannot help", "transactional.id", p.s.ID(), "error", err)
 		return false
 	}

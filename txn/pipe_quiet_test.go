@@ -9,7 +9,10 @@ import (
 
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker"
+	"github.com/ottla-kafka/ottla/fakebroker/fault"
 	"github.com/ottla-kafka/ottla/txn"
+	"github.com/ottla-kafka/ottla/wire"
+	"github.com/ottla-kafka/ottla/wire/errcode"
 )
 
 // consumeByHand is the loop of Session.Consume. It begins no transaction while it has no records.
@@ -54,4 +57,21 @@ func TestAQuietWeekAndAShortStopRepeatNoResult(t *testing.T) {
 				fakebroker.Config("offsets.retention.check.interval.ms", "10000"))
 		})
 	}
+}
+
+func TestAnIdlePipeOutlivesALostRight(t *testing.T) {
+	inPlant(t, 2, 2, func(t *testing.T, p *plant) {
+		w := p.runs(func(ctx context.Context, w *worker) error { return w.s.Pipe(ctx, w.c, passOn) })
+		p.write(10)
+		time.Sleep(10 * time.Second)
+		refusal := p.k.Inject(fault.On(wire.KeyTxnOffsetCommit).Error(errcode.TopicAuthorizationFailed))
+		time.Sleep(3 * time.Minute)
+		refusal.Remove()
+
+		p.write(10)
+		time.Sleep(time.Minute)
+		w.stop(t)
+		require.ErrorIs(t, w.err, context.Canceled)
+		p.once()
+	})
 }

@@ -48,6 +48,7 @@ func (p *pipe) transaction(ctx context.Context) (err error) {
 	reading, handling, stop := p.in.Watch(ctx)
 	defer stop()
 	t := &round{p: p, ctx: ctx}
+	p.onlyOffsets = false
 	t.handling, t.cancelHandling = context.WithCancelCause(handling)
 	t.reading, t.stopReading = context.WithCancelCause(t.handling)
 	defer t.cancelHandling(context.Canceled) // ends both
@@ -214,6 +215,7 @@ func (t *round) end(err error) error {
 // commit commits the transaction, and retries while the outcome is unknown.
 func (t *round) commit() error {
 	p := t.p
+	p.onlyOffsets = t.n == 0
 	changed := t.n > 0 || p.in.Pending()
 	t.unwatchTx()
 	for attempt := 1; ; attempt++ {
