@@ -31,11 +31,11 @@ func (r *Request) NoteMember() {
 	case *message.StreamsGroupHeartbeatRequest:
 		id = req.MemberId
 	}
-	if id == "" || r.x == nil {
+	m := r.session.members
+	if id == "" || m == nil { // a late request has no connection
 		return
 	}
 
-	m := r.session.members
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.ended == nil || len(m.ended) == maxMembers {
