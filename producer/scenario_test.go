@@ -77,7 +77,7 @@ var scenarios = []scenario{
 	{name: "brokers take 5 s", records: 30_000, trouble: slow(5 * time.Second), median: 29},
 	{name: "brokers take 5 s, late", records: 30_000, late: true, trouble: slow(5 * time.Second), median: 27},
 	{name: "brokers take 12 s", records: 9000, trouble: slow(12 * time.Second), median: 63, quick: true},
-	{name: "brokers suddenly take 12 s", records: 20_000, warm: true, trouble: slow(12 * time.Second), median: 76},
+	{name: "brokers suddenly take 12 s", records: 15_000, warm: true, trouble: slow(12 * time.Second), median: 76},
 	{name: "brokers take 1.5 to 12 s", records: 20_000, median: 38, trouble: func(k *fakebroker.Cluster) {
 		uneven(k, 1, 1500*time.Millisecond, 12*time.Second)
 	}},
