@@ -80,6 +80,10 @@ func TestWaysToReadAllocateAlmostNothingPerRecord(t *testing.T) {
 	const warm, n = 4000, 12_000
 	ways := map[string]func(context.Context, *consumer.Consumer, consumer.Handler) error{
 		"RunBatches": runInBatches,
+		// Each fetch starts the workers anew, and this counts what a record costs.
+		"Run": func(ctx context.Context, c *consumer.Consumer, f consumer.Handler) error {
+			return c.Run(ctx, f, consumer.Concurrency(4))
+		},
 		"Poll": func(ctx context.Context, c *consumer.Consumer, f consumer.Handler) error {
 			for {
 				list, err := c.Poll(ctx, 0)
@@ -92,7 +96,7 @@ func TestWaysToReadAllocateAlmostNothingPerRecord(t *testing.T) {
 			}
 		},
 	}
-	for _, name := range []string{"Run", "Serve", "Records"} {
+	for _, name := range []string{"Serve", "Records"} {
 		ways[name] = waysToRead[name]
 	}
 	withFleet(t, 1, func(t *testing.T, fl *fleet) {
