@@ -18,6 +18,10 @@ import (
 
 // This file derives what keeps records from being processed. Health and the client's table of waits both read that.
 
+// vagueAfter is the age from which a wait that names no record is reported. It is one sample after ReportAfter, so
+// that a record that holds its partition back is named first.
+const vagueAfter = progress.ReportAfter + progressEvery
+
 // waits returns the consumer's entries in the table of waits. Those of its partitions are from the last sample.
 func (m *monitor) waits() []client.Wait {
 	list := m.waitsOf(m.topicObstacles())
@@ -130,7 +134,7 @@ func behindFailures(m *monitor, now time.Time, known []progress.Obstacle) (list 
 
 	for _, p := range m.Partitions() {
 		age := m.progress.Age(p.TopicPartition, p.Position, now)
-		if p.Lag() > 0 && age >= progress.ReportAfter && !m.waitsOnPurpose(p) {
+		if p.Lag() > 0 && age >= vagueAfter && !m.waitsOnPurpose(p) {
 			err := fmt.Errorf("%s is %s behind, and records keep failing: %w",
 				p.TopicPartition, age.Round(time.Second), failure.Err)
 			list = append(list, progress.At(p.TopicPartition, now.Add(-age), "handler", err))
@@ -207,8 +211,7 @@ func (m *monitor) processingObstacles(now time.Time, h *Health, others []client.
 
 	limit := m.cfg.Group.MaxPollInterval
 	mustRead := m.cfg.joins() || (h.Reading && !m.progress.UnreadSince(now.Add(-min(limit, still))))
-	// One sample after ReportAfter, so that a record that holds its partition back is named first.
-	if !mustRead || still == 0 || still < min(progress.ReportAfter+progressEvery, limit) {
+	if !mustRead || still == 0 || still < min(vagueAfter, limit) {
 		return list
 	}
 
