@@ -223,6 +223,7 @@ func (c *conn) handleResponse(frame []byte, began time.Time) error {
 		l.c.reached.Store(c.addr, true)
 	}
 	l.failures = 0
+	l.served = sent.At
 	call := sent.Value
 	measured := l.measure(sent, len(frame), began, now)
 	c.extendWrites(now) // a broker reads the next request only now

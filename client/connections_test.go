@@ -288,6 +288,33 @@ func TestHealthTellsTheState(t *testing.T) {
 	})
 }
 
+func TestHealthIsOKWhileABrokerRespondsToOtherRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var silent atomic.Bool
+		_, c := start(t, 2, func(r *wiretest.Request) message.Response {
+			if r.Key == wire.KeyMetadata && silent.Load() {
+				return wiretest.NoAnswer
+			}
+			return serveCluster(r)
+		})
+		require.True(t, c.Health(t.Context()).OK)
+		silent.Store(true)
+		probe := func() client.Health {
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			defer cancel()
+			return c.Health(ctx)
+		}
+		require.False(t, probe().OK)
+
+		for id := range int32(2) { // the probe blocks the connection to one of them
+			time.AfterFunc(time.Second, func() { c.Request(t.Context(), client.Broker(id+1), clusterRequest()) })
+		}
+		h := probe()
+		require.ErrorIs(t, h.Err, context.DeadlineExceeded)
+		require.True(t, h.OK)
+	})
+}
+
 func TestControllerIsAskedAgainWhenItMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var requested atomic.Int32

@@ -60,7 +60,10 @@ func (c *Client) Health(ctx context.Context) Health {
 	}
 	h.Problems = c.meter.Problems()
 	h.Waits = m.Waits
+
+	// The request may have waited behind others, or at the one broker that is silent.
+	responds := err == nil || slices.ContainsFunc(c.allLinks(), func(l *link) bool { return l.servedSince(began) })
 	// APITimeout allows for a refresh that is in progress.
-	h.OK = err == nil && h.MetadataAge < c.cfg.MetadataMaxAge+c.cfg.APITimeout && len(h.Problems) == 0
+	h.OK = responds && h.MetadataAge < c.cfg.MetadataMaxAge+c.cfg.APITimeout && len(h.Problems) == 0
 	return h
 }

@@ -48,6 +48,7 @@ type link struct {
 	failures int
 	lastErr  error // of the newest attempt to connect
 	trouble  linkTrouble
+	served   time.Time // when the last request that has had its response was sent
 
 	gauge       window.Gauge
 	sender      window.Sender
@@ -313,6 +314,13 @@ func (l *link) connected() (up bool, load int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.conn != nil, len(l.queue) + l.inflight.Len()
+}
+
+// servedSince reports whether the broker has responded to a request that was sent after then.
+func (l *link) servedSince(then time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.served.After(then)
 }
 
 // inBackoff reports whether the link is waiting to reconnect after a failure.
