@@ -14,7 +14,6 @@ var exemptions = []struct{ checks, programs, days, reason string }{
 	{"contained", "loop+,job+,pipe+", "poison_record+,hung_call+,hot_key+", "it processes one record at a time"},
 	{"explained.log,explained.metric,explained.end", "loop+,job+,pipe+", "hot_key+",
 		"a record that queues behind slow ones is lag, and no wait"},
-	{"explained.end", "pipe+", "poison_record_and_deploy", "bad records keep the first process behind until it stops"},
 	{"contained", "sink+", "poison_record+,hung_call+", "a batch waits as a whole"},
 	{"contained", "typed+", "poison_record+", "without a DLQ, Run ends at a record that keeps failing"},
 	{"probed.ready", "pipe+", "too_few_replicas+,full_disk+",

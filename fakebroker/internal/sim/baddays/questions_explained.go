@@ -219,7 +219,10 @@ func (c *Cell) noEnd() string {
 		return "" // healed finds that
 	}
 	for _, p := range c.processes {
-		seen := p.Started < end-2*time.Minute && p.Stopped > end+20*time.Second
+		// Shorter waits may follow the last long one, until a deploy stops the process.
+		waitsLater := func(s sample) bool { return s.at > end && len(namedByMetrics(s.metrics)) > 0 }
+		goesOn := p.Stopped < c.Run.Ended && slices.ContainsFunc(p.samples, waitsLater)
+		seen := p.Started < end-2*time.Minute && p.Stopped > end+20*time.Second && !goesOn
 		if seen && !slices.ContainsFunc(p.log, func(l line) bool { return isEnd(l) && l.at > end-2*time.Minute }) {
 			return fmt.Sprintf("work has waited until %s, and process %d has not logged the end", clock(end), p.number)
 		}
