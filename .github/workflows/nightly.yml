@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [interop-all, race-all, fuzz, windows, newest, seeds, flaky, sdk, crowds, bank, cluster, memory, schemas, hosts, mixed, logins, journal, streams, old, queues, control, languages, console, dev, bench, build-cost, applications, image, clients, known-bugs, days, alerts]
+        stage: [full, interop-all, race-all, fuzz, windows, newest, seeds, flaky, sdk, crowds, bank, cluster, memory, schemas, hosts, mixed, logins, journal, streams, old, queues, control, languages, console, dev, bench, build-cost, applications, image, clients, known-bugs, days, alerts]
     steps:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
