@@ -87,7 +87,7 @@ func idlePartitions(k *Cluster, g *Group, others map[reader]int) (idle []TopicPa
 	}
 
 	for topic := range topics {
-		for index := range newestImage(k).Topic(topic).Count() {
+		for index := range max(newestImage(k).Topic(topic).Count(), 1) { // the topic may not exist yet
 			if p := (TopicPartition{topic, index}); !positioned[p] {
 				idle = append(idle, p)
 			}

@@ -79,8 +79,9 @@ func abortTransactions(ctx context.Context, k *Cluster) error {
 	return nil
 }
 
-// expireDisconnected removes the members whose client has gone without leaving its group, as a killed or a static one
-// does. Until its session ended, such a member would pass for that of the next test, and keep its partitions.
+// expireDisconnected removes the members without a connection to their coordinator. One whose client has gone without
+// leaving would pass for that of the next test, and keep its partitions until its session ended. One that only has not
+// found its new coordinator yet joins again.
 func expireDisconnected(ctx context.Context, k *Cluster) error {
 	ids, err := k.Groups(ctx)
 	for _, id := range ids {
@@ -90,7 +91,7 @@ func expireDisconnected(ctx context.Context, k *Cluster) error {
 				return err
 			}
 			for _, m := range groupOf(view).Members {
-				if b.Requests().HasDisconnected(m.ID) {
+				if !b.Requests().IsConnected(m.ID) {
 					err = errors.Join(err, b.CommandGroup(ctx, id, group.ExpireSession{Group: id, Member: m.ID}))
 				}
 			}

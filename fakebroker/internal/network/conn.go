@@ -28,8 +28,7 @@ type Conn struct {
 	State any
 	// Ended, if the Handler has set it, is called once, when the connection has ended. It must not block.
 	Ended func()
-	// HasEnded is set at that time. It may be kept, and does not keep the connection in memory.
-	HasEnded *atomic.Bool
+	Peer  *Peer
 
 	server  *SocketServer
 	nc      net.Conn // as accepted
@@ -47,7 +46,7 @@ type Conn struct {
 
 func newConn(f *SocketServer, l Listener, nc net.Conn, ip string) *Conn {
 	c := &Conn{
-		HasEnded: new(atomic.Bool),
+		Peer:     &Peer{tcp: tcpOf(nc)},
 		Listener: l.Name,
 		Auth:     l.Auth,
 		Remote:   nc.RemoteAddr(),
@@ -105,7 +104,7 @@ func (c *Conn) serve() {
 	c.abort(err)
 	_ = c.rw.Close()
 	c.report(err)
-	c.HasEnded.Store(true)
+	c.Peer.ended.Store(true)
 	if c.Ended != nil {
 		c.Ended()
 	}

@@ -2,24 +2,26 @@ package request
 
 import (
 	"sync"
-	"sync/atomic"
 
+	"github.com/ottla-kafka/ottla/fakebroker/internal/network"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
 // maxMembers limits memberConnections. After that it starts again, and the next heartbeats fill it.
 const maxMembers = 10_000
 
-// memberConnections knows for each member of a group whether the connection of its last request has ended.
+// memberConnections has the connection of the last request of each member of a group.
 type memberConnections struct {
 	mu    sync.Mutex
-	ended map[string]*atomic.Bool // by member id
+	peers map[string]*network.Peer // by member id
 }
 
 // NoteMember remembers the connection of a request that keeps a member in its group.
 func (r *Request) NoteMember() {
 	var id string
 	switch req := r.Body.(type) {
+	case *message.JoinGroupRequest:
+		id = req.MemberId
 	case *message.SyncGroupRequest:
 		id = req.MemberId
 	case *message.HeartbeatRequest:
@@ -38,16 +40,16 @@ func (r *Request) NoteMember() {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.ended == nil || len(m.ended) == maxMembers {
-		m.ended = map[string]*atomic.Bool{}
+	if m.peers == nil || len(m.peers) == maxMembers {
+		m.peers = map[string]*network.Peer{}
 	}
-	m.ended[id] = r.x.Conn.HasEnded
+	m.peers[id] = r.x.Conn.Peer
 }
 
-// HasDisconnected reports whether a member has spoken to this server, and its connection has ended since.
-func (srv *Server) HasDisconnected(member string) bool {
+// IsConnected reports whether a member has spoken to this server, on a connection that is still open.
+func (srv *Server) IsConnected(member string) bool {
 	srv.members.mu.Lock()
-	defer srv.members.mu.Unlock()
-	ended := srv.members.ended[member]
-	return ended != nil && ended.Load()
+	peer := srv.members.peers[member]
+	srv.members.mu.Unlock()
+	return peer != nil && peer.Connected()
 }

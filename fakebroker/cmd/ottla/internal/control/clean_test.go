@@ -46,7 +46,7 @@ func TestACleanSlateTakesNothingFromAClient(t *testing.T) {
 
 func TestACleanSlateRemovesTheMembersThatHaveGone(t *testing.T) {
 	inEachLab(t, func(l *lab) {
-		for _, protocol := range []string{"classic", "consumer"} {
+		for i, protocol := range []string{"classic", "consumer", "classic", "consumer"} {
 			cl, err := client.New(client.Cluster(l.k), client.Logger(nil))
 			require.NoError(l, err)
 			c, err := consumer.New(cl, consumer.Group("billing"), consumer.Topics("orders"),
@@ -54,6 +54,9 @@ func TestACleanSlateRemovesTheMembersThatHaveGone(t *testing.T) {
 			require.NoError(l, err)
 			go c.Poll(l.Context(), 1) // ends with Abandon
 			l.post("/wait/group", `{"group":"billing","members":1}`)
+			if i >= 2 { // the next coordinator has the member from the log, and never hears from it
+				l.post("/brokers/kill", "")
+			}
 			c.Abandon()
 			require.NoError(l, cl.Close())
 			time.Sleep(100 * time.Millisecond)
@@ -61,7 +64,7 @@ func TestACleanSlateRemovesTheMembersThatHaveGone(t *testing.T) {
 			l.post("/clean", "")
 			g, err := l.k.Group(l.Context(), "billing")
 			require.NoError(l, err)
-			require.Empty(l, g.Members, protocol)
+			require.Empty(l, g.Members, "%s, round %d", protocol, i)
 		}
 	})
 }

@@ -98,6 +98,13 @@ func TestAShareGroupGetsARecordThatIsWrittenAfterTheWait(t *testing.T) {
 	})
 }
 
+func TestTheWaitIncludesATopicThatDoesNotExistYet(t *testing.T) {
+	inLab(t, 1, func(l *lab) {
+		l.run(consumer.Group("billing"), consumer.Topics("orders", "later"))
+		require.GreaterOrEqual(l, timed(func() { l.post("/wait/group", `{"group":"billing"}`) }), 5*time.Second)
+	})
+}
+
 func TestAMemberThatNeverFetchesPassesTheWait(t *testing.T) {
 	inLab(t, 1, func(l *lab) {
 		l.findCoordinator(0)
