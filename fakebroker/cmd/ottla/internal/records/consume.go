@@ -135,86 +135,92 @@ func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where positio
 			cfg.Isolation = consumer.ReadUncommitted
 		}
 		cfg.FailFast, cfg.UntilEnd = true, c.Exit
-		read := c.readAssigned
+		job := consumeJob{ConsumeCmd: c, std: std, s: s, where: where, show: show}
+		read := job.readAssigned
 		if c.Group != "" {
-			read = c.readAsMember
+			read = job.readAsMember
 		}
-		return cmp.Or(read(ctx, std, s, cfg, where, show), show.end())
+		return cmp.Or(read(ctx, cfg), show.end())
 	})
 }
 
+// consumeJob is a run of consume with its connection.
+type consumeJob struct {
+	*ConsumeCmd
+	std   cli.Streams
+	s     *cli.Session
+	where positions
+	show  *printer
+}
+
 // readAssigned reads without a group. With -e the partitions without a leader come last, so that they delay no other.
-func (c *ConsumeCmd) readAssigned(ctx context.Context, std cli.Streams, s *cli.Session, cfg consumer.Config,
-	where positions, show *printer) error {
+func (j *consumeJob) readAssigned(ctx context.Context, cfg consumer.Config) error {
 	cfg.Group = consumer.DefaultConfig().Group // group.id of the properties is for -g
-	online, offline, err := where.chosen(ctx, s, c.Topics...)
-	if !c.Exit {
+	online, offline, err := j.where.chosen(ctx, j.s, j.Topics...)
+	if !j.Exit {
 		online, offline = slices.Concat(online, offline), nil
 	}
 	if err == nil && len(online) > 0 {
-		err = c.readPartitions(ctx, std, s, cfg, where, online, show)
+		err = j.readPartitions(ctx, cfg, online)
 	}
-	if err != nil || len(offline) == 0 || show.isFull() {
+	if err != nil || len(offline) == 0 || j.show.isFull() {
 		return err
 	}
-	std.Notef("still waiting: %s without a leader, such as %v", cli.Count(len(offline), "partition"), offline[0])
-	return c.readPartitions(ctx, std, s, cfg, where, offline, show)
+	j.std.Notef("still waiting: %s without a leader, such as %v", cli.Count(len(offline), "partition"), offline[0])
+	return j.readPartitions(ctx, cfg, offline)
 }
 
-func (c *ConsumeCmd) readPartitions(ctx context.Context, std cli.Streams, s *cli.Session, cfg consumer.Config,
-	where positions, list []admin.TopicPartition, show *printer) error {
-	if start, ok := where.place(); ok && c.Until == "" {
+func (j *consumeJob) readPartitions(ctx context.Context, cfg consumer.Config, list []admin.TopicPartition) error {
+	if start, ok := j.where.place(); ok && j.Until == "" {
 		for _, tp := range list {
 			consumer.AssignAt(tp.Topic, tp.Partition, start)(&cfg)
 		}
-		return c.readWith(ctx, std, s, cfg, nil, show)
+		return j.readWith(ctx, cfg, nil)
 	}
 
-	ranges, err := where.ranges(ctx, std, s, cfg, list)
+	ranges, err := j.where.ranges(ctx, j.std, j.s, cfg, list)
 	if err != nil {
 		return err
 	}
 	ends := assign(&cfg, ranges)
-	if c.Until == "" { // -o -N goes on with new records
+	if j.Until == "" { // -o -N goes on with new records
 		ends = nil
 	}
-	return c.readWith(ctx, std, s, cfg, ends, show)
+	return j.readWith(ctx, cfg, ends)
 }
 
 // readWith runs a consumer. ends is nil without --until.
-func (c *ConsumeCmd) readWith(ctx context.Context, std cli.Streams, s *cli.Session, cfg consumer.Config,
-	ends map[admin.TopicPartition]int64, show *printer) error {
-	r, err := consumer.New(s.Client, func(c *consumer.Config) { *c = cfg })
+func (j *consumeJob) readWith(ctx context.Context, cfg consumer.Config, ends map[admin.TopicPartition]int64) error {
+	r, err := consumer.New(j.s.Client, func(c *consumer.Config) { *c = cfg })
 	if err != nil {
 		return cli.UsageError(err)
 	}
-	err = cmp.Or(c.read(ctx, std, r, ends, show), show.flush())
-	return cmp.Or(err, c.leave(ctx, r, err)) // commits, so it comes after the last write
+	err = cmp.Or(j.read(ctx, r, ends), j.show.flush())
+	return cmp.Or(err, j.leave(ctx, r, err)) // commits, so it comes after the last write
 }
 
 // read prints records until -n, -e or --until is satisfied. It flushes after each poll, so that a pipe gets them
 // without delay.
-func (c *ConsumeCmd) read(ctx context.Context, std cli.Streams, r *consumer.Consumer,
-	ends map[admin.TopicPartition]int64, show *printer) error {
-	progress := cli.NewProgress(std.Err, -1)
+func (j *consumeJob) read(ctx context.Context, r *consumer.Consumer, ends map[admin.TopicPartition]int64) error {
+	progress := cli.NewProgress(j.std.Err, -1)
 	defer progress.Done()
-	showsProgress := c.Exit && isFile(std.Out) // the reader of a pipe may write to the terminal
-	poll, stop := c.poller(ctx, std, r)
+	showsProgress := j.Exit && isFile(j.std.Out) // the reader of a pipe may write to the terminal
+	poll, stop := j.poller(ctx, r)
 	defer stop()
 
 	for {
-		records, err := poll(int(min(c.Count-show.n, 500)))
+		records, err := poll(int(min(j.Count-j.show.n, 500)))
 		for i := range records {
 			record := &records[i]
 			if end, bounded := ends[record.TopicPartition()]; bounded && record.Offset >= end {
 				_ = r.Remove(record.TopicPartition()) // an earlier record of this poll may have removed it
 				continue
 			}
-			if err := show.record(ctx, record); err != nil || show.isFull() {
+			if err := j.show.record(ctx, record); err != nil || j.show.isFull() {
 				return err
 			}
 		}
-		if flushed := show.flush(); flushed != nil {
+		if flushed := j.show.flush(); flushed != nil {
 			return flushed
 		}
 		if errors.Is(err, io.EOF) || (ends != nil && len(r.Partitions()) == 0) {
@@ -224,7 +230,7 @@ func (c *ConsumeCmd) read(ctx context.Context, std cli.Streams, r *consumer.Cons
 			return err
 		}
 		if showsProgress {
-			progress.Set(show.n, shown.Count(show.n, "record"))
+			progress.Set(j.show.n, shown.Count(j.show.n, "record"))
 		}
 	}
 }
@@ -237,15 +243,15 @@ func isFile(w io.Writer) bool {
 
 // poller returns Poll. For a dump that may be written to a topic again, it returns one that warns of transactions.
 // Only batches tell of them.
-func (c *ConsumeCmd) poller(ctx context.Context, std cli.Streams,
+func (j *consumeJob) poller(ctx context.Context,
 	r *consumer.Consumer) (poll func(most int) ([]consumer.Record, error), stop func()) {
-	isDump := c.Output != "text" && c.Group == "" && c.Isolation == ""
+	isDump := j.Output != "text" && j.Group == "" && j.Isolation == ""
 	if !isDump || r.Config().Isolation == consumer.ReadCommitted {
 		return func(most int) ([]consumer.Record, error) { return r.Poll(ctx, most) }, func() {}
 	}
 	next, stop := iter.Pull2(r.Batches(ctx))
 	warn := sync.OnceFunc(func() {
-		std.Notef("warning: the topic has transactions, and the records of aborted and open ones are printed, too: " +
+		j.std.Notef("warning: the topic has transactions, and the records of aborted and open ones are printed, too: " +
 			"add --isolation read_committed, or use 'ottla copy'")
 	})
 	return func(int) ([]consumer.Record, error) {

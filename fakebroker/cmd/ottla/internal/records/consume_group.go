@@ -10,23 +10,22 @@ import (
 )
 
 // readAsMember joins the group of -g. -o applies only to partitions without a committed offset.
-func (c *ConsumeCmd) readAsMember(ctx context.Context, std cli.Streams, s *cli.Session, cfg consumer.Config,
-	where positions, show *printer) error {
-	start, ok := where.place()
+func (j *consumeJob) readAsMember(ctx context.Context, cfg consumer.Config) error {
+	start, ok := j.where.place()
 	switch {
-	case len(c.Partition) > 0:
+	case len(j.Partition) > 0:
 		return cli.Usagef("consume: use either -p or -g: the group assigns the partitions")
 	case !ok:
 		return cli.Usagef("consume: with -g, -o can only be start, end or @TIME: "+
-			"to move committed offsets, use 'ottla groups reset-offsets %s'", c.Group)
+			"to move committed offsets, use 'ottla groups reset-offsets %s'", j.Group)
 	}
-	cfg.Group.ID = c.Group
-	cfg.Topics = c.Topics
+	cfg.Group.ID = j.Group
+	cfg.Topics = j.Topics
 	cfg.From = start
-	if err := c.beforeJoining(ctx, std, s, c.Group); err != nil {
+	if err := j.beforeJoining(ctx, j.std, j.s, j.Group); err != nil {
 		return err
 	}
-	return c.readWith(ctx, std, s, cfg, nil, show)
+	return j.readWith(ctx, cfg, nil)
 }
 
 // beforeJoining checks the topics, and warns if the group has members.
