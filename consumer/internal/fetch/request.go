@@ -69,31 +69,27 @@ func forget(req *message.FetchRequest, g machine.Forgotten) {
 
 // appendOffsets writes a ListOffsets request.
 func (d *Driver) appendOffsets(l *machine.Lookup) func([]byte, int16) ([]byte, error) {
-	return func(dst []byte, version int16) ([]byte, error) {
-		places := make([]offsets.Place, len(l.Parts))
-		for i, p := range l.Parts {
-			places[i] = offsets.Place{TopicPartition: p.TopicPartition, LeaderEpoch: p.LeaderEpoch, Timestamp: p.Timestamp}
-		}
-		return offsets.ListRequest(d.opts.ReadCommitted, places...).AppendTo(dst, version)
+	places := make([]offsets.Place, len(l.Parts))
+	for i, p := range l.Parts {
+		places[i] = offsets.Place{TopicPartition: p.TopicPartition, LeaderEpoch: p.LeaderEpoch, Timestamp: p.Timestamp}
 	}
+	return offsets.ListRequest(d.opts.ReadCommitted, places...).AppendTo
 }
 
 // appendEpochs writes an OffsetForLeaderEpoch request.
 func appendEpochs(l *machine.Lookup) func([]byte, int16) ([]byte, error) {
-	return func(dst []byte, version int16) ([]byte, error) {
-		req := message.NewOffsetForLeaderEpochRequest()
-		req.ReplicaId = consumerReplica
-		at := map[string]int{}
-		for _, p := range l.Parts {
-			i, ok := at[p.Topic]
-			if !ok {
-				i = len(req.Topics)
-				at[p.Topic] = i
-				req.Topics = append(req.Topics, message.OffsetForLeaderTopic{Topic: p.Topic})
-			}
-			req.Topics[i].Partitions = append(req.Topics[i].Partitions, message.OffsetForLeaderPartition{Partition: p.Partition,
-				CurrentLeaderEpoch: p.LeaderEpoch, LeaderEpoch: p.Epoch})
+	req := message.NewOffsetForLeaderEpochRequest()
+	req.ReplicaId = consumerReplica
+	at := map[string]int{}
+	for _, p := range l.Parts {
+		i, ok := at[p.Topic]
+		if !ok {
+			i = len(req.Topics)
+			at[p.Topic] = i
+			req.Topics = append(req.Topics, message.OffsetForLeaderTopic{Topic: p.Topic})
 		}
-		return req.AppendTo(dst, version)
+		req.Topics[i].Partitions = append(req.Topics[i].Partitions, message.OffsetForLeaderPartition{Partition: p.Partition,
+			CurrentLeaderEpoch: p.LeaderEpoch, LeaderEpoch: p.Epoch})
 	}
+	return req.AppendTo
 }

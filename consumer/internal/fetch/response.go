@@ -12,11 +12,22 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
+// ReadReply decodes a response, or returns the error of its request.
+func ReadReply(r seam.Reply, into message.Response) error {
+	if r.Err != nil {
+		return r.Err
+	}
+	if err := into.ReadFrom(wire.NewReader(r.Body), r.Version); err != nil {
+		return fmt.Errorf("response to %v v%d of %d bytes: %w", into.Key(), r.Version, len(r.Body), err)
+	}
+	return nil
+}
+
 // decodeFetch converts a fetch response to an event. It does not copy the records.
 func (d *Driver) decodeFetch(f *machine.Fetch, r seam.Reply, owner *charge) (machine.FetchReceived, []client.Node, error) {
 	var resp message.FetchResponse
-	if err := resp.ReadFrom(wire.NewReader(r.Body), r.Version); err != nil {
-		return machine.FetchReceived{}, nil, fmt.Errorf("response to Fetch v%d of %d bytes: %w", r.Version, len(r.Body), err)
+	if err := ReadReply(r, &resp); err != nil {
+		return machine.FetchReceived{}, nil, err
 	}
 	ev := machine.FetchReceived{Broker: f.Broker, Code: errcode.Code(resp.ErrorCode), SessionID: resp.SessionId}
 	ev.Throttled = resp.ThrottleTimeMs > 0
@@ -73,13 +84,9 @@ func (d *Driver) part(t *message.FetchableTopicResponse, p *message.FetchRespons
 
 // decodeOffsets converts a ListOffsets response to an event.
 func decodeOffsets(l *machine.Lookup, r seam.Reply) machine.OffsetsReceived {
-	ev := machine.OffsetsReceived{Lookup: l, Err: r.Err}
-	if r.Err != nil {
-		return ev
-	}
 	var resp message.ListOffsetsResponse
-	if err := resp.ReadFrom(wire.NewReader(r.Body), r.Version); err != nil {
-		ev.Err = fmt.Errorf("response to ListOffsets v%d of %d bytes: %w", r.Version, len(r.Body), err)
+	ev := machine.OffsetsReceived{Lookup: l, Err: ReadReply(r, &resp)}
+	if ev.Err != nil {
 		return ev
 	}
 	found := offsets.Listed(&resp)
@@ -95,13 +102,9 @@ func decodeOffsets(l *machine.Lookup, r seam.Reply) machine.OffsetsReceived {
 
 // decodeEpochs converts an OffsetForLeaderEpoch response to an event.
 func (d *Driver) decodeEpochs(l *machine.Lookup, r seam.Reply) machine.EpochEndsReceived {
-	ev := machine.EpochEndsReceived{Lookup: l, Err: r.Err}
-	if r.Err != nil {
-		return ev
-	}
 	var resp message.OffsetForLeaderEpochResponse
-	if err := resp.ReadFrom(wire.NewReader(r.Body), r.Version); err != nil {
-		ev.Err = fmt.Errorf("response to OffsetForLeaderEpoch v%d of %d bytes: %w", r.Version, len(r.Body), err)
+	ev := machine.EpochEndsReceived{Lookup: l, Err: ReadReply(r, &resp)}
+	if ev.Err != nil {
 		return ev
 	}
 	ends := map[machine.TopicPartition]machine.EpochEnd{}

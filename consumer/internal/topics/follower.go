@@ -25,10 +25,10 @@ type Follower struct {
 	look   chan struct{}  // capacity 1: triggers topic discovery
 
 	changing sync.Mutex // held through a whole change of the topics, so that two cannot interleave; taken before mu
+	listed   bool       // discovery has succeeded at least once; protected by changing
 
 	mu      sync.Mutex
 	pattern *Subscription // nil if the subscription lists its topics
-	listed  bool          // discovery has succeeded at least once
 	topics  map[string]*followed
 	deleted map[string]wire.UUID // ids of matching topics that were deleted, to notice their replacement
 }
@@ -41,7 +41,6 @@ type followed struct {
 	id         wire.UUID
 	before     wire.UUID // id of the deleted topic of the same name; zero if none
 	partitions int32     // how many of them are read
-	known      bool      // metadata has said whether it exists
 	late       bool      // it was created after the subscription, so it is read from its start
 }
 
@@ -123,7 +122,6 @@ func (f *Follower) onMetadata(top *client.Topology) {
 		}
 		if len(now.Partitions) == 0 {
 			t.late = t.late || isMissing(now.Err)
-			t.known = true
 			continue
 		}
 		if n := int32(len(now.Partitions)); n < t.partitions && now.ID != t.id && f.o.Adopt {
@@ -142,14 +140,11 @@ func (f *Follower) onMetadata(top *client.Topology) {
 		}
 		t.id = now.ID
 		t.before = wire.UUID{}
-		t.known = true
 	}
 }
 
 // discover looks for topics that match the pattern, while there is one.
 func (f *Follower) discover() {
-	timer := time.NewTimer(f.o.DiscoverEvery)
-	defer timer.Stop()
 	for {
 		f.mu.Lock()
 		pattern := f.pattern
@@ -162,12 +157,11 @@ func (f *Follower) discover() {
 					"pattern", pattern.Pattern.String(), "error", err)
 			}
 		}
-		timer.Reset(f.o.DiscoverEvery)
 		select {
 		case <-f.ctx.Done():
 			return
 		case <-f.look:
-		case <-timer.C:
+		case <-time.After(f.o.DiscoverEvery):
 		}
 	}
 }
@@ -180,9 +174,7 @@ func (f *Follower) discovered(pattern *Subscription, names []string) {
 		return
 	}
 	f.set(names, f.listed)
-	f.mu.Lock()
 	f.listed = true
-	f.mu.Unlock()
 }
 
 // Subscribe changes the topics.
@@ -220,10 +212,7 @@ func (f *Follower) Close() {
 	f.changing.Lock()
 	defer f.changing.Unlock()
 	f.mu.Lock()
-	names := make([]string, 0, len(f.topics))
-	for name := range f.topics {
-		names = append(names, name)
-	}
+	names := slices.Collect(maps.Keys(f.topics))
 	clear(f.topics)
 	f.mu.Unlock()
 	seam.RemoveTopics(f.o.Client, names...)

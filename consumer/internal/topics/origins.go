@@ -41,9 +41,9 @@ type Origins struct {
 	mu      sync.Mutex
 	ready   chan struct{} // closed when the fields below are filled; nil before the first lookup
 	topics  map[string]Snapshot
-	listed  bool                      // topics has every topic that the cluster had
-	offsets map[string]map[int32]bool // partitions for which the group had an offset, by topic
-	next    *sharedLookup             // the request that is still gathering names, or nil
+	listed  bool                    // topics has every topic that the cluster had
+	offsets map[topicPartition]bool // partitions for which the group had an offset; -1 stands for any of a topic
+	next    *sharedLookup           // the request that is still gathering names, or nil
 }
 
 // sharedLookup is one metadata request for several callers.
@@ -59,18 +59,20 @@ type sharedLookup struct {
 func (o *Origins) Record(names []string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	first := o.ready == nil
 	before := o.ready
 	done := make(chan struct{})
 	started := o.Go(func() { // ends with o.Ctx
 		defer close(done)
 		// Each clue gets worse while it waits: topics are created, and other members commit their starts.
 		var offsets sync.WaitGroup
-		if first && o.Group != "" {
-			offsets.Go(o.recordOffsets)
+		if before == nil && o.Group != "" {
+			offsets.Go(func() { _ = o.retry(o.recordOffsets) }) // it fails only with o.Ctx
 		}
-		lookUp := func() (map[string]Snapshot, error) { return o.lookUp(o.Ctx, names) }
-		topics, err := retryRequest(o.Ctx, o.Client, lookUp)
+		var topics map[string]Snapshot
+		err := o.retry(func() (err error) {
+			topics, err = o.lookUp(o.Ctx, names)
+			return err
+		})
 		offsets.Wait()
 		if err != nil {
 			return
@@ -90,11 +92,25 @@ func (o *Origins) Record(names []string) {
 	}
 }
 
-func (o *Origins) recordOffsets() {
-	offsets, _ := retryRequest(o.Ctx, o.Client, func() (map[string]map[int32]bool, error) { return o.committed(o.Ctx) })
+// recordOffsets notes the partitions for which the group has a committed offset.
+func (o *Origins) recordOffsets() error {
+	found, err := offsets.Fetch(o.Ctx, o.Client, offsets.Query{Group: o.Group})
+	if err != nil {
+		return err
+	}
+	had := map[topicPartition]bool{}
+	for tp, p := range found {
+		if p.Err != nil {
+			return p.Err
+		}
+		if p.At >= 0 {
+			had[tp], had[topicPartition{Topic: tp.Topic, Partition: -1}] = true, true
+		}
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.offsets = offsets
+	o.offsets = had
+	return nil
 }
 
 // watchCreation records the topics that the client's own first request finds missing. That request may auto-create
@@ -141,17 +157,14 @@ func (o *Origins) Knows(topic string) bool {
 	return known
 }
 
-// retryRequest retries a request with backoff until it succeeds or ctx ends.
-func retryRequest[T any](ctx context.Context, cl *client.Client, request func() (T, error)) (T, error) {
-	for failures := 1; ; failures++ {
-		result, err := request()
-		if err == nil {
-			return result, nil
-		}
-		if ended := wait.Sleep(ctx, StartBackoff(cl, true, failures)); ended != nil {
-			return result, ended
+// retry retries a request with backoff until it succeeds or o.Ctx ends.
+func (o *Origins) retry(request func() error) error {
+	for failures := 1; request() != nil; failures++ {
+		if err := wait.Sleep(o.Ctx, StartBackoff(o.Client, true, failures)); err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
 // Younger reports which of the partitions were created after the group subscribed. None of them has a committed offset.
@@ -176,15 +189,15 @@ func (o *Origins) Younger(ctx context.Context, parts []topicPartition) (map[topi
 	defer o.mu.Unlock()
 	for _, tp := range parts {
 		then, known := o.topics[tp.Topic]
-		id, had := now[tp.Topic].ID, o.offsets[tp.Topic]
+		id := now[tp.Topic].ID
 		switch {
+		case o.offsets[topicPartition{Topic: tp.Topic, Partition: -1}] && !o.offsets[tp]:
+			out[tp] = true
 		case !known:
 			out[tp] = o.listed
-		case tp.Partition >= then.Partitions, !id.IsZero() && id != then.ID:
-			out[tp] = true
+		default:
+			out[tp] = tp.Partition >= then.Partitions || (!id.IsZero() && id != then.ID)
 		}
-		added := len(had) > 0 && !had[tp.Partition]
-		out[tp] = out[tp] || added
 	}
 	return out, nil
 }
@@ -233,27 +246,6 @@ func (o *Origins) sendNext(gather time.Duration) {
 	o.mu.Unlock()
 	l.found, l.err = Now(o.Ctx, o.Client, slices.Sorted(maps.Keys(l.names)))
 	close(l.done)
-}
-
-// committed returns the partitions for which the group has a committed offset.
-func (o *Origins) committed(ctx context.Context) (map[string]map[int32]bool, error) {
-	found, err := offsets.Fetch(ctx, o.Client, offsets.Query{Group: o.Group})
-	if err != nil {
-		return nil, err
-	}
-	out := map[string]map[int32]bool{}
-	for tp, p := range found {
-		if p.Err != nil {
-			return nil, p.Err
-		}
-		if p.At >= 0 {
-			if out[tp.Topic] == nil {
-				out[tp.Topic] = map[int32]bool{}
-			}
-			out[tp.Topic][tp.Partition] = true
-		}
-	}
-	return out, nil
 }
 
 // StartBackoff returns the wait after failed lookups of where to start. They are retried without end, whatever the

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/consumer/internal/fetch"
 	"github.com/ottla-kafka/ottla/consumer/machine"
-	"github.com/ottla-kafka/ottla/wire"
 	"github.com/ottla-kafka/ottla/wire/errcode"
 	"github.com/ottla-kafka/ottla/wire/message"
 )
@@ -14,11 +14,8 @@ import (
 // OldestTransaction returns the producer with the oldest open transaction in a DescribeProducers response.
 func OldestTransaction(r seam.Reply) (open machine.OpenTransaction, err error) {
 	open.ProducerID, open.FirstOffset = -1, -1
-	if r.Err != nil {
-		return open, r.Err
-	}
 	var resp message.DescribeProducersResponse
-	if err := resp.ReadFrom(wire.NewReader(r.Body), r.Version); err != nil {
+	if err := fetch.ReadReply(r, &resp); err != nil {
 		return open, err
 	}
 	for _, t := range resp.Topics {
