@@ -26,8 +26,8 @@ func (c *Consumer) CaughtUp(ctx context.Context) error {
 	if c.shares() {
 		return ErrSharing
 	}
-	found, err := c.findEnds(ctx, ReadUncommitted)
-	w := &catchingUp{c: c, ends: found, checkedAt: time.Now()}
+	w := &catchingUp{c: c}
+	err := w.checkEnds(ctx)
 	done := c.source.caughtUp(&w.ends)
 	// Polling here keeps all cost out of the reading loops.
 	polls := clientmachine.Backoff{First: time.Millisecond, Most: 100 * time.Millisecond}
@@ -63,19 +63,26 @@ func (w *catchingUp) halted() error {
 	return nil
 }
 
-// checkEnds updates the end offsets for truncated logs, and for topics that were replaced or are no longer read.
+// checkEnds looks up the end offsets. Later it updates them for truncated logs, and for topics that were replaced or
+// are no longer read.
 func (w *catchingUp) checkEnds(ctx context.Context) error {
 	if time.Since(w.checkedAt) < recheckEndsEvery {
 		return nil
 	}
-	now, err := w.c.findEnds(ctx, ReadUncommitted)
+	now, err := w.c.readablePartitions(ctx)
+	if err != nil {
+		return err
+	}
+	listed, err := w.c.HighWatermarks(ctx, slices.Collect(maps.Keys(now))...)
 	if err != nil {
 		return err
 	}
 	for tp, end := range now {
-		if before, ok := w.ends[tp]; ok && before.TopicID == end.TopicID && before.Offset < end.Offset {
-			now[tp] = before
+		end.Offset = listed[tp]
+		if before, ok := w.ends[tp]; ok && before.TopicID == end.TopicID {
+			end.Offset = min(end.Offset, before.Offset)
 		}
+		now[tp] = end
 	}
 	w.ends, w.checkedAt = now, time.Now()
 	return nil

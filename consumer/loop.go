@@ -45,7 +45,7 @@ func (c *Consumer) enter(ctx context.Context, mode readMode) (leave func(), err 
 	if err != nil || !c.cfg.UntilEnd || (mode.poll && c.untilEnd.polling) {
 		return leave, err
 	}
-	if err := c.stopAtLogEnd(ctx); err != nil {
+	if err := c.stopAtLogEnd(ctx, mode.poll); err != nil {
 		leave()
 		if c.closing.Load() {
 			err = ErrClosed

@@ -35,15 +35,10 @@ func (c *Consumer) HighWatermarks(ctx context.Context, list ...TopicPartition) (
 }
 
 func (c *Consumer) offsetsOf(ctx context.Context, op string, level IsolationLevel, timestamp int64, list []TopicPartition) (map[TopicPartition]int64, error) {
-	timestamps := make(map[TopicPartition]int64, len(list))
-	for _, tp := range list {
-		timestamps[tp] = timestamp
-	}
-	found, err := c.listOffsets(ctx, op, level, timestamps)
-	out := make(map[TopicPartition]int64, len(found))
-	for tp, o := range found {
+	out := make(map[TopicPartition]int64, len(list))
+	err := c.listOffsets(ctx, op, level, topics.At(timestamp, list), func(tp TopicPartition, o topics.Found) {
 		out[tp] = o.Offset
-	}
+	})
 	return out, err
 }
 
@@ -58,16 +53,12 @@ func (c *Consumer) OffsetsForTimes(ctx context.Context, times map[TopicPartition
 			return nil, fmt.Errorf("consumer: OffsetsForTimes: %s is before 1970, which Kafka cannot look up", t.UTC().Format(time.RFC3339))
 		}
 	}
-	found, err := c.listOffsets(ctx, "OffsetsForTimes", c.cfg.Isolation, timestamps)
-	if found == nil {
-		return nil, err
-	}
-	out := make(map[TopicPartition]OffsetAndTime, len(found))
-	for tp, o := range found {
+	out := make(map[TopicPartition]OffsetAndTime, len(times))
+	err := c.listOffsets(ctx, "OffsetsForTimes", c.cfg.Isolation, timestamps, func(tp TopicPartition, o topics.Found) {
 		if o.Offset >= 0 {
 			out[tp] = OffsetAndTime{o.Offset, timestamp(o.Timestamp, CreateTime), o.LeaderEpoch}
 		}
-	}
+	})
 	return out, err
 }
 
@@ -90,16 +81,16 @@ func (c *Consumer) Lag(ctx context.Context) (map[TopicPartition]int64, error) {
 
 // listOffsets is topics.ListOffsets within the limits of a call of the consumer.
 func (c *Consumer) listOffsets(ctx context.Context, op string, level IsolationLevel,
-	timestamps map[TopicPartition]int64) (map[TopicPartition]topics.Found, error) {
+	timestamps map[TopicPartition]int64, take func(TopicPartition, topics.Found)) error {
 	if err := c.checkContext(ctx, op); err != nil {
-		return nil, err
+		return err
 	}
 	if c.driver.Closed() {
-		return nil, ErrClosed
+		return ErrClosed
 	}
 	ctx, cancel := c.withAPITimeout(ctx)
 	defer cancel()
-	return topics.ListOffsets(ctx, c.cl, op, level == ReadCommitted, timestamps)
+	return topics.ListOffsets(ctx, c.cl, op, level == ReadCommitted, timestamps, take)
 }
 
 // withAPITimeout adds default.api.timeout.ms to ctx, unless it has a deadline. The result also ends with Close.

@@ -54,6 +54,9 @@ func From(w Where) Option { return func(c *Config) { c.From = w } }
 // transaction that is open when the loop begins. Just after its commit, a transaction can still be open for a few
 // milliseconds. A topic without records ends the loop at once; a topic that does not exist is an error.
 //
+// A partition whose leader does not respond delays the others by about a second. It ends where its log ends when the
+// leader responds. If that takes longer than EndOffsets would wait, the loop ends with an error.
+//
 // In a group a loop ends when this member has read its own partitions. If the group gives it none, the loop ends after
 // a few seconds.
 func UntilEnd() Option { return func(c *Config) { c.UntilEnd = true } }

@@ -3,6 +3,9 @@ package consumer
 import (
 	"context"
 	"fmt"
+	"maps"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client/seam/offsets"
@@ -15,6 +18,8 @@ import (
 type untilEndState struct {
 	polling bool      // the last Poll did not reach the end, so the next one keeps the end offsets
 	rested  time.Time // when the last loop began, if it had nothing to read
+
+	stopSearch context.CancelFunc // ends the last search for end offsets; may be nil
 }
 
 // ends maps partitions to the offsets at which a loop stops, each with its topic id.
@@ -25,14 +30,22 @@ type ends = map[TopicPartition]fetch.End
 const idleLoop = 500 * time.Millisecond
 
 // stopAtLogEnd looks up the current end offsets, and makes the starting loop stop there.
-func (c *Consumer) stopAtLogEnd(ctx context.Context) error {
+func (c *Consumer) stopAtLogEnd(ctx context.Context, poll bool) error {
 	last, began := c.untilEnd.rested, time.Now()
+	if stop := c.untilEnd.stopSearch; stop != nil {
+		stop()
+	}
 	c.untilEnd = untilEndState{}
-	found, err := c.findEnds(ctx, c.cfg.Isolation)
+	found, err := c.readablePartitions(ctx)
 	if err != nil {
 		return err
 	}
-	if reached := c.readUntil(found); reached() {
+	failed := c.searchEnds(ctx, found, poll)
+	if err := context.Cause(failed); err != nil {
+		return err
+	}
+
+	if reached := c.readUntil(failed, found); reached() {
 		wait := idleLoop - time.Since(last)
 		if deadline, ok := ctx.Deadline(); ok {
 			wait = min(wait, time.Until(deadline)/2) // leave time for the loop to end without an error
@@ -41,6 +54,39 @@ func (c *Consumer) stopAtLogEnd(ctx context.Context) error {
 		c.untilEnd.rested = began.Add(max(wait, 0))
 	}
 	return nil
+}
+
+// searchEnds fills in the end offsets. Once it has some, it waits only briefly for the others, and then goes on in the
+// background. The result ends if the search fails, and has the error as its cause.
+func (c *Consumer) searchEnds(ctx context.Context, found ends, poll bool) context.Context {
+	deadline, _ := ctx.Deadline()
+	var pollEnded <-chan struct{}
+	if poll { // the next Poll goes on with this search
+		ctx, pollEnded = context.WithoutCancel(ctx), ctx.Done()
+	}
+	if time.Until(deadline) > c.cfg.APITimeout {
+		ctx, c.untilEnd.stopSearch = context.WithDeadline(ctx, deadline)
+	} else {
+		ctx, c.untilEnd.stopSearch = context.WithCancel(ctx)
+	}
+
+	failed, fail := context.WithCancelCause(context.Background())
+	timestamps, patience := topics.At(offsets.Latest, slices.Collect(maps.Keys(found))), time.NewTimer(math.MaxInt64)
+	take := func(tp TopicPartition, o topics.Found) {
+		c.reader.SetEnd(found, tp, o.Offset)
+		patience.Reset(topics.Patience)
+	}
+	go func() { // ends with ctx, default.api.timeout.ms or Close
+		if err := c.listOffsets(ctx, "EndOffsets", c.cfg.Isolation, timestamps, take); err != nil {
+			fail(err)
+		}
+		patience.Reset(0)
+	}()
+	select {
+	case <-patience.C:
+	case <-pollEnded:
+	}
+	return failed
 }
 
 // stopAtOffsets makes the starting loop stop at the given offsets.
@@ -58,37 +104,30 @@ func (c *Consumer) stopAtOffsets(ctx context.Context, offsets map[TopicPartition
 		end.Offset = at
 		found[tp] = end
 	}
-	c.untilEnd = untilEndState{}
-	c.readUntil(found)
+	c.untilEnd.polling = false
+	c.readUntil(context.Background(), found)
 	return nil
 }
 
-// readUntil passes the end offsets to the reader, and returns a function that reports whether they are reached.
-func (c *Consumer) readUntil(found ends) (reached func() bool) {
+// readUntil passes the end offsets to the reader, and returns a function that reports whether they are reached. The
+// loop also ends with failed, once it has nothing left to deliver.
+func (c *Consumer) readUntil(failed context.Context, found ends) (reached func() bool) {
 	reached = c.source.reachedEnds()
-	c.reader.Until(found, reached)
+	c.reader.Until(found, func() error {
+		if reached() {
+			return fetch.ErrEnd
+		}
+		err := context.Cause(failed)
+		if err != nil {
+			c.untilEnd.polling = false // the next Poll searches again
+		}
+		return err
+	})
 	return reached
 }
 
-// findEnds looks up the end offsets of all partitions that the consumer reads, or that its group may assign to it.
-func (c *Consumer) findEnds(ctx context.Context, level IsolationLevel) (ends, error) {
-	found, err := c.readablePartitions(ctx)
-	if err != nil {
-		return nil, err
-	}
-	timestamps := make(map[TopicPartition]int64, len(found))
-	for tp := range found {
-		timestamps[tp] = offsets.Latest
-	}
-	listed, err := c.listOffsets(ctx, "EndOffsets", level, timestamps)
-	for tp, o := range listed {
-		found[tp] = fetch.End{Offset: o.Offset, TopicID: found[tp].TopicID}
-	}
-	return found, err
-}
-
 // readablePartitions returns the partitions that the consumer reads, or that its group may assign to it, with topic ids
-// and no offsets. It waits until the client's metadata has the same topic ids.
+// and unknown offsets. It waits until the client's metadata has the same topic ids.
 func (c *Consumer) readablePartitions(ctx context.Context) (ends, error) {
 	ctx, cancel := c.withAPITimeout(ctx)
 	defer cancel()
@@ -97,11 +136,12 @@ func (c *Consumer) readablePartitions(ctx context.Context) (ends, error) {
 		if err != nil {
 			return nil, err
 		}
-		if !c.topicIDsDiffer(known) {
-			found := make(ends, len(list))
-			for _, tp := range list {
-				found[tp] = fetch.End{TopicID: known[tp.Topic].ID}
-			}
+		found, agree := make(ends, len(list)), true
+		for _, tp := range list {
+			found[tp] = fetch.End{Offset: fetch.Unknown, TopicID: known[tp.Topic].ID}
+			agree = agree && !found[tp].OfOtherTopic(c.cl.Topology().Topic(tp.Topic))
+		}
+		if agree {
 			c.source.expect(list)
 			return found, nil
 		}
@@ -141,16 +181,4 @@ func (c *Consumer) listReadable(ctx context.Context) (list []TopicPartition, kno
 		err = fmt.Errorf("consumer: finding the partitions to read: %w", err)
 	}
 	return list, known, err
-}
-
-// topicIDsDiffer reports whether the client's metadata has a different id for one of the topics.
-func (c *Consumer) topicIDsDiffer(known map[string]topics.Snapshot) bool {
-	for name, now := range known {
-		t := c.cl.Topology().Topic(name)
-		bothKnown := t != nil && !t.ID.IsZero() && !now.ID.IsZero()
-		if bothKnown && t.ID != now.ID {
-			return true
-		}
-	}
-	return false
 }

@@ -153,54 +153,58 @@ func (g *Group) startWithoutOffset(ctx context.Context, claims []*Claim) error {
 	if err != nil {
 		return err
 	}
-	timestamps := map[TopicPartition]int64{}
-	for _, tp := range partitionsOf(claims) {
-		timestamps[tp] = timestamp
+	timestamps := topics.At(timestamp, partitionsOf(claims))
+	for tp := range timestamps {
 		if young[tp] {
 			timestamps[tp] = offsets.Earliest
 		}
 	}
-	found, missing := firstOffsets(ctx, &g.Config, timestamps)
 
 	// With manual assignment and manual commits, the application may not want to write to the group at all.
 	commits := !g.Manual() || g.Config.AutoCommit
-	if commits && len(found) > 0 {
-		if err := g.commit(ctx, found); err != nil {
-			return fmt.Errorf("committing the start before the first fetch: %w", err)
-		}
-	}
-
-	g.startWith(claims, func(cl *Claim) (start, bool) {
-		o, known := found[cl.TopicPartition]
-		p := positionOf(o)
-		at := start{from: machine.AtPosition(p), committed: cl.committed}
-		if young[cl.TopicPartition] {
-			at.notice = &machine.Notice{Kind: machine.NoticeStarted, TopicPartition: cl.TopicPartition, Broker: -1,
-				Old: nowhere, New: p, Where: machine.Earliest, Reason: "all its records are younger than the group"}
-		}
-		return at, known
-	})
-	return missing
-}
-
-// firstOffsets makes one attempt to look up start offsets by timestamp. A time after the last record gives the end
-// offset. The error is about the partitions that the result lacks.
-func firstOffsets(ctx context.Context, cfg *Config,
-	timestamps map[TopicPartition]int64) (out map[TopicPartition]Offset, missing error) {
-	out = map[TopicPartition]Offset{}
-	for len(timestamps) > 0 {
-		found, err := topics.ListOnce(ctx, cfg.Client, cfg.ReadCommitted, timestamps)
-		missing = cmp.Or(missing, err)
-		clear(timestamps)
-		for tp, o := range found {
-			if o.Offset >= 0 {
-				out[tp] = Offset{At: o.Offset}
-			} else {
-				timestamps[tp] = offsets.Latest
+	return firstOffsets(ctx, &g.Config, timestamps, func(found map[TopicPartition]Offset) error {
+		if commits && len(found) > 0 {
+			if err := g.commit(ctx, found); err != nil {
+				return fmt.Errorf("committing the start before the first fetch: %w", err)
 			}
 		}
-	}
-	return out, missing
+
+		g.startWith(claims, func(cl *Claim) (start, bool) {
+			o, known := found[cl.TopicPartition]
+			p := positionOf(o)
+			at := start{from: machine.AtPosition(p), committed: cl.committed}
+			if young[cl.TopicPartition] {
+				at.notice = &machine.Notice{Kind: machine.NoticeStarted, TopicPartition: cl.TopicPartition, Broker: -1,
+					Old: nowhere, New: p, Where: machine.Earliest, Reason: "all its records are younger than the group"}
+			}
+			return at, known
+		})
+		return nil
+	})
+}
+
+// firstOffsets makes one attempt to look up start offsets by timestamp, and passes them to take as the leaders respond.
+// A time after the last record gives the end offset. The error is that of take, or about the other partitions.
+func firstOffsets(ctx context.Context, cfg *Config, timestamps map[TopicPartition]int64,
+	take func(map[TopicPartition]Offset) error) (failed error) {
+	missing := topics.ListOnce(ctx, cfg.Client, cfg.ReadCommitted, timestamps, func(listed topics.Listed) {
+		found, ends := map[TopicPartition]Offset{}, map[TopicPartition]int64{}
+		add := func(listed topics.Listed) {
+			for tp, o := range listed {
+				if o.Offset >= 0 {
+					found[tp] = Offset{At: o.Offset}
+				} else {
+					ends[tp] = offsets.Latest
+				}
+			}
+		}
+		add(listed)
+		if len(ends) > 0 {
+			failed = cmp.Or(failed, topics.ListOnce(ctx, cfg.Client, cfg.ReadCommitted, ends, add))
+		}
+		failed = cmp.Or(take(found), failed)
+	})
+	return cmp.Or(failed, missing)
 }
 
 // startReading starts fetching the claim's partition. g.mu is held.

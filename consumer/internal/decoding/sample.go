@@ -8,6 +8,7 @@ import (
 
 	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/client/seam"
+	"github.com/ottla-kafka/ottla/client/seam/offsets"
 	"github.com/ottla-kafka/ottla/consumer/internal/topics"
 	"github.com/ottla-kafka/ottla/producer"
 	"github.com/ottla-kafka/ottla/wire/compress"
@@ -23,9 +24,6 @@ const (
 	sampleTimeout     = 10 * time.Second
 	lookupTimeout     = sampleTimeout / 3 // so that a broker that hangs leaves time for the partitions of the others
 )
-
-// The timestamps that ask ListOffsets for the ends of a log.
-const earliest, latest = -2, -1
 
 // Sampled is one record of a sample.
 type Sampled struct {
@@ -69,8 +67,8 @@ func sample(ctx context.Context, cl *client.Client, topic string, keys bool) (li
 // drawPlaces chooses partitions that have records. One run of each has the newest records. The other begins at random,
 // so that each record gets its turn, however much garbage is around it.
 func drawPlaces(ctx context.Context, cl *client.Client, topology *client.Topology, topic string) (places []place) {
-	offsetsAt := func(timestamp int64) map[client.TopicPartition]topics.Found {
-		wanted := map[client.TopicPartition]int64{}
+	offsetsAt := func(timestamp int64) map[client.TopicPartition]int64 {
+		wanted, found := map[client.TopicPartition]int64{}, map[client.TopicPartition]int64{}
 		for p := range int32(len(topology.Topic(topic).Partitions)) {
 			if _, _, ok := topology.Leader(topic, p); ok {
 				wanted[client.TopicPartition{Topic: topic, Partition: p}] = timestamp
@@ -78,19 +76,21 @@ func drawPlaces(ctx context.Context, cl *client.Client, topology *client.Topolog
 		}
 		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 		defer cancel()
-		found, _ := topics.ListOffsets(ctx, cl, "Decode", false, wanted)
+		_ = topics.ListOffsets(ctx, cl, "Decode", false, wanted, func(tp client.TopicPartition, o topics.Found) {
+			found[tp] = o.Offset
+		})
 		return found
 	}
-	starts, ends := offsetsAt(earliest), offsetsAt(latest)
+	starts, ends := offsetsAt(offsets.Earliest), offsetsAt(offsets.Latest)
 	var filled []client.TopicPartition
 	for tp, start := range starts {
-		if ends[tp].Offset > max(start.Offset, 0) {
+		if ends[tp] > max(start, 0) {
 			filled = append(filled, tp)
 		}
 	}
 	rand.Shuffle(len(filled), func(i, j int) { filled[i], filled[j] = filled[j], filled[i] })
 	for _, tp := range filled[:min(len(filled), sampledPartitions)] {
-		start, end := starts[tp].Offset, ends[tp].Offset
+		start, end := starts[tp], ends[tp]
 		places = append(places, place{tp, max(start, end-runRecords)})
 		if end-start > runRecords {
 			places = append(places, place{tp, start + rand.Int64N(end-start)})

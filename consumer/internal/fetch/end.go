@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client"
 	"github.com/ottla-kafka/ottla/consumer/machine"
 	"github.com/ottla-kafka/ottla/wire"
 )
@@ -15,6 +16,10 @@ var ErrEnd = errors.New("the end of the log")
 
 // endless is the end of a partition that is read for ever.
 const endless = math.MaxInt64
+
+// Unknown is the end of a partition whose leader has not told it yet. Such a partition delivers nothing, and has not
+// reached its end.
+const Unknown = endless - 1
 
 // endCheckEvery is how often a waiting Next checks whether the end offsets are reached. Nothing else wakes a member
 // that gets no partitions.
@@ -41,14 +46,20 @@ func (e End) In(c *Cell) int64 {
 	return endless
 }
 
+// OfOtherTopic reports whether the end is known to belong to another topic than t, which may be nil.
+func (e End) OfOtherTopic(t *client.Topic) bool {
+	bothKnown := t != nil && !t.ID.IsZero() && !e.TopicID.IsZero()
+	return bothKnown && t.ID != e.TopicID
+}
+
 // Until limits the reader to the records below ends, and to the partitions in it. When nothing is left to deliver, Next
-// calls reached, and returns ErrEnd if that is true. Records past an end stay buffered for later. A nil map removes the
-// limits. The driver takes ownership of ends. The caller has the reader.
-func (r *Reader) Until(ends map[machine.TopicPartition]End, reached func() bool) {
+// calls outcome, and returns its error: ErrEnd, or why an end stays Unknown. Records past an end stay buffered for
+// later. A nil map removes the limits. The driver takes ownership of ends. The caller has the reader.
+func (r *Reader) Until(ends map[machine.TopicPartition]End, outcome func() error) {
 	d := r.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	r.reached = reached
+	r.outcome = outcome
 	d.ends = ends
 	d.gone = map[machine.TopicPartition]bool{}
 	for _, c := range d.cells {
@@ -58,27 +69,37 @@ func (r *Reader) Until(ends map[machine.TopicPartition]End, reached func() bool)
 	signal(d.wake) // see resumeEvicted
 }
 
-// setEnd copies a partition's end offset into its cell. d.mu is held.
+// SetEnd replaces an end offset in a map that Until may have got. Any goroutine may call it.
+func (r *Reader) SetEnd(ends map[machine.TopicPartition]End, tp machine.TopicPartition, offset int64) {
+	d := r.d
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	e := ends[tp]
+	e.Offset = offset
+	ends[tp] = e
+	d.setEnd(d.cells[tp])
+	signal(d.wake)
+	signal(d.ready)
+}
+
+// setEnd copies a partition's end offset into its cell, which may be nil. d.mu is held.
 func (d *Driver) setEnd(c *Cell) {
-	if d.ends == nil {
+	switch {
+	case c == nil:
+	case d.ends == nil:
 		c.end.Store(nil)
-	} else {
+	default:
 		c.end.Store(new(d.ends[c.TopicPartition]))
 	}
 }
 
 // markReplacedEnds notes which topics were replaced since the loop began. d.mu is held.
 func (d *Driver) markReplacedEnds() (marked bool) {
-	topology := d.cl.Topology()
 	for tp, e := range d.ends {
-		t := topology.Topic(tp.Topic)
-		idChanged := t != nil && !t.ID.IsZero() && !e.TopicID.IsZero() && t.ID != e.TopicID
-		if !e.replaced && idChanged {
+		if !e.replaced && e.OfOtherTopic(d.cl.Topology().Topic(tp.Topic)) {
 			e.replaced, marked = true, true
 			d.ends[tp] = e
-			if d.cells[tp] != nil {
-				d.setEnd(d.cells[tp])
-			}
+			d.setEnd(d.cells[tp])
 		}
 	}
 	return marked
@@ -92,11 +113,11 @@ func (c *Cell) Until() int64 {
 	return endless
 }
 
-// atEnd reports whether the partition has reached the current loop's end offset.
-func (c *Cell) atEnd() bool { return c.offset.Load() >= c.Until() }
-
-// stopIfPastEnd puts the open batch back, and returns true, if it begins at or after the loop's end offset.
-func (r *Reader) stopIfPastEnd() bool { return r.stopAt(r.cur.Header.BaseOffset) }
+// atEnd reports whether the current loop's end offset lets the partition deliver nothing.
+func (c *Cell) atEnd() bool {
+	until := c.Until()
+	return c.offset.Load() >= until || until == Unknown
+}
 
 // CrossesEnd reports whether the open batch may have records at or after the loop's end offset. If so, call AtEnd
 // before each Take.
@@ -130,24 +151,26 @@ func (r *Reader) stopAt(next int64) bool {
 	return true
 }
 
-// ended reports whether the loop has reached its end offsets; Next calls it when nothing is left to deliver. If a fetch
-// waits for memory, it also evicts the buffers of finished partitions.
-func (r *Reader) ended() bool {
+// ended returns the error that ends the loop, or nil; Next calls it when nothing is left to deliver. If a fetch waits
+// for memory, it also evicts the buffers of finished partitions.
+func (r *Reader) ended() error {
 	d := r.d
-	reached := r.reached()
+	err := r.outcome()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.starving > 0 {
 		d.evict(false)
 	}
-	return reached && d.queue.firstDue() == nil // a partition may have just queued its halt error
+	if err == ErrEnd && d.queue.firstDue() != nil { // a partition may have just queued its halt error
+		return nil
+	}
+	return err
 }
 
 // Rest waits until something has been fetched, for at most limit. The caller has the reader.
 func (r *Reader) Rest(ctx context.Context, limit time.Duration) {
 	d := r.d
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
+	timeout := time.After(limit)
 	for {
 		d.mu.Lock()
 		fetched := len(d.queue.cells(func(c *Cell) bool { return !c.paused() })) > 0
@@ -158,7 +181,7 @@ func (r *Reader) Rest(ctx context.Context, limit time.Duration) {
 		select {
 		case <-d.ready:
 			continue
-		case <-timer.C:
+		case <-timeout:
 		case <-ctx.Done():
 		case <-d.ctx.Done():
 		}
@@ -174,7 +197,7 @@ func (d *Driver) ReachedEnds() bool {
 	for tp, e := range d.ends {
 		c := d.cells[tp]
 		notStarted := c == nil && !d.gone[tp] && !e.replaced
-		stillReading := c != nil && c.err == nil && !c.atEnd()
+		stillReading := c != nil && c.err == nil && c.offset.Load() < c.Until()
 		if notStarted || stillReading {
 			return false
 		}

@@ -26,12 +26,12 @@ type Reader struct {
 	d       *Driver
 	paused  *atomic.Bool
 	busy    atomic.Bool
-	halt    atomic.Bool // the caller's ctx has ended or the consumer is closed; checked before each record
-	wait    atomic.Bool // Next waits for data
-	cur     *Reading    // the chunk that is being read
-	failed  *Failed     // taken from the queue and not returned yet
-	reached func() bool // see Until; nil: read for ever
-	spare   []byte      // buffer for the next decompressed batch, with Options.Reuse
+	halt    atomic.Bool  // the caller's ctx has ended or the consumer is closed; checked before each record
+	wait    atomic.Bool  // Next waits for data
+	cur     *Reading     // the chunk that is being read
+	failed  *Failed      // taken from the queue and not returned yet
+	outcome func() error // see Until; nil: read for ever
+	spare   []byte       // buffer for the next decompressed batch, with Options.Reuse
 }
 
 // NewReader makes the one reader of a driver. While paused is set, it delivers no records.
@@ -84,6 +84,7 @@ type Reading struct {
 	From   int64 // records below this offset are skipped: a batch may begin with older ones
 	Holds  Holds // which records of Take count as in progress
 
+	item   *item  // its entry of the queue, for giveBack
 	expect uint64 // the value of Cell.state in which this chunk is valid
 	cursor cursor
 	open   bool
@@ -152,8 +153,6 @@ func (rd *Reading) Took(offset int64) {
 // Keep says that the application may keep records of this response, so that its buffer is not reused.
 func (rd *Reading) Keep() { rd.Chunk.Owner.(*charge).kept.Store(true) }
 
-func (rd *Reading) kept() bool { return rd.Chunk.Owner.(*charge).kept.Load() }
-
 // Void reports whether a seek or a removal has made this chunk obsolete.
 func (rd *Reading) Void() bool { return rd.Cell.state.Load()>>1 != rd.expect>>1 }
 
@@ -173,7 +172,7 @@ func (rd *Reading) Expect() int {
 func (r *Reader) Stopped(rd *Reading) bool { return rd.Cell.state.Load() != rd.expect || r.halt.Load() }
 
 // Next returns the next batch, or the error of a partition. If there is none, it waits if wait is set, and otherwise
-// returns three nils. The error is ErrClosed, the cause of ctx, that of Fail, or ErrEnd (see Until).
+// returns three nils. The error is ErrClosed, the cause of ctx, that of Fail, or that of Until's outcome.
 func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error) {
 	for {
 		r.halt.Store(false) // clear it before checking its causes: an earlier caller's ctx may have set it
@@ -208,9 +207,9 @@ func (r *Reader) Next(ctx context.Context, wait bool) (*Reading, *Failed, error)
 			return nil, nil, nil
 		}
 		var again <-chan time.Time
-		if r.reached != nil && !paused {
-			if r.ended() {
-				return nil, nil, ErrEnd
+		if r.outcome != nil && !paused {
+			if err := r.ended(); err != nil {
+				return nil, nil, err
 			}
 			again = time.After(endCheckEvery)
 		}
@@ -278,7 +277,7 @@ func (r *Reader) advance() bool {
 			return false
 		}
 		r.openBatch()
-		if r.stopIfPastEnd() {
+		if r.stopAt(rd.Header.BaseOffset) {
 			return false
 		}
 	}
@@ -307,7 +306,7 @@ func (r *Reader) closeBatch() {
 	rd.open = false
 	b := rd.It.Decompressed()
 	worthKeeping := r.d.pool != nil && b != nil && cap(b) <= maxSpare
-	if worthKeeping && !rd.kept() {
+	if worthKeeping && !rd.Chunk.Owner.(*charge).kept.Load() {
 		r.spare = b[:0]
 	}
 	if rd.plain > 0 {
@@ -331,7 +330,7 @@ func (r *Reader) end() {
 // finish frees the current chunk, and reports the free buffer space to the machine.
 func (r *Reader) finish() {
 	rd := r.release()
-	r.d.Step(machine.Drained{TopicPartition: rd.Cell.TopicPartition, Generation: uint32(rd.expect >> 1), Bytes: len(rd.Chunk.Records)})
+	r.d.Step(machine.Drained{TopicPartition: rd.Cell.TopicPartition, Generation: rd.item.Generation, Bytes: len(rd.Chunk.Records)})
 }
 
 // release frees the current chunk without stepping the machine.
@@ -359,7 +358,7 @@ func (r *Reader) broken(err error) {
 		after = -1 // implausible, so the header that it came from is corrupt too
 	}
 	err = &machine.Damage{Offset: at.Offset, Next: after, Err: err}
-	r.d.Step(machine.Broken{TopicPartition: rd.Cell.TopicPartition, Generation: uint32(rd.expect >> 1), Position: at, Err: err})
+	r.d.Step(machine.Broken{TopicPartition: rd.Cell.TopicPartition, Generation: rd.item.Generation, Position: at, Err: err})
 }
 
 // giveBack puts the partly read chunk back at the head of the queue.
@@ -369,13 +368,11 @@ func (r *Reader) giveBack() {
 	d := r.d
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	back := &item{cell: rd.Cell, reading: rd, Delivery: machine.Delivery{TopicPartition: rd.Cell.TopicPartition,
-		Generation: uint32(rd.expect >> 1), Chunk: rd.Chunk}}
 	if d.closed || rd.Void() {
-		d.drop(back)
+		d.drop(rd.item)
 		return
 	}
-	d.queue.pushFront(back)
+	d.queue.pushFront(rd.item)
 }
 
 // take pops the first item of the queue that is due. It returns false if there is none.
@@ -387,11 +384,12 @@ func (r *Reader) take() bool {
 	switch {
 	case it == nil:
 		return false
-	case it.reading != nil:
-		r.cur = it.reading
 	case it.Chunk != nil:
-		r.cur = &Reading{Cell: it.cell, Chunk: it.Chunk, From: it.Chunk.From.Offset, expect: live(it.Generation),
-			cursor: newCursor(it.Chunk, &d.opts)}
+		if it.reading == nil {
+			it.reading = &Reading{Cell: it.cell, Chunk: it.Chunk, From: it.Chunk.From.Offset, item: it,
+				expect: live(it.Generation), cursor: newCursor(it.Chunk, &d.opts)}
+		}
+		r.cur = it.reading
 	case it.Failure != nil:
 		it.cell.leave(it.Generation)
 		r.failed = &Failed{it.TopicPartition, *it.Failure}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ottla-kafka/ottla/client"
@@ -17,32 +16,43 @@ import (
 	"github.com/ottla-kafka/ottla/wire/message"
 )
 
-// Found is the result of ListOffsets for one partition.
-type Found struct {
-	Offset      int64
-	Timestamp   int64 // in milliseconds; -1 if the offset is not that of a record
-	LeaderEpoch int32
+// Found is the result of ListOffsets for one partition. Its Timestamp is -1 if the offset is not that of a record.
+type Found = message.ListOffsetsPartitionResponse
+
+// Listed has the results for some partitions.
+type Listed = map[topicPartition]Found
+
+// Patience is how long the offsets that one leader has sent wait for those of the others.
+const Patience = time.Second
+
+// At returns the argument of ListOffsets for one timestamp in all partitions.
+func At(timestamp int64, parts []topicPartition) map[topicPartition]int64 {
+	timestamps := make(map[topicPartition]int64, len(parts))
+	for _, tp := range parts {
+		timestamps[tp] = timestamp
+	}
+	return timestamps
 }
 
-// ListOffsets sends one request to each leader, and retries partitions with retriable errors until ctx ends. With an
-// error, which names op, it still returns the offsets that it found.
+// ListOffsets sends one request to each leader, and retries partitions with retriable errors until ctx ends. It passes
+// each offset to take, as ListOnce does. The error names op.
 func ListOffsets(ctx context.Context, cl *client.Client, op string, stable bool,
-	timestamps map[topicPartition]int64) (map[topicPartition]Found, error) {
+	timestamps map[topicPartition]int64, take func(topicPartition, Found)) error {
 	names := Names(slices.Collect(maps.Keys(timestamps)))
 	seam.AddTopics(cl, names...) // keeps their metadata fresh between the attempts
 	defer seam.RemoveTopics(cl, names...)
 	work := seam.Track(cl, client.Wait{Role: "request", Partition: -1})
 	defer work.Moved()
 
-	all, rest := make(map[topicPartition]Found, len(timestamps)), maps.Clone(timestamps)
-	begin := time.Now()
+	rest, begin := maps.Clone(timestamps), time.Now()
 	var last error // error of the last attempt that ctx did not interrupt
 	for attempt := 1; len(rest) > 0; attempt++ {
-		found, err := ListOnce(ctx, cl, stable, rest)
-		for tp, o := range found {
-			all[tp] = o
-			delete(rest, tp)
-		}
+		err := ListOnce(ctx, cl, stable, rest, func(found Listed) {
+			for tp, o := range found {
+				take(tp, o)
+				delete(rest, tp)
+			}
+		})
 		if err == nil {
 			continue
 		}
@@ -56,37 +66,37 @@ func ListOffsets(ctx context.Context, cl *client.Client, op string, stable bool,
 				continue
 			}
 		}
-		return all, lookupFailed(ctx, op, last, attempt, time.Since(begin))
+		return lookupFailed(ctx, op, last, attempt, time.Since(begin))
 	}
-	return all, nil
+	return nil
 }
 
 // lookupFailed builds the error of a failed offset lookup, with operation, partition, attempts and duration.
 func lookupFailed(ctx context.Context, op string, err error, attempts int, elapsed time.Duration) error {
-	e := &client.OpError{Op: op, Partition: -1, Attempts: attempts, Elapsed: elapsed, Err: err}
-	var inner *client.OpError
-	if errors.As(err, &inner) {
-		e.Topic = inner.Topic
-		e.Partition = inner.Partition
-		e.Broker = inner.Broker
-		e.Hint = inner.Hint
-		e.Err = inner.Err
+	e := &client.OpError{Partition: -1, Err: err}
+	if inner, ok := errors.AsType[*client.OpError](err); ok {
+		*e = *inner
 	}
+	e.Op = op
+	e.Attempts = attempts
+	e.Elapsed = elapsed
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(e.Err, cause) {
 		e.Err = fmt.Errorf("%w: %w", cause, e.Err)
 	}
 	return e
 }
 
-// ListOnce is one attempt of ListOffsets. The error is about the partitions that the result lacks.
+// ListOnce is one attempt of ListOffsets. It calls take with the new offsets, if any, when all leaders have responded.
+// Until then it does so once per Patience, so that a silent leader delays no other. The error is about the partitions
+// that take has not got.
 func ListOnce(ctx context.Context, cl *client.Client, stable bool,
-	timestamps map[topicPartition]int64) (map[topicPartition]Found, error) {
+	timestamps map[topicPartition]int64, take func(Listed)) error {
 	topology, err := cl.AwaitTopics(ctx, Names(slices.Collect(maps.Keys(timestamps)))...)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	found, failed := map[topicPartition]Found{}, map[topicPartition]error{}
+	found, failed := Listed{}, map[topicPartition]error{}
 	places := map[int32][]offsets.Place{}
 	for tp, at := range timestamps {
 		leader, epoch, ok := topology.Leader(tp.Topic, tp.Partition)
@@ -102,27 +112,36 @@ func ListOnce(ctx context.Context, cl *client.Client, stable bool,
 		}
 	}
 
-	var mu sync.Mutex
-	var requests sync.WaitGroup
+	responses := make(chan func()) // each adds a response to found and failed
 	for broker, list := range places {
-		requests.Go(func() { // ends with the request, which ctx bounds
+		go func() { // ends with the request, which ctx bounds
 			resp, err := queryLeader(ctx, cl, stable, broker, list)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				failed[list[0].TopicPartition] = err
-				return
-			}
-			for tp, p := range offsets.Listed(resp.(*message.ListOffsetsResponse)) {
-				if code := errcode.Code(p.ErrorCode); code != errcode.None {
-					failed[tp] = listError(tp, code)
-				} else {
-					found[tp] = Found{Offset: p.Offset, Timestamp: p.Timestamp, LeaderEpoch: p.LeaderEpoch}
+			responses <- func() {
+				if err != nil {
+					failed[list[0].TopicPartition] = err
+					return
+				}
+				for tp, p := range offsets.Listed(resp.(*message.ListOffsetsResponse)) {
+					if code := errcode.Code(p.ErrorCode); code != errcode.None {
+						failed[tp] = listError(tp, code)
+					} else {
+						found[tp] = p
+					}
 				}
 			}
-		})
+		}()
 	}
-	requests.Wait()
+	for left, tick := len(places), time.Tick(Patience); left > 0; {
+		select {
+		case add := <-responses:
+			add()
+			left--
+		case <-tick:
+			take(found)
+			clear(found)
+		}
+	}
+	take(found)
 
 	// An error that no retry can cure comes first.
 	for _, tp := range slices.SortedFunc(maps.Keys(failed), topicPartition.Compare) {
@@ -133,29 +152,30 @@ func ListOnce(ctx context.Context, cl *client.Client, stable bool,
 	if client.Retriable(err) {
 		cl.RefreshMetadata()
 	}
-	return found, err
+	return err
 }
 
 func listError(tp topicPartition, code errcode.Code) error {
 	return &client.OpError{Op: "ListOffsets", Topic: tp.Topic, Partition: tp.Partition, Err: code}
 }
 
-// queryLeader sends ListOffsets to one broker, and gives up when the leader changes. Request alone would keep retrying
+// queryLeader sends ListOffsets to one broker, and gives up when a leader changes. Request alone would keep retrying
 // a broker that is gone.
 func queryLeader(ctx context.Context, cl *client.Client, stable bool,
 	broker int32, list []offsets.Place) (message.Response, error) {
 	leading, end := context.WithCancel(ctx)
 	defer end()
-	first := list[0]
 	defer seam.OnTopology(cl, func(t *client.Topology) {
-		if leader, _, ok := t.Leader(first.Topic, first.Partition); ok && leader != broker {
-			end()
+		for _, p := range list {
+			if leader, _, ok := t.Leader(p.Topic, p.Partition); ok && leader != broker {
+				end()
+			}
 		}
 	})()
 	// This avoids the consumer's fetch connection, where the request would wait behind a long-polling fetch.
 	resp, err := cl.Request(leading, client.Broker(broker), offsets.ListRequest(stable, list...))
 	if err != nil && leading.Err() != nil && ctx.Err() == nil {
-		err = listError(first.TopicPartition, errcode.NotLeaderOrFollower)
+		err = listError(list[0].TopicPartition, errcode.NotLeaderOrFollower)
 	}
 	return resp, err
 }
