@@ -17,6 +17,9 @@ const (
 	ExitClosedPipe  = 141 // what a shell reports for SIGPIPE
 )
 
+// ErrInterrupted stands for a Ctrl-C that was read as a key, and so has sent no signal.
+var ErrInterrupted = errors.New("interrupted")
+
 // exitError is an error with an exit code.
 type exitError struct {
 	code int
@@ -33,29 +36,17 @@ func JoinErrors(errs []error) error {
 	if len(errs) < 2 {
 		return errors.Join(errs...)
 	}
-	return &joinedError{errs}
-}
-
-type joinedError struct{ errs []error }
-
-func (l *joinedError) Error() string {
-	texts := make([]string, len(l.errs))
-	for i, err := range l.errs {
-		texts[i] = err.Error()
+	args := make([]any, len(errs))
+	for i, err := range errs {
+		args[i] = err
 	}
-	return strings.Join(texts, "\nottla: ")
+	return fmt.Errorf("%w"+strings.Repeat("\nottla: %w", len(errs)-1), args...)
 }
-
-func (l *joinedError) Unwrap() []error { return l.errs }
 
 // UniqueErrors removes duplicates. All result rows of a failed request carry the same error.
 func UniqueErrors(errs []error) (out []error) {
 	for _, err := range errs {
-		seen := false
-		for _, other := range out {
-			seen = seen || errors.Is(other, err)
-		}
-		if !seen {
+		if !slices.ContainsFunc(out, func(other error) bool { return errors.Is(other, err) }) {
 			out = append(out, err)
 		}
 	}

@@ -28,16 +28,14 @@ type Progress struct {
 	logged time.Time
 }
 
-// NewProgress starts to measure work of total steps. total is -1 if it is unknown.
-func NewProgress(stderr io.Writer, total int64) *Progress { return newProgress(stderr, total) }
-
 // NewByteProgress is NewProgress for bytes. Its bar also shows sizes and the rate.
 func NewByteProgress(stderr io.Writer, total int64) *Progress {
-	return newProgress(stderr, total, progressbar.OptionShowBytes(true), progressbar.OptionShowCount(),
+	return NewProgress(stderr, total, progressbar.OptionShowBytes(true), progressbar.OptionShowCount(),
 		progressbar.OptionShowTotalBytes(total > 0))
 }
 
-func newProgress(stderr io.Writer, total int64, opts ...progressbar.Option) *Progress {
+// NewProgress starts to measure work of total steps. total is -1 if it is unknown.
+func NewProgress(stderr io.Writer, total int64, opts ...progressbar.Option) *Progress {
 	now := time.Now()
 	p := &Progress{stderr: stderr, total: total, logged: now,
 		screen: delayedWriter{to: Unescaped(stderr), from: now.Add(ProgressDelay)}}

@@ -15,27 +15,45 @@ import (
 
 // unknownName is the error for a name that does not exist. It may suggest a similar name and a next step.
 type unknownName struct {
-	kind, name, suggestion, advice string
-	err                            error
+	message string
+	err     error
 }
 
 // NotFound reports that there is no such name. It suggests the closest of the existing ones, and adds advice.
 func NotFound(kind, name string, existing []string, advice string, cause error) error {
-	return &unknownName{kind, name, Nearest(name, existing), advice, cause}
+	message := fmt.Sprintf("%s '%s' does not exist", kind, text.Escape(name))
+	if suggestion := Nearest(name, existing); suggestion != "" {
+		message += fmt.Sprintf("; did you mean '%s'?", text.Escape(suggestion))
+	}
+	if advice != "" {
+		message += "\nottla: " + advice
+	}
+	return &unknownName{message, cause}
 }
 
-func (e *unknownName) Error() string {
-	message := fmt.Sprintf("%s '%s' does not exist", e.kind, text.Escape(e.name))
-	if e.suggestion != "" {
-		message += fmt.Sprintf("; did you mean '%s'?", text.Escape(e.suggestion))
-	}
-	if e.advice != "" {
-		message += "\nottla: " + e.advice
-	}
-	return message
-}
+func (e *unknownName) Error() string { return e.message }
 
 func (e *unknownName) Unwrap() error { return e.err }
+
+// TopicNames lists the topics. The result is never nil.
+func TopicNames(ctx context.Context, adm *admin.Admin) ([]string, error) {
+	rows, err := adm.ListTopics(ctx)
+	names := []string{}
+	for _, t := range rows {
+		names = append(names, t.Name)
+	}
+	return names, err
+}
+
+// GroupNames lists the groups of all types. The result is never nil.
+func GroupNames(ctx context.Context, adm *admin.Admin) ([]string, error) {
+	rows, err := adm.ListGroups(ctx, admin.GroupFilter{})
+	names := []string{}
+	for _, g := range rows {
+		names = append(names, g.ID)
+	}
+	return names, err
+}
 
 // TopicError replaces UNKNOWN_TOPIC_OR_PARTITION by an error that suggests a similar topic. Other errors stay.
 func (s *Session) TopicError(ctx context.Context, topic string, err error) error {
@@ -43,11 +61,7 @@ func (s *Session) TopicError(ctx context.Context, topic string, err error) error
 		return err
 	}
 	if s.topicNames == nil {
-		rows, _ := s.Admin.ListTopics(ctx)
-		s.topicNames = []string{}
-		for _, t := range rows {
-			s.topicNames = append(s.topicNames, t.Name)
-		}
+		s.topicNames, _ = TopicNames(ctx, s.Admin)
 	}
 	if slices.Contains(s.topicNames, topic) {
 		return err // the topic exists, so the partition is missing
@@ -73,11 +87,7 @@ func (s *Session) GroupError(ctx context.Context, group string, err error) error
 		return err
 	}
 	if s.groupNames == nil {
-		rows, _ := s.Admin.ListGroups(ctx, admin.GroupFilter{})
-		s.groupNames = []string{}
-		for _, g := range rows {
-			s.groupNames = append(s.groupNames, g.ID)
-		}
+		s.groupNames, _ = GroupNames(ctx, s.Admin)
 	}
 	return NotFound("group", group, s.groupNames, "see 'ottla groups list'", err)
 }

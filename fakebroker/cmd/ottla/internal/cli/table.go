@@ -156,13 +156,13 @@ func (t *Table) printTable(w io.Writer) error {
 // CellText formats a cell for a text table. An empty cell is a dash, a list has commas, and control characters are
 // escaped.
 func CellText(cell any) string {
-	v := reflect.ValueOf(cell)
 	if a, ok := cell.(Assignment); ok {
-		cell, v = a.String(), reflect.ValueOf(a.String())
+		cell = a.String()
 	}
 	if f, ok := cell.(float64); ok { // 1000000, not 1e+06
 		return strconv.FormatFloat(f, 'f', -1, 64)
 	}
+	v := reflect.ValueOf(cell)
 	empty := (v.Kind() == reflect.Slice && v.Len() == 0) || (v.Kind() == reflect.String && v.Len() == 0)
 	switch {
 	case cell == nil || empty:

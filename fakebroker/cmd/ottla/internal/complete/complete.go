@@ -149,9 +149,9 @@ func (c *cursor) valuesOf(ctx context.Context, v *kong.Value) []string {
 		return nil
 	case slices.Contains([]string{"topic", "input-topic", "delete-topic", "keep-topic", "read", "write"}, v.Name),
 		v.Name == "partition" && v.Flag == nil:
-		return c.lookUp(ctx, topicNames)
+		return c.lookUp(ctx, cli.TopicNames)
 	case v.Name == "group" || v.Name == "share-group":
-		return c.lookUp(ctx, groupNames)
+		return c.lookUp(ctx, cli.GroupNames)
 	case v.Name == "application":
 		return c.lookUp(ctx, applicationNames)
 	}
@@ -184,37 +184,23 @@ func (c *cursor) subjects(ctx context.Context) []string {
 }
 
 // lookUp gets names from the cluster that the command would connect to.
-func (c *cursor) lookUp(ctx context.Context, list func(context.Context, *admin.Admin) []string) (names []string) {
+func (c *cursor) lookUp(ctx context.Context,
+	list func(context.Context, *admin.Admin) ([]string, error)) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	_ = c.connection().WithSession(ctx, c.silent, func(s *cli.Session) error { // see Print
-		names = list(ctx, s.Admin)
+		names, _ = list(ctx, s.Admin)
 		return nil
 	})
 	return names
 }
 
-func topicNames(ctx context.Context, adm *admin.Admin) (names []string) {
-	rows, _ := adm.ListTopics(ctx) // see Print
-	for _, t := range rows {
-		names = append(names, t.Name)
-	}
-	return names
-}
-
-func applicationNames(ctx context.Context, adm *admin.Admin) (names []string) {
-	for _, topic := range topicNames(ctx, adm) {
+func applicationNames(ctx context.Context, adm *admin.Admin) (names []string, _ error) {
+	topics, err := cli.TopicNames(ctx, adm)
+	for _, topic := range topics {
 		if name, ok := strings.CutSuffix(topic, "-tasks"); ok {
 			names = append(names, name)
 		}
 	}
-	return names
-}
-
-func groupNames(ctx context.Context, adm *admin.Admin) (names []string) {
-	rows, _ := adm.ListGroups(ctx, admin.GroupFilter{}) // see Print
-	for _, g := range rows {
-		names = append(names, g.ID)
-	}
-	return names
+	return names, err
 }

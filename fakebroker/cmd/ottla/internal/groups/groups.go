@@ -29,11 +29,7 @@ func namedOrAllGroups(ctx context.Context, s *cli.Session, names []string) ([]st
 	if len(names) > 0 {
 		return names, nil
 	}
-	rows, err := s.Admin.ListGroups(ctx, admin.GroupFilter{Types: nil})
-	for _, g := range rows {
-		names = append(names, g.ID)
-	}
-	return names, err
+	return cli.GroupNames(ctx, s.Admin)
 }
 
 // describeGroups returns the groups that could be described, and the joined errors of the others.

@@ -97,7 +97,7 @@ func (c *TokensCmd) create(ctx context.Context, out io.Writer, s *cli.Session) e
 	}
 	r := resp.(*message.CreateDelegationTokenResponse)
 	fmt.Fprintf(out, "Created delegation token with tokenId : %s\n", r.TokenId)
-	tokenTable(out, []string{r.TokenId, base64.StdEncoding.EncodeToString(r.Hmac), r.PrincipalType + ":" + r.PrincipalName,
+	tokenTable(out, []any{r.TokenId, base64.StdEncoding.EncodeToString(r.Hmac), r.PrincipalType + ":" + r.PrincipalName,
 		r.TokenRequesterPrincipalType + ":" + r.TokenRequesterPrincipalName, javaList(c.Renewer), formatMinute(r.IssueTimestampMs), formatMinute(r.ExpiryTimestampMs), formatMinute(r.MaxTimestampMs)})
 	return nil
 }
@@ -117,13 +117,13 @@ func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session)
 	}
 	tokens := resp.(*message.DescribeDelegationTokenResponse).Tokens
 	fmt.Fprintf(out, "%s\nTotal number of tokens : %d", text, len(tokens)) // tokenTable ends this line
-	var rows [][]string
+	var rows [][]any
 	for _, t := range tokens {
 		var renewers []string
 		for _, r := range t.Renewers {
 			renewers = append(renewers, r.PrincipalType+":"+r.PrincipalName)
 		}
-		rows = append(rows, []string{t.TokenId, base64.StdEncoding.EncodeToString(t.Hmac), t.PrincipalType + ":" + t.PrincipalName,
+		rows = append(rows, []any{t.TokenId, base64.StdEncoding.EncodeToString(t.Hmac), t.PrincipalType + ":" + t.PrincipalName,
 			t.TokenRequesterPrincipalType + ":" + t.TokenRequesterPrincipalName, javaList(renewers), formatMinute(t.IssueTimestamp), formatMinute(t.ExpiryTimestamp), formatMinute(t.MaxTimestamp)})
 	}
 	tokenTable(out, rows...)
@@ -131,16 +131,9 @@ func (c *TokensCmd) describe(ctx context.Context, out io.Writer, s *cli.Session)
 }
 
 // tokenTable prints tokens as Kafka's tool does, with an empty line before each row.
-func tokenTable(out io.Writer, rows ...[]string) {
-	for _, row := range append([][]string{{"TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE"}}, rows...) {
-		fmt.Fprintln(out)
-		for i, width := range []int{15, 30, 15, 15, 25, 15, 15, 15} {
-			if i > 0 {
-				fmt.Fprint(out, " ")
-			}
-			fmt.Fprintf(out, "%-*s", width, row[i])
-		}
-		fmt.Fprintln(out)
+func tokenTable(out io.Writer, rows ...[]any) {
+	for _, row := range append([][]any{{"TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE"}}, rows...) {
+		fmt.Fprintf(out, "\n%-15s %-30s %-15s %-15s %-25s %-15s %-15s %-15s\n", row...)
 	}
 }
 

@@ -29,13 +29,6 @@ func (e entity) admin() admin.QuotaEntity {
 	return admin.QuotaEntity{User: e.User, ClientID: e.Client, IP: e.IP}
 }
 
-func (e entity) check(command string) error {
-	if e == (entity{}) {
-		return cli.Usagef("%s: say for whom: --user, --client or --ip", command)
-	}
-	return nil
-}
-
 // quotasListCmd prints a row for each quota.
 type quotasListCmd struct {
 	cli.Connection
@@ -59,40 +52,43 @@ func printQuotas(ctx context.Context, s *cli.Session, io cli.Streams, form strin
 	return cmp.Or(err, t.Print(io.Out, form))
 }
 
-// quotasSetCmd sets quotas.
-type quotasSetCmd struct {
+// quotasChange is what set and delete share.
+type quotasChange struct {
 	cli.Connection
 	cli.OutputFlag
 	entity
+}
+
+// apply changes the quotas of the entity, and prints all that it then has.
+func (c *quotasChange) apply(ctx context.Context, io cli.Streams, command string, change admin.QuotaChange) error {
+	if c.entity == (entity{}) {
+		return cli.Usagef("%s: say for whom: --user, --client or --ip", command)
+	}
+	change.Entity = c.admin()
+	return c.WithSession(ctx, io, func(s *cli.Session) error {
+		_, err := s.Admin.AlterQuotas(ctx, change)
+		return errors.Join(err, printQuotas(ctx, s, io, c.Output, change.Entity))
+	})
+}
+
+// quotasSetCmd sets quotas.
+type quotasSetCmd struct {
+	quotasChange
 	Quotas map[string]float64 `arg:"" name:"quota=value" help:"Such as producer_byte_rate=1000000, consumer_byte_rate, request_percentage, controller_mutation_rate; connection_creation_rate of an address."`
 }
 
 // Run sets the quotas and prints all quotas of the entity.
 func (c *quotasSetCmd) Run(ctx context.Context, io cli.Streams) error {
-	if err := c.check("quotas set"); err != nil {
-		return err
-	}
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		_, err := s.Admin.AlterQuotas(ctx, admin.QuotaChange{Entity: c.admin(), Set: c.Quotas})
-		return errors.Join(err, printQuotas(ctx, s, io, c.Output, c.admin()))
-	})
+	return c.apply(ctx, io, "quotas set", admin.QuotaChange{Set: c.Quotas})
 }
 
 // quotasDeleteCmd deletes quotas.
 type quotasDeleteCmd struct {
-	cli.Connection
-	cli.OutputFlag
-	entity
+	quotasChange
 	Quotas []string `arg:"" name:"quota" help:"Such as producer_byte_rate."`
 }
 
 // Run deletes the quotas and prints those that are left.
 func (c *quotasDeleteCmd) Run(ctx context.Context, io cli.Streams) error {
-	if err := c.check("quotas delete"); err != nil {
-		return err
-	}
-	return c.WithSession(ctx, io, func(s *cli.Session) error {
-		_, err := s.Admin.AlterQuotas(ctx, admin.QuotaChange{Entity: c.admin(), Remove: c.Quotas})
-		return errors.Join(err, printQuotas(ctx, s, io, c.Output, c.admin()))
-	})
+	return c.apply(ctx, io, "quotas delete", admin.QuotaChange{Remove: c.Quotas})
 }

@@ -70,13 +70,13 @@ func findHanging(ctx context.Context, s *cli.Session, search admin.HangingSearch
 	return rows, err
 }
 
-// txnIDs returns the transactional ids of the cluster, for suggestions.
-func txnIDs(ctx context.Context, s *cli.Session) (ids []string) {
-	rows, _ := s.Admin.ListTransactions(ctx, admin.TransactionFilter{})
+// txnIDs returns the transactional ids of the cluster.
+func txnIDs(ctx context.Context, s *cli.Session) (ids []string, _ error) {
+	rows, err := s.Admin.ListTransactions(ctx, admin.TransactionFilter{})
 	for _, t := range rows {
 		ids = append(ids, t.ID)
 	}
-	return ids
+	return ids, err
 }
 
 // describeTxns returns the transactional ids that could be described, and the joined errors of the others.
@@ -84,10 +84,11 @@ func describeTxns(ctx context.Context, s *cli.Session, ids []string) ([]admin.Tr
 	rows, _ := s.Admin.DescribeTransactions(ctx, ids...) // each row has its own error
 	var errs []error
 	good := rows[:0]
-	existing := sync.OnceValue(func() []string { return txnIDs(ctx, s) })
+	existing := sync.OnceValues(func() ([]string, error) { return txnIDs(ctx, s) })
 	for _, t := range rows {
 		if errors.Is(t.Err, errcode.TransactionalIdNotFound) {
-			t.Err = cli.NotFound("transactional id", t.ID, existing(), "see 'ottla txns list'", t.Err)
+			known, _ := existing() // only for a suggestion
+			t.Err = cli.NotFound("transactional id", t.ID, known, "see 'ottla txns list'", t.Err)
 		}
 		if t.Err != nil {
 			errs = append(errs, t.Err)

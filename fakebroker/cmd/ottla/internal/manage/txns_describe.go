@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 )
 
@@ -20,11 +19,7 @@ func (c *txnsDescribeCmd) Run(ctx context.Context, io cli.Streams) error {
 	return c.WithSession(ctx, io, func(s *cli.Session) error {
 		ids, failed := c.IDs, error(nil)
 		if len(ids) == 0 {
-			var listed []admin.ListedTransaction
-			listed, failed = s.Admin.ListTransactions(ctx, admin.TransactionFilter{})
-			for _, l := range listed {
-				ids = append(ids, l.ID)
-			}
+			ids, failed = txnIDs(ctx, s)
 		}
 		rows, err := describeTxns(ctx, s, ids)
 		t, now := cli.NewTable("transactional_id", "state", "producer_id", "epoch", "timeout_ms", "started", "open_ms", "partitions", "coordinator"), time.Now()

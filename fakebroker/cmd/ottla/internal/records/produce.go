@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/client/seam/wait"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/producer"
 )
@@ -141,18 +142,11 @@ func withGracePeriod(ctx context.Context, stderr io.Writer) (ending context.Cont
 	ended := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() { // ends with release, which waits for it
 		defer close(ended)
-		late := time.NewTimer(InterruptGrace / 5)
-		defer late.Stop()
-		select {
-		case <-ending.Done():
+		if wait.Sleep(ending, InterruptGrace/5) != nil {
 			return
-		case <-late.C:
-			fmt.Fprintf(stderr, "ottla: interrupted, waiting up to %v for the records that are not acknowledged yet\n", InterruptGrace)
 		}
-		late.Reset(InterruptGrace - InterruptGrace/5)
-		select {
-		case <-ending.Done():
-		case <-late.C:
+		fmt.Fprintf(stderr, "ottla: interrupted, waiting up to %v for the records that are not acknowledged yet\n", InterruptGrace)
+		if wait.Sleep(ending, InterruptGrace-InterruptGrace/5) == nil {
 			end(context.Cause(ctx))
 		}
 	})

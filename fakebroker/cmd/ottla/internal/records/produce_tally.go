@@ -3,6 +3,7 @@ package records
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
@@ -45,12 +46,7 @@ func (t *tally) addResult(a producer.Ack, err error, at position) {
 // table returns a row for each partition that got records.
 func (t *tally) table() *cli.Table {
 	out := cli.NewTable("topic", "partition", "records", "first_offset", "last_offset")
-	var partitions []int32
-	for p := range t.parts {
-		partitions = append(partitions, p)
-	}
-	slices.Sort(partitions)
-	for _, p := range partitions {
+	for _, p := range slices.Sorted(maps.Keys(t.parts)) {
 		out.Add(t.topic, p, t.parts[p].records, cli.NilIfNegative(t.parts[p].first), cli.NilIfNegative(t.parts[p].last))
 	}
 	return out

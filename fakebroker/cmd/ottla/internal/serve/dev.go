@@ -78,17 +78,18 @@ func (c *DevCmd) Run(ctx context.Context, io cli.Streams) error {
 		}
 		defer c.health.Close()
 	}
-	switch err := c.Cmd.Run(ctx, io); {
-	case errno.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(err.Error(), "--metrics"):
-		return cannotListen(err, "the metrics", "another --metrics")
-	case errno.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(err.Error(), "--control"):
-		return cannotListen(err, "the control API", "--control 0")
-	case errno.Is(err, syscall.EADDRINUSE):
-		return cmp.Or(c.overlap(), cannotListen(err, "Kafka", "another --port, or --port 0"))
-	case err != nil:
+	err = c.Cmd.Run(ctx, io)
+	switch {
+	case err == nil:
+		return nil
+	case !errno.Is(err, syscall.EADDRINUSE):
 		return c.withSources(err)
+	case strings.HasPrefix(err.Error(), "--metrics"):
+		return cannotListen(err, "the metrics", "another --metrics")
+	case strings.HasPrefix(err.Error(), "--control"):
+		return cannotListen(err, "the control API", "--control 0")
 	}
-	return nil
+	return cmp.Or(c.overlap(), cannotListen(err, "Kafka", "another --port, or --port 0"))
 }
 
 // overlap returns an error if this command has given the port of a broker to another of its parts.

@@ -18,7 +18,6 @@ import (
 
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/config"
-	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 )
 
 // ChildEnv is set for a node that --procs has started. Such a node stops when its stdin ends, so it does not outlive a
@@ -165,8 +164,6 @@ func (s *children) pids() string {
 	return strings.Join(all, ",")
 }
 
-var plainWord = lazy.Regexp(`^[\w@%+=:,./-]+$`)
-
 // commandLine returns the command of the node, for a shell. The passwords among its configs are left out.
 func (c *child) commandLine() string {
 	var words []string
@@ -181,11 +178,11 @@ func (c *child) commandLine() string {
 
 // quoteWord quotes a word for a POSIX shell, or on Windows for cmd.exe.
 func quoteWord(word string) string {
-	switch {
-	case runtime.GOOS == "windows" && !plainWord().MatchString(strings.NewReplacer(`\`, "/", "~", "/").Replace(word)):
+	if runtime.GOOS != "windows" {
+		return cli.ShellWord(word)
+	}
+	if path := strings.NewReplacer(`\`, "/", "~", "/").Replace(word); cli.ShellWord(path) != path {
 		return `"` + strings.ReplaceAll(word, `"`, `""`) + `"`
-	case runtime.GOOS != "windows" && !plainWord().MatchString(word):
-		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
 	return word
 }
