@@ -54,8 +54,8 @@ func TestConsumeLeavesItsGroupAtEveryEnd(t *testing.T) {
 	}
 }
 
-func TestAPasswordIsNotShownAsItIsTyped(t *testing.T) {
-	k := startBroker(t)
+// typePassword runs 'users set ann' on a real terminal, and returns what that shows after the prompt.
+func typePassword(t *testing.T, keys string) (code int, shown string) {
 	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	require.NoError(t, err)
 	defer keyboard.Close()
@@ -74,11 +74,21 @@ func TestAPasswordIsNotShownAsItIsTyped(t *testing.T) {
 	prompt, err := screen.ReadString(' ')
 	require.NoError(t, err)
 	require.Equal(t, "Password: ", prompt)
-	_, err = keyboard.WriteString("sesame\r")
+	_, err = keyboard.WriteString(keys)
 	require.NoError(t, err)
 	rest, _ := io.ReadAll(screen) // a closed terminal gives an error in place of EOF
-	require.Zero(t, <-ended, "%s", rest)
-	require.NotContains(t, string(rest), "sesame")
+	return <-ended, string(rest)
+}
+
+func TestAPasswordIsNotShownAsItIsTyped(t *testing.T) {
+	k := startBroker(t)
+	code, shown := typePassword(t, "ses\x03")
+	require.Equal(t, cli.ExitInterrupted, code, shown)
+	require.Empty(t, strings.TrimSpace(shown))
+
+	code, shown = typePassword(t, "sesame\r")
+	require.Zero(t, code, shown)
+	require.NotContains(t, shown, "sesame")
 	users, err := k.adm.DescribeUsers(t.Context(), "ann")
 	require.NoError(t, err)
 	require.Len(t, users[0].Mechanisms, 2)

@@ -141,7 +141,7 @@ func run(ctx context.Context, args []string, io cli.Streams) int {
 		return cli.ExitUsage
 	}
 	if err := parsed.Run(); err != nil {
-		if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
+		if errors.Is(err, cmp.Or(context.Cause(ctx), cli.ErrInterrupted)) {
 			return cli.ExitInterrupted // the user needs no message about their own Ctrl-C
 		}
 		if closed, ok := errors.AsType[*fs.PathError](err); ok && closed.Err == syscall.EPIPE {

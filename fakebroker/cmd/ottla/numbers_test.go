@@ -154,6 +154,12 @@ func TestALookGivesItsRowsOrItsReasonInTime(t *testing.T) {
 	}, fakebroker.Brokers(3), fakebroker.Topic("single", 3), fakebroker.Topic("safe", 3))
 }
 
+// keyboard is a stdin that says it is a terminal.
+type keyboard struct {
+	terminal
+	strings.Reader
+}
+
 func TestOnATerminalAChangeThatDeletesCanBeStopped(t *testing.T) {
 	for _, line := range []string{"topics alter orders -c retention.ms=6m", "topics ensure orders -c retention.ms=6m",
 		"brokers config log.retention.ms=6m"} {
@@ -171,6 +177,11 @@ func TestOnATerminalAChangeThatDeletesCanBeStopped(t *testing.T) {
 			code, _ := watched(9*time.Second, line)
 			require.Equal(t, cli.ExitInterrupted, code)
 			require.Regexp(t, `deletes all 2 records\n.*is made in 10 s.*is made in  2 s`, screen.String())
+			require.False(t, changed())
+
+			var tee wiretest.Log
+			code = v.with(9*time.Second, line, cli.Streams{In: new(keyboard), Out: &tee, Err: &tee})
+			require.Equal(t, cli.ExitInterrupted, code, "a person has typed '2>&1 | tee'")
 			require.False(t, changed())
 
 			undo := strings.Replace(line, "6m", "7d", 1)

@@ -27,8 +27,9 @@ type CountdownFlag struct {
 // WarnInTime is WarnOf. On a terminal it then leaves time to stop a change that deletes records.
 func (f CountdownFlag) WarnInTime(ctx context.Context, io Streams, s *Session, change loss.Change, dryRun bool) error {
 	deletes := s.WarnOf(ctx, io, change)
-	watched := IsTerminal(io.Err) && !f.Yes
-	if !deletes || !watched || dryRun {
+	watched := IsTerminal(io.Err) || IsTerminal(io.In) // the output may go through tee
+	waits := deletes && watched && !f.Yes
+	if !waits || dryRun {
 		return nil
 	}
 

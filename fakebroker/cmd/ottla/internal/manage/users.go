@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -95,7 +96,12 @@ func readPassword(std cli.Streams) (string, error) {
 			io.Reader
 			io.Writer
 		}{keyboard, cli.Unescaped(std.Err)}
-		return term.NewTerminal(both, "").ReadPassword("Password: ")
+		password, err := term.NewTerminal(both, "").ReadPassword("Password: ")
+		if err == io.EOF { // Ctrl-C or Ctrl-D
+			fmt.Fprint(both, "\r\n")
+			err = cli.ErrInterrupted
+		}
+		return password, err
 	}
 
 	lines := bufio.NewScanner(text.NewReader(std.In))

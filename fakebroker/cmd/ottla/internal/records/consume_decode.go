@@ -78,8 +78,9 @@ func (d *decoder) decode(ctx context.Context, r *consumer.Record) (out decodedRe
 	out = decodedRecord{Record: r, key: decodedSide{data: r.Key}, value: decodedSide{data: r.Value}}
 	if d.suggest && (beginsWithSchemaID(r.Value) || r.Headers.Get(schemajson.Value.Header()) != nil) {
 		d.suggest = false
-		d.std.Notef("this value seems to begin with a schema id: add --decode to print it as JSON. In another " +
-			"registry the id means another schema: use 'ottla copy', or --decode with 'produce --same-schemas'")
+		d.std.Notef("this value seems to begin with a schema id: add --decode to print and filter it as JSON. " +
+			"In another registry the id means another schema: " +
+			"use 'ottla copy', or --decode with 'produce --same-schemas'")
 	}
 	if d.sides.key {
 		err = d.decodeSide(ctx, r, schemajson.Key, &out.key)
