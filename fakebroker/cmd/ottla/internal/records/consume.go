@@ -16,6 +16,7 @@ import (
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/cmd/ottla/internal/cli"
+	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/facts"
 	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
@@ -52,7 +53,7 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	if c.FromBeginning {
 		c.Offset = append(c.Offset, "start")
 	}
-	where, err := c.where()
+	where, err := c.positions()
 	if err := cmp.Or(c.checkShare(), err); err != nil {
 		return cli.Usagef("consume: %w", err)
 	}
@@ -76,8 +77,8 @@ func (c *ConsumeCmd) Run(ctx context.Context, std cli.Streams) error {
 	return cmp.Or(err, show.decoder.err())
 }
 
-// where parses the flags that choose records. A value of -o that names an output format sets c.Output.
-func (c *ConsumeCmd) where() (positions, error) {
+// positions parses the flags that choose records. A value of -o that names an output format sets c.Output.
+func (c *ConsumeCmd) positions() (positions, error) {
 	c.Offset = slices.DeleteFunc(c.Offset, func(v string) bool {
 		v = strings.TrimSpace(v)
 		isFormat := v == "json" || v == "jsonl" || v == "text"
@@ -135,76 +136,87 @@ func (c *ConsumeCmd) consume(ctx context.Context, std cli.Streams, where positio
 			cfg.Isolation = consumer.ReadUncommitted
 		}
 		cfg.FailFast, cfg.UntilEnd = true, c.Exit
-		job := consumeJob{ConsumeCmd: c, std: std, s: s, where: where, show: show}
+		job := consumeJob{c, source{io: std, from: s, where: where, cfg: cfg}, show}
 		read := job.readAssigned
 		if c.Group != "" {
 			read = job.readAsMember
 		}
-		return cmp.Or(read(ctx, cfg), show.end())
+		return cmp.Or(read(ctx), show.end())
 	})
 }
 
 // consumeJob is a run of consume with its connection.
 type consumeJob struct {
 	*ConsumeCmd
-	std   cli.Streams
-	s     *cli.Session
-	where positions
-	show  *printer
+	source
+	show *printer
 }
 
-// readAssigned reads without a group. With -e the partitions without a leader come last, so that they delay no other.
-func (j *consumeJob) readAssigned(ctx context.Context, cfg consumer.Config) error {
-	cfg.Group = consumer.DefaultConfig().Group // group.id of the properties is for -g
-	online, offline, err := j.where.chosen(ctx, j.s, j.Topics...)
-	if !j.Exit {
-		online, offline = slices.Concat(online, offline), nil
-	}
-	if err == nil && len(online) > 0 {
-		err = j.readPartitions(ctx, cfg, online)
-	}
-	if err != nil || len(offline) == 0 || j.show.isFull() {
-		return err
-	}
-	j.std.Notef("still waiting: %s without a leader, such as %v", cli.Count(len(offline), "partition"), offline[0])
-	return j.readPartitions(ctx, cfg, offline)
-}
-
-func (j *consumeJob) readPartitions(ctx context.Context, cfg consumer.Config, list []admin.TopicPartition) error {
-	if start, ok := j.where.place(); ok && j.Until == "" {
-		for _, tp := range list {
-			consumer.AssignAt(tp.Topic, tp.Partition, start)(&cfg)
-		}
-		return j.readWith(ctx, cfg, nil)
-	}
-
-	ranges, err := j.where.ranges(ctx, j.std, j.s, cfg, list)
+// readAssigned reads without a group.
+func (j *consumeJob) readAssigned(ctx context.Context) error {
+	j.cfg.Group = consumer.DefaultConfig().Group // group.id of the properties is for -g
+	list, err := j.chosen(ctx, j.Topics...)
 	if err != nil {
 		return err
 	}
-	ends := assign(&cfg, ranges)
-	if j.Until == "" { // -o -N goes on with new records
-		ends = nil
+	if start, ok := j.where.place(); ok && j.Until == "" {
+		for _, tp := range list {
+			consumer.AssignAt(tp.Topic, tp.Partition, start)(&j.cfg)
+		}
+		return j.readWith(ctx, j.cfg, nil)
 	}
-	return j.readWith(ctx, cfg, ends)
+
+	return j.inRounds(ctx, list, func(ranges []facts.Range) error {
+		cfg, ends := j.assigned(ranges)
+		if j.Until == "" { // -o -N goes on with new records
+			ends = nil
+		}
+		err := j.readWith(ctx, cfg, ends)
+		if j.show.isFull() {
+			j.late = nil
+		}
+		return err
+	})
 }
 
 // readWith runs a consumer. ends is nil without --until.
 func (j *consumeJob) readWith(ctx context.Context, cfg consumer.Config, ends map[admin.TopicPartition]int64) error {
-	r, err := consumer.New(j.s.Client, func(c *consumer.Config) { *c = cfg })
+	r, err := consumer.New(j.from.Client, func(c *consumer.Config) { *c = cfg })
 	if err != nil {
 		return cli.UsageError(err)
+	}
+	if j.late != nil && !j.Exit { // the others never end, so these cannot come after them
+		var adding sync.WaitGroup
+		var stop context.CancelCauseFunc
+		ctx, stop = context.WithCancelCause(ctx)
+		defer adding.Wait()
+		defer stop(nil)
+		adding.Go(func() { // ends with ctx
+			if err := j.addLate(ctx, r); err != nil {
+				stop(err)
+			}
+		})
 	}
 	err = cmp.Or(j.read(ctx, r, ends), j.show.flush())
 	return cmp.Or(err, j.leave(ctx, r, err)) // commits, so it comes after the last write
 }
 
+// addLate waits for the leaders of the late partitions, and then lets r read them, too.
+func (j *consumeJob) addLate(ctx context.Context, r *consumer.Consumer) error {
+	ranges, err := j.ranges(ctx, j.late)
+	if err != nil {
+		return err
+	}
+	cfg, _ := j.assigned(ranges)
+	return r.Add(cfg.Assigned...)
+}
+
 // read prints records until -n, -e or --until is satisfied. It flushes after each poll, so that a pipe gets them
 // without delay.
 func (j *consumeJob) read(ctx context.Context, r *consumer.Consumer, ends map[admin.TopicPartition]int64) error {
-	progress := cli.NewProgress(j.std.Err, -1)
+	progress := cli.NewProgress(j.io.Err, -1)
 	defer progress.Done()
-	showsProgress := j.Exit && isFile(j.std.Out) // the reader of a pipe may write to the terminal
+	showsProgress := j.Exit && isFile(j.io.Out) // the reader of a pipe may write to the terminal
 	poll, stop := j.poller(ctx, r)
 	defer stop()
 
@@ -251,7 +263,7 @@ func (j *consumeJob) poller(ctx context.Context,
 	}
 	next, stop := iter.Pull2(r.Batches(ctx))
 	warn := sync.OnceFunc(func() {
-		j.std.Notef("warning: the topic has transactions, and the records of aborted and open ones are printed, too: " +
+		j.io.Notef("warning: the topic has transactions, and the records of aborted and open ones are printed, too: " +
 			"add --isolation read_committed, or use 'ottla copy'")
 	})
 	return func(int) ([]consumer.Record, error) {

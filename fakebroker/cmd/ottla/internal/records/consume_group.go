@@ -10,7 +10,7 @@ import (
 )
 
 // readAsMember joins the group of -g. -o applies only to partitions without a committed offset.
-func (j *consumeJob) readAsMember(ctx context.Context, cfg consumer.Config) error {
+func (j *consumeJob) readAsMember(ctx context.Context) error {
 	start, ok := j.where.place()
 	switch {
 	case len(j.Partition) > 0:
@@ -19,10 +19,11 @@ func (j *consumeJob) readAsMember(ctx context.Context, cfg consumer.Config) erro
 		return cli.Usagef("consume: with -g, -o can only be start, end or @TIME: "+
 			"to move committed offsets, use 'ottla groups reset-offsets %s'", j.Group)
 	}
+	cfg := j.cfg
 	cfg.Group.ID = j.Group
 	cfg.Topics = j.Topics
 	cfg.From = start
-	if err := j.beforeJoining(ctx, j.std, j.s, j.Group); err != nil {
+	if err := j.beforeJoining(ctx, j.io, j.from, j.Group); err != nil {
 		return err
 	}
 	return j.readWith(ctx, cfg, nil)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
@@ -13,39 +14,83 @@ import (
 	"github.com/ottla-kafka/ottla/fakebroker/internal/tools/shown"
 )
 
-// chosen returns the partitions to read: those that have a leader, and the others.
-func (p *positions) chosen(ctx context.Context, s *cli.Session,
-	names ...string) (online, offline []admin.TopicPartition, err error) {
-	topics, err := s.Topics(ctx, names...)
+// source is what consume and copy read from.
+type source struct {
+	io    cli.Streams
+	from  *cli.Session
+	where positions
+	cfg   consumer.Config        // without partitions
+	late  []admin.TopicPartition // inRounds has yet to find their ranges
+}
+
+// chosen returns the partitions to read.
+func (s *source) chosen(ctx context.Context, names ...string) ([]admin.TopicPartition, error) {
+	topics, err := s.from.Topics(ctx, names...)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	wanted := slices.AppendSeq(slices.Clone(p.only), maps.Keys(p.single))
+	wanted := slices.AppendSeq(slices.Clone(s.where.only), maps.Keys(s.where.single))
 	for _, t := range topics {
 		for _, n := range wanted {
 			if n < 0 || int(n) >= len(t.Partitions) {
-				return nil, nil, fmt.Errorf("topic '%s' has partitions 0 to %d, but no partition %d",
+				return nil, fmt.Errorf("topic '%s' has partitions 0 to %d, but no partition %d",
 					t.Name, len(t.Partitions)-1, n)
 			}
 		}
-		for i, tp := range facts.Partitions(t) {
-			switch {
-			case len(wanted) > 0 && !slices.Contains(wanted, tp.Partition):
-			case t.Partitions[i].Leader < 0:
-				offline = append(offline, tp)
-			default:
-				online = append(online, tp)
-			}
+	}
+	return slices.DeleteFunc(facts.Partitions(topics...), func(tp admin.TopicPartition) bool {
+		return len(wanted) > 0 && !slices.Contains(wanted, tp.Partition)
+	}), nil
+}
+
+// leaderTimeout is how long the partitions whose leaders respond wait for the others.
+const leaderTimeout = 2 * time.Second
+
+// inRounds calls read with the ranges of the partitions whose leaders respond in time, and then with those of the
+// others.
+func (s *source) inRounds(ctx context.Context, list []admin.TopicPartition, read func([]facts.Range) error) error {
+	ranges, err := s.ranges(ctx, s.withoutLate(ctx, list))
+	if err == nil {
+		err = read(ranges)
+	}
+	if err != nil || s.late == nil {
+		return err
+	}
+
+	ranges, err = s.ranges(ctx, s.late)
+	if err != nil {
+		return err
+	}
+	s.late = nil
+	return read(ranges)
+}
+
+// withoutLate moves the partitions whose leaders do not respond in time to s.late, and says why. If no leader does,
+// none is late: there is nothing else to do than to wait.
+func (s *source) withoutLate(ctx context.Context, list []admin.TopicPartition) (prompt []admin.TopicPartition) {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	rows, err := admin.New(s.from.Client).ListOffsets(ctx, admin.Latest, list...)
+	for _, row := range rows {
+		if row.Err == nil {
+			prompt = append(prompt, row.TopicPartition)
+		} else {
+			s.late = append(s.late, row.TopicPartition)
 		}
 	}
-	return online, offline, nil
+	if prompt == nil || s.late == nil {
+		s.late = nil
+		return list
+	}
+	s.io.Notef("still waiting: %v comes after the others: %v", s.late[0], err)
+	return prompt
 }
 
 // ranges returns the offsets to read in each partition, up to its current end at most. It waits for all leaders.
-func (p *positions) ranges(ctx context.Context, io cli.Streams, s *cli.Session, cfg consumer.Config,
-	list []admin.TopicPartition) ([]facts.Range, error) {
-	adm, end := admin.New(s.Client), admin.Latest
-	if cfg.Isolation == consumer.ReadCommitted {
+func (s *source) ranges(ctx context.Context, list []admin.TopicPartition) ([]facts.Range, error) {
+	p := &s.where
+	adm, end := admin.New(s.from.Client), admin.Latest
+	if s.cfg.Isolation == consumer.ReadCommitted {
 		end = admin.LastStable
 	}
 	logs, err := facts.Ranges(ctx, adm, end, list)
@@ -62,7 +107,7 @@ func (p *positions) ranges(ctx context.Context, io cli.Streams, s *cli.Session, 
 
 	// Only reading all the rest would show whether its times are in order.
 	if rest := facts.Total(logs).N - facts.Total(ranges).N; rest > 0 {
-		io.Notef("--until stops at the first later record of each partition; the %s from there on may have earlier times",
+		s.io.Notef("--until stops at the first later record of each partition; the %s from there on may have earlier times",
 			shown.Count(rest, "offset"))
 	}
 
@@ -86,17 +131,17 @@ func (p *positions) ranges(ctx context.Context, io cli.Streams, s *cli.Session, 
 		r.End = max(r.Start, r.End)
 	}
 	if p.kind == atLast {
-		err = keepLast(ctx, s, cfg, ranges, p.n)
+		err = s.keepLast(ctx, ranges, p.n)
 	}
 	return ranges, err
 }
 
 // keepLast moves the start of each range to its nth last record. Transaction markers, aborted and compacted records
 // have offsets too, so it reads backwards from the end, in growing steps.
-func keepLast(ctx context.Context, s *cli.Session, cfg consumer.Config, ranges []facts.Range, n int64) error {
+func (s *source) keepLast(ctx context.Context, ranges []facts.Range, n int64) error {
 	var open []*facts.Range
 	for i, r := range ranges {
-		if r.Size() > n {
+		if _, single := s.where.single[r.Partition]; !single && r.Size() > n {
 			open = append(open, &ranges[i])
 		}
 	}
@@ -108,7 +153,7 @@ func keepLast(ctx context.Context, s *cli.Session, cfg consumer.Config, ranges [
 			tails = append(tails, tail)
 		}
 		found := map[admin.TopicPartition][]int64{}
-		err := readRanges(ctx, s, cfg, tails, func(r *consumer.Record) error {
+		err := s.readRanges(ctx, tails, func(r *consumer.Record) error {
 			found[r.TopicPartition()] = append(found[r.TopicPartition()], r.Offset)
 			return nil
 		})
@@ -128,21 +173,20 @@ func keepLast(ctx context.Context, s *cli.Session, cfg consumer.Config, ranges [
 	return nil
 }
 
-// assign sets the partitions of a consumer without a group, and returns the ends of the ranges.
-func assign(cfg *consumer.Config, ranges []facts.Range) map[admin.TopicPartition]int64 {
-	ends := map[admin.TopicPartition]int64{}
+// assigned returns the settings of a consumer that starts at the ranges, and their ends.
+func (s *source) assigned(ranges []facts.Range) (consumer.Config, map[admin.TopicPartition]int64) {
+	cfg, ends := s.cfg, map[admin.TopicPartition]int64{}
 	for _, r := range ranges {
-		consumer.AssignAt(r.Topic, r.Partition, consumer.AtOffset(r.Start))(cfg)
+		consumer.AssignAt(r.Topic, r.Partition, consumer.AtOffset(r.Start))(&cfg)
 		ends[r.TopicPartition] = r.End
 	}
-	return ends
+	return cfg, ends
 }
 
 // readRanges calls visit for each record of the ranges, until the first error.
-func readRanges(ctx context.Context, s *cli.Session, cfg consumer.Config, ranges []facts.Range,
-	visit func(*consumer.Record) error) error {
-	ends := assign(&cfg, ranges)
-	r, err := consumer.New(s.Client, func(c *consumer.Config) { *c = cfg })
+func (s *source) readRanges(ctx context.Context, ranges []facts.Range, visit func(*consumer.Record) error) error {
+	cfg, ends := s.assigned(ranges)
+	r, err := consumer.New(s.from.Client, func(c *consumer.Config) { *c = cfg })
 	if err != nil {
 		return cli.UsageError(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ottla-kafka/ottla/admin"
 	"github.com/ottla-kafka/ottla/consumer"
 	"github.com/ottla-kafka/ottla/fakebroker/internal/lazy"
 	browse "github.com/ottla-kafka/ottla/fakebroker/internal/tools/records"
@@ -17,6 +18,7 @@ type positions struct {
 	n      int64
 	at     time.Time
 	single map[int32]int64 // offsets by partition, from -o P:N
+	flag   string          // the other -o, with a time that does not move; may be empty
 
 	only        []int32
 	untilTime   time.Time
@@ -98,7 +100,7 @@ func (c *selection) parse(offsets []string, kind startKind) (p positions, err er
 			return p, err
 		}
 	}
-	if p.single != nil && general != "" {
+	if p.single != nil && general != "" && p.only == nil { // with -p, it is the start of those partitions
 		return p, fmt.Errorf("-o %s does not work together with -o PARTITION:OFFSET", general)
 	}
 	return p, nil
@@ -106,6 +108,7 @@ func (c *selection) parse(offsets []string, kind startKind) (p positions, err er
 
 // parse reads a start position that applies to all partitions.
 func (p *positions) parse(v string, now time.Time) (err error) {
+	p.flag = " -o " + v
 	switch word := strings.ToLower(v); {
 	case word == "start" || word == "beginning" || word == "earliest" || word == "oldest":
 		p.kind = atStart
@@ -117,6 +120,7 @@ func (p *positions) parse(v string, now time.Time) (err error) {
 		if err != nil {
 			return fmt.Errorf("-o %s: %w", v, err)
 		}
+		p.flag = " -o @" + p.at.UTC().Format(time.RFC3339Nano)
 	default:
 		n, err := when.Int(v, 64)
 		if err != nil {
@@ -128,6 +132,21 @@ func (p *positions) parse(v string, now time.Time) (err error) {
 		}
 	}
 	return nil
+}
+
+// flagsFor returns the flags that start these partitions as p does, also beside a -o P:N for others.
+func (p *positions) flagsFor(list []admin.TopicPartition) (flags string) {
+	for _, tp := range list {
+		if n, single := p.single[tp.Partition]; single {
+			flags += fmt.Sprintf(" -o %d:%d", tp.Partition, n)
+		} else {
+			flags += fmt.Sprintf(" -p %d", tp.Partition)
+		}
+	}
+	if strings.Contains(flags, "-p") {
+		flags += p.flag
+	}
+	return flags
 }
 
 // place returns the start, if a consumer can find it by itself.

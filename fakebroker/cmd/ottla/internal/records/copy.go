@@ -53,7 +53,7 @@ func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 	}
 	return c.WithSession(ctx, io, func(from *cli.Session) error {
 		run := func(to *cli.Session) error {
-			job := copyJob{CopyCmd: c, io: io, where: where, from: from, to: to, other: other}
+			job := copyJob{CopyCmd: c, source: source{io: io, from: from, where: where}, to: to, other: other}
 			return job.run(ctx)
 		}
 		if other == nil {
@@ -66,11 +66,10 @@ func (c *CopyCmd) Run(ctx context.Context, io cli.Streams) error {
 // copyJob is a copy with its connections.
 type copyJob struct {
 	*CopyCmd
-	io       cli.Streams
-	where    positions
-	from, to *cli.Session
-	other    *cli.Connection       // nil within one cluster
-	schemas  schemajson.Translator // its clients are nil until a record needs them
+	source
+	to      *cli.Session
+	other   *cli.Connection       // nil within one cluster
+	schemas schemajson.Translator // its clients are nil until a record needs them
 }
 
 func (j *copyJob) run(ctx context.Context) error {
@@ -85,17 +84,13 @@ func (j *copyJob) run(ctx context.Context) error {
 	cfg.Isolation = consumer.ReadCommitted
 	cfg.From = consumer.Fail // if retention overtakes the copy, it must not skip records
 	cfg.MaxBytes = min(cfg.MaxBytes, 8<<20)
-	ranges, err := j.where.ranges(ctx, j.io, j.from, cfg, list)
-	if err != nil {
-		return err
-	}
-	return j.write(ctx, cfg, ranges, topic)
+	j.cfg = cfg
+	return j.write(ctx, list, topic)
 }
 
 // check returns the partitions to read, and the topic to write to. It warns of what the copy will lack.
 func (j *copyJob) check(ctx context.Context) ([]admin.TopicPartition, *target, error) {
-	online, offline, err := j.where.chosen(ctx, j.from, j.Topic)
-	list := slices.Concat(online, offline)
+	list, err := j.chosen(ctx, j.Topic)
 	topics, missing := j.to.Topics(ctx, j.To)
 	if err := cmp.Or(err, missing); err != nil {
 		return nil, nil, err
@@ -113,20 +108,26 @@ func (j *copyJob) check(ctx context.Context) ([]admin.TopicPartition, *target, e
 	case topic.configs["message.timestamp.type"] == "LogAppendTime":
 		j.io.Notef("warning: topic %s has message.timestamp.type=LogAppendTime, so the records get new times", j.To)
 	}
+	return list, topic, nil
+}
 
+func (j *copyJob) warnOfOpenTransactions(ctx context.Context, ranges []facts.Range) {
+	var list []admin.TopicPartition
+	for _, r := range ranges {
+		list = append(list, r.TopicPartition)
+	}
 	// The stable end comes second, so that only a transaction that is open keeps it below the other.
-	ends, _ := j.from.Admin.ListOffsets(ctx, admin.Latest, online...) // the copy reports errors
-	stable, _ := j.from.Admin.ListOffsets(ctx, admin.LastStable, online...)
+	ends, _ := j.from.Admin.ListOffsets(ctx, admin.Latest, list...) // the copy reports errors
+	stable, _ := j.from.Admin.ListOffsets(ctx, admin.LastStable, list...)
 	for i, o := range stable {
 		if o.Err == nil && o.Offset < ends[i].Offset {
 			j.io.Notef("warning: %v has an open transaction at offset %d, so its copy ends there at the latest",
 				o.TopicPartition, o.Offset)
 		}
 	}
-	return list, topic, nil
 }
 
-func (j *copyJob) write(ctx context.Context, cfg consumer.Config, ranges []facts.Range, topic *target) error {
+func (j *copyJob) write(ctx context.Context, list []admin.TopicPartition, topic *target) error {
 	p, err := producer.New(j.to.Client, func(c *producer.Config) { *c = j.to.Producer })
 	if err != nil {
 		return cli.UsageError(err)
@@ -134,9 +135,9 @@ func (j *copyJob) write(ctx context.Context, cfg consumer.Config, ranges []facts
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	t := &tally{topic: j.To, show: 1}
-	at := newCopyProgress(j.io, ranges)
+	at := &copyProgress{next: map[int32]int64{}, failed: map[int32]int64{}}
 
-	failed := readRanges(reading, j.from, cfg, ranges, func(r *consumer.Record) error {
+	submit := func(r *consumer.Record) error {
 		place := position{r.TopicPartition().String(), int(r.Offset)}
 		out, wanted, err := j.convert(reading, r)
 		if wanted && err == nil {
@@ -157,17 +158,25 @@ func (j *copyJob) write(ctx context.Context, cfg consumer.Config, ranges []facts
 		}
 		at.pass(r)
 		return nil
+	}
+	failed := j.inRounds(reading, list, func(ranges []facts.Range) error {
+		j.warnOfOpenTransactions(reading, ranges)
+		at.begin(j.io, ranges)
+		defer at.bar.Done()
+		return j.readRanges(reading, ranges, submit)
 	})
-	at.bar.Done()
 	ending, release := withGracePeriod(ctx, j.io.Err)
 	closed := p.Shutdown(ending)
 	release()
 
+	if at.bar == nil { // it has not begun
+		return failed
+	}
 	if ctx.Err() == nil {
 		failed = cmp.Or(t.err(), failed, closed) // a record that fails has also stopped the reading
 	}
 	if failed != nil || t.failed > 0 {
-		at.explain(j.io, t)
+		at.explain(j.io, t, j.where.flagsFor(j.late))
 	}
 	return cli.OutputFlag{}.Show(j.io, t.table(), cmp.Or(failed, t.err()))
 }

@@ -24,14 +24,13 @@ type copyProgress struct {
 	failed map[int32]int64
 }
 
-func newCopyProgress(io cli.Streams, ranges []facts.Range) *copyProgress {
-	total := facts.Total(ranges).N
-	p := &copyProgress{bar: cli.NewProgress(io.Err, total), total: total,
-		next: map[int32]int64{}, failed: map[int32]int64{}}
+// begin starts a bar for more partitions.
+func (p *copyProgress) begin(io cli.Streams, ranges []facts.Range) {
+	p.done, p.total = 0, facts.Total(ranges).N
+	p.bar = cli.NewProgress(io.Err, p.total)
 	for _, r := range ranges {
 		p.next[r.Partition] = r.Start
 	}
-	return p
 }
 
 // pass notes that a record is submitted, or that the filter has left it out.
@@ -50,10 +49,10 @@ func (p *copyProgress) fail(partition int32, offset int64) {
 	}
 }
 
-// explain prints the flags with which the copy goes on without a gap.
-func (p *copyProgress) explain(io cli.Streams, t *tally) {
+// explain prints the flags with which the copy goes on without a gap. Those of the partitions that it has not begun
+// are given.
+func (p *copyProgress) explain(io cli.Streams, t *tally, flags string) {
 	maps.Copy(p.next, p.failed)
-	flags := ""
 	for _, partition := range slices.Sorted(maps.Keys(p.next)) {
 		flags += fmt.Sprintf(" -o %d:%d", partition, p.next[partition])
 	}
