@@ -118,7 +118,7 @@ var treeTokens = map[string]int{
 	"client/promkafka":    2880,
 	"client/serde":        55100,
 	"consumer":            147300,
-	"fakebroker":          577700,
+	"fakebroker":          577900,
 	"fakebroker/cmd":      123700,
 	"fakebroker/console":  31430,
 	"fakebroker/harness":  20020,

@@ -98,13 +98,6 @@ func TestAShareGroupGetsARecordThatIsWrittenAfterTheWait(t *testing.T) {
 	})
 }
 
-func TestTheWaitIncludesATopicThatDoesNotExistYet(t *testing.T) {
-	inLab(t, 1, func(l *lab) {
-		l.run(consumer.Group("billing"), consumer.Topics("orders", "later"))
-		require.GreaterOrEqual(l, timed(func() { l.post("/wait/group", `{"group":"billing"}`) }), 5*time.Second)
-	})
-}
-
 func TestAMemberThatNeverFetchesPassesTheWait(t *testing.T) {
 	inLab(t, 1, func(l *lab) {
 		l.findCoordinator(0)
@@ -117,6 +110,10 @@ func TestAMemberThatNeverFetchesPassesTheWait(t *testing.T) {
 
 		require.Equal(l, 5*time.Second, timed(func() { l.post("/wait/group", `{"group":"billing"}`) }))
 		require.Equal(l, time.Second, timed(func() { l.post("/wait/group", `{"group":"billing","timeout_ms":2000}`) }))
+
+		join.GroupId, join.SubscribedTopicNames = "early", []string{"not-created-yet"}
+		require.Zero(l, code(l, join, func(r *message.ConsumerGroupHeartbeatResponse) int16 { return r.ErrorCode }))
+		require.Equal(l, 5*time.Second, timed(func() { l.post("/wait/group", `{"group":"early"}`) }))
 	})
 }
 
