@@ -72,7 +72,9 @@ func (c *Consumer) Obstacles(now time.Time, handlerFails bool) (list []progress.
 	reported := map[*partition]bool{}
 	for l := range c.acquisitions {
 		p, age := l.Item.part, now.Sub(l.Item.since)
-		if age < progress.ReportAfter || inOutage || reported[p] {
+		// While the handler fails, a record may have waited at the broker for long, or in earlier deliveries.
+		long := age >= progress.ReportAfter || (handlerFails && !l.Item.releasing)
+		if !long || inOutage || reported[p] {
 			continue
 		}
 
